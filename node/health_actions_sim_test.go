@@ -30,6 +30,7 @@ var actionCases = map[*health.Kind]actionCase{
 	health.BrokerStopping:  {nodes: 3, probed: true, cause: stopSlowly},
 	health.MetadataStale:   {nodes: 3, probed: true, cause: delayMetadata},
 	health.ReplicaRetired:  {nodes: 3, probed: true, cause: loseAcknowledgedWrites},
+	health.ReplicaDiverged: {nodes: 3, probed: true, cause: returnToStaggeredSnapshots},
 	health.LinkRelayed:     {nodes: 3, cause: cutLink},
 	health.CheckFailed:     {nodes: 3, cause: pauseBroker},
 

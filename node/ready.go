@@ -114,7 +114,7 @@ func (b *Broker) Ready() bool { return ReadyBy(b.Conditions()) }
 //   - its data directory has neither failed nor stalled, and it is not stopping,
 //   - it knows the controller, and is not fenced,
 //   - at some point since its start, all its assigned replicas and its quorum vote were in sync,
-//   - it has not fallen behind a leader since, and none of its replicas has lost its log.
+//   - it has not fallen behind a leader since, and none of its replicas has lost its log or is from another history.
 //
 // While all brokers are ready, one may therefore stop. Failures of other brokers do not make this one unready as long as there is
 // a controller, and neither does a full disk, since reads continue. Both are reported.
@@ -162,6 +162,10 @@ func (r *readiness) conditions() []Condition {
 	retired := Condition{Name: "whole", Met: standing.Retired == 0, Told: standing.Retired == 0, Message: "no replica here has lost its log"}
 	if standing.Retired > 0 {
 		retired.fail(health.ReplicaRetired, id, fmt.Sprintf("%d shards have lost their log here, and are only on the other nodes", standing.Retired))
+	}
+	if standing.Diverged > 0 {
+		retired.Told = false
+		retired.fail(health.ReplicaDiverged, id, fmt.Sprintf("the replicas of %d shards here are from another history", standing.Diverged))
 	}
 	room := Condition{Name: "room", Met: true, Told: true, Message: "the disk has free space"}
 	if !r.set.Space().Produce {

@@ -58,6 +58,13 @@ var (
 		Cause:  "its disk has lost writes or was restored; the other replicas continue, but tolerate one failure fewer",
 		Action: "when the other brokers are in sync, stop it, run `millrace broker replace {broker}`, and start it with an empty directory",
 	})
+	ReplicaDiverged = define(Kind{
+		Name: "replica-diverged", Severity: Error, Meaning: "Replicas on a broker are from another history, and no longer take part.",
+		Cause: "the brokers returned to snapshots of different moments, and a majority went on without what this one had; its files are kept",
+		Action: "if the cluster has acknowledged records since the return, keep them: stop broker {broker}, run " +
+			"`millrace recover diverged --data DIRECTORY` there, and start it; only if it has not, restore all snapshots again, " +
+			"and start the newest first (docs/snapshots.md)",
+	})
 	LeaderSkew = define(Kind{
 		Name: "leader-skew", Severity: Warning, OnRequest: true, Meaning: "One broker receives nearly all produced bytes, in three or more partitions.",
 		Cause:  "producers write to leaders, so it limits the throughput",

@@ -90,6 +90,8 @@ func ExplainReplication(r *Report) {
 	switch {
 	case has(DiskStalled) && !has(BrokerDown):
 		cause = "the replicas on a stalled disk cannot be used"
+	case has(ReplicaDiverged):
+		cause = "replicas from another history do not catch up until they are discarded"
 	case len(down) > 0:
 		cause = "the replicas on " + human.Brokers(down) + " are unreachable"
 	case has(ReplicaRetired):

@@ -80,7 +80,7 @@ func (t *appendPipeline) enter(entries []*raftpb.Entry, payloads stash) []wal.En
 	for i, e := range entries {
 		s := slot{entry: e}
 		switch {
-		case len(e.GetData()) == 0 || e.GetType() != raftpb.EntryNormal:
+		case len(e.GetData()) == 0 || e.GetType() != raftpb.EntryNormal || beginsLeadership(e):
 		case len(t.proposed) > 0:
 			p := t.proposed[0]
 			t.proposed = t.proposed[1:]

@@ -108,7 +108,7 @@ func (r *replica) applyEntry(e *raftpb.Entry) error {
 	if e.GetType() != raftpb.EntryNormal {
 		return r.applyChange(e)
 	}
-	if len(e.GetData()) == 0 { // a no-op entry, such as the first of a term
+	if len(e.GetData()) == 0 { // a no-op entry, such as the first of a term below feature level 9
 		return nil
 	}
 	entry, err := readEntry(e.GetData())
@@ -125,6 +125,9 @@ func (r *replica) applyEntry(e *raftpb.Entry) error {
 			r.id, "entry", e.GetIndex(), "reason", err)
 	} else if err != nil {
 		return err
+	}
+	if len(bytes.parts) > 0 || bytes.lost {
+		r.lineage.noteWrite(e.GetIndex())
 	}
 	waits := s.waits
 	var rec record
@@ -176,6 +179,8 @@ func (r *replica) applyRecord(e *raftpb.Entry, wall int64, rec *record, bytes *p
 		return r.applyImport(e.GetIndex(), rec, bytes, wall, result)
 	case kindHistory:
 		return r.partitions.applyHistory(rec)
+	case kindLeadership: // it took effect when it entered the log
+		return nil
 	case kindCommand:
 		value, err := r.machine.Apply(e.GetIndex(), wall, rec.command)
 		result.Value = value

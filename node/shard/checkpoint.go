@@ -155,6 +155,7 @@ func (c *captureEvent) handle(r *replica) {
 	if r.machine != nil {
 		out.state = append(out.state, r.machine.Capture()...)
 	}
+	out.state = r.saveLineage(out.state, r.applied)
 	r.captured = r.applied
 	r.capturing++
 	c.captured = out

@@ -32,7 +32,8 @@ const (
 	kindRemote      = 25 // since level 6
 	kindImport      = 26 // since level 6
 	kindHistory     = 27 // since level 8
-	newestKind      = kindHistory
+	kindLeadership  = 28 // since level 9
+	newestKind      = kindLeadership
 
 	kindReadIndex = 255 // a request kind only; never written to an entry
 )
@@ -88,8 +89,8 @@ type record struct {
 	// command is the variable-length body, such as a Machine command, a manifest or queue actions. It aliases the
 	// entry's data.
 	command []byte
-	// number is the move number of a migration record, the cutoff time of an evict record, or the partition's home in
-	// queue, remote, import and history records. last is flagLast.
+	// number is the move number of a migration record, the cutoff time of an evict record, the id of a leadership, or
+	// the partition's home in queue, remote, import and history records. last is flagLast.
 	number uint64
 	last   bool
 }

@@ -144,6 +144,19 @@
 // When the catalog fences a shard that has lost its quorum, the replicas withdraw in the same way (fence.go). The
 // replica with the authoritative log applies it to the end; its partitions then behave as if they were sealed.
 //
+// # Other histories
+//
+// Raft takes equal index and term to mean equal logs, which is false once a majority has returned to a snapshot. From
+// feature level 9 on, the first entry of a term therefore has a random id. A replica's lineage lists these leaderships
+// (lineage.go), and replicas compare summaries of their logs (divergence.go, decision 53):
+//
+//   - A vote request has the candidate's summary. It is rejected if the candidate lacks an entry that the voter knows to be
+//     committed, or if the two have different ids for one term.
+//   - A replica drops the messages of a leader until it has made the same comparison. If it missed the vote, it sends its
+//     summary (signal 7), and gets the leader's (8).
+//   - A leader that fails the comparison confirms its leadership by a read index. Then the follower retires (9), keeps its
+//     files, and reminds every later leader (10).
+//
 // # Membership changes
 //
 // Only shard 0, the catalog, changes its members (conf_change.go), by Raft configuration changes, one at a time. A new
@@ -269,6 +282,7 @@
 //	               (importResetProducers, only in the step that ends an import), 16 fenced, 32 a
 //	               partition.Outline takes the place of the manifest
 //	history (27)   since level 8, with the home as well: the spans of the offsets that the next batch or import adds
+//	leadership (28) since level 9, alone in its entry, without a partition. In place of a move's number: a random id
 //
 // State records of a shard in the WAL (u is an unsigned varint, z a zigzag varint, b a length-prefixed byte string):
 //
@@ -285,6 +299,8 @@
 //	                   version 1, of a partition that has moved or is moving: epoch base z | home u | stage u8 | number
 //	                   of the move u | partition.Checkpoint
 //	"queue/<id>/<h>"   since level 6: version u8 (0) | queue.Queue; h is the first 16 bytes of the SHA-256 of its group, in hex
+//	"leaderships"      since level 9: the lineage up to the checkpoint, which is
+//	                   { id u64 | term u | first index u | 1 if it has committed batches u8 } ...
 //	"catalog/<key>"    a catalog.Record
 //
 // The epoch base of a partition is its first leader epoch minus the term of the entry that adopted it; its leader epoch
@@ -298,6 +314,10 @@
 //	chunk            id of the transfer u64, growing within a term | offset u64 | bytes of all data u64
 //	acknowledgement  'S' | id of the transfer u64 | bytes received without a gap u64
 //
+// Since level 9, vote requests and the signals 7 to 10 have one entry, whose data is a summary:
+//
+//	last index u | commit index u | lineage
+//
 // The data of a Raft snapshot:
 //
 //	level 1       version u8 (0) | partitions: count u, { epoch base z | partition.Manifest b } ... |
@@ -306,4 +326,5 @@
 //	              5 the members of the catalog, once they have changed: count u, { replica number u, node z, directory id 16 } ...
 //	              7 of partitions that have moved or are moving: count u, { position among the partitions u | home u |
 //	              stage u8 | number of the move u } ...
+//	              9 since level 9: the lineage
 package shard

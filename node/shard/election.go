@@ -152,6 +152,9 @@ func (s suspectEvent) handle(r *replica) {
 		return
 	}
 	m.suspected = true
+	if r.accepted.replica == m.Replica {
+		r.accepted = leaderTerm{} // the node may return from a snapshot, and win the same term again
+	}
 	r.wake(nil)
 	if r.leading {
 		r.node.ReportUnreachable(m.Replica)

@@ -23,7 +23,7 @@ func (r *replica) checkInvariants() error {
 		return err // checkWindow relies on the indexes
 	}
 	return errors.Join(
-		r.checkWindow(), r.checkPipeline(), r.checkRole(), r.checkPeers(), r.checkAdmissions(),
+		r.checkWindow(), r.checkPipeline(), r.checkRole(), r.checkPeers(), r.checkAdmissions(), r.checkLineage(),
 		r.partitions.checkCounts(), r.partitions.checkQueues(),
 	)
 }
@@ -78,6 +78,16 @@ func (r *replica) checkWindow() error {
 		bytes += s.payload.Size()
 	}
 	return checkCount("in-flight bytes", r.pipeline.inflight.bytes, bytes)
+}
+
+// checkLineage verifies that the last leadership is that of the last entry.
+func (r *replica) checkLineage() error {
+	last := r.window.last()
+	term, _ := r.window.Term(last)
+	if len(r.lineage) > 0 && !r.lineage.through(last).endsIn(term) {
+		return fmt.Errorf("the log ends with entry %d of term %d, but the lineage is %v", last, term, r.lineage)
+	}
+	return nil
 }
 
 func (r *replica) checkPipeline() error {

@@ -25,6 +25,7 @@ type manifest struct {
 	records []wal.State
 	// members is nil unless the membership has ever changed. The snapshot's ConfState identifies the voters.
 	members []Member
+	lineage lineage
 }
 
 type manifestPartition struct {
@@ -56,15 +57,16 @@ const (
 	sectionRecords    = 3
 	sectionMembers    = 5 // since level 4
 	sectionMoving     = 7
+	sectionLineage    = 9 // since level 9
 )
 
-// encode returns the manifest in the format of a feature level. Membership changes and migrations force the newer
+// encode returns the manifest in the format of a feature level. Membership changes, migrations and a lineage force the newer
 // format: they prove that the cluster supports it, even if this node has not recorded the new level yet.
 func (m *manifest) encode(at level.Level) []byte {
 	partitions := func(b []byte) []byte { return m.appendPartitions(b, at) }
 	moves := slices.ContainsFunc(m.partitions, func(p manifestPartition) bool { return p.hasMigration() })
 	b := make([]byte, 0, m.size())
-	if at < level.Two && len(m.members) == 0 && !moves {
+	if at < level.Two && len(m.members) == 0 && !moves && len(m.lineage) == 0 {
 		return m.appendRecords(partitions(append(b, snapshotVersionLevelOne)))
 	}
 	b = sections.Append(append(b, snapshotVersion), sectionPartitions, partitions)
@@ -75,7 +77,7 @@ func (m *manifest) encode(at level.Level) []byte {
 	if moves {
 		b = sections.Append(b, sectionMoving, m.appendMoving)
 	}
-	return b
+	return sections.Append(b, sectionLineage, m.lineage.appendTo)
 }
 
 func (m *manifest) appendMoving(b []byte) []byte {
@@ -155,6 +157,8 @@ func decodeManifest(b []byte, maxLevel level.Level) (*manifest, error) {
 			m.members = readMembers(&f)
 		case sectionMoving: // refers to partitions by position, so it must follow their section
 			m.takeMoving(&f)
+		case sectionLineage:
+			m.lineage = readLineage(&f)
 		default:
 			return false
 		}

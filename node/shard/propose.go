@@ -80,6 +80,9 @@ func (r *replica) propose() bool {
 	if r.throttleAllows(a.backlog[:1]) == 0 {
 		return false
 	}
+	if r.identifyLate() {
+		return true
+	}
 	requests := len(a.backlog)
 	if r.machine == nil && !r.o.NoStaging && r.wal.Saturation().Bandwidth {
 		if r.awaitsRound() {

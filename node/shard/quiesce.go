@@ -30,6 +30,17 @@ const (
 	signalIncomplete = 5
 	// signalDownloadFailed in a heartbeat response, since level 8: the sender needs its appends again, with their payloads.
 	signalDownloadFailed = 6
+
+	// The signals of divergence.go, since level 9, come with a summary of the sender's log.
+
+	// signalCompare in a heartbeat response: the sender drops the leader's messages until it has its summary.
+	signalCompare = 7
+	// signalSummary in a heartbeat is the response.
+	signalSummary = 8
+	// signalDiverged is signalSummary from a leader that has proved the receiver to be from another history.
+	signalDiverged = 9
+	// signalRetired in a heartbeat response: the sender has retired for that reason.
+	signalRetired = 10
 )
 
 // idle reports whether this replica leads and has nothing to do. A leader without a reachable quorum is not idle: it

@@ -3,6 +3,7 @@ package shard
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -41,13 +42,20 @@ func (r *replica) markRead(e *messageEvent) {
 func (r *replica) receive(e *messageEvent) {
 	r.markRead(e)
 	if r.dead || r.retired != "" {
-		// A replica that has withdrawn never responds, so no majority can include it. To the others it is a failed
-		// node.
+		// A replica that has withdrawn never responds to Raft, so no majority can include it. To the others it is a
+		// failed node.
 		release(e.payloads)
+		if r.retired == divergedReason && e.m.GetType() == raftpb.MsgHeartbeat {
+			r.sendSummary(e.m, signalRetired, remindEvery)
+		}
 		return
 	}
 	from := r.tracker.lookup(e.m.GetFrom())
 	if from == nil || e.m.GetTo() != r.o.Replica || r.chunkAcknowledged(e.m) {
+		release(e.payloads)
+		return
+	}
+	if e.m = r.compareHistories(from, e.m); e.m == nil {
 		release(e.payloads)
 		return
 	}
@@ -64,7 +72,7 @@ func (r *replica) receive(e *messageEvent) {
 	if m.GetType() == raftpb.MsgAppResp {
 		r.setIncomplete(from, len(m.GetContext()) > 0)
 	}
-	if r.handleQuiesce(m) {
+	if r.handleQuiesce(m) || r.holdVote(m) {
 		return
 	}
 	if m.GetType() == raftpb.MsgSnap {
@@ -198,6 +206,11 @@ func declaredPayloadSize(e *raftpb.Entry) (int, error) {
 
 // stash holds the payloads received in the current turn.
 type stash []stashedPayload
+
+// has reports whether an entry was received in this turn.
+func (t stash) has(index, term uint64) bool {
+	return slices.ContainsFunc(t, func(s stashedPayload) bool { return s.index == index && s.term == term })
+}
 
 // take removes and returns the payload of an entry, or an empty payload if none is stashed. The caller takes over the
 // reference.

@@ -28,6 +28,9 @@ type replica struct {
 	window  *window
 	role
 	clock
+	comparison
+	// lineage describes the window's log, including entries that it has discarded.
+	lineage lineage
 
 	partitions    *partitions
 	tracker       replicaTracker
@@ -103,6 +106,8 @@ type checkpoints struct {
 	compacted uint64
 	// record is the "shard" state record that was last submitted to the WAL.
 	record shardState
+	// savedLineage is the value of the last state record of the lineage.
+	savedLineage []byte
 }
 
 // request is an operation to be proposed as one record of an entry, or a read index request. pending is nil if no
@@ -305,8 +310,10 @@ func (r *replica) publishProgress() {
 	}
 	s.LastTerm, _ = r.window.Term(s.Last)
 	s.Fence = r.record.fence // set by withdraw, which leaves publication to the completion of its WAL append
+	s.Diverged, s.Uncompared = r.retired == divergedReason, r.uncompared
 	if r.leading {
 		r.tracker.fillStatus(s, r.window.first, r.pipeline.durable, r.host.Clock.Now())
+		s.DivergedPeers = r.divergedPeers()
 	}
 	r.status.Store(s)
 }

@@ -50,6 +50,8 @@ type peerState struct {
 	// snapshotTick is when it was last sent a snapshot instead.
 	withheld     bool
 	snapshotTick int
+
+	divergence divergence
 }
 
 // awaitsSnapshot reports whether Raft is waiting for the peer to acknowledge a snapshot.
@@ -126,7 +128,7 @@ func (k *replicaTracker) resetProgress(last uint64, now host.Instant, tick int) 
 	for _, m := range k.peers {
 		m.match, m.state, m.inSync, m.caughtUp, m.withheld = 0, tracker.StateProbe, false, 0, false
 		m.target, m.targetAt = last+1, now // the first entry of the term
-		m.contactTick = tick
+		m.contactTick, m.divergence = tick, divergence{}
 	}
 }
 

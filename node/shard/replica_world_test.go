@@ -50,6 +50,8 @@ type group struct {
 	loses func(to *groupNode, m *raftpb.Message, payloads []OutgoingPayload) bool
 	// unfilled makes audit skip partitions with holes, since these tests have no repair.
 	unfilled bool
+	// unaudited, if not nil, is a node whose records are from another history.
+	unaudited *groupNode
 }
 
 type groupOptions struct {
@@ -323,7 +325,7 @@ func (n *groupNode) audit() error {
 	}
 	for i := range groupPartitions {
 		place, ok := n.shard.Held(groupPartition(i))
-		if !ok || (n.g.unfilled && !place.Log.Whole()) {
+		if !ok || n == n.g.unaudited || (n.g.unfilled && !place.Log.Whole()) {
 			continue
 		}
 		log := place.Log

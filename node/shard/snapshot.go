@@ -233,7 +233,8 @@ func (r *replica) installSnapshot(s *raftpb.Snapshot) ([]wal.State, error) {
 		r.setMembers(m.members, s.GetMetadata().GetConfState())
 	}
 	r.record.members, r.record.conf = r.tracker.members, r.tracker.conf
-	state = append(state, r.record.next(index, term, index, term))
+	r.lineage = m.lineage
+	state = append(r.saveLineage(state, index), r.record.next(index, term, index, term))
 	// The snapshot does not show whether unapplied local proposals were committed, so their requests get no response.
 	r.window.reset(index, term, r.pipeline.drop)
 	r.pipeline.undecided = nil // the snapshot may include these entries, so their outcome stays unknown

@@ -37,6 +37,7 @@ type snapshotImage struct {
 // returns only metadata to Raft; sendSnapshot has the data encoded and sends it.
 func (r *replica) snapshot() (*raftpb.Snapshot, error) {
 	m, at := manifest{partitions: r.partitions.manifests()}, r.o.level()
+	m.lineage = slices.Clone(r.lineage.through(r.applied))
 	if r.tracker.conf != nil {
 		m.members = slices.Clone(r.tracker.members)
 	}

@@ -177,6 +177,9 @@ func (r *replica) recover(recovered wal.RecoveredShard) (bool, error) {
 			Index: &e.Index, Term: &e.Term, Type: raftpb.EntryType(e.Type).Enum(), Data: e.Data,
 		}})
 	}
+	if err := r.recoverLineage(recovered.State); err != nil {
+		return false, err
+	}
 	r.replay.last = r.window.last()
 	// wal.Open returns only entries that it has made durable, so Raft may acknowledge all of them without another
 	// write.
@@ -193,29 +196,41 @@ func (r *replica) recover(recovered wal.RecoveredShard) (bool, error) {
 // create initializes a new shard and submits its first state record. It need not wait: the WAL makes appends durable in
 // order.
 func (r *replica) create() error {
-	index, term := uint64(firstIndex), uint64(firstTerm)
-	if r.o.Joins { // start before firstIndex, so that the leader must send a snapshot
-		index, term = 0, 0
-		r.tracker.conf = &raftpb.ConfState{}
-		r.record.conf = r.tracker.conf
-	}
-	r.window = &window{
-		hard: wal.HardState{Term: firstTerm, Commit: index}, conf: r.tracker.confState(), first: index + 1, prevTerm: term,
-	}
+	r.record = firstState(&r.o)
+	index, term := r.record.index, r.record.term
+	r.tracker.conf = r.record.conf
+	first := FirstAppend(&r.o)
+	r.window = &window{hard: *first.HardState, conf: r.tracker.confState(), first: index + 1, prevTerm: term}
 	r.term = firstTerm
 	r.applied, r.appliedTerm, r.captured, r.compacted = index, term, index, index
 	r.pipeline.durable = index
-	hard := r.window.hard
-	ok := r.wal.Submit(wal.Append{
-		Shard: r.id, HardState: &hard, State: []wal.State{r.record.next(index, term, index, term)}, Compact: index,
-		Done: func(err error) {
-			if err != nil {
-				r.o.Fail(fmt.Errorf("create shard %d: %w", r.id, err))
-			}
-		},
-	})
-	if !ok {
+	first.Done = func(err error) {
+		if err != nil {
+			r.o.Fail(fmt.Errorf("create shard %d: %w", r.id, err))
+		}
+	}
+	if !r.wal.Submit(first) {
 		return wal.ErrClosed
 	}
 	return nil
+}
+
+// firstState returns the state record of a new replica.
+func firstState(o *Options) shardState {
+	s := shardState{replica: o.Replica, members: o.Members}
+	if o.Joins { // start before firstIndex, so that the leader must send a snapshot
+		s.conf = &raftpb.ConfState{}
+		return s
+	}
+	s.index, s.term, s.compact, s.compactTerm = firstIndex, firstTerm, firstIndex, firstTerm
+	return s
+}
+
+// FirstAppend returns the WAL append that creates an empty replica. It uses only ID, Replica, Members and Joins of o.
+func FirstAppend(o *Options) wal.Append {
+	s := firstState(o)
+	return wal.Append{
+		Shard: o.ID, HardState: &wal.HardState{Term: firstTerm, Commit: s.index},
+		State: []wal.State{{Key: stateShard, Value: encodeShard(s)}}, Compact: s.index,
+	}
 }

@@ -34,6 +34,7 @@ func (r *replica) ready() bool {
 					return true
 				}
 			}
+			r.extendLineage(m.GetEntries())
 			entries = r.pipeline.enter(m.GetEntries(), r.stash)
 		}
 		if len(rd.ReadStates) > 0 {
@@ -79,11 +80,11 @@ func (r *replica) updateRole(rd *raft.Ready) {
 			// The new leader does not serve yet. Its log may have committed entries that it has not applied; see apply.
 			r.o.Metrics.Won.Add(1)
 			r.partitions.freed = max(r.partitions.freed, r.applied) // not persisted, so assume the latest
-			r.admitter.elected = r.host.Clock.Now()
+			r.admitter.elected, r.accepted = r.host.Clock.Now(), leaderTerm{}
 			r.tracker.resetProgress(r.window.last(), r.admitter.elected, r.ticks)
 		}
 		if r.leader != raft.None {
-			r.fastElection = fastElection{}
+			r.fastElection, r.uncompared = fastElection{}, false
 			r.retryReads(0)
 		}
 	}
@@ -298,6 +299,10 @@ func (r *replica) transmitWith(m *raftpb.Message, payload []byte) (bytes int, ok
 	case raftpb.MsgSnap:
 		r.sendSnapshot(m)
 		return
+	case raftpb.MsgPreVote, raftpb.MsgVote:
+		if len(r.lineage) > 0 {
+			m.Entries = r.summary().entries()
+		}
 	case raftpb.MsgPreVoteResp, raftpb.MsgVoteResp:
 		if !m.GetReject() {
 			r.postponeCampaign()

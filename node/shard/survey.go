@@ -108,7 +108,7 @@ func (k *shardSurvey) continues(s wal.RecoveredShard) bool {
 
 // surveyStates starts a shard's survey from its partitions' state records, skipping those that cannot be decoded.
 func surveyStates(s wal.RecoveredShard) *shardSurvey {
-	k := &shardSurvey{compact: s.Compact, states: slices.Clone(s.State), fence: fenceOf(s)}
+	k := &shardSurvey{compact: s.Compact, states: slices.Clone(s.State), fence: stateOf(s).fence}
 	for _, state := range s.State {
 		if !strings.HasPrefix(state.Key, statePartition) {
 			continue
@@ -124,15 +124,18 @@ func surveyStates(s wal.RecoveredShard) *shardSurvey {
 	return k
 }
 
-// fenceOf returns the fence number in a recovered shard's state record, or 0.
-func fenceOf(s wal.RecoveredShard) uint64 {
+// stateOf returns a recovered shard's state record, as far as it can be decoded.
+func stateOf(s wal.RecoveredShard) shardState {
 	i := slices.IndexFunc(s.State, func(state wal.State) bool { return state.Key == stateShard })
 	if i < 0 {
-		return 0
+		return shardState{}
 	}
 	state, _ := decodeShard(s.State[i].Value)
-	return state.fence
+	return state
 }
+
+// HasDiverged reports whether a recovered replica has retired because it is from another history.
+func HasDiverged(s wal.RecoveredShard) bool { return stateOf(s).retired == divergedReason }
 
 // add updates the surveys with an entry's batch, adopt, drop, migration and import records. It stops at a record that
 // cannot be decoded.

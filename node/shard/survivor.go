@@ -21,6 +21,8 @@ type Survivor struct {
 	Retired string
 	// Commands lists the commands logged after the checkpoint, including those that may not have been committed.
 	Commands []LoggedCommand
+
+	hasLineage bool
 }
 
 // LoggedCommand is a command in the log.
@@ -47,7 +49,8 @@ func ReadSurvivor(recovered wal.RecoveredShard) (*Survivor, error) {
 	}
 	s := &Survivor{
 		Replica: replica, Members: members, Term: max(state.term, recovered.HardState.Term), Index: state.index,
-		Retired: state.retired,
+		Retired:    state.retired,
+		hasLineage: slices.ContainsFunc(recovered.State, func(state wal.State) bool { return state.Key == stateLeaderships }),
 	}
 	for _, e := range recovered.Entries {
 		if e.Index <= state.index {
@@ -101,6 +104,10 @@ func (s *Survivor) ForceSoleVoter(records []wal.State) wal.Append {
 			conf.Learners = append(conf.Learners, m.Replica)
 		}
 		members = append(members, m)
+	}
+	if s.hasLineage {
+		// The operator has chosen this log. With its earlier history unknown, it replaces that of other survivors.
+		records = append(records, wal.State{Key: stateLeaderships})
 	}
 	state := shardState{replica: s.Replica, members: members, conf: conf}
 	index, term := s.Index+SurvivorGap, s.Term+SurvivorGap

@@ -80,13 +80,7 @@ func rewriteAsSoleVoter(h host.Host, d *offlineDirectory, s *shard.Survivor) err
 	image.NextShard += skippedIDs
 	image.NextReplica += skippedIDs
 	m.image = &image
-	done := host.NewFuture[error](h.Tasks)
-	a := s.ForceSoleVoter(m.Capture())
-	a.Done = func(err error) { done.Set(err) }
-	if !d.log.Submit(a) {
-		return wal.ErrClosed
-	}
-	if err := done.Get(); err != nil {
+	if err := d.write(h, s.ForceSoleVoter(m.Capture())); err != nil {
 		return err
 	}
 	// The meta file comes second, so that a crash cannot leave it with a generation that the WAL lacks.

@@ -25,7 +25,8 @@
 //	fenced      of a broker: hidden from clients; of a shard: stopped permanently after the loss of its quorum
 //	withdrawn   of a broker: refuses clients and is fenced, because its disk is stalled or its image is stale
 //	demoted     of a broker: leads only the shards that no other broker can
-//	retired     of a replica: no longer takes part in Raft, because it lost acknowledged entries or obeys a fence
+//	retired     of a replica: no longer takes part in Raft, because it lost acknowledged entries, is from another
+//	            history, or obeys a fence
 //
 // # Tasks
 //
@@ -201,6 +202,12 @@
 //   - A wiped disk. The other nodes reject the node.
 //
 // In both cases the directory is declared lost, and the broker rejoins with an empty one.
+//
+// # Other histories
+//
+// After a return to snapshots of different moments, a replica may have committed what its shard's majority never had. It
+// retires (see package shard), serves neither clients nor repairs, and is never removed. So does a replica whose shard id the
+// catalog has given to other members. [DiscardDiverged] empties such replicas while their node is stopped (diverged.go).
 //
 // # Lost reassignments
 //

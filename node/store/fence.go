@@ -87,6 +87,9 @@ func (s *Set) sourceNode(from uint64) (int32, bool) {
 // destination has already copied. A fenced shard does not compact, so there it suffices that the replica has not
 // diverged.
 func (s *Set) servesFiles(leaving *shard.Shard, place *shard.Place, number uint64) bool {
+	if leaving.Status().Diverged {
+		return false
+	}
 	if listed, ok := s.Catalog().Shard(leaving.ID()); ok && listed.Fence != nil && leaving.Status().Fence != 0 {
 		return listed.Fence.Serves(s.ownReplica(listed))
 	}

@@ -78,7 +78,7 @@ func (h handler) serveFill(kind uint8, request []byte) ([]host.Part, func(), err
 		return fillResponse(fillNotHere), nil, nil
 	}
 	place, ok := shard.Held(w.id)
-	if !ok || s.diverged(w.shard) {
+	if !ok || s.diverged(w.shard) || mayHaveOtherHistory(shard.Status()) {
 		return fillResponse(fillNotHere), nil, nil
 	}
 	log := place.Log

@@ -107,7 +107,7 @@ func (s *Set) follow(t *catalog.Topic, index int32) (Partition, wire.ErrorCode) 
 		return Partition{}, wire.ErrUnknownTopicOrPartition
 	}
 	shard, ok := s.shards.Load().Get(ordered.Int(t.Partitions[index].Shard))
-	if !ok {
+	if !ok || shard.Status().Diverged {
 		return Partition{}, wire.ErrNotLeaderOrFollower
 	}
 	id := partition.ID{Topic: t.ID, Index: index}

@@ -66,6 +66,16 @@ func (d *offlineDirectory) open(h host.Host, o wal.Options, names []string) (err
 	return err
 }
 
+// write makes an append durable.
+func (d *offlineDirectory) write(h host.Host, a wal.Append) error {
+	done := host.NewFuture[error](h.Tasks)
+	a.Done = func(err error) { done.Set(err) }
+	if !d.log.Submit(a) {
+		return wal.ErrClosed
+	}
+	return done.Get()
+}
+
 func (d *offlineDirectory) close() error {
 	return errors.Join(d.pair.closeLog(), d.pair.release(), d.lock.Close())
 }

@@ -140,7 +140,7 @@ func (s *Set) addShard(out *Overview, shard *shard.Shard) *shardSummary {
 		inSync: len(status.InSync), members: len(shard.Members()), leader: leader.Node,
 	}
 	out.Shards++
-	if status.Retired != "" && status.Fence == 0 {
+	if status.Retired != "" && status.Fence == 0 && !status.Diverged {
 		out.Retired++
 	}
 	if !at.hasLeader {
@@ -208,6 +208,8 @@ type Readiness struct {
 	Shards, Behind, Retired int
 	// Lagging counts the shards in Behind that have a leader, so that the fault is this node's.
 	Lagging int
+	// Diverged counts the local replicas from another history, which no other field includes.
+	Diverged int
 }
 
 // inSyncWith reports whether this node is in sync with a leader. A replica of the catalog without a vote is never in
@@ -228,6 +230,10 @@ func (s *Set) Readiness() Readiness {
 		out.Fenced = r.Fenced
 	}
 	for id, shard := range s.shards.Load().All {
+		if shard.Status().Diverged {
+			out.Diverged++
+			continue
+		}
 		if listed, ok := image.Shard(uint64(id)); ok && listed.Partitions == 0 && id != 0 {
 			continue
 		}

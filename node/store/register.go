@@ -6,6 +6,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/shard"
 )
 
 // Register registers this incarnation of the node in the catalog. It needs the controller quorum, and may block for
@@ -33,6 +34,21 @@ func (s *Set) Register(c catalog.RegisterBroker) error {
 const lostMetadata = "the data directory lacks cluster metadata that this node has acknowledged: " +
 	"it is an old copy, or the disk lost writes; use the current directory, or see `millrace broker replace`"
 
+// divergedMetadata replaces lostMetadata if the replica is from another history.
+const divergedMetadata = "the cluster metadata in the data directory is from another history than that of the other brokers, " +
+	"as after a return to snapshots of different moments; see `millrace cluster health` on another broker"
+
+// reportBlocked gives Options.Blocked the reason why the catalog replica with this status is retired.
+func (s *Set) reportBlocked(status *shard.Status) {
+	switch {
+	case s.o.Blocked == nil:
+	case status.Diverged:
+		s.o.Blocked(divergedMetadata)
+	default:
+		s.o.Blocked(lostMetadata)
+	}
+}
+
 // awaitCatalog waits for the result of a startup step that needs the catalog, and logs periodically why it is blocked.
 // It returns early only if the node fails or the startup is cancelled.
 func (s *Set) awaitCatalog(response *host.Future[error]) error {
@@ -52,15 +68,17 @@ func (s *Set) awaitCatalog(response *host.Future[error]) error {
 		if _, failed := s.failed.Try(); failed || s.cancelled() {
 			return s.reason()
 		}
-		now, retired := s.host.Clock.Now(), s.catalog.Status().Retired
+		now, status := s.host.Clock.Now(), s.catalog.Status()
+		retired := status.Retired
 		if retired != "" {
 			s.leadership.resignAll()
-			if s.o.Blocked != nil {
-				s.o.Blocked(lostMetadata)
-			}
+			s.reportBlocked(status)
 		}
 		if now >= remind {
 			switch {
+			case status.Diverged:
+				s.host.Log.Error("this node's cluster metadata is from another history, so it cannot serve clients: " +
+					"see `millrace cluster health` on another broker")
 			case retired != "":
 				s.host.Log.Error("this node lost part of the cluster metadata log and cannot serve clients; "+
 					"its partition replicas keep running: see `millrace broker replace`", "reason", retired)

@@ -35,7 +35,11 @@ func (r *reconciler) removeShards(image *catalog.Image) {
 	if image.Shards != r.pruned.Shards {
 		r.pruned = image
 		for id, s := range r.set.shards.Load().All {
-			if _, listed := image.Shard(uint64(id)); id != 0 && !listed && !r.removes(s) {
+			switch listed, ok := image.Shard(uint64(id)); {
+			case id == 0:
+			case ok && !sameShard(listed, s):
+				s.RetireDiverged()
+			case !ok && !r.removes(s):
 				r.removals = append(r.removals, &removal{shard: s, began: r.set.host.Clock.Now()})
 			}
 		}
@@ -74,6 +78,9 @@ func (r *reconciler) remove(x *removal) bool {
 		// Erase the shard from the WAL last. A checkpoint written after this record would revive it at the next start.
 		r.set.wal.Submit(wal.Append{Shard: x.shard.ID(), Forget: true, Done: forgotten})
 		return true
+	}
+	if x.shard.Status().Diverged {
+		return true // its records may exist nowhere else, so only DiscardDiverged removes it
 	}
 	if x.idle != nil {
 		if idle, answered := x.idle.Try(); answered && idle {

@@ -147,7 +147,7 @@ var exclusions = []exclusion{
 		"no checksum of the Kafka protocol covers the offset and leader epoch of a fetched batch"},
 	{procedureQuorum, []string{Mirroring}, "it ends the run, and a mirror is compared with its source only after that point"},
 	{MajorityLoss, []string{featureDegraded, featureLasting, Mirroring, Tiering, Tables, Rest,
-		procedureInvalid, procedureHealth, procedureExpiry, procedureOverload, procedureQuorum},
+		procedureInvalid, procedureHealth, procedureExpiry, procedureOverload, procedureSnapshots, procedureQuorum},
 		"these are checked in a recovered cluster, and the run ends without one"},
 	{MajorityLoss, []string{featureDiskErrors, featureBitFlips, featureSectors, featureBrokerLoss},
 		"its check must know which copies are intact"},

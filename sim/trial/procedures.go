@@ -36,11 +36,12 @@ type procedureKind struct {
 
 // The procedures that exclusions refer to.
 const (
-	procedureInvalid  = "invalid requests"
-	procedureHealth   = "health checks"
-	procedureExpiry   = "producer expiry"
-	procedureOverload = "overload"
-	procedureQuorum   = "quorum recovery"
+	procedureInvalid   = "invalid requests"
+	procedureHealth    = "health checks"
+	procedureExpiry    = "producer expiry"
+	procedureOverload  = "overload"
+	procedureQuorum    = "quorum recovery"
+	procedureSnapshots = "return to snapshots"
 )
 
 func procedureKinds() []procedureKind {
@@ -59,6 +60,7 @@ func procedureKinds() []procedureKind {
 		{name: procedureHealth, check: checks.O10, atEnd: true, run: checkHealth},
 		{name: procedureExpiry, check: checks.O11, level: level.Six, atEnd: true, run: forgetProducers, configure: fewCoordinators},
 		{name: procedureOverload, check: checks.O15, atEnd: true, run: overloadBrokers},
+		{name: procedureSnapshots, check: checks.H3, atEnd: true, run: returnToSnapshots},
 		{name: procedureQuorum, check: checks.O12, level: level.Six, atEnd: true, destructive: true, run: recoverQuorum},
 	}
 }

@@ -149,6 +149,13 @@ type topicPartition struct {
 }
 
 func (h *healthCheck) result() Health {
+	for _, p := range slices.Clone(h.Problems) {
+		if health.ReplicaDiverged.Is(p) { // metadata from another history also counts as stale, but waiting does not help
+			h.Problems = slices.DeleteFunc(h.Problems, func(q Problem) bool {
+				return health.MetadataStale.Is(q) && health.IsAbout(q, *p.Subject.Broker)
+			})
+		}
+	}
 	h.Healthy = len(h.Problems) == 0
 	health.ExplainReplication(&h.Health)
 	for i := range h.Brokers {

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"fmt"
+	"slices"
 
 	"millrace/internal/health"
 	"millrace/net/wire"
@@ -33,9 +34,27 @@ func (s *Service) ownProblems(image *catalog.Image) (all []Problem) {
 		message := fmt.Sprintf("broker %d has an empty data directory, and waits for automatic replacement", w.Node)
 		all = append(all, health.ReplacementWaiting.Because(health.OnBroker(w.Node), message, w.Reason))
 	}
+	all = append(all, s.divergedReplicas()...)
 	all = append(all, s.corruptRecords(image)...)
 	all = append(all, s.relayedLinks()...)
 	return append(all, health.OfCompactions(id, s.broker.StuckCompactions())...)
+}
+
+// divergedReplicas includes the followers of this broker, because one with diverged metadata cannot report anything.
+func (s *Service) divergedReplicas() (all []Problem) {
+	for _, r := range s.broker.Store.DivergedReplicas() {
+		message := fmt.Sprintf("replicas on broker %d are from another history", r.Node)
+		switch {
+		case r.Metadata:
+			message = fmt.Sprintf("the cluster metadata on broker %d is from another history", r.Node)
+		case r.Overtaken:
+			message = fmt.Sprintf("the cluster has acknowledged records since it diverged from the replicas on broker %d", r.Node)
+		}
+		if !slices.ContainsFunc(all, func(p Problem) bool { return p.Message == message }) {
+			all = append(all, health.ReplicaDiverged.Problem(health.OnBroker(r.Node), message))
+		}
+	}
+	return all
 }
 
 func (s *Service) relayedLinks() (all []Problem) {

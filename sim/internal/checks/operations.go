@@ -16,6 +16,17 @@ var (
 		"recovery truncates or deletes acknowledged records")
 )
 
+// A return to snapshots of different moments.
+var (
+	H1 = define("H1", Replicas,
+		"replicas in sync are equal, also after a return to snapshots", "consumers read other records than were acknowledged, in a healthy cluster")
+	H2 = define("H2", Records,
+		"a record that is acknowledged after a return to snapshots is stored", "records vanish without an error")
+	H3 = define("H3", Procedures,
+		"discarding the replicas that the health check reports as diverged ends in a healthy cluster",
+		"a restored cluster stays degraded, and nothing says why")
+)
+
 // Cluster scenarios.
 var (
 	C1 = define("C1", Progress,

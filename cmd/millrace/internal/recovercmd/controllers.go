@@ -11,6 +11,7 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/human"
 	"millrace/internal/walplace"
+	"millrace/node/host"
 	"millrace/node/host/machine"
 	"millrace/node/store"
 	"millrace/wal"
@@ -45,7 +46,8 @@ func controllersCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-func recoverControllers(ctx context.Context, s *cli.Session, dir, walDir string, dry bool) error {
+// rewriteDirectory asks for confirmation, and calls rewrite with the data directory of a stopped broker. With dry it is read-only.
+func rewriteDirectory(ctx context.Context, s *cli.Session, dir, walDir string, dry bool, rewrite func(host.Host) error) error {
 	if !cli.HoldsData(dir) {
 		return &cli.Failure{Exit: cli.ExitRefused, Message: "no broker data in " + cli.AbsPath(dir)}
 	}
@@ -60,10 +62,22 @@ func recoverControllers(ctx context.Context, s *cli.Session, dir, walDir string,
 	if err != nil {
 		return err
 	}
-	left, err := store.RecoverCatalog(h, wal.Options{}, !dry)
+	err = rewrite(h)
 	wait()
 	if err != nil {
 		return &cli.Failure{Exit: cli.ExitRefused, Message: err.Error()}
+	}
+	return nil
+}
+
+func recoverControllers(ctx context.Context, s *cli.Session, dir, walDir string, dry bool) error {
+	var left store.OfflineCatalog
+	err := rewriteDirectory(ctx, s, dir, walDir, dry, func(h host.Host) (err error) {
+		left, err = store.RecoverCatalog(h, wal.Options{}, !dry)
+		return err
+	})
+	if err != nil {
+		return err
 	}
 	if s.JSON {
 		return s.PrintJSON(left)

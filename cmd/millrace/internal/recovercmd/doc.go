@@ -1,2 +1,3 @@
-// Package recovercmd implements `millrace recover`: recovery from quorum loss. Two of its commands read data directories directly.
+// Package recovercmd implements `millrace recover`: recovery from quorum loss and from a return to snapshots.
+// Three of its commands read data directories directly.
 package recovercmd

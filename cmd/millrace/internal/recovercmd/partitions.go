@@ -26,7 +26,8 @@ func Command(s *cli.Session) *cobra.Command {
 		Short: "Recover from quorum loss; may lose acknowledged records",
 	}
 	cli.Family(c)
-	c.AddCommand(partitionsCommand(s), controllersCommand(s), showCommand(s), remotecmd.RestoreCommand(s), remotecmd.RetentionCommand(s))
+	c.AddCommand(partitionsCommand(s), controllersCommand(s), divergedCommand(s), showCommand(s),
+		remotecmd.RestoreCommand(s), remotecmd.RetentionCommand(s))
 	return c
 }
 
