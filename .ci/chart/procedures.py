@@ -264,7 +264,7 @@ def replacement(operator: Operator, _: Controllers) -> None:
     step("a bind mount may be an empty mount point, so the broker waits")
     run("kubectl", "delete", "pvc", "data-millrace-2", "wal-millrace-2", "--wait=false")
     run("kubectl", "delete", "pod", "millrace-2")
-    health = ("kubectl", "exec", "millrace-0", "-c", "admin", "--", "/millrace", "cluster", "health")
+    health = ("kubectl", "exec", "millrace-0", "-c", "admin", "--", "/millrace", "cluster", "health", "--json")
     until("the health has the reason", lambda: ".millrace-volume" in attempt(*health).stdout)
     time.sleep(20)  # longer than the delay
     want("the log has the reason", ".millrace-volume" in run("kubectl", "logs", "millrace-2"), True)
