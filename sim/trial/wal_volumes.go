@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"millrace/node"
+	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/store"
 	"millrace/sim"
@@ -143,6 +144,7 @@ func (w *walOperator) refuses(spare *sim.Node, what string) bool {
 	var err error
 	done := false
 	c := w.broker.workloadConfig()
+	delete(c.Properties, config.AutoReplace) // with it, an empty broker waits for its data volume instead of exiting
 	spare.Boot(func(h host.Host) {
 		h.Transport = spareTransport{h.Transport}
 		_, err = node.Start(h, c)
