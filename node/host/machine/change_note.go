@@ -38,7 +38,8 @@ func refuseNoted(dir string) error {
 	if _, err := os.Lstat(note); err != nil {
 		return nil
 	}
-	return fmt.Errorf("%s took the place of a running broker's directory, so it lacks acknowledged records: "+
+	return fmt.Errorf("%s took the place of a running broker's directory, so it lacks the records that this broker acknowledged: "+
 		"unmount the volume that hides the original, mount the one that was detached, or undo the rename; "+
-		"delete %s only once the original's files have been copied here, or if they are lost for good (see docs/disks.md)", dir, note)
+		"if instead this is the real volume, mounted late, and the broker had started empty without it, "+
+		"copy nothing onto it and delete only %s (see docs/disks.md)", dir, note)
 }

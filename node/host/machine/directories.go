@@ -263,7 +263,7 @@ func (d *disk) reportChange(dir *directory) error {
 		cause := "was renamed, replaced or deleted, or a link in its path has changed: put the original directory back"
 		if remounted {
 			cause = "is now on another file system, so a volume was mounted over it or detached, or a link has changed: " +
-				"unmount the new volume, mount the detached one again, or restore the link"
+				"unless the broker had started without its real volume, unmount the new volume, mount the detached one again, or restore the link"
 		}
 		change := fmt.Errorf("%w: %s %s, and start the broker; the acknowledged records are in the original directory, "+
 			"so delete none of its files (see docs/disks.md)", host.ErrDirectoryChanged, dir.path, cause)
