@@ -24,7 +24,8 @@ func TestRegisteredNumbers(t *testing.T) {
 	}
 	want := []string{
 		"groups: call +32", "groups: key type 0",
-		"transactions: call +0", "transactions: call +1", "transactions: call +2", "transactions: key type 1",
+		"transactions: call +0", "transactions: call +1", "transactions: call +2",
+		"transactions: call +110", "transactions: call +111", "transactions: call +112", "transactions: key type 1",
 		"reassignment: call +4", "reassignment: call +5", // +3 belongs to core
 		"registry: call +22", "registry: call +23", "registry: call +24",
 		"shares: call +27", "shares: call +28", "shares: call +29",
