@@ -68,7 +68,7 @@ func (c *Coordinator) keep(r Receipt) {
 func (c *Coordinator) Prune(now Now, deleted func(Place) bool) Output {
 	c.begin(now)
 	var pruned []Place
-	for _, p := range slices.SortedFunc(maps.Keys(c.receipts), comparePlaces) {
+	for _, p := range slices.SortedFunc(maps.Keys(c.receipts), comparePlaces) { //host:ordered the order compares the whole key
 		if c.elected && !c.uncompared[p] && c.receipts[p].tear == nil && deleted(p) {
 			delete(c.receipts, p)
 			pruned = append(pruned, p)

@@ -98,7 +98,7 @@ func (c *Coordinator) beginComparison() {
 	if len(c.receipts) == 0 {
 		return
 	}
-	for p := range c.receipts { //host:ordered it fills a map
+	for p := range c.receipts {
 		c.uncompared[p] = true
 	}
 	for id, r := range c.known { //host:ordered a producer ID has one transactional ID
@@ -108,7 +108,7 @@ func (c *Coordinator) beginComparison() {
 
 // Uncompared returns the receipts that wait for Compared, and the sorted producer IDs whose traces it needs.
 func (c *Coordinator) Uncompared() (receipts []Receipt, producers []int64) {
-	for _, p := range slices.SortedFunc(maps.Keys(c.uncompared), comparePlaces) {
+	for _, p := range slices.SortedFunc(maps.Keys(c.uncompared), comparePlaces) { //host:ordered the order compares the whole key
 		receipts = append(receipts, Receipt{p, c.receipts[p].Position})
 	}
 	return receipts, slices.Sorted(maps.Keys(c.atElection))
@@ -201,7 +201,7 @@ func (r *record) includes(e *Evidence) bool {
 
 // tornPlaces returns the partitions that have a tear.
 func (c *Coordinator) tornPlaces() (places []Place) {
-	for p, r := range c.receipts { //host:ordered sorted below
+	for p, r := range c.receipts {
 		if r.tear != nil {
 			places = append(places, p)
 		}
