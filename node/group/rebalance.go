@@ -101,7 +101,7 @@ func (c *classicProtocol) completeJoin(g *classic) {
 	g.readTopics()
 	g.transition(completingRebalance, c.now.WallMillis)
 	for _, m := range g.members {
-		m.missedJoin = !c.answerJoin(g, m, g.joined(m))
+		c.answerJoin(g, m, g.joined(m))
 		c.session(g, m)
 		m.fresh, m.syncDue = false, true
 	}

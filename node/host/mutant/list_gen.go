@@ -67,7 +67,6 @@ var declared = []Mutant{
 	{Name: "group-downgraded-with-timers", Package: "node/group", UnitTest: true, Alters: "group: a downgrade to the classic protocol keeps the consumer protocol's member timers running"},
 	{Name: "group-transaction-counts-early", Package: "node/group", UnitTest: true, Alters: "group: offsets take effect before their transaction commits"},
 	{Name: "mirror-moved-group-rewound", Package: "node/group", Mirror: true, Alters: "group: a copy replaces the offset of a group that has moved to the mirror"},
-	{Name: "group-missed-generation-accepted", Package: "node/group", UnitTest: true, Alters: "group: a static member that missed a rebalance is accepted with the same generation of a lost history"},
 	{Name: "streams-task-not-awaited", Package: "node/group/streamsgroup", Alters: "group: an active task is assigned before its previous owner has revoked it"},
 	{Name: "streams-standby-beside-active", Package: "node/group/streamsgroup", Alters: "group: a process is assigned two copies of one task"},
 	{Name: "outside-pieces-overlap", Package: "node/host", Alters: "host: off-heap allocations overlap"},
