@@ -79,9 +79,7 @@ func (c *Request) ServeAdmin(payload []byte) ([]byte, error) {
 
 // ServeAdmin is the adminapi.Transport for callers in the broker's process. It bypasses authorization and the audit log.
 func (b *Broker) ServeAdmin(payload []byte) ([]byte, error) {
-	c := b.InternalRequest()
-	c.Waiter = b.Host.Tasks.NewWaiter()
-	return c.ServeAdmin(payload)
+	return b.InternalRequest().ServeAdmin(payload)
 }
 
 func (c *Request) dispatchAdmin(name string, request []byte) ([]byte, error) {

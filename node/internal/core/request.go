@@ -44,7 +44,9 @@ type Request struct {
 }
 
 // InternalRequest returns a request of the embedding program. It bypasses authorization and quotas.
-func (b *Broker) InternalRequest() *Request { return &Request{Broker: b, internal: true} }
+func (b *Broker) InternalRequest() *Request {
+	return &Request{Broker: b, internal: true, Waiter: b.Host.Tasks.NewWaiter()}
+}
 
 type releaser interface{ Release() }
 
