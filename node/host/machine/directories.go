@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -241,7 +242,7 @@ func (d *disk) verifyCreated(f *os.File, path string) error {
 	if err != nil {
 		return translate(err)
 	}
-	named, err := identify(path)
+	named, err := d.identifyInOriginal(path)
 	if err != nil && !isGone(err) {
 		return translate(err)
 	}
@@ -252,6 +253,16 @@ func (d *disk) verifyCreated(f *os.File, path string) error {
 		return d.reportChange(parent)
 	}
 	return nil
+}
+
+// identifyInOriginal resolves a path from the nearest directory with a handle, whatever that directory's own path leads to.
+func (d *disk) identifyInOriginal(path string) (fileID, error) {
+	for above := filepath.Dir(path); above != filepath.Dir(above); above = filepath.Dir(above) {
+		if dir := d.directories.find(above); dir != nil && dir.handle != nil {
+			return identifyAt(dir.handle, strings.TrimPrefix(path, above+string(filepath.Separator)))
+		}
+	}
+	return identify(path)
 }
 
 // reportChange records that a path has changed, and returns the error for all further operations.

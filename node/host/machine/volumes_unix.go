@@ -124,6 +124,16 @@ func identify(path string) (fileID, error) {
 	return idOf(&s), nil
 }
 
+// identifyAt is identify for a path that is relative to an open directory.
+func identifyAt(dir *os.File, path string) (fileID, error) {
+	var s unix.Stat_t
+	defer runtime.KeepAlive(dir)
+	if err := again(func() error { return unix.Fstatat(int(dir.Fd()), path, &s, 0) }); err != nil {
+		return fileID{}, &os.PathError{Op: "fstatat", Path: filepath.Join(dir.Name(), path), Err: err}
+	}
+	return idOf(&s), nil
+}
+
 func identifyOpen(f *os.File) (fileID, error) {
 	var s unix.Stat_t
 	defer runtime.KeepAlive(f)

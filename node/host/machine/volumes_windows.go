@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 
@@ -51,6 +52,11 @@ func (d *disk) visit(path string) error {
 func identify(path string) (fileID, error) {
 	info, err := informationOf(path)
 	return idOf(info), err
+}
+
+// identifyAt uses the directory's path, since the Windows API has no relative lookup.
+func identifyAt(dir *os.File, path string) (fileID, error) {
+	return identify(filepath.Join(dir.Name(), path))
 }
 
 func identifyOpen(f *os.File) (fileID, error) {
