@@ -14,7 +14,7 @@ var importRules = map[string][]string{
 	"node/host/mutant":            {},
 	"node/host/mutant/mutanttest": {},
 	"node/host/hosttest":          {"node/host"},
-	"node/host/machine":           {"node/host", "node/host/keystore", "internal/oserror", "internal/osfile", "internal/ownership"},
+	"node/host/machine":           {"node/host", "node/host/keystore", "internal/oserror", "internal/osfile", "internal/ownership", "internal/volume"},
 	"node/host/keystore":          {},
 	"node/ordered":                {},
 	"node/access":                 {"node/ordered"},

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"millrace/internal/osfile"
+	systemfiles "millrace/internal/volume"
 )
 
 // changeNote is a file in a directory that has taken the place of a broker's own. Without it, the next start could not tell
@@ -38,8 +40,19 @@ func refuseNoted(dir string) error {
 	if _, err := os.Lstat(note); err != nil {
 		return nil
 	}
-	return fmt.Errorf("%s took the place of a running broker's directory, so it lacks the records that this broker acknowledged: "+
-		"unmount the volume that hides the original, mount the one that was detached, or undo the rename; "+
-		"if instead this is the real volume, mounted late, and the broker had started empty without it, "+
-		"copy nothing onto it and delete only %s (see docs/disks.md)", dir, note)
+	if hasOwnFiles(dir) {
+		return fmt.Errorf("%s took the place of a running broker's directory, and has files of its own, so copy nothing into it: "+
+			"if it is the real volume, mounted after the broker had started without it, delete only %s; "+
+			"if it is a copy, it lacks acknowledged records, so put the original back (see docs/disks.md)", dir, note)
+	}
+	return fmt.Errorf("%s took the place of a running broker's directory, and has nothing but %s: unmount the volume that hides "+
+		"the original, mount the one that was detached, or undo the rename (see docs/disks.md)", dir, changeNote)
+}
+
+// hasOwnFiles reports whether a directory may have more than a changeNote.
+func hasOwnFiles(dir string) bool {
+	entries, err := os.ReadDir(dir)
+	return err != nil || slices.ContainsFunc(entries, func(e os.DirEntry) bool {
+		return e.Name() != changeNote && !systemfiles.IsSystemEntry(e.Name())
+	})
 }

@@ -94,8 +94,8 @@ func TestReplacedDirectory(t *testing.T) {
 				if kept != nil || created == nil {
 					t.Errorf("got %v for the copy's file and %v for a new one, want the copy unchanged", kept, created)
 				}
-				if err := refuseNoted(path); err == nil {
-					t.Error("got no note in the copy, want one")
+				if err := refuseNoted(path); err == nil || !strings.Contains(err.Error(), "copy nothing") {
+					t.Errorf("opening the copy: got %v, want a refusal that protects its files", err)
 				}
 			})
 		}
@@ -114,7 +114,7 @@ func TestChangedLinkRefusesTheNextStart(t *testing.T) {
 	if _, err := d.Usage(); !errors.Is(err, host.ErrDirectoryChanged) {
 		t.Fatalf("got %v, want ErrDirectoryChanged", err)
 	}
-	if _, err := openDisk(link); err == nil || !strings.Contains(err.Error(), changeNote) {
+	if _, err := openDisk(link); err == nil || !strings.Contains(err.Error(), "nothing but "+changeNote) {
 		t.Errorf("opening the other directory: got %v, want a refusal that names the note", err)
 	}
 	pointTo(original)
