@@ -47,6 +47,11 @@ type member struct {
 	fresh bool
 	// syncDue: in the current generation and without a SyncGroup so far.
 	syncDue bool
+	// loaded is set for a member that this coordinator knows from its log, until it completes a rebalance here.
+	loaded bool
+	// missedJoin is set for a loaded static member that stayed in the group without being told of the current generation. If it
+	// names that generation all the same, it has the number, and its assignment, from a history that the log has lost.
+	missedJoin bool
 }
 
 func (m *member) metadata(protocol string) []byte {
@@ -278,6 +283,11 @@ func (g *classic) verify(memberID, instanceID string) ErrorCode {
 		return wire.ErrUnknownMemberId
 	}
 	return wire.ErrNone
+}
+
+// inGeneration reports whether the generation that a verified member names is the current one.
+func (g *classic) inGeneration(memberID string, generation int32) bool {
+	return generation == g.generation && !g.byID[memberID].missedJoin
 }
 
 // subscribed says whether the topic's offsets are in use. When the coordinator cannot tell, a consumer group's are.

@@ -161,7 +161,7 @@ func checkCommit(g *classic, r *OffsetCommitRequest) ErrorCode {
 		return code
 	}
 	switch {
-	case r.Generation != g.generation:
+	case !g.inGeneration(r.MemberID, r.Generation):
 		return wire.ErrIllegalGeneration
 	case g.state == completingRebalance && r.Transaction == nil:
 		return wire.ErrRebalanceInProgress

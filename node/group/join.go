@@ -103,6 +103,7 @@ func (c *classicProtocol) joinKnown(tag uint64, r *JoinRequest, g *classic, prot
 		return
 	}
 	m := g.byID[r.MemberID]
+	m.missedJoin = false
 	same := m.offers(protocols)
 	switch {
 	case g.state == completingRebalance && same:

@@ -61,6 +61,7 @@ func (c *classicProtocol) load(g *classic, value []byte) {
 			rebalanceTimeout: time.Duration(mv.RebalanceTimeout) * time.Millisecond,
 			protocols:        []Protocol{{Metadata: slices.Clone(mv.Subscription)}},
 			assignment:       slices.Clone(mv.Assignment),
+			loaded:           true,
 		}
 		if v.Protocol != nil {
 			m.protocols[0].Name = *v.Protocol

@@ -33,6 +33,7 @@ func TestMutantsAreFound(t *testing.T) {
 		"streams-standby-beside-active": model(runStreamsModel),
 
 		"group-transaction-generation-ignored": script("transactions"),
+		"group-missed-generation-accepted":     script("returns"),
 	} {
 		mutanttest.Search(t, name, 20, func(seed uint64) error { return mutanttest.PropertyFailure(seed, test) })
 	}

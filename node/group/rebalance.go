@@ -101,7 +101,10 @@ func (c *classicProtocol) completeJoin(g *classic) {
 	g.readTopics()
 	g.transition(completingRebalance, c.now.WallMillis)
 	for _, m := range g.members {
-		c.answerJoin(g, m, g.joined(m))
+		if c.answerJoin(g, m, g.joined(m)) {
+			m.loaded = false
+		}
+		m.missedJoin = m.loaded
 		c.session(g, m)
 		m.fresh, m.syncDue = false, true
 	}

@@ -12,6 +12,7 @@ func (c *classicProtocol) replaceStatic(tag uint64, r *JoinRequest, g *classic, 
 	c.timers.cancel(memberTimer(g, m.id))
 	g.rename(m, c.ids.classic(r.InstanceID))
 	g.update(m, r, protocols)
+	m.missedJoin = false
 	c.awaitJoin(g, m, tag)
 	c.session(g, m)
 	switch {
@@ -40,6 +41,7 @@ func (c *classicProtocol) replaceStatic(tag uint64, r *JoinRequest, g *classic, 
 		c.timers.cancel(memberTimer(g, m.id))
 		g.rename(m, before.id)
 		g.setProtocols(m, before.protocols)
+		m.missedJoin = before.missedJoin
 		m.sessionTimeout, m.rebalanceTimeout = before.sessionTimeout, before.rebalanceTimeout
 		c.session(g, m)
 	}

@@ -40,7 +40,7 @@ func checkSync(g *classic, r *SyncRequest) ErrorCode {
 	}
 	differs := func(said, is string) bool { return said != "" && is != "" && said != is }
 	switch {
-	case r.Generation != g.generation:
+	case !g.inGeneration(r.MemberID, r.Generation):
 		return wire.ErrIllegalGeneration
 	case differs(r.ProtocolType, g.protocolType) || differs(r.ProtocolName, g.protocolName):
 		return wire.ErrInconsistentGroupProtocol
@@ -122,7 +122,7 @@ func (c *classicProtocol) heartbeat(r *HeartbeatRequest) ErrorCode {
 	if code := g.verify(r.MemberID, r.InstanceID); code != wire.ErrNone {
 		return code
 	}
-	if r.Generation != g.generation {
+	if !g.inGeneration(r.MemberID, r.Generation) {
 		return wire.ErrIllegalGeneration
 	}
 	c.session(g, g.byID[r.MemberID])
