@@ -2,6 +2,7 @@ package wiring
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -40,8 +41,12 @@ func (o *Options) OpenHost(temporary bool, blocked func(reason string)) (h host.
 		return host.Host{}, nil, fmt.Errorf("%w: %s=%s requires a permanent data directory", node.ErrConfig, config.WALDir, walDir)
 	}
 	if o.Disk == nil {
-		if err := walplace.RefuseCopy(o.Dir, walDir); err != nil {
+		if err := errors.Join(walplace.RefuseCopy(o.Dir, walDir), checkPartitionsVolume(o.Dir)); err != nil {
 			return host.Host{}, nil, err
+		}
+		// A full disk must not prevent the start.
+		if err := recordPartitionsVolume(o.Dir, mountOf); err != nil && o.Log != nil {
+			o.Log.Warn("failed to record whether the partitions have a volume of their own", "error", err)
 		}
 	}
 	if o.checkMounts, err = o.watchMounts(); err != nil {

@@ -24,8 +24,8 @@ const volumeMarker = ".millrace-volume"
 
 // mount is an entry of /proc/self/mountinfo.
 type mount struct {
-	// root is the directory of the file system that appears at point.
-	root, point, kind string
+	// root is the directory of the file system that appears at point. id differs between mounts that exist at the same time.
+	root, point, kind, id string
 }
 
 // watchMounts returns node.Config.CheckMounts, or nil if automatic replacement is off or this system cannot support it. It must
@@ -42,13 +42,27 @@ func (o *Options) watchMounts() (func() (string, error), error) {
 	if walDir := strings.TrimSpace(o.Properties[config.WALDir]); walDir != "" {
 		dirs = append(dirs, walDir)
 	}
-	first := checkMounts(dirs, points, mountOf)
+	return watchObstacle(dirs, points, mountOf), nil
+}
+
+// watchObstacle returns a function with the result of checkMounts. It fails once that has changed, or a volume was mounted over
+// another.
+func watchObstacle(dirs, points []string, mountOf func(path string) (mount, error)) func() (string, error) {
+	observe := func() (obstacle string, mounts []mount) {
+		obstacle = checkMounts(dirs, points, func(path string) (mount, error) {
+			m, err := mountOf(path)
+			mounts = append(mounts, m)
+			return m, err
+		})
+		return obstacle, mounts
+	}
+	first, firstMounts := observe()
 	return func() (string, error) {
-		if checkMounts(dirs, points, mountOf) != first {
+		if obstacle, mounts := observe(); obstacle != first || !slices.Equal(mounts, firstMounts) {
 			return "", ErrMountsChanged
 		}
 		return first, nil
-	}, nil
+	}
 }
 
 // checkMounts returns "" if a volume is mounted at each of the points, and each directory is on one of these or is itself a mount
@@ -126,7 +140,7 @@ func findMount(fdinfo, table string) (mount, error) {
 		before, after, _ := strings.Cut(line, " - ")
 		if fields := strings.Fields(before); len(fields) > 4 && fields[0] == strings.TrimSpace(id) {
 			kind, _, _ := strings.Cut(after, " ")
-			return mount{root: unescape(fields[3]), point: unescape(fields[4]), kind: kind}, nil
+			return mount{root: unescape(fields[3]), point: unescape(fields[4]), kind: kind, id: fields[0]}, nil
 		}
 	}
 	return mount{}, errors.New("/proc/self/mountinfo does not list it")

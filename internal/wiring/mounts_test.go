@@ -22,8 +22,8 @@ func TestCheckMounts(t *testing.T) {
 	needsLinux(t)
 	base := realPath(t.TempDir())
 	table := []mount{
-		{"/", "/", "ext4"}, {"/", base + "/var", "xfs"}, {"/", base + "/nvme", "ext4"}, {"/", base + "/wal", "ext4"}, {"/", base + "/memory", "tmpfs"},
-		{"/mnt/disks/ssd0", base + "/bound", "ext4"}, {"/volumes/1", base + "/marked", "ext4"},
+		{"/", "/", "ext4", ""}, {"/", base + "/var", "xfs", ""}, {"/", base + "/nvme", "ext4", ""}, {"/", base + "/wal", "ext4", ""}, {"/", base + "/memory", "tmpfs", ""},
+		{"/mnt/disks/ssd0", base + "/bound", "ext4", ""}, {"/volumes/1", base + "/marked", "ext4", ""},
 	}
 	lookUp := func(path string) (mount, error) {
 		for _, m := range table[1:] {
@@ -69,7 +69,7 @@ func TestCheckMounts(t *testing.T) {
 func TestFindMount(t *testing.T) {
 	table := "7 1 8:1 / /my\\040data rw - ext4 /dev/sda1 rw\n71 1 8:2 /a\\040b /my\\040data rw shared:1 master:2 - xfs /dev/sda2 rw\n"
 	got, err := findMount("pos:\t0\nmnt_id:\t71\nino:\t2\n", table)
-	if want := (mount{"/a b", "/my data", "xfs"}); err != nil || got != want {
+	if want := (mount{"/a b", "/my data", "xfs", "71"}); err != nil || got != want {
 		t.Errorf("got %v, %v; want %v", got, err, want)
 	}
 	if got, err := findMount("pos:\t0\n", table); err == nil {
@@ -102,5 +102,19 @@ func TestWatchMounts(t *testing.T) {
 		if _, err := o.watchMounts(); !errors.Is(err, node.ErrConfig) {
 			t.Errorf("the mount point %q: got %v, want a configuration error", point, err)
 		}
+	}
+}
+
+func TestVolumeMountedOverAnother(t *testing.T) {
+	needsLinux(t)
+	dir := realPath(t.TempDir())
+	top := mount{"/", dir, "ext4", "7"}
+	check := watchObstacle([]string{dir}, nil, func(string) (mount, error) { return top, nil })
+	if got, err := check(); got != "" || err != nil {
+		t.Errorf("got %q, %v; want no obstacle", got, err)
+	}
+	top.id = "8"
+	if got, err := check(); !errors.Is(err, ErrMountsChanged) {
+		t.Errorf("got %q, %v; want ErrMountsChanged", got, err)
 	}
 }

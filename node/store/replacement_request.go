@@ -112,6 +112,10 @@ func (x *emptyBroker) round() (replacementResponse, error) {
 	if errors.Is(err, host.ErrNotExist) {
 		err = x.checkEmpty()
 	}
+	if errors.Is(err, host.ErrDirectoryChanged) { // a volume may have been mounted since the check
+		_, mounted := x.o.CheckMounts()
+		err = cmp.Or(mounted, err)
+	}
 	switch {
 	case errors.Is(err, ErrWALForeign): // the WAL is left, so the data volume may only be missing
 		obstacle = cmp.Or(obstacle, err.Error())
