@@ -13,7 +13,7 @@ func TestReplacementMutantsAreFound(t *testing.T) {
 		"replacement-ignores-mounts":   "not mounted",
 		"replacement-without-majority": "two replicas of three",
 		"replacements-overlap":         "two at once",
-		"replacement-ignores-holes":    "two at once",
+		"replacement-ignores-holes":    "a replica with holes",
 	} {
 		mutanttest.Search(t, bug, 10, replacementCases[name].run)
 	}

@@ -49,6 +49,7 @@ var (
 		"two of three":              {nodes: 3, assignment: onThree, script: (*replacingCluster).survivesTwoEmpty},
 		"two replicas of three":     {nodes: 5, assignment: [][]int32{{1, 4, 5}}, script: (*replacingCluster).keepsMajority},
 		"two at once":               {nodes: 5, assignment: [][]int32{{1, 2, 4}, {2, 3, 5}}, script: (*replacingCluster).takesTurns},
+		"a replica with holes":      {nodes: 3, assignment: [][]int32{{1, 2, 3}}, script: (*replacingCluster).waitsForRepair},
 		"new controller":            {nodes: 5, assignment: onThree, script: (*replacingCluster).restartsDelay},
 		"original is running":       {nodes: 3, assignment: onThree, script: (*replacingCluster).sparesRunningBroker},
 		"older release":             {nodes: 3, assignment: onThree, script: (*replacingCluster).fallsBack, knows: level.Eight},
@@ -72,7 +73,7 @@ func (rc replacementCase) run(seed uint64) error {
 	c.reasons, c.unmounted = make([]string, rc.nodes+1), make([]string, rc.nodes+1)
 	c.options = func(i int, o *Options) {
 		shortTimeouts(i, o)
-		o.Peers, o.Knows = o.Peers[:rc.nodes], c.knows
+		o.Peers, o.Knows, o.WAL.MaxBytes = o.Peers[:rc.nodes], c.knows, 1<<20
 		o.FillRate = func(*catalog.Image, partition.ID, int32) int64 { return c.fillRate }
 	}
 	c.nodes[0].SetWALLayout(sim.WALLayout{OwnVolume: true})
@@ -291,6 +292,33 @@ func (c *replacingCluster) keepsMajority() error {
 		return err
 	}
 	c.restore(4, fifth)
+	return c.settles(1)
+}
+
+// waitsForRepair lets broker 2 fall so far behind that a Raft snapshot leaves holes, and then empties broker 3.
+func (c *replacingCluster) waitsForRepair() error {
+	c.crash(1, sim.Kill)
+	topic, _ := c.sets[0].PeekCatalog().Topic("t")
+	for range 100 {
+		if err := c.produce(c.h, c.sets[0], topic, 0, strings.Repeat("x", 20_000)); err != nil {
+			return err
+		}
+	}
+	c.fillRate = 1
+	if err := c.up(c.h, 1); err != nil {
+		return err
+	}
+	if err := until(c.h, time.Minute, "broker 2 has holes", func() bool {
+		at, _ := c.sets[1].Follow(topic.ID, 0)
+		return at.Log != nil && !at.Log.Whole()
+	}); err != nil {
+		return err
+	}
+	c.empty(2)
+	if err := c.waits("t-0 needs 2 replicas in sync", 2); err != nil {
+		return err
+	}
+	c.fillRate = 0
 	return c.settles(1)
 }
 
