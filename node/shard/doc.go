@@ -157,6 +157,8 @@
 //   - A leader that fails the comparison confirms its leadership by a read index. Then the follower retires (9), keeps its
 //     files, and reminds every later leader (10).
 //
+// The comparison relies on the stored commit index, so an idle shard writes that within a second (commit_index.go).
+//
 // # Membership changes
 //
 // Only shard 0, the catalog, changes its members (conf_change.go), by Raft configuration changes, one at a time. A new

@@ -108,6 +108,8 @@ type checkpoints struct {
 	record shardState
 	// savedLineage is the value of the last state record of the lineage.
 	savedLineage []byte
+	// savedCommit is the commit index that was last submitted to the WAL.
+	savedCommit uint64
 }
 
 // request is an operation to be proposed as one record of an entry, or a read index request. pending is nil if no

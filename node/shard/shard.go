@@ -302,7 +302,9 @@ type Shard struct {
 	producerEntries *host.Counter
 	// unread is the size of the payloads of messages in the inbox.
 	unread *host.Counter
-	limits Limits
+	// commitUnsaved is 1 if the commit index has advanced without an append since the last SaveCommit.
+	commitUnsaved *host.Counter
+	limits        Limits
 }
 
 // Members returns all replicas of the shard, including this one. Only the catalog's membership changes.

@@ -341,7 +341,7 @@ func (s *partitions) captureIfAwaited(p *hostedPartition) {
 
 // hardState returns Raft's hard state for a WAL append, adding the settled index if the shard has used staging.
 func (r *replica) hardState(hard wal.HardState) *wal.HardState {
-	hard.Settled = 0
+	hard.Settled, r.savedCommit = 0, hard.Commit
 	if a := &r.partitions.staging; a.used {
 		hard.Settled, a.recorded = r.pipeline.durable, r.pipeline.durable
 	}

@@ -47,6 +47,8 @@ func Start(h host.Host, w *wal.Log, o Options, recovered wal.RecoveredShard, m M
 			changes:   o.Changes,
 			ended:     host.NewFuture[struct{}](h.Tasks),
 			unread:    host.NewCounter(h.Tasks),
+
+			commitUnsaved: host.NewCounter(h.Tasks),
 		},
 		o: o, wal: w, machine: m, tracker: newReplicaTracker(&o),
 		replay: replay{log: w}, checksInvariants: host.ChecksInvariants(h),

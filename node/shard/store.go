@@ -124,6 +124,7 @@ func (r *replica) store(m *raftpb.Message, entries []wal.Entry, state []wal.Stat
 	if len(entries) == 0 && !voted && len(state) == 0 {
 		// A commit index alone needs no write: after a crash, the replica learns it again from a leader. The responses
 		// still wait for earlier appends, whose entries they may acknowledge.
+		r.noteUnsavedCommit()
 		if n := len(r.pipeline.storing); n > 0 {
 			r.pipeline.storing[n-1].responses = append(r.pipeline.storing[n-1].responses, m.GetResponses()...)
 		} else {

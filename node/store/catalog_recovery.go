@@ -64,14 +64,9 @@ func RecoverCatalog(h host.Host, o wal.Options, alone bool) (left OfflineCatalog
 // rewriteAsSoleVoter applies all logged commands, committed or not, and writes the result to the WAL as the next
 // generation of the catalog, with this replica as its only voter.
 func rewriteAsSoleVoter(h host.Host, d *offlineDirectory, s *shard.Survivor) error {
-	m, err := newMetadata(h.Tasks, d.catalog.State, level.Newest)
+	m, err := d.metadataWith(h, s.Commands)
 	if err != nil {
 		return err
-	}
-	for _, c := range s.Commands {
-		if _, err := m.Apply(c.Index, c.Wall, c.Data); err != nil {
-			return fmt.Errorf("apply entry %d: %w", c.Index, err)
-		}
 	}
 	image := *catalog.Doubt(m.image)
 	image.Index = s.Index + shard.SurvivorGap

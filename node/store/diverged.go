@@ -7,7 +7,6 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/node/shard"
 	"millrace/wal"
 )
@@ -16,6 +15,22 @@ import (
 // has retired for another reason never meets a leader again, and may have the only copy.
 func mayHaveOtherHistory(status *shard.Status) bool {
 	return status.Diverged || (status.Uncompared && status.Retired == "")
+}
+
+// saveCommitIndexes lets a volume snapshot show which entries of its idle shards were committed.
+func (s *Set) saveCommitIndexes() {
+	for _, local := range s.shards.Load().All {
+		local.SaveCommit()
+	}
+}
+
+// createdByOtherHistory reports whether a local shard of partitions was created by cluster metadata that the image does not
+// continue. The image must be newer than the start of this node.
+func createdByOtherHistory(image *catalog.Image, local *shard.Shard) bool {
+	if listed, ok := image.Shard(local.ID()); ok {
+		return !sameShard(listed, local)
+	}
+	return local.ID() >= image.NextShard
 }
 
 // sameShard reports whether a local shard is the one that the catalog lists under its id. Members never change, but each
@@ -57,7 +72,7 @@ type OfflineDiverged struct {
 	// Metadata is set if the cluster metadata is among them. Shards counts the others.
 	Metadata bool `json:"metadata"`
 	Shards   int  `json:"shards"`
-	// Partitions names the partitions of those shards. A topic that the last checkpoint lacks is named by its id.
+	// Partitions names the partitions of those shards. A topic that the directory's metadata lacks is named by its id.
 	Partitions []string `json:"partitions"`
 }
 
@@ -72,7 +87,11 @@ func DiscardDiverged(h host.Host, o wal.Options, discard bool) (found OfflineDiv
 		return found, err
 	}
 	defer func() { err = errors.Join(err, d.close()) }()
-	m, err := newMetadata(h.Tasks, d.catalog.State, level.Newest)
+	logged, err := shard.ReadSurvivor(d.catalog)
+	if err != nil {
+		return found, err
+	}
+	m, err := d.metadataWith(h, logged.Commands)
 	if err != nil {
 		return found, err
 	}

@@ -112,8 +112,12 @@ func (l *lostWorld) read(t *catalog.Topic, p int) (all []string, err error) {
 	if code != wire.ErrNone {
 		return nil, fmt.Errorf("lookup: got error %d, want none", code)
 	}
-	for next, end := int64(0), at.Log.View().End; next < end; {
-		r, err := at.Log.Read(next, 64<<10, true)
+	return valuesOf(at.Log)
+}
+
+func valuesOf(log *partition.Log) (all []string, err error) {
+	for next, end := int64(0), log.View().End; next < end; {
+		r, err := log.Read(next, 64<<10, true)
 		if err != nil {
 			return all, err
 		}

@@ -66,6 +66,20 @@ func (d *offlineDirectory) open(h host.Host, o wal.Options, names []string) (err
 	return err
 }
 
+// metadataWith returns the cluster metadata of the last checkpoint, after applying the commands that were logged since.
+func (d *offlineDirectory) metadataWith(h host.Host, commands []shard.LoggedCommand) (*metadata, error) {
+	m, err := newMetadata(h.Tasks, d.catalog.State, level.Newest)
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range commands {
+		if _, err := m.Apply(c.Index, c.Wall, c.Data); err != nil {
+			return nil, fmt.Errorf("apply entry %d: %w", c.Index, err)
+		}
+	}
+	return m, nil
+}
+
 // write makes an append durable.
 func (d *offlineDirectory) write(h host.Host, a wal.Append) error {
 	done := host.NewFuture[error](h.Tasks)

@@ -221,6 +221,7 @@ func (s *Set) startTasks() {
 	s.task("rescue", s.rescueShards)
 	s.task("relieve", s.relieveFenced)
 	s.task("ticker", (&ticker{s.tasks, s.shards, s.changes, s.resumed}).run)
+	s.every("commit-index", shard.SaveCommitEvery, s.saveCommitIndexes)
 	if s.o.PreferredEvery > 0 {
 		s.every("preferred", s.o.PreferredEvery, s.returnLeadership)
 	}

@@ -139,7 +139,7 @@ func (s *Set) lacks(image *catalog.Image, own *catalog.Broker, id catalog.Partit
 }
 
 // Refilling reports whether a partition is moving because a broker has lost its disk. The ISR of the new shard can list
-// that broker for a moment before it reports its holes; the end of the move proves that it has none.
+// that broker for a moment before it reports its holes, so the ISR is no evidence until the move has ended.
 func Refilling(image *catalog.Image, id catalog.PartitionID, b *catalog.Broker) bool {
 	m, ok := image.Moves.Get(id)
 	if !ok {

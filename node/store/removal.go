@@ -35,11 +35,11 @@ func (r *reconciler) removeShards(image *catalog.Image) {
 	if image.Shards != r.pruned.Shards {
 		r.pruned = image
 		for id, s := range r.set.shards.Load().All {
-			switch listed, ok := image.Shard(uint64(id)); {
+			switch _, listed := image.Shard(uint64(id)); {
 			case id == 0:
-			case ok && !sameShard(listed, s):
+			case createdByOtherHistory(image, s):
 				s.RetireDiverged()
-			case !ok && !r.removes(s):
+			case !listed && !r.removes(s):
 				r.removals = append(r.removals, &removal{shard: s, began: r.set.host.Clock.Now()})
 			}
 		}
