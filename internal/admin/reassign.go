@@ -139,23 +139,20 @@ func FirstRejection(refused map[TopicPartition]error) error {
 // VerifyReassigned fails if partitions are not on their target replicas, because their reassignments were cancelled or
 // replaced. A broker's metadata may lag behind the controller's, so a difference counts only if it lasts.
 func (k Client) VerifyReassigned(ctx context.Context, moves []PlannedReassignment) error {
-	const (
-		attempts = 30
-		interval = 100 * time.Millisecond
-	)
 	var elsewhere []string
-	for range attempts {
+	settling, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	err := ctxtime.Poll(settling, 100*time.Millisecond, func() (done bool, err error) {
 		topics, err := k.freshMetadata(ctx, TopicsOf(moves))
 		if err != nil {
-			return fmt.Errorf("fetching replica assignments: %w", err)
+			elsewhere = nil
+			return true, fmt.Errorf("fetching replica assignments: %w", err)
 		}
 		elsewhere = notOnTarget(topics, moves)
-		if len(elsewhere) == 0 {
-			return nil
-		}
-		if ctxtime.Sleep(ctx, interval) != nil {
-			break
-		}
+		return len(elsewhere) == 0, nil
+	})
+	if len(elsewhere) == 0 {
+		return err
 	}
 	shown := strings.Join(elsewhere[:min(len(elsewhere), 5)], ", ")
 	return &Error{Kind: Rejected, Message: fmt.Sprintf("%s not on the target replicas: %s", human.Count(len(elsewhere), "partition"), shown),
