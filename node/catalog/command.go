@@ -143,7 +143,7 @@ func replacedDigest(old, salt string) string {
 	return string(digest[:])
 }
 
-// AllocateProducerIDs reserves a block of ProducerIDBlock producer ids for a broker.
+// AllocateProducerIDs reserves a block of ProducerIDBlock producer ids for a broker of 0.3.0 or earlier. Later ones draw their own.
 type AllocateProducerIDs struct{ Node int32 }
 
 // ProducerIDBlock is the number of producer ids that a broker gets at once, as in Kafka.

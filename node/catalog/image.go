@@ -59,7 +59,7 @@ type Image struct {
 	Users ordered.Map[ordered.String, *User]
 	// Tokens are delegation tokens, by id.
 	Tokens ordered.Map[ordered.String, *Token]
-	// NextProducerID is the first producer ID not yet allocated to a broker.
+	// NextProducerID is the first producer ID not yet allocated by AllocateProducerIDs.
 	NextProducerID int64
 	// NextShard and NextReplica are the next numbers to issue; neither is ever used twice.
 	NextShard, NextReplica uint64
