@@ -41,12 +41,13 @@ func (o *Options) OpenHost(temporary bool, blocked func(reason string)) (h host.
 		return host.Host{}, nil, fmt.Errorf("%w: %s=%s requires a permanent data directory", node.ErrConfig, config.WALDir, walDir)
 	}
 	if o.Disk == nil {
-		if err := errors.Join(walplace.RefuseCopy(o.Dir, walDir), checkPartitionsVolume(o.Dir)); err != nil {
+		partitions := partitionsVolume{o.Dir, mountOf}
+		if err := errors.Join(walplace.RefuseCopy(o.Dir, walDir), partitions.check()); err != nil {
 			return host.Host{}, nil, err
 		}
 		// A full disk must not prevent the start.
-		if err := recordPartitionsVolume(o.Dir, mountOf); err != nil && o.Log != nil {
-			o.Log.Warn("failed to record whether the partitions have a volume of their own", "error", err)
+		if err := partitions.record(); err != nil && o.Log != nil {
+			o.Log.Warn("failed to record the volume of the partitions: the next start does not notice if it is missing", "error", err)
 		}
 	}
 	if o.checkMounts, err = o.watchMounts(); err != nil {

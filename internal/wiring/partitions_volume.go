@@ -1,6 +1,8 @@
 package wiring
 
 import (
+	"bytes"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,51 +15,82 @@ import (
 const (
 	// partitionsDir is the subdirectory of the data directory that has the segments.
 	partitionsDir = "partitions"
-	// partitionsVolume is a file in the data directory. It exists if partitionsDir was on a volume of its own at the last start.
-	partitionsVolume = partitionsDir + ".volume"
+	// If partitionsDir is a volume of its own, volumeRecord in the data directory and volumeID on the volume have the same random text.
+	volumeRecord = partitionsDir + ".volume"
+	volumeID     = ".volume-id"
 )
 
-// checkPartitionsVolume refuses a start without the volume of the partitions. Recovery would take their files for corrupt, and
-// write new records below the mount point.
-func checkPartitionsVolume(dir string) error {
-	record, partitions := filepath.Join(dir, partitionsVolume), filepath.Join(dir, partitionsDir)
+// partitionsVolume ties a data directory to the volume at its partitionsDir. On another directory, recovery would take the
+// partitions for corrupt, and delete those that it finds there.
+type partitionsVolume struct {
+	dir     string
+	mountOf func(path string) (mount, error)
+}
+
+func (v partitionsVolume) paths() (record, partitions, id string) {
+	partitions = filepath.Join(v.dir, partitionsDir)
+	return filepath.Join(v.dir, volumeRecord), partitions, filepath.Join(partitions, volumeID)
+}
+
+// isMounted reports whether the partitions are on a volume of their own. Only Linux can tell.
+func (v partitionsVolume) isMounted() (mounted, known bool) {
+	outer, outerErr := v.mountOf(v.dir)
+	inner, innerErr := v.mountOf(filepath.Join(v.dir, partitionsDir))
+	known = outerErr == nil && innerErr == nil
+	return known && inner.id != outer.id, known
+}
+
+// check refuses a start without the recorded volume.
+func (v partitionsVolume) check() error {
+	record, partitions, id := v.paths()
 	if !exists(record) {
 		return nil
 	}
-	_, err := os.Stat(filepath.Join(partitions, volumeMarker))
+	want, recordErr := os.ReadFile(record)
+	got, err := os.ReadFile(id)
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("the volume of %s is not mounted: mount it, and start the broker; only if that volume is lost, "+
-			"or you have moved its files, delete %s (see docs/disks.md)", partitions, record)
+		err = nil
 	}
-	return err
+	if err := errors.Join(recordErr, err); err != nil {
+		return fmt.Errorf("identify the volume of %s: %w", partitions, err)
+	}
+	mounted, known := v.isMounted()
+	unmounted := known && !mounted
+	if !unmounted && bytes.Equal(got, want) {
+		return nil
+	}
+	return fmt.Errorf("the volume that this broker had at %s is not mounted there: mount it, and start the broker; only if it is lost, "+
+		"or you have moved its files, delete %s, after which the broker deletes any partition there that is not its own (see docs/disks.md)",
+		partitions, record)
 }
 
-// recordPartitionsVolume updates what the next checkPartitionsVolume expects.
-func recordPartitionsVolume(dir string, mountOf func(path string) (mount, error)) error {
-	record, partitions := filepath.Join(dir, partitionsVolume), filepath.Join(dir, partitionsDir)
-	outer, outerErr := mountOf(dir)
-	inner, innerErr := mountOf(partitions)
-	// Only Linux lists its mounts. A directory without a meta file must stay empty.
-	known := outerErr == nil && innerErr == nil && exists(filepath.Join(dir, "meta"))
-	ownVolume := inner.id != outer.id
-	switch {
-	case !known || ownVolume == exists(record):
+// record writes what check expects, unless that exists or there is no such volume.
+func (v partitionsVolume) record() error {
+	record, _, id := v.paths()
+	// A directory without a meta file must stay empty.
+	if mounted, _ := v.isMounted(); !mounted || exists(record) || !exists(filepath.Join(v.dir, "meta")) {
 		return nil
-	case !ownVolume:
-		return os.Remove(record)
 	}
-	// The marker must be durable first, or a power failure could make the volume look absent.
-	if err := createDurably(filepath.Join(partitions, volumeMarker)); err != nil {
+	// The id must be durable first, or a power failure could make the volume look like another.
+	text := []byte(rand.Text() + "\n")
+	if err := replaceDurably(id, text); err != nil {
 		return err
 	}
-	return createDurably(record)
+	return replaceDurably(record, text)
 }
 
-// createDurably creates an empty file, unless it exists.
-func createDurably(path string) error {
-	f, err := osfile.Open(path, os.O_CREATE|os.O_WRONLY, 0o644)
+func replaceDurably(path string, text []byte) error {
+	temporary := path + ".new"
+	f, err := osfile.Open(temporary, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}
-	return errors.Join(f.Sync(), f.Close(), osfile.SyncDir(filepath.Dir(path)))
+	_, err = f.Write(text)
+	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	if err := osfile.Rename(temporary, path); err != nil {
+		return err
+	}
+	return osfile.SyncDir(filepath.Dir(path))
 }

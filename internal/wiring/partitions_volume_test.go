@@ -8,36 +8,36 @@ import (
 	"testing"
 )
 
-func TestMissingPartitionsVolume(t *testing.T) {
-	dir, away := t.TempDir(), filepath.Join(t.TempDir(), "volume")
-	partitions, record := filepath.Join(dir, partitionsDir), filepath.Join(dir, partitionsVolume)
+func TestPartitionsVolume(t *testing.T) {
 	mounted := true
-	start := func() error {
-		if err := checkPartitionsVolume(dir); err != nil {
-			return err
+	v := partitionsVolume{t.TempDir(), func(path string) (mount, error) {
+		if mounted && filepath.Base(path) == partitionsDir {
+			return mount{id: "2"}, nil
 		}
-		return recordPartitionsVolume(dir, func(path string) (mount, error) {
-			if mounted && path == partitions {
-				return mount{id: "2"}, nil
-			}
-			return mount{id: "1"}, nil
-		})
+		return mount{id: "1"}, nil
+	}}
+	record, partitions, id := v.paths()
+	starts := func(when string, prepared error, wantRecord bool) {
+		t.Helper()
+		if err := errors.Join(prepared, v.check(), v.record()); err != nil || exists(record) != wantRecord {
+			t.Fatalf("%s: got %v, and a record: %t; want success and %t", when, err, exists(record), wantRecord)
+		}
 	}
-	if err := errors.Join(os.Mkdir(partitions, 0o755), start()); err != nil || exists(record) {
-		t.Fatalf("a new directory: got %v, and a record: %t; want neither", err, exists(record))
+	refused := func(when string, prepared error) {
+		t.Helper()
+		if err := v.check(); prepared != nil || err == nil || !strings.Contains(err.Error(), "is not mounted") {
+			t.Fatalf("%s: got %v and %v, want only a refusal", when, prepared, err)
+		}
 	}
-	if err := errors.Join(createDurably(filepath.Join(dir, "meta")), start(), start()); err != nil {
-		t.Fatalf("with the volume: got %v, want success", err)
-	}
-
+	starts("a new directory", os.Mkdir(partitions, 0o755), false)
+	starts("the first start with the volume", os.WriteFile(filepath.Join(v.dir, "meta"), nil, 0o644), true)
+	starts("the next start", nil, true)
 	mounted = false
-	if err := errors.Join(os.Rename(partitions, away), os.Mkdir(partitions, 0o755)); err != nil {
-		t.Fatal(err)
-	}
-	if err := start(); err == nil || !strings.Contains(err.Error(), "is not mounted") {
-		t.Errorf("on the bare mount point: got %v, want a refusal", err)
-	}
-	if err := errors.Join(os.Remove(partitions), os.Rename(away, partitions), start()); err != nil || exists(record) {
-		t.Errorf("after moving all files off the volume: got %v, and a record: %t; want neither", err, exists(record))
-	}
+	refused("a copy below the mount point", nil)
+	mounted = true
+	refused("an empty volume", os.Remove(id))
+	refused("another broker's volume", os.WriteFile(id, []byte("other\n"), 0o644))
+	starts("the operator accepts it", os.Remove(record), true)
+	mounted = false
+	starts("the operator gives the volume up", os.Remove(record), false)
 }
