@@ -58,7 +58,7 @@ func discardDiverged(ctx context.Context, s *cli.Session, dir, walDir string, dr
 	}
 	fmt.Fprintf(s.Out, "broker %d has replicas from another history:\n", found.Node)
 	if found.Metadata {
-		fmt.Fprintln(s.Out, "  the cluster metadata")
+		fmt.Fprintln(s.Out, "  the cluster metadata, with any topics that only it has")
 	}
 	if found.Shards > 0 {
 		fmt.Fprintf(s.Out, "  %s, with %s\n", human.Count(found.Shards, "shard"), human.Count(len(found.Partitions), "partition"))
