@@ -404,7 +404,7 @@ var declared = []Mutant{
 	{Name: "move-overwrites-newer-config", Package: "node/store", UnitTest: true, Alters: "store: a mover replaces a partition's settings with those of an older image"},
 	{Name: "replacement-ignores-mounts", Package: "node/store", UnitTest: true, Moves: true, Alters: "store: a broker is replaced automatically although its volume is not mounted"},
 	{Name: "replacement-without-delay", Package: "node/store", Moves: true, Alters: "store: a broker is replaced automatically as soon as its session has expired"},
-	{Name: "replacements-overlap", Package: "node/store", UnitTest: true, Moves: true, Alters: "store: a second broker is replaced automatically before the first is in sync"},
+	{Name: "replacements-overlap", Package: "node/store", UnitTest: true, Alters: "store: a second broker is replaced automatically before the first is in sync"},
 	{Name: "replacement-without-majority", Package: "node/store", UnitTest: true, Moves: true, Alters: "store: one remaining replica of three suffices for an automatic replacement"},
 	{Name: "replacement-ignores-holes", Package: "node/store", UnitTest: true, Alters: "store: a replica that lacks records counts as in sync for an automatic replacement"},
 	{Name: "idle-commit-index-not-stored", Package: "node/store", UnitTest: true, Alters: "store: an idle shard does not store its commit index, so the last records of a newer snapshot are truncated without a report"},
