@@ -56,6 +56,7 @@ var actionCases = map[*health.Kind]actionCase{
 	health.TransactionsTorn:    {nodes: 3, cause: tearTransaction},
 	health.WaitingLetters:      {cause: omitDeadLetterTopic},
 	health.QueueBlocked:        {cause: exceedWaitingLimit},
+	health.QueueKeyLimit:       {cause: exceedKeyLimit},
 	health.QueueNearRetention:  {cause: approachQueueRetention},
 	health.QueueRecordsRemoved: {cause: removeUnfinishedRecords},
 }

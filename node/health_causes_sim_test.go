@@ -263,6 +263,29 @@ func exceedWaitingLimit(x *configWorld) func() {
 	}
 }
 
+// exceedKeyLimit has a stuck key hold up another. The action is to find that key, and to let its records finish.
+func exceedKeyLimit(x *configWorld) func() {
+	m := x.holdFirstInOrder(config.ShareMaxWaiting, "10")
+	for range 12 {
+		x.produceKeys("first")
+	}
+	x.produceKeys("other")
+	x.must(m.gets(10, time.Second, ""))
+	return func() {
+		cause := x.awaitProblem(health.QueueKeyLimit).Cause
+		x.want(strings.HasPrefix(cause, "t-0: no records from offset 11 on"), "got the cause %q, want the partition and offset 11", cause)
+		x.want(!x.reports(health.QueueBlocked), "got %s, want the limit reported once", x.healthAt(0))
+		keys := x.explainQueue(nil).Order.Keys
+		x.want(len(keys) == 1 && string(keys[0].Key) == "first", "got the keys %+v, want the stuck one", keys)
+		x.acknowledge(m, keys[0].First, ackAccept)
+		got := 0
+		for range 13 {
+			got += x.acceptFetch(m)
+		}
+		x.want(got == 13, "got %d records after the stuck one, want 13", got)
+	}
+}
+
 // leaveRecordUnfinished returns once the group g has finished offset 0 of t, and has yet to fetch offset 1.
 func (x *configWorld) leaveRecordUnfinished() {
 	x.acknowledge(x.holdFirstRecord(), 0, ackAccept)

@@ -18,6 +18,14 @@ type (
 	QueueHolder = adminapi.QueueHolder
 	// QueueRange is a range of offsets in the same state.
 	QueueRange = adminapi.QueueRange
+	// QueueOrder is what the leader of an ordered queue knows of its keys.
+	QueueOrder = adminapi.QueueOrder
+	// QueueKey is a key with waiting records.
+	QueueKey = adminapi.QueueKey
+	// QueueKeyName is the key of a record.
+	QueueKeyName = adminapi.QueueKeyName
+	// QueueKeyWait says what a record of an ordered queue waits for.
+	QueueKeyWait = adminapi.QueueKeyWait
 	// QueueReplay makes the records of dead letters available again, as part of a QueueQuery.
 	QueueReplay = adminapi.QueueReplay
 	// QueueLetter names a record in a QueueReplay.

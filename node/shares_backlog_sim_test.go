@@ -18,27 +18,35 @@ import (
 )
 
 // queueMetric returns the sum of a metric millrace_queue_* of the first broker.
-func (x *configWorld) queueMetric(name string) (sum float64) {
+func (x *configWorld) queueMetric(name string) float64 { return x.metricSum("millrace_queue_" + name) }
+
+// metricSum returns the sum of a metric of the first broker.
+func (x *configWorld) metricSum(name string) (sum float64) {
 	var metrics []node.Metric
 	x.h.Clock.Sleep(100 * time.Millisecond)
 	x.brokers[0].Go("metrics", func() { metrics = x.started[0].Metrics() })
 	x.await("the metrics are collected", func() bool { return metrics != nil })
-	i := slices.IndexFunc(metrics, func(m node.Metric) bool { return m.Name == "millrace_queue_"+name })
+	i := slices.IndexFunc(metrics, func(m node.Metric) bool { return m.Name == name })
 	for _, s := range metrics[i].Samples {
 		sum += s.Value
 	}
 	return sum
 }
 
+// explainQueue explains the queue of g in partition 0 of t, or one of its offsets.
+func (x *configWorld) explainQueue(offset *int64) adminapi.QueueStatus {
+	id := adminapi.QueueID{Group: []byte("g"), Topic: "t"}
+	explained, err := adminapi.CallQueueExplain.Invoke(x.admin, &adminapi.QueueExplainRequest{QueueID: id, Offset: offset})
+	x.must(err)
+	return explained.Statuses[0]
+}
+
 // wantBlocked checks that explain, the totals behind the cluster's health, and the metric report an obstacle, or none.
 func (x *configWorld) wantBlocked(reason string) {
 	partitions := x.queueMetric("blocked_partitions")
-	id := adminapi.QueueID{Group: []byte("g"), Topic: "t"}
-	explained, err := adminapi.CallQueueExplain.Invoke(x.admin, &adminapi.QueueExplainRequest{QueueID: id})
-	x.must(err)
 	totals, err := adminapi.CallQueueTotals.Invoke(x.admin, &struct{}{})
 	x.must(err)
-	for _, got := range []string{explained.Statuses[0].Blocked, totals.Totals[0].Blocked} {
+	for _, got := range []string{x.explainQueue(nil).Blocked, totals.Totals[0].Blocked} {
 		x.want(strings.Contains(got, reason) && (got == "") == (reason == "") && (partitions == 0) == (reason == ""),
 			"got the reason %q and %v blocked partitions, want %q", got, partitions, reason)
 	}

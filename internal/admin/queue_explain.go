@@ -51,8 +51,7 @@ func (e *QueueExplanation) sentences() []string {
 	if !e.Open {
 		return []string{head + "no member has fetched from this partition; share.auto.offset.reset decides where the first one starts"}
 	}
-	text := []string{head + fmt.Sprintf("%s from offset %d on: %d available, %d locked, %d delayed, %d waiting for a dead letter",
-		human.Count(int(e.Lag), "unfinished record"), e.Start, max(e.Lag-e.Locked-e.Delayed-e.Letters, 0), e.Locked, e.Delayed, e.Letters)}
+	text := []string{head + e.summary()}
 	if e.Locked >= e.MaxLocks {
 		text = append(text, fmt.Sprintf("nothing more is delivered until a lock ends: share.partition.max.record.locks is %d", e.MaxLocks))
 	}
@@ -67,6 +66,7 @@ func (e *QueueExplanation) sentences() []string {
 	if e.Offset != nil {
 		return append(text, fmt.Sprintf("offset %d: %s", *e.Offset, e.offsetState(*e.Offset)))
 	}
+	text = append(text, e.keySentences()...)
 	for i := range e.Ranges {
 		r := &e.Ranges[i]
 		offsets := fmt.Sprint("offset ", r.First)
@@ -81,14 +81,78 @@ func (e *QueueExplanation) sentences() []string {
 	return text
 }
 
-func (e *QueueExplanation) offsetState(offset int64) string {
+func (e *QueueExplanation) summary() string {
+	available, byKey := e.Lag-e.Locked-e.Delayed-e.Letters, ""
+	if e.Order != nil {
+		available -= e.BehindKey
+		byKey = fmt.Sprintf(", %d waiting for their key", e.BehindKey)
+	}
+	return fmt.Sprintf("%s from offset %d on: %d available, %d locked, %d delayed, %d waiting for a dead letter%s",
+		human.Count(int(e.Lag), "unfinished record"), e.Start, max(available, 0), e.Locked, e.Delayed, e.Letters, byKey)
+}
+
+// keySentences names the keys with the most waiting records.
+func (e *QueueExplanation) keySentences() (text []string) {
+	if e.Order == nil {
+		return nil
+	}
+	for _, k := range e.Order.Keys {
+		text = append(text, fmt.Sprintf("%s: %s waiting behind offset %d", keyText(k.QueueKeyName, "a key"), human.Count(int(k.Waiting), "record"), k.First))
+	}
+	if e.Order.KeysHidden && len(text) > 0 {
+		text = append(text, "keys are shown only with READ on the topic")
+	}
+	if e.Order.KeysKnown < e.End {
+		text = append(text, fmt.Sprintf("the keys from offset %d on are not read yet; those records count as available", e.Order.KeysKnown))
+	}
+	return text
+}
+
+// keyText quotes a key, which may be binary. It returns otherwise if the broker has not given it.
+func keyText(k node.QueueKeyName, otherwise string) string {
 	switch {
+	case k.Key == nil:
+		return otherwise
+	case k.KeyTruncated:
+		return fmt.Sprintf("key %q...", k.Key)
+	}
+	return fmt.Sprintf("key %q", k.Key)
+}
+
+// keyWaitText says what the first record of a range waits for.
+func keyWaitText(r *node.QueueRange) string {
+	w := r.BehindKey
+	key := keyText(w.QueueKeyName, "its key")
+	text := fmt.Sprintf("waits for offset %d, the record before it with %s", w.Before, key)
+	if w.Before > r.First {
+		text = fmt.Sprintf("waits for the lock of offset %d, a later record with %s", w.Before, key)
+	} else if w.Current != w.Before {
+		text += fmt.Sprintf("; the key is at offset %d", w.Current)
+	}
+	if r.Last > r.First {
+		return "each waits for its key; the first " + text
+	}
+	return text
+}
+
+// keyUnread reports whether the leader of an ordered queue has yet to read the key of a record.
+func (e *QueueExplanation) keyUnread(offset int64) bool {
+	return e.Order != nil && offset >= e.Order.KeysKnown && offset < e.End
+}
+
+func (e *QueueExplanation) offsetState(offset int64) string {
+	const unread = "; the leader has not read its key yet, so it may have to wait for an earlier record"
+	switch {
+	case len(e.Ranges) > 0 && e.Ranges[0].State == "available" && e.keyUnread(offset):
+		return e.rangeState(&e.Ranges[0]) + unread
 	case len(e.Ranges) > 0:
 		return e.rangeState(&e.Ranges[0])
 	case offset < e.LogStart:
 		return fmt.Sprintf("removed from the log, which starts at offset %d", e.LogStart)
 	case offset < e.Start:
 		return "below the start offset: accepted, given up, or older than the group; the broker no longer knows which"
+	case e.keyUnread(offset):
+		return "not delivered yet" + unread
 	case offset < e.End:
 		return "available, not delivered yet"
 	case e.Committed:
@@ -119,6 +183,8 @@ func (e *QueueExplanation) rangeState(r *node.QueueRange) string {
 			held = "since before the leader changed"
 		}
 		parts = []string{"locked by " + by + " " + held, "the lock expires in " + seconds(r.LockLeftMs)}
+	case r.BehindKey != nil:
+		parts = []string{keyWaitText(r)}
 	case r.DueInMs > 0 && r.ByTimestamp:
 		parts = []string{"due in " + seconds(r.DueInMs) + ", at its timestamp"}
 	case r.DueInMs > 0:

@@ -82,6 +82,11 @@ type Counts struct {
 	LetterSince  time.Time `json:"letterSince,omitzero"`
 	// Blocked says why a limit or the object store holds up records.
 	Blocked string `json:"blocked,omitempty"`
+	// BehindKey counts the records that wait for another record of their key. They do not count as Delayed.
+	BehindKey int64 `json:"behindKey,omitempty"`
+	// KeyLimit describes a partition in which an ordered group is at its limit of waiting records. Blocked is the same, unless
+	// another partition has another reason. It is set in totals only.
+	KeyLimit string `json:"keyLimit,omitempty"`
 	// RetentionUsed and Removed are set in totals only. From a RetentionUsed of 1 on, retention may remove unfinished
 	// records. If it has within the last hour, Removed counts them since the broker started.
 	RetentionUsed float64 `json:"retentionUsed,omitempty"`
@@ -91,7 +96,8 @@ type Counts struct {
 // Add adds other counts, and keeps the oldest failure.
 func (c *Counts) Add(o Counts) {
 	c.Locked, c.Delayed, c.Letters = c.Locked+o.Locked, c.Delayed+o.Delayed, c.Letters+o.Letters
-	c.Blocked = cmp.Or(c.Blocked, o.Blocked)
+	c.BehindKey += o.BehindKey
+	c.Blocked, c.KeyLimit = cmp.Or(c.Blocked, o.Blocked), cmp.Or(c.KeyLimit, o.KeyLimit)
 	c.RetentionUsed = max(c.RetentionUsed, o.RetentionUsed)
 	c.Removed += o.Removed
 	if o.LetterReason != "" && (c.LetterReason == "" || o.LetterSince.Before(c.LetterSince)) {
@@ -132,6 +138,43 @@ type QueueStatus struct {
 	Holders     []QueueHolder `json:"holders,omitempty"`
 	Ranges      []QueueRange  `json:"ranges,omitempty"`
 	MoreRanges  int           `json:"moreRanges,omitempty"`
+	// Order is set if the queue is open and keeps the order of each key.
+	Order *QueueOrder `json:"order,omitempty"`
+}
+
+// QueueOrder is what the leader of an ordered queue knows of its keys.
+type QueueOrder struct {
+	// KeysKnown is the offset from which the leader has not read the keys. Fetches read them as they need more records.
+	KeysKnown int64 `json:"keysKnown"`
+	// Keys are those with the most waiting records. Only an explanation without an offset has them.
+	Keys []QueueKey `json:"keys,omitempty"`
+	// KeysHidden is set if the principal may not read the topic.
+	KeysHidden bool `json:"keysHidden,omitempty"`
+}
+
+// QueueKey is a key with waiting records.
+type QueueKey struct {
+	QueueKeyName
+	// First is the offset of its first unfinished record, and Waiting counts those after it.
+	First   int64 `json:"first"`
+	Waiting int64 `json:"waiting"`
+}
+
+// QueueKeyName is the key of a record.
+type QueueKeyName struct {
+	// Key is nil if it is hidden or cannot be read now. KeyTruncated is set if it is only the beginning of a long key.
+	Key          []byte `json:"key"`
+	KeyTruncated bool   `json:"keyTruncated,omitempty"`
+}
+
+// QueueKeyWait says what a record of an ordered queue waits for.
+type QueueKeyWait struct {
+	// The key is given only if the request names the offset.
+	QueueKeyName
+	// Before is the unfinished record of the key that precedes it. Current is the one whose turn it is: the key's locked record, or
+	// else its first. For the first record of a key both are a later one that is still locked.
+	Before  int64 `json:"before"`
+	Current int64 `json:"current"`
 }
 
 // QueueHolder is a member that has locked records. Client and Host are empty if it has no share session at the leader.
@@ -159,4 +202,6 @@ type QueueRange struct {
 	// DueInMs is the time until an available range may be delivered, after its back-off or at its timestamp.
 	DueInMs     int64 `json:"dueInMs,omitempty"`
 	ByTimestamp bool  `json:"byTimestamp,omitempty"`
+	// BehindKey is set if each record of an available range waits for another of its key. It describes the first.
+	BehindKey *QueueKeyWait `json:"behindKey,omitempty"`
 }

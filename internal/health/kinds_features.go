@@ -74,6 +74,12 @@ var (
 		Cause:  "a limit is reached, or the bucket does not respond",
 		Action: "raise the limit or repair the storage that the cause names, and deliveries continue by themselves" + seeQueue,
 	})
+	QueueKeyLimit = define(Kind{
+		Name: "queue-key-limit", Severity: Warning, Meaning: "So many records of an ordered share group wait that later ones are held up, whatever their keys.",
+		Cause: "a key is stuck, or gets records faster than one worker finishes them",
+		Action: "run `millrace queue explain {group} {topic} PARTITION` to see the keys with the most waiting records, and let those finish, " +
+			"or raise the group's millrace.share.partition.max.waiting",
+	})
 	QueueNearRetention = define(Kind{
 		Name: "queue-near-retention", Severity: Warning, Meaning: "An unfinished record of a share group has used 80% of its retention.",
 		Cause: "the group is behind", Action: keepQueue + seeQueue,

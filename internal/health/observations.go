@@ -113,7 +113,10 @@ func OfQueue(broker int32, t adminapi.QueueTotals) (found []Problem) {
 		p.Since = t.LetterSince.UTC()
 		found = append(found, p)
 	}
-	if t.Blocked != "" {
+	if t.KeyLimit != "" {
+		found = append(found, QueueKeyLimit.Because(s, name+" is at its limit of waiting records"+where, t.KeyLimit))
+	}
+	if t.Blocked != "" && t.Blocked != t.KeyLimit {
 		found = append(found, QueueBlocked.Because(s, "records of "+name+" are held up"+where, t.Blocked))
 	}
 	if t.RetentionUsed >= nearRetention {

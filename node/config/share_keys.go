@@ -21,6 +21,9 @@ const (
 	ShareRetentionHold = "millrace.share.retention.hold.bytes"
 )
 
+// ShareOrder is the config of a share group that makes it keep the order of each key. It needs feature level 9.
+const ShareOrder = "millrace.share.order"
+
 // shareBrokerKeys are the broker configs of share groups (KIP-932) and their dead letters (KIP-1191).
 var shareBrokerKeys = []Key{
 	{Name: "errors.deadletterqueue.auto.create.topics.enable", Kind: Boolean, Removes: Never, Default: "false", Fixed: true,
@@ -66,9 +69,12 @@ var shareGroupKeys = []Key{
 		Doc: "Maximum delay before a record is redelivered." + schemaConfig},
 	{Name: shareBackoff, Kind: Int, Removes: Never, Since: level.Six, Default: "0", check: atLeast(0), unlisted: true,
 		Doc: "Delay before the first redelivery of a released or expired record. It doubles with each further delivery; 0 redelivers at once." + schemaConfig},
+	{Name: ShareOrder, Kind: String, Removes: Never, Since: level.Nine, Default: "none", check: oneOf("key", "none"), unlisted: true,
+		Doc: "With key, a record is delivered only when every earlier record of its key in the partition is finished. " +
+			"With none, records are delivered in any order." + schemaConfig},
 	{Name: ShareMaxWaiting, Kind: Int, Removes: Never, Since: level.Seven, Default: "2000000", check: between(10, 4_000_000), unlisted: true,
-		Doc: "Number of delayed or backing-off records in one partition at which the share group reads no new ones. " +
-			"Adjacent records with the same due time count as one." + schemaConfig},
+		Doc: "Number of records in one partition that are delayed, back off or wait for their key, at which the share group reads no new ones. " +
+			"Without " + ShareOrder + "=key, adjacent records with the same due time count as one." + schemaConfig},
 	{Name: ShareRetentionHold, Kind: Long, Removes: IfLowered, Since: level.Seven, Default: "0", check: atLeast(0), unlisted: true,
 		Doc: "Size of a partition up to which retention keeps the records that the share group has not finished; " +
 			"0 keeps none." + schemaConfig},

@@ -84,6 +84,7 @@ var brings = [Newest + 1][]string{
 		"replicas that detect a return to snapshots of different moments",
 		"detection of torn transactions",
 		"automatic replacement of a broker that has lost its disk",
+		"share groups that keep the order of each key",
 	},
 }
 

@@ -15,6 +15,8 @@ type Want struct {
 	Records int64
 	// Exact is the acquire mode record_limit. Otherwise the delivery goes on to the end of the last batch.
 	Exact bool
+	// Members is how many members fetch from the queue. An ordered queue divides its keys among them.
+	Members int
 }
 
 // Plan is the offsets that a fetch should read. Only one plan of a queue may be between Pick and Take.
@@ -24,12 +26,20 @@ type Plan struct {
 	Records    int64
 	// Isolated is set for records near the delivery limit, which should not share a response with others.
 	Isolated bool
+	// ReadKeys is the offsets whose keys the fetch should read for Learn. They follow the deliveries.
+	ReadKeys Span
 
 	// reach is the end of the available offsets that continue the last delivery.
-	reach      int64
-	exact      bool
+	reach int64
+	exact bool
+	// more is set if records are due that the plan leaves out.
+	more       bool
 	generation int
+	order      *keyOrder
 }
+
+// Empty reports that a fetch has nothing to read.
+func (p *Plan) Empty() bool { return p.Records == 0 && p.ReadKeys.Len() == 0 }
 
 // candidate is a span that is due, with the number of its deliveries so far.
 type candidate struct {
@@ -43,9 +53,9 @@ func (q *Queue) TooManyRanges() bool {
 	return q.applied != nil && q.config.MaxRanges > 0 && q.applied.Len() >= q.config.MaxRanges
 }
 
-// TooManyWaiting reports that the schedule is at its limit. No records after those in it are read.
+// TooManyWaiting reports that the schedule is at its limit. No records after those in it are read. An ordered queue has HoldLimit instead.
 func (q *Queue) TooManyWaiting() bool {
-	return q.config.MaxWaiting > 0 && q.waits.entries > q.config.MaxWaiting // one entry is the unread end of the log
+	return q.order == nil && q.config.MaxWaiting > 0 && q.waits.entries > q.config.MaxWaiting // one entry is the unread end of the log
 }
 
 // unread returns the offset from which no record was delivered or found to be delayed.
@@ -88,6 +98,9 @@ func (q *Queue) candidates(part Span, r queue.Range, yield func(candidate) bool)
 
 // Pick plans a delivery. The plan has no records if there is nothing to deliver.
 func (q *Queue) Pick(want Want, now host.Instant) Plan {
+	if q.order != nil {
+		return q.pickInOrder(want, now)
+	}
 	if q.cursor > want.Log.First {
 		rest := want
 		rest.Log.First = q.cursor
@@ -99,7 +112,7 @@ func (q *Queue) Pick(want Want, now host.Instant) Plan {
 }
 
 func (q *Queue) pick(want Want, now host.Instant) Plan {
-	p := Plan{exact: want.Exact, generation: q.generation}
+	p := Plan{exact: want.Exact, generation: q.generation, order: q.order}
 	if q.applied == nil || now < q.retryAt {
 		return p
 	}
@@ -110,6 +123,7 @@ func (q *Queue) pick(want Want, now host.Instant) Plan {
 	for c := range q.due(want.Log, now) {
 		near, last := c.count >= threshold, c.count >= max(1, limit-1)
 		if p.Records >= most || (p.Records > 0 && (last || near != p.Isolated || (p.Isolated && c.origin != origin))) {
+			p.more = true
 			break
 		}
 		if near && p.Records == 0 {
@@ -122,6 +136,7 @@ func (q *Queue) pick(want Want, now host.Instant) Plan {
 		p.reach = c.End
 		c.End = c.First + min(c.Len(), most-p.Records)
 		p.Records += c.Len()
+		p.more = c.End < p.reach
 		if n := len(p.Deliveries); n > 0 && p.Deliveries[n-1].End == c.First && p.Deliveries[n-1].Count == c.count+1 {
 			p.Deliveries[n-1].End = c.End
 		} else {
@@ -204,7 +219,7 @@ func (p *Plan) Delivers(r *Read) (n int64) {
 
 // Take returns the write that locks what was read for a member and archives what was skipped, or nil if there is neither.
 func (q *Queue) Take(member string, p *Plan, r *Read) *Write {
-	if p.generation != q.generation {
+	if !q.isCurrent(p) {
 		return nil
 	}
 	w := q.newWrite()

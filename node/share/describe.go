@@ -19,15 +19,21 @@ type RangeStatus struct {
 	DueIn time.Duration
 	// ByTimestamp is set if the range waits for its timestamp rather than for its back-off.
 	ByTimestamp bool
+	// BehindKey is set if each record of an available range waits for another of its key. DueIn is 0 then.
+	BehindKey bool
 }
 
-// Ranges describes the offsets of a span from the start up to the last one that was delivered or found to be delayed.
+// Ranges describes the offsets of a span from the start up to the last one that was delivered or found to wait.
 func (q *Queue) Ranges(within Span, now host.Instant) iter.Seq[RangeStatus] {
 	return func(yield func(RangeStatus) bool) {
 		if q.applied == nil {
 			return
 		}
-		for part, r := range q.ranges(Span{within.First, min(within.End, q.unread())}) {
+		end := q.unread()
+		if q.order != nil {
+			end = max(end, q.order.known)
+		}
+		for part, r := range q.ranges(Span{within.First, min(within.End, end)}) {
 			if !q.describe(part, r, now, yield) {
 				return
 			}
@@ -40,8 +46,8 @@ func (q *Queue) describe(part Span, r queue.Range, now host.Instant, yield func(
 	if r.State == queue.Available {
 		for piece, w := range q.waits.within(part, nil) {
 			r.First, r.End = piece.First, piece.End
-			s := RangeStatus{Range: r}
-			if w.due() > now {
+			s := RangeStatus{Range: r, BehindKey: w.isBehindKey()}
+			if w.due() > now && !s.BehindKey {
 				s.DueIn, s.ByTimestamp = w.due().Sub(now), w.byTimestamp()
 			}
 			if !yield(s) {
@@ -65,6 +71,5 @@ func (q *Queue) describe(part Span, r queue.Range, now host.Instant, yield func(
 
 // Delayed counts the records that wait for their back-off or their timestamp.
 func (q *Queue) Delayed(now host.Instant) int64 {
-	delayed, _ := q.waits.pending(now)
-	return delayed
+	return q.waits.pending(now).delayed
 }

@@ -27,6 +27,25 @@
 // replicated ranges, and learns timestamps again as fetches read the log. A timestamp is compared with the wall clock at
 // each delivery, so a wrong due time cannot make a record early.
 //
+// # Order by key
+//
+// In an ordered queue a record also waits for the unfinished records of its key before it, and for a locked one after it. That is one
+// more flag in the schedule. The keys are in the leader's memory only (keyOrder): a plan names offsets whose keys the caller reads for
+// [Queue.Learn], strictly in the order of the log, and nothing after them is delivered. While a record with an unknown key is locked,
+// nothing at all is.
+//
+//	a record becomes           by                                               the index learns of it in
+//	locked                     a take                                           nothing changes: it is the first of its key
+//	                           an earlier leader, or before order was set       Learn
+//	available                  a release, an expired lock, an unsent response   Complete
+//	                           a replay                                         Replayed, which discards the index
+//	finished                   an acknowledgement, the limit, a gap             Complete
+//	                           its dead letter                                  Update
+//	                           the log start                                    Update, or Reconcile behind a dead letter
+//	                           a mirror's failover                              Reconcile, which discards the index
+//
+// A new leader, a reset and a change of the config also begin with an empty index.
+//
 // # The delivery limit
 //
 // As in Kafka, from half of share.delivery.count.limit on, records that were first delivered together come back in parts that

@@ -45,7 +45,7 @@ func (q *Queue) Expire(now host.Instant) *Write {
 	if now < q.retryAt {
 		return nil
 	}
-	_, q.next = q.waits.pending(now)
+	q.next = q.waits.pending(now).next
 	w := q.newWrite()
 	for _, e := range q.locks {
 		if e.value.deadline > now {

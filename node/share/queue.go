@@ -24,7 +24,10 @@ type Config struct {
 	Committed bool
 	// ByTimestamp delays each record until its timestamp.
 	ByTimestamp bool
-	// MaxWaiting limits the entries of the schedule, and MaxRanges the ranges of the replicated state. 0 is no limit.
+	// Ordered keeps the order of each key.
+	Ordered bool
+	// MaxWaiting limits the entries of the schedule, or if Ordered is set the waiting records. MaxRanges limits the ranges of the
+	// replicated state. 0 is no limit.
 	MaxWaiting, MaxRanges int
 }
 
@@ -62,6 +65,9 @@ type Queue struct {
 	// next is no later than the next lock deadline or due time.
 	next    host.Instant
 	retryAt host.Instant
+	// order is nil unless the queue is open and ordered. replays counts the replays in flight.
+	order   *keyOrder
+	replays int
 }
 
 const maxOrigins = 10_000
@@ -85,7 +91,7 @@ func (q *Queue) Update(applied *queue.Queue, c Config, now host.Instant) {
 	switch {
 	case applied == was:
 	case applied == nil || was == nil || applied.Epoch != was.Epoch:
-		*q = Queue{config: c, applied: applied, generation: q.generation + 1, next: host.Never}
+		*q = Queue{config: c, applied: applied, generation: q.generation + 1, next: host.Never, replays: q.replays}
 		if applied != nil {
 			q.inherit(now)
 		}
@@ -97,6 +103,13 @@ func (q *Queue) Update(applied *queue.Queue, c Config, now host.Instant) {
 		if applied.Start > 0 {
 			q.waits.clear(finished)
 		}
+		if q.order != nil {
+			q.syncKeys(finished)
+			q.syncLetters()
+		}
+	}
+	if c.Ordered != (q.order != nil) {
+		q.discardKeys(now)
 	}
 }
 
@@ -137,10 +150,11 @@ func (q *Queue) setOrigin(s Span) {
 }
 
 // Replayed schedules the records that a queue.Again may have made available. Update must have been called since.
-func (q *Queue) Replayed(spans []queue.Span) {
+func (q *Queue) Replayed(spans []queue.Span, now host.Instant) {
 	if q.applied == nil {
 		return
 	}
+	q.discardKeys(now) // the index only grows at its end
 	for _, s := range spans {
 		for part, r := range q.ranges(Span{s.First, s.End}) {
 			if r.State == queue.Available && r.Count == 0 {
@@ -150,11 +164,15 @@ func (q *Queue) Replayed(spans []queue.Span) {
 	}
 }
 
-// Trim discards the waits below a log start. Dead letters can keep the start of the queue below it.
-func (q *Queue) Trim(logStart int64) {
+// Reconcile discards what is known of records that were finished without a Write, and must follow every change of the applied state
+// soon. Most are below the log start, which dead letters can keep above the start of the queue.
+func (q *Queue) Reconcile(logStart int64, now host.Instant) {
 	if q.applied != nil && q.applied.Start < logStart {
 		q.waits.clear(Span{0, logStart})
 		q.unreadable.clear(Span{0, logStart})
+	}
+	if q.order != nil {
+		q.reconcileKeys(logStart, now)
 	}
 }
 

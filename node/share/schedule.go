@@ -9,18 +9,33 @@ import (
 	"millrace/node/host"
 )
 
-// wait is the instant from which records may be delivered. Its lowest bit is set if that is their timestamp rather
-// than the end of their back-off, which keeps an entry of the schedule at 24 bytes.
+// wait is the instant from which records may be delivered. Its two lowest bits are flags, which keeps an entry of the
+// schedule at 24 bytes.
 type wait int64
+
+const (
+	// forTimestamp is set if the instant is the records' timestamp rather than the end of their back-off.
+	forTimestamp wait = 1
+	// behindKey is set while the records wait for others of their keys. They are not due then, whatever the instant.
+	behindKey wait = 2
+	waitFlags      = forTimestamp | behindKey
+)
 
 // noWait marks records that have no back-off, and whose timestamp is not known to lie ahead.
 const noWait wait = math.MinInt64
 
-func backoffUntil(due host.Instant) wait { return wait(due+1) &^ 1 }
-func timestampAt(due host.Instant) wait  { return backoffUntil(due) | 1 }
+func backoffUntil(due host.Instant) wait { return (wait(due) + waitFlags) &^ waitFlags }
+func timestampAt(due host.Instant) wait  { return backoffUntil(due) | forTimestamp }
 
-func (w wait) due() host.Instant { return host.Instant(w &^ 1) }
-func (w wait) byTimestamp() bool { return w&1 != 0 }
+func (w wait) byTimestamp() bool { return w&forTimestamp != 0 }
+func (w wait) isBehindKey() bool { return w&behindKey != 0 }
+
+func (w wait) due() host.Instant {
+	if w.isBehindKey() {
+		return host.Never
+	}
+	return host.Instant(w &^ waitFlags)
+}
 
 // bucketEntries is the size of a bucket after a split. 256 entries fill a size class of the allocator.
 const bucketEntries = 256
@@ -34,24 +49,34 @@ type schedule struct {
 
 type bucket struct {
 	waits spanMap[wait]
-	// hasDue and delayed, the number of offsets that are not due, are valid before next.
-	next    host.Instant
-	delayed int64
-	hasDue  bool
+	// hasDue and notDue are valid before next.
+	notDue
+	hasDue bool
 }
 
-func newBucket(waits spanMap[wait]) bucket { return bucket{waits: waits, next: noWait.due()} }
+// notDue counts the offsets that wait for a due time, the first of which is next, and those that wait for their key.
+type notDue struct {
+	next               host.Instant
+	delayed, behindKey int64
+}
+
+func newBucket(waits spanMap[wait]) bucket {
+	return bucket{waits: waits, notDue: notDue{next: noWait.due()}}
+}
 
 func (b *bucket) refresh(now host.Instant) {
 	if now < b.next {
 		return
 	}
-	b.next, b.delayed, b.hasDue = host.Never, 0, false
+	b.notDue, b.hasDue = notDue{next: host.Never}, false
 	for _, e := range b.waits {
-		if due := e.value.due(); due > now {
+		switch due := e.value.due(); {
+		case e.value.isBehindKey():
+			b.behindKey += e.Len()
+		case due > now:
 			b.next = min(b.next, due)
-			b.delayed += e.End - e.First
-		} else {
+			b.delayed += e.Len()
+		default:
 			b.hasDue = true
 		}
 	}
@@ -151,16 +176,17 @@ func (s *schedule) due(span Span, now host.Instant) iter.Seq[Span] {
 	}
 }
 
-// pending returns how many offsets are not due, and when the first of them will be.
-func (s *schedule) pending(now host.Instant) (delayed int64, next host.Instant) {
-	next = host.Never
+// pending sums up the offsets that are not due.
+func (s *schedule) pending(now host.Instant) notDue {
+	sum := notDue{next: host.Never}
 	for i := range s.buckets {
 		b := &s.buckets[i]
 		b.refresh(now)
-		delayed += b.delayed
-		next = min(next, b.next)
+		sum.delayed += b.delayed
+		sum.behindKey += b.behindKey
+		sum.next = min(sum.next, b.next)
 	}
-	return delayed, next
+	return sum
 }
 
 // changeTimestamps replaces each wait for a timestamp by what change returns for it.
@@ -168,9 +194,20 @@ func (s *schedule) changeTimestamps(change func(wait) wait) {
 	for i, b := range s.buckets {
 		for j := range b.waits {
 			if w := &b.waits[j].value; w.byTimestamp() {
-				*w = change(*w)
+				*w = change(*w&^behindKey) | *w&behindKey
 			}
 		}
 		s.buckets[i] = newBucket(b.waits)
+	}
+}
+
+// clearBehindKey removes that flag everywhere. It builds the schedule anew, so that entries which only the flag kept apart merge.
+func (s *schedule) clearBehindKey() {
+	old := s.buckets
+	*s = schedule{}
+	for _, b := range old {
+		for _, e := range b.waits {
+			s.set(e.Span, e.value&^behindKey)
+		}
 	}
 }

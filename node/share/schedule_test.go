@@ -49,7 +49,8 @@ func TestScheduleMatchesArray(t *testing.T) {
 				wantDelayed, wantNext = wantDelayed+1, min(wantNext, w.due())
 			}
 		}
-		delayed, next := s.pending(now)
+		pending := s.pending(now)
+		delayed, next := pending.delayed, pending.next
 		if entries := len(s.slice(Span{0, offsets})); delayed != wantDelayed || next != wantNext || s.entries != entries {
 			t.Fatalf("at %d: got %d delayed until %d in %d entries, want %d, %d and %d", now, delayed, next, s.entries, wantDelayed, wantNext, entries)
 		}
@@ -120,6 +121,6 @@ func TestReplayedRecordsAreScheduled(t *testing.T) {
 	again := queue.Action{Kind: queue.Again, Epoch: s.applied.Epoch, Spans: []queue.Span{{First: 1, End: 2}}}
 	s.applied = queue.Apply(s.applied, again)
 	s.q.Update(s.applied, s.config, s.now)
-	s.q.Replayed(again.Spans)
+	s.q.Replayed(again.Spans, s.now)
 	s.fetch("a", 3, "1-1:1")
 }

@@ -50,6 +50,25 @@ type Sessions struct {
 	byMember     map[Member]*Session
 	byConnection map[int64][]*Session
 	partitions   int
+	// changes counts the changes of sessions and of their partitions.
+	changes int
+}
+
+// MemberCount caches a result of Sessions.Members. The zero value is valid.
+type MemberCount struct{ members, changes int }
+
+// Members returns how many sessions fetch from a queue. cache belongs to that queue.
+func (t *Sessions) Members(key Key, cache *MemberCount) int {
+	if cache.changes == t.changes {
+		return cache.members
+	}
+	*cache = MemberCount{changes: t.changes}
+	for m, s := range t.byMember { //host:ordered it only counts
+		if m.Group == key.Group && slices.Contains(s.Partitions, Partition{key.Topic, key.Partition}) {
+			cache.members++
+		}
+	}
+	return cache.members
 }
 
 // Len returns the number of sessions.
@@ -81,6 +100,7 @@ func (t *Sessions) Open(m Member, c Client, partitions []Partition, limit int) (
 	t.byMember[m] = s
 	t.byConnection[c.Connection] = append(t.byConnection[c.Connection], s)
 	t.partitions += len(partitions)
+	t.changes++
 	return s, wire.ErrNone
 }
 
@@ -125,6 +145,7 @@ func (t *Sessions) Change(s *Session, added, forgotten []Partition) wire.ErrorCo
 		return wire.ErrShareSessionLimitReached
 	}
 	s.Partitions, t.partitions = list, total
+	t.changes++
 	return wire.ErrNone
 }
 
@@ -135,6 +156,7 @@ func (t *Sessions) Close(s *Session) {
 	}
 	s.Ended = true
 	t.partitions -= len(s.Partitions)
+	t.changes++
 	delete(t.byMember, s.Member)
 	id := s.Client.Connection
 	if t.byConnection[id] = slices.DeleteFunc(t.byConnection[id], func(o *Session) bool { return o == s }); len(t.byConnection[id]) == 0 {

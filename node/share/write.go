@@ -24,6 +24,8 @@ type Write struct {
 	generation int
 	member     string
 	abandoned  bool
+	// unindexed is set if the offsets are missing from the index of keys, which relies on this write to archive them.
+	unindexed bool
 }
 
 func (q *Queue) newWrite() *Write { return &Write{generation: q.generation} }
@@ -71,6 +73,9 @@ func (q *Queue) Complete(w *Write, applied bool, now host.Instant) (acquired []D
 		q.retryAt = now.Add(retryAfter)
 		q.next = min(q.next, q.retryAt)
 	}
+	if !applied && w.unindexed {
+		q.discardKeys(now)
+	}
 	for _, a := range w.Actions {
 		for _, s := range a.Spans {
 			q.busy.clear(Span{s.First, s.End})
@@ -106,6 +111,9 @@ func (q *Queue) resolved(s queue.Span, now host.Instant) {
 		}
 	}
 	q.locks.clear(whole)
+	if q.order != nil {
+		q.keysResolved(s)
+	}
 }
 
 // beginLocks starts the timers of what a take has locked. That can be less than it asked for, since the log start may have moved.

@@ -150,3 +150,13 @@ func (q *Queue) At(offset int64) State {
 	}
 	return Available
 }
+
+// NextUnfinished returns the first unfinished offset from one on.
+func (q *Queue) NextUnfinished(offset int64) int64 {
+	for r := range q.Scan(offset) {
+		if !r.State.Finished() {
+			return max(r.First, offset)
+		}
+	}
+	return max(q.Next, offset)
+}

@@ -114,8 +114,8 @@ func (s *Service) totals() (list []Totals) {
 	})
 	for _, t := range s.shares.Totals() {
 		counts := letters[[2]string{t.Group, t.Topic}]
-		counts.Locked, counts.Delayed = t.Locked, t.Delayed
-		counts.Blocked, counts.RetentionUsed = t.Blocked, t.RetentionUsed
+		counts.Locked, counts.Delayed, counts.BehindKey = t.Locked, t.Delayed, t.BehindKey
+		counts.Blocked, counts.KeyLimit, counts.RetentionUsed = t.Blocked, t.KeyLimit, t.RetentionUsed
 		if s.broker.Host.Clock.Wall().Sub(t.RemovedAt) < shares.RemovalReported {
 			counts.Removed = t.Removed
 		}

@@ -29,19 +29,54 @@ func (s *Service) explain(c *core.Request, q *adminapi.QueueExplainRequest, r *R
 	if code != wire.ErrNone {
 		return code
 	}
-	led, code := s.shares.Explain(share.Key{Group: string(q.Group), Topic: t.ID, Partition: q.Partition}, q.Offset)
+	key := share.Key{Group: string(q.Group), Topic: t.ID, Partition: q.Partition}
+	led, code := s.shares.Explain(key, q.Offset)
 	if code != wire.ErrNone {
 		return code
 	}
-	r.Statuses = []Status{s.status(c, string(q.Group), t, q.Partition, &led)}
+	status := s.status(c, key.Group, t, q.Partition, &led)
+	if status.Order != nil {
+		s.nameKeys(c, key, &status, q.Offset != nil)
+	}
+	r.Statuses = []Status{status}
 	return wire.ErrNone
+}
+
+// maxKeyBytes limits a key in a status.
+const maxKeyBytes = 256
+
+// nameKeys reads the keys that a status mentions from the log, if the principal may read the topic.
+func (s *Service) nameKeys(c *core.Request, key share.Key, status *Status, oneOffset bool) {
+	status.Order.KeysHidden = !c.Allowed(core.OnTopic(access.Read, status.Topic))
+	at, code := s.broker.Cluster.Lookup(key.Topic, key.Partition)
+	if status.Order.KeysHidden || code != wire.ErrNone {
+		return
+	}
+	name := func(offset int64) adminapi.QueueKeyName {
+		key := s.shares.KeyAt(at.Log, offset)
+		return adminapi.QueueKeyName{Key: key[:min(len(key), maxKeyBytes)], KeyTruncated: len(key) > maxKeyBytes}
+	}
+	for i, k := range status.Order.Keys {
+		status.Order.Keys[i].QueueKeyName = name(k.First)
+	}
+	for _, r := range status.Ranges {
+		if oneOffset && r.BehindKey != nil {
+			r.BehindKey.QueueKeyName = name(r.First)
+		}
+	}
 }
 
 func (s *Service) status(c *core.Request, group string, t *catalog.Topic, index int32, led *shares.QueueStatus) Status {
 	out := Status{
 		Topic: t.Name, Partition: index, Open: led.Open, Start: led.Start, Next: led.Next, Lag: led.Lag, LogStart: led.LogStart, End: led.End,
 		Committed: led.Config.Committed, Full: led.Full, Paused: led.Paused, MaxLocks: led.Config.MaxLocks, DeliveryLimit: led.Config.DeliveryLimit,
-		Counts: Counts{Delayed: led.Delayed, Letters: led.Archiving, Blocked: led.Blocked}, MoreRanges: led.MoreRanges,
+		Counts: Counts{Delayed: led.Delayed, BehindKey: led.BehindKey, Letters: led.Archiving, Blocked: led.Blocked}, MoreRanges: led.MoreRanges,
+	}
+	if led.Open && led.Config.Ordered {
+		out.Order = &adminapi.QueueOrder{KeysKnown: led.KeysKnown}
+		for _, k := range led.Keys {
+			out.Order.Keys = append(out.Order.Keys, adminapi.QueueKey{First: k.First, Waiting: k.Waiting})
+		}
 	}
 	for _, r := range led.Ranges {
 		out.Ranges = append(out.Ranges, newRange(r, &led.Config))
@@ -69,6 +104,9 @@ func newRange(r shares.RangeStatus, c *share.Config) Range {
 	out := Range{First: r.First, Last: r.End - 1, State: r.State.String(), Deliveries: r.Count, DueInMs: r.DueIn.Milliseconds(), ByTimestamp: r.ByTimestamp}
 	if r.Cause != queue.NoCause {
 		out.Cause = r.Cause.String()
+	}
+	if r.BehindKey {
+		out.BehindKey = &adminapi.QueueKeyWait{Before: r.Before, Current: r.Current}
 	}
 	if r.State == queue.Locked {
 		out.Holder = &Holder{Member: r.Owner, Client: r.ClientID, Host: r.Host, Records: r.End - r.First}

@@ -68,7 +68,7 @@ func (s *Service) searchAge(a ageSearch, log *partition.Log, q *queue.Queue) age
 func (s *Service) scanAges(a *ageSearch, log *partition.Log, q *queue.Queue, span share.Span, budget int) int64 {
 	at := span.First
 	for {
-		at = nextUnfinished(q, at)
+		at = q.NextUnfinished(at)
 		if at >= span.End || budget <= 0 {
 			return at
 		}
@@ -88,13 +88,13 @@ func (s *Service) scanAges(a *ageSearch, log *partition.Log, q *queue.Queue, spa
 
 // noteAges compares the unfinished records of a batch from an offset on with the oldest that is known.
 func (s *Service) noteAges(a *ageSearch, q *queue.Queue, from int64, h *batch.Header, load loader) error {
-	unfinished := nextUnfinished(q, max(from, h.BaseOffset))
+	unfinished := q.NextUnfinished(max(from, h.BaseOffset))
 	note := func(offset, timestamp int64) bool {
 		if offset < unfinished || timestamp < 0 || timestamp >= a.timestamp {
 			return false
 		}
 		if unfinished < offset {
-			unfinished = nextUnfinished(q, offset)
+			unfinished = q.NextUnfinished(offset)
 		}
 		if unfinished == offset {
 			a.offset, a.timestamp = offset, timestamp
@@ -113,14 +113,4 @@ func (s *Service) noteAges(a *ageSearch, q *queue.Queue, from int64, h *batch.He
 		_, err = s.selectRecords(b, h.LastOffset()+1, note)
 	}
 	return err
-}
-
-// nextUnfinished returns the first unfinished offset from one on.
-func nextUnfinished(q *queue.Queue, offset int64) int64 {
-	for r := range q.Scan(offset) {
-		if !r.State.Finished() {
-			return max(r.First, offset)
-		}
-	}
-	return max(q.Next, offset)
 }

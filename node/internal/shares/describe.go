@@ -8,8 +8,11 @@ import (
 	"millrace/partition/queue"
 )
 
-// maxRanges limits the ranges of a QueueStatus.
-const maxRanges = 100
+// maxRanges and maxKeys limit the ranges and the keys of a QueueStatus.
+const (
+	maxRanges = 100
+	maxKeys   = 5
+)
 
 // QueueStatus is a queue as its leader sees it.
 type QueueStatus struct {
@@ -24,12 +27,15 @@ type QueueStatus struct {
 	// Full is set if the queue has too many waiting records to deliver new records, Paused while its leadership is about to move.
 	Full, Paused bool
 	// Blocked says why records are held up, if they are.
-	Blocked            string
-	Delayed, Archiving int64
+	Blocked                       string
+	Delayed, BehindKey, Archiving int64
+	// KeysKnown and Keys are for an ordered queue. Keys is set if the first unfinished ranges are listed.
+	KeysKnown int64
+	Keys      []share.WaitingKey
 	// Locks are the locked ranges, without their timers.
 	Locks []RangeStatus
 	// Ranges are the first unfinished ones, or that of the requested offset. They go beyond Next if records there wait for
-	// their timestamps. MoreRanges counts the others.
+	// their timestamps or keys. MoreRanges counts the others.
 	Ranges     []RangeStatus
 	MoreRanges int
 }
@@ -39,6 +45,8 @@ type QueueStatus struct {
 type RangeStatus struct {
 	share.RangeStatus
 	ClientID, Host string
+	// Before and Current are share.Queue.Awaited of the first record, if the range is behind its keys.
+	Before, Current int64
 }
 
 // Describe returns the status of a queue whose partition this broker leads. The errors are those of store.Set.Lookup.
@@ -76,6 +84,12 @@ func (l *leader) describe(q *ledQueue, listed share.Span) QueueStatus {
 	s.Open, s.Start, s.Next, s.Lag = true, applied.Start, applied.Next, applied.Lag(view.End)
 	s.Full, s.Paused = q.state.TooManyRanges() || q.state.TooManyWaiting(), l.paused(q.at.Shard)
 	s.Delayed, s.Archiving = q.state.Delayed(l.now), applied.Archiving()
+	if q.ordered() {
+		s.BehindKey, s.KeysKnown = q.state.BehindKey(l.now), q.state.KeysKnown()
+	}
+	if q.ordered() && listed.Len() > 1 {
+		s.Keys = q.state.MostWaiting(maxKeys)
+	}
 	for r := range applied.InFlight {
 		if r.State == queue.Locked {
 			s.Locks = append(s.Locks, l.withClient(q, share.RangeStatus{Range: r}))
@@ -92,9 +106,13 @@ func (l *leader) describe(q *ledQueue, listed share.Span) QueueStatus {
 	for r := range q.state.Ranges(scanned, l.now) {
 		switch {
 		case r.End <= listed.First || r.First >= listed.End:
-		case listed.Len() > 1 && (r.State.Finished() || (r.First >= applied.Next && r.DueIn == 0)):
+		case listed.Len() > 1 && (r.State.Finished() || (r.First >= applied.Next && r.DueIn == 0 && !r.BehindKey)):
 		case len(s.Ranges) == maxRanges:
 			s.MoreRanges++
+		case r.BehindKey: // its records wait for different ones, so an offset is shown alone
+			r.First, r.End = max(r.First, listed.First), min(r.End, listed.End)
+			before, current := q.state.Awaited(r.First)
+			s.Ranges = append(s.Ranges, RangeStatus{RangeStatus: r, Before: before, Current: current})
 		default:
 			s.Ranges = append(s.Ranges, l.withClient(q, r))
 		}

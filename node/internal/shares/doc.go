@@ -17,6 +17,8 @@
 // acquired records (inspect.go). Plans go around records that cannot be delivered for now (obstacles.go).
 // A delivery whose response is not sent does not count.
 //
+// A turn of an ordered queue also reads the keys of the next records (keys.go), and takes batches from a cache (batch_cache.go).
+//
 // # Coordinators
 //
 // Before a leader delivers from a queue it asks the group's coordinator for the subscription, and opens the queue if it is missing

@@ -26,6 +26,7 @@ type Service struct {
 	coordinators share.Coordinators
 	clients      core.ClientState[clientState]
 	coders       *host.Spares[*batch.Coders]
+	batches      *batchCache
 	counters     *counters
 	waiting      *host.Snapshot[[]waitState]
 	ageSearches  *host.Snapshot[map[share.Key]ageSearch]
@@ -77,6 +78,7 @@ func New(b *core.Broker, coordinators share.Coordinators) *Service {
 
 func (s *Service) init() error {
 	s.removedLock = tasks.NewLock(s.broker.Host.Tasks)
+	s.batches = &batchCache{lock: tasks.NewLock(s.broker.Host.Tasks)}
 	tasks := s.broker.Host.Tasks
 	s.waiter = tasks.NewWaiter()
 	s.inbox = host.NewQueue[func(*leader)](tasks, 1, s.waiter)

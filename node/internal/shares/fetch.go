@@ -10,6 +10,7 @@ import (
 	"millrace/node/internal/core"
 	"millrace/node/share"
 	"millrace/partition"
+	"millrace/partition/queue"
 	"millrace/partition/remote"
 )
 
@@ -18,7 +19,7 @@ const (
 	readAgain = 20 * time.Millisecond
 	// pausedWait limits a fetch while deliveries are paused, since the client's acknowledgements may be queued behind it.
 	pausedWait = 50 * time.Millisecond
-	// freeRounds is how many rounds that only archive or delay records a fetch may make after its deadline.
+	// freeRounds is how many rounds that only archive or delay records or read keys a fetch may make after its deadline.
 	freeRounds = 8
 )
 
@@ -29,13 +30,17 @@ type fetch struct {
 	maxRecords, maxBytes, minBytes int64
 	exact                          bool
 	acknowledges                   bool
-	deadline                       host.Instant
-	items                          []fetchItem
+	// ordered is set once the fetch has met an ordered queue.
+	ordered  bool
+	deadline host.Instant
+	items    []fetchItem
 	// code is the error of the whole request.
 	code wire.ErrorCode
 
 	// The following fields describe the current round.
 	planned, bytes int64
+	// turns counts the queues whose turn the fetch has.
+	turns int
 	// full is set if a longer wait could not add to the response.
 	full bool
 	// crowded is set if the memory budget was exhausted, or records are being downloaded.
@@ -64,11 +69,13 @@ type fetchItem struct {
 
 // turn is the state of an item from the pick of a round to its take.
 type turn struct {
-	// plan has records while the fetch has the queue's turn.
-	plan   share.Plan
-	config share.Config
-	clock  wallClock
-	read   share.Read
+	// plan is not empty while the fetch has the queue's turn.
+	plan    share.Plan
+	applied *queue.Queue
+	config  share.Config
+	clock   wallClock
+	read    share.Read
+	keys    share.Keys
 	// delayed counts the delays in read.
 	delayed int
 	// readRemote is set if records came from the object store, and loading if some have yet to.
@@ -76,6 +83,8 @@ type turn struct {
 	loading    *remote.Loading
 	// badExtent is the rest of an extent with an object that is missing, corrupt or archived.
 	badExtent share.Span
+	// corruptKeys is set if the local records after keys are corrupt or missing.
+	corruptKeys bool
 }
 
 // take is a delivery in flight.
@@ -96,7 +105,7 @@ type outcome uint8
 const (
 	finished   outcome = iota // the fetch should respond
 	nothing                   // there is nothing to deliver
-	progressed                // records were archived or delayed, and others may follow
+	progressed                // records were archived or delayed, or keys were read, and others may follow
 	tooLittle                 // the fetch lacks bytes or memory
 )
 
@@ -123,6 +132,8 @@ func (f *fetch) run() {
 		case result == tooLittle:
 			done = late && f.crowded
 			f.sleepUntil(min(f.deadline, f.Now().Add(readAgain)))
+		case f.ordered && slices.ContainsFunc(f.named, func(p namedPartition) bool { return p.result != nil }):
+			f.awaitAcks() // they may let the next records of their keys go, which saves a round trip
 		case late || f.failed():
 			done = true
 		case !f.watch():
@@ -178,7 +189,7 @@ func (item *fetchItem) unwatch(w host.Waiter) {
 
 // round makes one attempt to acquire records.
 func (f *fetch) round() outcome {
-	f.planned, f.bytes = 0, 0
+	f.planned, f.bytes, f.turns = 0, 0, 0
 	f.full, f.crowded, f.outOfFiles = false, false, false
 	ended := false
 	f.inLeader(func(l *leader) {
@@ -188,11 +199,11 @@ func (f *fetch) round() outcome {
 	})
 	if ended {
 		return finished
-	} else if f.planned == 0 {
+	} else if f.turns == 0 {
 		return nothing
 	}
 	for i := range f.items {
-		if item := &f.items[i]; item.plan.Records > 0 {
+		if item := &f.items[i]; !item.plan.Empty() {
 			f.read(item)
 		}
 	}
@@ -228,11 +239,13 @@ func (f *fetch) pick(l *leader) {
 		if f.full {
 			continue
 		}
+		f.ordered = f.ordered || q.ordered()
 		plan := l.plan(q, f.maxRecords-f.planned, f.exact)
-		if plan.Records == 0 || (plan.Isolated && f.planned > 0) {
+		if plan.Empty() || (plan.Isolated && f.planned > 0) {
 			continue
 		}
-		item.turn, q.reading = turn{plan: plan, config: q.state.Config(), clock: q.clock}, true
+		item.turn, q.reading = turn{plan: plan, applied: q.state.Applied(), config: q.state.Config(), clock: q.clock}, true
+		f.turns++
 		f.planned += plan.Records
 		f.full = plan.Isolated || f.planned >= f.maxRecords
 	}
@@ -290,7 +303,7 @@ func (f *fetch) reauthorize() {
 func (f *fetch) take(l *leader, admitted bool) {
 	for i := range f.items {
 		item := &f.items[i]
-		if item.plan.Records == 0 {
+		if item.plan.Empty() {
 			continue
 		}
 		q := item.queue
@@ -304,6 +317,9 @@ func (f *fetch) take(l *leader, admitted bool) {
 					item.take = t
 				}
 			}
+		}
+		if item.config.Ordered {
+			l.learn(q, &item.turn)
 		}
 		item.turn, q.reading = turn{}, false
 		l.settle(q)

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// maxInspected limits the decompressed size of a batch whose records are read. A larger one is sent whole, and
-	// waits for its latest timestamp.
+	// maxInspected limits the decompressed size of a batch whose records are read. A larger one is sent whole, waits
+	// for its latest timestamp, and is a barrier in an ordered queue.
 	maxInspected = 16 << 20
 	// minTrimmed is the size up to which a batch is sent whole, however few of its records are acquired.
 	minTrimmed = 256
@@ -119,12 +119,12 @@ func (f *fetch) trim(item *fetchItem, h *batch.Header, s share.Span, load loader
 	case !early && (2*planned >= int64(h.Count) || h.Size() <= minTrimmed):
 		return nil, true, nil
 	}
-	b, err := load()
+	selectRecords, err := f.openBatch(item, h, load, spans[0].First)
 	if err != nil && early {
 		return nil, false, err
 	}
 	if err == nil {
-		trimmed, err = f.service.selectRecords(b, spans[len(spans)-1].End, func(offset, timestamp int64) bool {
+		trimmed, err = selectRecords(spans[len(spans)-1].End, func(offset, timestamp int64) bool {
 			for offset >= spans[0].End {
 				spans = spans[1:]
 			}
@@ -147,15 +147,39 @@ func (f *fetch) trim(item *fetchItem, h *batch.Header, s share.Span, load loader
 
 func oneTimestamp(h *batch.Header) bool { return h.Count == 1 || h.LogAppendTime() }
 
+// selector is batch.Records.Select for one batch.
+type selector = func(end int64, keep func(offset, timestamp int64) bool) ([]byte, error)
+
+// openBatch loads a batch, in order to select records from an offset on. An ordered queue may deliver the records of a batch one
+// by one, so its batches are cached.
+func (f *fetch) openBatch(item *fetchItem, h *batch.Header, load loader, from int64) (selector, error) {
+	if item.config.Ordered {
+		return f.service.openCached(batchKey{item.queue.at.ID, *h}, load, from)
+	}
+	b, err := load()
+	return func(end int64, keep func(offset, timestamp int64) bool) ([]byte, error) {
+		return f.service.selectRecords(b, end, keep)
+	}, err
+}
+
 // selectRecords is batch.Records.Select for an encoded batch.
 func (s *Service) selectRecords(b []byte, end int64, keep func(offset, timestamp int64) bool) (out []byte, err error) {
+	err = s.withRecords(b, func(records *batch.Records, coders *batch.Coders) (err error) {
+		out, err = records.Select(end, coders, keep)
+		return err
+	})
+	return out, err
+}
+
+// withRecords decompresses a batch and calls do, which must not keep the records or call the host.
+func (s *Service) withRecords(b []byte, do func(*batch.Records, *batch.Coders) error) (err error) {
 	coders := s.coders.Get()
 	defer s.coders.Put(coders)
 	s.broker.Host.Tasks.Compute("shares.records", len(b), func() {
 		var records *batch.Records
 		if records, err = batch.Read(b, coders, maxInspected); err == nil {
-			out, err = records.Select(end, coders, keep)
+			err = do(records, coders)
 		}
 	})
-	return out, err
+	return err
 }

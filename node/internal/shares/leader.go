@@ -50,6 +50,8 @@ type leader struct {
 
 	// swept is the time of the last sweep, timer the next deadline that it found.
 	swept, timer host.Instant
+	// batchesUntil is when the cache of batches is emptied; 0 if no ordered queue has used it since.
+	batchesUntil host.Instant
 }
 
 // write is an entry in flight, or a ReadIndex.
@@ -174,7 +176,7 @@ func (l *leader) sweep() {
 			continue
 		}
 		l.update(q)
-		q.state.Trim(q.at.Log.View().LogStart)
+		q.state.Reconcile(q.at.Log.View().LogStart, l.now)
 		l.settle(q)
 		if q.state.Applied() == nil {
 			l.expireUnopened(q)
@@ -186,7 +188,7 @@ func (l *leader) sweep() {
 		if !slices.Contains(shards, q.at.Shard) {
 			shards = append(shards, q.at.Shard)
 		}
-		if w := (waitState{q.key, q.state.Delayed(l.now), l.warnIfBlocked(q)}); w.delayed > 0 || w.blocked != "" {
+		if w := l.waitState(q); w != (waitState{key: q.key}) {
 			states = append(states, w)
 		}
 	}
@@ -196,6 +198,7 @@ func (l *leader) sweep() {
 			l.timer = min(l.timer, w.queue.endedAt.Add(lateResult))
 		}
 	}
+	l.expireBatches()
 	l.watchShards(shards)
 	l.service.waiting.Store(&states)
 }

@@ -66,6 +66,7 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 	lag := gauge("millrace_queue_lag_records", "Records of a topic that a share group has not finished, in the partitions that this node leads.")
 	locked := gauge("millrace_queue_locked_records", "Records of a topic that members of a share group hold, in the partitions that this node leads.")
 	delayed := gauge("millrace_queue_delayed_records", "Records of a topic that wait for their back-off or timestamp before a share group gets them.")
+	behindKey := gauge("millrace_queue_behind_key_records", "Records of a topic that wait for another record of their key in an ordered share group.")
 	blocked := gauge("millrace_queue_blocked_partitions",
 		"Partitions in which a limit or the object store holds up records of a share group.")
 	age := gauge("millrace_queue_oldest_unfinished_seconds",
@@ -86,6 +87,7 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 		add(&lag, float64(t.Lag))
 		add(&locked, float64(t.Locked))
 		add(&delayed, float64(t.Delayed))
+		add(&behindKey, float64(t.BehindKey))
 		add(&blocked, float64(t.BlockedPartitions))
 		add(&age, t.Oldest.Seconds())
 		add(&used, t.RetentionUsed)
@@ -93,7 +95,7 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 		add(&removed, float64(t.Removed))
 	}
 	return []core.Metric{
-		acks, lag, locked, delayed, blocked, age, used, retained, removed,
+		acks, lag, locked, delayed, behindKey, blocked, age, used, retained, removed,
 		core.GaugeMetric("millrace_queue_hidden", "Pairs of share group and topic that are not shown, since there are too many.", float64(len(totals)-len(shown))),
 		core.CounterMetric("millrace_queue_deliveries_total", "Records delivered to share consumers, including redeliveries.", core.MetricCounter, c.deliveries),
 		core.CounterMetric("millrace_queue_redeliveries_total", "Records delivered to share consumers after their first delivery.", core.MetricCounter, c.redeliveries),

@@ -35,6 +35,8 @@ func (o obstacle) within(d time.Duration, now host.Instant) bool {
 type obstacles struct {
 	// refused is the shard's refusal to store more, and remote a download that fails or stalls.
 	refused, remote obstacle
+	// corrupt is local data from which an ordered queue cannot read the next keys.
+	corrupt obstacle
 	// Fetches have waited for downloads in vain from loadingSince to loadingLast.
 	loadingSince, loadingLast host.Instant
 	warnAt                    host.Instant
@@ -59,7 +61,7 @@ func (q *ledQueue) noteDownload(t *turn, now host.Instant) {
 	o.loadingLast = now
 	// The failure is not quoted: it names the bucket, which those who may describe a group need not know.
 	if t.loading.Failure != nil || now.Sub(o.loadingSince) >= downloadPatience {
-		o.remote = obstacle{"records in the object store wait for a download that fails or is slow; local records go on", now}
+		o.remote = obstacle{"records in the object store wait for a download that fails or is slow", now}
 	}
 }
 
@@ -92,6 +94,9 @@ func (q *ledQueue) nextAttempt(now host.Instant) host.Instant {
 
 // blocked says why records of a queue are held up, or returns "".
 func (q *ledQueue) blocked(now host.Instant) string {
+	if reason := q.keysHeld(now); reason != "" {
+		return reason
+	}
 	const stopped = "no new records are delivered: "
 	switch {
 	case q.state.TooManyRanges() && q.image.Level() < level.Seven:
@@ -100,12 +105,38 @@ func (q *ledQueue) blocked(now host.Instant) string {
 		return fmt.Sprintf(stopped+"too many records wait; %s is %d", config.ShareMaxWaiting, q.state.Config().MaxWaiting)
 	case q.refused.within(reportFor, now):
 		return stopped + q.refused.reason
+	case q.corrupt.within(reportFor, now):
+		return q.corrupt.reason
 	case q.remote.within(reportFor, now):
-		return q.remote.reason
+		return q.remote.reason + "; " + q.despiteUnreadable("local records go on")
 	}
 	if offset, ok := q.state.FirstUnreadable(); ok {
 		return fmt.Sprintf("records from offset %d on are in an object that is missing, corrupt or archived; "+
-			"those of other extents go on; run `millrace remote check --read`", offset)
+			"%s; run `millrace remote check --read`", offset, q.despiteUnreadable("those of other extents go on"))
+	}
+	return ""
+}
+
+// despiteUnreadable says which records pass those that cannot be read. unordered says it for a queue without order.
+func (q *ledQueue) despiteUnreadable(unordered string) string {
+	if !q.ordered() {
+		return unordered
+	}
+	return fmt.Sprintf("only records whose keys are known go on, which are those below offset %d", q.state.KeysKnown())
+}
+
+// keysHeld says why an ordered queue reads no further keys, or returns "".
+func (q *ledQueue) keysHeld(now host.Instant) string {
+	switch hold, offset := q.state.KeyHold(q.at.Log.View().LogStart, now); hold {
+	case share.HoldLimit:
+		return fmt.Sprintf("no records from offset %d on are delivered: too many records wait, and the first unfinished one is at offset %d; %s is %d",
+			offset, q.state.Applied().Start, config.ShareMaxWaiting, q.state.Config().MaxWaiting)
+	case share.HoldBarrier:
+		return fmt.Sprintf("the keys of the batch at offset %d cannot be read, since it is invalid or over %d MiB when decompressed: "+
+			"its records are delivered one at a time, after all earlier records and before all later ones", offset, maxInspected>>20)
+	case share.HoldAbsent:
+		return fmt.Sprintf("no records after offset %d are delivered until its lock ends or its dead letter is written: "+
+			"the log no longer has its key", offset)
 	}
 	return ""
 }

@@ -38,6 +38,7 @@ type ledQueue struct {
 	ended   bool
 	endedAt host.Instant
 	clock   wallClock
+	members share.MemberCount
 	subscription
 	obstacles
 }
@@ -125,9 +126,14 @@ func (l *leader) settle(q *ledQueue) {
 		return
 	}
 	l.expire(q)
-	if (q.confirmed && l.plan(q, 1, true).Records > 0) || (!q.confirmed && !q.asking && l.now >= q.askAt) {
+	if (q.confirmed && l.hasWork(q)) || (!q.confirmed && !q.asking && l.now >= q.askAt) {
 		q.changed.Wake()
 	}
+}
+
+func (l *leader) hasWork(q *ledQueue) bool {
+	plan := l.plan(q, 1, true)
+	return !plan.Empty()
 }
 
 // plan plans a delivery of so many records, if the queue may deliver now.
@@ -135,7 +141,11 @@ func (l *leader) plan(q *ledQueue, records int64, exact bool) share.Plan {
 	if q.reading || l.paused(q.at.Shard) {
 		return share.Plan{}
 	}
-	return q.state.Pick(share.Want{Log: q.deliverable(l.now), Records: records, Exact: exact}, l.now)
+	want := share.Want{Log: q.deliverable(l.now), Records: records, Exact: exact}
+	if q.state.Config().Ordered && records > 1 {
+		want.Members = l.sessions.Members(q.key, &q.members)
+	}
+	return q.state.Pick(want, l.now)
 }
 
 func readableEnd(v *partition.View, committed bool) int64 {
@@ -162,6 +172,7 @@ func queueConfig(b *core.Broker, image *catalog.Image, key share.Key) share.Conf
 		Renew:         g.Bool("share.renew.acknowledge.enable"),
 		DeadLetters:   g.String("errors.deadletterqueue.topic.name") != "",
 		Committed:     g.String("share.isolation.level") == "read_committed",
+		Ordered:       g.String(config.ShareOrder) == "key",
 	}
 	// Each scattered waiting record takes two ranges. The rest is for records in flight.
 	c.MaxWaiting, c.MaxRanges = int(g.Int(config.ShareMaxWaiting)), queue.MaxRanges

@@ -15,7 +15,11 @@ const leastRead = 4 << 10
 
 // read reads the batches of an item's plan, as far as the limits of the response allow.
 func (f *fetch) read(item *fetchItem) {
-	if f.readPlan(item) && item.delayed > 0 {
+	switch complete := f.readPlan(item); {
+	case !complete:
+	case item.plan.ReadKeys.Len() > 0:
+		f.readKeys(item)
+	case item.delayed > 0 && !item.config.Ordered: // an ordered queue learns timestamps with the keys
 		f.scanAhead(item)
 	}
 	if item.plan.Delivers(&item.read) == 0 {

@@ -17,10 +17,12 @@ func (s *Service) Replay(key share.Key, again queue.Action, deadline host.Instan
 			result.Set(code)
 			return
 		}
+		q.state.BeginReplay()
 		l.propose(q, func(code wire.ErrorCode) {
+			q.state.EndReplay()
 			if current := l.queues[key]; current != nil {
 				l.update(current)
-				current.state.Replayed(again.Spans)
+				current.state.Replayed(again.Spans, l.now)
 			}
 			result.Set(code)
 		}, again)

@@ -10,20 +10,32 @@ import (
 	"millrace/node/share"
 )
 
-// waitState is what the leader task publishes of a queue that has delayed or blocked records.
+// waitState is what the leader task publishes of a queue that has waiting or blocked records.
 type waitState struct {
-	key     share.Key
-	delayed int64
-	blocked string
+	key                share.Key
+	delayed, behindKey int64
+	blocked            string
+	// atKeyLimit is set if that is what blocked describes.
+	atKeyLimit bool
+}
+
+func (l *leader) waitState(q *ledQueue) waitState {
+	w := waitState{key: q.key, delayed: q.state.Delayed(l.now), behindKey: q.state.BehindKey(l.now), blocked: l.warnIfBlocked(q)}
+	if w.blocked != "" {
+		hold, _ := q.state.KeyHold(q.at.Log.View().LogStart, l.now)
+		w.atKeyLimit = hold == share.HoldLimit
+	}
+	return w
 }
 
 // Totals sums up the queues of a share group in the partitions of a topic that this broker leads.
 type Totals struct {
-	Group, Topic         string
-	Lag, Locked, Delayed int64
-	// Blocked names one of the BlockedPartitions, with the reason.
+	Group, Topic                    string
+	Lag, Locked, Delayed, BehindKey int64
+	// Blocked names one of the BlockedPartitions, with the reason. KeyLimit names one in which an ordered group is at its limit of
+	// waiting records, and Blocked that one only if there is no other reason.
 	BlockedPartitions int
-	Blocked           string
+	Blocked, KeyLimit string
 	// Oldest and RetentionUsed are the highest of the partitions.
 	Oldest        time.Duration
 	RetentionUsed float64
@@ -32,6 +44,21 @@ type Totals struct {
 	// Removed counts the unfinished records that were removed since this broker started, last at RemovedAt.
 	Removed   int64
 	RemovedAt time.Time
+}
+
+func (t *Totals) addWaits(w waitState) {
+	t.Delayed += w.delayed
+	t.BehindKey += w.behindKey
+	if w.blocked == "" {
+		return
+	}
+	t.BlockedPartitions++
+	reason := fmt.Sprintf("%s-%d: %s", t.Topic, w.key.Partition, w.blocked)
+	if !w.atKeyLimit {
+		t.Blocked = reason
+	} else if t.KeyLimit == "" {
+		t.KeyLimit, t.Blocked = reason, cmp.Or(t.Blocked, reason)
+	}
 }
 
 // Totals returns the totals of all share groups, sorted by group and topic. It includes groups without members, and
@@ -76,12 +103,7 @@ func (s *Service) Totals() (list []Totals) {
 	}
 	for _, w := range *s.waiting.Load() {
 		if t, known := image.TopicByID(w.key.Topic); known {
-			sum := of(w.key.Group, t.Name)
-			sum.Delayed += w.delayed
-			if w.blocked != "" {
-				sum.BlockedPartitions++
-				sum.Blocked = fmt.Sprintf("%s-%d: %s", t.Name, w.key.Partition, w.blocked)
-			}
+			of(w.key.Group, t.Name).addWaits(w)
 		}
 	}
 	for _, r := range *s.removed.Load() {

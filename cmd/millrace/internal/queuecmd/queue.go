@@ -108,6 +108,9 @@ func printQueue(s *cli.Session, q *admin.Queue) error {
 	if q.Counts != nil && q.Counts.Blocked != "" {
 		cli.Printf(s.Out, "%s\n", q.Counts.Blocked)
 	}
+	if q.Counts != nil && q.Counts.BehindKey > 0 {
+		cli.Printf(s.Out, "waiting for their key: %s; `millrace queue explain` names the keys\n", human.Count(int(q.Counts.BehindKey), "record"))
+	}
 	if q.Counts != nil && q.Counts.LetterReason != "" {
 		cli.Printf(s.Out, "%s cannot be written: %s\n", human.Count(int(q.Counts.Letters), "dead letter"), q.Counts.LetterReason)
 	}
@@ -138,9 +141,11 @@ func printQueue(s *cli.Session, q *admin.Queue) error {
 func explainCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "explain GROUP TOPIC PARTITION [OFFSET]",
-		Short: "Show who holds a record, when it is due, or why its dead letter waits",
+		Short: "Show who holds a record, or what it or its dead letter waits for",
 		Long: "Show the unfinished records of a share group in one partition, or the state of one record: who holds it and for how long, " +
-			"how often it was delivered, when it is due, and why its dead letter waits. The partition may also be written TOPIC:PARTITION.",
+			"how often it was delivered, when it is due, and why its dead letter waits. For a group that keeps the order of each key, " +
+			"it names the record that another waits for, and the keys with the most waiting records; keys are shown only with READ on the topic. " +
+			"The partition may also be written TOPIC:PARTITION.",
 		Example:     "  millrace queue explain billing orders 3\n  millrace queue explain billing orders:3 48120",
 		Args:        cobra.RangeArgs(2, 4),
 		Annotations: cli.Reads(),
