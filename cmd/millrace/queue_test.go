@@ -93,6 +93,22 @@ func TestQueue(t *testing.T) {
 	do("group delete @").wantOutput(t, "deleted")
 }
 
+func TestOrderedQueue(t *testing.T) {
+	run, name := onTopic(t), testTopic(t)
+	do := func(line string) result { return run("", strings.ReplaceAll(line, "@", name)) }
+	do("topic create @ -p 1 -c millrace.share.deliver.at=timestamp").wantOutput(t, "created")
+	do("config alter group @ --set millrace.share.order=partition").wantError(t, cli.ExitRefused, "key, none")
+	do("config alter group @ --set millrace.share.order=key --set share.auto.offset.reset=earliest").wantOutput(t, "changed")
+	do("produce @ --key ann\x1b open --delay 50m").wantOutput(t, "wrote")
+	do("produce @ --key ann\x1b deposit close").wantOutput(t, "wrote")
+	do("produce @ --key bob welcome").wantOutput(t, "wrote")
+	do("consume @ --share-group @ -n 1 --timeout 1m").want(t, cli.ExitOK, "welcome\n")
+	do("queue explain @ @ 0").wantOutput(t, `0 available, 0 locked, 1 delayed, 0 waiting for a dead letter, 2 waiting for their key\n`+
+		`  key "ann\\x1b": 2 records waiting behind offset 0\n.*\n  offsets 1 to 2: each waits for its key; the first waits for offset 0,`)
+	do("queue explain @ @ 0 2").wantOutput(t, `offset 2: waits for offset 1, the record before it with key "ann\\x1b"; the key is at offset 0\n`)
+	do("queue describe @").wantOutput(t, "waiting for their key: 2 records")
+}
+
 func TestShareGroupRefusesFlags(t *testing.T) {
 	for _, flags := range []string{"-g g", "-p 0", "-o 1", "--from 1h", "--from-beginning", "--until-end", "--read-committed", "u:0"} {
 		millrace("", strings.Fields("consume t --share-group s "+flags)...).wantError(t, cli.ExitUsage, "--share-group")

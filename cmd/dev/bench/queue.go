@@ -55,7 +55,7 @@ func runQueue(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("queue", flag.ExitOnError)
 	other := flags.String("other", "kafka", "broker to compare with: kafka, another binary of Millrace, or empty for none")
 	ours := flags.String("broker", "build/millrace", "binary of Millrace; flags of start may follow it")
-	loads := flags.String("loads", "batches,single,first,restart,backlog", "loads to run")
+	loads := flags.String("loads", "batches,single,first,restart,backlog,ordered", "loads to run; only --broker runs backlog and ordered")
 	q := queueBench{}
 	flags.Int64Var(&q.records, "records", 400_000, "records of a round in batches")
 	flags.Int64Var(&q.singles, "singles", 4000, "records of a round with single acknowledgements")
@@ -67,8 +67,8 @@ func runQueue(ctx context.Context, args []string) error {
 	flags.Parse(args) //nolint:errcheck // it exits
 	q.loads = strings.Split(*loads, ",")
 	for _, name := range q.loads {
-		if !slices.Contains([]string{"batches", "single", "first", "restart", "backlog"}, name) {
-			return fmt.Errorf("unknown load %q: want batches, single, first, restart or backlog", name)
+		if !slices.Contains([]string{"batches", "single", "first", "restart", "backlog", "ordered"}, name) {
+			return fmt.Errorf("unknown load %q: want batches, single, first, restart, backlog or ordered", name)
 		}
 	}
 	if q.records < 1 || q.singles < 1 || q.rounds < 1 || q.rate <= 0 || q.spread <= 0 {
@@ -88,6 +88,11 @@ func runQueue(ctx context.Context, args []string) error {
 		}
 	}
 	q.print(sides[0], sides[1])
+	if q.runs("ordered") {
+		if err := q.measureOrdered(ctx, *ours); err != nil {
+			return fmt.Errorf("ordered queues: %w", err)
+		}
+	}
 	if !q.runs("backlog") {
 		return nil
 	}
@@ -214,11 +219,14 @@ func (q *queueBench) drain(ctx context.Context, l load, name string, records int
 		fmt.Fprintf(os.Stderr, "%s, round %d: %.2f s, %.2f CPU-s\n", name, round+1, r.Seconds, r.CPUSec)
 		results = append(results, r)
 	}
-	results = results[queueWarmUps:]
+	return medianCost(results[queueWarmUps:]), nil
+}
+
+func medianCost(results []result) queueCost {
 	return queueCost{
 		cpuPerMillion: medianOf(results, func(r result) float64 { return r.CPUSec * 1e6 / float64(r.Records) }),
 		perSecond:     medianOf(results, func(r result) float64 { return float64(r.Records) / r.Seconds }),
-	}, nil
+	}
 }
 
 // accept consumes that many records. A redelivery fails the run, since it means that an acknowledgement was lost.

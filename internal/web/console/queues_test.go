@@ -14,14 +14,14 @@ import (
 	"millrace/internal/web/webtest"
 )
 
-// startQueue returns a member of the share group workers, which starts at the earliest of five records in orders.
-func startQueue(t *testing.T, c *webtest.Cluster) *kgo.Client {
+// startQueue returns a member of the share group workers, which starts at the earliest record of orders.
+func startQueue(t *testing.T, c *webtest.Cluster, order string) *kgo.Client {
 	t.Helper()
-	fill(t, c, "billing")
 	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	q.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "workers",
 		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{
 			{Name: "share.auto.offset.reset", Value: kadm.StringPtr("earliest")},
+			{Name: "millrace.share.order", Value: &order},
 			{Name: "errors.deadletterqueue.topic.name", Value: kadm.StringPtr("dlq.workers")},
 		}}}
 	if a, err := q.RequestWith(t.Context(), c.Kafka()); err != nil || a.Resources[0].ErrorCode != 0 {
@@ -47,7 +47,8 @@ func pollOne(t *testing.T, k *kgo.Client) *kgo.Record {
 
 func TestQueues(t *testing.T) {
 	c := webtest.Start(t, webtest.Options{Secured: true})
-	k, member := c.Admin(), startQueue(t, c)
+	fill(t, c, "billing")
+	k, member := c.Admin(), startQueue(t, c, "none")
 	shows := func(path, text string) {
 		t.Helper()
 		webtest.Eventually(t, path+" with "+text, func() bool { return strings.Contains(k.Get("/ui/"+path).Body, text) })
@@ -102,6 +103,32 @@ func TestQueues(t *testing.T) {
 	}
 	if again.DeliveryCount() != 1 {
 		t.Errorf("after the replay: got delivery %d, want 1", again.DeliveryCount())
+	}
+}
+
+func TestOrderedQueueShowsKeysOnlyToReaders(t *testing.T) {
+	c := webtest.Start(t, webtest.Options{Secured: true})
+	c.Topic("orders", 1)
+	producer := c.Kafka()
+	for range 3 {
+		if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Key: []byte("<b>secret")}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	pollOne(t, startQueue(t, c, "key"))
+	user := c.User("ann")
+	c.Allow("ann", kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, "orders")
+	c.Allow("ann", kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, "workers")
+	const explain = "/ui/queues/workers/explain?topic=orders&partition=0"
+	pages := map[string]string{explain: "2 records waiting behind offset 0", explain + "&offset=2": "waits for offset 1"}
+	for path, text := range pages {
+		lacks(t, user.Get(path).Want(200, text), "secret")
+		user.Get(path+"&json").Want(200, `"key":null`)
+	}
+	user.Get("/ui/queues/workers").Want(200, "Waiting for their key")
+	c.Allow("ann", kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, "orders")
+	for path, text := range pages {
+		lacks(t, user.Get(path).Want(200, text, "&lt;b&gt;secret"), "<b>secret")
 	}
 }
 
