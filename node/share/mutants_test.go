@@ -12,6 +12,30 @@ import (
 	"millrace/partition/queue"
 )
 
+// TestMutantsOfKeys plants bugs that need a take or a change of leader at one moment.
+func TestMutantsOfKeys(t *testing.T) {
+	for name, prepare := range map[string]func(*orderedScript){
+		"queue-take-passes-replay": func(s *orderedScript) {
+			s.settle(Reject, 0)
+			s.q.BeginReplay()
+		},
+		"queue-compacted-lock-ignored": func(s *orderedScript) {
+			s.log.compacted[0] = true
+			s.elect()
+		},
+	} {
+		mutanttest.Search(t, name, 1, func(uint64) error {
+			s := newOrderedScript(t, "aa", nil)
+			s.gets("0-0:1")
+			prepare(s)
+			if got := s.acquire("b", 1); len(got) > 0 {
+				return fmt.Errorf("got %v, want nothing while offset 0 may be unfinished", got)
+			}
+			return nil
+		})
+	}
+}
+
 // TestMutantsOfInheritedLocks plants a bug that needs a change of leader during a record's last delivery.
 func TestMutantsOfInheritedLocks(t *testing.T) {
 	mutanttest.Search(t, "queue-unseen-given-up", 1, func(uint64) error {

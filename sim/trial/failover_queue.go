@@ -31,17 +31,21 @@ const (
 func (k *stateKeeper) work(s *site, repeats int) bool {
 	for range k.d.Between(2, 6) {
 		if !k.on(s, checks.D17, "liveness: adding a job", func(*client.Client) error {
-			b := k.send(s, failoverJobs, "", []byte("job"))
+			key := ""
+			if k.plan.Ordered {
+				key = failoverKeys[min(len(k.jobs)%3, 1)]
+			}
+			b := k.send(s, failoverJobs, key, []byte("job"))
 			if b.Outcome != client.Acked {
 				return errors.New("it was not acknowledged")
 			}
-			k.jobs[b.Offset] = jobWaiting
+			k.jobs[b.Offset], k.ordered[b.Offset] = jobWaiting, &orderedJob{key: key}
 			return nil
 		}) {
 			return false
 		}
 	}
-	return k.consume(s, repeats)
+	return k.consume(s, repeats) && k.consumeInOrder(s)
 }
 
 // consume has a worker acquire every waiting job, finish some, and leave. It may get so many finished jobs again (X10).

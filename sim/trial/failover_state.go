@@ -15,13 +15,16 @@ import (
 )
 
 // stateKeeper is an operator who takes a Schema Registry and a queue through a planned failover, a disaster and a failback,
-// between two further clusters. The checks are in failover_schemas.go and failover_queue.go.
+// between two further clusters. The checks are in failover_schemas.go, failover_queue.go and failover_order.go.
 type stateKeeper struct {
 	*movingApplication
 	// texts are the schemas of all ids that either registry has acknowledged.
 	texts map[int32]string
 	// jobs are the states of the acknowledged records of failoverJobs, by offset.
 	jobs map[int64]jobState
+	// ordered has the same records for the group of failover_order.go, and orderedRounds counts its workers.
+	ordered       map[int64]*orderedJob
+	orderedRounds int
 }
 
 func (w *mirroring) keepState() bool {
@@ -36,6 +39,7 @@ func (w *mirroring) keepState() bool {
 	sites.source = w.t.newSite("upper", sim.Pick(w.d, 1, 1, w.plan.Nodes), configure)
 	sites.target = w.t.newSite("lower", sim.Pick(w.d, 1, 1, w.plan.Nodes), configure)
 	k := &stateKeeper{movingApplication: &movingApplication{mirroring: sites}, texts: map[int32]string{}, jobs: map[int64]jobState{}}
+	k.ordered = map[int64]*orderedJob{}
 	for _, step := range []func() bool{k.setUpState, k.switchAsPlanned, k.disaster, k.returnAndRestore} {
 		if !step() {
 			return false
@@ -51,7 +55,7 @@ func (k *stateKeeper) setUpState() bool {
 		}
 		return c.AlterGroup(failoverWorkers, "share.auto.offset.reset", "earliest")
 	})
-	return created && k.register(k.source, sharedSubject) && k.work(k.source, 0) && k.follow(false)
+	return created && k.configureOrder() && k.register(k.source, sharedSubject) && k.work(k.source, 0) && k.follow(false)
 }
 
 // follow creates the next mirror, and waits until it has copied everything once.
@@ -114,7 +118,7 @@ func announcedRepeats(f *node.MirrorFailover) (jobs int) {
 		return anyRepeats
 	}
 	for _, text := range f.Missing {
-		if _, rest, found := strings.Cut(text, "up to "); found {
+		if _, rest, found := strings.Cut(text, "up to "); found && !strings.Contains(text, orderedWorkers) {
 			_, _ = fmt.Sscanf(rest, "%d finished jobs", &jobs) // another text leaves 0
 		}
 	}

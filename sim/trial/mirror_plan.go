@@ -26,6 +26,8 @@ type MirrorPlan struct {
 	Returns int `json:",omitempty"`
 	// State takes a Schema Registry and a queue through failovers between a last pair of clusters; see failover_state.go.
 	State bool `json:",omitempty"`
+	// Ordered adds a group that keeps the order of each key to that queue; see failover_order.go.
+	Ordered bool `json:",omitempty"`
 }
 
 func addMirror(d *sim.Draws, p *Plan) {
@@ -38,6 +40,7 @@ func addMirror(d *sim.Draws, p *Plan) {
 		Moves:     sim.Pick(d, 0, 0, 1, 2, 3),
 		Returns:   sim.Pick(d, 0, 1, 1, 2),
 		State:     d.Chance(0.5),
+		Ordered:   sim.NewDraws(p.Seed, "mirror/order").Chance(0.5),
 	}
 }
 
@@ -61,6 +64,7 @@ func lessMirror(p *Plan) []*Plan {
 		func(c *Plan) { c.Mirror.Moves /= 2 },
 		func(c *Plan) { c.Mirror.Returns /= 2 },
 		func(c *Plan) { c.Mirror.State = false },
+		func(c *Plan) { c.Mirror.Ordered = false },
 	})
 }
 

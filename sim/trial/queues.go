@@ -30,6 +30,8 @@ import (
 //	Q9  without faults every record is finished in time, and a locked record delays no other
 //	Q10 no record is delivered before its back-off has passed or its timestamp has come
 //	Q11 a ready job is delivered within a bound whatever else waits, unless its group reports a limit (queues_backlog.go)
+//	Q12 in an ordered group no record becomes locked beside another of its key, or before an earlier one is finished (queues_order.go)
+//	Q13 Q9 for an ordered group: every key goes on, and a locked record delays no other key
 type queueWorkload struct {
 	noHooks
 	t    *trial
@@ -40,10 +42,14 @@ type queueWorkload struct {
 	ready          bool
 	// backlog is the topic of checkBacklog, or nil.
 	backlog *topicState
+	// updates is nil unless the plan has shared keys, and the cluster the feature level for them.
+	updates *updateQueue
 
 	jobs []*job
 	// logs holds the contents of each partition of the jobs topic, from the latest call of readJobs.
 	logs []*jobLog
+	// keys has the keys of the acknowledged jobs in each partition.
+	keys []*keyLog
 	// By partition: ends is the offset after the last acknowledged job, deleted the highest offset sent in
 	// DeleteRecords, and starts the highest confirmed log start. Invariant: starts <= log start <= deleted.
 	ends, deleted, starts []int64
@@ -94,8 +100,11 @@ func newQueueWorkload(t *trial) workload {
 	}
 	w := &queueWorkload{t: t, plan: x, reached: make(map[string]int),
 		ends: make([]int64, x.Partitions), deleted: make([]int64, x.Partitions), starts: make([]int64, x.Partitions)}
-	for i := range x.Groups {
-		w.groups = append(w.groups, &shareGroup{plan: &x.Groups[i], prefix: fmt.Sprint("queue-", i)})
+	for i, g := range x.Groups { // a copy, which prepare may change
+		w.groups = append(w.groups, &shareGroup{plan: &g, prefix: fmt.Sprint("queue-", i)})
+	}
+	for range x.Partitions {
+		w.keys = append(w.keys, newKeyLog())
 	}
 	return w
 }
@@ -150,6 +159,12 @@ func (w *queueWorkload) prepare(c *client.Client) bool {
 			}) {
 			return false
 		}
+	}
+	for _, g := range w.groups {
+		g.plan.Ordered = g.plan.Ordered && upgradedTo(t, level.Nine)
+	}
+	if x.Keys > 0 && upgradedTo(t, level.Nine) && !w.prepareUpdates(c) {
+		return false
 	}
 	w.ready = w.allow(c, "") && all(w.groups, func(g *shareGroup) bool { return w.rename(c, g) })
 	return w.ready
@@ -229,6 +244,9 @@ func (w *queueWorkload) ownTopics() (list []ownTopic) {
 			list = append(list, ownTopic{topicState: s})
 		}
 	}
+	if w.updates != nil {
+		list = append(list, ownTopic{topicState: w.updates.topic, compacted: true})
+	}
 	return list
 }
 
@@ -238,6 +256,9 @@ func (w *queueWorkload) start() {
 	t.spawn("job producer", w.produce)
 	for i, m := range w.plan.Members {
 		t.spawn(memberName(i), func() { w.consume(memberName(i), m, func() bool { return t.stop }) })
+	}
+	if w.plan.Keys > 0 {
+		w.startUpdates()
 	}
 }
 

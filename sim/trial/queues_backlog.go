@@ -51,18 +51,23 @@ func (w *queueWorkload) checkBacklog(c *client.Client) bool {
 	if !limited.awaitLimit() || !free.await("while other jobs wait", w.plan.Backlog, [4]int{0, 1, 1, 1}) {
 		return false
 	}
-	for _, b := range t.liveBrokers() {
-		running := b.running
-		if b.up() && len(t.brokers) > 1 {
-			b.node.Go("harness: transfer", func() { running.Transfer(w.backlog.id, 0, -1) })
-		}
-	}
+	t.transferLeadership(w.backlog)
 	if !free.awaitBackoffs(c) {
 		return false
 	}
 	w.reached["backlogs passed"]++
 	all := [4]int{1, 1, 2, 1}
 	return free.await("after its wait", w.plan.Backlog, all) && limited.await("at the limit", backlogLimit, all)
+}
+
+// transferLeadership asks the leader of a topic's first partition to hand it over, and does not wait.
+func (t *trial) transferLeadership(topic *topicState) {
+	for _, b := range t.liveBrokers() {
+		running := b.running
+		if b.up() && len(t.brokers) > 1 {
+			b.node.Go("harness: transfer", func() { running.Transfer(topic.id, 0, -1) })
+		}
+	}
 }
 
 // createBacklog creates the topic with its jobs, and configures the groups.

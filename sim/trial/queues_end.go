@@ -30,7 +30,7 @@ func (l *jobLog) of(g *ShareGroupPlan) map[int64]*job {
 func (w *queueWorkload) finish() bool {
 	c := w.t.newClient("queue-auditor", ActorPlan{})
 	defer c.Close()
-	return w.removeObstacles(c) && w.drain(c, w.plan.Pins) && w.checkLetters(c, w.logs) && w.checkBacklog(c)
+	return w.removeObstacles(c) && w.drain(c, w.plan.Pins) && w.checkLetters(c, w.logs) && w.drainUpdates(c) && w.checkBacklog(c)
 }
 
 // drain starts a new member in each group, waits until all records are finished, and checks their histories. With pins
@@ -87,26 +87,42 @@ func (w *queueWorkload) removeObstacles(c *client.Client) bool {
 
 // finishTime returns how long a group may take to finish its records without faults. It allows one delivery beyond the
 // limit, for a lock that a new leader inherited. The 30s cover the sessions of crashed members, open transactions, and
-// retries of dead letters.
+// retries of dead letters. In an ordered group, the back-offs and round trips of the jobs of a key add up.
 func (w *queueWorkload) finishTime(g *ShareGroupPlan) time.Duration {
-	return time.Duration(g.Limit+1)*(g.Lock+g.maxBackoff()) + w.plan.Delay + 30*time.Second
+	bound := time.Duration(g.Limit+1)*(g.Lock+g.maxBackoff()) + w.plan.Delay + 30*time.Second
+	if g.Ordered {
+		bound += time.Duration(w.plan.Jobs) * time.Duration(g.Limit) * (g.maxBackoff() + 100*time.Millisecond)
+	}
+	return bound
+}
+
+// progressCheck returns the check that fails if a group does not finish a record in time.
+func (g *ShareGroupPlan) progressCheck() *checks.Check {
+	if g.Ordered {
+		return checks.Q13
+	}
+	return checks.Q9
 }
 
 // passPinned checks for head-of-line blocking. It produces a job that stays locked, followed by more than maxLocks
-// jobs, which must still be delivered.
+// jobs, which must still be delivered. In a plan with shared keys, some jobs between them have the key of the locked one.
 func (w *queueWorkload) passPinned(c *client.Client) bool {
 	t := w.t
 	w.pinned = true
 	defer func() { w.pinned = false }()
 	producer := client.NewProducer(c, w.producerOptions())
 	var last *client.Batch
+	stuck := w.newKey()
 	for i := range maxLocks/25 + 2 {
 		last = &client.Batch{Topic: jobsTopic}
 		if i == 0 {
-			w.addJob(last, fatePinned, 0, 0)
+			w.addJob(last, stuck, fatePinned, 0, 0)
 		}
 		for range 25 {
-			w.addJob(last, fateAccepted, 0, 0)
+			w.addJob(last, w.newKey(), fateAccepted, 0, 0)
+		}
+		if w.plan.Keys > 0 {
+			w.addJob(last, stuck, fateAccepted, 0, 0)
 		}
 		producer.Send(last)
 		for producer.Pump() {
@@ -121,7 +137,7 @@ func (w *queueWorkload) passPinned(c *client.Client) bool {
 		deadline := t.host.Clock.Now().Add(w.finishTime(g.plan))
 		for ; len(r.deliveries) == 0; t.host.Clock.Sleep(50 * time.Millisecond) {
 			if t.host.Clock.Now() > deadline && !q.mayBeExhausted(r, w.jobs[len(w.jobs)-1].sent) {
-				return w.violated(checks.Q9, q, r, "is not delivered while an earlier record is locked")
+				return w.violated(g.plan.progressCheck(), q, r, "is not delivered while an earlier record is locked")
 			} else if t.host.Clock.Now() > deadline {
 				break
 			}
@@ -184,7 +200,7 @@ func (w *queueWorkload) readJobs(c *client.Client) bool {
 	return true
 }
 
-// awaitFinished checks Q9: the start offsets of a group must reach the ends of the logs.
+// awaitFinished checks Q9 or Q13: the start offsets of a group must reach the ends of the logs.
 func (w *queueWorkload) awaitFinished(c *client.Client, era *shareEra, logs []*jobLog) bool {
 	clock, bound := w.t.host.Clock, w.finishTime(era.plan)
 	for deadline := clock.Now().Add(bound); ; clock.Sleep(200 * time.Millisecond) {
@@ -197,7 +213,7 @@ func (w *queueWorkload) awaitFinished(c *client.Client, era *shareEra, logs []*j
 			return true
 		case clock.Now() > deadline:
 			q := era.queues[open]
-			return w.violated(checks.Q9, q, q.record(q.described),
+			return w.violated(era.plan.progressCheck(), q, q.record(q.described),
 				"is not finished %v after the last fault; the log ends at %d (%v)\n%s", bound, logs[open].end, err,
 				strings.Join(w.replicaQueues(q.partition), "\n"))
 		case err != nil:

@@ -171,6 +171,11 @@ func (m *shareMember) exchanged(e *client.ShareExchange) {
 	for _, a := range e.Acquired {
 		m.process(e, a, m.noteDelivery(e, s, a))
 	}
+	for _, p := range e.Fetched {
+		if m.era.plan.Ordered && len(e.Acquired) > 0 {
+			w.checkOrder(e, m.era.name, w.topic, p, w.keys[p])
+		}
+	}
 	if e.Err == nil && !s.gone() {
 		m.injectLeaderFault(e, s.broker)
 	}

@@ -28,7 +28,7 @@ const (
 	fatePinned  // renewed for as long as queueWorkload.pinned is set
 )
 
-// job is a record of the jobs topic. Its key is its index in queueWorkload.jobs.
+// job is a record of the jobs topic. Its only header has its index in queueWorkload.jobs.
 type job struct {
 	client.Record
 	fate jobFate
@@ -39,18 +39,32 @@ type job struct {
 
 // findJob returns the job that a record equals, or nil.
 func (w *queueWorkload) findJob(r *client.Fetched) *job {
-	i, err := strconv.Atoi(string(r.Key))
-	if err != nil || i < 0 || i >= len(w.jobs) || !bytes.Equal(w.jobs[i].Value, r.Value) {
+	i, err := strconv.Atoi(header(r, "job"))
+	if err != nil || i < 0 || i >= len(w.jobs) || !bytes.Equal(w.jobs[i].Key, r.Key) || !bytes.Equal(w.jobs[i].Value, r.Value) {
 		return nil
 	}
 	return w.jobs[i]
 }
 
+// newKey returns a key that no job has yet.
+func (w *queueWorkload) newKey() []byte { return []byte(strconv.Itoa(len(w.jobs))) }
+
+// drawKey returns a new key, or in a plan with shared keys one of those or none.
+func (w *queueWorkload) drawKey(d *sim.Draws) []byte {
+	if w.plan.Keys == 0 {
+		return w.newKey()
+	}
+	if d.Chance(0.1) {
+		return nil
+	}
+	return fmt.Append(nil, "key-", d.Below(w.plan.Keys))
+}
+
 // addJob appends a new job to a batch.
-func (w *queueWorkload) addJob(b *client.Batch, fate jobFate, times int16, delay time.Duration) {
+func (w *queueWorkload) addJob(b *client.Batch, key []byte, fate jobFate, times int16, delay time.Duration) {
 	clock, n := w.t.host.Clock, len(w.jobs)
 	j := &job{fate: fate, times: times, sent: clock.Now(), Record: client.Record{
-		Key:       []byte(strconv.Itoa(n)),
+		Key:       key,
 		Value:     recordValue(recordID{count: uint32(n)}, int64(10+n%40)),
 		Timestamp: clock.Wall().Add(delay).UnixMilli(),
 		Headers:   []batch.RecordHeader{{Key: []byte("job"), Value: fmt.Append(nil, n)}},
@@ -71,7 +85,7 @@ func (w *queueWorkload) drawBatch(d *sim.Draws) *client.Batch {
 		if x.Delay > 0 && d.Chance(0.4) {
 			delay = time.Duration(d.Below(int64(x.Delay)))
 		}
-		w.addJob(b, fate, int16(d.Between(1, 3)), delay)
+		w.addJob(b, w.drawKey(d), fate, int16(d.Between(1, 3)), delay)
 	}
 	return b
 }
@@ -80,6 +94,7 @@ func (w *queueWorkload) producerOptions() client.ProducerOptions {
 	return client.ProducerOptions{Idempotent: true, Acks: -1, Delivery: 10 * time.Second, Done: func(b *client.Batch) {
 		if b.Outcome == client.Acked && b.Offset >= 0 {
 			w.ends[b.Partition] = max(w.ends[b.Partition], b.Offset+int64(len(b.Records)))
+			w.keys[b.Partition].add(b)
 			w.reached["jobs produced"] += len(b.Records)
 		}
 	}}

@@ -74,7 +74,7 @@ func (w *queueWorkload) produceEverywhere(c *client.Client) bool {
 		if !w.retry(c, "producing jobs", func() error {
 			b, producer := &client.Batch{Topic: jobsTopic, Partition: p}, client.NewProducer(c, w.producerOptions())
 			for range 3 {
-				w.addJob(b, fateAccepted, 0, 0)
+				w.addJob(b, w.newKey(), fateAccepted, 0, 0)
 			}
 			producer.Send(b)
 			for producer.Pump() {
@@ -94,6 +94,7 @@ func (w *queueWorkload) produceEverywhere(c *client.Client) bool {
 // redelivered with any delivery count. All records produced from now on must be delivered.
 func (w *queueWorkload) resetHistory(c *client.Client) bool {
 	for p := range w.plan.Partitions {
+		w.keys[p] = newKeyLog()
 		var ok bool
 		if _, _, w.ends[p], ok = w.readPartition(c, jobsTopic, p, false, -1); !ok {
 			return false

@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -16,6 +17,8 @@ type QueuesPlan struct {
 	// Jobs is how many records are produced during the load, in batches of at most Batch.
 	Jobs, Batch int64
 	Codec       int `json:",omitempty"`
+	// Keys, if not 0, is the number of keys that most jobs share. It also adds the queue of queues_order.go.
+	Keys int64 `json:",omitempty"`
 	// Trouble is the share of the jobs that are not simply accepted.
 	Trouble float64 `json:",omitempty"`
 	// Delay, if not 0, delivers jobs at their timestamps, which lie at most this far in the future.
@@ -53,6 +56,8 @@ type ShareGroupPlan struct {
 	Committed bool `json:",omitempty"`
 	Letters   bool `json:",omitempty"`
 	Copies    bool `json:",omitempty"`
+	// Ordered selects millrace.share.order=key, if the cluster has feature level 9 when the group is first configured.
+	Ordered bool `json:",omitempty"`
 }
 
 // ShareMemberPlan describes a share consumer, which restarts as a new member after it leaves or crashes.
@@ -140,7 +145,23 @@ func addQueues(d *sim.Draws, p *Plan) {
 		x.Backlog = sim.Pick(d, 100, 100, 200, 200, 1500, 11_500)
 	}
 	p.Queues = x
+	p.orderQueues()
 	p.reassignQueues()
+}
+
+// orderQueues gives the jobs of every second plan shared keys, whose order the first group keeps, and perhaps the other.
+func (p *Plan) orderQueues() {
+	d := sim.NewDraws(p.Seed, "queues/order")
+	if !d.Chance(0.5) {
+		return
+	}
+	p.Queues.Keys = d.Between(2, 8)
+	for i := range p.Queues.Groups {
+		p.Queues.Groups[i].Ordered = i == 0 || d.Chance(0.5)
+	}
+	for _, b := range p.brokers() {
+		b.CleanInterval = cmp.Or(b.CleanInterval, 300*time.Millisecond)
+	}
 }
 
 // reassignQueues redirects half of the plan's reassignments to the jobs topic.
@@ -190,6 +211,7 @@ func fewerQueues(p *Plan) []*Plan {
 		func(c *Plan) { c.Queues.Resets = 0 },
 		func(c *Plan) { c.Queues.Deletes = 0 },
 		func(c *Plan) { c.Queues.Trouble = 0 },
+		func(c *Plan) { c.Queues.Keys = 0 },
 		func(c *Plan) { c.Queues.Pins = false },
 		func(c *Plan) { c.Queues.Backlog = 0 },
 		func(c *Plan) { c.Queues.Loss = false },
@@ -200,6 +222,7 @@ func fewerQueues(p *Plan) []*Plan {
 		changes = append(changes,
 			func(c *Plan) { c.Queues.Groups[i].Backoff = 0 },
 			func(c *Plan) { c.Queues.Groups[i].Letters = false },
+			func(c *Plan) { c.Queues.Groups[i].Ordered = false },
 			func(c *Plan) { c.Queues.Groups[i].Latest = false })
 	}
 	for i := range p.Queues.Members {
@@ -218,6 +241,9 @@ func describeQueues(p *Plan) (lines []string) {
 	lines = append(lines,
 		fmt.Sprintf("%s with %s get %s in %s", plural(len(x.Groups), "share group"), plural(len(x.Members), "member"),
 			plural(int(x.Jobs), "job"), plural(int(x.Partitions), "partition")))
+	if x.Keys > 0 {
+		lines = append(lines, fmt.Sprintf("the jobs share %s; a further group reads a compacted topic in order", plural(int(x.Keys), "key")))
+	}
 	if x.Strikes > 0 {
 		lines = append(lines,
 			fmt.Sprintf("up to %d times, a leader crashes or is replaced just after it has responded to a share consumer",
@@ -248,6 +274,9 @@ func (g *ShareGroupPlan) configs() []string {
 	}
 	if g.Committed {
 		list = append(list, "share.isolation.level", "read_committed")
+	}
+	if g.Ordered {
+		list = append(list, "millrace.share.order", "key")
 	}
 	if g.Letters {
 		list = append(list, "errors.deadletterqueue.topic.name", lettersTopic)

@@ -16,7 +16,7 @@ func TestQueuesAreExercised(t *testing.T) {
 		"dead letters", "acknowledgements: renew, acked", "acknowledgements: accept, refused", "members crashed",
 		"log starts moved",
 		"locked records passed", "leaders crashed after a response", "transactions aborted",
-		"backlogs passed", "backlog limits reported",
+		"backlogs passed", "backlog limits reported", "locks checked for their order", "updates replayed",
 	} {
 		missing[what] = true
 	}

@@ -35,6 +35,12 @@ var (
 	Q11 = define("Q11", Queues,
 		"a ready job is delivered within a bound whatever else waits, unless its group reports a limit",
 		"waiting jobs stall a queue")
+	Q12 = define("Q12", Queues,
+		"in an ordered group no record becomes locked while another of its key is locked, or an earlier one is unfinished",
+		"the jobs of a key run out of order, or at the same time")
+	Q13 = define("Q13", Queues,
+		"in an ordered group every key goes on once its earlier records are finished, whatever other keys wait for",
+		"a key is stalled for good")
 )
 
 // Tiered storage and backups.
