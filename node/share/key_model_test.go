@@ -68,8 +68,8 @@ type keyModel struct {
 func (m *keyModel) update() { m.q.Update(m.applied, m.config, m.now) }
 
 func (m *keyModel) propose(w *Write) {
-	if q := m.q; w != nil {
-		m.entries = append(m.entries, entry{w.Actions, m.config.Ordered, func(applied bool) { q.Complete(w, applied, m.now) }})
+	if w != nil {
+		m.entries = append(m.entries, entry{w.Actions, m.config.Ordered, func(applied bool) { m.q.Complete(w, applied, m.now) }})
 	}
 }
 
@@ -255,7 +255,8 @@ func (m *keyModel) saturate() {
 	m.pass(m.config.MaxBackoff)
 	m.flush()
 	for turns := 0; m.pick("a", 100); turns++ {
-		if m.flush(); turns > 100 {
+		m.flush()
+		if turns > 100 {
 			m.t.Fatalf("fetches do not come to an end: %v", m.applied)
 		}
 	}
