@@ -145,3 +145,18 @@ func TestShareOrderOfReplayedRecords(t *testing.T) {
 		x.must(m.gets(10, time.Second, "2-2:1"))
 	}})
 }
+
+// TestShareOrderPassesRecordsThatWereCompactedWhileTheyWaited wants no offset without a record acquired.
+func TestShareOrderPassesRecordsThatWereCompactedWhileTheyWaited(t *testing.T) {
+	runShareCase(t, dynamicCase{run: func(x *configWorld) {
+		m := x.holdFirstInOrder()
+		x.produceKeys(append(slices.Repeat([]string{"first"}, 20), "other")...)
+		x.must(m.gets(10, time.Second, "21-21:1"))
+		x.configureTopic("cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0", "segment.ms", "1000")
+		x.h.Clock.Sleep(2 * time.Second)
+		x.produceKeys("other")
+		x.await("the backlog is compacted", func() bool { return !x.holds(0, 19) })
+		x.acknowledge(m, 0, ackAccept)
+		x.must(m.gets(10, time.Second, "20-20:1"))
+	}})
+}

@@ -238,6 +238,8 @@ func (q *Queue) Take(member string, p *Plan, r *Read) *Write {
 	for _, e := range r.withheld {
 		if e.value.cause == queue.NoCause {
 			q.delay(e.Span, e.value.due)
+		} else if q.order != nil {
+			q.archiveBehindKey(w, e.Span, e.value.cause)
 		}
 	}
 	if len(w.Deliveries) > 0 {

@@ -89,6 +89,21 @@ func (q *Queue) waiting(now host.Instant) int64 {
 	return q.BehindKey(now) + q.Delayed(now) + q.order.letterCount
 }
 
+// archiveBehindKey adds the offsets of a span without records that wait for their key to a write. No plan has them, and they would
+// otherwise be found one by one.
+func (q *Queue) archiveBehindKey(w *Write, s Span, cause queue.Cause) {
+	for piece, wait := range q.waits.within(s, nil) {
+		if !wait.isBehindKey() || w.spans() >= keysPerRead { // the write must fit into an entry
+			continue
+		}
+		for part, r := range q.idle(piece) {
+			if r.State == queue.Available {
+				q.add(w, queue.Resolve, "", queue.Span{First: part.First, End: part.End, State: queue.Archived, Cause: cause})
+			}
+		}
+	}
+}
+
 // Keys is what a fetch found when it read the ReadKeys of a plan.
 type Keys struct {
 	// End is the offset up to which the log was read.
@@ -144,7 +159,6 @@ type learning struct {
 	// behind is the last run of records that wait for their keys. The schedule does not have it yet.
 	behind Span
 	write  *Write
-	gaps   int
 }
 
 // addRange adds unfinished offsets that are in one state. It returns false if it has lowered known to where learning must stop.
@@ -166,7 +180,7 @@ func (l *learning) addRange(s Span, state queue.State) bool {
 			// Compaction removes a record because its key has a later one, which must not be locked beside it.
 			q.order.known, q.order.absent = at, true
 			return false
-		case l.gaps == keysPerRead: // the write must fit into an entry
+		case l.write.spans() >= keysPerRead: // the write must fit into an entry
 			q.order.known = at
 			return false
 		default:
@@ -198,7 +212,6 @@ func (l *learning) addRecord(r KeyedRecord, state queue.State) {
 }
 
 func (l *learning) archive(gap Span) {
-	l.gaps++
 	for piece, aborted := range l.keys.aborted.pieces(gap) {
 		cause := queue.Gap
 		if aborted != nil {

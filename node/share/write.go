@@ -49,6 +49,14 @@ func (q *Queue) add(w *Write, kind queue.Kind, owner string, s queue.Span) {
 	a.Spans = append(a.Spans, s)
 }
 
+// spans counts the spans of all actions.
+func (w *Write) spans() (n int) {
+	for _, a := range w.Actions {
+		n += len(a.Spans)
+	}
+	return n
+}
+
 // begin makes the offsets of a write busy. It returns nil if the write changes nothing.
 func (q *Queue) begin(w *Write) *Write {
 	if len(w.Actions) == 0 {

@@ -105,7 +105,10 @@ func (g *ShareGroupPlan) progressCheck() *checks.Check {
 }
 
 // passPinned checks for head-of-line blocking. It produces a job that stays locked, followed by more than maxLocks
-// jobs, which must still be delivered. In a plan with shared keys, some jobs between them have the key of the locked one.
+// jobs, which must still be delivered.
+//
+// In a plan with shared keys, each batch also begins with a job of a second key, which is rejected, and ends with one of
+// the locked job's key. The second key must go on although the start offset cannot.
 func (w *queueWorkload) passPinned(c *client.Client) bool {
 	t := w.t
 	w.pinned = true
@@ -118,6 +121,9 @@ func (w *queueWorkload) passPinned(c *client.Client) bool {
 		if i == 0 {
 			w.addJob(last, stuck, fatePinned, 0, 0)
 		}
+		if w.plan.Keys > 0 {
+			w.addJob(last, fmt.Append(nil, "after-", string(stuck)), fateRejected, 0, 0)
+		}
 		for range 25 {
 			w.addJob(last, w.newKey(), fateAccepted, 0, 0)
 		}
@@ -126,6 +132,9 @@ func (w *queueWorkload) passPinned(c *client.Client) bool {
 		}
 		producer.Send(last)
 		for producer.Pump() {
+		}
+		if w.plan.Keys > 0 && i == 0 { // so that the leader has to read further keys while a record waits
+			t.host.Clock.Sleep(2 * time.Second)
 		}
 	}
 	for _, g := range w.groups {

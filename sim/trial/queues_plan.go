@@ -156,6 +156,7 @@ func (p *Plan) orderQueues() {
 		return
 	}
 	p.Queues.Keys = d.Between(2, 8)
+	p.Queues.Pins = p.Queues.Pins || d.Chance(0.4)
 	for i := range p.Queues.Groups {
 		p.Queues.Groups[i].Ordered = i == 0 || d.Chance(0.5)
 	}

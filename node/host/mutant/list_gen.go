@@ -324,6 +324,7 @@ var declared = []Mutant{
 	{Name: "queue-take-passes-replay", Package: "node/share", UnitTest: true, Alters: "share: an ordered queue delivers while a replay is in flight"},
 	{Name: "queue-replay-beside-lock", Package: "node/share", Queues: true, Alters: "share: a replayed record is delivered while a later one of its key is locked"},
 	{Name: "queue-compacted-lock-ignored", Package: "node/share", UnitTest: true, Queues: true, Alters: "share: a new leader ignores a locked record that compaction has removed"},
+	{Name: "queue-stuck-key-stops-others", Package: "node/share", Queues: true, Alters: "share: no further keys are read while a record waits for its key"},
 	{Name: "purged-topic-keeps-files", Package: "node/store", UnitTest: true, Alters: "store: the partitions of a purged topic are not dropped"},
 	{Name: "deleted-topic-dropped", Package: "node/store", UnitTest: true, Alters: "store: the partitions of a deleted topic are dropped although it can be restored"},
 	{Name: "deleted-topic-purged-early", Package: "node/store", UnitTest: true, Alters: "store: a deleted topic is purged before its undelete window ends"},

@@ -36,7 +36,7 @@ func (r repeatedJobs) text(group string) string {
 	return ""
 }
 
-// describeQueues reports the finished jobs that run again, and takes those that were carried out of the groups' backlogs.
+// describeQueues reports the finished jobs that run again and the orders that are lost, and takes the jobs that were carried out of the groups' backlogs.
 func (f *failover) describeQueues(here gathered) {
 	image := f.broker.Store.Catalog()
 	repeats := map[string]repeatedJobs{}
@@ -75,6 +75,9 @@ func (f *failover) describeQueues(here gathered) {
 		if text := repeats[id].text(id); text != "" {
 			f.missingf("%s", text)
 		}
+	}
+	for _, text := range f.lostOrders(f.groups) {
+		f.missingf("%s", text)
 	}
 }
 

@@ -117,6 +117,9 @@ func (r *runner) sync() {
 			groups, err := s.sourceGroups(at, false)
 			err = cmp.Or(s.copyOffsets(at, groups, s.gatherConfirmed(), everything), err)
 			s.problem("group offsets: ", err)
+			for _, text := range s.lostOrders(groups) {
+				s.notef("%s", text)
+			}
 			if err == nil && !s.skipped {
 				s.GroupsAt = r.broker.Host.Clock.Wall()
 			}

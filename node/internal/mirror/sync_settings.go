@@ -12,6 +12,7 @@ import (
 	"millrace/internal/adminapi"
 	"millrace/node/access"
 	"millrace/node/catalog"
+	"millrace/node/config"
 	"millrace/node/internal/core"
 	"millrace/node/internal/mirror/source"
 	"millrace/node/level"
@@ -38,6 +39,8 @@ type setting struct {
 	set, remove catalog.Command
 	// principal is set for a user.
 	principal string
+	// since is the feature level that a group's config needs.
+	since level.Level
 }
 
 func (s setting) digest() string {
@@ -61,7 +64,7 @@ func settingsOf(image *catalog.Image, l *Link) map[string]setting {
 			for _, c := range u.Credentials {
 				remove.Remove = append(remove.Remove, c.Mechanism)
 			}
-			all[fmt.Sprintf("user %q", name)] = setting{catalog.SetUser{Name: name, Set: u.Credentials}, remove, "User:" + name}
+			all[fmt.Sprintf("user %q", name)] = setting{set: catalog.SetUser{Name: name, Set: u.Credentials}, remove: remove, principal: "User:" + name}
 		}
 	}
 	for entity, e := range image.Quotas.All {
@@ -83,6 +86,7 @@ func settingsOf(image *catalog.Image, l *Link) map[string]setting {
 			all[fmt.Sprintf("config %s of group %q", c.Name, r.Name)] = setting{
 				set:    catalog.SetConfigs{Type: r.Type, Name: r.Name, Changes: []catalog.ConfigChange{{Name: c.Name, Value: c.Value}}},
 				remove: catalog.SetConfigs{Type: r.Type, Name: r.Name, Changes: []catalog.ConfigChange{{Name: c.Name, Op: catalog.ConfigDelete}}},
+				since:  config.Since(c.Name, &c.Value),
 			}
 		}
 	}
@@ -161,6 +165,7 @@ func (s *syncer) copySettings(image *catalog.Image, at *source.Cluster) error {
 		state := settingState{
 			here: ours.digest(), there: theirs.digest(), copied: copied[key].Digest,
 			takenOver: taken[key] > 0, sourceIntact: trusted, privileged: privileged[theirs.principal],
+			tooNew: theirs.since > image.Level(),
 		}
 		switch state.decide() {
 		case settingOwnedHere:
@@ -169,6 +174,8 @@ func (s *syncer) copySettings(image *catalog.Image, at *source.Cluster) error {
 			s.notef("%s is kept: %s", key, lostDataText)
 		case settingPrivileged:
 			s.notef("%s is not copied: ACLs that are owned here grant access to that name", key)
+		case settingTooNew:
+			s.notef("%s is not copied: it needs feature level %d", key, theirs.since)
 		case settingCopied:
 			s.previewSetting(key, state)
 			commands = append(commands, ours.remove, theirs.set)
@@ -191,6 +198,8 @@ type settingState struct {
 	sourceIntact        bool
 	// privileged means that ACLs which are owned here grant access to the user's name.
 	privileged bool
+	// tooNew means that the source's value needs a higher feature level than this cluster has.
+	tooNew bool
 }
 
 type settingAction int
@@ -200,6 +209,7 @@ const (
 	settingOwnedHere
 	settingKept
 	settingPrivileged
+	settingTooNew
 	// settingCopied adds, replaces or removes the setting here.
 	settingCopied
 )
@@ -210,6 +220,8 @@ func (s settingState) decide() settingAction {
 		return settingEqual
 	case s.here != s.copied || s.takenOver:
 		return settingOwnedHere
+	case s.tooNew:
+		return settingTooNew
 	case s.here != "" && !s.sourceIntact:
 		return settingKept
 	case s.here == "" && s.privileged:

@@ -26,13 +26,15 @@ type Service struct {
 	coordinators share.Coordinators
 	clients      core.ClientState[clientState]
 	coders       *host.Spares[*batch.Coders]
-	batches      *batchCache
 	counters     *counters
 	waiting      *host.Snapshot[[]waitState]
 	ageSearches  *host.Snapshot[map[share.Key]ageSearch]
 	// removedLock orders the shards that replace removed.
 	removed     *host.Snapshot[[]removal]
 	removedLock tasks.Lock
+	// batchesLock guards batches, which the write tasks of all connections use.
+	batches     batchCache
+	batchesLock tasks.Lock
 
 	// inbox holds the work of the leader task, and waiter is its waiter. started is above 0 once the task runs.
 	inbox   *host.Queue[func(*leader)]
@@ -78,7 +80,7 @@ func New(b *core.Broker, coordinators share.Coordinators) *Service {
 
 func (s *Service) init() error {
 	s.removedLock = tasks.NewLock(s.broker.Host.Tasks)
-	s.batches = &batchCache{lock: tasks.NewLock(s.broker.Host.Tasks)}
+	s.batchesLock = tasks.NewLock(s.broker.Host.Tasks)
 	tasks := s.broker.Host.Tasks
 	s.waiter = tasks.NewWaiter()
 	s.inbox = host.NewQueue[func(*leader)](tasks, 1, s.waiter)

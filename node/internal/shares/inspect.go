@@ -109,6 +109,9 @@ func isAborted(h *batch.Header, aborted []partition.AbortedTransaction) bool {
 // sent whole, it returns one of only the records to deliver, or nil if there are none.
 func (f *fetch) trim(item *fetchItem, h *batch.Header, s share.Span, load loader) (trimmed []byte, whole bool, err error) {
 	spans, planned := item.plan.Within(s)
+	if item.config.Ordered && planned > 0 && h.Count <= h.LastOffsetDelta {
+		planned -= f.skipCompacted(item, h, s, load)
+	}
 	early := item.early(h.MaxTimestamp)
 	switch {
 	case planned == 0:
@@ -119,7 +122,7 @@ func (f *fetch) trim(item *fetchItem, h *batch.Header, s share.Span, load loader
 	case !early && (2*planned >= int64(h.Count) || h.Size() <= minTrimmed):
 		return nil, true, nil
 	}
-	selectRecords, err := f.openBatch(item, h, load, spans[0].First)
+	selectRecords, err := f.openBatch(item, h, load, spans)
 	if err != nil && early {
 		return nil, false, err
 	}
@@ -150,11 +153,11 @@ func oneTimestamp(h *batch.Header) bool { return h.Count == 1 || h.LogAppendTime
 // selector is batch.Records.Select for one batch.
 type selector = func(end int64, keep func(offset, timestamp int64) bool) ([]byte, error)
 
-// openBatch loads a batch, in order to select records from an offset on. An ordered queue may deliver the records of a batch one
+// openBatch loads a batch, in order to select records within some ascending spans. An ordered queue may deliver the records of a batch one
 // by one, so its batches are cached.
-func (f *fetch) openBatch(item *fetchItem, h *batch.Header, load loader, from int64) (selector, error) {
+func (f *fetch) openBatch(item *fetchItem, h *batch.Header, load loader, spans []share.Span) (selector, error) {
 	if item.config.Ordered {
-		return f.service.openCached(batchKey{item.queue.at.ID, *h}, load, from)
+		return f.service.openCached(batchKey{item.queue.at.ID, *h}, load, spans)
 	}
 	b, err := load()
 	return func(end int64, keep func(offset, timestamp int64) bool) ([]byte, error) {

@@ -8,6 +8,7 @@ import (
 	"millrace/node/share"
 	"millrace/partition"
 	"millrace/partition/batch"
+	"millrace/partition/queue"
 )
 
 // errBarrier ends readKeys at a batch that cannot be inspected.
@@ -82,6 +83,50 @@ func (f *fetch) readBatchKeys(item *fetchItem, s share.Span, load loader) error 
 	}
 	keys.Records = found
 	return nil
+}
+
+// skipCompacted archives the offsets of a batch, within s, whose records compaction has removed since their keys were read. It
+// returns how many of them were planned. Such an offset would often be all that a fetch acquires, and librdkafka never acknowledges
+// that. If one is planned, the whole batch is searched, so that a key's removed backlog does not take a write for each record.
+func (f *fetch) skipCompacted(item *fetchItem, h *batch.Header, s share.Span, load loader) (planned int64) {
+	spans, _ := item.plan.Within(s)
+	if len(f.removed(item, h, load, spans)) == 0 {
+		return 0
+	}
+	for _, gap := range f.removed(item, h, load, []share.Span{s}) {
+		item.read.Skip(gap, queue.Gap)
+		_, n := item.plan.Within(gap)
+		planned += n
+	}
+	return planned
+}
+
+// removed returns the parts of some ascending spans in which a batch has no records. It returns none if the batch cannot be read.
+func (f *fetch) removed(item *fetchItem, h *batch.Header, load loader, spans []share.Span) (gaps []share.Span) {
+	selectRecords, err := f.openBatch(item, h, load, spans)
+	if err != nil {
+		return nil
+	}
+	var present []int64
+	_, err = selectRecords(spans[len(spans)-1].End, func(offset, _ int64) bool {
+		present = append(present, offset)
+		return false
+	})
+	if err != nil {
+		return nil
+	}
+	for _, s := range spans {
+		for ; len(present) > 0 && present[0] < s.End; present = present[1:] {
+			if present[0] > s.First {
+				gaps = append(gaps, share.Span{First: s.First, End: present[0]})
+			}
+			s.First = max(s.First, present[0]+1)
+		}
+		if s.Len() > 0 {
+			gaps = append(gaps, s)
+		}
+	}
+	return gaps
 }
 
 // learn gives an ordered queue the keys that a turn has read, whether or not the turn delivers. It runs in the leader task.

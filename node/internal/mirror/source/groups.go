@@ -189,3 +189,26 @@ func (c *Client) OffsetsOf(at *Cluster, id string) (_ []Offset, failure error) {
 	}
 	return nil, failure
 }
+
+// GroupConfig returns the value of a config for those of some groups that have one. After an error it returns those that it could read.
+func (c *Client) GroupConfig(ids []string, name string) (values map[string]string, failure error) {
+	const groupResource = 32
+	q := wire.NewDescribeConfigsRequest()
+	for _, id := range ids {
+		q.Resources = append(q.Resources, wire.DescribeConfigsRequestResource{ResourceType: groupResource, ResourceName: id})
+	}
+	a, err := ask[*wire.DescribeConfigsResponse](c, c.known[0], q)
+	if err != nil {
+		return nil, err
+	}
+	values = map[string]string{}
+	for _, r := range a.Results {
+		failure = cmp.Or(failure, Check(r.ErrorCode, "DESCRIBE_CONFIGS on the share groups"))
+		for _, v := range r.Configs {
+			if v.Name == name && v.Value != nil {
+				values[r.ResourceName] = *v.Value
+			}
+		}
+	}
+	return values, failure
+}
