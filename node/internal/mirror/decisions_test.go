@@ -115,6 +115,7 @@ func TestSettingDecision(t *testing.T) {
 		"removed here":                 {settingState{copied: "a", there: "a", sourceIntact: true}, settingOwnedHere},
 		"after a failover":             {settingState{here: "a", copied: "a", takenOver: true, sourceIntact: true}, settingOwnedHere},
 		"a name with local ACLs":       {settingState{there: "a", privileged: true, sourceIntact: true}, settingPrivileged},
+		"above the feature level":      {settingState{there: "a", tooNew: true, sourceIntact: true}, settingTooNew},
 	} {
 		if got := c.decide(); got != c.want {
 			t.Errorf("%s: got action %d, want %d", name, got, c.want)
