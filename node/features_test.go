@@ -93,6 +93,7 @@ func TestAdminCalls(t *testing.T) {
 		"table.rebuild TOPIC:READ, TOPIC:ALTER_CONFIGS",
 		"table.status TOPIC:DESCRIBE",
 		"table.verify.files TOPIC:READ",
+		"table.verify.keys TOPIC:READ",
 		"table.verify.page TOPIC:READ",
 		"table.verify.plan TOPIC:READ",
 		"topic.readers CLUSTER:DESCRIBE, TOPIC:DESCRIBE, GROUP:DESCRIBE",

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"millrace/internal/adminapi"
+	"millrace/internal/health"
 	"millrace/internal/human"
 	"millrace/node/config"
 )
@@ -93,7 +94,8 @@ func (t *Table) Reached(earlier *Table) bool {
 
 // TableFinding is one reason why a table lacks records or column values.
 type TableFinding struct {
-	// Kind is a state of the table, or rebuilding, warning, partition, open-transaction, gap, unaccepted-gaps, split-column or error-rows.
+	// Kind is a state of the table, or rebuilding, warning, partition, open-transaction, gap, unaccepted-gaps, split-column,
+	// error-rows, incomplete-rows or undeclared-fields.
 	Kind    string `json:"kind"`
 	Message string `json:"message"`
 	Action  string `json:"action,omitempty"`
@@ -145,9 +147,22 @@ func (t *Table) Explain() []TableFinding {
 	for _, c := range t.SplitColumns {
 		add("split-column", c.String(), "query both columns")
 	}
-	if t.ErrorRows > 0 {
-		add("error-rows", human.Count(int(t.ErrorRows), "record")+" could not be decoded into columns",
-			"select the rows where kafka_error is not null: kafka_value has their bytes")
+	return append(all, t.explainRows()...)
+}
+
+// explainRows returns why rows lack column values.
+func (t *Table) explainRows() (all []TableFinding) {
+	if n := t.ErrorRows - t.IncompleteRows; n > 0 {
+		all = append(all, TableFinding{"error-rows", human.Count(int(n), "record") + " could not be decoded into columns",
+			"select the rows where kafka_error is not null: kafka_value has their bytes"})
+	}
+	if n := t.IncompleteRows; n > 0 {
+		all = append(all, TableFinding{"incomplete-rows", "large values that Debezium did not send are null in " + human.Count(int(n), "row"),
+			health.TableIncompleteRows.Action})
+	}
+	if n := t.UndeclaredRows; n > 0 {
+		all = append(all, TableFinding{"undeclared-fields", human.Count(int(n), "record") + " had a field without a column, because the schema does not declare it",
+			"kafka_value has their bytes; for plain JSON, register a schema with that field, and run " + t.command("table rebuild")})
 	}
 	return all
 }

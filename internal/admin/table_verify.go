@@ -55,17 +55,8 @@ func (k Client) VerifyTable(ctx context.Context, topic string, progress func(don
 		}
 	}
 	v := &TableVerification{Topic: topic, TableComparison: plan.TableComparison}
-	q := adminapi.TableVerifyRequest{Topic: topic, Identity: plan.Identity, Ranges: plan.Ranges}
-	for len(q.Ranges) > 0 {
-		progress(read+v.Matched+v.Different, read+v.Rows)
-		page, err := retryVerifyStep(ctx, func() (*adminapi.TableVerifyResponse, error) { return k.verifyPage(ctx, q) })
-		if err != nil {
-			return nil, tableError(err)
-		}
-		v.Add(page.TableComparison)
-		v.GapOffsets += page.GapOffsets
-		v.UnacceptedOffsets += page.UnacceptedOffsets
-		q.Ranges = page.Ranges
+	if err := k.verifyPages(ctx, v, plan, func() { progress(read+v.Matched+v.Different, read+v.Rows) }); err != nil {
+		return nil, tableError(err)
 	}
 	v.Unchecked = max(v.Rows-v.Matched-v.Different-v.Duplicates-v.Unexpected, 0)
 	switch {
@@ -81,6 +72,42 @@ func (k Client) VerifyTable(ctx context.Context, topic string, progress func(don
 	return v, nil
 }
 
+// verifyPages adds the results of all pages to v.
+func (k Client) verifyPages(ctx context.Context, v *TableVerification, plan *adminapi.TableVerifyResponse, progress func()) error {
+	ask := func(call verifyCall, ranges ...adminapi.TableRange) (*adminapi.TableVerifyResponse, error) {
+		q := adminapi.TableVerifyRequest{Topic: v.Topic, Identity: plan.Identity, Ranges: ranges, ListKeys: plan.ListKeys}
+		return retryVerifyStep(ctx, func() (*adminapi.TableVerifyResponse, error) { return k.verifyOnLeader(ctx, call, q) })
+	}
+	checks := map[int32]*adminapi.TableKeyCheck{}
+	for _, r := range plan.Ranges {
+		checks[r.Partition] = &adminapi.TableKeyCheck{Planned: r}
+	}
+	for rest := plan.Ranges; len(rest) > 0; {
+		progress()
+		page, err := ask(adminapi.CallTableVerifyPage, rest...)
+		if err != nil {
+			return err
+		}
+		v.Add(page.TableComparison)
+		v.GapOffsets += page.GapOffsets
+		v.UnacceptedOffsets += page.UnacceptedOffsets
+		for _, keys := range page.Keys {
+			checks[keys.Partition].Add(keys)
+		}
+		rest = page.Ranges
+	}
+	listKeys := func(r adminapi.TableRange) (*adminapi.TableVerifyResponse, error) {
+		return ask(adminapi.CallTableVerifyKeys, r)
+	}
+	for _, r := range plan.Ranges {
+		if err := checks[r.Partition].Finish(listKeys); err != nil {
+			return err
+		}
+		v.Add(checks[r.Partition].Result)
+	}
+	return nil
+}
+
 type verifyCall = adminapi.Call[adminapi.TableVerifyRequest, adminapi.TableVerifyResponse]
 
 func (k Client) verifyOnController(ctx context.Context, call verifyCall, q adminapi.TableVerifyRequest) (*adminapi.TableVerifyResponse, error) {
@@ -94,8 +121,8 @@ func (k Client) verifyOnController(ctx context.Context, call verifyCall, q admin
 	return r, tableError(err)
 }
 
-// verifyPage sends the leader of the first range all its ranges, since they share data files. The response has what remains of q.
-func (k Client) verifyPage(ctx context.Context, q adminapi.TableVerifyRequest) (*adminapi.TableVerifyResponse, error) {
+// verifyOnLeader sends the leader of the first range all its ranges, since they share data files. The response has what remains of q.
+func (k Client) verifyOnLeader(ctx context.Context, call verifyCall, q adminapi.TableVerifyRequest) (*adminapi.TableVerifyResponse, error) {
 	m, err := k.Admin.Metadata(ctx, q.Topic)
 	if err == nil {
 		err = m.Topics[q.Topic].Err
@@ -117,7 +144,7 @@ func (k Client) verifyPage(ctx context.Context, q adminapi.TableVerifyRequest) (
 		}
 	}
 	q.Ranges = led
-	page, err := k.verifyStep(ctx, first.Leader, adminapi.CallTableVerifyPage, q)
+	page, err := k.verifyStep(ctx, first.Leader, call, q)
 	if err != nil {
 		return nil, err
 	}

@@ -123,9 +123,13 @@ type TableStatus struct {
 	Rows             int64  `json:"rows"`
 	Files            int64  `json:"files"`
 	Bytes            int64  `json:"bytes"`
-	// ErrorRows counts the rows that were written with a kafka_error.
-	ErrorRows    int64 `json:"errorRows"`
-	LastCommitMs int64 `json:"lastCommitMs,omitempty"`
+	// ErrorRows counts the rows that were written with a kafka_error. From feature level 9 on, an upsert table subtracts
+	// those that it replaces. IncompleteRows is the part that lacks values which Debezium did not send.
+	ErrorRows      int64 `json:"errorRows"`
+	IncompleteRows int64 `json:"incompleteRows,omitempty"`
+	// UndeclaredRows counts the rows that were written with a field which their schema does not declare.
+	UndeclaredRows int64 `json:"undeclaredRows,omitempty"`
+	LastCommitMs   int64 `json:"lastCommitMs,omitempty"`
 	// Lag is the number of offsets that read_committed consumers can read and the table lacks.
 	Lag int64 `json:"lag"`
 

@@ -10,6 +10,8 @@ const (
 	CallTableVerifyFiles Call[TableVerifyRequest, TableVerifyResponse] = "table.verify.files"
 	// CallTableVerifyPage compares the beginning of some ranges, as much as fits in memory. It goes to their leader.
 	CallTableVerifyPage Call[TableVerifyRequest, TableVerifyResponse] = "table.verify.page"
+	// CallTableVerifyKeys lists the keys of some records that follow the End of each range, for a TableKeyCheck. It goes to their leader.
+	CallTableVerifyKeys Call[TableVerifyRequest, TableVerifyResponse] = "table.verify.keys"
 )
 
 // TableVerifyRequest is one step of a verification.
@@ -20,6 +22,8 @@ type TableVerifyRequest struct {
 	After    string       `json:"after,omitempty"`
 	Identity string       `json:"identity,omitempty"`
 	Ranges   []TableRange `json:"ranges,omitempty"`
+	// ListKeys has a page return Keys, instead of reading the rest of the log for later records of its keys.
+	ListKeys bool `json:"listKeys,omitempty"`
 }
 
 // Validate rejects ranges that no response has.
@@ -50,6 +54,9 @@ type TableVerifyResponse struct {
 	After string `json:"after,omitempty"`
 	// Ranges remain to be compared.
 	Ranges []TableRange `json:"ranges,omitempty"`
+	// ListKeys is set in the plan of an upsert table, from feature level 9 on. The client may then ask for Keys.
+	ListKeys bool        `json:"listKeys,omitempty"`
+	Keys     []TableKeys `json:"keys,omitempty"`
 	TableComparison
 }
 
@@ -85,6 +92,15 @@ type TableDifference struct {
 	Partition int64  `json:"partition"`
 	Offset    int64  `json:"offset"`
 	File      string `json:"file,omitempty"`
+}
+
+// Report counts a difference in one of the comparison's counters, and keeps it if it is among the first.
+func (c *TableComparison) Report(counter *int64, kind string, d TableDifference) {
+	*counter++
+	d.Kind = kind
+	if len(c.Examples) < MaxTableExamples {
+		c.Examples = append(c.Examples, d)
+	}
 }
 
 // Add includes the result of a page.

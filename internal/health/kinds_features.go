@@ -48,6 +48,11 @@ var (
 		Cause:  "retention or DeleteRecords has passed the table, or ran before it was enabled",
 		Action: "`millrace table explain {topic}` lists the offsets, and `millrace table accept-gaps {topic}` acknowledges them",
 	})
+	TableIncompleteRows = define(Kind{
+		Name: "table-incomplete-rows", Severity: Warning, Meaning: "Rows of an upsert table have null in place of large values that Debezium did not send.",
+		Cause:  "PostgreSQL leaves unchanged large values out of an update, and the table had no earlier row that it could trust",
+		Action: "set REPLICA IDENTITY FULL on the source table, and have the connector take a snapshot of it; kafka_error marks the rows",
+	})
 )
 
 // Transactions and share groups.

@@ -15,6 +15,8 @@ type Backend struct {
 	// Endpoint and Region are passed on to readers of an S3 bucket.
 	Endpoint, Region string
 	Files            tabledata.Files
+	// ParseConnect is tabledata.Part.ParseConnect.
+	ParseConnect func(schema []byte) (tabledata.Source, error)
 	// CopiedMarker, if not empty, is the file which shows that the data directory is a copy of one that uses URL.
 	CopiedMarker string
 	// Catalog is nil for the built-in one.

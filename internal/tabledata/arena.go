@@ -26,8 +26,7 @@ type Arena struct {
 	// Inexact is set if the columns cannot give a value back exactly, as after rounding.
 	Inexact bool
 
-	// deletes is set by a change event that deletes its row.
-	deletes bool
+	change change
 	// rejected is the reason for the first of the rejections.
 	rejected   error
 	rejections int
@@ -42,7 +41,7 @@ func (a *Arena) Reset(recordBytes int) {
 	clear(a.values)
 	a.values, a.bytes = a.values[:0], a.bytes[:0]
 	a.Undeclared, a.Inexact, a.rejected, a.rejections = false, false, nil, 0
-	a.deletes = false
+	a.change.reset()
 	a.budget = int(min(baseRowMemory+rowMemoryPerByte*int64(recordBytes), MaxRowMemory))
 }
 

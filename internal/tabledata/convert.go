@@ -54,6 +54,8 @@ type Part struct {
 	Latest int32
 	// JSONVersions, if not nil, returns the ids of all versions that Latest may have been.
 	JSONVersions func() []int32
+	// ParseConnect, if not nil, parses a schema that Connect's JsonConverter has put into a record. It fails for other JSON.
+	ParseConnect func(text []byte) (Source, error)
 }
 
 // Need is the error for a record that can be converted after Layout.Evolve.
@@ -62,9 +64,25 @@ type Need struct {
 	Message string
 	// Key is set if the schema is that of the record's key.
 	Key bool `json:",omitempty"`
+	// Embedded takes the place of Ref for a schema that the record carries.
+	Embedded string `json:",omitempty"`
 }
 
-func (n *Need) Error() string { return fmt.Sprintf("the table lacks the columns of schema %v", n.Ref) }
+func (n *Need) Error() string {
+	return fmt.Sprintf("the table lacks the columns of schema %v", &cachedSchema{ref: n.Ref, text: n.Embedded})
+}
+
+// SchemaFor returns the schema of a Need.
+func (o Options) SchemaFor(n Need) (Registered, error) {
+	switch {
+	case n.Embedded != "":
+		source, err := o.Value.ParseConnect([]byte(n.Embedded))
+		return Registered{Source: source}, err
+	case n.Key:
+		return o.Key.Lookup(n.Ref)
+	}
+	return o.Value.Lookup(n.Ref)
+}
 
 // Converter converts records to the rows of one layout. It is not safe for concurrent use.
 type Converter struct {
@@ -76,6 +94,13 @@ type Converter struct {
 
 	row     Row
 	headers []Value
+	// unavailable has the columns for which the last value had a placeholder, and undeclared is its Arena.Undeclared.
+	unavailable []int
+	undeclared  bool
+	// jsonVersions is the result of Part.JSONVersions, once it was needed.
+	jsonVersions *[]int32
+	// plainKey is the shape of the last key without a schema that had a known format.
+	plainKey, scratch []byte
 }
 
 // NewConverter fails if the table was altered so that it cannot hold every record.
@@ -90,6 +115,9 @@ func NewConverter(l Layout, o Options) (*Converter, error) {
 	}
 	if l.legacy() {
 		o.Key, o.Plain = Part{}, false
+	}
+	if l.Envelope == "" {
+		o.Key.ParseConnect, o.Value.ParseConnect = nil, nil
 	}
 	c := &Converter{options: o, base: base, metadata: h.metadataPositions(l.Schema.Fields), row: make(Row, len(l.Schema.Fields))}
 	c.key = partDecoder{Part: o.Key, layout: l, key: true, ignoreRenames: o.IgnoreRenames}
@@ -121,6 +149,11 @@ func (c *Converter) Convert(r Record) (Row, error) {
 
 func (c *Converter) convertValue(r *Record) error {
 	ref, payload, framed := unframe(r.Value, r.Headers, schemas.ValueHeader)
+	if !framed {
+		if s, inner := c.value.findEmbedded(payload); s != nil {
+			return c.decodeValue(s, inner)
+		}
+	}
 	switch {
 	case framed:
 	case c.options.Plain && c.value.Latest > 0:
@@ -131,6 +164,9 @@ func (c *Converter) convertValue(r *Record) error {
 	case c.value.HasSubject:
 		c.addReason("the value does not begin with a magic byte and a schema id")
 		return nil
+	case c.value.layout.Envelope == EnvelopeDebezium:
+		c.addReason("the value has neither a schema nor a schema id")
+		return nil
 	default:
 		return nil
 	}
@@ -138,21 +174,28 @@ func (c *Converter) convertValue(r *Record) error {
 	if err != nil {
 		return err
 	}
+	return c.decodeValue(s, payload)
+}
+
+func (c *Converter) decodeValue(s *cachedSchema, payload []byte) error {
 	d := c.value.decode(c.row, s, payload)
 	// In a topic without a subject, such bytes only look like a schema id.
-	accident := d.malformed && (s.missing || s.Guessed) && !c.value.HasSubject
+	accident := d.malformed && (s.missing || s.Guessed) && !c.value.HasSubject && c.value.layout.Envelope != EnvelopeDebezium
+	if d.err != nil {
+		c.value.arena.change.reset()
+	}
 	switch {
 	case d.need != nil:
 		return d.need
-	case c.value.arena.deletes && d.err == nil:
+	case c.value.arena.change.removes():
 		if s.Guessed {
-			c.value.arena.deletes = false
-			c.addReason(fmt.Sprintf("schema %v reads the value as a delete, but no subject ties it to the topic", ref))
+			c.value.arena.change.reset()
+			c.addReason(fmt.Sprintf("schema %v reads the value as a delete, but no subject ties it to the topic", s))
 		}
 	case d.err == nil:
 		c.describeValue(&c.value, s, d, s.Guessed)
 	case !accident:
-		c.addReason(fmt.Sprintf("schema %v: %v", ref, d.err))
+		c.addReason(fmt.Sprintf("schema %v: %v", s, d.err))
 	}
 	return nil
 }
@@ -160,7 +203,7 @@ func (c *Converter) convertValue(r *Record) error {
 // describeValue completes the row of a decoded value.
 func (c *Converter) describeValue(p *partDecoder, s *cachedSchema, d decoded, guessed bool) {
 	if at := d.binding.metadata; at != nil {
-		c.row[at[metaSchemaID]] = IntValue(int64(s.ID))
+		c.row[at[metaSchemaID]] = Value{Valid: s.text == "", Int: int64(s.ID)}
 		c.row[at[metaTypeName]] = d.typeName
 		c.row[at[metaGuessed]] = Value{Valid: true}
 		if guessed {
@@ -171,6 +214,8 @@ func (c *Converter) describeValue(p *partDecoder, s *cachedSchema, d decoded, gu
 		c.row[c.base[baseValue]] = Value{}
 	}
 	c.addRejections("schema", s, &p.arena)
+	c.undeclared = p.arena.Undeclared
+	c.locatePlaceholders(d.binding, p.arena.change.placeholders)
 }
 
 // convertKey makes no guesses, and a key without a schema is no error: most keys have none.
@@ -205,15 +250,16 @@ func (c *Converter) decodeKey(s *cachedSchema, payload []byte) error {
 func (c *Converter) addRejections(what string, s *cachedSchema, a *Arena) {
 	switch {
 	case a.rejections == 1:
-		c.addReason(fmt.Sprintf("%s %v: %v", what, s.ref, a.rejected))
+		c.addReason(fmt.Sprintf("%s %v: %v", what, s, a.rejected))
 	case a.rejections > 1:
-		c.addReason(fmt.Sprintf("%s %v: %v (and %d more)", what, s.ref, a.rejected, a.rejections-1))
+		c.addReason(fmt.Sprintf("%s %v: %v (and %d more)", what, s, a.rejected, a.rejections-1))
 	}
 }
 
 // Raw is Convert without decoding.
 func (c *Converter) Raw(r Record) Row {
 	clear(c.row)
+	c.forgetValue()
 	if len(r.Headers) > MaxHeaders {
 		c.row[c.base[baseError]] = BytesValue(fmt.Appendf(nil, "the row has only the first %d of %d headers", MaxHeaders, len(r.Headers)))
 		r.Headers = r.Headers[:MaxHeaders]
@@ -227,8 +273,16 @@ func (c *Converter) Raw(r Record) Row {
 	return c.row
 }
 
+func (c *Converter) forgetValue() {
+	c.unavailable, c.undeclared = c.unavailable[:0], false
+	c.value.arena.change.reset()
+}
+
 // Reason returns a row's kafka_error, or "".
 func (c *Converter) Reason(row Row) string { return string(row[c.base[baseError]].Bytes) }
+
+// Undeclared reports whether the last value had a field that its schema does not declare.
+func (c *Converter) Undeclared() bool { return c.undeclared }
 
 func nullable(b []byte) Value { return Value{Valid: b != nil, Bytes: b} }
 

@@ -2,6 +2,7 @@ package tabledata
 
 import (
 	"errors"
+	"fmt"
 
 	"millrace/node/schemas"
 )
@@ -20,16 +21,26 @@ type partDecoder struct {
 
 	schemas       map[schemas.Ref]*cachedSchema
 	last          *cachedSchema
+	embedded      embeddedSchemas
 	cachedColumns int
 	arena         Arena
 }
 
 type cachedSchema struct {
 	Registered
-	ref      schemas.Ref
+	ref schemas.Ref
+	// text is set instead of ref for a schema that its records carry.
+	text     string
 	missing  bool
 	bindings map[string]*binding // by message
 	last     *binding
+}
+
+func (s *cachedSchema) String() string {
+	if s.text != "" {
+		return "in the record"
+	}
+	return fmt.Sprint(s.ref)
 }
 
 // binding is how the values of one message become rows.
@@ -58,9 +69,7 @@ func (d *partDecoder) lookup(ref schemas.Ref) (*cachedSchema, error) {
 	if d.last != nil && d.last.ref == ref && d.cachedColumns <= maxCachedColumns {
 		return d.last, nil
 	}
-	if d.schemas == nil || d.cachedColumns > maxCachedColumns {
-		d.schemas, d.last, d.cachedColumns = map[schemas.Ref]*cachedSchema{}, nil, 0
-	}
+	d.limitCache()
 	s := d.schemas[ref]
 	if s == nil {
 		registered, err := d.Lookup(ref)
@@ -76,6 +85,13 @@ func (d *partDecoder) lookup(ref schemas.Ref) (*cachedSchema, error) {
 	}
 	d.last = s
 	return s, nil
+}
+
+func (d *partDecoder) limitCache() {
+	if d.schemas == nil || d.cachedColumns > maxCachedColumns {
+		d.schemas, d.last, d.cachedColumns = map[schemas.Ref]*cachedSchema{}, nil, 0
+		d.embedded = embeddedSchemas{byText: map[string]*cachedSchema{}}
+	}
 }
 
 // decode leaves in the arena what the columns lack of the payload.
@@ -98,7 +114,7 @@ func (d *partDecoder) decode(row Row, s *cachedSchema, payload []byte) decoded {
 	if err != nil {
 		return decoded{err: err, malformed: !errors.Is(err, errExpansion)}
 	}
-	if d.arena.deletes {
+	if d.arena.change.removes() {
 		return decoded{}
 	}
 	if d.arena.rejected != nil && d.layout.legacy() {
@@ -106,7 +122,7 @@ func (d *partDecoder) decode(row Row, s *cachedSchema, payload []byte) decoded {
 	}
 	// Bytes that merely begin like a schema id must not add columns, so this follows decoding.
 	if b.outdated {
-		return decoded{need: &Need{Ref: s.ref, Message: message, Key: d.key}}
+		return decoded{need: &Need{Ref: s.ref, Message: message, Key: d.key, Embedded: s.text}}
 	}
 	if !v.Valid && b.flattens() && !d.layout.legacy() {
 		d.arena.Inexact = true // its columns are those of a record whose fields are all null

@@ -1,112 +1,201 @@
 package tabledata
 
 import (
-	"bytes"
 	"errors"
 	"slices"
+	"strings"
 
 	"millrace/internal/iceberg"
-	"millrace/node/schemas"
 )
 
-var errNoRow = errors.New("the change event has no row in its field after")
+// Envelope is the value of table.envelope.
+type Envelope string
 
-// rowDecoder returns the decoder of a schema's columns. In an upsert table, those of a Debezium change event are the
-// fields of its row.
+// With EnvelopeAuto, a schema must prove to be Debezium's.
+const (
+	EnvelopeAuto     Envelope = "auto"
+	EnvelopeDebezium Envelope = "debezium"
+	EnvelopeNone     Envelope = "none"
+)
+
+var (
+	errNoRow   = errors.New("the change event has no row in its field after")
+	errNoEvent = errors.New("it lacks the fields after and op of a change event, and the topic has table.envelope=debezium")
+)
+
+// envelopeFields are those of Debezium's events. The last three belong to its connector for MongoDB.
+var envelopeFields = []string{"before", "after", "source", "op", "transaction", "ts_ms", "ts_us", "ts_ns", "updateDescription", "patch", "filter"}
+
+// operation is what a change event does.
+type operation uint8
+
+const (
+	// noEvent is the operation of a value that is not a change event.
+	noEvent operation = iota
+	opInsert
+	opSnapshot
+	opUpdate
+	opDelete
+	opTruncate
+)
+
+// change is what a decoded value does to its table, besides its row.
+type change struct {
+	op operation
+	// placeholders are the fields of the row for which Debezium had no value. They are null.
+	placeholders []int
+}
+
+func (c *change) reset() { c.op, c.placeholders = noEvent, c.placeholders[:0] }
+
+// removes reports whether the value has no row.
+func (c *change) removes() bool { return c.op >= opDelete }
+
+// rowDecoder returns the decoder of a schema's columns. In an upsert table, those of a change event are the fields of its row.
 func (l Layout) rowDecoder(s Source, message string, key bool) (Decoder, error) {
+	if l.Envelope != "" {
+		return l.connectRowDecoder(s, message, key)
+	}
 	d, err := s.RowDecoder(message)
 	if err != nil || !l.Upsert || key {
 		return d, err
 	}
-	e, found := envelopeOf(d.Type)
-	if !found {
-		return d, nil
+	// Tables from before feature level 9 go by four names, and know no truncation.
+	if e, found := envelopeOf(d.Type); found && e.has("before") && e.has("source") {
+		return e.decoder(d), nil
 	}
-	return Decoder{Type: e.row, Decode: func(data []byte, a *Arena) (Value, error) {
-		event, err := d.Decode(data, a)
-		if err != nil {
-			return event, err
-		}
-		return e.unwrap(event, a)
-	}}, nil
+	return d, nil
+}
+
+func (l Layout) connectRowDecoder(s Source, message string, key bool) (Decoder, error) {
+	d, err := literalDecoder(s, message)
+	if err != nil {
+		return d, err
+	}
+	if key || l.Envelope == EnvelopeNone {
+		return withLogicalTypes(d), nil
+	}
+	e, found := envelopeOf(d.Type)
+	forced := l.Envelope == EnvelopeDebezium
+	if forced && !found {
+		return d, errNoEvent
+	}
+	if forced || (found && e.isDebeziums()) {
+		e.truncates, e.keep = true, e.foreignFields()
+		d = e.decoder(d)
+	}
+	return withLogicalTypes(withoutPlaceholders(d)), nil
+}
+
+// literalDecoder leaves Connect's logical types as they were sent.
+func literalDecoder(s Source, message string) (Decoder, error) {
+	if connect, ok := s.(ConnectSource); ok {
+		return connect.ConnectDecoder()
+	}
+	return s.RowDecoder(message)
 }
 
 // envelope locates the parts of a change event.
 type envelope struct {
-	row SourceType
-	// payload is -1 unless Connect's JsonConverter has put the event beside its schema.
+	event SourceType
+	// payload is -1 unless a registered JSON Schema describes both members of what JsonConverter writes.
 	payload, after, op int
+	truncates          bool
+	// keep are the fields whose values have the row keep its bytes.
+	keep []int
 }
 
+func (t SourceType) fieldIndex(name string) int {
+	return slices.IndexFunc(t.Fields, func(f SourceField) bool { return f.Name == name })
+}
+
+// envelopeOf reports whether a type can be unwrapped, which does not make it a change event.
 func envelopeOf(t SourceType) (e envelope, found bool) {
-	field := func(name string) int {
-		return slices.IndexFunc(t.Fields, func(f SourceField) bool { return f.Name == name })
-	}
 	e.payload = -1
-	if len(t.Fields) == 2 && field("schema") >= 0 && field("payload") >= 0 {
-		e.payload = field("payload")
+	if len(t.Fields) == 2 && t.fieldIndex("schema") >= 0 && t.fieldIndex("payload") >= 0 {
+		e.payload = t.fieldIndex("payload")
 		t = t.Fields[e.payload].Type
 	}
-	e.after, e.op = field("after"), field("op")
-	if t.Union || min(e.after, e.op, field("before"), field("source")) < 0 {
+	e.event, e.after, e.op = t, t.fieldIndex("after"), t.fieldIndex("op")
+	if t.Union || min(e.after, e.op) < 0 {
 		return e, false
 	}
-	e.row = t.Fields[e.after].Type
-	isRow := e.row.Kind == iceberg.Struct || e.row.Kind == iceberg.String // MongoDB's documents are strings
+	row := t.Fields[e.after].Type.Kind
+	isRow := row == iceberg.Struct || row == iceberg.String // MongoDB's documents are strings
 	return e, isRow && t.Fields[e.op].Type.Kind == iceberg.String
+}
+
+func (e *envelope) has(name string) bool { return e.event.fieldIndex(name) >= 0 }
+
+func (e *envelope) foreignFields() (list []int) {
+	for i, f := range e.event.Fields {
+		if !slices.Contains(envelopeFields, f.Name) {
+			list = append(list, i)
+		}
+	}
+	return list
+}
+
+// isDebeziums reports whether the type has the name that Debezium gives its events. A type with another name or none
+// must have no other fields than those, and the former also the name of the connector in its source.
+func (e *envelope) isDebeziums() bool {
+	if !e.has("before") || !e.has("source") {
+		return false
+	}
+	source, name := e.event.Fields[e.event.fieldIndex("source")].Type, e.event.Name
+	switch {
+	case source.Kind != iceberg.Struct && source.Meaning != JSONText().Meaning:
+		return false
+	case name == "Envelope" || strings.HasSuffix(name, ".Envelope"):
+		return true
+	case len(e.foreignFields()) > 0:
+		return false
+	}
+	return name == "" || source.fieldIndex("connector") >= 0
+}
+
+func (e envelope) decoder(events Decoder) Decoder {
+	return Decoder{Type: e.event.Fields[e.after].Type, Decode: func(data []byte, a *Arena) (Value, error) {
+		event, err := events.Decode(data, a)
+		if err != nil {
+			return event, err
+		}
+		return e.unwrap(event, a)
+	}}
 }
 
 func (e *envelope) unwrap(event Value, a *Arena) (Value, error) {
 	if event.Valid && e.payload >= 0 {
 		event = event.Items[e.payload]
 	}
-	switch {
-	case !event.Valid:
+	if !event.Valid {
 		return Value{}, errNoRow
-	case string(event.Items[e.op].Bytes) == "d":
-		a.deletes = true
+	}
+	a.change.op = e.operationOf(event.Items[e.op].Bytes)
+	if a.change.removes() {
 		return Value{}, nil
-	case !event.Items[e.after].Valid:
+	}
+	if !event.Items[e.after].Valid {
 		return Value{}, errNoRow
+	}
+	for _, i := range e.keep {
+		a.Inexact = a.Inexact || event.Items[i].Valid
 	}
 	return event.Items[e.after], nil
 }
 
-// Upsert is Convert for an upsert table. It returns no row for a record that deletes its key. A record without a key
-// can neither replace nor delete a row, so it gets an error row, which stays.
-func (c *Converter) Upsert(r Record) (Row, error) {
-	if r.Key != nil && r.Value == nil {
-		return nil, nil
-	}
-	c.value.arena.deletes = false
-	row, err := c.Convert(r)
-	switch {
-	case err != nil:
-		return nil, err
-	case r.Key == nil:
-		c.addReason("the record has no key, so it replaces and deletes no row")
-	case c.value.arena.deletes:
-		return nil, nil
-	}
-	return row, nil
-}
-
-// MayHaveDeleted reports whether a record is plain JSON that some version of its subject reads as a change event that
-// deletes. Such a record leaves no row to say how it was decoded.
-func (c *Converter) MayHaveDeleted(r Record) (bool, error) {
-	_, payload, framed := unframe(r.Value, r.Headers, schemas.ValueHeader)
-	if framed || r.Key == nil || c.value.JSONVersions == nil || !bytes.Contains(payload, []byte(`"d"`)) {
-		return false, nil
-	}
-	for _, id := range c.value.JSONVersions() {
-		s, err := c.value.lookup(schemas.Ref{ID: id})
-		if err != nil {
-			return false, err
-		}
-		c.value.arena.deletes = false
-		if c.value.decode(c.row, s, payload).err == nil && c.value.arena.deletes {
-			return true, nil
+func (e *envelope) operationOf(code []byte) operation {
+	switch string(code) {
+	case "r":
+		return opSnapshot
+	case "u":
+		return opUpdate
+	case "d":
+		return opDelete
+	case "t":
+		if e.truncates {
+			return opTruncate
 		}
 	}
-	return false, nil
+	return opInsert
 }

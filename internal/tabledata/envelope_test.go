@@ -82,8 +82,8 @@ func TestPlainDeleteOfAnEarlierVersion(t *testing.T) {
 		{[]int32{other}, `{"op":"d"}`, false},
 	} {
 		tb.jsonVersions = c.versions
-		got, err := tb.converter(true).MayHaveDeleted(tabledata.Record{Key: []byte("k"), Value: []byte(c.value)})
-		if got != c.want || err != nil {
+		row, err := tb.converter(true).Upsert(tabledata.Record{Key: []byte("k"), Value: []byte(c.value)})
+		if got := row == nil; got != c.want || err != nil {
 			t.Errorf("%s by the schemas %v: got %t and %v, want %t", c.value, c.versions, got, err, c.want)
 		}
 	}

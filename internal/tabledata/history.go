@@ -110,7 +110,7 @@ func describeType(schemaID int32, role string, t SourceType) adoptedType {
 	digest := sha256.New()
 	fmt.Fprintf(digest, "%s %q", role, t.Name)
 	writeShape(digest, t)
-	return adoptedType{Schema: schemaID, Shape: fmt.Sprintf("%x", digest.Sum(nil)[:6]), Label: truncate(t.Label, maxColumnNameBytes)}
+	return adoptedType{Schema: schemaID, Shape: shortDigest(digest.Sum(nil)), Label: truncate(t.Label, maxColumnNameBytes)}
 }
 
 func writeShape(w io.Writer, t SourceType) {

@@ -32,6 +32,8 @@ type Layout struct {
 	PartitionNames []string `json:"-"`
 	// Upsert is set for an upsert table, which unwraps change events.
 	Upsert bool `json:",omitempty"`
+	// Envelope is empty unless an upsert table follows the rules of feature level 9, which know Connect and Debezium.
+	Envelope Envelope `json:",omitempty"`
 }
 
 func (l Layout) legacy() bool { return l.Fields == "" }

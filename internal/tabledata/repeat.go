@@ -59,6 +59,9 @@ func (c *Converter) repeatValue(r *Record, how Decoding) error {
 	case how.KeySchemaID == 0 && framed:
 		p = &c.legacy
 	default:
+		if s, inner := p.findEmbedded(r.Value); s != nil {
+			return c.decodeValue(s, inner)
+		}
 		return nil
 	}
 	s, err := p.lookup(ref)

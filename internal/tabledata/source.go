@@ -28,6 +28,12 @@ type Source interface {
 	RowDecoder(message string) (Decoder, error)
 }
 
+// ConnectSource is a Source whose schemas can name Kafka Connect's logical types.
+type ConnectSource interface {
+	// ConnectDecoder is RowDecoder, except that such types keep their literal values, and have SourceType.Logical set.
+	ConnectDecoder() (Decoder, error)
+}
+
 // Decoder reads the values of one type.
 type Decoder struct {
 	Type SourceType
@@ -55,6 +61,10 @@ type SourceType struct {
 	Aliases []string
 	// Meaning separates types of one Kind that must not share a column, such as a number and a time of day.
 	Meaning string
+	// Logical is the type's name and parameters in Kafka Connect.
+	Logical LogicalType
+	// Encoding separates types of one Kind in which the same value has other bytes.
+	Encoding string
 }
 
 // JSONText is the type of a string that holds JSON.

@@ -9,6 +9,7 @@ import (
 	"millrace/internal/iceberg/restclient"
 	"millrace/internal/objectstore"
 	"millrace/internal/osfile"
+	"millrace/internal/schema/jsonschema"
 	"millrace/internal/tablebackend"
 	"millrace/internal/tabledata/parquetfile"
 	"millrace/node"
@@ -18,7 +19,7 @@ import (
 
 // openTables sets up the storage and the catalog of Iceberg tables. It sends no request and creates no directory.
 func (o *Options) openTables(c *node.Config, h host.Host) error {
-	b := &tablebackend.Backend{Files: parquetfile.Files{}}
+	b := &tablebackend.Backend{Files: parquetfile.Files{}, ParseConnect: jsonschema.ParseConnect}
 	if err := o.openTableCatalog(b); err != nil {
 		return fmt.Errorf("%w: %s: %w", node.ErrConfig, config.TableCatalogURL, err)
 	}

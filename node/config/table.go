@@ -55,8 +55,13 @@ var tableTopicKeys = []Key{
 	{Name: tableHoldBytes, Kind: Long, Removes: IfLowered, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "10737418240", check: atLeast(0),
 		Doc: "Maximum size of the segments that a partition keeps beyond its retention because the table lacks their records. " +
 			"With 0, neither retention nor the removal of tombstones waits for the table."},
-	{Name: tableKey, Kind: String, Removes: Never, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "bytes", check: oneOf("bytes", "payload"),
-		Doc: "What identifies a row of an upsert table: the key's bytes, or its payload without the schema id. Use payload only if every key has a schema id. It is refused in a compacted topic."},
+	{Name: tableKey, Kind: String, Removes: Never, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "auto", check: oneOf("auto", "bytes", "payload"),
+		valueSince: map[string]level.Level{"auto": level.Nine},
+		Doc: "What identifies a row of an upsert table. With auto, it is the key's value, and the table pauses if a new key schema could repeat rows; " +
+			"in a table from before feature level 9, auto means bytes. With payload, any schema id is ignored: use it only if every key has one. It is refused in a compacted topic."},
+	{Name: TableEnvelope, Kind: String, Removes: Never, Since: level.Nine, unlisted: true, NotMirrored: ownTables, Default: "auto", check: oneOf("auto", "debezium", "none"),
+		Doc: "Whether the values of an upsert table are Debezium's change events. With auto, their schema decides; debezium unwraps every value, and none unwraps no value. " +
+			"Setting debezium or none also gives a table from before feature level 9 the present types and keys, after a rebuild."},
 	{Name: TableMode, Kind: String, Removes: Never, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "append", check: oneOf("append", "upsert"),
 		Doc: "With append, the table has a row for each record. With upsert, it has the latest row of each key; tombstones and Debezium's delete events delete it."},
 	{Name: tableRowRetention, Kind: Long, Removes: IfLowered, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "-1", check: between(-1, 36500*dayMs),
@@ -103,8 +108,9 @@ func namespaceName(_ *Key, value string) (string, string) {
 // Table is the effective configuration of a topic's Iceberg table.
 type Table struct {
 	Enabled, Raw, Hourly, Merge bool
-	// PayloadKeys makes an upsert table ignore the schema ids of keys.
-	Upsert, PayloadKeys bool
+	Upsert                      bool
+	// Key and Envelope are the values of table.key and table.envelope.
+	Key, Envelope string
 	// Plain decodes JSON without a schema id.
 	Plain          bool
 	CommitInterval time.Duration
@@ -141,7 +147,7 @@ func TableOf(overrides Values) Table {
 	duration := func(name string) time.Duration { return time.Duration(number(name)) * time.Millisecond }
 	return Table{
 		Enabled: TableEnabled(overrides), Raw: text(tableColumns) == "raw", Hourly: text(tablePartitioning) == "hour",
-		Plain: text(tableColumns) == "latest", Upsert: TableUpserts(overrides), PayloadKeys: text(tableKey) == "payload",
+		Plain: text(tableColumns) == "latest", Upsert: TableUpserts(overrides), Key: text(tableKey), Envelope: text(TableEnvelope),
 		Merge: text(tableMerge) == "true", CommitInterval: duration(tableCommitInterval), SnapshotRetention: duration(tableSnapshotRetention),
 		HoldBytes: number(tableHoldBytes), DeletionWait: duration(tableDeletionWait), RowRetention: duration(tableRowRetention),
 	}

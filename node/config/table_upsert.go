@@ -7,9 +7,16 @@ import (
 
 // Topic configs of upsert tables.
 const (
-	TableMode = "table.mode"
-	tableKey  = "table.key"
+	TableMode     = "table.mode"
+	TableEnvelope = "table.envelope"
+	tableKey      = "table.key"
 )
+
+// PayloadKeys reports whether an upsert table ignores whatever schema id a key begins with.
+func (t Table) PayloadKeys() bool { return t.Key == "payload" }
+
+// ChoosesEnvelope reports whether table.envelope has another value than its default.
+func (t Table) ChoosesEnvelope() bool { return t.Envelope != "auto" }
 
 // notWithUpserts are the topic configs that an upsert table cannot honour.
 var notWithUpserts = []string{tablePartitioning, TablePartitionColumns, tableRowRetention}
@@ -21,17 +28,24 @@ func TableUpserts(overrides Values) bool {
 }
 
 func (l Layers) checkTableMode(overrides Values) error {
-	if !TableUpserts(overrides) {
-		if TableOf(overrides).PayloadKeys {
+	table := TableOf(overrides)
+	if !table.Upsert {
+		if table.PayloadKeys() {
 			return fmt.Errorf("%s=payload needs %s=upsert", tableKey, TableMode)
+		}
+		if table.ChoosesEnvelope() {
+			return fmt.Errorf("%s=%s needs %s=upsert", TableEnvelope, table.Envelope, TableMode)
 		}
 		return nil
 	}
-	if TableOf(overrides).HoldBytes == 0 {
+	if table.Raw && table.Envelope == "debezium" {
+		return fmt.Errorf("%s=debezium cannot be set with %s=raw, which decodes no value", TableEnvelope, tableColumns)
+	}
+	if table.HoldBytes == 0 {
 		return fmt.Errorf("%s cannot be 0 with %s=upsert: compaction could remove a tombstone that the table lacks", tableHoldBytes, TableMode)
 	}
 	policy, _ := l.topic(TopicKey("cleanup.policy"), overrides)
-	if TableOf(overrides).PayloadKeys && strings.Contains(policy.Value, "compact") {
+	if table.PayloadKeys() && strings.Contains(policy.Value, "compact") {
 		return fmt.Errorf("%s=payload needs cleanup.policy=delete: compaction keeps a deleted key's records that have "+
 			"an earlier schema id, and a rebuild would bring their rows back", tableKey)
 	}

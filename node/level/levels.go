@@ -83,6 +83,7 @@ var brings = [Newest + 1][]string{
 	Nine: {
 		"replicas that detect a return to snapshots of different moments",
 		"detection of torn transactions",
+		"in upsert tables: Debezium's types, placeholders and truncations, keys that survive a new schema, and table.envelope",
 		"automatic replacement of a broker that has lost its disk",
 		"share groups that keep the order of each key",
 	},

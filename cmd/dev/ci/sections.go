@@ -207,6 +207,8 @@ func (o options) outsideTheGate() []section {
 		{name: "spark", from: exploreMode, steps: commands("make tables TABLES=--spark")},
 		{name: "hostile", from: releaseMode, steps: commands(chaos + " CHAOS=--hostile")},
 		{name: "debezium", from: releaseMode, steps: commands(".ci/install postgresql", "make tables TABLES=--debezium")},
+		{name: "databases", from: releaseMode, steps: commands(".ci/install postgresql", ".ci/install mariadb",
+			fmt.Sprintf("make tables TABLES='--databases --seed %d'", o.seed))},
 		// Only a run of all scenarios checks that none of the manual's procedures is left out.
 		{name: "kubernetes-all", from: releaseMode, steps: []step{requiring("make kubernetes", needsCgroupV1, needsHistory)}},
 		{name: "registry-oracle", from: releaseMode, steps: []step{requiring("make schemas SCHEMAS=", needsKarapace)}},

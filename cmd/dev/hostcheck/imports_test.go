@@ -139,7 +139,7 @@ var importRules = map[string][]string{
 	"internal/jwks": {"internal/osfile", "node/config", "node/login"},
 	"internal/wiring": {
 		"internal/backupkey", "internal/clientconfig", "internal/dirorigin", "internal/iceberg/restclient", "internal/jwks", "internal/objectstore", "internal/osfile",
-		"internal/schema", "internal/schema/formats", "internal/tablebackend", "internal/tabledata/parquetfile", "internal/walplace",
+		"internal/schema", "internal/schema/formats", "internal/schema/jsonschema", "internal/tablebackend", "internal/tabledata/parquetfile", "internal/walplace",
 		"net/resolve", "net/wire", "node", "node/config", "node/host", "node/host/keystore", "node/host/machine",
 	},
 

@@ -2,6 +2,7 @@
 //
 //	tables [--spark] [built-in] [reference] [directory]
 //	tables --debezium [--spark] [built-in] [reference]
+//	tables --databases [--seed N] [page] [workload]
 //
 // It starts an S3 server and Apache Iceberg's reference REST catalog, and runs checks/main.py, which starts the brokers of each setup:
 //
@@ -14,6 +15,9 @@
 //
 // With --debezium it runs checks/debezium.py instead, which needs PostgreSQL's programs. Debezium feeds two upsert tables, as Avro and as
 // plain JSON, through schema changes and broker kills, and every row is compared with the database's.
+//
+// With --databases it runs checks/databases.py, which also needs MariaDB's programs, and neither S3 nor another catalog. It follows
+// docs/database-to-lake.md, and then compares tables of every common column type with their sources, under a random workload.
 //
 // DuckDB's extensions come from PyPI, where a third party packages them, because DuckDB publishes them only on its own server.
 // DuckDB checks its signature on each when it loads them.

@@ -27,6 +27,8 @@ var (
 	binary   = flag.String("millrace", "build/millrace", "the binary")
 	spark    = flag.Bool("spark", false, "also read, roll back, rewrite and expire the tables with Spark")
 	debezium = flag.Bool("debezium", false, "check upsert tables that Debezium feeds from PostgreSQL, instead of the others")
+	databases = flag.Bool("databases", false, "compare tables with those of PostgreSQL and MariaDB, with Debezium at its defaults, instead of the others")
+	seed      = flag.Uint64("seed", 1, "the seed of the workload of --databases")
 )
 
 func main() {
@@ -46,12 +48,15 @@ func run(ctx context.Context) error {
 		return err
 	}
 	script := []string{"cmd/dev/tables/checks/main.py"}
-	if *debezium {
+	if *debezium || *databases {
 		home, err := icebergtools.InstallDebezium(ctx)
 		if err != nil {
 			return err
 		}
 		script = []string{"cmd/dev/tables/checks/debezium.py", "--debezium", home}
+		if *databases {
+			script = []string{"cmd/dev/tables/checks/databases.py", "--debezium", home, "--seed", fmt.Sprint(*seed)}
+		}
 	}
 	checks := exec.CommandContext(ctx, filepath.Join(venv, "bin", "python"), slices.Concat([]string{"-B", "-u"}, script, []string{"--millrace", *binary})...)
 	// The developer's own AWS profiles and catalogs must not redirect the checks.
@@ -68,7 +73,12 @@ func run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := withServers(ctx, dir, checks); err != nil {
+	if *databases {
+		err = runChecks(dir, checks)
+	} else {
+		err = withServers(ctx, dir, checks)
+	}
+	if err != nil {
 		return fmt.Errorf("%w; logs and data are in %s", err, dir)
 	}
 	return os.RemoveAll(dir)
@@ -85,12 +95,17 @@ func withServers(ctx context.Context, dir string, checks *exec.Cmd) error {
 	if err != nil {
 		return err
 	}
-	defer catalog.Kill()             //nolint:errcheck // the checks decide the result
+	defer catalog.Kill() //nolint:errcheck // the checks decide the result
+	checks.Args = append(checks.Args, "--s3", s3.Listen, "--catalog", catalog.Listen)
+	return runChecks(dir, checks)
+}
+
+func runChecks(dir string, checks *exec.Cmd) error {
 	free, err := ports.Addresses(27) // three setups of up to three brokers, each with a client, a peer and an HTTP address
 	if err != nil {
 		return err
 	}
-	checks.Args = append(checks.Args, "--dir", dir, "--s3", s3.Listen, "--catalog", catalog.Listen, "--addresses", strings.Join(free, ","))
+	checks.Args = append(checks.Args, "--dir", dir, "--addresses", strings.Join(free, ","))
 	checks.Args = append(checks.Args, flag.Args()...)
 	checks.Stdout, checks.Stderr = os.Stdout, os.Stderr
 	// An interrupt lets the checks stop their brokers.

@@ -31,8 +31,13 @@ type column struct {
 func (s *parsed) RowMessage(payload []byte, _ bool) (string, []byte, error) { return "", payload, nil }
 
 // RowDecoder implements tabledata.Source.
-func (s *parsed) RowDecoder(string) (tabledata.Decoder, error) {
-	b := columnBuilder{enclosing: map[*node]bool{}, symbols: map[*node][][]byte{}}
+func (s *parsed) RowDecoder(string) (tabledata.Decoder, error) { return s.decoder(false) }
+
+// ConnectDecoder implements tabledata.ConnectSource.
+func (s *parsed) ConnectDecoder() (tabledata.Decoder, error) { return s.decoder(true) }
+
+func (s *parsed) decoder(connect bool) (tabledata.Decoder, error) {
+	b := columnBuilder{connect: connect, enclosing: map[*node]bool{}, symbols: map[*node][][]byte{}}
 	root, err := b.build(s.root, 0)
 	if err != nil {
 		return tabledata.Decoder{}, err
@@ -52,6 +57,8 @@ func (s *parsed) RowDecoder(string) (tabledata.Decoder, error) {
 }
 
 type columnBuilder struct {
+	// connect has the types describe themselves as tabledata.ConnectSource requires.
+	connect   bool
 	budget    tabledata.TypeBudget
 	enclosing map[*node]bool
 	symbols   map[*node][][]byte
@@ -61,7 +68,14 @@ func (b *columnBuilder) build(n *node, depth int) (column, error) {
 	if n.kind == kindUnion {
 		return b.union(n, depth)
 	}
+	var logical tabledata.LogicalType
+	if b.connect {
+		n, logical = connectType(n)
+	}
 	c, err := b.single(n, depth)
+	if b.connect {
+		c.typ.Logical, c.typ.Encoding = logical, encodingOf(n)
+	}
 	c.typ.Name, c.typ.Label = n.fullName, shortLabel(n)
 	for _, alias := range n.aliases {
 		c.typ.Aliases = append(c.typ.Aliases, alias.simple)
@@ -160,6 +174,9 @@ func (b *columnBuilder) union(n *node, depth int) (_ column, err error) {
 	typ.Union = width > 1
 	if width == 1 {
 		typ = typ.Fields[0].Type
+	}
+	if b.connect {
+		typ.Encoding += encodingOf(n)
 	}
 	return column{typ, func(r *rowReader, v *tabledata.Value) error {
 		i, err := r.index(n, len(branches))

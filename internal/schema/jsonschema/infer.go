@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strconv"
+	"strings"
 	"time"
 
 	"millrace/internal/tabledata"
@@ -25,6 +27,8 @@ type observed struct {
 	properties           map[string]*observed
 	// free means that the structure is too wide or too deep for columns.
 	free bool
+	// isRow marks the row of a change event, which has as many columns as its source.
+	isRow bool
 }
 
 // Add takes a JSON text.
@@ -95,14 +99,15 @@ func (o *observed) addProperties(properties map[string]any, depth int) {
 	if o.properties == nil {
 		o.properties = map[string]*observed{}
 	}
+	_, hasOperation := properties["op"]
 	for name, item := range properties {
 		if o.properties[name] == nil {
-			o.properties[name] = &observed{}
+			o.properties[name] = &observed{isRow: hasOperation && (name == "before" || name == "after")}
 		}
 		o.properties[name].add(item, depth+1)
 	}
 	limit := maxInferredProperties
-	if depth == 0 {
+	if depth == 0 || o.isRow {
 		limit = tabledata.MaxColumns
 	}
 	if len(o.properties) > limit {
@@ -124,11 +129,37 @@ func (in *Inference) Schema() ([]byte, error) {
 	return json.MarshalIndent(s, "", "  ")
 }
 
+// Notes returns what the sample leaves open, and what gets no columns of its own.
+func (in *Inference) Notes() (notes []string) {
+	var nulls, free []string
+	in.root.walk("", func(path string, o *observed) {
+		if o.types == nullType {
+			nulls = append(nulls, strconv.Quote(path))
+		} else if o.free {
+			free = append(free, strconv.Quote(path))
+		}
+	})
+	if len(nulls) > 0 {
+		notes = append(notes, "always null in the sample, so there is no column until the schema names a type: "+strings.Join(nulls, ", "))
+	}
+	if len(free) > 0 {
+		notes = append(notes, "too wide or too deep for columns, so each is a string of JSON: "+strings.Join(free, ", "))
+	}
+	return notes
+}
+
+func (o *observed) walk(path string, visit func(string, *observed)) {
+	visit(strings.TrimPrefix(path, "."), o)
+	if o.items != nil && !o.free {
+		o.items.walk(path+"[]", visit)
+	}
+	for _, name := range sortedKeys(o.properties) {
+		o.properties[name].walk(path+"."+name, visit)
+	}
+}
+
 func (o *observed) schema() map[string]any {
 	s := map[string]any{}
-	if o.types == nullType { // the sample does not show its type
-		return s
-	}
 	var names []string
 	for _, t := range []typeSet{booleanType, numberType, stringType, arrayType, objectType, nullType} {
 		if o.types&t != 0 {

@@ -25,7 +25,11 @@ func (s *parsed) RowDecoder(string) (tabledata.Decoder, error) {
 		return tabledata.Decoder{}, err
 	}
 	root.typ.Name = s.title
-	return tabledata.Decoder{Type: root.typ, Decode: func(data []byte, a *tabledata.Arena) (v tabledata.Value, err error) {
+	return root.decoder(), nil
+}
+
+func (c *column) decoder() tabledata.Decoder {
+	return tabledata.Decoder{Type: c.typ, Decode: func(data []byte, a *tabledata.Arena) (v tabledata.Value, err error) {
 		if !utf8.Valid(data) {
 			return v, errors.New("invalid JSON: it is not UTF-8")
 		}
@@ -34,9 +38,9 @@ func (s *parsed) RowDecoder(string) (tabledata.Decoder, error) {
 			return v, err
 		}
 		r := rowReader{text: data, arena: a}
-		err = r.read(root, &v)
+		err = r.read(c, &v)
 		return v, err
-	}}, nil
+	}}
 }
 
 // rowReader is a position in a valid JSON text.
@@ -127,6 +131,8 @@ func (r *rowReader) read(c *column, v *tabledata.Value) (err error) {
 	case c.accepts&got == 0:
 		r.next()
 		r.arena.Reject(v, fmt.Errorf("got %s, want %s", got, c.accepts))
+	case c.read != nil:
+		return c.read(r, v)
 	case c.isUnion:
 		if v.Items, err = r.arena.Values(len(c.parts)); err != nil {
 			return err

@@ -23,6 +23,8 @@ type column struct {
 	properties map[string]int
 	// nullable is set if the schema declares null. A null in the column then means null, and otherwise an absent property.
 	nullable bool
+	// read, if not nil, reads a value of an accepted type in a way that JSON Schema does not have.
+	read func(*rowReader, *tabledata.Value) error
 }
 
 // shape is what the subschemas that apply to one value allow.

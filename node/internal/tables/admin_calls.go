@@ -27,6 +27,7 @@ func (s *Service) adminCalls() []core.AdminCall {
 		s.verifyCall(adminapi.CallTableVerifyPlan, (*verifyStep).plan),
 		s.verifyCall(adminapi.CallTableVerifyFiles, (*verifyStep).files),
 		s.verifyCall(adminapi.CallTableVerifyPage, (*verifyStep).page),
+		s.verifyCall(adminapi.CallTableVerifyKeys, (*verifyStep).laterKeys).Since(level.Nine),
 	}
 }
 

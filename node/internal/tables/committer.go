@@ -41,6 +41,8 @@ type committer struct {
 	env      commit.Env
 	table    *commit.Table
 	ownerID  string
+	// oldRules is hasOldRules of the table that was last loaded.
+	oldRules bool
 	// shortenedRetention is the snapshot retention for which early expiry was last logged.
 	shortenedRetention time.Duration
 	// skipUntil is when the table must be loaded again even if the topic has no new records.
@@ -61,6 +63,8 @@ type progress struct {
 	commits, failures int64
 	// partitionWarnings say why files are not partitioned as the user has asked.
 	partitionWarnings []string
+	// keyWarning is that of oldKeysWarning.
+	keyWarning string
 	// maintenance is the error of the last maintenance.
 	maintenance error
 }

@@ -7,6 +7,7 @@ import (
 
 	"millrace/internal/iceberg"
 	"millrace/internal/tabledata"
+	"millrace/node/internal/tables/commit"
 )
 
 const (
@@ -41,12 +42,12 @@ type fileSet struct {
 }
 
 type pendingFile struct {
-	time      int32
-	tuple     []iceberg.PartitionValue
-	writer    tabledata.Writer
-	memory    int64 // of the writer
-	copied    []tabledata.Record
-	errorRows int64
+	time   int32
+	tuple  []iceberg.PartitionValue
+	writer tabledata.Writer
+	memory int64 // of the writer
+	copied []tabledata.Record
+	counts commit.RowCounts
 }
 
 // add takes a record unless the set is full. Its errors are those of Converter.Convert, or a writer's.
@@ -143,8 +144,14 @@ func (s *fileSet) write(f *pendingFile, r *tabledata.Record, row tabledata.Row) 
 			return err
 		}
 	}
-	if s.converter.Reason(row) != "" {
-		f.errorRows++
+	if reason := s.converter.Reason(row); reason != "" {
+		f.counts.ErrorRows++
+		if tabledata.IsIncomplete(reason) {
+			f.counts.IncompleteRows++
+		}
+	}
+	if s.converter.Undeclared() {
+		f.counts.UndeclaredRows++
 	}
 	return nil
 }

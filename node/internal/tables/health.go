@@ -27,6 +27,9 @@ func (s *Service) ownProblems(image *catalog.Image) (all []health.Problem) {
 			message := fmt.Sprintf("retention is about to delete records that %s lacks, in %d of its partitions", table, n)
 			all = append(all, health.TableNearRetention.Problem(subject, message))
 		}
+		if n := p.position.IncompleteRows; n > 0 {
+			all = append(all, health.TableIncompleteRows.Problem(subject, fmt.Sprintf("%s has rows that lack large values: %d", table, n)))
+		}
 		if n := unacceptedOffsets(image, c.name, p.identity, *p.position); n > 0 {
 			all = append(all, health.TableGap.Problem(subject, fmt.Sprintf("%s has gaps; deleted offsets that it lacks: %d", table, n)))
 		}

@@ -16,6 +16,7 @@ const (
 	tableAltered  commit.Reason = "table-altered"
 	metadataLost  commit.Reason = "metadata-lost"
 	keysMoved     commit.Reason = "keys-moved"
+	staleRows     commit.Reason = "stale-rows"
 )
 
 func pausef(reason commit.Reason, format string, args ...any) error {
@@ -40,6 +41,10 @@ func (s *Service) explain(topic string, err error) string {
 	case reason == commit.OutsideBucket || reason == metadataLost:
 		return fmt.Sprintf("%v; first restore the mount, the files or the previous %s; if the table is lost for good, "+
 			"`millrace table rebuild %s` starts again with only the records in the log", err, config.TableURL, topic)
+	case reason == staleRows:
+		return fmt.Sprintf("%v; to start again from the source, run `millrace topic delete-records %[2]s --before end` (a compacted topic needs "+
+			"cleanup.policy=compact,delete for that), `millrace table rebuild %[2]s` and `millrace table accept-gaps %[2]s`, "+
+			"and then have the connector take a snapshot", err, topic)
 	case reason == commit.ForeignTable:
 		return fmt.Sprintf("%v; rename that table in the catalog, or change %s or %s", err, config.TableNamespace, config.TableURL)
 	case reason == copiedCluster || reason == commit.OtherOwner:

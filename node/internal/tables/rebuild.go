@@ -12,6 +12,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/tables/commit"
+	"millrace/node/level"
 )
 
 const (
@@ -57,6 +58,8 @@ type rebuildRequest struct {
 	TopicID  string `json:"topicId"`
 	Owner    string `json:"owner"`
 	TakeOver bool   `json:"takeOver,omitempty"`
+	// OldRules is hasOldRules, for a table that the rebuild has to replace. It is recorded from feature level 9 on.
+	OldRules bool `json:"oldRules,omitempty"`
 }
 
 // requestRebuild records a rebuild, unless it is known that the committer would refuse it.
@@ -83,6 +86,11 @@ func (s *Service) requestRebuild(q *adminapi.TableRebuildRequest) error {
 	request := rebuildRequest{TopicID: t.ID.String(), Owner: recorded.Owner, TakeOver: q.TakeOver}
 	if request.ID, err = s.newUUID(); err != nil {
 		return err
+	}
+	if s.backend.Catalog == nil && image.Level() >= level.Nine {
+		// A table that cannot be read has no rules to keep.
+		table, err := s.env().Catalog.Load(s.identifier(q.Topic), s.env().Timeout)
+		request.OldRules = err == nil && hasOldRules(table.Metadata)
 	}
 	key := rebuildDocuments + q.Topic
 	return s.broker.Change(catalog.NewDocument(key, image.Document(key, new(rebuildRequest)), request))
@@ -136,14 +144,25 @@ func (r *round) rebuild(image *catalog.Image, q rebuildRequest) error {
 	builtin := r.backend.Catalog == nil
 	err := r.table.Rebuild(commit.Rebuild{ID: q.ID, TakeOver: q.TakeOver && !builtin, Columns: baseColumns})
 	if errors.Is(err, iceberg.ErrNotFound) {
-		return nil
+		return r.keepOldRules(q)
 	}
 	if !builtin || pauseReason(err) == "" {
 		return err
 	}
 	old := pointerOf(image, r.name)
 	r.broker.Host.Log.Info("replacing a table; its files are kept", "topic", r.name, "metadata", old.Location)
-	return r.deleteDocument(pointerDocuments+r.name, old.version)
+	if err := r.deleteDocument(pointerDocuments+r.name, old.version); err != nil {
+		return err
+	}
+	return r.keepOldRules(q)
+}
+
+// keepOldRules creates a table's replacement while the request still says which rules it must have.
+func (r *round) keepOldRules(q rebuildRequest) error {
+	if !q.OldRules {
+		return nil
+	}
+	return r.create(true)
 }
 
 // baseColumns drops the typed columns, whose types may be the reason for the rebuild, and restores altered base columns.

@@ -13,6 +13,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/tables/commit"
+	"millrace/node/level"
 )
 
 const (
@@ -89,7 +90,7 @@ func (r *round) run() error {
 // idle reports whether loading the table can be skipped. Users can change a table in an external catalog at any time.
 func (r *round) idle() bool {
 	changed := r.backend.Catalog == nil && pointerOf(r.broker.Store.Catalog(), r.name).Location != r.progress.status.MetadataLocation
-	if changed || r.now() >= r.skipUntil || !r.progress.position.Accepts(modeOf(r.settings)) {
+	if changed || r.now() >= r.skipUntil || !r.progress.position.Accepts(r.mode()) {
 		return false
 	}
 	surveyed := &tableSurvey{topic: r.topic, position: *r.progress.position}
@@ -118,11 +119,8 @@ func (r *round) open() error {
 	}
 	err := r.load()
 	if errors.Is(err, iceberg.ErrNotFound) {
-		if err := r.admitTable(); err != nil {
+		if err := r.create(false); err != nil {
 			return err
-		}
-		if err := r.table.Create(tabledata.BaseSchema(), r.partitioning()); err != nil && !errors.Is(err, iceberg.ErrExists) {
-			return fmt.Errorf("create the table: %w", err)
 		}
 		err = r.load()
 	}
@@ -135,11 +133,29 @@ func (r *round) open() error {
 	return nil
 }
 
+func (r *round) create(oldRules bool) error {
+	if err := r.admitTable(); err != nil {
+		return err
+	}
+	properties := map[string]string{}
+	if !oldRules && r.broker.Store.Level() >= level.Nine {
+		properties[rulesProperty] = fmt.Sprint(int(level.Nine))
+	}
+	if err := r.table.Create(tabledata.BaseSchema(), r.partitioning(), properties); err != nil && !errors.Is(err, iceberg.ErrExists) {
+		return fmt.Errorf("create the table: %w", err)
+	}
+	return nil
+}
+
+// countsRows is convertRequest.Count.
+func (r *round) countsRows() bool { return r.broker.Store.Level() >= level.Nine }
+
 func (r *round) load() (err error) {
 	if r.state, err = r.table.Load(); err != nil {
 		return err
 	}
 	r.progress.position, r.progress.identity = new(r.state.Position), identityOf(r.state)
+	r.oldRules = hasOldRules(r.state.Metadata)
 	describeTable(&r.progress.status, r.state)
 	r.publish()
 	return nil
@@ -162,7 +178,7 @@ func (r *round) convert(partitions []partitionSurvey) []convertResponse {
 		responses[i] = r.convertOn(leaders[i], &convertRequest{
 			topicCursors: topicCursors{Topic: r.topicID, Cursors: cursors[leaders[i]]}, Name: r.name,
 			URL: r.backend.URL, Owner: r.ownerID, Prefix: r.state.DataPrefix(),
-			Layout: r.layout(), Raw: r.settings.Raw, Plain: r.settings.Plain,
+			Layout: r.layout(), Raw: r.settings.Raw, Plain: r.settings.Plain, Count: r.countsRows(),
 			Partitioning: r.partitioning(), Spec: r.tupleSpec(), Upsert: r.upsertRequest(cursors[leaders[i]]), Duration: r.workTime(),
 		})
 		failures[i] = responses[i].Err()
@@ -180,21 +196,22 @@ func (r *round) append(responses []convertResponse) error {
 	for _, response := range responses {
 		r.table.Discard(r.state, response.Abandoned)
 		change.Batches = append(change.Batches, response.Batches...)
-		change.ErrorRows += response.ErrorRows
+		change.Add(response.RowCounts)
+		change.KeyFormats = append(change.KeyFormats, response.KeyFormats...)
 		needs = append(needs, response.Needs...)
 		more = more || response.More
 	}
 	if len(needs) > 0 {
 		r.incomplete = cmp.Or(r.evolve(&change, needs), r.incomplete)
 	}
-	if len(change.Batches) == 0 && change.Schema == nil {
+	if len(change.Batches)+len(change.KeyFormats) == 0 && change.Schema == nil {
 		return nil
 	}
 	r.setMode(&change)
 	if err := r.table.Append(r.state, change); err != nil {
 		return fmt.Errorf("commit to the table: %w", err)
 	}
-	r.committed, r.more = true, more || change.Schema != nil
+	r.committed, r.more = true, more || change.Schema != nil || len(change.KeyFormats) > 0
 	r.progress.commits++
 	r.logGaps(change.Batches)
 	before := layoutOf(r.state.Metadata)
@@ -229,12 +246,8 @@ func (r *round) evolve(change *commit.Change, needs []tabledata.Need) error {
 			continue
 		}
 		r.compute("tables.evolve", len(layout.Columns), func() {
-			part := options.Value
-			if need.Key {
-				part = options.Key
-			}
 			var schema tabledata.Registered
-			if schema, err = part.Lookup(need.Ref); err == nil {
+			if schema, err = options.SchemaFor(need); err == nil {
 				var changed bool
 				layout, changed, err = layout.Evolve(schema, need)
 				evolved = evolved || changed

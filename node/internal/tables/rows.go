@@ -31,7 +31,7 @@ func layoutOf(m *iceberg.Metadata) tabledata.Layout {
 // layout is that for new rows. Only the committer reads the feature level, so it and its workers follow the same rules.
 func (r *round) layout() tabledata.Layout {
 	l := layoutOf(r.state.Metadata)
-	l.Upsert = r.settings.Upsert
+	l.Upsert, l.Envelope = r.settings.Upsert, r.mode().Envelope()
 	if l.Upsert || r.broker.Store.Level() >= level.Eight {
 		l.Fields = cmp.Or(l.Fields, tabledata.EmptyProperty)
 	}
@@ -86,6 +86,7 @@ func (s *Service) rowOptions(topic string, raw bool) (tabledata.Options, error) 
 		l.mirrored = false
 		o.Key = l.part(topic+"-key", keys)
 	}
+	o.Key.ParseConnect, o.Value.ParseConnect = s.backend.ParseConnect, s.backend.ParseConnect
 	return o, nil
 }
 

@@ -34,6 +34,7 @@ func describeTable(status *adminapi.TableStatus, state *commit.State) {
 	head, _ := m.Head()
 	status.UUID, status.Location, status.MetadataLocation = m.UUID, m.Location, state.MetadataLocation
 	status.Rows, status.Files, status.Bytes, status.ErrorRows = totals.Rows, totals.Files, totals.Bytes, state.Position.ErrorRows
+	status.IncompleteRows, status.UndeclaredRows = state.Position.IncompleteRows, state.Position.UndeclaredRows
 	status.Snapshots, status.LastCommitMs = len(m.Snapshots), head.TimestampMs
 	status.Rebuilt = m.Properties[commit.RebuildKey] != ""
 }
@@ -131,6 +132,9 @@ func (s *Service) surveyedStatus(committers []*committer, timeout time.Duration)
 			all[i].Warnings = []string{"maintenance has failed: " + p.maintenance.Error()}
 		}
 		all[i].Warnings = append(all[i].Warnings, p.partitionWarnings...)
+		if p.keyWarning != "" {
+			all[i].Warnings = append(all[i].Warnings, p.keyWarning)
+		}
 		if t, exists := image.TopicByID(c.topicID); exists && p.position != nil {
 			surveys, surveyed = append(surveys, &tableSurvey{topic: t, position: *p.position}), append(surveyed, &all[i])
 			identities = append(identities, p.identity)

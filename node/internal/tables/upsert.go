@@ -4,7 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/node/config"
+	"millrace/internal/iceberg"
+	"millrace/internal/tabledata"
 	"millrace/node/internal/tables/commit"
 )
 
@@ -14,18 +15,31 @@ const targetSizeProperty = "write.target-file-size-bytes"
 // partitionsProperty is the number of partitions that the topic had when an upsert table got its rows.
 const partitionsProperty = "millrace.partitions"
 
+// rulesProperty is set in a table that was created at feature level 9 or later. A rebuild keeps it, or its absence.
+const rulesProperty = "millrace.rules"
+
 // upsertRequest is the part of a convertRequest that only upsert tables have.
 type upsertRequest struct {
 	Mode commit.Mode
 	// Files are those of the snapshot that the commit requires, for the partitions of the cursors.
 	Files map[int32]commit.PartitionFiles
+	// KeyFormats are those of the position.
+	KeyFormats []tabledata.KeyFormat `json:",omitempty"`
 }
 
-func modeOf(settings config.Table) commit.Mode {
-	switch {
+func (q *upsertRequest) keys() tabledata.KeyIdentity { return q.Mode.KeyIdentity(q.KeyFormats) }
+
+// hasOldRules reports whether a table keeps the columns, keys and unwrapping of feature level 8, unless table.envelope is set.
+func hasOldRules(m *iceberg.Metadata) bool { return m.Properties[rulesProperty] == "" }
+
+// mode is the one that the topic's configs ask for.
+func (r *round) mode() commit.Mode {
+	switch settings := r.settings; {
 	case !settings.Upsert:
 		return commit.Appends
-	case settings.PayloadKeys:
+	case !r.oldRules || settings.ChoosesEnvelope():
+		return commit.UpsertsWith(settings.Envelope, settings.Key)
+	case settings.PayloadKeys():
 		return commit.PayloadUpserts
 	}
 	return commit.Upserts
@@ -33,10 +47,14 @@ func modeOf(settings config.Table) commit.Mode {
 
 // prepareUpserts checks the table's mode, and lists the files of an upsert table.
 func (r *round) prepareUpserts() (err error) {
-	if err := r.state.CheckMode(modeOf(r.settings)); err != nil || !r.settings.Upsert {
+	r.progress.keyWarning = oldKeysWarning(r.state)
+	if err := r.state.CheckMode(r.mode()); err != nil || !r.settings.Upsert {
 		return err
 	}
 	if err := r.checkKeys(); err != nil {
+		return err
+	}
+	if err := r.checkRowsFollowSource(r.topic, r.state.Position); err != nil {
 		return err
 	}
 	if !slices.ContainsFunc(r.surveyed, func(p partitionSurvey) bool { return p.Offset < p.StableEnd }) {
@@ -49,7 +67,7 @@ func (r *round) prepareUpserts() (err error) {
 // checkKeys pauses for what the checks of a topic's configs cannot refuse: a default of the brokers, and partitions
 // that were added while the topic had another mode.
 func (r *round) checkKeys() error {
-	if r.settings.PayloadKeys && r.broker.TopicConfig(r.broker.Store.Catalog(), r.topic).Compact {
+	if r.settings.PayloadKeys() && r.broker.TopicConfig(r.broker.Store.Catalog(), r.topic).Compact {
 		return pausef(misconfigured, "table.key=payload needs cleanup.policy=delete, and the brokers' default compacts the topic: "+
 			"set that config on the topic")
 	}
@@ -65,16 +83,20 @@ func (r *round) upsertRequest(cursors []cursor) *upsertRequest {
 	if !r.settings.Upsert {
 		return nil
 	}
-	q := &upsertRequest{Mode: modeOf(r.settings), Files: map[int32]commit.PartitionFiles{}}
+	q := &upsertRequest{Mode: r.mode(), Files: map[int32]commit.PartitionFiles{}, KeyFormats: r.state.Position.KeyFormats}
 	for _, at := range cursors {
-		q.Files[at.Partition] = r.files[at.Partition]
+		files := r.files[at.Partition]
+		if !r.countsRows() {
+			files.WithErrors = nil
+		}
+		q.Files[at.Partition] = files
 	}
 	return q
 }
 
 // setMode completes a change that is not empty.
 func (r *round) setMode(change *commit.Change) {
-	change.Mode = modeOf(r.settings)
+	change.Mode = r.mode()
 	if !r.settings.Upsert {
 		return
 	}

@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"errors"
 	"slices"
 
 	"millrace/internal/iceberg"
@@ -10,15 +11,32 @@ import (
 
 const parallelIndexReads = 16
 
+// errNextCommit stops a partition before a record that must be the first of a commit.
+var errNextCommit = errors.New("the record must begin a commit")
+
+// newKeyFormat stops a partition before a key whose format the table has to record first.
+type newKeyFormat struct{ tabledata.KeyFormat }
+
+func (*newKeyFormat) Error() string { return "the table has not recorded the format of a key" }
+
 // upsertSet takes the records of one partition into one data file. It only computes.
 type upsertSet struct {
 	fileSet
-	mode commit.Mode
+	keys tabledata.KeyIdentity
+	// recordsFormats is Mode.RecordsKeyFormats.
+	recordsFormats bool
+	// first is set if no earlier set of the conversion has taken a record.
+	first bool
+	// previous is nil until a record has had a placeholder. lacksPrevious is set if the set has stopped before such a record.
+	previous      *previousRows
+	lacksPrevious bool
 	// file is nil until the set has a record.
 	file      *pendingFile
 	partition int32
 	changes   commit.KeyChanges
 	hasRows   bool
+	// truncated is commit.Range.Truncated.
+	truncated int64
 }
 
 func (s *upsertSet) add(r *tabledata.Record) (taken bool, _ error) {
@@ -32,6 +50,13 @@ func (s *upsertSet) add(r *tabledata.Record) (taken bool, _ error) {
 	row, err := s.converter.Upsert(*r)
 	if err != nil {
 		return false, err
+	}
+	if err := s.admit(r); err != nil {
+		return false, err
+	}
+	if row != nil && !s.previous.complete(s.converter, r) {
+		s.lacksPrevious = true
+		return false, nil
 	}
 	if s.file == nil {
 		writer, err := s.encoder.NewWriter(s.schema)
@@ -48,8 +73,31 @@ func (s *upsertSet) add(r *tabledata.Record) (taken bool, _ error) {
 		s.hasRows = true
 	}
 	s.input += size
-	s.changes.Add(s.mode, r.Key, row != nil)
+	s.changes.Add(&s.keys, r.Key, row != nil)
+	if row != nil && s.converter.Reason(row) != "" {
+		s.changes.MarkError(s.converter.Reason(row))
+	}
+	if s.converter.Truncates() {
+		s.truncated = r.Offset + 1
+	}
+	s.previous.observe(r, row)
 	return true, nil
+}
+
+// admit stops the partition before the record that was just converted, if the table must commit first.
+func (s *upsertSet) admit(r *tabledata.Record) error {
+	// A truncation removes the files that its commit inherits, and no others.
+	if s.converter.Truncates() && (s.file != nil || !s.first) {
+		return errNextCommit
+	}
+	if !s.recordsFormats {
+		return nil
+	}
+	format, err := s.converter.NewKeyFormat(r, s.keys.Formats)
+	if format != nil {
+		return &newKeyFormat{*format}
+	}
+	return err
 }
 
 func (s *upsertSet) full() bool { return s.file.writer.Memory()+s.changes.Memory() >= s.maxMemory }
@@ -57,31 +105,61 @@ func (s *upsertSet) full() bool { return s.file.writer.Memory()+s.changes.Memory
 // runUpserts is run for an upsert table. A partition whose files cannot be read does not stop the others.
 func (c *conversion) runUpserts() error {
 	q := c.request
-	c.until = c.now().Add(q.Duration)
+	deadline := c.now().Add(q.Duration)
+	c.until = deadline
+	var previous *previousRows
 	for len(c.sources) > 0 && c.filesLeft > 0 && c.inTime() {
+		set := &upsertSet{keys: q.Upsert.keys(), recordsFormats: q.Upsert.Mode.RecordsKeyFormats(), first: len(c.response.Batches) == 0, previous: previous}
 		// A purge holds such a file, its remaining rows and their copy in one slot.
-		set := &upsertSet{mode: q.Upsert.Mode, fileSet: fileSet{encoder: c.backend.Files, schema: q.Layout.Schema, converter: c.converter,
-			maxMemory: c.slotBytes / 4, maxRecord: c.broker.Config.Memory / recordShare}}
-		batch := commit.Batch{Ranges: c.fill(set)}
-		if set.file != nil {
-			rows, deletes, err := c.encodeUpserts(set)
-			if err != nil {
-				c.fail(set.partition, err)
-				c.sources = slices.DeleteFunc(c.sources, func(s *source) bool { return s.Partition == set.partition })
-				batch.Ranges = slices.DeleteFunc(batch.Ranges, func(r commit.Range) bool { return r.Partition == set.partition })
-			} else if err := c.uploadUpserts(&batch, rows, deletes); err != nil {
-				c.response.Abandoned = slices.Concat(batch.Files, batch.Deletes)
-				return err
-			} else {
-				c.response.ErrorRows += set.file.errorRows
-			}
+		set.fileSet = fileSet{encoder: c.backend.Files, schema: q.Layout.Schema, converter: c.converter,
+			maxMemory: c.slotBytes / 4, maxRecord: c.broker.Config.Memory / recordShare}
+		if err := c.writeUpserts(set); err != nil {
+			return err
 		}
-		if len(batch.Ranges) > 0 {
-			c.response.Batches = append(c.response.Batches, batch)
+		if !set.lacksPrevious || len(c.sources) == 0 {
+			continue
 		}
-		c.filesLeft -= len(batch.Files)
+		// However slow the bucket is, a conversion searches once, and has the time to use what it has found.
+		if previous != nil && c.now() >= deadline {
+			break
+		}
+		var err error
+		if previous, err = c.findPrevious(c.sources[0]); err != nil {
+			c.giveUp(c.sources[0].Partition, err)
+		}
+		c.until = c.now().Add(q.Duration)
 	}
-	c.response.More = len(c.sources) > 0
+	c.response.More = c.response.More || len(c.sources) > 0
+	return nil
+}
+
+// giveUp ends the work on a partition.
+func (c *conversion) giveUp(partition int32, err error) {
+	c.fail(partition, err)
+	c.sources = slices.DeleteFunc(c.sources, func(s *source) bool { return s.Partition == partition })
+}
+
+// writeUpserts fills a set, and adds its batch to the response. It fails only for an upload.
+func (c *conversion) writeUpserts(set *upsertSet) error {
+	batch := commit.Batch{Ranges: c.fill(set)}
+	own := slices.IndexFunc(batch.Ranges, func(r commit.Range) bool { return r.Partition == set.partition })
+	if set.file != nil && own >= 0 {
+		batch.Ranges[own].Truncated = set.truncated
+		rows, deletes, err := c.encodeUpserts(set)
+		if err != nil {
+			c.giveUp(set.partition, err)
+			batch.Ranges = slices.Delete(batch.Ranges, own, own+1)
+		} else if err := c.uploadUpserts(&batch, rows, deletes); err != nil {
+			c.response.Abandoned = slices.Concat(batch.Files, batch.Deletes)
+			return err
+		} else {
+			c.response.Add(set.file.counts)
+		}
+	}
+	if len(batch.Ranges) > 0 {
+		c.response.Batches = append(c.response.Batches, batch)
+	}
+	c.filesLeft -= len(batch.Files)
 	return nil
 }
 
@@ -99,13 +177,25 @@ func (c *conversion) encodeUpserts(set *upsertSet) (rows, deletes commit.Upload,
 	rows.Path, rows.Partition = url+".parquet", set.partition
 	deletes.Path, deletes.Partition = url+"-deletes.parquet", set.partition
 
-	key := cacheKey{q.Topic, set.partition}
-	u := c.upserter(commit.New(c.env(), c.identifier(q.Name), commit.Source{}), q.Upsert.Files[set.partition], c.caches.take(key))
-	defer c.caches.put(key, u.Cache)
-	u.Mode, u.Schema = q.Upsert.Mode, q.Layout.Schema
+	if set.truncated > 0 {
+		q.Upsert.Files[set.partition] = commit.PartitionFiles{}
+	}
+	u, release := c.upserterOf(set.partition)
+	defer release()
+	if q.Count {
+		u.Replaced = &set.file.counts
+	}
 	err = u.Apply(&set.changes, &rows, &deletes)
 	q.Upsert.Files[set.partition] = u.Files
 	return rows, deletes, err
+}
+
+// upserterOf holds the partition's cache until release.
+func (c *conversion) upserterOf(partition int32) (_ *commit.Upserter, release func()) {
+	q, key := c.request, cacheKey{c.request.Topic, partition}
+	u := c.upserter(commit.New(c.env(), c.identifier(q.Name), commit.Source{}), q.Upsert.Files[partition], c.caches.take(key))
+	u.Keys, u.Schema = q.Upsert.keys(), q.Layout.Schema
+	return u, func() { c.caches.put(key, u.Cache) }
 }
 
 func (s *Service) upserter(table *commit.Table, files commit.PartitionFiles, cache *commit.FileCache) *commit.Upserter {

@@ -116,6 +116,9 @@ func (s *verifyStep) plan() (*adminapi.TableVerifyResponse, error) {
 	if !exists {
 		return nil, noTable(s.request.Topic)
 	}
+	if err := s.checkRowsFollowSource(t, s.state.Position); err != nil {
+		return nil, err
+	}
 	r := &adminapi.TableVerifyResponse{Identity: s.identity()}
 	r.GapOffsets = s.state.Position.Missing
 	r.UnacceptedOffsets = unacceptedOffsets(s.broker.Store.Catalog(), t.Name, r.Identity, s.state.Position)
@@ -129,7 +132,7 @@ func (s *verifyStep) plan() (*adminapi.TableVerifyResponse, error) {
 		return nil, err
 	}
 	if s.state.Position.Mode != commit.Appends {
-		r.Rows = max(s.state.Totals().Rows, 0)
+		r.Rows, r.ListKeys = max(s.state.Totals().Rows, 0), s.broker.Store.Level() >= level.Nine
 	}
 	return r, nil
 }

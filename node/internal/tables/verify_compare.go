@@ -20,6 +20,8 @@ type expectedRow struct {
 	seen, deletes bool
 	// expirable means that the row may have left the table because of its age.
 	expirable bool
+	// unavailable is 0, or 1 more than the position in upsertCheck.unavailable of the columns for which it has placeholders.
+	unavailable uint32
 }
 
 // doubtfulRow is neither raw nor what its record gives today. It may have been written with another registry, config or release.
@@ -40,6 +42,9 @@ type verifyWindow struct {
 	records    []expectedRow
 	doubtful   []doubtfulRow
 	keyed      []keyedRow
+	carried    []carriedValue
+	// keys is nil unless the client joins this window with the others of an upsert table's partition.
+	keys *adminapi.TableKeys
 	// completeFrom is the offset from which the log has every record, so that a row without one is wrong.
 	completeFrom int64
 	// A partition's last window also reports the rows outside the offsets from 0 to tableEnd.
@@ -140,7 +145,7 @@ func (c *rowComparison) compareRow(row tabledata.Row, at adminapi.TableDifferenc
 	}
 	i, found := c.findWindow(at.Partition)
 	if !found || at.Offset < 0 || at.Offset >= c.windows[i].tableEnd {
-		c.report(&c.result.Unexpected, "unexpected", at)
+		c.result.Report(&c.result.Unexpected, "unexpected", at)
 		return
 	}
 	w := &c.windows[i]
@@ -148,14 +153,22 @@ func (c *rowComparison) compareRow(row tabledata.Row, at adminapi.TableDifferenc
 	c.addKeyed(w, row, at.Offset, found)
 	if !found {
 		if at.Offset >= w.completeFrom {
-			c.report(&c.result.Unexpected, "unexpected", at)
+			c.result.Report(&c.result.Unexpected, "unexpected", at)
 		}
 		return
 	}
 	record := &w.records[i]
-	switch digest := tabledata.Hash(c.schema, row); {
+	digest, explained := tabledata.Hash(c.schema, row), true
+	if record.unavailable != 0 && !record.seen && digest != record.raw {
+		columns := c.upserts.unavailable[record.unavailable-1]
+		explained = c.addCarried(w, row, at.Offset, columns)
+		digest = c.hashWithout(row, columns)
+	}
+	switch {
 	case record.seen:
-		c.report(&c.result.Duplicates, "duplicate", at)
+		c.result.Report(&c.result.Duplicates, "duplicate", at)
+	case !explained:
+		c.result.Report(&c.result.Different, "different", at)
 	case digest == record.typed || digest == record.raw:
 		c.result.Matched++
 	default:
@@ -184,10 +197,10 @@ func (c *rowComparison) recheck(w *verifyWindow, r tabledata.Record) error {
 	switch {
 	case err != nil && !noColumns:
 		return err
-	case err == nil && tabledata.Hash(c.schema, want) == got.digest:
+	case err == nil && c.hashWithout(want, c.converter.Unavailable()) == got.digest:
 		c.result.Matched++
 	default:
-		c.report(&c.result.Different, "different", adminapi.TableDifference{Partition: w.partition, Offset: got.offset, File: got.file})
+		c.result.Report(&c.result.Different, "different", adminapi.TableDifference{Partition: w.partition, Offset: got.offset, File: got.file})
 	}
 	return nil
 }
@@ -199,16 +212,8 @@ func (c *rowComparison) reportMissing() {
 			if !record.seen && record.expirable {
 				c.result.Expired++
 			} else if !record.seen {
-				c.report(&c.result.Missing, "missing", adminapi.TableDifference{Partition: w.partition, Offset: record.offset})
+				c.result.Report(&c.result.Missing, "missing", adminapi.TableDifference{Partition: w.partition, Offset: record.offset})
 			}
 		}
-	}
-}
-
-func (c *rowComparison) report(counter *int64, kind string, d adminapi.TableDifference) {
-	*counter++
-	d.Kind = kind
-	if len(c.result.Examples) < adminapi.MaxTableExamples {
-		c.result.Examples = append(c.result.Examples, d)
 	}
 }

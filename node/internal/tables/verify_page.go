@@ -49,10 +49,9 @@ type verifySource struct {
 
 // page uses a quarter of a slot for the digests of records, and the rest for one data file at a time.
 func (s *verifyStep) page() (*adminapi.TableVerifyResponse, error) {
-	image := s.broker.Store.Catalog()
-	t, exists := image.Topic(s.request.Topic)
-	if !exists || t.ID.String() != s.state.Position.TopicID || s.identity() != s.request.Identity {
-		return nil, errTableChanged
+	t, compacted, err := s.plannedTopic()
+	if err != nil {
+		return nil, err
 	}
 	sources, offsets, err := s.sources(t.ID)
 	if err != nil {
@@ -63,7 +62,7 @@ func (s *verifyStep) page() (*adminapi.TableVerifyResponse, error) {
 	if err != nil {
 		return nil, err
 	}
-	layout.Upsert = upserts != nil
+	layout.Upsert, layout.Envelope = upserts != nil, s.state.Position.Mode.Envelope()
 	converter, err := s.converter(layout)
 	if err != nil {
 		return nil, err
@@ -73,15 +72,17 @@ func (s *verifyStep) page() (*adminapi.TableVerifyResponse, error) {
 
 	r := &adminapi.TableVerifyResponse{}
 	c := &rowComparison{schema: layout.Schema, converter: converter, upserts: upserts, partitions: int64(len(t.Partitions))}
-	compacted := s.broker.TopicConfig(image, t).Compact
 	var logStarts []cursor
-	for _, from := range sources {
+	for i, from := range sources {
 		// Equal fractions of the partitions tend to be in the same files.
 		w, err := s.readWindow(from, c, float64(from.End-from.First)/max(offsets, 1))
 		if err != nil {
 			return nil, adminapi.Errorf(wire.ErrKafkaStorageError, "read partition %d: %v", from.Partition, err)
 		}
 		view := from.log.View()
+		if whole := s.request.Ranges[i].First == 0 && w.last; s.request.ListKeys && upserts != nil && !whole {
+			w.keys = &adminapi.TableKeys{Partition: from.Partition, LogStart: view.LogStart, TableEnd: w.tableEnd}
+		}
 		w.completeFrom = view.LogStart
 		if compacted {
 			w.completeFrom = math.MaxInt64
@@ -107,10 +108,23 @@ func (s *verifyStep) page() (*adminapi.TableVerifyResponse, error) {
 		if err := s.finishWindow(c, &c.windows[i], from.log, compacted); err != nil {
 			return nil, adminapi.Errorf(wire.ErrKafkaStorageError, "read partition %d: %v", from.Partition, err)
 		}
+		if keys := c.windows[i].keys; keys != nil {
+			r.Keys = append(r.Keys, *keys)
+		}
 	}
 	c.reportMissing()
 	r.TableComparison = c.result
 	return r, s.countUnrecordedGaps(&r.TableComparison, logStarts)
+}
+
+// plannedTopic fails unless the table is still that of the plan.
+func (s *verifyStep) plannedTopic() (_ *catalog.Topic, compacted bool, _ error) {
+	image := s.broker.Store.Catalog()
+	t, exists := image.Topic(s.request.Topic)
+	if !exists || t.ID.String() != s.state.Position.TopicID || s.identity() != s.request.Identity {
+		return nil, false, errTableChanged
+	}
+	return t, s.broker.TopicConfig(image, t).Compact, nil
 }
 
 // countUnrecordedGaps counts the pending offsets before the starts of some logs as gaps. A table records those only
@@ -140,6 +154,9 @@ func (s *verifyStep) finishWindow(c *rowComparison, w *verifyWindow, log *partit
 	case err != nil:
 		return err
 	case c.upserts != nil:
+		if err := s.checkCarried(c, w, log); err != nil {
+			return err
+		}
 		return s.checkLatest(c, w, log, compacted)
 	case compacted:
 		return s.skipCompactable(w, log)
@@ -206,17 +223,14 @@ func (s *verifyStep) readWindow(from verifySource, c *rowComparison, share float
 		raw := tabledata.Hash(schema, converter.Raw(record))
 		want := expectedRow{offset: read.Offset, typed: raw, raw: raw, expirable: record.Micros() <= expiredUpTo}
 		if row, err := convert(record); err == nil && row == nil {
-			want.deletes = true
+			// Unless the table has recorded a truncation, it is missing.
+			want.deletes = !converter.Truncates()
 		} else if err == nil {
-			want.typed = tabledata.Hash(schema, row)
+			want.typed = c.hashWithout(row, converter.Unavailable())
+			want.unavailable = c.upserts.internUnavailable(converter.Unavailable())
 		} else if _, noColumns := errors.AsType[*tabledata.Need](err); !noColumns {
 			failure = err
 			return false
-		}
-		if c.upserts != nil && !want.deletes {
-			if want.deletes, failure = converter.MayHaveDeleted(record); failure != nil {
-				return false
-			}
 		}
 		w.records = append(w.records, want)
 		return true

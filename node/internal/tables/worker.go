@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -36,6 +37,8 @@ type convertRequest struct {
 	Plain              bool `json:",omitempty"`
 	Partitioning       string
 	Upsert             *upsertRequest `json:",omitempty"`
+	// Count asks for all of commit.RowCounts, from feature level 9 on. Otherwise only new error rows are counted.
+	Count bool `json:",omitempty"`
 	// Spec, if not nil, takes the place of Partitioning.
 	Spec *iceberg.PartitionSpec `json:",omitempty"`
 	// Duration is the time after which the worker returns what it has.
@@ -45,12 +48,14 @@ type convertRequest struct {
 // convertResponse has valid batches even with an error.
 type convertResponse struct {
 	core.Outcome
-	Batches   []commit.Batch
-	ErrorRows int64
+	Batches []commit.Batch
+	commit.RowCounts
 	// Abandoned are the files of a batch whose upload has failed.
 	Abandoned []iceberg.DataFile
 	// Needs are the schemas at which partitions have stopped.
 	Needs []tabledata.Need
+	// KeyFormats are the formats of keys at which they have stopped.
+	KeyFormats []tabledata.KeyFormat `json:",omitempty"`
 	// More means that the worker has stopped at a limit.
 	More bool
 }
@@ -69,6 +74,8 @@ type conversion struct {
 	until     host.Instant
 	// failure is the first error of a partition, which does not stop the others.
 	failure error
+	// imported is set if the topic's records come from another log, which may have compacted them.
+	imported bool
 }
 
 // recordSet takes records until it is full.
@@ -98,6 +105,9 @@ func (s *Service) runConversion(q *convertRequest) convertResponse {
 		}
 		s.slots.Release()
 	}
+	if !q.Count {
+		c.response.UndeclaredRows = 0
+	}
 	c.response.Outcome = core.OutcomeOf(cmp.Or(err, c.failure))
 	return c.response
 }
@@ -116,6 +126,7 @@ func (c *conversion) prepare() error {
 			c.sources = append(c.sources, &source{at, log, view})
 		}
 	}
+	c.imported = c.broker.Store.Catalog().Importing(q.Topic) != nil
 	options, err := c.rowOptions(q.Name, q.Raw)
 	if err != nil {
 		return err
@@ -155,7 +166,7 @@ func (c *conversion) run() error {
 		c.response.Batches = append(c.response.Batches, commit.Batch{Ranges: ranges, Files: files})
 		c.filesLeft -= len(files)
 		for _, f := range set.files {
-			c.response.ErrorRows += f.errorRows
+			c.response.Add(f.counts)
 		}
 	}
 	c.response.More = len(c.sources) > 0
@@ -172,9 +183,14 @@ func (c *conversion) fill(set recordSet) (ranges []commit.Range) {
 			from.Offset = r.To
 		}
 		need, outdated := errors.AsType[*tabledata.Need](err)
+		newKey, keysChanged := errors.AsType[*newKeyFormat](err)
 		switch {
 		case outdated:
 			c.response.Needs = append(c.response.Needs, *need)
+		case keysChanged:
+			c.response.KeyFormats = append(c.response.KeyFormats, newKey.KeyFormat)
+		case errors.Is(err, errNextCommit):
+			c.response.More = true
 		case err != nil:
 			c.fail(from.Partition, err)
 		case from.Next < from.view.LastStable:
@@ -194,13 +210,32 @@ func (c *conversion) read(from *source, set recordSet) (commit.Range, error) {
 	}
 	var record tabledata.Record
 	var refused error
-	next, err := c.readWhile(from.log, start, from.view.LastStable, func(read *batch.Record) (taken bool) {
+	v := logVisitor{more: c.inTime, record: func(read *batch.Record) (taken bool) {
 		setRecord(&record, from.Partition, read)
 		taken, refused = set.add(&record)
 		return taken
-	}, c.inTime)
-	r.To = commit.Offset{Next: next, Epoch: from.view.EpochOf(next - 1), Writer: from.view.History().At(next - 1)}
+	}}
+	next, err := c.readNotingUnread(from, start, v)
+	r.To = commit.Offset{Next: next, Epoch: from.view.EpochOf(next - 1), Writer: from.view.History().At(next - 1), Unread: from.Unread}
 	return r, cmp.Or(err, refused)
+}
+
+// readNotingUnread keeps the source's Unread up to date for each record, if the table records it.
+func (c *conversion) readNotingUnread(from *source, start int64, v logVisitor) (next int64, err error) {
+	if c.request.Layout.Envelope == "" {
+		return c.readLog(from.log, start, from.view.LastStable, v)
+	}
+	unread, until := &from.Unread, from.Unread.Until
+	if start > from.Next {
+		unread.Deleted = start
+	}
+	// The log's end counts only if it is taken after the read, since compaction may have run during it.
+	v.compacted = func(end int64) { unread.Compacted, unread.Until = max(unread.Compacted, end), math.MaxInt64 }
+	next, err = c.readLog(from.log, start, from.view.LastStable, v)
+	if unread.Until != until && !c.imported {
+		unread.Until = max(until, from.log.View().End)
+	}
+	return next, err
 }
 
 // upload encodes and writes the files of a set. After an error it returns those that may exist.

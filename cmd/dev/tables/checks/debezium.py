@@ -6,17 +6,18 @@ import os
 import random
 import time
 from contextlib import ExitStack
+from datetime import date
 from decimal import Decimal
 from pathlib import Path
 from typing import Any
 
 from cluster import Cluster, eventually
 from confluent_kafka.schema_registry import Schema
-from main import report
-from postgres import Database, start_connect, start_postgres
+from connect import JSON, Connect, avro_converters
+from main import run_step
+from postgres import Database, start_postgres
 from readers import Catalog, DuckDB, PyIceberg, Reader, Row, Spark, start_spark
 
-JSON = "org.apache.kafka.connect.json.JsonConverter"
 KEYS = 3000
 
 
@@ -31,14 +32,14 @@ class Shop:
         self.cluster, self.database, self.random = cluster, database, random.Random(1)
         self.spark = Spark(spark, catalog) if spark else None
         self.readers: list[Reader] = [PyIceberg(catalog), DuckDB(catalog), *([self.spark] if self.spark else [])]
-        # The expression for each column that is compared. Debezium sends a date as days, and a timestamp as microseconds.
+        # The expression for each column that is compared.
         self.columns = {
             "customers": {"id": "id", "name": "name", "balance": "balance::text", "visits": "visits", "score": "score::text", "note": "note",
-                          "born": "born - '1970-01-01'", "seen": "(extract(epoch FROM seen) * 1000000)::bigint"},
+                          "born": "born::text", "seen": "to_char(seen, 'YYYY-MM-DD HH24:MI:SS.US')"},
             "orders": {"id": "id", "state": "state", "items": "items"},
         }
 
-    def create(self) -> dict[str, dict[str, str]]:
+    def create(self) -> list[dict[str, str]]:
         """Returns the properties of the connectors."""
         self.database.run(f"""
             CREATE TABLE customers (id int PRIMARY KEY, name text, balance numeric(12, 2), visits int, score int, note text, born date, seen timestamp);
@@ -52,13 +53,11 @@ class Shop:
                          " -c segment.ms=2000 -c min.cleanable.dirty.ratio=0.01")
         registry = self.cluster.registry()
         registry.set_compatibility(f"{topic('customers')}-value", "NONE")  # a column changes from int to text
-        urls = ",".join(f"http://{address}" for address in self.cluster.http)
-        avro: dict[str, str] = {}
         plain = {"tombstones.on.delete": "false"}
         for part in ("key", "value"):
-            avro |= {f"{part}.converter": "AvroConverter", f"{part}.converter.schema.registry.url": urls}
             plain |= {f"{part}.converter": JSON, f"{part}.converter.schemas.enable": "false"}
-        return {"customers": avro, "orders": plain}
+        converters = {"customers": avro_converters(self.cluster), "orders": plain}
+        return [self.database.connector(table, "shop", table) | properties for table, properties in converters.items()]
 
     def register_orders(self) -> None:
         columns = {name: {"type": ["integer" if name in ("id", "items") else "string", "null"]} for name in self.columns["orders"]}
@@ -85,8 +84,10 @@ class Shop:
     def view(self, table: str, row: Row) -> Row:
         """A column whose type has changed continues in one with the suffix _2."""
         assert row["kafka_error"] is None, f"{table}: got the error row {row}, want none"
-        values = {name: row.get(name) if row.get(f"{name}_2") is None else row[f"{name}_2"] for name in self.columns[table]}
-        return {name: str(v) if isinstance(v, Decimal) or (name == "score" and v is not None) else v for name, v in values.items()}
+        values: Row = {name: row.get(name) if row.get(f"{name}_2") is None else row[f"{name}_2"] for name in self.columns[table]}
+        if values.get("seen"):
+            values["seen"] = values["seen"].isoformat(" ", "microseconds")
+        return {name: str(v) if isinstance(v, Decimal | date) or (name == "score" and v is not None) else v for name, v in values.items()}
 
     def compare(self, reader: Reader, table: str, where: str = "true") -> int:
         columns = ", ".join(f"{expression} AS {name}" for name, expression in self.columns[table].items())
@@ -177,15 +178,9 @@ def run(name: str, args: argparse.Namespace, spark: Any) -> None:
         cluster.start(*cluster.nodes)
         database = running.enter_context(start_postgres(addresses[9], cluster.work / "postgres.log"))
         shop = Shop(cluster, database, Catalog(name.replace("-", "_"), url, args.s3), spark)
-        running.enter_context(start_connect(args.debezium, addresses[10], cluster, database, shop.create()))
+        running.enter_context(Connect(args.debezium, addresses[10], cluster, shop.create()))
         for step in [*steps, verification]:
-            began, outcome = time.monotonic(), "failed"
-            try:
-                step(shop)
-                outcome = "passed"
-            finally:
-                report(outcome)
-                print(f"{outcome}  {name}: {step.__name__.replace('_', ' ')} ({time.monotonic() - began:.1f} s)")
+            run_step(name, step, shop)
 
 
 def main() -> None:

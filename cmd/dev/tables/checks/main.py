@@ -31,6 +31,16 @@ def report(outcome: str) -> None:
             print(json.dumps({outcome: 1}), file=counts)
 
 
+def run_step(setup: str, step: Callable[..., None], *args: object) -> None:
+    began, outcome = time.monotonic(), "failed"
+    try:
+        step(*args)
+        outcome = "passed"
+    finally:
+        report(outcome)
+        print(f"{outcome}  {setup}: {step.__name__.replace('_', ' ')} ({time.monotonic() - began:.1f} s)")
+
+
 def run(name: str, args: argparse.Namespace, spark: Any) -> None:
     # The producers of an earlier setup may still try its addresses.
     addresses = args.addresses.split(",")[list(STEPS).index(name)::len(STEPS)]
@@ -47,14 +57,8 @@ def run(name: str, args: argparse.Namespace, spark: Any) -> None:
         cluster.start(*cluster.nodes)
         setup = s.Setup(cluster, Catalog(name.replace("-", "_"), url, args.s3, "admin" if secured else "", PASSWORD), spark)
         for step in STEPS[name] + (SPARK_STEPS.get(name, []) if spark else []):
-            began, outcome = time.monotonic(), "failed"
-            try:
-                step(setup)
-                cluster.check_ready()
-                outcome = "passed"
-            finally:
-                report(outcome)
-                print(f"{outcome}  {name}: {step.__name__.replace('_', ' ')} ({time.monotonic() - began:.1f} s)")
+            run_step(name, step, setup)
+            cluster.check_ready()
 
 
 def main() -> None:

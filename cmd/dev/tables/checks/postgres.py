@@ -1,4 +1,4 @@
-"""A PostgreSQL server with logical decoding, and a Connect worker that runs Debezium on it."""
+"""A PostgreSQL server with logical decoding."""
 
 import json
 import os
@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from cluster import Cluster, eventually
+from cluster import eventually
 
 
 def server_program(name: str) -> str:
@@ -35,6 +35,20 @@ class Database:
     def rows(self, query: str) -> list[dict[str, Any]]:
         return list(json.loads(self.run(f"SELECT coalesce(json_agg(r), '[]') FROM ({query}) r")))
 
+    def texts(self, table: str, expressions: list[str]) -> list[list[str | None]]:
+        """Returns the value of each expression in each row, as text."""
+        items = ", ".join(f"({expression})::text" for expression in expressions)
+        return [json.loads(line) for line in self.run(f"SET TimeZone = 'UTC'; SELECT to_json(ARRAY[{items}]) FROM {table}").split("\n") if line]
+
+    def connector(self, name: str, prefix: str, *tables: str) -> dict[str, str]:
+        """Returns what Debezium needs to capture some tables. Its other properties keep their defaults."""
+        return {
+            "name": name, "connector.class": "io.debezium.connector.postgresql.PostgresConnector", "plugin.name": "pgoutput",
+            "database.hostname": self.host, "database.port": self.port, "database.user": "postgres", "database.dbname": "postgres",
+            "topic.prefix": prefix, "table.include.list": ",".join(f"public.{table}" for table in tables), "slot.name": name,
+            "publication.name": name, "publication.autocreate.mode": "filtered", "custom.metric.tags": f"connector={name}",
+        }
+
 
 @contextmanager
 def start_postgres(address: str, log: Path) -> Iterator[Database]:
@@ -53,35 +67,3 @@ def start_postgres(address: str, log: Path) -> Iterator[Database]:
         finally:
             server.send_signal(signal.SIGQUIT)
             server.wait()
-
-
-@contextmanager
-def start_connect(home: Path, address: str, cluster: Cluster, database: Database, connectors: dict[str, dict[str, str]]) -> Iterator[None]:
-    """Runs a standalone worker from the installation of icebergtools.InstallDebezium, with a connector for each table."""
-    work = cluster.work
-    files: dict[str, dict[str, str]] = {"worker": {
-        "bootstrap.servers": ",".join(cluster.listen), "listeners": f"http://{address}", "plugin.discovery": "service_load",
-        "offset.storage.file.filename": str(work / "connect.offsets"), "key.converter": "org.apache.kafka.connect.json.JsonConverter",
-        "value.converter": "org.apache.kafka.connect.json.JsonConverter",
-    }}
-    for table, properties in connectors.items():
-        files[table] = {
-            "name": table, "connector.class": "io.debezium.connector.postgresql.PostgresConnector", "plugin.name": "pgoutput",
-            "database.hostname": database.host, "database.port": database.port, "database.user": "postgres", "database.dbname": "postgres",
-            "topic.prefix": "shop", "table.include.list": f"public.{table}", "slot.name": table, "publication.name": table,
-            "publication.autocreate.mode": "filtered", "custom.metric.tags": f"table={table}", "errors.retry.timeout": "120000",
-        } | properties
-    for name, properties in files.items():
-        (work / f"{name}.properties").write_text("".join(f"{key}={value}\n" for key, value in properties.items()))
-    services = work / "classes/META-INF/services"
-    services.mkdir(parents=True)
-    (services / "org.apache.kafka.connect.storage.Converter").write_text("AvroConverter\n")
-    java = ["java", "-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
-            "-cp", f"{work}/classes:{home}:{home}/lib/*", "org.apache.kafka.connect.cli.ConnectStandalone"]
-    with (work / "connect.log").open("wb") as log:
-        worker = subprocess.Popen(java + [str(work / f"{name}.properties") for name in files], stdout=log, stderr=log)
-    try:
-        yield
-    finally:
-        worker.kill()
-        worker.wait()

@@ -36,32 +36,37 @@ func inferCommand(s *cli.Session) *cobra.Command {
 				defer file.Close()
 				in = file
 			}
-			text, count, err := inferFrom(in)
+			var inference jsonschema.Inference
+			count, err := readSample(in, &inference)
+			if err != nil {
+				return err
+			}
+			text, err := inference.Schema()
 			if err != nil {
 				return err
 			}
 			s.Note("inferred from %s", human.Count(count, "value"))
+			for _, note := range inference.Notes() {
+				s.Note("%s", note)
+			}
 			_, err = fmt.Fprintf(s.Out, "%s\n", text)
 			return err
 		},
 	}
 }
 
-func inferFrom(in io.Reader) (text []byte, count int, err error) {
-	var inference jsonschema.Inference
+func readSample(in io.Reader, inference *jsonschema.Inference) (count int, _ error) {
 	for values := json.NewDecoder(in); ; count++ {
 		var value json.RawMessage
 		err := values.Decode(&value)
 		if errors.Is(err, io.EOF) {
-			break
+			return count, nil
 		}
 		if err == nil {
 			err = inference.Add(value)
 		}
 		if err != nil {
-			return nil, count, fmt.Errorf("read value %d of the sample as JSON: %w", count+1, err)
+			return count, fmt.Errorf("read value %d of the sample as JSON: %w", count+1, err)
 		}
 	}
-	text, err = inference.Schema()
-	return text, count, err
 }

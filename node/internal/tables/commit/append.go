@@ -7,14 +7,16 @@ import (
 	"slices"
 
 	"millrace/internal/iceberg"
+	"millrace/internal/tabledata"
 )
 
 // Change is what Append commits atomically.
 type Change struct {
 	// Batches continue the position, in order.
 	Batches []Batch
-	// ErrorRows is added to that of the position.
-	ErrorRows int64
+	// RowCounts and KeyFormats are added to those of the position.
+	RowCounts
+	KeyFormats []tabledata.KeyFormat
 	// Schema replaces the current one, unless it is nil. New fields need ids above Metadata.LastColumnID.
 	Schema     *iceberg.Schema
 	Properties map[string]string
@@ -41,11 +43,12 @@ func (t *Table) Append(s *State, c Change) error {
 		t.Discard(s, all)
 		return cmp.Or(err, errUsed)
 	}
-	if len(all) == 0 && c.Schema == nil && len(c.Properties) == 0 && slices.Equal(position.Offsets, s.Position.Offsets) {
+	if len(all) == 0 && c.Schema == nil && len(c.Properties)+len(c.KeyFormats) == 0 && slices.Equal(position.Offsets, s.Position.Offsets) {
 		return nil
 	}
 	operation := "append"
-	if len(deletes) > 0 {
+	truncated := truncatedPartitions(c.Batches)
+	if len(deletes)+len(truncated) > 0 {
 		operation = "overwrite" // other engines' rewrites look for conflicting deletes only in such snapshots
 	}
 	return t.addSnapshot(s, operation, func(d *draft) error {
@@ -55,7 +58,8 @@ func (t *Table) Append(s *State, c Change) error {
 		}
 		d.position = position
 		d.position.Mode = c.Mode
-		d.position.ErrorRows += c.ErrorRows
+		d.addCounts(c.RowCounts, len(truncated) > 0)
+		d.addKeyFormats(c.KeyFormats)
 		d.setColumns(c.Schema, c.Properties)
 		spec, err := d.specFor(c)
 		if err != nil {
@@ -64,7 +68,12 @@ func (t *Table) Append(s *State, c Change) error {
 		if err := d.inherit(); err != nil {
 			return err
 		}
-		if err := d.mergeManifests(); err != nil {
+		if len(truncated) > 0 {
+			err = d.emptyPartitions(truncated)
+		} else {
+			err = d.mergeManifests()
+		}
+		if err != nil {
 			return err
 		}
 		if err := d.addDeletes(spec, deletes); err != nil {
@@ -72,6 +81,53 @@ func (t *Table) Append(s *State, c Change) error {
 		}
 		return d.addFiles(spec, files)
 	})
+}
+
+// addCounts starts again after a truncation. Only a table with one partition continues after one.
+func (d *draft) addCounts(change RowCounts, truncated bool) {
+	counts := &d.position.RowCounts
+	if truncated {
+		*counts = RowCounts{}
+	}
+	counts.Add(change)
+	// Another engine may have added the error rows that were replaced.
+	counts.ErrorRows, counts.IncompleteRows = max(counts.ErrorRows, 0), max(counts.IncompleteRows, 0)
+}
+
+func (d *draft) addKeyFormats(formats []tabledata.KeyFormat) {
+	for _, f := range formats {
+		if !slices.ContainsFunc(d.position.KeyFormats, f.Same) {
+			d.position.KeyFormats = append(slices.Clip(d.position.KeyFormats), f)
+			d.properties[keyFormatsKey] = jsonText(d.position.KeyFormats)
+		}
+	}
+}
+
+func truncatedPartitions(batches []Batch) (partitions []int32) {
+	for _, b := range batches {
+		for _, r := range b.Ranges {
+			if r.Truncated > 0 {
+				partitions = append(partitions, r.Partition)
+			}
+		}
+	}
+	return partitions
+}
+
+// emptyPartitions removes the inherited files of some partitions of an upsert table.
+func (d *draft) emptyPartitions(partitions []int32) error {
+	files, err := d.table.PartitionFiles(d.state)
+	if err != nil {
+		return err
+	}
+	var data, deletes []LiveFile
+	for _, p := range partitions {
+		data, deletes = append(data, files[p].Data...), append(deletes, files[p].Deletes...)
+	}
+	if err := d.removeLiveFiles(data); err != nil {
+		return err
+	}
+	return d.removeLiveFiles(deletes)
 }
 
 // RebuildTagPrefix, with a sequence number, names the tag that keeps the rows from before a rebuild.

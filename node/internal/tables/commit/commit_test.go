@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"millrace/internal/iceberg"
+	"millrace/internal/tabledata"
 	"millrace/internal/iceberg/icebergtest"
 )
 
@@ -17,7 +18,7 @@ func TestRollbackReplays(t *testing.T) {
 	f := newFixture(t)
 	f.appendFiles(3)
 	f.must(f.user.Rollback(2))
-	f.want("offsets", f.load().Position.Offsets, []Offset{{1, 7, 0}})
+	f.want("offsets", f.load().Position.Offsets, []Offset{{Next: 1, Epoch: 7}})
 	f.appendFiles(1)
 	f.check()
 }
@@ -142,15 +143,21 @@ func unknownOutcomes(t testing.TB) {
 	}
 }
 
-func TestGapsFollowRollback(t *testing.T) {
+func TestPositionFollowsRollback(t *testing.T) {
 	f := newFixture(t)
-	for _, from := range []int64{0, 10} {
-		r := Range{Partition: 2, From: from, To: Offset{from + 10, 1, 9}, Gaps: []Gap{{From: from, To: from + 4}}}
-		f.must(f.table.Append(f.load(), Change{Batches: []Batch{{Ranges: []Range{r}}}, ErrorRows: 1}))
+	after := func(n int64) Position {
+		end := Offset{Next: 10 * n, Epoch: 1, Writer: 9, Unread: Unread{Deleted: 10*n - 6}}
+		return Position{TopicID: "topic", Offsets: []Offset{{Epoch: -1}, {Epoch: -1}, end}, Gaps: []Gap{{2, 0, 4}, {2, 10, 14}}[:n], Missing: 4 * n,
+			RowCounts: RowCounts{ErrorRows: n}, KeyFormats: []tabledata.KeyFormat{{Shape: "a"}, {Shape: "b"}}[:n]}
 	}
-	f.want("position", f.load().Position, Position{"topic", []Offset{{0, -1, 0}, {0, -1, 0}, {20, 1, 9}}, []Gap{{2, 0, 4}, {2, 10, 14}}, 8, 2, Appends})
+	for n := range int64(2) {
+		from, want := 10*n, after(n+1)
+		r := Range{Partition: 2, From: from, To: want.Offsets[2], Gaps: []Gap{{From: from, To: from + 4}}}
+		f.must(f.table.Append(f.load(), Change{Batches: []Batch{{Ranges: []Range{r}}}, RowCounts: RowCounts{ErrorRows: 1}, KeyFormats: want.KeyFormats}))
+	}
+	f.want("position", f.load().Position, after(2))
 	f.must(f.user.Rollback(1))
-	f.want("position", f.load().Position, Position{"topic", []Offset{{0, -1, 0}, {0, -1, 0}, {10, 1, 9}}, []Gap{{2, 0, 4}}, 4, 1, Appends})
+	f.want("position", f.load().Position, after(1))
 }
 
 func TestSchemaAndPartitioningChangeWithData(t *testing.T) {

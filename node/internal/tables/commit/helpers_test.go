@@ -93,7 +93,7 @@ func newFixture(t testing.TB) *fixture {
 	}}
 	h := host.Host{Clock: &f.clock, Tasks: &f.clock, Secure: rand.NewChaCha8([32]byte{})}
 	f.table = New(Env{Host: h, Catalog: client, Bucket: &f.bucket, URL: bucketURL, Files: parquetfile.Files{}}, tableID, Source{"cluster", "topic"})
-	f.must(f.table.Create(testSchema, iceberg.Day))
+	f.must(f.table.Create(testSchema, iceberg.Day, nil))
 	return f
 }
 
@@ -141,7 +141,7 @@ func (f *fixture) change(s *State, records ...int64) (c Change) {
 		name := fmt.Sprint(s.DataPrefix(), f.files, ".parquet")
 		f.must(f.bucket.Memory.Put(name, data, true, host.Never))
 		file.Path, file.Partition = bucketURL+"/"+name, iceberg.PartitionOf(iceberg.Day, now)
-		c.Batches = append(c.Batches, Batch{Ranges: []Range{{Partition: int32(p), From: from, To: Offset{from + n, 7, f.writer}}}, Files: []iceberg.DataFile{file}})
+		c.Batches = append(c.Batches, Batch{Ranges: []Range{{Partition: int32(p), From: from, To: Offset{Next: from + n, Epoch: 7, Writer: f.writer}}}, Files: []iceberg.DataFile{file}})
 	}
 	return c
 }

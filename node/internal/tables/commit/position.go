@@ -1,6 +1,7 @@
 package commit
 
 import (
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"slices"
 
 	"millrace/internal/iceberg"
+	"millrace/internal/tabledata"
 	"millrace/partition/history"
 )
 
@@ -18,6 +20,8 @@ const (
 	GapsKey    = "millrace.gaps"
 	RebuildKey = "millrace.rebuild"
 	expiredKey = "millrace.expired"
+	// keyFormatsKey has Position.KeyFormats, which are too large to repeat in each snapshot.
+	keyFormatsKey = "millrace.keys"
 )
 
 const (
@@ -34,6 +38,40 @@ type Offset struct {
 	Epoch int32
 	// Writer is the leadership that wrote the offset before Next. It is recorded from feature level 8 on.
 	Writer history.ID `json:",omitzero"`
+	// Unread is recorded only by upsert tables with the rules of feature level 9.
+	Unread Unread `json:",omitzero"`
+}
+
+// Unread locates the last offsets that a partition's log had dropped when the table came to them.
+type Unread struct {
+	// Deleted is the end of the last gap, and Compacted that of the last offsets which compaction had removed.
+	Deleted   int64 `json:"deleted,omitempty"`
+	Compacted int64 `json:"compacted,omitempty"`
+	// Until is where the log ended by then. Compaction removes a record only for a later one of its key, so the next
+	// record of each key that it has affected is below Until.
+	Until int64 `json:"until,omitempty"`
+}
+
+// Between reports whether a key may have had a record that the table has not read, between two that it has read in turn.
+func (u Unread) Between(previous, next int64) bool {
+	return previous < u.Deleted || (previous < u.Compacted && next < u.Until)
+}
+
+// RowCounts counts rows that need attention.
+type RowCounts struct {
+	// ErrorRows have a kafka_error. From feature level 9 on, an upsert table subtracts those that it replaces.
+	ErrorRows int64
+	// IncompleteRows are the error rows that lack a value for which Debezium has sent a placeholder.
+	IncompleteRows int64 `json:",omitempty"`
+	// UndeclaredRows were written with a field that their schema does not declare. They are counted from feature level 9 on.
+	UndeclaredRows int64 `json:",omitempty"`
+}
+
+// Add takes a change, whose counts may be negative.
+func (c *RowCounts) Add(change RowCounts) {
+	c.ErrorRows += change.ErrorRows
+	c.IncompleteRows += change.IncompleteRows
+	c.UndeclaredRows += change.UndeclaredRows
 }
 
 // History returns what is known of the history of the offsets before Next.
@@ -59,10 +97,13 @@ type Position struct {
 	// Gaps lists the latest 4,096 gaps, and Missing counts the offsets of all.
 	Gaps    []Gap
 	Missing int64
-	// ErrorRows counts the appended rows whose value did not decode.
-	ErrorRows int64
+	RowCounts
 	// Mode is how the records became rows. It is stored with the offsets, so that it follows a rollback.
 	Mode Mode
+	// KeyFormats are those that an upsert table has met, oldest first.
+	KeyFormats []tabledata.KeyFormat
+	// Truncated is the offset after the last record that has emptied a partition of an upsert table, or 0.
+	Truncated int64
 }
 
 // Of returns where a partition continues: {0, -1} if the table has nothing of it.
@@ -79,6 +120,8 @@ type Range struct {
 	From      int64
 	To        Offset
 	Gaps      []Gap
+	// Truncated is the offset after a record of the range that empties the partition, or 0. No row of the commit is older.
+	Truncated int64 `json:",omitempty"`
 }
 
 // Batch is the result of one conversion. Its files hold exactly the committed records of its ranges.
@@ -124,6 +167,7 @@ func (p *Position) add(r Range) error {
 		p.Gaps = append(p.Gaps, g)
 		p.Missing += g.To - g.From
 	}
+	p.Truncated = cmp.Or(r.Truncated, p.Truncated)
 	if r.To.Next == r.From {
 		return nil
 	}
@@ -148,13 +192,24 @@ type storedPosition struct {
 	// Writers has each partition's Offset.Writer, little endian. It is empty if none is known.
 	Writers []byte `json:"writers,omitempty"`
 	Mode    Mode   `json:"mode,omitempty"`
+	// The other fields exist from feature level 9 on. Unread has the partitions in which it is not zero.
+	Unread         map[int32]Unread `json:"unread,omitempty"`
+	IncompleteRows int64            `json:"incomplete-rows,omitempty"`
+	UndeclaredRows int64            `json:"undeclared-rows,omitempty"`
+	Truncated      int64            `json:"truncated,omitempty"`
+	// KeyFormats says how many of those in keyFormatsKey apply, so that they follow a rollback.
+	KeyFormats int `json:"key-formats,omitempty"`
 }
 
 func (p Position) encode(snapshot, sequence int64) string {
 	s := storedPosition{Version: positionVersion, TopicID: p.TopicID, Snapshot: snapshot, Sequence: sequence, Missing: p.Missing, ErrorRows: p.ErrorRows}
-	s.Mode = p.Mode
+	s.Mode, s.Truncated, s.KeyFormats, s.Unread = p.Mode, p.Truncated, len(p.KeyFormats), map[int32]Unread{}
+	s.IncompleteRows, s.UndeclaredRows = p.IncompleteRows, p.UndeclaredRows
 	recorded := slices.ContainsFunc(p.Offsets, func(o Offset) bool { return o.Writer != history.NoID })
-	for _, o := range p.Offsets {
+	for i, o := range p.Offsets {
+		if o.Unread != (Unread{}) {
+			s.Unread[int32(i)] = o.Unread
+		}
 		if recorded {
 			s.Writers = binary.LittleEndian.AppendUint64(s.Writers, uint64(o.Writer))
 		}
@@ -185,9 +240,10 @@ func decodePosition(text string) (storedPosition, error) {
 
 // position adds the value of GapsKey, without the gaps that a rollback has undone.
 func (s storedPosition) position(gaps string) Position {
-	p := Position{TopicID: s.TopicID, Missing: s.Missing, ErrorRows: s.ErrorRows, Mode: s.Mode}
+	p := Position{TopicID: s.TopicID, Missing: s.Missing, Mode: s.Mode, Truncated: s.Truncated}
+	p.RowCounts = RowCounts{ErrorRows: s.ErrorRows, IncompleteRows: s.IncompleteRows, UndeclaredRows: s.UndeclaredRows}
 	for i, next := range s.Next {
-		o := Offset{Next: next, Epoch: s.Epochs[i]}
+		o := Offset{Next: next, Epoch: s.Epochs[i], Unread: s.Unread[int32(i)]}
 		if len(s.Writers) > 0 {
 			o.Writer = history.ID(binary.LittleEndian.Uint64(s.Writers[writerBytes*i:]))
 		}
@@ -199,6 +255,17 @@ func (s storedPosition) position(gaps string) Position {
 		p.Gaps = slices.DeleteFunc(listed, func(g Gap) bool { return g.To > p.Of(g.Partition).Next })
 	}
 	return p
+}
+
+// keyFormats reads the value of keyFormatsKey.
+func (s storedPosition) keyFormats(property string) (formats []tabledata.KeyFormat, _ error) {
+	if s.KeyFormats <= 0 {
+		return nil, nil
+	}
+	if json.Unmarshal([]byte(property), &formats) != nil || len(formats) < s.KeyFormats {
+		return nil, paused(PositionUnknown, "cannot tell which keys are equal: %s in the table's metadata is missing or altered", keyFormatsKey)
+	}
+	return formats[:s.KeyFormats], nil
 }
 
 // jsonText encodes a value that consists of strings and integers, which cannot fail.

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"maps"
 	"time"
 
 	"millrace/internal/iceberg"
@@ -78,8 +79,8 @@ func (s *State) prefix(kind string) string {
 	return fmt.Sprintf("%s/%s/%s%d-%x-", s.dir, kind, ownPrefix, s.Metadata.LastSequenceNumber+1, s.nextID)
 }
 
-// Create creates an empty table, partitioned as by Change.Partitioning. The catalog renumbers the fields.
-func (t *Table) Create(schema iceberg.Schema, partitioning string) error {
+// Create creates an empty table, partitioned as by Change.Partitioning, and with further properties. The catalog renumbers the fields.
+func (t *Table) Create(schema iceberg.Schema, partitioning string, further map[string]string) error {
 	column, err := partitionColumn(schema, partitioning)
 	if err != nil {
 		return err
@@ -88,16 +89,18 @@ func (t *Table) Create(schema iceberg.Schema, partitioning string) error {
 	if _, err := io.ReadFull(t.env.Host.Secure, random[:]); err != nil {
 		return err
 	}
+	properties := map[string]string{
+		OwnerKey:   t.source.Owner,
+		OffsetsKey: Position{TopicID: t.source.TopicID}.encode(0, 0),
+		// Without it an external catalog keeps a metadata file for every commit.
+		"write.metadata.delete-after-commit.enabled": "true",
+	}
+	maps.Copy(properties, further)
 	_, err = t.env.Catalog.Create(t.id, iceberg.Definition{
-		Location: t.url(fmt.Sprintf("tables/%x", random)),
-		Schema:   schema,
-		Spec:     iceberg.TimeSpec(column, partitioning),
-		Properties: map[string]string{
-			OwnerKey:   t.source.Owner,
-			OffsetsKey: Position{TopicID: t.source.TopicID}.encode(0, 0),
-			// Without it an external catalog keeps a metadata file for every commit.
-			"write.metadata.delete-after-commit.enabled": "true",
-		},
+		Location:   t.url(fmt.Sprintf("tables/%x", random)),
+		Schema:     schema,
+		Spec:       iceberg.TimeSpec(column, partitioning),
+		Properties: properties,
 	}, t.env.Timeout)
 	return err
 }
@@ -130,6 +133,9 @@ func (t *Table) Load() (*State, error) {
 		return nil, paused(OtherTopic, "the table has the records of topic id %q, but the topic's id is %q", stored.TopicID, t.source.TopicID)
 	}
 	s.Position = stored.position(s.Metadata.Properties[GapsKey])
+	if s.Position.KeyFormats, err = stored.keyFormats(s.Metadata.Properties[keyFormatsKey]); err != nil {
+		return nil, err
+	}
 	if !t.loaded {
 		t.loaded = true
 		t.inherited = inheritance{lastSequence: s.Metadata.LastSequenceNumber, headID: s.Metadata.CurrentSnapshotID}

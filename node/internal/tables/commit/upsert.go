@@ -17,17 +17,19 @@ type KeyChanges struct {
 	// records do, except among deletes in a row, whose order does not matter.
 	keys []tabledata.KeyRow
 	rows uint32
+	// errors are the rows with a kafka_error.
+	errors []errorRow
 }
 
 // Add records that the next row of the data file has a key, or with hasRow false that the key is deleted.
-func (c *KeyChanges) Add(mode Mode, key []byte, hasRow bool) {
+func (c *KeyChanges) Add(identity *tabledata.KeyIdentity, key []byte, hasRow bool) {
 	order := 2 * c.rows
 	if hasRow {
 		order++
 		c.rows++
 	}
 	if key != nil {
-		c.keys = append(c.keys, mode.HashKey(key).At(order))
+		c.keys = append(c.keys, identity.Hash(key).At(order))
 	}
 }
 
@@ -56,7 +58,7 @@ func (c *KeyChanges) resolve() (keys, latest []tabledata.KeyRow, superseded []ui
 // Upserter finds rows in one partition of an upsert table. It reads the bucket, and never the catalog.
 type Upserter struct {
 	Table  *Table
-	Mode   Mode
+	Keys   tabledata.KeyIdentity
 	Schema iceberg.Schema
 	// Files are those of the head. Apply adds its own.
 	Files PartitionFiles
@@ -65,6 +67,8 @@ type Upserter struct {
 	MaxFileBytes int64
 	// Each calls do for 0 to n-1, possibly concurrently, until one call fails.
 	Each func(n int, do func(i int) error) error
+	// Replaced, if not nil, is lowered by the error rows that Apply deletes.
+	Replaced *RowCounts
 }
 
 // Upload is a file that is not in the bucket yet. It has no Data if the file is not needed.
@@ -80,14 +84,17 @@ func (u *Upserter) Apply(changes *KeyChanges, rows, deletes *Upload) error {
 	var keys, latest []tabledata.KeyRow
 	var superseded []uint32
 	u.Table.env.Host.Tasks.Compute("table index", len(changes.keys), func() { keys, latest, superseded = changes.resolve() })
-	replaced, err := u.findRows(keys)
+	replaced, err := u.findLiveRows(keys)
 	if err != nil {
 		return err
 	}
-	if err := u.dropDeleted(replaced); err != nil {
+	if err := u.subtractErrors(replaced, changes, superseded); err != nil {
 		return err
 	}
 	if rows.Data != nil {
+		if len(changes.errors) > 0 {
+			u.Files.WithErrors = append(u.Files.WithErrors, rows.Path)
+		}
 		u.addData(rows, latest)
 		replaced[rows.Path] = superseded
 	}
@@ -117,6 +124,15 @@ func (u *Upserter) addData(rows *Upload, keys []tabledata.KeyRow) {
 	rows.Bytes = int64(len(rows.Data))
 	u.Files.Data = append(u.Files.Data, liveFileOf(rows.DataFile, uncommitted))
 	u.Cache.add(rows.Path, cachedFile{index: x})
+}
+
+// findLiveRows takes sorted keys.
+func (u *Upserter) findLiveRows(keys []tabledata.KeyRow) (Positions, error) {
+	rows, err := u.findRows(keys)
+	if err != nil {
+		return nil, err
+	}
+	return rows, u.dropDeleted(rows)
 }
 
 // dropDeleted leaves the rows that are live. No row is deleted twice, so a snapshot's counters give the table's rows.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"millrace/internal/iceberg"
+	"millrace/internal/tabledata"
 )
 
 // ForeignFiles means that an upsert table has files to which its position deletes cannot apply. A rebuild ends it.
@@ -19,6 +20,7 @@ type LiveFile struct {
 
 	partition int32
 	manifest  *iceberg.ManifestFile
+	hasErrors bool
 }
 
 // mayDelete reports whether a delete file can have positions in a data file.
@@ -27,7 +29,11 @@ func (f LiveFile) mayDelete(data LiveFile) bool {
 }
 
 // PartitionFiles are the files with the rows of one partition of the topic.
-type PartitionFiles struct{ Data, Deletes []LiveFile }
+type PartitionFiles struct {
+	Data, Deletes []LiveFile
+	// WithErrors has the paths of the data files whose manifests count a kafka_error.
+	WithErrors []string `json:",omitempty"`
+}
 
 // deletesOf returns the delete files that can have positions in some data files.
 func (p PartitionFiles) deletesOf(data []LiveFile) []LiveFile {
@@ -66,6 +72,9 @@ func (t *Table) PartitionFiles(s *State) (map[int32]PartitionFiles, error) {
 			} else {
 				p.Deletes = append(p.Deletes, f)
 			}
+			if f.hasErrors {
+				p.WithErrors = append(p.WithErrors, f.Path)
+			}
 			partitions[f.partition] = p
 		}
 	}
@@ -82,13 +91,17 @@ func (t *Table) listManifest(s *State, m iceberg.ManifestFile) (files []LiveFile
 	if err != nil {
 		return nil, err
 	}
+	errorColumn, _ := s.Metadata.CurrentSchema().Column(tabledata.ErrorColumn)
+	hasErrors := func(c iceberg.ColumnStats) bool {
+		return c.FieldID == errorColumn.ID && c.Nulls >= 0 && c.Values > c.Nulls
+	}
 	for _, e := range entries {
 		if e.Opaque || m.SpecID != spec.ID {
 			return nil, paused(ForeignFiles, "another engine has added %q, but an upsert table can have only Parquet files of rows or "+
 				"position deletes that are partitioned by %s: roll that change back", e.File.Path, spec.Fields[0].Name)
 		}
 		f := liveFileOf(e.File, e.SequenceNumber)
-		f.manifest = &m
+		f.manifest, f.hasErrors = &m, slices.ContainsFunc(e.File.Columns, hasErrors)
 		files = append(files, f)
 	}
 	return files, nil

@@ -96,7 +96,7 @@ func (u *Upserter) buildIndex(f LiveFile) (*keyIndex, error) {
 	x := &keyIndex{}
 	err := u.Table.scan(f, iceberg.Schema{Fields: []iceberg.Field{column}}, u.MaxFileBytes, func(position uint32, row tabledata.Row) error {
 		if row[0].Valid {
-			x.keys = append(x.keys, u.Mode.HashKey(row[0].Bytes).At(position))
+			x.keys = append(x.keys, u.Keys.Hash(row[0].Bytes).At(position))
 		}
 		return nil
 	})

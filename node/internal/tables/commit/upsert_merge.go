@@ -199,7 +199,7 @@ func (u *upsertMerge) copyLiveRows(m partitionMerge, deleted Positions) error {
 	if err != nil {
 		return err
 	}
-	keyAt := tabledata.ColumnIndex(u.schema, tabledata.KeyColumn)
+	keyAt, identity := tabledata.ColumnIndex(u.schema, tabledata.KeyColumn), u.position.KeyIdentity()
 	memory := u.memory + w.Memory()
 	var keys []tabledata.KeyRow
 	var rows uint32
@@ -211,7 +211,7 @@ func (u *upsertMerge) copyLiveRows(m partitionMerge, deleted Positions) error {
 				return nil
 			}
 			if row[keyAt].Valid {
-				keys = append(keys, u.position.Mode.HashKey(row[keyAt].Bytes).At(rows))
+				keys = append(keys, identity.Hash(row[keyAt].Bytes).At(rows))
 			}
 			rows++
 			if rows%64 == 0 && w.Memory() > memory-f.Bytes {

@@ -50,7 +50,7 @@ func (f *upsertFixture) upsert(partition int32, records ...int) {
 	from := s.Position.Of(partition).Next
 	for i, n := range records {
 		key, offset := fmt.Sprint(partition, "/", max(n, -n)), from+int64(i)
-		changes.Add(Upserts, []byte(key), n > 0)
+		changes.Add(&tabledata.KeyIdentity{}, []byte(key), n > 0)
 		delete(f.model, key)
 		if n > 0 {
 			f.model[key] = offset
@@ -64,7 +64,7 @@ func (f *upsertFixture) upsert(partition int32, records ...int) {
 	}
 	rows.Path, rows.Partition = f.table.url(s.DataPrefix()+"rows"), partition
 	deletes.Path, deletes.Partition = f.table.url(s.DataPrefix()+"deletes"), partition
-	u := Upserter{Table: f.table, Mode: Upserts, Schema: s.Metadata.CurrentSchema(), Files: files[partition], Cache: &f.caches[partition],
+	u := Upserter{Table: f.table, Schema: s.Metadata.CurrentSchema(), Files: files[partition], Cache: &f.caches[partition],
 		MaxFileBytes: 1 << 30, Each: inTurn}
 	f.must(u.Apply(&changes, &rows, &deletes))
 	b := Batch{Ranges: []Range{{Partition: partition, From: from, To: Offset{Next: from + int64(len(records))}}}, Files: f.put(rows), Deletes: f.put(deletes)}

@@ -1,0 +1,131 @@
+package tabledata
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"millrace/internal/iceberg"
+)
+
+// PostgreSQL leaves a large value out of an update that does not change it. Debezium then sends the default of its config
+// unavailable.value.placeholder, in a form that fits the column's type.
+const (
+	placeholder = "__debezium_unavailable_value"
+	// placeholderUUID is Java's UUID.nameUUIDFromBytes of it.
+	placeholderUUID   = "b68a35a7-17ad-35b3-af2a-ae46edb4545a"
+	placeholderHstore = `{"` + placeholder + `":"` + placeholder + `"}`
+
+	// incompleteReason begins the kafka_error of a row that lacks such a value. Stored rows are recognized by it.
+	incompleteReason = "Debezium did not send the unchanged value of "
+)
+
+// placeholderTest returns nil for a type that cannot have a placeholder.
+func placeholderTest(t SourceType) func(*Value) bool {
+	switch t.Kind {
+	case iceberg.String, iceberg.Binary:
+		return func(v *Value) bool { return string(v.Bytes) == placeholder || string(v.Bytes) == placeholderHstore }
+	case iceberg.Map:
+		return func(v *Value) bool { return len(v.Items) == 2 && string(v.Items[0].Bytes) == placeholder }
+	case iceberg.List:
+		return isPlaceholderList
+	}
+	return nil
+}
+
+func isPlaceholderList(v *Value) bool {
+	if len(v.Items) == 1 {
+		return string(v.Items[0].Bytes) == placeholder || string(v.Items[0].Bytes) == placeholderUUID
+	}
+	// A list of integers has one for each byte.
+	return slices.EqualFunc(v.Items, []byte(placeholder), func(item Value, c byte) bool { return item.Int == int64(c) })
+}
+
+// withoutPlaceholders makes the fields of a row null that have a placeholder, and notes them in the arena.
+func withoutPlaceholders(d Decoder) Decoder {
+	if d.Type.Kind != iceberg.Struct || d.Type.Union {
+		return d
+	}
+	type candidate struct {
+		field int
+		test  func(*Value) bool
+	}
+	var candidates []candidate
+	for i, f := range d.Type.Fields {
+		if test := placeholderTest(f.Type); test != nil {
+			candidates = append(candidates, candidate{i, test})
+		}
+	}
+	return Decoder{Type: d.Type, Decode: func(data []byte, a *Arena) (Value, error) {
+		row, err := d.Decode(data, a)
+		// A snapshot has read every value, so there that text is the column's own.
+		if err != nil || !row.Valid || a.change.op == opSnapshot {
+			return row, err
+		}
+		for _, c := range candidates {
+			if c.test(&row.Items[c.field]) {
+				row.Items[c.field] = Value{}
+				a.change.placeholders = append(a.change.placeholders, c.field)
+			}
+		}
+		return row, nil
+	}}
+}
+
+// locatePlaceholders finds the columns of the fields that had a placeholder. A field without a top-level column of its own
+// cannot get a value from elsewhere.
+func (c *Converter) locatePlaceholders(b *binding, fields []int) {
+	for _, i := range fields {
+		if b.root.wraps || b.root.parts[i].step == stepNoColumn || b.root.parts[i].wraps {
+			c.addReason("Debezium has sent a placeholder for the field " + b.decoder.Type.Fields[i].Name + ": set REPLICA IDENTITY FULL")
+		} else {
+			c.unavailable = append(c.unavailable, b.root.parts[i].position)
+		}
+	}
+}
+
+// Unavailable returns the positions of the columns for which the last record had a placeholder. It is valid until the next
+// record. If there are any, the row needs Complete.
+func (c *Converter) Unavailable() []int { return c.unavailable }
+
+// Continues reports whether the last record may be an update of its key's row. After an update of the key, Debezium
+// sends an insert.
+func (c *Converter) Continues() bool {
+	op := c.value.arena.change.op
+	return op == opUpdate || op == noEvent
+}
+
+// Complete fills the unavailable columns of the last row with what previous returns for their positions. A placeholder
+// never stands for null, so a null means that the value is unknown. The row is then marked, and keeps the record's bytes.
+func (c *Converter) Complete(r *Record, previous func(column int) Value) {
+	var unknown []string
+	for _, at := range c.unavailable {
+		if c.row[at] = previous(at); !c.row[at].Valid {
+			unknown = append(unknown, c.value.layout.Schema.Fields[at].Name)
+		}
+	}
+	if len(unknown) == 0 {
+		return
+	}
+	earlier := c.Reason(c.row)
+	c.row[c.base[baseError]], c.row[c.base[baseValue]] = Value{}, nullable(r.Value)
+	c.addReason(incompleteReason + truncate(strings.Join(unknown, ", "), maxErrorBytes/2) +
+		", and no earlier row is known to have it: set REPLICA IDENTITY FULL on the source table, and take a snapshot")
+	if earlier != "" {
+		c.addReason(earlier)
+	}
+}
+
+// IsIncomplete reports whether a kafka_error is that of a row which Complete has marked.
+func IsIncomplete(reason string) bool { return strings.HasPrefix(reason, incompleteReason) }
+
+// Clone returns a copy that shares no memory with v, and about its size.
+func (v Value) Clone() (_ Value, size int64) {
+	v.Bytes, v.Items = bytes.Clone(v.Bytes), slices.Clone(v.Items)
+	size = int64(valueBytes + len(v.Bytes))
+	for i := range v.Items {
+		item, itemSize := v.Items[i].Clone()
+		v.Items[i], size = item, size+itemSize
+	}
+	return v, size
+}

@@ -1,0 +1,50 @@
+package tables
+
+import (
+	"fmt"
+
+	"millrace/node/catalog"
+	"millrace/node/internal/tables/commit"
+)
+
+// checkRowsFollowSource pauses an upsert table whose next rows, or those of a rebuild, would differ from its source's
+// although they match the log. It needs only the position, so a verification on any broker comes to the same result.
+func (s *Service) checkRowsFollowSource(t *catalog.Topic, p commit.Position) error {
+	if p.Truncated > 0 && len(t.Partitions) > 1 {
+		return pausef(staleRows, "the table is stale: its source was truncated, and that event has no order among the records of the topic's other partitions")
+	}
+	formats := p.KeyIdentity().Formats
+	if len(formats) < 2 {
+		return nil
+	}
+	last := formats[len(formats)-1]
+	changed := fmt.Sprintf("the schema of the keys has changed at offset %d of partition %d", last.Offset, last.Partition)
+	for _, f := range formats {
+		if f.Shape != last.Shape {
+			return pausef(staleRows, "%s, and the new keys cannot be compared with the old ones (if they are other keys, set table.key=bytes and rebuild)", changed)
+		}
+	}
+	switch {
+	case len(t.Partitions) > 1:
+		return pausef(staleRows, "%s, so a key's old and new records may be in different partitions", changed)
+	case p.Of(0).Unread.Compacted >= formats[1].Offset:
+		return pausef(staleRows, "%s, and compaction has run since: it may have removed the tombstone of a key, and kept its old record", changed)
+	case s.broker.TopicConfig(s.broker.Store.Catalog(), t).Compact:
+		return pausef(staleRows, "%s, and compaction would keep the old records of deleted keys, so a rebuild would bring them back; "+
+			"to continue without compaction, set cleanup.policy=delete and retention.ms=-1", changed)
+	}
+	return nil
+}
+
+// oldKeysWarning is for a table from before feature level 9, which compares the bytes of keys and does not pause.
+func oldKeysWarning(s *commit.State) string {
+	if s.Position.Mode != commit.Upserts {
+		return ""
+	}
+	// The round has checked the property.
+	if n, _ := layoutOf(s.Metadata).KeySchemas(); n > 1 {
+		return fmt.Sprintf("its keys have had %d schemas, and this table compares their bytes, so it may have repeated and deleted rows: "+
+			"set table.envelope to debezium or none, and rebuild it", n)
+	}
+	return ""
+}
