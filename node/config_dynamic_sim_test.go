@@ -100,6 +100,7 @@ var dynamicCases = map[string]dynamicCase{
 	"table.partition.columns":     {run: obeysTablePartitionColumns},
 	"table.retention.ms":          {run: obeysTableRowRetention},
 	"table.enable":                {run: obeysTableEnable},
+	"table.envelope":              {run: obeysTableEnvelope},
 	"table.key":                   {run: obeysTableKey},
 	"table.mode":                  {run: obeysTableMode},
 	"table.merge.enable":          {run: obeysTableMerge},

@@ -13,6 +13,7 @@ import (
 	"millrace/internal/buckettest"
 	"millrace/internal/iceberg"
 	"millrace/internal/iceberg/icebergtest"
+	"millrace/internal/schema/jsonschema"
 	"millrace/internal/tablebackend"
 	"millrace/internal/tabledata"
 	"millrace/internal/tabledata/parquetfile"
@@ -44,7 +45,7 @@ func (b *tableBucket) Delete(name string, deadline host.Instant) error {
 }
 
 func (b *tableBucket) backend() *tablebackend.Backend {
-	return &tablebackend.Backend{Bucket: b, URL: tableURL, Files: parquetfile.Files{}}
+	return &tablebackend.Backend{Bucket: b, URL: tableURL, Files: parquetfile.Files{}, ParseConnect: jsonschema.ParseConnect}
 }
 
 func (orderSchema) RowMessage(payload []byte, _ bool) (string, []byte, error) {

@@ -50,8 +50,9 @@ var actionCases = map[*health.Kind]actionCase{
 	health.RemoteDeletionsFailing: {tiered: true, cause: refuseDeletions},
 	health.RestoreUnfinished:      {tiered: true, cause: interruptRestore},
 
-	health.TableFailing:       {cause: failTableBucket},
-	health.TableNearRetention: {cause: approachTableRetention},
+	health.TableFailing:        {cause: failTableBucket},
+	health.TableIncompleteRows: {cause: loseLargeValue},
+	health.TableNearRetention:  {cause: approachTableRetention},
 
 	health.TransactionsTorn:    {nodes: 3, cause: tearTransaction},
 	health.WaitingLetters:      {cause: omitDeadLetterTopic},

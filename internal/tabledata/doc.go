@@ -14,6 +14,12 @@
 // A table without that property follows the legacy rules of feature level 7, which record only names and numbers, in
 // [ColumnsProperty]. There are no metadata columns, and a field that does not fit its column fails the whole value.
 //
+// # Upsert tables
+//
+// [Converter.Upsert] unwraps change events (envelope.go). With a [Layout.Envelope], it also reads the schemas in Kafka Connect's JSON
+// (embedded.go), maps logical types (logical.go), finds Debezium's placeholders (placeholder.go), and tells the formats of keys
+// apart (keyformat.go).
+//
 // # When a row keeps the value's bytes
 //
 //	value                                             typed columns  kafka_value  kafka_error

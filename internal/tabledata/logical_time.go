@@ -22,8 +22,8 @@ const (
 // Debezium passes on what PostgreSQL's JDBC driver has for the infinities, whatever the unit of the column.
 const (
 	jdbcInfinity, jdbcMinusInfinity = 9223372036825200000, -9223372036832400000
-	// These are the days of the dates -5877611-06-21 and -5877611-06-22, to which the same values overflow.
-	jdbcInfiniteDate, jdbcMinusInfiniteDate = -2147472692, -2147472691
+	// As days they overflow to the dates -5877611-06-21 and -5877611-06-22. In a snapshot, the first has no sign.
+	jdbcInfiniteDate, jdbcMinusInfiniteDate, snapshotInfiniteDate = -2147472692, -2147472691, 2146033979
 )
 
 // clockText is the type of a time of day or a duration, such as 838:59:59.5. Spark cannot read a table that has a column
@@ -69,7 +69,7 @@ func textTimeColumn(name string) (SourceType, conversion) {
 
 func convertDate(v *Value, a *Arena) {
 	switch {
-	case v.Int == jdbcInfiniteDate:
+	case v.Int == jdbcInfiniteDate || v.Int == snapshotInfiniteDate:
 		v.Int = infiniteDate
 	case v.Int == jdbcMinusInfiniteDate:
 		v.Int = -infiniteDate

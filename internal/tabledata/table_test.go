@@ -11,6 +11,7 @@ import (
 	"millrace/internal/iceberg"
 	"millrace/internal/schema"
 	"millrace/internal/schema/formats"
+	"millrace/internal/schema/jsonschema"
 	"millrace/internal/tabledata"
 	"millrace/internal/tabledata/parquetfile"
 	"millrace/node/schemas"
@@ -68,10 +69,14 @@ func (tb *table) lookup(ref schemas.Ref) (tabledata.Registered, error) {
 	return tabledata.Registered{ID: ref.ID, Guessed: slices.Contains(tb.guessed, ref.ID), Source: tb.schemas[ref.ID-1].(tabledata.Source)}, nil
 }
 
-func (tb *table) converter(ignoreRenames bool) *tabledata.Converter {
-	part := tabledata.Part{Lookup: tb.lookup, HasSubject: !tb.noSubject, Latest: tb.latest}
+func (tb *table) options(ignoreRenames bool) tabledata.Options {
+	part := tabledata.Part{Lookup: tb.lookup, HasSubject: !tb.noSubject, Latest: tb.latest, ParseConnect: jsonschema.ParseConnect}
 	part.JSONVersions = func() []int32 { return tb.jsonVersions }
-	c, err := tabledata.NewConverter(tb.layout, tabledata.Options{Key: part, Value: part, Plain: tb.latest > 0, IgnoreRenames: ignoreRenames})
+	return tabledata.Options{Key: part, Value: part, Plain: tb.latest > 0, IgnoreRenames: ignoreRenames}
+}
+
+func (tb *table) converter(ignoreRenames bool) *tabledata.Converter {
+	c, err := tabledata.NewConverter(tb.layout, tb.options(ignoreRenames))
 	tb.must(err)
 	return c
 }
@@ -97,7 +102,7 @@ func (tb *table) addRecord(r tabledata.Record) string {
 	row, err := c.Convert(r)
 	for range 2 { // for the value and the key
 		if need, ok := errors.AsType[*tabledata.Need](err); ok {
-			s, _ := tb.lookup(need.Ref)
+			s, _ := tb.options(false).SchemaFor(*need)
 			tb.layout, _, err = tb.layout.Evolve(s, *need)
 			tb.must(err)
 			c = tb.converter(false)

@@ -36,6 +36,8 @@ type icebergTables struct {
 	backfill *backfill
 	// upserts is one of tables, or nil (tables_upserts.go).
 	upserts *icebergTable
+	// bodies is nil unless its updates have placeholders (tables_placeholders.go).
+	bodies *sourceBodies
 	// tables[0] is that of eventsTopic.
 	tables []*icebergTable
 	// finished is set after the last comparison. Other workloads' endings may then discard cluster metadata.

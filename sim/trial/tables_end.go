@@ -93,6 +93,11 @@ func (w *icebergTables) awaitTable(c *client.Client, table *icebergTable) bool {
 		if err := differs("the rows in its status", status.Rows, int64(len(heads[len(heads)-1].rows))); err != nil {
 			return err
 		}
+		if table == w.upserts && w.bodies != nil && status.MetadataLocation == table.current.MetadataLocation {
+			if err := checkErrorCount(status, table.latestHead()); err != nil {
+				return err
+			}
+		}
 		return w.checkLoad(c, table)
 	})
 }
@@ -173,6 +178,9 @@ func (w *icebergTables) comparePartition(c *client.Client, l *partitionLog, head
 	if len(x.required) > 0 {
 		w.t.world.Reach(reached)
 	}
+	if x.carried > 0 {
+		w.t.world.Reach(reachedCarriedValue)
+	}
 	if len(head.gaps) > 0 {
 		w.t.world.Reach("(iceberg) gap recorded")
 	}
@@ -188,6 +196,8 @@ type expectedRows struct {
 	// rows has the committed records by offset. Those in required must be in the table.
 	rows     map[int64]*tableRow
 	required []client.Fetched
+	// carried counts the compared rows that have a value in place of a placeholder.
+	carried int
 }
 
 func newExpectedRows(l *partitionLog, log *contents) *expectedRows {

@@ -176,6 +176,14 @@ func (s *tableStorage) addReachable(snapshot iceberg.Snapshot, reachable map[str
 	return nil
 }
 
+// latestHead is empty until a head has been observed.
+func (table *icebergTable) latestHead() *tableSnapshot {
+	if len(table.heads) == 0 {
+		return &tableSnapshot{}
+	}
+	return table.heads[len(table.heads)-1]
+}
+
 func (table *icebergTable) observed(id int64) *tableSnapshot {
 	if i := slices.IndexFunc(table.heads, func(s *tableSnapshot) bool { return s.ID == id }); i >= 0 {
 		return table.heads[i]

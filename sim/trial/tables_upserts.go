@@ -15,6 +15,7 @@ import (
 	"millrace/internal/tabledata/parquetfile"
 	"millrace/net/wire"
 	"millrace/node"
+	"millrace/node/level"
 	"millrace/node/schemas"
 	"millrace/sim"
 	"millrace/sim/client"
@@ -29,6 +30,7 @@ const (
 )
 
 // changeSchema is a change event like Debezium's. A payload is its text, an operation and a number, such as "change:u7".
+// tables_placeholders.go has the operations that concern the column body.
 type changeSchema struct{ eventSchema }
 
 const changeText = "change:"
@@ -48,23 +50,25 @@ func parseChange(payload []byte) (op string, n int64, err error) {
 	if !found || rest == "" {
 		return "", 0, errors.New("it is not a change event")
 	}
-	n, err = strconv.ParseInt(rest[1:], 10, 64)
+	digits, _, _ := strings.Cut(rest[1:], "/")
+	n, err = strconv.ParseInt(digits, 10, 64)
 	return rest[:1], n, err
 }
 
 func (changeSchema) RowDecoder(string) (tabledata.Decoder, error) {
 	text := tabledata.SourceType{Kind: iceberg.String}
-	row := tabledata.SourceType{Kind: iceberg.Struct, Name: "row", Fields: []tabledata.SourceField{{Name: "n", Type: tabledata.SourceType{Kind: iceberg.Long}}}}
-	fields := []tabledata.SourceField{{Name: "before", Type: row}, {Name: "after", Type: row}, {Name: "source", Type: text}, {Name: "op", Type: text}}
+	columns := []tabledata.SourceField{{Name: "n", Type: tabledata.SourceType{Kind: iceberg.Long}}, {Name: "body", Type: text}}
+	row, source := tabledata.SourceType{Kind: iceberg.Struct, Name: "row", Fields: columns}, tabledata.SourceType{Kind: iceberg.Struct}
+	fields := []tabledata.SourceField{{Name: "before", Type: row}, {Name: "after", Type: row}, {Name: "source", Type: source}, {Name: "op", Type: text}}
 	decode := func(payload []byte, _ *tabledata.Arena) (tabledata.Value, error) {
 		op, n, err := parseChange(payload)
-		before, after := tabledata.Value{Valid: true, Items: []tabledata.Value{tabledata.IntValue(n)}}, tabledata.Value{}
+		before, after := tabledata.Value{Valid: true, Items: []tabledata.Value{tabledata.IntValue(n), sentBody(op, n)}}, tabledata.Value{}
 		if op != "d" {
-			before, after = after, before
+			op, before, after = "u", after, before
 		}
 		return tabledata.Value{Valid: true, Items: []tabledata.Value{before, after, {}, tabledata.BytesValue([]byte(op))}}, err
 	}
-	return tabledata.Decoder{Type: tabledata.SourceType{Kind: iceberg.Struct, Fields: fields}, Decode: decode}, nil
+	return tabledata.Decoder{Type: tabledata.SourceType{Kind: iceberg.Struct, Name: "Envelope", Fields: fields}, Decode: decode}, nil
 }
 
 // createUpserts adds the upsert table, unless the cluster is below its feature level.
@@ -72,6 +76,9 @@ func (w *icebergTables) createUpserts(c *client.Client) bool {
 	p := TopicPlan{Name: upsertsTopic, Partitions: upsertPartitions, Replicas: w.t.topics[0].plan.Replicas, Configs: []string{"table.mode", "upsert"}}
 	if w.plan.CompactUpserts {
 		p.Configs = append(p.Configs, "cleanup.policy", "compact", "delete.retention.ms", "0", "min.cleanable.dirty.ratio", "0", "segment.ms", "200")
+	}
+	if w.plan.Placeholders && w.t.oracle.shards.newest().Level() >= level.Nine {
+		p.Configs, w.bodies = append(p.Configs, "table.envelope", "debezium"), &sourceBodies{known: map[bodyKey]int64{}}
 	}
 	topic, err := w.t.createTopic(c, p)
 	switch {
@@ -97,11 +104,11 @@ func (w *icebergTables) writeUpserts() {
 			v = w.registerChanges(d)
 			continue
 		}
-		p := client.NewProducer(c, client.ProducerOptions{Idempotent: true, Acks: -1, Delivery: 5 * time.Second, Done: func(*client.Batch) {}})
+		p := client.NewProducer(c, client.ProducerOptions{Idempotent: true, Acks: -1, Delivery: 5 * time.Second, Done: w.bodies.done})
 		for partition := range int32(upsertPartitions) {
 			b := &client.Batch{Topic: upsertsTopic, Partition: partition}
 			for range d.Between(1, 6) {
-				b.Records = append(b.Records, w.drawChange(d, v.ID))
+				b.Records = append(b.Records, w.drawChange(d, partition, v.ID))
 			}
 			p.Send(b)
 		}
@@ -125,13 +132,20 @@ func (w *icebergTables) registerChanges(d *sim.Draws) (v *schemas.Version) {
 }
 
 // drawChange returns an update, a delete event, a tombstone or an undecodable value. Both partitions use the same keys.
-func (w *icebergTables) drawChange(d *sim.Draws, schemaID int32) client.Record {
+func (w *icebergTables) drawChange(d *sim.Draws, partition, schemaID int32) client.Record {
 	r := client.Record{Key: fmt.Append(nil, "k", d.Below(w.plan.UpsertKeys)), Timestamp: w.t.host.Clock.Wall().UnixMilli()}
 	if !w.plan.CompactUpserts && d.Chance(0.05) {
 		r.Key = nil
 	}
+	var change string
 	if op := sim.Pick(d, "u", "u", "u", "u", "u", "u", "d", "u?", "", ""); op != "" {
-		r.Value = fmt.Append(binary.BigEndian.AppendUint32([]byte{0}, uint32(schemaID)), changeText, op, d.Below(1e9))
+		change = fmt.Sprint(op, d.Below(1e9))
+	}
+	if w.bodies != nil && r.Key != nil {
+		change = w.bodies.vary(d, bodyKey{partition, string(r.Key)}, change)
+	}
+	if change != "" {
+		r.Value = fmt.Append(binary.BigEndian.AppendUint32([]byte{0}, uint32(schemaID)), changeText, change)
 	}
 	return r
 }
@@ -144,8 +158,8 @@ func upsertedRow(partition int64, r client.Fetched) *tableRow {
 		return nil
 	}
 	row.hasError = err != nil || r.Key == nil
-	if err == nil && op == "u" {
-		row.value, row.typed = nullableBytes{}, fmt.Sprint("n=", n)
+	if err == nil && op != "d" {
+		row.value, row.typed = nullableBytes{}, trueBody(op, n, r.Value)+fmt.Sprint("n=", n)
 		row.origin = fmt.Sprintf(`%d "row" 0`, binary.BigEndian.Uint32(r.Value[1:]))
 	}
 	return &row
@@ -172,6 +186,10 @@ func (x *expectedRows) checkUpserts(s *tableSnapshot) error {
 			return checks.I8.Errorf("offset %d has the row %v, which is not the latest of its key", got[i].offset, got[i])
 		case i == len(got) || got[i].offset > want[i].offset:
 			return checks.I8.Errorf("offset %d has no row, but is the latest of its key", want[i].offset)
+		case x.hasPlaceholder(want[i].offset):
+			if err := x.checkCarried(*got[i], *want[i]); err != nil {
+				return err
+			}
 		case *got[i] != *want[i]:
 			return fmt.Errorf("offset %d has the row %v, want %v", got[i].offset, got[i], want[i])
 		}

@@ -53,7 +53,7 @@ func TestInference(t *testing.T) {
 		`"a":{"format":"date-time","type":"string"}`:             {`{"a":"2024-02-29T10:00:00.5+01:00"}`},
 		`"a":{"type":"string"}`:                                  {`{"a":"2024-02-29"}`, `{"a":"2024-02-29T10:00:00Z"}`},
 		`"a":{"items":{"format":"date","type":"string"},`:        {`{"a":[]}`, `{"a":["2024-02-29"]}`},
-		`"a":{},"b":{"type":"array"}`:                            {`{"a":null,"b":[]}`},
+		`"a":{"type":"null"},"b":{"type":"array"}`:               {`{"a":null,"b":[]}`},
 		`"a":{"type":"object"}`:                                  wide,
 		`"items":{"type":"array"}`:                               {strings.Repeat("[", 40) + strings.Repeat("]", 40)},
 	} {
@@ -64,10 +64,22 @@ func TestInference(t *testing.T) {
 }
 
 func TestLargerSampleGivesCompatibleSchema(t *testing.T) {
-	_, first := infer(t, `{"a":1}`)
-	_, second := infer(t, `{"a":1}`, `{"a":1.5,"b":"x"}`)
+	_, first := infer(t, `{"a":1,"c":null,"d":null}`)
+	_, second := infer(t, `{"a":1,"c":null,"d":null}`, `{"a":1.5,"b":"x","c":"x","d":{"e":1}}`)
 	if got := second.CanRead(first); len(got) > 0 {
 		t.Errorf("got %v, want a compatible change", got)
+	}
+}
+
+func TestInferenceNotes(t *testing.T) {
+	var in Inference
+	for i := range maxInferredProperties + 1 {
+		if err := in.Add(fmt.Appendf(nil, `{"op":"c","before":null,"after":{"k%d":1},"tags":[{"k%[1]d":1}]}`, i)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := in.Notes(); len(got) != 2 || !strings.HasSuffix(got[0], `: "before"`) || !strings.HasSuffix(got[1], `: "tags[]"`) {
+		t.Errorf("got %q, want that before is always null, and that only tags[] is too wide", got)
 	}
 }
 

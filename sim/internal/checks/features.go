@@ -88,6 +88,9 @@ var (
 	I8 = define("I8", Tables,
 		"an upsert table has the latest row of each key, and no other",
 		"queries return old or deleted rows, or miss some")
+	I9 = define("I9", Tables,
+		"a row with Debezium's placeholder has the true value or a mark, and the count of error rows is exact",
+		"queries return a placeholder or an outdated value, or an operator is told of the wrong rows")
 )
 
 // Mirrors.

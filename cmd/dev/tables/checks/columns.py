@@ -16,8 +16,8 @@ class Column:
     value: Generator
     # export is the source's expression for a text that DuckDB casts to the same value. It is the column itself by default.
     export: str = "{}"
-    # suffix is that of the lake's column, after a change of type.
-    suffix: str = ""
+    # retyped is set after a change of type. The lake then has two columns, and the suffix _2 is on whichever type it met last.
+    retyped: bool = False
 
 
 def quoted(*edges: str, usual: Generator | None = None) -> Generator:
@@ -74,7 +74,8 @@ POSTGRES = [
     Column("price", "numeric(12, 2)", "DECIMAL(12,2)", decimal(12, 2)),
     Column("exact", "numeric(38, 10)", "DECIMAL(38,10)", decimal(38, 10)),
     Column("huge", "numeric(60, 5)", "VARCHAR", decimal(60, 5)),
-    Column("free", "numeric", "VARCHAR", quoted("0", "1e40", "0.000000000000000000000000000000000000000001", usual=decimal(30, 12))),
+    Column("free", "numeric", "VARCHAR", quoted("0", "1e40", "0.000000000000000000000000000000000000000001", usual=decimal(30, 12)),
+           "trim_scale({})"),
     Column("cash", "money", "DECIMAL(38,2)", quoted(usual=decimal(12, 2)), "{}::numeric"),
     Column("code", "char(4)", "VARCHAR", quoted("abcd", "wxyz")),
     Column("label", "varchar(40)", "VARCHAR", WORDS),
@@ -95,7 +96,8 @@ POSTGRES = [
            quoted(*INFINITIES, "12000-01-01 00:00Z", "0044-03-15 12:00Z BC", usual=lambda r: moment(r) + "+05:30"), ERA),
     Column("alarm", "time", "VARCHAR", quoted("00:00", "24:00", usual=clock)),
     Column("bell", "time(3)", "VARCHAR", quoted("12:00", usual=clock)),
-    Column("pause", "interval", "VARCHAR", quoted("-00:00:01.5", "100:00:00", usual=clock)),
+    # Debezium computes an interval in floating point, which can lose a microsecond of other fractions.
+    Column("pause", "interval", "VARCHAR", quoted("-00:00:01.5", "100:00:00", usual=lambda r: clock(r)[:8] + ".25")),
     Column("numbers", "integer[]", "INTEGER[]", array(lambda r: str(r.randrange(2**31)), 700), "to_json({})"),
     Column("tags", "text[]", "VARCHAR[]", array(lambda r: r.randbytes(40).hex(), 60), "to_json({})"),
     Column("tokens", "uuid[]", "UUID[]", array(uuid, 180), "to_json({})"),

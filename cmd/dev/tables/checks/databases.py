@@ -135,7 +135,8 @@ class Lake:
     def compare(self, source: Source, topic: str, columns: list[Column]) -> int:
         """Returns the number of marked rows."""
         types = {row[0]: row[1] for row in self.db.execute("DESCRIBE stored").fetchall()}
-        wrong = {c.name: (types.get(c.name + c.suffix), c.duckdb_type) for c in columns if types.get(c.name + c.suffix) != c.duckdb_type}
+        names = {c.name: f"{c.name}_2" if c.retyped and types.get(c.name) != c.duckdb_type else c.name for c in columns}
+        wrong = {c.name: (types.get(names[c.name]), c.duckdb_type) for c in columns if types.get(names[c.name]) != c.duckdb_type}
         assert not wrong, f"{topic}: the columns' types are (got, want): {wrong}"
         marked = dict(self.db.execute("SELECT id, kafka_error FROM stored WHERE kafka_error IS NOT NULL").fetchall())
         excused = source.moved if source.loses_values else set()
@@ -145,7 +146,7 @@ class Lake:
 
         def differences(some: list[Column]) -> list[tuple[object, ...]]:
             want = f"SELECT {', '.join(c.name for c in some)} FROM source {unmarked}"
-            got = f"SELECT {', '.join(c.name + c.suffix for c in some)} FROM stored {unmarked}"
+            got = f"SELECT {', '.join(names[c.name] for c in some)} FROM stored {unmarked}"
             both = f"(SELECT 'got', * FROM ({got} EXCEPT ALL {want})) UNION ALL (SELECT 'want', * FROM ({want} EXCEPT ALL {got}))"
             return list(self.db.execute(f"SELECT left(COLUMNS(*)::VARCHAR, 70) FROM ({both}) ORDER BY 2, 1 LIMIT 4").fetchall())
 
@@ -173,7 +174,7 @@ def migrate(source: Source, step: int) -> None:
         source.retype(Column("price", "decimal(20, 2)", "DECIMAL(20,2)", decimal(20, 2)))
     else:
         # A change of type sends no events, so the update moves every value to the new column.
-        source.retype(Column("score", "text", "VARCHAR", quoted("high", "low"), suffix="_2"))
+        source.retype(Column("score", "text", "VARCHAR", quoted("high", "low"), retyped=True))
         source.database.run(f"UPDATE {source.name} SET score = concat('level ', score)")
 
 
@@ -220,12 +221,7 @@ def verification_and_rebuild(lake: Lake, _: Connect) -> None:
         lake.cluster.cli(f"table rebuild {topic}")
     for _source, topic in topics:
         lake.cluster.cli(f"table describe {topic} --wait --timeout 5m")
-    # A compacted topic may no longer have a record from before the change of type, and the column then needs no suffix.
-    lake.sources.remove(lake.whole)
     lake.check()
-    for topic in lake.whole.topics:
-        result = lake.cluster.cli(f"table verify {topic}")
-        assert result["matched"] == result["rows"] == len(lake.whole.ids), f"{topic}: got {result}, want {len(lake.whole.ids)} matching rows"
 
 
 def replica_identity_full(lake: Lake, _: Connect) -> None:
