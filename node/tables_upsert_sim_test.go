@@ -185,7 +185,8 @@ func (x *configWorld) verifyInPages(between func()) string {
 		check.Result.Add(page.TableComparison)
 		x.want(len(page.Keys) == 1, "page %d: got %d lists of keys, want 1", pages, len(page.Keys))
 		check.Add(page.Keys[0])
-		if q.Ranges = page.Ranges; pages == 0 {
+		q.Ranges = page.Ranges
+		if pages == 0 {
 			between()
 		}
 	}

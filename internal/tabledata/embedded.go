@@ -103,7 +103,8 @@ func endOfJSON(text []byte, i int) int {
 	for depth := 0; i < len(text); i++ {
 		switch text[i] {
 		case '"':
-			if i = closingQuote(text, i); depth == 0 {
+			i = closingQuote(text, i)
+			if depth == 0 {
 				return min(i+1, len(text))
 			}
 		case '{', '[':
@@ -112,7 +113,8 @@ func endOfJSON(text []byte, i int) int {
 			if depth == 0 {
 				return i
 			}
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return i + 1
 			}
 		case ',', ' ', '\n', '\t', '\r':

@@ -159,7 +159,8 @@ func (r *rowReader) readInt32(v *tabledata.Value) error {
 	if err == nil && (n > math.MaxInt32 || n < math.MinInt32) {
 		err = fmt.Errorf("%d is out of range for an int", n)
 	}
-	if v.Int = n; err != nil {
+	v.Int = n
+	if err != nil {
 		r.arena.Reject(v, err)
 	}
 	return nil
@@ -172,7 +173,8 @@ func (r *rowReader) readFloat(v *tabledata.Value, bits int) error {
 		text = text[1 : len(text)-1]
 	}
 	f, err := strconv.ParseFloat(string(text), bits)
-	if *v = tabledata.FloatValue(f); err != nil {
+	*v = tabledata.FloatValue(f)
+	if err != nil {
 		r.arena.Reject(v, fmt.Errorf("%.40q is not a floating-point number of %d bits", text, bits))
 	}
 	return nil

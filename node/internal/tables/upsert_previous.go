@@ -80,7 +80,8 @@ func (p *previousRows) observe(r *tabledata.Record, row tabledata.Row) {
 	for i := 0; row != nil && i < len(p.columns); i++ {
 		values = append(values, row[p.columns[i]])
 	}
-	if p.set(previous, r.Offset, values); p.bytes > p.maxBytes {
+	p.set(previous, r.Offset, values)
+	if p.bytes > p.maxBytes {
 		p.rows = nil
 	}
 }
