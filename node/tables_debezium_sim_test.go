@@ -26,6 +26,7 @@ var debeziumCases = map[string]dynamicCase{
 	"a widened key, already compacted": {run: pausesAfterCompactionOfNewKeys},
 	"a widened key, two partitions":    {run: pausesForKeys(2, "int64", "different partitions")},
 	"a key of another type":            {run: pausesForKeys(1, "string", "cannot be compared")},
+	"new keys that are all compacted":  {run: remembersKeyChange},
 	"a truncation":                     {run: appliesTruncation},
 	"a truncation, two partitions":     {run: pausesForTruncation},
 	"an older table":                   {level: level.Eight, run: keepsOldRules},
@@ -224,6 +225,23 @@ func pausesAfterCompactionOfNewKeys(x *configWorld) {
 	s.awaitBodies("1=new")
 }
 
+// remembersKeyChange has compaction remove every record with a new key, which leaves the old record of a deleted one.
+func remembersKeyChange(x *configWorld) {
+	s := x.newSourceTable(1, "delete.retention.ms", "1000")
+	s.produce(s.event("c", 1, "a"))
+	s.keyType = "int64"
+	tombstone := s.produce(s.tombstone(string(s.event("d", 1, "").Key)))
+	s.keyType = "int32"
+	s.produce(s.event("c", 2, "b"))
+	s.awaitBodies("2=b")
+	s.compactAway(tombstone)
+	s.must(s.rebuildTable(false))
+	s.awaitTable("an empty table", func(status adminapi.TableStatus) bool { return status.Rebuilt && status.Rows == 0 })
+	s.awaitStale("compaction would keep")
+	s.configureTopic("cleanup.policy", "delete")
+	s.awaitStale("compaction has run since")
+}
+
 func pausesForKeys(partitions int32, keyType, reason string) func(*configWorld) {
 	return func(x *configWorld) {
 		s := x.newSourceTable(partitions)
@@ -246,8 +264,11 @@ func appliesTruncation(x *configWorld) {
 	s.awaitBodies("4=e")
 	s.must(s.rebuildTable(false))
 	s.awaitBodies("4=e")
-	s.produce(s.event("t", 0, ""))
+	last := s.produce(s.event("t", 0, ""))
 	s.awaitBodies()
+	s.compactAway(last)
+	s.must(s.rebuildTable(false))
+	s.awaitBodies("9=roll")
 }
 
 func pausesForTruncation(x *configWorld) {

@@ -94,7 +94,11 @@ func (a *adoption) adoptRecord(table *iceberg.Type, source SourceType) projectio
 		return a.adoptWhole(table, "member", member)
 	}
 	a.begin(t)
-	return a.fitStruct(table, source, atTop)
+	p := a.fitStruct(table, source, atTop)
+	if !a.known && a.layout.Envelope != "" {
+		a.Types[a.current].Order = p.columnIDs(table.Fields)
+	}
+	return p
 }
 
 // hasBranchColumn reports whether a top-level union has given a branch a column. Only unions have no label.

@@ -3,6 +3,8 @@ package tabledata_test
 import (
 	"fmt"
 	"os"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -118,7 +120,8 @@ func TestWhatIsUnwrapped(t *testing.T) {
 		{tabledata.EnvelopeAuto, record("Audit", before, after, op, source), `,"source":{}`, whole + " source={}"},
 		{tabledata.EnvelopeAuto, record("Envelope", before, after, op, `source "string"`), `,"source":"s"`, whole + " source=s"},
 		{tabledata.EnvelopeAuto, record("Audit", before, after, op, connector, `actor "int"`), `,"source":{"connector":"x"},"actor":7`, whole + " source={connector=x} actor=7"},
-		{tabledata.EnvelopeAuto, record("Envelope", before, after, op, source, `actor "int"`), `,"source":{},"actor":7`, "id=1 +raw"},
+		{tabledata.EnvelopeAuto, record("Envelope", before, after, op, source, `actor "int"`), `,"source":{},"actor":7`, whole + " source={} actor=7"},
+		{tabledata.EnvelopeAuto, record("Envelope", before, after, op, connector, `actor "int"`), `,"source":{"connector":"x"},"actor":7`, "id=1 +raw"},
 		{tabledata.EnvelopeAuto, record("Envelope", before, after, op), "", whole},
 		{tabledata.EnvelopeDebezium, record("Short", before, after, op), "", "id=1"},
 		{tabledata.EnvelopeDebezium, record("Other", before, `after "int"`, op), "", "error: table.envelope=debezium"},
@@ -165,6 +168,57 @@ func TestPlaceholders(t *testing.T) {
 		if reason := converter.Reason(row); !tabledata.IsIncomplete(reason) || !strings.Contains(reason, " v, ") || !converter.DecodingOf(row).HasBytes {
 			t.Errorf("%s: got the error %q, want a mark for v, and the bytes", c.value, reason)
 		}
+	}
+}
+
+func TestPlaceholderAfterChangeOfColumns(t *testing.T) {
+	// A field is its name, and the size of its value in the earlier record. In the later one, all have a placeholder.
+	for _, c := range []struct{ earlier, later, want string }{
+		{"a99 b99", "a b c", "a b"},
+		{"a99 b99", "a", ""},
+		{"a99 b99", "b a", ""},
+		{"a99 b99 c99", "a c b", "a"},
+		{"a99 b5", "a", "a"},
+	} {
+		event := func(fields string) tabledata.Record {
+			var schemas, members []string
+			for _, f := range strings.Fields(fields) {
+				value := placeholder
+				if size, err := strconv.Atoi(f[1:]); err == nil {
+					value = strings.Repeat(f[:1], size)
+				}
+				schemas, members = append(schemas, f[:1]+` "type":"string"`), append(members, fmt.Sprintf("%q:%q", f[:1], value))
+			}
+			return tabledata.Record{Key: []byte("k"), Value: connectJSON("{"+strings.Join(members, ",")+"}", schemas...)}
+		}
+		tb, later := newUpsertTable(t, tabledata.EnvelopeAuto), event(c.later)
+		tb.addRecord(event(c.earlier))
+		tb.addRecord(later)
+		converter, previous := tb.converter(false), tb.read(0)
+		row, err := converter.Upsert(later)
+		tb.must(err)
+		converter.Complete(&later, func(column int) tabledata.Value {
+			if !slices.Contains(converter.AppendNeeded(nil), column) {
+				t.Errorf("got a request for column %d, want only %v", column, converter.AppendNeeded(nil))
+			}
+			return previous[column]
+		})
+		var got []string
+		fields, values := tb.typed(row)
+		for i, v := range values {
+			if v.Valid {
+				got = append(got, fields[i].Name)
+			}
+		}
+		expect(t, strings.Join(got, " "), c.want)
+	}
+}
+
+func TestKeyedTruncationIsAnErrorRow(t *testing.T) {
+	converter := newUpsertTable(t, tabledata.EnvelopeDebezium).converter(false)
+	row, err := converter.Upsert(tabledata.Record{Key: []byte("k"), Value: connectJSON(`{"op":"t"}`, `after "type":"string"`, `op "type":"string"`)})
+	if err != nil || row == nil || converter.Truncates() || converter.Reason(row) == "" {
+		t.Errorf("got the row %v and %v, want an error row", row, err)
 	}
 }
 

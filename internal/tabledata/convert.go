@@ -77,7 +77,7 @@ func (o Options) SchemaFor(n Need) (Registered, error) {
 	switch {
 	case n.Embedded != "":
 		source, err := o.Value.ParseConnect([]byte(n.Embedded))
-		return Registered{Source: source}, err
+		return embeddedSchema([]byte(n.Embedded), source), err
 	case n.Key:
 		return o.Key.Lookup(n.Ref)
 	}
@@ -94,8 +94,11 @@ type Converter struct {
 
 	row     Row
 	headers []Value
-	// unavailable has the columns for which the last value had a placeholder, and undeclared is its Arena.Undeclared.
+	// types are those of the history.
+	types []adoptedType
+	// unavailable has the columns for which the last value had a placeholder, binding is its binding, and undeclared its Arena.Undeclared.
 	unavailable []int
+	binding     *binding
 	undeclared  bool
 	// jsonVersions is the result of Part.JSONVersions, once it was needed.
 	jsonVersions *[]int32
@@ -119,7 +122,7 @@ func NewConverter(l Layout, o Options) (*Converter, error) {
 	if l.Envelope == "" {
 		o.Key.ParseConnect, o.Value.ParseConnect = nil, nil
 	}
-	c := &Converter{options: o, base: base, metadata: h.metadataPositions(l.Schema.Fields), row: make(Row, len(l.Schema.Fields))}
+	c := &Converter{options: o, base: base, types: h.Types, metadata: h.metadataPositions(l.Schema.Fields), row: make(Row, len(l.Schema.Fields))}
 	c.key = partDecoder{Part: o.Key, layout: l, key: true, ignoreRenames: o.IgnoreRenames}
 	c.value = partDecoder{Part: o.Value, layout: l, ignoreRenames: o.IgnoreRenames}
 	c.legacy = c.value
@@ -203,7 +206,7 @@ func (c *Converter) decodeValue(s *cachedSchema, payload []byte) error {
 // describeValue completes the row of a decoded value.
 func (c *Converter) describeValue(p *partDecoder, s *cachedSchema, d decoded, guessed bool) {
 	if at := d.binding.metadata; at != nil {
-		c.row[at[metaSchemaID]] = Value{Valid: s.text == "", Int: int64(s.ID)}
+		c.row[at[metaSchemaID]] = IntValue(int64(s.ID))
 		c.row[at[metaTypeName]] = d.typeName
 		c.row[at[metaGuessed]] = Value{Valid: true}
 		if guessed {

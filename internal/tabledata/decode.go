@@ -53,6 +53,8 @@ type binding struct {
 	names    []Value
 	outdated bool // the layout must evolve first
 	err      error
+	// rivals caches Converter.rivalsOf.
+	rivals map[int][]rival
 }
 
 // decoded is the outcome for one key or value. Without a binding, the row is unchanged.

@@ -2,6 +2,7 @@ package tabledata
 
 import (
 	"bytes"
+	"hash/crc32"
 	"iter"
 )
 
@@ -12,6 +13,11 @@ type embeddedSchemas struct {
 	// last is the schema of the last record, and prefix all that came before its payload.
 	last   *cachedSchema
 	prefix []byte
+}
+
+// embeddedSchema has a negative checksum as its id, so that rows say which schema they had, and no registry has that id.
+func embeddedSchema(text []byte, source Source) Registered {
+	return Registered{ID: int32(crc32.ChecksumIEEE(text) | 1<<31), Source: source}
 }
 
 // findEmbedded returns nil unless data carries its schema.
@@ -38,7 +44,7 @@ func (d *partDecoder) findEmbedded(data []byte) (_ *cachedSchema, payload []byte
 	s, cached := e.byText[string(text)]
 	if !cached {
 		if source, err := d.ParseConnect(text); err == nil {
-			s = &cachedSchema{Registered: Registered{Source: source}, text: string(text), bindings: map[string]*binding{}}
+			s = &cachedSchema{Registered: embeddedSchema(text, source), text: string(text), bindings: map[string]*binding{}}
 		}
 		e.byText[string(text)] = s
 		d.cachedColumns += entryColumns + len(text)/valueBytes

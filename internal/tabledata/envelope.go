@@ -136,22 +136,21 @@ func (e *envelope) foreignFields() (list []int) {
 	return list
 }
 
-// isDebeziums reports whether the type has the name that Debezium gives its events. A type with another name or none
-// must have no other fields than those, and the former also the name of the connector in its source.
+// isDebeziums reports whether the type shows two of three signs: it has no other fields than Debezium's events, it has
+// their name or none, and its source names a connector. Beside other fields, having no name is no sign.
 func (e *envelope) isDebeziums() bool {
 	if !e.has("before") || !e.has("source") {
 		return false
 	}
 	source, name := e.event.Fields[e.event.fieldIndex("source")].Type, e.event.Name
+	named, hasConnector := name == "Envelope" || strings.HasSuffix(name, ".Envelope"), source.fieldIndex("connector") >= 0
 	switch {
 	case source.Kind != iceberg.Struct && source.Meaning != JSONText().Meaning:
 		return false
-	case name == "Envelope" || strings.HasSuffix(name, ".Envelope"):
-		return true
 	case len(e.foreignFields()) > 0:
-		return false
+		return named && hasConnector
 	}
-	return name == "" || source.fieldIndex("connector") >= 0
+	return named || name == "" || hasConnector
 }
 
 func (e envelope) decoder(events Decoder) Decoder {

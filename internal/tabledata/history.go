@@ -30,6 +30,8 @@ type adoptedType struct {
 	Label  string `json:"label,omitempty"`
 	// Partial means that some fields got no column, because the table had reached MaxColumns.
 	Partial bool `json:"partial,omitempty"`
+	// Order has the ids of a record's columns, in the order of its fields. It is recorded only with a Layout.Envelope.
+	Order []int `json:"order,omitempty"`
 }
 
 // lineage is what a column means.

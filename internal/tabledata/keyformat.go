@@ -57,7 +57,7 @@ func (k *KeyIdentity) Hash(key []byte) KeyHash {
 // NewKeyFormat returns the format of the key of the last record of Upsert, or nil if it is among the known ones.
 // A key without a schema has a format only in a change event, so a stray record does not count as a migration.
 func (c *Converter) NewKeyFormat(r *Record, known []KeyFormat) (*KeyFormat, error) {
-	if r.Key == nil || c.key.Lookup == nil || c.Truncates() {
+	if r.Key == nil || c.key.Lookup == nil {
 		return nil, nil
 	}
 	for i := range known {

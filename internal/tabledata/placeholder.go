@@ -75,6 +75,7 @@ func withoutPlaceholders(d Decoder) Decoder {
 // locatePlaceholders finds the columns of the fields that had a placeholder. A field without a top-level column of its own
 // cannot get a value from elsewhere.
 func (c *Converter) locatePlaceholders(b *binding, fields []int) {
+	c.binding = b
 	for _, i := range fields {
 		if b.root.wraps || b.root.parts[i].step == stepNoColumn || b.root.parts[i].wraps {
 			c.addReason("Debezium has sent a placeholder for the field " + b.decoder.Type.Fields[i].Name + ": set REPLICA IDENTITY FULL")
@@ -95,12 +96,75 @@ func (c *Converter) Continues() bool {
 	return op == opUpdate || op == noEvent
 }
 
-// Complete fills the unavailable columns of the last row with what previous returns for their positions. A placeholder
+// rival is a column whose value a placeholder for another may stand for, if the previous row has a certain schema.
+// Debezium does not report renames: after DROP a and RENAME b TO a, the unchanged value of a is the one that b had.
+type rival struct {
+	schema int32
+	column int
+}
+
+// rivalsOf returns the columns of the same kind that the last record's schema has lost, or has on the other side of a column.
+func (c *Converter) rivalsOf(at int) []rival {
+	b, fields := c.binding, c.value.layout.Schema.Fields
+	list, cached := b.rivals[at]
+	if cached {
+		return list
+	}
+	present, id := b.root.columnIDs(fields), fields[at].ID
+	now := slices.Index(present, id)
+	for _, t := range c.types {
+		then := slices.Index(t.Order, id)
+		for i, other := range t.Order {
+			j := slices.Index(present, other)
+			if then < 0 || (j >= 0 && (i < then) == (j < now)) {
+				continue
+			}
+			column := slices.IndexFunc(fields, func(f iceberg.Field) bool { return f.ID == other })
+			if column >= 0 && fields[column].Type.Kind == fields[at].Type.Kind {
+				list = append(list, rival{t.Schema, column})
+			}
+		}
+	}
+	if b.rivals == nil {
+		b.rivals = map[int][]rival{}
+	}
+	b.rivals[at] = list
+	return list
+}
+
+// AppendNeeded appends the positions of the columns for which Complete asks. Some may be repeated.
+func (c *Converter) AppendNeeded(columns []int) []int {
+	for _, at := range c.unavailable {
+		columns = append(columns, at, c.metadata[metaSchemaID])
+		for _, r := range c.rivalsOf(at) {
+			columns = append(columns, r.column)
+		}
+	}
+	return columns
+}
+
+// carriedValue is null if the previous row has no value for a column, or several that may be meant.
+func (c *Converter) carriedValue(at int, previous func(column int) Value) Value {
+	// PostgreSQL never moves a value out of its row that is smaller than the reference to it.
+	const maxInlineBytes = 18
+	for _, r := range c.rivalsOf(at) {
+		if previous(c.metadata[metaSchemaID]).Int != int64(r.schema) {
+			continue
+		}
+		if v := previous(r.column); len(v.Bytes) > maxInlineBytes || len(v.Items) > 0 {
+			return Value{}
+		}
+	}
+	return previous(at)
+}
+
+// Complete fills the unavailable columns of the last row from the key's previous row, by the positions of columns. A placeholder
 // never stands for null, so a null means that the value is unknown. The row is then marked, and keeps the record's bytes.
 func (c *Converter) Complete(r *Record, previous func(column int) Value) {
 	var unknown []string
 	for _, at := range c.unavailable {
-		if c.row[at] = previous(at); !c.row[at].Valid {
+		c.row[at] = c.carriedValue(at, previous)
+		if !c.row[at].Valid {
 			unknown = append(unknown, c.value.layout.Schema.Fields[at].Name)
 		}
 	}

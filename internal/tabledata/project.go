@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"math/bits"
 	"unicode/utf8"
+
+	"millrace/internal/iceberg"
 )
 
 // step is what a decoded value needs before it is stored. One invalid value would make readers refuse its entire file.
@@ -69,6 +71,16 @@ func (p *projection) applyRoot(row Row, v Value, a *Arena) error {
 		}
 	}
 	return p.applyFields(row, v.Items, a)
+}
+
+// columnIDs returns those of a struct's fields that have a column, in the order of the fields.
+func (p *projection) columnIDs(columns []iceberg.Field) (ids []int) {
+	for i := range p.parts {
+		if part := &p.parts[i]; part.step != stepNoColumn {
+			ids = append(ids, columns[part.position].ID)
+		}
+	}
+	return ids
 }
 
 // clearRoot undoes applyRoot.

@@ -55,7 +55,7 @@ func (c *Converter) repeatValue(r *Record, how Decoding) error {
 	switch {
 	case r.Value == nil:
 		return nil
-	case how.SchemaID != 0:
+	case how.SchemaID > 0:
 	case how.KeySchemaID == 0 && framed:
 		p = &c.legacy
 	default:

@@ -19,8 +19,11 @@ func (c *Converter) Upsert(r Record) (Row, error) {
 	switch op := c.value.arena.change.op; {
 	case err != nil:
 		return nil, err
-	case op == opTruncate:
+	case op == opTruncate && r.Key == nil:
 		return nil, nil
+	case op == opTruncate:
+		c.forgetValue()
+		c.addReason("the change event is a truncation, but has a key, unlike Debezium's: it deletes no other row")
 	case r.Key == nil:
 		c.addReason("the record has no key, so it replaces and deletes no row")
 	case op == opDelete:

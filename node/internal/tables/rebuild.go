@@ -142,7 +142,11 @@ func (r *round) rebuildIfRequested() error {
 // drops only the pointer, and the round creates a new table.
 func (r *round) rebuild(image *catalog.Image, q rebuildRequest) error {
 	builtin := r.backend.Catalog == nil
-	err := r.table.Rebuild(commit.Rebuild{ID: q.ID, TakeOver: q.TakeOver && !builtin, Columns: baseColumns})
+	start, err := r.rebuildStart()
+	if err != nil {
+		return err
+	}
+	err = r.table.Rebuild(commit.Rebuild{ID: q.ID, TakeOver: q.TakeOver && !builtin, Columns: baseColumns, Start: start})
 	if errors.Is(err, iceberg.ErrNotFound) {
 		return r.keepOldRules(q)
 	}

@@ -221,7 +221,8 @@ func (r *round) append(responses []convertResponse) error {
 	if change.Schema != nil {
 		r.logSplitColumns(before)
 	}
-	return nil
+	// A table must not count as complete until the next round, if this commit has made it stale.
+	return r.checkRowsFollowSource(r.topic, r.state.Position)
 }
 
 func (r *round) logSplitColumns(before tabledata.Layout) {

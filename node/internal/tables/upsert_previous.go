@@ -17,8 +17,8 @@ const (
 
 var errPreviousTooLarge = errors.New("the previous rows do not fit into memory")
 
-// previousRows has the latest row of some keys of one partition, for the columns in which their next records have
-// Debezium's placeholder. It follows the records that the conversion takes. A nil *previousRows knows no key.
+// previousRows has the latest row of some keys of one partition, with the columns that their next records need
+// for Debezium's placeholders. It follows the records that the conversion takes. A nil *previousRows knows no key.
 type previousRows struct {
 	source *source
 	keys   tabledata.KeyIdentity
@@ -39,14 +39,13 @@ type previousRow struct {
 // complete fills the columns for which the converter's last record has placeholders. It returns false if that needs a
 // row which has not been searched for.
 func (p *previousRows) complete(converter *tabledata.Converter, r *tabledata.Record) bool {
-	columns := converter.Unavailable()
-	if len(columns) == 0 {
+	if len(converter.Unavailable()) == 0 {
 		return true
 	}
 	var values []tabledata.Value
 	if r.Key != nil && converter.Continues() {
 		row := p.find(r)
-		if row == nil || slices.ContainsFunc(columns, func(at int) bool { return !slices.Contains(p.columns, at) }) {
+		if row == nil || slices.ContainsFunc(converter.AppendNeeded(nil), func(at int) bool { return !slices.Contains(p.columns, at) }) {
 			return false
 		}
 		// A record that the table has not read may have changed the values.
@@ -153,7 +152,7 @@ func (c *conversion) keysWithPlaceholders(p *previousRows) (keys []tabledata.Key
 		if len(c.converter.Unavailable()) == 0 || record.Key == nil || !c.converter.Continues() {
 			return true
 		}
-		for _, at := range c.converter.Unavailable() {
+		for _, at := range c.converter.AppendNeeded(nil) {
 			if i, found := slices.BinarySearch(p.columns, at); !found {
 				p.columns = slices.Insert(p.columns, i, at)
 			}

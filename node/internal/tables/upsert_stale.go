@@ -1,9 +1,14 @@
 package tables
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 
+	"millrace/internal/iceberg"
+	"millrace/internal/tabledata"
 	"millrace/node/catalog"
+	"millrace/node/host"
 	"millrace/node/internal/tables/commit"
 )
 
@@ -19,12 +24,9 @@ func (s *Service) checkRowsFollowSource(t *catalog.Topic, p commit.Position) err
 	}
 	last := formats[len(formats)-1]
 	changed := fmt.Sprintf("the schema of the keys has changed at offset %d of partition %d", last.Offset, last.Partition)
-	for _, f := range formats {
-		if f.Shape != last.Shape {
-			return pausef(staleRows, "%s, and the new keys cannot be compared with the old ones (if they are other keys, set table.key=bytes and rebuild)", changed)
-		}
-	}
 	switch {
+	case !sameShapes(formats):
+		return pausef(staleRows, "%s, and the new keys cannot be compared with the old ones (if they are other keys, set table.key=bytes and rebuild)", changed)
 	case len(t.Partitions) > 1:
 		return pausef(staleRows, "%s, so a key's old and new records may be in different partitions", changed)
 	case p.Of(0).Unread.Compacted >= formats[1].Offset:
@@ -47,4 +49,42 @@ func oldKeysWarning(s *commit.State) string {
 			"set table.envelope to debezium or none, and rebuild it", n)
 	}
 	return ""
+}
+
+// rebuildStart returns what a rebuild must remember, because compaction can remove the evidence from the log and keep the
+// older records: the last truncation, and that the keys have had several formats.
+func (r *round) rebuildStart() (start commit.Position, _ error) {
+	if !r.settings.Upsert || len(r.topic.Partitions) > 1 {
+		return start, nil
+	}
+	state, err := r.table.Load()
+	if pauseReason(err) != "" || errors.Is(err, iceberg.ErrNotFound) || errors.Is(err, host.ErrNotExist) {
+		return start, nil
+	} else if err != nil {
+		return start, err
+	}
+	old := state.Position
+	if old.Truncated == 0 && len(old.KeyFormats) < 2 {
+		return start, nil
+	}
+	surveyed := &tableSurvey{topic: r.topic, position: old}
+	r.survey(surveyTimeout, surveyed)
+	log := surveyed.partitions[0]
+	if log.Diverged || r.broker.Store.Catalog().HasDocument(divergedDocuments+r.name) {
+		return start, nil // the offsets are those of other records
+	} else if log.Error != "" {
+		return start, errors.New(log.Error)
+	}
+	r.oldRules = hasOldRules(state.Metadata)
+	if envelope := r.mode().Envelope(); old.Truncated > 0 && envelope != "" && envelope != tabledata.EnvelopeNone && !r.settings.Raw {
+		start = commit.Position{Mode: r.mode(), Truncated: old.Truncated, Offsets: []commit.Offset{{Next: old.Truncated, Epoch: -1}}}
+	}
+	if formats := old.KeyFormats; len(formats) > 1 && sameShapes(formats) && max(log.LogStart, start.Truncated) < formats[1].Offset {
+		start.KeyFormats = formats
+	}
+	return start, nil
+}
+
+func sameShapes(formats []tabledata.KeyFormat) bool {
+	return !slices.ContainsFunc(formats, func(f tabledata.KeyFormat) bool { return f.Shape != formats[0].Shape })
 }

@@ -141,9 +141,11 @@ type Rebuild struct {
 	TakeOver bool
 	// Columns, if not nil, returns the schema to start again with, and properties to set.
 	Columns func(*iceberg.Metadata) (iceberg.Schema, map[string]string)
+	// Start is the position to start again at, usually zero. Its KeyFormats must be the table's present ones, or none.
+	Start Position
 }
 
-// Rebuild commits an empty snapshot at the start of the topic, and tags the old head so that it does not expire. It
+// Rebuild commits an empty snapshot, and tags the old head so that it does not expire. It
 // needs no position and reads no file, so it works on a paused table.
 func (t *Table) Rebuild(r Rebuild) error {
 	if r.ID == "" {
@@ -163,7 +165,8 @@ func (t *Table) Rebuild(r Rebuild) error {
 			schema, properties := r.Columns(m)
 			d.setColumns(&schema, properties)
 		}
-		d.position = Position{TopicID: t.source.TopicID}
+		d.position = r.Start
+		d.position.TopicID = t.source.TopicID
 		d.properties[OwnerKey], d.properties[RebuildKey] = t.source.Owner, r.ID
 		if m.Properties[rowsExpiredKey] != "" {
 			d.update(iceberg.RemoveProperties{rowsExpiredKey})
