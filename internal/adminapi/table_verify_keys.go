@@ -3,7 +3,6 @@ package adminapi
 import (
 	"cmp"
 	"encoding/binary"
-	"maps"
 	"slices"
 )
 
@@ -89,11 +88,12 @@ func (c *TableKeyCheck) Add(page TableKeys) {
 // undecided returns what is wrong unless its key has a later record, by offset.
 func (c *TableKeyCheck) undecided() []openKey {
 	var list []openKey
-	for _, k := range slices.SortedFunc(maps.Values(c.open), func(a, b openKey) int { return cmp.Compare(a.offset, b.offset) }) {
+	for _, k := range c.open { //host:ordered sorted below, and no offset has two keys
 		if k.kind != TableKeyRow && k.offset >= c.last.LogStart {
 			list = append(list, k)
 		}
 	}
+	slices.SortFunc(list, func(a, b openKey) int { return cmp.Compare(a.offset, b.offset) })
 	return list
 }
 

@@ -154,7 +154,7 @@ func (f *latestFilter) listUndecided(compacted bool, logStart int64) {
 		w.keys.Add(row.key, row.offset, kind)
 	}
 	byOffset := func(a, b tabledata.KeyHash) int { return cmp.Compare(f.rowless[a].offset, f.rowless[b].offset) }
-	for _, key := range slices.SortedFunc(maps.Keys(f.rowless), byOffset) {
+	for _, key := range slices.SortedFunc(maps.Keys(f.rowless), byOffset) { //host:ordered no offset has two keys
 		record := f.rowless[key]
 		record.seen = true
 		w.keys.Add(key, record.offset, adminapi.TableKeyRowless)
