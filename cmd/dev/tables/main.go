@@ -24,9 +24,9 @@ import (
 var requirements embed.FS
 
 var (
-	binary   = flag.String("millrace", "build/millrace", "the binary")
-	spark    = flag.Bool("spark", false, "also read, roll back, rewrite and expire the tables with Spark")
-	debezium = flag.Bool("debezium", false, "check upsert tables that Debezium feeds from PostgreSQL, instead of the others")
+	binary    = flag.String("millrace", "build/millrace", "the binary")
+	spark     = flag.Bool("spark", false, "also read, roll back, rewrite and expire the tables with Spark")
+	debezium  = flag.Bool("debezium", false, "check upsert tables that Debezium feeds from PostgreSQL, instead of the others")
 	databases = flag.Bool("databases", false, "compare tables with those of PostgreSQL and MariaDB, with Debezium at its defaults, instead of the others")
 	seed      = flag.Uint64("seed", 1, "the seed of the workload of --databases")
 )

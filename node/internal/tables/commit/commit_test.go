@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
 	"millrace/internal/iceberg/icebergtest"
+	"millrace/internal/tabledata"
 )
 
 func TestRollbackReplays(t *testing.T) {
