@@ -80,6 +80,8 @@ func (p *policy) backlogOf(v *partition.View, rolled []partition.SegmentInfo, ac
 		return backlog{bytes: b.bytes, reason: "remote.log.copy.disable is true"}
 	case p.Compact:
 		return backlog{bytes: b.bytes, reason: "the topic is compacted"}
+	case mayBeTruncated(v):
+		return backlog{bytes: b.bytes, reason: "its mirror has not found it to be a prefix of the source yet"}
 	case active.Bytes > 0:
 		b.roll, b.rollSmall = p.rolls(active, wall), t.LocalBytes == 0
 	}
@@ -108,6 +110,10 @@ func (p *policy) backlogOf(v *partition.View, rolled []partition.SegmentInfo, ac
 	}
 	return b
 }
+
+// mayBeTruncated reports whether a mirror may still truncate a partition. It plans that from the extents, which must not change
+// until it has happened: a later one could hide that a transaction is aborted, or replace the local records before the cut.
+func mayBeTruncated(v *partition.View) bool { return v.Import.Active && !v.Import.Matched }
 
 // rolls reports whether an active segment with records is closed, so that it can be uploaded.
 func (p *policy) rolls(active partition.SegmentInfo, wall int64) bool {

@@ -49,6 +49,16 @@ func TestBacklog(t *testing.T) {
 	}
 }
 
+func TestNoUploadBeforeAMirrorHasMatched(t *testing.T) {
+	rolled := []partition.SegmentInfo{{End: 10, Bytes: 40}}
+	for state, want := range map[partition.ImportState]int64{{Active: true}: 0, {Active: true, Matched: true}: 10, {Number: 2}: 10} {
+		b := tiered(nil).backlogOf(&partition.View{LastStable: 10, Import: state}, rolled, partition.SegmentInfo{}, 500)
+		if b.next.end != want {
+			t.Errorf("%+v: got an upload up to %d, want %d", state, b.next.end, want)
+		}
+	}
+}
+
 func TestRolls(t *testing.T) {
 	for _, c := range []struct {
 		name       string

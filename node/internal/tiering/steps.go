@@ -82,7 +82,7 @@ func (w *worker) next(at led) func() error {
 		turningOff: !configs.Enabled && configs.DeleteOnDisable,
 		published:  w.published == listVersionOf(at),
 		uploadDue:  b.next.end > 0,
-		mergeDue:   merged.end > 0,
+		mergeDue:   merged.end > 0 && !mayBeTruncated(v),
 		described:  func() bool { return w.isDescribed(at) },
 		sweepDue:   func() bool { return w.now() >= w.sweepAt },
 		rollDue:    func() bool { return w.rollDue(b) },
@@ -157,6 +157,9 @@ func (w *worker) upload(at led, s span) error {
 	e, err := at.Log.UploadTo(writer, s.end, s.wall, 0)
 	if err != nil {
 		return err
+	}
+	if mayBeTruncated(at.Log.View()) {
+		return errors.New("a mirror began to compare the partition with its source during the upload")
 	}
 	return w.change(at, remote.Change{Kind: remote.Add, Extent: e})
 }
