@@ -115,6 +115,7 @@ func (b *Broker) start(ctx context.Context, o Options) (err error) {
 	}
 	if err == nil {
 		w.MarkTableOrigin(&c, b.host)
+		w.RecordPartitionsVolume(log)
 	}
 	return err
 }

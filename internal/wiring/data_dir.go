@@ -45,10 +45,6 @@ func (o *Options) OpenHost(temporary bool, blocked func(reason string)) (h host.
 		if err := errors.Join(walplace.RefuseCopy(o.Dir, walDir), partitions.check()); err != nil {
 			return host.Host{}, nil, err
 		}
-		// A full disk must not prevent the start.
-		if err := partitions.record(); err != nil && o.Log != nil {
-			o.Log.Warn("failed to record the volume of the partitions: the next start does not notice if it is missing", "error", err)
-		}
 	}
 	if o.checkMounts, err = o.watchMounts(); err != nil {
 		return host.Host{}, nil, err

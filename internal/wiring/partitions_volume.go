@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 
@@ -25,6 +26,17 @@ const (
 type partitionsVolume struct {
 	dir     string
 	mountOf func(path string) (mount, error)
+}
+
+// RecordPartitionsVolume must follow a successful start: a refused one may have had the wrong volume. It only logs a failure,
+// since a full disk must not prevent the start.
+func (o *Options) RecordPartitionsVolume(log *slog.Logger) {
+	if o.Disk != nil {
+		return
+	}
+	if err := (partitionsVolume{o.Dir, mountOf}).record(); err != nil {
+		log.Warn("failed to record the volume of the partitions: the next start does not notice if it is missing", "error", err)
+	}
 }
 
 func (v partitionsVolume) paths() (record, partitions, id string) {
@@ -67,8 +79,7 @@ func (v partitionsVolume) check() error {
 // record writes what check expects, unless that exists or there is no such volume.
 func (v partitionsVolume) record() error {
 	record, _, id := v.paths()
-	// A directory without a meta file must stay empty.
-	if mounted, _ := v.isMounted(); !mounted || exists(record) || !exists(filepath.Join(v.dir, "meta")) {
+	if mounted, _ := v.isMounted(); !mounted || exists(record) {
 		return nil
 	}
 	// The id must be durable first, or a power failure could make the volume look like another.

@@ -29,8 +29,7 @@ func TestPartitionsVolume(t *testing.T) {
 			t.Fatalf("%s: got %v and %v, want only a refusal", when, prepared, err)
 		}
 	}
-	starts("a new directory", os.Mkdir(partitions, 0o755), false)
-	starts("the first start with the volume", os.WriteFile(filepath.Join(v.dir, "meta"), nil, 0o644), true)
+	starts("the first start with the volume", os.Mkdir(partitions, 0o755), true)
 	starts("the next start", nil, true)
 	mounted = false
 	refused("a copy below the mount point", nil)
