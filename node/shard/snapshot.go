@@ -169,10 +169,19 @@ func (a *pendingSnapshot) applyMigration(hosted *partitions, rec *record, bytes 
 		return nil
 	case rec.kind == kindCopy && (rec.value > m.End || m.EpochOf(rec.baseOffset) != epochOfBatch(b)):
 		return nil
+	case rec.kind == kindPrepare && preparesBeyond(rec, &m.Manifest):
+		return nil
 	case rec.kind == kindSettle && int32(rec.value) != m.base:
 		return nil
 	}
 	return hosted.applyMigration(rec, b, wall)
+}
+
+// preparesBeyond reports whether a prepare record has a later log start or end than a snapshot's manifest. A deposed leader has
+// proposed it then, and the snapshot could not be installed after it.
+func preparesBeyond(rec *record, snapshot *partition.Manifest) bool {
+	m, err := partition.DecodeManifest(rec.command)
+	return err == nil && (m.End > snapshot.End || m.LogStart > snapshot.LogStart)
 }
 
 // epochOfBatch is the leader epoch of the batch that b begins with, or -1 if its header cannot be parsed.
