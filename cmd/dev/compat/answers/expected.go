@@ -9,7 +9,7 @@ import (
 // Clients are those that get the errors, by their client ids.
 var Clients = []string{"java", "librdkafka", "franz-go"}
 
-// expectation is an answer that may end clients, since Kafka gives it for the same cause.
+// expectation is an answer that may end clients, since Kafka gives it for the same cause, or because they must not continue.
 type expectation struct {
 	api     int16
 	codes   []wire.ErrorCode
@@ -19,6 +19,8 @@ type expectation struct {
 
 var expected = []expectation{
 	{wire.KeyMetadata, []wire.ErrorCode{wire.ErrInvalidTopicException}, Clients, "the topic name is invalid, so nothing can be sent to it"},
+	{wire.KeyFetch, []wire.ErrorCode{wire.ErrInvalidRequest}, []string{"java"},
+		"the cluster has lost the consumer's leader epoch, so it must not continue from its position; Kafka lets it retry forever"},
 	{wire.KeyJoinGroup, []wire.ErrorCode{wire.ErrInvalidRequest}, Clients, "the request is malformed"},
 	{wire.KeyJoinGroup, []wire.ErrorCode{wire.ErrFencedInstanceId}, Clients, fenced},
 	{wire.KeySyncGroup, []wire.ErrorCode{wire.ErrFencedInstanceId}, Clients, fenced},
