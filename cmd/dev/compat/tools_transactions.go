@@ -41,7 +41,7 @@ func (s *suite) transactions(ctx context.Context) (string, error) {
 	}
 	return "list, describe, describe-producers, find-hanging, abort, forceTerminateTransaction: the producers cannot commit any more", steps(
 		s.step(ctx, "", class, words("list"), "^"+t+`-0 \d+ \d+ Ongoing`, "^"+t+`-1 \d+ \d+ Ongoing`),
-		s.step(ctx, "", class, words("describe --transactional-id "+t+"-1"), t+`-1 \d+ \d+ Ongoing 600000 \d+ \d+ `+t+"-1"),
+		s.step(ctx, "", class, words("describe --transactional-id "+t+"-1"), t+`-1 \d+ \d+ Ongoing 900000 \d+ \d+ `+t+"-1"),
 		s.step(ctx, "", class, words("describe-producers --partition 1 --topic "+t), `^\d+ \d+ -?\d+ 0 \d+ 0`),
 		s.step(ctx, "", class, words("find-hanging --topic "+t), `\A.*\n\z`), // the head only: their coordinator knows them
 		s.step(ctx, "", class, words("abort --partition 0 --start-offset 0 --topic "+t)),
