@@ -119,7 +119,10 @@ func TestTableVerifyReadsTheFiles(t *testing.T) {
 
 // A page has at most 350,000 records.
 func TestTableVerifyInPages(t *testing.T) {
-	t.Parallel()
+	// The race sections use -short. There the verification needs so much CPU that it exceeds its deadline if it shares the cores.
+	if !testing.Short() {
+		t.Parallel()
+	}
 	b := startBroker(t)
 	b.must(t, "topic create events --partitions 3"+withTable)
 	k := tableProducer(t, b, kgo.TransactionalID("writer"), kgo.TransactionTimeout(5*time.Minute))
