@@ -76,6 +76,24 @@ func TestReleaseRunsEverySection(t *testing.T) {
 	}
 }
 
+func TestBuildSettings(t *testing.T) {
+	for line, want := range map[string]bool{"": true, "release": true, "explore seeds": true, "quick": false, "--since main": false} {
+		r, err := parseRequest(strings.Fields(line))
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := strings.Join(r.buildSettings("-p=1"), " ")
+		if !strings.HasPrefix(got, "GOFLAGS=-p=1 ") {
+			t.Errorf("%q: got %s, want the caller's flags kept", line, got)
+		}
+		for _, setting := range []string{"-trimpath", "CGO_ENABLED=0"} {
+			if strings.Contains(got, setting) != want {
+				t.Errorf("%q: got %s, want %s in it: %t", line, got, setting, want)
+			}
+		}
+	}
+}
+
 func TestParseRequest(t *testing.T) {
 	for line, want := range map[string]request{
 		"":                     {},

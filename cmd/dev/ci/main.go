@@ -18,10 +18,6 @@ import (
 // resultsDir has each section's log and record.
 const resultsDir = "build/ci"
 
-// buildFlags apply to every go command. A larger heap makes the compiler and the linker faster and leaves their output the same, so
-// the gate shares the build cache of `go run`, `go test` and `make build`.
-const buildFlags = "'-toolexec=env GOGC=400'"
-
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	passed, err := run(ctx, os.Args[1:])
@@ -67,6 +63,20 @@ func parseRequest(args []string) (r request, err error) {
 	return r, nil
 }
 
+// buildSettings returns the environment variables for every go command.
+//
+// A few sections, by name or by --since, share the build cache of `go test` and `make build`. The gate, release and explore
+// compile as a release does, so that one compilation serves the tests, the static binary and every copy of the tree.
+func (r request) buildSettings(flags string) []string {
+	// A larger heap makes the compiler and the linker faster, and leaves their output the same.
+	flags = "GOFLAGS=" + strings.TrimSpace(flags+" '-toolexec=env GOGC=400'")
+	partial := r.since != "" || r.names != nil
+	if partial && r.mode == gateMode {
+		return []string{flags}
+	}
+	return []string{flags + " -trimpath -gcflags=all=-dwarf=false -ldflags=-s", "CGO_ENABLED=0"}
+}
+
 func run(ctx context.Context, args []string) (bool, error) {
 	if len(args) == 1 && args[0] == "times" {
 		return true, publishTimes(resultsDir, timesPage, os.Stdout)
@@ -94,7 +104,7 @@ func run(ctx context.Context, args []string) (bool, error) {
 		printLeftOut(os.Stdout, leftOut)
 		return true, nil
 	}
-	env := []string{"CI=true", fmt.Sprint("RAPID_SEED=", o.seed), "GOFLAGS=" + strings.TrimSpace(os.Getenv("GOFLAGS")+" "+buildFlags)}
+	env := append(req.buildSettings(os.Getenv("GOFLAGS")), "CI=true", fmt.Sprint("RAPID_SEED=", o.seed))
 	r := &runner{dir: resultsDir, env: env, keepGoing: o.mode != gateMode, resized: o.resized(), leftOut: leftOut, out: os.Stdout}
 	if err := os.MkdirAll(r.dir, 0o755); err != nil {
 		return false, err

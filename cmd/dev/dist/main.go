@@ -161,7 +161,7 @@ func (d *dist) result(p platform, ending string) string {
 // manual generates the man pages and shell completions.
 func (d *dist) manual() error {
 	writer := filepath.Join(d.work, "manual")
-	if err := run(exec.Command("go", "build", "-trimpath", "-tags", "manual", "-o", writer, "./cmd/millrace")); err != nil {
+	if err := run(exec.Command("go", "build", "-tags", "manual", "-o", writer, "./cmd/millrace")); err != nil {
 		return err
 	}
 	return run(exec.Command(writer, d.work))
