@@ -25,6 +25,9 @@ var (
 		"node/internal/groups/", "node/internal/transactions/", "node/internal/shares/", "node/internal/admin/", "node/internal/security/"}
 	systemCode = []string{"node/host/machine/", "internal/osfile/", "internal/oserror/", "internal/objectstore/directory"}
 	tableCode  = []string{"node/internal/tables/", "internal/iceberg/", "internal/tabledata/", "internal/tablebackend/", "internal/web/icebergapi/"}
+
+	realClients = concern{files: []string{".ci/tools/compat/", ".ci/tools/go.", ".ci/serializers/", "docs/clients.md", "docs/coming-from-kafka.md", "docs/deploy/nginx.conf"},
+		code: slices.Concat(protocol, []string{"cmd/dev/compat/", "internal/registry/", "internal/web/registryapi/", "internal/web/restproxy/"})}
 )
 
 // concerns has an entry for every section that --since can select. The paths name the code that a section exists to check, not
@@ -73,12 +76,13 @@ var concerns = map[string]concern{
 	"upgrade":    {code: []string{"cmd/dev/upgrade/", "node/level/", "node/sections/", "node/catalog/", "net/peer/"}},
 	"oracle": {files: []string{"cmd/millrace/internal/applycmd/kafka_test.go", "partition/batch/oracle_test.go"},
 		code: slices.Concat(protocol, []string{"cmd/dev/oracle/", "node/config/", "partition/batch/", "internal/apply/"})},
-	"compat": {files: []string{".ci/tools/compat/", ".ci/tools/go.", ".ci/serializers/", "docs/clients.md", "docs/coming-from-kafka.md", "docs/deploy/nginx.conf"},
-		code: slices.Concat(protocol, []string{"cmd/dev/compat/", "internal/registry/", "internal/web/registryapi/", "internal/web/restproxy/"})},
-	"answers":     {code: []string{"cmd/dev/compat/answers"}},
-	"avro-oracle": {code: []string{"cmd/dev/avrooracle/", "internal/schema/avro/"}},
-	"clients":     {files: []string{".ci/tools/sarama/", ".ci/tools/go."}, code: []string{"cmd/dev/demo/"}},
-	"tables":      {files: []string{"docs/tables.md"}, code: slices.Concat(tableCode, []string{"cmd/dev/tables/"})},
+	"compat":           realClients,
+	"compat-systems":   realClients,
+	"compat-scenarios": realClients,
+	"answers":          {code: []string{"cmd/dev/compat/answers"}},
+	"avro-oracle":      {code: []string{"cmd/dev/avrooracle/", "internal/schema/avro/"}},
+	"clients":          {files: []string{".ci/tools/sarama/", ".ci/tools/go."}, code: []string{"cmd/dev/demo/"}},
+	"tables":           {files: []string{"docs/tables.md"}, code: slices.Concat(tableCode, []string{"cmd/dev/tables/"})},
 
 	"fuzz":      {files: []string{".ci/fuzz"}},
 	"chaos":     {code: []string{"chaos/", "cmd/millrace/internal/chaoscmd/"}},
@@ -115,4 +119,4 @@ func matchesAny(patterns []string, path string) bool {
 }
 
 // broadSections check so much of the tree that a change without a rule selects them, whatever the turn.
-var broadSections = []string{"race", "long-tests", "mutants", "compat"}
+var broadSections = []string{"race", "long-tests", "mutants", "compat", "compat-systems", "compat-scenarios"}

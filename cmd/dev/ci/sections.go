@@ -171,6 +171,9 @@ func (o options) processes() []section {
 	if o.mode == exploreMode {
 		upgrade, compat, examples = "", "", fmt.Sprintf("--first %d --seeds 3", o.seed)
 	}
+	clients := func(kinds string) []step {
+		return commands(fmt.Sprintf("make compat COMPAT='--table= --clients %s %s'", kinds, compat))
+	}
 	return []section{
 		{name: "portable", steps: []step{makeTests("portable")}},
 		{name: "wine", turns: []int{11}, steps: []step{{command: ".ci/install wine"}, makeTests("wine")}},
@@ -194,7 +197,9 @@ func (o options) processes() []section {
 			"make demo DEMO='--lines 200000 --kills 20'",
 			"make demo-cluster DEMO='--lines 60000 --kills 3'")},
 		{name: "tables", turns: []int{12, 19}, steps: commands("make tables")},
-		{name: "compat", turns: []int{16, 17, 20}, steps: commands("make compat COMPAT='--table= " + compat + "'")},
+		{name: "compat", turns: []int{16}, steps: clients("libraries,http")},
+		{name: "compat-systems", turns: []int{17}, steps: clients("systems")},
+		{name: "compat-scenarios", turns: []int{20}, steps: clients("scenarios")},
 		{name: "answers", turns: []int{14}, steps: commands("make answers ANSWERS=build/client-errors.md")},
 	}
 }

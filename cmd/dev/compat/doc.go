@@ -2,6 +2,7 @@
 //
 //	compat --table docs/compatibility.md              run every client against build/millrace, and write the page
 //	compat --clients "java 4.4,kafkajs"               run only these
+//	compat --clients libraries                        run one kind: libraries, systems, scenarios or http
 //	compat --clients "quick starts" --places one      run the examples of docs/clients.md
 //	compat --broker kafka                             run against Apache Kafka, to validate the checks
 //	compat --answers docs/internals/client-errors.md  inject every error code into three clients

@@ -64,7 +64,7 @@ var kafkaSettings = []string{"log.retention.check.interval.ms=500", "log.initial
 
 func run(ctx context.Context) error {
 	what := flag.String("broker", "build/millrace", "binary of the broker, or kafka, to check the checks")
-	names := flag.String("clients", "", "clients to check, with commas between (default all)")
+	names := flag.String("clients", "", "comma-separated clients to check, or their kinds: libraries, systems, scenarios, http (default all)")
 	jobs := flag.Int("jobs", 5, "how many clients to check at once")
 	table := flag.String("table", "", "file to write the table to")
 	installOnly := flag.Bool("install", false, "only install the clients")
@@ -127,33 +127,6 @@ func run(ctx context.Context) error {
 	}
 	fmt.Printf("all clients checked in %.0f s\n", time.Since(began).Seconds())
 	return verdict(reports, *table)
-}
-
-func choose(names string) ([]*client, error) {
-	if names == "" {
-		return clients, nil
-	}
-	var chosen []*client
-	for _, n := range strings.Split(names, ",") {
-		i := slices.IndexFunc(clients, func(c *client) bool { return c.name == n })
-		if i < 0 {
-			return nil, fmt.Errorf("there is no client %q", n)
-		}
-		chosen = append(chosen, clients[i])
-	}
-	return chosen, nil
-}
-
-// rotated keeps one client of each rotation group, and all others.
-func rotated(all []*client, seed uint64) []*client {
-	groups := map[string][]*client{}
-	for _, c := range all {
-		groups[c.rotation] = append(groups[c.rotation], c)
-	}
-	return slices.DeleteFunc(slices.Clone(all), func(c *client) bool {
-		group := groups[c.rotation]
-		return c.rotation != "" && c != group[seed%uint64(len(group))]
-	})
 }
 
 // installAll makes the clients ready, one after the other: they share caches.
