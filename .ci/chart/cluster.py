@@ -15,7 +15,8 @@ HERE = Path(__file__).resolve().parent
 DEBIAN = HERE.parents[1] / "build/chart/debian"
 CONTROL = "10.200.0.1"
 ZONES = {1: "a", 2: "b", 3: "c", 4: "a", 5: "b"}  # by node
-VOLUMES_PER_ZONE = 12
+# Enough for all scenarios in one run, even if every replaced volume is in the same zone.
+VOLUMES_PER_ZONE = 24
 
 CONTAINERD = """version = 2
 disabled_plugins = ["io.containerd.internal.v1.opt"]
