@@ -38,9 +38,12 @@ export RAPID_SEED ?= $(shell cat .ci/seed)
 
 # The planted bugs of the packages' mutants.diff, and what builds with them.
 PLANT := $(GO) run ./cmd/internal/plant build/planted
-PLANTED := -tags mutants -overlay build/planted/overlay.json
+OVERLAY := -overlay build/planted/overlay.json
+PLANTED := -tags mutants $(OVERLAY)
 
-.PHONY: build static portable wine cross dist reproducible test race fuzz vet lint update generate seeds sim-coverage build/millrace-mutants mutants package-mutants chaos power-cuts soak rack-loss zones demo demo-cluster examples compat tables clouds fixtures answers oracle dashboards avro-oracle schemas chart kubernetes containers console screenshots durability upgrade bench figures clean
+BUILD_STATICCHECK := $(GO) build -C .ci/tools -o "$(CURDIR)/build/" honnef.co/go/tools/cmd/staticcheck
+
+.PHONY: build static portable wine cross dist reproducible test race fuzz vet lint lint-tools update generate seeds sim-coverage build/millrace-mutants mutants package-mutants chaos power-cuts soak rack-loss zones demo demo-cluster examples compat tables clouds fixtures answers oracle dashboards avro-oracle schemas chart kubernetes containers console screenshots durability upgrade bench figures clean
 
 build: ## the binary, build/millrace
 	@mkdir -p build
@@ -102,15 +105,18 @@ vet: ## gofmt, go vet, the host interface rule
 	$(GO) vet ./...
 	$(GO) run ./cmd/dev/hostcheck ./...
 
-lint: vet ## the same, and tidy modules, go vet with the build tags and in the tools' module, staticcheck
+# crossvet reads only source, where go vet would compile or analyze the dependencies again.
+lint: vet ## the same, and tidy modules, vet with the build tags and in the tools' module, staticcheck
 	for module in . .ci/tools .ci/packages; do $(GO) mod tidy -C $$module -diff; done
-	$(GO) vet -tags nosync ./node/host/machine/
-	$(GO) vet -tags plantedrace ./cmd/millrace/
 	$(PLANT)
-	$(GO) run ./cmd/dev/crossvet $(PLANTED) ./...
-	$(GO) build -C .ci/tools -o "$(CURDIR)/build/" honnef.co/go/tools/cmd/staticcheck
+	$(GO) build -o build/ ./cmd/dev/crossvet
+	build/crossvet -tags mutants,nosync,plantedrace $(OVERLAY) ./...
+	cd .ci/tools && ../../build/crossvet ./...
+	$(BUILD_STATICCHECK)
 	build/staticcheck ./...
-	$(GO) vet -C .ci/tools ./...
+
+lint-tools: ## staticcheck in the tools' module, which compiles the browser's driver and the Go clients
+	$(BUILD_STATICCHECK)
 	cd .ci/tools && ../../build/staticcheck ./...
 
 # The codec is left to `generate`, because its schemas come from Maven.

@@ -138,7 +138,7 @@ git -c user.name=test -c user.email=test@example.com commit -q --allow-empty -m 
 	}
 }
 
-// TestRaceCoversGoroutines requires that the section race runs the race detector on the product's packages that start goroutines.
+// TestRaceCoversGoroutines requires that the sections race and race-clients have the product's packages that start goroutines.
 func TestRaceCoversGoroutines(t *testing.T) {
 	if _, err := os.Stat("../../../.git"); err != nil {
 		t.Skip("not in a git repository: ", err)
@@ -153,8 +153,8 @@ func TestRaceCoversGoroutines(t *testing.T) {
 			prefix, below := strings.CutSuffix(path.Clean(pattern), "...")
 			return prefix == path.Dir(file) || (below && strings.HasPrefix(file, prefix))
 		}
-		if !slices.ContainsFunc(concurrentPackages, covers) {
-			t.Errorf("%s starts goroutines: want its package in concurrentPackages", file)
+		if !slices.ContainsFunc(slices.Concat(brokerPackages, clientPackages), covers) {
+			t.Errorf("%s starts goroutines: want its package in brokerPackages or clientPackages", file)
 		}
 	}
 }

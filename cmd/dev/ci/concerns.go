@@ -33,9 +33,10 @@ var (
 // concerns has an entry for every section that --since can select. The paths name the code that a section exists to check, not
 // all code that it runs: nearly every section starts a whole broker.
 var concerns = map[string]concern{
-	"lint":      {files: []string{"*.go", "*mutants.diff", ".ci/tools/go.", ".ci/packages/go."}},
-	"generated": {code: []string{"cmd/dev/wiregen/", "net/wire/", "cmd/internal/kafka/"}},
-	"scripts":   {files: []string{"*.py", "*.java", "*.js", "*.mjs", ".ci/lint-scripts", ".ci/eslint/", ".ci/tools/console/package"}},
+	"lint":       {files: []string{"*.go", "*mutants.diff", ".ci/tools/go.", ".ci/packages/go."}},
+	"lint-tools": {files: []string{".ci/tools/*.go", ".ci/tools/go."}},
+	"generated":  {code: []string{"cmd/dev/wiregen/", "net/wire/", "cmd/internal/kafka/"}},
+	"scripts":    {files: []string{"*.py", "*.java", "*.js", "*.mjs", ".ci/lint-scripts", ".ci/eslint/", ".ci/tools/console/package"}},
 
 	"seeds":         simulator,
 	"more-seeds":    simulator,
@@ -55,6 +56,7 @@ var concerns = map[string]concern{
 	"dist-windows": {code: []string{"cmd/dev/dist/archive.go"}},
 	"importing":    {files: []string{".ci/importing", ".ci/outside/", "api/*.txt"}},
 	"race":         {code: []string{"node/host/", "net/peer/", "net/server/", "millracetest/", "internal/testcluster/", "internal/objectstore/"}},
+	"race-clients": {code: []string{"chaos/", "internal/testcluster/", "internal/verdict/harness/", "internal/web/restproxy/", "internal/web/recordapi/"}},
 	"race-cli":     {files: []string{"cmd/millrace/planted_race"}, code: []string{"cmd/internal/children/"}},
 
 	"portable": {files: []string{".ci/portable", "*_other.go", "*_unix.go", "*_linux.go", "*_windows.go", "cmd/dev/laptop/"}, code: systemCode},
@@ -119,4 +121,4 @@ func matchesAny(patterns []string, path string) bool {
 }
 
 // broadSections check so much of the tree that a change without a rule selects them, whatever the turn.
-var broadSections = []string{"race", "long-tests", "mutants", "compat", "compat-systems", "compat-scenarios"}
+var broadSections = []string{"race", "race-clients", "long-tests", "mutants", "compat", "compat-systems", "compat-scenarios"}

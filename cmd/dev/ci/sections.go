@@ -39,7 +39,7 @@ type section struct {
 	// from is the first mode that runs the section.
 	from mode
 	// turns limits a slow section to the gates with one of these turns. The other modes ignore it.
-	// A turn compiles the whole tree at most once more than every gate does: statically, or for another platform or release.
+	// A turn compiles the whole tree at most once more than every gate does: with the race detector, or for another platform or release.
 	turns []int
 	// shown has the prefixes of the lines of output that the runner prints even if the section passes.
 	shown []string
@@ -87,17 +87,23 @@ func (o options) sections() []section {
 		{name: "install", steps: commands(".ci/install")},
 		{name: "generated", steps: commands("make generate", "git diff --exit-code -- '*.gen.go'")},
 	}
+	// These mostly wait for disks, so they run while the simulator still has work for the idle cores.
+	disks := []section{
+		{name: "durability", steps: commands("make durability")},
+		{name: "power-cuts", steps: commands(fmt.Sprintf("make power-cuts SEED=%d", o.seed))},
+	}
 	built := []section{
 		{name: "scripts", steps: commands(".ci/lint-scripts")},
+		{name: "lint-tools", turns: []int{7}, steps: commands("make lint-tools")},
 		{name: "test", steps: []step{makeTests("test")}},
-		{name: "readme", turns: []int{12}, steps: []step{tests("go test " + testFlags + " -run 'TestReadme$' ./cmd/millrace -readme.build")}},
+		{name: "readme", turns: []int{4}, steps: []step{tests("go test " + testFlags + " -run 'TestReadme$' ./cmd/millrace -readme.build")}},
 		{name: "package", turns: []int{10}, steps: commands("make reproducible")},
-		{name: "dist", turns: []int{1}, steps: commands("make dist SYSTEM=linux", ".ci/packages/try", ".ci/fixtures packages")},
+		{name: "dist", from: exploreMode, steps: commands("make dist SYSTEM=linux", ".ci/packages/try", ".ci/fixtures packages")},
 		{name: "dist-darwin", turns: []int{2}, steps: commands("make dist SYSTEM=darwin")},
 		{name: "dist-windows", turns: []int{3}, steps: commands("make dist SYSTEM=windows")},
 		{name: "importing", turns: []int{4}, steps: commands(".ci/importing")},
 	}
-	return slices.Concat(static, o.simulated(), built, o.raceSections(), o.deployments(), o.processes(), o.outsideTheGate())
+	return slices.Concat(static, o.simulated(), disks, built, o.raceSections(), o.deployments(), o.processes(), o.outsideTheGate())
 }
 
 // simulated are the sections of the simulator. They have binaries of their own, because the others rebuild build/millrace.
@@ -129,18 +135,18 @@ func (o options) simulated() []section {
 	}
 	list := []section{
 		{name: "seeds", steps: mixed(5)},
-		{name: "more-seeds", turns: []int{5}, steps: mixed(15)},
-		{name: "long-tests", turns: []int{2, 7, 16}, steps: []step{tests("MILLRACE_TEST_LONG=1 go test " + testFlags + " ./node/store ./sim/trial")}},
+		{name: "more-seeds", from: exploreMode, steps: mixed(15)},
+		{name: "long-tests", turns: []int{8}, steps: []step{tests("MILLRACE_TEST_LONG=1 go test " + testFlags + " ./node/store ./sim/trial")}},
 		{name: "beyond", steps: []step{build, seeds(tenth, "--beyond")}},
-		{name: "large", turns: []int{12, 20}, steps: large()},
+		{name: "large", turns: []int{12}, steps: large()},
 		{name: "at-rest", from: exploreMode, steps: []step{build, seeds(tenth, "--tiering --tables --rest")}},
 		{name: "mutants", turns: []int{15}, steps: []step{
 			{command: "make build/millrace-mutants"},
 			{command: fmt.Sprintf("build/millrace-mutants sim --mutants --json --limit %d --jobs %d %s", o.limit, o.jobs, some), read: readMutants},
 			makeTests("package-mutants EXCEPT='./node ./node/shard ./node/store'"),
 		}},
-		{name: "mutants-shard", turns: []int{17}, steps: []step{makeTests("package-mutants PACKAGES=./node/shard")}},
-		{name: "mutants-store", turns: []int{18}, steps: []step{makeTests("package-mutants PACKAGES=./node/store")}},
+		{name: "mutants-shard", turns: []int{1}, steps: []step{makeTests("package-mutants PACKAGES=./node/shard")}},
+		{name: "mutants-store", turns: []int{14}, steps: []step{makeTests("package-mutants PACKAGES=./node/store")}},
 		{name: "mutants-node", turns: []int{19}, steps: []step{makeTests("package-mutants PACKAGES=./node")}},
 	}
 	for i := range list {
@@ -152,7 +158,7 @@ func (o options) simulated() []section {
 // deployments are the sections that check what runs around a broker.
 func (o options) deployments() []section {
 	return []section{
-		{name: "alerts", turns: []int{5}, steps: []step{
+		{name: "alerts", turns: []int{3}, steps: []step{
 			{command: ".ci/install promtool"},
 			tests(`PATH=$PATH:$PWD/build/promtool go test ` + testFlags + " -run TestAlertsFire ./cmd/millrace"),
 			tests(`PATH=$PATH:$PWD/build/promtool go test ` + testFlags + " -run TestRulesRecord ./cmd/dev/dashboards"),
@@ -182,9 +188,7 @@ func (o options) processes() []section {
 			tests("go test -C .ci/tools " + testFlags + " ./cluster"),
 			{command: "make fixtures"},
 		}},
-		{name: "examples", turns: []int{11}, steps: commands("make examples EXAMPLES='" + examples + "'")},
-		{name: "durability", steps: commands("make durability")},
-		{name: "power-cuts", steps: commands(fmt.Sprintf("make power-cuts SEED=%d", o.seed))},
+		{name: "examples", turns: []int{14}, steps: commands("make examples EXAMPLES='" + examples + "'")},
 		// The limit is for hangs. It includes compiling the old releases.
 		{name: "upgrade", turns: []int{6}, steps: []step{requiring("make upgrade UPGRADE='--limit 2h "+upgrade+"'", needsHistory)}},
 		{name: "oracle", turns: []int{18}, steps: []step{
@@ -192,11 +196,11 @@ func (o options) processes() []section {
 			{command: "go test " + testFlags + " -run TestRefusalsOfARealBroker ./partition/batch", read: readTests, kafka: true},
 			tests("go test " + testFlags + " -run TestKafka ./cmd/millrace/internal/applycmd -kafka"),
 		}},
-		{name: "avro-oracle", turns: []int{3}, steps: commands("make avro-oracle")},
-		{name: "clients", turns: []int{7}, steps: commands(
+		{name: "avro-oracle", turns: []int{2}, steps: commands("make avro-oracle")},
+		{name: "clients", turns: []int{10}, steps: commands(
 			"make demo DEMO='--lines 200000 --kills 20'",
 			"make demo-cluster DEMO='--lines 60000 --kills 3'")},
-		{name: "tables", turns: []int{12, 19}, steps: commands("make tables")},
+		{name: "tables", turns: []int{12}, steps: commands("make tables")},
 		{name: "compat", turns: []int{16}, steps: clients("libraries,http")},
 		{name: "compat-systems", turns: []int{17}, steps: clients("systems")},
 		{name: "compat-scenarios", turns: []int{20}, steps: clients("scenarios")},

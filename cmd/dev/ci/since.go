@@ -89,7 +89,7 @@ func (c change) matches(k concern) bool {
 }
 
 // goOnly are the sections that need nothing which the section install provides.
-var goOnly = []string{"quick", "lint", "test", "seeds", "beyond", "large", "long-tests", "mutants", "mutants-shard", "mutants-store", "mutants-node"}
+var goOnly = []string{"quick", "lint", "lint-tools", "test", "seeds", "beyond", "large", "long-tests", "mutants", "mutants-shard", "mutants-store", "mutants-node"}
 
 // chooseFor divides the sections into those that a change concerns and the others.
 func (o options) chooseFor(c change) (chosen, leftOut []section) {

@@ -115,7 +115,7 @@ func TestConcernsAreCurrent(t *testing.T) {
 		}
 	}
 	// These follow from the other sections, or repeat them with other flags.
-	without := []string{"quick", "install", "test", "at-rest", "race-rest", "race-simulated", "hostile"}
+	without := []string{"quick", "install", "test", "at-rest", "race-cli-all", "race-rest", "race-simulated", "hostile"}
 	for _, name := range sections {
 		if _, found := concerns[name]; !found && !slices.Contains(without, name) {
 			t.Errorf("the section %s has no paths: want it in concerns.go", name)
