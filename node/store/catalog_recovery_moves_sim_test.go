@@ -132,6 +132,13 @@ func TestCatalogRecoveryDuringMove(t *testing.T) {
 	}
 }
 
+// With this seed the recovered catalog still lists the shard that has the stray, and reassigns the partition to that shard.
+func TestStrayIsReclaimedIntoItsOwnShard(t *testing.T) {
+	if err := runLostMoment(41); err != nil {
+		t.Error(err)
+	}
+}
+
 func runLostMoment(seed uint64) error {
 	c := newClusterWorld(seed, 3, clusterLimit)
 	c.options = shortTimeouts
@@ -195,6 +202,9 @@ func runLostMoment(seed uint64) error {
 		}); err != nil {
 			return fmt.Errorf("%v to %v: %w%s",
 				lists[from], lists[to], err, (&movingWorld{clusterWorld: c, topic: r.Topic}).describe(0))
+		}
+		if err := until(h, 2*time.Minute, "no move is left", func() bool { return c.sets[0].Catalog().Moves.Len() == 0 }); err != nil {
+			return err
 		}
 		ends = true
 		if err := until(h, 2*time.Minute, "the writer ends", func() bool { return ended }); err != nil {

@@ -86,7 +86,12 @@ func nextAction(image *catalog.Image, id catalog.PartitionID, own uint64, place 
 		}
 		return actionLeave
 	}
+	reclaimedHere := moving && m.Reason == reclaimReason && m.To == own
 	switch {
+	case reclaimedHere && stray(image, id, own, place):
+		// The catalog still listed the stray's shard, and chose it as the destination. A partition opens only after it has
+		// arrived on a majority, so there is nothing to copy.
+		return actionRedecide
 	case stray(image, id, own, place) && !(moving && m.Number == place.Number):
 		return actionReclaim
 	case !moving || m.To != own:

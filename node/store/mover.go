@@ -204,7 +204,12 @@ func (m *mover) askProgress(all []moveStep) []replicaProgress {
 		out[i] = replicaProgress{
 			members, make([]bool, len(members)), make([]bool, len(members)), make([]bool, len(members)), lost,
 		}
-		sources[i] = moveQuery{Numbered: catalog.Numbered{ID: e.id, Number: e.move.Number}}
+		number := e.move.Number
+		if e.action == actionFinish {
+			// A stray that was reclaimed into its own shard still has the number of the lost move.
+			number = e.place.Number
+		}
+		sources[i] = moveQuery{Numbered: catalog.Numbered{ID: e.id, Number: number}}
 	}
 	request := encodeMoveQueries(m.to.ID(), sources)
 	image := m.set.Catalog()
