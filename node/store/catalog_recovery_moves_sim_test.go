@@ -126,20 +126,56 @@ func TestCatalogRecoveryDuringMove(t *testing.T) {
 	seeds := seedCount(60, 1)
 	first, _ := strconv.Atoi(os.Getenv("SEED"))
 	for seed := uint64(first); seed < uint64(first)+seeds; seed++ {
-		if err := runLostMoment(seed); err != nil {
+		if err := runLostMoment(seed, false); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
 	}
 }
 
-// With this seed the recovered catalog still lists the shard that has the stray, and reassigns the partition to that shard.
-func TestStrayIsReclaimedIntoItsOwnShard(t *testing.T) {
-	if err := runLostMoment(41); err != nil {
-		t.Error(err)
+// TestReassignmentAfterCatalogRecovery also repeats, redirects or cancels the move while the brokers return.
+func TestReassignmentAfterCatalogRecovery(t *testing.T) {
+	seeds := []uint64{seedMoveIntoStray, seedFencedSource, seedLostDecision}
+	first, _ := strconv.Atoi(os.Getenv("SEED"))
+	for i := range seedCount(60, 1) {
+		seeds = append(seeds, uint64(first)+i)
+	}
+	for _, seed := range seeds {
+		if err := runIntervention(seed); err != nil {
+			t.Errorf("seed %d: %v", seed, err)
+		}
 	}
 }
 
-func runLostMoment(seed uint64) error {
+// Seeds of runIntervention with rare cases. The searches for their planted bugs start there.
+const (
+	seedMoveIntoStray = 14
+	seedFencedSource  = 42
+	seedLostDecision  = 129
+)
+
+func runIntervention(seed uint64) error { return runLostMoment(seed, true) }
+
+// intervene does what an operator might do about a partition without a leader.
+func (c *clusterWorld) intervene(h host.Host, lost catalog.Reassignment, lists [][]int32) error {
+	d := c.world.Draws("operator")
+	if d.Uint64()%2 == 0 {
+		lost.Replicas = lists[d.Uint64()%uint64(len(lists))]
+	}
+	var command catalog.Command = catalog.MovePartitions{Token: catalog.ID{2}, Reason: "an operator", Moves: []catalog.Reassignment{lost}}
+	if d.Uint64()%4 == 0 {
+		command = catalog.CancelMoves{Partitions: []catalog.PartitionID{lost.ID}}
+	}
+	r, err := c.change(h, 0, command)
+	if err != nil {
+		return err
+	}
+	if r.Error != wire.ErrNone && r.Error != wire.ErrNoReassignmentInProgress {
+		return fmt.Errorf("%+v: got %v, want success", command, r)
+	}
+	return nil
+}
+
+func runLostMoment(seed uint64, intervenes bool) error {
 	c := newClusterWorld(seed, 3, clusterLimit)
 	c.options = shortTimeouts
 	d := c.world.Draws("moments")
@@ -190,9 +226,14 @@ func runLostMoment(seed uint64) error {
 		if _, err := c.recoverCatalog(h, 0, true); err != nil {
 			return err
 		}
-		for _, i := range [][]int{{0, 1, 2}, {0, 2, 1}}[d.Uint64()%2] {
+		for n, i := range [][]int{{0, 1, 2}, {0, 2, 1}}[d.Uint64()%2] {
 			if err := c.up(h, i); err != nil {
 				return fmt.Errorf("node %d comes back: %w", i+1, err)
+			}
+			if intervenes && n == int(seed%3) {
+				if err := c.intervene(h, move.Moves[0], lists); err != nil {
+					return err
+				}
 			}
 			h.Clock.Sleep(within(20 * time.Second))
 		}

@@ -128,6 +128,9 @@ func (s *Set) sealsOfFenced(
 		if !ok {
 			return nil, errNotReady
 		}
+		if s.fencedAwaitsStray(image, p, m, seal.Passage) {
+			continue
+		}
 		if seal.Manifest.ID != partitionOf(q.ID) {
 			// The shard was fenced before it created the partition, which therefore leaves empty. After a catalog
 			// recovery, however, its records may be in another shard (stray.go).

@@ -47,9 +47,9 @@ type mover struct {
 	queues        *moveQueues // the inbound moves, grouped for scheduling
 	// lastCatchUp is when the log starts of incoming partitions were last compared with the source's.
 	lastCatchUp host.Instant
-	// lastReclaim is when strays were last reported to the catalog. allReachableSince is since when all brokers have
-	// been reachable, or 0.
-	lastReclaim, allReachableSince host.Instant
+	// lastReclaim is when strays were last reported to the catalog.
+	lastReclaim host.Instant
+	strayWait   strayWait
 }
 
 // run executes steps until none is left or this node loses the shard's leadership.
@@ -108,7 +108,7 @@ func (m *mover) pass(image *catalog.Image, all []moveStep) bool {
 		case actionReclaim:
 			strays = append(strays, e)
 		case actionRelease:
-			if _, p, ok := image.Partition(e.id); ok && sealedForLostMove(image, p, e.place) && !m.allBrokersPresent(image) {
+			if m.awaitsStray(image, e) {
 				continue
 			}
 			pending = append(pending, m.to.Release(id, e.place.Number))

@@ -246,6 +246,9 @@ type Set struct {
 	// membership and replacements are never nil.
 	membership   *membership
 	replacements *replacements
+	// strayWait is that of the fenced shards, which have no mover.
+	strayWait     strayWait
+	strayWaitLock host.Mutex
 
 	fillers   fillers
 	creator   *creator

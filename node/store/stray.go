@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"millrace/node/catalog"
+	"millrace/node/host"
 	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/partition"
@@ -50,9 +52,19 @@ func knownMove(image *catalog.Image, number uint64) bool {
 	return ok
 }
 
+// forgetUndecidedMoves makes knownMove false for the moves whose decision a recovery may have lost. If such a move is then
+// cancelled or redirected, its source waits for a stray instead of reopening the partition.
+func forgetUndecidedMoves(image *catalog.Image) {
+	for _, m := range image.Moves.All {
+		if !m.Decided {
+			image.Reasons = image.Reasons.Delete(ordered.Int(m.Number))
+		}
+	}
+}
+
 // sealedForLostMove reports whether a partition was sealed for a move that the recovered catalog does not know. The
 // destination may or may not have opened it.
-func sealedForLostMove(image *catalog.Image, p *catalog.Partition, place *shard.Place) bool {
+func sealedForLostMove(image *catalog.Image, p *catalog.Partition, place shard.Passage) bool {
 	recovered := image.Generation > 1
 	return recovered && place.Stage == shard.Sealed && place.Number > p.Moved && !knownMove(image, place.Number)
 }
@@ -103,7 +115,7 @@ func (s *Set) nodesWith(image *catalog.Image, id uint64) []int32 {
 }
 
 // reclaim asks the catalog to move this shard's strays to a new shard on the same nodes. It skips those that are
-// already moving to a preferred leader that has them.
+// already being reclaimed by a preferred leader that has them. Any other move is replaced, since it may never find the stray.
 func (m *mover) reclaim(image *catalog.Image, all []moveStep) bool {
 	now := m.set.host.Clock.Now()
 	tooSoon := m.lastReclaim != 0 && now < m.lastReclaim.Add(renewEvery)
@@ -127,7 +139,7 @@ func (m *mover) reclaim(image *catalog.Image, all []moveStep) bool {
 	})
 	for _, e := range all[:min(len(all), renewAtOnce)] {
 		_, p, _ := image.Partition(e.id)
-		alreadyMoving := e.move != nil && slices.Contains(inSync, e.move.Replicas[0])
+		alreadyMoving := e.move != nil && e.move.Reason == reclaimReason && slices.Contains(inSync, e.move.Replicas[0])
 		if alreadyMoving || len(nodes) == 0 || m.ownerResumed(p.Shard, e) {
 			continue
 		}
@@ -167,20 +179,55 @@ func (m *mover) ownerResumed(owner uint64, e moveStep) bool {
 	return len(b) > 0 && shard.Stage(b[0]) == shard.Open
 }
 
-// allBrokersPresent reports whether all brokers, except those with lost directories, have been reachable and unfenced
-// for abandonAfter. Any of them that has a stray has then had time to reclaim it.
-func (m *mover) allBrokersPresent(image *catalog.Image) bool {
-	now := m.set.host.Clock.Now()
+// strayWait is the time that brokers get to reclaim their strays, before a copy that was sealed for a lost move is used again.
+type strayWait struct {
+	// present is for how long all brokers were seen to be present, up to lastCheck.
+	present   time.Duration
+	lastCheck host.Instant
+}
+
+// over reports whether all brokers have been present for abandonAfter. The caller polls it.
+func (w *strayWait) over(now host.Instant, allPresent bool) bool {
+	// Nothing is known about the brokers during a long pause between two checks.
+	w.present += min(now.Sub(w.lastCheck), time.Second)
+	w.lastCheck = now
+	if !allPresent {
+		w.present = 0
+	}
+	return w.present >= abandonAfter
+}
+
+// allBrokersPresent reports whether all brokers, except those with lost directories, are reachable and unfenced.
+func (s *Set) allBrokersPresent(image *catalog.Image) bool {
 	for _, b := range image.Brokers.All {
-		if _, gone := image.Gone.Get(b.Directory); !gone && (b.Fenced || !m.set.Alive(b.Node)) {
-			m.allReachableSince = 0
+		if _, gone := image.Gone.Get(b.Directory); !gone && (b.Fenced || !s.Alive(b.Node)) {
 			return false
 		}
 	}
-	if m.allReachableSince == 0 {
-		m.allReachableSince = now
+	return true
+}
+
+// awaitsStray reports whether a sealed partition must stay sealed, because a stray may have newer records.
+func (m *mover) awaitsStray(image *catalog.Image, e moveStep) bool {
+	_, p, ok := image.Partition(e.id)
+	if !ok || !sealedForLostMove(image, p, e.place.Passage) {
+		return false
 	}
-	return now.Sub(m.allReachableSince) >= abandonAfter
+	return !m.strayWait.over(m.set.host.Clock.Now(), m.set.allBrokersPresent(image))
+}
+
+// fencedAwaitsStray reports whether a move must not copy a partition from a fenced shard, because a stray may have newer records.
+func (s *Set) fencedAwaitsStray(image *catalog.Image, p *catalog.Partition, m *catalog.Move, local shard.Passage) bool {
+	if local.Number == m.Number || !sealedForLostMove(image, p, local) {
+		return false
+	}
+	if m.Reason == reclaimReason {
+		return true
+	}
+	now, allPresent := s.host.Clock.Now(), s.allBrokersPresent(image)
+	over := false
+	s.strayWaitLock.Do(func() { over = s.strayWait.over(now, allPresent) })
+	return !over
 }
 
 // InspectRecovered examines a partition after a metadata recovery. missing reports that this node should lead it but does not
