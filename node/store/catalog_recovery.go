@@ -71,6 +71,7 @@ func rewriteAsSoleVoter(h host.Host, d *offlineDirectory, s *shard.Survivor) err
 	image := *catalog.Doubt(m.image)
 	image.Index = s.Index + shard.SurvivorGap
 	image.Generation++
+	forgetBrokerEpochs(&image)
 	forgetUndecidedMoves(&image)
 	image.NextProducerID += skippedIDs * catalog.ProducerIDBlock
 	image.NextShard += skippedIDs

@@ -20,7 +20,7 @@ import (
 // TestLostMoves moves a partition while broker 1 is down, and then recovers the catalog from broker 1, which lacks the
 // move. The partition must be found with all its records, and never be recreated empty.
 func TestLostMoves(t *testing.T) {
-	for seed := range seedCount(4, 1) {
+	for seed := range seedCount(4, 2) {
 		if err := runLostMove(seed); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
@@ -94,6 +94,9 @@ func (c *clusterWorld) loseMove(h host.Host, from, to []int32, seen bool) error 
 	h.Clock.Sleep(15 * time.Second)
 	_, end := c.sets[2].InspectRecovered(catalog.PartitionID{Topic: r.Topic.ID})
 	reported := end != nil && *end == 2
+	if err := c.checkLostIsReported(r.Topic); err != nil {
+		return err
+	}
 	if err := c.neverEmpty(r.Topic, 2); err != nil {
 		return fmt.Errorf("without node 2: %w", err)
 	}
@@ -126,7 +129,7 @@ func TestCatalogRecoveryDuringMove(t *testing.T) {
 	seeds := seedCount(60, 1)
 	first, _ := strconv.Atoi(os.Getenv("SEED"))
 	for seed := uint64(first); seed < uint64(first)+seeds; seed++ {
-		if err := runLostMoment(seed, false); err != nil {
+		if err := runLostMoment(seed, lostMoment{}); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
 	}
@@ -153,7 +156,18 @@ const (
 	seedLostDecision  = 129
 )
 
-func runIntervention(seed uint64) error { return runLostMoment(seed, true) }
+func runIntervention(seed uint64) error { return runLostMoment(seed, lostMoment{intervenes: true}) }
+
+// TestLostFence recovers the catalog from one of a partition's two brokers, after the other has continued without it.
+func TestLostFence(t *testing.T) {
+	for seed := range seedCount(60, 6) {
+		if err := runLostFence(seed); err != nil {
+			t.Errorf("seed %d: %v", seed, err)
+		}
+	}
+}
+
+func runLostFence(seed uint64) error { return runLostMoment(seed, lostMoment{twoReplicas: true}) }
 
 // intervene does what an operator might do about a partition without a leader.
 func (c *clusterWorld) intervene(h host.Host, lost catalog.Reassignment, lists [][]int32) error {
@@ -175,7 +189,15 @@ func (c *clusterWorld) intervene(h host.Host, lost catalog.Reassignment, lists [
 	return nil
 }
 
-func runLostMoment(seed uint64, intervenes bool) error {
+// lostMoment are the variants of runLostMoment.
+type lostMoment struct {
+	// intervenes adds an operator's command after the recovery.
+	intervenes bool
+	// twoReplicas starts on brokers 1 and 2, and keeps broker 1 down until their shard is fenced.
+	twoReplicas bool
+}
+
+func runLostMoment(seed uint64, variant lostMoment) error {
 	c := newClusterWorld(seed, 3, clusterLimit)
 	c.options = shortTimeouts
 	d := c.world.Draws("moments")
@@ -183,6 +205,13 @@ func runLostMoment(seed uint64, intervenes bool) error {
 	lists := [][]int32{{2}, {3}, {1}, {2, 3}, {3, 2}, {1, 2, 3}, {2, 3, 1}, {3, 1, 2}}
 	from := d.Uint64() % uint64(len(lists))
 	to := (from + 1 + d.Uint64()%uint64(len(lists)-1)) % uint64(len(lists))
+	longestPause := 20 * time.Second
+	if variant.twoReplicas {
+		lists[from] = []int32{1, 2}
+		if seed%2 == 1 { // the brokers return before broker 1 fences the shard again
+			longestPause = 2 * time.Second
+		}
+	}
 	return c.drive(func(h host.Host) error {
 		if err := c.up(h, 0, 1, 2); err != nil {
 			return err
@@ -221,6 +250,9 @@ func runLostMoment(seed uint64, intervenes bool) error {
 			c.crash(0, sim.Power)
 		}
 		h.Clock.Sleep(within([]time.Duration{100 * time.Millisecond, 10 * time.Second}[d.Uint64()%2]))
+		if variant.twoReplicas {
+			h.Clock.Sleep(within(30 * time.Second))
+		}
 		c.crash(1, sim.Power)
 		c.crash(2, sim.Power)
 		if _, err := c.recoverCatalog(h, 0, true); err != nil {
@@ -230,12 +262,12 @@ func runLostMoment(seed uint64, intervenes bool) error {
 			if err := c.up(h, i); err != nil {
 				return fmt.Errorf("node %d comes back: %w", i+1, err)
 			}
-			if intervenes && n == int(seed%3) {
+			if variant.intervenes && n == int(seed%3) {
 				if err := c.intervene(h, move.Moves[0], lists); err != nil {
 					return err
 				}
 			}
-			h.Clock.Sleep(within(20 * time.Second))
+			h.Clock.Sleep(within(longestPause))
 		}
 		before := len(written)
 		if err := until(h, 2*time.Minute, "values are taken again", func() bool {
@@ -329,6 +361,25 @@ func (c *clusterWorld) neverEmpty(t *catalog.Topic, records int64) error {
 	}
 	if maxEnd < records {
 		return fmt.Errorf("of %d records there are %d left", records, maxEnd)
+	}
+	return nil
+}
+
+// checkLostIsReported fails unless the leader of the partition's shard either serves it or reports it as lost.
+func (c *clusterWorld) checkLostIsReported(t *catalog.Topic) error {
+	for _, s := range c.sets {
+		if s == nil {
+			continue
+		}
+		current := newest(s, t)
+		leader, known := s.Leader(current.Partitions[0].Shard)
+		if !known || leader.Offline || leader.Node != s.o.Node {
+			continue
+		}
+		_, _, _, served := s.PartitionLeader(current, 0)
+		if lost := s.LostPartitions(s.Catalog()); slices.Contains(lost, "t-0") == served {
+			return fmt.Errorf("node %d: got lost partitions %v and served %v, want one of the two", s.o.Node, lost, served)
+		}
 	}
 	return nil
 }

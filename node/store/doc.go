@@ -214,7 +214,8 @@
 // [RecoverCatalog] rebuilds the catalog from one replica, which may lack the latest reassignments. Partitions in a
 // recovered catalog are never recreated empty. If a partition is found in a shard that the catalog does not know, or
 // does not name as its owner, it is reassigned from there (stray.go). A copy that was sealed for a lost reassignment is
-// neither reopened nor copied until every broker has had the time to report such a partition.
+// neither reopened nor copied until every broker has had the time to report such a partition (stray_wait.go). A shard whose
+// fence or removal was lost is fenced again (lost_fence.go).
 //
 // # Compaction
 //

@@ -73,7 +73,7 @@ func nextAction(image *catalog.Image, id catalog.PartitionID, own uint64, place 
 		case sameMove && m.To != own && image.Generation > 1:
 			// The partition is a stray that is being copied out of this shard, although the move names another source.
 			return actionNone
-		case p.Shard == own && moving && m.Reason == reclaimReason:
+		case p.Shard == own && moving && m.Reason == reclaimReason && !m.Decided:
 			// The partition is being reclaimed from another shard, which has newer records.
 			return actionNone
 		case p.Shard == own:

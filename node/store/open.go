@@ -29,7 +29,7 @@ func Open(h host.Host, o Options) (*Set, error) {
 		leaving: host.NewCounter(h.Tasks),
 		kept:    host.NewSnapshot(h.Tasks, new([]uint64)),
 		numbers: shard.NewMetrics(h.Tasks), distances: newDistances(h.Tasks),
-		writes: shard.NewWriteScheduler(h), strayWaitLock: host.NewMutex(h.Tasks),
+		writes: shard.NewWriteScheduler(h), fencedWait: fencedWait{lock: host.NewMutex(h.Tasks)},
 	}
 	s.zones = zones.NewMeter(h.Tasks, o.Rack, func() *catalog.Image { return s.metadata.published.Peek() })
 	s.observeDisk()

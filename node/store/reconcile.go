@@ -110,6 +110,7 @@ func (r *reconciler) pass() error {
 	if err := r.formatCatalog(image); err != nil {
 		return err
 	}
+	r.set.noteReturns(r.started, image)
 	if err := r.startShards(image); err != nil {
 		return err
 	}
@@ -227,6 +228,7 @@ func (r *reconciler) startShards(image *catalog.Image) (err error) {
 		own, member := (*current).Member(r.set.o.Node, r.set.identity.Directory)
 		if _, runs := r.set.shards.Load().Get(id); member && !runs {
 			err = r.set.start(*current, own)
+			r.retireIfRemoved(image, uint64(id))
 		}
 	})
 	r.started = image

@@ -34,7 +34,7 @@ type rescuer struct {
 	healthy *catalog.Image
 }
 
-// rescueShards is the task that runs the rescuer while this node is the active controller.
+// rescueShards is the task that runs the rescuer while this node is the active controller. Every node repeats lost fences.
 func (s *Set) rescueShards(w host.Waiter) {
 	s.WatchCatalog(w)
 	s.changes.Add(w)
@@ -43,6 +43,10 @@ func (s *Set) rescueShards(w host.Waiter) {
 	again := time.Duration(0)
 	for !s.stopped() {
 		image := s.Catalog()
+		if r.repeatLostFences(image) {
+			s.host.Clock.Sleep(rescueSoon)
+			continue
+		}
 		own, ok := s.shards.Load().Get(0)
 		switch {
 		case !ok || !own.Status().Serving:

@@ -246,9 +246,7 @@ type Set struct {
 	// membership and replacements are never nil.
 	membership   *membership
 	replacements *replacements
-	// strayWait is that of the fenced shards, which have no mover.
-	strayWait     strayWait
-	strayWaitLock host.Mutex
+	fencedWait   fencedWait
 
 	fillers   fillers
 	creator   *creator

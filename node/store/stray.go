@@ -5,10 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"millrace/node/catalog"
-	"millrace/node/host"
 	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/partition"
@@ -50,16 +48,6 @@ func hasStrays(image *catalog.Image, s *shard.Shard) bool {
 func knownMove(image *catalog.Image, number uint64) bool {
 	_, ok := image.Reasons.Get(ordered.Int(number))
 	return ok
-}
-
-// forgetUndecidedMoves makes knownMove false for the moves whose decision a recovery may have lost. If such a move is then
-// cancelled or redirected, its source waits for a stray instead of reopening the partition.
-func forgetUndecidedMoves(image *catalog.Image) {
-	for _, m := range image.Moves.All {
-		if !m.Decided {
-			image.Reasons = image.Reasons.Delete(ordered.Int(m.Number))
-		}
-	}
 }
 
 // sealedForLostMove reports whether a partition was sealed for a move that the recovered catalog does not know. The
@@ -179,57 +167,6 @@ func (m *mover) ownerResumed(owner uint64, e moveStep) bool {
 	return len(b) > 0 && shard.Stage(b[0]) == shard.Open
 }
 
-// strayWait is the time that brokers get to reclaim their strays, before a copy that was sealed for a lost move is used again.
-type strayWait struct {
-	// present is for how long all brokers were seen to be present, up to lastCheck.
-	present   time.Duration
-	lastCheck host.Instant
-}
-
-// over reports whether all brokers have been present for abandonAfter. The caller polls it.
-func (w *strayWait) over(now host.Instant, allPresent bool) bool {
-	// Nothing is known about the brokers during a long pause between two checks.
-	w.present += min(now.Sub(w.lastCheck), time.Second)
-	w.lastCheck = now
-	if !allPresent {
-		w.present = 0
-	}
-	return w.present >= abandonAfter
-}
-
-// allBrokersPresent reports whether all brokers, except those with lost directories, are reachable and unfenced.
-func (s *Set) allBrokersPresent(image *catalog.Image) bool {
-	for _, b := range image.Brokers.All {
-		if _, gone := image.Gone.Get(b.Directory); !gone && (b.Fenced || !s.Alive(b.Node)) {
-			return false
-		}
-	}
-	return true
-}
-
-// awaitsStray reports whether a sealed partition must stay sealed, because a stray may have newer records.
-func (m *mover) awaitsStray(image *catalog.Image, e moveStep) bool {
-	_, p, ok := image.Partition(e.id)
-	if !ok || !sealedForLostMove(image, p, e.place.Passage) {
-		return false
-	}
-	return !m.strayWait.over(m.set.host.Clock.Now(), m.set.allBrokersPresent(image))
-}
-
-// fencedAwaitsStray reports whether a move must not copy a partition from a fenced shard, because a stray may have newer records.
-func (s *Set) fencedAwaitsStray(image *catalog.Image, p *catalog.Partition, m *catalog.Move, local shard.Passage) bool {
-	if local.Number == m.Number || !sealedForLostMove(image, p, local) {
-		return false
-	}
-	if m.Reason == reclaimReason {
-		return true
-	}
-	now, allPresent := s.host.Clock.Now(), s.allBrokersPresent(image)
-	over := false
-	s.strayWaitLock.Do(func() { over = s.strayWait.over(now, allPresent) })
-	return !over
-}
-
 // InspectRecovered examines a partition after a metadata recovery. missing reports that this node should lead it but does not
 // have it, because its reassignment or deletion was lost. end is the log end of a local replica that a lost
 // reassignment left, or nil.
@@ -251,28 +188,31 @@ func (s *Set) InspectRecovered(id catalog.PartitionID) (missing bool, end *int64
 	return missing, end
 }
 
-// logLost warns of partitions that the recovered catalog assigns to shards that this node leads, but that those shards
-// lack. Their move or deletion was lost in the recovery.
-func (r *reconciler) logLost(image *catalog.Image) {
+// LostPartitions names the partitions that this node should lead according to a recovered catalog, but cannot serve,
+// because their move or deletion was lost in the recovery.
+func (s *Set) LostPartitions(image *catalog.Image) (names []string) {
 	if image.Generation <= 1 {
-		return
+		return nil
 	}
-	var names []string
-	lost := 0
-	for t := range r.set.LocalTopics(image).Stored {
-		r.each(t, func(s *shard.Shard, id partition.ID, p *catalog.Partition) {
-			_, held := s.Held(id)
-			if _, leads := r.led[ordered.Int(s.ID())]; held || !leads || p.Moved == 0 {
-				return
+	shards := s.shards.Load()
+	for _, t := range image.Topics.All {
+		for i, p := range t.Partitions {
+			local, hosted := shards.Get(ordered.Int(p.Shard))
+			if p.Moved == 0 || !hosted || !local.Status().Serving {
+				continue
 			}
-			lost++
-			if lost <= maxNamed {
-				names = append(names, fmt.Sprintf("%s-%d", t.Name, id.Index))
+			place, held := local.Held(partition.ID{Topic: t.ID, Index: int32(i)})
+			if !held || sealedForLostMove(image, p, place.Passage) {
+				names = append(names, fmt.Sprintf("%s-%d", t.Name, i))
 			}
-		})
+		}
 	}
-	if lost > 0 {
+	return names
+}
+
+func (r *reconciler) logLost(image *catalog.Image) {
+	if names := r.set.LostPartitions(image); len(names) > 0 {
 		r.set.host.Log.Warn("partitions have no leader because their reassignment or deletion was lost in a metadata recovery: "+
-			"see `millrace move explain`", "partitions", lost, "among them", strings.Join(names, ", "))
+			"see `millrace move explain`", "partitions", len(names), "among them", strings.Join(names[:min(len(names), maxNamed)], ", "))
 	}
 }

@@ -1,0 +1,138 @@
+package store
+
+import (
+	"time"
+
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/ordered"
+	"millrace/node/shard"
+)
+
+// The copy that a recovered catalog names may be older than a stray (stray.go) on a broker that is still down. Using it would
+// discard the stray, so it stays offline until the brokers have had the time to reclaim theirs.
+
+// epochBeforeRecovery is the epoch of a broker that has not registered since the recovery. No registration has this index.
+const epochBeforeRecovery = 0
+
+func forgetBrokerEpochs(image *catalog.Image) {
+	for node, registered := range image.Brokers.All {
+		b := *registered
+		b.Epoch = epochBeforeRecovery
+		image.Brokers = image.Brokers.Set(node, &b)
+	}
+}
+
+// forgetUndecidedMoves makes knownMove false for the moves whose decision a recovery may have lost. If such a move is then
+// cancelled or redirected, its source waits for a stray instead of reopening the partition.
+func forgetUndecidedMoves(image *catalog.Image) {
+	for _, m := range image.Moves.All {
+		if !m.Decided {
+			image.Reasons = image.Reasons.Delete(ordered.Int(m.Number))
+		}
+	}
+}
+
+// strayWait is the time that brokers get to reclaim their strays, before a copy that was sealed for a lost move is used again.
+type strayWait struct {
+	// present is for how long all brokers were seen to be present, up to lastCheck.
+	present   time.Duration
+	lastCheck host.Instant
+}
+
+// over reports whether all brokers have been present for abandonAfter. The caller polls it.
+func (w *strayWait) over(now host.Instant, allPresent bool) bool {
+	// Nothing is known about the brokers during a long pause between two checks.
+	w.present += min(now.Sub(w.lastCheck), time.Second)
+	w.lastCheck = now
+	if !allPresent {
+		w.present = 0
+	}
+	return w.present >= abandonAfter
+}
+
+// absent reports whether a broker is unreachable or fenced, and may return with its data directory.
+func (s *Set) absent(image *catalog.Image, b *catalog.Broker) bool {
+	return !declaredLost(image, b.Directory) && (b.Fenced || !s.Alive(b.Node))
+}
+
+func (s *Set) allBrokersPresent(image *catalog.Image) bool {
+	for _, b := range image.Brokers.All {
+		if s.absent(image, b) {
+			return false
+		}
+	}
+	return true
+}
+
+// awaitsStray reports whether a sealed partition must stay sealed, because a stray may have newer records.
+func (m *mover) awaitsStray(image *catalog.Image, e moveStep) bool {
+	_, p, ok := image.Partition(e.id)
+	if !ok || !sealedForLostMove(image, p, e.place.Passage) {
+		return false
+	}
+	return !m.strayWait.over(m.set.host.Clock.Now(), m.set.allBrokersPresent(image))
+}
+
+// unaccountedBroker reports whether a broker has neither returned nor been declared lost since the catalog was recovered.
+func (s *Set) unaccountedBroker(image *catalog.Image) bool {
+	for _, b := range image.Brokers.All {
+		if b.Epoch == epochBeforeRecovery && s.absent(image, b) {
+			return true
+		}
+	}
+	return false
+}
+
+// fencedWait is the wait for strays of the fenced shards, which have no mover.
+type fencedWait struct {
+	lock   host.Mutex
+	sealed strayWait
+	// unprovenUntil is abandonAfter later than the last moment at which a broker was seen to be unaccounted for.
+	unprovenUntil host.Instant
+}
+
+// noteReturns gives a broker that registers for the first time since the recovery the time to reclaim its strays.
+func (s *Set) noteReturns(before, image *catalog.Image) {
+	if image.Generation <= 1 {
+		return
+	}
+	returned := false
+	ordered.Diff(before.Brokers, image.Brokers, func(_ ordered.Int, previous, _ **catalog.Broker) {
+		if previous != nil && (*previous).Epoch == epochBeforeRecovery {
+			returned = true
+		}
+	})
+	if returned {
+		until := s.host.Clock.Now().Add(abandonAfter)
+		s.fencedWait.lock.Do(func() { s.fencedWait.unprovenUntil = until })
+	}
+}
+
+// fencedAwaitsStray reports whether a move must not copy a partition from a fenced shard, because a stray may have newer records.
+func (s *Set) fencedAwaitsStray(image *catalog.Image, p *catalog.Partition, m *catalog.Move, local shard.Passage) (awaits bool) {
+	mayHaveMoved := image.Generation > 1 && p.Moved != 0
+	if !mayHaveMoved {
+		return false
+	}
+	if m.Reason == reclaimReason {
+		return true
+	}
+	now, w := s.host.Clock.Now(), &s.fencedWait
+	switch {
+	case local.Number != m.Number && sealedForLostMove(image, p, local):
+		allPresent := s.allBrokersPresent(image)
+		w.lock.Do(func() { awaits = !w.sealed.over(now, allPresent) })
+	case image.Fence(p.Shard).Allows == catalog.LoseNothing:
+		// Half of the replicas have every entry of this shard. But the other half may have continued in another shard,
+		// after a fence that the recovery has lost.
+		unaccounted := s.unaccountedBroker(image)
+		w.lock.Do(func() {
+			if unaccounted {
+				w.unprovenUntil = now.Add(abandonAfter)
+			}
+			awaits = now < w.unprovenUntil
+		})
+	}
+	return awaits
+}
