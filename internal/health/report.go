@@ -78,6 +78,7 @@ func Shorten(warnings []Problem) []Problem {
 }
 
 // ExplainReplication completes the causes of the problems of partitions and the quorum with the state of the brokers.
+// It keeps a cause that is more specific than that of the kind.
 func ExplainReplication(r *Report) {
 	var down []int32
 	for _, b := range r.Brokers {
@@ -101,7 +102,7 @@ func ExplainReplication(r *Report) {
 	}
 	for i, p := range r.Problems {
 		for _, k := range []*Kind{MetadataQuorum, Offline, UnderMinISR, UnderReplicated} {
-			if k.Is(p) {
+			if k.Is(p) && p.Cause == k.Cause {
 				r.Problems[i].Cause = cause + "; " + k.Cause
 			}
 		}

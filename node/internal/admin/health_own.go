@@ -34,6 +34,7 @@ func (s *Service) ownProblems(image *catalog.Image) (all []Problem) {
 		message := fmt.Sprintf("broker %d has an empty data directory, and waits for automatic replacement", w.Node)
 		all = append(all, health.ReplacementWaiting.Because(health.OnBroker(w.Node), message, w.Reason))
 	}
+	all = append(all, s.lostPartitions(image)...)
 	all = append(all, s.divergedReplicas()...)
 	all = append(all, s.corruptRecords(image)...)
 	all = append(all, s.relayedLinks()...)
@@ -100,4 +101,17 @@ func (s *Service) corruptRecords(image *catalog.Image) (all []Problem) {
 		all = append(all, found...)
 	}
 	return all
+}
+
+// lostPartitions are offline although their shard has a leader, so checkReplication does not find them.
+func (s *Service) lostPartitions(image *catalog.Image) []Problem {
+	names, id := s.broker.Store.LostPartitions(image), s.broker.Config.NodeID
+	if len(names) == 0 {
+		return nil
+	}
+	p := health.Offline.Because(health.OnBroker(id), fmt.Sprintf("no leader, since broker %d lacks the current records", id),
+		"a reassignment or deletion was lost in a metadata recovery")
+	p.Action = "see `millrace move explain TOPIC PARTITION`"
+	p.Partitions, p.Examples = len(names), names[:min(len(names), maxExamples)]
+	return []Problem{p}
 }
