@@ -82,8 +82,10 @@ func (o *opened) open(t *testing.T, i int) error {
 		return err
 	}
 	o.processes[i] = wait
-	// What is in the data is as old as the data.
-	properties := map[string]string{"offsets.retention.minutes": "2147483647", "producer.id.expiration.ms": "2147483647"}
+	// The test data only gets older, so nothing may expire. Some of its topics have the default retention.
+	properties := map[string]string{
+		"log.retention.ms": "-1", "offsets.retention.minutes": "2147483647", "producer.id.expiration.ms": "2147483647",
+	}
 	o.brokers[i], err = node.Start(h, node.Config{NodeID: int32(i + 1), Listen: o.listen[i], Peers: o.peers, Properties: properties})
 	return err
 }
