@@ -13,7 +13,7 @@ QUICK := '-toolexec=env GOGC=400'
 # (millrace version). It is stripped (-s): stack traces and pprof still have names. For perf or a debugger, use `go build ./cmd/millrace`.
 BUILD := $(GO) build $(QUICK) -buildvcs=auto -ldflags=-s
 # A released binary needs no C library, and contains no path of the machine that built it. Both settings compile every package again.
-STATIC := CGO_ENABLED=0 $(BUILD) -trimpath
+STATIC := CGO_ENABLED=0 $(BUILD) -trimpath $(shell cat cmd/internal/buildflags/release.txt)
 
 SEEDS ?= 100
 JOBS ?= $(shell nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)

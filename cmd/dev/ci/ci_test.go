@@ -86,7 +86,7 @@ func TestBuildSettings(t *testing.T) {
 		if !strings.HasPrefix(got, "GOFLAGS=-p=1 ") {
 			t.Errorf("%q: got %s, want the caller's flags kept", line, got)
 		}
-		for _, setting := range []string{"-trimpath", "CGO_ENABLED=0"} {
+		for _, setting := range []string{"-trimpath", "CGO_ENABLED=0", "github.com/aws/...=-l"} {
 			if strings.Contains(got, setting) != want {
 				t.Errorf("%q: got %s, want %s in it: %t", line, got, setting, want)
 			}

@@ -49,7 +49,7 @@ var concerns = map[string]concern{
 	"mutants-node":  {files: []string{"node/*mutants.diff", "node/*mutants_test.go"}},
 
 	"readme":  {files: []string{"README.md", "docs/tour.md", ".gitignore", "cmd/millrace/readme_test.go"}},
-	"package": {code: []string{"internal/release/", "cmd/millrace/version.go"}},
+	"package": {files: []string{"cmd/internal/buildflags/"}, code: []string{"internal/release/", "cmd/millrace/version.go"}},
 	"dist": {files: []string{".ci/packages/", "docs/deploy/millrace.service", "docs/deploy/README.md"},
 		code: []string{"cmd/dev/dist/", "cmd/millrace/manual.go"}},
 	"dist-darwin":  {code: []string{"cmd/dev/dist/archive.go"}},

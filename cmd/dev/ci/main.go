@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+
+	"millrace/cmd/internal/buildflags"
 )
 
 // resultsDir has each section's log and record.
@@ -74,7 +76,7 @@ func (r request) buildSettings(flags string) []string {
 	if partial && r.mode == gateMode {
 		return []string{flags}
 	}
-	return []string{flags + " -trimpath -gcflags=all=-dwarf=false -ldflags=-s", "CGO_ENABLED=0"}
+	return []string{flags + " -trimpath -gcflags=all=-dwarf=false -ldflags=-s " + buildflags.Release(), "CGO_ENABLED=0"}
 }
 
 func run(ctx context.Context, args []string) (bool, error) {
