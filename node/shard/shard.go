@@ -75,6 +75,8 @@ type Options struct {
 	// Joins is set for a new replica of an existing group. It starts with an empty Raft configuration, and gets the
 	// real one from the leader's snapshot.
 	Joins bool
+	// Fence, if not 0, is a fence that a new replica obeys from its first record on, so that no crash lets it vote.
+	Fence uint64
 	// Preferred is set if this replica campaigns at once when the shard is new.
 	Preferred bool
 	// Partitions has the resources that all partition logs of the node share. It is nil for the catalog's shard.

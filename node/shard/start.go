@@ -199,6 +199,7 @@ func (r *replica) recover(recovered wal.RecoveredShard) (bool, error) {
 // order.
 func (r *replica) create() error {
 	r.record = firstState(&r.o)
+	r.retired = r.record.retired
 	index, term := r.record.index, r.record.term
 	r.tracker.conf = r.record.conf
 	first := FirstAppend(&r.o)
@@ -220,6 +221,9 @@ func (r *replica) create() error {
 // firstState returns the state record of a new replica.
 func firstState(o *Options) shardState {
 	s := shardState{replica: o.Replica, members: o.Members}
+	if o.Fence != 0 {
+		s.retired, s.fence = fencedReason, o.Fence
+	}
 	if o.Joins { // start before firstIndex, so that the leader must send a snapshot
 		s.conf = &raftpb.ConfState{}
 		return s

@@ -169,6 +169,54 @@ func TestLostFence(t *testing.T) {
 
 func runLostFence(seed uint64) error { return runLostMoment(seed, lostMoment{twoReplicas: true}) }
 
+// TestStrayInListedShard returns the two brokers of a stray one by one. Their shard must not be fenced in between.
+func TestStrayInListedShard(t *testing.T) {
+	for seed := range seedCount(30, 3) {
+		if err := runSharedDestination(seed); err != nil {
+			t.Errorf("seed %d: %v", seed, err)
+		}
+	}
+}
+
+func runSharedDestination(seed uint64) error {
+	return runLostMoment(seed, lostMoment{sharedDestination: true})
+}
+
+// TestLostFenceWithRestarts lets the brokers lose power before they have acted on the recovered catalog.
+func TestLostFenceWithRestarts(t *testing.T) {
+	seeds := []uint64{seedEarlyRestart, seedRestartAfterStart}
+	for seed := range seedCount(30, 1) {
+		seeds = append(seeds, seed)
+	}
+	for _, seed := range seeds {
+		if err := runLostFenceWithRestarts(seed); err != nil {
+			t.Errorf("seed %d: %v", seed, err)
+		}
+	}
+}
+
+// Seeds of runLostFenceWithRestarts that restart a broker just before, and just after, it has started an empty replica.
+const (
+	seedEarlyRestart      = 36
+	seedRestartAfterStart = 64
+)
+
+func runLostFenceWithRestarts(seed uint64) error {
+	return runLostMoment(seed, lostMoment{twoReplicas: true, restarts: true})
+}
+
+// crashAfterSnapshot boots node i, and cuts its power a moment after it has installed a snapshot.
+func (c *clusterWorld) crashAfterSnapshot(h host.Host, i int, delay time.Duration) {
+	const installed = "installed a snapshot from the leader; fetching missing records"
+	before := c.nodes[i].Said(installed)
+	c.boot(i, nil)
+	for c.nodes[i].Said(installed) == before {
+		h.Clock.Sleep(200 * time.Microsecond)
+	}
+	h.Clock.Sleep(delay)
+	c.crash(i, sim.Power)
+}
+
 // intervene does what an operator might do about a partition without a leader.
 func (c *clusterWorld) intervene(h host.Host, lost catalog.Reassignment, lists [][]int32) error {
 	d := c.world.Draws("operator")
@@ -195,6 +243,10 @@ type lostMoment struct {
 	intervenes bool
 	// twoReplicas starts on brokers 1 and 2, and keeps broker 1 down until their shard is fenced.
 	twoReplicas bool
+	// sharedDestination moves to brokers 2 and 3, into a shard that the recovered catalog lists for another topic.
+	sharedDestination bool
+	// restarts cuts the power of each returning broker just after it has received the recovered catalog.
+	restarts bool
 }
 
 func runLostMoment(seed uint64, variant lostMoment) error {
@@ -212,6 +264,9 @@ func runLostMoment(seed uint64, variant lostMoment) error {
 			longestPause = 2 * time.Second
 		}
 	}
+	if variant.sharedDestination {
+		lists[from], lists[to] = []int32{1, 2, 3}, []int32{2, 3}
+	}
 	return c.drive(func(h host.Host) error {
 		if err := c.up(h, 0, 1, 2); err != nil {
 			return err
@@ -219,6 +274,13 @@ func runLostMoment(seed uint64, variant lostMoment) error {
 		r, err := c.change(h, 0, catalog.CreateTopic{ID: catalog.ID{7}, Name: "t", Assignments: [][]int32{lists[from]}})
 		if err != nil || r.Error != wire.ErrNone {
 			return fmt.Errorf("create: got %v, %w; want success", r, err)
+		}
+		if variant.sharedDestination {
+			inEveryLane := slices.Repeat([][]int32{lists[to]}, 4)
+			other, err := c.change(h, 0, catalog.CreateTopic{ID: catalog.ID{8}, Name: "other", Assignments: inEveryLane})
+			if err != nil || other.Error != wire.ErrNone {
+				return fmt.Errorf("create the other topic: got %v, %w; want success", other, err)
+			}
 		}
 		var written []string
 		ends, ended := false, false
@@ -259,6 +321,9 @@ func runLostMoment(seed uint64, variant lostMoment) error {
 			return err
 		}
 		for n, i := range [][]int{{0, 1, 2}, {0, 2, 1}}[d.Uint64()%2] {
+			if variant.restarts && n > 0 {
+				c.crashAfterSnapshot(h, i, within(2*time.Millisecond))
+			}
 			if err := c.up(h, i); err != nil {
 				return fmt.Errorf("node %d comes back: %w", i+1, err)
 			}

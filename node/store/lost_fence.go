@@ -3,7 +3,6 @@ package store
 import (
 	"millrace/node/catalog"
 	"millrace/node/level"
-	"millrace/node/ordered"
 )
 
 // A recovered catalog may list a shard as running that was fenced or removed by a lost change. Its partitions have continued
@@ -13,18 +12,29 @@ import (
 // replica never counts as a survivor.
 const fenceOfRemovedShard = 1
 
-// retireIfRemoved keeps a replica that has just started empty from voting, if this node saw its shard's removal before a recovery.
-func (r *reconciler) retireIfRemoved(image *catalog.Image, id uint64) {
+// mayHaveRemoved reports whether this node may have deleted its replica of a shard because of a change that a recovery has lost.
+func (r *reconciler) mayHaveRemoved(image *catalog.Image, id uint64) bool {
 	before := r.started
-	recovered := image.Generation > max(before.Generation, 1)
-	_, listed := before.Shard(id)
-	removed := !listed && id < before.NextShard
-	if !recovered || !removed || image.Level() < level.Five {
-		return
+	if image.Generation <= max(before.Generation, 1) {
+		return false
 	}
-	if local, runs := r.set.shards.Load().Get(ordered.Int(id)); runs {
-		local.PromiseFence(fenceOfRemovedShard)
+	if before.ClusterID != "" {
+		_, listed := before.Shard(id)
+		return !listed && id < before.NextShard
 	}
+	// The node has restarted, and the previous catalog is gone. It has acted on the recovered one if it has registered since.
+	// The node on which the catalog was recovered has seen no lost change.
+	own, registered := image.Broker(r.set.o.Node)
+	recoveredElsewhere := r.set.identity.Generation < image.Generation
+	return recoveredElsewhere && registered && own.Epoch == epochBeforeRecovery
+}
+
+// firstFence returns the fence that keeps a new, empty replica from voting if it may have had entries before a recovery, or else 0.
+func (r *reconciler) firstFence(image *catalog.Image, id uint64) uint64 {
+	if image.Level() >= level.Five && r.mayHaveRemoved(image, id) {
+		return fenceOfRemovedShard
+	}
+	return 0
 }
 
 // repeatLostFences fences the shards whose local replica obeys a fence that the catalog lacks. It reports whether there are any.

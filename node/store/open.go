@@ -264,10 +264,11 @@ func (s *Set) startRecovered(own wal.RecoveredShard, recovered []wal.RecoveredSh
 	return nil
 }
 
-// start starts the local replica of a shard that is new in the catalog.
-func (s *Set) start(listed *catalog.Shard, own catalog.Member) error {
+// start starts the local replica of a shard that is new in the catalog. See shard.Options for fence.
+func (s *Set) start(listed *catalog.Shard, own catalog.Member, fence uint64) error {
 	o := s.shardOptions(listed.ID, own.Replica, electionOrder(listed))
 	o.Preferred = listed.Preferred == s.o.Node
+	o.Fence = fence
 	started, err := shard.Start(s.host, s.wal, o, wal.RecoveredShard{ID: listed.ID}, nil)
 	if err != nil {
 		return err

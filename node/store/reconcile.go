@@ -227,8 +227,7 @@ func (r *reconciler) startShards(image *catalog.Image) (err error) {
 		}
 		own, member := (*current).Member(r.set.o.Node, r.set.identity.Directory)
 		if _, runs := r.set.shards.Load().Get(id); member && !runs {
-			err = r.set.start(*current, own)
-			r.retireIfRemoved(image, uint64(id))
+			err = r.set.start(*current, own, r.firstFence(image, uint64(id)))
 		}
 	})
 	r.started = image

@@ -115,6 +115,11 @@ func (r *rescuer) pass(image *catalog.Image) (again time.Duration) {
 				continue
 			}
 			soon(rescueLater)
+			if r.set.unaccountedMember(image, listed) {
+				// Only a leader reclaims a shard's strays, and a fenced shard never has one again. Its own partitions
+				// would wait for that member anyway: see fencedAwaitsStray.
+				continue
+			}
 			gone := len(r.undecided(image, listed)) == 0
 			// Fencing needs no operator here, because every majority includes one of the remaining replicas, and so
 			// they have every acknowledged entry. That holds even if the missing brokers are only cut off: once the

@@ -9,7 +9,6 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/ordered"
 	"millrace/node/shard"
-	"millrace/partition"
 )
 
 // A catalog that RecoverCatalog rebuilt from one replica may lack the latest moves. A partition's records may then be
@@ -167,8 +166,8 @@ func (m *mover) ownerResumed(owner uint64, e moveStep) bool {
 	return len(b) > 0 && shard.Stage(b[0]) == shard.Open
 }
 
-// InspectRecovered examines a partition after a metadata recovery. missing reports that this node should lead it but does not
-// have it, because its reassignment or deletion was lost. end is the log end of a local replica that a lost
+// InspectRecovered examines a partition after a metadata recovery. missing reports that this node should lead it but cannot
+// serve it, because its reassignment or deletion was lost. end is the log end of a local replica that a lost
 // reassignment left, or nil.
 func (s *Set) InspectRecovered(id catalog.PartitionID) (missing bool, end *int64) {
 	image := s.Catalog()
@@ -180,12 +179,21 @@ func (s *Set) InspectRecovered(id catalog.PartitionID) (missing bool, end *int64
 		place, held := local.Held(partitionOf(id))
 		switch {
 		case uint64(at) == p.Shard:
-			missing = !held && local.Status().Serving
+			missing = cannotServe(image, id, p, local)
 		case held && stray(image, id, uint64(at), place):
 			end = new(place.Log.View().End)
 		}
 	}
 	return missing, end
+}
+
+// cannotServe reports whether the local replica leads a partition's shard, but lacks the partition or has sealed it for a lost move.
+func cannotServe(image *catalog.Image, id catalog.PartitionID, p *catalog.Partition, owner *shard.Shard) bool {
+	if p.Moved == 0 || !owner.Status().Serving {
+		return false
+	}
+	place, held := owner.Held(partitionOf(id))
+	return !held || sealedForLostMove(image, p, place.Passage)
 }
 
 // LostPartitions names the partitions that this node should lead according to a recovered catalog, but cannot serve,
@@ -195,14 +203,10 @@ func (s *Set) LostPartitions(image *catalog.Image) (names []string) {
 		return nil
 	}
 	shards := s.shards.Load()
-	for _, t := range image.Topics.All {
+	for _, t := range s.LocalTopics(image).Topics.All {
 		for i, p := range t.Partitions {
 			local, hosted := shards.Get(ordered.Int(p.Shard))
-			if p.Moved == 0 || !hosted || !local.Status().Serving {
-				continue
-			}
-			place, held := local.Held(partition.ID{Topic: t.ID, Index: int32(i)})
-			if !held || sealedForLostMove(image, p, place.Passage) {
+			if hosted && cannotServe(image, catalog.PartitionID{Topic: t.ID, Index: int32(i)}, p, local) {
 				names = append(names, fmt.Sprintf("%s-%d", t.Name, i))
 			}
 		}

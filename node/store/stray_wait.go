@@ -1,6 +1,7 @@
 package store
 
 import (
+	"slices"
 	"time"
 
 	"millrace/node/catalog"
@@ -74,14 +75,25 @@ func (m *mover) awaitsStray(image *catalog.Image, e moveStep) bool {
 	return !m.strayWait.over(m.set.host.Clock.Now(), m.set.allBrokersPresent(image))
 }
 
-// unaccountedBroker reports whether a broker has neither returned nor been declared lost since the catalog was recovered.
+// unaccounted reports whether a broker has neither returned nor been declared lost since the catalog was recovered.
+func (s *Set) unaccounted(image *catalog.Image, b *catalog.Broker) bool {
+	return b.Epoch == epochBeforeRecovery && s.absent(image, b)
+}
+
 func (s *Set) unaccountedBroker(image *catalog.Image) bool {
 	for _, b := range image.Brokers.All {
-		if b.Epoch == epochBeforeRecovery && s.absent(image, b) {
+		if s.unaccounted(image, b) {
 			return true
 		}
 	}
 	return false
+}
+
+func (s *Set) unaccountedMember(image *catalog.Image, listed *catalog.Shard) bool {
+	return slices.ContainsFunc(listed.Members, func(m catalog.Member) bool {
+		b, registered := image.Broker(m.Node)
+		return registered && s.unaccounted(image, b)
+	})
 }
 
 // fencedWait is the wait for strays of the fenced shards, which have no mover.
