@@ -110,3 +110,47 @@ func TestRecoverControllers(t *testing.T) {
 		t.Fatalf("%+v", r)
 	}
 }
+
+// TestRecoverReportsLostReassignment loses the only broker that a partition has moved to, and the metadata of that move.
+// Its previous brokers still have a quorum.
+func TestRecoverReportsLostReassignment(t *testing.T) {
+	t.Parallel()
+	at, dir := ports.For(t, 6), t.TempDir()
+	start := func(i int) *process {
+		return startProcess(t, nil, "start", "--node-id", fmt.Sprint(i+1), "--peers", fmt.Sprintf("1@%s,2@%s,3@%s", at[0], at[1], at[2]), "--listen", at[3+i],
+			"--http=", "--data", filepath.Join(dir, fmt.Sprint(i)))
+	}
+	kill := func(p *process) {
+		p.Process.Kill()
+		p.Wait()
+	}
+	succeed := func(args ...string) {
+		t.Helper()
+		eventually(t, strings.Join(args, " "), func() bool { return millrace("", args...).code == cli.ExitOK })
+	}
+	nodes := []*process{start(0), start(1), start(2)}
+	one, two := "--brokers="+at[3], "--brokers="+at[4]
+	// With this many partitions, the shard that t-0 leaves keeps others.
+	succeed("topic", "create", "t", "--partitions", "96", "--replication-factor", "3", "--if-not-exists", one)
+	succeed("cluster", "health", "--wait", one)
+	kill(nodes[0])
+	succeed("move", "start", "t:0", "--to", "3", "--exactly", "--wait", two)
+	kill(nodes[1])
+	kill(nodes[2])
+	succeed("recover", "controllers", "--data", filepath.Join(dir, "0"))
+	start(0)
+	start(1)
+
+	const want = "t-0: no leader, since broker"
+	var r result
+	eventually(t, "the dry run reports t-0", func() bool {
+		r = millrace("", "recover", "partitions", "--lost", "3", "--dry-run", one)
+		return strings.Contains(r.out, want)
+	})
+	if strings.Contains(r.out, "enough replicas") {
+		t.Errorf("dry run: got %q, want no claim about every partition", r.out)
+	}
+	eventually(t, "move explain names the cause", func() bool {
+		return strings.Contains(millrace("", "move", "explain", "t", "0", one).out, "may lack a reassignment")
+	})
+}

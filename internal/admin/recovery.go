@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"millrace/internal/health"
 	"millrace/node"
 	"millrace/node/store"
 )
@@ -40,6 +41,25 @@ func (k Client) Recover(ctx context.Context, asked node.AskRecovery) (*node.Told
 		return nil, &Error{Kind: Rejected, Message: "the broker did not return a recovery report", Hint: "it runs an older release, or the principal lacks ALTER on the cluster"}
 	}
 	return report, nil
+}
+
+// OtherOffline reports the partitions without a leader that are not in a report of Recover. They have a quorum, but a metadata
+// recovery may have lost their reassignment or deletion.
+func (k Client) OtherOffline(ctx context.Context, report *node.ToldRecovery) ([]node.Problem, error) {
+	h, err := k.reportedHealth(ctx)
+	if err != nil {
+		return nil, err
+	}
+	listed := map[string]bool{}
+	for _, at := range report.Shards {
+		for _, name := range at.Partitions {
+			listed[name] = true
+		}
+	}
+	return slices.DeleteFunc(h.Problems, func(p node.Problem) bool {
+		hasOthers := p.Partitions > len(listed) || slices.ContainsFunc(p.Examples, func(name string) bool { return !listed[name] })
+		return !health.Offline.Is(p) || !hasOthers
+	}), nil
 }
 
 // LostRecords is a range of offsets, both inclusive, that only a lost broker's data directory has.

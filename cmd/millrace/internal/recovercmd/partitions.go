@@ -12,12 +12,15 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/remotecmd"
 	"millrace/internal/admin"
+	"millrace/internal/ctxtime"
 	"millrace/internal/human"
 	"millrace/node"
 )
 
 // recoveryTimeout is the default of --timeout for recovering partitions.
 const recoveryTimeout = time.Minute
+
+const offlinePoll = 500 * time.Millisecond
 
 // Command returns `millrace recover`.
 func Command(s *cli.Session) *cobra.Command {
@@ -83,25 +86,57 @@ func recoverPartitions(ctx context.Context, s *cli.Session, k admin.Client, aske
 	for _, at := range report.Shards {
 		waiting += at.Waiting
 	}
-	if s.JSON {
-		if err := s.PrintJSON(report); err != nil {
-			return err
-		}
-	} else {
-		printRecovery(s, report, asked)
-	}
+	result := recoveryReport{ToldRecovery: report}
+	var failure error
 	if asked.Do && waiting > 0 {
-		return &cli.Failure{Exit: cli.ExitTimeout, Message: fmt.Sprintf("%d partitions have no leader yet", waiting), Hint: "`millrace move list` shows their progress"}
+		failure = &cli.Failure{Exit: cli.ExitTimeout, Message: fmt.Sprintf("%d partitions have no leader yet", waiting), Hint: "`millrace move list` shows their progress"}
+	} else {
+		result.Offline, failure = otherOffline(ctx, k, report, asked.Do)
+		result.checked = failure == nil
 	}
-	return nil
+	if asked.Do && len(result.Offline) > 0 {
+		failure = &cli.Failure{
+			Exit: cli.ExitTimeout, Message: "some partitions still have no leader",
+			Hint: "`millrace move explain TOPIC PARTITION` shows what they wait for",
+		}
+	}
+	// The report is printed even after a failure, because a second run cannot tell the lost offsets.
+	if !s.JSON {
+		printRecovery(s, result, asked)
+	} else if err := s.PrintJSON(result); err != nil {
+		return err
+	}
+	return failure
 }
 
-func printRecovery(s *cli.Session, report *node.ToldRecovery, asked node.AskRecovery) {
-	if len(report.Shards) == 0 {
+// otherOffline returns the partitions that lack a leader and are not in the report. With wait, they get until the timeout to resume.
+func otherOffline(ctx context.Context, k admin.Client, report *node.ToldRecovery, wait bool) ([]node.Problem, error) {
+	offline, err := k.OtherOffline(ctx, report)
+	for wait && len(offline) > 0 && ctxtime.Sleep(ctx, offlinePoll) == nil {
+		if current, err := k.OtherOffline(ctx, report); err == nil {
+			offline = current
+		}
+	}
+	return offline, err
+}
+
+// recoveryReport is the output of `recover partitions`.
+type recoveryReport struct {
+	*node.ToldRecovery
+	// Offline are the partitions that lack a leader although they have a quorum. They are unknown unless checked is set.
+	Offline []node.Problem `json:"offline,omitempty"`
+	checked bool
+}
+
+func printRecovery(s *cli.Session, report recoveryReport, asked node.AskRecovery) {
+	if report.checked && len(report.Shards)+len(report.Offline) == 0 {
 		fmt.Fprintln(s.Out, "every partition has enough replicas")
 	}
+	for _, p := range report.Offline {
+		fmt.Fprintf(s.Out, "%s: %s; see `millrace move explain`\n", fewPartitions(p.Examples, p.Partitions), p.Message)
+	}
 	for _, at := range report.Shards {
-		fmt.Fprintf(s.Out, "%s: %s lost\n", fewPartitions(at.Partitions), human.Brokers(at.Missing))
+		fmt.Fprintf(s.Out, "%s: %s lost\n", fewPartitions(at.Partitions, len(at.Partitions)), human.Brokers(at.Missing))
 		switch {
 		case at.Best < 0:
 			fmt.Fprintln(s.Out, "  no surviving broker has records: start a lost broker, or delete the topic")
@@ -123,11 +158,12 @@ func printRecovery(s *cli.Session, report *node.ToldRecovery, asked node.AskReco
 	}
 }
 
-// fewPartitions lists the first few partitions, and counts the rest.
-func fewPartitions(all []string) string {
+// fewPartitions lists the first few of total partitions, and counts the rest.
+func fewPartitions(names []string, total int) string {
 	const most = 5
-	if more := len(all) - most; more > 0 {
-		return fmt.Sprintf("%s and %d more", strings.Join(all[:most], ", "), more)
+	names = names[:min(len(names), most)]
+	if more := total - len(names); more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), more)
 	}
-	return strings.Join(all, ", ")
+	return strings.Join(names, ", ")
 }
