@@ -12,6 +12,9 @@ const fencedReason = "the shard lost its majority, and the catalog has fenced it
 // the call.
 func (s *Shard) PromiseFence(number uint64) { s.inbox.Post(fenceEvent(number)) }
 
+// Fenced reports whether the replica obeys a fence. Unlike Status, it is correct as soon as Start has returned.
+func (s *Shard) Fenced() bool { return s.startedFenced || s.Status().Fence != 0 }
+
 // FinishFenced applies all local entries, including uncommitted ones, after the catalog has made this replica
 // authoritative. It does nothing unless Status shows a fence number.
 func (s *Shard) FinishFenced() { s.inbox.Post(finishFencedEvent{}) }

@@ -288,6 +288,8 @@ func leaderEpoch(base int32, term uint64) int32 { return int32(int64(base) + int
 type Shard struct {
 	id      uint64
 	members []Member
+	// startedFenced is set if the replica obeyed a fence when it started.
+	startedFenced bool
 	// currentMembers is the current membership of the catalog's shard. It is nil for other shards, whose members are
 	// fixed.
 	currentMembers *host.Snapshot[[]Member]

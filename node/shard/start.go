@@ -76,6 +76,7 @@ func Start(h host.Host, w *wal.Log, o Options, recovered wal.RecoveredShard, m M
 	if err != nil {
 		return nil, fmt.Errorf("recover shard %d: %w", o.ID, err)
 	}
+	r.startedFenced = r.record.fence != 0
 	r.pipeline.window = r.window
 	node, err := raft.NewRawNode(&raft.Config{
 		ID: o.Replica, ElectionTick: electionTicks, HeartbeatTick: heartbeatTicks,

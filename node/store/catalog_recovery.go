@@ -73,6 +73,7 @@ func rewriteAsSoleVoter(h host.Host, d *offlineDirectory, s *shard.Survivor) err
 	image.Generation++
 	forgetBrokerEpochs(&image)
 	forgetUndecidedMoves(&image)
+	markOldFences(&image)
 	image.NextProducerID += skippedIDs * catalog.ProducerIDBlock
 	image.NextShard += skippedIDs
 	image.NextReplica += skippedIDs

@@ -137,7 +137,7 @@ func TestCatalogRecoveryDuringMove(t *testing.T) {
 
 // TestReassignmentAfterCatalogRecovery also repeats, redirects or cancels the move while the brokers return.
 func TestReassignmentAfterCatalogRecovery(t *testing.T) {
-	seeds := []uint64{seedMoveIntoStray, seedFencedSource, seedLostDecision}
+	seeds := []uint64{seedMoveIntoStray, seedReclaimInPlace, seedLostDecision}
 	first, _ := strconv.Atoi(os.Getenv("SEED"))
 	for i := range seedCount(60, 1) {
 		seeds = append(seeds, uint64(first)+i)
@@ -151,9 +151,9 @@ func TestReassignmentAfterCatalogRecovery(t *testing.T) {
 
 // Seeds of runIntervention with rare cases. The searches for their planted bugs start there.
 const (
-	seedMoveIntoStray = 14
-	seedFencedSource  = 42
-	seedLostDecision  = 129
+	seedMoveIntoStray  = 14
+	seedReclaimInPlace = 386
+	seedLostDecision   = 129
 )
 
 func runIntervention(seed uint64) error { return runLostMoment(seed, lostMoment{intervenes: true}) }
@@ -184,25 +184,28 @@ func runSharedDestination(seed uint64) error {
 
 // TestLostFenceWithRestarts lets the brokers lose power before they have acted on the recovered catalog.
 func TestLostFenceWithRestarts(t *testing.T) {
-	seeds := []uint64{seedEarlyRestart, seedRestartAfterStart}
-	for seed := range seedCount(30, 1) {
-		seeds = append(seeds, seed)
-	}
-	for _, seed := range seeds {
+	for seed := range seedCount(90, 2) {
 		if err := runLostFenceWithRestarts(seed); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
 	}
 }
 
-// Seeds of runLostFenceWithRestarts that restart a broker just before, and just after, it has started an empty replica.
-const (
-	seedEarlyRestart      = 36
-	seedRestartAfterStart = 64
-)
-
 func runLostFenceWithRestarts(seed uint64) error {
 	return runLostMoment(seed, lostMoment{twoReplicas: true, restarts: true})
+}
+
+// TestBriefReturn checks that a broker that returns only briefly does not end the wait for its strays.
+func TestBriefReturn(t *testing.T) {
+	for seed := range seedCount(60, 4) {
+		if err := runBriefReturn(seed); err != nil {
+			t.Errorf("seed %d: %v", seed, err)
+		}
+	}
+}
+
+func runBriefReturn(seed uint64) error {
+	return runLostMoment(seed, lostMoment{twoReplicas: seed%4 < 2, keepsSealedCopy: seed%4 == 2, relapses: true})
 }
 
 // crashAfterSnapshot boots node i, and cuts its power a moment after it has installed a snapshot.
@@ -247,6 +250,10 @@ type lostMoment struct {
 	sharedDestination bool
 	// restarts cuts the power of each returning broker just after it has received the recovered catalog.
 	restarts bool
+	// relapses cuts the power of each returning broker soon after it has registered, for longer than any wait.
+	relapses bool
+	// keepsSealedCopy moves from brokers 2 and 3 to broker 3, and stops broker 2 before it has deleted its copy.
+	keepsSealedCopy bool
 }
 
 func runLostMoment(seed uint64, variant lostMoment) error {
@@ -263,6 +270,9 @@ func runLostMoment(seed uint64, variant lostMoment) error {
 		if seed%2 == 1 { // the brokers return before broker 1 fences the shard again
 			longestPause = 2 * time.Second
 		}
+	}
+	if variant.keepsSealedCopy {
+		lists[from], lists[to] = []int32{2, 3}, []int32{3}
 	}
 	if variant.sharedDestination {
 		lists[from], lists[to] = []int32{1, 2, 3}, []int32{2, 3}
@@ -311,6 +321,12 @@ func runLostMoment(seed uint64, variant lostMoment) error {
 			h.Clock.Sleep(within(300 * time.Millisecond))
 			c.crash(0, sim.Power)
 		}
+		if variant.keepsSealedCopy {
+			for newest(c.sets[2], r.Topic).Partitions[0].Moved == 0 {
+				h.Clock.Sleep(time.Millisecond)
+			}
+			c.nodes[1].Pause(time.Minute)
+		}
 		h.Clock.Sleep(within([]time.Duration{100 * time.Millisecond, 10 * time.Second}[d.Uint64()%2]))
 		if variant.twoReplicas {
 			h.Clock.Sleep(within(30 * time.Second))
@@ -321,6 +337,14 @@ func runLostMoment(seed uint64, variant lostMoment) error {
 			return err
 		}
 		for n, i := range [][]int{{0, 1, 2}, {0, 2, 1}}[d.Uint64()%2] {
+			if variant.relapses && n > 0 {
+				if err := c.up(h, i); err != nil {
+					return fmt.Errorf("node %d comes back briefly: %w", i+1, err)
+				}
+				h.Clock.Sleep(within([]time.Duration{20 * time.Millisecond, time.Second}[d.Uint64()%2]))
+				c.crash(i, sim.Power)
+				h.Clock.Sleep(2 * abandonAfter)
+			}
 			if variant.restarts && n > 0 {
 				c.crashAfterSnapshot(h, i, within(2*time.Millisecond))
 			}

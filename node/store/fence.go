@@ -128,7 +128,7 @@ func (s *Set) sealsOfFenced(
 		if !ok {
 			return nil, errNotReady
 		}
-		if s.fencedAwaitsStray(image, p, m, seal.Passage) {
+		if s.fencedAwaitsStray(image, listed, p, m, seal.Passage) {
 			continue
 		}
 		if seal.Manifest.ID != partitionOf(q.ID) {

@@ -1,6 +1,8 @@
 package store
 
 import (
+	"slices"
+
 	"millrace/node/catalog"
 	"millrace/node/level"
 )
@@ -11,6 +13,32 @@ import (
 // fenceOfRemovedShard is the promise of a replica that was deleted with its shard. No fence has this number, so the empty
 // replica never counts as a survivor.
 const fenceOfRemovedShard = 1
+
+// lostFenceReason is the reason of a fence from before a recovery. mayHaveLostEvacuation recognizes such fences by it.
+const lostFenceReason = "they had stopped before the metadata was recovered"
+
+// markOldFences gives lostFenceReason to the fences of a catalog that is being recovered, unless they accept a loss.
+func markOldFences(image *catalog.Image) {
+	for id, listed := range image.Shards.All {
+		if listed.Fence != nil && listed.Fence.Allows == catalog.LoseNothing {
+			marked, fence := *listed, *listed.Fence
+			fence.Reason = lostFenceReason
+			marked.Fence = &fence
+			image.Shards = image.Shards.Set(id, &marked)
+		}
+	}
+}
+
+// mayHaveLostEvacuation reports whether the partitions of a fenced shard may have continued elsewhere by changes that a recovery
+// has lost, and nobody has accepted the loss of those records.
+func mayHaveLostEvacuation(image *catalog.Image, listed *catalog.Shard) bool {
+	if listed.Fence.Allows != catalog.LoseNothing {
+		return false
+	}
+	// A member that has returned has repeated its fence. One that was declared lost may never have done so.
+	memberLost := slices.ContainsFunc(listed.Members, func(m catalog.Member) bool { return declaredLost(image, m.Directory) })
+	return listed.Fence.Reason == lostFenceReason || memberLost
+}
 
 // mayHaveRemoved reports whether this node may have deleted its replica of a shard because of a change that a recovery has lost.
 func (r *reconciler) mayHaveRemoved(image *catalog.Image, id uint64) bool {
@@ -37,25 +65,31 @@ func (r *reconciler) firstFence(image *catalog.Image, id uint64) uint64 {
 	return 0
 }
 
-// repeatLostFences fences the shards whose local replica obeys a fence that the catalog lacks. It reports whether there are any.
-func (r *rescuer) repeatLostFences(image *catalog.Image) (found bool) {
+// lostFences returns the shards whose local replica obeys a fence that the catalog lacks.
+func (s *Set) lostFences(image *catalog.Image) (ids []uint64) {
 	if image.Generation <= 1 {
-		return false
+		return nil
 	}
-	for id, local := range r.set.shards.Load().All {
-		if local.Status().Fence == 0 {
+	for id, local := range s.shards.Load().All {
+		if !local.Fenced() {
 			continue
 		}
 		if listed, ok := image.Shard(uint64(id)); ok && listed.Fence == nil {
-			found = true
-			c := catalog.FenceShard{
-				Shard: listed.ID, Begun: r.set.host.Clock.Wall().UnixMilli(), Allows: catalog.LoseNothing,
-				Reason: "they had stopped before the metadata was recovered",
-			}
-			if !succeeded(r.set.Change(c, r.set.host.Clock.Now().Add(proposalTimeout))) {
-				break
-			}
+			ids = append(ids, listed.ID)
 		}
 	}
-	return found
+	return ids
+}
+
+// repeatLostFences asks the catalog for the lostFences, and reports whether there are any.
+func (r *rescuer) repeatLostFences(image *catalog.Image) bool {
+	ids := r.set.lostFences(image)
+	for _, id := range ids {
+		c := r.set.AcceptLoss(id, catalog.LoseNothing, "")
+		c.Reason = lostFenceReason
+		if !succeeded(r.set.Change(c, r.set.host.Clock.Now().Add(proposalTimeout))) {
+			break
+		}
+	}
+	return len(ids) > 0
 }

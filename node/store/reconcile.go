@@ -110,7 +110,6 @@ func (r *reconciler) pass() error {
 	if err := r.formatCatalog(image); err != nil {
 		return err
 	}
-	r.set.noteReturns(r.started, image)
 	if err := r.startShards(image); err != nil {
 		return err
 	}
@@ -131,7 +130,10 @@ func (r *reconciler) pass() error {
 	r.advance()
 	r.requestProof()
 	if r.proven && image.ClusterID != "" && (!r.set.Alone() || r.settled()) {
-		r.ready.Set(nil)
+		// The node registers once it is ready, and the controller then assumes that it knows of no lost fence.
+		if len(r.set.lostFences(image)) == 0 {
+			r.ready.Set(nil)
+		}
 	}
 	return nil
 }

@@ -116,8 +116,8 @@ func (r *rescuer) pass(image *catalog.Image) (again time.Duration) {
 			}
 			soon(rescueLater)
 			if r.set.unaccountedMember(image, listed) {
-				// Only a leader reclaims a shard's strays, and a fenced shard never has one again. Its own partitions
-				// would wait for that member anyway: see fencedAwaitsStray.
+				// That member may have continued without the others (lost_fence.go). Also, only a leader reclaims a
+				// shard's strays, and a fenced shard never has one again.
 				continue
 			}
 			gone := len(r.undecided(image, listed)) == 0

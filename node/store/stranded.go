@@ -1,6 +1,7 @@
 package store
 
 import (
+	"fmt"
 	"slices"
 
 	"millrace/node/catalog"
@@ -47,6 +48,9 @@ func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Stranded {
 			at.Best, at.Clean = best.node, clean
 			if !clean {
 				at.Lost = s.describeLoss(image, at.Missing, listed.ID, best)
+			} else if mayHaveContinued(image, listed, at.Missing) {
+				at.Clean = false
+				at.Lost = fmt.Sprintf("records that were written without broker %d before the metadata was recovered", best.node)
 			}
 		}
 		byShard[listed.ID] = len(all)
@@ -63,6 +67,18 @@ func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Stranded {
 		}
 	}
 	return slices.DeleteFunc(all, func(at Stranded) bool { return len(at.Partitions) == 0 })
+}
+
+// mayHaveContinued reports whether the missing brokers of a shard may have continued its partitions elsewhere, by changes that a
+// recovery has lost. The shard's own log then proves nothing.
+func mayHaveContinued(image *catalog.Image, listed *catalog.Shard, missing []int32) bool {
+	if listed.Fence != nil && listed.Fence.Reason == lostFenceReason {
+		return true
+	}
+	return image.Generation > 1 && slices.ContainsFunc(missing, func(node int32) bool {
+		b, registered := image.Broker(node)
+		return registered && b.Epoch == epochBeforeRecovery
+	})
 }
 
 // AcceptLoss returns the command that recovers the partitions of a shard without the records that only lost brokers

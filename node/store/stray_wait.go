@@ -75,54 +75,24 @@ func (m *mover) awaitsStray(image *catalog.Image, e moveStep) bool {
 	return !m.strayWait.over(m.set.host.Clock.Now(), m.set.allBrokersPresent(image))
 }
 
-// unaccounted reports whether a broker has neither returned nor been declared lost since the catalog was recovered.
-func (s *Set) unaccounted(image *catalog.Image, b *catalog.Broker) bool {
-	return b.Epoch == epochBeforeRecovery && s.absent(image, b)
-}
-
-func (s *Set) unaccountedBroker(image *catalog.Image) bool {
-	for _, b := range image.Brokers.All {
-		if s.unaccounted(image, b) {
-			return true
-		}
-	}
-	return false
-}
-
+// unaccountedMember reports whether a member of a shard has neither returned nor been declared lost since the catalog was recovered.
 func (s *Set) unaccountedMember(image *catalog.Image, listed *catalog.Shard) bool {
 	return slices.ContainsFunc(listed.Members, func(m catalog.Member) bool {
 		b, registered := image.Broker(m.Node)
-		return registered && s.unaccounted(image, b)
+		return registered && b.Epoch == epochBeforeRecovery && s.absent(image, b)
 	})
 }
 
 // fencedWait is the wait for strays of the fenced shards, which have no mover.
 type fencedWait struct {
-	lock   host.Mutex
-	sealed strayWait
-	// unprovenUntil is abandonAfter later than the last moment at which a broker was seen to be unaccounted for.
-	unprovenUntil host.Instant
-}
-
-// noteReturns gives a broker that registers for the first time since the recovery the time to reclaim its strays.
-func (s *Set) noteReturns(before, image *catalog.Image) {
-	if image.Generation <= 1 {
-		return
-	}
-	returned := false
-	ordered.Diff(before.Brokers, image.Brokers, func(_ ordered.Int, previous, _ **catalog.Broker) {
-		if previous != nil && (*previous).Epoch == epochBeforeRecovery {
-			returned = true
-		}
-	})
-	if returned {
-		until := s.host.Clock.Now().Add(abandonAfter)
-		s.fencedWait.lock.Do(func() { s.fencedWait.unprovenUntil = until })
-	}
+	lock host.Mutex
+	strayWait
 }
 
 // fencedAwaitsStray reports whether a move must not copy a partition from a fenced shard, because a stray may have newer records.
-func (s *Set) fencedAwaitsStray(image *catalog.Image, p *catalog.Partition, m *catalog.Move, local shard.Passage) (awaits bool) {
+func (s *Set) fencedAwaitsStray(
+	image *catalog.Image, listed *catalog.Shard, p *catalog.Partition, m *catalog.Move, local shard.Passage,
+) (awaits bool) {
 	mayHaveMoved := image.Generation > 1 && p.Moved != 0
 	if !mayHaveMoved {
 		return false
@@ -130,21 +100,11 @@ func (s *Set) fencedAwaitsStray(image *catalog.Image, p *catalog.Partition, m *c
 	if m.Reason == reclaimReason {
 		return true
 	}
-	now, w := s.host.Clock.Now(), &s.fencedWait
-	switch {
-	case local.Number != m.Number && sealedForLostMove(image, p, local):
-		allPresent := s.allBrokersPresent(image)
-		w.lock.Do(func() { awaits = !w.sealed.over(now, allPresent) })
-	case image.Fence(p.Shard).Allows == catalog.LoseNothing:
-		// Half of the replicas have every entry of this shard. But the other half may have continued in another shard,
-		// after a fence that the recovery has lost.
-		unaccounted := s.unaccountedBroker(image)
-		w.lock.Do(func() {
-			if unaccounted {
-				w.unprovenUntil = now.Add(abandonAfter)
-			}
-			awaits = now < w.unprovenUntil
-		})
+	sealed := local.Number != m.Number && sealedForLostMove(image, p, local)
+	if !sealed && !mayHaveLostEvacuation(image, listed) {
+		return false
 	}
+	now, allPresent := s.host.Clock.Now(), s.allBrokersPresent(image)
+	s.fencedWait.lock.Do(func() { awaits = !s.fencedWait.over(now, allPresent) })
 	return awaits
 }
