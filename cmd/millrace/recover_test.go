@@ -85,6 +85,7 @@ func TestRecoverControllers(t *testing.T) {
 	one := "--brokers=" + at[3]
 	eventually(t, "the cluster is there", func() bool { return strings.Contains(millrace("", "cluster", "describe", one).out, "3 brokers,") })
 	millrace("", "topic", "create", "t", "--partitions", "3", one).want(t, 0, "created topic t with 3 partitions\n")
+	millrace("", "topic", "create", "pairs", "--partitions", "3", "--replication-factor", "2", one).want(t, 0, "created topic pairs with 3 partitions\n")
 	if r := millrace("1\n2\n3\n", "produce", "t", one); r.code != 0 {
 		t.Fatalf("%+v", r)
 	}
@@ -103,6 +104,11 @@ func TestRecoverControllers(t *testing.T) {
 	}
 	start(0)
 	eventually(t, "the broker is there", func() bool { return millrace("", "cluster", "describe", one).code == 0 })
+	// A partition with two replicas may have continued on the lost one.
+	const doubt = "possibly lost: records that were written without broker 1"
+	if r := millrace("", "recover", "partitions", "--lost", "2,3", "--dry-run", one); !strings.Contains(r.out, doubt) {
+		t.Errorf("dry run: got %+v, want %q", r, doubt)
+	}
 	if r := millrace("", "recover", "partitions", "--lost", "2,3", one); r.code != 0 || !strings.Contains(r.out, "declared the disks of brokers 2 and 3 lost\n") {
 		t.Fatalf("%+v", r)
 	}
@@ -145,7 +151,7 @@ func TestRecoverReportsLostReassignment(t *testing.T) {
 	var r result
 	eventually(t, "the dry run reports t-0", func() bool {
 		r = millrace("", "recover", "partitions", "--lost", "3", "--dry-run", one)
-		return strings.Contains(r.out, want)
+		return strings.Contains(r.out, want) && strings.Contains(r.out, "all newer records are then lost")
 	})
 	if strings.Contains(r.out, "enough replicas") {
 		t.Errorf("dry run: got %q, want no claim about every partition", r.out)

@@ -39,8 +39,11 @@ func (k Client) ExplainReassignment(ctx context.Context, topic string, partition
 		move = &moves[i]
 	}
 	where := fmt.Sprintf("%s is on %s", TopicPartition{topic, partition}, human.Brokers(p.Replicas))
-	if p.Leader >= 0 {
+	switch {
+	case slices.Contains(p.ISR, p.Leader):
 		where += fmt.Sprintf("; broker %d is the leader", p.Leader)
+	case p.Leader >= 0: // Metadata names a replica without an ISR, so that clients can read
+		where += fmt.Sprintf("; it has no leader, and broker %d serves only reads: see `millrace cluster health`", p.Leader)
 	}
 	text := append([]string{where}, describeReassignment(move)...)
 	if move == nil {

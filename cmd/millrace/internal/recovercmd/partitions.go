@@ -75,6 +75,10 @@ func recoverPartitions(ctx context.Context, s *cli.Session, k admin.Client, aske
 			return err
 		}
 	}
+	atRisk, err := offlineBefore(ctx, k, asked)
+	if err != nil {
+		return err
+	}
 	report, err := k.Recover(ctx, asked)
 	if err != nil {
 		return err
@@ -86,7 +90,7 @@ func recoverPartitions(ctx context.Context, s *cli.Session, k admin.Client, aske
 	for _, at := range report.Shards {
 		waiting += at.Waiting
 	}
-	result := recoveryReport{ToldRecovery: report}
+	result := recoveryReport{ToldRecovery: report, AtRisk: atRisk}
 	var failure error
 	if asked.Do && waiting > 0 {
 		failure = &cli.Failure{Exit: cli.ExitTimeout, Message: fmt.Sprintf("%d partitions have no leader yet", waiting), Hint: "`millrace move list` shows their progress"}
@@ -109,6 +113,21 @@ func recoverPartitions(ctx context.Context, s *cli.Session, k admin.Client, aske
 	return failure
 }
 
+// offlineBefore returns the partitions that may be waiting for the lost brokers, although they have a quorum.
+func offlineBefore(ctx context.Context, k admin.Client, asked node.AskRecovery) ([]node.Problem, error) {
+	if len(asked.Lost) == 0 {
+		return nil, nil
+	}
+	preview, err := k.Recover(ctx, node.AskRecovery{Lost: asked.Lost})
+	if err != nil {
+		return nil, err
+	}
+	if preview.Refusal != "" {
+		return nil, &cli.Failure{Exit: cli.ExitRefused, Message: preview.Refusal}
+	}
+	return k.OtherOffline(ctx, preview)
+}
+
 // otherOffline returns the partitions that lack a leader and are not in the report. With wait, they get until the timeout to resume.
 func otherOffline(ctx context.Context, k admin.Client, report *node.ToldRecovery, wait bool) ([]node.Problem, error) {
 	offline, err := k.OtherOffline(ctx, report)
@@ -126,11 +145,17 @@ type recoveryReport struct {
 	// Offline are the partitions that lack a leader although they have a quorum. They are unknown unless checked is set.
 	Offline []node.Problem `json:"offline,omitempty"`
 	checked bool
+	// AtRisk were offline in that way before the disks were declared lost, which lets them resume from an older copy.
+	AtRisk []node.Problem `json:"atRisk,omitempty"`
 }
 
 func printRecovery(s *cli.Session, report recoveryReport, asked node.AskRecovery) {
-	if report.checked && len(report.Shards)+len(report.Offline) == 0 {
+	if report.checked && len(report.Shards)+len(report.Offline)+len(report.AtRisk) == 0 {
 		fmt.Fprintln(s.Out, "every partition has enough replicas")
+	}
+	for _, p := range report.AtRisk {
+		fmt.Fprintf(s.Out, "%s: if a metadata recovery has lost their reassignment, declaring the disks lost can resume them from an older copy\n"+
+			"  all newer records are then lost, even those on surviving brokers\n", fewPartitions(p.Examples, p.Partitions))
 	}
 	for _, p := range report.Offline {
 		fmt.Fprintf(s.Out, "%s: %s; see `millrace move explain`\n", fewPartitions(p.Examples, p.Partitions), p.Message)
