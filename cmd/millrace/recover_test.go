@@ -73,14 +73,19 @@ func TestRecoverPartitions(t *testing.T) {
 	})
 }
 
+// starterOfThree returns a function that starts broker i+1 of three. at has their peer addresses, then their client addresses.
+func starterOfThree(t *testing.T, at []string, dir string) func(i int) *process {
+	return func(i int) *process {
+		return startProcess(t, nil, "start", "--node-id", fmt.Sprint(i+1), "--peers", fmt.Sprintf("1@%s,2@%s,3@%s", at[0], at[1], at[2]), "--listen", at[3+i],
+			"--http=", "--data", filepath.Join(dir, fmt.Sprint(i)))
+	}
+}
+
 // TestRecoverControllers loses two of three brokers with their disks, and has the third one go on alone.
 func TestRecoverControllers(t *testing.T) {
 	t.Parallel()
 	at, dir := ports.For(t, 6), t.TempDir()
-	start := func(i int) *process {
-		return startProcess(t, nil, "start", "--node-id", fmt.Sprint(i+1), "--peers", fmt.Sprintf("1@%s,2@%s,3@%s", at[0], at[1], at[2]), "--listen", at[3+i],
-			"--http=", "--data", filepath.Join(dir, fmt.Sprint(i)))
-	}
+	start := starterOfThree(t, at, dir)
 	nodes := []*process{start(0), start(1), start(2)}
 	one := "--brokers=" + at[3]
 	eventually(t, "the cluster is there", func() bool { return strings.Contains(millrace("", "cluster", "describe", one).out, "3 brokers,") })
@@ -122,10 +127,7 @@ func TestRecoverControllers(t *testing.T) {
 func TestRecoverReportsLostReassignment(t *testing.T) {
 	t.Parallel()
 	at, dir := ports.For(t, 6), t.TempDir()
-	start := func(i int) *process {
-		return startProcess(t, nil, "start", "--node-id", fmt.Sprint(i+1), "--peers", fmt.Sprintf("1@%s,2@%s,3@%s", at[0], at[1], at[2]), "--listen", at[3+i],
-			"--http=", "--data", filepath.Join(dir, fmt.Sprint(i)))
-	}
+	start := starterOfThree(t, at, dir)
 	kill := func(p *process) {
 		p.Process.Kill()
 		p.Wait()
