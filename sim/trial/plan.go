@@ -67,6 +67,8 @@ type Plan struct {
 	Rest *RestPlan `json:",omitempty"`
 	// Scenarios are events that affect the whole cluster; see scenarios.go.
 	Scenarios []string `json:",omitempty"`
+	// Avoided names the exemptions that restricted this plan when it was generated. It only feeds their counters.
+	Avoided []string `json:",omitempty"`
 	// Reseed, if not nil, changes the world's random streams in the middle of the run.
 	Reseed *ReseedPlan `json:",omitempty"`
 }

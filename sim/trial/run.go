@@ -60,6 +60,8 @@ type Result struct {
 	Fired         map[string]int
 	// Reached counts how often each log message and each coverage point of a workload occurred.
 	Reached map[string]int
+	// Exemptions counts, by name, the exemptions that the run's checks considered or that restricted its plan.
+	Exemptions map[string]ExemptionCount
 
 	Acked, Read, Crashes, Rolls, Checkpoints, Operations int
 	// Answered counts the operations of the history that took effect and were acknowledged.
@@ -76,6 +78,7 @@ type trial struct {
 	workloads  []workload
 	oracle     *oracle
 	durability *durabilityChecker
+	exemptions map[string]ExemptionCount
 	meter      costMeter
 	spending   spending // nil unless a resting cluster is being measured
 	// brokerBytes counts what the brokers have sent, in a plan with routes.
@@ -164,6 +167,7 @@ func Run(seed uint64, o Options) Result {
 		r.Err = r.checkCoverage()
 	}
 	r.Check = checkOf(r.Err)
+	r.Exemptions = t.exemptions
 	r.Real = realTime().Sub(began)
 	return r
 }
@@ -206,7 +210,7 @@ func newTrial(plan *Plan, o Options) *trial {
 		Watch:          o.Recorder.watch(),
 		SkipInvariants: !checksInvariants(plan.Seed),
 	})
-	t = &trial{plan: plan, world: w, coders: coders, names: newTopicNames()}
+	t = &trial{plan: plan, world: w, coders: coders, names: newTopicNames(), exemptions: plan.exemptionCounts()}
 	t.oracle, t.durability = newOracle(t), newDurabilityChecker(t, o.onInspection)
 	t.meter.t = t
 	t.workloads = newWorkloads(t)

@@ -190,7 +190,7 @@ func (s *simulation) reportSeeds(r seedResults, header *shardHeader) error {
 	if s.JSON {
 		out := map[string]any{"passed": r.seeds - len(failed), "failed": len(failed), "failures": failed, "fired": times(total.Fired),
 			"reached": times(total.Reached), "never_fired": total.unfired(), "virtual_ns": total.Virtual, "cpu_ns": total.CPU,
-			"acked": total.Acked, "answered": total.Answered, "never_met": total.unmet()}
+			"acked": total.Acked, "answered": total.Answered, "never_met": total.unmet(), "exemptions": total.Exemptions}
 		if header != nil {
 			out["shard"] = header
 		}

@@ -32,12 +32,14 @@ type summary struct {
 	Reached  map[string]frequency `json:"reached"`
 	Features map[string]int       `json:"features"` // runs that exercised each feature
 	Met      map[string]int       `json:"met"`      // runs that exercised each pair of features
+
+	Exemptions exemptionTotals `json:"exemptions"`
 }
 
 func newSummary() *summary {
 	return &summary{
 		Nodes: make(map[int]int), Fired: make(map[string]frequency), Reached: make(map[string]frequency),
-		Features: make(map[string]int), Met: make(map[string]int),
+		Features: make(map[string]int), Met: make(map[string]int), Exemptions: make(exemptionTotals),
 	}
 }
 
@@ -51,6 +53,7 @@ func (x *summary) add(r simReport) {
 	x.CPU += r.CPU
 	addCounts(x.Fired, r.Fired)
 	addCounts(x.Reached, r.Reached)
+	x.Exemptions.addRun(r.Exemptions)
 	for _, name := range r.Features {
 		x.Features[name]++
 	}
@@ -72,6 +75,7 @@ func (x *summary) merge(o *summary) {
 	addRuns(x.Met, o.Met)
 	addFrequencies(x.Fired, o.Fired)
 	addFrequencies(x.Reached, o.Reached)
+	x.Exemptions.merge(o.Exemptions)
 }
 
 func addRuns[K comparable](into, what map[K]int) {
@@ -123,7 +127,8 @@ func (x *summary) unmet() []string {
 	return slices.DeleteFunc(trial.Pairs(trial.Features()), func(pair string) bool { return x.Met[pair] > 0 })
 }
 
-const countersHelp = "also print the counts of faults, states and features, and the pairs of features that never met"
+const countersHelp = "also print the counts of faults, states, exemptions and features, " +
+	"and the pairs of features that never met"
 
 // printCounters writes the output of --counters.
 func (x *summary) printCounters(out io.Writer) {
@@ -141,6 +146,7 @@ func (x *summary) printCounters(out io.Writer) {
 	}
 	table("faults fired", x.Fired)
 	table("states reached", x.Reached)
+	x.Exemptions.print(out, x.Runs)
 	t := cli.NewNumberTable(out, "runs", "  features exercised")
 	for _, name := range trial.Features() {
 		t.Row(fmt.Sprintf("%.1f%%", 100*float64(x.Features[name])/runs), "  "+name)

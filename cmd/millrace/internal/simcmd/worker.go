@@ -45,12 +45,15 @@ type simReport struct {
 	Features    []string       `json:"features"` // those of the plan that took effect
 	Costs       []trial.Cost   `json:"costs,omitempty"`
 	Trail       []uint64       `json:"trail,omitempty"`
+
+	Exemptions map[string]trial.ExemptionCount `json:"exemptions,omitempty"`
 }
 
 func report(r trial.Result) simReport {
 	x := simReport{Seed: r.Seed, Nodes: r.Plan.Nodes, Hash: fmt.Sprintf("%016x", r.Hash), Events: r.Events, Yields: r.Steps, Acked: r.Acked, Read: r.Read,
 		Crashes: r.Crashes, Rolls: r.Rolls, Checkpoints: r.Checkpoints, Operations: r.Operations, Answered: r.Answered, Virtual: r.Virtual, Real: r.Real,
 		Fired: r.Fired, Reached: r.Reached, Features: r.Exercised(), Costs: r.Costs, Trail: r.Trail, Empty: errors.Is(r.Err, trial.ErrEmpty)}
+	x.Exemptions = r.Exemptions
 	if r.Err != nil {
 		x.Error = r.Err.Error()
 	}

@@ -1,0 +1,44 @@
+package checks
+
+import "slices"
+
+// Exemption is a case that a check forgives, or a combination that generated plans avoid. Each one rests on a
+// statement of the manual, so a passing run means what users were promised.
+type Exemption struct {
+	// Name identifies the exemption in `millrace sim --counters` and in docs/internals/simulator-exemptions.md.
+	Name string
+	// Check is the check that forgives. It is nil if the exemption restricts plans.
+	Check *Check
+	// Case describes what is forgiven or avoided.
+	Case  string
+	Basis Basis
+}
+
+// Basis is the statement of the manual that justifies an exemption.
+type Basis struct {
+	// Page is a path below docs, with an optional anchor. A test checks that the page contains Quote.
+	Page, Quote string
+	// Defect is set if the page describes a known defect, and not an intended limit. Its fix removes the exemption.
+	Defect bool
+}
+
+// limit cites an intended limit of the product, or of the simulator's model.
+func limit(page, quote string) Basis { return Basis{Page: page, Quote: quote} }
+
+// defect cites an entry of the manual's list of known defects.
+func defect(quote string) Basis { return Basis{Page: "known-defects.md", Quote: quote, Defect: true} }
+
+var exemptions []*Exemption
+
+// forgive declares a case that check accepts.
+func forgive(name string, check *Check, what string, basis Basis) *Exemption {
+	e := &Exemption{Name: name, Check: check, Case: what, Basis: basis}
+	exemptions = append(exemptions, e)
+	return e
+}
+
+// avoid declares a combination that generated plans leave out.
+func avoid(name, what string, basis Basis) *Exemption { return forgive(name, nil, what, basis) }
+
+// Exemptions returns every exemption.
+func Exemptions() []*Exemption { return slices.Clone(exemptions) }
