@@ -6,6 +6,7 @@ import (
 	"millrace/net/peer"
 	"millrace/net/wire"
 	"millrace/node/catalog"
+	"millrace/node/group"
 	"millrace/node/shard"
 	"millrace/partition"
 	"millrace/partition/queue"
@@ -37,6 +38,10 @@ func (b *Broker) Reached(node int32) bool {
 
 // Newest returns the broker's newest catalog image, for external observers.
 func Newest(b *Broker) *catalog.Image { return partsOf(b).core.Store.PeekCatalog() }
+
+// PeekGroups describes the groups that a simulated broker coordinates. It reads the coordinators' memory without
+// synchronization, so it must not be called on a broker whose tasks are running.
+func PeekGroups(b *Broker) []group.Overview { return partsOf(b).features.groups.PeekGroups() }
 
 // Queues returns the applied queues of the local replica of a partition, for external observers.
 func Queues(b *Broker, topic wire.UUID, index int32) (*queue.Set, wire.ErrorCode) {

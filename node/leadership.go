@@ -15,6 +15,8 @@ type Leadership struct {
 	// Leader is the broker that clients are sent to, or -1.
 	Leader           int32
 	Replicas, InSync []int32
+	// Epoch is the leader epoch, or -1 if the broker knows of no leader.
+	Epoch int32
 }
 
 // LeadershipOf returns what a broker tells clients about a partition, or false if it does not know the partition.
@@ -22,14 +24,17 @@ func LeadershipOf(b *Broker, topic string, index int32) (Leadership, bool) {
 	image := partsOf(b).core.Store.Catalog()
 	t, ok := image.Topic(topic)
 	if !ok || index < 0 || int(index) >= len(t.Partitions) {
-		return Leadership{Leader: -1}, false
+		return Leadership{Leader: -1, Epoch: -1}, false
 	}
 	p := t.Partitions[index]
-	leader, _, inSync, _ := partsOf(b).core.Store.PartitionLeader(t, int(index))
+	leader, epoch, inSync, _ := partsOf(b).core.Store.PartitionLeader(t, int(index))
 	if !Serves(b, leader) {
 		leader = -1
 	}
-	return Leadership{Topic: wire.UUID(t.ID), Shard: p.Shard, Leader: leader, Replicas: slices.Clone(p.Replicas), InSync: inSync}, true
+	return Leadership{
+		Topic: wire.UUID(t.ID), Shard: p.Shard, Leader: leader, Epoch: epoch,
+		Replicas: slices.Clone(p.Replicas), InSync: inSync,
+	}, true
 }
 
 // Serves reports whether b lists a broker in its metadata responses.

@@ -17,6 +17,7 @@ type Partitions[Q, A any] struct {
 
 // partition is where the requests of one coordinator are put.
 type partition[Q, A any] struct {
+	task  *task[Q, A] // only for PeekMachine
 	inbox *host.Queue[arrival[Q, A]]
 	ended *host.Future[struct{}]
 	// waiter is the waiter of the partition's task, led what the service has last seen of its leadership.
@@ -56,3 +57,7 @@ func (p *Partitions[Q, A]) end() {
 		one.ended.Get()
 	}
 }
+
+// PeekMachine returns the latest state machine of a partition, which may have resigned, or nil. It belongs to the
+// partition's task, so only a simulator that has suspended all tasks may read it.
+func (p *Partitions[Q, A]) PeekMachine(index int) Machine[Q, A] { return p.list[index].task.machine }

@@ -106,6 +106,7 @@ func (s *Service[Q, A]) start(topic *catalog.Topic) {
 	for i := range all.list {
 		t := newTask(s, topic.ID, int32(i))
 		all.list[i] = t.partition
+		t.partition.task = t
 		s.host.Tasks.Go("node."+s.kind.Name+"."+strconv.Itoa(i), t.run)
 	}
 	s.current.Store(all)

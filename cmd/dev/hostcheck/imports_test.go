@@ -85,7 +85,7 @@ var importRules = map[string][]string{
 	"node/internal/telemetry":    feature(),
 	"node/internal/deadletters":  feature("node/internal/records"),
 	"node/internal/admin":        feature("node/internal/groups", "node/internal/reassignment", "internal/release"),
-	"node":                       feature("node/internal/...", "node/balance", "node/schemas", "net/peer"),
+	"node":                       feature("node/internal/...", "node/balance", "node/group", "node/schemas", "net/peer"),
 
 	// The commit protocol of tables knows no broker.
 	"node/internal/tables/commit":  {"node/internal/copyguard", "internal/iceberg", "internal/tabledata", "node/host"},

@@ -110,3 +110,14 @@ func Deadline(c *core.Request) host.Instant {
 func (s *Service) Current() *coordinator.Partitions[group.Request, group.Response] {
 	return s.coordinators.Current()
 }
+
+// PeekGroups describes the groups that this broker coordinates. No task of the broker may be running.
+func (s *Service) PeekGroups() (all []group.Overview) {
+	current := s.coordinators.Current()
+	for i := range current.Len() {
+		if m, ok := current.PeekMachine(i).(*groupMachine); ok && m.Elected() {
+			all = append(all, m.Overviews()...)
+		}
+	}
+	return all
+}
