@@ -49,6 +49,9 @@ type Options struct {
 	Overstays bool
 	// Roams asks another broker for metadata when the last one has closed the connection, as Java and librdkafka do.
 	Roams bool
+	// Responded, if not nil, gets the outcome of a request with that API key, in the task that has waited for it.
+	// A failure to connect counts as one of ApiVersions.
+	Responded func(addr string, key int16, a Answer)
 	// Violated is told what a broker must never do.
 	Violated func(error)
 }

@@ -33,13 +33,21 @@ type Call struct {
 }
 
 // Wait returns the answer. It comes at the latest soon after the request's deadline.
-func (c *Call) Wait() Answer { return c.done.Get() }
+func (c *Call) Wait() Answer {
+	a := c.done.Get()
+	if x := c.conn; x.responded != nil {
+		x.responded(x.addr, c.key, a)
+	}
+	return a
+}
 
 // conn is a connection to a broker. Requests are answered in order.
 type conn struct {
 	h           host.Host
 	c           host.Conn
 	name        string
+	addr        string
+	responded   func(string, int16, Answer)
 	number      int // counts the connections of its client
 	lazy        time.Duration
 	stall       func() time.Duration
@@ -57,9 +65,13 @@ type conn struct {
 func dial(h host.Host, addr string, o Options, deadline host.Instant) (*conn, error) {
 	c, err := h.Transport.Dial(addr, deadline)
 	if err != nil {
+		if o.Responded != nil {
+			o.Responded(addr, wire.KeyApiVersions, Answer{Err: err})
+		}
 		return nil, err
 	}
 	x := &conn{h: h, c: c, name: o.Name, lazy: o.Lazy, stall: o.Stall, produces: o.Produces, calls: host.NewQueue[*Call](h.Tasks, 64, nil), lost: host.NewFuture[error](h.Tasks)}
+	x.addr, x.responded = addr, o.Responded
 	h.Tasks.Go(o.Name+" reads", x.read)
 	m := wire.NewApiVersionsRequest()
 	m.ClientSoftwareName, m.ClientSoftwareVersion = "millrace-sim", "1"

@@ -3,4 +3,6 @@
 //
 // A report starts with the violated check and its impact (Tale.Check). It then lists the relevant faults, the moment that
 // determined the outcome, the first bad event, and the state of each replica at that point.
+//
+// A [Report] is the short form that every failed run prints. It needs no recording, and fits on a screen.
 package story

@@ -101,6 +101,9 @@ func (p *page) wrong() {
 		p.line("  Check %s failed: %s.", c.ID, c.Rule)
 		p.line("  Impact: %s.", c.Impact)
 	}
+	for _, s := range shortened(narrowed(p.t.State), screenLines) {
+		p.line("\n%s", Text([]Section{s}))
+	}
 }
 
 func (p *page) world() {

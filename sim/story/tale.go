@@ -69,6 +69,8 @@ type Tale struct {
 	End    time.Duration `json:"end"`
 	Acked  int           `json:"acked"`
 	Events []Event       `json:"events"`
+	// State is that of the failure's [Report].
+	State []Section `json:"state,omitempty"`
 	// Looks are what the replicas held at some times, the last one at the end.
 	Looks []Look `json:"looks"`
 }

@@ -175,18 +175,6 @@ func (b *broker) state() string {
 	return s
 }
 
-// states describes all brokers.
-func (t *trial) states() string {
-	var s string
-	for _, b := range t.brokers {
-		s += b.state() + "\n"
-	}
-	for _, w := range t.workloads {
-		s += w.status()
-	}
-	return s
-}
-
 // keepRunning restarts the brokers, other than except, whose downtime has passed. Lost brokers stay down unless
 // awaitsRefusal is true.
 func (t *trial) keepRunning(except *broker) {

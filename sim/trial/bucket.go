@@ -45,7 +45,11 @@ type objectStore struct {
 }
 
 func newObjectStore(t *trial, name string, stranger func(*broker) bool) *objectStore {
-	return &objectStore{t: t, plan: t.plan.Tiering, draws: t.world.Draws(name), sums: map[string]uint32{}, stranger: stranger}
+	s := &objectStore{
+		t: t, plan: t.plan.Tiering, draws: t.world.Draws(name), sums: map[string]uint32{}, stranger: stranger,
+	}
+	t.diagnostics.buckets = append(t.diagnostics.buckets, namedBucket{name, s})
+	return s
 }
 
 // clientFor returns the bucket for the current start of a broker.

@@ -54,5 +54,6 @@ func (t *trial) newClient(name string, a ActorPlan) *client.Client {
 			return max(low, min(high, drawn[key]))
 		}
 	}
+	o.Responded = t.keepResponse
 	return client.New(t.host, o)
 }

@@ -22,7 +22,8 @@
 // acks=all response, the durability checker (durability.go) makes an inspection: it computes what a power failure of
 // all nodes would leave on the disks. A run with too few acknowledged records, crashes, segment rolls or checkpoints
 // fails with [ErrEmpty]. Every other failure names its check (violations.go). In every fourth seed the brokers also
-// check their internal invariants (invariants.go).
+// check their internal invariants (invariants.go). The report of a failure (report*.go) adds the state of the partition
+// or group concerned, and the active faults.
 //
 // # Terms
 //

@@ -47,6 +47,7 @@ func (x *lastingFault) newClient(name string, first int) *client.Client {
 	for i := range t.brokers {
 		o.Brokers = append(o.Brokers, t.brokers[(i+first)%len(t.brokers)].node.Name()+":9092")
 	}
+	o.Responded = t.keepResponse
 	return client.New(t.host, o)
 }
 

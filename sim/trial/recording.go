@@ -260,7 +260,7 @@ func (b *broker) describeReplicas() []story.Replica {
 	for i, owner := range b.trial.oracle.shards.owners(logs) {
 		l := logs[i]
 		r := story.Replica{
-			Node: b.node.Name(), Log: l.String(), State: strings.TrimPrefix(b.state(), b.node.Name()+" is "),
+			Node: b.node.Name(), Log: l.String(), State: b.condition(),
 		}
 		mine := func(s shard.Survey) bool {
 			return s.Partition.Topic == l.topic.id && s.Partition.Index == l.index &&

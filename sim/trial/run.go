@@ -13,6 +13,7 @@ import (
 	"millrace/partition/batch"
 	"millrace/sim"
 	"millrace/sim/internal/checks"
+	"millrace/sim/story"
 )
 
 // A run that stays below any of these minimums fails with ErrEmpty. Plan.minRolls waives the rolls for large segments.
@@ -28,7 +29,8 @@ var ErrEmpty = errors.New("the run exercised too little")
 
 // Options control the input and the diagnostic output of Run.
 type Options struct {
-	// Trace, if not nil, receives a line for each event from number TraceFrom on. Log receives the brokers' logs.
+	// Trace, if not nil, receives a line for each event from number TraceFrom on. Log receives the brokers' logs
+	// and, after a failure, the complete report and the list of tasks.
 	Trace     io.Writer
 	TraceFrom uint64
 	Log       io.Writer
@@ -49,6 +51,8 @@ type Result struct {
 	Seed uint64
 	Plan *Plan
 	Err  error
+	// Report describes the failure. It is nil if the run passed, or failed with ErrEmpty.
+	Report *story.Report
 	// Check is the check that Err violates. It is nil if the run passed, or failed with ErrEmpty.
 	Check  *checks.Check
 	Hash   uint64
@@ -105,6 +109,8 @@ type trial struct {
 
 	// diskLimited is set once a fault has made a disk nearly full.
 	diskLimited bool
+
+	diagnostics diagnostics
 }
 
 // coders holds the compression codecs. Runs share them because creating them costs more than a run. Their output does
@@ -137,9 +143,6 @@ func Run(seed uint64, o Options) Result {
 		w.Stop()
 	})
 	err := w.Run()
-	if err != nil {
-		err = fmt.Errorf("%w\nat %v:\n%s%s", err, w.Now(), t.states(), w.Parked())
-	}
 	r := Result{
 		Seed:    seed,
 		Plan:    plan,
@@ -158,11 +161,15 @@ func Run(seed uint64, o Options) Result {
 	r.Crashes, r.Answered = t.crashes, t.oracle.answered()
 	r.Rolls, r.Checkpoints = t.rolls(), t.checkpoints()
 	o.Recorder.end(t)
-	w.Close()
 	// After a majority loss there is no final read to decide which unacknowledged writes survived.
 	if r.Err == nil && plan.Beyond == nil {
 		r.Operations, r.Err = t.oracle.checkHistory(o.History)
 	}
+	if r.Err != nil {
+		r.Report = t.report(r.Err, o.Log)
+		r.Err = &reportedError{r.Err, r.Report}
+	}
+	w.Close()
 	if r.Err == nil {
 		r.Err = r.checkCoverage()
 	}
@@ -213,6 +220,7 @@ func newTrial(plan *Plan, o Options) *trial {
 	t = &trial{plan: plan, world: w, coders: coders, names: newTopicNames(), exemptions: plan.exemptionCounts()}
 	t.oracle, t.durability = newOracle(t), newDurabilityChecker(t, o.onInspection)
 	t.meter.t = t
+	t.diagnostics.responses = make(map[string][]response)
 	t.workloads = newWorkloads(t)
 	return t
 }

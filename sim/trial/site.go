@@ -24,6 +24,7 @@ type site struct {
 // newSite starts an additional cluster with the plan's broker options.
 func (t *trial) newSite(name string, nodes int, configure func(*broker, *node.Config)) *site {
 	s := &site{t: t, name: name}
+	t.diagnostics.sites = append(t.diagnostics.sites, s)
 	for i := range nodes {
 		b := &broker{trial: t, id: i + 1, node: t.world.AddNode(fmt.Sprint(name, i+1))}
 		b.siteConfig = func() node.Config {
@@ -72,6 +73,8 @@ func (s *site) client(name string) *client.Client {
 		Epochs:   true,
 		Corrupt:  func(error) bool { return t.corruptsSegments() && !t.healed },
 		Violated: func(err error) { t.violate(clientCheck(err), "%s-%s: %w", s.name, name, err) },
+
+		Responded: t.keepResponse,
 	})
 }
 

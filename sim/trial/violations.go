@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"cmp"
 	"errors"
 
 	"millrace/linearizability"
@@ -10,8 +11,10 @@ import (
 )
 
 // violate fails the run with a violation of check, and returns to its caller. If the message wraps an error that has a
-// check of its own, that one counts.
+// check of its own, that one counts. The report shows the state of a partition or group that the message's first line
+// names as "TOPIC-INDEX" or "group NAME".
 func (t *trial) violate(check *checks.Check, format string, args ...any) {
+	t.diagnostics.failedTask = cmp.Or(t.diagnostics.failedTask, t.world.Task())
 	t.world.Fail(check.Errorf(format, args...))
 }
 

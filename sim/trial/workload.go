@@ -2,6 +2,7 @@ package trial
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"millrace/node"
@@ -167,9 +168,13 @@ func (t *trial) ownTopics() (list []ownTopic) {
 // spawn starts a task of the load. The run waits for it after setting t.stop.
 func (t *trial) spawn(name string, task func()) {
 	t.loadTasks++
+	d := &t.diagnostics
+	d.clients = append(d.clients, name)
 	t.host.Tasks.Go(name, func() {
 		task()
 		t.loadTasks--
+		i := slices.Index(d.clients, name)
+		d.clients = slices.Delete(d.clients, i, i+1)
 		t.changed.Wake()
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/sim/story"
 )
 
 // onceEnvironment is for workers that run each seed once. A simulation is single-threaded and there is one job per core, so
@@ -104,12 +105,16 @@ func (s *simulation) simMany(ctx context.Context, from, to uint64) error {
 	began := time.Now()
 	first := make(map[uint64]simReport)
 	failed := make(map[uint64]string)
+	reports := make(map[uint64]*story.Report)
 	var partings []divergence
 	total := newSummary()
 	fail := func(r simReport, what string) {
 		if failed[r.Seed] == "" {
 			failed[r.Seed] = what
-			s.Note("seed %d FAILED: %s", r.Seed, what)
+			if r.Report != nil {
+				reports[r.Seed] = r.Report
+			}
+			s.printFailure(r.Seed, what, r.Report)
 			s.savePlan(s.generate(r.Seed), "")
 		}
 	}
@@ -150,7 +155,7 @@ func (s *simulation) simMany(ctx context.Context, from, to uint64) error {
 	if header != nil {
 		header.Summary, header.Elapsed = total, elapsed
 	}
-	verdict := s.reportSeeds(seedResults{seeds, failed, total, elapsed}, header)
+	verdict := s.reportSeeds(seedResults{seeds, failed, reports, total, elapsed}, header)
 	if err := s.examine(ctx, from, slices.Sorted(maps.Keys(failed))); err != nil {
 		return err
 	}
@@ -180,6 +185,7 @@ func (s *simulation) examine(ctx context.Context, seed uint64, failed []uint64) 
 type seedResults struct {
 	seeds   int
 	failed  map[uint64]string
+	reports map[uint64]*story.Report // of the failed seeds that have one
 	total   *summary
 	elapsed time.Duration
 }
@@ -191,6 +197,9 @@ func (s *simulation) reportSeeds(r seedResults, header *shardHeader) error {
 		out := map[string]any{"passed": r.seeds - len(failed), "failed": len(failed), "failures": failed, "fired": times(total.Fired),
 			"reached": times(total.Reached), "never_fired": total.unfired(), "virtual_ns": total.Virtual, "cpu_ns": total.CPU,
 			"acked": total.Acked, "answered": total.Answered, "never_met": total.unmet(), "exemptions": total.Exemptions}
+		if len(r.reports) > 0 {
+			out["reports"] = r.reports
+		}
 		if header != nil {
 			out["shard"] = header
 		}
@@ -203,7 +212,7 @@ func (s *simulation) reportSeeds(r seedResults, header *shardHeader) error {
 		}
 		total.print(s.Out, r.elapsed, s.beyond)
 		for _, seed := range slices.Sorted(maps.Keys(failed)) {
-			s.Note("failed: millrace sim --seed %d%s", seed, s.suffix())
+			s.Note("failed: %s", s.command(seed))
 		}
 		fmt.Fprintf(s.Out, "%d passed, %d failed\n", r.seeds-len(failed), len(failed))
 	}

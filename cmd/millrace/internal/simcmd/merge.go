@@ -13,6 +13,7 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/textfile"
+	"millrace/sim/story"
 )
 
 // mergeCommand returns `millrace sim merge`.
@@ -49,10 +50,11 @@ func mergeCommand(s *cli.Session) *cobra.Command {
 // shardReport is what sim merge reads of a shard's JSON output.
 type shardReport struct {
 	file     string
-	Shard    *shardHeader      `json:"shard"`
-	Passed   uint64            `json:"passed"`
-	Failures map[uint64]string `json:"failures"`
-	Mutants  []mutantResult    `json:"mutants"`
+	Shard    *shardHeader             `json:"shard"`
+	Passed   uint64                   `json:"passed"`
+	Failures map[uint64]string        `json:"failures"`
+	Reports  map[uint64]*story.Report `json:"reports"`
+	Mutants  []mutantResult           `json:"mutants"`
 }
 
 // readShards reads the reports of one campaign, one of each shard, and returns them in the order of the shards.
@@ -139,16 +141,18 @@ func (r *shardReport) complete() bool {
 
 // mergeSeeds prints the report of all seeds. Shards run side by side, so the elapsed time is that of the slowest.
 func (s *simulation) mergeSeeds(reports []*shardReport) error {
-	s.generator = reports[0].Shard.Campaign.generator()
-	all := seedResults{failed: make(map[uint64]string), total: newSummary()}
+	c := reports[0].Shard.Campaign
+	s.generator, s.mutant, s.twice = c.generator(), c.Mutant, c.Twice
+	all := seedResults{failed: make(map[uint64]string), reports: make(map[uint64]*story.Report), total: newSummary()}
 	for _, r := range reports {
 		all.seeds += int(r.Passed) + len(r.Failures)
 		all.elapsed = max(all.elapsed, r.Shard.Elapsed)
 		all.total.merge(r.Shard.Summary)
 		maps.Copy(all.failed, r.Failures)
+		maps.Copy(all.reports, r.Reports)
 	}
 	for _, seed := range slices.Sorted(maps.Keys(all.failed)) {
-		s.Note("seed %d FAILED: %s", seed, all.failed[seed])
+		s.printFailure(seed, all.failed[seed], all.reports[seed])
 	}
 	return s.reportSeeds(all, nil)
 }

@@ -24,7 +24,9 @@ func execute(t *testing.T, asJSON bool, args ...string) (code int, stdout, stder
 	var out, errs bytes.Buffer
 	s := cli.NewSession(cli.Streams{Out: &out, Err: &errs})
 	s.JSON = asJSON
-	return s.Execute(t.Context(), Command(s), args), out.String(), errs.String()
+	c := Command(s)
+	c.SilenceErrors, c.SilenceUsage = true, true // as the root command does
+	return s.Execute(t.Context(), c, args), out.String(), errs.String()
 }
 
 // save writes each text to a file of its own.

@@ -105,7 +105,7 @@ func Command(s *cli.Session) *cobra.Command {
 	fl.DurationVar(&f.timeLimit, "shrink-time", 2*time.Minute, "time limit for shrinking")
 	fl.StringVar(&f.trace, "trace", "", "write every event of --seed to a file")
 	fl.Uint64Var(&f.traceFrom, "trace-from", 0, "start the trace at this event")
-	fl.StringVar(&f.log, "log", "", "write the broker log of --seed to a file")
+	fl.StringVar(&f.log, "log", "", "write the broker log of --seed to a file, with a failure's full report and tasks")
 	fl.StringVar(&f.history, "history", "", "write the operations that are checked for linearizability to a file, as JSON lines")
 	fl.StringVar(&f.mutant, "mutant", "", "enable a planted bug (requires a build with the tag mutants)")
 	fl.BoolVar(&f.mutants, "mutants", false, "enable each planted bug in turn and count the seeds until it is found")
@@ -308,8 +308,11 @@ func (s *simulation) simOne(ctx context.Context, p *trial.Plan) error {
 	if s.twice {
 		r.Err = errors.Join(r.Err, s.repeat(ctx, report(r)))
 	}
-	if r.Err != nil && s.plan == "" {
-		s.savePlan(p, "")
+	if r.Err != nil {
+		s.printFailure(p.Seed, r.Err.Error(), r.Report)
+		if s.plan == "" {
+			s.savePlan(p, "")
+		}
 	}
 	if s.JSON {
 		if err := s.PrintJSON(report(r)); err != nil {
@@ -318,17 +321,22 @@ func (s *simulation) simOne(ctx context.Context, p *trial.Plan) error {
 	} else {
 		s.printTrial(r)
 	}
-	if r.Err != nil {
+	switch {
+	case r.Err == nil:
+		return nil
+	case s.JSON:
 		return fmt.Errorf("seed %d failed: %w", p.Seed, r.Err)
 	}
-	return nil
+	return &cli.Failure{Exit: cli.ExitFailed, Message: fmt.Sprintf("seed %d failed", p.Seed)}
 }
 
-// printTrial prints the summary of a run.
+// printTrial prints the summary of a run. That of a failed run is short, to leave the screen to its report.
 func (s *simulation) printTrial(r trial.Result) {
 	out := s.Out
 	if r.Err != nil {
-		fmt.Fprintf(out, "plan %s\n", r.Plan)
+		fmt.Fprintf(out, "seed %d, %d nodes: %d records acknowledged, %d events\ntrace hash %016x\n",
+			r.Seed, r.Plan.Nodes, r.Acked, r.Events, r.Hash)
+		return
 	}
 	fmt.Fprintf(out, "seed %d, %d nodes: %d records acknowledged, %d read, %d crashes, %d segment rolls, %d checkpoints, %d operations checked\n",
 		r.Seed, r.Plan.Nodes, r.Acked, r.Read, r.Crashes, r.Rolls, r.Checkpoints, r.Operations)

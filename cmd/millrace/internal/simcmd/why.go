@@ -109,7 +109,7 @@ func (s *simulation) why(ctx context.Context, arg, html string) error {
 	}
 	name := s.savePlan(p, "-small")
 	v.Runs, v.Took = x.runs, time.Since(began)
-	v.Command = "millrace sim --plan " + name
+	v.Command = "millrace sim " + planFlag(name)
 	if s.mutant != "" {
 		v.Command += " --mutant " + s.mutant
 	}
@@ -245,6 +245,9 @@ func serveRecording(in io.Reader, out io.Writer) error {
 	if r.Err != nil {
 		x.Tale.Failure, _, _ = strings.Cut(r.Err.Error(), "\n")
 		x.Tale.Detail, x.Tale.Check = r.Err.Error(), r.Check
+	}
+	if r.Report != nil {
+		x.Tale.State = r.Report.State
 	}
 	return json.NewEncoder(out).Encode(x.Tale)
 }

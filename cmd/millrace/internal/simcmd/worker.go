@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"millrace/cmd/millrace/internal/rusage"
+	"millrace/sim/story"
 	"millrace/sim/trial"
 )
 
@@ -26,6 +27,7 @@ type simReport struct {
 	Error       string         `json:"error,omitempty"`
 	Check       string         `json:"check,omitempty"` // the id of the violated check
 	Class       string         `json:"class,omitempty"` // failures of one class probably share a cause
+	Report      *story.Report  `json:"report,omitempty"`
 	Empty       bool           `json:"empty,omitempty"` // the run reached too little to show anything
 	Hash        string         `json:"hash"`
 	Events      uint64         `json:"events"`
@@ -55,7 +57,7 @@ func report(r trial.Result) simReport {
 		Fired: r.Fired, Reached: r.Reached, Features: r.Exercised(), Costs: r.Costs, Trail: r.Trail, Empty: errors.Is(r.Err, trial.ErrEmpty)}
 	x.Exemptions = r.Exemptions
 	if r.Err != nil {
-		x.Error = r.Err.Error()
+		x.Error, x.Report = r.Err.Error(), r.Report
 	}
 	if r.Check != nil {
 		x.Check, x.Class = r.Check.ID, string(r.Check.Class)
