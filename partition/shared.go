@@ -151,7 +151,7 @@ func NewShared(h host.Host, o Options) *Shared {
 		s.start("segment syncer", w.syncer.run)
 	}
 	if s.cacheBudget.memory != nil {
-		s.start("cache room", s.adjustCacheLimit)
+		s.start("cache limit", s.adjustCacheLimit)
 	}
 	return s
 }

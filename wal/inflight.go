@@ -60,7 +60,7 @@ func (w *writer) nextWrite() *groupWrite {
 	}
 	worker.write = groupWrite{worker: worker, staging: staging{pool: w.host.Buffers, chunkSize: w.o.chunkBytes()}}
 	w.workers = append(w.workers, worker)
-	w.host.Tasks.Go("wal.pilot", func() {
+	w.host.Tasks.Go("wal.write-worker", func() {
 		var requests []*groupWrite
 		for more := true; more; {
 			requests, more = worker.requests.Take(requests[:0])

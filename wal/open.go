@@ -50,7 +50,7 @@ func Open(h host.Host, o Options) (*Log, []RecoveredShard, error) {
 	w.publishView()
 	w.pressureStale = true
 	w.publishPressure()
-	h.Tasks.Go("wal.keeper", fm.run)
+	h.Tasks.Go("wal.file-manager", fm.run)
 	h.Tasks.Go("wal.writer", w.run)
 	return l, shards, nil
 }

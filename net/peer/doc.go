@@ -41,15 +41,15 @@
 //
 // # Tasks
 //
-//	peer-accept   accepts connections; above 128 unauthenticated ones the oldest are closed
-//	peer-receive  one per accepted connection: handshake, then frame → Handler
-//	peer-serve    one per call being served; peer-answer, one per connection, sends the responses
-//	peer-send     one per stream to a peer: dials, then queue → frames → Conn.Send
-//	peer-answers  one per dialled connection: reads responses and wakes the callers
-//	peer-route    one per peer: chooses between the direct link and a relay; peer-relay forwards for other nodes
-//	peer-measure  one per peer: estimates the round-trip time
-//	peer-probe    one per slow on-demand call: closes the connection unless it answers an echo
-//	peer-keeper   tracks all connections, calls Handler.Admit, and decides which peers are up
+//	peer-accept     accepts connections; above 128 unauthenticated ones the oldest are closed
+//	peer-receive    one per accepted connection: handshake, then frame → Handler
+//	peer-serve      one per call being served; peer-respond, one per connection, sends the responses
+//	peer-send       one per stream to a peer: dials, then queue → frames → Conn.Send
+//	peer-responses  one per dialled connection: reads responses and wakes the callers
+//	peer-route      one per peer: chooses between the direct link and a relay; peer-relay forwards for other nodes
+//	peer-rtt        one per peer: estimates the round-trip time
+//	peer-probe      one per slow on-demand call: closes the connection unless it answers an echo
+//	peer-tracker    tracks all connections, calls Handler.Admit, and decides which peers are up
 //
 // Links.Send enqueues a message on a stream and returns. The queue has a byte limit; a message that does not fit, or
 // has no connection, is rejected immediately. Messages that were queued when the connection broke are reported to

@@ -170,7 +170,7 @@ func (e peers) handle(k *keeper) {
 				k.l.start("peer-send", s.run)
 			}
 			k.l.start("peer-route", (&router{l: k.l, peer: p}).run)
-			k.l.start("peer-measure", func() { k.l.measure(p) })
+			k.l.start("peer-rtt", func() { k.l.measure(p) })
 			continue
 		}
 		p := old[i]

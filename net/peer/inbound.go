@@ -208,7 +208,7 @@ var errFlood = errors.New("the peer sends requests but does not read the respons
 func (in *inbound) call(i *item) error {
 	if !in.writing {
 		in.writing = true
-		if !in.l.start("peer-answer", in.answer) {
+		if !in.l.start("peer-respond", in.answer) {
 			return host.ErrClosed
 		}
 	}

@@ -127,7 +127,7 @@ func Start(h host.Host, o Options, handler Handler) (*Links, error) {
 		l.start("peer-accept", func() { l.accept(listener) })
 	}
 	l.events.Post(peers{o.Peers})
-	t.Go("peer-keeper", k.run)
+	t.Go("peer-tracker", k.run)
 	return l, nil
 }
 

@@ -245,7 +245,7 @@ func (s *sender) reportDialFailure(addr string, err error) {
 func (s *sender) serve(c host.Conn, id uint64) error {
 	l := s.l
 	a := newAnswers(l, s, c)
-	if !l.start("peer-answers", a.run) {
+	if !l.start("peer-responses", a.run) {
 		return host.ErrClosed
 	}
 	s.sendBy = 0

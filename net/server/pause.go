@@ -96,7 +96,7 @@ func (s *Server) hold(conn host.Conn) bool {
 		conn.Close()
 		return true
 	}
-	s.host.Tasks.Go("server.hold", func() {
+	s.host.Tasks.Go("server.delayed-close", func() {
 		s.stopped.GetUntil(s.host.Clock.Now().Add(wait))
 		conn.Close()
 		s.Numbers.holding.Add(-1)

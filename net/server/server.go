@@ -179,7 +179,7 @@ func Start(h host.Host, listeners []Listener, o Options, handler Handler) *Serve
 	tight := func() { s.events.Post(event{tight: true}) }
 	s.Requests, s.Answers = newBudget(h, o.InFlightBytes, tight), newBudget(h, o.AnswerBytes, tight)
 	r := &registry{Server: s, open: map[int64]*Connection{}, from: map[string]int{}, by: map[int]int{}, unauthenticated: unauthenticatedConns{open: map[int64]*Connection{}}, accepting: len(listeners)}
-	h.Tasks.Go("server.registry", r.run)
+	h.Tasks.Go("server.connections", r.run)
 	for i := range listeners {
 		l := &s.listeners[i]
 		l.pace = pace{counter()}

@@ -109,7 +109,7 @@ func (r *Relay) makeRoom(size int) bool {
 		return true
 	}
 	o := &object{detached: host.NewFuture[struct{}](r.host.Tasks), outcome: host.NewFuture[Outcome](r.host.Tasks)}
-	if !r.tasks.Go("relay.object", func() { r.complete(o) }) {
+	if !r.tasks.Go("relay.upload", func() { r.complete(o) }) {
 		r.stats.UploadMemory.Add(-2 * int64(size))
 		return false
 	}

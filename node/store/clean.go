@@ -265,7 +265,7 @@ func (c *cleaner) cleanConcurrently(runs []*cleanRun) {
 	for _, r := range runs[1:] {
 		ended := host.NewFuture[struct{}](c.set.host.Tasks)
 		others = append(others, ended)
-		c.set.host.Tasks.Go("cleaner", func() {
+		c.set.host.Tasks.Go("log-cleaner", func() {
 			c.clean(r, len(runs))
 			ended.Set(struct{}{})
 		})

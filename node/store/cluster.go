@@ -128,9 +128,9 @@ func (s *Set) startCluster() error {
 	if err := s.membership.startLinks(); err != nil {
 		return err
 	}
-	s.taskOf("cluster", w, s.cluster.run)
-	s.taskOf("sessions", heartbeats, func(w host.Waiter) { newSessions(s).run(w) })
-	s.taskOf("strangers", discoveryWaiter, s.membership.runDiscovery)
+	s.taskOf("leader-tracker", w, s.cluster.run)
+	s.taskOf("broker-heartbeats", heartbeats, func(w host.Waiter) { newSessions(s).run(w) })
+	s.taskOf("broker-discovery", discoveryWaiter, s.membership.runDiscovery)
 	return nil
 }
 

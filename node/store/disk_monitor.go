@@ -97,7 +97,7 @@ func (s *Set) observeDisk() {
 		observed.Disk = diskwatch.Wrap(observed.Disk, tracker)
 		s.host.WAL = &observed
 	}
-	s.host.Tasks.Go("disk", s.disk.run)
+	s.host.Tasks.Go("disk-monitor", s.disk.run)
 }
 
 // probes returns the probe of each volume, the data volume's first.
@@ -326,7 +326,7 @@ func (m *diskMonitor) logChange(previous, state *DiskState) {
 	log := m.set.host.Log
 	when := func(happened bool, write func()) {
 		if happened {
-			m.set.host.Tasks.Go("disk-log", write)
+			m.set.host.Tasks.Go("disk-state-logger", write)
 		}
 	}
 	when(state.Stalled && !previous.Stalled, func() { log.Error("the disk is stalled", "disk", state.Detail) })

@@ -32,32 +32,35 @@
 //
 // These tasks run beside those of the shards:
 //
-//	checkpointer  checkpoints all shards
-//	reconciler    applies the catalog to the shards: starts them on every member, configures their partitions, and
-//	              creates and drops partitions in the shards that this node leads; on the active controller, purges
-//	              expired deleted topics (purge.go)
-//	births        registers the first leader epoch of new partitions in the catalog (creator.go)
-//	movers        move partitions into the shards that this node leads, and drop those that have left (movers.go)
-//	ticker        ticks the Raft clock of the shards that are not quiesced
-//	space         monitors free disk space
-//	disk          detects a stalled or slow disk and stale metadata, and gives up leadership and clients (disk_monitor.go)
-//	disk-probe    writes and reads a test block, periodically and while disks are being compared; one for each volume
-//	wal.position  records in the data directory how far a separate WAL has come (pairing.go)
-//	writers       stops the node when segments or the WAL can no longer be written, even if the node is idle
-//	cleaner       compacts partitions (clean.go)
-//	filler        repairs partitions that are missing records (fill.go)
-//	scrub         reads and verifies all segments (scrub.go)
-//	cluster       tracks which nodes are reachable and which shards they lead, and chooses the links
-//	sessions      sends this broker's heartbeats; on the active controller, fences brokers
-//	preferred     returns leadership to preferred leaders
-//	relieve       takes leadership from fenced brokers
-//	strangers     discovers brokers that the local catalog does not list yet (discovery.go)
-//	peers         keeps the links in step with the catalog's peer addresses
-//	level         records the feature level and the membership in the meta file
-//	voters        on the active controller, maintains the controller quorum (voters.go)
-//	renew         on the active controller, restores the replicas of replaced disks (lost_replicas.go)
-//	replacement   on the active controller, records that an automatically replaced broker is in sync (replacement.go)
-//	rescue        on the active controller, recovers shards that have lost their quorum (rescue.go)
+//	checkpointer         checkpoints all shards
+//	metadata-reconciler  applies the catalog to the shards: starts them on every member, configures their partitions,
+//	                     and creates and drops partitions in the shards that this node leads; on the active controller,
+//	                     purges expired deleted topics (purge.go)
+//	partition-creator    registers the first leader epoch of new partitions in the catalog (creator.go)
+//	reassignments        move partitions into the shards that this node leads, and drop those that have left (movers.go)
+//	raft-ticker          ticks the Raft clock of the shards that are not quiesced
+//	free-space-monitor   monitors free disk space
+//	disk-monitor         detects a stalled or slow disk and stale metadata, and gives up leadership and clients
+//	                     (disk_monitor.go)
+//	disk-probe           writes and reads a test block, periodically and while disks are being compared; one for each
+//	                     volume
+//	wal.position         records in the data directory how far a separate WAL has come (pairing.go)
+//	write-error-monitor  stops the node when segments or the WAL can no longer be written, even if the node is idle
+//	log-cleaner          compacts partitions (clean.go)
+//	replica-repair       repairs partitions that are missing records (fill.go)
+//	scrub                reads and verifies all segments (scrub.go)
+//	leader-tracker       tracks which nodes are reachable and which shards they lead, and chooses the links
+//	broker-heartbeats    sends this broker's heartbeats; on the active controller, fences brokers
+//	preferred-leaders    returns leadership to preferred leaders
+//	fenced-failover      takes leadership from fenced brokers
+//	broker-discovery     discovers brokers that the local catalog does not list yet (discovery.go)
+//	peer-addresses       keeps the links in step with the catalog's peer addresses
+//	feature-level        records the feature level and the membership in the meta file
+//	quorum-voters        on the active controller, maintains the controller quorum (voters.go)
+//	replica-rebuild      on the active controller, restores the replicas of replaced disks (lost_replicas.go)
+//	broker-replacement   on the active controller, records that an automatically replaced broker is in sync
+//	                     (replacement.go)
+//	shard-recovery       on the active controller, recovers shards that have lost their quorum (rescue.go)
 //
 // The local catalog image may be stale. The reconciler therefore drops a partition that is absent from the image only
 // after a read index, started after the partition was seen, has proven the image current.

@@ -28,7 +28,7 @@ func changeConfigWhileMoverSettles(seed uint64) error {
 	c.options = func(node int, o *Options) {
 		defaults := o.Settings
 		o.Settings = func(image *catalog.Image, topic *catalog.Topic) shard.Settings {
-			for strings.HasPrefix(c.world.Task(), "move-") && !released {
+			for strings.HasSuffix(c.world.Task(), "-reassignment") && !released {
 				stalled = true
 				c.hosts[node].Clock.Sleep(10 * time.Millisecond)
 			}

@@ -75,7 +75,7 @@ func (m *movers) run(w host.Waiter) {
 				if r.leads() && len(r.steps(image)) > 0 {
 					r.ended.Watch(w)
 					running = append(running, r)
-					m.set.host.Tasks.Go(fmt.Sprintf("move-%d", at.ID()), r.run)
+					m.set.host.Tasks.Go(fmt.Sprintf("shard-%d-reassignment", at.ID()), r.run)
 				}
 			}
 		}

@@ -70,7 +70,7 @@ func (s *Set) open() error {
 	if _, err := s.space.measureData(); err != nil { // recovery must not spend the last inodes on empty partitions
 		return err
 	}
-	s.task("writers", s.watchWriters)
+	s.task("write-error-monitor", s.watchWriters)
 	if err := removeOrphans(s.host.Disk, s.partitions, recovered); err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func (s *Set) open() error {
 			return err
 		}
 	}
-	s.task("level", s.followLevel) // from here on, only this task writes the meta file
+	s.task("feature-level", s.followLevel) // from here on, only this task writes the meta file
 	return nil
 }
 
@@ -187,17 +187,17 @@ func (s *Set) awaitReady() error {
 	ready := host.NewFuture[error](s.host.Tasks)
 	creatorWaiter := s.host.Tasks.NewWaiter()
 	s.creator = &creator{s, host.NewQueue[newPartition](s.host.Tasks, 1, creatorWaiter)}
-	s.taskOf("births", creatorWaiter, s.creator.run)
+	s.taskOf("partition-creator", creatorWaiter, s.creator.run)
 	s.movers = &movers{s, host.NewSnapshot(s.host.Tasks, &leaderTerms{})}
-	s.task("movers", s.movers.run)
-	s.task("reconciler", func(w host.Waiter) { newReconciler(s, w, ready).run() })
+	s.task("reassignments", s.movers.run)
+	s.task("metadata-reconciler", func(w host.Waiter) { newReconciler(s, w, ready).run() })
 	return s.awaitCatalog(ready)
 }
 
 // startTasks starts the node's background tasks.
 func (s *Set) startTasks() {
 	s.spawn("checkpointer", s.checkpointer.run)
-	s.taskOf("space", s.space.allowance.Waiter(), s.monitorSpace)
+	s.taskOf("free-space-monitor", s.space.allowance.Waiter(), s.monitorSpace)
 	s.disk.recovered.Set(struct{}{})
 	s.taskOf("disk-probe", s.disk.probe.waiter, s.disk.probe.run)
 	if p := s.disk.walProbe; p != nil {
@@ -210,25 +210,25 @@ func (s *Set) startTasks() {
 	s.every("producer-expiration", s.o.ProducerExpirationEvery, s.expireProducers)
 	s.every("producer-limit", limitProducersEvery, s.limitProducers)
 	for i, f := range s.fillers {
-		s.taskOf(fmt.Sprintf("filler-%d", i), f.waiter, f.run)
+		s.taskOf(fmt.Sprintf("replica-repair-%d", i), f.waiter, f.run)
 	}
 	s.taskOf("scrub", s.scrubber.waiter, s.scrubber.run)
 	if s.cleaner.config().Every >= 0 {
-		s.task("cleaner", s.cleaner.run)
+		s.task("log-cleaner", s.cleaner.run)
 	}
 	if s.cluster == nil {
 		return
 	}
-	s.task("peers", s.membership.followPeers)
-	s.task("voters", s.keepVoters)
-	s.task("renew", s.renewShards)
-	s.task("replacement", s.replacements.follow)
-	s.task("rescue", s.rescueShards)
-	s.task("relieve", s.relieveFenced)
-	s.task("ticker", (&ticker{s.tasks, s.shards, s.changes, s.resumed}).run)
+	s.task("peer-addresses", s.membership.followPeers)
+	s.task("quorum-voters", s.keepVoters)
+	s.task("replica-rebuild", s.renewShards)
+	s.task("broker-replacement", s.replacements.follow)
+	s.task("shard-recovery", s.rescueShards)
+	s.task("fenced-failover", s.relieveFenced)
+	s.task("raft-ticker", (&ticker{s.tasks, s.shards, s.changes, s.resumed}).run)
 	s.every("commit-index", shard.SaveCommitEvery, s.saveCommitIndexes)
 	if s.o.PreferredEvery > 0 {
-		s.every("preferred", s.o.PreferredEvery, s.returnLeadership)
+		s.every("preferred-leaders", s.o.PreferredEvery, s.returnLeadership)
 	}
 }
 

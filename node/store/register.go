@@ -13,7 +13,7 @@ import (
 // long. It fails if the catalog rejects the node, the node fails, or [Options.Cancel] is set.
 func (s *Set) Register(c catalog.RegisterBroker) error {
 	response := host.NewFuture[error](s.host.Tasks)
-	s.host.Tasks.Go("register", func() {
+	s.host.Tasks.Go("broker-registration", func() {
 		r := s.Change(c, host.Never)
 		switch {
 		case r.Error == wire.ErrNone:

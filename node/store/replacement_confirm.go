@@ -114,7 +114,7 @@ func (r *replacements) confirmations(brokers []int32, about int32) map[int32]con
 	s := r.set
 	request, _ := json.Marshal(confirmRequest{about}) // it is a plain struct
 	responses := make([]confirmation, len(brokers))
-	_ = locks.NewGroup(s.host).Each("confirm", len(brokers), len(brokers), func(i int) error {
+	_ = locks.NewGroup(s.host).Each("replacement-check", len(brokers), len(brokers), func(i int) error {
 		if brokers[i] == s.o.Node {
 			responses[i] = r.confirm(about)
 		} else if a, err := callJSON[confirmation](s.links, brokers[i], callConfirm, request, s.host.Clock.Now().Add(2*confirmTimeout)); err == nil {

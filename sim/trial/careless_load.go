@@ -73,7 +73,7 @@ func (l *transferLoad) start() {
 	}
 	for i := range 2 {
 		l.writers++
-		l.t.host.Tasks.Go("transfers", func() {
+		l.t.host.Tasks.Go("transfer producer", func() {
 			l.write(fmt.Sprint(l.site.name, "writer", i))
 			l.writers--
 		})

@@ -68,7 +68,7 @@ func (o *carelessOperator) overlapBackups() bool {
 	running := 2
 	o.tier.faulty, o.vault.faulty = true, true
 	for i := range running {
-		o.t.host.Tasks.Go("careless backup", func() {
+		o.t.host.Tasks.Go("backup during faults", func() {
 			c := o.production.client(fmt.Sprint("cron", i))
 			o.t.host.Clock.Sleep(time.Duration(o.d.Skewed(1, 500)) * time.Millisecond)
 			_, _ = o.tryBackup(c) // any result is allowed, and success is recorded

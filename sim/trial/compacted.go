@@ -101,10 +101,10 @@ func (w *compaction) start() {
 			w.t.spawn(name, func() { act(name, w.t.world.Draws("actor/"+name)) })
 		}
 		for i, a := range topic.plan.Keepers {
-			start("keeper", i, func(name string, d *sim.Draws) { w.produce(topic, name, d, a) })
+			start("keyed-producer", i, func(name string, d *sim.Draws) { w.produce(topic, name, d, a) })
 		}
 		for i, a := range topic.plan.Rebuilders {
-			start("rebuilder", i, func(name string, d *sim.Draws) { w.rebuild(topic, name, d, a) })
+			start("table-consumer", i, func(name string, d *sim.Draws) { w.rebuild(topic, name, d, a) })
 		}
 	}
 }

@@ -131,7 +131,7 @@ func (x *degraded) at(p phase) bool {
 		return false
 	}
 	t.topics = append(t.topics, x.topic) // include the topic in the final verification
-	x.spawn("producer in a plight", x.produce)
+	x.spawn("producer in degraded mode", x.produce)
 	x.startGroup("early", x.plan.Early)
 	if !x.awaitProgress("before the fault") {
 		return false

@@ -14,7 +14,7 @@ func (t *trial) drive() {
 		return
 	}
 	created := false
-	t.host.Tasks.Go("creator", func() {
+	t.host.Tasks.Go("topic creator", func() {
 		created = t.createTopics()
 		t.changed.Wake()
 	})

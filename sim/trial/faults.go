@@ -25,7 +25,7 @@ func newFaultInjector(t *trial) workload { return &faultInjector{t: t, cuts: mak
 // start starts a task for each fault of the plan. They end when the load does.
 func (w *faultInjector) start() {
 	t := w.t
-	t.host.Tasks.Go("disturber", w.injectWorldFaults)
+	t.host.Tasks.Go("background faults", w.injectWorldFaults)
 	for i, f := range t.plan.Faults {
 		t.activeFaults++
 		t.host.Tasks.Go(fmt.Sprintf("fault %d: %s", i, f.Kind), func() {
@@ -274,7 +274,7 @@ func (w *faultInjector) transfer(f FaultPlan) {
 			for _, b := range t.liveBrokers() {
 				if b.up() {
 					running := b.running
-					b.node.Go("harness: transfer", func() {
+					b.node.Go("harness: leader transfer", func() {
 						if running.Transfer(l.topic.id, l.index, -1) {
 							t.world.Struck("leader transfer")
 						}

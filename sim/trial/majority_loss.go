@@ -105,7 +105,7 @@ func (w *majorityLoss) start() {
 	if b.Kind != majorityStale {
 		return
 	}
-	t.host.Tasks.Go("photographer", func() {
+	t.host.Tasks.Go("disk copier", func() {
 		for t.oracle.acked < t.plan.Target/2 && !t.stop {
 			t.host.Clock.Sleep(5 * time.Millisecond)
 		}
@@ -259,7 +259,7 @@ func (w *majorityLoss) runClients(hasMajority func(*partitionLog) bool) {
 	t := w.t
 	end := t.host.Clock.Now().Add(postLossDuration)
 	left := 2
-	t.host.Tasks.Go("reader beyond", func() {
+	t.host.Tasks.Go("consumer after majority loss", func() {
 		c := t.newClient("reader-beyond", ActorPlan{})
 		f := client.NewFetcher(c, client.FetchOptions{
 			MaxWait: 50 * time.Millisecond, MinBytes: 1, MaxBytes: 1 << 20, PartitionMaxBytes: 1 << 16,
@@ -277,7 +277,7 @@ func (w *majorityLoss) runClients(hasMajority func(*partitionLog) bool) {
 		left--
 		t.changed.Wake()
 	})
-	t.host.Tasks.Go("producer beyond", func() {
+	t.host.Tasks.Go("producer after majority loss", func() {
 		w.produceAfterLoss(end, hasMajority)
 		left--
 		t.changed.Wake()

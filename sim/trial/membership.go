@@ -47,7 +47,7 @@ func newMembershipChanges(t *trial) workload {
 
 func (x *membershipChanges) start() {
 	x.active = true
-	x.t.spawn("builder", func() {
+	x.t.spawn("membership operator", func() {
 		x.client = x.t.newClient("builder", ActorPlan{Timeout: 6 * time.Second})
 		x.run()
 		x.client.Close()

@@ -65,7 +65,7 @@ func (t *trial) transferLeadership(topic *topicState) {
 	for _, b := range t.liveBrokers() {
 		running := b.running
 		if b.up() && len(t.brokers) > 1 {
-			b.node.Go("harness: transfer", func() { running.Transfer(topic.id, 0, -1) })
+			b.node.Go("harness: leader transfer", func() { running.Transfer(topic.id, 0, -1) })
 		}
 	}
 }

@@ -39,7 +39,7 @@ func (w *queueWorkload) drain(c *client.Client, pins bool) bool {
 	t := w.t
 	running, done := len(w.groups), false
 	for i := range w.groups {
-		name := fmt.Sprint("share-finisher-", i)
+		name := fmt.Sprint("final-share-consumer-", i)
 		t.host.Tasks.Go(name, func() {
 			p := ShareMemberPlan{
 				Group:      i,

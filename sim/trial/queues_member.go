@@ -251,7 +251,7 @@ func (m *shareMember) injectLeaderFault(e *client.ShareExchange, b *broker) {
 		w.leaderFaults++
 		w.reached["leaders replaced after a response"]++
 		running := b.running
-		b.node.Go("harness: transfer", func() { running.Transfer(w.topic.id, partition, -1) })
+		b.node.Go("harness: leader transfer", func() { running.Transfer(w.topic.id, partition, -1) })
 	default:
 		w.leaderFaults++
 		w.reached["leaders crashed after a response"]++

@@ -248,7 +248,7 @@ func (w *queueWorkload) drainUpdates(c *client.Client) bool {
 		return true
 	}
 	done, running := false, true
-	t.host.Tasks.Go("update-finisher", func() {
+	t.host.Tasks.Go("final update consumer", func() {
 		u.consume("update-finisher", t.world.Draws("actor/update-finisher"), func() bool { return done })
 		running = false
 	})

@@ -38,7 +38,7 @@ func (m *reassigner) start() {
 	if len(m.t.plan.Moves) == 0 {
 		return
 	}
-	m.t.spawn("mover", func() {
+	m.t.spawn("reassignment operator", func() {
 		m.client = m.t.newClient("mover", ActorPlan{})
 		m.run()
 		m.client.Close()

@@ -76,7 +76,7 @@ const (
 func (m *reassigner) scheduleFault(history *assignmentHistory, p *ReassignmentFaultPlan) {
 	t := m.t
 	t.activeFaults++
-	t.host.Tasks.Go("strike", func() {
+	t.host.Tasks.Go("reassignment fault", func() {
 		defer func() {
 			t.activeFaults--
 			t.changed.Wake()

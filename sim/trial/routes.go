@@ -118,7 +118,7 @@ func (w *replicationRoutes) start() {
 	if t.plan.balances() { // the checks of other plans rely on partitions that stay in their shards
 		t.spawn("route changes", w.changeRoutes)
 	}
-	t.spawn("route bucket", func() {
+	t.spawn("route bucket outages", func() {
 		for left := w.plan.Outages; !t.stop; t.host.Clock.Sleep(200 * time.Millisecond) {
 			if left > 0 && d.Chance(0.1) {
 				left--

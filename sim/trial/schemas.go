@@ -93,10 +93,11 @@ func (w *registryClients) start() {
 				}
 			}
 		})
-		t.spawn(fmt.Sprint("conditional-", i), func() { w.produceConditionally(fmt.Sprint("conditional-", i)) })
+		producer := fmt.Sprint("conditional-producer-", i)
+		t.spawn(producer, func() { w.produceConditionally(producer) })
 	}
 	if t.plan.Nodes > 1 {
-		t.spawn("registry-mover", w.reassign)
+		t.spawn("registry reassignments", w.reassign)
 	}
 }
 

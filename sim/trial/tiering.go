@@ -86,7 +86,7 @@ func (w *tieredStorage) extraPause() time.Duration { return w.plan.Interval / 5 
 func (w *tieredStorage) start() {
 	t, d := w.t, w.t.world.Draws("bucket/outages")
 	t.spawn("backups", w.backUpDuringLoad)
-	t.spawn("object store", func() {
+	t.spawn("object store outages", func() {
 		if w.plan.Down {
 			w.store.downUntil = math.MaxInt64
 		}

@@ -154,19 +154,19 @@ func (g *txnWorkload) createTopics(c *client.Client) bool {
 // start starts the transactional producers and the consumers.
 func (g *txnWorkload) start() {
 	for i, p := range g.plan.Transactors {
-		g.spawn(fmt.Sprint("transactor-", i), func(name string) { g.transact(name, p) })
+		g.spawn(fmt.Sprint("transactional-producer-", i), func(name string) { g.transact(name, p) })
 	}
 	if g.orders != nil {
-		g.spawn("orderer", func(name string) { g.placeOrders(name, g.plan.Orderer) })
+		g.spawn("order-producer", func(name string) { g.placeOrders(name, g.plan.Orderer) })
 	}
 	if g.plan.Zombie.Kind != "" {
-		g.spawn("zombie of transactors", func(name string) { g.resendOld(name, g.plan.Zombie) })
+		g.spawn("transaction-zombie", func(name string) { g.resendOld(name, g.plan.Zombie) })
 	}
 	if g.plan.Passer.Kind != "" {
-		g.spawn("passer", func(name string) { g.churnTopics(name, g.plan.Passer) })
+		g.spawn("transient-topic-admin", func(name string) { g.churnTopics(name, g.plan.Passer) })
 	}
 	for i, a := range g.plan.Readers {
-		g.spawn(fmt.Sprint("moves-reader-", i), func(name string) { g.consume(name, a, !g.plan.Plain[i]) })
+		g.spawn(fmt.Sprint("transaction-consumer-", i), func(name string) { g.consume(name, a, !g.plan.Plain[i]) })
 	}
 }
 

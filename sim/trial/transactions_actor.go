@@ -164,7 +164,7 @@ func (x *txnProducer) transaction(d *sim.Draws) bool {
 			g.t.host.Clock.Sleep(x.plan.Longest * time.Duration(d.Between(5, 15)) / 10)
 		default:
 			g.reached["instance lives on beside the next"]++
-			g.spawn("ghost of "+x.name, func(name string) {
+			g.spawn("zombie of "+x.name, func(name string) {
 				d := g.t.world.Draws("actor/" + name)
 				g.t.host.Clock.Sleep(time.Duration(d.Skewed(1, 3000)) * time.Millisecond)
 				var err error

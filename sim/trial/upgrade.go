@@ -63,7 +63,7 @@ func (w *upgrade) configure(b *broker, c *node.Config) {
 	}
 }
 
-func (w *upgrade) start() { w.t.spawn("upgrader", w.run) }
+func (w *upgrade) start() { w.t.spawn("rolling upgrade", w.run) }
 
 // upgradedTo reports whether the cluster is known to be at feature level to or higher.
 func upgradedTo(t *trial, to level.Level) bool {

@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -179,11 +180,23 @@ func (t *trial) spawn(name string, task func()) {
 	})
 }
 
+// actorTaskNames has the task names for the kinds of actors whose names in plan files do not say what they do.
+var actorTaskNames = map[string]string{
+	"looker":          "offset poller",
+	"offsets":         "offset committer",
+	kindACLs:          "ACL admin",
+	kindMember:        "group member",
+	kindMetadata:      "metadata client",
+	kindOffsetDeleter: "offset deleter",
+	kindWatcher:       "group watcher",
+	kindZombie:        "group zombie",
+}
+
 // startActors starts a task for each of the plan's actors.
 func (t *trial) startActors() {
 	for i, a := range t.plan.Actors {
 		name := fmt.Sprintf("%s-%d", a.Kind, i)
-		t.spawn(fmt.Sprintf("%s %d", a.Kind, i), func() {
+		t.spawn(fmt.Sprintf("%s %d", cmp.Or(actorTaskNames[a.Kind], a.Kind), i), func() {
 			d := t.world.Draws("actor/" + name)
 			for _, w := range t.workloads {
 				if act := w.actor(a.Kind); act != nil {

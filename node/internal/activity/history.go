@@ -94,7 +94,7 @@ func (s *Service) stop() {
 func (s *Service) KeepHistory() {
 	h := s.broker.Host
 	s.stopping, s.stopped = host.NewFuture[struct{}](h.Tasks), host.NewFuture[struct{}](h.Tasks)
-	h.Tasks.Go("node.history", func() {
+	h.Tasks.Go("node.metrics-history", func() {
 		defer s.stopped.Set(struct{}{})
 		for stop := false; !stop; _, stop = s.stopping.GetUntil(h.Clock.Now().Add(Interval)) {
 			s.record(s.groups.LastLag())

@@ -101,7 +101,7 @@ func (g *Gate) Enter(f *Flow, bytes int, arrived, deadline host.Instant, giveUp 
 		return t, true
 	}
 	if startsClock {
-		g.host.Tasks.Go("admission", g.keepTime)
+		g.host.Tasks.Go("admission.timer", g.keepTime)
 	}
 	g.Waiting.Add(1)
 	admitted := g.await(w, deadline, giveUp)

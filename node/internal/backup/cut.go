@@ -137,7 +137,7 @@ func cutOf(at store.Partition) *partitionCut {
 // askAll takes a step on some brokers. One that does not respond has an empty response.
 func (s *Service) askAll(brokers []int32, q cutStep) []cutResponse {
 	all := make([]cutResponse, len(brokers))
-	_ = s.tasks.Each("backup.cut", len(brokers), len(brokers), func(i int) error {
+	_ = s.tasks.Each("backup.snapshot", len(brokers), len(brokers), func(i int) error {
 		if response, err := s.cutCall().To(brokers[i], &q, q.Hold+3*time.Second); err == nil {
 			all[i] = response
 		}

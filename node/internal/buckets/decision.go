@@ -111,7 +111,7 @@ func (k *Bucket) readDecisions(scope string, wanted func(name string, at time.Ti
 		return nil, err
 	}
 	all = make([]*Decision, len(objects))
-	return all, k.service.Tasks.Each("buckets.decision", len(objects), 8, func(i int) error {
+	return all, k.service.Tasks.Each("buckets.read-deletions", len(objects), 8, func(i int) error {
 		o := objects[i]
 		all[i] = &Decision{name: o.Name}
 		err := remote.Confirm(func() error { return k.Client.GetJSON(o.Name, o.Size, all[i]) })

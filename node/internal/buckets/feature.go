@@ -140,8 +140,8 @@ func (s *Service) start() {
 		s.Tasks.Go("buckets.limits", s.followLimits)
 	}
 	for _, k := range s.All {
-		s.Tasks.Go("buckets.claim", k.watchClaim)
-		s.Tasks.Go("buckets.collect", k.collectForever)
+		s.Tasks.Go("buckets.ownership", k.watchClaim)
+		s.Tasks.Go("buckets.gc", k.collectForever)
 	}
 }
 

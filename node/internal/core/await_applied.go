@@ -26,7 +26,7 @@ func (b *Broker) AwaitApplied(index uint64, deadline host.Instant) {
 		}
 		done := host.NewFuture[struct{}](b.Host.Tasks)
 		asked = append(asked, done)
-		b.Host.Tasks.Go("node.settle", func() {
+		b.Host.Tasks.Go("node.await-metadata", func() {
 			defer done.Set(struct{}{})
 			for b.Host.Clock.Now() < deadline {
 				if has, ok := CallPeer[bool](b, p.Node, callApplied, index, deadline); (ok && has) || (!ok && !b.Cluster.Alive(p.Node)) {

@@ -72,7 +72,7 @@ func (b *Broker) startPasswordEncryption() {
 		return
 	}
 	b.encryption = tasks.NewGroup(b.Host)
-	b.encryption.Go("node.passwords", func() {
+	b.encryption.Go("node.password-encryption", func() {
 		for more := true; more; more = b.encryption.Sleep(reencryptInterval) {
 			for _, resource := range b.configResources() {
 				b.reencrypt(resource)

@@ -76,7 +76,7 @@ func (s *ListenerStores) start(set *store.Set, node int32) error {
 	}
 	w := s.host.Tasks.NewWaiter()
 	s.reloads = host.NewQueue[storeReload](s.host.Tasks, 16, w)
-	s.host.Tasks.Go("node.stores", func() { s.run(set, w) })
+	s.host.Tasks.Go("node.keystore-reload", func() { s.run(set, w) })
 	return nil
 }
 

@@ -134,7 +134,7 @@ func (s *Service) deliver(orders sharegroup.Orders, deadline host.Instant) {
 		}
 		result := host.NewFuture[[]wire.ErrorCode](tasks)
 		results[i] = result
-		tasks.Go("node.share-order", func() {
+		tasks.Go("node.share-state-call", func() {
 			if c.closes {
 				result.Set(s.leaders.Close(keys, queue.Epoch(c.epoch), deadline))
 			} else {
@@ -156,5 +156,5 @@ func (s *Service) deliver(orders sharegroup.Orders, deadline host.Instant) {
 // work starts the work that a group has emitted.
 func (s *Service) work(work any) {
 	orders, deadline := work.(sharegroup.Orders), s.broker.Host.Clock.Now().Add(sharegroup.OrderTimeout)
-	s.broker.Host.Tasks.Go("node.share-orders", func() { s.deliver(orders, deadline) })
+	s.broker.Host.Tasks.Go("node.share-state-update", func() { s.deliver(orders, deadline) })
 }

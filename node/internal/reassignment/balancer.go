@@ -149,7 +149,7 @@ type loadReport struct {
 // collectLoads asks brokers concurrently, so that the waits for slow ones overlap.
 func collectLoads(g *tasks.Group, clock host.Clock, brokers []*catalog.Broker, ask func(*catalog.Broker) (balance.Load, bool)) ([]loadReport, error) {
 	reports := make([]loadReport, len(brokers))
-	err := g.Each("node.balancer.survey", len(brokers), surveyWidth, func(i int) error {
+	err := g.Each("node.balancer.broker-status", len(brokers), surveyWidth, func(i int) error {
 		load, ok := ask(brokers[i])
 		reports[i] = loadReport{load, ok, clock.Now()}
 		return nil

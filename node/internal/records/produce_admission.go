@@ -129,7 +129,7 @@ func (p *produceRun) holdTicket() {
 	// The write task will not wait for this request, or only after another, such as a long poll.
 	p.ticket = nil
 	gate, deadline := p.service.gate, p.admitted.Add(minProduceTimeout)
-	p.req.Broker.Host.Tasks.Go("records.unanswered", func() {
+	p.req.Broker.Host.Tasks.Go("records.await-append", func() {
 		written := false
 		for _, b := range batches {
 			result, ok := b.pending.GetUntil(deadline)

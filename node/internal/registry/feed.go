@@ -72,7 +72,7 @@ func (s *Service) latest(deadline host.Instant) (*state, error) {
 // use starts the feed unless it runs.
 func (s *Service) use() {
 	if s.uses.Load() == 0 && s.uses.Add(1) == 1 {
-		s.broker.Host.Tasks.Go("registry.feed", (&feed{Service: s}).run)
+		s.broker.Host.Tasks.Go("registry.reader", (&feed{Service: s}).run)
 	}
 }
 

@@ -102,7 +102,7 @@ func (s *Service) post(f func(*leader)) bool {
 		return false
 	}
 	if !s.inUse() && s.started.Add(1) == 1 {
-		s.broker.Host.Tasks.Go("shares", newLeader(s).run)
+		s.broker.Host.Tasks.Go("shares.leader", newLeader(s).run)
 	}
 	return true
 }

@@ -72,7 +72,7 @@ func (s *Service) survey(timeout time.Duration, tables ...*tableSurvey) {
 	}
 	leaders := slices.Sorted(maps.Keys(requests))
 	// The partitions of a leader that fails, or is not called, keep their error.
-	_ = s.tasks.Tasks().Each("tables.survey", len(leaders), parallelCalls, func(i int) error {
+	_ = s.tasks.Tasks().Each("tables.partition-status", len(leaders), parallelCalls, func(i int) error {
 		request := requests[leaders[i]]
 		if response, err := callWhenFree(s, s.surveyCall, leaders[i], &request, timeout); err == nil {
 			for j, partitions := range response {

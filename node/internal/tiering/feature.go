@@ -98,7 +98,7 @@ func (s *Service) init() error {
 func (s *Service) start() {
 	if s.client != nil {
 		s.client.Tasks.Go("tiering.scheduler", s.schedule)
-		s.client.Tasks.Go("tiering.retire", s.retireForever)
+		s.client.Tasks.Go("tiering.record-deletions", s.retireForever)
 	}
 	if s.buckets.Tasks != nil {
 		s.buckets.Tasks.Go("tiering.orphans", s.watchOrphans)

@@ -62,7 +62,7 @@ func (s *Service) retireUploads(image *catalog.Image) error {
 			return err
 		}
 	}
-	return s.client.Tasks.Each("tiering.retire", len(partitions), 16, func(i int) error {
+	return s.client.Tasks.Each("tiering.record-deletions", len(partitions), 16, func(i int) error {
 		retired := partitions[i].view.Ledger.Retired
 		drop := remote.Change{Kind: remote.Drop, Extent: remote.Extent{Upload: retired[len(retired)-1].Upload}}
 		_ = s.change(partitions[i], drop) // after a failure, this leader or the next one decides again
