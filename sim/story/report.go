@@ -102,7 +102,7 @@ func shortened(sections []Section, lines int) []Section {
 	return out
 }
 
-// fold breaks a line at spaces, or within a word that is too long, and indents the continuation lines.
+// fold breaks a line at spaces and commas, or within a word that is too long, and indents the continuation lines.
 func fold(line string, width int) (lines []string) {
 	rest, prefix := []rune(strings.ReplaceAll(line, "\t", indent)), ""
 	for len(prefix)+len(rest) > width {
@@ -111,6 +111,10 @@ func fold(line string, width int) (lines []string) {
 		for i := end; i > width/2; i-- {
 			if rest[i] == ' ' {
 				end, next = i, i+1
+				break
+			}
+			if rest[i-1] == ',' {
+				end, next = i, i
 				break
 			}
 		}

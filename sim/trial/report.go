@@ -146,7 +146,7 @@ func (t *trial) faultSections(*story.Report) []story.Section {
 		case b.readOnly:
 			lines = append(lines, "object store refuses writes: "+b.name)
 		case b.faulty && b.plan != nil && b.plan.Faults > 0:
-			lines = append(lines, fmt.Sprintf("object store faults in %.3g%% of requests: %s", 100*b.plan.Faults, b.name))
+			lines = append(lines, fmt.Sprintf("object store fails %.3g%% of requests: %s", 100*b.plan.Faults, b.name))
 		}
 	}
 	if w := workloadOf[*replicationRoutes](t); w != nil && w.store.lying {

@@ -53,6 +53,9 @@ func (p clusterPartition) section(reason string) story.Section {
 	return s
 }
 
+// maxBrokerColumn keeps a long list of brokers from widening every row of a table.
+const maxBrokerColumn = 40
+
 // table has a row for each distinct view of the partition, with those of its replicas first.
 func (p clusterPartition) table() []string {
 	var replicas, others []*broker
@@ -67,7 +70,11 @@ func (p clusterPartition) table() []string {
 	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	fmt.Fprint(table, "broker\tleader\tepoch\treplicas\tISR\tlocal log")
 	for _, g := range groupBrokers(append(replicas, others...), p.row) {
-		fmt.Fprintf(table, "\n%s\t%s", g.names(), g.text)
+		names := g.names()
+		if len(names) > maxBrokerColumn {
+			names = fmt.Sprintf("%s and %d more", g.brokers[0].node.Name(), len(g.brokers)-1)
+		}
+		fmt.Fprintf(table, "\n%s\t%s", names, g.text)
 	}
 	table.Flush()
 	return strings.Split(text.String(), "\n")

@@ -70,7 +70,7 @@ func TestReportShowsPartitionAndActiveFaults(t *testing.T) {
 		n(7).Crash(sim.Kill)
 		bucket := newObjectStore(x, "backups", nil)
 		bucket.faulty, bucket.downUntil = true, time.Hour
-		x.violate(checks.D1Lost, "orders-11: a record is lost%s\nthe last operation", strings.Repeat("\nan operation", 99))
+		x.violate(checks.D1Lost, "orders-11: lost%s\nthe last operation", strings.Repeat("\nan operation", 99))
 	})
 	wantPatterns(t, screen, checks.D1Lost.Rule, `^PARTITION orders-11$`, `\[\d \d \d\] +start 0, end 0, in shard`,
 		`n1\.\.n5 up; n6 up, paused; n7 down`, `link cut: n1<->n2, n3->n1$`, `disk hangs on syncs: n2$`,
