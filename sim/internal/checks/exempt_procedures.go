@@ -1,0 +1,83 @@
+package checks
+
+// The exemptions that all procedures share. Each is declared with the first check that it concerns.
+var (
+	ExemptStaleBroker = forgive("stale-broker", O1,
+		"No procedure sends requests to a broker that has not applied its earlier metadata changes.",
+		limit("disks.md#stale-metadata",
+			"withdraws if it has not applied a change of topics, configs or ACLs 10 seconds after another"))
+	ExemptProcedureLevel = forgive("procedure-level", O2,
+		"A procedure waits for the feature level that it needs, and is skipped if the upgrade never finishes.",
+		limit("upgrading.md#rolling-upgrade", "The feature level never rises by itself."))
+	ExemptCorruptLookup = forgive("corrupt-lookup", O1,
+		"While a disk is corrupt, a procedure repeats a read or a lookup that has a wrong result.",
+		limit("reliability.md#limits-of-the-guarantee",
+			"corruption that occurs while the broker runs can reach a consumer before the next scrub"))
+)
+
+// The exemptions of single procedures.
+var (
+	ExemptAddressOfCorruptBroker = forgive("address-of-corrupt-broker", O3,
+		"The new addresses of a broker with a corrupt WAL are checked only once the cluster has healed.",
+		limit("disk-failures.md#corrupt-write-ahead-log",
+			"A broker with corruption in the middle of its WAL does not start"))
+	ExemptNeededBroker = forgive("needed-broker", O10,
+		"A broker is not stopped if the health check says that it is needed.",
+		limit("operations.md#rolling-restart",
+			"`can-stop` returns when everything stays available without the broker"))
+	ExemptProducerClock = forgive("producer-clock", O11,
+		"Wall clocks are corrected before the producers that must expire begin to write.",
+		limit("reliability.md#broker-network-and-clock-failures", "stay longer by the clock's error"))
+	ExemptGapWithoutIdempotence = forgive("gap-without-idempotence", O15,
+		"After an election or an error other than overload, the batches of a connection may have a gap.",
+		limit("exactly-once.md", "no duplicates or reordering from a producer's retries"))
+	AvoidRandomBucketTest = avoid("random-bucket-test",
+		"Random requests leave out remote.test, which deletes its object without the decision that B7 requires.",
+		limit("object-stores.md", "Each broker then writes, reads, lists and deletes an object"))
+)
+
+// The exemptions of the return to snapshots.
+var (
+	AvoidMovesBetweenSnapshots = avoid("moves-between-snapshots",
+		"The cluster that returns to snapshots has no balancing, reassignments or membership changes.",
+		limit("snapshots.md#limits", "Only the newest history has all partitions."))
+	AvoidRestartBetweenSnapshots = avoid("restart-between-snapshots",
+		"No broker restarts between the first snapshot and the last.",
+		limit("snapshots.md#limits", "A broker restarted between two snapshots"))
+	ExemptClientAcrossReturn = forgive("client-across-return", H3,
+		"After the return, clients may get responses that contradict earlier ones.",
+		limit("snapshots.md#return-to-snapshots", "Stop the clients."))
+)
+
+// The exemptions of quorum recovery.
+var (
+	AvoidUnnamedBroker = avoid("unnamed-broker",
+		"When a loss is accepted, every broker that is down is named as lost, and no old disk returns.",
+		defect("`recover partitions` also gives up brokers that are only down."))
+	AvoidRunningMajority = avoid("running-majority",
+		"All other brokers are destroyed before the controller quorum is recovered.",
+		defect("`recover controllers` overrules a majority that is still running."))
+	AvoidLostReassignment = avoid("lost-reassignment",
+		"The survivor stops only when no reassignment is in progress.",
+		defect("A recovery can delete the newer of two surviving copies."))
+	AvoidSecondSurvivor = avoid("second-survivor",
+		"Only one broker survives the loss of the controller quorum.",
+		defect("A survivor that keeps running can stay fenced after `recover controllers`."))
+	AvoidCrashedSurvivor = avoid("crashed-survivor",
+		"The survivor shuts down gracefully, so that the first offset that may be lost is known exactly.",
+		limit("recovering.md#two-of-three-brokers-are-lost",
+			"The reported offset is the last high watermark that broker 1 knew."))
+	ExemptRecoveryBesideMove = forgive("recovery-beside-move", O12,
+		"The procedure is skipped if a reassignment is in progress while a broker is lost.",
+		defect("A recovery can delete the newer of two surviving copies."))
+	ExemptNoSpareBroker = forgive("no-spare-broker", O12,
+		"The procedure is skipped if earlier losses leave no quorum to write records that the survivor lacks.",
+		limit("scaling.md#controller-quorum", "Three voters tolerate one failure, and five tolerate two."))
+	ExemptCorruptSurvivor = forgive("corrupt-survivor", O12,
+		"A broker whose disk was corrupted is not chosen as the survivor.",
+		limit("simulation.md#what-the-simulator-does-not-model",
+			"Corrupt or unreadable sectors on a single broker, which has no replica to repair from."))
+	ExemptNoSurvivingReplica = forgive("no-surviving-replica", O12,
+		"A partition without a replica on the survivor is not read after the recovery.",
+		limit("recovering.md#recovering-partitions", "A partition without any surviving replica is listed"))
+)
