@@ -238,10 +238,11 @@ func implies(granted, to access.Operation) bool {
 }
 
 // checkAccess compares a broker's authorization decision (got) with the current ACL. boots is the broker's start count
-// before the request. A mismatch fails the run, unless the broker has restarted since or may still have stale ACLs.
+// before the request. A mismatch fails the run, unless the broker may still have stale ACLs.
 func (x *aclActor) checkAccess(b *broker, boots int, to access.Operation, got bool) {
 	t := x.trial
 	allowed := implies(x.granted, to)
+	mayLag := t.exempt(checks.ExemptStaleACLs, len(t.brokers) > 1 && !x.healed && x.appliedLatest[b.id] != boots)
 	if got == allowed {
 		// A broker that lags by two changes can decide like an up-to-date one. So the decision proves that it has the
 		// latest change only if it was known to have the previous one.
@@ -251,9 +252,7 @@ func (x *aclActor) checkAccess(b *broker, boots int, to access.Operation, got bo
 		t.world.Reach(map[bool]string{true: "(rights) something allowed", false: "(rights) something refused"}[got])
 		return
 	}
-	restarted := b.node.Boots() != boots
-	mayLag := len(t.brokers) > 1 && !x.healed && x.appliedLatest[b.id] != boots
-	if restarted || mayLag {
+	if mayLag {
 		t.world.Reach("(rights) a broker late")
 		return
 	}

@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -77,7 +78,8 @@ func (w *compaction) createTopics(c *client.Client) bool {
 	t := w.t
 	for _, p := range t.plan.Compacted {
 		state, err := t.createTopic(c, TopicPlan{
-			Name: p.Name, Partitions: p.Partitions, Replicas: p.Replicas, Configs: p.configs(),
+			Name: p.Name, Partitions: p.Partitions, Configs: p.configs(),
+			Replicas: cmp.Or(p.Replicas, t.plan.workloadReplicas()),
 		})
 		if err != nil {
 			t.violate(checks.D18, "create topic %s: %w", p.Name, err)
@@ -216,6 +218,8 @@ type table struct {
 	values map[string]*keyedRecord
 	// next is the lowest offset that the next record may have.
 	next int64
+	// start is the offset below which retention may have deleted records.
+	start int64
 }
 
 // add checks that a record which was read had been sent and is in order, and adds it to the table.
@@ -243,16 +247,16 @@ func (w *compaction) add(l *compactedLog, into *table, offset int64, key []byte,
 
 // checkTable compares a table with acked, the last acknowledged record of each key when the read began. The table must
 // have that record or a newer one. A deleted key may be absent. If late is set, the read may have outlasted
-// delete.retention.ms and missed a tombstone, so a deleted key may also have an older value. Nothing is checked with
-// CompactedPlan.Deletes.
+// delete.retention.ms and missed a tombstone, so a deleted key may also have an older value. With
+// CompactedPlan.Deletes, keys whose record is below the start of the table are not checked.
 func (w *compaction) checkTable(
 	l *compactedLog, got *table, acked map[string]*keyedRecord, late bool, readerName string,
 ) {
-	if l.topic.plan.Deletes {
-		return // retention may have deleted any record
-	}
 	for _, key := range sortedKeys(acked) {
 		want, have := acked[key], got.last[key]
+		if w.t.exempt(checks.ExemptKeyBelowLogStart, l.topic.plan.Deletes && want.offset < got.start) {
+			continue
+		}
 		if have != nil && have.id.count >= want.id.count {
 			continue
 		}
@@ -332,7 +336,9 @@ func (w *compaction) rebuildOnce(
 		end = latest
 	}
 	took := t.host.Clock.Now().Sub(began)
-	late := t.plan.wallClockJumps() || took+took/20+50*time.Millisecond > l.topic.plan.DeleteRetention
+	slow := t.exempt(checks.ExemptMissedTombstone, took+took/20+50*time.Millisecond > l.topic.plan.DeleteRetention)
+	late := slow || t.exempt(checks.ExemptTombstoneClock, t.plan.wallClockJumps())
+	got.start = l.start
 	w.checkTable(l, got, acked, late, fmt.Sprintf("%s, which read it in %v,", readerName, took))
 	w.tables++
 	return true

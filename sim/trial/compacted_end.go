@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"maps"
+	"math"
 	"path"
 	"slices"
 	"strings"
@@ -42,8 +43,8 @@ func (w *compaction) readBack(when string) bool {
 
 // compareCompacted checks the segment files of compacted topics after the graceful shutdown. Replicas that have an
 // offset must have the same record there, each must have the last value of every key, and none may have removed a
-// tombstone too early. It skips brokers with injected corruption, and the last two checks for a partition that was
-// reassigned after trial.finalMetadata.
+// tombstone too early. It skips the last two checks for a partition that was reassigned after
+// trial.finalMetadata.
 func (w *compaction) compareCompacted() bool {
 	t := w.t
 	for _, topic := range w.topics {
@@ -52,21 +53,23 @@ func (w *compaction) compareCompacted() bool {
 			acked := l.acknowledged()
 			tables := make(map[string]*table)
 			var names []string
+			moved := t.oracle.shards.movedSince(t.finalMetadata, topic.id, l.index)
+			// A segment below the log start may still be on disk, with a value whose tombstone has expired.
+			leftovers := t.exempt(checks.ExemptDeletedSegments, topic.plan.Deletes)
 			for _, b := range t.liveBrokers() {
-				if b.node.Damaged() > 0 {
-					continue // this broker's files may contain injected corruption
-				}
 				got, there, err := w.readReplica(b, l, dir)
 				if err != nil {
 					t.violate(checks.D3, "%v: on %s: %w", l, b.node.Name(), err)
 					return false
 				}
-				if there && !t.oracle.shards.movedSince(t.finalMetadata, topic.id, l.index) {
-					w.checkTable(l, got, acked, false, b.node.Name())
+				if there && !t.exempt(checks.ExemptCompactedCopy, moved) {
+					w.checkTable(l, got, acked, leftovers, b.node.Name())
 					tables[b.node.Name()], names = got, append(names, b.node.Name())
 				}
 			}
-			w.compareTombstones(l, names, tables)
+			if !leftovers {
+				w.compareTombstones(l, names, tables)
+			}
 		}
 	}
 	return true
@@ -74,11 +77,7 @@ func (w *compaction) compareCompacted() bool {
 
 // compareTombstones checks that if one replica still has a value of a key, every other replica has that record or a
 // later one of the key. Otherwise a repair from the other replica could drop the tombstone and resurrect the value.
-// Nothing is checked with CompactedPlan.Deletes.
 func (w *compaction) compareTombstones(l *compactedLog, names []string, tables map[string]*table) {
-	if l.topic.plan.Deletes {
-		return // replicas delete segments below the log start at different times
-	}
 	for _, holder := range names {
 		held := tables[holder].values
 		for _, key := range sortedKeys(held) {
@@ -108,9 +107,10 @@ func (w *compaction) readReplica(b *broker, l *compactedLog, dir string) (got *t
 			return nil, true, fmt.Errorf("%s: %w", path.Base(name), err)
 		}
 	}
-	got = &table{last: make(map[string]*keyedRecord), values: make(map[string]*keyedRecord)}
+	got = &table{last: make(map[string]*keyedRecord), values: make(map[string]*keyedRecord), start: math.MaxInt64}
 	for _, offset := range slices.Sorted(maps.Keys(found)) {
 		r := found[offset]
+		got.start = min(got.start, max(offset, l.start))
 		w.add(l, got, offset, r.Key, r.Timestamp, string(r.Value), r.Value == nil)
 		if k := got.last[string(r.Key)]; k != nil && !k.tombstone {
 			got.values[k.key] = k

@@ -11,7 +11,8 @@ import (
 type CompactedPlan struct {
 	Name       string
 	Partitions int32
-	Replicas   int16
+	// Replicas is the replication factor; 0 selects that of the plan's first topic.
+	Replicas int16
 	// DeleteRetention is delete.retention.ms. Configs are additional topic configs, as alternating names and values.
 	DeleteRetention time.Duration
 	Configs         []string `json:",omitempty"`
@@ -25,11 +26,8 @@ type CompactedPlan struct {
 
 // addCompacted adds a compacted topic.
 func addCompacted(d *sim.Draws, p *Plan) {
-	c := CompactedPlan{Name: "compacted", Partitions: int32(d.Between(1, 2)), Replicas: 1, Keys: d.Skewed(1, 60)}
+	c := CompactedPlan{Name: "compacted", Partitions: int32(d.Between(1, 2)), Keys: d.Skewed(1, 60)}
 	c.DeleteRetention = time.Duration(sim.Pick(d, 0, d.Skewed(1, 1000), d.Skewed(500, 20_000), 60_000)) * time.Millisecond
-	if p.Nodes > 1 {
-		c.Replicas = 3
-	}
 	c.Configs = []string{"min.cleanable.dirty.ratio", sim.Pick(d, "0", "0.1", "0.5")}
 	if d.Chance(0.3) {
 		c.Configs = append(c.Configs, "max.compaction.lag.ms", fmt.Sprint(d.Skewed(1, 5000)))
@@ -90,3 +88,7 @@ func fewerCompacted(p *Plan) []*Plan {
 		c.Compacted = append(c.Compacted[:from], c.Compacted[to:]...)
 	})
 }
+
+// workloadReplicas returns the replication factor for the topics of workloads. It is that of the first topic, so it
+// varies between seeds and suits the plan's faults.
+func (p *Plan) workloadReplicas() int16 { return max(1, p.Topics[0].Replicas) }

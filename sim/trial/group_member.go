@@ -8,6 +8,7 @@ import (
 	"millrace/net/wire"
 	"millrace/sim"
 	"millrace/sim/client"
+	"millrace/sim/internal/checks"
 )
 
 // The values of ActorPlan.Kind for consumer groups.
@@ -123,9 +124,12 @@ func (x *memberState) runIncarnation(name string, d *sim.Draws, a ActorPlan) {
 // rejoinOnce makes a restarted static member of the classic protocol rejoin once after the load. The coordinator
 // restores such a member's old assignment without a rebalance, even if its subscription has grown.
 func (x *memberState) rejoinOnce() {
-	if x.group.t.stop && x.m.Joined && !x.rejoined && x.incarnation > 0 && x.plan.Instance != "" &&
-		x.protocol != client.Consumer {
-		x.rejoined = true
+	if !x.group.t.stop || !x.m.Joined || x.rejoined {
+		return
+	}
+	x.rejoined = true
+	returned := x.incarnation > 0 && x.plan.Instance != "" && x.protocol != client.Consumer
+	if x.group.t.exempt(checks.ExemptStaticSubscription, returned) {
 		x.m.JoinAgain()
 	}
 }

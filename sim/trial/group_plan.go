@@ -39,20 +39,13 @@ const (
 // addGroups adds a consumer group with members, a watcher that inspects it, and often a zombie.
 func addGroups(d *sim.Draws, p *Plan) {
 	kind := sim.Pick(d, groupEager, groupCooperative, groupConsumer, groupConsumer, groupMixed)
-	pauses := p.hasFault(faultPause)
 	var names []string
 	for _, t := range p.Topics {
 		names = append(names, t.Name)
 	}
 	group := "members-" + kind
 	session := time.Duration(d.Skewed(1500, 4000)) * time.Millisecond
-	if pauses { // a paused coordinator may act on stale state when it resumes, so sessions must outlast a pause
-		session += 6 * time.Second
-	}
 	rebalance := time.Duration(d.Between(2500, 5000)) * time.Millisecond
-	if pauses {
-		rebalance += 5 * time.Second
-	}
 	count := d.Between(2, 4)
 	assignor := sim.Pick(d, "", "", "uniform", "range")
 	static := d.Chance(0.4)

@@ -6,6 +6,7 @@ import (
 	"hash/fnv"
 	"slices"
 	"strings"
+	"time"
 
 	"millrace/linearizability"
 	"millrace/net/wire"
@@ -46,6 +47,7 @@ type groupState struct {
 	members  []*memberState
 	// generation is the latest classic generation in which a member has received an assignment.
 	generation int32
+	announced  time.Duration                   // the simulated time at which generation last changed
 	hasCommit  bool                            // a commit was acknowledged
 	read       map[client.TopicPartition]int64 // highest position that any member has reached
 	requests   []oldRequest                    // recent requests of members, for the zombie to resend
@@ -141,7 +143,7 @@ func (g *groupState) owner(p client.TopicPartition, except *memberState) *member
 // checkSoleOwner fails the run if another member owns any of the listed partitions. Members for which sharesInstanceID
 // is true are exempt.
 func (x *memberState) checkSoleOwner(list []client.TopicPartition) {
-	if x.sharesInstanceID() {
+	if x.group.t.exempt(checks.ExemptSharedInstanceID, x.sharesInstanceID()) {
 		return
 	}
 	for _, p := range list {
@@ -155,12 +157,16 @@ func (x *memberState) checkSoleOwner(list []client.TopicPartition) {
 func (x *memberState) onAssigned(list []client.TopicPartition) {
 	x.group.t.world.Note("oracle: group %s: %v takes %v", x.group.name, x, list)
 	x.group.reached["partitions taken"] += len(list)
-	switch g := x.group; {
+	g, before := x.group, x.group.generation
+	switch {
 	case x.protocol == client.Consumer:
 	case !g.hasCommit: // an empty group without offsets is deleted, so its generation can start over
 		g.generation = x.m.Generation
 	default:
 		g.generation = max(g.generation, x.m.Generation)
+	}
+	if g.generation != before {
+		g.announced = g.t.world.Now()
 	}
 	x.checkSoleOwner(list)
 }
@@ -290,9 +296,6 @@ func (t *trial) checkMember(x *memberState, what string, err error) {
 	var code wire.ErrorCode
 	if explainedByFaults(err) || (errors.As(err, &code) && slices.Contains(membershipErrors, code)) {
 		return
-	}
-	if x.plan.Migrates && (code == wire.ErrInconsistentGroupProtocol || code == wire.ErrUnsupportedVersion) {
-		return // the group may currently use the other protocol
 	}
 	t.violate(checks.D18, "group %s: %s of %v: %w", x.group.name, what, x, err)
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"millrace/net/wire"
+	"millrace/node/shard"
 	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
@@ -103,6 +104,7 @@ func (g *groupState) resendCommit(c *client.Client, actor, n int, old oldRequest
 	// epoch.
 	sameMember := old.incarnation == old.member.incarnation && old.id == old.member.m.ID
 	superseded := g.classic() || (sameMember && old.generation < old.member.m.Generation)
+	mayCommit := g.t.exempt(checks.ExemptCommitAtCurrentEpoch, !superseded)
 	for i, err := range c.Repeat(&again, names) {
 		x := list[i]
 		x.Err = err
@@ -112,7 +114,7 @@ func (g *groupState) resendCommit(c *client.Client, actor, n int, old oldRequest
 			g.t.checkMember(old.member, "repeated commit", err)
 			continue
 		}
-		if o := owners[i]; o != nil && superseded && !old.member.sharesInstanceID() {
+		if o := owners[i]; o != nil && !mayCommit && !old.member.sharesInstanceID() {
 			g.t.violate(checks.D13Fenced, "group %s: an old commit of %q in %d for %v was acknowledged while %v owned it",
 				g.name, old.id, old.generation, x.TopicPartition, o)
 		}
@@ -123,10 +125,11 @@ func (g *groupState) resendCommit(c *client.Client, actor, n int, old oldRequest
 	}
 }
 
-// resendHeartbeat resends a heartbeat of the classic protocol. With a single broker and only classic members, the
-// coordinator must reject one from an old generation.
+// resendHeartbeat resends a heartbeat of the classic protocol. With only classic members, the coordinator must reject
+// one from an old generation.
 func (g *groupState) resendHeartbeat(c *client.Client, old oldRequest, q *wire.HeartbeatRequest) {
 	newest := g.generation
+	overlaps := len(g.t.brokers) > 1 && g.t.world.Now() < g.announced+shard.Overlap
 	addr, err := c.Coordinator(g.name)
 	if err != nil {
 		return
@@ -138,8 +141,8 @@ func (g *groupState) resendHeartbeat(c *client.Client, old oldRequest, q *wire.H
 	code := answer.(*wire.HeartbeatResponse).ErrorCode
 	g.t.checkMember(old.member, "repeated heartbeat", code.Err())
 	g.countOutcome("repeated heartbeat", code.Err())
-	// Check only with a single broker: in a cluster, a deposed coordinator may still accept the old generation.
-	if code == wire.ErrNone && q.GenerationId < newest && g.classic() && len(g.t.brokers) == 1 {
+	outdated := q.GenerationId < newest && g.classic()
+	if outdated && !g.t.exempt(checks.ExemptCoordinatorOverlap, overlaps) && code == wire.ErrNone {
 		g.t.violate(checks.D13Fenced, "group %s: a heartbeat of %q in generation %d was accepted, after generation %d was announced",
 			g.name, old.id, q.GenerationId, newest)
 	}
@@ -222,15 +225,14 @@ func (t *trial) remember(p *producerState, b *client.Batch) {
 func (w *consumerGroups) produceAgain(c *client.Client, b *client.Batch) {
 	t := w.t
 	offset, err := c.ProduceAgain(b)
+	tooLarge := client.IsCode(err, wire.ErrRecordListTooLarge) || client.IsCode(err, wire.ErrMessageTooLarge)
 	t.world.Note("oracle: %s-%d: the batch at %d again: %d, %v", b.Topic, b.Partition, b.Offset, offset, err)
 	switch {
 	case err == nil && offset >= 0 && b.Offset >= 0 && offset != b.Offset:
 		t.violate(checks.D1Duplicate, "%s-%d: a batch was acknowledged at %d and, sent again, at %d", b.Topic, b.Partition, b.Offset, offset)
-	case err == nil || client.IsCode(err, wire.ErrDuplicateSequenceNumber) ||
-		client.IsCode(err, wire.ErrOutOfOrderSequenceNumber) ||
-		client.IsCode(err, wire.ErrInvalidProducerEpoch):
-	case client.IsCode(err, wire.ErrRecordListTooLarge) || client.IsCode(err, wire.ErrMessageTooLarge):
-		// The size limits may have changed since the first attempt.
+	case t.exempt(checks.ExemptOldBatch, client.IsCode(err, wire.ErrOutOfOrderSequenceNumber)):
+	case client.IsCode(err, wire.ErrDuplicateSequenceNumber), client.IsCode(err, wire.ErrInvalidProducerEpoch):
+	case tooLarge && t.plan.unstableSizeLimit() > 0: // the limit has changed since the first attempt
 	default:
 		t.check(b.Topic, "a repeated produce", err)
 	}

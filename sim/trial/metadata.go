@@ -4,19 +4,21 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"millrace/linearizability"
 	"millrace/net/wire"
 	"millrace/sim"
 	"millrace/sim/client"
+	"millrace/sim/internal/checks"
 )
 
 // In this workload, two or three administrators concurrently create, delete and describe topics with the same few
 // names, and set one config of the plan's first topic. Each name, and the config, is checked as a linearizable object.
 //
 // In a cluster, a broker that does not learn the outcome of CreateTopics proposes it again, as Kafka does. If the topic
-// was deleted in between, it is legitimately created twice. So in a cluster only one administrator changes each name,
+// was deleted in between, it is created twice. So in a cluster only one administrator changes each name,
 // and it moves to a new name after an unknown outcome. The others only read.
 
 // kindMetadata is the kind of actor that creates, deletes and describes topics concurrently with others.
@@ -33,6 +35,7 @@ const (
 
 // addMetadata adds two or three actors of kindMetadata.
 func addMetadata(d *sim.Draws, p *Plan) {
+	p.avoids(checks.AvoidCompetingTopicChanges, p.Nodes > 1)
 	pause := time.Duration(d.Skewed(5, 200)) * time.Millisecond
 	for range d.Between(2, 3) {
 		p.Actors = append(p.Actors, ActorPlan{
@@ -86,7 +89,7 @@ func (w *topicChanges) run(i int, name string, d *sim.Draws, a ActorPlan) {
 	x := &metadataActor{trial: t, workload: w, clientID: i, client: t.newClient(name, a)}
 	defer x.client.Close()
 	x.client.SetReplicas(t.topics[0].plan.Replicas)
-	if len(t.brokers) > 1 {
+	if t.plan.Nodes > 1 {
 		x.rename()
 	}
 	for n := 0; !t.stop && x.unknowns < maxMetadataUnknowns && n < maxMetadataOperations; n++ {
@@ -106,10 +109,8 @@ func (w *topicChanges) run(i int, name string, d *sim.Draws, a ActorPlan) {
 		case 4:
 			x.set()
 		default:
-			if len(t.brokers) == 1 { // in a cluster these reads may be stale, so they are not linearizable
-				x.describeTopic(t.brokers[0], topic)
-				x.get(t.brokers[0])
-			}
+			t.check(topic, "metadata", x.describeTopic(t.brokers[0], topic))
+			t.check(t.configLog(), "describe configs", x.get(t.brokers[0]))
 		}
 		t.pause(d, a)
 	}
@@ -196,31 +197,43 @@ func (x *metadataActor) set() {
 	x.end(op, x.client.AlterTopic(t.topics[0].plan.Name, metadataConfig, &value), wire.ErrNone)
 }
 
+// mayReadStale reports whether a broker may lag behind the controller. Reads are then left out of the history.
+func (x *metadataActor) mayReadStale() bool {
+	t := x.trial
+	return t.exempt(checks.ExemptStaleTopicReads, len(t.brokers) > 1 && !t.healed)
+}
+
 // describeTopic asks b for a topic's id, and adds the result to the history.
-func (x *metadataActor) describeTopic(b *broker, topic string) {
+func (x *metadataActor) describeTopic(b *broker, topic string) error {
+	if x.mayReadStale() {
+		return nil
+	}
 	op := x.begin(topic, linearizability.Describe)
 	id, err := x.client.TopicID(b.addr(), topic)
 	if err != nil {
-		x.trial.check(topic, "metadata", err)
-		return
+		return err
 	}
 	op.Records = topicHash(id)
 	x.end(op, nil, wire.ErrNone)
+	return nil
 }
 
 // get asks b for the value of metadataConfig, and adds the result to the history.
-func (x *metadataActor) get(b *broker) {
+func (x *metadataActor) get(b *broker) error {
+	if x.mayReadStale() {
+		return nil
+	}
 	t := x.trial
 	op := x.begin(t.configLog(), linearizability.Committed)
 	value, err := x.client.TopicConfig(b.addr(), t.topics[0].plan.Name, metadataConfig)
 	if err != nil {
-		t.check(t.configLog(), "describe configs", err)
-		return
+		return err
 	}
 	if value != metadataDefault {
 		op.Records = []uint64{linearizability.Hash(nil, []byte(value))}
 	}
 	x.end(op, nil, wire.ErrNone)
+	return nil
 }
 
 // metadataDefault is the default value of metadataConfig.
@@ -239,16 +252,27 @@ func (w *topicChanges) at(p phase) bool {
 	x := &metadataActor{trial: t, workload: w, clientID: 99, client: t.newClient("metadata at the end", ActorPlan{})}
 	defer x.client.Close()
 	t.host.Clock.Sleep(metadataPropagationTime)
-	for _, b := range t.liveBrokers() {
-		for n := range int64(metadataNames) {
-			x.describeTopic(b, metadataName(n))
-		}
-		for _, name := range w.names {
-			x.describeTopic(b, name)
-		}
-		x.get(b)
+	return all(t.liveBrokers(), func(b *broker) bool {
+		return t.eventually(checks.D17, "liveness: reading the metadata of "+b.node.Name(), func() error {
+			err := x.describeAll(b)
+			t.check(b.node.Name(), "metadata", err)
+			return err
+		})
+	})
+}
+
+// describeAll adds b's view of every topic name and of the config to the history.
+func (x *metadataActor) describeAll(b *broker) error {
+	names := slices.Clone(x.workload.names)
+	for n := range int64(metadataNames) {
+		names = append(names, metadataName(n))
 	}
-	return true
+	for _, name := range names {
+		if err := x.describeTopic(b, name); err != nil {
+			return err
+		}
+	}
+	return x.get(b)
 }
 
 // metadataPropagationTime is how long a metadata change may take to reach all brokers without faults.

@@ -9,13 +9,18 @@ import (
 	"millrace/net/wire"
 	"millrace/sim"
 	"millrace/sim/client"
+	"millrace/sim/internal/checks"
 )
+
+// openTransactionTimeout is the transaction.timeout.ms of openTransaction.
+const openTransactionTimeout = 2 * time.Minute
 
 // openTransaction writes one record to each topic in a transaction, and leaves it open.
 func openTransaction(r *round, c *client.Client, topics ...string) *client.Transactor {
 	const patience = 20 * time.Second
 	x := client.NewTransactor(c, client.TransactorOptions{
-		ID: r.name, Library: sim.Pick(r.d, client.JavaSecond, client.JavaFirst), Timeout: 2 * time.Minute, Patience: patience,
+		ID: r.name, Library: sim.Pick(r.d, client.JavaSecond, client.JavaFirst),
+		Timeout: openTransactionTimeout, Patience: patience,
 		Producer: client.ProducerOptions{Delivery: patience, Done: func(*client.Batch) {}},
 	})
 	open := func() error {
@@ -52,8 +57,9 @@ func abortTransaction(r *round) {
 	}
 	c := r.newClient()
 	defer c.Close()
+	began := r.t.world.Now()
 	x := openTransaction(r, c, topics...)
-	findTransaction(r, x.ID, len(topics))
+	findTransaction(r, x.ID, len(topics), began)
 	q := &wire.WriteTxnMarkersRequest{Markers: []wire.WriteTxnMarkersRequestWritableTxnMarker{{
 		ProducerId: x.ID, ProducerEpoch: x.Epoch,
 		Topics: []wire.WriteTxnMarkersRequestWritableTxnMarkerTopic{{Name: r.name, PartitionIndexes: []int32{0}}},
@@ -79,7 +85,8 @@ func abortTransaction(r *round) {
 	})
 }
 
-func findTransaction(r *round, producer int64, topics int) {
+// findTransaction checks that the describe and list APIs show a transaction that was opened after began.
+func findTransaction(r *round, producer int64, topics int, began time.Duration) {
 	aborted := false
 	r.atLeader("describe producers", func(addr string) error {
 		sequences, err := r.describeProducers(addr)
@@ -102,8 +109,12 @@ func findTransaction(r *round, producer int64, topics int) {
 	r.atCoordinator(transactionKey, "describe the transaction", func(addr string) error {
 		return request(r.c, addr, describe, func(a *wire.DescribeTransactionsResponse) error {
 			s := a.TransactionStates[0]
-			if s.ErrorCode == wire.ErrNone && s.TransactionState != "Ongoing" { // it may have timed out
-				return errInDoubt
+			if s.ErrorCode == wire.ErrNone && s.TransactionState != "Ongoing" {
+				expired := r.t.world.Now()-began >= minElapsed(openTransactionTimeout)
+				if expired || r.t.exempt(checks.ExemptTransactionClock, r.t.plan.wallClockJumps()) {
+					return errInDoubt
+				}
+				return mustEqual("the state before the timeout", s.TransactionState, "Ongoing")
 			}
 			return cmp.Or(s.ErrorCode.Err(), mustEqual("the producer", s.ProducerId, producer),
 				mustEqual("the number of topics", len(s.Topics), topics), mustEqual("aborted while it is ongoing", aborted, false))

@@ -7,6 +7,7 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node"
+	"millrace/sim/internal/checks"
 )
 
 // The client address changes on a listener of its own, because the other workloads identify a broker by its address.
@@ -62,7 +63,8 @@ func changeAddresses(r *round) {
 		// registration, which after an upgrade follows the new feature level, and which a graceful shutdown makes durable.
 		image := node.Newest(b.running)
 		own, ok := image.Broker(int32(b.id))
-		if !ok || image.Level() < r.kind.level || (own.Peer == "" && r.t.plan.Nodes > 1) {
+		registered := ok && (own.Peer != "" || r.t.plan.Nodes == 1)
+		if r.t.exempt(checks.ExemptProcedureLevel, !registered || image.Level() < r.kind.level) {
 			return fmt.Errorf("%s has not finished the upgrade", b.node.Name())
 		}
 		if !r.t.restart(b, 100*time.Millisecond) {
@@ -77,7 +79,8 @@ func changeAddresses(r *round) {
 func expectAddresses(r *round) {
 	x := r.readdressed
 	r.step("look up the new addresses", func() error {
-		if x.lost != "" || x.leaves || (x.node.Damaged() > 0 && r.t.corruptsWAL()) { // it may never start again
+		corrupt := x.node.Damaged() > 0 && r.t.corruptsWAL() && !r.t.healed
+		if x.lost != "" || x.leaves || r.t.exempt(checks.ExemptAddressOfCorruptBroker, corrupt) {
 			return nil
 		}
 		b := r.brokerAt(r.c.Any())

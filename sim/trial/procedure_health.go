@@ -10,6 +10,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/sim"
+	"millrace/sim/internal/checks"
 )
 
 // checkHealth stops a broker that the health check allows to stop. The cluster must stay writable, report the broker
@@ -22,8 +23,7 @@ func checkHealth(r *round) {
 		victim = r.brokerAt(addr)
 		return nil
 	})
-	// The balancer could change the replicas after the health check.
-	if r.err == nil && healthOf(health, victim).CanStop && health.Moving == 0 {
+	if r.err == nil && !r.t.exempt(checks.ExemptNeededBroker, !healthOf(health, victim).CanStop) {
 		victim.node.Crash(sim.Kill)
 		r.write("without a broker that can stop", r.records(1)...)
 		awaitHealth(r, victim)
@@ -63,12 +63,17 @@ func healthOf(health *node.Health, b *broker) node.BrokerHealth {
 }
 
 // awaitHealth waits until the health check shows exactly the lost brokers and stopped, which may be nil, as down. With
-// all brokers up and undamaged, replication must have no problem, and the responding broker must be ready.
+// all brokers up, replication must have no problem, and the responding broker must be ready.
 func awaitHealth(r *round, stopped *broker) (health *node.Health) {
 	r.step("check the health", func() (err error) {
 		asked := r.brokerAt(r.c.Any())
 		if health, err = describeHealth(r, asked.addr()); err != nil {
 			return err
+		}
+		for _, b := range r.t.liveBrokers() {
+			if !b.leaves && int(healthOf(health, b).Broker) != b.id {
+				return fmt.Errorf("got the brokers %+v, want %s among them", health.Brokers, b.node.Name())
+			}
 		}
 		intact := true
 		for _, h := range health.Brokers {
@@ -80,7 +85,7 @@ func awaitHealth(r *round, stopped *broker) (health *node.Health) {
 				return violation("%s is down, but the health check reports %+v", b.node.Name(), health)
 			}
 			err = cmp.Or(err, differs(b.node.Name()+" is up", h.Up, b != stopped && b.lost == ""))
-			intact = intact && h.Up && b.node.Damaged() == 0
+			intact = intact && h.Up
 		}
 		if err != nil || !intact {
 			return err

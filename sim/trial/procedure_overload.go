@@ -10,6 +10,7 @@ import (
 	"millrace/node/shard"
 	"millrace/partition/batch"
 	"millrace/sim/client"
+	"millrace/sim/internal/checks"
 )
 
 const (
@@ -68,7 +69,8 @@ func overloadBrokers(r *round) {
 	}
 	r.write("after the overload", r.records(1)...)
 	r.read(r.name, func(got *contents) error {
-		f.disturbed = f.disturbed || r.c.Topic(r.name).Partitions[0].LeaderEpoch != epoch
+		reelected := r.c.Topic(r.name).Partitions[0].LeaderEpoch != epoch
+		f.disturbed = t.exempt(checks.ExemptGapWithoutIdempotence, f.disturbed || reelected)
 		return f.check(got)
 	})
 }

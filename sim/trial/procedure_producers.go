@@ -8,6 +8,7 @@ import (
 
 	"millrace/partition/batch"
 	"millrace/sim"
+	"millrace/sim/internal/checks"
 )
 
 // producerStateLimit is millrace.producer.state.max.entries in a round that evicts.
@@ -45,7 +46,9 @@ func forgetProducers(r *round) {
 		}
 	}
 	for _, b := range t.brokers {
-		b.node.WallOffset = 0
+		if t.exempt(checks.ExemptProducerClock, b.node.WallOffset != 0) {
+			b.node.WallOffset = 0
+		}
 	}
 	restartWith(r, properties)
 	r.createTopic(r.name, 1)

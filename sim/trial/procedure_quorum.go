@@ -9,11 +9,12 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node"
-	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/store"
 	"millrace/partition/batch"
 	"millrace/sim"
+	"millrace/sim/client"
+	"millrace/sim/internal/checks"
 	"millrace/wal"
 )
 
@@ -21,7 +22,8 @@ import (
 func recoverQuorum(r *round) {
 	t := r.t
 	r.step("count the brokers", func() error {
-		if len(slices.DeleteFunc(t.liveBrokers(), func(b *broker) bool { return b.leaves })) < 3 {
+		staying := slices.DeleteFunc(t.liveBrokers(), func(b *broker) bool { return b.leaves })
+		if t.exempt(checks.ExemptNoSpareBroker, len(staying) < 3) {
 			return errUnsuitable
 		}
 		return nil
@@ -58,19 +60,45 @@ func recoverQuorum(r *round) {
 	acceptLostPartitions(r, survivor, written)
 	for _, l := range t.partitions() {
 		if want := before[l]; want != nil {
-			r.step(fmt.Sprint("read ", l), func() error {
-				got, err := readContents(r.c, l.name())
-				return cmp.Or(err, got.equals(want, false))
-			})
+			r.step(fmt.Sprint("read ", l), func() error { return compareRecovered(r.c, l, *want) })
 		}
 	}
 	producer := r.newProducer().ProducerID
 	r.step("compare producer ids", func() error { return mustEqual("the new id is another one", producer != lostProducer, true) })
 	written = append(written, r.write("after the recovery", r.records(2)...)...)
-	if r.err == nil && len(victims)+1 == len(t.brokers) { // an empty disk must hear from every broker of its peer list
-		replaceVictims(r, survivor, victims)
+	if r.err == nil {
+		replaceLost(r, survivor)
 	}
 	r.expectRecords(r.name, written)
+}
+
+// compareRecovered checks that a partition still has what it had before the loss, apart from what retention has deleted
+// since. Other partitions of its topic may have no replica left.
+func compareRecovered(c *client.Client, l *partitionLog, want contents) error {
+	p := l.name()
+	err := c.Refresh(p.Topic)
+	if err != nil && c.Leader(p.Topic, p.Partition) == "" {
+		return err
+	}
+	var got contents
+	if got.end, _, err = c.ListOffset(p.Topic, p.Partition, client.Latest); err != nil {
+		return err
+	}
+	if got.start, _, err = c.ListOffset(p.Topic, p.Partition, client.Earliest); err != nil {
+		return err
+	}
+	if got.all, _, err = got.read(c, p, false); err != nil {
+		return err
+	}
+	if got.committed, got.stable, err = got.read(c, p, true); err != nil {
+		return err
+	}
+	if l.hasRetention {
+		want.start = max(want.start, got.start)
+		want.all = within(want.all, want.start, want.end)
+		want.committed = within(want.committed, want.start, want.end)
+	}
+	return got.equals(&want, false)
 }
 
 // chooseSurvivor returns an undamaged broker that has the round's topic up to end and that the cluster can do without,
@@ -93,18 +121,20 @@ func chooseSurvivor(r *round, id wire.UUID, end int64) (survivor *broker, before
 		degraded := len(r.t.liveBrokers()) < len(r.t.brokers)
 		needed := func(p node.Problem) bool { return p.Kind == "metadata-quorum" && (p.Unavoidable || degraded) }
 		stuck := degraded && health.Moving > 0 // a reassignment to a lost broker never ends
-		if stuck || slices.ContainsFunc(healthOf(health, survivor).Blockers, needed) {
+		blocked := slices.ContainsFunc(healthOf(health, survivor).Blockers, needed)
+		if r.t.exempt(checks.ExemptRecoveryBesideMove, stuck) || r.t.exempt(checks.ExemptNoSpareBroker, blocked) {
 			return errUnsuitable
 		}
-		return cmp.Or(differs("corrupt blocks", survivor.node.Damaged(), 0), differs("the end", running.HeldTo(id, 0), end),
-			differs("reassignments", health.Moving, 0))
+		if r.t.exempt(checks.ExemptCorruptSurvivor, survivor.node.Damaged() > 0) {
+			return fmt.Errorf("%s has corrupt blocks", survivor.node.Name())
+		}
+		return cmp.Or(differs("the end", running.HeldTo(id, 0), end), differs("reassignments", health.Moving, 0))
 	})
 	if r.err == nil {
 		before = r.site().readAll(slices.DeleteFunc(r.t.partitions(), func(l *partitionLog) bool {
-			// The client does not read a topic that has a partition without a leader.
 			info, _ := node.Newest(survivor.running).Topic(l.topic.plan.Name)
-			elsewhere := func(p *catalog.Partition) bool { return !slices.Contains(p.Replicas, int32(survivor.id)) }
-			return l.hasRetention || slices.ContainsFunc(info.Partitions, elsewhere)
+			hosted := slices.Contains(info.Partitions[l.index].Replicas, int32(survivor.id))
+			return r.t.exempt(checks.ExemptNoSurvivingReplica, !hosted)
 		}))
 	}
 	return survivor, before
@@ -157,9 +187,11 @@ func acceptLostPartitions(r *round, survivor *broker, intact []batch.Record) {
 	var lost []int32
 	r.step("preview the loss", func() (err error) {
 		lost = nil
-		for _, b := range node.Newest(survivor.running).Brokers.All {
-			if int(b.Node) != survivor.id {
-				lost = append(lost, b.Node)
+		for _, b := range r.t.brokers {
+			// The removal of a broker that was told to leave may or may not have finished.
+			_, registered := node.Newest(survivor.running).Broker(int32(b.id))
+			if b != survivor && (registered || !b.leaves) {
+				lost = append(lost, int32(b.id))
 			}
 		}
 		q := wire.NewElectLeadersRequest()
@@ -200,13 +232,17 @@ func electUnclean(r *round) {
 	})
 }
 
-// replaceVictims starts the lost brokers with empty disks. Those with a peer list come first, because they reject all
+// replaceLost starts the lost brokers with empty disks. Those with a peer list come first, because they reject all
 // others until they are in the cluster.
-func replaceVictims(r *round, survivor *broker, victims []*broker) {
+func replaceLost(r *round, survivor *broker) {
+	victims := slices.DeleteFunc(slices.Clone(r.t.brokers), func(b *broker) bool { return b == survivor || b.leaves })
+	// An empty disk must hear from every broker of its peer list, and the founders alone would form a new cluster.
+	mustJoin := len(victims)+1 < len(r.t.brokers) || survivor.joins
 	for _, b := range victims {
 		b.node.ReplaceDisk()
 		b.hasNodeID, b.operatorManaged, b.started = true, true, false
-		b.joins = b.joins || survivor.joins // the founders alone would form a new cluster
+		b.joins = b.joins || mustJoin
+		b.lost, b.onLostStart = "it is gone", nil
 	}
 	for _, joins := range []bool{false, true} {
 		for _, b := range victims {

@@ -49,9 +49,10 @@ func replayLetters(r *round) {
 	requestReplay(r, replay, node.QueueReplayed)
 	requestReplay(r, replay, node.QueueUnfinished)
 	expectQueueLag(r, int64(len(rejected)))
+	faulty := r.t.injectsFaults()
 	delivered := drainQueue(r, "second", nil)
 	r.step("compare the deliveries", func() error {
-		if len(delivered) < len(rejected) { // lost responses may have used up the delivery limit
+		if faulty && len(delivered) < len(rejected) { // lost responses may have used up the delivery limit
 			return errInDoubt
 		}
 		return mustEqual("the offsets that were delivered again", delivered, rejected)

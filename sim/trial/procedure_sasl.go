@@ -140,9 +140,6 @@ func rotatePassword(r *round) {
 	current.Password = passwordPrefix + "new"
 	alter := func(q *wire.AlterUserScramCredentialsRequest) error {
 		return request(r.c, r.c.Any(), q, func(a *wire.AlterUserScramCredentialsResponse) error {
-			if a.Results[0].ErrorCode == wire.ErrResourceNotFound { // the broker has proposed the deletion twice
-				return errInDoubt
-			}
 			return a.Results[0].ErrorCode.Err()
 		})
 	}
@@ -212,9 +209,6 @@ func delegate(r *round, owner client.Login) {
 	if r.d.Chance(0.7) {
 		expire := &wire.ExpireDelegationTokenRequest{Hmac: token.Hmac, ExpiryTimePeriodMs: -1}
 		r.change("expire the token", requestAs(r, owner, expire, func(a *wire.ExpireDelegationTokenResponse) error {
-			if a.ErrorCode == wire.ErrDelegationTokenNotFound { // the broker has proposed it twice
-				return errInDoubt
-			}
 			return a.ErrorCode.Err()
 		}))
 		expiry = 0

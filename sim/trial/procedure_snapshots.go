@@ -24,6 +24,8 @@ type staggeredReturn struct {
 	load *returnLoad
 	// operator is the client of all checks.
 	operator *client.Client
+	// replicas is the replication factor with which returnTopic was created.
+	replicas int
 }
 
 // returnToSnapshots takes a snapshot of each disk under load, restores them all, and starts the brokers in any order while the
@@ -71,7 +73,8 @@ func (x *staggeredReturn) shuffled() []*broker {
 }
 
 func (x *staggeredReturn) createLoadedTopic() bool {
-	x.operator.SetReplicas(int16(sim.Pick(x.d, 3, len(x.s.own))))
+	x.replicas = sim.Pick(x.d, 3, len(x.s.own))
+	x.operator.SetReplicas(int16(x.replicas))
 	return x.followProcedure() && x.t.eventually(checks.D17, "liveness: creating "+returnTopic, func() error {
 		x.operator.Turn()
 		err := x.operator.CreateTopic(returnTopic, x.load.partitions, "retention.ms", "-1")
@@ -211,8 +214,10 @@ func (x *staggeredReturn) readInSync(p int32, atRest bool) (logs [][]batchMark, 
 		}
 		logs = append(logs, marks)
 	}
-	if atRest && (len(logs) < 3 || slices.ContainsFunc(logs, func(l []batchMark) bool { return len(l) != len(logs[0]) })) {
-		return logs, fmt.Errorf("partition %d has %d replicas in sync, want at least 3 with the same number of batches", p, len(logs))
+	uneven := slices.ContainsFunc(logs, func(l []batchMark) bool { return len(l) != len(logs[0]) })
+	if atRest && (len(logs) != x.replicas || uneven) {
+		return logs, fmt.Errorf("partition %d has %d replicas in sync, want %d with the same number of batches",
+			p, len(logs), x.replicas)
 	}
 	return logs, nil
 }

@@ -28,8 +28,18 @@ type returnLoad struct {
 func (l *returnLoad) client(name string) *client.Client {
 	return client.New(l.t.host, client.Options{
 		Name: l.site.name + name, Brokers: l.site.addresses(), Timeout: 2 * time.Second, Coders: l.t.coders,
-		Violated: func(err error) { l.t.world.Note("snapshots: %s: %v", name, err) },
+		Violated: func(err error) {
+			l.t.world.Note("snapshots: %s: %v", name, err)
+			if !l.mayContradict() {
+				l.t.violate(checks.H3, "snapshots: %s, before the return: %w", name, err)
+			}
+		},
 	})
+}
+
+// mayContradict reports whether a response may contradict earlier ones.
+func (l *returnLoad) mayContradict() bool {
+	return l.t.exempt(checks.ExemptClientAcrossReturn, l.returned)
 }
 
 // startSteady starts a producer for each partition.
@@ -70,6 +80,7 @@ func (l *returnLoad) start(name string, partition int32, idempotent bool, early 
 			producer.Send(b)
 			for producer.Pump() {
 			}
+			l.mayContradict() // counts the responses without a violation, too
 			if b.Outcome == client.Acked && l.returned {
 				l.acked = append(l.acked, b)
 			}

@@ -51,7 +51,7 @@ func createTogether(r *round, names []string, rejected string) map[string]wire.U
 	at := int(r.d.Below(int64(len(names))))
 	for i, name := range names {
 		q.Topics = append(q.Topics, wire.CreateTopicsRequestCreatableTopic{
-			Name: name, NumPartitions: 1, ReplicationFactor: int16(max(1, r.t.topics[0].plan.Replicas)),
+			Name: name, NumPartitions: 1, ReplicationFactor: r.t.plan.workloadReplicas(),
 		})
 		if i == at {
 			q.Topics = append(q.Topics, wire.CreateTopicsRequestCreatableTopic{Name: rejected, NumPartitions: 1, ReplicationFactor: 30_000})
@@ -64,9 +64,6 @@ func createTogether(r *round, names []string, rejected string) map[string]wire.U
 				err := t.ErrorCode.Err()
 				if t.Name == rejected {
 					err = mustRefuse(err, wire.ErrInvalidReplicationFactor)
-				}
-				if t.ErrorCode == wire.ErrTopicAlreadyExists { // the broker has proposed it twice
-					err = errInDoubt
 				}
 				if err != nil {
 					return fmt.Errorf("%s: %w", t.Name, err)

@@ -32,6 +32,8 @@ type procedureKind struct {
 	// configure, if not nil, adjusts a broker's configuration before each start.
 	configure func(*procedure, *broker, *node.Config)
 	run       func(*round)
+	// avoided are the situations that its script never creates.
+	avoided []*checks.Exemption
 }
 
 // The procedures that exclusions refer to.
@@ -56,12 +58,18 @@ func procedureKinds() []procedureKind {
 		{name: "offset lookups", check: checks.O8, run: lookUpOffsets},
 		{name: "monitoring", check: checks.O9, level: level.Six, run: monitor},
 		{name: "topic batches", check: checks.O14, run: changeTopicsTogether},
-		{name: procedureInvalid, check: checks.O13, atEnd: true, run: sendInvalidRequests},
+		{name: procedureInvalid, check: checks.O13, atEnd: true, run: sendInvalidRequests,
+			avoided: []*checks.Exemption{checks.AvoidRandomBucketTest}},
 		{name: procedureHealth, check: checks.O10, atEnd: true, run: checkHealth},
 		{name: procedureExpiry, check: checks.O11, level: level.Six, atEnd: true, run: forgetProducers, configure: fewCoordinators},
 		{name: procedureOverload, check: checks.O15, atEnd: true, run: overloadBrokers},
-		{name: procedureSnapshots, check: checks.H3, atEnd: true, run: returnToSnapshots},
-		{name: procedureQuorum, check: checks.O12, level: level.Six, atEnd: true, destructive: true, run: recoverQuorum},
+		{name: procedureSnapshots, check: checks.H3, atEnd: true, run: returnToSnapshots,
+			avoided: []*checks.Exemption{checks.AvoidMovesBetweenSnapshots, checks.AvoidRestartBetweenSnapshots}},
+		{name: procedureQuorum, check: checks.O12, level: level.Six, atEnd: true, destructive: true, run: recoverQuorum,
+			avoided: []*checks.Exemption{
+				checks.AvoidUnnamedBroker, checks.AvoidRunningMajority, checks.AvoidLostReassignment,
+				checks.AvoidSecondSurvivor, checks.AvoidCrashedSurvivor,
+			}},
 	}
 }
 
@@ -153,7 +161,7 @@ const (
 // execute runs rounds until one completes. It returns false if the run has failed.
 func (p *procedure) execute() bool {
 	t := p.t
-	if !upgradedTo(t, p.kind.level) {
+	if t.exempt(checks.ExemptProcedureLevel, !upgradedTo(t, p.kind.level)) {
 		t.world.Reach("(procedures) skipped below its feature level")
 		return true
 	}

@@ -36,6 +36,9 @@ func (k procedureKind) addTo(d *sim.Draws, p *Plan) {
 		x.Pause = time.Duration(d.Skewed(2, 300)) * time.Millisecond
 	}
 	p.Procedures = append(p.Procedures, x)
+	for _, e := range k.avoided {
+		p.avoids(e, true)
+	}
 }
 
 // completed returns the key of Result.Reached that counts completions.
@@ -57,7 +60,7 @@ func validateProcedures(p *Plan) error {
 		case p.procedure(x.Kind) != &p.Procedures[i]:
 			return fmt.Errorf("the procedure %q is listed twice", x.Kind)
 		case x.Kind == procedureQuorum && p.Nodes == 1:
-			return fmt.Errorf("the procedure %q needs 3 or 5 nodes", x.Kind)
+			return fmt.Errorf("the procedure %q needs at least 3 nodes", x.Kind)
 		case x.After < 0 || x.Pause < 0:
 			return fmt.Errorf("the procedure %q has a negative After or Pause", x.Kind)
 		}

@@ -9,6 +9,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/partition/batch"
 	"millrace/sim/client"
+	"millrace/sim/internal/checks"
 )
 
 // This file has the requests and steps that several procedures use. They write only to partition 0 of a topic.
@@ -71,9 +72,6 @@ const (
 func (r *round) createTopic(name string, partitions int32, configs ...string) (id wire.UUID) {
 	r.change("create "+name, func() (err error) {
 		id, err = r.c.MakeTopic(name, partitions, false, configs...)
-		if client.IsCode(err, wire.ErrTopicAlreadyExists) { // the broker has proposed it twice
-			return errInDoubt
-		}
 		return err
 	})
 	return id
@@ -181,7 +179,8 @@ func (r *round) read(topic string, check func(*contents) error) {
 
 // unlessCorrupt makes a violation retriable while a disk may return corrupt data: no checksum covers a batch's offset.
 func (r *round) unlessCorrupt(err error) error {
-	if err != nil && r.t.corruptsSegments() && !r.t.healed {
+	suspect := r.t.exempt(checks.ExemptCorruptLookup, slices.ContainsFunc(r.t.brokers, (*broker).mayServeCorruption))
+	if err != nil && suspect {
 		return errors.New(err.Error())
 	}
 	return err

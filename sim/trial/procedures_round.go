@@ -12,6 +12,7 @@ import (
 	"millrace/node"
 	"millrace/sim"
 	"millrace/sim/client"
+	"millrace/sim/internal/checks"
 )
 
 // round is one attempt at a procedure. Once a step has failed, the later ones do nothing, so a script needs no error
@@ -176,8 +177,12 @@ func (r *round) chooseBroker() (err error) {
 // current returns an error unless the broker at addr has the round's changes. It keeps them if it restarts, because a
 // broker catches up with the controller before it serves clients.
 func (r *round) current(addr string) error {
-	if b := r.brokerAt(addr); b == nil || !b.up() || b.lost != "" || node.Newest(b.running).Index < r.index {
-		return fmt.Errorf("the broker at %q is down or has stale metadata", addr)
+	b := r.brokerAt(addr)
+	if b == nil || !b.up() || b.lost != "" {
+		return fmt.Errorf("the broker at %q is down", addr)
+	}
+	if r.t.exempt(checks.ExemptStaleBroker, node.Newest(b.running).Index < r.index) {
+		return fmt.Errorf("the broker at %q has stale metadata", addr)
 	}
 	return nil
 }

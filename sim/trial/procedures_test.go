@@ -35,7 +35,7 @@ func TestInvalidProceduresAreRejected(t *testing.T) {
 		"no procedure": `{"Kind": "unknown"}`,
 		"twice":        `{"Kind": "sasl"}, {"Kind": "sasl"}`,
 		"negative":     `{"Kind": "sasl", "Pause": -1}`,
-		"3 or 5":       `{"Kind": "quorum recovery"}`,
+		"at least 3":   `{"Kind": "quorum recovery"}`,
 	} {
 		_, err := ReadPlan([]byte(`{"Nodes": 1, "Procedures": [` + procedures + `]}`))
 		if err == nil || !strings.Contains(err.Error(), want) {

@@ -128,7 +128,7 @@ func (w *queueWorkload) createTopics(c *client.Client) bool {
 // prepare creates the topics, and sets the configs, quotas and ACLs.
 func (w *queueWorkload) prepare(c *client.Client) bool {
 	t, x := w.t, w.plan
-	jobs := TopicPlan{Name: jobsTopic, Partitions: x.Partitions, Replicas: int16(min(3, t.plan.Nodes))}
+	jobs := TopicPlan{Name: jobsTopic, Partitions: x.Partitions, Replicas: t.plan.workloadReplicas()}
 	if x.Delay > 0 {
 		jobs.Configs = []string{"millrace.share.deliver.at", "timestamp"}
 	}
@@ -232,8 +232,11 @@ func (w *queueWorkload) awaitCatalog() {
 	t := w.t
 	image := t.oracle.shards.newest()
 	behind := func(b *broker) bool { return b.up() && node.Newest(b.running).Index < image.Index }
+	if image == nil || !t.exempt(checks.ExemptStaleGroupConfig, slices.ContainsFunc(t.liveBrokers(), behind)) {
+		return
+	}
 	end := t.host.Clock.Now().Add(convergenceTimeout)
-	for image != nil && t.host.Clock.Now() < end && slices.ContainsFunc(t.liveBrokers(), behind) {
+	for t.host.Clock.Now() < end && slices.ContainsFunc(t.liveBrokers(), behind) {
 		t.host.Clock.Sleep(10 * time.Millisecond)
 	}
 }

@@ -39,7 +39,10 @@ type backlogMember struct {
 // get every ready job. After a change of leader both must get the jobs that waited.
 func (w *queueWorkload) checkBacklog(c *client.Client) bool {
 	t := w.t
-	if w.plan.Backlog == 0 || !upgradedTo(t, level.Seven) || t.plan.wallClockJumps() || t.corruptsSegments() {
+	if w.plan.Backlog == 0 || !upgradedTo(t, level.Seven) {
+		return true
+	}
+	if t.exempt(checks.ExemptBacklogClock, t.plan.wallClockJumps()) {
 		return true
 	}
 	if !w.createBacklog(c) {
@@ -75,7 +78,7 @@ func (w *queueWorkload) createBacklog(c *client.Client) bool {
 	t, d := w.t, w.t.world.Draws("actor/backlog")
 	var err error
 	w.backlog, err = t.createTopic(c, TopicPlan{
-		Name: backlogTopic, Partitions: 1, Replicas: int16(min(3, t.plan.Nodes)),
+		Name: backlogTopic, Partitions: 1, Replicas: t.plan.workloadReplicas(),
 		Configs: []string{"millrace.share.deliver.at", "timestamp", "internal.segment.bytes", "65536", "max.message.bytes", "65536"},
 	})
 	if err != nil {
@@ -181,7 +184,7 @@ func (m *backlogMember) awaitBackoffs(c *client.Client) bool {
 		before := epoch()
 		poll()
 		clock.Sleep(backlogWait)
-		if epoch() == before || m.failed {
+		if !m.w.t.exempt(checks.ExemptRestartedBackoff, epoch() != before) || m.failed {
 			return !m.failed
 		}
 	}

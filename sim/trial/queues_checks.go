@@ -129,7 +129,7 @@ func (w *queueWorkload) checkAcks(q *queueHistory, r *recordHistory) bool {
 			case a.outcome != client.Acked:
 			case d.from >= a.until && r.finishes(a):
 				return w.violated(checks.Q5, q, r, "was delivered again after the %v of %s had finished it", a.kind, a.member.id)
-			case d.member != a.member && r.offset >= w.deleted[q.partition] && r.holds(d, a.interval):
+			case d.member != a.member && !w.mayBeDeleted(q, r) && r.holds(d, a.interval):
 				return w.violated(checks.Q3, q, r, "was acknowledged by %s while the lock of %s ran", a.member.id, d.member.id)
 			}
 		}
@@ -137,11 +137,16 @@ func (w *queueWorkload) checkAcks(q *queueHistory, r *recordHistory) bool {
 	return true
 }
 
+// mayBeDeleted reports whether the operator has asked to delete a record, which also ends its lock.
+func (w *queueWorkload) mayBeDeleted(q *queueHistory, r *recordHistory) bool {
+	return w.t.exempt(checks.ExemptDeletedJob, r.offset < w.deleted[q.partition])
+}
+
 // checkRefusal fails the run if a request got INVALID_RECORD_STATE although its member certainly held the locks of all
 // its records (Q6).
 func (w *queueWorkload) checkRefusal(q *queueHistory, a *shareAck) bool {
 	held := func(r *recordHistory) bool {
-		return r.offset >= w.deleted[q.partition] &&
+		return !w.mayBeDeleted(q, r) &&
 			slices.ContainsFunc(r.deliveries, func(d *shareDelivery) bool {
 				return d.member == a.member && r.holds(d, a.interval)
 			})

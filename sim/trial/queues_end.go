@@ -232,8 +232,8 @@ func (w *queueWorkload) awaitFinished(c *client.Client, era *shareEra, logs []*j
 	}
 }
 
-// checkContents compares what members received with what ordinary consumers read. It accepts any difference if the plan
-// corrupts segments.
+// checkContents compares what members received with what ordinary consumers read. It accepts a difference in a delivery
+// from a corrupt disk.
 func (w *queueWorkload) checkContents(logs []*jobLog) bool {
 	for _, era := range w.eras {
 		for p, q := range era.queues {
@@ -242,7 +242,7 @@ func (w *queueWorkload) checkContents(logs []*jobLog) bool {
 				r, want := q.record(offset), l.of(era.plan)[offset]
 				for _, d := range r.deliveries {
 					switch {
-					case d.job == want || w.t.corruptsSegments():
+					case d.job == want || d.suspect:
 					case d.job == l.all[offset] && want == nil:
 						return w.violated(checks.Q1, q, r,
 							"was delivered to a read_committed group although its transaction was aborted")
@@ -261,9 +261,10 @@ func (w *queueWorkload) checkContents(logs []*jobLog) bool {
 func (w *queueWorkload) checkFinished(era *shareEra, logs []*jobLog) bool {
 	for p, q := range era.queues {
 		l := logs[p]
-		for offset := max(q.maxStart, q.excused, l.start); offset < l.end; offset++ {
+		for offset := max(q.maxStart, l.start); offset < l.end; offset++ {
 			r, j := q.record(offset), l.of(era.plan)[offset]
 			switch {
+			case w.t.exempt(checks.ExemptJobBeforeLoss, offset < q.excused):
 			case j == nil:
 				w.reached["offsets finished without a record"]++
 			case r.maybe(client.AckAccept):

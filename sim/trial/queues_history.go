@@ -63,6 +63,8 @@ type shareDelivery struct {
 	count   int16
 	// job is nil if the response had no valid record at the offset.
 	job *job
+	// suspect is set if the broker may have read the record from a corrupt segment.
+	suspect bool
 }
 
 // shareAck is the acknowledgement of one offset. If its outcome is unknown, it may take effect at any later time.
@@ -232,6 +234,7 @@ func (m *shareMember) noteDelivery(e *client.ShareExchange, s *shareSession, a c
 	t.world.Note("oracle: %v: %s receives offset %d with count %d", q, m.id, a.Offset, a.Count)
 	r := q.record(a.Offset)
 	d := &shareDelivery{interval: interval{e.Sent, e.Received}, member: m, session: s, offset: a.Offset, count: a.Count}
+	d.suspect = t.exempt(checks.ExemptCorruptDelivery, s.broker.mayServeCorruption())
 	r.deliveries, q.latest, q.maxStart = append(r.deliveries, d), d, min(q.maxStart, a.Offset)
 	w.reached["deliveries"]++
 	if a.Count > 1 {
@@ -247,7 +250,7 @@ func (m *shareMember) noteDelivery(e *client.ShareExchange, s *shareSession, a c
 	switch {
 	case d.job == nil:
 		w.violated(checks.Q1, q, r, "was delivered with a record that was never sent: key %q", a.Record.Key)
-	case w.plan.Delay > 0 && t.host.Clock.Wall().UnixMilli() < d.job.Timestamp && !w.mayBeCorrupt():
+	case w.plan.Delay > 0 && t.host.Clock.Wall().UnixMilli() < d.job.Timestamp && !d.suspect:
 		w.violated(checks.Q10, q, r, "was delivered %d ms before its timestamp", d.job.Timestamp-t.host.Clock.Wall().UnixMilli())
 	}
 	return d.job

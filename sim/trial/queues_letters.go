@@ -65,16 +65,16 @@ func (w *queueWorkload) checkLetter(l *client.Fetched, key letterKey, log *jobLo
 			q = era.queues[key.partition]
 			r := q.record(key.offset)
 			mayHaveFailed := r.maybe(client.AckReject) || q.mayBeExhausted(r, 0)
-			accepted := key.offset >= w.deleted[key.partition] && r.accepted()
+			accepted := !w.mayBeDeleted(q, r) && r.accepted()
 			justified = justified || (mayHaveFailed && !accepted)
 		}
 	}
 	r, j := q.record(key.offset), log.all[key.offset]
-	omitted := header(l, "__dlq.errors.record.omitted")
 	switch {
 	case !justified:
 		return w.violated(checks.Q8, q, r, "has a dead letter although it was neither rejected nor exhausted")
-	case key.offset < log.start || key.offset >= log.end || (omitted == "unreadable" && w.t.corruptsSegments()):
+	case w.t.exempt(checks.ExemptLetterOfDeletedJob, key.offset < log.start):
+	case key.offset >= log.end: // a request with an unknown outcome has appended it since the log was read
 	case j == nil:
 		return w.violated(checks.Q8, q, r, "has a dead letter but no record")
 	case !q.era.plan.Copies && len(l.Key)+len(l.Value) > 0, q.era.plan.Copies && !isCopyOf(l, j):

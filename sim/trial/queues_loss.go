@@ -3,9 +3,11 @@ package trial
 import (
 	"slices"
 
+	"millrace/net/wire"
 	"millrace/node"
 	"millrace/sim"
 	"millrace/sim/client"
+	"millrace/sim/internal/checks"
 )
 
 // suitsLoss reports whether loseRecords should run. A run has one accepted loss, and the schema registry's has priority.
@@ -13,8 +15,19 @@ func (w *queueWorkload) suitsLoss() bool {
 	return w.plan.Loss && w.t.plan.Schemas == nil && w.t.canLoseTwoBrokers()
 }
 
-// canLoseTwoBrokers reports whether the controller quorum still has its five original voters.
-func (t *trial) canLoseTwoBrokers() bool { return len(t.plan.Builds) == 0 && len(t.liveBrokers()) == 5 }
+// canLoseTwoBrokers reports whether the controller quorum has five live voters, so that it outlasts any two brokers.
+func (t *trial) canLoseTwoBrokers() bool {
+	c := t.newClient("voter-counter", ActorPlan{})
+	defer c.Close()
+	var voters []wire.DescribeQuorumResponseReplicaState
+	described := t.eventually(checks.D17, "liveness: describing the controller quorum", func() (err error) {
+		c.Turn()
+		voters, _, err = client.Quorum(c, c.Any())
+		return err
+	})
+	failed := slices.ContainsFunc(t.brokers, func(b *broker) bool { return b.lost != "" || b.leaves })
+	return described && !t.exempt(checks.ExemptLossWithoutQuorum, len(voters) < 5 || failed)
+}
 
 // loseRecords processes jobs and alters offsets while one replica of a partition is down, destroys the other two, and
 // accepts the data loss. The partition belongs to the jobs topic or to __consumer_offsets. Its lost offsets are then
@@ -29,7 +42,7 @@ func (w *queueWorkload) loseRecords() {
 		return
 	}
 	replicas := topic.Partitions[d.Below(int64(len(topic.Partitions)))].Replicas
-	if len(replicas) != 3 || !w.survives(replicas[2]) {
+	if len(replicas) != 3 || t.exempt(checks.ExemptLossOfAllReplicas, !w.survives(replicas[2])) {
 		return
 	}
 	survivor, g := t.brokers[replicas[2]-1], w.groups[0]

@@ -199,7 +199,7 @@ func (m *shareMember) process(e *client.ShareExchange, a client.Acquired, j *job
 	m.held = slices.DeleteFunc(m.held, func(old heldRecord) bool { return h.same(old.ShareAck) })
 	m.unsent = slices.DeleteFunc(m.unsent, h.same)
 	switch {
-	case j == nil && m.w.mayBeCorrupt():
+	case j == nil && m.session(e.Session).broker.mayServeCorruption():
 		h.Type = client.AckRelease
 	case j == nil:
 		h.Type = client.AckGap
@@ -224,8 +224,10 @@ func (m *shareMember) process(e *client.ShareExchange, a client.Acquired, j *job
 	m.held = append(m.held, h)
 }
 
-// mayBeCorrupt reports whether a response may have corrupt batches. The CRC does not cover their offsets.
-func (w *queueWorkload) mayBeCorrupt() bool { return w.t.corruptsSegments() && !w.t.healed }
+// mayServeCorruption reports whether a response of b may have corrupt batches. The CRC does not cover their offsets.
+func (b *broker) mayServeCorruption() bool {
+	return b.trial.corruptsSegments() && !b.trial.healed && !b.hasIntactDisk()
+}
 
 // injectLeaderFault sometimes crashes a broker that has just responded, or transfers its leadership. This exposes
 // responses sent before their state was durable, and hands active locks to a new leader. Once per run it also crashes

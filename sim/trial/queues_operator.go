@@ -80,8 +80,7 @@ func (w *queueWorkload) describe(c *client.Client, era *shareEra) ([]int64, erro
 		case start < q.described || (start < 0 && open[p]) || (start >= 0 && start < q.minStart):
 			w.t.violate(checks.Q7, "share group %s: the start offset fell to %d from %d",
 				q.name(), start, max(q.described, q.minStart))
-		case open[p] && !era.plan.Letters && start < w.starts[p]:
-			// With dead letters, an unwritten letter may keep the start offset below the log start.
+		case w.mustFollowLogStart(era, open[p]) && start < w.starts[p]:
 			w.t.violate(checks.Q7, "share group %s: the start offset %d is below the log start %d", q.name(), start, w.starts[p])
 		case start >= 0:
 			q.described, q.maxStart = start, min(q.maxStart, start)
@@ -89,6 +88,12 @@ func (w *queueWorkload) describe(c *client.Client, era *shareEra) ([]int64, erro
 		}
 	}
 	return starts, err
+}
+
+// mustFollowLogStart reports whether the start offset that is described for a queue must be at least the log start.
+func (w *queueWorkload) mustFollowLogStart(era *shareEra, hasDelivered bool) bool {
+	return !w.t.exempt(checks.ExemptPendingReset, !hasDelivered) &&
+		!w.t.exempt(checks.ExemptStartBehindLetter, era.plan.Letters)
 }
 
 // The ways to reset a share group. The values are also coverage keys.

@@ -117,7 +117,7 @@ type updateQueue struct {
 func (w *queueWorkload) prepareUpdates(c *client.Client) bool {
 	t := w.t
 	topic, err := t.createTopic(c, TopicPlan{
-		Name: updatesTopic, Partitions: 1, Replicas: int16(min(3, t.plan.Nodes)),
+		Name: updatesTopic, Partitions: 1, Replicas: t.plan.workloadReplicas(),
 		Configs: []string{"cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0", "segment.ms", "300"},
 	})
 	if err != nil {

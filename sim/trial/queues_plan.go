@@ -9,6 +9,7 @@ import (
 
 	"millrace/sim"
 	"millrace/sim/client"
+	"millrace/sim/internal/checks"
 )
 
 // QueuesPlan is a topic of jobs with the share groups that process them; see queues.go.
@@ -41,7 +42,7 @@ type QueuesPlan struct {
 	Pins bool `json:",omitempty"`
 	// Backlog, if not 0, ends the run with so many jobs of which half wait; see queues_backlog.go.
 	Backlog int `json:",omitempty"`
-	// Loss ends a run of five brokers with an accepted loss of records; see queues_loss.go.
+	// Loss ends a run of five or more brokers with an accepted loss of records; see queues_loss.go.
 	Loss bool `json:",omitempty"`
 }
 
@@ -97,12 +98,12 @@ func addQueues(d *sim.Draws, p *Plan) {
 		StrictLetters: d.Chance(0.5),
 		Strikes:       int(d.Below(4)),
 		Pins:          d.Chance(0.1),
-		Loss:          p.Nodes == 5,
+		Loss:          p.Nodes >= 5,
 		Resets:        sim.Pick(d, 0, 0, 0, 1, 2),
 		Deletes:       sim.Pick(d, 0, 0, 1, 3),
 		Codec:         sim.Pick(d, 0, 0, 0, int(d.Between(1, 4))),
 	}
-	if d.Chance(0.25) && !p.wallClockJumps() {
+	if d.Chance(0.25) && !p.avoids(checks.AvoidDelayWithClockJumps, p.wallClockJumps()) {
 		x.Delay = millis(300, 3000)
 	}
 	if len(p.Lulls) == 0 {
@@ -147,6 +148,12 @@ func addQueues(d *sim.Draws, p *Plan) {
 	p.Queues = x
 	p.orderQueues()
 	p.reassignQueues()
+	p.avoids(checks.AvoidOffsetsWithoutRecords, true)
+	for _, e := range []*checks.Exemption{
+		checks.AvoidLongJobs, checks.AvoidKeyBacklog, checks.AvoidKeyLatency, checks.AvoidGrowingOrderedQueue,
+	} {
+		p.avoids(e, x.Keys > 0)
+	}
 }
 
 // orderQueues gives the jobs of every second plan shared keys, whose order the first group keeps, and perhaps the other.

@@ -18,12 +18,12 @@ import (
 type SchemasPlan struct {
 	// Pause is the delay between two operations of a client.
 	Pause time.Duration
-	// Loss ends a run of five brokers with an accepted loss of records of _schemas.
+	// Loss ends a run of five or more brokers with an accepted loss of records of _schemas.
 	Loss bool `json:",omitempty"`
 }
 
 func addSchemas(d *sim.Draws, p *Plan) {
-	p.Schemas = &SchemasPlan{Pause: time.Duration(d.Skewed(20, 200)) * time.Millisecond, Loss: p.Nodes == 5}
+	p.Schemas = &SchemasPlan{Pause: time.Duration(d.Skewed(20, 200)) * time.Millisecond, Loss: p.Nodes >= 5}
 }
 
 func fewerSchemas(p *Plan) []*Plan {

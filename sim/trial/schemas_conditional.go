@@ -45,6 +45,8 @@ func (w *registryClients) produceConditionally(name string) {
 			t.violate(checks.D22, "conditional produce: %s expected offset %d and got %v with offset %d; the log had reached %d",
 				name, expect, a.ErrorCode, a.BaseOffset, known)
 			return
+		default:
+			t.check(conditionalTopic, "conditional produce", a.ErrorCode)
 		}
 		w.end = max(w.end, expect)
 	}

@@ -37,7 +37,7 @@ func (w *registryClients) converge(time.Duration) bool {
 				return errBrokerDown
 			}
 			for _, m := range node.Newest(b.running).Moves.All {
-				if !slices.ContainsFunc(m.Replicas, lost) {
+				if !w.t.exempt(checks.ExemptSchemasMoveToLostBroker, slices.ContainsFunc(m.Replicas, lost)) {
 					return fmt.Errorf("%s still has a reassignment from %v to %v", b.node.Name(), m.Was, m.Replicas)
 				}
 				w.t.world.Note("a reassignment from %v to %v waits for a lost broker", m.Was, m.Replicas)
@@ -52,7 +52,7 @@ func (w *registryClients) converge(time.Duration) bool {
 func (w *registryClients) loseRecords() {
 	t := w.t
 	d := t.world.Draws("registry/loss")
-	if !w.coordinatorsSurvive() || !w.register(d, "before-loss") {
+	if t.exempt(checks.ExemptLossOfAllReplicas, !w.coordinatorsSurvive()) || !w.register(d, "before-loss") {
 		return
 	}
 	topic, _ := node.Newest(t.brokers[0].running).Topic(schemas.Topic)

@@ -58,7 +58,7 @@ func (w *streamsWorkload) configure(_ *broker, c *node.Config) {
 	})
 }
 
-func (w *streamsWorkload) replicas() int16 { return int16(min(3, w.t.plan.Nodes)) }
+func (w *streamsWorkload) replicas() int16 { return w.t.plan.workloadReplicas() }
 
 func (w *streamsWorkload) createTopics(c *client.Client) bool {
 	_, err := w.t.createTopic(c, TopicPlan{Name: streamsInput, Partitions: w.plan.Partitions, Replicas: w.replicas()})

@@ -174,10 +174,6 @@ func (x *streamThread) check(what string, err error) {
 		x.w.reached[what]++
 	case errors.As(err, &code) && slices.Contains(membershipErrors, code):
 		x.w.reached[what+" "+code.String()]++
-	case code == wire.ErrUnsupportedVersion:
-		// A broker that lost its disk advertises the API once it has learned the feature level, and only to new
-		// connections.
-		x.client.Close()
 	case !explainedByFaults(err) || errors.As(err, &violation):
 		x.w.t.violate(checks.S1Progress, "streams group: %s of %v: %w", what, x, err)
 	}

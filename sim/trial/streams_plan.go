@@ -56,11 +56,6 @@ func addStreams(d *sim.Draws, p *Plan) {
 		Delay:        millis(1, 500),
 		Interval:     millis(1, 500),
 	}
-	// A paused coordinator may act on stale state when it resumes, so sessions must outlast a pause.
-	if p.hasFault(faultPause) {
-		x.Session += 6 * time.Second
-		x.Rebalance += 5 * time.Second
-	}
 	for process := range int(d.Between(2, 3)) {
 		static := d.Chance(0.25)
 		for range sim.Pick(d, 1, 2, 2) {

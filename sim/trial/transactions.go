@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -120,10 +121,12 @@ func newTxnWorkload(t *trial) workload {
 
 func (g *txnWorkload) configure(_ *broker, c *node.Config) { c.LastEpoch = g.plan.LastEpoch }
 
+func (g *txnWorkload) replicas() int16 { return cmp.Or(g.plan.Replicas, g.t.plan.workloadReplicas()) }
+
 func (g *txnWorkload) createTopics(c *client.Client) bool {
 	t, p := g.t, g.plan
 	state, err := t.createTopic(c, TopicPlan{
-		Name: txnTopic, Partitions: p.Partitions, Replicas: p.Replicas, Configs: p.Configs,
+		Name: txnTopic, Partitions: p.Partitions, Replicas: g.replicas(), Configs: p.Configs,
 	})
 	if err != nil {
 		t.violate(checks.D18, "create topic %s: %w", txnTopic, err)
@@ -140,7 +143,7 @@ func (g *txnWorkload) createTopics(c *client.Client) bool {
 	}
 	if p.Group != "" {
 		state, err := t.createTopic(c, TopicPlan{
-			Name: ordersTopic, Partitions: int32(len(p.Transactors)), Replicas: p.Replicas,
+			Name: ordersTopic, Partitions: int32(len(p.Transactors)), Replicas: g.replicas(),
 		})
 		if err != nil {
 			t.violate(checks.D18, "create topic %s: %w", ordersTopic, err)
@@ -289,5 +292,6 @@ func (g *txnWorkload) cannotBeFenced(x *txnProducer, began host.Instant) bool {
 	if idle := now.Sub(x.lastStored); g.plan.Expiration > 0 && idle > g.plan.Expiration*8/10 {
 		return false
 	}
-	return x.uncontested && o.initCount == x.number && !x.mayHaveTimedOut(began, now) && !g.t.plan.wallClockJumps()
+	jumps := g.t.exempt(checks.ExemptTransactionClock, g.t.plan.wallClockJumps())
+	return x.uncontested && o.initCount == x.number && !x.mayHaveTimedOut(began, now) && !jumps
 }

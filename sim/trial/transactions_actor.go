@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"millrace/net/wire"
 	"millrace/node/host"
 	"millrace/sim"
 	"millrace/sim/client"
@@ -98,7 +99,7 @@ func (x *txnProducer) begin() bool {
 	}
 	g.t.world.Note("oracle: %v begins: %v", x, err)
 	if err != nil {
-		g.countError("begin", err)
+		g.checkError("begin", err)
 		return false
 	}
 	g.reached[reachedProducerInit]++
@@ -119,6 +120,20 @@ func (x *txnProducer) recordEpoch(before int64) {
 		x.g.reached["another producer id"]++
 	}
 	o.recordEpoch(x.ID, x.Epoch, before)
+}
+
+// checkError counts a failed request to a coordinator. It fails the run unless faults, fencing, a rebalance or an
+// unfinished upgrade explain the error.
+func (g *txnWorkload) checkError(what string, err error) {
+	g.countError(what, err)
+	code, _ := errors.AsType[wire.ErrorCode](err)
+	switch {
+	case errors.Is(err, client.ErrFenced), code == wire.ErrTransactionAbortable:
+	case slices.Contains(membershipErrors, code):
+	case code == wire.ErrUnsupportedVersion && g.t.plan.Upgrade != nil:
+	default:
+		g.t.check("transactions", what, err)
+	}
 }
 
 // countError counts a failed step for coverage, by its root cause.
@@ -221,7 +236,7 @@ func (x *txnProducer) sendBatch(d *sim.Draws) error {
 func (x *txnProducer) abort(err error, began host.Instant) bool {
 	g := x.g
 	g.t.world.Note("oracle: %v cannot go on: %v", x.txn, err)
-	g.countError("transaction", err)
+	g.checkError("transaction", err)
 	if errors.Is(err, client.ErrFenced) {
 		x.checkFencing(err, began)
 		return x.abandon()
@@ -241,7 +256,7 @@ func (x *txnProducer) end(commit bool, began host.Instant) bool {
 	if commit && len(d.offsets) > 0 {
 		if err := x.Offsets(x.consumer.consumed(d)); err != nil {
 			g.t.world.Note("oracle: %v: offsets: %v", d, err)
-			g.countError("offsets", err)
+			g.checkError("offsets", err)
 			commit = false
 		} else {
 			g.reached["offsets sent"]++
@@ -263,7 +278,7 @@ func (x *txnProducer) end(commit bool, began host.Instant) bool {
 	err := x.End(commit)
 	g.decided(d, commit, called, err)
 	if err != nil {
-		g.countError("end", err)
+		g.checkError("end", err)
 		x.checkFencing(err, began)
 		return false
 	}

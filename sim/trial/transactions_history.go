@@ -7,6 +7,7 @@ import (
 	"millrace/linearizability"
 	"millrace/node/host"
 	"millrace/sim/client"
+	"millrace/sim/internal/checks"
 )
 
 // This file adds transactional operations to the history, so that package linearizability checks them independently.
@@ -52,7 +53,7 @@ func (g *txnWorkload) recordEnd(d *txn, commit bool, called host.Instant, err er
 // recordRead adds a fetch response to the history. It omits fetches of a compacted topic, because the history checker
 // does not model compaction.
 func (g *txnWorkload) recordRead(l *txnLog, committed bool, called host.Instant, d client.Delivery) {
-	if d.To == d.From || g.plan.compacts() {
+	if d.To == d.From || g.t.exempt(checks.ExemptCompactedHistory, g.plan.compacts()) {
 		return
 	}
 	op := linearizability.Operation{

@@ -57,7 +57,10 @@ func (g *txnWorkload) checkLogs(when string) bool {
 			r := &rawReader{g: g, c: c, addr: b.node.Name() + ":9092", log: l}
 			err := r.check(d)
 			// A compaction between the scan and the fetches can cause a false mismatch.
-			for tries := 0; err != nil && g.plan.compacts() && tries < 3; tries++ {
+			for range 3 {
+				if !g.t.exempt(checks.ExemptScanDuringCompaction, err != nil && g.plan.compacts()) {
+					break
+				}
 				g.t.world.Note("oracle: %v on %s: %v", l, b.node.Name(), err)
 				g.t.host.Clock.Sleep(time.Second)
 				err = r.check(d)

@@ -153,7 +153,7 @@ func (k *orderConsumer) owned() []client.TopicPartition {
 		return list
 	}
 	if err := k.member.Step(); err != nil {
-		g.countError("member", err)
+		g.checkError("member", err)
 		g.t.host.Clock.Sleep(20 * time.Millisecond)
 	}
 	for _, h := range k.member.Owned {
@@ -197,7 +197,7 @@ func (k *orderConsumer) syncAssignment() {
 	}
 	got, err := g.committedOrders(k.client, missing)
 	if err != nil {
-		g.countError("committed offsets", err)
+		g.checkError("committed offsets", err)
 		g.t.host.Clock.Sleep(20 * time.Millisecond)
 		return
 	}

@@ -12,8 +12,9 @@ import (
 // TransactionsPlan describes txnTopic with its transactional producers and its consumers.
 type TransactionsPlan struct {
 	Partitions int32
-	Replicas   int16
-	Configs    []string `json:",omitempty"`
+	// Replicas is the replication factor; 0 selects that of the plan's first topic.
+	Replicas int16
+	Configs  []string `json:",omitempty"`
 	// Keys is the number of distinct keys if the topic is compacted; 0 gives every record its own key.
 	Keys        int64 `json:",omitempty"`
 	Transactors []TransactorPlan
@@ -52,10 +53,7 @@ type TransactorPlan struct {
 const txnTopic = "moves"
 
 func addTransactions(d *sim.Draws, p *Plan) {
-	x := &TransactionsPlan{Partitions: int32(d.Between(2, 5)), Replicas: 1}
-	if p.Nodes > 1 {
-		x.Replicas = 3
-	}
+	x := &TransactionsPlan{Partitions: int32(d.Between(2, 5))}
 	segments, clean := fmt.Sprint(d.Skewed(400, 8<<10)), time.Duration(d.Skewed(200, 5000))*time.Millisecond
 	x.drawClients(d, p)
 	if d.Chance(0.6) {

@@ -16,7 +16,7 @@ import (
 func (g *txnWorkload) churnTopics(name string, a ActorPlan) {
 	t, d, c := g.t, g.t.world.Draws("actor/"+name), g.t.newClient(name, a)
 	defer c.Close()
-	c.SetReplicas(g.plan.Replicas)
+	c.SetReplicas(g.replicas())
 	for n := 0; !t.stop; n++ {
 		topic := fmt.Sprint("passing-", n)
 		err := c.Retry(t.host.Clock.Now().Add(transactionPatience), func() error { return c.CreateTopic(topic, 1) })

@@ -100,7 +100,7 @@ func (g *txnWorkload) resend(c *client.Client, h capturedRequest) {
 		c.Turn()
 		return
 	}
-	if g.mayStillAppend(c, addr, h) {
+	if g.t.exempt(checks.ExemptBatchBeforeMarker, g.mayStillAppend(c, addr, h)) {
 		return
 	}
 	answer, err := client.Again(c, addr, h.Said)
