@@ -199,7 +199,7 @@ func (a *admitter) admit(q *request, p *proposal) {
 			return
 		}
 		if q.value > log.End() {
-			q.answer(Result{Error: wire.ErrOffsetOutOfRange})
+			a.refuseAsLeader(q, Result{Error: wire.ErrOffsetOutOfRange})
 			return
 		}
 	}
@@ -297,12 +297,8 @@ func (a *admitter) admitBatch(q *request, into *proposal) {
 			return
 		}
 		verdict, base, timestamp, err := appended.check(b, q.transaction)
-		if err != nil && len(a.tracker.peers) > 0 {
-			a.reads.refuse(q, refusal(err))
-			return
-		}
-		if err != nil { // a single replica cannot be deposed, so its leadership needs no confirmation
-			q.answer(refusal(err))
+		if err != nil {
+			a.refuseSequence(q, p, refusal(err))
 			return
 		}
 		if verdict == partition.Duplicate {
@@ -336,6 +332,28 @@ func (a *admitter) admitBatch(q *request, into *proposal) {
 		return
 	}
 	a.addBatch(q, into, p, decision)
+}
+
+// refuseSequence fails a batch that the partition's producer table has rejected with result.
+func (a *admitter) refuseSequence(q *request, p *hostedPartition, result Result) {
+	if result.Error == wire.ErrOutOfOrderSequenceNumber && a.retryMayCloseGap(q, p, p.admission.producerTable()) {
+		q.answer(Result{
+			Error:   wire.ErrNotLeaderOrFollower,
+			Message: "an earlier batch of this producer is missing, and may have been rejected with a retriable error",
+		})
+		return
+	}
+	a.refuseAsLeader(q, result)
+}
+
+// refuseAsLeader fails a request with a permanent error that is right only if this replica has the newest log. A
+// deposed leader returns NOT_LEADER_OR_FOLLOWER instead.
+func (a *admitter) refuseAsLeader(q *request, result Result) {
+	if len(a.tracker.peers) == 0 { // a single replica cannot be deposed, so its leadership needs no confirmation
+		q.answer(result)
+		return
+	}
+	a.reads.refuse(q, result)
 }
 
 // admitCopy adds batches of a migrating partition to an entry, keeping their offsets and leader epochs.

@@ -45,6 +45,8 @@ type ClientBatch struct {
 	Conditional bool
 	Condition   Condition
 	Origin      *Origin
+	// Rejected is the producer's highest batch that this connection has rejected before it reached a shard.
+	Rejected Rejection
 	// Unanswered is set if the client expects no response. It cannot retry, so the batch is written even if Origin is abandoned.
 	Unanswered bool
 	// Light lets the batch pass those of other connections in the backlog.
@@ -59,6 +61,7 @@ func (s *Shard) AppendFrom(b *ClientBatch) *Pending {
 	q := &request{
 		kind: kindBatch, partition: b.Partition, batch: b.Batch, hold: b.Hold, acks: b.Acks, next: b.Condition.Next,
 		conditional: b.Conditional, value: b.Condition.Offset, origin: b.Origin, unanswered: b.Unanswered, urgent: b.Light,
+		rejected: b.Rejected,
 	}
 	if b.Condition.Transactional {
 		transaction := b.Condition.Transaction

@@ -145,7 +145,7 @@ func (s *reads) complete(applied uint64) {
 	}
 }
 
-// refuse rejects a batch, but only after a read index round has confirmed the leadership. A deposed leader lacks the
+// refuse rejects a request, but only after a read index round has confirmed the leadership. A deposed leader lacks a
 // producer's later batches, and a wrong sequence error is fatal to the producer.
 func (s *reads) refuse(q *request, refusal Result) {
 	q.drop()

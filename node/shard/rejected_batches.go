@@ -1,65 +1,122 @@
 package shard
 
 import (
+	"math"
 	"time"
 
 	"millrace/node/host"
 	"millrace/partition"
+	"millrace/partition/batch"
 )
 
 // RejectedBatches remembers rejected batches that idempotent producers will retry. K identifies a producer in a
 // partition.
 //
-// Producers pipeline batches, so the next one may arrive when the cause of the rejection is gone. A partition accepts
-// any first sequence from an unknown producer, and the retried batch would then be out of order permanently. Later
-// batches of an unknown producer are therefore rejected too, until the retry arrives.
-type RejectedBatches[K comparable] struct{ batches map[K]rejectedBatch }
+// Producers pipeline batches, so the next one may arrive when the cause of the rejection is gone. It must get a
+// retriable error too:
+//
+//   - A partition accepts any first sequence from an unknown producer, and the retried batch would then be out of order
+//     permanently. See Precedes.
+//   - A known producer would get OUT_OF_ORDER_SEQUENCE_NUMBER. librdkafka then bumps its epoch, and resends the
+//     undecided batches of all partitions, which no broker can recognize as duplicates. See Highest.
+type RejectedBatches[K comparable] struct {
+	// A key is in at most one map. When recent is full, it replaces older.
+	recent, older map[K]rejectedRange
+}
 
-type rejectedBatch struct {
-	sequence int32
-	until    host.Instant
+// rejectedRange has the first sequences of one producer's lowest and highest rejected batch, and when each expires.
+type rejectedRange struct {
+	lowest, highest           int32
+	lowestUntil, highestUntil host.Instant
 }
 
 const (
 	// rejectionTTL is how long a rejection is remembered. A producer that abandons a batch normally bumps its epoch,
 	// but one that does not must not be blocked forever.
 	rejectionTTL = 10 * time.Second
-	// maxRejections limits the remembered rejections. At the limit all are discarded.
+	// maxRejections limits each map of RejectedBatches, so at least that many of the latest keys are remembered.
 	maxRejections = 1024
 )
 
-// Note remembers a rejected batch by its first sequence for rejectionTTL, unless the producer has an unexpired
-// rejection with a lower sequence.
+// sequenceBefore reports whether sequence a comes before b. Sequences wrap from 2^31-1 to 0.
+func sequenceBefore(a, b int32) bool {
+	distance := (b - a) & math.MaxInt32
+	return distance > 0 && distance <= math.MaxInt32/2
+}
+
+// Note remembers a rejected batch by its first sequence for rejectionTTL.
 func (t *RejectedBatches[K]) Note(key K, sequence int32, now host.Instant) {
-	previous, ok := t.batches[key]
-	if ok && previous.until > now && previous.sequence < sequence {
-		return
+	r, _ := t.get(key)
+	if r.lowestUntil <= now || !sequenceBefore(r.lowest, sequence) {
+		r.lowest, r.lowestUntil = sequence, now.Add(rejectionTTL)
 	}
-	if t.batches == nil || len(t.batches) >= maxRejections {
-		t.batches = make(map[K]rejectedBatch)
+	if r.highestUntil <= now || sequenceBefore(r.highest, sequence) {
+		r.highest = sequence
 	}
-	t.batches[key] = rejectedBatch{sequence, now.Add(rejectionTTL)}
+	r.highestUntil = now.Add(rejectionTTL)
+	t.put(key, r)
 }
 
 // Has reports whether a rejected batch of a producer is remembered, even if it has expired.
 func (t *RejectedBatches[K]) Has(key K) bool {
-	_, ok := t.batches[key]
+	_, ok := t.get(key)
 	return ok
 }
 
-// Precedes reports whether a rejected batch with a lower sequence still awaits its retry. If not, it removes the
-// producer's entry.
+// Precedes reports whether a rejected batch with a lower sequence still awaits its retry. If not, the batch with this
+// sequence counts as the retry.
 func (t *RejectedBatches[K]) Precedes(key K, sequence int32, now host.Instant) bool {
-	previous, ok := t.batches[key]
-	if !ok {
-		return false
-	}
-	if previous.until > now && previous.sequence < sequence {
+	r, ok := t.get(key)
+	switch {
+	case !ok:
+	case r.highestUntil <= now:
+		t.remove(key)
+	case r.lowestUntil <= now:
+	case sequenceBefore(r.lowest, sequence):
 		return true
+	default:
+		r.lowestUntil = 0
+		t.put(key, r)
 	}
-	delete(t.batches, key)
 	return false
 }
+
+// Highest returns the producer's rejected batch with the highest sequence, unless its last rejection has expired.
+func (t *RejectedBatches[K]) Highest(key K, now host.Instant) Rejection {
+	r, _ := t.get(key)
+	return Rejection{sequence: r.highest, valid: r.highestUntil > now}
+}
+
+func (t *RejectedBatches[K]) get(key K) (rejectedRange, bool) {
+	r, ok := t.recent[key]
+	if !ok {
+		r, ok = t.older[key]
+	}
+	return r, ok
+}
+
+func (t *RejectedBatches[K]) put(key K, r rejectedRange) {
+	t.remove(key)
+	if t.recent == nil || len(t.recent) >= maxRejections {
+		t.older, t.recent = t.recent, make(map[K]rejectedRange)
+	}
+	t.recent[key] = r
+}
+
+func (t *RejectedBatches[K]) remove(key K) {
+	delete(t.recent, key)
+	delete(t.older, key)
+}
+
+// Rejection identifies a batch that recently got a retriable error. The zero value stands for none.
+type Rejection struct {
+	sequence int32
+	valid    bool
+}
+
+// unwritten reports whether a partition that expects the sequence next still lacks the batch. Its retry may have gone
+// through another connection or leader.
+func (r Rejection) unwritten(next int32) bool { return r.valid && !sequenceBefore(r.sequence, next) }
 
 // rejectionTracker remembers the batches that this shard rejected. Those rejected before they reach a shard are tracked
 // per client connection.
@@ -86,11 +143,25 @@ func (t *rejectionTracker) noteRequest(q *request) {
 	}
 }
 
-// awaitsRetry reports whether an earlier batch of the request's producer was rejected and has not been retried. If not,
-// it discards the producer's remembered rejection.
+// awaitsRetry reports whether an earlier batch of the request's producer was rejected and has not been retried.
 func (t *rejectionTracker) awaitsRetry(q *request) bool {
 	key := producerKey{q.partition, q.batch.ProducerID, q.batch.ProducerEpoch}
 	return t.batches.Has(key) && t.batches.Precedes(key, q.batch.BaseSequence, t.clock.Now())
+}
+
+// retryMayCloseGap reports whether an out-of-order batch is ahead of its producer's next sequence, and the cluster may
+// have caused that by a retriable error. The caller must not note its refusal as a rejection: all evidence then expires
+// within rejectionTTL, and a true gap gets OUT_OF_ORDER_SEQUENCE_NUMBER.
+func (a *admitter) retryMayCloseGap(q *request, p *hostedPartition, producers *partition.Producers) bool {
+	b, next := &q.batch, int32(0)
+	if producers.Knows(b.ProducerID, b.ProducerEpoch) {
+		next = batch.AddSequence(producers.Of(b.ProducerID).LastSequence, 1)
+	}
+	if !sequenceBefore(next, b.BaseSequence) {
+		return false
+	}
+	byShard := a.rejected.batches.Highest(producerKey{q.partition, b.ProducerID, b.ProducerEpoch}, a.host.Clock.Now())
+	return byShard.unwritten(next) || q.rejected.unwritten(next) || a.recentlyAcquired(p)
 }
 
 // recentlyAcquired reports whether this leader took over a partition within rejectionTTL, by election or migration. It

@@ -147,8 +147,24 @@ func followToDeposed(s *scripted) error {
 	old := s.leader()
 	err := errors.Join(
 		s.want("the first batch", s.appendAs(old, 5, 0), wire.ErrNone),
-		s.want("a gap", s.appendAs(old, 5, 2), wire.ErrOutOfOrderSequenceNumber))
+		s.awaitOutOfOrder(old, 5, 2))
 	s.isolate(old, true)
 	return errors.Join(err, s.want("what may follow a batch of its successor",
 		s.appendAs(old, 5, 2), wire.ErrNotLeaderOrFollower))
+}
+
+// TestADeposedLeaderDoesNotJudgeDeletions asks an isolated leader to delete up to an offset that only its successor may
+// have. OFFSET_OUT_OF_RANGE would tell the client that the offset does not exist.
+func TestADeposedLeaderDoesNotJudgeDeletions(t *testing.T) {
+	if err := inGroups(nil, deleteAtDeposed); err != nil {
+		t.Error(err)
+	}
+}
+
+func deleteAtDeposed(s *scripted) error {
+	old := s.leader()
+	beyondEnd := func(shard *Shard) *Pending { return shard.DeleteRecords(groupPartition(1), 1000) }
+	err := s.want("at the leader", s.ask(old, 2*time.Second, beyondEnd), wire.ErrOffsetOutOfRange)
+	s.isolate(old, true)
+	return errors.Join(err, s.want("in isolation", s.ask(old, 2*time.Second, beyondEnd), wire.ErrNotLeaderOrFollower))
 }

@@ -124,8 +124,9 @@ type request struct {
 	batch     batch.Info
 	hold      *host.Buffer
 	acks      int16
-	next      bool // see Condition.Next
-	postponed bool // see postponeShortRuns
+	next      bool      // see Condition.Next
+	rejected  Rejection // see ClientBatch.Rejected
+	postponed bool      // see postponeShortRuns
 	// origin is the connection of a client's batch until that leaves the backlog; see ClientBatch. urgent is for enqueue.
 	origin             *Origin
 	unanswered, urgent bool

@@ -238,6 +238,7 @@ func (p *produceRun) append(part *producedPartition, topic *catalog.Topic, setti
 		Partition: at.ID, Batch: info, Hold: hold, Acks: acks, Conditional: part.conditional,
 		Condition: shard.Condition{Offset: part.expected, Next: next, Transactional: open && info.Transactional(), Transaction: joined.transaction},
 		Origin:    producer.origin, Unanswered: p.acks == 0, Light: producer.flow.Light(),
+		Rejected: p.client.highestRejected(key, &info.Header, p.req.Arrived),
 	})
 }
 

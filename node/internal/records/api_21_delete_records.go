@@ -65,7 +65,7 @@ func (s *Service) deleteBelow(c *core.Request, topic string, p wire.DeleteRecord
 	if code != wire.ErrNone {
 		return nil
 	}
-	if p.Offset < -1 || p.Offset > at.Log.View().End {
+	if p.Offset < -1 { // the shard checks the upper limit, because the end of a deposed leader is outdated
 		r.ErrorCode = wire.ErrOffsetOutOfRange
 		return nil
 	}

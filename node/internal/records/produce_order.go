@@ -51,3 +51,10 @@ func (k *clientState) followsRejected(key rejectedKey, h *batch.Header, now host
 	delayed := now < k.producer.delayedUntil && h.BaseSequence != 0
 	return k.rejected.Precedes(key, h.BaseSequence, now) || delayed
 }
+
+// highestRejected returns the evidence that a gap before a batch is this broker's doing. Unlike followsRejected it
+// ignores delays, which overload can renew without end.
+func (k *clientState) highestRejected(key rejectedKey, h *batch.Header, now host.Instant) shard.Rejection {
+	key.producer, key.epoch = h.ProducerID, h.ProducerEpoch
+	return k.rejected.Highest(key, now)
+}

@@ -1,0 +1,105 @@
+package shard
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"testing"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/host"
+	"millrace/partition"
+	"millrace/partition/batch"
+	"millrace/partition/partitiontest"
+)
+
+// TestGapAfterRejectionIsRetriable rejects batches of a known producer for lack of space, also where sequences wrap.
+func TestGapAfterRejectionIsRetriable(t *testing.T) {
+	for _, first := range []int32{0, math.MaxInt32 - 2, math.MaxInt32 - 1, math.MaxInt32} {
+		if err := skipRejected(t, first); err != nil {
+			t.Errorf("from sequence %d: %v", first, err)
+		}
+	}
+}
+
+func skipRejected(t *testing.T, first int32) error {
+	h, s, space := startAlone(t)
+	id := partition.ID{Topic: [16]byte{1}}
+	done(t, h, s.Adopt(id, 0))
+	for _, step := range []struct {
+		what  string
+		full  bool
+		batch int32
+		want  wire.ErrorCode
+	}{
+		{"the first batch", false, 0, wire.ErrNone},
+		{"a true gap", false, 2, wire.ErrOutOfOrderSequenceNumber},
+		{"a batch on a full disk", true, 1, wire.ErrKafkaStorageError},
+		{"another one", true, 2, wire.ErrKafkaStorageError},
+		{"the batch after them", false, 3, wire.ErrNotLeaderOrFollower},
+		{"a duplicate", false, 0, wire.ErrNone},
+		{"an old batch", false, math.MaxInt32 - 8, wire.ErrOutOfOrderSequenceNumber},
+		{"the first retry", false, 1, wire.ErrNone},
+		{"a batch before the second retry", false, 3, wire.ErrNotLeaderOrFollower},
+		{"the second retry", false, 2, wire.ErrNone},
+		{"a true gap after the retries", false, 4, wire.ErrOutOfOrderSequenceNumber},
+	} {
+		space.Store(&Space{Produce: !step.full, Grow: true})
+		b, err := partitiontest.Batch(partitiontest.Producer{ID: 5, First: batch.AddSequence(first, step.batch)}, "x")
+		if err != nil {
+			return err
+		}
+		if r := s.Append(id, b, nil, -1).Get(); r.Error != step.want {
+			return fmt.Errorf("%s: got %v, want %v", step.what, r.Error, step.want)
+		}
+	}
+	return nil
+}
+
+// TestTrueGapIsReportedInBoundedTime repeats a batch after a gap to a new leader, which does not know what its
+// predecessor rejected. The repetitions must not extend the time in which the error is retriable.
+func TestTrueGapIsReportedInBoundedTime(t *testing.T) {
+	if err := inGroups(nil, repeatGap); err != nil {
+		t.Error(err)
+	}
+}
+
+func repeatGap(s *scripted) error {
+	old := s.leader()
+	next := s.nodes[(old.index+1)%len(s.nodes)]
+	err := s.want("the first batch", s.appendAs(old, 5, 0), wire.ErrNone)
+	old.withShard("transfer", func(shard *Shard) { shard.Transfer(int32(next.index + 1)) })
+	return errors.Join(err,
+		s.await("the successor", 5*time.Second, s.leads(next, true)),
+		s.await("agreement", 5*time.Second, s.settled),
+		s.want("a valid batch", s.appendAs(next, 5, 1), wire.ErrNone),
+		s.want("a gap", s.appendAs(next, 5, 3), wire.ErrNotLeaderOrFollower),
+		s.awaitOutOfOrder(next, 5, 3))
+}
+
+// awaitOutOfOrder repeats a batch until the leader's election no longer explains the gap before it.
+func (s *scripted) awaitOutOfOrder(n *groupNode, producer int64, first int32) error {
+	return s.await("a permanent error", rejectionTTL+time.Second, func() error {
+		return s.want("a gap", s.appendAs(n, producer, first), wire.ErrOutOfOrderSequenceNumber)
+	})
+}
+
+func TestLatestRejectionsAreRemembered(t *testing.T) {
+	const keys, now = 5*maxRejections + 1, host.Instant(1)
+	var rejected RejectedBatches[int]
+	for key := range keys {
+		rejected.Note(key, 7, now)
+	}
+	for key := keys - maxRejections; key < keys; key++ {
+		if !rejected.Highest(key, now).unwritten(7) {
+			t.Fatalf("got no rejection for key %d of %d, want the last %d", key, keys, maxRejections)
+		}
+	}
+	if got := len(rejected.recent) + len(rejected.older); got > 2*maxRejections {
+		t.Errorf("got %d entries, want at most %d", got, 2*maxRejections)
+	}
+	if got := rejected.Highest(keys-1, now.Add(rejectionTTL)); got.valid {
+		t.Errorf("got %+v after %v, want no rejection", got, rejectionTTL)
+	}
+}
