@@ -288,6 +288,10 @@ func evacuationMoves(
 				}
 			}
 			stay := slices.DeleteFunc(slices.Clone(part.Replicas), func(n int32) bool { return !slices.Contains(present, n) })
+			if part.Unborn && len(stay) > 0 {
+				// The catalog restores the replication factor only of a partition that exists.
+				stay = withSubstitutes(image, stay, len(part.Replicas))
+			}
 			if len(stay) > 0 {
 				all = append(all, catalog.Reassignment{ID: id, Replicas: stay})
 			}
@@ -297,6 +301,43 @@ func evacuationMoves(
 		}
 	}
 	return all
+}
+
+// withSubstitutes adds running brokers to replicas until there are count of them, or no broker is left. It prefers
+// those that are not draining, and then other machines and racks.
+func withSubstitutes(image *catalog.Image, replicas []int32, count int) []int32 {
+	const sameRack, sameMachine, draining = 1, 2, 4
+	penalty := func(b *catalog.Broker) (bits int) {
+		if catalog.Draining(image, b.Node) {
+			bits = draining
+		}
+		for _, node := range replicas {
+			other, _ := image.Broker(node)
+			if b.Rack == other.Rack {
+				bits |= sameRack
+			}
+			if b.Machine != "" && b.Machine == other.Machine {
+				bits |= sameMachine
+			}
+		}
+		return bits
+	}
+	for len(replicas) < count {
+		var best *catalog.Broker
+		for _, b := range image.Brokers.All {
+			if b.Fenced || slices.Contains(replicas, b.Node) {
+				continue
+			}
+			if best == nil || penalty(b) < penalty(best) {
+				best = b
+			}
+		}
+		if best == nil {
+			break
+		}
+		replicas = append(replicas, best.Node)
+	}
+	return replicas
 }
 
 func nodesOf(members []catalog.Member) []int32 {
