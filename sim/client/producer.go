@@ -53,6 +53,7 @@ type Batch struct {
 	topic     wire.UUID // as it was named in the last request: the topic may be made anew before the answer comes
 	order     uint64
 	created   host.Instant
+	sent      host.Instant // the time of the last attempt
 	retryAt   host.Instant
 	ambiguous bool
 	first     int64 // the offset of the first ack, to compare
@@ -96,6 +97,9 @@ type ProducerOptions struct {
 	Transactional string
 	// Reached, if not nil, is told what a producer by the rules of librdkafka came to.
 	Reached func(string)
+	// Gap, if not nil, is called when b gets OUT_OF_ORDER_SEQUENCE_NUMBER although the producer has abandoned no batch.
+	// It still retries earlier, which it has last sent age ago.
+	Gap func(b, earlier *Batch, age time.Duration)
 	// Done is called when the outcome of a batch is known.
 	Done func(*Batch)
 }

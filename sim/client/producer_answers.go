@@ -146,6 +146,9 @@ func (p *Producer) settleOne(b *Batch, r *wire.ProduceResponsePartitionProduceRe
 		p.c.h.Log.Debug("produce", "client", p.c.o.Name, "topic", b.Topic, "partition", b.Partition, "sequence", b.sequence,
 			"attempts", b.Attempts, "code", code.String())
 	}
+	if code == wire.ErrOutOfOrderSequenceNumber {
+		p.reportGap(b)
+	}
 	if p.o.Rules == Librdkafka {
 		p.conclude(b, r)
 		return
@@ -167,6 +170,17 @@ func (p *Producer) settleOne(b *Batch, r *wire.ProduceResponsePartitionProduceRe
 		}
 		b.ambiguous = b.ambiguous || !definite(code)
 		p.giveUp(b, code)
+	}
+}
+
+// reportGap calls ProducerOptions.Gap if the batch that is missing before b awaits its retry.
+func (p *Producer) reportGap(b *Batch) {
+	if p.o.Gap == nil || p.stale {
+		return
+	}
+	i := slices.IndexFunc(p.queue, func(o *Batch) bool { return o.lane() == b.lane() && o.order < b.order })
+	if i >= 0 {
+		p.o.Gap(b, p.queue[i], p.c.h.Clock.Now().Sub(p.queue[i].sent))
 	}
 }
 

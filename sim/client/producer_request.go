@@ -42,6 +42,7 @@ func (p *Producer) message(batches []*Batch, now host.Instant) *wire.ProduceRequ
 			b.Called, b.renewed = now, false
 		}
 		b.Attempts++
+		b.sent = now
 		if b.ambiguous && p.c.o.Repeats != nil {
 			p.c.o.Repeats()
 		}

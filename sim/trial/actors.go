@@ -76,7 +76,11 @@ func (t *trial) newProducer(
 		Retries:    a.Retries,
 		Delivery:   cmp.Or(a.Delivery, deliveryTimeout),
 		Refused:    t.plan.unstableSizeLimit(),
+		Gap:        func(b, earlier *client.Batch, age time.Duration) { t.oracle.checkGap(p, b, earlier, age) },
 		Done: func(b *client.Batch) {
+			// The client has judged the error already; see ProducerOptions.Refused.
+			outOfOrder := client.IsCode(b.Err, wire.ErrOutOfOrderSequenceNumber)
+			t.exempt(checks.ExemptChangedSizeLimit, outOfOrder && b.Attempts > 1 && t.plan.unstableSizeLimit() > 0)
 			x := pending[b]
 			delete(pending, b)
 			t.oracle.finished(p, x.log, b, x.ids)
@@ -96,8 +100,8 @@ func (t *trial) newProducer(
 }
 
 // copyBatch returns the batch that a producer sends in place of b when b may already be stored and brokers cannot
-// deduplicate the retry. The copy's records get new ids, so the oracle can still require each id to be stored at most
-// once.
+// deduplicate the retry. The copy's records get new ids, so that the oracle can tell which attempt is stored where.
+// checkStoredOnce judges them by their original ids.
 func (t *trial) copyBatch(p *producerState, x *pendingBatch, b *client.Batch) (*client.Batch, *pendingBatch) {
 	copied := &client.Batch{Topic: b.Topic, Partition: b.Partition, Codec: b.Codec}
 	y := &pendingBatch{log: x.log}
@@ -111,7 +115,7 @@ func (t *trial) copyBatch(p *producerState, x *pendingBatch, b *client.Batch) (*
 	}
 	t.oracle.sending(p, x.log, copied, y.ids)
 	for i, id := range y.ids {
-		t.oracle.values[id].copyOf = t.oracle.values[x.ids[i]].original(x.ids[i])
+		t.oracle.noteResent(x.ids[i], id)
 	}
 	return copied, y
 }
@@ -304,7 +308,7 @@ func (t *trial) poll(r *reader) (int, error) {
 		case code == wire.ErrOffsetOutOfRange:
 			// A lagging broker must return OFFSET_NOT_AVAILABLE for a valid offset. OFFSET_OUT_OF_RANGE would make a
 			// consumer reset its position.
-			if p.Offset <= b.high && p.Offset >= l.maxStart && !l.hasRetention {
+			if p.Offset <= b.high && !t.oracle.mayBeDeleted(l, p.Offset) {
 				t.violate(checks.D5Range, "%v: fetch at %d is out of range for %s, the log has %d to %d",
 					l, p.Offset, r.fetcher.Asked, b.start, b.high)
 			}

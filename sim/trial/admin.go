@@ -69,7 +69,8 @@ func (t *trial) countIf(done bool, kind string) {
 // retryIfNoBrokers makes INVALID_REPLICATION_FACTOR retriable by dropping its error code. A cluster returns it while
 // all of its brokers are shutting down.
 func (t *trial) retryIfNoBrokers(err error) error {
-	if len(t.brokers) > 1 && client.IsCode(err, wire.ErrInvalidReplicationFactor) {
+	mayBeFenced := len(t.brokers) > 1 && !t.healed
+	if t.exempt(checks.ExemptAllFenced, mayBeFenced && client.IsCode(err, wire.ErrInvalidReplicationFactor)) {
 		return fmt.Errorf("no broker to place a replica on: %v", err)
 	}
 	return err
@@ -126,9 +127,6 @@ func (w *basicClients) deleteRecords(c *client.Client, l *partitionLog, d *sim.D
 	l.maxStart = max(l.maxStart, offset)
 	low, err := c.DeleteRecords(l.topic.plan.Name, l.index, offset)
 	t.world.Note("oracle: %v: delete records below %d: start %d, %v", l, offset, low, err)
-	if client.IsCode(err, wire.ErrOffsetOutOfRange) {
-		return // retention may have passed the offset; observeWatermarks checks the log's range
-	}
 	t.check(l.String(), "delete records", err)
 	if err != nil {
 		return
@@ -136,7 +134,7 @@ func (w *basicClients) deleteRecords(c *client.Client, l *partitionLog, d *sim.D
 	if low < offset {
 		t.violate(checks.D5, "%v: records below %d deleted, the log starts at %d", l, offset, low)
 	}
-	l.start = max(l.start, low)
+	t.oracle.observeWatermarks(l, offsetBounds{}, -1, low, false, "DeleteRecords")
 }
 
 // addPartition adds a partition to a topic, up to five, and waits until metadata shows it.
@@ -211,7 +209,7 @@ func (w *basicClients) pollOffsets(clientID int, name string, d *sim.Draws, a Ac
 func (w *basicClients) probe(c *client.Client, l *partitionLog, b *broker) {
 	offset := l.high
 	code, err := c.FetchFrom(b.node.Name()+":9092", l.topic.plan.Name, l.index, offset)
-	if err == nil && code == wire.ErrOffsetOutOfRange && offset >= l.maxStart && !l.hasRetention {
+	if err == nil && code == wire.ErrOffsetOutOfRange && !w.t.oracle.mayBeDeleted(l, offset) {
 		w.t.violate(checks.D5Range, "%v: fetch at %d is out of range for %s, although the log ended there before", l, offset, b.node.Name())
 	}
 }

@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -135,14 +136,13 @@ func (b *broker) exit(err error) {
 	switch {
 	case b.lost == lostReturned && strings.Contains(err.Error(), "was given up"), b.lost != "" && b.onLostStart == nil:
 		b.startErr = err // a lost broker is expected to refuse to start
-	case b.node.Damaged() > 0 && (t.corruptsWAL() || t.majorityLost):
+	case t.exempt(checks.ExemptCorruptWAL, b.mayHaveCorruptWAL() && !isFailedWrite(err)):
 		b.lost = fmt.Sprintf("its WAL is corrupt: %v", err)
-	case b.operatorManaged && b.onLostStart == nil && strings.Contains(err.Error(), " another") &&
-		!strings.Contains(err.Error(), "the cluster answers"):
+	case t.exempt(checks.ExemptUninformedPeer, b.refusedByPeer(err)):
 		// The controller has declared the old disk lost, but the peers that this broker reached do not know yet. A
 		// later start will succeed.
 		t.world.Struck("start once more with an empty disk")
-	case !b.node.Faulty():
+	case !t.exempt(checks.ExemptDiskError, b.node.Faulty()):
 		t.violate(checks.Exit, "%s, start %d: %w", b.node.Name(), b.node.Boots(), err)
 		return
 	}
@@ -151,6 +151,23 @@ func (b *broker) exit(err error) {
 		how = sim.Power // an operator may power-cycle a machine after a disk error
 	}
 	b.node.Crash(how)
+}
+
+// mayHaveCorruptWAL reports whether a fault has corrupted the broker's WAL, or every copy of a segment that it needs.
+func (b *broker) mayHaveCorruptWAL() bool {
+	return b.node.Damaged() > 0 && (b.trial.corruptsWAL() || b.trial.majorityLost)
+}
+
+// isFailedWrite reports whether the simulated disk has failed a write or a sync. A broker must survive that, whatever
+// else is wrong with its disk.
+func isFailedWrite(err error) bool {
+	return errors.Is(err, host.ErrNoSpace) || (errors.Is(err, host.ErrIO) && !strings.Contains(err.Error(), "read "))
+}
+
+// refusedByPeer reports whether a broker other than the controller has refused the empty disk of a replacement.
+func (b *broker) refusedByPeer(err error) bool {
+	replacing := b.operatorManaged && b.onLostStart == nil
+	return replacing && strings.Contains(err.Error(), " another") && !strings.Contains(err.Error(), "the cluster answers")
 }
 
 // up reports whether the broker is running and has finished starting.
@@ -218,6 +235,17 @@ func (t *trial) liveBrokers() []*broker {
 		}
 	}
 	return list
+}
+
+// hasFailedBroker reports whether a broker is lost, other than by a decommission.
+func (t *trial) hasFailedBroker() bool {
+	return slices.ContainsFunc(t.brokers, func(b *broker) bool { return b.lost != "" && !b.leaves })
+}
+
+// liveBroker returns the broker that a plan names, or a substitute if brokers were removed.
+func (t *trial) liveBroker(id int) *broker {
+	live := t.liveBrokers()
+	return live[(id-1)%len(live)]
 }
 
 // stop shuts the broker down gracefully. It fails the run and returns false if the shutdown hangs or leaks a resource.

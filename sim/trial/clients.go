@@ -22,7 +22,7 @@ func (t *trial) newClient(name string, a ActorPlan) *client.Client {
 		Leaders:  t.oracle.beginMetadata,
 		Placed:   t.oracle.observeReplicas,
 		Produces: t.durability.produceHook(a),
-		Corrupt:  func(error) bool { return t.corruptsSegments() && !t.healed },
+		Corrupt:  func(error) bool { return t.mayFetchCorruptData() },
 		Violated: func(err error) { t.violate(clientCheck(err), "%s: %w", name, err) },
 	}
 	o.Repeats = func() { t.world.Struck("repeated after a lost answer") }

@@ -12,8 +12,8 @@ import (
 // maxNodes limits Plan.Nodes, so that a mistyped size does not exhaust the memory.
 const maxNodes = 1000
 
-// maxDrawnNodes is the largest cluster that a seed chooses by itself.
-const maxDrawnNodes = 5
+// maxSmallCluster is the largest cluster in which the basic topics need no additional partitions.
+const maxSmallCluster = 5
 
 // maxJoinAddresses is the number of brokers that a joining broker is told about.
 const maxJoinAddresses = 6

@@ -120,7 +120,7 @@ func newDegraded(t *trial) workload {
 // at runs the scenario in a stable cluster that has lost no broker.
 func (x *degraded) at(p phase) bool {
 	t := x.t
-	if p != phaseStable || len(t.liveBrokers()) < len(t.brokers) {
+	if p != phaseStable || t.exempt(checks.ExemptSecondFailure, t.hasFailedBroker()) {
 		return true
 	}
 	x.client = t.newClient("plight", ActorPlan{})
@@ -158,7 +158,7 @@ func (x *degraded) at(p phase) bool {
 // create creates a topic of two partitions with a replica on every broker.
 func (x *degraded) create(name string, configs ...string) (*topicState, bool) {
 	s, err := x.t.createTopic(x.client, TopicPlan{
-		Name: name, Partitions: 2, Replicas: int16(len(x.t.brokers)), Configs: configs,
+		Name: name, Partitions: 2, Replicas: int16(len(x.t.liveBrokers())), Configs: configs,
 	})
 	if err != nil {
 		x.t.violate(checks.D17Degraded, "degraded mode: create topic %s: %w", name, err)
@@ -291,7 +291,7 @@ func (x *degraded) awaitProgress(when string) bool {
 // awaitInSync waits until every broker reports all replicas as in sync.
 func (x *degraded) awaitInSync() bool {
 	why := ""
-	for _, b := range x.t.brokers {
+	for _, b := range x.t.liveBrokers() {
 		if !x.await("replicas in sync", func() bool {
 			why = x.t.outOfSync(b)
 			return why == ""

@@ -21,14 +21,14 @@ const logWALNearlyFull = "the WAL volume is nearly full: rejecting produce reque
 // fullDisk runs the degradedFull scenario: with free space below the reserve, groups must still commit, and deleting a
 // topic must remove its files.
 func (x *degraded) fullDisk() bool {
-	t, b := x.t, x.t.brokers[x.plan.Node-1]
+	t, b := x.t, x.t.liveBroker(x.plan.Node)
 	alone, n := len(t.brokers) == 1, b.node
 	old, ok := x.create("plight-old")
 	if !ok || !x.load(old) {
 		return false
 	}
 	message := logNearlyFull
-	if t.plan.walLayout(x.plan.Node).Faulty {
+	if t.plan.walLayout(b.id).Faulty {
 		message = logWALNearlyFull
 	}
 	logged := n.Said(message)
@@ -174,19 +174,19 @@ func (x *degraded) read(when string, first int) bool {
 // minority runs the degradedMinority scenario: it crashes a majority of the brokers, reads from the rest, and restarts
 // them.
 func (x *degraded) minority() bool {
-	t, n := x.t, len(x.t.brokers)
+	t, n := x.t, len(x.t.liveBrokers())
 	x.producerPaused = true
 	t.host.Clock.Sleep(5 * time.Second) // let all replicas apply all records
 	var gone []*broker
 	for i := range n/2 + 1 {
-		gone = append(gone, t.brokers[(x.plan.Node+i)%n])
+		gone = append(gone, t.liveBroker(x.plan.Node+i+1))
 	}
 	for _, b := range gone {
 		b.node.Crash(x.plan.How)
 		t.crashes++
 	}
 	t.world.Struck("majority lost")
-	if !x.read("without a majority", x.plan.Node-1) {
+	if !x.read("without a majority", t.liveBroker(x.plan.Node).id-1) {
 		return false
 	}
 	for _, b := range gone {

@@ -74,7 +74,7 @@
 //  3. Add one entry to workloadTypes, after the workloads that it depends on. Add a row to the table in features.go
 //     and to its copy in docs/simulation-plans.md. A feature must work with all others, unless exclusions gives a reason.
 //  4. Declare each new check in sim/internal/checks, give it a row in docs/internals/simulator-checks.md, and plant a
-//     bug that it detects.
+//     bug that it detects. What a check forgives, or a plan avoids, is an exemption (exemptions.go).
 //
 // Seeds that do not draw the new workload keep their trace hashes.
 package trial

@@ -109,13 +109,10 @@ func (o *durabilityChecker) onSend(to string, parts []host.Part) {
 }
 
 // checkAcknowledged checks that all previously acknowledged batches are durable in an inspection. If a partition has
-// only grown since the last inspection, only the newly acknowledged batches are checked. It skips partitions with
-// retention, and batches that DeleteRecords may have deleted.
+// only grown since the last inspection, only the newly acknowledged batches are checked. It skips batches that
+// DeleteRecords may have deleted.
 func (o *durabilityChecker) checkAcknowledged(all *inspection) {
 	for i, l := range all.logs {
-		if l.hasRetention {
-			continue
-		}
 		batches := o.acked[l]
 		if o.last != nil && all.extends(o.last, i) {
 			batches = batches[o.checked[l]:]
@@ -159,23 +156,26 @@ func (o *durabilityChecker) check(l *partitionLog, b *client.Batch, all *inspect
 	crc, known := b.CRC()
 	// With LogAppendTime the broker rewrites the timestamp, which changes the CRC.
 	known = known && !l.topic.plan.AppendTime
-	have, replicas := 0, int(l.topic.plan.Replicas)
+	have, excused, replicas := 0, 0, int(l.topic.plan.Replicas)
 	i, nodes := slices.Index(all.logs, l), all.nodes
 	if i < 0 {
 		nodes = nil // the partition was unknown at the time of the inspection
 	} else if all.owners[i].replicas > 0 {
-		replicas = all.owners[i].replicas
+		replicas = o.expectedReplicas(l, all.owners[i].replicas)
 	}
-	for _, node := range nodes {
+	for n, node := range nodes {
 		r := &node[i]
 		end := b.Offset + int64(len(b.Records))
 		k, found := r.at(b.Offset)
 		matches := found && k.next == end && (!known || k.crc == crc)
-		if matches || r.copied(b.Offset, end) || r.excused || b.Offset < r.start {
+		if matches || r.copied(b.Offset, end) || b.Offset < r.start {
 			have++
+		} else if r.excused && !o.lostBefore(n, b) {
+			excused++
 		}
 	}
-	if have > replicas/2 || o.trial.offDisks(l, b.Offset) {
+	durable := have > replicas/2 || o.trial.offDisks(l, b.Offset)
+	if o.trial.exempt(checks.ExemptFaultyDisk, !durable && have+excused > replicas/2) || durable {
 		return
 	}
 	var text strings.Builder
@@ -186,6 +186,25 @@ func (o *durabilityChecker) check(l *partitionLog, b *client.Batch, all *inspect
 	o.trial.violate(checks.D2,
 		"%v: offsets %d to %d (record %v and %d more), %s with acks=all, would survive on %d of %d replicas if all nodes lost power now:%s",
 		l, b.Offset, b.Offset+int64(len(b.Records))-1, id, len(b.Records)-1, when, have, replicas, text.String())
+}
+
+// expectedReplicas returns the replication factor of which a majority must have a batch. actual, the size of the
+// partition's shard, only selects among the factors that clients have requested.
+func (o *durabilityChecker) expectedReplicas(l *partitionLog, actual int) int {
+	t := o.trial
+	factors := t.oracle.requestedFactors(l)
+	requested := slices.Contains(factors, actual)
+	if t.exempt(checks.ExemptLoneSurvivor, !requested && t.oracle.lostHalf(l)) || requested {
+		return actual
+	}
+	return slices.Max(factors)
+}
+
+// lostBefore reports whether the nth broker was lost for good before a batch was sent, and so never had a copy.
+func (o *durabilityChecker) lostBefore(n int, b *client.Batch) bool {
+	since := o.nodes[n].lostSince
+	id, _ := parseValue(b.Records[0].Value)
+	return since > 0 && since <= o.trial.oracle.values[id].inspections
 }
 
 // at returns the durable batch with the given base offset.
@@ -237,7 +256,7 @@ func (r *replicaView) describe(offset int64) string {
 		text += fmt.Sprintf("; at %d a batch of %d records with checksum %08x", offset, k.next-offset, k.crc)
 	}
 	if r.excused {
-		text += "; corrupted by a fault, so counted as a holder"
+		text += "; corrupted or lost by a fault"
 	}
 	return r.node + ": " + text
 }

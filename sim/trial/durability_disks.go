@@ -29,6 +29,7 @@ type diskInspector struct {
 	last          []replicaView
 	lastLogs      []*partitionLog // the partitions for which last was computed
 	lastOwners    []owningShard
+	lostSince     int // number of the first inspection at which the broker was lost for good, or 0
 }
 
 func (b *broker) newDiskInspector() *diskInspector {
@@ -71,6 +72,9 @@ type durableBatch struct {
 func (s *diskInspector) inspect(logs []*partitionLog, owners []owningShard, inspection int) []replicaView {
 	b := s.broker
 	faulty := b.lost != "" || b.node.Damaged() > 0 || b.node.Misread() > 0
+	if s.lostSince == 0 && b.lost != "" && !b.operatorManaged {
+		s.lostSince = inspection
+	}
 	logged, filed := s.readLog(), s.readSegments()
 	if !logged && !filed && slices.Equal(logs, s.lastLogs) && slices.EqualFunc(owners, s.lastOwners, owningShard.equal) {
 		if s.faulty == faulty {

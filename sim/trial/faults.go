@@ -65,7 +65,8 @@ func (w *faultInjector) inject(i int, f FaultPlan) {
 	if !t.waitDuringLoad(f.Within, func() bool { return t.oracle.acked >= f.After }) {
 		return
 	}
-	if f.mayLoseBroker() && t.plan.mustFinishUpgrade() { // raising the feature level needs every broker
+	upgrading := t.plan.mustFinishUpgrade() && !upgradedTo(t, level.Newest)
+	if f.mayLoseBroker() && t.exempt(checks.ExemptLossBeforeUpgrade, upgrading) {
 		if !t.waitDuringLoad(time.Hour, func() bool { return upgradedTo(t, level.Newest) }) {
 			return
 		}

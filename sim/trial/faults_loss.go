@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"millrace/sim"
+	"millrace/sim/internal/checks"
 )
 
 // Faults that destroy data on one node, which the other replicas must repair.
@@ -22,6 +23,11 @@ func (w *faultInjector) destroyData(f FaultPlan) {
 		}
 		w.corrupting = true
 		defer func() { w.corrupting = false }()
+	}
+	if f.Files != "" {
+		t.corruptFiles = append(t.corruptFiles, f.Files)
+	} else if !t.awaitOtherCopies(b) {
+		return
 	}
 	switch f.Kind {
 	case faultRot:
@@ -129,7 +135,10 @@ func (w *faultInjector) restoreStaleDisk(b *broker, down time.Duration) {
 		return
 	}
 	peersStayedUp := steady() == previous && !strings.Contains(previous, "false")
-	if !peersStayedUp || !w.reachedAllPeers(b) {
+	if t.exempt(checks.ExemptUndetectableCopy, !peersStayedUp || !w.reachedAllPeers(b)) {
+		return
+	}
+	if t.exempt(checks.ExemptLastCopy, t.oracle.shards.survivesAlone(b)) {
 		return
 	}
 	b.node.Crash(sim.Power)
@@ -150,15 +159,13 @@ func (w *faultInjector) reachedAllPeers(b *broker) bool {
 	return !slices.ContainsFunc(w.t.brokers, func(x *broker) bool { return x != b && !b.running.Reached(int32(x.id)) })
 }
 
-// corruptsWAL reports whether the plan has a fault that corrupts a broker's write-ahead log.
-func (t *trial) corruptsWAL() bool {
-	return slices.ContainsFunc(t.plan.Faults, func(f FaultPlan) bool { return f.Files == "wal" })
-}
+// corruptsWAL reports whether a fault has begun that corrupts a broker's write-ahead log.
+func (t *trial) corruptsWAL() bool { return slices.Contains(t.corruptFiles, "wal") }
 
-// corruptsSegments reports whether the plan corrupts segment data, so that clients may receive corrupt batches.
-func (t *trial) corruptsSegments() bool {
-	if b := t.plan.Beyond; b != nil && b.Kind == allCopiesCorrupt {
-		return true
-	}
-	return slices.ContainsFunc(t.plan.Faults, func(f FaultPlan) bool { return f.Files == "segments" })
+// corruptsSegments reports whether a fault has begun that corrupts segment data.
+func (t *trial) corruptsSegments() bool { return slices.Contains(t.corruptFiles, "segments") }
+
+// mayFetchCorruptData reports whether a client may now receive a corrupt batch.
+func (t *trial) mayFetchCorruptData() bool {
+	return t.exempt(checks.ExemptCorruptFetch, t.corruptsSegments() && !t.healed)
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"millrace/sim"
+	"millrace/sim/internal/checks"
+	"millrace/node/level"
 )
 
 // This file generates the families of faults that features.go lists.
@@ -111,6 +113,7 @@ func addTransfers(d *sim.Draws, p *Plan) {
 }
 
 func addClockJumps(d *sim.Draws, p *Plan) {
+	p.avoids(checks.AvoidLargeClockJumps, true)
 	if p.Nodes == 1 {
 		p.World.WallJumps = int(d.Between(1, 3))
 		return
@@ -170,7 +173,7 @@ func (p *Plan) victim() int {
 	return 1 + int(sim.NewDraws(p.Seed, "plan/victim").Below(int64(p.Nodes)))
 }
 
-// addDataLoss adds faults that destroy data on the victim, and gives the topics enough replicas to survive them.
+// addDataLoss adds faults that destroy data on the victim.
 func (p *Plan) addDataLoss(d *sim.Draws, maxCount int64, kind, files string) {
 	p.addFaults(d, maxCount, func() FaultPlan {
 		f := FaultPlan{Kind: kind, From: []int{p.victim()}, Files: files}
@@ -185,10 +188,40 @@ func (p *Plan) addDataLoss(d *sim.Draws, maxCount int64, kind, files string) {
 		}
 		return f
 	})
-	if files != "" {
+	if p.avoids(checks.AvoidUncheckedFiles, files != "") {
 		p.Broker.scrubOften(d)
 	}
+}
+
+// addReplicasForDataLoss gives topics and reassignments the replicas that they need to survive the plan's faults.
+func addReplicasForDataLoss(d *sim.Draws, p *Plan) {
+	replaces := slices.ContainsFunc(p.Builds, func(b MembershipChangePlan) bool { return b.Kind == changeReplace })
+	if !p.avoids(checks.AvoidSecondVictim, replaces || slices.ContainsFunc(p.Faults, FaultPlan.lossy)) {
+		return
+	}
+	corrupts := slices.ContainsFunc(p.Faults, func(f FaultPlan) bool { return f.Files != "" })
+	noTakeover := p.Upgrade != nil && p.Upgrade.From < level.Five
+	needed := func(replicas int) int {
+		if p.avoids(checks.AvoidLossOfOnlyReplica, replicas == 1) {
+			replicas++
+		}
+		if p.avoids(checks.AvoidCorruptPair, replicas == 2 && corrupts) {
+			replicas++
+		}
+		if p.avoids(checks.AvoidPairAtOldLevel, replicas == 2 && noTakeover) {
+			replicas++
+		}
+		return replicas
+	}
+	extend := func(list []int32) []int32 {
+		others := slices.DeleteFunc(drawNodes(d, p.Nodes), func(id int32) bool { return slices.Contains(list, id) })
+		return append(list, others[:needed(len(list))-len(list)]...)
+	}
 	for i := range p.Topics {
-		p.Topics[i].Replicas = max(p.Topics[i].Replicas, 3)
+		p.Topics[i].Replicas = int16(needed(int(p.Topics[i].Replicas)))
+	}
+	for i := range p.Moves {
+		m := &p.Moves[i]
+		m.Replicas, m.Other = extend(m.Replicas), extend(m.Other)
 	}
 }

@@ -127,6 +127,7 @@ var features = append([]feature{
 	{name: Routes, chance: 0.2, cluster: true, add: addRoutes, in: func(p *Plan) bool { return p.Routes != nil },
 		evidence: []string{reachedRouted}},
 
+	{name: "replicas", add: addReplicasForDataLoss},
 	{name: MajorityLoss, cluster: true, add: addMajorityLoss, in: func(p *Plan) bool { return p.Beyond != nil }},
 }, procedureFeatures()...)
 

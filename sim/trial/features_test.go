@@ -63,6 +63,17 @@ func TestEveryPairMeetsInOtherRanges(t *testing.T) {
 	}
 }
 
+func TestAFifthOfSeedsHaveFourToSevenBrokers(t *testing.T) {
+	counts := make([]int, 8)
+	for seed := range uint64(campaignSeeds) {
+		counts[drawClusterSize(seed, nil)]++
+	}
+	share := float64(counts[4]+counts[5]+counts[6]+counts[7]) / campaignSeeds
+	if math.Abs(share-0.2) > 0.03 || slices.Contains(counts[4:], 0) {
+		t.Errorf("got %v seeds by cluster size, want a fifth spread over 4 to 7", counts)
+	}
+}
+
 func TestRequiredFeaturesAreInThePlan(t *testing.T) {
 	for seed, pair := range Pairs(append(Features(), MajorityLoss)) {
 		a, b, _ := strings.Cut(pair, " + ")
@@ -76,6 +87,7 @@ func TestRequiredFeaturesAreInThePlan(t *testing.T) {
 
 // TestPageOfFeatures keeps the manual's tables equal to those in features.go.
 func TestPageOfFeatures(t *testing.T) {
+	const path = "../../docs/simulation-plans.md"
 	var drawn, excluded strings.Builder
 	for _, f := range features {
 		var needs []string
@@ -92,14 +104,13 @@ func TestPageOfFeatures(t *testing.T) {
 	for _, x := range exclusions {
 		fmt.Fprintf(&excluded, "\n| %s | %s | %s |", x.feature, strings.Join(x.others, ", "), x.reason)
 	}
-	checkTable(t, "| feature | probability | needs |", drawn.String())
-	checkTable(t, "| feature | never with | reason |", excluded.String())
+	checkTable(t, path, "| feature | probability | needs |", drawn.String())
+	checkTable(t, path, "| feature | never with | reason |", excluded.String())
 }
 
 // checkTable compares the rows of a table in the manual with want, or with -update replaces them.
-func checkTable(t *testing.T, header, want string) {
+func checkTable(t *testing.T, path, header, want string) {
 	t.Helper()
-	const path = "../../docs/simulation-plans.md"
 	header += "\n|---|---|---|"
 	page := readPage(t, path)
 	_, rest, found := strings.Cut(page, header)
@@ -109,6 +120,6 @@ func checkTable(t *testing.T, header, want string) {
 			t.Fatal(err)
 		}
 	} else if got != want {
-		t.Errorf("the manual has%s\nwant%s\nrun go test ./sim/trial -run PageOfFeatures -update", got, want)
+		t.Errorf("the manual has%s\nwant%s\nrun go test ./sim/trial -run PageOf -update", got, want)
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"millrace/node/level"
 	"millrace/sim"
+	"millrace/sim/internal/checks"
 )
 
 // Draw generates the plan of a seed.
@@ -23,7 +24,11 @@ func Generate(seed uint64, nodes int, required ...string) *Plan {
 	if nodes == 0 {
 		nodes = drawClusterSize(seed, required)
 	}
-	return planWith(seed, nodes, chooseFeatures(seed, nodes, required)...)
+	chosen := chooseFeatures(seed, nodes, required)
+	p := planWith(seed, nodes, chosen...)
+	kept := func(f feature) bool { return slices.Contains(chosen, f.name) }
+	p.avoids(checks.AvoidExcludedPair, !all(drawFeatures(seed, nodes), kept))
+	return p
 }
 
 // CheckFeatures returns the reason why no plan for that many brokers has all the features, or nil. 0 is any number.
@@ -58,29 +63,40 @@ func whyExcluded(a, b string) string {
 	return ""
 }
 
+// drawClusterSize gives 30% of the seeds one broker, half of them three, and a fifth four to seven. In those, a fault
+// can hit a broker that has no replica of a partition. Features that need a cluster get a larger one in half.
 func drawClusterSize(seed uint64, required []string) int {
 	d := sim.NewDraws(seed, "plan/nodes")
+	larger := sim.Pick(sim.NewDraws(seed, "plan/larger"), 4, 4, 4, 5, 5, 5, 6, 7)
+	if CheckFeatures(larger, required...) != nil {
+		larger = 5
+	}
 	if CheckFeatures(1, required...) != nil {
-		return sim.Pick(d, 3, 5)
+		return sim.Pick(d, 3, larger)
 	}
 	switch percent := d.Below(100); {
 	case percent < 30:
 		return 1
-	case percent < 97:
+	case percent < 80:
 		return 3
 	}
-	return 5
+	return larger
 }
 
-// chooseFeatures returns the required features and those that the seed draws. Of two that exclude each other it keeps
-// the required one, or else the rarer one.
-func chooseFeatures(seed uint64, nodes int, required []string) []string {
-	var drawn []feature
+// drawFeatures returns the features that a seed draws, including those that exclude each other.
+func drawFeatures(seed uint64, nodes int) (drawn []feature) {
 	for _, f := range features {
 		if (nodes > 1 || !f.cluster) && sim.NewDraws(seed, "plan/has/"+f.name).Chance(f.chance) {
 			drawn = append(drawn, f)
 		}
 	}
+	return drawn
+}
+
+// chooseFeatures returns the required features and those that the seed draws. Of two that exclude each other it keeps
+// the required one, or else the rarer one.
+func chooseFeatures(seed uint64, nodes int, required []string) []string {
+	drawn := drawFeatures(seed, nodes)
 	slices.SortStableFunc(drawn, func(a, b feature) int { return cmp.Compare(a.chance, b.chance) })
 	chosen := slices.Clone(required)
 	for _, f := range drawn {

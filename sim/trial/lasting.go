@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"millrace/node"
+	"millrace/node/catalog"
 	"millrace/node/level"
 	"millrace/sim"
 	"millrace/sim/internal/checks"
@@ -134,6 +135,7 @@ type lastingFault struct {
 	t      *trial
 	plan   *LastingPlan
 	victim *broker
+	other  *broker // the far end of a broken link
 	probes []*probe
 	// timeLimit is how long a probe's operation may currently take. done stops the probes.
 	timeLimit time.Duration
@@ -147,19 +149,24 @@ func newLasting(t *trial) workload {
 	if t.plan.Lasting == nil {
 		return nil
 	}
-	return &lastingFault{t: t, plan: t.plan.Lasting, timeLimit: convergenceTimeout}
+	plan := *t.plan.Lasting // a copy, in which removed brokers get substitutes
+	return &lastingFault{t: t, plan: &plan, timeLimit: convergenceTimeout}
 }
 
 // at injects the fault into a stable cluster that has lost no broker, and heals it. It does nothing below feature level
 // 6.
 func (x *lastingFault) at(now phase) bool {
 	t, p := x.t, x.plan
-	if now != phaseStable || len(t.liveBrokers()) < len(t.brokers) {
+	if now != phaseStable || t.exempt(checks.ExemptSecondFailure, t.hasFailedBroker()) {
 		return true
 	}
-	x.victim = t.brokers[p.Node-1]
+	x.victim, x.other = t.liveBroker(p.Node), t.liveBroker(p.Other)
+	if x.other == x.victim {
+		x.other = x.witness()
+	}
+	p.Node, p.Other = x.victim.id, x.other.id
 	// Relaying around a broken link needs feature level 6, which an unfinished upgrade has not reached.
-	if node.Newest(x.victim.running).Level() < level.Six {
+	if t.exempt(checks.ExemptLastingLevel, !upgradedTo(t, level.Six)) {
 		return true
 	}
 	t.world.Note("plan: %s", p.describe())
@@ -210,10 +217,11 @@ func (x *lastingFault) eachLink(visit func(a, b *broker)) {
 }
 
 func (x *lastingFault) inject() {
-	t, other := x.t, x.t.brokers[x.plan.Other-1]
+	t, other := x.t, x.other
 	t.world.Struck(x.plan.Kind)
 	for _, p := range x.probes {
-		p.began, p.exempt = t.host.Clock.Now(), x.lacksMajority(p)
+		p.began = t.host.Clock.Now()
+		x.allowForReplicas(p)
 	}
 	switch x.plan.Kind {
 	case lastingLink:
@@ -233,23 +241,23 @@ func (x *lastingFault) inject() {
 	}
 }
 
-// lacksMajority reports whether the internal topic that the probe needs has a partition without a majority once the
-// victim is unreachable. Earlier faults can leave it with fewer than three replicas. It is false for faults of a single
-// link.
-func (x *lastingFault) lacksMajority(p *probe) bool {
-	if x.plan.Kind == lastingLink || x.plan.Kind == lastingOneWay {
-		return false
-	}
+// allowForReplicas relaxes a probe's time limit if the victim has the only replica, or one of two, of a partition that
+// the probe needs. Reassignments can leave the internal topics with so few. The fault of one link excuses nothing.
+func (x *lastingFault) allowForReplicas(p *probe) {
 	topic, ok := node.Newest(x.victim.running).Topic(p.needs)
-	if !ok {
-		return false
+	if !ok || x.plan.Kind == lastingLink || x.plan.Kind == lastingOneWay {
+		return
 	}
-	for _, partition := range topic.Partitions {
-		if len(partition.Replicas) < 3 && slices.Contains(partition.Replicas, int32(x.victim.id)) {
-			return true
-		}
+	hits := func(replicas int) bool {
+		return slices.ContainsFunc(topic.Partitions, func(q *catalog.Partition) bool {
+			return len(q.Replicas) == replicas && slices.Contains(q.Replicas, int32(x.victim.id))
+		})
 	}
-	return false
+	p.exempt = x.t.exempt(checks.ExemptOnlyCoordinator, hits(1) && x.t.plan.reassigns(p.needs))
+	if x.t.exempt(checks.ExemptSurvivorDelay, hits(2)) {
+		// The survivor continues alone once the other broker is fenced, and the partition is reassigned.
+		p.grace = x.session() + 2*(lastingTimeLimit+lastingRoundTrips*x.plan.RoundTrip)
+	}
 }
 
 func (x *lastingFault) heal() {

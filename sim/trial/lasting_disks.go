@@ -116,7 +116,7 @@ func (x *lastingFault) outlastHungDisk() bool {
 	x.t.world.Struck(x.plan.Kind)
 	x.timeLimit = limit + lastingTimeLimit
 	for _, p := range x.probes {
-		p.exempt = x.lacksMajority(p)
+		x.allowForReplicas(p)
 	}
 	x.victim.node.HangDisk(x.plan.Hangs)
 	if !x.within(limit, "the broker is fenced", x.victimFenced) || !x.everyProbeCompletes() {
@@ -140,7 +140,7 @@ func (x *lastingFault) outlastHungDisk() bool {
 
 // reportsDisks reports whether the feature level lets brokers compare their disks.
 func (x *lastingFault) reportsDisks() bool {
-	return node.Newest(x.victim.running).Level() >= level.Seven
+	return !x.t.exempt(checks.ExemptLastingLevel, !upgradedTo(x.t, level.Seven))
 }
 
 // witness returns a broker other than the victim.
@@ -169,8 +169,9 @@ func (x *lastingFault) checkDemotion() bool {
 	}
 	// A shard that a reassignment creates later begins with its preferred leader.
 	image := node.Newest(x.victim.running)
+	moving := x.t.exempt(checks.ExemptDemotedNewLeader, image.Moves.Len() > 0)
 	return x.throughout(x.victim.options().PreferredInterval+3*time.Second, "the broker leads nothing", func() bool {
-		return image.Moves.Len() > 0 || !slices.ContainsFunc(x.ledShards(), func(id uint64) bool {
+		return moving || !slices.ContainsFunc(x.ledShards(), func(id uint64) bool {
 			listed, existed := image.Shard(id)
 			return existed && listed.Partitions > 0
 		})

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"millrace/net/wire"
@@ -24,8 +23,7 @@ const (
 // request timeout, so a broker that sits on a request makes it exceed the time limit.
 type probe struct {
 	name string
-	// needs names the internal topic that the probe depends on. exempt lifts the time limit while that topic lacks a
-	// majority.
+	// needs names the topic that the probe depends on. exempt lifts the time limit while that topic is offline.
 	needs  string
 	exempt bool
 	// grace is added to the time limit for this probe.
@@ -45,7 +43,9 @@ func (x *lastingFault) newClient(name string, first int) *client.Client {
 		Violated: func(err error) { t.violate(clientCheck(err), "%s: %w", name, err) },
 	}
 	for i := range t.brokers {
-		o.Brokers = append(o.Brokers, t.brokers[(i+first)%len(t.brokers)].node.Name()+":9092")
+		if b := t.brokers[(i+first)%len(t.brokers)]; b.lost == "" {
+			o.Brokers = append(o.Brokers, b.addr())
+		}
 	}
 	o.Responded = t.keepResponse
 	return client.New(t.host, o)
@@ -53,11 +53,7 @@ func (x *lastingFault) newClient(name string, first int) *client.Client {
 
 // topics returns the topics of the probes with their replication factors.
 func (x *lastingFault) topics() []TopicPlan {
-	list := []TopicPlan{{Name: probedTopic, Replicas: 3}}
-	if x.plan.Kind != lastingDistant {
-		list = append(list, TopicPlan{Name: probedPairTopic, Replicas: 2})
-	}
-	return list
+	return []TopicPlan{{Name: probedTopic, Replicas: 3}, {Name: probedPairTopic, Replicas: 2}}
 }
 
 // admin applies change to each probe topic, with retries. The error code made means that an earlier attempt succeeded.
@@ -87,11 +83,7 @@ func (x *lastingFault) startProbes() bool {
 	}
 	for _, topic := range x.topics() {
 		for i := range partitions {
-			p := &probe{name: fmt.Sprintf("a produce and fetch of %s-%d", topic.Name, i)}
-			if topic.Replicas == 2 && slices.Contains([]string{lastingDead, lastingIsolated, lastingHungDisk}, x.plan.Kind) {
-				// The surviving replica continues alone only after the other broker is fenced.
-				p.grace = x.session() + 2*lastingTimeLimit
-			}
+			p := &probe{name: fmt.Sprintf("a produce and fetch of %s-%d", topic.Name, i), needs: topic.Name}
 			x.startProbe(p, func(c *client.Client) func() error { return x.produceAndFetch(c, topic.Name, i) })
 		}
 	}

@@ -65,8 +65,8 @@ const logReplicaRetired = "replica lost acknowledged log entries and stops parti
 // segments to which the WAL refers. A broker cannot distinguish corruption of its last large batches from a torn write.
 func stopRetiredBrokers(t *trial) {
 	for _, b := range t.liveBrokers() {
-		if t.plan.writesLargeBatches() && t.corruptsSegments() && b.node.Damaged()+b.node.Misread() > 0 &&
-			b.node.Said(logReplicaRetired) > 0 {
+		corrupt := t.plan.writesLargeBatches() && t.corruptsSegments() && !b.hasIntactDisk()
+		if t.exempt(checks.ExemptCorruptTail, corrupt && b.node.Said(logReplicaRetired) > 0) {
 			b.lost = "its WAL is corrupt: the last large batches are lost"
 			b.node.Crash(sim.Power)
 		}
@@ -81,7 +81,7 @@ const logMetadataLost = "this node lost part of the cluster metadata log and can
 // corruption.
 func stopBrokersWithoutMetadata(t *trial) {
 	for _, b := range t.liveBrokers() {
-		if !b.up() && b.node.Damaged() > 0 && t.corruptsWAL() && b.node.Said(logMetadataLost) > 0 {
+		if !b.up() && t.exempt(checks.ExemptCorruptTail, b.mayHaveCorruptWAL() && b.node.Said(logMetadataLost) > 0) {
 			b.lost = "its WAL is corrupt: part of the cluster metadata is lost"
 			b.node.Crash(sim.Power)
 		}
@@ -183,11 +183,12 @@ func (t *trial) outOfSync(b *broker) string {
 				return fmt.Sprintf("%s-%d has no leader", s.plan.Name, i)
 			}
 			p := info.Partitions[i]
-			if t.oracle.shards.underReplicated(s.id, int32(i)) {
-				return fmt.Sprintf("%s-%d has only the replicas %v since most were lost", s.plan.Name, i, p.Replicas)
+			if !t.oracle.hasRequestedFactor(s.logs[i], len(p.Replicas)) {
+				return fmt.Sprintf("%s-%d has the replicas %v, want a replication factor in %v",
+					s.plan.Name, i, p.Replicas, t.oracle.requestedFactors(s.logs[i]))
 			}
 			for _, id := range p.Replicas {
-				if t.brokers[id-1].lost == "" && !slices.Contains(p.InSync, id) {
+				if !t.exempt(checks.ExemptLostBroker, t.brokers[id-1].lost != "") && !slices.Contains(p.InSync, id) {
 					return fmt.Sprintf("%s-%d: replica %d is not in sync (replicas %v, in sync %v, leader %d)",
 						s.plan.Name, i, id, p.Replicas, p.InSync, p.Leader)
 				}

@@ -32,7 +32,9 @@ const (
 
 func addMajorityLoss(d *sim.Draws, p *Plan) {
 	nodes := p.Nodes
-	p.World.FailSyncs = 0 // excluded like the other disk errors
+	if p.avoids(checks.AvoidExcludedPair, p.World.FailSyncs > 0) { // like the other disk errors
+		p.World.FailSyncs = 0
+	}
 	b := &MajorityLossPlan{
 		Kind:  sim.Pick(d, majorityWiped, majorityStale, majorityGone, allCopiesCorrupt),
 		Alone: time.Duration(d.Between(2000, 8000)) * time.Millisecond,
@@ -192,6 +194,7 @@ func (w *majorityLoss) loseMajority(plan *MajorityLossPlan) (back []*broker) {
 			b.lost = "it is gone"
 			continue
 		case allCopiesCorrupt:
+			w.t.corruptFiles = append(w.t.corruptFiles, "segments")
 			for range 3 {
 				w.t.world.Note("rot: %s: %s",
 					b.node.Name(), b.node.Rot(func(p string) bool { return strings.HasSuffix(p, damaged) }))

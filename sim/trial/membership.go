@@ -117,7 +117,7 @@ func (x *membershipChanges) apply(p *MembershipChangePlan) bool {
 		if p.Automatic != nil {
 			return x.replaceAutomatically(b, p)
 		}
-		return x.replace(b, p)
+		return !t.awaitOtherCopies(b) || x.replace(b, p)
 	case changeVote:
 		return x.toggleVoter(b, p)
 	}
@@ -243,7 +243,7 @@ func (x *membershipChanges) drain(b *broker, first int) (drained, ok bool) {
 		}
 		return err
 	})
-	if !ok || !fit {
+	if !ok || t.exempt(checks.ExemptRefusedDrain, !fit) {
 		return false, ok
 	}
 	ok = x.await(fmt.Sprintf("broker %d without partitions", b.id), func() bool {

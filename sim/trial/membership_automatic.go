@@ -115,7 +115,7 @@ func (x *membershipChanges) replaceAutomatically(b *broker, p *MembershipChangeP
 		}
 		t.host.Clock.Sleep(operatorPollInterval)
 	}
-	if b.lost != "" {
+	if !t.awaitOtherCopies(b) || b.lost != "" {
 		return true
 	}
 	a := &automaticReplacement{membershipChanges: x, plan: p.Automatic}
@@ -162,7 +162,7 @@ func (a *automaticReplacement) emptyDisks(first *broker) {
 	for _, b := range victims {
 		registered, _ := t.oracle.shards.newest().Broker(int32(b.id))
 		d := &lostDisk{b: b, directory: registered.Directory, notBefore: a.mountedAt}
-		if b.connectedToAll() {
+		if !t.exempt(checks.ExemptEarlierAbsence, !b.connectedToAll()) {
 			// The margin covers the drift between the clocks of the nodes.
 			d.notBefore = max(d.notBefore, now.Add(a.delay()*9/10))
 		}

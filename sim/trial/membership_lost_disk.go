@@ -19,7 +19,7 @@ func (x *membershipChanges) checkNoParticipation(b *broker) bool {
 		return false
 	}
 	for _, current := range b.raftProgress() {
-		if slices.ContainsFunc(current.others, func(id int32) bool { return !aware(id) }) {
+		if x.t.exempt(checks.ExemptUninformedPeer, !all(current.others, aware)) {
 			continue
 		}
 		x.t.world.Reach("a replica that was given up is held to silence")

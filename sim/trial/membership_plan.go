@@ -130,18 +130,15 @@ func (p *Plan) minBrokers() int {
 	return count
 }
 
-// adaptToMembershipChanges adjusts the rest of the plan: topics have enough replicas for a lost disk, and balancing
-// gives partitions to the brokers that join.
+// adaptToMembershipChanges adjusts the rest of the plan: reassignments and balancing give partitions to the brokers
+// that join.
 func (p *Plan) adaptToMembershipChanges(d *sim.Draws, total int) {
 	slices.SortStableFunc(p.Builds, func(a, b MembershipChangePlan) int { return a.After - b.After })
-	for i := range p.Topics {
-		p.Topics[i].Replicas = max(p.Topics[i].Replicas, 3)
-	}
 	for i := range p.Moves {
 		m := &p.Moves[i]
 		for _, list := range []*[]int32{&m.Replicas, &m.Other} {
 			if *list != nil {
-				*list = drawNodes(d, total)[:3]
+				*list = drawNodes(d, total)[:len(*list)]
 			}
 		}
 	}

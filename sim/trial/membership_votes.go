@@ -47,7 +47,7 @@ func (x *membershipChanges) toggleVoter(b *broker, p *MembershipChangePlan) bool
 	if !x.await(fmt.Sprintf("a metadata replica on broker %d", b.id), refresh) {
 		return false
 	}
-	if votes && voterCount <= minVoters {
+	if t.exempt(checks.ExemptThreeVoters, votes && voterCount <= minVoters) {
 		return true
 	}
 	want := !votes

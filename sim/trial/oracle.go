@@ -62,16 +62,22 @@ func (r recordID) String() string { return fmt.Sprintf("%d:%d", r.producer, r.co
 
 // sentRecord is a record that was given to a producer.
 type sentRecord struct {
-	log       *partitionLog
-	batch     *client.Batch
-	hash      uint64
-	timestamp int64
-	offset    int64 // offset at which it was acknowledged or read; -1 until then
-	minEpoch  int32 // highest leader epoch of the partition that clients had seen before it was sent
-	producer  *producerState
+	log         *partitionLog
+	batch       *client.Batch
+	hash        uint64
+	timestamp   int64
+	offset      int64 // offset at which it was acknowledged or read; -1 until then
+	minEpoch    int32 // highest leader epoch of the partition that clients had seen before it was sent
+	producer    *producerState
+	inspections int // number of disk inspections before it was sent
 	// copyOf is the recordID.count of the record that this one resends (see copyBatch), or 0. Ordering checks use the
 	// original's position.
 	copyOf uint32
+	resent bool // a copy has replaced this record
+	// In an original record, stored is the attempt that was last found in the log. unexcused is set if the record was
+	// resent although its producer had no reason to bump its epoch.
+	stored    *sentRecord
+	unexcused bool
 }
 
 // original returns the record's position in its producer's order: that of the original if it is a resent copy, and
@@ -86,6 +92,8 @@ type producerState struct {
 	// An idempotent producer keeps its records in order across retries. A non-idempotent one with retries may reorder
 	// them.
 	idempotent, retries bool
+	// mayBump is when the producer last had a reason to bump its epoch that the manual states.
+	mayBump host.Instant
 }
 
 // topicState is the oracle's state for one topic. A topic that is deleted and recreated gets a new one.
@@ -184,13 +192,14 @@ func (o *oracle) sending(p *producerState, l *partitionLog, b *client.Batch, ids
 	minEpoch := o.epochs[partitionKey{l.topic.id, l.index}]
 	for i, r := range b.Records {
 		o.values[ids[i]] = &sentRecord{
-			log:       l,
-			batch:     b,
-			hash:      linearizability.Hash(r.Key, r.Value),
-			timestamp: r.Timestamp,
-			offset:    -1,
-			minEpoch:  minEpoch,
-			producer:  p,
+			log:         l,
+			batch:       b,
+			hash:        linearizability.Hash(r.Key, r.Value),
+			timestamp:   r.Timestamp,
+			offset:      -1,
+			minEpoch:    minEpoch,
+			producer:    p,
+			inspections: o.trial.durability.number,
 		}
 	}
 }
@@ -206,11 +215,12 @@ func (o *oracle) finished(p *producerState, l *partitionLog, b *client.Batch, id
 		}
 	}
 	o.recordProduce(p, l, b)
+	o.noteOutcome(p, b, ids[0])
 	if b.Outcome != client.Acked {
 		return
 	}
 	o.acked += len(ids)
-	if b.Offset < 0 || !o.ackIsDurable(p) {
+	if b.Offset < 0 || o.trial.exempt(checks.ExemptAcksOne, !o.ackIsDurable(p)) {
 		return // the response has no offset, or a failover may still discard the records (acks=1)
 	}
 	for i, id := range ids {
@@ -278,10 +288,11 @@ func (o *oracle) observeRecord(l *partitionLog, offset int64, id recordID, epoch
 	case have == nil:
 		have = &observedRecord{id: id, epoch: -1, time: -1}
 		l.records[offset] = have
+		o.checkStoredOnce(l, offset, id)
 	}
 	s.offset = offset
 	if epoch >= 0 {
-		mayBeCorrupt := o.trial.corruptsSegments() && !o.trial.healed
+		mayBeCorrupt := o.trial.mayFetchCorruptData()
 		if have.epoch >= 0 && have.epoch != epoch && mayBeCorrupt {
 			return // either read may have returned a corrupt epoch, which the CRC does not cover
 		}
@@ -320,9 +331,9 @@ func (o *oracle) bounds(l *partitionLog) offsetBounds {
 // responses may be stale until the cluster has healed, unless there is only one broker.
 func (o *oracle) observeWatermarks(l *partitionLog, b offsetBounds, high, start int64, linearizable bool, what string) {
 	o.trial.world.Note("oracle: %v: %s: start %d, end %d; at least %d and %d", l, what, start, high, b.start, b.high)
-	if len(o.trial.brokers) == 1 || o.trial.healed {
-		linearizable = true
-	}
+	mayLag := !linearizable && len(o.trial.brokers) > 1 && !o.trial.healed
+	lags := (high >= 0 && high < b.high) || (start >= 0 && start < b.start)
+	linearizable = !o.trial.exempt(checks.ExemptStaleOffsets, mayLag && lags)
 	if high >= 0 && high < b.high && linearizable {
 		o.trial.violate(checks.D5, "%v: %s reports that the log ends at %d, %d was seen before", l, what, high, b.high)
 	}
@@ -332,8 +343,9 @@ func (o *oracle) observeWatermarks(l *partitionLog, b offsetBounds, high, start 
 	if high >= 0 && start > high {
 		o.trial.violate(checks.D5, "%v: %s reports that the log starts at %d and ends at %d", l, what, start, high)
 	}
-	if !l.hasRetention && start > l.maxStart {
-		o.trial.violate(checks.D5, "%v: %s reports that the log starts at %d, nothing may have moved it beyond %d",
+	if start > max(l.start, l.maxStart) && !o.retentionMayDelete(l, start-1) {
+		o.trial.violate(checks.D15LogStart,
+			"%v: %s reports that the log starts at %d, which neither retention nor a deletion below %d explains",
 			l, what, start, l.maxStart)
 	}
 	l.high, l.start = max(l.high, high), max(l.start, start)

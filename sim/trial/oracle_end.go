@@ -49,18 +49,6 @@ func (o *oracle) checkLog(l *partitionLog, start, end int64) {
 
 func (o *oracle) original(id recordID) uint32 { return o.values[id].original(id) }
 
-// mayFollow reports whether record id may be stored after later, although their producer sent id first. A
-// non-idempotent producer reorders records when it retries, or when the broker processes an unanswered request from a
-// closed connection after requests from the next one. An idempotent producer keeps its order within a producer epoch.
-func (o *oracle) mayFollow(id, later recordID) bool {
-	s := o.values[id]
-	if s.producer.idempotent { // librdkafka resends unanswered batches under its next producer epoch
-		return s.copyOf > 0 && s.batch.Session > o.values[later].batch.Session
-	}
-	return s.producer.retries ||
-		(s.batch.Outcome == client.Unknown && s.batch.Connection != o.values[later].batch.Connection)
-}
-
 // checkBatch checks that a batch is stored contiguously and completely or not at all, and that it is stored if it was
 // durably acknowledged. Records below start may be missing, so the second check applies only if start is 0.
 func (o *oracle) checkBatch(l *partitionLog, b *client.Batch, start int64) {
@@ -197,8 +185,22 @@ func (o *oracle) checkHistory(out io.Writer) (int, error) {
 			return 0, err
 		}
 	}
+	o.countLongHistories()
 	for _, v := range linearizability.Verify(o.history, linearizability.Options{Operations: maxCheckedOperations}) {
 		return 0, historyCheck(v).Errorf("%v", v)
 	}
 	return len(o.history), nil
+}
+
+// countLongHistories counts the partitions with more operations than the search for a linearization examines.
+func (o *oracle) countLongHistories() {
+	searched := make(map[string]int)
+	for i := range o.history {
+		if op := &o.history[i]; op.Kind == linearizability.Produce || op.Kind == linearizability.End {
+			searched[op.Log]++
+		}
+	}
+	for _, log := range slices.Sorted(maps.Keys(searched)) {
+		o.trial.exempt(checks.ExemptLongHistory, searched[log] > maxCheckedOperations)
+	}
 }

@@ -135,7 +135,7 @@ func (p *Plan) adaptToCluster(seed uint64) {
 		b.FillRate = d.Skewed(20<<10, 1<<20)
 	}
 	p.World.Clogs, p.World.FullDisks = 0, 0 // clusters get these faults through Plan.Faults
-	if p.Nodes > maxDrawnNodes {
+	if p.Nodes > maxSmallCluster {
 		p.Topics[0].Partitions += int32(p.Nodes / 3) // so that most faults hit a broker with replicas
 	}
 	for i := range p.Topics {

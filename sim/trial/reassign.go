@@ -103,7 +103,7 @@ func (m *reassigner) request(history *assignmentHistory, first int, wanted []int
 		// The topic may have been recreated under the same name.
 		history = m.assignments.target(history.topic, history.key.partition)
 		known := func(id int32) bool { return t.brokers[id-1].started && !t.brokers[id-1].leaves }
-		history.allow(replicas)
+		history.allowRequest(replicas)
 		err := client.Reassign(m.client, addr, history.topic, history.key.partition, replicas)
 		history.recordOutcome(replicas, err)
 		m.assignments.noteRecreatedTopic(t, history, replicas)
@@ -177,6 +177,8 @@ type assignmentHistory struct {
 	// allowed are the replica lists that a broker may report: the initial one, and all that a client or the cluster has
 	// assigned.
 	allowed [][]int32
+	// factors are the sizes of the lists that clients have requested.
+	factors []int
 	// unexplained are reported replica lists with no known origin at the time. findUnexplained checks them again after
 	// the load.
 	unexplained [][]int32
@@ -240,7 +242,7 @@ func (p *assignmentTracker) noteRecreatedTopic(t *trial, history *assignmentHist
 // allowStrayRequest records that a request meant for an earlier topic of the same name may have reassigned this
 // partition.
 func (x *assignmentHistory) allowStrayRequest(replicas []int32) {
-	x.allow(replicas)
+	x.allowRequest(replicas)
 	x.outcomeUnknown = true
 }
 
@@ -264,7 +266,15 @@ func (x *assignmentHistory) allows(replicas []int32) bool {
 	return slices.ContainsFunc(x.allowed, func(list []int32) bool { return slices.Equal(list, replicas) })
 }
 
-// allow adds a replica list to those that brokers may report. Call it before sending the request.
+// allowRequest notes the target of a client's reassignment. Call it before sending the request.
+func (x *assignmentHistory) allowRequest(replicas []int32) {
+	x.allow(replicas)
+	if replicas != nil && !slices.Contains(x.factors, len(replicas)) {
+		x.factors = append(x.factors, len(replicas))
+	}
+}
+
+// allow adds a replica list to those that brokers may report.
 func (x *assignmentHistory) allow(replicas []int32) {
 	if replicas != nil && !x.allows(replicas) {
 		x.allowed = append(x.allowed, replicas)

@@ -7,6 +7,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/catalog"
+	"millrace/sim/internal/checks"
 )
 
 // Clusters also reassign partitions on their own: some of them for balance, and all of them out of shards that lost
@@ -37,34 +38,77 @@ func (m *reassigner) coverage(counts map[string]int) {
 	}
 }
 
-// assignedByCluster reports whether the cluster itself may have chosen replicas for a partition, as its initial
-// placement or by an automatic reassignment.
+// assignedByCluster reports whether the cluster may have chosen replicas for a partition at some time: as its initial
+// placement, after an outage, or for balance.
 func (o *shardTracker) assignedByCluster(x *assignmentHistory, replicas []int32) bool {
-	image := o.newest()
-	if image == nil {
+	if o.newest() == nil {
 		return false
 	}
-	if o.mayHaveRecovered(x, replicas) || o.mayHaveReverted(x, replicas) {
+	moves := o.recordedMoves(x)
+	if o.initiallyPlaced(x.id(), replicas) || slices.Equal(o.firstReplicas(x, moves), replicas) {
 		return true
 	}
-	id := catalog.PartitionID{Topic: catalog.ID(x.key.topic), Index: x.key.partition}
-	if o.initiallyPlaced(id, replicas) {
+	t := o.trial
+	if t.exempt(checks.ExemptOutageAssignment, o.mayHaveRecovered(x, replicas)) {
 		return true
 	}
-	moved := false
-	for _, r := range image.Reasons.All {
-		i := slices.IndexFunc(r.Moved, func(m catalog.Moved) bool { return m.ID == id })
-		switch {
-		case i < 0:
-		case !moved && slices.Equal(r.Moved[i].Was, replicas),
-			!strings.HasPrefix(r.Text, clientReasonPrefix) && slices.Equal(r.Moved[i].Replicas, replicas):
-			return true
-		default:
-			moved = true
+	recorded := slices.ContainsFunc(moves, func(m recordedMove) bool {
+		return m.automatic && slices.Equal(m.Replicas, replicas)
+	})
+	return t.exempt(checks.ExemptBalancer, t.plan.balances() && (recorded || x.reorders(replicas)))
+}
+
+// isValidResult reports whether a partition may have replicas once its reassignments are over. The list from before an
+// accepted request is no result of that request.
+func (o *shardTracker) isValidResult(x *assignmentHistory, replicas []int32) bool {
+	t, moves := o.trial, o.recordedMoves(x)
+	other := !x.mayEndWith(replicas)
+	balanced := t.plan.balances() && o.mayEndBalanced(x, moves, replicas)
+	return t.exempt(checks.ExemptBalancer, other && balanced) ||
+		t.exempt(checks.ExemptOutageAssignment, other && o.mayHaveRecovered(x, replicas)) ||
+		t.exempt(checks.ExemptDroppedMove, other && o.mayHaveDropped(x, replicas)) || !other
+}
+
+// mayEndBalanced reports whether the balancer may have had the last word: it moved the partition after the last
+// request, or that request was cancelled, or the balancer took it back from a broker that was being drained.
+func (o *shardTracker) mayEndBalanced(x *assignmentHistory, moves []recordedMove, replicas []int32) bool {
+	movedLast := len(moves) > 0 && moves[len(moves)-1].automatic
+	leaves := func(id int32) bool { return o.trial.brokers[id-1].operatorManaged }
+	withdrawn := slices.ContainsFunc(x.possible, func(s assignmentState) bool {
+		return s.target == nil || slices.ContainsFunc(s.target, leaves)
+	})
+	return (movedLast || withdrawn) && x.allows(replicas)
+}
+
+// recordedMove is a reassignment that the metadata remembers.
+type recordedMove struct {
+	catalog.Moved
+	automatic bool
+}
+
+// recordedMoves returns the reassignments of a partition, the oldest first.
+func (o *shardTracker) recordedMoves(x *assignmentHistory) (moves []recordedMove) {
+	for _, r := range o.newest().Reasons.All {
+		if i := slices.IndexFunc(r.Moved, func(m catalog.Moved) bool { return m.ID == x.id() }); i >= 0 {
+			moves = append(moves, recordedMove{r.Moved[i], !strings.HasPrefix(r.Text, clientReasonPrefix)})
 		}
 	}
-	_, p, ok := image.Partition(id)
-	return ok && !moved && slices.Equal(p.Replicas, replicas)
+	return moves
+}
+
+// firstReplicas returns where the cluster has created a partition. Clients leave that choice to it.
+func (o *shardTracker) firstReplicas(x *assignmentHistory, moves []recordedMove) []int32 {
+	if len(moves) > 0 {
+		return moves[0].Was
+	}
+	if _, p, ok := o.image.Partition(x.id()); ok && p.Moved == 0 {
+		return p.Replicas
+	}
+	return nil
+}
+
+func (x *assignmentHistory) id() catalog.PartitionID {
+	return catalog.PartitionID{Topic: catalog.ID(x.key.topic), Index: x.key.partition}
 }
 
 // initiallyPlaced reports whether some broker's metadata has replicas as the placement of a partition that is not
@@ -89,11 +133,10 @@ func (o *shardTracker) deleted(topic wire.UUID) bool {
 	return !ok
 }
 
-// mayHaveReverted reports whether replicas can result from the cluster cancelling its own reassignment. That restores
+// reorders reports whether replicas can result from the balancer cancelling its own reassignment. That restores
 // an earlier list with the same preferred leader and the rest in any order, and records no reason.
-func (o *shardTracker) mayHaveReverted(x *assignmentHistory, replicas []int32) bool {
-	p := o.trial.plan
-	return (p.balances() || len(p.Builds) > 0) && slices.ContainsFunc(x.allowed, func(had []int32) bool {
+func (x *assignmentHistory) reorders(replicas []int32) bool {
+	return slices.ContainsFunc(x.allowed, func(had []int32) bool {
 		return len(had) == len(replicas) && had[0] == replicas[0] &&
 			all(had, func(id int32) bool { return slices.Contains(replicas, id) })
 	})

@@ -8,6 +8,7 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node/host"
+	"millrace/node/level"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
 )
@@ -21,7 +22,7 @@ func (m *reassigner) converge(catchUp time.Duration) bool {
 			x, replicas, x.allowed)
 		return false
 	}
-	if len(t.oracle.assignments.requested) == 0 && len(t.plan.Builds) == 0 && !t.plan.balances() {
+	if !upgradedTo(t, level.Four) { // there are no reassignments yet
 		return true
 	}
 	deadline := t.host.Clock.Now().Add(convergenceTimeout + catchUp)
@@ -66,7 +67,7 @@ func reassignmentMismatch(t *trial, c *client.Client, b *broker) error {
 	lost := func(id int32) bool { return t.brokers[id-1].lost != "" }
 	waits := make(map[string]bool)
 	for _, r := range ongoing {
-		if !slices.ContainsFunc(r.Target(), lost) {
+		if !t.exempt(checks.ExemptMoveToLostBroker, slices.ContainsFunc(r.Target(), lost)) {
 			return fmt.Errorf("%s-%d is still being reassigned to %v%s",
 				r.Topic, r.Partition, r.Target(), t.oracle.shards.describeReassignment(r.Topic, r.Partition))
 		}
@@ -85,9 +86,8 @@ func reassignmentMismatch(t *trial, c *client.Client, b *broker) error {
 		case err != nil || info == nil:
 			return fmt.Errorf("metadata of %s: %v%s", x.topic, err, t.oracle.shards.describeLeaders(x.topic, b))
 		case info.ID != x.key.topic: // the topic was recreated under the same name
-		case !x.mayEndWith(info.Partitions[x.key.partition].Replicas) &&
-			!t.oracle.shards.assignedByCluster(x, info.Partitions[x.key.partition].Replicas):
-			return checks.M5.Errorf("%v has the replicas %v, it may have %v",
+		case !t.oracle.shards.isValidResult(x, info.Partitions[x.key.partition].Replicas):
+			return checks.M5.Errorf("%v has the replicas %v, but the requests allow only %+v",
 				x, info.Partitions[x.key.partition].Replicas, x.possible)
 		}
 	}

@@ -110,7 +110,7 @@ func (m *reassigner) inject(b *broker, p *ReassignmentFaultPlan) {
 		}
 		b.node.Crash(how)
 		t.crashes++
-		b.restartAt = t.host.Clock.Now().Add(min(p.For, time.Second))
+		b.restartAt = t.host.Clock.Now().Add(p.For)
 	case injectPause:
 		b.node.Pause(p.For)
 	case injectIsolation, injectStaleMetadata:

@@ -52,13 +52,8 @@ func addReassignments(d *sim.Draws, p *Plan) {
 			topics = append(topics, ordersTopic)
 		}
 	}
-	minReplicas := int64(1)
-	// Keep three replicas, so that a majority survives the loss of one broker's data.
-	if p.Plight != nil || slices.ContainsFunc(p.Faults, FaultPlan.lossy) {
-		minReplicas = 3
-	}
 	replicas := func() []int32 {
-		n := min(int64(p.Nodes), max(minReplicas, sim.Pick(d, 3, 3, 3, d.Between(1, 5))))
+		n := min(int64(p.Nodes), sim.Pick(d, 3, 3, 3, d.Between(1, 5)))
 		return drawNodes(d, p.Nodes)[:n]
 	}
 	for range d.Between(2, 12) {
@@ -80,6 +75,11 @@ func addReassignments(d *sim.Draws, p *Plan) {
 		p.Moves = append(p.Moves, m)
 	}
 	slices.SortStableFunc(p.Moves, func(a, b ReassignmentPlan) int { return a.After - b.After })
+}
+
+// reassigns reports whether the plan has a reassignment of a topic.
+func (p *Plan) reassigns(topic string) bool {
+	return slices.ContainsFunc(p.Moves, func(m ReassignmentPlan) bool { return m.Topic == topic })
 }
 
 // balanceConfig is the broker config that enables automatic balancing.

@@ -93,7 +93,7 @@ func without(p *Plan, n int, drop func(c *Plan, from, to int)) []*Plan {
 // fewerNodes returns variants of p with a smaller cluster, and without the faults of the removed brokers.
 func fewerNodes(p *Plan) []*Plan {
 	var plans []*Plan
-	for _, n := range []int{1, 3, 7, 12, 30} {
+	for _, n := range []int{1, 3, 4, 7, 12, 30} {
 		if n >= p.Nodes {
 			continue
 		}

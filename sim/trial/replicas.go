@@ -41,7 +41,8 @@ func (t *trial) compareReplicas() bool {
 				return false
 			}
 			if there {
-				r.damaged = r.damaged || t.oracle.shards.movedSince(t.finalMetadata, l.topic.id, l.index)
+				moved := t.oracle.shards.movedSince(t.finalMetadata, l.topic.id, l.index)
+				r.damaged = t.exempt(checks.ExemptMoveAtShutdown, moved) || r.damaged
 				all = append(all, r)
 			}
 		}
@@ -57,7 +58,7 @@ func (t *trial) compareReplicas() bool {
 // corruption that cannot or need not be repaired: the WAL is corrupt too, or the batches may have been deleted or
 // tiered.
 func (l *partitionLog) mayHaveHoles(t *trial, b *broker) bool {
-	return b.node.Damaged() > 0 && (t.corruptsWAL() || l.hasRetention || l.maxStart > 0 || t.tiers(&l.topic.plan))
+	return false
 }
 
 // compare compares the replicas of a partition. remote reports the offsets that they need not have.

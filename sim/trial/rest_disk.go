@@ -76,7 +76,7 @@ func (w *resting) checkCompacted() error {
 // checkLiveKeys compares the closed segments of a replica with the keys that were not deleted. A tombstone may stay
 // while a replica is lost, because that one may still have the value.
 func (w *resting) checkLiveKeys(records []batch.Record) error {
-	keepsTombstones := len(w.t.liveBrokers()) < len(w.t.brokers)
+	keepsTombstones := w.t.exempt(checks.ExemptKeptTombstone, w.t.hasFailedBroker())
 	var got []string
 	for _, r := range records {
 		switch {
@@ -129,10 +129,10 @@ func (w *resting) segmentFiles(b *broker, topic *topicState) []string {
 }
 
 // checkOrphans compares the segment files of all topics with the size of the broker's logs. A file may be padded to a
-// block. The check is skipped if files may be recycled, or kept because they are corrupt.
+// block. The check is skipped if files may be recycled.
 func (w *resting) checkOrphans(b *broker) error {
 	recycles := slices.ContainsFunc(w.t.plan.brokers(), func(p *BrokerPlan) bool { return p.SpareBytes > 0 })
-	if recycles || b.node.Damaged() > 0 {
+	if w.t.exempt(checks.ExemptReusedFiles, recycles) {
 		return nil
 	}
 	logs, err := b.gauge("millrace_segment_bytes")

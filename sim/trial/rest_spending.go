@@ -116,7 +116,9 @@ func (w *resting) floors() map[resource]int64 {
 		floors[spentFileOperations] *= 2
 		floors[spentSyncs] *= 3
 	}
-	floors[spentMessages] += 300 * w.waitingShards()
+	if waiting := w.waitingShards(); w.t.exempt(checks.ExemptWaitingShard, waiting > 0) {
+		floors[spentMessages] += 300 * waiting
+	}
 	if tiering := workloadOf[*tieredStorage](w.t); tiering != nil {
 		floors[spentBucketRequests] += 40 + 2*int64(restWindow/p.Tiering.Interval)
 		for range tiering.store.under("deletions/") { // each sweep checks whether a backup still needs the objects
@@ -197,7 +199,7 @@ func (w *resting) measureWindow() error {
 func (w *resting) lineFloor(message string) int {
 	lost := len(w.t.brokers) - len(w.t.liveBrokers())
 	switch {
-	case slices.Contains(scheduledLines, message):
+	case w.t.exempt(checks.ExemptScheduledWork, slices.Contains(scheduledLines, message)):
 		return math.MaxInt
 	case message == "cannot connect to peer", message == "peer connection failed": // another may have its address
 		return lost * len(w.t.brokers)

@@ -109,6 +109,8 @@ type trial struct {
 
 	// diskLimited is set once a fault has made a disk nearly full.
 	diskLimited bool
+	// corruptFiles lists the values of FaultPlan.Files whose faults have begun.
+	corruptFiles []string
 
 	diagnostics diagnostics
 }
@@ -162,7 +164,7 @@ func Run(seed uint64, o Options) Result {
 	r.Rolls, r.Checkpoints = t.rolls(), t.checkpoints()
 	o.Recorder.end(t)
 	// After a majority loss there is no final read to decide which unacknowledged writes survived.
-	if r.Err == nil && plan.Beyond == nil {
+	if r.Err == nil && !t.exempt(checks.ExemptHistoryAfterLoss, plan.Beyond != nil) {
 		r.Operations, r.Err = t.oracle.checkHistory(o.History)
 	}
 	if r.Err != nil {

@@ -269,7 +269,10 @@ func (x *clusterScenarios) double() bool {
 			return fmt.Sprintf("%d reassignments are in progress", n)
 		}
 		for _, b := range image.Brokers.All {
-			if catalog.Holds(image, b.Node) == 0 && (t.world.Now()-began < secondSurvey || hasDonor(image, b.Rack)) {
+			if catalog.Holds(image, b.Node) > 0 {
+				continue
+			}
+			if !t.exempt(checks.ExemptNoDonor, t.world.Now()-began >= secondSurvey && !hasDonor(image, b.Rack)) {
 				return fmt.Sprintf("broker %d has no replica", b.Node)
 			}
 		}

@@ -23,6 +23,8 @@ type shardTracker struct {
 	replicaCounts map[uint64]int
 	// lostMajority marks the partitions whose shard has ever lost its majority; see shards_recovery.go.
 	lostMajority map[partitionKey]bool
+	// fenced lists the shards that have ever lost their majority.
+	fenced []*catalog.Shard
 	// departures lists, by shard, the partitions that were reassigned away from it; see shards_epochs.go.
 	departures map[uint64][]departure
 }
@@ -103,7 +105,7 @@ func (o *shardTracker) checkSingleOwner(nodes []*diskInspector) {
 	open := make(map[placement][]string)
 	owns := make(map[partition.ID]uint64)
 	for _, n := range nodes {
-		if n.faulty {
+		if o.trial.exempt(checks.ExemptFaultyWAL, n.faulty) {
 			continue
 		}
 		o.checkEpochs(n)
@@ -181,7 +183,8 @@ func (o *shardTracker) hostsAbandonedShard(b *broker) bool {
 	for _, s := range o.image.Shards.All {
 		gone, here := 0, false
 		for _, m := range s.Members {
-			if _, lost := o.image.Gone.Get(m.Directory); lost {
+			_, declared := o.image.Gone.Get(m.Directory)
+			if declared || o.trial.brokers[m.Node-1].lost != "" {
 				gone++
 			}
 			here = here || int(m.Node) == b.id
@@ -204,9 +207,10 @@ func (o *shardTracker) findOrphan(b *broker, disk *diskInspector) string {
 		_, moves = image.Moves.Get(key)
 		return p, moves
 	}
+	abandoned := o.trial.exempt(checks.ExemptAbandonedShard, o.hostsAbandonedShard(b))
 	disk.readLog()
 	for _, s := range disk.surveys {
-		if p, moves := lives(s.Partition); !moves && !o.hostsAbandonedShard(b) && (p == nil || p.Shard != s.Shard) {
+		if p, moves := lives(s.Partition); !moves && !abandoned && (p == nil || p.Shard != s.Shard) {
 			return fmt.Sprintf("its log has %v in shard %d", s.Partition, s.Shard)
 		}
 	}
@@ -227,7 +231,7 @@ func (o *shardTracker) findOrphan(b *broker, disk *diskInspector) string {
 		text, _, _ := strings.Cut(dir, ".")
 		id, ok := partition.ParseID(text)
 		p, moves := lives(id)
-		if !ok || moves || o.hostsAbandonedShard(b) {
+		if !ok || moves || abandoned {
 			continue
 		}
 		if p != nil && dir == directoryName(id, p) {

@@ -37,6 +37,9 @@ var (
 		"two nodes assign the same offsets, or clients are sent to a deposed leader")
 	D10 = define("D10", Refusal,
 		"an idempotent producer's sequence is rejected only after a gap", "a correct producer fails permanently")
+	D10Retry = define("D10", Refusal,
+		"the batches after one with a retriable error get a retriable error too",
+		"librdkafka bumps its epoch, and stores records twice without an error")
 	D11 = define("D11", Records,
 		"a record that was definitely rejected never appears", "a producer that retries it creates a duplicate")
 	D11Order = define("D11", Records,

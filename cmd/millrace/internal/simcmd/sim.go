@@ -85,7 +85,7 @@ func Command(s *cli.Session) *cobra.Command {
 	fl.IntVar(&f.jobs, "jobs", 2, "worker processes for --seeds and --mutants")
 	fl.BoolVar(&f.twice, "twice", false, "run each seed in two processes that differ in GOGC and GOMAXPROCS, and compare the hashes")
 	fl.BoolVar(&f.counters, "counters", false, "with --seeds: "+countersHelp)
-	fl.IntVar(&f.nodes, "nodes", 0, "number of brokers: 1, or 3 to 1000; 0 lets the seed choose 1, 3 or 5")
+	fl.IntVar(&f.nodes, "nodes", 0, "number of brokers: 1, or 3 to 1000; 0 lets the seed choose, up to 7")
 	fl.IntVar(&f.racks, "racks", 0, "with --nodes: number of racks; 0 derives it from the seed, or is 3 with --scenario")
 	fl.StringSliceVar(&f.scenarios, "scenario", nil, "with --nodes: run cluster scenarios instead of random faults, and report their costs: "+
 		strings.Join(trial.Scenarios(), ", ")+", or "+allScenarios)

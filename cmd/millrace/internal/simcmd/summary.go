@@ -170,7 +170,8 @@ func (x *summary) print(out io.Writer, took time.Duration, beyond bool) {
 	} else {
 		fmt.Fprintf(out, "every kind of fault fired (%d kinds)\n", len(trial.Kinds()))
 	}
-	sizes := fmt.Sprintf("%d of one node, %d of three, %d of five", x.Nodes[1], x.Nodes[3], x.Nodes[5])
+	sizes := fmt.Sprintf("%d of one node, %d of three, %d of five, %d of four, six or seven",
+		x.Nodes[1], x.Nodes[3], x.Nodes[5], x.Nodes[4]+x.Nodes[6]+x.Nodes[7])
 	for nodes, count := range x.Nodes {
 		if count == x.Runs && (nodes == 4 || nodes > 5) {
 			sizes = fmt.Sprintf("%d nodes each", nodes)

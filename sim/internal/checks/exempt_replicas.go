@@ -1,0 +1,81 @@
+package checks
+
+// Replication factors, and brokers that are lost.
+var (
+	ExemptLostBroker = forgive("lost-broker", D17,
+		"A replica on a lost broker may stay out of the ISR.",
+		limit("reassignment.md#automatic-balancing", "A broker is unreachable for 30 minutes"))
+	ExemptLoneSurvivor = forgive("lone-survivor", D2,
+		"After an outage of half of its replicas, a partition acknowledges with the others.",
+		limit("reliability.md#broker-network-and-clock-failures", "The survivor leads alone after the session timeout"))
+	ExemptSurvivorDelay = forgive("survivor-delay", D17,
+		"Under a lasting fault, a client of a partition with two replicas also gets the session timeout.",
+		limit("reliability.md#broker-network-and-clock-failures", "The survivor leads alone after the session timeout"))
+	ExemptOnlyCoordinator = forgive("only-coordinator", D17,
+		"A lasting fault may stop commits and transactions if it hits the only replica of their coordinator.",
+		limit("operations.md#rolling-restart", "A partition with one replica is offline while its broker is down"))
+	ExemptLastingLevel = forgive("lasting-fault-level", D17,
+		"Below level 6 no fault lasts, and below level 7 a slow disk need not be demoted.",
+		limit("upgrading.md#until-an-upgrade-is-finished", "Brokers compare neither their disks nor their metadata"))
+	ExemptDemotedNewLeader = forgive("demoted-new-leader", D17Disk,
+		"A demoted broker may lead a partition whose reassignment has just completed.",
+		limit("reassignment.md#changing-a-partitions-leader", "the new first replica leads as soon as the reassignment"))
+	ExemptSecondFailure = forgive("second-failure", D17Degraded,
+		"No degraded mode or lasting fault begins while another broker is lost.",
+		limit("operations.md#broker-failure-and-failover", "Nothing is acknowledged until one of them returns"))
+	ExemptLastCopy = forgive("last-copy", D1Lost,
+		"The loss of a disk waits while its broker leads a partition of two replicas alone.",
+		limit("concepts.md#acknowledgements-and-durability", "Nothing protects a single replica from the loss of its"))
+	ExemptLossBeforeUpgrade = forgive("loss-before-upgrade", D17Progress,
+		"The loss of a broker waits for an upgrade that the run must finish.",
+		limit("upgrading.md#what-can-go-wrong", "is refused while a broker runs an older release or is unreachable"))
+	AvoidLossOfOnlyReplica = avoid("loss-of-only-replica",
+		"A plan that destroys data has no partition with one replica.",
+		limit("concepts.md#acknowledgements-and-durability", "Nothing protects a single replica from the loss of its"))
+	AvoidPairAtOldLevel = avoid("two-replicas-below-level-5",
+		"A plan that destroys data, and begins below feature level 5, has no partition with two replicas.",
+		limit("upgrading.md#feature-levels", "partition recovery after a shard loses its quorum"))
+	AvoidCorruptPair = avoid("corruption-with-two-replicas",
+		"A plan that corrupts files has no partition with two replicas.",
+		defect("deletes its intact copy"))
+	ExemptMissingReplica = forgive("replica-not-restored", D17,
+		"After an outage of half of its replicas, a partition may keep fewer while any broker is lost.",
+		defect("gets no replica back while any other broker is down"))
+)
+
+// Reassignments and membership changes.
+var (
+	ExemptOutageAssignment = forgive("outage-changes-assignment", M5,
+		"After an outage of half of its replicas, a partition may have other replicas than were requested.",
+		defect("An outage changes the assignment"))
+	ExemptDroppedMove = forgive("outage-drops-reassignment", M5,
+		"A reassignment to two or four replicas may vanish if half of them were fenced.",
+		defect("An outage cancels a reassignment"))
+	ExemptBalancer = forgive("balancer", M5,
+		"With balancing on, a partition may have the replicas that the balancer has recorded.",
+		limit("reassignment.md#automatic-balancing", "The controller reassigns partitions in these cases"))
+	ExemptMoveToLostBroker = forgive("move-to-lost-broker", D17Reassignment,
+		"A reassignment to a lost broker need not finish.",
+		limit("reassignment.md#what-can-go-wrong", "The reassignment continues when it returns; or cancel it"))
+	ExemptMoveAtShutdown = forgive("move-at-shutdown", D3,
+		"A replica may be incomplete if the cluster reassigned its partition during the final shutdown.",
+		limit("operations.md#broker-failure-and-failover", "It catches up and rejoins the ISR"))
+	ExemptAbandonedShard = forgive("abandoned-shard", M2,
+		"Old files may stay on a broker with an empty shard that has lost half of its disks.",
+		limit("concepts.md#brokers-shards-and-the-controller", "keeps its old files"))
+	ExemptUninformedPeer = forgive("uninformed-peer", M3,
+		"A broker that has not learned of a replacement may accept the old directory, or refuse the new one.",
+		limit("recovering.md#replace-a-broker-after-disk-loss", "A broker that has not learned of step 2"))
+	ExemptRefusedDrain = forgive("refused-drain", D17Membership,
+		"A drain may be refused if too few brokers would remain.",
+		limit("scaling.md#decommissioning-a-broker", "A drain is refused if the remaining brokers are too few"))
+	ExemptEarlierAbsence = forgive("earlier-absence", M7,
+		"The delay of a replacement is not timed if the broker was unreachable before it lost its disk.",
+		limit("automatic-replacement.md", "The old directory has been unreachable for"))
+	ExemptThreeVoters = forgive("three-voters", D17Membership,
+		"The operator keeps at least three voters.",
+		limit("scaling.md#controller-quorum", "Three voters tolerate one failure"))
+	ExemptNoDonor = forgive("no-donor", C5,
+		"A new broker may stay empty if the others in its rack have few replicas, or only recently reassigned ones.",
+		limit("reassignment.md#automatic-balancing", "A partition moves for load at most once an hour"))
+)
