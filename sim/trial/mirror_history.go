@@ -78,7 +78,8 @@ func (o *returningOperator) createTopic(s *site) bool {
 // append writes at least count records, each in a batch of its own.
 func (o *returningOperator) append(s *site, count int64) bool {
 	return o.on(s, checks.D17, "liveness: a write", func(c *client.Client) error {
-		p := client.NewProducer(c, client.ProducerOptions{Acks: -1, Delivery: 10 * time.Second, Done: func(*client.Batch) {}})
+		// The producer must retry by itself: a new one would not know that the client's cached leader is outdated.
+		p := client.NewProducer(c, client.ProducerOptions{Acks: -1, Retries: true, Delivery: 10 * time.Second})
 		for ; count > 0; count-- {
 			o.written++
 			record := client.Record{Value: fmt.Append(nil, o.written), Timestamp: o.t.host.Clock.Wall().Add(o.ahead).UnixMilli()}
