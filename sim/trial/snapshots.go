@@ -20,6 +20,8 @@ import (
 // bucket, and is the one to keep. Then the cluster is lost, and restored in several ways (snapshots_restores.go).
 type snapshotOperator struct {
 	*carelessOperator
+	// disputed is set if the bucket does not show which run has made the uploads after the first backup.
+	disputed bool
 }
 
 // timeline is what one run of a cluster has acknowledged.
@@ -70,6 +72,9 @@ func (w *tieredStorage) runSnapshotOperator() bool {
 		return false
 	}
 	o.production.destroy()
+	for o.tier.pending > 0 { // the bucket must not change between the restores
+		o.t.host.Clock.Sleep(10 * time.Millisecond)
+	}
 	o.t.host.Clock.Sleep(o.w.plan.ListLag)
 	return o.checkRestores(common, discarded, kept)
 }

@@ -2,6 +2,7 @@ package trial
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"millrace/internal/adminapi"
@@ -35,7 +36,9 @@ func (o *snapshotOperator) checkRestores(common, discarded, kept *timeline) bool
 	if ambiguous {
 		o.t.world.Reach("(snapshots) the last backup is of the discarded run")
 	}
-	if !o.tryRestore(adminapi.RestoreRequest{}, kept, ambiguous) {
+	idle := kept.backup == common.backup && len(kept.values[ledgerTopic]) == len(common.values[ledgerTopic])
+	o.disputed = o.t.exempt(checks.ExemptLossAfterClaim, idle && !o.tieredSinceClaim())
+	if !o.tryRestore(adminapi.RestoreRequest{}, kept, ambiguous || o.disputed) {
 		return false
 	}
 	if ownBackup {
@@ -55,9 +58,16 @@ func (o *snapshotOperator) checkRestores(common, discarded, kept *timeline) bool
 	return o.replace(kept)
 }
 
+// tieredSinceClaim reports whether the second run has published its list of uploads, by which a restore tells them
+// from those of the first run. The only tiered partition has one list for each claim.
+func (o *snapshotOperator) tieredSinceClaim() bool {
+	return len(maps.Collect(o.tier.under("lists/"))) > 1
+}
+
 // refuses reports whether an error is a restore's refusal to choose between two histories.
 func refuses(err error) bool {
-	return says(err, "has no record of the last backup") || says(err, "do not continue this backup")
+	return says(err, "has no record of the last backup") || says(err, "do not continue this backup") ||
+		says(err, "were uploaded before `remote claim`")
 }
 
 // attempt repeats a restore until it succeeds or is refused.
@@ -85,7 +95,7 @@ func (o *snapshotOperator) wantRefusal(q adminapi.RestoreRequest) bool {
 	q.ReadOnly = true
 	refusal, ok := o.attempt(s, q)
 	if ok && refusal == nil {
-		o.t.violate(checks.B9, "snapshots: the restore of backup %d succeeds, although the last owner has uploaded other records", q.Backup)
+		o.t.violate(checks.B9, "snapshots: the restore of backup %d succeeds, although the bucket has two histories", q.Backup)
 	}
 	return refusal != nil
 }
@@ -148,7 +158,14 @@ func (o *snapshotOperator) checkSchemaID(common, later *timeline) bool {
 
 // replace restores the kept run into its successor, with the flags that a refusal advises.
 func (o *snapshotOperator) replace(kept *timeline) bool {
-	o.owner = o.newSite("successor", sim.Pick(o.d, 1, 1, 3))
 	q := adminapi.RestoreRequest{Backup: kept.backup, Newer: true}
+	if o.disputed {
+		if !o.wantRefusal(q) {
+			return false
+		}
+		q.AcceptLoss = true
+		kept.values[ledgerTopic] = kept.values[ledgerTopic][:kept.saved[ledgerTopic]]
+	}
+	o.owner = o.newSite("successor", sim.Pick(o.d, 1, 1, 3))
 	return o.restoreInto(o.owner, q, o.w.plan.Crashes) && o.hasTimeline(o.owner, kept) && o.owner.stop()
 }
