@@ -39,14 +39,14 @@ type objectStore struct {
 	stranger func(*broker) bool
 	// decisions are all decisions to delete that were ever sent; see bucket_deletions.go.
 	decisions []sentDecision
-	// minGrace is the minimum time between a decision and its deletions. Only carelessOperator sets it, since the wall
-	// clocks of the main cluster may differ.
-	minGrace time.Duration
+	// corruptReads counts the corrupt responses by object name.
+	corruptReads map[string]int
 }
 
 func newObjectStore(t *trial, name string, stranger func(*broker) bool) *objectStore {
 	s := &objectStore{
 		t: t, plan: t.plan.Tiering, draws: t.world.Draws(name), sums: map[string]uint32{}, stranger: stranger,
+		corruptReads: map[string]int{},
 	}
 	t.diagnostics.buckets = append(t.diagnostics.buckets, namedBucket{name, s})
 	return s
@@ -212,6 +212,7 @@ func (c *bucketClient) Get(name string, position int64, into []byte, deadline ho
 		body = body[:min(len(body), len(into))]
 		if corrupt {
 			body = c.damaged(body)
+			c.corruptReads[name]++
 		}
 		return nil
 	}); err != nil {
@@ -250,7 +251,7 @@ func (c *bucketClient) depose(prefix string, deadline host.Instant) {
 }
 
 func (c *bucketClient) Delete(name string, deadline host.Instant) error {
-	c.checkDeletion(name)
+	c.checkDeletion(name, c.broker)
 	return c.request(name, deadline, true, func(bool) error {
 		c.t.world.Note("bucket: %s deletes %s", c.broker.node.Name(), name)
 		c.objects = c.objects.Delete(ordered.String(name))

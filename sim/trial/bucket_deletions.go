@@ -18,6 +18,9 @@ import (
 	"millrace/sim/internal/checks"
 )
 
+// decisionPrecision is by how much the timestamp of a decision, in whole milliseconds, may precede its request.
+const decisionPrecision = 10 * time.Millisecond
+
 // sentDecision is a decision that a broker has tried to upload, whether or not the request succeeded.
 type sentDecision struct {
 	Prefixes []string
@@ -54,19 +57,40 @@ func (s *objectStore) decided(name string) (time.Duration, bool) {
 
 // checkDeletion fails the run unless a decision names the object, and its grace period is over (B7). The marker that hides
 // a backup needs none: removing it lists the backup again, so its manifest must exist.
-func (s *objectStore) checkDeletion(name string) {
+func (s *objectStore) checkDeletion(name string, by *broker) {
 	if number, isMarker := strings.CutPrefix(name, "deleted-backups/"); isMarker {
 		if _, exists := s.objects.Get(ordered.String("backups/" + number)); exists {
 			return
 		}
 	}
-	switch at, ok := s.decided(name); {
-	case !ok:
+	at, ok := s.decided(name)
+	if !ok {
 		s.t.violate(checks.B7, "bucket: %s is deleted without a decision", name)
-	case s.t.world.Now()-at < s.minGrace:
-		s.t.violate(checks.B7, "bucket: %s is deleted without its grace period, %v after the decision", name, s.t.world.Now()-at)
+		return
+	}
+	waited := s.t.world.Now() - at
+	early := waited < s.plan.Grace-decisionPrecision
+	jumped := by.siteConfig == nil && s.t.graceDistorted()
+	if !s.t.exempt(checks.ExemptEarlyDeletionByClock, early && jumped) && early {
+		s.t.violate(checks.B7, "bucket: %s is deleted without its grace period, %v after the decision", name, waited)
 	}
 }
+
+// wallClockJumped reports whether the wall clock of a broker of the main cluster has jumped so far.
+func (t *trial) wallClockJumped() bool {
+	fired := t.world.Fired()
+	return fired["wall clock forward"]+fired["wall clock back"] > 0
+}
+
+// graceDistorted reports whether the main cluster's wall clocks can have mismeasured a grace period. Besides faults,
+// a RestPlan sets them.
+func (t *trial) graceDistorted() bool {
+	setAhead := t.healed && t.plan.Rest != nil && t.plan.Rest.ClockAhead > 0
+	return setAhead || t.wallClockJumped()
+}
+
+// startsBelow reports whether the main cluster begins the run below a feature level.
+func (p *Plan) startsBelow(l level.Level) bool { return p.Upgrade != nil && p.Upgrade.From < l }
 
 // appearedLate reports whether listings showed an object only after the decision to delete it. The deletion may then have
 // missed it, and it stays as an orphan.
@@ -78,7 +102,7 @@ func (s *objectStore) appearedLate(name string, o *object) bool {
 // predatesUpgrade reports whether an upload began below feature level 7. Nothing records such an upload or its removal,
 // so it may stay as an orphan. Only later uploads carry the tag of the cluster's claim.
 func (s *objectStore) predatesUpgrade(image *catalog.Image, u remote.Upload) bool {
-	if x := s.t.plan.Upgrade; x == nil || x.From >= level.Seven {
+	if !s.t.plan.startsBelow(level.Seven) {
 		return false
 	}
 	var claim struct {
@@ -128,26 +152,64 @@ func (s *objectStore) pinned() map[string]bool {
 	return pins
 }
 
-// leftover returns an error if an object under prefix should have been deleted (B3): needed is false for it, no backup
-// refers to it, and neither appearedLate nor predatesUpgrade applies. It checks nothing if deletions are on hold or
-// wall clocks jump.
-func (s *objectStore) leftover(image *catalog.Image, prefix string, needed func(name string) bool) error {
-	// A recovery with data loss cancels the decisions, and a decision with a future timestamp waits for that time.
-	if image.HasDocument(catalog.RemoteHold) || s.t.plan.wallClockJumps() {
-		return nil
+// leftover returns an error if an object under prefix should have been deleted (B3): it is not among the listed ones,
+// no backup refers to it, and no exemption applies.
+func (w *tieredStorage) leftover(image *catalog.Image, prefix string, listed map[string]bool) error {
+	pins := w.store.pinned()
+	var remaining []string
+	for name := range w.store.under(prefix) {
+		dir, u, _, _ := remote.ParseObject(name)
+		if !listed[name] && !pins[name] && !pins[u.Prefix(dir)] {
+			remaining = append(remaining, name)
+		}
 	}
-	pins := s.pinned()
-	for name, o := range s.under(prefix) {
-		dir, u, _, isPart := remote.ParseObject(name)
-		if isPart && s.predatesUpgrade(image, u) {
-			continue
-		}
-		if o.belowLevelSeven && path.Base(name) == "topic" { // below that level, nothing records a topic's deletion
-			continue
-		}
-		if !needed(name) && !pins[name] && !pins[u.Prefix(dir)] && !s.appearedLate(name, o) {
+	used := map[*checks.Exemption]bool{}
+	for _, name := range remaining {
+		e := w.orphanExemption(image, name)
+		if e == nil {
 			return fmt.Errorf("the orphan %s is left", name)
+		}
+		used[e] = true
+	}
+	for _, e := range checks.Exemptions() { // only the attempt that passes is counted
+		if e.Check == checks.B3 {
+			w.t.exempt(e, used[e])
 		}
 	}
 	return nil
+}
+
+// orphanExemption returns the reason for which an object may stay although nothing needs it, or nil.
+func (w *tieredStorage) orphanExemption(image *catalog.Image, name string) *checks.Exemption {
+	s, fired := w.store, w.t.world.Fired()
+	o, _ := s.objects.Get(ordered.String(name))
+	_, inherited := w.inherited.Get(ordered.String(name))
+	_, u, _, isPart := remote.ParseObject(name)
+	_, decided := s.decided(name)
+	switch {
+	case inherited:
+		return checks.ExemptOrphanAfterRestore
+	case awaitsPurge(image, name):
+		return checks.ExemptObjectsBeforePurge
+	case isPart && s.predatesUpgrade(image, u), o.belowLevelSeven && path.Base(name) == "topic":
+		return checks.ExemptOrphanBeforeUpgrade
+	case s.appearedLate(name, o):
+		return checks.ExemptOrphanListedLate
+	case decided && w.t.graceDistorted():
+		return checks.ExemptLateDeletionByClock
+	case fired["accepted loss of _schemas"]+fired["accepted loss under share groups"] > 0:
+		return checks.ExemptOrphanAfterLoss
+	}
+	return nil
+}
+
+// awaitsPurge reports whether an object belongs to a topic that is deleted, but still stored.
+func awaitsPurge(image *catalog.Image, name string) bool {
+	for t := range image.StoredTopics {
+		if strings.HasPrefix(name, remote.TopicDir(remote.Topics, t.ID)) {
+			_, visible := image.TopicByID(t.ID)
+			return !visible
+		}
+	}
+	return false
 }

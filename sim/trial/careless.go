@@ -83,9 +83,9 @@ func (w *tieredStorage) runCarelessOperator() bool {
 }
 
 func (o *carelessOperator) newStore(name string) *objectStore {
-	s := newObjectStore(o.t, "careless/"+name, func(b *broker) bool { return o.owner != nil && !slices.Contains(o.owner.own, b) })
-	s.minGrace = o.w.plan.Grace / 2
-	return s
+	return newObjectStore(o.t, "careless/"+name, func(b *broker) bool {
+		return o.owner != nil && !slices.Contains(o.owner.own, b)
+	})
 }
 
 // newSite starts an empty cluster with the configs of production.
@@ -99,7 +99,7 @@ func (o *carelessOperator) newSiteOn(name string, nodes int, tier, vault *object
 		replicas := fmt.Sprint(nodes)
 		c.Properties = map[string]string{
 			"default.replication.factor": replicas, "transaction.state.log.replication.factor": replicas,
-			"transaction.state.log.num.partitions": "2", "broker.session.timeout.ms": "3000", balanceConfig: "false",
+			"transaction.state.log.num.partitions": "2", "broker.session.timeout.ms": "3000",
 		}
 		o.w.configure(b, c)
 		c.Level = cmp.Or(o.level, c.Level)
@@ -175,7 +175,8 @@ func (o *carelessOperator) listed(c *client.Client) (numbers []int32, ok bool) {
 		}
 		newer := 0
 		for _, b := range slices.Backward(r.Backups) {
-			if o.complete[b.Number] != nil && (c != o.c || newer < keptBackups) {
+			due := c == o.c && newer >= keptBackups
+			if o.complete[b.Number] != nil && !o.t.exempt(checks.ExemptBackupDueForPruning, due) {
 				numbers = slices.Insert(numbers, 0, b.Number)
 			}
 			if b.State == adminapi.BackupComplete {

@@ -187,7 +187,12 @@ func (l *transferLoad) checkLog(p client.TopicPartition, x *contents, b *complet
 	if p == (client.TopicPartition{Topic: ledgerTopic}) {
 		maxStart = b.deleted
 	}
-	if saved.Start > maxStart || (x.start != saved.Start && (exact || saved.Start < saved.End)) || x.end < saved.End || x.stable < x.end {
+	wantStart := saved.Start
+	onlyNewer := !exact && saved.Start == saved.End
+	if l.t.exempt(checks.ExemptDeletedAfterBackup, onlyNewer && saved.Start < x.start && x.start <= l.deleted) {
+		wantStart = x.start
+	}
+	if saved.Start > maxStart || x.start != wantStart || x.end < saved.End || x.stable < x.end {
 		return fmt.Errorf("got start %d, last stable offset %d and end %d; the backup reported %d to %d, and may start at %d",
 			x.start, x.stable, x.end, saved.Start, saved.End, maxStart)
 	}

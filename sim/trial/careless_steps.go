@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"millrace/internal/adminapi"
+	"millrace/net/wire"
 	"millrace/node/ordered"
 	"millrace/partition/remote"
 	"millrace/sim"
@@ -98,12 +99,24 @@ func (o *carelessOperator) backUpDegraded() bool {
 	c, scratch := o.production.client("scratch"), "scratch-"+o.t.token()
 	defer c.Close()
 	c.SetReplicas(1)
-	if len(o.production.own) == 1 || c.CreateTopic(scratch, 3) != nil || c.Refresh(scratch) != nil {
+	if len(o.production.own) == 1 {
 		return true
 	}
-	victim := slices.Index(o.production.addresses(), c.Leader(scratch, 0))
-	if victim < 0 {
-		return true
+	victim := -1
+	if !o.t.eventually(checks.D17, "liveness: creating "+scratch, func() error {
+		c.Turn()
+		if err := c.CreateTopic(scratch, 3); err != nil && !client.IsCode(err, wire.ErrTopicAlreadyExists) {
+			return err
+		}
+		if err := c.Refresh(scratch); err != nil {
+			return err
+		}
+		if victim = slices.Index(o.production.addresses(), c.Leader(scratch, 0)); victim < 0 {
+			return wire.ErrLeaderNotAvailable
+		}
+		return nil
+	}) {
+		return false
 	}
 	o.production.own[victim].node.Crash(sim.Power)
 	partial := &completeBackup{began: o.t.world.Now(), deleted: o.load.deleted}
@@ -220,7 +233,7 @@ func (o *carelessOperator) copyDisk() {
 // startCopy starts a broker from oldDisk, if there is one, while production runs. The copy must refuse to create a
 // backup, and the store fails the run if it writes.
 func (o *carelessOperator) startCopy() bool {
-	if o.oldDisk == nil {
+	if o.t.exempt(checks.ExemptCopyOfCluster, o.oldDisk == nil) {
 		return true
 	}
 	o.t.host.Clock.Sleep(2 * time.Second) // production writes a heartbeat to each bucket
@@ -283,8 +296,15 @@ func (o *carelessOperator) damageObject() bool {
 	if !o.restoreDamaged(numbers[len(numbers)-1]) {
 		return false
 	}
-	number, err := o.tryBackup(o.c)
-	return err != nil || o.drill(number, true)
+	number, partial := int32(0), false
+	ok = o.t.eventually(checks.B8, "backup: one with a damaged object", func() (err error) {
+		number, err = o.tryBackup(o.c)
+		if partial = says(err, "is partial: "+ledgerTopic); partial { // the other topics are complete on the disks
+			return nil
+		}
+		return err
+	})
+	return ok && (o.t.exempt(checks.ExemptPartialBackup, partial) || o.drill(number, true))
 }
 
 func (o *carelessOperator) restoreDamaged(number int32) bool {
@@ -306,7 +326,7 @@ func (o *carelessOperator) restoreDamaged(number int32) bool {
 	}) {
 		return false
 	}
-	if !damaged {
+	if !o.t.exempt(checks.ExemptDamagedBackup, damaged) {
 		return o.load.checkRestored(s, o.complete[number], true)
 	}
 	o.t.world.Reach("(careless) accepted loss")

@@ -24,12 +24,13 @@ type orderedJob struct {
 	accepted bool
 }
 
-// configureOrder sets the config in both clusters, since a mirror stops copying group configs at its first failover.
+// configureOrder sets the config at the source, from where the first mirror must copy it.
 func (k *stateKeeper) configureOrder() bool {
-	return !k.plan.Ordered || all([]*site{k.source, k.target}, func(s *site) bool {
-		return k.on(s, checks.D17, "liveness: configuring an ordered group", func(c *client.Client) error {
-			return c.AlterGroup(orderedWorkers, "share.auto.offset.reset", "earliest", "millrace.share.order", "key")
-		})
+	if !k.plan.Ordered {
+		return true
+	}
+	return k.on(k.source, checks.D17, "liveness: configuring an ordered group", func(c *client.Client) error {
+		return c.AlterGroup(orderedWorkers, "share.auto.offset.reset", "earliest", "millrace.share.order", "key")
 	})
 }
 

@@ -105,16 +105,18 @@ func (k *stateKeeper) disaster() bool {
 		}
 		return err
 	})
-	ok = ok && k.work(k.target, announcedRepeats(report)) && k.repairRegistry(k.target) && k.registerSome(k.target)
+	ok = ok && k.work(k.target, k.announcedRepeats(report))
+	ok = ok && k.repairRegistry(k.target, report) && k.registerSome(k.target)
 	k.separate(k.t.world.Heal)
 	return ok
 }
 
 // announcedRepeats returns how many jobs a failover has said may run again. Any number may if its report was lost in a crash,
 // or lacks a partition.
-func announcedRepeats(f *node.MirrorFailover) (jobs int) {
-	leaderless := func(t node.MirrorTopic) bool { return t.Partitions[0].Leader < 0 }
-	if len(f.Topics) == 0 || slices.ContainsFunc(f.Topics, leaderless) {
+func (k *stateKeeper) announcedRepeats(f *node.MirrorFailover) (jobs int) {
+	leaderless := func(t node.MirrorTopic) bool { return t.Topic == failoverJobs && t.Partitions[0].Leader < 0 }
+	if k.t.exempt(checks.ExemptUnreportedRepeats, len(f.Topics) == 0) ||
+		k.t.exempt(checks.ExemptLeaderlessRepeats, slices.ContainsFunc(f.Topics, leaderless)) {
 		return anyRepeats
 	}
 	for _, text := range f.Missing {

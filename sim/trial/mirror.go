@@ -62,7 +62,12 @@ func (w *mirroring) createTopics(c *client.Client) bool {
 
 // logs returns the partitions of the first mirror. It leaves out the other workloads' compacted topics, whose
 // tombstones and markers expire faster than any consumer with an outage could read them.
-func (w *mirroring) logs() []*partitionLog { return append(w.t.trackedPartitions(false), w.own...) }
+func (w *mirroring) logs() []*partitionLog {
+	logs := slices.DeleteFunc(w.t.trackedPartitions(true), func(l *partitionLog) bool {
+		return w.t.exempt(checks.ExemptShortLivedTombstones, l.topic.plan.compacts())
+	})
+	return append(logs, w.own...)
+}
 
 func (w *mirroring) start() {
 	t := w.t

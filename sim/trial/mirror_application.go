@@ -154,7 +154,8 @@ func (a *movingApplication) longOutage() bool {
 	}
 	return a.on(a.target, checks.X1, "mirror: a table differs from its source after an outage", func(c *client.Client) error {
 		r, err := a.ask(c, node.MirrorQuery{})
-		if err == nil && slices.ContainsFunc(r.Mirrors[0].Topics, func(t node.MirrorTopic) bool { return strings.Contains(t.Reason, "tombstones") }) {
+		missed := func(t node.MirrorTopic) bool { return strings.Contains(t.Reason, "tombstones") }
+		if err == nil && a.t.exempt(checks.ExemptResumeAfterOutage, slices.ContainsFunc(r.Mirrors[0].Topics, missed)) {
 			a.t.world.Reach("(mirror) a missed tombstone")
 			_, err = a.ask(c, node.MirrorQuery{Operation: node.MirrorResume, Topics: stayingTopic})
 		}
@@ -235,7 +236,7 @@ func (a *movingApplication) cutOver() bool {
 			a.append(a.source)
 		}
 	}
-	if q.NoFence {
+	if a.t.exempt(checks.ExemptIrregularProducer, q.NoFence) {
 		pause = 7 * time.Second
 		write(2)
 	}

@@ -58,14 +58,27 @@ func (w *mirroring) verify() bool {
 	}
 	c := w.target.client("verifier")
 	defer c.Close()
+	// Each attempt asks the next broker, which compares the partitions that it leads.
+	unverified := w.logs()
 	return w.t.eventually(checks.X1, "mirror: a batch differs from its source", func() error {
 		r, err := w.ask(c, node.MirrorQuery{Operation: node.MirrorVerify})
-		for i := 0; err == nil && i < len(r.Verified); i++ {
-			if v := r.Verified[i]; v.End >= 0 && v.Problem != "" {
-				err = fmt.Errorf("%s-%d: %s", v.Topic, v.Partition, v.Problem)
-			}
+		if err != nil {
+			return err
 		}
-		return err
+		for _, v := range r.Verified {
+			if v.End < 0 {
+				continue
+			}
+			if v.Problem != "" {
+				return fmt.Errorf("%s-%d: %s", v.Topic, v.Partition, v.Problem)
+			}
+			verified := client.TopicPartition{Topic: v.Topic, Partition: v.Partition}
+			unverified = slices.DeleteFunc(unverified, func(l *partitionLog) bool { return l.name() == verified })
+		}
+		if len(unverified) > 0 {
+			return fmt.Errorf("no broker has verified %v", unverified[0])
+		}
+		return nil
 	})
 }
 
@@ -83,15 +96,20 @@ func (w *mirroring) commit(beyond int64) (end int64, ok bool) {
 	return end, ok
 }
 
-// awaitGroup waits until low <= committed offset of mirroredGroup on the target <= high (X4).
+// awaitGroup waits until low <= committed offset of mirroredGroup on the target <= high, and that offset is
+// not beyond the end of its partition (X4).
 func (w *mirroring) awaitGroup(low, high int64) bool {
 	c, p := w.target.client("group"), w.own[0].name()
 	defer c.Close()
 	return w.t.eventually(checks.X4, "mirror: the offset of a group", func() error {
 		c.Turn()
 		offset, _, err := c.FetchOffset(mirroredGroup, p.Topic, p.Partition)
-		if err == nil && (offset < low || offset > high) {
-			err = fmt.Errorf("got %d, want from %d to %d", offset, low, high)
+		if err != nil {
+			return err
+		}
+		end, _, err := c.ListOffset(p.Topic, p.Partition, client.Latest)
+		if err == nil && (offset < low || offset > min(high, end)) {
+			err = fmt.Errorf("got %d, want from %d to %d", offset, low, min(high, end))
 		}
 		return err
 	})
@@ -102,8 +120,13 @@ func (w *mirroring) awaitGroup(low, high int64) bool {
 func (w *mirroring) failOver() bool {
 	t := w.t
 	// With 1000, the committed offset exceeds what the mirror can have copied.
-	copied, ok := w.commit(sim.Pick[int64](w.d, 0, 1000))
-	if !ok || !w.awaitGroup(copied, copied+5) { // late transaction markers may extend the log by a few offsets
+	beyond := sim.Pick[int64](w.d, 0, 1000)
+	copied, ok := w.commit(beyond)
+	if !ok || !w.awaitGroup(copied, copied+beyond) {
+		return false
+	}
+	before := w.target.readAll(w.own)
+	if before == nil {
 		return false
 	}
 	end := w.begin(w.source)
@@ -133,8 +156,12 @@ func (w *mirroring) failOver() bool {
 			case err != nil:
 			case x.stable < x.end:
 				err = fmt.Errorf("consumers stop at the open transaction at %d", x.stable)
-			case !l.topic.plan.compacts() && len(x.all) > 0:
-				err = x.prefixOf(original[l], x.all[len(x.all)-1].Offset)
+			case l.topic.plan.compacts():
+				err = x.compactedPrefixOf(original[l], before[l].stable)
+			case len(x.all) == 0:
+				err = x.prefixOf(original[l], before[l].end)
+			default:
+				err = x.prefixOf(original[l], max(before[l].end, x.all[len(x.all)-1].Offset))
 			}
 			return err
 		}) && (l != w.own[0] || w.awaitGroup(copied, x.end))
@@ -156,11 +183,16 @@ func (w *mirroring) writeToTarget() bool {
 	})
 	after := w.target.readAll(w.own)
 	return ok && after != nil && all(batches, func(b *client.Batch) bool {
-		l := w.own[b.Partition]
+		written := client.TopicPartition{Topic: b.Topic, Partition: b.Partition}
+		l := w.own[slices.IndexFunc(w.own, func(l *partitionLog) bool { return l.name() == written })]
 		got, old := within(after[l].all, b.Offset, b.Offset+1), before[l].all
+		supersedes := func(r client.Fetched) bool { return r.Offset > b.Offset && bytes.Equal(r.Key, b.Records[0].Key) }
+		if len(got) == 0 && l.topic.plan.compacts() && slices.ContainsFunc(after[l].all, supersedes) {
+			return true
+		}
 		stored := len(got) > 0 && bytes.Equal(got[0].Value, b.Records[0].Value)
 		inNewEpoch := stored && (len(old) == 0 || got[0].Epoch > old[len(old)-1].Epoch)
-		if b.Topic == l.topic.plan.Name && !inNewEpoch {
+		if !inNewEpoch {
 			w.t.violate(checks.X3, "mirror: a write after a failover was acknowledged at offset %d of %v, which has %+v, want %q in a new epoch",
 				b.Offset, l, got, b.Records[0].Value)
 			return false
@@ -183,8 +215,11 @@ func (w *mirroring) failBack() bool {
 	c := w.target.client("lost")
 	defer c.Close()
 	removed := lacking(ours[w.own[0]].all, theirs[w.own[0]].all)
-	return (len(removed) == 0 || w.awaitGroup(0, removed[0].Offset)) && all(w.own[:2], func(l *partitionLog) bool {
+	return (len(removed) == 0 || w.awaitGroup(0, removed[0].Offset)) && all(w.own, func(l *partitionLog) bool {
 		return w.t.eventually(checks.X2, fmt.Sprintf("mirror: the lost records of %v after a failback", l), func() error {
+			if l.topic.plan.compacts() {
+				return w.checkSaved(c, l, lacking(ours[l].final(), theirs[l].all))
+			}
 			var kept contents
 			r, err := w.ask(c, node.MirrorQuery{})
 			for i := 0; err == nil && i < len(r.Lost); i++ {
@@ -199,6 +234,25 @@ func (w *mirroring) failBack() bool {
 				noneOf(lacking(kept.all, lacking(ours[l].all, theirs[l].committed)), "is listed although the source has it"))
 		})
 	})
+}
+
+// checkSaved returns an error unless each of a partition's removed records is in one of its lost topics.
+func (w *mirroring) checkSaved(c *client.Client, l *partitionLog, removed []client.Fetched) error {
+	r, err := w.ask(c, node.MirrorQuery{})
+	if err != nil {
+		return err
+	}
+	for _, lost := range r.Lost {
+		if lost.Topic != l.topic.plan.Name {
+			continue
+		}
+		kept, err := readContents(c, client.TopicPartition{Topic: lost.KeptIn, Partition: l.index})
+		if err != nil {
+			return err
+		}
+		removed = lacking(removed, kept.all)
+	}
+	return noneOf(removed, "is in no lost topic")
 }
 
 // failOverAsPlanned begins a planned failover while the target is behind. Nothing may be missing after it (X4).

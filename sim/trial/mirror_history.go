@@ -37,7 +37,10 @@ func (w *mirroring) returnInTime() bool {
 	// Level 7 has no recorded history. Its previews are exact only on a single broker.
 	at, nodes := level.Newest, sim.Pick(w.d, 1, w.plan.Nodes)
 	if w.d.Chance(0.3) {
-		at, nodes = level.Seven, 1
+		at = level.Seven
+	}
+	if w.t.exempt(checks.ExemptPreviewAtLevelSeven, at == level.Seven && nodes > 1) {
+		nodes = 1
 	}
 	o := &returningOperator{configure: func(_ *broker, c *node.Config) {
 		c.Level = at
@@ -289,7 +292,9 @@ func (o *returningOperator) failBackToLongerRetention() bool {
 	o.previewed = nil
 	ok = ok && o.append(o.source, o.d.Below(2)) && o.failOverNow(false) && o.append(o.source, o.d.Below(2)) && o.append(o.target, 2)
 	o.t.host.Clock.Sleep(sim.Pick(o.d, 0, 3*time.Second)) // these may expire before they are copied
-	o.ahead = 30 * time.Minute                            // the last record does not, because readers wait for one
+	if o.t.exempt(checks.ExemptExpiredLastRecord, true) { // readers wait for a record at the end
+		o.ahead = 30 * time.Minute
+	}
 	ok = ok && o.append(o.target, 1)
 	o.source, o.target, o.name = o.target, o.source, "back"
 	before, read := o.read(o.target)

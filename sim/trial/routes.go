@@ -32,7 +32,7 @@ type RoutesPlan struct {
 	// the bucket stops responding.
 	Faults  float64 `json:",omitempty"`
 	Outages int     `json:",omitempty"`
-	// Changes is how often a topic's route is changed under load. That needs a plan with balancing.
+	// Changes is how often a topic's route is changed under load.
 	Changes int `json:",omitempty"`
 }
 
@@ -106,7 +106,7 @@ func (w *replicationRoutes) configure(b *broker, c *node.Config) {
 
 // routeConfig returns the config that gives a new topic its route, or nothing.
 func (t *trial) routeConfig(topic string) []string {
-	if t.plan.Routes == nil || t.plan.Upgrade != nil {
+	if t.plan.Routes == nil || t.exempt(checks.ExemptRouteBelowLevelEight, t.plan.startsBelow(level.Eight)) {
 		return nil
 	}
 	routes := t.plan.Routes.Routes
@@ -115,9 +115,7 @@ func (t *trial) routeConfig(topic string) []string {
 
 func (w *replicationRoutes) start() {
 	t, d := w.t, w.t.world.Draws("routes/outages")
-	if t.plan.balances() { // the checks of other plans rely on partitions that stay in their shards
-		t.spawn("route changes", w.changeRoutes)
-	}
+	t.spawn("route changes", w.changeRoutes)
 	t.spawn("route bucket outages", func() {
 		for left := w.plan.Outages; !t.stop; t.host.Clock.Sleep(200 * time.Millisecond) {
 			if left > 0 && d.Chance(0.1) {

@@ -42,7 +42,7 @@ type routeCheck struct {
 // checkRoute runs in the healed cluster. A healthy bucket must take the traffic off the links (Z2). A bucket that stops
 // responding, or returns other objects, must not stop writes, and must be used again afterwards (Z3).
 func (w *replicationRoutes) checkRoute(r *round) {
-	if len(r.t.liveBrokers()) < len(r.t.brokers) || len(r.t.brokers) < 3 {
+	if len(r.t.liveBrokers()) < 3 { // the topic needs three replicas
 		r.err = errUnsuitable
 		return
 	}
@@ -57,7 +57,7 @@ func (w *replicationRoutes) checkRoute(r *round) {
 	r.atLeader("produce while the bucket fails", x.burst)
 	w.store.faulty, w.store.lying = false, false
 	x.expectSavings()
-	if x.route == "bucket" && w.limitsRoutes() {
+	if x.route == "bucket" && !r.t.exempt(checks.ExemptFewRequestsInFlight, !w.limitsRoutes()) {
 		x.expectProgress()
 	}
 	r.read(r.name, func(got *contents) error {
@@ -83,13 +83,14 @@ func (x *routeCheck) expectSavings() {
 			return
 		}
 		if limit = float64(x.linkedFollowers()) + linkSlack; ratio <= limit {
+			x.t.exempt(checks.ExemptLateCommits, false)
 			return
 		}
 		if i%3 == 2 { // let a pause after failures pass
 			x.t.host.Clock.Sleep(4 * x.w.plan.Timeout)
 		}
 	}
-	if x.lateCommits()-late >= maxBursts {
+	if x.t.exempt(checks.ExemptLateCommits, x.route == "mixed" && x.lateCommits()-late >= maxBursts) {
 		x.t.world.Reach("(routes) late commits kept mixed on links")
 		return
 	}

@@ -17,11 +17,11 @@ const (
 	limitedMeasurements = 6
 )
 
-// limitsRoutes reports whether brokers take limited producers off the bucket. That moves partitions, which only the checks of
-// plans with balancing allow. And if a connection has room for few requests, the bursts of Z2 are limited themselves.
+// limitsRoutes reports whether brokers take limited producers off the bucket. If a connection allows few requests
+// in flight, the bursts of Z2 are limited themselves.
 func (w *replicationRoutes) limitsRoutes() bool {
 	depth := w.t.plan.Broker.InFlightRequests
-	return w.t.plan.balances() && (depth == 0 || depth >= burstBatches)
+	return depth == 0 || depth >= burstBatches
 }
 
 // expectProgress runs a producer with a backlog and few requests in flight, first on links and then beside a slow bucket. Its

@@ -66,12 +66,14 @@ func (s *site) addresses() (all []string) {
 func (s *site) client(name string) *client.Client {
 	t := s.t
 	return client.New(t.host, client.Options{
-		Name:     s.name + "-" + name,
-		Brokers:  s.addresses(),
-		Timeout:  5 * time.Second,
-		Coders:   t.coders,
-		Epochs:   true,
-		Corrupt:  func(error) bool { return t.corruptsSegments() && !t.healed },
+		Name:    s.name + "-" + name,
+		Brokers: s.addresses(),
+		Timeout: 5 * time.Second,
+		Coders:  t.coders,
+		Epochs:  true,
+		Corrupt: func(error) bool {
+			return t.exempt(checks.ExemptCorruptFetchOfCopy, t.corruptsSegments() && !t.healed)
+		},
 		Violated: func(err error) { t.violate(clientCheck(err), "%s-%s: %w", s.name, name, err) },
 
 		Responded: t.keepResponse,

@@ -137,6 +137,21 @@ func (x *contents) prefixOf(original *contents, end int64) error {
 			"is committed only in the copy"))
 }
 
+// compactedPrefixOf is prefixOf for logs that are compacted independently. The copy x must have the original's final
+// records below end, and no other record at an offset that both have.
+func (x *contents) compactedPrefixOf(original *contents, end int64) error {
+	replaced := slices.DeleteFunc(lacking(x.all, original.all), func(r client.Fetched) bool {
+		return len(within(original.all, r.Offset, r.Offset+1)) == 0
+	})
+	return cmp.Or(noneOf(replaced, "is another record in the original"),
+		noneOf(lacking(within(original.final(), 0, end), x.all), "is missing from the copy"))
+}
+
+// final returns the records that no compaction may remove: the committed values that are the last record of their key.
+func (x *contents) final() []client.Fetched {
+	return lacking(latestByKey(x.all), lacking(x.all, x.committed))
+}
+
 func (l *partitionLog) name() client.TopicPartition {
 	return client.TopicPartition{Topic: l.topic.plan.Name, Partition: l.index}
 }

@@ -32,7 +32,7 @@ func (o *snapshotOperator) checkPreview(common, discarded *timeline) bool {
 // checkRestores restores the lost cluster without flags, then by the discarded run's backup, and last for good (B9).
 func (o *snapshotOperator) checkRestores(common, discarded, kept *timeline) bool {
 	ownBackup := discarded.backup > common.backup
-	ambiguous := ownBackup && kept.backup == common.backup
+	ambiguous := o.t.exempt(checks.ExemptBackupOfOtherRun, ownBackup && kept.backup == common.backup)
 	if ambiguous {
 		o.t.world.Reach("(snapshots) the last backup is of the discarded run")
 	}

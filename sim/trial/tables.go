@@ -99,7 +99,7 @@ func (w *icebergTables) createTopics(c *client.Client) bool {
 		w.tables = append(w.tables, &icebergTable{id: id, topic: topic, topicIDs: []wire.UUID{topic.id}, dense: dense})
 	}
 	w.events.planned = eventSchemas[:2]
-	if t.oracle.shards.newest().Level() >= level.Eight {
+	if !t.plan.startsBelow(level.Eight) {
 		w.events.planned, w.plain = eventSchemas[:len(eventSchemas)-1], w.plan.Plain
 	}
 	if w.plain {
@@ -192,7 +192,7 @@ func (w *icebergTables) change(c *client.Client, table *icebergTable) {
 	case choice == 1 && table != w.upserts:
 		err := c.AlterTopic(table.id.Name, "table.partitioning", new(sim.Pick(w.d, iceberg.Day, iceberg.Hour)))
 		w.t.countIf(err == nil, "table partitioning changed")
-	case choice <= 3 && !w.plan.External && table != w.upserts: // the simulated user rewrites only files that are partitioned by time
+	case choice <= 3 && table != w.upserts && !w.t.exempt(checks.ExemptExternalPartitionColumns, w.plan.External):
 		columns := sim.Pick(w.d, "", "kafka_partition", "n", "kafka_type_name,kafka_partition")
 		w.t.countIf(c.AlterTopic(table.id.Name, config.TablePartitionColumns, &columns) == nil, "table partitioned by columns")
 	case w.plan.External:
@@ -218,13 +218,14 @@ func (w *icebergTables) actAsUser(table *icebergTable, action string) error {
 	n := int(w.d.Between(1, 3))
 	switch action {
 	case "rollback":
-		if table == w.upserts && w.plan.CompactUpserts {
+		if w.t.exempt(checks.ExemptRollbackPastTombstone, table == w.upserts && w.plan.CompactUpserts) {
 			return nil // the log no longer has the tombstones to repeat
 		}
 		// A rebuild resets the columns, which a rollback does not restore.
 		isRebuild := func(s iceberg.Snapshot) bool { return s.Summary["operation"] == "delete" }
-		if i := slices.IndexFunc(m.Ancestors(m.CurrentSnapshotID), isRebuild); i >= 0 {
-			n = min(n, i)
+		rebuild := slices.IndexFunc(m.Ancestors(m.CurrentSnapshotID), isRebuild)
+		if w.t.exempt(checks.ExemptRollbackOfRebuild, 0 <= rebuild && rebuild < n) {
+			n = rebuild
 		}
 		return user.Rollback(n)
 	case "rewrite":

@@ -29,12 +29,20 @@ func (b *backfill) run() {
 	c := b.site.client("backfill")
 	defer c.Close()
 	for range b.plan.Writes {
-		if image := b.t.oracle.shards.newest(); !b.expiring && image.Level() >= level.Eight {
-			b.expiring = b.enable(c, b.table) == nil && c.AlterTopic(backfillTopic, "retention.ms", new("1000")) == nil
+		if !b.expiring && upgradedTo(b.t, level.Eight) {
+			b.expiring = b.shortenRetention(c) == nil
 		}
 		b.produce(c)
 		b.t.host.Clock.Sleep(b.plan.Interval)
 	}
+}
+
+// shortenRetention lets the topic's records expire, once it has a table that holds them.
+func (b *backfill) shortenRetention(c *client.Client) error {
+	if err := b.enable(c, b.table); err != nil {
+		return err
+	}
+	return c.AlterTopic(backfillTopic, "retention.ms", new("1000"))
 }
 
 func (b *backfill) produce(c *client.Client) {
@@ -49,7 +57,8 @@ func (b *backfill) produce(c *client.Client) {
 
 // checkHeld accepts a gap only after a disk was short of space.
 func (b *backfill) checkHeld(head *tableSnapshot) error {
-	if len(head.gaps) > 0 && !b.t.diskLimited {
+	hasGaps := len(head.gaps) > 0
+	if !b.t.exempt(checks.ExemptGapOnLowDisk, hasGaps && b.t.diskLimited) && hasGaps {
 		return checks.I7.Errorf("retention did not wait: got the gaps %v, want none", head.gaps)
 	}
 	return nil
@@ -72,7 +81,7 @@ func (b *backfill) logOffsets(c *client.Client, which int64) (offsets []int64, _
 
 // finish checks that the hold ends once the table has the records, and that the purge of the topic waits for the last ones.
 func (b *backfill) finish(c *client.Client) bool {
-	if !b.expiring {
+	if b.t.exempt(checks.ExemptHoldBelowLevelEight, !upgradedTo(b.t, level.Eight)) {
 		return true
 	}
 	var starts, ends []int64
@@ -88,10 +97,13 @@ func (b *backfill) finish(c *client.Client) bool {
 	}
 	slowDown := func() error { return c.AlterTopic(backfillTopic, "table.commit.interval.ms", new("3600000")) }
 	await := func(what string, step func() error) bool { return b.await(c, b.table, what, step) }
+	if !b.expiring && !await("shortening its retention", func() error { return b.shortenRetention(c) }) {
+		return false
+	}
 	if !await("listing offsets", readEnds) || !await("releasing its records", released) {
 		return false
 	}
-	if b.t.plan.wallClockJumps() { // the wait begins by one broker's wall clock, and ends by another's
+	if b.t.exempt(checks.ExemptPurgeByClock, b.t.wallClockJumped()) {
 		return true
 	}
 	if !await("slowing down", slowDown) {

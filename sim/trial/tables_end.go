@@ -77,7 +77,8 @@ func (w *icebergTables) awaitTable(c *client.Client, table *icebergTable) bool {
 			return err
 		}
 		w.observe()
-		if status.State == adminapi.TablePaused && !status.Rebuilding && positionLost(table.current.Metadata) {
+		paused := status.State == adminapi.TablePaused && !status.Rebuilding
+		if w.t.exempt(checks.ExemptTableWithoutOffsets, paused && positionLost(table.current.Metadata)) {
 			w.t.countIf(rebuildTable(c, table) == nil, "table rebuilt after a pause")
 		}
 		if status.State != adminapi.TableActive || status.Rebuilding || status.Lag > 0 {
@@ -149,7 +150,7 @@ func (w *icebergTables) verify(c *client.Client, table *icebergTable) error {
 			}
 		}
 	}
-	complete := (q.Topic == eventsTopic || table == w.upserts) && !w.t.plan.wallClockJumps()
+	complete := q.Topic == eventsTopic || table == w.upserts
 	if plan.Differences() > 0 || (complete && plan.Matched != plan.Rows) {
 		return violation("verify reports %+v, want only matches", plan.TableComparison)
 	}
@@ -162,7 +163,7 @@ func (w *icebergTables) comparePartition(c *client.Client, l *partitionLog, head
 	if err != nil {
 		return err
 	}
-	x, head := newExpectedRows(l, &log), heads[len(heads)-1]
+	x, head := newExpectedRows(w.t, l, &log), heads[len(heads)-1]
 	check, reached := x.check, reachedTableRows
 	if l.topic.plan.Name == upsertsTopic {
 		check, reached = x.checkUpserts, reachedUpsertRows
@@ -189,6 +190,7 @@ func (w *icebergTables) comparePartition(c *client.Client, l *partitionLog, head
 
 // expectedRows is what a partition's log says about its rows.
 type expectedRows struct {
+	t         *trial
 	partition int64
 	log       *contents
 	// compacted permits rows whose records are gone.
@@ -200,8 +202,11 @@ type expectedRows struct {
 	carried int
 }
 
-func newExpectedRows(l *partitionLog, log *contents) *expectedRows {
-	x := &expectedRows{partition: int64(l.index), log: log, compacted: l.topic.plan.compacts(), rows: map[int64]*tableRow{}, required: log.committed}
+func newExpectedRows(t *trial, l *partitionLog, log *contents) *expectedRows {
+	x := &expectedRows{
+		t: t, partition: int64(l.index), log: log, compacted: l.topic.plan.compacts(),
+		rows: map[int64]*tableRow{}, required: log.committed,
+	}
 	if x.compacted {
 		x.required = latestByKey(log.committed)
 	}
@@ -213,11 +218,13 @@ func newExpectedRows(l *partitionLog, log *contents) *expectedRows {
 
 func (x *expectedRows) check(s *tableSnapshot) error {
 	end := min(s.position.next(x.partition), x.log.stable)
-	for _, got := range s.between(x.partition, x.log.start, end) {
+	for _, got := range s.between(x.partition, 0, end) {
+		removable := x.compacted || got.offset < x.log.start
 		switch want := x.rows[got.offset]; {
-		case want == nil && !x.compacted:
+		case x.t.exempt(checks.ExemptRowWithoutRecord, want == nil && removable):
+		case want == nil:
 			return fmt.Errorf("offset %d has the row %v, but no committed record", got.offset, got)
-		case want != nil && !got.matches(*want):
+		case !x.matches(*got, *want):
 			return fmt.Errorf("offset %d has the row %v, want %v", got.offset, got, want)
 		}
 	}

@@ -79,6 +79,8 @@ func (x *expectedRows) hasPlaceholder(offset int64) bool {
 
 // checkCarried checks the row of an update with a placeholder (I9).
 func (x *expectedRows) checkCarried(got, want tableRow) error {
+	mayLackRecords := x.compacted || x.log.start > 0
+	mayBeMarked := x.t.exempt(checks.ExemptMarkedPlaceholder, got != want && mayLackRecords)
 	if got == want {
 		x.carried++
 		return nil
@@ -89,7 +91,7 @@ func (x *expectedRows) checkCarried(got, want tableRow) error {
 	switch {
 	case got != marked:
 		return checks.I9.Errorf("offset %d has the row %v, want %v or a mark", got.offset, got, want)
-	case !x.compacted && x.log.start == 0:
+	case !mayBeMarked:
 		return checks.I9.Errorf("the row at offset %d is marked, although the log has every record", got.offset)
 	}
 	return nil

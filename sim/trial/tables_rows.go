@@ -13,6 +13,7 @@ import (
 	"millrace/internal/iceberg"
 	"millrace/internal/tabledata"
 	"millrace/internal/tabledata/parquetfile"
+	"millrace/node/level"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
 )
@@ -68,12 +69,13 @@ func (r *tableRow) addEvents(record client.Fetched) {
 	r.typed = strings.Join(typed, " ")
 }
 
-// matches accepts a row without an origin, which was written below feature level 8.
-func (r tableRow) matches(want tableRow) bool {
-	if r.origin == "" {
+// matches compares a row with that of its record. One that was written below feature level 8 has no origin.
+func (x *expectedRows) matches(got, want tableRow) bool {
+	lacksOrigin := got.origin == "" && want.origin != ""
+	if x.t.exempt(checks.ExemptRowWithoutSchemaID, lacksOrigin && x.t.plan.startsBelow(level.Eight)) {
 		want.origin = ""
 	}
-	return r == want
+	return got == want
 }
 
 func (r tableRow) String() string {

@@ -80,8 +80,9 @@ func (b tableBucket) Delete(name string, deadline host.Instant) error {
 	if _, own := b.sums[name]; exists && !own {
 		b.t.violate(checks.I3, "table bucket: a user's file is deleted: %s", name)
 	}
+	outdated := b.t.exempt(checks.ExemptTablesAfterComparison, b.storage.w.finished)
 	for _, table := range b.storage.w.tables {
-		if table.reachable[b.storage.w.plan.url()+"/"+name] && !b.storage.w.finished {
+		if !outdated && table.reachable[b.storage.w.plan.url()+"/"+name] {
 			b.t.violate(checks.I3, "table %s: a live file is deleted: %s", table.id.Name, name)
 		}
 	}

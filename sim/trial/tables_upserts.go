@@ -77,12 +77,12 @@ func (w *icebergTables) createUpserts(c *client.Client) bool {
 	if w.plan.CompactUpserts {
 		p.Configs = append(p.Configs, "cleanup.policy", "compact", "delete.retention.ms", "0", "min.cleanable.dirty.ratio", "0", "segment.ms", "200")
 	}
-	if w.plan.Placeholders && w.t.oracle.shards.newest().Level() >= level.Nine {
+	if w.plan.Placeholders && !w.t.plan.startsBelow(level.Nine) {
 		p.Configs, w.bodies = append(p.Configs, "table.envelope", "debezium"), &sourceBodies{known: map[bodyKey]int64{}}
 	}
 	topic, err := w.t.createTopic(c, p)
 	switch {
-	case client.IsCode(err, wire.ErrInvalidConfig) && strings.Contains(err.Error(), "level"):
+	case w.t.plan.startsBelow(level.Eight) && client.IsCode(err, wire.ErrInvalidConfig) && says(err, "level"):
 	case err != nil:
 		w.t.violate(checks.D18, "create topic %s: %w", upsertsTopic, err)
 		return false
@@ -169,7 +169,7 @@ func upsertedRow(partition int64, r client.Fetched) *tableRow {
 // shows that only for a snapshot which has all of it.
 func (x *expectedRows) checkUpserts(s *tableSnapshot) error {
 	end := min(s.position.next(x.partition), x.log.stable)
-	if x.compacted && end < x.log.stable {
+	if x.t.exempt(checks.ExemptEarlierUpsertSnapshot, x.compacted && end < x.log.stable) {
 		return nil
 	}
 	var want []*tableRow

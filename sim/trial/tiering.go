@@ -8,7 +8,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"millrace/node"
@@ -77,7 +76,11 @@ func (t *trial) configsOf(p *TopicPlan) []string {
 
 // offDisks reports whether no disk needs the batch at an offset, because the bucket has it or may have deleted it.
 func (t *trial) offDisks(l *partitionLog, offset int64) bool {
-	return t.tiers(&l.topic.plan) && (l.hasRetention || offset < l.maxStart || workloadOf[*tieredStorage](t).store.holds(l, offset))
+	if !t.tiers(&l.topic.plan) {
+		return false
+	}
+	explained := offset < l.maxStart || workloadOf[*tieredStorage](t).store.holds(l, offset)
+	return t.exempt(checks.ExemptTieredRetention, !explained && l.hasRetention) || explained
 }
 
 // extraPause slows the load down, so that it lasts for several upload intervals.
@@ -138,33 +141,41 @@ func (w *tieredStorage) at(p phase) bool {
 // earliestPendingUpload is the ListOffsets timestamp that requests the first offset not yet in the bucket.
 const earliestPendingUpload = -6
 
-// awaitUploads waits until the bucket has all records of the plan's topics. It returns true at once if wall clocks
-// jump.
+// awaitUploads waits until the bucket has all records of the plan's topics.
 func (w *tieredStorage) awaitUploads() bool {
 	c := w.t.newClient("uploads", ActorPlan{})
 	defer c.Close()
-	return w.t.plan.wallClockJumps() || all(w.t.partitions(), func(l *partitionLog) bool {
+	return all(w.t.partitions(), func(l *partitionLog) bool {
 		return w.t.eventually(checks.D17, fmt.Sprintf("liveness: the upload of %v", l), func() error {
 			c.Turn()
 			start, _, err := c.ListOffset(l.topic.plan.Name, l.index, client.Earliest)
 			pending, _, failed := c.ListOffset(l.topic.plan.Name, l.index, earliestPendingUpload)
-			if err = cmp.Or(err, failed); err == nil && max(start, pending) < l.high {
-				err = fmt.Errorf("it is at offset %d of %d", pending, l.high)
+			if err = cmp.Or(err, failed); err != nil {
+				return err
 			}
+			behind := max(start, pending) < l.high
+			if behind && !w.t.wallClockJumped() {
+				return fmt.Errorf("it is at offset %d of %d", pending, l.high)
+			}
+			w.t.exempt(checks.ExemptLateUploadByClock, behind)
 			w.uploaded[l] = pending
-			return err
+			return nil
 		})
 	})
 }
 
+// confirmingReads is the number of corrupt downloads after which a broker takes the object for corrupt.
+const confirmingReads = 4
+
 // awaitSweeps waits until the bucket has every part that a replica in s refers to (B2), and no tiered object that
-// should have been deleted (B3). Without ListLag, it also fails the run if a broker has logged a missing or corrupt
-// object.
+// should have been deleted (B3). It also fails the run if a broker has logged a missing or corrupt object.
 func (w *tieredStorage) awaitSweeps(s *site) bool {
+	// A broker downloads the objects that a late listing omits.
+	counts := slices.Sorted(maps.Values(w.store.corruptReads))
+	misled := w.plan.ListLag > 0 && len(counts) > 0 && slices.Max(counts) >= confirmingReads
 	for _, b := range s.brokers() {
-		// With ListLag, a broker downloads the objects that a listing omits, and a corrupt response causes this message
-		// too.
-		if w.plan.ListLag == 0 && b.node.Said("an object in remote storage is missing or corrupt") > 0 {
+		reported := b.node.Said("an object in remote storage is missing or corrupt") > 0
+		if !w.t.exempt(checks.ExemptCorruptDownloads, reported && misled) && reported {
 			w.t.violate(checks.B2, "bucket: %s has found that a listed object is missing", b.node.Name())
 			return false
 		}
@@ -177,7 +188,6 @@ func (w *tieredStorage) compareLists(s *site) error {
 		return errors.New("writes are in flight, or a broker is down")
 	}
 	listed, image := map[string]bool{}, node.Newest(s.brokers()[0].running)
-	var hidden []string // directories of deleted topics, whose objects stay until the topic is purged
 	for t := range image.StoredTopics {
 		listed[remote.TopicDir(remote.Topics, t.ID)+"topic"] = true
 		for index := range t.Partitions {
@@ -185,14 +195,8 @@ func (w *tieredStorage) compareLists(s *site) error {
 				return err
 			}
 		}
-		if _, visible := image.TopicByID(t.ID); !visible {
-			hidden = append(hidden, remote.TopicDir(remote.Topics, t.ID))
-		}
 	}
-	return w.store.leftover(image, remote.Topics, func(name string) bool {
-		_, inherited := w.inherited.Get(ordered.String(name))
-		return listed[name] || inherited || slices.ContainsFunc(hidden, func(dir string) bool { return strings.HasPrefix(name, dir) })
-	})
+	return w.leftover(image, remote.Topics, listed)
 }
 
 // addListed adds to listed the parts that any replica of a partition refers to. It returns an error if one is missing

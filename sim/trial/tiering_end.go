@@ -10,6 +10,7 @@ import (
 	"millrace/internal/adminapi"
 	"millrace/net/wire"
 	"millrace/node"
+	"millrace/node/level"
 	"millrace/partition/remote"
 	"millrace/sim"
 	"millrace/sim/client"
@@ -24,6 +25,8 @@ const backupGroup = "backed-up"
 type backupPoint struct {
 	ends      map[*partitionLog]int64
 	committed int64
+	// underLoad is set if transactions may have been open.
+	underLoad bool
 }
 
 var backupKey = bytes.Repeat([]byte{7}, 32)
@@ -39,7 +42,7 @@ func (w *tieredStorage) backUpDuringLoad() {
 
 func (w *tieredStorage) backUp(c *client.Client) error {
 	first := w.t.partitions()[0]
-	point := &backupPoint{ends: map[*partitionLog]int64{}, committed: first.ackedEnd}
+	point := &backupPoint{ends: map[*partitionLog]int64{}, committed: first.ackedEnd, underLoad: !w.t.stop}
 	if c.CommitOffset(backupGroup, first.topic.plan.Name, first.index, point.committed, "") != nil {
 		w.commitInDoubt = true
 	}
@@ -87,7 +90,7 @@ func (w *tieredStorage) turnOff() bool {
 	return w.awaitSweeps(s) && all(t.partitions(), func(l *partitionLog) bool {
 		return t.eventually(checks.B5, fmt.Sprintf("bucket: %v without tiering", l), func() error {
 			image, dir := node.Newest(s.brokers()[0].running), remote.Dir(remote.Topics, l.topic.id, l.index)
-			if err := w.store.leftover(image, dir, func(string) bool { return false }); err != nil {
+			if err := w.leftover(image, dir, nil); err != nil {
 				return err
 			}
 			after, err := readContents(c, l.name())
@@ -138,7 +141,9 @@ func (w *tieredStorage) restore() bool {
 	s := t.newSite("restored", sim.Pick(t.world.Draws("tiering/nodes"), 1, 1, 3), w.configure)
 	complete := w.plan.Ending == endingBackup
 	t.host.Clock.Sleep(time.Second)
-	if (complete || w.backedUp == nil || w.backupFailed || w.plan.Backups < 3) && !w.backUpLast(old, !complete) {
+	planned := complete || w.backedUp == nil || w.plan.Backups < 3
+	repeated := t.exempt(checks.ExemptRestoreAfterFailedBackup, !planned && w.backupFailed)
+	if (planned || repeated) && !w.backUpLast(old, !complete) {
 		return false
 	}
 	w.store.readOnly = true // the cluster is lost from here on
@@ -158,7 +163,8 @@ func (w *tieredStorage) restore() bool {
 		return t.eventually(checks.D17, "liveness: the restore", func() error {
 			_, err := operate(c, node.ActivityQuery{Backup: &node.BackupQuery{Token: t.token(), Restore: true, Key: backupKey}})
 			// Records from before an upgrade have no history, and retention may have deleted all that the uploads share with the backup.
-			if t.plan.Upgrade != nil && says(err, "--accept-unknown-history") {
+			unproven := t.plan.startsBelow(level.Eight) && says(err, "--accept-unknown-history")
+			if t.exempt(checks.ExemptUnprovenUploads, unproven) {
 				q := &adminapi.RestoreRequest{Job: adminapi.Job{Token: t.token()}, Key: backupKey, AcceptUnknownHistory: true}
 				_, err = backupJob(c, adminapi.CallBackupRestore, q)
 			}
@@ -172,7 +178,12 @@ func (w *tieredStorage) restore() bool {
 	}
 	return all(t.trackedPartitions(true), func(l *partitionLog) bool {
 		_, known := w.backedUp.ends[l]
-		return !known || t.eventually(checks.B6, fmt.Sprintf("restore: %v", l), func() error { return w.compareRestored(c, l, before[l], complete) })
+		if t.exempt(checks.ExemptPartitionAfterBackup, !known && w.uploaded[l] <= before[l].start) {
+			return true
+		}
+		return t.eventually(checks.B6, fmt.Sprintf("restore: %v", l), func() error {
+			return w.compareRestored(c, l, before[l], complete)
+		})
 	}) && w.awaitSweeps(s) && s.stop()
 }
 
@@ -182,8 +193,8 @@ func (w *tieredStorage) compareRestored(c *client.Client, l *partitionLog, origi
 	if original.start < w.uploaded[l] {
 		want = max(want, w.uploaded[l])
 	}
-	if l.hasRetention { // retention may have advanced the restored log's start
-		original.start = max(original.start, x.start)
+	if w.t.exempt(checks.ExemptRestoredRetention, l.hasRetention && x.start > original.start) {
+		original.start = x.start
 		original.all, original.committed = within(original.all, original.start, original.end), within(original.committed, original.start, original.end)
 	}
 	switch {
@@ -192,7 +203,12 @@ func (w *tieredStorage) compareRestored(c *client.Client, l *partitionLog, origi
 		err = fmt.Errorf("it ends at %d with the last stable offset %d, want at least %d for both", x.end, x.stable, want)
 	case complete && original.stable == original.end:
 		err = x.equals(original, l.topic.plan.compacts())
-	case !l.topic.plan.compacts():
+	case l.topic.plan.compacts():
+		if w.t.exempt(checks.ExemptCompactedAfterAbort, w.backedUp.underLoad) {
+			want = 0
+		}
+		err = x.compactedPrefixOf(original, want)
+	default:
 		err = x.prefixOf(original, want)
 	}
 	if err != nil || l != w.t.partitions()[0] {

@@ -80,10 +80,16 @@ func newWALOperator(t *trial) workload {
 	return &walOperator{t: t}
 }
 
+// candidates returns the live brokers that have a WAL volume.
+func (w *walOperator) candidates() []*broker {
+	oneVolume := func(b *broker) bool { return !w.t.plan.walLayout(b.id).OwnVolume }
+	return slices.DeleteFunc(slices.Clone(w.t.liveBrokers()), oneVolume)
+}
+
 func (w *walOperator) start() {
 	t := w.t
 	d := t.world.Draws("wal operator")
-	candidates := slices.DeleteFunc(slices.Clone(t.brokers), func(b *broker) bool { return !t.plan.walLayout(b.id).OwnVolume })
+	candidates := w.candidates()
 	if len(candidates) == 0 {
 		return
 	}
@@ -104,8 +110,16 @@ func (w *walOperator) coverage(counts map[string]int) {
 
 func (w *walOperator) at(p phase) bool {
 	t, b := w.t, w.broker
-	if p != phaseStopped || b == nil || b.lost != "" || b.node.Damaged() > 0 {
+	if p != phaseStopped || b == nil {
 		return true
+	}
+	if b.lost != "" { // it has no valid pair of volumes, so another broker takes its place
+		others := w.candidates()
+		if len(others) == 0 {
+			return true
+		}
+		b = others[0]
+		w.broker, w.snapshot = b, nil
 	}
 	spare := t.world.AddNode("spare")
 	spare.SetWALLayout(sim.WALLayout{OwnVolume: true})
@@ -122,7 +136,7 @@ func (w *walOperator) at(p phase) bool {
 			return false
 		}
 	}
-	if w.snapshot == nil || w.joined != b.joins { // a founder's directory is refused with --join, before its WAL is looked at
+	if w.snapshot == nil {
 		return true
 	}
 	// A snapshot may be accepted only if nothing has changed since.
@@ -133,7 +147,11 @@ func (w *walOperator) at(p phase) bool {
 	if !sameEntries && !refuses("a snapshot of its WAL volume", current, w.snapshot) {
 		return false
 	}
-	return sameSegments || refuses("a snapshot of its data volume", w.snapshot, current)
+	// A founder's directory is refused with --join before its WAL is looked at, so it starts with the flags it had.
+	defer func(joins bool) { b.joins = joins }(b.joins)
+	b.joins = w.joined
+	return t.exempt(checks.ExemptRecentDataSnapshot, sameSegments) ||
+		refuses("a snapshot of its data volume", w.snapshot, current)
 }
 
 // refuses starts the broker on the spare machine, and checks that it refuses because of its WAL and changes no record.
@@ -162,7 +180,9 @@ func (w *walOperator) refuses(spare *sim.Node, what string) bool {
 		return false
 	case slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) }):
 		w.refused++
-	case !injected:
+	case injected: // a disk error has ended the start before it could be judged
+		return w.refuses(spare, what)
+	default:
 		t.violate(checks.V1, "WAL volume: %s was started with %s: got error %v, want a refusal that names the WAL", w.broker.node.Name(), what, err)
 		return false
 	}
