@@ -88,6 +88,7 @@ func (x *routeCheck) expectSavings() {
 		}
 		if i%3 == 2 { // let a pause after failures pass
 			x.t.host.Clock.Sleep(4 * x.w.plan.Timeout)
+			x.awaitFollowers()
 		}
 	}
 	if x.t.exempt(checks.ExemptLateCommits, x.route == "mixed" && x.lateCommits()-late >= maxBursts) {
@@ -98,6 +99,21 @@ func (x *routeCheck) expectSavings() {
 		return checks.Z2.Wrap(violation("with %s=%s and a healthy bucket, brokers sent %.2f bytes per produced byte, want at most %.2f",
 			config.Route, x.route, ratio, limit))
 	})
+}
+
+// awaitFollowers waits until both followers are in sync, because one that is catching up uses its link. A burst can
+// outrun a small WAL, and the follower then copies the segment at the plan's FillRate.
+func (x *routeCheck) awaitFollowers() {
+	patience := progressTimeout
+	if rate := int64(x.t.plan.Broker.FillRate); rate > 0 {
+		patience += time.Duration(int64(len(x.written))*burstRecordBytes/rate) * time.Second
+	}
+	for deadline := x.t.world.Now() + patience; x.t.world.Now() < deadline; x.t.host.Clock.Sleep(time.Second) {
+		if x.c.Refresh(x.name) == nil && len(x.c.Topic(x.name).Partitions[0].InSync) >= 3 {
+			return
+		}
+	}
+	x.t.violate(checks.D17, "liveness: a follower of %s is not in sync %v after a burst", x.name, patience)
 }
 
 // lateCommits returns how often the brokers have left the bucket to commit sooner.
