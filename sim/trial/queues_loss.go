@@ -29,6 +29,25 @@ func (t *trial) canLoseTwoBrokers() bool {
 	return described && !t.exempt(checks.ExemptLossWithoutQuorum, len(voters) < 5 || failed)
 }
 
+// destroyBrokers destroys brokers whose loss the operator is about to accept. That is a request to resume each
+// partition without a majority on its survivors, so D2 must expect their number as a replication factor.
+func (t *trial) destroyBrokers(ids []int32) {
+	for _, id := range ids {
+		t.brokers[id-1].node.Crash(sim.Power)
+		t.brokers[id-1].lost = "it is gone"
+	}
+	destroyed := func(id int32) bool { return slices.Contains(ids, id) }
+	for _, topic := range t.oracle.shards.newest().Topics.All {
+		for i, p := range topic.Partitions {
+			survivors := len(slices.DeleteFunc(slices.Clone(p.Replicas), destroyed))
+			history := t.oracle.assignments.byKey[partitionKey{wire.UUID(topic.ID), int32(i)}]
+			if history != nil && survivors > 0 && 2*survivors <= len(p.Replicas) {
+				history.factors = append(history.factors, survivors)
+			}
+		}
+	}
+}
+
 // loseRecords processes jobs and alters offsets while one replica of a partition is down, destroys the other two, and
 // accepts the data loss. The partition belongs to the jobs topic or to __consumer_offsets. Its lost offsets are then
 // reused: new jobs must not count as finished, and new offset resets must not count as already applied. It does nothing
@@ -51,10 +70,7 @@ func (w *queueWorkload) loseRecords() {
 	if !w.produceEverywhere(c) || !w.drain(c, false) || !w.resetTo(c, g, offsetsAltered, starts) || !w.drain(c, false) {
 		return
 	}
-	for _, id := range replicas[:2] {
-		t.brokers[id-1].node.Crash(sim.Power)
-		t.brokers[id-1].lost = "it is gone"
-	}
+	t.destroyBrokers(replicas[:2])
 	survivor.boot()
 	if !w.retry(c, "accepting the loss", func() error { return requestRecovery(t, c, replicas[:2]) }) {
 		return

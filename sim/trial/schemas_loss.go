@@ -62,10 +62,7 @@ func (w *registryClients) loseRecords() {
 	if !w.register(d, "lost") {
 		return
 	}
-	for _, id := range replicas[:2] {
-		t.brokers[id-1].node.Crash(sim.Power)
-		t.brokers[id-1].lost = "it is gone"
-	}
+	t.destroyBrokers(replicas[:2])
 	survivor.boot()
 	if !w.acceptLoss(replicas[:2]) {
 		return
