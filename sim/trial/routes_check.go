@@ -134,14 +134,9 @@ func (x *routeCheck) lateCommits() (n float64) {
 // linkedFollowers returns how many of the two followers the route feeds over links.
 func (x *routeCheck) linkedFollowers() (n int) {
 	p := x.c.Topic(x.name).Partitions[0]
-	rackOf := func(id int32) string {
-		if b, ok := x.t.oracle.shards.newest().Broker(id); ok {
-			return b.Rack
-		}
-		return ""
-	}
+	racks := int32(x.t.plan.Broker.Racks)
 	for _, id := range p.Replicas {
-		if id != p.Leader && rackOf(id) != "" && rackOf(id) == rackOf(p.Leader) {
+		if id != p.Leader && racks > 0 && id%racks == p.Leader%racks {
 			n++
 		}
 	}

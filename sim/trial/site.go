@@ -72,7 +72,7 @@ func (s *site) client(name string) *client.Client {
 		Coders:  t.coders,
 		Epochs:  true,
 		Corrupt: func(error) bool {
-			return t.exempt(checks.ExemptCorruptFetchOfCopy, t.corruptsSegments() && !t.healed)
+			return t.exempt(checks.ExemptCorruptFetch, t.corruptsSegments() && !t.healed)
 		},
 		Violated: func(err error) { t.violate(clientCheck(err), "%s-%s: %w", s.name, name, err) },
 

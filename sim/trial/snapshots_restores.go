@@ -95,7 +95,7 @@ func (o *snapshotOperator) wantRefusal(q adminapi.RestoreRequest) bool {
 	q.ReadOnly = true
 	refusal, ok := o.attempt(s, q)
 	if ok && refusal == nil {
-		o.t.violate(checks.B9, "snapshots: the restore of backup %d succeeds, although the bucket has two histories", q.Backup)
+		o.t.violate(checks.B9, "snapshots: backup %d is restored, although the bucket has two histories", q.Backup)
 	}
 	return refusal != nil
 }

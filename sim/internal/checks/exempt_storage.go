@@ -37,9 +37,6 @@ var (
 	ExemptLateUploadByClock = forgive("late-upload-by-clock", D17,
 		"After a jump of a wall clock, a partition's last records need not be uploaded.",
 		limit("tiered-storage.md#topic-configs", "These ages are measured by the brokers' wall clocks"))
-	ExemptCorruptFetchOfCopy = forgive("corrupt-fetch-of-copy", D4,
-		"Until corrupt segments are repaired, the readers of mirrors and tables may get corrupt batches.",
-		limit("reliability.md", "later batches are sent unchecked"))
 )
 
 // Exemptions of backups and restores.
