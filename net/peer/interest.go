@@ -65,6 +65,10 @@ func (l *Links) SetInterests(i Interests) { l.events.Post(interestsChanged{&i}) 
 // link have no pings, so their calls would otherwise wait until their deadlines.
 func (l *Links) Disconnect(node int32) { l.events.Post(disconnect{node}) }
 
+// Revoke closes the connections of the peers for which revoked returns true, so that they must be admitted again.
+// Another task calls revoked.
+func (l *Links) Revoke(revoked func(Hello) bool) { l.events.Post(revocation(revoked)) }
+
 type (
 	interestsChanged struct{ interests *Interests }
 	// remoteInterest is the interest that a peer has stated on its control connection.
@@ -96,6 +100,18 @@ func (e watch) handle(k *keeper) { e.peer.watchUntil = k.l.host.Clock.Now().Add(
 func (e disconnect) handle(k *keeper) {
 	if n := k.node(e.node); !n.up {
 		k.abandon(n, nil)
+	}
+}
+
+// revocation is the event of Links.Revoke.
+type revocation func(Hello) bool
+
+func (revoked revocation) handle(k *keeper) {
+	for _, c := range k.conns {
+		if c.node != nil && !c.dropped && revoked(c.hello) {
+			k.drop(c)
+			k.updateStatus(c.node)
+		}
 	}
 }
 

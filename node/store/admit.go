@@ -94,3 +94,11 @@ func checkBootCount(b *catalog.Broker, hello peer.Hello) error {
 	}
 	return nil
 }
+
+// revokeLostDirectories disconnects a peer that was admitted just before its directory was declared lost. It no longer
+// receives the catalog, so only the rejection of its next handshake tells it to stop.
+func (c *cluster) revokeLostDirectories() {
+	if image := c.set.PeekCatalog(); image.Gone.Len() > 0 {
+		c.set.links.Revoke(func(hello peer.Hello) bool { return declaredLost(image, hello.Directory) })
+	}
+}

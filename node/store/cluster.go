@@ -172,6 +172,7 @@ func (c *cluster) run(w host.Waiter) {
 			changed = c.localAnnouncements()
 			c.expire()
 			c.announceAddress()
+			c.revokeLostDirectories()
 			next = c.set.links.Align(now.Add(announceEvery))
 		}
 		if len(changed) > 0 || repeatFlags {

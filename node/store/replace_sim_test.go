@@ -3,6 +3,7 @@ package store
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -110,4 +111,39 @@ func (c *clusterWorld) replace(h host.Host, lost int) error {
 		return fmt.Errorf("unregistering a running broker: got %v, %v; want a rejection", r, err)
 	}
 	return nil
+}
+
+// TestAConnectedBrokerLearnsThatItsDirectoryIsLost declares the directory of a fenced broker lost while its links are
+// open. Its disk hangs, so it cannot learn that from the catalog.
+func TestAConnectedBrokerLearnsThatItsDirectoryIsLost(t *testing.T) {
+	if err := loseConnectedDirectory(1); err != nil {
+		t.Error(err)
+	}
+}
+
+func loseConnectedDirectory(seed uint64) error {
+	c := newClusterWorld(seed, 3, clusterLimit)
+	return c.drive(func(h host.Host) error {
+		if err := c.up(h, 0, 1, 2); err != nil {
+			return err
+		}
+		lost := c.sets[2]
+		c.nodes[2].HangDisk(sim.DiskWrites | sim.DiskSyncs)
+		err := until(h, 2*time.Minute, "the broker is fenced", func() bool {
+			b, ok := c.sets[0].Catalog().Broker(3)
+			return ok && b.Fenced
+		})
+		if err != nil {
+			return err
+		}
+		r, err := c.change(h, 0, catalog.LoseDirectory{Node: 3, Directory: lost.Identity().Directory})
+		if err != nil || !succeeded(r) {
+			return fmt.Errorf("declare the directory lost: got %v, %v; want success", r, err)
+		}
+		defer c.crash(2, sim.Kill)
+		return until(h, 10*time.Second, "the broker is rejected", func() bool {
+			err, failed := lost.failed.Try()
+			return failed && strings.HasSuffix(err.Error(), declaredLostSuffix)
+		})
+	})
 }

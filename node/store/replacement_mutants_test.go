@@ -17,4 +17,5 @@ func TestReplacementMutantsAreFound(t *testing.T) {
 	} {
 		mutanttest.Search(t, bug, 10, replacementCases[name].run)
 	}
+	mutanttest.Search(t, "lost-directory-stays-connected", 3, loseConnectedDirectory)
 }

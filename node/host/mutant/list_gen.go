@@ -354,6 +354,7 @@ var declared = []Mutant{
 	{Name: "voters-crowd-one-rack", Package: "node/store", UnitTest: true, Alters: "store: three of five voters can be in one of three racks"},
 	{Name: "segments-outrun-wal-position", Package: "node/store", UnitTest: true, Alters: "store: segments are written before the data volume has recorded the WAL's position"},
 	{Name: "shutdown-skips-removed-shard", Package: "node/store", UnitTest: true, Alters: "store: a shutdown does not stop a shard whose removal waits for a checkpoint"},
+	{Name: "lost-directory-stays-connected", Package: "node/store", UnitTest: true, Alters: "store: a broker keeps its links after its directory was declared lost"},
 	{Name: "wiped-node-votes", Package: "node/store", UnitTest: true, Alters: "shard: a node with a wiped disk rejoins under its old replica number"},
 	{Name: "address-of-listed-peer-kept", Package: "node/store", UnitTest: true, Alters: "store: an announced address never replaces the one in the peer list"},
 	{Name: "address-announced-for-ever", Package: "node/store", UnitTest: true, Alters: "store: a changed peer address is announced until the next restart"},
