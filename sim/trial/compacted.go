@@ -338,7 +338,7 @@ func (w *compaction) rebuildOnce(
 	took := t.host.Clock.Now().Sub(began)
 	slow := t.exempt(checks.ExemptMissedTombstone, took+took/20+50*time.Millisecond > l.topic.plan.DeleteRetention)
 	late := slow || t.exempt(checks.ExemptTombstoneClock, t.plan.wallClockJumps())
-	got.start = l.start
+	got.start = max(l.start, start)
 	w.checkTable(l, got, acked, late, fmt.Sprintf("%s, which read it in %v,", readerName, took))
 	w.tables++
 	return true

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"millrace/node/level"
 	"millrace/sim"
 	"millrace/sim/internal/checks"
-	"millrace/node/level"
 )
 
 // This file generates the families of faults that features.go lists.

@@ -17,7 +17,7 @@ import (
 // replicaSegments lists the batches of a partition in one broker's segment files.
 type replicaSegments struct {
 	node    string
-	damaged bool
+	partial bool // the replica may lack batches
 	batches []storedBatch
 }
 
@@ -28,21 +28,21 @@ type storedBatch struct {
 }
 
 // compareReplicas checks the segment files of non-compacted topics on live brokers after the graceful shutdown. Batches
-// at the same offset must be identical on all replicas, and each replica must be complete unless corruption, tiered
-// storage or a late reassignment excuses it.
+// at the same offset must be identical on all replicas, and each replica must be complete unless tiered storage or a
+// late reassignment excuses it.
 func (t *trial) compareReplicas() bool {
 	for _, l := range t.trackedPartitions(false) { // skip compacted topics, whose replicas compact independently
 		dir := t.oracle.shards.directoryOf(l.topic.id, l.index)
 		var all []replicaSegments
 		for _, b := range t.liveBrokers() {
-			r, there, err := b.segments(dir, l.mayHaveHoles(t, b))
+			r, there, err := b.segments(dir)
 			if err != nil {
 				t.violate(checks.D3, "%v: on %s: %w", l, b.node.Name(), err)
 				return false
 			}
 			if there {
 				moved := t.oracle.shards.movedSince(t.finalMetadata, l.topic.id, l.index)
-				r.damaged = t.exempt(checks.ExemptMoveAtShutdown, moved) || r.damaged
+				r.partial = t.exempt(checks.ExemptMoveAtShutdown, moved)
 				all = append(all, r)
 			}
 		}
@@ -52,13 +52,6 @@ func (t *trial) compareReplicas() bool {
 		}
 	}
 	return true
-}
-
-// mayHaveHoles reports whether b may legitimately end the run with corrupt or missing batches of l. That takes injected
-// corruption that cannot or need not be repaired: the WAL is corrupt too, or the batches may have been deleted or
-// tiered.
-func (l *partitionLog) mayHaveHoles(t *trial, b *broker) bool {
-	return false
 }
 
 // compare compares the replicas of a partition. remote reports the offsets that they need not have.
@@ -71,7 +64,7 @@ func (l *partitionLog) compare(all []replicaSegments, remote func(offset int64) 
 	for _, r := range all {
 		var next int64 = -1
 		for _, x := range r.batches {
-			if next >= 0 && x.base != next && !r.damaged && !remote(x.base-1) {
+			if next >= 0 && x.base != next && !r.partial && !remote(x.base-1) {
 				return fmt.Errorf("on %s: offset %d follows %d", r.node, x.base, next-1)
 			}
 			next = x.next
@@ -81,7 +74,7 @@ func (l *partitionLog) compare(all []replicaSegments, remote func(offset int64) 
 			}
 			known[x.base] = origin{x, r.node}
 		}
-		if r.damaged || remote(l.high-1) {
+		if r.partial || remote(l.high-1) {
 			continue
 		}
 		first := int64(-1)
@@ -101,11 +94,10 @@ func (l *partitionLog) compare(all []replicaSegments, remote func(offset int64) 
 	return nil
 }
 
-// segments reads the batches in a partition directory; there is false if it has no segments. With damaged, invalid
-// batches are skipped instead of being an error. Among files with the same base offset the newest valid one counts,
-// because a failed repair may leave a partial file.
-func (b *broker) segments(dir string, damaged bool) (r replicaSegments, there bool, err error) {
-	r = replicaSegments{node: b.node.Name(), damaged: damaged}
+// segments reads the batches in a partition directory; there is false if it has no segments. Among files with the
+// same base offset the newest valid one counts, because a failed repair may leave a partial file.
+func (b *broker) segments(dir string) (r replicaSegments, there bool, err error) {
+	r = replicaSegments{node: b.node.Name()}
 	files := make(map[string][]string) // segment paths by base offset
 	for _, name := range b.node.Files() {
 		if strings.Contains(name, dir+"/") && isSegment(name) {
@@ -116,7 +108,7 @@ func (b *broker) segments(dir string, damaged bool) (r replicaSegments, there bo
 	for _, base := range slices.Sorted(maps.Keys(files)) {
 		var first error
 		for _, name := range newestFirst(files[base]) {
-			batches, err := readSegment(b.node.Contents(name), damaged)
+			batches, err := readSegment(b.node.Contents(name))
 			if err == nil {
 				r.batches, first = append(r.batches, batches...), nil
 				break
@@ -142,9 +134,8 @@ func newestFirst(names []string) []string {
 	return slices.SortedFunc(slices.Values(names), func(a, b string) int { return generation(b) - generation(a) })
 }
 
-// readSegment parses the batches of a segment file. An invalid batch is an error unless damaged is set: a batch with a
-// wrong CRC is then skipped, and an invalid size ends the list.
-func readSegment(data []byte, damaged bool) (all []storedBatch, err error) {
+// readSegment parses the batches of a segment file. An invalid batch is an error.
+func readSegment(data []byte) (all []storedBatch, err error) {
 	for len(data) >= batch.HeaderSize {
 		size := int(binary.BigEndian.Uint32(data[8:]))
 		if size == 0 {
@@ -152,18 +143,12 @@ func readSegment(data []byte, damaged bool) (all []storedBatch, err error) {
 		}
 		size += batch.Overhead
 		if size < batch.HeaderSize || size > len(data) {
-			if damaged {
-				break
-			}
 			return nil, fmt.Errorf("a batch of %d bytes where %d are left", size, len(data))
 		}
 		one := data[:size]
 		data = data[size:]
 		base := int64(binary.BigEndian.Uint64(one))
 		if crc32.Checksum(one[21:], castagnoli) != binary.BigEndian.Uint32(one[17:]) {
-			if damaged {
-				continue
-			}
 			return nil, fmt.Errorf("the batch at %d has a wrong checksum", base)
 		}
 		all = append(all, storedBatch{

@@ -135,6 +135,11 @@ func (w *resting) checkOrphans(b *broker) error {
 	if w.t.exempt(checks.ExemptReusedFiles, recycles) {
 		return nil
 	}
+	shards := w.t.oracle.shards
+	if w.t.exempt(checks.ExemptMoveToLostBroker, shards.movesToLostBroker(b)) ||
+		w.t.exempt(checks.ExemptAbandonedShard, shards.hostsAbandonedShard(b)) {
+		return nil
+	}
 	logs, err := b.gauge("millrace_segment_bytes")
 	if err != nil {
 		return err

@@ -186,6 +186,7 @@ func newTrial(plan *Plan, o Options) *trial {
 	var t *trial
 	sends := func(from *sim.Node, to string, parts []host.Part) {
 		t.durability.onSend(to, parts)
+		t.oracle.shards.poll()
 		t.meter.onSend(from, to, parts)
 		t.spending.onSend(from, parts)
 		t.countBrokerBytes(from, parts)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"millrace/net/wire"
 	"millrace/node"
@@ -17,8 +18,9 @@ import (
 // shardTracker tracks which shard owns each partition, by the newest metadata image on any broker. That image is recent
 // enough, because a broker serves a partition only once its own image assigns the partition to the shard.
 type shardTracker struct {
-	trial *trial
-	image *catalog.Image // newest image seen so far; nil before the first
+	trial  *trial
+	image  *catalog.Image // newest image seen so far; nil before the first
+	polled time.Duration  // simulated time of the last poll
 	// replicaCounts holds the number of replicas of each shard, including deleted shards.
 	replicaCounts map[uint64]int
 	// lostMajority marks the partitions whose shard has ever lost its majority; see shards_recovery.go.
@@ -66,6 +68,16 @@ func (o *shardTracker) newest() *catalog.Image {
 		o.noteDepartures(previous)
 	}
 	return o.image
+}
+
+// poll updates the tracker every few milliseconds. Without acknowledgements it would miss short-lived states, such as
+// a fenced shard that is removed at once.
+func (o *shardTracker) poll() {
+	const interval = 5 * time.Millisecond
+	if now := o.trial.world.Now(); !o.trial.healed && now-o.polled >= interval {
+		o.polled = now
+		o.newest()
+	}
 }
 
 // owners returns the owning shard of each partition in logs.
@@ -190,6 +202,18 @@ func (o *shardTracker) hostsAbandonedShard(b *broker) bool {
 			here = here || int(m.Node) == b.id
 		}
 		if s.Partitions == 0 && here && 2*gone >= len(s.Members) {
+			return true
+		}
+	}
+	return false
+}
+
+// movesToLostBroker reports whether a reassignment away from b has a lost broker among its targets. b keeps its old
+// files until that broker has a copy.
+func (o *shardTracker) movesToLostBroker(b *broker) bool {
+	lost := func(id int32) bool { return o.trial.brokers[id-1].lost != "" }
+	for _, m := range o.newest().Moves.All {
+		if slices.Contains(m.Was, int32(b.id)) && slices.ContainsFunc(m.Replicas, lost) {
 			return true
 		}
 	}

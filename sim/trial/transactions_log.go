@@ -43,15 +43,14 @@ type markerEpochs struct {
 	coordinator int32
 }
 
-// checkLogs checks T9 and T10 on every replica of txnTopic on a live broker, except those for which mayHaveHoles is
-// true. The replicas must have caught up.
+// checkLogs checks T9 and T10 on every replica of txnTopic on a live broker. The replicas must have caught up.
 func (g *txnWorkload) checkLogs(when string) bool {
 	c := g.t.newClient("walker "+when, ActorPlan{})
 	defer c.Close()
 	d := g.t.world.Draws("walker " + when)
 	for _, b := range g.t.liveBrokers() {
 		for _, l := range g.logs {
-			if l.mayHaveHoles(g.t, b) || b.running == nil || b.running.HeldTo(wire.UUID(l.topic.id), l.index) < 0 {
+			if b.running == nil || b.running.HeldTo(wire.UUID(l.topic.id), l.index) < 0 {
 				continue
 			}
 			r := &rawReader{g: g, c: c, addr: b.node.Name() + ":9092", log: l}

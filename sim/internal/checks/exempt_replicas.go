@@ -55,7 +55,7 @@ var (
 		"With balancing on, a partition may have the replicas that the balancer has recorded.",
 		limit("reassignment.md#automatic-balancing", "The controller reassigns partitions in these cases"))
 	ExemptMoveToLostBroker = forgive("move-to-lost-broker", D17Reassignment,
-		"A reassignment to a lost broker need not finish.",
+		"A reassignment to a lost broker need not finish, and its old files stay.",
 		limit("reassignment.md#what-can-go-wrong", "The reassignment continues when it returns; or cancel it"))
 	ExemptMoveAtShutdown = forgive("move-at-shutdown", D3,
 		"A replica may be incomplete if the cluster reassigned its partition during the final shutdown.",
