@@ -1,8 +1,6 @@
 package shard
 
 import (
-	"errors"
-
 	"millrace/net/wire"
 	"millrace/node/crc"
 	"millrace/node/host"
@@ -334,28 +332,6 @@ func (a *admitter) admitBatch(q *request, into *proposal) {
 	a.addBatch(q, into, p, decision)
 }
 
-// refuseSequence fails a batch that the partition's producer table has rejected with result.
-func (a *admitter) refuseSequence(q *request, p *hostedPartition, result Result) {
-	if result.Error == wire.ErrOutOfOrderSequenceNumber && a.retryMayCloseGap(q, p, p.admission.producerTable()) {
-		q.answer(Result{
-			Error:   wire.ErrNotLeaderOrFollower,
-			Message: "an earlier batch of this producer is missing, and may have been rejected with a retriable error",
-		})
-		return
-	}
-	a.refuseAsLeader(q, result)
-}
-
-// refuseAsLeader fails a request with a permanent error that is right only if this replica has the newest log. A
-// deposed leader returns NOT_LEADER_OR_FOLLOWER instead.
-func (a *admitter) refuseAsLeader(q *request, result Result) {
-	if len(a.tracker.peers) == 0 { // a single replica cannot be deposed, so its leadership needs no confirmation
-		q.answer(result)
-		return
-	}
-	a.reads.refuse(q, result)
-}
-
 // admitCopy adds batches of a migrating partition to an entry, keeping their offsets and leader epochs.
 func (a *admitter) admitCopy(q *request, into *proposal) {
 	a.addPayload(q, into, q.batch.Bytes)
@@ -457,13 +433,4 @@ func (a *admitter) duplicate(q *request, into *proposal, p *hostedPartition, bas
 	}
 	q.drop()
 	into.waits = append(into.waits, entryWaiter{pending: q.pending, record: -1, acks: -1, copies: copies, result: result})
-}
-
-// refusal converts an error of the producer table to a Result.
-func refusal(err error) Result {
-	var e *batch.Error
-	if errors.As(err, &e) {
-		return Result{Error: wire.ErrorCode(e.Code), Message: e.Message}
-	}
-	return Result{Error: wire.ErrUnknownServerError, Message: err.Error()}
 }

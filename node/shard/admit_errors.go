@@ -1,0 +1,41 @@
+package shard
+
+import (
+	"errors"
+
+	"millrace/net/wire"
+	"millrace/partition/batch"
+)
+
+// This file decides when a request gets a permanent error. Clients do not retry those, so a leader must be sure of one.
+
+// refuseSequence fails a batch that the partition's producer table has rejected with result.
+func (a *admitter) refuseSequence(q *request, p *hostedPartition, result Result) {
+	if result.Error == wire.ErrOutOfOrderSequenceNumber && a.retryMayCloseGap(q, p, p.admission.producerTable()) {
+		q.answer(Result{
+			Error:   wire.ErrNotLeaderOrFollower,
+			Message: "an earlier batch of this producer is missing, and may have been rejected with a retriable error",
+		})
+		return
+	}
+	a.refuseAsLeader(q, result)
+}
+
+// refuseAsLeader fails a request with a permanent error that is right only if this replica has the newest log. A
+// deposed leader returns NOT_LEADER_OR_FOLLOWER instead.
+func (a *admitter) refuseAsLeader(q *request, result Result) {
+	if len(a.tracker.peers) == 0 { // a single replica cannot be deposed, so its leadership needs no confirmation
+		q.answer(result)
+		return
+	}
+	a.reads.refuse(q, result)
+}
+
+// refusal converts an error of the producer table to a Result.
+func refusal(err error) Result {
+	var e *batch.Error
+	if errors.As(err, &e) {
+		return Result{Error: wire.ErrorCode(e.Code), Message: e.Message}
+	}
+	return Result{Error: wire.ErrUnknownServerError, Message: err.Error()}
+}
