@@ -106,9 +106,7 @@ func (t *trial) crash(i int) bool {
 	c := t.plan.Crashes[i]
 	goal := t.oracle.acked + c.After
 	b := t.brokers[t.resolveNodes([]int{c.Node})[0]-1]
-	if b.lost != "" {
-		b = t.liveBrokers()[0]
-	}
+	b = t.unlessLost(b)
 	n := b.node
 	switch {
 	case c.AtStart && i > 0 && !n.Running():
@@ -130,9 +128,7 @@ func (t *trial) crash(i int) bool {
 		t.keepRunning(b)
 	}
 	n.Disarm()
-	if b.lost != "" {
-		b = t.liveBrokers()[0]
-	}
+	b = t.unlessLost(b)
 	for _, x := range t.brokers {
 		if x != b && !c.All {
 			continue
@@ -150,4 +146,13 @@ func (t *trial) crash(i int) bool {
 		x.restartAt = t.host.Clock.Now().Add(c.Down)
 	}
 	return true
+}
+
+// unlessLost returns b, or another broker if b is lost and any is left.
+func (t *trial) unlessLost(b *broker) *broker {
+	live := t.liveBrokers()
+	if b.lost == "" || len(live) == 0 {
+		return b
+	}
+	return live[0]
 }

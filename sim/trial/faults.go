@@ -18,6 +18,8 @@ type faultInjector struct {
 	cuts map[string]int // number of active faults that cut each link
 	// corrupting is set while a fault corrupts reads or writes at some rate.
 	corrupting bool
+	// stuckUntil is the simulated time at which the last stuck disk resumes. That can be after the load.
+	stuckUntil time.Duration
 }
 
 func newFaultInjector(t *trial) workload { return &faultInjector{t: t, cuts: make(map[string]int)} }
@@ -186,6 +188,7 @@ func (w *faultInjector) injectNodeFault(f FaultPlan, b *broker) {
 		w.setWall(n, f.Delay)
 	case faultStuckDisk:
 		n.StickDisk(f.For)
+		w.stuckUntil = max(w.stuckUntil, t.world.Now()+f.For)
 	case faultSlowDisk:
 		t.world.Struck("disk slowed down")
 		w.withDisk(b, f.For, func(x *sim.DiskFaults) { x.Times = f.Times }, func(x *sim.DiskFaults) { x.Times = 0 })

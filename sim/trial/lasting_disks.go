@@ -83,6 +83,9 @@ func (x *lastingFault) outlastDiskFault() bool {
 	if x.plan.Kind == lastingHungDisk {
 		return x.outlastHungDisk()
 	}
+	// A disk that was slow or stuck a moment ago may still be demoted for that.
+	stuck := workloadOf[*faultInjector](x.t).stuckUntil - x.t.world.Now()
+	x.t.host.Clock.Sleep(max(stuck, 0) + diskStallTimeout)
 	if !x.awaitNoDemotion() {
 		return false
 	}

@@ -116,7 +116,7 @@ func (w *mirroring) create(c *client.Client, logs []*partitionLog, failback bool
 	q := node.MirrorQuery{Operation: node.MirrorCreate, Failback: failback}
 	q.Link.Source.Brokers = w.source.addresses()
 	q.Link.Topics = strings.Join(slices.Compact(names), ",")
-	q.Link.Exclude = catalog.SchemasTopic
+	q.Link.Exclude = catalog.SchemasTopic // failover_schemas.go mirrors it (X9)
 	_, err := w.ask(c, q)
 	if err != nil && strings.Contains(err.Error(), "already exists") {
 		q.Operation, q.Failback = node.MirrorAlter, false

@@ -161,7 +161,7 @@ func (w *queueWorkload) prepare(c *client.Client) bool {
 		}
 	}
 	for _, g := range w.groups {
-		g.plan.Ordered = g.plan.Ordered && upgradedTo(t, level.Nine)
+		g.plan.Ordered = g.plan.Ordered && !t.exempt(checks.ExemptWorkloadLevel, !upgradedTo(t, level.Nine))
 	}
 	if x.Keys > 0 && upgradedTo(t, level.Nine) && !w.prepareUpdates(c) {
 		return false

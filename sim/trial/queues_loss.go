@@ -61,7 +61,7 @@ func (w *queueWorkload) loseRecords() {
 		return
 	}
 	replicas := topic.Partitions[d.Below(int64(len(topic.Partitions)))].Replicas
-	if len(replicas) != 3 || t.exempt(checks.ExemptLossOfAllReplicas, !w.survives(replicas[2])) {
+	if t.exempt(checks.ExemptLossOfAllReplicas, len(replicas) != 3 || !w.survives(replicas[2])) {
 		return
 	}
 	survivor, g := t.brokers[replicas[2]-1], w.groups[0]

@@ -19,7 +19,8 @@ func (w *queueWorkload) operate() {
 	defer c.Close()
 	if !w.ready {
 		supported := func() bool { return upgradedTo(t, level.Six) }
-		if !t.waitDuringLoad(progressTimeout, supported) || !supported() || !w.prepare(c) {
+		inTime := t.waitDuringLoad(progressTimeout, supported) && supported()
+		if t.exempt(checks.ExemptWorkloadLevel, !inTime) || !w.prepare(c) {
 			return
 		}
 	}

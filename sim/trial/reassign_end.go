@@ -22,7 +22,7 @@ func (m *reassigner) converge(catchUp time.Duration) bool {
 			x, replicas, x.allowed)
 		return false
 	}
-	if !upgradedTo(t, level.Four) { // there are no reassignments yet
+	if t.exempt(checks.ExemptWorkloadLevel, !upgradedTo(t, level.Four)) {
 		return true
 	}
 	deadline := t.host.Clock.Now().Add(convergenceTimeout + catchUp)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -73,12 +74,13 @@ func (w *replicationRoutes) checkRoute(r *round) {
 // expectSavings sends bursts until one has crossed the links no more often than the route allows. On disks that are so
 // unsteady that most bursts have a late commit, mixed has to stay on links.
 func (x *routeCheck) expectSavings() {
-	var limit, ratio float64
+	var limit, ratio, idleRate float64
 	late := x.lateCommits()
 	for i := range maxBursts {
-		before := x.t.brokerBytes
+		before, began := x.t.brokerBytes, x.t.world.Now()
 		x.atLeader("produce a burst", x.burst)
-		ratio = float64(x.t.brokerBytes-before) / (burstBatches * burstRecordBytes)
+		background := idleRate * (x.t.world.Now() - began).Seconds()
+		ratio = (float64(x.t.brokerBytes-before) - background) / (burstBatches * burstRecordBytes)
 		if x.err != nil {
 			return
 		}
@@ -89,6 +91,7 @@ func (x *routeCheck) expectSavings() {
 		if i%3 == 2 { // let a pause after failures pass
 			x.t.host.Clock.Sleep(4 * x.w.plan.Timeout)
 			x.awaitFollowers()
+			idleRate = x.idleRate()
 		}
 	}
 	if x.t.exempt(checks.ExemptLateCommits, x.route == "mixed" && x.lateCommits()-late >= maxBursts) {
@@ -99,6 +102,18 @@ func (x *routeCheck) expectSavings() {
 		return checks.Z2.Wrap(violation("with %s=%s and a healthy bucket, brokers sent %.2f bytes per produced byte, want at most %.2f",
 			config.Route, x.route, ratio, limit))
 	})
+}
+
+// idleRate returns the bytes per second that the brokers send without any producer, which grow with the cluster. It is
+// the lowest of several measurements, so that no replication counts.
+func (x *routeCheck) idleRate() float64 {
+	lowest := int64(math.MaxInt64)
+	for range 3 {
+		before := x.t.brokerBytes
+		x.t.host.Clock.Sleep(time.Second)
+		lowest = min(lowest, x.t.brokerBytes-before)
+	}
+	return float64(lowest)
 }
 
 // awaitFollowers waits until both followers are in sync, because one that is catching up uses its link. A burst can

@@ -65,8 +65,11 @@ func (w *registryClients) configure(_ *broker, c *node.Config) {
 func (w *registryClients) createTopics(*client.Client) bool {
 	c := w.t.newClient("registry-creator", ActorPlan{})
 	defer c.Close()
-	c.SetReplicas(int16(min(w.t.plan.Nodes, 3)))
 	create := func(name string, configs ...string) bool {
+		c.SetReplicas(w.t.plan.workloadReplicas())
+		if name == schemas.Topic { // as the registry creates it
+			c.SetReplicas(int16(min(w.t.plan.Nodes, 3)))
+		}
 		return w.retry("creating "+name, func() error {
 			failed := c.CreateTopic(name, 1, configs...)
 			if _, err := c.TopicID(c.Any(), name); err != nil {

@@ -101,8 +101,7 @@ func (r *txnReader) readToEnd(when string, deadline host.Instant) bool {
 // partitions without records of the transaction. It does nothing if an unfinished upgrade left the cluster without
 // transaction support.
 func (g *txnWorkload) fenceAll(when string) bool {
-	u := g.t.plan.Upgrade
-	if u != nil && u.From < level.Two && g.reached[reachedProducerInit] == 0 && g.t.world.Fired()[upgraded] == 0 {
+	if g.t.exempt(checks.ExemptWorkloadLevel, !upgradedTo(g.t, level.Two) && g.reached[reachedProducerInit] == 0) {
 		return true
 	}
 	for _, p := range g.plan.Transactors {

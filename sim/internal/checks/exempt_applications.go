@@ -129,7 +129,7 @@ var (
 		"Queues and the registry lose two brokers only if there are five voters and no broker is gone already.",
 		limit("scaling.md#controller-quorum", "Three voters tolerate one failure, and five tolerate two."))
 	ExemptLossOfAllReplicas = forgive("loss-of-all-replicas", D17,
-		"Queues and the registry lose two brokers only if every partition that they need is sure to keep a replica.",
+		"Queues and the registry lose two of three replicas only if every partition that they need keeps one.",
 		limit("recovering.md#recovering-partitions", "A partition without any surviving replica is listed"))
 	ExemptSchemasMoveToLostBroker = forgive("schemas-move-to-lost-broker", D21,
 		"The registry's workload does not wait for a reassignment to a lost broker.",

@@ -6,6 +6,9 @@ var (
 		"No procedure sends requests to a broker that has not applied its earlier metadata changes.",
 		limit("disks.md#stale-metadata",
 			"withdraws if it has not applied a change of topics, configs or ACLs 10 seconds after another"))
+	ExemptWorkloadLevel = forgive("workload-level", D17,
+		"Transactions, queues and reassignments are not checked while the cluster lacks their feature level.",
+		limit("upgrading.md#rolling-upgrade", "The feature level never rises by itself."))
 	ExemptProcedureLevel = forgive("procedure-level", O2,
 		"A procedure waits for the feature level that it needs, and is skipped if the upgrade never finishes.",
 		limit("upgrading.md#rolling-upgrade", "The feature level never rises by itself."))

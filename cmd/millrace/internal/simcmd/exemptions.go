@@ -27,6 +27,15 @@ func (e exemptionTotal) share() float64 {
 // exemptionTotals holds the totals by the exemption's name.
 type exemptionTotals map[string]exemptionTotal
 
+// newExemptionTotals has an entry for every exemption, so that the output also shows those that no run considered.
+func newExemptionTotals() exemptionTotals {
+	x := make(exemptionTotals)
+	for _, name := range trial.Exemptions() {
+		x[name] = exemptionTotal{}
+	}
+	return x
+}
+
 func (x exemptionTotals) addRun(counts map[string]trial.ExemptionCount) {
 	for name, count := range counts {
 		x.add(name, exemptionTotal{Runs: min(1, count.Applied), ExemptionCount: count})

@@ -39,7 +39,7 @@ type summary struct {
 func newSummary() *summary {
 	return &summary{
 		Nodes: make(map[int]int), Fired: make(map[string]frequency), Reached: make(map[string]frequency),
-		Features: make(map[string]int), Met: make(map[string]int), Exemptions: make(exemptionTotals),
+		Features: make(map[string]int), Met: make(map[string]int), Exemptions: newExemptionTotals(),
 	}
 }
 
