@@ -18,8 +18,11 @@ type diagnostics struct {
 	clients []string // the running tasks that spawn has started
 	// responses has, by task, the latest response to each API.
 	responses map[string][]response
-	// failedTask is the task that reported the first violation.
+	// With violated, failedTask reported the first violation, and faults were active in the world then. The task may
+	// heal them as it returns.
+	violated   bool
 	failedTask string
+	faults     []string
 }
 
 type namedBucket struct {
@@ -152,7 +155,11 @@ func (t *trial) faultSections(*story.Report) []story.Section {
 	if w := workloadOf[*replicationRoutes](t); w != nil && w.store.lying {
 		lines = append(lines, "object store returns stale data: route bucket")
 	}
-	lines = append(lines, t.world.ActiveFaults()...)
+	faults := t.diagnostics.faults
+	if !t.diagnostics.violated {
+		faults = t.world.ActiveFaults()
+	}
+	lines = append(lines, faults...)
 	if lines == nil {
 		lines = []string{"none"}
 	}

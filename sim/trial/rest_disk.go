@@ -11,6 +11,7 @@ import (
 	"millrace/node/host"
 	"millrace/partition/batch"
 	"millrace/sim/internal/checks"
+	"millrace/node/catalog"
 )
 
 // awaitDiskUsage waits until the brokers' files hold only what the configs imply (R2).
@@ -74,9 +75,11 @@ func (w *resting) checkCompacted() error {
 }
 
 // checkLiveKeys compares the closed segments of a replica with the keys that were not deleted. A tombstone may stay
-// while a replica is lost, because that one may still have the value.
+// while a replica is lost or incomplete, because that one may still have the value.
 func (w *resting) checkLiveKeys(records []batch.Record) error {
-	keepsTombstones := w.t.exempt(checks.ExemptKeptTombstone, w.t.hasFailedBroker())
+	_, moving := w.t.oracle.shards.newest().Moves.Get(catalog.PartitionID{Topic: catalog.ID(w.compacted.id)})
+	waitsForSpace := moving && w.plan.NearlyFull
+	keepsTombstones := w.t.exempt(checks.ExemptKeptTombstone, w.t.hasFailedBroker() || waitsForSpace)
 	var got []string
 	for _, r := range records {
 		switch {

@@ -1,7 +1,6 @@
 package trial
 
 import (
-	"cmp"
 	"errors"
 
 	"millrace/linearizability"
@@ -14,7 +13,9 @@ import (
 // check of its own, that one counts. The report shows the state of a partition or group that the message's first line
 // names as "TOPIC-INDEX" or "group NAME".
 func (t *trial) violate(check *checks.Check, format string, args ...any) {
-	t.diagnostics.failedTask = cmp.Or(t.diagnostics.failedTask, t.world.Task())
+	if d := &t.diagnostics; !d.violated {
+		d.violated, d.failedTask, d.faults = true, t.world.Task(), t.world.ActiveFaults()
+	}
 	t.world.Fail(check.Errorf(format, args...))
 }
 

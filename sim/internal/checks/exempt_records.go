@@ -74,8 +74,8 @@ var (
 // Coming to rest.
 var (
 	ExemptKeptTombstone = forgive("kept-tombstone", R2,
-		"Tombstones may stay while a broker is lost.",
-		limit("retention.md#tombstones", "While a replica is down, tombstones accumulate on the others"))
+		"Tombstones may stay while a broker is lost, or a new replica waits for disk space.",
+		limit("retention.md#tombstones", "removes a tombstone only after every replica has compacted past it"))
 	ExemptReusedFiles = forgive("reused-files", R2,
 		"Segment files may be larger than the logs if a broker reuses deleted ones.",
 		limit("retention.md#retention-by-time-and-size", "may stay in deleted segment files for 15 minutes"))
