@@ -108,7 +108,7 @@ func (w *faultInjector) dropSyncedWrites(b *broker, f FaultPlan, silent func(str
 }
 
 // restoreStaleDisk restarts a broker from an old copy of its disk, which must make it refuse to start. Peers recognize
-// the copy by its outdated start count. So the broker is first restarted twice, and the fault is abandoned unless all
+// the copy by its outdated start count. So the broker is first restarted twice, and the fault waits until all
 // peers have seen the latest start and keep running: without that, no broker could detect the copy.
 func (w *faultInjector) restoreStaleDisk(b *broker, down time.Duration) {
 	t := w.t
@@ -130,12 +130,17 @@ func (w *faultInjector) restoreStaleDisk(b *broker, down time.Duration) {
 			return
 		}
 	}
-	previous := steady()
-	if !t.waitDuringLoad(time.Second, nil) || !b.up() {
-		return
+	var previous string
+	detectable := false
+	for !detectable {
+		previous = steady()
+		if !t.waitDuringLoad(time.Second, nil) {
+			break
+		}
+		peersStayedUp := steady() == previous && !strings.Contains(previous, "false")
+		detectable = peersStayedUp && b.up() && w.reachedAllPeers(b)
 	}
-	peersStayedUp := steady() == previous && !strings.Contains(previous, "false")
-	if t.exempt(checks.ExemptUndetectableCopy, !peersStayedUp || !w.reachedAllPeers(b)) {
+	if t.exempt(checks.ExemptUndetectableCopy, !detectable) {
 		return
 	}
 	if t.exempt(checks.ExemptLastCopy, t.oracle.shards.survivesAlone(b)) {
