@@ -46,5 +46,8 @@ func (finishFencedEvent) handle(r *replica) {
 	}
 	r.committed.entries = rest
 	r.applyCommitted()
-	r.publishStatus()
+	// The loader publishes when it is done. A watcher that woke earlier would repeat FinishFenced, in a busy loop.
+	if !r.loader.busy {
+		r.publishStatus()
+	}
 }

@@ -95,3 +95,39 @@ func hangFollowersReads(s *scripted) error {
 	n.node.HangDisk(0)
 	return errors.Join(err, s.await("the follower's catching up", 20*time.Second, s.settled))
 }
+
+// TestFencedReplicaWaitsQuietlyForItsDisk repeats FinishFenced at every wake-up, as the store does.
+func TestFencedReplicaWaitsQuietlyForItsDisk(t *testing.T) {
+	inGroup(t, stagingOptions, finishWithHungReads)
+}
+
+func finishWithHungReads(s *scripted) error {
+	const maxWakeUps = 100
+	err := s.listSegment()
+	n := s.follower(nil)
+	err = errors.Join(err, s.restartFromCheckpoint(n))
+	n.node.HangDisk(sim.DiskReads)
+	err = errors.Join(err, s.want("an append", s.appendBytes(s.leader(), 4000, time.Second), wire.ErrNone))
+	s.h.Clock.Sleep(time.Second)
+	err = errors.Join(err, s.on(n, func(shard *Shard) error {
+		w, end := n.host.Tasks.NewWaiter(), n.host.Clock.Now().Add(500*time.Millisecond)
+		shard.Watch(w)
+		defer shard.Unwatch(w)
+		shard.PromiseFence(3)
+		for wakeUps := 0; n.host.Clock.Now() < end; wakeUps++ {
+			if wakeUps > maxWakeUps {
+				return fmt.Errorf("got over %d wake-ups while reads hang, want a few", maxWakeUps)
+			}
+			shard.FinishFenced()
+			w.WaitUntil(end)
+		}
+		return nil
+	}))
+	n.node.HangDisk(0)
+	return errors.Join(err, s.await("all of the log", 5*time.Second, func() error {
+		if got := n.shard.status.Load(); got.Fence != 3 || got.Applied < got.Last {
+			return fmt.Errorf("got %+v, want fence 3 and every entry applied", got)
+		}
+		return nil
+	}))
+}

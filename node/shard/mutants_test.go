@@ -29,6 +29,7 @@ func TestMutantsAreFound(t *testing.T) {
 		"shard-stale-incomplete-kept":          func() error { return inGroups(noCheckpoints, reportIncompleteLate) },
 		"gap-after-rejection-out-of-order":     func() error { return skipRejected(t, 0) },
 		"deposed-leader-judges-deletion":       func() error { return inGroups(nil, deleteAtDeposed) },
+		"fenced-replica-spins":                 func() error { return inGroups(stagingOptions, finishWithHungReads) },
 		"shard-takes-after-refused":            func() error { return followRefused(t) },
 		"shard-duplicate-with-too-few-copies":  func() error { return inGroups(threeCopies, retryWithTwoCopies) },
 		"shard-import-manifest-unchecked":      func() error { return inGroups(nil, importInvalidManifests) },

@@ -322,6 +322,7 @@ var declared = []Mutant{
 	{Name: "route-append-overtakes", Package: "node/shard", Routes: true, Alters: "shard: an append without a reference passes those that wait for their download"},
 	{Name: "replica-histories-not-compared", Package: "node/shard", Alters: "shard: replicas take equal index and term for equal logs after a return to snapshots"},
 	{Name: "shard-reads-in-its-task", Package: "node/shard", Alters: "shard: the last block of a partition is read in the shard's task"},
+	{Name: "fenced-replica-spins", Package: "node/shard", UnitTest: true, Alters: "shard: a fenced replica wakes its watchers in a loop while it waits for the disk"},
 	{Name: "shard-no-preload", Package: "node/shard", UnitTest: true, Alters: "shard: a restarted leader reads a last block only when an append needs it"},
 	{Name: "shard-unapplied-unlimited", Package: "node/shard", UnitTest: true, Alters: "shard: a follower whose reads hang keeps all payloads in memory"},
 	{Name: "queue-half-refused", Package: "node/share", Queues: true, Alters: "share: the batches before an invalid acknowledgement take effect"},
