@@ -124,7 +124,9 @@ func (r *round) step(what string, attempt func() error) {
 			r.err = r.waiting
 			return
 		}
-		if _, violated := errors.AsType[*client.Violation](err); violated || !explainedByFaults(err) || t.world.Now() > deadline {
+		// A step may wait for replicas that are copied at the plan's throttled rate.
+		late := t.world.Now() > deadline+catchUpTime(t.liveBrokers(), t.plan.Broker.FillRate)
+		if _, violated := errors.AsType[*client.Violation](err); violated || !explainedByFaults(err) || late {
 			r.err = r.waiting
 			t.violate(r.kind.check, "procedure %s: %w", r.kind.name, r.err)
 			return

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"millrace/node"
+	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/partition/batch"
 	"millrace/sim/internal/checks"
-	"millrace/node/catalog"
 )
 
 // awaitDiskUsage waits until the brokers' files hold only what the configs imply (R2).

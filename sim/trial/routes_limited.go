@@ -20,8 +20,9 @@ const (
 // limitsRoutes reports whether brokers take limited producers off the bucket. If a connection allows few requests
 // in flight, the bursts of Z2 are limited themselves.
 func (w *replicationRoutes) limitsRoutes() bool {
-	depth := w.t.plan.Broker.InFlightRequests
-	return depth == 0 || depth >= burstBatches
+	return all(w.t.plan.brokers(), func(b *BrokerPlan) bool {
+		return b.InFlightRequests == 0 || b.InFlightRequests >= burstBatches
+	})
 }
 
 // expectProgress runs a producer with a backlog and few requests in flight, first on links and then beside a slow bucket. Its

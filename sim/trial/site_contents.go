@@ -61,6 +61,9 @@ func (x *contents) read(
 		if at.Offset > before {
 			empty = 0
 		} else if empty > 30 { // allow some empty fetches: a read from tiered storage may wait for cache space
+			if committed && end < x.end && len(within(x.all, before, end)) == 0 {
+				break // compaction has left no record between here and an open transaction
+			}
 			err = fmt.Errorf("%v: no records at offset %d of %d", p, before, end)
 		}
 	}
