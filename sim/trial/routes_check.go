@@ -38,6 +38,8 @@ type routeCheck struct {
 	route string
 	// written are the acknowledged records.
 	written []batch.Record
+	// slowdown is added to the pause between the batches of a burst.
+	slowdown time.Duration
 }
 
 // checkRoute runs in the healed cluster. A healthy bucket must take the traffic off the links (Z2). A bucket that stops
@@ -96,6 +98,12 @@ func (x *routeCheck) expectSavings() {
 	}
 	if x.t.exempt(checks.ExemptLateCommits, x.route == "mixed" && x.lateCommits()-late >= maxBursts) {
 		x.t.world.Reach("(routes) late commits kept mixed on links")
+		return
+	}
+	if x.slowdown == 0 {
+		// On a tiny WAL, each burst may have outrun the follower on the bucket, which then catches up over its link.
+		x.slowdown = 2 * burstPause
+		x.expectSavings()
 		return
 	}
 	x.step("measure the links", func() error {
@@ -187,7 +195,8 @@ func (x *routeCheck) burst(addr string) (err error) {
 			return err
 		}
 		calls = append(calls, call)
-		x.t.host.Clock.Sleep(max(burstPause, x.w.plan.Linger/3)) // the smallest WAL retains only ten batches for a late follower
+		// The smallest WAL retains only ten batches for a late follower.
+		x.t.host.Clock.Sleep(max(burstPause, x.w.plan.Linger/3) + x.slowdown)
 	}
 	for i, call := range calls {
 		err = errors.Join(err, x.note(records[i], call.Wait(), patience))
