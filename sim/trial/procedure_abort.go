@@ -102,6 +102,11 @@ func findTransaction(r *round, producer int64, topics int, began time.Duration) 
 	list.ProducerIdFilters, list.TransactionalIdPattern = []int64{producer}, new(r.name+".*")
 	r.atCoordinator(transactionKey, "list transactions", func(addr string) error {
 		return request(r.c, addr, list, func(a *wire.ListTransactionsResponse) error {
+			// A new coordinator that aborts the transaction early also changes the producer id.
+			missing := a.ErrorCode == wire.ErrNone && len(a.TransactionStates) == 0
+			if missing && r.t.exempt(checks.ExemptTransactionClock, r.t.plan.wallClockJumps() && wasAborted(r, producer)) {
+				return errInDoubt
+			}
 			return cmp.Or(a.ErrorCode.Err(), differs("the number of matches", len(a.TransactionStates), 1))
 		})
 	})
@@ -120,4 +125,10 @@ func findTransaction(r *round, producer int64, topics int, began time.Duration) 
 				mustEqual("the number of topics", len(s.Topics), topics), mustEqual("aborted while it is ongoing", aborted, false))
 		})
 	})
+}
+
+// wasAborted reports whether the round's partition has the marker of a timeout for a producer.
+func wasAborted(r *round, producer int64) bool {
+	sequences, err := r.describeProducers(r.c.Leader(r.name, 0))
+	return err == nil && sequences[producer] == -1
 }

@@ -117,7 +117,7 @@ func (w *resting) floors() map[resource]int64 {
 		floors[spentSyncs] *= 3
 	}
 	if waiting := w.waitingShards(); w.t.exempt(checks.ExemptWaitingShard, waiting > 0) {
-		floors[spentMessages] += 300 * waiting
+		floors[spentMessages] += 300*waiting + w.progressQueries()
 	}
 	if tiering := workloadOf[*tieredStorage](w.t); tiering != nil {
 		floors[spentBucketRequests] += 40 + 2*int64(restWindow/p.Tiering.Interval)
@@ -150,6 +150,18 @@ func (w *resting) waitingShards() (n int64) {
 		if s.Partitions == 0 && slices.ContainsFunc(s.Members, replaced) {
 			n++
 		}
+	}
+	return n
+}
+
+// progressQueries returns the messages in a window by which the reassignments that wait for disk space poll their other
+// new replicas, twenty times a second.
+func (w *resting) progressQueries() (n int64) {
+	if !w.plan.NearlyFull {
+		return 0
+	}
+	for _, m := range w.t.oracle.shards.newest().Moves.All {
+		n += int64(len(m.Replicas)-1) * int64(restWindow/(50*time.Millisecond))
 	}
 	return n
 }
