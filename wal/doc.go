@@ -114,7 +114,7 @@
 // A file is freed when it has no live records. Entries are live until their shard compacts them (Append.Compact) after
 // a checkpoint; Pressure lists the shards that pin the oldest file. Shard records and keyed records are live until they
 // are replaced, and are copied to the end of the log when nothing else in the oldest file is live. Entries are copied
-// only when the log approaches MaxBytes.
+// only when the log approaches MaxBytes, and from a mostly live file only when it has reached that.
 //
 // MaxBytes does not block appends: callers apply backpressure by consulting Pressure. The files on disk may exceed it,
 // since the next file is created ahead of time and there are spares. An oversized file replaces a spare.

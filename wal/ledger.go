@@ -73,6 +73,14 @@ func (l *ledger) addFile(number uint64, size int64) {
 	l.files = append(l.files, &fileUsage{number: number, size: size})
 }
 
+// liveBytes returns the encoded size of the live entries and keyed records of all files.
+func (l *ledger) liveBytes() (sum int64) {
+	for _, f := range l.files {
+		sum += f.liveBytes
+	}
+	return sum
+}
+
 // usage returns the counts of the file with the given number. It panics if the ledger does not track that file.
 func (l *ledger) usage(number uint64) *fileUsage {
 	if tail := l.files[len(l.files)-1]; tail.number == number {

@@ -25,7 +25,9 @@ func TestMutants(t *testing.T) {
 	})
 	const wasteful = "wal-relocation-writes-empty-groups"
 	mutanttest.Search(t, wasteful, 1, relocateInSmallLog)
-	elsewhere := []string{scripted, wasteful, "volume-wal-move-oldest-first"} // node/store tests the last one
+	const pinned = "wal-stays-full"
+	mutanttest.Search(t, pinned, 1, fillBesidePinnedFile)
+	elsewhere := []string{scripted, wasteful, pinned, "volume-wal-move-oldest-first"} // node/store tests the last one
 	for _, m := range mutant.All() {
 		if m.Package != "wal" || slices.Contains(elsewhere, m.Name) {
 			continue

@@ -43,7 +43,13 @@ func (w *writer) reclaim() {
 // shouldRelocate reports whether copying the live records of the oldest file is worthwhile. A checkpoint discards
 // entries without copying, so a file with live entries is relocated only if the log exceeds 3/4 of MaxBytes and at most
 // half of the file is live.
+//
+// A full log also relocates a mostly live file, if at most half of the whole log is live. No checkpoint discards an
+// uncommitted entry, so a shard without a quorum would otherwise keep the log full, and stop all other shards.
 func (w *writer) shouldRelocate(oldest *fileUsage) bool {
+	if w.totalBytes >= w.o.MaxBytes && w.ledger.liveBytes() <= w.totalBytes/2 {
+		return true
+	}
 	if oldest.entries > 0 {
 		return w.totalBytes > w.o.MaxBytes/4*3 && oldest.liveBytes <= oldest.size/2
 	}

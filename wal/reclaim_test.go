@@ -54,6 +54,41 @@ func relocateInSmallLog(seed uint64) error {
 	return w.Run()
 }
 
+func TestUncommittedEntryDoesNotKeepTheLogFull(t *testing.T) {
+	if err := fillBesidePinnedFile(1); err != nil {
+		t.Error(err)
+	}
+}
+
+// fillBesidePinnedFile fills most of the first file with keyed records and an entry that is never compacted, as a shard
+// without a quorum leaves it. It then writes several times the log's limit, and requires space after each write.
+func fillBesidePinnedFile(seed uint64) error {
+	w := sim.New(seed, sim.Options{})
+	defer w.Close()
+	w.AddNode("n").Boot(func(h host.Host) {
+		defer w.Stop()
+		l, _, err := wal.Open(h, wal.Options{FileSize: 64 << 10, FirstFileSize: 64 << 10, MaxBytes: 256 << 10})
+		if err != nil {
+			w.Fail(err)
+			return
+		}
+		l.Submit(wal.Append{
+			Shard:   1,
+			Entries: []wal.Entry{{Index: 1, Term: 1, Data: []byte("uncommitted")}},
+			State:   []wal.State{{Key: "checkpoint", Value: make([]byte, 40<<10)}},
+		})
+		for i := range 200 {
+			l.Submit(wal.Append{Shard: 2, State: []wal.State{{Key: "replaced", Value: make([]byte, 3000)}}})
+			h.Clock.Sleep(time.Second)
+			if p := l.Pressure(); p.Full {
+				w.Fail(fmt.Errorf("a second after write %d: got a full log of %d bytes, want space", i, p.Bytes))
+				return
+			}
+		}
+	})
+	return w.Run()
+}
+
 // findWastedGroup returns an error for an empty group that was written while others were in flight. It is not a mark,
 // which is written only by an idle log.
 func findWastedGroup(n *sim.Node) error {
