@@ -51,6 +51,12 @@ func TestOldBucket(t *testing.T) {
 				continueFeatures(t, r, binary)
 			})
 		}
+		if r.level >= level.Nine {
+			t.Run(r.commit+"/outage", func(t *testing.T) {
+				t.Parallel()
+				continueAfterOutage(t, r, binary)
+			})
+		}
 	}
 }
 

@@ -52,7 +52,11 @@ func makeData(ctx context.Context, r release, binary, work, dir string) error {
 	if r.level < level.Eight {
 		return nil
 	}
-	return makeFeatures(ctx, r, binary, work, dir)
+	err := makeFeatures(ctx, r, binary, work, dir, "features", (*featureCluster).fill)
+	if err != nil || r.level < level.Nine {
+		return err
+	}
+	return makeFeatures(ctx, r, binary, work, dir, "outage", (*featureCluster).fillDuringOutage)
 }
 
 // workDir names a process's working directory on Linux. Pairing files and Iceberg's metadata record absolute paths; those

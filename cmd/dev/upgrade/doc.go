@@ -20,7 +20,9 @@
 // bucket, and upgrades and backs up the directory. From level 7 on it has Iceberg tables, which the
 // same test verifies and continues. From level 8 on it has a feature cluster: three brokers with their WALs in
 // wal.dir, a topic that is replicated through a bucket, an upsert table, and the ledger of `millrace apply`. The
-// test compares its contents, and then uses each of the four. Generating data needs Linux; see workDir.
+// test compares its contents, and then uses each of the four. From level 9 on a second such cluster has an ordered
+// queue, a Debezium table, and partitions of two replicas that were rescued from a broker which is still down.
+// Generating data needs Linux; see workDir.
 //
 // The newest closed level may be this build's own. There is then nothing to finish, and the tests show that the
 // release and this build accept each other's data.

@@ -104,14 +104,17 @@ func (c *featureCluster) start(ctx context.Context) error {
 }
 
 // makeFeatures writes NAME.tar.gz, with the directories of a killed featureCluster, and NAME.json with its featureContents.
-func makeFeatures(ctx context.Context, r release, binary, work, dir string) error {
-	name := r.dataOf("features")
+func makeFeatures(
+	ctx context.Context, r release, binary, work, dir, kind string,
+	fill func(*featureCluster, context.Context) (featureContents, error),
+) error {
+	name := r.dataOf(kind)
 	work = filepath.Join(work, name)
 	c, err := newFeatureCluster(ctx, r, binary, work)
 	if err != nil {
 		return err
 	}
-	want, err := c.fill(ctx)
+	want, err := fill(c, ctx)
 	c.Kill()
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)

@@ -23,10 +23,7 @@ type oldFeatures struct {
 
 // continueFeatures compares the contents of a release's featureCluster, and then uses each of its features.
 func continueFeatures(t *testing.T, r release, binary string) {
-	if runtime.GOOS != "linux" {
-		t.Skip("the recorded paths need /proc")
-	}
-	o := unpackFeatures(t, r, binary)
+	o := unpackFeatures(t, r, binary, "features")
 	t.Run("the WAL volume is required", o.refusesOtherWALs)
 	if err := o.start(t.Context()); err != nil {
 		t.Fatal(err)
@@ -39,15 +36,18 @@ func continueFeatures(t *testing.T, r release, binary string) {
 	t.Run("the WAL volume is written", o.recoversNewRecords)
 }
 
-func unpackFeatures(t *testing.T, r release, binary string) *oldFeatures {
+func unpackFeatures(t *testing.T, r release, binary, kind string) *oldFeatures {
 	t.Helper()
+	if runtime.GOOS != "linux" {
+		t.Skip("the recorded paths need /proc")
+	}
 	check := func(err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	o, dir, name := &oldFeatures{}, t.TempDir(), filepath.Join("testdata", r.dataOf("features"))
+	o, dir, name := &oldFeatures{}, t.TempDir(), filepath.Join("testdata", r.dataOf(kind))
 	text, err := os.ReadFile(name + ".json")
 	check(err)
 	check(json.Unmarshal(text, &o.want))
@@ -88,24 +88,24 @@ func (o *oldFeatures) continuesUpserts(t *testing.T) {
 	if err != nil || got != o.want.Table {
 		t.Fatalf("got the table %+v and %v, want %+v", got, err, o.want.Table)
 	}
-	o.verifyRows(t, 7)
+	o.verifyRows(t, upsertTopic, 7)
 	// These delete rows in both of the release's data files, replace one, bring back a deleted key, and add two.
 	got, err = o.upsert(t.Context(), "apple:", "dates:", "bread:2", "cheese:3", "ice:1", "jam:1")
 	if err != nil || got.UUID != o.want.Table.UUID {
 		t.Fatalf("after more upserts: got the table %+v and %v, want the UUID %s", got, err, o.want.Table.UUID)
 	}
-	o.verifyRows(t, 8)
+	o.verifyRows(t, upsertTopic, 8)
 }
 
 // verifyRows checks that the table's rows, after its deletes, are exactly the latest records of so many keys.
-func (o *oldFeatures) verifyRows(t *testing.T, keys int64) {
+func (o *oldFeatures) verifyRows(t *testing.T, topic string, keys int64) {
 	t.Helper()
 	type verification struct {
 		Result        string
 		Rows, Matched int64
 	}
 	var got verification
-	err := o.first.cliJSON(t.Context(), "table verify "+upsertTopic, &got)
+	err := o.first.cliJSON(t.Context(), "table verify "+topic, &got)
 	if want := (verification{"matches", keys, keys}); err != nil || got != want {
 		t.Errorf("table verify: got %+v and %v, want %+v", got, err, want)
 	}

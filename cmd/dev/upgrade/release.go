@@ -28,6 +28,7 @@ var releases = []release{
 	{"03988c53", level.Six},
 	{"8bd45b27", level.Seven}, // 0.2.0
 	{"de7e362a", level.Eight}, // 0.3.0
+	{"fa809378", level.Nine},  // 0.4.0
 }
 
 // dataOf names the data that a release has left with so many brokers.

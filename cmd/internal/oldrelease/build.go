@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// Last is the commit of the last release, 0.3.0.
-const Last = "de7e362a"
+// Last is the commit of the last release, 0.4.0.
+const Last = "fa809378"
 
 // Build builds a commit of the repository that the working directory belongs to.
 func Build(ctx context.Context, commit, dir string) (string, error) {
