@@ -89,8 +89,8 @@
 //
 // # Tests
 //
-// Unit tests are in the package of their code. Tests that drive a whole broker are here: in package node on the real machine,
-// in package node_test in the simulator. Tests with an upper limit on time belong in the simulator.
+// Unit tests are in the package of their code. Tests that drive a whole broker on the real machine are here, and
+// those in the simulator are in node/simtest. Tests with an upper limit on time belong in the simulator.
 package node
 
 //go:generate go run millrace/cmd/dev/protocolpage -root ..

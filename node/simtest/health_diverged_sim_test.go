@@ -1,0 +1,47 @@
+package simtest_test
+
+import (
+	"time"
+
+	"millrace/node/host"
+	"millrace/node/store"
+	"millrace/sim"
+	"millrace/wal"
+)
+
+// returnToStaggeredSnapshots restores two brokers to before records that the third keeps, and starts that one last.
+func returnToStaggeredSnapshots(x *configWorld) func() {
+	x.produce(x.record("common", 1))
+	x.h.Clock.Sleep(2 * time.Second)
+	older, newest := []*sim.Image{x.brokers[0].CopyDisk(), x.brokers[1].CopyDisk()}, x.brokers[2]
+	for range 3 {
+		x.produce(x.record("abandoned", 1))
+	}
+	x.h.Clock.Sleep(100 * time.Millisecond)
+	for _, n := range x.brokers {
+		n.Crash(sim.Power)
+	}
+	for i, disk := range older {
+		x.brokers[i].RestoreDisk(disk)
+		x.boot(i)
+	}
+	kept := x.produce(x.record("acknowledged", 1))
+	x.boot(2)
+	x.await("the broker has started", func() bool { return !x.refuses(2) })
+	return func() {
+		newest.Crash(sim.Kill)
+		var found store.OfflineDiverged
+		var err error
+		done := false
+		newest.Boot(func(h host.Host) {
+			found, err = store.DiscardDiverged(h, wal.Options{FirstFileSize: x.config.WALFirstBytes, FileSize: x.config.WALFileBytes}, true)
+			done = true
+		})
+		x.await("the replicas are discarded", func() bool { return done })
+		x.must(err)
+		x.want(!found.Metadata && len(found.Partitions) == 1 && found.Partitions[0] == "t-0", "got %+v, want only t-0 discarded", found)
+		newest.Crash(sim.Power)
+		x.boot(2)
+		x.want(x.holds(0, kept), "got no record at offset %d, want the acknowledged one", kept)
+	}
+}
