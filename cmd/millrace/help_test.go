@@ -52,6 +52,13 @@ func TestSuggestions(t *testing.T) {
 	} {
 		millrace("", strings.Fields(typed)...).wantError(t, cli.ExitUsage, "unknown command", meant)
 	}
+	for typed, meant := range map[string]string{
+		"topic creat x --brokers 127.0.0.1:1": "did you mean `millrace topic create`?",
+		"topc create x --partitions 3":        "did you mean `millrace topic`?",
+	} {
+		millrace("", strings.Fields(typed)...).wantError(t, cli.ExitUsage, "unknown command", meant)
+	}
+	millrace("", "topic", "--brokerz", "x").wantError(t, cli.ExitUsage, "unknown flag: --brokerz")
 	if r := millrace("", "xylophone"); strings.Contains(r.err, "mean") {
 		t.Errorf("%+v", r)
 	}

@@ -68,6 +68,10 @@ func (s *Session) Execute(ctx context.Context, root *cobra.Command, args []strin
 func (s *Session) ConfigureRoot(root *cobra.Command) {
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
+		// A misspelled subcommand leaves its flags to the family, which does not know them.
+		if words := c.Flags().Args(); len(words) > 0 && c.Annotations[familyKey] != "" {
+			return unknownCommand(c, words[0])
+		}
 		return Usage(c, unknownFlag(c.Flags(), err))
 	})
 	root.PersistentFlags().BoolVar(&s.JSON, "json", false, "print JSON instead of human-readable text")
@@ -76,16 +80,24 @@ func (s *Session) ConfigureRoot(root *cobra.Command) {
 	shapeHelp(root)
 }
 
+// familyKey is the annotation of a command that only groups others.
+const familyKey = "family"
+
 // Family makes c a command that only groups others: alone it shows its help, and an unknown subcommand is a usage error.
 func Family(c *cobra.Command) {
 	annotate(c, effectKey, "")
+	annotate(c, familyKey, "true")
 	c.Args = cobra.ArbitraryArgs
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) == 0 {
 			return c.Help()
 		}
-		return Usage(c, fmt.Errorf("unknown command %q%s", c.CommandPath()+" "+args[0], suggestion(c, args[0])))
+		return unknownCommand(c, args[0])
 	}
+}
+
+func unknownCommand(family *cobra.Command, word string) error {
+	return Usage(family, fmt.Errorf("unknown command %q%s", family.CommandPath()+" "+word, suggestion(family, word)))
 }
 
 // wrapUsage turns argument validation errors of all commands into usage errors.
