@@ -2,6 +2,7 @@ package store
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"slices"
@@ -33,12 +34,14 @@ type clusterWorld struct {
 	options func(node int, o *Options)
 }
 
+var simLog = flag.Bool("sim.log", false, "write the logs of simulated brokers to standard error")
+
 // clusterLimit is the limit on the simulated time of a test.
 const clusterLimit = 10 * time.Minute
 
 func newClusterWorld(seed uint64, nodes int, limit time.Duration) *clusterWorld {
 	o := sim.Options{Limit: limit}
-	if testing.Verbose() {
+	if *simLog {
 		o.Log = os.Stderr
 	}
 	c := &clusterWorld{world: sim.New(seed, o)}
