@@ -1,9 +1,6 @@
 package node
 
-import (
-	"millrace/internal/adminapi"
-	"millrace/node/internal/activity"
-)
+import "millrace/internal/adminapi"
 
 // Extensions of DescribeLogDirs for the console and for diagnoses.
 type (
@@ -19,9 +16,9 @@ type (
 
 const (
 	// ActivityInterval is the longest time between two samples of a broker that keeps a history.
-	ActivityInterval = activity.Interval
+	ActivityInterval = adminapi.ActivityInterval
 	// ActivityFirstBucket is the exponent of the first bucket of ActivitySample.Latency.
-	ActivityFirstBucket = activity.FirstBucket
+	ActivityFirstBucket = adminapi.ActivityFirstBucket
 )
 
 // KeepHistory makes the broker sample its totals, and keep them for an hour. Call it at most once, right after Start.

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"millrace/node/internal/core"
+	"millrace/net/address"
 )
 
 func produce(t testing.TB, cl *kgo.Client, r *kgo.Record) *kgo.Record {
@@ -38,7 +38,7 @@ func TestMetadataCreatesTopicsAndTellsTheAddressThatTheClientUsed(t *testing.T) 
 	if len(m.Topics) != 1 || m.Topics[0].ErrorCode != 0 || len(m.Topics[0].Partitions) != 1 || m.Topics[0].Partitions[0].Leader != 1 {
 		t.Errorf("topics: %+v", m.Topics)
 	}
-	name, port, _ := core.SplitAddress(b.Addr())
+	name, port, _ := address.Split(b.Addr())
 	if len(m.Brokers) != 1 || m.Brokers[0].Host != name || m.Brokers[0].Port != port {
 		t.Errorf("brokers: %+v, want %s:%d", m.Brokers, name, port)
 	}

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"millrace/internal/adminapi"
+	"millrace/net/address"
 	"millrace/node/internal/core"
 	"millrace/node/internal/reassignment"
 )
@@ -10,7 +12,7 @@ type (
 	// the fields.
 	Config = core.Config
 	// Peer is a broker of the cluster and its peer address.
-	Peer = core.Peer
+	Peer = address.Peer
 	// PeerTransition lists the credentials that a broker accepts from other brokers besides its own.
 	PeerTransition = core.PeerTransition
 	// Listener is a client listener.
@@ -42,7 +44,7 @@ var (
 
 const (
 	// BalanceConfig is the broker config that enables automatic reassignments.
-	BalanceConfig = reassignment.EnableConfig
+	BalanceConfig = adminapi.BalanceConfig
 	// LeaderRacksConfig is the broker config that lists the preferred racks for leaders.
 	LeaderRacksConfig = reassignment.LeaderRacksConfig
 	// RecommendedMemory is the smallest memory limit under which a broker is known to run under load.
@@ -50,7 +52,7 @@ const (
 )
 
 // ParsePeer parses ID@HOST:PORT.
-func ParsePeer(text string) (Peer, error) { return core.ParsePeer(text) }
+func ParsePeer(text string) (Peer, error) { return address.ParsePeer(text) }
 
 // PoolBytes returns how many bytes of free buffers the host should keep under a memory limit; 0 is the host's default.
 func PoolBytes(limit int64) int64 { return core.PoolBytes(limit) }

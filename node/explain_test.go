@@ -9,7 +9,7 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node/access"
-	"millrace/partition"
+	"millrace/partition/explain"
 )
 
 // TestExplainNeedsRead grants a monitoring user one permission after the other.
@@ -18,7 +18,7 @@ func TestExplainNeedsRead(t *testing.T) {
 	makeTopic(t, newClient(t, b), secret, 1, "cleanup.policy", "compact")
 	produce(t, newClient(t, b), keyed(secret, "alice"))
 	monitor := dialFrom(t, b, strangerHost)
-	explain := func() (e partition.Explanation, code wire.ErrorCode) {
+	explain := func() (e explain.Explanation, code wire.ErrorCode) {
 		a := ask[*wire.DescribeLogDirsResponse](monitor, &wire.DescribeLogDirsRequest{MillraceExplain: make([]byte, 8),
 			Topics: []wire.DescribeLogDirsRequestDescribableLogDirTopic{{Topic: secret, Partitions: []int32{0}}}}, 4)
 		if len(a.MillraceExplained) > 0 {

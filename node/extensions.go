@@ -1,127 +1,125 @@
 package node
 
 import (
+	"millrace/internal/adminapi"
 	"millrace/internal/health"
-	"millrace/node/internal/admin"
-	"millrace/node/internal/groups"
-	"millrace/node/internal/reassignment"
 )
 
 // Millrace extends some Kafka APIs with tagged fields, which other clients and brokers skip. Most of them carry JSON.
 
 // TellTag is the tagged field that requests extended information and carries it in the response. In DescribeGroups, from
 // version 5 on, each group of the response has a ToldGroup, for both group protocols.
-const TellTag = 19794
+const TellTag = adminapi.TellTag
 
 // BalanceTag is the tagged field of AlterPartitionReassignments that lets the balancer choose the reassignments. The request
 // names no topics; the response has a ToldBalance under TellTag.
-const BalanceTag = TellTag + 1
+const BalanceTag = adminapi.BalanceTag
 
 // DetailsTag is the tagged field of DescribeCluster that requests a ClusterDetails, and carries it in the response.
-const DetailsTag = TellTag + 1
+const DetailsTag = adminapi.DetailsTag
 
 // ExpectTag is the tagged field of a partition in Produce, from version 9 on, that makes the append conditional. Its value is an
 // int64: the offset that the batch must get, plus one. If the partition's next offset is another one, the error is
 // OFFSET_OUT_OF_RANGE and the response's base offset is that next offset. It needs feature level 6.
-const ExpectTag = TellTag
+const ExpectTag = adminapi.ExpectTag
 
 // The values of BalanceTag.
 const (
 	// BalanceNow plans at once, and includes partitions that were reassigned within the last hour.
-	BalanceNow = reassignment.BalanceNow
+	BalanceNow = adminapi.BalanceNow
 	// BalanceDryRun only returns that plan.
-	BalanceDryRun = reassignment.BalanceDryRun
+	BalanceDryRun = adminapi.BalanceDryRun
 )
 
 // AskBalance is the payload that asks DescribeLogDirs for a ToldBalance.
-const AskBalance = admin.AskBalance
+const AskBalance = adminapi.AskBalance
 
 // What UnregisterBroker does with the data directory of a lost broker.
 const (
 	// GoneForReplace declares the directory lost. The broker stays registered and can return with an empty one.
-	GoneForReplace = admin.GoneForReplace
+	GoneForReplace = adminapi.GoneForReplace
 	// GoneForGood declares the directory lost and unregisters the broker.
-	GoneForGood = admin.GoneForGood
+	GoneForGood = adminapi.GoneForGood
 )
 
 // Extensions of DescribeGroups.
 type (
 	// ToldGroup is the state, the recent rebalances and the consumer lag of a group.
-	ToldGroup = groups.GroupInfo
+	ToldGroup = adminapi.GroupInfo
 	// ToldRebalance is a rebalance and its cause.
-	ToldRebalance = groups.RebalanceInfo
+	ToldRebalance = adminapi.RebalanceInfo
 	// ToldWaiter is a member that the group is waiting for.
-	ToldWaiter = groups.PendingMember
+	ToldWaiter = adminapi.PendingMember
 	// ToldLag is the consumer lag of a group in one partition.
-	ToldLag = groups.LagInfo
+	ToldLag = adminapi.LagInfo
 )
 
 // Extensions of DescribeLogDirs and of the reassignment APIs.
 type (
 	// ToldSpace is the state of a broker's disk.
-	ToldSpace = admin.DiskStatus
+	ToldSpace = adminapi.DiskStatus
 	// ToldBalance is the state of the balancer.
-	ToldBalance = reassignment.BalanceStatus
+	ToldBalance = adminapi.BalanceStatus
 	// ToldBroker is the load of one broker.
-	ToldBroker = reassignment.BrokerLoad
+	ToldBroker = adminapi.BrokerLoad
 	// ToldRelocation is a change of a partition's replicas or preferred leader.
-	ToldRelocation = reassignment.Relocation
+	ToldRelocation = adminapi.Relocation
 	// ToldReason is the reason for a set of reassignments.
-	ToldReason = reassignment.Reason
+	ToldReason = adminapi.MoveReason
 	// ToldMove is the progress of a reassignment.
-	ToldMove = reassignment.Progress
+	ToldMove = adminapi.MoveProgress
 )
 
 // Extensions of DescribeCluster.
 type (
 	// Health is the state of the cluster as one broker sees it.
-	Health = admin.Health
+	Health = health.Report
 	// BrokerHealth reports whether a broker can be stopped safely.
-	BrokerHealth = admin.BrokerHealth
+	BrokerHealth = health.Broker
 	// ReplicaSet is an input of DeriveHealth.
-	ReplicaSet = admin.ReplicaSet
+	ReplicaSet = health.ReplicaSet
 	// Problem is a current problem, or one that stopping a broker would cause.
-	Problem = admin.Problem
+	Problem = health.Problem
 	// ProblemSeverity is "error", "warning", or "blocker" for what stopping a broker would cause.
 	ProblemSeverity = health.Severity
 	// ProblemSubject is what a Problem concerns.
 	ProblemSubject = health.Subject
 	// ClusterDetails is the responding broker's version, and the details of all brokers.
-	ClusterDetails = admin.ClusterDetails
+	ClusterDetails = adminapi.ClusterDetails
 	// RegistryAddress is where a broker serves the Schema Registry.
-	RegistryAddress = admin.RegistryAddress
+	RegistryAddress = adminapi.RegistryAddress
 	// BrokerDetails is a broker's peer address and whether it is draining.
-	BrokerDetails = admin.BrokerDetails
+	BrokerDetails = adminapi.BrokerDetails
 )
 
 // Extensions of DeleteTopics.
 type (
 	// DeletedTopicsRequest lists, restores or purges deleted topics.
-	DeletedTopicsRequest = admin.DeletedTopicsRequest
+	DeletedTopicsRequest = adminapi.DeletedTopicsRequest
 	// DeletedTopicsResult is the response to a DeletedTopicsRequest.
-	DeletedTopicsResult = admin.DeletedTopicsResult
+	DeletedTopicsResult = adminapi.DeletedTopicsResult
 	// DeletedTopic is a topic that can be restored.
-	DeletedTopic = admin.DeletedTopic
+	DeletedTopic = adminapi.DeletedTopic
 )
 
 // The actions of a DeletedTopicsRequest.
 const (
-	ListDeleted     = admin.ListDeleted
-	UndeleteDeleted = admin.UndeleteDeleted
-	PurgeDeleted    = admin.PurgeDeleted
+	ListDeleted     = adminapi.ListDeleted
+	UndeleteDeleted = adminapi.UndeleteDeleted
+	PurgeDeleted    = adminapi.PurgeDeleted
 )
 
 // Extensions of ElectLeaders.
 type (
 	// AskRecovery requests the recovery of partitions that have lost their quorum.
-	AskRecovery = admin.RecoveryRequest
+	AskRecovery = adminapi.RecoveryRequest
 	// ToldRecovery is the response to AskRecovery.
-	ToldRecovery = admin.RecoveryResult
+	ToldRecovery = adminapi.RecoveryResult
 	// ToldStranded is a set of partitions with the same replicas that has lost its quorum.
-	ToldStranded = admin.StrandedShard
+	ToldStranded = adminapi.StrandedShard
 )
 
 // DeriveHealth computes the health of a cluster whose brokers do not report it. up are the brokers that respond and are not fenced.
 func DeriveHealth(brokers, up []int32, quorum ReplicaSet, partitions []ReplicaSet) Health {
-	return admin.DeriveHealth(brokers, up, quorum, partitions)
+	return health.Derive(brokers, up, quorum, partitions)
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"millrace/internal/adminapi"
 	"millrace/node/access"
 	"millrace/node/host"
 	"millrace/node/internal/core"
@@ -25,7 +26,7 @@ const HTTPClientID = core.HTTPClientID
 func (b *Broker) Gateway() Gateway { return Gateway{b} }
 
 // InstanceHeader is the header of a 401 response that holds RegistryAddress.Instance.
-const InstanceHeader = "Millrace-Instance"
+const InstanceHeader = adminapi.InstanceHeader
 
 // AnnounceRegistry makes the broker tell Kafka clients where it serves the Schema Registry.
 func (g Gateway) AnnounceRegistry(at RegistryAddress) {

@@ -2,7 +2,7 @@ package node
 
 import (
 	"millrace/internal/adminapi"
-	"millrace/node/internal/mirror"
+	"millrace/node/config"
 )
 
 type (
@@ -34,11 +34,11 @@ const (
 
 // The states of a MirrorTopic.
 const (
-	MirrorCopying    = mirror.Copying
-	MirrorMirroring  = mirror.Mirroring
-	MirrorPaused     = mirror.Paused
-	MirrorFailedOver = mirror.FailedOver
+	MirrorCopying    = adminapi.MirrorCopying
+	MirrorMirroring  = adminapi.MirrorMirroring
+	MirrorPaused     = adminapi.MirrorPaused
+	MirrorFailedOver = adminapi.MirrorFailedOver
 )
 
 // NotMirrored returns why a mirror does not copy a topic config, or "".
-func NotMirrored(config string) string { return mirror.NotCopied(config) }
+func NotMirrored(name string) string { return config.NotMirrored(name) }

@@ -1,9 +1,6 @@
 package node
 
-import (
-	"millrace/internal/adminapi"
-	"millrace/node/internal/queues"
-)
+import "millrace/internal/adminapi"
 
 type (
 	// QueueQuery asks a broker about the share groups of the partitions that it leads, as part of an ActivityQuery.
@@ -35,12 +32,12 @@ type (
 )
 
 // MaxQueueLetters limits the letters of a QueueReplay.
-const MaxQueueLetters = queues.MaxLetters
+const MaxQueueLetters = adminapi.MaxQueueLetters
 
 // The values of QueueOutcome.
 const (
-	QueueReplayed   = queues.Replayed
-	QueueUnfinished = queues.Unfinished
-	QueueRemoved    = queues.Removed
-	QueueMissing    = queues.NoQueue
+	QueueReplayed   = adminapi.QueueReplayed
+	QueueUnfinished = adminapi.QueueUnfinished
+	QueueRemoved    = adminapi.QueueRemoved
+	QueueMissing    = adminapi.QueueMissing
 )

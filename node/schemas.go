@@ -29,12 +29,12 @@ type SchemaStore interface {
 // The errors of a SchemaStore, which are wrapped with the cause.
 var (
 	// ErrSchemasTimeout means that the controller or the partition's leader did not respond in time.
-	ErrSchemasTimeout = registry.ErrTimeout
+	ErrSchemasTimeout = schemas.ErrTimeout
 	// ErrSchemasUnavailable means that storage has refused a read or a write, or that the broker is stopping.
-	ErrSchemasUnavailable = registry.ErrUnavailable
+	ErrSchemasUnavailable = schemas.ErrUnavailable
 	// ErrSchemasReadOnly means that another registry is running, a loss was accepted, the topic is misconfigured, or the feature
 	// level is too low.
-	ErrSchemasReadOnly = registry.ErrReadOnly
+	ErrSchemasReadOnly = schemas.ErrReadOnly
 )
 
 // SchemaRepairMargin is how many ids a repair skips, for those that were assigned in the lost records.

@@ -6,76 +6,8 @@ import (
 	"slices"
 
 	"millrace/partition/batch"
+	"millrace/partition/explain"
 )
-
-// Explanation describes one offset of a log for diagnostics: its record, or the reason why there is none.
-type Explanation struct {
-	// Offset is the requested offset. LogStart and End are the log's range, which is compacted below Cleaned.
-	Offset   int64 `json:"offset"`
-	LogStart int64 `json:"logStartOffset"`
-	End      int64 `json:"logEndOffset"`
-	Cleaned  int64 `json:"compactedTo"`
-	// State is "below" (Offset < LogStart), "beyond" (Offset >= End), "missing" (in a hole), "removed" (in an offset
-	// gap, as after compaction), "there" (a data record) or "marker" (a control record).
-	State string `json:"state"`
-	// Segment is the segment or remote extent that covers the offset, or nil.
-	Segment *ExplainedSegment `json:"segment,omitempty"`
-	// Batch is the batch that contains the offset or, if compaction removed that, the next one.
-	Batch *ExplainedBatch `json:"batch,omitempty"`
-	// Timestamp, Key, Tombstone and ValueSize describe the record, if it exists.
-	Timestamp int64 `json:"timestamp,omitempty"`
-	// Key is at most 128 bytes of the key; nil when there is none.
-	Key       []byte `json:"key,omitempty"`
-	Tombstone bool   `json:"tombstone,omitempty"`
-	ValueSize int    `json:"valueSize,omitempty"`
-	// Superseded is the offset of the next record with this key, -1 when there is none below Searched.
-	Superseded int64 `json:"supersededAt"`
-	Searched   int64 `json:"searchedTo,omitempty"`
-	// Compaction is nil when the topic is not compacted.
-	Compaction *ExplainedCompaction `json:"compaction,omitempty"`
-}
-
-// ExplainedSegment is a segment in an Explanation.
-type ExplainedSegment struct {
-	Base         int64 `json:"baseOffset"`
-	End          int64 `json:"endOffset"`
-	Bytes        int64 `json:"bytes"`
-	Generation   int64 `json:"generation"`
-	Active       bool  `json:"active"`
-	Compacted    bool  `json:"compacted"`
-	MaxTimestamp int64 `json:"maxTimestamp"`
-	// Remote is true if this describes an extent in the object store.
-	Remote bool `json:"remote,omitempty"`
-}
-
-// ExplainedBatch is a batch in an Explanation.
-type ExplainedBatch struct {
-	Base          int64  `json:"baseOffset"`
-	Last          int64  `json:"lastOffset"`
-	Records       int32  `json:"records"`
-	Bytes         int    `json:"bytes"`
-	Codec         string `json:"codec"`
-	LeaderEpoch   int32  `json:"leaderEpoch"`
-	ProducerID    int64  `json:"producerId"`
-	DeleteHorizon int64  `json:"deleteHorizon,omitempty"`
-}
-
-// ExplainedCompaction is the compaction backlog in an Explanation.
-type ExplainedCompaction struct {
-	// Dirty is the number of bytes that can be compacted now, and Total adds those already compacted. A run is due when
-	// Ratio, their quotient, exceeds MinRatio, a dirty record is older than max.compaction.lag.ms, or a delete horizon
-	// has passed.
-	Dirty    int64   `json:"dirtyBytes"`
-	Total    int64   `json:"bytes"`
-	Ratio    float64 `json:"dirtyRatio"`
-	MinRatio float64 `json:"minDirtyRatio"`
-	Due      bool    `json:"due"`
-	// To is the offset up to which the log can be compacted now. Held is the reason why compaction must stop there.
-	To   int64  `json:"to"`
-	Held string `json:"held,omitempty"`
-	// DeleteRetentionMs is delete.retention.ms.
-	DeleteRetentionMs int64 `json:"deleteRetentionMs"`
-}
 
 const (
 	// maxExplainBytes limits how many bytes Explain searches for a later record with the same key.
@@ -86,12 +18,12 @@ const (
 
 // Explain describes one offset. c is nil if the topic is not compacted. Any task may call it. For a compacted topic it
 // reads up to 256 MiB after the offset, in search of a later record with the same key.
-func (l *Log) Explain(offset int64, c *CompactionConfig, wall int64) (Explanation, error) {
+func (l *Log) Explain(offset int64, c *CompactionConfig, wall int64) (explain.Explanation, error) {
 	v := l.view.Load()
-	e := Explanation{Offset: offset, LogStart: v.LogStart, End: v.End, Cleaned: v.Cleaned(), Superseded: -1, Timestamp: -1}
+	e := explain.Explanation{Offset: offset, LogStart: v.LogStart, End: v.End, Cleaned: v.Cleaned(), Superseded: -1, Timestamp: -1}
 	if c != nil {
 		d := v.CompactionBacklog(*c, wall)
-		e.Compaction = &ExplainedCompaction{Dirty: d.Dirty, Total: d.Dirty + d.Clean, Ratio: d.Ratio(),
+		e.Compaction = &explain.Compaction{Dirty: d.Dirty, Total: d.Dirty + d.Clean, Ratio: d.Ratio(),
 			MinRatio: c.MinDirtyRatio, Due: d.Due, To: d.To, Held: d.Held, DeleteRetentionMs: c.DeleteRetentionMs}
 	}
 	switch {
@@ -106,7 +38,7 @@ func (l *Log) Explain(offset int64, c *CompactionConfig, wall int64) (Explanatio
 	}
 	if offset < v.LocalStart {
 		x := v.Remote.From(offset)[0]
-		e.Segment = &ExplainedSegment{Base: x.Start, End: x.End, Bytes: x.Bytes, MaxTimestamp: x.MaxTimestamp, Remote: true}
+		e.Segment = &explain.Segment{Base: x.Start, End: x.End, Bytes: x.Bytes, MaxTimestamp: x.MaxTimestamp, Remote: true}
 		return e, l.explainBatch(&e)
 	}
 	i := v.segmentAt(offset)
@@ -115,13 +47,13 @@ func (l *Log) Explain(offset int64, c *CompactionConfig, wall int64) (Explanatio
 		e.State = "missing"
 		return e, nil
 	}
-	e.Segment = &ExplainedSegment{Base: info.Base, End: info.End, Bytes: info.Bytes, Generation: info.Generation,
+	e.Segment = &explain.Segment{Base: info.Base, End: info.End, Bytes: info.Bytes, Generation: info.Generation,
 		Active: i == len(v.rolled), Compacted: info.Sparse, MaxTimestamp: info.MaxTimestamp}
 	return e, l.explainBatch(&e)
 }
 
 // explainBatch reads the batch at e.Offset and sets the state, batch and record fields of e.
-func (l *Log) explainBatch(e *Explanation) error {
+func (l *Log) explainBatch(e *explain.Explanation) error {
 	e.State = "removed"
 	raw, h, _, err := l.batchAt(e.Offset)
 	if errors.Is(err, ErrMissing) {
@@ -131,7 +63,7 @@ func (l *Log) explainBatch(e *Explanation) error {
 	if err != nil || raw == nil {
 		return err
 	}
-	e.Batch = &ExplainedBatch{Base: h.BaseOffset, Last: h.LastOffset(), Records: h.Count, Bytes: h.Size(),
+	e.Batch = &explain.Batch{Base: h.BaseOffset, Last: h.LastOffset(), Records: h.Count, Bytes: h.Size(),
 		Codec: h.Codec().String(), LeaderEpoch: h.LeaderEpoch, ProducerID: h.ProducerID}
 	if horizon, ok := h.Horizon(); ok {
 		e.Batch.DeleteHorizon = horizon
@@ -223,7 +155,7 @@ func (r *Range) bytes(l *Log) ([]byte, error) {
 }
 
 // findLater sets e.Superseded to the next offset after e.Offset with the given key, and e.Searched to where it stopped.
-func (l *Log) findLater(e *Explanation, key []byte) error {
+func (l *Log) findLater(e *explain.Explanation, key []byte) error {
 	coders := l.shared.coders.Get()
 	defer l.shared.coders.Put(coders)
 	e.Searched = e.Offset + 1

@@ -7,17 +7,17 @@ import (
 	"time"
 
 	"millrace/internal/adminapi"
-	"millrace/node"
+	"millrace/internal/health"
 )
 
 // Activity has the reports of the brokers that responded, by broker.
-type Activity map[int32]*node.ActivityReport
+type Activity map[int32]*adminapi.ActivityReport
 
 // activityTimeout limits the wait for a broker that hangs.
 const activityTimeout = 6 * time.Second
 
 // Activity asks all live brokers what they are doing. Brokers that do not respond, or do not know the query, are omitted.
-func (k Client) Activity(ctx context.Context, q node.ActivityQuery) Activity {
+func (k Client) Activity(ctx context.Context, q adminapi.ActivityQuery) Activity {
 	ctx, cancel := context.WithTimeout(ctx, activityTimeout)
 	defer cancel()
 	ids, err := k.brokerIDs(ctx)
@@ -28,7 +28,7 @@ func (k Client) Activity(ctx context.Context, q node.ActivityQuery) Activity {
 }
 
 // DiagnosisActivity returns the activity that Diagnose needs. It does not ask brokers that are known to be down.
-func (k Client) DiagnosisActivity(ctx context.Context, h *node.Health) Activity {
+func (k Client) DiagnosisActivity(ctx context.Context, h *health.Report) Activity {
 	ctx, cancel := context.WithTimeout(ctx, activityTimeout/2)
 	defer cancel()
 	var ids []int32
@@ -40,9 +40,9 @@ func (k Client) DiagnosisActivity(ctx context.Context, h *node.Health) Activity 
 	return k.activityOf(ctx, ids, DiagnosisQuery())
 }
 
-func (k Client) activityOf(ctx context.Context, ids []int32, q node.ActivityQuery) Activity {
+func (k Client) activityOf(ctx context.Context, ids []int32, q adminapi.ActivityQuery) Activity {
 	all := Activity{}
-	for id, r := range askEach(ctx, ids, func(ctx context.Context, id int32) (*node.ActivityReport, error) {
+	for id, r := range askEach(ctx, ids, func(ctx context.Context, id int32) (*adminapi.ActivityReport, error) {
 		return adminapi.InvokeActivity(k.transport(ctx, id), &q)
 	}) {
 		if r.err == nil {
@@ -61,7 +61,7 @@ func (a Activity) Measured() bool {
 }
 
 // Topic returns the load of a topic over all brokers.
-func (a Activity) Topic(name string) (sum node.ActivityLoad) {
+func (a Activity) Topic(name string) (sum adminapi.ActivityLoad) {
 	for _, r := range a {
 		sum.Add(r.Topics[name])
 	}

@@ -9,12 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"millrace/node"
+	"millrace/internal/adminapi"
 )
 
 // Balance returns the balancer status, and the ID of the broker that responded. Topics optionally select a partition whose
 // history is included.
-func (k Client) Balance(ctx context.Context, topics ...kmsg.DescribeLogDirsRequestTopic) (*node.ToldBalance, int32, error) {
+func (k Client) Balance(ctx context.Context, topics ...kmsg.DescribeLogDirsRequestTopic) (*adminapi.BalanceStatus, int32, error) {
 	brokers, err := k.Admin.ListBrokers(ctx)
 	if err != nil {
 		return nil, -1, fmt.Errorf("listing brokers: %w", err)
@@ -25,13 +25,13 @@ func (k Client) Balance(ctx context.Context, topics ...kmsg.DescribeLogDirsReque
 	err = errors.New("the cluster has no brokers")
 	for _, b := range brokers {
 		var text []byte
-		if _, text, err = k.describeLogDirsTagged(ctx, b.NodeID, topics, []byte{node.AskBalance}); err != nil {
+		if _, text, err = k.describeLogDirsTagged(ctx, b.NodeID, topics, []byte{adminapi.AskBalance}); err != nil {
 			if ctx.Err() != nil {
 				break
 			}
 			continue
 		}
-		report := new(node.ToldBalance)
+		report := new(adminapi.BalanceStatus)
 		if json.Unmarshal(text, report) != nil || report.Brokers == nil {
 			return nil, -1, &Error{Kind: Rejected, Message: "the broker does not report the balancer status",
 				Hint: "it runs an older release, or the principal lacks DESCRIBE on the cluster"}
@@ -43,9 +43,9 @@ func (k Client) Balance(ctx context.Context, topics ...kmsg.DescribeLogDirsReque
 
 // PauseBalancer pauses or resumes automatic balancing. With dry it only validates the change.
 func (k Client) PauseBalancer(ctx context.Context, paused, dry bool) error {
-	change := ConfigChange{Name: node.BalanceConfig, Operation: "delete", Op: kmsg.IncrementalAlterConfigOpDelete}
+	change := ConfigChange{Name: adminapi.BalanceConfig, Operation: "delete", Op: kmsg.IncrementalAlterConfigOpDelete}
 	if paused {
-		change = ConfigChange{Name: node.BalanceConfig, Operation: "set", Value: kmsg.StringPtr("false"), Op: kmsg.IncrementalAlterConfigOpSet}
+		change = ConfigChange{Name: adminapi.BalanceConfig, Operation: "set", Value: kmsg.StringPtr("false"), Op: kmsg.IncrementalAlterConfigOpSet}
 	}
 	all, err := ParseConfigResource([]string{"brokers"})
 	if err != nil {
@@ -55,7 +55,7 @@ func (k Client) PauseBalancer(ctx context.Context, paused, dry bool) error {
 }
 
 // ReassignmentHistory returns the balancer status with the recorded reassignments of one partition.
-func (k Client) ReassignmentHistory(ctx context.Context, topic string, index int32) (*node.ToldBalance, error) {
+func (k Client) ReassignmentHistory(ctx context.Context, topic string, index int32) (*adminapi.BalanceStatus, error) {
 	if _, err := k.partitionOf(ctx, topic, index); err != nil {
 		return nil, err
 	}
@@ -64,14 +64,14 @@ func (k Client) ReassignmentHistory(ctx context.Context, topic string, index int
 }
 
 // BalanceNow makes the balancer plan immediately, and returns the plan. With dry nothing is started.
-func (k Client) BalanceNow(ctx context.Context, dry bool) (*node.ToldBalance, error) {
-	mode := byte(node.BalanceNow)
+func (k Client) BalanceNow(ctx context.Context, dry bool) (*adminapi.BalanceStatus, error) {
+	mode := byte(adminapi.BalanceNow)
 	if dry {
-		mode = node.BalanceDryRun
+		mode = adminapi.BalanceDryRun
 	}
 	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	q.TimeoutMillis = int32(min(k.timeout.Milliseconds(), int64(q.TimeoutMillis)))
-	q.UnknownTags.Set(node.BalanceTag, []byte{mode})
+	q.UnknownTags.Set(adminapi.BalanceTag, []byte{mode})
 	a, err := q.RequestWith(ctx, k.Kafka)
 	if err == nil {
 		err = kerr.ErrorForCode(a.ErrorCode)
@@ -82,7 +82,7 @@ func (k Client) BalanceNow(ctx context.Context, dry bool) (*node.ToldBalance, er
 	if err != nil {
 		return nil, fmt.Errorf("starting the balancer: %w", err)
 	}
-	report := new(node.ToldBalance)
+	report := new(adminapi.BalanceStatus)
 	if !taggedJSON(&a.UnknownTags, report) {
 		return nil, &Error{Kind: Rejected, Message: "the broker does not support balancing on request", Hint: "it runs an older release"}
 	}
@@ -93,12 +93,12 @@ func (k Client) BalanceNow(ctx context.Context, dry bool) (*node.ToldBalance, er
 }
 
 // BalancingOff returns the error for a balancer that is not running.
-func BalancingOff(report *node.ToldBalance) error {
+func BalancingOff(report *adminapi.BalanceStatus) error {
 	return &Error{Kind: Rejected, Message: "balancing is off: " + report.Off, Hint: "if it is paused, run `millrace balance resume`"}
 }
 
 // BalanceState summarizes a broker's state as the balancer sees it.
-func BalanceState(b *node.ToldBroker) string {
+func BalanceState(b *adminapi.BrokerLoad) string {
 	switch {
 	case b.Draining && b.Partitions == 0:
 		return "drained"

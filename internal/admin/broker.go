@@ -11,25 +11,29 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"millrace/node"
+	"millrace/internal/adminapi"
+	"millrace/internal/health"
 	"millrace/node/catalog"
 )
 
+// BrokerHealth lets StopCheck embed a health.Broker without hiding its field Broker.
+type BrokerHealth = health.Broker
+
 // StopCheck reports whether a broker can stop without downtime.
 type StopCheck struct {
-	node.BrokerHealth
+	BrokerHealth
 	// Accepted are the blockers that --allow-downtime has waived.
-	Accepted []node.Problem `json:"accepted,omitempty"`
+	Accepted []health.Problem `json:"accepted,omitempty"`
 }
 
 // CheckStop decides from a health report whether a broker can stop. allowDowntime waives the blockers that waiting cannot clear.
-func CheckStop(h *node.Health, id int32, allowDowntime bool) (StopCheck, error) {
-	i := slices.IndexFunc(h.Brokers, func(b node.BrokerHealth) bool { return b.Broker == id })
+func CheckStop(h *health.Report, id int32, allowDowntime bool) (StopCheck, error) {
+	i := slices.IndexFunc(h.Brokers, func(b health.Broker) bool { return b.Broker == id })
 	if i < 0 {
 		return StopCheck{}, &Error{Kind: NotFound, Message: fmt.Sprintf("broker %d does not exist", id), Hint: "see `millrace cluster describe`"}
 	}
 	check := StopCheck{BrokerHealth: h.Brokers[i]}
-	check.Blockers = []node.Problem{}
+	check.Blockers = []health.Problem{}
 	for _, p := range h.Brokers[i].Blockers {
 		if p.Unavoidable && allowDowntime {
 			check.Accepted = append(check.Accepted, p)
@@ -57,7 +61,7 @@ func (k Client) DrainBroker(ctx context.Context, id int32, undo, dry bool) (*Dra
 	if err != nil {
 		return nil, err
 	}
-	at := slices.IndexFunc(report.Brokers, func(b node.ToldBroker) bool { return b.Node == id })
+	at := slices.IndexFunc(report.Brokers, func(b adminapi.BrokerLoad) bool { return b.Node == id })
 	if at < 0 && len(report.Brokers) > 0 {
 		return nil, &Error{Kind: NotFound, Message: fmt.Sprintf("broker %d does not exist", id), Hint: "see `millrace cluster describe`"}
 	}
@@ -101,15 +105,15 @@ func cannotDrain(id int32, err error, detail *string) error {
 		Hint: "add a broker or delete unneeded data first; see `millrace balance status`"}
 }
 
-// UnregisterBroker permanently retires a broker's data directory. How is node.GoneForGood to remove the broker, or
-// node.GoneForReplace to let it rejoin with an empty directory.
+// UnregisterBroker permanently retires a broker's data directory. How is adminapi.GoneForGood to remove the broker, or
+// adminapi.GoneForReplace to let it rejoin with an empty directory.
 func (k Client) UnregisterBroker(ctx context.Context, id int32, how byte, note Notify) error {
 	if err := k.AwaitFenced(ctx, id, note); err != nil {
 		return err
 	}
 	q := kmsg.NewPtrUnregisterBrokerRequest()
 	q.BrokerID = id
-	q.UnknownTags.Set(node.TellTag, []byte{how})
+	q.UnknownTags.Set(adminapi.TellTag, []byte{how})
 	a, err := k.retryUnregister(ctx, q, note)
 	if err != nil {
 		return fmt.Errorf("unregistering broker %d: %w", id, err)

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"millrace/node"
+	"millrace/internal/adminapi"
 )
 
 // Client sends administrative requests to a cluster.
@@ -60,7 +60,7 @@ func retryCoordinator(ctx context.Context, do func() error) error {
 }
 
 // taggedJSON decodes Millrace's tagged field of a response, and reports whether there is a valid one.
-func taggedJSON(tags *kmsg.Tags, v any) bool { return jsonOfTag(tags, node.TellTag, v) }
+func taggedJSON(tags *kmsg.Tags, v any) bool { return jsonOfTag(tags, adminapi.TellTag, v) }
 
 // jsonOfTag is taggedJSON for any tag.
 func jsonOfTag(tags *kmsg.Tags, wanted uint32, v any) (ok bool) {
@@ -78,7 +78,7 @@ func (k Client) describeLogDirsTagged(ctx context.Context, broker int32, topics 
 	q := kmsg.NewPtrDescribeLogDirsRequest()
 	q.Topics = topics
 	value := binary.AppendUvarint(nil, uint64(len(question)+1)) // compact bytes: the length + 1
-	q.UnknownTags.Set(node.TellTag, append(value, question...))
+	q.UnknownTags.Set(adminapi.TellTag, append(value, question...))
 	response, err := k.Kafka.Broker(int(broker)).RetriableRequest(ctx, q)
 	if err != nil {
 		return nil, nil, err
@@ -86,7 +86,7 @@ func (k Client) describeLogDirsTagged(ctx context.Context, broker int32, topics 
 	var text []byte
 	dirs := response.(*kmsg.DescribeLogDirsResponse)
 	dirs.UnknownTags.Each(func(tag uint32, value []byte) {
-		if _, n := binary.Uvarint(value); tag == node.TellTag && n > 0 {
+		if _, n := binary.Uvarint(value); tag == adminapi.TellTag && n > 0 {
 			text = value[n:]
 		}
 	})

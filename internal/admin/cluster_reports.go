@@ -8,21 +8,21 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"millrace/node"
+	"millrace/internal/adminapi"
 )
 
 // brokerReport is what one broker says about itself.
 type brokerReport struct {
 	versions *kmsg.ApiVersionsResponse
 	// details is empty for Kafka, for older releases, and without DESCRIBE on the cluster.
-	details node.ClusterDetails
+	details adminapi.ClusterDetails
 }
 
 // addReports adds the feature levels and details that the brokers report. A broker that does not respond is unreachable, even
 // if it accepts connections.
 func (d *Cluster) addReports(ctx context.Context, k Client) {
 	reports := d.requestReports(ctx, k)
-	var details []node.BrokerDetails
+	var details []adminapi.BrokerDetails
 	versions := map[int32]*kmsg.ApiVersionsResponse{}
 	for i := range d.Brokers {
 		b := &d.Brokers[i]
@@ -69,9 +69,9 @@ func (k Client) requestReport(ctx context.Context, id int32) (r brokerReport, er
 		return brokerReport{}, err
 	}
 	q := kmsg.NewPtrDescribeClusterRequest()
-	q.UnknownTags.Set(node.DetailsTag, []byte{1}) // true
+	q.UnknownTags.Set(adminapi.DetailsTag, []byte{1}) // true
 	if a, err := q.RequestWith(ctx, k.Kafka.Broker(int(id))); err == nil {
-		jsonOfTag(&a.UnknownTags, node.DetailsTag, &r.details)
+		jsonOfTag(&a.UnknownTags, adminapi.DetailsTag, &r.details)
 	}
 	return r, nil
 }

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/adminapi"
 	"millrace/internal/health"
 	"millrace/internal/human"
-	"millrace/node"
 )
 
 // Finding is a problem or a warning with its beginning, as the command line and the console show it.
@@ -28,13 +28,13 @@ type Finding struct {
 }
 
 // DiagnosisQuery is the query whose result Diagnose needs.
-func DiagnosisQuery() node.ActivityQuery {
-	return node.ActivityQuery{History: true, Load: true, Queues: &node.QueueQuery{Totals: true}}
+func DiagnosisQuery() adminapi.ActivityQuery {
+	return adminapi.ActivityQuery{History: true, Load: true, Queues: &adminapi.QueueQuery{Totals: true}}
 }
 
 // Diagnose returns the problems and warnings of a health report, and adds the warnings that only a client finds. If traffic is
 // uneven and the brokers have no rates yet, it measures for a second.
-func (k Client) Diagnose(ctx context.Context, h *node.Health, a Activity) []Finding {
+func (k Client) Diagnose(ctx context.Context, h *health.Report, a Activity) []Finding {
 	if len(a) > 1 && !a.Measured() && slices.ContainsFunc(a.Brokers(), func(id int32) bool { return !a.dominantSince(id).IsZero() }) {
 		select {
 		case <-ctx.Done():
@@ -56,7 +56,7 @@ func (k Client) Diagnose(ctx context.Context, h *node.Health, a Activity) []Find
 	return all
 }
 
-func (a Activity) finding(p node.Problem, severity health.Severity) Finding {
+func (a Activity) finding(p health.Problem, severity health.Severity) Finding {
 	return Finding{
 		Kind: p.Kind, Warning: severity == health.Warning, Severity: severity, Subject: p.Subject,
 		Message: DescribeProblem(p), Since: a.since(p), Why: p.Cause, Action: p.Action,
@@ -64,7 +64,7 @@ func (a Activity) finding(p node.Problem, severity health.Severity) Finding {
 }
 
 // since returns when a problem began, from the brokers' histories unless its feature knows. It is zero if unknown.
-func (a Activity) since(p node.Problem) time.Time {
+func (a Activity) since(p health.Problem) time.Time {
 	if health.DiskFilling.Is(p) && p.Subject.Broker != nil {
 		return a.fillingSince(*p.Subject.Broker)
 	}
@@ -91,9 +91,9 @@ func (a Activity) fillingSince(id int32) (since time.Time) {
 }
 
 // uncheckedWarnings derives warnings from the activity of the brokers that have not reported their own, such as those of 0.3.0.
-func (a Activity) uncheckedWarnings(h *node.Health) (found []node.Problem) {
+func (a Activity) uncheckedWarnings(h *health.Report) (found []health.Problem) {
 	for _, id := range a.Brokers() {
-		if slices.ContainsFunc(h.Brokers, func(b node.BrokerHealth) bool { return b.Broker == id && b.Checked }) {
+		if slices.ContainsFunc(h.Brokers, func(b health.Broker) bool { return b.Broker == id && b.Checked }) {
 			continue
 		}
 		r := a[id]
@@ -130,8 +130,8 @@ func (a Activity) dominantSince(id int32) (since time.Time) {
 	return since
 }
 
-func (a Activity) leaderSkew() (found []node.Problem) {
-	var all node.ActivityLoad
+func (a Activity) leaderSkew() (found []health.Problem) {
+	var all adminapi.ActivityLoad
 	for _, r := range a {
 		if r.Total != nil {
 			all.Add(*r.Total)
@@ -153,7 +153,7 @@ func (a Activity) leaderSkew() (found []node.Problem) {
 
 // withOldestTransaction adds the oldest long transaction that the client may describe, with its partitions and its timeout. That
 // replaces the coordinator's warning, which lacks them.
-func (k Client) withOldestTransaction(ctx context.Context, warnings []node.Problem) []node.Problem {
+func (k Client) withOldestTransaction(ctx context.Context, warnings []health.Problem) []health.Problem {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	open, _ := k.ListTransactions(ctx, nil, []string{"Ongoing"})
@@ -166,6 +166,6 @@ func (k Client) withOldestTransaction(ctx context.Context, warnings []node.Probl
 	t := slices.MinFunc(open, func(a, b Transaction) int { return a.Started.Compare(*b.Started) })
 	p := health.OfLongTransaction(t.ID, *t.Started, time.Duration(*t.OpenSeconds*float64(time.Second)))
 	p.Cause += " in " + human.Partitions(t.Partitions) + "; " + t.Outlook()
-	others := slices.DeleteFunc(warnings, func(w node.Problem) bool { return health.LongTransaction.Is(w) && w.Subject.Transaction == t.ID })
+	others := slices.DeleteFunc(warnings, func(w health.Problem) bool { return health.LongTransaction.Is(w) && w.Subject.Transaction == t.ID })
 	return append(others, p)
 }

@@ -5,7 +5,7 @@
 // of the commands, so fields must not be renamed or removed. The package prints nothing, and knows neither flags nor exit codes.
 //
 // Most operations work with any Kafka-compatible broker. Those that need more than the protocol offers use a tagged field
-// (node.TellTag), which other brokers ignore; they then return less detail, or an [Error].
+// (adminapi.TellTag), which other brokers ignore; they then return less detail, or an [Error].
 //
 // An [Error] is already explained for an operator. Other errors wrap a Kafka error code or a network error, often inside a
 // [TopicError], [GroupError], [TransactionError] or [UserError] that names the resource.

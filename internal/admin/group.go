@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"millrace/node"
+	"millrace/internal/adminapi"
 )
 
 // GroupSummary is a group as it is listed.
@@ -84,7 +84,7 @@ func (k Client) coordinator(ctx context.Context, group string) (node int32, err 
 func (k Client) describeClassic(ctx context.Context, name string, coordinator int32) (*Group, error) {
 	q := kmsg.NewPtrDescribeGroupsRequest()
 	q.Groups = []string{name}
-	q.UnknownTags.Set(node.TellTag, []byte{1}) // true
+	q.UnknownTags.Set(adminapi.TellTag, []byte{1}) // true
 	g := &Group{Group: name, Type: "classic", Coordinator: coordinator, Members: []GroupMember{}, Partitions: []GroupPartition{}}
 	response, err := k.Kafka.Broker(int(coordinator)).RetriableRequest(ctx, q)
 	if err != nil {
@@ -97,8 +97,8 @@ func (k Client) describeClassic(ctx context.Context, name string, coordinator in
 	d := &a.Groups[0]
 	d.UnknownTags.Each(func(tag uint32, value []byte) {
 		// The value is compact bytes, which begin with their length.
-		if _, n := binary.Uvarint(value); tag == node.TellTag && n > 0 {
-			var report node.ToldGroup
+		if _, n := binary.Uvarint(value); tag == adminapi.TellTag && n > 0 {
+			var report adminapi.GroupInfo
 			if json.Unmarshal(value[n:], &report) == nil {
 				g.Explanation = &report
 			}

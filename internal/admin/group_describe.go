@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"millrace/node"
+	"millrace/internal/adminapi"
 )
 
 // Group describes a group of any type with its members, offsets and lag.
@@ -24,13 +24,13 @@ type Group struct {
 	Epoch       *int32 `json:"epoch,omitempty"`    // for a classic group the generation, if the broker reports it
 	Coordinator int32  `json:"coordinator"`
 	// Lag is the total over the partitions whose lag is known. LagIncomplete is set if there are others.
-	Lag           int64             `json:"lag"`
-	LagIncomplete bool              `json:"lagIncomplete"`
-	Members       []GroupMember     `json:"members"`
-	Partitions    []GroupPartition  `json:"partitions"`
-	Explanation   *node.ToldGroup   `json:"-"`
-	Rebalances    []GroupRebalance  `json:"rebalances,omitempty"`
-	Waiting       []node.ToldWaiter `json:"waiting,omitempty"`
+	Lag           int64                    `json:"lag"`
+	LagIncomplete bool                     `json:"lagIncomplete"`
+	Members       []GroupMember            `json:"members"`
+	Partitions    []GroupPartition         `json:"partitions"`
+	Explanation   *adminapi.GroupInfo      `json:"-"`
+	Rebalances    []GroupRebalance         `json:"rebalances,omitempty"`
+	Waiting       []adminapi.PendingMember `json:"waiting,omitempty"`
 	// Uncommitted are the partitions that may have records but are not in Partitions, although others of their topic are.
 	Uncommitted map[string][]int32 `json:"uncommitted,omitempty"`
 }
@@ -132,7 +132,7 @@ func (k Client) findGroup(ctx context.Context, name string) (*Group, error) {
 }
 
 // describeOther describes a group that is not a classic one. report is the broker's explanation, if it sends one.
-func (k Client) describeOther(ctx context.Context, name string, coordinator int32, report *node.ToldGroup) (g *Group, err error) {
+func (k Client) describeOther(ctx context.Context, name string, coordinator int32, report *adminapi.GroupInfo) (g *Group, err error) {
 	kind := ""
 	if report != nil {
 		kind = report.Type
@@ -288,7 +288,7 @@ func (k Client) markEmpty(ctx context.Context, partitions []GroupPartition) {
 
 // computeLag computes the lag in records, and takes the lag in seconds from the broker's explanation. That may be slightly
 // older than the end offset. The end was read after the commit, so a consumer that keeps up is not beyond it.
-func (p *GroupPartition) computeLag(report *node.ToldGroup) {
+func (p *GroupPartition) computeLag(report *adminapi.GroupInfo) {
 	if p.End > 0 && p.Committed > p.End {
 		p.Error = "the committed offset is beyond the end"
 	} else if p.Committed >= 0 && p.End >= 0 {

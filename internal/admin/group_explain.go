@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"millrace/node"
+	"millrace/internal/adminapi"
 )
 
 // BlockingTransactions finds the open transactions that would block the group's read_committed consumers. Topics that cannot be
@@ -59,8 +59,8 @@ var stateDescriptions = map[string]string{
 func (g *Group) StateDescription() string { return stateDescriptions[g.Type+" "+g.State] }
 
 // OldestLag returns the partition with the oldest uncommitted record, or nil if the group has no lag.
-func (g *Group) OldestLag() *node.ToldLag {
-	var worst *node.ToldLag
+func (g *Group) OldestLag() *adminapi.LagInfo {
+	var worst *adminapi.LagInfo
 	for i := range g.Explanation.Lag {
 		if l := &g.Explanation.Lag[i]; l.Lag > 0 && (worst == nil || l.Seconds > worst.Seconds) {
 			worst = l

@@ -10,20 +10,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"millrace/internal/adminapi"
 	"millrace/internal/health"
 	"millrace/internal/human"
-	"millrace/node"
 )
 
 // Health returns the cluster's health. Some brokers may run a release without health checks. If all do, it is derived from
 // their metadata.
-func (k Client) Health(ctx context.Context) (*node.Health, error) {
+func (k Client) Health(ctx context.Context) (*health.Report, error) {
 	h, err := k.reportedHealth(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for _, b := range h.Brokers {
-		i := slices.IndexFunc(h.Problems, func(p node.Problem) bool { return health.DiskFull.Is(p) && health.IsAbout(p, b.Broker) })
+		i := slices.IndexFunc(h.Problems, func(p health.Problem) bool { return health.DiskFull.Is(p) && health.IsAbout(p, b.Broker) })
 		if i >= 0 && !b.Checked {
 			h.Problems[i] = k.identifyFullVolume(ctx, b.Broker, h.Problems[i])
 		}
@@ -32,7 +32,7 @@ func (k Client) Health(ctx context.Context) (*node.Health, error) {
 }
 
 // identifyFullVolume corrects a problem of the kind disk-full, which stands for either volume unless the broker has reported it itself.
-func (k Client) identifyFullVolume(ctx context.Context, broker int32, p node.Problem) node.Problem {
+func (k Client) identifyFullVolume(ctx context.Context, broker int32, p health.Problem) health.Problem {
 	ctx, cancel := context.WithTimeout(ctx, activityTimeout/2)
 	defer cancel()
 	_, space, err := k.diskSpace(ctx, broker)
@@ -47,7 +47,7 @@ func (k Client) identifyFullVolume(ctx context.Context, broker int32, p node.Pro
 	return p
 }
 
-func (k Client) diskSpace(ctx context.Context, broker int32) (dirs *kmsg.DescribeLogDirsResponse, space node.ToldSpace, err error) {
+func (k Client) diskSpace(ctx context.Context, broker int32) (dirs *kmsg.DescribeLogDirsResponse, space adminapi.DiskStatus, err error) {
 	dirs, text, err := k.describeLogDirsTagged(ctx, broker, []kmsg.DescribeLogDirsRequestTopic{}, []byte{1})
 	if err != nil {
 		return nil, space, err
@@ -56,12 +56,12 @@ func (k Client) diskSpace(ctx context.Context, broker int32) (dirs *kmsg.Describ
 	return dirs, space, err
 }
 
-func (k Client) reportedHealth(ctx context.Context) (*node.Health, error) {
+func (k Client) reportedHealth(ctx context.Context) (*health.Report, error) {
 	h, brokers, err := requestHealth(ctx, k.responsive(ctx))
 	if h != nil || err != nil {
 		return h, err
 	}
-	replies := askEach(ctx, brokers, func(ctx context.Context, id int32) (*node.Health, error) {
+	replies := askEach(ctx, brokers, func(ctx context.Context, id int32) (*health.Report, error) {
 		h, _, err := requestHealth(ctx, k.Kafka.Broker(int(id)))
 		return h, err
 	})
@@ -78,9 +78,9 @@ func (k Client) reportedHealth(ctx context.Context) (*node.Health, error) {
 }
 
 // requestHealth returns one broker's health report or, if it has none, the brokers that are not fenced.
-func requestHealth(ctx context.Context, of requestor) (h *node.Health, brokers []int32, err error) {
+func requestHealth(ctx context.Context, of requestor) (h *health.Report, brokers []int32, err error) {
 	q := kmsg.NewPtrDescribeClusterRequest()
-	q.UnknownTags.Set(node.TellTag, []byte{1}) // true
+	q.UnknownTags.Set(adminapi.TellTag, []byte{1}) // true
 	a, err := q.RequestWith(ctx, of)
 	if err == nil {
 		err = kerr.ErrorForCode(a.ErrorCode)
@@ -100,7 +100,7 @@ func requestHealth(ctx context.Context, of requestor) (h *node.Health, brokers [
 }
 
 // DescribeProblem formats a health problem with examples of the affected partitions.
-func DescribeProblem(p node.Problem) string {
+func DescribeProblem(p health.Problem) string {
 	if p.Partitions == 0 {
 		return p.Message
 	}

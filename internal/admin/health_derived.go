@@ -9,11 +9,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"millrace/node"
+	"millrace/internal/health"
 )
 
 // deriveHealth checks a cluster with Kafka's own APIs, so that a rolling upgrade can begin on any release.
-func (k Client) deriveHealth(ctx context.Context, up []int32) (*node.Health, error) {
+func (k Client) deriveHealth(ctx context.Context, up []int32) (*health.Report, error) {
 	broker := k.responsive(ctx)
 	d, err := requestBrokers(ctx, broker)
 	if err != nil {
@@ -34,7 +34,7 @@ func (k Client) deriveHealth(ctx context.Context, up []int32) (*node.Health, err
 		brokers = append(brokers, p.Replicas...)
 	}
 	slices.Sort(brokers)
-	quorum := node.ReplicaSet{Leader: -1}
+	quorum := health.ReplicaSet{Leader: -1}
 	if d.Quorum != nil {
 		quorum.Leader = d.Quorum.Leader
 		for _, v := range d.Quorum.Voters {
@@ -44,12 +44,12 @@ func (k Client) deriveHealth(ctx context.Context, up []int32) (*node.Health, err
 			}
 		}
 	}
-	h := node.DeriveHealth(slices.Compact(brokers), up, quorum, partitions)
+	h := health.Derive(slices.Compact(brokers), up, quorum, partitions)
 	return &h, nil
 }
 
 // replicaSets returns all partitions that the client may see.
-func replicaSets(ctx context.Context, of requestor) ([]node.ReplicaSet, error) {
+func replicaSets(ctx context.Context, of requestor) ([]health.ReplicaSet, error) {
 	metadata, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, of)
 	if err != nil {
 		return nil, fmt.Errorf("fetching partition metadata: %w", err)
@@ -58,10 +58,10 @@ func replicaSets(ctx context.Context, of requestor) ([]node.ReplicaSet, error) {
 	if err != nil {
 		return nil, err
 	}
-	var all []node.ReplicaSet
+	var all []health.ReplicaSet
 	for _, t := range metadata.Topics {
 		for _, p := range t.Partitions {
-			all = append(all, node.ReplicaSet{
+			all = append(all, health.ReplicaSet{
 				Topic: *t.Topic, Partition: int(p.Partition), Leader: p.Leader, Replicas: p.Replicas, InSync: p.ISR,
 				MinInSync: minInSync[*t.Topic],
 			})

@@ -4,8 +4,8 @@ import (
 	"math"
 	"time"
 
+	"millrace/internal/adminapi"
 	"millrace/internal/health"
-	"millrace/node"
 )
 
 // History is the recent past of a cluster in equal steps, the last of which ends at End. A value is -1 where it is unknown.
@@ -53,10 +53,10 @@ func (h *History) addStep(a Activity, from, to int64) {
 	unknown := false
 	for id, r := range a {
 		var in, out, covered float64
-		var latest *node.ActivitySample
+		var latest *adminapi.ActivitySample
 		for i := range r.Samples {
 			s := &r.Samples[i]
-			if s.At <= to && to-s.At <= max(2*node.ActivityInterval.Milliseconds(), to-from) {
+			if s.At <= to && to-s.At <= max(2*adminapi.ActivityInterval.Milliseconds(), to-from) {
 				latest = s
 			}
 			if i == 0 || s.At <= from || r.Samples[i-1].At >= to {
@@ -92,7 +92,7 @@ func (h *History) addStep(a Activity, from, to int64) {
 }
 
 // DiskPercent returns how full a broker's file system was.
-func DiskPercent(s *node.ActivitySample) float64 {
+func DiskPercent(s *adminapi.ActivitySample) float64 {
 	return health.UsedPercent(s.DiskBytes, s.FreeBytes)
 }
 
@@ -104,7 +104,7 @@ func quantile(buckets []float64, q float64) float64 {
 	}
 	for i, n := range buckets {
 		if n > 0 && rank <= n {
-			return math.Ldexp(1+rank/n, node.ActivityFirstBucket+i-1) / 1e9
+			return math.Ldexp(1+rank/n, adminapi.ActivityFirstBucket+i-1) / 1e9
 		}
 		rank -= n
 	}

@@ -6,14 +6,15 @@ import (
 	"testing"
 	"time"
 
-	"millrace/node"
+	"millrace/internal/adminapi"
+	"millrace/internal/health"
 )
 
 // steady returns the report of a broker that is sampled every 15 seconds in [from, to], receives rate bytes per second, and sends twice that.
-func steady(from, to, rate int64) *node.ActivityReport {
-	r := new(node.ActivityReport)
+func steady(from, to, rate int64) *adminapi.ActivityReport {
+	r := new(adminapi.ActivityReport)
 	for at := from; at <= to; at += 15 {
-		r.Samples = append(r.Samples, node.ActivitySample{
+		r.Samples = append(r.Samples, adminapi.ActivitySample{
 			At: at * 1000, Produced: (at - from) * rate, Fetched: 2 * (at - from) * rate, DiskBytes: 1000, FreeBytes: 1000 - rate,
 			LagRecords: rate, LagSeconds: float64(rate),
 		})
@@ -51,23 +52,23 @@ func TestHistoryOfAYoungBroker(t *testing.T) {
 }
 
 func TestHistoryLatency(t *testing.T) {
-	r := &node.ActivityReport{Samples: []node.ActivitySample{{At: 1000, Latency: []int64{500, 0, 0}}, {At: 2000, Latency: []int64{500, 80, 20}}}}
+	r := &adminapi.ActivityReport{Samples: []adminapi.ActivitySample{{At: 1000, Latency: []int64{500, 0, 0}}, {At: 2000, Latency: []int64{500, 80, 20}}}}
 	h := Activity{1: r}.History()
 	// Bucket 1 is [16384, 32768) ns. The median is request 50 of its 80, and the 99th percentile request 19 of the 20 in bucket 2.
 	wantValues(t, "median and p99 in ns", []float64{math.Round(h.Median[60] * 1e9), math.Round(h.P99[60] * 1e9)}, 16384+10240, 32768+31130)
 }
 
 func TestFillingDisk(t *testing.T) {
-	report := func(percents ...int64) *node.ActivityReport {
-		r := new(node.ActivityReport)
+	report := func(percents ...int64) *adminapi.ActivityReport {
+		r := new(adminapi.ActivityReport)
 		for i, used := range percents {
-			r.Samples = append(r.Samples, node.ActivitySample{At: int64(i) * 1000, DiskBytes: 100 << 30, FreeBytes: (100 - used) << 30})
+			r.Samples = append(r.Samples, adminapi.ActivitySample{At: int64(i) * 1000, DiskBytes: 100 << 30, FreeBytes: (100 - used) << 30})
 		}
 		return r
 	}
-	a := Activity{1: report(95, 89, 90, 93), 2: report(95, 89), 3: report(99), 4: report(), 5: {Samples: []node.ActivitySample{{At: 1}}}}
+	a := Activity{1: report(95, 89, 90, 93), 2: report(95, 89), 3: report(99), 4: report(), 5: {Samples: []adminapi.ActivitySample{{At: 1}}}}
 	a[3].Faults = map[string]int64{"disk-full 3": 1} // already a problem of the health report
-	got := Client{}.Diagnose(t.Context(), &node.Health{}, a)
+	got := Client{}.Diagnose(t.Context(), &health.Report{}, a)
 	if len(got) != 1 || got[0].Kind != "disk-filling" || !got[0].Warning || got[0].Message != "the disk of broker 1 is 93% full" || !got[0].Since.Equal(time.Unix(2, 0)) {
 		t.Errorf("got %+v, want one warning: broker 1 is 93%% full, since second 2", got)
 	}

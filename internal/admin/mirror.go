@@ -13,21 +13,20 @@ import (
 
 	"millrace/internal/adminapi"
 	"millrace/internal/human"
-	"millrace/node"
 )
 
 // askMirror sends a query about mirrors to one broker, and waits for the end of its operation.
-func (k Client) askMirror(ctx context.Context, id int32, q node.MirrorQuery) (*node.MirrorReport, error) {
+func (k Client) askMirror(ctx context.Context, id int32, q adminapi.MirrorQuery) (*adminapi.MirrorReport, error) {
 	r, err := pollMirror(k.transport(ctx, id), q)
 	return r, callError(err)
 }
 
-func pollMirror(send adminapi.Transport, q node.MirrorQuery) (*node.MirrorReport, error) {
+func pollMirror(send adminapi.Transport, q adminapi.MirrorQuery) (*adminapi.MirrorReport, error) {
 	q.Token = rand.Text()
-	return awaitMirrorJob(func() (*node.MirrorReport, error) { return adminapi.InvokeMirror(send, &q) })
+	return awaitMirrorJob(func() (*adminapi.MirrorReport, error) { return adminapi.InvokeMirror(send, &q) })
 }
 
-func awaitMirrorJob(poll func() (*node.MirrorReport, error)) (*node.MirrorReport, error) {
+func awaitMirrorJob(poll func() (*adminapi.MirrorReport, error)) (*adminapi.MirrorReport, error) {
 	for {
 		if r, err := poll(); err != nil || !r.Running {
 			return r, err
@@ -36,23 +35,23 @@ func awaitMirrorJob(poll func() (*node.MirrorReport, error)) (*node.MirrorReport
 }
 
 // MirrorJob runs an operation on the controller. job is the Job within the request, which gets a new token.
-func MirrorJob[Q any](ctx context.Context, k Client, call adminapi.Call[Q, node.MirrorReport], q *Q, job *adminapi.Job) (*node.MirrorReport, error) {
+func MirrorJob[Q any](ctx context.Context, k Client, call adminapi.Call[Q, adminapi.MirrorReport], q *Q, job *adminapi.Job) (*adminapi.MirrorReport, error) {
 	r, err := invokeMirrorJob(ctx, k, call, q, job)
 	return r, callError(err)
 }
 
 // invokeMirrorJob is MirrorJob with the broker's own errors.
-func invokeMirrorJob[Q any](ctx context.Context, k Client, call adminapi.Call[Q, node.MirrorReport], q *Q, job *adminapi.Job) (*node.MirrorReport, error) {
+func invokeMirrorJob[Q any](ctx context.Context, k Client, call adminapi.Call[Q, adminapi.MirrorReport], q *Q, job *adminapi.Job) (*adminapi.MirrorReport, error) {
 	id, err := k.ControllerID(ctx)
 	if err != nil {
 		return nil, err
 	}
 	job.Token = rand.Text()
-	return awaitMirrorJob(func() (*node.MirrorReport, error) { return call.Invoke(k.transport(ctx, id), q) })
+	return awaitMirrorJob(func() (*adminapi.MirrorReport, error) { return call.Invoke(k.transport(ctx, id), q) })
 }
 
 // Mirror asks for the status of mirrors, or changes one.
-func (k Client) Mirror(ctx context.Context, q node.MirrorQuery) (*node.MirrorReport, error) {
+func (k Client) Mirror(ctx context.Context, q adminapi.MirrorQuery) (*adminapi.MirrorReport, error) {
 	id, err := k.ControllerID(ctx)
 	if err != nil {
 		return nil, err
@@ -61,7 +60,7 @@ func (k Client) Mirror(ctx context.Context, q node.MirrorQuery) (*node.MirrorRep
 }
 
 // FailOver makes the topics of a mirror writable. A planned failover is repeated until it has nothing to wait for.
-func (k Client) FailOver(ctx context.Context, q adminapi.MirrorFailoverRequest, notify Notify) (*node.MirrorFailover, error) {
+func (k Client) FailOver(ctx context.Context, q adminapi.MirrorFailoverRequest, notify Notify) (*adminapi.MirrorFailover, error) {
 	for last := ""; ; {
 		id, err := k.ControllerID(ctx)
 		if err = cmp.Or(err, ctx.Err()); err != nil {
@@ -100,12 +99,12 @@ func failoverGrace(ended error) time.Duration {
 // attemptFailover outlasts its context, because the broker finishes an attempt that it has begun. An operator who is told of a
 // timeout restarts the clients at the source, and would lose their records if the copying stopped a moment later.
 func attemptFailover(ctx context.Context, transport func(context.Context, int32) adminapi.Transport, id int32,
-	q adminapi.MirrorFailoverRequest) (*node.MirrorFailover, error) {
+	q adminapi.MirrorFailoverRequest) (*adminapi.MirrorFailover, error) {
 	extended, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(failoverGrace(ctx.Err()), cancel) })()
 	q.Token = rand.Text()
-	r, err := awaitMirrorJob(func() (*node.MirrorReport, error) {
+	r, err := awaitMirrorJob(func() (*adminapi.MirrorReport, error) {
 		return adminapi.CallMirrorFailover.Invoke(transport(extended, id), &q)
 	})
 	if err == nil {
@@ -128,8 +127,8 @@ func attemptFailover(ctx context.Context, transport func(context.Context, int32)
 
 // VerifyMirror has the leader of each partition compare it with its source. A partition whose leadership moves meanwhile may
 // be skipped by both brokers, so its topic is tried again.
-func (k Client) VerifyMirror(ctx context.Context, q node.MirrorQuery) ([]node.MirrorVerified, error) {
-	all, err := k.verifyOnce(ctx, q, []node.MirrorVerified{})
+func (k Client) VerifyMirror(ctx context.Context, q adminapi.MirrorQuery) ([]adminapi.MirrorVerified, error) {
+	all, err := k.verifyOnce(ctx, q, []adminapi.MirrorVerified{})
 	for range 2 {
 		var skipped []string
 		for _, v := range all {
@@ -149,19 +148,19 @@ func (k Client) VerifyMirror(ctx context.Context, q node.MirrorQuery) ([]node.Mi
 }
 
 // verifyOnce merges the results of all brokers into earlier ones.
-func (k Client) verifyOnce(ctx context.Context, q node.MirrorQuery, all []node.MirrorVerified) ([]node.MirrorVerified, error) {
-	q.Operation = node.MirrorVerify
-	reports, err := onAllBrokers(ctx, k, func(id int32) (*node.MirrorReport, error) { return k.askMirror(ctx, id, q) })
+func (k Client) verifyOnce(ctx context.Context, q adminapi.MirrorQuery, all []adminapi.MirrorVerified) ([]adminapi.MirrorVerified, error) {
+	q.Operation = adminapi.MirrorVerify
+	reports, err := onAllBrokers(ctx, k, func(id int32) (*adminapi.MirrorReport, error) { return k.askMirror(ctx, id, q) })
 	if err != nil {
 		return nil, err
 	}
 	for _, r := range reports {
 		all = append(all, r.Verified...)
 	}
-	slices.SortFunc(all, func(a, b node.MirrorVerified) int {
+	slices.SortFunc(all, func(a, b adminapi.MirrorVerified) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(b.End, a.End)) // the leader's first
 	})
-	return slices.CompactFunc(all, func(a, b node.MirrorVerified) bool { return a.Topic == b.Topic && a.Partition == b.Partition }), nil
+	return slices.CompactFunc(all, func(a, b adminapi.MirrorVerified) bool { return a.Topic == b.Topic && a.Partition == b.Partition }), nil
 }
 
 // LostRange is a range of offsets that a mirror has truncated from a partition.
@@ -181,7 +180,7 @@ type LostRange struct {
 
 // Lost lists what a mirror has truncated, or all mirrors, also deleted ones.
 func (k Client) Lost(ctx context.Context, mirror string) ([]LostRange, error) {
-	r, err := k.Mirror(ctx, node.MirrorQuery{Link: node.MirrorLink{Name: mirror}})
+	r, err := k.Mirror(ctx, adminapi.MirrorQuery{Link: adminapi.MirrorLink{Name: mirror}})
 	if err != nil && (r == nil || len(r.Lost) == 0) {
 		return nil, err
 	}
@@ -202,12 +201,12 @@ func (k Client) Lost(ctx context.Context, mirror string) ([]LostRange, error) {
 }
 
 // MirrorProgress formats the copied share of a topic, and the time left for its first copy.
-func MirrorProgress(t *node.MirrorTopic) (copied, left string) {
+func MirrorProgress(t *adminapi.MirrorTopic) (copied, left string) {
 	copied, left = "-", "-"
-	if t.Lag >= 0 && t.State != node.MirrorFailedOver {
+	if t.Lag >= 0 && t.State != adminapi.MirrorFailedOver {
 		copied = fmt.Sprintf("%d%%", int(100*t.Progress))
 	}
-	if t.State == node.MirrorCopying && t.SecondsLeft > 0 {
+	if t.State == adminapi.MirrorCopying && t.SecondsLeft > 0 {
 		left = human.Seconds(t.SecondsLeft)
 	}
 	return copied, left

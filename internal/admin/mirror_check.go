@@ -14,7 +14,6 @@ import (
 
 	"millrace/internal/adminapi"
 	"millrace/internal/human"
-	"millrace/node"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/config"
@@ -117,7 +116,7 @@ func (c *MirrorCheck) dryRun(ctx context.Context, k Client, q *adminapi.MirrorDe
 }
 
 // addDryRun adds the result of dryRun.
-func (c *MirrorCheck) addDryRun(r *node.MirrorReport, err error) bool {
+func (c *MirrorCheck) addDryRun(r *adminapi.MirrorReport, err error) bool {
 	if adminapi.IsUnknown(err) {
 		c.add("mirror", "not checked: whether the brokers can reach the source, and may read its records, groups and ACLs and fence it. "+
 			"That needs a current release on the brokers: "+err.Error(), false)
@@ -168,7 +167,7 @@ func configFindings(v kadm.Config) (all []MirrorFinding) {
 	if v.Key == "remote.storage.enable" && value == "true" {
 		add("disk", "records in the source's remote storage are copied too, and not counted here")
 	}
-	why := node.NotMirrored(v.Key)
+	why := config.NotMirrored(v.Key)
 	if why == "" && v.Value != nil {
 		if _, err := config.TopicKey(v.Key).Canonical(value); err != nil {
 			add("config", fmt.Sprintf("%s is not copied: %v", v.Key, err))

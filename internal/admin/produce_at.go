@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"millrace/node"
+	"millrace/internal/adminapi"
 	"millrace/node/level"
 )
 
@@ -155,7 +155,7 @@ func (c *conditionalProduce) attempt(ctx context.Context) (retry bool, _ error) 
 	}
 	p := kmsg.ProduceRequestTopicPartition{Partition: c.partition, Records: c.batch}
 	if c.expect != anyOffset {
-		p.UnknownTags.Set(node.ExpectTag, binary.BigEndian.AppendUint64(nil, uint64(c.expect+1)))
+		p.UnknownTags.Set(adminapi.ExpectTag, binary.BigEndian.AppendUint64(nil, uint64(c.expect+1)))
 	}
 	q := kmsg.NewPtrProduceRequest()
 	q.TimeoutMillis = 5000

@@ -12,7 +12,6 @@ import (
 
 	"millrace/internal/adminapi"
 	"millrace/internal/human"
-	"millrace/node"
 )
 
 // QueueSummary is a share group as it is listed.
@@ -26,7 +25,7 @@ type QueueSummary struct {
 	// LagIncomplete is set if Lag omits partitions whose lag is unknown.
 	LagIncomplete bool `json:"lagIncomplete"`
 	// Counts is nil unless the brokers are Millrace's.
-	Counts *node.QueueCounts `json:"counts,omitempty"`
+	Counts *adminapi.Counts `json:"counts,omitempty"`
 }
 
 // ListQueues lists the share groups.
@@ -56,7 +55,7 @@ func (k Client) SummarizeQueues(ctx context.Context, groups []GroupSummary) []Qu
 	}
 	members := k.CountMembers(ctx, groups)
 	offsets, _ := k.Admin.DescribeShareGroupOffsets(ctx, names...) // the lag of a missing group is shown as unknown
-	totals, detailed := k.Activity(ctx, node.ActivityQuery{Queues: &node.QueueQuery{Totals: true}}).QueueTotals()
+	totals, detailed := k.Activity(ctx, adminapi.ActivityQuery{Queues: &adminapi.QueueQuery{Totals: true}}).QueueTotals()
 	for _, g := range groups {
 		s := QueueSummary{Group: g.Group, State: g.State, Members: -1, Lag: -1, Topics: append([]string{}, sortedKeys(offsets[g.Group].Offsets)...)}
 		if n, ok := members[g.Group]; ok {
@@ -67,7 +66,7 @@ func (k Client) SummarizeQueues(ctx context.Context, groups []GroupSummary) []Qu
 			s.Lag = lag.records
 		}
 		s.LagIncomplete = lag.incomplete()
-		counts := totals[g.Group].QueueCounts
+		counts := totals[g.Group].Counts
 		if detailed {
 			s.Counts = &counts
 		}
@@ -79,7 +78,7 @@ func (k Client) SummarizeQueues(ctx context.Context, groups []GroupSummary) []Qu
 // QueueTotals are the unfinished records of a share group.
 type QueueTotals struct {
 	Lag int64
-	node.QueueCounts
+	adminapi.Counts
 }
 
 // QueueTotals returns the totals by share group, and whether any broker has reported them.
@@ -109,10 +108,10 @@ type Queue struct {
 	Lag           int64 `json:"lag"`
 	LagIncomplete bool  `json:"lagIncomplete"`
 	// Counts is nil unless the brokers are Millrace's.
-	Counts      *node.QueueCounts `json:"counts,omitempty"`
-	LetterTopic string            `json:"deadLetterTopic,omitempty"`
-	Members     []QueueMember     `json:"members"`
-	Partitions  []QueuePartition  `json:"partitions"`
+	Counts      *adminapi.Counts `json:"counts,omitempty"`
+	LetterTopic string           `json:"deadLetterTopic,omitempty"`
+	Members     []QueueMember    `json:"members"`
+	Partitions  []QueuePartition `json:"partitions"`
 }
 
 // QueueMember is a member of a share group.
@@ -132,9 +131,9 @@ type QueuePartition struct {
 	Lag     int64 `json:"lag"`
 	Members int   `json:"members"`
 	// Counts is nil unless the leader reports them.
-	Counts  *node.QueueCounts  `json:"counts,omitempty"`
-	Holders []node.QueueHolder `json:"holders,omitempty"`
-	Error   string             `json:"error,omitempty"`
+	Counts  *adminapi.Counts       `json:"counts,omitempty"`
+	Holders []adminapi.QueueHolder `json:"holders,omitempty"`
+	Error   string                 `json:"error,omitempty"`
 }
 
 // DescribeShareGroup is DescribeGroup, and fails for a group of another type.
@@ -158,10 +157,10 @@ func noShareGroup(name string) error {
 func (k Client) DescribeQueue(ctx context.Context, g *Group) *Queue {
 	q := &Queue{Group: g.Group, State: g.State, Coordinator: g.Coordinator, Lag: g.Lag, LagIncomplete: g.LagIncomplete,
 		Members: []QueueMember{}, Partitions: []QueuePartition{}}
-	statuses, held := map[TopicPartition]node.QueueStatus{}, map[string]int64{}
-	for _, r := range k.Activity(ctx, node.ActivityQuery{Queues: &node.QueueQuery{Group: []byte(g.Group), Describe: true}}) {
+	statuses, held := map[TopicPartition]adminapi.QueueStatus{}, map[string]int64{}
+	for _, r := range k.Activity(ctx, adminapi.ActivityQuery{Queues: &adminapi.QueueQuery{Group: []byte(g.Group), Describe: true}}) {
 		if r.Queues != nil {
-			q.Counts = &node.QueueCounts{}
+			q.Counts = &adminapi.Counts{}
 			for _, s := range r.Queues.Statuses {
 				statuses[TopicPartition{s.Topic, s.Partition}] = s
 			}
@@ -191,7 +190,7 @@ func (k Client) DescribeQueue(ctx context.Context, g *Group) *Queue {
 const leaderPatience = 5 * time.Second
 
 // askQueue sends a query to the leader of its partition.
-func (k Client) askQueue(ctx context.Context, q *node.QueueQuery) (*node.QueueReport, error) {
+func (k Client) askQueue(ctx context.Context, q *adminapi.QueueQuery) (*adminapi.QueueReport, error) {
 	for began := time.Now(); ; {
 		r, retry, err := k.askQueueOnce(ctx, q)
 		if !retry || time.Since(began) > leaderPatience {
@@ -205,7 +204,7 @@ func (k Client) askQueue(ctx context.Context, q *node.QueueQuery) (*node.QueueRe
 	}
 }
 
-func (k Client) askQueueOnce(ctx context.Context, q *node.QueueQuery) (_ *node.QueueReport, retry bool, _ error) {
+func (k Client) askQueueOnce(ctx context.Context, q *adminapi.QueueQuery) (_ *adminapi.QueueReport, retry bool, _ error) {
 	p, err := k.partitionOf(ctx, q.Topic, q.Partition)
 	if err != nil {
 		return nil, false, err

@@ -8,15 +8,15 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/adminapi"
 	"millrace/internal/human"
-	"millrace/node"
 )
 
 // QueueExplanation is the state of a share group in one partition, or that of one record.
 type QueueExplanation struct {
 	Group  string `json:"group"`
 	Offset *int64 `json:"offset,omitempty"`
-	node.QueueStatus
+	adminapi.QueueStatus
 	// Text says the same in sentences. The first is the summary.
 	Text []string `json:"text"`
 }
@@ -31,7 +31,7 @@ func (k Client) ExplainQueue(ctx context.Context, group, topic string, partition
 	case kind != "share":
 		return nil, NotShareGroup(group, kind)
 	}
-	r, err := k.askQueue(ctx, &node.QueueQuery{Group: []byte(group), Topic: topic, Partition: partition, Explain: true, Offset: offset})
+	r, err := k.askQueue(ctx, &adminapi.QueueQuery{Group: []byte(group), Topic: topic, Partition: partition, Explain: true, Offset: offset})
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +109,7 @@ func (e *QueueExplanation) keySentences() (text []string) {
 }
 
 // keyText quotes a key, which may be binary. It returns otherwise if the broker has not given it.
-func keyText(k node.QueueKeyName, otherwise string) string {
+func keyText(k adminapi.QueueKeyName, otherwise string) string {
 	switch {
 	case k.Key == nil:
 		return otherwise
@@ -120,7 +120,7 @@ func keyText(k node.QueueKeyName, otherwise string) string {
 }
 
 // keyWaitText says what the first record of a range waits for.
-func keyWaitText(r *node.QueueRange) string {
+func keyWaitText(r *adminapi.QueueRange) string {
 	w := r.BehindKey
 	key := keyText(w.QueueKeyName, "its key")
 	text := fmt.Sprintf("waits for offset %d, the record before it with %s", w.Before, key)
@@ -161,7 +161,7 @@ func (e *QueueExplanation) offsetState(offset int64) string {
 	return fmt.Sprintf("not written yet: the partition ends at offset %d", e.End)
 }
 
-// causeDescription explains a node.QueueRange.Cause.
+// causeDescription explains a adminapi.QueueRange.Cause.
 func causeDescription(cause string) string {
 	return map[string]string{
 		"released": "released by its consumer", "expired": "its lock ended without an acknowledgement", "rejected": "rejected by its consumer",
@@ -169,7 +169,7 @@ func causeDescription(cause string) string {
 	}[cause]
 }
 
-func (e *QueueExplanation) rangeState(r *node.QueueRange) string {
+func (e *QueueExplanation) rangeState(r *adminapi.QueueRange) string {
 	seconds := func(ms int64) string { return human.Seconds(float64(ms) / 1000) }
 	parts := []string{r.State}
 	switch {

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"millrace/node"
+	"millrace/internal/adminapi"
 )
 
 // The headers of a dead letter (KIP-1191), and the prefix that the broker adds to such headers of the record itself.
@@ -30,7 +30,7 @@ type queueID struct {
 type deadLetter struct {
 	record *kgo.Record
 	queue  queueID
-	node.QueueLetter
+	adminapi.QueueLetter
 }
 
 // parseLetter returns false for a record that is not a dead letter.

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/internal/adminapi"
 	"millrace/internal/human"
-	"millrace/node"
 )
 
 // ReplayRequest selects the letters of a dead letter topic.
@@ -142,7 +142,7 @@ func (r *replayer) readPartition(ctx context.Context, topic kadm.TopicDetail, of
 			return err
 		}
 		records = slices.DeleteFunc(records, func(record *kgo.Record) bool { return record.Offset >= end })
-		for some := range slices.Chunk(records, node.MaxQueueLetters) {
+		for some := range slices.Chunk(records, adminapi.MaxQueueLetters) {
 			if err := r.replayRecords(ctx, some); err != nil {
 				return err
 			}
@@ -212,21 +212,21 @@ func (r *replayer) replayQueue(ctx context.Context, id queueID, letters []deadLe
 	var copies []*kgo.Record
 	for i, outcome := range report.Outcomes {
 		switch l := &letters[i]; {
-		case outcome == node.QueueRemoved && l.hasCopy() && r.CopyRemoved && !report.Compacted:
+		case outcome == adminapi.QueueRemoved && l.hasCopy() && r.CopyRemoved && !report.Compacted:
 			copies = append(copies, l.copy())
 		case passed:
-		case outcome == node.QueueRemoved && report.Compacted:
+		case outcome == adminapi.QueueRemoved && report.Compacted:
 			counts.Removed++
 			counts.Superseded++
-		case outcome == node.QueueRemoved:
+		case outcome == adminapi.QueueRemoved:
 			counts.Removed++
 			if l.hasCopy() {
 				counts.Copyable++
 				r.positions[id.group].noteUncopied(l.record.Offset)
 			}
-		case outcome == node.QueueReplayed:
+		case outcome == adminapi.QueueReplayed:
 			counts.Replayed++
-		case outcome == node.QueueUnfinished:
+		case outcome == adminapi.QueueUnfinished:
 			counts.Unfinished++
 		default:
 			counts.Orphaned++
@@ -253,16 +253,16 @@ func (r *replayer) produce(ctx context.Context, records []*kgo.Record) (err erro
 }
 
 // askReplay returns a report with an outcome for each letter.
-func (r *replayer) askReplay(ctx context.Context, id queueID, letters []deadLetter, dryRun bool) (*node.QueueReport, error) {
-	replay := &node.QueueReplay{From: r.Topic, DryRun: dryRun}
+func (r *replayer) askReplay(ctx context.Context, id queueID, letters []deadLetter, dryRun bool) (*adminapi.QueueReport, error) {
+	replay := &adminapi.QueueReplay{From: r.Topic, DryRun: dryRun}
 	for _, l := range letters {
 		replay.Letters = append(replay.Letters, l.QueueLetter)
 	}
-	report, err := r.askQueue(ctx, &node.QueueQuery{Group: []byte(id.group), Topic: id.Topic, Partition: id.Partition, Replay: replay})
+	report, err := r.askQueue(ctx, &adminapi.QueueQuery{Group: []byte(id.group), Topic: id.Topic, Partition: id.Partition, Replay: replay})
 	explained, _ := errors.AsType[*Error](err)
 	switch {
 	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.InvalidTopicException), explained != nil && explained.Kind == NotFound:
-		return &node.QueueReport{Outcomes: slices.Repeat([]node.QueueOutcome{node.QueueMissing}, len(letters))}, nil
+		return &adminapi.QueueReport{Outcomes: slices.Repeat([]adminapi.QueueOutcome{adminapi.QueueMissing}, len(letters))}, nil
 	case err != nil:
 		return nil, err
 	case report.Refusal != "":

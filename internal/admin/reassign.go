@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"millrace/internal/adminapi"
 	"millrace/internal/ctxtime"
 	"millrace/internal/human"
-	"millrace/node"
 	"millrace/node/level"
 )
 
@@ -71,7 +71,7 @@ func (k Client) reassign(ctx context.Context, wanted map[TopicPartition][]int32,
 	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	q.TimeoutMillis = 30_000
 	if reason != "" { // a compact string: its length + 1 and its bytes
-		q.UnknownTags.Set(node.TellTag, append(binary.AppendUvarint(nil, uint64(len(reason)+1)), reason...))
+		q.UnknownTags.Set(adminapi.TellTag, append(binary.AppendUvarint(nil, uint64(len(reason)+1)), reason...))
 	}
 	for _, p := range sortedTopicPartitions(wanted) {
 		if last := len(q.Topics) - 1; last < 0 || q.Topics[last].Topic != p.Topic {

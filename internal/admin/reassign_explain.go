@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"millrace/internal/adminapi"
 	"millrace/internal/human"
-	"millrace/node"
 )
 
 // ReassignmentExplanation describes a partition's placement and its reassignment.
@@ -61,8 +61,8 @@ func (k Client) lostReassignment(ctx context.Context, topic string, partition in
 	}
 	missing, end, have := false, int64(0), []int32{}
 	for _, b := range brokers {
-		_, text, err := k.describeLogDirsTagged(ctx, b.NodeID, []kmsg.DescribeLogDirsRequestTopic{{Topic: topic, Partitions: []int32{partition}}}, []byte{node.AskBalance})
-		var report node.ToldBalance
+		_, text, err := k.describeLogDirsTagged(ctx, b.NodeID, []kmsg.DescribeLogDirsRequestTopic{{Topic: topic, Partitions: []int32{partition}}}, []byte{adminapi.AskBalance})
+		var report adminapi.BalanceStatus
 		if err != nil || json.Unmarshal(text, &report) != nil {
 			continue
 		}

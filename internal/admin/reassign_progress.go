@@ -10,13 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"millrace/internal/adminapi"
 	"millrace/internal/human"
-	"millrace/node"
 )
 
 // Reassignment is a partition reassignment in progress.
 type Reassignment struct {
-	node.ToldMove
+	adminapi.MoveProgress
 	// Size is the partition's size, as far as brokers report it. MeasureProgress sets it, and Total and Left.
 	Size int64 `json:"size"`
 	Transfer
@@ -33,7 +33,7 @@ func (k Client) Reassignments(ctx context.Context) ([]Reassignment, error) {
 	}
 	moves := make([]Reassignment, len(report))
 	for i := range report {
-		moves[i].ToldMove = report[i]
+		moves[i].MoveProgress = report[i]
 	}
 	slices.SortFunc(moves, func(a, b Reassignment) int { return compareTopicPartitions(a.TopicPartition(), b.TopicPartition()) })
 	return moves, nil
@@ -45,10 +45,10 @@ type requestor interface {
 }
 
 // requestReassignments lists reassignments. Brokers other than Millrace report only the replica sets.
-func (k Client) requestReassignments(ctx context.Context, of requestor) ([]node.ToldMove, error) {
+func (k Client) requestReassignments(ctx context.Context, of requestor) ([]adminapi.MoveProgress, error) {
 	q := kmsg.NewPtrListPartitionReassignmentsRequest()
 	q.TimeoutMillis = 30_000
-	q.UnknownTags.Set(node.TellTag, []byte{1}) // true
+	q.UnknownTags.Set(adminapi.TellTag, []byte{1}) // true
 	response, err := of.Request(ctx, q)
 	if err != nil {
 		return nil, fmt.Errorf("requesting reassignments: %w", err)
@@ -57,9 +57,9 @@ func (k Client) requestReassignments(ctx context.Context, of requestor) ([]node.
 	if err := kerr.ErrorForCode(a.ErrorCode); err != nil {
 		return nil, fmt.Errorf("requesting reassignments: %w", err)
 	}
-	moves, tagged := []node.ToldMove{}, false
+	moves, tagged := []adminapi.MoveProgress{}, false
 	a.UnknownTags.Each(func(tag uint32, value []byte) {
-		if _, n := binary.Uvarint(value); tag == node.TellTag && n > 0 { // compact bytes begin with their length
+		if _, n := binary.Uvarint(value); tag == adminapi.TellTag && n > 0 { // compact bytes begin with their length
 			tagged = json.Unmarshal(value[n:], &moves) == nil
 		}
 	})
@@ -69,7 +69,7 @@ func (k Client) requestReassignments(ctx context.Context, of requestor) ([]node.
 	for _, t := range a.Topics {
 		for _, p := range t.Partitions {
 			gone := func(of []int32) func(int32) bool { return func(b int32) bool { return slices.Contains(of, b) } }
-			moves = append(moves, node.ToldMove{Topic: t.Topic, Partition: p.Partition,
+			moves = append(moves, adminapi.MoveProgress{Topic: t.Topic, Partition: p.Partition,
 				From: slices.DeleteFunc(slices.Clone(p.Replicas), gone(p.AddingReplicas)),
 				To:   slices.DeleteFunc(slices.Clone(p.Replicas), gone(p.RemovingReplicas))})
 		}
@@ -87,14 +87,14 @@ func (k Client) MeasureProgress(ctx context.Context, moves []Reassignment) {
 			}
 		}
 	}
-	copies := map[TopicPartition]map[int32]node.ToldMove{}
-	for b, report := range askEach(ctx, brokers, func(ctx context.Context, id int32) ([]node.ToldMove, error) {
+	copies := map[TopicPartition]map[int32]adminapi.MoveProgress{}
+	for b, report := range askEach(ctx, brokers, func(ctx context.Context, id int32) ([]adminapi.MoveProgress, error) {
 		return k.requestReassignments(ctx, k.Kafka.Broker(int(id)))
 	}) {
 		for _, m := range report.value {
 			at := TopicPartition{m.Topic, m.Partition}
 			if copies[at] == nil {
-				copies[at] = map[int32]node.ToldMove{}
+				copies[at] = map[int32]adminapi.MoveProgress{}
 			}
 			copies[at][b] = m
 		}
@@ -105,7 +105,7 @@ func (k Client) MeasureProgress(ctx context.Context, moves []Reassignment) {
 }
 
 // measure sets Size, Total and Left from the reports of the brokers.
-func (m *Reassignment) measure(reports map[int32]node.ToldMove) {
+func (m *Reassignment) measure(reports map[int32]adminapi.MoveProgress) {
 	m.Size, m.Total, m.Left = 0, 0, 0
 	for _, r := range reports {
 		if r.Old != nil {

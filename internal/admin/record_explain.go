@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/human"
-	"millrace/partition"
+	"millrace/partition/explain"
 )
 
 // RecordExplanation is one replica's explanation of an offset.
@@ -21,7 +21,7 @@ type RecordExplanation struct {
 	Broker int32  `json:"broker"`
 	Leader bool   `json:"leader"`
 	Error  string `json:"error,omitempty"`
-	*partition.Explanation
+	*explain.Explanation
 	Text []string `json:"text,omitempty"`
 }
 
@@ -47,7 +47,7 @@ func (k Client) ExplainRecord(ctx context.Context, topic string, index int32, of
 }
 
 // requestExplanation queries one replica.
-func (k Client) requestExplanation(ctx context.Context, broker int32, topic string, index int32, offset int64) (*partition.Explanation, error) {
+func (k Client) requestExplanation(ctx context.Context, broker int32, topic string, index int32, offset int64) (*explain.Explanation, error) {
 	asked := []kmsg.DescribeLogDirsRequestTopic{{Topic: topic, Partitions: []int32{index}}}
 	dirs, text, err := k.describeLogDirsTagged(ctx, broker, asked, binary.BigEndian.AppendUint64(nil, uint64(offset)))
 	if err == nil {
@@ -59,7 +59,7 @@ func (k Client) requestExplanation(ctx context.Context, broker int32, topic stri
 	if text == nil {
 		return nil, errors.New("no explanation: the broker has no replica of the partition, cannot read it, or is not Millrace")
 	}
-	e := new(partition.Explanation)
+	e := new(explain.Explanation)
 	if err := json.Unmarshal(text, e); err != nil {
 		return nil, fmt.Errorf("malformed response from the broker: %w", err)
 	}
@@ -67,7 +67,7 @@ func (k Client) requestExplanation(ctx context.Context, broker int32, topic stri
 }
 
 // explainText renders an explanation as sentences.
-func explainText(e *partition.Explanation) []string {
+func explainText(e *explain.Explanation) []string {
 	switch e.State {
 	case "below":
 		return []string{fmt.Sprintf("deleted: the log starts at offset %d; retention or DeleteRecords removed the earlier records", e.LogStart)}
@@ -104,7 +104,7 @@ func explainText(e *partition.Explanation) []string {
 }
 
 // explainRemoved explains a record that compaction removed.
-func explainRemoved(e *partition.Explanation) []string {
+func explainRemoved(e *explain.Explanation) []string {
 	text := []string{"deleted: removed by compaction"}
 	if b := e.Batch; b != nil && b.Base <= e.Offset && e.Offset <= b.Last {
 		text = append(text, "its batch is retained, for other records or for the producer's last sequence number")
@@ -114,7 +114,7 @@ func explainRemoved(e *partition.Explanation) []string {
 }
 
 // explainPresent explains why a record is retained.
-func explainPresent(e *partition.Explanation) []string {
+func explainPresent(e *explain.Explanation) []string {
 	if e.State == "marker" {
 		return []string{"present: a transaction marker, retained until its transaction has no records left, and for delete.retention.ms after that"}
 	}
@@ -138,7 +138,7 @@ func explainPresent(e *partition.Explanation) []string {
 }
 
 // compactionDelay explains what compaction is waiting for.
-func compactionDelay(e *partition.Explanation) string {
+func compactionDelay(e *explain.Explanation) string {
 	c := e.Compaction
 	switch {
 	case e.Segment.Active:

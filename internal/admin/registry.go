@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"millrace/node"
+	"millrace/internal/adminapi"
 )
 
 // Registries are the addresses at which the brokers say that they serve the Schema Registry. From the client's machine, an address
@@ -22,7 +22,7 @@ type Registries struct {
 // RegistryAddress is one of Registries.
 type RegistryAddress struct {
 	URL *url.URL
-	// Instance is what the server at the URL must send in node.InstanceHeader when it asks for credentials.
+	// Instance is what the server at the URL must send in adminapi.InstanceHeader when it asks for credentials.
 	Instance string
 }
 
@@ -32,12 +32,12 @@ func (k Client) Registries(ctx context.Context) (Registries, error) {
 	if err != nil {
 		return Registries{}, fmt.Errorf("fetching cluster metadata: %w", err)
 	}
-	reports := askEach(ctx, m.Brokers.NodeIDs(), func(ctx context.Context, id int32) (d node.ClusterDetails, _ error) {
+	reports := askEach(ctx, m.Brokers.NodeIDs(), func(ctx context.Context, id int32) (d adminapi.ClusterDetails, _ error) {
 		q := kmsg.NewPtrDescribeClusterRequest()
-		q.UnknownTags.Set(node.DetailsTag, []byte{1}) // true
+		q.UnknownTags.Set(adminapi.DetailsTag, []byte{1}) // true
 		a, err := q.RequestWith(ctx, k.Kafka.Broker(int(id)))
 		if err == nil {
-			jsonOfTag(&a.UnknownTags, node.DetailsTag, &d)
+			jsonOfTag(&a.UnknownTags, adminapi.DetailsTag, &d)
 		}
 		return d, err
 	})

@@ -8,11 +8,10 @@ import (
 	"time"
 
 	"millrace/internal/adminapi"
-	"millrace/node"
 )
 
 // askRemote sends a query about remote storage to one broker, and waits for the end of its operation.
-func (k Client) askRemote(ctx context.Context, id int32, q node.RemoteQuery) (*node.RemoteReport, error) {
+func (k Client) askRemote(ctx context.Context, id int32, q adminapi.RemoteQuery) (*adminapi.RemoteReport, error) {
 	for {
 		r, err := adminapi.InvokeRemote(k.transport(ctx, id), &q)
 		if r == nil {
@@ -32,10 +31,10 @@ type RemoteStatus struct {
 	// Warnings are about backups and restores.
 	Warnings []string `json:"warnings,omitempty"`
 	// Hold is why backups and abandoned uploads are not being deleted.
-	Hold       string                 `json:"hold,omitempty"`
-	LastBackup time.Time              `json:"lastBackup,omitzero"`
-	Topics     []node.RemoteUsage     `json:"topics"`
-	Partitions []node.RemotePartition `json:"partitions,omitempty"`
+	Hold       string                     `json:"hold,omitempty"`
+	LastBackup time.Time                  `json:"lastBackup,omitzero"`
+	Topics     []adminapi.Usage           `json:"topics"`
+	Partitions []adminapi.RemotePartition `json:"partitions,omitempty"`
 }
 
 // RemoteProblem says why some brokers cannot use the object store.
@@ -51,10 +50,10 @@ func (k Client) RemoteStatus(ctx context.Context, topic string) (*RemoteStatus, 
 	if err != nil {
 		return nil, err
 	}
-	replies := askEach(ctx, ids, func(ctx context.Context, id int32) (*node.RemoteReport, error) {
-		return k.askRemote(ctx, id, node.RemoteQuery{Topic: topic})
+	replies := askEach(ctx, ids, func(ctx context.Context, id int32) (*adminapi.RemoteReport, error) {
+		return k.askRemote(ctx, id, adminapi.RemoteQuery{Topic: topic})
 	})
-	s, topics, responded := &RemoteStatus{Problems: []RemoteProblem{}, Topics: []node.RemoteUsage{}}, map[string]node.RemoteUsage{}, false
+	s, topics, responded := &RemoteStatus{Problems: []RemoteProblem{}, Topics: []adminapi.Usage{}}, map[string]adminapi.Usage{}, false
 	for _, id := range ids {
 		r, failed := replies[id].value, replies[id].err
 		switch {
@@ -83,7 +82,7 @@ func (k Client) RemoteStatus(ctx context.Context, topic string) (*RemoteStatus, 
 	for _, name := range sortedKeys(topics) {
 		s.Topics = append(s.Topics, topics[name])
 	}
-	slices.SortFunc(s.Partitions, func(a, b node.RemotePartition) int { return cmp.Compare(a.Partition, b.Partition) })
+	slices.SortFunc(s.Partitions, func(a, b adminapi.RemotePartition) int { return cmp.Compare(a.Partition, b.Partition) })
 	return s, nil
 }
 
@@ -98,11 +97,11 @@ func (s *RemoteStatus) addProblem(broker int32, reason string, since time.Time) 
 // RemoteResult is the result of an operation on one broker.
 type RemoteResult struct {
 	Broker int32 `json:"broker"`
-	*node.RemoteReport
+	*adminapi.RemoteReport
 }
 
 // RemoteOperation runs a test or a check on all brokers.
-func (k Client) RemoteOperation(ctx context.Context, q node.RemoteQuery) ([]RemoteResult, error) {
+func (k Client) RemoteOperation(ctx context.Context, q adminapi.RemoteQuery) ([]RemoteResult, error) {
 	q.Token = rand.Text()
 	return onAllBrokers(ctx, k, func(id int32) (RemoteResult, error) {
 		r, err := k.askRemote(ctx, id, q)
@@ -111,8 +110,8 @@ func (k Client) RemoteOperation(ctx context.Context, q node.RemoteQuery) ([]Remo
 }
 
 // CheckRemote compares the bucket with all partitions that have a leader. A repair also ends the hold on deletions.
-func (k Client) CheckRemote(ctx context.Context, check node.RemoteCheck) (total node.RemoteFindings, err error) {
-	results, err := k.RemoteOperation(ctx, node.RemoteQuery{Check: &check})
+func (k Client) CheckRemote(ctx context.Context, check adminapi.RemoteCheck) (total adminapi.RemoteFindings, err error) {
+	results, err := k.RemoteOperation(ctx, adminapi.RemoteQuery{Check: &check})
 	if err != nil {
 		return total, err
 	}
@@ -120,13 +119,13 @@ func (k Client) CheckRemote(ctx context.Context, check node.RemoteCheck) (total 
 		total.Add(*r.Findings)
 	}
 	if check.Repair {
-		_, err = k.ChangeRemote(ctx, node.RemoteQuery{Release: true})
+		_, err = k.ChangeRemote(ctx, adminapi.RemoteQuery{Release: true})
 	}
 	return total, err
 }
 
 // ChangeRemote runs an operation that concerns the whole cluster.
-func (k Client) ChangeRemote(ctx context.Context, q node.RemoteQuery) (*node.RemoteReport, error) {
+func (k Client) ChangeRemote(ctx context.Context, q adminapi.RemoteQuery) (*adminapi.RemoteReport, error) {
 	id, err := k.ControllerID(ctx)
 	if err != nil {
 		return nil, err
@@ -138,7 +137,7 @@ func (k Client) ChangeRemote(ctx context.Context, q node.RemoteQuery) (*node.Rem
 // Orphans lists the objects that the cluster does not know. With the fingerprint of an earlier list it deletes them.
 func (k Client) Orphans(ctx context.Context, fingerprint string) (*adminapi.RemoteOrphans, error) {
 	q := &adminapi.RemoteOrphansRequest{Job: NewJob(), Delete: fingerprint}
-	r, err := awaitJob(ctx, k, adminapi.CallRemoteOrphans, q, func(r *node.RemoteReport) bool { return r.Running })
+	r, err := awaitJob(ctx, k, adminapi.CallRemoteOrphans, q, func(r *adminapi.RemoteReport) bool { return r.Running })
 	if err != nil {
 		return nil, err
 	}

@@ -11,24 +11,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"millrace/internal/adminapi"
 	"millrace/internal/human"
-	"millrace/node"
 )
 
 // askDeleted sends a request about deleted topics, in the tagged field of DeleteTopics.
-func (k Client) askDeleted(ctx context.Context, to kmsg.Requestor, asked node.DeletedTopicsRequest) (*node.DeletedTopicsResult, error) {
+func (k Client) askDeleted(ctx context.Context, to kmsg.Requestor, asked adminapi.DeletedTopicsRequest) (*adminapi.DeletedTopicsResult, error) {
 	question, err := json.Marshal(asked)
 	if err != nil {
 		return nil, err
 	}
 	q := kmsg.NewPtrDeleteTopicsRequest()
 	q.TimeoutMillis = int32(max(k.timeout-replyMargin, replyMargin).Milliseconds())
-	q.UnknownTags.Set(node.TellTag, append(binary.AppendUvarint(nil, uint64(len(question)+1)), question...)) // compact bytes
+	q.UnknownTags.Set(adminapi.TellTag, append(binary.AppendUvarint(nil, uint64(len(question)+1)), question...)) // compact bytes
 	a, err := q.RequestWith(ctx, to)
 	if err != nil {
 		return nil, fmt.Errorf("requesting deleted topics: %w", err)
 	}
-	result := new(node.DeletedTopicsResult)
+	result := new(adminapi.DeletedTopicsResult)
 	if !taggedJSON(&a.UnknownTags, result) {
 		return nil, &Error{Kind: Rejected, Message: "the broker does not keep deleted topics", Hint: "it runs an older release, or is not Millrace"}
 	}
@@ -36,14 +36,14 @@ func (k Client) askDeleted(ctx context.Context, to kmsg.Requestor, asked node.De
 }
 
 // DeletedTopics returns the topics that can be restored. Their sizes are the sum over the brokers that respond.
-func (k Client) DeletedTopics(ctx context.Context) ([]node.DeletedTopic, error) {
-	list := node.DeletedTopicsRequest{Action: node.ListDeleted}
+func (k Client) DeletedTopics(ctx context.Context) ([]adminapi.DeletedTopic, error) {
+	list := adminapi.DeletedTopicsRequest{Action: adminapi.ListDeleted}
 	result, err := k.askDeleted(ctx, k.Kafka, list)
 	if err != nil {
 		return nil, err
 	}
 	if len(result.Topics) == 0 {
-		return []node.DeletedTopic{}, nil
+		return []adminapi.DeletedTopic{}, nil
 	}
 	brokers, err := k.Admin.ListBrokers(ctx)
 	if err != nil {
@@ -66,12 +66,12 @@ func (k Client) DeletedTopics(ctx context.Context) ([]node.DeletedTopic, error) 
 }
 
 // FindDeleted returns the deleted topics of a name, oldest first, or only the one with the ID if that is not empty.
-func (k Client) FindDeleted(ctx context.Context, name, id string) ([]node.DeletedTopic, error) {
-	result, err := k.askDeleted(ctx, k.Kafka, node.DeletedTopicsRequest{Action: node.ListDeleted})
+func (k Client) FindDeleted(ctx context.Context, name, id string) ([]adminapi.DeletedTopic, error) {
+	result, err := k.askDeleted(ctx, k.Kafka, adminapi.DeletedTopicsRequest{Action: adminapi.ListDeleted})
 	if err != nil {
 		return nil, err
 	}
-	found := slices.DeleteFunc(result.Topics, func(t node.DeletedTopic) bool { return t.Name != name || (id != "" && t.ID != id) })
+	found := slices.DeleteFunc(result.Topics, func(t adminapi.DeletedTopic) bool { return t.Name != name || (id != "" && t.ID != id) })
 	if len(found) > 0 {
 		return found, nil
 	}
@@ -84,16 +84,16 @@ func (k Client) FindDeleted(ctx context.Context, name, id string) ([]node.Delete
 }
 
 // UndeleteTopic restores a deleted topic under a name.
-func (k Client) UndeleteTopic(ctx context.Context, t node.DeletedTopic, name string) error {
-	return k.changeDeleted(ctx, name, node.DeletedTopicsRequest{Action: node.UndeleteDeleted, ID: t.ID, Name: name})
+func (k Client) UndeleteTopic(ctx context.Context, t adminapi.DeletedTopic, name string) error {
+	return k.changeDeleted(ctx, name, adminapi.DeletedTopicsRequest{Action: adminapi.UndeleteDeleted, ID: t.ID, Name: name})
 }
 
 // PurgeTopic removes a deleted topic for good.
-func (k Client) PurgeTopic(ctx context.Context, t node.DeletedTopic) error {
-	return k.changeDeleted(ctx, t.Name, node.DeletedTopicsRequest{Action: node.PurgeDeleted, ID: t.ID})
+func (k Client) PurgeTopic(ctx context.Context, t adminapi.DeletedTopic) error {
+	return k.changeDeleted(ctx, t.Name, adminapi.DeletedTopicsRequest{Action: adminapi.PurgeDeleted, ID: t.ID})
 }
 
-func (k Client) changeDeleted(ctx context.Context, name string, asked node.DeletedTopicsRequest) error {
+func (k Client) changeDeleted(ctx context.Context, name string, asked adminapi.DeletedTopicsRequest) error {
 	result, err := k.askDeleted(ctx, k.Kafka, asked)
 	if err != nil {
 		return err

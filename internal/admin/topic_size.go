@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"millrace/node"
+	"millrace/internal/adminapi"
 )
 
 // MeasureTopics sets the size of each topic for which every partition has a replica on a responding broker. A partition counts
@@ -109,7 +109,7 @@ func (k Client) measureOn(ctx context.Context, broker int32, topic string, parti
 			}
 		}
 	}
-	if report, err := k.askRemote(ctx, broker, node.RemoteQuery{Topic: topic}); err == nil {
+	if report, err := k.askRemote(ctx, broker, adminapi.RemoteQuery{Topic: topic}); err == nil {
 		sizes.remote = map[int32]int64{}
 		for _, p := range report.Partitions {
 			sizes.remote[p.Partition] = p.RemoteBytes

@@ -4,22 +4,21 @@ import (
 	"testing"
 	"time"
 
-	"millrace/node"
-	"millrace/node/store"
+	"millrace/internal/adminapi"
 )
 
 func TestMeasureReassignment(t *testing.T) {
-	old := &store.Copy{Bytes: 1000, Whole: true}
+	old := &adminapi.ReplicaCopy{Bytes: 1000, Whole: true}
 	for name, c := range map[string]struct {
 		from, to []int32
-		reports  map[int32]node.ToldMove
+		reports  map[int32]adminapi.MoveProgress
 		want     Transfer
 	}{
-		"two new replicas": {[]int32{1}, []int32{1, 2, 3}, map[int32]node.ToldMove{1: {Old: old}, 2: {New: &store.Copy{Bytes: 300}}}, Transfer{Total: 2000, Left: 1700}},
-		"a replaced disk":  {[]int32{1, 2}, []int32{1, 2}, map[int32]node.ToldMove{1: {Old: old}, 2: {New: &store.Copy{Bytes: 300}}}, Transfer{Total: 1000, Left: 700}},
-		"a new order":      {[]int32{1, 2, 3}, []int32{2, 1, 3}, map[int32]node.ToldMove{1: {Old: old}, 2: {Old: old}}, Transfer{}},
+		"two new replicas": {[]int32{1}, []int32{1, 2, 3}, map[int32]adminapi.MoveProgress{1: {Old: old}, 2: {New: &adminapi.ReplicaCopy{Bytes: 300}}}, Transfer{Total: 2000, Left: 1700}},
+		"a replaced disk":  {[]int32{1, 2}, []int32{1, 2}, map[int32]adminapi.MoveProgress{1: {Old: old}, 2: {New: &adminapi.ReplicaCopy{Bytes: 300}}}, Transfer{Total: 1000, Left: 700}},
+		"a new order":      {[]int32{1, 2, 3}, []int32{2, 1, 3}, map[int32]adminapi.MoveProgress{1: {Old: old}, 2: {Old: old}}, Transfer{}},
 	} {
-		m := Reassignment{ToldMove: node.ToldMove{From: c.from, To: c.to}}
+		m := Reassignment{MoveProgress: adminapi.MoveProgress{From: c.from, To: c.to}}
 		m.measure(c.reports)
 		if m.Transfer != c.want {
 			t.Errorf("%s: got %+v, want %+v", name, m.Transfer, c.want)
@@ -29,7 +28,7 @@ func TestMeasureReassignment(t *testing.T) {
 
 func TestMeter(t *testing.T) {
 	move := func(partition int32, left int64) Reassignment {
-		return Reassignment{ToldMove: node.ToldMove{Topic: "t", Partition: partition}, Transfer: Transfer{Total: 10e6, Left: left}}
+		return Reassignment{MoveProgress: adminapi.MoveProgress{Topic: "t", Partition: partition}, Transfer: Transfer{Total: 10e6, Left: left}}
 	}
 	var m Meter
 	for second, c := range []struct {

@@ -1,5 +1,7 @@
 package adminapi
 
+import "time"
+
 // CallActivity returns one broker's recent history, and the traffic and consumers of topics.
 const CallActivity Call[ActivityRequest, ActivityReport] = "activity.report"
 
@@ -134,3 +136,10 @@ type TelemetryValue struct {
 	Labels map[string]string `json:"labels,omitempty"`
 	Value  float64           `json:"value"`
 }
+
+const (
+	// ActivityInterval is the longest time between two samples of a broker that keeps a history.
+	ActivityInterval = 15 * time.Second
+	// ActivityFirstBucket is the exponent of the first bucket of ActivitySample.Latency (16 µs).
+	ActivityFirstBucket = 14
+)

@@ -285,3 +285,12 @@ type MirrorOwner struct {
 	Here    bool      `json:"here"`
 	Since   time.Time `json:"since,omitzero"`
 }
+
+// The states of a MirrorTopic.
+const (
+	// MirrorCopying topics have more than a few seconds to catch up.
+	MirrorCopying    = "copying"
+	MirrorMirroring  = "mirroring"
+	MirrorPaused     = "paused"
+	MirrorFailedOver = "failed over"
+)

@@ -57,6 +57,17 @@ type QueueLetter struct {
 // QueueOutcome is what a replay does with a letter.
 type QueueOutcome string
 
+// The values of QueueOutcome.
+const (
+	QueueReplayed   QueueOutcome = "replayed"
+	QueueUnfinished QueueOutcome = "unfinished" // the group will get the record anyway
+	QueueRemoved    QueueOutcome = "removed"    // the record is no longer in the log
+	QueueMissing    QueueOutcome = "no-queue"   // the group has no state in the partition
+)
+
+// MaxQueueLetters limits the letters of one QueueReplay.
+const MaxQueueLetters = 200
+
 // QueueReport is one broker's response. Fields may be added; none changes its meaning.
 type QueueReport struct {
 	// Error is the Kafka error code of Explain or Replay.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"millrace/internal/faultapi/faultwire"
 	"millrace/internal/faultrule"
 	"millrace/internal/testcluster"
 )
@@ -63,7 +64,7 @@ func TestClusterOperations(t *testing.T) {
 	c := serve(t, 3)
 	c.want(`POST /topics {"name":"orders","partitions":2,"configs":{"retention.ms":"60000"}}`, 200, "orders")
 	c.want(`POST /topics {"name":"orders"}`, 409, "orders")
-	var before Location
+	var before faultwire.Location
 	if err := json.Unmarshal(c.want("GET /leader?topic=orders&partition=1", 200, "broker"), &before); err != nil {
 		t.Fatal(err)
 	}

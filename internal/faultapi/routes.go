@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"millrace"
+	"millrace/internal/faultapi/faultwire"
 	"millrace/internal/faultrule"
 	"millrace/internal/testcluster"
 	"millrace/internal/web/rest"
@@ -42,10 +43,10 @@ func (a *api) routes() map[string]route {
 }
 
 // StateOf describes a cluster.
-func StateOf(c *testcluster.Cluster) State {
-	state := State{BootstrapServers: strings.Join(c.Addrs(), ","), Sides: append([][]int32{}, c.Sides()...)}
+func StateOf(c *testcluster.Cluster) faultwire.State {
+	state := faultwire.State{BootstrapServers: strings.Join(c.Addrs(), ","), Sides: append([][]int32{}, c.Sides()...)}
 	for _, s := range c.Brokers() {
-		b := Broker{ID: s.ID, Address: s.Addr, Running: s.Running, Paused: s.Paused, Isolated: s.Isolated, DiskFull: s.DiskFull}
+		b := faultwire.Broker{ID: s.ID, Address: s.Addr, Running: s.Running, Paused: s.Paused, Isolated: s.Isolated, DiskFull: s.DiskFull}
 		if running := c.Broker(s.ID); running != nil {
 			b.HTTP = running.HTTPURL()
 		}
@@ -95,14 +96,14 @@ func (a *api) changeBroker(r *http.Request) (any, error) {
 	return a.stateAfter(operation(id))
 }
 
-func (a *api) powerOff(_ *http.Request, p PowerOff) (any, error) {
+func (a *api) powerOff(_ *http.Request, p faultwire.PowerOff) (any, error) {
 	if err := a.checkBrokers(p.Brokers...); err != nil {
 		return nil, err
 	}
 	return a.stateAfter(a.cluster.PowerOff(p.Brokers...))
 }
 
-func (a *api) partition(_ *http.Request, p Partition) (any, error) {
+func (a *api) partition(_ *http.Request, p faultwire.Partition) (any, error) {
 	named := slices.Concat(p.Sides...)
 	if len(named) == 0 {
 		return nil, rest.Errorf(http.StatusBadRequest, "the field sides must name brokers, as in [[1], [2, 3]]")
@@ -123,14 +124,14 @@ func (a *api) recoverAll(r *http.Request) (any, error) {
 	return a.stateAfter(a.cluster.Recover(r.Context()))
 }
 
-func (a *api) createTopic(_ *http.Request, t Topic) (any, error) {
+func (a *api) createTopic(_ *http.Request, t faultwire.Topic) (any, error) {
 	if t.Name == "" || t.Partitions < 0 || t.Replicas < 0 {
 		return nil, rest.Errorf(http.StatusBadRequest, "a topic needs a name, and its partitions and replicas must not be negative")
 	}
 	return t, a.cluster.CreateTopic(millrace.Topic{Name: t.Name, Partitions: t.Partitions, Replicas: t.Replicas, Configs: t.Configs})
 }
 
-func located(broker int32, err error) (any, error) { return Location{Broker: broker}, err }
+func located(broker int32, err error) (any, error) { return faultwire.Location{Broker: broker}, err }
 
 func checkTopic(topic string) error {
 	if topic == "" {
@@ -148,7 +149,7 @@ func (a *api) leader(r *http.Request) (any, error) {
 	return located(a.cluster.Leader(r.Context(), query.Get("topic"), partition))
 }
 
-func (a *api) moveLeader(r *http.Request, m MoveLeader) (any, error) {
+func (a *api) moveLeader(r *http.Request, m faultwire.MoveLeader) (any, error) {
 	if err := cmp.Or(checkTopic(m.Topic), a.checkOptional(m.To)); err != nil {
 		return nil, err
 	}
@@ -173,7 +174,7 @@ func (a *api) coordinator(r *http.Request) (any, error) {
 	return located(a.cluster.Coordinator(r.Context(), kind, key))
 }
 
-func (a *api) moveCoordinator(r *http.Request, m MoveCoordinator) (any, error) {
+func (a *api) moveCoordinator(r *http.Request, m faultwire.MoveCoordinator) (any, error) {
 	kind, key, err := coordinatorKey(m.Group, m.TransactionalID)
 	if err = cmp.Or(err, a.checkOptional(m.To)); err != nil {
 		return nil, err

@@ -3,7 +3,9 @@ package faultapi
 import (
 	"cmp"
 	"net/http"
+	"time"
 
+	"millrace/internal/faultapi/faultwire"
 	"millrace/internal/faultrule"
 	"millrace/internal/web/rest"
 )
@@ -13,7 +15,7 @@ const maxRules = 10_000
 
 // newRule is a Rule in which a limit of 0 differs from an absent one.
 type newRule struct {
-	Rule
+	faultwire.Rule
 	Times  *int     `json:"times"`
 	Chance *float64 `json:"chance"`
 }
@@ -33,7 +35,7 @@ func (r newRule) parse() (faultrule.Rule, error) {
 		}
 		r.Rule.Chance = *r.Chance
 	}
-	return r.Rule.parse()
+	return parseRule(r.Rule)
 }
 
 func (a *api) addRule(_ *http.Request, r newRule) (any, error) {
@@ -51,16 +53,16 @@ func (a *api) addRule(_ *http.Request, r newRule) (any, error) {
 	return a.status(id)
 }
 
-func (a *api) status(id int) (RuleStatus, error) {
+func (a *api) status(id int) (faultwire.RuleStatus, error) {
 	s, ok := a.rules.Rule(id)
 	if !ok {
-		return RuleStatus{}, rest.Errorf(http.StatusNotFound, "there is no rule %d", id)
+		return faultwire.RuleStatus{}, rest.Errorf(http.StatusNotFound, "there is no rule %d", id)
 	}
 	return statusOf(s), nil
 }
 
 func (a *api) listRules(*http.Request) (any, error) {
-	list := Rules{Rules: []RuleStatus{}}
+	list := faultwire.Rules{Rules: []faultwire.RuleStatus{}}
 	for _, s := range a.rules.Rules() {
 		list.Rules = append(list.Rules, statusOf(s))
 	}
@@ -72,10 +74,10 @@ func (a *api) clearRules(r *http.Request) (any, error) {
 	return a.listRules(r)
 }
 
-func (a *api) namedRule(r *http.Request) (RuleStatus, error) {
+func (a *api) namedRule(r *http.Request) (faultwire.RuleStatus, error) {
 	id, err := parseNumber("rule id", r.PathValue("id"))
 	if err != nil {
-		return RuleStatus{}, err
+		return faultwire.RuleStatus{}, err
 	}
 	return a.status(int(id))
 }
@@ -89,4 +91,24 @@ func (a *api) deleteRule(r *http.Request) (any, error) {
 	}
 	a.rules.Remove(s.ID)
 	return s, nil
+}
+
+// maxDelay keeps a delay far from overflowing a time.Duration.
+const maxDelay = 24 * time.Hour
+
+func parseRule(r faultwire.Rule) (faultrule.Rule, error) {
+	if r.DelayMs < 0 || r.DelayMs > float64(maxDelay.Milliseconds()) {
+		return faultrule.Rule{}, rest.Errorf(http.StatusBadRequest, "the delay must be between 0 and %d ms", maxDelay.Milliseconds())
+	}
+	return faultrule.Rule{
+		API: r.API, Topic: r.Topic, ClientID: r.ClientID, Broker: r.Broker, Nth: r.Nth, Times: r.Times, Chance: r.Chance,
+		Action: faultrule.Action(r.Action), Error: r.Error, Delay: time.Duration(r.DelayMs * float64(time.Millisecond)), Force: r.Force,
+	}, nil
+}
+
+func statusOf(s faultrule.Status) faultwire.RuleStatus {
+	return faultwire.RuleStatus{ID: s.ID, Matches: s.Matches, Hits: s.Hits, Rule: faultwire.Rule{
+		API: s.API, Topic: s.Topic, ClientID: s.ClientID, Broker: s.Broker, Nth: s.Nth, Times: s.Times, Chance: s.Chance,
+		Action: string(s.Action), Error: s.Error, DelayMs: float64(s.Delay) / float64(time.Millisecond), Force: s.Force,
+	}}
 }

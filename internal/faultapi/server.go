@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"millrace"
+	"millrace/internal/faultapi/faultwire"
 	"millrace/internal/faultrule"
 	"millrace/internal/testcluster"
 	"millrace/internal/web/rest"
@@ -138,7 +139,7 @@ func (methods route) serve(w http.ResponseWriter, r *http.Request) (any, error) 
 }
 
 func fail(w http.ResponseWriter, err error) {
-	rest.Write(w, "application/json", statusCode(err), Failure{Error: err.Error()})
+	rest.Write(w, "application/json", statusCode(err), faultwire.Failure{Error: err.Error()})
 }
 
 func statusCode(err error) int {

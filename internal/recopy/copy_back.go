@@ -12,14 +12,13 @@ import (
 
 	"millrace/internal/admin"
 	"millrace/internal/adminapi"
-	"millrace/node"
 	"millrace/node/catalog"
 )
 
 // copyBack is one call of CopyBack.
 type copyBack struct {
 	here, source admin.Client
-	mirror       *node.MirrorStatus
+	mirror       *adminapi.MirrorStatus
 	selects      func(string) bool
 	// topics are the selected ones that have failed over, and mirrored the selected ones that have not.
 	topics, mirrored []string
@@ -42,12 +41,12 @@ type returnState struct {
 
 // CopyBack returns topics that have failed over to a source that cannot mirror them. It fences them here, produces their
 // newer records there, and gives their groups the offsets that these records get. It checks everything before the fence.
-func CopyBack(ctx context.Context, k, source admin.Client, mirror *node.MirrorStatus, o Options) (*Report, error) {
+func CopyBack(ctx context.Context, k, source admin.Client, mirror *adminapi.MirrorStatus, o Options) (*Report, error) {
 	b := &copyBack{here: k, source: source, mirror: mirror, selects: o.Selects}
 	for _, t := range mirror.Topics {
 		switch {
 		case !o.Selects(t.Topic):
-		case t.State == node.MirrorFailedOver:
+		case t.State == adminapi.MirrorFailedOver:
 			b.topics = append(b.topics, t.Topic)
 		default:
 			b.mirrored = append(b.mirrored, t.Topic)
@@ -143,7 +142,7 @@ func comparePartitions(a, b admin.TopicPartition) int {
 // planRegistry finds the schemas that the source lacks, also if _schemas is not selected: the records may need them.
 func (b *copyBack) planRegistry(ctx context.Context) error {
 	const name = catalog.SchemasTopic
-	i := slices.IndexFunc(b.mirror.Topics, func(t node.MirrorTopic) bool { return t.Topic == name })
+	i := slices.IndexFunc(b.mirror.Topics, func(t adminapi.MirrorTopic) bool { return t.Topic == name })
 	if i < 0 {
 		if topics, err := b.here.Admin.ListTopics(ctx, name); err == nil && topics.Has(name) {
 			addOnce(&b.report.LeftOut, "the Schema Registry here, which is no copy of the source's: "+
@@ -151,7 +150,7 @@ func (b *copyBack) planRegistry(ctx context.Context) error {
 		}
 		return nil
 	}
-	if b.mirror.Topics[i].State != node.MirrorFailedOver {
+	if b.mirror.Topics[i].State != adminapi.MirrorFailedOver {
 		return nil
 	}
 	c, err := b.readRegistry(ctx)
@@ -187,7 +186,7 @@ func (b *copyBack) readRegistry(ctx context.Context) (*schemaCopy, error) {
 func (b *copyBack) nameOmissions() {
 	var staying []string
 	for _, t := range b.mirror.Topics {
-		if t.State == node.MirrorFailedOver && !b.selects(t.Topic) {
+		if t.State == adminapi.MirrorFailedOver && !b.selects(t.Topic) {
 			staying = append(staying, t.Topic)
 		}
 	}

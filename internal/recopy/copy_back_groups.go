@@ -13,7 +13,6 @@ import (
 
 	"millrace/internal/admin"
 	"millrace/internal/adminapi"
-	"millrace/node"
 )
 
 // groupMove is the plan for one offset of a group.
@@ -155,7 +154,7 @@ func (b *copyBack) planGroups(ctx context.Context) error {
 
 // planMovers finds the offsets that this cluster owns in topics which are still mirrors. They mean the same at the source.
 func (b *copyBack) planMovers(ctx context.Context) error {
-	if !slices.ContainsFunc(b.mirror.Topics, func(t node.MirrorTopic) bool { return t.State != node.MirrorFailedOver }) {
+	if !slices.ContainsFunc(b.mirror.Topics, func(t adminapi.MirrorTopic) bool { return t.State != adminapi.MirrorFailedOver }) {
 		return nil
 	}
 	q := &adminapi.MirrorRequest{Name: b.mirror.Mirror.Name}

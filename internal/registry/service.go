@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"time"
 
-	"millrace/node"
 	"millrace/node/schemas"
 )
 
@@ -83,9 +82,9 @@ func public(err error) error {
 		return refuse(e.Code, "%s", e.Message)
 	}
 	switch {
-	case errors.Is(err, node.ErrSchemasReadOnly):
+	case errors.Is(err, schemas.ErrReadOnly):
 		return refuse(schemas.NotPermitted, "%v", err)
-	case errors.Is(err, node.ErrSchemasTimeout):
+	case errors.Is(err, schemas.ErrTimeout):
 		return refuse(codeTimeout, "Operation timed out: %v", err)
 	}
 	return &Error{http.StatusInternalServerError, codeStore, "Error in the backend data store: " + err.Error()}

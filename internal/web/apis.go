@@ -5,7 +5,7 @@ import (
 	"io"
 	"net/http"
 
-	"millrace/internal/registry"
+	"millrace/internal/web/bridge"
 	"millrace/internal/web/console"
 	"millrace/internal/web/endpoint"
 	"millrace/internal/web/icebergapi"
@@ -30,7 +30,7 @@ const consolePath = console.Root
 // buildAPIs lists the APIs. Where two have routes below one first segment, the earlier one formats the 404.
 // The console is added unless s.config.Console is ConsoleOff.
 func (s *Server) buildAPIs() []api {
-	schemas := registry.New(s.Broker, s.config.enabled("millrace.http.registry.restrict.ids"))
+	schemas := bridge.NewRegistry(s.Broker, s.config.enabled("millrace.http.registry.restrict.ids"))
 	protoNames := s.config.enabled("millrace.http.rest.protobuf.preserve.field.names")
 	list := []api{
 		{Group: registryapi.New(s, schemas), also: onRegistry, index: "/subjects"},

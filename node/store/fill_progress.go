@@ -3,16 +3,13 @@ package store
 import (
 	"time"
 
+	"millrace/internal/adminapi"
 	"millrace/node/ordered"
 	"millrace/partition"
 )
 
 // Copy describes this node's replica of a partition in one shard. During a reassignment there may be two.
-type Copy struct {
-	Bytes int64 `json:"bytes"`
-	// Whole reports that no offset between log start and log end is missing.
-	Whole bool `json:"whole"`
-}
+type Copy = adminapi.ReplicaCopy
 
 // ReplicaIn returns this node's replica of a partition in a shard.
 func (s *Set) ReplicaIn(shard uint64, id partition.ID) (Copy, bool) {
@@ -25,7 +22,7 @@ func (s *Set) ReplicaIn(shard uint64, id partition.ID) (Copy, bool) {
 		return Copy{}, false
 	}
 	v := place.Log.View()
-	c := Copy{v.Bytes, v.Whole}
+	c := Copy{Bytes: v.Bytes, Whole: v.Whole}
 	for _, f := range s.fillers {
 		if now := f.progress.Load(); now.fillKey == (fillKey{shard, id}) {
 			c.Bytes += now.bytes

@@ -10,7 +10,7 @@ import (
 	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/node/config"
-	"millrace/partition"
+	"millrace/partition/explain"
 	"millrace/sim"
 )
 
@@ -39,7 +39,7 @@ func changeConfigs(r *round) {
 		})
 	})
 	written := r.write("without max.message.bytes", r.records(3)...)
-	r.explain(written[0].Offset, func(e *partition.Explanation) error {
+	r.explain(written[0].Offset, func(e *explain.Explanation) error {
 		return mustEqual("the stored codec", e.Batch.Codec, codec)
 	})
 

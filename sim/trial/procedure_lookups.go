@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"millrace/net/wire"
-	"millrace/partition"
 	"millrace/partition/batch"
+	"millrace/partition/explain"
 	"millrace/sim"
 	"millrace/sim/client"
 )
@@ -59,7 +59,7 @@ func compareLookups(r *round, log []batch.Record) {
 	if j := slices.IndexFunc(later, func(x batch.Record) bool { return string(x.Key) == string(record.Key) }); j >= 0 {
 		superseded = later[j].Offset
 	}
-	r.explain(record.Offset, func(e *partition.Explanation) error {
+	r.explain(record.Offset, func(e *explain.Explanation) error {
 		return cmp.Or(
 			differs("the end", e.End, log[len(log)-1].Offset+1),
 			mustEqual("the timestamp", e.Timestamp, record.Timestamp),
@@ -68,14 +68,14 @@ func compareLookups(r *round, log []batch.Record) {
 }
 
 // explain passes the explanation of an existing record to check. Any replica responds, so it may be out of date.
-func (r *round) explain(offset int64, check func(*partition.Explanation) error) {
+func (r *round) explain(offset int64, check func(*explain.Explanation) error) {
 	q := &wire.DescribeLogDirsRequest{
 		Topics:          []wire.DescribeLogDirsRequestDescribableLogDirTopic{{Topic: r.name, Partitions: []int32{0}}},
 		MillraceExplain: binary.BigEndian.AppendUint64(nil, uint64(offset)),
 	}
 	r.atLeader(fmt.Sprint("explain offset ", offset), func(addr string) error {
 		return request(r.c, addr, q, func(a *wire.DescribeLogDirsResponse) error {
-			var e partition.Explanation
+			var e explain.Explanation
 			if err := json.Unmarshal(a.MillraceExplained, &e); err != nil {
 				return err
 			}

@@ -11,10 +11,12 @@ import (
 	"strings"
 )
 
+const module = "millrace"
+
 // public lists the packages whose API is kept compatible.
 var public = []string{
-	"millrace", "millrace/millracetest", "millrace/millracetest/schedule", "millrace/node", "millrace/node/host", "millrace/node/host/machine",
-	"millrace/sim", "millrace/sim/client", "millrace/linearizability",
+	module, module + "/millracetest", module + "/millracetest/schedule", module + "/node", module + "/node/host",
+	module + "/node/host/machine", module + "/sim", module + "/sim/client", module + "/linearizability",
 }
 
 func main() {

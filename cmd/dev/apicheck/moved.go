@@ -1,7 +1,7 @@
 package main
 
-// listedAs has the names under which api/ lists internal types that have moved since. They have no public alias, so a
-// program can reach them through fields but cannot name them.
+// listedAs has the names under which api/ lists internal types that have moved since. The public packages have no
+// alias for them, so a program reaches them through fields.
 var listedAs = map[string]string{
 	"millrace/internal/adminapi.BackupPartition":  "millrace/node/internal/backup.PartitionReport",
 	"millrace/internal/adminapi.GroupLag":         "millrace/node/internal/groups.GroupLag",
@@ -12,4 +12,5 @@ var listedAs = map[string]string{
 	"millrace/internal/adminapi.QueueTotals":      "millrace/node/internal/queues.Totals",
 	"millrace/internal/adminapi.RemoteDamage":     "millrace/node/internal/tiering.Damage",
 	"millrace/internal/adminapi.RemoteTestResult": "millrace/node/internal/tiering.TestResult",
+	"millrace/internal/adminapi.ReplicaCopy":      "millrace/node/store.Copy",
 }

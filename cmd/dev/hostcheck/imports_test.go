@@ -30,8 +30,9 @@ var importRules = map[string][]string{
 
 	"partition/batch":         {"node/host"},
 	"partition/queue":         {},
+	"partition/explain":       {},
 	"partition/history":       {},
-	"partition":               {"node/host", "node/ordered", "partition/batch", "partition/queue", "partition/remote"},
+	"partition":               {"node/host", "node/ordered", "partition/batch", "partition/explain", "partition/queue", "partition/remote"},
 	"partition/remote":        {"node/host", "node/retrying", "node/tasks", "partition/batch"},
 	"partition/partitiontest": {"partition..."},
 	"wal":                     {"node/host", "partition/batch"},
@@ -40,6 +41,7 @@ var importRules = map[string][]string{
 	"net/server":  {"node/host", "net/wire"},
 	"net/resolve": {"node/host"},
 	"net/peer":    {"node/host", "net/resolve", "partition/batch"},
+	"net/address": {},
 	"net/ports":   {},
 
 	"node/catalog":  {"node/access", "node/host", "node/ordered", "node/quota", "partition/batch", "net/wire"},
@@ -55,7 +57,7 @@ var importRules = map[string][]string{
 	"node/zones":    {"node/catalog", "node/host", "node/ordered", "node/tasks"},
 	// net/wire for the names of Kafka's errors
 	"node/shard": {"node/zones", "node/relay", "node/host", "node/ordered", "node/catalog", "partition...", "wal", "net/wire"},
-	"node/store": {"node/zones", "node/relay", "internal/volume", "node/host", "node/tasks", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},
+	"node/store": {"internal/adminapi", "node/zones", "node/relay", "internal/volume", "node/host", "node/tasks", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},
 	// What runs the machines of coordinators knows none of them.
 	"node/coordinator": {"node/host", "node/catalog", "node/shard", "node/store", "partition...", "net/wire"},
 
@@ -87,6 +89,8 @@ var importRules = map[string][]string{
 	"node/internal/admin":        feature("node/internal/groups", "node/internal/reassignment", "internal/release"),
 	"node":                       feature("node/internal/...", "node/balance", "node/group", "node/schemas", "net/peer"),
 
+	"node/simtest": {},
+
 	// The commit protocol of tables knows no broker.
 	"node/internal/tables/commit":  {"node/internal/copyguard", "internal/iceberg", "internal/tabledata", "node/host"},
 	"internal/iceberg/icebergtest": {"internal/iceberg", "internal/tabledata", "node/host"},
@@ -108,7 +112,7 @@ var importRules = map[string][]string{
 	"internal/testcluster":     {"millrace", "internal/authority", "internal/objectstore", "internal/testcluster/...", "net/wire", "node", "node/catalog", "node/config", "node/login", "node/host", "node/host/keystore", "node/host/machine"},
 	"internal/testcluster/...": {"node/host"},
 	"internal/faultrule":       {"net/wire", "node/host"},
-	"internal/faultapi":        {"millrace", "internal/faultrule", "internal/testcluster", "internal/web/rest", "net/wire"},
+	"internal/faultapi":        {"millrace", "internal/faultapi/faultwire", "internal/faultrule", "internal/testcluster", "internal/web/rest", "net/wire"},
 	"internal/verdict":         {"internal/human"},
 	"internal/verdict/render":  {"internal/human", "internal/verdict"},
 	"internal/verdict/harness": {"millrace", "internal/faultrule", "internal/testcluster", "internal/verdict", "net/wire", "node/host", "partition/batch", "internal/ctxtime"},
@@ -125,15 +129,15 @@ var importRules = map[string][]string{
 	"internal/objectstore":  {"internal/textfile", "internal/volume", "internal/human", "internal/oserror", "internal/osfile", "node/host"},
 	"internal/adminapi":     {"net/wire", "node/access", "node/catalog", "partition/history"},
 	"internal/health...":    {"internal/adminapi", "internal/health", "internal/human"},
-	"internal/admin":        {"internal/adminapi", "internal/ctxtime", "internal/health", "internal/human", "node", "node/access", "node/catalog", "node/config", "node/store", "partition"},
-	"internal/recopy":       {"internal/admin", "internal/adminapi", "node", "node/catalog", "node/schemas", "partition/history"},
+	"internal/admin":        {"internal/adminapi", "internal/ctxtime", "internal/health", "internal/human", "node/access", "node/catalog", "node/config", "partition/explain"},
+	"internal/recopy":       {"internal/admin", "internal/adminapi", "node/catalog", "node/schemas", "partition/history"},
 	"internal/apply":        {"internal/admin", "internal/adminapi", "internal/human", "internal/textfile", "node/access", "node/config", "node/schemas", "internal/ctxtime"},
 	"internal/openid":       {"internal/textfile", "node/config", "node/host/keystore"},
 	"internal/clientconfig": {"internal/ctxtime", "internal/openid", "internal/osfile", "internal/textfile", "node/config", "node/host/keystore"},
 	"internal/schema...":    {"internal/schema...", "internal/textfile", "internal/iceberg", "internal/tabledata"},
 	"internal/tabledata":    {"internal/iceberg", "node/schemas"},
 	"internal/serde":        {"internal/schema", "net/wire", "node/schemas"},
-	"internal/registry":     {"internal/serde", "internal/schema...", "node", "node/access", "node/schemas"},
+	"internal/registry":     {"internal/serde", "internal/schema...", "node/access", "node/schemas"},
 	"internal/browse":       {"internal/serde", "internal/admin", "internal/human", "internal/schema...", "internal/ctxtime"},
 	"internal/web...":       {"internal...", "node", "node/access", "node/config", "node/host", "node/host/keystore", "node/host/machine", "node/schemas"},
 
@@ -170,7 +174,7 @@ var importRules = map[string][]string{
 
 // feature lists what every package of the broker may import, and more.
 func feature(more ...string) []string {
-	return append(more, "internal/adminapi", "internal/health", "node/internal/core", "node/access", "node/catalog", "node/config", "node/host", "node/ordered", "node/relay", "node/shard", "node/store", "node/tasks", "node/zones", "partition...", "net/wire")
+	return append(more, "internal/adminapi", "internal/health", "node/internal/core", "node/access", "node/catalog", "node/config", "node/host", "node/ordered", "node/relay", "node/shard", "node/store", "node/tasks", "node/zones", "partition...", "net/address", "net/wire")
 }
 
 // everywhere lists packages without effects of their own: the names of planted bugs, the levels of a cluster, the sections of formats, checksums,

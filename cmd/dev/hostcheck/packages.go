@@ -58,12 +58,12 @@ var exceptions = map[string]level{
 const module = "millrace/"
 
 // relativePath returns a package's path within this module, and whether it belongs to this module. The root package
-// keeps its name.
-func relativePath(path string) (pkg string, inside bool) {
-	if path+"/" == module {
-		return path, true
+// has the name that it declares.
+func relativePath(importPath string) (pkg string, inside bool) {
+	if importPath+"/" == module {
+		return "millrace", true
 	}
-	return strings.CutPrefix(path, module)
+	return strings.CutPrefix(importPath, module)
 }
 
 // levelOf returns the rule for an import path, which may be a test variant as go list names it

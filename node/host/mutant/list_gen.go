@@ -4,6 +4,7 @@ package mutant
 
 var declared = []Mutant{
 	{Name: "disk-ages-during-suspension", Package: "internal/diskwatch", UnitTest: true, Alters: "diskwatch: an operation that was pending while the machine slept counts as hung"},
+	{Name: "health-ignores-down-broker", Package: "internal/health", UnitTest: true, Alters: "health: the health check reports no problem for a broker that is down"},
 	{Name: "table-type-name-lost", Package: "internal/tabledata", Tables: true, Alters: "tables: a row does not record the name of its type"},
 	{Name: "table-inexact-bytes-dropped", Package: "internal/tabledata", Tables: true, Alters: "tables: a row drops the bytes that its columns cannot give back"},
 	{Name: "table-key-schema-lost", Package: "internal/tabledata", Tables: true, Alters: "tables: a row does not record the schema of its key"},
@@ -76,7 +77,6 @@ var declared = []Mutant{
 	{Name: "config-increment-replaces", Package: "node/internal/admin", UnitTest: true, Alters: "node: IncrementalAlterConfigs drops the configs that it does not name"},
 	{Name: "metadata-not-filtered", Package: "node/internal/admin", UnitTest: true, Alters: "node: metadata for all topics includes those that the client is not authorized to describe"},
 	{Name: "needed-vote-given-up", Package: "node/internal/admin", UnitTest: true, Alters: "node: a broker's disk is declared lost although the controller quorum needs its vote"},
-	{Name: "health-ignores-down-broker", Package: "node/internal/admin", UnitTest: true, Alters: "admin: the health check reports no problem for a broker that is down"},
 	{Name: "negative-partition-elected", Package: "node/internal/admin", UnitTest: true, Alters: "admin: ElectLeaders does not reject a negative partition index"},
 	{Name: "admission-window-never-shrinks", Package: "node/internal/admission", UnitTest: true, Alters: "admission: the bytes in flight are not reduced when the latency exceeds its target"},
 	{Name: "admission-light-client-queues", Package: "node/internal/admission", UnitTest: true, Alters: "admission: a client below its share waits behind the others"},
@@ -537,6 +537,7 @@ var declared = []Mutant{
 	{Name: "wal-superseded-entries-resurrected", Package: "wal", UnitTest: true, Alters: "wal: recovery keeps entries after one that overwrote them"},
 	{Name: "wal-dead-state-copied", Package: "wal", Alters: "wal: a copied keyed record overwrites a newer one with the same key"},
 	{Name: "wal-shard-record-not-copied", Package: "wal", Alters: "wal: a file is recycled without rewriting its hard states"},
+	{Name: "wal-stays-full", Package: "wal", UnitTest: true, Alters: "wal: a mostly live file with an uncommitted entry keeps the log full"},
 	{Name: "wal-torn-tail-accepted", Package: "wal", Alters: "wal: recovery does not verify the records of a group"},
 	{Name: "wal-ack-before-sync", Package: "wal", Alters: "wal: appends are acknowledged before their group is written"},
 	{Name: "wal-ack-out-of-order", Package: "wal", Alters: "wal: a group is acknowledged while an older one is in flight"},

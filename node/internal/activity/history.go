@@ -16,16 +16,14 @@ import (
 )
 
 const (
-	// Interval is the time between two samples while nobody looks.
-	Interval = 15 * time.Second
 	// keepFor is the length of the history. Samples that queries add are finestInterval apart, and are kept for keepFinerFor.
-	keepFor        = time.Hour + Interval
+	keepFor        = time.Hour + adminapi.ActivityInterval
 	keepFinerFor   = 5 * time.Minute
 	finestInterval = time.Second
 	// sampledGroups limits the groups whose lag a sample keeps, and sampledName the length of their names.
 	sampledGroups, sampledName = 100, 255
-	// FirstBucket is the bucket of the latency histogram that Sample.Latency starts with (16 µs), lastBucket its last (34 s).
-	FirstBucket, lastBucket = 14, 35
+	// lastBucket is the bucket of the latency histogram that Sample.Latency ends with (34 s).
+	lastBucket = 35
 )
 
 // storedSample is a Sample in the history.
@@ -96,7 +94,7 @@ func (s *Service) KeepHistory() {
 	s.stopping, s.stopped = host.NewFuture[struct{}](h.Tasks), host.NewFuture[struct{}](h.Tasks)
 	h.Tasks.Go("node.metrics-history", func() {
 		defer s.stopped.Set(struct{}{})
-		for stop := false; !stop; _, stop = s.stopping.GetUntil(h.Clock.Now().Add(Interval)) {
+		for stop := false; !stop; _, stop = s.stopping.GetUntil(h.Clock.Now().Add(adminapi.ActivityInterval)) {
 			s.record(s.groups.LastLag())
 			s.releaseMeter()
 		}
@@ -135,18 +133,18 @@ func thin(samples []*storedSample, now int64) []*storedSample {
 	kept, slot := make([]*storedSample, 0, len(samples)+1), int64(-1)
 	for _, s := range samples {
 		age := time.Duration(now-s.At) * time.Millisecond
-		if age >= 0 && age <= keepFor && (age <= keepFinerFor || s.At/Interval.Milliseconds() != slot) {
-			kept, slot = append(kept, s), s.At/Interval.Milliseconds()
+		if age >= 0 && age <= keepFor && (age <= keepFinerFor || s.At/adminapi.ActivityInterval.Milliseconds() != slot) {
+			kept, slot = append(kept, s), s.At/adminapi.ActivityInterval.Milliseconds()
 		}
 	}
 	return kept
 }
 
 func (s *Service) sample(now int64, lag *groups.LagReport) *storedSample {
-	out := &storedSample{Sample: Sample{At: now, Latency: make([]int64, lastBucket-FirstBucket+1)}}
+	out := &storedSample{Sample: Sample{At: now, Latency: make([]int64, lastBucket-adminapi.ActivityFirstBucket+1)}}
 	out.Produced, out.Fetched = s.records.Traffic()
 	for i, n := range s.broker.Latency(wire.KeyProduce).Buckets {
-		out.Latency[min(max(i, FirstBucket), lastBucket)-FirstBucket] += n
+		out.Latency[min(max(i, adminapi.ActivityFirstBucket), lastBucket)-adminapi.ActivityFirstBucket] += n
 	}
 	if usage, err := s.broker.Store.DiskUsage(); err == nil {
 		out.DiskBytes, out.FreeBytes = usage.Total, usage.Free

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/adminapi"
 	"millrace/node/catalog"
 )
 
@@ -13,11 +14,11 @@ func TestThinBoundsTheHistory(t *testing.T) {
 	for now := int64(0); now <= end; now += finestInterval.Milliseconds() {
 		samples = append(thin(samples, now), &storedSample{Sample: Sample{At: now}})
 	}
-	if most := int(keepFor/Interval+keepFinerFor/finestInterval) + 1; len(samples) > most || end-samples[0].At < time.Hour.Milliseconds() {
+	if most := int(keepFor/adminapi.ActivityInterval+keepFinerFor/finestInterval) + 1; len(samples) > most || end-samples[0].At < time.Hour.Milliseconds() {
 		t.Errorf("got %d samples over %d ms, want at most %d over an hour", len(samples), end-samples[0].At, most)
 	}
 	for i, s := range samples[1:] {
-		want := Interval
+		want := adminapi.ActivityInterval
 		if end-samples[i].At <= keepFinerFor.Milliseconds() {
 			want = finestInterval
 		}

@@ -3,6 +3,7 @@ package admin
 import (
 	"time"
 
+	"millrace/net/address"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/internal/core"
@@ -75,7 +76,7 @@ func (s *Service) describeCatalog(c *core.Request, a *wire.DescribeQuorumRespons
 		a.Nodes = append(a.Nodes, wire.DescribeQuorumResponseNode{NodeId: b.Config.NodeID})
 	}
 	for _, p := range nodes {
-		name, port, err := core.SplitAddress(p.Addr)
+		name, port, err := address.Split(p.Addr)
 		if err != nil {
 			continue
 		}

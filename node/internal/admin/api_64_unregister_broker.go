@@ -3,6 +3,7 @@ package admin
 import (
 	"fmt"
 
+	"millrace/internal/adminapi"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -22,7 +23,7 @@ func (s *Service) unregisterBroker(c *core.Request, q *wire.UnregisterBrokerRequ
 	if q.MillraceGone != 0 {
 		result = s.declareLost(c, q)
 	}
-	if q.MillraceGone != GoneForReplace && result.Error == wire.ErrNone {
+	if q.MillraceGone != adminapi.GoneForReplace && result.Error == wire.ErrNone {
 		result = c.ChangeCatalog(catalog.UnregisterBroker{Node: q.BrokerId}, c.ChangeDeadline(0), core.OnCluster(access.Alter))
 	}
 	if result.Error == wire.ErrNone || result.Error == wire.ErrBrokerIdNotRegistered { // an earlier request may have done it
@@ -38,14 +39,6 @@ func (s *Service) unregisterBroker(c *core.Request, q *wire.UnregisterBrokerRequ
 	return a
 }
 
-// The values of the tagged field with which UnregisterBroker declares the broker's data directory lost.
-const (
-	// GoneForReplace keeps the broker registered, so that it can return with an empty directory.
-	GoneForReplace = 1
-	// GoneForGood also unregisters the broker.
-	GoneForGood = 2
-)
-
 // declareLost declares the broker's data directory lost. It runs before the broker is unregistered.
 func (s *Service) declareLost(c *core.Request, q *wire.UnregisterBrokerRequest) catalog.Result {
 	deadline := c.ChangeDeadline(0)
@@ -57,7 +50,7 @@ func (s *Service) declareLost(c *core.Request, q *wire.UnregisterBrokerRequest) 
 	if !ok {
 		return catalog.Result{Error: wire.ErrBrokerIdNotRegistered}
 	}
-	if q.MillraceGone == GoneForGood {
+	if q.MillraceGone == adminapi.GoneForGood {
 		if _, result := catalog.Apply(image, image.Index+1, catalog.UnregisterBroker{Node: q.BrokerId}); result.Error != wire.ErrNone {
 			return result
 		}

@@ -5,25 +5,12 @@ import (
 	"encoding/json"
 	"slices"
 
+	"millrace/internal/adminapi"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/internal/core"
-	"millrace/node/internal/reassignment"
 	"millrace/node/store"
 )
-
-// DiskStatus is the state of the disk, in a tagged field of DescribeLogDirs.
-type DiskStatus struct {
-	// Full is set while produce requests are rejected for lack of space.
-	Full bool `json:"full"`
-	// FullWAL is the WAL's directory, if the space is lacking on a volume that only the WAL uses.
-	FullWAL string `json:"fullWal,omitempty"`
-	// FullInodes is the broker's directory on a volume that lacks inodes.
-	FullInodes string `json:"fullInodes,omitempty"`
-}
-
-// AskBalance is the payload that asks DescribeLogDirs for a reassignment.BalanceStatus.
-const AskBalance = 2
 
 // isAdminCall reports whether a payload is for package adminapi, and not one of the binary payloads of explain.
 func isAdminCall(payload []byte) bool { return len(payload) > 1 && len(payload) != 8 }
@@ -32,7 +19,7 @@ func isAdminCall(payload []byte) bool { return len(payload) > 1 && len(payload) 
 //
 //	AskBalance       a BalanceStatus: the reasons for the one named partition, or the whole status
 //	any other byte   a DiskStatus
-//	8 bytes          a partition.Explanation of why the one named partition has or lacks a record at that offset
+//	8 bytes          an explain.Explanation of why the one named partition has or lacks a record at that offset
 //
 // The caller has checked DESCRIBE on the cluster, which covers topic names, sizes and replicas. A topic's offsets need DESCRIBE
 // on the topic, its records READ, and its configs DESCRIBE_CONFIGS.
@@ -50,11 +37,11 @@ func (s *Service) explain(c *core.Request, q *wire.DescribeLogDirsRequest) ([]by
 }
 
 func (s *Service) explainBroker(c *core.Request, q *wire.DescribeLogDirsRequest) []byte {
-	var told any = DiskStatus{
+	var told any = adminapi.DiskStatus{
 		Full: !s.broker.Store.Space().Produce, FullWAL: s.broker.Store.FullWALDir(), FullInodes: s.broker.Store.DirWithoutInodes(),
 	}
-	if q.MillraceExplain[0] == AskBalance {
-		var balance reassignment.BalanceStatus
+	if q.MillraceExplain[0] == adminapi.AskBalance {
+		var balance adminapi.BalanceStatus
 		c.Blocked(func() { balance = s.reassignment.Explain(q.Topics) })
 		if balance.Left != nil && !c.Allowed(core.OnTopic(access.Describe, q.Topics[0].Topic)) {
 			balance.Left = nil

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"millrace/internal/adminapi"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -21,7 +22,7 @@ type Service struct {
 	broker       *core.Broker
 	groups       *groups.Service
 	reassignment *reassignment.Service
-	registry     *host.Snapshot[RegistryAddress]
+	registry     *host.Snapshot[adminapi.RegistryAddress]
 }
 
 // New returns the feature for a broker. Metadata creates the offsets topic through g; r checks drains and reports the balance.
@@ -60,6 +61,6 @@ func New(b *core.Broker, g *groups.Service, r *reassignment.Service) *Service {
 }
 
 func (s *Service) init() error {
-	s.registry = host.NewSnapshot[RegistryAddress](s.broker.Host.Tasks, nil)
+	s.registry = host.NewSnapshot[adminapi.RegistryAddress](s.broker.Host.Tasks, nil)
 	return nil
 }

@@ -14,7 +14,7 @@ func (s *Service) healthMetrics() []core.Metric {
 	var report Health
 	if controller := b.Store.Controller(); controller < 0 || controller == b.Config.NodeID {
 		image := b.Store.Catalog()
-		report = s.checkReplication(image, true).Health
+		report = s.checkReplication(image, true).Report
 		health.Add(&report, b.ClusterProblems(image)...)
 	}
 	health.Add(&report, b.OwnProblems()...)

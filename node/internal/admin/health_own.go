@@ -96,7 +96,8 @@ func (s *Service) corruptRecords(image *catalog.Image) (all []Problem) {
 				continue
 			}
 			message := fmt.Sprintf("records of %s on broker %d are corrupt or missing", t.Name, id)
-			topicPartition{t.Name, i}.addTo(&found, health.RecordsCorrupt.Problem(health.Subject{Broker: &id, Topic: t.Name}, message))
+			name := health.TopicPartition{Topic: t.Name, Index: i}
+			name.AddTo(&found, health.RecordsCorrupt.Problem(health.Subject{Broker: &id, Topic: t.Name}, message))
 		}
 		all = append(all, found...)
 	}
@@ -112,6 +113,6 @@ func (s *Service) lostPartitions(image *catalog.Image) []Problem {
 	p := health.Offline.Because(health.OnBroker(id), fmt.Sprintf("no leader, since broker %d lacks the current records", id),
 		"a reassignment or deletion was lost in a metadata recovery")
 	p.Action = "see `millrace move explain TOPIC PARTITION`"
-	p.Partitions, p.Examples = len(names), names[:min(len(names), maxExamples)]
+	p.Partitions, p.Examples = len(names), names[:min(len(names), health.MaxExamples)]
 	return []Problem{p}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/adminapi"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -15,41 +16,9 @@ import (
 	"millrace/node/store"
 )
 
-// RecoveryRequest asks ElectLeaders, in JSON, to recover partitions that have lost their quorum.
-type RecoveryRequest struct {
-	// Lost are the brokers whose disks are permanently lost.
-	Lost []int32 `json:"lost"`
-	// Do declares those disks lost and recovers the partitions. Without it the request is a dry run.
-	Do bool `json:"do"`
-	// Offsets asks for StrandedShard.LostFrom.
-	Offsets bool `json:"offsets,omitempty"`
-}
-
-// RecoveryResult is the response to a RecoveryRequest.
-type RecoveryResult struct {
-	// Refusal is the reason if nothing was done.
-	Refusal string          `json:"refusal,omitempty"`
-	Shards  []StrandedShard `json:"shards"`
-}
-
-// StrandedShard is a set of partitions with the same replicas that has lost its quorum.
-type StrandedShard struct {
-	Partitions []string `json:"partitions"`
-	Missing    []int32  `json:"missing"`
-	// Best is the broker whose log is kept, or -1 if no replica survives.
-	Best  int32 `json:"best"`
-	Clean bool  `json:"clean"`
-	// Lost describes what that log may lack.
-	Lost string `json:"lost,omitempty"`
-	// LostFrom has, for each of Partitions, the first offset that may be lost. It is empty if the survivor could not be asked.
-	LostFrom []int64 `json:"lostFrom,omitempty"`
-	// Waiting is the number of partitions that have no leader yet.
-	Waiting int `json:"waiting"`
-}
-
 // recoverPartitions serves an ElectLeaders request that carries a RecoveryRequest.
 func (s *Service) recoverPartitions(c *core.Request, q *wire.ElectLeadersRequest, a *wire.ElectLeadersResponse) {
-	var asked RecoveryRequest
+	var asked adminapi.RecoveryRequest
 	if err := json.Unmarshal(q.MillraceRecover, &asked); err != nil {
 		a.ErrorCode = wire.ErrInvalidRequest
 		return
@@ -63,12 +32,12 @@ func (s *Service) recoverPartitions(c *core.Request, q *wire.ElectLeadersRequest
 type recovery struct {
 	broker *core.Broker
 	req    *core.Request
-	RecoveryRequest
+	adminapi.RecoveryRequest
 }
 
-func (r *recovery) run(timeoutMs int32) RecoveryResult {
+func (r *recovery) run(timeoutMs int32) adminapi.RecoveryResult {
 	defer r.req.EndWait(r.req.BeginWait())
-	told := RecoveryResult{Shards: []StrandedShard{}}
+	told := adminapi.RecoveryResult{Shards: []adminapi.StrandedShard{}}
 	b, deadline := r.broker, r.req.ChangeDeadline(timeoutMs)
 	image, failed := r.req.LinearizableCatalog(deadline)
 	if failed.Error != wire.ErrNone {
@@ -97,7 +66,7 @@ func (r *recovery) run(timeoutMs int32) RecoveryResult {
 	image = b.Store.Catalog()
 	for i := range found {
 		at := &found[i]
-		is := StrandedShard{Missing: at.Missing, Best: at.Best, Clean: at.Clean, Lost: at.Lost, LostFrom: lostFrom[i], Waiting: r.waiting(found[i : i+1])}
+		is := adminapi.StrandedShard{Missing: at.Missing, Best: at.Best, Clean: at.Clean, Lost: at.Lost, LostFrom: lostFrom[i], Waiting: r.waiting(found[i : i+1])}
 		for _, id := range at.Partitions {
 			is.Partitions = append(is.Partitions, core.PartitionName(image, id))
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"millrace/internal/adminapi"
 	"millrace/internal/topicname"
 	"millrace/net/wire"
 	"millrace/node/access"
@@ -16,43 +17,6 @@ import (
 	"millrace/node/level"
 	"millrace/node/store"
 )
-
-// The actions of a DeletedTopicsRequest.
-const (
-	ListDeleted     = "list"
-	UndeleteDeleted = "undelete"
-	PurgeDeleted    = "purge"
-)
-
-// DeletedTopicsRequest asks DeleteTopics, in JSON, to list, restore or purge deleted topics.
-type DeletedTopicsRequest struct {
-	Action string `json:"action"`
-	// ID is the topic to restore or purge, as Kafka's tools print it.
-	ID string `json:"id,omitempty"`
-	// Name is the name of the restored topic; empty keeps the one that it had.
-	Name string `json:"name,omitempty"`
-}
-
-// DeletedTopicsResult is the response to a DeletedTopicsRequest.
-type DeletedTopicsResult struct {
-	// Code is a Kafka error code.
-	Code    int16  `json:"code,omitempty"`
-	Message string `json:"message,omitempty"`
-	// Topics are the deleted topics that the client may describe, by name and time of deletion.
-	Topics []DeletedTopic `json:"topics,omitempty"`
-}
-
-// DeletedTopic is a topic that can be restored.
-type DeletedTopic struct {
-	Name       string `json:"name"`
-	ID         string `json:"id"`
-	Partitions int    `json:"partitions"`
-	// DeletedAt and PurgeAt are in Unix milliseconds. PurgeAt is -1 for a topic that does not expire.
-	DeletedAt int64 `json:"deletedAt"`
-	PurgeAt   int64 `json:"purgeAt"`
-	// Bytes is the size of the replicas on the responding broker.
-	Bytes int64 `json:"bytes"`
-}
 
 // withUndeleteWindow returns the command that deletes a topic, which is nil if it is unknown. The state of coordinators is never
 // kept: they would not know of a restored one.
@@ -71,13 +35,13 @@ func (s *Service) withUndeleteWindow(image *catalog.Image, t *catalog.Topic, com
 
 // serveDeletedTopics serves a DeleteTopics request that carries a DeletedTopicsRequest.
 func (s *Service) serveDeletedTopics(c *core.Request, q *wire.DeleteTopicsRequest) []byte {
-	var asked DeletedTopicsRequest
-	var out DeletedTopicsResult
+	var asked adminapi.DeletedTopicsRequest
+	var out adminapi.DeletedTopicsResult
 	var result catalog.Result
 	switch err := json.Unmarshal(q.MillraceDeleted, &asked); {
-	case err == nil && asked.Action == ListDeleted:
+	case err == nil && asked.Action == adminapi.ListDeleted:
 		out.Topics = s.listDeleted(c)
-	case err == nil && (asked.Action == UndeleteDeleted || asked.Action == PurgeDeleted):
+	case err == nil && (asked.Action == adminapi.UndeleteDeleted || asked.Action == adminapi.PurgeDeleted):
 		result = s.changeDeleted(c, asked, c.ChangeDeadline(q.TimeoutMs))
 	default:
 		result = catalog.Result{Error: wire.ErrInvalidRequest, Message: core.MalformedRequestMessage}
@@ -87,13 +51,13 @@ func (s *Service) serveDeletedTopics(c *core.Request, q *wire.DeleteTopicsReques
 	return text
 }
 
-func (s *Service) listDeleted(c *core.Request) []DeletedTopic {
-	var all []DeletedTopic
+func (s *Service) listDeleted(c *core.Request) []adminapi.DeletedTopic {
+	var all []adminapi.DeletedTopic
 	for id, d := range c.LatestCatalog().Deleted.All {
 		if !c.Allowed(core.OnTopic(access.Describe, d.Topic.Name), core.OnCluster(access.Describe), core.OnCluster(access.Delete)) {
 			continue
 		}
-		t := DeletedTopic{
+		t := adminapi.DeletedTopic{
 			Name: d.Topic.Name, ID: id.String(), Partitions: len(d.Topic.Partitions), DeletedAt: d.At, PurgeAt: d.Until,
 			Bytes: s.broker.Store.StoredBytes(d.Topic),
 		}
@@ -102,14 +66,14 @@ func (s *Service) listDeleted(c *core.Request) []DeletedTopic {
 		}
 		all = append(all, t)
 	}
-	slices.SortStableFunc(all, func(a, b DeletedTopic) int {
+	slices.SortStableFunc(all, func(a, b adminapi.DeletedTopic) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.DeletedAt, b.DeletedAt))
 	})
 	return all
 }
 
 // changeDeleted restores or purges a deleted topic. A restored topic is usable when it returns, unless the deadline has passed.
-func (s *Service) changeDeleted(c *core.Request, asked DeletedTopicsRequest, deadline host.Instant) catalog.Result {
+func (s *Service) changeDeleted(c *core.Request, asked adminapi.DeletedTopicsRequest, deadline host.Instant) catalog.Result {
 	id, err := catalog.ParseID(asked.ID)
 	if err != nil {
 		return catalog.Result{Error: wire.ErrInvalidRequest, Message: err.Error()}
@@ -123,7 +87,7 @@ func (s *Service) changeDeleted(c *core.Request, asked DeletedTopicsRequest, dea
 		return catalog.Result{Error: wire.ErrUnknownTopicId, Message: fmt.Sprintf("There is no deleted topic with id %s.", id)}
 	}
 	deletion, was := catalog.Deletion{ID: id, Number: d.Number}, d.Topic.Name
-	if asked.Action == PurgeDeleted {
+	if asked.Action == adminapi.PurgeDeleted {
 		return s.changeWithAll(c, catalog.PurgeTopic{Deletion: deletion}, deadline, toDeleteTopic(was))
 	}
 	name := cmp.Or(asked.Name, was)

@@ -8,7 +8,6 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/internal/buckets"
-	"millrace/node/internal/registry"
 	"millrace/node/schemas"
 	"millrace/partition/batch"
 	"millrace/partition/remote"
@@ -167,7 +166,7 @@ func (r *restoration) reserveSchemaIDs() error {
 		}
 		return here.RaiseID(schemas.AllContexts, c.reserve), nil
 	})
-	if errors.Is(err, registry.ErrReadOnly) {
+	if errors.Is(err, schemas.ErrReadOnly) {
 		return buckets.Refusef("the schema ids in the topic's records cannot be reserved: %v", err)
 	}
 	return err

@@ -3,6 +3,7 @@ package core
 import (
 	"time"
 
+	"millrace/net/address"
 	"millrace/net/server"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -36,7 +37,7 @@ type Config struct {
 
 	// Peers are the one, three or five founding brokers of the cluster, including this one. All of them get the same list. Empty
 	// means standalone.
-	Peers []Peer
+	Peers []address.Peer
 	// PeerListen is the address on which this broker listens for peers; empty is its entry in Peers. A standalone broker accepts
 	// joins if it is set. Port 0 chooses a free one.
 	PeerListen string
@@ -44,7 +45,7 @@ type Config struct {
 	PeerAdvertise string
 	// Join, if not nil, returns brokers of an existing cluster, which an empty data directory then joins. Without a NodeID the
 	// cluster assigns one.
-	Join func() ([]Peer, error)
+	Join func() ([]address.Peer, error)
 	// Joinable lets brokers on this machine join a standalone broker: without a PeerListen it listens for them on a free port.
 	Joinable bool
 	// given is the node id of the data directory, or -1 if the cluster assigns one.
@@ -160,10 +161,4 @@ type Config struct {
 	// Below ReserveHigh free bytes on the file system, produce requests are rejected; below ReserveLow, everything that does not
 	// free space.
 	ReserveHigh, ReserveLow int64
-}
-
-// Peer is a broker of the cluster and its peer address, "host:port".
-type Peer struct {
-	Node int32
-	Addr string
 }

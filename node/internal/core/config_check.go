@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 
+	"millrace/net/address"
 	"millrace/net/peer"
 	"millrace/node/access"
 	"millrace/node/host"
@@ -16,19 +16,6 @@ import (
 
 // ErrConfig is wrapped by errors that report an invalid configuration.
 var ErrConfig = errors.New("configuration")
-
-// ParsePeer reads a peer as ID@HOST:PORT.
-func ParsePeer(text string) (Peer, error) {
-	id, addr, ok := strings.Cut(strings.TrimSpace(text), "@")
-	n, err := strconv.ParseInt(id, 10, 32)
-	if !ok || err != nil || n < 0 {
-		return Peer{}, fmt.Errorf("%q is not ID@HOST:PORT", text)
-	}
-	if _, _, err := SplitAddress(addr); err != nil {
-		return Peer{}, fmt.Errorf("%q is not ID@HOST:PORT: %w", text, err)
-	}
-	return Peer{Node: int32(n), Addr: addr}, nil
-}
 
 // checkCluster validates the peer configuration. NodeID and Listeners must be set.
 func (c *Config) checkCluster() error {
@@ -46,7 +33,7 @@ func (c *Config) checkCluster() error {
 		if p.Node < 0 {
 			return fail("peer %d@%s: the node id must not be negative", p.Node, p.Addr)
 		}
-		if _, _, err := SplitAddress(p.Addr); err != nil {
+		if _, _, err := address.Split(p.Addr); err != nil {
 			return fail("peer %d: %v", p.Node, err)
 		}
 		if p.Node == c.NodeID {
@@ -70,7 +57,7 @@ func (c *Config) checkCluster() error {
 	if len(c.Peers) == 1 {
 		return nil
 	}
-	beyond := slices.IndexFunc(c.Peers, func(p Peer) bool { return !isLoopback(p.Addr) })
+	beyond := slices.IndexFunc(c.Peers, func(p address.Peer) bool { return !isLoopback(p.Addr) })
 	if beyond < 0 && !isLoopback(c.PeerListen) {
 		beyond = 0
 	}
@@ -87,7 +74,7 @@ func (c *Config) checkCluster() error {
 
 // isLoopback reports whether an address is reachable from its own machine only.
 func isLoopback(addr string) bool {
-	name, _, err := SplitAddress(addr)
+	name, _, err := address.Split(addr)
 	if err != nil {
 		return false
 	}
@@ -99,7 +86,7 @@ func isLoopback(addr string) bool {
 
 // isWildcard reports whether a listen address covers all interfaces.
 func isWildcard(addr string) bool {
-	name, _, err := SplitAddress(addr)
+	name, _, err := address.Split(addr)
 	if err != nil {
 		return false
 	}

@@ -4,12 +4,14 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"millrace/net/address"
 )
 
 // TestCheckCluster refuses what cannot work, with a sentence that says why.
 func TestCheckCluster(t *testing.T) {
-	local := []Peer{{1, "127.0.0.1:9101"}, {2, "127.0.0.1:9102"}, {3, "localhost:9103"}}
-	far := []Peer{{1, "10.0.0.1:9101"}, {2, "10.0.0.2:9101"}, {3, "10.0.0.3:9101"}}
+	local := []address.Peer{{Node: 1, Addr: "127.0.0.1:9101"}, {Node: 2, Addr: "127.0.0.1:9102"}, {Node: 3, Addr: "localhost:9103"}}
+	far := []address.Peer{{Node: 1, Addr: "10.0.0.1:9101"}, {Node: 2, Addr: "10.0.0.2:9101"}, {Node: 3, Addr: "10.0.0.3:9101"}}
 	cases := []struct {
 		name string
 		c    Config
@@ -26,9 +28,9 @@ func TestCheckCluster(t *testing.T) {
 		{"wildcard", Config{NodeID: 1, Listen: ":9092", Peers: local}, "advertise"},
 		{"wildcard 6", Config{NodeID: 1, Listen: "[::]:9092", Peers: local}, "advertise"},
 		{"advertised", Config{NodeID: 1, Listen: ":9092", Advertise: "a:9092", Peers: local}, ""},
-		{"twice", Config{NodeID: 1, Listen: "a:1", Peers: []Peer{{1, "127.0.0.1:1"}, {2, "127.0.0.1:2"}, {2, "127.0.0.1:3"}}}, "listed twice"},
-		{"same address", Config{NodeID: 1, Listen: "a:1", Peers: []Peer{{1, "127.0.0.1:1"}, {2, "127.0.0.1:2"}, {3, "127.0.0.1:2"}}}, "same address"},
-		{"no port", Config{NodeID: 1, Listen: "a:1", Peers: []Peer{{1, "127.0.0.1"}}}, "no port"},
+		{"twice", Config{NodeID: 1, Listen: "a:1", Peers: []address.Peer{{Node: 1, Addr: "127.0.0.1:1"}, {Node: 2, Addr: "127.0.0.1:2"}, {Node: 2, Addr: "127.0.0.1:3"}}}, "listed twice"},
+		{"same address", Config{NodeID: 1, Listen: "a:1", Peers: []address.Peer{{Node: 1, Addr: "127.0.0.1:1"}, {Node: 2, Addr: "127.0.0.1:2"}, {Node: 3, Addr: "127.0.0.1:2"}}}, "same address"},
+		{"no port", Config{NodeID: 1, Listen: "a:1", Peers: []address.Peer{{Node: 1, Addr: "127.0.0.1"}}}, "no port"},
 	}
 	for _, test := range cases {
 		err := test.c.fillListeners(nil)

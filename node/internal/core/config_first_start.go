@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"millrace/net/address"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
@@ -60,7 +61,7 @@ const howToJoin = "start this broker with --join HOST:PORT, the client address o
 func (c *Config) roleProblems() []string {
 	roles := config.SplitList(c.property("process.roles"))
 	fail := func(why string) []string { return []string{"process.roles=" + strings.Join(roles, ",") + ": " + why} }
-	voter := slices.ContainsFunc(c.Peers, func(p Peer) bool { return p.Node == c.NodeID })
+	voter := slices.ContainsFunc(c.Peers, func(p address.Peer) bool { return p.Node == c.NodeID })
 	switch {
 	case slices.ContainsFunc(roles, func(r string) bool { return r != "broker" && r != "controller" }):
 		return fail("the roles are broker and controller")
@@ -100,7 +101,7 @@ func (c *Config) quorumProblems() []string {
 
 // isOwnController reports whether an address is that of this node's controller listener, as in Kafka's file for a single node.
 func (c *Config) isOwnController(addr string) bool {
-	name, port, err := SplitAddress(addr)
+	name, port, err := address.Split(addr)
 	if err != nil {
 		return false
 	}
@@ -109,7 +110,7 @@ func (c *Config) isOwnController(addr string) bool {
 	}
 	own := slices.Concat(config.ControllerAddresses("listeners", c.Properties), config.ControllerAddresses("advertised.listeners", c.Properties))
 	return slices.ContainsFunc(own, func(listen string) bool {
-		ownName, ownPort, err := SplitAddress(listen)
+		ownName, ownPort, err := address.Split(listen)
 		switch {
 		case err != nil || ownPort != port:
 			return false

@@ -3,6 +3,7 @@ package core
 import (
 	"slices"
 
+	"millrace/net/address"
 	"millrace/net/server"
 	"millrace/net/wire"
 	"millrace/node/catalog"
@@ -14,7 +15,7 @@ func (c *Request) address() (name string, port int32) {
 	if l := c.Broker.ListenerOf(c.Connection); l.Advertise != "" {
 		addr = l.Advertise
 	}
-	name, port, err := SplitAddress(addr)
+	name, port, err := address.Split(addr)
 	if err != nil {
 		return addr, 0
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"millrace/net/address"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/config"
@@ -219,7 +220,7 @@ func (b *Broker) delegatedAddress(of *catalog.Broker) (name string, port int32) 
 
 // BrokerAt resolves an address from a response on a delegated connection.
 func (b *Broker) BrokerAt(addr string) (node int32, ok bool) {
-	name, port, err := SplitAddress(addr)
+	name, port, err := address.Split(addr)
 	if err != nil {
 		return 0, false
 	}

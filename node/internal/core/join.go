@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"millrace/net/address"
 	"millrace/net/peer"
 	"millrace/node/config"
 	"millrace/node/host"
@@ -38,9 +39,9 @@ func (c *Config) applyPin() error {
 	case !c.Pinned:
 	case c.ClusterID == "":
 		return fmt.Errorf("%w: a pinned broker needs a cluster id", ErrConfig)
-	case c.Join == nil && len(c.Peers) > 0 && !slices.ContainsFunc(c.Peers, func(p Peer) bool { return p.Node == c.NodeID }):
+	case c.Join == nil && len(c.Peers) > 0 && !slices.ContainsFunc(c.Peers, func(p address.Peer) bool { return p.Node == c.NodeID }):
 		through := c.Peers
-		c.Peers, c.Join = nil, func() ([]Peer, error) { return through, nil }
+		c.Peers, c.Join = nil, func() ([]address.Peer, error) { return through, nil }
 	}
 	return nil
 }
@@ -90,7 +91,7 @@ func (c *Config) joinOptions() store.JoinOptions {
 			return list, err
 		},
 	}
-	if i := slices.IndexFunc(c.Peers, func(p Peer) bool { return p.Node == c.NodeID }); i >= 0 {
+	if i := slices.IndexFunc(c.Peers, func(p address.Peer) bool { return p.Node == c.NodeID }); i >= 0 {
 		o.Advertise = cmp.Or(o.Advertise, c.Peers[i].Addr)
 	}
 	return o
@@ -103,7 +104,7 @@ func (c *Config) peerHost() string {
 		if addr == "" && !isWildcard(l.Listen) {
 			addr = l.Listen
 		}
-		if name, _, err := SplitAddress(addr); err == nil && name != "" {
+		if name, _, err := address.Split(addr); err == nil && name != "" {
 			return name
 		}
 	}

@@ -3,12 +3,12 @@ package core
 import (
 	"cmp"
 	"fmt"
-	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"millrace/net/address"
 	"millrace/net/server"
 	"millrace/node/catalog"
 	"millrace/node/config"
@@ -137,8 +137,8 @@ func tryListeners(h host.Host, list []Listener) error {
 
 // overlap reports whether two listen addresses conflict.
 func overlap(a, b string) bool {
-	nameA, portA, errA := SplitAddress(a)
-	nameB, portB, errB := SplitAddress(b)
+	nameA, portA, errA := address.Split(a)
+	nameB, portB, errB := address.Split(b)
 	if errA != nil || errB != nil || portA != portB || portA == 0 {
 		return false
 	}
@@ -187,7 +187,7 @@ func (b *Broker) ListenerOf(c *server.Connection) *Listener {
 func registered(listeners []Listener, opened []host.Listener) ([]catalog.Listener, error) {
 	var list []catalog.Listener
 	for i, l := range listeners {
-		name, port, err := SplitAddress(cmp.Or(l.Advertise, opened[i].Addr()))
+		name, port, err := address.Split(cmp.Or(l.Advertise, opened[i].Addr()))
 		if err != nil {
 			return nil, err
 		}
@@ -229,21 +229,4 @@ func idleTime(ms int64) time.Duration {
 		return config.Forever
 	}
 	return config.Duration(ms, time.Millisecond)
-}
-
-// SplitAddress takes "host:port" apart.
-func SplitAddress(addr string) (name string, port int32, err error) {
-	i := strings.LastIndexByte(addr, ':')
-	if i < 0 {
-		return "", 0, fmt.Errorf("address %q has no port", addr)
-	}
-	n, err := strconv.ParseUint(addr[i+1:], 10, 16)
-	if err != nil {
-		return "", 0, fmt.Errorf("address %q has no port", addr)
-	}
-	name = strings.TrimSuffix(strings.TrimPrefix(addr[:i], "["), "]")
-	if ip, err := netip.ParseAddr(name); err == nil {
-		name = ip.Unmap().String()
-	}
-	return name, int32(n), nil
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"millrace/net/address"
 	"millrace/net/peer"
 )
 
@@ -17,7 +18,7 @@ func (c *Config) peersOpen() bool { return c.PeerTransition.Open(c.Secret, c.Pee
 // checkTransition refuses a transition that has no effect, or that opens the peer port to other machines.
 func (c *Config) checkTransition() error {
 	t, problem := c.PeerTransition, ""
-	exposed := (c.PeerListen != "" && !isLoopback(c.PeerListen)) || slices.ContainsFunc(c.Peers, func(p Peer) bool { return !isLoopback(p.Addr) })
+	exposed := (c.PeerListen != "" && !isLoopback(c.PeerListen)) || slices.ContainsFunc(c.Peers, func(p address.Peer) bool { return !isLoopback(p.Addr) })
 	switch {
 	case t.Plaintext && c.PeerTransport == nil:
 		problem = "--peer-allow-plaintext requires peer certificates"

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"millrace/net/address"
 	"millrace/node/config"
 	"millrace/node/host"
 )
@@ -88,7 +89,7 @@ func (c *Config) takeVoters(known map[string]string) error {
 		return nil
 	}
 	for _, v := range config.SplitList(known["controller.quorum.voters"]) {
-		p, err := ParsePeer(v)
+		p, err := address.ParsePeer(v)
 		if err != nil {
 			return fmt.Errorf("%w: controller.quorum.voters: %w", ErrConfig, err)
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"millrace/net/address"
 	"millrace/node/config"
 	"millrace/node/store"
 )
@@ -42,9 +43,9 @@ func (b *Broker) awaitReplacement(o store.JoinOptions) (mustJoin bool, err error
 }
 
 // contacts returns the brokers through which an empty directory joins: those of Join, or else the other Peers.
-func (c *Config) contacts() ([]Peer, error) {
+func (c *Config) contacts() ([]address.Peer, error) {
 	if c.Join != nil {
 		return c.Join()
 	}
-	return slices.DeleteFunc(slices.Clone(c.Peers), func(p Peer) bool { return p.Node == c.NodeID }), nil
+	return slices.DeleteFunc(slices.Clone(c.Peers), func(p address.Peer) bool { return p.Node == c.NodeID }), nil
 }

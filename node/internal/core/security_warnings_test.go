@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"millrace/net/address"
 	"millrace/node/config"
 	"millrace/node/host"
 )
@@ -61,8 +62,8 @@ func TestRisks(t *testing.T) {
 }
 
 func TestPeerRisks(t *testing.T) {
-	here := []Peer{{1, "127.0.0.1:1"}, {2, "127.0.0.1:2"}, {3, "127.0.0.1:3"}}
-	spread := []Peer{{1, "10.0.0.1:1"}, {2, "10.0.0.2:1"}, {3, "10.0.0.3:1"}}
+	here := []address.Peer{{Node: 1, Addr: "127.0.0.1:1"}, {Node: 2, Addr: "127.0.0.1:2"}, {Node: 3, Addr: "127.0.0.1:3"}}
+	spread := []address.Peer{{Node: 1, Addr: "10.0.0.1:1"}, {Node: 2, Addr: "10.0.0.2:1"}, {Node: 3, Addr: "10.0.0.3:1"}}
 	key, certificates := []byte("a secret"), struct{ host.Transport }{}
 	for name, c := range map[string]struct {
 		Config

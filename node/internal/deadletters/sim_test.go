@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"millrace/net/address"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -77,7 +78,7 @@ func inCluster(t *testing.T, properties map[string]string, script func(*cluster)
 func (c *cluster) boot(i int) {
 	config := core.Config{NodeID: int32(i + 1), Listen: fmt.Sprint("n", i+1, ":9092"), Secret: []byte("secret"), Lanes: 1, Properties: c.properties}
 	for k := range int32(3) {
-		config.Peers = append(config.Peers, core.Peer{Node: k + 1, Addr: fmt.Sprint("n", k+1, ":9192")})
+		config.Peers = append(config.Peers, address.Peer{Node: k + 1, Addr: fmt.Sprint("n", k+1, ":9192")})
 	}
 	c.nodes[i].Boot(func(h host.Host) {
 		var s *Service

@@ -149,13 +149,13 @@ func TestSummarize(t *testing.T) {
 		state, reason string
 		lag           int64
 	}{
-		"caught up":      {equal, Mirroring, "", 0},
-		"a little late":  {PartitionStatus{End: 100, SourceEnd: 101}, Mirroring, "", 1},
-		"seconds late":   {PartitionStatus{End: 100, SourceEnd: 101, LagSeconds: 6}, Copying, "", 1},
-		"the first copy": {PartitionStatus{End: 100, SourceEnd: 1000}, Copying, "", 900},
-		"an unknown end": {PartitionStatus{End: 100, SourceEnd: -1}, Copying, "", -1},
-		"being compared": {PartitionStatus{End: 100, SourceEnd: 100, Reason: noteComparing}, Copying, noteComparing, 0},
-		"paused":         {PartitionStatus{End: 100, SourceEnd: -1, Paused: true, Reason: "why"}, Paused, "why", -1},
+		"caught up":      {equal, adminapi.MirrorMirroring, "", 0},
+		"a little late":  {PartitionStatus{End: 100, SourceEnd: 101}, adminapi.MirrorMirroring, "", 1},
+		"seconds late":   {PartitionStatus{End: 100, SourceEnd: 101, LagSeconds: 6}, adminapi.MirrorCopying, "", 1},
+		"the first copy": {PartitionStatus{End: 100, SourceEnd: 1000}, adminapi.MirrorCopying, "", 900},
+		"an unknown end": {PartitionStatus{End: 100, SourceEnd: -1}, adminapi.MirrorCopying, "", -1},
+		"being compared": {PartitionStatus{End: 100, SourceEnd: 100, Reason: noteComparing}, adminapi.MirrorCopying, noteComparing, 0},
+		"paused":         {PartitionStatus{End: 100, SourceEnd: -1, Paused: true, Reason: "why"}, adminapi.MirrorPaused, "why", -1},
 	} {
 		got := summarize("t", []PartitionStatus{equal, c.second})
 		if got.State != c.state || got.Reason != c.reason || got.Lag != c.lag {

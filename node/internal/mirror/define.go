@@ -108,7 +108,7 @@ func refuseCycle(client *source.Client, cluster string, selects func(string) boo
 	}
 	for _, m := range r.Mirrors {
 		for _, t := range m.Topics {
-			if m.Mirror.Source.ClusterID == cluster && t.State != FailedOver && len(t.Partitions) > 0 && selects(t.Topic) {
+			if m.Mirror.Source.ClusterID == cluster && t.State != adminapi.MirrorFailedOver && len(t.Partitions) > 0 && selects(t.Topic) {
 				return fmt.Errorf("the source still mirrors %s from this cluster: run `millrace mirror failover %s` there first, or leave the topic out", t.Topic, m.Mirror.Name)
 			}
 		}

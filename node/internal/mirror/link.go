@@ -10,9 +10,9 @@ import (
 
 	"millrace/internal/adminapi"
 	"millrace/internal/topicname"
+	"millrace/net/address"
 	"millrace/net/wire"
 	"millrace/node/catalog"
-	"millrace/node/internal/core"
 	"millrace/node/internal/mirror/source"
 	"millrace/node/ordered"
 )
@@ -130,7 +130,7 @@ func (l *Link) validate() error {
 		return errors.New("the rate must not be negative")
 	}
 	for _, addr := range l.Source.Brokers {
-		if _, _, invalid := core.SplitAddress(addr); invalid != nil {
+		if _, _, invalid := address.Split(addr); invalid != nil {
 			return fmt.Errorf("the source %q is not HOST:PORT", addr)
 		}
 	}

@@ -27,7 +27,7 @@ func (f *failover) promote() error {
 		c.Topics = append(c.Topics, t.ID)
 		link.FailedOver = append(link.FailedOver, t.Name)
 		status := f.lacking(t, here)
-		if t.Name == catalog.SchemasTopic && (status.Lag != 0 || status.State == Paused || !f.result.Confirmed) {
+		if t.Name == catalog.SchemasTopic && (status.Lag != 0 || status.State == adminapi.MirrorPaused || !f.result.Confirmed) {
 			c.SchemasLost = true
 		}
 		for _, p := range status.Partitions {
@@ -68,7 +68,7 @@ func (f *failover) promote() error {
 	}
 	for _, t := range topics {
 		status := f.lacking(t, here)
-		status.State = FailedOver
+		status.State = adminapi.MirrorFailedOver
 		f.result.Topics = append(f.result.Topics, status)
 	}
 	if f.result.GroupsAt.IsZero() {

@@ -8,20 +8,12 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/adminapi"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/partition"
-)
-
-// The states of a topic.
-const (
-	// Copying topics have more than a few seconds to catch up.
-	Copying    = "copying"
-	Mirroring  = "mirroring"
-	Paused     = "paused"
-	FailedOver = "failed over"
 )
 
 const sourceDeletedText = "it does not exist at the source: delete it here, or fail it over to keep it"
@@ -148,11 +140,11 @@ func (g gathered) topic(t *catalog.Topic) TopicStatus {
 		partitions[index] = *cmp.Or(g.partitions[partition.ID{Topic: t.ID, Index: index}], &missing)
 	}
 	status := summarize(t.Name, partitions)
-	if why := g.synced.Topics[t.Name]; why != "" && status.State != Paused {
+	if why := g.synced.Topics[t.Name]; why != "" && status.State != adminapi.MirrorPaused {
 		status.Reason = why
 	}
 	if slices.Contains(g.synced.Deleted, t.Name) {
-		status.State, status.SourceDeleted = Paused, true
+		status.State, status.SourceDeleted = adminapi.MirrorPaused, true
 		status.Reason = sourceDeletedText
 	}
 	return status
@@ -160,16 +152,16 @@ func (g gathered) topic(t *catalog.Topic) TopicStatus {
 
 // summarize returns the status of a topic that has not failed over.
 func summarize(name string, partitions []PartitionStatus) TopicStatus {
-	t := TopicStatus{Topic: name, State: Mirroring, Progress: 1, Partitions: partitions}
+	t := TopicStatus{Topic: name, State: adminapi.MirrorMirroring, Progress: 1, Partitions: partitions}
 	held, rate, known := int64(0), 0.0, true
 	for _, p := range partitions {
-		firstPaused := p.Paused && t.State != Paused
+		firstPaused := p.Paused && t.State != adminapi.MirrorPaused
 		moreUrgent := p.Reason != "" && strings.HasPrefix(t.Reason, noteUncompared)
 		if firstPaused || moreUrgent || t.Reason == "" {
 			t.Reason = p.Reason
 		}
 		if p.Paused {
-			t.State = Paused
+			t.State = adminapi.MirrorPaused
 		}
 		t.Lag += max(p.SourceEnd-p.End, 0)
 		t.LagSeconds = max(t.LagSeconds, p.LagSeconds)
@@ -187,8 +179,8 @@ func summarize(name string, partitions []PartitionStatus) TopicStatus {
 		}
 	}
 	farBehind := t.Lag > 0 && (t.LagSeconds > 5 || t.Progress < 0.9)
-	if t.State != Paused && (!known || t.Reason == noteComparing || farBehind) {
-		t.State = Copying
+	if t.State != adminapi.MirrorPaused && (!known || t.Reason == noteComparing || farBehind) {
+		t.State = adminapi.MirrorCopying
 	}
 	return t
 }
@@ -212,7 +204,7 @@ func (s *Service) statusOf(image *catalog.Image, l *Link) Status {
 			if _, own := slices.BinarySearch(l.FailedOver, t.Name); !own { // it was an earlier mirror of this name
 				continue
 			}
-			one = TopicStatus{Topic: t.Name, State: FailedOver, Progress: 1, Partitions: one.Partitions}
+			one = TopicStatus{Topic: t.Name, State: adminapi.MirrorFailedOver, Progress: 1, Partitions: one.Partitions}
 			if late, known := g.synced.Late[t.Name]; !known {
 				one.Lag, one.Reason = -1, "it is unknown whether the source has taken writes since"
 			} else if late > 0 {
@@ -227,7 +219,7 @@ func (s *Service) statusOf(image *catalog.Image, l *Link) Status {
 		status.Topics = append(status.Topics, one)
 	}
 	for _, name := range slices.Sorted(maps.Keys(absent)) {
-		status.Topics = append(status.Topics, TopicStatus{Topic: name, State: Paused, Reason: absent[name], Lag: -1, SecondsLeft: -1, Partitions: []PartitionStatus{}})
+		status.Topics = append(status.Topics, TopicStatus{Topic: name, State: adminapi.MirrorPaused, Reason: absent[name], Lag: -1, SecondsLeft: -1, Partitions: []PartitionStatus{}})
 	}
 	return status
 }

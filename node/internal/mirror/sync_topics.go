@@ -17,15 +17,6 @@ import (
 	"millrace/node/internal/mirror/source"
 )
 
-// NotCopied returns why a mirror does not copy a topic config, or "".
-func NotCopied(name string) string {
-	k := config.TopicKey(name)
-	if k == nil {
-		return "Millrace does not have it"
-	}
-	return k.NotMirrored
-}
-
 // overrides returns the configs that make a topic behave here as at the source: its own, and the source's defaults where they differ.
 func overrides(here config.Layers, there []source.Config) (all catalog.Configs) {
 	defaults := map[string]string{}
@@ -33,7 +24,7 @@ func overrides(here config.Layers, there []source.Config) (all catalog.Configs) 
 		defaults[e.Key.Name] = core.StringValue(e.Value)
 	}
 	for _, c := range there {
-		if NotCopied(c.Name) != "" {
+		if config.NotMirrored(c.Name) != "" {
 			continue
 		}
 		k := config.TopicKey(c.Name)
@@ -82,7 +73,7 @@ func CheckConfigChange(before, after *catalog.Image, topic string) error {
 	x, changed := before.ImportOf(t.ID), after.Configs(catalog.ResourceTopic, topic)
 	for _, c := range slices.Concat(t.Configs, changed) {
 		extension := strings.HasPrefix(c.Name, "millrace.") || strings.HasPrefix(c.Name, "confluent.")
-		copied := NotCopied(c.Name) == "" && (x.Owner.Millrace || !extension)
+		copied := config.NotMirrored(c.Name) == "" && (x.Owner.Millrace || !extension)
 		differs := slices.Contains(t.Configs, c) != slices.Contains(changed, c)
 		if x.Active && x.Kind == catalog.Mirrored && copied && differs {
 			return fmt.Errorf("mirror %s copies %s: change it at the source, or after `millrace mirror failover`; "+
@@ -135,7 +126,7 @@ func (s *syncer) copyTopic(there source.Topic, configs source.Configs) error {
 		switch value, set := wanted.Get(v.Name); {
 		case set && (!isSet || is != value):
 			c.Changes = append(c.Changes, catalog.ConfigChange{Name: v.Name, Value: value})
-		case !set && isSet && NotCopied(v.Name) == "":
+		case !set && isSet && config.NotMirrored(v.Name) == "":
 			c.Changes = append(c.Changes, catalog.ConfigChange{Name: v.Name, Op: catalog.ConfigDelete})
 		}
 	}

@@ -17,18 +17,7 @@ import (
 	"millrace/partition/queue"
 )
 
-// MaxLetters limits the letters of one Replay.
-const MaxLetters = 200
-
 const replayTimeout = 5 * time.Second
-
-// The outcomes.
-const (
-	Replayed   Outcome = "replayed"
-	Unfinished Outcome = "unfinished" // the group will get the record anyway
-	Removed    Outcome = "removed"    // the record is no longer in the log
-	NoQueue    Outcome = "no-queue"   // the group has no state in the partition
-)
 
 func validReplay(r *Replay) bool {
 	for i, l := range r.Letters {
@@ -36,7 +25,7 @@ func validReplay(r *Replay) bool {
 			return false
 		}
 	}
-	return len(r.Letters) <= MaxLetters
+	return len(r.Letters) <= adminapi.MaxQueueLetters
 }
 
 func (s *Service) replay(c *core.Request, q *adminapi.QueueReplayRequest, r *Report) wire.ErrorCode {
@@ -63,7 +52,7 @@ func (s *Service) replay(c *core.Request, q *adminapi.QueueReplayRequest, r *Rep
 	}
 	state := at.Shard.Queues(at.ID).Get(string(q.Group))
 	if state == nil {
-		r.Outcomes = slices.Repeat([]Outcome{NoQueue}, len(q.Replay.Letters))
+		r.Outcomes = slices.Repeat([]Outcome{adminapi.QueueMissing}, len(q.Replay.Letters))
 		return wire.ErrNone
 	}
 	key := share.Key{Group: state.Group, Topic: t.ID, Partition: q.Partition}
@@ -104,13 +93,13 @@ func (s *Service) plan(at store.Partition, state *queue.Queue, letters []Letter,
 	for i, l := range letters {
 		switch is := state.At(l.Offset); {
 		case !present[i]:
-			outcomes = append(outcomes, Removed)
+			outcomes = append(outcomes, adminapi.QueueRemoved)
 		case is == queue.Archiving: // its letter is written just before it is archived
 			r.Refusal, r.Retry = fmt.Sprintf("offset %d still waits for a dead letter to be written", l.Offset), true
 		case is.Finished():
-			outcomes, again.Spans = append(outcomes, Replayed), append(again.Spans, queue.Span{First: l.Offset, End: l.Offset + 1})
+			outcomes, again.Spans = append(outcomes, adminapi.QueueReplayed), append(again.Spans, queue.Span{First: l.Offset, End: l.Offset + 1})
 		default:
-			outcomes = append(outcomes, Unfinished)
+			outcomes = append(outcomes, adminapi.QueueUnfinished)
 		}
 	}
 	return again, outcomes

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"millrace/internal/adminapi"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -12,27 +13,6 @@ import (
 	"millrace/partition"
 )
 
-// Progress is the state of a reassignment beyond Kafka's protocol, in a tagged field of ListPartitionReassignments.
-type Progress struct {
-	Topic     string `json:"topic"`
-	Partition int32  `json:"partition"`
-	// From and To are the replicas before and after the reassignment, the preferred leader first.
-	From []int32 `json:"from"`
-	To   []int32 `json:"to"`
-	// Begun is in Unix milliseconds.
-	Begun  int64  `json:"begun"`
-	Reason string `json:"reason"`
-	// Decided is set once the partition has switched to its new replicas, some of which are still catching up.
-	Decided bool `json:"decided"`
-	// Down are the new replicas that this broker cannot reach.
-	Down []int32 `json:"down,omitempty"`
-	// Missed are the unreachable old replicas, if the partition has no quorum without them and therefore cannot move.
-	Missed []int32 `json:"missed,omitempty"`
-	// Old and New are the responding broker's copies in the old and the new shard.
-	Old *store.Copy `json:"old,omitempty"`
-	New *store.Copy `json:"new,omitempty"`
-}
-
 // listPartitionReassignments lists the reassignments in progress (KIP-455). A tagged field requests a list of Progress as JSON.
 func (s *Service) listPartitionReassignments(c *core.Request, q *wire.ListPartitionReassignmentsRequest) wire.Message {
 	a := wire.NewListPartitionReassignmentsResponse()
@@ -40,7 +20,7 @@ func (s *Service) listPartitionReassignments(c *core.Request, q *wire.ListPartit
 		return a
 	}
 	image := c.LatestCatalog()
-	l := listing{set: s.broker.Store, image: image, present: s.broker.Cluster.LiveBrokers(image), response: a, brief: !q.MillraceTell, progress: []Progress{}}
+	l := listing{set: s.broker.Store, image: image, present: s.broker.Cluster.LiveBrokers(image), response: a, brief: !q.MillraceTell, progress: []adminapi.MoveProgress{}}
 	if q.Topics == nil {
 		for _, m := range image.Moves.All {
 			l.add(m)
@@ -72,7 +52,7 @@ type listing struct {
 	present  []int32
 	response *wire.ListPartitionReassignmentsResponse
 	brief    bool // progress was not requested
-	progress []Progress
+	progress []adminapi.MoveProgress
 }
 
 // add appends a reassignment. Those of one topic must be consecutive.
@@ -92,7 +72,7 @@ func (l *listing) add(m *catalog.Move) {
 	if l.brief {
 		return
 	}
-	told := Progress{Topic: t.Name, Partition: m.ID.Index, From: m.Was, To: m.Replicas, Begun: m.Begun, Reason: m.Reason, Decided: m.Decided}
+	told := adminapi.MoveProgress{Topic: t.Name, Partition: m.ID.Index, From: m.Was, To: m.Replicas, Begun: m.Begun, Reason: m.Reason, Decided: m.Decided}
 	told.Down = without(m.Replicas, l.present)
 	if missed := without(m.Was, l.present); !m.Decided && len(missed) >= len(m.Was)-len(m.Was)/2 && !leaves(l.image.Fence(m.From)) {
 		told.Missed = missed

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"strings"
 
+	"millrace/internal/adminapi"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/balance"
@@ -11,14 +12,6 @@ import (
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/level"
-)
-
-// The values of node.BalanceTag.
-const (
-	// BalanceNow plans at once, and includes partitions that were reassigned within the last hour.
-	BalanceNow = 1
-	// BalanceDryRun only returns that plan.
-	BalanceDryRun = 2
 )
 
 // LeaderRacksConfig is the broker config that lists the preferred racks for leaders.
@@ -40,7 +33,7 @@ func (s *Service) options(image *catalog.Image) balance.Options {
 
 // balanceNow forwards a request with node.BalanceTag to the controller.
 func (s *Service) balanceNow(c *core.Request, q *wire.AlterPartitionReassignmentsRequest, a *wire.AlterPartitionReassignmentsResponse, deadline host.Instant) {
-	if len(q.Topics) > 0 || (q.MillraceBalance != BalanceNow && q.MillraceBalance != BalanceDryRun) {
+	if len(q.Topics) > 0 || (q.MillraceBalance != adminapi.BalanceNow && q.MillraceBalance != adminapi.BalanceDryRun) {
 		refuseReassignments(a, wire.ErrInvalidRequest, core.NullString("A request to balance has the mode 1 or 2, and names no topics."))
 		return
 	}
@@ -53,7 +46,7 @@ func (s *Service) balanceNow(c *core.Request, q *wire.AlterPartitionReassignment
 		refuseReassignments(a, wire.ErrRequestTimedOut, core.NullString("The controller did not respond."))
 		return
 	}
-	if q.MillraceBalance == BalanceNow && told.Off == "" {
+	if q.MillraceBalance == adminapi.BalanceNow && told.Off == "" {
 		c.AuditChange(core.OnCluster(access.Alter), "balancing started")
 	}
 	a.MillraceBalance, _ = json.Marshal(told)

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"millrace/internal/adminapi"
 	"millrace/net/wire"
 	"millrace/node/balance"
 	"millrace/node/catalog"
@@ -12,65 +13,6 @@ import (
 	"millrace/node/internal/core"
 	"millrace/node/level"
 )
-
-// BalanceStatus is the state of the balancer, in a tagged field of DescribeLogDirs.
-type BalanceStatus struct {
-	// Off is why balancing is disabled (the feature level, a single broker, balance.enable), or "".
-	Off string `json:"off,omitempty"`
-	// Leader is the broker that runs the balancer. If it did not respond, Leader is -1 and only Reasons is set.
-	Leader  int32        `json:"leader"`
-	Brokers []BrokerLoad `json:"brokers"`
-	// Moving counts the reassignments in progress, Later those that wait for them. Stuck describes those that are needed but
-	// impossible.
-	Moving int      `json:"moving"`
-	Later  int      `json:"later"`
-	Stuck  []string `json:"stuck"`
-	// Next is the current plan. Reasons are those of past reassignments, newest first.
-	Next    []Relocation `json:"next"`
-	Reasons []Reason     `json:"reasons"`
-	// Refusal is why the queried broker cannot be drained.
-	Refusal string `json:"refusal,omitempty"`
-	// Missing is set if this broker should lead the queried partition but does not have it, because recovered metadata lacks its
-	// reassignment or deletion. Left is the end offset of the records that this broker has from such a reassignment.
-	Missing bool   `json:"missing,omitempty"`
-	Left    *int64 `json:"left,omitempty"`
-}
-
-// BrokerLoad is the load of a broker. Answers is false if it did not respond.
-type BrokerLoad struct {
-	Node     int32  `json:"broker"`
-	Rack     string `json:"rack,omitempty"`
-	Machine  string `json:"machine,omitempty"`
-	Answers  bool   `json:"answers"`
-	Draining bool   `json:"draining"`
-	Total    int64  `json:"diskBytes"`
-	Free     int64  `json:"freeBytes"`
-	Bytes    int64  `json:"bytes"`
-	Traffic  int64  `json:"bytesPerSecond"`
-	// Partitions counts its current and incoming replicas, Leads the partitions for which it is the preferred leader.
-	Partitions int `json:"partitions"`
-	Leads      int `json:"leads"`
-}
-
-// Relocation is a change of a partition's replicas or preferred leader.
-type Relocation struct {
-	Topic     string  `json:"topic"`
-	Partition int32   `json:"partition"`
-	Was       []int32 `json:"was"`
-	Replicas  []int32 `json:"replicas"`
-	Reason    string  `json:"reason,omitempty"`
-}
-
-// Reason is the reason for a set of reassignments. Begun is in Unix milliseconds.
-type Reason struct {
-	Begun      int64  `json:"begun"`
-	Reason     string `json:"reason"`
-	Partitions int    `json:"partitions"`
-	// Moved is the reassignment of the queried partition.
-	Moved *Relocation `json:"moved,omitempty"`
-	// Moving is set while it is in progress.
-	Moving bool `json:"moving,omitempty"`
-}
 
 // balanceQuery is a query to the controller's balancer. Drain is a broker whose drain is to be checked, or -1.
 type balanceQuery struct {
@@ -80,7 +22,7 @@ type balanceQuery struct {
 }
 
 // Explain returns the balancer's status or, if exactly one partition is named, the reasons for its reassignments.
-func (s *Service) Explain(topics []wire.DescribeLogDirsRequestDescribableLogDirTopic) BalanceStatus {
+func (s *Service) Explain(topics []wire.DescribeLogDirsRequestDescribableLogDirTopic) adminapi.BalanceStatus {
 	b := s.broker
 	image := b.Store.Catalog()
 	if len(topics) != 1 || len(topics[0].Partitions) != 1 {
@@ -88,7 +30,7 @@ func (s *Service) Explain(topics []wire.DescribeLogDirsRequestDescribableLogDirT
 		told.Reasons = listReasons(image, nil)
 		return told
 	}
-	told := BalanceStatus{Leader: -1, Brokers: []BrokerLoad{}}
+	told := adminapi.BalanceStatus{Leader: -1, Brokers: []adminapi.BrokerLoad{}}
 	if topic, ok := image.Topic(topics[0].Topic); ok {
 		id := catalog.PartitionID{Topic: topic.ID, Index: topics[0].Partitions[0]}
 		told.Reasons = listReasons(image, &id)
@@ -101,15 +43,15 @@ func (s *Service) Explain(topics []wire.DescribeLogDirsRequestDescribableLogDirT
 const QueryTimeout = 5 * time.Second
 
 // queryController sends a query to the balancer on the controller.
-func (s *Service) queryController(q balanceQuery, deadline host.Instant) BalanceStatus {
+func (s *Service) queryController(q balanceQuery, deadline host.Instant) adminapi.BalanceStatus {
 	b := s.broker
 	image := b.Store.Catalog()
-	told := BalanceStatus{Leader: -1, Brokers: []BrokerLoad{}}
+	told := adminapi.BalanceStatus{Leader: -1, Brokers: []adminapi.BrokerLoad{}}
 	switch leader := b.Store.Controller(); {
 	case !Balances(image) || leader == b.Config.NodeID:
 		told = s.status(&q)
 	case leader >= 0:
-		if answer, ok := core.CallPeer[BalanceStatus](b, leader, callBalanced, q, deadline); ok {
+		if answer, ok := core.CallPeer[adminapi.BalanceStatus](b, leader, callBalanced, q, deadline); ok {
 			told = answer
 		}
 	}
@@ -117,19 +59,19 @@ func (s *Service) queryController(q balanceQuery, deadline host.Instant) Balance
 }
 
 // status serves a query on the controller.
-func (s *Service) status(q *balanceQuery) BalanceStatus {
+func (s *Service) status(q *balanceQuery) adminapi.BalanceStatus {
 	b := s.broker
 	image := b.Store.Catalog()
-	told := BalanceStatus{
-		Leader: b.Config.NodeID, Brokers: []BrokerLoad{}, Stuck: []string{}, Next: []Relocation{}, Reasons: []Reason{}, Moving: image.Moves.Len(),
+	told := adminapi.BalanceStatus{
+		Leader: b.Config.NodeID, Brokers: []adminapi.BrokerLoad{}, Stuck: []string{}, Next: []adminapi.Relocation{}, Reasons: []adminapi.MoveReason{}, Moving: image.Moves.Len(),
 	}
 	switch {
 	case image.Level() < level.Four:
 		told.Off = level.Refusal(level.Four, image.Level())
 	case image.Brokers.Len() < 2:
 		told.Off = "there is only one broker"
-	case !b.Layers(image).Bool(EnableConfig):
-		told.Off = "paused: " + EnableConfig + " is false"
+	case !b.Layers(image).Bool(adminapi.BalanceConfig):
+		told.Off = "paused: " + adminapi.BalanceConfig + " is false"
 	}
 	if !Balances(image) {
 		return told
@@ -151,14 +93,17 @@ func (s *Service) status(q *balanceQuery) BalanceStatus {
 		options.Released = image.Index
 	}
 	p := options.Plan(image, loads, b.Host.Clock.Wall().UnixMilli())
-	if q.Now == BalanceNow && told.Off == "" {
+	if q.Now == adminapi.BalanceNow && told.Off == "" {
 		s.requested.Store(&balanceRequest{image.Index})
 		s.requests.Wake()
 	}
 	told.Later, told.Stuck = p.Later, append(told.Stuck, p.Stuck...)
 	for _, m := range p.Moves {
 		if topic, was, ok := image.Partition(m.ID); ok {
-			told.Next = append(told.Next, Relocation{image.Label(topic), m.ID.Index, was.Replicas, m.Replicas, m.Reason})
+			told.Next = append(told.Next, adminapi.Relocation{
+				Topic: image.Label(topic), Partition: m.ID.Index,
+				Was: was.Replicas, Replicas: m.Replicas, Reason: m.Reason,
+			})
 		}
 	}
 	return told
@@ -184,7 +129,7 @@ func (s *Service) loads(image *catalog.Image) []balance.Load {
 
 // addBrokers is not a method, because clients use BalanceStatus: a method that names catalog.Image would make the
 // compiler instantiate the maps of the image in each of their packages.
-func addBrokers(told *BalanceStatus, image *catalog.Image, loads []balance.Load) {
+func addBrokers(told *adminapi.BalanceStatus, image *catalog.Image, loads []balance.Load) {
 	leads, holds := map[int32]int{}, catalog.Holdings(image)
 	for t := range image.StoredTopics {
 		for i := range t.Partitions {
@@ -192,7 +137,7 @@ func addBrokers(told *BalanceStatus, image *catalog.Image, loads []balance.Load)
 		}
 	}
 	for _, r := range image.Brokers.All {
-		is := BrokerLoad{Node: r.Node, Rack: r.Rack, Machine: r.Machine, Draining: catalog.Draining(image, r.Node), Leads: leads[r.Node], Partitions: holds[r.Node]}
+		is := adminapi.BrokerLoad{Node: r.Node, Rack: r.Rack, Machine: r.Machine, Draining: catalog.Draining(image, r.Node), Leads: leads[r.Node], Partitions: holds[r.Node]}
 		if i := slices.IndexFunc(loads, func(l balance.Load) bool { return l.Node == r.Node }); i >= 0 && loads[i].Silent == 0 {
 			is.Answers, is.Total, is.Free = true, loads[i].Total, loads[i].Free
 			for _, t := range loads[i].Topics {
@@ -206,10 +151,10 @@ func addBrokers(told *BalanceStatus, image *catalog.Image, loads []balance.Load)
 }
 
 // listReasons returns the recent reasons, newest first, for one partition or for all.
-func listReasons(image *catalog.Image, of *catalog.PartitionID) []Reason {
-	told := []Reason{}
+func listReasons(image *catalog.Image, of *catalog.PartitionID) []adminapi.MoveReason {
+	told := []adminapi.MoveReason{}
 	for _, r := range image.Reasons.All {
-		is := Reason{Begun: r.Begun, Reason: r.Text, Partitions: len(r.Moved)}
+		is := adminapi.MoveReason{Begun: r.Begun, Reason: r.Text, Partitions: len(r.Moved)}
 		if of != nil {
 			i := slices.IndexFunc(r.Moved, func(m catalog.Moved) bool { return m.ID == *of })
 			if i < 0 {
@@ -218,7 +163,7 @@ func listReasons(image *catalog.Image, of *catalog.PartitionID) []Reason {
 			m, under := image.Moves.Get(*of)
 			is.Moving = under && m.Number == r.Number
 			t, _ := image.TopicByID(of.Topic)
-			is.Moved = &Relocation{Topic: t.Name, Partition: of.Index, Was: r.Moved[i].Was, Replicas: r.Moved[i].Replicas}
+			is.Moved = &adminapi.Relocation{Topic: t.Name, Partition: of.Index, Was: r.Moved[i].Was, Replicas: r.Moved[i].Replicas}
 		}
 		told = append(told, is)
 	}

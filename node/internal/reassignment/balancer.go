@@ -3,6 +3,7 @@ package reassignment
 import (
 	"time"
 
+	"millrace/internal/adminapi"
 	"millrace/net/wire"
 	"millrace/node/balance"
 	"millrace/node/catalog"
@@ -226,9 +227,6 @@ func (s *Service) load() balance.Load {
 	return l
 }
 
-// EnableConfig is the broker config that enables automatic reassignments.
-const EnableConfig = "balance.enable"
-
 // plan plans reassignments and proposes them.
 func (s *Service) plan() {
 	b := s.broker
@@ -242,7 +240,7 @@ func (s *Service) plan() {
 		return
 	}
 	wall, plan := b.Host.Clock.Wall().UnixMilli(), s.options(image).Plan
-	if !b.Layers(image).Bool(EnableConfig) {
+	if !b.Layers(image).Bool(adminapi.BalanceConfig) {
 		plan = balance.Regrow
 	}
 	p := plan(image, s.survey.Load().loads, wall)

@@ -1,6 +1,7 @@
 package reassignment
 
 import (
+	"millrace/internal/adminapi"
 	"millrace/node/access"
 	"millrace/node/balance"
 	"millrace/node/catalog"
@@ -56,7 +57,7 @@ func New(b *core.Broker) *Service {
 				l := s.load()
 				return l.Encode(), nil
 			}},
-			core.JSONCall(callBalanced, func(_ host.Instant, q *balanceQuery) BalanceStatus { return s.status(q) }),
+			core.JSONCall(callBalanced, func(_ host.Instant, q *balanceQuery) adminapi.BalanceStatus { return s.status(q) }),
 		},
 		Start: s.start,
 		Stop:  s.stop,

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"millrace/internal/adminapi"
 	"millrace/node/balance"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -13,7 +14,7 @@ import (
 // spreadLanes proposes reassignments between lanes, unless balancing is paused. It reports whether any were needed.
 func (s *Service) spreadLanes(image *catalog.Image, ready func(node int32) bool) bool {
 	b := s.broker
-	if !b.Layers(image).Bool(EnableConfig) {
+	if !b.Layers(image).Bool(adminapi.BalanceConfig) {
 		return false
 	}
 	return s.changeLanes(balance.SpreadLanes(image, ready), catalog.SpreadReason)

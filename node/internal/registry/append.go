@@ -82,7 +82,7 @@ func (s *Service) encode(records []schemas.Record) (encoded, id []byte, err erro
 func (s *Service) append(at position, records []schemas.Record, deadline host.Instant) error {
 	encoded, id, err := s.encode(records)
 	if err != nil {
-		return fmt.Errorf("%w: %v", ErrUnavailable, err)
+		return fmt.Errorf("%w: %v", schemas.ErrUnavailable, err)
 	}
 	uncertain := false // an earlier attempt may have been appended
 	for failures := 0; ; failures++ {
@@ -113,7 +113,7 @@ func (s *Service) append(at position, records []schemas.Record, deadline host.In
 		case wire.ErrNotLeaderOrFollower, wire.ErrUnknownTopicOrPartition:
 		default:
 			if !uncertain {
-				return fmt.Errorf("%w: %s", ErrUnavailable, cmp.Or(result.Message, result.Error.String()))
+				return fmt.Errorf("%w: %s", schemas.ErrUnavailable, cmp.Or(result.Message, result.Error.String()))
 			}
 		}
 		switch {
@@ -122,12 +122,12 @@ func (s *Service) append(at position, records []schemas.Record, deadline host.In
 		case uncertain:
 			return errUnknownOutcome
 		default:
-			return fmt.Errorf("%w: %s", ErrTimeout, noLeader)
+			return fmt.Errorf("%w: %s", schemas.ErrTimeout, noLeader)
 		}
 	}
 }
 
-var errUnknownOutcome = fmt.Errorf("%w: the change may or may not have been made", ErrTimeout)
+var errUnknownOutcome = fmt.Errorf("%w: the change may or may not have been made", schemas.ErrTimeout)
 
 // send makes one attempt at a broker, which may be this one or -1 for none.
 func (s *Service) send(node int32, q *appendRequest) (result appendResult) {

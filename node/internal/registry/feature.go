@@ -1,7 +1,6 @@
 package registry
 
 import (
-	"errors"
 	"fmt"
 
 	"millrace/node/host"
@@ -11,14 +10,7 @@ import (
 	"millrace/node/store"
 )
 
-// The errors of a Service, which are wrapped with the cause.
-var (
-	ErrTimeout     = errors.New("the Schema Registry's topic did not respond in time")
-	ErrUnavailable = errors.New("the Schema Registry's topic is unavailable")
-	ErrReadOnly    = errors.New("the Schema Registry is read-only")
-)
-
-var errStopping = fmt.Errorf("%w: the broker is stopping", ErrUnavailable)
+var errStopping = fmt.Errorf("%w: the broker is stopping", schemas.ErrUnavailable)
 
 const (
 	callRead          = store.FirstCall + 22

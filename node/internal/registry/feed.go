@@ -66,7 +66,7 @@ func (s *Service) latest(deadline host.Instant) (*state, error) {
 	if err := r.failure.Load(); err != nil {
 		return s.current.Load(), *err
 	}
-	return s.current.Load(), ErrTimeout
+	return s.current.Load(), schemas.ErrTimeout
 }
 
 // use starts the feed unless it runs.
@@ -204,7 +204,7 @@ func (s *Service) confirmedCatalog(deadline host.Instant) (*catalog.Image, error
 	}
 	image, code := s.broker.Cluster.ReadCatalog(deadline)
 	if code != wire.ErrNone {
-		return nil, fmt.Errorf("%w: the cluster has no reachable controller", ErrTimeout)
+		return nil, fmt.Errorf("%w: the cluster has no reachable controller", schemas.ErrTimeout)
 	}
 	return image, nil
 }
@@ -232,7 +232,7 @@ func (f *feed) catchUp(node int32, h history, confirm bool) error {
 		gapsAllowed := rebuilding && c.Files == from
 		switch {
 		case err != nil:
-			return fmt.Errorf("%w: %v", ErrUnavailable, err)
+			return fmt.Errorf("%w: %v", schemas.ErrUnavailable, err)
 		case c.Diverged, !complete && !gapsAllowed:
 			f.rebuilds.Add(1)
 			at, rebuilding, end = fresh, true, -1
@@ -241,7 +241,7 @@ func (f *feed) catchUp(node int32, h history, confirm bool) error {
 			end = c.End
 		}
 		if next.Next < end && next.Next <= at.Next {
-			return fmt.Errorf("%w: its replica has no records from offset %d on", ErrUnavailable, at.Next)
+			return fmt.Errorf("%w: its replica has no records from offset %d on", schemas.ErrUnavailable, at.Next)
 		}
 		if at = next; !rebuilding || at.Next >= end {
 			f.current.Store(at)

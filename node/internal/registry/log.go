@@ -78,9 +78,9 @@ func (c *chunk) err() error {
 	case c.Failure == "":
 		return nil
 	case c.Storage:
-		return fmt.Errorf("%w: %s", ErrUnavailable, c.Failure)
+		return fmt.Errorf("%w: %s", schemas.ErrUnavailable, c.Failure)
 	}
-	return fmt.Errorf("%w: %s", ErrTimeout, c.Failure)
+	return fmt.Errorf("%w: %s", schemas.ErrTimeout, c.Failure)
 }
 
 const noLeader = "its partition has no reachable leader"

@@ -9,6 +9,7 @@ import (
 	"millrace/node/group"
 	"millrace/node/host"
 	"millrace/node/internal/core"
+	"millrace/node/schemas"
 )
 
 // Confluent's registry and Karapace elect their leader in this group, with this protocol type. They write without a condition.
@@ -43,11 +44,11 @@ func (s *Service) checkOtherRegistry(deadline host.Instant) error {
 		}
 		switch {
 		case other.Address != "":
-			return fmt.Errorf("%w: another registry, at %s, is a member of the group %s; send changes there, or stop it", ErrReadOnly, other.Address, electionGroup)
+			return fmt.Errorf("%w: another registry, at %s, is a member of the group %s; send changes there, or stop it", schemas.ErrReadOnly, other.Address, electionGroup)
 		case other.Known:
 			return nil
 		case s.now().Add(retryPause) >= deadline:
-			return fmt.Errorf("%w: the group %s has no coordinator, so another registry may be running", ErrTimeout, electionGroup)
+			return fmt.Errorf("%w: the group %s has no coordinator, so another registry may be running", schemas.ErrTimeout, electionGroup)
 		}
 		s.broker.Host.Clock.Sleep(retryPause)
 	}

@@ -52,7 +52,7 @@ func (s *Service) change(deadline host.Instant, repairs uint64, decide func(*sch
 		}
 		if !hasTurn { // a decision that writes nothing has not waited for other writes
 			if hasTurn = s.writer.turns.acquire(deadline); !hasTurn {
-				return at.image, fmt.Errorf("%w: too many changes are waiting", ErrTimeout)
+				return at.image, fmt.Errorf("%w: too many changes are waiting", schemas.ErrTimeout)
 			}
 			defer s.writer.turns.release()
 			pause := s.writer.yieldUntil.Sub(s.now())
@@ -69,7 +69,7 @@ func (s *Service) change(deadline host.Instant, repairs uint64, decide func(*sch
 		case !errors.Is(err, errLostRace):
 			return at.image, err
 		case s.now() >= deadline:
-			return at.image, fmt.Errorf("%w: other changes kept coming first", ErrTimeout)
+			return at.image, fmt.Errorf("%w: other changes kept coming first", schemas.ErrTimeout)
 		}
 	}
 }
@@ -122,19 +122,19 @@ func (s *Service) Writable(timeout time.Duration) error {
 func (s *Service) writable(repairs uint64, deadline host.Instant) error {
 	image := s.broker.Store.Catalog()
 	if at := image.Level(); at < level.Six {
-		return fmt.Errorf("%w: %s", ErrReadOnly, level.Refusal(level.Six, at))
+		return fmt.Errorf("%w: %s", schemas.ErrReadOnly, level.Refusal(level.Six, at))
 	}
 	if t, ok := image.Topic(schemas.Topic); ok {
 		settings, loss := s.broker.TopicConfig(image, t), image.SchemaLoss(t.ID)
 		switch {
 		case image.ReadOnly(t) != "":
-			return fmt.Errorf("%w: %s", ErrReadOnly, image.ReadOnly(t))
+			return fmt.Errorf("%w: %s", schemas.ErrReadOnly, image.ReadOnly(t))
 		case !settings.Compact || settings.Delete:
-			return fmt.Errorf("%w: topic %s needs cleanup.policy=compact, so that retention does not delete schemas", ErrReadOnly, t.Name)
+			return fmt.Errorf("%w: topic %s needs cleanup.policy=compact, so that retention does not delete schemas", schemas.ErrReadOnly, t.Name)
 		case len(t.Partitions) != 1:
-			return fmt.Errorf("%w: topic %s has %d partitions, but must have one", ErrReadOnly, t.Name, len(t.Partitions))
+			return fmt.Errorf("%w: topic %s has %d partitions, but must have one", schemas.ErrReadOnly, t.Name, len(t.Partitions))
 		case loss.Unrepaired() && loss.Accepted != repairs:
-			return fmt.Errorf("%w: topic %s may have lost records, whose ids must not be assigned again; see `millrace schema check`", ErrReadOnly, t.Name)
+			return fmt.Errorf("%w: topic %s may have lost records, whose ids must not be assigned again; see `millrace schema check`", schemas.ErrReadOnly, t.Name)
 		}
 	}
 	return s.checkOtherRegistry(deadline)
@@ -151,9 +151,9 @@ func (s *Service) createTopic(deadline host.Instant) error {
 	case wire.ErrNone, wire.ErrTopicAlreadyExists:
 		return nil
 	case wire.ErrRequestTimedOut:
-		return fmt.Errorf("%w: it is being created", ErrTimeout)
+		return fmt.Errorf("%w: it is being created", schemas.ErrTimeout)
 	}
-	return fmt.Errorf("%w: it cannot be created: %s", ErrUnavailable, cmp.Or(result.Message, result.Error.String()))
+	return fmt.Errorf("%w: it cannot be created: %s", schemas.ErrUnavailable, cmp.Or(result.Message, result.Error.String()))
 }
 
 // NeedsRepair reports whether the registry is read-only because of an accepted loss, as far as this broker knows.
@@ -185,7 +185,7 @@ func (s *Service) Repair(timeout time.Duration, atLeast int32) (highest int32, _
 		return 0, err
 	}
 	if result := s.broker.Store.Change(catalog.RepairSchemas(h.Topic, loss.Accepted, highest), deadline); result.Error != wire.ErrNone {
-		return 0, fmt.Errorf("%w: the controller did not record the repair: %s", ErrTimeout, cmp.Or(result.Message, result.Error.String()))
+		return 0, fmt.Errorf("%w: the controller did not record the repair: %s", schemas.ErrTimeout, cmp.Or(result.Message, result.Error.String()))
 	}
 	s.broker.Host.Log.Info("repaired the Schema Registry after a loss of records", "highest_id", highest)
 	return highest, nil

@@ -10,26 +10,9 @@ import (
 	"millrace/internal/human"
 )
 
-var signs = map[string]string{apply.Create: "+", apply.Update: "~", apply.Delete: "-"}
-
-// changeLine is a change as a line of the diff.
-func changeLine(ch *apply.Change) string {
-	line := signs[ch.Action] + " " + ch.Subject()
-	switch {
-	case ch.From != "" && ch.Action == apply.Update:
-		line += ": " + ch.From + " -> " + ch.To
-	case ch.From+ch.To != "":
-		line += ": " + ch.From + ch.To
-	}
-	if ch.Note != "" {
-		line += " (" + ch.Note + ")"
-	}
-	return human.OneLine(line)
-}
-
 func printPlan(s *cli.Session, plan *apply.Plan) {
 	for _, ch := range plan.Changes {
-		fmt.Fprintln(s.Out, changeLine(ch))
+		fmt.Fprintln(s.Out, ch.Line())
 		if ch.DataLoss != "" {
 			fmt.Fprintln(s.Out, "    DATA LOSS: "+ch.DataLoss)
 		}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"millrace"
+	"millrace/cmd/millrace/internal/startapply"
 	"millrace/internal/apply"
 	"millrace/net/ports"
 	"millrace/node/config"
@@ -24,13 +25,13 @@ func TestStartup(t *testing.T) {
 		if running != nil {
 			running.Close()
 		}
-		startup, err := NewStartup(c.write("a.yaml", "owner: a\n"+text), guardedProperties())
+		startup, err := startapply.NewStartup(c.write("a.yaml", "owner: a\n"+text), guardedProperties())
 		if err != nil {
 			t.Fatal(err)
 		}
 		var log bytes.Buffer
 		running = startBroker(t, millrace.Options{Dir: data, Properties: guardedProperties(), BeforeReady: func(ctx context.Context, b *millrace.Broker) {
-			startup.Run(ctx, b.Node(), slog.New(slog.NewTextHandler(&log, nil))).done.Wait()
+			startup.Run(ctx, b.Node(), slog.New(slog.NewTextHandler(&log, nil))).Wait()
 		}})
 		c.address = running.Node().Listeners()[0].Listen
 		if !strings.Contains(log.String(), wantLog) {
@@ -58,14 +59,14 @@ func TestAllBrokersApplyAtOnce(t *testing.T) {
 	var starting sync.WaitGroup
 	for i, peer := range peers {
 		properties := map[string]string{"authorizer.class.name": config.StandardAuthorizer, "super.users": "User:ANONYMOUS"}
-		startup, err := NewStartup(path, properties)
+		startup, err := startapply.NewStartup(path, properties)
 		if err != nil {
 			t.Fatal(err)
 		}
 		var log bytes.Buffer
 		o := millrace.Options{Dir: t.TempDir(), NodeID: peer.Node, Peers: peers, Secret: []byte("a shared secret"), Properties: properties,
 			BeforeReady: func(ctx context.Context, b *millrace.Broker) {
-				startup.Run(ctx, b.Node(), slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))).done.Wait()
+				startup.Run(ctx, b.Node(), slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))).Wait()
 			}}
 		starting.Go(func() {
 			b, err := millrace.Start(t.Context(), o)
@@ -94,7 +95,7 @@ func TestSecretsFollowTheStart(t *testing.T) {
 	start := func(password, text string) *apply.Spec {
 		c.write("password", password)
 		spec := must(apply.Load([]string{c.write("a.yaml", "owner: a\n"+user+text)}, nil))
-		if err := applyFresh(t.Context(), slog.New(slog.DiscardHandler), cluster, spec); err != nil {
+		if err := startapply.ApplyFresh(t.Context(), slog.New(slog.DiscardHandler), cluster, spec); err != nil {
 			t.Fatal(err)
 		}
 		return spec

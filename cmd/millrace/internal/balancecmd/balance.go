@@ -8,8 +8,8 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/admin"
+	"millrace/internal/adminapi"
 	"millrace/internal/human"
-	"millrace/node"
 )
 
 // Command returns `millrace balance`.
@@ -49,7 +49,7 @@ func statusCommand(s *cli.Session) *cobra.Command {
 	}
 }
 
-func printBalance(s *cli.Session, report *node.ToldBalance) error {
+func printBalance(s *cli.Session, report *adminapi.BalanceStatus) error {
 	if len(report.Brokers) > 0 {
 		if err := printBrokerLoad(s, report.Brokers); err != nil {
 			return err
@@ -74,7 +74,7 @@ func printBalance(s *cli.Session, report *node.ToldBalance) error {
 	return nil
 }
 
-func printBrokerLoad(s *cli.Session, brokers []node.ToldBroker) error {
+func printBrokerLoad(s *cli.Session, brokers []adminapi.BrokerLoad) error {
 	t := s.Subtable("BROKER", "RACK", "MACHINE", "STATE", "DISK", "HOLDS", "PARTITIONS", "LEADS", "TRAFFIC")
 	for _, b := range brokers {
 		var disk, holds, traffic string
@@ -111,7 +111,7 @@ func planCommand(s *cli.Session) *cobra.Command {
 	}
 }
 
-func printPlan(s *cli.Session, report *node.ToldBalance) {
+func printPlan(s *cli.Session, report *adminapi.BalanceStatus) {
 	for _, m := range report.Next {
 		cli.Printf(s.Out, "%s-%d: %s instead of %s: %s\n", m.Topic, m.Partition, human.BrokerIDs(m.Replicas), human.BrokerIDs(m.Was), m.Reason)
 	}

@@ -9,7 +9,7 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/admin"
-	"millrace/node"
+	"millrace/internal/adminapi"
 )
 
 func nowCommand(s *cli.Session) *cobra.Command {
@@ -26,7 +26,7 @@ func nowCommand(s *cli.Session) *cobra.Command {
 			if wait && dry {
 				return cli.Usage(c, errors.New("--wait and --dry-run are mutually exclusive"))
 			}
-			var report *node.ToldBalance
+			var report *adminapi.BalanceStatus
 			err := s.Do(c.Context(), func(ctx context.Context, k admin.Client) (err error) {
 				report, err = k.BalanceNow(ctx, dry)
 				return err

@@ -9,7 +9,7 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/admin"
-	"millrace/node"
+	"millrace/internal/health"
 )
 
 func canStopCommand(s *cli.Session) *cobra.Command {
@@ -30,7 +30,7 @@ func canStopCommand(s *cli.Session) *cobra.Command {
 				return cli.Usage(c, fmt.Errorf("%q is not a broker ID", args[0]))
 			}
 			var check admin.StopCheck
-			_, err = s.AwaitHealth(c, wait, func(h *node.Health) (_ []node.Problem, err error) {
+			_, err = s.AwaitHealth(c, wait, func(h *health.Report) (_ []health.Problem, err error) {
 				check, err = admin.CheckStop(h, int32(id), allowDowntime)
 				return check.Blockers, err
 			})
@@ -63,7 +63,7 @@ func printStopCheck(s *cli.Session, check admin.StopCheck, waited bool) error {
 		return nil
 	}
 	hint := "`millrace cluster health` shows what is missing"
-	if !slices.ContainsFunc(check.Blockers, func(p node.Problem) bool { return !p.Unavoidable }) {
+	if !slices.ContainsFunc(check.Blockers, func(p health.Problem) bool { return !p.Unavoidable }) {
 		hint = "waiting does not help: add replicas, drain the broker, or accept the downtime with --allow-downtime"
 	}
 	return cli.CheckFailed(waited, fmt.Sprintf("broker %d cannot stop without downtime", check.Broker), hint)

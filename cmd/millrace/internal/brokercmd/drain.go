@@ -13,8 +13,8 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/admin"
+	"millrace/internal/adminapi"
 	"millrace/internal/human"
-	"millrace/node"
 )
 
 func drainCommand(s *cli.Session) *cobra.Command {
@@ -70,7 +70,7 @@ func awaitDrained(ctx context.Context, s *cli.Session, id int32) error {
 	stop := s.ShowReassignments(ctx, nil)
 	defer stop()
 	for reported := ""; ; {
-		var report *node.ToldBalance
+		var report *adminapi.BalanceStatus
 		err := s.Do(ctx, func(ctx context.Context, k admin.Client) (err error) {
 			report, _, err = k.Balance(ctx)
 			return err
@@ -82,7 +82,7 @@ func awaitDrained(ctx context.Context, s *cli.Session, id int32) error {
 		if err != nil {
 			return err
 		}
-		at := slices.IndexFunc(report.Brokers, func(b node.ToldBroker) bool { return b.Node == id })
+		at := slices.IndexFunc(report.Brokers, func(b adminapi.BrokerLoad) bool { return b.Node == id })
 		switch {
 		case report.Leader < 0 || len(report.Brokers) == 0: // the balancer is failing over
 		case at < 0:

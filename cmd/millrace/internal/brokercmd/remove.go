@@ -9,7 +9,7 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/admin"
-	"millrace/node"
+	"millrace/internal/adminapi"
 )
 
 func replaceCommand(s *cli.Session) *cobra.Command {
@@ -22,7 +22,7 @@ func replaceCommand(s *cli.Session) *cobra.Command {
 		Example: "  millrace broker replace 3",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			return unregister(s, c, args[0], node.GoneForReplace, "declared the data directory of broker %d lost: start it with an empty one")
+			return unregister(s, c, args[0], adminapi.GoneForReplace, "declared the data directory of broker %d lost: start it with an empty one")
 		},
 	}
 	s.Destroys(c, cli.Ask("Declare the data of broker %s lost permanently"))
@@ -39,7 +39,7 @@ func removeCommand(s *cli.Session) *cobra.Command {
 		Example: "  millrace broker remove 4",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			return unregister(s, c, args[0], node.GoneForGood, "removed broker %d")
+			return unregister(s, c, args[0], adminapi.GoneForGood, "removed broker %d")
 		},
 	}
 	s.Destroys(c, cli.Ask("Remove broker %s permanently"))

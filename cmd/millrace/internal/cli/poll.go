@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/internal/admin"
-	"millrace/node"
+	"millrace/internal/health"
 )
 
 // pollInterval is the pause between two checks of a command with --wait.
@@ -56,7 +56,7 @@ func (s *Session) Poll(c *cobra.Command, wait bool, attempt func(context.Context
 
 // AwaitHealth requests the health once or, with wait, until check finds no problem in it. After a timeout it returns the last
 // response, unless the brokers have stopped responding since.
-func (s *Session) AwaitHealth(c *cobra.Command, wait bool, check func(*node.Health) ([]node.Problem, error)) (last *node.Health, err error) {
+func (s *Session) AwaitHealth(c *cobra.Command, wait bool, check func(*health.Report) ([]health.Problem, error)) (last *health.Report, err error) {
 	reported := ""
 	err = s.Poll(c, wait, func(ctx context.Context, k admin.Client) (bool, error) {
 		h, err := k.Health(ctx)
@@ -86,7 +86,7 @@ func CheckFailed(waited bool, message, hint string) error {
 }
 
 // PrintProblems prints health problems, one per line. Their explanations are notes.
-func (s *Session) PrintProblems(problems []node.Problem) {
+func (s *Session) PrintProblems(problems []health.Problem) {
 	for _, p := range problems {
 		fmt.Fprintln(s.Out, admin.DescribeProblem(p))
 		s.Explain(p.Cause, p.Action)

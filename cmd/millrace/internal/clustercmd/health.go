@@ -8,8 +8,8 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/admin"
+	"millrace/internal/health"
 	"millrace/internal/human"
-	"millrace/node"
 )
 
 func healthCommand(s *cli.Session) *cobra.Command {
@@ -25,7 +25,7 @@ func healthCommand(s *cli.Session) *cobra.Command {
 		Args:        cobra.NoArgs,
 		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			h, err := s.AwaitHealth(c, wait, func(h *node.Health) ([]node.Problem, error) { return h.Problems, nil })
+			h, err := s.AwaitHealth(c, wait, func(h *health.Report) ([]health.Problem, error) { return h.Problems, nil })
 			if err != nil {
 				return err
 			}
@@ -33,7 +33,7 @@ func healthCommand(s *cli.Session) *cobra.Command {
 			switch {
 			case s.JSON:
 				err = s.PrintJSON(struct {
-					*node.Health
+					*health.Report
 					Findings []admin.Finding `json:"findings"`
 				}{h, findings})
 			case h.Healthy && h.Derived:
@@ -56,10 +56,10 @@ func healthCommand(s *cli.Session) *cobra.Command {
 
 // diagnose explains the health. If the brokers have stopped responding meanwhile, the findings are the bare problems.
 // With recheck, it updates h if a broker that it lists as up does not respond: its peers may not have noticed yet.
-func diagnose(ctx context.Context, s *cli.Session, h *node.Health, recheck bool) (findings []admin.Finding) {
+func diagnose(ctx context.Context, s *cli.Session, h *health.Report, recheck bool) (findings []admin.Finding) {
 	err := s.Do(ctx, func(ctx context.Context, k admin.Client) error {
 		activity := k.DiagnosisActivity(ctx, h)
-		if recheck && slices.ContainsFunc(h.Brokers, func(b node.BrokerHealth) bool { return b.Up && activity[b.Broker] == nil }) {
+		if recheck && slices.ContainsFunc(h.Brokers, func(b health.Broker) bool { return b.Up && activity[b.Broker] == nil }) {
 			if current, err := k.Health(ctx); err == nil {
 				*h = *current
 			}

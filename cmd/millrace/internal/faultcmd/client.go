@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/faultapi"
+	"millrace/internal/faultapi/faultwire"
 	"millrace/internal/human"
 )
 
@@ -33,7 +33,7 @@ type client struct {
 
 // add adds subcommands to parent, each with --url and --timeout.
 func (f *client) add(parent *cobra.Command, commands ...*cobra.Command) {
-	const standard = "http://" + faultapi.DefaultAddr
+	const standard = "http://" + faultwire.DefaultAddr
 	for _, c := range commands {
 		c.Flags().StringVar(&f.url, "url", cmp.Or(os.Getenv(urlVariable), standard), "`URL` of the fault API (environment: "+urlVariable+")")
 		c.Flags().Lookup("url").DefValue = standard
@@ -72,7 +72,7 @@ func call[T any](f *client, c *cobra.Command, method, path string, body any) (re
 	if data, err = io.ReadAll(io.LimitReader(response.Body, maxResponseBytes)); err != nil {
 		return result, explainUnreachable(ctx, base, err)
 	}
-	var failure faultapi.Failure
+	var failure faultwire.Failure
 	switch {
 	case response.StatusCode == http.StatusOK && json.Unmarshal(data, &result) == nil:
 		return result, nil

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/faultapi"
+	"millrace/internal/faultapi/faultwire"
 	"millrace/internal/human"
 )
 
@@ -51,7 +51,7 @@ func Command(s *cli.Session) *cobra.Command {
 
 // printState sends a request whose response is the cluster's state, and prints that.
 func (f *client) printState(c *cobra.Command, method, path string, body any) error {
-	state, err := call[faultapi.State](f, c, method, path, body)
+	state, err := call[faultwire.State](f, c, method, path, body)
 	if err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func (f *client) printState(c *cobra.Command, method, path string, body any) err
 	})
 }
 
-func describe(b faultapi.Broker, sides [][]int32) string {
+func describe(b faultwire.Broker, sides [][]int32) string {
 	text := "running"
 	if !b.Running {
 		text = "down"
@@ -142,7 +142,7 @@ func (f *client) powerOffCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return f.printState(c, http.MethodPost, "/power-off", faultapi.PowerOff{Brokers: ids})
+			return f.printState(c, http.MethodPost, "/power-off", faultwire.PowerOff{Brokers: ids})
 		},
 	}
 }
@@ -157,7 +157,7 @@ func (f *client) partitionCommand() *cobra.Command {
 		Args:        cobra.MinimumNArgs(1),
 		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {
-			var p faultapi.Partition
+			var p faultwire.Partition
 			for _, arg := range args {
 				side, err := parseBrokers(c, arg)
 				if err != nil {

@@ -8,14 +8,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/faultapi"
+	"millrace/internal/faultapi/faultwire"
 )
 
 const toUsage = "`ID` of the broker to move it to (default: any other)"
 
 // printBroker prints only the ID, so that it can be the argument of another command.
 func (f *client) printBroker(c *cobra.Command, method, path string, body any) error {
-	at, err := call[faultapi.Location](f, c, method, path, body)
+	at, err := call[faultwire.Location](f, c, method, path, body)
 	if err != nil {
 		return err
 	}
@@ -40,7 +40,7 @@ func (f *client) leaderCommand() *cobra.Command {
 }
 
 func (f *client) moveLeaderCommand() *cobra.Command {
-	var m faultapi.MoveLeader
+	var m faultwire.MoveLeader
 	c := &cobra.Command{
 		Use: "move-leader TOPIC:PARTITION", Short: "Move a partition's leadership, and print the new leader", Args: cobra.RangeArgs(1, 2),
 		Annotations: cli.Changes(),
@@ -56,16 +56,16 @@ func (f *client) moveLeaderCommand() *cobra.Command {
 }
 
 // keyCommand returns a command whose argument is a group, or with --transaction a transactional ID.
-func keyCommand(name, short string, effect cli.Effect, run func(*cobra.Command, faultapi.MoveCoordinator) error) *cobra.Command {
+func keyCommand(name, short string, effect cli.Effect, run func(*cobra.Command, faultwire.MoveCoordinator) error) *cobra.Command {
 	var transaction bool
 	c := &cobra.Command{
 		Use: name + " GROUP", Short: short, Args: cobra.ExactArgs(1),
 		Annotations: effect,
 		RunE: func(c *cobra.Command, args []string) error {
 			if transaction {
-				return run(c, faultapi.MoveCoordinator{TransactionalID: args[0]})
+				return run(c, faultwire.MoveCoordinator{TransactionalID: args[0]})
 			}
-			return run(c, faultapi.MoveCoordinator{Group: args[0]})
+			return run(c, faultwire.MoveCoordinator{Group: args[0]})
 		},
 	}
 	c.Flags().BoolVar(&transaction, "transaction", false, "the argument is a transactional ID")
@@ -73,7 +73,7 @@ func keyCommand(name, short string, effect cli.Effect, run func(*cobra.Command, 
 }
 
 func (f *client) coordinatorCommand() *cobra.Command {
-	return keyCommand("coordinator", "Print the ID of a group's or transaction's coordinator", cli.Reads(), func(c *cobra.Command, m faultapi.MoveCoordinator) error {
+	return keyCommand("coordinator", "Print the ID of a group's or transaction's coordinator", cli.Reads(), func(c *cobra.Command, m faultwire.MoveCoordinator) error {
 		query := url.Values{"group": {m.Group}, "transactionalId": {m.TransactionalID}}
 		return f.printBroker(c, http.MethodGet, "/coordinator?"+query.Encode(), nil)
 	})
@@ -81,7 +81,7 @@ func (f *client) coordinatorCommand() *cobra.Command {
 
 func (f *client) moveCoordinatorCommand() *cobra.Command {
 	var to int32
-	c := keyCommand("move-coordinator", "Move a coordinator, and print the new one", cli.Changes(), func(c *cobra.Command, m faultapi.MoveCoordinator) error {
+	c := keyCommand("move-coordinator", "Move a coordinator, and print the new one", cli.Changes(), func(c *cobra.Command, m faultwire.MoveCoordinator) error {
 		m.To = to
 		return f.printBroker(c, http.MethodPost, "/coordinator", m)
 	})

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/faultapi"
+	"millrace/internal/faultapi/faultwire"
 	"millrace/internal/faultrule"
 	"millrace/internal/human"
 )
@@ -24,7 +24,7 @@ func (f *client) ruleCommand() *cobra.Command {
 }
 
 func (f *client) addRuleCommand() *cobra.Command {
-	var r faultapi.Rule
+	var r faultwire.Rule
 	var delay time.Duration
 	c := &cobra.Command{
 		Use:   "add",
@@ -45,7 +45,7 @@ func (f *client) addRuleCommand() *cobra.Command {
 				}
 			}
 			r.DelayMs = float64(delay) / float64(time.Millisecond)
-			added, err := call[faultapi.RuleStatus](f, c, http.MethodPost, "/rules", r)
+			added, err := call[faultwire.RuleStatus](f, c, http.MethodPost, "/rules", r)
 			if err != nil {
 				return err
 			}
@@ -75,13 +75,13 @@ func (f *client) listRulesCommand() *cobra.Command {
 		Use: "list", Short: "List the rules and their hits", Args: cobra.NoArgs,
 		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			all, err := call[faultapi.Rules](f, c, http.MethodGet, "/rules", nil)
+			all, err := call[faultwire.Rules](f, c, http.MethodGet, "/rules", nil)
 			if err != nil {
 				return err
 			}
-			return cli.List[faultapi.RuleStatus]{
+			return cli.List[faultwire.RuleStatus]{
 				Key: "rules", Empty: "there are no rules", Columns: []string{"ID", "API", "TOPIC", "CLIENT", "BROKER", "ACTION", "MATCHES", "HITS"},
-				Row: func(r *faultapi.RuleStatus) []any {
+				Row: func(r *faultwire.RuleStatus) []any {
 					broker, hits := "-", fmt.Sprint(r.Hits)
 					if r.Broker != 0 {
 						broker = fmt.Sprint(r.Broker)
@@ -96,7 +96,7 @@ func (f *client) listRulesCommand() *cobra.Command {
 	}
 }
 
-func describeAction(r faultapi.Rule) string {
+func describeAction(r faultwire.Rule) string {
 	text := strings.TrimSpace(r.Action + " " + r.Error)
 	if r.DelayMs != 0 {
 		if r.Action != string(faultrule.Delay) {
@@ -126,7 +126,7 @@ func (f *client) deleteRuleCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return cli.PrintResults(f.Session, deleted, deleted.Rules, nil, func(r faultapi.RuleStatus) {
+			return cli.PrintResults(f.Session, deleted, deleted.Rules, nil, func(r faultwire.RuleStatus) {
 				fmt.Fprintf(f.Out, "deleted rule %d after %s\n", r.ID, human.Count(r.Hits, "hit"))
 			})
 		},
@@ -136,16 +136,16 @@ func (f *client) deleteRuleCommand() *cobra.Command {
 }
 
 // deleteRules deletes the rule that args names, or all if there is no argument.
-func (f *client) deleteRules(c *cobra.Command, args []string) (faultapi.Rules, error) {
+func (f *client) deleteRules(c *cobra.Command, args []string) (faultwire.Rules, error) {
 	if len(args) == 0 {
-		return call[faultapi.Rules](f, c, http.MethodDelete, "/rules", nil)
+		return call[faultwire.Rules](f, c, http.MethodDelete, "/rules", nil)
 	}
 	id, err := parseID(c, "rule", args[0])
 	if err != nil {
-		return faultapi.Rules{}, err
+		return faultwire.Rules{}, err
 	}
-	one, err := call[faultapi.RuleStatus](f, c, http.MethodDelete, fmt.Sprintf("/rules/%d", id), nil)
-	return faultapi.Rules{Rules: []faultapi.RuleStatus{one}}, err
+	one, err := call[faultwire.RuleStatus](f, c, http.MethodDelete, fmt.Sprintf("/rules/%d", id), nil)
+	return faultwire.Rules{Rules: []faultwire.RuleStatus{one}}, err
 }
 
 func (f *client) errorsCommand() *cobra.Command {

@@ -7,11 +7,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/faultapi"
+	"millrace/internal/faultapi/faultwire"
 )
 
 func (f *client) createTopicCommand() *cobra.Command {
-	var t faultapi.Topic
+	var t faultwire.Topic
 	var configs []string
 	c := &cobra.Command{
 		Use: "create-topic TOPIC", Short: "Create a topic, unaffected by rules", Args: cobra.ExactArgs(1),
@@ -29,7 +29,7 @@ func (f *client) createTopicCommand() *cobra.Command {
 				}
 				t.Configs[p.Name] = *value
 			}
-			created, err := call[faultapi.Topic](f, c, http.MethodPost, "/topics", t)
+			created, err := call[faultwire.Topic](f, c, http.MethodPost, "/topics", t)
 			if err != nil {
 				return err
 			}

@@ -6,15 +6,15 @@ import (
 	"strings"
 
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/adminapi"
 	"millrace/internal/human"
-	"millrace/node"
 )
 
 // shownMetrics is the number of metrics that are printed for each client.
 const shownMetrics = 10
 
 // relevance ranks a metric by how well it explains a slow or rebalancing group. Lower is better.
-func relevance(v node.TelemetryValue) int {
+func relevance(v adminapi.TelemetryValue) int {
 	parts := []string{"_time_between_poll_max", "_poll_idle_ratio", "_last_poll_", "_rebalance_latency_max", "_rebalance_total", "_manager_records_lag_max",
 		"_commit_latency_max", "_fetch_latency_max", "_manager_records_consumed_rate", "_assigned_partitions"}
 	if i := slices.IndexFunc(parts, func(part string) bool { return strings.Contains(v.Name, part) }); i >= 0 && v.Labels["topic"] == "" {
@@ -24,10 +24,10 @@ func relevance(v node.TelemetryValue) int {
 }
 
 // printClients prints the metrics that the members have pushed.
-func printClients(s *cli.Session, clients []node.TelemetryClient) {
+func printClients(s *cli.Session, clients []adminapi.TelemetryClient) {
 	for _, c := range clients {
 		cli.Printf(s.Out, "metrics of client %s at %s (%s, instance %s), pushed %s:\n", human.OrDash(c.Client), c.Host, c.Software, c.Instance, human.Ago(c.At))
-		values := slices.SortedStableFunc(slices.Values(c.Metrics), func(a, b node.TelemetryValue) int { return relevance(a) - relevance(b) })
+		values := slices.SortedStableFunc(slices.Values(c.Metrics), func(a, b adminapi.TelemetryValue) int { return relevance(a) - relevance(b) })
 		for _, v := range values[:min(len(values), shownMetrics)] {
 			name := strings.TrimPrefix(v.Name, "org_apache_kafka_")
 			for _, label := range slices.Sorted(maps.Keys(v.Labels)) {

@@ -15,7 +15,6 @@ import (
 	"millrace/internal/adminapi"
 	"millrace/internal/clientconfig"
 	"millrace/internal/human"
-	"millrace/node"
 )
 
 func checkCommand(s *cli.Session) *cobra.Command {
@@ -93,11 +92,11 @@ func printCheck(s *cli.Session, c *admin.MirrorCheck) {
 }
 
 func verifyCommand(s *cli.Session) *cobra.Command {
-	var q node.MirrorQuery
-	list := cli.List[node.MirrorVerified]{
+	var q adminapi.MirrorQuery
+	list := cli.List[adminapi.MirrorVerified]{
 		Key:     "partitions",
 		Columns: []string{"TOPIC", "PARTITION", "FROM", "TO", "BYTES", "CHECKSUM", "RESULT"},
-		Row: func(v *node.MirrorVerified) []any {
+		Row: func(v *adminapi.MirrorVerified) []any {
 			result := "same"
 			if v.Compacted > 0 {
 				result += fmt.Sprintf(", apart from %d batches that one side has compacted", v.Compacted)
@@ -123,7 +122,7 @@ func verifyCommand(s *cli.Session) *cobra.Command {
 			return &admin.Error{Kind: admin.NotFound, Message: "the mirror has no such topic to verify"}
 		}
 		err = list.Print(s, all)
-		if slices.ContainsFunc(all, func(v node.MirrorVerified) bool { return v.Problem != "" }) {
+		if slices.ContainsFunc(all, func(v adminapi.MirrorVerified) bool { return v.Problem != "" }) {
 			return cli.CheckFailed(false, "some partitions differ from the source, or could not be compared", "")
 		}
 		return err

@@ -13,11 +13,10 @@ import (
 	"millrace/internal/admin"
 	"millrace/internal/adminapi"
 	"millrace/internal/human"
-	"millrace/node"
 )
 
 func failoverCommand(s *cli.Session) *cobra.Command {
-	var q node.MirrorQuery
+	var q adminapi.MirrorQuery
 	var request adminapi.MirrorFailoverRequest
 	var fence bool
 	c := operation(s, &cobra.Command{
@@ -40,7 +39,7 @@ func failoverCommand(s *cli.Session) *cobra.Command {
 			return s.Print(f, func() error { return printPreview(s, f) })
 		}
 		err = s.Print(f, func() error { return printFailover(s, f, q.Planned) })
-		if q.Planned && slices.ContainsFunc(f.Topics, func(t node.MirrorTopic) bool { return t.Lag > 0 }) {
+		if q.Planned && slices.ContainsFunc(f.Topics, func(t adminapi.MirrorTopic) bool { return t.Lag > 0 }) {
 			return cli.CheckFailed(false, "a producer has written to the source during the failover", "stop it, and run `millrace mirror fetch-late`")
 		}
 		return err
@@ -65,7 +64,7 @@ func failoverCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-func printFailover(s *cli.Session, f *node.MirrorFailover, planned bool) error {
+func printFailover(s *cli.Session, f *adminapi.MirrorFailover, planned bool) error {
 	switch {
 	case len(f.Topics) > 0:
 		printTopics(s, f, planned)
@@ -77,7 +76,7 @@ func printFailover(s *cli.Session, f *node.MirrorFailover, planned bool) error {
 	return printGroups(s, f)
 }
 
-func printPreview(s *cli.Session, f *node.MirrorFailover) error {
+func printPreview(s *cli.Session, f *adminapi.MirrorFailover) error {
 	w := s.Subtable("TOPIC", "STATE", "LAG", "LAST-WRITE")
 	for _, t := range f.Topics {
 		last := "unknown"
@@ -96,7 +95,7 @@ func printPreview(s *cli.Session, f *node.MirrorFailover) error {
 }
 
 // printGroups prints all of a result that is not about single topics.
-func printGroups(s *cli.Session, f *node.MirrorFailover) (err error) {
+func printGroups(s *cli.Session, f *adminapi.MirrorFailover) (err error) {
 	if len(f.Groups) > 0 {
 		w := s.Subtable("GROUP", "TYPE", "AT-SOURCE", "BACKLOG")
 		for _, g := range f.Groups {
@@ -120,7 +119,7 @@ func choose(condition bool, yes, no string) string {
 	return no
 }
 
-func printTopics(s *cli.Session, f *node.MirrorFailover, planned bool) {
+func printTopics(s *cli.Session, f *adminapi.MirrorFailover, planned bool) {
 	var names []string
 	for _, t := range f.Topics {
 		names = append(names, t.Topic)

@@ -16,7 +16,6 @@ import (
 	"millrace/internal/adminapi"
 	"millrace/internal/clientconfig"
 	"millrace/internal/human"
-	"millrace/node"
 )
 
 // Command returns `millrace mirror`.
@@ -39,7 +38,7 @@ const patternHelp = "A PATTERN is a list of names in which * stands for any text
 
 // linkFlags are the settings of a mirror.
 type linkFlags struct {
-	node.MirrorLink
+	adminapi.MirrorLink
 	rate    string
 	options optionFlags
 }
@@ -181,8 +180,8 @@ func create(c *cobra.Command, s *cli.Session, q adminapi.MirrorDefineRequest) er
 }
 
 // define sends a mirror's settings. Older brokers do not know FollowRetention, and always follow the source's.
-func define(ctx context.Context, k admin.Client, call adminapi.Call[adminapi.MirrorDefineRequest, node.MirrorReport],
-	q adminapi.MirrorDefineRequest) (*node.MirrorReport, error) {
+func define(ctx context.Context, k admin.Client, call adminapi.Call[adminapi.MirrorDefineRequest, adminapi.MirrorReport],
+	q adminapi.MirrorDefineRequest) (*adminapi.MirrorReport, error) {
 	r, err := admin.MirrorJob(ctx, k, call, &q, &q.Job)
 	if err != nil && q.FollowRetention && strings.Contains(err.Error(), "followRetention") {
 		q.FollowRetention = false
@@ -223,7 +222,7 @@ func alterCommand(s *cli.Session) *cobra.Command {
 
 func alter(c *cobra.Command, s *cli.Session, name string, flags *linkFlags, dryRun bool) error {
 	return s.DoLong(c, func(ctx context.Context, k admin.Client) error {
-		r, err := k.Mirror(ctx, node.MirrorQuery{Link: node.MirrorLink{Name: name}})
+		r, err := k.Mirror(ctx, adminapi.MirrorQuery{Link: adminapi.MirrorLink{Name: name}})
 		if err != nil || name == "" {
 			return cmp.Or(err, cli.Usage(c, errors.New("the name is empty")))
 		}
@@ -240,7 +239,7 @@ func alter(c *cobra.Command, s *cli.Session, name string, flags *linkFlags, dryR
 }
 
 // operation completes a command that takes a mirror's name and, unless it deletes that, --topics.
-func operation(s *cli.Session, c *cobra.Command, q *node.MirrorQuery, run func(context.Context, admin.Client) error) *cobra.Command {
+func operation(s *cli.Session, c *cobra.Command, q *adminapi.MirrorQuery, run func(context.Context, admin.Client) error) *cobra.Command {
 	c.Args = cobra.ExactArgs(1)
 	c.RunE = func(c *cobra.Command, args []string) error {
 		q.Link.Name = strings.Join(args, "")
@@ -249,14 +248,14 @@ func operation(s *cli.Session, c *cobra.Command, q *node.MirrorQuery, run func(c
 		}
 		return s.DoLong(c, run)
 	}
-	if q.Operation != node.MirrorDelete {
+	if q.Operation != adminapi.MirrorDelete {
 		c.Flags().StringVar(&q.Topics, "topics", "", "only the topics that match `PATTERN`")
 	}
 	return c
 }
 
 func resumeCommand(s *cli.Session) *cobra.Command {
-	var q node.MirrorQuery
+	var q adminapi.MirrorQuery
 	var request adminapi.MirrorResumeRequest
 	resume := func(ctx context.Context, k admin.Client, request adminapi.MirrorResumeRequest) error {
 		request.MirrorTopicsRequest = topicsRequest(q)
@@ -285,7 +284,7 @@ func resumeCommand(s *cli.Session) *cobra.Command {
 }
 
 func deleteCommand(s *cli.Session) *cobra.Command {
-	q := node.MirrorQuery{Operation: node.MirrorDelete}
+	q := adminapi.MirrorQuery{Operation: adminapi.MirrorDelete}
 	var request adminapi.MirrorDeleteRequest
 	c := operation(s, &cobra.Command{
 		Use:   "delete NAME",

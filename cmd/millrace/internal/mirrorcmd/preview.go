@@ -6,11 +6,10 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/adminapi"
 	"millrace/internal/human"
-	"millrace/node"
 )
 
 // printChange prints the result of an operation on a mirror, with all that it removes. truncates means that it can have cuts.
-func printChange(s *cli.Session, verb, mirror string, r *node.MirrorReport, truncates, dryRun bool) error {
+func printChange(s *cli.Session, verb, mirror string, r *adminapi.MirrorReport, truncates, dryRun bool) error {
 	result := map[string]any{"mirror": mirror, "topics": r.Topics}
 	if truncates {
 		result["cuts"] = append([]adminapi.MirrorCut{}, r.Cuts...)

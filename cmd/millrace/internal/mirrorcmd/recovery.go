@@ -12,16 +12,15 @@ import (
 	"millrace/internal/adminapi"
 	"millrace/internal/human"
 	"millrace/internal/recopy"
-	"millrace/node"
 )
 
-func topicsRequest(q node.MirrorQuery) adminapi.MirrorTopicsRequest {
+func topicsRequest(q adminapi.MirrorQuery) adminapi.MirrorTopicsRequest {
 	return adminapi.MirrorTopicsRequest{MirrorRequest: adminapi.MirrorRequest{Name: q.Link.Name}, Topics: q.Topics}
 }
 
 // topicsCommand completes a command whose call returns a number of topics.
-func topicsCommand(s *cli.Session, c *cobra.Command, call adminapi.Call[adminapi.MirrorTopicsRequest, node.MirrorReport], done string) *cobra.Command {
-	var q node.MirrorQuery
+func topicsCommand(s *cli.Session, c *cobra.Command, call adminapi.Call[adminapi.MirrorTopicsRequest, adminapi.MirrorReport], done string) *cobra.Command {
+	var q adminapi.MirrorQuery
 	return operation(s, c, &q, func(ctx context.Context, k admin.Client) error {
 		request := topicsRequest(q)
 		r, err := admin.MirrorJob(ctx, k, call, &request, &request.Job)
@@ -64,7 +63,7 @@ func fetchLateCommand(s *cli.Session) *cobra.Command {
 // recopyCommand completes a command that produces records again. On a terminal, its question follows a dry run.
 func recopyCommand(s *cli.Session, c *cobra.Command, question string,
 	run func(ctx context.Context, k admin.Client, mirror string, o recopy.Options) (*recopy.Report, error)) *cobra.Command {
-	var q node.MirrorQuery
+	var q adminapi.MirrorQuery
 	var options recopy.Options
 	perform := func(ctx context.Context, k admin.Client, o recopy.Options) (err error) {
 		if o.Selects, err = adminapi.NameFilter(q.Topics, ""); err != nil {
@@ -115,7 +114,7 @@ func copyBackCommand(s *cli.Session) *cobra.Command {
 			if mirror == "" {
 				return nil, &admin.Error{Kind: admin.Invalid, Message: "the name is empty"}
 			}
-			r, err := k.Mirror(ctx, node.MirrorQuery{Link: node.MirrorLink{Name: mirror}})
+			r, err := k.Mirror(ctx, adminapi.MirrorQuery{Link: adminapi.MirrorLink{Name: mirror}})
 			if err != nil {
 				return nil, err
 			}

@@ -13,7 +13,6 @@ import (
 	"millrace/internal/admin"
 	"millrace/internal/adminapi"
 	"millrace/internal/human"
-	"millrace/node"
 )
 
 func statusCommand(s *cli.Session) *cobra.Command {
@@ -25,9 +24,9 @@ func statusCommand(s *cli.Session) *cobra.Command {
 		Args:        cobra.MaximumNArgs(1),
 		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
-			mirrors := []node.MirrorStatus{}
+			mirrors := []adminapi.MirrorStatus{}
 			err := s.Poll(c, wait, func(ctx context.Context, k admin.Client) (bool, error) {
-				r, err := k.Mirror(ctx, node.MirrorQuery{Link: node.MirrorLink{Name: strings.Join(args, "")}})
+				r, err := k.Mirror(ctx, adminapi.MirrorQuery{Link: adminapi.MirrorLink{Name: strings.Join(args, "")}})
 				if err != nil {
 					return false, err
 				}
@@ -47,17 +46,17 @@ func statusCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-func behind(m node.MirrorStatus) bool {
+func behind(m adminapi.MirrorStatus) bool {
 	if !m.Mirror.Ended && m.GroupsAt.IsZero() {
 		return true
 	}
-	return slices.ContainsFunc(m.Topics, func(t node.MirrorTopic) bool {
-		stuck := t.State == node.MirrorPaused && !t.SourceDeleted
-		return t.State == node.MirrorCopying || stuck
+	return slices.ContainsFunc(m.Topics, func(t adminapi.MirrorTopic) bool {
+		stuck := t.State == adminapi.MirrorPaused && !t.SourceDeleted
+		return t.State == adminapi.MirrorCopying || stuck
 	})
 }
 
-func printMirrors(s *cli.Session, mirrors []node.MirrorStatus) error {
+func printMirrors(s *cli.Session, mirrors []adminapi.MirrorStatus) error {
 	if len(mirrors) == 0 {
 		fmt.Fprintln(s.Out, "no mirrors")
 	}

@@ -10,8 +10,8 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/admin"
+	"millrace/internal/adminapi"
 	"millrace/internal/human"
-	"millrace/node"
 )
 
 // Command returns `millrace queue`.
@@ -69,7 +69,7 @@ func lagCell(q *admin.QueueSummary) string {
 }
 
 // cells formats counts, which are nil if unknown.
-func cells(c *node.QueueCounts) (locked, delayed, letters any) {
+func cells(c *adminapi.Counts) (locked, delayed, letters any) {
 	if c == nil {
 		return "-", "-", "-"
 	}

@@ -30,7 +30,7 @@ func Command(s *cli.Session) *cobra.Command {
 	}
 	cli.Family(c)
 	c.AddCommand(partitionsCommand(s), controllersCommand(s), divergedCommand(s), showCommand(s),
-		remotecmd.RestoreCommand(s), remotecmd.RetentionCommand(s))
+		remotecmd.RestoreCommand(s, withBroker), remotecmd.RetentionCommand(s))
 	return c
 }
 

@@ -44,7 +44,7 @@ func showCommand(s *cli.Session) *cobra.Command {
 				return &cli.Failure{Exit: cli.ExitRefused, Message: err.Error()}
 			}
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
-				d, err := k.CompareLostDirectory(ctx, broker, left)
+				d, err := compareLostDirectory(ctx, k, broker, left)
 				if err != nil {
 					return err
 				}
@@ -58,7 +58,7 @@ func showCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-func printDivergence(s *cli.Session, d *admin.Divergence) error {
+func printDivergence(s *cli.Session, d *divergence) error {
 	for _, r := range d.Records {
 		fmt.Fprintf(s.Out, "%s: offsets %d to %d exist only here\n", admin.TopicPartition{Topic: r.Topic, Partition: r.Partition}, r.From, r.To)
 	}

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/adminapi"
 	"millrace/internal/human"
-	"millrace/node"
 	"millrace/node/schemas"
 )
 
@@ -189,7 +189,7 @@ func (c *Client) refusal(a *http.Response, text []byte) error {
 	case a.StatusCode >= http.StatusInternalServerError:
 		f.Exit = cli.ExitFailed
 	}
-	return &Error{Status: a.StatusCode, Code: said.Code, instance: a.Header.Get(node.InstanceHeader), failure: f}
+	return &Error{Status: a.StatusCode, Code: said.Code, instance: a.Header.Get(adminapi.InstanceHeader), failure: f}
 }
 
 const listHint = "see `millrace schema list`"

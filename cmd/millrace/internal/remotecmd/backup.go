@@ -14,7 +14,6 @@ import (
 	"millrace/internal/adminapi"
 	"millrace/internal/backupkey"
 	"millrace/internal/human"
-	"millrace/node"
 )
 
 // readKey derives the AES key from a key file, or returns nil without one.
@@ -28,7 +27,7 @@ func readKey(file string) ([]byte, error) {
 }
 
 // run runs an operation on backups, and shows its progress on a terminal.
-func run[Q any](ctx context.Context, s *cli.Session, k admin.Client, call adminapi.Call[Q, node.BackupReport], q *Q) (*node.BackupReport, error) {
+func run[Q any](ctx context.Context, s *cli.Session, k admin.Client, call adminapi.Call[Q, adminapi.BackupReport], q *Q) (*adminapi.BackupReport, error) {
 	var done, total atomic.Int64
 	defer s.ShowProgress(cli.Progress{Noun: "partition", Done: &done, Fraction: func(time.Duration) float64 {
 		return float64(done.Load()) / float64(max(total.Load(), 1))
@@ -40,7 +39,7 @@ func run[Q any](ctx context.Context, s *cli.Session, k admin.Client, call admina
 }
 
 // totals returns the number of a topic's offsets, and the bytes that were transferred.
-func totals(t *node.BackupTopic) (offsets, bytes int64) {
+func totals(t *adminapi.BackupTopic) (offsets, bytes int64) {
 	for _, p := range t.Partitions {
 		offsets, bytes = offsets+p.End-p.Start, bytes+p.Bytes
 		for _, g := range p.Missing {
@@ -90,7 +89,7 @@ func BackupCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-func printBackup(s *cli.Session, r *node.BackupReport, complete bool) error {
+func printBackup(s *cli.Session, r *adminapi.BackupReport, complete bool) error {
 	state := "is complete up to"
 	if !complete {
 		state = "is partial, as of"

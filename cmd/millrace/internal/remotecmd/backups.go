@@ -12,11 +12,10 @@ import (
 	"millrace/internal/admin"
 	"millrace/internal/adminapi"
 	"millrace/internal/human"
-	"millrace/node"
 )
 
 // manage runs an operation on existing backups.
-func manage[Q any](s *cli.Session, c *cobra.Command, call adminapi.Call[Q, node.BackupReport], q *Q, show func(*node.BackupReport) error) error {
+func manage[Q any](s *cli.Session, c *cobra.Command, call adminapi.Call[Q, adminapi.BackupReport], q *Q, show func(*adminapi.BackupReport) error) error {
 	return s.DoLong(c, func(ctx context.Context, k admin.Client) error {
 		r, err := run(ctx, s, k, call, q)
 		if err != nil {
@@ -34,7 +33,7 @@ func backupNumber(c *cobra.Command, text string) (int32, error) {
 	return int32(n), nil
 }
 
-func printBackups(s *cli.Session, r *node.BackupReport) error {
+func printBackups(s *cli.Session, r *adminapi.BackupReport) error {
 	list := struct {
 		Backups  []adminapi.BackupInfo `json:"backups"`
 		Quick    bool                  `json:"quick,omitempty"`
@@ -83,7 +82,7 @@ func listCommand(s *cli.Session) *cobra.Command {
 		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			q := &adminapi.BackupListRequest{Job: admin.NewJob()}
-			return manage(s, c, adminapi.CallBackupList, q, func(r *node.BackupReport) error { return printBackups(s, r) })
+			return manage(s, c, adminapi.CallBackupList, q, func(r *adminapi.BackupReport) error { return printBackups(s, r) })
 		},
 	}
 }
@@ -107,7 +106,7 @@ func verifyCommand(s *cli.Session) *cobra.Command {
 				return err
 			}
 			q.Job = admin.NewJob()
-			return manage(s, c, adminapi.CallBackupVerify, &q, func(r *node.BackupReport) error {
+			return manage(s, c, adminapi.CallBackupVerify, &q, func(r *adminapi.BackupReport) error {
 				err := printBackups(s, r)
 				for _, b := range r.Backups {
 					if b.State == adminapi.BackupDamaged {
@@ -133,7 +132,7 @@ func cancelCommand(s *cli.Session) *cobra.Command {
 		Args:        cobra.NoArgs,
 		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			return manage(s, c, adminapi.CallBackupCancel, &adminapi.BackupCancelRequest{Job: admin.NewJob()}, func(r *node.BackupReport) error {
+			return manage(s, c, adminapi.CallBackupCancel, &adminapi.BackupCancelRequest{Job: admin.NewJob()}, func(r *adminapi.BackupReport) error {
 				return s.Print(map[string]any{"cancelled": r.Number}, func() error {
 					cli.Printf(s.Out, "cancelled backup %d\n", r.Number)
 					return nil
@@ -159,11 +158,11 @@ func deleteCommand(s *cli.Session) *cobra.Command {
 			q.Job = admin.NewJob()
 			if dryRun {
 				preview := &adminapi.BackupPreviewRequest{Job: q.Job, Number: q.Number}
-				return manage(s, c, adminapi.CallBackupPreview, preview, func(r *node.BackupReport) error {
+				return manage(s, c, adminapi.CallBackupPreview, preview, func(r *adminapi.BackupReport) error {
 					return printDeletion(s, r, map[string]any{"wouldDelete": r.Number}, fmt.Sprintf("would delete backup %d", r.Number))
 				})
 			}
-			return manage(s, c, adminapi.CallBackupDelete, &q, func(r *node.BackupReport) error {
+			return manage(s, c, adminapi.CallBackupDelete, &q, func(r *adminapi.BackupReport) error {
 				heading := fmt.Sprintf("deleted backup %d; its objects stay until %s", r.Number, human.Timestamp(r.DeleteAfter.UnixMilli()))
 				return printDeletion(s, r, map[string]any{"deleted": r.Number, "deleteAfter": r.DeleteAfter}, heading)
 			})
@@ -175,7 +174,7 @@ func deleteCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-func printDeletion(s *cli.Session, r *node.BackupReport, result map[string]any, heading string) error {
+func printDeletion(s *cli.Session, r *adminapi.BackupReport, result map[string]any, heading string) error {
 	result["soleCopies"] = append([]adminapi.BackupRange{}, r.SoleCopies...)
 	if len(r.Warnings) > 0 {
 		result["warnings"] = r.Warnings

@@ -12,7 +12,6 @@ import (
 	"millrace/internal/admin"
 	"millrace/internal/adminapi"
 	"millrace/internal/human"
-	"millrace/node"
 )
 
 const storeURLs = "s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX?account=ACCOUNT or file:///DIRECTORY"
@@ -50,7 +49,7 @@ func testCommand(s *cli.Session) *cobra.Command {
 		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.DoLong(c, func(ctx context.Context, k admin.Client) error {
-				results, err := k.RemoteOperation(ctx, node.RemoteQuery{Test: true})
+				results, err := k.RemoteOperation(ctx, adminapi.RemoteQuery{Test: true})
 				if err != nil {
 					return err
 				}
@@ -73,7 +72,7 @@ func withRouteRows(results []admin.RemoteResult) (rows []admin.RemoteResult) {
 	for _, r := range results {
 		rows = append(rows, r)
 		if r.RouteTest != nil && r.RouteURL != r.URL {
-			rows = append(rows, admin.RemoteResult{Broker: r.Broker, RemoteReport: &node.RemoteReport{URL: r.RouteURL, Test: r.RouteTest}})
+			rows = append(rows, admin.RemoteResult{Broker: r.Broker, RemoteReport: &adminapi.RemoteReport{URL: r.RouteURL, Test: r.RouteTest}})
 		}
 	}
 	return rows
@@ -152,7 +151,7 @@ func explainCommand(s *cli.Session) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				status.Partitions = slices.DeleteFunc(status.Partitions, func(p node.RemotePartition) bool { return index >= 0 && p.Partition != index })
+				status.Partitions = slices.DeleteFunc(status.Partitions, func(p adminapi.RemotePartition) bool { return index >= 0 && p.Partition != index })
 				if len(status.Partitions) == 0 {
 					return &admin.Error{Kind: admin.NotFound, Message: "no broker leads a tiered partition " + strings.Join(args, ":"),
 						Hint: "`millrace remote status` lists the topics that have remote.storage.enable=true"}
@@ -175,7 +174,7 @@ func offsets(start, end int64) string {
 	return fmt.Sprintf("offsets %d to %d", start, end-1)
 }
 
-func printPartition(s *cli.Session, p node.RemotePartition) {
+func printPartition(s *cli.Session, p adminapi.RemotePartition) {
 	cli.Printf(s.Out, "%s:%d, led by broker %d\n", p.Topic, p.Partition, p.Leader)
 	cli.Printf(s.Out, "  remote   %s, %s in %s below %s\n", offsets(p.LogStart, p.PendingFrom), human.Bytes(p.RemoteBytes), human.Count(p.Extents, "extent"), p.Prefix)
 	cli.Printf(s.Out, "  local    %s, %s\n", offsets(p.LocalStart, p.End), human.Bytes(p.LocalBytes))
@@ -193,7 +192,7 @@ func printPartition(s *cli.Session, p node.RemotePartition) {
 }
 
 func checkCommand(s *cli.Session) *cobra.Command {
-	var check node.RemoteCheck
+	var check adminapi.RemoteCheck
 	c := &cobra.Command{
 		Use:   "check",
 		Short: "Find missing, corrupt and orphaned objects",
@@ -230,7 +229,7 @@ func checkCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-func printFindings(s *cli.Session, f *node.RemoteFindings) {
+func printFindings(s *cli.Session, f *adminapi.RemoteFindings) {
 	cli.Printf(s.Out, "%s with %s in %s; %s with %s\n", human.Count(f.Partitions, "partition"), human.Bytes(f.Bytes),
 		human.Count(f.Objects, "object"), human.Count(f.Orphans, "orphan"), human.Bytes(f.OrphanBytes))
 	if f.Orphans > f.Deleted {
@@ -261,7 +260,7 @@ func claimCommand(s *cli.Session) *cobra.Command {
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.DoLong(c, func(ctx context.Context, k admin.Client) error {
-				r, err := k.ChangeRemote(ctx, node.RemoteQuery{Claim: true})
+				r, err := k.ChangeRemote(ctx, adminapi.RemoteQuery{Claim: true})
 				if err != nil {
 					return err
 				}

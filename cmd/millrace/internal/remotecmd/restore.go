@@ -3,7 +3,6 @@ package remotecmd
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,20 +10,23 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/sasl/plain"
 
-	"millrace"
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/admin"
 	"millrace/internal/adminapi"
 	"millrace/internal/human"
-	"millrace/node"
 	"millrace/node/config"
 )
 
+// BrokerRunner runs a broker on a data directory while do uses it. It is a parameter of RestoreCommand, so that this
+// package does not import the broker.
+type BrokerRunner func(
+	ctx context.Context, s *cli.Session, dir string, configs map[string]string,
+	do func(context.Context, admin.Client) error,
+) error
+
 // RestoreCommand returns `millrace recover bucket`.
-func RestoreCommand(s *cli.Session) *cobra.Command {
+func RestoreCommand(s *cli.Session, withBroker BrokerRunner) *cobra.Command {
 	var keyFile, dir, backupURL string
 	var q adminapi.RestoreRequest
 	c := &cobra.Command{
@@ -48,7 +50,7 @@ func RestoreCommand(s *cli.Session) *cobra.Command {
 				return err
 			}
 			if dir != "" {
-				return restoreInto(c.Context(), s, &q, args[0], backupURL, dir)
+				return restoreInto(c.Context(), s, withBroker, &q, args[0], backupURL, dir)
 			}
 			return s.DoLong(c, func(ctx context.Context, k admin.Client) error {
 				err := restore(ctx, s, k, &q)
@@ -134,7 +136,10 @@ func restore(ctx context.Context, s *cli.Session, k admin.Client, q *adminapi.Re
 }
 
 // restoreInto restores into the data directory of a single broker.
-func restoreInto(ctx context.Context, s *cli.Session, q *adminapi.RestoreRequest, url, backupURL, dir string) error {
+func restoreInto(
+	ctx context.Context, s *cli.Session, withBroker BrokerRunner, q *adminapi.RestoreRequest,
+	url, backupURL, dir string,
+) error {
 	if err := s.Confirm(ctx, url); err != nil {
 		return err
 	}
@@ -160,27 +165,7 @@ func restoreInto(ctx context.Context, s *cli.Session, q *adminapi.RestoreRequest
 	return nil
 }
 
-// withBroker runs a broker on a data directory for the duration of a call. It accepts only the caller, since it has no ACLs yet.
-func withBroker(ctx context.Context, s *cli.Session, dir string, configs map[string]string, do func(context.Context, admin.Client) error) error {
-	password := rand.Text()
-	properties := map[string]string{
-		"listeners": "SASL_PLAINTEXT://127.0.0.1:0", "sasl.enabled.mechanisms": "PLAIN",
-		"listener.name.sasl_plaintext.plain.sasl.jaas.config": `org.apache.kafka.common.security.plain.PlainLoginModule required user_restore="` + password + `";`,
-	}
-	maps.Copy(properties, configs)
-	b, err := millrace.Start(ctx, millrace.Options{Dir: dir, Properties: properties})
-	if err != nil {
-		return &cli.Failure{Exit: cli.ExitRefused, Message: err.Error()}
-	}
-	c, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.SASL(plain.Auth{User: "restore", Pass: password}.AsMechanism()))
-	if err == nil {
-		err = do(ctx, admin.NewClient(c, s.Timeout))
-		c.Close()
-	}
-	return cmp.Or(err, b.Close())
-}
-
-func printRestore(s *cli.Session, r *node.BackupReport, verb string) error {
+func printRestore(s *cli.Session, r *adminapi.BackupReport, verb string) error {
 	from := "its tiered topics; there is no backup, so other topics, users, ACLs and group offsets are missing"
 	if r.Number > 0 {
 		from = fmt.Sprintf("backup %d of %s", r.Number, human.Timestamp(r.Time.UnixMilli()))

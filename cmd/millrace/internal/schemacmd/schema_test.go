@@ -20,8 +20,8 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/recordcmd"
 	"millrace/cmd/millrace/internal/schemacmd"
+	"millrace/internal/adminapi"
 	"millrace/internal/web/webtest"
-	"millrace/node"
 )
 
 func TestMain(m *testing.M) {
@@ -204,7 +204,7 @@ func TestCredentialsGoOnlyToTheClustersRegistry(t *testing.T) {
 	}))
 	defer other.Close()
 	alice.run("", "schema import "+other.URL, cli.ExitRefused, "--source-config")
-	sh.Brokers[0].Node().Gateway().AnnounceRegistry(node.RegistryAddress{URLs: []string{other.URL}, Instance: "elsewhere"})
+	sh.Brokers[0].Node().Gateway().AnnounceRegistry(adminapi.RegistryAddress{URLs: []string{other.URL}, Instance: "elsewhere"})
 	for _, isOpen := range []bool{false, true} {
 		open.Store(isOpen)
 		alice.run("", "schema list", cli.ExitNoBroker, "does not belong to this cluster")

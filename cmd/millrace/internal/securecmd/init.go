@@ -20,7 +20,7 @@ import (
 	"millrace/internal/human"
 	"millrace/internal/osfile"
 	"millrace/internal/ownership"
-	"millrace/node"
+	"millrace/net/address"
 )
 
 // DefaultDir is the default directory for the files of a secure cluster.
@@ -124,7 +124,7 @@ func assignPeers(nodes []secureNode, list []string) error {
 		return errors.New("--peers must list the same three or five nodes as --nodes")
 	}
 	for _, text := range list {
-		p, err := node.ParsePeer(text)
+		p, err := address.ParsePeer(text)
 		if err != nil {
 			return fmt.Errorf("--peers: %w", err)
 		}

@@ -11,6 +11,7 @@ import (
 	"millrace"
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/faultapi"
+	"millrace/internal/faultapi/faultwire"
 	"millrace/internal/faultrule"
 	"millrace/internal/testcluster"
 	"millrace/internal/web"
@@ -121,7 +122,7 @@ func (t *testSetup) explain(err error) error {
 // announce prints the one line that says that the cluster is ready.
 func (t *testSetup) announce(s *cli.Session, c *testcluster.Cluster, url string, security *clientSecurity) {
 	ready := struct {
-		faultapi.State
+		faultwire.State
 		FaultAPI string          `json:"faultApi"`
 		Registry string          `json:"registry"`
 		REST     string          `json:"rest"`

@@ -11,6 +11,7 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/settings"
 	"millrace/internal/faultapi"
+	"millrace/internal/faultapi/faultwire"
 	"millrace/internal/testcluster"
 	"millrace/node/config"
 )
@@ -25,7 +26,7 @@ type faultFlags struct {
 
 func (o *faultFlags) register(f *pflag.FlagSet) {
 	f.BoolVar(&o.on, "faults", false, "run a test cluster whose faults are controlled by millrace fault or over HTTP; loopback only, and in memory without --data")
-	f.StringVar(&o.listen, "fault-listen", faultapi.DefaultAddr, "with --faults: `HOST:PORT` of the fault API")
+	f.StringVar(&o.listen, "fault-listen", faultwire.DefaultAddr, "with --faults: `HOST:PORT` of the fault API")
 	f.Uint64Var(&o.seed, "fault-seed", 1, "with --faults: seed of the rules that hit by chance")
 	f.BoolVar(&o.security.TLS, "client-tls", false, "with --faults: clients must use TLS, and trust a generated CA")
 	f.StringVar(&o.security.SASL, "client-sasl", "", "with --faults: clients must authenticate by this `MECHANISM`: PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512")

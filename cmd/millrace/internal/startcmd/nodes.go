@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"millrace"
-	"millrace/cmd/millrace/internal/applycmd"
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/cmd/millrace/internal/startapply"
 	"millrace/internal/diskwatch"
 	"millrace/internal/oserror"
 	"millrace/internal/textfile"
@@ -32,7 +32,7 @@ type startedNode struct {
 	broker  *millrace.Broker
 	buffers *host.Pool
 	// applying is nil without --apply.
-	applying *applycmd.Background
+	applying *startapply.Background
 }
 
 // slowStart is the time after which a node reports that it is waiting for its peers.

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"millrace"
-	"millrace/cmd/millrace/internal/applycmd"
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/cmd/millrace/internal/startapply"
 	"millrace/internal/objectstore"
 	"millrace/internal/textfile"
 	"millrace/node"
@@ -42,7 +42,7 @@ type setup struct {
 	// audit receives the lines of the audit log; nil without one.
 	audit func(line []byte)
 	// startup has the files of --apply; nil without any.
-	startup *applycmd.Startup
+	startup *startapply.Startup
 }
 
 // setups combines flags and properties into the configuration of each node.
@@ -124,7 +124,7 @@ func (o options) firstSetup(c configured, properties map[string]string) (one set
 		return one, fmt.Errorf("%s: %w", o.env.flagLabel("create-topics"), err)
 	}
 	if o.apply != "" {
-		if one.startup, err = applycmd.NewStartup(o.apply, properties); err != nil {
+		if one.startup, err = startapply.NewStartup(o.apply, properties); err != nil {
 			return one, fmt.Errorf("%s: %w", o.env.flagLabel("apply"), err)
 		}
 	}

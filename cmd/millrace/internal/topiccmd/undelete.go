@@ -11,8 +11,8 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/admin"
+	"millrace/internal/adminapi"
 	"millrace/internal/human"
-	"millrace/node"
 )
 
 // deletedCommands returns the commands for topics that were deleted and can be restored.
@@ -40,11 +40,11 @@ func listDeletedCommand(s *cli.Session) *cobra.Command {
 }
 
 // deletedList is the output of the list-deleted command.
-var deletedList = cli.List[node.DeletedTopic]{
+var deletedList = cli.List[adminapi.DeletedTopic]{
 	Key:     "topics",
 	Empty:   "no deleted topics; they are kept only if millrace.topic.undelete.window.ms is set",
 	Columns: []string{"TOPIC", "ID", "PARTITIONS", "SIZE", "DELETED", "KEPT UNTIL"},
-	Row: func(t *node.DeletedTopic) []any {
+	Row: func(t *adminapi.DeletedTopic) []any {
 		until := "purged by hand"
 		if t.PurgeAt >= 0 {
 			until = human.Timestamp(t.PurgeAt)
@@ -54,13 +54,13 @@ var deletedList = cli.List[node.DeletedTopic]{
 }
 
 // findDeleted returns the one deleted topic that a name and an optional ID select.
-func findDeleted(ctx context.Context, k admin.Client, name, id string) (node.DeletedTopic, error) {
+func findDeleted(ctx context.Context, k admin.Client, name, id string) (adminapi.DeletedTopic, error) {
 	found, err := k.FindDeleted(ctx, name, id)
 	if err != nil {
-		return node.DeletedTopic{}, err
+		return adminapi.DeletedTopic{}, err
 	}
 	if len(found) > 1 {
-		return node.DeletedTopic{}, &cli.Failure{Exit: cli.ExitUsage, Message: fmt.Sprintf("%d deleted topics are named %s", len(found), name),
+		return adminapi.DeletedTopic{}, &cli.Failure{Exit: cli.ExitUsage, Message: fmt.Sprintf("%d deleted topics are named %s", len(found), name),
 			Hint: "choose one with --id; `millrace topic list-deleted` shows their IDs, sizes and times"}
 	}
 	return found[0], nil

@@ -1,10 +1,8 @@
-package admin
+package health
 
 import (
 	"fmt"
 	"testing"
-
-	"millrace/node/store"
 )
 
 // TestStopBlockers checks what keeps broker 1 from stopping, for one partition.
@@ -30,11 +28,11 @@ func TestStopBlockers(t *testing.T) {
 		{"another disk is full", 3, 1, all, all, []int32{2}, "", "disk-full"},
 		{"its own disk is full", 3, 1, all, all, []int32{1}, "", ""},
 	} {
-		h := healthCheck{full: c.full}
-		h.addBroker(1, store.BrokerState{Up: true})
-		r := store.Redundancy{Members: c.members, Running: c.running, InSync: c.inSync, Led: c.inSync != nil}
-		h.addPartition(topicPartition{"t", 0}, r, c.members, c.minInSync)
-		if got := h.result(); problemKinds(got.Problems) != c.problem || problemKinds(got.Brokers[0].Blockers) != c.blocker ||
+		h := Check{Full: c.full}
+		h.AddBroker(1, BrokerState{Up: true})
+		r := Redundancy{Members: c.members, Running: c.running, InSync: c.inSync, Led: c.inSync != nil}
+		h.AddPartition(TopicPartition{"t", 0}, r, c.members, c.minInSync)
+		if got := h.Result(); problemKinds(got.Problems) != c.problem || problemKinds(got.Brokers[0].Blockers) != c.blocker ||
 			got.Healthy != (c.problem == "") || got.Brokers[0].CanStop != (c.blocker == "") {
 			t.Errorf("%s: got %+v, want the problem %q and the blocker %q", c.name, got, c.problem, c.blocker)
 		}
@@ -54,13 +52,13 @@ func problemKinds(problems []Problem) (kinds string) {
 // TestQuorumBlockers has three voters, of which 3 is behind, and broker 4 without a vote.
 func TestQuorumBlockers(t *testing.T) {
 	for led, want := range map[bool]string{true: "[false false true true]", false: "[false false false false]"} {
-		var h healthCheck
+		var h Check
 		for node := range int32(4) {
-			h.addBroker(node+1, store.BrokerState{Up: true})
+			h.AddBroker(node+1, BrokerState{Up: true})
 		}
-		h.addQuorum(store.Redundancy{Members: 3, Running: []int32{1, 2, 3}, InSync: []int32{1, 2}, Led: led}, false)
+		h.AddQuorum(Redundancy{Members: 3, Running: []int32{1, 2, 3}, InSync: []int32{1, 2}, Led: led}, false)
 		var got []bool
-		for _, b := range h.result().Brokers {
+		for _, b := range h.Result().Brokers {
 			got = append(got, b.CanStop)
 		}
 		if fmt.Sprint(got) != want || h.Healthy {

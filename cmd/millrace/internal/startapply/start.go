@@ -1,4 +1,4 @@
-package applycmd
+package startapply
 
 import (
 	"context"
@@ -13,7 +13,6 @@ import (
 	"millrace/internal/admin"
 	"millrace/internal/apply"
 	"millrace/internal/ctxtime"
-	"millrace/internal/registry"
 	"millrace/internal/web/bridge"
 	"millrace/node"
 	"millrace/node/access"
@@ -68,9 +67,12 @@ type Background struct {
 func (b *Background) Stop() {
 	if b != nil {
 		b.cancel()
-		b.done.Wait()
+		b.Wait()
 	}
 }
+
+// Wait returns when the work has ended.
+func (b *Background) Wait() { b.done.Wait() }
 
 // Run applies each file unless the same content was applied before: a broker that restarts with an old file must not bring back
 // a revoked ACL or password. It only logs a failure, because a file must not keep a cluster from serving its clients.
@@ -95,7 +97,7 @@ func (st *Startup) Run(ctx context.Context, b *node.Broker, log *slog.Logger) *B
 			return err
 		}
 		fresh, applied = f, a
-		return applyFresh(limited, log, cluster, fresh)
+		return ApplyFresh(limited, log, cluster, fresh)
 	}))
 
 	later, stop := context.WithCancel(context.WithoutCancel(ctx)) // ctx ends with the start
@@ -126,7 +128,7 @@ func (st *Startup) connect(b *node.Broker, pool *bridge.Pool) (*apply.Cluster, e
 	}
 	return &apply.Cluster{
 		Admin: admin.NewClient(client, startRequestTimeout), Caller: apply.Caller{Principal: st.principal, SuperUser: true}, Timeout: startRequestTimeout,
-		Registry:    localRegistry{registry.New(func() *node.Broker { return b }, false), audit},
+		Registry:    localRegistry{bridge.NewRegistry(func() *node.Broker { return b }, false), audit},
 		HashWorkers: 1, // the other processors serve clients
 	}, nil
 }
@@ -151,7 +153,8 @@ func retryAtStart(ctx context.Context, do func() error) error {
 	}
 }
 
-func applyFresh(ctx context.Context, log *slog.Logger, cluster *apply.Cluster, fresh *apply.Spec) error {
+// ApplyFresh applies files that were not applied before, without their secrets.
+func ApplyFresh(ctx context.Context, log *slog.Logger, cluster *apply.Cluster, fresh *apply.Spec) error {
 	if len(fresh.Files()) == 0 {
 		return nil
 	}
@@ -180,7 +183,7 @@ func compareApplied(ctx context.Context, log *slog.Logger, cluster *apply.Cluste
 		log.Warn(skipped, "files", applied.Files(), "error", err)
 		return
 	case len(plan.Changes) > 0:
-		log.Warn(skipped, "files", applied.Files(), "differences", len(plan.Changes), "first", changeLine(plan.Changes[0]))
+		log.Warn(skipped, "files", applied.Files(), "differences", len(plan.Changes), "first", plan.Changes[0].Line())
 	}
 	logRemaining(log, plan)
 }

@@ -1,12 +1,4 @@
-package faultapi
-
-import (
-	"net/http"
-	"time"
-
-	"millrace/internal/faultrule"
-	"millrace/internal/web/rest"
-)
+package faultwire
 
 // DefaultAddr is where the API listens unless told otherwise.
 const DefaultAddr = "127.0.0.1:9640"
@@ -99,24 +91,4 @@ type Rules struct {
 // Failure is the body of a response with a status of 400 or above.
 type Failure struct {
 	Error string `json:"error"`
-}
-
-// maxDelay keeps a delay far from overflowing a time.Duration.
-const maxDelay = 24 * time.Hour
-
-func (r Rule) parse() (faultrule.Rule, error) {
-	if r.DelayMs < 0 || r.DelayMs > float64(maxDelay.Milliseconds()) {
-		return faultrule.Rule{}, rest.Errorf(http.StatusBadRequest, "the delay must be between 0 and %d ms", maxDelay.Milliseconds())
-	}
-	return faultrule.Rule{
-		API: r.API, Topic: r.Topic, ClientID: r.ClientID, Broker: r.Broker, Nth: r.Nth, Times: r.Times, Chance: r.Chance,
-		Action: faultrule.Action(r.Action), Error: r.Error, Delay: time.Duration(r.DelayMs * float64(time.Millisecond)), Force: r.Force,
-	}, nil
-}
-
-func statusOf(s faultrule.Status) RuleStatus {
-	return RuleStatus{ID: s.ID, Matches: s.Matches, Hits: s.Hits, Rule: Rule{
-		API: s.API, Topic: s.Topic, ClientID: s.ClientID, Broker: s.Broker, Nth: s.Nth, Times: s.Times, Chance: s.Chance,
-		Action: string(s.Action), Error: s.Error, DelayMs: float64(s.Delay) / float64(time.Millisecond), Force: s.Force,
-	}}
 }

@@ -1,11 +1,11 @@
-package admin
+package health
 
 import (
 	"slices"
 	"testing"
 )
 
-func TestDeriveHealth(t *testing.T) {
+func TestDerive(t *testing.T) {
 	all := []int32{1, 2, 3}
 	for _, c := range []struct {
 		name                string
@@ -19,7 +19,7 @@ func TestDeriveHealth(t *testing.T) {
 		{"a broker in the ISR does not respond", all[:2], all, all[2:], 1, false},
 		{"a stand-in leads", all, nil, nil, 1, false},
 	} {
-		h := DeriveHealth(all, c.up, ReplicaSet{Leader: 1, Replicas: all, InSync: all},
+		h := Derive(all, c.up, ReplicaSet{Leader: 1, Replicas: all, InSync: all},
 			[]ReplicaSet{{Topic: "t", Leader: 1, Replicas: all, InSync: c.inSync, MinInSync: c.minInSync}})
 		var canStop []int32
 		for _, b := range h.Brokers {

@@ -1,0 +1,83 @@
+package recovercmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"millrace/internal/admin"
+	"millrace/node/store"
+)
+
+// lostRecords is a range of offsets, both inclusive, that only a lost broker's data directory has.
+type lostRecords struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	From      int64  `json:"from"`
+	To        int64  `json:"to"`
+}
+
+// divergence lists the records that a lost broker's data directory has and the cluster lacks.
+type divergence struct {
+	Broker int32 `json:"broker"`
+	// Deleted counts the partitions of topics that no longer exist.
+	Deleted int           `json:"deleted"`
+	Records []lostRecords `json:"records"`
+	// Unknown are partitions without a leader, which could not be compared.
+	Unknown []string `json:"unknown"`
+	// Partitions counts the directory's partitions that the cluster has too.
+	Partitions int `json:"-"`
+}
+
+// compareLostDirectory compares the partitions of a lost broker's data directory with the cluster, by leader epoch.
+func compareLostDirectory(
+	ctx context.Context, k admin.Client, broker int32, left []store.OfflinePartition,
+) (*divergence, error) {
+	topics, err := k.Admin.ListTopicsWithInternal(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("listing topics: %w", err)
+	}
+	var ask kadm.OffsetForLeaderEpochRequest
+	deleted := 0
+	names := map[[16]byte]string{}
+	for _, t := range topics {
+		names[t.ID] = t.Topic
+	}
+	left = slices.Clone(left)
+	for i := range left { // the directory does not name topics that are newer than its last checkpoint
+		left[i].Name = names[left[i].Topic]
+	}
+	left = slices.DeleteFunc(left, func(p store.OfflinePartition) bool {
+		if p.Name == "" {
+			deleted++
+			return true
+		}
+		if len(p.Epochs) > 0 {
+			ask.Add(p.Name, p.Index, p.Epochs[len(p.Epochs)-1].Epoch)
+		}
+		return len(p.Epochs) == 0
+	})
+	only, unknown := []lostRecords{}, []string{}
+	if len(left) > 0 {
+		responses, err := k.Admin.OffsetForLeaderEpoch(ctx, ask)
+		if err != nil {
+			return nil, fmt.Errorf("requesting the end offsets of leader epochs: %w", err)
+		}
+		for i := range left {
+			p := &left[i]
+			a, ok := responses[p.Name][p.Index]
+			if !ok || a.Err != nil {
+				unknown = append(unknown, admin.TopicPartition{Topic: p.Name, Partition: p.Index}.String())
+			} else if from := p.Parted(a.LeaderEpoch, a.EndOffset); from < p.End {
+				only = append(only, lostRecords{p.Name, p.Index, from, p.End - 1})
+			}
+		}
+	}
+	slices.SortFunc(only, func(a, b lostRecords) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	return &divergence{Broker: broker, Deleted: deleted, Records: only, Unknown: unknown, Partitions: len(left)}, nil
+}

@@ -1,0 +1,33 @@
+package adminapi
+
+// RecoveryRequest asks ElectLeaders, in JSON, to recover partitions that have lost their quorum.
+type RecoveryRequest struct {
+	// Lost are the brokers whose disks are permanently lost.
+	Lost []int32 `json:"lost"`
+	// Do declares those disks lost and recovers the partitions. Without it the request is a dry run.
+	Do bool `json:"do"`
+	// Offsets asks for StrandedShard.LostFrom.
+	Offsets bool `json:"offsets,omitempty"`
+}
+
+// RecoveryResult is the response to a RecoveryRequest.
+type RecoveryResult struct {
+	// Refusal is the reason if nothing was done.
+	Refusal string          `json:"refusal,omitempty"`
+	Shards  []StrandedShard `json:"shards"`
+}
+
+// StrandedShard is a set of partitions with the same replicas that has lost its quorum.
+type StrandedShard struct {
+	Partitions []string `json:"partitions"`
+	Missing    []int32  `json:"missing"`
+	// Best is the broker whose log is kept, or -1 if no replica survives.
+	Best  int32 `json:"best"`
+	Clean bool  `json:"clean"`
+	// Lost describes what that log may lack.
+	Lost string `json:"lost,omitempty"`
+	// LostFrom has, for each of Partitions, the first offset that may be lost. It is empty if the survivor could not be asked.
+	LostFrom []int64 `json:"lostFrom,omitempty"`
+	// Waiting is the number of partitions that have no leader yet.
+	Waiting int `json:"waiting"`
+}
