@@ -37,12 +37,12 @@ var importRules = map[string][]string{
 	"partition/partitiontest": {"partition..."},
 	"wal":                     {"node/host", "partition/batch"},
 
-	"net/wire":    {"node/host", "partition/batch"},
-	"net/server":  {"node/host", "net/wire"},
-	"net/resolve": {"node/host"},
-	"net/peer":    {"node/host", "net/resolve", "partition/batch"},
-	"net/address": {},
-	"net/ports":   {},
+	"net/wire":         {"node/host", "partition/batch"},
+	"net/server":       {"node/host", "net/wire"},
+	"net/resolve":      {"node/host"},
+	"net/peer":         {"node/host", "net/resolve", "partition/batch"},
+	"internal/address": {},
+	"net/ports":        {},
 
 	"node/catalog":  {"node/access", "node/host", "node/ordered", "node/quota", "partition/batch", "net/wire"},
 	"node/group...": {"node/group...", "node/topology", "node/host", "node/ordered", "partition/batch", "net/wire"},
@@ -174,7 +174,7 @@ var importRules = map[string][]string{
 
 // feature lists what every package of the broker may import, and more.
 func feature(more ...string) []string {
-	return append(more, "internal/adminapi", "internal/health", "node/internal/core", "node/access", "node/catalog", "node/config", "node/host", "node/ordered", "node/relay", "node/shard", "node/store", "node/tasks", "node/zones", "partition...", "net/address", "net/wire")
+	return append(more, "internal/adminapi", "internal/health", "node/internal/core", "node/access", "node/catalog", "node/config", "node/host", "node/ordered", "node/relay", "node/shard", "node/store", "node/tasks", "node/zones", "partition...", "internal/address", "net/wire")
 }
 
 // everywhere lists packages without effects of their own: the names of planted bugs, the levels of a cluster, the sections of formats, checksums,

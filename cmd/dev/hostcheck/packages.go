@@ -28,6 +28,7 @@ var exceptions = map[string]level{
 	"examples/":                    free,
 	"cmd/":                         free,
 	"internal/":                    free,
+	"internal/address":             simulated,
 	"internal/volume":              simulated,
 	"internal/tabledata":           simulated,
 	"internal/iceberg":             simulated,

@@ -3,7 +3,7 @@ package admin
 import (
 	"time"
 
-	"millrace/net/address"
+	"millrace/internal/address"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/internal/core"

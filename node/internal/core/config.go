@@ -3,7 +3,7 @@ package core
 import (
 	"time"
 
-	"millrace/net/address"
+	"millrace/internal/address"
 	"millrace/net/server"
 	"millrace/node/catalog"
 	"millrace/node/host"

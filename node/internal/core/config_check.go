@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/net/address"
+	"millrace/internal/address"
 	"millrace/net/peer"
 	"millrace/node/access"
 	"millrace/node/host"

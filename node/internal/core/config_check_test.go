@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"millrace/net/address"
+	"millrace/internal/address"
 )
 
 // TestCheckCluster refuses what cannot work, with a sentence that says why.

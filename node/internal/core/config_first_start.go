@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"millrace/net/address"
+	"millrace/internal/address"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"

@@ -3,7 +3,7 @@ package core
 import (
 	"slices"
 
-	"millrace/net/address"
+	"millrace/internal/address"
 	"millrace/net/server"
 	"millrace/net/wire"
 	"millrace/node/catalog"

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"millrace/net/address"
+	"millrace/internal/address"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/config"

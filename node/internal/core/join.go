@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"millrace/net/address"
+	"millrace/internal/address"
 	"millrace/net/peer"
 	"millrace/node/config"
 	"millrace/node/host"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"millrace/net/address"
+	"millrace/internal/address"
 	"millrace/net/server"
 	"millrace/node/catalog"
 	"millrace/node/config"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/net/address"
+	"millrace/internal/address"
 	"millrace/net/peer"
 )
 

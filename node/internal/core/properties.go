@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"millrace/net/address"
+	"millrace/internal/address"
 	"millrace/node/config"
 	"millrace/node/host"
 )

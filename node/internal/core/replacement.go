@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/net/address"
+	"millrace/internal/address"
 	"millrace/node/config"
 	"millrace/node/store"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"millrace/net/address"
+	"millrace/internal/address"
 	"millrace/node/config"
 	"millrace/node/host"
 )

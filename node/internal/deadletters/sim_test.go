@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"millrace/net/address"
+	"millrace/internal/address"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"millrace/internal/address"
 	"millrace/internal/adminapi"
 	"millrace/internal/topicname"
-	"millrace/net/address"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/internal/mirror/source"
