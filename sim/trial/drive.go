@@ -85,6 +85,7 @@ func (t *trial) await(what string, reached func() bool) bool {
 		if t.oracle.acked != last {
 			last, since, steps = t.oracle.acked, now, t.world.Steps()
 		}
+		t.allowTakeover(now.Sub(since))
 		allowed := maxStalledYields + maxStalledYieldsPerSecond*uint64(now.Sub(since)/time.Second)
 		if t.world.Steps()-steps > allowed*uint64(LimitFactor(t.plan.Nodes)) {
 			t.violate(checks.D17Progress, "no progress: still waiting for %s after %v and %d yields (%d records acknowledged)",
@@ -98,6 +99,23 @@ func (t *trial) await(what string, reached func() bool) bool {
 		t.changed.WaitUntil(now.Add(20 * time.Millisecond))
 	}
 	return true
+}
+
+// takeoverPatience is how long no record may be acknowledged before allowTakeover acts: several session timeouts.
+const takeoverPatience = 30 * time.Second
+
+// allowTakeover suspends failing syncs while they can keep a survivor from taking over. Once a broker is lost, each of
+// them may end the controller quorum, and every new controller starts the session timeout again. The run would then
+// never acknowledge the records after which its faults end.
+func (t *trial) allowTakeover(stalled time.Duration) {
+	chance := t.plan.World.FailSyncs
+	if chance == 0 || t.stop || len(t.liveBrokers()) == len(t.brokers) {
+		return
+	}
+	if t.exempt(checks.ExemptChangingController, stalled > takeoverPatience) {
+		chance = 0
+	}
+	t.world.SetFailingSyncs(chance)
 }
 
 // crash executes Plan.Crashes[i] and schedules the restart. If the broker does not reach the crash point within two

@@ -11,6 +11,9 @@ var (
 	ExemptSurvivorDelay = forgive("survivor-delay", D17,
 		"Under a lasting fault, a client of a partition with two replicas also gets the session timeout.",
 		limit("reliability.md#broker-network-and-clock-failures", "The survivor leads alone after the session timeout"))
+	ExemptChangingController = forgive("changing-controller", D17,
+		"While a broker is lost, syncs stop failing at random if no record was acknowledged for 30 seconds.",
+		limit("reliability.md#broker-network-and-clock-failures", "Each new controller starts that timeout again"))
 	ExemptOnlyCoordinator = forgive("only-coordinator", D17,
 		"A lasting fault may stop commits and transactions if it hits the only replica of their coordinator.",
 		limit("operations.md#rolling-restart", "A partition with one replica is offline while its broker is down"))
