@@ -76,7 +76,7 @@ func taskOf(stack []string) string {
 		return "net/peer.(*sender).run, frames without records"
 	}
 	for _, function := range slices.Backward(stack) {
-		if name, own := strings.CutPrefix(function, "millrace/"); own && !strings.Contains(name, ".func") {
+		if name, own := strings.CutPrefix(function, module); own && !strings.Contains(name, ".func") {
 			return name
 		}
 	}
@@ -95,3 +95,6 @@ func (t taskTimes) print(requests, bytes float64) {
 		}
 	}
 }
+
+// module begins the names of Millrace's own functions.
+const module = "millrace/"

@@ -34,14 +34,15 @@ func collectLicences() ([]byte, error) {
 	}
 	modules := map[string]string{"Go, its runtime and standard library": strings.TrimSpace(root)} // directories by name
 	for _, p := range platforms {
-		c := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{.Path}} {{.Version}}\t{{.Dir}}{{end}}", "millrace/cmd/millrace")
+		const others = "{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}}\t{{.Dir}}{{end}}{{end}}"
+		c := exec.Command("go", "list", "-deps", "-f", others, "millrace/cmd/millrace")
 		c.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+p.system, "GOARCH="+p.processor)
 		out, err := c.Output()
 		if err != nil {
 			return nil, fmt.Errorf("list the modules of the binary: %w", err)
 		}
 		for line := range strings.Lines(string(out)) {
-			if name, dir, _ := strings.Cut(strings.TrimSpace(line), "\t"); name != "" && !strings.HasPrefix(name, "millrace") {
+			if name, dir, _ := strings.Cut(strings.TrimSpace(line), "\t"); name != "" {
 				modules[name] = dir
 			}
 		}
