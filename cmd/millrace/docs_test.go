@@ -30,7 +30,7 @@ func typed(line string) []string {
 // manual lists the Markdown pages of the repository's root and of docs, including its subdirectories.
 func manual(t *testing.T) []string {
 	t.Helper()
-	pages := []string{"../../README.md", "../../CONTRIBUTING.md", "../../CHANGELOG.md"}
+	pages := []string{"../../README.md", "../../CONTRIBUTING.md", "../../CHANGELOG.md", "../../SECURITY.md"}
 	err := filepath.WalkDir("../../docs", func(path string, _ os.DirEntry, err error) error {
 		if strings.HasSuffix(path, ".md") {
 			pages = append(pages, path)

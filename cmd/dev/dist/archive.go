@@ -34,6 +34,7 @@ var documents = []source{
 	{"README.md", "README.md"},
 	{"CHANGELOG.md", "CHANGELOG.md"},
 	{"CONTRIBUTING.md", "CONTRIBUTING.md"},
+	{"SECURITY.md", "SECURITY.md"},
 	{"docs", "docs"},
 	{licencesFile, "licences.txt"},
 }
