@@ -77,19 +77,13 @@ func TestReleaseRunsEverySection(t *testing.T) {
 }
 
 func TestBuildSettings(t *testing.T) {
-	for line, want := range map[string]bool{"": true, "release": true, "explore seeds": true, "quick": false, "--since main": false} {
-		r, err := parseRequest(strings.Fields(line))
-		if err != nil {
-			t.Fatal(err)
-		}
-		got := strings.Join(r.buildSettings("-p=1"), " ")
-		if !strings.HasPrefix(got, "GOFLAGS=-p=1 ") {
-			t.Errorf("%q: got %s, want the caller's flags kept", line, got)
-		}
-		for _, setting := range []string{"-trimpath", "CGO_ENABLED=0", "github.com/aws/...=-l"} {
-			if strings.Contains(got, setting) != want {
-				t.Errorf("%q: got %s, want %s in it: %t", line, got, setting, want)
-			}
+	got := strings.Join(buildSettings("-p=1"), " ")
+	if !strings.HasPrefix(got, "GOFLAGS=-p=1 ") {
+		t.Errorf("got %s, want the caller's flags kept", got)
+	}
+	for _, setting := range []string{"-trimpath", "CGO_ENABLED=0", "github.com/aws/...=-l"} {
+		if !strings.Contains(got, setting) {
+			t.Errorf("got %s, want %s in it", got, setting)
 		}
 	}
 }

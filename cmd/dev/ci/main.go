@@ -65,18 +65,12 @@ func parseRequest(args []string) (r request, err error) {
 	return r, nil
 }
 
-// buildSettings returns the environment variables for every go command.
-//
-// A few sections, by name or by --since, share the build cache of `go test` and `make build`. The gate, release and explore
-// compile as a release does, so that one compilation serves the tests, the static binary and every copy of the tree.
-func (r request) buildSettings(flags string) []string {
+// buildSettings returns the environment variables for every go command. Like the Makefile, they compile as a release
+// does, so that one compilation serves the tests, the static binary and every copy of the tree.
+func buildSettings(flags string) []string {
 	// A larger heap makes the compiler and the linker faster, and leaves their output the same.
-	flags = "GOFLAGS=" + strings.TrimSpace(flags+" '-toolexec=env GOGC=400'")
-	partial := r.since != "" || r.names != nil
-	if partial && r.mode == gateMode {
-		return []string{flags}
-	}
-	return []string{flags + " -trimpath -gcflags=all=-dwarf=false -ldflags=-s " + buildflags.Release(), "CGO_ENABLED=0"}
+	flags = strings.TrimSpace(flags + " '-toolexec=env GOGC=400' " + buildflags.Release())
+	return []string{"GOFLAGS=" + flags, "CGO_ENABLED=0"}
 }
 
 func run(ctx context.Context, args []string) (bool, error) {
@@ -101,13 +95,19 @@ func run(ctx context.Context, args []string) (bool, error) {
 		return false, err
 	}
 	fmt.Printf("base seed %d, rotation %d (turn %d of %d)\n", o.seed, o.rotation, o.rotation.turn(), turns)
+	failures := openFailures(o.rotation)
+	isGate := req.mode == gateMode && req.since == "" && req.names == nil
+	sections, leftOut = failures.repeat(o, sections, leftOut, isGate, os.Stdout)
 	if req.list {
 		printCommands(os.Stdout, sections)
 		printLeftOut(os.Stdout, leftOut)
 		return true, nil
 	}
-	env := append(req.buildSettings(os.Getenv("GOFLAGS")), "CI=true", fmt.Sprint("RAPID_SEED=", o.seed))
-	r := &runner{dir: resultsDir, env: env, keepGoing: o.mode != gateMode, resized: o.resized(), leftOut: leftOut, out: os.Stdout}
+	env := append(buildSettings(os.Getenv("GOFLAGS")), "CI=true", fmt.Sprint("RAPID_SEED=", o.seed))
+	r := &runner{
+		dir: resultsDir, env: env, keepGoing: o.mode != gateMode, resized: o.resized(), leftOut: leftOut,
+		failures: failures, out: os.Stdout,
+	}
 	if err := os.MkdirAll(r.dir, 0o755); err != nil {
 		return false, err
 	}
@@ -138,7 +138,7 @@ func readOptions(m mode) (options, error) {
 	o.seeds = number("SEEDS", strconv.Itoa(defaultSeeds))
 	o.limit = number("LIMIT", strconv.Itoa(defaultLimit))
 	if os.Getenv("ROTATION") != "" {
-		o.rotation = rotation(number("ROTATION", ""))
+		o.rotation, o.chosenRotation = rotation(number("ROTATION", "")), true
 	} else if err == nil {
 		o.rotation, err = treeRotation(".")
 	}

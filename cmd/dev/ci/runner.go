@@ -28,6 +28,7 @@ type runner struct {
 	keepGoing bool
 	resized   bool      // see options.resized
 	leftOut   []section // named in the summary
+	failures  failureMemory
 	out       io.Writer
 
 	mu              sync.Mutex
@@ -98,6 +99,9 @@ func (r *runner) section(ctx context.Context, s section) (passed bool) {
 	} else if skipped {
 		verdict = "skipped"
 		r.skipped = append(r.skipped, s.name)
+	}
+	if !skipped || err != nil {
+		r.failures.record(s, err != nil, r.out)
 	}
 	r.sum.Add(result.Counts)
 	fmt.Fprintf(r.out, "== %s: %s, %d passed, %d failed, %v\n", s.name, verdict, result.Passed, result.Failed, result.cost)

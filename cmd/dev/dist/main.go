@@ -131,7 +131,7 @@ func (d *dist) imageOf(binary string) error {
 
 // make builds the binary for a platform, and everything that holds it.
 func (d *dist) make(p platform) error {
-	build := exec.Command("go", "build", "-trimpath", "-buildvcs=auto", "-ldflags=-s", "-o", d.binary(p), "./cmd/millrace")
+	build := exec.Command("go", "build", "-buildvcs=auto", "-o", d.binary(p), "./cmd/millrace")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+p.system, "GOARCH="+p.processor,
 		"GOFLAGS="+os.Getenv("GOFLAGS")+" "+buildflags.Release())
 	if err := run(build); err != nil {

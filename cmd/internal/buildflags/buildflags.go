@@ -8,7 +8,7 @@ import (
 //go:embed release.txt
 var release string
 
-// Release returns the flags in the syntax of GOFLAGS. They must follow any -gcflags=all, because the last match applies.
+// Release returns the flags in the syntax of GOFLAGS. Their order matters, because the last match applies.
 func Release() string {
 	return strings.Join(strings.Fields(release), " ")
 }

@@ -1,6 +1,6 @@
-// Package buildflags has the compiler flags of a released binary. The gate, cmd/dev/dist and `make static` all use release.txt,
-// so that they share one build cache.
+// Package buildflags has the build flags of a released binary. The Makefile, .ci/run and cmd/dev/dist all use
+// release.txt with CGO_ENABLED=0, so that they share one build cache. With -trimpath, every clone shares it too.
 //
-// The flags turn off inlining in large libraries that run once for a request, and in the commands other than produce,
-// consume and bench: see decision 0001.
+// The flags omit debug information, and turn off inlining in large libraries that run once for a request and in the
+// commands other than produce, consume and bench: see decision 0001.
 package buildflags
