@@ -89,6 +89,9 @@ func smallIndex(i int) uint64 {
 // blocks of the interrupted write, random subsets of its sectors, and every subset of the unsynced directory changes.
 // Recovery must return everything acknowledged and nothing that was not submitted.
 func TestEveryCrash(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
 	m := newMemDisk()
 	h := hostWithDisk(t, m)
 	writeSmallLog(t, h, m)

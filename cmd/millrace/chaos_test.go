@@ -3,11 +3,13 @@
 package main
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"millrace/chaos"
 	"millrace/cmd/millrace/internal/cli"
 )
 
@@ -35,5 +37,19 @@ func TestChaosRefusesBadCommandLines(t *testing.T) {
 		declared + " --id header:h -- sh": "line 1: the record has no header h",
 	} {
 		millrace("", strings.Fields("chaos "+line)...).wantError(t, cli.ExitUsage, want)
+	}
+}
+
+// TestKilledLeaderLosesNothing runs three broker processes under load, kills a partition's leader, and restarts it.
+// The clients' history must be linearizable, and have every acknowledged record.
+func TestKilledLeaderLosesNothing(t *testing.T) {
+	t.Parallel()
+	r := millrace("", "chaos", "--json", "--lasting=kill", "--minutes=0.25", "--bulk=0", "--seed=1", "--dir", t.TempDir())
+	var found chaos.Summary
+	if err := json.Unmarshal([]byte(r.out), &found); err != nil || r.code != cli.ExitOK {
+		t.Fatalf("got %+v and error %v, want a summary without violations", r, err)
+	}
+	if found.Faults["kill"] != 1 || found.Acknowledged == 0 || found.Operations == 0 {
+		t.Errorf("got %+v, want one kill, acknowledged records and checked operations", found)
 	}
 }

@@ -67,6 +67,9 @@ func settle(t *testing.T, image *catalog.Image) *catalog.Image {
 }
 
 func TestGrowthLimitsNeighboursAndFillsNewBrokers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
 	const partitions = 2000
 	for _, sizes := range [][]int32{{30, 60}, {3, 60}, {60, 63}, {6, 12, 24, 48, 96}, {15, 18, 21, 24, 27, 30, 33, 36, 39, 42, 45}} {
 		image := catalogtest.Cluster(t, sizes[0], partitions)

@@ -22,6 +22,9 @@ type catchUp struct {
 }
 
 func TestCatchUpWhileReassignmentsArrive(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
 	for _, c := range []catchUp{{lanes: 1}, {lanes: 1, throttle: "2000"}, {lanes: 4, diskDelay: 50 * time.Millisecond}} {
 		if err := runCatchUp(c); err != nil {
 			t.Errorf("%+v: %v", c, err)

@@ -159,6 +159,9 @@ var dynamicCases = map[string]dynamicCase{
 // TestEveryDynamicConfigIsObeyed fails for a config that the manual calls changeable at runtime and that has no case, unless the manual
 // says that it has no effect. Security settings have their own tests, with real TLS.
 func TestEveryDynamicConfigIsObeyed(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
 	run := func(kind catalog.ResourceType, resource, name string, k config.Key) {
 		if strings.Contains(k.Doc, "has no effect") || config.Security(name) {
 			return

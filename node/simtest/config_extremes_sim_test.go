@@ -115,6 +115,9 @@ var extremeFailures = map[string]string{
 // TestNumericConfigsAtTheirExtremes runs a workload with each numeric config of brokers, topics and groups at its least and at its
 // largest value.
 func TestNumericConfigsAtTheirExtremes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
 	each := func(scope string, keys []config.Key, run func(name, value string) error) {
 		for _, k := range keys {
 			if k.Name == "node.id" || k.Name == "broker.id" { // the simulated cluster assigns them

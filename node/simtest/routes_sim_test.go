@@ -25,6 +25,9 @@ const (
 
 // TestReplicationRoutes runs three brokers that share the bucket of tiered storage, with the default settings of routes.
 func TestReplicationRoutes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
 	for name, c := range map[string]dynamicCase{
 		"light traffic stays on links": {run: lightTrafficUsesLinks},
 		"routes share no shard":        {run: otherTopicsGetOtherShards},

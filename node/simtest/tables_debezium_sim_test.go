@@ -50,6 +50,9 @@ func runDebeziumCase(name string) error {
 }
 
 func TestDebezium(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
 	for name := range debeziumCases {
 		t.Run(name, func(t *testing.T) {
 			if err := runDebeziumCase(name); err != nil {

@@ -15,6 +15,9 @@ import (
 // TestTransactionsSurviveMovesOnTheirLeader changes a topic's route, which moves its partitions to other shards of the same
 // brokers. Some produce requests get their ticket from the old shard, and are appended to the new one.
 func TestTransactionsSurviveMovesOnTheirLeader(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
 	c := dynamicCase{nodes: 3, replicas: 3, tiered: true, run: func(x *configWorld) {
 		stop := host.NewFuture[struct{}](x.h.Tasks)
 		var results []*host.Future[error]

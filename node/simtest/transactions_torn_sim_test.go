@@ -219,6 +219,9 @@ func (c tornCase) runWith(library client.Library) error {
 
 // TestTornTransactions returns the brokers to snapshots, with both versions of the transaction protocol.
 func TestTornTransactions(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
 	for name, c := range tornCases {
 		for _, library := range []client.Library{client.LibrdkafkaTransacts, client.JavaSecond} {
 			t.Run(fmt.Sprint(name, "/", library), func(t *testing.T) {

@@ -160,6 +160,9 @@ func runIntervention(seed uint64) error { return runLostMoment(seed, lostMoment{
 
 // TestLostFence recovers the catalog from one of a partition's two brokers, after the other has continued without it.
 func TestLostFence(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
 	for seed := range seedCount(60, 6) {
 		if err := runLostFence(seed); err != nil {
 			t.Errorf("seed %d: %v", seed, err)

@@ -236,7 +236,12 @@ func everyCrash(try func(at sim.CrashPoint) (struck bool, err error)) error {
 	return nil
 }
 
-func TestCrashWhilePairingIsNoMismatch(t *testing.T) { forSeeds(t, 2, crashWhilePairing) }
+func TestCrashWhilePairingIsNoMismatch(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
+	forSeeds(t, 2, crashWhilePairing)
+}
 
 // crashWhilePairing interrupts a first start, the first start after the WAL was moved by hand, and a later one.
 func crashWhilePairing(seed uint64) error {
@@ -385,7 +390,12 @@ func (w *volumeWorld) checkInterruptedMove(out bool) error {
 	return nil
 }
 
-func TestMoveSurvivesEveryInterruption(t *testing.T) { forSeeds(t, 2, interruptMoves) }
+func TestMoveSurvivesEveryInterruption(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
+	forSeeds(t, 2, interruptMoves)
+}
 
 func interruptMoves(seed uint64) error {
 	return inVolumeWorld(seed, sim.WALLayout{}, func(w *volumeWorld) error {

@@ -22,7 +22,7 @@ func long() bool { return os.Getenv("MILLRACE_TEST_LONG") != "" && !testing.Shor
 
 // TestSeeds runs a few seeds; .ci/run runs many. SIM_SEEDS sets how many, SIM_NODES with how many nodes.
 func TestSeeds(t *testing.T) {
-	n, nodes := int(sample(12, 1)), 0
+	n, nodes, linearized := int(sample(12, 3)), 0, 0
 	if s := os.Getenv("SIM_NODES"); s != "" {
 		var err error
 		if nodes, err = strconv.Atoi(s); err != nil {
@@ -36,9 +36,14 @@ func TestSeeds(t *testing.T) {
 		}
 	}
 	for seed := range uint64(n) {
-		if r := Run(seed, Options{Plan: DrawNodes(seed, nodes)}); r.Err != nil {
+		r := Run(seed, Options{Plan: DrawNodes(seed, nodes)})
+		if r.Err != nil {
 			t.Errorf("seed %d: %v\n%s", seed, r.Err, r.Plan)
 		}
+		linearized += r.Operations
+	}
+	if linearized == 0 {
+		t.Errorf("got no operation checked for linearizability in %d seeds, want some", n)
 	}
 }
 

@@ -108,6 +108,9 @@ func numbers(from, to int) (list []int) {
 }
 
 func TestUpsertsFollowTheModel(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
 	for seed, c := range []struct {
 		keys, batch        int
 		cacheBytes, memory int64
