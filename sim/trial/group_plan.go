@@ -85,6 +85,16 @@ func addGroups(d *sim.Draws, p *Plan) {
 	p.Broker.Properties = drawGroupConfigs(d, session)
 }
 
+func validateGroups(p *Plan) error {
+	for i, a := range p.Actors {
+		inGroup := a.Kind == kindMember || a.Kind == kindWatcher
+		if inGroup && a.Member == nil {
+			return fmt.Errorf("actor %d is a %s, and needs a Member that names its Group", i, a.Kind)
+		}
+	}
+	return nil
+}
+
 // addGroupObservers adds a watcher for the group, and often a zombie.
 func (p *Plan) addGroupObservers(d *sim.Draws, group string) {
 	if d.Chance(0.6) {

@@ -123,6 +123,7 @@ func TestPlansSurviveWriting(t *testing.T) {
 func TestInvalidPlansAreRefused(t *testing.T) {
 	for field, want := range map[string]string{
 		`"Faults": [{"Kind": "pause", "From": [4]}]`: "node 4 of 3",
+		`"Actors": [{"Kind": "member"}]`:             "needs a Member",
 		`"Builds": [{"Kind": "remove"}]`:             "broker 0 of 3",
 		`"Beyond": {"Kind": "majority gone"}`:        "no victims",
 	} {

@@ -28,7 +28,7 @@ type workloadType struct {
 func workloadTypes() []workloadType {
 	return []workloadType{
 		{new: newBasicClients},
-		{new: newConsumerGroups},
+		{validate: validateGroups, new: newConsumerGroups},
 		{shrink: fewerCompacted, new: newCompaction},
 		{new: newTopicChanges},
 		{validate: validateDegraded, new: newDegraded},

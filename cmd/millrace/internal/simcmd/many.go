@@ -138,6 +138,9 @@ func (s *simulation) simMany(ctx context.Context, from, to uint64) error {
 		first[r.Seed] = simReport{Hash: r.Hash}
 	}
 	kinds, seeds := s.kinds(), int(s.shard.size(from, to))
+	if seeds == 0 { // no error, because sim merge needs the report of every shard
+		fmt.Fprintf(s.Err, "warning: shard %v has none of the seeds %d-%d, so this run checks nothing\n", s.shard, from, to)
+	}
 	progress := cli.Progress{Noun: "run", Done: &done}
 	progress.SetGoal(int64(seeds)*int64(len(kinds)), 0)
 	stop := s.ShowProgress(progress)

@@ -99,6 +99,9 @@ func TestMergedShardsEqualOneRun(t *testing.T) {
 		if code != 0 {
 			t.Fatalf("%v: exit code %d: %s%s", args, code, out, errs)
 		}
+		if got, want := strings.Contains(errs, "checks nothing"), slices.Contains(more, "3/3"); got != want {
+			t.Errorf("%v: got %q, want a warning of an empty shard: %t", args, errs, want)
+		}
 		return out
 	}
 	decode := func(text string) (report map[string]any) {
