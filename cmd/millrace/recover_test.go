@@ -49,6 +49,15 @@ func TestRecoverPartitions(t *testing.T) {
 		t.Fatalf("%+v", r)
 	}
 	millrace("", "topic", "elect-leaders", "--unclean", one).wantError(t, cli.ExitRefused, "topic t", "does not have unclean.leader.election.enable")
+	// Broker 3 is only down as far as this command knows, so the partitions that have both brokers must stay offline.
+	r = millrace("", "recover", "partitions", "--lost", "2", one)
+	if r.code != cli.ExitTimeout || !strings.Contains(r.out, "waiting for broker 3, down but not declared lost") {
+		t.Fatalf("with one of two brokers named: got %+v, want partitions that wait for the other", r)
+	}
+	r = millrace("", "recover", "partitions", "--lost", "3", "--dry-run", one)
+	if !strings.Contains(r.out, "brokers 2 and 3 lost\n") || strings.Contains(r.out, "waiting for") {
+		t.Fatalf("with one broker declared lost earlier: got %+v, want partitions that are offline and can resume", r)
+	}
 	r = millrace("", "recover", "partitions", "--lost", "2,3", one)
 	if r.code != 0 || !strings.Contains(r.out, "declared the disks of brokers 2 and 3 lost\n") {
 		t.Fatalf("%+v", r)

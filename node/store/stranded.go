@@ -16,6 +16,8 @@ type Stranded struct {
 	// if there is none.
 	Missing []int32
 	Best    int32
+	// Undeclared are the missing brokers whose disks are not declared lost, so that they may return with their replicas.
+	Undeclared []int32
 	// Clean is set if Best provably has all acknowledged records. Otherwise Lost describes what may be missing.
 	Clean bool
 	Lost  string
@@ -35,8 +37,12 @@ func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Stranded {
 		}
 		at := Stranded{Shard: listed.ID, Best: -1}
 		for _, m := range listed.Members {
-			if !slices.Contains(present, m) {
-				at.Missing = append(at.Missing, m.Node)
+			if slices.Contains(present, m) {
+				continue
+			}
+			at.Missing = append(at.Missing, m.Node)
+			if !slices.Contains(lost, m.Node) && mayReturn(image, m) {
+				at.Undeclared = append(at.Undeclared, m.Node)
 			}
 		}
 		survivors, _ := s.askSurvivors(listed.ID, present, deadline)
@@ -67,6 +73,12 @@ func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Stranded {
 		}
 	}
 	return slices.DeleteFunc(all, func(at Stranded) bool { return len(at.Partitions) == 0 })
+}
+
+// mayReturn reports whether the cluster would still admit a member's broker with the directory that has its replica.
+func mayReturn(image *catalog.Image, m catalog.Member) bool {
+	b, registered := image.Broker(m.Node)
+	return registered && b.Directory == m.Directory && !declaredLost(image, m.Directory)
 }
 
 // mayHaveContinued reports whether the missing brokers of a shard may have continued its partitions elsewhere, by changes that a

@@ -59,20 +59,33 @@ func (r *recovery) run(timeoutMs int32) adminapi.RecoveryResult {
 			told.Refusal = result.Message
 			return told
 		}
-		for r.waiting(found) > 0 && b.Host.Clock.Now() < deadline {
+		resuming := slices.DeleteFunc(slices.Clone(found), func(at store.Stranded) bool { return waitsFor(&at) != nil })
+		for r.waiting(resuming) > 0 && b.Host.Clock.Now() < deadline {
 			b.Host.Clock.Sleep(100 * time.Millisecond)
 		}
 	}
 	image = b.Store.Catalog()
 	for i := range found {
 		at := &found[i]
-		is := adminapi.StrandedShard{Missing: at.Missing, Best: at.Best, Clean: at.Clean, Lost: at.Lost, LostFrom: lostFrom[i], Waiting: r.waiting(found[i : i+1])}
+		is := adminapi.StrandedShard{
+			Missing: at.Missing, Best: at.Best, Clean: at.Clean, Lost: at.Lost, LostFrom: lostFrom[i],
+			WaitsFor: waitsFor(at), Waiting: r.waiting(found[i : i+1]),
+		}
 		for _, id := range at.Partitions {
 			is.Partitions = append(is.Partitions, core.PartitionName(image, id))
 		}
 		told.Shards = append(told.Shards, is)
 	}
 	return told
+}
+
+// waitsFor returns the brokers that must return, or be declared lost, before a shard's partitions resume. A survivor
+// with every acknowledged record waits for none: the controller resumes it without an accepted loss.
+func waitsFor(at *store.Stranded) []int32 {
+	if at.Clean {
+		return nil
+	}
+	return at.Undeclared
 }
 
 // refusal returns why the brokers cannot be declared lost, or "".
@@ -91,7 +104,8 @@ func (r *recovery) refusal(image *catalog.Image) string {
 	return ""
 }
 
-// accept declares the disks lost and accepts the resulting data loss.
+// accept declares the disks lost and accepts the resulting data loss. It accepts none where a broker is only down,
+// because that broker would delete its replica when it returns, and with it perhaps the only copy of some records.
 func (r *recovery) accept(image *catalog.Image, found []store.Stranded) catalog.Result {
 	deadline := r.req.ChangeDeadline(0)
 	for _, node := range r.Lost {
@@ -101,7 +115,7 @@ func (r *recovery) accept(image *catalog.Image, found []store.Stranded) catalog.
 		}
 	}
 	for i := range found {
-		if found[i].Best < 0 {
+		if found[i].Best < 0 || found[i].Undeclared != nil {
 			continue
 		}
 		command := r.broker.Store.AcceptLoss(found[i].Shard, catalog.LoseAnywhere, "the loss was accepted"+byPrincipal(r.req))

@@ -56,7 +56,7 @@ var (
 var (
 	AvoidUnnamedBroker = avoid("unnamed-broker",
 		"When a loss is accepted, every broker that is down is named as lost, and no old disk returns.",
-		defect("`recover partitions` also gives up brokers that are only down."))
+		defect("A broker that returns after an unclean election deletes its replica,"))
 	AvoidRunningMajority = avoid("running-majority",
 		"All other brokers are destroyed before the controller quorum is recovered.",
 		defect("`recover controllers` overrules a majority that is still running."))

@@ -42,7 +42,8 @@ func partitionsCommand(s *cli.Session) *cobra.Command {
 		Short: "Recover partitions that have lost a majority of their replicas",
 		Long: "Permanently declare the disks of brokers lost, and recover the partitions that lost a majority of their replicas with " +
 			"them. Each partition resumes from the newest surviving records. Records that existed only on the lost disks are lost; " +
-			"the command reports the first offset of each partition that may be affected.\n\n" +
+			"the command reports the first offset of each partition that may be affected. A partition that also lacks a broker " +
+			"which is not declared lost keeps waiting for it.\n\n" +
 			"Partitions that still have a quorum recover automatically, as do those with one of two replicas left. If a broker can " +
 			"return with its disk, start it instead. See docs/recovering.md.",
 		Example: "  millrace recover partitions --lost 2,3 --dry-run\n  millrace recover partitions --lost 2,3",
@@ -86,14 +87,17 @@ func recoverPartitions(ctx context.Context, s *cli.Session, k admin.Client, aske
 	if report.Refusal != "" {
 		return &cli.Failure{Exit: cli.ExitRefused, Message: report.Refusal}
 	}
-	waiting := 0
+	waiting, hint := 0, "`millrace move list` shows their progress"
 	for _, at := range report.Shards {
 		waiting += at.Waiting
+		if len(at.WaitsFor) > 0 {
+			hint = "start the brokers that they wait for; add one to --lost only if its disk is gone for good"
+		}
 	}
 	result := recoveryReport{ToldRecovery: report, AtRisk: atRisk}
 	var failure error
 	if asked.Do && waiting > 0 {
-		failure = &cli.Failure{Exit: cli.ExitTimeout, Message: fmt.Sprintf("%d partitions have no leader yet", waiting), Hint: "`millrace move list` shows their progress"}
+		failure = &cli.Failure{Exit: cli.ExitTimeout, Message: fmt.Sprintf("%d partitions have no leader yet", waiting), Hint: hint}
 	} else {
 		result.Offline, failure = otherOffline(ctx, k, report, asked.Do)
 		result.checked = failure == nil
@@ -161,6 +165,11 @@ func printRecovery(s *cli.Session, report recoveryReport, asked node.AskRecovery
 		fmt.Fprintf(s.Out, "%s: %s; see `millrace move explain`\n", fewPartitions(p.Examples, p.Partitions), p.Message)
 	}
 	for _, at := range report.Shards {
+		if len(at.WaitsFor) > 0 {
+			fmt.Fprintf(s.Out, "%s: waiting for %s, down but not declared lost; nothing is given up\n",
+				fewPartitions(at.Partitions, len(at.Partitions)), human.Brokers(at.WaitsFor))
+			continue
+		}
 		fmt.Fprintf(s.Out, "%s: %s lost\n", fewPartitions(at.Partitions, len(at.Partitions)), human.Brokers(at.Missing))
 		switch {
 		case at.Best < 0:
