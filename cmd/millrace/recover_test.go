@@ -171,3 +171,36 @@ func TestRecoverReportsLostReassignment(t *testing.T) {
 		return strings.Contains(millrace("", "move", "explain", "t", "0", one).out, "may lack a reassignment")
 	})
 }
+
+// TestRecoveryWaitsForEveryAbsentBroker has a partition on brokers 1 and 2. The recovered metadata cannot show that it
+// was not reassigned to broker 3.
+func TestRecoveryWaitsForEveryAbsentBroker(t *testing.T) {
+	t.Parallel()
+	at, dir := ports.For(t, 6), t.TempDir()
+	start := starterOfThree(t, at, dir)
+	nodes, one := []*process{start(0), start(1), start(2)}, "--brokers="+at[3]
+	for _, line := range []string{
+		"topic create t --partitions 1 --replication-factor 2 --if-not-exists",
+		"balance pause",
+		"move start t:0 --to 1,2 --exactly --wait",
+		"cluster health --wait",
+	} {
+		eventually(t, line, func() bool { return millrace("", append(strings.Fields(line), one)...).code == cli.ExitOK })
+	}
+	for _, p := range nodes {
+		p.Process.Kill()
+		p.Wait()
+	}
+	if r := millrace("", "recover", "controllers", "--data", filepath.Join(dir, "0")); r.code != cli.ExitOK {
+		t.Fatalf("recover controllers: got %+v, want success", r)
+	}
+	start(0)
+	var r result
+	eventually(t, "the partition is reported", func() bool {
+		r = millrace("", "recover", "partitions", "--lost", "2", one)
+		return strings.Contains(r.out, "t-0")
+	})
+	if r.code != cli.ExitTimeout || !strings.Contains(r.out, "t-0: waiting for broker 3") {
+		t.Errorf("got %+v, want t-0 to wait for broker 3", r)
+	}
+}

@@ -28,8 +28,8 @@ type StrandedShard struct {
 	Lost string `json:"lost,omitempty"`
 	// LostFrom has, for each of Partitions, the first offset that may be lost. It is empty if the survivor could not be asked.
 	LostFrom []int64 `json:"lostFrom,omitempty"`
-	// WaitsFor are the missing brokers that are not declared lost, and may have records that Best lacks. The partitions
-	// are recovered only if there is none.
+	// WaitsFor are the brokers that are down but not declared lost, and may have records that Best lacks. The
+	// partitions are recovered only if there is none.
 	WaitsFor []int32 `json:"waitsFor,omitempty"`
 	// Waiting is the number of partitions that have no leader yet.
 	Waiting int `json:"waiting"`

@@ -16,7 +16,7 @@ type Stranded struct {
 	// if there is none.
 	Missing []int32
 	Best    int32
-	// Undeclared are the missing brokers whose disks are not declared lost, so that they may return with their replicas.
+	// Undeclared are the brokers that are down but not declared lost, and may return with a copy of the partitions.
 	Undeclared []int32
 	// Clean is set if Best provably has all acknowledged records. Otherwise Lost describes what may be missing.
 	Clean bool
@@ -59,6 +59,9 @@ func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Stranded {
 				at.Lost = fmt.Sprintf("records that were written without broker %d before the metadata was recovered", best.node)
 			}
 		}
+		if !at.Clean {
+			at.Undeclared = withAbsentSinceRecovery(image, at.Undeclared, lost)
+		}
 		byShard[listed.ID] = len(all)
 		all = append(all, at)
 	}
@@ -79,6 +82,19 @@ func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Stranded {
 func mayReturn(image *catalog.Image, m catalog.Member) bool {
 	b, registered := image.Broker(m.Node)
 	return registered && b.Directory == m.Directory && !declaredLost(image, m.Directory)
+}
+
+// withAbsentSinceRecovery adds the brokers that have neither returned since a recovery of the metadata nor been declared
+// lost. The recovery may have lost a reassignment to any of them, so a shard's members do not show who has a copy.
+func withAbsentSinceRecovery(image *catalog.Image, brokers, lost []int32) []int32 {
+	for _, b := range image.Brokers.All {
+		absent := image.Generation > 1 && b.Epoch == epochBeforeRecovery && b.Fenced
+		declared := slices.Contains(lost, b.Node) || declaredLost(image, b.Directory)
+		if absent && !declared && !slices.Contains(brokers, b.Node) {
+			brokers = append(brokers, b.Node)
+		}
+	}
+	return brokers
 }
 
 // mayHaveContinued reports whether the missing brokers of a shard may have continued its partitions elsewhere, by changes that a

@@ -126,13 +126,16 @@ func (r *recovery) accept(image *catalog.Image, found []store.Stranded) catalog.
 	return catalog.Result{}
 }
 
-// waiting counts the partitions that have a surviving replica but no leader.
+// waiting counts the partitions without a leader that have a surviving replica, or wait for a broker that is down.
 func (r *recovery) waiting(found []store.Stranded) int {
 	n, image := 0, r.broker.Store.Catalog()
 	for i := range found {
+		if found[i].Best < 0 && found[i].Undeclared == nil {
+			continue
+		}
 		for _, id := range found[i].Partitions {
 			t, _, ok := image.Partition(id)
-			if !ok || found[i].Best < 0 {
+			if !ok {
 				continue
 			}
 			if _, _, _, led := r.broker.Cluster.PartitionLeader(t, int(id.Index)); !led {
