@@ -45,13 +45,14 @@ jobs:
         with:
           go-version-file: go.mod
           cache: false # the sections run as root, which has caches of its own
-      # Several sections mount file systems or create namespaces, and skip without root.
-      - name: .ci/run install ${{ matrix.sections }}
+      # Several sections mount file systems or create namespaces, and skip without root. The section kubernetes skips
+      # on hosted runners, which lack cgroup v1. The mode release continues after a failure.
+      - name: .ci/run release install ${{ matrix.sections }}
         env:
           SECTIONS: ${{ matrix.sections }}
         run: |
           read -ra sections <<<"$SECTIONS"
-          sudo --set-home env "PATH=$PATH" .ci/run install "${sections[@]}"
+          sudo --set-home env "PATH=$PATH" .ci/run release install "${sections[@]}"
       - if: failure()
         uses: actions/upload-artifact@v4
         with:

@@ -14,8 +14,8 @@
 // derived from the hash of HEAD's tree, selects the slow sections, the planted bugs that the simulator searches for,
 // and the clients, old releases and packages that sections sample. Rotations 1 to 20 are the twenty turns.
 //
-// A section of some turn that fails is remembered beside the build cache, with its rotation (failures.go). Every gate
-// on that machine then runs it with the same samples until it passes, although the fix has changed the tree's turn.
+// A section of some turn that fails is remembered beside the build cache, with its rotation and seed (failures.go).
+// Every gate on that machine then runs it with those until it passes, although the fix has changed the tree's turn.
 //
 // With --since, the files that differ between REV and the working tree select instead of the turn (since.go). Each section
 // declares the files that concern it (concerns.go). A file that nothing claims, such as the Makefile, selects the whole gate.

@@ -13,12 +13,12 @@ import (
 )
 
 func TestFailedSectionRunsUntilItPasses(t *testing.T) {
-	const failedRotation = 3*turns + 6 // the turn of the section upgrade, with its fourth sample
+	failing := cases{3*turns + 6, 5} // the turn of the section upgrade, with its fourth sample
 	memory := failureMemory{dir: filepath.Join(t.TempDir(), "new")}
-	finish := func(r rotation, command string) {
-		memory.rotation = r
+	finish := func(c cases, repeats *cases, command string) {
+		memory.current = c
 		one := &runner{dir: t.TempDir(), failures: memory, out: io.Discard}
-		one.run(t.Context(), []section{{name: "upgrade", turns: []int{6}, steps: commands(command)}})
+		one.run(t.Context(), []section{{name: "upgrade", turns: []int{6}, repeats: repeats, steps: commands(command)}})
 	}
 	selected := func(o options, named ...string) []section {
 		chosen, leftOut, err := o.choose(named)
@@ -38,15 +38,17 @@ func TestFailedSectionRunsUntilItPasses(t *testing.T) {
 			t.Errorf("%s: got %+v, want upgrade with %q", when, list, want)
 		}
 	}
-	next := options{rotation: 18}
+	next, other := options{rotation: 18, seed: 7}, cases{18, 7}
 	usual := names(selected(next))
 
-	finish(failedRotation, "false")
-	finish(next.rotation, "false")
-	finish(next.rotation, `echo '{"skipped":1}' >>"$`+gate.CountsVariable+`"`)
+	finish(failing, nil, "false")
+	finish(other, nil, "false")
+	finish(other, nil, "true")
+	finish(cases{failing.rotation, 7}, nil, "true")
+	finish(other, &failing, `echo '{"skipped":1}' >>"$`+gate.CountsVariable+`"`)
 	wantSample("in the next gate", selected(next), "--seed 4")
 	wantSample("by name", selected(next, "upgrade"), "--seed 4")
-	wantSample("by name with ROTATION", selected(options{rotation: 1, chosenRotation: true}, "upgrade"), "--seed 1")
+	wantSample("by name with ROTATION", selected(options{rotation: 1, chosenCases: true}, "upgrade"), "--seed 1")
 	want := slices.Insert(slices.Clone(usual), slices.Index(usual, "oracle"), "upgrade")
 	if got := names(selected(next)); !slices.Equal(got, want) {
 		t.Errorf("after a failure: got %v, want %v", got, want)
@@ -55,7 +57,7 @@ func TestFailedSectionRunsUntilItPasses(t *testing.T) {
 		t.Errorf("naming lint: got %v, want only that", got)
 	}
 
-	finish(next.rotation, "true")
+	finish(other, selected(next, "upgrade")[0].repeats, `test "$RAPID_SEED" = 5`)
 	if got := names(selected(next)); !slices.Equal(got, usual) {
 		t.Errorf("after a pass: got %v, want %v", got, usual)
 	}
@@ -68,7 +70,7 @@ func TestFailuresAreBesideTheBuildCache(t *testing.T) {
 		"off":                          "",
 	} {
 		t.Setenv("GOCACHE", cache)
-		if got := openFailures(1).dir; got != want {
+		if got := openFailures(options{rotation: 1}).dir; got != want {
 			t.Errorf("GOCACHE=%s: got %q, want %q", cache, got, want)
 		}
 	}

@@ -95,7 +95,7 @@ func run(ctx context.Context, args []string) (bool, error) {
 		return false, err
 	}
 	fmt.Printf("base seed %d, rotation %d (turn %d of %d)\n", o.seed, o.rotation, o.rotation.turn(), turns)
-	failures := openFailures(o.rotation)
+	failures := openFailures(o)
 	isGate := req.mode == gateMode && req.since == "" && req.names == nil
 	sections, leftOut = failures.repeat(o, sections, leftOut, isGate, os.Stdout)
 	if req.list {
@@ -134,11 +134,12 @@ func readOptions(m mode) (options, error) {
 		return n
 	}
 	o := options{mode: m, jobs: runtime.NumCPU()}
+	o.chosenCases = os.Getenv("ROTATION") != "" || os.Getenv("SEED") != ""
 	o.seed = uint64(number("SEED", base))
 	o.seeds = number("SEEDS", strconv.Itoa(defaultSeeds))
 	o.limit = number("LIMIT", strconv.Itoa(defaultLimit))
 	if os.Getenv("ROTATION") != "" {
-		o.rotation, o.chosenRotation = rotation(number("ROTATION", "")), true
+		o.rotation = rotation(number("ROTATION", ""))
 	} else if err == nil {
 		o.rotation, err = treeRotation(".")
 	}

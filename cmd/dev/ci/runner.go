@@ -125,9 +125,13 @@ func (r *runner) steps(ctx context.Context, s section, logPath string) (sum reco
 		return sum, err
 	}
 	defer log.Close()
+	env := r.env
+	if s.repeats != nil {
+		env = append(slices.Clone(env), fmt.Sprint("RAPID_SEED=", s.repeats.seed)) // the last value counts
+	}
 	for _, one := range s.steps {
 		began := time.Now()
-		sh := &shell{env: r.env, lowPriority: s.lane == background}
+		sh := &shell{env: env, lowPriority: s.lane == background}
 		counts, err := one.run(ctx, sh, log)
 		took := cost{time.Since(began).Seconds(), sh.cpu.Seconds()}
 		fmt.Fprintln(log, "took", took)

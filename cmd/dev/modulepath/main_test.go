@@ -14,7 +14,7 @@ const public = "example.com/owner/millrace"
 func TestOnlyImportPathsChange(t *testing.T) {
 	r := newRewriter("millrace", public, []string{"node/a.go", "wal/a.go", "cmd/b/a.go", ".ci/tools/a.go", "docs/a.md"})
 	for _, line := range []string{
-		`	"§"`, `import "§"`, `+	"§/wal"`, `module §`, `module §/tools`, `	§ v0.0.0`, `replace § => ../..`,
+		`	"§"`, `import "§"`, `	broker "§"`, `	return "%"`, `+	"§/wal"`, `module §`, `module §/tools`, `	§ v0.0.0`, `replace § => ../..`,
 		`go mod edit -require=§@v0.0.0 -replace=§=../%`, `const module = "§/"`, `"§/wal_test [§/wal.test]"`,
 		`pkg §, func F(§.A, []§.B, *§/node.C)`, `-gcflags=§/cmd/%/internal/...cmd=-l`,
 		`	Use: "%",`, `	"%",`, `filepath.Join(cache, "%")`, `/etc/%/node-1.pem`, `%/profiles.json`, `% start`,

@@ -28,7 +28,7 @@ func newRewriter(from, to string, files []string) *rewriter {
 	r := &rewriter{from: from, to: to}
 	for _, context := range [][2]string{
 		{`^|[^\w/.-]`, `/(?:` + packages + `)(?:\b|_test)`}, // a package below the root
-		{`^[ +-]?\s*(?:import )?"`, `"$`},                   // an import of the root, in code, pages and planted bugs
+		{`^[ +-]?\s*(?:import )?(?:\w+ )?"`, `"$`},          // an import of the root, in code, pages and planted bugs
 		{`^module `, `(?:/\w+)?$`},                          // go.mod
 		{`^\t|^require |^replace `, ` (?:v0\.0\.0|=>)`},     // a nested module's go.mod
 		{` -require=| "?-replace=`, `[@=]`},                 // go mod edit
@@ -50,6 +50,10 @@ func (r *rewriter) rewrite(text []byte) []byte {
 	for line := range bytes.Lines(text) {
 		content := bytes.TrimRight(line, "\r\n")
 		ending := line[len(content):]
+		if bytes.HasPrefix(bytes.TrimSpace(content), []byte(`return "`)) { // it has the form of a named import
+			out = append(out, line...)
+			continue
+		}
 		for _, context := range r.contexts {
 			for bytes.Contains(content, []byte(r.from)) && context.Match(content) {
 				content = context.ReplaceAll(content, []byte("${1}"+marker+"${2}"))

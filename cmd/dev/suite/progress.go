@@ -6,12 +6,16 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"regexp"
 	"strings"
 	"time"
 )
 
 // silenceLimit is the longest time without a line of output. The first packages take minutes to compile.
 const silenceLimit = 30 * time.Second
+
+// framing matches the lines with which go test announces its tests.
+var framing = regexp.MustCompile(`^=== (RUN|PAUSE|CONT|NAME) `)
 
 // event is a line of go test -json.
 type event struct {
@@ -100,7 +104,7 @@ func (p *progress) handle(e event) bool {
 }
 
 func (p *progress) keepOutput(pkg, test, text string) {
-	if strings.HasPrefix(text, "=== ") {
+	if framing.MatchString(text) {
 		return
 	}
 	if p.output == nil {

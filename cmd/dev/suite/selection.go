@@ -67,7 +67,7 @@ func selectTests(suite string, packages []testPackage) (s selection, err error) 
 		}
 		rest = append(rest, remaining...)
 		included := map[string]bool{"all": true, "short": !isTool(p.dir), "rest": remaining != nil}
-		if included[suite] && p.tests != nil {
+		if included[suite] { // a package without tests must still compile
 			s.packages = append(s.packages, p.dir)
 		}
 	}
