@@ -14,6 +14,9 @@ var (
 	ExemptChangingController = forgive("changing-controller", D17,
 		"While a broker is lost, syncs stop failing at random if no record was acknowledged for 30 seconds.",
 		limit("reliability.md#broker-network-and-clock-failures", "Each new controller starts that timeout again"))
+	ExemptLateReset = forgive("late-reset", D17,
+		"If a connection also breaks during a lasting fault, an operation gets the time for a second failover.",
+		limit("simulation.md#what-the-simulator-does-not-model", "Deadlines apply under one lasting fault"))
 	ExemptOnlyCoordinator = forgive("only-coordinator", D17,
 		"A lasting fault may stop commits and transactions if it hits the only replica of their coordinator.",
 		limit("operations.md#rolling-restart", "A partition with one replica is offline while its broker is down"))
