@@ -16,8 +16,9 @@ const (
 	Seven Level = 7
 	Eight Level = 8
 	Nine  Level = 9
+	Ten   Level = 10
 	// Newest is the highest level that this release can write.
-	Newest = Nine
+	Newest = Ten
 )
 
 // Feature is the name under which Kafka clients see the feature level.
@@ -88,6 +89,11 @@ var brings = [Newest + 1][]string{
 		"share groups that keep the order of each key",
 		"replication over several connections to a broker",
 		"a default replication route, and mixed shards for topics whose producers the bucket limits",
+	},
+	Ten: {
+		"after a recovery of the metadata, partitions that resume from a minority of their newest replicas",
+		"a record of accepted losses and purged topics, by which brokers decide which copies to set aside",
+		"reason codes in the metadata and between brokers",
 	},
 }
 
