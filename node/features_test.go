@@ -86,6 +86,8 @@ func TestAdminCalls(t *testing.T) {
 		"remote.release CLUSTER:ALTER",
 		"remote.status CLUSTER:DESCRIBE",
 		"remote.test CLUSTER:ALTER",
+		"retention.paused TOPIC:DESCRIBE_CONFIGS",
+		"retention.resume TOPIC:ALTER_CONFIGS",
 		"table.accept-gaps TOPIC:ALTER_CONFIGS",
 		"table.drop TOPIC:DELETE",
 		"table.load TOPIC:READ",

@@ -55,6 +55,7 @@ func TestProcedureTwoOfThreeLost(t *testing.T) {
 	p := newProcedure(t)
 	p.cluster(3, "--override broker.session.timeout.ms=2000")
 	p.sh("millrace topic create orders --partitions 3")
+	p.sh("millrace topic create held -c millrace.retention.paused=true")
 	w := p.produce("orders")
 	w.advance(30)
 	p.sh("millrace cluster health --wait --timeout 2m; ssh broker1 systemctl kill millrace")
@@ -64,7 +65,7 @@ func TestProcedureTwoOfThreeLost(t *testing.T) {
 		ssh broker1 systemctl start millrace`)
 	p.replace("/mnt/old-disk/millrace", "old-disk")
 
-	steps := p.blocks(page, "Two of three brokers are lost", 6)
+	steps := p.blocks(page, "Two of three brokers are lost", 7)
 	p.run(steps[0])
 	survivor := p.path("broker1", "var/lib/millrace")
 	before := fingerprint(t, survivor)
@@ -76,8 +77,9 @@ func TestProcedureTwoOfThreeLost(t *testing.T) {
 	named := offsetsByPartition(p.run(steps[3]))
 	w.advance(3)
 	p.run(steps[4])
+	reviewConfigs(p, steps[5])
 	before = fingerprint(t, filepath.Join(p.dir, "old-disk"))
-	onlyThere := offsetsByPartition(p.run(steps[5]))
+	onlyThere := offsetsByPartition(p.run(steps[6]))
 	if after := fingerprint(t, filepath.Join(p.dir, "old-disk")); after != before {
 		t.Errorf("recover show left\n%swant\n%s", after, before)
 	}
@@ -101,6 +103,37 @@ func TestProcedureTwoOfThreeLost(t *testing.T) {
 			t.Errorf("partition %d is reported from offset %d on, want 1 to %d", partition, offset, onlyThere[partition])
 		}
 	}
+}
+
+// reviewConfigs runs the step that resumes retention. A user has paused the topic held, which must stay so.
+func reviewConfigs(p *procedure, step string) {
+	const (
+		byRecovery = "retention and compaction are paused for: held; orders"
+		byUser     = "retention is paused for: held"
+		stays      = "millrace.retention.paused stays set on held"
+		health     = "millrace cluster health --wait --timeout 2m"
+	)
+	p.sh(`printf 'owner: test\ntopics:\n  orders: {partitions: 3, configs: {retention.ms: 999000000}}\n...\n' >topics.yaml
+		millrace apply topics.yaml --adopt --prune`)
+	p.prints(health, byRecovery, byUser)
+	p.prints("millrace recover retention held", "ended the recovery's pause", stays)
+	p.prints(step, "retention.ms=999000000", "compaction for orders", stays)
+	p.prints(step, stays)
+	if out := p.prints(health, byUser); strings.Contains(out, "compaction are paused") {
+		p.t.Errorf("got %q, want only the user's pause", out)
+	}
+}
+
+// prints runs a script that must succeed and print some texts.
+func (p *procedure) prints(script string, texts ...string) string {
+	p.t.Helper()
+	out := p.sh(script)
+	for _, want := range texts {
+		if !strings.Contains(out, want) {
+			p.t.Fatalf("%s: got\n%swant %q", script, out, want)
+		}
+	}
+	return out
 }
 
 // TestRecoveryByRootKeepsOwner recovers the directory of a service user, restored without its lock file.

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -15,6 +16,8 @@ type RetentionPreview struct {
 	Expired []ExpiredRecords `json:"expired"`
 	// MaxBytes is retention.bytes, or -1. The oldest records beyond it are deleted too.
 	MaxBytes int64 `json:"retentionBytes"`
+	// Configs are those to review after a recovery of the metadata, as NAME=VALUE.
+	Configs []string `json:"configs,omitempty"`
 }
 
 // ExpiredRecords are the offsets from Start up to End of a partition.
@@ -25,36 +28,70 @@ type ExpiredRecords struct {
 }
 
 // PreviewRetention returns what ResumeRetention would let retention delete.
-func (k Client) PreviewRetention(ctx context.Context, names []string) ([]RetentionPreview, error) {
-	kind, paused, err := k.pausedTopics(ctx, names)
+func (k Client) PreviewRetention(ctx context.Context, plan *RetentionPlan) ([]RetentionPreview, error) {
+	kind, err := ConfigKindNamed("topic")
 	if err != nil {
 		return nil, err
 	}
 	previews := []RetentionPreview{}
-	for _, topic := range paused {
-		configs, err := k.DescribeConfigs(ctx, ConfigResource{kind, topic}, []string{"cleanup.policy", "retention.bytes", "retention.ms"})
+	for _, topic := range plan.Topics() {
+		configs, err := k.DescribeConfigs(ctx, ConfigResource{kind, topic}, nil)
 		if err != nil {
 			return nil, err
 		}
-		p := RetentionPreview{Topic: topic, Expired: []ExpiredRecords{}, MaxBytes: retentionLimit(configs, "retention.bytes")}
-		if ms := retentionLimit(configs, "retention.ms"); ms >= 0 {
-			if p.Expired, err = k.olderThan(ctx, topic, time.UnixMilli(max(time.Now().UnixMilli()-ms, 0))); err != nil {
-				return nil, err
-			}
+		values := configValues(configs)
+		p := RetentionPreview{Topic: topic, Expired: []ExpiredRecords{}, MaxBytes: -1}
+		if len(plan.Reviewed) > 0 {
+			p.Configs = deletingConfigs(values)
+		}
+		if slices.Contains(plan.Kept, topic) {
+			previews = append(previews, p)
+			continue
+		}
+		p.MaxBytes = retentionLimit(values, "retention.bytes")
+		if ms := retentionLimit(values, "retention.ms"); ms >= 0 {
+			p.Expired, err = k.olderThan(ctx, topic, time.UnixMilli(max(time.Now().UnixMilli()-ms, 0)))
+		}
+		if err != nil {
+			return nil, fmt.Errorf("topic %s: %w", topic, err)
 		}
 		previews = append(previews, p)
 	}
 	return previews, nil
 }
 
-// retentionLimit returns -1 for a limit that is not set, or that the cleanup policy ignores.
-func retentionLimit(configs []Config, name string) int64 {
+// deletingConfigs returns the configs by which a topic deletes records or rows, as NAME=VALUE.
+func deletingConfigs(values map[string]string) (all []string) {
+	names := []string{"cleanup.policy"}
+	if strings.Contains(values["cleanup.policy"], "delete") {
+		names = append(names, "retention.ms", "retention.bytes")
+	}
+	if strings.Contains(values["cleanup.policy"], "compact") {
+		names = append(names, "min.compaction.lag.ms", "delete.retention.ms")
+	}
+	if values["remote.log.delete.on.disable"] == "true" {
+		names = append(names, "remote.storage.enable", "remote.log.delete.on.disable")
+	}
+	for _, name := range append(names, "table.retention.ms", "table.snapshot.retention.ms") {
+		if value, listed := values[name]; listed {
+			all = append(all, name+"="+value)
+		}
+	}
+	return all
+}
+
+func configValues(configs []Config) map[string]string {
 	values := map[string]string{}
 	for _, c := range configs {
 		if c.Value != nil {
 			values[c.Name] = *c.Value
 		}
 	}
+	return values
+}
+
+// retentionLimit returns -1 for a limit that is not set, or that the cleanup policy ignores.
+func retentionLimit(values map[string]string, name string) int64 {
 	limit, err := strconv.ParseInt(values[name], 10, 64)
 	if err != nil || !strings.Contains(values["cleanup.policy"], "delete") {
 		return -1

@@ -99,8 +99,8 @@ var (
 		Cause: "its topics are hidden until it ends", Action: "if it was interrupted, run the same `millrace recover bucket` again",
 	})
 	RetentionPaused = define(Kind{
-		Name: "retention-paused", Severity: Warning, Meaning: "Retention of restored topics is paused.",
-		Cause:  "it would delete restored records, and the topics grow meanwhile",
+		Name: "retention-paused", Severity: Warning, Meaning: "Retention of restored or recovered topics is paused.",
+		Cause:  "it could delete records that you need, and the topics grow meanwhile",
 		Action: "raise their retention if you need the records, then run `millrace recover retention`",
 	})
 )

@@ -74,6 +74,7 @@ func rewriteAsSoleVoter(h host.Host, d *offlineDirectory, s *shard.Survivor) err
 	forgetBrokerEpochs(&image)
 	forgetUndecidedMoves(&image)
 	markOldFences(&image)
+	catalog.RequireReview(&image)
 	image.NextProducerID += skippedIDs * catalog.ProducerIDBlock
 	image.NextShard += skippedIDs
 	image.NextReplica += skippedIDs

@@ -32,7 +32,21 @@ func (r *reconciler) compare(image *catalog.Image) {
 		}
 	})
 	r.compareDeleted(image)
+	r.compareReviews(image)
 	r.image = image
+}
+
+// compareReviews updates the settings of the topics whose review of configs has begun or ended.
+func (r *reconciler) compareReviews(image *catalog.Image) {
+	ordered.Diff(r.image.Documents, image.Documents, func(key ordered.String, _, _ **catalog.Document) {
+		id, isReview := catalog.ReviewedTopic(string(key))
+		if !isReview {
+			return
+		}
+		if t, stored := image.StoredTopic(id); stored {
+			r.configure(image, t)
+		}
+	})
 }
 
 // topicDefaultsChanged reports whether the broker configs that a node's topics inherit differ between two images.

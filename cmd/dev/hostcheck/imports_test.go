@@ -84,6 +84,7 @@ var importRules = map[string][]string{
 	"node/internal/tables":       feature("node/retrying", "node/internal/copyguard", "node/internal/tables/commit", "node/schemas", "net/peer", "internal/iceberg", "internal/tabledata", "internal/tablebackend"),
 	"node/internal/zonetraffic":  feature("node/internal/routelimit"),
 	"node/internal/routelimit":   feature(),
+	"node/internal/recovery":     feature(),
 	"node/internal/telemetry":    feature(),
 	"node/internal/deadletters":  feature("node/internal/records"),
 	"node/internal/admin":        feature("node/internal/groups", "node/internal/reassignment", "internal/release"),

@@ -67,7 +67,7 @@ func (s *Service) explainOffset(c *core.Request, q *wire.DescribeLogDirsRequest)
 		return nil
 	}
 	offset := int64(binary.BigEndian.Uint64(q.MillraceExplain))
-	e, err := at.Log.Explain(offset, b.ShardSettings(image, topic).Compaction, b.Host.Clock.Wall().UnixMilli())
+	e, err := at.Log.Explain(offset, b.ConfiguredSettings(image, topic).Compaction, b.Host.Clock.Wall().UnixMilli())
 	if err != nil {
 		b.Host.Log.Warn("failed to explain an offset", "partition", at.ID, "offset", offset, "reason", err)
 		return nil
@@ -75,6 +75,9 @@ func (s *Service) explainOffset(c *core.Request, q *wire.DescribeLogDirsRequest)
 	stuck := slices.ContainsFunc(b.Store.StuckCompactions(), func(x store.StuckCompaction) bool { return x.ID == at.ID })
 	if stuck && e.Compaction != nil {
 		e.Compaction.To, e.Compaction.Held = e.Cleaned, "compaction is stuck; see `millrace cluster health`"
+	}
+	if e.Compaction != nil && image.AwaitsReview(topic.ID) {
+		e.Compaction.To, e.Compaction.Held = e.Cleaned, "compaction is paused until `millrace recover retention`"
 	}
 	if e.Compaction != nil && !c.Allowed(core.OnTopic(access.DescribeConfigs, topic.Name)) {
 		e.Compaction.MinRatio, e.Compaction.DeleteRetentionMs = -1, -1

@@ -142,6 +142,11 @@ func (s *Service) problems(image *catalog.Image) (all []health.Problem) {
 	if names := pausedTopics(image); len(names) > 0 {
 		all = append(all, health.RetentionPaused.Problem(health.Subject{}, "retention is paused for: "+summarize(names)))
 	}
+	if names := image.UnreviewedNames(); len(names) > 0 {
+		slices.Sort(names)
+		text := "the recovered configs may be outdated, so retention and compaction are paused for: " + summarize(names)
+		all = append(all, health.RetentionPaused.Problem(health.Subject{}, text))
+	}
 	return all
 }
 
@@ -151,7 +156,8 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 		last     = m.Add("millrace_backup_timestamp_seconds", core.MetricGauge, "When the last complete backup began; 0 if backups were attempted and none is complete.")
 		overdue  = m.Add("millrace_backup_overdue", core.MetricGauge, "1 while the last complete backup is older than backup.max.age.ms.")
 		restores = m.Add("millrace_restores_unfinished", core.MetricGauge, "Restores that are running or were interrupted.")
-		paused   = m.Add("millrace_retention_paused_topics", core.MetricGauge, "Topics with millrace.retention.paused=true.")
+		paused   = m.Add("millrace_retention_paused_topics", core.MetricGauge,
+			"Topics with millrace.retention.paused=true, or paused by a recovery of the metadata.")
 	)
 	image := s.broker.Store.Catalog()
 	if s.overdue(image) != "" {
@@ -159,7 +165,9 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 	} else if s.bucket != nil {
 		overdue.Sample(0)
 	}
-	if n := len(pausedTopics(image)); n > 0 || s.bucket != nil {
+	names := append(pausedTopics(image), image.UnreviewedNames()...)
+	slices.Sort(names)
+	if n := len(slices.Compact(names)); n > 0 || s.bucket != nil {
 		paused.Sample(float64(n))
 	}
 	if s.bucket == nil {

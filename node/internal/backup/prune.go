@@ -51,6 +51,9 @@ func (s *Service) expired(image *catalog.Image, state *buckets.Backups) []int32 
 	if image.Level() < level.Seven || image.HasDocument(catalog.RemoteHold) {
 		return nil
 	}
+	if len(image.UnreviewedNames()) > 0 {
+		return nil // backup.keep.count and backup.keep.ms are from the recovered metadata too
+	}
 	l := s.broker.Layers(image)
 	numbers := surplus(state, l.Int(config.BackupKeepCount), l.Duration(config.BackupKeepAge), s.broker.Host.Clock.Wall())
 	return slices.DeleteFunc(numbers, func(number int32) bool { return isBeingRestored(image, number) })

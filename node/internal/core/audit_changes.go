@@ -96,6 +96,11 @@ func describeChange(before *catalog.Image, command catalog.Command, result catal
 			all = append(all, PartitionName(before, id))
 		}
 		return OnCluster(access.Alter), "moves cancelled: " + fewOf(all)
+	case catalog.SetDocument:
+		id, _ := catalog.ReviewedTopic(command.Key)
+		if t, stored := before.StoredTopic(id); stored {
+			return OnTopic(access.AlterConfigs, t.Name), "retention and compaction resumed after a recovery"
+		}
 	case catalog.SetFeature:
 		return OnCluster(access.Alter), fmt.Sprintf("feature %s at level %d", command.Name, command.Level)
 	}

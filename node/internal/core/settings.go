@@ -149,8 +149,19 @@ func (s *Settings) cleaning(image *catalog.Image) store.CompactionOptions {
 	return c
 }
 
-// ShardSettings converts a topic's config to the settings of its partitions.
+// ShardSettings returns the settings of a topic's partitions. They delete no records while its configs await a review.
+// Local retention continues, because it removes only what the bucket has.
 func (s *Settings) ShardSettings(image *catalog.Image, t *catalog.Topic) shard.Settings {
+	out := s.ConfiguredSettings(image, t)
+	if image.AwaitsReview(t.ID) {
+		out.Retention = partition.RetentionConfig{RetentionMs: -1, RetentionBytes: -1}
+		out.Compaction = nil
+	}
+	return out
+}
+
+// ConfiguredSettings converts a topic's config to the settings of its partitions.
+func (s *Settings) ConfiguredSettings(image *catalog.Image, t *catalog.Topic) shard.Settings {
 	c := s.TopicConfig(image, t)
 	out := shard.Settings{
 		Roll:      partition.RollConfig{SegmentBytes: c.SegmentBytes, SegmentMs: c.SegmentMs, JitterMs: c.SegmentJitterMs, IndexBytes: c.IndexBytes},

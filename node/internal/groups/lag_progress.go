@@ -235,7 +235,7 @@ func (m *LagMeter) retentionUsed(image *catalog.Image, lag *TopicLag) float64 {
 		return 0
 	}
 	c := m.service.broker.TopicConfig(image, t)
-	if !c.Delete || c.RetentionPaused || c.RetentionMs <= 0 {
+	if !c.Delete || c.RetentionPaused || c.RetentionMs <= 0 || image.AwaitsReview(t.ID) {
 		return 0
 	}
 	return lag.oldest * 1000 / float64(c.RetentionMs)

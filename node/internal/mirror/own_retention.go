@@ -126,6 +126,11 @@ func (f *fetcher) retain(c *cursor, step *shard.Import) {
 	if r.link != link {
 		*r = ownRetention{link: link, protected: link.protects(c.log.ID().Topic)}
 	}
+	if v.End > v.LogStart && f.broker.Store.Catalog().AwaitsReview(c.log.ID().Topic) {
+		// The source's log start is not followed either: a lost change may have given the mirror its own retention.
+		step.LogStart = v.LogStart
+		return
+	}
 	optionMs := link.options().RetentionMs
 	atRisk := r.protected && step.LogStart > v.LogStart
 	if v.End == v.LogStart || (optionMs == 0 && !atRisk) {

@@ -283,6 +283,9 @@ func (r *round) maintain() (finished bool) {
 	if r.settings.RowRetention >= 0 {
 		jobs.RowRetention = &r.settings.RowRetention
 	}
+	if r.broker.Store.Catalog().AwaitsReview(r.topic.ID) {
+		jobs.Retention, jobs.RowRetention = -1, nil
+	}
 	until := r.now().Add(r.workTime())
 	for step := 0; !r.stopped() && (step < minMaintenanceSteps || r.now() < until); step++ {
 		r.slots.Acquire()

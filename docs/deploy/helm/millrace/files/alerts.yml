@@ -410,7 +410,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "Restored topics grow without retention"
+          summary: "Restored or recovered topics grow without retention"
           kind: retention-paused
           action: "Raise their retention if you need the records, then run `millrace recover retention`."
   - name: millrace-mirrors
