@@ -97,6 +97,8 @@ type Log struct {
 	dirty   bool
 	dropped bool
 	closed  bool
+	// save is the argument of Detach, or nil.
+	save func() error
 
 	view     *host.Snapshot[View]
 	watchers *host.Watchers

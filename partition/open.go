@@ -41,7 +41,7 @@ func newLog(s *Shared, dir string, id ID) *Log {
 // dropped.
 func (l *Log) onDirReleased() {
 	if l.dropped {
-		l.shared.removals.Post(removal{dir: l.dir})
+		l.shared.removals.Post(removal{dir: l.dir, save: l.save})
 	}
 }
 

@@ -9,10 +9,12 @@ import (
 	"millrace/node/host"
 )
 
-// removal is a request to delete a segment's files, a spare file or a directory. Exactly one field is set.
+// removal is a request to delete a segment's files, a spare file or a directory. Exactly one of them is set.
 type removal struct {
 	seg       *segment
 	file, dir string
+	// save, if not nil, must succeed before dir is deleted.
+	save func() error
 }
 
 // A large file is truncated in steps of removedChunks*Options.LargestChunk bytes, with a pause after each, before it is
@@ -37,6 +39,10 @@ func (s *Shared) runRemovals() {
 			switch {
 			case r.file != "":
 				err = s.removeLarge(r.file)
+			case r.save != nil:
+				if err = r.save(); err == nil {
+					err = s.RemoveDir(r.dir)
+				}
 			case r.seg == nil:
 				err = s.RemoveDir(r.dir)
 			default:

@@ -143,6 +143,9 @@ func (i *Image) raise(c Raise) Result {
 	if was < level.Four && c.Level >= level.Four {
 		growAll(i)
 	}
+	if c.Level >= level.Ten {
+		i.convertLegacyLosses()
+	}
 	i.Features = i.Features.Set(level.Feature, int16(c.Level))
 	return Result{}
 }

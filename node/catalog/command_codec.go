@@ -52,6 +52,8 @@ const (
 	kindSpreadPartitions = 88
 	// Since level 9.
 	kindReplaceDirectory = 36
+	// Since level 10.
+	kindAdoptPartitions = 37
 )
 
 // commandLevel is the level of the cluster from which on there are commands of a kind.
@@ -73,6 +75,8 @@ func commandLevel(kind byte) level.Level {
 		return level.Seven
 	case kindReplaceDirectory:
 		return level.Nine
+	case kindAdoptPartitions:
+		return level.Ten
 	}
 	return level.One
 }
@@ -102,6 +106,8 @@ func commandVersion(kind byte, knows level.Level) byte {
 	case kind == kindRegisterBroker && knows >= level.Four:
 		return 2
 	case kind == kindRaise && knows >= level.Three, kind == kindCreateTopic && knows >= level.Four:
+		return 1
+	case kind == kindMovePartitions && knows >= level.Ten, kind == kindFenceShard && knows >= level.Ten:
 		return 1
 	case kind == kindFormat, kind == kindRegisterBroker:
 		return 1
@@ -187,7 +193,7 @@ func DecodeCommand(b []byte, knows level.Level) (Command, error) {
 	case kindAdmitBroker, kindLoseDirectory, kindReplaceDirectory:
 		c = getMembershipCommand(kind, r)
 	default:
-		if c = getMoveCommand(kind, r); c == nil {
+		if c = getMoveCommand(kind, version, r); c == nil {
 			return nil, fmt.Errorf("catalog: command kind %d is unknown to this release", kind)
 		}
 	}

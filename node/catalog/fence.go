@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"millrace/net/wire"
+	"millrace/node/legacytext"
 )
 
 // FenceShard retires a shard that has lost its quorum. Its members promise never to participate in it again,
@@ -17,6 +18,9 @@ type FenceShard struct {
 	// Elected are partitions that may lose records whatever their topic's configuration, because an unclean election named
 	// them. It needs feature level 6, and Allows of at least LoseWhereAllowed.
 	Elected []PartitionID
+	// BeforeRecovery is set if the shard had stopped before the catalog was recovered, so that its partitions may have
+	// continued elsewhere. Below level 10, only the Reason legacytext.LostFenceReason can express it.
+	BeforeRecovery bool
 }
 
 // Loss specifies which partitions may leave a fenced shard even if acknowledged records may be missing.
@@ -50,6 +54,8 @@ type Fence struct {
 	Begun  int64
 	Reason string
 	Allows Loss
+	// BeforeRecovery is that of the last FenceShard.
+	BeforeRecovery bool
 	// Elected is the sorted union of FenceShard.Elected.
 	Elected []PartitionID
 	// Source is the replica whose log is authoritative, or 0 until it is selected. Clean reports that nothing
@@ -108,6 +114,7 @@ func (c FenceShard) fence(i *Image) Result {
 		f = *was.Fence
 		f.Allows, f.Reason = max(f.Allows, c.Allows), c.Reason
 	}
+	f.BeforeRecovery = c.BeforeRecovery
 	f.Elected = slices.Compact(slices.SortedFunc(slices.Values(slices.Concat(f.Elected, c.Elected)), PartitionID.Compare))
 	s := *was
 	s.Fence = &f
@@ -153,6 +160,7 @@ func (c FenceShard) put(w *writer) {
 	w.uint(c.Shard)
 	w.int(c.Begun)
 	w.string(c.Reason)
+	putReasonCode(w, c.BeforeRecovery)
 	if len(c.Elected) == 0 {
 		w.byte(byte(c.Allows))
 		return
@@ -164,8 +172,9 @@ func (c FenceShard) put(w *writer) {
 // electedFollow is set in the byte of the loss policy if a list of partitions follows.
 const electedFollow = 0x80
 
-func getFenceShard(r *reader) FenceShard {
+func getFenceShard(r *reader, coded bool) FenceShard {
 	c := FenceShard{Shard: r.Unsigned(), Begun: r.Signed(), Reason: r.string()}
+	c.BeforeRecovery = getReasonCode(r, coded, legacytext.IsLostFence(c.Reason))
 	policy := r.Byte()
 	if policy&electedFollow != 0 {
 		c.Elected = getList(r, getPartitionID)
@@ -197,18 +206,20 @@ func putFence(w *writer, f *Fence) {
 		return
 	}
 	w.uint(f.Number)
-	FenceShard{Begun: f.Begun, Reason: f.Reason, Allows: f.Allows, Elected: f.Elected}.put(w)
+	FenceShard{
+		Begun: f.Begun, Reason: f.Reason, Allows: f.Allows, Elected: f.Elected, BeforeRecovery: f.BeforeRecovery,
+	}.put(w)
 	DecideFence{Source: f.Source, Clean: f.Clean, Lost: f.Lost}.put(w)
 	putList(w, f.Tried, (*writer).uint)
 }
 
-func getFence(r *reader) *Fence {
+func getFence(r *reader, coded bool) *Fence {
 	if !r.bool() {
 		return nil
 	}
-	number, c, d := r.Unsigned(), getFenceShard(r), getDecideFence(r)
+	number, c, d := r.Unsigned(), getFenceShard(r, coded), getDecideFence(r)
 	return &Fence{
 		Number: number, Begun: c.Begun, Reason: c.Reason, Allows: c.Allows, Elected: c.Elected, Source: d.Source, Clean: d.Clean, Lost: d.Lost,
-		Tried: getList(r, func(r *reader) uint64 { return r.Unsigned() }),
+		BeforeRecovery: c.BeforeRecovery, Tried: getList(r, func(r *reader) uint64 { return r.Unsigned() }),
 	}
 }

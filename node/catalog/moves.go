@@ -42,6 +42,8 @@ type Move struct {
 	Token  ID
 	Begun  int64
 	Reason string
+	// Reclaims is as in MovePartitions.
+	Reclaims bool
 	// Truncation, if not nil, is where the partition ends in To.
 	Truncation *Truncation
 }
@@ -61,6 +63,9 @@ type MovePartitions struct {
 	Begun  int64
 	Reason string
 	Moves  []Reassignment
+	// Reclaims is set if the records come from a shard to which a lost reassignment has moved them, instead of the
+	// owner. Below level 10, only the Reason legacytext.ReclaimReason can express it.
+	Reclaims bool
 }
 
 // Reassignment specifies the target replicas of one partition, preferred leader first.
@@ -210,7 +215,7 @@ func movePartitions(i *Image, c MovePartitions) Result {
 		}
 		move := &Move{
 			ID: m.ID, Number: i.Index, From: p.Shard, To: placer.put(t, m.Replicas), Replicas: m.Replicas, Was: p.Replicas,
-			Token: c.Token, Begun: c.Begun, Reason: c.Reason,
+			Token: c.Token, Begun: c.Begun, Reason: c.Reason, Reclaims: c.Reclaims,
 		}
 		i.Moves = i.Moves.Set(m.ID, move)
 		moved = append(moved, Moved{m.ID, p.Replicas, m.Replicas})

@@ -1,5 +1,10 @@
 package catalog
 
+import (
+	"millrace/node/legacytext"
+	"millrace/node/level"
+)
+
 func (MovePartitions) kind() byte { return kindMovePartitions }
 func (CancelMoves) kind() byte    { return kindCancelMoves }
 func (DecideMoves) kind() byte    { return kindDecideMoves }
@@ -31,13 +36,31 @@ func (c MovePartitions) put(w *writer) {
 		m.ID.put(w)
 		w.nodes(m.Replicas)
 	})
+	putReasonCode(w, c.Reclaims)
 }
 
-func getMovePartitions(r *reader) MovePartitions {
-	return MovePartitions{
+// putReasonCode writes a flag that formats below level 10 express by the text of a reason.
+func putReasonCode(w *writer, flag bool) {
+	if w.at >= level.Ten {
+		w.bool(flag)
+	}
+}
+
+// getReasonCode reads that flag if the format has it, and otherwise returns what the text says.
+func getReasonCode(r *reader, coded, byText bool) bool {
+	if coded {
+		return r.bool()
+	}
+	return byText
+}
+
+func getMovePartitions(r *reader, version byte) MovePartitions {
+	c := MovePartitions{
 		Token: r.ID(), Begun: r.Signed(), Reason: r.string(),
 		Moves: getList(r, func(r *reader) Reassignment { return Reassignment{ID: getPartitionID(r), Replicas: r.nodes()} }),
 	}
+	c.Reclaims = getReasonCode(r, version >= 1, legacytext.IsReclaim(c.Reason))
+	return c
 }
 
 func (c CancelMoves) put(w *writer) { putList(w, c.Partitions, putPartitionID) }
@@ -80,23 +103,29 @@ func (m *Move) put(w *writer) {
 	w.id(m.Token)
 	w.int(m.Begun)
 	w.string(m.Reason)
+	putReasonCode(w, m.Reclaims)
 	if m.Truncation != nil {
 		m.Truncation.put(w)
 	}
 }
 
-func getMove(r *reader) *Move {
-	return &Move{
+func getMove(r *reader, version byte) *Move {
+	m := &Move{
 		ID: getPartitionID(r), Number: r.Unsigned(), From: r.Unsigned(), To: r.Unsigned(), Replicas: r.nodes(), Was: r.nodes(),
-		Decided: r.bool(), Token: r.ID(), Begun: r.Signed(), Reason: r.string(), Truncation: getTruncation(r),
+		Decided: r.bool(), Token: r.ID(), Begun: r.Signed(), Reason: r.string(),
 	}
+	m.Reclaims = getReasonCode(r, version >= 1, legacytext.IsReclaim(m.Reason))
+	m.Truncation = getTruncation(r)
+	return m
 }
 
 // getMoveCommand reads a command about partitions that move; nil when the kind is none of them.
-func getMoveCommand(kind byte, r *reader) Command {
+func getMoveCommand(kind, version byte, r *reader) Command {
 	switch kind {
 	case kindMovePartitions:
-		return getMovePartitions(r)
+		return getMovePartitions(r, version)
+	case kindAdoptPartitions:
+		return getAdoptPartitions(r)
 	case kindSpreadPartitions:
 		return getSpreadPartitions(r)
 	case kindCancelMoves:
@@ -110,7 +139,7 @@ func getMoveCommand(kind byte, r *reader) Command {
 	case kindRemoveShards:
 		return RemoveShards{Shards: getList(r, func(r *reader) uint64 { return r.Unsigned() })}
 	case kindFenceShard:
-		return getFenceShard(r)
+		return getFenceShard(r, version >= 1)
 	case kindDecideFence:
 		return getDecideFence(r)
 	}

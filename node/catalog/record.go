@@ -42,6 +42,10 @@ func recordVersion(kind string, at level.Level) byte {
 		return 3
 	case kind == "topic" && at >= level.Five:
 		return 2
+	case kind == "move" && at >= level.Ten:
+		return 1
+	case kind == "shard" && at >= level.Ten:
+		return 3
 	case kind == "shard" && at >= level.Eight:
 		return 2
 	case kind == "shard" && at >= level.Five:
@@ -184,7 +188,7 @@ func (i *Image) restore(record Record, knows level.Level, addTopic func(*Topic))
 	case "shard":
 		s := getShard(r)
 		if version >= 1 {
-			s.Fence = getFence(r)
+			s.Fence = getFence(r, version >= 3)
 		}
 		if version >= 2 {
 			s.Route = getRoute(r)
@@ -211,7 +215,7 @@ func (i *Image) restore(record Record, knows level.Level, addTopic func(*Topic))
 		id := r.ID()
 		i.Gone = i.Gone.Set(id, r.Int32())
 	case "move":
-		m := getMove(r)
+		m := getMove(r, version)
 		i.Moves = i.Moves.Set(m.ID, m)
 	case "reason":
 		reason := getReason(r)

@@ -1,5 +1,12 @@
 package catalog
 
+import (
+	"math"
+	"slices"
+
+	"millrace/node/level"
+)
+
 // Recovered is the value of Partition.Moved for partitions that were never reassigned according to a catalog
 // rebuilt from one of its replicas. They may have been reassigned by changes that were lost, so they must not
 // be created empty in that shard. No reassignment has this number, because the first commands create the
@@ -25,4 +32,50 @@ func Doubt(i *Image) *Image {
 	}
 	e.done()
 	return &next
+}
+
+// lostMovesKey is the document that has one moveRange for each recovery.
+const lostMovesKey = "recovery/moves"
+
+// moveRange is the reassignment numbers from First to Last, both inclusive.
+type moveRange struct{ First, Last uint64 }
+
+// RecordLostMoves records, in a catalog that is being rebuilt, which reassignments it may lack: the undecided ones, and
+// those after the index known. The image must already have its new index and generation.
+func RecordLostMoves(i *Image, known uint64) {
+	if i.Level() < level.Six {
+		return
+	}
+	var ranges []moveRange
+	i.Document(lostMovesKey, &ranges)
+	lost := moveRange{known + 1, i.Index}
+	for _, m := range i.Moves.All {
+		if !m.Decided {
+			lost.First = min(lost.First, m.Number)
+		}
+	}
+	i.putDocument(lostMovesKey, append(ranges, lost))
+}
+
+// lostMoves returns the numbers of the reassignments that recoveries may have lost. After a recovery that has left no
+// record, as in 0.4.0, those are all.
+func (i *Image) lostMoves() (ranges []moveRange) {
+	if i.Generation <= 1 {
+		return nil
+	}
+	i.Document(lostMovesKey, &ranges)
+	if uint64(len(ranges)) < i.Generation-1 {
+		return []moveRange{{Recovered + 1, math.MaxUint64}}
+	}
+	return ranges
+}
+
+// MayHaveLostMove reports whether a recovery may have lost a reassignment, or its decision.
+func (i *Image) MayHaveLostMove(number uint64) bool {
+	return slices.ContainsFunc(i.lostMoves(), func(r moveRange) bool { return r.First <= number && number <= r.Last })
+}
+
+// BeforeRecovery reports whether a reassignment number may be from before the last recovery.
+func (i *Image) BeforeRecovery(number uint64) bool {
+	return slices.ContainsFunc(i.lostMoves(), func(r moveRange) bool { return number <= r.Last })
 }

@@ -55,10 +55,14 @@ func RepairSchemas(topic ID, accepted uint64, highestID int32) SetConfigs {
 // noteLoss records a reassignment that is being decided, if it takes its partition from a log that may be incomplete. A fence
 // that became clean with another source counts, since the partition may have been copied from the earlier one.
 func (i *Image) noteLoss(m *Move) {
+	if m.Reclaims { // the previous owner may have taken writes since the recovery
+		i.recordLoss(m.ID, m.Number)
+	}
 	f := i.Fence(m.From)
 	if f == nil || (f.Clean && len(f.Tried) == 0) || i.Level() < level.Six {
 		return
 	}
+	i.recordLoss(m.ID, m.Number)
 	i.holdRemote("partitions were recovered with a possible loss of records")
 	if t, ok := i.StoredTopic(m.ID.Topic); ok {
 		i.acceptSchemaLoss(t, m.Number)

@@ -75,6 +75,7 @@ func (i *Image) deleteShard(s *Shard) {
 	ids := slices.Clone(i.placed.shards(s.Preferred, s.nodes()))
 	i.placed.setLanes(s, slices.DeleteFunc(ids, func(id uint64) bool { return id == s.ID }))
 	i.Shards = i.Shards.Delete(ordered.Int(s.ID))
+	i.Documents = i.Documents.Delete(ordered.String(relistedKey(s.ID)))
 }
 
 // setLanes records which shards have the members and the preferred leader of s.

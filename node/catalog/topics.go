@@ -115,6 +115,7 @@ func (i *Image) releaseTopic(t *Topic) {
 		i.endMove(PartitionID{t.ID, int32(n)})
 	}
 	i.notePurged(t)
+	i.recordPurge(t.ID)
 	i.setFormerNames(t.ID, nil)
 	i.Imports = i.Imports.Delete(t.ID)
 	i.Documents = i.Documents.Delete(ordered.String(TopicCutover + t.ID.String()))

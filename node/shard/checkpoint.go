@@ -188,7 +188,7 @@ func (c *Captured) Collect() error {
 		c.state = append(c.state, record.encode(c.level))
 	}
 	c.state = c.queues.appendRecords(c.state)
-	return nil
+	return c.collectOrphans()
 }
 
 // compactable returns the index up to which the WAL may discard entries; it is <= applied. Entries that a follower may
@@ -278,7 +278,7 @@ func (c installedEvent) handle(r *replica) {
 		}
 	}
 	for _, p := range c.dropped {
-		p.log.Checkpointed()
+		p.releaseFiles()
 	}
 	r.capturing--
 	r.window.discardThrough(min(c.compact, r.applied))

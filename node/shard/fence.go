@@ -16,7 +16,7 @@ func (s *Shard) PromiseFence(number uint64) { s.inbox.Post(fenceEvent(number)) }
 func (s *Shard) Fenced() bool { return s.startedFenced || s.Status().Fence != 0 }
 
 // FinishFenced applies all local entries, including uncommitted ones, after the catalog has made this replica
-// authoritative. It does nothing unless Status shows a fence number.
+// authoritative or has removed its shard. It does nothing unless Status shows that the replica has retired.
 func (s *Shard) FinishFenced() { s.inbox.Post(finishFencedEvent{}) }
 
 type fenceEvent uint64
@@ -33,7 +33,7 @@ func (number fenceEvent) handle(r *replica) {
 type finishFencedEvent struct{}
 
 func (finishFencedEvent) handle(r *replica) {
-	if r.dead || r.status.Load().Fence == 0 || r.applied >= r.window.last() {
+	if r.dead || !r.withdrawn || r.applied >= r.window.last() {
 		return
 	}
 	// This replica cannot tell which of the entries were committed, so it keeps them all. No other log will contradict

@@ -31,6 +31,8 @@ type hostedPartition struct {
 	producers int
 	// ends is valid on a serving leader.
 	ends recentEnds
+	// orphan is set if the partition was dropped, but its files may be kept.
+	orphan *Orphan
 }
 
 // partitions holds a shard's hosted partitions, the directory that is published to readers, and the changes that the
@@ -63,6 +65,8 @@ type partitions struct {
 	touched []*hostedPartition
 	// changed lists the partitions that the next checkpoint captures, and dropped those whose state records it deletes.
 	changed, dropped []*hostedPartition
+	// droppedEarly lists the partitions that were dropped for a snapshot that is not installed yet.
+	droppedEarly []partition.ID
 	// lastCaptured lists the partitions of the last capture. Those still unchanged at the next one release their write
 	// buffers.
 	lastCaptured []*hostedPartition
@@ -151,7 +155,9 @@ func (s *partitions) add(p *hostedPartition) {
 // updatePlace updates the directory entry that readers will see for a partition.
 func (s *partitions) updatePlace(p *hostedPartition) {
 	previous, _ := s.directory.Get(p.id)
-	current := &Place{Log: p.log, Traffic: previous.Traffic, Passage: p.migration, base: p.base, sealing: p.sealing}
+	current := &Place{
+		Log: p.log, Traffic: previous.Traffic, Passage: p.migration, Home: p.home, base: p.base, sealing: p.sealing,
+	}
 	s.directory = s.directory.Set(p.id, current)
 	if p.migration.Stage == Open && !p.sealing {
 		s.migrating = s.migrating.Delete(p.id)
@@ -161,12 +167,14 @@ func (s *partitions) updatePlace(p *hostedPartition) {
 	s.unpublished = true
 }
 
-// drop removes a partition. Its files stay until a checkpoint that does not name it is durable.
+// drop removes a partition. Its files stay until a checkpoint that does not name it is durable. Every
+// removal of a replica comes here, so that none bypasses the Keeper.
 func (s *partitions) drop(p *hostedPartition) {
 	p.dropped = true
 	s.countProducers(p)
 	p.staging.recent = false
 	s.expireLarge(p)
+	s.flushIfOrphaned(p)
 	p.log.Drop()
 	delete(s.byID, p.id)
 	delete(s.settings, p.id)
@@ -276,6 +284,7 @@ func (s *partitions) manifests() []manifestPartition {
 // install replaces the partitions' state by a snapshot's manifest, and returns the state records to write to the WAL.
 func (s *partitions) install(m *manifest) ([]wal.State, error) {
 	var state []wal.State
+	s.droppedEarly = nil
 	listed := make(map[partition.ID]bool, len(m.partitions))
 	for i := range m.partitions {
 		p := &m.partitions[i]

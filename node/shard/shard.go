@@ -81,6 +81,8 @@ type Options struct {
 	Preferred bool
 	// Partitions has the resources that all partition logs of the node share. It is nil for the catalog's shard.
 	Partitions *partition.Shared
+	// Keeper, if not nil, may keep the files of dropped partitions.
+	Keeper Keeper
 	// Peers carries messages to other replicas; nil when there are none.
 	Peers Peers
 	// Relay, if not nil, carries payloads through the bucket. Route must then return how the follower on a node is fed,
@@ -267,6 +269,8 @@ type Place struct {
 	Traffic *Traffic
 	// Passage is the partition's migration state.
 	Passage
+	// Home is the number of the move that brought the partition into this shard, or 0 if it was created in it.
+	Home uint64
 	// base is the epoch base: leader epoch = base + term.
 	base int32
 	// sealing is set if this replica leads and has proposed the seal.

@@ -17,7 +17,8 @@ type pendingSnapshot struct {
 	// manifests indexes the snapshot's content by partition.
 	manifests map[partition.ID]*manifestPartition
 	// listed has the same, in the snapshot's order.
-	listed []manifestPartition
+	listed  []manifestPartition
+	lineage lineage
 	// last and term identify the last local entry that apply has compared with the manifests.
 	last, term uint64
 }
@@ -55,6 +56,7 @@ func (r *replica) snapshotArrived(m *raftpb.Message) {
 	}
 	r.pendingSnapshot = &pendingSnapshot{m: m, manifests: make(map[partition.ID]*manifestPartition, len(manifest.partitions))}
 	r.pendingSnapshot.listed = manifest.partitions
+	r.pendingSnapshot.lineage = manifest.lineage
 	for i := range manifest.partitions {
 		r.pendingSnapshot.manifests[manifest.partitions[i].ID] = &manifest.partitions[i]
 	}
@@ -78,6 +80,9 @@ func (r *replica) tryInstall() {
 	}
 	if r.loader.busy {
 		return
+	}
+	if !r.snapshotObsolete(a.m) {
+		a.dropOrphans(r)
 	}
 	if r.capturing > 0 || r.unsaved() {
 		// Withholding the snapshot is safe, since to Raft it is only a delayed message. A checkpoint that is still in
@@ -115,7 +120,7 @@ func (a *pendingSnapshot) apply(r *replica) error {
 			r.loadEntries(index, end)
 			break
 		}
-		if err := a.applyEntry(r.partitions, s); err != nil {
+		if err := a.applyEntry(r.partitions, s, a.savesUnlisted(r, index)); err != nil {
 			return err
 		}
 		a.last, a.term = index, s.entry.GetTerm()
@@ -124,7 +129,7 @@ func (a *pendingSnapshot) apply(r *replica) error {
 	return nil
 }
 
-func (a *pendingSnapshot) applyEntry(hosted *partitions, s *slot) error {
+func (a *pendingSnapshot) applyEntry(hosted *partitions, s *slot, saveUnlisted bool) error {
 	if len(s.entry.GetData()) == 0 || s.entry.GetType() != raftpb.EntryNormal {
 		return nil
 	}
@@ -146,6 +151,12 @@ func (a *pendingSnapshot) applyEntry(hosted *partitions, s *slot) error {
 		more, err := entry.next(&rec)
 		if err != nil || !more {
 			return err
+		}
+		if saveUnlisted && a.manifests[rec.partition] == nil {
+			if err := hosted.applyUnlisted(&rec, s.entry.GetTerm(), entry.wall, &bytes); err != nil {
+				return err
+			}
+			continue
 		}
 		switch rec.kind {
 		case kindAdopt:

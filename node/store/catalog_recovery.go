@@ -71,6 +71,7 @@ func rewriteAsSoleVoter(h host.Host, d *offlineDirectory, s *shard.Survivor) err
 	image := *catalog.Doubt(m.image)
 	image.Index = s.Index + shard.SurvivorGap
 	image.Generation++
+	catalog.RecordLostMoves(&image, m.image.Index)
 	forgetBrokerEpochs(&image)
 	forgetUndecidedMoves(&image)
 	markOldFences(&image)

@@ -93,7 +93,8 @@ func (c *clusterWorld) loseMove(h host.Host, from, to []int32, seen bool) error 
 	}
 	h.Clock.Sleep(15 * time.Second)
 	_, end := c.sets[2].InspectRecovered(catalog.PartitionID{Topic: r.Topic.ID})
-	reported := end != nil && *end == 2
+	adopted := newest(c.sets[2], r.Topic).Partitions[0].Moved > catalog.Recovered
+	reported := adopted || (end != nil && *end == 2)
 	if err := c.checkLostIsReported(r.Topic); err != nil {
 		return err
 	}
@@ -110,7 +111,7 @@ func (c *clusterWorld) loseMove(h host.Host, from, to []int32, seen bool) error 
 		}
 	}
 	if !reported && !seen && len(to) > 1 {
-		return errors.New("InspectRecovered on node 3: got no stray with end offset 2, want one")
+		return errors.New("node 3: got neither an adopted partition nor a stray with end offset 2, want one of them")
 	}
 	if err := c.produce(h, c.sets[0], r.Topic, 0, "after"); err != nil {
 		return err

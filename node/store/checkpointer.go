@@ -29,6 +29,7 @@ type checkpointer struct {
 	o       *Options
 	wal     *wal.Log
 	pair    *walPair
+	keeper  *keeper
 	shards  *host.Snapshot[shardMap]
 	space   *spaceMonitor
 	numbers *shard.Metrics
@@ -50,7 +51,7 @@ func newCheckpointer(s *Set) *checkpointer {
 	w := s.host.Tasks.NewWaiter()
 	return &checkpointer{
 		tasks: s.tasks, o: &s.o, wal: s.wal, pair: s.pair, shards: s.shards, space: s.space, numbers: s.numbers,
-		requests: host.NewQueue[*host.Future[error]](s.host.Tasks, 1, w), waiter: w,
+		requests: host.NewQueue[*host.Future[error]](s.host.Tasks, 1, w), waiter: w, keeper: s.keeper,
 		written: host.NewCounter(s.host.Tasks), blockedShards: host.NewCounter(s.host.Tasks),
 		deferredRequests: host.NewCounter(s.host.Tasks), flushed: host.NewCounter(s.host.Tasks),
 	}
@@ -215,6 +216,9 @@ func (c *checkpointer) takeOne(withCatalog bool) error {
 		return fmt.Errorf("sync the data directory: %w", err)
 	}
 	c.numbers.Syncs.Observe(int64(c.host.Clock.Now().Sub(syncing)))
+	if err := c.keeper.prepare(all); err != nil {
+		return err
+	}
 	if err := c.pair.recordSync(); err != nil {
 		return err
 	}

@@ -166,6 +166,14 @@ func (s *Set) localSurvivor(id uint64) (r survivingReplica, hosted bool) {
 		node: s.o.Node, replica: s.ownReplica(listed), fence: status.Fence, lost: status.Retired != "" && status.Fence == 0,
 		term: status.LastTerm, index: status.Last,
 	}
+	if r.fence != 0 && (listed.Fence == nil || listed.Fence.Number != r.fence) {
+		// A recovery has lost the fence of this promise, which is as binding as a new one. But a replica without
+		// partitions may have dropped them because of other lost changes.
+		r.lost = !holdsPartitions(local)
+		if listed.Fence != nil {
+			r.fence = listed.Fence.Number
+		}
+	}
 	for id, place := range local.Places() {
 		if _, p, ok := image.Partition(catalogID(id)); !ok || p.Shard != listed.ID || place.Log.View().Whole {
 			continue
@@ -189,6 +197,13 @@ func (s *Set) localSurvivor(id uint64) (r survivingReplica, hosted bool) {
 		}
 	}
 	return r, true
+}
+
+func holdsPartitions(local *shard.Shard) bool {
+	for range local.Places() {
+		return true
+	}
+	return false
 }
 
 // followFences makes the local replicas of fenced shards promise to obey the fence. An authoritative replica then

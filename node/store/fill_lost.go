@@ -1,9 +1,11 @@
 package store
 
 import (
+	"fmt"
 	"time"
 
 	"millrace/node/catalog"
+	"millrace/node/level"
 	"millrace/node/shard"
 	"millrace/partition"
 )
@@ -55,6 +57,9 @@ func (f *filler) mayDiscardInternal(j *fillJob) bool {
 
 // discardMissing closes the holes of a partition with empty ranges, which readers skip like compacted ones.
 func (f *filler) discardMissing(j *fillJob, l shard.Lack) error {
+	if err := f.recordGaps(j, l.Wanted); err != nil {
+		return err
+	}
 	for _, hole := range l.Wanted {
 		fill := l.Log.StartFill(hole)
 		fill.Source(partition.SegmentInfo{Base: hole.Start, End: hole.End, Sparse: true})
@@ -75,6 +80,24 @@ func (f *filler) discardMissing(j *fillJob, l shard.Lack) error {
 		}
 		f.set.host.Log.Error("records lost: no remaining broker has them",
 			"partition", j.id, "from", hole.Start, "up to", hole.End)
+	}
+	return nil
+}
+
+// recordGaps records the offsets that an accepted loss gives up. The partition's history still covers them, so a broker
+// that returns with their records could not tell otherwise that it has the only copy.
+func (f *filler) recordGaps(j *fillJob, holes []partition.OffsetRange) error {
+	image := f.set.Catalog()
+	if image.Level() < level.Six || image.Fence(j.shard.ID()) == nil {
+		return nil
+	}
+	var gaps []catalog.Gap
+	for _, hole := range holes {
+		gaps = append(gaps, catalog.Gap(hole))
+	}
+	r := f.set.Change(image.RecordGaps(catalogID(j.id), gaps), f.set.host.Clock.Now().Add(proposalTimeout))
+	if !succeeded(r) {
+		return fmt.Errorf("record the lost offsets: %v: %s", r.Error, r.Message)
 	}
 	return nil
 }

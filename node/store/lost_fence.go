@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"millrace/node/catalog"
+	"millrace/node/legacytext"
 	"millrace/node/level"
 )
 
@@ -14,15 +15,12 @@ import (
 // replica never counts as a survivor.
 const fenceOfRemovedShard = 1
 
-// lostFenceReason is the reason of a fence from before a recovery. mayHaveLostEvacuation recognizes such fences by it.
-const lostFenceReason = "they had stopped before the metadata was recovered"
-
-// markOldFences gives lostFenceReason to the fences of a catalog that is being recovered, unless they accept a loss.
+// markOldFences sets BeforeRecovery in the fences of a catalog that is being recovered, unless they accept a loss.
 func markOldFences(image *catalog.Image) {
 	for id, listed := range image.Shards.All {
 		if listed.Fence != nil && listed.Fence.Allows == catalog.LoseNothing {
 			marked, fence := *listed, *listed.Fence
-			fence.Reason = lostFenceReason
+			fence.Reason, fence.BeforeRecovery = legacytext.LostFenceReason, true
 			marked.Fence = &fence
 			image.Shards = image.Shards.Set(id, &marked)
 		}
@@ -37,7 +35,7 @@ func mayHaveLostEvacuation(image *catalog.Image, listed *catalog.Shard) bool {
 	}
 	// A member that has returned has repeated its fence. One that was declared lost may never have done so.
 	memberLost := slices.ContainsFunc(listed.Members, func(m catalog.Member) bool { return declaredLost(image, m.Directory) })
-	return listed.Fence.Reason == lostFenceReason || memberLost
+	return listed.Fence.BeforeRecovery || memberLost
 }
 
 // mayHaveRemoved reports whether this node may have deleted its replica of a shard because of a change that a recovery has lost.
@@ -52,13 +50,15 @@ func (r *reconciler) mayHaveRemoved(image *catalog.Image, id uint64) bool {
 	}
 	// The node has restarted, and the previous catalog is gone. It has acted on the recovered one if it has registered since.
 	// The node on which the catalog was recovered has seen no lost change.
-	own, registered := image.Broker(r.set.o.Node)
 	recoveredElsewhere := r.set.identity.Generation < image.Generation
-	return recoveredElsewhere && registered && own.Epoch == epochBeforeRecovery
+	return recoveredElsewhere && absentSinceRecovery(image, r.set.o.Node)
 }
 
 // firstFence returns the fence that keeps a new, empty replica from voting if it may have had entries before a recovery, or else 0.
 func (r *reconciler) firstFence(image *catalog.Image, id uint64) uint64 {
+	if image.Relisted(id) {
+		return fenceOfRemovedShard
+	}
 	if image.Level() >= level.Five && r.mayHaveRemoved(image, id) {
 		return fenceOfRemovedShard
 	}
@@ -86,7 +86,7 @@ func (r *rescuer) repeatLostFences(image *catalog.Image) bool {
 	ids := r.set.lostFences(image)
 	for _, id := range ids {
 		c := r.set.AcceptLoss(id, catalog.LoseNothing, "")
-		c.Reason = lostFenceReason
+		c.Reason, c.BeforeRecovery = legacytext.LostFenceReason, true
 		if !succeeded(r.set.Change(c, r.set.host.Clock.Now().Add(proposalTimeout))) {
 			break
 		}

@@ -21,6 +21,7 @@ type metadata struct {
 	captured  *catalog.Image // as of the last checkpoint
 	published *host.Snapshot[catalog.Image]
 	local     *host.Snapshot[catalog.LocalTopics] // the last result of Set.LocalTopics
+	former    *host.Snapshot[formerTopics]
 	changes   *host.Watchers
 	knows     level.Level // the highest feature level that this release supports
 }
@@ -34,6 +35,7 @@ func newMetadata(tasks host.Tasks, state []wal.State, knows level.Level) (*metad
 	return &metadata{
 		image: image, captured: image, local: host.NewSnapshot(tasks, &catalog.LocalTopics{}),
 		published: host.NewSnapshot(tasks, image), changes: host.NewWatchers(tasks), knows: knows,
+		former: host.NewSnapshot(tasks, &formerTopics{}),
 	}, nil
 }
 
@@ -63,6 +65,7 @@ func (m *metadata) Install(state []wal.State) ([]wal.State, error) {
 	if err != nil {
 		return nil, err
 	}
+	m.noteFormerTopics(m.image, image)
 	m.image = image
 	return m.Capture(), nil
 }
@@ -74,6 +77,7 @@ func (m *metadata) Apply(index uint64, _ int64, command []byte) (any, error) {
 		return nil, err
 	}
 	next, result := catalog.Apply(m.image, index, c)
+	m.noteFormerTopics(m.image, next)
 	m.image = next
 	return result, nil
 }

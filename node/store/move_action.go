@@ -25,7 +25,7 @@ const (
 	actionRelease
 	// actionLeave deletes this shard's copy of a partition that another shard owns.
 	actionLeave
-	// actionDrop deletes a partition that is no longer in the catalog.
+	// actionDrop removes a partition that is no longer in the catalog, or has continued without this copy.
 	actionDrop
 )
 
@@ -73,7 +73,7 @@ func nextAction(image *catalog.Image, id catalog.PartitionID, own uint64, place 
 		case sameMove && m.To != own && image.Generation > 1:
 			// The partition is a stray that is being copied out of this shard, although the move names another source.
 			return actionNone
-		case p.Shard == own && moving && m.Reason == reclaimReason && !m.Decided:
+		case p.Shard == own && moving && m.Reclaims && !m.Decided:
 			// The partition is being reclaimed from another shard, which has newer records.
 			return actionNone
 		case p.Shard == own:
@@ -86,7 +86,7 @@ func nextAction(image *catalog.Image, id catalog.PartitionID, own uint64, place 
 		}
 		return actionLeave
 	}
-	reclaimedHere := moving && m.Reason == reclaimReason && m.To == own
+	reclaimedHere := moving && m.Reclaims && m.To == own
 	switch {
 	case reclaimedHere && stray(image, id, own, place):
 		// The catalog still listed the stray's shard, and chose it as the destination. A partition opens only after it has
@@ -94,6 +94,9 @@ func nextAction(image *catalog.Image, id catalog.PartitionID, own uint64, place 
 		return actionRedecide
 	case stray(image, id, own, place) && !(moving && m.Number == place.Number):
 		return actionReclaim
+	case image.Generation > 1 && p.Shard != own && place.Number <= p.Moved && !p.Unborn:
+		// The partition has continued from another copy since a recovery, so no move will take this one away.
+		return actionDrop
 	case !moving || m.To != own:
 	case m.Decided:
 		return actionFinish

@@ -98,6 +98,12 @@ func (h handler) serveMove(kind uint8, request []byte) ([]host.Part, func(), err
 	case callProgress:
 		response, err := h.serveProgress(request)
 		return []host.Part{{Bytes: response}}, nil, err
+	case callLiveLog:
+		response, err := h.serveLiveLog(request)
+		return []host.Part{{Bytes: response}}, nil, err
+	case callSurplus:
+		response, err := h.serveSurplus(request)
+		return []host.Part{{Bytes: response}}, nil, err
 	case callIntact:
 		response, err := h.serveIntact(request)
 		return []host.Part{{Bytes: response}}, nil, err

@@ -126,7 +126,11 @@ func (m *mover) updateInbound(image *catalog.Image) {
 func (m *mover) steps(image *catalog.Image) []moveStep {
 	var all []moveStep
 	add := func(id catalog.PartitionID, place *shard.Place) {
-		if d := nextAction(image, id, m.to.ID(), place); d != actionNone {
+		d := nextAction(image, id, m.to.ID(), place)
+		if place != nil && stray(image, id, m.to.ID(), place) && m.set.isOvertaken(id, place) {
+			d = actionDrop
+		}
+		if d != actionNone {
 			e := moveStep{id: id, action: d, place: place}
 			e.move, _ = image.Moves.Get(id)
 			if d == actionCopy {
@@ -159,7 +163,8 @@ func (m *mover) steps(image *catalog.Image) []moveStep {
 	slices.SortFunc(all[passing:], func(a, b moveStep) int { return a.id.Compare(b.id) })
 	if image.Generation > 1 {
 		for id, place := range m.to.Places() {
-			if place.Stage == shard.Open && stray(image, catalogID(id), m.to.ID(), place) {
+			_, p, exists := image.Partition(catalogID(id))
+			if exists && p.Shard != m.to.ID() && place.Stage == shard.Open {
 				add(catalogID(id), place)
 			}
 		}

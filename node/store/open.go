@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"millrace/node/catalog"
@@ -36,6 +35,7 @@ func Open(h host.Host, o Options) (*Set, error) {
 	s.pair = newWALPair(s.host, s.o.DataDir)
 	s.space, s.membership = newSpaceMonitor(s.tasks, &s.o, s.numbers), &membership{set: s}
 	s.replacements = newReplacements(s)
+	s.keeper, s.overtaken = newKeeper(s), host.NewSnapshot(h.Tasks, &map[catalog.Numbered]bool{})
 	if err := s.open(); err != nil {
 		s.shutDown()
 		return nil, err
@@ -71,7 +71,7 @@ func (s *Set) open() error {
 		return err
 	}
 	s.task("write-error-monitor", s.watchWriters)
-	if err := removeOrphans(s.host.Disk, s.partitions, recovered); err != nil {
+	if err := s.removeLeftovers(recovered); err != nil {
 		return err
 	}
 	own, recovered, err := splitRecovered(&s.identity, recovered)
@@ -114,6 +114,7 @@ func (s *Set) open() error {
 			return err
 		}
 	}
+	s.taskOf("copy-review", s.keeper.waiter, s.keeper.review)
 	s.task("feature-level", s.followLevel) // from here on, only this task writes the meta file
 	return nil
 }
@@ -224,6 +225,7 @@ func (s *Set) startTasks() {
 	s.task("replica-rebuild", s.renewShards)
 	s.task("broker-replacement", s.replacements.follow)
 	s.task("shard-recovery", s.rescueShards)
+	s.task("stray-adoption", s.adoptStrays)
 	s.task("fenced-failover", s.relieveFenced)
 	s.task("raft-ticker", (&ticker{s.tasks, s.shards, s.changes, s.resumed}).run)
 	s.every("commit-index", shard.SaveCommitEvery, s.saveCommitIndexes)
@@ -314,34 +316,8 @@ func (s *Set) shardOptions(id, replica uint64, members []shard.Member) shard.Opt
 		Metrics: s.numbers, EntryBytes: s.o.EntryBytes, LargeBatch: s.o.LargeBatch, SnapshotChunk: s.o.SnapshotChunk,
 		Limits: s.o.ShardLimits, Archiving: s.o.Archiving, NoStaging: walOnOwnVolume(s.host),
 		QueueTrimmed: s.o.QueueTrimmed, RetentionHold: s.retentionHold, TableHold: s.tableHold, Relay: s.o.Relay, Route: s.routeOf,
-		Rolls: s.space.inodes.rolls,
+		Rolls: s.space.inodes.rolls, Keeper: s.keeper,
 	}
-}
-
-// removeOrphans deletes the partition directories that no checkpoint names. A partition that was created after the last
-// checkpoint is created again when its Raft entries are replayed.
-func removeOrphans(disk host.Disk, partitions *partition.Shared, recovered []wal.RecoveredShard) error {
-	known := map[string]bool{}
-	for _, r := range recovered {
-		for name := range shard.Directories(r) {
-			known[name+"/"] = true
-		}
-	}
-	names, err := disk.List(shard.PartitionsDir)
-	if err != nil {
-		return fmt.Errorf("list the partitions: %w", err)
-	}
-	for _, name := range names {
-		dir, ok := strings.CutSuffix(name, "/")
-		if !ok || !shard.IsDirectory(dir) || known[name] {
-			// Keep what is not a partition directory, such as lost+found if the partitions have their own file system.
-			continue
-		}
-		if err := partitions.RemoveDir(shard.PartitionsDir + "/" + dir); err != nil {
-			return fmt.Errorf("remove an orphaned partition directory: %w", err)
-		}
-	}
-	return nil
 }
 
 // finalCheckpointTimeout is how long Close waits for the last checkpoint.

@@ -110,6 +110,9 @@ func (r *reconciler) pass() error {
 	if err := r.formatCatalog(image); err != nil {
 		return err
 	}
+	if image.Generation > max(r.started.Generation, 1) {
+		clear(r.led) // the catalog has gone back, so all partitions must be compared again
+	}
 	if err := r.startShards(image); err != nil {
 		return err
 	}
@@ -131,7 +134,7 @@ func (r *reconciler) pass() error {
 	r.requestProof()
 	if r.proven && image.ClusterID != "" && (!r.set.Alone() || r.settled()) {
 		// The node registers once it is ready, and the controller then assumes that it knows of no lost fence.
-		if len(r.set.lostFences(image)) == 0 {
+		if len(r.set.lostFences(image)) == 0 && len(r.set.unreportedStrays(image)) == 0 {
 			r.ready.Set(nil)
 		}
 	}
@@ -228,7 +231,7 @@ func (r *reconciler) startShards(image *catalog.Image) (err error) {
 			r.fenced = append(r.fenced, uint64(id))
 		}
 		own, member := (*current).Member(r.set.o.Node, r.set.identity.Directory)
-		if _, runs := r.set.shards.Load().Get(id); member && !runs {
+		if _, runs := r.set.shards.Load().Get(id); member && !runs && !r.removes(uint64(id)) {
 			err = r.set.start(*current, own, r.firstFence(image, uint64(id)))
 		}
 	})

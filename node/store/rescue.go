@@ -7,6 +7,7 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/legacytext"
 	"millrace/node/level"
 	"millrace/node/ordered"
 )
@@ -70,7 +71,7 @@ func (s *Set) rescueShards(w host.Waiter) {
 // allHealthy reports whether no shard needs the rescuer. While the brokers stay the same, it checks only changed shards.
 func (r *rescuer) allHealthy(image *catalog.Image) bool {
 	var checked ordered.Map[ordered.Int, *catalog.Shard]
-	if r.healthy != nil && r.healthy.Brokers == image.Brokers {
+	if r.healthy != nil && r.healthy.Brokers == image.Brokers && r.healthy.Gone == image.Gone {
 		checked = r.healthy.Shards
 	}
 	r.healthy = image
@@ -80,7 +81,7 @@ func (r *rescuer) allHealthy(image *catalog.Image) bool {
 		}
 		s := *current
 		lost, _ := quorumLost(len(s.Members), len(image.Present(s)))
-		if s.Fence != nil || (lost && s.Partitions > 0) {
+		if s.Fence != nil || (lost && s.Partitions > 0) || mayHideOrphans(image, s) {
 			r.healthy = nil
 		}
 	})
@@ -103,7 +104,7 @@ func (r *rescuer) pass(image *catalog.Image) (again time.Duration) {
 	ended := 0
 	for _, listed := range image.Shards.All {
 		switch {
-		case listed.Fence != nil && listed.Partitions == 0:
+		case listed.Fence != nil && listed.Partitions == 0, mayHideOrphans(image, listed):
 			empty.Shards = append(empty.Shards, listed.ID)
 		case listed.Fence != nil && slices.ContainsFunc(r.undecided(image, listed), r.set.Alive):
 			soon(rescueLater) // a replica that is only withdrawn for a moment must not be left out
@@ -149,6 +150,17 @@ func (r *rescuer) pass(image *catalog.Image) (again time.Duration) {
 		r.evacuate(image, fenced)
 	}
 	return again
+}
+
+// mayHideOrphans reports whether a recovered catalog lists a shard as empty that can never elect a leader again. It may
+// have partitions that the catalog has forgotten, which only its removal sets aside.
+func mayHideOrphans(image *catalog.Image, listed *catalog.Shard) bool {
+	if image.Generation <= 1 || listed.Partitions > 0 {
+		return false
+	}
+	left := slices.DeleteFunc(slices.Clone(listed.Members), func(m catalog.Member) bool { return !mayReturn(image, m) })
+	lost, _ := quorumLost(len(listed.Members), len(left))
+	return lost
 }
 
 // undecided returns the brokers that have a replica of the shard and are fenced, but whose session has not expired.
@@ -246,7 +258,7 @@ func (r *rescuer) evacuate(image *catalog.Image, fenced []*catalog.Shard) {
 			Begun: r.set.host.Clock.Wall().UnixMilli(), Reason: "most replicas of its shard are lost: " + listed.Fence.Reason,
 		}
 		if listed.Fence.Lost != "" {
-			c.Reason += "; lost may be " + listed.Fence.Lost
+			c.Reason += legacytext.MayBeLost + listed.Fence.Lost
 		}
 		c.Moves = evacuationMoves(image, listed, func(t *catalog.Topic) bool {
 			return r.set.o.Settings(image, t).LossAllowed

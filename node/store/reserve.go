@@ -107,6 +107,15 @@ func (r *reserveFile) keep(log *slog.Logger) {
 	r.bytes.Add(size)
 }
 
+// release deletes the file, and reports whether it existed. keep creates it again when there is space.
+func (r *reserveFile) release() bool {
+	if r.disk.Remove(r.name) != nil {
+		return false
+	}
+	r.bytes.Add(-r.bytes.Load())
+	return true
+}
+
 // findReserve records the sizes of the reserve files that an earlier run left.
 func (s *spaceMonitor) findReserve() {
 	s.reserve.find()

@@ -247,6 +247,9 @@ type Set struct {
 	membership   *membership
 	replacements *replacements
 	fencedWait   fencedWait
+	// overtaken are the strays, by partition and home, whose partitions have resumed from an older copy.
+	overtaken *host.Snapshot[map[catalog.Numbered]bool]
+	keeper    *keeper
 
 	fillers   fillers
 	creator   *creator

@@ -32,7 +32,10 @@ func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Stranded {
 		present := slices.DeleteFunc(image.Present(listed), func(m catalog.Member) bool {
 			return slices.Contains(lost, m.Node)
 		})
-		if few, _ := quorumLost(len(listed.Members), len(present)); listed.Partitions == 0 || !few {
+		few, _ := quorumLost(len(listed.Members), len(present))
+		// After a recovery, a member that is present may have an empty replica, which proves nothing.
+		unproven := image.Generation > 1 && listed.Fence != nil && !listed.Fence.Clean
+		if listed.Partitions == 0 || (!few && !unproven) {
 			continue
 		}
 		at := Stranded{Shard: listed.ID, Best: -1}
@@ -88,7 +91,7 @@ func mayReturn(image *catalog.Image, m catalog.Member) bool {
 // lost. The recovery may have lost a reassignment to any of them, so a shard's members do not show who has a copy.
 func withAbsentSinceRecovery(image *catalog.Image, brokers, lost []int32) []int32 {
 	for _, b := range image.Brokers.All {
-		absent := image.Generation > 1 && b.Epoch == epochBeforeRecovery && b.Fenced
+		absent := absentSinceRecovery(image, b.Node)
 		declared := slices.Contains(lost, b.Node) || declaredLost(image, b.Directory)
 		if absent && !declared && !slices.Contains(brokers, b.Node) {
 			brokers = append(brokers, b.Node)
@@ -100,13 +103,10 @@ func withAbsentSinceRecovery(image *catalog.Image, brokers, lost []int32) []int3
 // mayHaveContinued reports whether the missing brokers of a shard may have continued its partitions elsewhere, by changes that a
 // recovery has lost. The shard's own log then proves nothing.
 func mayHaveContinued(image *catalog.Image, listed *catalog.Shard, missing []int32) bool {
-	if listed.Fence != nil && listed.Fence.Reason == lostFenceReason {
+	if listed.Fence != nil && listed.Fence.BeforeRecovery {
 		return true
 	}
-	return image.Generation > 1 && slices.ContainsFunc(missing, func(node int32) bool {
-		b, registered := image.Broker(node)
-		return registered && b.Epoch == epochBeforeRecovery
-	})
+	return slices.ContainsFunc(missing, func(node int32) bool { return absentSinceRecovery(image, node) })
 }
 
 // AcceptLoss returns the command that recovers the partitions of a shard without the records that only lost brokers

@@ -3,10 +3,13 @@ package store
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"millrace/node/catalog"
+	"millrace/node/legacytext"
+	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/node/shard"
 )
@@ -15,9 +18,6 @@ import (
 // in a shard that the catalog does not name as its owner, or does not know at all. Such a partition is a stray. The
 // shard's leader reclaims it: it asks the catalog for a move to a new shard on the same nodes, which copies from the
 // stray. Until then the shard is kept, and the partition is not recreated.
-
-// reclaimReason is the reason recorded with a move that reclaims a stray. nextAction recognizes such moves by it.
-const reclaimReason = "it had moved there before the metadata was recovered without that move"
 
 // arrivedByLostMove reports whether, after a catalog recovery, shard own has a partition that it does not own, with a
 // higher move number than the partition's last decided move.
@@ -34,9 +34,12 @@ func stray(image *catalog.Image, id catalog.PartitionID, own uint64, place *shar
 
 // hasStrays reports whether a shard has a partition that fully arrived by a lost move. It may be the only copy of those
 // records.
-func hasStrays(image *catalog.Image, s *shard.Shard) bool {
-	for id, place := range s.Places() {
-		if place.Stage != shard.Incoming && arrivedByLostMove(image, catalogID(id), s.ID(), place) {
+func (s *Set) hasStrays(image *catalog.Image, local *shard.Shard) bool {
+	for id, place := range local.Places() {
+		if s.isOvertaken(catalogID(id), place) {
+			continue
+		}
+		if place.Stage != shard.Incoming && arrivedByLostMove(image, catalogID(id), local.ID(), place) {
 			return true
 		}
 	}
@@ -110,7 +113,9 @@ func (m *mover) reclaim(image *catalog.Image, all []moveStep) bool {
 		return false
 	}
 	m.lastReclaim = now
-	c := catalog.MovePartitions{Begun: m.set.host.Clock.Wall().UnixMilli(), Reason: reclaimReason}
+	c := catalog.MovePartitions{
+		Begun: m.set.host.Clock.Wall().UnixMilli(), Reason: legacytext.ReclaimReason, Reclaims: true,
+	}
 	// A node that was offline may never have started this shard, which the catalog may not list. The new shard's leader
 	// must find the stray locally, so in-sync nodes come first in the assignment.
 	inSync := m.to.Status().InSync
@@ -126,8 +131,8 @@ func (m *mover) reclaim(image *catalog.Image, all []moveStep) bool {
 	})
 	for _, e := range all[:min(len(all), renewAtOnce)] {
 		_, p, _ := image.Partition(e.id)
-		alreadyMoving := e.move != nil && e.move.Reason == reclaimReason && slices.Contains(inSync, e.move.Replicas[0])
-		if alreadyMoving || len(nodes) == 0 || m.ownerResumed(p.Shard, e) {
+		alreadyMoving := e.move != nil && e.move.Reclaims && slices.Contains(inSync, e.move.Replicas[0])
+		if alreadyMoving || len(nodes) == 0 || m.set.ownerMayHaveResumed(p, e.id, e.place.Home, e.place.Number) {
 			continue
 		}
 		replicas := slices.Clone(nodes)
@@ -148,22 +153,42 @@ func (m *mover) reclaim(image *catalog.Image, all []moveStep) bool {
 	return m.change(c)
 }
 
-// ownerResumed reports whether the shard that the catalog names as the owner has reopened a partition. That copy then
-// takes precedence over the stray.
-func (m *mover) ownerResumed(owner uint64, e moveStep) bool {
-	leader, known := m.set.Leader(owner)
+// ownerMayHaveResumed reports whether the shard that the catalog names as the owner has reopened a partition, or cannot be
+// asked. A reopened copy takes precedence over the stray with the given home and last move, which is then overtaken.
+func (s *Set) ownerMayHaveResumed(p *catalog.Partition, id catalog.PartitionID, home, move uint64) bool {
+	leader, known := s.Leader(p.Shard)
 	if !known || leader.Offline {
 		return false
 	}
-	q := moveQuery{Numbered: catalog.Numbered{ID: e.id, Number: e.place.Number}}
-	response, err := m.set.callAny(leader.Node, callProgress, encodeMoveQueries(owner, []moveQuery{q}),
-		m.set.host.Clock.Now().Add(moveCallTimeout))
+	resumed, err := s.askResumed(leader.Node, p, catalog.Numbered{ID: id, Number: move})
+	if resumed {
+		// If a concurrent update overwrites this one, the owner is asked again.
+		overtaken := maps.Clone(*s.overtaken.Load())
+		overtaken[catalog.Numbered{ID: id, Number: home}] = true
+		s.overtaken.Store(&overtaken)
+		s.changes.Wake()
+	}
+	return resumed || err != nil
+}
+
+func (s *Set) askResumed(leader int32, p *catalog.Partition, lost catalog.Numbered) (bool, error) {
+	if s.Catalog().Level() >= level.Ten {
+		live, err := s.askLiveLog(leader, p.Shard, catalog.Numbered{ID: lost.ID, Number: p.Moved})
+		return live != nil, err
+	}
+	response, err := s.callAny(leader, callProgress, encodeMoveQueries(p.Shard, []moveQuery{{Numbered: lost}}),
+		s.host.Clock.Now().Add(moveCallTimeout))
 	if err != nil {
-		return true // unknown: do not reclaim now, and ask again in the next round
+		return false, err
 	}
 	defer response.Release()
 	b := response.Bytes()
-	return len(b) > 0 && shard.Stage(b[0]) == shard.Open
+	return len(b) > 0 && shard.Stage(b[0]) == shard.Open, nil
+}
+
+// isOvertaken reports whether a stray's partition has resumed from an older copy, so that it can only be set aside.
+func (s *Set) isOvertaken(id catalog.PartitionID, place *shard.Place) bool {
+	return (*s.overtaken.Peek())[catalog.Numbered{ID: id, Number: place.Home}]
 }
 
 // InspectRecovered examines a partition after a metadata recovery. missing reports that this node should lead it but cannot

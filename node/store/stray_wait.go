@@ -16,6 +16,12 @@ import (
 // epochBeforeRecovery is the epoch of a broker that has not registered since the recovery. No registration has this index.
 const epochBeforeRecovery = 0
 
+// absentSinceRecovery reports whether a broker has not registered since the catalog was recovered.
+func absentSinceRecovery(image *catalog.Image, node int32) bool {
+	b, registered := image.Broker(node)
+	return image.Generation > 1 && registered && b.Epoch == epochBeforeRecovery
+}
+
 func forgetBrokerEpochs(image *catalog.Image) {
 	for node, registered := range image.Brokers.All {
 		b := *registered
@@ -54,7 +60,9 @@ func (w *strayWait) over(now host.Instant, allPresent bool) bool {
 
 // absent reports whether a broker is unreachable or fenced, and may return with its data directory.
 func (s *Set) absent(image *catalog.Image, b *catalog.Broker) bool {
-	return !declaredLost(image, b.Directory) && (b.Fenced || !s.Alive(b.Node))
+	// A broker registers only after it has reported its strays.
+	away := b.Fenced || !s.Alive(b.Node) || absentSinceRecovery(image, b.Node)
+	return away && !declaredLost(image, b.Directory)
 }
 
 func (s *Set) allBrokersPresent(image *catalog.Image) bool {
@@ -78,8 +86,8 @@ func (m *mover) awaitsStray(image *catalog.Image, e moveStep) bool {
 // unaccountedMember reports whether a member of a shard has neither returned nor been declared lost since the catalog was recovered.
 func (s *Set) unaccountedMember(image *catalog.Image, listed *catalog.Shard) bool {
 	return slices.ContainsFunc(listed.Members, func(m catalog.Member) bool {
-		b, registered := image.Broker(m.Node)
-		return registered && b.Epoch == epochBeforeRecovery && s.absent(image, b)
+		b, _ := image.Broker(m.Node)
+		return absentSinceRecovery(image, m.Node) && s.absent(image, b)
 	})
 }
 
@@ -97,7 +105,7 @@ func (s *Set) fencedAwaitsStray(
 	if !mayHaveMoved {
 		return false
 	}
-	if m.Reason == reclaimReason {
+	if m.Reclaims {
 		return true
 	}
 	sealed := local.Number != m.Number && sealedForLostMove(image, p, local)

@@ -53,11 +53,12 @@ var importRules = map[string][]string{
 	"node/login":    {"node/access", "node/catalog", "node/ordered"},
 	"node/balance":  {"node/catalog"},
 	"node/schemas":  {"node/ordered"},
+	"node/aside":    {"node/host", "partition..."},
 	"node/relay":    {"node/host", "node/tasks", "wal"},
 	"node/zones":    {"node/catalog", "node/host", "node/ordered", "node/tasks"},
 	// net/wire for the names of Kafka's errors
-	"node/shard": {"node/zones", "node/relay", "node/host", "node/ordered", "node/catalog", "partition...", "wal", "net/wire"},
-	"node/store": {"internal/adminapi", "node/zones", "node/relay", "internal/volume", "node/host", "node/tasks", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},
+	"node/shard": {"node/aside", "node/zones", "node/relay", "node/host", "node/ordered", "node/catalog", "partition...", "wal", "net/wire"},
+	"node/store": {"node/aside", "internal/adminapi", "node/zones", "node/relay", "internal/volume", "node/host", "node/tasks", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},
 	// What runs the machines of coordinators knows none of them.
 	"node/coordinator": {"node/host", "node/catalog", "node/shard", "node/store", "partition...", "net/wire"},
 

@@ -1,0 +1,87 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"millrace/node/aside"
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/partition"
+)
+
+// reviewEvery is the pause between two reviews of the copies that are set aside.
+const reviewEvery = 500 * time.Millisecond
+
+// review is the task that deletes copies once that is proven safe, and finds out which records only the others have. It
+// starts when the image is newer than the start of this node, and so than the copies of earlier starts.
+func (k *keeper) review(w host.Waiter) {
+	for !k.set.stoppedOrFailed() {
+		copies := *k.copies.Load()
+		if len(copies) == 0 {
+			w.Wait()
+			continue
+		}
+		unreachable := map[int32]bool{}
+		for _, c := range copies {
+			if c.Unreadable != nil || k.set.stopped() {
+				continue
+			}
+			if err := k.reviewCopy(c.Copy, unreachable); err != nil && !errors.Is(err, ErrNoCopy) {
+				k.set.limited.Warn("cannot update or delete a copy that is set aside", "copy", c.ID, "error", err)
+			}
+		}
+		w.WaitUntil(k.set.host.Clock.Now().Add(reviewEvery))
+	}
+}
+
+func (k *keeper) reviewCopy(c *aside.Copy, unreachable map[int32]bool) error {
+	image := k.set.Catalog()
+	if c.Cluster != "" && c.Cluster != image.ClusterID {
+		return nil // an operator has put it here
+	}
+	updated := *c
+	switch d := k.dispose(image, c); d {
+	case deleteNow:
+		return k.replace(c.ID, nil)
+	case awaitMetadata:
+		return nil
+	case keepUnlisted:
+		if c.Orphaned {
+			return nil
+		}
+	case deleteIfServed, deleteIfCovered:
+		if c.Compared {
+			return nil // a partition never regains offsets that it has continued without
+		}
+		live := k.liveLog(image, c.Log.ID, unreachable)
+		if live == nil {
+			return nil
+		}
+		updated.Missing, updated.Compared = missingFrom(image, c, live), true
+		if d == deleteIfServed || len(updated.Missing) == 0 {
+			return k.replace(c.ID, nil)
+		}
+	}
+	updated.Orphaned = true
+	k.set.host.Log.Warn("set aside a copy of a partition with records that the cluster lacks: see `millrace cluster health`",
+		"copy", c.ID, "topic", c.Topic, "partition", c.Log.ID, "offsets", fmt.Sprint(updated.Missing))
+	return k.replace(c.ID, &updated)
+}
+
+// liveLog describes a partition as its leader has it, or returns nil if no leader has a complete log. It skips the
+// leaders in unreachable, and adds one that fails, so that a review waits for each at most once.
+func (k *keeper) liveLog(image *catalog.Image, id partition.ID, unreachable map[int32]bool) *partition.Manifest {
+	_, p, _ := image.Partition(catalogID(id))
+	if !hasQuorum(image, p.Shard) {
+		return nil
+	}
+	leader, known := k.set.Leader(p.Shard)
+	if !known || leader.Offline || unreachable[leader.Node] {
+		return nil
+	}
+	live, err := k.set.askLiveLog(leader.Node, p.Shard, catalog.Numbered{ID: catalogID(id), Number: p.Moved})
+	unreachable[leader.Node] = err != nil
+	return live
+}

@@ -1,0 +1,125 @@
+package store
+
+import (
+	"fmt"
+	"strings"
+
+	"millrace/net/wire"
+	"millrace/node/catalog"
+	"millrace/node/level"
+	"millrace/node/ordered"
+	"millrace/node/shard"
+	"millrace/partition"
+)
+
+// The calls about orphaned copies. The package comment has their formats. An older release rejects them, which deletes
+// nothing.
+const (
+	callLiveLog = callMoves + 6
+	callSurplus = callMoves + 7
+)
+
+// askLiveLog asks a shard's leader for the offsets, epochs and history of a partition. It returns nil if that node does
+// not serve the complete log that the reassignment has brought.
+func (s *Set) askLiveLog(node int32, owner uint64, n catalog.Numbered) (*partition.Manifest, error) {
+	request := encodeMoveQueries(owner, []moveQuery{{Numbered: n}})
+	response, err := s.callAny(node, callLiveLog, request, s.host.Clock.Now().Add(moveCallTimeout))
+	if err != nil {
+		return nil, err
+	}
+	defer response.Release()
+	b := response.Bytes()
+	if len(b) <= 1 || b[0] != messageVersion {
+		return nil, nil
+	}
+	live, err := partition.DecodeManifest(b[1:])
+	if err != nil {
+		return nil, err
+	}
+	live.Producers = nil // it points into the response
+	return &live, nil
+}
+
+func (h handler) serveLiveLog(request []byte) ([]byte, error) {
+	owner, all, err := decodeMoveQueries(request)
+	if err != nil || len(all) != 1 {
+		return nil, errMalformed
+	}
+	id, response := partitionOf(all[0].ID), []byte{messageVersion}
+	local, runs := h.set.shards.Load().Get(ordered.Int(owner))
+	if !runs || !local.Status().Serving {
+		return response, nil
+	}
+	place, held := local.Held(id)
+	if !held || !place.Lives() || place.Home > all[0].Number {
+		return response, nil
+	}
+	view := place.Log.View()
+	if !view.Whole {
+		return response, nil
+	}
+	live := partition.Manifest{
+		ID: id, LogStart: view.LogStart, End: view.End, LastStable: view.End, Epochs: view.Epochs,
+		Producers: partition.NewProducers().Encode(nil), External: partition.External{Spans: view.History().Spans},
+	}
+	return live.Encode(response, level.Ten), nil
+}
+
+// CheckNewPartitions refuses to add partitions to a topic while a broker may have replicas of the same partitions that a
+// recovery has made the metadata forget. The new ones would overwrite their directories.
+func (s *Set) CheckNewPartitions(topic string) catalog.Result {
+	image := s.metadata.published.Peek()
+	t, exists := image.Topic(topic)
+	// A recovery leaves no partition with Moved 0, so such a topic is newer.
+	if !exists || image.Generation <= 1 || t.Partitions[0].Moved == 0 {
+		return catalog.Result{}
+	}
+	first := catalog.Numbered{ID: catalog.PartitionID{Topic: t.ID, Index: int32(len(t.Partitions))}}
+	request := encodeMoveQueries(0, []moveQuery{{Numbered: first}})
+	refuse := func(format string, node int32) catalog.Result {
+		return catalog.Result{Error: wire.ErrPolicyViolation, Message: fmt.Sprintf(format, node)}
+	}
+	for _, b := range image.Brokers.All {
+		if declaredLost(image, b.Directory) {
+			continue
+		}
+		if absentSinceRecovery(image, b.Node) {
+			return refuse("Broker %d has not returned since the metadata was recovered, and may have further "+
+				"partitions of this topic: start it, or declare it lost with `millrace recover partitions`.", b.Node)
+		}
+		if s.Alive(b.Node) && s.hasSurplus(b.Node, request) {
+			return refuse("Broker %d has yet to set aside partitions of this topic that the recovered metadata "+
+				"lacks: retry when `millrace cluster health` reports them.", b.Node)
+		}
+	}
+	return catalog.Result{}
+}
+
+func (s *Set) hasSurplus(node int32, request []byte) bool {
+	response, err := s.callAny(node, callSurplus, request, s.host.Clock.Now().Add(moveCallTimeout))
+	if err != nil {
+		return s.Catalog().Level() >= level.Ten // below it, the broker may run a release without this call
+	}
+	defer response.Release()
+	return len(response.Bytes()) != 1 || response.Bytes()[0] != 0
+}
+
+// serveSurplus responds whether this node has a directory of the given partition, or of a later one of its topic.
+func (h handler) serveSurplus(request []byte) ([]byte, error) {
+	_, all, err := decodeMoveQueries(request)
+	if err != nil || len(all) != 1 {
+		return nil, errMalformed
+	}
+	names, err := h.set.host.Disk.List(shard.PartitionsDir)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		name, _, _ = strings.Cut(strings.TrimSuffix(name, "/"), ".")
+		if id, ok := partition.ParseID(name); ok && id.Topic == all[0].ID.Topic && id.Index >= all[0].ID.Index {
+			h.set.checkpointer.requestDeferred() // the directory of a dropped partition stays until then
+			return []byte{1}, nil
+		}
+	}
+	return []byte{0}, nil
+}

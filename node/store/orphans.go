@@ -1,0 +1,139 @@
+package store
+
+import (
+	"cmp"
+	"slices"
+
+	"millrace/node/aside"
+	"millrace/node/catalog"
+	"millrace/partition"
+	"millrace/partition/history"
+)
+
+// disposal is what the metadata allows for a replica that its shard has dropped. Decision 66 gives the reasons.
+type disposal uint8
+
+const (
+	// deleteNow means that the topic was purged, or that a successor of the replica has taken over all its records.
+	deleteNow disposal = iota
+	// deleteIfServed means that there is such a successor, but that it may not have survived.
+	deleteIfServed
+	// deleteIfCovered means that the partition may have continued without some of the replica's records.
+	deleteIfCovered
+	// awaitMetadata means that the image does not show the change that has dropped the replica.
+	awaitMetadata
+	// keepUnlisted means that the metadata has forgotten the partition.
+	keepUnlisted
+)
+
+// dispose decides about every replica that a shard drops, for whatever reason, and about every copy that is set aside.
+// purged is set if this node has seen the purge of the topic. The image may be stale.
+func dispose(image *catalog.Image, c *aside.Copy, purged bool) disposal {
+	id, from := catalogID(c.Log.ID), c.Origin
+	if image.ClusterID == "" {
+		return awaitMetadata
+	}
+	if _, stored := image.StoredTopic(id.Topic); !stored {
+		// Absence proves a purge only in metadata that has never gone back.
+		neverRecovered := max(image.Generation, c.Generation) <= 1
+		if neverRecovered || purged || image.PurgedSinceRecovery(id.Topic) {
+			return deleteNow
+		}
+		return keepUnlisted
+	}
+	_, p, exists := image.Partition(id)
+	if !exists {
+		return keepUnlisted
+	}
+	// The source of the last reassignment has nothing beyond its seal, and the destination has received all of that.
+	lastSource := from.Sealed && from.Move == p.Moved && !image.MayHaveLostMove(from.Move)
+	mayDiffer := from.Home < image.LastLoss(id) || image.MayHaveLostMove(from.Home)
+	stillOwner := p.Shard == from.Shard && p.Moved <= max(from.Home, catalog.Recovered)
+	createdTwice := image.Generation > 1 && p.Moved <= catalog.Recovered && from.Home == 0 && !stillOwner
+	switch {
+	case c.Orphaned, createdTwice, c.Generation > max(image.Generation, 1):
+		return deleteIfCovered
+	case stillOwner, from.Move > image.Index && !from.Incoming:
+		return awaitMetadata
+	case mayDiffer && !lastSource:
+		return deleteIfCovered
+	case image.BeforeRecovery(p.Moved), !hasQuorum(image, p.Shard):
+		return deleteIfServed
+	}
+	return deleteNow
+}
+
+// hasQuorum reports whether a shard is not fenced, and a majority of its brokers is up.
+func hasQuorum(image *catalog.Image, id uint64) bool {
+	listed, ok := image.Shard(id)
+	if !ok || listed.Fence != nil {
+		return false
+	}
+	lost, _ := quorumLost(len(listed.Members), len(image.Present(listed)))
+	return !lost
+}
+
+// storedRanges returns the offsets of a copy that are in its files or its remote extents.
+func storedRanges(c *aside.Copy) []partition.OffsetRange {
+	stored := []partition.OffsetRange{{Start: c.Log.LogStart, End: c.Log.Remote.End()}}
+	for _, s := range c.Files() {
+		stored = append(stored, partition.OffsetRange{Start: s.Base, End: s.End})
+	}
+	return intersect(stored, []partition.OffsetRange{{Start: c.Log.LogStart, End: c.Log.End}})
+}
+
+// missingFrom returns the stored offsets of a copy that the live partition is not proven to have, or to have had before
+// retention or compaction removed them.
+func missingFrom(image *catalog.Image, c *aside.Copy, live *partition.Manifest) []partition.OffsetRange {
+	compared := history.Compare(history.Of(c.Log.Spans, c.Log.End), live.History())
+	common := compared.Common
+	// Records from before level 8 have no history. Their leader epochs identify them, unless a recovery may have
+	// assigned the same epochs to another reassignment or to a partition that was created again.
+	uniqueEpochs := !image.MayHaveLostMove(c.Origin.Home) && (c.Compared || !c.Orphaned)
+	if compared.Relation == history.Unknown && uniqueEpochs {
+		common = max(common, commonByEpochs(&c.Log, live))
+	}
+	lacking := []partition.OffsetRange{{Start: common, End: c.Log.End}}
+	for _, gap := range image.Gaps(catalogID(c.Log.ID)) {
+		lacking = append(lacking, partition.OffsetRange(gap))
+	}
+	return intersect(storedRanges(c), lacking)
+}
+
+// commonByEpochs returns the offset below which the leader epochs of two logs show that they are equal.
+func commonByEpochs(own *partition.Checkpoint, live *partition.Manifest) (common int64) {
+	endOf := func(epochs []partition.EpochStart, i int, end int64) int64 {
+		if i+1 < len(epochs) {
+			return epochs[i+1].Start
+		}
+		return end
+	}
+	for i, e := range own.Epochs {
+		j := slices.IndexFunc(live.Epochs, func(l partition.EpochStart) bool { return l.Epoch == e.Epoch })
+		if j >= 0 {
+			common = max(common, min(endOf(own.Epochs, i, own.End), endOf(live.Epochs, j, live.End)))
+		}
+	}
+	return common
+}
+
+// intersect returns the offsets that are in both lists, as sorted ranges that neither overlap nor touch.
+func intersect(a, b []partition.OffsetRange) (merged []partition.OffsetRange) {
+	var both []partition.OffsetRange
+	for _, x := range a {
+		for _, y := range b {
+			if r := (partition.OffsetRange{Start: max(x.Start, y.Start), End: min(x.End, y.End)}); r.Start < r.End {
+				both = append(both, r)
+			}
+		}
+	}
+	slices.SortFunc(both, func(x, y partition.OffsetRange) int { return cmp.Compare(x.Start, y.Start) })
+	for _, r := range both {
+		if last := len(merged) - 1; last >= 0 && r.Start <= merged[last].End {
+			merged[last].End = max(merged[last].End, r.End)
+		} else {
+			merged = append(merged, r)
+		}
+	}
+	return merged
+}

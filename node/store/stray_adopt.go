@@ -1,0 +1,109 @@
+package store
+
+import (
+	"slices"
+	"time"
+
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/level"
+	"millrace/node/shard"
+)
+
+// Only a shard's leader reclaims strays, and only open ones (stray.go). From level 10 on, any replica reports the others
+// to the catalog, which makes their shard the owner again. They are then recovered like all partitions without a quorum,
+// so that they resume from their newest copy.
+
+const (
+	// adoptAfter is how long a shard with strays gets to elect a leader.
+	adoptAfter = 2 * time.Second
+	// adoptPoll is the shortest pause between two searches for strays.
+	adoptPoll = 200 * time.Millisecond
+)
+
+// unreportedStrays returns the commands that report this node's strays, as far as no leader reclaims them.
+func (s *Set) unreportedStrays(image *catalog.Image) (all []catalog.AdoptPartitions) {
+	if _, registered := image.Broker(s.o.Node); !registered || image.Generation <= 1 || image.Level() < level.Ten {
+		return nil
+	}
+	for id, local := range s.shards.Load().All {
+		status := local.Status()
+		if id == 0 || status.Diverged || createdByOtherHistory(image, local) {
+			continue
+		}
+		c := catalog.AdoptPartitions{Shard: local.ID()}
+		led := s.hasLeader(status)
+		for id, place := range local.Places() {
+			n := catalog.Numbered{ID: catalogID(id), Number: place.Home}
+			reclaimable := led && (place.Stage == shard.Open || knownMove(image, place.Number))
+			if reclaimable || place.Comes() || !image.Adoptable(n) || s.isOvertaken(n.ID, place) {
+				continue
+			}
+			c.Partitions = append(c.Partitions,
+				catalog.Adoption{Numbered: n, Base: place.LeaderEpoch(0), Incomplete: !place.Log.View().Whole})
+		}
+		if len(c.Partitions) == 0 {
+			continue
+		}
+		for _, m := range local.Members() {
+			c.Members = append(c.Members, catalog.Member{Node: m.Node, Directory: m.Directory, Replica: m.Replica, Generation: 1})
+		}
+		all = append(all, c)
+	}
+	return all
+}
+
+// hasLeader reports whether a local replica follows a leader that is reachable, or leads a majority.
+func (s *Set) hasLeader(status *shard.Status) bool {
+	if status.Retired != "" || status.LeaderNode < 0 {
+		return false
+	}
+	if status.LeaderNode == s.o.Node {
+		return len(status.InSync) > len(status.Matches)/2
+	}
+	return s.Alive(status.LeaderNode)
+}
+
+// adoptStrays is the task that proposes the unreportedStrays.
+func (s *Set) adoptStrays(w host.Waiter) {
+	s.WatchCatalog(w)
+	for s.Catalog().Generation <= 1 && !s.stopped() {
+		w.Wait()
+	}
+	s.changes.Add(w)
+	var since host.Instant
+	for !s.stoppedOrFailed() {
+		image, now := s.Catalog(), s.host.Clock.Now()
+		all := s.unreportedStrays(image)
+		switch {
+		case len(all) == 0:
+			since = 0
+			w.Wait()
+		case since == 0:
+			since = now
+		case now.Sub(since) >= adoptAfter:
+			for _, c := range all {
+				s.adopt(image, c)
+			}
+		}
+		if !s.stopped() {
+			s.host.Clock.Sleep(adoptPoll)
+		}
+	}
+}
+
+// adopt proposes a command, without the partitions that have resumed from an older copy in the meantime.
+func (s *Set) adopt(image *catalog.Image, c catalog.AdoptPartitions) {
+	c.Partitions = slices.DeleteFunc(c.Partitions[:min(len(c.Partitions), renewAtOnce)], func(a catalog.Adoption) bool {
+		_, p, _ := image.Partition(a.ID)
+		return p.Shard != c.Shard && s.ownerMayHaveResumed(p, a.ID, a.Number, a.Number)
+	})
+	if len(c.Partitions) == 0 {
+		return
+	}
+	c.Begun = s.host.Clock.Wall().UnixMilli()
+	if succeeded(s.Change(c, s.host.Clock.Now().Add(proposalTimeout))) {
+		s.host.Log.Info("reported the newest copies of partitions whose reassignment was lost in a metadata recovery",
+			"shard", c.Shard, "partitions", len(c.Partitions))
+	}
+}
