@@ -55,6 +55,11 @@
 // others: code that stores or places partitions uses [Image.StoredTopics], [Image.StoredTopic] and [Image.Partition].
 // [UndeleteTopic] moves it back, with its ID; [PurgeTopic] removes it, for an operator or when the controller finds it expired.
 //
+// # Recoveries
+//
+// Documents below recovery/ record what a recovery may have lost (recovered.go), and accepted losses and later purges
+// (losses.go). [AdoptPartitions] repeats the decision of a lost reassignment.
+//
 // # Schema Registry
 //
 // From level 6, a reassignment that takes the topic [SchemasTopic] out of a fenced shard with possible data loss is recorded
@@ -101,6 +106,7 @@
 //
 // From level 5, a topic record (version 2) also holds each partition's desired replica count, and a shard
 // record (version 1) holds its fence. From level 6, a fence and FenceShard may list the partitions of unclean elections.
+// From level 10, a flag follows the reason in a shard (version 3), a move and FenceShard (1), and ends MovePartitions (1).
 //
 // All other versions are 0, except for the commands Format (1: controllers; 2: level and first producer ID;
 // 3: login secret and users), Raise (1: login secret) and RegisterBroker (1: boots). Version 2 of the image

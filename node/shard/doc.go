@@ -180,6 +180,8 @@
 // the previous checkpoint are deleted only when the new one is durable. Recovery opens partitions at their checkpoints,
 // and Raft commits and reapplies the later entries.
 //
+// A checkpoint also flushes the dropped partitions whose files the [Keeper] may want (orphans.go).
+//
 // # Snapshots
 //
 // A Raft snapshot is only a manifest: the offset bounds, epochs, producers and queues of each partition, and all

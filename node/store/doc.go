@@ -60,6 +60,8 @@
 //	replica-rebuild      on the active controller, restores the replicas of replaced disks (lost_replicas.go)
 //	broker-replacement   on the active controller, records that an automatically replaced broker is in sync
 //	                     (replacement.go)
+//	stray-adoption       reports strays that no leader reclaims (stray_adopt.go)
+//	copy-review          compares the copies that are set aside with their partitions (keeper_review.go)
 //	shard-recovery       on the active controller, recovers shards that have lost their quorum (rescue.go)
 //
 // The local catalog image may be stale. The reconciler therefore drops a partition that is absent from the image only
@@ -218,7 +220,14 @@
 // recovered catalog are never recreated empty. If a partition is found in a shard that the catalog does not know, or
 // does not name as its owner, it is reassigned from there (stray.go). A copy that was sealed for a lost reassignment is
 // neither reopened nor copied until every broker has had the time to report such a partition (stray_wait.go). A shard whose
-// fence or removal was lost is fenced again (lost_fence.go).
+// fence or removal was lost is fenced again (lost_fence.go). From level 10 on, a stray's shard that has no leader becomes the
+// owner again, and is recovered like any other (stray_adopt.go).
+//
+// # Orphaned copies
+//
+// After a recovery or an accepted loss, a replica that its shard drops may have the last copy of some records. [dispose]
+// is the only place that decides whether its files are deleted. The keeper sets the others aside (package aside) in the
+// checkpoint that drops them. docs/decisions/0066 gives the reasons.
 //
 // # Compaction
 //
@@ -288,6 +297,9 @@
 //	                      count u, { topic id 16 | index z | missing offsets z } ...
 //	call 21, intact       since level 6: as call 20; response: version u8 (0) | count u, { topic id 16 | index z | offset below which
 //	                      the replica has all committed records z } ...
+//	call 22, live log     as call 16, for one partition, with its owner and its last move; response: version u8 (0) | a
+//	                      partition.Manifest without producers, or nothing unless the node leads a complete log
+//	call 23, surplus      as call 16, for one partition; response: 1 if the node has its directory or a later one's u8
 //	call 32, files        version u8 (1) | shard u | topic id 16 | index z | five times 0 z; response: status, count u, segments as in
 //	                      a partition's checkpoint
 //	call 33, range        version u8 (1) | shard u | topic id 16 | index z | base z | generation z | position z (-1: of the batch that

@@ -105,7 +105,7 @@ func (r *recovery) refusal(image *catalog.Image) string {
 }
 
 // accept declares the disks lost and accepts the resulting data loss. It accepts none where a broker is only down,
-// because that broker would delete its replica when it returns, and with it perhaps the only copy of some records.
+// because that broker may return with the missing records, which could then only be set aside.
 func (r *recovery) accept(image *catalog.Image, found []store.Stranded) catalog.Result {
 	deadline := r.req.ChangeDeadline(0)
 	for _, node := range r.Lost {

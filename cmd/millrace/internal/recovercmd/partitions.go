@@ -159,7 +159,7 @@ func printRecovery(s *cli.Session, report recoveryReport, asked node.AskRecovery
 	}
 	for _, p := range report.AtRisk {
 		fmt.Fprintf(s.Out, "%s: if a metadata recovery has lost their reassignment, declaring the disks lost can resume them from an older copy\n"+
-			"  all newer records are then lost, even those on surviving brokers\n", fewPartitions(p.Examples, p.Partitions))
+			"  newer records on surviving brokers are then set aside\n", fewPartitions(p.Examples, p.Partitions))
 	}
 	for _, p := range report.Offline {
 		fmt.Fprintf(s.Out, "%s: %s; see `millrace move explain`\n", fewPartitions(p.Examples, p.Partitions), p.Message)
