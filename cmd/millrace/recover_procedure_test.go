@@ -136,6 +136,40 @@ func (p *procedure) prints(script string, texts ...string) string {
 	return out
 }
 
+// TestProcedureRecoveryRefused recovers a stale broker by mistake, while the two others keep acknowledging records.
+func TestProcedureRecoveryRefused(t *testing.T) {
+	t.Parallel()
+	p := newProcedure(t)
+	p.cluster(3, "--override broker.session.timeout.ms=2000")
+	p.sh("millrace cluster health --wait --timeout 2m; ssh broker1 systemctl stop millrace")
+	p.sh("millrace topic create orders --partitions 3 --replication-factor 2")
+	w := p.produce("orders")
+	w.advance(30)
+	p.sh(`ssh broker1 millrace recover controllers --data /var/lib/millrace
+		ssh broker1 systemctl start millrace || true`)
+	eventually(t, "broker 1 has marked its directory", func() bool {
+		return cli.Exists(p.path("broker1", "var/lib/millrace/refused-recovery"))
+	})
+	eventually(t, "health names the procedure", func() bool {
+		return strings.Contains(p.sh("millrace cluster health --brokers broker2:9092 2>&1 || true"), "a-recovery-was-refused")
+	})
+	w.advance(3)
+
+	steps := p.blocks("docs/recovering.md", "A recovery was refused", 3)
+	p.run(steps[0])
+	kept := p.path("broker1", "var/lib/millrace-refused")
+	before := fingerprint(t, kept)
+	p.run(steps[1])
+	p.run(steps[2])
+	if after := fingerprint(t, kept); after != before {
+		t.Errorf("the procedure left\n%swant\n%s", after, before)
+	}
+	w.advance(3)
+	if lost := w.missing(); len(lost) > 0 {
+		t.Errorf("got %d lost records, want none", len(lost))
+	}
+}
+
 // TestRecoveryByRootKeepsOwner recovers the directory of a service user, restored without its lock file.
 func TestRecoveryByRootKeepsOwner(t *testing.T) {
 	if os.Geteuid() != 0 {

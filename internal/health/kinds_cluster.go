@@ -65,6 +65,12 @@ var (
 			"`millrace recover diverged --data DIRECTORY` there, and start it; only if it has not, restore all snapshots again, " +
 			"and start the newest first (docs/snapshots.md)",
 	})
+	RecoveryRefused = define(Kind{
+		Name: "recovery-refused", Severity: Error, Meaning: "A working controller quorum has refused a broker's recovered metadata.",
+		Cause: "`millrace recover controllers` was run although the quorum was not lost, or on two brokers; both sides keep their files",
+		Action: "stop broker {broker}, and keep its data directory, which may have records that no other broker has; then run " +
+			"`millrace broker replace {broker}`, and start it with an empty directory (docs/recovering.md#a-recovery-was-refused)",
+	})
 	LeaderSkew = define(Kind{
 		Name: "leader-skew", Severity: Warning, OnRequest: true, Meaning: "One broker receives nearly all produced bytes, in three or more partitions.",
 		Cause:  "producers write to leaders, so it limits the throughput",

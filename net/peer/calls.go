@@ -46,9 +46,9 @@ func appendNote(b []byte, kind uint8, note []byte) []byte {
 	return endItem(append(append(b, itemNote, kind, 0, 0, 0, 0, 0, 0), note...), start)
 }
 
-func appendAnswer(b []byte, status uint8, id uint64, text string) []byte {
+func appendAnswer(b []byte, status, code uint8, id uint64, text string) []byte {
 	start := len(b)
-	b = append(b, itemAnswer, status, 0, 0, 0, 0, 0, 0)
+	b = append(b, itemAnswer, status, code, 0, 0, 0, 0, 0)
 	b = binary.LittleEndian.AppendUint64(b, id)
 	return endItem(append(b, text...), start)
 }
@@ -196,7 +196,7 @@ func (a *answers) take(f *frame) error {
 		}
 		r.body = f.payload.Retain()
 	case answerFail:
-		r.err = fmt.Errorf("%w: %s", ErrServed, f.head[answerSize:])
+		r.err = servedError{code: f.head[2], text: string(f.head[answerSize:])}
 	case answerBusy:
 		r.err = ErrBusy
 	default:

@@ -3,7 +3,6 @@ package peer
 import (
 	"errors"
 	"io"
-	"strings"
 	"time"
 
 	"millrace/net/resolve"
@@ -60,7 +59,7 @@ type complaint struct{ first, last, logged host.Instant }
 // transient reports whether the failure normally ends without an operator.
 func (e refused) transient() bool {
 	return e.misdirected || errors.Is(e.err, errWrongNode) || errors.Is(e.err, errMalformed) ||
-		errors.Is(e.err, resolve.ErrUnresolved) || strings.HasSuffix(e.err.Error(), NotYet)
+		errors.Is(e.err, resolve.ErrUnresolved) || CodeOf(e.err) == RefusedForNow
 }
 
 func (e refused) key() complaintKey {

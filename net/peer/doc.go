@@ -124,6 +124,8 @@
 //	                                     rejection that stops its recipient, and must therefore be authenticated
 //	     8  tunnel   dialler → listener  after begin on stream 3, since level 6: the nodes at the two ends, 4 bytes each
 //	     9  open     listener → dialler  nothing; the handshake of the two ends follows
+//	    10  coded    either side         replaces kind 5 in version 2: HMAC(secret, "millrace peer refusal\0" + code + opening +
+//	                                     reply), 32 bytes, or zeros for a wrong secret; a [RefusalCode], 1 byte; text
 //
 // The HMACs cover whole messages, from the magic on. A greeting:
 //
@@ -140,10 +142,11 @@
 //	    24    16  directory
 //	    40    16  incarnation
 //	    56    32  nonce
-//	    88     4  0
+//	    88     4  the count and the id of the [Recovery], 2 bytes each; 0 in version 1
 //	    92        the cluster id
 //
-// This is version 1.
+// This is version 2. Releases up to 0.4.0 speak version 1, and the code of their rejections is derived from the text
+// (package legacytext). The version does not depend on the feature level.
 //
 // # Frames
 //
@@ -162,7 +165,7 @@
 //
 //	0     1  kind: 1 message, 2 heartbeats, 3 note, 4 call, 5 response, 6 interest (since level 7)
 //	1     1  of a message: raft's type; of a note or call: the Handler's kind; of a response: 0 ok, 1 failed, 2 busy
-//	2     1  flags of a message: 1 reject, 2 with a snapshot
+//	2     1  flags of a message: 1 reject, 2 with a snapshot; of a failed response: its code (call_errors.go)
 //	3     1  0
 //	4     4  size of the item, with these 8 bytes
 //

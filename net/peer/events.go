@@ -2,6 +2,7 @@ package peer
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"millrace/node/host"
@@ -21,6 +22,7 @@ type (
 	greeted struct {
 		id       uint64
 		hello    Hello
+		stated   Recovery // by this node, in this handshake
 		outbound bool
 		stream   stream
 		result   *host.Future[verdict]
@@ -58,6 +60,10 @@ func (e opened) handle(k *keeper) {
 func (e *greeted) handle(k *keeper) {
 	if k.closing {
 		e.result.Set(verdict{err: host.ErrClosed})
+		return
+	}
+	if self := k.l.self.Peek(); e.stated != self.Recovery { // the peer would admit this node for a recovery that it has left
+		e.result.Set(verdict{err: NotYet(fmt.Sprintf("node %d", e.hello.Node))})
 		return
 	}
 	var n *node

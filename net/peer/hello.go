@@ -6,25 +6,38 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+
+	"millrace/node/legacytext"
 )
 
 // version is the newest version of the protocol between nodes that this node speaks, oldest the oldest one.
 const (
-	version = 1
+	version = 2
 	oldest  = 1
+	// versionCodes adds Hello.Recovery and the codes of rejections.
+	versionCodes = 2
 )
+
+// newestVersion returns the newest version of the protocol that the node offers.
+func (o *Options) newestVersion() uint16 {
+	if o.Legacy {
+		return oldest
+	}
+	return version
+}
 
 // The kinds of messages before frames begin.
 const (
-	noteOpening = 1
-	noteReply   = 2
-	noteProof   = 3
-	noteVerdict = 4
-	noteRefusal = 5
-	noteBegin   = 6
-	noteOldCopy = 7
-	noteTunnel  = 8
-	noteOpen    = 9
+	noteOpening      = 1
+	noteReply        = 2
+	noteProof        = 3
+	noteVerdict      = 4
+	noteRefusal      = 5
+	noteBegin        = 6
+	noteOldCopy      = 7
+	noteTunnel       = 8
+	noteOpen         = 9
+	noteCodedRefusal = 10
 )
 
 const (
@@ -84,7 +97,12 @@ func (g *greeting) encode() []byte {
 	b = append(b, g.hello.Directory[:]...)
 	b = append(b, g.hello.Incarnation[:]...)
 	b = append(b, g.nonce[:]...)
-	b = append(b, 0, 0, 0, 0)
+	var recovery Recovery
+	if g.version >= versionCodes {
+		recovery = g.hello.Recovery
+	}
+	b = le.AppendUint16(b, recovery.Count)
+	b = le.AppendUint16(b, recovery.ID)
 	return append(b, g.hello.Cluster...)
 }
 
@@ -98,6 +116,9 @@ func decodeGreeting(b []byte) (g greeting, err error) {
 	g.hello = Hello{
 		Node: int32(le.Uint32(b[8:])), Boots: le.Uint64(b[16:]),
 		Directory: [16]byte(b[24:]), Incarnation: [16]byte(b[40:]), Cluster: string(b[helloSize:]),
+	}
+	if g.version >= versionCodes {
+		g.hello.Recovery = Recovery{Count: le.Uint16(b[88:]), ID: le.Uint16(b[90:])}
 	}
 	g.target = int32(le.Uint32(b[12:]))
 	g.nonce = [nonceSize]byte(b[56:])
@@ -122,6 +143,7 @@ const (
 	roleDialer   = "millrace peer dialer\x00"
 	roleListener = "millrace peer listener\x00"
 	roleOldCopy  = "millrace peer old copy\x00"
+	roleRefusal  = "millrace peer refusal\x00"
 )
 
 // proof shows who knows the secret that its sender does, in a role, for one pair of greetings.
@@ -161,9 +183,11 @@ func (k *known) refusal(h Hello) error {
 		return OldCopyError(fmt.Sprintf("node %d has boot count %d on data directory %x, but %d was seen before: this is an old copy of the directory, "+
 			"or a copy of it was started since; %s", h.Node, h.Boots, h.Directory, was.Boots, AdviceOnCopies))
 	case h.Boots == was.Boots && h.Incarnation != was.Incarnation && !k.connected:
-		return fmt.Errorf("data directory %x of node %d is an old copy, or a clone: another process had boot count %d before; %s", h.Directory, h.Node, h.Boots, AdviceOnOldCopy)
+		return RefusedCopy.Errorf("data directory %x of node %d %s, or a clone: another process had boot count %d before; %s",
+			h.Directory, h.Node, legacytext.OldCopy, h.Boots, AdviceOnOldCopy)
 	case h.Boots == was.Boots && h.Incarnation != was.Incarnation:
-		return fmt.Errorf("node %d runs twice on copies of data directory %x (boot count %d): stop one of the two and delete its directory", h.Node, h.Directory, h.Boots)
+		return RefusedCopy.Errorf("node %d %s of data directory %x (boot count %d): stop one of the two and delete its directory",
+			h.Node, legacytext.RunsTwice, h.Directory, h.Boots)
 	}
 	return nil
 }

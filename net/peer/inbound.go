@@ -43,6 +43,7 @@ type item struct {
 type answered struct {
 	id       uint64
 	status   uint8
+	code     uint8
 	text     string
 	parts    []host.Part
 	done     func()
@@ -240,6 +241,7 @@ func (in *inbound) serve(kind uint8, request []byte, q answered) {
 	}
 	if err != nil {
 		q.status, q.text, q.parts = answerFail, err.Error(), nil
+		q.code = in.l.options.failureCode(err)
 		q.text = q.text[:min(len(q.text), maxErrorText)]
 	}
 	if !in.out.Post(q) {
@@ -297,7 +299,7 @@ func (in *inbound) sendAnswer(f *framer, q *answered) error {
 	if size > int64(in.l.options.MaxFrameBytes-answerSize) {
 		q.status, q.text, q.parts, flags = answerFail, fmt.Sprintf("a response of %d bytes exceeds the frame size limit", size), nil, 0
 	}
-	f.heads = appendAnswer(f.begin(answerSize+len(q.text)), q.status, q.id, q.text)
+	f.heads = appendAnswer(f.begin(answerSize+len(q.text)), q.status, q.code, q.id, q.text)
 	for _, p := range q.parts {
 		if p.Size() == 0 {
 			continue

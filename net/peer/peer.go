@@ -18,6 +18,14 @@ type Hello struct {
 	// that were started on the directory.
 	Directory, Incarnation [16]byte
 	Boots                  uint64
+	// Recovery is zero if the node's metadata was never recovered, or one of the two nodes runs release 0.4.0 or older.
+	Recovery Recovery
+}
+
+// Recovery identifies the last forced recovery of a node's cluster metadata.
+type Recovery struct {
+	// Count is the number of recoveries so far. ID is random, and distinguishes recoveries with the same count.
+	Count, ID uint16
 }
 
 // Message is a raft message of a shard with the payloads of its entries: one for each, in their order.
@@ -55,6 +63,8 @@ type Refusal struct {
 	// reasons. The sender may belong to another cluster.
 	By     Hello
 	Reason string
+	// Code is proven, unless it is RefusedSecret or the sender speaks only version 1 of the protocol.
+	Code RefusalCode
 	// OldCopy is set if the sender has seen a later start of this node's data directory. That is proven.
 	OldCopy bool
 }
@@ -102,6 +112,8 @@ type Options struct {
 	// Transport is used instead of the host's. Certified says that it identifies peers by certificates.
 	Transport host.Transport
 	Certified bool
+	// Legacy limits the node to the protocol of release 0.4.0, so that simulations can model older releases.
+	Legacy bool
 
 	// Ping is the time after which a link without traffic says that it lives. Silence is how long a peer may say
 	// nothing before it is Down.

@@ -2,7 +2,6 @@ package peer
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"millrace/net/resolve"
@@ -131,7 +130,7 @@ func (r *router) probe(hop *peer) bool {
 		t.Close()
 	}
 	// While one side has yet to learn that the other has joined, the direct route works, and a relay would not help.
-	return err == nil || (hop == r.peer && strings.HasSuffix(err.Error(), NotYet))
+	return err == nil || (hop == r.peer && CodeOf(err) == RefusedForNow)
 }
 
 // dial connects to the peer by its route.

@@ -1,9 +1,6 @@
 package peer
 
-import (
-	"errors"
-	"strings"
-)
+import "errors"
 
 // Transition lists the credentials that a node accepts besides its own while a rolling restart changes them. The zero value
 // accepts none.
@@ -51,10 +48,10 @@ func (l *Links) secretFor(p *peer) int {
 	return *p.secret.Load()
 }
 
-// secretRefused reports whether a listener has refused the dialler's proof. The text differs between releases.
+// secretRefused reports whether a listener has refused the dialler's proof.
 func secretRefused(err error) bool {
-	reason, refused := errors.AsType[refusedError](err)
-	return refused && strings.Contains(string(reason), "cluster secret")
+	_, refused := errors.AsType[refusedError](err)
+	return refused && CodeOf(err) == RefusedSecret
 }
 
 // tryNextSecret makes later dials of a node use the secret after the one that it has refused.

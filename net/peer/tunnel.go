@@ -52,7 +52,8 @@ func (l *Links) openTunnel(hop *peer, from, to int32, deadline host.Instant) (*t
 	}
 	if err != nil {
 		t.Close()
-		return nil, fmt.Errorf("%w through node %d: %v", errNoTunnel, hop.node, err) // a hop's refusal is not the destination's
+		// A hop's refusal is not the destination's, so only its code is kept.
+		return nil, CodeOf(err).Errorf("%w through node %d: %v", errNoTunnel, hop.node, err)
 	}
 	l.deadlines(c, host.Never)
 	return t, nil
@@ -81,12 +82,12 @@ func (l *Links) serveTunnel(c host.Conn, id uint64, dialler Hello) error {
 	}
 	p := l.peer(to)
 	if from != dialler.Node || p == nil || !p.relays() {
-		refuse(c, fmt.Errorf("node %d has no direct link with node %d", self.Node, to))
+		refuseWithText(c, fmt.Errorf("node %d has no direct link with node %d", self.Node, to))
 		return nil
 	}
 	onward, err := l.openTunnel(p, from, to, deadline)
 	if err != nil {
-		refuse(c, err)
+		refuseWithText(c, err)
 		return nil
 	}
 	defer onward.Close()

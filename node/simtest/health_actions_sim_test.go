@@ -31,6 +31,7 @@ var actionCases = map[*health.Kind]actionCase{
 	health.MetadataStale:   {nodes: 3, probed: true, cause: delayMetadata},
 	health.ReplicaRetired:  {nodes: 3, probed: true, cause: loseAcknowledgedWrites},
 	health.ReplicaDiverged: {nodes: 3, probed: true, cause: returnToStaggeredSnapshots},
+	health.RecoveryRefused: {nodes: 3, cause: recoverBesideQuorum},
 	health.LinkRelayed:     {nodes: 3, cause: cutLink},
 	health.CheckFailed:     {nodes: 3, cause: pauseBroker},
 

@@ -3,6 +3,8 @@ package simtest_test
 import (
 	"time"
 
+	"millrace/net/wire"
+	"millrace/node"
 	"millrace/node/host"
 	"millrace/node/store"
 	"millrace/sim"
@@ -42,6 +44,35 @@ func returnToStaggeredSnapshots(x *configWorld) func() {
 		x.want(!found.Metadata && len(found.Partitions) == 1 && found.Partitions[0] == "t-0", "got %+v, want only t-0 discarded", found)
 		newest.Crash(sim.Power)
 		x.boot(2)
+		x.want(x.holds(0, kept), "got no record at offset %d, want the acknowledged one", kept)
+	}
+}
+
+// recoverBesideQuorum makes a broker the only voter while the two others are running.
+func recoverBesideQuorum(x *configWorld) func() {
+	i := x.bystander()
+	n := x.brokers[i]
+	n.Crash(sim.Kill)
+	kept := x.produce(x.record("acknowledged", 1))
+	var err error
+	done := false
+	n.Boot(func(h host.Host) {
+		_, err = store.RecoverCatalog(h, wal.Options{FirstFileSize: x.config.WALFirstBytes, FileSize: x.config.WALFileBytes}, true)
+		done = true
+	})
+	x.await("the metadata is recovered", func() bool { return done })
+	x.must(err)
+	n.Crash(sim.Power)
+	x.boot(i)
+	return func() {
+		n.Crash(sim.Kill)
+		x.await("the broker is fenced", func() bool { return x.refuses(i) })
+		q := &wire.UnregisterBrokerRequest{BrokerId: int32(i + 1), MillraceGone: int8(node.GoneForReplace)}
+		x.must(x.eventually("replace the broker", func() error {
+			return x.ask(x.listens[0], q).(*wire.UnregisterBrokerResponse).ErrorCode.Err()
+		}))
+		n.ReplaceDisk()
+		x.boot(i)
 		x.want(x.holds(0, kept), "got no record at offset %d, want the acknowledged one", kept)
 	}
 }

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"millrace/net/peer"
 	"millrace/node/catalog"
+	"millrace/node/legacytext"
 )
 
 // admit returns the reason to reject a peer's handshake, or nil. It is a pure function.
@@ -30,7 +30,7 @@ func admit(self *Identity, peers []int32, image *catalog.Image, hello peer.Hello
 		return nil
 	}
 	if node, gone := image.Gone.Get(hello.Directory); gone {
-		return fmt.Errorf(catalog.GivenUp, catalog.ID(hello.Directory), node)
+		return peer.RefusedLost.Errorf(catalog.GivenUp, catalog.ID(hello.Directory), node)
 	}
 	directory := member.Directory
 	if known {
@@ -44,10 +44,10 @@ func admit(self *Identity, peers []int32, image *catalog.Image, hello peer.Hello
 		return nil
 	case hello.Cluster != "":
 		// The peer has the cluster id, so the catalog has admitted its directory, and the local image is stale.
-		return fmt.Errorf("node %d %s", hello.Node, peer.NotYet)
+		return notYet(hello)
 	case !known && !founder && !listsSelf(image, self):
 		// The local image is stale, and the missing entries may declare the peer's old directory lost.
-		return fmt.Errorf("node %d %s", hello.Node, peer.NotYet)
+		return notYet(hello)
 	case !known && !founder:
 		return errors.New(notMember(hello.Node, self.ClusterID, self.nodes()))
 	default:
@@ -71,8 +71,8 @@ func declaredLost(image *catalog.Image, directory catalog.ID) bool {
 	return gone
 }
 
-// declaredLostSuffix is the suffix that identifies the rejection of a directory that was declared lost.
-var declaredLostSuffix = catalog.GivenUp[strings.LastIndex(catalog.GivenUp, "%d")+len("%d"):]
+// notYet returns the temporary rejection of a peer that the local image may not list yet.
+func notYet(hello peer.Hello) error { return peer.NotYet(fmt.Sprintf("node %d", hello.Node)) }
 
 // notMember is the error text for an empty node that was started with the peers of a cluster it is not part of.
 func notMember(node int32, cluster string, nodes []int32) string {
@@ -89,8 +89,8 @@ func checkBootCount(b *catalog.Broker, hello peer.Hello) error {
 				"its boot count is %d, but the cluster has seen %d; %s",
 			hello.Node, hello.Boots, b.Boots, peer.AdviceOnCopies))
 	case hello.Boots == b.Boots && b.Incarnation != catalog.ID{} && hello.Incarnation != b.Incarnation:
-		return fmt.Errorf("the data directory of node %d is a copy, and another process runs on the original, "+
-			"or ran on it after the copy was made; %s", hello.Node, peer.AdviceOnOldCopy)
+		return peer.RefusedCopy.Errorf("the data directory of node %d %s, and another process runs on the original, "+
+			"or ran on it after the copy was made; %s", hello.Node, legacytext.Copy, peer.AdviceOnOldCopy)
 	}
 	return nil
 }

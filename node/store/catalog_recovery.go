@@ -1,8 +1,10 @@
 package store
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -71,6 +73,9 @@ func rewriteAsSoleVoter(h host.Host, d *offlineDirectory, s *shard.Survivor) err
 	image := *catalog.Doubt(m.image)
 	image.Index = s.Index + shard.SurvivorGap
 	image.Generation++
+	if err := identifyRecovery(h, &image); err != nil {
+		return err
+	}
 	catalog.RecordLostMoves(&image, m.image.Index)
 	forgetBrokerEpochs(&image)
 	forgetUndecidedMoves(&image)
@@ -88,6 +93,21 @@ func rewriteAsSoleVoter(h host.Host, d *offlineDirectory, s *shard.Survivor) err
 	if err := writeMeta(h.Disk, d.identity); err != nil {
 		return err
 	}
-	// The operator has made this directory the authority, even if the old cluster refused it as a copy.
-	return unmarkRefusedCopy(h.Disk)
+	// The operator has made this directory the authority, even if the old cluster refused it.
+	return errors.Join(unmarkRefusedCopy(h.Disk), removeMarker(h.Disk, refusedRecoveryName))
+}
+
+// recoveryFeature holds the id of the catalog's last recovery. All feature levels can store a feature, and older releases
+// replicate it without using it.
+const recoveryFeature = "millrace.recovery.id"
+
+// identifyRecovery gives a recovered catalog a random id, which tells it from one that was recovered on another broker.
+func identifyRecovery(h host.Host, image *catalog.Image) error {
+	random, err := newID(h)
+	if err != nil {
+		return err
+	}
+	id := 1 + binary.LittleEndian.Uint16(random[:])%math.MaxInt16
+	image.Features = image.Features.Set(recoveryFeature, int16(id))
+	return nil
 }

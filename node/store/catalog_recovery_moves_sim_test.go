@@ -96,7 +96,7 @@ func (c *clusterWorld) loseMove(h host.Host, from, to []int32, seen bool) error 
 	if err := c.up(h, 0); err != nil {
 		return fmt.Errorf("alone: %w", err)
 	}
-	if err := c.up(h, 2); err != nil {
+	if err := c.upWithin(h, followLimit, 2); err != nil {
 		return fmt.Errorf("node 3: %w", err)
 	}
 	h.Clock.Sleep(15 * time.Second)
@@ -350,7 +350,7 @@ func runLostMoment(seed uint64, variant lostMoment) error {
 		}
 		for n, i := range [][]int{{0, 1, 2}, {0, 2, 1}}[d.Uint64()%2] {
 			if variant.relapses && n > 0 {
-				if err := c.up(h, i); err != nil {
+				if err := c.upWithin(h, followLimit, i); err != nil {
 					return fmt.Errorf("node %d comes back briefly: %w", i+1, err)
 				}
 				h.Clock.Sleep(within([]time.Duration{20 * time.Millisecond, time.Second}[d.Uint64()%2]))
@@ -360,7 +360,7 @@ func runLostMoment(seed uint64, variant lostMoment) error {
 			if variant.restarts && n > 0 {
 				c.crashAfterSnapshot(h, i, within(2*time.Millisecond))
 			}
-			if err := c.up(h, i); err != nil {
+			if err := c.upWithin(h, followLimit, i); err != nil {
 				return fmt.Errorf("node %d comes back: %w", i+1, err)
 			}
 			if variant.intervenes && n == int(seed%3) {

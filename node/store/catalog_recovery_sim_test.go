@@ -85,8 +85,14 @@ func (c *clusterWorld) recoverFromOne(h host.Host, wiped bool) error {
 			return err
 		}
 	}
-	if err := c.up(h, 1, 2); err != nil {
-		return fmt.Errorf("the others: %w", err)
+	returning := [][]int{{1}, {2}} // together, the old disks would be a quorum that refuses the recovery
+	if wiped {
+		returning = [][]int{{1, 2}}
+	}
+	for _, nodes := range returning {
+		if err := c.upWithin(h, followLimit, nodes...); err != nil {
+			return fmt.Errorf("the others: %w", err)
+		}
 	}
 	if err := until(h, 2*time.Minute, "three vote again", func() bool {
 		for _, s := range c.sets {

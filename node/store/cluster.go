@@ -36,6 +36,8 @@ type cluster struct {
 	lastingRejection *host.Future[string]
 	// expectedBy names a member of an existing cluster that has dialled this empty node, and is not in its peer list.
 	expectedBy *host.Future[string]
+	// gate keeps the peers of other recoveries out.
+	gate recoveryGate
 
 	// Only the cluster task may access the remaining fields.
 	current clusterView
@@ -113,11 +115,13 @@ func newCluster(s *Set, w host.Waiter, self *Identity) *cluster {
 	}
 }
 
-// startCluster starts the peer links, and the tasks for cluster state, broker sessions and discovery.
-func (s *Set) startCluster() error {
+// startCluster starts the peer links, and the tasks for cluster state, broker sessions and discovery. hasEntries is set if
+// the catalog has entries after its checkpoint.
+func (s *Set) startCluster(hasEntries bool) error {
 	identity := s.identity
 	w, heartbeats, discoveryWaiter := s.host.Tasks.NewWaiter(), s.host.Tasks.NewWaiter(), s.host.Tasks.NewWaiter()
 	s.cluster = newCluster(s, w, &identity)
+	s.cluster.gate = newRecoveryGate(s, hasEntries)
 	s.membership.discovery = newDiscovery(s.host.Tasks, discoveryWaiter)
 	s.membership.announced = host.NewSnapshot(s.host.Tasks, new([]announcedAddress))
 	s.leadership = &leadership{tasks: s.tasks, self: s.o.Node, shards: s.shards, changes: s.changes, others: s.cluster.view,
@@ -142,7 +146,7 @@ func (i *Identity) hello() peer.Hello {
 // formed publishes the identity of a node that has just become a cluster member, for use in later handshakes.
 func (c *cluster) formed(identity Identity) {
 	c.self.Store(&identity)
-	c.set.links.SetSelf(identity.hello())
+	c.set.links.SetSelf(c.hello())
 }
 
 // run handles events, announces local leaderships and publishes the view, until the node stops.
@@ -178,6 +182,7 @@ func (c *cluster) run(w host.Waiter) {
 		if len(changed) > 0 || repeatFlags {
 			c.announce(changed)
 		}
+		c.updateRecoveries(round)
 		c.updateTopology(round)
 		c.sendView(now, round)
 		c.publish()

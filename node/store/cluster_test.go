@@ -11,6 +11,7 @@ import (
 
 	"millrace/net/peer"
 	"millrace/node/catalog"
+	"millrace/node/legacytext"
 )
 
 func threeControllers() []catalog.Member {
@@ -126,7 +127,7 @@ func TestAdmission(t *testing.T) {
 			"is a copy"},
 		{"no member", self, peer.Hello{Node: 4, Directory: [16]byte{4}, Boots: 1}, "is not a member"},
 		{"unknown to a node that is still catching up",
-			joined, peer.Hello{Node: 4, Directory: [16]byte{4}, Boots: 1}, peer.NotYet},
+			joined, peer.Hello{Node: 4, Directory: [16]byte{4}, Boots: 1}, legacytext.NotYet},
 		{"a stranger", self, peer.Hello{Node: 5, Directory: [16]byte{5}, Boots: 1}, "is not in the peer list"},
 		{"anybody, before there is a cluster",
 			&Identity{Node: 1}, peer.Hello{Cluster: "c", Node: 2, Directory: [16]byte{2}, Boots: 6}, ""},

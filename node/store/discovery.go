@@ -2,7 +2,6 @@ package store
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"millrace/net/peer"
@@ -41,7 +40,7 @@ func newDiscovery(t host.Tasks, w host.Waiter) discovery {
 
 // admit overrides the rejection of an unknown peer if another broker has reported it as a member.
 func (s *discovery) admit(hello peer.Hello, refusal error) error {
-	if refusal == nil || !strings.HasSuffix(refusal.Error(), peer.NotYet) {
+	if peer.CodeOf(refusal) != peer.RefusedForNow {
 		return refusal
 	}
 	if slices.ContainsFunc(s.reported.Load().members, func(m catalog.Member) bool {

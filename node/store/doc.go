@@ -124,7 +124,9 @@
 // the cases. A member exits if:
 //
 //   - a peer proves, with the cluster secret, that it has seen a later start of this data directory;
-//   - a peer of its cluster says that this data directory, named by its id, was declared lost;
+//   - a peer of its cluster says that this data directory was declared lost, unless the node has registered and does not
+//     follow that peer's recovery;
+//   - a peer proves that a working quorum refuses its recovery (see "Recovered brokers");
 //   - it has not registered since its start, and a majority of the voters reject it at the same time, for example for its
 //     secret. Each must claim this cluster, and the node id and data directory of that voter;
 //   - the catalog refuses its registration, or replicates to it another cluster id or a format that it does not support.
@@ -213,6 +215,18 @@
 // After a return to snapshots of different moments, a replica may have committed what its shard's majority never had. It
 // retires (see package shard), serves neither clients nor repairs, and is never removed. So does a replica whose shard id the
 // catalog has given to other members. [DiscardDiverged] empties such replicas while their node is stopped (diverged.go).
+//
+// # Recovered brokers
+//
+// Each handshake states the last recovery of the node's catalog. A node keeps all links with the peers of a later or a
+// rival recovery closed, and requests a read index from its own quorum (recovery_gate.go):
+//
+//   - If that succeeds, the quorum works, and the node refuses the recovery until it restarts.
+//   - If there is no controller for some session timeouts, it follows a later recovery. It states that one from then on, so
+//     the rest of its old quorum keeps it out in turn. If it has kept running, it registers again (register_again.go).
+//
+// A refused node whose catalog has a single voter creates the file "refused-recovery" and exits. If that catalog has several
+// voters again, or both sides have a single recovered one, both continue and report the conflict (recovery_conflict.go).
 //
 // # Lost reassignments
 //

@@ -210,6 +210,8 @@ func identify(h host.Host, o Options, names []string, pair *walPair) (Identity, 
 			identity.ClusterID, o.ClusterID)
 	case slices.Contains(names, refusedCopyName):
 		return Identity{}, errRefusedCopy(o.Node)
+	case slices.Contains(names, refusedRecoveryName):
+		return Identity{}, errRefusedRecovery(o.Node)
 	}
 	if err := checkPeers(&identity, o); err != nil {
 		return Identity{}, err

@@ -47,7 +47,7 @@ func (v *joinHandler) Admit(hello peer.Hello) error {
 	}
 	reason := fmt.Sprintf("broker %d belongs to cluster %s, but this broker is pinned to cluster %s", hello.Node, hello.Cluster, v.wanted)
 	v.refusals.Post(peer.Refusal{By: hello, Reason: reason})
-	return fmt.Errorf("node %d of cluster %s %s", hello.Node, hello.Cluster, peer.NotYet)
+	return peer.NotYet(fmt.Sprintf("node %d of cluster %s", hello.Node, hello.Cluster))
 }
 
 // Refused implements peer.Handler.

@@ -49,7 +49,7 @@ func (s *story) start(brokers ...int) {
 	for i := range brokers {
 		brokers[i]--
 	}
-	s.do(func() error { return s.up(s.h, brokers...) })
+	s.do(func() error { return s.upWithin(s.h, followLimit, brokers...) })
 }
 
 func (s *story) cut(brokers ...int) {
@@ -291,6 +291,7 @@ func runNewestMinority(seed uint64) error {
 		s.cut(2, 3, 4, 5)
 		s.recoverOn(1)
 		s.start(4)
+		s.h.Clock.Sleep(time.Second) // until broker 1 has fenced its empty replica of the adopted shard
 		preview := s.acceptLosses(2, 3, 5)
 		s.write(t, "last")
 		if levelOf(seed) < level.Ten {

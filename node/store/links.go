@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -41,16 +40,10 @@ const (
 )
 
 // ErrUnknownCall means that this release does not support a kind of call.
-var ErrUnknownCall = errors.New(unknownCall + " this kind")
+var ErrUnknownCall = peer.ErrUnknownCall
 
-// unknownCall is the prefix of ErrUnknownCall's text. Peers match it, so it must be the same in all releases.
-const unknownCall = "this release does not know calls of"
-
-// IsUnknownCall reports whether a peer has responded with ErrUnknownCall, of which only the text arrives.
-func IsUnknownCall(err error) bool { return strings.Contains(err.Error(), unknownCall) }
-
-// errGuestCall is the response of all releases to a call that they do not accept from a guest. Peers match its text.
-var errGuestCall = errors.New("a node outside the cluster may send only join requests")
+// IsUnknownCall reports whether a peer has responded with ErrUnknownCall.
+func IsUnknownCall(err error) bool { return errors.Is(err, ErrUnknownCall) }
 
 // The kinds of one-way messages between nodes.
 const (
@@ -73,9 +66,12 @@ func (h handler) Admit(hello peer.Hello) error {
 	if !self.formed() && hello.Cluster != "" && !guest(hello.Node) && !slices.Contains(peers, hello.Node) {
 		// A broker that joined later dials the replacement of a founder. Final rejections would make it exit.
 		s.cluster.expectedBy.Set(fmt.Sprintf("broker %d of cluster %s", hello.Node, hello.Cluster))
-		return fmt.Errorf("node %d %s", hello.Node, peer.NotYet)
+		return notYet(hello)
 	}
-	return s.membership.discovery.admit(hello, admit(self, peers, s.Catalog(), hello))
+	if err := s.membership.discovery.admit(hello, admit(self, peers, s.Catalog(), hello)); err != nil {
+		return err
+	}
+	return s.cluster.admitRecovery(hello)
 }
 
 // Receive implements peer.Handler. It drops Raft messages for shards that have not started on this node; Raft
@@ -115,7 +111,7 @@ func (h handler) Serve(from int32, kind uint8, request []byte) ([]host.Part, fun
 		response, err := h.serveReplace(from, request)
 		return []host.Part{{Bytes: response}}, nil, err
 	case guest(from):
-		return nil, nil, errGuestCall
+		return nil, nil, peer.ErrGuestCall
 	case kind == callConfirm:
 		response, err := h.serveConfirm(request)
 		return []host.Part{{Bytes: response}}, nil, err

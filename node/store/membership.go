@@ -81,9 +81,9 @@ func (m *membership) startLinks() error {
 		return fmt.Errorf("peer address %s has no port", listen)
 	}
 	o := peer.Options{
-		Self: s.identity.hello(), Listen: listen, Peers: m.peerList(), Secret: s.o.Secret, QueueBytes: s.o.PeerQueueBytes,
+		Self: s.cluster.hello(), Listen: listen, Peers: m.peerList(), Secret: s.o.Secret, QueueBytes: s.o.PeerQueueBytes,
 		Transport: s.o.PeerTransport, Certified: s.o.PeerTransport != nil, Transition: s.o.PeerTransition,
-		Opened: s.o.Opened, Carried: s.countCarried,
+		Opened: s.o.Opened, Carried: s.countCarried, Legacy: s.o.legacyLinks(),
 		Interests: s.cluster.topology.interests, Reachable: s.cluster.dialsOnDemand, AppendStreams: s.appendStreams,
 		Relay:    func() bool { return s.Level() >= level.Six },
 		Measured: func(node int32, roundTrip time.Duration) { s.cluster.measured(node, roundTrip) },
@@ -267,10 +267,7 @@ func (m *membership) registerAddress() {
 	if !lacksAddress || own.Incarnation != s.identity.Incarnation || m.address == "" {
 		return
 	}
-	r := s.Change(catalog.RegisterBroker{
-		Node: own.Node, Incarnation: own.Incarnation, Directory: own.Directory, Rack: own.Rack, Listeners: own.Listeners,
-		Lanes: own.Lanes, Boots: own.Boots, Machine: own.Machine, Peer: m.address,
-	}, s.host.Clock.Now().Add(proposalTimeout))
+	r := s.Change(registrationOf(own, m.address), s.host.Clock.Now().Add(proposalTimeout))
 	if r.Error != wire.ErrNone {
 		s.limited.Warn("failed to register the peer address with the controller", "error", r.Error, "reason", r.Message)
 	}

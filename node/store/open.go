@@ -82,7 +82,7 @@ func (s *Set) open() error {
 		return err
 	}
 	if s.linked() {
-		if err := s.startCluster(); err != nil {
+		if err := s.startCluster(len(own.Entries) > 0); err != nil {
 			return fmt.Errorf("listen for peers: %w", err)
 		}
 		if !s.identity.formed() {

@@ -51,8 +51,9 @@ type reconciler struct {
 	pruned   *catalog.Image
 	// fenced are the fenced shards whose local replica may still have to promise or to apply its log (see
 	// followFences).
-	fenced     []uint64
-	purgeAfter host.Instant
+	fenced       []uint64
+	purgeAfter   host.Instant
+	registration registration
 }
 
 // partitionStep is an unfinished creation or drop of a partition.
@@ -132,9 +133,10 @@ func (r *reconciler) pass() error {
 	}
 	r.advance()
 	r.requestProof()
+	r.registration.renew(r.set, image, r.waiter)
 	if r.proven && image.ClusterID != "" && (!r.set.Alone() || r.settled()) {
-		// The node registers once it is ready, and the controller then assumes that it knows of no lost fence.
-		if len(r.set.lostFences(image)) == 0 && len(r.set.unreportedStrays(image)) == 0 {
+		// The node registers once it is ready.
+		if !r.set.knowsLostChanges(image) {
 			r.ready.Set(nil)
 		}
 	}

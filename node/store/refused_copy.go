@@ -1,10 +1,9 @@
 package store
 
 import (
-	"errors"
 	"fmt"
-	"strings"
 
+	"millrace/net/peer"
 	"millrace/node/host"
 )
 
@@ -23,44 +22,21 @@ func errRefusedCopy(node int32) error {
 		replaceCommand, node, refusedCopyName)
 }
 
-// rejectsCopy reports whether a rejection comes from a boot count check: that of checkBootCount, package peer or the
-// catalog. It matches the text, because a rejection for an equal count has no code of its own on the wire.
-func rejectsCopy(reason string) bool {
-	return strings.Contains(reason, "is an old copy") || strings.Contains(reason, "is a copy") ||
-		strings.Contains(reason, "runs twice on copies")
-}
-
 // markRefusedCopy creates the marker durably. Call it before failing the node, or the process may exit without it.
 func markRefusedCopy(h host.Host) {
-	f, err := h.Disk.Create(refusedCopyName, 0, host.Mode{})
-	if err == nil {
-		err = f.Close()
-	}
-	if err == nil || errors.Is(err, host.ErrExist) {
-		err = h.Disk.SyncDir("")
-	}
-	if err != nil {
+	if err := createMarker(h.Disk, refusedCopyName); err != nil {
 		h.Log.Error("cannot mark the data directory as a refused copy; do not start it again", "error", err)
 	}
 }
 
 // unmarkRefusedCopy removes the marker durably, if there is one.
-func unmarkRefusedCopy(d host.Disk) error {
-	err := d.Remove(refusedCopyName)
-	if err == nil {
-		err = d.SyncDir("")
-	}
-	if err != nil && !errors.Is(err, host.ErrNotExist) {
-		return fmt.Errorf("remove %q from the data directory: %w", refusedCopyName, err)
-	}
-	return nil
-}
+func unmarkRefusedCopy(d host.Disk) error { return removeMarker(d, refusedCopyName) }
 
 // markIfCopy marks the directory if a peer has rejected it as a copy. One peer suffices, even if that does not stop the
 // node: the others may be down. A rejection for an equal boot count is ignored once this process has registered, since
 // the other process with that count is then the clone.
 func (c *cluster) markIfCopy(r peerRejected) {
-	unregisteredCopy := rejectsCopy(r.Reason) && !c.registered()
+	unregisteredCopy := r.Code == peer.RefusedCopy && !c.registered()
 	if !c.markedAsCopy && (r.OldCopy || unregisteredCopy) {
 		markRefusedCopy(c.set.host)
 		c.markedAsCopy = true

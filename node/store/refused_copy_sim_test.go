@@ -124,7 +124,7 @@ func TestOriginalStartsOnceUnmarked(t *testing.T) {
 // TestRegistrationDecidesTheMarker checks that the catalog's verdict on a start overrules one peer that has met a clone.
 func TestRegistrationDecidesTheMarker(t *testing.T) {
 	reject := func(_ host.Host, s *Set) error {
-		handler{s}.Refused(peer.Refusal{By: peer.Hello{Node: 1}, Reason: "node 3 runs twice on copies of data directory", OldCopy: false})
+		handler{s}.Refused(peer.Refusal{By: peer.Hello{Node: 1}, Reason: "a clone", Code: peer.RefusedCopy})
 		return nil
 	}
 	registerClone := func(_ host.Host, s *Set) error {

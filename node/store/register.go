@@ -21,13 +21,20 @@ func (s *Set) Register(c catalog.RegisterBroker) error {
 		case s.stoppedOrFailed():
 			response.Set(s.reason())
 		default:
-			if r.Error == wire.ErrDuplicateBrokerRegistration && rejectsCopy(r.Message) {
+			if r.Error == wire.ErrDuplicateBrokerRegistration && registersCopy(s.Catalog(), c) {
 				markRefusedCopy(s.host)
 			}
 			response.Set(fmt.Errorf("%v: %s", r.Error, r.Message))
 		}
 	})
 	return s.awaitCatalog(response)
+}
+
+// registersCopy reports whether the catalog has seen another process on a registration's data directory, with the same or
+// a higher boot count.
+func registersCopy(image *catalog.Image, c catalog.RegisterBroker) bool {
+	b, ok := image.Broker(c.Node)
+	return ok && b.Directory == c.Directory && b.Boots >= c.Boots && b.Incarnation != c.Incarnation
 }
 
 // lostMetadata is the reason given to Options.Blocked when the local catalog replica is retired.

@@ -3,7 +3,6 @@ package store
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"millrace/net/peer"
@@ -55,8 +54,8 @@ func otherCluster(hello peer.Hello, wanted string) bool {
 type peerRejected peer.Refusal
 
 func (r peerRejected) handle(c *cluster) {
-	if guest(r.By.Node) || strings.HasSuffix(r.Reason, peer.NotYet) {
-		// With NotYet the peer's catalog does not list this node yet. Package peer logs a warning if that persists.
+	if guest(r.By.Node) || r.Code == peer.RefusedForNow {
+		// Package peer logs a warning if a temporary rejection persists.
 		return
 	}
 	self, now := c.self.Load(), c.set.host.Clock.Now()
@@ -67,10 +66,13 @@ func (r peerRejected) handle(c *cluster) {
 	if otherCluster(r.By, self.ClusterID) {
 		return
 	}
+	if c.rejectedForRecovery(r) {
+		return
+	}
 	c.markIfCopy(r)
 	switch {
 	case self.formed():
-		if r.conclusive(self) || c.rejectedByVoters(self, now) {
+		if r.conclusive() || c.rejectedByVoters(self, now) {
 			c.refused.Set(r.Reason)
 			c.set.fail(fmt.Errorf("the cluster rejected this node: %s", r.Reason))
 		}
@@ -84,10 +86,7 @@ func (r peerRejected) handle(c *cluster) {
 // conclusive reports whether the peer knows that this very data directory was declared lost, or has seen a higher boot
 // count on it. One such peer suffices: it may be the only one that knows, and the others would count the votes of a
 // node that lacks acknowledged records.
-func (r peerRejected) conclusive(self *Identity) bool {
-	lost := strings.HasSuffix(r.Reason, declaredLostSuffix) && strings.Contains(r.Reason, self.Directory.String())
-	return r.OldCopy || lost
-}
+func (r peerRejected) conclusive() bool { return r.OldCopy || r.Code == peer.RefusedLost }
 
 // rejectedByVoters reports whether a majority of the voters, identified by cluster and data directory, currently reject
 // this process. That stops only a process that has not registered: otherwise the change was not on this node.

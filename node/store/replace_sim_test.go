@@ -10,6 +10,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/legacytext"
 	"millrace/sim"
 )
 
@@ -143,7 +144,7 @@ func loseConnectedDirectory(seed uint64) error {
 		defer c.crash(2, sim.Kill)
 		return until(h, 10*time.Second, "the broker is rejected", func() bool {
 			err, failed := lost.failed.Try()
-			return failed && strings.HasSuffix(err.Error(), declaredLostSuffix)
+			return failed && strings.HasSuffix(err.Error(), legacytext.DeclaredLost)
 		})
 	})
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"millrace/net/peer"
@@ -177,7 +176,7 @@ func (x *emptyBroker) ask(directory catalog.ID, obstacle string) (replacementRes
 		}
 		a, err := callJSON[replacementResponse](x.guest.links, p.Node, callReplace, request, x.host.Clock.Now().Add(replacementTimeout))
 		switch {
-		case errors.Is(err, peer.ErrServed) && strings.Contains(err.Error(), errGuestCall.Error()):
+		case errors.Is(err, peer.ErrGuestCall):
 			x.host.Log.Warn("automatic replacement is unavailable: a broker runs an older release", "broker", p.Node)
 			return replacementResponse{Next: stepStart}, nil
 		case err != nil:

@@ -120,7 +120,8 @@ func (s *sessions) lead(now host.Instant) bool {
 func (s *sessions) sendHeartbeat() {
 	leader := s.set.Controller()
 	own, ok := s.set.Catalog().Broker(s.set.o.Node)
-	registered := ok && own.Incarnation == s.set.identity.Incarnation
+	// After a recovery, only a new registration may show the controller that this broker is present.
+	registered := ok && own.Incarnation == s.set.identity.Incarnation && own.Epoch != epochBeforeRecovery
 	if leader < 0 || leader == s.set.o.Node || !registered || s.set.leaving.Load() > 0 || s.set.Disk().Withdrawn {
 		return
 	}

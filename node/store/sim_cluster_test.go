@@ -270,6 +270,13 @@ func (c *clusterWorld) drive(script func(h host.Host) error) error {
 
 // up boots nodes and waits until they are registered.
 func (c *clusterWorld) up(h host.Host, nodes ...int) error {
+	return c.upWithin(h, time.Minute, nodes...)
+}
+
+// followLimit is how long a start may take in which a node follows a recovery, with shortTimeouts.
+const followLimit = 2 * time.Minute
+
+func (c *clusterWorld) upWithin(h host.Host, limit time.Duration, nodes ...int) error {
 	done := 0
 	var failed error
 	for _, i := range nodes {
@@ -280,7 +287,7 @@ func (c *clusterWorld) up(h host.Host, nodes ...int) error {
 			done++
 		})
 	}
-	err := until(h, time.Minute, "nodes are up", func() bool {
+	err := until(h, limit, "nodes are up", func() bool {
 		for _, i := range nodes {
 			if c.errs[i] != nil {
 				failed = c.errs[i]

@@ -19,6 +19,7 @@ var importRules = map[string][]string{
 	"node/ordered":                {},
 	"node/access":                 {"node/ordered"},
 	"node/level":                  {},
+	"node/legacytext":             {},
 	"node/sections":               {},
 	"node/crc":                    {},
 	"internal/diskwatch":          {"node/host"},
@@ -181,7 +182,7 @@ func feature(more ...string) []string {
 
 // everywhere lists packages without effects of their own: the names of planted bugs, the levels of a cluster, the sections of formats, checksums,
 // the observation of disks, limits on logging, the rule for topic names, and the comparison of histories.
-var everywhere = []string{"node/host/mutant", "node/level", "node/sections", "node/crc", "internal/diskwatch", "internal/loglimit", "internal/topicname", "partition/history"}
+var everywhere = []string{"node/host/mutant", "node/legacytext", "node/level", "node/sections", "node/crc", "internal/diskwatch", "internal/loglimit", "internal/topicname", "partition/history"}
 
 // free of the rule above: nothing may import both worlds but these.
 var bothWorlds = []string{"cmd/millrace"}

@@ -36,6 +36,7 @@ func (s *Service) ownProblems(image *catalog.Image) (all []Problem) {
 	}
 	all = append(all, s.lostPartitions(image)...)
 	all = append(all, s.divergedReplicas()...)
+	all = append(all, s.refusedRecoveries()...)
 	all = append(all, s.corruptRecords(image)...)
 	all = append(all, s.relayedLinks()...)
 	return append(all, health.OfCompactions(id, s.broker.StuckCompactions())...)
@@ -54,6 +55,21 @@ func (s *Service) divergedReplicas() (all []Problem) {
 		if !slices.ContainsFunc(all, func(p Problem) bool { return p.Message == message }) {
 			all = append(all, health.ReplicaDiverged.Problem(health.OnBroker(r.Node), message))
 		}
+	}
+	return all
+}
+
+// refusedRecoveries reports the brokers that this one keeps out, or that keep it out, because of `recover controllers`.
+func (s *Service) refusedRecoveries() (all []Problem) {
+	for _, c := range s.broker.Store.RecoveryConflicts() {
+		message := fmt.Sprintf("the controller quorum has refused the recovered metadata of broker %d", c.Node)
+		p := health.RecoveryRefused.Problem(health.OnBroker(c.Node), message)
+		if c.Refuses {
+			p.Message = fmt.Sprintf("broker %d has another working controller quorum, which refuses this one's metadata", c.Node)
+			p.Action = "the cluster is split: choose one side, stop the brokers of the other, keep their data directories, " +
+				"and replace them (docs/recovering.md#a-recovery-was-refused)"
+		}
+		all = append(all, p)
 	}
 	return all
 }

@@ -27,7 +27,8 @@ func controllersCommand(s *cli.Session) *cobra.Command {
 		Short: "Rebuild the controller quorum from one surviving broker",
 		Long: "Make a stopped broker the only voter of the controller quorum, which holds the cluster metadata: topics, configs, users " +
 			"and replica assignments. Use it when a majority of the voters is permanently lost. Other brokers become voters again " +
-			"automatically when they join, with empty or existing data directories.\n\n" +
+			"automatically when they join, with empty or existing data directories. If a majority of the voters is still working, " +
+			"it refuses this broker, which must then be replaced.\n\n" +
 			"Metadata changes that only the lost brokers had are lost. If several directories survive, choose the one with the " +
 			"highest term, and within that term the highest entry: --dry-run shows both. See docs/recovering.md.",
 		Example: "  millrace recover controllers --data d1 --dry-run\n  millrace recover controllers --data d1",

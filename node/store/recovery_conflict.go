@@ -1,0 +1,100 @@
+package store
+
+import (
+	"fmt"
+	"slices"
+
+	"millrace/net/peer"
+	"millrace/node/catalog"
+	"millrace/node/host"
+)
+
+// refusedRecoveryName is an empty file that marks a data directory whose recovered metadata a working quorum has refused.
+// It prevents further starts, each of which would serve old metadata for a moment, and might find the quorum down.
+const refusedRecoveryName = "refused-recovery"
+
+// errRefusedRecovery returns the error with which a marked node stops, or does not start.
+func errRefusedRecovery(node int32) error {
+	return fmt.Errorf("the metadata in this data directory comes from `millrace recover controllers`, and a working "+
+		"controller quorum has refused it: keep the directory, run `%s %d` on that cluster, and start with an empty one; "+
+		"only if that quorum is stopped for good, delete the file %q instead (see docs/recovering.md)",
+		replaceCommand, node, refusedRecoveryName)
+}
+
+// RecoveryConflict is a broker that has no link with this one, because one of the two has refused the other's recovery.
+type RecoveryConflict struct {
+	Node int32
+	// Refuses is set if that broker has refused this node's recovery.
+	Refuses bool
+
+	directory catalog.ID
+	seen      host.Instant
+}
+
+// RecoveryConflicts lists the conflicts since this node's start that an operator has yet to resolve.
+func (s *Set) RecoveryConflicts() []RecoveryConflict {
+	if s.cluster == nil {
+		return nil
+	}
+	return *s.cluster.gate.conflicts.Peek()
+}
+
+// recordConflict adds or renews a conflict.
+func (c *cluster) recordConflict(conflict RecoveryConflict) {
+	conflict.seen = c.set.host.Clock.Now()
+	all := slices.Clone(c.set.RecoveryConflicts())
+	if i := slices.IndexFunc(all, func(o RecoveryConflict) bool { return o.Node == conflict.Node }); i >= 0 {
+		conflict.Refuses = conflict.Refuses || all[i].Refuses
+		all[i] = conflict
+	} else {
+		all = append(all, conflict)
+	}
+	c.gate.conflicts.Store(&all)
+}
+
+// expireConflicts removes the conflicts with brokers that have been replaced, or have a link again.
+func (c *cluster) expireConflicts() {
+	resolved := func(conflict RecoveryConflict) bool {
+		if c.set.host.Clock.Now().Sub(conflict.seen) < rejectionLapsesAfter {
+			return false
+		}
+		return c.linked(conflict.Node) || declaredLost(c.set.PeekCatalog(), conflict.directory)
+	}
+	if all := c.set.RecoveryConflicts(); slices.ContainsFunc(all, resolved) {
+		left := slices.DeleteFunc(slices.Clone(all), resolved)
+		c.gate.conflicts.Store(&left)
+	}
+}
+
+// hasRecoveredSoleVoter reports whether this node's catalog was recovered, and has not regained other voters.
+func (c *cluster) hasRecoveredSoleVoter() bool {
+	return c.set.PeekCatalog().Generation > 1 && len(c.voters(c.self.Peek())) == 1
+}
+
+// rejectedForRecovery handles a rejection that results from differing recoveries, and reports whether it was one.
+func (c *cluster) rejectedForRecovery(r peerRejected) bool {
+	own := c.gate.policy.Peek().own
+	byOtherRecovery := r.By.Recovery.Count > 0 && r.By.Recovery != own
+	switch {
+	case r.Code == peer.RefusedRecovery && c.hasRecoveredSoleVoter():
+		c.stopForRefusedRecovery()
+	case r.Code == peer.RefusedRecovery, r.Code == peer.RefusedRivalRecovery:
+		// Neither side has the better claim, so both keep running until an operator chooses.
+		c.recordConflict(RecoveryConflict{Node: r.By.Node, Refuses: true, directory: r.By.Directory})
+	case r.Code == peer.RefusedLost && byOtherRecovery && c.registered():
+		// The declaration binds a serving node only once it follows that recovery. A starting one stops at once, so that
+		// old disks which return together do not form a second cluster.
+		recoverySeen(r.By).handle(c)
+	default:
+		return false
+	}
+	return true
+}
+
+// stopForRefusedRecovery marks the data directory, and fails the node.
+func (c *cluster) stopForRefusedRecovery() {
+	if err := createMarker(c.set.host.Disk, refusedRecoveryName); err != nil {
+		c.set.limited.Error("cannot mark the data directory as a refused recovery; do not start it again", "error", err)
+	}
+	c.set.fail(errRefusedRecovery(c.set.o.Node))
+}
