@@ -86,7 +86,7 @@ func (f *features) create(b *core.Broker) []core.Feature {
 		routing.New(b, stores).Feature,
 		zonetraffic.New(b, routeLimit).Feature,
 		routeLimit.Feature,
-		recovery.New(b).Feature,
+		recovery.New(b, stores).Feature,
 	}
 }
 

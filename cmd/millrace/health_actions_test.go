@@ -31,6 +31,7 @@ var actionCases = map[*health.Kind]func(*operator){
 	health.BackupOverdue:       makeOverdueBackup,
 	health.BackupDamaged:       replaceDamagedBackup,
 	health.RetentionPaused:     resumeRetention,
+	health.CopySetAside:        restoreAndDiscardCopy,
 	health.MirrorPaused:        resumeAndFailOver,
 	health.MirrorLateWrites:    fetchLateWrites,
 	health.MirrorLostRecords:   restoreAndDeleteLostRecords,

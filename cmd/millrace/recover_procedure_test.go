@@ -65,7 +65,7 @@ func TestProcedureTwoOfThreeLost(t *testing.T) {
 		ssh broker1 systemctl start millrace`)
 	p.replace("/mnt/old-disk/millrace", "old-disk")
 
-	steps := p.blocks(page, "Two of three brokers are lost", 7)
+	steps := p.blocks(page, "Two of three brokers are lost", 8)
 	p.run(steps[0])
 	survivor := p.path("broker1", "var/lib/millrace")
 	before := fingerprint(t, survivor)
@@ -78,8 +78,9 @@ func TestProcedureTwoOfThreeLost(t *testing.T) {
 	w.advance(3)
 	p.run(steps[4])
 	reviewConfigs(p, steps[5])
+	p.prints(steps[6], "no copies are set aside")
 	before = fingerprint(t, filepath.Join(p.dir, "old-disk"))
-	onlyThere := offsetsByPartition(p.run(steps[6]))
+	onlyThere := offsetsByPartition(p.run(steps[7]))
 	if after := fingerprint(t, filepath.Join(p.dir, "old-disk")); after != before {
 		t.Errorf("recover show left\n%swant\n%s", after, before)
 	}
@@ -103,6 +104,29 @@ func TestProcedureTwoOfThreeLost(t *testing.T) {
 			t.Errorf("partition %d is reported from offset %d on, want 1 to %d", partition, offset, onlyThere[partition])
 		}
 	}
+}
+
+// TestRecoveredMirrorKeepsRecords has a source delete records while its mirror's configs await their review.
+func TestRecoveredMirrorKeepsRecords(t *testing.T) {
+	t.Parallel()
+	source, p := startBroker(t), newProcedure(t)
+	source.must(t, "topic create orders --partitions 1", "produce orders first")
+	p.cluster(3, "--override broker.session.timeout.ms=2000")
+	mirror := &ownBroker{Listen: p.brokers[0]}
+	mirror.must(t, "mirror create m --source "+source.Listen)
+	mirror.await(t, readOrders, "^first\n")
+	p.sh(`millrace cluster health --wait --timeout 2m
+		for id in 2 3 1; do ssh broker$id systemctl kill millrace; done
+		ssh broker1 millrace recover controllers --data /var/lib/millrace
+		ssh broker1 systemctl start millrace
+		millrace recover partitions --lost 2,3`)
+	mirror.await(t, readOrders, "^first\n")
+	source.must(t, "topic delete-records orders --before 1", "produce orders second")
+	mirror.await(t, readOrders, "second\n")
+	mirror.ask(readOrders).want(t, cli.ExitOK, "first\nsecond\n")
+	mirror.must(t, "recover retention")
+	source.must(t, "produce orders third")
+	mirror.await(t, readOrders, "^second\nthird\n")
 }
 
 // reviewConfigs runs the step that resumes retention. A user has paused the topic held, which must stay so.

@@ -60,6 +60,8 @@ type BucketOrphans struct {
 	More bool `json:"more,omitempty"`
 	// Foreign counts the objects with names that Millrace does not use. They are neither listed nor deleted.
 	Foreign int `json:"foreign"`
+	// AwaitedBrokers have not reported their set-aside copies. No uploaded records are deleted until they have.
+	AwaitedBrokers []int32 `json:"awaitedBrokers,omitempty"`
 }
 
 // Orphan is an object that the cluster does not know.

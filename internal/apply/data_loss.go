@@ -3,6 +3,7 @@ package apply
 import (
 	"context"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -50,12 +51,35 @@ func (c *Cluster) markDataLoss(ctx context.Context, p *Plan) error {
 			ch.Note = inheritedNote + strings.Join(slices.Compact(slices.Sorted(slices.Values(values))), " or ")
 		}
 	}
+	c.nameCopies(ctx, p)
 	return nil
+}
+
+// nameCopies adds the set-aside copies of each pruned topic to its data loss.
+func (c *Cluster) nameCopies(ctx context.Context, p *Plan) {
+	pruned := map[string]*Change{}
+	for _, ch := range p.Changes {
+		if ch.deletesTopic() {
+			pruned[ch.Name] = ch
+		}
+	}
+	if len(pruned) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	for name, warning := range c.Admin.CopyWarnings(ctx, slices.Collect(maps.Keys(pruned))) {
+		pruned[name].DataLoss += "; " + human.OneLine(warning)
+	}
+}
+
+func (ch *Change) deletesTopic() bool {
+	return ch.Kind == kindTopic && ch.Key == "" && ch.Action == Delete
 }
 
 // dataLoss returns why a change removes records, or "".
 func (s *state) dataLoss(ch *Change, planned map[ID]*Change) string {
-	if ch.Kind == kindTopic && ch.Key == "" && ch.Action == Delete {
+	if ch.deletesTopic() {
 		return "deletes the topic with all its records"
 	}
 	if !ch.isConfig() {

@@ -98,6 +98,13 @@ var (
 		Name: "restore-unfinished", Severity: Error, Meaning: "A restore is running, or was interrupted.",
 		Cause: "its topics are hidden until it ends", Action: "if it was interrupted, run the same `millrace recover bucket` again",
 	})
+	CopySetAside = define(Kind{
+		Name: "copy-set-aside", Severity: Warning,
+		Meaning: "A broker has set aside a replica with records that the cluster may lack.",
+		Cause:   "the cluster has continued without that replica, after a recovery or an unclean election",
+		Action: "see `millrace recover copies list`, save the records with `millrace recover copies restore COPY`, " +
+			"then run `millrace recover copies discard COPY`",
+	})
 	RetentionPaused = define(Kind{
 		Name: "retention-paused", Severity: Warning, Meaning: "Retention of restored or recovered topics is paused.",
 		Cause:  "it could delete records that you need, and the topics grow meanwhile",

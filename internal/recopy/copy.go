@@ -22,9 +22,9 @@ type rangeCopy struct {
 	read logRange
 	to   admin.Client
 	into *destination
-	// id is the transactional id and the group.
-	id       string
-	progress copyProgress
+	// id is the transactional id. It also names the group, unless that is set.
+	id, group string
+	progress  copyProgress
 	// copyOf returns the record to produce, or nil if the destination already has it.
 	copyOf func(*kgo.Record) *kgo.Record
 	// beforeCommit, if not nil, gets the produced records of a transaction with their former offsets.
@@ -45,9 +45,11 @@ func (p *copyProgress) metadata() string {
 	return string(text)
 }
 
+func (c *rangeCopy) groupID() string { return cmp.Or(c.group, c.id) }
+
 func (c *rangeCopy) readProgress(ctx context.Context) error {
 	c.progress = copyProgress{next: -1}
-	offsets, err := c.to.Admin.FetchOffsets(kadm.RequireStable(ctx), c.id)
+	offsets, err := c.to.Admin.FetchOffsets(kadm.RequireStable(ctx), c.groupID())
 	o, found := offsets.Lookup(c.read.topic, c.Partition)
 	switch {
 	case found:
@@ -67,13 +69,19 @@ func (c *rangeCopy) pending() logRange { return c.read.from(max(c.read.start, c.
 func (c *rangeCopy) saveProgress(ctx context.Context, next int64) error {
 	var offsets kadm.Offsets
 	offsets.Add(kadm.Offset{Topic: c.read.topic, Partition: c.Partition, At: next, LeaderEpoch: -1, Metadata: c.progress.metadata()})
-	return c.to.Admin.CommitAllOffsets(ctx, c.id, offsets)
+	return c.to.Admin.CommitAllOffsets(ctx, c.groupID(), offsets)
+}
+
+// newWriter returns a producer with a transactional id.
+func newWriter(k admin.Client, id string, into *destination) (*kgo.Client, error) {
+	return kgo.NewClient(append(slices.Clone(k.Kafka.Opts()),
+		kgo.TransactionalID(id), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.ProducerBatchMaxBytes(64<<20), kgo.ProducerLinger(0), kgo.WithCompressor(into))...)
 }
 
 // run copies what is pending. begin, if not nil, runs first, once no other run can interfere.
 func (c *rangeCopy) run(ctx context.Context, begin func() error) error {
-	writer, err := kgo.NewClient(append(slices.Clone(c.to.Kafka.Opts()), kgo.TransactionalID(c.id), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.ProducerBatchMaxBytes(64<<20), kgo.ProducerLinger(0), kgo.WithCompressor(c.into))...)
+	writer, err := newWriter(c.to, c.id, c.into)
 	if err != nil {
 		return err
 	}
@@ -145,7 +153,7 @@ func (c *rangeCopy) addProgress(ctx context.Context, writer *kgo.Client, next in
 		return err
 	}
 	c.noteProducer(id) // the coordinator assigns another one when the epoch is exhausted
-	add := &kmsg.AddOffsetsToTxnRequest{TransactionalID: c.id, ProducerID: id, ProducerEpoch: epoch, Group: c.id}
+	add := &kmsg.AddOffsetsToTxnRequest{TransactionalID: c.id, ProducerID: id, ProducerEpoch: epoch, Group: c.groupID()}
 	added, err := add.RequestWith(ctx, writer)
 	if err != nil {
 		return err
@@ -158,7 +166,8 @@ func (c *rangeCopy) addProgress(ctx context.Context, writer *kgo.Client, next in
 		return err
 	}
 	offset := kmsg.TxnOffsetCommitRequestTopicPartition{Partition: c.Partition, Offset: next, LeaderEpoch: -1, Metadata: new(c.progress.metadata())}
-	commit := &kmsg.TxnOffsetCommitRequest{TransactionalID: c.id, Group: c.id, ProducerID: id, ProducerEpoch: epoch, Generation: -1,
+	commit := &kmsg.TxnOffsetCommitRequest{TransactionalID: c.id, Group: c.groupID(),
+		ProducerID: id, ProducerEpoch: epoch, Generation: -1,
 		Topics: []kmsg.TxnOffsetCommitRequestTopic{{
 			Topic: c.read.topic, TopicID: topics[c.read.topic].ID, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{offset},
 		}}}

@@ -1,7 +1,8 @@
 // Package recopy produces records again after two clusters have diverged. It implements `millrace mirror restore`
-// ([RestoreLost]) and `millrace mirror copy-back` ([CopyBack]); docs/mirroring.md has the procedures.
+// ([RestoreLost]) and `millrace mirror copy-back` ([CopyBack]); docs/mirroring.md has the procedures. It also
+// implements `millrace recover copies restore` ([RestoreCopies]), whose source is a replica that a broker has set aside.
 //
-// Both are Kafka clients that run on the operator's machine, outside the simulator. They work in two phases:
+// All are Kafka clients that run on the operator's machine, outside the simulator. They work in two phases:
 //
 //  1. The plan reads the logs, schemas and group offsets, and changes nothing. A dry run ends here. What it cannot prove
 //     becomes a risk in the [Report], which the operator must accept with the report's code.

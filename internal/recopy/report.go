@@ -17,7 +17,7 @@ type Options struct {
 	Accept string
 }
 
-// Report is what RestoreLost or CopyBack has done, or in a dry run would do.
+// Report is what RestoreLost, RestoreCopies or CopyBack has done, or in a dry run would do.
 type Report struct {
 	DryRun     bool           `json:"dryRun,omitempty"`
 	Partitions []Range        `json:"partitions"`
@@ -46,6 +46,9 @@ type Range struct {
 	ReplacedKeys int64 `json:"replacedKeys,omitempty"`
 	// Late counts the records that other producers have written to the source since the failover, and that are not here.
 	Late int64 `json:"late,omitempty"`
+	// Copy is the id of the set-aside copy that has the range, and Unreadable are the offsets that it has lost.
+	Copy       string             `json:"copy,omitempty"`
+	Unreadable []adminapi.Offsets `json:"unreadable,omitempty"`
 }
 
 // MovedGroup is a consumer group's position in a partition.
@@ -79,7 +82,10 @@ func addOnce(list *[]string, format string, args ...any) {
 }
 
 // approve sets Code, and refuses an operation whose risks the operator has not accepted with it.
-func (r *Report) approve(o Options) error {
+func (r *Report) approve(o Options) error { return r.approveWith("--accept-unknown-history", o) }
+
+// approveWith is approve for a command that takes the code in another flag.
+func (r *Report) approveWith(flag string, o Options) error {
 	r.DryRun = o.DryRun
 	if len(r.Risks) == 0 {
 		return nil
@@ -90,7 +96,7 @@ func (r *Report) approve(o Options) error {
 	if approved {
 		return nil
 	}
-	return &admin.Error{Kind: admin.Rejected, Message: risks, Hint: "nothing was changed: --dry-run shows what would be, and the code for --accept-unknown-history"}
+	return refusef("nothing was changed: --dry-run shows what would be, and the code for "+flag, "%s", risks)
 }
 
 func refusef(hint, format string, args ...any) error {

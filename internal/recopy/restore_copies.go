@@ -87,19 +87,26 @@ func (s *copySearch) unproved() (n int) {
 	return n
 }
 
-// run searches the range here for the records of lost. A copy can have a lower offset than its original, but no earlier timestamp.
+// run searches the range here for the records of lost.
 func (s *copySearch) run(ctx context.Context, lost, here logRange) error {
 	if _, err := lost.eachCommitted(ctx, s.add); err != nil || len(s.byOrigin) == 0 {
 		return err
 	}
-	if s.firstMillis > 0 {
-		listed, err := here.cluster.Admin.ListOffsetsAfterMilli(ctx, s.firstMillis, here.topic)
-		first, _ := listed.Lookup(here.topic, here.partition)
-		if err := cmp.Or(err, first.Err); err != nil {
-			return err
-		}
-		here.start = max(here.start, min(first.Offset, s.firstOrigin))
+	here, err := here.since(ctx, s.firstMillis, s.firstOrigin)
+	if err != nil {
+		return err
 	}
-	_, err := here.eachCommitted(ctx, s.visit)
+	_, err = here.eachCommitted(ctx, s.visit)
 	return err
+}
+
+// since returns the part of the range that can have records, or their copies, from a timestamp and an origin on. A copy
+// can have a lower offset than its original, but no earlier timestamp.
+func (x logRange) since(ctx context.Context, millis, origin int64) (logRange, error) {
+	if millis <= 0 {
+		return x, nil
+	}
+	listed, err := x.cluster.Admin.ListOffsetsAfterMilli(ctx, millis, x.topic)
+	first, _ := listed.Lookup(x.topic, x.partition)
+	return x.from(max(x.start, min(first.Offset, origin))), cmp.Or(err, first.Err)
 }

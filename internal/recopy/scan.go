@@ -119,13 +119,15 @@ func (x logRange) scanCommitted(ctx context.Context, do func(committed, undecide
 	})
 }
 
+// commits reports whether a transaction marker is that of a commit.
+func commits(marker *kgo.Record) bool { return len(marker.Key) >= 4 && marker.Key[3] == 1 }
+
 func (x logRange) readOutcomes(ctx context.Context) (outcomes, error) {
 	all := outcomes{}
 	return all, x.scan(ctx, func(records []*kgo.Record) error {
 		for _, r := range records {
 			if r.Attrs.IsControl() {
-				commits := len(r.Key) >= 4 && r.Key[3] == 1
-				all[r.ProducerID] = append(all[r.ProducerID], commits)
+				all[r.ProducerID] = append(all[r.ProducerID], commits(r))
 			}
 		}
 		return nil

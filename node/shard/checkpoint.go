@@ -68,11 +68,16 @@ func directoryName(id string, home uint64) string {
 
 // IsDirectory reports whether name has the form of a partition directory's name.
 func IsDirectory(name string) bool {
-	id, home, moved := strings.Cut(name, ".")
-	_, ok := partition.ParseID(id)
-	n, err := strconv.ParseUint(home, 16, 64)
-	validHome := err == nil && directoryName(id, n) == name
-	return ok && (!moved || validHome)
+	_, _, ok := ParseDirectory(name)
+	return ok
+}
+
+// ParseDirectory returns the partition and the home in the name of a partition's directory.
+func ParseDirectory(name string) (id partition.ID, home uint64, ok bool) {
+	prefix, suffix, _ := strings.Cut(name, ".")
+	id, ok = partition.ParseID(prefix)
+	home, _ = strconv.ParseUint(suffix, 16, 64) // the comparison below rejects an invalid suffix
+	return id, home, ok && directoryName(prefix, home) == name
 }
 
 // partitionDir is the directory of a partition's files.

@@ -105,6 +105,9 @@ func deleteTopic(q *request, k admin.Client) (*page, error) {
 		readersText(q, k, t.Name),
 		"If the cluster has an undelete window, `millrace topic undelete` restores the topic until that ends.",
 	}}
+	if warning := k.CopyWarnings(q.ctx, []string{t.Name})[t.Name]; warning != "" {
+		f.Text = append(f.Text, "Warning: "+warning+".")
+	}
 	if q.confirmed(f, t.Name) {
 		if _, err := k.DeleteTopics(q.ctx, []string{t.Name}, false); f.succeeded(err) {
 			return q.done(link("topics"), "Deleted topic %s.", t.Name)

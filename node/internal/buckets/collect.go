@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/copyguard"
 	"millrace/node/level"
@@ -23,6 +24,8 @@ type collector struct {
 	pinned    map[string]bool
 	manifests []string
 	recheckAt host.Instant
+	// aside is what set-aside copies need. The decisions that wait for one are in pinned too, until this changes.
+	aside asidePins
 }
 
 func (k *Bucket) collectForever() {
@@ -82,6 +85,7 @@ func (c *collector) pass(scope string) error {
 	if err != nil {
 		return err
 	}
+	c.refreshAside(image)
 	// A decision that the store refuses, as under Object Lock, must not stop the others.
 	for _, d := range due {
 		if err := c.carryOut(d, pins, backups.Unfinished); errors.Is(err, host.ErrBucketRefused) {
@@ -93,9 +97,18 @@ func (c *collector) pass(scope string) error {
 	return refused
 }
 
+// refreshAside asks the brokers what their copies need now.
+func (c *collector) refreshAside(image *catalog.Image) {
+	if now := c.readAsidePins(image); !now.equal(c.aside) {
+		c.aside = now
+		clear(c.pinned)
+	}
+}
+
 func (c *collector) dueDecisions(scope string) ([]*Decision, error) {
 	clock := c.broker.Host.Clock
 	if len(c.pinned) > 0 {
+		c.refreshAside(c.broker.Store.Catalog())
 		var manifests []string
 		if err := remote.Each(c.Client, Manifests, func(o host.Object) error {
 			manifests = append(manifests, o.Name)
@@ -122,7 +135,7 @@ func (c *collector) dueDecisions(scope string) ([]*Decision, error) {
 	})
 }
 
-// carryOut deletes the objects of a decision that no backup needs, and the decision when it has none left.
+// carryOut deletes the objects of a decision that no backup or copy needs, and the decision when it has none left.
 func (c *collector) carryOut(d *Decision, pins *Pins, unfinished []int32) error {
 	var batch []string
 	add := func(name string) error {
@@ -141,7 +154,7 @@ func (c *collector) carryOut(d *Decision, pins *Pins, unfinished []int32) error 
 			continue
 		}
 		if err := remote.Each(c.Client, prefix, func(o host.Object) error {
-			if pins.Has(o.Name) {
+			if pins.Has(o.Name) || c.aside.has(o.Name) || c.aside.mayNeed(o.Name, d.Reason) {
 				waits = true
 			} else if deletable(kindOf(o.Name), waits) {
 				return add(o.Name)

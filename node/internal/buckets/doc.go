@@ -20,6 +20,8 @@
 //     therefore begins a new scope.
 //   - The decision is older than remote.delete.grace.ms, and the controller has run that long (copyguard.Grace).
 //   - No backup names the object, and none is running that began before the decision.
+//   - No copy that a broker has set aside lists the object. After a recovery, orphans and abandoned uploads also wait
+//     until every broker has said so (set_aside.go).
 //
 // # Objects
 //

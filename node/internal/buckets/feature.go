@@ -74,7 +74,7 @@ type Status struct {
 func New(b *core.Broker) *Service {
 	s := &Service{broker: b}
 	s.Feature = core.Feature{
-		Name: "buckets", PeerCalls: []core.PeerCall{s.problemsCall().PeerCall()},
+		Name: "buckets", PeerCalls: []core.PeerCall{s.problemsCall().PeerCall(), s.asideCall().PeerCall()},
 		Init: s.init, Start: s.start, Drain: s.drain, Stop: s.stop, Metrics: s.metrics,
 		Problems: s.problems, OwnProblems: s.ownProblems, OldProblems: s.oldProblems,
 	}

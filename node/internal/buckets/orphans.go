@@ -34,6 +34,7 @@ type explanations struct {
 	scope   string
 	backups Backups
 	pins    *Pins
+	aside   asidePins
 	// decided has the prefixes of the pending decisions, and copies their numbers of backups.
 	decided map[string]bool
 	copies  []int32
@@ -62,6 +63,9 @@ func (k *Bucket) FindOrphans(known KnownUploads) (*Orphans, error) {
 		if !x.explains(c.Name) {
 			o.Objects = append(o.Objects, adminapi.Orphan{Name: c.Name, Bytes: c.Size, Topic: x.topicOf(c.Name)})
 			o.Bytes += c.Size
+			if x.aside.mayNeed(c.Name, Operator) {
+				o.AwaitedBrokers = x.aside.unknown
+			}
 		}
 	}
 	return o, nil
@@ -139,6 +143,7 @@ func (k *Bucket) explanations() (*explanations, error) {
 	for _, kept := range x.backups.Kept { // what such a backup has uploaded in vain is deleted with it
 		x.copies = append(x.copies, kept.Number)
 	}
+	x.aside = k.readAsidePins(image)
 	x.pins, err = k.service.ReadPins(k)
 	return x, err
 }
@@ -155,7 +160,7 @@ func (x *explanations) explains(name string) bool {
 			_, u, _, _ := remote.ParseObject(name)
 			return x.pins.Has(name) || slices.Contains(x.copies, u.Epoch)
 		}
-		return x.pins.Has(name) || purged
+		return x.pins.Has(name) || x.aside.has(name) || purged
 	case description:
 		_, stored := x.image.StoredTopic(topic)
 		return stored || purged

@@ -29,7 +29,7 @@ func Command(s *cli.Session) *cobra.Command {
 		Short: "Recover from quorum loss; may lose acknowledged records",
 	}
 	cli.Family(c)
-	c.AddCommand(partitionsCommand(s), controllersCommand(s), divergedCommand(s), showCommand(s),
+	c.AddCommand(partitionsCommand(s), controllersCommand(s), divergedCommand(s), showCommand(s), copiesCommand(s),
 		remotecmd.RestoreCommand(s, withBroker), remotecmd.RetentionCommand(s))
 	return c
 }

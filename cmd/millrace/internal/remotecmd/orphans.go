@@ -51,6 +51,10 @@ func printOrphans(s *cli.Session, o *adminapi.RemoteOrphans) error {
 				return err
 			}
 		}
+		if len(b.AwaitedBrokers) > 0 {
+			cli.Printf(s.Out, "the set-aside copies of %s are unknown and may need these objects, so their deletion waits\n",
+				human.Brokers(b.AwaitedBrokers))
+		}
 		if b.More {
 			fmt.Fprintln(s.Out, "there may be more: they are listed once these are deleted")
 		}

@@ -81,11 +81,16 @@ func deleteCommand(s *cli.Session) *cobra.Command {
 		SuggestFor: []string{"remove", "rm", "drop"},
 		Short:      "Delete topics with all their records",
 		Long: "Delete topics with all their records. The confirmation and the output name the groups, tables and mirrors that read " +
-			"them. Readers do not prevent the deletion.",
+			"them, and their set-aside copies, which are deleted too. Neither prevents the deletion.",
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, names []string) error {
-			s.WarnBeforeQuestion(func(ctx context.Context, k admin.Client) { warnOfReaders(ctx, s, k, admin.ReadersQuery{Topics: names}) })
+			copies := copyWarner{session: s}
+			s.WarnBeforeQuestion(func(ctx context.Context, k admin.Client) {
+				warnOfReaders(ctx, s, k, admin.ReadersQuery{Topics: names})
+				copies.ofTopics(ctx, k, names)
+			})
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				copies.ofTopics(ctx, k, names)
 				readers := readersOf(ctx, s, k, admin.ReadersQuery{Topics: names, Lag: true})
 				d, err := k.DeleteTopics(ctx, names, ifExists)
 				if d != nil {

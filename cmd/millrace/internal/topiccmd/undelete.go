@@ -116,11 +116,13 @@ func purgeCommand(s *cli.Session) *cobra.Command {
 		Example: "  millrace topic purge orders",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
+			copies := copyWarner{session: s}
 			s.WarnBeforeQuestion(func(ctx context.Context, k admin.Client) {
 				limited, cancel := context.WithTimeout(ctx, s.Timeout)
 				defer cancel()
 				if t, err := findDeleted(limited, k, args[0], id); err == nil { // the command itself reports the error
 					warnOfReaders(ctx, s, k, admin.ReadersQuery{Topics: []string{t.Name}, DeletedID: t.ID})
+					copies.ofDeleted(ctx, k, t)
 				}
 			})
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
@@ -128,6 +130,7 @@ func purgeCommand(s *cli.Session) *cobra.Command {
 				if err != nil {
 					return err
 				}
+				copies.ofDeleted(ctx, k, t)
 				readers := readersOf(ctx, s, k, admin.ReadersQuery{Topics: []string{t.Name}, DeletedID: t.ID})
 				if err := k.PurgeTopic(ctx, t); err != nil {
 					return err

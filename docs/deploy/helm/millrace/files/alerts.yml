@@ -405,6 +405,14 @@ groups:
           summary: "A restore has begun and not ended, so its topics are hidden"
           kind: restore-unfinished
           action: "If it was interrupted, run the same `millrace recover bucket` again."
+      - alert: MillraceCopySetAside
+        expr: millrace_set_aside_copies > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A broker has set aside replicas with records that the cluster may lack"
+          kind: copy-set-aside
+          action: "See `millrace recover copies list`, save the records with `millrace recover copies restore COPY`, then run `millrace recover copies discard COPY`."
       - alert: MillraceRetentionPaused
         expr: max(millrace_retention_paused_topics) > 0
         for: 1h

@@ -13,3 +13,9 @@ func TestRetentionReviewMutants(t *testing.T) {
 		mutanttest.Search(t, "recovered-configs-delete", 1, func(uint64) error { return runReview(deletion) })
 	}
 }
+
+func TestCopyObjectMutants(t *testing.T) {
+	for _, name := range []string{"copy-objects-unpinned", "unlisted-replica-unpinned", "absent-copy-unpinned"} {
+		mutanttest.Search(t, name, 1, func(uint64) error { return runCopyObjects(true) })
+	}
+}

@@ -1,0 +1,87 @@
+package recopy
+
+import (
+	"context"
+	"math"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// searchWindow limits the records that one search holds in memory, at about 200 bytes each.
+const searchWindow = 1 << 19
+
+// presenceSearch finds the records of a set-aside copy that need not be produced: the destination has them, as
+// originals or from an earlier restore, or gets them from another copy.
+type presenceSearch struct {
+	// elsewhere visits those other records. It may skip the ones that cannot match the window.
+	elsewhere func(w *window) error
+	limit     int
+	window    window
+	// present is the result. It may include offsets without a committed record, which keeps it short.
+	present offsetSet
+}
+
+// window has consecutive committed records of a copy.
+type window struct {
+	records []recordTraits
+	found   []bool
+	byID    map[recordID][]int32
+	// firstOrigin and firstMillis are the lowest ones of the records.
+	firstOrigin, firstMillis int64
+}
+
+func (s *presenceSearch) run(ctx context.Context, c *committedCopy, start int64) error {
+	if err := c.each(ctx, start, c.End, s.add); err != nil {
+		return err
+	}
+	return s.flush()
+}
+
+func (s *presenceSearch) add(r *kgo.Record) error {
+	w := &s.window
+	if w.byID == nil {
+		*w = window{byID: map[recordID][]int32{}, firstOrigin: math.MaxInt64, firstMillis: math.MaxInt64}
+	}
+	id, traits := idOf(r), traitsOf(r)
+	w.byID[id] = append(w.byID[id], int32(len(w.records)))
+	w.records = append(w.records, traits)
+	w.firstOrigin, w.firstMillis = min(w.firstOrigin, traits.origin), min(w.firstMillis, traits.millis)
+	if len(w.records) < s.limit {
+		return nil
+	}
+	return s.flush()
+}
+
+// flush searches for the records of the window, and empties it.
+func (s *presenceSearch) flush() error {
+	w := s.window
+	s.window = window{}
+	if len(w.records) == 0 {
+		return nil
+	}
+	w.found = make([]bool, len(w.records))
+	if err := s.elsewhere(&w); err != nil {
+		return err
+	}
+	for i, r := range w.records {
+		start := r.offset
+		if i > 0 && w.found[i-1] {
+			start = w.records[i-1].offset + 1
+		}
+		if w.found[i] {
+			s.present.add(start, r.offset+1)
+		}
+	}
+	return nil
+}
+
+// visit marks the records of the window that are the same write as r. Two originals are if their offsets, contents
+// and timestamps are equal.
+func (w *window) visit(r *kgo.Record) {
+	other := traitsOf(r)
+	for _, i := range w.byID[idOf(r)] {
+		if own := w.records[i]; own.millis == other.millis || own.isSameRecord(other) {
+			w.found[i] = true
+		}
+	}
+}

@@ -1,0 +1,94 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"millrace/internal/adminapi"
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/aside"
+	"millrace/node/aside/copyread"
+	"millrace/node/internal/core"
+	"millrace/node/store"
+)
+
+// describe returns a copy's description with the present name of its topic, which an undelete may have changed.
+func (s *Service) describe(kept *aside.Copy) adminapi.Copy {
+	d := copyread.Describe(kept)
+	d.Broker = s.broker.Config.NodeID
+	if t, stored := s.broker.Store.Catalog().StoredTopic(kept.Log.ID.Topic); stored {
+		d.Topic = t.Name
+	}
+	return d
+}
+
+// permission returns what an operation on a copy requires. No topic ACL can match an unknown name, so the records of
+// such a copy are for those who can change ACLs.
+func permission(to access.Operation, topic string) core.Permission {
+	switch {
+	case topic != "":
+		return core.OnTopic(to, topic)
+	case to == access.Describe:
+		return core.OnCluster(access.Describe)
+	}
+	return core.OnCluster(access.Alter)
+}
+
+func (s *Service) listCopies(c *core.Request, _ *struct{}) (*adminapi.BrokerCopies, error) {
+	image := s.broker.Store.Catalog()
+	r := &adminapi.BrokerCopies{Brokers: store.CopyHolders(image), AfterRecovery: store.AfterRecovery(image)}
+	for _, kept := range s.broker.Store.AsideCopies() {
+		if d := s.describe(kept); c.Allowed(permission(access.Describe, d.Topic)) {
+			r.Copies = append(r.Copies, d)
+		}
+	}
+	return r, nil
+}
+
+// authorized returns the copy with an id, if the client may apply an operation to it.
+func (s *Service) authorized(c *core.Request, to access.Operation, id string) (*aside.Copy, error) {
+	all := s.broker.Store.AsideCopies()
+	i := slices.IndexFunc(all, func(kept *aside.Copy) bool { return kept.ID == id })
+	if i < 0 {
+		return nil, adminapi.Errorf(wire.ErrResourceNotFound, "broker %d has no copy %.40q", s.broker.Config.NodeID, id)
+	}
+	return all[i], c.Authorize(permission(to, s.describe(all[i]).Topic)).Err()
+}
+
+func (s *Service) copyParts(c *core.Request, q *adminapi.CopyRequest) (*adminapi.CopyParts, error) {
+	kept, err := s.authorized(c, access.Read, q.ID)
+	if err != nil {
+		return nil, err
+	}
+	return copyread.Reader{Copy: kept}.Parts()
+}
+
+func (s *Service) readCopy(c *core.Request, q *adminapi.CopyReadRequest) (*adminapi.CopyPage, error) {
+	kept, err := s.authorized(c, access.Read, q.ID)
+	if err != nil {
+		return nil, err
+	}
+	defer c.EndWait(c.BeginWait())
+	r := copyread.Reader{Copy: kept, Disk: s.broker.Host.Disk}
+	if s.buckets.Tier != nil {
+		r.Bucket = s.buckets.Tier.Client
+	}
+	return r.Read(q)
+}
+
+func (s *Service) discardCopy(c *core.Request, q *adminapi.CopyRequest) (*struct{}, error) {
+	kept, err := s.authorized(c, access.Delete, q.ID)
+	if err != nil {
+		return nil, err
+	}
+	defer c.EndWait(c.BeginWait())
+	d := s.describe(kept)
+	c.AuditChange(permission(access.Delete, d.Topic), fmt.Sprintf("discard the copy %s of %s", d.ID, d.Name()))
+	if err := s.broker.Store.DiscardAside(d.ID); err != nil && !errors.Is(err, store.ErrNoCopy) {
+		return nil, err
+	}
+	s.broker.Host.Log.Info("discarded a copy on request", "copy", d.ID, "partition", d.Name())
+	return &struct{}{}, nil
+}
