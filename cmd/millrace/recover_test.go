@@ -86,7 +86,7 @@ func TestRecoverPartitions(t *testing.T) {
 func starterOfThree(t *testing.T, at []string, dir string) func(i int) *process {
 	return func(i int) *process {
 		return startProcess(t, nil, "start", "--node-id", fmt.Sprint(i+1), "--peers", fmt.Sprintf("1@%s,2@%s,3@%s", at[0], at[1], at[2]), "--listen", at[3+i],
-			"--http=", "--data", filepath.Join(dir, fmt.Sprint(i)))
+			"--http=", "--data", filepath.Join(dir, fmt.Sprint(i)), "--override", "broker.session.timeout.ms=2000")
 	}
 }
 
@@ -162,7 +162,7 @@ func TestRecoverReportsLostReassignment(t *testing.T) {
 	var r result
 	eventually(t, "the dry run reports t-0", func() bool {
 		r = millrace("", "recover", "partitions", "--lost", "3", "--dry-run", one)
-		return strings.Contains(r.out, want) && strings.Contains(r.out, "all newer records are then lost")
+		return strings.Contains(r.out, want) && strings.Contains(r.out, "are then set aside")
 	})
 	if strings.Contains(r.out, "enough replicas") {
 		t.Errorf("dry run: got %q, want no claim about every partition", r.out)

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"millrace/internal/foreigntext"
 	"millrace/node/config"
 )
 
@@ -80,10 +81,7 @@ var errNoGroupConfigs = &Error{Kind: Rejected, Code: kerr.InvalidRequest.Message
 
 // unknownResourceType reports whether a message is what Kafka 3 says when it is to alter or describe a kind that it does not have.
 func unknownResourceType(message *string) bool {
-	if message == nil {
-		return false
-	}
-	return strings.HasPrefix(*message, "Unknown resource type") || strings.Contains(*message, "sent to an incompatible broker")
+	return message != nil && foreigntext.IsUnknownResourceType(*message)
 }
 
 // responseError converts the error code and message of a config response.
@@ -115,11 +113,11 @@ var removedTopicConfigs = map[string]string{
 
 // suggest returns a hint for a message about an unknown config name, and "" for other messages.
 func (r ConfigResource) suggest(message string) string {
-	at := strings.LastIndexByte(message, ' ')
-	if !strings.HasPrefix(message, "Unknown ") || at < 0 {
+	name, ok := foreigntext.UnknownConfig(message)
+	if !ok {
 		return ""
 	}
-	name, known := message[at+1:], config.Names(r.Keys)
+	known := config.Names(r.Keys)
 	if remedy := removedTopicConfigs[name]; remedy != "" && r.resourceType == kmsg.ConfigResourceTypeTopic {
 		return "Kafka 4 removed this config, and Millrace does not have it; " + remedy
 	}

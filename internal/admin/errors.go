@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -40,6 +41,13 @@ type TopicError struct {
 	Topic  string
 	Err    error
 	Detail string // the broker's error message
+	// Record is the first invalid record of a rejected batch, counted from 1, or 0 if the broker has named none.
+	Record int
+}
+
+// WithoutIndex removes the index of the invalid record from a message, for callers that number records themselves.
+func (e TopicError) WithoutIndex(message string) string {
+	return strings.TrimPrefix(message, fmt.Sprintf("record %d: ", e.Record-1))
 }
 
 func (e TopicError) Error() string { return fmt.Sprintf("topic %s: %v", e.Topic, e.Err) }

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"millrace/internal/foreigntext"
 	"millrace/node/level"
 )
 
@@ -19,10 +19,8 @@ type levelError struct {
 
 func (e levelError) Unwrap() error { return e.error }
 
-// LacksRequest reports whether err means that a broker does not advertise a request. The client library does not export that error.
-func LacksRequest(err error) bool {
-	return err != nil && strings.Contains(err.Error(), "broker is too old")
-}
+// LacksRequest reports whether err means that a broker does not advertise a request.
+func LacksRequest(err error) bool { return foreigntext.IsBrokerTooOld(err) }
 
 // ExplainLevel replaces the client library's "broker is too old" if the cause is an unfinished upgrade: a broker does not
 // advertise the APIs of levels above the cluster's. Other errors are unchanged.

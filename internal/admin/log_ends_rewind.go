@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"millrace/internal/adminapi"
@@ -36,7 +35,7 @@ func (k Client) rewind(ctx context.Context, leader int32, began time.Time, parti
 	window := elapsedSince(began)
 	cuts, err := k.readCuts(ctx, leader, began, sortedKeys(partitions))
 	var first listedOffsets
-	byTimestamps := adminapi.IsUnknown(err) || (err != nil && strings.Contains(err.Error(), "too old"))
+	byTimestamps := adminapi.IsUnknown(err) || LacksRequest(err)
 	if byTimestamps {
 		first, err = k.listOffsetsAt(ctx, leader, partitions, began.UnixMilli())
 	}

@@ -17,6 +17,7 @@ import (
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/config"
+	"millrace/node/legacytext"
 )
 
 // MirrorCheck says what a mirror of a source would copy, and what not.
@@ -132,12 +133,18 @@ func (c *MirrorCheck) addDryRun(r *adminapi.MirrorReport, err error) bool {
 		return false
 	}
 	c.CopiesSettings = r.CopiesSettings
-	for i, text := range slices.Concat(r.Problems, r.Notes) {
-		if topic, why, ok := strings.Cut(text, ": "); ok && i < len(r.Problems) && strings.HasPrefix(topic, "topic ") {
-			c.add("mirror", why, true, strings.TrimPrefix(topic, "topic "))
+	for _, text := range r.Problems[:max(len(r.Problems)-len(r.TopicProblems), 0)] {
+		if topic, why, ok := legacytext.TopicProblem(text); ok && r.TopicProblems == nil {
+			c.add("mirror", why, true, topic)
 		} else {
-			c.add("mirror", text, i < len(r.Problems))
+			c.add("mirror", text, true)
 		}
+	}
+	for _, topic := range slices.Sorted(maps.Keys(r.TopicProblems)) {
+		c.add("mirror", r.TopicProblems[topic], true, topic)
+	}
+	for _, text := range r.Notes {
+		c.add("mirror", text, false)
 	}
 	return true
 }

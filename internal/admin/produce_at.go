@@ -187,6 +187,9 @@ func (c *conditionalProduce) outcome(a *kmsg.ProduceResponseTopicPartition) (ret
 		if a.ErrorMessage != nil {
 			failure.Detail = *a.ErrorMessage
 		}
+		if len(a.ErrorRecords) > 0 {
+			failure.Record = max(int(a.ErrorRecords[0].RelativeOffset)+1, 0)
+		}
 		return kerr.IsRetriable(err), failure
 	}
 }

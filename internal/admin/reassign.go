@@ -95,7 +95,7 @@ func (k Client) reassign(ctx context.Context, wanted map[TopicPartition][]int32,
 				if p.ErrorMessage != nil {
 					why = *p.ErrorMessage
 				}
-				refused[TopicPartition{t.Topic, p.Partition}] = TopicError{t.Topic, err, why}
+				refused[TopicPartition{t.Topic, p.Partition}] = TopicError{Topic: t.Topic, Err: err, Detail: why}
 			}
 		}
 	}
@@ -105,7 +105,7 @@ func (k Client) reassign(ctx context.Context, wanted map[TopicPartition][]int32,
 // explainUnsupported explains that the cluster does not support reassignment. Other errors are unchanged.
 func explainUnsupported(err error) error {
 	var code *kerr.Error
-	if strings.Contains(err.Error(), "too old") || (errors.As(err, &code) && errors.Is(code, kerr.UnsupportedVersion)) {
+	if LacksRequest(err) || (errors.As(err, &code) && errors.Is(code, kerr.UnsupportedVersion)) {
 		return &Error{Kind: Rejected, Message: "the cluster does not support partition reassignment yet",
 			Hint: "once every broker runs this release, finish the upgrade with `" + level.Finish + "`"}
 	}

@@ -33,7 +33,7 @@ func (k Client) CreateTopics(ctx context.Context, names []string, partitions int
 		existed := errors.Is(r.Err, kerr.TopicAlreadyExists) && ifNotExists
 		if r.Err != nil && !existed {
 			if failed == nil {
-				failed = TopicError{name, r.Err, r.ErrMessage}
+				failed = TopicError{Topic: name, Err: r.Err, Detail: r.ErrMessage}
 			}
 			continue
 		}
@@ -95,7 +95,7 @@ func (k Client) AddPartitions(ctx context.Context, names []string, partitions in
 	for _, name := range names {
 		if r := responses[name]; r.Err != nil {
 			if failed == nil {
-				failed = TopicError{name, r.Err, r.ErrMessage}
+				failed = TopicError{Topic: name, Err: r.Err, Detail: r.ErrMessage}
 			}
 			continue
 		}
@@ -127,7 +127,7 @@ func (k Client) DeleteTopics(ctx context.Context, names []string, ifExists bool)
 		case errors.Is(r.Err, kerr.UnknownTopicOrPartition) && ifExists:
 			d.Missing = append(d.Missing, name)
 		case err == nil:
-			err = TopicError{name, r.Err, r.ErrMessage}
+			err = TopicError{Topic: name, Err: r.Err, Detail: r.ErrMessage}
 		}
 	}
 	return d, err
@@ -181,7 +181,7 @@ func (k Client) elect(ctx context.Context, how kadm.ElectLeadersHow, chosen kadm
 					Message: fmt.Sprintf("the preferred replica of partition %d of topic %s cannot lead", p, topic),
 					Hint:    "its broker is down or lagging; see `millrace topic describe " + topic + "`"}
 			case failed == nil:
-				failed = TopicError{topic, r.Err, r.ErrMessage}
+				failed = TopicError{Topic: topic, Err: r.Err, Detail: r.ErrMessage}
 			}
 		}
 	}

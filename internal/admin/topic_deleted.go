@@ -106,6 +106,6 @@ func (k Client) changeDeleted(ctx context.Context, name string, asked adminapi.D
 	case errors.Is(err, kerr.InvalidTopicException):
 		return &Error{Kind: Rejected, Code: kerr.InvalidTopicException.Message, Message: result.Message}
 	default:
-		return TopicError{name, err, result.Message}
+		return TopicError{Topic: name, Err: err, Detail: result.Message}
 	}
 }

@@ -39,6 +39,17 @@ type responseEnvelope struct {
 	Call string `json:"call"`
 	Outcome
 	Response json.RawMessage `json:"response,omitempty"`
+	// Unknown accompanies UNSUPPORTED_VERSION with the result of IsUnknown. Releases up to 0.4.0 omit it.
+	Unknown *bool `json:"unknown,omitempty"`
+}
+
+// Err returns the error of the call, or nil.
+func (e *responseEnvelope) Err() error {
+	err := e.Outcome.Err()
+	if failure, ok := errors.AsType[*Error](err); ok && e.Unknown != nil {
+		failure.unknown = *e.Unknown
+	}
+	return err
 }
 
 // Transport sends a payload to one broker. It returns the payload of the response, or nil if that has none.

@@ -4,20 +4,22 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"strings"
 
 	"millrace/net/wire"
+	"millrace/node/legacytext"
 )
 
 // Error is a Kafka error code with a message.
 type Error struct {
 	Code    wire.ErrorCode
 	Message string
+	// unknown distinguishes an unknown call from a low feature level, which has the same code.
+	unknown bool
 }
 
 // Errorf returns an *Error.
 func Errorf(code wire.ErrorCode, format string, args ...any) error {
-	return &Error{code, fmt.Sprintf(format, args...)}
+	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
 func (e *Error) Error() string { return cmp.Or(e.Message, e.Code.Error()) }
@@ -44,30 +46,35 @@ func (o Outcome) Err() error {
 	if o.Code == 0 {
 		return nil
 	}
-	return &Error{wire.ErrorCode(o.Code), o.Message}
+	code := wire.ErrorCode(o.Code)
+	unknown := code == wire.ErrUnsupportedVersion && legacytext.IsUnknownAdminCall(o.Message)
+	return &Error{Code: code, Message: o.Message, unknown: unknown}
 }
 
 func malformed(err error) error {
 	return Errorf(wire.ErrInvalidRequest, "malformed admin request: %.200s", err)
 }
 
-// unknownPrefix distinguishes the errors below from that for a low feature level, which has the same code.
-const unknownPrefix = "the broker does not know "
+// unknownf returns an error for which IsUnknown holds. Older clients recognize its text.
+func unknownf(format string, args ...any) error {
+	message := legacytext.UnknownAdminCall + fmt.Sprintf(format, args...)
+	return &Error{Code: wire.ErrUnsupportedVersion, Message: message, unknown: true}
+}
 
 // errIgnored is the error for a broker that ignores the tagged field, as Kafka does.
-var errIgnored = Errorf(wire.ErrUnsupportedVersion, unknownPrefix+"this request")
+var errIgnored = unknownf("this request")
 
 // UnknownCall returns the error for a name that a broker does not serve.
 func UnknownCall(name string) error {
-	return Errorf(wire.ErrUnsupportedVersion, unknownPrefix+"the operation %.100q", name)
+	return unknownf("the operation %.100q", name)
 }
 
 func unknownField(name string) error {
-	return Errorf(wire.ErrUnsupportedVersion, unknownPrefix+"the request field %.100q", name)
+	return unknownf("the request field %.100q", name)
 }
 
 // IsUnknown reports whether a call has not run because the broker does not know it, or one of its request fields.
 func IsUnknown(err error) bool {
 	e, ok := errors.AsType[*Error](err)
-	return ok && e.Code == wire.ErrUnsupportedVersion && strings.HasPrefix(e.Message, unknownPrefix)
+	return ok && e.unknown
 }

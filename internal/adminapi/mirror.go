@@ -108,6 +108,8 @@ type MirrorReport struct {
 	// Problems would keep a migration from finishing. Notes would not.
 	Problems []string `json:"problems,omitempty"`
 	Notes    []string `json:"notes,omitempty"`
+	// TopicProblems repeats the last of the Problems, which concern one topic each, by topic. Release 0.4.0 lacks it.
+	TopicProblems map[string]string `json:"topicProblems,omitempty"`
 }
 
 // MirrorLostTopic is a topic that keeps what a mirror has truncated from another one.
@@ -174,6 +176,8 @@ type MirrorPartition struct {
 	Paused   bool   `json:"paused,omitempty"`
 	Writable bool   `json:"writable,omitempty"`
 	Reason   string `json:"reason,omitempty"`
+	// ReasonCode identifies some kinds of Reason, whatever their wording.
+	ReasonCode string `json:"reasonCode,omitempty"`
 }
 
 // MirrorFailover is the result of an attempt to fail over.

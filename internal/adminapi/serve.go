@@ -5,6 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"strings"
+
+	"millrace/internal/foreigntext"
+	"millrace/net/wire"
 )
 
 // Dispatcher runs a named call in a broker. The request and the response are JSON; an error may come with a response.
@@ -24,7 +27,11 @@ func Serve(payload []byte, dispatch Dispatcher) ([]byte, error) {
 	if err == nil {
 		response, err = dispatch(e.Call, e.Request)
 	}
-	return json.Marshal(responseEnvelope{e.Call, OutcomeOf(err), response})
+	out := responseEnvelope{Call: e.Call, Outcome: OutcomeOf(err), Response: response}
+	if errors.Is(err, wire.ErrUnsupportedVersion) {
+		out.Unknown = new(IsUnknown(err))
+	}
+	return json.Marshal(out)
 }
 
 // Decode decodes a request, which must be a JSON object, and calls its Validate method if it has one. An unknown field
@@ -36,8 +43,7 @@ func Decode(request []byte, q any) error {
 	d := json.NewDecoder(bytes.NewReader(request))
 	d.DisallowUnknownFields()
 	if err := d.Decode(q); err != nil {
-		// Package json has no error type for this case.
-		if field, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok {
+		if field, ok := foreigntext.UnknownJSONField(err); ok {
 			return unknownField(strings.Trim(field, `"`))
 		}
 		return malformed(err)

@@ -16,6 +16,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"millrace/internal/admin"
+	"millrace/internal/foreigntext"
 	"millrace/internal/human"
 	"millrace/node/access"
 	"millrace/node/config"
@@ -181,8 +182,8 @@ func (c *Cluster) readAll(ctx context.Context) (*state, error) {
 
 // lacksConfigs reports whether the brokers are known to have no configs of a kind that they failed to list.
 func (c *Cluster) lacksConfigs(ctx context.Context, kind string, listing error) bool {
-	if kind == kindMetrics { // subscriptions and the request that lists them came together; the client does not export this error
-		return strings.Contains(listing.Error(), "broker is too old")
+	if kind == kindMetrics { // subscriptions and the request that lists them came together
+		return foreigntext.IsBrokerTooOld(listing)
 	}
 	// Kafka 4.0 has group configs although it cannot list them. Earlier releases reject the type of resource.
 	q := kmsg.NewPtrDescribeConfigsRequest()

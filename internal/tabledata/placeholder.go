@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"millrace/internal/iceberg"
+	"millrace/node/legacytext"
 )
 
 // PostgreSQL leaves a large value out of an update that does not change it. Debezium then sends the default of its config
@@ -16,8 +17,6 @@ const (
 	placeholderUUID   = "b68a35a7-17ad-35b3-af2a-ae46edb4545a"
 	placeholderHstore = `{"` + placeholder + `":"` + placeholder + `"}`
 
-	// incompleteReason begins the kafka_error of a row that lacks such a value. Stored rows are recognized by it.
-	incompleteReason   = "Debezium did not send the unchanged value of "
 	maxMarkedNameBytes = maxErrorBytes / 2
 )
 
@@ -206,7 +205,7 @@ func (c *Converter) Complete(r *Record, previous func(column int) Value) {
 	}
 	earlier := c.Reason(c.row)
 	c.row[c.base[baseError]] = Value{}
-	c.addReason(incompleteReason + truncate(strings.Join(unknown, ", "), maxMarkedNameBytes) +
+	c.addReason(legacytext.IncompleteRow + truncate(strings.Join(unknown, ", "), maxMarkedNameBytes) +
 		", " + cause + ": set REPLICA IDENTITY FULL on the source table, and take a snapshot")
 	if earlier != "" {
 		c.addReason(earlier)
@@ -214,7 +213,10 @@ func (c *Converter) Complete(r *Record, previous func(column int) Value) {
 }
 
 // IsIncomplete reports whether a kafka_error is that of a row which Complete has marked.
-func IsIncomplete(reason string) bool { return strings.HasPrefix(reason, incompleteReason) }
+func IsIncomplete(reason string) bool {
+	_, marked := legacytext.IncompleteColumns(reason)
+	return marked
+}
 
 // Clone returns a copy that shares no memory with v, and about its size.
 func (v Value) Clone() (_ Value, size int64) {

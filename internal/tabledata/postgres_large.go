@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"millrace/internal/iceberg"
+	"millrace/node/legacytext"
 )
 
 // PostgreSQL leaves a value out of an update only if it is stored outside its row. The functions here use that to tell
@@ -103,7 +104,7 @@ func storedBytes(v Value) int {
 // lacksValue reports whether a null in the previous row may stand for a value.
 func (c *Converter) lacksValue(at int, previous func(column int) Value) bool {
 	reason := string(previous(c.base[baseError]).Bytes)
-	names, marked := strings.CutPrefix(reason, incompleteReason)
+	names, marked := legacytext.IncompleteColumns(reason)
 	if marked && len(names) < maxMarkedNameBytes {
 		return slices.Contains(strings.Split(names, ", "), c.value.layout.Schema.Fields[at].Name)
 	}

@@ -40,7 +40,8 @@ func (c RefusalCode) Errorf(format string, args ...any) error {
 // NotYet returns the temporary rejection of a node that this one has not heard of. Older releases recognize its text.
 func NotYet(who string) error { return RefusedForNow.Errorf("%s %s", who, legacytext.NotYet) }
 
-var errSecret = RefusedSecret.Errorf("the %ss of the two nodes differ", legacytext.ClusterSecret)
+// errSecret contains legacytext.ClusterSecret, for older releases.
+var errSecret = RefusedSecret.Errorf("the cluster secrets of the two nodes differ")
 
 // codedError is a rejection with a code, by this node or by a peer. Only the latter has a proof.
 type codedError struct {

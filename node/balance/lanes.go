@@ -67,7 +67,7 @@ func unreadyMember(image *catalog.Image, ready func(node int32) bool) func(catal
 func Reroute(image *catalog.Image, ready func(node int32) bool) (moves []catalog.LaneMove) {
 	unready, room := unreadyMember(image, ready), maxLaneMoves
 	for _, m := range image.Moves.All {
-		if catalog.ChangesLanes(m.Reason) {
+		if m.Origin == catalog.OriginLanes {
 			room--
 		}
 	}

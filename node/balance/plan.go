@@ -320,10 +320,10 @@ func (p *planner) addMoves(first map[catalog.ID]int, now int64) {
 		p.count(q, m.From, m.Was, m.Replicas)
 	}
 	for _, r := range p.image.Reasons.All {
-		if now-r.Begun >= rest.Milliseconds() || r.Number <= p.options.Released || catalog.ChangesLanes(r.Text) {
+		if now-r.Begun >= rest.Milliseconds() || r.Number <= p.options.Released || r.Origin == catalog.OriginLanes {
 			continue
 		}
-		pinned := !automatic(r.Text)
+		pinned := r.Origin != catalog.OriginAutomatic
 		for _, m := range r.Moved {
 			if q := p.find(first, m.ID); q != nil {
 				q.resting, q.pinned = true, pinned

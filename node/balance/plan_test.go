@@ -100,7 +100,7 @@ func (w *world) plan() Planned { return w.options.Plan(w.image, w.loads(), w.now
 
 func (w *world) propose(moves []Move) {
 	for len(moves) > 0 {
-		c := catalog.MovePartitions{Token: catalog.ID{w.token}, Begun: w.now, Reason: moves[0].Reason}
+		c := catalog.MovePartitions{Token: catalog.ID{w.token}, Begun: w.now, Reason: moves[0].Reason, Origin: catalog.OriginAutomatic}
 		for w.token++; len(moves) > 0 && moves[0].Reason == c.Reason; moves = moves[1:] {
 			c.Moves = append(c.Moves, moves[0].Reassignment)
 		}

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"millrace/node/catalog"
+	"millrace/node/legacytext"
 )
 
 // drawWorld makes a cluster with topics, and then changes its brokers.
@@ -165,8 +166,8 @@ func checkMove(t *rapid.T, w *world, m Move, moved map[catalog.PartitionID]int64
 	if !needed && (after < machines || (after == machines && racksAfter < racks)) {
 		t.Fatalf("%v becomes %v: %d machines after %d, %d racks after %d", was.Replicas, m.Replicas, after, machines, racksAfter, racks)
 	}
-	if !automatic(m.Reason) {
-		t.Fatalf("the reason %q is taken for a client's", m.Reason)
+	if !legacytext.IsAutomaticMove(m.Reason) {
+		t.Fatalf("the reason %q is taken for a client's below level 10", m.Reason)
 	}
 	// Spreading a topic and preferring racks do not depend on measurements, and do not wait.
 	prompt := strings.Contains(m.Reason, " were uneven: ") || strings.Contains(m.Reason, "preferred rack")

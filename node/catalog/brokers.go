@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"millrace/net/wire"
+	"millrace/node/legacytext"
 	"millrace/node/level"
 	"millrace/node/ordered"
 )
@@ -103,9 +104,9 @@ func givenUp(i *Image, directory ID) Result {
 	return Result{}
 }
 
-// GivenUp is the format of the error for a lost directory and its node. Peers recognize its text, so it must
+// GivenUp is the format of the error for a lost directory and its node. Older peers recognize its text, so it must
 // not change.
-const GivenUp = "data directory %s of node %d was given up and never belongs to the cluster again: start with an empty one"
+const GivenUp = "data directory %s of node %d" + legacytext.DeclaredLost
 
 // unusedNode is a node id that no broker has ever had.
 func unusedNode(i *Image) int32 {

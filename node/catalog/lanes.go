@@ -1,12 +1,9 @@
 package catalog
 
-// SpreadReason is the recorded reason of the reassignments that SpreadPartitions starts.
-const SpreadReason = "the leader's lanes were used unevenly"
+import "millrace/node/legacytext"
 
-// ChangesLanes reports whether a recorded reason is one of SpreadPartitions, which changes no replicas.
-func ChangesLanes(reason string) bool {
-	return reason == SpreadReason || reason == RouteReason || reason == LimitedReason
-}
+// SpreadReason is the recorded reason of the reassignments that SpreadPartitions starts.
+const SpreadReason = legacytext.SpreadReason
 
 // SpreadPartitions reassigns partitions to the least loaded lane of their preferred leader, on the same replicas. A lane
 // is one of the shards that have the same members, preferred leader and route. Missing lanes are created, up to
@@ -30,7 +27,7 @@ type LaneMove struct {
 func (c SpreadPartitions) apply(i *Image) Result {
 	placer := i.newPlacer(nil)
 	var moved []Moved
-	reason := MovePartitions{Begun: c.Begun, Reason: SpreadReason}
+	reason := MovePartitions{Begun: c.Begun, Reason: SpreadReason, Origin: OriginLanes}
 	for _, m := range c.Partitions {
 		t, p, ok := i.Partition(m.ID)
 		if !ok || p.Unborn || p.Shard != m.From || !i.current(p.Shard) {
@@ -52,7 +49,7 @@ func (c SpreadPartitions) apply(i *Image) Result {
 		}
 		i.Moves = i.Moves.Set(m.ID, &Move{
 			ID: m.ID, Number: i.Index, From: p.Shard, To: to, Replicas: p.Replicas, Was: p.Replicas,
-			Token: c.Token, Begun: c.Begun, Reason: reason.Reason,
+			Token: c.Token, Begun: c.Begun, Reason: reason.Reason, Origin: OriginLanes,
 		})
 		moved = append(moved, Moved{m.ID, p.Replicas, p.Replicas})
 	}

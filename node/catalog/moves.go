@@ -42,6 +42,7 @@ type Move struct {
 	Token  ID
 	Begun  int64
 	Reason string
+	Origin MoveOrigin
 	// Reclaims is as in MovePartitions.
 	Reclaims bool
 	// Truncation, if not nil, is where the partition ends in To.
@@ -62,6 +63,7 @@ type MovePartitions struct {
 	Token  ID
 	Begun  int64
 	Reason string
+	Origin MoveOrigin
 	Moves  []Reassignment
 	// Reclaims is set if the records come from a shard to which a lost reassignment has moved them, instead of the
 	// owner. Below level 10, only the Reason legacytext.ReclaimReason can express it.
@@ -215,7 +217,7 @@ func movePartitions(i *Image, c MovePartitions) Result {
 		}
 		move := &Move{
 			ID: m.ID, Number: i.Index, From: p.Shard, To: placer.put(t, m.Replicas), Replicas: m.Replicas, Was: p.Replicas,
-			Token: c.Token, Begun: c.Begun, Reason: c.Reason, Reclaims: c.Reclaims,
+			Token: c.Token, Begun: c.Begun, Reason: c.Reason, Origin: c.Origin, Reclaims: c.Reclaims,
 		}
 		i.Moves = i.Moves.Set(m.ID, move)
 		moved = append(moved, Moved{m.ID, p.Replicas, m.Replicas})

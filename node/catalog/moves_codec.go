@@ -37,6 +37,7 @@ func (c MovePartitions) put(w *writer) {
 		w.nodes(m.Replicas)
 	})
 	putReasonCode(w, c.Reclaims)
+	c.Origin.put(w)
 }
 
 // putReasonCode writes a flag that formats below level 10 express by the text of a reason.
@@ -60,6 +61,7 @@ func getMovePartitions(r *reader, version byte) MovePartitions {
 		Moves: getList(r, func(r *reader) Reassignment { return Reassignment{ID: getPartitionID(r), Replicas: r.nodes()} }),
 	}
 	c.Reclaims = getReasonCode(r, version >= 1, legacytext.IsReclaim(c.Reason))
+	c.Origin = getMoveOrigin(r, version >= 1, c.Reason)
 	return c
 }
 
@@ -104,6 +106,7 @@ func (m *Move) put(w *writer) {
 	w.int(m.Begun)
 	w.string(m.Reason)
 	putReasonCode(w, m.Reclaims)
+	m.Origin.put(w)
 	if m.Truncation != nil {
 		m.Truncation.put(w)
 	}
@@ -115,6 +118,7 @@ func getMove(r *reader, version byte) *Move {
 		Decided: r.bool(), Token: r.ID(), Begun: r.Signed(), Reason: r.string(),
 	}
 	m.Reclaims = getReasonCode(r, version >= 1, legacytext.IsReclaim(m.Reason))
+	m.Origin = getMoveOrigin(r, version >= 1, m.Reason)
 	m.Truncation = getTruncation(r)
 	return m
 }

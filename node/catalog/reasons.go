@@ -14,6 +14,7 @@ type Reason struct {
 	Number uint64
 	Begun  int64
 	Text   string
+	Origin MoveOrigin
 	Moved  []Moved
 }
 
@@ -31,7 +32,8 @@ func (c *MovePartitions) remember(i *Image, moved []Moved) {
 	if len(moved) == 0 {
 		return
 	}
-	i.Reasons = i.Reasons.Set(ordered.Int(i.Index), &Reason{Number: i.Index, Begun: c.Begun, Text: c.Reason, Moved: moved})
+	reason := &Reason{Number: i.Index, Begun: c.Begun, Text: c.Reason, Origin: c.Origin, Moved: moved}
+	i.Reasons = i.Reasons.Set(ordered.Int(i.Index), reason)
 	all := 0
 	for _, r := range i.Reasons.All {
 		all += len(r.Moved)
@@ -55,11 +57,14 @@ func (r *Reason) put(w *writer) {
 		w.nodes(m.Was)
 		w.nodes(m.Replicas)
 	})
+	r.Origin.put(w)
 }
 
-func getReason(r *reader) *Reason {
-	return &Reason{
+func getReason(r *reader, version byte) *Reason {
+	reason := &Reason{
 		Number: r.Unsigned(), Begun: r.Signed(), Text: r.string(),
 		Moved: getList(r, func(r *reader) Moved { return Moved{getPartitionID(r), r.nodes(), r.nodes()} }),
 	}
+	reason.Origin = getMoveOrigin(r, version >= 1, reason.Text)
+	return reason
 }

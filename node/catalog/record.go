@@ -42,7 +42,7 @@ func recordVersion(kind string, at level.Level) byte {
 		return 3
 	case kind == "topic" && at >= level.Five:
 		return 2
-	case kind == "move" && at >= level.Ten:
+	case kind == "move" && at >= level.Ten, kind == "reason" && at >= level.Ten:
 		return 1
 	case kind == "shard" && at >= level.Ten:
 		return 3
@@ -218,7 +218,7 @@ func (i *Image) restore(record Record, knows level.Level, addTopic func(*Topic))
 		m := getMove(r, version)
 		i.Moves = i.Moves.Set(m.ID, m)
 	case "reason":
-		reason := getReason(r)
+		reason := getReason(r, version)
 		i.Reasons = i.Reasons.Set(ordered.Int(reason.Number), reason)
 	case "user":
 		u := getUser(r)

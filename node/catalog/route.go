@@ -1,6 +1,9 @@
 package catalog
 
-import "millrace/node/level"
+import (
+	"millrace/node/legacytext"
+	"millrace/node/level"
+)
 
 // RouteConfig is the topic config that chooses a Route.
 const RouteConfig = "replication.route"
@@ -9,13 +12,13 @@ const RouteConfig = "replication.route"
 const DefaultRouteConfig = "default." + RouteConfig
 
 // RouteReason is the recorded reason of the reassignments that follow a change of RouteConfig.
-const RouteReason = "the topic's " + RouteConfig + " was changed"
+const RouteReason = legacytext.RouteReason
 
 // RouteLimited, followed by a topic's ID, names a document of level 9. While it exists, RouteBucket means RouteMixed for that
 // topic. LimitedReason is the recorded reason of the reassignments that follow.
 const (
 	RouteLimited  = "route/limited/"
-	LimitedReason = "the bucket's latency limits the topic's producers"
+	LimitedReason = legacytext.LimitedReason
 )
 
 // Route is how the followers of a shard get their records. The entries of a shard are ordered, so one that waits for the

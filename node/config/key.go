@@ -99,15 +99,15 @@ type fallback struct {
 	factor int64
 }
 
-const whyDuplicates = " must not contain duplicate tag keys."
-
 // Invalid is the error for a rejected value. Kafka clients display its text.
 type Invalid struct {
 	Name, Value, Why string
+	// bare is set where Kafka's message consists of Why alone.
+	bare bool
 }
 
 func (e *Invalid) Error() string {
-	if e.Why == e.Name+whyDuplicates || strings.HasPrefix(e.Why, "Illegal client matching pattern") {
+	if e.bare {
 		return e.Why
 	}
 	return fmt.Sprintf("Invalid value %s for configuration %s: %s", e.Value, e.Name, e.Why)
@@ -120,7 +120,7 @@ func (k *Key) Sensitive() bool { return k.Kind == Password || k.Kind == 0 }
 // Canonical validates a value and returns its stored form: trimmed, and for lists without spaces or
 // duplicates.
 func (k *Key) Canonical(value string) (string, error) {
-	refuse := func(shown, why string) (string, error) { return "", &Invalid{k.Name, shown, why} }
+	refuse := func(shown, why string) (string, error) { return "", &Invalid{Name: k.Name, Value: shown, Why: why} }
 	trimmed := trim(value)
 	switch k.Kind {
 	case Boolean:
@@ -150,7 +150,7 @@ func (k *Key) Canonical(value string) (string, error) {
 	case List:
 		parts := split(trimmed)
 		if k.distinct && len(parts) < len(strings.FieldsFunc(trimmed, func(r rune) bool { return r == ',' })) {
-			return refuse(value, k.Name+whyDuplicates)
+			return "", &Invalid{Name: k.Name, Value: value, Why: k.Name + " must not contain duplicate tag keys.", bare: true}
 		}
 		trimmed = strings.Join(parts, ",")
 	}

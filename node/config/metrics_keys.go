@@ -49,7 +49,7 @@ func CheckMetrics(name, value string) error {
 }
 
 func illegalMatch(value, condition string) error {
-	return &Invalid{Name: "match", Value: value, Why: "Illegal client matching pattern: " + condition}
+	return &Invalid{Name: "match", Value: value, Why: "Illegal client matching pattern: " + condition, bare: true}
 }
 
 // ClientMatch is one condition of a subscription's match config.

@@ -95,11 +95,14 @@ func (l Layers) checkTiering(overrides Values) error {
 		name, shown := "local.retention."+unit, fmt.Sprint(local)
 		switch {
 		case total >= 0 && local == -1:
-			return &Invalid{name, shown, fmt.Sprintf("Value must not be -1 as retention.%s value is set as %d.", unit, total)}
+			return &Invalid{Name: name, Value: shown,
+				Why: fmt.Sprintf("Value must not be -1 as retention.%s value is set as %d.", unit, total)}
 		case total >= 0 && local > total:
-			return &Invalid{name, shown, fmt.Sprintf("Value must not be more than retention.%s property value: %d", unit, total)}
+			return &Invalid{Name: name, Value: shown,
+				Why: fmt.Sprintf("Value must not be more than retention.%s property value: %d", unit, total)}
 		case local >= 0 && lag > local:
-			return &Invalid{"remote.copy.lag." + unit, fmt.Sprint(lag), fmt.Sprintf("Value must not exceed %s (effective value: %d)", name, local)}
+			return &Invalid{Name: "remote.copy.lag." + unit, Value: fmt.Sprint(lag),
+				Why: fmt.Sprintf("Value must not exceed %s (effective value: %d)", name, local)}
 		case t.Tiering.CopyDisabled && local != max(total, -1):
 			return fmt.Errorf("with remote.log.copy.disable=true nothing more is uploaded, so %s must be -2 or equal to retention.%s", name, unit)
 		}

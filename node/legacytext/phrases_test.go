@@ -26,11 +26,47 @@ var released = []struct {
 	}},
 	{"IsUnknownCall", IsUnknownCall, []string{"this release does not know calls of this kind: 12"}},
 	{"IsGuestCall", IsGuestCall, []string{"a node outside the cluster may send only join requests"}},
+	{"IsLaneChange", IsLaneChange, []string{
+		"the leader's lanes were used unevenly",
+		"the topic's replication.route was changed",
+		"the bucket's latency limits the topic's producers",
+	}},
+	{"IsAutomaticMove", IsAutomaticMove, []string{
+		"broker 2 drains",
+		"broker 2 was silent for 30m0s",
+		"two replicas were in one rack",
+		"a broker has lost its disk, and 3 partitions have replicas there",
+	}},
+	{"IsDiverged", IsDiverged, []string{"the replica is from another history than the shard's leader"}},
+	{"IsSourceTruncated", IsSourceTruncated, []string{"the source was truncated, and has none of the records here"}},
+	{"IsSourceRestored", IsSourceRestored, []string{"the source was restored, and may have other records at 3 offsets"}},
+	{"IsTombstonesMissed", IsTombstonesMissed, []string{
+		"the source has removed tombstones or markers before they were copied (offset 3)",
+	}},
+	{"IsComparing", IsComparing, []string{
+		"the source has compacted records that were not copied yet, and is being compared",
+	}},
+	{"IsUncompared", IsUncompared, []string{"not compared with the source below offset 3, which it had deleted"}},
+	{"UnwatchedCause", yields(UnwatchedCause, "timeout"), []string{"the source cannot be watched for late writes: timeout"}},
+	{"IncompleteColumns", yields(IncompleteColumns, "v"), []string{"Debezium did not send the unchanged value of v"}},
+	{"TopicProblem", func(text string) bool {
+		topic, reason, ok := TopicProblem(text)
+		return ok && topic == "t" && reason == "read: denied"
+	}, []string{"topic t: read: denied"}},
+	{"IsUnknownAdminCall", IsUnknownAdminCall, []string{`the broker does not know the operation "added"`}},
+	{"RejectsFollowRetention", RejectsFollowRetention, []string{`the request field "followRetention"`}},
 	{"no function", nil, []string{
 		"",
 		"node 4 is not in the peer list (1, 2, 3) of node 1",
 		"data directory BAUG of node 3 was given up and never belongs to the cluster again: start with an empty one",
 	}},
+}
+
+func yields(cut func(string) (string, bool), want string) func(string) bool {
+	return func(text string) bool {
+		got, ok := cut(text)
+		return ok && got == want
+	}
 }
 
 func TestEachMessageHasOneMeaning(t *testing.T) {

@@ -9,11 +9,18 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node/host"
+	"millrace/node/legacytext"
+	"millrace/node/level"
 	"millrace/node/sections"
 )
 
-// divergedReason is the value of Status.Retired for a replica from another history. State records have it, so it must not change.
-const divergedReason = "the replica is from another history than the shard's leader"
+// divergedCode is the value of Status.Retired for a replica from another history. State records have it from level 10 on.
+const divergedCode = "replica-diverged"
+
+// isDiverged reports whether a replica has retired because it is from another history.
+func isDiverged(retired string) bool {
+	return retired == divergedCode || legacytext.IsDiverged(retired)
+}
 
 // A replica sends a leader at most one summary in compareEvery, or once it is retired, in remindEvery.
 const (
@@ -262,5 +269,9 @@ func (r *replica) retireDiverged() {
 	r.host.Log.Error("replica is from another history and stops participating in its shard; its files are kept", "shard", r.id,
 		"remedy", "see `millrace cluster health`")
 	r.pendingSnapshot = nil
-	r.withdraw(divergedReason, 0)
+	reason := divergedCode
+	if r.o.level() < level.Ten {
+		reason = legacytext.Diverged
+	}
+	r.withdraw(reason, 0)
 }

@@ -4,7 +4,8 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"strings"
+
+	"millrace/internal/foreigntext"
 )
 
 // logger adapts the node's logger for Raft, and lowers Info to Debug. Fatal and Panic report a broken Raft invariant,
@@ -39,7 +40,7 @@ func (l logger) Panicf(format string, v ...any) { panic(fmt.Sprintf(format, v...
 // warnings and metrics of its own.
 func (l logger) Warningf(format string, v ...any) {
 	level := slog.LevelWarn
-	if strings.Contains(format, "since quorum is not active") {
+	if foreigntext.IsRaftQuorumLoss(format) {
 		level = slog.LevelInfo
 	}
 	l.printf(level, format, v)

@@ -45,7 +45,7 @@ func (r *replica) receive(e *messageEvent) {
 		// A replica that has withdrawn never responds to Raft, so no majority can include it. To the others it is a
 		// failed node.
 		release(e.payloads)
-		if r.retired == divergedReason && e.m.GetType() == raftpb.MsgHeartbeat {
+		if isDiverged(r.retired) && e.m.GetType() == raftpb.MsgHeartbeat {
 			r.sendSummary(e.m, signalRetired, remindEvery)
 		}
 		return

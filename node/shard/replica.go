@@ -316,7 +316,7 @@ func (r *replica) publishProgress() {
 	}
 	s.LastTerm, _ = r.window.Term(s.Last)
 	s.Fence = r.record.fence // set by withdraw, which leaves publication to the completion of its WAL append
-	s.Diverged, s.Uncompared = r.retired == divergedReason, r.uncompared
+	s.Diverged, s.Uncompared = isDiverged(r.retired), r.uncompared
 	if r.leading {
 		r.tracker.fillStatus(s, r.window.first, r.pipeline.durable, r.host.Clock.Now())
 		s.DivergedPeers = r.divergedPeers()

@@ -7,7 +7,6 @@ import (
 
 	"millrace/net/peer"
 	"millrace/node/catalog"
-	"millrace/node/legacytext"
 )
 
 // admit returns the reason to reject a peer's handshake, or nil. It is a pure function.
@@ -89,8 +88,8 @@ func checkBootCount(b *catalog.Broker, hello peer.Hello) error {
 				"its boot count is %d, but the cluster has seen %d; %s",
 			hello.Node, hello.Boots, b.Boots, peer.AdviceOnCopies))
 	case hello.Boots == b.Boots && b.Incarnation != catalog.ID{} && hello.Incarnation != b.Incarnation:
-		return peer.RefusedCopy.Errorf("the data directory of node %d %s, and another process runs on the original, "+
-			"or ran on it after the copy was made; %s", hello.Node, legacytext.Copy, peer.AdviceOnOldCopy)
+		return peer.RefusedCopy.Errorf("the data directory of node %d is a copy, and another process runs on the original, "+
+			"or ran on it after the copy was made; %s", hello.Node, peer.AdviceOnOldCopy)
 	}
 	return nil
 }

@@ -60,9 +60,9 @@ func checkPeers(identity *Identity, o Options) error {
 	case !identity.formed() || slices.Equal(nodes, identity.nodes()):
 		return nil
 	case len(identity.Controllers) == 1:
-		return fmt.Errorf("the data directory belongs to a single-node cluster (node %d) "+
+		return fmt.Errorf("%w (node %d) "+
 			"and cannot join a cluster of nodes %s: start it without peers, or use an empty directory",
-			identity.Node, listNodes(nodes))
+			ErrSingleNode, identity.Node, listNodes(nodes))
 	}
 	return fmt.Errorf("the cluster was formed with nodes %s, but the peer list has %s: list the same nodes; "+
 		"the peer list can change addresses, but cannot add or replace nodes",

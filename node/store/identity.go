@@ -28,6 +28,13 @@ const (
 	maxMetaBytes     = 1 << 16
 )
 
+var (
+	// ErrOtherOwner means that a data directory belongs to another node or cluster than the configured one, whose name follows.
+	ErrOtherOwner = errors.New("the data directory belongs to")
+	// ErrSingleNode means that the directory of a single node was started with peers.
+	ErrSingleNode = errors.New("the data directory belongs to a single-node cluster")
+)
+
 // Identity is the content of the file "meta" in a data directory.
 type Identity struct {
 	// ClusterID is Kafka's cluster id, 22 characters of base64; empty until the cluster is formed.
@@ -203,11 +210,11 @@ func identify(h host.Host, o Options, names []string, pair *walPair) (Identity, 
 		return Identity{}, fmt.Errorf("the data directory is at feature level %d, but this release supports levels up to %d only: "+
 			"use the release that wrote it, or a newer one", identity.Level, o.Knows)
 	case identity.Node != o.Node:
-		return Identity{}, fmt.Errorf("the data directory belongs to node %d, but this is node %d: "+
-			"use the right directory or the right node id", identity.Node, o.Node)
+		return Identity{}, fmt.Errorf("%w node %d, but this is node %d: "+
+			"use the right directory or the right node id", ErrOtherOwner, identity.Node, o.Node)
 	case o.ClusterID != "" && identity.formed() && identity.ClusterID != o.ClusterID:
-		return Identity{}, fmt.Errorf("the data directory belongs to cluster %s, not to %s: use the right directory",
-			identity.ClusterID, o.ClusterID)
+		return Identity{}, fmt.Errorf("%w cluster %s, not to %s: use the right directory",
+			ErrOtherOwner, identity.ClusterID, o.ClusterID)
 	case slices.Contains(names, refusedCopyName):
 		return Identity{}, errRefusedCopy(o.Node)
 	case slices.Contains(names, refusedRecoveryName):

@@ -223,8 +223,8 @@ func openGuest(h host.Host, node int32) (Identity, io.Closer, error) {
 	switch {
 	case err != nil:
 	case identity.formed() && node >= 0 && identity.Node != node:
-		err = fmt.Errorf("the data directory belongs to node %d, but this is node %d: use the right directory or the right node id",
-			identity.Node, node)
+		err = fmt.Errorf("%w node %d, but this is node %d: use the right directory or the right node id",
+			ErrOtherOwner, identity.Node, node)
 	case !identity.formed():
 		identity.Node = node
 		identity.Boots++ // so that peers can tell a restarted guest from its previous process

@@ -35,6 +35,7 @@ func (s *Set) renewShards(w host.Waiter) {
 			w.Wait()
 			continue
 		}
+		c.Origin = catalog.OriginAutomatic
 		c.Reason = fmt.Sprintf("a broker has lost its disk, and %d partitions have replicas there", len(c.Moves))
 		if !s.newToken(c.Token[:]) {
 			return

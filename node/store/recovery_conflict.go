@@ -1,6 +1,7 @@
 package store
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -13,12 +14,15 @@ import (
 // It prevents further starts, each of which would serve old metadata for a moment, and might find the quorum down.
 const refusedRecoveryName = "refused-recovery"
 
+// ErrRefusedRecovery means that a node must not run, because of the marker refusedRecoveryName.
+var ErrRefusedRecovery = errors.New("the metadata in this data directory comes from `millrace recover controllers`, " +
+	"and a working controller quorum has refused it")
+
 // errRefusedRecovery returns the error with which a marked node stops, or does not start.
 func errRefusedRecovery(node int32) error {
-	return fmt.Errorf("the metadata in this data directory comes from `millrace recover controllers`, and a working "+
-		"controller quorum has refused it: keep the directory, run `%s %d` on that cluster, and start with an empty one; "+
+	return fmt.Errorf("%w: keep the directory, run `%s %d` on that cluster, and start with an empty one; "+
 		"only if that quorum is stopped for good, delete the file %q instead (see docs/recovering.md)",
-		replaceCommand, node, refusedRecoveryName)
+		ErrRefusedRecovery, replaceCommand, node, refusedRecoveryName)
 }
 
 // RecoveryConflict is a broker that has no link with this one, because one of the two has refused the other's recovery.

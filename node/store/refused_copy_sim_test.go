@@ -10,6 +10,7 @@ import (
 	"millrace/net/peer"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/legacytext"
 	"millrace/sim"
 )
 
@@ -157,5 +158,12 @@ func TestRegistrationDecidesTheMarker(t *testing.T) {
 	})
 	if err != nil {
 		t.Error(err)
+	}
+}
+
+func TestOlderReleasesRecognizeTheRejectionOfAClone(t *testing.T) {
+	err := checkBootCount(&catalog.Broker{Boots: 1, Incarnation: catalog.ID{1}}, peer.Hello{Boots: 1})
+	if peer.CodeOf(err) != peer.RefusedCopy || !legacytext.IsCopy(err.Error()) {
+		t.Errorf("got %v with code %d, want the code and the phrase of a copy", err, peer.CodeOf(err))
 	}
 }

@@ -29,6 +29,7 @@ var exceptions = map[string]level{
 	"cmd/":                         free,
 	"internal/":                    free,
 	"internal/address":             simulated,
+	"internal/foreigntext":         simulated,
 	"internal/volume":              simulated,
 	"internal/tabledata":           simulated,
 	"internal/iceberg":             simulated,

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"millrace/internal/foreigntext"
 	"millrace/internal/schema"
 )
 
@@ -113,7 +114,7 @@ func parseJSON(text []byte) (*value, error) {
 	switch {
 	case !ok:
 		return nil, fmt.Errorf("invalid JSON: %w", err)
-	case strings.Contains(err.Error(), "exceeded max depth"):
+	case foreigntext.IsJSONTooDeep(err):
 		return nil, errors.New("the JSON is nested too deeply")
 	}
 	return nil, fmt.Errorf("invalid JSON at %s: %w", lineAndColumn(text, int(syntax.Offset)-1), err)

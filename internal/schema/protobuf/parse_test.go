@@ -208,6 +208,21 @@ func TestUndefinedOptionsStayInTheTextOnly(t *testing.T) {
 	}
 }
 
+// TestToleratedErrors provokes each error of the library that is recognized by its text.
+func TestToleratedErrors(t *testing.T) {
+	for _, text := range []string{
+		proto3 + `message A { option (table) = "a"; }`,
+		proto3 + `message A { repeated MEntry m = 1; message MEntry { option map_entry = true; string key = 1; A value = 2; } }`,
+		`syntax = "proto2"; message A { string s = 1; }`,
+		`syntax = "proto2"; message A { extensions 1 to 9; } extend A {}`,
+		proto3 + `import "google/protobuf/any.proto"; import "google/protobuf/any.proto"; message A {}`,
+	} {
+		if _, err := Parse(schema.Source{Text: text}); err != nil {
+			t.Errorf("%s: got %v, want it accepted", text, err)
+		}
+	}
+}
+
 func TestBuiltInImports(t *testing.T) {
 	text := proto3
 	for _, name := range strings.Fields(`calendar_period color date datetime dayofweek decimal expr fraction interval latlng

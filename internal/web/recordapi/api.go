@@ -206,20 +206,9 @@ func explain(err error) *failure {
 // ofRecord names the record that an error is about.
 func ofRecord(number int, err error) *failure {
 	f := *explain(err)
-	_, reason := refusedIndex(f.Message)
-	f.Record, f.Message = number, fmt.Sprintf("record %d: %s", number, reason)
+	refusal, _ := errors.AsType[admin.TopicError](err)
+	f.Record, f.Message = number, fmt.Sprintf("record %d: %s", number, refusal.WithoutIndex(f.Message))
 	return &f
-}
-
-// refusedIndex splits a broker's message "record 3: reason", which counts from 0 in the batch. The index is -1 for other messages.
-func refusedIndex(message string) (index int, reason string) {
-	head, reason, _ := strings.Cut(message, ": ")
-	if number, ok := strings.CutPrefix(head, "record "); ok {
-		if n, err := strconv.Atoi(number); err == nil {
-			return n, reason
-		}
-	}
-	return -1, message
 }
 
 func (f *failure) setRetryAfter(h http.Header) {

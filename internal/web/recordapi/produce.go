@@ -206,8 +206,9 @@ func (w *writer) appendAt(expect int64, items []*item) error {
 	if f.NextOffset != nil {
 		w.setETag(*f.NextOffset)
 	}
-	if i, _ := refusedIndex(f.Message); errors.Is(err, kerr.InvalidRecord) && i < len(items) && (i >= 0 || len(items) == 1) {
-		return ofRecord(items[max(i, 0)].number, f)
+	refusal, _ := errors.AsType[admin.TopicError](err)
+	if i := refusal.Record - 1; errors.Is(err, kerr.InvalidRecord) && i < len(items) && (i >= 0 || len(items) == 1) {
+		return ofRecord(items[max(i, 0)].number, err)
 	}
 	return f
 }

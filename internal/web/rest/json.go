@@ -7,8 +7,8 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"strings"
 
+	"millrace/internal/foreigntext"
 	"millrace/internal/textfile"
 )
 
@@ -60,7 +60,7 @@ func BadJSON(err error, invalid int) error {
 		}
 		return Errorf(invalid, "the field %s cannot be a JSON %s", e.Field, e.Value)
 	}
-	if name, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok {
+	if name, ok := foreigntext.UnknownJSONField(err); ok {
 		return Errorf(invalid, "unknown field %.200s", name)
 	}
 	return Errorf(http.StatusBadRequest, "the body is not valid JSON: %v", err)

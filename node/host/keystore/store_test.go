@@ -42,6 +42,7 @@ func TestStores(t *testing.T) {
 		{"both.p12", "", "secret1", "", 2, 1, ""},
 		{"both-legacy.p12", "", "secret1", "", 2, 0, ""},
 		{"two-keys.p12", "", "secret1", "", 2, 0, ""},
+		{"two-keys-legacy.p12", "", "secret1", "", 0, 0, "several keys"},
 		{"two-keys.jks", "", "secret1", "secret2", 2, 0, ""},
 		{"encrypted-pbe-sha1.pem", "", "", "secret1", 1, 0, ""},
 		{"encrypted-pbe-sha1.pem", "", "", "secret2", 0, 0, "wrong password"},

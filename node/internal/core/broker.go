@@ -3,6 +3,7 @@ package core
 import (
 	"fmt"
 
+	"millrace/internal/address"
 	"millrace/internal/loglimit"
 	"millrace/net/server"
 	"millrace/node/catalog"
@@ -112,7 +113,7 @@ func (b *Broker) tryAddresses() error {
 			}
 		}
 		if err := host.TryListen(b.Host.Transport, own); err != nil {
-			return fmt.Errorf("listen on %s: %w", own, err)
+			return &address.ListenError{Address: own, Err: err}
 		}
 	}
 	return nil

@@ -124,11 +124,12 @@ func tryListeners(h host.Host, list []Listener) error {
 	for i := range list {
 		l := &list[i]
 		if err := host.TryListen(l.transport(h), l.Listen); err != nil {
-			return fmt.Errorf("listen on %s: %w", l.Listen, err)
+			return &address.ListenError{Address: l.Listen, Err: err}
 		}
 		for _, earlier := range list[:i] {
 			if overlap(earlier.Listen, l.Listen) {
-				return fmt.Errorf("listen on %s: address already in use by the listener %s", l.Listen, earlier.Name)
+				err := fmt.Errorf("%w by the listener %s", address.ErrOverlap, earlier.Name)
+				return &address.ListenError{Address: l.Listen, Err: err}
 			}
 		}
 	}
@@ -152,7 +153,7 @@ func openListeners(h host.Host, list []Listener) ([]host.Listener, error) {
 		opened, err := list[i].transport(h).Listen(list[i].Listen)
 		if err != nil {
 			closeListeners(all)
-			return nil, fmt.Errorf("listen on %s: %w", list[i].Listen, err)
+			return nil, &address.ListenError{Address: list[i].Listen, Err: err}
 		}
 		all = append(all, opened)
 	}

@@ -43,6 +43,7 @@ func (s *Service) runCheck(image *catalog.Image, q *adminapi.MirrorDefineRequest
 		d.notef("no topic of the source is selected")
 	}
 	r.Problems, r.Notes, r.CopiesSettings = d.Problems, d.Notes, d.copiesSettings
+	r.TopicProblems = d.Topics
 	return nil
 }
 

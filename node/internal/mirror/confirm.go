@@ -36,7 +36,7 @@ func (g gathered) unmatchBefore(since host.Instant) (count int) {
 	for id, p := range g.partitions { //host:ordered each partition is independent
 		at, confirmed := g.confirmed[id]
 		if p.Matched && (!confirmed || at < since) {
-			p.Matched, p.Reason = false, unconfirmedText
+			p.Matched, p.Reason, p.ReasonCode = false, unconfirmedText, codeUnconfirmed
 			count++
 		}
 	}

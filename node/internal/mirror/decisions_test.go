@@ -154,7 +154,7 @@ func TestSummarize(t *testing.T) {
 		"seconds late":   {PartitionStatus{End: 100, SourceEnd: 101, LagSeconds: 6}, adminapi.MirrorCopying, "", 1},
 		"the first copy": {PartitionStatus{End: 100, SourceEnd: 1000}, adminapi.MirrorCopying, "", 900},
 		"an unknown end": {PartitionStatus{End: 100, SourceEnd: -1}, adminapi.MirrorCopying, "", -1},
-		"being compared": {PartitionStatus{End: 100, SourceEnd: 100, Reason: noteComparing}, adminapi.MirrorCopying, noteComparing, 0},
+		"being compared": {PartitionStatus{End: 100, SourceEnd: 100, Reason: noteComparing, ReasonCode: codeComparing}, adminapi.MirrorCopying, noteComparing, 0},
 		"paused":         {PartitionStatus{End: 100, SourceEnd: -1, Paused: true, Reason: "why"}, adminapi.MirrorPaused, "why", -1},
 	} {
 		got := summarize("t", []PartitionStatus{equal, c.second})

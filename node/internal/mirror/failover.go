@@ -261,7 +261,7 @@ func (f *failover) reportUnconfirmed(reader *syncer) {
 	here := reader.gatherConfirmed()
 	for _, t := range f.living(f.broker.Store.Catalog()) {
 		for _, p := range here.topic(t).Partitions {
-			if p.Reason == unconfirmedText {
+			if p.ReasonCode == codeUnconfirmed {
 				f.missingf("%s:%d: %s", t.Name, p.Partition, p.Reason)
 			}
 		}

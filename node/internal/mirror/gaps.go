@@ -9,8 +9,6 @@ import (
 	"millrace/partition/batch"
 )
 
-const outdatedText = "the source has removed tombstones or markers before they were copied"
-
 // gapGuard decides whether a partition may continue over offsets that the source has compacted away. They may have had a
 // tombstone or a transaction marker, once the source was ahead for longer than delete.retention.ms.
 type gapGuard struct {
@@ -96,7 +94,7 @@ func (f *fetcher) checkState(c *cursor, replace bool) {
 			return f.replace(c.assignment)
 		}
 		f.update(c.log.ID(), func(p *progress) { p.outdated = true })
-		c.gaps.outdated = fmt.Errorf("%s (%s): `millrace mirror resume %s` copies the partition again", outdatedText, difference, f.name)
+		c.gaps.outdated = fmt.Errorf("%w (%s): `millrace mirror resume %s` copies the partition again", errOutdated, difference, f.name)
 		return c.gaps.outdated
 	})
 }

@@ -13,9 +13,6 @@ import (
 	"millrace/node/ordered"
 )
 
-// unwatchedText begins the note of a round that could not look for late writes.
-const unwatchedText = "the source cannot be watched for late writes: "
-
 // lostRecords returns a problem for each topic with records that were set aside.
 func lostRecords(image *catalog.Image) (all []health.Problem) {
 	image.Topics.From(adminapi.LostPrefix, func(_ ordered.String, t *catalog.Topic) bool {
@@ -97,11 +94,9 @@ func (s *syncStatus) lateProblems(mirror string) (all []health.Problem) {
 			all = append(all, health.MirrorLateWrites.Problem(health.Subject{Mirror: mirror, Topic: name}, "topic "+name+": "+s.lateReason(mirror, name)))
 		}
 	}
-	for _, note := range s.Notes {
-		if reason, ok := strings.CutPrefix(note, unwatchedText); ok {
-			message := fmt.Sprintf("it is unknown whether the source of mirror %s has taken writes since the failover", mirror)
-			all = append(all, health.MirrorUnwatched.Because(health.Subject{Mirror: mirror}, message, reason))
-		}
+	if s.Unwatched != "" {
+		message := fmt.Sprintf("it is unknown whether the source of mirror %s has taken writes since the failover", mirror)
+		all = append(all, health.MirrorUnwatched.Because(health.Subject{Mirror: mirror}, message, s.Unwatched))
 	}
 	return all
 }

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"millrace/internal/adminapi"
 	"millrace/node/catalog"
 	"millrace/node/internal/mirror/source"
+	"millrace/node/legacytext"
 	"millrace/partition"
 )
 
@@ -19,11 +19,9 @@ func lateText(mirror string, offsets int64) string {
 		"and run `millrace mirror fetch-late %s`", offsets, mirror)
 }
 
-const rewrittenText = "the source was restored, and may have other records"
-
 // lateReason describes the late writes of a topic, with the remedy.
 func (s *syncStatus) lateReason(mirror, topic string) string {
-	if strings.HasPrefix(s.Topics[topic], rewrittenText) {
+	if s.TopicCodes[topic] == codeRewritten {
 		return s.Topics[topic]
 	}
 	return lateText(mirror, s.Late[topic])
@@ -134,7 +132,8 @@ func (s *syncer) watch() {
 	}
 	late := map[string]int64{}
 	if err != nil {
-		s.notef("%s%v", unwatchedText, err)
+		s.Unwatched = err.Error()
+		s.notef("%s%v", legacytext.Unwatched, err)
 		maps.Copy(late, s.Late)
 		maps.DeleteFunc(late, func(_ string, offsets int64) bool { return offsets == 0 })
 	}

@@ -8,6 +8,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/mirror/source"
+	"millrace/node/legacytext"
 	"millrace/partition"
 	"millrace/partition/history"
 )
@@ -95,10 +96,9 @@ func (s *syncer) watchRewrites(w *watched) int64 {
 		s.rewrites[w.topic.ID] = c
 	}
 	if c.offsets > 0 {
-		if s.Topics == nil {
-			s.Topics = map[string]string{}
-		}
-		s.Topics[name] = fmt.Sprintf("%s at %d offsets: stop its producers; a failback there sets those records aside", rewrittenText, c.offsets)
+		reason := fmt.Sprintf("%s at %d offsets: stop its producers; a failback there sets those records aside",
+			legacytext.SourceRestored, c.offsets)
+		s.setTopicProblem(name, codeRewritten, reason)
 	}
 	return c.offsets
 }

@@ -219,10 +219,10 @@ func (f *fetcher) noteUncompared(id partition.ID, v *partition.View) {
 // divergedError says why a log with the offsets [start, end) is paused. It advises a resume only if some records would remain.
 func divergedError(mirror string, start, common, end int64) error {
 	if common <= start && start < end {
-		return fmt.Errorf("%s, and has none of the records here: fail the topic over to keep them", truncatedText)
+		return fmt.Errorf("%w, and has none of the records here: fail the topic over to keep them", errTruncated)
 	}
-	return fmt.Errorf("%s, and lacks offsets %d to %d or has other records there: `millrace mirror resume %s` sets them aside and continues",
-		truncatedText, common, end-1, mirror)
+	return fmt.Errorf("%w, and lacks offsets %d to %d or has other records there: `millrace mirror resume %s` sets them aside and continues",
+		errTruncated, common, end-1, mirror)
 }
 
 // label gives each cursor the source's history of the offsets that a response adds. Asking after the fetch, on its connection

@@ -7,16 +7,17 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/core"
+	"millrace/node/legacytext"
 	"millrace/partition"
 )
 
 // The notes of partitions that are not paused.
 const (
 	noteTruncating = "records that the source lacks are being removed"
-	noteComparing  = "the source has compacted records that were not copied yet, and is being compared"
+	noteComparing  = legacytext.Comparing
 	noteQuota      = "a quota of the source throttles the mirror"
 	noteRate       = "the mirror's rate limit applies"
-	noteUncompared = "not compared with the source"
+	noteUncompared = legacytext.Uncompared
 )
 
 // pauseAfter is for how long a partition must fail before it counts as paused. An election at the source is shorter.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"millrace/internal/adminapi"
@@ -240,7 +239,7 @@ func (f *failover) lacking(t *catalog.Topic, here gathered) TopicStatus {
 	partitions := here.topic(t).Partitions
 	for i := range partitions {
 		if end, ok := f.ends[partition.ID{Topic: t.ID, Index: int32(i)}]; ok && partitions[i].Leader >= 0 {
-			if !strings.HasPrefix(partitions[i].Reason, truncatedText) { // the end of other records is no measure of the lag
+			if partitions[i].ReasonCode != codeTruncated { // the end of other records is no measure of the lag
 				partitions[i].SourceEnd = end
 			}
 			if !partitions[i].Matched && !f.request.Planned {

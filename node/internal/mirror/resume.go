@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 
 	"millrace/internal/adminapi"
 	"millrace/node/catalog"
@@ -94,7 +93,7 @@ func (r *resumption) plan(pattern *regexp.Regexp) error {
 func (r *resumption) addOutdated(here gathered) {
 	for _, t := range r.resumed {
 		for _, p := range here.topic(t).Partitions {
-			if strings.HasPrefix(p.Reason, outdatedText) {
+			if p.ReasonCode == codeOutdated {
 				r.result.Replaced = append(r.result.Replaced, adminapi.MirrorCut{Topic: t.Name, Partition: p.Partition, Start: p.Start, End: p.End})
 			}
 		}

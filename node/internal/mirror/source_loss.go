@@ -4,17 +4,13 @@ import (
 	"errors"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"millrace/node/internal/mirror/source"
 	"millrace/partition"
 )
 
-const (
-	truncatedText = "the source was truncated"
-	lostDataText  = "the source lacks mirrored topics or records, and may have lost its data"
-)
+const lostDataText = "the source lacks mirrored topics or records, and may have lost its data"
 
 // sourceIntact reports whether what the source lacks was removed on purpose. A cluster may come back under its old id with
 // empty disks, or with an older copy of them. It reads the ends of all partitions, so it is for rounds that remove something.
@@ -36,7 +32,7 @@ func (s *syncer) sourceIntact(at *source.Cluster) (bool, error) {
 			log := logs[partition.ID{Topic: t.ID, Index: status.Partition}]
 			switch p, err := locate(at, t, x, status.Partition); {
 			case log == nil || !log.Import.Matched || log.Import.Number != x.Number: // a failback or a resume accepts the loss
-			case strings.HasPrefix(status.Reason, truncatedText): // it may have grown again
+			case status.ReasonCode == codeTruncated: // it may have grown again
 				return false, nil
 			case err == nil && !status.Matched && !status.Paused:
 				return false, errors.New(unconfirmedText)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"millrace/internal/adminapi"
@@ -22,6 +21,8 @@ const sourceDeletedText = "it does not exist at the source: delete it here, or f
 type brokerStatus struct {
 	Topics []ledTopic
 	Synced *syncStatus
+	// Coded is set by the releases whose reasons have codes.
+	Coded bool
 }
 
 type ledTopic struct {
@@ -34,6 +35,7 @@ type ledTopic struct {
 
 // localStatus describes the partitions of a mirror that this broker leads.
 func (s *Service) localStatus(name *string) (status brokerStatus) {
+	status.Coded = true
 	image := s.broker.Store.Catalog()
 	r, running := s.runners.Load().Get(ordered.String(*name))
 	if running {
@@ -70,11 +72,15 @@ func (s *Service) localStatus(name *string) (status brokerStatus) {
 func (p *progress) describe(out *PartitionStatus, v *partition.View, clock host.Clock) {
 	out.SourceEnd, out.Rate, out.Skipped, out.Paused, out.Reason = p.sourceEnd, p.rate, p.skipped, p.paused(clock.Now()), p.note
 	out.Matched = v.Import.Matched && p.failure == nil && p.sourceEnd >= 0
+	if p.note == noteComparing {
+		out.ReasonCode = codeComparing
+	}
 	if p.failure != nil {
-		out.Reason = p.failure.Error()
+		out.Reason, out.ReasonCode = p.failure.Error(), codeOf(p.failure)
 	}
 	if out.Reason == "" && p.uncomparedEnd > 0 {
 		out.Reason = fmt.Sprintf("%s below offset %d, which it had deleted", noteUncompared, p.uncomparedEnd)
+		out.ReasonCode = codeUncompared
 	}
 	wall, current := clock.Wall().UnixMilli(), p.current.UnixMilli()
 	if v.MaxTimestamp <= wall {
@@ -113,6 +119,7 @@ func (s *Service) gather(name string) gathered {
 		return nil
 	})
 	for _, r := range reports {
+		r.addLegacyCodes()
 		if r.Synced != nil {
 			all.synced = *r.Synced
 		}
@@ -154,11 +161,12 @@ func (g gathered) topic(t *catalog.Topic) TopicStatus {
 func summarize(name string, partitions []PartitionStatus) TopicStatus {
 	t := TopicStatus{Topic: name, State: adminapi.MirrorMirroring, Progress: 1, Partitions: partitions}
 	held, rate, known := int64(0), 0.0, true
+	code := "" // of t.Reason
 	for _, p := range partitions {
 		firstPaused := p.Paused && t.State != adminapi.MirrorPaused
-		moreUrgent := p.Reason != "" && strings.HasPrefix(t.Reason, noteUncompared)
+		moreUrgent := p.Reason != "" && code == codeUncompared
 		if firstPaused || moreUrgent || t.Reason == "" {
-			t.Reason = p.Reason
+			t.Reason, code = p.Reason, p.ReasonCode
 		}
 		if p.Paused {
 			t.State = adminapi.MirrorPaused
@@ -179,7 +187,7 @@ func summarize(name string, partitions []PartitionStatus) TopicStatus {
 		}
 	}
 	farBehind := t.Lag > 0 && (t.LagSeconds > 5 || t.Progress < 0.9)
-	if t.State != adminapi.MirrorPaused && (!known || t.Reason == noteComparing || farBehind) {
+	if t.State != adminapi.MirrorPaused && (!known || code == codeComparing || farBehind) {
 		t.State = adminapi.MirrorCopying
 	}
 	return t
@@ -211,7 +219,8 @@ func (s *Service) statusOf(image *catalog.Image, l *Link) Status {
 				one.Lag, one.Reason = late, g.synced.lateReason(l.Name, t.Name)
 			}
 		}
-		if t.Name == catalog.SchemasTopic && strings.HasPrefix(one.Reason, truncatedText) {
+		truncated := func(p PartitionStatus) bool { return p.ReasonCode == codeTruncated }
+		if t.Name == catalog.SchemasTopic && slices.ContainsFunc(one.Partitions, truncated) {
 			status.Problems = append(status.Problems, "the source has lost schemas, and may assign their ids again: "+
 				"records that are copied from now on may decode wrongly here")
 		}

@@ -17,6 +17,10 @@ type syncStatus struct {
 	// Problems concern the whole mirror, and Topics single topics, which may not exist here.
 	Problems []string
 	Topics   map[string]string
+	// TopicCodes has the codes of the reasons in Topics.
+	TopicCodes map[string]string `json:",omitempty"`
+	// Unwatched is why the round could not look for late writes.
+	Unwatched string `json:",omitempty"`
 	// Groups is the number of groups with copied offsets, and GroupsAt when all of them were last copied.
 	Groups   int
 	GroupsAt time.Time
@@ -152,6 +156,7 @@ func (s *syncer) wanted(at *source.Cluster) (names []string) {
 func (s *syncer) definitions(urgent *regexp.Regexp) (*source.Cluster, error) {
 	failed := s.Topics
 	s.Problems, s.Notes, s.Topics, s.skipped = nil, nil, map[string]string{}, false
+	s.TopicCodes, s.Unwatched = nil, ""
 	at, err := s.client.Metadata(nil)
 	if err != nil {
 		s.problem("", err)
@@ -185,7 +190,7 @@ func (s *syncer) definitions(urgent *regexp.Regexp) (*source.Cluster, error) {
 		}
 		for _, name := range some {
 			if err := s.copyTopic(at.Topic(name), configs[name]); err != nil {
-				s.Topics[name] = err.Error()
+				s.setTopicProblem(name, codeOf(err), err.Error())
 			}
 		}
 	}

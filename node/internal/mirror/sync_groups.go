@@ -101,7 +101,7 @@ func (s *syncer) commitUnowned(groups []source.Group, here gathered) error {
 		var offsets []committed
 		for _, o := range g.Offsets {
 			t := s.mirrored(image, o.Topic)
-			if t == nil || g.Share || o.Unstable || s.Topics[o.Topic] == errRecreated.Error() {
+			if t == nil || g.Share || o.Unstable || s.TopicCodes[o.Topic] == codeRecreated {
 				continue
 			}
 			key := offsetKey{g.ID, partition.ID{Topic: t.ID, Index: o.Partition}}

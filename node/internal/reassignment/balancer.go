@@ -278,7 +278,8 @@ func byReason(moves []balance.Move) []catalog.MovePartitions {
 		i, ok := last[m.Reason]
 		if !ok || len(commands[i].Moves) >= maxMovesPerPlanCommand {
 			i = len(commands)
-			last[m.Reason], commands = i, append(commands, catalog.MovePartitions{Reason: m.Reason})
+			last[m.Reason] = i
+			commands = append(commands, catalog.MovePartitions{Reason: m.Reason, Origin: catalog.OriginAutomatic})
 		}
 		commands[i].Moves = append(commands[i].Moves, m.Reassignment)
 	}

@@ -18,6 +18,7 @@ import (
 
 	"millrace/internal/admin"
 	"millrace/internal/clientconfig"
+	"millrace/internal/foreigntext"
 	"millrace/internal/human"
 	"millrace/internal/oserror"
 )
@@ -95,10 +96,10 @@ func (c *Connection) explainAuth(err error) *Failure {
 	case errors.As(err, &first) || (c.Config != nil && c.Config.TLS != nil && closedEarly(err)):
 		f.Exit, f.Message = ExitNoBroker, "the broker at "+at+" closed the connection without a response"
 		f.Hint = c.protocolHint()
-	case strings.Contains(err.Error(), "unexpected data in oauth response"): // the client library's text for a rejected token
+	case foreigntext.IsTokenRejected(err):
 		f.Message = "the broker rejected the client's OAuth token"
 		f.Hint = "it may have expired, or have the wrong issuer or audience; see the broker's log"
-	case strings.Contains(err.Error(), "invalid large response size"): // another protocol's bytes, read as a length
+	case foreigntext.IsOtherProtocol(err):
 		f.Exit, f.Message = ExitNoBroker, "the server at "+at+" does not speak the Kafka protocol in plaintext"
 		f.Hint = c.protocolHint()
 	case !errors.As(err, &code):

@@ -16,6 +16,7 @@ import (
 	"millrace/internal/adminapi"
 	"millrace/internal/clientconfig"
 	"millrace/internal/human"
+	"millrace/node/legacytext"
 )
 
 // Command returns `millrace mirror`.
@@ -183,7 +184,7 @@ func create(c *cobra.Command, s *cli.Session, q adminapi.MirrorDefineRequest) er
 func define(ctx context.Context, k admin.Client, call adminapi.Call[adminapi.MirrorDefineRequest, adminapi.MirrorReport],
 	q adminapi.MirrorDefineRequest) (*adminapi.MirrorReport, error) {
 	r, err := admin.MirrorJob(ctx, k, call, &q, &q.Job)
-	if err != nil && q.FollowRetention && strings.Contains(err.Error(), "followRetention") {
+	if err != nil && q.FollowRetention && legacytext.RejectsFollowRetention(err.Error()) {
 		q.FollowRetention = false
 		return admin.MirrorJob(ctx, k, call, &q, &q.Job)
 	}

@@ -3,7 +3,6 @@ package recordcmd
 import (
 	"context"
 	"errors"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -11,6 +10,7 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/admin"
+	"millrace/internal/foreigntext"
 )
 
 // explainProduce looks for the cause behind a produce error: a missing ACL, a missing partition or a full disk.
@@ -18,7 +18,7 @@ func explainProduce(ctx context.Context, s *cli.Session, o *produceOptions, err 
 	if denied := s.ExplainProduceDenial(o.topic, err); denied != nil {
 		return denied
 	}
-	if o.keepPartition && strings.Contains(err.Error(), "invalid record partitioning choice") { // the client library's text
+	if o.keepPartition && foreigntext.IsNoSuchPartition(err) {
 		return &cli.Failure{Exit: cli.ExitNotFound, Message: "a record is for a partition that topic " + o.topic + " does not have", Hint: ignorePartitions}
 	}
 	optionalCtx, cancel := context.WithTimeout(ctx, s.OptionalTimeout())

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -79,10 +78,8 @@ func (n *numberedRecords) explain(err error, input *recordInput) error {
 		return nil
 	}
 	what, why := "a record", refusal.Detail
-	if index, reason, ok := strings.Cut(strings.TrimPrefix(why, "record "), ": "); ok {
-		if i, err := strconv.Atoi(index); err == nil && i >= 0 && i < len(n.numbers) {
-			what, why = input.position(n.numbers[i]), reason
-		}
+	if refusal.Record > 0 && refusal.Record <= len(n.numbers) {
+		what, why = input.position(n.numbers[refusal.Record-1]), refusal.WithoutIndex(why)
 	}
 	f := &cli.Failure{Exit: cli.ExitRefused, Code: kerr.InvalidRecord.Message,
 		Message: fmt.Sprintf("topic %s rejected %s (%s): %s", refusal.Topic, what, kerr.InvalidRecord.Message, human.OneLine(why))}

@@ -2,21 +2,18 @@ package startcmd
 
 import (
 	"net"
-	"regexp"
 	"strings"
 
 	"millrace/cmd/millrace/internal/securecmd"
 )
 
-var listenError = regexp.MustCompile(`listen (?:on|tcp) (\S*:(\d+)): `)
-
 // addressHint names the address that is in use, and the setting that has chosen it.
 func addressHint(err error, p setup) string {
-	m := listenError.FindStringSubmatch(err.Error())
-	if m == nil {
+	address := listenAddress(err)
+	_, port, splitErr := net.SplitHostPort(address)
+	if splitErr != nil {
 		return "another process uses a client or peer address of this broker"
 	}
-	address, port := m[1], m[2]
 	if _, own, _ := net.SplitHostPort(p.config.Listen); own == port {
 		return "address " + address + " is in use; choose another with --listen"
 	}

@@ -1,11 +1,12 @@
 package startcmd
 
 import (
-	"errors"
 	"strings"
+	"syscall"
 	"testing"
 
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/address"
 )
 
 func TestAddressHint(t *testing.T) {
@@ -20,7 +21,7 @@ func TestAddressHint(t *testing.T) {
 		{flag, "[::1]:9192", "address [::1]:9192 is in use; stop the other process, or choose another address: --peers"},
 		{properties, "127.0.0.1:9092", "address 127.0.0.1:9092 is in use; stop the other process, or change listeners"},
 	} {
-		err := errors.New("listen on " + c.at + ": listen tcp " + c.at + ": bind: address already in use")
+		err := &address.ListenError{Address: c.at, Err: syscall.EADDRINUSE}
 		if got := explainStart(err, c.p).(*cli.Failure).Hint; !strings.HasPrefix(got, c.want) {
 			t.Errorf("got %q, want %q", got, c.want)
 		}

@@ -2,15 +2,19 @@ package startcmd
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/kafkaimage"
 	"millrace/cmd/millrace/internal/settings"
+	"millrace/internal/oserror"
+	"millrace/node/store"
 )
 
 // kafkaVolumes are the mount points that files for Kafka's images use without setting log.dirs, and the data directory on each.
@@ -145,25 +149,38 @@ func (o options) holdsOwnData(dir string) bool {
 
 // containerHint gives the remedy for a failed start in a container's terms, or "".
 func (o options) containerHint(err error, firstStart bool) string {
-	text := err.Error()
-	inData := strings.Contains(text, "data directory") || strings.Contains(text, o.data)
+	inData := concernsDirectory(err, o.data)
 	kafka := len(o.env.kafka.Configs()) > 0
 	switch {
-	case o.container && inData && strings.Contains(text, "read-only file system"):
+	case o.container && inData && oserror.Is(err, syscall.EROFS):
 		return "mount a volume at " + o.data + ", or remove KAFKA_LOG_DIRS and mount one at " + containerData
-	case o.container && inData && strings.Contains(text, "permission denied"):
+	case o.container && inData && errors.Is(err, os.ErrPermission):
 		return fmt.Sprintf("user %d cannot write %s: mount a volume there that belongs to it (chown -R %[1]d DIRECTORY), "+
 			"or run the container as the volume's owner", os.Getuid(), o.data)
-	case kafka && firstStart && strings.Contains(text, "zookeeper.connect"):
+	case kafka && firstStart && namesConfig(err, "zookeeper.connect"):
 		return "replace KAFKA_ZOOKEEPER_CONNECT with KAFKA_CONTROLLER_QUORUM_VOTERS on all brokers. A broker with ID 0 or 1 may have started alone: " +
 			"remove its volume too, which deletes its records; see docs/deploy/containers.md"
-	case kafka && strings.Contains(text, "belongs to a single-node cluster"):
+	case kafka && errors.Is(err, store.ErrSingleNode):
 		return "this broker has run alone, as it does with KAFKA_ZOOKEEPER_CONNECT and ID 0 or 1: to form a new cluster, remove the volume of " + o.data +
 			", which deletes its records. If version 0.2.0 wrote it, MILLRACE_KAFKA_ENV=false starts the broker as before"
 	case kafka && firstStart:
 		return "a config such as controller.quorum.voters is the variable KAFKA_CONTROLLER_QUORUM_VOTERS, and --join is MILLRACE_JOIN; see docs/deploy/containers.md"
-	case kafka && strings.Contains(text, "the data directory belongs to"):
+	case kafka && errors.Is(err, store.ErrOtherOwner):
 		return "version 0.2.0 ignored KAFKA_ variables: if it wrote this directory, MILLRACE_KAFKA_ENV=false starts the broker as before"
 	}
 	return ""
 }
+
+// concernsDirectory reports whether a file operation has failed on a directory, inside it, or on one of its parents.
+func concernsDirectory(err error, dir string) bool {
+	failure, ok := errors.AsType[*os.PathError](err)
+	if !ok {
+		return false
+	}
+	const separator = string(filepath.Separator)
+	failed, dir := cli.AbsPath(failure.Path)+separator, cli.AbsPath(dir)+separator
+	return strings.HasPrefix(failed, dir) || strings.HasPrefix(dir, failed)
+}
+
+// namesConfig reports whether a config is among those that an error lists.
+func namesConfig(err error, name string) bool { return strings.Contains(err.Error(), name) }

@@ -4,12 +4,16 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"millrace/cmd/millrace/internal/kafkaimage"
 	"millrace/node"
 	"millrace/node/catalog"
+	"millrace/node/store"
 )
 
 // inContainer is an invocation with --container, one file if it is named, and one wanted text. It must show no password.
@@ -117,10 +121,22 @@ func TestLeavingZooKeeperNamesTheVolume(t *testing.T) {
 	_, one := invocation{args: "--container", variables: "KAFKA_BROKER_ID=1"}.outcome(t)
 	for want, err := range map[string]error{
 		"remove its volume":                        fmt.Errorf("%w: zookeeper.connect=zk:2181: ZooKeeper is not used", node.ErrFirstStart),
-		"remove the volume of " + one.options.data: errors.New("the data directory belongs to a single-node cluster (node 1)"),
+		"remove the volume of " + one.options.data: fmt.Errorf("%w (node 1)", store.ErrSingleNode),
 	} {
 		if got := one.options.containerHint(err, errors.Is(err, node.ErrFirstStart)); !strings.Contains(got, want) {
 			t.Errorf("%v: got the hint %q, want %q", err, got, want)
+		}
+	}
+}
+
+func TestUnwritableVolumeHints(t *testing.T) {
+	o := options{container: true, data: filepath.Join(t.TempDir(), "data")}
+	for path, want := range map[string]bool{filepath.Join(o.data, "lock"): true, filepath.Dir(o.data): true, o.data + ".key": false} {
+		for _, cause := range []error{syscall.EROFS, os.ErrPermission} {
+			got := o.containerHint(&os.PathError{Op: "open", Path: path, Err: cause}, false)
+			if strings.Contains(got, "mount a volume") != want {
+				t.Errorf("%s: %v: got the hint %q, want one about the volume: %t", path, cause, got, want)
+			}
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"strings"
 	"sync"
 	"syscall"
@@ -14,6 +15,7 @@ import (
 	"millrace"
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/startapply"
+	"millrace/internal/address"
 	"millrace/internal/diskwatch"
 	"millrace/internal/oserror"
 	"millrace/internal/textfile"
@@ -113,7 +115,7 @@ func startNode(ctx context.Context, p setup, log *slog.Logger) (*startedNode, er
 	}
 	var err error
 	n.broker, err = millrace.Start(ctx, p.config)
-	for err != nil && p.after != "" && addressInUse(err) && strings.Contains(err.Error(), "listen on "+p.config.Listen+":") {
+	for err != nil && p.after != "" && addressInUse(err) && listenAddress(err) == p.config.Listen {
 		// A broker that started at the same moment chose the same port.
 		if p.config.Listen, err = freeAfter(p.after); err == nil {
 			n.broker, err = millrace.Start(ctx, p.config)
@@ -193,7 +195,18 @@ func announce(s *cli.Session, n *startedNode) {
 
 // addressInUse reports whether err is a failure to bind an address that is in use.
 func addressInUse(err error) bool {
-	return oserror.Is(err, syscall.EADDRINUSE) || strings.Contains(err.Error(), "address already in use")
+	return oserror.Is(err, syscall.EADDRINUSE) || errors.Is(err, address.ErrOverlap)
+}
+
+// listenAddress returns the address on which a broker has failed to listen, or "".
+func listenAddress(err error) string {
+	if failure, ok := errors.AsType[*address.ListenError](err); ok {
+		return failure.Address
+	}
+	if failure, ok := errors.AsType[*net.OpError](err); ok && failure.Addr != nil {
+		return failure.Addr.String()
+	}
+	return ""
 }
 
 // explainStart adds an exit code and a hint to a startup error.
@@ -226,5 +239,14 @@ func explainStart(err error, p setup) error {
 		f.Hint = addressHint(err, p)
 	}
 	f.Hint = cmp.Or(p.options.containerHint(err, errors.Is(err, node.ErrFirstStart)), f.Hint)
+	return f
+}
+
+// explainStop adds a hint to the fatal error of a running broker, unless the error has its own remedy.
+func explainStop(err error) error {
+	f := &cli.Failure{Exit: cli.ExitFailed, Message: "the broker stopped: " + err.Error()}
+	if !errors.Is(err, store.ErrRefusedRecovery) {
+		f.Hint = "acknowledged records are safe unless the disk lost them; check the disk's health and free space, then restart"
+	}
 	return f
 }

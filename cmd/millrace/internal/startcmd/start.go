@@ -230,8 +230,7 @@ func serve(ctx context.Context, s *cli.Session, nodes []*startedNode) error {
 	select {
 	case <-ctx.Done():
 	case err := <-failed:
-		return &cli.Failure{Exit: cli.ExitFailed, Message: "the broker stopped: " + err.Error(),
-			Hint: "acknowledged records are safe unless the disk lost them; check the disk's health and free space, then restart"}
+		return explainStop(err)
 	}
 	s.Note("stopping: finishing in-flight requests, writing a checkpoint")
 	close(release)
