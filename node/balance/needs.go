@@ -8,19 +8,19 @@ import (
 	"millrace/node/catalog"
 )
 
-// able says that a shard can give its partitions away: most of its members are there with their directories.
+// able says that a shard can give its partitions away: enough of its members are there with their directories.
 func (p *planner) able(shard uint64) bool {
 	s, ok := p.image.Shard(shard)
 	if !ok || s.Fence != nil {
 		return false
 	}
-	there := 0
+	var there []catalog.Member
 	for _, m := range s.Members {
 		if b := p.broker(m.Node); b != nil && b.up && b.Directory == m.Directory {
-			there++
+			there = append(there, m)
 		}
 	}
-	return there > len(s.Members)/2
+	return s.Suffice(there)
 }
 
 // restore replaces replicas on brokers that are gone, and takes those apart that could fail together without need.

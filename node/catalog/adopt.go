@@ -97,7 +97,9 @@ func (c AdoptPartitions) relist(i *Image, preferred int32) {
 	}
 	members := slices.Clone(c.Members)
 	slices.SortFunc(members, func(a, b Member) int { return cmp.Compare(a.Node, b.Node) })
-	i.setShard(&Shard{ID: c.Shard, Preferred: preferred, Members: members})
+	s := &Shard{ID: c.Shard, Preferred: preferred, Members: members}
+	i.setShard(s)
+	i.doubtGrant(s)
 	i.putDocument(relistedKey(c.Shard), true)
 }
 

@@ -54,6 +54,7 @@ const (
 	kindReplaceDirectory = 36
 	// Since level 10.
 	kindAdoptPartitions = 37
+	kindChangeGrants    = 38
 )
 
 // commandLevel is the level of the cluster from which on there are commands of a kind.
@@ -75,7 +76,7 @@ func commandLevel(kind byte) level.Level {
 		return level.Seven
 	case kindReplaceDirectory:
 		return level.Nine
-	case kindAdoptPartitions:
+	case kindAdoptPartitions, kindChangeGrants:
 		return level.Ten
 	}
 	return level.One

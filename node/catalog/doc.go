@@ -107,6 +107,7 @@
 // From level 5, a topic record (version 2) also holds each partition's desired replica count, and a shard
 // record (version 1) holds its fence. From level 6, a fence and FenceShard may list the partitions of unclean elections.
 // From level 10, a flag follows the reason in a shard (version 3), a move and FenceShard (1), and ends MovePartitions (1).
+// A shard then ends with its [Grant]: epoch u | unless that is 0, holder u | incarnation 16.
 //
 // All other versions are 0, except for the commands Format (1: controllers; 2: level and first producer ID;
 // 3: login secret and users), Raise (1: login secret) and RegisterBroker (1: boots). Version 2 of the image

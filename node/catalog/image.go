@@ -151,6 +151,8 @@ type Shard struct {
 	Fence *Fence
 	// Route never changes. It is RouteLink below level 8.
 	Route Route
+	// Grant is zero unless the shard has two members.
+	Grant Grant
 }
 
 // Member is a replica of a shard.

@@ -128,6 +128,8 @@ func getMoveCommand(kind, version byte, r *reader) Command {
 	switch kind {
 	case kindMovePartitions:
 		return getMovePartitions(r, version)
+	case kindChangeGrants:
+		return getChangeGrants(r)
 	case kindAdoptPartitions:
 		return getAdoptPartitions(r)
 	case kindSpreadPartitions:

@@ -193,6 +193,9 @@ func (i *Image) restore(record Record, knows level.Level, addTopic func(*Topic))
 		if version >= 2 {
 			s.Route = getRoute(r)
 		}
+		if version >= 3 {
+			s.Grant = getGrant(r)
+		}
 		i.setShard(s)
 	case "config":
 		c := &Resource{Type: ResourceType(r.int8()), Name: r.string(), Configs: r.configs()}
@@ -337,6 +340,9 @@ func (s *Shard) put(w *writer) {
 	}
 	if w.at >= level.Eight {
 		w.byte(byte(s.Route))
+	}
+	if w.at >= level.Ten {
+		s.Grant.put(w)
 	}
 }
 

@@ -61,7 +61,8 @@ var generalKeys = []Key{
 		Doc: "Name of the machine that this broker shares with other brokers. Replicas of a partition are placed on different machines."},
 	{Name: "broker.rack", Kind: String, Removes: Never, Null: true, Fixed: true, Doc: "Rack of this broker. It is reported to clients, replicas are spread across racks, and consumers can fetch from a replica in their own rack."},
 	{Name: "broker.session.timeout.ms", Kind: Int, Removes: Never, Default: "9000", Fixed: true, check: atLeast(1),
-		Doc: "Time without a heartbeat after which a broker is fenced; at least 1.5 seconds while the broker is connected. Heartbeats are sent three times per timeout, and at least twice a second. Leadership fails over much earlier, as soon as peers detect the failure."},
+		Doc: "Time without a heartbeat after which a broker is fenced; at least 1.5 seconds while the broker is connected. Heartbeats are sent three times per timeout, and at least twice a second. Leadership fails over much earlier, as soon as peers detect the failure. " +
+			"If it is set, one of two replicas also waits this long after the other has crashed, instead of 1.3 seconds."},
 	{Name: "compression.gzip.level", Kind: Int, Default: "-1", check: gzipLevel, Doc: forTopics + "compression.gzip.level."},
 	{Name: "compression.lz4.level", Kind: Int, Default: "9", check: between(1, 17), Doc: forTopics + "compression.lz4.level."},
 	{Name: "compression.type", Kind: String, Default: "producer",

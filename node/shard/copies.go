@@ -17,7 +17,9 @@ type minISRWaiter struct {
 
 // completeApplied completes a request whose entry is applied, unless it must wait for more durable copies.
 func (r *replica) completeApplied(index uint64, w entryWaiter) {
-	if w.copies > 0 && r.tracker.durable(index) < w.copies {
+	// Unless this replica holds the grant, what it applies is durable on both replicas of a pair.
+	onBoth := w.copies == 2 && r.o.Pair != nil && !r.tracker.peerExcluded && index > r.pair.aloneThrough
+	if w.copies > 0 && !onBoth && r.tracker.durable(index) < w.copies {
 		if !r.leading { // the next leader has committed the entry, and only it can count copies
 			w.pending.Set(tooFewAfterAppend(w.result))
 			return
@@ -68,7 +70,11 @@ func tooFewAfterAppend(result Result) Result {
 // requiredCopies is how many durable copies an acks=all batch of a partition needs, when that is more than the majority
 // that commits it; otherwise 0.
 func (k *replicaTracker) requiredCopies(p *hostedPartition) int {
-	if need := k.minInSync(p); need > k.majority() {
+	quorum := k.majority()
+	if len(k.members) == 2 {
+		quorum = 1 // a takeover may commit a batch that is already in flight
+	}
+	if need := k.minInSync(p); need > quorum {
 		return need
 	}
 	return 0

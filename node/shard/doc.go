@@ -144,6 +144,16 @@
 // When the catalog fences a shard that has lost its quorum, the replicas withdraw in the same way (fence.go). The
 // replica with the authoritative log applies it to the end; its partitions then behave as if they were sealed.
 //
+// # Two replicas
+//
+// From feature level 10 on, one replica of two continues without the other on a grant in the catalog (takeover.go,
+// decision 68). Package store proposes the changes that [PairStatus] calls for:
+//
+//	claim      the other replica is absent; allowed unless that one holds the grant
+//	take over  the holder makes the other a learner, without an entry, and leaves it out of the ISR
+//	catch up   the other returns as a follower, by entries or a snapshot
+//	release    the holder restores both voters, and gives up the grant once the other has a later entry and no holes
+//
 // # Other histories
 //
 // Raft takes equal index and term to mean equal logs, which is false once a majority has returned to a snapshot. From

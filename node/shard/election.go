@@ -44,6 +44,7 @@ type ElectionTimeoutSetter interface {
 type tickEvent struct{}
 
 func (tickEvent) handle(r *replica) {
+	r.tickPair()
 	if r.dead || r.retired != "" || r.alone() || !r.tickCounts() {
 		return
 	}

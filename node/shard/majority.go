@@ -21,7 +21,7 @@ const maxWriteLagTicks = 10
 // append that exceeds the node's memory budget; later entries are applied when they are durable locally.
 func (r *replica) reportStableEarly() {
 	t := &r.pipeline
-	othersAreMajority := len(r.tracker.peers) >= r.tracker.majority()
+	othersAreMajority := len(r.tracker.peers) >= r.tracker.majority() && !r.tracker.soleVoter
 	if !r.serving || r.id == 0 || !othersAreMajority {
 		// The catalog always waits for its disk, because membership changes and recovery rely on what a replica has
 		// applied. If the others are not a majority, nothing commits without this replica's write anyway.

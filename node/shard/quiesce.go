@@ -53,7 +53,7 @@ func (r *replica) idle() bool {
 	if !stableLeader || writing || r.reads.pending() || len(r.minISRWaiters) > 0 {
 		return false
 	}
-	if r.tracker.unconfirmed.before != nil {
+	if r.tracker.unconfirmed.before != nil || r.releaseNeedsTicks() {
 		return false
 	}
 	reached := 1

@@ -51,6 +51,10 @@ func (r *replica) receive(e *messageEvent) {
 		return
 	}
 	from := r.tracker.lookup(e.m.GetFrom())
+	if from != nil && r.o.Pair != nil && !r.heardFromPeer(e.m) {
+		release(e.payloads)
+		return
+	}
 	if from == nil || e.m.GetTo() != r.o.Replica || r.chunkAcknowledged(e.m) {
 		release(e.payloads)
 		return

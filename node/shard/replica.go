@@ -38,6 +38,7 @@ type replica struct {
 	pipeline      appendPipeline
 	round         roundState
 	throttle      throttle
+	pair          pair
 	routing       routing
 	downloads     downloadQueue
 	stash         stash
@@ -312,7 +313,7 @@ func (r *replica) publishProgress() {
 	s := &Status{
 		Term: r.term, Leader: r.leader, LeaderNode: r.tracker.node(r.leader), Serving: r.serving, Quiet: r.quiesced,
 		Stopped: r.stopped, Deposed: r.deposed, Retired: r.retired, AwaitsBucket: r.ticks < r.routing.awaitsBucketUntil,
-		Applied: r.applied, Commit: max(r.window.hard.Commit, r.applied), Last: r.window.last(),
+		Applied: r.applied, Commit: max(r.window.hard.Commit, r.applied), Last: r.window.last(), Pair: r.pair.PairStatus,
 	}
 	s.LastTerm, _ = r.window.Term(s.Last)
 	s.Fence = r.record.fence // set by withdraw, which leaves publication to the completion of its WAL append

@@ -39,7 +39,8 @@ type peerState struct {
 	// leader's last index at time targetAt: once match >= target, caughtUp advances to targetAt.
 	caughtUp, targetAt host.Instant
 	target             uint64
-	inSync             bool
+	// keepsUp is set if the peer meets the conditions of the ISR. It is then inSync, unless peerExcluded is set.
+	keepsUp, inSync bool
 	// progress is the rate at which match advances, in bytes. awaited is set while the peer lags and is healthy, so that
 	// producers and retention wait for it (throttle.go).
 	progress rateMeter
@@ -70,6 +71,8 @@ type replicaTracker struct {
 	peers []*peerState
 	// discovered are the replicas that other brokers have reported: see Shard.Discover.
 	discovered []*peerState
+	// peerExcluded is set while this replica holds the grant of a shard of two, and soleVoter while it uses it.
+	peerExcluded, soleVoter bool
 	// ownMatch is the leader's own match index: its log is durable up to there.
 	ownMatch uint64
 	// maxLag is Options.MaxLag.
@@ -114,6 +117,9 @@ func (k *replicaTracker) onNode(node int32) (found *peerState) {
 
 // majority returns the number of voters needed to commit an entry.
 func (k *replicaTracker) majority() int {
+	if k.soleVoter {
+		return 1
+	}
 	voters := 0
 	for _, m := range k.members {
 		if !m.Learner {
@@ -153,7 +159,8 @@ func (k *replicaTracker) updateISR(node *raft.RawNode, w *window, now host.Insta
 	changed := false
 	for _, m := range k.peers {
 		previous := m.inSync
-		m.inSync = k.decideInSync(m, w.first, now, tick)
+		m.keepsUp = k.decideInSync(m, w.first, now, tick)
+		m.inSync = m.keepsUp && !k.peerExcluded
 		changed = changed || previous != m.inSync
 	}
 	return changed

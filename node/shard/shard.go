@@ -81,6 +81,8 @@ type Options struct {
 	Preferred bool
 	// Partitions has the resources that all partition logs of the node share. It is nil for the catalog's shard.
 	Partitions *partition.Shared
+	// Pair is nil unless the shard has partitions and two replicas.
+	Pair *PairOptions
 	// Keeper, if not nil, may keep the files of dropped partitions.
 	Keeper Keeper
 	// Peers carries messages to other replicas; nil when there are none.
@@ -229,6 +231,8 @@ type Status struct {
 	DivergedPeers []DivergedPeer
 	// Fence is the number passed to Shard.PromiseFence, or 0. If it is set, so is Retired.
 	Fence uint64
+	// Pair is zero without Options.Pair.
+	Pair PairStatus
 	// Stopped is set if the shard's task has ended.
 	Stopped bool
 	// Applied, Commit and Last are the local applied, commit and last indexes of the Raft log. Like Matches, they are

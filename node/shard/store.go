@@ -95,6 +95,7 @@ func (r *replica) updateRole(rd *raft.Ready) {
 // can no longer commit.
 func (r *replica) stepDown() {
 	r.reads.withdraw()
+	r.pair.endRelease()
 	r.serving, r.transferring, r.deposed = false, false, r.host.Clock.Now()
 	r.tracker.unconfirmed = unconfirmedChange{}
 	for _, m := range r.tracker.peers {

@@ -77,6 +77,7 @@ func rewriteAsSoleVoter(h host.Host, d *offlineDirectory, s *shard.Survivor) err
 		return err
 	}
 	catalog.RecordLostMoves(&image, m.image.Index)
+	catalog.DoubtGrants(&image)
 	forgetBrokerEpochs(&image)
 	forgetUndecidedMoves(&image)
 	markOldFences(&image)

@@ -60,6 +60,7 @@
 //	replica-rebuild      on the active controller, restores the replicas of replaced disks (lost_replicas.go)
 //	broker-replacement   on the active controller, records that an automatically replaced broker is in sync
 //	                     (replacement.go)
+//	replica-takeover     claims and releases the grants of shards with two replicas (grants.go)
 //	stray-adoption       reports strays that no leader reclaims (stray_adopt.go)
 //	copy-review          compares the copies that are set aside with their partitions (keeper_review.go)
 //	shard-recovery       on the active controller, recovers shards that have lost their quorum (rescue.go)
@@ -185,8 +186,9 @@
 // others. The partitions then move, as if sealed, to new shards of the remaining replicas.
 //
 // Every acknowledged entry is in the logs of a majority. Nothing is lost, therefore, if more replicas have promised
-// than a minority has and the best log has no holes; [bestSurvivor] decides that. Of two replicas one suffices, and the
-// shard is fenced automatically after the session timeout. Otherwise the partitions stay offline until their other
+// than a minority has and the best log has no holes; [bestSurvivor] decides that. Half of the replicas suffice, and the
+// shard is then fenced automatically after the session timeout. From level 10 on, a shard of two is not: it continues on
+// a grant (grants.go), and only an eligible replica has all entries. Otherwise the partitions stay offline until their other
 // brokers return or an operator accepts the loss. The queues of share groups are then rewound with their log, and all
 // their locks end, because the lost offsets will name other records.
 //

@@ -62,6 +62,16 @@ func bestSurvivor(members int, fence uint64, survivors []survivingReplica) (best
 	return best, provable && len(best.gaps) == 0 // a replica with gaps must first be repaired from the others
 }
 
+// bestOfShard is bestSurvivor for a listed shard. One replica of two proves nothing if the other may have committed alone.
+func bestOfShard(listed *catalog.Shard, fence uint64, survivors []survivingReplica) (survivingReplica, bool) {
+	best, clean := bestSurvivor(len(listed.Members), fence, survivors)
+	// A promise with an empty replica counts, because that replica dropped only partitions that have continued elsewhere.
+	otherPromised := slices.ContainsFunc(survivors, func(r survivingReplica) bool {
+		return r.replica != best.replica && r.fence == fence
+	})
+	return best, clean && (listed.Grant.Eligible(best.replica) || otherPromised)
+}
+
 // ownReplica returns this node's replica number in a shard, or 0 if it is not a member.
 func (s *Set) ownReplica(listed *catalog.Shard) uint64 {
 	m, _ := listed.Member(s.o.Node, s.identity.Directory)

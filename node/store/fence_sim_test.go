@@ -10,6 +10,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/level"
 	"millrace/node/shard"
 	"millrace/sim"
 )
@@ -71,6 +72,7 @@ func (f *fencedWorld) fences() (n int) {
 func TestTwoReplicasSurviveTheLossOfOne(t *testing.T) {
 	for seed := range seedCount(20, 1) {
 		f := newFencedWorld(seed, 3)
+		f.options = func(_ int, o *Options) { o.Knows = level.Nine } // later levels need no fence for that
 		if err := f.drive(f.loseOneOfTwo); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
@@ -117,14 +119,14 @@ func (f *fencedWorld) loseOneOfTwo(h host.Host) error {
 }
 
 // TestMovesAndFences reassigns partitions while brokers are down for longer than the session timeout, so that shards
-// are fenced before, during and after moves. No acknowledged record may be lost.
+// are fenced, or from level 10 on taken over, before, during and after moves. No acknowledged record may be lost.
 func TestMovesAndFences(t *testing.T) {
 	seeds := seedCount(*fenceSeeds, 1)
 	fenced := uint64(0)
 	// Only one seed in four fences a shard, so a short run continues until one has.
 	for seed := *fenceFirst; seed < *fenceFirst+seeds || (fenced == 0 && seed < *fenceFirst+*fenceSeeds); seed++ {
 		f := newFencedWorld(seed, 3)
-		f.options = func(_ int, o *Options) { o.SessionTimeout = 700 * time.Millisecond }
+		f.options = func(_ int, o *Options) { o.SessionTimeout, o.Knows = 700*time.Millisecond, levelOf(seed) }
 		if err := f.drive(func(h host.Host) error { return f.storm(h, &fenced) }); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
@@ -174,6 +176,7 @@ func TestMinInSyncHoldsAfterFence(t *testing.T) {
 	f := newFencedWorld(1, 3)
 	f.options = func(i int, o *Options) {
 		shortTimeouts(i, o)
+		o.Knows = level.Nine
 		settings := o.Settings
 		o.Settings = func(image *catalog.Image, t *catalog.Topic) shard.Settings {
 			s := settings(image, t)

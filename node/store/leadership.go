@@ -101,9 +101,13 @@ func (s *Set) StepDown(deadline host.Instant) {
 	if s.Alone() {
 		return
 	}
+	// Of two replicas, the other can lead only after this one has released its grant.
+	s.awaitGrants(deadline, func(p pairView) bool { return p.grant.Holder == p.own })
 	s.leaving.Add(1)
 	s.leadership.leave()
 	s.leadership.handOverAll(deadline)
+	// It then needs this replica's acknowledgements until it has claimed the grant itself.
+	s.awaitGrants(deadline, func(p pairView) bool { return p.grant.Holder == 0 })
 	if own, ok := s.Catalog().Broker(s.o.Node); ok && !own.Fenced {
 		fence := catalog.FenceBroker{Node: s.o.Node, Epoch: own.Epoch, Fenced: true}
 		s.Change(fence, min(deadline, s.host.Clock.Now().Add(selfFenceTimeout)))

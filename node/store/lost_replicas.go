@@ -56,18 +56,19 @@ func lostReplicas(image *catalog.Image, limit int) []catalog.Reassignment {
 		if listed.Fence != nil { // the rescuer handles fenced shards
 			continue
 		}
-		gone, back := 0, 0
+		var left []catalog.Member
+		back := 0
 		for _, m := range listed.Members {
 			if !declaredLost(image, m.Directory) {
+				left = append(left, m)
 				continue
 			}
-			gone++
 			if b, ok := image.Broker(m.Node); ok && !b.Fenced && b.Directory != m.Directory {
 				back++
 			}
 		}
 		// An ordinary move needs a quorum in its source shard.
-		if back > 0 && gone <= (len(listed.Members)-1)/2 && listed.Partitions > 0 {
+		if back > 0 && listed.Suffice(left) && listed.Partitions > 0 {
 			lost[uint64(id)] = true
 		}
 	}

@@ -225,6 +225,7 @@ func (s *Set) startTasks() {
 	s.task("replica-rebuild", s.renewShards)
 	s.task("broker-replacement", s.replacements.follow)
 	s.task("shard-recovery", s.rescueShards)
+	s.task("replica-takeover", s.followGrants)
 	s.task("stray-adoption", s.adoptStrays)
 	s.task("fenced-failover", s.relieveFenced)
 	s.task("raft-ticker", (&ticker{s.tasks, s.shards, s.changes, s.resumed}).run)
@@ -316,7 +317,7 @@ func (s *Set) shardOptions(id, replica uint64, members []shard.Member) shard.Opt
 		Metrics: s.numbers, EntryBytes: s.o.EntryBytes, LargeBatch: s.o.LargeBatch, SnapshotChunk: s.o.SnapshotChunk,
 		Limits: s.o.ShardLimits, Archiving: s.o.Archiving, NoStaging: walOnOwnVolume(s.host),
 		QueueTrimmed: s.o.QueueTrimmed, RetentionHold: s.retentionHold, TableHold: s.tableHold, Relay: s.o.Relay, Route: s.routeOf,
-		Rolls: s.space.inodes.rolls, Keeper: s.keeper,
+		Rolls: s.space.inodes.rolls, Keeper: s.keeper, Pair: s.pairOptions(id, members),
 	}
 }
 

@@ -63,14 +63,10 @@ func dispose(image *catalog.Image, c *aside.Copy, purged bool) disposal {
 	return deleteNow
 }
 
-// hasQuorum reports whether a shard is not fenced, and a majority of its brokers is up.
+// hasQuorum reports whether a shard is not fenced, and enough of its brokers are up.
 func hasQuorum(image *catalog.Image, id uint64) bool {
 	listed, ok := image.Shard(id)
-	if !ok || listed.Fence != nil {
-		return false
-	}
-	lost, _ := quorumLost(len(listed.Members), len(image.Present(listed)))
-	return !lost
+	return ok && listed.Fence == nil && listed.Suffice(image.Present(listed))
 }
 
 // storedRanges returns the offsets of a copy that are in its files or its remote extents.

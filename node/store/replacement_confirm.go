@@ -94,15 +94,15 @@ func (r *replacements) checkRedundancy(image *catalog.Image, old *catalog.Broker
 	}
 	metadata := owningShard{&catalog.Shard{Members: s.cluster.voters(s.cluster.self.Load())}, "the cluster metadata"}
 	for _, owner := range slices.Concat([]owningShard{metadata}, shards) {
-		complete := 0
+		var complete []catalog.Member
 		for _, m := range owner.Members {
 			if confirmed[m.Node].has(owner.ID, m.Directory) {
-				complete++
+				complete = append(complete, m)
 			}
 		}
-		if needed := len(owner.Members)/2 + 1; complete < needed {
+		if !owner.Suffice(complete) {
 			return fmt.Sprintf("%s needs %d replicas in sync without the old data directory, and has %d; its replicas are on brokers %s",
-				owner.example, needed, complete, listNodes(nodesOf(owner.Members)))
+				owner.example, len(owner.Members)/2+1, len(complete), listNodes(nodesOf(owner.Members)))
 		}
 	}
 	return ""

@@ -81,7 +81,7 @@ func (r *rescuer) allHealthy(image *catalog.Image) bool {
 		}
 		s := *current
 		lost, _ := quorumLost(len(s.Members), len(image.Present(s)))
-		if s.Fence != nil || (lost && s.Partitions > 0) || mayHideOrphans(image, s) {
+		if s.Fence != nil || (lost && s.Partitions > 0 && !image.UsesGrant(s)) || mayHideOrphans(image, s) {
 			r.healthy = nil
 		}
 	})
@@ -110,7 +110,7 @@ func (r *rescuer) pass(image *catalog.Image) (again time.Duration) {
 			soon(rescueLater) // a replica that is only withdrawn for a moment must not be left out
 		case listed.Fence != nil:
 			fenced = append(fenced, listed)
-		case listed.Partitions > 0:
+		case listed.Partitions > 0 && !image.UsesGrant(listed):
 			lost, provable := quorumLost(len(listed.Members), len(image.Present(listed)))
 			if !lost || mayHaveLostDecision(image, listed) {
 				continue
@@ -203,7 +203,7 @@ func lossReason(image *catalog.Image, listed *catalog.Shard, who string) string 
 func (r *rescuer) decide(image *catalog.Image, listed *catalog.Shard) bool {
 	present := image.Present(listed)
 	survivors, all := r.set.askSurvivors(listed.ID, present, r.set.host.Clock.Now().Add(moveCallTimeout))
-	best, clean := bestSurvivor(len(listed.Members), listed.Fence.Number, survivors)
+	best, clean := bestOfShard(listed, listed.Fence.Number, survivors)
 	promised := all && !slices.ContainsFunc(survivors, func(l survivingReplica) bool { return l.fence == 0 && !l.lost })
 	c := catalog.DecideFence{Shard: listed.ID, Number: listed.Fence.Number, Source: best.replica, Clean: clean}
 	switch {

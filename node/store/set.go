@@ -59,6 +59,9 @@ type Options struct {
 	// SessionTimeout is broker.session.timeout.ms: how long a broker may send no heartbeat before it is fenced; 9 s
 	// when 0.
 	SessionTimeout time.Duration
+	// TakeoverDelay is for how long one replica of two must be silent before the other continues alone, if that is longer
+	// than the minimum. It is SessionTimeout if an operator has set that.
+	TakeoverDelay time.Duration
 	// StallTimeout is disk.stall.timeout.ms: how long the disk may make no progress, or the metadata stay behind that of
 	// the peers; 10 s when 0.
 	StallTimeout time.Duration

@@ -67,7 +67,7 @@ func TestShortAbsenceDiscardsNoReplica(t *testing.T) {
 	}
 }
 
-// shortAbsences has a broker fenced by a disk stall and by a restart. Only a long stall may cost its replicas.
+// shortAbsences has a broker fenced by a disk stall and by a restart. Not even a long stall costs its replicas.
 func (f *fencedWorld) shortAbsences(h host.Host) error {
 	victim := f.follower()
 	f.nodes[victim].HangDisk(writesAndSyncs)
@@ -87,7 +87,10 @@ func (f *fencedWorld) shortAbsences(h host.Host) error {
 	h.Clock.Sleep(time.Second)
 	f.nodes[victim].HangDisk(writesAndSyncs)
 	defer f.nodes[victim].HangDisk(0)
-	return until(h, 14*time.Second, "a long stall starts the recovery", func() bool { return f.logged(logRescue) > 0 })
+	h.Clock.Sleep(longerThanASession + 2*time.Second)
+	had := len(f.written[victim])
+	err := until(h, time.Second, "writes during a long stall", func() bool { return len(f.written[victim]) > had })
+	return errors.Join(err, f.neverLogged(logRescue))
 }
 
 func TestSharedStallFencesNoBroker(t *testing.T) {

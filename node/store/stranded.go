@@ -51,9 +51,11 @@ func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Stranded {
 		survivors, _ := s.askSurvivors(listed.ID, present, deadline)
 		fence := uint64(1)
 		for i := range survivors { // predict the outcome as if all had promised to obey a fence
-			survivors[i].fence = fence
+			if !survivors[i].lost || survivors[i].fence != 0 {
+				survivors[i].fence = fence
+			}
 		}
-		if best, clean := bestSurvivor(len(listed.Members), fence, survivors); best.replica != 0 {
+		if best, clean := bestOfShard(listed, fence, survivors); best.replica != 0 {
 			at.Best, at.Clean = best.node, clean
 			if !clean {
 				at.Lost = s.describeLoss(image, at.Missing, listed.ID, best)
@@ -61,6 +63,9 @@ func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Stranded {
 				at.Clean = false
 				at.Lost = fmt.Sprintf("records that were written without broker %d before the metadata was recovered", best.node)
 			}
+		}
+		if at.Clean && image.UsesGrant(listed) {
+			continue // the survivor continues in this shard
 		}
 		if !at.Clean {
 			at.Undeclared = withAbsentSinceRecovery(image, at.Undeclared, lost)

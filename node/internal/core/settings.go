@@ -108,6 +108,9 @@ func (s *Settings) StoreOptions() store.Options {
 		WALDir:         c.property(config.WALDir),
 		PreferredEvery: static.Duration("leader.imbalance.check.interval.seconds"),
 	}
+	if static.Set("broker.session.timeout.ms") {
+		o.TakeoverDelay = o.SessionTimeout
+	}
 	s.Budgets.limitStore(&o)
 	tasks.configureStore(&o)
 	o.AppendStreams = s.appendStreams()
