@@ -19,6 +19,7 @@ var actionCases = map[*health.Kind]func(*operator){
 	health.LeaderSkew:          spreadLeaders,
 	health.SingleReplica:       addReplicasTo("1"),
 	health.Majority:            addReplicasTo("1,2"),
+	health.ReassignmentStalled: cancelStalledReassignment,
 	health.MinISR:              lowerMinISR,
 	health.UpgradeUnfinished:   finishUpgrade,
 	health.CheckUnsupported:    upgradeBroker,

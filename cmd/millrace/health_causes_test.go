@@ -71,11 +71,23 @@ func spreadLeaders(o *operator) {
 
 func addReplicasTo(brokers string) func(*operator) {
 	return func(o *operator) {
-		_, b := o.startCluster(testcluster.Options{Nodes: 3})
+		_, b := o.startCluster(testcluster.Options{Nodes: 3, Configure: func(_ int32, options *embedded.Options) {
+			options.Tune = func(c *node.Config, _ *host.Host) { c.Level = level.Nine } // later, one of two replicas may stop
+		}})
 		b.must(o.t, "topic create orders", "move start orders --exactly --wait --to "+brokers, "cluster health --wait")
 		o.await(b)
 		o.run("move start", "TOPIC", "orders")
 	}
+}
+
+func cancelStalledReassignment(o *operator) {
+	c, b := o.startCluster(testcluster.Options{Nodes: 3})
+	b.must(o.t, "topic create orders", "move start orders --exactly --wait --to 1,2", "produce orders first second",
+		"broker can-stop 2 --wait", "move start orders --exactly --to 1,3 --throttle 1")
+	b.await(o.t, "move list", "throttled to 1 ?B/s")
+	noError(o.t, c.Kill(3))
+	o.await(b)
+	o.run("move cancel", "TOPIC", "orders")
 }
 
 func lowerMinISR(o *operator) {

@@ -108,6 +108,9 @@ func (k Client) MeasureProgress(ctx context.Context, moves []Reassignment) {
 func (m *Reassignment) measure(reports map[int32]adminapi.MoveProgress) {
 	m.Size, m.Total, m.Left = 0, 0, 0
 	for _, r := range reports {
+		if r.Throttle > 0 && (m.Throttle == 0 || r.Throttle < m.Throttle) {
+			m.Throttle = r.Throttle
+		}
 		if r.Old != nil {
 			m.Size = max(m.Size, r.Old.Bytes)
 		}
@@ -138,6 +141,8 @@ func ReassignmentState(m *Reassignment) string {
 		missed := slices.Concat(m.Missed, m.Down)
 		slices.Sort(missed)
 		return "waiting for " + human.Brokers(slices.Compact(missed))
+	case m.Throttle > 0:
+		return human.Bytes(m.Left) + " left, throttled to " + human.Bytes(m.Throttle) + "/s"
 	case m.Decided:
 		return "switched; " + human.Bytes(m.Left) + " left"
 	case m.Left > 0:

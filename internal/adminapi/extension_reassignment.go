@@ -19,6 +19,8 @@ type MoveProgress struct {
 	Down []int32 `json:"down,omitempty"`
 	// Missed are the unreachable old replicas, if the partition has no quorum without them and therefore cannot move.
 	Missed []int32 `json:"missed,omitempty"`
+	// Throttle is the rate in bytes per second to which configs limit the copying, or 0.
+	Throttle int64 `json:"throttle,omitempty"`
 	// Old and New are the responding broker's copies in the old and the new shard.
 	Old *ReplicaCopy `json:"old,omitempty"`
 	New *ReplicaCopy `json:"new,omitempty"`

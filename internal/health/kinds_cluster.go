@@ -71,6 +71,12 @@ var (
 		Action: "stop broker {broker}, and keep its data directory, which may have records that no other broker has; then run " +
 			"`millrace broker replace {broker}`, and start it with an empty directory (docs/recovering.md#a-recovery-was-refused)",
 	})
+	ReassignmentStalled = define(Kind{
+		Name: "reassignment-stalled", Severity: Warning, Meaning: "Reassignments make no progress.",
+		Cause: "a broker that they need is down or has a full disk, their source lacks records, or the throttle is very low",
+		Action: "see `millrace move list`; start the brokers that they wait for, raise the throttle, " +
+			"or run `millrace move cancel TOPIC`",
+	})
 	LeaderSkew = define(Kind{
 		Name: "leader-skew", Severity: Warning, OnRequest: true, Meaning: "One broker receives nearly all produced bytes, in three or more partitions.",
 		Cause:  "producers write to leaders, so it limits the throughput",
@@ -110,7 +116,7 @@ var (
 	Majority = define(Kind{
 		Name: "majority", Severity: Blocker, Meaning: "Partitions would have no majority of their replicas in sync.",
 		Cause:  "a leader needs a majority of the replicas",
-		Action: "wait until the other replicas are in sync; give a topic with two replicas a third with " + addReplicas,
+		Action: "wait until the other replicas are in sync; below feature level 10, give a topic with two replicas a third with " + addReplicas,
 	})
 	MinISR = define(Kind{
 		Name: "min-isr", Severity: Blocker, Meaning: "Partitions would have fewer replicas in sync than `min.insync.replicas`.",

@@ -16,6 +16,8 @@ type Redundancy struct {
 	Running, InSync []int32
 	// Led is set if there is a reachable leader.
 	Led bool
+	// OneSuffices is set if either of two in-sync replicas can continue alone.
+	OneSuffices bool
 }
 
 // BrokerState is what a check needs to know about a broker.
@@ -143,6 +145,10 @@ func (h *Check) AddPartition(name TopicPartition, r Redundancy, replicas, minInS
 	case len(r.InSync) < replicas:
 		name.AddTo(&h.Problems, underReplicated)
 	}
+	needed := r.Members/2 + 1
+	if r.OneSuffices {
+		needed = 1
+	}
 	for i := range h.Brokers {
 		b := &h.Brokers[i]
 		if !slices.Contains(r.Running, b.Broker) {
@@ -152,9 +158,9 @@ func (h *Check) AddPartition(name TopicPartition, r Redundancy, replicas, minInS
 		switch left := countOthers(r.InSync, b.Broker, nil); {
 		case r.Members == 1:
 			p = onlyReplica
-		case left <= r.Members/2:
+		case left < needed:
 			p = noMajority
-		case countOthers(r.InSync, b.Broker, h.Full) <= r.Members/2 && !slices.Contains(h.Full, b.Broker):
+		case countOthers(r.InSync, b.Broker, h.Full) < needed && !slices.Contains(h.Full, b.Broker):
 			p = noMajorityWithSpace
 		case left < minInSync && left < len(r.InSync):
 			p = belowMinISR

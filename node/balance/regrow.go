@@ -1,23 +1,53 @@
 package balance
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
 
-// regrow gives partitions the replicas back that they lost with the majority of their shard. It waits while a broker is silent that may
-// come back.
+	"millrace/node/catalog"
+)
+
+// regrow restores the replicas that partitions have lost in a rescue, on their former brokers if possible. A partition
+// waits only for its own former brokers, while those may return.
 func (p *planner) regrow() {
-	for i := range p.brokers {
-		if b := &p.brokers[i]; !b.up && b.silent < replaceAfter && !p.gaveUp(b) {
-			return
-		}
-	}
+	var rescues *catalog.Rescues
 	for i := range p.parts {
 		q := &p.parts[i]
 		if int(q.wants) <= len(q.replicas) || q.moving || !p.up(q.replicas) {
 			continue
 		}
+		rescues = rescues.At(p.image)
+		former := rescues.Former(q.id, q.wants)
+		replicas := slices.Clone(q.replicas)
+		for _, node := range former {
+			if len(replicas) < int(q.wants) && !slices.Contains(replicas, node) && p.takesBack(node) {
+				replicas = append(replicas, node)
+			}
+		}
 		reason := fmt.Sprintf("it had %d replicas before most of them were lost", q.wants)
-		p.need(q, p.complete(q, q.replicas, int(q.wants)), reason, reason+", but too few brokers have enough free space")
+		switch {
+		case slices.ContainsFunc(former, p.mayReturn):
+			p.cannot(reason + ", and waits for their brokers")
+			continue
+		case slices.Equal(slices.Sorted(slices.Values(replicas)), slices.Sorted(slices.Values(former))):
+			replicas = former
+		default:
+			replicas = p.complete(q, replicas, int(q.wants))
+		}
+		p.need(q, replicas, reason, reason+", but too few brokers have enough free space")
 	}
+}
+
+// mayReturn reports whether a broker is down, but neither declared lost nor due for replacement.
+func (p *planner) mayReturn(node int32) bool {
+	b := p.broker(node)
+	return b != nil && !b.up && b.silent < replaceAfter && !p.gaveUp(b)
+}
+
+// takesBack reports whether a broker can have a replica again that it has lost.
+func (p *planner) takesBack(node int32) bool {
+	b := p.broker(node)
+	return b != nil && b.up && !b.draining && HasRoom(b.total, b.total-b.used)
 }
 
 // gaveUp says that a broker's directory never comes back.

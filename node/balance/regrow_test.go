@@ -1,6 +1,7 @@
 package balance
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -31,7 +32,7 @@ func TestRegrow(t *testing.T) {
 		member, _ := made.Member(was.Replicas[0], catalog.ID{byte(was.Replicas[0]), 1})
 		w.must(catalog.DecideFence{Shard: was.Shard, Number: w.image.Fence(was.Shard).Number, Source: member.Replica, Clean: true})
 		id := catalog.PartitionID{Topic: topic.ID}
-		w.must(catalog.MovePartitions{Token: catalog.ID{99}, Moves: []catalog.Reassignment{{ID: id, Replicas: was.Replicas[:1]}}})
+		w.must(catalog.MovePartitions{Token: catalog.ID{99}, Origin: catalog.OriginRescue, Moves: []catalog.Reassignment{{ID: id, Replicas: was.Replicas[:1]}}})
 		if r := w.do(catalog.CancelMoves{Partitions: []catalog.PartitionID{id}}); r.Error == 0 {
 			t.Error("a partition can go back into a fenced shard")
 		}
@@ -39,7 +40,16 @@ func TestRegrow(t *testing.T) {
 		if c.silent == 0 {
 			w.must(catalog.FenceBroker{Node: lost.Node, Epoch: lost.Epoch})
 		}
+		for _, b := range w.image.Brokers.All {
+			if c.silent == 0 && !slices.Contains(was.Replicas, b.Node) { // unrelated brokers must not matter
+				w.must(catalog.FenceBroker{Node: b.Node, Epoch: b.Epoch, Fenced: true})
+				w.silent[b.Node] = time.Minute
+			}
+		}
 		planned := w.plan()
+		if c.silent == 0 && (len(planned.Moves) != 1 || !slices.Equal(planned.Moves[0].Replicas, was.Replicas)) {
+			t.Errorf("%s: got %+v, want a move back to %v", c.what, planned, was.Replicas)
+		}
 		if paused := Regrow(w.image, w.loads(), w.now); len(paused.Moves) != len(planned.Moves) {
 			t.Errorf("%s, while balancing is paused: %+v", c.what, paused)
 		}

@@ -177,6 +177,7 @@ func (i *Image) registerBroker(c RegisterBroker) Result {
 		b.Peer = was.Peer
 	}
 	i.Brokers = i.Brokers.Set(ordered.Int(c.Node), b)
+	i.restartMovesToLostDisks()
 	return Result{BrokerEpoch: b.Epoch}
 }
 

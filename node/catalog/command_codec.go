@@ -55,6 +55,7 @@ const (
 	// Since level 10.
 	kindAdoptPartitions = 37
 	kindChangeGrants    = 38
+	kindRestartMoves    = 39
 )
 
 // commandLevel is the level of the cluster from which on there are commands of a kind.
@@ -76,7 +77,7 @@ func commandLevel(kind byte) level.Level {
 		return level.Seven
 	case kindReplaceDirectory:
 		return level.Nine
-	case kindAdoptPartitions, kindChangeGrants:
+	case kindAdoptPartitions, kindChangeGrants, kindRestartMoves:
 		return level.Ten
 	}
 	return level.One

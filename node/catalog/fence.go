@@ -5,6 +5,7 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node/legacytext"
+	"millrace/node/level"
 )
 
 // FenceShard retires a shard that has lost its quorum. Its members promise never to participate in it again,
@@ -119,11 +120,7 @@ func (c FenceShard) fence(i *Image) Result {
 	s := *was
 	s.Fence = &f
 	i.setShard(&s)
-	for id, m := range i.Moves.All {
-		if m.To == s.ID && !m.Decided { // it will not arrive
-			i.endMove(id)
-		}
-	}
+	i.restartMoves(func(m *Move) bool { return m.To == s.ID })
 	return Result{}
 }
 
@@ -142,9 +139,16 @@ func (c DecideFence) decide(i *Image) Result {
 	return Result{}
 }
 
+// requested reports whether a client has chosen the replicas of a reassignment, and with them the replication factor.
+func requested(i *Image, origin MoveOrigin, reclaims bool) bool {
+	return origin == OriginRequest && !reclaims && i.Level() >= level.Ten
+}
+
 // wants is how many replicas a partition should have when it has moved.
 func wants(i *Image, p *Partition, m *Move) int32 {
 	switch had := int32(len(p.Replicas)); {
+	case requested(i, m.Origin, m.Reclaims) && i.Fence(m.From) == nil:
+		return 0
 	case int32(len(m.Replicas)) == had:
 		return p.Wants
 	case int32(len(m.Replicas)) < had && i.Fence(m.From) != nil:

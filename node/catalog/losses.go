@@ -130,12 +130,12 @@ func (i *Image) PurgedSinceRecovery(topic ID) bool {
 	return i.HasDocument(purgedPrefix + topic.String())
 }
 
-// recordPurge replaces the losses of a topic by the record of its purge.
+// recordPurge replaces the documents about a topic's partitions by the record of its purge.
 func (i *Image) recordPurge(topic ID) {
 	if i.Level() < level.Ten {
 		return
 	}
-	for _, prefix := range []string{lossPrefix, gapsPrefix} {
+	for _, prefix := range []string{lossPrefix, gapsPrefix, deferredPrefix} {
 		for key := range i.documentsWith(prefix + topic.String() + "/") {
 			i.Documents = i.Documents.Delete(key)
 		}

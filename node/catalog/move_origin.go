@@ -15,6 +15,8 @@ const (
 	OriginAutomatic MoveOrigin = 1
 	// OriginLanes is SpreadPartitions, which changes no replicas.
 	OriginLanes MoveOrigin = 2
+	// OriginRescue takes a partition out of a fenced shard. Below level 10 it is stored as OriginRequest.
+	OriginRescue MoveOrigin = 3
 )
 
 func (o MoveOrigin) put(w *writer) {

@@ -199,19 +199,27 @@ func movePartitions(i *Image, c MovePartitions) Result {
 		t := e.topics[m.ID.Topic]
 		if p.Unborn {
 			i.addLoad(p.Shard, -1)
+			if c.Origin == OriginRescue && len(m.Replicas) < len(p.Replicas) {
+				p.Wants = max(p.Wants, int32(len(p.Replicas)))
+			}
 			p.Shard, p.Replicas = placer.put(t, m.Replicas), m.Replicas
 			continue
 		}
-		if under, ok := i.Moves.Get(m.ID); ok {
-			if under.Token == c.Token { // an earlier try
-				continue
-			}
-			i.endMove(m.ID)
+		if under, ok := i.Moves.Get(m.ID); ok && under.Token == c.Token { // an earlier try
+			continue
 		}
+		if c.Origin == OriginRescue && i.Fence(p.Shard) == nil { // an earlier command has rescued it
+			continue
+		}
+		i.noteReplaced(m.ID, c.Origin)
+		i.endMove(m.ID)
 		if len(m.Replicas) != len(p.Replicas) && len(m.Replicas) < Grown && i.Fence(p.Shard) == nil {
 			t.Grows = false // the replication factor is now explicit
 		}
 		if p.Replicas[0] == m.Replicas[0] && sameNodes(p.Replicas, m.Replicas) && i.current(p.Shard) {
+			if requested(i, c.Origin, c.Reclaims) {
+				p.Wants = 0
+			}
 			p.Replicas = m.Replicas // the shard has no order but who leads
 			continue
 		}
@@ -258,6 +266,9 @@ func (i *Image) endMove(id PartitionID) {
 func cancelMoves(i *Image, c CancelMoves) Result {
 	cancelled := false
 	for _, id := range c.Partitions {
+		if _, deferred := i.dropDeferred(id); deferred {
+			cancelled = true
+		}
 		if m, ok := i.Moves.Get(id); ok && Cancellable(i, m) {
 			i.endMove(id)
 			cancelled = true
@@ -292,11 +303,16 @@ func decideMoves(i *Image, c DecideMoves) Result {
 }
 
 func finishMoves(i *Image, c FinishMoves) Result {
+	var next []Move
 	for _, d := range c.Done {
 		if m, ok := i.Moves.Get(d.ID); ok && m.Number == d.Number && m.Decided {
 			i.endMove(d.ID)
+			if deferred, ok := i.dropDeferred(d.ID); ok {
+				next = append(next, deferred)
+			}
 		}
 	}
+	i.beginAgain(next)
 	return Result{}
 }
 

@@ -128,6 +128,8 @@ func getMoveCommand(kind, version byte, r *reader) Command {
 	switch kind {
 	case kindMovePartitions:
 		return getMovePartitions(r, version)
+	case kindRestartMoves:
+		return RestartMoves{Moves: getList(r, getNumbered)}
 	case kindChangeGrants:
 		return getChangeGrants(r)
 	case kindAdoptPartitions:

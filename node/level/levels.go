@@ -91,6 +91,8 @@ var brings = [Newest + 1][]string{
 		"a default replication route, and mixed shards for topics whose producers the bucket limits",
 	},
 	Ten: {
+		"partitions of two replicas that keep their assignment and their files through an outage",
+		"reassignments that outlast outages and replaced disks",
 		"after a recovery of the metadata, partitions that resume from a minority of their newest replicas",
 		"a record of accepted losses and purged topics, by which brokers decide which copies to set aside",
 		"reason codes in the metadata and between brokers",

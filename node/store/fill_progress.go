@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"time"
 
 	"millrace/internal/adminapi"
@@ -29,6 +30,19 @@ func (s *Set) ReplicaIn(shard uint64, id partition.ID) (Copy, bool) {
 		}
 	}
 	return c, true
+}
+
+// Throttle returns the lowest rate, in bytes per second, to which configs limit this node's copying of a partition from
+// the given brokers, or 0 if none does.
+func (s *Set) Throttle(id partition.ID, sources []int32) (limit int64) {
+	image := s.Catalog()
+	unthrottled := s.o.FillRate(image, id, -1)
+	for _, from := range sources {
+		if rate := s.o.FillRate(image, id, from); rate < cmp.Or(limit, unthrottled) {
+			limit = rate
+		}
+	}
+	return limit
 }
 
 // fillProgress names the partition for which a filler is fetching a file, and the bytes received of that file. It is

@@ -74,6 +74,25 @@ func (s *Set) PartitionLeader(t *catalog.Topic, index int) (node int32, epoch in
 	return leader.Node, epoch, isr, true
 }
 
+// IntendedReplicas returns a partition's replicas, with those that it has lost in a rescue and not yet regained.
+func (s *Set) IntendedReplicas(t *catalog.Topic, index int) []int32 {
+	image := s.PeekCatalog()
+	rescues := s.metadata.rescues.Load().At(image)
+	s.metadata.rescues.Store(rescues)
+	return rescues.Intended(image, catalog.PartitionID{Topic: t.ID, Index: int32(index)}, t.Partitions[index])
+}
+
+// EligibleReplicas returns a partition's replicas, without one of two that may lack acknowledged records.
+func (s *Set) EligibleReplicas(t *catalog.Topic, index int) []int32 {
+	p := t.Partitions[index]
+	listed, ok := s.PeekCatalog().Shard(p.Shard)
+	if !ok || listed.Grant.Holder == 0 {
+		return p.Replicas
+	}
+	stale := func(m catalog.Member) bool { return !listed.Grant.Eligible(m.Replica) }
+	return nodesOf(slices.DeleteFunc(slices.Clone(listed.Members), stale))
+}
+
 // LastEpoch returns the highest leader epoch of a partition that this node knows, or -1.
 func (s *Set) LastEpoch(t *catalog.Topic, index int) int32 {
 	p, term := t.Partitions[index], uint64(0)

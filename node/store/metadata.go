@@ -21,6 +21,7 @@ type metadata struct {
 	captured  *catalog.Image // as of the last checkpoint
 	published *host.Snapshot[catalog.Image]
 	local     *host.Snapshot[catalog.LocalTopics] // the last result of Set.LocalTopics
+	rescues   *host.Snapshot[catalog.Rescues]     // the cache of Set.IntendedReplicas
 	former    *host.Snapshot[formerTopics]
 	changes   *host.Watchers
 	knows     level.Level // the highest feature level that this release supports
@@ -35,7 +36,7 @@ func newMetadata(tasks host.Tasks, state []wal.State, knows level.Level) (*metad
 	return &metadata{
 		image: image, captured: image, local: host.NewSnapshot(tasks, &catalog.LocalTopics{}),
 		published: host.NewSnapshot(tasks, image), changes: host.NewWatchers(tasks), knows: knows,
-		former: host.NewSnapshot(tasks, &formerTopics{}),
+		former: host.NewSnapshot(tasks, &formerTopics{}), rescues: host.NewSnapshot[catalog.Rescues](tasks, nil),
 	}, nil
 }
 

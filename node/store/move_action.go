@@ -2,6 +2,7 @@ package store
 
 import (
 	"millrace/node/catalog"
+	"millrace/node/level"
 	"millrace/node/shard"
 )
 
@@ -23,6 +24,8 @@ const (
 	actionFinish
 	// actionRelease reopens a partition in its source shard after the move was cancelled.
 	actionRelease
+	// actionRestart asks the catalog to start a move again, because it would keep the partition sealed.
+	actionRestart
 	// actionLeave deletes this shard's copy of a partition that another shard owns.
 	actionLeave
 	// actionDrop removes a partition that is no longer in the catalog, or has continued without this copy.
@@ -53,6 +56,9 @@ func nextAction(image *catalog.Image, id catalog.PartitionID, own uint64, place 
 		return actionNone // the image predates this move, so its absence does not mean that it has ended
 	}
 	sameMove := moving && m.Number == place.Number
+	if sameMove && m.From == own && place.Stage == shard.Sealed && cannotBeDecided(image, m) {
+		return actionRestart
+	}
 	switch place.Stage {
 	case shard.Incoming, shard.Arrived:
 		switch {
@@ -104,4 +110,14 @@ func nextAction(image *catalog.Image, id catalog.PartitionID, own uint64, place 
 		return actionRedecide
 	}
 	return actionNone
+}
+
+// cannotBeDecided reports whether a move must wait for brokers of its destination. After a recovery, one whose decision
+// may have been lost does not count.
+func cannotBeDecided(image *catalog.Image, m *catalog.Move) bool {
+	if m.Decided || image.Level() < level.Ten || (image.Generation > 1 && !knownMove(image, m.Number)) {
+		return false
+	}
+	to, listed := image.Shard(m.To)
+	return listed && len(image.Present(to)) <= len(to.Members)/2
 }

@@ -92,6 +92,7 @@ func (m *mover) pass(image *catalog.Image, all []moveStep) bool {
 	var pending []*shard.Pending
 	var copying, finishing, opening, strays []moveStep
 	var redecide catalog.DecideMoves
+	var restart catalog.RestartMoves
 	for _, e := range all {
 		id := partitionOf(e.id)
 		switch e.action {
@@ -105,6 +106,8 @@ func (m *mover) pass(image *catalog.Image, all []moveStep) bool {
 				Numbered: catalog.Numbered{ID: e.id, Number: e.move.Number},
 				Epoch:    e.place.LeaderEpoch(0) - catalog.EpochStride,
 			})
+		case actionRestart:
+			restart.Moves = append(restart.Moves, catalog.Numbered{ID: e.id, Number: e.move.Number})
 		case actionReclaim:
 			strays = append(strays, e)
 		case actionRelease:
@@ -122,6 +125,7 @@ func (m *mover) pass(image *catalog.Image, all []moveStep) bool {
 	}
 	progressed = m.await(pending) && len(pending) > 0
 	progressed = (len(redecide.Decisions) > 0 && m.change(redecide)) || progressed
+	progressed = (len(restart.Moves) > 0 && m.change(restart)) || progressed
 	progressed = m.reclaim(image, strays) || progressed
 	progressed = m.settle(opening) || progressed
 	progressed = m.finish(finishing) || progressed

@@ -70,7 +70,8 @@ func (m *mover) begin(image *catalog.Image, from uint64, all []moveStep) (progre
 func (m *mover) follow(from uint64, all []moveStep) bool {
 	var ready, filling []moveStep
 	for i, have := range m.askProgress(all) {
-		if have.enough(false) {
+		// A broker that is fenced may still respond, but the source would restart the move as soon as it is sealed.
+		if have.enough(false) && !cannotBeDecided(m.set.Catalog(), all[i].move) {
 			ready = append(ready, all[i])
 		} else {
 			filling = append(filling, all[i])

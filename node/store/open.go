@@ -102,6 +102,11 @@ func (s *Set) open() error {
 	if err := s.startRecovered(own, recovered); err != nil {
 		return err
 	}
+	return s.serve()
+}
+
+// serve starts the tasks of a node whose shards are running, and waits until it is ready.
+func (s *Set) serve() error {
 	s.space.findReserve()
 	s.space.check()
 	s.startTasks()

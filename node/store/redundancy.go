@@ -18,6 +18,8 @@ type Redundancy struct {
 	Running, InSync []int32
 	// Led is set if the shard has a reachable leader and is not fenced.
 	Led bool
+	// OneSuffices is set if either of two in-sync replicas can continue alone.
+	OneSuffices bool
 }
 
 // BrokerState is what this node knows about a broker.
@@ -55,6 +57,7 @@ func (s *Set) ShardRedundancy(image *catalog.Image, id uint64) Redundancy {
 		}
 	} else if listed, ok := image.Shard(id); ok {
 		members, r.Led = listed.Members, r.Led && listed.Fence == nil
+		r.OneSuffices = image.UsesGrant(listed)
 	}
 	r.Members = len(members)
 	for _, m := range members {

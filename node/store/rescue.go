@@ -112,7 +112,7 @@ func (r *rescuer) pass(image *catalog.Image) (again time.Duration) {
 			fenced = append(fenced, listed)
 		case listed.Partitions > 0 && !image.UsesGrant(listed):
 			lost, provable := quorumLost(len(listed.Members), len(image.Present(listed)))
-			if !lost || mayHaveLostDecision(image, listed) {
+			if !lost || mayHaveLostDecision(image, listed) || onlyReceives(image, listed) {
 				continue
 			}
 			soon(rescueLater)
@@ -161,6 +161,17 @@ func mayHideOrphans(image *catalog.Image, listed *catalog.Shard) bool {
 	left := slices.DeleteFunc(slices.Clone(listed.Members), func(m catalog.Member) bool { return !mayReturn(image, m) })
 	lost, _ := quorumLost(len(listed.Members), len(left))
 	return lost
+}
+
+// onlyReceives reports whether all partitions of a shard are still being copied into it, so that it has none to rescue.
+func onlyReceives(image *catalog.Image, listed *catalog.Shard) bool {
+	incoming := int32(0)
+	for _, m := range image.Moves.All {
+		if m.To == listed.ID && !m.Decided {
+			incoming++
+		}
+	}
+	return incoming == listed.Partitions
 }
 
 // undecided returns the brokers that have a replica of the shard and are fenced, but whose session has not expired.
@@ -256,6 +267,7 @@ func (r *rescuer) evacuate(image *catalog.Image, fenced []*catalog.Shard) {
 	for _, listed := range fenced {
 		c := catalog.MovePartitions{
 			Begun: r.set.host.Clock.Wall().UnixMilli(), Reason: "most replicas of its shard are lost: " + listed.Fence.Reason,
+			Origin: catalog.OriginRescue,
 		}
 		if listed.Fence.Lost != "" {
 			c.Reason += legacytext.MayBeLost + listed.Fence.Lost
@@ -277,7 +289,8 @@ func (r *rescuer) evacuate(image *catalog.Image, fenced []*catalog.Shard) {
 }
 
 // evacuationMoves returns up to limit reassignments, to their remaining brokers, of the partitions that may leave a
-// fenced shard. It skips partitions with an undecided move, unless that move's destination has lost its quorum too.
+// fenced shard. It skips partitions with an undecided move, unless that can follow later, or its destination has lost
+// its quorum too.
 func evacuationMoves(
 	image *catalog.Image, listed *catalog.Shard, allowed func(*catalog.Topic) bool, limit int,
 ) []catalog.Reassignment {
@@ -294,7 +307,7 @@ func evacuationMoves(
 			if !part.Unborn && !listed.Fence.Lets(id, allowed(t)) {
 				continue
 			}
-			if m, moves := image.Moves.Get(id); moves && !m.Decided {
+			if m, moves := image.Moves.Get(id); moves && !m.Decided && !catalog.Deferrable(image, m) {
 				if to, ok := image.Shard(m.To); ok && len(image.Present(to)) > len(to.Members)/2 {
 					continue
 				}

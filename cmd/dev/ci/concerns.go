@@ -102,6 +102,7 @@ var concerns = map[string]concern{
 	"dashboards":      {files: []string{"docs/kafka-rules.yml"}, code: []string{"cmd/dev/dashboards/"}},
 	"flows":           {code: []string{"cmd/dev/bench/flows", "net/peer/append_streams.go"}},
 	"regression":      {code: []string{"cmd/dev/bench/regression"}},
+	"two-replicas":    {code: []string{"node/shard/takeover", "node/store/grants"}},
 	"rack-loss":       {code: []string{"cmd/dev/bench/rack"}},
 	"zones":           {code: []string{"cmd/dev/bench/zones", "node/relay/", "node/internal/routing/", "node/internal/routelimit/"}},
 	"soak":            {files: []string{"cmd/dev/soak/"}},

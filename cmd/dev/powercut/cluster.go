@@ -33,6 +33,9 @@ type cluster struct {
 	http    []string
 	random  *rand.Rand
 	started bool
+	// replicas is the topic's replication factor, and assigned has the broker ids of each partition, which must not change.
+	replicas int16
+	assigned [partitions][]int32
 }
 
 func (c *cluster) open(ctx context.Context, binary, dir string) (err error) {
@@ -61,7 +64,17 @@ func (c *cluster) open(ctx context.Context, binary, dir string) (err error) {
 	}
 	return c.withAdmin(func(admin *kadm.Client) error {
 		// Segments roll in most rounds.
-		_, err := admin.CreateTopic(ctx, partitions, nodes, map[string]*string{"segment.bytes": new("4194304")}, topic)
+		_, err := admin.CreateTopic(ctx, partitions, c.replicas, map[string]*string{"segment.bytes": new("4194304")}, topic)
+		if err != nil {
+			return err
+		}
+		m, err := admin.Metadata(ctx, topic)
+		if err == nil && len(m.Topics[topic].Partitions) != partitions {
+			return fmt.Errorf("got the metadata %+v, want %d partitions", m.Topics[topic], partitions)
+		}
+		for i, p := range m.Topics[topic].Partitions {
+			c.assigned[i] = p.Replicas
+		}
 		return err
 	})
 }

@@ -25,13 +25,14 @@ func main() {
 	binary := flag.String("broker", "build/millrace", "the broker's binary")
 	rounds := flag.Int("rounds", 2*len(scenarios), "rounds before the control; they take the scenarios in turn")
 	seed := flag.Uint64("seed", 1, "selects the stalls, the victims and the surviving sectors")
+	two := flag.Bool("two-replicas", false, "use two replicas, and also cut the power during takeovers and returns")
 	flag.Parse()
 	if flag.NArg() > 0 || *rounds < 1 {
 		fmt.Fprintln(os.Stderr, "powercut takes no arguments, and --rounds must be at least 1")
 		os.Exit(2)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	err := run(ctx, *binary, *rounds, *seed)
+	err := run(ctx, *binary, *rounds, *seed, *two)
 	stop()
 	switch {
 	case errors.Is(err, loopdisk.ErrUnavailable):
@@ -45,12 +46,16 @@ func main() {
 	}
 }
 
-func run(ctx context.Context, binary string, rounds int, seed uint64) (err error) {
+func run(ctx context.Context, binary string, rounds int, seed uint64, twoReplicas bool) (err error) {
 	dir, err := os.MkdirTemp("", "millrace-powercut-")
 	if err != nil {
 		return err
 	}
-	c := &cluster{random: rand.New(rand.NewPCG(seed, 0))}
+	c := &cluster{random: rand.New(rand.NewPCG(seed, 0)), replicas: nodes}
+	played := scenarios
+	if twoReplicas {
+		c.replicas, played = 2, twoReplicaScenarios
+	}
 	defer func() {
 		err = errors.Join(err, c.close())
 		if err != nil && c.started && ctx.Err() == nil {
@@ -65,7 +70,7 @@ func run(ctx context.Context, binary string, rounds int, seed uint64) (err error
 	h := &history{}
 	for i := range rounds {
 		fmt.Printf("round %d: ", i+1)
-		found, err := c.round(ctx, h, scenarios[i%len(scenarios)])
+		found, err := c.round(ctx, h, played[i%len(played)])
 		if err := errors.Join(found.err(), err); err != nil {
 			return err
 		}

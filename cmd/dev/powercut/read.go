@@ -25,9 +25,9 @@ func (c *cluster) check(ctx context.Context, h *history, found *findings) error 
 	}
 	for p := range int32(partitions) {
 		var first []*kgo.Record
-		for i, b := range c.Nodes {
-			name := fmt.Sprintf("partition %d on broker %d", p, i+1)
-			records, err := readReplica(ctx, b.Listen, p, ends[p])
+		for i, id := range c.assigned[p] {
+			name := fmt.Sprintf("partition %d on broker %d", p, id)
+			records, err := readReplica(ctx, c.Nodes[id-1].Listen, p, ends[p])
 			if err != nil {
 				return fmt.Errorf("%s: %w", name, err)
 			}

@@ -23,6 +23,8 @@ type scenario struct {
 	// durable copy is lost then.
 	lastLate      bool
 	ignoreFlushes bool
+	// before, if not nil, takes the place of the stall. It gets the first broker, and must leave it running or starting.
+	before func(*cluster, context.Context, int, *load) error
 }
 
 var scenarios = []scenario{
@@ -31,6 +33,42 @@ var scenarios = []scenario{
 	{name: "the leader and a follower lose power, and again during recovery", stalled: 1, victims: 2, again: true},
 	{name: "the leader loses power", stalled: 1, victims: 1},
 	{name: "all brokers lose power, and again during recovery; one restarts late", stalled: 1, victims: 3, again: true, lastLate: true},
+}
+
+// twoReplicaScenarios restart no broker late, because a partition of two replicas may have to wait for it.
+var twoReplicaScenarios = []scenario{
+	scenarios[0], scenarios[2], scenarios[3],
+	{name: "all brokers lose power during a takeover", victims: 3, before: (*cluster).beginTakeover},
+	{name: "all brokers lose power while a replica returns", victims: 3, before: (*cluster).beginReturn},
+}
+
+// beginTakeover cuts the power of a broker, and returns at about the time when the other replicas continue alone.
+func (c *cluster) beginTakeover(ctx context.Context, first int, _ *load) error {
+	due := time.Now().Add(c.between(1200*time.Millisecond, 2*time.Second))
+	if err := c.cutPower([]int{first}, c.survival()); err != nil {
+		return err
+	}
+	if err := ctxtime.Sleep(ctx, time.Until(due)); err != nil {
+		return err
+	}
+	return c.start([]int{first})
+}
+
+// beginReturn lets a broker miss acknowledged writes, and returns while it catches up.
+func (c *cluster) beginReturn(ctx context.Context, first int, l *load) error {
+	if err := c.cutPower([]int{first}, c.survival()); err != nil {
+		return err
+	}
+	if err := ctxtime.Sleep(ctx, 3*time.Second); err != nil {
+		return err
+	}
+	if err := l.awaitProgress(ctx); err != nil {
+		return err
+	}
+	if err := c.start([]int{first}); err != nil {
+		return err
+	}
+	return ctxtime.Sleep(ctx, c.between(200*time.Millisecond, 2*time.Second))
 }
 
 var control = scenario{name: "all disks ignore flushes, and all brokers lose power", stalled: 1, victims: 3, ignoreFlushes: true}
@@ -57,7 +95,12 @@ func (c *cluster) play(ctx context.Context, s scenario, l *load) error {
 	}
 	at := slices.Index(order, leaders[c.random.IntN(partitions)])
 	order[0], order[at] = order[at], order[0]
-	if err := c.stall(ctx, order[:s.stalled], l.history); err != nil {
+	if s.before != nil {
+		err = s.before(c, ctx, order[0], l)
+	} else {
+		err = c.stall(ctx, order[:s.stalled], l.history)
+	}
+	if err != nil {
 		return err
 	}
 	l.stop()

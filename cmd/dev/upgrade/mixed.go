@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -25,6 +26,8 @@ type mixed struct {
 	bin      string // holds a link for each broker to what it runs
 	// levels says that the new release has a later level than the old one: there is something to finish, and no way back then.
 	levels bool
+	// finished is set once the cluster has the new level.
+	finished bool
 }
 
 // upgradeCluster is the whole way from the old release to the new one.
@@ -114,6 +117,7 @@ func (m *mixed) roll(ctx context.Context) error {
 			return err
 		}
 	}
+	m.finished = true
 	fmt.Println("the upgrade is finished")
 	time.Sleep(time.Second) // of load at the new level
 	return m.restart(ctx, 1, m.new)
@@ -121,7 +125,11 @@ func (m *mixed) roll(ctx context.Context) error {
 
 // restart follows the rolling restart of the manual, with the commands of the new release.
 func (m *mixed) restart(ctx context.Context, node int, binary string) error {
-	if err := m.await(ctx, "broker", "can-stop", strconv.Itoa(node+1)); err != nil {
+	canStop := []string{"broker", "can-stop", strconv.Itoa(node + 1)}
+	if *loadReplicas < 3 && !m.finished {
+		canStop = append(canStop, "--allow-downtime")
+	}
+	if err := m.await(ctx, canStop...); err != nil {
 		return err
 	}
 	b := m.cluster.Nodes[node]
@@ -227,12 +235,15 @@ type load struct {
 
 const loadTopic = "load"
 
+var loadReplicas = flag.Int("replicas", 3, "the replication factor of the topic that is written during the upgrade")
+
 func startLoad(ctx context.Context, brokers []string) (*load, error) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.DefaultProduceTopic(loadTopic), kgo.RecordDeliveryTimeout(time.Minute))
 	if err != nil {
 		return nil, err
 	}
-	if _, err := kadm.NewClient(client).CreateTopic(ctx, 6, 3, map[string]*string{"internal.segment.bytes": value("65536")}, loadTopic); err != nil {
+	configs := map[string]*string{"internal.segment.bytes": value("65536")}
+	if _, err := kadm.NewClient(client).CreateTopic(ctx, 6, int16(*loadReplicas), configs, loadTopic); err != nil {
 		return nil, err
 	}
 	l := &load{client: client, end: make(chan struct{}), acknowledged: map[string]string{}}

@@ -227,7 +227,7 @@ func (d *metadataRun) topic(t *catalog.Topic) wire.MetadataResponseTopic {
 		p := &a.Partitions[i]
 		p.SetDefaults()
 		p.PartitionIndex, p.ErrorCode, p.LeaderId, p.LeaderEpoch = int32(i), l.Error, l.Leader, l.Epoch
-		p.ReplicaNodes, p.IsrNodes, p.OfflineReplicas = t.Partitions[i].Replicas, l.InSync, l.Offline
+		p.ReplicaNodes, p.IsrNodes, p.OfflineReplicas = l.Replicas, l.InSync, l.Offline
 	}
 	return a
 }

@@ -104,7 +104,7 @@ func (d *describing) add(name string, t *catalog.Topic, from string, index int32
 		l := d.broker.Cluster.Leadership(d.present, t, next)
 		p := wire.NewDescribeTopicPartitionsResponsePartition()
 		p.PartitionIndex, p.ErrorCode, p.LeaderId, p.LeaderEpoch = int32(next), l.Error, l.Leader, l.Epoch
-		p.ReplicaNodes, p.IsrNodes, p.OfflineReplicas = t.Partitions[next].Replicas, l.InSync, l.Offline
+		p.ReplicaNodes, p.IsrNodes, p.OfflineReplicas = l.Replicas, l.InSync, l.Offline
 		p.EligibleLeaderReplicas, p.LastKnownElr = []int32{}, []int32{}
 		a.Partitions = append(a.Partitions, p)
 		d.left--

@@ -15,6 +15,10 @@ type ClusterState interface {
 	// PartitionLeader returns the last known leader of a partition, with its epoch and ISR. It returns false if none is known or
 	// the leader is unreachable.
 	PartitionLeader(t *catalog.Topic, index int) (node, epoch int32, inSync []int32, ok bool)
+	// IntendedReplicas returns the replicas of a partition that has lost some in a rescue, including those.
+	IntendedReplicas(t *catalog.Topic, index int) []int32
+	// EligibleReplicas returns the replicas that could lead a partition without an accepted loss.
+	EligibleReplicas(t *catalog.Topic, index int) []int32
 	// LastEpoch returns the highest known leader epoch of a partition, even if it has no leader.
 	LastEpoch(t *catalog.Topic, index int) int32
 	// Alive reports whether a broker was recently reachable. The local broker always is.
@@ -45,15 +49,18 @@ type View struct {
 
 // Leadership is the leader, ISR and offline replicas of a partition, as reported to clients.
 type Leadership struct {
-	Leader, Epoch   int32
-	InSync, Offline []int32
-	Error           wire.ErrorCode
+	Leader, Epoch             int32
+	Replicas, InSync, Offline []int32
+	Error                     wire.ErrorCode
 }
 
 // Leadership returns the locally known state without waiting. present is the result of LiveBrokers.
 func (v *View) Leadership(present []int32, t *catalog.Topic, index int) Leadership {
 	replicas := t.Partitions[index].Replicas
-	l := Leadership{Leader: -1, Epoch: -1, Error: wire.ErrLeaderNotAvailable}
+	if int(t.Partitions[index].Wants) > len(replicas) {
+		replicas = v.IntendedReplicas(t, index)
+	}
+	l := Leadership{Leader: -1, Epoch: -1, Replicas: replicas, Error: wire.ErrLeaderNotAvailable}
 	node, epoch, inSync, ok := v.PartitionLeader(t, index)
 	isPresent := func(node int32) bool {
 		_, found := slices.BinarySearch(present, node)
@@ -62,7 +69,8 @@ func (v *View) Leadership(present []int32, t *catalog.Topic, index int) Leadersh
 	if ok && isPresent(node) {
 		l.Leader, l.Epoch, l.Error = node, epoch, wire.ErrNone
 	} else {
-		inSync = present // there is no ISR without a leader: report the replicas that could lead
+		// There is no ISR without a leader: report the replicas that could lead.
+		inSync = slices.DeleteFunc(slices.Clone(v.EligibleReplicas(t, index)), func(node int32) bool { return !isPresent(node) })
 	}
 	for _, node := range replicas { // in the order in which Kafka lists them
 		if !isPresent(node) {

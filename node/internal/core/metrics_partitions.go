@@ -81,7 +81,7 @@ func (f *partitionFamilies) addReplication(labels [][2]string, p *catalog.Partit
 		inSync = 0 // InSync then lists the replicas that could lead
 	}
 	f.leader.Append(labels, float64(l.Leader))
-	f.preferred.Append(labels, BoolValue(slices.Index(p.Replicas, l.Leader) == 0))
+	f.preferred.Append(labels, BoolValue(slices.Index(l.Replicas, l.Leader) == 0))
 	f.replicas.Append(labels, float64(replicas))
 	f.inSync.Append(labels, float64(inSync))
 	f.minInSync.Append(labels, float64(min(minInSync, replicas)))

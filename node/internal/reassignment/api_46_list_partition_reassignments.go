@@ -74,9 +74,7 @@ func (l *listing) add(m *catalog.Move) {
 	}
 	told := adminapi.MoveProgress{Topic: t.Name, Partition: m.ID.Index, From: m.Was, To: m.Replicas, Begun: m.Begun, Reason: m.Reason, Decided: m.Decided}
 	told.Down = without(m.Replicas, l.present)
-	if missed := without(m.Was, l.present); !m.Decided && len(missed) >= len(m.Was)-len(m.Was)/2 && !leaves(l.image.Fence(m.From)) {
-		told.Missed = missed
-	}
+	told.Missed = missedSources(l.image, m, l.present)
 	if l.set != nil {
 		id := partition.ID{Topic: m.ID.Topic, Index: m.ID.Index}
 		if c, ok := l.set.ReplicaIn(m.From, id); ok {
@@ -84,6 +82,9 @@ func (l *listing) add(m *catalog.Move) {
 		}
 		if c, ok := l.set.ReplicaIn(m.To, id); ok {
 			told.New = &c
+			if !c.Whole {
+				told.Throttle = l.set.Throttle(id, m.Was)
+			}
 		}
 	}
 	l.progress = append(l.progress, told)

@@ -72,6 +72,7 @@ func (s *Service) run() {
 		fresh := now >= surveyAt
 		if fresh {
 			surveyAt = now.Add(surveyEvery)
+			s.sampleCopying(image)
 			if s.broker.IsController() {
 				s.surveyBrokers(image)
 				s.sweep(image, now)

@@ -22,6 +22,8 @@ type Service struct {
 	tasks  *tasks.Group
 	// survey is the latest load survey. It is empty while another broker is the controller.
 	survey *host.Snapshot[survey]
+	// copying is the last sample of this broker's progress.
+	copying *host.Snapshot[copying]
 	// requested is the latest request to balance now; requests wakes the balancer task for it.
 	requested *host.Snapshot[balanceRequest]
 	requests  *host.Watchers
@@ -59,6 +61,7 @@ func New(b *core.Broker) *Service {
 			}},
 			core.JSONCall(callBalanced, func(_ host.Instant, q *balanceQuery) adminapi.BalanceStatus { return s.status(q) }),
 		},
+		Problems: s.problems, OwnProblems: s.ownProblems,
 		Start: s.start,
 		Stop:  s.stop,
 	}
@@ -67,6 +70,7 @@ func New(b *core.Broker) *Service {
 
 func (s *Service) start() {
 	h := s.broker.Host
+	s.copying = host.NewSnapshot(h.Tasks, &copying{})
 	s.tasks = tasks.NewGroup(h)
 	s.survey, s.lastSeen, s.meters = host.NewSnapshot(h.Tasks, &survey{}), map[int32]host.Instant{}, map[int32]*balance.Meters{}
 	s.requested, s.requests = host.NewSnapshot(h.Tasks, &balanceRequest{}), host.NewWatchers(h.Tasks)

@@ -41,7 +41,7 @@ func canStopCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&wait, "wait", false, cli.WaitUsage)
-	c.Flags().BoolVar(&allowDowntime, "allow-downtime", false, "accept downtime that waiting cannot prevent, as for partitions with one or two replicas")
+	c.Flags().BoolVar(&allowDowntime, "allow-downtime", false, "accept downtime that waiting cannot prevent, as for partitions with one replica")
 	return c
 }
 

@@ -44,7 +44,7 @@ func partitionsCommand(s *cli.Session) *cobra.Command {
 			"them. Each partition resumes from the newest surviving records. Records that existed only on the lost disks are lost; " +
 			"the command reports the first offset of each partition that may be affected. A partition that also lacks a broker " +
 			"which is not declared lost keeps waiting for it.\n\n" +
-			"Partitions that still have a quorum recover automatically, as do those with one of two replicas left. If a broker can " +
+			"Partitions that still have a quorum recover automatically, as do those with one of two replicas left in sync. If a broker can " +
 			"return with its disk, start it instead. See docs/recovering.md.",
 		Example: "  millrace recover partitions --lost 2,3 --dry-run\n  millrace recover partitions --lost 2,3",
 		Args:    cobra.NoArgs,
