@@ -80,6 +80,11 @@ func TestEveryBrokerChangesItsPeerAddress(t *testing.T) {
 					if err := g.fill(h, g.sets[i], topic, 1); err != nil {
 						return fmt.Errorf("node %d on port %d: %w", i+1, port, err)
 					}
+					// A write does not show that: one of two replicas may have continued alone.
+					knows := func() bool { return g.sets[(i+1)%len(g.sets)].Catalog().Index >= g.sets[i].Catalog().Index }
+					if err := until(h, time.Minute, "the next node knows the address", knows); err != nil {
+						return err
+					}
 				}
 			}
 			return nil
