@@ -39,6 +39,8 @@ type broker struct {
 	joins, hasNodeID, leaves, operatorManaged bool
 	// onLostStart, if not nil, lets a lost broker start, and is called when it has.
 	onLostStart func(*node.Broker)
+	// mayBeRefused, if not nil, reports whether the operator has given the cluster a reason to refuse the broker.
+	mayBeRefused func() bool
 	// startErr is the error with which a lost broker refused to start.
 	startErr error
 	// siteConfig, if not nil, configures a broker of an additional cluster; see site.go. booting is the host of the
@@ -136,6 +138,8 @@ func (b *broker) exit(err error) {
 	switch {
 	case b.lost == lostReturned && strings.Contains(err.Error(), "was given up"), b.lost != "" && b.onLostStart == nil:
 		b.startErr = err // a lost broker is expected to refuse to start
+	case b.mayBeRefused != nil && b.mayBeRefused():
+		b.booting.Log.Info("exits", "error", err)
 	case t.exempt(checks.ExemptCorruptWAL, b.mayHaveCorruptWAL() && !isFailedWrite(err)):
 		b.lost = fmt.Sprintf("its WAL is corrupt: %v", err)
 	case t.exempt(checks.ExemptUninformedPeer, b.refusedByPeer(err)):

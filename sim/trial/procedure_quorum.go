@@ -1,12 +1,12 @@
 package trial
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
 
+	"millrace/internal/adminapi"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/host"
@@ -69,7 +69,19 @@ func recoverQuorum(r *round) {
 	if r.err == nil {
 		replaceLost(r, survivor)
 	}
+	r.step("resume retention", func() error { return resumeRetention(r.c) })
 	r.expectRecords(r.name, written)
+}
+
+// resumeRetention does what `millrace recover retention --keep-config` does.
+func resumeRetention(c *client.Client) error {
+	send := adminTransport(c, c.Any())
+	paused, err := adminapi.CallRetentionPaused.Invoke(send, &struct{}{})
+	if err != nil {
+		return err
+	}
+	_, err = adminapi.CallRetentionResume.Invoke(send, paused)
+	return err
 }
 
 // compareRecovered checks that a partition still has what it had before the loss, apart from what retention has deleted
@@ -120,15 +132,19 @@ func chooseSurvivor(r *round, id wire.UUID, end int64) (survivor *broker, before
 		}
 		degraded := len(r.t.liveBrokers()) < len(r.t.brokers)
 		needed := func(p node.Problem) bool { return p.Kind == "metadata-quorum" && (p.Unavoidable || degraded) }
-		stuck := degraded && health.Moving > 0 // a reassignment to a lost broker never ends
 		blocked := slices.ContainsFunc(healthOf(health, survivor).Blockers, needed)
-		if r.t.exempt(checks.ExemptRecoveryBesideMove, stuck) || r.t.exempt(checks.ExemptNoSpareBroker, blocked) {
+		if r.t.exempt(checks.ExemptNoSpareBroker, blocked) {
 			return errUnsuitable
 		}
 		if r.t.exempt(checks.ExemptCorruptSurvivor, survivor.node.Damaged() > 0) {
 			return fmt.Errorf("%s has corrupt blocks", survivor.node.Name())
 		}
-		return cmp.Or(differs("the end", running.HeldTo(id, 0), end), differs("reassignments", health.Moving, 0))
+		// This procedure must know which replicas the survivor has. "recovery mistakes" loses brokers during reassignments.
+		// A reassignment to a lost broker never ends, and so changes nothing.
+		if health.Moving > 0 && !degraded {
+			return fmt.Errorf("%d reassignments are in progress", health.Moving)
+		}
+		return differs("the end", running.HeldTo(id, 0), end)
 	})
 	if r.err == nil {
 		before = r.site().readAll(slices.DeleteFunc(r.t.partitions(), func(l *partitionLog) bool {

@@ -63,14 +63,7 @@ func (x *staggeredReturn) pause(minMs, maxMs int64) {
 	x.t.host.Clock.Sleep(time.Duration(x.d.Between(minMs, maxMs)) * time.Millisecond)
 }
 
-func (x *staggeredReturn) shuffled() []*broker {
-	list := slices.Clone(x.s.own)
-	for i := range list {
-		j := i + int(x.d.Below(int64(len(list)-i)))
-		list[i], list[j] = list[j], list[i]
-	}
-	return list
-}
+func (x *staggeredReturn) shuffled() []*broker { return pickSome(x.d, x.s.own, len(x.s.own)) }
 
 func (x *staggeredReturn) createLoadedTopic() bool {
 	x.replicas = sim.Pick(x.d, 3, len(x.s.own))
@@ -144,11 +137,15 @@ func (x *staggeredReturn) followProcedure() bool {
 	})
 }
 
-func (x *staggeredReturn) health() (report *health.Report, err error) {
+func (x *staggeredReturn) health() (*health.Report, error) {
 	x.operator.Turn()
+	return requestHealth(x.operator, x.operator.Any())
+}
+
+func requestHealth(c *client.Client, addr string) (report *health.Report, err error) {
 	q := wire.NewDescribeClusterRequest()
 	q.MillraceIncludeHealth = true
-	err = request(x.operator, x.operator.Any(), q, func(a *wire.DescribeClusterResponse) (err error) {
+	err = request(c, addr, q, func(a *wire.DescribeClusterResponse) (err error) {
 		report, err = health.Decode(a.MillraceHealth)
 		return err
 	})

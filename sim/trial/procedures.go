@@ -24,6 +24,8 @@ type procedureKind struct {
 	name string
 	// check is what a failed step violates.
 	check *checks.Check
+	// chance is the probability that a seed draws it, if that is not the usual one.
+	chance float64
 	// level is the feature level that it waits for. It is skipped if the run's upgrade never finishes.
 	level level.Level
 	// atEnd procedures would break other workloads' guarantees. They run after the final restart, and inject their own
@@ -43,6 +45,7 @@ const (
 	procedureExpiry    = "producer expiry"
 	procedureOverload  = "overload"
 	procedureQuorum    = "quorum recovery"
+	procedureMistakes  = "recovery mistakes"
 	procedureSnapshots = "return to snapshots"
 )
 
@@ -65,11 +68,9 @@ func procedureKinds() []procedureKind {
 		{name: procedureOverload, check: checks.O15, atEnd: true, run: overloadBrokers},
 		{name: procedureSnapshots, check: checks.H3, atEnd: true, run: returnToSnapshots,
 			avoided: []*checks.Exemption{checks.AvoidMovesBetweenSnapshots, checks.AvoidRestartBetweenSnapshots}},
+		{name: procedureMistakes, check: checks.E4, chance: 0.3, atEnd: true, run: makeRecoveryMistakes},
 		{name: procedureQuorum, check: checks.O12, level: level.Six, atEnd: true, destructive: true, run: recoverQuorum,
-			avoided: []*checks.Exemption{
-				checks.AvoidUnnamedBroker, checks.AvoidRunningMajority, checks.AvoidLostReassignment,
-				checks.AvoidSecondSurvivor, checks.AvoidCrashedSurvivor,
-			}},
+			avoided: []*checks.Exemption{checks.AvoidCrashedSurvivor}},
 	}
 }
 

@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -22,8 +23,9 @@ type ProcedurePlan struct {
 func procedureFeatures() (rows []feature) {
 	for _, k := range procedureKinds() {
 		rows = append(rows, feature{
-			name: k.name, chance: 0.15, cluster: k.destructive, add: k.addTo, evidence: []string{k.completed()},
-			in: func(p *Plan) bool { return p.procedure(k.name) != nil },
+			name: k.name, chance: cmp.Or(k.chance, 0.15), cluster: k.destructive, add: k.addTo,
+			evidence: []string{k.completed()},
+			in:       func(p *Plan) bool { return p.procedure(k.name) != nil },
 		})
 	}
 	return rows

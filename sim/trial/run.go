@@ -228,11 +228,11 @@ func newTrial(plan *Plan, o Options) *trial {
 	return t
 }
 
-// maxYields returns the limit of a run's yields. Failovers and restores add nodes, and take several times as long as
-// the load.
+// maxYields returns the limit of a run's yields. Failovers, restores and recoveries add nodes, and take several times
+// as long as the load.
 func (p *Plan) maxYields() uint64 {
 	factor := uint64(LimitFactor(p.Nodes))
-	if p.Mirror != nil || p.Tiering != nil || p.Tables != nil {
+	if p.Mirror != nil || p.Tiering != nil || p.Tables != nil || p.procedure(procedureMistakes) != nil {
 		return cmp.Or(p.World.Steps, 150e6*factor)
 	}
 	return cmp.Or(p.World.Steps, 30e6*factor)

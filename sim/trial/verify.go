@@ -2,12 +2,15 @@ package trial
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"millrace/net/wire"
+	"millrace/node/aside"
 	"millrace/node/host"
 	"millrace/sim"
 	"millrace/sim/client"
@@ -41,7 +44,7 @@ func (t *trial) verifyCluster() {
 	if len(t.brokers) > 1 && !t.awaitReplicas() {
 		return
 	}
-	if !t.enter(phaseReplicated) {
+	if !t.awaitNothingSetAside() || !t.enter(phaseReplicated) {
 		return
 	}
 	list := t.liveBrokers()
@@ -69,6 +72,21 @@ func (t *trial) verifyCluster() {
 	if t.readEverything(afterRestart) {
 		t.enter(phaseRestarted)
 	}
+}
+
+// awaitNothingSetAside waits until no broker has a set-aside copy (E6). One may exist for a moment without any recovery.
+func (t *trial) awaitNothingSetAside() bool {
+	findCopy := func() error {
+		for _, b := range t.liveBrokers() {
+			for _, name := range b.node.Files() {
+				if strings.Contains(name, aside.Prefix) {
+					return fmt.Errorf("%s has %s", b.node.Name(), name)
+				}
+			}
+		}
+		return nil
+	}
+	return findCopy() == nil || t.eventually(checks.E6, "a copy stays set aside", findCopy)
 }
 
 // checkDeletedTopics checks that no deleted topic has reappeared in the metadata.

@@ -54,25 +54,10 @@ var (
 
 // The exemptions of quorum recovery.
 var (
-	AvoidUnnamedBroker = avoid("unnamed-broker",
-		"When a loss is accepted, every broker that is down is named as lost, and no old disk returns.",
-		defect("A broker that returns after an unclean election deletes its replica,"))
-	AvoidRunningMajority = avoid("running-majority",
-		"All other brokers are destroyed before the controller quorum is recovered.",
-		defect("`recover controllers` overrules a majority that is still running."))
-	AvoidLostReassignment = avoid("lost-reassignment",
-		"The survivor stops only when no reassignment is in progress.",
-		defect("A recovery can delete the newer of two surviving copies."))
-	AvoidSecondSurvivor = avoid("second-survivor",
-		"Only one broker survives the loss of the controller quorum.",
-		defect("A survivor that keeps running can stay fenced after `recover controllers`."))
 	AvoidCrashedSurvivor = avoid("crashed-survivor",
 		"The survivor shuts down gracefully, so that the first offset that may be lost is known exactly.",
 		limit("recovering.md#two-of-three-brokers-are-lost",
 			"The reported offset is the last high watermark that broker 1 knew."))
-	ExemptRecoveryBesideMove = forgive("recovery-beside-move", O12,
-		"The procedure is skipped if a reassignment is in progress while a broker is lost.",
-		defect("A recovery can delete the newer of two surviving copies."))
 	ExemptNoSpareBroker = forgive("no-spare-broker", O12,
 		"The procedure is skipped if earlier losses leave no quorum to write records that the survivor lacks.",
 		limit("scaling.md#controller-quorum", "Three voters tolerate one failure, and five tolerate two."))
@@ -83,4 +68,17 @@ var (
 	ExemptNoSurvivingReplica = forgive("no-surviving-replica", O12,
 		"A partition without a replica on the survivor is not read after the recovery.",
 		limit("recovering.md#recovering-partitions", "A partition without any surviving replica is listed"))
+)
+
+// The exemptions of recovery mistakes.
+var (
+	ExemptAcceptedLoss = forgive("accepted-loss", E2,
+		"A record need not be served if the operator has given up all its replicas, or a recovery has lost its partition.",
+		limit("recovering.md#quorum-loss", "These procedures can lose acknowledged records and metadata changes."))
+	ExemptUndoneLoss = forgive("undone-loss", E2,
+		"A record that follows an accepted loss may be only set aside, if recovered metadata may disagree about that loss.",
+		limit("recovering.md#recovering-the-controller-quorum", "A lost unclean election or `recover partitions`"))
+	ExemptRefusedDirectory = forgive("refused-directory", Exit,
+		"A broker may exit if it was named as lost, or if a working quorum has refused its recovered metadata.",
+		limit("recovering.md#recovering-partitions", "it declares those disks permanently lost"))
 )

@@ -90,3 +90,25 @@ var (
 		"an overloaded broker drops only the last batches of a connection, and writes none that it reports as dropped",
 		"a producer's retries reorder or duplicate its records")
 )
+
+// The checks of an operator's mistakes during a recovery.
+var (
+	E1 = define("E1", Records,
+		"no broker removes the last copy of an acknowledged record, unless the latest configs or requests allow it",
+		"a mistaken recovery command destroys records on intact disks")
+	E2 = define("E2", Records,
+		"a partition resumes from its newest copy, which the dry run names, and lacks only records whose loss was accepted",
+		"a recovery loses more than the operator has agreed to")
+	E3 = define("E3", Procedures,
+		"a working controller quorum keeps its metadata beside a recovered broker",
+		"one command on a stale broker takes a healthy cluster back in time")
+	E4 = define("E4", Procedures,
+		"after a recovery, survivors register without a restart, replacements join, and topics can be changed",
+		"a recovered cluster stays degraded")
+	E5 = define("E5", Procedures,
+		"a record that a broker has but that is no longer served is reported in a set-aside copy",
+		"records that could be restored stay unnoticed")
+	E6 = define("E6", Procedures,
+		"ordinary deletions and reassignments leave nothing set aside, also after a recovery",
+		"disks fill up, and deleted records stay")
+)
