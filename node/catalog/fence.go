@@ -5,6 +5,7 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node/legacytext"
+	"millrace/node/level"
 )
 
 // FenceShard retires a shard that has lost its quorum. Its members promise never to participate in it again,
@@ -108,11 +109,16 @@ func (c FenceShard) fence(i *Image) Result {
 	}
 	f := Fence{Number: i.Index, Begun: c.Begun, Reason: c.Reason, Allows: c.Allows}
 	if was.Fence != nil {
-		if was.Fence.Allows >= c.Allows && len(c.Elected) == 0 {
+		reselect := i.Level() >= level.Ten && c.Allows != LoseNothing && i.hasLostSource(was)
+		if was.Fence.Allows >= c.Allows && len(c.Elected) == 0 && !reselect {
 			return Result{}
 		}
 		f = *was.Fence
 		f.Allows, f.Reason = max(f.Allows, c.Allows), c.Reason
+		if reselect {
+			// The remaining partitions would wait for that replica for ever, although another one may have survived.
+			f.Source, f.Clean, f.Lost = 0, false, ""
+		}
 	}
 	f.BeforeRecovery = c.BeforeRecovery
 	f.Elected = slices.Compact(slices.SortedFunc(slices.Values(slices.Concat(f.Elected, c.Elected)), PartitionID.Compare))
@@ -125,6 +131,14 @@ func (c FenceShard) fence(i *Image) Result {
 		}
 	}
 	return Result{}
+}
+
+// hasLostSource reports whether the directory of a fenced shard's authoritative replica is declared lost.
+func (i *Image) hasLostSource(s *Shard) bool {
+	return slices.ContainsFunc(s.Members, func(m Member) bool {
+		_, gone := i.Gone.Get(m.Directory)
+		return gone && m.Replica == s.Fence.Source
+	})
 }
 
 func (c DecideFence) decide(i *Image) Result {

@@ -38,6 +38,7 @@ func TestClusterMutantsAreFound(t *testing.T) {
 		{"older-announcement-wins", runStorm, 0},
 		{"woken-clock-stands", scripted((*clusterWorld).quiesceRepeatedly), 0},
 		{"stranger-dropped-unproven", runStorm, 0},
+		{"fence-keeps-lost-source", runLostSource, 0},
 		{"move-unproven-leader", runLateLeader, 0},
 		{"move-listed-is-born", runLostMove, 0},
 		{"move-tombstones-go", runTombstoneUnderWay, 0},

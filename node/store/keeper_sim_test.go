@@ -194,6 +194,7 @@ func TestCopiesAfterRecoveries(t *testing.T) {
 		{"unclean election", runUncleanReturn}, {"forgotten topic", runForgottenTopic},
 		{"minority of the newest replicas", runNewestMinority}, {"given up holes", runGivenUpHoles},
 		{"ordinary changes", runOrdinaryAfterRecovery}, {"forgotten partition", runForgottenPartition},
+		{"lost source", runLostSource},
 	} {
 		for seed := range seedCount(12, 2) {
 			if err := c.run(seed); err != nil {
@@ -345,5 +346,30 @@ func runOrdinaryAfterRecovery(seed uint64) error {
 		s.h.Clock.Sleep(time.Second)
 		s.start(3)
 		s.expectNoCopies(1, 2, 3, 4, 5)
+	})
+}
+
+// runLostSource loses the authoritative replica of a fenced shard before its partition has left. Another replica has
+// returned by then.
+func runLostSource(seed uint64) error {
+	return runStory(seed, level.Ten, func(s *story) {
+		t := s.create(1, 3, 4, 5)
+		s.write(t, "before")
+		s.h.Clock.Sleep(time.Second)
+		s.cut(4, 5)
+		s.awaitFenced(4, 5)
+		if s.err != nil {
+			return
+		}
+		id := t.Partitions[0].Shard
+		s.must(catalog.FenceShard{Shard: id, Allows: catalog.LoseWhereAllowed})
+		s.await("a source is selected", func() bool {
+			fence := s.any().Catalog().Fence(id)
+			return fence != nil && fence.Source != 0
+		})
+		s.cut(3)
+		s.start(4)
+		s.acceptLosses(3, 5)
+		s.write(t, "after")
 	})
 }
