@@ -24,6 +24,11 @@ type mistakes struct {
 	machines []*machine
 	topics   []*operatedTopic
 	records  []*ackedRecord
+	// sparesQuorum makes most outages leave three of five brokers, so that partitions lose their quorum but the
+	// controller does not.
+	sparesQuorum bool
+	// powerCuts is how often the power may still fail while a copy is set aside.
+	powerCuts int
 	// lossy names the partitions for which a loss was accepted, and disputed those of them that were so before the
 	// last recovery of the controller quorum.
 	lossy, disputed []string
@@ -61,9 +66,13 @@ const (
 )
 
 func makeRecoveryMistakes(r *round) {
-	x := &mistakes{t: r.t, d: r.d}
+	x := &mistakes{t: r.t, d: r.d, sparesQuorum: r.d.Chance(0.3), powerCuts: sim.Pick(r.d, 0, 10)}
+	nodes := 5
+	if !x.sparesQuorum && r.d.Chance(0.4) {
+		nodes = 3
+	}
 	balances := r.d.Chance(0.25)
-	s := r.t.newSite("recovery-", sim.Pick(r.d, 3, 5, 5), func(b *broker, c *node.Config) {
+	s := r.t.newSite("recovery-", nodes, func(b *broker, c *node.Config) {
 		c.Properties = map[string]string{
 			"broker.session.timeout.ms": fmt.Sprint(mistakesSession.Milliseconds()),
 			balanceConfig:               fmt.Sprint(balances),
@@ -91,15 +100,15 @@ func (x *mistakes) run() bool {
 	if !x.awaitBrokers(x.machines) {
 		return false
 	}
-	for range x.d.Between(2, 3) {
+	for range x.d.Between(2, 4) {
 		x.createTopic()
 	}
-	for range x.d.Between(5, 30) {
+	for range x.d.Between(5, 25) {
 		if x.d.Chance(0.8) {
 			x.write()
 		}
 		x.drawStep()()
-		x.sleep(time.Duration(x.d.Skewed(20, 4000)) * time.Millisecond)
+		x.idle(time.Duration(x.d.Skewed(20, 4000)) * time.Millisecond)
 		x.giveUpRefused()
 		if !x.checkLastCopies() {
 			return false
@@ -120,7 +129,10 @@ func (x *mistakes) log(message string, args ...any) { x.t.host.Log.Info("operato
 func (x *mistakes) logShards() {
 	for _, m := range x.where((*machine).up) {
 		for _, s := range readDiskContents(m).final {
-			x.log("DUMP", "broker", m.id, "s", fmt.Sprintf("%v shard %d %+v fence %d end %d+%d hs %+v cat %+v", s.Directory, s.Shard, s.Passage, s.Fence, s.End, len(s.Batches), s.HardState, node.Newest(m.running).Fence(s.Shard)))
+			fence := node.Newest(m.running).Fence(s.Shard)
+			x.t.host.Log.Info("final replica", "broker", m.id, "directory", s.Directory, "shard", s.Shard,
+				"migration", s.Passage, "checkpointed", s.End, "logged", len(s.Batches), "promise", s.Fence,
+				"fence", fmt.Sprintf("%+v", fence))
 		}
 	}
 }

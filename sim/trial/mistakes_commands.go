@@ -158,7 +158,7 @@ func (x *mistakes) checkQuorumPrevails(quorum []*machine) {
 	for _, m := range filter(quorum, (*machine).trusted) {
 		// The quorum may itself come from a recovery, which a third side refuses.
 		if (!m.up() && !m.refused()) || m.generation != before {
-			x.t.violate(checks.E3, "recovery: %v has overruled the working quorum %v: %s, with metadata of generation %d",
+			x.t.violate(checks.E3, "recovery: %v has overruled the working quorum %v: %s, in generation %d",
 				x.recovered, quorum, m.state(), m.generation)
 		}
 	}
@@ -273,7 +273,9 @@ func (x *mistakes) electUnclean() {
 			x.lossy = append(x.lossy, p.String())
 			q := wire.NewElectLeadersRequest()
 			q.ElectionType, q.TimeoutMs = 1, mistakesTimeoutMs
-			q.TopicPartitions = []wire.ElectLeadersRequestTopicPartitions{{Topic: p.Topic, Partitions: []int32{p.Partition}}}
+			q.TopicPartitions = []wire.ElectLeadersRequestTopicPartitions{
+				{Topic: p.Topic, Partitions: []int32{p.Partition}},
+			}
 			err := request(c, m.addr(), q, func(a *wire.ElectLeadersResponse) error {
 				if a.ErrorCode != wire.ErrNone {
 					return a.ErrorCode

@@ -7,11 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/adminapi"
 	"millrace/internal/health"
 	"millrace/net/wire"
-	"millrace/node"
-	"millrace/node/aside"
-	"millrace/partition"
 	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
@@ -45,20 +43,19 @@ func (x *mistakes) awaitBrokers(want []*machine) bool {
 	})
 }
 
-// finishRecovery lets the absent brokers return or gives them up, and then removes the brokers that cannot be part of the cluster.
+// finishRecovery lets the absent brokers return or gives them up, and then recovers what is left.
 func (x *mistakes) finishRecovery() bool {
 	x.log("stops making mistakes")
-	lossChance := sim.Pick(x.d, 0, 0.5, 1)
+	lossChance := sim.Pick(x.d, 0, 0, 0.5, 1)
 	for _, m := range pickSome(x.d, x.absent(), len(x.machines)) {
 		if len(x.where((*machine).trusted)) > 1 && x.d.Chance(lossChance) {
 			x.giveUp(m, "absent")
 			continue
 		}
 		x.bringBack(m)
-		x.mayInterrupt(m)
-		x.sleep(time.Duration(x.d.Skewed(1, 3000)) * time.Millisecond)
+		x.idle(time.Duration(x.d.Skewed(1, 3000)) * time.Millisecond)
 	}
-	x.sleep(2 * mistakesSession)
+	x.idle(2 * mistakesSession)
 	for _, m := range x.where(func(m *machine) bool { return m.named && !m.down() }) {
 		x.giveUp(m, "named")
 	}
@@ -124,7 +121,7 @@ func (x *mistakes) cancelHopelessMoves(m *machine, c *client.Client) {
 // checkService checks that each record is served unless its loss was accepted (E2), and that a broker which has one of
 // the others reports it (E5).
 func (x *mistakes) checkService() bool {
-	x.sleep(dropTime)
+	x.idle(dropTime)
 	if !x.awaitBrokers(x.where((*machine).trusted)) {
 		return false
 	}
@@ -191,7 +188,7 @@ func readAvailable(c *client.Client, p client.TopicPartition) []client.Fetched {
 func (x *mistakes) checkReported(r *ackedRecord) error {
 	copies := filter(r.copies, func(c recordCopy) bool { return c.machine.trusted() })
 	for _, c := range copies {
-		if c.machine.reportsAside(c.dir, r) {
+		if isSetAside(c.dir) && x.canRestore(c.machine, r) {
 			x.t.world.Reach(reachedSetAside)
 			return nil
 		}
@@ -202,17 +199,32 @@ func (x *mistakes) checkReported(r *ackedRecord) error {
 	return nil
 }
 
-// reportsAside reports whether a broker lists the copy in dir, with a record among the offsets that the cluster lacks.
-func (m *machine) reportsAside(dir string, r *ackedRecord) bool {
-	var copies []*aside.Copy
-	_ = m.call("harness: list copies", func(*node.Broker) (err error) {
-		copies, err = aside.List(m.h.Disk)
-		return err
+// canRestore reports whether a broker lists a copy with a record among the offsets that the cluster lacks, and returns
+// the record to a client that reads this copy.
+func (x *mistakes) canRestore(m *machine, r *ackedRecord) bool {
+	c := x.connect(m)
+	defer c.Close()
+	send := adminTransport(c, m.addr())
+	listed, err := adminapi.CallCopyList.Invoke(send, &struct{}{})
+	return err == nil && slices.ContainsFunc(listed.Copies, func(one adminapi.Copy) bool {
+		reported := one.Partition == r.id.Index && slices.ContainsFunc(one.Missing, r.isAmong)
+		return reported && copyReturns(send, one.ID, r)
 	})
-	contains := func(o partition.OffsetRange) bool { return o.Start <= r.offset && r.offset < o.End }
-	return slices.ContainsFunc(copies, func(c *aside.Copy) bool {
-		return aside.Dir(c.ID) == dir && c.Log.ID == r.id && slices.ContainsFunc(c.Missing, contains)
-	})
+}
+
+func (r *ackedRecord) isAmong(o adminapi.Offsets) bool {
+	return o.Start <= r.offset && r.offset < o.End
+}
+
+// copyReturns reports whether a client finds a record in the set-aside copy with the given id.
+func copyReturns(send adminapi.Transport, id string, r *ackedRecord) bool {
+	listed, err := adminapi.CallCopyParts.Invoke(send, &adminapi.CopyRequest{ID: id})
+	if err != nil {
+		return false
+	}
+	q := adminapi.CopyReadRequest{ID: id, Part: slices.IndexFunc(listed.Parts, r.isAmong), From: r.offset}
+	page, err := adminapi.CallCopyRead.Invoke(send, &q) // these segments are smaller than a page
+	return err == nil && slices.ContainsFunc(page.Batches, func(b []byte) bool { return bytes.Contains(b, r.value) })
 }
 
 const reachedSetAside = "(recovery) a record is only in a set-aside copy"

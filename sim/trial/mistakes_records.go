@@ -207,7 +207,9 @@ func (d *diskContents) logs(s *shard.Survey, r *ackedRecord) bool {
 		return true
 	}
 	// The entries of a reassignment have offset ranges, but no checksums of batches.
-	copied := slices.ContainsFunc(s.Copies, func(c shard.SurveyCopy) bool { return c.Start <= r.offset && r.offset < c.End })
+	copied := slices.ContainsFunc(s.Copies, func(c shard.SurveyCopy) bool {
+		return c.Start <= r.offset && r.offset < c.End
+	})
 	return copied && slices.ContainsFunc(d.walFiles, func(file []byte) bool { return bytes.Contains(file, r.value) })
 }
 
@@ -254,7 +256,7 @@ func (x *mistakes) checkLastCopies() bool {
 	for _, r := range x.records {
 		counts := func(c recordCopy) bool { return r.onlyOnLostDisks || !c.machine.gone }
 		if !slices.ContainsFunc(r.copies, counts) {
-			x.t.violate(checks.E1, "recovery: the last copy of %v was removed: it was in %v, and disks that are declared lost have %v",
+			x.t.violate(checks.E1, "recovery: the last copy of %v was removed: it was in %v, and lost disks have %v",
 				r, r.previous, r.copies)
 			return false
 		}

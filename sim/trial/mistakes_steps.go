@@ -3,46 +3,73 @@ package trial
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"millrace/node"
+	"millrace/node/aside"
 	"millrace/node/catalog"
 	"millrace/partition"
 	"millrace/sim"
 	"millrace/sim/client"
 )
 
-// drawStep returns the operator's next step. Any step can follow any other, but those that need a controller are rare
-// without one. A request may fail, or have an unknown outcome.
+// situation is what the probability of a step depends on.
+type situation int
+
+const (
+	situationHealthy situation = iota
+	// In situationOutage there is a controller, but a broker is absent.
+	situationOutage
+	situationNoController
+	// situationOneAbsent and situationTwoAbsent replace situationOutage if mistakes.sparesQuorum is set.
+	situationOneAbsent
+	situationTwoAbsent
+	situationCount
+)
+
+func (x *mistakes) situation() situation {
+	switch {
+	case len(x.controllers()) == 0:
+		return situationNoController
+	case all(x.where((*machine).trusted), (*machine).reachable):
+		return situationHealthy
+	case !x.sparesQuorum:
+		return situationOutage
+	case len(x.absent()) < 2:
+		return situationOneAbsent
+	}
+	return situationTwoAbsent
+}
+
+// drawStep returns the operator's next step. Its requests may fail, or have an unknown outcome.
 func (x *mistakes) drawStep() func() {
+	type weights [situationCount]int
 	steps := []struct {
-		run func()
-		// The weights apply with a controller and all brokers, with a controller and an outage, and without a controller.
-		weights [3]int
+		run     func()
+		weights weights
 	}{
-		{x.stopBroker, [3]int{16, 3, 2}},
-		{x.isolateBroker, [3]int{3, 1, 1}},
-		{x.returnBroker, [3]int{0, 3, 3}},
-		{x.restartBroker, [3]int{2, 2, 1}},
-		{x.shiftOutage, [3]int{1, 5, 1}},
-		{x.createTopic, [3]int{2, 2, 0}},
-		{x.deleteTopic, [3]int{1, 1, 0}},
-		{x.addPartition, [3]int{1, 1, 0}},
-		{x.reassign, [3]int{3, 9, 0}},
-		{x.raiseRetention, [3]int{1, 2, 0}},
-		{x.recoverAnyController, [3]int{1, 1, 16}},
-		{x.recoverSomePartitions, [3]int{0, 4, 1}},
-		{x.electUnclean, [3]int{0, 3, 0}},
+		{x.stopBroker, weights{16, 3, 2, 2, 0}},
+		{x.isolateBroker, weights{3, 1, 1, 1, 0}},
+		{x.returnBroker, weights{0, 3, 3, 1, 3}},
+		{x.restartBroker, weights{2, 2, 1, 1, 0}},
+		{x.shiftOutage, weights{1, 7, 1, 10, 4}},
+		{x.createTopic, weights{2, 3, 0, 1, 1}},
+		{x.deleteTopic, weights{1, 1, 0, 0, 1}},
+		{x.addPartition, weights{1, 4, 0, 1, 0}},
+		{x.reassign, weights{3, 9, 0, 2, 2}},
+		{x.raiseRetention, weights{1, 2, 0, 1, 0}},
+		{x.recoverAnyController, weights{1, 1, 16, 0, 0}},
+		{x.recoverSomePartitions, weights{0, 3, 1, 0, 6}},
+		{x.electUnclean, weights{0, 2, 0, 0, 6}},
 	}
-	state := 0
 	if len(x.controllers()) == 0 {
-		state = 2
-	} else if !all(x.where((*machine).trusted), (*machine).reachable) {
-		state = 1
+		x.sleep(time.Second) // an election may be in progress
 	}
+	now := x.situation()
 	var weighted []func()
 	for _, s := range steps {
-		weighted = append(weighted, slices.Repeat([]func(){s.run}, s.weights[state])...)
+		weighted = append(weighted, slices.Repeat([]func(){s.run}, s.weights[now])...)
 	}
 	return sim.Pick(x.d, weighted...)
 }
@@ -120,26 +147,41 @@ func (x *mistakes) isolateBroker() {
 	x.setIsolated(m, true)
 }
 
-// returnBroker brings a broker back. A power failure may interrupt it while it changes its directories.
 func (x *mistakes) returnBroker() {
 	for _, m := range pickSome(x.d, x.absent(), 1) {
 		x.bringBack(m)
-		x.mayInterrupt(m)
 	}
 }
 
-// mayInterrupt sometimes cuts a broker's power at one of its next directory changes, and starts it again. It waits for
-// long enough that the broker drops the replicas that the metadata does not list.
-func (x *mistakes) mayInterrupt(m *machine) {
-	if m.down() || !x.d.Chance(0.2) {
-		return
+// idle lets time pass. While x.powerCuts last, a broker that begins to set a copy aside loses power at one of its next
+// directory changes, and starts again.
+func (x *mistakes) idle(d time.Duration) {
+	end, seen := x.t.world.Now()+d, make([]int, len(x.machines))
+	mayHaveOrphans := x.recovered != nil || x.lossy != nil
+	for mayHaveOrphans && x.powerCuts > 0 && x.t.world.Now() < end {
+		for i, m := range x.machines {
+			seen[i] = len(m.node.Created())
+		}
+		x.t.host.Clock.Sleep(time.Millisecond)
+		for i, m := range x.machines {
+			if !m.down() && slices.ContainsFunc(m.node.Created()[seen[i]:], isSetAside) {
+				x.interrupt(m)
+				break
+			}
+		}
 	}
-	m.node.Arm(sim.CrashPoint{Point: sim.PointName, Count: uint64(x.d.Between(1, 40)), How: sim.Power})
-	for end := x.t.world.Now() + 13*time.Second; !m.down() && x.t.world.Now() < end; {
-		x.sleep(100 * time.Millisecond)
-	}
-	m.node.Disarm()
-	x.bringBack(m)
+	x.sleep(max(end-x.t.world.Now(), 0))
+}
+
+func isSetAside(path string) bool { return strings.Contains(path, aside.Prefix) }
+
+func (x *mistakes) interrupt(m *machine) {
+	x.log("cuts the power while a copy is set aside", "broker", m.id)
+	x.powerCuts--
+	m.node.Arm(sim.CrashPoint{Point: sim.PointName, Count: uint64(x.d.Skewed(1, 8)), How: sim.Power})
+	x.sleep(100 * time.Millisecond)
+	m.node.Crash(sim.Power)
+	m.boot()
 }
 
 func (x *mistakes) restartBroker() {
@@ -153,7 +195,11 @@ func (x *mistakes) restartBroker() {
 func (x *mistakes) shiftOutage() {
 	stale := x.absent()
 	majority := len(x.machines)/2 + 1
-	for _, m := range pickSome(x.d, x.where((*machine).reachable), sim.Pick(x.d, 2, majority, majority)) {
+	count := sim.Pick(x.d, 2, majority, majority)
+	if x.sparesQuorum {
+		count = 2
+	}
+	for _, m := range pickSome(x.d, x.where((*machine).reachable), count) {
 		x.halt(m)
 	}
 	for _, m := range stale {
@@ -210,7 +256,8 @@ func (x *mistakes) addPartition() {
 	x.atController(func(_ *machine, c *client.Client) {
 		for _, topic := range pickSome(x.d, x.listedTopics(c), 1) {
 			count := int32(len(c.Topic(topic.name).Partitions) + 1)
-			x.log("adds a partition", "topic", topic.name, "count", count, "error", c.CreatePartitions(topic.name, count))
+			err := c.CreatePartitions(topic.name, count)
+			x.log("adds a partition", "topic", topic.name, "count", count, "error", err)
 		}
 	})
 }

@@ -6,11 +6,9 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"millrace/net/wire"
-	"millrace/node/aside"
 	"millrace/node/host"
 	"millrace/sim"
 	"millrace/sim/client"
@@ -79,7 +77,7 @@ func (t *trial) awaitNothingSetAside() bool {
 	findCopy := func() error {
 		for _, b := range t.liveBrokers() {
 			for _, name := range b.node.Files() {
-				if strings.Contains(name, aside.Prefix) {
+				if isSetAside(name) {
 					return fmt.Errorf("%s has %s", b.node.Name(), name)
 				}
 			}
