@@ -132,6 +132,9 @@ func (x *inspection) extends(earlier *inspection, i int) bool {
 	if i >= len(earlier.logs) || earlier.logs[i] != x.logs[i] || len(earlier.nodes) < len(x.nodes) {
 		return false
 	}
+	if x.owners[i].holder != earlier.owners[i].holder {
+		return false // other replicas must have the batches now
+	}
 	for n := range x.nodes {
 		now, previous := &x.nodes[n][i], &earlier.nodes[n][i]
 		if now.durableLog != previous.durableLog || now.excused != previous.excused {
@@ -163,6 +166,7 @@ func (o *durabilityChecker) check(l *partitionLog, b *client.Batch, all *inspect
 	} else if all.owners[i].replicas > 0 {
 		replicas = o.expectedReplicas(l, all.owners[i].replicas)
 	}
+	onHolder := false
 	for n, node := range nodes {
 		r := &node[i]
 		end := b.Offset + int64(len(b.Records))
@@ -172,9 +176,15 @@ func (o *durabilityChecker) check(l *partitionLog, b *client.Batch, all *inspect
 			have++
 		} else if r.excused && !o.lostBefore(n, b) {
 			excused++
+		} else {
+			continue
 		}
+		onHolder = onHolder || all.owners[i].holder == n+1
 	}
 	durable := have > replicas/2 || o.trial.offDisks(l, b.Offset)
+	if o.trial.exempt(checks.ExemptGrantHolder, !durable && onHolder && !l.topic.plan.needsTwoCopies()) {
+		return
+	}
 	if o.trial.exempt(checks.ExemptFaultyDisk, !durable && have+excused > replicas/2) || durable {
 		return
 	}
@@ -186,6 +196,12 @@ func (o *durabilityChecker) check(l *partitionLog, b *client.Batch, all *inspect
 	o.trial.violate(checks.D2,
 		"%v: offsets %d to %d (record %v and %d more), %s with acks=all, would survive on %d of %d replicas if all nodes lost power now:%s",
 		l, b.Offset, b.Offset+int64(len(b.Records))-1, id, len(b.Records)-1, when, have, replicas, text.String())
+}
+
+// needsTwoCopies reports whether the topic is created with a min.insync.replicas above 1.
+func (p *TopicPlan) needsTwoCopies() bool {
+	i := slices.Index(p.Configs, "min.insync.replicas")
+	return i >= 0 && p.Configs[i+1] != "1"
 }
 
 // expectedReplicas returns the replication factor of which a majority must have a batch. actual, the size of the

@@ -258,8 +258,11 @@ func (x *lastingFault) allowForReplicas(p *probe) {
 	}
 	p.exempt = x.t.exempt(checks.ExemptOnlyCoordinator, hits(1) && x.t.plan.reassigns(p.needs))
 	if x.t.exempt(checks.ExemptSurvivorDelay, hits(2)) {
-		// The survivor continues alone once the other broker is fenced, and the partition is reassigned.
-		p.grace = x.session() + 2*(lastingTimeLimit+lastingRoundTrips*x.plan.RoundTrip)
+		p.grace = takeoverDelay(x.session())
+		if !upgradedTo(x.t, level.Ten) {
+			// The survivor continues alone once the other broker is fenced, and the partition is reassigned.
+			p.grace = x.session() + 2*(lastingTimeLimit+lastingRoundTrips*x.plan.RoundTrip)
+		}
 	}
 }
 

@@ -291,7 +291,7 @@ func (b *BrokerPlan) config(id, nodes int) node.Config {
 	if nodes > 1 {
 		c.Secret = []byte("a secret of the trial")
 		c.Properties["offsets.topic.replication.factor"] = "3"
-		c.Properties["broker.session.timeout.ms"] = fmt.Sprint(b.SessionTimeout.Milliseconds())
+		setSessionTimeout(&c, b.SessionTimeout)
 		c.Properties["leader.imbalance.check.interval.seconds"] = fmt.Sprint(int(b.PreferredInterval.Seconds()))
 		if b.Racks > 0 {
 			c.Rack = rack(id % b.Racks)

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"millrace/node"
 	"millrace/sim"
 )
 
@@ -166,6 +167,28 @@ func (p *Plan) adaptToCluster(seed uint64) {
 		p.Actors[i].First, p.Actors[i].Epochs = int(d.Below(n)), d.Chance(0.5)
 	}
 	p.spreadCrashes(d)
+	if slices.ContainsFunc(p.Topics, func(t TopicPlan) bool { return t.Replicas < 3 }) && d.Chance(0.5) {
+		b.SessionTimeout = defaultSession
+	}
+}
+
+// defaultSession is the default of broker.session.timeout.ms.
+const defaultSession = 9 * time.Second
+
+// setSessionTimeout leaves the default unset, because a timeout that is set also delays takeovers.
+func setSessionTimeout(c *node.Config, session time.Duration) {
+	if session != defaultSession {
+		c.Properties["broker.session.timeout.ms"] = fmt.Sprint(session.Milliseconds())
+	}
+}
+
+// takeoverDelay returns for how long one of two replicas must be silent until the other continues alone.
+func takeoverDelay(session time.Duration) time.Duration {
+	const shortest = 1300 * time.Millisecond
+	if session == defaultSession {
+		return shortest
+	}
+	return max(shortest, session)
 }
 
 // spreadCrashes chooses the broker of each crash, and turns some crashes into power failures of the whole cluster.

@@ -64,8 +64,9 @@ func (o *shardTracker) isValidResult(x *assignmentHistory, replicas []int32) boo
 	t, moves := o.trial, o.recordedMoves(x)
 	other := !x.mayEndWith(replicas)
 	balanced := t.plan.balances() && o.mayEndBalanced(x, moves, replicas)
+	replaced := slices.ContainsFunc(t.brokers, func(b *broker) bool { return b.lost != "" || b.operatorManaged })
 	return t.exempt(checks.ExemptBalancer, other && balanced) ||
-		t.exempt(checks.ExemptOutageAssignment, other && o.mayHaveRecovered(x, replicas)) ||
+		t.exempt(checks.ExemptOutageAssignment, other && replaced && o.mayHaveRecovered(x, replicas)) ||
 		t.exempt(checks.ExemptDroppedMove, other && o.mayHaveDropped(x, replicas)) || !other
 }
 

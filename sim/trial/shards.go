@@ -38,6 +38,8 @@ type owningShard struct {
 	nodes    []int // the brokers with a replica
 	// gone is the subset of nodes whose data directories were declared lost.
 	gone []int
+	// holder is the broker that may commit without the other of two, or 0.
+	holder int
 }
 
 func (o owningShard) has(node int) bool { return o.replicas == 0 || slices.Contains(o.nodes, node) }
@@ -92,7 +94,7 @@ func (o *shardTracker) owners(logs []*partitionLog) []owningShard {
 			continue
 		}
 		s, _ := image.Shard(p.Shard)
-		all[i] = owningShard{shard: p.Shard, replicas: len(s.Members)}
+		all[i] = owningShard{shard: p.Shard, replicas: len(s.Members), holder: holderOf(s)}
 		for _, m := range s.Members {
 			all[i].nodes = append(all[i].nodes, int(m.Node))
 			if _, gone := image.Gone.Get(m.Directory); gone {
@@ -127,7 +129,8 @@ func (o *shardTracker) checkSingleOwner(nodes []*diskInspector) {
 			}
 			at := placement{s.Partition, s.Shard}
 			open[at] = append(open[at], n.broker.node.Name())
-			if 2*len(open[at]) <= o.replicaCounts[s.Shard] || o.replicaCounts[s.Shard] == 0 {
+			majority := o.replicaCounts[s.Shard] > 0 && 2*len(open[at]) > o.replicaCounts[s.Shard]
+			if !majority && !o.holdsGrant(n.broker, s.Shard) {
 				continue
 			}
 			if other, ok := owns[s.Partition]; ok && other != s.Shard {
@@ -139,6 +142,15 @@ func (o *shardTracker) checkSingleOwner(nodes []*diskInspector) {
 			owns[s.Partition] = s.Shard
 		}
 	}
+}
+
+// holdsGrant reports whether b alone is a quorum of a shard.
+func (o *shardTracker) holdsGrant(b *broker, id uint64) bool {
+	if o.image == nil {
+		return false
+	}
+	s, listed := o.image.Shard(id)
+	return listed && s.Fence == nil && holderOf(s) == b.id
 }
 
 // describeStages lists a partition's reassignment stage in each broker's WAL, for a failure message.

@@ -5,11 +5,13 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node/catalog"
+	"millrace/node/level"
 	"millrace/sim/internal/checks"
 )
 
-// When a partition loses half of its two or four replicas, the cluster fences its shard and reassigns it to the
-// survivors. It adds replicas again once the brokers are back. This file has what the checks forgive for that.
+// When a partition loses two of four replicas, or one of two below level 10, the cluster rescues it: it fences its
+// shard and reassigns it to the survivors, until the brokers are back. From level 10 on, one of two continues on a grant.
+// This file has what the checks forgive for both.
 
 // noteLostMajorities notes the fenced shards, and the partitions that are in one or have left one.
 func (o *shardTracker) noteLostMajorities() {
@@ -27,7 +29,13 @@ func (o *shardTracker) noteLostMajorities() {
 	}
 }
 
-func isEven(n int) bool { return n%2 == 0 }
+// beginsBelow reports whether the cluster begins below a feature level.
+func (p *Plan) beginsBelow(l level.Level) bool { return p.Upgrade != nil && p.Upgrade.From < l }
+
+// mayRescue reports whether an outage may lead to the rescue of a partition with that many replicas.
+func (p *Plan) mayRescue(replicas int) bool {
+	return replicas%2 == 0 && (replicas > 2 || p.beginsBelow(level.Ten))
+}
 
 // requestedFactors returns the replication factors that clients have asked for: at the partition's creation, and in
 // reassignments. As in Kafka, an added partition gets the factor of partition 0.
@@ -42,10 +50,11 @@ func (o *oracle) requestedFactors(l *partitionLog) []int {
 	return factors
 }
 
-// lostHalf reports whether a partition was given an even number of replicas, and has lost their majority.
+// lostHalf reports whether a partition was rescued, and was given a number of replicas that allows that.
 func (o *oracle) lostHalf(l *partitionLog) bool {
 	o.shards.newest()
-	return o.shards.lostMajority[partitionKey{l.topic.id, l.index}] && slices.ContainsFunc(o.requestedFactors(l), isEven)
+	rescued := o.shards.lostMajority[partitionKey{l.topic.id, l.index}]
+	return rescued && slices.ContainsFunc(o.requestedFactors(l), o.trial.plan.mayRescue)
 }
 
 // mayHaveRecovered reports whether replicas can result from the loss of half of an earlier list: they overlap it, and
@@ -54,7 +63,7 @@ func (o *shardTracker) mayHaveRecovered(x *assignmentHistory, replicas []int32) 
 	o.newest()
 	return o.lostMajority[x.key] && slices.ContainsFunc(x.allowed, func(had []int32) bool {
 		overlaps := slices.ContainsFunc(replicas, func(id int32) bool { return slices.Contains(had, id) })
-		return isEven(len(had)) && len(replicas) <= len(had) && overlaps
+		return o.trial.plan.mayRescue(len(had)) && len(replicas) <= len(had) && overlaps
 	})
 }
 
@@ -62,19 +71,42 @@ func (o *shardTracker) mayHaveRecovered(x *assignmentHistory, replicas []int32) 
 // of brokers, has lost its majority.
 func (o *shardTracker) mayHaveDropped(x *assignmentHistory, replicas []int32) bool {
 	o.newest()
-	return x.allows(replicas) && slices.ContainsFunc(x.possible, func(s assignmentState) bool {
+	p := o.trial.plan
+	return p.beginsBelow(level.Ten) && x.allows(replicas) && slices.ContainsFunc(x.possible, func(s assignmentState) bool {
 		targeted := func(m catalog.Member) bool { return slices.Contains(s.target, m.Node) }
-		return isEven(len(s.target)) && slices.ContainsFunc(o.fenced, func(f *catalog.Shard) bool {
+		return p.mayRescue(len(s.target)) && slices.ContainsFunc(o.fenced, func(f *catalog.Shard) bool {
 			return len(f.Members) == len(s.target) && all(f.Members, targeted)
 		})
 	})
 }
 
-// hasRequestedFactor reports whether a recovered cluster may show a partition with that many replicas.
-func (o *oracle) hasRequestedFactor(l *partitionLog, replicas int) bool {
-	t := o.trial
-	requested := slices.Contains(o.requestedFactors(l), replicas)
-	return t.exempt(checks.ExemptMissingReplica, !requested && o.lostHalf(l) && t.hasFailedBroker()) || requested
+// awaitsLostBroker reports whether a rescued partition lacks its replica on one broker, and waits for a lost one.
+func (o *oracle) awaitsLostBroker(l *partitionLog, intended []int32, missing int32) bool {
+	lost := func(id int32) bool { return o.trial.brokers[id-1].lost != "" }
+	owner := o.shards.owners([]*partitionLog{l})[0]
+	return o.lostHalf(l) && !owner.has(int(missing)) && slices.ContainsFunc(intended, lost)
+}
+
+// holderOf returns the broker that holds a shard's grant, or 0.
+func holderOf(s *catalog.Shard) int {
+	for _, m := range s.Members {
+		if m.Replica == s.Grant.Holder {
+			return int(m.Node)
+		}
+	}
+	return 0
+}
+
+// mayHoldGrant reports whether b holds a shard's grant, or has a reason to claim it. A claim can commit after b's end.
+func (b *broker) mayHoldGrant(s *catalog.Shard) bool {
+	t := b.trial
+	own := slices.IndexFunc(s.Members, func(m catalog.Member) bool { return int(m.Node) == b.id })
+	if own < 0 || s.Grant.Holder != 0 {
+		return holderOf(s) == b.id
+	}
+	peer := t.brokers[s.Members[1-own].Node-1]
+	cut := t.world.Cuts(b.node, peer.node) || t.world.Cuts(peer.node, b.node)
+	return cut || !peer.up() || peer.stopping || peer.node.Paused()
 }
 
 // survivesAlone reports whether b has, or is about to have, the only copy of a partition that has lost other replicas.
@@ -82,6 +114,11 @@ func (o *shardTracker) survivesAlone(b *broker) bool {
 	image := o.newest()
 	if image == nil {
 		return false
+	}
+	for _, s := range image.Shards.All {
+		if s.Partitions > 0 && image.UsesGrant(s) && b.mayHoldGrant(s) {
+			return true
+		}
 	}
 	for topic := range image.StoredTopics {
 		for _, p := range topic.Partitions {

@@ -6,14 +6,17 @@ var (
 		"A replica on a lost broker may stay out of the ISR.",
 		limit("reassignment.md#automatic-balancing", "A broker is unreachable for 30 minutes"))
 	ExemptLoneSurvivor = forgive("lone-survivor", D2,
-		"After an outage of half of its replicas, a partition acknowledges with the others.",
-		limit("reliability.md#broker-network-and-clock-failures", "The survivor leads alone after the session timeout"))
+		"A rescued partition acknowledges with its surviving replicas.",
+		limit("two-replicas.md#rescued-partitions", "reassigned to its surviving replicas"))
+	ExemptGrantHolder = forgive("grant-holder", D2,
+		"While one of two replicas holds the grant, its copy suffices, unless min.insync.replicas is 2.",
+		limit("two-replicas.md#limits", "During the outage, new records have one copy"))
 	ExemptSurvivorDelay = forgive("survivor-delay", D17,
-		"Under a lasting fault, a client of a partition with two replicas also gets the session timeout.",
-		limit("reliability.md#broker-network-and-clock-failures", "The survivor leads alone after the session timeout"))
+		"Under a lasting fault, a client of a partition with two replicas also gets the delay of a takeover.",
+		limit("two-replicas.md", "If you have set `broker.session.timeout.ms`, for that long"))
 	ExemptChangingController = forgive("changing-controller", D17,
 		"While a broker is lost, syncs stop failing at random if no record was acknowledged for 30 seconds.",
-		limit("reliability.md#broker-network-and-clock-failures", "Each new controller starts that timeout again"))
+		limit("two-replicas.md#rescued-partitions", "Each new controller starts that timeout again"))
 	ExemptLateReset = forgive("late-reset", D17,
 		"If a connection also breaks during a lasting fault, an operation gets the time for a second failover.",
 		limit("simulation.md#what-the-simulator-does-not-model", "Deadlines apply under one lasting fault"))
@@ -30,8 +33,8 @@ var (
 		"No degraded mode or lasting fault begins while another broker is lost.",
 		limit("operations.md#broker-failure-and-failover", "Nothing is acknowledged until one of them returns"))
 	ExemptLastCopy = forgive("last-copy", D1Lost,
-		"The loss of a disk waits while its broker leads a partition of two replicas alone.",
-		limit("concepts.md#acknowledgements-and-durability", "Nothing protects a single replica from the loss of its"))
+		"The loss of a disk waits while its broker is the survivor of a partition with two replicas.",
+		limit("two-replicas.md#limits", "If the survivor fails too, the partition waits for it"))
 	ExemptLossBeforeUpgrade = forgive("loss-before-upgrade", D17Progress,
 		"The loss of a broker waits for an upgrade that the run must finish.",
 		limit("upgrading.md#what-can-go-wrong", "is refused while a broker runs an older release or is unreachable"))
@@ -43,20 +46,20 @@ var (
 		limit("upgrading.md#feature-levels", "partition recovery after a shard loses its quorum"))
 	AvoidCorruptPair = avoid("corruption-with-two-replicas",
 		"A plan that corrupts files has no partition with two replicas.",
-		defect("deletes its intact copy"))
+		limit("two-replicas.md#limits", "During the outage, new records have one copy"))
 	ExemptMissingReplica = forgive("replica-not-restored", D17,
-		"After an outage of half of its replicas, a partition may keep fewer while any broker is lost.",
-		defect("gets no replica back while any other broker is down"))
+		"The missing replicas of a rescued partition may stay out of the ISR while one of their brokers is lost.",
+		limit("two-replicas.md#rescued-partitions", "When their brokers return, the partition gets its assignment back"))
 )
 
 // Reassignments and membership changes.
 var (
 	ExemptOutageAssignment = forgive("outage-changes-assignment", M5,
-		"After an outage of half of its replicas, a partition may have other replicas than were requested.",
-		defect("An outage changes the assignment"))
+		"A rescued partition may have other replicas: for a time, or for good if a broker was lost or removed.",
+		limit("two-replicas.md#rescued-partitions", "Other brokers take their place"))
 	ExemptDroppedMove = forgive("outage-drops-reassignment", M5,
-		"A reassignment to two or four replicas may vanish if half of them were fenced.",
-		defect("An outage cancels a reassignment"))
+		"Below level 10, a reassignment to two or four replicas may vanish if half of them were fenced.",
+		limit("two-replicas.md#rescued-partitions", "a rescue can cancel a reassignment"))
 	ExemptBalancer = forgive("balancer", M5,
 		"With balancing on, a partition may have the replicas that the balancer has recorded.",
 		limit("reassignment.md#automatic-balancing", "The controller reassigns partitions in these cases"))
