@@ -151,7 +151,8 @@ type queuedBatches []queuedBatch
 func (l queuedBatches) idle() bool {
 	for _, b := range l {
 		_, done := b.pending.Try()
-		hasQuorum := 2*len(b.shard.Status().InSync) > len(b.shard.Members())
+		status := b.shard.Status()
+		hasQuorum := status.Pair.Alone || 2*len(status.InSync) > len(b.shard.Members())
 		if !done && hasQuorum {
 			return false
 		}

@@ -42,6 +42,9 @@ func (w *worker) turnOff(at led) error {
 		}
 	}
 	start, known := startOnMajority(starts, len(members))
+	if !known && at.Shard.Status().Pair.Alone {
+		start, known = at.view.LocalStart, true // the other of two replicas copies what it lacks when it returns
+	}
 	if !known {
 		return errors.New("turning remote storage off waits for a majority of the partition's replicas")
 	}
