@@ -261,7 +261,10 @@ func (a *automaticReplacement) check(image *catalog.Image, d *lostDisk) {
 		})
 	}
 	for partition, s := range shardsIn(image, d.directory) {
-		if left := len(slices.DeleteFunc(slices.Clone(s.Members), absent)); 2*left <= len(s.Members) {
+		remaining := slices.DeleteFunc(slices.Clone(s.Members), absent)
+		left := len(remaining)
+		holderLeft := left == 1 && int(remaining[0].Node) == holderOf(s)
+		if 2*left <= len(s.Members) && !holderLeft {
 			t.violate(checks.M8, "the directory of %s was declared lost, which leaves %s %d of %d replicas", name, partition, left, len(s.Members))
 		}
 	}

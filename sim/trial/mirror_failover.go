@@ -30,6 +30,9 @@ func (w *mirroring) at(p phase) bool {
 	}
 	w.t.world.Reach("(mirror) compared with its source")
 	for range w.plan.Failovers {
+		if w.t.exempt(checks.ExemptBlockedFailback, slices.ContainsFunc(w.own, w.t.oracle.shards.cannotTruncate)) {
+			break
+		}
 		if !w.failOver() || !w.failBack() {
 			return false
 		}

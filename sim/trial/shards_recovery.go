@@ -82,10 +82,21 @@ func (o *shardTracker) mayHaveDropped(x *assignmentHistory, replicas []int32) bo
 
 // awaitsLostBroker reports whether a rescued partition lacks its replica on one broker, and waits for a lost one.
 func (o *oracle) awaitsLostBroker(l *partitionLog, intended []int32, missing int32) bool {
-	lost := func(id int32) bool { return o.trial.brokers[id-1].lost != "" }
 	owner := o.shards.owners([]*partitionLog{l})[0]
-	return o.lostHalf(l) && !owner.has(int(missing)) && slices.ContainsFunc(intended, lost)
+	return o.lostHalf(l) && !owner.has(int(missing)) && slices.ContainsFunc(intended, o.trial.isLost)
 }
+
+// cannotTruncate reports whether a mirror's truncation of a partition would wait for a lost broker.
+func (o *shardTracker) cannotTruncate(l *partitionLog) bool {
+	image, id := o.newest(), catalog.PartitionID{Topic: catalog.ID(l.topic.id), Index: l.index}
+	if m, moving := image.Moves.Get(id); moving {
+		return slices.ContainsFunc(m.Replicas, o.trial.isLost)
+	}
+	_, p, ok := image.Partition(id)
+	return ok && len(p.Replicas) == 2 && slices.ContainsFunc(p.Replicas, o.trial.isLost)
+}
+
+func (t *trial) isLost(id int32) bool { return t.brokers[id-1].lost != "" }
 
 // holderOf returns the broker that holds a shard's grant, or 0.
 func holderOf(s *catalog.Shard) int {

@@ -47,8 +47,11 @@ var (
 	AvoidCorruptPair = avoid("corruption-with-two-replicas",
 		"A plan that corrupts files has no partition with two replicas.",
 		limit("two-replicas.md#limits", "During the outage, new records have one copy"))
+	ExemptRescuedCopy = forgive("rescued-copy", P3,
+		"After an outage of two of its four replicas, a partition may be copied in full.",
+		limit("two-replicas.md#rescued-partitions", "they copy it again in full"))
 	ExemptMissingReplica = forgive("replica-not-restored", D17,
-		"The missing replicas of a rescued partition may stay out of the ISR while one of their brokers is lost.",
+		"The missing replicas of a rescued partition may stay out of the ISR while one of their brokers is away.",
 		limit("two-replicas.md#rescued-partitions", "When their brokers return, the partition gets its assignment back"))
 )
 
@@ -66,6 +69,9 @@ var (
 	ExemptMoveToLostBroker = forgive("move-to-lost-broker", D17Reassignment,
 		"A reassignment to a lost broker need not finish, and its old files stay.",
 		limit("reassignment.md#what-can-go-wrong", "The reassignment continues when it returns; or cancel it"))
+	ExemptBlockedFailback = forgive("blocked-failback", X2,
+		"There is no failback while a mirrored partition moves to a lost broker, or has one of two replicas there.",
+		limit("mirroring-reference.md#failback", "A truncation waits for a reassignment of its partition"))
 	ExemptMoveAtShutdown = forgive("move-at-shutdown", D3,
 		"A replica may be incomplete if the cluster reassigned its partition during the final shutdown.",
 		limit("operations.md#broker-failure-and-failover", "It catches up and rejoins the ISR"))

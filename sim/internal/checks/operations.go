@@ -9,6 +9,25 @@ var (
 		"disk usage falls to what the configs imply, also on a nearly full disk", "the disks fill up")
 )
 
+// Outages of replicas.
+var (
+	P1 = define("P1", Progress,
+		"a partition accepts records if enough of its own brokers are up, while other faults last",
+		"writes pause for too long, or fail because of an unrelated broker")
+	P2 = define("P2", Reassignments,
+		"Metadata shows the requested replicas, those that are up in the ISR, and the others as offline",
+		"an outage is hidden, changes an assignment, or keeps a reassignment from finishing")
+	P3 = define("P3", Replicas,
+		"a returning replica copies what it has missed, and at most one more segment",
+		"each restart copies whole partitions")
+	P4 = define("P4", Records,
+		"an acknowledged record has reached min.insync.replicas brokers, and outlasts all outages",
+		"acknowledged records are lost")
+	P5 = define("P5", Replicas,
+		"one of two replicas takes over only after the delay, and only with the controller quorum",
+		"records have one copy without need, or both replicas lead")
+)
+
 // WAL volumes.
 var (
 	V1 = define("V1", Refusal,
