@@ -31,7 +31,7 @@ func TestMutantsOfRecoveryAreFound(t *testing.T) {
 		{"orphan-of-every-move-kept", checks.E6},
 	} {
 		mutanttest.Search(t, m.name, 1000, func(seed uint64) error {
-			if r := runMistakes(seed, Options{}); r.Check == m.check {
+			if r := runAlone(procedureMistakes, seed, Options{}); r.Check == m.check {
 				return r.Err
 			}
 			return nil

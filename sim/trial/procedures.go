@@ -41,6 +41,7 @@ type procedureKind struct {
 // The procedures that exclusions refer to.
 const (
 	procedureInvalid   = "invalid requests"
+	procedureOutages   = "replica outages"
 	procedureHealth    = "health checks"
 	procedureExpiry    = "producer expiry"
 	procedureOverload  = "overload"
@@ -65,6 +66,7 @@ func procedureKinds() []procedureKind {
 			avoided: []*checks.Exemption{checks.AvoidRandomBucketTest}},
 		{name: procedureHealth, check: checks.O10, atEnd: true, run: checkHealth},
 		{name: procedureExpiry, check: checks.O11, level: level.Six, atEnd: true, run: forgetProducers, configure: fewCoordinators},
+		{name: procedureOutages, check: checks.P1, atEnd: true, run: outlastOutages},
 		{name: procedureOverload, check: checks.O15, atEnd: true, run: overloadBrokers},
 		{name: procedureSnapshots, check: checks.H3, atEnd: true, run: returnToSnapshots,
 			avoided: []*checks.Exemption{checks.AvoidMovesBetweenSnapshots, checks.AvoidRestartBetweenSnapshots}},

@@ -85,6 +85,8 @@ type trial struct {
 	exemptions map[string]ExemptionCount
 	meter      costMeter
 	spending   spending // nil unless a resting cluster is being measured
+	// onSend, if not nil, sees all that nodes send.
+	onSend func([]host.Part)
 	// brokerBytes counts what the brokers have sent, in a plan with routes.
 	brokerBytes int64
 	coders      *batch.Coders
@@ -190,6 +192,9 @@ func newTrial(plan *Plan, o Options) *trial {
 		t.meter.onSend(from, to, parts)
 		t.spending.onSend(from, parts)
 		t.countBrokerBytes(from, parts)
+		if t.onSend != nil {
+			t.onSend(parts)
+		}
 	}
 	accesses := func(n *sim.Node, operation string, bytes int64) {
 		t.spending.onDisk(n, t.world.Task(), operation, bytes)
@@ -232,7 +237,8 @@ func newTrial(plan *Plan, o Options) *trial {
 // as long as the load.
 func (p *Plan) maxYields() uint64 {
 	factor := uint64(LimitFactor(p.Nodes))
-	if p.Mirror != nil || p.Tiering != nil || p.Tables != nil || p.procedure(procedureMistakes) != nil {
+	ownCluster := p.procedure(procedureMistakes) != nil || p.procedure(procedureOutages) != nil
+	if p.Mirror != nil || p.Tiering != nil || p.Tables != nil || ownCluster {
 		return cmp.Or(p.World.Steps, 150e6*factor)
 	}
 	return cmp.Or(p.World.Steps, 30e6*factor)

@@ -68,7 +68,7 @@ var (
 		limit("reassignment.md#automatic-balancing", "The controller reassigns partitions in these cases"))
 	ExemptMoveToLostBroker = forgive("move-to-lost-broker", D17Reassignment,
 		"A reassignment to a lost broker need not finish, and its old files stay.",
-		limit("reassignment.md#what-can-go-wrong", "The reassignment continues when it returns; or cancel it"))
+		limit("reassignment.md#what-can-go-wrong", "The reassignment continues when it returns"))
 	ExemptBlockedFailback = forgive("blocked-failback", X2,
 		"There is no failback while a mirrored partition moves to a lost broker, or has one of two replicas there.",
 		limit("mirroring-reference.md#failback", "A truncation waits for a reassignment of its partition"))

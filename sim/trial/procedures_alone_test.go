@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-// runMistakes runs the procedure "recovery mistakes" after the smallest load.
-func runMistakes(seed uint64, o Options) Result {
-	o.Plan = planWith(seed, 1, procedureMistakes)
+// runAlone runs a procedure that has a cluster of its own, after the smallest load.
+func runAlone(procedure string, seed uint64, o Options) Result {
+	o.Plan = planWith(seed, 1, procedure)
 	o.Plan.Target, o.Plan.Crashes, o.Plan.Actors = 1, nil, o.Plan.Actors[:1]
 	r := Run(seed, o)
 	if errors.Is(r.Err, ErrEmpty) {
@@ -19,8 +19,8 @@ func runMistakes(seed uint64, o Options) Result {
 	return r
 }
 
-// TestRecoveryMistakes runs the seeds of SIM_RANGE. With SIM_LOG it prints the operator's steps and the brokers' logs.
-func TestRecoveryMistakes(t *testing.T) {
+// testAlone runs the seeds of SIM_RANGE. With SIM_LOG it prints the procedure's steps and the brokers' logs.
+func testAlone(t *testing.T, procedure string) {
 	var o Options
 	if os.Getenv("SIM_LOG") != "" {
 		o.Log = os.Stdout
@@ -32,9 +32,13 @@ func TestRecoveryMistakes(t *testing.T) {
 		}
 	}
 	for seed := first; seed <= last; seed++ {
-		if r := runMistakes(seed, o); r.Err != nil {
+		if r := runAlone(procedure, seed, o); r.Err != nil {
 			failure, _, _ := strings.Cut(r.Err.Error(), "\n")
 			t.Errorf("seed %d violates %s: %s", seed, r.Check.ID, failure)
 		}
 	}
 }
+
+func TestReplicaOutages(t *testing.T) { testAlone(t, procedureOutages) }
+
+func TestRecoveryMistakes(t *testing.T) { testAlone(t, procedureMistakes) }
