@@ -14,7 +14,13 @@ const holdMarks = 2
 
 func (s *Set) enforceRetention() {
 	expiration := s.o.ProducerExpiration(s.Catalog()).Milliseconds()
-	for _, shard := range s.shards.Load().All {
+	for id, shard := range s.shards.Load().All {
+		// A new leader waits until a controller has confirmed its metadata. It may have missed a raised retention, under
+		// which its predecessor has acknowledged records.
+		confirmed, _ := s.movers.led.Peek().Get(id)
+		if status := shard.Status(); status.LeaderNode == s.o.Node && status.Term != confirmed {
+			continue
+		}
 		shard.Retain(expiration)
 	}
 }

@@ -63,6 +63,7 @@ func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Stranded {
 			}
 		}
 		if !at.Clean {
+			at.Undeclared = append(at.Undeclared, unresponsive(present, survivors)...)
 			at.Undeclared = withAbsentSinceRecovery(image, at.Undeclared, lost)
 		}
 		byShard[listed.ID] = len(all)
@@ -79,6 +80,13 @@ func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Stranded {
 		}
 	}
 	return slices.DeleteFunc(all, func(at Stranded) bool { return len(at.Partitions) == 0 })
+}
+
+// unresponsive returns the brokers of the members that have not described their replicas, and so may have the best one.
+func unresponsive(asked []catalog.Member, survivors []survivingReplica) []int32 {
+	return slices.DeleteFunc(nodesOf(asked), func(node int32) bool {
+		return slices.ContainsFunc(survivors, func(r survivingReplica) bool { return r.node == node })
+	})
 }
 
 // mayReturn reports whether the cluster would still admit a member's broker with the directory that has its replica.
