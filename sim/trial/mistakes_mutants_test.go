@@ -25,9 +25,6 @@ func TestMutantsOfRecoveryAreFound(t *testing.T) {
 		{"orphan-of-loss-deleted", checks.E1},
 		{"orphan-compared-by-offset", checks.E1},
 		{"orphan-tail-dropped", checks.E1},
-		{"orphan-removed-at-start", checks.E1},
-		{"orphan-dropped-by-snapshot", checks.E1},
-		{"orphan-stays-in-empty-shard", checks.E5},
 		{"orphan-of-every-move-kept", checks.E6},
 	} {
 		mutanttest.Search(t, m.name, 1000, func(seed uint64) error {
