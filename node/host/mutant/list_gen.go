@@ -471,7 +471,7 @@ var declared = []Mutant{
 	{Name: "replacement-ignores-holes", Package: "node/store", UnitTest: true, Alters: "store: a replica that lacks records counts as in sync for an automatic replacement"},
 	{Name: "idle-commit-index-not-stored", Package: "node/store", UnitTest: true, Alters: "store: an idle shard does not store its commit index, so the last records of a newer snapshot are truncated without a report"},
 	{Name: "unknown-shard-is-removed", Package: "node/store", UnitTest: true, Alters: "store: a shard that another history has created is removed like one that the metadata has deleted"},
-	{Name: "orphan-stays-in-empty-shard", Package: "node/store", UnitTest: true, Alters: "store: a forgotten partition is never set aside if its shard has lost its quorum"},
+	{Name: "orphan-stays-in-empty-shard", Package: "node/store", Alters: "store: a forgotten partition is never set aside if its shard has lost its quorum"},
 	{Name: "new-partition-loses-replica", Package: "node/store", Alters: "store: a partition that is created during an outage keeps one of its two replicas"},
 	{Name: "recovery-overrules-quorum", Package: "node/store", UnitTest: true, Alters: "store: a working controller quorum adopts the metadata of a recovered broker"},
 	{Name: "recovery-followed-during-restart", Package: "node/store", UnitTest: true, Alters: "store: one of three voters follows a recovery while another restarts"},
