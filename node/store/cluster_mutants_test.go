@@ -45,6 +45,7 @@ func TestClusterMutantsAreFound(t *testing.T) {
 		{"orphan-tail-dropped", runUncleanReturn, 0},
 		{"orphan-removed-at-start", runUncleanReturn, 0},
 		{"orphan-gaps-ignored", runGivenUpHoles, 0},
+		{"orphan-dropped-by-snapshot", runOrphanedBySnapshot, 0},
 		{"orphan-overwritten", runForgottenPartition, 0},
 		{"grant-released-with-holes", runPairHoles, 0},
 		{"stale-of-two-called-clean", runStaleOfTwo, 0},

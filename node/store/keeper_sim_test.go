@@ -194,6 +194,7 @@ func TestCopiesAfterRecoveries(t *testing.T) {
 		{"unclean election", runUncleanReturn}, {"forgotten topic", runForgottenTopic},
 		{"minority of the newest replicas", runNewestMinority}, {"given up holes", runGivenUpHoles},
 		{"ordinary changes", runOrdinaryAfterRecovery}, {"forgotten partition", runForgottenPartition},
+		{"snapshot", runOrphanedBySnapshot}, {"lost destination", runLostDestination},
 		{"lost source", runLostSource},
 	} {
 		for seed := range seedCount(12, 2) {
@@ -371,5 +372,52 @@ func runLostSource(seed uint64) error {
 		s.start(4)
 		s.acceptLosses(3, 5)
 		s.write(t, "after")
+	})
+}
+
+// runOrphanedBySnapshot returns a replica of a forgotten topic so late that it gets a snapshot without that topic, and cuts
+// its power just after the installation.
+func runOrphanedBySnapshot(seed uint64) error {
+	return runStory(seed, level.Ten, func(s *story) {
+		inEveryLane := slices.Repeat([][]int32{{4, 1, 3}}, 2)
+		s.topics = append(s.topics, s.must(catalog.CreateTopic{ID: catalog.ID{9}, Name: "kept", Assignments: inEveryLane}).Topic)
+		s.h.Clock.Sleep(time.Second)
+		s.cut(1)
+		s.write(s.create(1, 4, 1, 3), "forgotten")
+		s.h.Clock.Sleep(2 * time.Second)
+		s.cut(2, 3, 4, 5)
+		s.recoverOn(1)
+		s.start(4)
+		s.do(func() error { return s.load(s.h, "later", 150) })
+		const installed = "installed a snapshot from the leader; fetching missing records"
+		all := s.nodes[2].Said(installed) + 1 + len(inEveryLane)
+		s.boot(2, nil)
+		for s.err == nil && s.nodes[2].Said(installed) < all {
+			s.h.Clock.Sleep(time.Millisecond)
+		}
+		s.h.Clock.Sleep(time.Duration(seed%8) * time.Millisecond)
+		s.cut(3)
+		s.start(3)
+		s.expectCopy(3, partition.OffsetRange{End: 1}, "forgotten")
+	})
+}
+
+// runLostDestination loses all new replicas of a reassignment between its switch and its end.
+func runLostDestination(seed uint64) error {
+	return runStory(seed, level.Ten, func(s *story) {
+		t := s.create(1, 1)
+		s.write(t, "old")
+		s.cut(5)
+		s.awaitFenced(5)
+		moves := []catalog.Reassignment{{ID: catalog.PartitionID{Topic: t.ID}, Replicas: []int32{3, 4, 5}}}
+		s.must(catalog.MovePartitions{Token: catalog.ID{1}, Moves: moves})
+		s.await("the switch", func() bool { return newest(s.any(), t).Partitions[0].Moved != 0 })
+		s.h.Clock.Sleep(time.Second)
+		s.cut(1, 2, 3, 4)
+		s.recoverOn(1)
+		s.acceptLosses(2, 3, 4, 5)
+		s.await("broker 1 reports its copy", func() bool { return len(s.copiesOf(1)) == 1 })
+		s.h.Clock.Sleep(time.Minute)
+		s.expect("the copies", func() any { return len(s.copiesOf(1)) }, 1)
 	})
 }

@@ -2,11 +2,13 @@ package store
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/level"
 )
 
 // A broker that rejoins with an empty directory has none of its replicas, and the members of a data shard never change.
@@ -30,6 +32,11 @@ func (s *Set) renewShards(w host.Waiter) {
 			w.Wait()
 			continue
 		}
+		if done := switchedToLostDisks(s.Catalog()); len(done) > 0 {
+			s.Change(catalog.FinishMoves{Done: done}, s.host.Clock.Now().Add(proposalTimeout))
+			s.host.Clock.Sleep(renewEvery)
+			continue
+		}
 		c := catalog.MovePartitions{Begun: s.host.Clock.Wall().UnixMilli(), Moves: lostReplicas(s.Catalog(), renewAtOnce)}
 		if len(c.Moves) == 0 {
 			w.Wait()
@@ -46,6 +53,20 @@ func (s *Set) renewShards(w host.Waiter) {
 		}
 		s.host.Clock.Sleep(renewEvery)
 	}
+}
+
+// switchedToLostDisks returns the decided moves whose new replicas are all declared lost. No leader will finish them, and
+// only their end makes the old brokers set aside and report the last copies.
+func switchedToLostDisks(image *catalog.Image) (all []catalog.Numbered) {
+	survives := func(m catalog.Member) bool { return !declaredLost(image, m.Directory) }
+	for _, m := range image.Moves.All {
+		to, listed := image.Shard(m.To)
+		// Below level 10, an old broker may run a release that would delete its copy.
+		if m.Decided && listed && image.Level() >= level.Ten && !slices.ContainsFunc(to.Members, survives) {
+			all = append(all, catalog.Numbered{ID: m.ID, Number: m.Number})
+		}
+	}
+	return all
 }
 
 // lostReplicas returns reassignments for the partitions with a replica in a lost directory whose broker has rejoined.

@@ -10,8 +10,6 @@ import (
 	"millrace/internal/adminapi"
 	"millrace/internal/health"
 	"millrace/net/wire"
-	"millrace/node"
-	"millrace/node/catalog"
 	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
@@ -138,9 +136,6 @@ func (x *mistakes) checkService() bool {
 			}
 		}
 		for _, r := range missing {
-			if x.t.exempt(checks.ExemptSourceOfLostMove, x.switchedToLost(m, r)) {
-				continue
-			}
 			if err := x.checkReported(r); err != nil {
 				return checks.E5.Wrap(err)
 			}
@@ -159,12 +154,6 @@ func (x *mistakes) checkService() bool {
 // lostWithMetadata reports whether a recovery of the controller quorum has undone the creation of a record's partition.
 func (x *mistakes) lostWithMetadata(c *client.Client, r *ackedRecord) bool {
 	return x.recovered != nil && !r.listedBy(c)
-}
-
-// switchedToLost reports whether an unfinished reassignment has given a record's partition to brokers that are all lost.
-func (x *mistakes) switchedToLost(at *machine, r *ackedRecord) bool {
-	move, moving := node.Newest(at.running).Moves.Get(catalog.PartitionID{Topic: r.id.Topic, Index: r.id.Index})
-	return moving && move.Decided && all(move.Replicas, func(id int32) bool { return x.machines[id-1].named })
 }
 
 // unserved returns the records that a consumer does not get at their offsets.

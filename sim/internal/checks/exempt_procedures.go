@@ -78,9 +78,6 @@ var (
 	ExemptUndoneLoss = forgive("undone-loss", E2,
 		"A record that follows an accepted loss may be only set aside, if recovered metadata may disagree about that loss.",
 		limit("recovering.md#recovering-the-controller-quorum", "A lost unclean election or `recover partitions`"))
-	ExemptSourceOfLostMove = forgive("source-of-lost-move", E5,
-		"A record need not be reported if its reassignment has switched to brokers that are all lost, and has not finished.",
-		defect("The old replicas of an unfinished reassignment are not set aside"))
 	ExemptRefusedDirectory = forgive("refused-directory", Exit,
 		"A broker may exit if it was named as lost, or if a working quorum has refused its recovered metadata.",
 		limit("recovering.md#recovering-partitions", "it declares those disks permanently lost"))
