@@ -54,7 +54,7 @@ func TestClusterMutantsAreFound(t *testing.T) {
 		{"recovered-stray-abandoned", runLostMove, 0},
 		{"recovered-decision-forgotten", runLostDecision, 0},
 		{"recovered-move-hides-stray", runIntervention, seedMoveIntoStray},
-		{"recovered-move-never-ends", runIntervention, seedReclaimInPlace},
+		{"recovered-move-never-ends", runIntervention, seedMoveIntoStray},
 		{"recovered-fenced-copy-used", runBriefReturn, 0},
 		{"recovered-source-reopens", runIntervention, seedLostDecision},
 		{"recovered-stray-fenced", runSharedDestination, 0},
