@@ -161,6 +161,7 @@ func (l *lostWorld) acceptLoss(h host.Host, holes bool) error {
 		return err
 	}
 	if holes {
+		h.Clock.Sleep(100 * time.Millisecond) // so that node 3 has the first records too
 		// Node 3 falls so far behind that it gets a snapshot, which leaves holes in its partitions.
 		l.crash(2, sim.Kill)
 		if err := l.load(h, "second", 150); err != nil {
