@@ -25,6 +25,7 @@
 //   - reassignment serves the partition reassignment APIs (KIP-455) and runs the balancer.
 //   - records serves the APIs that write and read partitions: Produce, Fetch, ListOffsets, OffsetForLeaderEpoch, DeleteRecords
 //     and DescribeProducers.
+//   - recovery serves the operator's steps after a recovery; docs/recovering.md has the procedures.
 //   - registry keeps a broker's image of the Schema Registry, writes to its topic, and validates produced records against it.
 //   - routelimit takes topics off replication.route=bucket while the bucket's latency limits their producers.
 //   - routing gives a broker its relay.Relay, through which topics with replication.route=mixed or bucket are replicated.

@@ -54,6 +54,7 @@ var destroyingLines = []struct {
 	{"recover retention PLAIN", true},
 	{"remote check --repair PLAIN", false},
 	{"remote claim PLAIN", false},
+	{"remote free PLAIN", false},
 	{"remote orphans --delete 5d41402abc4b PLAIN", false},
 	{"schema import REGISTRY --reuse-deleted-ids PLAIN", false},
 	{"schema delete orders-value PLAIN", true},

@@ -144,6 +144,12 @@ func (k Client) Orphans(ctx context.Context, fingerprint string) (*adminapi.Remo
 	return r.Orphans, nil
 }
 
+// FreeRemote deletes at once the objects that the cluster has given up.
+func (k Client) FreeRemote(ctx context.Context, q adminapi.RemoteFreeRequest) (*adminapi.RemoteReport, error) {
+	q.Job = NewJob()
+	return awaitJob(ctx, k, adminapi.CallRemoteFree, &q, func(r *adminapi.RemoteReport) bool { return r.Running })
+}
+
 // NewJob returns a job with a random token.
 func NewJob() adminapi.Job { return adminapi.Job{Token: rand.Text()} }
 

@@ -10,6 +10,7 @@ const (
 	CallRemoteClaim   Call[RemoteClaimRequest, RemoteReport]   = "remote.claim"
 	CallRemoteRelease Call[RemoteReleaseRequest, RemoteReport] = "remote.release"
 	CallRemoteOrphans Call[RemoteOrphansRequest, RemoteReport] = "remote.orphans"
+	CallRemoteFree    Call[RemoteFreeRequest, RemoteReport]    = "remote.free"
 )
 
 // RemoteStatusRequest requests the state of the bucket and of the partitions that the broker leads.
@@ -43,6 +44,23 @@ type RemoteOrphansRequest struct {
 	Delete string `json:"delete,omitempty"`
 }
 
+// RemoteFreeRequest deletes at once what the cluster has given up. Any broker serves it for the whole cluster.
+type RemoteFreeRequest struct {
+	Job
+	DryRun bool `json:"dryRun,omitempty"`
+	// Orphans, if not empty, is the Fingerprint of orphans to delete too.
+	Orphans string `json:"orphans,omitempty"`
+}
+
+// BucketFreed is what a RemoteFreeRequest has deleted from one bucket, or would delete.
+type BucketFreed struct {
+	URL     string `json:"url"`
+	Objects int    `json:"objects"`
+	Bytes   int64  `json:"bytes"`
+	// Pinned means that other objects stay because a backup or a set-aside copy needs them.
+	Pinned bool `json:"pinned"`
+}
+
 // RemoteOrphans is the response to a RemoteOrphansRequest.
 type RemoteOrphans struct {
 	Buckets     []BucketOrphans `json:"buckets"`
@@ -60,6 +78,8 @@ type BucketOrphans struct {
 	More bool `json:"more,omitempty"`
 	// Foreign counts the objects with names that Millrace does not use. They are neither listed nor deleted.
 	Foreign int `json:"foreign"`
+	// LiveTopics are the topics among the orphans that, by the bucket's own description, were never purged.
+	LiveTopics []string `json:"liveTopics,omitempty"`
 	// AwaitedBrokers have not reported their set-aside copies. No uploaded records are deleted until they have.
 	AwaitedBrokers []int32 `json:"awaitedBrokers,omitempty"`
 }
@@ -88,6 +108,7 @@ type RemoteReport struct {
 	Test       *RemoteTestResult `json:"test,omitempty"`
 	Findings   *RemoteFindings   `json:"findings,omitempty"`
 	Orphans    *RemoteOrphans    `json:"orphans,omitempty"`
+	Freed      []BucketFreed     `json:"freed,omitempty"`
 	// Warnings are about the whole cluster.
 	Warnings []string `json:"warnings,omitempty"`
 	// RouteURL and RouteTest are set by a test if the broker has a replication.route.url. If that is its only object

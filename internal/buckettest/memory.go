@@ -14,12 +14,25 @@ type Memory struct {
 	BeforeGet func()
 	// DeleteError, if not nil, fails every deletion.
 	DeleteError error
+	// BeforePut, if not nil, can count or fail uploads.
+	BeforePut func(name string) error
+	// Unlisted, if not empty, is a prefix whose objects no listing shows.
+	Unlisted string
+	// IgnoresDeletions confirms each deletion without an effect.
+	IgnoresDeletions bool
+	// CredentialsError is the result of CheckCredentialsFile.
+	CredentialsError error
 
 	objects ordered.Map[ordered.String, *[]byte]
 }
 
 // Put implements host.Bucket.
 func (b *Memory) Put(name string, data []byte, ifAbsent bool, _ host.Instant) error {
+	if b.BeforePut != nil {
+		if err := b.BeforePut(name); err != nil {
+			return err
+		}
+	}
 	if _, exists := b.objects.Get(ordered.String(name)); exists && ifAbsent {
 		return host.ErrExist
 	}
@@ -42,7 +55,8 @@ func (b *Memory) Get(name string, position int64, into []byte, _ host.Instant) (
 // List implements host.Bucket, with a single page.
 func (b *Memory) List(prefix, after string, _ host.Instant) (page []host.Object, _ error) {
 	for name, data := range b.objects.All {
-		if strings.HasPrefix(string(name), prefix) && string(name) > after {
+		hidden := b.Unlisted != "" && strings.HasPrefix(string(name), b.Unlisted)
+		if !hidden && strings.HasPrefix(string(name), prefix) && string(name) > after {
 			page = append(page, host.Object{Name: string(name), Size: int64(len(*data))})
 		}
 	}
@@ -51,12 +65,15 @@ func (b *Memory) List(prefix, after string, _ host.Instant) (page []host.Object,
 
 // Delete implements host.Bucket.
 func (b *Memory) Delete(name string, _ host.Instant) error {
-	if b.DeleteError != nil {
+	if b.DeleteError != nil || b.IgnoresDeletions {
 		return b.DeleteError
 	}
 	b.objects = b.objects.Delete(ordered.String(name))
 	return nil
 }
+
+// CheckCredentialsFile is the method of the drivers whose credentials are in a file.
+func (b *Memory) CheckCredentialsFile() error { return b.CredentialsError }
 
 // Close does nothing, so that the bucket outlives a restart of its broker.
 func (*Memory) Close() {}

@@ -62,7 +62,21 @@ var (
 		Name: "remote-storage", Severity: Error, Meaning: "A broker cannot use the bucket of tiered storage or backups.",
 		Cause: "tiered topics and backups depend on the bucket",
 		Action: "repair what `millrace remote test` reports; if the cluster does not own the bucket, use another prefix, " +
-			"or run `millrace remote claim` once no other cluster uses it",
+			"or run `millrace remote claim` once no other cluster uses it; " +
+			"if it is full, raise its quota or run `millrace remote free`",
+	})
+	RemoteFull = define(Kind{
+		Name: "remote-full", Severity: Error,
+		Meaning: "A bucket has reached its quota or capacity, so uploads and backups fail, and the disks fill.",
+		Cause:   "the store has refused a write for lack of space",
+		Action: "stop any copy of this cluster; then raise the quota, or shorten retention, purge topics or delete " +
+			"backups, and run `millrace remote free`",
+	})
+	RemoteCredentials = define(Kind{
+		Name: "remote-credentials", Severity: Warning,
+		Meaning: "The file with a bucket's credentials for Azure or Google has become missing or malformed.",
+		Cause:   "the previous credentials stay in use only until they expire or the broker restarts",
+		Action:  "repair the file; the broker reads it again by itself",
 	})
 	RemoteUnreadable = define(Kind{
 		Name: "remote-unreadable", Severity: Warning,
@@ -73,8 +87,10 @@ var (
 	})
 	RemoteDeletionsFailing = define(Kind{
 		Name: "remote-deletions-failing", Severity: Warning, Meaning: "Expired objects cannot be deleted, so the bucket grows. That is normal under Object Lock.",
-		Cause:  "the store has refused or failed a deletion",
-		Action: "allow the brokers to delete objects, or wait until the objects' locks expire; the deletions continue by themselves",
+		Cause: "the store has refused or failed a deletion",
+		Action: "allow the brokers to delete objects, or wait until the objects' locks expire; " +
+			"if listings are incomplete, remove old versions and delete markers with the store's tools; " +
+			"the deletions continue by themselves",
 	})
 	ReplicationRoute = define(Kind{
 		Name: "replication-route", Severity: Warning, Meaning: "Replication uses links instead of the bucket, or cannot delete its objects.",

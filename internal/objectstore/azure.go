@@ -39,7 +39,7 @@ func openAzure(u *url.URL, clock host.Clock) (host.Bucket, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &azureBucket{requests: newRequests(clock, &network), name: u.Host, parameters: query, transport: newAzureTransport()}
+	b := &azureBucket{requests: newRequests(clock, &network), name: u.Host, parameters: query, transport: newTransport()}
 	b.endpoint = strings.TrimSuffix(cmp.Or(query.Get("endpoint"), "https://"+query.Get("account")+".blob.core.windows.net"), "/")
 	if prefix := strings.Trim(u.Path, "/"); prefix != "" {
 		b.prefix = prefix + "/"

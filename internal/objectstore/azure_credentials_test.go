@@ -147,7 +147,7 @@ func TestAzureIdentities(t *testing.T) {
 			if got := e.issued.Load(); got != 1 {
 				t.Errorf("got %d tokens for two requests, want 1", got)
 			}
-			for status, refused := range map[int]bool{http.StatusBadRequest: true, http.StatusServiceUnavailable: false} {
+			for status, refused := range map[int]bool{400: true, 404: kind != managedIdentity, 503: false} {
 				err := (&entra{failure: status}).open(t, kind).Put("a", digits, false, deadline)
 				got := fmt.Sprint(err)
 				if errors.Is(err, host.ErrBucketRefused) != refused || !strings.Contains(got, "AADSTS700213") || strings.Contains(got, "hunter2") {
@@ -159,11 +159,13 @@ func TestAzureIdentities(t *testing.T) {
 }
 
 func TestAzureRejectedTokenIsReplaced(t *testing.T) {
-	e := &entra{}
-	b := e.open(t, workloadIdentity)
-	must(t, b.Put("a", digits, false, deadline))
-	e.issued.Add(1)
-	if err := b.Put("b", digits, false, deadline); err != nil {
-		t.Errorf("got %v, want success with a new token", err)
+	for _, kind := range []string{workloadIdentity, managedIdentity} {
+		e := &entra{}
+		b := e.open(t, kind)
+		must(t, b.Put("a", digits, false, deadline))
+		e.issued.Add(1)
+		if err := b.Put("b", digits, false, deadline); err != nil {
+			t.Errorf("%s: got %v, want success with a new token", kind, err)
+		}
 	}
 }

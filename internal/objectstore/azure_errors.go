@@ -64,6 +64,8 @@ func (b *azureBucket) explain(permission string, e *storeError) error {
 		return fmt.Errorf("%w (%w)", host.ErrArchived, e)
 	case e.throttled() || e.code == "OperationTimedOut": // an overloaded partition gives either
 		return &host.ThrottledError{Message: e.Error(), RetryAfter: e.retryAfter}
+	case e.code == "InvalidHeaderValue" && e.mentions("version"):
+		return refused("the store does not know this version of the API: set an older api-version= in its URL")
 	case e.code == "ContainerNotFound":
 		return refused("the container " + b.name + " does not exist")
 	case e.code == "AuthorizationPermissionMismatch" && b.token == nil:

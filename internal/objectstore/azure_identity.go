@@ -12,8 +12,6 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
-
-	"millrace/node/host"
 )
 
 // azureScope is the same in all of Azure's clouds.
@@ -60,23 +58,23 @@ func findAzureIdentity(transport *http.Transport) (azureIdentity, error) {
 func (a azureIdentity) fetch(ctx context.Context) (string, time.Time, error) {
 	exchange := &tokenExchange{ctx: ctx, next: a.transport.Clone()}
 	exchange.next.DisableKeepAlives = true
+	request := policy.TokenRequestOptions{Scopes: []string{azureScope}}
 	if a.kind == managedIdentity {
+		exchange.retriesNotFound = true
+		request.Claims = "{}"     // any claims bypass the process-wide cache, which would return a rejected token again
 		exchange.next.Proxy = nil // a proxy would reach the identity of its own machine
 	}
 	var token azcore.AccessToken
 	credential, err := a.credential(azcore.ClientOptions{Transport: &http.Client{Transport: exchange}, Retry: policy.RetryOptions{MaxRetries: -1}})
 	if err == nil {
-		token, err = credential.GetToken(ctx, policy.TokenRequestOptions{Scopes: []string{azureScope}})
+		token, err = credential.GetToken(ctx, request)
 	}
 	if err == nil {
 		return token.Token, token.ExpiresOn, nil
 	}
 	text := strings.ReplaceAll(err.Error(), strings.Repeat("-", 80), "") // the SDK's rules around a response
-	err = fmt.Errorf("no access token for the %s: %s", a.kind, redactToken(text, a.secret))
-	if !exchange.transient {
-		err = fmt.Errorf("%w: %w", host.ErrBucketRefused, err)
-	}
-	return "", time.Time{}, err
+	message := fmt.Sprintf("no access token for the %s: %s", a.kind, redactToken(text, a.secret))
+	return "", time.Time{}, tokenFailure(message, exchange.transient)
 }
 
 // credential returns a new one for each token, because it would cache a rejected token and a replaced token file.

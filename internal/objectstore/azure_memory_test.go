@@ -67,7 +67,7 @@ func failAzure(w http.ResponseWriter, status int, code, message string) {
 
 // memoryAzure is the container logs, with pages of three entries. It checks no credentials.
 type memoryAzure struct {
-	hierarchical, ignoresStartFrom bool
+	hierarchical bool
 
 	mu          sync.Mutex
 	blobs       map[string][]byte
@@ -118,10 +118,7 @@ func (m *memoryAzure) compare(a, b string) int {
 }
 
 func (m *memoryAzure) list(w http.ResponseWriter, r *http.Request) {
-	start, continued := strings.CutPrefix(r.FormValue("marker"), "2!")
-	if !continued && !m.ignoresStartFrom {
-		start = r.FormValue("startFrom")
-	}
+	start := strings.TrimPrefix(r.FormValue("marker"), "2!")
 	names := slices.DeleteFunc(slices.SortedFunc(maps.Keys(m.blobs), m.compare), func(name string) bool {
 		return !strings.HasPrefix(name, r.FormValue("prefix")) || m.compare(name, start) < 0
 	})

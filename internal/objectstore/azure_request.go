@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
-	"time"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
@@ -18,14 +16,6 @@ import (
 
 // maxAzureDocument limits the responses that the SDK reads into memory. It is enough for a page of the longest names.
 const maxAzureDocument = 16 << 20
-
-func newAzureTransport() *http.Transport {
-	dialer := &net.Dialer{Timeout: 30 * time.Second, Control: limitUnsent}
-	return &http.Transport{
-		Proxy: http.ProxyFromEnvironment, DialContext: dialer.DialContext, TLSHandshakeTimeout: time.Minute,
-		MaxIdleConnsPerHost: 64, IdleConnTimeout: 90 * time.Second,
-	}
-}
 
 // azureRequest is one call of the SDK.
 type azureRequest func(context.Context, *container.Client) error
@@ -86,7 +76,9 @@ func (b *azureBucket) client(c azureCredentials) (*container.Client, error) {
 	o := &container.ClientOptions{}
 	o.Transport = progressClient{azureSender{b.transport, c}}
 	o.Retry.MaxRetries = -1
-	o.PerCallPolicies = []policy.Policy{startFrom{}}
+	if version := b.parameters.Get("api-version"); version != "" {
+		o.PerCallPolicies = []policy.Policy{apiVersion(version)}
+	}
 	if c.key == "" {
 		return container.NewClientWithNoCredential(b.endpoint+"/"+b.name, o)
 	}
@@ -95,6 +87,15 @@ func (b *azureBucket) client(c azureCredentials) (*container.Client, error) {
 		return nil, err
 	}
 	return container.NewClientWithSharedKeyCredential(b.endpoint+"/"+b.name, key, o)
+}
+
+// apiVersion is the policy that replaces the SDK's version of the API before a request is signed.
+type apiVersion string
+
+func (v apiVersion) Do(r *policy.Request) (*http.Response, error) {
+	header := map[string][]string(r.Raw().Header) // the SDK does not use canonical keys
+	header["x-ms-version"] = []string{string(v)}
+	return r.Next()
 }
 
 // azureSender adds a SAS or a token below the SDK, whose errors and logs thus cannot contain it. It follows no redirect.

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/bucketio"
 	"millrace/node/host"
 )
 
@@ -90,9 +91,9 @@ func TestAzureThrottling(t *testing.T) {
 }
 
 func TestAzureListingsVisitEachBlobOnce(t *testing.T) {
-	for _, kind := range []string{"flat", "hierarchical", "old emulator"} {
+	for _, kind := range []string{"flat", "hierarchical"} {
 		m := newMemoryAzure()
-		m.hierarchical, m.ignoresStartFrom = kind == "hierarchical", kind == "old emulator"
+		m.hierarchical = kind == "hierarchical"
 		var requests atomic.Int32
 		b := serveAzure(t, func(w http.ResponseWriter, r *http.Request) {
 			requests.Add(1)
@@ -108,10 +109,10 @@ func TestAzureListingsVisitEachBlobOnce(t *testing.T) {
 		const deep = "5/leaves/more/than/a/page/of/empty/directories"
 		must(t, b.Put(deep, nil, false, deadline))
 		must(t, b.Delete(deep, deadline))
-		slices.SortFunc(want, func(a, b host.Object) int { return m.compare(a.Name, b.Name) })
+		bucketio.SortByName(want)
 		requests.Store(0)
 		contract{b}.wantListing(t, "", "", want)
-		if got := int(requests.Load()); got > 60 && !m.ignoresStartFrom {
+		if got := int(requests.Load()); got > 60 {
 			t.Errorf("%s: got %d requests for %d blobs, want at most 60", kind, got, len(want))
 		}
 	}
@@ -194,5 +195,19 @@ func TestAzureStalledRequestEnds(t *testing.T) {
 	b := serveAzure(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, "")
 	if err := b.Delete("x", host.Instant(time.Millisecond)); !strings.Contains(fmt.Sprint(err), "no progress") {
 		t.Errorf("got %v, want a timeout", err)
+	}
+}
+
+func TestAzureAPIVersion(t *testing.T) {
+	old := func(w http.ResponseWriter, r *http.Request) {
+		if !slices.Equal(r.Header.Values("X-Ms-Version"), []string{"2021-12-02"}) {
+			failAzure(w, http.StatusBadRequest, "InvalidHeaderValue", "The API version is not supported")
+			return
+		}
+		w.WriteHeader(http.StatusAccepted)
+	}
+	must(t, serveAzure(t, old, "api-version=2021-12-02").Delete("x", deadline))
+	if err := serveAzure(t, old, "").Delete("x", deadline); !strings.Contains(fmt.Sprint(err), "api-version=") {
+		t.Errorf("got %v, want advice to set api-version", err)
 	}
 }

@@ -18,6 +18,7 @@ const maxAzurePrefix = 512
 // azureChoices has the parameters of an az:// URL, with their values if those are fixed.
 var azureChoices = map[string][]string{
 	"account":          nil,
+	"api-version":      nil,
 	"endpoint":         nil,
 	"key-file":         nil,
 	"sas-file":         nil,
@@ -30,6 +31,7 @@ var (
 	azureAccountSyntax   = regexp.MustCompile(`^[a-z0-9]{3,24}$`)
 	azureContainerSyntax = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{1,61}[a-z0-9]$`)
 	azureScopeSyntax     = regexp.MustCompile(`^[A-Za-z0-9-]{3,63}$`)
+	azureVersionSyntax   = regexp.MustCompile(`^\d{4}-\d\d-\d\d$`)
 	// azureEndpointSyntax has no room for a user or a query, and so for a secret.
 	azureEndpointSyntax = regexp.MustCompile(`^https?://([\w.-]+|\[[0-9a-fA-F:]+\])(:\d+)?(/[\w-]+)*/?$`)
 )
@@ -75,6 +77,8 @@ func checkAzureParameter(name string, values []string) error {
 		return fmt.Errorf("the parameter %q needs exactly one value", name)
 	case choices != nil && !slices.Contains(choices, value):
 		return fmt.Errorf("%s must be %s", name, strings.Join(choices, " or "))
+	case name == "api-version" && !azureVersionSyntax.MatchString(value):
+		return errors.New("api-version must be a date, such as 2021-12-02")
 	case name == "encryption-scope" && !azureScopeSyntax.MatchString(value):
 		return errors.New("encryption-scope must have 3 to 63 letters, digits or dashes")
 	case name == "endpoint" && !azureEndpointSyntax.MatchString(value):

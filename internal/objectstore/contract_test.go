@@ -10,12 +10,22 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
+	"millrace/internal/bucketio"
 	"millrace/internal/objectstore/gcsmock"
 	"millrace/node/host"
 )
 
-var contractURL = flag.String("bucket", "", "the `URL` of an empty prefix for TestContract, on a server that accepts the keys of TestMain")
+// These select a real server for TestContract. Each URL is that of an empty prefix.
+var (
+	contractURL   = flag.String("bucket", "", "the `URL` of an ordinary bucket")
+	versionedURL  = flag.String("bucket.versioned", "", "the `URL` of a bucket with versioning")
+	limitedURL    = flag.String("bucket.limited", "", "the `URL` of a bucket with a quota of 1 MiB")
+	contractKeys  = flag.String("bucket.keys", "", "the server's `ID:SECRET`, instead of the keys of TestMain")
+	unnamedQuota  = flag.Bool("bucket.unnamed-quota", false, "the server reports its quota as an internal error")
+	unconditional = flag.Bool("bucket.unconditional", false, "the server has no conditional writes")
+)
 
 func TestContract(t *testing.T) {
 	t.Run("directory", func(t *testing.T) { testContract(t, open(t, DirectoryURL(t.TempDir()+"/new"))) })
@@ -27,6 +37,21 @@ func TestContract(t *testing.T) {
 		testContract(t, openGCSAt(t, s.URL, "read-back=auto"))
 	})
 	t.Run("Azure", func(t *testing.T) { testContract(t, serveAzure(t, newMemoryAzure().ServeHTTP, "read-back=auto")) })
+	t.Run("S3 with a quota", func(t *testing.T) {
+		s := newMemoryS3()
+		s.maxObjects = 4
+		contract{serve(t, s.ServeHTTP)}.quota(t)
+	})
+	if id, secret, given := strings.Cut(*contractKeys, ":"); given {
+		t.Setenv("AWS_ACCESS_KEY_ID", id)
+		t.Setenv("AWS_SECRET_ACCESS_KEY", secret)
+	}
+	if *versionedURL != "" {
+		t.Run("server with versions", contract{open(t, *versionedURL)}.versions)
+	}
+	if *limitedURL != "" {
+		t.Run("server with a quota", contract{open(t, *limitedURL)}.quota)
+	}
 	if *contractURL != "" {
 		t.Run("server", func(t *testing.T) { testContract(t, open(t, *contractURL)) })
 	}
@@ -40,6 +65,7 @@ func testContract(t *testing.T, b host.Bucket) {
 	t.Run("conditions", c.conditions)
 	t.Run("names", c.names)
 	t.Run("listings", c.listings)
+	t.Run("paging", c.paging)
 	t.Run("optional uploads", c.optionalUploads)
 	b.Close()
 	for i, err := range eachRequest(b) {
@@ -107,6 +133,11 @@ func (c contract) ranges(t *testing.T) {
 
 func (c contract) conditions(t *testing.T) {
 	const name = "claims/1"
+	if *unconditional { // the write must still succeed, or no claim could be made
+		must(t, c.Put(name, digits, true, deadline))
+		c.wantObject(t, name, string(digits))
+		return
+	}
 	results := make([]error, 4)
 	var writers sync.WaitGroup
 	for i := range results {
@@ -169,5 +200,86 @@ func (c contract) optionalUploads(t *testing.T) {
 		c.wantObject(t, "temporary", string(digits))
 	} else if _, isDirectory := c.Bucket.(*directory); !isDirectory {
 		t.Errorf("got a %T without PutTemporary, want it of every store with storage classes", c.Bucket)
+	}
+}
+
+// walk returns, sorted, the names of a listing in pages of a length, and calls visit for each.
+func (c contract) walk(t *testing.T, prefix string, limit int32, visit func(name string)) (names []string) {
+	read := func(q bucketio.Query) (bucketio.Page, error) { return bucketio.ReadPage(c.Bucket, q, deadline) }
+	must(t, bucketio.Walk(bucketio.Query{Prefix: prefix, Limit: limit}, read, func(page []host.Object) error {
+		for _, o := range page {
+			names = append(names, o.Name)
+			visit(o.Name)
+		}
+		return nil
+	}))
+	slices.Sort(names)
+	return names
+}
+
+// paging uses the broker's kinds of prefixes: directories, and the beginnings of names in the last directory.
+func (c contract) paging(t *testing.T) {
+	var all []string
+	for _, topic := range []string{"p/a/", "p/a-old/", "p/b/"} {
+		for _, name := range []string{"0/7.0", "0/7.1", "0/7.10", "0/8.0", "1/7.0", "10/7.0", "topic"} {
+			all = append(all, topic+name)
+			must(t, c.Put(topic+name, digits, false, deadline))
+		}
+	}
+	slices.Sort(all)
+	for _, prefix := range []string{"p/", "p/a/", "p/a/0/", "p/a/0/7."} {
+		want := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return !strings.HasPrefix(name, prefix) })
+		for _, limit := range []int32{1, 2, 7, 0} {
+			if got := c.walk(t, prefix, limit, func(string) {}); !slices.Equal(got, want) {
+				t.Errorf("%s in pages of %d: got %v, want %v", prefix, limit, got, want)
+			}
+		}
+	}
+	got := c.walk(t, "p/", 2, func(name string) { must(t, c.Delete(name, deadline)) })
+	if !slices.Equal(got, all) {
+		t.Errorf("while deleting: got %v, want %v", got, all)
+	}
+	c.wantListing(t, "p/", "", nil)
+}
+
+// versions checks that old versions and delete markers are invisible, and that the driver notices them.
+func (c contract) versions(t *testing.T) {
+	c.missingObjects(t)
+	for i := range 20 {
+		must(t, c.Put("v/live", fmt.Append(nil, i), false, deadline))
+		must(t, c.Put(fmt.Sprint("v/deleted-", i), digits, false, deadline))
+		must(t, c.Delete(fmt.Sprint("v/deleted-", i), deadline))
+	}
+	c.wantObject(t, "v/live", "19")
+	c.wantListing(t, "v/", "", []host.Object{{Name: "v/live", Size: 2}})
+	if !c.Bucket.(host.VersionedBucket).KeepsVersions() {
+		t.Error("KeepsVersions: got false, want true")
+	}
+	c.paging(t)
+}
+
+// quota checks that a full bucket is recognized, and can be emptied. Servers measure their buckets only at intervals.
+func (c contract) quota(t *testing.T) {
+	const attempts, pause = 300, time.Second
+	data := make([]byte, 300<<10)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(data)
+	must(t, c.Put("q/first", digits, false, deadline))
+	var err error
+	for i := 0; err == nil && i < attempts; i++ {
+		if i > 4 {
+			time.Sleep(pause)
+		}
+		err = c.Put(fmt.Sprint("q/", i), data, true, deadline)
+	}
+	if err == nil || errors.Is(err, bucketio.ErrFull) == *unnamedQuota {
+		t.Errorf("beyond the quota: got %v, want an error that is ErrFull: %t", err, !*unnamedQuota)
+	}
+	c.wantObject(t, "q/first", string(digits))
+	c.walk(t, "q/", 0, func(name string) { must(t, c.Delete(name, deadline)) })
+	for i := 0; c.Put("q/last", data, false, deadline) != nil; i++ {
+		if i == attempts {
+			t.Fatal("got no room after the deletions, want some")
+		}
+		time.Sleep(pause)
 	}
 }

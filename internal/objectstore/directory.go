@@ -17,6 +17,8 @@ import (
 	"syscall"
 	"time"
 
+	"millrace/internal/bucketio"
+	"millrace/internal/human"
 	"millrace/internal/oserror"
 	"millrace/internal/osfile"
 	"millrace/internal/volume"
@@ -134,6 +136,9 @@ func (d *directory) Put(name string, data []byte, ifAbsent bool, deadline host.I
 		}
 		return none, d.root.check()
 	})
+	if oserror.Is(err, syscall.ENOSPC) || oserror.Is(err, syscall.EDQUOT) {
+		return fmt.Errorf("%w (%v)", bucketio.ErrFull, human.RootCause(err))
+	}
 	return err
 }
 
@@ -232,6 +237,7 @@ func (d *directory) list(page []host.Object, dir, prefix, after string) ([]host.
 		return page, nil
 	}
 	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return !e.IsDir() && osfile.IsFileManagerData(e.Name()) })
+	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return volume.IsFileSystemData(e.Name()) })
 	names := make([]string, len(entries))
 	for i, e := range entries {
 		names[i] = dir + objectName(e.Name())

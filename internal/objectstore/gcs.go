@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/bucketio"
 	"millrace/node/crc"
 	"millrace/node/host"
 )
@@ -120,19 +121,18 @@ func (b *gcsBucket) Get(name string, position int64, into []byte, deadline host.
 }
 
 func (b *gcsBucket) List(prefix, after string, deadline host.Instant) ([]host.Object, error) {
-	timeout := deadline.Sub(b.clock.Now())
-	return firstPage(b.prefix, after, func(token string) (listingPage, error) {
-		query := url.Values{"list-type": {"2"}, "prefix": {b.prefix + prefix}}
-		if token != "" {
-			query.Set("continuation-token", token)
-		} else if after != "" {
-			query.Set("start-after", b.prefix+after)
-		}
-		return b.listPage(query, b.clock.Now().Add(timeout))
-	})
+	return b.sortedListing(b, prefix, after, deadline)
 }
 
-func (b *gcsBucket) listPage(query url.Values, deadline host.Instant) (listingPage, error) {
+// ListPage implements bucketio.Pager.
+func (b *gcsBucket) ListPage(page bucketio.Query, deadline host.Instant) (bucketio.Page, error) {
+	query := url.Values{"list-type": {"2"}, "prefix": {b.prefix + page.Prefix}}
+	if page.Token != "" {
+		query.Set("continuation-token", page.Token)
+	}
+	if page.Limit > 0 {
+		query.Set("max-keys", fmt.Sprint(page.Limit))
+	}
 	var result struct {
 		XMLName  xml.Name `xml:"ListBucketResult"`
 		Contents []struct {
@@ -150,13 +150,13 @@ func (b *gcsBucket) listPage(query url.Values, deadline host.Instant) (listingPa
 		return nil
 	}
 	if err := b.do(q, deadline); err != nil {
-		return listingPage{}, err
+		return bucketio.Page{}, err
 	}
-	page := listingPage{truncated: result.IsTruncated, next: result.NextContinuationToken}
+	var objects []host.Object
 	for _, o := range result.Contents {
-		page.objects = append(page.objects, host.Object{Name: o.Key, Size: o.Size})
+		objects = append(objects, host.Object{Name: o.Key, Size: o.Size})
 	}
-	return page, nil
+	return newPage(b.prefix, objects, result.IsTruncated, result.NextContinuationToken)
 }
 
 func (b *gcsBucket) Delete(name string, deadline host.Instant) error {

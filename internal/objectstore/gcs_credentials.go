@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"os"
@@ -20,13 +19,12 @@ import (
 
 	"millrace/internal/human"
 	"millrace/internal/textfile"
-	"millrace/node/host"
 )
 
 const (
 	// googleScope leaves the limits to IAM. A narrower scope could not impersonate a service account.
 	googleScope = "https://www.googleapis.com/auth/cloud-platform"
-	// maxGoogleDocument limits a credentials file and the response of a token server.
+	// maxGoogleDocument limits a credentials file and a bucket's description.
 	maxGoogleDocument = 1 << 20
 )
 
@@ -72,10 +70,9 @@ func (g googleIdentity) fetch(ctx context.Context) (string, time.Time, error) {
 	}
 	token, err := get(ctx, &http.Client{Transport: exchange})
 	switch {
-	case err != nil && exchange.transient:
-		return "", time.Time{}, fmt.Errorf("no access token from %s: %s", source, redactToken(err.Error(), ""))
 	case err != nil:
-		return "", time.Time{}, fmt.Errorf("%w: no access token from %s: %s", host.ErrBucketRefused, source, redactToken(err.Error(), ""))
+		message := fmt.Sprintf("no access token from %s: %s", source, redactToken(err.Error(), ""))
+		return "", time.Time{}, tokenFailure(message, exchange.transient)
 	case token.AccessToken == "" || !token.Expiry.After(time.Now()):
 		return "", time.Time{}, fmt.Errorf("the access token from %s is empty or has expired", source)
 	}
@@ -91,6 +88,15 @@ func (g googleIdentity) fileToken(ctx context.Context, client *http.Client) (*oa
 	found, err := google.CredentialsFromJSONWithType(context.WithValue(ctx, oauth2.HTTPClient, client), text, kind, googleScope)
 	if err != nil {
 		return nil, err
+	}
+	universe, err := found.GetUniverseDomain()
+	if err != nil {
+		return nil, err
+	}
+	if kind == google.ServiceAccount && universe != "googleapis.com" { // a sovereign cloud takes self-signed tokens
+		if found.TokenSource, err = google.JWTAccessTokenSourceWithScope(text, googleScope); err != nil {
+			return nil, err
+		}
 	}
 	return found.TokenSource.Token()
 }
@@ -140,27 +146,4 @@ func metadataToken(ctx context.Context, client *http.Client) (*oauth2.Token, err
 	}
 	token.Expiry = time.Now().Add(time.Duration(token.ExpiresIn) * time.Second)
 	return token, nil
-}
-
-// tokenExchange carries the requests for one token. The library sends some without a context, and reduces most errors
-// to text, so the deadline and the kind of a failure are handled here.
-type tokenExchange struct {
-	ctx  context.Context
-	next *http.Transport
-	// transient is set unless the last request was rejected, or none was sent.
-	transient bool
-}
-
-func (x *tokenExchange) RoundTrip(r *http.Request) (*http.Response, error) {
-	x.transient = true
-	response, err := x.next.RoundTrip(r.WithContext(x.ctx))
-	if err != nil {
-		return nil, err
-	}
-	x.transient = !slices.Contains([]int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound}, response.StatusCode)
-	response.Body = struct {
-		io.Reader
-		io.Closer
-	}{io.LimitReader(response.Body, maxGoogleDocument), response.Body}
-	return response, nil
 }

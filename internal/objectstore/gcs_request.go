@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -36,14 +35,9 @@ type gcsRequest struct {
 	read func(*http.Response) error
 }
 
-// newGCSClient returns a client for HTTP/1.1: with HTTP/2, one stalled connection would delay all requests.
 func newGCSClient() *http.Client {
-	dialer := &net.Dialer{Timeout: 30 * time.Second, Control: limitUnsent}
 	return &http.Client{
-		Transport: &http.Transport{
-			Proxy: http.ProxyFromEnvironment, DialContext: dialer.DialContext, TLSHandshakeTimeout: time.Minute,
-			MaxIdleConnsPerHost: 64, IdleConnTimeout: 90 * time.Second,
-		},
+		Transport: newTransport(),
 		// After a redirect, net/http would turn a PUT or DELETE into a GET, whose success proves nothing.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}

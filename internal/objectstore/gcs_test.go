@@ -213,3 +213,14 @@ func TestGCSCredentialsFileIsDecodedAndChecked(t *testing.T) {
 		wantGCSError(t, b.CheckCredentialsFile(), "want JSON", false)
 	}
 }
+
+func TestSovereignKeySignsItsOwnToken(t *testing.T) {
+	startGCS(t, gcsmock.Key).Close() // no token service is needed
+	identity := findGoogleIdentity()
+	key, err := os.ReadFile(identity.file)
+	must(t, err)
+	must(t, os.WriteFile(identity.file, append([]byte(`{"universe_domain": "cloud.example",`), key[1:]...), 0o600))
+	if token, _, err := identity.fetch(t.Context()); err != nil || strings.Count(token, ".") != 2 {
+		t.Errorf("got %q, %v, want a JWT", token, err)
+	}
+}

@@ -2,78 +2,53 @@ package objectstore
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
+	"millrace/internal/bucketio"
 	"millrace/node/host"
 )
 
-const (
-	// maxListingPages limits the requests of one List.
-	maxListingPages = 10_000
-	// maxSortedObjects limits the result of sortedListing, and so its memory.
-	maxSortedObjects = 50_000
-)
+// maxSortedObjects limits the result of sortedListing, and so its memory.
+const maxSortedObjects = 50_000
 
-// listingPage is one response to a listing. Its names include the prefix of the bucket's URL.
-type listingPage struct {
-	objects   []host.Object
-	truncated bool
-	next      string
-}
-
-// pageSource requests the page of a continuation token, which is empty for the first page.
-type pageSource func(token string) (listingPage, error)
-
-// eachPage passes on the objects that sort after a name, with root removed from their names, until visit returns false.
-func eachPage(root, after string, source pageSource, visit func([]host.Object) bool) error {
-	token := ""
-	for range maxListingPages {
-		page, err := source(token)
-		if err != nil {
-			return err
-		}
-		var objects []host.Object
-		for _, o := range page.objects {
-			o.Name = strings.TrimPrefix(o.Name, root)
-			if o.Name > after {
-				objects = append(objects, o)
-			}
-		}
-		if !visit(objects) || !page.truncated {
-			return nil
-		}
-		if page.next == "" || page.next == token {
-			return errors.New("the store truncates a listing without a new continuation token")
-		}
-		token = page.next
+// newPage converts a response, whose names begin with root, the prefix of the bucket's URL.
+func newPage(root string, objects []host.Object, truncated bool, next string) (page bucketio.Page, _ error) {
+	if truncated && next == "" {
+		return page, errors.New("the store truncates a listing without a continuation token")
 	}
-	return fmt.Errorf("the listing has not ended after %d pages", maxListingPages)
+	if truncated {
+		page.Next = next
+	}
+	for _, o := range objects {
+		name, inside := strings.CutPrefix(o.Name, root)
+		if !inside {
+			return bucketio.Page{}, errors.New("the store ignores the prefix of a listing")
+		}
+		if name != "" { // a console's marker of the folder
+			page.Objects = append(page.Objects, host.Object{Name: name, Size: o.Size})
+		}
+	}
+	return page, nil
 }
 
-// firstPage is List for a store that lists in order. Its pages may be empty before the end.
-func firstPage(root, after string, source pageSource) (page []host.Object, err error) {
-	err = eachPage(root, after, source, func(objects []host.Object) bool {
-		page = objects
-		return len(page) == 0
-	})
-	return page, err
-}
-
-// sortedListing is List for a store that lists in any order. It reads all pages, and keeps the first names with a prefix.
-func sortedListing(root, prefix, after string, source pageSource) (first []host.Object, err error) {
+// sortedListing is host.Bucket.List for a store that lists in any order. It reads all pages, and keeps the first names.
+// The broker itself uses the pages.
+func (r requests) sortedListing(store bucketio.Pager, prefix, after string, deadline host.Instant,
+) (first []host.Object, _ error) {
 	trim := func() {
-		slices.SortFunc(first, func(a, b host.Object) int { return strings.Compare(a.Name, b.Name) })
+		bucketio.SortByName(first)
 		first = slices.CompactFunc(first, func(a, b host.Object) bool { return a.Name == b.Name })
 		first = first[:min(len(first), maxSortedObjects)]
 	}
-	err = eachPage(root, after, source, func(objects []host.Object) bool {
-		first = append(first, slices.DeleteFunc(objects, func(o host.Object) bool { return !strings.HasPrefix(o.Name, prefix) })...)
+	timeout := deadline.Sub(r.clock.Now())
+	read := func(q bucketio.Query) (bucketio.Page, error) { return store.ListPage(q, r.clock.Now().Add(timeout)) }
+	err := bucketio.Walk(bucketio.Query{Prefix: prefix}, read, func(page []host.Object) error {
+		first = append(first, slices.DeleteFunc(page, func(o host.Object) bool { return o.Name <= after })...)
 		if len(first) >= 2*maxSortedObjects {
 			trim()
 		}
-		return true
+		return nil
 	})
 	if err != nil {
 		return nil, err

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"millrace/internal/bucketio"
 	"millrace/node/host"
 )
 
@@ -79,14 +80,15 @@ func TestExpressNamesTheMissingPermission(t *testing.T) {
 
 func TestUnorderedListingKeepsTheFirstNames(t *testing.T) {
 	left := 3 * maxSortedObjects
-	got, err := sortedListing("root/", "", "000009", func(string) (page listingPage, _ error) {
+	store := pagerFunc(func() (bucketio.Page, error) {
+		var objects []host.Object
 		for range 1000 {
 			left--
-			page.objects = append(page.objects, host.Object{Name: fmt.Sprintf("root/%06d", left)})
+			objects = append(objects, host.Object{Name: fmt.Sprintf("root/%06d", left)})
 		}
-		page.truncated, page.next = left > 0, fmt.Sprint(left)
-		return page, nil
+		return newPage("root/", objects, left > 0, fmt.Sprint(left))
 	})
+	got, err := requests{clock: stoppedClock{}}.sortedListing(store, "", "000009", deadline)
 	if err != nil || len(got) != maxSortedObjects {
 		t.Fatalf("got %d objects, %v, want %d", len(got), err, maxSortedObjects)
 	}
@@ -97,13 +99,6 @@ func TestUnorderedListingKeepsTheFirstNames(t *testing.T) {
 	}
 }
 
-func TestEndlessListingFails(t *testing.T) {
-	pages := 0
-	_, err := sortedListing("", "", "", func(string) (listingPage, error) {
-		pages++
-		return listingPage{truncated: true, next: fmt.Sprint(pages % 2)}, nil
-	})
-	if err == nil || pages != maxListingPages {
-		t.Errorf("got %v after %d pages, want an error after %d", err, pages, maxListingPages)
-	}
-}
+type pagerFunc func() (bucketio.Page, error)
+
+func (f pagerFunc) ListPage(bucketio.Query, host.Instant) (bucketio.Page, error) { return f() }

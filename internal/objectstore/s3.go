@@ -17,7 +17,7 @@ import (
 	"github.com/aws/smithy-go/logging"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
-	"millrace/internal/human"
+	"millrace/internal/bucketio"
 	"millrace/node/host"
 )
 
@@ -46,7 +46,8 @@ func openS3(u *url.URL, clock host.Clock, forRoute bool) (host.Bucket, error) {
 	if err != nil {
 		return nil, err
 	}
-	keys, err := newCredentials(func() (aws.Config, error) {
+	requests := newRequests(clock, &network)
+	keys, err := newCredentials(requests.open, func() (aws.Config, error) {
 		return config.LoadDefaultConfig(context.Background(), config.WithRegion(query.Get("region")),
 			config.WithDefaultRegion("us-east-1"), config.WithSharedConfigProfile(query.Get("profile")),
 			config.WithHTTPClient(newHTTPClient()), config.WithLogger(logging.Nop{}))
@@ -66,7 +67,7 @@ func openS3(u *url.URL, clock host.Clock, forRoute bool) (host.Bucket, error) {
 		o.ContinueHeaderThresholdBytes = -1
 		o.APIOptions = append(o.APIOptions, signPortably)
 	})
-	b := &s3Bucket{requests: newRequests(clock, &network), name: u.Host, region: c.Region,
+	b := &s3Bucket{requests: requests, name: u.Host, region: c.Region,
 		parameters: query, credentials: keys, client: client, forRoute: forRoute}
 	if isExpress(b.name) && !aws.ToBool(client.Options().DisableS3ExpressSessionAuth) {
 		b.session = &renewed[expressSession]{open: b.open, fetch: b.createSession}
@@ -86,12 +87,14 @@ func (b *s3Bucket) do(action string, deadline host.Instant, request func(context
 	provider := b.credentials.provider()
 	keys, err := provider.Retrieve(ctx)
 	if err != nil {
-		return fmt.Errorf("%w: no credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use a profile or a role (%v)", host.ErrBucketRefused, human.RootCause(err))
+		return err
 	}
+	issued := keys
 	if b.session != nil {
 		err = b.inSession(ctx, &keys, request)
 	} else {
-		err = request(ctx, func(o *s3.Options) { o.Credentials = provider })
+		fixed := aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) { return issued, nil })
+		err = request(ctx, func(o *s3.Options) { o.Credentials = fixed })
 	}
 	if err != nil && ctx.Err() != nil {
 		return fmt.Errorf("the object store is unreachable: %w", context.Cause(ctx))
@@ -103,8 +106,8 @@ func (b *s3Bucket) do(action string, deadline host.Instant, request func(context
 	if response == nil {
 		return err
 	}
-	if cache, ok := provider.(*aws.CredentialsCache); ok && response.expired() {
-		cache.Invalidate()
+	if response.expired() {
+		provider.discard(issued)
 	}
 	err = b.explain(action, response)
 	if errors.Is(err, host.ErrBucketRefused) && b.credentials.provider() != provider {
@@ -136,52 +139,46 @@ func (b *s3Bucket) Get(name string, position int64, into []byte, deadline host.I
 }
 
 func (b *s3Bucket) List(prefix, after string, deadline host.Instant) ([]host.Object, error) {
-	return b.list(prefix, after, false, deadline)
+	return b.sortedListing(b, prefix, after, deadline)
 }
 
-// ListReadable is List without the objects of archive classes, even if they are restored for a while. A listing does not
-// show the archive tiers of Intelligent-Tiering.
-func (b *s3Bucket) ListReadable(prefix, after string, deadline host.Instant) ([]host.Object, error) {
-	return b.list(prefix, after, true, deadline)
-}
-
-func (b *s3Bucket) list(prefix, after string, onlyReadable bool, deadline host.Instant) (page []host.Object, err error) {
-	q := s3.ListObjectsV2Input{Bucket: &b.name, Prefix: aws.String(b.prefix + prefix)}
-	err = b.do("ListBucket", deadline, func(ctx context.Context, signed s3Option) (err error) {
-		if isExpress(b.name) { // it lists only whole directories, in any order, and has no start-after
-			dir, _ := path.Split(b.prefix + prefix)
-			q.Prefix = &dir
-			page, err = sortedListing(b.prefix, prefix, after, b.pages(ctx, q, onlyReadable, signed))
-			return err
-		}
-		if after != "" {
-			q.StartAfter = aws.String(b.prefix + after)
-		}
-		page, err = firstPage(b.prefix, after, b.pages(ctx, q, onlyReadable, signed))
+// ListPage implements bucketio.Pager. The objects of archive classes count as unreadable even if they are restored for
+// a while. A listing does not show the archive tiers of Intelligent-Tiering.
+func (b *s3Bucket) ListPage(q bucketio.Query, deadline host.Instant) (bucketio.Page, error) {
+	prefix := b.prefix + q.Prefix
+	in := &s3.ListObjectsV2Input{Bucket: &b.name, Prefix: &prefix}
+	if isExpress(b.name) { // it lists only whole directories
+		dir, _ := path.Split(prefix)
+		in.Prefix = &dir
+	}
+	if q.Token != "" {
+		in.ContinuationToken = &q.Token
+	}
+	if q.Limit > 0 {
+		in.MaxKeys = &q.Limit
+	}
+	var a *s3.ListObjectsV2Output
+	err := b.do("ListBucket", deadline, func(ctx context.Context, signed s3Option) (err error) {
+		a, err = b.client.ListObjectsV2(ctx, in, signed)
 		return err
 	})
-	return page, err
-}
-
-func (b *s3Bucket) pages(ctx context.Context, q s3.ListObjectsV2Input, onlyReadable bool, signed s3Option) pageSource {
-	return func(token string) (listingPage, error) {
-		if token != "" {
-			q.ContinuationToken = &token
-		}
-		a, err := b.client.ListObjectsV2(ctx, &q, signed)
-		if err != nil {
-			return listingPage{}, err
-		}
-		page := listingPage{truncated: aws.ToBool(a.IsTruncated), next: aws.ToString(a.NextContinuationToken)}
-		for _, o := range a.Contents {
-			archived := o.StorageClass == "GLACIER" || o.StorageClass == "DEEP_ARCHIVE"
-			if archived && onlyReadable {
-				continue
-			}
-			page.objects = append(page.objects, host.Object{Name: aws.ToString(o.Key), Size: aws.ToInt64(o.Size)})
-		}
-		return page, nil
+	if errors.Is(err, host.ErrNotExist) {
+		err = fmt.Errorf("%w: it responds to a listing with NoSuchKey: endpoint= must not include the bucket's name",
+			host.ErrBucketRefused)
 	}
+	if err != nil {
+		return bucketio.Page{}, err
+	}
+	var objects []host.Object
+	for _, o := range a.Contents {
+		archived := o.StorageClass == "GLACIER" || o.StorageClass == "DEEP_ARCHIVE"
+		sibling := isExpress(b.name) && !strings.HasPrefix(aws.ToString(o.Key), prefix)
+		if sibling || (archived && q.Readable) {
+			continue
+		}
+		objects = append(objects, host.Object{Name: aws.ToString(o.Key), Size: aws.ToInt64(o.Size)})
+	}
+	return newPage(b.prefix, objects, aws.ToBool(a.IsTruncated), aws.ToString(a.NextContinuationToken))
 }
 
 func (b *s3Bucket) Delete(name string, deadline host.Instant) error {

@@ -13,6 +13,7 @@ import (
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/smithy-go"
 
+	"millrace/internal/bucketio"
 	"millrace/internal/human"
 	"millrace/node/host"
 )
@@ -81,6 +82,15 @@ func (e *storeError) expired() bool {
 	return e.code == "ExpiredToken" || e.code == "TokenRefreshRequired"
 }
 
+// full recognizes an exceeded quota or capacity. Amazon has neither, so each store has its own response.
+func (e *storeError) full() bool {
+	if e.status == http.StatusInsufficientStorage {
+		return true
+	}
+	signs := []string{"quotaexceeded", "quota exceeded", "quota is reached", "storage cap exceeded"}
+	return !e.throttled() && slices.ContainsFunc(signs, e.mentions)
+}
+
 // wrongChecksum reports a mismatch. Some stores use InvalidDigest for it, which at Amazon means a malformed header.
 func (e *storeError) wrongChecksum() bool {
 	return e.code == "BadDigest" || e.code == "InvalidDigest" || e.code == "XAmzContentChecksumMismatch"
@@ -94,7 +104,7 @@ func (e *storeError) needsChecksum() bool {
 // invalidRequest reports whether the store objects to the request itself, and not to one transmission of it.
 func (e *storeError) invalidRequest() bool {
 	transient := e.throttled() || e.expired() || e.wrongChecksum() || e.code == "RequestTimeout" || e.code == "IncompleteBody"
-	return e.status == http.StatusNotImplemented || (e.status == http.StatusBadRequest && !transient)
+	return e.status == http.StatusNotImplemented || (e.status == http.StatusBadRequest && !transient && !e.full())
 }
 
 // refusal reports whether an operator has to act. An unknown 400 may come from a broken connection to a proxy.
@@ -118,6 +128,8 @@ func (b *s3Bucket) explain(action string, e *storeError) error {
 		return host.ErrExist
 	case e.code == "InvalidObjectState":
 		return fmt.Errorf("%w (%w)", host.ErrArchived, e)
+	case action == "PutObject" && e.full():
+		return fmt.Errorf("%w (%w)", bucketio.ErrFull, e)
 	case e.throttled():
 		return &host.ThrottledError{Message: e.Error(), RetryAfter: e.retryAfter}
 	case e.status == http.StatusRequestedRangeNotSatisfiable, e.status >= http.StatusInternalServerError && !e.refusal():

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -23,6 +22,8 @@ type memoryS3 struct {
 	objects map[string][]byte
 	// session is the number of the only valid session.
 	session int
+	// maxObjects, if not 0, is a quota.
+	maxObjects int
 }
 
 func newMemoryS3() *memoryS3 { return &memoryS3{objects: map[string][]byte{}} }
@@ -40,6 +41,8 @@ func (s *memoryS3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.list(w, r.URL.Query(), bucket == expressBucket)
 	case r.Method == http.MethodPut && exists && r.Header.Get("If-None-Match") == "*":
 		refuse(w, 412, "PreconditionFailed", "")
+	case r.Method == http.MethodPut && s.maxObjects > 0 && len(s.objects) >= s.maxObjects:
+		refuse(w, 400, "XMinioAdminBucketQuotaExceeded", "Bucket quota exceeded")
 	case r.Method == http.MethodPut:
 		s.objects[key] = body
 	case r.Method == http.MethodDelete:
@@ -84,18 +87,24 @@ func (s *memoryS3) serveExpress(w http.ResponseWriter, r *http.Request) bool {
 // list sends an empty page first, as a bucket with many delete markers may, and then three objects at a time.
 func (s *memoryS3) list(w io.Writer, query url.Values, unordered bool) {
 	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(s.objects)), func(key string) bool {
-		return !strings.HasPrefix(key, query.Get("prefix")) || key <= query.Get("start-after")
+		return !strings.HasPrefix(key, query.Get("prefix"))
 	})
 	if unordered {
 		slices.Reverse(keys)
 	}
-	from, to := 0, 0
-	if query.Has("continuation-token") {
-		from, _ = strconv.Atoi(query.Get("continuation-token"))
-		to = min(from+3, len(keys))
+	count, next := 0, "after:"
+	if last, continued := strings.CutPrefix(query.Get("continuation-token"), next); continued {
+		keys = slices.DeleteFunc(keys, func(key string) bool {
+			return last != "" && (key == last || (key > last) == unordered)
+		})
+		count = min(3, len(keys))
 	}
-	fmt.Fprintf(w, "<ListBucketResult><IsTruncated>%v</IsTruncated><NextContinuationToken>%d</NextContinuationToken>", to < len(keys), to)
-	for _, key := range keys[from:to] {
+	if count > 0 {
+		next += html.EscapeString(keys[count-1])
+	}
+	fmt.Fprintf(w, "<ListBucketResult><IsTruncated>%v</IsTruncated>", count < len(keys))
+	fmt.Fprintf(w, "<NextContinuationToken>%s</NextContinuationToken>", next)
+	for _, key := range keys[:count] {
 		fmt.Fprintf(w, "<Contents><Key>%s</Key><Size>%d</Size></Contents>", html.EscapeString(key), len(s.objects[key]))
 	}
 	fmt.Fprint(w, "</ListBucketResult>")

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/bucketio"
 	"millrace/node/host"
 )
 
@@ -217,9 +218,59 @@ func TestS3ReadableListingOmitsArchiveClasses(t *testing.T) {
 	}).(*s3Bucket)
 	all, err := b.List("", "", deadline)
 	must(t, err)
-	readable, err := b.ListReadable("", "", deadline)
+	page, err := b.ListPage(bucketio.Query{Readable: true}, deadline)
 	must(t, err)
+	readable := page.Objects
 	if len(all) != 3 || len(readable) != 1 || readable[0].Name != "GLACIER_IR" {
 		t.Errorf("got %v of %v, want only GLACIER_IR of three", readable, all)
 	}
+}
+
+func TestEndpointWithBucketIsNamed(t *testing.T) {
+	b := serve(t, func(w http.ResponseWriter, _ *http.Request) { refuse(w, 404, "NoSuchKey", "") })
+	if _, err := b.List("claims/", "", deadline); !strings.Contains(fmt.Sprint(err), "endpoint= must not") {
+		t.Errorf("got %v, want the endpoint as the cause", err)
+	}
+}
+
+func TestRoleOutlastsItsTokenService(t *testing.T) {
+	var status, issued atomic.Int32
+	t.Setenv("AWS_ENDPOINT_URL_STS", urlOfHandler(t, func(w http.ResponseWriter, _ *http.Request) {
+		if failure := int(status.Load()); failure != 0 {
+			w.WriteHeader(failure)
+			return
+		}
+		fmt.Fprintf(w, "<Response><AssumeRoleWithWebIdentityResult><Credentials><AccessKeyId>%d</AccessKeyId>"+
+			"<SecretAccessKey>dummy</SecretAccessKey><SessionToken>dummy</SessionToken><Expiration>%s</Expiration>"+
+			"</Credentials></AssumeRoleWithWebIdentityResult></Response>",
+			issued.Add(1), time.Now().Add(time.Hour).UTC().Format(time.RFC3339))
+	}))
+	file := filepath.Join(t.TempDir(), "token")
+	must(t, os.WriteFile(file, digits, 0o600))
+	t.Setenv("AWS_WEB_IDENTITY_TOKEN_FILE", file)
+	t.Setenv("AWS_ROLE_ARN", "arn:aws:iam::111122223333:role/dummy")
+	t.Setenv("AWS_ACCESS_KEY_ID", "")
+	t.Setenv("AWS_MAX_ATTEMPTS", "1")
+	b := serve(t, func(http.ResponseWriter, *http.Request) {}).(*s3Bucket)
+	keys := &b.credentials.provider().current
+	// put sends a request when a renewal is due, and waits for that.
+	put := func(failure int32) error {
+		status.Store(failure)
+		keys.renewAt = time.Time{}
+		err := b.Put("x", digits, false, deadline)
+		<-keys.latest.done
+		return err
+	}
+	must(t, errors.Join(put(0), put(0), put(503)))
+	if got := issued.Load(); got != 2 {
+		t.Errorf("got %d sets of keys before the first has expired, want 2", got)
+	}
+	keys.expires = time.Time{}
+	if err := put(503); !errors.As(err, new(*host.ThrottledError)) {
+		t.Errorf("an outage after the expiry: got %v, want a transient error", err)
+	}
+	if err := put(403); !errors.Is(err, host.ErrBucketRefused) {
+		t.Errorf("a denial: got %v, want a refusal", err)
+	}
+	must(t, put(0))
 }

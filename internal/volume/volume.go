@@ -16,3 +16,16 @@ var systemNames = []string{
 func IsSystemEntry(name string) bool {
 	return strings.HasPrefix(name, ".") || slices.Contains(systemNames, strings.TrimSuffix(name, "/"))
 }
+
+var (
+	// deletedPrefixes begin the names that NFS, FUSE and SMB give to deleted files that are still open.
+	deletedPrefixes = []string{".nfs", ".fuse_hidden", ".smbdelete", ".__smb"}
+	// serviceDirectories have the snapshots or indexes of a file server.
+	serviceDirectories = []string{".snapshot", ".snapshots", ".snap", ".zfs", "~snapshot", "#snapshot", "@eaDir"}
+)
+
+// IsFileSystemData reports whether a base name is one that a file system itself may put into any directory.
+func IsFileSystemData(name string) bool {
+	begins := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
+	return slices.ContainsFunc(deletedPrefixes, begins) || slices.Contains(serviceDirectories, name)
+}

@@ -138,6 +138,9 @@ func (l Layers) remoteConflicts() []string {
 // windowsURL matches a file URL with a drive letter. Neither the case nor the kind of slash in its path matters.
 var windowsURL = regexp.MustCompile(`^file:///?([A-Za-z]:[/\\].*)`)
 
+// publicAzure matches the endpoints of Azure's public cloud, where an account's name alone identifies it.
+var publicAzure = regexp.MustCompile(`(?i)\.(core\.windows|storage\.azure)\.net(:\d+)?$`)
+
 // overlap reports whether one of two object store URLs is the other, or a prefix inside it.
 func overlap(a, b string) bool {
 	place := func(address string) string {
@@ -146,6 +149,9 @@ func overlap(a, b string) bool {
 		endpoint := strings.TrimRight(parameters.Get("endpoint"), "/")
 		if rest, ok := strings.CutPrefix(path, "gs://"); ok { // an endpoint has the same buckets for s3:// and gs://
 			endpoint, path = cmp.Or(endpoint, "https://storage.googleapis.com"), "s3://"+rest
+		}
+		if strings.HasPrefix(path, "az://") && publicAzure.MatchString(endpoint) {
+			endpoint = ""
 		}
 		if m := windowsURL.FindStringSubmatch(path); m != nil {
 			path = "file:///" + strings.ToLower(strings.ReplaceAll(m[1], `\`, "/"))

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"millrace/internal/bucketio"
 	"millrace/node/host"
 )
 
@@ -100,20 +101,16 @@ func (r *Relay) takeDue() (names []string, sweep bool) {
 // delete them, and because wall clocks differ.
 func (r *Relay) sweep() error {
 	limit := r.host.Clock.Wall().Add(-r.lifetime())
-	for after := ""; ; {
+	read := func(q bucketio.Query) (bucketio.Page, error) {
 		if err := r.o.Allowed(); err != nil {
-			return err
+			return bucketio.Page{}, err
 		}
 		r.stats.Lists.Add(1)
-		page, err := r.o.Bucket.List(Prefix, after, r.host.Clock.Now().Add(r.lifetime()))
-		if err != nil || len(page) == 0 {
-			return err
-		}
-		if err := r.deleteAll(voidBefore(page, limit)); err != nil {
-			return err
-		}
-		after = page[len(page)-1].Name
+		return bucketio.ReadPage(r.o.Bucket, q, r.host.Clock.Now().Add(r.lifetime()))
 	}
+	return bucketio.Walk(bucketio.Query{Prefix: Prefix}, read, func(page []host.Object) error {
+		return r.deleteAll(voidBefore(page, limit))
+	})
 }
 
 func voidBefore(page []host.Object, limit time.Time) (names []string) {

@@ -5,10 +5,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
+	"millrace/internal/bucketio"
 	"millrace/node/host"
 	"millrace/node/tasks"
 )
@@ -56,6 +55,8 @@ type Bucket struct {
 	host    host.Host
 	store   host.Bucket
 	options Options
+	// full is the last write that has failed with bucketio.ErrFull, or nil.
+	full *host.Snapshot[refusedWrite]
 
 	lock tasks.Lock
 	// putDuration is how long the PUT of the last large upload took.
@@ -66,6 +67,7 @@ type Bucket struct {
 func New(h host.Host, store host.Bucket, o Options) *Bucket {
 	o.LargeBytes = cmp.Or(o.LargeBytes, 1<<20)
 	b := &Bucket{Tasks: tasks.NewGroup(h), Stats: o.Stats, host: h, store: store, options: o, lock: tasks.NewLock(h.Tasks)}
+	b.full = host.NewSnapshot[refusedWrite](h.Tasks, nil)
 	if b.Stats == nil {
 		for _, kind := range []string{"put", "get", "list", "delete"} {
 			b.Stats = append(b.Stats, Stats{kind, host.NewCounter(h.Tasks), host.NewCounter(h.Tasks), host.NewCounter(h.Tasks), host.NewHistogram(h.Tasks)})
@@ -116,18 +118,35 @@ func (b *Bucket) GetChecked(name string, position int64, into []byte, valid func
 	return n, err
 }
 
-// List returns the next page of objects with a prefix whose names sort after a name. The page is empty at the end.
-func (b *Bucket) List(prefix, after string) (page []host.Object, err error) {
-	err = b.do(kindList, prefix, 0, func(deadline host.Instant) (_ int, err error) {
-		page, err = b.store.List(prefix, after, deadline)
-		ignoresStart := len(page) > 0 && page[len(page)-1].Name <= after
-		ignoresPrefix := slices.ContainsFunc(page, func(o host.Object) bool { return !strings.HasPrefix(o.Name, prefix) })
-		if ignoresStart || ignoresPrefix {
-			return 0, errors.New("the store ignores the prefix or the start of a listing")
-		}
+// Walk visits the objects with a prefix, a page at a time and in no particular order.
+func (b *Bucket) Walk(prefix string, visit func([]host.Object) error) error {
+	return bucketio.Walk(bucketio.Query{Prefix: prefix}, b.ReadPage, visit)
+}
+
+// ReadPage returns one page of a listing.
+func (b *Bucket) ReadPage(q bucketio.Query) (page bucketio.Page, err error) {
+	err = b.do(kindList, q.Prefix, 0, func(deadline host.Instant) (_ int, err error) {
+		page, err = bucketio.ReadPage(b.store, q, deadline)
 		return 0, err
 	})
 	return page, err
+}
+
+// fullFor is how long a refused write makes the bucket count as full. A later success proves nothing, because a smaller
+// object may fit. It is longer than the pauses between the attempts of an upload.
+const fullFor = 30 * time.Second
+
+type refusedWrite struct {
+	err error
+	at  host.Instant
+}
+
+// Full returns the error of a recent write for which the store had no space, or nil.
+func (b *Bucket) Full() error {
+	if last := b.full.Peek(); last != nil && b.host.Clock.Now().Sub(last.at) < fullFor {
+		return last.err
+	}
+	return nil
 }
 
 // Delete removes an object, if it exists.

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/bucketio"
 	"millrace/internal/buckettest"
 	"millrace/node/host"
 	"millrace/node/retrying"
@@ -114,7 +115,7 @@ func TestEveryRequestWaitsForRetryAfter(t *testing.T) {
 			func() error { return f.bucket.Put("a", []byte("1"), true) },
 			func() error { return f.bucket.Upload("b", []byte("22")) },
 			func() error { return errorOf(f.bucket.Get("a", 0, make([]byte, 100))) },
-			func() error { return errorOf(f.bucket.List("", "")) },
+			func() error { return errorOf(f.bucket.ReadPage(bucketio.Query{})) },
 			func() error { return f.bucket.Delete("a") },
 		} {
 			f.refusals = []error{&host.ThrottledError{Message: "503 Slow Down", RetryAfter: pause}}

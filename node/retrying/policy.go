@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"millrace/internal/bucketio"
 	"millrace/node/host"
 	"millrace/node/tasks"
 )
@@ -57,6 +58,9 @@ func (b *Bucket) once(kind int, name string, timeout time.Duration, send request
 		s.Succeeded.Add(1)
 	default:
 		s.Failed.Add(1)
+	}
+	if errors.Is(err, bucketio.ErrFull) {
+		b.full.Store(&refusedWrite{err, b.host.Clock.Now()})
 	}
 	return fmt.Errorf("%s %s: %w", s.Kind, name, err)
 }

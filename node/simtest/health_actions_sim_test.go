@@ -49,6 +49,8 @@ var actionCases = map[*health.Kind]actionCase{
 
 	health.ReplicationRoute:       {nodes: 3, tiered: true, cause: hangRoute},
 	health.RemoteDeletionsFailing: {tiered: true, cause: refuseDeletions},
+	health.RemoteFull:             {nodes: 3, tiered: true, cause: exceedQuota},
+	health.RemoteCredentials:      {tiered: true, cause: breakCredentials},
 	health.RestoreUnfinished:      {tiered: true, cause: interruptRestore},
 
 	health.TableFailing:        {cause: failTableBucket},

@@ -19,3 +19,13 @@ func TestCopyObjectMutants(t *testing.T) {
 		mutanttest.Search(t, name, 1, func(uint64) error { return runCopyObjects(true) })
 	}
 }
+
+func TestStoreMutants(t *testing.T) {
+	for name, scenario := range map[string]string{
+		"full-bucket-stays-full":    "a full bucket frees itself",
+		"free-ignores-pins":         "free spares a backup",
+		"unlisted-object-unnoticed": "unlisted decisions",
+	} {
+		mutanttest.Search(t, name, 1, func(uint64) error { return runStoreCase(scenario) })
+	}
+}

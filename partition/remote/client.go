@@ -3,13 +3,12 @@ package remote
 import (
 	"bytes"
 	"cmp"
-	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"path"
-	"slices"
-	"strings"
 
+	"millrace/internal/bucketio"
 	"millrace/node/crc"
 	"millrace/node/host"
 	"millrace/node/retrying"
@@ -135,41 +134,28 @@ func (c *Client) GetJSON(name string, size int64, v any) error {
 	})
 }
 
-// Page is host.Bucket.List.
-func (c *Client) Page(prefix, after string) ([]host.Object, error) {
-	return c.bucket.List(prefix, after)
-}
+// ReadPage returns one page of a listing.
+func (c *Client) ReadPage(q bucketio.Query) (bucketio.Page, error) { return c.bucket.ReadPage(q) }
 
-// Walk visits the objects with a prefix, a page at a time.
+// Walk visits the objects with a prefix, a page at a time and in no particular order.
 func (c *Client) Walk(prefix string, visit func([]host.Object) error) error {
-	for after := ""; ; {
-		page, err := c.Page(prefix, after)
-		if err != nil || len(page) == 0 {
-			return err
-		}
-		after = page[len(page)-1].Name
-		if err := visit(page); err != nil {
-			return err
-		}
+	return c.bucket.Walk(prefix, visit)
+}
+
+// Exists reports whether the bucket has an object, whatever its listings show.
+func (c *Client) Exists(name string) (bool, error) {
+	switch _, err := c.bucket.Get(name, 0, make([]byte, 1)); {
+	case err == nil || errors.Is(err, host.ErrArchived):
+		return true, nil
+	case errors.Is(err, host.ErrNotExist):
+		return false, nil
+	default:
+		return false, err
 	}
 }
 
-// TopicIDs returns the topics that have objects in the area Topics.
-func (c *Client) TopicIDs() (ids [][16]byte, err error) {
-	for after := ""; ; {
-		page, err := c.Page(Topics, after)
-		if err != nil || len(page) == 0 {
-			return slices.Compact(ids), err
-		}
-		for _, o := range page {
-			dir, _, _ := strings.Cut(o.Name[len(Topics):], "/")
-			after = o.Name
-			if id, err := hex.DecodeString(dir); err == nil && len(id) == 16 {
-				ids, after = append(ids, [16]byte(id)), max(after, Topics+dir+"/~") // skips the topic's other objects
-			}
-		}
-	}
-}
+// Full returns the error of a recent write for which the store had no space, or nil.
+func (c *Client) Full() error { return c.bucket.Full() }
 
 // Delete deletes objects. Only package buckets calls it, which knows when that is safe.
 func (c *Client) Delete(names ...string) error {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"millrace/internal/bucketio"
 	"millrace/node/crc"
 	"millrace/node/host"
 	"millrace/node/tasks"
@@ -13,7 +14,6 @@ import (
 type Reader interface {
 	GetJSON(name string, size int64, v any) error
 	Walk(prefix string, visit func([]host.Object) error) error
-	TopicIDs() ([][16]byte, error)
 	ReadFooter(o host.Object) (Extent, error)
 	ReadIndex(dir string, e *Extent) (*Index, error)
 	Stream(dir string, e *Extent, blocks []Block, visit func(Chunk) error) error
@@ -135,7 +135,7 @@ func ConfirmedIndex(r Reader, dir string, e *Extent) (x *Index, err error) {
 	return x, err
 }
 
-// Each visits the objects with a prefix, by name.
+// Each visits the objects with a prefix, in no particular order.
 func Each(r Reader, prefix string, visit func(host.Object) error) error {
 	return r.Walk(prefix, func(page []host.Object) error {
 		for _, o := range page {
@@ -145,4 +145,14 @@ func Each(r Reader, prefix string, visit func(host.Object) error) error {
 		}
 		return nil
 	})
+}
+
+// Sorted returns the objects with a prefix, by name. It is for prefixes with few objects.
+func Sorted(r Reader, prefix string) (all []host.Object, err error) {
+	err = r.Walk(prefix, func(page []host.Object) error {
+		all = append(all, page...)
+		return nil
+	})
+	bucketio.SortByName(all)
+	return all, err
 }

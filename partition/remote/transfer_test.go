@@ -159,7 +159,7 @@ func TestRepeatedUploadHasNewNames(t *testing.T) { run(t, repeatedUpload) }
 func repeatedUpload(f *fixture) {
 	f.upload(1)
 	f.upload(2)
-	page, err := f.client.Page("p/", "")
+	page, err := remote.Sorted(f.client, "p/")
 	f.want(len(page) == 3, "got %v, %v, want 3 objects", page, err)
 }
 

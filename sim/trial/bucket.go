@@ -2,12 +2,15 @@ package trial
 
 import (
 	"errors"
+	"fmt"
 	"hash/crc32"
 	"iter"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"millrace/internal/bucketio"
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/node/ordered"
@@ -29,6 +32,8 @@ type objectStore struct {
 	faulty    bool
 	downUntil time.Duration
 	readOnly  bool
+	// full refuses every PUT. freeing is set while an operator's `remote free` runs.
+	full, freeing bool
 	// repeats is the number of further requests for the object lastName that get lastFault.
 	lastName  string
 	lastFault bucketFault
@@ -121,7 +126,7 @@ func (s *objectStore) drawFault(name string) bucketFault {
 func (c *bucketClient) request(name string, deadline host.Instant, writes bool, effect func(corrupt bool) error) error {
 	w, d := c.t.world, c.draws
 	c.t.spending.onBucket(c.broker.node, w.Task(), name)
-	if writes && c.stranger(c.broker) {
+	if writes && c.stranger(c.broker) && !c.t.exempt(checks.ExemptCopyOnFullBucket, c.full) {
 		c.t.violate(checks.B2, "bucket: %s changes the bucket of another cluster", c.broker.node.Name())
 	}
 	for c.faulty && w.Now() < c.downUntil {
@@ -174,6 +179,9 @@ func (s *objectStore) damaged(data []byte) []byte {
 }
 
 func (c *bucketClient) Put(name string, data []byte, ifAbsent bool, deadline host.Instant) error {
+	if c.full {
+		return c.request(name, deadline, false, func(bool) error { return bucketio.ErrFull })
+	}
 	data = slices.Clone(data)
 	_, _, _, part := remote.ParseObject(name)
 	if part {
@@ -233,6 +241,36 @@ func (c *bucketClient) List(prefix, after string, deadline host.Instant) ([]host
 		return nil
 	}); err != nil {
 		return nil, err
+	}
+	return page, nil
+}
+
+// ListPage implements bucketio.Pager. Its token is the sort key of the page's last object.
+func (c *bucketClient) ListPage(q bucketio.Query, deadline host.Instant) (bucketio.Page, error) {
+	key, limit := func(name string) string { return name }, 20
+	if c.plan.Unordered {
+		key, limit = func(name string) string { return fmt.Sprint(crc32.ChecksumIEEE([]byte(name)), name) }, 7
+	}
+	var page bucketio.Page
+	c.depose(q.Prefix, deadline)
+	if err := c.request(q.Prefix, deadline, false, func(bool) error {
+		rest := map[string]host.Object{}
+		for name, o := range c.under(q.Prefix) {
+			if k := key(name); k > q.Token && o.listed <= c.t.world.Now() {
+				rest[k] = host.Object{Name: name, Size: int64(len(o.data))}
+			}
+		}
+		keys := slices.Sorted(maps.Keys(rest))
+		if len(keys) > limit {
+			keys, page.Next = keys[:limit], keys[limit-1]
+			c.t.countIf(c.plan.Unordered, "bucket: unordered pages")
+		}
+		for _, k := range keys {
+			page.Objects = append(page.Objects, rest[k])
+		}
+		return nil
+	}); err != nil {
+		return bucketio.Page{}, err
 	}
 	return page, nil
 }

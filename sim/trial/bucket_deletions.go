@@ -58,6 +58,9 @@ func (s *objectStore) decided(name string) (time.Duration, bool) {
 // checkDeletion fails the run unless a decision names the object, and its grace period is over (B7). The marker that hides
 // a backup needs none: removing it lists the backup again, so its manifest must exist.
 func (s *objectStore) checkDeletion(name string, by *broker) {
+	if s.t.exempt(checks.ExemptFreedByOperator, s.freeing && !s.stranger(by)) {
+		return
+	}
 	if number, isMarker := strings.CutPrefix(name, "deleted-backups/"); isMarker {
 		if _, exists := s.objects.Get(ordered.String("backups/" + number)); exists {
 			return

@@ -79,6 +79,9 @@ func (w *tieredStorage) runCarelessOperator() bool {
 	o.copyDisk()
 	o.load.start()
 	ok := o.makeMistakes()
+	if ok && w.plan.Full {
+		ok = o.fillBuckets()
+	}
 	return o.load.finish() && ok && o.loseCluster()
 }
 

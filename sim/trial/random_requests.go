@@ -75,7 +75,7 @@ func randomized[Q, R any](call adminapi.Call[Q, R]) randomCall {
 	}
 }
 
-// randomCalls omits remote.test, which deletes its own probe without the decision that the bucket requires (B7).
+// randomCalls omits remote.test and remote.free, which delete without the decision that the bucket requires (B7).
 var randomCalls = []randomCall{
 	randomized(adminapi.CallActivity), randomized(adminapi.CallBrokerDemote),
 	randomized(adminapi.CallBackupCreate), randomized(adminapi.CallBackupList),

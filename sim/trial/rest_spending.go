@@ -65,7 +65,7 @@ func (s spending) onSend(from *sim.Node, parts []host.Part) {
 // Scrubs of the disk and sweeps of the bucket visit all data on a schedule, and log their results. A scrub opens its
 // files through the task "segment files".
 var (
-	scheduledTasks = []string{"scrub", "segment files", "tiering.orphans", "buckets.read-deletions"}
+	scheduledTasks = []string{"scrub", "segment files", "tiering.orphans", "buckets.read-deletions", "buckets.exists"}
 	scheduledLines = []string{"scrub finished", "the bucket has objects that this cluster does not know; they are kept"}
 )
 

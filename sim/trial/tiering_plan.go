@@ -28,6 +28,10 @@ type TieringPlan struct {
 	// a new object.
 	NoConditions bool          `json:",omitempty"`
 	ListLag      time.Duration `json:",omitempty"`
+	// Unordered makes the store list in another order than that of the names, in short pages.
+	Unordered bool `json:",omitempty"`
+	// Full makes the buckets of the ending "careless operator" exceed their quota for a while.
+	Full bool `json:",omitempty"`
 	// Grace is remote.delete.grace.ms.
 	Grace time.Duration `json:",omitempty"`
 	// Backups is the maximum number of backups that are attempted during the load.
@@ -58,6 +62,9 @@ func addTiering(d *sim.Draws, p *Plan) {
 		CacheBytes: sim.Pick[int64](d, 16<<10, 128<<10, 1<<20, 1<<20),
 		Grace:      sim.Pick(d, 0, 2*time.Second),
 	}
+	store := sim.NewDraws(p.Seed, "plan/object store")
+	p.Tiering.Unordered = store.Chance(0.4)
+	p.Tiering.Full = p.Tiering.Ending == endingCareless && store.Chance(0.5)
 }
 
 func validateTiering(p *Plan) error {
@@ -76,6 +83,8 @@ func lessTiering(p *Plan) []*Plan {
 		func(c *Plan) { c.Tiering = nil },
 		func(c *Plan) { c.Tiering.Ending = "" },
 		func(c *Plan) { c.Tiering.Faults = 0 },
+		func(c *Plan) { c.Tiering.Unordered = false },
+		func(c *Plan) { c.Tiering.Full = false },
 		func(c *Plan) { c.Tiering.Backups = 0 },
 		func(c *Plan) { c.Tiering.Crashes = 0 },
 		func(c *Plan) { c.Tiering.Outages, c.Tiering.Down = 0, false },

@@ -89,6 +89,7 @@ var concerns = map[string]concern{
 	"fuzz":      {files: []string{".ci/fuzz"}},
 	"chaos":     {code: []string{"chaos/", "cmd/millrace/internal/chaoscmd/"}},
 	"seaweedfs": {code: []string{"cmd/internal/s3server/"}},
+	"stores":    {files: []string{".ci/stores", "internal/objectstore/contract_test.go"}},
 	"spark":     {files: []string{"cmd/internal/icebergtools/spark/"}},
 	"debezium":  {files: []string{"cmd/dev/tables/checks/debezium.py", "cmd/dev/tables/checks/postgres.py", "cmd/dev/tables/checks/connect.py", "cmd/internal/icebergtools/debezium/"}},
 	"databases": {files: []string{"docs/database-to-lake.md", "cmd/dev/tables/checks/databases.py", "cmd/dev/tables/checks/columns.py",

@@ -26,7 +26,8 @@ var importRules = map[string][]string{
 	"internal/volume":             {},
 	"internal/loglimit":           {"node/host"},
 	"node/tasks":                  {"node/host", "node/ordered"},
-	"node/retrying":               {"node/host", "node/tasks"},
+	"internal/bucketio":           {"node/host"},
+	"node/retrying":               {"internal/bucketio", "node/host", "node/tasks"},
 	"node/quota":                  {"node/host", "node/ordered"},
 
 	"partition/batch":         {"node/host"},
@@ -34,7 +35,7 @@ var importRules = map[string][]string{
 	"partition/explain":       {},
 	"partition/history":       {},
 	"partition":               {"node/host", "node/ordered", "partition/batch", "partition/explain", "partition/queue", "partition/remote"},
-	"partition/remote":        {"node/host", "node/retrying", "node/tasks", "partition/batch"},
+	"partition/remote":        {"internal/bucketio", "node/host", "node/retrying", "node/tasks", "partition/batch"},
 	"partition/partitiontest": {"partition..."},
 	"wal":                     {"node/host", "partition/batch"},
 
@@ -55,7 +56,7 @@ var importRules = map[string][]string{
 	"node/balance":  {"node/catalog"},
 	"node/schemas":  {"node/ordered"},
 	"node/aside":    {"node/host", "partition..."},
-	"node/relay":    {"node/host", "node/tasks", "wal"},
+	"node/relay":    {"internal/bucketio", "node/host", "node/tasks", "wal"},
 	"node/zones":    {"node/catalog", "node/host", "node/ordered", "node/tasks"},
 	// net/wire for the names of Kafka's errors
 	"node/shard": {"node/aside", "node/zones", "node/relay", "node/host", "node/ordered", "node/catalog", "partition...", "wal", "net/wire"},
@@ -77,11 +78,11 @@ var importRules = map[string][]string{
 	"node/internal/activity":     feature("node/internal/groups", "node/internal/records", "node/internal/telemetry"),
 	"node/internal/catalogtest":  feature(),
 	"node/internal/imports":      feature(),
-	"node/internal/buckets":      feature("node/aside", "node/internal/copyguard", "node/retrying"),
+	"node/internal/buckets":      feature("internal/bucketio", "node/aside", "node/internal/copyguard", "node/retrying"),
 	"node/internal/copyguard":    {},
 	"node/internal/routing":      feature("node/internal/buckets"),
 	"node/internal/tiering":      feature("node/internal/buckets"),
-	"node/internal/backup":       feature("node/internal/buckets", "node/internal/imports", "node/internal/tiering", "node/internal/transactions", "node/internal/registry", "node/schemas", "node/group"),
+	"node/internal/backup":       feature("internal/bucketio", "node/internal/buckets", "node/internal/imports", "node/internal/tiering", "node/internal/transactions", "node/internal/registry", "node/schemas", "node/group"),
 	"node/internal/mirror...":    feature("node/internal/imports", "node/internal/groups", "node/group", "node/group/sharegroup", "node/share", "node/quota", "node/schemas", "node/internal/mirror/source"),
 	"node/internal/tables":       feature("node/retrying", "node/internal/copyguard", "node/internal/tables/commit", "node/schemas", "net/peer", "internal/iceberg", "internal/tabledata", "internal/tablebackend"),
 	"node/internal/zonetraffic":  feature("node/internal/routelimit"),
@@ -103,7 +104,7 @@ var importRules = map[string][]string{
 	// The simulated world knows nothing of what runs in it but the host interface; what drives a node through it lies below.
 	"sim":        {"node/host"},
 	"sim/client": {"node/host", "net/wire", "partition/batch"},
-	"sim/...":    {"internal/adminapi", "internal/health", "internal/iceberg", "internal/iceberg/icebergtest", "internal/tablebackend", "internal/tabledata...", "node...", "net...", "partition...", "wal", "sim...", "linearizability"},
+	"sim/...":    {"internal/bucketio", "internal/adminapi", "internal/health", "internal/iceberg", "internal/iceberg/icebergtest", "internal/tablebackend", "internal/tabledata...", "node...", "net...", "partition...", "wal", "sim...", "linearizability"},
 	// Chaos knows brokers as processes only.
 	"chaos...": {"linearizability", "internal/ctxtime"},
 
@@ -130,7 +131,7 @@ var importRules = map[string][]string{
 	"internal/walplace":     {"node/host", "node/host/machine", "node/store"},
 	"internal/tablebackend": {"internal/iceberg", "internal/tabledata", "node/host"},
 	"internal/backupkey":    {"internal/textfile"},
-	"internal/objectstore":  {"internal/textfile", "internal/volume", "internal/human", "internal/oserror", "internal/osfile", "node/host"},
+	"internal/objectstore":  {"internal/bucketio", "internal/textfile", "internal/volume", "internal/human", "internal/oserror", "internal/osfile", "node/host"},
 	"internal/adminapi":     {"net/wire", "node/access", "node/catalog", "partition/history"},
 	"internal/health...":    {"internal/adminapi", "internal/health", "internal/human"},
 	"internal/admin":        {"internal/adminapi", "internal/ctxtime", "internal/health", "internal/human", "node/access", "node/catalog", "node/config", "partition/explain"},

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 
@@ -162,18 +161,20 @@ const (
 	direct
 )
 
-func (d *disk) open(path string, flags int, mode host.Mode) (_ *file, err error) {
-	var f *os.File
-	var how caching
-	open := func() (err error) {
+// openHandle uses a spare descriptor if a file must be written and no other is left.
+func (d *disk) openHandle(path string, flags int, mode host.Mode) (f *os.File, how caching, err error) {
+	if mode.ReadOnly {
+		return openFile(path, flags, mode)
+	}
+	err = d.spares.must(func() (err error) {
 		f, how, err = openFile(path, flags, mode)
 		return err
-	}
-	if mode.ReadOnly {
-		err = open()
-	} else {
-		err = d.spares.must(open)
-	}
+	})
+	return f, how, err
+}
+
+func (d *disk) open(path string, flags int, mode host.Mode) (*file, error) {
+	f, how, err := d.openHandle(path, flags, mode)
 	if err != nil {
 		return nil, err
 	}
@@ -182,15 +183,34 @@ func (d *disk) open(path string, flags int, mode host.Mode) (_ *file, err error)
 		f.Close()
 		return nil, err
 	}
+	if how != buffered && !v.allowsDirect(path, mode) {
+		if f, err = d.reopenBuffered(f, flags, mode); err != nil {
+			return nil, err
+		}
+		how = buffered
+	}
 	opened := &file{
-		f: f, fd: int(f.Fd()), durable: mode.Durable, contention: &d.contention,
+		f: f, fd: int(f.Fd()), durable: mode.Durable, dsync: v.dsync, contention: &d.contention,
 		overwrites:     how == direct && v.overwrites,
 		bufferedDirect: mode.Direct && how == buffered && !mode.Durable && !mode.ReadOnly,
 	}
-	if !mode.ReadOnly {
+	if !mode.ReadOnly && !v.syncfs {
 		d.changes.opened(opened)
 	}
 	return opened, nil
+}
+
+// reopenBuffered closes a file, and opens it without O_DIRECT. Clearing the flag would not reach a FUSE server.
+func (d *disk) reopenBuffered(f *os.File, flags int, mode host.Mode) (*os.File, error) {
+	f.Close()
+	if flags&os.O_EXCL != 0 { // so that the result is again a file that this call has created
+		if err := os.Remove(f.Name()); err != nil {
+			return nil, err
+		}
+	}
+	mode.Direct = false
+	f, _, err := d.openHandle(f.Name(), flags, mode)
+	return f, err
 }
 
 func (d *disk) Rename(from, to string) error {
@@ -243,8 +263,8 @@ func (d *disk) remove(path string) error {
 	known := d.directories.take(path)
 	err := osfile.Remove(path, d.root)
 	notEmpty := errors.Is(err, fs.ErrExist)
-	if notEmpty && d.removeUnlisted(path) {
-		err = osfile.Remove(path, d.root)
+	if notEmpty {
+		err = d.removeWithUnlisted(path, err)
 	}
 	if err != nil && known != nil {
 		d.directories.add(known)
@@ -252,24 +272,6 @@ func (d *disk) remove(path string) error {
 	}
 	known.close()
 	return err
-}
-
-// unlisted reports whether List leaves out a directory entry. The broker refuses a partition with a file that it does not
-// know, and a look at the directory with Finder must not cause that.
-func unlisted(e fs.DirEntry) bool {
-	return !e.IsDir() && (osfile.IsFileManagerData(e.Name()) || osfile.IsRemoved(e.Name()))
-}
-
-// removeUnlisted empties a directory that List shows as empty, and reports whether it is one.
-func (d *disk) removeUnlisted(dir string) bool {
-	entries, err := os.ReadDir(dir)
-	if err != nil || slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !unlisted(e) }) {
-		return false
-	}
-	for _, e := range entries {
-		_ = osfile.Remove(filepath.Join(dir, e.Name()), d.root) // if it stays, removing the directory fails
-	}
-	return true
 }
 
 func (d *disk) List(dir string) ([]string, error) {
@@ -335,7 +337,7 @@ func (d *disk) mkdir(path string) (err error) {
 		return err
 	}
 	if err == nil && path != d.root {
-		d.changes.named(path)
+		defer d.changes.named(path) // after use, which may find a new volume
 	}
 	return d.use(path)
 }

@@ -3,6 +3,7 @@ package machine
 import (
 	"errors"
 	"os"
+	"path/filepath"
 	"runtime"
 	"syscall"
 
@@ -10,9 +11,6 @@ import (
 
 	"millrace/node/host"
 )
-
-// syncAfterWrite is not needed here: O_DSYNC does it in the write.
-const syncAfterWrite = false
 
 // openFile opens with the flags that mode asks for. Where direct I/O is not possible the page cache is used, which callers cannot
 // tell apart. A file system without any refuses O_DIRECT with EINVAL.
@@ -57,6 +55,28 @@ func confirmDirect(f *os.File) (*os.File, caching, error) {
 		return nil, buffered, &os.PathError{Op: "clear O_DIRECT", Path: f.Name(), Err: err}
 	}
 	return f, buffered, nil
+}
+
+// probeDirect reports whether a block can be written and read directly in a directory.
+func probeDirect(dir string) bool {
+	block, err := unix.Mmap(-1, 0, host.Align, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
+	if err != nil {
+		return false
+	}
+	defer unix.Munmap(block) //nolint:errcheck // it fails only for a range that is not mapped
+	name := filepath.Join(dir, directProbe)
+	os.Remove(name) // a crash may have left it
+	defer os.Remove(name)
+	f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_RDWR|unix.O_DIRECT, private)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	if _, err := system.writeAt(f, block, 0); err != nil {
+		return false
+	}
+	_, err = f.ReadAt(block, 0)
+	return err == nil
 }
 
 // grow gives a new file its size with the space allocated.
@@ -109,25 +129,4 @@ func skip(slices [][]byte, n int) [][]byte {
 		slices[0] = slices[0][n:]
 	}
 	return slices
-}
-
-// changes needs no state, because syncfs knows what has changed.
-type changes struct{}
-
-type fileChanges struct{}
-
-func (*changes) opened(*file)    {}
-func (*changes) named(...string) {}
-func (*changes) locked(*os.File) {}
-func (*disk) unlocking(*os.File) {}
-func (*fileChanges) mark()       {}
-func (f *file) sync() error      { return syncData(f.f) }
-
-// closing syncs a file that was to be written directly and is not, because only an open handle is sure to learn of a failed
-// write-back.
-func (f *file) closing() error {
-	if f.bufferedDirect {
-		return f.sync()
-	}
-	return nil
 }

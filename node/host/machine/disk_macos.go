@@ -21,16 +21,6 @@ func writeBack(f *os.File) error {
 	return nil
 }
 
-// writeBackPath is writeBack for a file or directory that is not open.
-func writeBackPath(path string, _ bool) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	return writeBack(f)
-}
-
 // flushDrives makes durable what was written back. One F_FULLFSYNC covers all earlier fsyncs on its device (fcntl(2)).
 func (d *disk) flushDrives() error {
 	for _, v := range d.volumes.list() {
@@ -43,8 +33,8 @@ func (d *disk) flushDrives() error {
 
 func syncOpenDir(f *os.File) error { return f.Sync() }
 
-// overwrites is false, because APFS copies on write.
-func overwrites(*os.File) bool { return false }
+// traitsOf relies on nothing: APFS copies on write, and O_DSYNC does not flush the drive's cache.
+func traitsOf(*os.File) traits { return traits{} }
 
 // usageOf reports no inodes: APFS allocates them as needed, and the other file systems report arbitrary numbers.
 func usageOf(dir *os.File) (host.Usage, error) {

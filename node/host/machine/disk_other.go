@@ -9,8 +9,10 @@ import (
 	"millrace/node/host"
 )
 
-// syncAfterWrite is needed because neither O_DSYNC on macOS nor write-through on Windows is sure to flush the drive's cache.
-const syncAfterWrite = true
+// These systems have neither syncfs nor direct writes.
+func (*disk) syncFileSystems() error      { return nil }
+func (*disk) coveredBySyncfs(string) bool { return false }
+func probeDirect(string) bool             { return false }
 
 // openFile always uses the page cache.
 func openFile(path string, flags int, _ host.Mode) (*os.File, caching, error) {

@@ -53,3 +53,13 @@ func again(call func() error) error {
 		}
 	}
 }
+
+// writeBackPath is writeBack for a file or directory that is not open.
+func writeBackPath(path string, _ bool) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return writeBack(f)
+}

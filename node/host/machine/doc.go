@@ -6,8 +6,9 @@
 //
 //   - Direct and Durable files use O_DIRECT and O_DSYNC. On a file system that rejects O_DIRECT, a file goes
 //     through the page cache and is fsynced before it is closed (disk_linux.go).
-//   - SyncAll calls syncfs on every file system under the data directory, and Usage reports the fullest one
-//     (volumes_unix.go). syncfs reports write errors since Linux 5.8.
+//   - SyncAll calls syncfs on each file system under the data directory that is known to honour it (volumes_linux.go).
+//     On the others it syncs the files and directories that have changed (changes.go).
+//   - Usage reports the fullest file system (volumes_unix.go).
 //   - Operations on names verify that their directories are still those that were opened (directories.go). A directory
 //     that has taken the place of one gets a note, which refuses the next start (change_note.go).
 //   - Long-lived memory uses huge pages, and its budget follows the machine's memory and cgroup limits
@@ -22,7 +23,7 @@
 // macOS and Windows share the files named *_other.go, and have disk_macos.go and disk_windows.go for the rest:
 //
 //   - A Durable write is a write followed by a flush of the drive. There is no direct I/O, and no sendfile.
-//   - Without syncfs, SyncAll syncs the files and directories that have changed (changes_other.go).
+//   - There is no syncfs.
 //   - Package internal/osfile lets Windows rename and remove open files.
 //
 // The files for macOS use only what Linux has too, so that `make portable` can run them there.

@@ -18,7 +18,9 @@ type file struct {
 	bufferedDirect bool
 	overwrites     bool
 	durable        bool
-	contention     *contention
+	// dsync is that of the volume's traits.
+	dsync      bool
+	contention *contention
 	// aheadTo is the end of what was last read ahead.
 	aheadTo atomic.Int64
 	// pacedReads counts the consecutive paced reads; see readPaced.
@@ -42,7 +44,7 @@ func (f *file) WriteAt(off int64, slices ...[]byte) error {
 	switch {
 	case !f.durable:
 		f.changes.mark()
-	case syncAfterWrite && err == nil:
+	case !f.dsync && err == nil:
 		err = syncData(f.f)
 	}
 	return translate(err)

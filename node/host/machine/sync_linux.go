@@ -19,8 +19,14 @@ func syncData(f *os.File) error {
 
 func syncOpenDir(f *os.File) error { return f.Sync() }
 
-func syncAll(d *disk) error {
+// writeBack is a full sync on Linux.
+func writeBack(f *os.File) error { return f.Sync() }
+
+func (d *disk) syncFileSystems() error {
 	for _, v := range d.volumes.list() {
+		if !v.syncfs {
+			continue
+		}
 		if err := again(func() error { return system.syncfs(int(v.dir.Fd())) }); err != nil {
 			return err
 		}

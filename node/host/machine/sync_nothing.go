@@ -7,6 +7,7 @@ import "os"
 // A build with the tag nosync acknowledges what may be lost. It exists to show that `make durability` sees that.
 const durableFlag = 0
 
-func syncData(*os.File) error    { return nil }
-func syncOpenDir(*os.File) error { return nil }
-func syncAll(*disk) error        { return nil }
+func syncData(*os.File) error        { return nil }
+func syncOpenDir(*os.File) error     { return nil }
+func writeBack(*os.File) error       { return nil }
+func (*disk) syncFileSystems() error { return nil }

@@ -1,6 +1,10 @@
 package machine
 
-import "golang.org/x/sys/unix"
+import (
+	"os"
+
+	"golang.org/x/sys/unix"
+)
 
 // system are the system calls whose odd answers a test has to give itself.
 var system = struct {
@@ -10,4 +14,5 @@ var system = struct {
 	fstatfs   func(fd int, s *unix.Statfs_t) error
 	sendfile  func(out, in int, off *int64, count int) (int, error)
 	statx     func(fd int, path string, flags, mask int, s *unix.Statx_t) error
-}{unix.Fallocate, unix.Fdatasync, unix.Syncfs, unix.Fstatfs, unix.Sendfile, unix.Statx}
+	writeAt   func(f *os.File, b []byte, off int64) (int, error)
+}{unix.Fallocate, unix.Fdatasync, unix.Syncfs, unix.Fstatfs, unix.Sendfile, unix.Statx, (*os.File).WriteAt}

@@ -12,6 +12,7 @@ import (
 
 // TestInterruptedCallsAreRepeated has a signal interrupt the first call of each kind: nothing is wrong with the disk then.
 func TestInterruptedCallsAreRepeated(t *testing.T) {
+	pretendType(t, unix.EXT4_SUPER_MAGIC)
 	was := system
 	defer func() { system = was }()
 	calls := map[string]int{}
@@ -123,6 +124,7 @@ func TestFilesThatTheKernelDoesNotSend(t *testing.T) {
 
 // TestAFileThatWasToBeDirectIsSyncedBeforeItIsClosed: only who has a file open is sure to hear of what the cache cannot write.
 func TestAFileThatWasToBeDirectIsSyncedBeforeItIsClosed(t *testing.T) {
+	pretendType(t, unix.EXT4_SUPER_MAGIC)
 	was := system
 	defer func() { system = was }()
 	syncs := 0

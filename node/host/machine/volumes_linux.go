@@ -4,6 +4,7 @@ import (
 	"math"
 	"os"
 	"runtime"
+	"slices"
 
 	"golang.org/x/sys/unix"
 
@@ -16,11 +17,33 @@ func statfs(dir *os.File) (s unix.Statfs_t, err error) {
 	return s, err
 }
 
-// overwrites reports whether the file system of a directory is ext4 or XFS.
-func overwrites(dir *os.File) bool {
+// traitsOf decides by the type of a directory's file system. No test can show whether syncfs has an effect: it also
+// succeeds where it does nothing, as on FUSE and 9p. An overlay hides the type of its upper file system.
+func traitsOf(dir *os.File) traits {
 	s, err := statfs(dir)
-	return err == nil && (s.Type == unix.EXT4_SUPER_MAGIC || s.Type == unix.XFS_SUPER_MAGIC)
+	if err != nil {
+		return traits{}
+	}
+	switch uint32(s.Type) {
+	case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC:
+		return traits{overwrites: true, syncfs: true, dsync: true}
+	case unix.BTRFS_SUPER_MAGIC, unix.TMPFS_MAGIC:
+		return traits{syncfs: true, dsync: true}
+	case unix.FUSE_SUPER_MAGIC, unix.V9FS_MAGIC: // O_DSYNC may reach their server only as a flag that it can ignore
+		return traits{}
+	}
+	return traits{dsync: true}
 }
+
+// coveredBySyncfs reports whether syncFileSystems includes a path.
+func (d *disk) coveredBySyncfs(path string) bool {
+	device, err := deviceOf(path)
+	covers := func(v *volume) bool { return v.device == device && v.syncfs }
+	return err == nil && slices.ContainsFunc(d.volumes.list(), covers)
+}
+
+// flushDrives has nothing to do, because each write-back has flushed its drive.
+func (*disk) flushDrives() error { return nil }
 
 // usageOf counts in fragments, which can be smaller than the file system's preferred block size.
 func usageOf(dir *os.File) (host.Usage, error) {

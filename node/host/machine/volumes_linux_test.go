@@ -42,6 +42,7 @@ func elsewhere(t *testing.T, dir string) string {
 // TestEveryFileSystemIsSyncedAndMeasured has directories, and a file, of the data directory moved to another disk, with links in
 // their place.
 func TestEveryFileSystemIsSyncedAndMeasured(t *testing.T) {
+	pretendType(t, unix.EXT4_SUPER_MAGIC)
 	root := t.TempDir()
 	away := elsewhere(t, root)
 	write := func(name string) func(t *testing.T, d host.Disk) {

@@ -26,8 +26,8 @@ type volume struct {
 	device uint64
 	// dir is a directory on it.
 	dir *os.File
-	// overwrites says that it writes over what is there; others put what is new elsewhere, or know no direct writes.
-	overwrites bool
+	traits
+	direct directSupport
 }
 
 // list returns the volumes known up to here; the first one is that of the data directory itself.
@@ -92,7 +92,10 @@ func (d *disk) volume(device uint64, path string) (*volume, error) {
 	}); err != nil {
 		return nil, err
 	}
-	added := &volume{device: device, dir: dir, overwrites: overwrites(dir)}
+	added := &volume{device: device, dir: dir, traits: traitsOf(dir)}
+	if !added.syncfs {
+		d.changes.needed.Store(true)
+	}
 	v.all = append(v.all, added)
 	return added, nil
 }

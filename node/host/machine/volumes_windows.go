@@ -23,12 +23,19 @@ type volumes struct {
 	dirs map[uint64]string
 }
 
-type volume struct{ overwrites bool }
+// volume has no traits: write-through is not sure to flush the drive's cache.
+type volume struct {
+	traits
+	direct directSupport
+}
 
 func (*volumes) close() {}
 
 // volumeOf needs no lookup: no file is written directly, and the volumes of directories are known from visit.
-func (*disk) volumeOf(*os.File, string) (*volume, error) { return &volume{}, nil }
+func (d *disk) volumeOf(*os.File, string) (*volume, error) {
+	d.changes.needed.Store(true)
+	return &volume{}, nil
+}
 
 // visit records the volume of a directory.
 func (d *disk) visit(path string) error {
@@ -36,6 +43,7 @@ func (d *disk) visit(path string) error {
 	if err != nil {
 		return fmt.Errorf("identify the file system: %w", err)
 	}
+	d.changes.needed.Store(true)
 	v := &d.volumes
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -57,6 +57,7 @@ type Service struct {
 func New(b *core.Broker, stores *buckets.Service, t *tiering.Service, i *imports.Service, x *transactions.Service, r *registry.Service) *Service {
 	s := &Service{broker: b, buckets: stores, tiering: t, imports: i, transactions: x, registry: r}
 	stores.ReadPins, t.CheckBackups, t.Warnings = s.readPins, s.checkAll, s.problems
+	stores.DroppedBackups = s.droppedBackups
 	t.SkipSchemaIDs = s.skipIDsBeforeClaim
 	s.Feature = core.Feature{
 		Name: "backup", Init: s.init, Start: s.start, AdminCalls: s.adminCalls(), Metrics: s.metrics, Problems: s.problems,

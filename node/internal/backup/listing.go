@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"millrace/node/host"
+	"millrace/node/internal/buckets"
+	"millrace/partition"
 	"millrace/partition/remote"
 )
 
@@ -33,6 +35,23 @@ func listUploads(r remote.Reader, dir string) (map[remote.Upload]listedUpload, e
 		all[id] = u
 		return nil
 	})
+}
+
+// eachLatestList visits the last generation of a partition's list under each claim, the oldest claim first.
+func eachLatestList(r remote.Reader, id partition.ID, visit func(host.Object) error) error {
+	all, err := remote.Sorted(r, buckets.ListPrefix(id))
+	if err != nil {
+		return err
+	}
+	for i, o := range all {
+		if i+1 < len(all) && buckets.FirstGeneration(all[i+1].Name) == buckets.FirstGeneration(o.Name) {
+			continue
+		}
+		if err := visit(o); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // readFooters returns the extents of the wanted uploads, by their start. It skips those that were never finished.

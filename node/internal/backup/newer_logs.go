@@ -6,7 +6,6 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/internal/buckets"
 	"millrace/node/internal/tiering"
 	"millrace/partition/history"
 	"millrace/partition/remote"
@@ -68,7 +67,7 @@ func (p *planner) findNewer() ([]*candidate, error) {
 // cluster has published none.
 func (p *planner) readLists() (logs []*tieredLog, err error) {
 	r := p.reader(true)
-	err = remote.Each(r, buckets.ListPrefix(p.job.ID), func(o host.Object) error {
+	err = eachLatestList(r, p.job.ID, func(o host.Object) error {
 		l := &tieredLog{published: true}
 		var extents []remote.Extent
 		// Its leader may have extended it since the listing.

@@ -38,10 +38,12 @@ func (r *restoration) readTiered(tier remote.Reader) ([]tieredTopic, error) {
 		}
 	}
 	listed, undisputed := map[catalog.ID]int32{}, map[catalog.ID]bool{}
+	lists := map[string]int64{}
 	if err := remote.Each(tier, buckets.Lists, func(o host.Object) error {
 		id := buckets.PartitionOf(o.Name)
-		isList := func(c buckets.Claim) bool { return o.Name == buckets.ListObject(id, c) }
+		isList := func(c buckets.Claim) bool { return buckets.FirstGeneration(o.Name) == buckets.ListObject(id, c) }
 		if strings.HasPrefix(o.Name, buckets.ListPrefix(id)) && !slices.ContainsFunc(r.superseded, isList) && id.Index < maxPartitions {
+			lists[o.Name] = o.Size
 			listed[id.Topic] = max(listed[id.Topic], id.Index+1)
 			undisputed[id.Topic] = undisputed[id.Topic] || !slices.ContainsFunc(r.disputed, isList)
 		}
@@ -49,12 +51,12 @@ func (r *restoration) readTiered(tier remote.Reader) ([]tieredTopic, error) {
 	}); err != nil {
 		return nil, err
 	}
-	ids, err := tier.TopicIDs()
+	ids, err := r.findTopics(tier, lists)
 	if err != nil {
 		return nil, err
 	}
 	all := make([]tieredTopic, len(ids))
-	return all, r.tasks.Each("backup.topic", len(ids), parallel, func(i int) (err error) {
+	err = r.tasks.Each("backup.topic", len(ids), parallel, func(i int) (err error) {
 		t := &all[i]
 		t.id, t.listed, t.undisputed = ids[i], listed[ids[i]], undisputed[ids[i]]
 		if t.description, err = tiering.ReadTopic(tier, t.id); remote.Unreadable(err) {
@@ -62,6 +64,10 @@ func (r *restoration) readTiered(tier remote.Reader) ([]tieredTopic, error) {
 		}
 		return err
 	})
+	if err != nil {
+		return nil, err
+	}
+	return all, r.checkListsListed(all, lists)
 }
 
 // maxPartitions keeps the name of a stray object from exhausting the memory.

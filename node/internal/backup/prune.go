@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"millrace/internal/adminapi"
+	"millrace/internal/bucketio"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"
@@ -115,8 +116,7 @@ func (s *Service) recordDropped(k *buckets.Bucket) error {
 		if err != nil && !errors.Is(err, host.ErrExist) && k.Client.GetJSON(marker, 64, new(int32)) != nil {
 			return err
 		}
-		d := buckets.Decision{Reason: buckets.BackupDropped, Prefixes: []string{buckets.ManifestName(number)}, Copies: copies}
-		if err := k.Decide(image, d); err != nil {
+		if err := k.Decide(image, dropOf(number, copies)); err != nil {
 			return err
 		}
 		if err := k.UpdateBackups(func(_ *catalog.Image, state *buckets.Backups) error {
@@ -127,6 +127,27 @@ func (s *Service) recordDropped(k *buckets.Bucket) error {
 		}
 	}
 	return nil
+}
+
+func dropOf(number int32, copies []int32) buckets.Decision {
+	manifest := buckets.ManifestName(number)
+	return buckets.Decision{Reason: buckets.BackupDropped, Prefixes: []string{manifest}, Copies: copies}
+}
+
+// droppedBackups returns the decisions that recordDropped has yet to record.
+func (s *Service) droppedBackups(k *buckets.Bucket) (all []buckets.Decision, _ error) {
+	v, err := s.inventoryOf(k)
+	if err != nil {
+		return nil, err
+	}
+	for _, number := range v.state.Dropped {
+		copies, err := v.copiesOf(number)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, dropOf(number, copies))
+	}
+	return all, nil
 }
 
 // copiesOf returns the numbers of the backups that have uploaded a backup's copies, as far as that is known.
@@ -185,7 +206,12 @@ func (r *run) delete(q *adminapi.BackupDeleteRequest) error {
 	}
 	r.report.URL, r.report.Number = k.URL, q.Number
 	r.report.DeleteAfter = r.broker.Host.Clock.Wall().Add(r.buckets.Grace()).UTC()
-	return r.retry(func() error { return r.recordDropped(k) })
+	err = r.retry(func() error { return r.recordDropped(k) })
+	if errors.Is(err, bucketio.ErrFull) { // the metadata has the deletion
+		r.warn("the bucket is full, so the grace period begins once it has room: `millrace remote free` does not wait")
+		return nil
+	}
+	return err
 }
 
 // refuseLast refuses to leave the cluster without a complete backup.

@@ -277,6 +277,9 @@ func (k *Bucket) watchClaim() {
 			err = nil // uploads and local retention must go on, since a full disk may be the cause
 		}
 		k.setStatus(err)
+		if checker, ok := k.store.(credentialsChecker); ok {
+			k.invalidCredentials.Store(new(checker.CheckCredentialsFile()))
+		}
 		if err == nil {
 			failures, pause = 0, k.heartbeatInterval()
 		} else {

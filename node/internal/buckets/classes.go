@@ -3,6 +3,7 @@ package buckets
 import (
 	"strings"
 
+	"millrace/internal/bucketio"
 	"millrace/node/host"
 	"millrace/partition/remote"
 )
@@ -12,6 +13,7 @@ import (
 type classChooser interface {
 	host.Bucket
 	host.VerifyingBucket
+	bucketio.Pager
 	PutStandard(name string, data []byte, ifAbsent bool, deadline host.Instant) error
 }
 
@@ -43,24 +45,17 @@ func (t temporaryUploads) Put(name string, data []byte, ifAbsent bool, deadline 
 	return t.Bucket.Put(name, data, ifAbsent, deadline)
 }
 
-// archivingStore is a store whose listings show which objects are archived.
-type archivingStore interface {
-	host.Bucket
-	ListReadable(prefix, after string, deadline host.Instant) ([]host.Object, error)
+func (t temporaryUploads) ListPage(q bucketio.Query, deadline host.Instant) (bucketio.Page, error) {
+	return bucketio.ReadPage(t.Bucket, q, deadline)
 }
 
 // readableListings omits archived objects.
-type readableListings struct{ archivingStore }
+type readableListings struct{ *remote.Client }
 
-func (r readableListings) List(prefix, after string, deadline host.Instant) ([]host.Object, error) {
-	return r.ListReadable(prefix, after, deadline)
+func (r readableListings) Walk(prefix string, visit func([]host.Object) error) error {
+	return bucketio.Walk(bucketio.Query{Prefix: prefix, Readable: true}, r.ReadPage, visit)
 }
 
 // Readable is Client with listings that omit archived objects, as far as the store marks them. It is for checks that
 // accept a listed object without reading it.
-func (k *Bucket) Readable() remote.Reader {
-	if k.readable == nil {
-		return k.Client
-	}
-	return k.readable
-}
+func (k *Bucket) Readable() remote.Reader { return readableListings{k.Client} }

@@ -1,12 +1,14 @@
 package buckets
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"millrace/internal/bucketio"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/copyguard"
@@ -22,18 +24,23 @@ type collector struct {
 	*Bucket
 	// pinned are the decisions that wait for a backup. They are read again when manifests has changed, or at recheckAt.
 	pinned    map[string]bool
-	manifests []string
+	manifests []host.Object
 	recheckAt host.Instant
 	// aside is what set-aside copies need. The decisions that wait for one are in pinned too, until this changes.
 	aside asidePins
+	// finished are the decisions that the last pass has deleted.
+	finished map[string]bool
+	// tally is nil except for an operator's Free.
+	tally *tally
 }
 
 func (k *Bucket) collectForever() {
 	s, clock := k.service, k.broker.Host.Clock
 	c := collector{Bucket: k, pinned: map[string]bool{}}
 	for last := clock.Now(); s.Tasks.Sleep(s.Interval()); {
+		k.checkWritten()
 		image := k.broker.Store.Catalog()
-		if !s.broker.IsController() || k.Status().Err != nil || image.Level() < level.Seven || Restoring(image) {
+		if !s.broker.IsController() || !mayCollect(k.Status().Err) || image.Level() < level.Seven || Restoring(image) {
 			k.stuck.Store(new(error))
 			continue
 		}
@@ -46,12 +53,23 @@ func (k *Bucket) collectForever() {
 		}
 		err := c.pass(k.scope(image))
 		if err != nil {
-			err = fmt.Errorf("expired objects are not being deleted: %w", err)
+			err = notDeleting(err)
 		}
 		s.Warn(err)
 		k.stuck.Store(&err)
 		last = clock.Now()
 	}
+}
+
+func notDeleting(cause error) error {
+	return fmt.Errorf("expired objects are not being deleted: %w", cause)
+}
+
+// mayCollect reports whether the result of a heartbeat allows recorded decisions to be carried out. A full bucket takes
+// no heartbeat, so this cluster may be a copy. But it takes no decision of a copy either, and the owner would carry out
+// the same ones.
+func mayCollect(heartbeat error) bool {
+	return heartbeat == nil || errors.Is(heartbeat, bucketio.ErrFull)
 }
 
 // pass carries out the decisions whose grace period is over. It reads the decisions, then the metadata, and then the
@@ -61,9 +79,21 @@ func (c *collector) pass(scope string) error {
 	if err != nil || len(due) == 0 {
 		return err
 	}
-	if err := c.Beat(); err != nil {
+	if err := c.Beat(); !mayCollect(err) {
 		return err
 	}
+	var ineffective error
+	for _, d := range due {
+		if c.finished[d.name] && d.Reason != "" { // it was read again, and not only listed
+			ineffective = fmt.Errorf("delete %s: %w", d.name, errNotDeleted)
+		}
+	}
+	return cmp.Or(c.carryOutAll(scope, due), ineffective)
+}
+
+// carryOutAll deletes what no backup or copy needs of decisions that the caller has read before.
+func (c *collector) carryOutAll(scope string, due []*Decision) error {
+	c.finished = map[string]bool{}
 	image, err := c.inScope(scope)
 	if err != nil {
 		return err
@@ -75,7 +105,7 @@ func (c *collector) pass(scope string) error {
 	var refused error
 	due = slices.DeleteFunc(due, func(d *Decision) bool {
 		manifests := slices.DeleteFunc(slices.Clone(d.Prefixes), func(p string) bool { return !isManifest(p) })
-		err := c.remove(d, manifests)
+		err := c.delete(d, manifests)
 		if err != nil {
 			refused = err
 		}
@@ -88,7 +118,8 @@ func (c *collector) pass(scope string) error {
 	c.refreshAside(image)
 	// A decision that the store refuses, as under Object Lock, must not stop the others.
 	for _, d := range due {
-		if err := c.carryOut(d, pins, backups.Unfinished); errors.Is(err, host.ErrBucketRefused) {
+		err := c.carryOut(d, pins, backups.Unfinished)
+		if errors.Is(err, host.ErrBucketRefused) || errors.Is(err, ErrIncompleteListing) {
 			refused = err
 		} else if err != nil {
 			return err
@@ -109,11 +140,8 @@ func (c *collector) dueDecisions(scope string) ([]*Decision, error) {
 	clock := c.broker.Host.Clock
 	if len(c.pinned) > 0 {
 		c.refreshAside(c.broker.Store.Catalog())
-		var manifests []string
-		if err := remote.Each(c.Client, Manifests, func(o host.Object) error {
-			manifests = append(manifests, o.Name)
-			return nil
-		}); err != nil {
+		manifests, err := remote.Sorted(c.Client, Manifests)
+		if err != nil {
 			return nil, err
 		}
 		if !slices.Equal(manifests, c.manifests) || clock.Now() >= c.recheckAt {
@@ -135,68 +163,12 @@ func (c *collector) dueDecisions(scope string) ([]*Decision, error) {
 	})
 }
 
-// carryOut deletes the objects of a decision that no backup or copy needs, and the decision when it has none left.
-func (c *collector) carryOut(d *Decision, pins *Pins, unfinished []int32) error {
-	var batch []string
-	add := func(name string) error {
-		batch = append(batch, name)
-		if len(batch) < 1000 {
-			return nil
-		}
-		full := batch
-		batch = nil
-		return c.remove(d, full)
-	}
-	waits := false
-	for _, prefix := range d.Prefixes {
-		if pins.Uploads[prefix] {
-			waits = true
-			continue
-		}
-		if err := remote.Each(c.Client, prefix, func(o host.Object) error {
-			if pins.Has(o.Name) || c.aside.has(o.Name) || c.aside.mayNeed(o.Name, d.Reason) {
-				waits = true
-			} else if deletable(kindOf(o.Name), waits) {
-				return add(o.Name)
-			}
-			return nil
-		}); err != nil {
-			return err
-		}
-	}
-	if len(d.Copies) > 0 {
-		// A pinned copy does not keep the decision: it is decided again when the backup that names it is dropped.
-		if err := remote.Each(c.Client, remote.Copies, func(o host.Object) error {
-			if d.namesCopy(o.Name, unfinished) && !pins.Has(o.Name) {
-				return add(o.Name)
-			}
-			return nil
-		}); err != nil {
-			return err
-		}
-	}
-	if err := c.remove(d, batch); err != nil {
-		return err
-	}
-	if waits {
-		c.pinned[d.name] = true
+// delete is Bucket.remove, except in a dry run.
+func (c *collector) delete(d *Decision, names []string) error {
+	if c.tally != nil && c.tally.dryRun {
 		return nil
 	}
-	return c.remove(d, []string{d.name})
-}
-
-// deletable reports whether a decision covers an unpinned object below one of its prefixes. afterPinned means that an
-// earlier object of the decision is pinned.
-func deletable(kind objectKind, afterPinned bool) bool {
-	switch kind {
-	case extentPart, decisionRecord:
-		return true
-	case description:
-		// A restore needs it for as long as extents remain. A listing has a topic's extents before its description, and
-		// the decision has the topic's prefix before that of its lists.
-		return !afterPinned
-	}
-	return false
+	return c.remove(d, names)
 }
 
 // namesCopy reports whether an object was uploaded by one of the decision's backups. The uploads of an unfinished

@@ -32,7 +32,8 @@ func TestDeletable(t *testing.T) {
 		{"elsewhere/" + part(remote.Topics, topic, 1), false, false},
 		{deletions + "README", false, false},
 	} {
-		alone, afterPinned := deletable(kindOf(c.name), false), deletable(kindOf(c.name), true)
+		afterPinned := deletable(kindOf(c.name))
+		alone := afterPinned || kindOf(c.name) == description
 		if alone != c.alone || afterPinned != c.afterPinned {
 			t.Errorf("%s: got %t, and %t after a pinned object, want %t and %t", c.name, alone, afterPinned, c.alone, c.afterPinned)
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/bucketio"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
@@ -47,7 +48,7 @@ type Decision struct {
 	// Backup is the last backup that had begun after the objects went out of use. A later one cannot come to need them.
 	Backup int32 `json:"backup"`
 
-	// name is that of the object that stores the decision.
+	// name is that of the object that stores the decision. It is only the scope if there is no such object.
 	name string
 }
 
@@ -70,7 +71,13 @@ func (k *Bucket) Decide(since *catalog.Image, d Decision) error {
 	h := k.broker.Host
 	d.Backup = k.Backups(image).Begun
 	name := fmt.Sprintf("%s%013d-%016x", k.scope(since), h.Clock.Wall().UnixMilli(), h.Random.Uint64("buckets.decision"))
-	return k.Client.PutJSON(name, d, false)
+	if err := k.Client.PutJSON(name, d, false); err != nil {
+		return err
+	}
+	if k.written.Load() == nil {
+		k.written.Store(&writtenDecision{name: name, checkAt: h.Clock.Now().Add(probeLag)})
+	}
+	return nil
 }
 
 // inScope returns the current metadata if the cluster owns the bucket, and a scope is still in force.
@@ -110,6 +117,7 @@ func (k *Bucket) readDecisions(scope string, wanted func(name string, at time.Ti
 	if err != nil {
 		return nil, err
 	}
+	bucketio.SortByName(objects)
 	all = make([]*Decision, len(objects))
 	return all, k.service.Tasks.Each("buckets.read-deletions", len(objects), 8, func(i int) error {
 		o := objects[i]

@@ -23,6 +23,9 @@
 //   - No copy that a broker has set aside lists the object. After a recovery, orphans and abandoned uploads also wait
 //     until every broker has said so (set_aside.go).
 //
+// A full bucket takes no heartbeat and no decision. Its recorded decisions are still carried out. An operator's
+// [Bucket.Free] needs neither a record nor the grace period, and keeps the other conditions.
+//
 // # Objects
 //
 // They are JSON with a checksum (remote.Client.PutJSON).

@@ -30,6 +30,8 @@ type Service struct {
 	Tasks *tasks.Group
 	// ReadPins returns what the backups in a bucket need. The backup feature sets it.
 	ReadPins func(*Bucket) (*Pins, error)
+	// DroppedBackups returns the decisions for Backups.Dropped. The backup feature sets it.
+	DroppedBackups func(*Bucket) ([]Decision, error)
 	// RouteInUse reports whether the cluster replicates through a bucket, or does so by default. The routing feature sets it.
 	RouteInUse func() bool
 
@@ -51,13 +53,15 @@ type Bucket struct {
 	service *Service
 	broker  *core.Broker
 	store   host.Bucket
-	// readable is nil unless the store is an archivingStore. It starts no tasks, and Client closes the store.
-	readable *remote.Client
 	// documents is the prefix of the bucket's keys in the cluster metadata.
 	documents string
 	status    *host.Snapshot[Status]
 	// stuck is why the last deletions have failed. It points to nil after a success.
 	stuck *host.Snapshot[error]
+	// written is a decision of this broker that no listing has shown yet, or nil.
+	written *host.Snapshot[writtenDecision]
+	// invalidCredentials is what is wrong with the store's credentials file. It points to nil if nothing is.
+	invalidCredentials *host.Snapshot[error]
 	// beating serializes the heartbeats of this broker.
 	beating tasks.Lock
 	// silent is true until awaitEndOfSilence has succeeded.
@@ -115,6 +119,7 @@ func (s *Service) open(name, documents string, store host.Bucket) (*Bucket, erro
 	k := &Bucket{URL: url, Config: name, service: s, broker: b, store: store, documents: documents, beating: tasks.NewLock(t),
 		status: host.NewSnapshot(t, &Status{Err: errUnchecked}), stuck: host.NewSnapshot(t, new(error))}
 	k.silent = host.NewSnapshot(t, new(true))
+	k.written, k.invalidCredentials = host.NewSnapshot[writtenDecision](t, nil), host.NewSnapshot(t, new(error))
 	options := remote.Options{
 		BlockBytes: b.Config.RemoteBlockBytes, UploadParts: int((b.Budgets.Uploads + 8<<20 - 1) >> 23),
 		UploadRate:   func() int64 { return s.limits.Load()[0] },
@@ -125,9 +130,6 @@ func (s *Service) open(name, documents string, store host.Bucket) (*Bucket, erro
 		options.SharesLimits = s.Tier.Client
 	}
 	k.Client = remote.NewClient(b.Host, withStandardOwnership(store), options)
-	if archiving, ok := store.(archivingStore); ok {
-		k.readable = remote.NewClient(b.Host, readableListings{archiving}, remote.Options{SharesLimits: k.Client, ReadOnly: true})
-	}
 	s.All = append(s.All, k)
 	return k, nil
 }
@@ -159,9 +161,6 @@ func (s *Service) drain(host.Instant) {
 		s.Route.Tasks.Stop() // the routing feature closes the store
 	}
 	for _, k := range s.All {
-		if k.readable != nil {
-			k.readable.Tasks.Stop()
-		}
 		k.Client.Close()
 	}
 }

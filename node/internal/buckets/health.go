@@ -1,9 +1,11 @@
 package buckets
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
+	"millrace/internal/bucketio"
 	"millrace/internal/health"
 	"millrace/node/catalog"
 	"millrace/node/config"
@@ -35,13 +37,16 @@ func (s *Service) missingStore() error {
 }
 
 // Unavailable returns the reasons for which this broker cannot use its buckets as it is configured to.
-func (s *Service) Unavailable() (reasons []string) {
+func (s *Service) Unavailable() []string { return s.unavailable(nil) }
+
+// unavailable is Unavailable without one kind of error.
+func (s *Service) unavailable(except error) (reasons []string) {
 	if err := s.missingStore(); err != nil {
 		reasons = append(reasons, err.Error())
 	}
 	for _, k := range s.All {
 		switch err := k.Status().Err; {
-		case err == nil || err == remote.ErrReadOnly:
+		case err == nil || err == remote.ErrReadOnly || errors.Is(err, except):
 		case err == errUnchecked: // the rolling restart that introduces a bucket waits for a healthy cluster
 		case k == s.Tier:
 			reasons = append(reasons, err.Error())
@@ -55,11 +60,27 @@ func (s *Service) Unavailable() (reasons []string) {
 // Warnings say why this broker's last deletions have failed. That costs only space, and is normal under Object Lock.
 func (s *Service) Warnings() (all []string) {
 	for _, k := range s.All {
-		if err := *k.stuck.Load(); err != nil {
+		if err := k.deletionFailure(); err != nil {
 			all = append(all, err.Error())
 		}
 	}
 	return all
+}
+
+// deletionFailure returns why deletions make no progress, or nil.
+func (k *Bucket) deletionFailure() error {
+	if d := k.written.Peek(); d != nil && d.unlisted != nil {
+		return d.unlisted
+	}
+	return *k.stuck.Peek()
+}
+
+// full returns the error of the last heartbeat or of a recent write, if the store had no space for it.
+func (k *Bucket) full() error {
+	if err := k.status.Peek().Err; errors.Is(err, bucketio.ErrFull) {
+		return err
+	}
+	return k.Client.Full()
 }
 
 // usesBucket reports whether the cluster depends on a bucket.
@@ -80,9 +101,18 @@ func (s *Service) ownProblems(image *catalog.Image) []health.Problem {
 	if !s.usesBucket(image) {
 		return nil
 	}
-	all := problemsOf(s.broker.Config.NodeID, s.Unavailable())
+	all := problemsOf(s.broker.Config.NodeID, s.unavailable(bucketio.ErrFull))
 	for _, k := range s.All {
-		if err := *k.stuck.Peek(); err != nil {
+		if err := k.full(); err != nil {
+			message := "the bucket of " + k.Config + " is full"
+			all = append(all, health.RemoteFull.Because(health.Subject{}, message, err.Error()))
+		}
+		if err := *k.invalidCredentials.Peek(); err != nil {
+			id := s.broker.Config.NodeID
+			message := fmt.Sprintf("the credentials file for %s on broker %d is invalid", k.Config, id)
+			all = append(all, health.RemoteCredentials.Because(health.OnBroker(id), message, err.Error()))
+		}
+		if err := k.deletionFailure(); err != nil {
 			all = append(all, health.RemoteDeletionsFailing.Because(health.Subject{}, "deletions from "+k.Config+" are failing", err.Error()))
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"millrace/internal/bucketio"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/copyguard"
@@ -128,7 +129,8 @@ func (k *Bucket) beat() error {
 		return err
 	}
 	err = k.advance(o, false)
-	if !errors.Is(err, host.ErrBucketRefused) || k == k.service.Tier || o.beat.Sequence == 0 {
+	mayBeLocked := errors.Is(err, host.ErrBucketRefused) && !errors.Is(err, bucketio.ErrFull)
+	if !mayBeLocked || k == k.service.Tier || o.beat.Sequence == 0 {
 		return err
 	}
 	// A lock without versioning refuses to overwrite an object, but accepts a new one. Read-only keys refuse both.

@@ -29,6 +29,20 @@ func ListObject(id partition.ID, c Claim) string {
 	return fmt.Sprintf("%s%06d-%s", ListPrefix(id), c.Number, c.Token)
 }
 
+// ListGeneration is the name of a list after it has moved to a new object a number of times. Later ones sort later.
+func ListGeneration(id partition.ID, c Claim, generation int64) string {
+	if generation == 0 {
+		return ListObject(id, c)
+	}
+	return fmt.Sprintf("%s.%08d", ListObject(id, c), generation)
+}
+
+// FirstGeneration returns the ListObject for the name of any generation.
+func FirstGeneration(name string) string {
+	first, _, _ := strings.Cut(name, ".")
+	return first
+}
+
 // ListPrefix is the prefix of all published lists of a partition.
 func ListPrefix(id partition.ID) string { return remote.Dir(Lists, id.Topic, id.Index) + "list-" }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"millrace/internal/adminapi"
+	"millrace/internal/bucketio"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/partition"
@@ -56,6 +57,10 @@ func (k *Bucket) FindOrphans(known KnownUploads) (*Orphans, error) {
 	if err != nil || len(candidates) == 0 {
 		return o, err
 	}
+	if err := k.checkManifestsListed(x); err != nil {
+		return nil, err
+	}
+	bucketio.SortByName(candidates)
 	if x, err = k.explanations(); err != nil {
 		return nil, err
 	}
@@ -75,11 +80,13 @@ var errEnoughOrphans = errors.New("the limit of orphans is reached")
 
 func (o *Orphans) candidates(x *explanations, known KnownUploads) (found []host.Object, err error) {
 	k := o.bucket
+	records := expectedRecords(k, x)
 	err = k.Client.Walk("", func(page []host.Object) error {
 		// The leaders are asked again for each page, since a later page may have a later upload.
 		inUse, asked := map[string]bool{}, map[partition.ID]bool{}
 		for _, object := range page {
 			kind := kindOf(object.Name)
+			records.add(object.Name, kind)
 			if kind == foreign && object.Name != "" && !strings.HasSuffix(object.Name, "/") {
 				o.Foreign++
 			}
@@ -107,8 +114,13 @@ func (o *Orphans) candidates(x *explanations, known KnownUploads) (found []host.
 		return nil
 	})
 	if errors.Is(err, errEnoughOrphans) {
-		o.More, err = true, nil
+		o.More = true
+		return found, nil
 	}
+	if err != nil {
+		return nil, err
+	}
+	_, err = k.CheckUnlisted("", records.unseen())
 	return found, err
 }
 
@@ -196,10 +208,19 @@ func (o *Orphans) Delete() error {
 	if len(o.Objects) == 0 {
 		return nil
 	}
+	err := o.bucket.Decide(o.since, o.Decision())
+	if errors.Is(err, bucketio.ErrFull) {
+		return fmt.Errorf("%w: `millrace remote free --orphans FINGERPRINT` needs no write", err)
+	}
+	return err
+}
+
+// Decision returns the decision to delete the orphans.
+func (o *Orphans) Decision() Decision {
 	d := Decision{Reason: Operator}
 	for _, object := range o.Objects {
 		d.Prefixes = append(d.Prefixes, prefixOf(object.Name))
 	}
 	d.Prefixes = slices.Compact(d.Prefixes)
-	return o.bucket.Decide(o.since, d)
+	return d
 }

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"millrace/internal/adminapi"
+	"millrace/internal/bucketio"
 	"millrace/node/host"
 	"millrace/node/tasks"
 )
@@ -50,9 +50,13 @@ func (k *Bucket) Test() (*adminapi.RemoteTestResult, error) {
 	r.WriteSeconds, r.ReadSeconds = written.Sub(began).Seconds(), h.Clock.Now().Sub(written).Seconds()
 	// The content differs from the probe's, which a repeated request would take for its own first attempt.
 	r.ConditionalWrites = errors.Is(c.PutJSON(name, "overwritten", true), host.ErrExist)
-	page, listed := c.Page(name, "")
-	r.ConsistentListing = slices.ContainsFunc(page, func(o host.Object) bool { return o.Name == name })
-	deleted := k.remove(&Decision{Reason: probed}, []string{name})
+	unseen, listed := notListed(bucketio.Query{Prefix: name}, c.ReadPage, []string{name})
+	r.ConsistentListing = len(unseen) == 0
+	names := []string{name}
+	if listed == nil {
+		names, listed = probePaging(c.Tasks, name, c.Put, c.ReadPage)
+	}
+	deleted := k.remove(&Decision{Reason: probed}, names)
 	if deleted == nil {
 		deleted = awaitDeletion(c.Tasks, name, func() error { return c.GetJSON(name, 1024, new(string)) })
 	}
@@ -60,6 +64,21 @@ func (k *Bucket) Test() (*adminapi.RemoteTestResult, error) {
 		deleted = fmt.Errorf("%w: %w", ErrUndeletable, deleted)
 	}
 	return r, cmp.Or(read, listed, deleted)
+}
+
+// probePaging adds two objects to a probe, and lists all three in pages of one. It returns the names to delete.
+func probePaging(g *tasks.Group, probe string, put func(string, []byte, bool) error, read pageReader) ([]string, error) {
+	names := []string{probe, probe + "-1", probe + "-2"}
+	for _, name := range names[1:] {
+		if err := put(name, []byte(name), false); err != nil {
+			return names, err
+		}
+	}
+	incomplete := fmt.Errorf("list %s in several pages: %w after %s", probe, ErrIncompleteListing, probeLag)
+	return names, awaitChange(g, incomplete, func() (bool, error) {
+		unseen, err := notListed(bucketio.Query{Prefix: probe, Limit: 1}, read, names)
+		return len(unseen) == 0, err
+	})
 }
 
 // writeProbe writes a small object with a new name.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"millrace/internal/adminapi"
+	"millrace/internal/bucketio"
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/relay"
@@ -58,11 +59,18 @@ func (s *Service) testRelay(store *retrying.Bucket) (*adminapi.RemoteTestResult,
 	unlisted := fmt.Errorf("list %s: a new object is not listed after %s, so leftover objects may never be deleted", dir, probeLag)
 	listed := awaitChange(store.Tasks, unlisted, func() (bool, error) {
 		listings++
-		page, err := store.List(name, "")
-		return slices.ContainsFunc(page, func(o host.Object) bool { return o.Name == name }), err
+		unseen, err := notListed(bucketio.Query{Prefix: name}, store.ReadPage, []string{name})
+		return len(unseen) == 0, err
 	})
 	r.ConsistentListing = listings == 1
-	deleted := store.Delete(name)
+	names := []string{name}
+	if listed == nil {
+		names, listed = probePaging(store.Tasks, name, store.Put, store.ReadPage)
+	}
+	var deleted error
+	for _, name := range names {
+		deleted = cmp.Or(deleted, store.Delete(name))
+	}
 	if deleted == nil {
 		deleted = awaitDeletion(store.Tasks, name, func() error {
 			_, err := store.Get(name, 0, make([]byte, 1))

@@ -36,7 +36,7 @@
 //
 // # Objects, besides those of package commit
 //
-//	owners/OWNER                                      the heartbeat
+//	owners/OWNER[.GENERATION]                         the heartbeat
 //	topics/TOPIC/UUID                                 the location of a table of the built-in catalog; never read; on Azure, a final dot of TOPIC is followed by ~
 //	tables/RANDOM/metadata/NUMBER-UUID.metadata.json  a metadata file of the built-in catalog
 package tables

@@ -11,9 +11,11 @@ import (
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/config"
+	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/internal/tables/commit"
 	"millrace/node/ordered"
+	"millrace/node/tasks"
 )
 
 const droppedDocuments = "tables/dropped/"
@@ -135,24 +137,26 @@ func (s *Service) deleteFiles(d droppedTable) (done bool, _ error) {
 		return false, err
 	}
 	last := s.wall()-d.AtMs > convertTimeout.Milliseconds()
-	for after := ""; !s.tasks.Tasks().Stopped(); {
-		page, err := s.bucket.List(dir+"/", after)
-		if err != nil {
-			return false, err
-		}
-		if len(page) == 0 {
-			err := s.bucket.Delete(s.indexObject(d.Topic, d.UUID))
-			return last && err == nil, err
+	err = s.bucket.Walk(dir+"/", func(page []host.Object) error {
+		if s.tasks.Tasks().Stopped() {
+			return tasks.ErrStopped
 		}
 		for _, o := range page {
-			after = o.Name
 			if !commit.OwnName(path.Base(o.Name)) && !strings.HasSuffix(o.Name, ".metadata.json") {
 				continue
 			}
 			if err := s.bucket.Delete(o.Name); err != nil {
-				return false, err
+				return err
 			}
 		}
+		return nil
+	})
+	if errors.Is(err, tasks.ErrStopped) {
+		return false, nil
 	}
-	return false, nil
+	if err != nil {
+		return false, err
+	}
+	err = s.bucket.Delete(s.indexObject(d.Topic, d.UUID))
+	return last && err == nil, err
 }

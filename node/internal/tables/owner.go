@@ -1,9 +1,9 @@
 package tables
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,13 +12,12 @@ import (
 	"millrace/node/crc"
 	"millrace/node/host"
 	"millrace/node/internal/copyguard"
-	"millrace/node/retrying"
+	"millrace/node/level"
 	"millrace/node/tasks"
 )
 
 const (
 	ownerDocument = "tables/owner"
-	ownerObjects  = "owners/"
 	// The interval of heartbeats is the shortest commit interval, within these limits.
 	minHeartbeat = time.Second
 	maxHeartbeat = 5 * time.Second
@@ -32,6 +31,8 @@ type heartbeat struct {
 	// RunningSince is when the cluster last started as a whole, in Unix milliseconds. Only the metadata has it, from
 	// feature level 8 on.
 	RunningSince int64 `json:"runningSince,omitempty"`
+	// Writes counts the heartbeats since feature level 10, and selects their object. Only the metadata has it.
+	Writes int64 `json:"writes,omitempty"`
 }
 
 func (h heartbeat) encode() []byte {
@@ -105,6 +106,9 @@ func (g *ownerGuard) beat() (owner string, _ error) {
 		}
 	}
 	next := heartbeat{Owner: last.Owner, RunningSince: g.runningSince(last)}
+	if g.broker.Store.Catalog().Level() >= level.Ten {
+		next.Writes = last.Writes + 1
+	}
 	next.Beat = copyguard.Beat{Sequence: last.Sequence + 1, Nonce: g.broker.Host.Random.Uint64("tables.heartbeat")}
 	if err := g.broker.Change(catalog.NewDocument(ownerDocument, version, next)); err != nil {
 		return "", fmt.Errorf("record the heartbeat of the tables: %w", err)
@@ -128,7 +132,7 @@ func (g *ownerGuard) compare() (stored, last heartbeat, version uint64, _ error)
 	if version == 0 {
 		return stored, last, 0, errNoOwner
 	}
-	stored, err := g.read(known.Owner)
+	stored, err := g.readAt(known)
 	if err != nil && !errors.Is(err, host.ErrNotExist) {
 		return stored, last, version, err
 	}
@@ -137,6 +141,9 @@ func (g *ownerGuard) compare() (stored, last heartbeat, version uint64, _ error)
 		return stored, last, version, err
 	}
 	last, version = recordedHeartbeat(image)
+	if !slices.Equal(last.generations(), known.generations()) {
+		return g.compare() // this broker's metadata lagged, so it has read an older object
+	}
 	if last.Owner != known.Owner {
 		err = errNoOwner
 	} else if stored.AheadOf(last.Beat) {
@@ -148,29 +155,6 @@ func (g *ownerGuard) compare() (stored, last heartbeat, version uint64, _ error)
 }
 
 var errNoOwner = errors.New("the cluster has not recorded its ownership of tables yet")
-
-func (g *ownerGuard) read(owner string) (heartbeat, error) {
-	h := heartbeat{Owner: owner}
-	name := ownerObjects + owner
-	_, err := g.bucket.GetChecked(name, 0, make([]byte, 64), func(text []byte) bool {
-		_, err := fmt.Sscan(string(text), &h.Sequence, &h.Nonce)
-		return err == nil && bytes.Equal(text, h.encode())
-	})
-	switch {
-	case errors.Is(err, retrying.ErrCorrupt):
-		return heartbeat{}, fmt.Errorf("%s/%s is corrupt: delete it if no copy of this cluster exists", g.backend.URL, name)
-	case err != nil:
-		return heartbeat{Owner: owner}, fmt.Errorf("read from %s: %w", g.backend.URL, err)
-	}
-	return h, nil
-}
-
-func (g *ownerGuard) write(h heartbeat) error {
-	if err := g.bucket.Put(ownerObjects+h.Owner, h.encode(), false); err != nil {
-		return fmt.Errorf("write to %s: %w", g.backend.URL, err)
-	}
-	return nil
-}
 
 // newOwner gives the cluster an id that no table has.
 func (g *ownerGuard) newOwner(version uint64) error {
@@ -188,7 +172,8 @@ func (g *ownerGuard) checkShared(url, owner string) error {
 	}
 	differs := url != g.backend.URL
 	if !differs && *g.shared.Load() != owner {
-		_, err := g.read(owner)
+		known, _ := recordedHeartbeat(g.broker.Store.Catalog())
+		_, err := g.readAt(heartbeat{Owner: owner, Writes: known.Writes})
 		differs = errors.Is(err, host.ErrNotExist)
 		if err != nil && !differs {
 			return err

@@ -25,5 +25,5 @@
 // They are JSON with a checksum (remote.Client.PutJSON), and let a restore add what no backup has.
 //
 //	topics/<topic id>/topic                            a Topic
-//	lists/<topic id>/<partition>/list-<claim>-<token>  a PublishedList, since feature level 7
+//	lists/<topic id>/<partition>/list-<claim>-<token>  a PublishedList, since feature level 7; see buckets.ListGeneration
 package tiering

@@ -22,6 +22,8 @@ const (
 	callLocalStart = store.FirstCall + 40
 	// callUploads asks a partition's leader for all uploads that it knows.
 	callUploads = store.FirstCall + 47
+	// callRetired asks a broker for the deletions that it has yet to record. 0.4.0 does not know it.
+	callRetired = store.FirstCall + 140
 )
 
 // maxWorkers limits the partitions that use the object store at a time.
@@ -65,7 +67,9 @@ type Service struct {
 func New(b *core.Broker, stores *buckets.Service) *Service {
 	s := &Service{broker: b, buckets: stores}
 	s.Feature = core.Feature{
-		Name: "tiering", PeerCalls: []core.PeerCall{core.JSONCall(callLocalStart, s.localStart), s.uploadsCall().PeerCall()},
+		Name: "tiering", PeerCalls: []core.PeerCall{
+			core.JSONCall(callLocalStart, s.localStart), s.uploadsCall().PeerCall(), s.retiredCall().PeerCall(),
+		},
 		Init: s.init, Start: s.start, Metrics: s.metrics, OwnProblems: s.ownProblems, AdminCalls: s.adminCalls(),
 	}
 	return s

@@ -3,6 +3,8 @@ package tiering
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"millrace/internal/adminapi"
@@ -144,6 +146,30 @@ func (s *Service) watchOrphans() {
 	}
 }
 
+var errOtherOrphans = errors.New("the orphans are not those of the preview, so nothing was deleted: " +
+	"run `millrace remote orphans` again")
+
+// liveTopics returns the names in the orphaned descriptions of topics that were not purged.
+func liveTopics(r remote.Reader, orphans []adminapi.Orphan) (names []string, _ error) {
+	tried := map[catalog.ID]bool{}
+	for _, o := range orphans {
+		id := buckets.PartitionOf(o.Name).Topic
+		if o.Topic != "" || tried[id] || !strings.HasPrefix(o.Name, remote.Topics) {
+			continue
+		}
+		tried[id] = true
+		switch t, err := ReadTopic(r, id); {
+		case remote.Unreadable(err):
+		case err != nil:
+			return nil, err
+		case !t.Purged:
+			names = append(names, t.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names), nil
+}
+
 func (s *Service) serveOrphans(c *core.Request, q *adminapi.RemoteOrphansRequest) (*Report, error) {
 	return s.pollJob(c, q.Job, func(r *Report) error {
 		all, _, err := s.findOrphans()
@@ -151,14 +177,17 @@ func (s *Service) serveOrphans(c *core.Request, q *adminapi.RemoteOrphansRequest
 			return err
 		}
 		r.Orphans = &adminapi.RemoteOrphans{Fingerprint: buckets.Fingerprint(all)}
-		for _, o := range all {
+		for i, o := range all {
+			if o.LiveTopics, err = liveTopics(s.buckets.All[i].Client, o.Objects); err != nil {
+				return err
+			}
 			r.Orphans.Buckets = append(r.Orphans.Buckets, o.BucketOrphans)
 		}
 		if q.Delete == "" {
 			return nil
 		}
 		if q.Delete != r.Orphans.Fingerprint {
-			return errors.New("the orphans are not those of the preview, so nothing was deleted: run `millrace remote orphans` again")
+			return errOtherOrphans
 		}
 		for _, o := range all {
 			if err := o.Delete(); err != nil {

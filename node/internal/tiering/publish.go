@@ -9,6 +9,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/buckets"
+	"millrace/node/level"
 	"millrace/partition/remote"
 )
 
@@ -101,6 +102,8 @@ type PublishedList struct {
 	Closed bool `json:"closed,omitempty"`
 	// Extents is an encoded remote.List, or empty.
 	Extents []byte `json:"extents,omitempty"`
+	// Writes counts the lists under Claim since feature level 10, including this one; see listPosition.
+	Writes int64 `json:"writes,omitempty"`
 }
 
 // listVersion changes whenever a partition's list has to be published. The zero value has nothing to publish.
@@ -127,9 +130,15 @@ func (w *worker) publish(at led) error {
 	if version.list != nil {
 		p.Extents = version.list.Encode(nil)
 	}
-	err := w.client.PutJSON(buckets.ListObject(at.ID, p.Claim), p, false)
+	if at.image.Level() >= level.Ten {
+		if err := w.findPosition(at); err != nil {
+			return err
+		}
+		p.Writes = w.position.writes + 1
+	}
+	err := w.client.PutJSON(buckets.ListGeneration(at.ID, p.Claim, p.Writes/writesPerList), p, false)
 	if err == nil {
-		w.published = version
+		w.published, w.position.writes = version, p.Writes
 	}
 	return err
 }

@@ -53,6 +53,12 @@ func (s *Service) adminCalls() []core.AdminCall {
 			}
 			return s.ifNew(q.Job, "delete the orphans of remote storage")
 		}).Since(level.Seven),
+		core.AdminAudited(adminapi.CallRemoteFree, alter, s.serveFree, func(q *adminapi.RemoteFreeRequest) string {
+			if q.DryRun {
+				return ""
+			}
+			return s.ifNew(q.Job, "delete objects of remote storage without their grace period")
+		}).Since(level.Seven),
 	}
 }
 

@@ -30,14 +30,12 @@ func (s *Service) retireForever() {
 	}
 }
 
-// retireUploads empties the ledgers of the led partitions. The decisions are written first: after a crash in between,
-// they are only written again.
-func (s *Service) retireUploads(image *catalog.Image) error {
-	var partitions []led
+// retired returns the decisions for about limit uploads in the ledgers of the led partitions, and those partitions.
+func (s *Service) retired(image *catalog.Image, limit int) (_ []buckets.Decision, partitions []led) {
 	expired, abandoned := buckets.Decision{Reason: buckets.Expired}, buckets.Decision{Reason: buckets.Abandoned}
 	s.eachLed(image, func(at led) {
 		g := at.view.Ledger
-		if g == nil || len(g.Retired) == 0 || len(expired.Prefixes)+len(abandoned.Prefixes) >= maxRetired {
+		if g == nil || len(g.Retired) == 0 || len(expired.Prefixes)+len(abandoned.Prefixes) >= limit {
 			return
 		}
 		// After a recovery with a loss, the abandoned shard may have retired what the recovered one lists.
@@ -54,7 +52,14 @@ func (s *Service) retireUploads(image *catalog.Image) error {
 			}
 		}
 	})
-	for _, d := range []buckets.Decision{expired, abandoned} {
+	return []buckets.Decision{expired, abandoned}, partitions
+}
+
+// retireUploads empties the ledgers of the led partitions. The decisions are written first: after a crash in between,
+// they are only written again.
+func (s *Service) retireUploads(image *catalog.Image) error {
+	decisions, partitions := s.retired(image, maxRetired)
+	for _, d := range decisions {
 		if len(d.Prefixes) == 0 {
 			continue
 		}
@@ -104,6 +109,10 @@ func (s *Service) retireTopic(image *catalog.Image, id catalog.ID) error {
 	if err != nil {
 		return err
 	}
+	return s.bucket.Decide(image, purgeOf(id))
+}
+
+func purgeOf(id catalog.ID) buckets.Decision {
 	prefixes := []string{remote.TopicDir(remote.Topics, id), remote.TopicDir(buckets.Lists, id)}
-	return s.bucket.Decide(image, buckets.Decision{Reason: buckets.TopicPurged, Prefixes: prefixes})
+	return buckets.Decision{Reason: buckets.TopicPurged, Prefixes: prefixes}
 }

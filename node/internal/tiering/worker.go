@@ -30,6 +30,7 @@ type worker struct {
 	retryAt, sweepAt host.Instant
 	// published is what this broker has last written to the partition's list object.
 	published listVersion
+	position  listPosition
 	// rolledAt is when the last small segment was rolled for local.retention.bytes=0, and rollPause the time until the next.
 	rolledAt  host.Instant
 	rollPause time.Duration

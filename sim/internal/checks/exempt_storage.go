@@ -72,6 +72,12 @@ var (
 	ExemptDamagedBackup = forgive("damaged-backup", B8,
 		"The restore of a damaged backup with --accept-loss may lack records and parts of transactions.",
 		limit("restore.md#when-records-are-missing", "The lost offsets stay empty."))
+	ExemptCopyOnFullBucket = forgive("copy-on-full-bucket", B2,
+		"A copy of the cluster may carry out the recorded deletions of a full bucket.",
+		limit("tiered-storage.md#a-full-bucket", "A copy of the cluster may carry out those deletions too."))
+	ExemptFreedByOperator = forgive("freed-by-operator", B7,
+		"During `remote free`, the owner deletes objects without a recorded decision or a grace period.",
+		limit("tiered-storage.md#a-full-bucket", "It needs no write, and skips the grace period."))
 	ExemptCopyOfCluster = forgive("copy-of-cluster", B8,
 		"A copy of the data directories starts beside its original only if that is a single broker.",
 		limit("simulation.md#what-the-simulator-does-not-model",

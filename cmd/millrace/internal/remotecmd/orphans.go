@@ -55,6 +55,10 @@ func printOrphans(s *cli.Session, o *adminapi.RemoteOrphans) error {
 			cli.Printf(s.Out, "the set-aside copies of %s are unknown and may need these objects, so their deletion waits\n",
 				human.Brokers(b.AwaitedBrokers))
 		}
+		for _, topic := range b.LiveTopics {
+			cli.Printf(s.Out, "they include the topic %s, which this cluster lacks and the bucket does not mark as "+
+				"purged: `millrace recover bucket --topic %s` may restore it\n", topic, topic)
+		}
 		if b.More {
 			fmt.Fprintln(s.Out, "there may be more: they are listed once these are deleted")
 		}

@@ -26,7 +26,8 @@ func Command(s *cli.Session) *cobra.Command {
 			". See docs/tiered-storage.md and docs/object-stores.md.",
 	}
 	cli.Family(c)
-	s.AddClientCommands(c, testCommand(s), statusCommand(s), explainCommand(s), checkCommand(s), orphansCommand(s), claimCommand(s))
+	s.AddClientCommands(c, testCommand(s), statusCommand(s), explainCommand(s), checkCommand(s), orphansCommand(s),
+		freeCommand(s), claimCommand(s))
 	return c
 }
 

@@ -60,8 +60,9 @@ func (b *faultyBucket) Get(name string, position int64, into []byte) (int, error
 	return n, errors.Join(err, b.after(into[:n]))
 }
 
-func (b *faultyBucket) List(prefix, after string) ([]host.Object, error) {
-	return b.Memory.List(prefix, after, host.Never)
+func (b *faultyBucket) Walk(prefix string, visit func([]host.Object) error) error {
+	page, err := b.Memory.List(prefix, "", host.Never)
+	return errors.Join(err, visit(page))
 }
 
 func (b *faultyBucket) Delete(name string) error {
@@ -212,7 +213,7 @@ func (f *fixture) check() int {
 	f.checkRows(s)
 	reachable, err := f.user.Reachable(s.Metadata.Snapshots)
 	f.must(err)
-	objects, err := f.bucket.List("", "")
+	objects, err := f.bucket.List("", "", 0)
 	f.must(err)
 	return len(objects) - len(reachable)
 }

@@ -17,7 +17,7 @@ type Bucket interface {
 	// Upload stores and verifies an object, under a name that is used once.
 	Upload(name string, data []byte) error
 	Get(name string, position int64, into []byte) (int, error)
-	List(prefix, after string) ([]host.Object, error)
+	Walk(prefix string, visit func([]host.Object) error) error
 	Delete(name string) error
 }
 

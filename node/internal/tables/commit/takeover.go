@@ -157,14 +157,10 @@ func (t *Table) missing(urls []string) (missing []string, _ error) {
 }
 
 func (t *Table) list(dir string, visit func(name string)) error {
-	for after := ""; ; {
-		page, err := t.env.Bucket.List(dir, after)
-		if err != nil || len(page) == 0 {
-			return err
-		}
+	return t.env.Bucket.Walk(dir, func(page []host.Object) error {
 		for _, o := range page {
 			visit(o.Name)
-			after = o.Name
 		}
-	}
+		return nil
+	})
 }

@@ -15,7 +15,7 @@ import (
 
 func (f *fixture) objectNames() (names []string) {
 	f.Helper()
-	objects, err := f.bucket.List("", "")
+	objects, err := f.bucket.List("", "", 0)
 	f.must(err)
 	for _, o := range objects {
 		names = append(names, o.Name)

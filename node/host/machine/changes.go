@@ -1,10 +1,9 @@
-//go:build !linux
-
 package machine
 
 import (
 	"bytes"
 	"errors"
+	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -14,12 +13,14 @@ import (
 	"sync/atomic"
 )
 
-// changes records what SyncAll must sync on a system without syncfs.
+// changes records what SyncAll must sync on the volumes that syncfs does not cover.
 //
 // Every change that has returned is in one of four states: its open file is marked dirty, its directory is in dirs, it has
 // been written back and counted in writeBacks, or it is durable. A file is written back when it is closed, so no file needs to
 // be found by its name later.
 type changes struct {
+	// needed is set once such a volume is in use. Until then nothing is recorded.
+	needed atomic.Bool
 	// syncing is held during SyncAll, so that a second call cannot return while the first syncs what it needs.
 	syncing sync.Mutex
 	// inheritedDurable is set once the changes of earlier processes are known to be durable. A process that was killed
@@ -40,7 +41,7 @@ type changes struct {
 
 // fileChanges is the state of one open file.
 type fileChanges struct {
-	// all is nil for a read-only file.
+	// all is nil for a read-only file, and for one that syncfs covers.
 	all   *changes
 	dirty atomic.Bool
 	// mu is held from clearing dirty until the sync has returned.
@@ -59,6 +60,9 @@ func (c *changes) opened(f *file) {
 
 // named records that paths were created, renamed or removed.
 func (c *changes) named(paths ...string) {
+	if !c.needed.Load() {
+		return
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.dirs == nil {
@@ -93,6 +97,9 @@ func (c *fileChanges) mark() {
 }
 
 func (f *file) sync() error {
+	if f.changes.all == nil {
+		return syncData(f.f)
+	}
 	f.changes.mu.Lock()
 	defer f.changes.mu.Unlock()
 	wasDirty := f.changes.dirty.Swap(false)
@@ -119,6 +126,9 @@ func (f *file) writeBackIfDirty() error {
 
 func (f *file) closing() error {
 	c := f.changes.all
+	if c == nil && f.bufferedDirect {
+		return f.sync() // only an open handle is sure to learn of a failed write-back
+	}
 	if c == nil {
 		return nil
 	}
@@ -130,7 +140,13 @@ func (f *file) closing() error {
 }
 
 func syncAll(d *disk) error {
+	if err := d.syncFileSystems(); err != nil {
+		return err
+	}
 	c := &d.changes
+	if !c.needed.Load() {
+		return nil
+	}
 	c.syncing.Lock()
 	defer c.syncing.Unlock()
 	c.mu.Lock()
@@ -157,6 +173,9 @@ func syncAll(d *disk) error {
 
 // writeBackName ignores a name that is gone: its removal is a change of its directory.
 func (d *disk) writeBackName(path string, isDir bool) error {
+	if d.coveredBySyncfs(path) {
+		return nil
+	}
 	err := d.changes.count(d.spares.must(func() error { return writeBackPath(path, isDir) }))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -226,7 +245,9 @@ func cleanStop(lock *os.File) []byte {
 func (c *changes) locked(lock *os.File) {
 	want := cleanStop(lock)
 	content := make([]byte, len(want))
-	_, _ = lock.ReadAt(content, 0)
+	if n, err := lock.ReadAt(content, 0); n == 0 && err == io.EOF {
+		return
+	}
 	if lock.Truncate(0) == nil && bytes.Equal(content, want) {
 		c.inheritedDurable.Store(true)
 	}

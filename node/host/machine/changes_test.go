@@ -1,5 +1,3 @@
-//go:build !linux
-
 package machine
 
 import (
@@ -13,6 +11,7 @@ import (
 
 func lockedDisk(t *testing.T, dir string) (*disk, io.Closer) {
 	t.Helper()
+	withoutSyncfs(t)
 	d, err := openDisk(dir)
 	if err != nil {
 		t.Fatal(err)
@@ -50,7 +49,7 @@ func TestSyncAllSyncsWhatChanged(t *testing.T) {
 	wantWriteBacks(t, d, "ten files in their directories", 21, func() (err error) {
 		for i := range files {
 			err = errors.Join(err, d.Mkdir(fmt.Sprint(i)))
-			f, createErr := d.Create(fmt.Sprint(i, "/f"), 0, host.Mode{Direct: true})
+			f, createErr := d.Create(fmt.Sprint(i, "/f"), 0, host.Mode{})
 			files[i], err = f, errors.Join(err, createErr)
 		}
 		return err
