@@ -184,8 +184,9 @@ func TestCopiesAreRestoredOnce(t *testing.T) {
 		if got, want := read(), "00112233445566778899"; got != want {
 			t.Errorf("%s: got %s, want %s", topic, got, want)
 		}
-		b.must(t, "topic delete-records "+topic+" --before 5")
 		b.ask(restore).wantOutput(t, `c1 +\S+ +0 +18 .*\n *c2 +\S+ +0 +20 `)
+		b.must(t, "topic delete-records "+topic+" --before 5")
+		b.ask(restore+" --dry-run").wantOutput(t, `no longer has \d records that were restored`)
 	}
 }
 

@@ -2,11 +2,14 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // RetentionPreview is what retention may delete of a topic when it resumes.
@@ -14,6 +17,8 @@ type RetentionPreview struct {
 	Topic string `json:"topic"`
 	// Expired are the offsets that are older than retention.ms.
 	Expired []ExpiredRecords `json:"expired"`
+	// Unknown is why Expired could not be determined, as for a partition without a leader.
+	Unknown string `json:"unknown,omitempty"`
 	// MaxBytes is retention.bytes, or -1. The oldest records beyond it are deleted too.
 	MaxBytes int64 `json:"retentionBytes"`
 	// Configs are those to review after a recovery of the metadata, as NAME=VALUE.
@@ -52,7 +57,9 @@ func (k Client) PreviewRetention(ctx context.Context, plan *RetentionPlan) ([]Re
 		if ms := retentionLimit(values, "retention.ms"); ms >= 0 {
 			p.Expired, err = k.olderThan(ctx, topic, time.UnixMilli(max(time.Now().UnixMilli()-ms, 0)))
 		}
-		if err != nil {
+		if errors.Is(err, kerr.LeaderNotAvailable) {
+			p.Expired, p.Unknown = []ExpiredRecords{}, "a partition has no leader"
+		} else if err != nil {
 			return nil, fmt.Errorf("topic %s: %w", topic, err)
 		}
 		previews = append(previews, p)

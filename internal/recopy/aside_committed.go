@@ -2,10 +2,17 @@ package recopy
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/internal/adminapi"
 )
+
+// firstOffsetHeader is the header in which a marker names the first offset of its transaction; see batch.EndMarker.
+const firstOffsetHeader = "first-offset"
 
 // committedCopy reads the committed records among some offsets of a copy.
 type committedCopy struct {
@@ -17,6 +24,9 @@ type committedCopy struct {
 	uncommitted map[int64]offsetSet
 	// undecided counts the selected records of those that have no abort marker either.
 	undecided int64
+	// begun has, by producer id, the offsets of the transactions that a selected marker commits, but that began outside the
+	// selected offsets. The live partition has their first records without that marker, so they are restored whole.
+	begun map[int64]offsetSet
 }
 
 // openTransaction is a transaction whose marker a scan has not reached.
@@ -24,27 +34,78 @@ type openTransaction struct{ first, selectedRecords int64 }
 
 // readCommitted finds the outcomes of a copy's transactions. It reads to the copy's end, where their markers may be.
 func readCommitted(ctx context.Context, from AsideCopy, selected offsetSet) (*committedCopy, error) {
-	c := &committedCopy{AsideCopy: from, selected: selected, uncommitted: map[int64]offsetSet{}}
 	if len(selected) == 0 {
-		return c, nil
+		return &committedCopy{AsideCopy: from}, nil
 	}
+	c, err := readOutcomes(ctx, from, selected, nil)
+	if err != nil || len(c.begun) == 0 {
+		return c, err
+	}
+	return readOutcomes(ctx, from, selected, c.begun)
+}
+
+// start returns the first offset that may have a record to restore.
+func (c *committedCopy) start() int64 {
+	start := c.selected[0].Start
+	for _, offsets := range c.begun {
+		start = min(start, offsets[0].Start)
+	}
+	return start
+}
+
+// wants reports whether a record is to be restored if it is committed.
+func (c *committedCopy) wants(r *kgo.Record) bool {
+	return c.selected.has(r.Offset) || (r.Attrs.IsTransactional() && c.begun[r.ProducerID].has(r.Offset))
+}
+
+// needed returns the offsets from start up to end that may have a record to restore.
+func (c *committedCopy) needed(start, end int64) offsetSet {
+	for _, offsets := range c.begun {
+		if len(offsets.within(start, end)) > 0 {
+			return offsetSet{{Start: start, End: end}}
+		}
+	}
+	return c.selected.within(start, end)
+}
+
+// noteBegun adds the transaction that a record commits to begun, if it belongs there.
+func (c *committedCopy) noteBegun(begun map[int64]offsetSet, r *kgo.Record) {
+	if !r.Attrs.IsControl() || !commits(r) || !c.selected.has(r.Offset) {
+		return
+	}
+	for _, h := range r.Headers {
+		if h.Key != firstOffsetHeader || len(h.Value) != 8 {
+			continue
+		}
+		whole := adminapi.Offsets{Start: max(int64(binary.BigEndian.Uint64(h.Value)), c.Start), End: r.Offset}
+		if whole.Start < whole.End && !slices.Contains(c.selected.within(whole.Start, whole.End), whole) {
+			begun[r.ProducerID] = append(begun[r.ProducerID], whole)
+		}
+	}
+}
+
+// readOutcomes is one pass of readCommitted. begun is what an earlier pass has found.
+func readOutcomes(ctx context.Context, from AsideCopy, selected offsetSet, begun map[int64]offsetSet) (*committedCopy, error) {
+	c := &committedCopy{AsideCopy: from, selected: selected, uncommitted: map[int64]offsetSet{}, begun: begun}
+	found := map[int64]offsetSet{}
 	open := map[int64]*openTransaction{}
 	scan := asideScan{AsideCopy: from}
 	scan.onRecord = func(r *kgo.Record) error {
 		c.track(open, r)
+		c.noteBegun(found, r)
 		return nil
 	}
 	scan.onGap = func(start, end int64) error {
 		// The gap may hide an abort marker, so a later commit marker proves nothing about the records before it.
 		c.leaveUndecided(open, start)
-		for _, r := range selected.within(start, end) {
+		for _, r := range c.needed(start, end) {
 			c.unreadable.add(r.Start, r.End)
 		}
 		return nil
 	}
-	err := scan.run(ctx, selected[0].Start, c.End)
+	err := scan.run(ctx, c.start(), c.End)
 	c.leaveUndecided(open, c.End)
-	c.problems = scan.problems
+	c.problems, c.begun = scan.problems, found
 	return c, err
 }
 
@@ -57,7 +118,7 @@ func (c *committedCopy) track(open map[int64]*openTransaction, r *kgo.Record) {
 			c.exclude(r.ProducerID, t.first, r.Offset)
 		}
 		delete(open, r.ProducerID)
-	case !r.Attrs.IsTransactional() || !c.selected.has(r.Offset):
+	case !r.Attrs.IsTransactional() || !c.wants(r):
 	case t == nil:
 		open[r.ProducerID] = &openTransaction{first: r.Offset, selectedRecords: 1}
 	default:
@@ -82,26 +143,26 @@ func (c *committedCopy) exclude(producer, start, end int64) {
 // each visits the committed records among the selected offsets from start up to end. It fails if it cannot read one
 // that readCommitted could, because the operator has not accepted that loss.
 func (c *committedCopy) each(ctx context.Context, start, end int64, visit func(*kgo.Record) error) error {
-	wanted := c.selected.within(start, end)
-	if len(wanted) == 0 {
+	start, end = max(start, c.start()), min(end, c.selected[len(c.selected)-1].End)
+	if start >= end {
 		return nil
 	}
 	scan := asideScan{AsideCopy: c.AsideCopy}
 	scan.onRecord = func(r *kgo.Record) error {
 		uncommitted := r.Attrs.IsTransactional() && c.uncommitted[r.ProducerID].has(r.Offset)
 		// The outcome of a record that has become readable since is unknown.
-		if r.Attrs.IsControl() || uncommitted || !wanted.has(r.Offset) || c.unreadable.has(r.Offset) {
+		if r.Attrs.IsControl() || uncommitted || !c.wants(r) || c.unreadable.has(r.Offset) {
 			return nil
 		}
 		return visit(r)
 	}
 	scan.onGap = func(start, end int64) error {
-		for _, gap := range wanted.within(start, end) {
+		for _, gap := range c.needed(start, end) {
 			if known := c.unreadable.within(gap.Start, gap.End); len(known) != 1 || known[0] != gap {
 				return fmt.Errorf("offsets %d to %d have become unreadable", gap.Start, gap.End-1)
 			}
 		}
 		return nil
 	}
-	return scan.run(ctx, wanted[0].Start, wanted[len(wanted)-1].End)
+	return scan.run(ctx, start, end)
 }

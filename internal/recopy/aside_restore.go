@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -76,7 +77,7 @@ func RestoreCopies(ctx context.Context, k admin.Client, copies []AsideCopy, o Co
 		return nil, err
 	}
 	for _, r := range x.ranges {
-		if !o.DryRun && r.progress.next < r.End {
+		if !o.DryRun && (r.Records > 0 || r.progress.next < r.End) {
 			if err := r.produce(ctx, writer); err != nil {
 				return nil, restoreError(r.Range, err)
 			}
@@ -127,6 +128,8 @@ func (x *asideRestore) planCopies(ctx context.Context, copies []AsideCopy) error
 			return fmt.Errorf("copy %s: %w", c.ID, err)
 		}
 	}
+	// An intact copy goes first, or the records that a corrupt one lacks would follow later ones.
+	slices.SortStableFunc(x.ranges, func(a, b *asideRange) int { return min(len(a.Unreadable), 1) - min(len(b.Unreadable), 1) })
 	for i, r := range x.ranges {
 		if err := x.planCopy(ctx, i); err != nil {
 			return fmt.Errorf("copy %s: %w", r.Copy, err)
@@ -154,7 +157,7 @@ func (x *asideRestore) addCopy(ctx context.Context, c AsideCopy) error {
 	topic := cmp.Or(x.options.To, c.Topic)
 	r := &asideRange{source: source}
 	r.Range = Range{
-		Copy: c.ID, Topic: topic, Partition: c.Partition, Start: selected[0].Start, End: selected[len(selected)-1].End,
+		Copy: c.ID, Topic: topic, Partition: c.Partition, Start: source.start(), End: selected[len(selected)-1].End,
 		Undecided: source.undecided, Unreadable: source.unreadable,
 	}
 	r.to, r.into, r.id, r.copyOf = x.Client, x.into[topic], asideID, r.newRecord
@@ -179,18 +182,28 @@ func (x *asideRestore) planCopy(ctx context.Context, i int) error {
 		return err
 	}
 	b := bounds[admin.TopicPartition{Topic: r.Topic, Partition: r.Partition}]
+	if missing := r.source.Missing; r.Topic == r.source.Topic && len(missing) > 0 && b.stable < min(b.end, missing[0].Start) {
+		return refusef("unless it ends by its timeout, abort it with `millrace transaction abort`; a restore then includes "+
+			"all its records if the copy has its commit",
+			"%s:%d has a transaction from before the loss that is still open at offset %d, and would hide restored records",
+			r.Topic, r.Partition, b.stable)
+	}
 	here := logRange{x.Client, r.Topic, r.Partition, b.start, b.end}
 	search := presenceSearch{limit: searchWindow}
 	search.elsewhere = func(w *window) error { return x.searchElsewhere(ctx, i, here, w) }
-	if err := search.run(ctx, r.source, r.progress.next); err != nil {
+	if err := search.run(ctx, r.source, r.Start); err != nil {
 		return err
 	}
 	r.present = search.present
-	used := usedIDs{}
+	used, gone := usedIDs{}, 0
 	err = r.source.each(ctx, r.Start, r.End, func(record *kgo.Record) error {
-		if record.Offset < r.progress.next || r.present.has(record.Offset) {
+		if r.present.has(record.Offset) {
 			r.Present++
 			return nil
+		}
+		// The progress proves nothing: retention, compaction or another loss may have removed a restored record.
+		if record.Offset < r.progress.next {
+			gone++
 		}
 		r.Records++
 		used.add(record)
@@ -198,6 +211,10 @@ func (x *asideRestore) planCopy(ctx context.Context, i int) error {
 	})
 	if err != nil || r.Records == 0 {
 		return err
+	}
+	if gone > 0 {
+		addOnce(&x.report.Risks, "%s:%d no longer has %d records that were restored from copy %s, so they are produced again",
+			r.Topic, r.Partition, gone, r.Copy)
 	}
 	switch {
 	case !r.into.described:
@@ -209,8 +226,7 @@ func (x *asideRestore) planCopy(ctx context.Context, i int) error {
 	return x.checkIDs(ctx, used, here)
 }
 
-// searchElsewhere visits the records of the destination, and those that other copies have produced or will produce
-// before x.ranges[i]. Retention may already have removed the latter from the destination.
+// searchElsewhere visits the records of the destination, and those that other copies will produce before x.ranges[i].
 func (x *asideRestore) searchElsewhere(ctx context.Context, i int, here logRange, w *window) error {
 	here, err := here.since(ctx, w.firstMillis, w.firstOrigin)
 	if err != nil {
@@ -219,15 +235,11 @@ func (x *asideRestore) searchElsewhere(ctx context.Context, i int, here logRange
 	if _, err := here.eachCommitted(ctx, w.visit); err != nil {
 		return err
 	}
-	for j, other := range x.ranges {
-		if j == i || other.Topic != here.topic || other.Partition != here.partition {
+	for _, other := range x.ranges[:i] {
+		if other.Topic != here.topic || other.Partition != here.partition {
 			continue
 		}
-		end := other.End
-		if j > i {
-			end = other.progress.next
-		}
-		err := other.source.each(ctx, w.firstOrigin, end, func(r *kgo.Record) error {
+		err := other.source.each(ctx, w.firstOrigin, other.End, func(r *kgo.Record) error {
 			w.visit(r)
 			return nil
 		})
@@ -243,7 +255,7 @@ func (r *asideRange) produce(ctx context.Context, writer *kgo.Client) error {
 	var pending []*kgo.Record
 	size := 0
 	r.Records = 0
-	err := r.source.each(ctx, r.progress.next, r.End, func(record *kgo.Record) error {
+	err := r.source.each(ctx, r.Start, r.End, func(record *kgo.Record) error {
 		if r.present.has(record.Offset) {
 			return nil
 		}

@@ -44,6 +44,7 @@ func (m *memoryCopy) Open(name string, _ host.Mode) (host.File, error) {
 func (m *memoryCopy) addSegment(t *testing.T, base int64, letters string) string {
 	s := partition.SegmentInfo{Base: base, End: base + int64(len(letters)), Generation: int64(len(m.files))}
 	var file []byte
+	first := int64(-1)
 	for i, letter := range letters {
 		offset := base + int64(i)
 		h := batch.Header{ProducerID: 't', Attributes: batch.TransactionalBit}
@@ -53,12 +54,17 @@ func (m *memoryCopy) addSegment(t *testing.T, base int64, letters string) string
 			continue
 		case 'p':
 			h = batch.Header{ProducerID: batch.NoProducer}
+		case 't':
+			if first < 0 {
+				first = offset
+			}
 		case 'u':
 			h.ProducerID = 'u'
 		}
 		b, err := batch.Encode(nil, h, []batch.Record{{Timestamp: 1, Value: fmt.Append(nil, offset)}}, nil)
 		if letter == 'C' || letter == 'A' {
-			b, err = batch.EncodeMarker(nil, h, batch.EndMarker{Commit: letter == 'C'}, 1)
+			b, err = batch.EncodeMarker(nil, h, batch.EndMarker{Commit: letter == 'C', First: first}, 1)
+			first = -1
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -84,7 +90,7 @@ func (m *memoryCopy) read(t *testing.T, start, end int64) (values []string, _ *c
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = c.each(t.Context(), start, end, func(r *kgo.Record) error {
+	err = c.each(t.Context(), 0, end, func(r *kgo.Record) error {
 		values = append(values, string(r.Value))
 		return nil
 	})
@@ -101,11 +107,13 @@ func TestCopyYieldsCommittedRecords(t *testing.T) {
 		// want has the values, the number of undecided records, and the unreadable offsets.
 		want string
 	}{
-		"transactions":             {map[int64]string{0: "ptAut", 5: "pCtp"}, 0, 9, "[0 4 5 8] 2 []"},
-		"marker after the range":   {map[int64]string{0: "tttpC"}, 1, 2, "[1] 0 []"},
-		"compacted":                {map[int64]string{0: "_t_", 3: "__", 5: "Cp"}, 0, 7, "[1 6] 0 []"},
-		"a hole may hide an abort": {map[int64]string{0: "pt", 3: "tC"}, 0, 5, "[0 3] 1 [{2 3}]"},
-		"overlapping parts":        {map[int64]string{0: "ppp", 1: "ppp"}, 0, 4, "[0 1 2 3] 0 []"},
+		"transactions":               {map[int64]string{0: "ptAut", 5: "pCtp"}, 0, 9, "[0 4 5 8] 2 []"},
+		"marker after the range":     {map[int64]string{0: "tttpC"}, 1, 2, "[1] 0 []"},
+		"begun before the range":     {map[int64]string{0: "tCtputCp"}, 5, 8, "[2 5 7] 0 []"},
+		"only its marker is missing": {map[int64]string{0: "ptpC"}, 3, 4, "[1] 0 []"},
+		"compacted":                  {map[int64]string{0: "_t_", 3: "__", 5: "Cp"}, 0, 7, "[1 6] 0 []"},
+		"a hole may hide an abort":   {map[int64]string{0: "pt", 3: "tC"}, 0, 5, "[0 3] 1 [{2 3}]"},
+		"overlapping parts":          {map[int64]string{0: "ppp", 1: "ppp"}, 0, 4, "[0 1 2 3] 0 []"},
 	} {
 		m := new(memoryCopy)
 		for base, letters := range c.segments {

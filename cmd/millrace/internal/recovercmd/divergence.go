@@ -3,6 +3,7 @@ package recovercmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -63,7 +64,9 @@ func compareLostDirectory(
 	only, unknown := []lostRecords{}, []string{}
 	if len(left) > 0 {
 		responses, err := k.Admin.OffsetForLeaderEpoch(ctx, ask)
-		if err != nil {
+		// The partitions whose requests have failed have no response, and are listed as unknown.
+		var partial *kadm.ShardErrors
+		if err != nil && !errors.As(err, &partial) {
 			return nil, fmt.Errorf("requesting the end offsets of leader epochs: %w", err)
 		}
 		for i := range left {

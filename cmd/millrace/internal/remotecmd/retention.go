@@ -86,6 +86,9 @@ func previewRetention(ctx context.Context, s *cli.Session, k admin.Client, plan 
 			if len(p.Configs) > 0 {
 				cli.Printf(s.Out, "  %s\n", strings.Join(p.Configs, " "))
 			}
+			if p.Unknown != "" {
+				cli.Printf(s.Out, "  which records are older than retention.ms is unknown: %s\n", p.Unknown)
+			}
 			for _, e := range p.Expired {
 				cli.Printf(s.Out, "  partition %d: %s are older than retention.ms\n", e.Partition, offsets(e.Start, e.End))
 			}
