@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
@@ -191,6 +192,14 @@ func (r *replica) applyChange(e *raftpb.Entry) error {
 	}
 	r.publishStatus()
 	return nil
+}
+
+// campaignIfLeftAlone elects a replica that has replayed the removal of all other members. Raft refuses the campaign at
+// the start while such a change is not applied, and a single replica has no ticks that would repeat it.
+func (r *replica) campaignIfLeftAlone() {
+	if r.alone() && !r.leading && r.retired == "" && r.node.BasicStatus().RaftState == raft.StateFollower {
+		_ = r.node.Campaign()
+	}
 }
 
 // setMembers sets the membership to those of the known members that conf lists. A replica that has just joined has an

@@ -70,6 +70,7 @@ func (r *replica) applyCommitted() {
 	default:
 		r.committed = committedEntries{}
 		r.deliver(c.responses)
+		r.campaignIfLeftAlone()
 	}
 }
 

@@ -49,6 +49,7 @@ func TestClusterMutantsAreFound(t *testing.T) {
 		{"grant-released-with-holes", runPairHoles, 0},
 		{"stale-of-two-called-clean", runStaleOfTwo, 0},
 		{"recovered-grant-trusted", runPairRecovered, 0},
+		{"last-member-never-leads", runLastMemberRestart, 0},
 		{"recovered-born-again", runLostMove, 0},
 		{"recovered-stray-abandoned", runLostMove, 0},
 		{"recovered-decision-forgotten", runLostDecision, 0},

@@ -306,6 +306,7 @@ var declared = []Mutant{
 	{Name: "move-epoch-base-forgotten", Package: "node/shard", Moves: true, Alters: "shard: leader epochs restart after a reassignment"},
 	{Name: "move-sealed-tells-end", Package: "node/shard", UnitTest: true, Moves: true, Alters: "shard: a sealed partition still serves reads"},
 	{Name: "replica-large-answered-early", Package: "node/shard", Alters: "node/shard: a large batch counts as durable before its segment has it"},
+	{Name: "last-member-never-leads", Package: "node/shard", UnitTest: true, Alters: "shard: a replica that replays the removal of all other members starts no election"},
 	{Name: "voter-before-caught-up", Package: "node/shard", UnitTest: true, Alters: "shard: a replica becomes a voter of the controller quorum before it has caught up"},
 	{Name: "moved-vote-told-early", Package: "node/shard", UnitTest: true, Alters: "shard: a voter change is reported before it is durable on the voters"},
 	{Name: "election-timeouts-fixed", Package: "node/shard", UnitTest: true, Alters: "shard: Raft timeouts ignore round-trip times and failed elections"},
