@@ -83,6 +83,15 @@ func (c *conn) Read(p []byte) (int, error) {
 	}
 }
 
+// PartBytes returns the contents of a part that is being sent, for Options.Sends. It does not affect the trace.
+func PartBytes(part host.Part) []byte {
+	if part.File == nil {
+		return part.Bytes
+	}
+	contents := make([]byte, part.Len)
+	return contents[:diskwatch.Unwrap(part.File).(*file).node.read(contents, part.Off)]
+}
+
 // Send hands the parts to the network, chunk by chunk, as the window allows. Files are read chunk by chunk too, and other
 // tasks run in between. A chunk of a file stays a reference to it until the peer has read it.
 func (c *conn) Send(parts ...host.Part) (int64, error) {

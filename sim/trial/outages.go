@@ -45,6 +45,8 @@ type outageBroker struct {
 	absent bool
 	// since is when it became absent.
 	since time.Duration
+	// Its disk completes no write between stuckSince and stuckUntil.
+	stuckSince, stuckUntil time.Duration
 }
 
 // outagePartition is the only partition of a topic.

@@ -10,6 +10,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/host"
 	"millrace/partition/batch"
+	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
 )
@@ -31,7 +32,7 @@ func (x *outages) startLoad() {
 	for _, p := range x.partitions {
 		x.startProducer(p, 300*time.Millisecond)
 		if p.minInSync > 1 {
-			x.startProducer(p, 5*time.Second) // its batch stays in flight during a takeover
+			x.startProducer(p, 5*time.Second) // its batch can stay in flight during a takeover
 		}
 	}
 	x.sleep(time.Second)
@@ -109,8 +110,10 @@ func (x *outages) write(c *client.Client, p *outagePartition, value string) erro
 // checkAcknowledgement checks that the brokers that a record can have reached were enough to acknowledge it (P4).
 func (x *outages) checkAcknowledgement(p *outagePartition, leader int32, offset int64, sent time.Duration) {
 	reached := filter(x.ids, func(id int32) bool {
-		reachable := id == leader || x.present(id) || x.brokers[id].since >= sent
-		return reachable && (p.on(id) || slices.Contains(p.target, id))
+		b := x.brokers[id]
+		reachable := id == leader || !b.absent || b.since >= sent
+		stuck := b.stuckSince < sent && x.t.world.Now() < b.stuckUntil
+		return reachable && !stuck && (p.on(id) || slices.Contains(p.target, id))
 	})
 	switch {
 	case p.values[offset] != "":
@@ -144,8 +147,9 @@ func (x *outages) readBack(p *outagePartition) error {
 // countCopies counts the old records in what a node sends. No client reads them during the load.
 func (x *outages) countCopies(parts []host.Part) {
 	for _, part := range parts {
+		sent := sim.PartBytes(part)
 		for _, p := range x.partitions {
-			p.copied += bytes.Count(part.Bytes, p.marker)
+			p.copied += bytes.Count(sent, p.marker)
 		}
 	}
 }

@@ -22,7 +22,7 @@ const (
 
 // step takes a random step. The controller quorum works before and after it.
 func (x *outages) step() {
-	steps := []func(){x.lastingOutage, x.lastingOutage, x.briefOutages, x.reassign, x.reassign}
+	steps := []func(){x.lastingOutage, x.lastingOutage, x.briefOutages, x.stopWithStuckDisk, x.reassign, x.reassign}
 	if absent := filter(x.ids, x.absent); len(absent) > 0 {
 		back := func() { x.bringBack(sim.Pick(x.d, absent...)) }
 		steps = append(steps, back, back, x.failDuringReturn)
@@ -144,6 +144,20 @@ func (x *outages) briefOutages() {
 		x.bringBack(id)
 		x.sleep(time.Duration(x.d.Skewed(10, 1500)) * time.Millisecond)
 	}
+}
+
+// stopWithStuckDisk restarts a broker gracefully while batches wait for its disk, so that they are in flight when their
+// leader takes over. After a crash they are not: the leader steps down first, and fails them.
+func (x *outages) stopWithStuckDisk() {
+	const stuckFor = 900 * time.Millisecond
+	id := x.drawPresent()
+	b := x.brokers[id]
+	x.log("stuck disk", "broker", id)
+	b.node.StickDisk(stuckFor)
+	b.stuckSince, b.stuckUntil = x.t.world.Now(), x.t.world.Now()+stuckFor
+	x.sleep(stuckFor / 2)
+	x.takeAway(id, outageStop)
+	x.bringBack(id)
 }
 
 // failDuringReturn takes a broker away for a time while another catches up.
