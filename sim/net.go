@@ -222,6 +222,7 @@ func (l *listener) Close() error {
 	delete(w.network.listeners, l.addr)
 	for _, c := range l.backlog {
 		c.reset()
+		c.closed = true // the process has never accepted it, so it is no leak
 	}
 	l.backlog = nil
 	l.accepting.wake()
