@@ -70,7 +70,7 @@ var (
 		Meaning: "A bucket has reached its quota or capacity, so uploads and backups fail, and the disks fill.",
 		Cause:   "the store has refused a write for lack of space",
 		Action: "stop any copy of this cluster; then raise the quota, or shorten retention, purge topics or delete " +
-			"backups, and run `millrace remote free`",
+			"backups, and run `millrace remote free` on the original, never on a copy",
 	})
 	RemoteCredentials = define(Kind{
 		Name: "remote-credentials", Severity: Warning,

@@ -85,10 +85,36 @@ func (v *inventory) find(number int32) (entry, error) {
 
 func (v *inventory) read(e entry) (*manifest, error) { return readManifest(v.reader, e.number, e.size) }
 
+// maxProbed limits the reads that look for manifests which a listing has omitted.
+const maxProbed = 16
+
+// unaccounted returns the manifests of the next backup, and of the newest ones that are neither known nor deleted.
+func (v *inventory) unaccounted() (names []string) {
+	for n := v.highest + 1; n > 0 && len(names) < maxProbed; n-- {
+		if !v.deleted[n] && !v.has(n) && !slices.Contains(v.state.Unfinished, n) {
+			names = append(names, buckets.ManifestName(n))
+		}
+	}
+	return names
+}
+
+// checkedInventory is inventoryOf, but fails if the listing omits a backup. Only a listing shows the inherited ones.
+func (s *Service) checkedInventory(k *buckets.Bucket) (*inventory, error) {
+	v, err := s.inventoryOf(k)
+	if err != nil {
+		return nil, err
+	}
+	late, err := k.CheckUnlisted(buckets.Manifests, v.unaccounted())
+	if err != nil || len(late) == 0 {
+		return v, err
+	}
+	return s.inventoryOf(k)
+}
+
 // readPins reads every manifest of a bucket, whichever cluster wrote it. It fails if one is unreadable, since that backup
 // may need any object.
 func (s *Service) readPins(k *buckets.Bucket) (*buckets.Pins, error) {
-	v, err := s.inventoryOf(k)
+	v, err := s.checkedInventory(k)
 	if err != nil {
 		return nil, err
 	}
