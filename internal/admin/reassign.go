@@ -137,7 +137,8 @@ func FirstRejection(refused map[TopicPartition]error) error {
 }
 
 // VerifyReassigned fails if partitions are not on their target replicas, because their reassignments were cancelled or
-// replaced. A broker's metadata may lag behind the controller's, so a difference counts only if it lasts.
+// replaced, or a target's disk was declared lost. A broker's metadata may lag behind the controller's, so a difference
+// counts only if it lasts.
 func (k Client) VerifyReassigned(ctx context.Context, moves []PlannedReassignment) error {
 	var elsewhere []string
 	settling, cancel := context.WithTimeout(ctx, 3*time.Second)
@@ -156,20 +157,23 @@ func (k Client) VerifyReassigned(ctx context.Context, moves []PlannedReassignmen
 	}
 	shown := strings.Join(elsewhere[:min(len(elsewhere), 5)], ", ")
 	return &Error{Kind: Rejected, Message: fmt.Sprintf("%s not on the target replicas: %s", human.Count(len(elsewhere), "partition"), shown),
-		Hint: "the reassignment was cancelled or replaced in the meantime; see `millrace topic describe`"}
+		Hint: "the reassignment was cancelled or replaced in the meantime, or a new replica is offline; see `millrace topic describe`"}
 }
 
-// notOnTarget names the partitions whose replicas in the metadata are not those of their reassignment.
+// notOnTarget names the partitions whose replicas in the metadata are not those of their reassignment, or of which
+// an added replica is offline.
 func notOnTarget(topics []kmsg.MetadataResponseTopic, moves []PlannedReassignment) []string {
-	replicas := map[TopicPartition][]int32{}
+	current := map[TopicPartition]kmsg.MetadataResponseTopicPartition{}
 	for _, t := range topics {
 		for _, p := range t.Partitions {
-			replicas[TopicPartition{*t.Topic, p.Partition}] = p.Replicas
+			current[TopicPartition{*t.Topic, p.Partition}] = p
 		}
 	}
 	var names []string
 	for _, m := range moves {
-		if !slices.Equal(replicas[m.TopicPartition()], m.Replicas) {
+		p := current[m.TopicPartition()]
+		added := func(node int32) bool { return !slices.Contains(m.From, node) }
+		if !slices.Equal(p.Replicas, m.Replicas) || slices.ContainsFunc(p.OfflineReplicas, added) {
 			names = append(names, m.TopicPartition().String())
 		}
 	}
