@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"millrace/node/catalog"
+	"millrace/node/level"
 )
 
 // regrow restores the replicas that partitions have lost in a rescue, on their former brokers if possible. A partition
@@ -27,8 +28,11 @@ func (p *planner) regrow() {
 		reason := fmt.Sprintf("it had %d replicas before most of them were lost", q.wants)
 		switch {
 		case slices.ContainsFunc(former, p.mayReturn):
-			p.cannot(reason + ", and waits for their brokers")
-			continue
+			// Below level 10, a partition that regains some replicas forgets that it lacks others.
+			if len(replicas) == len(q.replicas) || p.image.Level() < level.Ten {
+				p.cannot(reason + ", and waits for their brokers")
+				continue
+			}
 		case slices.Equal(slices.Sorted(slices.Values(replicas)), slices.Sorted(slices.Values(former))):
 			replicas = former
 		default:

@@ -66,3 +66,37 @@ func TestRegrow(t *testing.T) {
 		}
 	}
 }
+
+// With min.insync.replicas=3, the first broker that returns must let writes resume.
+func TestRegrowTakesBackOneBrokerAtATime(t *testing.T) {
+	w := newWorld(t)
+	w.must(catalog.Raise{Level: level.Ten})
+	for node := range int32(4) {
+		w.broker(node+1, "", "", 1<<40)
+	}
+	topic := w.topic("t", 1, 4, false, 1<<20)
+	id, was := catalog.PartitionID{Topic: topic.ID}, topic.Partitions[0]
+	setSilence := func(node int32, silent time.Duration) {
+		b, _ := w.image.Broker(node)
+		w.must(catalog.FenceBroker{Node: node, Epoch: b.Epoch, Fenced: silent > 0})
+		w.silent[node] = silent
+	}
+	for _, node := range was.Replicas[2:] {
+		setSilence(node, time.Minute)
+	}
+	w.must(catalog.FenceShard{Shard: was.Shard})
+	fenced, _ := w.image.Shard(was.Shard)
+	source := w.image.Present(fenced)[0].Replica
+	w.must(catalog.DecideFence{Shard: was.Shard, Number: fenced.Fence.Number, Source: source, Clean: true})
+	rescue := []catalog.Reassignment{{ID: id, Replicas: was.Replicas[:2]}}
+	w.must(catalog.MovePartitions{Token: catalog.ID{99}, Origin: catalog.OriginRescue, Moves: rescue})
+	w.finish()
+	for i, node := range was.Replicas[2:] {
+		setSilence(node, 0)
+		w.propose(w.plan().Moves)
+		w.finish()
+		if _, p, _ := w.image.Partition(id); !slices.Equal(p.Replicas, was.Replicas[:3+i]) {
+			t.Fatalf("after broker %d returned: got replicas %v, want %v", node, p.Replicas, was.Replicas[:3+i])
+		}
+	}
+}

@@ -164,6 +164,8 @@ func wants(i *Image, p *Partition, m *Move) int32 {
 		return 0
 	case int32(len(m.Replicas)) == had:
 		return p.Wants
+	case int32(len(m.Replicas)) > had && int32(len(m.Replicas)) < p.Wants && i.Level() >= level.Ten:
+		return p.Wants // it has regained only some of its replicas
 	case int32(len(m.Replicas)) < had && i.Fence(m.From) != nil:
 		return max(p.Wants, had)
 	}
