@@ -42,7 +42,7 @@ var (
 	})
 	Offline = define(Kind{
 		Name: "offline", Severity: Error, Meaning: "Partitions have no leader.",
-		Cause:  "a leader needs a majority of the replicas",
+		Cause:  "a leader needs a majority of the replicas, or one of two that was in sync",
 		Action: restoreReplicas + "; if the replicas are lost for good, see `millrace recover partitions --help`",
 	})
 	UnderMinISR = define(Kind{

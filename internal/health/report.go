@@ -99,6 +99,8 @@ func ExplainReplication(r *Report) {
 		cause = "retired replicas do not catch up until their broker is replaced"
 	case has(DiskFull), has(WALFull), has(InodesFull):
 		cause = "the replicas on a full disk do not catch up"
+	case has(Offline):
+		cause = "an election is in progress, or the replicas with the newest records are lost"
 	}
 	for i, p := range r.Problems {
 		for _, k := range []*Kind{MetadataQuorum, Offline, UnderMinISR, UnderReplicated} {

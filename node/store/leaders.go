@@ -82,14 +82,15 @@ func (s *Set) IntendedReplicas(t *catalog.Topic, index int) []int32 {
 	return rescues.Intended(image, catalog.PartitionID{Topic: t.ID, Index: int32(index)}, t.Partitions[index])
 }
 
-// EligibleReplicas returns a partition's replicas, without one of two that may lack acknowledged records.
+// EligibleReplicas returns a partition's replicas, without those on lost disks and one of two that has missed writes.
 func (s *Set) EligibleReplicas(t *catalog.Topic, index int) []int32 {
 	p := t.Partitions[index]
-	listed, ok := s.PeekCatalog().Shard(p.Shard)
-	if !ok || listed.Grant.Holder == 0 {
+	image := s.PeekCatalog()
+	listed, ok := image.Shard(p.Shard)
+	if !ok {
 		return p.Replicas
 	}
-	stale := func(m catalog.Member) bool { return !listed.Grant.Eligible(m.Replica) }
+	stale := func(m catalog.Member) bool { return !listed.Grant.Eligible(m.Replica) || declaredLost(image, m.Directory) }
 	return nodesOf(slices.DeleteFunc(slices.Clone(listed.Members), stale))
 }
 

@@ -223,6 +223,9 @@ func (d *metadataRun) topic(t *catalog.Topic) wire.MetadataResponseTopic {
 		if l.Leader < 0 {
 			d.nameStandIn(&l, t, i)
 		}
+		if len(l.Offline) > 0 && d.broker.Cluster.AwaitsTakeover(d.broker.Store.PeekCatalog(), t.Partitions[i], &l) {
+			l.InSync = l.Replicas // a short stall must not shrink the ISR
+		}
 		d.offline = d.offline || l.Leader < 0
 		p := &a.Partitions[i]
 		p.SetDefaults()
@@ -238,8 +241,12 @@ func (d *metadataRun) nameStandIn(l *core.Leadership, t *catalog.Topic, index in
 	if node < 0 {
 		return
 	}
-	if other := d.req.RedirectTarget(d.broker.Store.Catalog(), d.present, t.Partitions[index].Replicas); other >= 0 {
-		node = other
+	// One of two replicas is about to take over. A client that is sent to the other would stay there for seconds.
+	takesOver := len(l.Replicas) == 2 && slices.Contains(l.InSync, node) && d.broker.Cluster.HasQuorum()
+	if !takesOver {
+		if other := d.req.RedirectTarget(d.broker.Store.Catalog(), d.present, t.Partitions[index].Replicas); other >= 0 {
+			node = other
+		}
 	}
 	l.Leader, l.Epoch, l.InSync, l.Error = node, d.broker.Cluster.LastEpoch(t, index), nil, wire.ErrNone
 }
