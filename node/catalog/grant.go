@@ -8,7 +8,7 @@ import (
 	"millrace/node/level"
 )
 
-// Grant records which replica of a shard of two may commit without the other (decision 68). It is zero below level 10.
+// Grant records which replica of a shard of two may commit without the other (decision 67). It is zero below level 10.
 type Grant struct {
 	// Epoch is the index of the last change, or 0.
 	Epoch uint64

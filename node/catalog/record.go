@@ -186,17 +186,7 @@ func (i *Image) restore(record Record, knows level.Level, addTopic func(*Topic))
 		}
 		i.Brokers = i.Brokers.Set(ordered.Int(b.Node), b)
 	case "shard":
-		s := getShard(r)
-		if version >= 1 {
-			s.Fence = getFence(r, version >= 3)
-		}
-		if version >= 2 {
-			s.Route = getRoute(r)
-		}
-		if version >= 3 {
-			s.Grant = getGrant(r)
-		}
-		i.setShard(s)
+		i.setShard(getShardRecord(r, version))
 	case "config":
 		c := &Resource{Type: ResourceType(r.int8()), Name: r.string(), Configs: r.configs()}
 		i.Resources = i.Resources.Set(ResourceKey(c.Type, c.Name), c)
@@ -230,6 +220,20 @@ func (i *Image) restore(record Record, knows level.Level, addTopic func(*Topic))
 		return errUnknownKind
 	}
 	return r.done(kind)
+}
+
+func getShardRecord(r *reader, version byte) *Shard {
+	s := getShard(r)
+	if version >= 1 {
+		s.Fence = getFence(r, version >= 3)
+	}
+	if version >= 2 {
+		s.Route = getRoute(r)
+	}
+	if version >= 3 {
+		s.Grant = getGrant(r)
+	}
+	return s
 }
 
 func (i *Image) putCounters(w *writer) {

@@ -147,7 +147,7 @@
 // # Two replicas
 //
 // From feature level 10 on, one replica of two continues without the other on a grant in the catalog (takeover.go,
-// decision 68). Package store proposes the changes that [PairStatus] calls for:
+// decision 67). Package store proposes the changes that [PairStatus] calls for:
 //
 //	claim      the other replica is absent; allowed unless that one holds the grant
 //	take over  the holder makes the other a learner, without an entry, and leaves it out of the ISR

@@ -99,7 +99,8 @@ func (s *Set) followGrants(w host.Waiter) {
 		c := catalog.ChangeGrants{Node: s.o.Node, Directory: s.identity.Directory, Incarnation: s.identity.Incarnation}
 		waiting := false
 		s.eachPair(image, func(local *shard.Shard, p pairView) {
-			if told[local] = p; previous[local] != p {
+			told[local] = p
+			if previous[local] != p {
 				local.GrantChanged()
 			}
 			switch status := local.Status(); {

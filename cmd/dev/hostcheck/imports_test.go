@@ -73,7 +73,7 @@ var importRules = map[string][]string{
 	"node/internal/shares":       feature("node/share", "net/server"),
 	"node/internal/security":     feature("node/login", "node/quota", "net/server"),
 	"node/internal/registry":     feature("node/schemas", "node/internal/groups", "node/group"),
-	"node/internal/reassignment": feature("node/balance"),
+	"node/internal/reassignment": feature("node/balance", "internal/human"),
 	"node/internal/queues":       feature("node/internal/shares", "node/internal/deadletters", "node/share"),
 	"node/internal/activity":     feature("node/internal/groups", "node/internal/records", "node/internal/telemetry"),
 	"node/internal/catalogtest":  feature(),
