@@ -86,7 +86,7 @@ func (v *inventory) find(number int32) (entry, error) {
 func (v *inventory) read(e entry) (*manifest, error) { return readManifest(v.reader, e.number, e.size) }
 
 // maxProbed limits the reads that look for manifests which a listing has omitted.
-const maxProbed = 16
+const maxProbed = 100
 
 // unaccounted returns the manifests of the next backup, and of the newest ones that are neither known nor deleted.
 func (v *inventory) unaccounted() (names []string) {

@@ -1,6 +1,7 @@
 package buckets
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -15,6 +16,8 @@ type tally struct {
 	dryRun bool
 	// seen has the objects of a dry run, which several decisions may name.
 	seen map[string]bool
+	// last is the sample that shows whether the deletions had an effect.
+	last string
 }
 
 // count does nothing on a nil tally.
@@ -25,6 +28,7 @@ func (t *tally) count(o host.Object) {
 	if t.dryRun {
 		t.seen[o.Name] = true
 	}
+	t.last = o.Name
 	t.Objects++
 	t.Bytes += o.Size
 }
@@ -62,8 +66,19 @@ func (k *Bucket) Free(since *catalog.Image, unrecorded []Decision, dryRun bool) 
 	}
 	c := collector{Bucket: k, pinned: map[string]bool{}, tally: &tally{dryRun: dryRun, seen: map[string]bool{}}}
 	err = c.carryOutAll(scope, due)
+	if err == nil && !dryRun && c.tally.last != "" {
+		err = k.checkDeleted(c.tally.last)
+	}
 	c.tally.URL, c.tally.Pinned = k.URL, len(c.pinned) > 0
 	return c.tally.BucketFreed, err
+}
+
+func (k *Bucket) checkDeleted(name string) error {
+	exists, err := k.Client.Exists(name)
+	if exists {
+		return fmt.Errorf("the store accepted the deletion of %s, but it still exists: run `millrace remote test`", name)
+	}
+	return err
 }
 
 // refuseWhileReading protects the operations that may read objects in their grace period.

@@ -57,9 +57,6 @@ func (k *Bucket) FindOrphans(known KnownUploads) (*Orphans, error) {
 	if err != nil || len(candidates) == 0 {
 		return o, err
 	}
-	if err := k.checkManifestsListed(x); err != nil {
-		return nil, err
-	}
 	bucketio.SortByName(candidates)
 	if x, err = k.explanations(); err != nil {
 		return nil, err

@@ -56,4 +56,7 @@ func printFreed(s *cli.Session, buckets []adminapi.BucketFreed, dryRun bool) {
 			fmt.Fprintln(s.Out, "backups or set-aside copies need other objects: see `millrace backup list`")
 		}
 	}
+	if dryRun {
+		fmt.Fprintln(s.Out, "the objects of deleted backups are not counted; never run this on a copy of the cluster")
+	}
 }
