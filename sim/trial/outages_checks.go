@@ -91,9 +91,7 @@ func (x *outages) compareMetadata(p *outagePartition, at int32) error {
 	switch {
 	case x.mustLead(p, p.replicas):
 		compare("a present replica leads", slices.Contains(present, got.LeaderId) && len(got.IsrNodes) > 0, true)
-		if !x.t.exempt(checks.ExemptMissingReplica, p.rescued && len(absent) == 1) {
-			compare("ISR", got.IsrNodes, present)
-		}
+		compare("ISR", got.IsrNodes, present)
 	case !p.rescued:
 		compare("ISR", got.IsrNodes, []int32{}) // a broker may be named as a stand-in for the leader
 	}

@@ -223,9 +223,6 @@ func (d *metadataRun) topic(t *catalog.Topic) wire.MetadataResponseTopic {
 		if l.Leader < 0 {
 			d.nameStandIn(&l, t, i)
 		}
-		if len(l.Offline) > 0 && d.broker.Cluster.AwaitsTakeover(d.broker.Store.PeekCatalog(), t.Partitions[i], &l) {
-			l.InSync = l.Replicas // a short stall must not shrink the ISR
-		}
 		d.offline = d.offline || l.Leader < 0
 		p := &a.Partitions[i]
 		p.SetDefaults()

@@ -86,16 +86,6 @@ func (v *View) Leadership(present []int32, t *catalog.Topic, index int) Leadersh
 	return l
 }
 
-// AwaitsTakeover reports whether one of a partition's two replicas is unreachable, and the other may yet claim the grant.
-// Until then both have every acknowledged record, and can lead.
-func (v *View) AwaitsTakeover(image *catalog.Image, p *catalog.Partition, l *Leadership) bool {
-	if len(l.Replicas) != 2 || len(l.Offline) != 1 {
-		return false
-	}
-	s, listed := image.Shard(p.Shard)
-	return listed && image.UsesGrant(s) && s.Grant.Holder == 0 && len(image.Present(s)) == 2 && v.HasQuorum()
-}
-
 // LeaderWait limits how long a response waits for a leader to name. An election is faster, and a client without a hint backs off
 // for longer.
 const LeaderWait = 500 * time.Millisecond

@@ -49,10 +49,10 @@ var (
 		limit("two-replicas.md#limits", "During the outage, new records have one copy"))
 	ExemptRescuedCopy = forgive("rescued-copy", P3,
 		"After an outage of two of its four replicas, a partition may be copied in full.",
-		limit("two-replicas.md#rescued-partitions", "they copy it again in full"))
+		limit("two-replicas.md#rescued-partitions", "copies it again in full"))
 	ExemptMissingReplica = forgive("replica-not-restored", D17,
 		"The missing replicas of a rescued partition may stay out of the ISR while one of their brokers is away.",
-		limit("two-replicas.md#rescued-partitions", "When their brokers return, the partition gets its assignment back"))
+		limit("two-replicas.md#rescued-partitions", "waits while a surviving replica is down, and below level 10 until all"))
 )
 
 // Reassignments and membership changes.
