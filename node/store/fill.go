@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"millrace/node/host"
@@ -69,6 +68,10 @@ type filler struct {
 	requests *host.Queue[fillRequest]
 	jobs     []*fillJob
 	known    map[fillKey]*fillJob
+	// received are the requests that are not jobs yet.
+	received []fillRequest
+	// yieldAt is when a throttled copy next lets other repairs run.
+	yieldAt host.Instant
 	// paced is when the last pause for the rate limit ended.
 	paced host.Instant
 	// progress publishes how much of the current file has been fetched.
@@ -94,55 +97,6 @@ func newFillers(s *Set) fillers {
 // fill requests the repair of a partition. Any task may call it.
 func (f fillers) fill(shard *shard.Shard, id partition.ID) {
 	f[id.Hash()%uint64(len(f))].requests.Post(fillRequest{shard, id})
-}
-
-// run attempts the repairs that are due, and requests a checkpoint when one has finished, until the node stops.
-func (f *filler) run(w host.Waiter) {
-	var requests []fillRequest
-	for !f.set.stopped() {
-		w.WaitUntil(f.next())
-		requests, _ = f.requests.Drain(requests[:0])
-		for _, o := range requests {
-			f.enqueue(o)
-		}
-		clear(requests)
-		now, needsCheckpoint := f.set.host.Clock.Now(), false
-		for _, j := range slices.Clone(f.jobs) {
-			if j.due <= now && !f.set.stopped() {
-				needsCheckpoint = f.attempt(j) || needsCheckpoint
-			}
-		}
-		switch {
-		case needsCheckpoint && hasManyMoves(f.set.Catalog()):
-			f.set.checkpointer.requestDeferred()
-		case needsCheckpoint:
-			f.set.checkpointer.request()
-		}
-	}
-}
-
-// next returns when the next job is due.
-func (f *filler) next() host.Instant {
-	next := host.Never
-	for _, j := range f.jobs {
-		next = min(next, j.due)
-	}
-	return next
-}
-
-func (f *filler) enqueue(o fillRequest) {
-	j := f.known[o.key()]
-	if j == nil {
-		j = &fillJob{salvaged: map[[2]int64]bool{}}
-		f.known[o.key()] = j
-		f.jobs = append(f.jobs, j)
-	}
-	j.fillRequest, j.due, j.delay = o, f.set.host.Clock.Now(), minFillBackoff
-}
-
-func (f *filler) remove(j *fillJob) {
-	delete(f.known, j.key())
-	f.jobs = slices.DeleteFunc(f.jobs, func(o *fillJob) bool { return o == j })
 }
 
 // attempt tries to repair one partition. It returns true if no hole is left, so that the next checkpoint makes the

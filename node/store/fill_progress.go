@@ -35,7 +35,7 @@ func (s *Set) ReplicaIn(shard uint64, id partition.ID) (Copy, bool) {
 // Throttle returns the lowest rate, in bytes per second, to which configs limit this node's copying of a partition from
 // the given brokers, or 0 if none does.
 func (s *Set) Throttle(id partition.ID, sources []int32) (limit int64) {
-	image := s.Catalog()
+	image := s.PeekCatalog()
 	unthrottled := s.o.FillRate(image, id, -1)
 	for _, from := range sources {
 		if rate := s.o.FillRate(image, id, from); rate < cmp.Or(limit, unthrottled) {
@@ -71,7 +71,10 @@ func (f *filler) pace(id partition.ID, from int32, bytes int) bool {
 	worked := min(f.set.host.Clock.Now().Sub(f.paced), time.Second)
 	bytes -= int(float64(max(rate(), 0)) * worked.Seconds())
 	defer func() { f.paced = f.set.host.Clock.Now() }()
-	return f.set.paceBy(bytes, rate)
+	return f.set.paceBy(bytes, func() int64 {
+		f.yieldIfThrottled(id, from)
+		return rate()
+	})
 }
 
 // shardOwns reports whether the catalog names the job's shard as the partition's owner. It does not while the partition
