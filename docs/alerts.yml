@@ -354,7 +354,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot use its bucket, so its disk fills and old records may be unreadable"
           kind: remote-storage
-          action: "Repair what `millrace remote test` reports; if the cluster does not own the bucket, use another prefix, or run `millrace remote claim` once no other cluster uses it."
+          action: "Repair what `millrace remote test` reports; if the cluster does not own the bucket, use another prefix, or run `millrace remote claim` once no other cluster uses it; if it is full, raise its quota or run `millrace remote free`."
       - alert: MillraceReplicationRouteFallback
         expr: millrace_route_fallbacks > 0
         for: 10m

@@ -156,11 +156,31 @@ func TestLossIsAccepted(t *testing.T) {
 	}
 }
 
+// awaitThirdAt waits until the logs of node 3 end at an offset.
+func (l *lostWorld) awaitThirdAt(h host.Host, end int64, holes bool) error {
+	return until(h, 30*time.Second, "node 3 has the end of the logs", func() bool {
+		for p := range l.topics[0].Partitions {
+			id := partition.ID{Topic: l.topics[0].ID, Index: int32(p)}
+			s, ok := l.sets[2].shardOf(id)
+			if !ok {
+				return false
+			}
+			place, ok := s.Held(id)
+			if !ok || place.Log.View().End != end || place.Log.Whole() == holes {
+				return false
+			}
+		}
+		return true
+	})
+}
+
 func (l *lostWorld) acceptLoss(h host.Host, holes bool) error {
 	if err := l.begin(h, "t"); err != nil {
 		return err
 	}
+	end := int64(20)
 	if holes {
+		end += 150
 		h.Clock.Sleep(100 * time.Millisecond) // so that node 3 has the first records too
 		// Node 3 falls so far behind that it gets a snapshot, which leaves holes in its partitions.
 		l.crash(2, sim.Kill)
@@ -171,26 +191,14 @@ func (l *lostWorld) acceptLoss(h host.Host, holes bool) error {
 		if err := l.up(h, 2); err != nil {
 			return err
 		}
+		if err := l.awaitThirdAt(h, end, holes); err != nil { // so that the next record is not in the hole
+			return err
+		}
 	}
 	if err := l.load(h, "third", 1); err != nil {
 		return err
 	}
-	err := until(h, 30*time.Second, "node 3 has the end of the logs", func() bool {
-		for p := range l.topics[0].Partitions {
-			id := partition.ID{Topic: l.topics[0].ID, Index: int32(p)}
-			s, ok := l.sets[2].shardOf(id)
-			if !ok {
-				return false
-			}
-			place, ok := s.Held(id)
-			if want := int64(21); !ok || place.Log.View().End != map[bool]int64{true: want + 150, false: want}[holes] ||
-				place.Log.Whole() == holes {
-				return false
-			}
-		}
-		return true
-	})
-	if err != nil {
+	if err := l.awaitThirdAt(h, end+1, holes); err != nil {
 		return err
 	}
 	if err := l.lose(h); err != nil {

@@ -57,9 +57,10 @@ func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Stranded {
 		}
 		if best, clean := bestOfShard(listed, fence, survivors); best.replica != 0 {
 			at.Best, at.Clean = best.node, clean
-			if !clean {
+			grantUnknown := listed.Grant.Holder == catalog.UnknownHolder && len(best.gaps) == 0
+			if !clean && !grantUnknown {
 				at.Lost = s.describeLoss(image, at.Missing, listed.ID, best)
-			} else if mayHaveContinued(image, listed, at.Missing) {
+			} else if !clean || mayHaveContinued(image, listed, at.Missing) {
 				at.Clean = false
 				at.Lost = fmt.Sprintf("records that were written without broker %d before the metadata was recovered", best.node)
 			}
