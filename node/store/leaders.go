@@ -90,7 +90,9 @@ func (s *Set) EligibleReplicas(t *catalog.Topic, index int) []int32 {
 	if !ok {
 		return p.Replicas
 	}
-	stale := func(m catalog.Member) bool { return !listed.Grant.Eligible(m.Replica) || declaredLost(image, m.Directory) }
+	stale := func(m catalog.Member) bool {
+		return !listed.Grant.Eligible(m.Replica) || declaredLost(image, m.Directory)
+	}
 	return nodesOf(slices.DeleteFunc(slices.Clone(listed.Members), stale))
 }
 
