@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -80,9 +82,17 @@ func TestLeaderWithoutListener(t *testing.T) {
 	if _, err := admin.CreateTopic(context.Background(), 6, 1, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
-	m, err := admin.Metadata(context.Background(), "t")
-	if err != nil {
-		t.Fatal(err)
+	// A broker learns of another's new leadership a moment after the creation, and the client caches its response.
+	var m kadm.Metadata
+	electing := func(p kadm.PartitionDetail) bool { return errors.Is(p.Err, kerr.LeaderNotAvailable) }
+	for range 300 {
+		if m, err = admin.Metadata(context.Background(), "t"); err != nil {
+			t.Fatal(err)
+		}
+		if !slices.ContainsFunc(m.Topics["t"].Partitions.Sorted(), electing) {
+			break
+		}
+		time.Sleep(100 * time.Millisecond)
 	}
 	missing := 0
 	for _, p := range m.Topics["t"].Partitions {
