@@ -21,7 +21,7 @@ func AfterRecovery(image *catalog.Image) bool {
 // CopyHolders returns the brokers that can have such copies: all whose data directories are not declared lost.
 func CopyHolders(image *catalog.Image) (ids []int32) {
 	for _, b := range image.Brokers.All {
-		if _, lost := image.Gone.Get(b.Directory); !lost {
+		if !declaredLost(image, b.Directory) {
 			ids = append(ids, b.Node)
 		}
 	}

@@ -79,17 +79,14 @@ func (s *Set) CheckNewPartitions(topic string) catalog.Result {
 	refuse := func(format string, node int32) catalog.Result {
 		return catalog.Result{Error: wire.ErrPolicyViolation, Message: fmt.Sprintf(format, node)}
 	}
-	for _, b := range image.Brokers.All {
-		if declaredLost(image, b.Directory) {
-			continue
-		}
-		if absentSinceRecovery(image, b.Node) {
+	for _, node := range CopyHolders(image) {
+		if absentSinceRecovery(image, node) {
 			return refuse("Broker %d has not returned since the metadata was recovered, and may have further "+
-				"partitions of this topic: start it, or declare it lost with `millrace recover partitions`.", b.Node)
+				"partitions of this topic: start it, or declare it lost with `millrace recover partitions`.", node)
 		}
-		if s.Alive(b.Node) && s.hasSurplus(b.Node, request) {
+		if s.Alive(node) && s.hasSurplus(node, request) {
 			return refuse("Broker %d has yet to set aside partitions of this topic that the recovered metadata "+
-				"lacks: retry when `millrace cluster health` reports them.", b.Node)
+				"lacks: retry when `millrace cluster health` reports them.", node)
 		}
 	}
 	return catalog.Result{}

@@ -60,8 +60,9 @@ func (k *Bucket) Free(since *catalog.Image, unrecorded []Decision, dryRun bool) 
 	if err := k.service.refuseWhileReading(image); err != nil {
 		return none, err
 	}
+	begun := k.Backups(image).Begun
 	for _, d := range slices.Concat(unrecorded, dropped) {
-		d.name, d.Backup = scope, k.Backups(image).Begun
+		d.name, d.Backup = scope, begun
 		due = append(due, &d)
 	}
 	c := collector{Bucket: k, pinned: map[string]bool{}, tally: &tally{dryRun: dryRun, seen: map[string]bool{}}}
