@@ -87,9 +87,14 @@ func (g Gateway) Denied(who *access.Who, to access.Operation, on access.Resource
 }
 
 // RequireLevelSeven returns an error while the cluster's feature level is below 7.
-func (g Gateway) RequireLevelSeven() error {
-	if at := partsOf(g.b).core.Store.Catalog().Level(); at < level.Seven {
-		return errors.New(level.Refusal(level.Seven, at))
+func (g Gateway) RequireLevelSeven() error { return g.requireLevel(level.Seven) }
+
+// RequireQueues returns an error until the feature level ensures that all brokers serve queues over HTTP.
+func (g Gateway) RequireQueues() error { return g.requireLevel(level.Ten) }
+
+func (g Gateway) requireLevel(needed level.Level) error {
+	if at := partsOf(g.b).core.Store.Catalog().Level(); at < needed {
+		return errors.New(level.Refusal(needed, at))
 	}
 	return nil
 }
@@ -139,6 +144,19 @@ func (g Gateway) MaxMessageBytes(topic string) (int, bool) {
 		return 0, false
 	}
 	return partsOf(g.b).core.MaxMessageBytes(image, t), true
+}
+
+// Leader returns a topic's ID and the leader of one of its partitions, or -1 if this broker knows of none.
+func (g Gateway) Leader(topic string, partition int32) (topicID [16]byte, leader int32, exists bool) {
+	b := partsOf(g.b).core
+	t, ok := b.Store.Catalog().Topic(topic)
+	if !ok || partition < 0 || int(partition) >= len(t.Partitions) {
+		return topicID, -1, false
+	}
+	if leader, _, _, ok = b.Cluster.PartitionLeader(t, int(partition)); !ok {
+		leader = -1
+	}
+	return t.ID, leader, true
 }
 
 // Clock returns the clock of the deadlines of connections.

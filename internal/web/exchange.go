@@ -34,6 +34,8 @@ type exchange struct {
 	charged int64
 	// stream is nil unless the route is a Stream.
 	stream *stream
+	// consumes is set for a GET request, and on a route that Consumes.
+	consumes bool
 
 	// mu guards the shared Kafka client, which the handler may ask for from several goroutines.
 	mu      sync.Mutex

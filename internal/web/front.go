@@ -50,6 +50,7 @@ func (f *front) serve(w http.ResponseWriter, r *http.Request) bool {
 		return false
 	}
 	x := &exchange{s: s, group: m.group, request: r}
+	x.consumes = r.Method == http.MethodGet || (m.target != nil && m.target.Consumes)
 	x.response.ResponseWriter = w
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	active := s.usage.active.Add(1) // before the look at draining, so that Drain cannot miss the request

@@ -111,7 +111,7 @@ func (all *streams) stop() {
 	all.stopped = true
 	for st := range all.running {
 		st.mu.Lock()
-		if st.x.request.Method == http.MethodGet {
+		if st.x.consumes {
 			st.end(errStopping)
 		} else if st.begun {
 			st.cutBody(errStopping)

@@ -1,7 +1,6 @@
 package web
 
 import (
-	"net/http"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -29,7 +28,7 @@ func (x *exchange) NewKafka(options ...kgo.Opt) (*kgo.Client, error) {
 
 func (x *exchange) Throttled() int {
 	kind := bridge.Shared
-	if x.request.Method == http.MethodGet {
+	if x.consumes {
 		kind = bridge.Own
 	}
 	return int((x.s.pool.Throttled(x.who.User(), kind) + time.Second - 1) / time.Second)

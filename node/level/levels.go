@@ -93,6 +93,7 @@ var brings = [Newest + 1][]string{
 	Ten: {
 		"partitions of two replicas that keep their assignment and their files through an outage",
 		"reassignments that outlast outages and replaced disks",
+		"queues over HTTP",
 		"after a recovery of the metadata, partitions that resume from a minority of their newest replicas",
 		"a record of accepted losses and purged topics, by which brokers decide which copies to set aside",
 		"reason codes in the metadata and between brokers",

@@ -34,6 +34,9 @@ type Route struct {
 	// (one minute). The handler limits its own memory, calls Server.BeginStream if it does stream, and ends with the request's
 	// context. The server sets the deadlines of reads and writes.
 	Stream bool
+	// Consumes marks a route that reads records although its method is not GET. Like a GET, it is subject to the quota
+	// for consumers, and as a Stream it ends as soon as the server stops.
+	Consumes bool
 	// Anonymous routes reveal nothing about the cluster, and are served without authentication. Their User is nil.
 	Anonymous bool
 }

@@ -60,7 +60,7 @@ func document() node {
 	paths := map[string]node{}
 	schemas := node{"Error": object(node{"error_code": integer(), "message": text(), "detail": text(), "record": integer(), "next_offset": long()}, "error_code", "message")}
 	var tags []node
-	for _, a := range []api{records(), registry(), restV2(), restV3()} {
+	for _, a := range []api{withQueues(records()), registry(), restV2(), restV3()} {
 		tags = append(tags, node{"name": a.tag, "description": a.description})
 		maps.Copy(schemas, a.schemas)
 		for _, o := range a.operations {

@@ -37,6 +37,9 @@ type api struct {
 	producers admin.Producers
 	// pages has an element for each page in memory.
 	pages chan struct{}
+	// ackClients are kept apart from the readers' clients, whose connections a consumer quota mutes.
+	ackClients clients
+	members    queueMembers
 }
 
 // call is one request.
@@ -55,6 +58,7 @@ type call struct {
 // New returns the API's routes.
 func New(s endpoint.Server, r *registry.Service) endpoint.Group {
 	a := &api{server: s, registry: r, producers: make(admin.Producers, idleProducers), pages: make(chan struct{}, maxPages)}
+	a.members.byKey = map[memberKey]*queueMember{}
 	return endpoint.Group{
 		Name: "records",
 		Routes: []endpoint.Route{
@@ -64,11 +68,21 @@ func New(s endpoint.Server, r *registry.Service) endpoint.Group {
 				Handler: a.serve((*call).consume, access.Read, "from", "partition", "max", "wait", "raw", "isolation", "group", "key_format", "format")},
 			{Pattern: "GET /t/{topic}/{partition}/{offset}", Handler: a.serve((*call).getRecord, access.Read, "raw", "isolation", "key_format", "format")},
 			{Pattern: "POST /t/{topic}/done", Handler: a.serve((*call).commit, access.Read, "id", "group")},
+			{Pattern: "POST /t/{topic}/receive", Stream: true, Consumes: true,
+				Handler: a.serveQueue((*queueCall).receive, "max", "wait", "raw", "key_format", "format")},
+			{Pattern: "POST /t/{topic}/accept", Handler: a.serveSettle(ackAccept)},
+			{Pattern: "POST /t/{topic}/release", Handler: a.serveSettle(ackRelease)},
+			{Pattern: "POST /t/{topic}/reject", Handler: a.serveSettle(ackReject)},
+			{Pattern: "POST /t/{topic}/renew", Handler: a.serveSettle(ackRenew)},
 		},
 		Refuse: func(w http.ResponseWriter, _ *http.Request, status int, message string) {
 			fail(w, refuse(status, "%s", message))
 		},
-		Close: a.clients.close,
+		Close: func() {
+			a.members.close()
+			a.clients.close()
+			a.ackClients.close()
+		},
 	}
 }
 

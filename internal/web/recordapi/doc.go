@@ -13,6 +13,14 @@
 //	events.go    server-sent events
 //	group.go     group membership, and commits
 //
+// Queues keep their state in the job's receipt and at the partition's leader (decision 70):
+//
+//	queue.go          receipts, and what the routes share
+//	queue_receive.go  locks jobs for one request
+//	queue_settle.go   accept, release, reject and renew
+//	queue_members.go  membership in share groups
+//	queue_watch.go    waits at the leaders for all waiting receives
+//
 // Single values go through the user's shared producer, which batches concurrent requests. NDJSON is appended in batches of its own,
 // one at a time for each partition, so that a refused record neither fails nor reorders others.
 //

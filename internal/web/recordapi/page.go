@@ -27,15 +27,9 @@ func (c *call) consume() error {
 	only, err1 := c.partition()
 	render, err2 := c.newRenderer()
 	from, err3 := parseStart(c.query.Get("from"), time.Now())
-	if err := cmp.Or(err1, err2, err3); err != nil {
+	limit, err4 := c.maxRecords()
+	if err := cmp.Or(err1, err2, err3, err4); err != nil {
 		return err
-	}
-	limit := 0
-	if c.query.Has("max") {
-		var err error
-		if limit, err = strconv.Atoi(c.query.Get("max")); err != nil || limit < 1 {
-			return invalid("max must be a number from 1, not %.100q", c.query.Get("max"))
-		}
 	}
 	if c.accepts(eventsType) {
 		return c.streamEvents(from, only, limit, render)
@@ -43,11 +37,31 @@ func (c *call) consume() error {
 	if c.query.Has("group") {
 		return invalid("a member of a group is a stream: send Accept: %s", eventsType)
 	}
-	wait, err := time.ParseDuration(cmp.Or(c.query.Get("wait"), "0"))
-	if err != nil || wait < 0 || wait > maxWait {
-		return invalid("wait must be a duration of at most 5m, such as 30s, not %.100q", c.query.Get("wait"))
+	wait, err := c.wait("0")
+	if err != nil {
+		return err
 	}
 	return c.getPage(from, only, wait, &page{render: render, room: cmp.Or(limit, defaultPageRecords)})
+}
+
+// maxRecords returns the parameter max, or 0 if it is absent.
+func (c *call) maxRecords() (int, error) {
+	if !c.query.Has("max") {
+		return 0, nil
+	}
+	limit, err := strconv.Atoi(c.query.Get("max"))
+	if err != nil || limit < 1 {
+		return 0, invalid("max must be a number from 1, not %.100q", c.query.Get("max"))
+	}
+	return limit, nil
+}
+
+func (c *call) wait(byDefault string) (time.Duration, error) {
+	wait, err := time.ParseDuration(cmp.Or(c.query.Get("wait"), byDefault))
+	if err != nil || wait < 0 || wait > maxWait {
+		return 0, invalid("wait must be a duration of at most 5m, such as 30s, not %.100q", c.query.Get("wait"))
+	}
+	return wait, nil
 }
 
 // page collects lines of JSON.

@@ -154,7 +154,10 @@ func (g *group) updateTarget(env *kind.Env, out *kind.Outcome, m member, epoch i
 		return target, g.AssignmentEpoch
 	}
 	members := g.membersWith(m)
-	for i, next := range assign(members, g.targets, subscribedTopics(env.Cluster, members), g.assignable) {
+	divide := func(members []member) []assignment {
+		return assign(members, g.targets, subscribedTopics(env.Cluster, members), g.assignable)
+	}
+	for i, next := range assignBesideHTTP(members, divide) {
 		id := members[i].id
 		if old, has := g.targets[id]; !has || !old.equal(next) {
 			out.Put(kind.NamedKey(keyTargetMember, g.id, id), &wire.ShareGroupTargetAssignmentMemberValue{

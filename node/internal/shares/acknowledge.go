@@ -45,7 +45,7 @@ func (l *leader) acknowledge(key share.Key, member string, acks []share.Ack, rep
 		result.Set(code)
 		return result
 	}
-	switch w, code := q.state.Acknowledge(member, acks, repeated, l.now); {
+	switch w, code := l.decide(q, member, acks, repeated); {
 	case code != wire.ErrNone:
 		result.Set(code)
 	case w != nil:

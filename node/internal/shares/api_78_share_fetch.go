@@ -32,6 +32,8 @@ func (s *Service) shareFetch(c *core.Request, q *wire.ShareFetchRequest) wire.Me
 	f.minBytes = min(int64(q.MinBytes), f.maxBytes)
 	if f.code = f.begin(q); f.code == wire.ErrShareSessionLimitReached {
 		f.sleepUntil(f.deadline) // as in Kafka, or clients would retry without a pause
+	} else if f.code == wire.ErrNone && f.sessionless() {
+		f.runSessionless()
 	} else if f.code == wire.ErrNone {
 		f.run()
 	}
@@ -68,6 +70,9 @@ func (f *fetch) parse(q *wire.ShareFetchRequest) (forgotten []share.Partition, o
 			f.parseAcks(p, q.IsRenewAck)
 		}
 	}
+	if f.sessionless() && len(forgotten) > 0 {
+		return nil, false
+	}
 	fetches := q.MaxBytes != 0 || q.MinBytes != 0 || q.MaxRecords != 0 || q.MaxWaitMs != 0
 	return forgotten, !((q.IsRenewAck && fetches) || (f.acknowledges && f.epoch == share.InitialEpoch) ||
 		q.ShareAcquireMode < 0 || q.ShareAcquireMode > recordLimit)
@@ -95,7 +100,7 @@ func (f *fetch) begin(q *wire.ShareFetchRequest) wire.ErrorCode {
 		if f.epoch == share.InitialEpoch {
 			f.session, code = l.sessions.Open(f.member, client, added, l.maxSessions)
 			l.countSessions()
-		} else if f.session, code = l.sessions.Continue(f.member, client.User, f.epoch); code == wire.ErrNone {
+		} else if f.session, code = f.continueSession(l); code == wire.ErrNone {
 			code = wire.ErrInvalidRequest
 			if valid { // the epoch has advanced either way, as the Java client's does
 				code = l.sessions.Change(f.session, added, forgotten)
@@ -135,9 +140,10 @@ func (f *fetch) response() *wire.ShareFetchResponse {
 		if items[at] != nil {
 			f.describe(items[at], &d)
 		}
+		ready := items[at] != nil && items[at].ready
 		if codes := []wire.ErrorCode{d.ErrorCode, p.ackCode}; slices.Contains(codes, wire.ErrNotLeaderOrFollower) {
 			d.CurrentLeader.LeaderId, d.CurrentLeader.LeaderEpoch = f.currentLeader(p.Partition)
-		} else if f.maxRecords <= 0 && len(p.batches) == 0 && d.ErrorCode == wire.ErrNone {
+		} else if f.maxRecords <= 0 && len(p.batches) == 0 && d.ErrorCode == wire.ErrNone && !ready {
 			continue // neither fetched nor acknowledged
 		}
 		i, seen := topics[p.Topic]

@@ -59,7 +59,7 @@ func (r *request) beginAcknowledge(q *wire.ShareAcknowledgeRequest) wire.ErrorCo
 	code := wire.ErrShareSessionNotFound
 	r.inLeader(func(l *leader) {
 		var session *share.Session
-		if session, code = l.sessions.Continue(r.member, r.Principal.User(), r.epoch); code == wire.ErrNone {
+		if session, code = r.continueSession(l); code == wire.ErrNone {
 			r.acknowledge(l, session)
 		}
 	})

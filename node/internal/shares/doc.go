@@ -19,6 +19,8 @@
 //
 // A turn of an ordered queue also reads the keys of the next records (keys.go), and takes batches from a cache (batch_cache.go).
 //
+// The HTTP server fetches and acknowledges without a session (sessionless.go).
+//
 // # Coordinators
 //
 // Before a leader delivers from a queue it asks the group's coordinator for the subscription, and opens the queue if it is missing

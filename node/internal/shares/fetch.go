@@ -47,6 +47,8 @@ type fetch struct {
 	crowded bool
 	// outOfFiles is set if readers hold too many segments open, so that the round reads no more.
 	outOfFiles bool
+	// undecided is set if a queue was not open yet, or another fetch had its turn.
+	undecided bool
 }
 
 // fetchItem is one partition of a fetch.
@@ -56,6 +58,8 @@ type fetchItem struct {
 	queue, watched *ledQueue
 	// unreadable is set if the records to deliver are missing until the partition is repaired.
 	unreadable bool
+	// ready is set if awaitWork has found work in the queue.
+	ready bool
 
 	turn
 	// parts are the batches of the response, and ranges what they refer to.
@@ -229,6 +233,7 @@ func (f *fetch) pick(l *leader) {
 		if q == nil {
 			continue
 		}
+		f.undecided = f.undecided || !q.confirmed || q.reading
 		if l.paused(q.at.Shard) {
 			f.deadline = min(f.deadline, f.Arrived.Add(pausedWait))
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/httpmember"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -70,6 +71,12 @@ func (s *Service) newRequest(c *core.Request, group, member *string, epoch int32
 	if m.ID == "" || len(m.ID) > maxMemberID {
 		return nil, wire.ErrInvalidRequest
 	}
+	if httpmember.Is(m.ID) {
+		if !httpmember.BelongsTo(m.ID, c.Principal.User(), m.Group) {
+			return nil, wire.ErrGroupAuthorizationFailed
+		}
+		epoch = sessionlessEpoch
+	}
 	r := &request{Request: c, service: s, member: m, epoch: epoch, image: c.Broker.Store.Catalog(), index: map[share.Partition]int{}}
 	c.Pin(r)
 	return r, wire.ErrNone
@@ -123,7 +130,7 @@ func (r *request) acknowledge(l *leader, session *share.Session) {
 		if p := &r.named[i]; len(p.acks) > 0 {
 			p.result = l.acknowledge(r.key(p.Partition), r.member.ID, p.acks, false)
 			if result, set := p.result.Try(); set && (result == wire.ErrInvalidRecordState || result == wire.ErrInvalidRequest) {
-				if q := l.queues[r.key(p.Partition)]; q != nil {
+				if q := l.queues[r.key(p.Partition)]; q != nil && q.state.Applied() != nil {
 					p.refusal = q.state.Refusal(r.member.ID, p.acks, l.now)
 				}
 			}
