@@ -61,6 +61,8 @@ func (f *features) create(b *core.Broker) []core.Feature {
 	backups := backup.New(b, stores, tiers, importer, f.transactions, f.registry)
 	f.activity = activity.New(b, f.records, f.groups, f.telemetry)
 	mirrors := mirror.New(b, importer, f.groups, f.registry)
+	f.records.SetForwarder(mirrors)
+	f.groups.SetHolder(mirrors)
 	f.admin = admin.New(b, f.groups, f.reassignment)
 	f.admin.CheckMirrored = mirror.CheckConfigChange
 	return []core.Feature{

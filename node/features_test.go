@@ -33,7 +33,7 @@ func TestRegisteredNumbers(t *testing.T) {
 		"buckets: call +46", "buckets: call +120", "tiering: call +40", "tiering: call +47", "tiering: call +140",
 		"backup: call +41", "backup: call +48", "backup: call +49",
 		"mirror: call +42", "mirror: call +43", "mirror: call +44", "mirror: call +45", "mirror: call +55", "mirror: call +56",
-		"mirror: call +63", "mirror: call +64",
+		"mirror: call +63", "mirror: call +64", "mirror: call +71",
 		"tables: call +57", "tables: call +58", "tables: call +59",
 		"routing: call +90", "routing: call +91", "routelimit: call +93",
 	}

@@ -37,6 +37,8 @@ var actionCases = map[*health.Kind]func(*operator){
 	health.MirrorLateWrites:    fetchLateWrites,
 	health.MirrorLostRecords:   restoreAndDeleteLostRecords,
 	health.MirrorUnwatched:     deleteUnwatchedMirror,
+	health.MirrorGroupSplit:    excludeSplitGroup,
+	health.MirrorForwarding:    grantWriteAtSource,
 	health.TablePaused:         rebuildPausedTable,
 	health.TableGap:            acceptTableGap,
 }

@@ -39,7 +39,8 @@ type MirrorCheck struct {
 
 // MirrorFinding is something that does not carry over.
 type MirrorFinding struct {
-	// Kind is "config", "users", "acls", "feature", "disk", "topic", "access", or "mirror" for the brokers' dry run.
+	// Kind is "config", "users", "acls", "feature", "disk", "topic", "access", "rolling", or "mirror" for the brokers'
+	// dry run.
 	Kind    string `json:"kind"`
 	Message string `json:"message"`
 	// Names are the topics, users or groups that it concerns.
@@ -99,6 +100,9 @@ func (k Client) CheckMirror(ctx context.Context, source Client, q *adminapi.Mirr
 		c.add("feature", "the source is older than Apache Kafka 2.1", true)
 	}
 	ran := c.dryRun(ctx, k, q) // it finds the collision itself
+	if !ran && q.Rolling != nil {
+		c.add("rolling", "--rolling was not checked, because only the brokers can do that", true)
+	}
 	if !ran && here.Topics.Has(catalog.SchemasTopic) && there.Topics.Has(catalog.SchemasTopic) {
 		c.add("topic", adminapi.MirrorSchemaCollision, true, catalog.SchemasTopic)
 	}
@@ -142,6 +146,9 @@ func (c *MirrorCheck) addDryRun(r *adminapi.MirrorReport, err error) bool {
 	}
 	for _, topic := range slices.Sorted(maps.Keys(r.TopicProblems)) {
 		c.add("mirror", r.TopicProblems[topic], true, topic)
+	}
+	for _, f := range r.Rolling {
+		c.add("rolling", f.Message, f.Blocking, f.Names...)
 	}
 	for _, text := range r.Notes {
 		c.add("mirror", text, false)

@@ -46,6 +46,9 @@ type MirrorDefineRequest struct {
 	Accept string `json:"accept,omitempty"`
 	// FollowRetention gives the topics of a failback the source's retention and deletions. It needs feature level 8.
 	FollowRetention bool `json:"followRetention,omitempty"`
+	// Rolling is the pattern of the topics whose writes are forwarded, and needs feature level 10. An empty one ends the
+	// forwarding and the holds of groups. Nil keeps the present one.
+	Rolling *string `json:"rolling,omitempty"`
 }
 
 // MirrorResumeRequest continues paused topics, at the cost of the records that their source lacks.
@@ -110,6 +113,8 @@ type MirrorReport struct {
 	Notes    []string `json:"notes,omitempty"`
 	// TopicProblems repeats the last of the Problems, which concern one topic each, by topic. Release 0.4.0 lacks it.
 	TopicProblems map[string]string `json:"topicProblems,omitempty"`
+	// Rolling is what a check has found about a migration by rolling deploy.
+	Rolling []MirrorRollingFinding `json:"rolling,omitempty"`
 }
 
 // MirrorLostTopic is a topic that keeps what a mirror has truncated from another one.
@@ -135,6 +140,8 @@ type MirrorStatus struct {
 	GroupsAt    time.Time     `json:"groupsCopiedAt,omitzero"`
 	GroupsInUse []string      `json:"groupsInUse,omitempty"`
 	Topics      []MirrorTopic `json:"topics"`
+	// Rolling is set while the mirror forwards writes and holds groups.
+	Rolling *MirrorRolling `json:"rolling,omitempty"`
 }
 
 // MirrorTopic is the state of a mirrored topic.

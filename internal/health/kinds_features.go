@@ -19,6 +19,18 @@ var (
 		Cause:  "the cluster does not know whether they have been restored",
 		Action: "unless you have done so or do not need them, append them with `millrace mirror restore {mirror}`; then run `millrace topic delete {topic}`",
 	})
+	MirrorGroupSplit = define(Kind{
+		Name: "mirror-group-split", Severity: Warning,
+		Meaning: "A group has members here and at a mirror's source, so its records are processed twice.",
+		Cause:   "its members have different bootstrap addresses",
+		Action: "stop the members of group {group} on one side; if both are intended, leave it out with " +
+			"`millrace mirror alter {mirror} --exclude-groups PATTERN`",
+	})
+	MirrorForwarding = define(Kind{
+		Name: "mirror-forwarding", Severity: Error, Meaning: "A rolling mirror cannot forward writes to its source.",
+		Cause:  "the source refuses them",
+		Action: "remove the cause that `millrace mirror status {mirror}` shows, or move the producers back to the source",
+	})
 	MirrorUnwatched = define(Kind{
 		Name: "mirror-unwatched", Severity: Warning, Meaning: "It is unknown whether the source has taken writes since a failover.",
 		Cause:  "the source cannot be read",

@@ -133,6 +133,11 @@ func (p *returningPartition) survey(ctx context.Context, f returnFacts, registry
 	if len(p.late.list) > 0 {
 		ours = p.read.from(max(first, f.here.start))
 	}
+	if len(p.late.retriable) > 0 {
+		if err := findRetries(ctx, theirs, ours, p.late.addRetry); err != nil {
+			return err
+		}
+	}
 	var refusal error
 	p.Undecided, err = ours.eachCommitted(ctx, func(r *kgo.Record) {
 		needed := p.late.needsCopy(r, r.Attrs.IsTransactional())

@@ -81,14 +81,20 @@ type lateWrites struct {
 	replaced map[digest]bool
 	// present are the offsets here whose records the source already has.
 	present map[int64]bool
+	// retriable has the indexes of the late writes of idempotent producers by their offsets there, and retries by the
+	// offsets of their retries here.
+	retriable, retries map[int64]int
 }
 
 func newLateWrites(cut int64, compacted bool) *lateWrites {
-	return &lateWrites{cut: cut, compacted: compacted,
+	return &lateWrites{cut: cut, compacted: compacted, retriable: map[int64]int{}, retries: map[int64]int{},
 		byOrigin: map[recordID]int{}, byTime: map[recordID][]int{}, replaced: map[digest]bool{}, present: map[int64]bool{}}
 }
 
 func (l *lateWrites) add(r *kgo.Record) {
+	if mayBeRetried(r) {
+		l.retriable[r.Offset] = len(l.list)
+	}
 	l.byOrigin[idOf(r)] = len(l.list)
 	l.byTime[timedID(r)] = append(l.byTime[timedID(r)], len(l.list))
 	l.list = append(l.list, lateWrite{there: r.Offset, here: notHere})
@@ -97,8 +103,18 @@ func (l *lateWrites) add(r *kgo.Record) {
 	}
 }
 
+// addRetry records that the record at an offset here is the retry of one there.
+func (l *lateWrites) addRetry(there, here int64) {
+	if index, isLate := l.retriable[there]; isLate {
+		l.retries[here] = index
+	}
+}
+
 // find returns the index of the late write that a record here is a copy of.
 func (l *lateWrites) find(r *kgo.Record, transactional bool) (index int, found bool) {
+	if index, found = l.retries[r.Offset]; found {
+		return index, true
+	}
 	if _, restored := originOf(r); restored || r.Offset < l.cut {
 		index, found = l.byOrigin[idOf(r)]
 		return index, found

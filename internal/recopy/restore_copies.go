@@ -43,11 +43,15 @@ type copySearch struct {
 	present map[int64]bool
 	// suspected has the timedID of those that equal a record of the partition without a header to prove it.
 	suspected map[recordID]bool
+	// producers are the idempotent ones of the lost records. retried is set if the partition has a record of one.
+	producers map[int64]bool
+	retried   bool
 }
 
 func newCopySearch() *copySearch {
 	return &copySearch{byOrigin: map[recordID][]recordTraits{}, byTime: map[recordID][]recordTraits{}, oldCopies: map[recordID]bool{},
-		firstOrigin: math.MaxInt64, firstMillis: math.MaxInt64, present: map[int64]bool{}, suspected: map[recordID]bool{}}
+		firstOrigin: math.MaxInt64, firstMillis: math.MaxInt64, present: map[int64]bool{}, suspected: map[recordID]bool{},
+		producers: map[int64]bool{}}
 }
 
 func (s *copySearch) add(r *kgo.Record) {
@@ -57,12 +61,16 @@ func (s *copySearch) add(r *kgo.Record) {
 	if lost.mayBeOldCopy() {
 		s.oldCopies[timed] = true
 	}
+	if mayBeRetried(r) {
+		s.producers[r.ProducerID] = true
+	}
 	s.firstOrigin = min(s.firstOrigin, lost.origin)
 	s.firstMillis = min(s.firstMillis, lost.millis)
 }
 
 func (s *copySearch) visit(r *kgo.Record) {
 	here := traitsOf(r)
+	s.retried = s.retried || s.producers[r.ProducerID]
 	for _, lost := range s.byOrigin[idOf(r)] {
 		if lost.isSameRecord(here) {
 			s.present[lost.offset] = true
@@ -96,8 +104,10 @@ func (s *copySearch) run(ctx context.Context, lost, here logRange) error {
 	if err != nil {
 		return err
 	}
-	_, err = here.eachCommitted(ctx, s.visit)
-	return err
+	if _, err := here.eachCommitted(ctx, s.visit); err != nil || !s.retried {
+		return err
+	}
+	return findRetries(ctx, lost, here, func(offset, _ int64) { s.present[offset] = true })
 }
 
 // since returns the part of the range that can have records, or their copies, from a timestamp and an origin on. A copy

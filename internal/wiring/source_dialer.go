@@ -32,9 +32,20 @@ func SourceDialer(h *host.Host) host.Dialer {
 		if err != nil {
 			return nil, err
 		}
-		return machine.AdoptConn(real, conn)
+		adopted, err := machine.AdoptConn(real, conn)
+		hasCertificate := c.TLS != nil && c.TLS.GetClientCertificate != nil
+		if err != nil || c.Mechanism != nil || hasCertificate {
+			return adopted, err
+		}
+		return anonymousConn{adopted}, nil
 	})
 }
+
+// anonymousConn tells a rolling mirror that the source has accepted a connection without credentials.
+type anonymousConn struct{ host.Conn }
+
+// Anonymous marks the type.
+func (anonymousConn) Anonymous() {}
 
 // A connection to a source waits this long for a look-up, depending on whether an earlier one has succeeded.
 const (

@@ -97,6 +97,7 @@ var brings = [Newest + 1][]string{
 		"after a recovery of the metadata, partitions that resume from a minority of their newest replicas",
 		"a record of accepted losses and purged topics, by which brokers decide which copies to set aside",
 		"reason codes in the metadata and between brokers",
+		"mirrors for a migration by rolling deploy, and the warning of a group on both sides of a mirror",
 	},
 }
 

@@ -69,6 +69,9 @@ func (c *Config) authenticatesOn(l Listener) bool {
 // authenticates reports whether clients of any listener must.
 func (c *Config) authenticates() bool { return slices.ContainsFunc(c.Listeners, c.authenticatesOn) }
 
+// Authenticates reports whether the broker has a listener whose clients must authenticate.
+func (b *Broker) Authenticates() bool { return b.Config.authenticates() }
+
 // peersBypassAuthentication reports whether a program could avoid client authentication by connecting as a broker.
 func (c *Config) peersBypassAuthentication() bool {
 	return c.peersOpen() && c.authenticates()

@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"millrace/internal/adminapi"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/group"
@@ -19,6 +20,11 @@ func (s *Service) consumerGroupHeartbeat(c *core.Request, q *wire.ConsumerGroupH
 		a := wire.NewConsumerGroupHeartbeatResponse()
 		a.ErrorCode = code
 		return a
+	}
+	entry := Entry{Group: q.GroupId, Kind: adminapi.GroupConsumer, Topics: q.SubscribedTopicNames}
+	entry.AnyTopic = core.StringValue(q.SubscribedTopicRegex) != ""
+	if code, why := s.admitHeartbeat(c, q.MemberEpoch, entry); code != wire.ErrNone {
+		return &wire.ConsumerGroupHeartbeatResponse{ErrorCode: code, ErrorMessage: &why}
 	}
 	r := &group.ConsumerHeartbeatRequest{
 		GroupID:            q.GroupId,

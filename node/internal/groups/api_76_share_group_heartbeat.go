@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"millrace/internal/adminapi"
 	"millrace/net/wire"
 	"millrace/node/group/sharegroup"
 	"millrace/node/internal/core"
@@ -10,6 +11,10 @@ import (
 func (s *Service) shareGroupHeartbeat(c *core.Request, q *wire.ShareGroupHeartbeatRequest) wire.Message {
 	if code := authorizeSubscription(c, q.GroupId, q.SubscribedTopicNames); code != wire.ErrNone {
 		return &wire.ShareGroupHeartbeatResponse{ErrorCode: code}
+	}
+	entry := Entry{Group: q.GroupId, Kind: adminapi.GroupShare, Topics: q.SubscribedTopicNames}
+	if code, why := s.admitHeartbeat(c, q.MemberEpoch, entry); code != wire.ErrNone {
+		return &wire.ShareGroupHeartbeatResponse{ErrorCode: code, ErrorMessage: &why}
 	}
 	if q.MemberEpoch == 0 {
 		s.ensureTopicForJoin(c, q.GroupId)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/adminapi"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -41,6 +42,10 @@ func (s *Service) streamsGroupHeartbeat(c *core.Request, q *wire.StreamsGroupHea
 		topics := topology.Topics(beat.Validated)
 		if code := authorizeSubscription(c, q.GroupId, topics); code != wire.ErrNone {
 			return refuse(code, "")
+		}
+		entry := Entry{Group: q.GroupId, Kind: adminapi.GroupStreams, Topics: topics}
+		if code, why := s.admitHeartbeat(c, q.MemberEpoch, entry); code != wire.ErrNone {
+			return refuse(code, why)
 		}
 		s.ensureTopicForJoin(c, q.GroupId)
 		catalogWith(c, topics) // so that a new source topic is not reported as missing

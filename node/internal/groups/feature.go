@@ -20,6 +20,7 @@ type Service struct {
 	coordinators *coordinator.Service[group.Request, group.Response]
 	leaders      share.Leaders
 	createTopic  TopicCreator
+	holder       Holder
 	// stopping is set at shutdown, metered when the lag task has exited.
 	stopping *host.Future[struct{}]
 	metered  *host.Future[struct{}]

@@ -113,6 +113,7 @@ func (s *Service) describe(c *core.Request, q *adminapi.MirrorStatusRequest) (*R
 		status := s.statusOf(image, l)
 		status.Topics = slices.DeleteFunc(status.Topics, func(t TopicStatus) bool { return hidden(t.Topic) })
 		status.GroupsInUse = slices.DeleteFunc(status.GroupsInUse, func(g string) bool { return !c.Allowed(core.OnGroup(access.Describe, g)) })
+		hideRolling(c, status.Rolling)
 		r.Mirrors = append(r.Mirrors, status)
 	}
 	return r, nil

@@ -8,6 +8,7 @@ import (
 	"millrace/internal/adminapi"
 	"millrace/node/catalog"
 	"millrace/node/internal/mirror/source"
+	"millrace/node/level"
 )
 
 // runCheck makes a dry run of a mirror's round, and reads each partition as a fetcher would.
@@ -23,7 +24,7 @@ func (s *Service) runCheck(image *catalog.Image, q *adminapi.MirrorDefineRequest
 	if err != nil {
 		return err
 	}
-	_, err = d.sourceGroups(at, true)
+	groups, err := d.sourceGroups(at, true)
 	d.problem("group offsets: ", err)
 	hidden, err := d.hiddenTopics(at)
 	d.problem("", err)
@@ -41,6 +42,9 @@ func (s *Service) runCheck(image *catalog.Image, q *adminapi.MirrorDefineRequest
 	}
 	if r.Topics == 0 {
 		d.notef("no topic of the source is selected")
+	}
+	if image.Level() >= level.Ten {
+		r.Rolling = d.checkRolling(at, groups)
 	}
 	r.Problems, r.Notes, r.CopiesSettings = d.Problems, d.Notes, d.copiesSettings
 	r.TopicProblems = d.Topics

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"millrace/internal/adminapi"
+	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
 	"millrace/node/internal/mirror/source"
@@ -29,6 +30,9 @@ func (s *Service) configure(image *catalog.Image, l *Link, request *adminapi.Mir
 	if err := l.validate(); err != nil {
 		return nil, err
 	}
+	if err := s.configureRolling(image, l, request); err != nil {
+		return nil, err
+	}
 	if err := s.needsOwners(); err != nil && l.Options != nil {
 		return nil, err
 	}
@@ -43,18 +47,13 @@ func (s *Service) configure(image *catalog.Image, l *Link, request *adminapi.Mir
 		return nil, errors.New("the source has this cluster's own id: a cluster cannot mirror itself")
 	}
 	l.Source.ClusterID = at.ID
-	for _, id := range s.liveBrokers() {
-		outcome, err := s.probe.To(id, &l.Source, 4*probeTimeout)
-		if err = cmp.Or(err, outcome.Err()); err != nil {
-			return nil, fmt.Errorf("broker %d: %w", id, err)
-		}
-	}
-	return at, nil
+	_, err = s.probeBrokers(l, false)
+	return at, err
 }
 
 // define creates or changes a mirror.
 func (s *Service) define(image *catalog.Image, l *Link, q *adminapi.MirrorDefineRequest, r *Report) error {
-	retention := l.options().RetentionMs
+	retention, rolled := l.options().RetentionMs, l.rolls()
 	at, err := s.configure(image, l, q)
 	if err != nil {
 		return err
@@ -80,6 +79,19 @@ func (s *Service) define(image *catalog.Image, l *Link, q *adminapi.MirrorDefine
 	}
 	if err != nil {
 		return err
+	}
+	if l.rolls() {
+		if _, err := s.probeBrokers(l, true); err != nil {
+			return err
+		}
+		r.Notes = append(r.Notes, d.forwardingNotes(at)...)
+	}
+	if l.rolls() != rolled {
+		releases, err := d.switchRolling(image)
+		if err != nil {
+			return err
+		}
+		commands = append(commands, releases...)
 	}
 	if err := d.change(append(commands, l.command())...); err != nil {
 		return err
@@ -116,12 +128,47 @@ func refuseCycle(client *source.Client, cluster string, selects func(string) boo
 	return nil
 }
 
-func (s *Service) serveProbe(a *source.Address) core.Outcome {
-	client := s.client(s.tasks.Tasks(), *a)
+// probeRequest is the request of callProbe. With Forwarding, the broker also checks that it may forward writes.
+type probeRequest struct {
+	source.Address
+	Forwarding bool `json:",omitempty"`
+}
+
+// probeResponse has the rules of the broker's authorizer, if the request has Forwarding.
+type probeResponse struct {
+	core.Outcome
+	Rules *access.Rules `json:",omitempty"`
+}
+
+// probeBrokers has every broker try the source. It returns what the rules of any of them allow, or nil without rules.
+func (s *Service) probeBrokers(l *Link, forwarding bool) (rules *access.Rules, _ error) {
+	for _, id := range s.liveBrokers() {
+		r, err := s.probe.To(id, &probeRequest{l.Source, forwarding}, 4*probeTimeout)
+		if err = cmp.Or(err, r.Err()); err != nil {
+			return nil, fmt.Errorf("broker %d: %w", id, err)
+		}
+		if r.Rules != nil {
+			rules = cmp.Or(rules, &access.Rules{})
+			rules.SuperUsers = append(rules.SuperUsers, r.Rules.SuperUsers...)
+			rules.Lenient = rules.Lenient || r.Rules.Lenient
+		}
+	}
+	return rules, nil
+}
+
+func (s *Service) serveProbe(q *probeRequest) probeResponse {
+	client := s.client(s.tasks.Tasks(), q.Address)
 	defer client.Close()
 	client.Timeout = probeTimeout
 	_, err := client.Metadata([]string{})
-	return core.OutcomeOf(err)
+	if err != nil || !q.Forwarding {
+		return probeResponse{Outcome: core.OutcomeOf(err)}
+	}
+	there, err := client.Security()
+	if err == nil {
+		err = s.mayForward(there, s.broker.Authenticates())
+	}
+	return probeResponse{core.OutcomeOf(err), s.broker.Rules}
 }
 
 func (s *Service) delete(image *catalog.Image, l *Link, force bool, r *Report) error {
@@ -140,7 +187,7 @@ func (s *Service) delete(image *catalog.Image, l *Link, force bool, r *Report) e
 	r.Notes = slices.Concat(late, d.Notes)
 	c := s.imports.End(nil)
 	c.Mirror, c.Document = l.Name, catalog.SetDocument{Key: l.key(), Version: l.version}
-	commands := []catalog.Command{c}
+	commands := append([]catalog.Command{c}, dropReleases(image, l.Name, func(release) bool { return true })...)
 	for _, key := range []string{settingsPrefix + l.Name, sharesPrefix + l.Name, aclsPrefix + l.Name} {
 		if version := image.Document(key, new(struct{})); version > 0 {
 			commands = append(commands, catalog.SetDocument{Key: key, Version: version})

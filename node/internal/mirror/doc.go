@@ -20,6 +20,14 @@
 // A gap that the source has compacted may have had a tombstone or a marker. If enough time has passed for that (gaps.go), the
 // committed state of both sides is compared before the gap is copied (state.go).
 //
+// # Rolling mirrors
+//
+// With Link.Rolling, clients move here before the failover (docs/decisions/0071):
+//
+//	forwarders  one for each producing connection: send its batches to the source, and await their import (forward*.go)
+//	holds       every broker refuses a group until a document releases it (hold.go), which the controller writes (release.go)
+//	cutover     parks the batches, and promotes or is voided (cutover.go); a batch in flight may become a stray (strays.go)
+//
 // # Ownership
 //
 // From level 7 on, everything that is copied has a recorded owner (docs/decisions/0027):

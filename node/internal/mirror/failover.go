@@ -39,6 +39,9 @@ type failover struct {
 	carried map[string]int64
 	// lift removes this attempt's fence; nil without one.
 	lift func(topics []string) error
+	// stillForwarded selects the topics whose ends may grow, because their forwarding has not been paused. It may be nil.
+	stillForwarded func(topic string) bool
+	watchedCommits bool
 }
 
 // checkFailoverRequest refuses options that contradict each other.
@@ -130,6 +133,8 @@ func (s *Service) runFailover(_ *catalog.Image, q *adminapi.MirrorFailoverReques
 		f.preview()
 	case q.Groups != "":
 		err = f.moveGroups()
+	case q.Planned && l.rolls():
+		err = f.cutOver()
 	case q.Planned:
 		err = f.planned()
 	default:
@@ -168,7 +173,7 @@ func (f *failover) listOffsets(image *catalog.Image, topics []*catalog.Topic, wh
 	return all, err
 }
 
-// readGroups reads the source's groups that have selected offsets.
+// readGroups reads the source's groups that have selected offsets and, for a rolling mirror, those about to have some.
 func (f *failover) readGroups(stable bool) error {
 	all, err := f.sourceGroups(f.at, stable)
 	image := f.broker.Store.Catalog()
@@ -180,7 +185,8 @@ func (f *failover) readGroups(stable bool) error {
 		g.Offsets = slices.DeleteFunc(g.Offsets, func(o source.Offset) bool {
 			return f.mirrored(image, o.Topic) == nil || !f.selects(g.ID, o.Topic)
 		})
-		if len(g.Offsets) > 0 {
+		mayStart := stable && f.link.rolls() && g.Active && f.movers(g.ID)
+		if len(g.Offsets) > 0 || (mayStart && f.subscribes(g)) {
 			f.groups = append(f.groups, g)
 		}
 	}
@@ -194,7 +200,7 @@ func (f *failover) copyGroups(here gathered) error {
 	replaced := slices.DeleteFunc(f.result.Offsets, func(o adminapi.MirrorOffset) bool { return o.Kept }) // by an earlier call
 	f.result.Groups, f.result.Offsets, f.result.GroupsInUse = nil, append(replaced, f.differing...), f.InUse
 	for _, g := range f.groups {
-		described := adminapi.MirrorGroup{Group: g.ID, Share: g.Share, Active: g.Active}
+		described := adminapi.MirrorGroup{Group: g.ID, Share: g.Share, Active: g.Active || f.committing(g.ID)}
 		for _, o := range g.Offsets {
 			if t, ok := image.Topic(o.Topic); ok && !o.Unstable {
 				described.Backlog += max(f.ends[partition.ID{Topic: t.ID, Index: o.Partition}]-o.Offset, 0)

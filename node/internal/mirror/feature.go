@@ -22,7 +22,7 @@ import (
 // The peer calls.
 const (
 	callStatus  = store.FirstCall + 42 // a mirror's name to any broker; returns a brokerStatus
-	callProbe   = store.FirstCall + 43 // a source.Address to any broker, which tries it
+	callProbe   = store.FirstCall + 43 // probeRequest to any broker, which tries the source
 	callOffsets = store.FirstCall + 44 // offsetsRequest to a group coordinator
 	callKeep    = store.FirstCall + 45 // keepRequest to the leader of a partition for truncated records
 	// Since level 7.
@@ -31,6 +31,8 @@ const (
 	// Since level 8.
 	callFinish = store.FirstCall + 63 // finishRequest to the leader of a queue's partition
 	callQuery  = store.FirstCall + 64 // logQuery to the leader of a partition
+	// Since level 10.
+	callWaiting = store.FirstCall + 71 // waitingRequest to any broker
 )
 
 // Service runs a broker's part of the mirrors.
@@ -47,13 +49,21 @@ type Service struct {
 	runners  *host.Snapshot[ordered.Map[ordered.String, *runner]]
 
 	status    core.LeaderCall[string, brokerStatus]
-	probe     core.LeaderCall[source.Address, core.Outcome]
+	probe     core.LeaderCall[probeRequest, probeResponse]
 	offsets   core.LeaderCall[offsetsRequest, offsetsResponse]
 	keep      core.LeaderCall[keepRequest, core.Outcome]
 	follow    core.LeaderCall[followRequest, followResponse]
 	inspector core.LeaderCall[inspectRequest, []inspected]
 	finisher  core.LeaderCall[finishRequest, core.Outcome]
 	query     core.LeaderCall[logQuery, logAnswer]
+	waiting   core.LeaderCall[waitingRequest, []waitingGroup]
+
+	clients core.ClientState[forwardingClient]
+	rolling *host.Snapshot[rollingLinks]
+	// reconciled is the index of the last metadata with a mirror whose settings the shards have.
+	reconciled *host.Snapshot[uint64]
+	// attempts counts the cutovers that this broker runs.
+	attempts *host.Counter
 
 	// planning admits one planned failover, and following one followRequest for each remainder of a partition's index.
 	planning  *tasks.Semaphore
@@ -75,16 +85,22 @@ func New(b *core.Broker, i *imports.Service, g *groups.Service, r Registry) *Ser
 	s.follow, s.inspector = core.NewLeaderCall(b, callFollow, s.serveFollow), core.NewLeaderCall(b, callInspect, s.serveInspect)
 	s.finisher = core.NewLeaderCall(b, callFinish, s.serveFinish)
 	s.query = core.NewLeaderCall(b, callQuery, s.serveQuery)
+	s.waiting = core.NewLeaderCall(b, callWaiting, s.serveWaiting)
+	s.clients = core.NewClientState[forwardingClient](b)
 	s.Feature = core.Feature{
 		Name:       "mirror",
 		AdminCalls: s.adminCalls(),
 		PeerCalls: []core.PeerCall{
 			s.status.PeerCall(), s.probe.PeerCall(), s.offsets.PeerCall(), s.keep.PeerCall(),
 			s.follow.PeerCall(), s.inspector.PeerCall(), s.finisher.PeerCall(), s.query.PeerCall(),
+			s.waiting.PeerCall(),
 		},
 		Init: func() error {
 			s.tasks, s.runners = core.NewOnDemand(b), host.NewSnapshot(b.Host.Tasks, &ordered.Map[ordered.String, *runner]{})
 			s.jobs = core.OnDemandJobs[Report](s.tasks)
+			s.rolling = host.NewSnapshot(b.Host.Tasks, &rollingLinks{})
+			s.reconciled = host.NewSnapshot(b.Host.Tasks, new(uint64))
+			s.attempts = host.NewCounter(b.Host.Tasks)
 			s.planning = tasks.NewSemaphore(b.Host.Tasks, 1)
 			for i := range s.following {
 				s.following[i] = tasks.NewSemaphore(b.Host.Tasks, 1)
@@ -93,13 +109,15 @@ func New(b *core.Broker, i *imports.Service, g *groups.Service, r Registry) *Ser
 		},
 		Reconciled: func(image *catalog.Image) {
 			if len(linkNames(image)) > 0 {
+				s.reconciled.Store(new(image.Index))
 				s.tasks.Start("mirror.links", s.followLinks)
 			}
 		},
-		Metrics:     s.metrics,
-		Problems:    lostRecords,
-		OwnProblems: s.ownProblems,
-		OldProblems: s.oldProblems,
+		ClientClosed: s.clientClosed,
+		Metrics:      s.metrics,
+		Problems:     lostRecords,
+		OwnProblems:  s.ownProblems,
+		OldProblems:  s.oldProblems,
 	}
 	return s
 }

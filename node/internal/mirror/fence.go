@@ -147,28 +147,48 @@ func (f *failover) fenceSource(names []string) error {
 	case f.millrace:
 		return err
 	}
-	entries, _, err := f.client.ACLs()
+	own, err := f.withoutFenceACL(names)
 	if err != nil {
 		return err
 	}
-	fenced := func(name string) bool {
-		return slices.ContainsFunc(entries, func(e access.Entry) bool { return source.IsFence(e) && covers(e, []string{name}) })
-	}
-	for _, name := range names {
-		if !slices.ContainsFunc(entries, func(e access.Entry) bool { return covers(e, []string{name}) }) {
-			return fmt.Errorf("topic %s has no ACLs there, so that a first one could lock out its readers", name)
-		}
-	}
+	fenced := func(name string) bool { return !slices.Contains(own, name) }
 	f.lift = func(names []string) error { return f.client.AllowWrites(slices.DeleteFunc(names, fenced)) }
 	f.result.Notes = append(f.result.Notes, "the source now denies WRITE on these topics, which does not stop its super users")
 	return f.client.DenyWrites(names)
 }
 
+// withoutFenceACL returns those of some topics that no ACL of the source fences yet. It fails if one cannot be fenced.
+func (f *failover) withoutFenceACL(names []string) (open []string, _ error) {
+	entries, _, err := f.client.ACLs()
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		if !hasACL(entries, name) {
+			return nil, fmt.Errorf("topic %s has no ACLs there, so that a first one could lock out its readers", name)
+		}
+		if !hasFenceACL(entries, name) {
+			open = append(open, name)
+		}
+	}
+	return open, nil
+}
+
+func hasACL(entries []access.Entry, topic string) bool {
+	return slices.ContainsFunc(entries, func(e access.Entry) bool { return covers(e, []string{topic}) })
+}
+
+func hasFenceACL(entries []access.Entry, topic string) bool {
+	return slices.ContainsFunc(entries, func(e access.Entry) bool {
+		return source.IsFence(e) && covers(e, []string{topic})
+	})
+}
+
 // renewLink gives the mirror a new version. That makes every round and failover fail that has begun before.
-func (f *failover) renewLink() error {
-	result := f.broker.Store.Change(f.link.command(), f.now().Add(5*time.Second))
+func (s *syncer) renewLink() error {
+	result := s.broker.Store.Change(s.link.command(), s.now().Add(5*time.Second))
 	if result.Error == wire.ErrNone {
-		f.link.version = result.Index
+		s.link.version = result.Index
 	}
 	return core.ResultError(result)
 }

@@ -294,6 +294,7 @@ func (f *fetcher) take(c *cursor, d *wire.FetchResponsePartitionData, frame *hos
 			p.skipped += sourceStart - step.From
 		}
 		p.advance(f.broker.Host.Clock, c.position, max(step.To, c.position), d.HighWatermark)
+		p.findDirectWrites(step.Batches, f.now())
 	})
 	c.end, c.position = step.To, max(step.To, c.position)
 	return nil

@@ -9,10 +9,12 @@ import (
 	"slices"
 
 	"millrace/net/wire"
+	"millrace/node/catalog"
 	"millrace/node/group"
 	"millrace/node/group/sharegroup"
 	"millrace/node/host"
 	"millrace/node/internal/core"
+	"millrace/node/level"
 	"millrace/partition"
 )
 
@@ -44,6 +46,8 @@ type followResponse struct {
 	Reset, InUse []string
 	// MirroredGroups have offsets in mirrored topics, and LocalGroups in those that are owned here.
 	MirroredGroups, LocalGroups []string
+	// Occupied groups have members, and those of Reading subscribe to a mirrored topic. Both need level 10.
+	Occupied, Reading []string `json:",omitempty"`
 }
 
 type ownedOffset struct {
@@ -80,6 +84,8 @@ func (s *syncer) askCoordinators(q followRequest) (all followResponse, _ error) 
 		all.InUse = append(all.InUse, r.InUse...)
 		all.MirroredGroups = append(all.MirroredGroups, r.MirroredGroups...)
 		all.LocalGroups = append(all.LocalGroups, r.LocalGroups...)
+		all.Occupied = append(all.Occupied, r.Occupied...)
+		all.Reading = append(all.Reading, r.Reading...)
 	}
 	slices.Sort(all.MirroredGroups)
 	slices.Sort(all.LocalGroups)
@@ -103,7 +109,7 @@ func (c *coordinatorCall) follow(q *followRequest, r *followResponse) error {
 	if c.image.Document(linkPrefix+q.Mirror, l) != q.Version {
 		return errors.New("the mirror was changed concurrently")
 	}
-	observe := &group.ObserveRequest{Most: math.MaxInt32}
+	observe := &group.ObserveRequest{Most: math.MaxInt32, Readers: c.image.Level() >= level.Ten}
 	seen := awaitGroup[*group.ObserveResponse](c, observe, c.ask(observe))
 	for _, o := range seen.Offsets {
 		t, exists := c.image.Topic(o.Topic)
@@ -117,6 +123,7 @@ func (c *coordinatorCall) follow(q *followRequest, r *followResponse) error {
 	}
 	r.MirroredGroups = slices.Compact(r.MirroredGroups)
 	r.LocalGroups = slices.Compact(r.LocalGroups)
+	r.addMembers(c.image, l, seen.Readers)
 	failure := seen.Error.Err()
 	if failure != nil || q.Survey {
 		return failure
@@ -155,6 +162,22 @@ func (c *coordinatorCall) follow(q *followRequest, r *followResponse) error {
 		}
 	}
 	return failure
+}
+
+func (r *followResponse) addMembers(image *catalog.Image, l *Link, readers []group.Reader) {
+	mirrored := func(topic string) bool {
+		t, exists := image.Topic(topic)
+		return exists && l.copies(image, t.ID)
+	}
+	for _, g := range readers {
+		if g.Members == 0 {
+			continue
+		}
+		r.Occupied = append(r.Occupied, g.Group)
+		if slices.ContainsFunc(g.Subscribed, mirrored) {
+			r.Reading = append(r.Reading, g.Group)
+		}
+	}
 }
 
 // resetShareGroup gives a share group its start offsets, which discards the state of its queues here.

@@ -57,6 +57,7 @@ func (s *Service) oldProblems(image *catalog.Image, broker int32) (all []health.
 
 // problems returns the paused topics of which a broker leads partitions and, for the active controller, the result of its last round.
 func (b brokerStatus) problems(mirror string) (all []health.Problem) {
+	all = b.migrationProblems(mirror)
 	paused := func(topic, reason string) {
 		message := fmt.Sprintf("topic %s of mirror %s is paused", topic, mirror)
 		all = append(all, health.MirrorPaused.Because(health.Subject{Mirror: mirror, Topic: topic}, message, reason))

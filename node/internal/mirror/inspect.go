@@ -81,10 +81,13 @@ func (s *Service) serveInspect(q *inspectRequest) (all []inspected) {
 // this broker began to watch the source's end.
 func (r *runner) writesOf(log *partition.Log) (ages []time.Duration) {
 	v := log.View()
-	offset := v.End - 1
+	offset, latest := v.End-1, r.wall()
 	r.update(log.ID(), func(p *progress) {
 		for _, at := range p.writes {
 			ages, offset = append(ages, r.now().Sub(at)), min(offset, p.firstEnd-1)
+		}
+		if p.forwarding != nil { // later batches may have been forwarded
+			offset, latest = min(offset, p.firstEnd-1), min(latest, r.link.Load().RollingSince)
 		}
 	})
 	for n := len(ages); n < recentWrites && offset >= max(v.LogStart, v.LocalStart); n++ {
@@ -93,7 +96,7 @@ func (r *runner) writesOf(log *partition.Log) (ages []time.Duration) {
 		if err != nil || invalid != nil {
 			break
 		}
-		if h.MaxTimestamp > 0 && h.MaxTimestamp <= r.wall() {
+		if h.MaxTimestamp > 0 && h.MaxTimestamp <= latest {
 			ages = append(ages, time.Duration(r.wall()-h.MaxTimestamp)*time.Millisecond)
 		}
 		offset = min(offset, h.BaseOffset) - 1

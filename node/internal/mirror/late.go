@@ -73,6 +73,12 @@ func (s *syncer) watchedTopics(names []string) (all []watched, _ error) {
 	for i, w := range all {
 		all[i].ends = ends[:len(w.partitions)]
 		ends = ends[len(w.partitions):]
+		if s.link.RollingSince == 0 {
+			continue
+		}
+		if err := s.skipStrays(&all[i]); err != nil {
+			s.notef("topic %s: its late writes may include forwarded ones that were retried here: %v", w.topic.Name, err)
+		}
 	}
 	return all, nil
 }

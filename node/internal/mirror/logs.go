@@ -77,6 +77,8 @@ type logQuery struct {
 	Value int64
 	// Topics selects the offsets of queryOffsets.
 	Topics []string
+	// Keys are the batches of queryRetries.
+	Keys []batchKey `json:",omitempty"`
 }
 
 type queryKind int8
@@ -91,6 +93,8 @@ const (
 	queryTime
 	// queryOffsets asks a group coordinator for its committed offsets.
 	queryOffsets
+	// queryRetries asks how many of the first keys are those of batches from an offset on. It needs level 10.
+	queryRetries
 )
 
 type logAnswer struct {
@@ -99,6 +103,7 @@ type logAnswer struct {
 	Batch   []byte
 	Offset  int64
 	Offsets []group.StoredOffset
+	Found   int `json:",omitempty"`
 }
 
 var errOtherLeader = errors.New("below feature level 8, a broker reads only the partitions that it leads")
@@ -138,6 +143,8 @@ func (s *Service) serveQuery(q *logQuery) (a logAnswer) {
 		a.Offset = plan.End
 	case q.Kind == queryTime:
 		a.Offset, err = startAtTime(at.Log, q.Value)
+	case q.Kind == queryRetries:
+		a.Found, err = s.countRetries(at.Log, q.Value, q.Keys)
 	case q.Kind == queryOffsets:
 		a.Offsets, err = s.storedOffsets(q.ID.Index, q.Topics)
 	default:

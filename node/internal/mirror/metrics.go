@@ -20,12 +20,20 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 		skipped  = m.Add("millrace_mirror_skipped_records", core.MetricGauge, "Offsets that the source deleted before their present leader could copy them.")
 		late     = m.Add("millrace_mirror_late_records", core.MetricGauge, "On the controller: offsets that only the source has, of a topic that has failed over.")
 	)
+	forwarded := m.Add("millrace_mirror_forwarded_bytes_total", core.MetricCounter,
+		"Bytes of records that this broker has forwarded to the source of a rolling mirror.")
+	held := m.Add("millrace_mirror_waiting_groups", core.MetricGauge,
+		"On the controller: groups that wait here until they have stopped at the source of a rolling mirror.")
 	if !s.tasks.Used() {
 		return m.List()
 	}
 	for _, r := range s.runners.Load().All {
 		status := s.localStatus(&r.name)
 		bytes.Sample(float64(r.bytes.Load()), "mirror", r.name)
+		if r.link.Load().Rolling != "" {
+			forwarded.Sample(float64(r.forwardedBytes.Load()), "mirror", r.name)
+			held.Sample(float64(len(status.Held)), "mirror", r.name)
+		}
 		if status.Synced != nil {
 			problems.Sample(float64(len(status.Synced.Problems)+len(status.Synced.Topics)), "mirror", r.name)
 			for _, name := range slices.Sorted(maps.Keys(status.Synced.Late)) {

@@ -19,12 +19,10 @@ func (f *failover) planned() (err error) {
 		return nil
 	}
 	names := namesOf(f.living(f.broker.Store.Catalog()))
-	switch err = f.fenceSource(names); {
-	case err != nil && (f.lift == nil || source.IsDenied(err)) && f.request.Fence:
-		return fmt.Errorf("the source cannot be fenced: %w", err)
+	switch err = f.tryFence(names); {
 	case err != nil:
-		f.waitf("fencing the source: %v", err)
-		err = nil
+		return err
+	case len(f.result.Waiting) > 0:
 	case f.passes(f.awaitSilence) && f.passes(f.renewLink) && f.passes(f.checkSource):
 		if !slices.Equal(names, namesOf(f.living(f.broker.Store.Catalog()))) {
 			f.waitf("the source's topics have changed")
@@ -41,6 +39,17 @@ func (f *failover) planned() (err error) {
 		}
 	}
 	return err
+}
+
+// tryFence fences the source. It returns an error if a required fence is impossible, and adds others to Waiting.
+func (f *failover) tryFence(names []string) error {
+	switch err := f.fenceSource(names); {
+	case err != nil && (f.lift == nil || source.IsDenied(err)) && f.request.Fence:
+		return fmt.Errorf("the source cannot be fenced: %w", err)
+	case err != nil:
+		f.waitf("fencing the source: %v", err)
+	}
+	return nil
 }
 
 // passes runs a step, and reports whether there is nothing to wait for.
@@ -64,6 +73,7 @@ func (f *failover) checkSource() (err error) {
 	}
 	missing, err := f.uncopied()
 	f.result.Waiting = append(f.result.Waiting, missing...)
+	f.passes(f.watchCommits)
 	image, before := f.broker.Store.Catalog(), f.ends
 	if before == nil && err == nil {
 		before, err = f.sample(image)
@@ -92,6 +102,8 @@ func (f *failover) checkGroups(here gathered) error {
 	for _, g := range f.groups {
 		if g.Active || slices.ContainsFunc(g.Offsets, func(o source.Offset) bool { return o.Unstable }) {
 			f.waitf("group %q is still active at the source: stop its consumers", g.ID)
+		} else if f.committing(g.ID) {
+			f.waitf("group %q is still active: %s", g.ID, committingText)
 		}
 	}
 	if len(f.result.Waiting) > 0 && !f.dryRun {
@@ -118,6 +130,13 @@ func (f *failover) checkGroups(here gathered) error {
 func (f *failover) unfinished(t *catalog.Topic, status TopicStatus, before map[partition.ID]int64) string {
 	for _, p := range status.Partitions {
 		id := partition.ID{Topic: t.ID, Index: p.Partition}
+		forwarded := f.stillForwarded != nil && f.stillForwarded(t.Name)
+		if forwarded && p.Matched && p.LastStable == p.End {
+			if p.End < before[id] && p.LagSeconds > stepLimit.Seconds()/2 {
+				return "it is catching up"
+			}
+			continue
+		}
 		if why := whyUnfinished(p, before[id], f.ends[id]); why != "" {
 			return why
 		}
@@ -188,9 +207,13 @@ func (f *failover) preview() {
 		f.passes(f.checkMovers)
 		return
 	}
+	f.stillForwarded = f.link.compile().forwards
 	f.passes(f.checkSource)
 	here, writes, topics := f.gatherConfirmed(), f.writes(), f.selected(f.broker.Store.Catalog())
-	if !triesFence(f.request, f.millrace) {
+	fenced := triesFence(f.request, f.millrace)
+	if f.link.rolls() {
+		f.checkDirectWrites(fenced)
+	} else if !fenced {
 		f.checkSilence(writes)
 	}
 	for _, t := range topics {
@@ -217,11 +240,16 @@ func (f *failover) moveGroups() error {
 		return nil
 	}
 	f.result.GroupsAt, f.result.Confirmed = f.broker.Host.Clock.Wall(), true
-	return f.change(append(f.takeOver(f.broker.Store.Catalog(), nil), f.link.command())...)
+	image := f.broker.Store.Catalog()
+	commands := slices.Concat(f.takeOver(image, nil), f.releaseCommands(image, source.SortedIDs(f.groups)))
+	return f.change(append(commands, f.link.command())...)
 }
 
 func (f *failover) checkMovers() (err error) {
 	if f.at, err = f.definitions(nil); err != nil {
+		return err
+	}
+	if err := f.watchCommits(); err != nil {
 		return err
 	}
 	if err := f.readGroups(true); err != nil {
@@ -231,16 +259,24 @@ func (f *failover) checkMovers() (err error) {
 	f.ends = map[partition.ID]int64{}
 	for _, g := range f.groups {
 		for _, o := range g.Offsets {
-			id := partition.ID{Index: o.Partition}
-			if t, ok := image.Topic(o.Topic); ok {
-				id.Topic = t.ID
-			}
-			if p := here.partitions[id]; p == nil || !p.Matched || p.End < o.Offset {
-				f.waitf("group %q: %s:%d is not copied up to its offset yet", g.ID, o.Topic, o.Partition)
+			if id, err := here.reaching(image, o); err != nil {
+				f.waitf("group %q: %v", g.ID, err)
 			} else {
-				f.ends[id] = p.SourceEnd
+				f.ends[id] = here.partitions[id].SourceEnd
 			}
 		}
 	}
 	return f.checkGroups(here)
+}
+
+// reaching returns the partition of a group's offset, and an error unless it is copied that far.
+func (g gathered) reaching(image *catalog.Image, o source.Offset) (partition.ID, error) {
+	id := partition.ID{Index: o.Partition}
+	if t, ok := image.Topic(o.Topic); ok {
+		id.Topic = t.ID
+	}
+	if p := g.partitions[id]; p == nil || !p.Matched || p.End < o.Offset {
+		return id, fmt.Errorf("%s:%d is not copied up to its offset yet", o.Topic, o.Partition)
+	}
+	return id, nil
 }

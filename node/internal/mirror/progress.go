@@ -41,9 +41,13 @@ type progress struct {
 	skipped int64
 	// uncomparedEnd is the log end at the last comparison for which the source had no records left, or 0.
 	uncomparedEnd int64
-	// writes are the last times at which sourceEnd has grown, since it was first seen to be firstEnd.
-	writes   []host.Instant
-	firstEnd int64
+	// writes are the last times at which sourceEnd has grown, since it was seen to be firstEnd at observedSince. They
+	// are a second apart, unlike lastWrite. Forwarded writes do not count.
+	writes                   []host.Instant
+	firstEnd                 int64
+	observedSince, lastWrite host.Instant
+	// forwarding is nil unless the partition's writes are or were forwarded.
+	forwarding *forwarding
 
 	// outdated is set once a comparison has found that a tombstone or a marker was missed.
 	outdated bool
@@ -91,11 +95,11 @@ func (p *progress) paused(now host.Instant) bool {
 // advance records a fetch response that has moved a partition from one offset to another.
 func (p *progress) advance(clock host.Clock, from, to, sourceEnd int64) {
 	now := clock.Now()
-	switch n := len(p.writes); {
+	switch {
 	case p.sourceEnd < 0:
-		p.firstEnd = sourceEnd
-	case sourceEnd > p.sourceEnd && (n == 0 || now.Sub(p.writes[n-1]) >= time.Second):
-		p.writes = append(p.writes[max(n+1-recentWrites, 0):], now)
+		p.firstEnd, p.observedSince = sourceEnd, now
+	case sourceEnd > p.sourceEnd && p.forwarding == nil:
+		p.noteWrite(now)
 	}
 	switch {
 	case p.sourceEnd < 0 || to < p.from:
@@ -107,5 +111,12 @@ func (p *progress) advance(clock host.Clock, from, to, sourceEnd int64) {
 	p.sourceEnd = max(sourceEnd, to)
 	if to >= sourceEnd {
 		p.current, p.note = clock.Wall(), ""
+	}
+}
+
+func (p *progress) noteWrite(now host.Instant) {
+	p.lastWrite = now
+	if n := len(p.writes); n == 0 || now.Sub(p.writes[n-1]) >= time.Second {
+		p.writes = append(p.writes[max(n+1-recentWrites, 0):], now)
 	}
 }

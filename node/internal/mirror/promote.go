@@ -8,6 +8,7 @@ import (
 
 	"millrace/internal/adminapi"
 	"millrace/node/catalog"
+	"millrace/node/internal/mirror/source"
 	"millrace/partition"
 )
 
@@ -37,6 +38,8 @@ func (f *failover) promote() error {
 		}
 	}
 	slices.Sort(link.FailedOver)
+	link.Attempt = nil
+	link.Fences = slices.DeleteFunc(slices.Clone(link.Fences), f.pattern.MatchString) // these fences stay
 	if link.Ended = f.request.Topics == ""; link.Ended {
 		c.Mirror = link.Name
 	}
@@ -136,12 +139,7 @@ func (f *failover) takeOver(image *catalog.Image, topics []*catalog.Topic) []cat
 		record.Topics = append(record.Topics, takenTopic{t.Name, t.ID, image.Importing(t.ID).Source})
 	}
 	if f.request.Topics != "" || f.request.Groups != "" {
-		var groups []string
-		for _, g := range f.groups {
-			groups = append(groups, g.ID)
-		}
-		slices.Sort(groups)
-		acls = movingACLs(acls, slices.Sorted(slices.Values(namesOf(topics))), groups)
+		acls = movingACLs(acls, slices.Sorted(slices.Values(namesOf(topics))), source.SortedIDs(f.groups))
 	}
 	var c catalog.SetACLs
 	for _, e := range acls {

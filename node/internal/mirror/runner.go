@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/adminapi"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/mirror/source"
@@ -33,9 +34,18 @@ type runner struct {
 	// synced is the result of the last round of the sync task; nil unless this broker is the active controller.
 	synced    *host.Snapshot[syncStatus]
 	slowTasks *tasks.Semaphore
+	activity  *groupActivity
+
+	writers        *source.Writers
+	forwardedBytes *host.Counter
+	// held describes the groups that wait. It is empty unless this broker is the active controller.
+	held *host.Snapshot[[]adminapi.MirrorMovingGroup]
+	// hasRolled is set once the tasks of a rolling mirror run. It belongs to the task of run.
+	hasRolled bool
 
 	lock       tasks.Lock
 	partitions map[partition.ID]*progress
+	waiters    map[string]waiter
 }
 
 // plan says what the fetchers do.
@@ -59,7 +69,10 @@ func (s *Service) startRunner(l *Link) *runner {
 		Service: s, name: l.Name, link: host.NewSnapshot(t, l), group: tasks.NewGroup(s.broker.Host), plan: host.NewSnapshot(t, &plan{share: 1}),
 		failures: host.NewCounter(t), bytes: host.NewCounter(t), synced: host.NewSnapshot[syncStatus](t, nil),
 		slowTasks: tasks.NewSemaphore(t, 4), lock: tasks.NewLock(t), partitions: map[partition.ID]*progress{},
+		activity: s.newGroupActivity(), forwardedBytes: host.NewCounter(t),
+		held: host.NewSnapshot(t, new([]adminapi.MirrorMovingGroup)), waiters: map[string]waiter{},
 	}
+	r.writers = source.NewWriters(s.broker.Host, func() *source.Client { return s.client(r.group, l.Source) })
 	r.rate = tasks.NewRate(r.group, r.limit)
 	r.group.Go("mirror.runner", r.run)
 	r.group.Go("mirror.sync", r.sync)
@@ -87,6 +100,7 @@ func (r *runner) run() {
 	view, fetchers := sourceView{client: r.client(r.group, r.link.Load().Source)}, map[string]*host.Future[struct{}]{}
 	view.client.Timeout = 5 * time.Second
 	for pause := time.Duration(0); r.group.Sleep(pause); {
+		r.tendRolling()
 		image := r.broker.Store.Catalog()
 		r.refresh(&view, image)
 		began := r.now()
@@ -106,6 +120,18 @@ func (r *runner) run() {
 			})
 		}
 		pause = min(max(planEvery, 50*r.now().Sub(began)), 2*time.Second)
+	}
+}
+
+// tendRolling starts the tasks of a rolling mirror when they are first needed, and closes its unused connections.
+func (r *runner) tendRolling() {
+	if r.hasRolled {
+		r.writers.CloseIdle()
+	} else if r.link.Load().RollingSince != 0 {
+		r.hasRolled = true
+		r.group.Go("mirror.release", r.releaseGroups)
+		r.group.Go("mirror.attempts", r.voidAttempts)
+		r.group.Go("mirror.fences", r.liftFences)
 	}
 }
 
@@ -137,6 +163,7 @@ func (r *runner) refresh(v *sourceView, image *catalog.Image) {
 func (r *runner) assign(image *catalog.Image, v *sourceView) *plan {
 	p, total, led := &plan{byLeader: map[string][]assignment{}}, 0, map[partition.ID]bool{}
 	for t, x := range topicsOf(image, r.name) {
+		forwards := r.hasRolled && r.Forwards(image, t)
 		for index := 0; x.Active && index < len(t.Partitions); index++ {
 			id := partition.ID{Topic: t.ID, Index: int32(index)}
 			at, placed, err := r.imports.Leading(image, id)
@@ -156,6 +183,9 @@ func (r *runner) assign(image *catalog.Image, v *sourceView) *plan {
 				r.update(id, func(p *progress) { p.failure, p.note = nil, noteTruncating })
 			case at.Log.View().Import.Number == x.Number:
 				p.byLeader[a.from.Leader] = append(p.byLeader[a.from.Leader], a)
+				if forwards {
+					r.planForwarding(at, a.from)
+				}
 			}
 		}
 	}

@@ -23,6 +23,8 @@ type brokerStatus struct {
 	Synced *syncStatus
 	// Coded is set by the releases whose reasons have codes.
 	Coded bool
+	// Held are the groups that wait, from the active controller.
+	Held []adminapi.MirrorMovingGroup `json:",omitempty"`
 }
 
 type ledTopic struct {
@@ -31,6 +33,8 @@ type ledTopic struct {
 	Partitions []PartitionStatus
 	// Confirmed has the age of progress.confirmed for each partition, from level 8 on.
 	Confirmed []time.Duration `json:",omitempty"`
+	// Traffic has an entry for each partition that a rolling mirror copies.
+	Traffic []traffic `json:",omitempty"`
 }
 
 // localStatus describes the partitions of a mirror that this broker leads.
@@ -39,10 +43,11 @@ func (s *Service) localStatus(name *string) (status brokerStatus) {
 	image := s.broker.Store.Catalog()
 	r, running := s.runners.Load().Get(ordered.String(*name))
 	if running {
-		status.Synced = r.synced.Load()
+		status.Synced, status.Held = r.synced.Load(), *r.held.Load()
 	}
 	for t, x := range topicsOf(image, *name) {
 		led := ledTopic{ID: t.ID, Name: t.Name}
+		rolling := s.rollingOf(image, t.ID)
 		for index := range int32(len(t.Partitions)) {
 			at, _, err := s.imports.Leading(image, partition.ID{Topic: t.ID, Index: index})
 			if err != nil {
@@ -56,6 +61,9 @@ func (s *Service) localStatus(name *string) (status brokerStatus) {
 				r.update(at.ID, func(seen *progress) {
 					seen.describe(&p, v, s.broker.Host.Clock)
 					confirmed = seen.confirmed
+					if rolling != nil {
+						led.Traffic = append(led.Traffic, seen.traffic(rolling.Link, s.now()))
+					}
 				})
 				p.Matched = p.Matched && v.Import.Number == x.Number
 			}
@@ -98,6 +106,8 @@ type gathered struct {
 	// confirmed is an instant by which a matched partition was still a prefix of its source.
 	confirmed map[partition.ID]host.Instant
 	synced    syncStatus
+	traffic   map[partition.ID]traffic
+	held      []adminapi.MirrorMovingGroup
 }
 
 // liveBrokers returns the brokers that this one can reach.
@@ -114,12 +124,16 @@ func (s *Service) gather(name string) gathered {
 	ids := s.liveBrokers()
 	reports, began := make([]brokerStatus, len(ids)), s.now()
 	all := gathered{partitions: map[partition.ID]*PartitionStatus{}, confirmed: map[partition.ID]host.Instant{}}
+	all.traffic = map[partition.ID]traffic{}
 	_ = s.tasks.Tasks().Each("mirror.status", len(ids), len(ids), func(i int) error {
 		reports[i], _ = s.status.To(ids[i], &name, 2*time.Second) // its partitions then have no leader
 		return nil
 	})
 	for _, r := range reports {
 		r.addLegacyCodes()
+		if len(r.Held) > 0 {
+			all.held = r.Held
+		}
 		if r.Synced != nil {
 			all.synced = *r.Synced
 		}
@@ -130,6 +144,10 @@ func (s *Service) gather(name string) gathered {
 					continue
 				}
 				all.partitions[id] = &p
+				delete(all.traffic, id)
+				if i < len(t.Traffic) {
+					all.traffic[id] = t.Traffic[i]
+				}
 				delete(all.confirmed, id)
 				if age, known := t.confirmationAge(i); known {
 					all.confirmed[id] = began.Add(-age)
@@ -199,6 +217,7 @@ func (s *Service) statusOf(image *catalog.Image, l *Link) Status {
 		GroupsInUse: slices.Clone(g.synced.InUse), Options: l.Options, Topics: []TopicStatus{}}
 	status.Mirror.Failback, status.Mirror.FailedOver = nil, nil
 	status.Notes = slices.Concat(g.synced.Notes, l.protectionNotes(image))
+	status.Rolling = s.rollingStatus(image, l, g)
 	absent := maps.Clone(g.synced.Topics)
 	for t, x := range topicsOf(image, l.Name) {
 		one := g.topic(t)

@@ -10,6 +10,7 @@ import (
 	"millrace/internal/adminapi"
 	"millrace/node/catalog"
 	"millrace/node/internal/mirror/source"
+	"millrace/node/level"
 )
 
 // syncStatus is the result of a round that copies everything but records.
@@ -30,6 +31,10 @@ type syncStatus struct {
 	Notes, Deleted []string `json:",omitempty"`
 	// Late counts the offsets that only the source has, for the topics that have failed over and of which that is known.
 	Late map[string]int64 `json:",omitempty"`
+	// Unmoved are the groups on both sides and, for a rolling mirror, those at the source. Without Surveyed, they are
+	// from an earlier round.
+	Unmoved  []adminapi.MirrorMovingGroup `json:",omitempty"`
+	Surveyed bool                         `json:",omitempty"`
 }
 
 // syncer copies topics, configs, ACLs and group offsets. It belongs to one task.
@@ -61,6 +66,9 @@ type syncer struct {
 	contested []string
 	// rewrites are the last results of comparing the topics that have failed over.
 	rewrites map[catalog.ID]rewriteCheck
+	// local is what the coordinators here have reported to the last copy of offsets.
+	local       followResponse
+	ownActivity *groupActivity
 }
 
 const (
@@ -117,16 +125,11 @@ func (r *runner) sync() {
 		s.link = link
 		if link.Ended {
 			s.syncStatus, s.skipped = syncStatus{Late: s.Late}, false
-		} else if at, err := s.definitions(nil); err == nil {
-			groups, err := s.sourceGroups(at, false)
-			err = cmp.Or(s.copyOffsets(at, groups, s.gatherConfirmed(), everything), err)
-			s.problem("group offsets: ", err)
-			for _, text := range s.lostOrders(groups) {
-				s.notef("%s", text)
-			}
-			if err == nil && !s.skipped {
-				s.GroupsAt = r.broker.Host.Clock.Wall()
-			}
+		} else {
+			s.round()
+		}
+		if link.rolls() && len(s.Problems) > 0 && r.link.Load().version != link.version {
+			continue // a release or a cutover has made the round fail
 		}
 		s.watch()
 		r.synced.Store(new(s.syncStatus))
@@ -135,6 +138,28 @@ func (r *runner) sync() {
 			s.client.Rotate()
 			due = r.now().Add(2 * time.Second)
 		}
+	}
+}
+
+// round copies everything but records once.
+func (s *syncer) round() {
+	s.Surveyed = false
+	before := s.broker.Store.Catalog()
+	at, err := s.definitions(nil)
+	if err != nil {
+		return
+	}
+	groups, err := s.sourceGroups(at, false)
+	err = cmp.Or(s.copyOffsets(at, groups, s.gatherConfirmed(), everything), err)
+	s.problem("group offsets: ", err)
+	for _, text := range s.lostOrders(groups) {
+		s.notef("%s", text)
+	}
+	if err == nil && !s.skipped {
+		s.GroupsAt = s.broker.Host.Clock.Wall()
+	}
+	if err == nil && before.Level() >= level.Ten {
+		s.problem("released groups: ", s.surveyGroups(before, groups))
 	}
 }
 

@@ -60,6 +60,9 @@ type offsetsResponse struct {
 func (s *syncer) sourceGroups(at *source.Cluster, stable bool) (all []source.Group, failure error) {
 	for _, broker := range at.Brokers {
 		some, err := s.client.Groups(broker, s.link.groupFilter(), stable)
+		if err == nil {
+			s.activity().observe(some, s.now())
+		}
 		all = append(all, some...)
 		failure = cmp.Or(failure, err)
 	}

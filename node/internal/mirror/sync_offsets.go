@@ -62,6 +62,7 @@ func (s *syncer) copyOffsets(at *source.Cluster, groups []source.Group, here gat
 	starts, version := shareStarts(c.image, s.link.Name)
 	q := followRequest{DryRun: s.dryRun, Groups: c.translateAll(groups, starts)}
 	r, err := s.askCoordinators(q)
+	s.local = r
 	for _, g := range q.Groups {
 		if !g.Share || !slices.Contains(r.Reset, g.Group) {
 			continue

@@ -60,6 +60,9 @@ func (s *Service) produce(c *core.Request, q *wire.ProduceRequest) core.SecondSt
 		p.begin(&q.TopicData[i])
 		p.topics = append(p.topics, wire.ProduceResponseTopicProduceResponse{Name: q.TopicData[i].Name, TopicId: q.TopicData[i].TopicId})
 	}
+	if p.forwarded {
+		p.flushForwarded()
+	}
 	p.watchRoute()
 	p.holdTicket()
 	return p
@@ -88,6 +91,8 @@ type produceRun struct {
 	admitted  host.Instant
 	ticket    *admission.Ticket
 	abandoned bool
+	// forwarded is set if the Forwarder has one of the batches.
+	forwarded bool
 	// route is nil unless the connection has a routeState.
 	route *routelimit.Request
 	// single backs the slices of a request with one batch, which is the most frequent kind.
@@ -114,6 +119,8 @@ type producedPartition struct {
 	// idempotent says that the batch has a producer ID. maxTimestamp is that of its header.
 	idempotent   bool
 	maxTimestamp int64
+	// mirrored says that the topic is or was a mirror; see produce_forward.go.
+	mirrored bool
 	// conditional says that the batch must get the offset expected.
 	conditional bool
 	expected    int64
@@ -146,8 +153,8 @@ func (p *produceRun) begin(t *wire.ProduceRequestTopicProduceData) {
 			refused.code = wire.ErrTopicAuthorizationFailed
 		case catalog.IsInternal(topic.Name) && (p.req.ClientID != adminClientID || !p.req.Authorized(core.OnCluster(access.ClusterAction))):
 			refused.code, refused.message = wire.ErrInvalidTopicException, "Cannot append to internal topic "+topic.Name
-		case p.image.Importing(topic.ID) != nil:
-			refused.code, refused.message = wire.ErrPolicyViolation, p.image.ReadOnly(topic)
+		case hasImport(p.image, topic):
+			refused = p.imported(topic)
 		default:
 			refused.topic = topic
 		}
@@ -159,6 +166,9 @@ func (p *produceRun) begin(t *wire.ProduceRequestTopicProduceData) {
 		key := rejectedKey{topic: t.Name, id: t.TopicId, index: d.Index}
 		if part.code == wire.ErrNone && d.MillraceExpect != 0 {
 			p.expect(&part, d.MillraceExpect)
+		}
+		if part.code == wire.ErrNone && part.mirrored {
+			p.refuseUnforwardable(&part, d.Records)
 		}
 		if part.code == wire.ErrNone {
 			p.append(&part, topic, &settings, key, d.Records)
@@ -234,7 +244,7 @@ func (p *produceRun) append(part *producedPartition, topic *catalog.Topic, setti
 	next := p.client.followsRejected(key, &info.Header, p.req.Arrived)
 	joined.transaction.Next = next
 	producer := &p.client.producer
-	part.pending = at.Shard.AppendFrom(&shard.ClientBatch{
+	part.pending = p.submit(part, &shard.ClientBatch{
 		Partition: at.ID, Batch: info, Hold: hold, Acks: acks, Conditional: part.conditional,
 		Condition: shard.Condition{Offset: part.expected, Next: next, Transactional: open && info.Transactional(), Transaction: joined.transaction},
 		Origin:    producer.origin, Unanswered: p.acks == 0, Light: producer.flow.Light(),

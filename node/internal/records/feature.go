@@ -23,6 +23,7 @@ type Service struct {
 	transactions *transactions.Service
 	registry     *registry.Service
 	routeLimit   *routelimit.Service
+	forwarder    Forwarder
 	clients      core.ClientState[clientState]
 	validators   *validators
 	sessions     *sessionSlots

@@ -52,6 +52,9 @@ func (p *produceRun) Ready() bool {
 
 // Finish waits for the queued batches and builds the response.
 func (p *produceRun) Finish() wire.Message {
+	if p.forwarded {
+		p.awaitForwarded()
+	}
 	b := p.req.Broker
 	answers := slices.Grow(p.single.answer[:0], len(p.parts))[:len(p.parts)]
 	next := 0

@@ -24,7 +24,8 @@ func failoverCommand(s *cli.Session) *cobra.Command {
 		Short: "Stop copying, and make the topics writable here",
 		Long: "Stop copying, and make the topics writable here. With --planned it first waits until the source's producers and consumer " +
 			"groups have stopped and nothing is missing, and fences a Millrace source. " +
-			"Without, it fails over at once, aborts open transactions, and reports what " +
+			"The clients that a rolling mirror has moved here keep running. " +
+			"Without --planned, it fails over at once, aborts open transactions, and reports what " +
 			"is missing. " + patternHelp,
 		Example: "  millrace mirror failover kafka --planned\n  millrace mirror failover kafka --topics orders,payments",
 	}, &q, func(ctx context.Context, k admin.Client) error {

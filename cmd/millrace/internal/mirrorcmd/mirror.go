@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"math"
 	"strings"
@@ -41,6 +42,7 @@ const patternHelp = "A PATTERN is a list of names in which * stands for any text
 type linkFlags struct {
 	adminapi.MirrorLink
 	rate    string
+	rolling string
 	options optionFlags
 }
 
@@ -50,6 +52,7 @@ func (f *linkFlags) addSource(c *cobra.Command) {
 	c.Flags().StringVar(&f.Topics, "topics", "", "copy only the topics that match `PATTERN`, and _schemas")
 	c.Flags().StringVar(&f.Exclude, "exclude", "", "leave out the topics that match `PATTERN`")
 	c.Flags().BoolVar(&f.SkipACLs, "skip-acls", false, "do not copy ACLs")
+	c.Flags().StringVar(&f.rolling, "rolling", "", "for a rolling deploy: forward writes to `PATTERN`, and hold groups")
 	f.options.add(c)
 }
 
@@ -75,6 +78,8 @@ func (f *linkFlags) apply(c *cobra.Command, q *adminapi.MirrorDefineRequest) (er
 			l.Exclude = f.Exclude
 		case "retention":
 			q.FollowRetention = f.options.retention == "source"
+		case "rolling":
+			q.Rolling = &f.rolling
 		case "skip-acls":
 			l.SkipACLs = f.SkipACLs
 		case "rate":
@@ -86,6 +91,11 @@ func (f *linkFlags) apply(c *cobra.Command, q *adminapi.MirrorDefineRequest) (er
 		}
 	})
 	err = cmp.Or(err, f.options.apply(c, q))
+	if _, invalid := adminapi.CompileTopicPattern(f.rolling); invalid != nil {
+		err = fmt.Errorf("--rolling: %w", invalid)
+	} else if q.Rolling != nil && f.rolling == "" && c.Name() != "alter" {
+		err = errors.New("--rolling is empty: '*' selects all topics")
+	}
 	if len(l.Source.Brokers) == 0 {
 		err = errors.New("specify the source's brokers with --source")
 	}
@@ -108,6 +118,8 @@ func createCommand(s *cli.Session) *cobra.Command {
 		Short: "Start copying another cluster",
 		Long: "Start copying another cluster. Its topics are read-only here until a failover. Every broker reads the file of " +
 			"--source-config itself, at that path. " + patternHelp + "\n\n" +
+			"With --rolling, applications move here one instance at a time: their writes are forwarded to the source, " +
+			"and a group waits here until it has no members there. See docs/coming-from-kafka.md.\n\n" +
 			"With --failback, topics that exist here become mirrors too. Only the difference is copied. Records that the source lacks " +
 			"are removed from them, and kept for `millrace mirror lost`. A topic that keeps more than the source's keeps its retention.",
 		Example: "  millrace mirror create kafka --source kafka-1:9092 --topics 'orders*'\n  millrace mirror create back --source standby-1:9092 --failback",
@@ -204,7 +216,7 @@ func alterCommand(s *cli.Session) *cobra.Command {
 		Use:   "alter NAME",
 		Short: "Change a mirror's rate, topics or address",
 		Long: "Change the given settings of a mirror. A topic that it already copies continues until it is failed over or deleted. " +
-			"A change of --retention lists the records that it deletes.",
+			"A change of --retention lists the records that it deletes. --rolling '' ends forwarding and holds.",
 		Example: "  millrace mirror alter kafka --rate 20MB",
 		Args:    cobra.ExactArgs(1),
 		RunE:    func(c *cobra.Command, args []string) error { return alter(c, s, args[0], &flags, dryRun) },

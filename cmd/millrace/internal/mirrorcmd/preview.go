@@ -14,7 +14,7 @@ func printChange(s *cli.Session, verb, mirror string, r *adminapi.MirrorReport, 
 	if truncates {
 		result["cuts"] = append([]adminapi.MirrorCut{}, r.Cuts...)
 	}
-	if truncates || r.Preview != nil {
+	if truncates || r.Preview != nil || len(r.Notes) > 0 {
 		result["notes"] = append([]string{}, r.Notes...)
 	}
 	if r.Preview != nil {

@@ -24,6 +24,14 @@ const (
 // versions returns the versions of an API that the client can use.
 func versions(key int16) (low, high int16) {
 	switch key {
+	case wire.KeyProduce:
+		return 7, 9
+	case wire.KeyFindCoordinator:
+		return 1, 3
+	case wire.KeyDescribeProducers, wire.KeyConsumerGroupDescribe, wire.KeyStreamsGroupDescribe:
+		return 0, 0
+	case wire.KeyShareGroupDescribe:
+		return 1, 1
 	case wire.KeyMetadata:
 		return 7, 12
 	case wire.KeyFetch:
@@ -94,6 +102,8 @@ type Client struct {
 	// Timeout limits a silence of the source.
 	Timeout time.Duration
 
+	// id replaces the client id of a mirror, unless it is empty.
+	id      string
 	host    host.Host
 	group   *tasks.Group
 	dial    host.Dialer
@@ -247,7 +257,9 @@ func (k *conn) close() {
 func (k *conn) exchange(q wire.Message, version int16) (a wire.Message, frame *host.Buffer, err error) {
 	c := k.client
 	k.correlation++
-	parts, err := wire.EncodeRequest(nil, wire.RequestHeader{APIVersion: version, CorrelationID: k.correlation, ClientID: new(adminapi.MirrorClientID)}, q)
+	id := cmp.Or(c.id, adminapi.MirrorClientID)
+	header := wire.RequestHeader{APIVersion: version, CorrelationID: k.correlation, ClientID: &id}
+	parts, err := wire.EncodeRequest(nil, header, q)
 	k.SetSendDeadline(k.deadline())
 	if err == nil {
 		_, err = k.Send(parts...)

@@ -93,13 +93,17 @@ func text(s *string) string {
 	return *s
 }
 
+func addressOf(name string, port int32) string {
+	if strings.Contains(name, ":") && !strings.HasPrefix(name, "[") {
+		name = "[" + name + "]"
+	}
+	return fmt.Sprintf("%s:%d", name, port)
+}
+
 func clusterOf(a *wire.MetadataResponse) *Cluster {
 	c, addresses := &Cluster{ID: text(a.ClusterId)}, map[int32]string{}
 	for _, b := range a.Brokers {
-		if strings.Contains(b.Host, ":") && !strings.HasPrefix(b.Host, "[") {
-			b.Host = "[" + b.Host + "]"
-		}
-		addresses[b.NodeId] = fmt.Sprintf("%s:%d", b.Host, b.Port)
+		addresses[b.NodeId] = addressOf(b.Host, b.Port)
 		c.Brokers = append(c.Brokers, addresses[b.NodeId])
 	}
 	for _, t := range a.Topics {
@@ -154,9 +158,12 @@ func (c *Client) Configs(names []string) (map[string]Configs, error) {
 var errOmitted = errors.New("the source has left it out of a response")
 
 // ACLs returns all ACLs. ok is false if the source has no authorizer.
-func (c *Client) ACLs() (all []access.Entry, ok bool, err error) {
+func (c *Client) ACLs() (all []access.Entry, ok bool, err error) { return c.ACLsAt(c.known[0]) }
+
+// ACLsAt is ACLs as one broker has them.
+func (c *Client) ACLsAt(broker string) (all []access.Entry, ok bool, err error) {
 	const anything, allow = 1, 3
-	a, err := ask[*wire.DescribeAclsResponse](c, c.known[0], &wire.DescribeAclsRequest{
+	a, err := ask[*wire.DescribeAclsResponse](c, broker, &wire.DescribeAclsRequest{
 		ResourceTypeFilter: anything, PatternTypeFilter: anything, Operation: anything, PermissionType: anything,
 	})
 	if err != nil || a.ErrorCode == wire.ErrSecurityDisabled {

@@ -13,8 +13,12 @@ import (
 // Group is a group of the source with its committed offsets.
 type Group struct {
 	ID string
-	// Active means that it has members.
+	// Active means that it has members, or that State is empty because the source has not told it.
 	Active bool
+	State  string
+	// ProtocolType is empty for a group that has only ever committed offsets.
+	ProtocolType string
+	Coordinator  string
 	// Share groups have their start offsets in Offsets.
 	Share   bool
 	Offsets []Offset
@@ -51,7 +55,10 @@ func (c *Client) Groups(broker string, selects func(string) bool, stable bool) (
 			if err != nil {
 				failure = cmp.Or(failure, fmt.Errorf("share group %q: %w", g.GroupId, err))
 			}
-			all = append(all, Group{ID: g.GroupId, Active: hasMembers(g.GroupState), Share: true, Offsets: offsets})
+			all = append(all, Group{
+				ID: g.GroupId, Active: hasMembers(g.GroupState), State: g.GroupState,
+				ProtocolType: g.ProtocolType, Coordinator: broker, Share: true, Offsets: offsets,
+			})
 		default:
 			groups = append(groups, g)
 		}
@@ -62,10 +69,10 @@ func (c *Client) Groups(broker string, selects func(string) bool, stable bool) (
 	}
 	for some := range slices.Chunk(groups, perRequest) {
 		q := &wire.OffsetFetchRequest{GroupId: some[0].GroupId, RequireStable: stable}
-		states := map[string]string{}
+		states, types := map[string]string{}, map[string]string{}
 		for _, g := range some {
 			q.Groups = append(q.Groups, wire.OffsetFetchRequestGroup{GroupId: g.GroupId, MemberEpoch: -1})
-			states[g.GroupId] = g.GroupState
+			states[g.GroupId], types[g.GroupId] = g.GroupState, g.ProtocolType
 		}
 		a, err := ask[*wire.OffsetFetchResponse](c, broker, q)
 		if err == nil && stable && some[0].GroupState == "" { // before Kafka 2.6
@@ -79,6 +86,7 @@ func (c *Client) Groups(broker string, selects func(string) bool, stable bool) (
 		}
 		for _, g := range a.Groups {
 			group, err := groupOf(g, states[g.GroupId])
+			group.State, group.ProtocolType, group.Coordinator = states[g.GroupId], types[g.GroupId], broker
 			all = append(all, group)
 			failure = cmp.Or(failure, err)
 		}

@@ -1,0 +1,88 @@
+package adminapi
+
+// ForwarderClientID is the client id of the writes that a rolling mirror forwards. No broker forwards them again.
+const ForwarderClientID = "millrace-forwarder"
+
+// MirrorRolling says what is left to move in a rolling migration.
+type MirrorRolling struct {
+	// Pattern selects the topics whose writes are forwarded.
+	Pattern string `json:"pattern"`
+	// CuttingOver means that a planned failover has paused the forwarding.
+	CuttingOver bool            `json:"cuttingOver,omitempty"`
+	Topics      []MirrorWriters `json:"topics"`
+	// Groups wait here, or run at the source. Without GroupsKnown, the latter may be missing.
+	Groups      []MirrorMovingGroup `json:"groups"`
+	GroupsKnown bool                `json:"groupsKnown"`
+}
+
+// MirrorWriters says whether producers still write a topic at the source.
+type MirrorWriters struct {
+	Topic     string `json:"topic"`
+	Forwarded bool   `json:"forwarded"`
+	// Direct means that a recent write has not come through this cluster. Without Known, one may have been missed.
+	Direct bool `json:"writtenDirectly"`
+	Known  bool `json:"known"`
+	// QuietSeconds is the time since the last direct write, or else for how long all partitions have been observed.
+	QuietSeconds float64 `json:"quietSeconds"`
+	// Problem is why forwarding fails.
+	Problem string `json:"problem,omitempty"`
+}
+
+// MirrorMovingGroup is a group that has not finished its move.
+type MirrorMovingGroup struct {
+	Group  string `json:"group"`
+	State  string `json:"state"`
+	Reason string `json:"reason,omitempty"`
+	// Members are those at the source.
+	Members []MirrorMember `json:"sourceMembers,omitempty"`
+}
+
+// The states of a MirrorMovingGroup.
+const (
+	GroupAtSource = "at the source"
+	GroupWaiting  = "waiting"
+	GroupRefused  = "refused"
+	GroupSplit    = "on both sides"
+)
+
+// MirrorMember is a member of a group at the source.
+type MirrorMember struct {
+	MemberID   string `json:"memberId"`
+	InstanceID string `json:"instanceId,omitempty"`
+	ClientID   string `json:"clientId"`
+	Host       string `json:"host"`
+}
+
+// MirrorRollingFinding is a result of `mirror check` that concerns a rolling migration.
+type MirrorRollingFinding struct {
+	Message  string   `json:"message"`
+	Names    []string `json:"names,omitempty"`
+	Blocking bool     `json:"blocking,omitempty"`
+}
+
+// The kinds of groups. Only consumers move by a rolling deploy: the others have state besides their offsets.
+const (
+	GroupConsumer = "consumer"
+	GroupStreams  = "Streams"
+	GroupConnect  = "Connect"
+	GroupShare    = "share"
+)
+
+// GroupKind returns the kind of a group with a protocol type and an assignor.
+func GroupKind(protocolType, assignor string) string {
+	switch {
+	case protocolType == "streams", assignor == "stream":
+		return GroupStreams
+	case protocolType == "connect":
+		return GroupConnect
+	case protocolType == "share":
+		return GroupShare
+	}
+	return GroupConsumer
+}
+
+// StopAndMove is the advice for an application that cannot move by a rolling deploy.
+func StopAndMove(mirror, flags string) string {
+	return "stop the whole application, move it with `millrace mirror failover " + mirror + " --planned " + flags +
+		"`, and start it here"
+}
