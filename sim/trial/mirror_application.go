@@ -288,10 +288,14 @@ func (a *movingApplication) reverse(move int) bool {
 }
 
 func (a *movingApplication) grant(s *site, on access.Resource, name, principal string) bool {
+	return a.allow(s, access.All, on, name, principal)
+}
+
+func (a *movingApplication) allow(s *site, to access.Operation, on access.Resource, name, principal string) bool {
 	return a.on(s, checks.D17, "liveness: creating an ACL", func(c *client.Client) error {
 		r, err := c.Do(c.Any(), &wire.CreateAclsRequest{Creations: []wire.CreateAclsRequestAclCreation{{
 			ResourceType: int8(on), ResourceName: name, ResourcePatternType: int8(access.Literal),
-			Principal: principal, Host: access.Anything, Operation: int8(access.All), PermissionType: aclAllow,
+			Principal: principal, Host: access.Anything, Operation: int8(to), PermissionType: aclAllow,
 		}}})
 		if err != nil {
 			return err

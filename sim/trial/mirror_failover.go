@@ -37,7 +37,8 @@ func (w *mirroring) at(p phase) bool {
 			return false
 		}
 	}
-	return w.failOverAsPlanned() && standby.stop() && w.unfence() && w.moveApplication() && w.returnInTime() && w.keepState()
+	return w.failOverAsPlanned() && standby.stop() && w.unfence() && w.moveApplication() && w.returnInTime() &&
+		w.keepState() && w.deployGradually()
 }
 
 // operator retries step on the target cluster until it succeeds, while brokers of that cluster crash.

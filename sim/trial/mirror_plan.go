@@ -3,6 +3,7 @@ package trial
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"millrace/sim"
@@ -28,6 +29,28 @@ type MirrorPlan struct {
 	State bool `json:",omitempty"`
 	// Ordered adds a group that keeps the order of each key to that queue; see failover_order.go.
 	Ordered bool `json:",omitempty"`
+	// Rolling moves running applications between two more clusters; see mirror_rolling.go.
+	Rolling *RollingPlan `json:",omitempty"`
+}
+
+// RollingPlan is a migration by rolling deploy.
+type RollingPlan struct {
+	// Faults is the number of faults in each phase.
+	Faults int `json:",omitempty"`
+	// Ending is a failover that is "planned", "unplanned", or unplanned after the source was "truncated".
+	Ending string
+}
+
+const endingPlanned, endingUnplanned, endingTruncated = "planned", "unplanned", "truncated"
+
+func (p *RollingPlan) faulty() bool { return p.Faults > 0 || p.Ending != endingPlanned }
+
+func drawRolling(d *sim.Draws) *RollingPlan {
+	if d.Chance(0.4) {
+		return nil
+	}
+	ending := sim.Pick(d, endingPlanned, endingPlanned, endingPlanned, endingUnplanned, endingTruncated)
+	return &RollingPlan{Faults: int(d.Below(4)), Ending: ending}
 }
 
 func addMirror(d *sim.Draws, p *Plan) {
@@ -41,12 +64,17 @@ func addMirror(d *sim.Draws, p *Plan) {
 		Returns:   sim.Pick(d, 0, 1, 1, 2),
 		State:     d.Chance(0.5),
 		Ordered:   sim.NewDraws(p.Seed, "mirror/order").Chance(0.5),
+		Rolling:   drawRolling(sim.NewDraws(p.Seed, "mirror/rolling")),
 	}
 }
 
 func validateMirror(p *Plan) error {
 	if x := p.Mirror; x != nil && x.Nodes != 1 && x.Nodes != 3 {
 		return errors.New("a mirror's cluster has 1 or 3 nodes")
+	}
+	endings := []string{endingPlanned, endingUnplanned, endingTruncated}
+	if x := p.Mirror; x != nil && x.Rolling != nil && !slices.Contains(endings, x.Rolling.Ending) {
+		return fmt.Errorf("the ending of a rolling deploy is one of %q", endings)
 	}
 	return nil
 }
@@ -65,6 +93,7 @@ func lessMirror(p *Plan) []*Plan {
 		func(c *Plan) { c.Mirror.Returns /= 2 },
 		func(c *Plan) { c.Mirror.State = false },
 		func(c *Plan) { c.Mirror.Ordered = false },
+		func(c *Plan) { c.Mirror.Rolling = nil },
 	})
 }
 

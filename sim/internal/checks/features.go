@@ -119,6 +119,27 @@ var (
 		"records are unreadable, or decoded wrongly")
 	X10 = define("X10", Mirror,
 		"a failover repeats no more finished jobs than it has reported", "finished work is done twice")
+	X11 = define("X11", Mirror,
+		"a write that a rolling mirror acknowledges is readable there, also after any failover",
+		"an acknowledged record is lost")
+	X12 = define("X12", Mirror,
+		"a rolling mirror is a prefix of its source until its promotion",
+		"consumers on the two sides read different records")
+	X13 = define("X13", Mirror,
+		"idempotent batches are stored once and in order through a rolling deploy",
+		"records are duplicated or reordered")
+	X14 = define("X14", Mirror,
+		"without faults, a rolling deploy fails, repeats and reorders no write",
+		"a migration disturbs its producers")
+	X15 = define("X15", Mirror,
+		"a refused write does not reach the source, and none is forwarded twice",
+		"a client bypasses an ACL, or a write loops")
+	X16 = define("X16", Mirror,
+		"a group runs on one side of a rolling mirror, and continues at its final offsets",
+		"records are processed twice, or skipped")
+	X17 = define("X17", Mirror,
+		"every cutover promotes, or resumes forwarding without its fence",
+		"producers stall until an operator intervenes")
 )
 
 // Replication routes.
