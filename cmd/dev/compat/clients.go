@@ -30,6 +30,8 @@ var clients = []*client{
 	{name: "ordered queue", kind: scenario, needs: "Java 17, Maven and Python 3 with venv", install: installOrderedQueue, least: 1, alone: true, kills: true, exclusive: true},
 	{name: "tiered storage", kind: scenario, needs: "Java 17, Maven and kcat", install: installTiered, least: 7, alone: true, kills: true, exclusive: true},
 	{name: "migration from kafka", kind: scenario, needs: "Java 17, Maven and kcat", install: installMigration, least: 9, alone: true, kills: true, exclusive: true},
+	{name: "rolling deploy from kafka", kind: scenario, needs: "Java 17, Maven and Python 3 with venv",
+		install: installRollingMigration, least: 9, alone: true, kills: true, exclusive: true},
 	{name: "commands on kafka", kind: scenario, needs: "Java 17 and Maven", install: installCommands, least: 15, alone: true, kills: true, exclusive: true},
 	{name: "failover and failback", kind: scenario, needs: "Java 17 and Maven", install: installFailback, least: 3, alone: true, kills: true, exclusive: true},
 	{name: "stream processors", kind: system, needs: "Python 3 with venv", install: installSystems("faust", "quix", "bytewax"), least: 3, alone: true, kills: true},

@@ -18,7 +18,7 @@ import (
 	"millrace/cmd/internal/kafka"
 )
 
-var kafkaVersion = flag.String("kafka", kafka.Version, `the release of Apache Kafka in "commands on kafka" and "migration from kafka"`)
+var kafkaVersion = flag.String("kafka", kafka.Version, `the release of Apache Kafka in the checks on and from kafka`)
 
 // kafkaMajor returns the first number of --kafka.
 func kafkaMajor() string {

@@ -31,7 +31,7 @@ type migration struct {
 	*procedure
 	kafka, millrace *place
 	// guide has the page's code blocks, with this run's addresses and directory.
-	guide     struct{ properties, check, create, verify, failOver, remove, audit, billing, shop, back string }
+	guide     struct{ properties, check, create, verify, status, cutOver, remove, failOver, audit, billing, shop, back string }
 	consumers []*application
 	streams   *application
 	// rounds counts the calls of work.
@@ -66,7 +66,10 @@ func (x *migration) readGuide() error {
 	}
 	steps, _, _ := strings.Cut(string(page), "\n## Commands")
 	g, blocks := &x.guide, regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(steps, -1)
-	into := []*string{&g.properties, &g.check, &g.create, &g.verify, &g.failOver, &g.remove, &g.audit, &g.billing, &g.shop, &g.back}
+	into := []*string{
+		&g.properties, &g.check, &g.create, &g.verify, &g.status, &g.cutOver, &g.remove,
+		&g.failOver, &g.audit, &g.billing, &g.shop, &g.back,
+	}
 	if len(blocks) != len(into) {
 		return fmt.Errorf("%s has %d code blocks, want %d", migrationPage, len(blocks), len(into))
 	}
@@ -201,7 +204,10 @@ func (x *migration) awaitCounts(ctx context.Context, p *place, orders int) error
 }
 
 func (x *migration) create(ctx context.Context) error {
-	if err := x.shell(ctx, x.millrace, x.guide.check, `passwords cannot be read.*\s+mirror`); err != nil {
+	atOnce := strings.NewReplacer(" --rolling '*'", "") // as the guide says for a maintenance window
+	x.guide.check, x.guide.create = atOnce.Replace(x.guide.check), atOnce.Replace(x.guide.create)
+	if err := x.shell(ctx, x.millrace, x.guide.check, `passwords cannot be read.*\s+mirror`,
+		`Streams group cannot move.*\s+moves-group`); err != nil {
 		return err
 	}
 	if err := x.shell(ctx, x.millrace, x.guide.create, `events mirroring`); err != nil {
