@@ -41,15 +41,16 @@ type rollingDeploy struct {
 const (
 	rolledTopic, rolledGroup = "rolled", "rollers"
 	rolledPartitions         = 2
-	// The target's ACLs deny writes to deniedTopic, and the mirror does not forward those to unforwardedTopic.
+	// The target's ACLs deny writes to forbiddenTopic, and the mirror does not forward those to unforwardedTopic.
 	// chainedTopic is written through a mirror of the target.
-	deniedTopic, unforwardedTopic, chainedTopic = "rolled-denied", "unforwarded", "rolled-chained"
+	forbiddenTopic, unforwardedTopic, chainedTopic = "rolled-denied", "unforwarded", "rolled-chained"
 )
 
 func configureRollingSite(_ *broker, c *node.Config) {
 	c.Properties["authorizer.class.name"] = config.StandardAuthorizer
 	c.Properties["allow.everyone.if.no.acl.found"] = "true"
 	c.Properties["offsets.topic.num.partitions"] = "2"
+	c.Properties["group.consumer.session.timeout.ms"] = "45000" // a member that outlives its session would run twice
 }
 
 func (w *mirroring) deployGradually() bool {
@@ -72,7 +73,7 @@ func (w *mirroring) deployGradually() bool {
 
 func (r *rollingDeploy) createMirror() bool {
 	stamps := sim.Pick(r.d, "CreateTime", "LogAppendTime")
-	created := all([]string{rolledTopic, deniedTopic, unforwardedTopic, chainedTopic}, func(name string) bool {
+	created := all([]string{rolledTopic, forbiddenTopic, unforwardedTopic, chainedTopic}, func(name string) bool {
 		return r.on(r.source, checks.D17, "liveness: creating "+name, func(c *client.Client) error {
 			err := c.CreateTopic(name, rolledPartitions,
 				"retention.ms", "-1", "retention.bytes", "-1", "message.timestamp.type", stamps)
@@ -116,8 +117,8 @@ func (r *rollingDeploy) checkRefusals() bool {
 	ok := r.mirror(r.target, third, chainedTopic) && r.refused(third, chainedTopic, wire.ErrPolicyViolation) &&
 		third.stop() && r.refused(r.target, unforwardedTopic, wire.ErrPolicyViolation)
 	// DESCRIBE lets the producer find the leader, so that it is the write that is denied.
-	return ok && r.allow(r.target, access.Describe, access.Topic, deniedTopic, access.Anonymous) &&
-		r.refused(r.target, deniedTopic, wire.ErrTopicAuthorizationFailed)
+	return ok && r.allow(r.target, access.Describe, access.Topic, forbiddenTopic, access.Anonymous) &&
+		r.refused(r.target, forbiddenTopic, wire.ErrTopicAuthorizationFailed)
 }
 
 func (r *rollingDeploy) refused(at *site, topic string, want wire.ErrorCode) bool {

@@ -45,7 +45,7 @@ func (f *failover) planned() (err error) {
 func (f *failover) tryFence(names []string) error {
 	switch err := f.fenceSource(names); {
 	case err != nil && (f.lift == nil || source.IsDenied(err)) && f.request.Fence:
-		return fmt.Errorf("the source cannot be fenced: %w", err)
+		return fmt.Errorf("the source cannot be fenced: %v", err) // its code would read as one of this cluster
 	case err != nil:
 		f.waitf("fencing the source: %v", err)
 	}
