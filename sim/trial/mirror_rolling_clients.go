@@ -132,6 +132,9 @@ func (r *rollingDeploy) runMember(m *rollingMember, c *client.Client) {
 	member := client.NewMember(c, options)
 	for m.stays() {
 		r.t.host.Clock.Sleep(500 * time.Millisecond)
+		if c.Topic(rolledTopic) == nil && c.Refresh(rolledTopic) != nil { // commits name it by its id
+			continue
+		}
 		if member.Step() != nil {
 			c.Turn()
 		} else if len(member.Owned) > 0 {
