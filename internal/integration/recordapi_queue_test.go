@@ -29,24 +29,9 @@ func startJobs(t *testing.T, o webtest.Options, partitions int32, configs ...str
 	t.Parallel()
 	o.Properties = map[string]string{"group.share.min.record.lock.duration.ms": "1000"}
 	c := webtest.Start(t, o)
-	configureWorkers(t, c, append(configs, "share.auto.offset.reset=earliest")...)
+	c.ConfigureGroup("workers", append(configs, "share.auto.offset.reset=earliest")...)
 	c.Topic("jobs", partitions)
 	return c
-}
-
-func configureWorkers(t *testing.T, c *webtest.Cluster, configs ...string) {
-	t.Helper()
-	group := kmsg.NewIncrementalAlterConfigsRequestResource()
-	group.ResourceType, group.ResourceName = kmsg.ConfigResourceTypeGroupConfig, "workers"
-	for _, config := range configs {
-		name, value, _ := strings.Cut(config, "=")
-		group.Configs = append(group.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: &value})
-	}
-	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	q.Resources = append(q.Resources, group)
-	if a, err := q.RequestWith(t.Context(), c.Kafka()); err != nil || a.Resources[0].ErrorCode != 0 {
-		t.Fatalf("configuring the group: got %+v, %v, want no error", a, err)
-	}
 }
 
 func jobsOf(t *testing.T, lines string) (jobs []httpJob) {
@@ -145,7 +130,7 @@ func TestAnUnsettledJobComesAgainAfterFurtherReceives(t *testing.T) {
 	k := c.Admin()
 	postJobs(k, "abc")
 	first := receives(t, k, 1, "0:1")[0]
-	configureWorkers(t, c, "share.record.lock.duration.ms=60000")
+	c.ConfigureGroup("workers", "share.record.lock.duration.ms=60000")
 	counts := map[int64]int{}
 	for range 3 {
 		for _, j := range jobsOf(t, k.Do("POST", receivePath, "").Want(200).Body) {

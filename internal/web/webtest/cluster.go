@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -235,6 +236,23 @@ func (c *Cluster) Topic(name string, partitions int32, configs ...string) {
 		_, ok := image.Topic(name)
 		return ok
 	})
+}
+
+// ConfigureGroup sets group configs, given as NAME=VALUE.
+func (c *Cluster) ConfigureGroup(group string, configs ...string) {
+	c.t.Helper()
+	resource := kmsg.NewIncrementalAlterConfigsRequestResource()
+	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeGroupConfig, group
+	for _, text := range configs {
+		name, value, _ := strings.Cut(text, "=")
+		config := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: &value}
+		resource.Configs = append(resource.Configs, config)
+	}
+	request := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	request.Resources = append(request.Resources, resource)
+	response, err := request.RequestWith(c.t.Context(), c.Kafka())
+	c.check("configure group "+group, err)
+	c.check("configure group "+group, kerr.ErrorForCode(response.Resources[0].ErrorCode))
 }
 
 // User creates a user without permissions, and returns its client.

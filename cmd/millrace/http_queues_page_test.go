@@ -1,0 +1,91 @@
+//go:build unix
+
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"millrace/cmd/internal/children"
+	"millrace/internal/web/webtest"
+)
+
+// The work that the test gives the manual's workers. It prints each job. The job "slow" outlasts its lock, and "flaky"
+// fails at its first delivery.
+const (
+	shellWork = `read -r job; printf '%s\n' "$job"
+		case $job in *'"slow"'*) sleep 17 ;; *'"flaky"'*'"delivery_count":1,'*) exit 1 ;; esac`
+	scriptPrint = "console.log(JSON.stringify(job));"
+	scriptWork  = scriptPrint + `
+		if (job.value === "slow") await new Promise((resolve) => setTimeout(resolve, 17000));
+		if (job.value === "flaky" && job.delivery_count === 1) throw new Error("flaky");`
+)
+
+// TestHTTPQueueWorkers runs the workers of docs/http-queues.md.
+func TestHTTPQueueWorkers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a job must outlast its lock")
+	}
+	t.Parallel()
+	for _, w := range []struct {
+		language, program, needs, file string
+		arguments                      []string
+	}{
+		{"shell", "sh", "curl", "worker.sh", []string{"sh", "-c", shellWork}},
+		{"JavaScript", "node", "node", "worker.mjs", nil},
+	} {
+		t.Run(w.language, func(t *testing.T) {
+			if _, err := exec.LookPath(w.needs); err != nil {
+				t.Skip(err)
+			}
+			t.Parallel()
+			block := regexp.MustCompile("(?s)## A worker in " + w.language + ".*?```\\w+\n(.*?)```")
+			code := block.FindStringSubmatch(pageText(t, "docs/http-queues.md"))[1]
+			file := filepath.Join(t.TempDir(), w.file)
+			noError(t, os.WriteFile(file, []byte(strings.Replace(code, scriptPrint, scriptWork, 1)), 0o644))
+			checkHTTPWorker(t, func(url, group string) *exec.Cmd {
+				return exec.Command(w.program, append([]string{file, url, group}, w.arguments...)...)
+			})
+		})
+	}
+}
+
+func checkHTTPWorker(t *testing.T, command func(url, group string) *exec.Cmd) {
+	const group = "a&b c"
+	c := webtest.Start(t, webtest.Options{})
+	c.ConfigureGroup(group, "share.auto.offset.reset=earliest", "millrace.share.order=key",
+		"share.record.lock.duration.ms=15000")
+	c.Topic("jobs", 2)
+	// The jobs have one key, so each is delivered only after the one before it was accepted.
+	for _, value := range []string{`{"receipt":"$(exit) %s \n"}`, "flaky", "slow", "last"} {
+		c.Admin().Do("POST", "/t/jobs?key=k", value).Want(200)
+	}
+	out, err := os.Create(filepath.Join(t.TempDir(), "out"))
+	noError(t, err)
+	defer out.Close()
+	worker := command(c.URL(0)+"/t/jobs", group)
+	worker.Stdout, worker.Stderr = out, out
+	children.Of(t).Add(worker)
+	noError(t, worker.Start())
+	want := []string{`{"receipt":"$(exit) %s \n"} 1`, `"flaky" 1`, `"flaky" 2`, `"slow" 1`, `"last" 1`}
+	job := regexp.MustCompile(`"value":(.*),"headers":{},"delivery_count":(\d+),`)
+	var printed []byte
+	eventually(t, "the worker's jobs", func() bool {
+		printed, err = os.ReadFile(out.Name())
+		return err != nil || len(job.FindAll(printed, -1)) >= len(want)
+	})
+	noError(t, err)
+	var got []string
+	for _, m := range job.FindAllSubmatch(printed, -1) {
+		got = append(got, fmt.Sprintf("%s %s", m[1], m[2]))
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got the deliveries %q, want %q; the worker printed:\n%s", got, want, printed)
+	}
+}
