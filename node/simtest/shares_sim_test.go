@@ -69,6 +69,9 @@ func (m *shareMember) fetch(records int32, wait time.Duration) (got string, err 
 			m.epochs[at] = 0
 			return response.ErrorCode
 		}
+		if records == 0 && len(response.Responses) == 0 {
+			return nil
+		}
 		p := response.Responses[0].Partitions[0]
 		var ranges []string
 		for _, r := range p.AcquiredRecords {
