@@ -23,6 +23,7 @@ func recipe(t *testing.T, p *openidtest.Provider, heading string) (broker, clien
 	_, text, _ := strings.Cut(string(page), "\n## "+heading+"\n")
 	text, _, _ = strings.Cut(text, "\n## ")
 	text = strings.NewReplacer("url=https:/", "url="+p.URL, "issuer=https:/", "issuer="+p.URL, "localhost:8400", ports.For(t, 1)[0]).Replace(text)
+	text = strings.ReplaceAll(text, "=DOMAIN", "=example.com")
 	blocks := regexp.MustCompile("(?s)```properties\n(.*?)```").FindAllStringSubmatch(text, -1)
 	if len(blocks) != 2 {
 		t.Fatalf("got %d blocks of properties under %q, want 2", len(blocks), heading)
@@ -146,10 +147,11 @@ func TestGoogleServiceAccounts(t *testing.T) {
 	p.Set(behaviour{Hosted: openidtest.Google})
 	broker, client := recipe(t, p, "Google")
 	broker["sasl.oauthbearer.expected.audience"] += "," + id + "," + address
+	broker["sasl.oauthbearer.required.claims"] += " or email=" + address
 	c := webtest.Start(t, webtest.Options{Secured: true, Properties: broker})
 	token := commandLineToken(t, p, client)
 	for party, status := range map[any]int{id: 200, address: 200, nil: 200, "another@project.test": 401} {
 		t.Logf("a token with azp %v", party)
-		c.Stranger().Get("/ui/account?json", bearer(reissued(t, p, token, claims{"azp": party, "email": address}))...).Want(status)
+		c.Stranger().Get("/ui/account?json", bearer(reissued(t, p, token, claims{"azp": party, "email": address, "hd": nil}))...).Want(status)
 	}
 }

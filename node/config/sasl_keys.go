@@ -38,6 +38,9 @@ var saslKeys = []Key{
 		Doc: "Initial backoff before a failed JWKS fetch is retried. It doubles with each failure." + perListener},
 	{Name: "sasl.oauthbearer.jwks.endpoint.url", Kind: String, Removes: Never, Null: true, Fixed: true,
 		Doc: "URL of the token issuer's JWKS (its public keys). It must begin with https:// or file://." + perListener},
+	{Name: tokenRequiredClaims, Kind: String, Removes: Never, Null: true, Fixed: true,
+		Doc: "Claims that a bearer token must have, such as `azp=cli and scp=access or roles=kafka`. " +
+			"For the console's single sign-on, see millrace.sso.required.claims." + perListener},
 	{Name: TokenSharedUsers, Kind: List, Removes: Never, Default: "", Fixed: true,
 		Doc: "With single sign-on: names of password users and super users that bearer tokens may have. Tokens of the console's provider may also have those in millrace.sso.shared.users." + perListener},
 	{Name: "sasl.oauthbearer.sub.claim.name", Kind: String, Removes: Never, Default: "sub", Fixed: true,

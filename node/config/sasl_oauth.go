@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"millrace/internal/claimrule"
 )
 
 // OAuthTokens are the sasl.oauthbearer settings of a listener.
@@ -21,6 +23,8 @@ type OAuthTokens struct {
 	Skew            time.Duration
 	// AudienceClaim is aud, azp or client_id.
 	AudienceClaim string
+	// Required is what the claims of every token must meet.
+	Required claimrule.Rule
 	// SharedUsers are the reserved names that this listener's tokens may have.
 	SharedUsers []string
 	// GroupClaims are the claims that hold a user's groups. GroupDelimiter splits one that is a single string, and GroupsRequired
@@ -41,6 +45,8 @@ const GroupsClaim = "sasl.oauthbearer.groups.claim.name"
 const TokenSharedUsers = "sasl.oauthbearer.shared.users"
 
 const audienceClaim = "sasl.oauthbearer.audience.claim.name"
+
+const tokenRequiredClaims = "sasl.oauthbearer.required.claims"
 
 // ReadsGroups reports whether a broker has a groups claim, for all listeners or for one.
 func ReadsGroups(properties map[string]string) bool {
@@ -72,6 +78,10 @@ func (l Listener) TokenSettings(properties map[string]string) (*OAuthTokens, err
 	}
 	if len(t.GroupClaims) == 0 && (t.GroupsRequired || t.GroupDelimiter != "") {
 		return nil, fmt.Errorf("sasl.oauthbearer.groups.claim.required and sasl.oauthbearer.groups.claim.delimiter need sasl.oauthbearer.groups.claim.name")
+	}
+	var err error
+	if t.Required, err = claimrule.Parse(get("required.claims")); err != nil {
+		return nil, fmt.Errorf("%s: %w", tokenRequiredClaims, err)
 	}
 	return t, nil
 }
@@ -116,6 +126,8 @@ func (l Listener) checkInherited(properties map[string]string, t *OAuthTokens) e
 		return fmt.Errorf(refusal, audienceClaim)
 	case len(t.SharedUsers) > 0 && l.inherits(properties, TokenSharedUsers):
 		return fmt.Errorf(refusal, TokenSharedUsers)
+	case t.Required.String() != "" && l.inherits(properties, tokenRequiredClaims):
+		return fmt.Errorf(refusal, tokenRequiredClaims)
 	}
 	return nil
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"millrace/internal/claimrule"
 )
 
 // TestSASL has settings in all the places where Kafka looks for them.
@@ -77,7 +79,7 @@ func TestOAuthSettingsWithPrefixes(t *testing.T) {
 		"jwks.endpoint.url": "https://own/keys", "expected.issuer": "own", "expected.audience": "a, b", "sub.claim.name": "email",
 		"clock.skew.seconds": "1", "jwks.endpoint.refresh.ms": "2", "jwks.endpoint.retry.backoff.ms": "3", "jwks.endpoint.retry.backoff.max.ms": "4",
 		"groups.claim.name": "groups, a.roles", "groups.claim.delimiter": "space", "groups.claim.required": "TRUE",
-		"audience.claim.name": "azp", "shared.users": "root",
+		"audience.claim.name": "azp", "shared.users": "root", "required.claims": "hd=a",
 	}
 	for _, name := range honoured {
 		if short, ok := strings.CutPrefix(name, "sasl.oauthbearer."); ok && values[short] == "" {
@@ -100,6 +102,7 @@ func TestOAuthSettingsWithPrefixes(t *testing.T) {
 			GroupClaims: []string{"groups", "a.roles"}, GroupDelimiter: " ", GroupsRequired: true, AudienceClaim: "azp", SharedUsers: []string{"root"},
 			Client: TLS{Authorities: Certificates{Location: "/ca.pem"}, Protocols: []string{"TLSv1.2", "TLSv1.3"}},
 		}
+		want.Required, _ = claimrule.Parse("hd=a")
 		if !reflect.DeepEqual(*s.OAuth, want) {
 			t.Errorf("with %s: got %+v, want %+v", prefix, *s.OAuth, want)
 		}
@@ -137,6 +140,9 @@ func TestProviderSettingsAreRefused(t *testing.T) {
 	for lines, want := range map[string]string{
 		audienceClaim + "=client_id\nlistener.name.in.sasl.oauthbearer.expected.issuer=another": "has its own issuer",
 		"listener.name.in." + audienceClaim + "=email":                                          "client_id",
+		tokenRequiredClaims + "=hd\nlistener.name.in.sasl.oauthbearer.expected.issuer=b":        "has its own issuer",
+		tokenRequiredClaims + "=hd=a b":                                                         "cannot read",
+		ssoRequired + "=hd":                                                                     "needs " + SSOIssuer,
 		TokenSharedUsers + "=root":                                                              "needs " + SSOIssuer,
 	} {
 		properties, _ := ParseProperties([]byte(oauthListener + lines))

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"millrace/internal/claimrule"
 )
 
 // The settings of single sign-on. Client configs have those that ReadOpenIDClient reads too.
@@ -18,6 +20,7 @@ const (
 	SSOTrustStore   = SSOPrefix + "truststore.location"
 	SSOSharedUsers  = SSOPrefix + "shared.users"
 	SSOClientSecret = SSOPrefix + "client.secret"
+	ssoRequired     = SSOPrefix + "required.claims"
 	ssoSession      = SSOPrefix + "session.ms"
 	ssoUserClaim    = SSOPrefix + "user.claim.name"
 )
@@ -27,6 +30,9 @@ var ssoKeys = []Key{
 	{Name: SSOClientSecret, Kind: Password, Removes: Never, Null: true, Fixed: true, Doc: "Client secret of the console. If unset, the console is a public client."},
 	{Name: SSOIssuer, Kind: String, Removes: Never, Null: true, Fixed: true,
 		Doc: "Issuer URL of an OpenID Connect provider. Setting it enables single sign-on for the console, which needs an authorizer and feature level 8."},
+	{Name: ssoRequired, Kind: String, Removes: Never, Null: true, Fixed: true,
+		Doc: "Claims that the ID token of a console login must have, such as `hd=example.com`. " +
+			"For bearer tokens, see sasl.oauthbearer.required.claims."},
 	{Name: SSOScopes, Kind: List, Removes: Never, Default: "openid,profile,email", Fixed: true, Doc: "Scopes that the console requests. They must include openid."},
 	{Name: ssoSession, Kind: Long, Removes: Never, Default: "3600000", Fixed: true, check: between(60_000, 86_400_000),
 		Doc: "Lifetime of a console session from single sign-on, and so the longest time that it outlives a change at the provider."},
@@ -70,6 +76,8 @@ type SSO struct {
 	UserClaim   string
 	SharedUsers []string
 	Session     time.Duration
+	// Required is what the claims of an ID token must meet.
+	Required claimrule.Rule
 }
 
 // ReadSSO returns nil if single sign-on is off.
@@ -89,9 +97,13 @@ func ReadSSO(properties map[string]string) (*SSO, error) {
 	if err != nil {
 		return nil, err
 	}
+	required, err := claimrule.Parse(properties[ssoRequired])
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", ssoRequired, err)
+	}
 	ms, _ := strconv.ParseInt(session, 10, 64) // Canonical has checked it
 	return &SSO{OpenIDClient: *client, UserClaim: strings.TrimSpace(properties[ssoUserClaim]), SharedUsers: split(properties[SSOSharedUsers]),
-		Session: time.Duration(ms) * time.Millisecond}, nil
+		Session: time.Duration(ms) * time.Millisecond, Required: required}, nil
 }
 
 // ssoReads reports whether single sign-on uses a setting of bearer tokens, which it does without a SASL listener too.

@@ -9,6 +9,8 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
+
+	"millrace/internal/claimrule"
 )
 
 // OAuth is the mechanism OAUTHBEARER.
@@ -25,6 +27,8 @@ type Tokens struct {
 	// Subject is the claim that holds the user's name.
 	Subject string
 	Groups  GroupClaims
+	// Required is what the claims must meet besides.
+	Required claimrule.Rule
 	// Skew is the allowed clock skew between issuer and broker.
 	Skew time.Duration
 	// Admit, if not nil, may refuse the user of a valid token.
@@ -142,6 +146,9 @@ func (t *Tokens) check(token string, now time.Time) (*Identity, error) {
 	if err := t.checkClient(all, len(known.Audience)); err != nil {
 		return nil, err
 	}
+	if err := RequireClaims(t.Required, user, all); err != nil {
+		return nil, err
+	}
 	if t.Admit != nil {
 		if err := t.Admit(user, all); err != nil {
 			return nil, err
@@ -153,6 +160,14 @@ func (t *Tokens) check(token string, now time.Time) (*Identity, error) {
 	}
 	// The skew is added, or a token that is taken by it would end before its first request.
 	return &Identity{User: user, Groups: groups, Expires: known.Expiry.Time().Add(t.Skew), SigningKey: keys[signer].thumbprint}, nil
+}
+
+// RequireClaims returns an error unless the verified claims of a user's token meet a rule.
+func RequireClaims(rule claimrule.Rule, user string, claims map[string]any) error {
+	if err := rule.Check(func(name string) any { return findClaim(claims, name) }); err != nil {
+		return fmt.Errorf("user %.100q: %w", user, err)
+	}
+	return nil
 }
 
 // The claims that name the client of a token: an access token's (RFC 9068), and an ID token's.

@@ -36,6 +36,7 @@ var exceptions = map[string]level{
 	"internal/iceberg/icebergtest": simulated,
 	"internal/tablebackend":        simulated,
 	"internal/loglimit":            simulated,
+	"internal/claimrule":           simulated,
 	"internal/httpmember":          simulated,
 	"internal/topicname":           simulated,
 	"internal/buckettest":          simulated,

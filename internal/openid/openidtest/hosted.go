@@ -93,6 +93,7 @@ func entra(accessIssuer, keys, audience, clientClaim string) *Hosted {
 			client := request.Get("client_id")
 			if hasScope(request, "api://API_ID/access") { // other tokens are for Microsoft Graph, which alone can verify them
 				access = Claims{"sub": "pairwise-API_ID", "oid": "690222be", "aud": audience, clientClaim: client, "groups": groups}
+				access["scp"] = "access"
 			}
 			return Claims{"sub": "pairwise-" + client, "oid": "690222be", "groups": groups}, access
 		},

@@ -59,6 +59,7 @@ func (p *Provider) tokenAs(h *Hosted, r *http.Request) (int, Claims) {
 	}
 	id, access := h.tokens(request)
 	id = replaced(id, Claims{"iss": p.URL + "/" + h.issuer, "aud": client, "nonce": request.Get("nonce")})
+	id = replaced(id, p.behaviour.Claims)
 	tokens := Claims{"token_type": "Bearer", "expires_in": 3600, "id_token": p.sign(p.key, p.claims(id)), "access_token": rand.Text()}
 	if access != nil {
 		access["iss"] = p.URL + "/" + cmp.Or(h.accessIssuer, h.issuer)

@@ -98,7 +98,9 @@ func (s *Service) Authenticate(remote, name, secret string) (*Login, error) {
 		s.delayFailure()
 		return nil, ErrAuthentication
 	}
-	return &Login{identity: *who, source: source, stamp: w.Stamp(who, source)}, nil
+	l := &Login{identity: *who, source: source}
+	l.stamp = s.stamp(&w, l)
+	return l, nil
 }
 
 // Valid reports whether a login still holds: it has neither expired nor been logged out, its password has neither changed nor
@@ -127,6 +129,8 @@ func (s *Service) lacksSigningKey(l *Login) bool {
 // stamp returns a value that changes when a login must end, or "" if it has no basis any more.
 func (s *Service) stamp(w *login.World, l *Login) string {
 	switch {
+	case l.source == login.NoPassword && w.Tokens != nil: // a session does not keep its token's claims
+		return w.Tokens.Required.String()
 	case !l.SignedOn():
 		return w.Stamp(&l.identity, l.source)
 	case s.http.signOn == nil || s.refusesProviderUser(l.identity.User):

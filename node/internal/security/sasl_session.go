@@ -134,7 +134,7 @@ func (s *Service) bearerTokens(l *core.Listener) *login.Tokens {
 		return nil
 	}
 	t := &login.Tokens{Keys: l.Keys, Issuer: o.Issuer, Audiences: o.Audiences, AudienceClaim: o.AudienceClaim, Subject: o.Subject, Skew: o.Skew,
-		Groups: groupClaims(o)}
+		Groups: groupClaims(o), Required: o.Required}
 	if s.http.signOn != nil {
 		t.Admit = func(user string, claims map[string]any) error { return s.admitBearer(o, user, claims) }
 	}

@@ -36,6 +36,7 @@ func newSignOn(c *core.Config, httpListener *core.Listener) (*signOn, error) {
 	}
 	o := &signOn{SSO: settings, groups: groupClaims(tokens)}
 	o.stamp = fmt.Sprintf("%q %q %q %q %q %t", o.Issuer, o.ClientID, o.UserClaim, o.groups.Names, o.groups.Delimiter, o.groups.Required)
+	o.stamp += o.Required.String() // without a rule, the sessions of older releases stay valid
 	return o, nil
 }
 
@@ -56,6 +57,10 @@ func (s *Service) SignOn(idToken map[string]any, userInfo func() (map[string]any
 		return nil, err
 	}
 	o := s.http.signOn
+	subject, _ := idToken["sub"].(string)
+	if err := login.RequireClaims(o.Required, subject, idToken); err != nil {
+		return nil, err
+	}
 	// Reading first refuses an ID token which says that it leaves groups out.
 	if _, err := (&login.GroupClaims{Names: o.groups.Names}).Read(idToken); err != nil {
 		return nil, err
