@@ -27,6 +27,40 @@ groups:
           or (millrace_fetched_ranges_total + millrace_fetch_failures_total)
       - record: kafka_server_socket_server_metrics_connection_count
         expr: millrace_connections
+  # The same counters as Strimzi's Metrics Reporter (persec_total), Grafana's kafka-mixin (persec) and Bitnami's chart
+  # (persec_count) spell them.
+  - name: millrace-kafka-traffic-persec
+    rules:
+      - record: kafka_server_brokertopicmetrics_bytesinpersec_total
+        expr: millrace_topic_produced_bytes_total or millrace_produced_bytes_total
+      - record: kafka_server_brokertopicmetrics_bytesinpersec
+        expr: millrace_topic_produced_bytes_total or millrace_produced_bytes_total
+      - record: kafka_server_brokertopicmetrics_bytesinpersec_count
+        expr: millrace_topic_produced_bytes_total or millrace_produced_bytes_total
+      - record: kafka_server_brokertopicmetrics_bytesoutpersec_total
+        expr: millrace_topic_fetched_bytes_total or millrace_fetched_bytes_total
+      - record: kafka_server_brokertopicmetrics_bytesoutpersec
+        expr: millrace_topic_fetched_bytes_total or millrace_fetched_bytes_total
+      - record: kafka_server_brokertopicmetrics_bytesoutpersec_count
+        expr: millrace_topic_fetched_bytes_total or millrace_fetched_bytes_total
+      - record: kafka_server_brokertopicmetrics_messagesinpersec_total
+        expr: millrace_topic_produced_records_total or millrace_produced_records_total
+      - record: kafka_server_brokertopicmetrics_messagesinpersec
+        expr: millrace_topic_produced_records_total or millrace_produced_records_total
+      - record: kafka_server_brokertopicmetrics_messagesinpersec_count
+        expr: millrace_topic_produced_records_total or millrace_produced_records_total
+      - record: kafka_server_brokertopicmetrics_failedproducerequestspersec_total
+        expr: millrace_topic_produce_failures_total or millrace_produce_failures_total
+      - record: kafka_server_brokertopicmetrics_failedfetchrequestspersec_total
+        expr: millrace_topic_fetch_failures_total or millrace_fetch_failures_total
+      - record: kafka_server_brokertopicmetrics_totalproducerequestspersec_total
+        expr: >-
+          (millrace_topic_produced_batches_total + millrace_topic_produce_failures_total)
+          or (millrace_produced_batches_total + millrace_produce_failures_total)
+      - record: kafka_server_brokertopicmetrics_totalfetchrequestspersec_total
+        expr: >-
+          (millrace_topic_fetched_ranges_total + millrace_topic_fetch_failures_total)
+          or (millrace_fetched_ranges_total + millrace_fetch_failures_total)
   # Counts of one broker, and of the cluster. In Kafka, every member of the controller quorum reports the latter.
   - name: millrace-kafka-replication
     rules:
@@ -147,31 +181,45 @@ groups:
       - record: kafka_broker_info
         expr: max without (instance, pod, kubernetes_pod_name, node_name, node_ip) (millrace_broker_info)
         labels: {instance: millrace}
+      # Brokers are scraped at different moments, so a group that moves can be in no broker's latest scrape. Its last
+      # value then stands in, or alerts would resolve.
+      - record: millrace:group_members:last1m
+        expr: >-
+          millrace_group_members
+          or ignoring (instance, pod, kubernetes_pod_name, node_name, node_ip) last_over_time(millrace_group_members[1m])
+      - record: millrace:group_lag:last1m
+        expr: >-
+          millrace_group_partition_lag_records
+          or ignoring (instance, pod, kubernetes_pod_name, node_name, node_ip) last_over_time(millrace_group_partition_lag_records[1m])
+      - record: millrace:group_offset:last1m
+        expr: >-
+          millrace_group_partition_committed_offset
+          or ignoring (instance, pod, kubernetes_pod_name, node_name, node_ip) last_over_time(millrace_group_partition_committed_offset[1m])
       - record: kafka_consumergroup_members
         expr: >-
           max without (group, instance, pod, kubernetes_pod_name, node_name, node_ip) (
-            label_replace(millrace_group_members, "consumergroup", "$1", "group", "(.+)"))
+            label_replace(millrace:group_members:last1m, "consumergroup", "$1", "group", "(.+)"))
         labels: {instance: millrace}
       - record: kafka_consumergroup_lag
         expr: >-
           max without (group, instance, pod, kubernetes_pod_name, node_name, node_ip) (
-            label_replace(millrace_group_partition_lag_records, "consumergroup", "$1", "group", "(.+)"))
+            label_replace(millrace:group_lag:last1m, "consumergroup", "$1", "group", "(.+)"))
         labels: {instance: millrace}
       - record: kafka_consumergroup_lag_sum
         expr: >-
           sum without (partition) (max without (group, instance, pod, kubernetes_pod_name, node_name, node_ip) (
-            label_replace(millrace_group_partition_lag_records, "consumergroup", "$1", "group", "(.+)")))
+            label_replace(millrace:group_lag:last1m, "consumergroup", "$1", "group", "(.+)")))
         labels: {instance: millrace}
       # The rest needs /metrics?partitions=true.
       - record: kafka_consumergroup_current_offset
         expr: >-
           max without (group, instance, pod, kubernetes_pod_name, node_name, node_ip) (
-            label_replace(millrace_group_partition_committed_offset, "consumergroup", "$1", "group", "(.+)"))
+            label_replace(millrace:group_offset:last1m, "consumergroup", "$1", "group", "(.+)"))
         labels: {instance: millrace}
       - record: kafka_consumergroup_current_offset_sum
         expr: >-
           sum without (partition) (max without (group, instance, pod, kubernetes_pod_name, node_name, node_ip) (
-            label_replace(millrace_group_partition_committed_offset, "consumergroup", "$1", "group", "(.+)")))
+            label_replace(millrace:group_offset:last1m, "consumergroup", "$1", "group", "(.+)")))
         labels: {instance: millrace}
       - record: kafka_topic_partitions
         expr: >-

@@ -27,10 +27,11 @@ func readRules(path string) (rules []rule, err error) {
 	return rules, nil
 }
 
-// kafkaNames returns the sorted names of Kafka's metrics that the rules record.
+// kafkaNames returns the sorted names of Kafka's metrics that the rules record, without the other spellings of
+// the traffic counters, which the JMX exporter in the comparison does not have.
 func kafkaNames(rules []rule) (names []string) {
 	for _, r := range rules {
-		if strings.HasPrefix(r.Record, "kafka_") {
+		if strings.HasPrefix(r.Record, "kafka_") && !strings.Contains(r.Record, "persec") {
 			names = append(names, r.Record)
 		}
 	}

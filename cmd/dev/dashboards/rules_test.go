@@ -86,6 +86,19 @@ func TestRulesReadOnlyExistingMetricsOfMillrace(t *testing.T) {
 	}
 }
 
+func TestOtherSpellingsEqualTheComparedOne(t *testing.T) {
+	expressions := map[string]string{}
+	for _, r := range shippedRules(t) {
+		expressions[r.Record] = r.Expr
+	}
+	for name, got := range expressions {
+		counter, _, other := strings.Cut(name, "persec")
+		if want := expressions[counter+"_total"]; other && got != want {
+			t.Errorf("%s: got %q, want %q", name, got, want)
+		}
+	}
+}
+
 // tableRows returns the cells of the table rows in a text that name a metric of Kafka.
 func tableRows(text string) (rows [][]string) {
 	for line := range strings.Lines(text) {

@@ -17,8 +17,6 @@ import (
 // partitions take one call per leader (store.Set.Positions).
 
 const (
-	// lagInterval is the time between two rounds.
-	lagInterval = 10 * time.Second
 	// lagTimeout limits how long a round waits for other brokers.
 	lagTimeout = 5 * time.Second
 	// lagOffsets limits the partitions in a round. lagTimes limits the timestamp lookups, each of which may read from
@@ -110,31 +108,26 @@ type lagPoint struct {
 	offset int64
 }
 
-// run measures until the service stops.
-func (m *LagMeter) run() {
-	b := m.service.broker
-	w := b.Host.Tasks.NewWaiter()
-	m.service.stopping.Watch(w)
-	for next := b.Host.Clock.Now().Add(lagInterval); ; next = b.Host.Clock.Now().Add(lagInterval) {
-		for w.WaitUntil(next) {
-			if _, stop := m.service.stopping.Try(); stop {
-				return
-			}
-		}
-		m.service.report.Store(m.Round())
+// observe sends a request to each coordinator that this broker leads.
+func (s *Service) observe(q group.ObserveRequest) (answers []*host.Future[group.Response]) {
+	all := s.coordinators.Current()
+	for _, i := range s.ledCoordinators(all) {
+		answers = append(answers, all.Ask(i, &q))
 	}
+	return answers
+}
+
+func compareOffsets(a, b group.StoredOffset) int {
+	if a.Group != b.Group {
+		return cmp.Compare(a.Group, b.Group)
+	}
+	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }
 
 // Round measures the lag of all groups whose coordinators this broker leads.
 func (m *LagMeter) Round() *LagReport {
 	b := m.service.broker
-	now := m.service.coordinators.Current()
-	var answers []*host.Future[group.Response]
-	for i := range now.Len() {
-		if _, code := b.Cluster.Lookup(now.Topic(), int32(i)); code == wire.ErrNone {
-			answers = append(answers, now.Ask(int32(i), &group.ObserveRequest{Most: lagOffsets, Readers: true}))
-		}
-	}
+	answers := m.service.observe(group.ObserveRequest{Most: lagOffsets, Readers: true})
 	r := &LagReport{}
 	began := b.Host.Clock.Now()
 	deadline := began.Add(lagTimeout)
@@ -166,12 +159,7 @@ func (m *LagMeter) Round() *LagReport {
 	image := b.Store.Catalog()
 	uncommitted, omitted := m.uncommitted(image, r.Readers, offsets, lagOffsets-len(offsets))
 	offsets, r.omitted = append(offsets, uncommitted...), r.omitted+omitted
-	slices.SortFunc(offsets, func(a, b group.StoredOffset) int {
-		if a.Group != b.Group {
-			return cmp.Compare(a.Group, b.Group)
-		}
-		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-	})
+	slices.SortFunc(offsets, compareOffsets)
 	r.Lags = m.measure(image, offsets, deadline)
 	r.Topics = m.track(image, r.Readers, r.Lags, began)
 	r.Lagging = SumLag(r.Lags, func(l *PartitionLag) bool { return l.Records() != 0 })

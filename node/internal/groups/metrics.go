@@ -3,7 +3,10 @@ package groups
 import (
 	"slices"
 	"strconv"
+	"time"
 
+	"millrace/net/wire"
+	"millrace/node/group"
 	"millrace/node/internal/core"
 	"millrace/node/store"
 )
@@ -14,6 +17,9 @@ const (
 	shownGroups     = 2_000
 	shownPartitions = 5_000
 )
+
+// scrapeTimeout limits how long a scrape waits for the coordinators.
+const scrapeTimeout = time.Second
 
 // metrics returns the metrics of the groups that this broker coordinates.
 func (s *Service) metrics(*store.Overview) []core.Metric {
@@ -34,8 +40,27 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 	return slices.Concat(list, report.Metrics(), report.topicMetrics())
 }
 
-// PartitionMetrics returns the committed offsets of the groups that this broker coordinates.
-func (s *Service) PartitionMetrics() []core.Metric { return s.report.Load().offsetMetrics() }
+// PartitionMetrics returns the committed offsets of the groups that this broker coordinates. It reads them now:
+// a rate over those of the last round would swing with the number of rounds between two scrapes.
+func (s *Service) PartitionMetrics() []core.Metric {
+	var r LagReport
+	image, deadline := s.broker.Store.Catalog(), s.broker.Host.Clock.Now().Add(scrapeTimeout)
+	for _, f := range s.observe(group.ObserveRequest{Most: shownPartitions}) {
+		answer, _ := f.GetUntil(deadline)
+		seen, ok := answer.(*group.ObserveResponse)
+		if !ok || seen.Error != wire.ErrNone {
+			continue // an older offset would look like the reset of a counter
+		}
+		r.omitted += seen.Omitted
+		for _, o := range seen.Offsets {
+			if _, exists := image.Topic(o.Topic); exists {
+				r.Lags = append(r.Lags, PartitionLag{StoredOffset: o})
+			}
+		}
+	}
+	slices.SortFunc(r.Lags, func(a, b PartitionLag) int { return compareOffsets(a.StoredOffset, b.StoredOffset) })
+	return r.offsetMetrics()
+}
 
 func (r *LagReport) offsetMetrics() []core.Metric {
 	offsets := gauge("millrace_group_partition_committed_offset", "On request: the offset that a group has committed in a partition.")

@@ -85,3 +85,29 @@ tests:
     promql_expr_test:
       - {expr: sum(kafka_controller_kafkacontroller_activecontrollercount), eval_time: 2m, exp_samples: [{labels: '{}', value: 0}]}
       - {expr: sum(kafka_brokers), eval_time: 2m, exp_samples: [{labels: '{}', value: 0}]}
+
+  - name: lag continues while no scrape has the group, follows the new coordinator at once, and ends with the group
+    interval: 15s
+    input_series:
+      - {series: 'millrace_group_partition_lag_records{instance="a",group="gap"}', values: 9 9 9 stale}
+      - {series: 'millrace_group_partition_lag_records{instance="a",group="moved"}', values: 9 9 9 stale}
+      - {series: 'millrace_group_partition_lag_records{instance="b",group="moved"}', values: _ _ _ 4+0x6}
+    promql_expr_test:
+      - expr: sum by (consumergroup) (kafka_consumergroup_lag)
+        eval_time: 1m
+        exp_samples: [{labels: '{consumergroup="gap"}', value: 9}, {labels: '{consumergroup="moved"}', value: 4}]
+      - expr: sum by (consumergroup) (kafka_consumergroup_lag)
+        eval_time: 2m
+        exp_samples: [{labels: '{consumergroup="moved"}', value: 4}]
+
+  - name: traffic has the spellings with persec
+    interval: 1m
+    input_series:
+      - {series: millrace_produced_bytes_total, values: 5 5}
+    promql_expr_test:
+      - expr: '{__name__=~".+persec.*"}'
+        eval_time: 1m
+        exp_samples:
+          - {labels: kafka_server_brokertopicmetrics_bytesinpersec, value: 5}
+          - {labels: kafka_server_brokertopicmetrics_bytesinpersec_count, value: 5}
+          - {labels: kafka_server_brokertopicmetrics_bytesinpersec_total, value: 5}
