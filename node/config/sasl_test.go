@@ -142,7 +142,6 @@ func TestProviderSettingsAreRefused(t *testing.T) {
 		"listener.name.in." + audienceClaim + "=email":                                          "client_id",
 		tokenRequiredClaims + "=hd\nlistener.name.in.sasl.oauthbearer.expected.issuer=b":        "has its own issuer",
 		tokenRequiredClaims + "=hd=a b":                                                         "cannot read",
-		ssoRequired + "=hd":                                                                     "needs " + SSOIssuer,
 		TokenSharedUsers + "=root":                                                              "needs " + SSOIssuer,
 	} {
 		properties, _ := ParseProperties([]byte(oauthListener + lines))
@@ -166,5 +165,14 @@ func TestSharedUsersAreNotInheritedAcrossIssuers(t *testing.T) {
 		if (err != nil) != refused {
 			t.Errorf("after %q: got %v, want refused %t", before, err, refused)
 		}
+	}
+}
+
+func TestMalformedRuleForIDTokensIsRefused(t *testing.T) {
+	_, err := ReadSSO(map[string]string{
+		SSOIssuer: "https://own", SSOClientID: "console", "authorizer.class.name": StandardAuthorizer, ssoRequired: "hd=",
+	})
+	if err == nil || !strings.Contains(err.Error(), ssoRequired) {
+		t.Errorf("got %v, want an error that names %s", err, ssoRequired)
 	}
 }
