@@ -117,16 +117,17 @@ func (b *consoleBench) fill(ctx context.Context, c *broker.Cluster) error {
 		return err
 	}
 	defer client.Close()
-	topics := &crowd{topics: b.topics, partitions: b.partitions, replicas: len(c.Nodes), batch: 10, admin: kadm.NewClient(client)}
-	if err := topics.create(ctx); err != nil {
-		return err
-	}
 	var records []*kgo.Record
 	offsets := make([]kadm.Offsets, b.topics)
 	for t := range b.topics {
+		topic := fmt.Sprintf("crowd-%04d", t)
+		_, err := kadm.NewClient(client).CreateTopic(ctx, int32(b.partitions), int16(len(c.Nodes)), nil, topic)
+		if err != nil {
+			return fmt.Errorf("create topic %s: %w", topic, err)
+		}
 		for p := range int32(min(b.offsets, b.partitions)) {
-			records = append(records, &kgo.Record{Topic: topics.name(t), Partition: p, Value: []byte("{}")})
-			offsets[t].AddOffset(topics.name(t), p, 0, -1)
+			records = append(records, &kgo.Record{Topic: topic, Partition: p, Value: []byte("{}")})
+			offsets[t].AddOffset(topic, p, 0, -1)
 		}
 	}
 	if err := client.ProduceSync(ctx, records...).FirstErr(); err != nil {
@@ -137,7 +138,7 @@ func (b *consoleBench) fill(ctx context.Context, c *broker.Cluster) error {
 	for i := range errs {
 		committers.Go(func() {
 			for g := i; g < b.groups && errs[i] == nil; g += len(errs) {
-				errs[i] = topics.admin.CommitAllOffsets(ctx, fmt.Sprint("group-", g), offsets[g%b.topics])
+				errs[i] = kadm.NewClient(client).CommitAllOffsets(ctx, fmt.Sprint("group-", g), offsets[g%b.topics])
 			}
 		})
 	}

@@ -8,9 +8,7 @@
 //	bench rack-loss                        sixty brokers: their cost at rest, and the loss of a rack under a checked load
 //	bench idle                             the cost of 10,000 idle connections
 //	bench bombs                            memory use under decompression bombs from many connections
-//	bench crowd                            20,000 partitions on three nodes: creation, idling, loss of a node
 //	bench many-topics                      10,000 topics on one node: memory and restarts
-//	bench groups                           one join and leave in a group of 200; the heartbeats of 5,000 members
 //	bench move                             partition reassignment among three nodes: duration and client impact
 //	bench queue                            share groups on Millrace and on Apache Kafka: CPU, rate, first record, a rolling restart
 //	bench tiering                          tiered storage on an S3 server: uploads, cold reads, and a reassignment
@@ -28,7 +26,6 @@
 //	bench pair --loads defaults            the same with the Java client, librdkafka and kafka-python at their defaults
 //	bench regression                       a fixed set of loads on this build and on the last release in turns; names what is worse
 //	bench flows                            replication over one connection and over four, each limited to 20 MB/s (root, tc)
-//	bench wake-ups                         how often tasks are woken for a request, with 20 to 2,000 connections
 //	bench requests                         small produce requests on Millrace, an ideal broker and Kafka; also on a limited disk
 //	bench stalls                           latency on three brokers whose disks stall in turn (root)
 //	bench overload                         goodput and redundancy at five times the capacity, with three client libraries (root)

@@ -29,8 +29,8 @@ func main() {
 var commands = map[string]func(context.Context, []string) error{
 	"floor": runFloor, "pair": runPair, "regression": runRegression, "requests": runRequests, "stalls": runStalls,
 	"overload": runOverload, "fairness": runFairness, "volumes": runVolumes, "flows": runFlows, "tasks": runTasks,
-	"wake-ups": runWakeUps, "idle": runIdle, "bombs": runBombs, "failover": runFailover, "rack-loss": runRackLoss,
-	"crowd": runCrowd, "many-topics": runManyTopics, "groups": runGroups, "move": runMove, "queue": runQueue,
+	"idle": runIdle, "bombs": runBombs, "failover": runFailover, "rack-loss": runRackLoss,
+	"many-topics": runManyTopics, "move": runMove, "queue": runQueue,
 	"tiering": runTiering, "zones": runZones, "restore": runRestore, "mirror": runMirror, "tables": runTables,
 	"upserts": runUpserts, "http": runHTTP, "console": runConsole, "start": runStart,
 }

@@ -8,14 +8,17 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
 	"millrace/internal/ctxtime"
 )
 
 const (
-	megabytesPerSecond = "MB/s"
-	milliseconds       = "p50 ms"
+	megabytesPerSecond  = "MB/s"
+	milliseconds        = "p50 ms"
+	operationsPerSecond = "operations/s"
+	cpuMicroseconds     = "CPU µs"
 
 	lateConsumers = 4
 	// lateRecords of 1 KiB in each consumer's topic are together many times what a broker caches.
@@ -40,9 +43,21 @@ var regressionLoads = []regressionLoad{
 	{"tiny-batches", megabytesPerSecond, 1, requestLoad{records: 1, producers: 200, partitions: 100}.throughput, false},
 	{"large-batches", megabytesPerSecond, 1, requestLoad{records: 512, producers: 6, partitions: 12}.throughput, false},
 	{"three-replicas", megabytesPerSecond, 3, requestLoad{records: 15, producers: 48, partitions: 12}.throughput, false},
-	{"cloud-volume", megabytesPerSecond, 1, onCloudVolume, true},
+	{"cloud-volume", megabytesPerSecond, 1, requestLoad{records: 15, producers: 12, partitions: 12}.inCloud, true},
+	{"cloud-1000", megabytesPerSecond, 1, requestLoad{records: 4, producers: 50, partitions: 1000}.inCloud, true},
 	{"late-consumers", megabytesPerSecond, 1, catchUpBesideWrites, false},
 	{"light-load", milliseconds, 3, lightLatency, false},
+	{"sync-1", operationsPerSecond, 1, serviceLoad{1, 12, "", sendsEvents(1)}.rate, false},
+	{"sync-50", operationsPerSecond, 1, serviceLoad{50, 12, "", sendsEvents(1)}.rate, false},
+	{"sync-50-replicated", operationsPerSecond, 3, serviceLoad{50, 12, "", sendsEvents(1)}.rate, false},
+	{"commit-1", operationsPerSecond, 1, serviceLoad{1, 1, "", commitsOffset}.rate, false},
+	{"txn-20", operationsPerSecond, 1, serviceLoad{20, 12, "", commitsTransaction}.rate, false},
+	{"keyed-zstd", operationsPerSecond, 1, serviceLoad{16, 100, "", sendsBatches(kgo.ZstdCompression())}.rate, false},
+	{"recompress-zstd", cpuMicroseconds, 1, serviceLoad{8, 12, "zstd", sendsBatches(kgo.NoCompression())}.cost, false},
+	{"fanout-200", operationsPerSecond, 1, serviceLoad{1, 3, "", deliversTo(200)}.rate, false},
+	{"wide-10", cpuMicroseconds, 1, serviceLoad{1, 10, "", deliversTo(3)}.cost, false},
+	{"wide-5000", cpuMicroseconds, 1, serviceLoad{1, 5000, "", deliversTo(3)}.cost, false},
+	{"monitor-1000", cpuMicroseconds, 1, serviceLoad{1, 1000, "", listsEndOffsets}.cost, false},
 }
 
 func (rl requestLoad) throughput(ctx context.Context, t *testbed, duration time.Duration) (float64, error) {
@@ -75,7 +90,8 @@ func (rl requestLoad) prepare(ctx context.Context, t *testbed) (load, error) {
 	return l, ctxtime.Sleep(ctx, 300*time.Millisecond)
 }
 
-func onCloudVolume(ctx context.Context, t *testbed, duration time.Duration) (float64, error) {
+// inCloud is throughput on a volume with the limits of a baseline cloud volume.
+func (rl requestLoad) inCloud(ctx context.Context, t *testbed, duration time.Duration) (float64, error) {
 	group, err := newCgroup("blkio")
 	if err != nil {
 		return 0, err
@@ -91,7 +107,7 @@ func onCloudVolume(ctx context.Context, t *testbed, duration time.Duration) (flo
 	if err := group.add(t.Nodes[0].Pid()); err != nil {
 		return 0, err
 	}
-	return requestLoad{records: 15, producers: 12, partitions: 12}.throughputOfRunning(ctx, t, duration)
+	return rl.throughputOfRunning(ctx, t, duration)
 }
 
 func lightLatency(ctx context.Context, t *testbed, duration time.Duration) (float64, error) {
