@@ -26,6 +26,11 @@ func (c *ReadBarrier) Add(s *shard.Shard) *shard.Pending {
 	return (*c)[i].pending
 }
 
+// Has reports whether the shard with that id was added.
+func (c ReadBarrier) Has(id uint64) bool {
+	return slices.ContainsFunc(c, func(c shardRead) bool { return c.shard.ID() == id })
+}
+
 // Passed reports whether the shard's ReadIndex has succeeded.
 func (c ReadBarrier) Passed(s *shard.Shard) bool {
 	for i := range c {

@@ -3,6 +3,7 @@ package records
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"time"
 
 	"millrace/net/wire"
@@ -33,28 +34,12 @@ func (s *Service) listOffsets(c *core.Request, q *wire.ListOffsetsRequest) wire.
 	c.ReleaseFrame()
 	a := wire.NewListOffsetsResponse()
 	image := s.broker.Store.Catalog()
-	seen := make(map[fetchKey]bool)
-	double := make(map[fetchKey]bool)
-	for i := range q.Topics {
-		for _, p := range q.Topics[i].Partitions {
-			key := fetchKey{topic: q.Topics[i].Name, index: p.PartitionIndex}
-			double[key] = double[key] || seen[key]
-			seen[key] = true
-		}
-	}
+	repeated := repeatedPartitions(q)
 	var asked core.ReadBarrier
 	denied := make([]wire.ErrorCode, len(q.Topics))
 	for i := range q.Topics {
-		if denied[i] = c.Authorize(core.OnTopic(access.Describe, q.Topics[i].Name)); denied[i] != wire.ErrNone {
-			continue
-		}
-		for _, p := range q.Topics[i].Partitions {
-			if p.Timestamp == earliestOffset || p.Timestamp == earliestLocalOffset {
-				continue // needs no ReadIndex: the log start only grows
-			}
-			if at, code := s.broker.Cluster.LeaderPartition(image, q.Topics[i].Name, p.PartitionIndex, p.CurrentLeaderEpoch); code == wire.ErrNone {
-				asked.Add(at.Shard)
-			}
+		if denied[i] = c.Authorize(core.OnTopic(access.Describe, q.Topics[i].Name)); denied[i] == wire.ErrNone {
+			s.addShards(&asked, image, &q.Topics[i])
 		}
 	}
 	c.AwaitBarrier(asked, c.Now().Add(readTimeout(q.TimeoutMs, c.Version >= 10)))
@@ -64,13 +49,14 @@ func (s *Service) listOffsets(c *core.Request, q *wire.ListOffsetsRequest) wire.
 		for j := range t.Partitions {
 			answer := wire.NewListOffsetsResponsePartitionResponse()
 			answer.PartitionIndex = t.Partitions[j].PartitionIndex
-			switch key := (fetchKey{topic: t.Name, index: answer.PartitionIndex}); {
-			case double[key] && !seen[key]:
-				continue // already rejected
+			key := fetchKey{topic: t.Name, index: answer.PartitionIndex}
+			switch rejected, isRepeated := repeated[key]; {
+			case rejected:
+				continue
 			case denied[i] != wire.ErrNone:
 				answer.ErrorCode = denied[i]
-			case double[key]:
-				answer.ErrorCode, seen[key] = wire.ErrInvalidRequest, false
+			case isRepeated:
+				answer.ErrorCode, repeated[key] = wire.ErrInvalidRequest, true
 			default:
 				s.listOffset(c, asked, image, q, t.Name, &t.Partitions[j], &answer)
 			}
@@ -79,6 +65,48 @@ func (s *Service) listOffsets(c *core.Request, q *wire.ListOffsetsRequest) wire.
 		a.Topics = append(a.Topics, wire.ListOffsetsResponseTopicResponse{Name: t.Name, Partitions: answers})
 	}
 	return a
+}
+
+// addShards starts a ReadIndex in each shard that leads a requested partition here. One lookup suffices for a shard.
+func (s *Service) addShards(asked *core.ReadBarrier, image *catalog.Image, q *wire.ListOffsetsRequestTopic) {
+	t, exists := image.Topic(q.Name)
+	if !exists {
+		return
+	}
+	for _, p := range q.Partitions {
+		if p.Timestamp == earliestOffset || p.Timestamp == earliestLocalOffset {
+			continue // needs no ReadIndex: the log start only grows
+		}
+		if i := int(p.PartitionIndex); i >= 0 && i < len(t.Partitions) && asked.Has(t.Partitions[i].Shard) {
+			continue
+		}
+		at, code := s.broker.Cluster.LeaderPartition(image, q.Name, p.PartitionIndex, p.CurrentLeaderEpoch)
+		if code == wire.ErrNone {
+			asked.Add(at.Shard)
+		}
+	}
+}
+
+// repeatedPartitions maps the partitions that a request names more than once to false.
+func repeatedPartitions(q *wire.ListOffsetsRequest) map[fetchKey]bool {
+	repeated := map[fetchKey]bool{}
+	byTopic := make(map[string][]int32, len(q.Topics))
+	for _, t := range q.Topics {
+		indexes := slices.Grow(byTopic[t.Name], len(t.Partitions))
+		for i := range t.Partitions {
+			indexes = append(indexes, t.Partitions[i].PartitionIndex)
+		}
+		byTopic[t.Name] = indexes
+	}
+	for topic, indexes := range byTopic { //host:ordered it only fills a map
+		slices.Sort(indexes)
+		for i := 1; i < len(indexes); i++ {
+			if indexes[i] == indexes[i-1] {
+				repeated[fetchKey{topic: topic, index: indexes[i]}] = false
+			}
+		}
+	}
+	return repeated
 }
 
 // readTimeout returns how long to wait for a ReadIndex, given the client's timeout if its version has one.
@@ -99,7 +127,8 @@ func (s *Service) listOffset(c *core.Request, asked core.ReadBarrier, image *cat
 		return
 	}
 	at, code := b.Cluster.LeaderPartition(image, topic, p.PartitionIndex, p.CurrentLeaderEpoch)
-	if t, ok := image.Topic(topic); ok && code == wire.ErrNotLeaderOrFollower && p.Timestamp == earliestOffset {
+	if code == wire.ErrNotLeaderOrFollower && p.Timestamp == earliestOffset {
+		t, _ := image.Topic(topic)
 		if replica, leaderless := b.Cluster.LeaderlessReplica(t.ID, p.PartitionIndex); leaderless {
 			at, code = replica, wire.ErrNone
 		}
@@ -174,9 +203,9 @@ func offsetFor(log *partition.Log, timestamp int64, committed bool, deadline hos
 	}
 	switch timestamp {
 	case latestOffset:
-		found = log.Latest()
+		found = partition.Position{Offset: v.End, Timestamp: -1} // the caller knows the current leader epoch
 		if committed {
-			found.Offset = min(found.Offset, stable)
+			found.Offset = stable
 		}
 		return found, true, nil
 	case earliestOffset:
