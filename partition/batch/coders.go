@@ -238,7 +238,7 @@ func (c *Coders) compress(dst []byte, codec Codec, src []byte) ([]byte, error) {
 		}
 		return finish(out, w, src)
 	case Zstd:
-		w, err := c.writers.zstdEncoder()
+		w, err := c.writers.zstdEncoder(len(src))
 		if err != nil {
 			return nil, err
 		}

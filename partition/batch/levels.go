@@ -56,15 +56,25 @@ func (c *compressors) lz4To(out io.Writer) (*lz4.Writer, error) {
 	return w, nil
 }
 
+// Kafka's default level, zstdDefault, takes the fastest encoder for records of up to smallZstdBytes. Filling the larger
+// tables of the next one costs more time than the rest of a produce, and saves at most a twentieth of such a batch.
+const (
+	zstdDefault    = 3
+	smallZstdBytes = 16 << 10
+)
+
 // zstdEncoder returns the nearest of four levels. The library has a fifth, which is too slow for the produce path.
-func (c *compressors) zstdEncoder() (w *zstd.Encoder, err error) {
+func (c *compressors) zstdEncoder(bytes int) (w *zstd.Encoder, err error) {
 	level := zstd.SpeedDefault
 	if c.level != 0 {
 		level = min(zstd.EncoderLevelFromZstd(c.level), zstd.SpeedBestCompression)
 	}
+	if c.level == zstdDefault && bytes <= smallZstdBytes {
+		level = zstd.SpeedFastest
+	}
 	if c.zstd[level] == nil {
 		c.zstd[level], err = zstd.NewWriter(nil, zstd.WithEncoderLevel(level), zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true),
-			zstd.WithWindowSize(1<<20), zstd.WithEncoderCRC(false))
+			zstd.WithWindowSize(1<<20), zstd.WithEncoderCRC(false), zstd.WithAllLitEntropyCompression(true))
 	}
 	return c.zstd[level], err
 }
