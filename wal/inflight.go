@@ -2,6 +2,7 @@ package wal
 
 import (
 	"fmt"
+	"time"
 
 	"millrace/node/host"
 )
@@ -10,6 +11,12 @@ import (
 // durable.
 const maxInFlightLimit = 8
 
+// A group of up to quickGroupBytes counts as quick if the last write took less than quickWrite.
+const (
+	quickGroupBytes = 64 << 10
+	quickWrite      = 400 * time.Microsecond
+)
+
 // inFlight holds the groups that are being written, in log order, and their workers. The writer completes groups in
 // that order: recovery stops at the first torn group, so a crash would lose a group acknowledged before its
 // predecessors.
@@ -17,6 +24,8 @@ type inFlight struct {
 	pending []*groupWrite
 	workers []*writeWorker
 	idle    []*writeWorker
+	// lastWasQuick is set if the last group became durable within quickWrite.
+	lastWasQuick bool
 }
 
 // groupWrite is the write of one group.
@@ -82,16 +91,22 @@ func (g *groupWrite) write(clock host.Clock) {
 	g.ended = clock.Now()
 }
 
-// startWrite hands a group to its worker, or writes it inline if only one may be in flight.
+// startWrite hands a group to its worker, or writes it inline if only one may be in flight or it is quick.
 func (w *writer) startWrite(g *groupWrite) {
 	w.pending = append(w.pending, g)
 	w.assertInvariants()
-	if *w.maxInFlight.Load() > 1 {
+	if *w.maxInFlight.Load() > 1 && !w.writesQuickly(g) {
 		g.worker.requests.Post(g)
 		return
 	}
 	g.write(w.host.Clock)
 	w.complete(g)
+}
+
+// writesQuickly reports whether g is a small group that has a fast disk to itself. Passing it to a worker and back
+// would cost two wake-ups, and the appends that arrive meanwhile lose little by sharing the next group.
+func (w *writer) writesQuickly(g *groupWrite) bool {
+	return len(w.pending) == 1 && g.staging.size <= quickGroupBytes && w.lastWasQuick
 }
 
 // canStartWrite reports whether another group may be in flight.
@@ -149,6 +164,7 @@ func (w *writer) complete(g *groupWrite) {
 // onDurable acknowledges the appends of a durable group, and retires and frees the files that are no longer needed.
 func (w *writer) onDurable(g *groupWrite) {
 	w.writeLatencies.Observe(int64(g.ended.Sub(g.began)))
+	w.lastWasQuick = g.ended.Sub(g.began) < quickWrite
 	w.groupSizes.Observe(g.staging.size)
 	w.appendsPerGroup.Observe(int64(len(g.group)))
 	w.writtenBytes.Add(g.staging.size)
