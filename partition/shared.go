@@ -104,6 +104,8 @@ type Shared struct {
 	closing *host.Counter
 	// queued is the number of bytes that wait to be written; tails is the memory of chunks that logs append to.
 	queued, tails *host.Counter
+	// firstWrites is the result of FirstWrites.
+	firstWrites *host.Counter
 	// saturatedUntil is when the last saturation that a writer observed expires.
 	saturatedUntil *host.Snapshot[host.Instant]
 	// written counts the bytes written to segments.
@@ -126,7 +128,8 @@ type Shared struct {
 func NewShared(h host.Host, o Options) *Shared {
 	o.setDefaults()
 	s := &Shared{host: h, o: o, coders: batch.NewSpareCoders(h.Tasks, 4), queued: host.NewCounter(h.Tasks),
-		tails: host.NewCounter(h.Tasks), failed: host.NewFuture[error](h.Tasks)}
+		tails:       host.NewCounter(h.Tasks),
+		firstWrites: host.NewCounter(h.Tasks), failed: host.NewFuture[error](h.Tasks)}
 	s.inodes = newInodeBudget(h.Tasks)
 	s.checksInvariants = host.ChecksInvariants(h)
 	s.cacheBudget = newCacheBudget(h, o.CacheBytes, o.CacheLimit)

@@ -35,6 +35,9 @@ type tail struct {
 // write copies b to the end of the active segment.
 func (l *Log) write(b []byte) error {
 	t := &l.tail
+	if t.sinceCheckpoint == 0 {
+		l.shared.firstWrites.Add(1)
+	}
 	t.sinceCheckpoint += int64(len(b))
 	for len(b) > 0 {
 		if t.chunk == nil {

@@ -35,6 +35,9 @@ func (s *Shared) Saturated() bool {
 	return s.o.Saturated != nil && s.o.Saturated()
 }
 
+// FirstWrites counts how often a log has been appended to for the first time since its last checkpoint.
+func (s *Shared) FirstWrites() int64 { return s.firstWrites.Peek() }
+
 // observeBusy notes that a writer has been executing requests since began.
 func (s *Shared) observeBusy(began host.Instant) {
 	if !s.o.OwnVolume {

@@ -43,6 +43,8 @@ type Saturation struct {
 type publishedSaturation struct {
 	Saturation
 	expires host.Instant
+	// congested is set before saturationDetector.congestedUntil.
+	congested bool
 }
 
 // Saturation returns the limits that the disk has recently reached.
@@ -56,8 +58,13 @@ func (l *Log) Saturation() Saturation {
 	return Saturation{}
 }
 
-// Saturated reports whether the disk has recently reached any of its limits.
-func (l *Log) Saturated() bool { return l.Saturation() != Saturation{} }
+// Saturated reports whether the disk has recently reached any of its limits, even if no Saturation helps against that.
+func (l *Log) Saturated() bool {
+	if s := l.saturation.Peek(); s.congested && l.host.Clock.Now() < s.expires {
+		return true
+	}
+	return l.Saturation() != Saturation{}
+}
 
 // writeSample sums up consecutive group writes.
 type writeSample struct {
@@ -93,6 +100,9 @@ type saturationDetector struct {
 	throughput float64 // payload bytes per second when it began
 	lowFor     time.Duration
 	trial      bandwidthTrial
+	// congestedUntil is until when background writes must save operations. It spans the gaps between periods, and the
+	// rest after a lost trial: the disk is at its limit even if rounds do not help.
+	congestedUntil host.Instant
 }
 
 // observe adds a group write, and reports whether it completed a sample.
@@ -127,6 +137,9 @@ func (d *saturationDetector) evaluate(now host.Instant) {
 		d.trial.observeWithout(s.written, length)
 	}
 	resting := s.largeGroups() && now < d.trial.restUntil
+	if d.Saturation != (Saturation{}) || (resting && s.congested(length)) {
+		d.congestedUntil = now.Add(minPeriod)
+	}
 	congested := s.congested(length) && !resting
 	sustained := congested && d.wasCongested
 	d.wasCongested = congested
@@ -182,7 +195,8 @@ func (w *writer) observeWrite(g *groupWrite) {
 		bytes.segments, w.segmentBytes = total-w.segmentBytes, total
 	}
 	if w.detector.observe(g.began, g.ended, len(g.group), bytes) {
-		w.saturation.Store(&publishedSaturation{w.detector.Saturation, g.ended.Add(lowTime)})
+		d := &w.detector
+		w.saturation.Store(&publishedSaturation{d.Saturation, g.ended.Add(lowTime), g.ended < d.congestedUntil})
 	}
 }
 

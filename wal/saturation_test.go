@@ -76,3 +76,30 @@ func TestRoundsStayOnlyWhereTheyGain(t *testing.T) {
 		}
 	}
 }
+
+// Thousands of partitions gain nothing from rounds, but their segment writes must still be large and paced.
+func TestDiskStaysCongestedAfterALostTrial(t *testing.T) {
+	const k, took = 1 << 10, 10 * time.Millisecond
+	d := saturationDetector{fastest: time.Millisecond}
+	var now host.Instant
+	write := func(took time.Duration) (saturated bool) {
+		bytes := written{600 * k, 600 * k, 600 * k}
+		if d.Bandwidth {
+			bytes = written{500 * k, 500 * k, 500 * k}
+		}
+		d.observe(now, now.Add(took), 4, bytes)
+		now = now.Add(took)
+		return d.Bandwidth || now < d.congestedUntil
+	}
+	for i := range 3000 {
+		if saturated := write(took); !saturated && i > 100 {
+			t.Fatalf("slow write %d: got a disk that is not saturated, want a saturated one", i)
+		}
+	}
+	for range 5000 {
+		write(time.Millisecond)
+	}
+	if write(time.Millisecond) {
+		t.Error("got a saturated disk after 5 s of fast writes, want none")
+	}
+}

@@ -178,9 +178,6 @@ func (r *replica) completeCaptures() {
 	}
 }
 
-// Partitions returns the number of partitions whose files the checkpoint flushes.
-func (c *Captured) Partitions() int { return len(c.partitions) }
-
 // Collect waits until all captured batches are written to their segments, and encodes the state records of partitions
 // and queues. It runs in the checkpointer's task.
 func (c *Captured) Collect() error {

@@ -43,8 +43,8 @@ type checkpointer struct {
 	blockedShards *host.Counter
 	// deferredRequests counts the calls of requestDeferred since the last checkpoint began.
 	deferredRequests *host.Counter
-	// flushed is the number of partitions in the last checkpoint.
-	flushed *host.Counter
+	// firstWrites is partition.Shared.FirstWrites when the last checkpoint began.
+	firstWrites *host.Counter
 }
 
 func newCheckpointer(s *Set) *checkpointer {
@@ -53,7 +53,7 @@ func newCheckpointer(s *Set) *checkpointer {
 		tasks: s.tasks, o: &s.o, wal: s.wal, pair: s.pair, shards: s.shards, space: s.space, numbers: s.numbers,
 		requests: host.NewQueue[*host.Future[error]](s.host.Tasks, 1, w), waiter: w, keeper: s.keeper,
 		written: host.NewCounter(s.host.Tasks), blockedShards: host.NewCounter(s.host.Tasks),
-		deferredRequests: host.NewCounter(s.host.Tasks), flushed: host.NewCounter(s.host.Tasks),
+		deferredRequests: host.NewCounter(s.host.Tasks), firstWrites: host.NewCounter(s.host.Tasks),
 	}
 }
 
@@ -75,7 +75,8 @@ func (c *checkpointer) threshold() int64 {
 	if walOnOwnVolume(c.host) && c.space.partitions.Saturated() {
 		return max(bytes, c.wal.Pressure().Limit*3/8) // a long WAL costs the saturated volume nothing
 	}
-	if steps := c.flushed.Peek() / partitionsPerStep; steps > 0 && c.space.partitions.Saturated() {
+	changed := c.space.partitions.FirstWrites() - c.firstWrites.Peek()
+	if steps := changed / partitionsPerStep; steps > 0 && c.space.partitions.Saturated() {
 		return max(bytes, min((1+steps)*bytes, c.wal.Pressure().Limit/4))
 	}
 	return bytes
@@ -178,6 +179,7 @@ func (c *checkpointer) takeOne(withCatalog bool) error {
 		c.written.Add(-c.written.Load())
 	}
 	c.deferredRequests.Add(-c.deferredRequests.Load())
+	c.firstWrites.Add(c.space.partitions.FirstWrites() - c.firstWrites.Peek())
 	var captures []*host.Future[*shard.Captured]
 	for id, shard := range c.shards.Load().All {
 		if id == 0 && !withCatalog {
@@ -190,7 +192,6 @@ func (c *checkpointer) takeOne(withCatalog bool) error {
 		}
 	}
 	var all []*shard.Captured
-	partitions := 0
 	for _, f := range captures {
 		captured, ok := await(c.tasks, f)
 		switch {
@@ -203,9 +204,7 @@ func (c *checkpointer) takeOne(withCatalog bool) error {
 			return err
 		}
 		all = append(all, captured)
-		partitions += captured.Partitions()
 	}
-	c.flushed.Add(int64(partitions) - c.flushed.Peek())
 	if len(all) == 0 {
 		return nil
 	}
