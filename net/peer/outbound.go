@@ -268,6 +268,7 @@ func (s *sender) send(c host.Conn, a *answers) error {
 	l := s.l
 	lastSent := l.host.Clock.Now().Add(-Slow.paced(l.options.Ping)) // the first ping is due at once
 	stated := Fast                                                  // what the peer assumes of a new connection
+	shared := false                                                 // the last write had several messages
 	for {
 		link := s.peer.link.Peek()
 		if s.stream == streamControl && link.local != stated {
@@ -287,6 +288,11 @@ func (s *sender) send(c host.Conn, a *answers) error {
 			s.abort(s.batch)
 			return host.ErrReset
 		case len(s.batch) > 0:
+			if shared {
+				host.Gather(l.host.Tasks) // the runnable shards add their messages
+				s.batch, _ = s.queue.Drain(s.batch)
+			}
+			shared = len(s.batch) > 1
 			if err := s.sendAll(c, a); err != nil {
 				return err
 			}

@@ -69,13 +69,3 @@ func (c *Connection) sliceFrame(size int) *host.Buffer {
 	c.unread = c.unread[4+size:]
 	return buffer.Slice(from, from+size)
 }
-
-// awaitRest lets the runnable tasks run before a part of a burst's responses is sent: the shards of one group commit complete
-// their requests one after the other. It does not wait for a task that is blocked.
-func (c *Connection) awaitRest() {
-	if c.gathering == nil {
-		c.gathering = host.NewGatheringWaiter(c.server.host.Tasks)
-	}
-	c.gathering.Wake()
-	c.gathering.Wait()
-}

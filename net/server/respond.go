@@ -18,9 +18,8 @@ type responder struct {
 	unsent *host.Buffer
 	// unsentPart is the part that unsent is sent as.
 	unsentPart [1]host.Part
-	// inBurst is that of the last request. gathering is for awaitRest.
-	inBurst   bool
-	gathering host.Waiter
+	// inBurst is that of the last request.
+	inBurst bool
 }
 
 const (
@@ -148,7 +147,8 @@ func (c *Connection) nextReady() bool {
 	}
 	ready := p.Ready()
 	if !ready && c.inBurst {
-		c.awaitRest()
+		// The shards of one group commit complete their requests one after the other.
+		host.Gather(c.server.host.Tasks)
 		ready = p.Ready()
 	}
 	return ready

@@ -17,3 +17,17 @@ func NewGatheringWaiter(tasks Tasks) Waiter {
 	}
 	return tasks.NewWaiter()
 }
+
+// Deferrer is an optional interface of a Tasks that can schedule a running task after the other runnable tasks.
+type Deferrer interface {
+	RunOthers()
+}
+
+// Gather lets the runnable tasks run first, as a gathering waiter does after a wake.
+func Gather(tasks Tasks) {
+	if d, ok := tasks.(Deferrer); ok {
+		d.RunOthers()
+		return
+	}
+	tasks.Yield()
+}

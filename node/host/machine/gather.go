@@ -20,9 +20,16 @@ func (g gathering) Wait() { g.WaitUntil(host.Never) }
 
 func (g gathering) WaitUntil(deadline host.Instant) bool {
 	woken := g.Waiter.WaitUntil(deadline)
-	// A computation that gets the processor keeps it for ten milliseconds.
-	if woken && len(g.tasks.compute) == 0 {
-		runtime.Gosched()
+	if woken {
+		g.tasks.RunOthers()
 	}
 	return woken
+}
+
+// RunOthers implements host.Deferrer.
+func (t *tasks) RunOthers() {
+	// A computation that gets the processor keeps it for ten milliseconds.
+	if len(t.compute) == 0 {
+		runtime.Gosched()
+	}
 }
