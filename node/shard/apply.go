@@ -102,9 +102,7 @@ func (r *replica) publishApplied() {
 		r.machine.Publish()
 	}
 	r.publishQueues() // first, so that a partition that has arrived is never seen without its queues
-	if r.partitions.publish(r.places, r.migrating) {
-		r.changes.Wake()
-	}
+	r.publishPlaces()
 }
 
 // applyEntry applies one entry. The replicated state must depend only on the entry and on earlier entries.

@@ -94,8 +94,7 @@ func (r *replica) acknowledged(f *sendWindow, index uint64) {
 // sendHeld sends queued appends while the send window allows. If one cannot be sent, it resets the window and discards
 // the rest.
 func (r *replica) sendHeld(f *sendWindow) {
-	maxBytes := max(inflightEntries*r.o.EntryBytes, minInflightBytes)
-	for len(f.held) > 0 && len(f.sent) < initialSendWindow+f.widened && f.bytes < maxBytes {
+	for len(f.held) > 0 && r.hasSpace(f) {
 		m, ready := f.head()
 		if !ready {
 			return
@@ -119,6 +118,11 @@ func (r *replica) sendHeld(f *sendWindow) {
 		sent.bytes = bytes
 		f.sent, f.bytes = append(f.sent, sent), f.bytes+bytes
 	}
+}
+
+// hasSpace reports whether a send window allows another append.
+func (r *replica) hasSpace(f *sendWindow) bool {
+	return len(f.sent) < initialSendWindow+f.widened && f.bytes < max(inflightEntries*r.o.EntryBytes, minInflightBytes)
 }
 
 // head returns the first queued append as it is to be sent, or false while its payload is being uploaded.

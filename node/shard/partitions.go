@@ -223,18 +223,20 @@ func (s *partitions) updateIncomplete(p *hostedPartition) bool {
 	return true
 }
 
-// publish makes the current directory visible to readers, and reports whether it had changed.
-func (s *partitions) publish(places, migrating *host.Snapshot[directory]) bool {
-	moved := s.unpublished
-	if moved {
-		s.unpublished = false
-		now, on := s.directory, s.migrating
-		places.Store(&now)
-		if on != *migrating.Load() {
-			migrating.Store(&on)
-		}
+// publishPlaces makes the current directory visible to readers, and wakes them if it has changed.
+func (r *replica) publishPlaces() {
+	s := r.partitions
+	if !s.unpublished {
+		return
 	}
-	return moved
+	s.unpublished = false
+	now, on := s.directory, s.migrating
+	r.places.Store(&now)
+	r.changes.Wake()
+	if on != *r.migrating.Load() {
+		r.migrating.Store(&on)
+		r.changes.Wake()
+	}
 }
 
 // unsaved reports whether a partition or queue has changed since the last capture.

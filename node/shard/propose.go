@@ -90,9 +90,7 @@ func (r *replica) propose() bool {
 	built, duplicates := a.build(r.throttleAllows(a.backlog[:requests]), r.term, r.ticks)
 	r.throttle.charge(built)
 	r.attachDuplicates(duplicates)
-	if r.partitions.publish(r.places, r.migrating) { // readers must see an admitted seal before it can commit
-		r.changes.Wake()
-	}
+	r.publishPlaces() // readers must see an admitted seal before it can commit
 	if len(built) == 0 {
 		return true
 	}
@@ -106,9 +104,7 @@ func (r *replica) propose() bool {
 		// Raft accepts or drops the entries of one message together, so none of them is in the log. Their offsets can
 		// be assigned again.
 		a.undo(built, err)
-		if r.partitions.publish(r.places, r.migrating) {
-			r.changes.Wake()
-		}
+		r.publishPlaces()
 	} else {
 		r.pipeline.proposed = append(r.pipeline.proposed, built...)
 	}

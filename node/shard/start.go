@@ -192,7 +192,7 @@ func (r *replica) recover(recovered wal.RecoveredShard) (bool, error) {
 		return false, err
 	}
 	r.publishQueues()
-	r.partitions.publish(r.places, r.migrating)
+	r.publishPlaces()
 	return false, nil
 }
 

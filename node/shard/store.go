@@ -41,7 +41,7 @@ func (r *replica) ready() bool {
 			r.reads.confirm(rd.ReadStates)
 			r.reads.complete(r.applied)
 		}
-		for _, m := range rd.Messages {
+		for i, m := range rd.Messages {
 			switch m.GetTo() {
 			case raft.LocalAppendThread:
 				r.store(m, entries, state)
@@ -49,7 +49,9 @@ func (r *replica) ready() bool {
 				r.committed.add(m)
 				r.applyCommitted()
 			default:
-				r.send(m)
+				if !r.commitFollows(m, rd.Messages[i+1:]) {
+					r.send(m)
+				}
 			}
 		}
 	}
@@ -109,7 +111,7 @@ func (r *replica) stepDown() {
 		p.admission = admission{}
 	}
 	r.partitions.cancelSeals()
-	r.partitions.publish(r.places, r.migrating)
+	r.publishPlaces()
 }
 
 // store submits one WAL append with the hard state and the entries, which are already in the window. If m has a
@@ -262,6 +264,7 @@ func (r *replica) send(m *raftpb.Message) {
 	switch {
 	case r.o.Peers == nil:
 	case r.unsendable.suppresses(m, r.ticks):
+	case r.repeatsAcknowledgement(m):
 	case m.GetType() == raftpb.MsgApp:
 		r.sendAppend(m)
 	default:
