@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sort"
 
+	"millrace/node/host"
 	"millrace/partition/history"
 	"millrace/partition/remote"
 )
@@ -109,6 +110,9 @@ func (l *Log) Publish() {
 	l.view.Store(v)
 	l.watchers.Wake()
 }
+
+// Arm makes the next change of the published state fire t.
+func (l *Log) Arm(t *host.Trigger) { l.watchers.Arm(t) }
 
 // View returns the published state.
 func (l *Log) View() *View { return l.view.Load() }

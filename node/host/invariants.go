@@ -14,6 +14,13 @@ func ChecksInvariants(h Host) bool {
 	return ok && checking.ChecksInvariants()
 }
 
+// Inspecting is an optional interface of a Tasks. The simulator implements it; the production host does not.
+type Inspecting interface {
+	// Inspect runs a check of shared state while no other task runs and no time passes, so that the trace is unchanged.
+	// The check must not wait.
+	Inspect(check func())
+}
+
 // DiskForbidding is an optional interface of a Tasks. The simulator implements it; the production host does not.
 type DiskForbidding interface {
 	// ForbidDisk makes any later disk operation of the calling task a panic.

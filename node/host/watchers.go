@@ -1,6 +1,9 @@
 package host
 
-import "sync"
+import (
+	"sync"
+	"sync/atomic"
+)
 
 // Watchers is a set of waiters for an event, such as a log growing or an image changing. Any task may add,
 // remove or wake. A watcher adds itself, checks its condition and then waits, so it cannot miss a change that
@@ -9,6 +12,8 @@ type Watchers struct {
 	tasks   Tasks
 	mu      sync.Mutex
 	waiting []Waiter
+	armed   []*Trigger
+	wakes   atomic.Uint64
 }
 
 // NewWatchers returns an empty set.
@@ -38,20 +43,22 @@ func (s *Watchers) Remove(w Waiter) {
 	s.mu.Unlock()
 }
 
-// Wake wakes all waiters in the order in which they were added. They remain in the set.
+// Wake fires the armed triggers, and wakes all waiters in the order in which they were added. The waiters remain in the
+// set. It yields only after firing, so that invariant checks see a change and its triggers together.
 func (s *Watchers) Wake() {
-	s.tasks.Yield()
+	var few [8]Waiter
+	s.wakes.Add(1)
 	s.mu.Lock()
-	if len(s.waiting) == 0 {
-		s.mu.Unlock()
-		return
-	}
-	waiting := append([]Waiter(nil), s.waiting...)
+	waiting := s.fire(append(few[:0], s.waiting...))
 	s.mu.Unlock()
+	s.tasks.Yield()
 	for _, w := range waiting {
 		w.Wake()
 	}
 }
+
+// Wakes returns the number of calls of Wake so far. It does not yield.
+func (s *Watchers) Wakes() uint64 { return s.wakes.Load() }
 
 // Spares is a free list of values that are expensive to create, such as codecs. Any task may call Get and
 // Put; a value belongs to the task that got it. A value's behavior must not depend on its earlier uses.

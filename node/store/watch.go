@@ -9,6 +9,9 @@ import (
 // Call it before reading the state, so that no change is missed.
 func (s *Set) Watch(w host.Waiter) { s.changes.Add(w) }
 
+// Changes counts the changes that Watch reports. Read it before the state that it covers.
+func (s *Set) Changes() uint64 { return s.changes.Wakes() }
+
 // Unwatch ends Watch.
 func (s *Set) Unwatch(w host.Waiter) { s.changes.Remove(w) }
 

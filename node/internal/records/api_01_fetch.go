@@ -42,8 +42,11 @@ func (s *Service) fetch(c *core.Request, q *wire.FetchRequest) wire.Message {
 		deadline: c.Arrived.Add(min(time.Duration(max(q.MaxWaitMs, 0))*time.Millisecond, maxFetchWait)),
 	}
 	f.minBytes = min(int64(q.MinBytes), f.maxBytes)
+	if session != nil {
+		f.session, list = session, session.begin(f.conditions())
+	}
 	f.items = s.fetchItems.get(len(list))
-	defer s.fetchItems.put(f.items)
+	defer func() { s.fetchItems.put(f.items) }()
 	f.run(list)
 	f.endLoading()
 	f.reauthorize()
@@ -53,14 +56,15 @@ func (s *Service) fetch(c *core.Request, q *wire.FetchRequest) wire.Message {
 	f.leaveStandIn()
 	switch known := session != nil && q.SessionEpoch > initialEpoch; {
 	case b.Quotas.AdmitFetch(c, f.bytes):
-		f.buildResponse(a, session, known)
+		f.compareWithFullScan()
+		f.buildResponse(a, known)
 	case known:
 		f.drop()
 		a.SessionId = session.slot.id
 	default: // no session is kept: the client sends a full fetch again
 		f.drop()
 		if session != nil {
-			s.sessions.release(session.slot)
+			s.sessions.release(session)
 			return a
 		}
 	}
@@ -83,8 +87,8 @@ func replicaID(q *wire.FetchRequest, version int16) int32 {
 	return q.ReplicaId
 }
 
-// fetchList returns the partitions to fetch: those of the request, or those of its session after the request's changes. session
-// is nil for a sessionless fetch; otherwise the caller owns it until it is put back.
+// fetchList returns the request's session after the request's changes, which the caller owns until it is put back. If
+// there is no session, list has the partitions to fetch.
 func (s *Service) fetchList(c *core.Request, q *wire.FetchRequest) (session *fetchSession, list []*fetchPartition, code wire.ErrorCode) {
 	if c.Version < 7 {
 		return nil, requested(q), wire.ErrNone
@@ -108,7 +112,6 @@ func (s *Service) fetchList(c *core.Request, q *wire.FetchRequest) (session *fet
 		if slot := s.sessions.take(c, len(list)); slot != nil {
 			session = newFetchSession(slot, byID, list)
 			k.session = slot
-			list = session.partitions
 		}
 		return session, list, wire.ErrNone
 	}
@@ -140,14 +143,14 @@ func (s *Service) fetchList(c *core.Request, q *wire.FetchRequest) (session *fet
 	}
 	session.update(q)
 	session.epoch = nextEpoch(session.epoch)
-	n := len(session.partitions)
+	n := len(session.byKey)
 	grown := int64(n) > session.slot.size.Load()
 	session.slot.touch(c.Now(), n)
 	if n == 0 || n > maxPartitionsPerSession || (grown && !s.sessions.grow(c, session.slot, n)) {
-		s.sessions.release(session.slot) // the response has session id 0
-		return nil, session.partitions, wire.ErrNone
+		s.sessions.release(session) // the response has session id 0
+		return nil, sortByTurn(session.active), wire.ErrNone
 	}
-	return session, session.partitions, wire.ErrNone
+	return session, nil, wire.ErrNone
 }
 
 // fetchRun is the state of one Fetch request.
@@ -155,7 +158,8 @@ type fetchRun struct {
 	service            *Service
 	broker             *core.Broker
 	req                *core.Request
-	committed          bool // isolation level read_committed
+	session            *fetchSession // or nil
+	committed          bool          // isolation level read_committed
 	follower           bool
 	rack               string // of the client
 	maxBytes, minBytes int64
@@ -167,6 +171,7 @@ type fetchRun struct {
 	barrier            core.ReadBarrier
 	leaders            core.LeaderEndpoints
 	leaderBy           host.Instant // deadline for finding leaders to name
+	waiting            bool         // changes wake the request's waiter
 	tight              bool         // the memory budget was exhausted
 	outOfFiles         bool         // readers hold too many segments open, so this fetch reads no more
 }
@@ -213,7 +218,7 @@ func (f *fetchRun) run(list []*fetchPartition) {
 		f.find(&f.items[i])
 		f.read(&f.items[i])
 	}
-	if f.enough() || len(f.items) == 0 {
+	if f.enough() {
 		if f.bytes == 0 {
 			f.refresh() // a fetch that does not wait must also learn that its follower has left the ISR
 		}
@@ -242,15 +247,26 @@ func (f *fetchRun) run(list []*fetchPartition) {
 
 // watch has the request's waiter woken by any change of its logs.
 func (f *fetchRun) watch() {
+	f.waiting = true
+	if f.session != nil {
+		f.session.changed.Notify(f.req.Waiter)
+	}
 	for i := range f.items {
-		if item := &f.items[i]; item.log != nil {
-			item.watched = true
-			item.log.Watch(f.req.Waiter)
-		}
+		f.watchLog(&f.items[i])
+	}
+}
+
+func (f *fetchRun) watchLog(item *fetchItem) {
+	if f.waiting && item.log != nil {
+		item.watched = true
+		item.log.Watch(f.req.Waiter)
 	}
 }
 
 func (f *fetchRun) unwatch() {
+	if f.session != nil {
+		f.session.changed.Notify(nil)
+	}
 	for i := range f.items {
 		if item := &f.items[i]; item.watched {
 			item.at.Log.Unwatch(f.req.Waiter)
@@ -280,11 +296,13 @@ func (f *fetchRun) enough() bool {
 			filled += item.bytes
 		}
 	}
-	return filled >= f.minBytes || full == len(f.items)
+	hasIdle := f.session != nil && len(f.session.idle) > 0
+	return filled >= f.minBytes || (full == len(f.items) && !hasIdle)
 }
 
 // refresh rereads the partitions that have changed.
 func (f *fetchRun) refresh() {
+	f.addChanged()
 	for i := range f.items {
 		item := &f.items[i]
 		if item.log == nil {

@@ -9,7 +9,7 @@
 //
 // Fetch is served by any replica, up to its applied end (fetch_replicas.go). A fetch beyond that end waits, and an offset is
 // reported as out of range only after the replica has confirmed that it is up to date. Incremental fetch sessions are shared
-// by all connections (fetch_slots.go).
+// by all connections (fetch_slots.go), and a fetch visits only those of their partitions that changed (fetch_idle.go).
 //
 // ListOffsets and OffsetForLeaderEpoch are served by the leader after a ReadIndex, so a deposed leader never returns a stale
 // end offset. adminapi.CallRecentEnds also returns the ends of the last seconds, for a client that must not delete what was

@@ -7,8 +7,8 @@ import (
 )
 
 // buildResponse fills in the response. An incremental one has only the partitions that changed.
-func (f *fetchRun) buildResponse(a *wire.FetchResponse, session *fetchSession, incremental bool) {
-	m := &f.service.traffic
+func (f *fetchRun) buildResponse(a *wire.FetchResponse, incremental bool) {
+	m, session := &f.service.traffic, f.session
 	if session != nil {
 		a.SessionId = session.slot.id
 	}
@@ -48,8 +48,8 @@ func (f *fetchRun) buildResponse(a *wire.FetchResponse, session *fetchSession, i
 	if f.bytes > 0 {
 		m.fetched.Add(f.bytes)
 	}
-	if session != nil && len(f.items) > 1 && f.bytes > 0 {
-		session.rotate(func(i int) bool { return f.items[i].bytes > 0 })
+	if session != nil {
+		f.endTurn()
 	}
 }
 

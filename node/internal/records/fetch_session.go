@@ -2,6 +2,7 @@ package records
 
 import (
 	"math"
+	"slices"
 
 	"millrace/net/wire"
 	"millrace/node/host"
@@ -23,7 +24,11 @@ type fetchPartition struct {
 	lookup store.LookupCache
 
 	// The offsets last sent; -1 before the first response and after an error.
-	highWatermark, logStart int64
+	highWatermark, lastStable, logStart int64
+
+	// turn orders the partitions of a session. idle is nil until the partition first becomes idle.
+	turn uint64
+	idle *idleState
 
 	// nextNote is when a mirror's fetch of the partition is recorded again.
 	nextNote host.Instant
@@ -45,9 +50,13 @@ type fetchSession struct {
 	epoch int32
 	// byID is set if topics are identified by id (version 13 and later).
 	byID bool
-	// partitions are in the order in which they are served; byKey finds them.
-	partitions []*fetchPartition
-	byKey      map[fetchKey]*fetchPartition
+	// Each partition of byKey is either active or idle; see fetch_idle.go. During a fetch, active matches its items.
+	byKey        map[fetchKey]*fetchPartition
+	active, idle []*fetchPartition
+	// conditions are those at the start of the last fetch. changed has the partitions whose logs have changed.
+	conditions fetchConditions
+	changed    host.Triggers
+	lastTurn   uint64
 }
 
 // The epochs of requests that continue no session.
@@ -93,15 +102,26 @@ func (p *fetchPartition) want(f *wire.FetchRequestPartition) {
 func newFetchSession(slot *sessionSlot, byID bool, partitions []*fetchPartition) *fetchSession {
 	s := &fetchSession{slot: slot, epoch: nextEpoch(initialEpoch), byID: byID, byKey: make(map[fetchKey]*fetchPartition, len(partitions))}
 	for _, p := range partitions {
-		if s.byKey[p.key()] == nil {
-			s.partitions = append(s.partitions, p)
+		if first := s.byKey[p.key()]; first != nil {
+			p.turn = first.turn
+			*first = *p
 		} else {
-			*s.byKey[p.key()] = *p
-			continue
+			s.add(p)
 		}
-		s.byKey[p.key()] = p
 	}
 	return s
+}
+
+// add appends a new partition.
+func (s *fetchSession) add(p *fetchPartition) {
+	p.turn = s.nextTurn()
+	s.byKey[p.key()] = p
+	s.active = append(s.active, p)
+}
+
+func (s *fetchSession) nextTurn() uint64 {
+	s.lastTurn++
+	return s.lastTurn
 }
 
 // update applies the added, changed and forgotten partitions of an incremental request.
@@ -114,58 +134,36 @@ func (s *fetchSession) update(q *wire.FetchRequest) {
 			p := s.byKey[key]
 			if p == nil {
 				p = &fetchPartition{topic: t.Topic, id: t.TopicId, index: f.Partition, highWatermark: -1, logStart: -1}
-				s.byKey[key] = p
-				s.partitions = append(s.partitions, p)
+				s.add(p)
 			}
 			p.want(f)
+			s.activate(p)
 		}
 	}
-	forgotten := make(map[*fetchPartition]bool)
 	for i := range q.ForgottenTopicsData {
 		t := &q.ForgottenTopicsData[i]
 		for _, index := range t.Partitions {
 			key := fetchKey{t.Topic, t.TopicId, index}
 			if p := s.byKey[key]; p != nil {
-				forgotten[p] = true
+				s.activate(p)
+				p.unwatch()
 				delete(s.byKey, key)
 			}
 		}
 	}
-	if len(forgotten) == 0 {
-		return
+	if len(q.ForgottenTopicsData) > 0 {
+		s.active = slices.DeleteFunc(s.active, func(p *fetchPartition) bool { return s.byKey[p.key()] != p })
 	}
-	kept := s.partitions[:0]
-	for _, p := range s.partitions {
-		if !forgotten[p] {
-			kept = append(kept, p)
-		}
-	}
-	clear(s.partitions[len(kept):])
-	s.partitions = kept
-}
-
-// rotate moves the partitions that returned records to the end, so that all get a turn when responses are full.
-func (s *fetchSession) rotate(gave func(i int) bool) {
-	var last []*fetchPartition
-	kept := s.partitions[:0]
-	for i, p := range s.partitions {
-		if gave(i) {
-			last = append(last, p)
-		} else {
-			kept = append(kept, p)
-		}
-	}
-	s.partitions = append(kept, last...)
 }
 
 // news records the offsets of a response, and reports whether an incremental response must include the partition: it has records,
-// an error, a preferred replica, a diverging epoch, or a new high watermark or log start.
+// an error, a preferred replica, a diverging epoch, or a new high watermark, last stable offset or log start.
 func (p *fetchPartition) news(a *wire.FetchResponsePartitionData) bool {
 	must := len(a.Records.Parts) > 0 || a.PreferredReadReplica >= 0 || a.DivergingEpoch.EndOffset >= 0
-	if a.HighWatermark != p.highWatermark || a.LogStartOffset != p.logStart {
+	if a.HighWatermark != p.highWatermark || a.LastStableOffset != p.lastStable || a.LogStartOffset != p.logStart {
 		must = true
 	}
-	p.highWatermark, p.logStart = a.HighWatermark, a.LogStartOffset
+	p.highWatermark, p.lastStable, p.logStart = a.HighWatermark, a.LastStableOffset, a.LogStartOffset
 	if a.ErrorCode != wire.ErrNone {
 		p.highWatermark, must = -1, true
 	}

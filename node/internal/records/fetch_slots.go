@@ -60,7 +60,7 @@ type slotRequest struct {
 	end    int32
 }
 
-// maxSessionPartitions limits the partitions of all sessions, at about 300 bytes each.
+// maxSessionPartitions limits the partitions of all sessions, at about 450 bytes each.
 const maxSessionPartitions = 1_000_000
 
 // sessionStale is how long a session must have been idle, or have existed, before it can be evicted.
@@ -120,12 +120,15 @@ func (s *sessionSlots) put(session *fetchSession) {
 	slot := session.slot
 	slot.home.Post(session)
 	if !slot.alive() && slot.get() != nil { // it ended meanwhile
-		s.release(slot)
+		s.release(session)
 	}
 }
 
 // release ends a session that a fetch holds and will not put back.
-func (s *sessionSlots) release(slot *sessionSlot) { s.requests.Put(slotRequest{gone: slot}) }
+func (s *sessionSlots) release(session *fetchSession) {
+	session.close()
+	s.requests.Put(slotRequest{gone: session.slot})
+}
 
 // leave marks a session as abandoned by its connection.
 func (s *sessionSlots) leave(slot *sessionSlot) { s.requests.Put(slotRequest{left: slot}) }
@@ -190,7 +193,8 @@ func (t *slotTable) drop(slot *sessionSlot) {
 	slot.ended.Add(1)
 	delete(t.slots, slot.id)
 	t.count.Add(-1)
-	if slot.get() != nil {
+	if session := slot.get(); session != nil {
+		session.close()
 		t.credit(slot)
 	}
 }
