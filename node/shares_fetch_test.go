@@ -124,7 +124,7 @@ func TestShareFetch(t *testing.T) {
 	s.expect(q, "@20 20-29:2")
 }
 
-func TestShareFetchDeliversAMarkerOnce(t *testing.T) {
+func TestShareFetchNamesAMarkerWithoutLockingIt(t *testing.T) {
 	b, ctx := newBroker(t), testContext(t)
 	topic := newQueue(t, b, 0)
 	configureGroup(t, b, "share.isolation.level", "read_committed")
@@ -140,7 +140,8 @@ func TestShareFetchDeliversAMarkerOnce(t *testing.T) {
 	}
 	s := &rawShare{rawConn: dialRaw(t, b), member: "a", topic: topic}
 	s.expect(s.request(10), "@0 @1 @2 @3 1-3:1")
-	s.expect(s.request(10, acked(1, 1, share.Gap), acked(2, 3, share.Release)), "@2 @3 2-2:2")
+	s.expect(s.request(10, acked(1, 1, share.Gap), acked(2, 3, share.Release)), "@2 2-2:2")
+	s.expect(s.request(10, acked(2, 2, share.Release), acked(3, 3, share.Gap)), "@2 2-2:3")
 }
 
 func TestAWaitingShareFetchLosesItsPermission(t *testing.T) {

@@ -102,6 +102,10 @@ type Counts struct {
 	// records. If it has within the last hour, Removed counts them since the broker started.
 	RetentionUsed float64 `json:"retentionUsed,omitempty"`
 	Removed       int64   `json:"removed,omitempty"`
+	// Expiring counts the expired locks while locks keep expiring. GivenUp counts the records that a group without a
+	// dead letter topic has given up, if it has within the last hour. Both are set in totals only.
+	Expiring int64 `json:"expiringLocks,omitempty"`
+	GivenUp  int64 `json:"givenUp,omitempty"`
 }
 
 // Add adds other counts, and keeps the oldest failure.
@@ -111,6 +115,8 @@ func (c *Counts) Add(o Counts) {
 	c.Blocked, c.KeyLimit = cmp.Or(c.Blocked, o.Blocked), cmp.Or(c.KeyLimit, o.KeyLimit)
 	c.RetentionUsed = max(c.RetentionUsed, o.RetentionUsed)
 	c.Removed += o.Removed
+	c.Expiring += o.Expiring
+	c.GivenUp += o.GivenUp
 	if o.LetterReason != "" && (c.LetterReason == "" || o.LetterSince.Before(c.LetterSince)) {
 		c.LetterReason, c.LetterSince = o.LetterReason, o.LetterSince
 	}

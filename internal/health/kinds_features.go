@@ -95,7 +95,22 @@ var (
 		Name: "queue-key-limit", Severity: Warning, Meaning: "So many records of an ordered share group wait that later ones are held up, whatever their keys.",
 		Cause: "a key is stuck, or gets records faster than one worker finishes them",
 		Action: "run `millrace queue explain {group} {topic} PARTITION` to see the keys with the most waiting records, and let those finish, " +
-			"or raise the group's millrace.share.partition.max.waiting",
+			"or raise the limit that the cause names: the group's millrace.share.partition.max.waiting, " +
+			"or the broker's millrace.share.key.index.bytes",
+	})
+	QueueLocksExpiring = define(Kind{
+		Name: "queue-locks-expiring", Severity: Warning,
+		Meaning: "Locks of a share group keep expiring, so jobs run again, and may run out of order.",
+		Cause:   "workers hang, or need longer than a lock for the jobs that they fetch",
+		Action: "raise the group's share.record.lock.duration.ms, or have the workers renew their locks " +
+			"or fetch fewer records; the warning ends ten lock durations after the last expiry" + seeQueue,
+	})
+	QueueRecordsGivenUp = define(Kind{
+		Name: "queue-records-given-up", Severity: Warning,
+		Meaning: "A share group without a dead letter topic has given up records within the last hour.",
+		Cause:   "workers have rejected them, or they have reached the delivery limit; they are not delivered again",
+		Action: "find the failed jobs in the workers' logs; to keep further ones, create a topic dlq.NAME with " +
+			"errors.deadletterqueue.group.enable=true, and set the group's errors.deadletterqueue.topic.name to it",
 	})
 	QueueNearRetention = define(Kind{
 		Name: "queue-near-retention", Severity: Warning, Meaning: "An unfinished record of a share group has used 80% of its retention.",

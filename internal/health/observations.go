@@ -119,6 +119,14 @@ func OfQueue(broker int32, t adminapi.QueueTotals) (found []Problem) {
 	if t.Blocked != "" && t.Blocked != t.KeyLimit {
 		found = append(found, QueueBlocked.Because(s, "records of "+name+" are held up"+where, t.Blocked))
 	}
+	if t.Expiring > 0 {
+		message := fmt.Sprintf("locks of %s keep expiring, %d so far", name, t.Expiring)
+		found = append(found, QueueLocksExpiring.Problem(s, message+where))
+	}
+	if t.GivenUp > 0 {
+		message := name + " has given up " + human.Count(int(t.GivenUp), "record") + " without a dead letter"
+		found = append(found, QueueRecordsGivenUp.Problem(s, message+where))
+	}
 	if t.RetentionUsed >= nearRetention {
 		cause := fmt.Sprintf("the first of them is at %.0f%% of its retention limit", 100*t.RetentionUsed)
 		found = append(found, QueueNearRetention.Because(s, "retention is about to remove unfinished records of "+name+where, cause))

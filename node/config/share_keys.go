@@ -24,6 +24,9 @@ const (
 // ShareOrder is the config of a share group that makes it keep the order of each key. It needs feature level 9.
 const ShareOrder = "millrace.share.order"
 
+// ShareKeyIndexBytes is the broker config that limits the memory of the key indexes of all ordered share groups.
+const ShareKeyIndexBytes = "millrace.share.key.index.bytes"
+
 // shareBrokerKeys are the broker configs of share groups (KIP-932) and their dead letters (KIP-1191).
 var shareBrokerKeys = []Key{
 	{Name: "errors.deadletterqueue.auto.create.topics.enable", Kind: Boolean, Removes: Never, Default: "false", Fixed: true,
@@ -57,6 +60,9 @@ var shareBrokerKeys = []Key{
 	{Name: "group.share.record.lock.duration.ms", Kind: Int, Default: "30000", Fixed: true, check: between(1000, 3_600_000),
 		Doc: forGroups + "share.record.lock.duration.ms."},
 	{Name: "group.share.session.timeout.ms", Kind: Int, Default: "45000", Fixed: true, check: atLeast(1), Doc: forGroups + "share.session.timeout.ms."},
+	{Name: ShareKeyIndexBytes, Kind: Long, Removes: Never, Default: "0", Fixed: true, check: atLeast(0),
+		Doc: "Memory for the key indexes of all ordered share groups on a broker. Each partition may use at least " +
+			"4 KiB. 0 derives it from the broker's memory limit, and means 128 MiB without one."},
 }
 
 // shareGroupKeys are the configs of a share group.

@@ -100,7 +100,32 @@ func (q *Queue) Acknowledge(member string, acks []Ack, repeated bool, now host.I
 		e.value.deadline = now.Add(q.config.LockDuration)
 		q.setLock(e.Span, e.value)
 	}
+	q.measure(acks, now)
 	return q.begin(w), wire.ErrNone
+}
+
+// measure reports valid acknowledgements to the loads of their records.
+func (q *Queue) measure(acks []Ack, now host.Instant) {
+	for _, a := range acks {
+		for piece, l := range q.locks.pieces(a.Span) {
+			if l != nil {
+				l.load.acknowledge(piece.Len(), a.Type, &q.config, now)
+			}
+		}
+	}
+}
+
+// withoutRecords reports whether offsets are finished and had no record. A response names transaction markers without
+// locking them, so their acknowledgement must succeed. A large queue merges finished ranges and loses their causes;
+// the client's word counts then.
+func (q *Queue) withoutRecords(s Span, t AckType) bool {
+	for _, r := range q.ranges(s) {
+		gap := r.Cause == queue.Gap || t == Gap
+		if !gap || !r.State.Finished() {
+			return false
+		}
+	}
+	return true
 }
 
 // checkAck returns NONE if the member holds all offsets of an acknowledgement.
@@ -113,6 +138,9 @@ func (q *Queue) checkAck(member string, a Ack, repeated bool, now host.Instant) 
 	}
 	for piece, l := range q.locks.pieces(a.Span) {
 		if l == nil && repeated && a.Type != Renew && q.stored(piece, a.Type) {
+			continue
+		}
+		if l == nil && q.withoutRecords(piece, a.Type) {
 			continue
 		}
 		// A lock that this leader began belongs to a later delivery than a repeated acknowledgement.
@@ -156,6 +184,9 @@ func (q *Queue) Refusal(member string, acks []Ack, now host.Instant) string {
 // stored reports whether records are in the state that an acknowledgement leads to.
 func (q *Queue) stored(s Span, t AckType) bool {
 	for part, r := range q.ranges(s) {
+		if q.withoutRecords(part, t) {
+			continue
+		}
 		want := q.acknowledged(part, r.Count, t).State
 		if r.State != want && (want != queue.Archiving || r.State != queue.Archived) {
 			return false

@@ -15,8 +15,6 @@ type Want struct {
 	Records int64
 	// Exact is the acquire mode record_limit. Otherwise the delivery goes on to the end of the last batch.
 	Exact bool
-	// Members is how many members fetch from the queue. An ordered queue divides its keys among them.
-	Members int
 }
 
 // Plan is the offsets that a fetch should read. Only one plan of a queue may be between Pick and Take.
@@ -31,7 +29,9 @@ type Plan struct {
 
 	// reach is the end of the available offsets that continue the last delivery.
 	reach int64
-	exact bool
+	// logEnd is the end of the offsets whose keys could be read.
+	logEnd int64
+	exact  bool
 	// more is set if records are due that the plan leaves out.
 	more       bool
 	generation int
@@ -102,16 +102,15 @@ func (q *Queue) Pick(want Want, now host.Instant) Plan {
 		return q.pickInOrder(want, now)
 	}
 	if q.cursor > want.Log.First {
-		rest := want
-		rest.Log.First = q.cursor
-		if p := q.pick(rest, now); p.Records > 0 {
+		if p := q.pick(want, q.due(Span{q.cursor, want.Log.End}, now), now); p.Records > 0 {
 			return p
 		}
 	}
-	return q.pick(want, now)
+	return q.pick(want, q.due(want.Log, now), now)
 }
 
-func (q *Queue) pick(want Want, now host.Instant) Plan {
+// pick plans a delivery of the first candidates, which ascend.
+func (q *Queue) pick(want Want, candidates iter.Seq[candidate], now host.Instant) Plan {
 	p := Plan{exact: want.Exact, generation: q.generation, order: q.order}
 	if q.applied == nil || now < q.retryAt {
 		return p
@@ -120,7 +119,7 @@ func (q *Queue) pick(want Want, now host.Instant) Plan {
 	limit := q.config.DeliveryLimit
 	threshold := max(1, (limit+1)/2)
 	var origin Span
-	for c := range q.due(want.Log, now) {
+	for c := range candidates {
 		near, last := c.count >= threshold, c.count >= max(1, limit-1)
 		if p.Records >= most || (p.Records > 0 && (last || near != p.Isolated || (p.Isolated && c.origin != origin))) {
 			p.more = true
@@ -137,11 +136,7 @@ func (q *Queue) pick(want Want, now host.Instant) Plan {
 		c.End = c.First + min(c.Len(), most-p.Records)
 		p.Records += c.Len()
 		p.more = c.End < p.reach
-		if n := len(p.Deliveries); n > 0 && p.Deliveries[n-1].End == c.First && p.Deliveries[n-1].Count == c.count+1 {
-			p.Deliveries[n-1].End = c.End
-		} else {
-			p.Deliveries = append(p.Deliveries, Delivery{c.Span, c.count + 1})
-		}
+		p.Deliveries = appendDelivery(p.Deliveries, Delivery{c.Span, c.count + 1})
 	}
 	return p
 }
@@ -175,6 +170,8 @@ type Read struct {
 type withheld struct {
 	cause queue.Cause
 	due   host.Instant
+	// marker is set for a transaction marker that the response names as acquired.
+	marker bool
 }
 
 // Skip archives offsets that have no record for the group.
@@ -183,6 +180,13 @@ func (r *Read) Skip(s Span, cause queue.Cause) {
 		r.withheld.set(s, withheld{cause: cause})
 	}
 }
+
+// Marker archives a transaction marker like Skip, but has the response name it as acquired, as Kafka does. Java passes
+// its offset to the commit callback, from which programs learn that a transaction was passed.
+func (r *Read) Marker(s Span) { r.withheld.set(s, withheld{cause: queue.Gap, marker: true}) }
+
+// named reports whether the response names offsets with this outcome as acquired.
+func (w *withheld) named() bool { return w == nil || w.marker }
 
 // Delay keeps records whose timestamp has not come. They may lie beyond the plan and beyond End.
 func (r *Read) Delay(s Span, due host.Instant) { r.withheld.set(s, withheld{due: due}) }
@@ -196,7 +200,7 @@ func (p *Plan) outcomes(r *Read) iter.Seq2[Delivery, *withheld] {
 				end = p.reach
 			}
 			for piece, why := range r.withheld.pieces(Span{d.First, min(end, r.End)}) {
-				if why == nil && p.exact {
+				if why.named() && p.exact {
 					piece.End = min(piece.End, d.End)
 				}
 				if piece.Len() > 0 && !yield(Delivery{piece, d.Count}, why) {
@@ -207,10 +211,10 @@ func (p *Plan) outcomes(r *Read) iter.Seq2[Delivery, *withheld] {
 	}
 }
 
-// Delivers returns how many records Take would lock after a read.
+// Delivers returns how many offsets the response would name after a read.
 func (p *Plan) Delivers(r *Read) (n int64) {
 	for d, why := range p.outcomes(r) {
-		if why == nil {
+		if why.named() {
 			n += d.Len()
 		}
 	}
@@ -233,6 +237,9 @@ func (q *Queue) Take(member string, p *Plan, r *Read) *Write {
 			q.add(w, queue.Take, member, queue.Span{First: d.First, End: d.End})
 		case why.cause != queue.NoCause:
 			q.add(w, queue.Resolve, "", queue.Span{First: d.First, End: d.End, State: queue.Archived, Cause: why.cause})
+			if why.marker {
+				w.markers = append(w.markers, d)
+			}
 		}
 	}
 	for _, e := range r.withheld {

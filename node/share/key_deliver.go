@@ -16,23 +16,26 @@ func (q *Queue) pickInOrder(want Want, now host.Instant) Plan {
 	if q.replays > 0 || now < q.retryAt || q.takesUnknownKeys() {
 		return Plan{}
 	}
-	// A delivery that went on to the end of its batch would exceed the member's share.
-	known := Want{Log: want.Log, Records: min(want.Records, q.fairShare(want.Members, now)), Exact: true}
-	known.Log.End = min(known.Log.End, o.known)
-	if q.locksUnknownKeys() {
-		known.Log = Span{}
+	known := Span{want.Log.First, min(want.Log.End, o.known)}
+	var ready []candidate
+	if !q.locksUnknownKeys() {
+		ready = q.inTurn(known, max(min(want.Records, q.config.MaxLocks), 1), now)
 	}
-	p := q.pick(known, now)
-	// Keys are read only when they are needed, or a backlog of ready records would fill the index.
-	if !p.more || int64(o.index.unfinished) < 2*q.config.MaxLocks {
-		p.ReadKeys = q.nextKeys(want.Log, now)
+	// A delivery that went on to the end of its batch would exceed the member's share.
+	want.Exact = true
+	p := q.pick(want, slices.Values(ready), now)
+	// A key gets a turn only once it is read, so the leader reads past a burst on a few keys. With many keys it reads
+	// only when it runs out, or a backlog of ready records would fill the index.
+	ranOut := !p.more && p.Records < want.Records
+	if ranOut || q.activeKeys(now) < 2*q.config.MaxLocks {
+		p.ReadKeys, p.logEnd = q.nextKeys(want.Log, now), want.Log.End
 	}
 	return p
 }
 
 // locksUnknownKeys reports whether a record is locked whose key is not known. Any record may have that key.
 func (q *Queue) locksUnknownKeys() bool {
-	return len(q.locks) > 0 && q.locks[len(q.locks)-1].End > q.order.known
+	return len(q.locks) > 0 && q.locks[len(q.locks)-1].End > max(q.order.known, q.order.checked)
 }
 
 // takesUnknownKeys is locksUnknownKeys for the takes in flight. Their records would be learned as available.
@@ -40,15 +43,20 @@ func (q *Queue) takesUnknownKeys() bool {
 	return slices.ContainsFunc(q.takes, func(w *Write) bool { return w.Deliveries[len(w.Deliveries)-1].End > q.order.known })
 }
 
-// fairShare limits a delivery. Only one record of each key can be locked, so one member that asks for hundreds would leave the
-// others idle. It is half of an even share, since some clients fetch while they work on the delivery before.
-func (q *Queue) fairShare(members int, now host.Instant) int64 {
+// FairShare returns how many records one fetch should get of an open, ordered queue from which so many members fetch.
+// Only one record of each key can be locked, so a member that took hundreds would leave the others idle. It is half of
+// an even share, since some clients fetch while they work on the delivery before.
+func (q *Queue) FairShare(members int, now host.Instant) float64 {
 	if members <= 1 {
-		return q.config.MaxLocks
+		return float64(q.config.MaxLocks)
 	}
+	return float64(q.activeKeys(now)) / float64(2*members)
+}
+
+// activeKeys counts the known keys that do not wait for a due time. Each record without a key counts as one.
+func (q *Queue) activeKeys(now host.Instant) int64 {
 	x := &q.order.index
-	keys := int64(len(x.chains)+x.keyless) - q.Delayed(now)
-	return max(keys/int64(2*members), 1)
+	return max(int64(len(x.chains)+x.keyless)-q.Delayed(now), 0)
 }
 
 // nextKeys returns the offsets whose keys should be read next. It is empty if none can be now.
@@ -66,7 +74,14 @@ func (q *Queue) nextKeys(log Span, now host.Instant) Span {
 			return Span{}
 		}
 	}
+	if q.keysAbove(lowMark) {
+		o.outOfMemory = true
+		return Span{}
+	}
 	records := int64(keysPerRead)
+	if limit := q.config.MaxKeyBytes; limit > 0 {
+		records = min(records, (limit-q.KeyBytes())/bytesPerRecord+1)
+	}
 	if limit := int64(q.config.MaxWaiting); limit > 0 {
 		records = max(min(records, limit-q.waiting(now)), 0)
 	}
@@ -137,6 +152,7 @@ func (q *Queue) Learn(p *Plan, k *Keys, now host.Instant) *Write {
 	l := learning{q: q, keys: k, rest: k.Records, write: q.newWrite()}
 	l.write.unindexed = true
 	o.known, o.absent = read.End, false
+	o.outOfMemory = o.outOfMemory && read.End < p.logEnd
 	for part, r := range q.ranges(read) {
 		if !r.State.Finished() && !l.addRange(part, r.State) {
 			break
@@ -173,6 +189,9 @@ func (l *learning) addRange(s Span, state queue.State) bool {
 			gap.End = min(gap.End, l.rest[0].Offset)
 		}
 		switch {
+		case q.keysAbove(highMark):
+			q.order.known, q.order.outOfMemory = at, true
+			return false
 		case gap.Len() == 0:
 			l.addRecord(l.rest[0], state)
 			at++

@@ -19,6 +19,8 @@ const (
 	HoldBarrier
 	// HoldAbsent means that a record which is locked or waits for its dead letter is no longer in the log.
 	HoldAbsent
+	// HoldMemory means that waiting records fill Config.MaxKeyBytes.
+	HoldMemory
 )
 
 // KeysKnown returns the offset below which the keys of all unfinished records are known. The queue must be open and ordered.
@@ -38,6 +40,8 @@ func (q *Queue) KeyHold(logStart int64, now host.Instant) (KeyHold, int64) {
 		return HoldAbsent, next
 	case q.atKeyLimit(now):
 		return HoldLimit, next
+	case o.outOfMemory && q.keysAbove(reportMark) && q.waiting(now) > 0:
+		return HoldMemory, next
 	}
 	return NoHold, 0
 }

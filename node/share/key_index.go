@@ -29,6 +29,8 @@ type keyIndex struct {
 	chains  map[KeyHash]keyChain
 	// unfinished counts the records that are not finished, and keyless those of them that have no key.
 	unfinished, keyless int
+	// maxChains is the largest size that chains has had. A map does not shrink.
+	maxChains int
 }
 
 type indexedRecord struct {
@@ -66,6 +68,7 @@ func (x *keyIndex) add(offset int64, key KeyHash) int {
 		x.chains = map[KeyHash]keyChain{}
 	}
 	x.chains[key] = c
+	x.maxChains = max(x.maxChains, len(x.chains))
 	return int(at)
 }
 
@@ -129,17 +132,27 @@ func (x *keyIndex) finish(at int) {
 
 // compact rebuilds the index once most of its records are finished, which also shrinks the map. It changes the positions.
 func (x *keyIndex) compact() {
-	if len(x.records) <= 2*x.unfinished {
-		return
+	if len(x.records) > 2*x.unfinished {
+		x.rebuild(x.bytes())
 	}
+}
+
+// rebuild removes the finished records, and stops once the index is larger than maxBytes. It returns the records that
+// it has not reached, the first of which is unfinished.
+func (x *keyIndex) rebuild(maxBytes int64) (dropped []indexedRecord) {
 	old := *x
-	*x = keyIndex{records: make([]indexedRecord, 0, old.unfinished)}
-	if len(old.chains) > 0 {
+	*x = keyIndex{records: make([]indexedRecord, 0, min(int64(old.unfinished), maxBytes/bytesPerRecord+1))}
+	if len(old.chains) > 0 && maxBytes >= old.bytes() {
 		x.chains = make(map[KeyHash]keyChain, len(old.chains))
 	}
-	for _, r := range old.records[old.front:] {
-		if !r.finished {
+	for at := old.front; at < len(old.records); at++ {
+		switch r := old.records[at]; {
+		case r.finished:
+		case x.bytes() > maxBytes:
+			return old.records[at:]
+		default:
 			x.setOutOfTurn(x.add(r.offset, r.key), r.outOfTurn)
 		}
 	}
+	return nil
 }

@@ -136,7 +136,7 @@ func (m *keyModel) flush() {
 // pick begins a turn, and reports whether there is anything to do.
 func (m *keyModel) pick(member string, records int64) bool {
 	m.update()
-	p := m.q.Pick(Want{Log: m.log.span(), Records: records, Members: 1, Exact: true}, m.now)
+	p := m.q.Pick(Want{Log: m.log.span(), Records: records, Exact: true}, m.now)
 	keys := m.log.readKeys(p.ReadKeys)
 	m.finishTurn = func() {
 		m.finishTurn = nil
@@ -230,7 +230,7 @@ func (m *keyModel) leaderSteps() map[string]func(*rapid.T) {
 
 // disturb changes the queue or its log from outside.
 func (m *keyModel) disturb(t *rapid.T) {
-	switch offset := m.offset(t); rapid.SampledFrom([]string{"replay", "replay", "letter", "letter", "compact", "trim", "carry", "switch"}).Draw(t, "what") {
+	switch offset := m.offset(t); rapid.SampledFrom([]string{"replay", "replay", "letter", "letter", "compact", "trim", "carry", "switch", "budget", "budget"}).Draw(t, "what") {
 	case "replay":
 		if !m.log.compacted[offset] {
 			m.replay(offset)
@@ -244,6 +244,8 @@ func (m *keyModel) disturb(t *rapid.T) {
 		m.applied = queue.Trim(m.applied, m.log.start)
 	case "carry":
 		m.apply(m.action(queue.Resolve, offset, queue.Acknowledged))
+	case "budget":
+		m.config.MaxKeyBytes = rapid.SampledFrom([]int64{0, 256, 400, 600}).Draw(t, "bytes")
 	case "switch":
 		m.config.Ordered = !m.config.Ordered
 	}
@@ -269,7 +271,7 @@ func (m *keyModel) saturate() {
 			m.checkWaiting(offset, r.BehindKey)
 		}
 	}
-	if known := m.q.KeysKnown(); known < m.log.span().End {
+	if known := m.q.KeysKnown(); known < m.log.span().End && !m.q.keysAbove(lowMark) {
 		m.t.Fatalf("keys are known below offset %d, want %d: %v", known, m.log.span().End, m.applied)
 	}
 }

@@ -13,6 +13,12 @@ import (
 type keyOrder struct {
 	index keyIndex
 	known int64
+	// checked is how far the index reached before it shrank. A record below it that is locked and no longer in the
+	// index is the first unfinished one of its key, so it has the key of no record in the index.
+	checked int64
+	turns   turns
+	// outOfMemory is set if the index ends before the log because of Config.MaxKeyBytes.
+	outOfMemory bool
 	// barrier is a batch whose keys cannot be read, from its first unfinished record on. Its records enter the index one at a
 	// time, each when the index is empty.
 	barrier Span
@@ -30,7 +36,7 @@ type keyOrder struct {
 // discardKeys discards what is known of keys. An ordered queue then learns them again, and plans made before are void.
 func (q *Queue) discardKeys(now host.Instant) {
 	if q.order != nil {
-		q.waits.clearBehindKey()
+		q.waits.clearBehindKey(0)
 		q.next = min(q.next, now) // the due times of those records count again
 	}
 	q.order = nil

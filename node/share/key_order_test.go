@@ -13,8 +13,9 @@ import (
 // orderedScript is a script of an ordered queue.
 type orderedScript struct {
 	*script
-	log     keyedLog
-	members int
+	log keyedLog
+	// pace measures the deliveries if it is set.
+	pace *Pace
 }
 
 // newOrderedScript has one record for each letter, which is its key. A dash has none.
@@ -36,11 +37,14 @@ func newOrderedScript(t *testing.T, keys string, change func(*Config)) *orderedS
 func (s *orderedScript) acquire(member string, records int64) (acquired []Delivery) {
 	s.q.Update(s.applied, s.config, s.now)
 	for len(acquired) == 0 {
-		p := s.q.Pick(Want{Log: s.log.span(), Records: records, Members: s.members}, s.now)
+		p := s.q.Pick(Want{Log: s.log.span(), Records: records, Exact: true}, s.now)
 		if p.Empty() {
 			break
 		}
 		take := s.q.Take(member, &p, &Read{End: s.log.span().End})
+		if take != nil {
+			take.Load = s.pace.NewLoad()
+		}
 		s.apply(s.q.Learn(&p, s.log.readKeys(p.ReadKeys), s.now))
 		acquired = s.apply(take)
 	}
@@ -172,9 +176,10 @@ func TestTheLimitIsReportedWhileAHotKeyMoves(t *testing.T) {
 
 func TestMembersShareTheKeys(t *testing.T) {
 	s := newOrderedScript(t, "abcdefghijkl", nil)
-	s.members = 2
-	s.gets("0-2:1")
-	s.gets("3-5:1")
+	s.acquire("a", 1)
+	if got := s.q.FairShare(2, s.now); got != 3 {
+		t.Errorf("got a share of %v of 12 keys for one of two members, want 3", got)
+	}
 }
 
 func TestSessionsAreCountedByQueue(t *testing.T) {

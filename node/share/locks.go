@@ -26,6 +26,7 @@ type lock struct {
 	inherited bool
 	// origin is the span in which the records were first delivered.
 	origin Span
+	load   *Load
 }
 
 func (q *Queue) setLock(s Span, l lock) {
@@ -57,6 +58,10 @@ func (q *Queue) Expire(now host.Instant) *Write {
 			if e.value.end == expired {
 				w.Expired += part.Len()
 			}
+			if e.value.end == expired && !e.value.inherited {
+				w.Overdue += part.Len()
+			}
+			e.value.load.unlock(e.value.end)
 		}
 	}
 	return q.begin(w)

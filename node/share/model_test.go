@@ -97,7 +97,10 @@ func (m *model) acknowledge(t *rapid.T, member string, offset int64, kind AckTyp
 	r := &m.rows[offset]
 	holds, busy := r.holder == member && m.now < r.until, m.q.busy.overlaps(Span{offset, offset + 1})
 	w, code := m.q.Acknowledge(member, []Ack{of(offset, offset, kind)}, false, m.now)
-	if offset >= m.applied.Start && (code == wire.ErrNone) != (holds && !busy) {
+	// An offset without a record needs no lock, and its acknowledgement changes nothing.
+	gap := offset >= m.applied.Start && m.applied.At(offset).Finished() &&
+		(kind == Gap || m.applied.From(offset)[0].Cause == queue.Gap)
+	if offset >= m.applied.Start && (code == wire.ErrNone) != ((holds || gap) && !busy) {
 		t.Fatalf("at %d, %s acknowledges offset %d, which is %+v: got %v", m.now, member, offset, *r, code)
 	}
 	if code == wire.ErrNone && holds && kind == Renew {

@@ -29,6 +29,8 @@ type Config struct {
 	// MaxWaiting limits the entries of the schedule, or if Ordered is set the waiting records. MaxRanges limits the ranges of the
 	// replicated state. 0 is no limit.
 	MaxWaiting, MaxRanges int
+	// MaxKeyBytes limits the memory of the index of keys. 0 is no limit.
+	MaxKeyBytes int64
 }
 
 // backoff returns the delay after a record's count-th delivery.
@@ -110,6 +112,9 @@ func (q *Queue) Update(applied *queue.Queue, c Config, now host.Instant) {
 	}
 	if c.Ordered != (q.order != nil) {
 		q.discardKeys(now)
+	}
+	if q.order != nil {
+		q.fitKeys(now)
 	}
 }
 

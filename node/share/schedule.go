@@ -141,6 +141,9 @@ func (s *schedule) within(span Span, filter func(*bucket) bool) iter.Seq2[Span, 
 	return func(yield func(Span, wait) bool) {
 		for i := s.search(span.First); i < len(s.buckets) && span.Len() > 0; i++ {
 			b := &s.buckets[i]
+			if b.waits[0].First >= span.End {
+				return
+			}
 			if filter != nil && !filter(b) {
 				continue
 			}
@@ -201,13 +204,19 @@ func (s *schedule) changeTimestamps(change func(wait) wait) {
 	}
 }
 
-// clearBehindKey removes that flag everywhere. It builds the schedule anew, so that entries which only the flag kept apart merge.
-func (s *schedule) clearBehindKey() {
+// clearBehindKey removes that flag from an offset on. It builds the schedule anew, so that entries which only the flag
+// kept apart merge.
+func (s *schedule) clearBehindKey(from int64) {
 	old := s.buckets
 	*s = schedule{}
 	for _, b := range old {
 		for _, e := range b.waits {
-			s.set(e.Span, e.value&^behindKey)
+			if e.First < from {
+				s.set(Span{e.First, min(e.End, from)}, e.value)
+			}
+			if e.End > from {
+				s.set(Span{max(e.First, from), e.End}, e.value&^behindKey)
+			}
 		}
 	}
 }

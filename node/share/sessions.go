@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"millrace/net/wire"
+	"millrace/node/host"
 )
 
 // The session epochs that open and close a share session.
@@ -18,6 +19,9 @@ const maxSessionPartitions = 1 << 20
 
 // Member names a member of a share group.
 type Member struct{ Group, ID string }
+
+// Hash stands for the member in calls between brokers, where a collision is harmless.
+func (m Member) Hash() uint64 { return uint64(HashKey([]byte(m.Group + "\x00" + m.ID))) }
 
 // Client is the origin of a request.
 type Client struct {
@@ -38,11 +42,17 @@ type Session struct {
 	Client Client
 	// Partitions is replaced when it changes, so other tasks may keep reading it.
 	Partitions []Partition
-	// Fetches counts the fetches, so that the partitions can take turns.
+	// Fetches counts the fetches that took records, so that the partitions can take turns.
 	Fetches uint32
+	// Pace is set by Sessions.Open. A fetch without one gets what it asks for.
+	Pace *Pace
+	// WaitsUntil is the deadline of the member's fetch that waits for an ordered queue. WorkElsewhereUntil is how long
+	// another broker is taken to have ready keys for the member.
+	WaitsUntil, WorkElsewhereUntil host.Instant
 	// Ended is set once the session is closed or replaced.
 	Ended bool
 	epoch int32
+	hash  uint64 // of Member
 }
 
 // Sessions holds the share sessions of a broker. The zero value is empty.
@@ -71,6 +81,30 @@ func (t *Sessions) Members(key Key, cache *MemberCount) int {
 	return cache.members
 }
 
+// Absent returns the ascending hashes of the members that read one of some queues, but have no fetch waiting.
+func (t *Sessions) Absent(queues map[Key]bool, now host.Instant) (hashes []uint64) {
+	for m, s := range t.byMember { //host:ordered the result is sorted
+		listed := func(p Partition) bool { return queues[Key{Group: m.Group, Topic: p.Topic, Partition: p.Index}] }
+		if now >= s.WaitsUntil && slices.ContainsFunc(s.Partitions, listed) {
+			hashes = append(hashes, s.hash)
+		}
+	}
+	slices.Sort(hashes)
+	return hashes
+}
+
+// NoteWorkElsewhere takes another broker's result of Absent. It returns the groups in which such a member waits.
+func (t *Sessions) NoteWorkElsewhere(hashes []uint64, until, now host.Instant) (waiting map[string]bool) {
+	waiting = map[string]bool{}
+	for m, s := range t.byMember { //host:ordered the sessions are independent
+		if _, named := slices.BinarySearch(hashes, s.hash); named {
+			s.WorkElsewhereUntil = until
+			waiting[m.Group] = waiting[m.Group] || now < s.WaitsUntil
+		}
+	}
+	return waiting
+}
+
 // Len returns the number of sessions.
 func (t *Sessions) Len() int { return len(t.byMember) }
 
@@ -90,13 +124,15 @@ func (t *Sessions) Open(m Member, c Client, partitions []Partition, limit int) (
 	if sessions >= limit || held+len(partitions) > maxSessionPartitions {
 		return nil, wire.ErrShareSessionLimitReached
 	}
+	pace := new(Pace)
 	if old != nil {
+		pace = old.Pace
 		t.Close(old)
 	}
 	if t.byMember == nil {
 		t.byMember, t.byConnection = map[Member]*Session{}, map[int64][]*Session{}
 	}
-	s := &Session{Member: m, Client: c, Partitions: partitions, epoch: 1}
+	s := &Session{Member: m, Client: c, Partitions: partitions, Pace: pace, epoch: 1, hash: m.Hash()}
 	t.byMember[m] = s
 	t.byConnection[c.Connection] = append(t.byConnection[c.Connection], s)
 	t.partitions += len(partitions)

@@ -1,6 +1,7 @@
 package share
 
 import (
+	"cmp"
 	"slices"
 
 	"millrace/node/host"
@@ -18,14 +19,33 @@ type Write struct {
 	Actions []queue.Action
 	// Deliveries are the records that a take is meant to lock.
 	Deliveries []Delivery
-	// Expired counts the records whose locks ran out.
-	Expired int64
+	// Load, which the caller of Take may set, measures how long the member takes for the deliveries.
+	Load *Load
+	// Expired counts the records whose locks ran out, and Overdue those of them that this leader has delivered.
+	Expired, Overdue int64
 
+	// markers are the offsets of Read.Marker.
+	markers    []Delivery
 	generation int
 	member     string
 	abandoned  bool
 	// unindexed is set if the offsets are missing from the index of keys, which relies on this write to archive them.
 	unindexed bool
+}
+
+// Delivers reports whether a take has anything for the response.
+func (w *Write) Delivers() bool { return len(w.Deliveries)+len(w.markers) > 0 }
+
+// GivenUp counts the records that the write gives up without a dead letter.
+func (w *Write) GivenUp() (records int64) {
+	for _, a := range w.Actions {
+		for _, s := range a.Spans {
+			if s.State == queue.Archived && (s.Cause == queue.Rejected || s.Cause == queue.Exhausted) {
+				records += s.End - s.First
+			}
+		}
+	}
+	return records
 }
 
 func (q *Queue) newWrite() *Write { return &Write{generation: q.generation} }
@@ -96,7 +116,29 @@ func (q *Queue) Complete(w *Write, applied bool, now host.Instant) (acquired []D
 	if w.abandoned || !applied {
 		return nil
 	}
-	return acquired
+	return withMarkers(acquired, w.markers)
+}
+
+// withMarkers merges two ascending lists of deliveries, and joins adjacent ones.
+func withMarkers(acquired, markers []Delivery) (joined []Delivery) {
+	if len(markers) == 0 {
+		return acquired
+	}
+	all := slices.Concat(acquired, markers)
+	slices.SortFunc(all, func(a, b Delivery) int { return cmp.Compare(a.First, b.First) })
+	for _, d := range all {
+		joined = appendDelivery(joined, d)
+	}
+	return joined
+}
+
+// appendDelivery appends a delivery, or extends the last one by it.
+func appendDelivery(list []Delivery, d Delivery) []Delivery {
+	if n := len(list); n > 0 && list[n-1].End == d.First && list[n-1].Count == d.Count {
+		list[n-1].End = d.End
+		return list
+	}
+	return append(list, d)
 }
 
 // resolved ends the locks of a span, and begins the back-off of the records that are available again.
@@ -132,8 +174,9 @@ func (q *Queue) beginLocks(w *Write, applied bool, now host.Instant) (acquired [
 				continue
 			}
 			acquired = append(acquired, Delivery{part, r.Count})
+			w.Load.lock(part.Len(), now)
 			for piece, origin := range q.origins.pieces(part) {
-				l := lock{owner: w.member, deadline: now.Add(q.config.LockDuration), origin: part}
+				l := lock{owner: w.member, deadline: now.Add(q.config.LockDuration), origin: part, load: w.Load}
 				if origin != nil && r.Count > 1 {
 					l.origin = *origin
 				}

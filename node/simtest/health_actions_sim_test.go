@@ -61,6 +61,8 @@ var actionCases = map[*health.Kind]actionCase{
 	health.WaitingLetters:      {cause: omitDeadLetterTopic},
 	health.QueueBlocked:        {cause: exceedWaitingLimit},
 	health.QueueKeyLimit:       {cause: exceedKeyLimit},
+	health.QueueLocksExpiring:  {cause: outlastLocks},
+	health.QueueRecordsGivenUp: {cause: rejectWithoutLetter},
 	health.QueueNearRetention:  {cause: approachQueueRetention},
 	health.QueueRecordsRemoved: {cause: removeUnfinishedRecords},
 }

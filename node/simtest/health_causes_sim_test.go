@@ -286,6 +286,32 @@ func exceedKeyLimit(x *configWorld) func() {
 	}
 }
 
+// outlastLocks has a job of 20 s under locks of 15 s. One expiry is no reason for a warning.
+func outlastLocks(x *configWorld) func() {
+	const job = 20 * time.Second
+	x.configureGroup("share.record.lock.duration.ms", "15000")
+	m := x.holdFirstRecord()
+	x.h.Clock.Sleep(job)
+	x.want(!x.reports(health.QueueLocksExpiring), "got %s after one expiry, want no warning", x.healthAt(0))
+	x.must(m.gets(1, time.Second, "0-0:2"))
+	x.h.Clock.Sleep(job)
+	return func() {
+		x.configureGroup("share.record.lock.duration.ms", "30000")
+		x.must(m.gets(1, time.Second, "0-0:3"))
+		x.h.Clock.Sleep(job)
+		x.acknowledge(m, 0, ackAccept)
+		x.h.Clock.Sleep(2 * time.Minute)
+	}
+}
+
+func rejectWithoutLetter(x *configWorld) func() {
+	x.acknowledge(x.holdFirstRecord(), 0, ackReject)
+	return func() {
+		x.createDeadLetterTopic("dlq.t")
+		x.configureGroup("errors.deadletterqueue.topic.name", "dlq.t")
+	}
+}
+
 // leaveRecordUnfinished returns once the group g has finished offset 0 of t, and has yet to fetch offset 1.
 func (x *configWorld) leaveRecordUnfinished() {
 	x.acknowledge(x.holdFirstRecord(), 0, ackAccept)

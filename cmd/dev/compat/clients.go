@@ -28,6 +28,8 @@ var clients = []*client{
 	{name: "spark", kind: system, rotation: "engines", needs: "Java 17 and Maven", install: installSpark, least: 1, alone: true},
 	{name: "authentication", kind: scenario, needs: "Java 17, Maven and Python 3 with venv", install: installLogins, least: 13, alone: true, kills: true},
 	{name: "ordered queue", kind: scenario, needs: "Java 17, Maven and Python 3 with venv", install: installOrderedQueue, least: 1, alone: true, kills: true, exclusive: true},
+	{name: "job matrix", kind: scenario, needs: "Java 17, Maven and Python 3 with venv", install: installJobMatrix,
+		least: len(jobLibraries) + 1, alone: true, kills: true, exclusive: true},
 	{name: "tiered storage", kind: scenario, needs: "Java 17, Maven and kcat", install: installTiered, least: 7, alone: true, kills: true, exclusive: true},
 	{name: "migration from kafka", kind: scenario, needs: "Java 17, Maven and kcat", install: installMigration, least: 9, alone: true, kills: true, exclusive: true},
 	{name: "rolling deploy from kafka", kind: scenario, needs: "Java 17, Maven and Python 3 with venv",

@@ -45,7 +45,8 @@ func installOrderedQueue(ctx context.Context) (runner, error) {
 		at := &place{name: threeNodes, factor: 3, areas: p.areas, binary: p.binary}
 		r.check(ctx, at, shareArea, "order by key through kills", func(ctx context.Context) (string, error) {
 			return "six workers of three libraries, compressed batches, released and rejected jobs, each broker killed once: " +
-				"no job begins before the one before it with its key has ended", runOrderedQueue(ctx, at, libraries)
+				"no job begins before the one before it with its key has ended",
+				onOwnCluster(ctx, at, func(admin *cluster) error { return runOrderedQueue(ctx, at, admin, libraries) })
 		})
 	}, nil
 }
@@ -71,7 +72,8 @@ type orderedRun struct {
 	ended map[string]int
 }
 
-func runOrderedQueue(ctx context.Context, p *place, libraries []orderedLibrary) error {
+// onOwnCluster starts three brokers for a place, and calls run with a client of shareAdmin.
+func onOwnCluster(ctx context.Context, p *place, run func(admin *cluster) error) error {
 	dir, err := os.MkdirTemp("", "compat-ordered-")
 	if err != nil {
 		return err
@@ -90,12 +92,16 @@ func runOrderedQueue(ctx context.Context, p *place, libraries []orderedLibrary) 
 		return err
 	}
 	defer admin.Close()
+	return run(admin)
+}
+
+func runOrderedQueue(ctx context.Context, p *place, admin *cluster, libraries []orderedLibrary) error {
 	o := &orderedRun{queue: newShareQueue(p, nil, admin, "ordered"), ended: map[string]int{}}
 	if err := createTopic(ctx, admin, orderedLetters, 1, p.factor, map[string]string{"errors.deadletterqueue.group.enable": "true"}); err != nil {
 		return err
 	}
 	// Records in flight at a kill come again when their locks end.
-	err = o.queue.create(ctx, orderedPartitions, 0, "millrace.share.order=key", "millrace.share.backoff.ms=20", "millrace.share.backoff.max.ms=100",
+	err := o.queue.create(ctx, orderedPartitions, 0, "millrace.share.order=key", "millrace.share.backoff.ms=20", "millrace.share.backoff.max.ms=100",
 		"share.record.lock.duration.ms=4000", "share.delivery.count.limit=10", "errors.deadletterqueue.topic.name="+orderedLetters)
 	if err != nil {
 		return err

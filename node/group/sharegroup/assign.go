@@ -25,8 +25,11 @@ type pool struct {
 }
 
 // assign returns the target of each member. Within a pool, every partition goes to ⌈members / partitions⌉ members, the members'
-// counts differ by at most one, and members keep what they can of their previous targets.
-func assign(members []member, previous map[string]assignment, topics []kind.Topic, assignable func(kind.Topic) []int32) []assignment {
+// counts differ by at most one, and members keep what they can of their previous targets. An ordered group overlaps instead.
+func assign(
+	members []member, previous map[string]assignment, topics []kind.Topic, assignable func(kind.Topic) []int32,
+	ordered bool,
+) []assignment {
 	had := make([]map[partitionID]bool, len(members))
 	for i, m := range members {
 		had[i] = map[partitionID]bool{}
@@ -38,9 +41,15 @@ func assign(members []member, previous map[string]assignment, topics []kind.Topi
 	}
 	got := make([][]partitionID, len(members))
 	for _, p := range pools(members, topics, assignable) {
-		// Surplus partitions go to the members that have the fewest from earlier pools.
-		slices.SortStableFunc(p.members, func(a, b int) int { return cmp.Compare(len(got[a]), len(got[b])) })
-		for i, share := range p.spread(had) {
+		var shares [][]int
+		if ordered {
+			shares = p.overlap()
+		} else {
+			// Surplus partitions go to the members that have the fewest from earlier pools.
+			slices.SortStableFunc(p.members, func(a, b int) int { return cmp.Compare(len(got[a]), len(got[b])) })
+			shares = p.spread(had)
+		}
+		for i, share := range shares {
 			for _, at := range share {
 				got[p.members[i]] = append(got[p.members[i]], p.partitions[at])
 			}
@@ -83,6 +92,28 @@ func pools(members []member, topics []kind.Topic, assignable func(kind.Topic) []
 		}
 	}
 	return all
+}
+
+// In an ordered group, each member has at least overlapPartitions partitions, and each partition at least
+// overlapMembers members, as far as there are so many. Giving everything to everyone would make each fetch of a large
+// group visit every partition.
+const (
+	overlapPartitions = 32
+	overlapMembers    = 4
+)
+
+// overlap is spread for an ordered group, in which a slow job must not hold up a partition beside idle members.
+// The members get runs of partitions that begin at even distances.
+func (p *pool) overlap() [][]int {
+	members, partitions := len(p.members), len(p.partitions)
+	each := min(max(overlapPartitions, (overlapMembers*partitions+members-1)/members), partitions)
+	shares := make([][]int, members)
+	for i := range shares {
+		for j := range each {
+			shares[i] = append(shares[i], (i*partitions/members+j)%partitions)
+		}
+	}
+	return shares
 }
 
 // spread returns for each member of the pool the indexes of its partitions.

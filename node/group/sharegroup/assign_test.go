@@ -23,7 +23,7 @@ func TestAssignIsBalancedAndStable(t *testing.T) {
 			count := int(topics[0].Partitions + topics[1].Partitions)
 			sharing := (len(members) + count - 1) / count
 			holders := map[partitionID]int{}
-			targets := assign(members, g.targets, topics, g.assignable)
+			targets := assign(members, g.targets, topics, g.assignable, false)
 			clear(g.targets)
 			for i, target := range targets {
 				g.targets[members[i].id] = target
@@ -45,10 +45,34 @@ func TestAssignIsBalancedAndStable(t *testing.T) {
 					t.Fatalf("%v has %d members, want %d; %d of %d partitions are assigned", p, n, sharing, len(holders), count)
 				}
 			}
-			for i, again := range assign(members, g.targets, topics, g.assignable) {
+			for i, again := range assign(members, g.targets, topics, g.assignable, false) {
 				if !again.equal(targets[i]) {
 					t.Fatalf("without a change member %d went from %v to %v", i, targets[i], again)
 				}
+			}
+		}
+	})
+}
+
+// TestOrderedMembersOverlap wants no partition to depend on one member, which a slow job could occupy.
+func TestOrderedMembersOverlap(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		members := rapid.IntRange(1, 200).Draw(t, "members")
+		partitions := rapid.IntRange(1, 1000).Draw(t, "partitions")
+		p := pool{members: make([]int, members), partitions: make([]partitionID, partitions)}
+		holders := make([]int, partitions)
+		for _, share := range p.overlap() {
+			for _, at := range share {
+				holders[at]++
+			}
+		}
+		want := min(members, overlapMembers)
+		if partitions <= overlapPartitions {
+			want = members
+		}
+		for at, got := range holders {
+			if got < want || got > members {
+				t.Fatalf("partition %d has %d members, want %d to %d", at, got, want, members)
 			}
 		}
 	})

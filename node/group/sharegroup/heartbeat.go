@@ -15,7 +15,11 @@ const (
 	sessionTimeout     = "share.session.timeout.ms"
 	heartbeatInterval  = "share.heartbeat.interval.ms"
 	assignmentInterval = "share.assignment.interval.ms"
+	keyOrder           = "millrace.share.order"
 )
+
+// isOrdered reports whether the group keeps the order of each key.
+func isOrdered(env *kind.Env) bool { return env.Settings.String(keyOrder) == "key" }
 
 // maxMemberID is the length of a UUID in its longest form.
 const maxMemberID = 36
@@ -134,12 +138,12 @@ func (g *group) updateEpoch(env *kind.Env, out *kind.Outcome, m member, why stri
 	}
 	topics := subscribedTopics(env.Cluster, g.membersWith(m))
 	g.subscribe(env, out, topics)
-	hash := g.hash(topics)
+	hash := g.hash(env, topics)
 	switch {
 	case why != "":
 		out.Rebalance = &kind.Rebalance{Epoch: g.Epoch + 1, Member: m.identity(), Why: why}
 	case hash != g.Hash:
-		out.Rebalance = &kind.Rebalance{Epoch: g.Epoch + 1, Why: "the partitions of its topics have changed"}
+		out.Rebalance = &kind.Rebalance{Epoch: g.Epoch + 1, Why: "its order or the partitions of its topics have changed"}
 	default:
 		return g.Epoch
 	}
@@ -155,7 +159,7 @@ func (g *group) updateTarget(env *kind.Env, out *kind.Outcome, m member, epoch i
 	}
 	members := g.membersWith(m)
 	divide := func(members []member) []assignment {
-		return assign(members, g.targets, subscribedTopics(env.Cluster, members), g.assignable)
+		return assign(members, g.targets, subscribedTopics(env.Cluster, members), g.assignable, isOrdered(env))
 	}
 	for i, next := range assignBesideHTTP(members, divide) {
 		id := members[i].id
@@ -203,12 +207,15 @@ func subscribedTopics(cluster kind.Cluster, members []member) []kind.Topic {
 	return topics
 }
 
-// hash covers the assignable partitions of the topics.
-func (g *group) hash(topics []kind.Topic) int64 {
+// hash covers the assignable partitions of the topics, and whether the group is ordered.
+func (g *group) hash(env *kind.Env, topics []kind.Topic) int64 {
 	if len(topics) == 0 {
 		return 0
 	}
 	h := fnv.New64a()
+	if isOrdered(env) {
+		h.Write([]byte(keyOrder))
+	}
 	for _, t := range topics {
 		b := binary.BigEndian.AppendUint32(t.ID[:], uint32(t.Partitions))
 		for _, o := range g.topic(t.ID).orders {
@@ -229,7 +236,7 @@ func (g *group) remove(env *kind.Env, m member, why string) kind.Outcome {
 	}
 	rest := slices.DeleteFunc(g.membersWith(m), func(other member) bool { return other.id == m.id })
 	out.Put(kind.GroupKey(keyGroup, g.id),
-		&wire.ShareGroupMetadataValue{Epoch: g.Epoch + 1, MetadataHash: g.hash(subscribedTopics(env.Cluster, rest))})
+		&wire.ShareGroupMetadataValue{Epoch: g.Epoch + 1, MetadataHash: g.hash(env, subscribedTopics(env.Cluster, rest))})
 	if len(rest) == 0 {
 		out.Put(kind.GroupKey(keyTarget, g.id), &wire.ShareGroupTargetAssignmentMetadataValue{AssignmentEpoch: g.Epoch + 1})
 	}

@@ -33,6 +33,8 @@ type MemoryBudgets struct {
 	Tables int64
 	// Relay is for the uploads of replication through the bucket, and again for its downloads.
 	Relay int64
+	// KeyIndexes is for the key indexes of all ordered queues.
+	KeyIndexes int64
 }
 
 const (
@@ -73,7 +75,7 @@ func BudgetsFor(limit int64) MemoryBudgets {
 		shard:      shard.Limits{InflightBytes: growing(32, 32<<20), Unread: share(16, 128<<20), Window: share(256, 8<<20)},
 		compaction: share(16, 128<<20), Decompressed: share(4, 128<<20), Validations: share(32<<20, 256),
 		RemoteCache: growing(16, 256<<20), Uploads: growing(16, 64<<20), Tables: share(8, 256<<20),
-		Relay: growing(32, 64<<20),
+		Relay: growing(32, 64<<20), KeyIndexes: growing(16, 128<<20),
 	}
 	if n := share(1024, 1<<20); n > 0 {
 		b.chunk = 1 << (bits.Len64(uint64(n)) - 1)

@@ -116,6 +116,7 @@ func (s *Service) totals() (list []Totals) {
 		counts := letters[[2]string{t.Group, t.Topic}]
 		counts.Locked, counts.Delayed, counts.BehindKey = t.Locked, t.Delayed, t.BehindKey
 		counts.Blocked, counts.KeyLimit, counts.RetentionUsed = t.Blocked, t.KeyLimit, t.RetentionUsed
+		counts.Expiring, counts.GivenUp = t.Expiring, t.GivenUp
 		if s.broker.Host.Clock.Wall().Sub(t.RemovedAt) < shares.RemovalReported {
 			counts.Removed = t.Removed
 		}

@@ -29,6 +29,8 @@ func (s *Service) shareFetch(c *core.Request, q *wire.ShareFetchRequest) wire.Me
 		maxBytes: min(int64(q.MaxBytes), s.broker.FetchMaxBytes, s.broker.Quotas.MaxFetchBytes(c)),
 		deadline: c.Arrived.Add(min(time.Duration(max(q.MaxWaitMs, 0))*time.Millisecond, maxFetchWait)),
 	}
+	f.maxDeadline = f.deadline
+	f.prefetches = !f.exact && c.Version >= 2
 	f.minBytes = min(int64(q.MinBytes), f.maxBytes)
 	if f.code = f.begin(q); f.code == wire.ErrShareSessionLimitReached {
 		f.sleepUntil(f.deadline) // as in Kafka, or clients would retry without a pause
@@ -109,7 +111,7 @@ func (f *fetch) begin(q *wire.ShareFetchRequest) wire.ErrorCode {
 		if code == wire.ErrNone {
 			f.acknowledge(l, f.session)
 			partitions, turn = f.session.Partitions, f.session.Fetches
-			f.session.Fetches++
+			f.began = l.now
 		}
 	})
 	if code == wire.ErrNone && !q.IsRenewAck && f.epoch != share.FinalEpoch {

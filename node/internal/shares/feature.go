@@ -12,9 +12,10 @@ import (
 )
 
 const (
-	callAcknowledge = store.FirstCall + 27 // acknowledgeCall to a partition's leader; returns an error code
-	callOrder       = store.FirstCall + 28 // orderCall to the leader of partitions; returns an error code for each
-	callPositions   = store.FirstCall + 29 // keys to the leader of partitions; returns a share.Position for each
+	callAcknowledge = store.FirstCall + 27  // acknowledgeCall to a partition's leader; returns an error code
+	callOrder       = store.FirstCall + 28  // orderCall to the leader of partitions; returns an error code for each
+	callPositions   = store.FirstCall + 29  // keys to the leader of partitions; returns a share.Position for each
+	callReady       = store.FirstCall + 150 // readyCall to every other broker; returns nothing
 )
 
 // Service serves share groups at the partitions that this broker leads.
@@ -28,6 +29,7 @@ type Service struct {
 	coders       *host.Spares[*batch.Coders]
 	counters     *counters
 	waiting      *host.Snapshot[[]waitState]
+	failures     *host.Snapshot[[]jobFailures]
 	ageSearches  *host.Snapshot[map[share.Key]ageSearch]
 	// removedLock orders the shards that replace removed.
 	removed     *host.Snapshot[[]removal]
@@ -66,6 +68,7 @@ func New(b *core.Broker, coordinators share.Coordinators) *Service {
 			core.JSONCall(callAcknowledge, s.serveAcknowledge),
 			core.JSONCall(callOrder, s.serveOrder),
 			core.JSONCall(callPositions, s.servePositions),
+			core.JSONCall(callReady, s.serveReady),
 		},
 		Init:         s.init,
 		Drain:        s.drain,
@@ -87,6 +90,7 @@ func (s *Service) init() error {
 	s.started, s.stopping, s.stopped = host.NewCounter(tasks), host.NewCounter(tasks), host.NewFuture[struct{}](tasks)
 	s.coders = batch.NewSpareCoders(tasks, 2)
 	s.counters = newCounters(tasks)
+	s.failures = host.NewSnapshot(tasks, new([]jobFailures))
 	s.ageSearches = host.NewSnapshot(tasks, new(map[share.Key]ageSearch))
 	s.waiting, s.removed = host.NewSnapshot(tasks, new([]waitState)), host.NewSnapshot(tasks, new([]removal))
 	return nil

@@ -31,18 +31,27 @@ type fetch struct {
 	exact                          bool
 	acknowledges                   bool
 	// ordered is set once the fetch has met an ordered queue.
-	ordered  bool
-	deadline host.Instant
-	items    []fetchItem
+	ordered bool
+	// prefetches is set if the client may fetch more than it works on. Those of version 1 ask one broker at a time.
+	prefetches bool
+	// began is when the leader task first saw the fetch. maxDeadline is the client's deadline, and deadline may be earlier.
+	began, deadline, maxDeadline host.Instant
+	// postponed is set if the fetch is to respond at its deadline, without records.
+	postponed bool
+	items     []fetchItem
 	// code is the error of the whole request.
 	code wire.ErrorCode
 
 	// The following fields describe the current round.
 	planned, bytes int64
+	// fairShare sums up the member's shares of the ordered queues so far.
+	fairShare float64
 	// turns counts the queues whose turn the fetch has.
 	turns int
 	// full is set if a longer wait could not add to the response.
 	full bool
+	// atAllowance is set if the last plan has all that the member may get, so that it must not wait for more bytes.
+	atAllowance bool
 	// crowded is set if the memory budget was exhausted, or records are being downloaded.
 	crowded bool
 	// outOfFiles is set if readers hold too many segments open, so that the round reads no more.
@@ -131,6 +140,9 @@ func (f *fetch) run() {
 		switch {
 		case result == finished || f.Closing():
 			done = true
+		case f.postponed:
+			f.sleepUntil(f.deadline)
+			done = true
 		case result == progressed:
 			done = late && rounds >= freeRounds
 		case result == tooLittle:
@@ -193,7 +205,7 @@ func (item *fetchItem) unwatch(w host.Waiter) {
 
 // round makes one attempt to acquire records.
 func (f *fetch) round() outcome {
-	f.planned, f.bytes, f.turns = 0, 0, 0
+	f.planned, f.bytes, f.turns, f.fairShare = 0, 0, 0, 0
 	f.full, f.crowded, f.outOfFiles = false, false, false
 	ended := false
 	f.inLeader(func(l *leader) {
@@ -244,11 +256,23 @@ func (f *fetch) pick(l *leader) {
 		if f.full {
 			continue
 		}
-		f.ordered = f.ordered || q.ordered()
-		plan := l.plan(q, f.maxRecords-f.planned, f.exact)
+		if q.ordered() {
+			f.ordered = true
+			f.shortenWait(l, q)
+		}
+		records, exact := f.allowance(l, q)
+		if records <= 0 {
+			continue
+		}
+		plan := l.plan(q, records, exact)
 		if plan.Empty() || (plan.Isolated && f.planned > 0) {
 			continue
 		}
+		if plan.Records > 0 && f.planned == 0 && f.postpones(l, q) {
+			f.postponed = true
+			return
+		}
+		f.atAllowance = plan.Records >= records
 		item.turn, q.reading = turn{plan: plan, applied: q.state.Applied(), config: q.state.Config(), clock: q.clock}, true
 		f.turns++
 		f.planned += plan.Records
@@ -275,7 +299,7 @@ func (f *fetch) admit() (result outcome, admitted bool) {
 		return tooLittle, true
 	case f.bytes == 0:
 		return progressed, true
-	case f.bytes < f.minBytes && !f.full && f.Now() < f.deadline:
+	case f.bytes < f.minBytes && !f.full && !f.atAllowance && f.Now() < f.deadline:
 		return tooLittle, false
 	}
 	admitted = f.Broker.Quotas.AdmitFetch(f.Request, f.bytes)
@@ -306,6 +330,8 @@ func (f *fetch) reauthorize() {
 
 // take ends the turns of a round, and proposes what was read if it is admitted. It runs in the leader task.
 func (f *fetch) take(l *leader, admitted bool) {
+	load := f.session.Pace.NewLoad()
+	delivers := false
 	for i := range f.items {
 		item := &f.items[i]
 		if item.plan.Empty() {
@@ -316,10 +342,12 @@ func (f *fetch) take(l *leader, admitted bool) {
 		if admitted && !q.ended {
 			l.update(q)
 			if w := q.state.Take(f.member.ID, &item.plan, &item.read); w != nil {
+				w.Load = load
 				t := &take{q, w, host.NewFuture[takeResult](l.broker.Host.Tasks)}
 				l.store(q, w, func(code wire.ErrorCode, acquired []share.Delivery) { t.result.Set(takeResult{code, acquired}) })
-				if len(w.Deliveries) > 0 {
+				if w.Delivers() {
 					item.take = t
+					delivers = true
 				}
 			}
 		}
@@ -328,6 +356,10 @@ func (f *fetch) take(l *leader, admitted bool) {
 		}
 		item.turn, q.reading = turn{}, false
 		l.settle(q)
+	}
+	if delivers {
+		f.session.Fetches++
+		f.session.WaitsUntil = 0
 	}
 }
 

@@ -49,8 +49,7 @@ func (s *selection) borrow(r *partition.Range, from, to int64) {
 // inspect returns what to send of a range, and notes the offsets that must not be delivered: those without a record,
 // aborted records under read_committed, and records whose timestamp has not come.
 //
-// A transaction marker is delivered, as in Kafka: clients acknowledge it as a gap, and Java reports its offset to the commit
-// callback. It is not delivered again, so that it never reaches the delivery limit and the dead letter topic.
+// A transaction marker is never locked, since librdkafka does not acknowledge a fetch that has no record.
 func (f *fetch) inspect(item *fetchItem, r *partition.Range, from int64, again bool) (out selection, err error) {
 	_, planned := item.plan.Within(share.Span{First: from, End: r.Next})
 	bulk := !again && planned == r.Next-from && planned >= bulkRecords
@@ -67,6 +66,7 @@ func (f *fetch) inspect(item *fetchItem, r *partition.Range, from int64, again b
 		position += int64(h.Size())
 		switch {
 		case h.Control() && !again:
+			item.read.Marker(s)
 		case h.Control() || h.Count == 0:
 			item.read.Skip(s, queue.Gap)
 		case isAborted(h, aborted):
@@ -109,7 +109,7 @@ func isAborted(h *batch.Header, aborted []partition.AbortedTransaction) bool {
 // sent whole, it returns one of only the records to deliver, or nil if there are none.
 func (f *fetch) trim(item *fetchItem, h *batch.Header, s share.Span, load loader) (trimmed []byte, whole bool, err error) {
 	spans, planned := item.plan.Within(s)
-	if item.config.Ordered && planned > 0 && h.Count <= h.LastOffsetDelta {
+	if planned > 0 && h.Count <= h.LastOffsetDelta {
 		planned -= f.skipCompacted(item, h, s, load)
 	}
 	early := item.early(h.MaxTimestamp)

@@ -85,12 +85,14 @@ func (f *fetch) readBatchKeys(item *fetchItem, s share.Span, load loader) error 
 	return nil
 }
 
-// skipCompacted archives the offsets of a batch, within s, whose records compaction has removed since their keys were read. It
-// returns how many of them were planned. Such an offset would often be all that a fetch acquires, and librdkafka never acknowledges
-// that. If one is planned, the whole batch is searched, so that a key's removed backlog does not take a write for each record.
+// skipCompacted archives the offsets of a batch, within s, whose records compaction has removed. It returns how many of
+// them were planned. Such offsets can be all that a fetch acquires, and librdkafka never acknowledges that.
+//
+// The whole batch is searched, so that a removed backlog does not take a write for each record. An ordered queue first
+// looks at the planned offsets alone, which it has cached.
 func (f *fetch) skipCompacted(item *fetchItem, h *batch.Header, s share.Span, load loader) (planned int64) {
 	spans, _ := item.plan.Within(s)
-	if len(f.removed(item, h, load, spans)) == 0 {
+	if item.config.Ordered && len(f.removed(item, h, load, spans)) == 0 {
 		return 0
 	}
 	for _, gap := range f.removed(item, h, load, []share.Span{s}) {
@@ -145,6 +147,20 @@ func (l *leader) learn(q *ledQueue, t *turn) {
 	if w := q.state.Learn(&t.plan, &t.keys, l.now); w != nil {
 		l.store(q, w, nil)
 	}
+}
+
+// defaultKeyBudget is the memory of all key indexes of a broker that has no memory limit.
+const defaultKeyBudget = 128 << 20
+
+// shareKeyBudget divides the broker's budget among the indexes. Each applies its allowance with its next update.
+func (l *leader) shareKeyBudget() {
+	var demands []int64
+	for _, q := range l.all {
+		if !q.ended && q.ordered() {
+			demands = append(demands, q.state.KeyDemand())
+		}
+	}
+	l.keyAllowance = share.KeyAllowance(l.keyBudget, demands)
 }
 
 // KeyAt returns the key of a record, or nil if it has none or cannot be read now. It does not wait for the object store.

@@ -1,10 +1,12 @@
 package shares
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"millrace/net/wire"
+	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/shard"
@@ -52,6 +54,13 @@ type leader struct {
 	swept, timer host.Instant
 	// batchesUntil is when the cache of batches is emptied; 0 if no ordered queue has used it since.
 	batchesUntil host.Instant
+	// keyBudget limits the memory of all key indexes, and keyAllowance that of each.
+	keyBudget, keyAllowance int64
+	// announceAt is the earliest time for the next announcement of ready keys.
+	announceAt host.Instant
+	// failuresChanged is set until a sweep has published failures.
+	failures        []jobFailures
+	failuresChanged bool
 }
 
 // write is an entry in flight, or a ReadIndex.
@@ -63,9 +72,12 @@ type write struct {
 
 func newLeader(s *Service) *leader {
 	b := s.broker
+	layers := b.Layers(b.Store.Catalog())
+	keyBudget := cmp.Or(layers.Int(config.ShareKeyIndexBytes), b.Budgets.KeyIndexes, defaultKeyBudget)
 	return &leader{
 		service: s, broker: b, queues: map[share.Key]*ledQueue{}, timer: host.Never,
-		maxSessions: int(b.Layers(b.Store.Catalog()).Int("group.share.max.share.sessions")),
+		maxSessions: int(layers.Int("group.share.max.share.sessions")),
+		keyBudget:   keyBudget, keyAllowance: share.KeyAllowance(keyBudget, nil),
 	}
 }
 
@@ -132,6 +144,7 @@ func (l *leader) store(q *ledQueue, w *share.Write, done func(wire.ErrorCode, []
 		acquired := q.state.Complete(w, code == wire.ErrNone, l.now)
 		if code == wire.ErrNone {
 			l.service.counters.countWrite(w)
+			l.noteFailures(q, w)
 		}
 		if done != nil {
 			done(code, acquired)
@@ -168,6 +181,7 @@ func (l *leader) sweep() {
 	var shards []*shard.Shard
 	var states []waitState
 	l.unopened = 0
+	l.shareKeyBudget()
 	for _, q := range l.all {
 		if at, code := l.broker.Cluster.Lookup(q.key.Topic, q.key.Partition); code != wire.ErrNone || !q.ledAt(at) {
 			l.end(q)
@@ -199,6 +213,8 @@ func (l *leader) sweep() {
 		}
 	}
 	l.expireBatches()
+	l.announceReady()
+	l.publishFailures()
 	l.watchShards(shards)
 	l.service.waiting.Store(&states)
 }

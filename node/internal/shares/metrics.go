@@ -67,6 +67,8 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 	locked := gauge("millrace_queue_locked_records", "Records of a topic that members of a share group hold, in the partitions that this node leads.")
 	delayed := gauge("millrace_queue_delayed_records", "Records of a topic that wait for their back-off or timestamp before a share group gets them.")
 	behindKey := gauge("millrace_queue_behind_key_records", "Records of a topic that wait for another record of their key in an ordered share group.")
+	keyBytes := gauge("millrace_queue_key_index_bytes",
+		"Estimated memory of the key indexes of an ordered share group, in the partitions that this node leads.")
 	blocked := gauge("millrace_queue_blocked_partitions",
 		"Partitions in which a limit or the object store holds up records of a share group.")
 	age := gauge("millrace_queue_oldest_unfinished_seconds",
@@ -88,6 +90,7 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 		add(&locked, float64(t.Locked))
 		add(&delayed, float64(t.Delayed))
 		add(&behindKey, float64(t.BehindKey))
+		add(&keyBytes, float64(t.KeyBytes))
 		add(&blocked, float64(t.BlockedPartitions))
 		add(&age, t.Oldest.Seconds())
 		add(&used, t.RetentionUsed)
@@ -95,7 +98,7 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 		add(&removed, float64(t.Removed))
 	}
 	return []core.Metric{
-		acks, lag, locked, delayed, behindKey, blocked, age, used, retained, removed,
+		acks, lag, locked, delayed, behindKey, keyBytes, blocked, age, used, retained, removed,
 		core.GaugeMetric("millrace_queue_hidden", "Pairs of share group and topic that are not shown, since there are too many.", float64(len(totals)-len(shown))),
 		core.CounterMetric("millrace_queue_deliveries_total", "Records delivered to share consumers, including redeliveries.", core.MetricCounter, c.deliveries),
 		core.CounterMetric("millrace_queue_redeliveries_total", "Records delivered to share consumers after their first delivery.", core.MetricCounter, c.redeliveries),

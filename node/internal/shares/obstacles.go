@@ -131,6 +131,9 @@ func (q *ledQueue) keysHeld(now host.Instant) string {
 	case share.HoldLimit:
 		return fmt.Sprintf("no records from offset %d on are delivered: too many records wait, and the first unfinished one is at offset %d; %s is %d",
 			offset, q.state.Applied().Start, config.ShareMaxWaiting, q.state.Config().MaxWaiting)
+	case share.HoldMemory:
+		return fmt.Sprintf("no records from offset %d on are delivered until earlier ones finish: the waiting records "+
+			"fill this partition's share of the broker's memory for keys, %s", offset, config.ShareKeyIndexBytes)
 	case share.HoldBarrier:
 		return fmt.Sprintf("the keys of the batch at offset %d cannot be read, since it is invalid or over %d MiB when decompressed: "+
 			"its records are delivered one at a time, after all earlier records and before all later ones", offset, maxInspected>>20)

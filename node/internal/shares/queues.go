@@ -39,6 +39,8 @@ type ledQueue struct {
 	endedAt host.Instant
 	clock   wallClock
 	members share.MemberCount
+	// readySince is when an ordered queue began to have work without a break, or 0.
+	readySince host.Instant
 	subscription
 	obstacles
 }
@@ -107,6 +109,7 @@ func (l *leader) update(q *ledQueue) {
 	if was := q.state.Applied(); applied != nil && (was == nil || applied.Next > was.Next) {
 		q.refused = obstacle{}
 	}
+	c.MaxKeyBytes = l.keyAllowance
 	q.state.Update(applied, c, l.now)
 	if c.ByTimestamp && !q.reading { // a turn converts timestamps with the clock of its pick
 		l.readWallClock(q)
@@ -126,7 +129,9 @@ func (l *leader) settle(q *ledQueue) {
 		return
 	}
 	l.expire(q)
-	if (q.confirmed && l.hasWork(q)) || (!q.confirmed && !q.asking && l.now >= q.askAt) {
+	hasWork := q.confirmed && l.hasWork(q)
+	q.noteReady(hasWork, l.now)
+	if hasWork || (!q.confirmed && !q.asking && l.now >= q.askAt) {
 		q.changed.Wake()
 	}
 }
@@ -142,9 +147,6 @@ func (l *leader) plan(q *ledQueue, records int64, exact bool) share.Plan {
 		return share.Plan{}
 	}
 	want := share.Want{Log: q.deliverable(l.now), Records: records, Exact: exact}
-	if q.state.Config().Ordered && records > 1 {
-		want.Members = l.sessions.Members(q.key, &q.members)
-	}
 	return q.state.Pick(want, l.now)
 }
 
@@ -159,7 +161,10 @@ func groupConfig(b *core.Broker, image *catalog.Image, group string) config.Grou
 	return b.Layers(image).Group(image.Configs(catalog.ResourceGroup, group))
 }
 
-const lockDurationConfig = "share.record.lock.duration.ms"
+const (
+	lockDurationConfig = "share.record.lock.duration.ms"
+	deadLetterConfig   = "errors.deadletterqueue.topic.name"
+)
 
 func queueConfig(b *core.Broker, image *catalog.Image, key share.Key) share.Config {
 	g := groupConfig(b, image, key.Group)
@@ -170,7 +175,7 @@ func queueConfig(b *core.Broker, image *catalog.Image, key share.Key) share.Conf
 		Backoff:       g.Duration("millrace.share.backoff.ms"),
 		MaxBackoff:    g.Duration("millrace.share.backoff.max.ms"),
 		Renew:         g.Bool("share.renew.acknowledge.enable"),
-		DeadLetters:   g.String("errors.deadletterqueue.topic.name") != "",
+		DeadLetters:   g.String(deadLetterConfig) != "",
 		Committed:     g.String("share.isolation.level") == "read_committed",
 		Ordered:       g.String(config.ShareOrder) == "key",
 	}

@@ -14,6 +14,7 @@ import (
 type waitState struct {
 	key                share.Key
 	delayed, behindKey int64
+	keyBytes           int64
 	blocked            string
 	// atKeyLimit is set if that is what blocked describes.
 	atKeyLimit bool
@@ -21,9 +22,10 @@ type waitState struct {
 
 func (l *leader) waitState(q *ledQueue) waitState {
 	w := waitState{key: q.key, delayed: q.state.Delayed(l.now), behindKey: q.state.BehindKey(l.now), blocked: l.warnIfBlocked(q)}
+	w.keyBytes = q.state.KeyBytes()
 	if w.blocked != "" {
 		hold, _ := q.state.KeyHold(q.at.Log.View().LogStart, l.now)
-		w.atKeyLimit = hold == share.HoldLimit
+		w.atKeyLimit = hold == share.HoldLimit || hold == share.HoldMemory
 	}
 	return w
 }
@@ -44,11 +46,16 @@ type Totals struct {
 	// Removed counts the unfinished records that were removed since this broker started, last at RemovedAt.
 	Removed   int64
 	RemovedAt time.Time
+	// KeyBytes is the memory of the key indexes.
+	KeyBytes int64
+	// Expiring and GivenUp are those of adminapi.Counts.
+	Expiring, GivenUp int64
 }
 
 func (t *Totals) addWaits(w waitState) {
 	t.Delayed += w.delayed
 	t.BehindKey += w.behindKey
+	t.KeyBytes += w.keyBytes
 	if w.blocked == "" {
 		return
 	}
@@ -117,6 +124,7 @@ func (s *Service) Totals() (list []Totals) {
 			sum.Removed, sum.RemovedAt = r.records, b.Host.Clock.Wall().Add(-age)
 		}
 	}
+	s.addFailures(of)
 	slices.SortFunc(list, func(a, b Totals) int { return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Topic, b.Topic)) })
 	return list
 }

@@ -59,6 +59,11 @@ func (s *Session) DestroysWith(c *cobra.Command, otherwise Effect, flag string, 
 func (s *Session) destroys(c *cobra.Command, effect string, question Question) {
 	annotate(c, effectKey, effect+". On a terminal it asks before it destroys")
 	annotate(c, destroysKey, "")
+	s.Asks(c, question)
+}
+
+// Asks adds the question and --yes of [Session.Destroys] to a command that destroys nothing, but can do other harm.
+func (s *Session) Asks(c *cobra.Command, question Question) {
 	yes := c.Flags().BoolP("yes", "y", false, "do not ask for confirmation on a terminal")
 	run := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) error {
