@@ -35,6 +35,8 @@ type ShareOptions struct {
 	// Stubborn sends acknowledgements to the broker that delivered the records even if another is known to lead. The libraries
 	// drop them, but cannot always know.
 	Stubborn bool
+	// InTurn makes each fetch ask one broker, as librdkafka does. The others get only their acknowledgements.
+	InTurn bool
 	// Opened is called before the first request of a session, Ended as soon as the consumer gives the session up, and
 	// Exchanged with the outcome of each request. All are required.
 	Opened, Ended func(*ShareSession)
@@ -56,6 +58,8 @@ type ShareConsumer struct {
 	sessions []*ShareSession
 	// stale is set if the leaders must be looked up again.
 	stale bool
+	// rounds counts the rounds of requests, for InTurn.
+	rounds int
 }
 
 // NewShareConsumer returns a consumer that has not joined yet. Its client is its own.

@@ -145,7 +145,8 @@ func (s *ShareConsumer) exchange(acks []ShareAck, mode shareMode) (later []Share
 		}
 	}
 	var started []*ShareExchange
-	for _, x := range slices.Clone(s.sessions) {
+	s.rounds++
+	for i, x := range slices.Clone(s.sessions) {
 		e := &ShareExchange{Session: x, Closes: mode == shareClose}
 		if x.epoch > 0 {
 			e.Acks = byAddr[x.Addr]
@@ -154,7 +155,7 @@ func (s *ShareConsumer) exchange(acks []ShareAck, mode shareMode) (later []Share
 		slices.SortFunc(e.Acks, func(a, b ShareAck) int {
 			return cmp.Or(cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Offset, b.Offset))
 		})
-		if e.request = s.request(e, wanted[x.Addr], mode); e.request == nil {
+		if e.request = s.request(e, wanted[x.Addr], s.modeAt(i, mode)); e.request == nil {
 			continue
 		}
 		var err error
@@ -178,6 +179,14 @@ func (s *ShareConsumer) exchange(acks []ShareAck, mode shareMode) (later []Share
 		}
 	}
 	return later, fetched
+}
+
+// modeAt returns what a round does in the session with an index.
+func (s *ShareConsumer) modeAt(session int, mode shareMode) shareMode {
+	if s.o.InTurn && mode == shareFetch && session != s.rounds%len(s.sessions) {
+		return shareAcknowledge
+	}
+	return mode
 }
 
 // route ends the sessions whose connections are lost. For a fetch it returns the assigned partitions by leader, and makes sure

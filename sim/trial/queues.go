@@ -32,6 +32,8 @@ import (
 //	Q11 a ready job is delivered within a bound whatever else waits, unless its group reports a limit (queues_backlog.go)
 //	Q12 in an ordered group no record becomes locked beside another of its key, or before an earlier one is finished (queues_order.go)
 //	Q13 Q9 for an ordered group: every key goes on, and a locked record delays no other key
+//	Q14 to Q16: workers that take time repeat no work, get the ready keys, and fit the memory (queues_work.go)
+//	Q17 no offset without a record is locked
 type queueWorkload struct {
 	noHooks
 	t    *trial
@@ -42,6 +44,8 @@ type queueWorkload struct {
 	ready          bool
 	// backlog is the topic of checkBacklog, or nil.
 	backlog *topicState
+	// work is the topic of checkWork, or nil.
+	work *topicState
 	// updates is nil unless the plan has shared keys, and the cluster the feature level for them.
 	updates *updateQueue
 
@@ -118,6 +122,9 @@ func (w *queueWorkload) configure(_ *broker, c *node.Config) {
 		"group.share.heartbeat.interval.ms":       "600",
 		"group.share.assignment.interval.ms":      "100",
 	})
+	if budget := workLoads[w.plan.Work].budget; budget > 0 {
+		c.Properties["millrace.share.key.index.bytes"] = fmt.Sprint(budget)
+	}
 }
 
 // createTopics prepares the workload before the load, unless it has to wait for an upgrade.
@@ -242,7 +249,7 @@ func (w *queueWorkload) awaitCatalog() {
 }
 
 func (w *queueWorkload) ownTopics() (list []ownTopic) {
-	for _, s := range []*topicState{w.topic, w.letters, w.backlog} {
+	for _, s := range []*topicState{w.topic, w.letters, w.backlog, w.work} {
 		if s != nil {
 			list = append(list, ownTopic{topicState: s})
 		}

@@ -6,7 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"millrace/node"
 	"millrace/node/host"
+	"millrace/partition/queue"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
 )
@@ -129,12 +131,30 @@ func (w *queueWorkload) checkAcks(q *queueHistory, r *recordHistory) bool {
 			case a.outcome != client.Acked:
 			case d.from >= a.until && r.finishes(a):
 				return w.violated(checks.Q5, q, r, "was delivered again after the %v of %s had finished it", a.kind, a.member.id)
+			case d.job == nil: // an offset without a record has no lock (Q17)
 			case d.member != a.member && !w.mayBeDeleted(q, r) && r.holds(d, a.interval):
 				return w.violated(checks.Q3, q, r, "was acknowledged by %s while the lock of %s ran", a.member.id, d.member.id)
 			}
 		}
 	}
 	return true
+}
+
+// checkGaps checks Q17 on the replicated state of the broker that has just responded.
+func (w *queueWorkload) checkGaps(e *client.ShareExchange, group string, topic *topicState) {
+	b := w.t.brokerAt(e.Session.Addr)
+	for _, a := range e.Acquired {
+		if hasRecord(a) || !b.up() || w.t.exempt(checks.ExemptCorruptDelivery, b.mayServeCorruption()) {
+			continue
+		}
+		w.reached["offsets acquired without a record"]++
+		set, _ := node.Queues(b.running, topic.id, a.Partition)
+		if state := set.Get(group); state != nil && state.At(a.Offset) == queue.Locked {
+			w.t.violate(checks.Q17, "share group %s, %s-%d: offset %d is locked, but came without a record: %v",
+				group, topic.plan.Name, a.Partition, a.Offset, state)
+			return
+		}
+	}
 }
 
 // mayBeDeleted reports whether the operator has asked to delete a record, which also ends its lock.

@@ -30,7 +30,9 @@ func (l *jobLog) of(g *ShareGroupPlan) map[int64]*job {
 func (w *queueWorkload) finish() bool {
 	c := w.t.newClient("queue-auditor", ActorPlan{})
 	defer c.Close()
-	return w.removeObstacles(c) && w.drain(c, w.plan.Pins) && w.checkLetters(c, w.logs) && w.drainUpdates(c) && w.checkBacklog(c)
+	return w.removeObstacles(c) && w.drain(c, w.plan.Pins) && w.checkLetters(c, w.logs) &&
+		w.drainUpdates(c, updatesGroup, checks.Q13) && w.drainUpdates(c, readersGroup, checks.Q9) &&
+		w.checkBacklog(c) && w.checkWork(c)
 }
 
 // drain starts a new member in each group, waits until all records are finished, and checks their histories. With pins

@@ -170,6 +170,7 @@ func (m *shareMember) exchanged(e *client.ShareExchange) {
 			*m.era.lost = append(*m.era.lost, lostFetch{interval{e.Sent, e.Received}, p})
 		}
 	}
+	w.checkGaps(e, m.era.name, w.topic)
 	for _, a := range e.Acquired {
 		m.process(e, a, m.noteDelivery(e, s, a))
 	}

@@ -201,6 +201,8 @@ func (m *shareMember) process(e *client.ShareExchange, a client.Acquired, j *job
 	switch {
 	case j == nil && m.session(e.Session).broker.mayServeCorruption():
 		h.Type = client.AckRelease
+	case j == nil && m.plan.Library == client.ShareLibrdkafka && !slices.ContainsFunc(e.Acquired, hasRecord):
+		return // librdkafka never acknowledges a fetch without records
 	case j == nil:
 		h.Type = client.AckGap
 	case j.fate == fateFails && a.Count <= j.times, j.fate == fatePoison, j.fate == fateIgnored && healed:
@@ -223,6 +225,8 @@ func (m *shareMember) process(e *client.ShareExchange, a client.Acquired, j *job
 	}
 	m.held = append(m.held, h)
 }
+
+func hasRecord(a client.Acquired) bool { return a.Record != nil }
 
 // mayServeCorruption reports whether a response of b may have corrupt batches. The CRC does not cover their offsets.
 func (b *broker) mayServeCorruption() bool {

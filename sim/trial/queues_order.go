@@ -98,11 +98,13 @@ func (l *keyLog) passed(earlier []int64, at host.Instant) int64 {
 const (
 	updatesTopic = "updates"
 	updatesGroup = "updaters"
+	// readersGroup is unordered, and reads the topic at the end, when compaction has removed records.
+	readersGroup = "update-readers"
 	updatesLock  = 1500 * time.Millisecond
 )
 
 // updateQueue is an ordered group on a compacted topic, whose rejected records are replayed while it runs. Both would break the
-// checks of the jobs topic, so it has only Q12 and Q13.
+// checks of the jobs topic, so it has only Q12, Q13 and Q17.
 type updateQueue struct {
 	w     *queueWorkload
 	topic *topicState
@@ -125,8 +127,10 @@ func (w *queueWorkload) prepareUpdates(c *client.Client) bool {
 		return false
 	}
 	w.updates = &updateQueue{w: w, topic: topic, log: newKeyLog()}
-	group := ShareGroupPlan{Lock: updatesLock, Limit: 3, Ordered: true}
-	return w.retry(c, "configuring "+updatesGroup, func() error { return c.AlterGroup(updatesGroup, group.configs()...) })
+	return all([]string{updatesGroup, readersGroup}, func(name string) bool {
+		group := ShareGroupPlan{Lock: updatesLock, Limit: 3, Ordered: name == updatesGroup}
+		return w.retry(c, "configuring "+name, func() error { return c.AlterGroup(name, group.configs()...) })
+	})
 }
 
 // startUpdates starts the tasks of updateQueue, which wait until it exists.
@@ -142,7 +146,7 @@ func (w *queueWorkload) startUpdates() {
 	spawn("update-operator", func(d *sim.Draws) { w.updates.operate(d) })
 	for i := range 2 {
 		name := fmt.Sprint("updater-", i)
-		spawn(name, func(d *sim.Draws) { w.updates.consume(name, d, func() bool { return t.stop }) })
+		spawn(name, func(d *sim.Draws) { w.updates.consume(updatesGroup, name, d, func() bool { return t.stop }) })
 	}
 }
 
@@ -199,12 +203,12 @@ func (u *updateQueue) replay(c *client.Client) {
 }
 
 // consume is a member that holds records for a while, and then accepts, releases or rejects them. After the load it accepts at once.
-func (u *updateQueue) consume(name string, d *sim.Draws, done func() bool) {
+func (u *updateQueue) consume(group, name string, d *sim.Draws, done func() bool) {
 	t := u.w.t
 	var held []heldRecord
 	ignore := func(*client.ShareSession) {}
 	consumer := client.NewShareConsumer(t.newClient(name, ActorPlan{}), client.ShareOptions{
-		Group: updatesGroup, Topic: updatesTopic, ID: name, Library: client.ShareJava, Stubborn: true,
+		Group: group, Topic: updatesTopic, ID: name, Library: client.ShareJava, Stubborn: true,
 		MaxRecords: 10, MinBytes: 1, MaxBytes: 1 << 20, MaxWait: 150 * time.Millisecond, Opened: ignore, Ended: ignore,
 		Exchanged: func(e *client.ShareExchange) {
 			for _, a := range e.Acquired {
@@ -215,7 +219,8 @@ func (u *updateQueue) consume(name string, d *sim.Draws, done func() bool) {
 				}
 				held = append(slices.DeleteFunc(held, func(old heldRecord) bool { return h.same(old.ShareAck) }), h)
 			}
-			if len(e.Acquired) > 0 {
+			u.w.checkGaps(e, group, u.topic)
+			if len(e.Acquired) > 0 && group == updatesGroup {
 				u.w.checkOrder(e, updatesGroup, u.topic, 0, u.log)
 			}
 		},
@@ -241,24 +246,24 @@ func (u *updateQueue) consume(name string, d *sim.Draws, done func() bool) {
 	}
 }
 
-// drainUpdates checks Q13 in the healed cluster.
-func (w *queueWorkload) drainUpdates(c *client.Client) bool {
+// drainUpdates checks that a group finishes the updates in the healed cluster.
+func (w *queueWorkload) drainUpdates(c *client.Client, group string, check *checks.Check) bool {
 	t, u := w.t, w.updates
 	if u == nil || u.end == 0 {
 		return true
 	}
 	done, running := false, true
 	t.host.Tasks.Go("final update consumer", func() {
-		u.consume("update-finisher", t.world.Draws("actor/update-finisher"), func() bool { return done })
+		u.consume(group, group+"-finisher", t.world.Draws("actor/"+group+"-finisher"), func() bool { return done })
 		running = false
 	})
-	ok := t.eventually(checks.Q13, "share group "+updatesGroup+" does not finish its records", func() error {
-		addr, err := c.Coordinator(updatesGroup)
+	ok := t.eventually(check, "share group "+group+" does not finish its records", func() error {
+		addr, err := c.Coordinator(group)
 		if err != nil {
 			c.Turn()
 			return err
 		}
-		starts, err := c.ShareOffsets(addr, updatesGroup, updatesTopic, 1)
+		starts, err := c.ShareOffsets(addr, group, updatesTopic, 1)
 		if err == nil && starts[0] < u.end {
 			err = fmt.Errorf("it starts at offset %d, want %d", starts[0], u.end)
 		}

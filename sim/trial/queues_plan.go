@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -42,6 +43,8 @@ type QueuesPlan struct {
 	Pins bool `json:",omitempty"`
 	// Backlog, if not 0, ends the run with so many jobs of which half wait; see queues_backlog.go.
 	Backlog int `json:",omitempty"`
+	// Work, if not empty, ends the run with workers that take time for the jobs of that load; see queues_work.go.
+	Work string `json:",omitempty"`
 	// Loss ends a run of five or more brokers with an accepted loss of records; see queues_loss.go.
 	Loss bool `json:",omitempty"`
 }
@@ -148,12 +151,10 @@ func addQueues(d *sim.Draws, p *Plan) {
 	p.Queues = x
 	p.orderQueues()
 	p.reassignQueues()
-	p.avoids(checks.AvoidOffsetsWithoutRecords, true)
-	for _, e := range []*checks.Exemption{
-		checks.AvoidLongJobs, checks.AvoidKeyBacklog, checks.AvoidKeyLatency, checks.AvoidGrowingOrderedQueue,
-	} {
-		p.avoids(e, x.Keys > 0)
+	if d := sim.NewDraws(p.Seed, "queues/work"); d.Chance(0.5) {
+		x.Work = sim.Pick(d, slices.Sorted(maps.Keys(workLoads))...)
 	}
+	p.avoids(checks.AvoidGrowingOrderedQueue, x.Keys > 0)
 }
 
 // orderQueues gives the jobs of every second plan shared keys, whose order the first group keeps, and perhaps the other.
@@ -189,6 +190,8 @@ func validateQueues(p *Plan) error {
 		return nil
 	case x.Partitions < 1 || x.Partitions > 8 || x.Batch < 1 || len(x.Groups) == 0:
 		return errors.New("queues need 1 to 8 partitions, batches of at least one record, and a group")
+	case x.Work != "" && workLoads[x.Work].workers == 0:
+		return fmt.Errorf("queues have no load %q", x.Work)
 	}
 	for _, m := range x.Members {
 		if m.Group < 0 || m.Group >= len(x.Groups) {
@@ -222,6 +225,7 @@ func fewerQueues(p *Plan) []*Plan {
 		func(c *Plan) { c.Queues.Keys = 0 },
 		func(c *Plan) { c.Queues.Pins = false },
 		func(c *Plan) { c.Queues.Backlog = 0 },
+		func(c *Plan) { c.Queues.Work = "" },
 		func(c *Plan) { c.Queues.Loss = false },
 		func(c *Plan) { c.Queues.Delay, c.Queues.Codec = 0, 0 },
 		func(c *Plan) { c.Queues.LateLetters, c.Queues.StrictLetters = false, false },

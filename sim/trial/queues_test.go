@@ -40,3 +40,25 @@ func TestQueuesAreExercised(t *testing.T) {
 		t.Errorf("no run has reached %q", slices.Sorted(maps.Keys(missing)))
 	}
 }
+
+// TestQueueWorkers runs each load of workers that take time, on three brokers.
+func TestQueueWorkers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it runs a seed for each load")
+	}
+	for _, load := range slices.Sorted(maps.Keys(workLoads)) {
+		checked := false
+		for seed := uint64(1); seed <= 10 && !checked; seed++ {
+			p := planWith(seed, 3, ShareGroups)
+			p.Queues.Work, p.Queues.Backlog = load, 0
+			r := Run(seed, Options{Plan: p})
+			if r.Err != nil {
+				t.Fatalf("load %s, seed %d: %v", load, seed, r.Err)
+			}
+			checked = r.Reached["(queues) undisturbed work: "+load] > 0
+		}
+		if !checked {
+			t.Errorf("load %s: got no run without a disturbance, want one", load)
+		}
+	}
+}

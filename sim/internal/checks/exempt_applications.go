@@ -113,18 +113,12 @@ var (
 	AvoidGrowingOrderedQueue = avoid("growing-ordered-queue",
 		"The topic of an ordered group gets no further partitions.",
 		limit("ordered-queues.md#what-lets-a-key-go-on", "Adding partitions to a topic moves keys."))
-	AvoidLongJobs = avoid("long-jobs",
-		"Members process the jobs of a fetch concurrently, so their durations never add up to more than a lock.",
-		defect("A fetch can take more jobs than its worker finishes within the lock."))
-	AvoidOffsetsWithoutRecords = avoid("offsets-without-records",
-		"Members acknowledge offsets without a record, and no unordered group reads a compacted topic.",
-		defect("Unordered queues lock offsets that have no record."))
-	AvoidKeyBacklog = avoid("key-backlog",
-		"Ordered groups have at most a few hundred jobs, and their memory is not measured.",
-		defect("The key indexes of ordered queues have no common memory limit."))
-	AvoidKeyLatency = avoid("key-latency",
-		"The progress of keys is timed only with one member, without a burst of other keys, and within 30 s or more.",
-		defect("Ready keys can wait although workers are idle."))
+	ExemptFirstOverload = forgive("first-overload", Q14,
+		"A member of an unordered group may repeat the jobs of its first fetch that outlasts the lock.",
+		limit("queues.md#acknowledgements-and-locks", "The first fetch of a slow worker can therefore run twice"))
+	ExemptDisturbedWork = forgive("disturbed-work", Q14,
+		"After a worker has lost a session or a leader, jobs may run again, and keys may wait for their locks.",
+		limit("queues.md#failover", "those records are delivered again when their locks end"))
 	ExemptLossWithoutQuorum = forgive("loss-without-quorum", D17,
 		"Queues and the registry lose two brokers only if there are five voters and no broker is gone already.",
 		limit("scaling.md#controller-quorum", "Three voters tolerate one failure, and five tolerate two."))

@@ -41,6 +41,18 @@ var (
 	Q13 = define("Q13", Queues,
 		"in an ordered group every key goes on once its earlier records are finished, whatever other keys wait for",
 		"a key is stalled for good")
+	Q14 = define("Q14", Queues,
+		"workers that run jobs one after another finish all of them, and repeat none without a fault",
+		"work is repeated without progress, or runs out of order")
+	Q15 = define("Q15", Queues,
+		"a ready key waits neither beside an idle worker nor for a burst on other keys, and idle workers do not poll",
+		"jobs are late although workers are free")
+	Q16 = define("Q16", Queues,
+		"the key indexes of a broker stay within their budget, and every queue progresses at that limit",
+		"a backlog exhausts the broker's memory")
+	Q17 = define("Q17", Queues,
+		"no offset without a record is locked",
+		"a queue stalls until locks expire, or gets false dead letters")
 )
 
 // Tiered storage and backups.
