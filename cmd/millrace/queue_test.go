@@ -107,6 +107,12 @@ func TestOrderedQueue(t *testing.T) {
 		`  key "ann\\x1b": 2 records waiting behind offset 0\n.*\n  offsets 1 to 2: each waits for its key; the first waits for offset 0,`)
 	do("queue explain @ @ 0 2").wantOutput(t, `offset 2: waits for offset 1, the record before it with key "ann\\x1b"; the key is at offset 0\n`)
 	do("queue describe @").wantOutput(t, "waiting for their key: 2 records")
+
+	warning := "ordered share group " + name + " has 3 unfinished records"
+	run("{owner: ledger, topics: {"+name+": {partitions: 2}}}", "apply -").wantOutput(t, warning)
+	do("topic alter @ --partitions 3 --json").wantOutput(t, `"warnings":\["`+warning)
+	do("config alter group @ --set millrace.share.order=none").wantOutput(t, "changed")
+	do("topic alter @ --partitions 4 --json").wantOutput(t, `"partitions":4}\]}`)
 }
 
 func TestShareGroupRefusesFlags(t *testing.T) {

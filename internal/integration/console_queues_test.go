@@ -126,6 +126,7 @@ func TestOrderedQueueShowsKeysOnlyToReaders(t *testing.T) {
 		user.Get(path+"&json").Want(200, `"key":null`)
 	}
 	user.Get("/ui/queues/workers").Want(200, "Waiting for their key")
+	c.Admin().Get("/ui/topics/orders/partitions").Want(200, "ordered share group workers has 3 unfinished records")
 	c.Allow("ann", kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, "orders")
 	for path, text := range pages {
 		lacks(t, user.Get(path).Want(200, text, "&lt;b&gt;secret"), "<b>secret")

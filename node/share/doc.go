@@ -46,6 +46,12 @@
 //
 // A new leader, a reset and a change of the config also begin with an empty index.
 //
+// Ready keys take turns (key_turns.go). An index stays within its part of the broker's budget (key_memory.go).
+//
+// # The size of a fetch
+//
+// A session's [Pace] limits its fetches. Each lock refers to the [Load] that it came with, and reports its end there.
+//
 // # The delivery limit
 //
 // As in Kafka, from half of share.delivery.count.limit on, records that were first delivered together come back in parts that

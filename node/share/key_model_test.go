@@ -253,6 +253,7 @@ func (m *keyModel) disturb(t *rapid.T) {
 
 // saturate fetches until nothing is left. Unless the queue reports a hold, every record that may be locked must then be.
 func (m *keyModel) saturate() {
+	m.config.MaxKeyBytes = 0 // only limits of MinKeyBytes or more promise progress, and this log never reaches those
 	m.flush()
 	m.pass(m.config.MaxBackoff)
 	m.flush()
@@ -271,7 +272,7 @@ func (m *keyModel) saturate() {
 			m.checkWaiting(offset, r.BehindKey)
 		}
 	}
-	if known := m.q.KeysKnown(); known < m.log.span().End && !m.q.keysAbove(lowMark) {
+	if known := m.q.KeysKnown(); known < m.log.span().End {
 		m.t.Fatalf("keys are known below offset %d, want %d: %v", known, m.log.span().End, m.applied)
 	}
 }

@@ -17,9 +17,12 @@ func (x *configWorld) shareHeartbeat(member string, epoch int32) *wire.ShareGrou
 }
 
 // holdFirstRecord returns a member of g that has acquired the record at offset 0.
-func (x *configWorld) holdFirstRecord() *shareMember {
+func (x *configWorld) holdFirstRecord() *shareMember { return x.holdFirstInMode(0) }
+
+func (x *configWorld) holdFirstInMode(mode int8) *shareMember {
 	x.configureGroup("share.auto.offset.reset", "earliest")
 	m := x.newShareMember("a")
+	m.mode = mode
 	x.must(m.heartbeat(0))
 	x.must(m.gets(1, time.Second, "0-0:1"))
 	return m

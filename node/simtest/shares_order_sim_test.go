@@ -18,9 +18,7 @@ import (
 // holdFirstInOrder is holdFirstRecord for an ordered group with further configs. That record has the key "first".
 func (x *configWorld) holdFirstInOrder(configs ...string) *shareMember {
 	x.configureGroup(append(configs, config.ShareOrder, "key", "share.record.lock.duration.ms", "60000")...)
-	m := x.holdFirstRecord()
-	m.mode = 1 // record_limit, whose fetches wait although the member holds a record
-	return m
+	return x.holdFirstInMode(1) // record_limit, whose fetches are neither staggered nor shortened
 }
 
 // produceKeys produces one batch with a record for each key.

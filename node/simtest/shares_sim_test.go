@@ -62,7 +62,7 @@ func (m *shareMember) fetch(records int32, wait time.Duration) (got string, err 
 		a, err := m.c.Do(at, &wire.ShareFetchRequest{
 			GroupId: &group, MemberId: &m.id, ShareSessionEpoch: m.nextEpoch(at), MaxWaitMs: int32(wait.Milliseconds()), MinBytes: 1, MaxBytes: 1 << 20,
 			ShareAcquireMode: m.mode,
-			MaxRecords: records, Topics: []wire.ShareFetchRequestFetchTopic{{TopicId: m.x.c.Topic("t").ID, Partitions: make([]wire.ShareFetchRequestFetchPartition, 1)}},
+			MaxRecords:       records, Topics: []wire.ShareFetchRequestFetchTopic{{TopicId: m.x.c.Topic("t").ID, Partitions: make([]wire.ShareFetchRequestFetchPartition, 1)}},
 		})
 		if err != nil {
 			return err

@@ -18,6 +18,7 @@
 // A delivery whose response is not sent does not count.
 //
 // A turn of an ordered queue also reads the keys of the next records (keys.go), and takes batches from a cache (batch_cache.go).
+// A member's pace limits what a fetch gets, and how long it waits (pacing.go, ready_keys.go).
 //
 // The HTTP server fetches and acknowledges without a session (sessionless.go).
 //
@@ -34,5 +35,5 @@
 //
 // # Peer calls
 //
-// All three are JSON and need feature level 6: acknowledgeCall, orderCall and the keys of Positions.
+// All are JSON. acknowledgeCall, orderCall and the keys of Positions need feature level 6, and readyCall level 10.
 package shares
