@@ -21,6 +21,12 @@ func (q *Queue) AcknowledgeSessionless(member string, acks []Ack, now host.Insta
 		if q.applied == nil || q.checkAck(member, a, false, now) != wire.ErrNone {
 			return nil, wire.ErrInvalidRecordState
 		}
+		// checkAck passes offsets without a record, but a receipt for one is stale.
+		for _, l := range q.locks.pieces(a.Span) {
+			if l == nil && a.Type != Gap {
+				return nil, wire.ErrInvalidRecordState
+			}
+		}
 	}
 	if !slices.ContainsFunc(acks, func(a Ack) bool { return a.Type == Gap }) {
 		return q.Acknowledge(member, acks, false, now)
