@@ -26,6 +26,8 @@ const (
 	// quietWrites is the most that it writes, in bytes per second. Large batches need little CPU, but their writes hold the
 	// processor.
 	quietWrites = 128 << 20
+	// The runtime records one in sampledOneIn wakeups.
+	sampledOneIn = 8
 	// quietSamples is the number of consecutive quiet samples before switching to one processor.
 	quietSamples = 10
 	// A wakeup is slow if the task runs slowWait later. If one in slowOneIn is, something holds the only processor: a write to a
@@ -42,7 +44,12 @@ type sample struct {
 	used        float64 // cores
 	written     float64 // bytes per second
 	woken, slow uint64  // all wakeups, and the slow ones
+	// wakeups is their number per second, and queue the mean number of tasks that wait for a processor.
+	wakeups, queue float64
 }
+
+func (l sample) quiet() bool   { return l.used < quietCPU && l.written < quietWrites }
+func (l sample) delayed() bool { return l.slow*slowOneIn > l.woken }
 
 // processors decides whether one is enough.
 type processors struct {
@@ -50,15 +57,17 @@ type processors struct {
 	quiet   int // consecutive quiet samples
 	backoff int // quiet samples required after one processor proved too few
 	// alert counts down the samples after a load that use the short interval, since another burst is likely.
-	alert int
+	alert  int
+	serial serialLoad
 }
 
 // next takes a sample, and reports whether to use one processor until the next.
 func (p *processors) next(l sample) bool {
-	quiet := l.used < quietCPU && l.written < quietWrites
-	slow := l.slow*slowOneIn > l.woken
+	serial, quiet := p.serial.fits(l, p.one), l.quiet()
 	switch {
-	case quiet && !(p.one && slow):
+	case serial && !quiet:
+		p.quiet, p.alert = p.quiet+1, alertSamples
+	case quiet && !(p.one && l.delayed()):
 		p.quiet++
 	case quiet:
 		p.quiet, p.backoff = 0, min(max(minBackoff, 2*p.backoff), maxBackoff)
@@ -90,7 +99,7 @@ func adaptProcessors(stop <-chan struct{}) {
 	var p processors
 	waits := []metrics.Sample{{Name: "/sched/latencies:seconds"}}
 	began, used, written := time.Now(), rusage.CPUTime(), rusage.BytesWritten()
-	woken, slow := countWaits(waits)
+	woken, slow, waited := countWaits(waits)
 	tick := time.NewTicker(sampleInterval)
 	defer tick.Stop()
 	for one := false; ; {
@@ -103,12 +112,16 @@ func adaptProcessors(stop <-chan struct{}) {
 		case <-tick.C:
 		}
 		now, usedNow, writtenNow := time.Now(), rusage.CPUTime(), rusage.BytesWritten()
-		wokenNow, slowNow := countWaits(waits)
+		wokenNow, slowNow, waitedNow := countWaits(waits)
 		was, seconds := one, now.Sub(began).Seconds()
-		l := sample{(usedNow - used).Seconds() / seconds, float64(writtenNow-written) / seconds, wokenNow - woken, slowNow - slow}
+		l := sample{
+			used: (usedNow - used).Seconds() / seconds, written: float64(writtenNow-written) / seconds,
+			woken: wokenNow - woken, slow: slowNow - slow,
+			wakeups: float64(wokenNow-woken) * sampledOneIn / seconds, queue: (waitedNow - waited) * sampledOneIn / seconds,
+		}
 		one = p.next(l)
 		tick.Reset(p.interval(l))
-		began, used, written, woken, slow = now, usedNow, writtenNow, wokenNow, slowNow
+		began, used, written, woken, slow, waited = now, usedNow, writtenNow, wokenNow, slowNow, waitedNow
 		switch {
 		case one && !was:
 			runtime.GOMAXPROCS(1)
@@ -118,18 +131,21 @@ func adaptProcessors(stop <-chan struct{}) {
 	}
 }
 
-// countWaits returns the number of goroutine wakeups since the process started, and how many were slow.
-func countWaits(s []metrics.Sample) (woken, slow uint64) {
+// countWaits returns the number of goroutine wakeups that the runtime has recorded, how many were slow, and the
+// seconds that the others waited.
+func countWaits(s []metrics.Sample) (woken, slow uint64, waited float64) {
 	metrics.Read(s)
 	if s[0].Value.Kind() != metrics.KindFloat64Histogram {
-		return 0, 0
+		return 0, 0, 0
 	}
 	h := s[0].Value.Float64Histogram()
 	for i, n := range h.Counts {
 		woken += n
 		if h.Buckets[i] >= slowWait.Seconds() {
 			slow += n
+		} else {
+			waited += float64(n) * max(h.Buckets[i], 0)
 		}
 	}
-	return woken, slow
+	return woken, slow, waited
 }

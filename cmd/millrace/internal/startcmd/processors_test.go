@@ -68,16 +68,41 @@ func TestBurstsAreSeenSoon(t *testing.T) {
 // TestCountWaits checks that the runtime still provides the scheduling latency histogram.
 func TestCountWaits(t *testing.T) {
 	s := []metrics.Sample{{Name: "/sched/latencies:seconds"}}
-	before, _ := countWaits(s)
+	before, _, _ := countWaits(s)
 	for end := time.Now().Add(30 * time.Second); ; {
 		woken := make(chan struct{})
 		go close(woken)
 		<-woken
-		if after, slow := countWaits(s); after > before && slow < after {
+		if after, slow, _ := countWaits(s); after > before && slow < after {
 			return
 		}
 		if time.Now().After(end) {
 			t.Fatal("no task was ever counted")
+		}
+	}
+}
+
+func TestSerialLoadsUseOneProcessor(t *testing.T) {
+	for _, c := range []struct {
+		load        string
+		sample      sample
+		least, most int
+	}{
+		{"one waiting client", sample{used: 0.55, wakeups: 20_000, queue: 0.1}, 9990, 10_000},
+		{"ten clients", sample{used: 0.7, wakeups: 50_000, queue: 1.6}, 1, 30},
+		{"a slow disk", sample{used: 0.5, wakeups: 20_000, woken: 250, slow: 50}, 1, 30},
+		{"large fetches", sample{used: 0.6, wakeups: 2000}, 0, 0},
+		{"a whole core", sample{used: 1, wakeups: 50_000}, 0, 0},
+	} {
+		var p processors
+		got := 0
+		for range 10_000 {
+			if p.next(c.sample) {
+				got++
+			}
+		}
+		if got < c.least || got > c.most {
+			t.Errorf("%s: got %d of 10000 samples on one processor, want %d to %d", c.load, got, c.least, c.most)
 		}
 	}
 }
