@@ -107,9 +107,18 @@ func TestRollingMirrorReleasesNoGroupWithoutItsSource(t *testing.T) {
 	held := to.joinBilling(t, "new")
 	to.await(t, "mirror status", "billing is waiting: cannot reach the source")
 	to.ask("consume local -g other --from-beginning -n 1").wantOutput(t, "^own")
-	held.Close()
+	eventually(t, "franz-go has a placeholder", func() bool {
+		member, _ := held.GroupMetadata()
+		return member == "held-by-mirror"
+	})
 	to.must(t, "mirror failover m --yes")
-	to.consumeAndStay(t, 2)
+	ctx, cancel := context.WithTimeout(t.Context(), hang)
+	defer cancel()
+	for read := 0; read < 2; {
+		fetches := held.PollFetches(ctx)
+		noError(t, fetches.Err())
+		read += fetches.NumRecords()
+	}
 }
 
 func TestMirrorDoesNotCallACommittingConsumerStopped(t *testing.T) {

@@ -33,7 +33,7 @@ func (s *Service) joinGroup(c *core.Request, q *wire.JoinGroupRequest) wire.Mess
 	}
 	c.ReleaseFrame() // the wait may be long
 	s.ensureTopicForJoin(c, q.GroupId)
-	joined := askGroup[*group.JoinResponse](s, c, q.GroupId, r)
+	joined := s.join(c, r)
 	a := wire.NewJoinGroupResponse()
 	a.ErrorCode, a.GenerationId, a.MemberId = joined.Error, joined.Generation, joined.MemberID
 	a.Leader, a.SkipAssignment = joined.Leader, joined.SkipAssignment

@@ -30,6 +30,9 @@ func (s *Service) ask(c *core.Request, groupID string, r group.Request) *host.Fu
 	if all.Len() == 0 {
 		return host.Done(s.broker.Host.Tasks, group.ErrorResponse(r, wire.ErrNotCoordinator))
 	}
+	if response := placeholderResponse(r); response != nil {
+		return host.Done(s.broker.Host.Tasks, response)
+	}
 	if code := s.admitRequest(c, r); code != wire.ErrNone {
 		return host.Done(s.broker.Host.Tasks, group.ErrorResponse(r, code))
 	}

@@ -182,11 +182,12 @@ func (f *failover) readGroups(stable bool) error {
 		if g.Share && len(g.Offsets) == 0 && f.movers(g.ID) {
 			f.notef("share group %q has no start offset at the source: its share.auto.offset.reset here decides where it begins", g.ID)
 		}
-		g.Offsets = slices.DeleteFunc(g.Offsets, func(o source.Offset) bool {
+		whole := g
+		g.Offsets = slices.DeleteFunc(slices.Clone(g.Offsets), func(o source.Offset) bool {
 			return f.mirrored(image, o.Topic) == nil || !f.selects(g.ID, o.Topic)
 		})
 		mayStart := stable && f.link.rolls() && g.Active && f.movers(g.ID)
-		if len(g.Offsets) > 0 || (mayStart && f.subscribes(g)) {
+		if len(g.Offsets) > 0 || (mayStart && f.subscribes(whole)) {
 			f.groups = append(f.groups, g)
 		}
 	}

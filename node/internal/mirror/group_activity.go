@@ -144,7 +144,7 @@ func (s *syncer) committing(id string) bool {
 // subscribes reports whether a member of a group may read a selected topic. It need not have committed yet.
 func (f *failover) subscribes(g source.Group) bool {
 	image := f.broker.Store.Catalog()
-	m, _ := f.client.Members(g) // an error sets AnyTopic
+	m, _ := f.client.Members(g) // after an error, its offsets decide
 	return m.AnyTopic || slices.ContainsFunc(m.Topics, func(topic string) bool {
 		return f.mirrored(image, topic) != nil && f.pattern.MatchString(topic)
 	})

@@ -88,7 +88,7 @@ func (s *syncer) checkKinds(at *source.Cluster, all []source.Group) (found findi
 	for _, g := range all {
 		m, err := s.client.Members(g)
 		found.unknown(fmt.Sprintf("whether group %q can move by a rolling deploy", g.ID), err)
-		if m.Kind == adminapi.GroupConsumer && len(m.Topics) == 0 && hasStreamsTopics(at, g.ID) {
+		if m.Kind == adminapi.GroupConsumer && g.State != "Stable" && hasStreamsTopics(at, g.ID) {
 			m.Kind = adminapi.GroupStreams
 		}
 		byKind[m.Kind] = append(byKind[m.Kind], g.ID)

@@ -44,9 +44,6 @@ func (s *syncer) surveyGroups(before *catalog.Image, all []source.Group) error {
 			continue
 		}
 		m, _ := s.client.Members(g) // the group is listed whether or not they can be named
-		for _, o := range g.Offsets {
-			m.Topics = append(m.Topics, o.Topic)
-		}
 		if found.Reason == "" && mustStop(m.Kind) {
 			found.Reason = refusalText(link.Name, m.Kind)
 		}

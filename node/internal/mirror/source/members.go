@@ -25,9 +25,13 @@ func (m *Membership) add(id string, instance *string, clientID, clientHost strin
 	m.Topics = append(m.Topics, topics...)
 }
 
-// Members describes a group that Groups has returned. Where that fails, AnyTopic is set.
+// Members describes a group that Groups has returned. Its topics include those of its offsets. AnyTopic is set if it
+// has none of those, and its subscriptions are unknown.
 func (c *Client) Members(g Group) (m Membership, err error) {
 	m.Group, m.Kind = g.ID, adminapi.GroupKind(g.ProtocolType, "")
+	for _, o := range g.Offsets {
+		m.Topics = append(m.Topics, o.Topic)
+	}
 	switch {
 	case !g.Active:
 		return m, nil
@@ -41,7 +45,7 @@ func (c *Client) Members(g Group) (m Membership, err error) {
 			err = c.consumerMembers(g, &m)
 		}
 	}
-	m.AnyTopic = m.AnyTopic || len(m.Members) == 0
+	m.AnyTopic = len(g.Offsets) == 0 && (m.AnyTopic || len(m.Members) == 0)
 	return m, err
 }
 
