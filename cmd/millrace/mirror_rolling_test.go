@@ -51,7 +51,8 @@ func (b *ownBroker) produceSequence(t *testing.T, sequence int32, value string) 
 	topics, err := kadm.NewClient(c).ListTopics(t.Context(), "orders")
 	noError(t, err)
 	q := &kmsg.ProduceRequest{Acks: -1, Topics: []kmsg.ProduceRequestTopic{{
-		Topic: "orders", TopicID: topics["orders"].ID, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: records}},
+		Topic: "orders", TopicID: topics["orders"].ID,
+		Partitions: []kmsg.ProduceRequestTopicPartition{{Records: records}},
 	}}}
 	a, err := q.RequestWith(t.Context(), c.SeedBrokers()[0])
 	noError(t, err)
@@ -86,10 +87,11 @@ func TestRollingMirrorHoldsAGroupAgainAfterItsReturn(t *testing.T) {
 	from, to := startRolling(t)
 	to.consumeAndStay(t, 1)() // the source does not know the group
 	old := from.joinBilling(t, "old")
-	to.await(t, "mirror status", "billing is at the source")
+	from.await(t, "group describe billing", "old")
 	to.joinBilling(t, "new")
 	to.await(t, "mirror status", `billing is waiting.*\s+member at the source: client old`)
 	to.ask("mirror alter m --rolling=").wantError(t, cli.ExitRefused, "would run on both sides")
+	to.ask("mirror alter m --groups other").wantError(t, cli.ExitRefused, "would run on both sides")
 	// It has no offsets there.
 	to.ask("mirror failover m --dry-run").wantOutput(t, `group "billing" is still active`)
 	old.Close()
@@ -139,6 +141,9 @@ func TestMirrorDoesNotCallACommittingConsumerStopped(t *testing.T) {
 	to.ask("mirror failover m --dry-run --groups billing").wantOutput(t, `(?s)billing +consumer +active.*still commits`)
 	stop()
 	to.ask("mirror failover m --planned --groups billing").wantOutput(t, `billing +consumer +stopped`)
+	to.must(t, "mirror alter m --rolling orders")
+	from.must(t, "group reset-offsets billing --topic orders --to-earliest --execute")
+	to.await(t, "mirror status", "billing is at the source.*silent for only")
 }
 
 func TestRollingMirrorDoesNotRepeatStrays(t *testing.T) {
@@ -170,7 +175,8 @@ func startWithUsers(t *testing.T) securedBroker {
 	t.Helper()
 	at := securePorts(t, "127.0.0.1", 2)
 	config := "sasl.enabled.mechanisms=SCRAM-SHA-256\nlisteners=PLAINTEXT://" + at[0] + ",SASL_PLAINTEXT://" + at[1]
-	startProcess(t, nil, "start", "--http=", "--data", t.TempDir(), "--config", writeProperties(t, withAuthorizer+config))
+	file := writeProperties(t, withAuthorizer+config)
+	startProcess(t, nil, "start", "--http=", "--data", t.TempDir(), "--config", file)
 	b := securedBroker{&ownBroker{Listen: at[0]}, &ownBroker{Listen: at[1]}}
 	b.await(t, "topic list", "no topics")
 	for _, user := range []string{"mirror", "shop", "guest"} {

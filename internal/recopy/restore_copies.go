@@ -50,8 +50,8 @@ type copySearch struct {
 
 func newCopySearch() *copySearch {
 	return &copySearch{byOrigin: map[recordID][]recordTraits{}, byTime: map[recordID][]recordTraits{}, oldCopies: map[recordID]bool{},
-		firstOrigin: math.MaxInt64, firstMillis: math.MaxInt64, present: map[int64]bool{}, suspected: map[recordID]bool{},
-		producers: map[int64]bool{}}
+		firstOrigin: math.MaxInt64, firstMillis: math.MaxInt64, present: map[int64]bool{},
+		suspected: map[recordID]bool{}, producers: map[int64]bool{}}
 }
 
 func (s *copySearch) add(r *kgo.Record) {

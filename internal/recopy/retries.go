@@ -47,7 +47,8 @@ func (x logRange) eachIdempotentBatch(ctx context.Context, visit func(id batchID
 		if err != nil {
 			return fmt.Errorf("read offset %d of %s:%d: %w", next, x.topic, x.partition, err)
 		}
-		next++                                                             // a message from before Kafka 0.11 has no batch header
+		// A message from before Kafka 0.11 has no batch header.
+		next++
 		_ = batch.Batches(batches, func(h *batch.Header, _ []byte) error { // a response may end within a batch
 			next = max(next, h.LastOffset()+1)
 			if h.Idempotent() && !h.Transactional() && h.BaseOffset < x.end {
@@ -79,7 +80,8 @@ func (x logRange) fetch(ctx context.Context, offset int64) ([]byte, error) {
 	t, p, q := topics[x.topic], kmsg.NewFetchRequestTopicPartition(), kmsg.NewPtrFetchRequest()
 	p.Partition, p.FetchOffset, p.PartitionMaxBytes = x.partition, offset, 4<<20
 	q.MinBytes, q.MaxWaitMillis = 1, 2000
-	q.Topics = []kmsg.FetchRequestTopic{{Topic: x.topic, TopicID: t.ID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	q.Topics = []kmsg.FetchRequestTopic{{Topic: x.topic, TopicID: t.ID}}
+	q.Topics[0].Partitions = []kmsg.FetchRequestTopicPartition{p}
 	a, err := q.RequestWith(ctx, x.cluster.Kafka.Broker(int(t.Partitions[x.partition].Leader)))
 	if err != nil || len(a.Topics) == 0 || len(a.Topics[0].Partitions) == 0 {
 		return nil, err

@@ -244,7 +244,8 @@ func (r *rollingDeploy) checkRecords() bool {
 		}
 		switch {
 		case b.Outcome == client.Acked && b.Offset >= 0 && !slices.Contains(got, b.Offset):
-			r.t.violate(checks.X11, "mirror: rolling: record %s was acknowledged at %d, but is at %v", value, b.Offset, got)
+			r.t.violate(checks.X11, "mirror: rolling: record %s was acknowledged at %d, but is at %v",
+				value, b.Offset, got)
 		case !options.Idempotent && r.rolling.faulty():
 			return true
 		case b.Outcome != client.Acked && options.Acks != 0:

@@ -142,7 +142,7 @@ func (r *rollingDeploy) cutOverWithFaults() bool {
 	q := adminapi.MirrorFailoverRequest{Planned: true, NoFence: r.d.Chance(0.2)}
 	q.Name = r.name
 	for range r.rolling.Faults {
-		disturbed := r.on(r.target, checks.X17, "mirror: rolling: an attempt to cut over", func(c *client.Client) error {
+		disturbed := r.on(r.target, checks.X17, "mirror: rolling: a cutover begins", func(c *client.Client) error {
 			return r.disturbAttempt(c, q)
 		})
 		if !disturbed || !r.awaitWrites() {

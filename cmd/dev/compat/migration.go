@@ -31,7 +31,10 @@ type migration struct {
 	*procedure
 	kafka, millrace *place
 	// guide has the page's code blocks, with this run's addresses and directory.
-	guide     struct{ properties, check, create, verify, status, cutOver, remove, failOver, audit, billing, shop, back string }
+	guide struct {
+		properties, check, create, verify, status, cutOver, remove string
+		failOver, audit, billing, shop, back                       string
+	}
 	consumers []*application
 	streams   *application
 	// rounds counts the calls of work.

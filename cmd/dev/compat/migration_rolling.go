@@ -195,7 +195,9 @@ func nodeWhere(ctx context.Context, p *place, id func(kadm.Metadata) int32) (*br
 
 func (x *rollingMigration) killOnBothSides(ctx context.Context) error {
 	for _, p := range []*place{x.kafka, x.millrace} {
-		leader, err := nodeWhere(ctx, p, func(m kadm.Metadata) int32 { return m.Topics[rolledTopic].Partitions[0].Leader })
+		leader, err := nodeWhere(ctx, p, func(m kadm.Metadata) int32 {
+			return m.Topics[rolledTopic].Partitions[0].Leader
+		})
 		if err != nil {
 			return err
 		}

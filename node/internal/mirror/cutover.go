@@ -75,8 +75,9 @@ func (f *failover) resolvePromotion(id uint64, names []string, failure error) er
 	if err := f.void(id); err != nil {
 		return fmt.Errorf("it is unknown whether the cutover has taken place (%w): run the command again", failure)
 	}
-	if f.link.Ended || slices.ContainsFunc(names, func(t string) bool { return slices.Contains(f.link.FailedOver, t) }) {
-		return fmt.Errorf("the topics have failed over, but without a report (%w): see `millrace mirror status`", failure)
+	promoted := func(topic string) bool { return slices.Contains(f.link.FailedOver, topic) }
+	if f.link.Ended || slices.ContainsFunc(names, promoted) {
+		return fmt.Errorf("the topics have failed over without a report (%w): see `millrace mirror status`", failure)
 	}
 	f.waitf("the attempt was voided: %v", failure)
 	f.passes(f.liftVoidedFences)

@@ -86,6 +86,11 @@ func (s *Service) define(image *catalog.Image, l *Link, q *adminapi.MirrorDefine
 		}
 		r.Notes = append(r.Notes, d.forwardingNotes(at)...)
 	}
+	if rolled {
+		if err := d.checkWaiting(r); err != nil {
+			return err
+		}
+	}
 	if l.rolls() != rolled {
 		releases, err := d.switchRolling(image)
 		if err != nil {
@@ -173,6 +178,10 @@ func (s *Service) serveProbe(q *probeRequest) probeResponse {
 
 func (s *Service) delete(image *catalog.Image, l *Link, force bool, r *Report) error {
 	for t := range image.StoredTopics {
+		if l.copies(image, t.ID) && l.rolls() {
+			return fmt.Errorf("mirror %s still copies topics, forwards writes and holds groups: "+
+				"cut over with `millrace mirror failover %[1]s --planned` first", l.Name)
+		}
 		if l.copies(image, t.ID) {
 			return fmt.Errorf("mirror %s still copies the topic %s: `millrace mirror failover %[1]s` makes its topics ordinary ones", l.Name, t.Name)
 		}

@@ -25,8 +25,8 @@
 // With Link.Rolling, clients move here before the failover (docs/decisions/0071):
 //
 //	forwarders  one for each producing connection: send its batches to the source, and await their import (forward*.go)
-//	holds       every broker refuses a group until a document releases it (hold.go), which the controller writes (release.go)
-//	cutover     parks the batches, and promotes or is voided (cutover.go); a batch in flight may become a stray (strays.go)
+//	holds       every broker refuses a group (hold.go) until the controller records its release (release.go)
+//	cutover     parks the batches, and promotes or is voided (cutover.go); strays.go has those that were in flight
 //
 // # Ownership
 //

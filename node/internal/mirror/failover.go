@@ -39,7 +39,7 @@ type failover struct {
 	carried map[string]int64
 	// lift removes this attempt's fence; nil without one.
 	lift func(topics []string) error
-	// stillForwarded selects the topics whose ends may grow, because their forwarding has not been paused. It may be nil.
+	// stillForwarded selects the topics whose ends may grow, because their forwarding is not paused. It may be nil.
 	stillForwarded func(topic string) bool
 	watchedCommits bool
 }
@@ -100,7 +100,9 @@ func (f *failover) selects(id, topic string) bool {
 }
 
 func (f *failover) waitf(format string, args ...any) {
-	f.result.Waiting = append(f.result.Waiting, fmt.Sprintf(format, args...))
+	if why := fmt.Sprintf(format, args...); !slices.Contains(f.result.Waiting, why) {
+		f.result.Waiting = append(f.result.Waiting, why)
+	}
 }
 
 func (f *failover) missingf(format string, args ...any) {

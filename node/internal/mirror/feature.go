@@ -62,6 +62,7 @@ type Service struct {
 	rolling *host.Snapshot[rollingLinks]
 	// reconciled is the index of the last metadata with a mirror whose settings the shards have.
 	reconciled *host.Snapshot[uint64]
+	returns    func() *tasks.Jobs[error]
 	// attempts counts the cutovers that this broker runs.
 	attempts *host.Counter
 
@@ -100,6 +101,7 @@ func New(b *core.Broker, i *imports.Service, g *groups.Service, r Registry) *Ser
 			s.jobs = core.OnDemandJobs[Report](s.tasks)
 			s.rolling = host.NewSnapshot(b.Host.Tasks, &rollingLinks{})
 			s.reconciled = host.NewSnapshot(b.Host.Tasks, new(uint64))
+			s.returns = core.OnDemandJobs[error](s.tasks)
 			s.attempts = host.NewCounter(b.Host.Tasks)
 			s.planning = tasks.NewSemaphore(b.Host.Tasks, 1)
 			for i := range s.following {

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// A connection is no longer read once it has maxQueuedBatches in its partitions' queues, and maxQueuedRequests more.
+	// A connection is no longer read once it has maxQueuedBatches in its lanes, and maxQueuedRequests more.
 	maxQueuedBatches  = 256
 	maxQueuedRequests = 8
 	// forwardTick is how often a forwarder with work checks deadlines, leaders and the end of a cutover.

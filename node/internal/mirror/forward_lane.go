@@ -21,7 +21,7 @@ import (
 const (
 	// retryWindow is for how long after an error or an election a producer's batches may arrive out of order.
 	retryWindow = 10 * time.Second
-	// blockedLimit is how long batches wait for a source that cannot take them. Their connection's other topics wait too.
+	// blockedLimit is how long batches wait for a source that cannot take them. Later responses wait too.
 	blockedLimit = 5 * time.Second
 	// errNotForwarded is the error of a batch that the source has not written. Every client retries it.
 	errNotForwarded = wire.ErrNotEnoughReplicas

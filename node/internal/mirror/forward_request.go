@@ -101,6 +101,10 @@ func (f *forwarder) handle(q *forwardRequest, response forwardResponse) {
 		} else {
 			l.unanswered(q.batches[i], failure)
 		}
+		// An anonymous client of a secured cluster is that client's problem.
+		if errors.Is(failure, errOpenCluster) && !f.authenticated && f.broker.Authenticates() {
+			continue
+		}
 		q.runner.noteForwarded(l.id, len(q.payload[i].Bytes), failure)
 	}
 	q.lanes, q.batches, q.payload = nil, nil, nil
@@ -134,6 +138,7 @@ func (l *lane) answered(b *forwardedBatch, a *wire.ProduceResponsePartitionProdu
 		return nil
 	case wire.ErrInvalidTopicException: // a Millrace source refuses a second hop
 		l.finish(b, shard.Result{Error: wire.ErrPolicyViolation, Message: message})
+		failure = errors.New("the source refuses the topic")
 	case wire.ErrTopicAuthorizationFailed, wire.ErrPolicyViolation: // the fence of a voided cutover is about to end
 		l.requeue(b, failure)
 	default: // even with NOT_LEADER_OR_FOLLOWER, Kafka may have written it

@@ -16,6 +16,8 @@ const (
 	// groupSilence is how long a group must have neither members nor commits at the source to count as stopped. It
 	// exceeds the default auto.commit.interval.ms.
 	groupSilence = 6 * time.Second
+	// longestCommitPause is the longest commit interval by which a consumer without membership is recognized.
+	longestCommitPause = time.Minute + refreshEvery
 	// activityMemory is how long a group is remembered after the source has last listed it.
 	activityMemory = 2 * time.Minute
 
@@ -81,17 +83,20 @@ func (a *groupActivity) of(id string) (found activity) {
 }
 
 // committing reports whether the group has recently committed without members. With patient, it must also have been
-// silent for longer than it has paused before, up to a minute.
+// silent for longer than it has paused before.
 func (g activity) committing(now host.Instant, patient bool) bool {
-	var ages []time.Duration
-	for _, at := range g.commits {
-		ages = append(ages, now.Sub(at))
-	}
 	needed := groupSilence
-	if patient {
-		needed = min(max(needed, silenceNeeded(ages)/2), time.Minute)
+	for i := 1; patient && i < len(g.commits); i++ {
+		if pause := g.commits[i-1].Sub(g.commits[i]); pause <= longestCommitPause {
+			needed = max(needed, pause*3/2)
+		}
 	}
-	return len(ages) > 0 && ages[0] < needed
+	return len(g.commits) > 0 && now.Sub(g.commits[0]) < needed
+}
+
+// suspectsManual reports whether a group without members may have a consumer that assigns its own partitions.
+func (g activity) suspectsManual(listed source.Group) bool {
+	return listed.ProtocolType == "" || len(g.commits) > 0
 }
 
 // watchCommits reads the selected groups until each one that may have a consumer without membership has either
@@ -105,7 +110,7 @@ func (f *failover) watchCommits() error {
 	began := f.now()
 	undecided := func(g source.Group) bool {
 		seen := f.activity().of(g.ID)
-		suspected := f.link.rolls() || g.ProtocolType == "" || len(seen.commits) > 0
+		suspected := f.link.rolls() || seen.suspectsManual(g)
 		if g.Share || seen.occupied || !suspected {
 			return false
 		}

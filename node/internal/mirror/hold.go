@@ -102,6 +102,9 @@ func (s *Service) HoldsGroups() bool { return len(s.rollingIn(s.broker.Store.Cat
 
 // Admit implements groups.Holder.
 func (s *Service) Admit(c *core.Request, e groups.Entry) (wire.ErrorCode, string) {
+	if e.Kind != "" {
+		s.checkReturns(c, e.Group)
+	}
 	for {
 		l := s.holderOf(e)
 		if l == nil || e.Group == "" { // the coordinator refuses a member of a group without a name

@@ -77,7 +77,7 @@ func (s *syncer) watchedTopics(names []string) (all []watched, _ error) {
 			continue
 		}
 		if err := s.skipStrays(&all[i]); err != nil {
-			s.notef("topic %s: its late writes may include forwarded ones that were retried here: %v", w.topic.Name, err)
+			s.notef("topic %s: its late writes may include some that were retried here: %v", w.topic.Name, err)
 		}
 	}
 	return all, nil

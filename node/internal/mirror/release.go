@@ -105,7 +105,8 @@ func (x *releaseRound) keep(why error, ids ...string) {
 func (x *releaseRound) examine(w waitingGroup, g source.Group) {
 	held, seen := x.held[g.ID], x.runner.activity.of(g.ID)
 	image, link := x.broker.Store.Catalog(), x.link.compile()
-	g.Offsets = slices.DeleteFunc(slices.Clone(g.Offsets), func(o source.Offset) bool { return !link.concerns(image, o.Topic) })
+	unrelated := func(o source.Offset) bool { return !link.concerns(image, o.Topic) }
+	g.Offsets = slices.DeleteFunc(slices.Clone(g.Offsets), unrelated)
 	switch {
 	case g.Active:
 		x.occupied[g.ID] = true

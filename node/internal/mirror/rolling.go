@@ -97,14 +97,26 @@ func (s *Service) configureRolling(image *catalog.Image, l *Link, q *adminapi.Mi
 	return nil
 }
 
+// checkWaiting refuses a definition that no longer holds a waiting group, unless it excludes that group on purpose.
+func (s *syncer) checkWaiting(r *Report) error {
+	selects := s.link.groupFilter()
+	notExcluded, _ := adminapi.NameFilter("", s.link.options().ExcludeGroups) // validate has compiled it
+	for _, w := range s.gatherWaiting(s.link.Name, nil) {
+		switch {
+		case !notExcluded(w.Group):
+			r.Notes = append(r.Notes, fmt.Sprintf("group %q no longer waits, and may run on both sides", w.Group))
+		case !s.link.rolls() || !selects(w.Group):
+			return fmt.Errorf("group %q waits here, and would run on both sides: "+
+				"move its members back to the source first, or name it in --exclude-groups", w.Group)
+		}
+	}
+	return nil
+}
+
 // switchRolling returns the commands that accompany the beginning or the end of the holds. Groups that already read
 // the mirror here are released, so that they keep running.
 func (s *syncer) switchRolling(image *catalog.Image) ([]catalog.Command, error) {
 	if s.link.Rolling == "" {
-		if waiting := s.gatherWaiting(s.link.Name, nil); len(waiting) > 0 {
-			return nil, fmt.Errorf("group %q waits here, and would run on both sides without --rolling: "+
-				"move its members back to the source first", waiting[0].Group)
-		}
 		return dropReleases(image, s.link.Name, func(release) bool { return true }), nil
 	}
 	if s.link.version == 0 {

@@ -104,7 +104,8 @@ func (s *syncer) checkKinds(at *source.Cluster, all []source.Group) (found findi
 	return found
 }
 
-// hasStreamsTopics recognizes a Streams application whose classic group is empty or rebalancing, and so names no assignor.
+// hasStreamsTopics recognizes a Streams application whose classic group is empty or rebalancing, and so names
+// no assignor.
 func hasStreamsTopics(at *source.Cluster, id string) bool {
 	return slices.ContainsFunc(at.Topics, func(t source.Topic) bool {
 		internal := strings.HasSuffix(t.Name, "-changelog") || strings.HasSuffix(t.Name, "-repartition")
@@ -127,7 +128,11 @@ func (s *syncer) checkAccess(names []string, asked bool) (found findings) {
 	if rules == nil {
 		return findings{{Message: "every authenticated client of this cluster" + gain}}
 	}
-	found.add("this cluster's super users"+gain, false, rules.SuperUsers)
+	superUsers := "this cluster's super users"
+	if there.Authenticates {
+		superUsers += ", unless they are anonymous,"
+	}
+	found.add(superUsers+gain, false, rules.SuperUsers)
 	theirs, _, _ := s.client.ACLs() // if they are unknown, everybody who may write here is said to gain access
 	var ours []access.Entry
 	if !s.link.SkipACLs {
@@ -151,8 +156,8 @@ func (s *syncer) checkAccess(names []string, asked bool) (found findings) {
 // not allow the same are gaining.
 func compareWriters(ours, theirs []access.Entry, topics []string) (gaining, keeping []string) {
 	here, there := access.Of(ours...), access.Of(theirs...)
-	for _, e := range ours {
-		if e.Resource != access.Topic || !e.Allow {
+	for _, e := range slices.Concat(ours, theirs) { // their denial may name a principal whom our wildcard allows
+		if e.Resource != access.Topic {
 			continue
 		}
 		address, _, _ := strings.Cut(e.Host, "/")

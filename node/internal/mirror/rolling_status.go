@@ -31,6 +31,8 @@ func (s *syncer) surveyGroups(before *catalog.Image, all []source.Group) error {
 	for _, g := range all {
 		occupied := g.Active && g.State != ""
 		found := adminapi.MirrorMovingGroup{Group: g.ID, State: adminapi.GroupAtSource}
+		seen, released := s.activity().of(g.ID), before.HasDocument(releaseKey(link.Name, g.ID))
+		quiet := s.now().Sub(seen.quietSince)
 		switch {
 		case occupied && slices.Contains(s.local.Reading, g.ID):
 			found.State, found.Reason = adminapi.GroupSplit, splitText
@@ -40,6 +42,9 @@ func (s *syncer) surveyGroups(before *catalog.Image, all []source.Group) error {
 			returned[g.ID] = !slices.Contains(s.local.Occupied, g.ID)
 		case s.committing(g.ID):
 			found.Reason = committingText
+		case seen.suspectsManual(g) && quiet < longestCommitPause && !released:
+			found.Reason = fmt.Sprintf("it commits without members, and has been seen silent for only %v",
+				quiet.Round(time.Second))
 		default:
 			continue
 		}

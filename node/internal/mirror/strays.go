@@ -12,7 +12,7 @@ import (
 // A stray is a forwarded batch that the source has written, but that was not imported before the failover. It was never
 // acknowledged, so its producer has retried it here. It is no late write once that retry is stored.
 
-// straySearchBytes limits the search for retries. One that comes later leaves the alarm on, and `mirror restore` finds it.
+// straySearchBytes limits the search for retries. A later one leaves the alarm on, and `mirror restore` finds it.
 const straySearchBytes = 256 << 20
 
 var errSearchEnded = errors.New("the search has ended")

@@ -118,7 +118,7 @@ func createCommand(s *cli.Session) *cobra.Command {
 		Short: "Start copying another cluster",
 		Long: "Start copying another cluster. Its topics are read-only here until a failover. Every broker reads the file of " +
 			"--source-config itself, at that path. " + patternHelp + "\n\n" +
-			"With --rolling, applications move here one instance at a time: their writes are forwarded to the source, " +
+			"With --rolling, applications move here one instance at a time: writes are forwarded to the source, " +
 			"and a group waits here until it has no members there. See docs/coming-from-kafka.md.\n\n" +
 			"With --failback, topics that exist here become mirrors too. Only the difference is copied. Records that the source lacks " +
 			"are removed from them, and kept for `millrace mirror lost`. A topic that keeps more than the source's keeps its retention.",

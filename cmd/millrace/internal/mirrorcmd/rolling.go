@@ -15,7 +15,7 @@ func printRolling(s *cli.Session, r *adminapi.MirrorRolling) {
 	if r == nil {
 		return
 	}
-	cli.Printf(s.Out, "rolling: writes to %s are forwarded to the source\n", r.Pattern)
+	cli.Printf(s.Out, "rolling: writes to the mirrored topics that match %s are forwarded to the source\n", r.Pattern)
 	left := slices.Concat(unmovedTopics(r), unmovedGroups(r))
 	if r.CuttingOver {
 		left = append(left, "a cutover is in progress, and writes wait for it")
@@ -33,10 +33,11 @@ func unmovedTopics(r *adminapi.MirrorRolling) (lines []string) {
 	for _, t := range r.Topics {
 		switch {
 		case t.Direct:
-			lines = append(lines, fmt.Sprintf("topic %s is still written directly at the source, last %s ago%s", t.Topic,
-				human.Seconds(t.QuietSeconds), choose(t.Forwarded, "", "; it is not forwarded, so stop its producers")))
+			advice := choose(t.Forwarded, "", "; it is not forwarded, so stop its producers")
+			lines = append(lines, fmt.Sprintf("topic %s is still written directly at the source, last %s ago%s",
+				t.Topic, human.Seconds(t.QuietSeconds), advice))
 		case !t.Known:
-			lines = append(lines, fmt.Sprintf("topic %s: it is unknown whether producers remain at the source", t.Topic))
+			lines = append(lines, "topic "+t.Topic+": it is unknown whether producers remain at the source")
 		}
 		if t.Problem != "" {
 			lines = append(lines, fmt.Sprintf("topic %s: forwarding fails: %s", t.Topic, t.Problem))
@@ -48,7 +49,7 @@ func unmovedTopics(r *adminapi.MirrorRolling) (lines []string) {
 func unmovedGroups(r *adminapi.MirrorRolling) (lines []string) {
 	const maxMembers = 10
 	for _, g := range r.Groups {
-		lines = append(lines, fmt.Sprintf("group %s is %s%s", g.Group, g.State, choose(g.Reason == "", "", ": "+g.Reason)))
+		lines = append(lines, "group "+g.Group+" is "+g.State+choose(g.Reason == "", "", ": "+g.Reason))
 		for _, m := range g.Members[:min(len(g.Members), maxMembers)] {
 			static := choose(m.InstanceID == "", "", ", static instance "+m.InstanceID)
 			lines = append(lines, fmt.Sprintf("  member at the source: client %s on %s%s", m.ClientID, m.Host, static))

@@ -30,7 +30,8 @@ public final class Instance {
     }
 
     private static void produce(Properties p, String topic, String name) {
-        try (Producer<String, String> producer = new KafkaProducer<>(p, new StringSerializer(), new StringSerializer())) {
+        StringSerializer text = new StringSerializer();
+        try (Producer<String, String> producer = new KafkaProducer<>(p, text, text)) {
             for (int n = 0; !stopping; n++) {
                 String value = name + ":" + n;
                 producer.send(new ProducerRecord<>(topic, value, value), (at, e) -> System.out.println(
