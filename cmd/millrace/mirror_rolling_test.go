@@ -74,12 +74,31 @@ func TestRollingMirrorRefusals(t *testing.T) {
 			t.Errorf("a transactional write: got %v, want %v", err, want)
 		}
 	}
+	to.await(t, "mirror status", "orders is still written directly")
 	from.newClient(t, kgo.ClientID("old-worker"), kgo.ShareGroup("workers"), kgo.ConsumeTopics("orders"))
 	to.await(t, "mirror status", `(?s)workers is at the source: a share group cannot.*old-worker`)
 	to.newClient(t, kgo.ShareGroup("workers"), kgo.ConsumeTopics("orders"))
 	to.await(t, "mirror status", "workers is refused")
 	startBroker(t).ask("mirror check --source "+from.Listen).
 		wantOutput(t, `transactions write these topics.*\s+orders\s+rolling: a share group.*\s+workers`)
+}
+
+func TestRollingMirrorLeavesNewTopicsToItsSource(t *testing.T) {
+	t.Parallel()
+	from, to := startRolling(t)
+	to.must(t, "mirror alter m --rolling orders*")
+	for name, want := range map[string]error{"orders-new": kerr.UnknownTopicOrPartition, "local": nil} {
+		q := &kmsg.MetadataRequest{AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}}
+		a, err := q.RequestWith(t.Context(), to.newClient(t))
+		noError(t, err)
+		if got := kerr.ErrorForCode(a.Topics[0].ErrorCode); !errors.Is(got, want) {
+			t.Errorf("the automatic creation of %s: got %v, want %v", name, got, want)
+		}
+	}
+	from.must(t, "topic create orders-new local")
+	to.await(t, "mirror status", "(?s)orders-new +mirroring.*topic local: it is unknown")
+	to.must(t, "produce orders-new forwarded")
+	from.ask("consume orders-new --from-beginning --until-end").want(t, cli.ExitOK, "forwarded\n")
 }
 
 func TestRollingMirrorHoldsAGroupAgainAfterItsReturn(t *testing.T) {
@@ -89,7 +108,7 @@ func TestRollingMirrorHoldsAGroupAgainAfterItsReturn(t *testing.T) {
 	old := from.joinBilling(t, "old")
 	from.await(t, "group describe billing", "old")
 	to.joinBilling(t, "new")
-	to.await(t, "mirror status", `billing is waiting.*\s+member at the source: client old`)
+	to.await(t, "mirror status", `billing is waiting.*1 of its partitions have no offset.*\s+member.*client old`)
 	to.ask("mirror alter m --rolling=").wantError(t, cli.ExitRefused, "would run on both sides")
 	to.ask("mirror alter m --groups other").wantError(t, cli.ExitRefused, "would run on both sides")
 	// It has no offsets there.

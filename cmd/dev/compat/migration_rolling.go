@@ -177,7 +177,7 @@ func (x *rollingMigration) moveFirstHalf(ctx context.Context) error {
 	}
 	want := []string{"orders is still written directly"}
 	for _, group := range x.groups() {
-		want = append(want, "group "+group+` is waiting: it has members at the source\s+member at the source`)
+		want = append(want, "group "+group+` is waiting: it has members at the source.*\s+member at`)
 	}
 	return x.await(ctx, x.millrace, x.guide.status, want...)
 }

@@ -18,6 +18,8 @@ type Service struct {
 	Feature core.Feature
 	// CheckMirrored refuses a change of a topic's configs that a mirror would undo. It must be set before the start.
 	CheckMirrored func(before, after *catalog.Image, topic string) error
+	// AwaitsMirror reports whether a missing topic must not be created automatically. It must be set before the start.
+	AwaitsMirror func(image *catalog.Image, topic string) bool
 
 	broker       *core.Broker
 	groups       *groups.Service

@@ -63,11 +63,20 @@ func (f *failover) cutOver() error {
 		}
 		return refusal
 	}
+	f.noteDoubtfulGroups()
 	f.result.GroupsAt, f.result.Confirmed = f.broker.Host.Clock.Wall(), true
 	if err := f.promote(); err != nil {
 		return f.resolvePromotion(id, names, err)
 	}
 	return nil
+}
+
+func (f *failover) noteDoubtfulGroups() {
+	for _, g := range f.groups {
+		if doubt := f.activity().of(g.ID).doubt(g, f.now()); doubt != "" {
+			f.notef("group %q may still have a consumer at the source: %s", g.ID, doubt)
+		}
+	}
 }
 
 // resolvePromotion finds out whether a promotion has committed in spite of its error.

@@ -69,6 +69,8 @@ func (a *groupActivity) observe(all []source.Group, now host.Instant) {
 			case !known || was.occupied || g.Active:
 			case next.digest == was.digest:
 				next.quietSince, next.commits = was.quietSince, was.commits
+			case g.ProtocolType == "" && len(was.commits) == 0: // only a commit creates such a group
+				next.commits = []host.Instant{now, was.quietSince}
 			case !g.Share:
 				next.commits = append([]host.Instant{now}, was.commits[:min(len(was.commits), recentWrites)]...)
 			}
@@ -92,6 +94,15 @@ func (g activity) committing(now host.Instant, patient bool) bool {
 		}
 	}
 	return len(g.commits) > 0 && now.Sub(g.commits[0]) < needed
+}
+
+// doubt returns why the silence of a group without members is no proof that it has stopped, or "".
+func (g activity) doubt(listed source.Group, now host.Instant) string {
+	quiet := now.Sub(g.quietSince)
+	if !g.suspectsManual(listed) || quiet >= longestCommitPause {
+		return ""
+	}
+	return fmt.Sprintf("it commits without members, and has been seen silent for only %v", quiet.Round(time.Second))
 }
 
 // suspectsManual reports whether a group without members may have a consumer that assigns its own partitions.

@@ -112,6 +112,10 @@ func (x *releaseRound) examine(w waitingGroup, g source.Group) {
 		x.occupied[g.ID] = true
 		m, _ := x.client.Members(g) // the group waits whether or not they can be named
 		held.Members, held.Reason = m.Members, "it has members at the source"
+		if n := x.uncommitted(g, m.Topics); n > 0 {
+			held.Reason += fmt.Sprintf("; %d of its partitions have no offset, where auto.offset.reset=latest "+
+				"skips what arrives during the move", n)
+		}
 		if mustStop(w.Kind) {
 			held.State, held.Reason = adminapi.GroupRefused, refusalText(link.Name, w.Kind)
 		}
@@ -126,6 +130,18 @@ func (x *releaseRound) examine(w waitingGroup, g source.Group) {
 	default:
 		x.stopped = append(x.stopped, g)
 	}
+}
+
+// uncommitted counts the mirrored partitions of a group's topics in which it has no offset. The mirror cannot supply
+// one, because only the consumers know their auto.offset.reset.
+func (x *releaseRound) uncommitted(g source.Group, topics []string) int {
+	image, partitions := x.broker.Store.Catalog(), 0
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(topics))) {
+		if t := x.mirrored(image, name); t != nil {
+			partitions += len(t.Partitions)
+		}
+	}
+	return partitions - len(g.Offsets)
 }
 
 // copiedGroups returns the stopped groups whose records are here, so that one which lags does not delay the others.

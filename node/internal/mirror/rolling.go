@@ -68,6 +68,14 @@ func (s *Service) rollingOf(image *catalog.Image, topic catalog.ID) *rollingLink
 	return nil
 }
 
+// Awaits reports whether a rolling mirror would forward the writes to a topic that does not exist here. If a moved
+// client created it, its records would never reach the consumers at the source.
+func (s *Service) Awaits(image *catalog.Image, topic string) bool {
+	return slices.ContainsFunc(s.rollingIn(image), func(l *rollingLink) bool {
+		return l.rolls() && l.selectsTopic(topic) && l.forwards(topic)
+	})
+}
+
 // configureRolling applies --rolling to a mirror that has its other settings.
 func (s *Service) configureRolling(image *catalog.Image, l *Link, q *adminapi.MirrorDefineRequest) error {
 	if q.Rolling != nil && *q.Rolling != l.Rolling {

@@ -31,8 +31,7 @@ func (s *syncer) surveyGroups(before *catalog.Image, all []source.Group) error {
 	for _, g := range all {
 		occupied := g.Active && g.State != ""
 		found := adminapi.MirrorMovingGroup{Group: g.ID, State: adminapi.GroupAtSource}
-		seen, released := s.activity().of(g.ID), before.HasDocument(releaseKey(link.Name, g.ID))
-		quiet := s.now().Sub(seen.quietSince)
+		doubt := s.activity().of(g.ID).doubt(g, s.now())
 		switch {
 		case occupied && slices.Contains(s.local.Reading, g.ID):
 			found.State, found.Reason = adminapi.GroupSplit, splitText
@@ -42,9 +41,8 @@ func (s *syncer) surveyGroups(before *catalog.Image, all []source.Group) error {
 			returned[g.ID] = !slices.Contains(s.local.Occupied, g.ID)
 		case s.committing(g.ID):
 			found.Reason = committingText
-		case seen.suspectsManual(g) && quiet < longestCommitPause && !released:
-			found.Reason = fmt.Sprintf("it commits without members, and has been seen silent for only %v",
-				quiet.Round(time.Second))
+		case doubt != "" && !before.HasDocument(releaseKey(link.Name, g.ID)):
+			found.Reason = doubt
 		default:
 			continue
 		}
@@ -71,8 +69,11 @@ func (g gathered) trafficOf(t *catalog.Topic) traffic {
 	for index := range int32(len(t.Partitions)) {
 		id := partition.ID{Topic: t.ID, Index: index}
 		one := g.traffic[id]
-		if p := g.partitions[id]; p == nil || !p.Matched || p.LagSeconds > maxForwardLag.Seconds() {
+		switch p := g.partitions[id]; {
+		case p == nil || !p.Matched || p.LagSeconds > maxForwardLag.Seconds():
 			one.Observed = 0
+		case p.LastStable < p.End: // an open transaction is a direct write in progress
+			all.Direct = append(all.Direct, 0)
 		}
 		all.Observed = min(all.Observed, one.Observed)
 		all.Direct = append(all.Direct, one.Direct...)
@@ -92,6 +93,9 @@ func (s *Service) rollingStatus(image *catalog.Image, l *Link, g gathered) *admi
 		Topics: []adminapi.MirrorWriters{}, Groups: append([]adminapi.MirrorMovingGroup{}, g.held...),
 	}
 	for _, t := range activeTopics(image, l.Name) {
+		if slices.Contains(g.synced.Deleted, t.Name) {
+			continue
+		}
 		seen := g.trafficOf(t)
 		w := adminapi.MirrorWriters{Topic: t.Name, Forwarded: s.Forwards(image, t), Problem: seen.Failure}
 		quiet := seen.Observed
@@ -104,6 +108,13 @@ func (s *Service) rollingStatus(image *catalog.Image, l *Link, g gathered) *admi
 		}
 		w.Known, w.QuietSeconds = w.Direct || seen.Observed >= shortestSilence, quiet.Seconds()
 		status.Topics = append(status.Topics, w)
+	}
+	for _, name := range slices.Sorted(maps.Keys(g.synced.Topics)) {
+		t, exists := image.Topic(name)
+		if exists && image.ImportOf(t.ID).Mirror == l.Name {
+			continue
+		}
+		status.Topics = append(status.Topics, adminapi.MirrorWriters{Topic: name}) // without a copy, nothing is known
 	}
 	for _, unmoved := range g.synced.Unmoved {
 		if !slices.ContainsFunc(g.held, func(h adminapi.MirrorMovingGroup) bool { return h.Group == unmoved.Group }) {
