@@ -229,8 +229,8 @@ func TestJobsBeyondAResponseLoseNoDelivery(t *testing.T) {
 }
 
 // startPoll starts a long poll, and returns a channel for its status, which is 0 without a response.
-func startPoll(ctx context.Context, k webtest.Client) <-chan int {
-	status, request := make(chan int, 1), k.Request("POST", receivePath+"&wait=5m", nil).WithContext(ctx)
+func startPoll(ctx context.Context, k webtest.Client, group string) <-chan int {
+	status, request := make(chan int, 1), k.Request("POST", "/t/jobs/receive?wait=5m&group="+group, nil).WithContext(ctx)
 	go func() {
 		defer close(status)
 		if response, err := http.DefaultTransport.RoundTrip(request); err == nil {
@@ -251,9 +251,9 @@ func TestLongPollsLockOnlyWhatTheyReturn(t *testing.T) {
 	c := startJobs(t, webtest.Options{}, 1)
 	k := c.Admin()
 	ctx, disconnect := context.WithCancel(t.Context())
-	startPoll(ctx, k)
+	startPoll(ctx, k, "workers")
 	awaitPolls(t, k, 1)
-	served := startPoll(t.Context(), k)
+	served := startPoll(t.Context(), k, "workers")
 	awaitPolls(t, k, 2)
 	disconnect()
 	awaitPolls(t, k, 1)
@@ -263,7 +263,7 @@ func TestLongPollsLockOnlyWhatTheyReturn(t *testing.T) {
 	}
 	receives(t, k, 10, "1:1 2:1")
 
-	stopped := startPoll(t.Context(), k)
+	stopped := startPoll(t.Context(), k, "workers")
 	awaitPolls(t, k, 1)
 	c.Stop(0)
 	if status := <-stopped; status != 200 {
@@ -271,9 +271,26 @@ func TestLongPollsLockOnlyWhatTheyReturn(t *testing.T) {
 	}
 }
 
+func TestQueuesOfAUserAreLimited(t *testing.T) {
+	if testing.Short() {
+		t.Skip("creates many groups")
+	}
+	k := startJobs(t, webtest.Options{Secured: true}, 1).Admin()
+	for i := range 128 {
+		startPoll(t.Context(), k, fmt.Sprint("group-", i))
+	}
+	awaitPolls(t, k, 128)
+	k.Do("POST", receivePath, "").Want(429, "128 queues")
+	for range 250 - 128 {
+		startPoll(t.Context(), k, "group-0")
+	}
+	awaitPolls(t, k, 250)
+	k.Do("POST", "/t/jobs/receive?group=group-0", "").Want(429, "250 streams")
+}
+
 func TestHTTPMembersLeaveKafkaWorkersAllPartitions(t *testing.T) {
 	c := startJobs(t, webtest.Options{}, 6)
-	startPoll(t.Context(), c.Admin())
+	startPoll(t.Context(), c.Admin(), "workers")
 	awaitPolls(t, c.Admin(), 1)
 	q := kmsg.NewPtrShareGroupHeartbeatRequest()
 	q.GroupID, q.MemberID, q.SubscribedTopicNames = "workers", "kafka", []string{"jobs"}

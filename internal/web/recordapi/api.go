@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"golang.org/x/sync/semaphore"
 
 	"millrace/internal/admin"
 	"millrace/internal/registry"
@@ -39,7 +40,9 @@ type api struct {
 	pages chan struct{}
 	// ackClients are kept apart from the readers' clients, whose connections a consumer quota mutes.
 	ackClients clients
-	members    queueMembers
+	// acks has a unit for each of them that is in use.
+	acks    *semaphore.Weighted
+	members queueMembers
 }
 
 // call is one request.
@@ -58,6 +61,7 @@ type call struct {
 // New returns the API's routes.
 func New(s endpoint.Server, r *registry.Service) endpoint.Group {
 	a := &api{server: s, registry: r, producers: make(admin.Producers, idleProducers), pages: make(chan struct{}, maxPages)}
+	a.acks = semaphore.NewWeighted(maxAcks)
 	a.members.byKey = map[memberKey]*queueMember{}
 	return endpoint.Group{
 		Name: "records",

@@ -32,8 +32,11 @@ const (
 	ackRenew
 )
 
-// parallelDeliveries is how many deliveries of one request are acknowledged at once.
-const parallelDeliveries = 4
+// Each acknowledgement in flight needs a Kafka client. A broker has at most maxAcks, and a request parallelDeliveries.
+const (
+	maxAcks            = 256
+	parallelDeliveries = 4
+)
 
 var errStaleReceipt = refuse(http.StatusConflict, "the receipt is stale, and nothing was changed: "+
 	"the job's lock has expired, the job was already settled, or it is not in this topic")
@@ -139,9 +142,10 @@ func (c *queueCall) settleTogether(ctx context.Context, list []*settlement, how 
 		offsets[i] = s.offset
 	}
 	var lockMillis int32
-	err := ctx.Err()
+	err := c.acks.Acquire(ctx, 1)
 	if err == nil {
 		lockMillis, err = c.acknowledge(list[0].delivery, offsets, how)
+		c.acks.Release(1)
 	}
 	if errors.Is(err, errStaleReceipt) && len(list) > 1 {
 		c.settleTogether(ctx, list[:len(list)/2], how)
