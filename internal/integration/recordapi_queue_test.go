@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"millrace"
 	"millrace/internal/web/webtest"
 )
 
@@ -275,7 +276,8 @@ func TestQueuesOfAUserAreLimited(t *testing.T) {
 	if testing.Short() {
 		t.Skip("creates many groups")
 	}
-	k := startJobs(t, webtest.Options{Secured: true}, 1).Admin()
+	fullLimits := func(o *millrace.Options) { o.Files = 16384 }
+	k := startJobs(t, webtest.Options{Secured: true, Change: fullLimits}, 1).Admin()
 	for i := range 128 {
 		startPoll(t.Context(), k, fmt.Sprint("group-", i))
 	}

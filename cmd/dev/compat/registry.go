@@ -88,10 +88,8 @@ func (r *report) describe(checks map[string]string) {
 	}
 }
 
-// startHTTP starts the cluster of a place with HTTP addresses, and creates its users and topics.
-func startHTTP(ctx context.Context, p *place, prefix string, flags []string) error {
-	ctx, cancel := context.WithTimeout(ctx, checkTime)
-	defer cancel()
+// startWithHTTP starts the cluster of a place with HTTP addresses.
+func startWithHTTP(ctx context.Context, p *place, flags []string) error {
 	addresses, err := ports.Addresses(p.factor)
 	if err != nil {
 		return err
@@ -111,6 +109,16 @@ func startHTTP(ctx context.Context, p *place, prefix string, flags []string) err
 		if err := b.WaitReady(ctx); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// startHTTP is startWithHTTP, and creates the place's users and topics.
+func startHTTP(ctx context.Context, p *place, prefix string, flags []string) error {
+	ctx, cancel := context.WithTimeout(ctx, checkTime)
+	defer cancel()
+	if err := startWithHTTP(ctx, p, flags); err != nil {
+		return err
 	}
 	if p.login != nil {
 		if err := errors.Join(addUser(ctx, p.at), onCluster(p, func(c *cluster) error { return addApplication(ctx, c, prefix) })); err != nil {

@@ -21,6 +21,8 @@ var jobLibraries = []struct {
 	{"Java", javaShares},
 	{"librdkafka", librdkafkaShares},
 	{"franz-go", franzShares},
+	{"HTTP", httpShares},
+	{"HTTP beside Java", httpAndJavaShares},
 }
 
 // jobLoad is one case of the job matrix: a backlog of an ordered group.

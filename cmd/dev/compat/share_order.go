@@ -83,10 +83,9 @@ func onOwnCluster(ctx context.Context, p *place, run func(admin *cluster) error)
 		return err
 	}
 	defer p.cluster.Kill()
-	if err := p.cluster.Start(ctx); err != nil {
+	if err := startWithHTTP(ctx, p, nil); err != nil {
 		return err
 	}
-	p.at = p.cluster.Brokers()
 	admin, err := shareAdmin(p)
 	if err != nil {
 		return err

@@ -219,7 +219,7 @@ var modules = map[string][]string{
 	"pgregory.net/rapid":                {"millracetest/schedule"},
 	"github.com/anishathalye/porcupine": {"linearizability"},
 
-	"golang.org/x/sync":                        {"internal/schema", "cmd/dev..."},
+	"golang.org/x/sync":                        {"internal/schema", "internal/web/recordapi", "cmd/dev..."},
 	"github.com/hanwen/go-fuse/v2":             {"cmd/internal/loopdisk"},
 	"github.com/twmb/avro":                     {"internal/schema/avro", "cmd/dev/compat", "internal/iceberg"},
 	"github.com/bufbuild/protocompile":         {"internal/schema/protobuf", "cmd/dev/compat"},
