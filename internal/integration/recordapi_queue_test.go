@@ -3,6 +3,7 @@ package integration_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -327,16 +329,46 @@ func TestReceiptsOutliveTheirBroker(t *testing.T) {
 	wantRefused(other, jobs[2], 409, "stale")
 }
 
-func TestAnIdleHTTPMemberLeaves(t *testing.T) {
+func TestAnHTTPMemberStaysAsLongAsItsLocks(t *testing.T) {
 	if testing.Short() {
-		t.Skip("waits for the member to leave")
+		t.Skip("waits for members to leave")
 	}
-	c := startJobs(t, webtest.Options{}, 1)
-	postJobs(c.Admin(), "a")
-	j := receives(t, c.Admin(), 1, "0:1")[0]
-	webtest.Eventually(t, "the deletion of the group", func() bool {
-		_, err := c.Kadm().DeleteGroup(t.Context(), "workers")
-		return err == nil
-	})
-	webtest.Eventually(t, "a stale receipt", func() bool { return settleJob(c.Admin(), "renew", j).Status == 409 })
+	c := startJobs(t, webtest.Options{}, 1, "share.record.lock.duration.ms=60000")
+	k := c.Admin()
+	// A member that began later and holds nothing shows when an idle one would have left.
+	wantProtected := func() {
+		t.Helper()
+		k.Do("POST", "/t/jobs/receive?group=idle&wait=1s", "").Want(200)
+		webtest.Eventually(t, "the deletion of an idle group", func() bool {
+			_, err := c.Kadm().DeleteGroup(t.Context(), "idle")
+			return err == nil
+		})
+		if _, err := c.Kadm().DeleteGroup(t.Context(), "workers"); !errors.Is(err, kerr.NonEmptyGroup) {
+			t.Fatalf("deleting a group whose job is running: got %v, want NON_EMPTY_GROUP", err)
+		}
+	}
+	postJobs(k, "a")
+	j := receives(t, k, 1, "0:1")[0]
+	wantProtected()
+	c.Restart(0)
+	webtest.Eventually(t, "a renewal", func() bool { return settleJob(k, "renew", j).Status == 200 })
+	wantProtected()
+}
+
+func TestAnUnreadableJobHoldsUpOnlyItsPartition(t *testing.T) {
+	if testing.Short() {
+		t.Skip("decompresses a large batch many times")
+	}
+	c := startJobs(t, webtest.Options{}, 2)
+	producer := c.Kafka(kgo.ProducerBatchCompression(kgo.GzipCompression()), kgo.ProducerBatchMaxBytes(64<<20),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	huge := &kgo.Record{Topic: "jobs", Value: make([]byte, 33<<20)}
+	if err := producer.ProduceSync(t.Context(), huge).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	for range 6 { // more than the delivery limit
+		c.Admin().Do("POST", "/t/jobs?partition=1", "job").Want(200)
+		c.Admin().Do("POST", receivePath, "").Want(200, `"partition":1`)
+		c.Admin().Do("POST", receivePath, "").Want(500, "cannot read the batch at 0:0")
+	}
 }

@@ -23,7 +23,7 @@ import (
 const (
 	maxQueueMembers        = 512
 	maxQueueMembersPerUser = 128
-	// memberIdleTime is how long a member stays after its last receive. A group with members cannot be reset.
+	// memberIdleTime is how long a member stays after its last receive, if no lock lasts longer.
 	memberIdleTime   = 10 * time.Second
 	heartbeatTimeout = 5 * time.Second
 	leaveTimeout     = time.Second
@@ -63,9 +63,10 @@ type queueMember struct {
 	// offers is unbuffered, so that each offer goes to the receive that has waited for longest.
 	offers chan offer
 
-	// queueMembers.mu guards the number of receives in progress, and the timer that runs while there are none.
+	// queueMembers.mu guards the number of receives in progress, and the timer that ends an idle member at until.
 	receives int
 	idle     *time.Timer
+	until    time.Time
 }
 
 func newMemberID(user, group string) string {
@@ -125,19 +126,23 @@ func (all *queueMembers) admit(user string) error {
 	return nil
 }
 
-func (all *queueMembers) release(m *queueMember) {
+// release keeps the member for as long as the request's locks may last: a group without members can be deleted or
+// reset, and would look unused while its workers are busy.
+func (all *queueMembers) release(m *queueMember, lockMillis int32) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	m.receives--
+	stay := max(memberIdleTime, time.Duration(lockMillis)*time.Millisecond, time.Until(m.until))
+	m.until = time.Now().Add(stay)
 	if m.receives == 0 && m.ctx.Err() == nil {
-		m.idle.Reset(memberIdleTime)
+		m.idle.Reset(stay)
 	}
 }
 
 func (all *queueMembers) endIfIdle(m *queueMember) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if m.receives == 0 {
+	if m.receives == 0 && !time.Now().Before(m.until) {
 		m.end(nil)
 	}
 }

@@ -35,8 +35,13 @@ type receiver struct {
 	page   page
 	// jobs has the offsets of the jobs in the page.
 	jobs map[delivery][]int64
-	// passedMarkers is set if the last fetch has acquired offsets without a record, which jobs may follow.
-	passedMarkers bool
+	// lockMillis is the duration of their locks.
+	lockMillis int32
+	// unreadable has the partitions whose next batch cannot be decoded. readErr is reported if no other has jobs.
+	unreadable []int32
+	readErr    error
+	// fetchAgain is set if the last fetch has acquired markers or unreadable records in place of jobs.
+	fetchAgain bool
 	// releasePage frees the memory of a page that has jobs.
 	releasePage func()
 }
@@ -60,21 +65,21 @@ func (c *queueCall) receive() error {
 	if err != nil {
 		return err
 	}
-	defer c.members.release(m)
+	r := &receiver{queueCall: c, member: m, page: page{render: render, room: max(limit, 1)}}
+	r.jobs = map[delivery][]int64{}
+	defer func() { c.members.release(m, r.lockMillis) }()
 	if err := m.awaitJoin(c.Context()); err != nil {
 		return err
 	}
-	r := &receiver{queueCall: c, member: m, page: page{render: render, room: max(limit, 1)}}
-	r.jobs = map[delivery][]int64{}
 	err = r.fetchFromAny()
-	if wait > 0 && r.continues(err) {
+	if wait > 0 && r.continues(err) && r.readErr == nil {
 		err = r.awaitJobs(wait)
 	}
 	switch {
 	case len(r.jobs) > 0: // an error that persists fails a later receive
 		r.sendJobs()
-	case err != nil:
-		return err
+	case err != nil || r.readErr != nil:
+		return cmp.Or(err, r.readErr)
 	default:
 		c.send(linesType, nil)
 	}
@@ -110,7 +115,7 @@ func (r *receiver) awaitJobs(wait time.Duration) error {
 	}
 	defer end()
 	timeout := time.After(wait)
-	for r.continues(err) {
+	for r.continues(err) && r.readErr == nil {
 		select {
 		case o := <-r.member.offers:
 			err = r.fetchFrom(o.source)
@@ -128,10 +133,15 @@ func (r *receiver) awaitJobs(wait time.Duration) error {
 
 // fetchFrom locks jobs at one leader, and adds them to the page.
 func (r *receiver) fetchFrom(s source) error {
+	unreadable := func(p int32) bool { return slices.Contains(r.unreadable, p) }
 	for {
-		r.passedMarkers = false
+		s.partitions = slices.DeleteFunc(slices.Clone(s.partitions), unreadable)
+		if len(s.partitions) == 0 {
+			return nil
+		}
+		r.fetchAgain = false
 		err := r.fetchOnce(s)
-		if err != nil || len(r.jobs) > 0 || !r.passedMarkers {
+		if err != nil || len(r.jobs) > 0 || !r.fetchAgain {
 			return err
 		}
 	}
@@ -197,7 +207,7 @@ func (r *receiver) addJobs(
 		for offset := acquired.FirstOffset; offset <= acquired.LastOffset; offset++ {
 			i, found := slices.BinarySearchFunc(decoded.Records, offset, byOffset)
 			if !found && offset < end { // the leader has archived it
-				r.passedMarkers = true
+				r.fetchAgain = true
 			} else if !found || !r.addJob(decoded.Records[i], receipt{d, offset}, acquired.DeliveryCount, lockMillis) {
 				unsent = append(unsent, offset)
 			}
@@ -207,8 +217,10 @@ func (r *receiver) addJobs(
 	if decoded.Err == nil || errors.Is(decoded.Err, serde.ErrEnough) {
 		return nil
 	}
-	return refuse(http.StatusInternalServerError, "cannot read the batch at %v: %v",
+	r.unreadable, r.fetchAgain = append(r.unreadable, p.Partition), true
+	r.readErr = refuse(http.StatusInternalServerError, "cannot read the batch at %v: %v",
 		position{{p.Partition, end}}, decoded.Err)
+	return nil
 }
 
 // addJob reports whether the page has taken a job.
@@ -224,6 +236,7 @@ func (r *receiver) addJob(record *kgo.Record, id receipt, count int16, lockMilli
 	unclosed := body[:len(body)-1]
 	p.body = fmt.Appendf(unclosed, `,"delivery_count":%d,"lock_ms":%d,"receipt":"%v"}`+"\n", count, lockMillis, id)
 	p.room--
+	r.lockMillis = lockMillis
 	r.jobs[id.delivery] = append(r.jobs[id.delivery], id.offset)
 	return true
 }

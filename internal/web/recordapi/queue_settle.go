@@ -152,11 +152,21 @@ func (c *queueCall) settleTogether(ctx context.Context, list []*settlement, how 
 		c.settleTogether(ctx, list[len(list)/2:], how)
 		return
 	}
+	if err == nil && how == ackRenew {
+		c.stayInGroup(lockMillis)
+	}
 	for _, s := range list {
 		s.err = err
 		if how == ackRenew {
 			s.lockMillis = lockMillis
 		}
+	}
+}
+
+// stayInGroup gives the group a member for the duration of a renewed lock. The renewal holds without one too.
+func (c *queueCall) stayInGroup(lockMillis int32) {
+	if m, err := c.members.use(c); err == nil {
+		c.members.release(m, lockMillis)
 	}
 }
 
