@@ -264,21 +264,32 @@ groups:
   - name: millrace-groups # see docs/monitoring.md#stuck-groups-and-lost-records
     rules:
       - alert: MillraceGroupStuck # depends on the clients: keep the threshold above their time between commits
-        expr: millrace_group_stalled_seconds > 300
+        # A new coordinator counts from 0, so a long stall continues for as long as any is reported.
+        expr: >-
+          max without (instance, pod, kubernetes_pod_name, node_name, node_ip) (
+            max_over_time(millrace_group_stalled_seconds[15m])) > 300
+          and max without (instance, pod, kubernetes_pod_name, node_name, node_ip) (
+            max_over_time(millrace_group_stalled_seconds[90s])) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "Records of {{ $labels.topic }} have waited for {{ $value | humanizeDuration }} without a commit of group {{ $labels.group }}"
           action: "`millrace group describe {{ $labels.group }}` shows the partition and its consumer, and `millrace group explain` an open transaction or a rebalance."
       - alert: MillraceGroupNeverCommitted # before a consumer that hangs leaves its group, by default after five minutes
-        expr: millrace_group_lag_unknown_partitions > 0 and millrace_group_committed_partitions == 0
+        expr: >-
+          max without (instance, pod, kubernetes_pod_name, node_name, node_ip) (
+            last_over_time(millrace_group_lag_unknown_partitions[90s]) > 0
+            and last_over_time(millrace_group_committed_partitions[90s]) == 0)
         for: 3m
         labels: {severity: info}
         annotations:
           summary: "Group {{ $labels.group }} subscribes to {{ $labels.topic }}, which has records, and has never committed an offset there"
           action: "Its consumer hangs on the first record, or it began at the end and would skip the records that arrive during a restart."
       - alert: MillraceGroupNearRetention
-        expr: millrace_group_retention_used_ratio >= 0.8 and millrace_group_idle_seconds < 86400
+        expr: >-
+          max without (instance, pod, kubernetes_pod_name, node_name, node_ip) (
+            last_over_time(millrace_group_retention_used_ratio[90s]) >= 0.8
+            and last_over_time(millrace_group_idle_seconds[90s]) < 86400)
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -332,7 +343,12 @@ groups:
           kind: queue-records-removed
           action: "Add consumers, raise the topic's retention, or set the group's millrace.share.retention.hold.bytes; the warning ends an hour after the last removal; see `millrace queue describe {{ $labels.group }}`."
       - alert: MillraceQueueLagGrowing # depends on the load
-        expr: sum by (group, topic) (millrace_queue_lag_records - millrace_queue_delayed_records) > 1000 and sum by (group, topic) (millrace_queue_lag_records) > sum by (group, topic) (millrace_queue_lag_records offset 10m)
+        # The medians ignore the moments at which a partition is reported by no leader, or by two.
+        expr: >-
+          quantile_over_time(0.5, sum by (group, topic) (
+            millrace_queue_lag_records - millrace_queue_delayed_records)[2m:10s]) > 1000
+          and quantile_over_time(0.5, sum by (group, topic) (millrace_queue_lag_records)[2m:10s])
+          > quantile_over_time(0.5, sum by (group, topic) (millrace_queue_lag_records)[2m:10s] offset 10m)
         for: 30m
         labels: {severity: warning}
         annotations:

@@ -23,7 +23,7 @@ func recipe(t *testing.T, p *openidtest.Provider, heading string) (broker, clien
 	_, text, _ := strings.Cut(string(page), "\n## "+heading+"\n")
 	text, _, _ = strings.Cut(text, "\n## ")
 	text = strings.NewReplacer("url=https:/", "url="+p.URL, "issuer=https:/", "issuer="+p.URL, "localhost:8400", ports.For(t, 1)[0]).Replace(text)
-	text = strings.ReplaceAll(text, "=DOMAIN", "=example.com")
+	text = strings.NewReplacer("=DOMAIN", "=example.com", "=GROUP", "=eng").Replace(text)
 	blocks := regexp.MustCompile("(?s)```properties\n(.*?)```").FindAllStringSubmatch(text, -1)
 	if len(blocks) != 2 {
 		t.Fatalf("got %d blocks of properties under %q, want 2", len(blocks), heading)

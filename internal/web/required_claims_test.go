@@ -30,7 +30,8 @@ func TestRecipesAdmitOnlyTheCompany(t *testing.T) {
 	}
 	t.Setenv(clientconfig.TokensVariable, t.TempDir())
 	const roles = "https://example.com/roles"
-	guests := []claims{{"acct": 1}, {"idp": "live.com"}}
+	role := []string{"use"}
+	guests := []claims{{"acct": 1}, {"idp": "live.com"}, {"acct": 1, "roles": role}}
 	for _, r := range []struct {
 		heading string
 		hosted  *openidtest.Hosted
@@ -39,16 +40,16 @@ func TestRecipesAdmitOnlyTheCompany(t *testing.T) {
 		outsiders, others []claims
 	}{
 		{"Amazon Cognito", openidtest.Cognito, claims{"client_id": "SERVICE_ID", "cognito:groups": nil},
-			[]claims{{"cognito:groups": nil}}, []claims{{"token_use": "id"}}},
+			[]claims{{"cognito:groups": nil}, {"cognito:groups": []string{"pool_Google"}}}, []claims{{"token_use": "id"}}},
 		{"Auth0", openidtest.Auth0, claims{"azp": "SERVICE_ID", roles: nil},
 			[]claims{{roles: []string{}}}, []claims{{"azp": "other"}}},
 		{"Google", openidtest.Google, nil, []claims{{"hd": nil}, {"hd": "example.org"}}, nil},
 		{"Okta", openidtest.Okta, claims{"cid": "SERVICE_ID", "groups": nil},
 			[]claims{{"groups": []string{}}}, []claims{{"cid": "other"}}},
-		{"Entra ID with v2.0 tokens", openidtest.EntraV2, claims{"azp": "app", "scp": nil, "roles": []string{"use"}},
-			guests, []claims{{"azp": "app", "scp": nil}, {"azp": "app"}, {"azp": nil, "roles": []string{"use"}}}},
-		{"Entra ID with v1.0 tokens", openidtest.EntraV1, claims{"appid": "app", "scp": nil, "roles": []string{"use"}},
-			guests, []claims{{"appid": "app", "scp": nil}, {"appid": "app"}}},
+		{"Entra ID with v2.0 tokens", openidtest.EntraV2, claims{"azp": "SERVICE_ID", "scp": nil, "roles": role},
+			guests, []claims{{"azp": "app", "scp": nil}, {"azp": "app", "roles": role}, {"azp": nil, "roles": role}}},
+		{"Entra ID with v1.0 tokens", openidtest.EntraV1, claims{"appid": "SERVICE_ID", "scp": nil, "roles": role},
+			guests, []claims{{"appid": "app", "scp": nil}, {"appid": "app", "roles": role}}},
 	} {
 		t.Run(r.heading, func(t *testing.T) {
 			p := openidtest.Start(t)

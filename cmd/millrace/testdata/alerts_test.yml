@@ -24,6 +24,18 @@ tests:
       - expr: count by (alertname, group, topic) (ALERTS{alertstate="firing"})
         eval_time: 4m
         exp_samples: [{labels: '{alertname="MillraceGroupNeverCommitted",group="new",topic="t"}', value: 1}]
+  - name: lag alerts continue while a coordinator or a leader moves, and a stall ends with a commit
+    interval: 30s
+    input_series:
+      - {series: 'millrace_group_stalled_seconds{instance="a",group="g"}', values: 0+30x99 stale}
+      - {series: 'millrace_group_stalled_seconds{instance="b",group="g"}', values: _x101 0+30x20 0+0x10}
+      - {series: 'millrace_queue_lag_records{group="q"}', values: 2000+10x99 stale 3010+10x30}
+      - {series: 'millrace_queue_delayed_records{group="q"}', values: 0+0x99 stale 0+0x30}
+    promql_expr_test:
+      - expr: min_over_time((count(ALERTS{alertstate="firing"}) or vector(0))[12m:1m])
+        eval_time: 60m
+        exp_samples: [{labels: '{}', value: 2}]
+      - {expr: 'ALERTS{alertname="MillraceGroupStuck"}', eval_time: 64m, exp_samples: []}
   - name: retention alerts spare an abandoned group
     interval: 1m
     input_series:

@@ -111,3 +111,11 @@ tests:
           - {labels: kafka_server_brokertopicmetrics_bytesinpersec, value: 5}
           - {labels: kafka_server_brokertopicmetrics_bytesinpersec_count, value: 5}
           - {labels: kafka_server_brokertopicmetrics_bytesinpersec_total, value: 5}
+
+  - name: a gap has the newest lag, not that of an earlier coordinator
+    interval: 15s
+    input_series:
+      - {series: 'millrace_group_partition_lag_records{instance="a",group="g"}', values: 9 9 9 9 stale}
+      - {series: 'millrace_group_partition_lag_records{instance="b",group="g"}', values: _ _ _ _ 0 0 stale}
+    promql_expr_test:
+      - {expr: sum(kafka_consumergroup_lag), eval_time: 2m, exp_samples: [{labels: '{}', value: 0}]}

@@ -183,52 +183,48 @@ groups:
         labels: {instance: millrace}
       # Brokers are scraped at different moments, so a group that moves can be in no broker's latest scrape. Its last
       # value then stands in, or alerts would resolve.
-      - record: millrace:group_members:last1m
-        expr: >-
-          millrace_group_members
-          or ignoring (instance, pod, kubernetes_pod_name, node_name, node_ip) last_over_time(millrace_group_members[1m])
-      - record: millrace:group_lag:last1m
-        expr: >-
-          millrace_group_partition_lag_records
-          or ignoring (instance, pod, kubernetes_pod_name, node_name, node_ip) last_over_time(millrace_group_partition_lag_records[1m])
-      - record: millrace:group_offset:last1m
-        expr: >-
-          millrace_group_partition_committed_offset
-          or ignoring (instance, pod, kubernetes_pod_name, node_name, node_ip) last_over_time(millrace_group_partition_committed_offset[1m])
+      - record: millrace:group_members:max
+        expr: max without (instance, pod, kubernetes_pod_name, node_name, node_ip) (millrace_group_members)
+      - record: millrace:group_lag:max
+        expr: max without (instance, pod, kubernetes_pod_name, node_name, node_ip) (millrace_group_partition_lag_records)
+      - record: millrace:group_offset:max
+        expr: max without (instance, pod, kubernetes_pod_name, node_name, node_ip) (millrace_group_partition_committed_offset)
       - record: kafka_consumergroup_members
         expr: >-
-          max without (group, instance, pod, kubernetes_pod_name, node_name, node_ip) (
-            label_replace(millrace:group_members:last1m, "consumergroup", "$1", "group", "(.+)"))
+          max without (group) (
+            label_replace(last_over_time(millrace:group_members:max[90s]), "consumergroup", "$1", "group", "(.+)"))
         labels: {instance: millrace}
       - record: kafka_consumergroup_lag
         expr: >-
-          max without (group, instance, pod, kubernetes_pod_name, node_name, node_ip) (
-            label_replace(millrace:group_lag:last1m, "consumergroup", "$1", "group", "(.+)"))
+          max without (group) (
+            label_replace(last_over_time(millrace:group_lag:max[90s]), "consumergroup", "$1", "group", "(.+)"))
         labels: {instance: millrace}
       - record: kafka_consumergroup_lag_sum
         expr: >-
-          sum without (partition) (max without (group, instance, pod, kubernetes_pod_name, node_name, node_ip) (
-            label_replace(millrace:group_lag:last1m, "consumergroup", "$1", "group", "(.+)")))
+          sum without (partition) (max without (group) (
+            label_replace(last_over_time(millrace:group_lag:max[90s]), "consumergroup", "$1", "group", "(.+)")))
         labels: {instance: millrace}
       # The rest needs /metrics?partitions=true.
       - record: kafka_consumergroup_current_offset
         expr: >-
-          max without (group, instance, pod, kubernetes_pod_name, node_name, node_ip) (
-            label_replace(millrace:group_offset:last1m, "consumergroup", "$1", "group", "(.+)"))
+          max without (group) (
+            label_replace(last_over_time(millrace:group_offset:max[90s]), "consumergroup", "$1", "group", "(.+)"))
         labels: {instance: millrace}
       - record: kafka_consumergroup_current_offset_sum
         expr: >-
-          sum without (partition) (max without (group, instance, pod, kubernetes_pod_name, node_name, node_ip) (
-            label_replace(millrace:group_offset:last1m, "consumergroup", "$1", "group", "(.+)")))
+          sum without (partition) (max without (group) (
+            label_replace(last_over_time(millrace:group_offset:max[90s]), "consumergroup", "$1", "group", "(.+)")))
         labels: {instance: millrace}
       - record: kafka_topic_partitions
         expr: >-
           count without (partition) (max without (instance, pod, kubernetes_pod_name, node_name, node_ip) (millrace_partition_replicas))
         labels: {instance: millrace}
-      - record: kafka_topic_partition_current_offset
+      - record: millrace:end_offset:max
         expr: >-
           max without (instance, pod, kubernetes_pod_name, node_name, node_ip) (
             millrace_partition_end_offset and millrace_partition_leading == 1)
+      - record: kafka_topic_partition_current_offset
+        expr: last_over_time(millrace:end_offset:max[90s])
         labels: {instance: millrace}
       - record: kafka_topic_partition_oldest_offset
         expr: >-
