@@ -108,7 +108,7 @@ func TestMetricsOfDashboardAndAlertsExist(t *testing.T) {
 		if name, ok := strings.CutPrefix(line, "- alert: "); ok {
 			alert, alerts = name, alerts+1
 		}
-		if strings.HasPrefix(line, "expr: ") || strings.HasPrefix(line, "summary: ") || strings.HasPrefix(line, "action: ") {
+		if metricName.MatchString(line) && !strings.HasPrefix(line, "#") { // an expression may have several lines
 			all = append(all, expression{alert, line})
 		}
 	}

@@ -149,6 +149,10 @@ func (r *recorder) play(ctx context.Context) error {
 	if _, err := r.load.awaitPartitions(ctx, failedOver); err != nil {
 		return err
 	}
+	// The rules keep the last offsets of offline partitions for this long, as the manual states.
+	if err := ctxtime.Sleep(ctx, 90*time.Second); err != nil {
+		return err
+	}
 	return r.settle(ctx, killed)
 }
 
