@@ -233,7 +233,8 @@ func TestJobsBeyondAResponseLoseNoDelivery(t *testing.T) {
 
 // startPoll starts a long poll, and returns a channel for its status, which is 0 without a response.
 func startPoll(ctx context.Context, k webtest.Client, group string) <-chan int {
-	status, request := make(chan int, 1), k.Request("POST", "/t/jobs/receive?wait=5m&group="+group, nil).WithContext(ctx)
+	status := make(chan int, 1)
+	request := k.Request("POST", "/t/jobs/receive?wait=5m&group="+group, nil).WithContext(ctx)
 	go func() {
 		defer close(status)
 		if response, err := http.DefaultTransport.RoundTrip(request); err == nil {

@@ -20,7 +20,8 @@ func admittedAt(t *testing.T, c *webtest.Cluster, p *openidtest.Provider, token 
 	defer k.Close()
 	pasted := newVisitor(t, p).post(c.URL(0)+"/ui/login", url.Values{"password": {token}})
 	return [3]bool{
-		k.Ping(t.Context()) == nil, c.Stranger().Get("/topics", bearer(token)...).Status == 200, pasted.StatusCode == 303,
+		k.Ping(t.Context()) == nil, c.Stranger().Get("/topics", bearer(token)...).Status == 200,
+		pasted.StatusCode == 303,
 	}
 }
 
@@ -40,7 +41,8 @@ func TestRecipesAdmitOnlyTheCompany(t *testing.T) {
 		outsiders, others []claims
 	}{
 		{"Amazon Cognito", openidtest.Cognito, claims{"client_id": "SERVICE_ID", "cognito:groups": nil},
-			[]claims{{"cognito:groups": nil}, {"cognito:groups": []string{"pool_Google"}}}, []claims{{"token_use": "id"}}},
+			[]claims{{"cognito:groups": nil}, {"cognito:groups": []string{"pool_Google"}}},
+			[]claims{{"token_use": "id"}}},
 		{"Auth0", openidtest.Auth0, claims{"azp": "SERVICE_ID", roles: nil},
 			[]claims{{roles: []string{}}}, []claims{{"azp": "other"}}},
 		{"Google", openidtest.Google, nil, []claims{{"hd": nil}, {"hd": "example.org"}}, nil},

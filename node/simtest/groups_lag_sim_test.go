@@ -42,7 +42,8 @@ func TestGroupMetricsFollowCommitsAndCoordinators(t *testing.T) {
 				return err
 			}
 			for offset := range int64(3) {
-				err := errors.Join(x.eventually("commit", func() error { return x.c.CommitOffset("g", "t", 0, offset, "") }),
+				err := errors.Join(
+					x.eventually("commit", func() error { return x.c.CommitOffset("g", "t", 0, offset, "") }),
 					x.reports(-1, "millrace_group_partition_committed_offset", float64(offset)))
 				if err != nil {
 					return err

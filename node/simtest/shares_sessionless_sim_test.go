@@ -68,7 +68,7 @@ func TestReceiptsThroughCrashes(t *testing.T) {
 		}
 		for offset := range int64(jobs) {
 			if _, sent := w.accepted[offset]; !sent && w.counts[offset] < deliveryLimit {
-				return fmt.Errorf("offset %d is gone after %d deliveries, want it delivered again", offset, w.counts[offset])
+				return fmt.Errorf("offset %d is gone after %d deliveries, want another", offset, w.counts[offset])
 			}
 		}
 		if w.refused == 0 {

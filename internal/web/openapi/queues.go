@@ -40,6 +40,7 @@ func withQueues(a api) api {
 	job := node{"receipt": text(), "lock_ms": lock, "delivery_count": about(integer(), "1 for the first delivery.")}
 	maps.Copy(job, a.schemas["Record"].(node)["properties"].(node))
 	a.schemas["Job"] = object(job, "partition", "offset", "value", "receipt", "lock_ms", "delivery_count")
-	a.schemas["Settled"] = object(node{"partition": integer(), "offset": long(), "lock_ms": lock}, "partition", "offset")
+	a.schemas["Settled"] = object(node{"partition": integer(), "offset": long(), "lock_ms": lock},
+		"partition", "offset")
 	return a
 }

@@ -118,7 +118,8 @@ func (all *queueMembers) admit(user string) error {
 	case all.closed:
 		return refuse(http.StatusServiceUnavailable, "the broker is stopping")
 	case len(all.byKey) >= maxQueueMembers:
-		return refuse(http.StatusTooManyRequests, "the broker is receiving from its limit of %d queues", maxQueueMembers)
+		return refuse(http.StatusTooManyRequests, "the broker is receiving from its limit of %d queues",
+			maxQueueMembers)
 	case own >= maxQueueMembersPerUser && user != access.Anonymous:
 		return refuse(http.StatusTooManyRequests, "%s has reached the limit of %d queues per user on this broker",
 			user, maxQueueMembersPerUser)
@@ -255,7 +256,7 @@ func (m *queueMember) awaitJoin(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-time.After(readTimeout):
-		return refuse(http.StatusServiceUnavailable, "the coordinator of group %.100q has assigned no partition within %v",
+		return refuse(http.StatusServiceUnavailable, "the coordinator of group %.100q assigned nothing within %v",
 			m.group, readTimeout)
 	}
 }
