@@ -46,7 +46,12 @@ type candidate struct {
 	Span
 	count  int16
 	origin Span
+	// expired is set if the last delivery ended with its lock.
+	expired bool
 }
+
+// largeDelivery is the size above which a delivery whose lock has expired is taken to have been too much work.
+const largeDelivery = 32
 
 // TooManyRanges reports that the replicated state is at its limit. No records from its Next on are delivered.
 func (q *Queue) TooManyRanges() bool {
@@ -85,7 +90,7 @@ func (q *Queue) candidates(part Span, r queue.Range, yield func(candidate) bool)
 		return yield(candidate{Span: part})
 	}
 	for piece, origin := range q.origins.pieces(part) {
-		c := candidate{piece, r.Count, Span{r.First, r.End}}
+		c := candidate{piece, r.Count, Span{r.First, r.End}, r.Cause == queue.Expired}
 		if origin != nil {
 			c.origin = *origin
 		}
@@ -120,6 +125,11 @@ func (q *Queue) pick(want Want, candidates iter.Seq[candidate], now host.Instant
 	threshold := max(1, (limit+1)/2)
 	var origin Span
 	for c := range candidates {
+		// Its member gets less from now on, but the same records would overload each other member in turn.
+		if c.expired && c.origin.Len() > largeDelivery {
+			p.exact = true
+			most = min(most, max(1, c.origin.Len()>>(3*c.count)))
+		}
 		near, last := c.count >= threshold, c.count >= max(1, limit-1)
 		if p.Records >= most || (p.Records > 0 && (last || near != p.Isolated || (p.Isolated && c.origin != origin))) {
 			p.more = true

@@ -11,7 +11,7 @@ import (
 
 // pacedFetches returns the sizes of a member's fetches, each of which asks for 500 records and takes a time.
 func pacedFetches(t *testing.T, ordered bool, fetches int, takes func(records int64) time.Duration) (sizes []int64) {
-	s := newOrderedScript(t, "", nil)
+	s := newOrderedScript(t, "", func(c *Config) { c.Backoff = time.Hour }) // expired records stay away
 	s.log.keys = make([]KeyHash, 5000)
 	s.config.Ordered = ordered
 	s.pace = new(Pace)
@@ -58,6 +58,15 @@ func TestFetchesFollowThePace(t *testing.T) {
 	}
 }
 
+func TestAnExpiredDeliveryGoesToOtherMembersInParts(t *testing.T) {
+	s := newScript(t, 500, nil)
+	s.fetch("a", 500, "0-499:1")
+	s.pass(s.config.LockDuration)
+	s.expect(s.apply(s.take("b", 500, false, Read{})), "0-61:2")
+	s.pass(s.config.LockDuration)
+	s.fetch("c", 500, "0-6:3")
+}
+
 func TestQuickFailuresDoNotRaiseTheLimit(t *testing.T) {
 	s := newOrderedScript(t, "a", nil)
 	s.pace = new(Pace)
@@ -86,5 +95,17 @@ func TestALaterBrokerDeliversOnlyToAMemberThatAsksAgain(t *testing.T) {
 		if until != at(c.until) || deliver != (c.until == 0) {
 			t.Errorf("%s: got %v and %v, want to wait until %v", c.what, until, deliver, at(c.until))
 		}
+	}
+}
+
+func TestReceiversCountAfterTheirWait(t *testing.T) {
+	var r Receivers
+	now := host.Instant(1)
+	r.Join()
+	r.Join()
+	r.Leave(now)
+	r.Leave(now)
+	if soon, later := r.Count(now), r.Count(now.Add(receiversKept)); soon != 2 || later != 0 {
+		t.Errorf("got %d receivers after their wait and %d later, want 2 and 0", soon, later)
 	}
 }

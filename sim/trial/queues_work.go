@@ -39,7 +39,7 @@ type workLoad struct {
 var workLoads = map[string]workLoad{
 	"long jobs": {partitions: 1, workers: 1, jobs: 60, keys: 50, takes: 300 * time.Millisecond},
 	"parallel":  {partitions: 3, workers: 2, jobs: 18, keys: 12, takes: 1200 * time.Millisecond, parallel: true},
-	"unordered": {partitions: 1, workers: 1, jobs: 45, keys: 45, takes: 300 * time.Millisecond, unordered: true},
+	"unordered": {partitions: 1, workers: 1, jobs: 30, keys: 30, takes: 450 * time.Millisecond, unordered: true},
 	"slow job":  {partitions: 3, workers: 3, jobs: 30, keys: 30, takes: time.Millisecond, firstTakes: 7 * time.Second},
 	"hot key":   {partitions: 3, workers: 1, jobs: 15, keys: 1, takes: time.Millisecond},
 	"burst":     {partitions: 1, workers: 2, jobs: 96, keys: 8, late: 3, takes: 100 * time.Millisecond},

@@ -11,6 +11,8 @@ import (
 const (
 	// expiryLocks is for how many lock durations an expired lock is remembered.
 	expiryLocks = 10
+	// manyExpired is how many expired locks of an ordered group are a problem even if they expire together.
+	manyExpired = 10
 	// givenUpReported is how long the cluster's health mentions records that were given up without a dead letter.
 	givenUpReported = time.Hour
 )
@@ -63,9 +65,11 @@ func (l *leader) noteFailures(q *ledQueue, w *share.Write) {
 	if w.Overdue > 0 {
 		lock := q.state.Config().LockDuration
 		f.expired.add(w.Overdue, expiryLocks*lock, l.now)
-		// The locks of a worker that hangs once expire together, which is no reason for a warning.
+		// The locks of a worker that hangs once expire together, which is no reason for a warning unless it puts the
+		// order of many keys at risk.
 		recurs := l.now.Sub(f.expired.since) >= lock*3/4
-		if recurs && f.expired.report(l.now) {
+		many := q.ordered() && f.expired.records >= manyExpired
+		if (recurs || many) && f.expired.report(l.now) {
 			log.Warn("locks of a share group keep expiring",
 				"group", q.key.Group, "partition", q.at.ID, "records", f.expired.records)
 		}

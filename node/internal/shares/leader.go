@@ -11,6 +11,7 @@ import (
 	"millrace/node/internal/core"
 	"millrace/node/shard"
 	"millrace/node/share"
+	"millrace/partition"
 	"millrace/partition/queue"
 )
 
@@ -39,6 +40,7 @@ type leader struct {
 	all         []*ledQueue // the values of queues, in a deterministic order
 	unopened    int         // of all
 	watched     []*shard.Shard
+	logs        []*partition.Log // watched for announcements
 	writes      []*write
 
 	// asking counts the tasks that ask coordinators; backlog waits for one of them.
@@ -107,6 +109,7 @@ func (l *leader) run() {
 		w.done(errUnknownOutcome)
 	}
 	l.watchShards(nil)
+	l.unwatchLogs()
 	set.Unwatch(s.waiter)
 	set.UnwatchCatalog(s.waiter)
 	s.stopped.Set(struct{}{})

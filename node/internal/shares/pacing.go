@@ -19,7 +19,8 @@ func (f *fetch) allowance(l *leader, q *ledQueue) (records int64, exact bool) {
 	}
 	if q.ordered() {
 		// Shares add up before they are rounded, or a member would get a key of each partition beside idle members.
-		f.fairShare += q.state.FairShare(l.sessions.Members(q.key, &q.members), l.now)
+		workers := l.sessions.Members(q.key, &q.members) + q.receivers.Count(l.now)
+		f.fairShare += q.state.FairShare(workers, l.now)
 		limit = min(limit, max(int64(f.fairShare), 1))
 	}
 	return min(limit, f.maxRecords) - f.planned, true

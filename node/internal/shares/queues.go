@@ -39,6 +39,8 @@ type ledQueue struct {
 	endedAt host.Instant
 	clock   wallClock
 	members share.MemberCount
+	// receivers are the workers that wait without a session.
+	receivers share.Receivers
 	// readySince is when an ordered queue began to have work without a break, or 0.
 	readySince host.Instant
 	subscription

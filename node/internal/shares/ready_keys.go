@@ -1,12 +1,14 @@
 package shares
 
 import (
+	"slices"
 	"time"
 
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/level"
 	"millrace/node/share"
+	"millrace/partition"
 )
 
 // Some clients fetch from one broker at a time, and wait at an idle one while keys are ready at another. A leader whose
@@ -44,6 +46,7 @@ func (l *leader) announceReady() {
 	if b.Standalone() {
 		return
 	}
+	l.watchLogs()
 	members := l.membersToCall()
 	if len(members) == 0 {
 		return
@@ -59,6 +62,34 @@ func (l *leader) announceReady() {
 				core.CallPeer[struct{}](b, peer.Node, callReady, readyCall{members}, deadline)
 			})
 		}
+	}
+}
+
+// watchLogs has the task woken by new records of the ordered queues that have members. Without a waiting fetch, nothing
+// else would notice them.
+func (l *leader) watchLogs() {
+	var logs []*partition.Log
+	listed := map[*partition.Log]bool{}
+	for _, q := range l.all {
+		if q.ordered() && !listed[q.at.Log] && l.sessions.Members(q.key, &q.members) > 0 {
+			listed[q.at.Log] = true
+			logs = append(logs, q.at.Log)
+		}
+	}
+	if slices.Equal(logs, l.logs) {
+		return
+	}
+	l.unwatchLogs()
+	for _, log := range logs {
+		log.Watch(l.service.waiter)
+	}
+	l.logs = logs
+	l.service.waiter.Wake() // for what was appended before
+}
+
+func (l *leader) unwatchLogs() {
+	for _, log := range l.logs {
+		log.Unwatch(l.service.waiter)
 	}
 }
 

@@ -58,8 +58,19 @@ func (f *fetch) runSessionless() {
 // awaitWork waits until a queue has records to deliver or keys to read, and locks nothing. The response lists the
 // partitions that are ready.
 func (f *fetch) awaitWork() {
+	var joined []*ledQueue
+	defer f.service.post(func(l *leader) {
+		for _, q := range joined {
+			q.receivers.Leave(l.now)
+		}
+	})
 	for {
-		f.inLeader(f.survey)
+		f.inLeader(func(l *leader) {
+			f.survey(l)
+			if joined == nil {
+				joined = f.joinReceivers()
+			}
+		})
 		ready := slices.ContainsFunc(f.items, func(item fetchItem) bool { return item.ready })
 		if ready || f.failed() || f.Closing() || f.Now() >= f.deadline {
 			return
@@ -68,6 +79,17 @@ func (f *fetch) awaitWork() {
 			f.Blocked(func() { f.Waiter.WaitUntil(f.deadline) })
 		}
 	}
+}
+
+// joinReceivers counts the request as a worker of its queues, and returns them. It runs in the leader task.
+func (f *fetch) joinReceivers() (joined []*ledQueue) {
+	for i := range f.items {
+		if q := f.items[i].queue; q != nil {
+			q.receivers.Join()
+			joined = append(joined, q)
+		}
+	}
+	return joined
 }
 
 // survey marks the items that are ready, and opens their queues as a fetch would. It runs in the leader task.
