@@ -210,7 +210,8 @@ func (r *workRun) await(check *checks.Check, failure string, holds func() bool) 
 func (r *workRun) stopf(check *checks.Check, format string, args ...any) {
 	if !r.failed {
 		r.failed = true
-		r.w.t.violate(check, "share group %s with the load %q: %s", workName, r.w.plan.Work, fmt.Sprintf(format, args...))
+		what := fmt.Sprintf(format, args...)
+		r.w.t.violate(check, "share group %s with the load %q: %s", workName, r.w.plan.Work, what)
 	}
 }
 

@@ -25,7 +25,8 @@ type pool struct {
 }
 
 // assign returns the target of each member. Within a pool, every partition goes to ⌈members / partitions⌉ members, the members'
-// counts differ by at most one, and members keep what they can of their previous targets. An ordered group overlaps instead.
+// counts differ by at most one, and members keep what they can of their previous targets.
+// An ordered group overlaps instead.
 func assign(
 	members []member, previous map[string]assignment, topics []kind.Topic, assignable func(kind.Topic) []int32,
 	ordered bool,

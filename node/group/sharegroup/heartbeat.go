@@ -143,7 +143,7 @@ func (g *group) updateEpoch(env *kind.Env, out *kind.Outcome, m member, why stri
 	case why != "":
 		out.Rebalance = &kind.Rebalance{Epoch: g.Epoch + 1, Member: m.identity(), Why: why}
 	case hash != g.Hash:
-		out.Rebalance = &kind.Rebalance{Epoch: g.Epoch + 1, Why: "its order or the partitions of its topics have changed"}
+		out.Rebalance = &kind.Rebalance{Epoch: g.Epoch + 1, Why: "its partitions or its order config have changed"}
 	default:
 		return g.Epoch
 	}
@@ -235,8 +235,8 @@ func (g *group) remove(env *kind.Env, m member, why string) kind.Outcome {
 		out.Put(kind.NamedKey(typ, g.id, m.id), nil)
 	}
 	rest := slices.DeleteFunc(g.membersWith(m), func(other member) bool { return other.id == m.id })
-	out.Put(kind.GroupKey(keyGroup, g.id),
-		&wire.ShareGroupMetadataValue{Epoch: g.Epoch + 1, MetadataHash: g.hash(env, subscribedTopics(env.Cluster, rest))})
+	hash := g.hash(env, subscribedTopics(env.Cluster, rest))
+	out.Put(kind.GroupKey(keyGroup, g.id), &wire.ShareGroupMetadataValue{Epoch: g.Epoch + 1, MetadataHash: hash})
 	if len(rest) == 0 {
 		out.Put(kind.GroupKey(keyTarget, g.id), &wire.ShareGroupTargetAssignmentMetadataValue{AssignmentEpoch: g.Epoch + 1})
 	}

@@ -34,7 +34,7 @@ type fetch struct {
 	ordered bool
 	// prefetches is set if the client may fetch more than it works on. Those of version 1 ask one broker at a time.
 	prefetches bool
-	// began is when the leader task first saw the fetch. maxDeadline is the client's deadline, and deadline may be earlier.
+	// began is when the leader task first saw the fetch. maxDeadline is the client's, and deadline may be earlier.
 	began, deadline, maxDeadline host.Instant
 	// postponed is set if the fetch is to respond at its deadline, without records.
 	postponed bool
