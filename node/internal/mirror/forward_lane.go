@@ -198,14 +198,27 @@ func (l *lane) forward(link *rollingLink, t *catalog.Topic, at store.Partition) 
 // overtakes reports whether the source might accept a batch before an earlier one. It checks the sequences only of the
 // producers that it knows.
 func (l *lane) overtakes(h *batch.Header) bool {
-	sameProducer := func(b *forwardedBatch) bool {
-		return b.Batch.ProducerID == h.ProducerID && b.Batch.ProducerEpoch == h.ProducerEpoch
-	}
-	if !h.Idempotent() || h.BaseSequence == 0 || slices.ContainsFunc(l.written, sameProducer) {
+	if !h.Idempotent() || h.BaseSequence == 0 || l.awaitsImportOf(h) {
 		return false
 	}
 	known, _ := l.producerOf(l.id, keyOf(h))
 	return !known
+}
+
+// awaitsImportOf reports whether the source has taken a batch of a header's producer that is not here yet.
+func (l *lane) awaitsImportOf(h *batch.Header) bool {
+	return slices.ContainsFunc(l.written, func(b *forwardedBatch) bool {
+		return b.Batch.ProducerID == h.ProducerID && b.Batch.ProducerEpoch == h.ProducerEpoch
+	})
+}
+
+// mayContinue reports whether a batch has its producer's next sequence here, or whether that is not known yet.
+func (l *lane) mayContinue(h *batch.Header) bool {
+	previous := keyOf(h)
+	previous.Sequence = batch.AddSequence(h.BaseSequence, -1)
+	_, follows := l.producerOf(l.id, previous)
+	_, repeats := l.producerOf(l.id, keyOf(h))
+	return l.awaitsImportOf(h) || (follows && !repeats)
 }
 
 // settle gives a written batch its result, if that is known by now.
