@@ -45,7 +45,7 @@ func installOrderedQueue(ctx context.Context) (runner, error) {
 		at := &place{name: threeNodes, factor: 3, areas: p.areas, binary: p.binary}
 		r.check(ctx, at, shareArea, "order by key through kills", func(ctx context.Context) (string, error) {
 			return "six workers of three libraries, compressed batches, released and rejected jobs, each broker killed once: " +
-				"no job begins before the one before it with its key has ended",
+					"no job begins before the one before it with its key has ended",
 				onOwnCluster(ctx, at, func(admin *cluster) error { return runOrderedQueue(ctx, at, admin, libraries) })
 		})
 	}, nil
