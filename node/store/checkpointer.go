@@ -201,7 +201,7 @@ func (c *checkpointer) takeOne(withCatalog bool) error {
 			continue
 		}
 		if err := captured.Collect(); err != nil {
-			return err
+			return errSegmentWrite(err)
 		}
 		all = append(all, captured)
 	}
