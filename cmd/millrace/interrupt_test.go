@@ -40,6 +40,11 @@ func TestInterruptedCommit(t *testing.T) {
 	if err := b.Process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
+	// On a busy machine, the broker's other threads can still respond after the signal was sent.
+	eventually(t, "the broker has stopped", func() bool {
+		pid, _ := syscall.Wait4(b.Process.Pid, nil, syscall.WUNTRACED|syscall.WNOHANG, nil)
+		return pid == b.Process.Pid
+	})
 	p.endsBy(t, syscall.SIGINT, cli.ExitInterrupted, "final offset commit of group g")
 }
 
