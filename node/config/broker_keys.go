@@ -225,7 +225,7 @@ var generalKeys = []Key{
 	{Name: "quota.window.num", Kind: Int, Removes: Never, Default: "11", Fixed: true, check: between(1, 10_000),
 		Doc: "Number of sample windows over which client quotas are measured."},
 	{Name: "quota.window.size.seconds", Kind: Int, Removes: Never, Default: "1", Fixed: true, check: between(1, 86_400),
-		Doc: "Length of a sample window for the controller_mutation_rate quota."},
+		Doc: "Length of a sample window over which client quotas are measured."},
 	{Name: DirectoryRate, Kind: Long, Removes: Never, Null: true, check: atLeast(0),
 		Doc: "Throttle, in bytes per second, for moving replicas between the log directories of a broker." + noEffect + " A broker has one log directory."},
 	{Name: "replica.selector.class", Kind: String, Removes: Never, Default: RackAwareReplicaSelector, Fixed: true,
