@@ -21,19 +21,6 @@ func (l *Log) Earliest() Position {
 	return Position{v.LogStart, -1, v.EpochOf(v.LogStart)}
 }
 
-// Latest returns the end, with the last leader epoch.
-func (l *Log) Latest() Position {
-	v := l.view.Load()
-	return Position{v.End, -1, v.lastEpoch()}
-}
-
-func (v *View) lastEpoch() int32 {
-	if n := len(v.Epochs); n > 0 {
-		return v.Epochs[n-1].Epoch
-	}
-	return -1
-}
-
 // EpochEnd calls [View.EpochEnd] on the published view.
 func (l *Log) EpochEnd(epoch int32) (int32, int64) { return l.view.Load().EpochEnd(epoch) }
 

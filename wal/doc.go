@@ -19,6 +19,7 @@
 // The writer assembles all pending appends into one group, in aligned, reused memory. A write worker writes the group
 // with one call to a file opened Direct and Durable. Since feature level 5 several workers may write concurrently
 // (Options.MaxInFlight). The writer calls an append's Done when its group and all earlier groups are durable.
+// While the disk is fast and no other group is in flight, the writer writes a small group itself.
 //
 // The file manager creates and recycles files, and reads the records to be relocated, so that the writer only writes.
 // The ledger, owned by the writer, tracks the live records and their locations. Readers use a published view. If

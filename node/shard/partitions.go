@@ -232,6 +232,7 @@ func (r *replica) publishPlaces() {
 	s.unpublished = false
 	now, on := s.directory, s.migrating
 	r.places.Store(&now)
+	// Each store has its own wake-up: the simulator may compare a fetch session with a full scan between the two.
 	r.changes.Wake()
 	if on != *r.migrating.Load() {
 		r.migrating.Store(&on)

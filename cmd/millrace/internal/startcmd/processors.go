@@ -117,7 +117,8 @@ func adaptProcessors(stop <-chan struct{}) {
 		l := sample{
 			used: (usedNow - used).Seconds() / seconds, written: float64(writtenNow-written) / seconds,
 			woken: wokenNow - woken, slow: slowNow - slow,
-			wakeups: float64(wokenNow-woken) * sampledOneIn / seconds, queue: (waitedNow - waited) * sampledOneIn / seconds,
+			wakeups: float64(wokenNow-woken) * sampledOneIn / seconds,
+			queue:   (waitedNow - waited) * sampledOneIn / seconds,
 		}
 		one = p.next(l)
 		tick.Reset(p.interval(l))
