@@ -95,6 +95,7 @@ func TestAdminCalls(t *testing.T) {
 		"retention.paused TOPIC:DESCRIBE_CONFIGS",
 		"retention.resume TOPIC:ALTER_CONFIGS",
 		"table.accept-gaps TOPIC:ALTER_CONFIGS",
+		"table.accept-warnings TOPIC:ALTER_CONFIGS",
 		"table.drop TOPIC:DELETE",
 		"table.load TOPIC:READ",
 		"table.names TOPIC:DESCRIBE",

@@ -56,6 +56,11 @@ func (k Client) AcceptTableGaps(ctx context.Context, topic string) (*adminapi.Ta
 	return tableCall(ctx, k, adminapi.CallTableAcceptGaps, &adminapi.TableRequest{Topic: topic})
 }
 
+// AcceptTableWarnings acknowledges a table's warnings about missing columns and unrepeated rows, and returns them.
+func (k Client) AcceptTableWarnings(ctx context.Context, topic string) (*adminapi.TableWarnings, error) {
+	return tableCall(ctx, k, adminapi.CallTableAcceptWarnings, &adminapi.TableRequest{Topic: topic})
+}
+
 // DropTable removes a stopped table from the built-in catalog.
 func (k Client) DropTable(ctx context.Context, q adminapi.TableDropRequest) (*adminapi.TableDropped, error) {
 	return tableCall(ctx, k, adminapi.CallTableDrop, &q)

@@ -34,6 +34,8 @@ type TableVerification struct {
 	adminapi.TableComparison
 	// Unchecked counts the rows whose records retention or compaction has removed.
 	Unchecked int64 `json:"unchecked"`
+	// Warnings say how the table may differ from its source database. They do not change the result.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // VerifyTable has the leaders compare a table's rows with their logs. progress gets the rows read, and an upper limit.
@@ -54,7 +56,7 @@ func (k Client) VerifyTable(ctx context.Context, topic string, progress func(don
 			break
 		}
 	}
-	v := &TableVerification{Topic: topic, TableComparison: plan.TableComparison}
+	v := &TableVerification{Topic: topic, TableComparison: plan.TableComparison, Warnings: plan.Warnings}
 	if err := k.verifyPages(ctx, v, plan, func() { progress(read+v.Matched+v.Different, read+v.Rows) }); err != nil {
 		return nil, tableError(err)
 	}

@@ -15,6 +15,9 @@ const (
 	CallTableRebuild Call[TableRebuildRequest, struct{}] = "table.rebuild"
 	// CallTableAcceptGaps acknowledges the gaps that a table has now. It needs ALTER_CONFIGS on the topic.
 	CallTableAcceptGaps Call[TableRequest, TableAcceptedGaps] = "table.accept-gaps"
+	// CallTableAcceptWarnings acknowledges and returns the present warnings about missing columns and unrepeated rows.
+	// It needs ALTER_CONFIGS on the topic.
+	CallTableAcceptWarnings Call[TableRequest, TableWarnings] = "table.accept-warnings"
 	// CallTableDrop removes a stopped table from the built-in catalog. It needs DELETE on the topic.
 	CallTableDrop Call[TableDropRequest, TableDropped] = "table.drop"
 )
@@ -22,6 +25,11 @@ const (
 // TableAcceptedGaps counts the offsets that were not acknowledged before.
 type TableAcceptedGaps struct {
 	Offsets int64 `json:"offsets"`
+}
+
+// TableWarnings has the warnings that were not acknowledged before.
+type TableWarnings struct {
+	Warnings []string `json:"warnings"`
 }
 
 // TableDropRequest drops a table. Unless KeepFiles is set, the controller then deletes its files.
@@ -111,7 +119,7 @@ type TableStatus struct {
 	// Reason explains the states retrying, paused and stopped.
 	Reason     string `json:"reason,omitempty"`
 	Rebuilding bool   `json:"rebuilding,omitempty"`
-	// Warnings concern a table in any state: retention that is about to leave a gap, or failing maintenance.
+	// Warnings concern a table in any state, such as retention that is about to leave a gap, or a missing column.
 	Warnings   []string `json:"warnings,omitempty"`
 	IntervalMs int64    `json:"intervalMs"`
 

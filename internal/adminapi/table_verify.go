@@ -57,6 +57,8 @@ type TableVerifyResponse struct {
 	// ListKeys is set in the plan of an upsert table, from feature level 9 on. The client may then ask for Keys.
 	ListKeys bool        `json:"listKeys,omitempty"`
 	Keys     []TableKeys `json:"keys,omitempty"`
+	// Warnings, in a plan, say how the table may differ from its source database even if it matches the log.
+	Warnings []string `json:"warnings,omitempty"`
 	TableComparison
 }
 

@@ -65,6 +65,20 @@ var (
 		Cause:  "PostgreSQL leaves unchanged large values out of an update, and the table had no earlier row that it could trust",
 		Action: "set REPLICA IDENTITY FULL on the source table, and have the connector take a snapshot of it; kafka_error marks the rows",
 	})
+	TableMissingColumns = define(Kind{
+		Name: "table-missing-columns", Severity: Warning,
+		Meaning: "Change events have stopped carrying a column of an upsert table, so it is null in their rows.",
+		Cause:   "the column is generated, or was dropped, renamed or excluded",
+		Action: "put a generated column in the connector's column.exclude.list (docs/debezium.md#missing-columns); " +
+			"once no query relies on the column, run `millrace table accept-warnings {topic}`",
+	})
+	TableUnrepeatedRows = define(Kind{
+		Name: "table-unrepeated-rows", Severity: Warning,
+		Meaning: "An upsert table has rows that a completed snapshot of its source did not repeat.",
+		Cause:   "they were deleted while the connector missed changes, or the snapshot was filtered",
+		Action: "if the source no longer has the rows, remove them (docs/debezium.md#unrepeated-rows); " +
+			"to keep them, run `millrace table accept-warnings {topic}`",
+	})
 )
 
 // Transactions and share groups.

@@ -41,7 +41,8 @@ const (
 
 // change is what a decoded value does to its table, besides its row.
 type change struct {
-	op operation
+	op         operation
+	provenance Provenance
 	// placeholders are the fields of the row for which Debezium had no value. They are null.
 	placeholders []sentPlaceholder
 	// The rest is set only for an event from PostgreSQL. nulls are the fields that Debezium may have left out without a placeholder.
@@ -88,6 +89,7 @@ func (l Layout) connectRowDecoder(s Source, message string, key bool) (Decoder, 
 	}
 	if forced || (found && e.isDebeziums()) {
 		e.truncates, e.keep, e.postgres = true, e.foreignFields(), postgresFieldsOf(&e)
+		e.provenance = provenanceFieldsOf(&e)
 		d = e.decoder(d)
 	}
 	return withLogicalTypes(withoutPlaceholders(d)), nil
@@ -108,8 +110,9 @@ type envelope struct {
 	payload, after, op int
 	truncates          bool
 	// keep are the fields whose values have the row keep its bytes.
-	keep     []int
-	postgres *postgresFields
+	keep       []int
+	postgres   *postgresFields
+	provenance *provenanceFields
 }
 
 func (t SourceType) fieldIndex(name string) int {
@@ -178,6 +181,9 @@ func (e *envelope) unwrap(event Value, a *Arena) (Value, error) {
 		return Value{}, errNoRow
 	}
 	a.change.op = e.operationOf(event.Items[e.op].Bytes)
+	if e.provenance != nil {
+		a.change.provenance = e.provenance.read(event, a.change.op)
+	}
 	if e.postgres != nil {
 		e.postgres.describe(event, &a.change)
 	}

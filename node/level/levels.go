@@ -98,6 +98,7 @@ var brings = [Newest + 1][]string{
 		"a record of accepted losses and purged topics, by which brokers decide which copies to set aside",
 		"reason codes in the metadata and between brokers",
 		"mirrors for a migration by rolling deploy, and the warning of a group on both sides of a mirror",
+		"warnings of upsert tables about missing columns, and about rows that a snapshot did not repeat",
 	},
 }
 

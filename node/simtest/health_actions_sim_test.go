@@ -55,6 +55,8 @@ var actionCases = map[*health.Kind]actionCase{
 
 	health.TableFailing:        {cause: failTableBucket},
 	health.TableIncompleteRows: {cause: loseLargeValue},
+	health.TableMissingColumns: {cause: omitColumn},
+	health.TableUnrepeatedRows: {cause: omitRowFromSnapshot},
 	health.TableNearRetention:  {cause: approachTableRetention},
 
 	health.TransactionsTorn:    {nodes: 3, cause: tearTransaction},

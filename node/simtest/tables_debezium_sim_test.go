@@ -43,6 +43,12 @@ var debeziumCases = map[string]dynamicCase{
 	"an array without a placeholder":   {run: marksDoubtfulNulls},
 	"an older table that is lost":      {level: level.Eight, run: keepsRulesOfLostTable("0")},
 	"a table that is lost":             {run: keepsRulesOfLostTable("1=a")},
+	"a missing column":                 {run: warnsOfMissingColumn},
+	"columns that are not missing":     {run: acceptsNewColumns},
+	"unrepeated rows":                  {run: warnsOfUnrepeatedRows(1)},
+	"unrepeated rows, partitions":      {run: warnsOfUnrepeatedRows(3)},
+	"snapshots that prove nothing":     {run: acceptsPartialSnapshots},
+	"no warnings at level 9":           {level: level.Nine, run: recordsNoSourceMarks},
 }
 
 func runDebeziumCase(name string) error {

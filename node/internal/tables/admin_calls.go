@@ -23,6 +23,8 @@ func (s *Service) adminCalls() []core.AdminCall {
 		core.AdminPerResource(adminapi.CallTableLoad, read, s.serveLoad).Since(level.Seven),
 		core.AdminPerResource(adminapi.CallTableRebuild, read.And(access.Topic, access.AlterConfigs), s.serveRebuild).Since(level.Seven),
 		core.AdminPerResource(adminapi.CallTableAcceptGaps, core.Needs(access.Topic, access.AlterConfigs), s.serveAcceptGaps).Since(level.Eight),
+		core.AdminPerResource(adminapi.CallTableAcceptWarnings, core.Needs(access.Topic, access.AlterConfigs),
+			s.serveAcceptWarnings).Since(level.Ten),
 		core.AdminPerResource(adminapi.CallTableDrop, core.Needs(access.Topic, access.Delete), s.serveDrop).Since(level.Eight),
 		s.verifyCall(adminapi.CallTableVerifyPlan, (*verifyStep).plan),
 		s.verifyCall(adminapi.CallTableVerifyFiles, (*verifyStep).files),

@@ -17,7 +17,8 @@
 // An upsert table's workers also find the rows that their records replace (upsert_worker.go). They cache parts of its
 // files, which never change, within a limit (upsert_cache.go). For an update with Debezium's placeholder, they read the
 // values of the replaced row (upsert_previous.go). upsert_stale.go pauses a table that cannot follow its source, as
-// after a delete whose key does not identify its row (upsert_deletes.go).
+// after a delete whose key does not identify its row (upsert_deletes.go). source_watch.go finds the columns that events
+// no longer carry and the rows that a snapshot has not repeated, and source_warnings.go reports them.
 //
 // Package copyguard explains how a copy of the cluster is kept from harming the tables, and takeover.go takes them back.
 //
@@ -30,6 +31,7 @@
 //	tables/offsets/ID        the offsets from which retention and compaction wait for a topic's table (hold.go)
 //	tables/finished/ID       that the purge of a deleted topic need not wait any longer
 //	tables/accepted/TOPIC    the gaps that an operator has acknowledged
+//	tables/warnings/TOPIC    how an upsert table may differ from its database, and what an operator has acknowledged
 //	tables/dropped/UUID      the decision to delete the files of a dropped table
 //
 // Backups and mirrors copy none of them, so a restored or mirrored cluster is another owner.

@@ -20,6 +20,7 @@ func (s *Service) ownProblems(image *catalog.Image) (all []health.Problem) {
 		case p.maintenance != nil:
 			all = append(all, health.TableFailing.Because(subject, "the maintenance of "+table+" has failed", p.maintenance.Error()))
 		}
+		all = append(all, warningsOf(image, c.name).problems(c.name)...)
 		if p.position == nil {
 			continue
 		}

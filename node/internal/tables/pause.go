@@ -43,7 +43,8 @@ func (s *Service) explain(topic string, err error) string {
 			"`millrace table rebuild %s` starts again with only the records in the log", err, config.TableURL, topic)
 	case reason == staleRows:
 		return fmt.Sprintf("%v; to start again from the source, run `millrace topic delete-records %[2]s --before end` (a compacted topic needs "+
-			"cleanup.policy=compact,delete for that), `millrace table rebuild %[2]s` and `millrace table accept-gaps %[2]s`, "+
+			"cleanup.policy=compact,delete for that), `millrace table rebuild %[2]s`, "+
+			"`millrace table describe %[2]s --wait` and `millrace table accept-gaps %[2]s`, "+
 			"and then have the connector take a snapshot", err, topic)
 	case reason == commit.ForeignTable:
 		return fmt.Sprintf("%v; rename that table in the catalog, or change %s or %s", err, config.TableNamespace, config.TableURL)

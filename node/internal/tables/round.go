@@ -42,6 +42,8 @@ type round struct {
 	committed, more bool
 	// incomplete is why a partition was left out. The others are committed regardless.
 	incomplete error
+	// sourceError is that of checkSource. It stops no commit, and the check is repeated in the next round.
+	sourceError error
 }
 
 func (r *round) run() error {
@@ -84,13 +86,13 @@ func (r *round) run() error {
 	} else if finished && r.progress.status.Snapshots == 0 { // its rounds are more frequent than the interval
 		r.skipUntil = r.now().Add(r.settings.CommitInterval)
 	}
-	return r.incomplete
+	return cmp.Or(r.incomplete, r.sourceError)
 }
 
 // idle reports whether loading the table can be skipped. Users can change a table in an external catalog at any time.
 func (r *round) idle() bool {
 	changed := r.backend.Catalog == nil && pointerOf(r.broker.Store.Catalog(), r.name).Location != r.progress.status.MetadataLocation
-	if changed || r.now() >= r.skipUntil || !r.progress.position.Accepts(r.mode()) {
+	if changed || r.sourceUnchecked || r.now() >= r.skipUntil || !r.progress.position.Accepts(r.mode()) {
 		return false
 	}
 	surveyed := &tableSurvey{topic: r.topic, position: *r.progress.position}
@@ -153,6 +155,15 @@ func (r *round) countsRows() bool { return r.broker.Store.Level() >= level.Nine 
 func (r *round) load() (err error) {
 	if r.state, err = r.table.Load(); err != nil {
 		return err
+	}
+	last := r.progress.position
+	sameTable := last != nil && r.progress.identity == identityOf(r.state)
+	if !sameTable || !slices.Equal(last.Offsets, r.state.Position.Offsets) {
+		r.sourceUnchecked = true
+	}
+	// The warnings come first, so that a client which has waited for the offsets sees them.
+	if r.sourceError == nil {
+		r.sourceError = r.checkSource()
 	}
 	r.progress.position, r.progress.identity = new(r.state.Position), identityOf(r.state)
 	r.oldRules = hasOldRules(r.state.Metadata)

@@ -68,6 +68,9 @@ func (s *Service) controllerStatus(q *adminapi.TableRequest) (r statusResponse) 
 	for i := range r.Tables {
 		status := &r.Tables[i]
 		status.Warnings = append(status.Warnings, sameNames.warnings(status.Topic)...)
+		// The image above may be older than the offsets in the status.
+		source := warningsOf(s.broker.Store.Catalog(), status.Topic)
+		status.Warnings = append(status.Warnings, source.texts(status.Topic)...)
 		if t, exists := image.Topic(status.Topic); exists {
 			status.IntervalMs = config.TableOf(t.Configs).CommitInterval.Milliseconds()
 			status.Rebuilding = image.HasDocument(rebuildDocuments + status.Topic)

@@ -7,6 +7,7 @@ import (
 	"millrace/internal/iceberg"
 	"millrace/internal/tabledata"
 	"millrace/node/internal/tables/commit"
+	"millrace/node/level"
 )
 
 // targetSizeProperty is the size at which other engines end a file. A worker reads such a file whole, to index its keys.
@@ -27,6 +28,8 @@ type upsertRequest struct {
 	KeyFormats []tabledata.KeyFormat `json:",omitempty"`
 	// Identity is that of the position. The worker updates it with each set.
 	Identity tabledata.Identity `json:",omitempty"`
+	// WatchSource asks for the evidence of sourceWarnings, from feature level 10 on.
+	WatchSource bool `json:",omitempty"`
 }
 
 func (q *upsertRequest) keys() tabledata.KeyIdentity { return q.Mode.KeyIdentity(q.KeyFormats) }
@@ -87,6 +90,7 @@ func (r *round) upsertRequest(cursors []cursor) *upsertRequest {
 	}
 	q := &upsertRequest{Mode: r.mode(), Files: map[int32]commit.PartitionFiles{}, KeyFormats: r.state.Position.KeyFormats}
 	q.Identity = r.state.Position.Identity
+	q.WatchSource = r.broker.Store.Level() >= level.Ten
 	for _, at := range cursors {
 		files := r.files[at.Partition]
 		if !r.countsRows() {

@@ -42,6 +42,7 @@ type upsertSet struct {
 	reading  func() *source
 	identity tabledata.Identity
 	deletes  deleteWatch
+	events   sourceWatch
 }
 
 func (s *upsertSet) add(r *tabledata.Record) (taken bool, _ error) {
@@ -72,6 +73,7 @@ func (s *upsertSet) add(r *tabledata.Record) (taken bool, _ error) {
 		// A wide schema's empty writer must not count as a full file.
 		s.file, s.partition, s.maxMemory = &pendingFile{writer: writer}, r.Partition, s.maxMemory+writer.Memory()
 		s.deletes = deleteWatch{source: s.reading(), stream: s.reading().Stream}
+		s.events.marks = s.reading().Stream.Source
 	}
 	if row != nil {
 		if err := s.write(s.file, r, row); err != nil {
@@ -83,6 +85,7 @@ func (s *upsertSet) add(r *tabledata.Record) (taken bool, _ error) {
 	key := s.changes.Add(&s.keys, r.Key, row != nil)
 	if r.Key != nil {
 		s.deletes.observe(key, r.Offset, s.converter.Event(), row != nil, found)
+		s.events.observe(s.converter, r, row)
 	}
 	if row != nil && s.converter.Reason(row) != "" {
 		s.changes.MarkError(s.converter.Reason(row))
@@ -145,6 +148,7 @@ func (c *conversion) runUpserts() error {
 	for len(c.sources) > 0 && c.filesLeft > 0 && c.inTime() {
 		set := &upsertSet{keys: q.Upsert.keys(), recordsFormats: q.Upsert.Mode.RecordsKeyFormats(), first: len(c.response.Batches) == 0, previous: previous}
 		set.reading, set.identity = func() *source { return c.sources[0] }, q.Upsert.Identity
+		set.events.enabled = q.Upsert.WatchSource
 		// A purge holds such a file, its remaining rows and their copy in one slot.
 		set.fileSet = fileSet{encoder: c.backend.Files, schema: q.Layout.Schema, converter: c.converter,
 			maxMemory: c.slotBytes / 4, maxRecord: c.broker.Config.Memory / recordShare}
@@ -189,6 +193,7 @@ func (c *conversion) writeUpserts(set *upsertSet) error {
 			return err
 		} else {
 			c.response.Add(set.file.counts)
+			set.deletes.stream.Source, batch.Ranges[own].Schemas = set.events.marks, set.events.schemas
 			set.deletes.finish(&batch.Ranges[own])
 			c.request.Upsert.Identity = cmp.Or(set.deletes.identity, set.identity)
 		}

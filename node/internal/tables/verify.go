@@ -120,6 +120,7 @@ func (s *verifyStep) plan() (*adminapi.TableVerifyResponse, error) {
 		return nil, err
 	}
 	r := &adminapi.TableVerifyResponse{Identity: s.identity()}
+	r.Warnings = warningsOf(s.broker.Store.Catalog(), t.Name).texts(t.Name)
 	r.GapOffsets = s.state.Position.Missing
 	r.UnacceptedOffsets = unacceptedOffsets(s.broker.Store.Catalog(), t.Name, r.Identity, s.state.Position)
 	for p := range int32(len(t.Partitions)) {

@@ -23,7 +23,7 @@ func Command(s *cli.Session) *cobra.Command {
 	}
 	cli.Family(c)
 	s.AddClientCommands(c, listCommand(s), describeCommand(s), explainCommand(s), verifyCommand(s), rebuildCommand(s), takeOverCommand(s),
-		acceptGapsCommand(s), dropCommand(s))
+		acceptGapsCommand(s), acceptWarningsCommand(s), dropCommand(s))
 	return c
 }
 

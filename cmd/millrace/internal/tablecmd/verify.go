@@ -75,6 +75,7 @@ func printVerification(s *cli.Session, v *admin.TableVerification) error {
 			cli.Printf(s.Out, "  %s %s\n", human.Count(int(line.n), line.noun), line.text)
 		}
 	}
+	printLines(s, "  warning: ", v.Warnings)
 	if len(v.Examples) == 0 {
 		return nil
 	}
@@ -101,6 +102,30 @@ func acceptGapsCommand(s *cli.Session) *cobra.Command {
 				return s.Print(map[string]any{"topic": args[0], "offsets": r.Offsets}, func() error {
 					_, err := cli.Printf(s.Out, "acknowledged %s that table %s lacks\n", human.Count(int(r.Offsets), "more offset"), args[0])
 					return err
+				})
+			})
+		},
+	}
+}
+
+func acceptWarningsCommand(s *cli.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "accept-warnings TOPIC",
+		Short: "Acknowledge missing columns and unrepeated rows",
+		Long: "Acknowledge that change events have stopped carrying some columns of an upsert table, and that a " +
+			"snapshot did not repeat some rows. No row changes. Another column or snapshot causes a new warning.",
+		Args:        cobra.ExactArgs(1),
+		Annotations: cli.Changes(),
+		RunE: func(c *cobra.Command, args []string) error {
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				r, err := k.AcceptTableWarnings(ctx, args[0])
+				if err != nil {
+					return err
+				}
+				return s.Print(map[string]any{"topic": args[0], "warnings": r.Warnings}, func() error {
+					cli.Printf(s.Out, "acknowledged %s of table %s\n", human.Count(len(r.Warnings), "warning"), args[0])
+					printLines(s, "  ", r.Warnings)
+					return nil
 				})
 			})
 		},

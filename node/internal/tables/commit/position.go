@@ -108,6 +108,8 @@ type Position struct {
 	// Identity is the last that the events have shown, and WrongDelete the first.
 	Identity    tabledata.Identity
 	WrongDelete WrongDelete
+	// Schemas are those of the change events that had a row, from feature level 10 on.
+	Schemas tabledata.SchemaUses
 }
 
 // Of returns where a partition continues: {0, -1} if the table has nothing of it.
@@ -129,6 +131,8 @@ type Range struct {
 	// Identity and WrongDelete are zero unless the records of the range show them.
 	Identity    tabledata.Identity `json:",omitempty"`
 	WrongDelete WrongDelete        `json:",omitzero"`
+	// Schemas are added to those of the position.
+	Schemas tabledata.SchemaUses `json:",omitempty"`
 }
 
 // Batch is the result of one conversion. Its files hold exactly the committed records of its ranges.
@@ -142,6 +146,7 @@ type Batch struct {
 // Advance returns the position after some batches. Each range must start exactly where its partition continues.
 func (p Position) Advance(batches ...Batch) (Position, error) {
 	p.Offsets, p.Gaps = slices.Clone(p.Offsets), slices.Clone(p.Gaps)
+	p.Schemas = slices.Clone(p.Schemas)
 	for _, b := range batches {
 		var offsets, rows int64
 		for _, r := range b.Ranges {
@@ -176,6 +181,9 @@ func (p *Position) add(r Range) error {
 	}
 	p.Truncated = cmp.Or(r.Truncated, p.Truncated)
 	p.Identity, p.WrongDelete = cmp.Or(r.Identity, p.Identity), cmp.Or(p.WrongDelete, r.WrongDelete)
+	for _, use := range r.Schemas {
+		p.Schemas.Add(use)
+	}
 	if r.To.Next == r.From {
 		return nil
 	}
@@ -210,6 +218,8 @@ type storedPosition struct {
 	WrongDelete    WrongDelete        `json:"wrong-delete,omitzero"`
 	// KeyFormats says how many of those in keyFormatsKey apply, so that they follow a rollback.
 	KeyFormats int `json:"key-formats,omitempty"`
+	// Schemas exists from feature level 10 on.
+	Schemas tabledata.SchemaUses `json:"schemas,omitempty"`
 }
 
 func (p Position) encode(snapshot, sequence int64) string {
@@ -217,6 +227,7 @@ func (p Position) encode(snapshot, sequence int64) string {
 	s.Mode, s.Truncated, s.KeyFormats, s.Unread = p.Mode, p.Truncated, len(p.KeyFormats), map[int32]Unread{}
 	s.IncompleteRows, s.UndeclaredRows = p.IncompleteRows, p.UndeclaredRows
 	s.Streams, s.Identity, s.WrongDelete = map[int32]Stream{}, p.Identity, p.WrongDelete
+	s.Schemas = p.Schemas
 	recorded := slices.ContainsFunc(p.Offsets, func(o Offset) bool { return o.Writer != history.NoID })
 	for i, o := range p.Offsets {
 		if o.Unread != (Unread{}) {
@@ -257,6 +268,7 @@ func decodePosition(text string) (storedPosition, error) {
 func (s storedPosition) position(gaps string) Position {
 	p := Position{TopicID: s.TopicID, Missing: s.Missing, Mode: s.Mode, Truncated: s.Truncated, Identity: s.Identity, WrongDelete: s.WrongDelete}
 	p.RowCounts = RowCounts{ErrorRows: s.ErrorRows, IncompleteRows: s.IncompleteRows, UndeclaredRows: s.UndeclaredRows}
+	p.Schemas = s.Schemas
 	for i, next := range s.Next {
 		o := Offset{Next: next, Epoch: s.Epochs[i], Unread: s.Unread[int32(i)], Stream: s.Streams[int32(i)]}
 		if len(s.Writers) > 0 {

@@ -2,8 +2,10 @@ package commit
 
 import "millrace/internal/tabledata"
 
-// Stream is what an upsert table remembers of a partition's events from PostgreSQL.
+// Stream is what an upsert table remembers of a partition's change events.
 type Stream struct {
+	// Source is recorded from feature level 10 on. The other fields concern only events from PostgreSQL.
+	Source SourceMarks `json:"source,omitzero"`
 	// Inserted and Deleted are the highest stamps of such events. An event with a higher one is no repetition.
 	Inserted tabledata.Stamp `json:"inserted,omitzero"`
 	Deleted  tabledata.Stamp `json:"deleted,omitzero"`

@@ -18,10 +18,11 @@ type FileCache struct {
 	bytes int64
 }
 
-// cachedFile is a data file's index and error rows, or a delete file's positions.
+// cachedFile is a data file's index, error rows and older rows, or a delete file's positions.
 type cachedFile struct {
 	index     *keyIndex
 	errors    []errorRow
+	older     olderRows
 	positions Positions
 	bytes     int64
 }
@@ -32,6 +33,7 @@ func (c *FileCache) Bytes() int64 { return c.bytes }
 func (c *FileCache) add(path string, f cachedFile) {
 	c.remove(path)
 	f.bytes = int64(cacheOverhead+len(path)+errorRowBytes*cap(f.errors)) + f.index.memory() + f.positions.memory()
+	f.bytes += int64(4 * cap(f.older.positions))
 	if c.Reserve == nil || !c.Reserve(f.bytes) {
 		return
 	}

@@ -21,6 +21,8 @@ type LiveFile struct {
 	partition int32
 	manifest  *iceberg.ManifestFile
 	hasErrors bool
+	// offsets and timestamps are the bounds of kafka_offset and kafka_timestamp.
+	offsets, timestamps bounds
 }
 
 // mayDelete reports whether a delete file can have positions in a data file.
@@ -92,6 +94,8 @@ func (t *Table) listManifest(s *State, m iceberg.ManifestFile) (files []LiveFile
 		return nil, err
 	}
 	errorColumn, _ := s.Metadata.CurrentSchema().Column(tabledata.ErrorColumn)
+	offsetColumn, _ := s.Metadata.CurrentSchema().Column(tabledata.OffsetColumn)
+	timestampColumn, _ := s.Metadata.CurrentSchema().Column(tabledata.TimestampColumn)
 	hasErrors := func(c iceberg.ColumnStats) bool {
 		return c.FieldID == errorColumn.ID && c.Nulls >= 0 && c.Values > c.Nulls
 	}
@@ -102,6 +106,7 @@ func (t *Table) listManifest(s *State, m iceberg.ManifestFile) (files []LiveFile
 		}
 		f := liveFileOf(e.File, e.SequenceNumber)
 		f.manifest, f.hasErrors = &m, slices.ContainsFunc(e.File.Columns, hasErrors)
+		f.offsets, f.timestamps = boundsOf(e.File, offsetColumn), boundsOf(e.File, timestampColumn)
 		files = append(files, f)
 	}
 	return files, nil

@@ -1,0 +1,121 @@
+package tables
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"millrace/internal/adminapi"
+	"millrace/internal/health"
+	"millrace/internal/human"
+	"millrace/node/access"
+	"millrace/node/catalog"
+	"millrace/node/internal/core"
+	"millrace/node/internal/tables/commit"
+)
+
+const warningDocuments = "tables/warnings/"
+
+// maxMissingColumns limits the names in a warning.
+const maxMissingColumns = 20
+
+// sourceWarnings says how an upsert table may differ from its database although it matches its log. It is a document
+// in the cluster metadata, so every broker can report it, also while the table is starting, paused or stopped.
+type sourceWarnings struct {
+	Identity string `json:"table"`
+	// Missing and Accepted are the columns that events have stopped carrying. An operator has acknowledged the latter.
+	Missing  []string `json:"missing,omitempty"`
+	Accepted []string `json:"accepted,omitempty"`
+	// Snapshot is the beginning of the last full snapshot that was checked. Unrepeated counts the older rows, until
+	// they are acknowledged. Partitions counts those of the topic.
+	Snapshot   commit.SourceRow `json:"snapshot,omitzero"`
+	Unrepeated int64            `json:"unrepeated,omitempty"`
+	Partitions int              `json:"partitions,omitempty"`
+}
+
+func warningsOf(image *catalog.Image, topic string) (w sourceWarnings) {
+	image.Document(warningDocuments+topic, &w)
+	return w
+}
+
+// setColumns keeps the acknowledgement of a column for as long as it is missing.
+func (w *sourceWarnings) setColumns(missing []string) {
+	accepted := w.Accepted
+	w.Missing, w.Accepted = nil, nil
+	for _, name := range missing {
+		if slices.Contains(accepted, name) {
+			w.Accepted = append(w.Accepted, name)
+		} else {
+			w.Missing = append(w.Missing, name)
+		}
+	}
+}
+
+func (w sourceWarnings) problems(topic string) (all []health.Problem) {
+	subject := health.Subject{Topic: topic}
+	if len(w.Missing) > 0 {
+		quoted := make([]string, min(len(w.Missing), maxMissingColumns))
+		for i := range quoted {
+			quoted[i] = fmt.Sprintf("%q", w.Missing[i])
+		}
+		if len(quoted) < len(w.Missing) {
+			quoted = append(quoted, "and others")
+		}
+		message := fmt.Sprintf("events of %s have stopped carrying %s, so their rows have null in %s",
+			topic, human.Count(len(w.Missing), "column"), strings.Join(quoted, ", "))
+		all = append(all, health.TableMissingColumns.Problem(subject, message))
+	}
+	if w.Unrepeated > 0 {
+		message := fmt.Sprintf("the table of %s keeps %s that a completed snapshot did not repeat (WHERE %s)",
+			topic, human.Count(int(w.Unrepeated), "row"), w.unrepeatedCondition())
+		all = append(all, health.TableUnrepeatedRows.Problem(subject, message))
+	}
+	return all
+}
+
+// unrepeatedCondition selects in SQL what commit.Upserter.CountOlder counts.
+func (w sourceWarnings) unrepeatedCondition() string {
+	byOffset := fmt.Sprint("kafka_offset < ", w.Snapshot.Offset)
+	if w.Partitions == 1 {
+		return byOffset
+	}
+	return fmt.Sprintf("CASE kafka_partition WHEN %d THEN %s ELSE kafka_timestamp < '%s' END",
+		w.Snapshot.Partition, byOffset, time.UnixMicro(w.Snapshot.Timestamp).UTC().Format(time.RFC3339Nano))
+}
+
+// texts returns each warning with its remedy.
+func (w sourceWarnings) texts(topic string) (all []string) {
+	for _, p := range w.problems(topic) {
+		all = append(all, p.Message+"; "+p.Action)
+	}
+	return all
+}
+
+func (s *Service) serveAcceptWarnings(c *core.Request, q *adminapi.TableRequest) (*adminapi.TableWarnings, error) {
+	needed := core.OnTopic(access.AlterConfigs, q.Topic)
+	if err := c.Authorize(needed).Err(); err != nil {
+		return nil, err
+	}
+	c.AuditChange(needed, "table accept-warnings")
+	defer c.EndWait(c.BeginWait())
+	image, err := s.broker.Latest()
+	if err != nil {
+		return nil, err
+	}
+	if len(s.tableNames(image, q.Topic)) == 0 {
+		return nil, noTable(q.Topic)
+	}
+	var w sourceWarnings
+	key, accepted := warningDocuments+q.Topic, &adminapi.TableWarnings{Warnings: []string{}}
+	version := image.Document(key, &w)
+	for _, p := range w.problems(q.Topic) {
+		accepted.Warnings = append(accepted.Warnings, p.Message)
+	}
+	if len(accepted.Warnings) == 0 {
+		return accepted, nil
+	}
+	w.Accepted = append(w.Accepted, w.Missing...)
+	w.Missing, w.Unrepeated = nil, 0
+	return accepted, s.broker.Change(catalog.NewDocument(key, version, w))
+}

@@ -1,0 +1,129 @@
+package tables
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+
+	"millrace/internal/tabledata"
+	"millrace/node/catalog"
+	"millrace/node/internal/tables/commit"
+)
+
+// sourceWatch collects the evidence for sourceWarnings from the records of one upsertSet.
+type sourceWatch struct {
+	enabled bool
+	marks   commit.SourceMarks
+	schemas tabledata.SchemaUses
+}
+
+// observe takes the record that was just converted. A delete has no row, and shows nothing about columns.
+func (w *sourceWatch) observe(c *tabledata.Converter, r *tabledata.Record, row tabledata.Row) {
+	if !w.enabled || c.Provenance().Phase == tabledata.NoEvent {
+		return
+	}
+	micros := w.marks.Observe(r, c.Provenance())
+	if id, found := c.SchemaID(row); found {
+		w.schemas.Add(tabledata.SchemaUse{Schema: id, First: micros, Last: micros})
+	}
+}
+
+// checkSource brings the warnings up to date with the table that was just loaded, unless they are.
+func (r *round) checkSource() error {
+	if !r.sourceUnchecked || r.deletion != nil {
+		return nil
+	}
+	var stored sourceWarnings
+	key, position := warningDocuments+r.name, r.state.Position
+	version := r.broker.Store.Catalog().Document(key, &stored)
+	old := stored
+	if old.Identity != identityOf(r.state) {
+		old = sourceWarnings{Identity: identityOf(r.state)}
+	}
+	if len(position.Schemas) == 0 {
+		err := r.deleteDocument(key, version)
+		r.sourceUnchecked = err != nil
+		return err
+	}
+	w := old
+	decided, countErr := r.checkSnapshot(&w)
+	// A full snapshot replaces the rows that lacked a column.
+	missing, err := layoutOf(r.state.Metadata).MissingColumns(position.Schemas, w.Snapshot.Micros)
+	if err != nil {
+		return err
+	}
+	w.setColumns(missing)
+	if !reflect.DeepEqual(w, stored) {
+		if err := r.broker.Change(catalog.NewDocument(key, version, w)); err != nil {
+			return fmt.Errorf("record the table's warnings: %w", err)
+		}
+		r.logWarnings(old, w)
+	}
+	r.sourceUnchecked = !decided
+	return countErr
+}
+
+// checkSnapshot counts the rows that the latest completed snapshot has not repeated. Later events only lower that
+// number, so it is not counted again once it is zero or acknowledged.
+func (r *round) checkSnapshot(w *sourceWarnings) (decided bool, _ error) {
+	begin, end, found := r.state.Position.SourceSnapshot()
+	known := begin.Micros == w.Snapshot.Micros && begin.Offset == w.Snapshot.Offset
+	if !found || known {
+		begin = w.Snapshot
+		if w.Unrepeated == 0 {
+			return true, nil
+		}
+	} else if !r.hasAllRowsUntil(end) {
+		return false, nil
+	}
+	rows, err := r.countOlderRows(begin)
+	if err != nil {
+		return false, fmt.Errorf("count the rows that a snapshot did not repeat: %w", err)
+	}
+	w.Snapshot, w.Unrepeated, w.Partitions = begin, rows, len(r.topic.Partitions)
+	return true, nil
+}
+
+// hasAllRowsUntil reports whether each partition was read past the end of a snapshot, or to the end of its log.
+// The round's own survey is too old for that: it may precede the snapshot's last row.
+func (r *round) hasAllRowsUntil(end int64) bool {
+	surveyed := &tableSurvey{topic: r.topic, position: r.state.Position}
+	r.survey(surveyTimeout, surveyed)
+	return !slices.ContainsFunc(surveyed.partitions, func(p partitionSurvey) bool {
+		atEnd := p.Error == "" && p.Offset >= p.StableEnd && !p.OpenTransaction
+		return !atEnd && !r.state.Position.Of(p.Partition).Stream.Source.Passed(end)
+	})
+}
+
+func (r *round) countOlderRows(than commit.SourceRow) (total int64, _ error) {
+	files, err := r.table.PartitionFiles(r.state)
+	if err != nil {
+		return 0, err
+	}
+	r.slots.Acquire()
+	defer r.slots.Release()
+	for partition := range int32(len(r.topic.Partitions)) {
+		key := cacheKey{r.topicID, partition}
+		u := r.upserter(r.table, files[partition], r.caches.take(key))
+		u.Schema = r.state.Metadata.CurrentSchema()
+		rows, err := u.CountOlder(than)
+		r.caches.put(key, u.Cache)
+		if err != nil {
+			return 0, err
+		}
+		total += rows
+	}
+	return total, nil
+}
+
+func (r *round) logWarnings(old, now sourceWarnings) {
+	log := r.broker.Host.Log
+	for _, name := range now.Missing {
+		if !slices.Contains(old.Missing, name) {
+			log.Warn("change events no longer carry a column of their table", "topic", r.name, "column", name)
+		}
+	}
+	if now.Unrepeated > 0 && now.Snapshot != old.Snapshot {
+		log.Warn("a snapshot did not repeat some rows of its table", "topic", r.name, "rows", now.Unrepeated)
+	}
+}
