@@ -98,3 +98,24 @@ func TestANewRuleEndsOnlyItsSessions(t *testing.T) {
 		return pasted.get(c.URL(0)+"/ui/account?json").StatusCode == 200
 	})
 }
+
+func TestGoogleRecipeNeedsAVerifiedAddressWithoutSignOn(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a broker")
+	}
+	t.Setenv(clientconfig.TokensVariable, t.TempDir())
+	p := openidtest.Start(t)
+	p.Set(behaviour{Hosted: openidtest.Google})
+	broker, client := recipe(t, p, "Google")
+	for _, name := range []string{"issuer.url", "client.id", "client.secret", "required.claims"} {
+		delete(broker, "millrace.sso."+name)
+	}
+	c := webtest.Start(t, webtest.Options{Secured: true, Properties: broker})
+	token := commandLineToken(t, p, client)
+	for _, want := range []bool{true, false} {
+		got := admittedAt(t, c, p, reissued(t, p, token, claims{"email_verified": want}))
+		if got != [3]bool{want, want, want} {
+			t.Errorf("email_verified=%t: got %v for Kafka, HTTP and the console, want %[1]t", want, got)
+		}
+	}
+}

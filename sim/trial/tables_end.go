@@ -25,6 +25,9 @@ func (w *icebergTables) readBack(when string) bool {
 	if !all(w.tables, func(table *icebergTable) bool { return w.awaitTable(c, table) }) {
 		return false
 	}
+	if !w.checkWarnings(c) {
+		return false
+	}
 	if when != afterRestart {
 		return all(w.tables, func(table *icebergTable) bool {
 			return w.await(c, table, "verifying it", func() error { return w.verify(c, table) })

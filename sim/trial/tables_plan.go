@@ -32,6 +32,8 @@ type TablesPlan struct {
 	CompactUpserts bool  `json:",omitempty"`
 	// Placeholders adds updates with Debezium's placeholder to it, if the cluster starts at feature level 9.
 	Placeholders bool `json:",omitempty"`
+	// Warnings adds a full snapshot and an event that lacks a column, if the cluster starts at feature level 10.
+	Warnings bool `json:",omitempty"`
 	// Recreate deletes the workload's topic after the load, and creates it again, twice.
 	Recreate bool `json:",omitempty"`
 	// Plain sets table.columns=latest, and adds values without a schema id.
@@ -58,6 +60,7 @@ func addTables(d *sim.Draws, p *Plan) {
 	p.Tables.UpsertKeys = sim.Pick[int64](d, 0, 4, 20, 60)
 	p.Tables.CompactUpserts = p.Tables.UpsertKeys > 0 && d.Chance(0.3)
 	p.Tables.Placeholders = p.Tables.UpsertKeys > 0 && d.Chance(0.7)
+	p.Tables.Warnings = p.Tables.UpsertKeys > 0
 	for _, b := range p.brokers() {
 		if p.Tables.CompactUpserts && b.CleanInterval == 0 {
 			b.CleanInterval = 300 * time.Millisecond
@@ -90,6 +93,7 @@ func fewerTables(p *Plan) []*Plan {
 		func(c *Plan) { c.Tables.Changes = 0 },
 		func(c *Plan) { c.Tables.UpsertKeys, c.Tables.CompactUpserts = 0, false },
 		func(c *Plan) { c.Tables.Placeholders = false },
+		func(c *Plan) { c.Tables.Warnings = false },
 		func(c *Plan) { c.Tables.Faults, c.Tables.Down = 0, false },
 		func(c *Plan) { c.Tables.Writes /= 2 },
 	})

@@ -12,14 +12,14 @@ func TestTables(t *testing.T) {
 			p := planWith(2, 3, Tables)
 			p.Tables = &TablesPlan{Interval: 100 * time.Millisecond, Writes: 30, External: external, Faults: 0.01, Recreate: true, Backfill: true}
 			p.Tables.UpsertKeys, p.Tables.CompactUpserts = 20, external
-			p.Tables.Plain, p.Tables.Placeholders = true, true
+			p.Tables.Plain, p.Tables.Placeholders, p.Tables.Warnings = true, true, true
 			r := Run(p.Seed, Options{Plan: p})
 			if r.Err != nil {
 				t.Fatalf("got %v, want no error", r.Err)
 			}
 			for _, state := range []string{
 				reachedTableRows, "(iceberg) snapshot: replace", "(iceberg) data file deleted", "(iceberg) topic recreated", "(iceberg) purge waited",
-				reachedUpsertRows, reachedCarriedValue, "(iceberg) snapshot: overwrite",
+				reachedUpsertRows, reachedCarriedValue, reachedSourceWarnings, "(iceberg) snapshot: overwrite",
 				"(iceberg) column: n_2", "(iceberg) column: kafka_key_decoded", "(iceberg) plain value",
 			} {
 				if r.Reached[state] == 0 {

@@ -31,15 +31,19 @@ const (
 
 // changeSchema is a change event like Debezium's. A payload is its text, an operation and a number, such as "change:u7".
 // tables_placeholders.go has the operations that concern the column body.
-type changeSchema struct{ eventSchema }
+type changeSchema struct {
+	eventSchema
+	// narrow leaves that column out.
+	narrow bool
+}
 
 const changeText = "change:"
 
 func configureChangeDecoder(c *node.Config) {
 	others := c.SchemaDecoder
 	c.SchemaDecoder = func(source node.SchemaSource) (node.ParsedSchema, error) {
-		if source.Text == changeText {
-			return changeSchema{}, nil
+		if source.Text == changeText || source.Text == narrowChangeText {
+			return changeSchema{narrow: source.Text == narrowChangeText}, nil
 		}
 		return others(source)
 	}
@@ -55,18 +59,25 @@ func parseChange(payload []byte) (op string, n int64, err error) {
 	return rest[:1], n, err
 }
 
-func (changeSchema) RowDecoder(string) (tabledata.Decoder, error) {
+func (s changeSchema) RowDecoder(string) (tabledata.Decoder, error) {
 	text := tabledata.SourceType{Kind: iceberg.String}
 	columns := []tabledata.SourceField{{Name: "n", Type: tabledata.SourceType{Kind: iceberg.Long}}, {Name: "body", Type: text}}
+	if s.narrow {
+		columns = columns[:1]
+	}
 	row, source := tabledata.SourceType{Kind: iceberg.Struct, Name: "row", Fields: columns}, tabledata.SourceType{Kind: iceberg.Struct}
+	source.Fields = []tabledata.SourceField{{Name: "snapshot", Type: text}, {Name: "ts_us", Type: columns[0].Type}}
 	fields := []tabledata.SourceField{{Name: "before", Type: row}, {Name: "after", Type: row}, {Name: "source", Type: source}, {Name: "op", Type: text}}
 	decode := func(payload []byte, _ *tabledata.Arena) (tabledata.Value, error) {
 		op, n, err := parseChange(payload)
 		before, after := tabledata.Value{Valid: true, Items: []tabledata.Value{tabledata.IntValue(n), sentBody(op, n)}}, tabledata.Value{}
+		before.Items = before.Items[:len(columns)]
 		if op != "d" {
-			op, before, after = "u", after, before
+			before, after = after, before
 		}
-		return tabledata.Value{Valid: true, Items: []tabledata.Value{before, after, {}, tabledata.BytesValue([]byte(op))}}, err
+		code, origin := s.source(op)
+		event := []tabledata.Value{before, after, origin, tabledata.BytesValue([]byte(code))}
+		return tabledata.Value{Valid: true, Items: event}, err
 	}
 	return tabledata.Decoder{Type: tabledata.SourceType{Kind: iceberg.Struct, Name: "Envelope", Fields: fields}, Decode: decode}, nil
 }
@@ -98,15 +109,22 @@ func (w *icebergTables) writeUpserts() {
 	c, d := w.site.client("upserter"), w.t.world.Draws("tables/upserts")
 	defer c.Close()
 	var v *schemas.Version
-	for range w.plan.Writes {
+	warns := w.plan.Warnings && !w.t.plan.startsBelow(level.Ten)
+	for i := range w.plan.Writes {
 		w.t.host.Clock.Sleep(w.plan.Interval)
 		if v == nil {
-			v = w.registerChanges(d)
+			v = w.registerChanges(d, changeText)
 			continue
+		}
+		var first [upsertPartitions][]client.Record
+		if warns && i >= w.plan.Writes/2 {
+			if narrow := w.registerChanges(d, narrowChangeText); narrow != nil {
+				first[d.Below(upsertPartitions)], warns = w.warningRecords(v.ID, narrow.ID), false
+			}
 		}
 		p := client.NewProducer(c, client.ProducerOptions{Idempotent: true, Acks: -1, Delivery: 5 * time.Second, Done: w.bodies.done})
 		for partition := range int32(upsertPartitions) {
-			b := &client.Batch{Topic: upsertsTopic, Partition: partition}
+			b := &client.Batch{Topic: upsertsTopic, Partition: partition, Records: first[partition]}
 			for range d.Between(1, 6) {
 				b.Records = append(b.Records, w.drawChange(d, partition, v.ID))
 			}
@@ -117,10 +135,11 @@ func (w *icebergTables) writeUpserts() {
 	}
 }
 
-func (w *icebergTables) registerChanges(d *sim.Draws) (v *schemas.Version) {
+func (w *icebergTables) registerChanges(d *sim.Draws, text string) (v *schemas.Version) {
 	err := sim.Pick(d, w.site.brokers()...).call("harness: registry", func(b *node.Broker) error {
 		_, err := b.Schemas().Change(registryTimeout, func(m *schemas.Image) (records []schemas.Record, err error) {
-			v, records, err = m.Register(upsertsTopic+"-value", schemas.Candidate{Content: schemas.Content{Type: schemas.Avro, Text: changeText}})
+			content := schemas.Content{Type: schemas.Avro, Text: text}
+			v, records, err = m.Register(upsertsTopic+"-value", schemas.Candidate{Content: content})
 			return records, err
 		})
 		return err
@@ -145,9 +164,13 @@ func (w *icebergTables) drawChange(d *sim.Draws, partition, schemaID int32) clie
 		change = w.bodies.vary(d, bodyKey{partition, string(r.Key)}, change)
 	}
 	if change != "" {
-		r.Value = fmt.Append(binary.BigEndian.AppendUint32([]byte{0}, uint32(schemaID)), changeText, change)
+		r.Value = changeValue(schemaID, change)
 	}
 	return r
+}
+
+func changeValue(schemaID int32, change string) []byte {
+	return fmt.Append(binary.BigEndian.AppendUint32([]byte{0}, uint32(schemaID)), changeText, change)
 }
 
 // upsertedRow returns the row of a record, or nil if it deletes its key. It uses none of the broker's code.

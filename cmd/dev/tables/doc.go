@@ -2,7 +2,7 @@
 //
 //	tables [--spark] [built-in] [reference] [directory]
 //	tables --debezium [--spark] [built-in] [reference]
-//	tables --databases [--seed N] [page] [workload]
+//	tables --databases [--seed N] [page] [recipe] [identities] [workload]
 //	tables --clouds [--spark] [azure] [gcs]
 //
 // It starts an S3 server and Apache Iceberg's reference REST catalog, and runs checks/main.py, which starts the brokers of each setup:
@@ -18,7 +18,9 @@
 // plain JSON, through schema changes and broker kills, and every row is compared with the database's.
 //
 // With --databases it runs checks/databases.py, which also needs MariaDB's programs, and neither S3 nor another catalog. It follows
-// docs/database-to-lake.md, and then compares tables of every common column type with their sources, under a random workload.
+// docs/database-to-lake.md on an empty database (page), and on one with partitioned and keyless tables, defaults and
+// generated columns (recipe). It then compares tables of every common column type with their sources,
+// under a random workload.
 //
 // With --clouds it runs the drivers' contract test on Azurite, which needs Node, and then checks/clouds.py: tiering, a replication route,
 // a table, and a backup with its restore, on Azurite and on package gcsmock. The readers connect as `table describe` says.

@@ -43,8 +43,8 @@ type committer struct {
 	ownerID  string
 	// oldRules is hasOldRules of the table that was last loaded.
 	oldRules bool
-	// sourceUnchecked is set while the sourceWarnings do not reflect the table that was last loaded.
-	sourceUnchecked bool
+	// checkedWarnings are those of the table that was last loaded, or nil while they are undecided.
+	checkedWarnings *sourceWarnings
 	// shortenedRetention is the snapshot retention for which early expiry was last logged.
 	shortenedRetention time.Duration
 	// skipUntil is when the table must be loaded again even if the topic has no new records.

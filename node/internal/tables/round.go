@@ -92,7 +92,7 @@ func (r *round) run() error {
 // idle reports whether loading the table can be skipped. Users can change a table in an external catalog at any time.
 func (r *round) idle() bool {
 	changed := r.backend.Catalog == nil && pointerOf(r.broker.Store.Catalog(), r.name).Location != r.progress.status.MetadataLocation
-	if changed || r.sourceUnchecked || r.now() >= r.skipUntil || !r.progress.position.Accepts(r.mode()) {
+	if changed || r.checkedWarnings == nil || r.now() >= r.skipUntil || !r.progress.position.Accepts(r.mode()) {
 		return false
 	}
 	surveyed := &tableSurvey{topic: r.topic, position: *r.progress.position}
@@ -159,7 +159,7 @@ func (r *round) load() (err error) {
 	last := r.progress.position
 	sameTable := last != nil && r.progress.identity == identityOf(r.state)
 	if !sameTable || !slices.Equal(last.Offsets, r.state.Position.Offsets) {
-		r.sourceUnchecked = true
+		r.checkedWarnings = nil
 	}
 	// The warnings come first, so that a client which has waited for the offsets sees them.
 	if r.sourceError == nil {

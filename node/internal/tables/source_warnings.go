@@ -32,6 +32,8 @@ type sourceWarnings struct {
 	Snapshot   commit.SourceRow `json:"snapshot,omitzero"`
 	Unrepeated int64            `json:"unrepeated,omitempty"`
 	Partitions int              `json:"partitions,omitempty"`
+	// CheckedAt is the sum of the table's offsets when those rows were first counted.
+	CheckedAt int64 `json:"checkedAt,omitempty"`
 }
 
 func warningsOf(image *catalog.Image, topic string) (w sourceWarnings) {

@@ -30,20 +30,24 @@ func (w *sourceWatch) observe(c *tabledata.Converter, r *tabledata.Record, row t
 
 // checkSource brings the warnings up to date with the table that was just loaded, unless they are.
 func (r *round) checkSource() error {
-	if !r.sourceUnchecked || r.deletion != nil {
-		return nil
+	if r.deletion != nil {
+		return nil // the document may be that of a new topic with this name
 	}
 	var stored sourceWarnings
 	key, position := warningDocuments+r.name, r.state.Position
 	version := r.broker.Store.Catalog().Document(key, &stored)
+	// During a failover, the former controller can still record what it has found in an older table.
+	if r.checkedWarnings != nil && reflect.DeepEqual(*r.checkedWarnings, stored) {
+		return nil
+	}
+	r.checkedWarnings = nil
+	if len(position.Schemas) == 0 && version == 0 {
+		r.checkedWarnings = &stored
+		return nil
+	}
 	old := stored
 	if old.Identity != identityOf(r.state) {
 		old = sourceWarnings{Identity: identityOf(r.state)}
-	}
-	if len(position.Schemas) == 0 {
-		err := r.deleteDocument(key, version)
-		r.sourceUnchecked = err != nil
-		return err
 	}
 	w := old
 	decided, countErr := r.checkSnapshot(&w)
@@ -59,17 +63,26 @@ func (r *round) checkSource() error {
 		}
 		r.logWarnings(old, w)
 	}
-	r.sourceUnchecked = !decided
+	if decided {
+		r.checkedWarnings = &w
+	}
 	return countErr
 }
 
 // checkSnapshot counts the rows that the latest completed snapshot has not repeated. Later events only lower that
 // number, so it is not counted again once it is zero or acknowledged.
 func (r *round) checkSnapshot(w *sourceWarnings) (decided bool, _ error) {
+	var progress int64
+	for _, o := range r.state.Position.Offsets {
+		progress += o.Next
+	}
+	if progress < w.CheckedAt { // the table was rolled back, so older rows may be still to come
+		w.Snapshot, w.Unrepeated, w.CheckedAt = commit.SourceRow{}, 0, 0
+	}
 	begin, end, found := r.state.Position.SourceSnapshot()
 	known := begin.Micros == w.Snapshot.Micros && begin.Offset == w.Snapshot.Offset
 	if !found || known {
-		begin = w.Snapshot
+		begin, progress = w.Snapshot, w.CheckedAt
 		if w.Unrepeated == 0 {
 			return true, nil
 		}
@@ -80,7 +93,7 @@ func (r *round) checkSnapshot(w *sourceWarnings) (decided bool, _ error) {
 	if err != nil {
 		return false, fmt.Errorf("count the rows that a snapshot did not repeat: %w", err)
 	}
-	w.Snapshot, w.Unrepeated, w.Partitions = begin, rows, len(r.topic.Partitions)
+	w.Snapshot, w.Unrepeated, w.CheckedAt, w.Partitions = begin, rows, progress, len(r.topic.Partitions)
 	return true, nil
 }
 

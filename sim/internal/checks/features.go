@@ -103,6 +103,9 @@ var (
 	I9 = define("I9", Tables,
 		"a row with Debezium's placeholder has the true value or a mark, and the count of error rows is exact",
 		"queries return a placeholder or an outdated value, or an operator is told of the wrong rows")
+	I10 = define("I10", Tables,
+		"an upsert table warns of exactly its missing columns and unrepeated rows",
+		"a table differs from its database without a warning, or warns without a cause")
 )
 
 // Mirrors.

@@ -4,7 +4,6 @@ In DuckDB, EXCEPT between each source and its table must be empty both ways. The
 """
 
 import argparse
-import os
 import time
 from contextlib import ExitStack
 from dataclasses import dataclass, field
@@ -19,9 +18,10 @@ from connect import Connect, avro_converters
 from identities import check_identities
 from main import run_step
 from mariadb import MariaDB, start_mariadb
-from page import follow_page
+from page import follow_page, open_shell
 from postgres import Database, start_postgres
 from readers import start_duckdb
+from recipe import check_recipe
 
 ROWS = 60
 
@@ -222,6 +222,9 @@ def verification_and_rebuild(lake: Lake, _: Connect) -> None:
     for source, topic in topics:
         result = lake.cluster.cli(f"table verify {topic}")
         assert result["matched"] == len(source.ids), f"{topic}: got {result}, want {len(source.ids)} matching rows"
+        warned = [warning.split(";")[0].split(" null in ")[-1] for warning in result.get("warnings", [])]
+        dropped = [] if source is lake.emptied else ['"note"']
+        assert warned == dropped, f"{topic}: got {result}, want only warnings of the columns {dropped}"
         lake.cluster.cli(f"table rebuild {topic}")
     for _source, topic in topics:
         lake.cluster.cli(f"table describe {topic} --wait --timeout 5m")
@@ -268,15 +271,18 @@ def main() -> None:
     for flag in ("--dir", "--debezium"):
         parser.add_argument(flag, type=Path, required=True)
     parser.add_argument("--seed", type=int, required=True)
-    parser.add_argument("parts", nargs="*", default=["page", "identities", "workload"])
+    parser.add_argument("parts", nargs="*", default=["page", "recipe", "identities", "workload"])
     args = parser.parse_args()
-    if unknown := set(args.parts) - {"page", "identities", "workload"}:
-        parser.error(f"unknown parts {sorted(unknown)}: want page, identities or workload")
+    if unknown := set(args.parts) - {"page", "recipe", "identities", "workload"}:
+        parser.error(f"unknown parts {sorted(unknown)}: want page, recipe, identities or workload")
     if not __debug__:
         parser.error("PYTHONOPTIMIZE disables the assertions")
     addresses = args.addresses.split(",")
     if "page" in args.parts:
-        run_step("databases", follow_page, os.path.abspath(args.millrace), args.debezium, args.dir / "page", addresses[12:16])
+        with open_shell(args.millrace, args.debezium, args.dir / "page", addresses[12:16]) as shell:
+            run_step("databases", follow_page, shell, ["orders"])
+    if "recipe" in args.parts:
+        check_recipe(args.millrace, args.debezium, args.dir / "recipe", addresses[21:25])
     if "identities" in args.parts:
         check_identities(args.millrace, args.debezium, args.dir / "identities", addresses[16:21])
     if "workload" in args.parts:

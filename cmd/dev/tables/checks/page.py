@@ -7,21 +7,25 @@ import shlex
 import signal
 import subprocess
 import sys
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
 from pathlib import Path
 
 from cluster import PATIENCE_SECONDS
 from connect import java_command
-from postgres import start_postgres
+from postgres import Database, start_postgres
 from readers import start_duckdb
+
+RECIPE = Path("docs/database-to-lake.md")
 
 
 def write_programs(directory: Path, millrace: str, debezium: Path, addresses: list[str]) -> None:
-    """The programs that the page expects in PATH. They add only what keeps them off the default ports."""
+    """The programs that the page expects in PATH. They add only other ports, and a file with the worker's pid."""
     _, kafka, http, rest = addresses
     programs = {
         "millrace": f'[ "$1" != start ] || set -- "$@" --listen={kafka} --http={http}\nexec {shlex.quote(millrace)} "$@"',
-        "connect-standalone.sh": f'echo listeners=http://{rest} >> "$1"\nexec {shlex.join(java_command(debezium))} "$@"',
+        "connect-standalone.sh": f'echo $$ > connect.pid\necho listeners=http://{rest} >> "$1"\n'
+                                 f'exec {shlex.join(java_command(debezium))} "$@"',
         "duckdb": f'exec {shlex.join([sys.executable, "-B", os.path.abspath(__file__)])} "$@"',
     }
     directory.mkdir()
@@ -30,24 +34,51 @@ def write_programs(directory: Path, millrace: str, debezium: Path, addresses: li
         (directory / name).chmod(0o755)
 
 
-def follow_page(millrace: str, debezium: Path, work: Path, addresses: list[str]) -> None:
-    page = Path("docs/database-to-lake.md").read_text()
-    script = "".join(re.findall(r"```sh\n(.*?)```", page, re.DOTALL))
-    script = script.replace("5432", addresses[0].split(":")[1]).replace("localhost:9092", addresses[1])
+def blocks(page: Path, language: str) -> list[str]:
+    return re.findall(rf"```{language}\n(.*?)```", page.read_text(), re.DOTALL)
+
+
+class Shell:
+    """Runs scripts in the reader's directory. What they start in the background runs until close."""
+
+    def __init__(self, work: Path, postgres: Database, brokers: str) -> None:
+        self.work, self.postgres, self.brokers = work, postgres, brokers
+        # The scripts join the process group of this process, which only waits.
+        self.group = subprocess.Popen(["cat"], stdin=subprocess.PIPE, process_group=0)
+        self.scripts = 0
+
+    def steps(self, tables: list[str]) -> list[str]:
+        names = ",".join(f"public.{table}" for table in tables)
+        changes = {"5432": self.postgres.port, "localhost:9092": self.brokers, "'public.orders'": f"'{names}'"}
+        return [re.sub("|".join(changes), lambda match: changes[match[0]], step) for step in blocks(RECIPE, "sh")]
+
+    def run(self, script: str) -> str:
+        self.scripts += 1
+        log = self.work / f"script-{self.scripts}.log"
+        environment = os.environ | {"PATH": f"{self.work}/bin:{os.environ['PATH']}", "MILLRACE_BROKERS": self.brokers}
+        with log.open("wb") as out:
+            status = subprocess.call(["bash", "-ec", script], cwd=self.work, env=environment, stdin=subprocess.DEVNULL,
+                                     stdout=out, stderr=out, process_group=self.group.pid, timeout=PATIENCE_SECONDS)
+        assert status == 0, f"{script}: got status {status}, want 0\n{log.read_text()}"
+        return log.read_text()
+
+    def close(self) -> None:
+        os.killpg(self.group.pid, signal.SIGKILL)
+        self.group.communicate()
+
+
+@contextmanager
+def open_shell(millrace: str, debezium: Path, work: Path, addresses: list[str]) -> Iterator[Shell]:
     (work / "plugins").mkdir(parents=True)
-    write_programs(work / "bin", millrace, debezium, addresses)
-    environment = os.environ | {"PATH": f"{work}/bin:{os.environ['PATH']}", "MILLRACE_BROKERS": addresses[1]}
-    log = work / "page.log"
-    with start_postgres(addresses[0], work / "postgres.log"), log.open("wb") as out:
-        # The page leaves the broker and the worker running. They are in the shell's process group.
-        shell = subprocess.Popen(["bash", "-ec", script], cwd=work, env=environment, stdin=subprocess.DEVNULL, stdout=out, stderr=out, start_new_session=True)
-        try:
-            status = shell.wait(PATIENCE_SECONDS)
-        finally:
-            with suppress(ProcessLookupError):
-                os.killpg(shell.pid, signal.SIGKILL)
-    output, results = log.read_text(), re.findall(r"```text\n(.*?)```", page, re.DOTALL)
-    assert status == 0 and results and all(result in output for result in results), f"got status {status} and\n{output}\nwant 0 and {results}"
+    write_programs(work / "bin", os.path.abspath(millrace), debezium, addresses)
+    with start_postgres(addresses[0], work / "postgres.log") as db, closing(Shell(work, db, addresses[1])) as shell:
+        yield shell
+
+
+def follow_page(shell: Shell, tables: list[str]) -> str:
+    output, results = shell.run("".join(shell.steps(tables))), blocks(RECIPE, "text")
+    assert results and all(result in output for result in results), f"got\n{output}\nwant {results}"
+    return output
 
 
 def duckdb_command() -> None:
