@@ -227,6 +227,8 @@ var declared = []Mutant{
 	{Name: "table-upgrade-changes-rules", Package: "node/internal/tables", UnitTest: true, Alters: "tables: a table from before feature level 9 follows the new rules after the upgrade"},
 	{Name: "table-wrong-delete-ignored", Package: "node/internal/tables", UnitTest: true, Alters: "tables: a table continues after a delete whose key does not identify its row"},
 	{Name: "table-lost-table-changes-rules", Package: "node/internal/tables", UnitTest: true, Alters: "tables: the replacement of an older table that cannot be read follows the new rules"},
+	{Name: "table-missing-column-unnoticed", Package: "node/internal/tables", Tables: true, Alters: "tables: only the rows of snapshots are checked for missing columns"},
+	{Name: "table-unrepeated-in-one-partition", Package: "node/internal/tables", Tables: true, Alters: "tables: unrepeated rows are counted only where a snapshot began"},
 	{Name: "telemetry-exports-unsubscribed", Package: "node/internal/telemetry", UnitTest: true, Alters: "telemetry: client metrics are exported without a subscription"},
 	{Name: "remote-above-stable", Package: "node/internal/tiering", Transactions: true, Tiering: true, Alters: "tiering: records of open transactions are uploaded"},
 	{Name: "full-bucket-freed-unasked", Package: "node/internal/tiering", Tiering: true, Alters: "tiering: a cluster, which may be a copy, deletes from a full bucket what it cannot record"},
