@@ -45,12 +45,15 @@ var (
 	consoleBlock = regexp.MustCompile("(?ms)^```console\n(.*?)^```$")
 )
 
-// parseQuickStarts extracts one example from each section of the page.
+// parseQuickStarts extracts one example from each section of the page that CI runs.
 func parseQuickStarts(page string) ([]quickStart, error) {
 	var all []quickStart
 	for _, section := range strings.Split(page, "\n## ")[1:] {
 		var q quickStart
 		q.title, _, _ = strings.Cut(section, "\n")
+		if q.title == "C#" { // no check installs .NET, and the page says that CI does not run this example
+			continue
+		}
 		if m := programBlock.FindStringSubmatch(section); m != nil {
 			q.file, q.program = m[1], m[2]
 		}
