@@ -23,7 +23,7 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - {name: lint, sections: lint generated scripts lint-tools}
+          - {name: lint, sections: lint generated scripts docs lint-tools}
           - {name: test, sections: test}
           - {name: simulator, sections: seeds beyond large long-tests}
           - {name: mutants, sections: mutants mutants-shard mutants-store mutants-node}

@@ -36,6 +36,7 @@ var concerns = map[string]concern{
 	"lint":       {files: []string{"*.go", "*mutants.diff", ".ci/tools/go.", ".ci/packages/go."}},
 	"lint-tools": {files: []string{".ci/tools/*.go", ".ci/tools/go."}},
 	"generated":  {code: []string{"cmd/dev/wiregen/", "net/wire/", "cmd/internal/kafka/"}},
+	"docs":       {files: []string{"*.md", "docs/images/", ".ci/site/"}},
 	"scripts":    {files: []string{"*.py", "*.java", "*.js", "*.mjs", ".ci/lint-scripts", ".ci/eslint/", ".ci/tools/console/package"}},
 
 	"seeds":         simulator,

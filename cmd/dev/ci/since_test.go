@@ -56,7 +56,7 @@ func TestSincePicksWhatAChangeConcerns(t *testing.T) {
 		{"node/shard/mutants.diff", "mutants mutants-shard", "seeds ./node/store"},
 		{"node/host/keystore/testdata/server.pem", "./node/host/keystore ./internal/web", "race seeds ./wal"},
 		{"docs/operations.md", "./cmd/millrace", "lint install ./node"},
-		{"docs/decisions/new" + ".md", "quick", "dependents test install"},
+		{"docs/decisions/new" + ".md", "docs", "dependents test install"},
 		{"docs/alerts.yml", "alerts", "test"},
 		{"docs/deploy/helm/millrace/values.yaml", "chart kubernetes", "test seeds"},
 		{"cmd/internal/broker/broker.go", "durability compat upgrade", "seeds"},
