@@ -24,6 +24,8 @@
 //	bench pair --cluster                   the same with three nodes and three replicas
 //	bench pair --tls                       the same with TLS clients, plus new connections per second
 //	bench pair --loads defaults            the same with the Java client, librdkafka and kafka-python at their defaults
+//	bench pair --loads services            the same with applications that wait for each record, commit or transaction
+//	bench figures                          the manual's comparison with Kafka: pair and failover on an idle machine
 //	bench regression                       a fixed set of loads on this build and on the last release in turns; names what is worse
 //	bench flows                            replication over one connection and over four, each limited to 20 MB/s (root, tc)
 //	bench requests                         small produce requests on Millrace, an ideal broker and Kafka; also on a limited disk
@@ -37,9 +39,9 @@
 // A single figure from one machine says little, because the machine is shared and its page cache and disk
 // carry state. pair therefore starts both brokers and runs each workload on them alternately, varying which
 // goes first and flushing all dirty pages before each run. It discards the first round of each workload, repeats it
-// on Kafka until two rounds agree (pair_warm_up.go), and reports the median of the rounds after that.
+// on Kafka until that stops getting faster (pair_warm_up.go), and reports the median of the rounds after that.
 // The broker's CPU seconds per GB are more stable than throughput, and the
-// floor, measured between runs on the same machine, shows how much of that no broker could avoid.
+// floor, measured in the same run on the same machine, shows how much of that no broker could avoid.
 //
 // # Workloads
 //

@@ -42,6 +42,7 @@ type load struct {
 	roundRobin bool // each record goes to the next partition
 
 	topicConfig map[string]*string
+	operation   newOperation // of serviceLoads
 
 	// Of defaultLoads, requestLoads and the loads on a testbed.
 	library string // java, librdkafka or kafka-python
@@ -86,6 +87,9 @@ type result struct {
 	DiskP50        float64 `json:"diskP50ms,omitempty"` // of single durable writes without any load, before and after
 	DiskP99        float64 `json:"diskP99ms,omitempty"`
 	DiskMax        float64 `json:"diskMaxMs,omitempty"`
+
+	OperationsPerSecond   float64 `json:"operationsPerSecond,omitempty"`
+	CPUMicrosPerOperation float64 `json:"cpuMicrosPerOperation,omitempty"`
 
 	transactionFigures
 	connectionFigures

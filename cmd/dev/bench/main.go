@@ -32,7 +32,7 @@ var commands = map[string]func(context.Context, []string) error{
 	"idle": runIdle, "bombs": runBombs, "failover": runFailover, "rack-loss": runRackLoss,
 	"many-topics": runManyTopics, "move": runMove, "queue": runQueue,
 	"tiering": runTiering, "zones": runZones, "restore": runRestore, "mirror": runMirror, "tables": runTables,
-	"upserts": runUpserts, "http": runHTTP, "console": runConsole, "start": runStart,
+	"upserts": runUpserts, "http": runHTTP, "console": runConsole, "start": runStart, "figures": runFigures,
 }
 
 var loadKinds = []string{"produce", "steady", "consume", "latency", "topics", "txn", "isolation", "connect"}

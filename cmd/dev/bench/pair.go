@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -21,11 +22,10 @@ import (
 // side is one of the two brokers, or clusters, with what was measured of it.
 type side struct {
 	name    string
-	broker  *broker.Broker       // nil when it is a cluster
-	cluster *broker.Cluster      // nil when it is one broker
-	results map[string][]result  // by the load's name; without the warm-up
-	warmUps map[string][]float64 // the throughput of the rounds that are not in results
-	wrote   string               // the topic of the last p1k
+	broker  *broker.Broker      // nil when it is a cluster
+	cluster *broker.Cluster     // nil when it is one broker
+	results map[string][]result // by the load's name; without the warm-up
+	warmUps map[string]*warmUp  // of Kafka
 	moments moments
 }
 
@@ -44,7 +44,7 @@ type pair struct {
 	tls    *certificates     // nil: all is plaintext
 	config []string          // of Kafka
 
-	maxWarmUps int // rounds for Kafka, with round 0
+	maxWarmUps int // rounds of each load on Kafka
 }
 
 func runPair(ctx context.Context, args []string) error {
@@ -55,8 +55,9 @@ func runPair(ctx context.Context, args []string) error {
 	overTLS := flags.Bool("tls", false, "clients use TLS; loads are p1k, p1k12, c1k, new (connections) and again (resumed sessions)")
 	synced := flags.Bool("synced", false, "Kafka syncs each write before it acknowledges, as Millrace does")
 	rounds := flags.Int("rounds", 5, "measured rounds, after the warm-up")
-	maxWarmUps := flags.Int("max-warm-ups", 8, "Kafka repeats each load at full speed until two rounds agree within a twentieth, for at most this many rounds")
-	names := flags.String("loads", "", "loads to run, of p1k, p1k12, p64k, p100, plz4, psmall, c1k, lat (default with --cluster: p1k, p1k12, lat); txn runs the transaction loads instead, and defaults those of clients at their defaults (java1, java12, java100, javaread, javasteady, rd12, rdread, rdsteady, py12, pyread, pysteady, fleet)")
+	maxWarmUps := flags.Int("max-warm-ups", 150, "fail if a load still gets faster on Kafka after this many rounds")
+	names := flags.String("loads", "", "loads, or the sets txn, defaults (clients at their defaults) and services; "+
+		"an unknown name lists them (default with --cluster: p1k, p1k12, lat)")
 	scale := flags.Float64("scale", 1, "multiply the records and seconds of each load by this, for a quick look")
 	stored := flags.Float64("stored", 5, "GB that are stored when the restart of one broker is measured (0: do not measure it)")
 	steady := flags.Duration("steady", 3*time.Second, "duration of the steady-rate latency run of each produce load (0: skip it)")
@@ -98,11 +99,11 @@ func runPair(ctx context.Context, args []string) error {
 	if p.sides[0].name == p.sides[1].name {
 		p.sides[1].name += " again"
 	}
-	if err := p.run(ctx); err != nil {
-		return err
+	err = p.run(ctx)
+	if len(p.sides[1].results) > 0 { // a load that fails leaves the earlier ones valid
+		p.print(os.Stdout)
 	}
-	p.print(os.Stdout)
-	return nil
+	return err
 }
 
 // choose takes the loads that were named, or those that fit.
@@ -114,13 +115,19 @@ func (p *pair) choose(names string) error {
 	case p.nodes > 1 && names == "":
 		names = "p1k,p1k12,lat"
 	}
-	for _, l := range slices.Concat(all, defaultLoads) {
-		if l.chosen(names) {
-			p.loads = append(p.loads, l)
+	all = slices.Concat(serviceLoads, all, defaultLoads)
+	for name := range strings.SplitSeq(names, ",") {
+		before := len(p.loads)
+		var known []string
+		for _, l := range all {
+			known = append(known, l.name)
+			if l.chosen(name) {
+				p.loads = append(p.loads, l)
+			}
 		}
-	}
-	if len(p.loads) == 0 {
-		return fmt.Errorf("--loads %s names no load", names)
+		if len(p.loads) == before {
+			return fmt.Errorf("unknown load %q: want one of %s", name, strings.Join(known, ", "))
+		}
 	}
 	return nil
 }
@@ -137,7 +144,7 @@ func (p *pair) side(ctx context.Context, what, dir string) (s *side, err error) 
 	if p.tls != nil {
 		what, config = p.tls.line(what), append(config, p.tls.settings()...)
 	}
-	s = &side{results: map[string][]result{}, warmUps: map[string][]float64{}}
+	s = &side{results: map[string][]result{}, warmUps: map[string]*warmUp{}}
 	if p.nodes > 1 {
 		if s.cluster, err = broker.ChooseCluster(ctx, what, dir, p.nodes, nil, config...); err != nil {
 			return nil, err
@@ -184,20 +191,26 @@ func (p *pair) run(ctx context.Context) error {
 		}
 		defer s.kill()
 	}
-	if err := p.round(ctx, 0); err != nil {
-		return err
-	}
-	for _, s := range p.sides {
-		if !s.isKafka() {
-			continue
-		}
-		if err := p.warmKafka(ctx, s); err != nil {
-			return err
+	for _, l := range p.loads {
+		if err := p.compare(ctx, l); err != nil {
+			return fmt.Errorf("load %s: %w", l.name, err)
 		}
 	}
-	for round := range p.rounds {
-		if err := p.round(ctx, round+1); err != nil {
+	return p.measureFloors(ctx)
+}
+
+// measureFloors measures the floor once for each round, if that is wanted.
+func (p *pair) measureFloors(ctx context.Context) error {
+	if p.floor == nil {
+		return nil
+	}
+	for range p.rounds {
+		costs, err := measureFloor(ctx, p.dir, max(16, int(2048*p.scale)))
+		if err != nil {
 			return err
+		}
+		for name, c := range costs {
+			p.floor[name] = append(p.floor[name], c)
 		}
 	}
 	return nil
@@ -232,118 +245,12 @@ func (s *side) aim(l *load) {
 	}
 }
 
-// round gives each load to both, changing who is first, and measures the floor. Round 0 does not count.
-func (p *pair) round(ctx context.Context, round int) error {
-	for _, l := range p.loads {
-		order := []*side{p.sides[0], p.sides[1]}
-		if round%2 == 1 {
-			slices.Reverse(order)
-		}
-		for _, s := range order {
-			r, err := p.one(ctx, s, l, round)
-			if err != nil {
-				return fmt.Errorf("%s, %s: %w", s.name, l.title, err)
-			}
-			progress("round %d, %s, %s: %s", round, s.name, l.name, r.summary())
-			if round > 0 {
-				s.results[l.name] = append(s.results[l.name], r)
-			} else {
-				s.noteWarmUp(l.name, r)
-			}
-		}
-	}
-	if p.floor == nil {
-		return nil
-	}
-	costs, err := measureFloor(ctx, p.dir, max(16, int(2048*p.scale)))
-	if err != nil {
-		return err
-	}
-	if round > 0 {
-		for name, c := range costs {
-			p.floor[name] = append(p.floor[name], c)
-		}
-	}
-	return nil
-}
-
 // soonDeleted is for Kafka, which keeps the files of a deleted topic for a minute, whatever the topic's own delay: gigabytes
 // would be given back to the device in the middle of another broker's load.
 const soonDeleted = "log.segment.delete.delay.ms=1000"
 
 // eachSynced makes Kafka's acknowledgements mean what Millrace's do.
 const eachSynced = "log.flush.interval.messages=1"
-
-// settled is how long what was deleted last is waited for.
-const settled = 3 * time.Second
-
-// calm is how long the disk is left alone before a latency load: what was deleted before is given back to the device meanwhile.
-const calm = 15 * time.Second
-
-// one runs one load on one broker, after all dirty pages are written.
-func (p *pair) one(ctx context.Context, s *side, pl pairLoad, round int) (result, error) {
-	l := defaults("produce")
-	pl.load(&l)
-	l.records = int64(float64(l.records) * p.scale)
-	l.duration = time.Duration(float64(l.duration) * p.scale)
-	s.aim(&l)
-	if p.tls != nil {
-		l.tls, l.caFile, l.brokers = p.tls.trust, p.tls.caFile, []string{s.nodes()[0].Secure}
-	}
-	l.topic = fmt.Sprintf("%s-%d", pl.name, round)
-	if l.kind == "consume" {
-		if s.wrote == "" {
-			return result{}, fmt.Errorf("nothing to consume: the load p1k must come before")
-		}
-		l.topic = s.wrote
-	}
-	time.Sleep(time.Duration(float64(settled) * p.scale))
-	syncDisks()
-	if l.kind == "latency" {
-		time.Sleep(time.Duration(float64(calm) * p.scale))
-		syncDisks()
-	}
-	var r result
-	var err error
-	if p.warm > 0 {
-		cost, err := warmMemory(p.warm)
-		if err != nil {
-			return r, err
-		}
-		progress("memory: %.2f CPU-s/GB", cost)
-	}
-	switch l.kind {
-	case "latency":
-		r, err = besideDisk(ctx, l, p.dir)
-	case "produce", "txn":
-		r, err = l.withSteady(ctx, p.steadyRate(pl), p.steady)
-	default:
-		r, err = l.run(ctx)
-	}
-	if err == nil && r.Failed > 0 {
-		err = fmt.Errorf("%d records were not acknowledged", r.Failed)
-	}
-	if err != nil {
-		return r, err
-	}
-	// What p1k wrote is read by c1k if that is among the loads; all else has had its use.
-	if pl.name == "p1k" && slices.ContainsFunc(p.loads, func(l pairLoad) bool { return l.kind() == "consume" }) {
-		s.wrote = l.topic
-		return r, nil
-	}
-	if l.kind == "connect" {
-		return r, nil
-	}
-	return r, l.deleteTopic(ctx, l.topic)
-}
-
-// steadyRate is what both sides take easily: three nodes on the same cores take a fifth.
-func (p *pair) steadyRate(pl pairLoad) float64 {
-	if p.nodes > 1 {
-		return pl.steady / 5
-	}
-	return pl.steady
-}
 
 // syncDisks returns when nothing that was written before waits for a disk.
 func syncDisks() { unix.Sync() }

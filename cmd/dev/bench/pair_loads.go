@@ -3,7 +3,6 @@
 package main
 
 import (
-	"slices"
 	"strings"
 	"time"
 )
@@ -30,7 +29,9 @@ var pairLoads = []pairLoad{
 	{"psmall", "produce 1 KiB, 16 KiB batches, no linger, 64 partitions", 20_000, func(l *load) {
 		l.records, l.batchBytes, l.linger, l.partitions = 300_000, 16<<10, 0, 64
 	}},
-	{"c1k", "consume what p1k wrote", 0, func(l *load) { l.kind, l.records = "consume", 600_000 }},
+	{"tiny", "200 producers, 1 KiB batches, 100 partitions", 0, rawRequests(1, 200, 100)},
+	{"small", "12 producers, 15 KiB batches, 12 partitions", 0, rawRequests(15, 12, 12)},
+	{"c1k", "consume 1 KiB, 1 partition", 0, func(l *load) { l.kind, l.records = "consume", 600_000 }},
 	{"lat", "2,000 records of 1 KiB a second", 0, func(l *load) { l.kind, l.duration = "latency", 15*time.Second }},
 	{"txn1", "transactions of 1 record, 1 producer", 50, transactions(1, 1)},
 	{"txn10", "transactions of 10 records, 1 producer", 50, transactions(10, 1)},
@@ -39,6 +40,14 @@ var pairLoads = []pairLoad{
 	{"txn10x50", "transactions of 10 records, 50 producers", 1000, transactions(10, 50)},
 	{"txn1000x50", "transactions of 1,000 records, 50 producers", 150, transactions(1000, 50)},
 	{"txnread", "consume transactions of 1,000 records", 0, func(l *load) { l.kind, l.records, l.each = "isolation", 600_000, 1000 }},
+}
+
+// rawRequests are sent by rawProducers, so that the broker is the limit.
+func rawRequests(each, producers, partitions int) func(*load) {
+	return func(l *load) {
+		l.kind, l.each, l.clients, l.partitions = "requests", each, producers, partitions
+		l.rate, l.duration = 0, 3*time.Second
+	}
 }
 
 // transactions are of so many records each, in six partitions.
@@ -51,14 +60,17 @@ func transactions(each, producers int) func(*load) {
 // transactional is the name by which --loads chooses all loads with transactions. Without it they are left out.
 const transactional = "txn"
 
-// chosen says that a load is among those that were asked for, comma separated.
-func (pl pairLoad) chosen(names string) bool {
-	all := strings.Split(names, ",")
-	if strings.HasPrefix(pl.name, transactional) {
-		return slices.Contains(all, pl.name) || slices.Contains(all, transactional)
+// chosen reports whether name is that of the load or of its set.
+func (pl pairLoad) chosen(name string) bool {
+	switch {
+	case name == pl.name:
+		return true
+	case pl.kind() == "service":
+		return name == "services"
+	case strings.HasPrefix(pl.name, transactional):
+		return name == transactional
+	case strings.HasPrefix(pl.kind(), "client-"):
+		return name == defaultClients
 	}
-	if strings.HasPrefix(pl.kind(), "client-") {
-		return slices.Contains(all, pl.name) || slices.Contains(all, defaultClients)
-	}
-	return names == "" || slices.Contains(all, pl.name)
+	return name == ""
 }

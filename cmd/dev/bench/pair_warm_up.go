@@ -4,84 +4,98 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"io"
-	"math"
 	"slices"
 	"strings"
+	"time"
+
+	"millrace/cmd/internal/cputime"
 )
 
-// warmTolerance is how much the throughput of two successive rounds may differ on a warm broker.
-const warmTolerance = 1.0 / 20
+const (
+	// warmTolerance is how much a round of a warm broker may exceed the best earlier one.
+	warmTolerance = 1.0 / 20
+	// idleCompilers is the most that the JIT compilers of all warm brokers use together, in cores.
+	idleCompilers = 0.1
+)
 
 // throughput is what a load at full speed achieved, and 0 for a load at a fixed rate.
 func (r result) throughput() float64 {
 	if r.Kind == "latency" || r.Kind == "client-steady" {
 		return 0
 	}
-	return cmp.Or(r.TransactionsPerSecond, r.ConnectionsPerSecond, r.CommittedMBPerSecond, r.MBPerSecond)
+	return cmp.Or(r.OperationsPerSecond, r.TransactionsPerSecond, r.ConnectionsPerSecond, r.CommittedMBPerSecond,
+		r.MBPerSecond)
 }
 
-// isWarm reports whether the last two rounds agree.
-func isWarm(rates []float64) bool {
-	n := len(rates)
-	return n >= 2 && math.Abs(rates[n-1]-rates[n-2]) <= warmTolerance*rates[n-2]
+// warmUp has the rounds of one load on Kafka that do not count.
+type warmUp struct {
+	rates []float64
+	// compilers is the number of cores that the JIT compilers used in the last round.
+	compilers float64
+}
+
+func (w *warmUp) exceededBy(rate float64) bool {
+	return len(w.rates) == 0 || rate > (1+warmTolerance)*slices.Max(w.rates)
+}
+
+// add records a round, and reports whether Kafka is warm. The rate alone cannot show that: it hardly grows for minutes
+// while the compilers compete with the load for the cores.
+func (w *warmUp) add(rate, compilers float64) (warm bool) {
+	faster := w.exceededBy(rate)
+	w.rates, w.compilers = append(w.rates, rate), compilers
+	return !faster && compilers <= idleCompilers
 }
 
 func (s *side) isKafka() bool { return strings.HasPrefix(s.name, "kafka") }
 
-// noteWarmUp records a round that does not count.
-func (s *side) noteWarmUp(load string, r result) {
-	if rate := r.throughput(); rate > 0 {
-		s.warmUps[load] = append(s.warmUps[load], rate)
+// warmUp runs a load once, and on Kafka until that is warm.
+func (p *pair) warmUp(r runner) error {
+	if !r.side.isKafka() {
+		_, err := r.round("warm-up")
+		return err
 	}
-}
-
-// coldLoads returns the loads at full speed whose last two warm-up rounds do not agree.
-func (p *pair) coldLoads(s *side) []pairLoad {
-	cold := func(name string) bool { return len(s.warmUps[name]) > 0 && !isWarm(s.warmUps[name]) }
-	return slices.DeleteFunc(slices.Clone(p.loads), func(l pairLoad) bool {
-		if l.name == "p1k" || l.name == "c1k" { // c1k reads and then deletes the topic of p1k
-			return !cold("p1k") && !cold("c1k")
+	w := &warmUp{}
+	for range p.maxWarmUps {
+		began := time.Now()
+		before, err := compilerTime(r.load.pids)
+		if err != nil {
+			return err
 		}
-		return !cold(l.name)
-	})
-}
-
-// warmKafka repeats loads after round 0, because the JVM compiles Kafka's code while it runs.
-func (p *pair) warmKafka(ctx context.Context, s *side) error {
-	for round := 2; round <= p.maxWarmUps; round++ {
-		for _, l := range p.coldLoads(s) {
-			r, err := p.one(ctx, s, l, -round)
-			if err != nil {
-				return fmt.Errorf("%s, %s: %w", s.name, l.title, err)
-			}
-			progress("warm-up %d, %s, %s: %s", round, s.name, l.name, r.summary())
-			s.noteWarmUp(l.name, r)
+		got, err := r.round(fmt.Sprintf("warm-up (compilers at %.2f cores)", w.compilers))
+		if err != nil {
+			return err
+		}
+		after, err := compilerTime(r.load.pids)
+		if err != nil {
+			return err
+		}
+		if w.add(got.throughput(), (after-before).Seconds()/time.Since(began).Seconds()) {
+			r.side.warmUps[r.load.topic] = w
+			return nil
 		}
 	}
-	return nil
+	return fmt.Errorf("%s is not warm after %d rounds: raise --max-warm-ups", r.side.name, p.maxWarmUps)
 }
 
-// printWarmUps says for each load at full speed whether Kafka was warm. Two rounds can agree by chance, so it also looks at the
-// measured ones.
-func (p *pair) printWarmUps(w io.Writer, s *side) {
+// compilerTime returns the CPU time of the JVMs' threads "C1 CompilerThread" and "C2 CompilerThread".
+func compilerTime(pids []int) (sum time.Duration, err error) {
+	for _, pid := range pids {
+		used, err := cputime.OfThreads(pid, " CompilerThre") // Linux truncates the names
+		if err != nil {
+			return 0, err
+		}
+		sum += used
+	}
+	return sum, nil
+}
+
+func (p *pair) printWarmUps(out io.Writer, s *side) {
 	for _, l := range p.loads {
-		rates := s.warmUps[l.name]
-		if len(rates) == 0 {
-			continue
+		if w := s.warmUps[l.name]; w != nil {
+			fmt.Fprintf(out, "%s: %s was warm after %d rounds (throughput: first %.1f, best %.1f)\n",
+				l.name, s.name, len(w.rates), w.rates[0], slices.Max(w.rates))
 		}
-		var measured []float64
-		for _, r := range s.results[l.name] {
-			measured = append(measured, r.throughput())
-		}
-		verdict := "was warm: two rounds agreed within a twentieth"
-		if !isWarm(rates) {
-			verdict = "was NOT warm: no two successive rounds agreed within a twentieth"
-		} else if median(measured) > (1+warmTolerance)*max(rates[len(rates)-1], rates[len(rates)-2]) {
-			verdict = "may NOT have been warm: two rounds agreed, but the measured ones were faster"
-		}
-		fmt.Fprintf(w, "%s: %s %s (throughput while warming up %.1f, then %.1f)\n", l.name, s.name, verdict, rates, measured)
 	}
 }

@@ -2,34 +2,42 @@
 
 package main
 
-import (
-	"strings"
-	"testing"
-)
+import "testing"
 
-func TestPairSaysWhetherKafkaWasWarm(t *testing.T) {
-	for _, c := range []struct {
-		warmUps  []float64
-		measured float64
-		repeated int
-		want     string
-	}{
-		{[]float64{15}, 15, 1, "was NOT warm"},
-		{[]float64{15, 20, 28, 39}, 39, 1, "was NOT warm"},
-		{[]float64{40, 37}, 37, 1, "was NOT warm"},
-		{[]float64{15, 39, 40}, 41, 0, "was warm"},
-		{[]float64{15, 15.5}, 28, 0, "may NOT have been warm"},
-	} {
-		p := &pair{loads: []pairLoad{{name: "java12"}, {name: "javasteady"}}}
-		s := &side{name: "kafka", warmUps: map[string][]float64{}, results: map[string][]result{"java12": {{MBPerSecond: c.measured}}}}
-		for _, rate := range c.warmUps {
-			s.noteWarmUp("java12", result{MBPerSecond: rate})
-			s.noteWarmUp("javasteady", result{Kind: "client-steady", MBPerSecond: rate})
+// scripted returns a runner whose rounds have these rates. The last one repeats.
+func scripted(name string, rates ...float64) runner {
+	round := -1
+	return runner{side: &side{name: name, warmUps: map[string]*warmUp{}}, measure: func() (result, error) {
+		round++
+		return result{MBPerSecond: rates[min(round, len(rates)-1)]}, nil
+	}}
+}
+
+func TestKafkaIsMeasuredAtItsFullSpeed(t *testing.T) {
+	for _, rates := range [][]float64{{40}, {15, 20, 28, 40}, {15, 15, 20, 25, 30, 35, 40}} {
+		p := &pair{rounds: 3, maxWarmUps: 10}
+		kafka := scripted("kafka", rates...)
+		if err := p.warmUp(kafka); err != nil {
+			t.Fatal(err)
 		}
-		var out strings.Builder
-		p.printWarmUps(&out, s)
-		if got := len(p.coldLoads(s)); got != c.repeated || !strings.Contains(out.String(), "java12: kafka "+c.want) {
-			t.Errorf("after %v: got %d loads to repeat and %q, want %d and %q", c.warmUps, got, &out, c.repeated, c.want)
+		results, err := p.inTurns([2]runner{kafka, scripted("millrace", 50)})
+		got := medianOf(results[0], result.throughput)
+		if err != nil || got != 40 || len(results[1]) != 3 {
+			t.Errorf("rates %v: got %v beside %d rounds (%v), want 40 beside 3", rates, got, len(results[1]), err)
 		}
+	}
+}
+
+func TestKafkaThatStillGetsFasterIsNotMeasured(t *testing.T) {
+	p := &pair{maxWarmUps: 3}
+	if err := p.warmUp(scripted("kafka", 10, 20, 30)); err == nil {
+		t.Error("got no error, want one")
+	}
+}
+
+func TestKafkaIsNotWarmWhileItCompiles(t *testing.T) {
+	w := &warmUp{rates: []float64{40}}
+	if w.add(40, 0.5) {
+		t.Error("got warm with busy compilers, want not warm")
 	}
 }

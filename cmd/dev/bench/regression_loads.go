@@ -5,10 +5,10 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
 	"millrace/internal/ctxtime"
@@ -47,17 +47,44 @@ var regressionLoads = []regressionLoad{
 	{"cloud-1000", megabytesPerSecond, 1, requestLoad{records: 4, producers: 50, partitions: 1000}.inCloud, true},
 	{"late-consumers", megabytesPerSecond, 1, catchUpBesideWrites, false},
 	{"light-load", milliseconds, 3, lightLatency, false},
-	{"sync-1", operationsPerSecond, 1, serviceLoad{1, 12, "", sendsEvents(1)}.rate, false},
-	{"sync-50", operationsPerSecond, 1, serviceLoad{50, 12, "", sendsEvents(1)}.rate, false},
-	{"sync-50-replicated", operationsPerSecond, 3, serviceLoad{50, 12, "", sendsEvents(1)}.rate, false},
-	{"commit-1", operationsPerSecond, 1, serviceLoad{1, 1, "", commitsOffset}.rate, false},
-	{"txn-20", operationsPerSecond, 1, serviceLoad{20, 12, "", commitsTransaction}.rate, false},
-	{"keyed-zstd", operationsPerSecond, 1, serviceLoad{16, 100, "", sendsBatches(kgo.ZstdCompression())}.rate, false},
-	{"recompress-zstd", cpuMicroseconds, 1, serviceLoad{8, 12, "zstd", sendsBatches(kgo.NoCompression())}.cost, false},
-	{"fanout-200", operationsPerSecond, 1, serviceLoad{1, 3, "", deliversTo(200)}.rate, false},
-	{"wide-10", cpuMicroseconds, 1, serviceLoad{1, 10, "", deliversTo(3)}.cost, false},
-	{"wide-5000", cpuMicroseconds, 1, serviceLoad{1, 5000, "", deliversTo(3)}.cost, false},
-	{"monitor-1000", cpuMicroseconds, 1, serviceLoad{1, 1000, "", listsEndOffsets}.cost, false},
+	serviceRegression("sync-1", operationsPerSecond, 1),
+	serviceRegression("sync-50", operationsPerSecond, 1),
+	serviceRegression("sync-50", operationsPerSecond, 3),
+	serviceRegression("commit-1", operationsPerSecond, 1),
+	serviceRegression("txn-20", operationsPerSecond, 1),
+	serviceRegression("keyed-zstd", operationsPerSecond, 1),
+	serviceRegression("recompress-zstd", cpuMicroseconds, 1),
+	serviceRegression("fanout-200", operationsPerSecond, 1),
+	serviceRegression("wide-10", cpuMicroseconds, 1),
+	serviceRegression("wide-5000", cpuMicroseconds, 1),
+	serviceRegression("monitor-1000", cpuMicroseconds, 1),
+}
+
+// serviceRegression measures one of serviceLoads. The unit is CPU time if the clients limit the rate.
+func serviceRegression(name, unit string, nodes int) regressionLoad {
+	pl := serviceLoads[slices.IndexFunc(serviceLoads, func(l pairLoad) bool { return l.name == name })]
+	if nodes > 1 {
+		name += "-replicated"
+	}
+	return regressionLoad{name, unit, nodes, func(ctx context.Context, t *testbed, d time.Duration) (float64, error) {
+		ctx, cancel := context.WithTimeout(ctx, 2*d+5*time.Minute)
+		defer cancel()
+		if err := t.start(ctx); err != nil {
+			return 0, err
+		}
+		l := t.load("", name, 0)
+		pl.load(&l)
+		l.duration = d
+		measure, err := l.openService(ctx)
+		if err != nil {
+			return 0, err
+		}
+		r, err := measure()
+		if unit == cpuMicroseconds {
+			return r.CPUMicrosPerOperation, err
+		}
+		return r.OperationsPerSecond, err
+	}, false}
 }
 
 func (rl requestLoad) throughput(ctx context.Context, t *testbed, duration time.Duration) (float64, error) {

@@ -16,6 +16,12 @@ type figure struct {
 	of   func(result) float64
 }
 
+var writeFigures = []figure{
+	{"MB/s", func(r result) float64 { return r.MBPerSecond }},
+	{"broker CPU-s/GB", func(r result) float64 { return r.CPUSecPerGB }},
+	{"bytes written for each byte", func(r result) float64 { return r.WrittenPerByte }},
+}
+
 // figures of each kind of load.
 var figures = map[string][]figure{
 	"produce": {
@@ -36,10 +42,11 @@ var figures = map[string][]figure{
 		{"fetch p50 ms", func(r result) float64 { return r.RequestP50 }},
 		{"fetch p99 ms", func(r result) float64 { return r.RequestP99 }},
 	},
-	"client-produce": {
-		{"MB/s", func(r result) float64 { return r.MBPerSecond }},
-		{"broker CPU-s/GB", func(r result) float64 { return r.CPUSecPerGB }},
-		{"bytes written for each byte", func(r result) float64 { return r.WrittenPerByte }},
+	"client-produce": writeFigures,
+	"requests":       writeFigures,
+	"service": {
+		{"operations/s", func(r result) float64 { return r.OperationsPerSecond }},
+		{"broker CPU µs each", func(r result) float64 { return r.CPUMicrosPerOperation }},
 	},
 	"client-consume": {
 		{"MB/s", func(r result) float64 { return r.MBPerSecond }},
@@ -212,6 +219,11 @@ var aims = map[string][]figure{
 	},
 	"client-produce": throughputAndCPU,
 	"client-consume": throughputAndCPU,
+	"requests":       throughputAndCPU,
+	"service": {
+		{"throughput", func(r result) float64 { return -r.OperationsPerSecond }},
+		{"CPU", func(r result) float64 { return r.CPUMicrosPerOperation }},
+	},
 	"client-steady": {
 		{"p99", func(r result) float64 { return r.EndToEndP99 }},
 		{"CPU", func(r result) float64 { return r.CPUSecPerGB }},

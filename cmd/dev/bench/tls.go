@@ -23,7 +23,7 @@ import (
 var encrypted = []pairLoad{
 	{"p1k", "produce 1 KiB, 1 partition, TLS", 50_000, func(l *load) { l.records = 600_000 }},
 	{"p1k12", "produce 1 KiB, 12 partitions, TLS", 50_000, func(l *load) { l.records, l.partitions = 600_000, 12 }},
-	{"c1k", "consume what p1k wrote, TLS", 0, func(l *load) { l.kind, l.records = "consume", 600_000 }},
+	{"c1k", "consume 1 KiB, 1 partition, TLS", 0, func(l *load) { l.kind, l.records = "consume", 600_000 }},
 	{"new", "new connections, TLS", 0, func(l *load) { l.kind, l.clients, l.duration = "connect", 8, 5*time.Second }},
 	{"again", "new connections that go on with a session, TLS", 0, func(l *load) {
 		l.kind, l.clients, l.duration, l.resume = "connect", 8, 5*time.Second, true

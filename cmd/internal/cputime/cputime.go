@@ -19,6 +19,26 @@ func Of(pid int) (time.Duration, error) {
 	return parse(stat)
 }
 
+// OfThreads returns the time of those threads of a process whose names contain text.
+func OfThreads(pid int, text string) (sum time.Duration, err error) {
+	threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
+	if err != nil {
+		return 0, err
+	}
+	for _, thread := range threads {
+		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%s/stat", pid, thread.Name())) // it may have ended
+		if !bytes.Contains(stat, []byte(text)) {
+			continue
+		}
+		used, err := parse(stat)
+		if err != nil {
+			return 0, err
+		}
+		sum += used
+	}
+	return sum, nil
+}
+
 func parse(stat []byte) (time.Duration, error) {
 	// The program's name, in parentheses, may contain anything. The two times are the 12th and 13th fields after it.
 	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])

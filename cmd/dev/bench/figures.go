@@ -1,0 +1,75 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"millrace/internal/ctxtime"
+)
+
+const (
+	figuresPair = "--rounds 3 --floor=false --warm 1 --loads sync-50,sync-1,txn-20,fanout-200,javasteady"
+	// maxBusyShare is the share of the CPU time that other programs may use on an idle machine.
+	maxBusyShare = 0.15
+)
+
+// figureRuns measure everything that docs/performance.md compares with Kafka.
+var figureRuns = []struct {
+	run       func(context.Context, []string) error
+	arguments string
+}{
+	{runPair, figuresPair + ",commit-1,keyed-zstd,recompress-zstd,java12,small,p64k,p1k12,c1k,monitor-1000"},
+	{runPair, figuresPair + ",tiny,java12,rd12,c1k --cluster"},
+	{runFailover, "--times 3 --how kill --broker kafka"},
+	{runFailover, "--times 3 --how kill"},
+}
+
+func runFigures(ctx context.Context, args []string) (failures error) {
+	if len(args) > 0 {
+		return errors.New("figures takes no arguments: pair and failover run parts of it")
+	}
+	if err := requireIdleMachine(ctx); err != nil {
+		return err
+	}
+	for _, f := range figureRuns {
+		failures = errors.Join(failures, f.run(ctx, strings.Fields(f.arguments)))
+		fmt.Println()
+	}
+	return failures
+}
+
+func requireIdleMachine(ctx context.Context) error {
+	busyBefore, idleBefore, err := machineTicks()
+	if err != nil {
+		return err
+	}
+	if err := ctxtime.Sleep(ctx, 3*time.Second); err != nil {
+		return err
+	}
+	busy, idle, err := machineTicks()
+	if err != nil {
+		return err
+	}
+	busy, idle = busy-busyBefore, idle-idleBefore
+	if share := busy / (busy + idle); share > maxBusyShare {
+		return fmt.Errorf("other programs use %.0f%% of the CPU time: the figures need an idle machine", 100*share)
+	}
+	return nil
+}
+
+// machineTicks returns the time that all cores have spent running programs, and without work.
+func machineTicks() (busy, idle float64, err error) {
+	stat, err := os.ReadFile("/proc/stat")
+	if err != nil {
+		return 0, 0, err
+	}
+	var user, nice, system, ioWait float64
+	_, err = fmt.Sscanf(string(stat), "cpu %f %f %f %f %f", &user, &nice, &system, &idle, &ioWait)
+	return user + nice + system, idle + ioWait, err
+}
