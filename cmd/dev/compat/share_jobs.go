@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"millrace/internal/ctxtime"
@@ -95,32 +94,22 @@ type jobMatrix struct {
 }
 
 func (m *jobMatrix) run(ctx context.Context, admin *cluster) error {
-	ctx, cancel := context.WithCancelCause(ctx) // it also ends the drivers
-	var workers sync.WaitGroup
-	var clients []shareClient
-	defer func() {
-		cancel(nil)
-		workers.Wait()
-		for _, c := range clients {
-			c.stop()
-		}
-	}()
+	ctx, workers := newShareWorkers(ctx)
+	defer workers.stop()
 	var runs []*jobRun
 	for _, l := range m.libraries {
 		client, err := l.start(ctx, m.p, l.name)
 		if err != nil {
 			return err
 		}
-		clients = append(clients, client)
+		workers.clients = append(workers.clients, client)
 		for _, load := range m.loads {
 			run := newJobRun(l.name, load, newShareQueue(m.p, client, admin, fmt.Sprint("jobs-", len(runs))))
 			runs = append(runs, run)
 			if err := run.create(ctx); err != nil {
 				return err
 			}
-			for range load.workers {
-				workers.Go(func() { cancel(fmt.Errorf("%s: %w", run.name, run.work(ctx))) })
-			}
+			workers.start(run.name, load.workers, func() error { return run.work(ctx) })
 		}
 	}
 	forAll := func(step func(*jobRun, context.Context) error) func() error {

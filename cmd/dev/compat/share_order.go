@@ -110,25 +110,15 @@ func runOrderedQueue(ctx context.Context, p *place, admin *cluster, libraries []
 
 // run has the workers finish the jobs that are produced while the brokers are killed.
 func (o *orderedRun) run(ctx context.Context, libraries []orderedLibrary) error {
-	ctx, cancel := context.WithCancelCause(ctx) // it also ends the drivers
-	var workers sync.WaitGroup
-	var clients []shareClient
-	defer func() {
-		cancel(nil)
-		workers.Wait()
-		for _, c := range clients {
-			c.stop()
-		}
-	}()
+	ctx, workers := newShareWorkers(ctx)
+	defer workers.stop()
 	for _, l := range libraries {
 		client, err := l.start(ctx, o.queue.p, l.name)
 		if err != nil {
 			return err
 		}
-		clients = append(clients, client)
-		for range workersPerLibrary {
-			workers.Go(func() { cancel(fmt.Errorf("a worker of %s: %w", l.name, o.work(ctx, l.name, client))) })
-		}
+		workers.clients = append(workers.clients, client)
+		workers.start(l.name, workersPerLibrary, func() error { return o.work(ctx, l.name, client) })
 	}
 	if err := o.produceThroughKills(ctx, libraries); err != nil {
 		return errors.Join(err, context.Cause(ctx))
