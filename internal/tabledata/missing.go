@@ -34,21 +34,32 @@ func (s *SchemaUses) Add(use SchemaUse) {
 	*s = (*s)[:min(len(*s), maxSchemaUses)]
 }
 
-// MissingColumns returns the sorted names of the fields that some event has had, and that a later one has lacked.
+// MissingColumn is a field that events have stopped carrying.
+type MissingColumn struct {
+	Name string
+	// LastCarried is the time of the last event that had it. It is 0 if that is unknown, or if the field has returned.
+	LastCarried int64
+}
+
+// MissingColumns returns, sorted by name, the fields that some event has had, and that a later one has lacked.
 // Events before since do not count as lacking any. Fields are compared by name, so a new type is no missing column.
-func (l Layout) MissingColumns(uses SchemaUses, since int64) (missing []string, _ error) {
+func (l Layout) MissingColumns(uses SchemaUses, since int64) (columns []MissingColumn, _ error) {
 	h, err := parseHistory(l)
 	if err != nil {
 		return nil, err
 	}
+	var missing []string
+	var latest int64
+	carried := map[string]int64{}
 	for i, later := range h.Types {
 		use := uses.index(later.Schema)
 		if use < 0 || uses[use].Last < since || len(later.Order) == 0 {
 			continue
 		}
+		latest = max(latest, uses[use].Last)
 		seen := map[string]bool{}
 		for _, name := range h.fieldNames(later) {
-			seen[name] = true
+			seen[name], carried[name] = true, max(carried[name], uses[use].Last)
 		}
 		for j, other := range h.Types {
 			// A schema without times is older than the list, or has been adopted for a record that is still to come.
@@ -68,7 +79,14 @@ func (l Layout) MissingColumns(uses SchemaUses, since int64) (missing []string, 
 		}
 	}
 	slices.Sort(missing)
-	return slices.Compact(missing), nil
+	for _, name := range slices.Compact(missing) {
+		column := MissingColumn{Name: name}
+		if carried[name] < latest {
+			column.LastCarried = carried[name]
+		}
+		columns = append(columns, column)
+	}
+	return columns, nil
 }
 
 func (h *history) fieldNames(t adoptedType) (names []string) {

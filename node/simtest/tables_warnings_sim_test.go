@@ -104,6 +104,12 @@ func warnsOfMissingColumn(x *configWorld) {
 	w.blackout()
 	w.stream("u", 0)
 	w.wantWarnings(3)
+	w.amountType = "int64"
+	w.stream("u", 0)
+	w.wantWarnings(3)
+	w.amountType = ""
+	w.stream("u", 0)
+	w.wantWarnings(3, `null in "amount"`)
 }
 
 func acceptsNewColumns(x *configWorld) {

@@ -8,7 +8,7 @@ import (
 
 	"millrace/internal/adminapi"
 	"millrace/internal/health"
-	"millrace/internal/human"
+	"millrace/internal/tabledata"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
@@ -27,6 +27,8 @@ type sourceWarnings struct {
 	// Missing and Accepted are the columns that events have stopped carrying. An operator has acknowledged the latter.
 	Missing  []string `json:"missing,omitempty"`
 	Accepted []string `json:"accepted,omitempty"`
+	// Carried has the highest tabledata.MissingColumn.LastCarried of each.
+	Carried map[string]int64 `json:"carried"`
 	// Snapshot is the beginning of the last full snapshot that was checked. Unrepeated counts the older rows, until
 	// they are acknowledged. Partitions counts those of the topic.
 	Snapshot   commit.SourceRow `json:"snapshot,omitzero"`
@@ -41,15 +43,16 @@ func warningsOf(image *catalog.Image, topic string) (w sourceWarnings) {
 	return w
 }
 
-// setColumns keeps the acknowledgement of a column for as long as it is missing.
-func (w *sourceWarnings) setColumns(missing []string) {
-	accepted := w.Accepted
-	w.Missing, w.Accepted = nil, nil
-	for _, name := range missing {
-		if slices.Contains(accepted, name) {
-			w.Accepted = append(w.Accepted, name)
+// setColumns keeps the acknowledgement of a column, unless it has returned and was lost again.
+func (w *sourceWarnings) setColumns(missing []tabledata.MissingColumn) {
+	accepted, carried := w.Accepted, w.Carried
+	w.Missing, w.Accepted, w.Carried = nil, nil, map[string]int64{}
+	for _, c := range missing {
+		w.Carried[c.Name] = max(c.LastCarried, carried[c.Name])
+		if slices.Contains(accepted, c.Name) && c.LastCarried <= carried[c.Name] {
+			w.Accepted = append(w.Accepted, c.Name)
 		} else {
-			w.Missing = append(w.Missing, name)
+			w.Missing = append(w.Missing, c.Name)
 		}
 	}
 }
@@ -64,13 +67,17 @@ func (w sourceWarnings) problems(topic string) (all []health.Problem) {
 		if len(quoted) < len(w.Missing) {
 			quoted = append(quoted, "and others")
 		}
-		message := fmt.Sprintf("events of %s have stopped carrying %s, so their rows have null in %s",
-			topic, human.Count(len(w.Missing), "column"), strings.Join(quoted, ", "))
+		message := fmt.Sprintf("events of %s have stopped carrying columns, so their rows have null in %s",
+			topic, strings.Join(quoted, ", "))
 		all = append(all, health.TableMissingColumns.Problem(subject, message))
 	}
 	if w.Unrepeated > 0 {
-		message := fmt.Sprintf("the table of %s keeps %s that a completed snapshot did not repeat (WHERE %s)",
-			topic, human.Count(int(w.Unrepeated), "row"), w.unrepeatedCondition())
+		noun := "rows"
+		if w.Unrepeated == 1 {
+			noun = "row"
+		}
+		message := fmt.Sprintf("the table of %s keeps %d %s that a completed snapshot did not repeat (WHERE %s)",
+			topic, w.Unrepeated, noun, w.unrepeatedCondition())
 		all = append(all, health.TableUnrepeatedRows.Problem(subject, message))
 	}
 	return all

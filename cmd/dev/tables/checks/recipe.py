@@ -99,6 +99,9 @@ def first_snapshot(shell: Shell) -> None:
 def changes_of_every_table(shell: Shell) -> None:
     for table in [*COPIED, "keyless", "unlisted"]:
         shell.postgres.run(f'UPDATE "{table}" SET n = n + 1 WHERE id % 3 = 0; DELETE FROM "{table}" WHERE id % 7 = 0')
+    if int(shell.postgres.run("SHOW server_version_num")) >= 180000:
+        # Without REPLICA IDENTITY FULL, an update of the key can leave out a large value.
+        shell.postgres.run("UPDATE visits SET body = 'small' WHERE id < 5")
     shell.postgres.run("""UPDATE visits SET region = 1 - region WHERE id < 5; INSERT INTO visits VALUES (21, 1, 0, 'a');
         UPDATE "Defaults" SET since = NULL, fee = NULL WHERE id < 5;
         TRUNCATE lines; INSERT INTO lines SELECT i, -i FROM generate_series(1, 12) i""")
@@ -133,6 +136,7 @@ def new_generated_column(shell: Shell) -> None:
         assert any(c["name"] == "tax" for c in columns), f"got {columns}, want tax"
 
     shell.postgres.run("ALTER TABLE lines ADD tax int GENERATED ALWAYS AS (n + 1) STORED")
+    shell.postgres.run("ALTER TABLE orders ADD tax int GENERATED ALWAYS AS (id) STORED; UPDATE orders SET note = ''")
     take_snapshot(shell, "blocking")
     eventually(arrived)
     shell.postgres.run("UPDATE lines SET n = 0 WHERE id = 1")
