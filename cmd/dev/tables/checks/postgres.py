@@ -18,7 +18,7 @@ def server_program(name: str) -> str:
     """Debian keeps the server's programs outside PATH."""
     found = [shutil.which(name), *sorted(Path("/usr/lib/postgresql").glob(f"*/bin/{name}"), reverse=True)]
     if not any(found):
-        raise SystemExit(f"{name} is missing: install PostgreSQL 14 or later")
+        raise SystemExit(f"{name} is missing: install PostgreSQL 15 or later")
     return str(next(path for path in found if path))
 
 

@@ -13,8 +13,8 @@ from page import RECIPE, Shell, blocks, follow_page, open_shell
 from readers import start_duckdb
 
 SCHEMA = """
-CREATE TABLE visits (id int, region int, n int, body text, twice int GENERATED ALWAYS AS (2 * n) STORED,
-    PRIMARY KEY (id, region)) PARTITION BY LIST (region);
+CREATE TABLE visits (id int, region int, n int, body text,
+    "größe, (2)" int GENERATED ALWAYS AS (2 * n) STORED, PRIMARY KEY (id, region)) PARTITION BY LIST (region);
 CREATE TABLE visits_0 PARTITION OF visits FOR VALUES IN (0);
 CREATE TABLE visits_1 PARTITION OF visits FOR VALUES IN (1) PARTITION BY RANGE (id);
 CREATE TABLE visits_1_rest PARTITION OF visits_1 DEFAULT;
@@ -26,10 +26,13 @@ INSERT INTO "Defaults" SELECT generate_series(1, 10);
 INSERT INTO "Defaults" SELECT generate_series(11, 20), NULL, NULL, NULL, NULL, NULL;
 CREATE TABLE lines (id int PRIMARY KEY, n int, amount int GENERATED ALWAYS AS (10 * n) STORED);
 CREATE TABLE keyless (id int, n int);
-CREATE TABLE unlisted (id int, n int);
+CREATE TABLE "Lines" (id int, n int);
+CREATE TABLE shared (id int PRIMARY KEY, n int, secret text);
+CREATE PUBLICATION another FOR TABLE shared (id, n);
+CREATE TABLE "two words" (id int PRIMARY KEY);
 INSERT INTO lines SELECT i, i FROM generate_series(1, 20) i;
 INSERT INTO keyless SELECT id, n FROM lines;
-INSERT INTO unlisted SELECT id, n FROM lines;
+INSERT INTO "Lines" SELECT id, n FROM lines;
 """
 COPIED = {
     "visits": ["id", "region", "n", "body"],
@@ -87,17 +90,23 @@ def take_snapshot(shell: Shell, kind: str) -> None:
 
 def first_snapshot(shell: Shell) -> None:
     shell.postgres.run(SCHEMA)
-    output = follow_page(shell, ["orders", "keyless", *COPIED])
-    for line in ("left out: table public.keyless", "left out: generated column public.lines.amount"):
-        assert line in output, f"got {output}, want {line}"
+    output = follow_page(shell, ["orders", "keyless", "shared", "two words", *COPIED])
+    for what in ("table public.keyless", "table public.two words", "generated column public.lines.amount"):
+        assert f"left out: {what}" in output, f"got {output}, want {what} left out"
     for table in COPIED:
         cli(shell, f"config alter topic shop.public.{table} --set table.commit.interval.ms=1000")
     for table, columns in COPIED.items():
         await_equal(shell, table, columns)
 
 
+def shorter_list_drops_no_table(shell: Shell) -> None:
+    shell.run(shell.steps(["orders"])[1])
+    got = set((shell.work / "tables.txt").read_text().split())
+    assert got == {f"public.{table}" for table in ["orders", *COPIED]}, f"got {got}, want orders and {list(COPIED)}"
+
+
 def changes_of_every_table(shell: Shell) -> None:
-    for table in [*COPIED, "keyless", "unlisted"]:
+    for table in [*COPIED, "keyless", "Lines", "shared"]:
         shell.postgres.run(f'UPDATE "{table}" SET n = n + 1 WHERE id % 3 = 0; DELETE FROM "{table}" WHERE id % 7 = 0')
     if int(shell.postgres.run("SHOW server_version_num")) >= 180000:
         # Without REPLICA IDENTITY FULL, an update of the key can leave out a large value.
@@ -107,6 +116,16 @@ def changes_of_every_table(shell: Shell) -> None:
         TRUNCATE lines; INSERT INTO lines SELECT i, -i FROM generate_series(1, 12) i""")
     for table, columns in COPIED.items():
         await_equal(shell, table, columns)
+
+
+def wal_of_other_tables(shell: Shell) -> None:
+    written = shell.postgres.run("UPDATE keyless SET n = 0; SELECT pg_current_wal_lsn()").strip()
+
+    def released() -> None:
+        behind = shell.postgres.rows(f"SELECT * FROM pg_replication_slots WHERE confirmed_flush_lsn < '{written}'")
+        assert not behind, f"got {behind}, want a slot at {written} or later"
+
+    eventually(released)
 
 
 def incremental_snapshot(shell: Shell) -> None:
@@ -148,5 +167,6 @@ def new_generated_column(shell: Shell) -> None:
 
 def check_recipe(millrace: str, debezium: Path, work: Path, addresses: list[str]) -> None:
     with open_shell(millrace, debezium, work, addresses) as shell:
-        for step in (first_snapshot, changes_of_every_table, incremental_snapshot, lost_slot, new_generated_column):
+        for step in (first_snapshot, changes_of_every_table, wal_of_other_tables, incremental_snapshot, lost_slot,
+                     new_generated_column, shorter_list_drops_no_table):
             run_step("recipe", step, shell)
