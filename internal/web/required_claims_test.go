@@ -107,7 +107,7 @@ func TestGoogleRecipeNeedsAVerifiedAddressWithoutSignOn(t *testing.T) {
 	p := openidtest.Start(t)
 	p.Set(behaviour{Hosted: openidtest.Google})
 	broker, client := recipe(t, p, "Google")
-	for _, name := range []string{"issuer.url", "client.id", "client.secret", "required.claims"} {
+	for _, name := range []string{"issuer.url", "client.id", "client.secret", "required.claims", "truststore.location"} {
 		delete(broker, "millrace.sso."+name)
 	}
 	c := webtest.Start(t, webtest.Options{Secured: true, Properties: broker})

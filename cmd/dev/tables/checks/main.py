@@ -31,7 +31,7 @@ def report(outcome: str) -> None:
             print(json.dumps({outcome: 1}), file=counts)
 
 
-def run_step(setup: str, step: Callable[..., None], *args: object) -> None:
+def run_step(setup: str, step: Callable[..., object], *args: object) -> None:
     began, outcome = time.monotonic(), "failed"
     try:
         step(*args)
