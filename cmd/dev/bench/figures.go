@@ -19,7 +19,7 @@ const (
 	maxBusyShare = 0.15
 )
 
-// figureRuns measure everything that docs/performance.md compares with Kafka.
+// figureRuns measure the headline figures of docs/performance.md, and its section "Beside Kafka".
 var figureRuns = []struct {
 	run       func(context.Context, []string) error
 	arguments string

@@ -137,9 +137,11 @@ func (p *pair) onOwnTopic(ctx context.Context, l load, steadyRate float64) (r re
 		syncDisks()
 	}
 	if p.warm > 0 {
-		if _, err := warmMemory(p.warm); err != nil {
+		cost, err := warmMemory(p.warm)
+		if err != nil {
 			return r, err
 		}
+		progress("memory: %.2f CPU-s/GB", cost)
 	}
 	if l.kind == "latency" {
 		r, err = besideDisk(ctx, l, p.dir)
