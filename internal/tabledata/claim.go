@@ -81,17 +81,30 @@ func (m *assignment) evidenceFor(s *slot, at int) evidence {
 		return aliasOfName
 	case slices.ContainsFunc(m.usersOf(l, name), func(t adoptedType) bool { return t.Schema >= l.Schema }):
 		return sameName // another kind of record has kept the column from being renamed
-	case slices.ContainsFunc(aliases, l.knows), l.knows(nameKey(name)) && renamedLater:
+	case m.hasFormerNameAsAlias(s, l), l.knows(nameKey(name)) && renamedLater:
 		return aliasOfFormerName
 	}
 	return noEvidence
 }
 
+// hasFormerNameAsAlias reports whether an alias identifies a column that has another name now. It does not if another
+// field has reused the alias as its name, or if the slot's field already has a column: l is then of a different field.
+func (m *assignment) hasFormerNameAsAlias(s *slot, l *lineage) bool {
+	if m.hasColumnNamed(s.field.Name) {
+		return false
+	}
+	return slices.ContainsFunc(s.keys[2:], func(alias string) bool { return l.knows(alias) && !m.namesColumn(alias) })
+}
+
 // hasColumnNamed ignores columns that got the name from a later schema.
 func (m *assignment) hasColumnNamed(name string) bool {
-	return slices.ContainsFunc(m.byKey[nameKey(name)], func(at int) bool {
+	return m.namesColumn(nameKey(name))
+}
+
+func (m *assignment) namesColumn(key string) bool {
+	return slices.ContainsFunc(m.byKey[key], func(at int) bool {
 		l := m.lineageAt(at)
-		return l.Name == name && l.Schema <= m.schemaID
+		return nameKey(l.Name) == key && l.Schema <= m.schemaID
 	})
 }
 
