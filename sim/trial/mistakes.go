@@ -32,6 +32,7 @@ type mistakes struct {
 	// lossy names the partitions for which a loss was accepted, and disputed those of them that were so before the
 	// last recovery of the controller quorum.
 	lossy, disputed []string
+	elections       []completedElection
 	// recovered is the broker on which the controller quorum was recovered last, or nil. generation is the generation
 	// of the metadata that this has created.
 	recovered  *machine

@@ -259,6 +259,20 @@ func (x *mistakes) checkPreview(c *client.Client, preview adminapi.RecoveryResul
 	}
 }
 
+// completedElection is an unclean election among some brokers. The metadata has its result from index on.
+type completedElection struct {
+	partition client.TopicPartition
+	members   []*machine
+	index     uint64
+}
+
+// missedElection reports whether a broker was absent from an unclean election of p, and still has older metadata.
+func (x *mistakes) missedElection(m *machine, p client.TopicPartition) bool {
+	return m.up() && slices.ContainsFunc(x.elections, func(e completedElection) bool {
+		return e.partition == p && !slices.Contains(e.members, m) && node.Newest(m.running).Index < e.index
+	})
+}
+
 // electUnclean requests an unclean election for a partition without a leader.
 func (x *mistakes) electUnclean() {
 	x.sleep(mistakesSession + time.Second)
@@ -269,7 +283,8 @@ func (x *mistakes) electUnclean() {
 		})
 		for _, p := range pickSome(x.d, offline, 2) {
 			records := filter(x.records, func(r *ackedRecord) bool { return r.name == p })
-			x.acceptLoss(records, x.members(m, c))
+			members := x.members(m, c)
+			x.acceptLoss(records, members)
 			x.lossy = append(x.lossy, p.String())
 			q := wire.NewElectLeadersRequest()
 			q.ElectionType, q.TimeoutMs = 1, mistakesTimeoutMs
@@ -285,6 +300,8 @@ func (x *mistakes) electUnclean() {
 			x.log("elects a leader uncleanly", "at", m.id, "partition", p, "error", err)
 			if err != nil {
 				x.acceptLoss(records, nil) // the election may take place later, among other brokers
+			} else if m.up() {
+				x.elections = append(x.elections, completedElection{p, members, node.Newest(m.running).Index})
 			}
 		}
 	})

@@ -131,7 +131,7 @@ func (x *mistakes) checkService() bool {
 		missing = x.unserved(c)
 		for _, r := range missing {
 			accepted := r.lossAccepted || x.lostWithMetadata(c, r)
-			if !accepted && !r.mayBeUndone {
+			if !accepted && !r.mayBeUndone && !r.excludedLeader {
 				return fmt.Errorf("%v is not served, although its loss was not accepted; it is in %v", r, r.copies)
 			}
 		}
@@ -144,6 +144,9 @@ func (x *mistakes) checkService() bool {
 	})
 	for _, r := range x.records {
 		unserved := slices.Contains(missing, r)
+		if x.t.exempt(checks.ExemptExcludedLeader, unserved && r.excludedLeader && !r.lossAccepted) {
+			continue
+		}
 		if !x.t.exempt(checks.ExemptUndoneLoss, unserved && r.mayBeUndone && !r.lossAccepted) {
 			x.t.exempt(checks.ExemptAcceptedLoss, unserved)
 		}

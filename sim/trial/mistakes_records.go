@@ -39,6 +39,8 @@ type ackedRecord struct {
 	// afterLoss means that it was written after an accepted loss of its partition. mayBeUndone is then set if recovered
 	// metadata may disagree with its leader about that loss.
 	afterLoss, mayBeUndone bool
+	// excludedLeader means that its leader did not know of an unclean election that had replaced it.
+	excludedLeader bool
 	// onlyOnLostDisks means that all its replicas were on disks that are declared lost.
 	onlyOnLostDisks bool
 }
@@ -100,6 +102,7 @@ func (x *mistakes) writeRecord(m *machine, c *client.Client, topic *operatedTopi
 		// A broker may acknowledge records until it learns that it was declared lost.
 		lossAccepted: m.named, onlyOnLostDisks: m.named,
 	}
+	r.excludedLeader = x.missedElection(m, r.name)
 	r.afterLoss = slices.Contains(x.lossy, r.name.String())
 	r.mayBeUndone = slices.Contains(x.disputed, r.name.String()) || (r.afterLoss && !x.hasAdopted(m))
 	h := batch.Header{LeaderEpoch: -1, ProducerID: batch.NoProducer, ProducerEpoch: -1, BaseSequence: batch.NoSequence}

@@ -78,6 +78,9 @@ var (
 	ExemptUndoneLoss = forgive("undone-loss", E2,
 		"A record that follows an accepted loss may be only set aside, if recovered metadata may disagree about that loss.",
 		limit("recovering.md#recovering-the-controller-quorum", "A lost unclean election or `recover partitions`"))
+	ExemptExcludedLeader = forgive("excluded-leader", E2,
+		"A record may be only set aside if its leader had missed an unclean election, and had not yet learned of it.",
+		defect("Replicas that an unclean election has excluded can still acknowledge writes."))
 	ExemptRefusedDirectory = forgive("refused-directory", Exit,
 		"A broker may exit if it was named as lost, or if a working quorum has refused its recovered metadata.",
 		limit("recovering.md#recovering-partitions", "it declares those disks permanently lost"))
