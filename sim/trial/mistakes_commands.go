@@ -259,17 +259,23 @@ func (x *mistakes) checkPreview(c *client.Client, preview adminapi.RecoveryResul
 	}
 }
 
-// completedElection is an unclean election among some brokers. The metadata has its result from index on.
+// completedElection is an unclean election among some brokers. One generation of the metadata has its result, from
+// index on.
 type completedElection struct {
-	partition client.TopicPartition
-	members   []*machine
-	index     uint64
+	partition         client.TopicPartition
+	members           []*machine
+	index, generation uint64
 }
 
 // missedElection reports whether a broker was absent from an unclean election of p, and still has older metadata.
 func (x *mistakes) missedElection(m *machine, p client.TopicPartition) bool {
-	return m.up() && slices.ContainsFunc(x.elections, func(e completedElection) bool {
-		return e.partition == p && !slices.Contains(e.members, m) && node.Newest(m.running).Index < e.index
+	if !m.up() {
+		return false
+	}
+	image := node.Newest(m.running)
+	return slices.ContainsFunc(x.elections, func(e completedElection) bool {
+		older := cmp.Or(cmp.Compare(image.Generation, e.generation), cmp.Compare(image.Index, e.index)) < 0
+		return e.partition == p && !slices.Contains(e.members, m) && older
 	})
 }
 
@@ -301,7 +307,8 @@ func (x *mistakes) electUnclean() {
 			if err != nil {
 				x.acceptLoss(records, nil) // the election may take place later, among other brokers
 			} else if m.up() {
-				x.elections = append(x.elections, completedElection{p, members, node.Newest(m.running).Index})
+				image := node.Newest(m.running)
+				x.elections = append(x.elections, completedElection{p, members, image.Index, image.Generation})
 			}
 		}
 	})
