@@ -40,7 +40,7 @@ type pair struct {
 	nodes  int           // of each side
 	dir    string
 	floor  map[string][]cost // nil: it is not measured
-	warm   int64             // bytes of memory that are touched before each run
+	warm   int64             // bytes of memory that are touched before each round on a new topic
 	tls    *certificates     // nil: all is plaintext
 	config []string          // of Kafka
 
@@ -62,7 +62,8 @@ func runPair(ctx context.Context, args []string) error {
 	stored := flags.Float64("stored", 5, "GB that are stored when the restart of one broker is measured (0: do not measure it)")
 	steady := flags.Duration("steady", 3*time.Second, "duration of the steady-rate latency run of each produce load (0: skip it)")
 	floor := flags.Bool("floor", true, "measure the minimum cost of the kernel and the disk, once per round")
-	warm := flags.Float64("warm", 4, "GB of free memory to touch right before each run: a virtual machine may have given it back to its host (0: none)")
+	warm := flags.Float64("warm", 4, "GB of free memory to touch before each round on a new topic: "+
+		"a virtual machine may have given it back to its host (0: none)")
 	parent := flags.String("dir", "", "directory for the brokers' data (default the temporary directory)")
 	flags.Parse(args) //nolint:errcheck // it exits
 
@@ -117,15 +118,19 @@ func (p *pair) choose(names string) error {
 	}
 	all = slices.Concat(serviceLoads, all, defaultLoads)
 	for name := range strings.SplitSeq(names, ",") {
-		before := len(p.loads)
+		found := false
 		var known []string
 		for _, l := range all {
 			known = append(known, l.name)
-			if l.chosen(name) {
+			if !l.chosen(name) {
+				continue
+			}
+			found = true
+			if !slices.ContainsFunc(p.loads, func(taken pairLoad) bool { return taken.name == l.name }) {
 				p.loads = append(p.loads, l)
 			}
 		}
-		if len(p.loads) == before {
+		if !found {
 			return fmt.Errorf("unknown load %q: want one of %s", name, strings.Join(known, ", "))
 		}
 	}

@@ -125,6 +125,9 @@ func (p *pair) newRunner(ctx context.Context, s *side, pl pairLoad) (r runner, e
 func (p *pair) onOwnTopic(ctx context.Context, l load, steadyRate float64) (r result, err error) {
 	if l.kind == "requests" {
 		err = l.onNewTopic(ctx, func() (err error) {
+			if err := p.touchMemory(); err != nil {
+				return err
+			}
 			r, err = l.requests(ctx)
 			return err
 		})
@@ -136,12 +139,8 @@ func (p *pair) onOwnTopic(ctx context.Context, l load, steadyRate float64) (r re
 		time.Sleep(time.Duration(float64(calm) * p.scale))
 		syncDisks()
 	}
-	if p.warm > 0 {
-		cost, err := warmMemory(p.warm)
-		if err != nil {
-			return r, err
-		}
-		progress("memory: %.2f CPU-s/GB", cost)
+	if err := p.touchMemory(); err != nil {
+		return r, err
 	}
 	if l.kind == "latency" {
 		r, err = besideDisk(ctx, l, p.dir)
@@ -152,6 +151,18 @@ func (p *pair) onOwnTopic(ctx context.Context, l load, steadyRate float64) (r re
 		return r, err
 	}
 	return r, l.deleteTopic(ctx, l.topic)
+}
+
+// touchMemory applies --warm. The load must follow at once, because the host reclaims free pages within seconds.
+func (p *pair) touchMemory() error {
+	if p.warm == 0 {
+		return nil
+	}
+	cost, err := warmMemory(p.warm)
+	if err == nil {
+		progress("memory: %.2f CPU-s/GB", cost)
+	}
+	return err
 }
 
 // steadyRate is a rate that both sides take easily. Three brokers on the same cores take a fifth of that of one.

@@ -32,8 +32,6 @@ func (r result) throughput() float64 {
 // warmUp has the rounds of one load on Kafka that do not count.
 type warmUp struct {
 	rates []float64
-	// compilers is the number of cores that the JIT compilers used in the last round.
-	compilers float64
 }
 
 func (w *warmUp) exceededBy(rate float64) bool {
@@ -44,7 +42,7 @@ func (w *warmUp) exceededBy(rate float64) bool {
 // while the compilers compete with the load for the cores.
 func (w *warmUp) add(rate, compilers float64) (warm bool) {
 	faster := w.exceededBy(rate)
-	w.rates, w.compilers = append(w.rates, rate), compilers
+	w.rates = append(w.rates, rate)
 	return !faster && compilers <= idleCompilers
 }
 
@@ -63,7 +61,7 @@ func (p *pair) warmUp(r runner) error {
 		if err != nil {
 			return err
 		}
-		got, err := r.round(fmt.Sprintf("warm-up (compilers at %.2f cores)", w.compilers))
+		got, err := r.round("warm-up")
 		if err != nil {
 			return err
 		}
@@ -71,7 +69,9 @@ func (p *pair) warmUp(r runner) error {
 		if err != nil {
 			return err
 		}
-		if w.add(got.throughput(), (after-before).Seconds()/time.Since(began).Seconds()) {
+		compilers := (after - before).Seconds() / time.Since(began).Seconds()
+		progress("JIT compilers: %.2f cores", compilers)
+		if w.add(got.throughput(), compilers) {
 			r.side.warmUps[r.load.topic] = w
 			return nil
 		}

@@ -24,10 +24,7 @@ var writeFigures = []figure{
 
 // figures of each kind of load.
 var figures = map[string][]figure{
-	"produce": {
-		{"MB/s", func(r result) float64 { return r.MBPerSecond }},
-		{"broker CPU-s/GB", func(r result) float64 { return r.CPUSecPerGB }},
-		{"bytes written for each byte", func(r result) float64 { return r.WrittenPerByte }},
+	"produce": slices.Concat(writeFigures, []figure{
 		{"ack p50 ms, buffers full", func(r result) float64 { return r.AckP50 }},
 		{"ack p99 ms, buffers full", func(r result) float64 { return r.AckP99 }},
 		{"produce request p50 ms", func(r result) float64 { return r.RequestP50 }},
@@ -35,7 +32,7 @@ var figures = map[string][]figure{
 		{"ack p50 ms, steady", func(r result) float64 { return r.SteadyP50 }},
 		{"ack p99 ms, steady", func(r result) float64 { return r.SteadyP99 }},
 		{"resident MB", func(r result) float64 { return r.RSSMB }},
-	},
+	}),
 	"consume": {
 		{"MB/s", func(r result) float64 { return r.MBPerSecond }},
 		{"broker CPU-s/GB", func(r result) float64 { return r.CPUSecPerGB }},
@@ -137,7 +134,7 @@ func (p *pair) print(w io.Writer) {
 	}
 	memory := "memory as it was"
 	if p.warm > 0 {
-		memory = fmt.Sprintf("%.3g GB of memory touched before each run", float64(p.warm)/1e9)
+		memory = fmt.Sprintf("%.3g GB of memory touched before each round on a new topic", float64(p.warm)/1e9)
 	}
 	fmt.Fprintf(w, "acks=all, %s, %s; medians of %d rounds after the warm-up\n", nodes, memory, p.rounds)
 	for _, s := range p.sides {
