@@ -189,7 +189,7 @@ func readAvailable(c *client.Client, p client.TopicPartition) []client.Fetched {
 
 // checkReported returns an error if the remaining brokers have a record, but none lists it in a set-aside copy.
 func (x *mistakes) checkReported(r *ackedRecord) error {
-	copies := filter(r.copies, func(c recordCopy) bool { return c.machine.trusted() })
+	copies := r.remainingCopies()
 	for _, c := range copies {
 		if isSetAside(c.dir) && x.canRestore(c.machine, r) {
 			x.t.world.Reach(reachedSetAside)
@@ -234,9 +234,7 @@ const reachedSetAside = "(recovery) a record is only in a set-aside copy"
 
 // replaceNamed gives the lost brokers empty disks, with which they join the cluster.
 func (x *mistakes) replaceNamed() bool {
-	x.records = filter(x.records, func(r *ackedRecord) bool {
-		return slices.ContainsFunc(r.copies, func(c recordCopy) bool { return c.machine.trusted() })
-	})
+	x.records = filter(x.records, func(r *ackedRecord) bool { return len(r.remainingCopies()) > 0 })
 	for _, m := range x.where(func(m *machine) bool { return m.named }) {
 		x.log("replaces a disk", "broker", m.id)
 		m.node.ReplaceDisk()

@@ -54,6 +54,8 @@ type recordCopy struct {
 	// reassignment that has created the replica.
 	replica bool
 	home    uint64
+	// dropped means that it is in the WAL entries of a replica that a later entry drops.
+	dropped bool
 }
 
 func (c recordCopy) String() string { return fmt.Sprint(c.machine, ":", c.dir) }
@@ -67,6 +69,15 @@ func (r *ackedRecord) inNewestReplicaOf(m *machine) bool {
 }
 
 func (r *ackedRecord) heldBy(m *machine) bool { return slices.Contains(r.holders, m) }
+
+// remainingCopies returns the copies on trusted brokers. A replica that was dropped after a reassignment had superseded
+// it is no copy, although its entries stay in the WAL until a checkpoint.
+func (r *ackedRecord) remainingCopies() []recordCopy {
+	return filter(r.copies, func(c recordCopy) bool {
+		superseded := c.dropped && !r.heldBy(c.machine)
+		return c.machine.trusted() && !superseded
+	})
+}
 
 // listedBy reports whether a client's metadata has the record's partition.
 func (r *ackedRecord) listedBy(c *client.Client) bool {
@@ -198,7 +209,9 @@ func (d *diskContents) find(r *ackedRecord) (copies []recordCopy) {
 	}
 	for _, s := range d.replayed {
 		if s.Partition == r.id && d.logs(s, r) {
-			copies = append(copies, d.copyIn("wal", s.Directory))
+			c := d.copyIn("wal", s.Directory)
+			c.dropped = !slices.ContainsFunc(d.final, func(f *shard.Survey) bool { return f.Directory == s.Directory })
+			copies = append(copies, c)
 		}
 	}
 	return copies
