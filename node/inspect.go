@@ -58,6 +58,9 @@ func Stage(b *Broker, in uint64, id partition.ID) (place *shard.Place, leads boo
 	return partsOf(b).core.Store.PeekPartition(in, id)
 }
 
+// PeerAbsent reports whether the broker considers the other replica of a shard of two absent, for external observers.
+func PeerAbsent(b *Broker, in uint64) bool { return partsOf(b).core.Store.PeekPeerAbsent(in) }
+
 // Transfer transfers the leadership of a partition, and of all others in its shard, to another broker; -1 selects the most
 // up-to-date replica. It returns false if this broker is not the leader, and does not wait for the outcome.
 func (b *Broker) Transfer(topic wire.UUID, index, to int32) bool {

@@ -8,3 +8,6 @@ func (s *Shard) Look(id partition.ID) (place *Place, leads bool) {
 	place, _ = s.places.Peek().Get(id)
 	return place, s.status.Peek().Serving
 }
+
+// PeekStatus is Status for such observers.
+func (s *Shard) PeekStatus() *Status { return s.status.Peek() }

@@ -19,3 +19,9 @@ func (s *Set) PeekPartition(in uint64, id partition.ID) (place *shard.Place, lea
 	}
 	return at.Look(id)
 }
+
+// PeekPeerAbsent reports whether a local replica of two considers the other absent. It does not yield.
+func (s *Set) PeekPeerAbsent(in uint64) bool {
+	at, ok := s.shards.Peek().Get(ordered.Int(in))
+	return ok && at.PeekStatus().Pair.PeerAbsent
+}

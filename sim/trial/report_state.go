@@ -49,6 +49,9 @@ func (p clusterPartition) section(reason string) story.Section {
 		s.Lines = append(s.Lines, fmt.Sprintf("reassignment from %v in shard %d to %v in shard %d: %s",
 			m.Was, m.From, m.Replicas, m.To, step))
 	}
+	if owner, ok := p.image.Shard(p.topic.Partitions[p.index].Shard); ok && holderOf(owner) != 0 {
+		s.Lines = append(s.Lines, fmt.Sprintf("broker %d has taken over from the other replica", holderOf(owner)))
+	}
 	s.Lines = append(s.Lines, p.table()...)
 	return s
 }

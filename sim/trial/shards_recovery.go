@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"millrace/net/wire"
+	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/node/level"
 	"millrace/sim/internal/checks"
@@ -117,7 +118,8 @@ func (b *broker) mayHoldGrant(s *catalog.Shard) bool {
 	}
 	peer := t.brokers[s.Members[1-own].Node-1]
 	cut := t.world.Cuts(b.node, peer.node) || t.world.Cuts(peer.node, b.node)
-	return cut || !peer.up() || peer.stopping || peer.node.Paused()
+	silent := b.up() && node.PeerAbsent(b.running, s.ID) // that lasts until they have reconnected
+	return cut || silent || !peer.up() || peer.stopping || peer.node.Paused()
 }
 
 // survivesAlone reports whether b has, or is about to have, the only copy of a partition that has lost other replicas.
