@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 	"iter"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -46,6 +47,8 @@ type objectStore struct {
 	decisions []sentDecision
 	// corruptReads counts the corrupt responses by object name.
 	corruptReads map[string]int
+	// orphanQueries counts the partitions on each page that the search for orphans has listed. It asks their leaders.
+	orphanQueries int64
 }
 
 func newObjectStore(t *trial, name string, stranger func(*broker) bool) *objectStore {
@@ -272,7 +275,21 @@ func (c *bucketClient) ListPage(q bucketio.Query, deadline host.Instant) (bucket
 	}); err != nil {
 		return bucketio.Page{}, err
 	}
+	if c.t.world.Task() == orphanSearchTask {
+		c.orphanQueries += partitionsAmong(page.Objects)
+	}
 	return page, nil
+}
+
+// partitionsAmong returns the number of partitions that some objects belong to.
+func partitionsAmong(objects []host.Object) int64 {
+	dirs := map[string]bool{}
+	for _, o := range objects {
+		if ofPartition, _ := path.Match(remote.Topics+"*/*/*", o.Name); ofPartition { // the pattern is valid
+			dirs[path.Dir(o.Name)] = true
+		}
+	}
+	return int64(len(dirs))
 }
 
 // depose sometimes transfers the leadership of the partition whose objects the broker is listing, and delays the

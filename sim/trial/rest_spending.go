@@ -62,10 +62,12 @@ func (s spending) onSend(from *sim.Node, parts []host.Part) {
 	}
 }
 
+const orphanSearchTask = "tiering.orphans"
+
 // Scrubs of the disk and sweeps of the bucket visit all data on a schedule, and log their results. A scrub opens its
 // files through the task "segment files".
 var (
-	scheduledTasks = []string{"scrub", "segment files", "tiering.orphans", "buckets.read-deletions", "buckets.exists"}
+	scheduledTasks = []string{"scrub", "segment files", orphanSearchTask, "buckets.read-deletions", "buckets.exists"}
 	scheduledLines = []string{"scrub finished", "the bucket has objects that this cluster does not know; they are kept"}
 )
 
@@ -98,8 +100,9 @@ func (s spending) onBucket(n *sim.Node, task, object string) {
 }
 
 // floors returns what a broker may spend in one window; a resource without an entry may not be spent at all. They
-// depend on the number of brokers and on the features, but not on partitions or records.
-func (w *resting) floors() map[resource]int64 {
+// depend on the number of brokers and on the features, but not on partitions or records, apart from the window's
+// orphanQueries.
+func (w *resting) floors(orphanQueries int64) map[resource]int64 {
 	p := w.t.plan
 	links := int64(max(len(w.t.brokers)-1, 0))
 	floors := map[resource]int64{spentProbes: 30, spentFileOperations: 20, spentMessages: 250 * links}
@@ -115,6 +118,9 @@ func (w *resting) floors() map[resource]int64 {
 		floors[spentProbes] *= 2
 		floors[spentFileOperations] *= 2
 		floors[spentSyncs] *= 3
+	}
+	if w.t.exempt(checks.ExemptScheduledWork, orphanQueries > 0) { // each is a call and three confirmed reads
+		floors[spentMessages] += 4 * orphanQueries * links
 	}
 	if waiting := w.waitingShards(); w.t.exempt(checks.ExemptWaitingShard, waiting > 0) {
 		floors[spentMessages] += 300*waiting + w.progressQueries()
@@ -195,6 +201,7 @@ func (w *resting) measureWindow() error {
 	t := w.t
 	lines := maps.Clone(t.world.Reached())
 	t.spending = spending{}
+	queriesBefore := w.orphanQueries()
 	t.host.Clock.Sleep(restWindow)
 	spent := t.spending
 	t.spending = nil
@@ -204,7 +211,14 @@ func (w *resting) measureWindow() error {
 			return fmt.Errorf("the brokers logged %q %d times", line, n)
 		}
 	}
-	return spent.excess(w.floors(), t.clients.Name())
+	return spent.excess(w.floors(w.orphanQueries()-queriesBefore), t.clients.Name())
+}
+
+func (w *resting) orphanQueries() int64 {
+	if tiering := workloadOf[*tieredStorage](w.t); tiering != nil {
+		return tiering.store.orphanQueries
+	}
+	return 0
 }
 
 // lineFloor returns how often all brokers may log a message in one window.
