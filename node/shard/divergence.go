@@ -44,12 +44,28 @@ func (s *logSummary) differsAt(index uint64, other *logSummary) bool {
 // canLead reports whether a replica with this log may lead the other: it has all that the other knows to be committed, and
 // Raft's comparison of terms is valid for the rest. A log that is merely outdated cannot lead either.
 func (s *logSummary) canLead(other *logSummary) bool {
-	return other.commit <= s.last && !s.differsAt(other.commit, other) && !s.lineage.repeatsTermOf(other.lineage)
+	return other.commit <= s.last && !s.differsAt(other.commit, other) && !s.repeatsTermOf(other)
+}
+
+// repeatsTermOf is lineage.repeatsTermOf for logs that no recovery separates. A voter can learn a recovered catalog's
+// term without its log, and take that term back to the old quorum. The recovered log must still replace theirs.
+func (s *logSummary) repeatsTermOf(other *logSummary) bool {
+	separated := s.recoveredAfter(other) || other.recoveredAfter(s)
+	return !separated && s.lineage.repeatsTermOf(other.lineage)
+}
+
+// recoveredAfter reports whether this log begins beyond the other's end, by the gap that ForceSoleVoter leaves.
+func (s *logSummary) recoveredAfter(other *logSummary) bool {
+	if len(s.lineage) == 0 {
+		return false
+	}
+	oldest := s.lineage[0]
+	return oldest.term > SurvivorGap && oldest.first > other.last+SurvivorGap/2
 }
 
 // contradicts reports whether the logs cannot be from the same history, whichever is newer.
 func (s *logSummary) contradicts(other *logSummary) bool {
-	return s.differsAt(min(s.commit, other.commit), other) || s.lineage.repeatsTermOf(other.lineage)
+	return s.differsAt(min(s.commit, other.commit), other) || s.repeatsTermOf(other)
 }
 
 // entries encodes the summary as the entries of a message.

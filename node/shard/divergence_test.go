@@ -17,6 +17,9 @@ func TestCanLead(t *testing.T) {
 	first, second := leadership{id: 1, term: 2, first: 2}, leadership{id: 2, term: 3, first: 11}
 	follower := &logSummary{last: 30, commit: 20, lineage: lineage{first, second}}
 	deposed := &logSummary{last: 30, commit: 10, lineage: lineage{first, second}}
+	recovered := func(id, first uint64) *logSummary {
+		return &logSummary{first, first, lineage{{id: id, term: SurvivorGap + 4, first: first}}}
+	}
 	for name, c := range map[string]struct {
 		leader, follower     *logSummary
 		canLead, contradicts bool
@@ -27,6 +30,8 @@ func TestCanLead(t *testing.T) {
 		"a committed tail":      {&logSummary{40, 40, lineage{first, {id: 3, term: 4, first: 11}}}, follower, false, true},
 		"a deposed leader":      {&logSummary{40, 10, lineage{first}}, follower, false, false},
 		"a repeated term":       {&logSummary{40, 40, lineage{first, {id: 3, term: 3, first: 11}}}, deposed, false, true},
+		"a recovery's term":     {recovered(4, SurvivorGap+20), recovered(5, 40), true, false},
+		"rival recoveries":      {recovered(4, SurvivorGap+40), recovered(5, SurvivorGap+20), false, true},
 		"a trimmed lineage":     {&logSummary{90, 90, lineage{{id: 9, term: 200, first: 50}}}, follower, true, false},
 		"a leader of level 8":   {&logSummary{40, 40, nil}, follower, true, false},
 		"a follower of level 8": {follower, &logSummary{20, 20, nil}, true, false},
