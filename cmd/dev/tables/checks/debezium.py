@@ -157,6 +157,12 @@ def rewrite_by_spark(shop: Shop) -> None:
     shop.check()
 
 
+def dropped_column_warning(shop: Shop) -> None:
+    warnings = shop.cluster.status(topic("customers")).get("warnings", [])
+    assert len(warnings) == 1 and 'null in "note";' in warnings[0], f"got {warnings}, want one about the column note"
+    shop.cluster.cli(f"table accept-warnings {topic('customers')}")
+
+
 def verification(shop: Shop) -> None:
     for table in shop.columns:
         want = shop.database.rows(f"SELECT count(*) FROM {table}")[0]["count"]
@@ -179,7 +185,7 @@ def run(name: str, args: argparse.Namespace, spark: Any) -> None:
         database = running.enter_context(start_postgres(addresses[9], cluster.work / "postgres.log"))
         shop = Shop(cluster, database, Catalog(name.replace("-", "_"), url, args.s3), spark)
         running.enter_context(Connect(args.debezium, addresses[10], cluster, shop.create()))
-        for step in [*steps, verification]:
+        for step in [*steps, dropped_column_warning, verification]:
             run_step(name, step, shop)
 
 
