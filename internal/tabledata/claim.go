@@ -75,7 +75,7 @@ func (m *assignment) evidenceFor(s *slot, at int) evidence {
 		return formerName
 	case slices.Contains(aliases, nameKey(l.Name)):
 		// A column that got the name from a later schema is another field, which reuses it.
-		if renamedLater || m.hasColumnNamed(name) {
+		if renamedLater || m.hasColumnNamed(name) || m.isKeptAlias(s, nameKey(l.Name)) {
 			return noEvidence
 		}
 		return aliasOfName
@@ -85,6 +85,15 @@ func (m *assignment) evidenceFor(s *slot, at int) evidence {
 		return aliasOfFormerName
 	}
 	return noEvidence
+}
+
+// isKeptAlias reports whether an alias remains from an earlier rename of a slot's field: it is a former name of the
+// column that another of its aliases names. A column that has this name now is of a different field.
+func (m *assignment) isKeptAlias(s *slot, alias string) bool {
+	return slices.ContainsFunc(m.byKey[alias], func(at int) bool {
+		current := nameKey(m.lineageAt(at).Name)
+		return current != alias && slices.Contains(s.keys[2:], current)
+	})
 }
 
 // hasFormerNameAsAlias reports whether an alias identifies a column that has another name now. It does not if another
