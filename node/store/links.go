@@ -210,7 +210,9 @@ func (h handler) Dropped(to int32, shard uint64, m *raftpb.Message) {
 func (h handler) Refused(r peer.Refusal) { h.set.cluster.inbox.Post(peerRejected(r)) }
 
 // Up implements peer.Handler.
-func (h handler) Up(node int32, _ peer.Hello) { h.set.cluster.inbox.Post(peerUp{node}) }
+func (h handler) Up(node int32, hello peer.Hello) {
+	h.set.cluster.inbox.Post(peerUp{node, hello.Directory})
+}
 
 // Down implements peer.Handler.
 func (h handler) Down(node int32) { h.set.cluster.inbox.Post(peerDown{node}) }

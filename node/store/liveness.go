@@ -3,6 +3,7 @@ package store
 import (
 	"millrace/internal/loglimit"
 	"millrace/net/peer"
+	"millrace/node/catalog"
 	"millrace/node/ordered"
 )
 
@@ -29,7 +30,10 @@ func (c *cluster) dialsOnDemand(node int32) bool {
 }
 
 // peerUp reports that the link with a node is up.
-type peerUp struct{ node int32 }
+type peerUp struct {
+	node      int32
+	directory catalog.ID
+}
 
 func (u peerUp) handle(c *cluster) {
 	p, alive := c.current.alive.Get(ordered.Int(u.node))
@@ -43,6 +47,7 @@ func (u peerUp) handle(c *cluster) {
 	c.topology.outdated = true
 	delete(c.refusals, u.node)
 	delete(c.addressRepeats, u.node)
+	c.removeConflicts(func(o RecoveryConflict) bool { return o.Node == u.node && o.directory == u.directory })
 	c.set.links.Tell(u.node, messageLeaders, encodeLeaders(c.leaving || c.impaired, c.full, c.localAnnouncements()))
 }
 

@@ -58,12 +58,15 @@ func (c *cluster) recordConflict(conflict RecoveryConflict) {
 
 // expireConflicts removes the conflicts with brokers that have been replaced, or have a link again.
 func (c *cluster) expireConflicts() {
-	resolved := func(conflict RecoveryConflict) bool {
+	c.removeConflicts(func(conflict RecoveryConflict) bool {
 		if c.set.host.Clock.Now().Sub(conflict.seen) < rejectionLapsesAfter {
 			return false
 		}
 		return c.linked(conflict.Node) || declaredLost(c.set.PeekCatalog(), conflict.directory)
-	}
+	})
+}
+
+func (c *cluster) removeConflicts(resolved func(RecoveryConflict) bool) {
 	if all := c.set.RecoveryConflicts(); slices.ContainsFunc(all, resolved) {
 		left := slices.DeleteFunc(slices.Clone(all), resolved)
 		c.gate.conflicts.Store(&left)

@@ -55,6 +55,9 @@ var staleScenarios = map[string]staleScenario{
 	"follower in the partition": {nodes: 5, steps: []step{
 		isolates(1, 2), starts(1), follow(2), heals, areRefused(1, 2), keepGeneration(1, 3, 4, 5),
 	}},
+	"follower returns to its quorum": {nodes: 5, steps: []step{
+		isolates(1, 2), starts(1), beginsToFollow, crashes(1), heals, conflictEndsWithLink,
+	}},
 	"non-voters": {nodes: 5, steps: []step{demotes(4, 5), boots(1), areRefused(1), quorumServes(2, 3, 4, 5)}},
 	"two quorums": {nodes: 7, steps: []step{
 		isolates(1, 2, 3), starts(1), follow(2, 3), passes(10 * time.Second), heals, passes(90 * time.Second),
@@ -254,6 +257,32 @@ func stopWith(text string, nodes ...int) step {
 }
 
 func areRefused(nodes ...int) step { return stopWith(refusedRecoveryName, nodes...) }
+
+// beginsToFollow waits until node 2 has decided for the recovery, and keeps it from receiving that catalog.
+func beginsToFollow(w *staleWorld) error {
+	for end := w.h.Clock.Now().Add(followLimit); w.h.Clock.Now() < end; w.h.Clock.Sleep(time.Millisecond) {
+		if w.sets[1].cluster.gate.followed != nil {
+			return isolates(1)(w)
+		}
+	}
+	return errors.New("got no decision of node 2, want it to follow the recovery")
+}
+
+// conflictEndsWithLink checks that node 3 does not advise to replace node 2 once that has rejoined it.
+func conflictEndsWithLink(w *staleWorld) error {
+	s := w.sets[2]
+	refused := func() bool { return len(s.RecoveryConflicts()) > 0 }
+	if err := until(w.h, followLimit, "node 2 is refused", refused); err != nil {
+		return err
+	}
+	if err := until(w.h, followLimit, "node 2 rejoins", func() bool { return s.cluster.linked(2) }); err != nil {
+		return err
+	}
+	if got := s.RecoveryConflicts(); len(got) > 0 {
+		return fmt.Errorf("got the conflicts %+v, want none", got)
+	}
+	return nil
+}
 
 // staysMarked starts node 1 while no other node can refuse it.
 func staysMarked(w *staleWorld) error {
