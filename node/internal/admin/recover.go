@@ -98,7 +98,8 @@ func (r *recovery) refusal(image *catalog.Image) string {
 		case !ok:
 			return fmt.Sprintf("there is no broker %d", node)
 		case !broker.Fenced && r.Do:
-			return fmt.Sprintf("broker %d is alive: stop it first, and retry after the session timeout", node)
+			return fmt.Sprintf("broker %d is alive: stop it first, and retry after the session timeout; "+
+				"if it already has a new disk, use an unclean election instead (docs/recovering.md)", node)
 		}
 	}
 	return ""

@@ -65,6 +65,7 @@ func printDivergence(s *cli.Session, d *divergence) error {
 	fmt.Fprintf(s.Out, "the directory of broker %d has %s of the cluster, %d of them with records that the cluster lacks\n", d.Broker, human.Count(d.Partitions, "partition"), len(d.Records))
 	if len(d.Unknown) > 0 {
 		fmt.Fprintf(s.Out, "without a leader, and not compared: %s\n", strings.Join(d.Unknown, ", "))
+		fmt.Fprintln(s.Out, "they may have such records too: keep the directory, and repeat this once they have leaders")
 	}
 	return nil
 }
