@@ -33,6 +33,20 @@ type survey struct {
 	at    host.Instant
 }
 
+// surveySchedule repeats an incomplete survey early, because a broker that returns before it is fenced causes no
+// metadata change that would wake the balancer. The back-off limits the cost of a broker that stays slow.
+type surveySchedule struct{ backoff time.Duration }
+
+// next returns the time from the start of a survey to the next one.
+func (s *surveySchedule) next(complete bool) time.Duration {
+	if complete {
+		s.backoff = 0
+		return surveyEvery
+	}
+	s.backoff = min(max(2*s.backoff, surveyTime), surveyEvery)
+	return s.backoff
+}
+
 func (s *Service) stopped() bool { return s.tasks.Stopped() }
 
 // run is the balancer task. It plans only while this broker is the controller. A single broker only spreads its
@@ -47,6 +61,7 @@ func (s *Service) run() {
 	defer s.requests.Remove(w)
 	var surveyAt, planAt host.Instant
 	var joins joinDelay
+	var surveys surveySchedule
 	seen, served := b.Store.Catalog(), s.requested.Load()
 	for !s.stopped() {
 		now, image := b.Host.Clock.Now(), b.Store.Catalog()
@@ -74,7 +89,8 @@ func (s *Service) run() {
 			surveyAt = now.Add(surveyEvery)
 			s.sampleCopying(image)
 			if s.broker.IsController() {
-				s.surveyBrokers(image)
+				complete := s.surveyBrokers(image)
+				surveyAt = now.Add(surveys.next(complete))
 				s.sweep(image, now)
 			} else {
 				s.reset()
@@ -109,8 +125,8 @@ func (s *Service) reset() {
 	s.survey.Store(&survey{})
 }
 
-// surveyBrokers collects the load of all brokers.
-func (s *Service) surveyBrokers(image *catalog.Image) {
+// surveyBrokers collects the load of all brokers, and reports whether each has responded or is fenced.
+func (s *Service) surveyBrokers(image *catalog.Image) (complete bool) {
 	b := s.broker
 	var brokers []*catalog.Broker
 	for _, r := range image.Brokers.All {
@@ -118,8 +134,9 @@ func (s *Service) surveyBrokers(image *catalog.Image) {
 	}
 	reports, err := collectLoads(s.tasks, b.Host.Clock, brokers, s.loadOf)
 	if err != nil { // the broker is stopping
-		return
+		return false
 	}
+	complete = true
 	var loads []balance.Load
 	for i, r := range brokers {
 		l, now := reports[i].load, reports[i].at
@@ -127,6 +144,7 @@ func (s *Service) surveyBrokers(image *catalog.Image) {
 			s.lastSeen[r.Node] = now
 		}
 		if !reports[i].ok {
+			complete = complete && r.Fenced
 			l = balance.Load{Node: r.Node, Silent: max(now.Sub(s.lastSeen[r.Node]), 1)}
 		} else {
 			m := s.meters[r.Node]
@@ -139,6 +157,7 @@ func (s *Service) surveyBrokers(image *catalog.Image) {
 		loads = append(loads, l)
 	}
 	s.survey.Store(&survey{loads, b.Host.Clock.Now()})
+	return complete
 }
 
 // loadReport is the result of asking one broker for its load.

@@ -2,6 +2,7 @@ package reassignment
 
 import (
 	"testing"
+	"time"
 
 	"millrace/node/balance"
 	"millrace/node/catalog"
@@ -39,6 +40,18 @@ func TestASurveyWaitsForSlowBrokersConcurrently(t *testing.T) {
 	for i, r := range reports {
 		if want := i%slowEvery != 0; r.load.Node != int32(i) || r.ok != want {
 			t.Errorf("got %+v, want broker %d and ok=%t", r, i, want)
+		}
+	}
+}
+
+func TestAnIncompleteSurveyIsRepeatedWithBackoff(t *testing.T) {
+	var schedule surveySchedule
+	for i, step := range []struct {
+		complete bool
+		seconds  time.Duration
+	}{{true, 30}, {false, 2}, {false, 4}, {false, 8}, {false, 16}, {false, 30}, {false, 30}, {true, 30}, {false, 2}} {
+		if got, want := schedule.next(step.complete), step.seconds*time.Second; got != want {
+			t.Errorf("survey %d (complete=%t): got the next after %v, want %v", i, step.complete, got, want)
 		}
 	}
 }
