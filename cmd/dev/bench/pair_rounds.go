@@ -155,7 +155,7 @@ func (p *pair) onOwnTopic(ctx context.Context, l load, steadyRate float64) (r re
 
 // touchMemory applies --warm. The load must follow at once, because the host reclaims free pages within seconds.
 func (p *pair) touchMemory() error {
-	if p.warm == 0 {
+	if p.warm <= 0 {
 		return nil
 	}
 	cost, err := warmMemory(p.warm)
