@@ -260,12 +260,11 @@ func areRefused(nodes ...int) step { return stopWith(refusedRecoveryName, nodes.
 
 // beginsToFollow waits until node 2 has decided for the recovery, and keeps it from receiving that catalog.
 func beginsToFollow(w *staleWorld) error {
-	for end := w.h.Clock.Now().Add(followLimit); w.h.Clock.Now() < end; w.h.Clock.Sleep(time.Millisecond) {
-		if w.sets[1].cluster.gate.followed != nil {
-			return isolates(1)(w)
-		}
+	decided := func() bool { return w.sets[1].cluster.gate.followed != nil }
+	if err := pollUntil(w.h, time.Millisecond, followLimit, "node 2 follows the recovery", decided); err != nil {
+		return err
 	}
-	return errors.New("got no decision of node 2, want it to follow the recovery")
+	return isolates(1)(w)
 }
 
 // conflictEndsWithLink checks that node 3 does not advise to replace node 2 once that has rejoined it.

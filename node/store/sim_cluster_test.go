@@ -104,12 +104,17 @@ func register(h host.Host, s *Set) error {
 
 // until polls holds until it returns true. After limit it returns an error that names what was expected.
 func until(h host.Host, limit time.Duration, what string, holds func() bool) error {
+	return pollUntil(h, 10*time.Millisecond, limit, what, holds)
+}
+
+// pollUntil is until with a chosen interval.
+func pollUntil(h host.Host, interval, limit time.Duration, what string, holds func() bool) error {
 	end := h.Clock.Now().Add(limit)
 	for !holds() {
 		if h.Clock.Now() >= end {
 			return errors.New("timed out, want: " + what)
 		}
-		h.Clock.Sleep(10 * time.Millisecond)
+		h.Clock.Sleep(interval)
 	}
 	return nil
 }

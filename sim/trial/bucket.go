@@ -47,8 +47,6 @@ type objectStore struct {
 	decisions []sentDecision
 	// corruptReads counts the corrupt responses by object name.
 	corruptReads map[string]int
-	// orphanQueries counts the partitions on each page that the search for orphans has listed. It asks their leaders.
-	orphanQueries int64
 }
 
 func newObjectStore(t *trial, name string, stranger func(*broker) bool) *objectStore {
@@ -276,7 +274,7 @@ func (c *bucketClient) ListPage(q bucketio.Query, deadline host.Instant) (bucket
 		return bucketio.Page{}, err
 	}
 	if c.t.world.Task() == orphanSearchTask {
-		c.orphanQueries += partitionsAmong(page.Objects)
+		c.t.spending.onOrphanSearch(page.Objects)
 	}
 	return page, nil
 }

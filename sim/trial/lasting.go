@@ -212,10 +212,7 @@ func (x *lastingFault) allowTransactionsOnOneReplica() bool {
 	}
 	c := t.newClient("min-isr", ActorPlan{})
 	defer c.Close()
-	return t.eventually(checks.D17, "liveness: a config change before the lasting fault", func() error {
-		c.Turn()
-		return c.AlterTopic(txnStateTopic, "min.insync.replicas", new("1"))
-	})
+	return t.alterTopic(c, txnStateTopic, "min.insync.replicas", "1")
 }
 
 // session is the longest broker.session.timeout.ms of the plan.

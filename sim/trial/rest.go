@@ -155,7 +155,8 @@ func (w *resting) compactOnce(c *client.Client) bool {
 
 // leaveBacklog writes more updates and tombstones, and then gives both topics their final configs.
 func (w *resting) leaveBacklog(c *client.Client) bool {
-	if !w.alter(c, restCompacted, "min.cleanable.dirty.ratio", "1") || !w.alter(c, restCompacted, "delete.retention.ms", restRetention) {
+	if !w.t.alterTopic(c, restCompacted, "min.cleanable.dirty.ratio", "1") ||
+		!w.t.alterTopic(c, restCompacted, "delete.retention.ms", restRetention) {
 		return false
 	}
 	if !w.writeKeys(c, 1, 2, 4) || !w.closeSegment(c) {
@@ -169,7 +170,8 @@ func (w *resting) leaveBacklog(c *client.Client) bool {
 	if w.plan.NearlyFull && !w.fillDisks() {
 		return false
 	}
-	return w.alter(c, restCompacted, "min.cleanable.dirty.ratio", "0") && w.alter(c, restExpiring, "retention.ms", restRetention)
+	return w.t.alterTopic(c, restCompacted, "min.cleanable.dirty.ratio", "0") &&
+		w.t.alterTopic(c, restExpiring, "retention.ms", restRetention)
 }
 
 // fillDisks leaves each disk free space between the two reserves. It first waits for the followers, which get no
@@ -269,8 +271,9 @@ func (w *resting) write(c *client.Client, topic string, records ...client.Record
 	return offset, ok
 }
 
-func (w *resting) alter(c *client.Client, topic, name, value string) bool {
-	return w.t.eventually(checks.D17, "liveness: a config change before the rest", func() error {
+// alterTopic sets a topic config, which must succeed eventually (D17).
+func (t *trial) alterTopic(c *client.Client, topic, name, value string) bool {
+	return t.eventually(checks.D17, "liveness: a change of "+name, func() error {
 		c.Turn()
 		return c.AlterTopic(topic, name, &value)
 	})

@@ -34,6 +34,7 @@ const (
 	spentMessages       resource = "messages"
 	spentMessageBytes   resource = "bytes of messages"
 	spentBucketRequests resource = "bucket requests"
+	spentOrphanQueries  resource = "queries of the search for orphans"
 )
 
 // expense identifies a count of spending. cause is the task, if it is known.
@@ -99,6 +100,13 @@ func (s spending) onBucket(n *sim.Node, task, object string) {
 	}
 }
 
+// onOrphanSearch counts, for the whole cluster, the partitions on a listed page: the search asks each one's leader.
+func (s spending) onOrphanSearch(page []host.Object) {
+	if s != nil {
+		s[expense{resource: spentOrphanQueries}] += partitionsAmong(page)
+	}
+}
+
 // floors returns what a broker may spend in one window; a resource without an entry may not be spent at all. They
 // depend on the number of brokers and on the features, but not on partitions or records, apart from the window's
 // orphanQueries.
@@ -120,6 +128,7 @@ func (w *resting) floors(orphanQueries int64) map[resource]int64 {
 		floors[spentSyncs] *= 3
 	}
 	if w.t.exempt(checks.ExemptScheduledWork, orphanQueries > 0) { // each is a call and three confirmed reads
+		floors[spentOrphanQueries] = orphanQueries
 		floors[spentMessages] += 4 * orphanQueries * links
 	}
 	if waiting := w.waitingShards(); w.t.exempt(checks.ExemptWaitingShard, waiting > 0) {
@@ -201,7 +210,6 @@ func (w *resting) measureWindow() error {
 	t := w.t
 	lines := maps.Clone(t.world.Reached())
 	t.spending = spending{}
-	queriesBefore := w.orphanQueries()
 	t.host.Clock.Sleep(restWindow)
 	spent := t.spending
 	t.spending = nil
@@ -211,14 +219,7 @@ func (w *resting) measureWindow() error {
 			return fmt.Errorf("the brokers logged %q %d times", line, n)
 		}
 	}
-	return spent.excess(w.floors(w.orphanQueries()-queriesBefore), t.clients.Name())
-}
-
-func (w *resting) orphanQueries() int64 {
-	if tiering := workloadOf[*tieredStorage](w.t); tiering != nil {
-		return tiering.store.orphanQueries
-	}
-	return 0
+	return spent.excess(w.floors(spent[expense{resource: spentOrphanQueries}]), t.clients.Name())
 }
 
 // lineFloor returns how often all brokers may log a message in one window.
