@@ -34,6 +34,9 @@ type forwardedBatch struct {
 	arrived, deadline host.Instant
 	// guarded is set if the batch may have overtaken an earlier one of its producer; see overtakes.
 	guarded bool
+	// rejected is when the source first refused the batch's sequence, or 0. confirmed is progress.confirmed as of its
+	// last request.
+	rejected, confirmed host.Instant
 	// inFlight counts the batch from its request to the source until its result. It is nil at other times.
 	inFlight *host.Counter
 	// answer is the source's result, and appended that of the shard after a cutover.

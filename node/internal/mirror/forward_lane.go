@@ -191,6 +191,7 @@ func (l *lane) forward(link *rollingLink, t *catalog.Topic, at store.Partition) 
 		return false
 	}
 	l.sending = true
+	b.confirmed = route.confirmed
 	q.add(l, l.pop(), route.to)
 	return true
 }
@@ -212,13 +213,25 @@ func (l *lane) awaitsImportOf(h *batch.Header) bool {
 	})
 }
 
-// mayContinue reports whether a batch has its producer's next sequence here, or whether that is not known yet.
-func (l *lane) mayContinue(h *batch.Header) bool {
+// doubtsRejection reports whether a batch whose sequence the source has just refused may be valid here.
+func (l *lane) doubtsRejection(b *forwardedBatch) bool {
+	h := &b.Batch.Header
 	previous := keyOf(h)
 	previous.Sequence = batch.AddSequence(h.BaseSequence, -1)
 	_, follows := l.producerOf(l.id, previous)
 	_, repeats := l.producerOf(l.id, keyOf(h))
-	return l.awaitsImportOf(h) || (follows && !repeats)
+	return l.awaitsImportOf(h) || b.noteRejection(l.now(), follows, repeats)
+}
+
+// noteRejection reports whether a truncation of the source may explain the rejection. follows and repeats say whether
+// this cluster has the previous sequence and the batch's own. A repeated batch is either too old to be recognized, or a
+// retry whose original the source has lost; only a fetch after the rejection can tell.
+func (b *forwardedBatch) noteRejection(now host.Instant, follows, repeats bool) bool {
+	b.rejected = cmp.Or(b.rejected, now)
+	if repeats {
+		return b.confirmed <= b.rejected
+	}
+	return follows
 }
 
 // settle gives a written batch its result, if that is known by now.

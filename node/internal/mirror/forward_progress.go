@@ -83,10 +83,11 @@ func (r *runner) planForwarding(at store.Partition, to source.Partition) {
 
 // route says where a partition's batches go, or in err why they cannot. With paused, that will not change soon.
 type route struct {
-	to       source.Partition
-	ledSince host.Instant
-	err      error
-	paused   bool
+	to        source.Partition
+	ledSince  host.Instant
+	confirmed host.Instant
+	err       error
+	paused    bool
 }
 
 // routeOf refuses a partition that would not import a batch soon: its producer would time out, and write it again.
@@ -103,6 +104,7 @@ func (r *runner) routeOf(at store.Partition) (found route) {
 		default:
 			p.forwarding.lead(at.LeaderEpoch, clock.Now())
 			found.to, found.ledSince = p.forwarding.to, p.forwarding.ledSince
+			found.confirmed = p.confirmed
 		}
 	})
 	return found

@@ -126,7 +126,7 @@ func (l *lane) unanswered(b *forwardedBatch, failure error) {
 func (l *lane) answered(b *forwardedBatch, a *wire.ProduceResponsePartitionProduceResponse, pause time.Duration) error {
 	failure := source.Check(a.ErrorCode, "WRITE on the topic, and no fence")
 	message := core.StringValue(a.ErrorMessage)
-	if a.ErrorCode == wire.ErrOutOfOrderSequenceNumber && l.mayContinue(&b.Batch.Header) {
+	if a.ErrorCode == wire.ErrOutOfOrderSequenceNumber && l.doubtsRejection(b) {
 		l.requeue(b, failure) // the source may have been truncated, which is about to pause the partition
 		return failure
 	}
