@@ -128,7 +128,28 @@ func (s *Set) Overview(minInSync func(*catalog.Topic) int) Overview {
 			out.Hosted = append(out.Hosted, hosted)
 		}
 	}
+	for _, m := range image.Moves.All {
+		out.Bytes += movingBytes(m, shards)
+	}
 	return out
+}
+
+// movingBytes returns the size of a reassigned partition's copy on a broker that is not yet, or no longer, among its
+// replicas. A broker that is in both shards links the files, which count once.
+func movingBytes(m *catalog.Move, shards map[uint64]*shardSummary) int64 {
+	owner, other := shards[m.From], shards[m.To]
+	if m.Decided {
+		owner, other = other, owner
+	}
+	local := func(s *shardSummary) bool { return s != nil && s.local }
+	if local(owner) || !local(other) {
+		return 0
+	}
+	place, ok := other.shard.Held(partitionOf(m.ID))
+	if !ok {
+		return 0
+	}
+	return place.Log.View().Bytes
 }
 
 // addShard counts a local shard in out, and returns its summary.
