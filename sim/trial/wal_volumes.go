@@ -174,6 +174,9 @@ func (w *walOperator) refuses(spare *sim.Node, what string) bool {
 	injected := spare.Faulty()
 	spare.Crash(sim.Kill)
 	causes := []error{store.ErrWALMissing, store.ErrWALOlder, store.ErrWALNewer, store.ErrWALForeign, wal.ErrForeign}
+	if slices.Contains(t.corruptFiles, "wal") { // the copy may have an injected corruption, which is found first
+		causes = append(causes, wal.ErrCorrupt)
+	}
 	switch {
 	case !bytes.Equal(before, contentsOf(spare, records)):
 		t.violate(checks.V1, "WAL volume: %s changed its records when it was started with %s (error: %v)", w.broker.node.Name(), what, err)
