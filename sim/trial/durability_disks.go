@@ -36,7 +36,7 @@ func (b *broker) newDiskInspector() *diskInspector {
 	return &diskInspector{
 		broker:   b,
 		durable:  make(map[*partitionLog]*durableLog),
-		log:      b.node.Certainty(func(path string) bool { return isWAL(path) && strings.HasSuffix(path, ".wal") }),
+		log:      b.node.Certainty(isLogFile),
 		segments: b.node.Certainty(isSegment),
 	}
 }

@@ -80,7 +80,7 @@ func (o *durabilityChecker) checkAllAcknowledged(x *inspection) {
 // inspectFromScratch returns the broker's durable data for each partition, from a full read of its disk.
 func (b *broker) inspectFromScratch(logs []*partitionLog) []durableLog {
 	var files [][]byte
-	b.node.Certain(func(path string) bool { return isWAL(path) && strings.HasSuffix(path, ".wal") },
+	b.node.Certain(isLogFile,
 		func(_ string, data []byte) { files = append(files, data) })
 	images := make(map[string][]byte)
 	b.node.Certain(isSegment, func(path string, data []byte) { images[path] = data })

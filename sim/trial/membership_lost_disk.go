@@ -2,7 +2,6 @@ package trial
 
 import (
 	"slices"
-	"strings"
 
 	"millrace/node"
 	"millrace/node/shard"
@@ -53,7 +52,7 @@ type raftProgress struct {
 func (b *broker) raftProgress() (all []raftProgress) {
 	var files [][]byte
 	for _, name := range b.node.Files() {
-		if isWAL(name) && strings.HasSuffix(name, ".wal") {
+		if isLogFile(name) {
 			files = append(files, b.node.Contents(name))
 		}
 	}

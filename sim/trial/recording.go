@@ -249,7 +249,7 @@ func (x *Recorder) inspect() {
 func (b *broker) describeReplicas() []story.Replica {
 	var synced, seen [][]byte
 	for _, name := range b.node.Files() {
-		if isWAL(name) && strings.HasSuffix(name, ".wal") {
+		if isLogFile(name) {
 			synced, seen = append(synced, b.node.Synced(name)), append(seen, b.node.Contents(name))
 		}
 	}

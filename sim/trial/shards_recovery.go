@@ -30,12 +30,9 @@ func (o *shardTracker) noteLostMajorities() {
 	}
 }
 
-// beginsBelow reports whether the cluster begins below a feature level.
-func (p *Plan) beginsBelow(l level.Level) bool { return p.Upgrade != nil && p.Upgrade.From < l }
-
 // mayRescue reports whether an outage may lead to the rescue of a partition with that many replicas.
 func (p *Plan) mayRescue(replicas int) bool {
-	return replicas%2 == 0 && (replicas > 2 || p.beginsBelow(level.Ten))
+	return replicas%2 == 0 && (replicas > 2 || p.startsBelow(level.Ten))
 }
 
 // requestedFactors returns the replication factors that clients have asked for: at the partition's creation, and in
@@ -73,7 +70,7 @@ func (o *shardTracker) mayHaveRecovered(x *assignmentHistory, replicas []int32) 
 func (o *shardTracker) mayHaveDropped(x *assignmentHistory, replicas []int32) bool {
 	o.newest()
 	p := o.trial.plan
-	return p.beginsBelow(level.Ten) && x.allows(replicas) && slices.ContainsFunc(x.possible, func(s assignmentState) bool {
+	return p.startsBelow(level.Ten) && x.allows(replicas) && slices.ContainsFunc(x.possible, func(s assignmentState) bool {
 		targeted := func(m catalog.Member) bool { return slices.Contains(s.target, m.Node) }
 		return p.mayRescue(len(s.target)) && slices.ContainsFunc(o.fenced, func(f *catalog.Shard) bool {
 			return len(f.Members) == len(s.target) && all(f.Members, targeted)
