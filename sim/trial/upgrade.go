@@ -79,12 +79,7 @@ func (w *upgrade) run() {
 		t.host.Clock.Sleep(5 * time.Millisecond)
 	}
 	w.begun = true
-	for _, b := range t.brokers {
-		if w.levels[b.id] < level.Newest && b.node.Running() && b.lost == "" {
-			b.node.Crash(sim.Kill)
-			t.host.Clock.Sleep(50 * time.Millisecond)
-		}
-	}
+	w.restartOldBrokers()
 	c := t.newClient("upgrader", ActorPlan{})
 	defer c.Close()
 	for !t.stop || t.plan.mustFinishUpgrade() {
@@ -95,5 +90,15 @@ func (w *upgrade) run() {
 			return
 		}
 		t.host.Clock.Sleep(100 * time.Millisecond)
+		w.restartOldBrokers() // one that was waiting for its replacement may have joined since
+	}
+}
+
+func (w *upgrade) restartOldBrokers() {
+	for _, b := range w.t.brokers {
+		if w.levels[b.id] < level.Newest && b.node.Running() && b.lost == "" {
+			b.node.Crash(sim.Kill)
+			w.t.host.Clock.Sleep(50 * time.Millisecond)
+		}
 	}
 }
