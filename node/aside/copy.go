@@ -27,6 +27,8 @@ type Copy struct {
 	// of the copy until Compared is set, which needs a partition with a leader.
 	Missing  []partition.OffsetRange `json:"missing"`
 	Compared bool                    `json:"compared,omitempty"`
+	// Losses are those that the partition had when it was compared. A further one voids the comparison.
+	Losses Losses `json:"losses,omitzero"`
 	// Orphaned is set once current metadata has failed to account for the copy. Later metadata may have forgotten why.
 	Orphaned bool `json:"orphaned,omitempty"`
 	// Log has the partition's id, offsets, segments, transactions and remote extents. It may end with records that were
@@ -36,6 +38,15 @@ type Copy struct {
 	Pending bool `json:"-"`
 	// Unreadable is why the description cannot be read. If it is set, only ID is valid.
 	Unreadable error `json:"-"`
+}
+
+// Losses changes with each event by which a partition may lose records.
+type Losses struct {
+	// Generation is the cluster's, Move the last reassignment that may have lost records, and Gaps the number of offset
+	// ranges that the partition has given up.
+	Generation uint64 `json:"generation"`
+	Move       uint64 `json:"move"`
+	Gaps       int    `json:"gaps"`
 }
 
 // Origin is where a replica was when its shard dropped it.

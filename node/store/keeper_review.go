@@ -42,6 +42,10 @@ func (k *keeper) reviewCopy(c *aside.Copy, unreachable map[int32]bool) error {
 		return nil // an operator has put it here
 	}
 	updated := *c
+	if c.Compared && mayHaveLostMore(image, c) {
+		updated.Missing, updated.Compared = storedRanges(c), false
+		return k.replace(c.ID, &updated)
+	}
 	switch d := k.dispose(image, c); d {
 	case deleteNow:
 		return k.replace(c.ID, nil)
@@ -60,6 +64,7 @@ func (k *keeper) reviewCopy(c *aside.Copy, unreachable map[int32]bool) error {
 			return nil
 		}
 		updated.Missing, updated.Compared = missingFrom(image, c, live), true
+		updated.Losses = lossesOf(image, c)
 		if d == deleteIfServed || len(updated.Missing) == 0 {
 			return k.replace(c.ID, nil)
 		}

@@ -195,7 +195,7 @@ func TestCopiesAfterRecoveries(t *testing.T) {
 		{"minority of the newest replicas", runNewestMinority}, {"given up holes", runGivenUpHoles},
 		{"ordinary changes", runOrdinaryAfterRecovery}, {"forgotten partition", runForgottenPartition},
 		{"snapshot", runOrphanedBySnapshot}, {"lost destination", runLostDestination},
-		{"lost source", runLostSource},
+		{"lost source", runLostSource}, {"second loss", runSecondLoss},
 	} {
 		for seed := range seedCount(12, 2) {
 			if err := c.run(seed); err != nil {
@@ -233,6 +233,31 @@ func runUncleanReturn(seed uint64) error {
 		s.expectNoCopies(3)
 		s.must(catalog.DeleteTopic{ID: t.ID})
 		s.expectNoCopies(2)
+	})
+}
+
+// runSecondLoss loses the only replica that had the first record of a copy, after they were compared.
+func runSecondLoss(seed uint64) error {
+	return runStory(seed, levelOf(seed), func(s *story) {
+		t := s.create(1, 1, 2, 3)
+		s.write(t, "shared")
+		s.h.Clock.Sleep(time.Second)
+		s.cut(3)
+		s.write(t, "lost first")
+		s.cut(1, 2)
+		s.start(3)
+		s.awaitFenced(1, 2)
+		s.acceptLosses()
+		s.write(t, "after the loss")
+		s.start(1, 2)
+		s.expectCopy(2, partition.OffsetRange{Start: 1, End: 2}, "lost first")
+		s.cut(3)
+		s.awaitFenced(3)
+		s.h.Clock.Sleep(4 * reviewEvery)
+		s.expectCopy(2, partition.OffsetRange{Start: 1, End: 2}, "lost first") // an outage is no loss
+		s.acceptLosses(3)
+		s.h.Clock.Sleep(4 * reviewEvery)
+		s.expectCopy(2, partition.OffsetRange{End: 2}, "shared")
 	})
 }
 

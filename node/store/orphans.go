@@ -69,6 +69,28 @@ func hasQuorum(image *catalog.Image, id uint64) bool {
 	return ok && listed.Fence == nil && listed.Suffice(image.Present(listed))
 }
 
+func lossesOf(image *catalog.Image, c *aside.Copy) aside.Losses {
+	id := catalogID(c.Log.ID)
+	return aside.Losses{Generation: image.Generation, Move: image.LastLoss(id), Gaps: len(image.Gaps(id))}
+}
+
+// mayHaveLostMore reports whether a partition may lack records that it had when a copy was compared with it. That
+// includes a partition that stays offline after the loss of a disk.
+func mayHaveLostMore(image *catalog.Image, c *aside.Copy) bool {
+	if c.Losses != lossesOf(image, c) {
+		return true
+	}
+	_, p, exists := image.Partition(catalogID(c.Log.ID))
+	if !exists || hasQuorum(image, p.Shard) {
+		return false
+	}
+	listed, ok := image.Shard(p.Shard)
+	return ok && slices.ContainsFunc(listed.Members, func(m catalog.Member) bool {
+		_, gone := image.Gone.Get(m.Directory)
+		return gone
+	})
+}
+
 // storedRanges returns the offsets of a copy that are in its files or its remote extents.
 func storedRanges(c *aside.Copy) []partition.OffsetRange {
 	stored := []partition.OffsetRange{{Start: c.Log.LogStart, End: c.Log.Remote.End()}}
@@ -85,7 +107,7 @@ func missingFrom(image *catalog.Image, c *aside.Copy, live *partition.Manifest) 
 	common := compared.Common
 	// Records from before level 8 have no history. Their leader epochs identify them, unless a recovery may have
 	// assigned the same epochs to another reassignment or to a partition that was created again.
-	uniqueEpochs := !image.MayHaveLostMove(c.Origin.Home) && (c.Compared || !c.Orphaned)
+	uniqueEpochs := !image.MayHaveLostMove(c.Origin.Home) && !c.Orphaned
 	if compared.Relation == history.Unknown && uniqueEpochs {
 		common = max(common, commonByEpochs(&c.Log, live))
 	}
