@@ -13,7 +13,9 @@ import (
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
+	"millrace/node/shard"
 	"millrace/node/share"
+	"millrace/partition"
 	"millrace/partition/batch"
 )
 
@@ -217,4 +219,32 @@ func TestShareFetchPassesCompactedOffsets(t *testing.T) {
 	if status, _ := partsOf(b).features.shares.Describe(share.Key{Group: "g", Topic: s.topic}); status.Start < 28 {
 		t.Errorf("the queue is %+v, want it to start at 28 or later", status)
 	}
+}
+
+func TestShareFetchPassesTheCompactedOffsetsOfAnImportedBatch(t *testing.T) {
+	whole, err := batch.Encode(nil, batch.Header{ProducerID: -1}, make([]batch.Record, 3), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	records, err := batch.Read(whole, nil, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	last, err := records.Select(3, nil, func(offset, _ int64) bool { return offset == 2 })
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := newBroker(t)
+	makeTopic(t, newClient(t, b), "t", 1, "cleanup.policy", "compact")
+	s := &rawShare{rawConn: dialRaw(t, b), member: "a", topic: startGroup(t, b)}
+	at, _ := partsOf(b).core.Store.Lookup(s.topic, 0)
+	importing := partition.ImportState{Number: 1, Active: true}
+	for i, step := range []shard.Import{
+		{State: importing}, {State: importing, To: 3, Batches: last}, {State: partition.ImportState{Number: 2}},
+	} {
+		if got := at.Shard.Import(at.ID, step, nil).Get(); got.Error != wire.ErrNone {
+			t.Fatalf("import step %d: got %v, want no error", i, got.Error)
+		}
+	}
+	s.expect(s.request(10), "@0 2-2:1")
 }

@@ -31,6 +31,8 @@ type Config struct {
 	MaxWaiting, MaxRanges int
 	// MaxKeyBytes limits the memory of the index of keys. 0 is no limit.
 	MaxKeyBytes int64
+	// Compacted is set for a compacted topic.
+	Compacted bool
 }
 
 // backoff returns the delay after a record's count-th delivery.

@@ -53,7 +53,9 @@ func (s *selection) borrow(r *partition.Range, from, to int64) {
 func (f *fetch) inspect(item *fetchItem, r *partition.Range, from int64, again bool) (out selection, err error) {
 	_, planned := item.plan.Within(share.Span{First: from, End: r.Next})
 	bulk := !again && planned == r.Next-from && planned >= bulkRecords
-	if r.Plain(from) && !item.early(r.View.MaxTimestamp) && (bulk || r.Bytes <= minTrimmed) {
+	// A reassignment, mirror or restore can append a batch that has lost records to a segment without other gaps.
+	complete := r.Plain(from) && !item.config.Compacted
+	if complete && !item.early(r.View.MaxTimestamp) && (bulk || r.Bytes <= minTrimmed) {
 		return selection{r.Parts, true}, nil
 	}
 	aborted := item.aborted(r, from)

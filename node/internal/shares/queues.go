@@ -187,7 +187,8 @@ func queueConfig(b *core.Broker, image *catalog.Image, key share.Key) share.Conf
 		c.MaxRanges += 2 * c.MaxWaiting
 	}
 	if t, ok := image.TopicByID(key.Topic); ok {
-		c.ByTimestamp = b.TopicConfig(image, t).DeliverAtTimestamp
+		topic := b.TopicConfig(image, t)
+		c.ByTimestamp, c.Compacted = topic.DeliverAtTimestamp, topic.Compact
 	}
 	return c
 }
