@@ -86,8 +86,7 @@ func mayHaveLostMore(image *catalog.Image, c *aside.Copy) bool {
 	}
 	listed, ok := image.Shard(p.Shard)
 	return ok && slices.ContainsFunc(listed.Members, func(m catalog.Member) bool {
-		_, gone := image.Gone.Get(m.Directory)
-		return gone
+		return declaredLost(image, m.Directory)
 	})
 }
 
