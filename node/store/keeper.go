@@ -200,7 +200,8 @@ func (k *keeper) replace(id string, updated *aside.Copy) (err error) {
 func (s *Set) AsideCopies() (all []*aside.Copy) {
 	for _, c := range *s.keeper.copies.Peek() {
 		if c.Orphaned || s.host.Clock.Now() >= c.reportFrom {
-			all = append(all, c.Copy)
+			// A restore may follow a loss before the next review.
+			all = append(all, withoutStaleComparison(s.metadata.published.Peek(), c.Copy))
 		}
 	}
 	return all

@@ -38,14 +38,13 @@ func (k *keeper) review(w host.Waiter) {
 
 func (k *keeper) reviewCopy(c *aside.Copy, unreachable map[int32]bool) error {
 	image := k.set.Catalog()
-	if c.Cluster != "" && c.Cluster != image.ClusterID {
-		return nil // an operator has put it here
+	if isForeignCopy(image, c) {
+		return nil
+	}
+	if current := withoutStaleComparison(image, c); current != c {
+		return k.replace(c.ID, current)
 	}
 	updated := *c
-	if c.Compared && mayHaveLostMore(image, c) {
-		updated.Missing, updated.Compared = storedRanges(c), false
-		return k.replace(c.ID, &updated)
-	}
 	switch d := k.dispose(image, c); d {
 	case deleteNow:
 		return k.replace(c.ID, nil)

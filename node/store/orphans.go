@@ -69,14 +69,32 @@ func hasQuorum(image *catalog.Image, id uint64) bool {
 	return ok && listed.Fence == nil && listed.Suffice(image.Present(listed))
 }
 
+// isForeignCopy reports whether an operator has brought a copy from another cluster.
+func isForeignCopy(image *catalog.Image, c *aside.Copy) bool {
+	return c.Cluster != "" && c.Cluster != image.ClusterID
+}
+
 func lossesOf(image *catalog.Image, c *aside.Copy) aside.Losses {
 	id := catalogID(c.Log.ID)
 	return aside.Losses{Generation: image.Generation, Move: image.LastLoss(id), Gaps: len(image.Gaps(id))}
 }
 
+// withoutStaleComparison returns c, or a description in which all offsets are missing if a further loss has voided c's.
+func withoutStaleComparison(image *catalog.Image, c *aside.Copy) *aside.Copy {
+	if !c.Compared || !mayHaveLostMore(image, c) {
+		return c
+	}
+	voided := *c
+	voided.Missing, voided.Compared = storedRanges(c), false
+	return &voided
+}
+
 // mayHaveLostMore reports whether a partition may lack records that it had when a copy was compared with it. That
 // includes a partition that stays offline after the loss of a disk.
 func mayHaveLostMore(image *catalog.Image, c *aside.Copy) bool {
+	if isForeignCopy(image, c) {
+		return false
+	}
 	if c.Losses != lossesOf(image, c) {
 		return true
 	}

@@ -174,6 +174,7 @@ func printRecovery(s *cli.Session, report recoveryReport, asked node.AskRecovery
 		switch {
 		case at.Best < 0:
 			fmt.Fprintln(s.Out, "  no surviving broker has records: start a lost broker, or delete the topic")
+			fmt.Fprintln(s.Out, "  first save any set-aside copies with `millrace recover copies restore --to`")
 		case at.Clean:
 			fmt.Fprintf(s.Out, "  broker %d has all acknowledged records\n", at.Best)
 		default:
