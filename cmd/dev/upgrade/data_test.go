@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -17,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/cmd/internal/children"
 	"millrace/net/ports"
@@ -69,9 +72,37 @@ func (o *opened) start(t *testing.T) {
 	if err := errors.Join(errs...); err != nil {
 		t.Fatal(err)
 	}
+	for _, address := range o.listen {
+		o.awaitAddresses(t, address)
+	}
 	if err := settled(t.Context(), o.listen); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// awaitAddresses waits until a broker advertises the current addresses of all. Until it has applied their registrations,
+// it advertises the ports that the test data has recorded.
+func (o *opened) awaitAddresses(t *testing.T, broker string) {
+	t.Helper()
+	client, err := kgo.NewClient(kgo.SeedBrokers(broker))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	got := make([]string, len(o.listen))
+	for began := time.Now(); time.Since(began) < hang; time.Sleep(50 * time.Millisecond) {
+		response, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), client.SeedBrokers()[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, b := range response.Brokers {
+			got[b.NodeID-1] = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
+		}
+		if slices.Equal(got, o.listen) {
+			return
+		}
+	}
+	t.Fatalf("%s advertises %v, want %v", broker, got, o.listen)
 }
 
 func (o *opened) open(t *testing.T, i int) error {
