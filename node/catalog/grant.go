@@ -36,8 +36,8 @@ func (s *Shard) Suffice(members []Member) bool {
 	return len(members) > len(s.Members)/2 || (s.Grant.Holder != 0 && slices.ContainsFunc(members, holds))
 }
 
-// awaitsHolder reports whether a shard cannot work until a broker returns, although a new one on the same brokers could.
-func (i *Image) awaitsHolder(s *Shard) bool {
+// AwaitsHolder reports whether a shard cannot work until a broker returns, although a new one on the same brokers could.
+func (i *Image) AwaitsHolder(s *Shard) bool {
 	if s.Grant.Holder == 0 {
 		return false
 	}

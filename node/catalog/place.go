@@ -161,7 +161,7 @@ func (p *placer) put(t *Topic, replicas []int32) uint64 {
 	usable := 0
 	for _, id := range p.image.placed.shards(replicas[0], nodes) {
 		s, _ := p.image.Shard(id)
-		if id == p.avoid || s.Route != route || !p.image.current(id) || p.image.awaitsHolder(s) {
+		if id == p.avoid || s.Route != route || !p.image.current(id) || p.image.AwaitsHolder(s) {
 			continue
 		}
 		usable++

@@ -15,7 +15,12 @@ import (
 // AfterRecovery reports whether a cluster has had a recovery or an accepted loss, so that brokers may have orphaned
 // copies of partitions.
 func AfterRecovery(image *catalog.Image) bool {
-	return image.Generation > 1 || image.HasLosses() || image.HasDocument(catalog.RemoteLoss)
+	return mayHaveOrphans(image) || image.HasDocument(catalog.RemoteLoss)
+}
+
+// mayHaveOrphans reports whether the catalog was recovered, or records a partition's loss of records.
+func mayHaveOrphans(image *catalog.Image) bool {
+	return image.Generation > 1 || image.HasLosses()
 }
 
 // CopyHolders returns the brokers that can have such copies: all whose data directories are not declared lost.

@@ -55,8 +55,7 @@ func bestSurvivor(members int, fence uint64, survivors []survivingReplica) (best
 		return survivingReplica{}, false
 	}
 	best = slices.MaxFunc(promised, func(a, b survivingReplica) int {
-		return cmp.Or(cmp.Compare(a.term, b.term), cmp.Compare(a.index, b.index), cmp.Compare(len(b.gaps), len(a.gaps)),
-			cmp.Compare(b.node, a.node))
+		return cmp.Or(compareLogs(a, b), cmp.Compare(len(b.gaps), len(a.gaps)), cmp.Compare(b.node, a.node))
 	})
 	_, provable := quorumLost(members, len(promised))
 	return best, provable && len(best.gaps) == 0 // a replica with gaps must first be repaired from the others
@@ -70,6 +69,21 @@ func bestOfShard(listed *catalog.Shard, fence uint64, survivors []survivingRepli
 		return r.replica != best.replica && r.fence == fence
 	})
 	return best, clean && (listed.Grant.Eligible(best.replica) || otherPromised)
+}
+
+// supersedesSource reports whether best has a newer log than the replica that an accepted loss has selected earlier.
+func supersedesSource(fence *catalog.Fence, best survivingReplica, survivors []survivingReplica) bool {
+	if fence == nil || fence.Clean {
+		return false
+	}
+	return slices.ContainsFunc(survivors, func(r survivingReplica) bool {
+		return r.replica == fence.Source && compareLogs(best, r) > 0
+	})
+}
+
+// compareLogs orders replicas by their last entries, as a Raft election does.
+func compareLogs(a, b survivingReplica) int {
+	return cmp.Or(cmp.Compare(a.term, b.term), cmp.Compare(a.index, b.index))
 }
 
 // ownReplica returns this node's replica number in a shard, or 0 if it is not a member.

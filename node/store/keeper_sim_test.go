@@ -127,6 +127,19 @@ func (s *story) acceptLosses(lost ...int32) (found []Stranded) {
 	return found
 }
 
+// selectSource fences a topic's shard as the unclean election of another partition would, and waits for its source.
+func (s *story) selectSource(t *catalog.Topic) {
+	if s.err != nil {
+		return
+	}
+	id := t.Partitions[0].Shard
+	s.must(catalog.FenceShard{Shard: id, Allows: catalog.LoseWhereAllowed})
+	s.await("a source is selected", func() bool {
+		fence := s.any().Catalog().Fence(id)
+		return fence != nil && fence.Source != 0
+	})
+}
+
 // expectCopy waits until a broker reports a copy with the given missing offsets, and checks that its files have a value.
 func (s *story) expectCopy(broker int, missing partition.OffsetRange, value string) {
 	var c *aside.Copy
@@ -196,6 +209,7 @@ func TestCopiesAfterRecoveries(t *testing.T) {
 		{"ordinary changes", runOrdinaryAfterRecovery}, {"forgotten partition", runForgottenPartition},
 		{"snapshot", runOrphanedBySnapshot}, {"lost destination", runLostDestination},
 		{"lost source", runLostSource}, {"second loss", runSecondLoss},
+		{"newer replica returns", runNewerReplicaReturns}, {"new topic without the holder", runNewTopicWithoutHolder},
 	} {
 		for seed := range seedCount(12, 2) {
 			if err := c.run(seed); err != nil {
@@ -384,19 +398,51 @@ func runLostSource(seed uint64) error {
 		s.h.Clock.Sleep(time.Second)
 		s.cut(4, 5)
 		s.awaitFenced(4, 5)
-		if s.err != nil {
-			return
-		}
-		id := t.Partitions[0].Shard
-		s.must(catalog.FenceShard{Shard: id, Allows: catalog.LoseWhereAllowed})
-		s.await("a source is selected", func() bool {
-			fence := s.any().Catalog().Fence(id)
-			return fence != nil && fence.Source != 0
-		})
+		s.selectSource(t)
 		s.cut(3)
 		s.start(4)
 		s.acceptLosses(3, 5)
 		s.write(t, "after")
+	})
+}
+
+// runNewerReplicaReturns returns a better replica after a source was selected, but too few to prove that nothing is lost.
+func runNewerReplicaReturns(seed uint64) error {
+	return runStory(seed, levelOf(seed), func(s *story) {
+		t := s.create(1, 1, 2, 3, 4, 5)
+		s.write(t, "shared")
+		s.h.Clock.Sleep(time.Second)
+		s.cut(1)
+		s.write(t, "newer")
+		s.h.Clock.Sleep(time.Second)
+		s.cut(2, 3, 4, 5)
+		s.recoverOn(1)
+		s.awaitFenced(2, 3, 4, 5)
+		s.selectSource(t)
+		s.start(2)
+		s.await("broker 2 is the source", func() bool {
+			listed, _ := s.any().Catalog().Shard(t.Partitions[0].Shard)
+			return listed.Fence.Source == listed.Members[1].Replica
+		})
+		s.acceptLosses(3, 4, 5)
+		s.write(t, "last")
+		s.expectNoCopies(1, 2)
+	})
+}
+
+// runNewTopicWithoutHolder creates a topic after the holder of its shard's grant has failed, and before it is fenced.
+func runNewTopicWithoutHolder(seed uint64) error {
+	return runStory(seed, level.Ten, func(s *story) {
+		old := s.create(1, 4, 5)
+		s.write(old, "both")
+		s.cut(5)
+		s.write(old, "alone")
+		s.must(catalog.DeleteTopic{ID: old.ID})
+		s.cut(4)
+		s.start(5)
+		t := s.create(2, 4, 5)
+		s.expect("whether the shard is reused", func() any { return t.Partitions[0].Shard == old.Partitions[0].Shard }, true)
+		s.write(t, "new")
 	})
 }
 

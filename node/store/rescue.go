@@ -81,7 +81,8 @@ func (r *rescuer) allHealthy(image *catalog.Image) bool {
 		}
 		s := *current
 		lost, _ := quorumLost(len(s.Members), len(image.Present(s)))
-		if s.Fence != nil || (lost && s.Partitions > 0 && !image.UsesGrant(s)) || mayHideOrphans(image, s) {
+		stopped := lost && s.Partitions > 0 && !image.UsesGrant(s)
+		if s.Fence != nil || stopped || mayHideOrphans(image, s) || lacksGrantHolder(image, s) {
 			r.healthy = nil
 		}
 	})
@@ -101,6 +102,7 @@ func (r *rescuer) pass(image *catalog.Image) (again time.Duration) {
 	}
 	var empty catalog.RemoveShards
 	var fenced []*catalog.Shard
+	withoutHolder := map[uint64]bool{}
 	ended := 0
 	for _, listed := range image.Shards.All {
 		switch {
@@ -110,6 +112,8 @@ func (r *rescuer) pass(image *catalog.Image) (again time.Duration) {
 			soon(rescueLater) // a replica that is only withdrawn for a moment must not be left out
 		case listed.Fence != nil:
 			fenced = append(fenced, listed)
+		case lacksGrantHolder(image, listed):
+			withoutHolder[listed.ID] = true
 		case listed.Partitions > 0 && !image.UsesGrant(listed):
 			lost, provable := quorumLost(len(listed.Members), len(image.Present(listed)))
 			if !lost || mayHaveLostDecision(image, listed) || onlyReceives(image, listed) {
@@ -149,6 +153,9 @@ func (r *rescuer) pass(image *catalog.Image) (again time.Duration) {
 	if len(fenced) > 0 {
 		r.evacuate(image, fenced)
 	}
+	if len(withoutHolder) > 0 && r.relocateNewPartitions(image, withoutHolder) {
+		soon(rescueSoon)
+	}
 	return again
 }
 
@@ -160,7 +167,7 @@ func mayHideOrphans(image *catalog.Image, listed *catalog.Shard) bool {
 	}
 	left := slices.DeleteFunc(slices.Clone(listed.Members), func(m catalog.Member) bool { return !mayReturn(image, m) })
 	lost, _ := quorumLost(len(listed.Members), len(left))
-	return lost && (image.Generation > 1 || image.HasLosses())
+	return lost && mayHaveOrphans(image)
 }
 
 // onlyReceives reports whether all partitions of a shard are still being copied into it, so that it has none to rescue.
@@ -216,12 +223,13 @@ func (r *rescuer) decide(image *catalog.Image, listed *catalog.Shard) bool {
 	survivors, all := r.set.askSurvivors(listed.ID, present, r.set.host.Clock.Now().Add(moveCallTimeout))
 	best, clean := bestOfShard(listed, listed.Fence.Number, survivors)
 	promised := all && !slices.ContainsFunc(survivors, func(l survivingReplica) bool { return l.fence == 0 && !l.lost })
+	selectable := listed.Fence.Source == 0 || supersedesSource(listed.Fence, best, survivors)
 	c := catalog.DecideFence{Shard: listed.ID, Number: listed.Fence.Number, Source: best.replica, Clean: clean}
 	switch {
 	case clean:
 		// More replicas have promised than a majority can leave out, so one of them has the last committed entry. As in
 		// a Raft election, the log with the highest term and index then has all committed entries.
-	case best.replica != 0 && promised && listed.Fence.Allows != catalog.LoseNothing && listed.Fence.Source == 0:
+	case best.replica != 0 && promised && listed.Fence.Allows != catalog.LoseNothing && selectable:
 		// Records may be lost, and that has been accepted. Waiting for the promise of every remaining replica keeps the
 		// loss as small as possible.
 		c.Lost = r.set.describeLoss(image, missingNodes(image, listed), listed.ID, best)
@@ -275,16 +283,18 @@ func (r *rescuer) evacuate(image *catalog.Image, fenced []*catalog.Shard) {
 		c.Moves = evacuationMoves(image, listed, func(t *catalog.Topic) bool {
 			return r.set.o.Settings(image, t).LossAllowed
 		}, rescueAtOnce)
-		if len(c.Moves) == 0 {
-			continue
-		}
-		if !r.set.newToken(c.Token[:]) {
-			return
-		}
-		if result := r.set.Change(c, r.set.host.Clock.Now().Add(proposalTimeout)); !succeeded(result) {
-			r.set.limited.Warn("failed to reassign partitions off a fenced shard; retrying",
-				"shard", listed.ID, "error", result.Error, "reason", result.Message)
-		}
+		r.reassign(c)
+	}
+}
+
+// reassign proposes the moves of a command, if it has any. The next pass repeats them after a failure.
+func (r *rescuer) reassign(c catalog.MovePartitions) {
+	if len(c.Moves) == 0 || !r.set.newToken(c.Token[:]) {
+		return
+	}
+	if result := r.set.Change(c, r.set.host.Clock.Now().Add(proposalTimeout)); !succeeded(result) {
+		r.set.limited.Warn("failed to reassign partitions off a shard without a quorum; retrying",
+			"cause", c.Reason, "error", result.Error, "reason", result.Message)
 	}
 }
 

@@ -21,6 +21,9 @@ type Stranded struct {
 	// Clean is set if Best provably has all acknowledged records. Otherwise Lost describes what may be missing.
 	Clean bool
 	Lost  string
+	// Reselecting is set until the controller has replaced an older authoritative replica with Best. Accept no loss
+	// meanwhile: a waiting reassignment would copy the older replica at once.
+	Reselecting bool
 }
 
 // FindStranded lists the shards that lack a quorum without the unreachable brokers and those in lost.
@@ -57,6 +60,7 @@ func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Stranded {
 		}
 		if best, clean := bestOfShard(listed, fence, survivors); best.replica != 0 {
 			at.Best, at.Clean = best.node, clean
+			at.Reselecting = supersedesSource(listed.Fence, best, survivors)
 			grantUnknown := listed.Grant.Holder == catalog.UnknownHolder && len(best.gaps) == 0
 			if !clean && !grantUnknown {
 				at.Lost = s.describeLoss(image, at.Missing, listed.ID, best)

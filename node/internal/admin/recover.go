@@ -10,6 +10,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
+	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/internal/reassignment"
 	"millrace/node/level"
@@ -47,7 +48,11 @@ func (r *recovery) run(timeoutMs int32) adminapi.RecoveryResult {
 	if told.Refusal = r.refusal(image); told.Refusal != "" {
 		return told
 	}
-	found := b.Store.FindStranded(r.Lost, b.Host.Clock.Now().Add(reassignment.QueryTimeout))
+	found, ready := r.findStranded(deadline)
+	if !ready {
+		told.Refusal = "the controller is still switching to a newer replica that has returned; nothing was changed: retry"
+		return told
+	}
 	lostFrom := make([][]int64, len(found))
 	for i := range found { // before the recovery, which commits the survivor's whole log
 		if r.Offsets && !found[i].Clean {
@@ -77,6 +82,19 @@ func (r *recovery) run(timeoutMs int32) adminapi.RecoveryResult {
 		told.Shards = append(told.Shards, is)
 	}
 	return told
+}
+
+// findStranded lists the shards without a quorum. Except in a dry run, it waits until none is Reselecting.
+func (r *recovery) findStranded(deadline host.Instant) (found []store.Stranded, ready bool) {
+	clock := r.broker.Host.Clock
+	for {
+		found = r.broker.Store.FindStranded(r.Lost, clock.Now().Add(reassignment.QueryTimeout))
+		ready = !r.Do || !slices.ContainsFunc(found, func(at store.Stranded) bool { return at.Reselecting })
+		if ready || clock.Now() >= deadline {
+			return found, ready
+		}
+		clock.Sleep(100 * time.Millisecond)
+	}
 }
 
 // waitsFor returns the brokers that must return, or be declared lost, before a shard's partitions resume. A survivor
@@ -179,7 +197,8 @@ func (e *electing) electUnclean(t *catalog.Topic, index int) (wire.ErrorCode, st
 		}
 		if !asked {
 			found := b.Store.FindStranded(nil, e.deadline)
-			if i := slices.IndexFunc(found, func(s store.Stranded) bool { return s.Shard == p.Shard }); i >= 0 {
+			i := slices.IndexFunc(found, func(s store.Stranded) bool { return s.Shard == p.Shard })
+			if i >= 0 && !found[i].Reselecting {
 				if found[i].Best < 0 {
 					return wire.ErrEligibleLeadersNotAvailable, "No broker that is there has a replica."
 				}
