@@ -14,7 +14,7 @@ func (p *planner) regrow() {
 	var rescues *catalog.Rescues
 	for i := range p.parts {
 		q := &p.parts[i]
-		if int(q.wants) <= len(q.replicas) || q.moving || !p.up(q.replicas) {
+		if int(q.wants) <= len(q.replicas) || q.moving || !p.canRegrow(q.replicas) {
 			continue
 		}
 		rescues = rescues.At(p.image)
@@ -27,19 +27,29 @@ func (p *planner) regrow() {
 		}
 		reason := fmt.Sprintf("it had %d replicas before most of them were lost", q.wants)
 		switch {
+		case slices.Equal(slices.Sorted(slices.Values(replicas)), slices.Sorted(slices.Values(former))):
+			replicas = former
 		case slices.ContainsFunc(former, p.mayReturn):
 			// Below level 10, a partition that regains some replicas forgets that it lacks others.
 			if len(replicas) == len(q.replicas) || p.image.Level() < level.Ten {
 				p.cannot(reason + ", and waits for their brokers")
 				continue
 			}
-		case slices.Equal(slices.Sorted(slices.Values(replicas)), slices.Sorted(slices.Values(former))):
-			replicas = former
 		default:
 			replicas = p.complete(q, replicas, int(q.wants))
 		}
 		p.need(q, replicas, reason, reason+", but too few brokers have enough free space")
 	}
+}
+
+// canRegrow reports whether a reassignment that adds running brokers to these replicas can finish. From level 10 on,
+// it does not wait for a minority that is down.
+func (p *planner) canRegrow(replicas []int32) bool {
+	if p.image.Level() < level.Ten {
+		return p.up(replicas)
+	}
+	remaining := slices.DeleteFunc(slices.Clone(replicas), p.mayReturn)
+	return 2*len(remaining) > len(replicas) && p.up(remaining)
 }
 
 // mayReturn reports whether a broker is down, but neither declared lost nor due for replacement.

@@ -67,36 +67,71 @@ func TestRegrow(t *testing.T) {
 	}
 }
 
-// With min.insync.replicas=3, the first broker that returns must let writes resume.
-func TestRegrowTakesBackOneBrokerAtATime(t *testing.T) {
+// rescuedOfFour is a partition of four replicas that continues on the first two.
+type rescuedOfFour struct {
+	*world
+	id     catalog.PartitionID
+	former []int32
+}
+
+func newRescuedOfFour(t *testing.T) rescuedOfFour {
 	w := newWorld(t)
 	w.must(catalog.Raise{Level: level.Ten})
 	for node := range int32(4) {
 		w.broker(node+1, "", "", 1<<40)
 	}
 	topic := w.topic("t", 1, 4, false, 1<<20)
-	id, was := catalog.PartitionID{Topic: topic.ID}, topic.Partitions[0]
-	setSilence := func(node int32, silent time.Duration) {
-		b, _ := w.image.Broker(node)
-		w.must(catalog.FenceBroker{Node: node, Epoch: b.Epoch, Fenced: silent > 0})
-		w.silent[node] = silent
-	}
+	was := topic.Partitions[0]
+	r := rescuedOfFour{w, catalog.PartitionID{Topic: topic.ID}, was.Replicas}
 	for _, node := range was.Replicas[2:] {
-		setSilence(node, time.Minute)
+		r.setSilence(node, time.Minute)
 	}
 	w.must(catalog.FenceShard{Shard: was.Shard})
 	fenced, _ := w.image.Shard(was.Shard)
 	source := w.image.Present(fenced)[0].Replica
 	w.must(catalog.DecideFence{Shard: was.Shard, Number: fenced.Fence.Number, Source: source, Clean: true})
-	rescue := []catalog.Reassignment{{ID: id, Replicas: was.Replicas[:2]}}
+	rescue := []catalog.Reassignment{{ID: r.id, Replicas: was.Replicas[:2]}}
 	w.must(catalog.MovePartitions{Token: catalog.ID{99}, Origin: catalog.OriginRescue, Moves: rescue})
 	w.finish()
-	for i, node := range was.Replicas[2:] {
-		setSilence(node, 0)
-		w.propose(w.plan().Moves)
-		w.finish()
-		if _, p, _ := w.image.Partition(id); !slices.Equal(p.Replicas, was.Replicas[:3+i]) {
-			t.Fatalf("after broker %d returned: got replicas %v, want %v", node, p.Replicas, was.Replicas[:3+i])
-		}
+	return r
+}
+
+func (r rescuedOfFour) setSilence(node int32, silent time.Duration) {
+	b, _ := r.image.Broker(node)
+	r.must(catalog.FenceBroker{Node: node, Epoch: b.Epoch, Fenced: silent > 0})
+	r.silent[node] = silent
+}
+
+// bringBack returns a broker, runs the planned reassignments, and compares the partition's replicas.
+func (r rescuedOfFour) bringBack(t *testing.T, node int32, want []int32) {
+	t.Helper()
+	r.setSilence(node, 0)
+	if moves := r.plan().Moves; len(moves) > 0 {
+		r.propose(moves)
+		r.finish()
 	}
+	if _, p, _ := r.image.Partition(r.id); !slices.Equal(p.Replicas, want) {
+		t.Fatalf("after broker %d returned: got replicas %v, want %v", node, p.Replicas, want)
+	}
+}
+
+// With min.insync.replicas=3, the first broker that returns must let writes resume.
+func TestRegrowTakesBackOneBrokerAtATime(t *testing.T) {
+	r := newRescuedOfFour(t)
+	r.bringBack(t, r.former[2], r.former[:3])
+	r.bringBack(t, r.former[3], r.former)
+}
+
+func TestRegrowDoesNotWaitForAMinority(t *testing.T) {
+	r := newRescuedOfFour(t)
+	r.bringBack(t, r.former[3], []int32{r.former[0], r.former[1], r.former[3]})
+	r.setSilence(r.former[3], time.Minute)
+	r.bringBack(t, r.former[2], r.former)
+}
+
+func TestRegrowWaitsForOneOfTwo(t *testing.T) {
+	r := newRescuedOfFour(t)
+	r.setSilence(r.former[0], time.Minute)
+	r.bringBack(t, r.former[2], r.former[:2])
+	r.bringBack(t, r.former[0], r.former[:3])
 }
