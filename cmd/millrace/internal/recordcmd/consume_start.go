@@ -2,6 +2,7 @@ package recordcmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 
@@ -39,7 +40,7 @@ func (o *consumeOptions) atEnd() bool {
 // resolveOffsets finds the offset range to read in each partition.
 func (c *consumer) resolveOffsets(ctx context.Context, a *kadm.Client, partitions map[string][]int32) error {
 	starts, err := a.ListStartOffsets(ctx, c.o.topics...)
-	if err != nil {
+	if lacksOffsets(starts, err, partitions) {
 		return fmt.Errorf("listing start offsets: %w", err)
 	}
 	end := a.ListEndOffsets
@@ -47,12 +48,13 @@ func (c *consumer) resolveOffsets(ctx context.Context, a *kadm.Client, partition
 		end = a.ListCommittedOffsets // stop at the last stable offset
 	}
 	ends, err := end(ctx, c.o.topics...)
-	if err != nil {
+	if lacksOffsets(ends, err, partitions) {
 		return fmt.Errorf("listing end offsets: %w", err)
 	}
 	timed := ends
 	if !c.o.fromTime.IsZero() {
-		if timed, err = a.ListOffsetsAfterMilli(ctx, c.o.fromTime.UnixMilli(), c.o.topics...); err != nil {
+		timed, err = a.ListOffsetsAfterMilli(ctx, c.o.fromTime.UnixMilli(), c.o.topics...)
+		if lacksOffsets(timed, err, partitions) {
 			return fmt.Errorf("listing offsets by timestamp: %w", err)
 		}
 	}
@@ -78,6 +80,21 @@ func (c *consumer) resolveOffsets(ctx context.Context, a *kadm.Client, partition
 		}
 	}
 	return nil
+}
+
+// lacksOffsets reports whether the error of a listing concerns the partitions to read. Others may be offline.
+func lacksOffsets(listed kadm.ListedOffsets, err error, partitions map[string][]int32) bool {
+	if _, partial := errors.AsType[*kadm.ShardErrors](err); !partial {
+		return err != nil
+	}
+	for topic, list := range partitions {
+		for _, p := range list {
+			if _, ok := listed.Lookup(topic, p); !ok {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // beginAt returns the first offset to read, clamped to the partition's range. The client would reset an out-of-range offset to
