@@ -34,6 +34,8 @@ type copiesDir struct {
 	path  string
 	topic catalog.ID
 	now   int64
+	// shared is the number of records that the partition had when a copy was compared with it, or 0 without a comparison.
+	shared int64
 }
 
 func copiesClient(t *testing.T, b *ownBroker) admin.Client {
@@ -73,6 +75,9 @@ func (d *copiesDir) add(id, name string, values ...string) string {
 	c := &aside.Copy{ID: id, Cluster: "another", Topic: name, Missing: all, Origin: aside.Origin{Directory: "gone"}}
 	c.Log = partition.Checkpoint{
 		End: end, LastStable: end, Held: all, Segments: []partition.SegmentInfo{s}, Generations: 1,
+	}
+	if d.shared > 0 {
+		c.Missing, c.Compared = []partition.OffsetRange{{Start: d.shared, End: end}}, true
 	}
 	c.Log.ID.Topic[0] = 1
 	if name == "orders" {
@@ -128,6 +133,23 @@ func TestCopiesInADirectory(t *testing.T) {
 	copies("discard c1 c3").wantError(t, cli.ExitNotFound, "c3")
 	copies("discard c1 c2").wantOutput(t, "copy c2 .*\n.*copy c1 ")
 	copies("list").wantError(t, cli.ExitOK, "no copies")
+}
+
+// The partition may have lost or deleted the shared record while the copy's broker was stopped.
+func TestCopiesInADirectoryAreNotCompared(t *testing.T) {
+	t.Parallel()
+	live, stopped := newCopiesDir(t), newCopiesDir(t)
+	stopped.topic, stopped.shared = live.topic, 1
+	stopped.add("c1", "orders", "shared", "lost")
+	b := live.start()
+	b.must(t, "topic create saved")
+	b.must(t, "produce orders deleted")
+	b.must(t, "topic delete-records orders --before 1 --yes")
+	copies := func(line string) result { return b.ask("recover copies " + line + " --data " + stopped.path) }
+
+	copies("list").wantOutput(t, `c1 .*orders-0 +0 to 1`)
+	copies("restore c1 --to saved").wantOutput(t, `saved-0 +2 +0 +0`)
+	copies("restore c1").wantError(t, cli.ExitRefused, "1 record below the start offset")
 }
 
 // hookedReader calls a function before each read.

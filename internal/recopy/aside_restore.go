@@ -10,6 +10,7 @@ import (
 
 	"millrace/internal/admin"
 	"millrace/internal/adminapi"
+	"millrace/internal/human"
 	"millrace/node/catalog"
 )
 
@@ -26,8 +27,10 @@ type CopyOptions struct {
 	// To is the destination topic, or "" for each copy's own.
 	To string
 	// Whole selects all offsets of a copy instead of the missing ones.
-	Whole  bool
-	DryRun bool
+	Whole bool
+	// Uncompared is set if the missing offsets may include records that the partition has had, and deleted.
+	Uncompared bool
+	DryRun     bool
 	// Accept is the Code of a dry run that has Risks.
 	Accept string
 }
@@ -195,7 +198,7 @@ func (x *asideRestore) planCopy(ctx context.Context, i int) error {
 		return err
 	}
 	r.present = search.present
-	used, gone := usedIDs{}, 0
+	used, gone, belowStart := usedIDs{}, 0, 0
 	err = r.source.each(ctx, r.Start, r.End, func(record *kgo.Record) error {
 		if r.present.has(record.Offset) {
 			r.Present++
@@ -204,6 +207,9 @@ func (x *asideRestore) planCopy(ctx context.Context, i int) error {
 		// The progress proves nothing: retention, compaction or another loss may have removed a restored record.
 		if record.Offset < r.progress.next {
 			gone++
+		}
+		if record.Offset < b.start {
+			belowStart++
 		}
 		r.Records++
 		used.add(record)
@@ -215,6 +221,10 @@ func (x *asideRestore) planCopy(ctx context.Context, i int) error {
 	if gone > 0 {
 		addOnce(&x.report.Risks, "%s:%d no longer has %d records that were restored from copy %s, so they are produced again",
 			r.Topic, r.Partition, gone, r.Copy)
+	}
+	if belowStart > 0 && x.options.Uncompared && r.Topic == r.source.Topic {
+		addOnce(&x.report.Risks, "copy %s has %s below the start offset of %s:%d, which the topic may have deleted",
+			r.Copy, human.Count(belowStart, "record"), r.Topic, r.Partition)
 	}
 	switch {
 	case !r.into.described:

@@ -56,6 +56,7 @@ func (s *Set) isListed(image *catalog.Image, id partition.ID, home uint64) bool 
 }
 
 // WithOfflineCopies locks the data directory of a stopped node, and calls use with the node's id and its copies.
+// All their offsets count as missing, because the partitions may have lost more since the node compared them.
 func WithOfflineCopies(h host.Host, use func(node int32, copies []*aside.Copy) error) (err error) {
 	_, lock, err := lockOffline(h)
 	if err != nil {
@@ -69,6 +70,11 @@ func WithOfflineCopies(h host.Host, use func(node int32, copies []*aside.Copy) e
 	copies, err := aside.List(h.Disk)
 	if err != nil {
 		return err
+	}
+	for i, c := range copies {
+		if c.Compared {
+			copies[i] = withoutComparison(c)
+		}
 	}
 	return use(identity.Node, copies)
 }

@@ -84,6 +84,11 @@ func withoutStaleComparison(image *catalog.Image, c *aside.Copy) *aside.Copy {
 	if !c.Compared || !mayHaveLostMore(image, c) {
 		return c
 	}
+	return withoutComparison(c)
+}
+
+// withoutComparison returns a description of c in which all stored offsets are missing.
+func withoutComparison(c *aside.Copy) *aside.Copy {
 	voided := *c
 	voided.Missing, voided.Compared = storedRanges(c), false
 	return &voided

@@ -91,6 +91,7 @@ func restoreCopiesCommand(s *cli.Session) *cobra.Command {
 			if o.Whole && o.To == "" {
 				return cli.Usage(c, errors.New("--whole needs --to: it also restores records that the topic has deleted"))
 			}
+			o.Uncompared = q.dir != ""
 			return s.DoLong(c, func(ctx context.Context, k admin.Client) error {
 				restore := func(from copySource) error {
 					if len(from.list.Copies) == 0 {
