@@ -20,6 +20,8 @@ import (
 const (
 	featureWALVolumes = "WAL volumes"
 	reachedWrongWAL   = "(WAL volumes) start refused"
+	// spareRetries limits the starts on the spare machine that are repeated after a disk error.
+	spareRetries = 50
 )
 
 // addWALVolumes gives most brokers a second volume, and chooses which of the two stalls and fills.
@@ -125,7 +127,7 @@ func (w *walOperator) at(p phase) bool {
 	spare.SetWALLayout(sim.WALLayout{OwnVolume: true})
 	refuses := func(what string, data, log *sim.Image) bool {
 		spare.RestoreDisk(data.WithWALOf(log))
-		return w.refuses(spare, what)
+		return w.refuses(spare, what, spareRetries)
 	}
 	current := b.node.CopyDisk()
 	if !refuses("an empty WAL volume", current, nil) || !refuses("an empty data volume", nil, current) {
@@ -155,7 +157,7 @@ func (w *walOperator) at(p phase) bool {
 }
 
 // refuses starts the broker on the spare machine, and checks that it refuses because of its WAL and changes no record.
-func (w *walOperator) refuses(spare *sim.Node, what string) bool {
+func (w *walOperator) refuses(spare *sim.Node, what string, retries int) bool {
 	t := w.t
 	records := func(path string) bool { return isSegment(path) || isLogFile(path) }
 	before := contentsOf(spare, records)
@@ -174,7 +176,7 @@ func (w *walOperator) refuses(spare *sim.Node, what string) bool {
 	injected := spare.Faulty()
 	spare.Crash(sim.Kill)
 	causes := []error{store.ErrWALMissing, store.ErrWALOlder, store.ErrWALNewer, store.ErrWALForeign, wal.ErrForeign}
-	if slices.Contains(t.corruptFiles, "wal") { // the copy may have an injected corruption, which is found first
+	if t.corruptsWAL() { // the copy may have an injected corruption, which is found first
 		causes = append(causes, wal.ErrCorrupt)
 	}
 	switch {
@@ -183,8 +185,10 @@ func (w *walOperator) refuses(spare *sim.Node, what string) bool {
 		return false
 	case slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) }):
 		w.refused++
-	case injected: // a disk error has ended the start before it could be judged
-		return w.refuses(spare, what)
+	case injected && retries > 0: // a disk error has ended the start before it could be judged
+		return w.refuses(spare, what, retries-1)
+	case injected && err != nil && t.corruptsWAL(): // the copy has a bad sector, so no start can read the WAL
+		w.refused++
 	default:
 		t.violate(checks.V1, "WAL volume: %s was started with %s: got error %v, want a refusal that names the WAL", w.broker.node.Name(), what, err)
 		return false
