@@ -183,7 +183,7 @@ func (t *trial) outOfSync(b *broker) string {
 				return fmt.Sprintf("%s-%d has no leader", s.plan.Name, i)
 			}
 			p := info.Partitions[i]
-			if !slices.Contains(t.oracle.requestedFactors(s.logs[i]), len(p.Replicas)) {
+			if !t.oracle.hasValidFactor(s.logs[i], len(p.Replicas)) {
 				return fmt.Sprintf("%s-%d has the replicas %v, want a replication factor in %v",
 					s.plan.Name, i, p.Replicas, t.oracle.requestedFactors(s.logs[i]))
 			}

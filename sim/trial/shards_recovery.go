@@ -24,10 +24,37 @@ func (o *shardTracker) noteLostMajorities() {
 	for _, t := range o.image.Topics.All {
 		for i := range t.Partitions {
 			if p := t.Partitions[i]; p.Wants > 0 || o.image.Fence(p.Shard) != nil {
-				o.lostMajority[partitionKey{wire.UUID(t.ID), int32(i)}] = true
+				key := partitionKey{wire.UUID(t.ID), int32(i)}
+				o.lostMajority[key] = true
+				o.noteCreatedShort(key, p)
 			}
 		}
 	}
+}
+
+// noteCreatedShort notes a partition that is being rescued if it belongs in createdShort.
+func (o *shardTracker) noteCreatedShort(key partitionKey, p *catalog.Partition) {
+	if !p.Unborn || o.image.Level() >= level.Ten {
+		return
+	}
+	unfenced := 0
+	for _, b := range o.image.Brokers.All {
+		if !b.Fenced {
+			unfenced++
+		}
+	}
+	if unfenced < len(p.Replicas) {
+		o.createdShort[key] = unfenced
+	}
+}
+
+// hasValidFactor reports whether a partition may come to rest with that many replicas.
+func (o *oracle) hasValidFactor(l *partitionLog, replicas int) bool {
+	if slices.Contains(o.requestedFactors(l), replicas) {
+		return true
+	}
+	short, noted := o.shards.createdShort[partitionKey{l.topic.id, l.index}]
+	return o.trial.exempt(checks.ExemptCreatedShort, noted && short == replicas)
 }
 
 // mayRescue reports whether an outage may lead to the rescue of a partition with that many replicas.

@@ -66,6 +66,9 @@ var (
 	ExemptDroppedMove = forgive("outage-drops-reassignment", M5,
 		"Below level 10, a reassignment to two or four replicas may vanish if half of them were fenced.",
 		limit("two-replicas.md#rescued-partitions", "a rescue can cancel a reassignment"))
+	ExemptCreatedShort = forgive("created-during-outage", D17,
+		"Below level 10, a partition that is rescued before its creation keeps one replica for each unfenced broker.",
+		limit("two-replicas.md#rescued-partitions", "keeps too few replicas if too few brokers are up"))
 	ExemptBalancer = forgive("balancer", M5,
 		"With balancing on, a partition may have the replicas that the balancer has recorded.",
 		limit("reassignment.md#automatic-balancing", "The controller reassigns partitions in these cases"))
