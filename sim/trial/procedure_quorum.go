@@ -9,6 +9,7 @@ import (
 	"millrace/internal/adminapi"
 	"millrace/net/wire"
 	"millrace/node"
+	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/store"
 	"millrace/partition/batch"
@@ -49,6 +50,7 @@ func recoverQuorum(r *round) {
 
 	victims := slices.DeleteFunc(t.liveBrokers(), func(b *broker) bool { return b == survivor })
 	t.majorityLost = true
+	atLoss := t.oracle.shards.newest()
 	for _, b := range victims {
 		b.node.Crash(sim.Power)
 		b.lost = "it is gone"
@@ -59,9 +61,18 @@ func recoverQuorum(r *round) {
 	survivor.boot()
 	acceptLostPartitions(r, survivor, written)
 	for _, l := range t.partitions() {
-		if want := before[l]; want != nil {
-			r.step(fmt.Sprint("read ", l), func() error { return compareRecovered(r.c, l, *want) })
+		want := before[l]
+		if want == nil {
+			continue
 		}
+		r.step(fmt.Sprint("read ", l), func() error {
+			// The balancer may have taken the replica from the survivor while that was stopping.
+			unassigned := survivor.up() && !assigns(node.Newest(survivor.running), l, survivor)
+			if t.exempt(checks.ExemptNoSurvivingReplica, unassigned && !assigns(atLoss, l, survivor)) {
+				return nil
+			}
+			return compareRecovered(r.c, l, *want)
+		})
 	}
 	producer := r.newProducer().ProducerID
 	r.step("compare producer ids", func() error { return mustEqual("the new id is another one", producer != lostProducer, true) })
@@ -148,12 +159,16 @@ func chooseSurvivor(r *round, id wire.UUID, end int64) (survivor *broker, before
 	})
 	if r.err == nil {
 		before = r.site().readAll(slices.DeleteFunc(r.t.partitions(), func(l *partitionLog) bool {
-			info, _ := node.Newest(survivor.running).Topic(l.topic.plan.Name)
-			hosted := slices.Contains(info.Partitions[l.index].Replicas, int32(survivor.id))
-			return r.t.exempt(checks.ExemptNoSurvivingReplica, !hosted)
+			return r.t.exempt(checks.ExemptNoSurvivingReplica, !assigns(node.Newest(survivor.running), l, survivor))
 		}))
 	}
 	return survivor, before
+}
+
+// assigns reports whether the metadata lists a broker among a partition's replicas.
+func assigns(image *catalog.Image, l *partitionLog, b *broker) bool {
+	info, _ := image.Topic(l.topic.plan.Name)
+	return slices.Contains(info.Partitions[l.index].Replicas, int32(b.id))
 }
 
 // makeSoleVoter does what `millrace recover show` and `recover controllers` do. A power failure may interrupt the first
