@@ -14,6 +14,7 @@ import (
 	"millrace/node/shard"
 	"millrace/node/zones"
 	"millrace/partition"
+	"millrace/partition/queue"
 	"millrace/wal"
 )
 
@@ -293,6 +294,18 @@ type Partition struct {
 	LeaderEpoch int32
 	// Traffic holds the counters to which the caller adds what clients produce and fetch.
 	Traffic *shard.Traffic
+}
+
+// Queue returns a group's applied queue, or nil if it has none. It fails with NOT_LEADER_OR_FOLLOWER instead of
+// returning nil if the shard no longer serves the partition, because a reassignment takes the queues along.
+func (p Partition) Queue(group string) (*queue.Queue, wire.ErrorCode) {
+	if q := p.Shard.Queues(p.ID).Get(group); q != nil {
+		return q, wire.ErrNone
+	}
+	if found, _, code := p.Shard.Lookup(p.ID); code != wire.ErrNone || found.Log != p.Log {
+		return nil, wire.ErrNotLeaderOrFollower
+	}
+	return nil, wire.ErrNone
 }
 
 // Lookup finds a partition that this node leads. Errors:

@@ -60,7 +60,11 @@ func (s *Service) serveQueue(c *core.Request, q *adminapi.MirrorQueueRequest) (*
 	if code != wire.ErrNone {
 		return nil, code
 	}
-	return finishedRanges(at.Shard.Queues(at.ID).Get(group), sub.Epoch, q.From, rangesPerCall), nil
+	state, code := at.Queue(group)
+	if code != wire.ErrNone {
+		return nil, code
+	}
+	return finishedRanges(state, sub.Epoch, q.From, rangesPerCall), nil
 }
 
 // finishedRanges returns up to limit finished ranges of a queue, which may be nil. A queue from before the coordinator's epoch

@@ -50,7 +50,10 @@ func (s *Service) replay(c *core.Request, q *adminapi.QueueReplayRequest, r *Rep
 	if !barrier.Passed(at.Shard) {
 		return wire.ErrNotLeaderOrFollower
 	}
-	state := at.Shard.Queues(at.ID).Get(string(q.Group))
+	state, code := at.Queue(string(q.Group))
+	if code != wire.ErrNone {
+		return code
+	}
 	if state == nil {
 		r.Outcomes = slices.Repeat([]Outcome{adminapi.QueueMissing}, len(q.Replay.Letters))
 		return wire.ErrNone

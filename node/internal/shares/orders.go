@@ -141,12 +141,16 @@ func (s *Service) servePositions(received host.Instant, keys *[]wireKey) (positi
 				code = wire.ErrNotLeaderOrFollower
 			}
 		}
+		var q *queue.Queue
+		if code == wire.ErrNone {
+			q, code = at.Queue(string(k.Group))
+		}
 		p := noPosition(code)
 		if code == wire.ErrNone {
 			p.LeaderEpoch = at.LeaderEpoch
-			if q := at.Shard.Queues(at.ID).Get(string(k.Group)); q != nil {
-				p.Start, p.Lag = q.Start, q.Lag(at.Log.View().End)
-			}
+		}
+		if q != nil {
+			p.Start, p.Lag = q.Start, q.Lag(at.Log.View().End)
 		}
 		positions = append(positions, p)
 	}
