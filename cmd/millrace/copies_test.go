@@ -34,7 +34,7 @@ type copiesDir struct {
 	path  string
 	topic catalog.ID
 	now   int64
-	// shared is the number of records that the partition had when a copy was compared with it, or 0 without a comparison.
+	// shared is the number of records that a comparison has found in the partition, or 0 for an uncompared copy.
 	shared int64
 }
 
