@@ -55,7 +55,7 @@ var (
 		limit("two-replicas.md#rescued-partitions", "copies it again in full"))
 	ExemptMissingReplica = forgive("replica-not-restored", D17,
 		"The missing replicas of a rescued partition may stay out of the ISR while one of their brokers is away.",
-		limit("two-replicas.md#rescued-partitions", "waits while a surviving replica is down, and below level 10 until all"))
+		limit("two-replicas.md#rescued-partitions", "waits while at least half of the current replicas are down"))
 )
 
 // Reassignments and membership changes.
