@@ -248,7 +248,7 @@ func (e *injector) start(node int) error {
 func (e *injector) watch(ctx context.Context) error {
 	for ctx.Err() == nil {
 		for i, p := range e.nodes {
-			if !p.Ended() || !e.takeOne(i+1) {
+			if !e.takeIfEnded(i + 1) {
 				continue
 			}
 			e.complain("node %d exited unexpectedly; its last output:\n%s", i+1, p.LogTail())
@@ -262,6 +262,18 @@ func (e *injector) watch(ctx context.Context) error {
 		ctxtime.Sleep(ctx, 200*time.Millisecond)
 	}
 	return nil
+}
+
+// takeIfEnded reserves a node whose process has exited by itself. It does not look at a node that a fault has reserved,
+// because that fault may be stopping or starting the process.
+func (e *injector) takeIfEnded(node int) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.struck[node] || !e.nodes[node-1].Ended() {
+		return false
+	}
+	e.struck[node] = true
+	return true
 }
 
 // takeOne reserves this node and no other.
