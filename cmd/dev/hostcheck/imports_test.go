@@ -137,7 +137,7 @@ var importRules = map[string][]string{
 	"internal/adminapi":     {"net/wire", "node/access", "node/catalog", "partition/history"},
 	"internal/health...":    {"internal/adminapi", "internal/health", "internal/human"},
 	"internal/admin":        {"internal/adminapi", "internal/ctxtime", "internal/health", "internal/human", "node/access", "node/catalog", "node/config", "partition/explain"},
-	"internal/recopy":       {"internal/ctxtime", "partition/batch", "internal/admin", "internal/adminapi", "node/catalog", "node/schemas", "partition/history"},
+	"internal/recopy":       {"internal/ctxtime", "partition/batch", "internal/admin", "internal/adminapi", "internal/human", "node/catalog", "node/schemas", "partition/history"},
 	"internal/apply":        {"internal/admin", "internal/adminapi", "internal/human", "internal/textfile", "node/access", "node/config", "node/schemas", "internal/ctxtime"},
 	"internal/openid":       {"internal/textfile", "node/config", "node/host/keystore"},
 	"internal/clientconfig": {"internal/ctxtime", "internal/openid", "internal/osfile", "internal/textfile", "node/config", "node/host/keystore"},
