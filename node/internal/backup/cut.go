@@ -111,8 +111,13 @@ func (s *Service) ledEnds(phase int) (ends []*partitionCut) {
 	deadline := s.broker.Host.Clock.Now().Add(2 * time.Second)
 	for _, at := range led {
 		proof, ok := proofs[at.Shard.ID()].GetUntil(deadline)
-		if ok && proof.Error == wire.ErrNone && s.stillLeads(at) {
-			ends = append(ends, cutOf(at))
+		if !ok || proof.Error != wire.ErrNone {
+			continue
+		}
+		// The check follows the read, because a reassignment in between would take the queues away.
+		end := cutOf(at)
+		if s.stillLeads(at) {
+			ends = append(ends, end)
 		}
 	}
 	return ends
