@@ -105,10 +105,22 @@ func (o *shardTracker) mayHaveDropped(x *assignmentHistory, replicas []int32) bo
 	})
 }
 
-// awaitsLostBroker reports whether a rescued partition lacks its replica on one broker, and waits for a lost one.
+// awaitsLostBroker reports whether a rescued partition lacks its replica on one broker, and may wait for a lost one.
 func (o *oracle) awaitsLostBroker(l *partitionLog, intended []int32, missing int32) bool {
 	owner := o.shards.owners([]*partitionLog{l})[0]
-	return o.lostHalf(l) && !owner.has(int(missing)) && slices.ContainsFunc(intended, o.trial.isLost)
+	if !o.lostHalf(l) || owner.has(int(missing)) {
+		return false
+	}
+	if o.trial.plan.startsBelow(level.Ten) {
+		return slices.ContainsFunc(intended, o.trial.isLost)
+	}
+	down := 0
+	for _, id := range owner.nodes {
+		if o.trial.isLost(int32(id)) {
+			down++
+		}
+	}
+	return 2*down >= owner.replicas
 }
 
 // cannotTruncate reports whether a mirror's truncation of a partition would wait for a lost broker.

@@ -176,19 +176,18 @@ func (w *walOperator) refuses(spare *sim.Node, what string, retries int) bool {
 	injected := spare.Faulty()
 	spare.Crash(sim.Kill)
 	causes := []error{store.ErrWALMissing, store.ErrWALOlder, store.ErrWALNewer, store.ErrWALForeign, wal.ErrForeign}
-	if t.corruptsWAL() { // the copy may have an injected corruption, which is found first
-		causes = append(causes, wal.ErrCorrupt)
-	}
+	// An injected corruption is found first. A bad sector fails every attempt.
+	unreadable := errors.Is(err, wal.ErrCorrupt) || (err != nil && injected && retries == 0)
+	corrupt := t.exempt(checks.ExemptCorruptWALCopy, unreadable && t.corruptsWAL())
 	switch {
 	case !bytes.Equal(before, contentsOf(spare, records)):
 		t.violate(checks.V1, "WAL volume: %s changed its records when it was started with %s (error: %v)", w.broker.node.Name(), what, err)
 		return false
 	case slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) }):
 		w.refused++
+	case corrupt: // nothing was learned about the volumes, so this does not count as a refusal
 	case injected && retries > 0: // a disk error has ended the start before it could be judged
 		return w.refuses(spare, what, retries-1)
-	case injected && err != nil && t.corruptsWAL(): // the copy has a bad sector, so no start can read the WAL
-		w.refused++
 	default:
 		t.violate(checks.V1, "WAL volume: %s was started with %s: got error %v, want a refusal that names the WAL", w.broker.node.Name(), what, err)
 		return false

@@ -54,8 +54,9 @@ var (
 		"After an outage of two of its four replicas, a partition may be copied in full.",
 		limit("two-replicas.md#rescued-partitions", "copies it again in full"))
 	ExemptMissingReplica = forgive("replica-not-restored", D17,
-		"The missing replicas of a rescued partition may stay out of the ISR while one of their brokers is away.",
-		limit("two-replicas.md#rescued-partitions", "waits while at least half of the current replicas are down"))
+		"A rescued partition may lack a replica while half of its current ones are away, or any below level 10.",
+		limit("two-replicas.md#rescued-partitions",
+			"waits while at least half of the current replicas are down, and below level 10 until all have returned"))
 )
 
 // Reassignments and membership changes.

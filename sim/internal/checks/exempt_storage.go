@@ -182,4 +182,7 @@ var (
 		"A snapshot of the data volume may be accepted if no segment has changed since.",
 		limit("wal-volume.md#refused-starts",
 			"A snapshot of the data volume is accepted if no checkpoint has followed it"))
+	ExemptCorruptWALCopy = forgive("corrupt-wal-copy", V1,
+		"If the plan corrupts the WAL, a start with the wrong volume may fail on the corruption or a bad sector.",
+		limit("reliability.md#disk-failures", "Corruption in the middle of the WAL | The broker does not start."))
 )
