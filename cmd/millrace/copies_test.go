@@ -168,6 +168,9 @@ func (r hookedReader) Read(q *adminapi.CopyReadRequest) (*adminapi.CopyPage, err
 // TestCopiesAreRestoredOnce stops a restore after its first transaction: by a failure, or by a run with another copy.
 func TestCopiesAreRestoredOnce(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("it reads two copies of 10 MB many times")
+	}
 	d := newCopiesDir(t)
 	var values []string
 	for i := range 20 {
