@@ -134,7 +134,6 @@ func requestRecovery(t *trial, c *client.Client, lost []int32) (err error) {
 	}
 	response, err := c.Do(c.Any(), q)
 	if err != nil {
-		c.Turn()
 		return err
 	}
 	var result node.ToldRecovery
