@@ -13,7 +13,7 @@ import (
 type Keeper interface {
 	// MayKeep reports whether the files of a partition may have to outlive its removal from the shard.
 	MayKeep(partition.ID, aside.Origin) bool
-	// Doubts reports whether a recovery or an accepted loss may have orphaned any partition.
+	// Doubts reports whether a recovery or a loss may have orphaned any partition.
 	Doubts() bool
 }
 

@@ -93,7 +93,8 @@ func (k *keeper) load(hosted map[string]bool) error {
 
 // Doubts implements shard.Keeper.
 func (k *keeper) Doubts() bool {
-	return mayHaveOrphans(k.set.metadata.published.Peek())
+	image := k.set.metadata.published.Peek()
+	return mayHaveOrphans(image) || hasLostShard(image)
 }
 
 // MayKeep implements shard.Keeper.

@@ -210,6 +210,7 @@ func TestCopiesAfterRecoveries(t *testing.T) {
 		{"snapshot", runOrphanedBySnapshot}, {"lost destination", runLostDestination},
 		{"lost source", runLostSource}, {"second loss", runSecondLoss},
 		{"newer replica returns", runNewerReplicaReturns}, {"new topic without the holder", runNewTopicWithoutHolder},
+		{"former replica of a lost partition", runFormerReplica},
 	} {
 		for seed := range seedCount(12, 2) {
 			if err := c.run(seed); err != nil {
@@ -221,6 +222,23 @@ func TestCopiesAfterRecoveries(t *testing.T) {
 
 // levelOf lets every second seed run before the upgrade from 0.4.0 is finished.
 func levelOf(seed uint64) level.Level { return level.Ten - level.Level(seed%2) }
+
+// runFormerReplica loses the only replica of a partition, which has left a broker while that was down. No loss can be
+// accepted for such a partition, but the broker must still report its old records.
+func runFormerReplica(seed uint64) error {
+	return runStory(seed, level.Ten, func(s *story) {
+		t := s.create(1, 4, 5)
+		s.write(t, "old")
+		s.cut(4)
+		s.awaitFenced(4)
+		s.move(t, 5)
+		s.cut(5)
+		s.start(4)
+		s.acceptLosses(5)
+		s.await("broker 4 has a copy", func() bool { return len(s.copiesOf(4)) > 0 })
+		s.expect("the missing offsets", func() any { return s.copiesOf(4)[0].Missing }, "[{0 1}]")
+	})
+}
 
 // runUncleanReturn returns a follower that has the last acknowledged record only in its WAL, and cuts its power while it
 // sets the copy aside.

@@ -69,6 +69,21 @@ func hasQuorum(image *catalog.Image, id uint64) bool {
 	return ok && listed.Fence == nil && listed.Suffice(image.Present(listed))
 }
 
+// hasLostShard reports whether all disks of a shard with partitions are declared lost. The catalog records no loss for
+// those partitions, because they cannot resume.
+func hasLostShard(image *catalog.Image) bool {
+	if image.Gone.Len() == 0 {
+		return false
+	}
+	survives := func(m catalog.Member) bool { return !declaredLost(image, m.Directory) }
+	for _, listed := range image.Shards.All {
+		if listed.Partitions > 0 && !slices.ContainsFunc(listed.Members, survives) {
+			return true
+		}
+	}
+	return false
+}
+
 // isForeignCopy reports whether an operator has brought a copy from another cluster.
 func isForeignCopy(image *catalog.Image, c *aside.Copy) bool {
 	return c.Cluster != "" && c.Cluster != image.ClusterID

@@ -159,15 +159,15 @@ func (r *rescuer) pass(image *catalog.Image) (again time.Duration) {
 	return again
 }
 
-// mayHideOrphans reports whether a shard is listed as empty and can never elect a leader again, in a cluster that has
-// had a recovery or a loss. Its replicas may have records that the cluster lacks, which only its removal sets aside.
+// mayHideOrphans reports whether a shard is listed as empty and can never elect a leader again. Its replicas may have
+// records that the cluster lacks, which only its removal sets aside.
 func mayHideOrphans(image *catalog.Image, listed *catalog.Shard) bool {
 	if listed.Partitions > 0 {
 		return false
 	}
 	left := slices.DeleteFunc(slices.Clone(listed.Members), func(m catalog.Member) bool { return !mayReturn(image, m) })
 	lost, _ := quorumLost(len(listed.Members), len(left))
-	return lost && mayHaveOrphans(image)
+	return lost
 }
 
 // onlyReceives reports whether all partitions of a shard are still being copied into it, so that it has none to rescue.
