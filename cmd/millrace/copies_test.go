@@ -36,6 +36,8 @@ type copiesDir struct {
 	now   int64
 	// shared is the number of records that a comparison has found in the partition, or 0 for an uncompared copy.
 	shared int64
+	// transactional makes the records of a copy part of a transaction, without a marker.
+	transactional bool
 }
 
 func copiesClient(t *testing.T, b *ownBroker) admin.Client {
@@ -65,7 +67,11 @@ func (d *copiesDir) add(id, name string, values ...string) string {
 	var file []byte
 	for i, value := range values {
 		records := []batch.Record{{Timestamp: d.now, Key: []byte("key"), Value: []byte(value)}}
-		b, err := batch.Encode(nil, batch.Header{ProducerID: batch.NoProducer}, records, nil)
+		header := batch.Header{ProducerID: batch.NoProducer}
+		if d.transactional {
+			header = batch.Header{ProducerID: 1, BaseSequence: int32(i), Attributes: batch.TransactionalBit}
+		}
+		b, err := batch.Encode(nil, header, records, nil)
 		noError(d.t, err)
 		batch.StampOffset(b, int64(i), 0)
 		file = append(file, b...)
@@ -150,6 +156,44 @@ func TestCopiesInADirectoryAreNotCompared(t *testing.T) {
 	copies("list").wantOutput(t, `c1 .*orders-0 +0 to 1`)
 	copies("restore c1 --to saved").wantOutput(t, `saved-0 +2 +0 +0`)
 	copies("restore c1").wantError(t, cli.ExitRefused, "1 record below the start offset")
+}
+
+func TestCopiesInADirectoryAwaitAnOpenTransaction(t *testing.T) {
+	t.Parallel()
+	live, stopped := newCopiesDir(t), newCopiesDir(t)
+	stopped.topic, stopped.shared = live.topic, 1
+	stopped.add("plain", "orders", "lost")
+	stopped.transactional = true
+	stopped.add("open", "orders", "shared", "lost")
+	b := live.start()
+	producer, err := kgo.NewClient(kgo.SeedBrokers(b.Listen), kgo.TransactionalID("open"),
+		kgo.TransactionTimeout(10*time.Minute))
+	noError(t, err)
+	defer producer.Close()
+	noError(t, producer.BeginTransaction())
+	noError(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte("shared")}).FirstErr())
+	restore := func(id string) result { return b.ask("recover copies restore " + id + " --data " + stopped.path) }
+
+	restore("open").wantError(t, cli.ExitRefused, "still open at offset 0")
+	restore("plain").wantOutput(t, `orders-0 +1 `)
+}
+
+func TestCopiesOfATopicMayIncludeAnUnreadableOne(t *testing.T) {
+	t.Parallel()
+	live, stopped := newCopiesDir(t), newCopiesDir(t)
+	stopped.topic = live.topic
+	stopped.add("c1", "orders", "restored")
+	dir := filepath.Dir(stopped.add("c2", "orders", "left out"))
+	noError(t, os.WriteFile(filepath.Join(dir, "description"), []byte("x"), 0o600))
+	b := live.start()
+	copies := func(line string) result { return b.ask("recover copies " + line + " --data " + stopped.path) }
+
+	for _, command := range []string{"list", "restore", "discard", "restore"} {
+		copies(command+" --topic orders").wantError(t, cli.ExitFailed, "copy c2 may be of this topic")
+	}
+	b.ask(readOrders).want(t, cli.ExitOK, "restored\n")
+	copies("discard c2").wantOutput(t, "discarded copy c2")
+	copies("restore --topic orders").wantError(t, cli.ExitNotFound, "no copy")
 }
 
 // hookedReader calls a function before each read.

@@ -53,6 +53,24 @@ func (c *committedCopy) start() int64 {
 	return start
 }
 
+// precedesLoss reports whether a transaction that the partition has open at an offset is from before the loss.
+func (c *committedCopy) precedesLoss(ctx context.Context, offset int64) (precedes bool, err error) {
+	if len(c.Missing) == 0 {
+		return false, nil
+	}
+	if lost := c.Missing[0].Start; lost > c.Start || offset < lost {
+		return offset < lost, nil
+	}
+	// No comparison shows where the loss begins. So the transaction counts if the copy has one at the same offset.
+	scan := asideScan{AsideCopy: c.AsideCopy, onGap: func(_, _ int64) error { return nil }}
+	scan.onRecord = func(r *kgo.Record) error {
+		precedes = r.Attrs.IsTransactional() && !r.Attrs.IsControl()
+		return nil
+	}
+	err = scan.run(ctx, offset, min(offset+1, c.End))
+	return precedes, err
+}
+
 // wants reports whether a record is to be restored if it is committed.
 func (c *committedCopy) wants(r *kgo.Record) bool {
 	return c.selected.has(r.Offset) || (r.Attrs.IsTransactional() && c.begun[r.ProducerID].has(r.Offset))

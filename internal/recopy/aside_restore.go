@@ -185,7 +185,13 @@ func (x *asideRestore) planCopy(ctx context.Context, i int) error {
 		return err
 	}
 	b := bounds[admin.TopicPartition{Topic: r.Topic, Partition: r.Partition}]
-	if missing := r.source.Missing; r.Topic == r.source.Topic && len(missing) > 0 && b.stable < min(b.end, missing[0].Start) {
+	hidden := false
+	if r.Topic == r.source.Topic && b.stable < b.end {
+		if hidden, err = r.source.precedesLoss(ctx, b.stable); err != nil {
+			return err
+		}
+	}
+	if hidden {
 		return refusef("unless it ends by its timeout, abort it with `millrace transaction abort`; a restore then includes "+
 			"all its records if the copy has its commit",
 			"%s:%d has a transaction from before the loss that is still open at offset %d, and would hide restored records",

@@ -115,7 +115,8 @@ func directorySource(disk host.Disk, node int32, copies []*aside.Copy) copySourc
 	}
 }
 
-// filter removes the copies that are not selected. It fails unless every id is found.
+// filter removes the copies that are not selected. It fails unless every id is found. A copy of an unknown topic makes
+// the selection by topic incomplete.
 func (q *copySelection) filter(list *admin.Copies) error {
 	for _, id := range q.ids {
 		if !slices.ContainsFunc(list.Copies, func(c adminapi.Copy) bool { return c.ID == id }) {
@@ -127,6 +128,12 @@ func (q *copySelection) filter(list *admin.Copies) error {
 		list.Copies = slices.DeleteFunc(list.Copies, func(c adminapi.Copy) bool { return !slices.Contains(q.ids, c.ID) })
 	}
 	if q.topic != "" {
+		for _, c := range list.Copies {
+			if c.Unreadable != "" {
+				reason := fmt.Sprintf("copy %s may be of this topic, but its description is unreadable", c.ID)
+				list.Unknown = append(list.Unknown, admin.UnknownCopies{Broker: c.Broker, Reason: reason})
+			}
+		}
 		other := func(c adminapi.Copy) bool { return c.Topic != q.topic && c.TopicID != q.topic }
 		list.Copies = slices.DeleteFunc(list.Copies, other)
 	}
@@ -142,7 +149,7 @@ func noCopy(list *admin.Copies, which string) error {
 	return &admin.Error{Kind: admin.NotFound, Message: "there is no copy " + which, Hint: hint}
 }
 
-// incomplete returns an error if some brokers could not be asked.
+// incomplete returns an error if the list may lack copies.
 func incomplete(list *admin.Copies) error {
 	if len(list.Unknown) == 0 {
 		return nil
@@ -153,6 +160,7 @@ func incomplete(list *admin.Copies) error {
 	}
 	return &cli.Failure{
 		Exit: cli.ExitFailed, Message: strings.Join(texts, "; "),
-		Hint: "repeat the command when all brokers are up, or use --data on a stopped broker's machine",
+		Hint: "repeat the command when all brokers are up, or use --data on a stopped broker's machine; " +
+			"for an unreadable copy, see docs/set-aside-copies.md",
 	}
 }
