@@ -49,7 +49,8 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 		Long: "Read records from topics and print them until interrupted, or until --count, --until-end or --timeout ends the command. " +
 			"Without --group it reads independently, by default from the end. With --group it joins a consumer group, shares the " +
 			"partitions with the other members, and resumes from the committed offsets. With --share-group it reads the topics as a queue, " +
-			"and accepts each record after it was written to the output.\n\n" +
+			"and accepts each record after it was written to the output. " +
+			"Except with --share-group, the exit code is 8 if --timeout passes while a partition has no leader.\n\n" +
 			"On a terminal, keys and values with a schema id are shown as JSON. A pipe or file gets their exact bytes, unless --decode, " +
 			"--registry or --avro-json is given. --format json has both: it adds the fields keyDecoded and valueDecoded. " +
 			"--key-format and --value-format decode numbers, UUIDs and the records of __consumer_offsets, which have no schema id.",
@@ -171,6 +172,9 @@ func consume(ctx context.Context, s *cli.Session, o consumeOptions) error {
 	flushErr := c.out.Flush()
 	if err == nil {
 		err = flushErr
+	}
+	if err == nil && c.timedOut {
+		err = c.checkLeaders(partitions)
 	}
 	finishErr := c.finish(ctx) // the member leaves its group after an error too
 	return cmp.Or(err, finishErr)

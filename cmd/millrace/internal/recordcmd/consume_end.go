@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/cmd/millrace/internal/cli"
@@ -18,6 +20,23 @@ func (o *consumeOptions) commitInterval() time.Duration {
 		return most
 	}
 	return min(max(o.timeout/4, least), most)
+}
+
+// checkLeaders fails if the client's last metadata has no leader for a partition, because an idle timeout then does not
+// mean that all records were read.
+func (c *consumer) checkLeaders(partitions map[string][]int32) error {
+	for _, topic := range c.o.topics {
+		for _, p := range slices.Sorted(slices.Values(partitions[topic])) {
+			if _, _, err := c.client.PartitionLeader(topic, p); errors.Is(err, kerr.LeaderNotAvailable) {
+				return &cli.Failure{
+					Exit:    cli.ExitInconclusive,
+					Message: fmt.Sprintf("%s-%d has no leader, so it may have unread records", topic, p),
+					Hint:    "`millrace cluster health` shows the cause",
+				}
+			}
+		}
+	}
+	return nil
 }
 
 // finish leaves the group and closes the client. It waits only briefly after an interrupt, and after an idle timeout if a broker does
