@@ -13,7 +13,6 @@ import (
 // TestMutantsInLastingFaults plants bugs that heal when the fault ends, so that only a lasting one shows them.
 func TestMutantsInLastingFaults(t *testing.T) {
 	for name, kind := range map[string]string{
-		"announcement-never-lapses":    lastingDead,
 		"broken-link-not-relayed":      lastingLink,
 		"deposed-leader-holds-produce": lastingIsolated,
 		"election-timeouts-fixed":      lastingDistant,

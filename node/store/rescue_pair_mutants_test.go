@@ -1,0 +1,13 @@
+//go:build mutants
+
+package store
+
+import (
+	"testing"
+
+	"millrace/node/host/mutant/mutanttest"
+)
+
+func TestRescueMutantsAreFound(t *testing.T) {
+	mutanttest.Search(t, "announcement-never-lapses", 3, runLeaderOfTwo)
+}
