@@ -9,5 +9,6 @@ import (
 )
 
 func TestRescueMutantsAreFound(t *testing.T) {
-	mutanttest.Search(t, "announcement-never-lapses", 3, runLeaderOfTwo)
+	mutanttest.Search(t, "announcement-never-lapses", 3, runStoppedFollower)
+	mutanttest.Search(t, "disk-stalled-sends-heartbeats", 3, runStalledFollower)
 }

@@ -4,23 +4,37 @@ import (
 	"testing"
 
 	"millrace/node/level"
+	"millrace/sim"
 )
 
 func TestLeaderOfTwoIsRescued(t *testing.T) {
 	for seed := range seedCount(3, 1) {
-		if err := runLeaderOfTwo(seed); err != nil {
-			t.Errorf("seed %d: %v", seed, err)
+		if err := runStoppedFollower(seed); err != nil {
+			t.Errorf("stopped follower, seed %d: %v", seed, err)
+		}
+		if err := runStalledFollower(seed); err != nil {
+			t.Errorf("stalled follower, seed %d: %v", seed, err)
 		}
 	}
 }
 
-// runLeaderOfTwo stops the follower of two replicas below level 10, where there are no grants. The leader steps down but
-// keeps running, so the controller rescues the partition only when the leader's announcement lapses.
-func runLeaderOfTwo(seed uint64) error {
+// runStoppedFollower needs the leader's announcement to lapse, because the leader steps down but keeps running.
+func runStoppedFollower(seed uint64) error {
+	return runLeaderOfTwo(seed, func(s *story) { s.cut(5) })
+}
+
+// runStalledFollower needs the follower to stop responding to heartbeats, or the leader would never step down.
+func runStalledFollower(seed uint64) error {
+	return runLeaderOfTwo(seed, func(s *story) { s.nodes[4].HangDisk(sim.DiskWrites | sim.DiskSyncs) })
+}
+
+// runLeaderOfTwo fails broker 5, the follower of two replicas. Below level 10 there are no grants, so writes resume only
+// after a rescue.
+func runLeaderOfTwo(seed uint64, fail func(*story)) error {
 	return runStory(seed, level.Nine, func(s *story) {
 		t := s.create(1, 4, 5)
 		s.write(t, "before")
-		s.cut(5)
+		fail(s)
 		s.awaitFenced(5)
 		s.write(t, "after")
 		s.expectValues(4, t, "before", "after")

@@ -21,7 +21,6 @@ func TestMutantsInLastingFaults(t *testing.T) {
 		"disk-read-not-watched":           lastingHungDisk,
 		"disk-slow-without-comparison":    lastingSlowDisks,
 		"disk-returns-before-catching-up": lastingHungDisk,
-		"disk-stalled-sends-heartbeats":   lastingHungDisk,
 		"disk-demoted-is-preferred":       lastingSlowDisk,
 		"disk-slow-keeps-leading":         lastingSlowDisk,
 		"disk-stalled-accepts-clients":    lastingHungDisk,
