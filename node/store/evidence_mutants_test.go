@@ -16,7 +16,7 @@ func TestEvidenceMutantsAreFound(t *testing.T) {
 		"lookup-within-dial-timeout":       func(seed uint64) error { return runRollingRestart(seed, 5*time.Second) },
 		"lookup-failure-forgets-addresses": runWithoutNameServer,
 		"other-cluster-is-a-rejection":     func(seed uint64) error { return runOtherCluster(seed, "secret") },
-		"rescue-on-any-fence":              func(seed uint64) error { return withPairs(seed, 3, (*fencedWorld).shortAbsences) },
+		"rescue-on-any-fence":              runShortAbsencesWithoutGrants,
 		"fence-outlives-its-reason":        runLateFence,
 		"sessions-expire-during-own-pause": runSharedPause,
 		"disk-shared-stall-withdraws":      runSharedStall,

@@ -9,6 +9,7 @@ import (
 
 	"millrace/internal/diskwatch"
 	"millrace/node/host"
+	"millrace/node/level"
 	"millrace/sim"
 )
 
@@ -46,7 +47,10 @@ func (c *clusterWorld) follower() int { return int(c.sets[0].Controller()) % len
 
 // withPairs runs a script under load on shards of two replicas, once the controller is entitled to recover shards.
 func withPairs(seed uint64, nodes int, script func(*fencedWorld, host.Host) error) error {
-	f := newFencedWorld(seed, nodes)
+	return newFencedWorld(seed, nodes).onPairs(script)
+}
+
+func (f *fencedWorld) onPairs(script func(*fencedWorld, host.Host) error) error {
 	return f.drive(func(h host.Host) error {
 		if err := f.begin(h, []int32{1, 2}, []int32{2, 3}, []int32{3, 1}); err != nil {
 			return err
@@ -61,13 +65,23 @@ func withPairs(seed uint64, nodes int, script func(*fencedWorld, host.Host) erro
 
 func TestShortAbsenceDiscardsNoReplica(t *testing.T) {
 	for seed := range seedCount(2, 1) {
-		if err := withPairs(seed, 3, (*fencedWorld).shortAbsences); err != nil {
+		if err := withPairs(seed, 3, (*fencedWorld).shortAndLongAbsences); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
+		}
+		if err := runShortAbsencesWithoutGrants(seed); err != nil {
+			t.Errorf("level 9, seed %d: %v", seed, err)
 		}
 	}
 }
 
-// shortAbsences has a broker fenced by a disk stall and by a restart. Not even a long stall costs its replicas.
+// runShortAbsencesWithoutGrants runs below level 10, where a longer absence leads to a rescue.
+func runShortAbsencesWithoutGrants(seed uint64) error {
+	f := newFencedWorld(seed, 3)
+	f.options = func(_ int, o *Options) { o.Knows = level.Nine }
+	return f.onPairs((*fencedWorld).shortAbsences)
+}
+
+// shortAbsences has a broker fenced by a disk stall and by a restart, which must not cost its replicas.
 func (f *fencedWorld) shortAbsences(h host.Host) error {
 	victim := f.follower()
 	f.nodes[victim].HangDisk(writesAndSyncs)
@@ -81,7 +95,13 @@ func (f *fencedWorld) shortAbsences(h host.Host) error {
 		return err
 	}
 	h.Clock.Sleep(3 * time.Second)
-	if err := errors.Join(f.up(h, victim), f.neverLogged(logRescue)); err != nil {
+	return errors.Join(f.up(h, victim), f.neverLogged(logRescue))
+}
+
+// shortAndLongAbsences adds a long stall. With grants, not even that costs a replica.
+func (f *fencedWorld) shortAndLongAbsences(h host.Host) error {
+	victim := f.follower()
+	if err := f.shortAbsences(h); err != nil {
 		return err
 	}
 	h.Clock.Sleep(time.Second)
