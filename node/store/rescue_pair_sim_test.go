@@ -28,8 +28,8 @@ func runStalledFollower(seed uint64) error {
 	return runLeaderOfTwo(seed, func(s *story) { s.nodes[4].HangDisk(sim.DiskWrites | sim.DiskSyncs) })
 }
 
-// runLeaderOfTwo fails broker 5, the follower of two replicas. Below level 10 there are no grants, so writes resume only
-// after a rescue.
+// runLeaderOfTwo fails broker 5, the follower of two replicas. Below level 10 there are no grants, so writes resume
+// only after a rescue.
 func runLeaderOfTwo(seed uint64, fail func(*story)) error {
 	return runStory(seed, level.Nine, func(s *story) {
 		t := s.create(1, 4, 5)
