@@ -89,12 +89,10 @@ func (a *pendingSnapshot) dropOrphans(r *replica) {
 	}
 }
 
-// savesUnlisted reports whether an unapplied entry must be applied to the partitions that the snapshot lacks, because
-// it is committed and they may be set aside.
-func (a *pendingSnapshot) savesUnlisted(r *replica, index uint64) bool {
+// provesCommitted reports whether the snapshot's lineage shows that an unapplied local entry is committed.
+func (a *pendingSnapshot) provesCommitted(r *replica, index uint64) bool {
 	id := r.lineage.at(index)
-	committed := id != 0 && id == a.lineage.at(index)
-	return committed && r.o.Keeper != nil && r.o.Keeper.Doubts()
+	return id != 0 && id == a.lineage.at(index)
 }
 
 // applyUnlisted applies a committed record to a partition that the snapshot lacks, as far as its copy needs it.

@@ -114,13 +114,15 @@ func (a *pendingSnapshot) apply(r *replica) error {
 	if term, _ := r.window.Term(a.last); term != a.term { // another leader has replaced entries
 		a.last = 0
 	}
+	// Partitions that the snapshot lacks need their committed entries only if they may be set aside.
+	doubts := r.o.Keeper != nil && r.o.Keeper.Doubts()
 	for index := max(r.applied, a.last) + 1; index <= end; index++ {
 		s := r.window.slot(index)
 		if r.partitions.needsDisk(s) {
 			r.loadEntries(index, end)
 			break
 		}
-		if err := a.applyEntry(r.partitions, s, a.savesUnlisted(r, index)); err != nil {
+		if err := a.applyEntry(r.partitions, s, doubts && a.provesCommitted(r, index)); err != nil {
 			return err
 		}
 		a.last, a.term = index, s.entry.GetTerm()

@@ -18,9 +18,9 @@ func AfterRecovery(image *catalog.Image) bool {
 	return mayHaveOrphans(image) || image.HasDocument(catalog.RemoteLoss)
 }
 
-// mayHaveOrphans reports whether the catalog was recovered, or records a partition's loss of records.
+// mayHaveOrphans reports whether the catalog was recovered, or a partition has lost records or all its replicas.
 func mayHaveOrphans(image *catalog.Image) bool {
-	return image.Generation > 1 || image.HasLosses()
+	return image.Generation > 1 || image.HasLosses() || hasLostShard(image)
 }
 
 // CopyHolders returns the brokers that can have such copies: all whose data directories are not declared lost.

@@ -237,6 +237,8 @@ func runFormerReplica(seed uint64) error {
 		s.acceptLosses(5)
 		s.await("broker 4 has a copy", func() bool { return len(s.copiesOf(4)) > 0 })
 		s.expect("the missing offsets", func() any { return s.copiesOf(4)[0].Missing }, "[{0 1}]")
+		// Otherwise neither the bucket nor `topic delete` considers the copies of a broker that is down.
+		s.expect("AfterRecovery", func() any { return AfterRecovery(s.sets[3].Catalog()) }, "true")
 	})
 }
 

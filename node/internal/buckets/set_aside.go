@@ -63,7 +63,7 @@ type asidePins struct {
 	unknown []int32
 }
 
-// readAsidePins asks all brokers, unless the cluster has never had a recovery.
+// readAsidePins asks all brokers, unless the cluster has had neither a recovery nor a loss.
 func (k *Bucket) readAsidePins(image *catalog.Image) (p asidePins) {
 	if k != k.service.Tier || !store.AfterRecovery(image) {
 		return p
