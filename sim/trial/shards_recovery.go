@@ -111,16 +111,11 @@ func (o *oracle) awaitsLostBroker(l *partitionLog, intended []int32, missing int
 	if !o.lostHalf(l) || owner.has(int(missing)) {
 		return false
 	}
-	if o.trial.plan.startsBelow(level.Ten) {
+	if o.shards.newest().Level() < level.Ten {
 		return slices.ContainsFunc(intended, o.trial.isLost)
 	}
-	down := 0
-	for _, id := range owner.nodes {
-		if o.trial.isLost(int32(id)) {
-			down++
-		}
-	}
-	return 2*down >= owner.replicas
+	down := filter(owner.nodes, func(id int) bool { return o.trial.isLost(int32(id)) })
+	return 2*len(down) >= owner.replicas
 }
 
 // cannotTruncate reports whether a mirror's truncation of a partition would wait for a lost broker.
