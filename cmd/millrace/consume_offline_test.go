@@ -3,7 +3,6 @@ package main
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/millracetest"
@@ -25,11 +24,11 @@ func TestIdleConsumerReportsAnOfflinePartition(t *testing.T) {
 		}
 	}
 	cluster.Kill(3)
-	// The controller takes a moment to miss the broker.
-	idle := run("consume orders --timeout 500ms")
-	for deadline := time.Now().Add(hang); idle.code == cli.ExitOK && time.Now().Before(deadline); {
+	var idle result
+	eventually(t, "an idle consumer fails once the controller has missed the broker", func() bool {
 		idle = run("consume orders --timeout 500ms")
-	}
+		return idle.code != cli.ExitOK
+	})
 	idle.wantError(t, cli.ExitInconclusive, "orders-1 has no leader")
 	run("consume orders:0 --timeout 500ms").want(t, cli.ExitOK, "")
 }

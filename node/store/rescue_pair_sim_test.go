@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"millrace/node/level"
-	"millrace/sim"
 )
 
 func TestLeaderOfTwoIsRescued(t *testing.T) {
@@ -25,7 +24,7 @@ func runStoppedFollower(seed uint64) error {
 
 // runStalledFollower needs the follower to stop responding to heartbeats, or the leader would never step down.
 func runStalledFollower(seed uint64) error {
-	return runLeaderOfTwo(seed, func(s *story) { s.nodes[4].HangDisk(sim.DiskWrites | sim.DiskSyncs) })
+	return runLeaderOfTwo(seed, func(s *story) { s.nodes[4].HangDisk(writesAndSyncs) })
 }
 
 // runLeaderOfTwo fails broker 5, the follower of two replicas. Below level 10 there are no grants, so writes resume
