@@ -45,7 +45,15 @@ func TestProcedureSetAsideCopies(t *testing.T) {
 	}
 
 	p.sh("for id in 4 5; do ssh broker$id systemctl start millrace; done")
+	eventually(t, "the list of copies is complete", func() bool {
+		out, err = p.try("millrace recover copies list")
+		return err == nil
+	})
+	if strings.Count(out, "orders-0") != 2 {
+		t.Fatalf("got %q from the first list that succeeds, want both copies", out)
+	}
 	await("millrace cluster health", "the cluster may lack offsets 1 to 2", 2)
+	p.prints("millrace broker drain 4 --dry-run 2>&1", "broker 4 has set-aside copies")
 	p.follow(page, "Saving copies before you delete a topic")
 	wantRecords("orders-saved", "common lost-1 lost-2")
 	steps := p.blocks(page, "Restoring the records", 3)

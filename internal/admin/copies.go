@@ -25,6 +25,13 @@ type Copies struct {
 type UnknownCopies struct {
 	Broker int32  `json:"broker"`
 	Reason string `json:"reason"`
+	// UndecidedTopic is empty, unless the broker has responded and only its copies of that topic are unknown.
+	adminapi.UndecidedTopic
+}
+
+// Concerns reports whether the unknown copies may be of the topic with a name or an id.
+func (u UnknownCopies) Concerns(topic string) bool {
+	return u.TopicID == "" || u.TopicID == topic || u.Topic == topic
 }
 
 // Copies lists the copies of the topics that the client may describe.
@@ -47,10 +54,16 @@ func (k Client) Copies(ctx context.Context) (*Copies, error) {
 	}
 	slices.Sort(holders)
 	for _, id := range slices.Compact(holders) {
-		if r, asked := replies[id]; !asked {
-			all.Unknown = append(all.Unknown, UnknownCopies{id, "it is down"})
-		} else if r.err != nil {
-			all.Unknown = append(all.Unknown, UnknownCopies{id, r.err.Error()})
+		switch r, asked := replies[id]; {
+		case !asked:
+			all.Unknown = append(all.Unknown, UnknownCopies{Broker: id, Reason: "it is down"})
+		case r.err != nil:
+			all.Unknown = append(all.Unknown, UnknownCopies{Broker: id, Reason: r.err.Error()})
+		default:
+			for _, t := range r.value.Undecided {
+				reason := "it may yet set aside an old replica of topic " + cmp.Or(t.Topic, t.TopicID)
+				all.Unknown = append(all.Unknown, UnknownCopies{id, reason, t})
+			}
 		}
 	}
 	all.Sort()
@@ -81,7 +94,12 @@ func (c *Copies) DeletionWarning(topicID string) string {
 	}
 	var unknown []int32
 	for _, u := range c.Unknown {
-		unknown = append(unknown, u.Broker)
+		switch u.TopicID {
+		case "":
+			unknown = append(unknown, u.Broker)
+		case topicID:
+			texts = append(texts, fmt.Sprintf("any that broker %d is about to set aside", u.Broker))
+		}
 	}
 	if len(unknown) > 0 && c.afterRecovery {
 		texts = append(texts, "any on "+human.Brokers(unknown)+", which could not be asked")
@@ -93,11 +111,26 @@ func (c *Copies) DeletionWarning(topicID string) string {
 		"; see `millrace recover copies list`"
 }
 
+// RemovalWarning says which copies are lost with the disk of a broker, or returns "" if none are.
+func (c *Copies) RemovalWarning(broker int32) string {
+	const advice = "and a drain does not move them: see `millrace recover copies list` before you remove it"
+	if slices.ContainsFunc(c.Copies, func(x adminapi.Copy) bool { return x.Broker == broker }) {
+		return fmt.Sprintf("broker %d has set-aside copies with records that the cluster may lack, %s", broker, advice)
+	}
+	for _, u := range c.Unknown {
+		likely := c.afterRecovery || u.TopicID != ""
+		if u.Broker == broker && likely {
+			return fmt.Sprintf("broker %d may have set-aside copies (%s), %s", broker, u.Reason, advice)
+		}
+	}
+	return ""
+}
+
 // CopyWarnings returns the DeletionWarning of each existing topic that has one, by name. A failure becomes a warning.
 func (k Client) CopyWarnings(ctx context.Context, names []string) map[string]string {
 	warnings := map[string]string{}
 	copies, err := k.Copies(ctx)
-	if err == nil && len(copies.Copies) == 0 && !copies.afterRecovery {
+	if err == nil && len(copies.Copies) == 0 && len(copies.Unknown) == 0 {
 		return warnings
 	}
 	var ids map[string]string

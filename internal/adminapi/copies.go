@@ -20,10 +20,18 @@ const (
 // BrokerCopies are the copies of one broker.
 type BrokerCopies struct {
 	Copies []Copy `json:"copies"`
+	// Undecided are the topics with an old replica that the broker may yet set aside.
+	Undecided []UndecidedTopic `json:"undecided,omitempty"`
 	// Brokers are all that can have copies, including those that are down.
 	Brokers []int32 `json:"brokers"`
 	// AfterRecovery means that the cluster has had a recovery or an accepted loss.
 	AfterRecovery bool `json:"afterRecovery,omitempty"`
+}
+
+// UndecidedTopic identifies a topic as a Copy does.
+type UndecidedTopic struct {
+	Topic   string `json:"topic,omitempty"`
+	TopicID string `json:"topicId,omitempty"`
 }
 
 // Copy describes a replica that a broker has set aside.

@@ -117,9 +117,9 @@ var (
 	CopySetAside = define(Kind{
 		Name: "copy-set-aside", Severity: Warning,
 		Meaning: "A broker has set aside a replica with records that the cluster may lack.",
-		Cause:   "the cluster has continued without that replica, after a recovery or an unclean election",
-		Action: "see `millrace recover copies list`, save the records with `millrace recover copies restore COPY`, " +
-			"then run `millrace recover copies discard COPY`",
+		Cause:   "the partition has continued without that replica after a recovery, or has lost the newer ones",
+		Action: "see `millrace recover copies list`, save the records with `millrace recover copies restore COPY` " +
+			"(with `--to TOPIC --whole` if no replica has survived), then run `millrace recover copies discard COPY`",
 	})
 	RetentionPaused = define(Kind{
 		Name: "retention-paused", Severity: Warning, Meaning: "Retention of restored or recovered topics is paused.",

@@ -41,6 +41,8 @@ type keptCopy struct {
 	reportFrom host.Instant
 }
 
+func (c keptCopy) isReported(now host.Instant) bool { return c.Orphaned || now >= c.reportFrom }
+
 func newKeeper(s *Set) *keeper {
 	t := s.host.Tasks
 	return &keeper{set: s, waiter: t.NewWaiter(), lock: locks.NewLock(t), copies: host.NewSnapshot(t, new([]keptCopy))}
@@ -198,7 +200,7 @@ func (k *keeper) replace(id string, updated *aside.Copy) (err error) {
 // AsideCopies returns the copies that this broker has set aside. The caller must not modify them.
 func (s *Set) AsideCopies() (all []*aside.Copy) {
 	for _, c := range *s.keeper.copies.Peek() {
-		if c.Orphaned || s.host.Clock.Now() >= c.reportFrom {
+		if c.isReported(s.host.Clock.Now()) {
 			// A restore may follow a loss before the next review.
 			all = append(all, withoutStaleComparison(s.metadata.published.Peek(), c.Copy))
 		}

@@ -179,6 +179,24 @@ func (s *story) copiesOf(broker int) (all []*aside.Copy) {
 	return all
 }
 
+// expectUndecidedUntilListed checks that a broker reports its old replica without a gap: as undecided, then as a copy.
+func (s *story) expectUndecidedUntilListed(broker int) {
+	s.do(func() error {
+		return s.on(s.h, broker-1, func(h host.Host, set *Set) error {
+			for end := h.Clock.Now().Add(time.Minute); h.Clock.Now() < end; h.Clock.Sleep(20 * time.Millisecond) {
+				undecided, err := set.UndecidedReplicas(set.Catalog())
+				switch listed := len(set.AsideCopies()) > 0; {
+				case err != nil || len(undecided) == 0 && listed:
+					return err
+				case len(undecided) == 0:
+					return fmt.Errorf("broker %d: got neither an undecided replica nor a copy, want one", broker)
+				}
+			}
+			return fmt.Errorf("broker %d: got an undecided replica for a minute, want a copy", broker)
+		})
+	})
+}
+
 // expectNoCopies lets removed shards be abandoned, and checks that the brokers have no directory of a copy.
 func (s *story) expectNoCopies(brokers ...int) {
 	s.h.Clock.Sleep(2 * abandonAfter)
@@ -235,7 +253,7 @@ func runFormerReplica(seed uint64) error {
 		s.cut(5)
 		s.start(4)
 		s.acceptLosses(5)
-		s.await("broker 4 has a copy", func() bool { return len(s.copiesOf(4)) > 0 })
+		s.expectUndecidedUntilListed(4)
 		s.expect("the missing offsets", func() any { return s.copiesOf(4)[0].Missing }, "[{0 1}]")
 		// Otherwise neither the bucket nor `topic delete` considers the copies of a broker that is down.
 		s.expect("AfterRecovery", func() any { return AfterRecovery(s.sets[3].Catalog()) }, "true")

@@ -10,6 +10,7 @@ import (
 	"millrace/node/access"
 	"millrace/node/aside"
 	"millrace/node/aside/copyread"
+	"millrace/node/catalog"
 	"millrace/node/internal/core"
 	"millrace/node/store"
 )
@@ -37,14 +38,37 @@ func permission(to access.Operation, topic string) core.Permission {
 }
 
 func (s *Service) listCopies(c *core.Request, _ *struct{}) (*adminapi.BrokerCopies, error) {
-	image := s.broker.Store.Catalog()
+	// A broker that has just returned may not know yet that a partition has left it.
+	image := c.LatestCatalog()
 	r := &adminapi.BrokerCopies{Brokers: store.CopyHolders(image), AfterRecovery: store.AfterRecovery(image)}
+	var err error
+	if r.Undecided, err = s.undecidedTopics(c, image); err != nil {
+		return nil, err
+	}
 	for _, kept := range s.broker.Store.AsideCopies() {
 		if d := s.describe(kept); c.Allowed(permission(access.Describe, d.Topic)) {
 			r.Copies = append(r.Copies, d)
 		}
 	}
 	return r, nil
+}
+
+// undecidedTopics returns the topics that the client may describe, and of which this broker may yet list a copy.
+func (s *Service) undecidedTopics(c *core.Request, image *catalog.Image) (topics []adminapi.UndecidedTopic, _ error) {
+	defer c.EndWait(c.BeginWait())
+	ids, err := s.broker.Store.UndecidedReplicas(image)
+	seen := map[catalog.ID]bool{}
+	for _, id := range ids {
+		u := adminapi.UndecidedTopic{TopicID: catalog.ID(id.Topic).String()}
+		if t, stored := image.StoredTopic(id.Topic); stored {
+			u.Topic = t.Name
+		}
+		if !seen[id.Topic] && c.Allowed(permission(access.Describe, u.Topic)) {
+			topics = append(topics, u)
+		}
+		seen[id.Topic] = true
+	}
+	return topics, err
 }
 
 // authorized returns the copy with an id, if the client may apply an operation to it.

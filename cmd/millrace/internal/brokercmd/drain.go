@@ -53,16 +53,36 @@ func drainCommand(s *cli.Session) *cobra.Command {
 				}
 				return nil
 			})
-			if err != nil || !wait {
-				return err
+			if err == nil && wait {
+				err = awaitDrained(c.Context(), s, int32(id))
 			}
-			return awaitDrained(c.Context(), s, int32(id))
+			if err == nil && !undo {
+				warnOfCopies(c.Context(), s, int32(id))
+			}
+			return err
 		},
 	}
 	c.Flags().BoolVar(&undo, "undo", false, "stop draining, so that the broker can host partitions again")
 	c.Flags().BoolVar(&dry, "dry-run", false, "only check whether the broker can be drained")
 	c.Flags().BoolVar(&wait, "wait", false, "wait until the broker is empty, without a time limit")
 	return c
+}
+
+// warnOfCopies reports the set-aside copies of a broker, which stay on its disk when it is drained.
+func warnOfCopies(ctx context.Context, s *cli.Session, id int32) {
+	err := s.Do(ctx, func(ctx context.Context, k admin.Client) error {
+		// The drain has succeeded, so a broker that hangs must not delay the command for long.
+		ctx, cancel := context.WithTimeout(ctx, s.Timeout/4)
+		defer cancel()
+		copies, err := k.Copies(ctx)
+		if err == nil && copies.RemovalWarning(id) != "" {
+			cli.Printf(s.Err, "warning: %s\n", copies.RemovalWarning(id))
+		}
+		return err
+	})
+	if err != nil {
+		cli.Printf(s.Err, "warning: whether broker %d has set-aside copies is unknown: %v\n", id, err)
+	}
 }
 
 // awaitDrained waits until a broker has no partitions, and reports what blocks the drain.

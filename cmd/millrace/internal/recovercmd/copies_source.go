@@ -80,6 +80,8 @@ func (q *copySelection) inDirectory(
 	var failure error // it keeps its exit code, while any error of the directory is a refusal
 	err := rewriteDirectory(ctx, s, q.dir, q.walDir, readOnly, func(h host.Host) error {
 		return store.WithOfflineCopies(h, func(node int32, copies []*aside.Copy) error {
+			s.Note("--data shows only what broker %d had set aside before it stopped; its other replicas may also "+
+				"have records that the cluster lacks, so keep the directory, and start the broker if you can", node)
 			source := directorySource(h.Disk, node, copies)
 			if failure = q.filter(source.list); failure == nil {
 				failure = use(source)
@@ -128,6 +130,7 @@ func (q *copySelection) filter(list *admin.Copies) error {
 		list.Copies = slices.DeleteFunc(list.Copies, func(c adminapi.Copy) bool { return !slices.Contains(q.ids, c.ID) })
 	}
 	if q.topic != "" {
+		list.Unknown = slices.DeleteFunc(list.Unknown, func(u admin.UnknownCopies) bool { return !u.Concerns(q.topic) })
 		for _, c := range list.Copies {
 			if c.Unreadable != "" {
 				reason := fmt.Sprintf("copy %s may be of this topic, but its description is unreadable", c.ID)
@@ -155,12 +158,15 @@ func incomplete(list *admin.Copies) error {
 		return nil
 	}
 	var texts []string
-	for _, u := range list.Unknown {
-		texts = append(texts, fmt.Sprintf("the copies of broker %d are unknown: %s", u.Broker, u.Reason))
+	for i, u := range list.Unknown {
+		// A broker may be undecided about thousands of topics, so only the first is named.
+		if u.TopicID == "" || i == 0 || list.Unknown[i-1].Broker != u.Broker {
+			texts = append(texts, fmt.Sprintf("the copies of broker %d are unknown: %s", u.Broker, u.Reason))
+		}
 	}
 	return &cli.Failure{
 		Exit: cli.ExitFailed, Message: strings.Join(texts, "; "),
-		Hint: "repeat the command when all brokers are up, or use --data on a stopped broker's machine; " +
+		Hint: "repeat the command when all brokers have been up for a minute; " +
 			"for an unreadable copy, see docs/set-aside-copies.md",
 	}
 }
