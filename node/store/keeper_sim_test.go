@@ -185,10 +185,13 @@ func (s *story) expectUndecidedUntilListed(broker int) {
 		return s.on(s.h, broker-1, func(h host.Host, set *Set) error {
 			for end := h.Clock.Now().Add(time.Minute); h.Clock.Now() < end; h.Clock.Sleep(20 * time.Millisecond) {
 				undecided, err := set.UndecidedReplicas(set.Catalog())
-				switch listed := len(set.AsideCopies()) > 0; {
-				case err != nil || len(undecided) == 0 && listed:
+				switch {
+				case err != nil:
 					return err
-				case len(undecided) == 0:
+				case len(undecided) > 0:
+				case len(set.AsideCopies()) > 0:
+					return nil
+				default:
 					return fmt.Errorf("broker %d: got neither an undecided replica nor a copy, want one", broker)
 				}
 			}
