@@ -41,8 +41,6 @@ type keptCopy struct {
 	reportFrom host.Instant
 }
 
-func (c keptCopy) isReported(now host.Instant) bool { return c.Orphaned || now >= c.reportFrom }
-
 func newKeeper(s *Set) *keeper {
 	t := s.host.Tasks
 	return &keeper{set: s, waiter: t.NewWaiter(), lock: locks.NewLock(t), copies: host.NewSnapshot(t, new([]keptCopy))}
@@ -95,7 +93,8 @@ func (k *keeper) load(hosted map[string]bool) error {
 
 // Doubts implements shard.Keeper.
 func (k *keeper) Doubts() bool {
-	return mayHaveOrphans(k.set.metadata.published.Peek())
+	image := k.set.metadata.published.Peek()
+	return mayHaveOrphans(image) || hasLostShard(image)
 }
 
 // MayKeep implements shard.Keeper.
@@ -200,7 +199,7 @@ func (k *keeper) replace(id string, updated *aside.Copy) (err error) {
 // AsideCopies returns the copies that this broker has set aside. The caller must not modify them.
 func (s *Set) AsideCopies() (all []*aside.Copy) {
 	for _, c := range *s.keeper.copies.Peek() {
-		if c.isReported(s.host.Clock.Now()) {
+		if c.Orphaned || s.host.Clock.Now() >= c.reportFrom {
 			// A restore may follow a loss before the next review.
 			all = append(all, withoutStaleComparison(s.metadata.published.Peek(), c.Copy))
 		}

@@ -231,7 +231,7 @@ func TestCopiesAfterRecoveries(t *testing.T) {
 		{"snapshot", runOrphanedBySnapshot}, {"lost destination", runLostDestination},
 		{"lost source", runLostSource}, {"second loss", runSecondLoss},
 		{"newer replica returns", runNewerReplicaReturns}, {"new topic without the holder", runNewTopicWithoutHolder},
-		{"former replica of a lost partition", runFormerReplica},
+		{"former replica of a lost partition", runFormerReplica}, {"lost round trip", runLostRoundTrip},
 	} {
 		for seed := range seedCount(12, 2) {
 			if err := c.run(seed); err != nil {
@@ -357,6 +357,30 @@ func runForgottenPartition(seed uint64) error {
 		s.must(catalog.CreatePartitions{Name: t.Name, Count: 2, Assignments: [][]int32{{3}}})
 		s.do(func() error { return s.produce(s.h, s.any(), newest(s.any(), t), 1, "again") })
 		s.expectCopy(3, partition.OffsetRange{End: 1}, "forgotten")
+	})
+}
+
+// runLostRoundTrip loses the reassignments that took the only replica of a partition to another broker and back.
+func runLostRoundTrip(seed uint64) error {
+	return runStory(seed, level.Ten, func(s *story) {
+		t := s.create(1, 3)
+		s.write(t, "first")
+		s.move(t, 4)
+		s.h.Clock.Sleep(time.Second)
+		s.cut(1)
+		s.h.Clock.Sleep(3 * time.Second)
+		left := newest(s.any(), t).Partitions[0].Shard
+		s.move(t, 5)
+		s.must(catalog.RemoveShards{Shards: []uint64{left}}) // so that it returns into another shard
+		s.move(t, 4)
+		s.write(t, "second")
+		s.cut(2, 3, 4, 5)
+		s.recoverOn(1)
+		s.start(4, 5)
+		s.await("broker 4 serves both records", func() bool {
+			got, _ := values(s.sets[3], t, 0)
+			return slices.Equal(slices.Compact(got), []string{"first", "second"})
+		})
 	})
 }
 

@@ -35,7 +35,8 @@ func (s *Set) unreportedStrays(image *catalog.Image) (all []catalog.AdoptPartiti
 		led := s.hasLeader(status)
 		for id, place := range local.Places() {
 			n := catalog.Numbered{ID: catalogID(id), Number: place.Home}
-			reclaimable := led && (place.Stage == shard.Open || knownMove(image, place.Number))
+			movable := led && !s.isSoleReplica(image, n.ID)
+			reclaimable := movable && (place.Stage == shard.Open || knownMove(image, place.Number))
 			if reclaimable || place.Comes() || !image.Adoptable(n) || s.isOvertaken(n.ID, place) {
 				continue
 			}
@@ -51,6 +52,14 @@ func (s *Set) unreportedStrays(image *catalog.Image) (all []catalog.AdoptPartiti
 		all = append(all, c)
 	}
 	return all
+}
+
+// isSoleReplica reports whether a partition is at rest, and assigned to this node alone. A stray of it cannot be
+// reclaimed here, because the catalog starts no reassignment for an unchanged assignment.
+func (s *Set) isSoleReplica(image *catalog.Image, id catalog.PartitionID) bool {
+	_, p, exists := image.Partition(id)
+	_, moving := image.Moves.Get(id)
+	return exists && !moving && slices.Equal(p.Replicas, []int32{s.o.Node})
 }
 
 // hasLeader reports whether a local replica follows a leader that is reachable, or leads a majority.
