@@ -39,47 +39,19 @@ func (s *Set) UnlistedReplicas(image *catalog.Image) ([]partition.ID, error) {
 	return s.findReplicas(func(id partition.ID, home uint64) bool { return !s.isListed(image, id, home) })
 }
 
-// UndecidedReplicas returns the partitions with an old replica that AsideCopies does not list yet, but may. A replica
-// passes from here to there without a gap, so call this first.
-func (s *Set) UndecidedReplicas(image *catalog.Image) ([]partition.ID, error) {
-	ids, err := s.findReplicas(func(id partition.ID, home uint64) bool {
-		m, moving := image.Moves.Get(catalogID(id))
-		incoming := moving && m.Number == home
-		if incoming || s.isListed(image, id, home) || s.hasDiverged(id) {
-			return false
-		}
-		old := &aside.Copy{Origin: aside.Origin{Home: home}, Log: partition.Checkpoint{ID: id}}
-		return s.keeper.dispose(image, old) != deleteNow
-	})
-	for _, c := range *s.keeper.copies.Peek() {
-		if !c.isReported(s.host.Clock.Now()) && s.keeper.dispose(image, c.Copy) != deleteNow {
-			ids = append(ids, c.Log.ID)
-		}
-	}
-	return ids, err
-}
-
 // findReplicas returns the partitions of the replica directories that match.
 func (s *Set) findReplicas(match func(id partition.ID, home uint64) bool) (ids []partition.ID, _ error) {
 	names, err := s.host.Disk.List(shard.PartitionsDir)
 	for _, name := range names {
-		id, home, isReplica := shard.ParseDirectory(strings.TrimSuffix(name, "/"))
-		if isReplica && match(id, home) {
+		dir := strings.TrimSuffix(name, "/")
+		if shard.PartitionsDir+"/"+dir == shard.SparesDir {
+			continue // it is named like a replica
+		}
+		if id, home, isReplica := shard.ParseDirectory(dir); isReplica && match(id, home) {
 			ids = append(ids, id)
 		}
 	}
 	return ids, err
-}
-
-// hasDiverged reports whether a diverged shard has a replica of a partition. That waits for the operator, and health
-// reports it.
-func (s *Set) hasDiverged(id partition.ID) bool {
-	for _, local := range s.shards.Load().All {
-		if _, held := local.Held(id); held && local.Status().Diverged {
-			return true
-		}
-	}
-	return false
 }
 
 func (s *Set) isListed(image *catalog.Image, id partition.ID, home uint64) bool {

@@ -93,8 +93,7 @@ func (k *keeper) load(hosted map[string]bool) error {
 
 // Doubts implements shard.Keeper.
 func (k *keeper) Doubts() bool {
-	image := k.set.metadata.published.Peek()
-	return mayHaveOrphans(image) || hasLostShard(image)
+	return mayHaveOrphans(k.set.metadata.published.Peek())
 }
 
 // MayKeep implements shard.Keeper.

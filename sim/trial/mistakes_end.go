@@ -10,6 +10,8 @@ import (
 	"millrace/internal/adminapi"
 	"millrace/internal/health"
 	"millrace/net/wire"
+	"millrace/node"
+	"millrace/node/catalog"
 	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
@@ -151,7 +153,35 @@ func (x *mistakes) checkService() bool {
 			x.t.exempt(checks.ExemptAcceptedLoss, unserved)
 		}
 	}
-	return ok
+	return ok && x.eventually(checks.E5, "listing the copies", x.checkDecided)
+}
+
+// checkDecided returns an error if a broker may yet set a replica aside, because `recover copies list` fails until then.
+func (x *mistakes) checkDecided(_ *machine, c *client.Client) error {
+	for _, m := range x.where((*machine).trusted) {
+		listed, err := adminapi.CallCopyList.Invoke(adminTransport(c, m.addr()), &struct{}{})
+		if err != nil {
+			return err
+		}
+		if len(listed.Undecided) > 0 && !x.t.exempt(checks.ExemptUndecidedReplica, m.hostsFencedShard()) {
+			return fmt.Errorf("%v is undecided about its old replicas of %v, want a complete list", m, listed.Undecided)
+		}
+	}
+	return nil
+}
+
+// hostsFencedShard reports whether a machine has a replica of a shard whose rescue has not ended.
+func (m *machine) hostsFencedShard() bool {
+	if !m.up() {
+		return false
+	}
+	own := func(member catalog.Member) bool { return int(member.Node) == m.id }
+	for _, s := range node.Newest(m.running).Shards.All {
+		if s.Fence != nil && slices.ContainsFunc(s.Members, own) {
+			return true
+		}
+	}
+	return false
 }
 
 // lostWithMetadata reports whether a recovery of the controller quorum has undone the creation of a record's partition.

@@ -1,0 +1,69 @@
+package store
+
+import (
+	"slices"
+
+	"millrace/node/aside"
+	"millrace/node/catalog"
+	"millrace/node/shard"
+	"millrace/partition"
+)
+
+// UndecidedReplicas returns the partitions with an old replica that AsideCopies does not list yet, but may. Call it
+// before AsideCopies. It looks where such a replica goes, in order, so that it misses none that advances meanwhile.
+func (s *Set) UndecidedReplicas(image *catalog.Image) (ids []partition.ID, _ error) {
+	mayKeep := func(id partition.ID, home uint64) bool {
+		old := &aside.Copy{Origin: aside.Origin{Home: home}, Log: partition.Checkpoint{ID: id}}
+		return s.keeper.dispose(image, old) != deleteNow
+	}
+	held := map[catalog.Numbered]bool{}
+	for _, local := range s.shards.Load().All {
+		diverged := local.Status().Diverged // it waits for the operator, and health reports it
+		for id, place := range local.Places() {
+			held[catalog.Numbered{ID: catalogID(id), Number: place.Home}] = true
+			if !diverged && !isInUse(image, local.ID(), id, place) && mayKeep(id, place.Home) {
+				ids = append(ids, id)
+			}
+		}
+	}
+	dropped, err := s.findReplicas(func(id partition.ID, home uint64) bool {
+		return !held[catalog.Numbered{ID: catalogID(id), Number: home}] && mayKeep(id, home)
+	})
+	if err != nil {
+		return nil, err
+	}
+	if len(dropped) > 0 {
+		// The checkpoint describes those that become copies.
+		if err := s.checkpointer.take(s.host.Clock.Now().Add(proposalTimeout)); err != nil {
+			return nil, err
+		}
+	}
+	unreported, err := s.unreportedCopies(image)
+	return append(ids, unreported...), err
+}
+
+// isInUse reports whether a replica in a shard serves its partition, or is the destination of its reassignment.
+func isInUse(image *catalog.Image, own uint64, id partition.ID, place *shard.Place) bool {
+	if m, moving := image.Moves.Get(catalogID(id)); moving && m.Number == place.Home {
+		return true
+	}
+	_, p, exists := image.Partition(catalogID(id))
+	if !exists || p.Shard != own {
+		return false
+	}
+	// A stray that is reclaimed into its own shard keeps its home.
+	return p.Moved <= max(place.Home, catalog.Recovered) || image.MayHaveLostMove(place.Home)
+}
+
+// unreportedCopies returns the partitions of the copies on the disk that are too new for AsideCopies.
+func (s *Set) unreportedCopies(image *catalog.Image) (ids []partition.ID, _ error) {
+	copies, err := aside.List(s.host.Disk)
+	reported := s.AsideCopies()
+	for _, c := range copies {
+		same := func(r *aside.Copy) bool { return r.ID == c.ID }
+		if c.Unreadable == nil && !slices.ContainsFunc(reported, same) && s.keeper.dispose(image, c) != deleteNow {
+			ids = append(ids, c.Log.ID)
+		}
+	}
+	return ids, err
+}
