@@ -428,7 +428,7 @@ groups:
         annotations:
           summary: "A broker has set aside replicas with records that the cluster may lack"
           kind: copy-set-aside
-          action: "See `millrace recover copies list`, save the records with `millrace recover copies restore COPY`, then run `millrace recover copies discard COPY`."
+          action: "See `millrace recover copies list`, save the records with `millrace recover copies restore COPY` (with `--to TOPIC --whole` if no replica has survived), then run `millrace recover copies discard COPY`."
       - alert: MillraceRetentionPaused
         expr: max(millrace_retention_paused_topics) > 0
         for: 1h
