@@ -104,6 +104,9 @@ func run(ctx context.Context, dir, what, kafkaConfig string, records int, satura
 	if err := load(ctx, listen, records, saturated); err != nil {
 		return nil, fmt.Errorf("loading the broker: %w\n%s", err, b.LogTail())
 	}
+	// A response reaches the client before strace has seen its write return. Let those calls end, so that the kill
+	// leaves none of them in the trace without a result.
+	time.Sleep(500 * time.Millisecond)
 	// The broker is killed, not strace: so strace writes the trace to its end.
 	if err := killChildren(b.Pid()); err != nil {
 		return nil, err
