@@ -63,5 +63,5 @@
 // The registry admits Options.MaxConnections connections in total, and MaxPerAddress per address. Options.AcceptRate
 // limits the connections accepted per second, with a burst of one second's worth. A failed accept is retried with
 // back-off, since file descriptors may be temporarily exhausted. Accepted connections start a few at a time, between the
-// other tasks (intake.go).
+// other tasks (intake.go). Options.MaxAccepted limits the file descriptors of those that wait.
 package server

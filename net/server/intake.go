@@ -51,6 +51,20 @@ func (r *registry) startSome() {
 			e.admitted.Set(ok)
 		}
 	}
+	if len(r.intake) == 0 {
+		for _, emptied := range r.awaiting {
+			emptied.Set(true)
+		}
+		r.awaiting = nil
+	}
+}
+
+// awaitIntake waits until all accepted connections have been admitted or refused. Only an accept task may call it,
+// because the registry outlives those.
+func (s *Server) awaitIntake() {
+	emptied := host.NewFuture[bool](s.host.Tasks)
+	s.events.Post(event{emptied: emptied})
+	emptied.Get()
 }
 
 // nextEvents waits for events. If connections wait to be started, it only yields to the runnable tasks.

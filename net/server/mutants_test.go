@@ -28,3 +28,7 @@ func TestResponseMutants(t *testing.T) {
 	mutanttest.Search(t, "response-held-behind-a-wait", 1, func(uint64) error { return pipelineResponses() })
 	mutanttest.Search(t, "burst-buffer-leaks", 3, sendBursts)
 }
+
+func TestIntakeMutants(t *testing.T) {
+	mutanttest.Search(t, "accepts-without-limit", 1, func(uint64) error { return floodSlowRegistry() })
+}

@@ -77,7 +77,8 @@ func (c *Connection) awaitThrottle() error {
 	}
 }
 
-// maxHeld is how many connections are held at once. Further ones are closed at once.
+// maxHeld is how many connections are held at once, unless Options.MaxAccepted is lower. Further ones are
+// closed at once.
 const maxHeld = 1000
 
 // hold takes a connection that came too soon after others, and closes it when it has waited. Whoever dials it thereby tries
@@ -91,7 +92,7 @@ func (s *Server) hold(conn host.Conn) bool {
 		return false
 	}
 	s.Numbers.Held.Add(1)
-	if s.Numbers.holding.Add(1) > maxHeld {
+	if s.Numbers.holding.Add(1) > int64(min(maxHeld, s.options.MaxAccepted)) {
 		s.Numbers.holding.Add(-1)
 		conn.Close()
 		return true

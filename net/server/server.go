@@ -77,6 +77,9 @@ type Options struct {
 	// AcceptRate is how many connections are taken in a second; those above wait in the kernel's queue. It is asked for
 	// each. Nil: no bound.
 	AcceptRate func() int64
+	// MaxAccepted limits the connections of a listener that wait to be admitted or refused. They have a file descriptor,
+	// but no connection limit counts them yet. Further ones wait in the kernel's queue. The default is no limit.
+	MaxAccepted int
 	// Hold, if set, says for how long a connection from an address "host:port" is to be held, and then closed; 0 lets it in.
 	Hold func(remote string) time.Duration
 	// Bulky says of an API that its requests are mostly bytes which are used as they lie, like Produce. The others are
@@ -112,6 +115,7 @@ func (o Options) withDefaults() Options {
 	orInt(&o.AnswerBytes, 256<<20)
 	orInt(&o.MaxConnections, 100000)
 	orInt(&o.MaxPerAddress, math.MaxInt)
+	orInt(&o.MaxAccepted, math.MaxInt)
 	orInt(&o.MaxPlainBytes, 16<<20)
 	orInt(&o.MaxStrangers, 4000)
 	orInt(&o.StrangerBytes, 64<<20)
@@ -222,7 +226,12 @@ const cutPatience = 2 * time.Second
 func (s *Server) accept(listener int) {
 	defer s.events.Post(event{accepted: true})
 	pause, warned := shortestPause, host.Instant(0)
+	accepted := 0 // since the intake was last known to be empty
 	for {
+		if accepted >= s.options.MaxAccepted {
+			s.awaitIntake()
+			accepted = 0
+		}
 		conn, err := s.listeners[listener].Accept()
 		switch {
 		case errors.Is(err, host.ErrClosed):
@@ -234,6 +243,7 @@ func (s *Server) accept(listener int) {
 				continue
 			}
 			s.events.Put(event{dialled: conn, listener: listener})
+			accepted++
 			if wait := s.pause(&s.listeners[listener]); wait > 0 {
 				s.Numbers.Paced.Add(1)
 				s.host.Clock.Sleep(wait)

@@ -25,6 +25,7 @@ var declared = []Mutant{
 	{Name: "strangers-stay", Package: "net/server", UnitTest: true, Alters: "server: unauthenticated connections are not evicted when others need the capacity"},
 	{Name: "response-held-behind-a-wait", Package: "net/server", UnitTest: true, Alters: "server: a response is kept for a joint write with one that is not ready"},
 	{Name: "burst-buffer-leaks", Package: "net/server", UnitTest: true, Alters: "server: the buffer that the frames of a burst share is never released"},
+	{Name: "accepts-without-limit", Package: "net/server", UnitTest: true, Alters: "server: connections that wait for admission take any number of file descriptors"},
 	{Name: "deny-after-allow", Package: "node/access", UnitTest: true, Alters: "access: an allow ACL is applied before all deny ACLs are checked"},
 	{Name: "group-with-acls-skipped", Package: "node/access", UnitTest: true, Alters: "access: after a group without ACLs, the ACLs of later groups are skipped"},
 	{Name: "prefix-length-forgotten", Package: "node/access", UnitTest: true, Alters: "access: shorter prefixes are not searched after an ACL that does not match"},

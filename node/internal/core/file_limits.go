@@ -4,6 +4,9 @@ package core
 type fileShares struct {
 	// Connections is for clients, Open for segments that are open for reading, and Writing for those of all writers.
 	Connections, Open, Writing int
+	// Accepted is for the connections of a listener that are not admitted or refused yet. They need it only for a
+	// moment, so it is part of the share of fetches.
+	Accepted int
 }
 
 const (
@@ -23,8 +26,10 @@ func shareFiles(files int) fileShares {
 	}
 	segments := min(segmentFiles, files/4)
 	rest := files - segments - fixedFiles
+	connections := max(rest-min(rest/2, fetchFiles), 8)
 	return fileShares{
-		Connections: max(rest-min(rest/2, fetchFiles), 8),
+		Connections: connections,
+		Accepted:    max(connections/8, 8),
 		Open:        max(segments/4, 8),
 		Writing:     max(segments/4, 8),
 	}

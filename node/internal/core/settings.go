@@ -208,6 +208,7 @@ func (b *Broker) serverOptions() server.Options {
 		o.InFlightBytes = n
 	}
 	b.Budgets.limitServer(&o)
+	o.MaxAccepted = shareFiles(b.Config.Files).Accepted
 	o.Bounds = func() server.Bounds { return b.connectionLimits(b.Store.Catalog()) }
 	o.Hold = b.Quotas.hold
 	o.AcceptRate = func() int64 { return b.Layers(b.Store.Catalog()).Int("max.connection.creation.rate") }
