@@ -32,11 +32,10 @@ func (s *Set) UndecidedReplicas(image *catalog.Image) (ids []partition.ID, _ err
 	if err != nil {
 		return nil, err
 	}
-	if len(dropped) > 0 {
-		// The checkpoint describes those that become copies.
-		if err := s.checkpointer.take(s.host.Clock.Now().Add(proposalTimeout)); err != nil {
-			return nil, err
-		}
+	// A checkpoint describes those that become copies. Its failure is no error here, since that would also hide the
+	// finished copies from the operator.
+	if len(dropped) > 0 && s.checkpointer.take(s.host.Clock.Now().Add(proposalTimeout)) != nil {
+		ids = append(ids, dropped...)
 	}
 	unreported, err := s.unreportedCopies(image)
 	return append(ids, unreported...), err

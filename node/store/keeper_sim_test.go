@@ -232,6 +232,7 @@ func TestCopiesAfterRecoveries(t *testing.T) {
 		{"lost source", runLostSource}, {"second loss", runSecondLoss},
 		{"newer replica returns", runNewerReplicaReturns}, {"new topic without the holder", runNewTopicWithoutHolder},
 		{"former replica of a lost partition", runFormerReplica}, {"lost round trip", runLostRoundTrip},
+		{"slow checkpoint", runSlowCheckpoint},
 	} {
 		for seed := range seedCount(12, 2) {
 			if err := c.run(seed); err != nil {
@@ -329,6 +330,29 @@ func runForgottenTopic(seed uint64) error {
 			s.start(2)
 		}
 		s.expectCopy(3, partition.OffsetRange{End: 1}, "forgotten")
+	})
+}
+
+// runSlowCheckpoint lists the copies of a broker that cannot finish the checkpoint which decides on a dropped replica.
+func runSlowCheckpoint(seed uint64) error {
+	return runStory(seed, level.Ten, func(s *story) {
+		s.cut(1, 2, 3, 4, 5)
+		s.recoverOn(1) // from now on, a replica of an unknown topic may become a copy
+		dropped := partition.ID{Topic: [16]byte{9}}
+		s.do(func() error {
+			return s.on(s.h, 0, func(h host.Host, set *Set) error {
+				if err := h.Disk.Mkdir(shard.PartitionsDir + "/" + dropped.String()); err != nil {
+					return err
+				}
+				s.nodes[0].HangDisk(sim.DiskSyncs)
+				defer s.nodes[0].HangDisk(0)
+				got, err := set.UndecidedReplicas(set.Catalog())
+				if err != nil || !slices.Equal(got, []partition.ID{dropped}) {
+					return fmt.Errorf("got the undecided replicas %v and the error %w, want %v and none", got, err, dropped)
+				}
+				return nil
+			})
+		})
 	})
 }
 
