@@ -123,6 +123,7 @@ func TestCopiesInADirectory(t *testing.T) {
 
 	copies("list").wantOutput(t, `c2 .*unknown.*\n *c1 .*orders-0 +0 to 2`)
 	copies("list").wantError(t, cli.ExitOK, "its other replicas may also have records")
+	copies("list --json").wantOutput(t, `"note": ?".*its other replicas may also have records`)
 	copies("restore c2").wantError(t, cli.ExitRefused, "checksum")
 	copies("restore c1").wantError(t, cli.ExitRefused, "no longer exists", "--to")
 	copies("restore c1 --to orders").wantError(t, cli.ExitRefused, "offsets 1 to 1 are unreadable")

@@ -17,6 +17,8 @@ type Copies struct {
 	Copies []adminapi.Copy `json:"copies"`
 	// Unknown are the brokers that may have others.
 	Unknown []UnknownCopies `json:"unknown"`
+	// Note says what a list of a data directory cannot show.
+	Note string `json:"note,omitempty"`
 	// afterRecovery means that a broker has reported a recovery or an accepted loss.
 	afterRecovery bool
 }

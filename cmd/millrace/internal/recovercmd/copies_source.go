@@ -80,9 +80,8 @@ func (q *copySelection) inDirectory(
 	var failure error // it keeps its exit code, while any error of the directory is a refusal
 	err := rewriteDirectory(ctx, s, q.dir, q.walDir, readOnly, func(h host.Host) error {
 		return store.WithOfflineCopies(h, func(node int32, copies []*aside.Copy) error {
-			s.Note("--data shows only what broker %d had set aside before it stopped; its other replicas may also "+
-				"have records that the cluster lacks, so keep the directory, and start the broker if you can", node)
 			source := directorySource(h.Disk, node, copies)
+			s.Note("%s", source.list.Note)
 			if failure = q.filter(source.list); failure == nil {
 				failure = use(source)
 			}
@@ -97,6 +96,8 @@ func (q *copySelection) inDirectory(
 
 func directorySource(disk host.Disk, node int32, copies []*aside.Copy) copySource {
 	list := &admin.Copies{Copies: []adminapi.Copy{}, Unknown: []admin.UnknownCopies{}}
+	list.Note = fmt.Sprintf("--data shows only what broker %d had set aside before it stopped; its other replicas may "+
+		"also have records that the cluster lacks, so keep the directory, and start the broker if you can", node)
 	byID := map[string]*aside.Copy{}
 	for _, c := range copies {
 		d := copyread.Describe(c)
