@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"millrace/net/wire"
 	"millrace/node/host"
 	"millrace/sim"
 	"millrace/sim/client"
@@ -233,13 +234,21 @@ func (w *majorityLoss) placements() map[*partitionLog][]int32 {
 	defer c.Close()
 	placed := make(map[*partitionLog][]int32)
 	for _, l := range t.partitions() {
-		err := c.Retry(t.host.Clock.Now().Add(progressTimeout), func() error { return c.Refresh(l.topic.plan.Name) })
-		info := c.Topic(l.topic.plan.Name)
-		if err != nil || info == nil || int(l.index) >= len(info.Partitions) {
+		err := c.Retry(t.host.Clock.Now().Add(progressTimeout), func() error {
+			if err := c.Refresh(l.topic.plan.Name); err != nil {
+				return err
+			}
+			info := c.Topic(l.topic.plan.Name)
+			if info == nil || int(l.index) >= len(info.Partitions) {
+				return wire.ErrUnknownTopicOrPartition // the broker has not applied a recent CreatePartitions yet
+			}
+			placed[l] = info.Partitions[l.index].Replicas
+			return nil
+		})
+		if err != nil {
 			t.violate(checks.D18, "%v: metadata before the loss: %w", l, err)
 			return nil
 		}
-		placed[l] = info.Partitions[l.index].Replicas
 	}
 	return placed
 }
