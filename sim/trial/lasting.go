@@ -172,7 +172,8 @@ func (x *lastingFault) at(now phase) bool {
 		return true
 	}
 	t.world.Note("plan: %s", p.describe())
-	if !x.allowTransactionsOnOneReplica() || !x.startProbes() || !x.everyProbeCompletes() {
+	mayFail := func(*broker) bool { return true }
+	if !t.allowTransactionsOnOneReplica(mayFail) || !x.startProbes() || !x.everyProbeCompletes() {
 		return false
 	}
 	if p.affectsDisks() {
@@ -198,21 +199,6 @@ func (x *lastingFault) at(now phase) bool {
 	x.timeLimit = convergenceTimeout
 	x.heal()
 	return x.stopProbes() && t.liveness()
-}
-
-// allowTransactionsOnOneReplica lowers min.insync.replicas of __transaction_state, as the manual advises, if a
-// reassignment has left one of its partitions with two replicas.
-func (x *lastingFault) allowTransactionsOnOneReplica() bool {
-	t := x.t
-	topic, exists := node.Newest(x.victim.running).Topic(txnStateTopic)
-	isPair := func(p *catalog.Partition) bool { return len(p.Replicas) == 2 }
-	reduced := exists && t.plan.reassigns(txnStateTopic) && slices.ContainsFunc(topic.Partitions, isPair)
-	if !t.exempt(checks.ExemptTransactionMinISR, reduced) {
-		return true
-	}
-	c := t.newClient("min-isr", ActorPlan{})
-	defer c.Close()
-	return t.alterTopic(c, txnStateTopic, "min.insync.replicas", "1")
 }
 
 // session is the longest broker.session.timeout.ms of the plan.

@@ -186,6 +186,9 @@ func (g *txnWorkload) ownTopics() []ownTopic {
 
 func (g *txnWorkload) at(p phase) bool {
 	switch p {
+	case phaseStable:
+		isLost := func(b *broker) bool { return b.lost != "" }
+		return g.t.allowTransactionsOnOneReplica(isLost)
 	case phaseReplicated:
 		return g.checkLogs(atTheEnd)
 	case phaseRestarted:

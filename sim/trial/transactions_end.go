@@ -1,8 +1,11 @@
 package trial
 
 import (
+	"slices"
 	"time"
 
+	"millrace/node"
+	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/sim/client"
@@ -11,6 +14,28 @@ import (
 
 // txnTimeoutSlack is how long after its timeout an open transaction may take to be aborted once faults have ended.
 const txnTimeoutSlack = 10 * time.Second
+
+// allowTransactionsOnOneReplica lowers min.insync.replicas of __transaction_state, as the manual advises, if a
+// reassignment has left one of its partitions with two replicas, and one of them is on a broker that fails.
+func (t *trial) allowTransactionsOnOneReplica(fails func(*broker) bool) bool {
+	failing := filter(t.brokers, fails)
+	up := filter(t.liveBrokers(), (*broker).up)
+	if len(failing) == 0 || len(up) == 0 {
+		return true
+	}
+	isAffected := func(p *catalog.Partition) bool {
+		hosts := func(b *broker) bool { return slices.Contains(p.Replicas, int32(b.id)) }
+		return len(p.Replicas) == 2 && slices.ContainsFunc(failing, hosts)
+	}
+	topic, exists := node.Newest(up[0].running).Topic(txnStateTopic)
+	reduced := exists && t.plan.reassigns(txnStateTopic) && slices.ContainsFunc(topic.Partitions, isAffected)
+	if !t.exempt(checks.ExemptTransactionMinISR, reduced) {
+		return true
+	}
+	c := t.newClient("min-isr", ActorPlan{})
+	defer c.Close()
+	return t.alterTopic(c, txnStateTopic, "min.insync.replicas", "1")
+}
 
 // readBack reads txnTopic with read_committed after the load. Every transaction must have ended, and must be visible
 // completely or not at all, according to its outcome.

@@ -15,7 +15,8 @@ var (
 		"Under a lasting fault, a client of a partition with two replicas also gets the delay of a takeover.",
 		limit("two-replicas.md", "If you have set `broker.session.timeout.ms`, for that long"))
 	ExemptTransactionMinISR = forgive("transaction-min-isr", D17,
-		"Before a lasting fault, a transaction log that was reassigned to two replicas gets min.insync.replicas=1.",
+		"A transaction log that was reassigned to two replicas gets min.insync.replicas=1 before a lasting fault, "+
+			"or after the loss of one of them.",
 		limit("two-replicas.md#limits", "transactions stop during the outage unless you lower it to 1"))
 	ExemptChangingController = forgive("changing-controller", D17,
 		"While a broker is lost, syncs stop failing at random if no record was acknowledged for 30 seconds.",
