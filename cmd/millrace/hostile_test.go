@@ -3,7 +3,9 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -77,6 +79,17 @@ func TestConnectionsCannotTakeAllFiles(t *testing.T) {
 	if len(flood) < 300 {
 		t.Fatalf("%d connections were made", len(flood))
 	}
+	// The flood must last until the broker has accepted it, however busy the machine is.
+	eventually(t, "the broker refuses a further connection", func() bool {
+		c, err := d.DialContext(ctx, "tcp", addr)
+		if err != nil {
+			return false
+		}
+		defer c.Close()
+		noError(t, c.SetReadDeadline(time.Now().Add(time.Second)))
+		_, err = c.Read(make([]byte, 1))
+		return errors.Is(err, io.EOF)
+	})
 	for _, c := range flood {
 		c.Close()
 	}
@@ -99,9 +112,11 @@ func TestConnectionsCannotTakeAllFiles(t *testing.T) {
 	defer answer.Body.Close()
 	var text bytes.Buffer
 	text.ReadFrom(answer.Body)
-	if strings.Contains(text.String(), `millrace_connections_refused_total{reason="max.connections"} 0`) ||
-		!strings.Contains(text.String(), "millrace_accept_failures_total 0") {
-		t.Error("connections were refused for lack of files instead of by their bound")
+	if strings.Contains(text.String(), `millrace_connections_refused_total{reason="max.connections"} 0`) {
+		t.Error("got no connections that were refused at the connection limit, want some")
+	}
+	if !strings.Contains(text.String(), "millrace_accept_failures_total 0") {
+		t.Error("got failed accepts, want none: the connection limit must leave file descriptors")
 	}
 }
 

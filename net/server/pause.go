@@ -77,8 +77,7 @@ func (c *Connection) awaitThrottle() error {
 	}
 }
 
-// maxHeld is how many connections are held at once, unless Options.MaxAccepted is lower. Further ones are
-// closed at once.
+// maxHeld limits the held connections, as does Options.MaxAccepted. Further ones are closed at once.
 const maxHeld = 1000
 
 // hold takes a connection that came too soon after others, and closes it when it has waited. Whoever dials it thereby tries

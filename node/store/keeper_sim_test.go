@@ -347,10 +347,10 @@ func runSlowCheckpoint(seed uint64) error {
 				s.nodes[0].HangDisk(sim.DiskSyncs)
 				defer s.nodes[0].HangDisk(0)
 				got, err := set.UndecidedReplicas(set.Catalog())
-				if err != nil || !slices.Equal(got, []partition.ID{dropped}) {
-					return fmt.Errorf("got the undecided replicas %v and the error %w, want %v and none", got, err, dropped)
+				if err == nil && !slices.Equal(got, []partition.ID{dropped}) {
+					return fmt.Errorf("got the undecided replicas %v, want %v", got, dropped)
 				}
-				return nil
+				return err
 			})
 		})
 	})
