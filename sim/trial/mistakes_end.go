@@ -10,8 +10,6 @@ import (
 	"millrace/internal/adminapi"
 	"millrace/internal/health"
 	"millrace/net/wire"
-	"millrace/node"
-	"millrace/node/catalog"
 	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
@@ -107,19 +105,6 @@ func (x *mistakes) uniteCluster() bool {
 	})
 }
 
-// cancelHopelessMoves cancels the reassignments of partitions without a surviving replica, so that the destinations set
-// aside what they have copied.
-func (x *mistakes) cancelHopelessMoves(m *machine, c *client.Client) {
-	moves, _ := client.Reassignments(c, m.addr()) // the caller repeats this
-	for _, move := range moves {
-		survives := func(id int32) bool { return x.machines[id-1].trusted() && !slices.Contains(move.Adding, id) }
-		if !slices.ContainsFunc(move.Replicas, survives) {
-			err := client.Reassign(c, m.addr(), move.Topic, move.Partition, nil)
-			x.log("cancels a reassignment", "topic", move.Topic, "partition", move.Partition, "error", err)
-		}
-	}
-}
-
 // checkService checks that each record is served unless its loss was accepted (E2), and that a broker which has one of
 // the others reports it (E5).
 func (x *mistakes) checkService() bool {
@@ -139,6 +124,7 @@ func (x *mistakes) checkService() bool {
 		}
 		for _, r := range missing {
 			if err := x.checkReported(r); err != nil {
+				x.endHopelessRescues(c, r)
 				return checks.E5.Wrap(err)
 			}
 		}
@@ -168,20 +154,6 @@ func (x *mistakes) checkDecided(_ *machine, c *client.Client) error {
 		}
 	}
 	return nil
-}
-
-// hostsFencedShard reports whether a machine has a replica of a shard whose rescue has not ended.
-func (m *machine) hostsFencedShard() bool {
-	if !m.up() {
-		return false
-	}
-	own := func(member catalog.Member) bool { return int(member.Node) == m.id }
-	for _, s := range node.Newest(m.running).Shards.All {
-		if s.Fence != nil && slices.ContainsFunc(s.Members, own) {
-			return true
-		}
-	}
-	return false
 }
 
 // lostWithMetadata reports whether a recovery of the controller quorum has undone the creation of a record's partition.

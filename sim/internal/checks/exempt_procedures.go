@@ -79,7 +79,8 @@ var (
 		"A record that follows an accepted loss may be only set aside, if recovered metadata may disagree about that loss.",
 		limit("recovering.md#recovering-the-controller-quorum", "A lost unclean election or `recover partitions`"))
 	ExemptUndecidedReplica = forgive("undecided-replica", E5,
-		"A broker may stay undecided about old replicas while one of its shards is being rescued.",
+		"A broker may stay undecided about old replicas while one of its shards is being rescued. If that "+
+			"cannot end and hides a record, the operator deletes the topics without a survivor.",
 		limit("set-aside-copies.md#restoring-the-records", "stays undecided about the old replicas of a shard"))
 	ExemptExcludedLeader = forgive("excluded-leader", E2,
 		"A record may be only set aside if its leader had missed an unclean election, and had not yet learned of it.",
