@@ -145,7 +145,7 @@ func (x *mistakes) checkService() bool {
 // checkDecided returns an error if a broker may yet set a replica aside, because `recover copies list` fails until then.
 func (x *mistakes) checkDecided(_ *machine, c *client.Client) error {
 	for _, m := range x.where((*machine).trusted) {
-		listed, err := adminapi.CallCopyList.Invoke(adminTransport(c, m.addr()), &struct{}{})
+		listed, err := m.listCopies(c)
 		if err != nil {
 			return err
 		}
@@ -204,13 +204,18 @@ func (x *mistakes) checkReported(r *ackedRecord) error {
 	return nil
 }
 
+// listCopies asks a broker for its set-aside copies and undecided topics.
+func (m *machine) listCopies(c *client.Client) (*adminapi.BrokerCopies, error) {
+	return adminapi.CallCopyList.Invoke(adminTransport(c, m.addr()), &struct{}{})
+}
+
 // canRestore reports whether a broker lists a copy with a record among the offsets that the cluster lacks, and returns
 // the record to a client that reads this copy.
 func (x *mistakes) canRestore(m *machine, r *ackedRecord) bool {
 	c := x.connect(m)
 	defer c.Close()
 	send := adminTransport(c, m.addr())
-	listed, err := adminapi.CallCopyList.Invoke(send, &struct{}{})
+	listed, err := m.listCopies(c)
 	return err == nil && slices.ContainsFunc(listed.Copies, func(one adminapi.Copy) bool {
 		reported := one.Partition == r.id.Index && slices.ContainsFunc(one.Missing, r.isAmong)
 		return reported && copyReturns(send, one.ID, r)
@@ -255,7 +260,7 @@ func (x *mistakes) checkOrdinaryChanges() bool {
 		return false
 	}
 	written := slices.Clone(x.records[earlier:])
-	x.records = filter(x.records, func(r *ackedRecord) bool { return r.name.Topic != deleted })
+	x.forgetRecords(deleted)
 	if x.d.Chance(0.7) {
 		x.halt(sim.Pick(x.d, x.machines...))
 	}

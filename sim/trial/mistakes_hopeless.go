@@ -36,7 +36,7 @@ func (x *mistakes) endHopelessRescues(c *client.Client, r *ackedRecord) {
 			continue
 		}
 		for _, name := range names {
-			x.records = filter(x.records, func(r *ackedRecord) bool { return r.name.Topic != name })
+			x.forgetRecords(name)
 			x.log("deletes a topic without a survivor", "topic", name, "error", c.DeleteTopic(name))
 		}
 		return
@@ -75,7 +75,7 @@ func (x *mistakes) survives(id partition.ID) bool {
 func (x *mistakes) isUndecided(m *machine, r *ackedRecord) bool {
 	c := x.connect(m)
 	defer c.Close()
-	listed, err := adminapi.CallCopyList.Invoke(adminTransport(c, m.addr()), &struct{}{})
+	listed, err := m.listCopies(c)
 	return err == nil && slices.ContainsFunc(listed.Undecided, func(u adminapi.UndecidedTopic) bool {
 		return u.TopicID == catalog.ID(r.id.Topic).String()
 	})

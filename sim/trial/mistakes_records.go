@@ -140,6 +140,11 @@ func (x *mistakes) writeRecord(m *machine, c *client.Client, topic *operatedTopi
 	}
 }
 
+// forgetRecords ends the checks of a topic's records, because the operator deletes it.
+func (x *mistakes) forgetRecords(topic string) {
+	x.records = filter(x.records, func(r *ackedRecord) bool { return r.name.Topic != topic })
+}
+
 // locateRecords reads all disks, and updates the copies of each record.
 func (x *mistakes) locateRecords() {
 	for _, r := range x.records {

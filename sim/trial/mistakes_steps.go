@@ -246,7 +246,7 @@ func (x *mistakes) deleteTopic() {
 	x.atController(func(_ *machine, c *client.Client) {
 		for _, topic := range pickSome(x.d, x.listedTopics(c), 1) {
 			topic.deleted = true
-			x.records = filter(x.records, func(r *ackedRecord) bool { return r.name.Topic != topic.name })
+			x.forgetRecords(topic.name)
 			x.log("deletes a topic", "topic", topic.name, "error", c.DeleteTopic(topic.name))
 		}
 	})
