@@ -421,7 +421,6 @@ func runNewestMinority(seed uint64) error {
 		s.cut(2, 3, 4, 5)
 		s.recoverOn(1)
 		s.start(4)
-		s.h.Clock.Sleep(time.Second) // until broker 1 has fenced its empty replica of the adopted shard
 		preview := s.acceptLosses(2, 3, 5)
 		s.write(t, "last")
 		if levelOf(seed) < level.Ten {

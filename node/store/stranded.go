@@ -38,7 +38,10 @@ func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Stranded {
 		few, _ := quorumLost(len(listed.Members), len(present))
 		// After a recovery, a member that is present may have an empty replica, which proves nothing.
 		unproven := image.Generation > 1 && listed.Fence != nil && !listed.Fence.Clean
-		if listed.Partitions == 0 || (!few && !unproven) {
+		if listed.Partitions == 0 {
+			continue
+		}
+		if !few && !unproven && !s.lacksVoters(image, listed, present, deadline) {
 			continue
 		}
 		at := Stranded{Shard: listed.ID, Best: -1}
@@ -90,6 +93,31 @@ func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Stranded {
 		}
 	}
 	return slices.DeleteFunc(all, func(at Stranded) bool { return len(at.Partitions) == 0 })
+}
+
+// lacksVoters reports whether a recovery has left too few replicas that can vote among a shard's present members. The
+// catalog shows that only later, once a member has repeated its fence (lost_fence.go).
+func (s *Set) lacksVoters(
+	image *catalog.Image, listed *catalog.Shard, present []catalog.Member, deadline host.Instant,
+) bool {
+	if image.Generation <= 1 || listed.Fence != nil {
+		return false
+	}
+	if leader, known := s.Leader(listed.ID); known && !leader.Offline {
+		return false
+	}
+	survivors, _ := s.askSurvivors(listed.ID, present, deadline)
+	voters := len(present)
+	if image.Relisted(listed.ID) {
+		voters = len(survivors) // a replica that has yet to start begins with a fence
+	}
+	for _, r := range survivors {
+		if r.fence != 0 {
+			voters--
+		}
+	}
+	lost, _ := quorumLost(len(listed.Members), voters)
+	return lost
 }
 
 // unresponsive returns the brokers of the members that have not described their replicas, and so may have the best one.
