@@ -71,12 +71,12 @@ func (l *Log) shrinkRemote(next *remote.List) {
 	l.ledger, l.remote = l.ledger.Retire(l.remote, next), next
 }
 
-// Evict removes the oldest rolled segments that the remote list covers and that local retention c does not keep, and
-// reports whether there were any. It has no effect while the list is frozen (remote.List.Frozen) or a compaction waits
-// for a checkpoint. The files stay until a checkpoint with the remote list is durable.
-func (l *Log) Evict(c RetentionConfig, wall int64) bool {
-	if l.remote == nil || l.remote.Frozen {
-		return false
+// EvictionEnd returns the offset below which the remote list covers the records, and local retention c does not keep
+// them. It returns false if no rolled segment ends there or earlier, while the list is frozen (remote.List.Frozen), and
+// while a compaction waits for a checkpoint.
+func (l *Log) EvictionEnd(c RetentionConfig, wall int64) (int64, bool) {
+	if l.remote == nil || l.remote.Frozen || l.compaction != nil || len(l.rolled) == 0 {
+		return 0, false
 	}
 	start, total := l.localStart(), int64(0)
 	local := slices.DeleteFunc(l.segments(), func(s SegmentInfo) bool { return s.End <= start })
@@ -86,7 +86,15 @@ func (l *Log) Evict(c RetentionConfig, wall int64) bool {
 		local[i].MaxTimestamp = min(local[i].MaxTimestamp, local[i].LastWall)
 	}
 	below := min(retentionStart(start, local, total, c, wall), l.remote.End())
-	if l.compaction != nil || len(l.rolled) == 0 || l.rolled[0].info.End > below {
+	return below, l.rolled[0].info.End <= below
+}
+
+// Evict removes the rolled segments below both EvictionEnd and limit, and reports whether there were any. The files
+// stay until a checkpoint with the remote list is durable.
+func (l *Log) Evict(c RetentionConfig, wall, limit int64) bool {
+	below, due := l.EvictionEnd(c, wall)
+	below = min(below, limit)
+	if !due || l.rolled[0].info.End > below {
 		return false
 	}
 	l.deleteBelow(below)

@@ -73,7 +73,7 @@ func moveToBucket(t *testing.T, l *partition.Log, client *remote.Client, end int
 			t.Fatal(err)
 		}
 	}
-	l.Evict(partition.RetentionConfig{}, 1000)
+	l.Evict(partition.RetentionConfig{}, 1000, l.View().End)
 	if got := l.View().LocalStart; got != end {
 		t.Fatalf("got local start %d, want %d", got, end)
 	}

@@ -54,6 +54,12 @@ var (
 		Cause:  "it lacks the disk space to rewrite one segment, or has failed",
 		Action: "free the missing disk space, or remove the cause of the error; compaction resumes within five minutes",
 	})
+	DeletionsWaiting = define(Kind{
+		Name: "deletions-waiting", Severity: Warning,
+		Meaning: "Retention or compaction is due on a broker that reaches no controller, so its disk can fill.",
+		Cause:   "a broker deletes nothing by configs that a controller has not confirmed, so its disk can fill",
+		Action:  "start the missing voters, or repair the broker's connection to them; deletions then resume",
+	})
 )
 
 // Buckets, backups and restores.

@@ -31,7 +31,7 @@ func retainAtRest(s *scripted) error {
 	last := leader.shard.Status().Last
 	leader.withShard("retain", func(shard *Shard) {
 		shard.Configure(groupPartition(1), Settings{Retention: partition.RetentionConfig{RetentionMs: 0, RetentionBytes: -1}})
-		shard.Retain(1 << 40)
+		enforceRetention(shard)
 	})
 	return s.await("an awake leader that has proposed something", 2*TickEvery, func() error {
 		switch now := leader.shard.Status(); {

@@ -17,23 +17,6 @@ func (s *Shard) Roll(id partition.ID) *Pending {
 	return s.request(&request{kind: kindRoll, partition: id})
 }
 
-// Evict has this replica delete the segments that are in the object store and past their local retention. It skips
-// migrating partitions.
-func (s *Shard) Evict() { s.inbox.Post(evict{}) }
-
-type evict struct{}
-
-func (evict) handle(r *replica) {
-	wall := r.host.Clock.Wall().UnixMilli()
-	for p := range r.partitions.all {
-		// The destination of a reassignment may have an older list of remote extents, and needs the segments.
-		if local := p.settings.LocalRetention; !r.dead && local != nil && p.migration.Stage == Open && p.log.Evict(*local, wall) {
-			r.partitions.change(p)
-			r.partitions.frees(r.applied)
-		}
-	}
-}
-
 func (a *admitter) admitRemote(q *request, into *proposal) {
 	p := a.partitions.byID[q.partition]
 	if int32(q.value) != leaderEpoch(p.base, a.term) {

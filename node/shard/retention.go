@@ -1,43 +1,128 @@
 package shard
 
-import "millrace/partition"
+import (
+	"millrace/node/host"
+	"millrace/partition"
+)
 
-// Retain makes a serving leader enforce retention: it proposes new log start offsets, and the removal of producers that
-// have been idle for expiration milliseconds. Partitions that are sealed, migrating in or without settings keep their
-// log start.
-func (s *Shard) Retain(expiration int64) { s.inbox.Post(retentionEvent{expiration}) }
+// RetentionKind selects one of a topic's two retentions.
+type RetentionKind int
 
-// retentionEvent is the event of Shard.Retain.
+const (
+	// LogRetention is Settings.Retention. The serving leader enforces it for all replicas.
+	LogRetention RetentionKind = iota
+	// LocalRetention is Settings.LocalRetention. Each replica enforces it for its own segments.
+	LocalRetention
+)
+
+// Expired describes the first records of a partition, which a retention no longer keeps.
+type Expired struct {
+	Partition partition.ID
+	// Settings are those under which the records have expired. The caller replaces them with confirmed ones.
+	Settings Settings
+	// The records below end had expired at wall, in Unix milliseconds.
+	end, wall int64
+}
+
+// FindExpired returns what a retention would delete under the shard's settings, which may be outdated. It deletes
+// nothing. false means that the shard has stopped.
+func (s *Shard) FindExpired(kind RetentionKind) (*host.Future[[]Expired], bool) {
+	return ask(s, func(r *replica) (found []Expired) {
+		pass, enforces := r.beginRetention(kind)
+		if !enforces {
+			return nil
+		}
+		wall := r.host.Clock.Wall().UnixMilli()
+		for p := range r.partitions.all {
+			if _, known := r.partitions.settings[p.id]; !known {
+				continue // without settings from the catalog, the zero limits would delete everything
+			}
+			if end, due := pass.expiredEnd(p, &p.settings, wall); due {
+				found = append(found, Expired{Partition: p.id, Settings: p.settings, end: end, wall: wall})
+			}
+		}
+		return found
+	})
+}
+
+// DeleteExpired deletes the records that FindExpired has returned, as far as they are expired under their Settings too.
+func (s *Shard) DeleteExpired(kind RetentionKind, expired []Expired) {
+	s.inbox.Post(retentionEvent{kind, expired})
+}
+
+// retentionEvent is the event of Shard.DeleteExpired.
 type retentionEvent struct {
-	// expiration is how long an idle producer is remembered, in milliseconds.
-	expiration int64
+	kind    RetentionKind
+	expired []Expired
 }
 
 func (e retentionEvent) handle(r *replica) {
-	if r.dead || !r.serving {
+	pass, enforces := r.beginRetention(e.kind)
+	if !enforces {
 		return
 	}
-	wall := r.host.Clock.Wall().UnixMilli()
-	unreplicated := r.unreplicated()
-	for p := range r.partitions.all {
-		if _, known := r.partitions.settings[p.id]; !known || !p.acceptsRequests() {
-			continue // without settings from the catalog, the zero limits would delete everything
+	for _, x := range e.expired {
+		p := r.partitions.byID[x.Partition]
+		if p == nil {
+			continue
 		}
-		start, ok := r.retentionStart(p, wall)
-		if ok && p.settings.TableHoldBytes > 0 {
-			start = r.holdForTable(p, start)
-			ok = start > p.log.View().LogStart
-		}
-		if needed, lags := unreplicated[p]; ok && lags && needed < start {
-			start, ok = needed, needed > p.log.View().LogStart
-		}
-		if ok {
+		end, due := pass.expiredEnd(p, &x.Settings, x.wall)
+		switch {
+		case !due:
+		case e.kind == LogRetention:
 			// The leader deletes nothing itself. The new log start is an entry, so every replica discards the same
 			// records, and a deposed leader's decision has no effect unless it commits.
-			e.submit(r, &request{kind: kindLogStart, partition: p.id, value: start})
+			e.submit(r, &request{kind: kindLogStart, partition: p.id, value: min(end, x.end)})
+		case p.log.Evict(*x.Settings.LocalRetention, x.wall, x.end):
+			r.partitions.change(p)
+			r.partitions.frees(r.applied)
 		}
 	}
-	r.expireProducers(wall, e.expiration)
+}
+
+// retentionPass evaluates one kind of retention for the partitions of a replica.
+type retentionPass struct {
+	replica      *replica
+	kind         RetentionKind
+	unreplicated map[*hostedPartition]int64
+}
+
+// beginRetention returns false if this replica does not enforce that kind of retention now.
+func (r *replica) beginRetention(kind RetentionKind) (retentionPass, bool) {
+	pass := retentionPass{replica: r, kind: kind}
+	if kind == LocalRetention {
+		return pass, !r.dead
+	}
+	if r.dead || !r.serving {
+		return pass, false
+	}
+	pass.unreplicated = r.unreplicated()
+	return pass, true
+}
+
+// expiredEnd returns the offset below which some settings keep no records, and whether any can be deleted now.
+func (x retentionPass) expiredEnd(p *hostedPartition, settings *Settings, wall int64) (int64, bool) {
+	if x.kind == LocalRetention {
+		// The destination of a reassignment may have an older list of remote extents, and needs the segments.
+		if settings.LocalRetention == nil || p.migration.Stage != Open {
+			return 0, false
+		}
+		return p.log.EvictionEnd(*settings.LocalRetention, wall)
+	}
+	if !p.acceptsRequests() {
+		return 0, false
+	}
+	start, due := x.replica.retentionStart(p, settings.Retention, wall)
+	if !due {
+		return 0, false
+	}
+	if settings.TableHoldBytes > 0 {
+		start = x.replica.holdForTable(p, start, settings.TableHoldBytes)
+	}
+	if needed, lags := x.unreplicated[p]; lags {
+		start = min(start, needed)
+	}
+	return start, start > p.log.View().LogStart
 }
 
 // unreplicated returns, for each partition, the first offset that an awaited follower lacks and that only a segment
@@ -65,8 +150,8 @@ func (r *replica) unreplicated() map[*hostedPartition]int64 {
 }
 
 // retentionStart is Log.RetentionStart, held back by the share groups that ask for it.
-func (r *replica) retentionStart(p *hostedPartition, wall int64) (int64, bool) {
-	start, ok := p.log.RetentionStart(p.settings.Retention, wall)
+func (r *replica) retentionStart(p *hostedPartition, limits partition.RetentionConfig, wall int64) (int64, bool) {
+	start, ok := p.log.RetentionStart(limits, wall)
 	if !ok || r.o.RetentionHold == nil {
 		return start, ok
 	}

@@ -1,7 +1,7 @@
 package shard
 
 // holdForTable lowers the log start that retention asks for, to keep the records that the topic's table lacks.
-func (r *replica) holdForTable(p *hostedPartition, start int64) int64 {
+func (r *replica) holdForTable(p *hostedPartition, start, holdBytes int64) int64 {
 	if r.o.TableHold == nil {
 		return start
 	}
@@ -13,5 +13,5 @@ func (r *replica) holdForTable(p *hostedPartition, start int64) int64 {
 	if spaceLow && start > p.log.View().LocalStart {
 		return start
 	}
-	return p.log.HeldStart(start, needed, p.settings.TableHoldBytes)
+	return p.log.HeldStart(start, needed, holdBytes)
 }

@@ -23,7 +23,7 @@ func TestRetentionWaitsForSettings(t *testing.T) {
 	}
 	write("old")
 	look := func() int64 {
-		s.Retain(1 << 40)
+		enforceRetention(s)
 		done(t, h, s.DeleteRecords(id, 0)) // a no-op that waits for retention's proposals
 		write("another")
 		found, _, code := s.Lookup(id)
@@ -38,5 +38,12 @@ func TestRetentionWaitsForSettings(t *testing.T) {
 	s.Configure(id, Settings{Retention: partition.RetentionConfig{RetentionMs: 0, RetentionBytes: -1}})
 	if start := look(); start == 0 {
 		t.Error("got log start 0 after the settings are known, want it advanced")
+	}
+}
+
+// enforceRetention deletes what has expired under the shard's own settings.
+func enforceRetention(s *Shard) {
+	if found, running := s.FindExpired(LogRetention); running {
+		s.DeleteExpired(LogRetention, found.Get())
 	}
 }

@@ -115,7 +115,7 @@ func retainWhileFollowerLags(s *scripted) error {
 		return s.on(leader, func(shard *Shard) error { return checkpointOne(leader.host, shard) })
 	}
 	retain := func() error {
-		leader.withShard("retain", func(shard *Shard) { shard.Retain(time.Hour.Milliseconds()) })
+		leader.withShard("retain", enforceRetention)
 		s.h.Clock.Sleep(100 * time.Millisecond)
 		return checkpoint()
 	}

@@ -36,6 +36,7 @@ var actionCases = map[*health.Kind]actionCase{
 	health.CheckFailed:     {nodes: 3, cause: pauseBroker},
 
 	health.ReplacementWaiting: {nodes: 3, cause: startOnUnmountedVolume},
+	health.DeletionsWaiting:   {nodes: 3, cause: expireWithoutQuorum},
 
 	health.DiskStalled:     {nodes: 3, probed: true, cause: hangDisk},
 	health.DiskSlow:        {nodes: 3, probed: true, cause: slowDownDisk},

@@ -29,3 +29,9 @@ func TestStoreMutants(t *testing.T) {
 		mutanttest.Search(t, name, 1, func(uint64) error { return runStoreCase(scenario) })
 	}
 }
+
+func TestDeletionPolicyMutants(t *testing.T) {
+	for name := range missedChanges {
+		mutanttest.Search(t, "deletion-unconfirmed", 1, func(uint64) error { return runMissedChange(name) })
+	}
+}

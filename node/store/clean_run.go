@@ -23,6 +23,8 @@ type cleanRun struct {
 	compactedPartition
 	// skipDirty is partition.CompactOptions.SkipDirty. alone keeps other runs from sharing the free space.
 	skipDirty, alone bool
+	// safe is partition.CompactOptions.Safe.
+	safe int64
 	// stats and err are the outcome; both are nil if there was nothing to compact.
 	stats *partition.CompactStats
 	err   error
@@ -55,10 +57,11 @@ func (c *cleaner) clean(r *cleanRun, sharing int) {
 		run.Abandon()
 		return
 	}
+	r.safe = o.Safe
 	r.err = run.Run(o)
 	stats := run.Stats()
 	if r.err == nil {
-		r.err = c.submit(r.shard, id, run)
+		r.err = c.submit(r, run)
 	}
 	r.stats, r.took = &stats, s.host.Clock.Now().Sub(began)
 }
@@ -71,7 +74,7 @@ func (c *cleaner) pace(bytes, sharing int) bool {
 // installStep installs a part of a run's output. The files that it replaces are deleted while the next step is written.
 func (c *cleaner) installStep(r *cleanRun, step *partition.Compaction, space *compactionSpace) error {
 	space.Reclaim()
-	if err := c.submit(r.shard, r.log.ID(), step); err != nil {
+	if err := c.submit(r, step); err != nil {
 		return err
 	}
 	if c.set.checkpointer.take(host.Never) != nil {
@@ -83,9 +86,28 @@ func (c *cleaner) installStep(r *cleanRun, step *partition.Compaction, space *co
 	return nil
 }
 
-// submit passes the compacted files to the shard, which installs them unless the log has changed meanwhile.
-func (c *cleaner) submit(shard *shard.Shard, id partition.ID, run *partition.Compaction) error {
-	response, ok := shard.TakeCompaction(id, run)
+// confirm returns an error unless the current configs allow what a run has removed. It waits for a controller, so that
+// an outage does not waste the work.
+func (c *cleaner) confirm(r *cleanRun, run *partition.Compaction) error {
+	policy, err := c.set.awaitPolicy()
+	if err != nil {
+		return partition.ErrEnded
+	}
+	settings, _ := c.set.settingsUnder(policy, r.log.ID().Topic)
+	tableNeedsTombstones := c.set.keepTombstones(r.log.ID(), r.safe) < r.safe
+	if tableNeedsTombstones || !run.PermittedBy(settings.Compaction) {
+		return errLogChanged
+	}
+	return nil
+}
+
+// submit passes the compacted files to the shard, which installs them unless the log or its configs have changed.
+func (c *cleaner) submit(r *cleanRun, run *partition.Compaction) error {
+	if err := c.confirm(r, run); err != nil {
+		run.Abandon()
+		return err
+	}
+	response, ok := r.shard.TakeCompaction(r.log.ID(), run)
 	if !ok {
 		run.Abandon()
 		return partition.ErrEnded

@@ -46,6 +46,8 @@
 //	                     volume
 //	wal.position         records in the data directory how far a separate WAL has come (pairing.go)
 //	write-error-monitor  stops the node when segments or the WAL can no longer be written, even if the node is idle
+//	retention            proposes new log starts for expired records (retention.go)
+//	deletion-policy      confirms the configs before they delete anything (deletion_policy.go)
 //	log-cleaner          compacts partitions (clean.go)
 //	replica-repair       repairs partitions that are missing records (fill.go)
 //	scrub                reads and verifies all segments (scrub.go)

@@ -35,6 +35,7 @@ func Open(h host.Host, o Options) (*Set, error) {
 	s.pair = newWALPair(s.host, s.o.DataDir)
 	s.space, s.membership = newSpaceMonitor(s.tasks, &s.o, s.numbers), &membership{set: s}
 	s.replacements = newReplacements(s)
+	s.policyReads = newPolicyReads(h.Tasks)
 	s.keeper, s.overtaken = newKeeper(s), host.NewSnapshot(h.Tasks, &map[catalog.Numbered]bool{})
 	if err := s.open(); err != nil {
 		s.shutDown()
@@ -202,6 +203,8 @@ func (s *Set) awaitReady() error {
 
 // startTasks starts the node's background tasks.
 func (s *Set) startTasks() {
+	retention := s.host.Tasks.NewWaiter()
+	s.retentionRequests = host.NewQueue[struct{}](s.host.Tasks, 1, retention)
 	s.spawn("checkpointer", s.checkpointer.run)
 	s.taskOf("free-space-monitor", s.space.allowance.Waiter(), s.monitorSpace)
 	s.disk.recovered.Set(struct{}{})
@@ -212,7 +215,8 @@ func (s *Set) startTasks() {
 	if s.host.WAL != nil {
 		s.every("wal.position", recordWALEvery, func() { s.fail(s.pair.recordWAL()) })
 	}
-	s.every("retention", s.o.RetentionEvery, s.enforceRetention)
+	s.spawn("deletion-policy", s.confirmPolicies)
+	s.taskOf("retention", retention, s.enforceRetention)
 	s.every("producer-expiration", s.o.ProducerExpirationEvery, s.expireProducers)
 	s.every("producer-limit", limitProducersEvery, s.limitProducers)
 	for i, f := range s.fillers {

@@ -1,92 +1,81 @@
 package store
 
 import (
-	"math"
+	"time"
 
-	"millrace/node/catalog"
-	"millrace/node/level"
-	"millrace/partition"
+	"millrace/node/host"
+	"millrace/node/shard"
 )
 
-// holdMarks times the high mark is the free space below which nothing is kept for tables, so that deletions free space
-// before produce requests are rejected.
-const holdMarks = 2
+// expiryTimeout limits the wait for the shards' expired records, because a shard that stops may never respond.
+const expiryTimeout = 5 * time.Second
 
-func (s *Set) enforceRetention() {
-	expiration := s.o.ProducerExpiration(s.Catalog()).Milliseconds()
-	for id, shard := range s.shards.Load().All {
-		// A new leader waits until a controller has confirmed its metadata. It may have missed a raised retention, under
-		// which its predecessor has acknowledged records.
-		confirmed, _ := s.movers.led.Peek().Get(id)
-		if status := shard.Status(); status.LeaderNode == s.o.Node && status.Term != confirmed {
-			continue
+// enforceRetention is the task that applies retention.ms and retention.bytes, periodically and on request.
+func (s *Set) enforceRetention(w host.Waiter) {
+	requested := func() bool {
+		requests, _ := s.retentionRequests.Drain(nil)
+		return len(requests) > 0
+	}
+	for {
+		s.until(w, s.host.Clock.Now().Add(s.o.RetentionEvery), requested)
+		if s.stoppedOrFailed() {
+			return
 		}
-		shard.Retain(expiration)
+		s.expireProducers()
+		s.deleteExpired(shard.LogRetention, s.awaitPolicy)
 	}
 }
 
-// tableOffset returns the first offset that a partition's table may lack. Below level 8 no table reports its offsets.
-func tableOffset(image *catalog.Image, id partition.ID) int64 {
-	if image.Level() < level.Eight {
-		return math.MaxInt64
-	}
-	return image.TableOffset(id.Topic, id.Index)
-}
+// EnforceLocalRetention deletes the segments that are in the object store and past their local retention.
+func (s *Set) EnforceLocalRetention() { s.deleteExpired(shard.LocalRetention, s.ConfirmPolicy) }
 
-// tableHold is shard.Options.TableHold.
-func (s *Set) tableHold(id partition.ID) (needed int64, spaceLow bool) {
-	if !*s.space.holding.Peek() {
-		s.space.holding.Store(new(true))
-	}
-	return tableOffset(s.Catalog(), id), s.SpaceLow()
-}
-
-// SpaceLow reports whether the data volume is too full to keep expired records for tables.
-func (s *Set) SpaceLow() bool {
-	usage := s.space.usage.Peek()
-	full := !s.space.data.Peek().Produce || !s.space.inodes.data.Peek().allowed.Produce
-	return full || usage.Free < holdMarks*highMark(usage.Total, s.o.ReserveHigh)
-}
-
-// anyDiskLow is SpaceLow, or that another broker has announced a full disk.
-func (s *Set) anyDiskLow() bool {
-	if s.leadership != nil {
-		for _, b := range s.Catalog().Brokers.All {
-			if s.leadership.full(b.Node) {
-				return true
-			}
-		}
-	}
-	return s.SpaceLow()
-}
-
-// releaseHolds enforces retention early if space is needed, since a disk can fill between two periodic checks.
-func (s *Set) releaseHolds() {
-	if !*s.space.holding.Peek() || !s.anyDiskLow() {
+// deleteExpired enforces one kind of retention in all shards, with at most one confirmation.
+func (s *Set) deleteExpired(kind shard.RetentionKind, confirm func() (DeletionPolicy, error)) {
+	found := s.findExpired(kind)
+	if len(found) == 0 {
 		return
 	}
-	if now := s.host.Clock.Now(); now >= s.space.nextRelease {
-		s.space.nextRelease = now.Add(spaceEvery)
-		s.space.holding.Store(new(false))
-		s.enforceRetention()
+	policy, err := confirm()
+	if err != nil {
+		return
+	}
+	for _, in := range found {
+		var confirmed []shard.Expired
+		for _, e := range in.expired {
+			settings, known := s.settingsUnder(policy, e.Partition.Topic)
+			if known {
+				e.Settings = settings
+				confirmed = append(confirmed, e)
+			}
+		}
+		in.shard.DeleteExpired(kind, confirmed)
 	}
 }
 
-// keepTombstones lowers the offset below which compaction removes tombstones to what the partition's table has.
-func (s *Set) keepTombstones(id partition.ID, safe int64) int64 {
-	image := s.metadata.published.Peek()
-	t, stored := image.StoredTopic(id.Topic)
-	if !stored || s.o.Settings(image, t).TableHoldBytes == 0 {
-		return safe
-	}
-	return min(safe, tableOffset(image, id))
+// expiredInShard has the expired records of one shard's partitions.
+type expiredInShard struct {
+	shard   *shard.Shard
+	expired []shard.Expired
 }
 
-// purgeTime returns when a deleted topic is purged, in Unix milliseconds, unless its table finishes before.
-func (s *Set) purgeTime(image *catalog.Image, d *catalog.DeletedTopic) int64 {
-	wait := s.o.Settings(image, d.Topic).TableWaitMs
-	if wait == 0 || image.Level() < level.Eight || image.TableHasFinished(d) || s.anyDiskLow() {
-		return d.Until
+func (s *Set) findExpired(kind shard.RetentionKind) (found []expiredInShard) {
+	var asked []*shard.Shard
+	var responses []*host.Future[[]shard.Expired]
+	for _, local := range s.shards.Load().All {
+		if response, running := local.FindExpired(kind); running {
+			asked = append(asked, local)
+			responses = append(responses, response)
+		}
 	}
-	return max(d.Until, d.At+wait)
+	deadline := s.host.Clock.Now().Add(expiryTimeout)
+	for i, response := range responses {
+		expired, responded := response.Try()
+		if !responded {
+			expired, _ = awaitUntil(s.tasks, response, deadline)
+		}
+		if len(expired) > 0 {
+			found = append(found, expiredInShard{asked[i], expired})
+		}
+	}
+	return found
 }

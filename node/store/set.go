@@ -255,6 +255,10 @@ type Set struct {
 	overtaken *host.Snapshot[map[catalog.Numbered]bool]
 	keeper    *keeper
 
+	policyReads policyReads
+	// retentionRequests makes retention run before its next periodic check.
+	retentionRequests *host.Queue[struct{}]
+
 	fillers   fillers
 	creator   *creator
 	movers    *movers

@@ -3,6 +3,7 @@ package admin
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"millrace/internal/health"
 	"millrace/net/wire"
@@ -39,7 +40,19 @@ func (s *Service) ownProblems(image *catalog.Image) (all []Problem) {
 	all = append(all, s.refusedRecoveries()...)
 	all = append(all, s.corruptRecords(image)...)
 	all = append(all, s.relayedLinks()...)
+	all = append(all, s.waitingDeletions()...)
 	return append(all, health.OfCompactions(id, s.broker.StuckCompactions())...)
+}
+
+// waitingDeletions reports deletions by config that have waited for longer than a controller's failover takes.
+func (s *Service) waitingDeletions() []Problem {
+	const warnAfter = 5 * time.Second
+	if s.broker.Store.DeletionsDelay() < warnAfter {
+		return nil
+	}
+	id := s.broker.Config.NodeID
+	message := fmt.Sprintf("retention and compaction on broker %d wait for a controller", id)
+	return []Problem{health.DeletionsWaiting.Problem(health.OnBroker(id), message)}
 }
 
 // divergedReplicas includes the followers of this broker, because one with diverged metadata cannot report anything.

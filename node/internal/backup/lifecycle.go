@@ -13,6 +13,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/internal/buckets"
 	"millrace/node/level"
+	"millrace/node/store"
 	"millrace/node/tasks"
 	"millrace/partition/history"
 	"millrace/partition/remote"
@@ -264,7 +265,7 @@ func (c *creation) finish() error {
 			if damaged {
 				state.SetDamaged(c.base.Number, true)
 			}
-			state.Drop(c.expired(image, state)...)
+			state.Drop(c.expired(store.DeletionPolicy{Image: image}, state)...)
 			return nil
 		})
 	})

@@ -14,6 +14,7 @@ import (
 	"millrace/node/host"
 	"millrace/node/internal/buckets"
 	"millrace/node/level"
+	"millrace/node/store"
 	"millrace/partition/remote"
 )
 
@@ -33,9 +34,10 @@ func (s *Service) maintain() {
 			image.Document(catalog.CompactionPause, &paused)
 			s.resumeCompaction(paused)
 		}
-		if s.bucket.Status().Err == nil && len(s.expired(image, &state)) > 0 {
-			s.buckets.Warn(s.bucket.UpdateBackups(func(image *catalog.Image, state *buckets.Backups) error {
-				state.Drop(s.expired(image, state)...)
+		if s.bucket.Status().Err == nil && len(s.expired(s.broker.Store.LocalPolicy(), &state)) > 0 {
+			// UpdateBackups confirms the image by a read index, again for each attempt.
+			s.buckets.Warn(s.bucket.UpdateBackups(func(confirmed *catalog.Image, state *buckets.Backups) error {
+				state.Drop(s.expired(store.DeletionPolicy{Image: confirmed}, state)...)
 				return nil
 			}))
 		}
@@ -48,11 +50,12 @@ func (s *Service) maintain() {
 }
 
 // expired returns the backups to prune now.
-func (s *Service) expired(image *catalog.Image, state *buckets.Backups) []int32 {
+func (s *Service) expired(policy store.DeletionPolicy, state *buckets.Backups) []int32 {
+	image := policy.Image
 	if image.Level() < level.Seven || image.HasDocument(catalog.RemoteHold) {
 		return nil
 	}
-	if len(image.UnreviewedNames()) > 0 {
+	if !policy.CoversCluster() {
 		return nil // backup.keep.count and backup.keep.ms are from the recovered metadata too
 	}
 	l := s.broker.Layers(image)

@@ -10,6 +10,7 @@ import (
 
 	"millrace/internal/bucketio"
 	"millrace/node/catalog"
+	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/copyguard"
 	"millrace/node/level"
@@ -75,12 +76,20 @@ func mayCollect(heartbeat error) bool {
 // pass carries out the decisions whose grace period is over. It reads the decisions, then the metadata, and then the
 // manifests. A backup that may need their objects is therefore seen either as running or by its manifest.
 func (c *collector) pass(scope string) error {
-	due, err := c.dueDecisions(scope)
+	grace := c.service.Grace()
+	due, err := c.dueDecisions(scope, grace)
 	if err != nil || len(due) == 0 {
 		return err
 	}
 	if err := c.Beat(); !mayCollect(err) {
 		return err
+	}
+	policy, err := c.broker.Store.ConfirmPolicy()
+	if err != nil {
+		return err
+	}
+	if c.broker.Layers(policy.Image).Duration(config.RemoteGrace) > grace {
+		return nil // the next pass chooses by the longer period
 	}
 	var ineffective error
 	for _, d := range due {
@@ -136,7 +145,7 @@ func (c *collector) refreshAside(image *catalog.Image) {
 	}
 }
 
-func (c *collector) dueDecisions(scope string) ([]*Decision, error) {
+func (c *collector) dueDecisions(scope string, grace time.Duration) ([]*Decision, error) {
 	clock := c.broker.Host.Clock
 	if len(c.pinned) > 0 {
 		c.refreshAside(c.broker.Store.Catalog())
@@ -149,7 +158,7 @@ func (c *collector) dueDecisions(scope string) ([]*Decision, error) {
 			clear(c.pinned)
 		}
 	}
-	count, now, grace := 0, clock.Wall(), c.service.Grace()
+	count, now := 0, clock.Wall()
 	afterStart := copyguard.Grace{Period: grace, Uptime: c.service.uptime()}
 	return c.readDecisions(scope, func(name string, at time.Time) bool {
 		if now.Sub(at) < grace || c.pinned[name] {

@@ -36,6 +36,8 @@ type fetcher struct {
 	asked host.Instant
 	// connection is the one on which the ready cursors were compared.
 	connection uint64
+	// confirmed is nil until the current response leads to a deletion.
+	confirmed *confirmedLink
 }
 
 // cursor is a fetcher's state of one partition.
@@ -167,7 +169,7 @@ func (f *fetcher) fetch(ready []*cursor) {
 		positions[i] = c.fetchPosition()
 	}
 	limits := f.limits()
-	f.asked = f.now()
+	f.asked, f.confirmed = f.now(), nil
 	response, err := f.client.Fetch(&f.session, limits, positions...)
 	if err != nil {
 		for _, c := range ready {
@@ -272,7 +274,9 @@ func (f *fetcher) take(c *cursor, d *wire.FetchResponsePartitionData, frame *hos
 		return err
 	}
 	sourceStart := step.LogStart
-	f.retain(c, &step)
+	if err := f.retain(c, &step); err != nil {
+		return err
+	}
 	if !f.admits(c, &step, d.HighWatermark) {
 		f.checkState(c, false)
 		return nil

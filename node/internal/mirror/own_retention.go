@@ -15,6 +15,7 @@ import (
 	"millrace/node/internal/mirror/source"
 	"millrace/node/level"
 	"millrace/node/shard"
+	"millrace/node/store"
 	"millrace/partition"
 )
 
@@ -115,42 +116,88 @@ func keepRuleOf(optionMs int64, protected bool, c config.Topic) keepRule {
 type ownRetention struct {
 	link      *Link
 	protected bool
-	// start is the log start by the limits of the rule, which is next computed at due.
+	// start is the log start by the limits of rule, which is next computed at due.
+	rule  keepRule
 	start int64
 	due   host.Instant
 }
 
-// retain replaces the source's log start in a step, unless the partition follows that.
-func (f *fetcher) retain(c *cursor, step *shard.Import) {
+// confirmedLink is the mirror as a controller has confirmed it after the arrival of a fetch response.
+type confirmedLink struct {
+	policy store.DeletionPolicy
+	link   *Link
+	err    error
+}
+
+// retain replaces the source's log start in a step by the one that the mirror's confirmed configs allow. Following the
+// source needs the confirmation too, because a missed change may have given the mirror its own retention.
+func (f *fetcher) retain(c *cursor, step *shard.Import) error {
 	r, link, v := &c.retention, f.link.Load(), c.log.View()
 	if r.link != link {
 		*r = ownRetention{link: link, protected: link.protects(c.log.ID().Topic)}
 	}
-	if v.End > v.LogStart && f.broker.Store.Catalog().AwaitsReview(c.log.ID().Topic) {
-		// The source's log start is not followed either: a lost change may have given the mirror its own retention.
-		step.LogStart = v.LogStart
-		return
+	mayDelete := step.LogStart > v.LogStart || link.options().RetentionMs != 0
+	if v.End == v.LogStart || !mayDelete {
+		return nil
 	}
-	optionMs := link.options().RetentionMs
-	atRisk := r.protected && step.LogStart > v.LogStart
-	if v.End == v.LogStart || (optionMs == 0 && !atRisk) {
-		return
+	rule := f.ruleUnder(f.broker.Store.LocalPolicy(), link, r.protected, c)
+	start := f.startByRule(c, rule, step.LogStart)
+	step.LogStart = v.LogStart
+	if start <= v.LogStart {
+		return nil
 	}
-	rule := keepRuleOf(optionMs, r.protected, f.config(c))
+	current := f.confirmLink()
+	if current.err != nil {
+		if c.position > c.end {
+			// The source has deleted the next records. Appending after the old ones would leave a gap in the log.
+			return current.err
+		}
+		return nil
+	}
+	if f.ruleUnder(current.policy, current.link, current.link.protects(c.log.ID().Topic), c) == rule {
+		step.LogStart = start
+	}
+	return nil
+}
+
+// confirmLink confirms the configs once for all partitions of a fetch response.
+func (f *fetcher) confirmLink() *confirmedLink {
+	if f.confirmed == nil {
+		c := new(confirmedLink)
+		c.policy, c.err = f.broker.Store.ConfirmPolicy()
+		if c.err == nil {
+			c.link, c.err = linkOf(c.policy.Image, f.name)
+		}
+		f.confirmed = c
+	}
+	return f.confirmed
+}
+
+// ruleUnder returns a partition's rule under a policy and a version of the mirror.
+func (f *fetcher) ruleUnder(policy store.DeletionPolicy, link *Link, protected bool, c *cursor) keepRule {
+	t, allowed := policy.Topic(c.log.ID().Topic)
+	if !allowed {
+		return keepRule{ms: -1, bytes: -1}
+	}
+	return keepRuleOf(link.options().RetentionMs, protected, f.broker.TopicConfig(policy.Image, t))
+}
+
+// startByRule returns the log start that a rule asks for.
+func (f *fetcher) startByRule(c *cursor, rule keepRule, sourceStart int64) int64 {
 	if rule.followsSource {
-		return
+		return sourceStart
 	}
-	if now := f.now(); now >= r.due {
-		r.start, r.due = f.retainedStart(c.log, rule), now.Add(time.Minute)
+	r := &c.retention
+	if now := f.now(); now >= r.due || rule != r.rule {
+		r.rule, r.start, r.due = rule, f.retainedStart(c.log, rule), now.Add(time.Minute)
 		if rule.ms >= 0 && rule.ms < time.Minute.Milliseconds() {
 			r.due = now.Add(time.Duration(rule.ms) * time.Millisecond)
 		}
 	}
-	start := r.start
 	if rule.belowSource {
-		start = min(start, step.LogStart)
+		return min(r.start, sourceStart)
 	}
-	step.LogStart = max(v.LogStart, start)
+	return r.start
 }
 
 // retainedStart returns the log start by the limits of a rule.

@@ -288,13 +288,28 @@ func (r *round) logGaps(batches []commit.Batch) {
 	}
 }
 
+// confirmRetention reports whether the retentions with which the round began are still those of the table.
+func (r *round) confirmRetention() bool {
+	policy, err := r.broker.Store.ConfirmPolicy()
+	if err != nil {
+		return false
+	}
+	t, allowed := policy.Topic(r.topic.ID)
+	if !allowed || !config.TableEnabled(t.Configs) {
+		return false
+	}
+	current := config.TableOf(t.Configs)
+	return current.SnapshotRetention == r.settings.SnapshotRetention && current.RowRetention == r.settings.RowRetention
+}
+
 // maintain reports whether nothing is left to do. Its failures do not stop commits.
 func (r *round) maintain() (finished bool) {
 	jobs := commit.Maintenance{Merge: r.settings.Merge, MergeMemory: r.slotBytes, Retention: r.settings.SnapshotRetention, Grace: r.grace()}
 	if r.settings.RowRetention >= 0 {
 		jobs.RowRetention = &r.settings.RowRetention
 	}
-	if r.broker.Store.Catalog().AwaitsReview(r.topic.ID) {
+	jobs.Confirm = r.confirmRetention
+	if _, allowed := r.broker.Store.LocalPolicy().Topic(r.topic.ID); !allowed {
 		jobs.Retention, jobs.RowRetention = -1, nil
 	}
 	until := r.now().Add(r.workTime())

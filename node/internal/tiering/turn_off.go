@@ -8,6 +8,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/host"
 	"millrace/node/internal/core"
+	"millrace/node/store"
 	"millrace/partition"
 	"millrace/partition/remote"
 )
@@ -18,15 +19,22 @@ type replicaQuery struct {
 	ID    partition.ID
 }
 
+// deletesRemoteRecords reports whether the partition's topic is no longer tiered, and may lose its remote records.
+func (w *worker) deletesRemoteRecords(p store.DeletionPolicy) bool {
+	t, allowed := p.Topic(w.id.Topic)
+	if _, visible := p.Image.TopicByID(w.id.Topic); !visible || !allowed {
+		return false
+	}
+	configs := w.broker.TopicConfig(p.Image, t).Tiering
+	return !configs.Enabled && configs.DeleteOnDisable
+}
+
 // turnOff takes a step toward clearing the remote list of a partition whose topic is no longer tiered. The log will then start
 // where the leader and a majority of the replicas have their local records. The list is frozen first, so that this stays true.
 func (w *worker) turnOff(at led) error {
-	image, err := w.broker.Latest() // a new leader's image may be from before the topic was tiered
-	if err != nil {
+	confirmed, err := w.broker.Store.ConfirmPolicy()
+	if err != nil || !w.deletesRemoteRecords(confirmed) {
 		return err
-	}
-	if t, ok := image.TopicByID(at.ID.Topic); !ok || w.broker.TopicConfig(image, t).Tiering.Enabled {
-		return nil
 	}
 	if !at.view.Remote.Frozen {
 		return w.change(at, remote.Change{Kind: remote.Freeze})

@@ -125,9 +125,7 @@ func (s *Service) schedule() {
 		if s.bucket.Status().Err != nil {
 			continue
 		}
-		for local := range b.Store.Shards {
-			local.Evict()
-		}
+		b.Store.EnforceLocalRetention()
 		leads := map[partition.ID]bool{}
 		s.eachLed(image, func(at led) {
 			leads[at.ID] = true

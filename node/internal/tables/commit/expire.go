@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"millrace/internal/iceberg"
-	"millrace/node/internal/copyguard"
 )
 
 const (
@@ -41,13 +40,14 @@ func (s *State) expired() (record expired) {
 }
 
 // expire removes old snapshots, and records them in the same commit.
-func (t *Table) expire(s *State, retention time.Duration, grace copyguard.Grace, work *Work) error {
+func (t *Table) expire(s *State, m Maintenance, work *Work) error {
+	retention := m.Retention
 	if retention < 0 || s.disabled("gc.enabled") {
 		return nil
 	}
 	nowMs := t.env.Host.Clock.Wall().UnixMilli()
-	due := dueSnapshots(s.Metadata, nowMs, retention, hold{t.inherited, grace})
-	if len(due) == 0 {
+	due := dueSnapshots(s.Metadata, nowMs, retention, hold{t.inherited, m.Grace})
+	if len(due) == 0 || !m.confirmed() {
 		return nil
 	}
 	record := s.expired()

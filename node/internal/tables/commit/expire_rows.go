@@ -50,11 +50,11 @@ type oldFiles struct {
 }
 
 // expireRows removes data files by their age. They are deleted once the snapshots that have them expire.
-func (t *Table) expireRows(s *State, retention time.Duration, work *Work) error {
+func (t *Table) expireRows(s *State, m Maintenance, work *Work) error {
 	if s.Position.Mode != Appends {
 		return nil
 	}
-	clock := t.env.Host.Clock
+	clock, retention := t.env.Host.Clock, *m.RowRetention
 	if t.rowSearch.retention == retention && clock.Now() < t.rowSearch.next {
 		return t.rowSearch.problem
 	}
@@ -65,6 +65,9 @@ func (t *Table) expireRows(s *State, retention time.Duration, work *Work) error 
 	if len(old.paths) == 0 {
 		t.rowSearch = rowSearch{retention, clock.Now().Add(min(max(retention/10, minRowSearch), maxRowSearch)), old.problem}
 		return old.problem
+	}
+	if !m.confirmed() {
+		return nil
 	}
 	err = t.addSnapshot(s, "delete", func(d *draft) error {
 		d.properties[rowsExpiredKey] = strconv.FormatInt(old.newest, 10)

@@ -19,7 +19,12 @@ type Maintenance struct {
 	RowRetention *time.Duration
 	// Grace keeps the snapshots that the table had at the first Load.
 	Grace copyguard.Grace
+	// Confirm, if not nil, is called once snapshots or rows have been chosen to expire. They stay unless it reports
+	// that both retentions still apply.
+	Confirm func() bool
 }
+
+func (m Maintenance) confirmed() bool { return m.Confirm == nil || m.Confirm() }
 
 // Work is what Maintain has done.
 type Work struct {
@@ -49,11 +54,11 @@ func (t *Table) Maintain(s *State, m Maintenance) (Work, error) {
 	}
 	jobs := []func() error{
 		func() error { return t.collect(s, &work) },
-		func() error { return t.expire(s, m.Retention, m.Grace, &work) },
+		func() error { return t.expire(s, m, &work) },
 		func() error { return t.merge(s, m, &work) },
 	}
 	if m.RowRetention != nil {
-		jobs = append(jobs, func() error { return t.expireRows(s, *m.RowRetention, &work) })
+		jobs = append(jobs, func() error { return t.expireRows(s, m, &work) })
 	}
 	for i := range jobs {
 		job := (t.firstJob + i) % len(jobs)

@@ -202,6 +202,22 @@ func TestWideTableMerges(t *testing.T) {
 	f.check()
 }
 
+func TestSnapshotsExpireOnlyIfConfirmed(t *testing.T) {
+	f, asked, confirmed := newFixture(t), 0, false
+	m := Maintenance{Retention: time.Hour, Confirm: func() bool {
+		asked++
+		return confirmed
+	}}
+	for range 3 {
+		f.minute(m)
+	}
+	f.want("confirmations while nothing is due", asked, 0)
+	f.clock.Sleep(2 * time.Hour)
+	f.want("expired snapshots without a confirmation", f.maintain(m).Expired, 0)
+	confirmed = true
+	f.want("expired snapshots", f.maintain(m).Expired, 2)
+}
+
 // BenchmarkCommit runs one minute per iteration, with the default retention: two days with -benchtime 2880x.
 func BenchmarkCommit(b *testing.B) {
 	f, requests, m := newFixture(b), 0, allJobs
