@@ -54,6 +54,8 @@ type outagePartition struct {
 	topic     string
 	id        wire.UUID
 	minInSync int
+	// key is that of all its records, or nil.
+	key []byte
 	// replicas is the requested assignment. target is that of a reassignment that need not have finished, or nil.
 	replicas, target []int32
 	// stale is the one of two replicas without which the other has continued, or 0.
@@ -77,23 +79,28 @@ func (p *outagePartition) String() string { return fmt.Sprintf("%s-0 on %v", p.t
 func (p *outagePartition) on(id int32) bool { return slices.Contains(p.replicas, id) }
 
 func outlastOutages(r *round) {
-	x := &outages{t: r.t, d: r.d, brokers: map[int32]*outageBroker{}}
+	x := &outages{t: r.t, d: r.d}
 	x.session = sim.Pick(x.d, defaultSession, defaultSession, 2*time.Second, 3*time.Second)
-	nodes := sim.Pick(x.d, 2, 3, 3, 4, 5, 5)
+	r.err = x.inCluster("outage-", sim.Pick(x.d, 2, 3, 3, 4, 5, 5), x.configure, x.run)
+}
+
+// inCluster starts the brokers, runs a script, and removes them again unless a check has failed.
+func (x *outages) inCluster(name string, nodes int, configure func(*broker, *node.Config, int), script func()) error {
+	x.brokers = map[int32]*outageBroker{}
 	x.log("starts a cluster", "brokers", nodes, "session", x.session)
-	s := r.t.newSite("outage-", nodes, func(b *broker, c *node.Config) { x.configure(b, c, nodes) })
+	s := x.t.newSite(name, nodes, func(b *broker, c *node.Config) { configure(b, c, nodes) })
 	for _, b := range s.own {
 		x.ids = append(x.ids, int32(b.id))
 		x.brokers[int32(b.id)] = &outageBroker{broker: b}
 	}
 	x.c = x.connect(2 * time.Second)
 	defer x.c.Close()
-	x.run()
+	script()
 	if x.failed() {
-		r.err = errors.New("a partition has not outlasted an outage")
-		return
+		return errors.New("a partition has not outlasted an outage")
 	}
 	s.destroy()
+	return nil
 }
 
 func (x *outages) configure(b *broker, c *node.Config, nodes int) {
@@ -138,13 +145,17 @@ func (x *outages) run() {
 	}
 	x.stopLoad()
 	for _, p := range x.partitions {
-		x.await(checks.P4, func() error { return x.readBack(p) })
+		x.await(checks.P4, func() error { return x.readBack(p, checks.P4) })
 	}
 }
 
 func (x *outages) createPartition(replicas, minInSync int) {
+	x.createPartitionOn(pickSome(x.d, x.ids, replicas), minInSync)
+}
+
+func (x *outages) createPartitionOn(replicas []int32, minInSync int) *outagePartition {
 	p := &outagePartition{
-		topic: fmt.Sprint("outlasting", len(x.partitions)), replicas: pickSome(x.d, x.ids, replicas),
+		topic: fmt.Sprint("outlasting", len(x.partitions)), replicas: replicas,
 		minInSync: minInSync, values: map[int64]string{}, marker: fmt.Appendf(nil, "%016x", x.d.Uint64()),
 	}
 	x.log("creates a topic", "partition", p, "min.insync.replicas", minInSync)
@@ -169,6 +180,7 @@ func (x *outages) createPartition(replicas, minInSync int) {
 		return err
 	})
 	x.partitions = append(x.partitions, p)
+	return p
 }
 
 // throttle sets the list of a partition's throttled replicas. They need ten seconds for its old records.

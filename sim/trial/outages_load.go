@@ -87,7 +87,7 @@ func (x *outages) write(c *client.Client, p *outagePartition, value string) erro
 		return fmt.Errorf("%v has no leader", p)
 	}
 	h := batch.Header{LeaderEpoch: -1, ProducerID: batch.NoProducer, ProducerEpoch: -1, BaseSequence: batch.NoSequence}
-	record := batch.Record{Timestamp: x.t.host.Clock.Wall().UnixMilli(), Value: []byte(value)}
+	record := batch.Record{Timestamp: x.t.host.Clock.Wall().UnixMilli(), Key: p.key, Value: []byte(value)}
 	encoded, err := batch.Encode(nil, h, []batch.Record{record}, x.t.coders)
 	if err != nil {
 		return err
@@ -127,10 +127,19 @@ func (x *outages) checkAcknowledgement(p *outagePartition, leader int32, offset 
 }
 
 // readBack returns an error unless a partition has all its acknowledged records.
-func (x *outages) readBack(p *outagePartition) error {
+func (x *outages) readBack(p *outagePartition, check *checks.Check) error {
+	missing, err := x.countMissing(p)
+	if missing > 0 {
+		x.violate(check, "%v lacks %d of %d acknowledged records", p, missing, len(p.values))
+	}
+	return err
+}
+
+// countMissing returns how many acknowledged records a consumer of a partition does not get.
+func (x *outages) countMissing(p *outagePartition) (int, error) {
 	got, err := readContents(x.c, client.TopicPartition{Topic: p.topic})
 	if err != nil {
-		return err
+		return 0, err
 	}
 	missing := maps.Clone(p.values)
 	for _, r := range got.all {
@@ -138,10 +147,7 @@ func (x *outages) readBack(p *outagePartition) error {
 			delete(missing, r.Offset)
 		}
 	}
-	if len(missing) > 0 {
-		x.violate(checks.P4, "%v lacks %d of %d acknowledged records", p, len(missing), len(p.values))
-	}
-	return nil
+	return len(missing), nil
 }
 
 // countCopies counts the old records in what a node sends. No client reads them during the load.

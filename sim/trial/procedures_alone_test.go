@@ -42,3 +42,5 @@ func testAlone(t *testing.T, procedure string) {
 func TestReplicaOutages(t *testing.T) { testAlone(t, procedureOutages) }
 
 func TestRecoveryMistakes(t *testing.T) { testAlone(t, procedureMistakes) }
+
+func TestRelaxedConfigs(t *testing.T) { testAlone(t, procedureRelaxed) }

@@ -26,6 +26,9 @@ var (
 	P5 = define("P5", Replicas,
 		"one of two replicas takes over only after the delay, and only with the controller quorum",
 		"records have one copy without need, or both replicas lead")
+	P6 = define("P6", Replicas,
+		"a replica that misses a change of configs deletes no later record, and the current configs do delete",
+		"retention or compaction removes records that the topic should keep, or disks fill")
 )
 
 // WAL volumes.
