@@ -19,6 +19,11 @@ func TestFetchMutantsAreFound(t *testing.T) {
 			return err
 		},
 		"metadata-without-stand-in": func() error { return runLeaderless(1) },
+
+		"fetch-undecided-succeeds":           runStalePositions,
+		"fetch-waits-for-overdue-shard":      runUndecidedPosition,
+		"fetch-busy-follower-keeps-consumer": runBusyStoppedFollower,
+		"fetch-reassigned-is-unknown":        runFetchThroughReassignment,
 	} {
 		mutanttest.Search(t, name, 1, func(uint64) error { return run() })
 	}

@@ -45,7 +45,8 @@ func runFullFetches() error {
 			{"one partition brings the minimum, the other has nothing", 100_000, 1 << 20, 100_000, []int32{2, 0}, false},
 			{"a batch that is larger than the limit", 100, 1 << 20, 1 << 20, []int32{0}, false},
 			{"everything is less than the minimum", 1 << 20, 1 << 20, 1 << 20, []int32{0}, true},
-			{"one partition is full, and less than the minimum", 100_000, 1 << 20, 200_000, []int32{0, 2}, true},
+			{"a backlog beside an empty partition", 100_000, 1 << 20, 200_000, []int32{0, 2}, false},
+			{"no backlog beside an empty partition", 200_000, 1 << 20, 200_000, []int32{0, 2}, true},
 		} {
 			q := wire.NewFetchRequest()
 			q.MaxWaitMs, q.MinBytes, q.MaxBytes, q.SessionEpoch = int32(wait.Milliseconds()), c.min, c.total, -1

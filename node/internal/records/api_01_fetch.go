@@ -10,6 +10,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/core"
+	"millrace/node/shard"
 	"millrace/node/store"
 	"millrace/node/zones"
 	"millrace/partition"
@@ -169,6 +170,7 @@ type fetchRun struct {
 	items              []fetchItem
 	bytes              int64
 	barrier            core.ReadBarrier
+	confirmBy          host.Instant // deadline for deciding positions
 	leaders            core.LeaderEndpoints
 	leaderBy           host.Instant // deadline for finding leaders to name
 	waiting            bool         // changes wake the request's waiter
@@ -202,6 +204,8 @@ type fetchItem struct {
 	code    wire.ErrorCode
 	// beyond is set while this replica has not reached the client's position.
 	beyond bool
+	// readIndex decides such a position. It is nil until the fetch waits.
+	readIndex *shard.Pending
 	// preferred is the node that the client should read from instead of this one, -1 for none.
 	preferred int32
 	// diverges is set if the client's last record is not in this log.
@@ -218,12 +222,19 @@ func (f *fetchRun) run(list []*fetchPartition) {
 		f.find(&f.items[i])
 		f.read(&f.items[i])
 	}
-	if f.enough() {
-		if f.bytes == 0 {
-			f.refresh() // a fetch that does not wait must also learn that its follower has left the ISR
-		}
-		return
+	if !f.complete() {
+		f.wait()
+	} else if f.bytes == 0 {
+		f.refresh()
 	}
+	f.giveUp()
+}
+
+// complete reports whether the response can be sent before its deadline.
+func (f *fetchRun) complete() bool { return f.enough() && !f.awaitsConfirmation() }
+
+// wait rereads the partitions after each change, until the fetch is complete or its deadline passes.
+func (f *fetchRun) wait() {
 	w := f.req.Waiter
 	f.broker.Cluster.Watch(w)
 	defer f.broker.Cluster.Unwatch(w)
@@ -231,9 +242,9 @@ func (f *fetchRun) run(list []*fetchPartition) {
 	defer f.unwatch()
 	f.confirm()
 	defer f.req.EndWait(f.req.BeginWait())
-	for !f.enough() {
+	for !f.complete() {
 		f.refresh()
-		if f.enough() || f.req.Closing() {
+		if f.complete() || f.req.Closing() {
 			break
 		}
 		until := f.until()
@@ -242,7 +253,7 @@ func (f *fetchRun) run(list []*fetchPartition) {
 		}
 	}
 	f.refresh()
-	f.giveUp()
+	f.recordOverdueReads()
 }
 
 // watch has the request's waiter woken by any change of its logs.
@@ -274,30 +285,24 @@ func (f *fetchRun) unwatch() {
 	}
 }
 
-// enough reports whether the fetch can complete: it has min_bytes, or an error, or no space for more.
+// enough reports whether the fetch has min_bytes, an error, or a partition with no space for more.
 //
-// Whole batches rarely add up to a limit exactly, so a full partition counts with its whole limit. Otherwise a fetch whose
-// min_bytes is near its limits would wait for the deadline with plenty to read.
+// A full partition has a backlog. Waiting for the other partitions would limit it to one response per max_wait_ms.
 func (f *fetchRun) enough() bool {
 	if f.bytes >= f.minBytes || f.outOfFiles {
 		return true
 	}
-	var filled int64
-	full := 0
 	for i := range f.items {
 		item := &f.items[i]
 		if item.code != wire.ErrNone || item.diverges || item.preferred >= 0 {
 			return true
 		}
 		if item.full {
-			full++
-			filled += max(item.bytes, min(int64(item.want.maxBytes), f.maxBytes-f.bytes+item.bytes))
-		} else {
-			filled += item.bytes
+			return true
 		}
 	}
 	hasIdle := f.session != nil && len(f.session.idle) > 0
-	return filled >= f.minBytes || (full == len(f.items) && !hasIdle)
+	return len(f.items) == 0 && !hasIdle
 }
 
 // refresh rereads the partitions that have changed.
@@ -312,11 +317,15 @@ func (f *fetchRun) refresh() {
 			item.code, item.log = wire.ErrNotLeaderOrFollower, nil // the client finds the new leader sooner
 			continue
 		}
-		if item.bytes == 0 && item.want.offset >= item.log.View().End && f.outsideISR(item) {
+		if f.atStaleEnd(item) {
 			item.code, item.log = wire.ErrNotLeaderOrFollower, nil
 			continue
 		}
-		if !item.beyond && !item.crowded && !item.downloaded() && item.log.View() == item.view {
+		if item.beyond { // a position needs a decision even if the response has no space for records
+			f.read(item)
+			continue
+		}
+		if !item.crowded && !item.downloaded() && item.log.View() == item.view {
 			continue
 		}
 		if item.full || f.outOfFiles || item.bytes >= min(int64(item.want.maxBytes), f.maxBytes) {
@@ -413,10 +422,21 @@ func (f *fetchRun) fetchError(item *fetchItem, err error) wire.ErrorCode {
 		return wire.ErrOffsetNotAvailable
 	case errors.Is(err, partition.ErrMissing):
 		return wire.ErrNotLeaderOrFollower
-	case errors.Is(err, partition.ErrDropped) && version >= 13:
-		return wire.ErrUnknownTopicId
 	case errors.Is(err, partition.ErrDropped):
-		return wire.ErrUnknownTopicOrPartition
+		return f.droppedError(item)
 	}
 	return wire.ErrKafkaStorageError
+}
+
+// droppedError returns the error for a log that was dropped during the fetch. Both a deletion and a reassignment drop
+// logs, so the current metadata decides.
+func (f *fetchRun) droppedError(item *fetchItem) wire.ErrorCode {
+	_, exists := f.broker.Store.Catalog().TopicByID(item.topic.ID)
+	switch {
+	case exists:
+		return wire.ErrNotLeaderOrFollower
+	case f.req.Version >= 13:
+		return wire.ErrUnknownTopicId
+	}
+	return wire.ErrUnknownTopicOrPartition
 }

@@ -6,6 +6,7 @@ import (
 	"millrace/node/config"
 	"millrace/node/internal/core"
 	"millrace/node/internal/registry"
+	"millrace/node/shard"
 	"millrace/partition"
 )
 
@@ -21,6 +22,8 @@ type clientState struct {
 	session *sessionSlot
 	// unknownEpochs belongs to the write task, and is nil until it is needed.
 	unknownEpochs map[partition.ID]unknownEpoch
+	// overdueReads has, by shard, the last ReadIndex that a fetch timed out on. It belongs to the write task.
+	overdueReads map[uint64]*shard.Pending
 }
 
 // topicState is what a connection keeps for a topic that it produces to.

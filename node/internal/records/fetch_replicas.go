@@ -8,7 +8,6 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/store"
 	"millrace/partition"
 )
 
@@ -18,8 +17,7 @@ import (
 // committed records only, so nothing that is read can be lost. If a client names its rack, the leader sends it to an in-sync
 // replica there, unless replica.selector.class disables that.
 //
-// A replica may lag, so a fetch at or beyond its applied end waits. OFFSET_OUT_OF_RANGE makes consumers reset, and is returned
-// only after a ReadIndex has confirmed that the replica is up to date.
+// A replica may lag, so a position beyond its applied end needs a confirmation (fetch_position.go).
 //
 // A follower outside the ISR may have stopped replicating, and an empty response would tell its consumers that they are at the end. It
 // responds with NOT_LEADER_OR_FOLLOWER, which returns them to the leader: at once if they came for their rack, and otherwise when it
@@ -58,6 +56,10 @@ func (f *fetchRun) find(item *fetchItem) {
 		at, code = b.Cluster.Follow(item.topic.ID, want.index)
 	} else if repaired {
 		code = wire.ErrNotLeaderOrFollower // Java consumers do not survive the other code
+	}
+	listed := want.index >= 0 && int(want.index) < len(item.topic.Partitions)
+	if code == wire.ErrUnknownTopicOrPartition && listed { // the local shard is ahead of the metadata, or lags
+		code = wire.ErrNotLeaderOrFollower
 	}
 	if code == wire.ErrUnknownTopicId && f.req.Version < 13 { // deleted a moment ago
 		code = wire.ErrUnknownTopicOrPartition
@@ -174,56 +176,23 @@ func (f *fetchRun) reauthorize() {
 	}
 }
 
-// locate checks the client's offset and last fetched epoch against the applied log. It sets beyond while that cannot be decided.
-func (f *fetchRun) locate(item *fetchItem) {
-	want := item.want
-	item.beyond = want.offset > item.view.End || want.lastEpoch > item.at.LeaderEpoch
-	if item.beyond {
-		item.beyond = !f.barrier.Passed(item.at.Shard) || !acceptsRecords(item.at)
-	}
-	if item.beyond || want.lastEpoch < 0 {
-		return
-	}
-	epoch, end := epochEnd(item.at, want.lastEpoch)
-	switch {
-	case end < 0:
-		item.code, item.log = wire.ErrOffsetOutOfRange, nil
-	case epoch < want.lastEpoch || end < want.offset:
-		item.diverges, item.divergesEpoch, item.divergesEnd, item.log = true, epoch, end, nil
-	}
-}
-
-// acceptsRecords reports whether the partition is still unsealed in its shard, as far as this replica has applied. After a seal
-// it continues in another shard, which the local catalog may not show yet; the log end is then not the partition's end. The
-// ReadIndex comes first, so everything that it covers precedes a seal that is not applied by now.
-func acceptsRecords(p store.Partition) bool {
-	place, here := p.Shard.Held(p.ID)
-	return here && place.Lives()
-}
-
-// confirm starts a ReadIndex for each partition whose applied end is before the client's position.
-func (f *fetchRun) confirm() {
-	for i := range f.items {
-		if item := &f.items[i]; item.beyond {
-			f.barrier.Add(item.at.Shard).Watch(f.req.Waiter)
-		}
-	}
-}
-
-// until returns the client's deadline, extended while a position is undecided.
+// until returns the deadline of the wait: the client's, unless a position is undecided or a download is needed.
 func (f *fetchRun) until() host.Instant {
+	loading := false
 	for i := range f.items {
-		if f.items[i].beyond {
-			return max(f.deadline, f.req.Arrived.Add(core.ReadIndexTimeout))
+		if f.items[i].undecided() {
+			return f.confirmBy
 		}
-		if f.items[i].loading != nil && f.bytes == 0 {
-			return f.remoteDeadline()
-		}
+		loading = loading || f.items[i].loading != nil
+	}
+	if loading && f.bytes == 0 {
+		return f.remoteDeadline()
 	}
 	return f.deadline
 }
 
-// giveUp sets the errors of partitions in which nothing was found.
+// giveUp sets the errors of partitions for which an empty response could be wrong. It runs for every fetch, because a
+// consumer with a backlog in another partition never waits.
 func (f *fetchRun) giveUp() {
 	for i := range f.items {
 		item := &f.items[i]
@@ -233,10 +202,21 @@ func (f *fetchRun) giveUp() {
 			item.code = wire.ErrNotLeaderOrFollower
 		case item.beyond:
 			item.code = wire.ErrOffsetNotAvailable
-		case !item.leads && f.leaderUnknown(item):
+		case item.leads || item.full:
+		case item.standIn && !f.waiting:
+			// leaveStandIn limits this case. An error now would interrupt reads of a backlog without a quorum.
+		case f.atStaleEnd(item) || f.leaderUnknown(item):
 			item.code = wire.ErrNotLeaderOrFollower
+			if f.bytes > 0 {
+				f.leaderBy = f.req.Now() // the records of other partitions do not wait for an election
+			}
 		}
 	}
+}
+
+// atStaleEnd reports whether the client has read all records of a follower outside the ISR.
+func (f *fetchRun) atStaleEnd(item *fetchItem) bool {
+	return item.bytes == 0 && item.want.offset >= item.log.View().End && f.outsideISR(item)
 }
 
 // setCurrentLeader adds the current leader to a leadership error (KIP-951).
