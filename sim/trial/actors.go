@@ -201,8 +201,12 @@ func (w *basicClients) consume(i int, name string, d *sim.Draws, a ActorPlan) {
 	}
 	c := t.newClient(name, a)
 	r := &reader{clientID: i, client: c, fetcher: client.NewFetcher(c, o)}
+	stale := t.world.Draws("stale positions/" + name)
 	for !t.stop {
 		r.readAll(t.partitions())
+		if len(r.cursors) > 0 && stale.Chance(stalePositionChance) {
+			t.pollWithStalePosition(r, r.cursors[stale.Below(int64(len(r.cursors)))].position)
+		}
 		if n, err := t.poll(r); n == 0 && err == nil { // poll has already backed off if it returns an error
 			t.host.Clock.Sleep(time.Duration(d.Below(int64(maxPollBackoff))))
 		}
@@ -222,6 +226,22 @@ func (w *basicClients) consume(i int, name string, d *sim.Draws, a ActorPlan) {
 		t.pause(d, a)
 	}
 	r.client.Close()
+}
+
+const (
+	// staleOffset is beyond the end of every log of a run.
+	staleOffset = 1 << 40
+	// stalePositionChance is the probability that a consumer adds a fetch at staleOffset before a regular one.
+	stalePositionChance = 0.03
+)
+
+// pollWithStalePosition fetches once with one position beyond its partition's end, as after a restore or the recreation
+// of a topic. The reader's other partitions continue, so their records can complete the fetch.
+func (t *trial) pollWithStalePosition(r *reader, p *client.Position) {
+	valid := p.Offset
+	p.Offset = staleOffset
+	_, _ = t.poll(r) // a failed request has no response to check
+	p.Offset = valid
 }
 
 // maxPollBackoff is the longest random pause of a consumer after an empty fetch.
@@ -293,6 +313,11 @@ func (t *trial) poll(r *reader) (int, error) {
 		x := &r.cursors[i]
 		l, p, b := x.log, delivery.Position, before[i]
 		switch code := delivery.Code; {
+		case delivery.From == staleOffset && code == wire.ErrNone:
+			t.violate(checks.D5Stale, "%v: fetch at %d from %s: got the high watermark %d, want an error",
+				l, delivery.From, r.fetcher.Asked, p.High)
+		case delivery.From == staleOffset && code == wire.ErrOffsetOutOfRange:
+			t.world.Reach("(load) a stale position is out of range")
 		case code == wire.ErrNone:
 			t.oracle.observeWatermarks(l, b, p.High, p.Start, false, "fetch")
 			if process, ok := t.processName(r.fetcher.Asked, boots); ok {

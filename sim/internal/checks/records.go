@@ -32,6 +32,9 @@ var (
 	D5Range = define("D5", Ends,
 		"OFFSET_OUT_OF_RANGE is returned only for offsets that are definitely outside the log",
 		"a consumer resets its position, and rereads or skips records")
+	D5Stale = define("D5", Ends,
+		"a fetch beyond the end of a partition gets an error, whatever its other partitions return",
+		"a consumer with a stale position skips records without an error")
 	D6 = define("D6", Metadata,
 		"a leader epoch has one leader, and no broker returns to an older epoch",
 		"two nodes assign the same offsets, or clients are sent to a deposed leader")
