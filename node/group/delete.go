@@ -20,6 +20,8 @@ type deletions struct {
 	classics   *classicProtocol
 	topics     *topicCheck
 	future     futureTimes
+	// restoredMillis is the result of [Restores] for the running search for expired offsets.
+	restoredMillis int64
 }
 
 // deleteOffsets handles OffsetDelete.

@@ -1,9 +1,18 @@
 package group
 
+// Restores is an optional interface of a Cluster.
+type Restores interface {
+	// RestoredMillis returns when the cluster was restored from a backup, in Unix milliseconds, or 0.
+	RestoredMillis() int64
+}
+
 // expire removes offsets that nobody has committed or used for the retention time, and groups that have nothing left.
 // Groups with an open append are left for the next time: what it stores is younger than what would be removed.
 func (d *deletions) expire() {
 	d.future.beginSearch()
+	if cluster, ok := d.topics.cluster.(Restores); ok {
+		d.restoredMillis = cluster.RestoredMillis()
+	}
 	nothing := func() {}
 	b := tombstones{journal: d.journal, groups: d.groups, wait: &gathering{open: 1, answer: nothing}, failed: func(ErrorCode) {}}
 	d.expireConsumers(&b)
@@ -101,12 +110,18 @@ func (d *deletions) expired(g *classic, key offsetKey, v committed) bool {
 // group may be running at the source. Its time begins at the failover.
 func (d *deletions) retentionOver(key offsetKey, v committed, since int64) bool {
 	number, ownedSince := d.topics.mirrored(v.topicID)
-	return number == 0 && d.future.ageMillis(key, max(since, ownedSince), d.now) >= d.retentionMillis()
+	return number == 0 && d.ageMillis(key, max(since, ownedSince)) >= d.retentionMillis()
 }
 
 // ownRetentionOver reports whether the retention time that a commit has named has passed.
 func (d *deletions) ownRetentionOver(key offsetKey, v committed) bool {
-	return d.future.ageMillis(key, v.commitMillis, d.now) >= v.expireMillis-v.commitMillis
+	return d.ageMillis(key, v.commitMillis) >= v.expireMillis-v.commitMillis
+}
+
+// ageMillis returns how much of an offset's retention period has passed. A restore restarts the period, because the
+// group may have been active after the backup.
+func (d *deletions) ageMillis(key offsetKey, since int64) int64 {
+	return d.future.ageMillis(key, max(since, d.restoredMillis), d.now)
 }
 
 func (d *deletions) retentionMillis() int64 {

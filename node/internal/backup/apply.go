@@ -198,7 +198,20 @@ func (r *restoration) end() error {
 			return err
 		}
 	}
+	if r.q.Topic == "" {
+		if err := r.recordTime(image); err != nil {
+			return err
+		}
+	}
 	return r.broker.Change(end)
+}
+
+// recordTime gives the restored offsets a new retention period. It precedes the end of the restore, so that no
+// coordinator loads the offsets without it.
+func (r *restoration) recordTime(image *catalog.Image) error {
+	version := image.Document(core.RestoreTimeDocument, new(int64))
+	now := r.broker.Host.Clock.Wall().UnixMilli()
+	return r.broker.Change(catalog.NewDocument(core.RestoreTimeDocument, version, now))
 }
 
 // inherit makes the restored backup this cluster's last one, so that the next backup reuses its copies. The other backups

@@ -6,6 +6,7 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/group"
+	"millrace/node/internal/core"
 	"millrace/node/level"
 	"millrace/node/ordered"
 )
@@ -36,6 +37,11 @@ func (c *groupCluster) Mirrored(topic [16]byte) (number uint64, since int64) {
 		number = x.Number
 	}
 	return number, x.Owner.Since
+}
+
+func (c *groupCluster) RestoredMillis() (millis int64) {
+	c.image.Document(core.RestoreTimeDocument, &millis)
+	return millis
 }
 
 func (c *groupCluster) TopicNames(prefix string, f func(string) bool) {
