@@ -219,6 +219,7 @@ func (x *asideRestore) planCopy(ctx context.Context, i int) error {
 		}
 		r.Records++
 		used.add(record)
+		r.into.checkAge(record.Timestamp, &x.report)
 		return checkRecord(r.newRecord(record), record.Offset, r.into, nil)
 	})
 	if err != nil || r.Records == 0 {

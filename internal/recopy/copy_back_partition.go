@@ -107,11 +107,16 @@ func (b *copyBack) planPartition(ctx context.Context, id admin.TopicPartition, s
 	if p.progress.next >= p.End {
 		return nil
 	}
-	return p.survey(ctx, f, b.registry)
+	if !p.into.described {
+		addOnce(&b.report.LeftOut, "a part of the checks of topic %s, which need DESCRIBE_CONFIGS on it", id.Topic)
+	}
+	return p.survey(ctx, f, b.registry, &b.report)
 }
 
 // survey finds the source's late writes, and checks and counts what will be produced.
-func (p *returningPartition) survey(ctx context.Context, f returnFacts, registry []*schemaCopy) (err error) {
+func (p *returningPartition) survey(
+	ctx context.Context, f returnFacts, registry []*schemaCopy, report *Report,
+) (err error) {
 	// A transaction that the failover has aborted here may have been committed there, so late writes begin before the cut.
 	first := max(min(f.cutover.stable, p.cut), 0)
 	theirs := logRange{p.to, p.Topic, p.Partition, max(first, p.there.start), p.there.end}
@@ -145,6 +150,7 @@ func (p *returningPartition) survey(ctx context.Context, f returnFacts, registry
 		case r.Offset < pending.start:
 		case needed:
 			p.Records++
+			p.into.checkAge(r.Timestamp, report)
 			refusal = cmp.Or(refusal, checkRecord(p.newRecord(r), r.Offset, p.into, registry))
 			p.countProcessed(r.Offset)
 		default:

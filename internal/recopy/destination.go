@@ -6,6 +6,7 @@ import (
 	"context"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -25,6 +26,7 @@ type destination struct {
 	described bool
 	compacted bool
 	limit     int
+	expiry    Expiry
 	// codecs are ordered from the fastest to the strongest.
 	codecs []kgo.Compressor
 }
@@ -46,6 +48,7 @@ func describeDestination(ctx context.Context, k admin.Client, topic string) *des
 		return d
 	}
 	d.described = true
+	d.expiry = ExpiryOf(described[0], time.Now())
 	for _, c := range described[0].Configs {
 		switch c.Key {
 		case "cleanup.policy":

@@ -229,6 +229,7 @@ func (x *restore) survey(ctx context.Context, c *rangeCopy, newer logRange, used
 		}
 		c.Records++
 		used.add(r)
+		c.into.checkAge(r.Timestamp, &x.report)
 		refusal = cmp.Or(refusal, checkRecord(produced, r.Offset, c.into, x.registry))
 		if c.into.compacted {
 			keys[digestOf(r.Key)] = true

@@ -9,6 +9,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,6 +17,7 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/human"
+	"millrace/internal/recopy"
 )
 
 // produceOptions are the flags of produce.
@@ -45,6 +47,9 @@ type produceOptions struct {
 	// text and dropCR are set for a validated file: it is text, and its lines end in CRLF. lastEnds reports whether the last line
 	// read ended in a newline.
 	text, dropCR, lastEnds bool
+	// warnOfExpiry is called for each record that expiry affects, before it is sent.
+	expiry       recopy.Expiry
+	warnOfExpiry func()
 }
 
 // lineBytesMax limits an input line, far above any broker's default record size.
@@ -189,6 +194,9 @@ func (o *produceOptions) record(line []byte) (*kgo.Record, error) {
 	} else if o.delay > 0 {
 		r.Timestamp = time.Now().Add(o.delay)
 	}
+	if o.expiry.Affects(r.Timestamp) {
+		o.warnOfExpiry()
+	}
 	if o.emptyNull && len(r.Value) == 0 {
 		r.Value = nil
 	}
@@ -225,9 +233,20 @@ func (o *produceOptions) parse(line []byte) (*kgo.Record, error) {
 	return &kgo.Record{Key: key, Value: value}, err
 }
 
+// loadLimits prepares the warning about the topic's retention, and returns its largest batch size.
+func (o *produceOptions) loadLimits(ctx context.Context, s *cli.Session) (int32, error) {
+	topic, err := describeTopic(ctx, s, o.topic)
+	if err != nil {
+		return 0, err
+	}
+	o.expiry = recopy.ExpiryOf(topic, time.Now())
+	o.warnOfExpiry = sync.OnceFunc(func() { cli.Printf(s.Err, "warning: %s\n", o.expiry.Risk()) })
+	return maxBatchBytes(topic), nil
+}
+
 func produce(ctx context.Context, s *cli.Session, o produceOptions, values []string, opts []kgo.Opt) error {
 	s.Timeout = o.timeout
-	largest, err := maxBatchBytes(ctx, s, o.topic)
+	largest, err := o.loadLimits(ctx, s)
 	if err != nil {
 		return err
 	}

@@ -140,25 +140,28 @@ func textOrDecoded(what string, text, encoded *string) ([]byte, error) {
 // DefaultBatch is the batch size limit if the topic's is unknown, as when it does not exist yet.
 const DefaultBatch = 1000000
 
-// maxBatchBytes returns the topic's max.message.bytes.
-func maxBatchBytes(ctx context.Context, s *cli.Session, topic string) (int32, error) {
+// describeTopic returns the topic's configs, or none if they cannot be read: producing needs no permission for that.
+func describeTopic(ctx context.Context, s *cli.Session, topic string) (kadm.ResourceConfig, error) {
 	c, err := s.Connect(ctx)
 	if err != nil {
-		return 0, err
+		return kadm.ResourceConfig{}, err
 	}
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(ctx, s.OptionalTimeout())
 	defer cancel()
 	configs, err := kadm.NewClient(c).DescribeTopicConfigs(ctx, topic)
-	if err != nil {
-		return DefaultBatch, nil
+	if err != nil || len(configs) == 0 {
+		return kadm.ResourceConfig{}, nil
 	}
-	for _, r := range configs {
-		for _, config := range r.Configs {
-			if n, err := strconv.ParseInt(config.MaybeValue(), 10, 32); err == nil && config.Key == "max.message.bytes" {
-				return int32(min(max(n, 1), lineBytesMax+1<<20)), nil
-			}
+	return configs[0], nil
+}
+
+// maxBatchBytes returns the topic's max.message.bytes.
+func maxBatchBytes(topic kadm.ResourceConfig) int32 {
+	for _, config := range topic.Configs {
+		if n, err := strconv.ParseInt(config.MaybeValue(), 10, 32); err == nil && config.Key == "max.message.bytes" {
+			return int32(min(max(n, 1), lineBytesMax+1<<20))
 		}
 	}
-	return DefaultBatch, nil
+	return DefaultBatch
 }
