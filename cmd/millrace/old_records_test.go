@@ -2,7 +2,7 @@ package main
 
 import (
 	"fmt"
-	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,13 +14,11 @@ const expiryRisk = "near or past its retention.ms=604800000"
 // almostExpired returns a timestamp that the default retention keeps for another hour.
 func almostExpired() int64 { return time.Now().Add(time.Hour - 7*24*time.Hour).UnixMilli() }
 
-// acceptExpiry runs a command that must be refused until its risk is accepted.
-func (b *ownBroker) acceptExpiry(t *testing.T, command string) {
+// wantExpiryWarning runs a command that must warn of the retention, first as a dry run.
+func (b *ownBroker) wantExpiryWarning(t *testing.T, command string) {
 	t.Helper()
-	b.ask(command).wantError(t, cli.ExitRefused, expiryRisk)
-	preview := b.ask(command + " --dry-run")
-	preview.wantOutput(t, "risk: .*"+expiryRisk)
-	b.must(t, command+" "+regexp.MustCompile(`--accept\S* \w+`).FindString(preview.out))
+	b.ask(command+" --dry-run").wantError(t, cli.ExitOK, expiryRisk)
+	b.ask(command).wantError(t, cli.ExitOK, expiryRisk)
 }
 
 func TestOldRecordsOfACopy(t *testing.T) {
@@ -31,10 +29,11 @@ func TestOldRecordsOfACopy(t *testing.T) {
 	b := startBroker(t)
 	b.must(t, "topic create orders", "topic create forever -c retention.ms=-1")
 	restore := "recover copies restore c1 --data " + d.path
-	b.must(t, restore+" --to forever")
-	b.acceptExpiry(t, restore+" --to orders")
+	if r := b.ask(restore + " --to forever"); r.code != cli.ExitOK || strings.Contains(r.err, "retention") {
+		t.Errorf("without retention: got exit code %d and %q, want 0 and no warning", r.code, r.err)
+	}
+	b.wantExpiryWarning(t, restore+" --to orders")
 	b.ask(readOrders).want(t, cli.ExitOK, "old\n")
-	b.must(t, restore+" --to orders") // a repeated run appends nothing, so it has no risk
 }
 
 func TestOldRecordsOfAMirrorRestore(t *testing.T) {
@@ -42,7 +41,7 @@ func TestOldRecordsOfAMirrorRestore(t *testing.T) {
 	from, to := failedOver(t, "")
 	from.must(t, fmt.Sprint("produce orders old --timestamp ", almostExpired()))
 	to.must(t, "mirror fetch-late m")
-	to.acceptExpiry(t, "mirror restore m")
+	to.wantExpiryWarning(t, "mirror restore m")
 	to.await(t, readCommitted, "old")
 }
 
@@ -50,6 +49,6 @@ func TestOldRecordsOfProduceAndCopyBack(t *testing.T) {
 	t.Parallel()
 	from, to := failedOver(t, "")
 	to.ask(fmt.Sprint("produce orders old --timestamp ", almostExpired())).wantError(t, cli.ExitOK, expiryRisk)
-	to.acceptExpiry(t, "mirror copy-back m")
+	to.wantExpiryWarning(t, "mirror copy-back m")
 	from.await(t, readCommitted, "old")
 }

@@ -33,6 +33,8 @@ type CopyOptions struct {
 	DryRun     bool
 	// Accept is the Code of a dry run that has Risks.
 	Accept string
+	// Warn, if not nil, gets each of the Warnings before anything is produced.
+	Warn func(text string)
 }
 
 // asideRange is the restore of one copy. Its rangeCopy reads nothing, and has the progress and the counts.
@@ -76,7 +78,7 @@ func RestoreCopies(ctx context.Context, k admin.Client, copies []AsideCopy, o Co
 	if err := x.planCopies(ctx, copies); err != nil {
 		return nil, err
 	}
-	if err := x.report.approveWith("--accept", Options{DryRun: o.DryRun, Accept: o.Accept}); err != nil {
+	if err := x.report.approveWith("--accept", Options{DryRun: o.DryRun, Accept: o.Accept, Warn: o.Warn}); err != nil {
 		return nil, err
 	}
 	for _, r := range x.ranges {

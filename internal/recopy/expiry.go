@@ -46,15 +46,15 @@ func (e Expiry) Affects(timestamp time.Time) bool {
 	return millis >= 0 && millis < e.cutoffMillis
 }
 
-// Risk describes the risk to an operator. It has no count or age, which would change the code of a dry run over time.
+// Risk describes the risk to an operator.
 func (e Expiry) Risk() string {
 	return fmt.Sprintf("topic %s may soon delete records whose timestamps are near or past its retention.ms=%d: "+
 		"raise it to keep them", e.topic, e.retentionMillis)
 }
 
-// checkAge adds a risk if the destination's retention may soon delete a record with this timestamp.
+// checkAge adds a warning if the destination's retention may soon delete a record with this timestamp.
 func (d *destination) checkAge(timestamp time.Time, report *Report) {
 	if d.expiry.Affects(timestamp) {
-		addOnce(&report.Risks, "%s", d.expiry.Risk())
+		addOnce(&report.Warnings, "%s", d.expiry.Risk())
 	}
 }

@@ -43,7 +43,7 @@ func checkExpiry() error {
 		var report Report
 		into := destination{expiry: ExpiryOf(topic, now)}
 		into.checkAge(now.Add(-c.age), &report)
-		if got := len(report.Risks) > 0; got != c.want {
+		if got := len(report.Warnings) > 0; got != c.want {
 			return fmt.Errorf("a risk with %s=%s at the age %v: got %v, want %v", c.config, c.value, c.age, got, c.want)
 		}
 	}

@@ -15,6 +15,8 @@ type Options struct {
 	DryRun  bool
 	// Accept is the Code of a dry run that has Risks.
 	Accept string
+	// Warn, if not nil, gets each of the Warnings before anything is produced.
+	Warn func(text string)
 }
 
 // Report is what RestoreLost, RestoreCopies or CopyBack has done, or in a dry run would do.
@@ -26,6 +28,8 @@ type Report struct {
 	// LeftOut names what the operation does not cover. Problems name what needs the operator's attention afterwards.
 	LeftOut  []string `json:"leftOut,omitempty"`
 	Problems []string `json:"problems,omitempty"`
+	// Warnings name what may happen to the records afterwards. They do not prevent the operation.
+	Warnings []string `json:"warnings,omitempty"`
 	// Risks are the reasons for which the operation is refused unless it is given Code.
 	Risks []string `json:"risks,omitempty"`
 	Code  string   `json:"code,omitempty"`
@@ -87,6 +91,11 @@ func (r *Report) approve(o Options) error { return r.approveWith("--accept-unkno
 // approveWith is approve for a command that takes the code in another flag.
 func (r *Report) approveWith(flag string, o Options) error {
 	r.DryRun = o.DryRun
+	if o.Warn != nil {
+		for _, text := range r.Warnings {
+			o.Warn(text)
+		}
+	}
 	if len(r.Risks) == 0 {
 		return nil
 	}

@@ -69,6 +69,7 @@ func recopyCommand(s *cli.Session, c *cobra.Command, question string,
 		if o.Selects, err = adminapi.NameFilter(q.Topics, ""); err != nil {
 			return &admin.Error{Kind: admin.Invalid, Message: err.Error()}
 		}
+		o.Warn = func(text string) { cli.Printf(s.Err, "warning: %s\n", text) }
 		r, err := run(ctx, k, q.Link.Name, o)
 		if err != nil {
 			return err

@@ -41,7 +41,7 @@ func printRecopied(s *cli.Session, r *recopy.Report) error {
 			human.NumberOrDash(g.Former), choose(g.Moved < 0, "the end of the copies that it has processed", fmt.Sprint(g.Moved)))
 	}
 	printLines(s, "left out: ", r.LeftOut)
-	printLines(s, "risk: ", r.Risks)
+	printLines(s, "unknown: ", r.Risks)
 	if !r.DryRun {
 		return err
 	}

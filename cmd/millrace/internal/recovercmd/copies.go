@@ -120,6 +120,7 @@ func restoreCopies(ctx context.Context, s *cli.Session, k admin.Client, from cop
 	for _, c := range from.list.Copies {
 		copies = append(copies, recopy.AsideCopy{Copy: c, Reader: from.read(c)})
 	}
+	o.Warn = func(text string) { cli.Printf(s.Err, "warning: %s\n", text) }
 	report, err := recopy.RestoreCopies(ctx, k, copies, o)
 	if err != nil {
 		return err
