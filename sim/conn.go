@@ -177,7 +177,8 @@ func (c *conn) room(want int64) (int64, error) {
 func (c *conn) transmit(chunk []byte) {
 	w := c.world
 	w.io("send", c.local, c.id, c.sent, int64(len(chunk)), chunk)
-	breaks := c.breakAt >= 0 && c.sent+int64(len(chunk)) > c.breakAt
+	// A reset that was drawn when the connection opened does not outlast the profile that injects resets.
+	breaks := w.network.profile.Reset > 0 && c.breakAt >= 0 && c.sent+int64(len(chunk)) > c.breakAt
 	if breaks {
 		chunk = chunk[:max(0, c.breakAt-c.sent)]
 	}

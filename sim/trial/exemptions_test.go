@@ -14,11 +14,15 @@ func TestPageOfExemptions(t *testing.T) {
 	const path = "../../docs/internals/simulator-exemptions.md"
 	list := checks.Exemptions()
 	slices.SortFunc(list, func(a, b *checks.Exemption) int { return strings.Compare(a.Name, b.Name) })
-	var defects, forgiven, avoided strings.Builder
+	var defects, forgiven, avoided, simulator strings.Builder
 	for _, e := range list {
 		table, name := &avoided, "`"+e.Name+"`"
 		if e.Check != nil {
 			table, name = &forgiven, name+" ("+e.Check.ID+")"
+		}
+		if e.Basis.Simulator != "" {
+			fmt.Fprintf(&simulator, "\n| %s | %s | %s |", name, e.Case, e.Basis.Simulator)
+			continue
 		}
 		if e.Basis.Defect {
 			table = &defects
@@ -29,6 +33,7 @@ func TestPageOfExemptions(t *testing.T) {
 	checkTable(t, path, "| exemption (check) | case | defect |", defects.String())
 	checkTable(t, path, "| exemption (check) | what is forgiven | limit |", forgiven.String())
 	checkTable(t, path, "| exemption | what is avoided | limit |", avoided.String())
+	checkTable(t, path, "| exemption (check) | case | reason |", simulator.String())
 }
 
 func TestRunCountsExemptions(t *testing.T) {

@@ -225,12 +225,13 @@ func (t *trial) remember(p *producerState, b *client.Batch) {
 func (w *consumerGroups) produceAgain(c *client.Client, b *client.Batch) {
 	t := w.t
 	offset, err := c.ProduceAgain(b)
+	outOfOrder := client.IsCode(err, wire.ErrOutOfOrderSequenceNumber)
 	tooLarge := client.IsCode(err, wire.ErrRecordListTooLarge) || client.IsCode(err, wire.ErrMessageTooLarge)
 	t.world.Note("oracle: %s-%d: the batch at %d again: %d, %v", b.Topic, b.Partition, b.Offset, offset, err)
 	switch {
 	case err == nil && offset >= 0 && b.Offset >= 0 && offset != b.Offset:
 		t.violate(checks.D1Duplicate, "%s-%d: a batch was acknowledged at %d and, sent again, at %d", b.Topic, b.Partition, b.Offset, offset)
-	case t.exempt(checks.ExemptOldBatch, client.IsCode(err, wire.ErrOutOfOrderSequenceNumber)):
+	case t.exempt(checks.ExemptOldBatch, outOfOrder && t.laterBatches(b) >= recognizedBatches):
 	case client.IsCode(err, wire.ErrDuplicateSequenceNumber), client.IsCode(err, wire.ErrInvalidProducerEpoch):
 	case tooLarge && t.plan.unstableSizeLimit() > 0: // the limit has changed since the first attempt
 	default:

@@ -143,8 +143,6 @@ type lastingFault struct {
 	// paused keeps the probes from beginning operations.
 	paused bool
 	tasks  int
-	// resetsBefore is the number of random connection resets before the fault; nil until it is injected.
-	resetsBefore *int
 }
 
 func newLasting(t *trial) workload {
@@ -222,7 +220,6 @@ func (x *lastingFault) eachLink(visit func(a, b *broker)) {
 func (x *lastingFault) inject() {
 	t, other := x.t, x.other
 	t.world.Struck(x.plan.Kind)
-	x.resetsBefore = new(t.world.Fired()["reset"])
 	for _, p := range x.probes {
 		p.began = t.host.Clock.Now()
 		x.allowForReplicas(p)
@@ -295,10 +292,6 @@ func (x *lastingFault) everyProbeCompletes() bool {
 // is exempt.
 func (x *lastingFault) inTime(p *probe) bool {
 	took, bound := x.t.host.Clock.Now().Sub(p.began), x.timeLimit+p.grace
-	// A connection that was opened during the random faults can break later. That is a second fault, with its own failover.
-	if x.resetsBefore != nil && x.t.exempt(checks.ExemptLateReset, x.t.world.Fired()["reset"] > *x.resetsBefore) {
-		bound += x.timeLimit
-	}
 	if took > bound && !p.exempt {
 		x.t.violate(checks.D17, "liveness: %s: %s took %v, want at most %v (last error: %v)",
 			x.plan.describe(), p.name, took, bound, p.err)

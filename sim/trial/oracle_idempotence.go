@@ -76,3 +76,19 @@ func (o *oracle) mayFollow(id, later recordID) bool {
 	overtaken := s.batch.Outcome == client.Unknown && s.batch.Connection != next.batch.Connection
 	return o.trial.exempt(checks.ExemptPlainRetry, s.producer.retries || overtaken)
 }
+
+// recognizedBatches is how many of a producer's last batches the manual promises that a partition recognizes.
+const recognizedBatches = 5
+
+// laterBatches counts the batches of b's producer that its partition can have stored after b.
+func (t *trial) laterBatches(b *client.Batch) (count int) {
+	first, _ := parseValue(b.Records[0].Value)
+	for _, other := range t.oracle.values[first].log.batches {
+		id, _ := parseValue(other.Records[0].Value)
+		later := id.producer == first.producer && id.count > first.count
+		if later && other.Connection != 0 && other.Outcome != client.Refused {
+			count++
+		}
+	}
+	return count
+}

@@ -27,6 +27,8 @@ type queueHistory struct {
 	// described is the last start offset that the coordinator reported, or -1.
 	described int64
 	latest    *shareDelivery
+	// heldStarts are the reported start offsets that were below the log start.
+	heldStarts []int64
 	// refusals are the requests that got INVALID_RECORD_STATE.
 	refusals []*shareAck
 }

@@ -50,9 +50,23 @@ func (w *queueWorkload) checkLetters(c *client.Client, logs []*jobLog) bool {
 		written[key], ok = true, w.checkLetter(l, key, logs[partition])
 		w.reached["dead letters"]++
 	}
-	return ok && all(w.groups, func(g *shareGroup) bool {
+	return ok && all(w.eras, w.checkHeldStarts) && all(w.groups, func(g *shareGroup) bool {
 		return !g.plan.Letters || w.checkWritten(g.era, logs, written)
 	})
+}
+
+// checkHeldStarts checks that only a record which can have waited for its dead letter has kept a start offset below the
+// log start (Q7).
+func (w *queueWorkload) checkHeldStarts(era *shareEra) bool {
+	for _, q := range era.queues {
+		for _, start := range q.heldStarts {
+			r := q.record(start)
+			if !w.t.exempt(checks.ExemptStartBehindLetter, r.maybe(client.AckReject) || q.mayBeExhausted(r, 0)) {
+				return w.violated(checks.Q7, q, r, "was the start offset after its deletion, but needs no dead letter")
+			}
+		}
+	}
+	return true
 }
 
 // checkLetter checks that a dead letter's record may have been rejected or exhausted in some era of its group, and that

@@ -81,7 +81,7 @@ func (w *queueWorkload) describe(c *client.Client, era *shareEra) ([]int64, erro
 		case start < q.described || (start < 0 && open[p]) || (start >= 0 && start < q.minStart):
 			w.t.violate(checks.Q7, "share group %s: the start offset fell to %d from %d",
 				q.name(), start, max(q.described, q.minStart))
-		case w.mustFollowLogStart(era, open[p]) && start < w.starts[p]:
+		case w.trailsLogStart(q, open[p], start):
 			w.t.violate(checks.Q7, "share group %s: the start offset %d is below the log start %d", q.name(), start, w.starts[p])
 		case start >= 0:
 			q.described, q.maxStart = start, min(q.maxStart, start)
@@ -91,10 +91,16 @@ func (w *queueWorkload) describe(c *client.Client, era *shareEra) ([]int64, erro
 	return starts, err
 }
 
-// mustFollowLogStart reports whether the start offset that is described for a queue must be at least the log start.
-func (w *queueWorkload) mustFollowLogStart(era *shareEra, hasDelivered bool) bool {
-	return !w.t.exempt(checks.ExemptPendingReset, !hasDelivered) &&
-		!w.t.exempt(checks.ExemptStartBehindLetter, era.plan.Letters)
+// trailsLogStart reports whether a queue's described start offset is below the log start without a reason. Whether a
+// dead letter was the reason is judged at the end, when the history has the requests that are now in flight.
+func (w *queueWorkload) trailsLogStart(q *queueHistory, hasDelivered bool, start int64) bool {
+	if w.t.exempt(checks.ExemptPendingReset, !hasDelivered) || start >= w.starts[q.partition] {
+		return false
+	}
+	if q.era.plan.Letters {
+		q.heldStarts = append(q.heldStarts, start)
+	}
+	return !q.era.plan.Letters
 }
 
 // The ways to reset a share group. The values are also coverage keys.

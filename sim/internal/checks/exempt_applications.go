@@ -32,7 +32,7 @@ var (
 		limit("retention.md#retention-by-time-and-size", "Disk space is freed after the next checkpoint"))
 	ExemptCompactedCopy = forgive("compacted-copy", D15Latest,
 		"The files of a replica may lack keys if its partition was reassigned during the final shutdown.",
-		limit("reliability.md#durability-and-fsync", "durable on a majority of the replicas"))
+		notModelled)
 )
 
 // The exemptions of consumer groups.
@@ -52,7 +52,7 @@ var (
 		"In a cluster, a heartbeat of an old generation may succeed for 0.8 s after a newer one was announced.",
 		limit("consumer-groups.md#rebalances", "an isolated predecessor may respond to heartbeats for that long"))
 	ExemptOldBatch = forgive("old-batch", D18,
-		"An acknowledged batch that the zombie sends again may get OUT_OF_ORDER_SEQUENCE_NUMBER.",
+		"A batch that the zombie sends again after five later ones may get OUT_OF_ORDER_SEQUENCE_NUMBER.",
 		limit("exactly-once.md#idempotent-producers", "the partition recognizes a retry of any of the last five"))
 )
 
@@ -64,23 +64,20 @@ var (
 			"A new coordinator takes the age of an open transaction from the wall clock"))
 	ExemptCompactedHistory = forgive("compacted-history", L1,
 		"Fetches of a compacted transactional topic are checked by T1 to T5, but not for linearizability.",
-		limit("retention.md#log-compaction",
-			"Compaction removes a record when a later one has the same key, and removes the records of aborted"))
+		notModelled)
 	ExemptScanDuringCompaction = forgive("scan-during-compaction", T9,
 		"A scan of a compacted replica that finds a mismatch is repeated up to three times.",
-		limit("retention.md#log-compaction",
-			"Compaction removes a record when a later one has the same key, and removes the records of aborted"))
+		notModelled)
 	ExemptBatchBeforeMarker = forgive("batch-before-marker", T12,
 		"The zombie does not resend a refused batch until its partition has the marker that aborts the transaction.",
-		limit("exactly-once.md#transactions", "or they also see aborted records"))
+		precondition)
 )
 
 // The exemptions of share groups and the Schema Registry.
 var (
 	ExemptStaleGroupConfig = forgive("stale-group-config", Q1,
 		"The members of a share group start only when all running brokers have its configs.",
-		limit("disks.md#stale-metadata",
-			"withdraws if it has not applied a change of topics, configs or ACLs 10 seconds after another"))
+		precondition)
 	ExemptCorruptDelivery = forgive("corrupt-delivery", Q1,
 		"Until the cluster has healed, a broker with a corrupt disk may deliver a wrong record for an offset.",
 		limit("reliability.md#limits-of-the-guarantee",
@@ -92,8 +89,8 @@ var (
 		"The dead letter of a deleted record need not have a copy of it.",
 		limit("queues.md#dead-letters", "If the record was removed first or is too large"))
 	ExemptStartBehindLetter = forgive("start-behind-letter", Q7,
-		"The start offset of a group with a dead letter topic may be below the log start offset.",
-		limit("queues.md#dead-letters", "One that cannot be written waits"))
+		"The start offset may be below the log start offset if its record can be waiting for a dead letter.",
+		limit("queues.md#dead-letters", "start offset stays at a record that waits for its letter"))
 	ExemptPendingReset = forgive("pending-reset", Q7,
 		"The start offset of a queue that has delivered nothing since its reset may be below the log start offset.",
 		limit("queues.md#resetting-and-deleting", "the coordinator reports the requested offset as the start offset"))
@@ -121,10 +118,10 @@ var (
 		limit("queues.md#failover", "those records are delivered again when their locks end"))
 	ExemptLossWithoutQuorum = forgive("loss-without-quorum", D17,
 		"Queues and the registry lose two brokers only if there are five voters and no broker is gone already.",
-		limit("scaling.md#controller-quorum", "Three voters tolerate one failure, and five tolerate two."))
+		precondition)
 	ExemptLossOfAllReplicas = forgive("loss-of-all-replicas", D17,
 		"Queues and the registry lose two of three replicas only if every partition that they need keeps one.",
-		limit("recovering.md#recovering-partitions", "A partition without any surviving replica is listed"))
+		precondition)
 	ExemptSchemasMoveToLostBroker = forgive("schemas-move-to-lost-broker", D21,
 		"The registry's workload does not wait for a reassignment to a lost broker.",
 		limit("reassignment.md", "That broker is down. The reassignment continues when it returns"))

@@ -8,10 +8,10 @@ var (
 			"withdraws if it has not applied a change of topics, configs or ACLs 10 seconds after another"))
 	ExemptWorkloadLevel = forgive("workload-level", D17,
 		"Transactions, queues and reassignments are not checked while the cluster lacks their feature level.",
-		limit("upgrading.md#rolling-upgrade", "The feature level never rises by itself."))
+		precondition)
 	ExemptProcedureLevel = forgive("procedure-level", O2,
 		"A procedure waits for the feature level that it needs, and is skipped if the upgrade never finishes.",
-		limit("upgrading.md#rolling-upgrade", "The feature level never rises by itself."))
+		precondition)
 	ExemptCorruptLookup = forgive("corrupt-lookup", O1,
 		"While a disk is corrupt, a procedure repeats a read or a lookup that has a wrong result.",
 		limit("reliability.md#limits-of-the-guarantee",
@@ -22,12 +22,10 @@ var (
 var (
 	ExemptAddressOfCorruptBroker = forgive("address-of-corrupt-broker", O3,
 		"The new addresses of a broker with a corrupt WAL are checked only once the cluster has healed.",
-		limit("disk-failures.md#corrupt-write-ahead-log",
-			"A broker with corruption in the middle of its WAL does not start"))
+		precondition)
 	ExemptNeededBroker = forgive("needed-broker", O10,
 		"A broker is not stopped if the health check says that it is needed.",
-		limit("operations.md#rolling-restart",
-			"`can-stop` returns when everything stays available without the broker"))
+		precondition)
 	ExemptProducerClock = forgive("producer-clock", O11,
 		"Wall clocks are corrected before the producers that must expire begin to write.",
 		limit("reliability.md#broker-network-and-clock-failures", "stay longer by the clock's error"))
@@ -36,7 +34,7 @@ var (
 		limit("exactly-once.md", "no duplicates or reordering from a producer's retries"))
 	AvoidRandomBucketTest = avoid("random-bucket-test",
 		"Random requests leave out remote.test, which deletes its object without the decision that B7 requires.",
-		limit("object-stores.md", "Each broker then writes, reads, lists and deletes an object"))
+		notModelled)
 )
 
 // The exemptions of the return to snapshots.
@@ -56,15 +54,13 @@ var (
 var (
 	AvoidCrashedSurvivor = avoid("crashed-survivor",
 		"The survivor shuts down gracefully, so that the first offset that may be lost is known exactly.",
-		limit("recovering.md#two-of-three-brokers-are-lost",
-			"The reported offset is the last high watermark that broker 1 knew."))
+		precondition)
 	ExemptNoSpareBroker = forgive("no-spare-broker", O12,
 		"The procedure is skipped if earlier losses leave no quorum to write records that the survivor lacks.",
-		limit("scaling.md#controller-quorum", "Three voters tolerate one failure, and five tolerate two."))
+		precondition)
 	ExemptCorruptSurvivor = forgive("corrupt-survivor", O12,
 		"A broker whose disk was corrupted is not chosen as the survivor.",
-		limit("simulation.md#what-the-simulator-does-not-model",
-			"Corrupt or unreadable sectors on a single broker, which has no replica to repair from."))
+		precondition)
 	ExemptNoSurvivingReplica = forgive("no-surviving-replica", O12,
 		"A partition without a replica on the survivor is not read after the recovery.",
 		limit("recovering.md#recovering-partitions", "A partition without any surviving replica is listed"))

@@ -31,10 +31,10 @@ var (
 		limit("troubleshooting.md", "or all brokers are fenced or shutting down"))
 	ExemptLongHistory = forgive("long-history", L1,
 		"The search for a linearization covers 400 operations of a partition. The other checks cover all.",
-		limit(notModelled, "400 operations of each partition"))
+		notModelled)
 	ExemptHistoryAfterLoss = forgive("history-after-loss", L1,
 		"After the loss of a majority there is no final read, so only single responses are checked.",
-		limit(notModelled, "With `--beyond` there is no search"))
+		notModelled)
 )
 
 // Disks.
@@ -62,10 +62,10 @@ var (
 		limit("reliability.md#durability-and-fsync", "a majority of the replicas lose their disks"))
 	AvoidUncheckedFiles = avoid("silent-corruption",
 		"Silent corruption spares compacted segments, and all corruption spares the `pairing` files.",
-		limit(notModelled, "bit flips in compacted segments, corrupt `meta` and `pairing` files"))
+		notModelled)
 	AvoidLargeClockJumps = avoid("large-clock-jumps",
 		"Wall clocks stay within the hour in which topics accept timestamps.",
-		limit("simulation.md#what-the-simulator-models", "wall clocks jump by up to an hour"))
+		notModelled)
 	AvoidExcludedPair = avoid("excluded-pair",
 		"Some features and faults never meet. The manual gives the reason for each pair.",
 		limit("simulation-plans.md#features-and-faults", "except the pairs below"))
@@ -86,6 +86,3 @@ var (
 		"A shard may send heartbeats while its reassignment waits for space, or until it is removed from a lost disk.",
 		limit("concepts.md#brokers-shards-and-the-controller", "keeps sending heartbeats"))
 )
-
-// notModelled is the section of the manual with the limits of the simulator itself.
-const notModelled = "simulation.md#what-the-simulator-does-not-model"

@@ -21,9 +21,6 @@ var (
 	ExemptChangingController = forgive("changing-controller", D17,
 		"While a broker is lost, syncs stop failing at random if no record was acknowledged for 30 seconds.",
 		limit("two-replicas.md#rescued-partitions", "Each new controller starts that timeout again"))
-	ExemptLateReset = forgive("late-reset", D17,
-		"If a connection also breaks during a lasting fault, an operation gets the time for a second failover.",
-		limit("simulation.md#what-the-simulator-does-not-model", "Deadlines apply under one lasting fault"))
 	ExemptOnlyCoordinator = forgive("only-coordinator", D17,
 		"A lasting fault may stop commits and transactions if it hits the only replica of their coordinator.",
 		limit("operations.md#rolling-restart", "A partition with one replica is offline while its broker is down"))
@@ -35,13 +32,13 @@ var (
 		limit("reassignment.md#changing-a-partitions-leader", "the new first replica leads as soon as the reassignment"))
 	ExemptSecondFailure = forgive("second-failure", D17Degraded,
 		"No degraded mode or lasting fault begins while another broker is lost.",
-		limit("operations.md#broker-failure-and-failover", "Nothing is acknowledged until one of them returns"))
+		precondition)
 	ExemptLastCopy = forgive("last-copy", D1Lost,
 		"The loss of a disk waits while its broker is the survivor of a partition with two replicas.",
 		limit("two-replicas.md#limits", "If the survivor fails too, the partition waits for it"))
 	ExemptLossBeforeUpgrade = forgive("loss-before-upgrade", D17Progress,
 		"The loss of a broker waits for an upgrade that the run must finish.",
-		limit("upgrading.md#what-can-go-wrong", "is refused while a broker runs an older release or is unreachable"))
+		precondition)
 	AvoidLossOfOnlyReplica = avoid("loss-of-only-replica",
 		"A plan that destroys data has no partition with one replica.",
 		limit("concepts.md#acknowledgements-and-durability", "Nothing protects a single replica from the loss of its"))
@@ -94,10 +91,10 @@ var (
 		limit("scaling.md#decommissioning-a-broker", "A drain is refused if the remaining brokers are too few"))
 	ExemptEarlierAbsence = forgive("earlier-absence", M7,
 		"The delay of a replacement is not timed if the broker was unreachable before it lost its disk.",
-		limit("automatic-replacement.md", "The old directory has been unreachable for"))
+		precondition)
 	ExemptThreeVoters = forgive("three-voters", D17Membership,
 		"The operator keeps at least three voters.",
-		limit("scaling.md#controller-quorum", "Three voters tolerate one failure"))
+		precondition)
 	ExemptNoDonor = forgive("no-donor", C5,
 		"A new broker may stay empty if the others in its rack have few replicas, or only recently reassigned ones.",
 		limit("reassignment.md#automatic-balancing", "A partition moves for load at most once an hour"))

@@ -43,7 +43,7 @@ var (
 var (
 	ExemptRestoreAfterFailedBackup = forgive("restore-after-failed-backup", B6,
 		"If the last backup has failed, another one precedes the restore.",
-		limit("restore.md#when-records-are-missing", "a missing last backup or a partial one stops the restore"))
+		precondition)
 	ExemptUnprovenUploads = forgive("unproven-uploads", B6,
 		"After an upgrade from below feature level 8, a restore may need --accept-unproven-uploads.",
 		limit("restore.md#when-the-bucket-has-two-histories",
@@ -80,8 +80,7 @@ var (
 		limit("tiered-storage.md#a-full-bucket", "It needs no write, and skips the grace period."))
 	ExemptCopyOfCluster = forgive("copy-of-cluster", B8,
 		"A copy of the data directories starts beside its original only if that is a single broker.",
-		limit("simulation.md#what-the-simulator-does-not-model",
-			"A copy of several brokers that runs beside its original."))
+		notModelled)
 	ExemptBackupOfOtherRun = forgive("backup-of-other-run", B9,
 		"A restore without flags may be refused if the last backup is that of a discarded run.",
 		limit("restore.md#when-the-bucket-has-two-histories", "the last owner has no record of the last backup"))
@@ -124,8 +123,7 @@ var (
 var (
 	ExemptRowWithoutRecord = forgive("row-without-record", I1,
 		"A row is not compared if retention or compaction can have removed its record.",
-		limit("simulation.md#what-the-simulator-does-not-model",
-			"The values of table rows whose records have left the log."))
+		notModelled)
 	ExemptRowWithoutSchemaID = forgive("row-without-schema-id", I1,
 		"After an upgrade from below feature level 8, a row may lack its schema id and type name.",
 		limit("tables.md#older-tables", "the same table gains the columns, which are null in its older rows"))
@@ -134,14 +132,13 @@ var (
 		defect("A rollback to before `table rebuild`"))
 	ExemptTablesAfterComparison = forgive("tables-after-comparison", I3,
 		"Tables are not observed during other workloads' endings.",
-		limit("simulation.md#what-the-simulator-does-not-model", "Readers of tables during the last steps of a run"))
+		notModelled)
 	ExemptTableWithoutOffsets = forgive("table-without-offsets", I4,
 		"A table may need a rebuild after a user has removed the snapshots that have its offsets.",
 		limit("table-operations.md#paused-tables", "the metadata no longer proves which records the table has"))
 	ExemptExternalPartitionColumns = forgive("external-partition-columns", I5,
 		"Tables in an external catalog are not partitioned by columns.",
-		limit("simulation.md#what-the-simulator-does-not-model",
-			"Other engines that rewrite a table which is partitioned by columns."))
+		notModelled)
 	ExemptGapOnLowDisk = forgive("gap-on-low-disk", I7,
 		"A table may have gaps after a disk was short of space.",
 		limit("table-lifecycle.md#what-waits-for-a-table",
@@ -155,8 +152,7 @@ var (
 			"`table.deletion.wait.ms` has passed by the brokers' wall clocks"))
 	ExemptEarlierUpsertSnapshot = forgive("earlier-upsert-snapshot", I8,
 		"Of a compacted topic, only the snapshots that have the whole log are compared with it.",
-		limit("simulation.md#what-the-simulator-does-not-model",
-			"The values of table rows whose records have left the log."))
+		notModelled)
 	ExemptRollbackPastTombstone = forgive("rollback-past-tombstone", I8,
 		"No user rolls back the upsert table of a compacted topic.",
 		limit("upsert-tables.md#keys",
@@ -177,12 +173,12 @@ var (
 		limit("replication-routes.md#what-stays-on-links", "On disks that stall every second, `mixed` saves little."))
 	ExemptFewRequestsInFlight = forgive("few-requests-in-flight", Z5,
 		"If brokers allow so few requests in flight that every producer is limited, they keep them in the bucket.",
-		limit("replication-routes.md#producers-that-the-bucket-would-limit", "A producer has few requests in flight."))
+		precondition)
 	ExemptRecentDataSnapshot = forgive("recent-data-snapshot", V1,
 		"A snapshot of the data volume may be accepted if no segment has changed since.",
 		limit("wal-volume.md#refused-starts",
 			"A snapshot of the data volume is accepted if no checkpoint has followed it"))
 	ExemptCorruptWALCopy = forgive("corrupt-wal-copy", V1,
 		"If the plan corrupts the WAL, a start with the wrong volume may fail on the corruption or a bad sector.",
-		limit("reliability.md#disk-failures", "Corruption in the middle of the WAL | The broker does not start."))
+		precondition)
 )

@@ -25,6 +25,9 @@ func TestExemptionsRestOnTheManual(t *testing.T) {
 			t.Errorf("got two exemptions named %s, want one", e.Name)
 		}
 		seen[e.Name] = true
+		if e.Basis.Simulator != "" {
+			continue
+		}
 		page, _, _ := strings.Cut(e.Basis.Page, "#")
 		if strings.HasPrefix(page, "internals/") || strings.HasPrefix(page, "decisions/") {
 			t.Errorf("%s: got the page %s, want one that users read", e.Name, page)
