@@ -32,6 +32,7 @@ type conn struct {
 	window       int64 // bound of unread
 	breakAt      int64 // the byte at which the connection breaks; -1 for never
 	small        bool
+	passed       int64 // time at which the last chunk has passed the limited network interfaces
 	arrived      int64 // time at which the last chunk arrives
 	again        int   // chunks that were held back and are on their way again
 	sender       waiter
@@ -108,7 +109,11 @@ func (c *conn) Send(parts ...host.Part) (int64, error) {
 		}
 		for done := int64(0); done < size; {
 			awaitReadable(part.File)
-			n, err := c.room(size - done)
+			want := size - done
+			if source != nil && source.disk.limited() {
+				want = source.chargeSend(part.File, part.Off+done, want)
+			}
+			n, err := c.room(want)
 			if err != nil {
 				return total, err
 			}
@@ -184,6 +189,7 @@ func (c *conn) transmit(chunk []byte) {
 	}
 	c.sent += int64(len(chunk))
 	c.unread += int64(len(chunk))
+	c.passed = c.occupyNetwork(int64(len(chunk)))
 	c.later(func() {
 		if len(chunk) > 0 {
 			c.deliver(chunk)
@@ -209,7 +215,7 @@ func (c *conn) credit(n int64) {
 func (c *conn) later(what func()) {
 	w := c.world
 	l := c.out
-	at := max(w.now, l.clogged) + c.draws.Between(15_000, 250_000) + l.delay()
+	at := max(w.now, l.clogged, c.passed) + c.draws.Between(15_000, 250_000) + l.delay()
 	if p := w.network.profile.Slow; p > 0 && c.draws.Chance(p) {
 		at += c.draws.Skewed(1_000_000, 50_000_000)
 		w.fired["slow chunk"]++

@@ -13,6 +13,7 @@ type diskProfile struct {
 	cached, device, durable, sync [2]int64 // nanoseconds: low, high
 	slow                          float64  // probability that an operation takes much longer
 	failSync                      float64  // probability that a sync fails and drops what was dirty
+	times                         int64    // the factor of SetDiskSpeed
 }
 
 func defaultDiskProfile() diskProfile {
@@ -30,6 +31,7 @@ func (w *World) SetDiskSpeed(times int64) {
 		span[0], span[1] = span[0]*times, span[1]*times
 	}
 	w.disk.durable, w.disk.sync = d.durable, d.sync
+	w.disk.times = times
 }
 
 // SetFailingSyncs sets the probability that a sync fails. The node is then expected to die.
@@ -71,6 +73,10 @@ type disk struct {
 	buffers    bool // direct I/O goes through the page cache
 	syncs      int
 	layout     WALLayout
+
+	// These are used only on limited hardware.
+	dataVolume, walVolume resource
+	cache                 pageCache
 
 	faults   DiskFaults
 	keeps    func(i int) bool // what a power cut leaves; nil: what is drawn
@@ -192,6 +198,7 @@ func (d *disk) ended(inc *incarnation, how End) {
 // crash leaves what survives the loss of power.
 func (d *disk) crash(draws *Draws) {
 	w := d.node.world
+	d.cache = pageCache{}
 	if d.keeps != nil {
 		d.keep(d.keeps)
 		return

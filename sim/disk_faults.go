@@ -217,6 +217,7 @@ func (n *Node) RestoreDisk(c *Image) {
 		if !f.dir {
 			d.inodes++
 			g.id = d.inodes
+			g.keepsWrites = n.world.options.KeepWrites
 			g.restore()
 		}
 		d.live[p], d.stable[p] = g, g

@@ -70,7 +70,11 @@ func (h diskHandle) begin(site string, span [2]int64, bytes int64) error {
 	}
 	h.awaitDisk(operationAt(site))
 	draws := h.inc.draws(site)
-	ns := draws.Between(span[0], span[1]) + bytes/2
+	transfer := bytes / 2
+	if h.limited() {
+		transfer = bytes / 16 // only a copy in memory is left, since the volume's queue has taken the device's time
+	}
+	ns := draws.Between(span[0], span[1]) + transfer
 	if draws.Chance(w.disk.slow) {
 		ns *= 50
 		w.fired["slow/"+site]++
@@ -123,7 +127,7 @@ func (h diskHandle) Create(name string, size int64, mode host.Mode) (host.File, 
 		return nil, err
 	}
 	d := h.d
-	f := &inode{one: true}
+	f := &inode{one: true, keepsWrites: h.inc.world.options.KeepWrites}
 	switch _, there := d.live[p]; {
 	case there:
 		err = host.ErrExist
@@ -315,11 +319,15 @@ func (h diskHandle) Mkdir(dir string) error {
 	return nil
 }
 
-// sync takes the time of a sync and tells whether it fails.
-func (h diskHandle) sync(op, name string) error {
+// sync takes the time of a sync of the files and tells whether it fails.
+func (h diskHandle) sync(op, name string, files ...*inode) error {
 	w := h.inc.node.world
 	h.inc.reach(PointSync)
-	if err := h.begin("disk.sync", w.disk.sync, 0); err != nil {
+	span := w.disk.sync
+	if h.limited() {
+		span = h.chargeSync(files)
+	}
+	if err := h.begin("disk.sync", span, 0); err != nil {
 		return fmt.Errorf("%s %s: %w", op, name, err)
 	}
 	if h.inc.draws("disk.sync.fail").Chance(max(w.disk.failSync, h.d.faults.Sync)) {

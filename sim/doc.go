@@ -48,6 +48,13 @@
 // A node has a name and an address, which it can change or swap with another ([World.MoveAddress], [World.SwapAddresses]).
 // Its look-ups can be slow, fail, or return the addresses of an earlier time ([NameFaults]).
 //
+// # Hardware
+//
+// By default, operations have a delay but never wait for each other. [Node.SetHardware] gives each of a node's volumes,
+// and each direction of its network, a queue of limited throughput (volume.go, hardware.go). Direct and durable I/O
+// occupy the volume at once, buffered writes at their sync, and buffered reads and sent file ranges if they miss the
+// page cache (page_cache.go). A node without limits runs none of this code.
+//
 // # Pauses
 //
 // [Node.Pause] stops a node's tasks, while time, the other nodes and its kernel (which accepts connections and bytes) continue.

@@ -50,6 +50,9 @@ func (f *file) ReadAt(p []byte, off int64) (int, error) {
 	if f.mode.Direct {
 		span = w.disk.device
 	}
+	if f.disk.limited() {
+		span = f.chargeRead(off, int64(len(p)))
+	}
 	if err := f.disk.begin("disk.read", span, int64(len(p))); err != nil {
 		return 0, err
 	}
@@ -95,6 +98,9 @@ func (f *file) WriteAt(off int64, parts ...[]byte) error {
 	fl := &flight{inc: inc, file: f.node, off: off, slices: parts, durable: f.mode.Durable}
 	d.writing = append(d.writing, fl)
 	inc.reach(PointWrite)
+	if f.disk.limited() {
+		span = f.chargeWrite(off, n)
+	}
 	err := f.disk.begin("disk.write", span, n)
 	if err != nil {
 		return err
@@ -158,7 +164,7 @@ func (f *file) Sync() error {
 		return err
 	}
 	upto := f.node.changes
-	if err := f.disk.sync("sync", f.name); err != nil {
+	if err := f.disk.sync("sync", f.name, f.node); err != nil {
 		f.node.lose(upto)
 		return err
 	}
@@ -176,13 +182,17 @@ func (h diskHandle) SyncAll() error {
 		upto uint64
 	}
 	var marks []mark
+	var dirty []*inode
 	for p, f := range d.live { //host:ordered each file is settled for itself
 		if len(f.pending) > 0 && d.onWALVolume(p) == h.wal {
 			marks = append(marks, mark{f, f.changes})
 		}
+		if f.dirty != nil && d.onWALVolume(p) == h.wal {
+			dirty = append(dirty, f)
+		}
 	}
 	names := d.namings
-	err := h.sync("sync", "all")
+	err := h.sync("sync", "all", dirty...)
 	for _, m := range marks {
 		if err != nil {
 			m.file.lose(m.upto)

@@ -23,6 +23,9 @@ type inode struct {
 	pending    []change
 	changes    uint64
 
+	keepsWrites bool        // Options.KeepWrites: no change is ever pending
+	dirty       *dirtyPages // nil unless the hardware is limited
+
 	references []reference // ranges that connections have sent
 
 	watchers []*CertainFile // they are told what changes of what is certain
@@ -40,6 +43,11 @@ func (f *inode) moves(from int64) {
 
 // add notes a change that is not certain, or not as long as older ones are not.
 func (f *inode) add(c change) {
+	if f.keepsWrites {
+		f.moves(c.off)
+		f.stable, f.stableSize = f.data, f.size
+		return
+	}
 	if c.synced {
 		f.moves(c.off)
 	}
@@ -79,7 +87,7 @@ func put(image []byte, off int64, b []byte) []byte {
 			image = image[:end]
 			clear(image[old:])
 		} else {
-			grown := make([]byte, end, max(end, 2*int64(cap(image))))
+			grown := make([]byte, end, max(end, nextCapacity(int64(cap(image)))))
 			copy(grown, image)
 			image = grown
 		}
@@ -88,9 +96,18 @@ func put(image []byte, off int64, b []byte) []byte {
 	return image
 }
 
+// nextCapacity returns the capacity to which a full image grows. Large ones grow by less, because their spare capacity
+// limits how much data a run can hold.
+func nextCapacity(current int64) int64 {
+	if current < 1<<20 {
+		return 2 * current
+	}
+	return current + current/2
+}
+
 // separate gives the cache an image of its own.
 func (f *inode) separate() {
-	if f.one {
+	if f.one && !f.keepsWrites {
 		f.one, f.stable = false, bytes.Clone(f.data)
 	}
 }
@@ -126,7 +143,7 @@ func (f *inode) write(off int64, b []byte, durable bool) {
 	}
 	f.size = max(f.size, off+int64(len(b)))
 	f.allocated = max(f.allocated, f.size)
-	if durable && len(f.pending) == 0 {
+	if (durable || f.keepsWrites) && len(f.pending) == 0 {
 		f.moves(off)
 		f.data = put(f.data, off, b)
 		if f.one {
@@ -296,6 +313,7 @@ func (f *inode) powerCut(d *Draws) (torn, lost int) {
 
 // restore makes the cache what is on the disk.
 func (f *inode) restore() {
+	f.dirty = nil
 	f.data, f.one = f.stable, true
 	f.size = f.stableSize
 	f.allocated = f.size

@@ -26,6 +26,10 @@ type Node struct {
 	names      NameFaults
 	staleNames map[string]string
 
+	// hardware is nil for a machine without limits.
+	hardware        *Hardware
+	ingress, egress resource
+
 	yields  uint64
 	paused  bool
 	resumes int64 // when

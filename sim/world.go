@@ -46,6 +46,12 @@ type Options struct {
 	// Accesses, if not nil, is told when a task begins a disk operation: "disk.read", "disk.write", "disk.sync",
 	// "disk.truncate" or "disk.name", which includes asking for the free space. It must not touch the world.
 	Accesses func(n *Node, operation string, bytes int64)
+	// VolumeRequests, if not nil, is called when a volume of limited [Hardware] queues a request. It must not touch the
+	// world.
+	VolumeRequests func(n *Node, r VolumeRequest)
+	// KeepWrites makes the contents of files survive a power failure without a sync, which halves their memory. Writes
+	// and syncs take the same time. It is for runs that measure time with much data, and do not test durability.
+	KeepWrites bool
 	// Shared, if not nil, is told when a node changes a file that has two names.
 	Shared func(n *Node, path string)
 	// Altered, if not nil, is told when a node changes bytes of a file that it has sent and that the peer has not read yet.

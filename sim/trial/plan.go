@@ -63,6 +63,8 @@ type Plan struct {
 	Routes *RoutesPlan `json:",omitempty"`
 	// WALVolumes are the disk layouts of the brokers, by id; see wal_volumes.go. Other brokers have one volume.
 	WALVolumes []sim.WALLayout `json:",omitempty"`
+	// Hardware, if not nil, limits the volumes and the network of every broker.
+	Hardware *sim.Hardware `json:",omitempty"`
 	// Rest, if not nil, checks that the healed cluster comes to rest; see rest.go.
 	Rest *RestPlan `json:",omitempty"`
 	// Scenarios are events that affect the whole cluster; see scenarios.go.
