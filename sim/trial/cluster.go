@@ -48,7 +48,7 @@ func yieldTime(nodes int) time.Duration {
 // addBroker adds the machine of the next broker, with an empty disk.
 func (t *trial) addBroker() *broker {
 	id, world := len(t.brokers)+1, t.plan.World
-	n := t.world.AddNode(fmt.Sprintf("n%d", id))
+	n := t.addMachine(fmt.Sprintf("n%d", id))
 	n.SetBufferedDirectIO(world.BufferedDirectIO)
 	n.SetWALLayout(t.plan.walLayout(id))
 	n.Drift = world.Drift

@@ -171,7 +171,7 @@ func (x *membershipChanges) request(
 func (x *membershipChanges) join(p *MembershipChangePlan) bool {
 	t := x.t
 	b := &broker{trial: t, id: len(t.brokers) + 1, joins: true, hasNodeID: p.Named, nextCrash: p.At}
-	b.node = t.world.AddNode(fmt.Sprintf("n%d", b.id))
+	b.node = t.addMachine(fmt.Sprintf("n%d", b.id))
 	b.node.SetWALLayout(t.plan.walLayout(b.id))
 	t.brokers = append(t.brokers, b)
 	b.boot()

@@ -26,7 +26,7 @@ func (t *trial) newSite(name string, nodes int, configure func(*broker, *node.Co
 	s := &site{t: t, name: name}
 	t.diagnostics.sites = append(t.diagnostics.sites, s)
 	for i := range nodes {
-		b := &broker{trial: t, id: i + 1, node: t.world.AddNode(fmt.Sprint(name, i+1))}
+		b := &broker{trial: t, id: i + 1, node: t.addMachine(fmt.Sprint(name, i+1))}
 		b.siteConfig = func() node.Config {
 			options := t.plan.Broker
 			options.SessionTimeout, options.PreferredInterval, options.FillRate = 3*time.Second, 5*time.Second, -1
