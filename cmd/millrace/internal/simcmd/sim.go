@@ -47,6 +47,8 @@ type simFlags struct {
 	traceFrom uint64
 	log       string
 	history   string
+	html      string
+	maxMemory string
 	worker    bool
 	tell      bool
 }
@@ -73,6 +75,7 @@ func Command(s *cli.Session) *cobra.Command {
 			"  millrace sim merge *.json             combine the shards' --json output\n" +
 			"  millrace sim --plan FILE              replay the plan of a failure\n" +
 			"  millrace sim --plan FILE --shrink     minimize a failing plan\n" +
+			"  millrace sim --plan FILE --html PAGE  rehearse maintenance; see docs/rehearsals.md\n" +
 			"  millrace sim why FILE                 explain the failure",
 		Args:        cobra.NoArgs,
 		Annotations: cli.Reads(),
@@ -100,6 +103,8 @@ func Command(s *cli.Session) *cobra.Command {
 	fl.BoolVar(&f.mirror, "mirror", false, "include a mirroring cluster in every run")
 	fl.BoolVar(&f.printPlan, "print-plan", false, "print the plan of --seed instead of running it")
 	fl.StringVar(&f.plan, "plan", "", "run the plan in a file instead of generating one from a seed")
+	fl.StringVar(&f.html, "html", "", "with a rehearsal: draw the results over time in a standalone HTML page")
+	fl.StringVar(&f.maxMemory, "max-memory", "8GB", "with a rehearsal: the memory that it may use")
 	fl.StringVar(&f.plans, "plans", filepath.Join("build", "plans"), "directory for the plans of failed runs")
 	fl.BoolVar(&f.shrink, "shrink", false, "remove faults, crashes and actors from a failing plan while it still fails in the same way")
 	fl.DurationVar(&f.timeLimit, "shrink-time", 2*time.Minute, "time limit for shrinking")
@@ -137,6 +142,19 @@ func (s *simulation) sim(c *cobra.Command) error {
 	if err := s.setShard(c.Flags().Changed); err != nil {
 		return cli.Usage(c, err)
 	}
+	var planText []byte
+	if s.plan != "" && !s.worker && !s.tell && !s.mutants {
+		var err error
+		if planText, err = textfile.ReadFile(s.plan); err != nil {
+			return err
+		}
+		if isRehearsal(planText) {
+			return s.rehearse(c, planText)
+		}
+	}
+	if err := checkRehearsalFlags(c, false); err != nil {
+		return err
+	}
 	s.warnOfUnusedFlags(c.Flags().Changed)
 	switch {
 	case s.worker:
@@ -150,7 +168,7 @@ func (s *simulation) sim(c *cobra.Command) error {
 		return s.simMutants(c.Context())
 	}
 	if s.plan != "" {
-		if err := s.loadPlan(c); err != nil {
+		if err := s.loadPlan(c, planText); err != nil {
 			return err
 		}
 	}
@@ -245,12 +263,8 @@ func enableMutant(name string) error {
 	return nil
 }
 
-// loadPlan reads --plan. The plan's own seed is the default of --seed.
-func (f *simFlags) loadPlan(c *cobra.Command) error {
-	text, err := textfile.ReadFile(f.plan)
-	if err != nil {
-		return err
-	}
+// loadPlan parses the text of --plan. The plan's own seed is the default of --seed.
+func (f *simFlags) loadPlan(c *cobra.Command, text []byte) (err error) {
 	if f.stored, err = trial.ReadPlan(text); err != nil {
 		return err
 	}
