@@ -226,7 +226,7 @@ var modules = map[string][]string{
 	"github.com/santhosh-tekuri/jsonschema/v6": {"internal/schema/jsonschema"},
 	"github.com/dlclark/regexp2/v2":            {"internal/schema/jsonschema"},
 	"github.com/twmb/franz-go/pkg/sr":          {"cmd/dev/compat", "cmd/dev/bench"},
-	"go.yaml.in/yaml/v3":                       {"internal/apply", "cmd/dev/dashboards"},
+	"go.yaml.in/yaml/v3":                       {"internal/apply", "cmd/dev/dashboards", "cmd/millrace/internal/simcmd"},
 	"cel.dev/cel-go":                           {"internal/browse"},
 	"github.com/parquet-go/parquet-go":         {"internal/tabledata/parquetfile"},
 

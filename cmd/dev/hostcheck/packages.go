@@ -54,6 +54,7 @@ var exceptions = map[string]level{
 	"node/crc":                     repeatable, // it asks what the processor can do, which changes no result
 	"sim":                          repeatable,
 	"sim/examples/":                free,
+	"sim/rehearsal":                repeatable,
 	"sim/story":                    free,
 	"sim/trial":                    repeatable,
 }
