@@ -126,6 +126,8 @@ var features = append([]feature{
 		evidence: []string{reachedWrongWAL}},
 	{name: Routes, chance: 0.2, cluster: true, add: addRoutes, in: func(p *Plan) bool { return p.Routes != nil },
 		evidence: []string{reachedRouted}},
+	{name: "limited hardware", chance: 0.1, add: addHardware, in: func(p *Plan) bool { return p.Hardware != nil },
+		evidence: []string{reachedVolumeRequest}},
 
 	{name: "replicas", add: addReplicasForDataLoss},
 	{name: MajorityLoss, cluster: true, add: addMajorityLoss, in: func(p *Plan) bool { return p.Beyond != nil }},

@@ -1,9 +1,36 @@
 package trial
 
-import "millrace/sim"
+import (
+	"fmt"
 
-// checkHardware returns an error if Plan.Hardware is invalid.
-func (p *Plan) checkHardware() error {
+	"millrace/sim"
+)
+
+const reachedVolumeRequest = "(hardware) a request to a limited volume"
+
+// addHardware gives the brokers one of the profiles. The page cache is as small as a seed's data, so reads cost too.
+func addHardware(d *sim.Draws, p *Plan) {
+	p.Hardware = &sim.Hardware{
+		Profile: sim.Pick(d, "baseline", "baseline", "fast", "nvme"), PageCache: d.Skewed(64<<10, 16<<20),
+	}
+}
+
+func unlimitedHardware(p *Plan) []*Plan {
+	if p.Hardware == nil {
+		return nil
+	}
+	return []*Plan{p.clone(func(c *Plan) { c.Hardware = nil })}
+}
+
+func describeHardware(p *Plan) []string {
+	if p.Hardware == nil {
+		return nil
+	}
+	limits, _ := p.Hardware.Resolve() // validateHardware has accepted it
+	return []string{fmt.Sprintf("the brokers have the hardware %+v", limits)}
+}
+
+func validateHardware(p *Plan) error {
 	if p.Hardware == nil {
 		return nil
 	}

@@ -26,9 +26,6 @@ func ReadPlan(b []byte) (*Plan, error) {
 	if err := CheckNodes(p.Nodes); err != nil {
 		return nil, fmt.Errorf("read plan: %d nodes: %w", p.Nodes, err)
 	}
-	if err := p.checkHardware(); err != nil {
-		return nil, fmt.Errorf("read plan: %w", err)
-	}
 	for _, c := range p.Crashes {
 		if c.Node < currentLeader || c.Node == 0 || c.Node > p.Nodes {
 			return nil, fmt.Errorf("read plan: a crash of node %d of %d", c.Node, p.Nodes)

@@ -19,7 +19,8 @@ type workloadType struct {
 	shrink func(*Plan) []*Plan
 	// describe returns the workload's lines in a failure report.
 	describe func(*Plan) []string
-	// new returns the workload's state for one run, or nil if the plan does not use it.
+	// new returns the workload's state for one run, or nil if the plan does not use it. It is nil for a part of the
+	// plan that has no state.
 	new func(*trial) workload
 }
 
@@ -28,6 +29,7 @@ type workloadType struct {
 func workloadTypes() []workloadType {
 	return []workloadType{
 		{new: newBasicClients},
+		{validate: validateHardware, shrink: unlimitedHardware, describe: describeHardware},
 		{validate: validateGroups, new: newConsumerGroups},
 		{shrink: fewerCompacted, new: newCompaction},
 		{new: newTopicChanges},
@@ -135,6 +137,9 @@ func (noHooks) coverage(map[string]int)          {}
 // newWorkloads returns the workloads that the run's plan uses.
 func newWorkloads(t *trial) (list []workload) {
 	for _, kind := range workloadTypes() {
+		if kind.new == nil {
+			continue
+		}
 		if w := kind.new(t); w != nil {
 			list = append(list, w)
 		}
