@@ -20,6 +20,7 @@ type admitter struct {
 	inflight   *inflightBytes
 	reads      *reads
 	rejected   rejectionTracker
+	gaps       sequenceGaps
 	tickets    ticketTable
 	// backlog are the requests that wait to be put into entries.
 	backlog []*request

@@ -160,7 +160,12 @@ func (a *admitter) retryMayCloseGap(q *request, p *hostedPartition, producers *p
 	if !sequenceBefore(next, b.BaseSequence) {
 		return false
 	}
-	byShard := a.rejected.batches.Highest(producerKey{q.partition, b.ProducerID, b.ProducerEpoch}, a.host.Clock.Now())
+	key, now := producerKey{q.partition, b.ProducerID, b.ProducerEpoch}, a.host.Clock.Now()
+	// Metadata names only replicas as leaders, so a single replica has seen every rejection itself.
+	if len(a.tracker.peers) > 0 && a.gaps.observe(key, next, now) {
+		return true
+	}
+	byShard := a.rejected.batches.Highest(key, now)
 	return byShard.unwritten(next) || q.rejected.unwritten(next) || a.recentlyAcquired(p)
 }
 

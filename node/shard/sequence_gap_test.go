@@ -78,7 +78,51 @@ func repeatGap(s *scripted) error {
 		s.awaitOutOfOrder(next, 5, 3))
 }
 
-// awaitOutOfOrder repeats a batch until the leader's election no longer explains the gap before it.
+// TestGapAfterAFollowersRejectionIsRetriable sends a batch to a follower, and the next one to a leader whose election
+// is too old to explain the gap.
+func TestGapAfterAFollowersRejectionIsRetriable(t *testing.T) {
+	if err := inGroups(nil, overtakeAtLeader); err != nil {
+		t.Error(err)
+	}
+}
+
+func overtakeAtLeader(s *scripted) error {
+	s.h.Clock.Sleep(rejectionTTL + time.Second)
+	leader := s.leader()
+	return errors.Join(
+		s.want("the first batch", s.appendAs(leader, 5, 0), wire.ErrNone),
+		s.want("the second, at a follower", s.appendAs(s.follower(nil), 5, 1), wire.ErrNotLeaderOrFollower),
+		s.want("the third", s.appendAs(leader, 5, 2), wire.ErrNotLeaderOrFollower),
+		s.want("the second again", s.appendAs(leader, 5, 1), wire.ErrNone),
+		s.want("the third again", s.appendAs(leader, 5, 2), wire.ErrNone),
+		s.awaitOutOfOrder(leader, 5, 4),
+		s.want("the missing batch", s.appendAs(leader, 5, 3), wire.ErrNone),
+		s.want("a new gap", s.appendAs(leader, 5, 5), wire.ErrNotLeaderOrFollower))
+}
+
+func TestGapsExpireInAFullTable(t *testing.T) {
+	const start = host.Instant(1)
+	var gaps sequenceGaps
+	for _, round := range []struct {
+		after time.Duration
+		want  int
+	}{{0, maxGaps}, {rejectionTTL - 1, maxGaps}, {rejectionTTL, 0}} {
+		got := 0
+		for producer := range int64(maxGaps + 10) {
+			if gaps.observe(producerKey{producer: producer}, 7, start.Add(round.after)) {
+				got++
+			}
+		}
+		if got != round.want {
+			t.Errorf("after %v: got %d retriable gaps, want %d", round.after, got, round.want)
+		}
+	}
+	if !gaps.observe(producerKey{producer: maxGaps}, 7, start.Add(gapMemory)) {
+		t.Errorf("after %v: got no space for a new gap, want the old ones discarded", gapMemory)
+	}
+}
+
+// awaitOutOfOrder repeats a batch until the gap before it is no longer retriable.
 func (s *scripted) awaitOutOfOrder(n *groupNode, producer int64, first int32) error {
 	return s.await("a permanent error", rejectionTTL+time.Second, func() error {
 		return s.want("a gap", s.appendAs(n, producer, first), wire.ErrOutOfOrderSequenceNumber)
