@@ -56,6 +56,7 @@ func TestMutantsAreFound(t *testing.T) {
 		"shard-refuses-at-truncation":          func() error { return overwriteEntry(true) },
 		"shard-takes-after-superseded":         func() error { return inGroups(nil, followSuperseded) },
 		"shard-deposed-judges-sequences":       func() error { return inGroups(nil, followToDeposed) },
+		"outdated-ticket-is-fatal":             func() error { return inGroups(nil, transactAtDeposed) },
 		"shard-joins-survive-step-down":        func() error { return inGroups(nil, leadTransactionsAgain) },
 	}
 	for _, m := range mutant.All() {

@@ -136,8 +136,8 @@ func (s *Shard) Ticket(id partition.ID, producer int64, epoch int16) *host.Futur
 }
 
 // AppendTransactional appends a transactional batch as Append does. A batch that opens the transaction in the partition
-// needs t.Ticket. It fails with NOT_LEADER_OR_FOLLOWER if the ticket is from another term, and with INVALID_TXN_STATE
-// if the ticket is no longer valid or a marker has ended the transaction.
+// needs t.Ticket. It fails with NOT_LEADER_OR_FOLLOWER if the ticket is no longer valid, or a marker has ended the
+// transaction.
 func (s *Shard) AppendTransactional(p partition.ID, b batch.Info, hold *host.Buffer, acks int16, t Transaction) *Pending {
 	if hold != nil {
 		hold.Retain()
@@ -154,24 +154,24 @@ func (s *Shard) EndTransaction(p partition.ID, m Marker) *Pending {
 }
 
 // open validates and consumes the ticket of a batch that opens a transaction. t is nil for a batch without a ticket,
-// which is rejected.
+// which is rejected permanently.
+//
+// An outdated ticket gets a retriable error, because the producer's transaction may be valid: a deposed leader or
+// coordinator can have taken the previous transaction for the current one. The retry asks the coordinator again, which
+// confirms its leadership before it returns a permanent error.
 func (s *ticketTable) open(key ticketKey, epoch int16, t *Transaction) (Result, bool) {
 	if t == nil {
-		t = &Transaction{Ticket: Ticket{term: s.term}}
+		return Result{Error: wire.ErrInvalidTxnState, Message: "the partition is not part of the transaction"}, false
 	}
-	switch j := s.known[key]; {
-	case t.Ticket.term != s.term:
+	state := s.known[key]
+	issued := state.ticket != 0 && t.Ticket == Ticket{term: s.term, number: state.ticket}
+	if !issued || !state.ended.before(epoch, t.Number) {
 		return Result{
 			Error:   wire.ErrNotLeaderOrFollower,
-			Message: "the partition was added to the transaction under a different leader",
-		}, false
-	case t.Ticket.number != 0 && t.Ticket.number == j.ticket && j.ended.before(epoch, t.Number):
-		s.known[key] = ticketState{number: t.Number}
-	default:
-		return Result{
-			Error: wire.ErrInvalidTxnState, Message: "the transaction has ended, or the partition is not part of it",
+			Message: "the leader changed or a transaction ended while the batch was being verified",
 		}, false
 	}
+	s.known[key] = ticketState{number: t.Number}
 	return Result{}, true
 }
 

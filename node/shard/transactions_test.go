@@ -48,6 +48,43 @@ func leadTransactionsAgain(s *scripted) error {
 		}))
 }
 
+// TestDeposedLeaderFailsNoValidTransaction gives a leader the requests that queue up during a pause: the marker of one
+// transaction, and the first batch of the next. The batch gets its ticket while the earlier transaction is still open.
+func TestDeposedLeaderFailsNoValidTransaction(t *testing.T) {
+	if err := inGroups(nil, transactAtDeposed); err != nil {
+		t.Error(err)
+	}
+}
+
+func transactAtDeposed(s *scripted) error {
+	old := s.leader()
+	first := Transaction{Ticket: s.ticket(old, 5, 0), Number: 100}
+	if err := s.want("the first transaction", s.transact(old, 5, 0, first), wire.ErrNone); err != nil {
+		return err
+	}
+	marker := Marker{ProducerID: 5, Commit: true, Number: 100}
+	records := Transaction{Ticket: s.ticket(old, 5, 0)}
+	offsets := Transaction{Ticket: records.Ticket, Number: 101, Unsequenced: true}
+	afterMarker := func(n *groupNode, t Transaction) wire.ErrorCode {
+		return s.ask(n, 2*time.Second, func(shard *Shard) *Pending {
+			shard.EndTransaction(groupPartition(1), marker)
+			return shard.AppendTransactional(groupPartition(1), transactionalBatch(5, 0, 1), nil, -1, t)
+		})
+	}
+	s.isolate(old, true)
+	err := errors.Join(
+		s.want("records of the next transaction", afterMarker(old, records), wire.ErrNotLeaderOrFollower),
+		s.want("offsets of the next transaction", afterMarker(old, offsets), wire.ErrNotLeaderOrFollower),
+		s.await("another leader", 10*time.Second, s.leads(old, false)))
+	if err != nil {
+		return err
+	}
+	next := s.leader()
+	err = s.want("the marker at the new leader", s.mark(next, marker), wire.ErrNone)
+	retry := Transaction{Ticket: s.ticket(next, 5, 0), Number: 101}
+	return errors.Join(err, s.want("the retry", afterMarker(next, retry), wire.ErrNone))
+}
+
 // handTo transfers leadership to a node.
 func (s *scripted) handTo(n *groupNode) error {
 	return s.await("another leader", 10*time.Second, func() error {
@@ -90,8 +127,8 @@ func TestTransactionsOfAPartitionThatCameBack(t *testing.T) {
 	done(t, h, s.Leave(id, 5))
 	done(t, h, s.Prepare(&manifest, 6, true))
 	done(t, h, s.Settle(id, 6, 0))
-	if code := opens(before); code != wire.ErrInvalidTxnState {
-		t.Errorf("ticket from before the move: got %v, want INVALID_TXN_STATE", code)
+	if code := opens(before); code != wire.ErrNotLeaderOrFollower {
+		t.Errorf("ticket from before the move: got %v, want NOT_LEADER_OR_FOLLOWER", code)
 	}
 	if code := opens(s.Ticket(id, 7, 0).Get()); code != wire.ErrNone {
 		t.Errorf("new ticket: got %v, want no error", code)
@@ -99,8 +136,13 @@ func TestTransactionsOfAPartitionThatCameBack(t *testing.T) {
 }
 
 // firstOf is the first batch of a producer's transaction.
-func firstOf(producer int64, epoch int16) batch.Info {
-	b, err := batch.Encode(nil, batch.Header{ProducerID: producer, ProducerEpoch: epoch, Attributes: batch.TransactionalBit},
+func firstOf(producer int64, epoch int16) batch.Info { return transactionalBatch(producer, epoch, 0) }
+
+func transactionalBatch(producer int64, epoch int16, sequence int32) batch.Info {
+	header := batch.Header{
+		ProducerID: producer, ProducerEpoch: epoch, BaseSequence: sequence, Attributes: batch.TransactionalBit,
+	}
+	b, err := batch.Encode(nil, header,
 		[]batch.Record{{Value: fmt.Append(nil, producer, "/", epoch), Timestamp: 1}}, nil)
 	if err != nil {
 		panic(err)

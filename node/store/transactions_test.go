@@ -83,7 +83,7 @@ func (x *txnShard) run() error {
 	}{
 		{"a batch that nobody has asked for", func() wire.ErrorCode {
 			return x.produce(7, 0, 0, shard.Transaction{Ticket: x.ticket(8, 0)})
-		}, wire.ErrInvalidTxnState, 0, 0},
+		}, wire.ErrNotLeaderOrFollower, 0, 0},
 		{"the first batch", func() wire.ErrorCode { return x.produce(7, 0, 0, first) }, none, 0, 1},
 		{"the next one", func() wire.ErrorCode {
 			if !x.ticket(7, 0).Open {
@@ -107,7 +107,9 @@ func (x *txnShard) run() error {
 			t = shard.Transaction{Ticket: x.ticket(7, 0), Number: 20}
 			return x.mark(shard.Marker{ProducerID: 7, CoordinatorEpoch: 3, Number: 20})
 		}, none, 3, 3},
-		{"whose ticket is void", func() wire.ErrorCode { return x.produce(7, 0, 2, t) }, wire.ErrInvalidTxnState, 3, 3},
+		{"whose ticket is void", func() wire.ErrorCode {
+			return x.produce(7, 0, 2, t)
+		}, wire.ErrNotLeaderOrFollower, 3, 3},
 		{"the transaction after it", func() wire.ErrorCode {
 			return x.produce(7, 0, 2, shard.Transaction{Ticket: x.ticket(7, 0), Number: 30})
 		}, none, 3, 4},

@@ -21,7 +21,7 @@ type joinedBatch struct {
 }
 
 // codeAt returns the result of the join for an append to a shard. A reassignment or an election may have brought the partition there
-// since the join. The producer must then retry: that shard would reject the ticket with INVALID_TXN_STATE, which is fatal.
+// since the join. The producer must then retry, because a ticket is valid only in the shard that issued it.
 func (j joinedBatch) codeAt(s *shard.Shard) wire.ErrorCode {
 	if j.code == wire.ErrNone && j.issuer != s {
 		return wire.ErrNotLeaderOrFollower

@@ -148,7 +148,7 @@ func (s *Service) joinOffsets(c *core.Request, q *wire.TxnOffsetCommitRequest) (
 func (s *Service) openInPartition(in *shard.Shard, p partition.ID, r *txn.JoinRequest, anew bool, deadline host.Instant) (shard.Transaction, wire.ErrorCode) {
 	ticket, ok := in.Ticket(p, r.ProducerID, r.Epoch).GetUntil(deadline)
 	if !ok {
-		return shard.Transaction{}, wire.ErrNotLeaderOrFollower
+		return shard.Transaction{}, wire.ErrNotCoordinator
 	}
 	if ticket.Open && !anew {
 		return shard.Transaction{Ticket: ticket}, wire.ErrNone

@@ -12,3 +12,7 @@ import (
 func TestBehindMutantsAreFound(t *testing.T) {
 	mutanttest.Search(t, "txn-deleted-unproven", 1, sendWithStaleCatalog)
 }
+
+func TestOffsetMutantsAreFound(t *testing.T) {
+	mutanttest.Search(t, "txn-offsets-get-partition-error", 5, runLateOffsets)
+}

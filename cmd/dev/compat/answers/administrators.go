@@ -59,7 +59,7 @@ var transactions = []Errors{
 	transactional(wire.KeyAddOffsetsToTxn, 0, "internal/transactions/api_25_add_offsets_to_txn.go", wire.ErrInvalidProducerEpoch, wire.ErrInvalidProducerIdMapping, wire.ErrInvalidTxnState,
 		wire.ErrProducerFenced, wire.ErrGroupAuthorizationFailed),
 	transactional(wire.KeyTxnOffsetCommit, 2, "internal/transactions/api_28_txn_offset_commit.go", wire.ErrIllegalGeneration, wire.ErrInvalidProducerEpoch, wire.ErrInvalidTxnState,
-		wire.ErrNotLeaderOrFollower, wire.ErrProducerFenced, wire.ErrTransactionAbortable, wire.ErrUnknownMemberId,
+		wire.ErrProducerFenced, wire.ErrTransactionAbortable, wire.ErrUnknownMemberId,
 		wire.ErrUnknownTopicId, wire.ErrUnknownTopicOrPartition, wire.ErrGroupAuthorizationFailed, wire.ErrTopicAuthorizationFailed),
 	transactional(wire.KeyEndTxn, 0, "internal/transactions/api_26_end_txn.go", wire.ErrInvalidProducerEpoch, wire.ErrInvalidProducerIdMapping, wire.ErrInvalidTxnState, wire.ErrProducerFenced,
 		wire.ErrTransactionAbortable),
