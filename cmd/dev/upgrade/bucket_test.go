@@ -57,6 +57,12 @@ func TestOldBucket(t *testing.T) {
 				continueAfterOutage(t, r, binary)
 			})
 		}
+		if r.level >= level.Ten {
+			t.Run(r.commit+"/unfinished", func(t *testing.T) {
+				t.Parallel()
+				completeUnfinished(t, r, binary)
+			})
+		}
 	}
 }
 

@@ -56,7 +56,11 @@ func makeData(ctx context.Context, r release, binary, work, dir string) error {
 	if err != nil || r.level < level.Nine {
 		return err
 	}
-	return makeFeatures(ctx, r, binary, work, dir, "outage", (*featureCluster).fillDuringOutage)
+	err = makeFeatures(ctx, r, binary, work, dir, "outage", (*featureCluster).fillDuringOutage)
+	if err != nil || r.level < level.Ten {
+		return err
+	}
+	return makeFeatures(ctx, r, binary, work, dir, "unfinished", (*featureCluster).fillUnfinished)
 }
 
 // workDir names a process's working directory on Linux. Pairing files and Iceberg's metadata record absolute paths; those

@@ -21,7 +21,9 @@
 // same test verifies and continues. From level 8 on it has a feature cluster: three brokers with their WALs in
 // wal.dir, a topic that is replicated through a bucket, an upsert table, and the ledger of `millrace apply`. The
 // test compares its contents, and then uses each of the four. From level 9 on a second such cluster has an ordered
-// queue, a Debezium table, and partitions of two replicas that were rescued from a broker which is still down.
+// queue, a Debezium table, and partitions of two replicas of which one is on a broker that is still down.
+// From level 10 on a third has unfinished operations, which the test completes: a grant, a set-aside copy, a
+// reassignment, and a rolling mirror with its source.
 // Generating data needs Linux; see workDir.
 //
 // The newest closed level may be this build's own. There is then nothing to finish, and the tests show that the

@@ -23,7 +23,7 @@ const (
 )
 
 // fillDuringOutage uses the stored formats of level 9, and then kills broker 3. The partitions of pairTopic that it had
-// continue on their other broker, and still want a second replica when the data is saved.
+// continue on their other broker, rescued at level 9 and by a grant from level 10 on.
 func (c *featureCluster) fillDuringOutage(ctx context.Context) (want featureContents, err error) {
 	if err := c.start(ctx); err != nil {
 		return want, err
@@ -60,8 +60,18 @@ func (c *featureCluster) fillDuringOutage(ctx context.Context) (want featureCont
 	if err := c.writePairs(ctx, "during-the-outage"); err != nil {
 		return want, err
 	}
-	want.Contents, err = read(ctx, c.Brokers()[:2])
+	want.Contents, err = c.readDuringOutage(ctx)
 	return want, err
+}
+
+// readDuringOutage reads the contents while broker 3 is down. Listing the groups fails until that broker is fenced.
+func (c *featureCluster) readDuringOutage(ctx context.Context) (*contents, error) {
+	for {
+		got, err := read(ctx, c.Brokers()[:2])
+		if err == nil || ctxtime.Sleep(ctx, time.Second) != nil {
+			return got, err
+		}
+	}
 }
 
 func (c *featureCluster) writePairs(ctx context.Context, value string) error {
@@ -73,8 +83,8 @@ func (c *featureCluster) writePairs(ctx context.Context, value string) error {
 	return nil
 }
 
-// awaitPairReplicas waits until the partitions of pairTopic have these numbers of replicas, in ascending order, and all
-// of them are in sync.
+// awaitPairReplicas waits until the partitions of pairTopic have these numbers of in-sync replicas, in ascending
+// order. Only broker 3 may be out of sync, and only where one replica is left.
 func (c *featureCluster) awaitPairReplicas(ctx context.Context, want ...int) error {
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.first.Listen))
 	if err != nil {
@@ -85,8 +95,9 @@ func (c *featureCluster) awaitPairReplicas(ctx context.Context, want ...int) err
 		topics, err := kadm.NewClient(client).ListTopics(ctx, pairTopic)
 		var got []int
 		for _, p := range topics[pairTopic].Partitions {
-			if p.Leader >= 0 && len(p.ISR) == len(p.Replicas) {
-				got = append(got, len(p.Replicas))
+			alone := len(p.ISR) == 1 && slices.Equal(p.OfflineReplicas, []int32{3})
+			if p.Leader >= 0 && (alone || len(p.ISR) == len(p.Replicas)) {
+				got = append(got, len(p.ISR))
 			}
 		}
 		slices.Sort(got)

@@ -29,6 +29,7 @@ var releases = []release{
 	{"8bd45b27", level.Seven}, // 0.2.0
 	{"de7e362a", level.Eight}, // 0.3.0
 	{"fa809378", level.Nine},  // 0.4.0
+	{"99fe6e94", level.Ten},   // 0.5.0
 }
 
 // dataOf names the data that a release has left with so many brokers.
