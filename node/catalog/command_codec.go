@@ -56,6 +56,8 @@ const (
 	kindAdoptPartitions = 37
 	kindChangeGrants    = 38
 	kindRestartMoves    = 39
+	// Since level 11.
+	kindCreateTopicOnce = 43
 )
 
 // commandLevel is the level of the cluster from which on there are commands of a kind.
@@ -79,6 +81,8 @@ func commandLevel(kind byte) level.Level {
 		return level.Nine
 	case kindAdoptPartitions, kindChangeGrants, kindRestartMoves:
 		return level.Ten
+	case kindCreateTopicOnce:
+		return level.Eleven
 	}
 	return level.One
 }
@@ -162,6 +166,8 @@ func DecodeCommand(b []byte, knows level.Level) (Command, error) {
 		c = UnregisterBroker{Node: r.Int32()}
 	case kindCreateTopic:
 		c = getCreateTopic(r, version)
+	case kindCreateTopicOnce:
+		c = getCreateTopicOnce(r)
 	case kindDeleteTopic:
 		c = DeleteTopic{ID: r.ID(), Name: r.string()}
 	case kindSoftDeleteTopic, kindUndeleteTopic, kindPurgeTopic:

@@ -106,6 +106,7 @@ func (i *Image) unlistTopic(t *Topic) {
 	i.Topics = i.Topics.Delete(ordered.String(t.Name))
 	i.byID = i.byID.Delete(t.ID)
 	i.byMetric = i.byMetric.Delete(metricName(t.Name))
+	i.recordDeletion(t.Name)
 }
 
 // releaseTopic takes the partitions of a removed topic out of their shards.

@@ -7,18 +7,19 @@ type Level int16
 
 // The levels. Numbers are never reused; CONTRIBUTING.md names the first commit of each.
 const (
-	One   Level = 1
-	Two   Level = 2
-	Three Level = 3
-	Four  Level = 4
-	Five  Level = 5
-	Six   Level = 6
-	Seven Level = 7
-	Eight Level = 8
-	Nine  Level = 9
-	Ten   Level = 10
+	One    Level = 1
+	Two    Level = 2
+	Three  Level = 3
+	Four   Level = 4
+	Five   Level = 5
+	Six    Level = 6
+	Seven  Level = 7
+	Eight  Level = 8
+	Nine   Level = 9
+	Ten    Level = 10
+	Eleven Level = 11
 	// Newest is the highest level that this release can write.
-	Newest = Ten
+	Newest = Eleven
 )
 
 // Feature is the name under which Kafka clients see the feature level.
@@ -99,6 +100,9 @@ var brings = [Newest + 1][]string{
 		"reason codes in the metadata and between brokers",
 		"mirrors for a migration by rolling deploy, and the warning of a group on both sides of a mirror",
 		"warnings of upsert tables about missing columns, and about rows that a snapshot did not repeat",
+	},
+	Eleven: {
+		"topic creations that continue through a controller failure",
 	},
 }
 

@@ -78,7 +78,7 @@ func TestClusterMutantsAreFound(t *testing.T) {
 		{"pinned-peers-create-cluster", runAllPinnedAndEmpty, 0},
 		{"unclean-election-takes-shard", runElectOnePartition, 0},
 		{"fence-best-log-only", func(uint64) error { return checkBestSurvivor() }, 0},
-		{"shard-topic-id-comes-back", func(uint64) error { return createAgain() }, 0},
+		{"topic-created-twice", func(seed uint64) error { return loseCreationResponse(seed, true) }, 0},
 		{"change-waits-for-a-lost-answer", runOutcomeLost, 0},
 		{"failed-log-unheard", runFailedMark, 0},
 		{"moved-vote-told-early", loseAfterMovedVote, 0},

@@ -2,8 +2,6 @@ package store
 
 import (
 	"errors"
-	"fmt"
-	"io"
 	"slices"
 	"time"
 
@@ -26,6 +24,8 @@ const (
 // attempt that definitely failed is retried. So is one with an unknown outcome if the command is idempotent; success of
 // an earlier attempt then counts as success. If the outcome stays unknown, or is not applied locally in time, the error
 // is REQUEST_TIMED_OUT. A command above the cluster's feature level fails with UNSUPPORTED_VERSION.
+//
+// A CreateTopic takes effect at most once: see change.nextCreation.
 func (s *Set) Change(c catalog.Command, deadline host.Instant) catalog.Result {
 	return s.ChangeIf(c, nil, deadline)
 }
@@ -65,7 +65,7 @@ func (s *Set) changeBatch(proposals []Proposal, deadline host.Instant) []catalog
 		s.tryAll(open, deadline)
 		open = slices.DeleteFunc(open, (*change).settle)
 		if !slices.ContainsFunc(open, func(c *change) bool { return c.outcome != decided }) {
-			continue // any that remain only need authorization by the new ACLs
+			continue // any that remain only need to be encoded for a newer image
 		}
 		if now := s.host.Clock.Now(); now >= deadline || s.stoppedOrFailed() {
 			break
@@ -82,19 +82,37 @@ func (s *Set) changeBatch(proposals []Proposal, deadline host.Instant) []catalog
 	return results
 }
 
+// controllerLost is the result of a command that may or may not take effect.
+var controllerLost = catalog.Result{
+	Error: wire.ErrRequestTimedOut, Message: "the active controller was lost before it responded",
+}
+
 // settle handles the outcome of an attempt, and reports whether c.result is final.
 func (c *change) settle() bool {
 	switch {
-	case c.outcome == decided && c.allowed != nil && c.result.Error == catalog.AccessChanged:
+	case c.outcome == decided && c.usedStaleImage():
 		if _, ok := c.await(c.result.Index); !ok {
 			c.outcome = failed
 		}
 	case c.outcome == decided:
 		c.result = c.finish(c.result)
 		return true
-	case c.outcome == unknown && (!idempotent(c.command) || c.prepareRetry() != nil):
-		c.result = catalog.Result{Error: wire.ErrRequestTimedOut, Message: "the active controller was lost before it responded"}
+	case c.outcome == unknown && idempotent(c.command):
+		c.repeated = true
+	case c.outcome == unknown:
+		c.result = controllerLost
 		return true
+	}
+	return false
+}
+
+// usedStaleImage reports whether the last attempt was rejected only because it was encoded for an outdated image.
+func (c *change) usedStaleImage() bool {
+	switch c.result.Error {
+	case catalog.AccessChanged:
+		return c.allowed != nil
+	case catalog.Conflict:
+		return c.creation != nil && !c.repeated
 	}
 	return false
 }
@@ -122,17 +140,20 @@ type change struct {
 	// outcome and result are those of the last attempt.
 	outcome outcome
 	result  catalog.Result
-	// repeated is set if an earlier attempt had an unknown outcome. deleted is the topic that a DeleteTopic names, and
-	// earlierIDs are the topic ids of earlier attempts of a CreateTopic.
-	repeated   bool
-	deleted    *catalog.Topic
-	earlierIDs []catalog.ID
+	// repeated is set if an earlier attempt had an unknown outcome. deleted is the topic that a DeleteTopic names.
+	repeated bool
+	deleted  *catalog.Topic
+	// creation is the form in which a CreateTopic is proposed from level 11 on.
+	creation *catalog.CreateTopicOnce
 }
 
 // encode serializes the command for the next attempt. If the current ACLs deny it, it sets the final result and
 // returns false.
 func (c *change) encode() bool {
 	next := c.command
+	if create, ok := next.(catalog.CreateTopic); ok {
+		next = c.nextCreation(create)
+	}
 	if c.allowed != nil {
 		image := c.set.Catalog()
 		if !c.allowed(image) {
@@ -147,21 +168,21 @@ func (c *change) encode() bool {
 	return true
 }
 
-// prepareRetry prepares the attempt after one with an unknown outcome. A CreateTopic gets a new topic id, because the
-// earlier attempt may have created a topic that was since deleted. An id must never be reused: it names files, whose
-// deletion may still be in progress.
-func (c *change) prepareRetry() error {
-	c.repeated = true
-	create, ok := c.command.(catalog.CreateTopic)
-	if !ok || create.ID == (catalog.ID{}) {
-		return nil
+// nextCreation returns the command for the next attempt to create a topic. An attempt with an unknown outcome may have
+// created a topic that a client has since deleted, so its retry must not create the topic again.
+func (c *change) nextCreation(create catalog.CreateTopic) catalog.Command {
+	image := c.set.Catalog()
+	if !c.repeated && image.Level() >= level.Eleven {
+		c.creation = &catalog.CreateTopicOnce{CreateTopic: create, LastDeletion: image.LastDeletion(create.Name)}
 	}
-	c.earlierIDs = append(c.earlierIDs, create.ID)
-	if _, err := io.ReadFull(c.set.host.Secure, create.ID[:]); err != nil {
-		return fmt.Errorf("generate a topic id: %w", err)
+	switch {
+	case c.creation != nil:
+		return *c.creation
+	case c.repeated:
+		// Lower levels record no deletions. Without partitions, the command succeeds only if its topic exists.
+		return catalog.CreateTopic{ID: create.ID, Name: create.Name}
 	}
-	c.command = create
-	return nil
+	return create
 }
 
 // idempotent reports whether a command that may already have been applied can safely be proposed again.
@@ -250,13 +271,12 @@ func (c *change) finish(result catalog.Result) catalog.Result {
 	return result
 }
 
-// resolveRetry turns the rejection of a retry into success if it shows that an earlier attempt took effect.
+// resolveRetry interprets the rejection of a retry, which is a success if it shows that an earlier attempt took effect.
 func (c *change) resolveRetry(result catalog.Result, image *catalog.Image) catalog.Result {
 	switch command := c.command.(type) {
 	case catalog.CreateTopic:
-		t, ok := image.Topic(command.Name)
-		if ok && result.Error == wire.ErrTopicAlreadyExists && slices.Contains(c.earlierIDs, t.ID) {
-			return catalog.Result{Topic: t, Index: result.Index}
+		if c.creation == nil || result.Error == catalog.Conflict {
+			return controllerLost // an earlier attempt may have created a topic that is deleted by now
 		}
 	case catalog.DeleteTopic:
 		if result.Error == wire.ErrUnknownTopicId && c.deleted != nil {

@@ -105,6 +105,8 @@ func (m *metadata) Frees(command []byte, internal bool) bool {
 	switch c := c.(type) {
 	case catalog.CreateTopic:
 		return internal && catalog.IsInternal(c.Name)
+	case catalog.CreateTopicOnce:
+		return internal && catalog.IsInternal(c.Name)
 	case catalog.CreatePartitions:
 		return false
 	}
