@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"millrace/linearizability"
@@ -16,10 +15,6 @@ import (
 
 // In this workload, two or three administrators concurrently create, delete and describe topics with the same few
 // names, and set one config of the plan's first topic. Each name, and the config, is checked as a linearizable object.
-//
-// In a cluster, a broker that does not learn the outcome of CreateTopics proposes it again, as Kafka does. If the topic
-// was deleted in between, it is created twice. So in a cluster only one administrator changes each name,
-// and it moves to a new name after an unknown outcome. The others only read.
 
 // kindMetadata is the kind of actor that creates, deletes and describes topics concurrently with others.
 const kindMetadata = "metadata"
@@ -35,7 +30,6 @@ const (
 
 // addMetadata adds two or three actors of kindMetadata.
 func addMetadata(d *sim.Draws, p *Plan) {
-	p.avoids(checks.AvoidCompetingTopicChanges, p.Nodes > 1)
 	pause := time.Duration(d.Skewed(5, 200)) * time.Millisecond
 	for range d.Between(2, 3) {
 		p.Actors = append(p.Actors, ActorPlan{
@@ -47,8 +41,7 @@ func addMetadata(d *sim.Draws, p *Plan) {
 // topicChanges is the workload that runs the actors of kindMetadata.
 type topicChanges struct {
 	noHooks
-	t     *trial
-	names []string // all topic names that an administrator has had as its ownTopic
+	t *trial
 }
 
 func newTopicChanges(t *trial) workload {
@@ -65,47 +58,29 @@ func (w *topicChanges) actor(kind string) actorFunc {
 // metadataActor is one administrator.
 type metadataActor struct {
 	trial    *trial
-	workload *topicChanges
 	clientID int
 	client   *client.Client
 	unknowns int
 	values   int
-	ownTopic string // in a cluster, the topic name that only this actor changes
-	names    int
 }
 
 func metadataName(i int64) string { return fmt.Sprint("metadata-", i) }
 
-// rename switches ownTopic to a name that was never used.
-func (x *metadataActor) rename() {
-	x.names++
-	x.ownTopic = fmt.Sprintf("metadata-%d-%d", x.clientID, x.names)
-	x.workload.names = append(x.workload.names, x.ownTopic)
-}
-
 // run is the task of an administrator. It sends random topic and config operations, and records them in the history.
 func (w *topicChanges) run(i int, name string, d *sim.Draws, a ActorPlan) {
 	t := w.t
-	x := &metadataActor{trial: t, workload: w, clientID: i, client: t.newClient(name, a)}
+	x := &metadataActor{trial: t, clientID: i, client: t.newClient(name, a)}
 	defer x.client.Close()
 	x.client.SetReplicas(t.topics[0].plan.Replicas)
-	if t.plan.Nodes > 1 {
-		x.rename()
-	}
 	for n := 0; !t.stop && x.unknowns < maxMetadataUnknowns && n < maxMetadataOperations; n++ {
-		topic, seen := x.ownTopic, metadataName(d.Below(metadataNames))
-		if len(t.brokers) == 1 {
-			topic = seen
-		} else {
-			seen = w.names[d.Below(int64(len(w.names)))]
-		}
+		topic := metadataName(d.Below(metadataNames))
 		switch d.Below(6) {
 		case 0, 1:
 			x.create(topic, false)
 		case 2:
 			x.delete(topic)
 		case 3:
-			x.create(seen, true)
+			x.create(topic, true)
 		case 4:
 			x.set()
 		default:
@@ -148,9 +123,6 @@ func (x *metadataActor) end(op linearizability.Operation, err error, refused wir
 		t.world.Reach("(metadata) another one was faster")
 	}
 	t.oracle.history = append(t.oracle.history, op)
-	if op.Unknown && op.Log == x.ownTopic {
-		x.rename()
-	}
 }
 
 // topicHash condenses a topic id to a value for the history; nil for the zero id.
@@ -249,7 +221,7 @@ func (w *topicChanges) at(p phase) bool {
 		return true
 	}
 	t := w.t
-	x := &metadataActor{trial: t, workload: w, clientID: 99, client: t.newClient("metadata at the end", ActorPlan{})}
+	x := &metadataActor{trial: t, clientID: 99, client: t.newClient("metadata at the end", ActorPlan{})}
 	defer x.client.Close()
 	t.host.Clock.Sleep(metadataPropagationTime)
 	return all(t.liveBrokers(), func(b *broker) bool {
@@ -263,12 +235,8 @@ func (w *topicChanges) at(p phase) bool {
 
 // describeAll adds b's view of every topic name and of the config to the history.
 func (x *metadataActor) describeAll(b *broker) error {
-	names := slices.Clone(x.workload.names)
 	for n := range int64(metadataNames) {
-		names = append(names, metadataName(n))
-	}
-	for _, name := range names {
-		if err := x.describeTopic(b, name); err != nil {
+		if err := x.describeTopic(b, metadataName(n)); err != nil {
 			return err
 		}
 	}

@@ -10,9 +10,6 @@ var (
 		"In a cluster, Metadata and DescribeConfigs are compared with the changes only after the faults.",
 		limit("disks.md#stale-metadata",
 			"withdraws if it has not applied a change of topics, configs or ACLs 10 seconds after another"))
-	AvoidCompetingTopicChanges = avoid("competing-topic-changes",
-		"In a cluster, only one administrator creates and deletes the topics of one name.",
-		defect("One CreateTopics request can create its topic twice."))
 )
 
 // The exemptions of compacted topics.
