@@ -2,5 +2,6 @@
 // release.txt with CGO_ENABLED=0, so that they share one build cache. With -trimpath, every clone shares it too.
 //
 // The flags omit debug information, and turn off inlining in large libraries that run once for a request and in the
-// commands other than produce, consume and bench: see decision 0001.
+// commands other than produce, consume and bench. The broker's own packages and the simulator keep it: see decision
+// 0001.
 package buildflags
