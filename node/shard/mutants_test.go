@@ -28,6 +28,7 @@ func TestMutantsAreFound(t *testing.T) {
 		"shard-retention-at-rest":              func() error { return inGroups(noCheckpoints, retainAtRest) },
 		"shard-stale-incomplete-kept":          func() error { return inGroups(noCheckpoints, reportIncompleteLate) },
 		"gap-after-rejection-out-of-order":     func() error { return skipRejected(t, 0) },
+		"gap-after-follower-out-of-order":      func() error { return inGroups(nil, overtakeAtLeader) },
 		"deposed-leader-judges-deletion":       func() error { return inGroups(nil, deleteAtDeposed) },
 		"fenced-replica-spins":                 func() error { return inGroups(stagingOptions, finishWithHungReads) },
 		"shard-takes-after-refused":            func() error { return followRefused(t) },
@@ -55,6 +56,7 @@ func TestMutantsAreFound(t *testing.T) {
 		"shard-refuses-at-truncation":          func() error { return overwriteEntry(true) },
 		"shard-takes-after-superseded":         func() error { return inGroups(nil, followSuperseded) },
 		"shard-deposed-judges-sequences":       func() error { return inGroups(nil, followToDeposed) },
+		"outdated-ticket-is-fatal":             func() error { return inGroups(nil, transactAtDeposed) },
 		"shard-joins-survive-step-down":        func() error { return inGroups(nil, leadTransactionsAgain) },
 	}
 	for _, m := range mutant.All() {
