@@ -49,3 +49,10 @@ func (t *trial) addMachine(name string) *sim.Node {
 	}
 	return n
 }
+
+// noteVolumeRequest records the first use of a limited volume. R1 would take later ones for repeated log lines.
+func (t *trial) noteVolumeRequest() {
+	if t.world.Reached()[reachedVolumeRequest] == 0 {
+		t.world.Reach(reachedVolumeRequest)
+	}
+}

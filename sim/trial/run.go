@@ -208,7 +208,7 @@ func newTrial(plan *Plan, o Options) *trial {
 	w := sim.New(plan.Seed, sim.Options{
 		Sends:          sends,
 		Accesses:       accesses,
-		VolumeRequests: func(*sim.Node, sim.VolumeRequest) { t.world.Reach(reachedVolumeRequest) },
+		VolumeRequests: func(*sim.Node, sim.VolumeRequest) { t.noteVolumeRequest() },
 		Shared:         shared,
 		Altered:        altered,
 		Keep:           plan.World.Keep,
