@@ -125,6 +125,7 @@ func (x *mistakes) checkService() bool {
 		for _, r := range missing {
 			if err := x.checkReported(r); err != nil {
 				x.endHopelessRescues(c, r)
+				x.cancelMoveToLostBrokers(m, c, r)
 				return checks.E5.Wrap(err)
 			}
 		}

@@ -27,6 +27,25 @@ func (x *mistakes) cancelHopelessMoves(m *machine, c *client.Client) {
 	}
 }
 
+// cancelMoveToLostBrokers cancels the reassignment of a record's partition if its destination has lost its majority,
+// and a broker that has the record says that it is undecided. The broker must then report the record.
+func (x *mistakes) cancelMoveToLostBrokers(m *machine, c *client.Client, r *ackedRecord) {
+	moves, _ := client.Reassignments(c, m.addr()) // the caller repeats this
+	for _, move := range moves {
+		left := filter(move.Target(), func(id int32) bool { return x.machines[id-1].trusted() })
+		if move.Topic != r.name.Topic || move.Partition != r.name.Partition || 2*len(left) > len(move.Target()) {
+			continue
+		}
+		waits := func(found recordCopy) bool {
+			return slices.Contains(left, int32(found.machine.id)) && x.isUndecided(found.machine, r)
+		}
+		if x.t.exempt(checks.ExemptCopyInStalledMove, slices.ContainsFunc(r.remainingCopies(), waits)) {
+			err := client.Reassign(c, m.addr(), move.Topic, move.Partition, nil)
+			x.log("cancels a reassignment", "topic", move.Topic, "partition", move.Partition, "error", err)
+		}
+	}
+}
+
 // endHopelessRescues deletes the topics whose endless rescue keeps a broker undecided about the replica with a record,
 // as the manual advises. The broker must then report the record.
 func (x *mistakes) endHopelessRescues(c *client.Client, r *ackedRecord) {

@@ -81,6 +81,9 @@ var (
 	ExemptExcludedLeader = forgive("excluded-leader", E2,
 		"A record may be only set aside if its leader had missed an unclean election, and had not yet learned of it.",
 		defect("Replicas that an unclean election has excluded can still acknowledge writes."))
+	ExemptCopyInStalledMove = forgive("copy-in-stalled-move", E5,
+		"If a reassignment to lost brokers keeps its destination undecided about a record, the operator cancels it.",
+		defect("A reassignment to lost brokers can keep copied records from being set aside."))
 	ExemptRefusedDirectory = forgive("refused-directory", Exit,
 		"A broker may exit if it was named as lost, or if a working quorum has refused its recovered metadata.",
 		limit("recovering.md#recovering-partitions", "it declares those disks permanently lost"))
