@@ -16,7 +16,7 @@ type handle struct {
 	index host.File
 	// indexBytes is the size that the index file had when it was opened.
 	indexBytes int64
-	// checked has a counter for each checkedPiece bytes of segment.unverifiedBytes. It is non-zero once they are
+	// checked has a counter for each Shared.verifiedBytes of segment.unverifiedBytes. It is non-zero once they are
 	// verified.
 	checked []*host.Counter
 	ref     *host.Ref
@@ -123,7 +123,7 @@ func (f *fileCache) openHandle(g *segment) (*handle, error) {
 		return nil, fmt.Errorf("open segment %s: %w", g.name, err)
 	}
 	h := &handle{file: file, uses: host.NewCounter(f.shared.host.Tasks)}
-	for range (g.unverifiedBytes + checkedPiece - 1) / checkedPiece {
+	for range (g.unverifiedBytes + f.shared.verifiedBytes - 1) / f.shared.verifiedBytes {
 		h.checked = append(h.checked, host.NewCounter(f.shared.host.Tasks))
 	}
 	h.index, err = disk.Open(g.name+indexSuffix, host.Mode{ReadOnly: true})

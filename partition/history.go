@@ -1,6 +1,9 @@
 package partition
 
-import "millrace/partition/history"
+import (
+	"millrace/internal/limits"
+	"millrace/partition/history"
+)
 
 // History returns which leadership wrote each offset, including unpublished appends. Only the owner calls it.
 func (l *Log) History() history.History { return history.Of(l.spans, l.end) }
@@ -12,6 +15,10 @@ func (l *Log) ExtendHistory(added []history.Span) {
 		return
 	}
 	l.spans = history.Extend(l.spans, added)
+	if limit := limits.HistorySpans.On(l.shared.host); len(l.spans) > limit {
+		limits.HistorySpans.Reach(l.shared.host)
+		l.spans = history.Trim(l.spans, limit)
+	}
 	l.dirty = true
 }
 

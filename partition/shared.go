@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"hash/fnv"
 
+	"millrace/internal/limits"
 	"millrace/node/host"
 	"millrace/partition/batch"
 	"millrace/partition/remote"
@@ -122,6 +123,8 @@ type Shared struct {
 	ended                     []*host.Future[struct{}] // one per task, in start order; set when the task returns
 	// checksInvariants caches host.ChecksInvariants.
 	checksInvariants bool
+	// verifiedBytes caches limits.VerifiedBytes.
+	verifiedBytes int64
 }
 
 // NewShared starts the tasks that partitions share.
@@ -132,6 +135,7 @@ func NewShared(h host.Host, o Options) *Shared {
 		firstWrites: host.NewCounter(h.Tasks), failed: host.NewFuture[error](h.Tasks)}
 	s.inodes = newInodeBudget(h.Tasks)
 	s.checksInvariants = host.ChecksInvariants(h)
+	s.verifiedBytes = int64(limits.VerifiedBytes.On(h))
 	s.cacheBudget = newCacheBudget(h, o.CacheBytes, o.CacheLimit)
 	s.files = &fileCache{shared: s, queue: host.NewQueue[filesOp](h.Tasks, 1024, nil), handles: host.NewCounter(h.Tasks)}
 	s.start("segment files", s.files.run)

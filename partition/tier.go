@@ -151,7 +151,7 @@ func (l *Log) scanSpan(offset, end int64, committed bool, do func(batches []byte
 	for offset < end {
 		var r *Range
 		if err := l.awaitRemote(func() (err error) {
-			r, err = l.ReadSpan(offset, end, checkedPiece, true, committed)
+			r, err = l.ReadSpan(offset, end, scanBytes, true, committed)
 			return err
 		}); err != nil {
 			return err

@@ -116,8 +116,8 @@ func (c *scanPosition) checkEnd(info *SegmentInfo) error {
 	return nil
 }
 
-// checkedPiece is the unit, in bytes, in which a file from before the last start is verified on first read.
-const checkedPiece = 1 << 20
+// scanBytes is the size of one read of a verification or scan, unless a single batch is larger.
+const scanBytes = 1 << 20
 
 // checkOnce verifies the pieces that overlap the positions [pos, end), if they were written before the log was opened
 // and have not been verified through h yet. A sparse segment is verified as a whole.
@@ -130,11 +130,12 @@ func (x *segmentReader) checkOnce(v *View, h *handle, pos, end int64) error {
 			c.Add(1)
 		}
 	}
-	for k := pos / checkedPiece; k*checkedPiece < min(end, x.seg.unverifiedBytes); k++ {
+	piece := x.shared.verifiedBytes
+	for k := pos / piece; k*piece < min(end, x.seg.unverifiedBytes); k++ {
 		if h.checked[k].Load() > 0 {
 			continue
 		}
-		if err := x.checkPiece(v, k*checkedPiece, min((k+1)*checkedPiece, x.seg.unverifiedBytes, x.size)); err != nil {
+		if err := x.checkPiece(v, k*piece, min((k+1)*piece, x.seg.unverifiedBytes, x.size)); err != nil {
 			return err
 		}
 		h.checked[k].Add(1)
@@ -168,7 +169,7 @@ func (x *segmentReader) checkPiece(v *View, from, to int64, memory ...*chunk) er
 		return err
 	}
 	pos, at := int64(e.pos), scanPosition{next: x.seg.base + int64(e.rel), sparse: x.info.Sparse}
-	buf := x.shared.host.Buffers.Get(int(min(to-pos, checkedPiece)))
+	buf := x.shared.host.Buffers.Get(int(min(to-pos, scanBytes)))
 	defer func() { buf.Release() }()
 	for pos < to {
 		b, err := y.header(pos)
@@ -179,7 +180,7 @@ func (x *segmentReader) checkPiece(v *View, from, to int64, memory ...*chunk) er
 			pos, at.next = batchEnd, b.LastOffset()+1
 			continue
 		}
-		n := max(b.Size(), int(min(to-pos, checkedPiece)))
+		n := max(b.Size(), int(min(to-pos, scanBytes)))
 		if n > len(buf.Bytes()) {
 			buf.Release()
 			buf = x.shared.host.Buffers.Get(n)

@@ -21,6 +21,8 @@ type Node struct {
 	off   bool           // without power
 	said  map[string]int // log lines by their message
 
+	limits map[string]int // see SetLimits
+
 	// address is the node's IP address. staleNames has the answers of its name server while names.Stale is set.
 	address    string
 	names      NameFaults

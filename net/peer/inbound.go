@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"millrace/internal/diskwatch"
+	"millrace/internal/limits"
 	"millrace/node/crc"
 	"millrace/node/host"
 )
@@ -297,6 +298,7 @@ func (in *inbound) sendAnswer(f *framer, q *answered) error {
 		}
 	}
 	if size > int64(in.l.options.MaxFrameBytes-answerSize) {
+		limits.FrameBytes.Reach(in.l.host)
 		q.status, q.text, q.parts, flags = answerFail, fmt.Sprintf("a response of %d bytes exceeds the frame size limit", size), nil, 0
 	}
 	f.heads = appendAnswer(f.begin(answerSize+len(q.text)), q.status, q.code, q.id, q.text)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/limits"
 	"millrace/internal/loglimit"
 	"millrace/net/resolve"
 	"millrace/node/host"
@@ -64,7 +65,7 @@ func (o Options) withDefaults(h host.Host) Options {
 	or(&o.Silence, 400*time.Millisecond)
 	or(&o.QueueBytes, 64<<20)
 	or(&o.SmallQueueBytes, 8<<20)
-	or(&o.MaxFrameBytes, 128<<20)
+	or(&o.MaxFrameBytes, limits.FrameBytes.On(h))
 	or(&o.Calls, 64)
 	or(&o.BulkCalls, 8)
 	if o.Relay == nil {

@@ -6,6 +6,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"millrace/internal/limits"
 	"millrace/net/resolve"
 	"millrace/node/host"
 )
@@ -349,6 +350,7 @@ func (l *Links) Send(node int32, m Message) bool {
 		size += m.Payloads[i].Size
 	}
 	if size > l.options.MaxFrameBytes {
+		limits.FrameBytes.Reach(l.host)
 		l.limited.Error("dropped a peer message that exceeds the frame size limit", "peer", node, "shard", m.Shard, "bytes", size)
 		return false
 	}

@@ -8,6 +8,8 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"millrace/internal/limits"
+	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/node/sections"
 	"millrace/wal"
@@ -16,8 +18,6 @@ import (
 const (
 	// stateLeaderships is the key of the state record with the lineage as of the checkpoint.
 	stateLeaderships = "leaderships"
-	// maxLeaderships limits a lineage. Vote requests carry all of it, at about 13 bytes for each leadership.
-	maxLeaderships = 128
 	// leadershipEntrySize is the length of an entry whose only record is a leadership.
 	leadershipEntrySize = entryHeaderSize + headSize
 	minLeadershipBytes  = 11
@@ -56,14 +56,17 @@ func (l lineage) through(index uint64) lineage {
 func (l lineage) endsIn(term uint64) bool { return len(l) > 0 && l[len(l)-1].term == term }
 
 // note adds the leadership that an appended entry begins, if it begins one.
-func (l *lineage) note(e *raftpb.Entry) {
+func (l *lineage) note(h host.Host, e *raftpb.Entry) {
 	if !beginsLeadership(e) {
 		return
 	}
 	var rec record
 	rec.get(e.GetData()[entryHeaderSize:])
 	*l = append(*l, leadership{id: rec.number, term: e.GetTerm(), first: e.GetIndex()})
-	*l = (*l)[max(len(*l)-maxLeaderships, 0):]
+	if excess := len(*l) - limits.Leaderships.On(h); excess > 0 {
+		limits.Leaderships.Reach(h)
+		*l = (*l)[excess:]
+	}
 }
 
 // noteWrite records that the entry at an index has batches, and is applied.
@@ -122,7 +125,7 @@ func readLineage(f *sections.Fields) (l lineage) {
 	var previous leadership
 	for len(f.Left) >= minLeadershipBytes {
 		x := leadership{id: binary.LittleEndian.Uint64(f.Bytes(8)), term: f.Unsigned(), first: f.Unsigned(), wrote: f.Byte() == 1}
-		if x.term <= previous.term || x.first <= previous.first || len(l) == maxLeaderships {
+		if x.term <= previous.term || x.first <= previous.first || len(l) == limits.Leaderships.Production {
 			f.Fail()
 			return nil
 		}
@@ -164,7 +167,7 @@ func (r *replica) extendLineage(entries []*raftpb.Entry) {
 			e.Data = rec.put(beginEntry(nil, 0))
 			endEntry(e.Data, 1)
 		}
-		r.lineage.note(e)
+		r.lineage.note(r.host, e)
 	}
 }
 
@@ -196,7 +199,7 @@ func (r *replica) recoverLineage(state []wal.State) error {
 		}
 	}
 	for index := r.applied + 1; index <= r.window.last(); index++ {
-		r.lineage.note(r.window.slot(index).entry)
+		r.lineage.note(r.host, r.window.slot(index).entry)
 	}
 	r.uncompared = len(r.lineage) > 0 && !r.alone()
 	return nil

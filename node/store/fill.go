@@ -14,9 +14,8 @@ import (
 
 const (
 	fillerCount = 2
-	// fillTimeout limits one repair call, and fillBytes is how much of a file it requests.
+	// fillTimeout limits one repair call.
 	fillTimeout = 3 * time.Second
-	fillBytes   = 1 << 20
 	// minFillBackoff and maxFillBackoff limit the exponential backoff after a failed repair. fillCheckpointPoll is how
 	// often a repaired partition is checked until a checkpoint has made it complete.
 	minFillBackoff     = 200 * time.Millisecond

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 
+	"millrace/internal/limits"
 	"millrace/partition"
 	"millrace/partition/batch"
 )
@@ -17,7 +18,7 @@ func (f *filler) pullPiece(
 	j *fillJob, fill *partition.Fill, from fillSource, file *partition.SegmentInfo, position int64,
 ) (int64, bool, error) {
 	w := segmentRequest{shard: from.shard, id: j.id, base: file.Base, generation: file.Generation, position: position,
-		offset: fill.Next(), bytes: fillBytes}
+		offset: fill.Next(), bytes: int64(limits.RepairBytes.On(f.set.host))}
 	b, err := f.set.callAny(from.node, callRange, w.encode(), f.set.host.Clock.Now().Add(fillTimeout))
 	if err != nil {
 		return position, false, err

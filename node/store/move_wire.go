@@ -27,8 +27,6 @@ const (
 	// maxSealsBytes is the response size at which no further manifest is added. The mover requests the remaining ones
 	// later.
 	maxSealsBytes = 8 << 20
-	// tailBytes is the number of bytes that one callTail requests.
-	tailBytes = 1 << 20
 	// moveCallTimeout limits a reassignment call. moveEntryTimeout limits the wait for a shard to apply a move's Raft
 	// entries.
 	moveCallTimeout  = 2 * time.Second

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/limits"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -17,13 +18,8 @@ const (
 	movePause = 50 * time.Millisecond
 	// maxIncoming limits the partitions that are being copied into one shard at a time.
 	maxIncoming = 256
-	// maxTailRounds limits the reads of a partition's tail before it is sealed, so that a fast producer cannot delay a
-	// move forever.
-	maxTailRounds = 64
 	// unlimitedRounds makes mover.copy read the entire tail of a sealed partition.
 	unlimitedRounds = 1 << 30
-	// nearEnd is the lag, in offsets, at which the destination is close enough for the source to be sealed.
-	nearEnd = 256
 	// After the seal, a mover checks up to maxArrivalPolls times, every arrivalPoll, whether a majority of the
 	// destination has all records.
 	maxArrivalPolls = 10
@@ -287,7 +283,8 @@ func (m *mover) tail(from uint64, e moveStep, offset int64) (*host.Buffer, []byt
 		return nil, nil, errNotReady
 	}
 	w := segmentRequest{
-		shard: from, id: partitionOf(e.id), generation: int64(e.move.Number), offset: offset, bytes: tailBytes,
+		shard: from, id: partitionOf(e.id), generation: int64(e.move.Number), offset: offset,
+		bytes: int64(limits.TailBytes.On(m.set.host)),
 	}
 	b, err := m.set.callAny(node, callTail, w.encode(), m.set.host.Clock.Now().Add(moveCallTimeout))
 	if err != nil {

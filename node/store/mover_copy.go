@@ -3,6 +3,7 @@ package store
 import (
 	"slices"
 
+	"millrace/internal/limits"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/shard"
@@ -91,7 +92,7 @@ func (m *mover) follow(from uint64, all []moveStep) bool {
 		if seals[i].Stage == shard.Open {
 			continue
 		}
-		switch reached, err := m.copy(from, e, seals[i].Manifest.End, maxTailRounds); {
+		switch reached, err := m.copy(from, e, seals[i].Manifest.End, limits.TailReads.On(m.set.host)); {
 		case err != nil:
 			// The tail may have an offset gap, or the source's log start may have passed it. A newer manifest turns the
 			// range into a hole, which the fillers repair.
@@ -169,13 +170,18 @@ func (m *mover) catchUp(from uint64, all []moveStep) bool {
 }
 
 // copy replicates a partition's tail, up to end, through the destination's Raft log. Unless limit is unlimitedRounds,
-// it stops within nearEnd offsets of end, or after limit reads. reached is true unless there is an error.
+// it stops within limits.TailOffsets of end, or after limit reads. reached is true unless there is an error.
 func (m *mover) copy(from uint64, e moveStep, end int64, limit int) (reached bool, err error) {
 	id := partitionOf(e.id)
+	nearEnd := int64(limits.TailOffsets.On(m.set.host))
 	for n := 0; ; n++ {
 		at := m.end(id)
 		closeEnough := limit < unlimitedRounds && at+nearEnd >= end
-		if at >= end || closeEnough || n >= limit {
+		if at >= end || closeEnough {
+			return true, nil
+		}
+		if n >= limit {
+			limits.TailReads.Reach(m.set.host)
 			return true, nil
 		}
 		b, batches, err := m.tail(from, e, at)

@@ -86,13 +86,17 @@ func Extend(spans, added []Span) []Span {
 	if len(added) == 0 {
 		return spans
 	}
-	all := merged(slices.Concat(spans[:startingBelow(spans, added[0].Start)], added))
-	if len(all) <= MaxSpans {
+	return Trim(merged(slices.Concat(spans[:startingBelow(spans, added[0].Start)], added)), MaxSpans)
+}
+
+// Trim returns at most limit spans, which must be 3 or more. The offsets of the omitted ones get NoID.
+func Trim(all []Span, limit int) []Span {
+	if len(all) <= limit {
 		return all
 	}
 	// The first span stays, because it tells a related log from an unrelated one.
 	oldest := []Span{all[0], {ID: NoID, Start: all[1].Start}}
-	return merged(slices.Concat(oldest, all[len(all)-MaxSpans+len(oldest):]))
+	return merged(slices.Concat(oldest, all[len(all)-limit+len(oldest):]))
 }
 
 // merged removes, in place, each span that has the ID of the offsets before it.

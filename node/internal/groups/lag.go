@@ -42,6 +42,8 @@ type LagReport struct {
 	// omitted counts the partitions that were skipped. failed is set if a coordinator did not respond.
 	omitted int
 	failed  bool
+	// host has the limits of the exported series.
+	host host.Host
 }
 
 // Incomplete reports whether groups or partitions are missing from the report.
@@ -128,7 +130,7 @@ func compareOffsets(a, b group.StoredOffset) int {
 func (m *LagMeter) Round() *LagReport {
 	b := m.service.broker
 	answers := m.service.observe(group.ObserveRequest{Most: lagOffsets, Readers: true})
-	r := &LagReport{}
+	r := &LagReport{host: b.Host}
 	began := b.Host.Clock.Now()
 	deadline := began.Add(lagTimeout)
 	counts := map[group.Counted]int{}

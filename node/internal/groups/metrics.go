@@ -5,17 +5,11 @@ import (
 	"strconv"
 	"time"
 
+	"millrace/internal/limits"
 	"millrace/net/wire"
 	"millrace/node/group"
 	"millrace/node/internal/core"
 	"millrace/node/store"
-)
-
-// Clients can create any number of groups, so the lag metrics are limited to the first groups and partitions by name.
-// millrace_group_lag_hidden counts the omitted partitions.
-const (
-	shownGroups     = 2_000
-	shownPartitions = 5_000
 )
 
 // scrapeTimeout limits how long a scrape waits for the coordinators.
@@ -43,9 +37,9 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 // PartitionMetrics returns the committed offsets of the groups that this broker coordinates. It reads them now:
 // a rate over those of the last round would swing with the number of rounds between two scrapes.
 func (s *Service) PartitionMetrics() []core.Metric {
-	var r LagReport
+	r := LagReport{host: s.broker.Host}
 	image, deadline := s.broker.Store.Catalog(), s.broker.Host.Clock.Now().Add(scrapeTimeout)
-	for _, f := range s.observe(group.ObserveRequest{Most: shownPartitions}) {
+	for _, f := range s.observe(group.ObserveRequest{Most: limits.ExportedOffsets.On(r.host)}) {
 		answer, _ := f.GetUntil(deadline)
 		seen, ok := answer.(*group.ObserveResponse)
 		if !ok || seen.Error != wire.ErrNone {
@@ -68,7 +62,7 @@ func (r *LagReport) offsetMetrics() []core.Metric {
 	for i := range r.Lags {
 		switch l := &r.Lags[i]; {
 		case l.Offset < 0:
-		case len(offsets.Samples) == shownPartitions:
+		case len(offsets.Samples) == limits.ExportedOffsets.On(r.host):
 			hidden++
 		default:
 			offsets.Sample(float64(l.Offset), "group", l.Group, "partition", strconv.Itoa(int(l.Partition)), "topic", l.Topic)
@@ -86,7 +80,7 @@ func gauge(name, help string) core.Metric {
 
 func (r *LagReport) memberMetric() core.Metric {
 	members := gauge("millrace_group_members", "Members of a group.")
-	for _, g := range r.Readers[:min(len(r.Readers), shownGroups)] {
+	for _, g := range r.Readers[:min(len(r.Readers), limits.ExportedGroups.On(r.host))] {
 		members.Samples = append(members.Samples, core.Sample{Labels: [][2]string{{"group", g.Group}}, Value: float64(g.Members)})
 	}
 	return members
@@ -104,7 +98,7 @@ func (r *LagReport) topicMetrics() []core.Metric {
 		"Age of the oldest record that a group has not committed, divided by retention.ms; from 1 on it may be removed.")
 	removed := core.Metric{Name: "millrace_group_removed_records_total", Kind: core.MetricCounter,
 		Help: "Records that retention or DeleteRecords removed before a group had committed them."}
-	shown := r.Topics[:min(len(r.Topics), shownPartitions)]
+	shown := r.Topics[:min(len(r.Topics), limits.ExportedOffsets.On(r.host))]
 	for _, t := range shown {
 		labels := [][2]string{{"group", t.Group}, {"topic", t.Topic}}
 		unknown.Append(labels, float64(t.Unknown))
@@ -120,7 +114,8 @@ func (r *LagReport) topicMetrics() []core.Metric {
 	}
 }
 
-// Metrics returns the lag of each group, in total and by partition.
+// Metrics returns the lag of each group, in total and by partition. It is limited to the first groups and partitions
+// by name, and millrace_group_lag_hidden counts the omitted partitions.
 func (r *LagReport) Metrics() []core.Metric {
 	records := gauge("millrace_group_lag_records", "Consumer lag of a group in records, over the partitions whose lag is known.")
 	seconds := gauge("millrace_group_lag_seconds", "Age of the oldest record that a group has not committed.")
@@ -139,7 +134,7 @@ func (r *LagReport) Metrics() []core.Metric {
 				continue // it has no commit, or its leader did not respond
 			}
 			sum, oldest = sum+l.Records(), max(oldest, l.Seconds)
-			if partitions == shownPartitions {
+			if partitions == limits.ExportedOffsets.On(r.host) {
 				hidden++
 				continue
 			}
@@ -150,7 +145,7 @@ func (r *LagReport) Metrics() []core.Metric {
 				eachSeconds.Append(labels, l.Seconds)
 			}
 		}
-		if !committed || len(records.Samples) == shownGroups {
+		if !committed || len(records.Samples) == limits.ExportedGroups.On(r.host) {
 			continue
 		}
 		labels := [][2]string{{"group", r.Lags[first].Group}}

@@ -7,6 +7,8 @@ import (
 	"millrace/node/group"
 )
 
+const shownGroups, shownPartitions = 2_000, 5_000 // as the manual states
+
 // TestLagMetricsAreBounded shows more groups than there is place for.
 func TestLagMetricsAreBounded(t *testing.T) {
 	r := &LagReport{omitted: 7}

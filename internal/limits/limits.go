@@ -1,0 +1,76 @@
+// Package limits declares the broker's fixed sizes that a simulated host may lower, so that a small run exceeds them.
+//
+// They are not configs: on any other host each has its production value. All brokers of a simulated cluster must have
+// the same values. Decoders accept the production values on every host, so no format depends on a lowered limit.
+package limits
+
+import (
+	"millrace/node/host"
+	"millrace/partition/history"
+)
+
+// Limit is one such size.
+type Limit struct {
+	// Name is its key in plan files.
+	Name string
+	// Min is the lowest value with which the code works.
+	Min, Production int
+}
+
+var (
+	// TailReads limits the reads of a partition's tail before a reassignment seals it, so that a fast producer cannot
+	// delay the reassignment forever.
+	TailReads = Limit{"TailReads", 1, 64}
+	// TailBytes is the size of one such read.
+	TailBytes = Limit{"TailBytes", 1, 1 << 20}
+	// TailOffsets is the lag at which the destination is close enough for the source to be sealed.
+	TailOffsets = Limit{"TailOffsets", 1, 256}
+	// RepairBytes is how much of a segment one repair call requests.
+	RepairBytes = Limit{"RepairBytes", 1, 1 << 20}
+	// VerifiedBytes is the unit in which a segment from before the last start is verified on its first read.
+	VerifiedBytes = Limit{"VerifiedBytes", 1 << 10, 1 << 20}
+	// FrameBytes limits a frame between brokers. Small messages are packed into frames of about 64 KiB.
+	FrameBytes = Limit{"FrameBytes", 96 << 10, 128 << 20}
+	// Leaderships limits the lineage of a shard. Vote requests carry all of it, at about 13 bytes for each leadership.
+	Leaderships = Limit{"Leaderships", 2, 128}
+	// HistorySpans limits the history of a partition.
+	HistorySpans = Limit{"HistorySpans", 3, history.MaxSpans}
+	// ExportedGroups limits the groups in the lag metrics, since clients can create any number.
+	ExportedGroups = Limit{"ExportedGroups", 1, 2_000}
+	// ExportedOffsets limits the partitions and topics of groups in those metrics.
+	ExportedOffsets = Limit{"ExportedOffsets", 1, 5_000}
+)
+
+// All returns every limit.
+func All() []Limit {
+	return []Limit{
+		TailReads, TailBytes, TailOffsets, RepairBytes, VerifiedBytes, FrameBytes, Leaderships, HistorySpans,
+		ExportedGroups, ExportedOffsets,
+	}
+}
+
+// lowering is an optional interface of a host.Tasks, which the simulator implements. Its methods do not yield.
+type lowering interface {
+	Limit(name string) (value int, lowered bool)
+	Reach(state string)
+}
+
+// On returns the limit's value on a host.
+func (l Limit) On(h host.Host) int {
+	if simulated, ok := h.Tasks.(lowering); ok {
+		if value, lowered := simulated.Limit(l.Name); lowered {
+			return value
+		}
+	}
+	return l.Production
+}
+
+// Reach reports to a simulated host that the limit has taken effect.
+func (l Limit) Reach(h host.Host) {
+	if simulated, ok := h.Tasks.(lowering); ok {
+		simulated.Reach(l.Counter())
+	}
+}
+
+// Counter returns the name under which the simulator counts the calls of Reach.
+func (l Limit) Counter() string { return "(limits) reached " + l.Name }
