@@ -89,6 +89,7 @@ type World struct {
 	changes []uint64 // steps at which the running task loses its priority
 	stopped bool
 	failure error
+	skipped time.Duration
 }
 
 // patienceEvery is after how many resumed tasks real time is looked at.
@@ -219,7 +220,7 @@ func (w *World) After(d time.Duration, what func()) {
 
 // Run lets tasks run until Stop, a failure, a deadlock or a limit.
 func (w *World) Run() error {
-	limit, rounds := w.now+int64(w.options.Limit), 0
+	limit, rounds := w.now+int64(w.options.Limit-w.skipped), 0
 	for !w.stopped && w.failure == nil {
 		t := w.next
 		w.next = nil
@@ -237,7 +238,7 @@ func (w *World) Run() error {
 			w.Fail(fmt.Errorf("%w:\n%s", ErrDeadlock, w.Parked()))
 		}
 		switch {
-		case w.now > limit:
+		case w.now-int64(w.skipped) > limit:
 			w.Fail(fmt.Errorf("%w (%v):\n%s", ErrLimit, w.options.Limit, w.Parked()))
 		case w.steps > w.options.Steps:
 			w.Fail(fmt.Errorf("%w (%d):\n%s", ErrLivelock, w.options.Steps, w.Parked()))
