@@ -40,6 +40,7 @@ type features struct {
 	shares       *shares.Service
 	telemetry    *telemetry.Service
 	deadLetters  *deadletters.Service
+	imports      *imports.Service
 }
 
 // create returns all features of a broker. They start in this order and stop in the reverse order. The order is part of
@@ -57,10 +58,11 @@ func (f *features) create(b *core.Broker) []core.Feature {
 	f.groups.SetLeaders(f.shares)
 	f.deadLetters = deadletters.New(b, f.records)
 	stores := buckets.New(b)
-	tiers, importer := tiering.New(b, stores), imports.New(b)
-	backups := backup.New(b, stores, tiers, importer, f.transactions, f.registry)
+	tiers := tiering.New(b, stores)
+	f.imports = imports.New(b)
+	backups := backup.New(b, stores, tiers, f.imports, f.transactions, f.registry)
 	f.activity = activity.New(b, f.records, f.groups, f.telemetry)
-	mirrors := mirror.New(b, importer, f.groups, f.registry)
+	mirrors := mirror.New(b, f.imports, f.groups, f.registry)
 	f.records.SetForwarder(mirrors)
 	f.groups.SetHolder(mirrors)
 	f.admin = admin.New(b, f.groups, f.reassignment)
@@ -81,7 +83,7 @@ func (f *features) create(b *core.Broker) []core.Feature {
 		f.deadLetters.Feature,
 		stores.Feature,
 		tiers.Feature,
-		importer.Feature,
+		f.imports.Feature,
 		backups.Feature,
 		mirrors.Feature,
 		queues.New(b, f.shares, f.deadLetters).Feature,
