@@ -1,0 +1,98 @@
+package trial
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"millrace/internal/limits"
+	"millrace/sim/internal/checks"
+)
+
+// runOld runs an old cluster after the smallest load.
+func runOld(seed uint64, age AgePlan) Result {
+	p := planWith(seed, 1)
+	p.Target, p.Crashes, p.Actors = 1, nil, p.Actors[:1]
+	p.Age = &age
+	r := Run(seed, Options{Plan: p})
+	if errors.Is(r.Err, ErrEmpty) {
+		r.Err = nil
+	}
+	return r
+}
+
+func drawnAge(seed uint64) AgePlan { return *planWith(seed, 1, featureAge).Age }
+
+func TestOldClustersPassAndReachTheirLimits(t *testing.T) {
+	reached := map[string]int{}
+	for seed, kind := range ballastKinds() {
+		age := drawnAge(uint64(seed))
+		age.Ballast, age.Amount = kind.name, kind.amounts[len(kind.amounts)/2]
+		r := runOld(uint64(seed), age)
+		if r.Err != nil {
+			t.Errorf("%s: got %v, want no failure", kind.name, r.Err)
+		}
+		for name, n := range r.Reached {
+			reached[name] += n
+		}
+	}
+	for _, l := range []limits.Limit{limits.TailReads, limits.FrameBytes, limits.Leaderships, limits.HistorySpans} {
+		if reached[l.Counter()] == 0 {
+			t.Errorf("got no run that reached %s, want some", l.Name)
+		}
+	}
+}
+
+// TestOldClustersFindKnownDefects turns off one exemption at a time. The fix of a defect removes its case.
+func TestOldClustersFindKnownDefects(t *testing.T) {
+	producers := ballastNamed(ballastProducers).amounts
+	for _, c := range []struct {
+		exemption *checks.Exemption
+		age       AgePlan
+	}{
+		{checks.ExemptSealedTail, AgePlan{Ballast: ballastProducers}},
+		{checks.ExemptSealedState, AgePlan{Ballast: ballastProducers, Amount: producers[0]}},
+		{checks.ExemptRewrittenState, AgePlan{Ballast: ballastProducers, Amount: 5000}},
+		{checks.ExemptVerifiedSegments, AgePlan{Ballast: ballastCompacted, Amount: 200}},
+		{checks.ExemptRepairAfterCopy, AgePlan{Ballast: ballastProducers}},
+		{checks.ExemptStateExceedsFrame, AgePlan{Ballast: ballastProducers, Amount: producers[1]}},
+		{checks.ExemptStateFillsWAL, AgePlan{Ballast: ballastProducers, Amount: producers[2]}},
+		{checks.ExemptExhaustedEpoch, AgePlan{Ballast: ballastProducers, LeaderEpoch: exhaustedEpoch}},
+	} {
+		t.Run(c.exemption.Name, func(t *testing.T) {
+			if r := runOld(1, c.age); r.Err != nil {
+				t.Fatalf("with the exemption: got %v, want no failure", r.Err)
+			}
+			c.age.Strict = []string{c.exemption.Name}
+			r := runOld(1, c.age)
+			if r.Check != c.exemption.Check {
+				t.Fatalf("without the exemption: got %v, want a violation of %s", r.Err, c.exemption.Check.ID)
+			}
+			t.Logf("%.200v", r.Err)
+		})
+	}
+}
+
+func TestOldClustersAreDeterministic(t *testing.T) {
+	want := runOld(1, drawnAge(1)).Hash
+	if got := runOld(1, drawnAge(1)).Hash; got != want {
+		t.Errorf("got the hash %x in the second run, want %x", got, want)
+	}
+}
+
+func TestInvalidAgeAndLimitsAreRejected(t *testing.T) {
+	for field, want := range map[string]string{
+		`"Limits": {"Tail": 1}`:                          "no limit",
+		`"Limits": {"Leaderships": 129}`:                 "want 2 to 128",
+		`"Limits": {"HistorySpans": 2}`:                  "want 3 to 128",
+		`"Age": {"Ballast": "topics"}`:                   "no ballast",
+		`"Age": {"Ballast": "groups", "Offset": -1}`:     "negative",
+		`"Age": {"Ballast": "groups", "Skips": [0]}`:     "want positive",
+		`"Age": {"Ballast": "groups", "Strict": ["A1"]}`: "no exemption",
+	} {
+		_, err := ReadPlan([]byte(`{"Nodes": 1, ` + field + `}`))
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want an error with %q", field, err, want)
+		}
+	}
+}
