@@ -17,6 +17,7 @@
 //  5. Verification (verify.go). Everything is read from the start. In some plans the cluster must then come to rest
 //     (rest.go). The brokers shut down gracefully and must leak nothing, their segments must be identical
 //     (replicas.go), and everything is read again after a restart.
+//  6. In some plans, a new cluster with ballast, large counters and skipped days (age.go).
 //
 // Throughout, the oracle (oracle.go) compares each response with what was sent, acknowledged and read before. At every
 // acks=all response, the durability checker (durability.go) makes an inspection: it computes what a power failure of

@@ -67,6 +67,10 @@ type Plan struct {
 	Hardware *sim.Hardware `json:",omitempty"`
 	// Rest, if not nil, checks that the healed cluster comes to rest; see rest.go.
 	Rest *RestPlan `json:",omitempty"`
+	// Limits lowers fixed sizes of the brokers, by their names in package limits; see plan_limits.go.
+	Limits map[string]int `json:",omitempty"`
+	// Age, if not nil, ends the run with an old cluster; see age.go.
+	Age *AgePlan `json:",omitempty"`
 	// Scenarios are events that affect the whole cluster; see scenarios.go.
 	Scenarios []string `json:",omitempty"`
 	// Avoided names the exemptions that restricted this plan when it was generated. It only feeds their counters.

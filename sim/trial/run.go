@@ -59,7 +59,7 @@ type Result struct {
 	Events uint64
 	Steps  uint64
 	Trail  []uint64
-	// Virtual is the simulated duration of the run, and Real the wall-clock time that it took.
+	// Virtual is the simulated duration without skipped days, and Real the wall-clock time that it took.
 	Virtual, Real time.Duration
 	Fired         map[string]int
 	// Reached counts how often each log message and each coverage point of a workload occurred.
@@ -144,7 +144,7 @@ func Run(seed uint64, o Options) Result {
 	t.clients.Boot(func(h host.Host) {
 		t.host, t.changed = h, h.Tasks.NewWaiter()
 		t.drive()
-		w.Stop()
+		t.finish()
 	})
 	err := w.Run()
 	r := Result{
@@ -155,7 +155,7 @@ func Run(seed uint64, o Options) Result {
 		Events:  w.Events(),
 		Steps:   w.Steps(),
 		Trail:   w.Trail(),
-		Virtual: w.Now(),
+		Virtual: w.Now() - w.Skipped(),
 		Fired:   w.Fired(),
 		Reached: t.reached(),
 		Acked:   t.oracle.acked,
@@ -238,7 +238,7 @@ func newTrial(plan *Plan, o Options) *trial {
 // as long as the load.
 func (p *Plan) maxYields() uint64 {
 	factor := uint64(LimitFactor(p.Nodes))
-	ownCluster := p.procedure(procedureMistakes) != nil || p.procedure(procedureOutages) != nil
+	ownCluster := p.procedure(procedureMistakes) != nil || p.procedure(procedureOutages) != nil || p.Age != nil
 	if p.Mirror != nil || p.Tiering != nil || p.Tables != nil || ownCluster {
 		return cmp.Or(p.World.Steps, 150e6*factor)
 	}

@@ -54,6 +54,8 @@ func workloadTypes() []workloadType {
 		{validate: validateMajorityLoss, new: newMajorityLoss},
 		{shrink: lessRest, describe: describeRest, new: newResting},
 		{validate: validateWALVolumes, shrink: fewerWALVolumes, describe: describeWALVolumes, new: newWALOperator},
+		{validate: validateLimits, shrink: fewerLimits, describe: describeLimits, new: newLoweredLimits},
+		{validate: validateAge, shrink: lessAge, describe: describeAge, new: newOldCluster},
 	}
 }
 

@@ -26,6 +26,7 @@ var importRules = map[string][]string{
 	"internal/claimrule":          {},
 	"internal/httpmember":         {},
 	"internal/volume":             {},
+	"internal/limits":             {"node/host"},
 	"internal/loglimit":           {"node/host"},
 	"node/tasks":                  {"node/host", "node/ordered"},
 	"internal/bucketio":           {"node/host"},
@@ -185,8 +186,8 @@ func feature(more ...string) []string {
 }
 
 // everywhere lists packages without effects of their own: the names of planted bugs, the levels of a cluster, the sections of formats, checksums,
-// the observation of disks, limits on logging, the rule for topic names, and the comparison of histories.
-var everywhere = []string{"node/host/mutant", "node/legacytext", "internal/foreigntext", "node/level", "node/sections", "node/crc", "internal/diskwatch", "internal/loglimit", "internal/topicname", "partition/history"}
+// the observation of disks, fixed sizes, limits on logging, the rule for topic names, and the comparison of histories.
+var everywhere = []string{"node/host/mutant", "node/legacytext", "internal/foreigntext", "node/level", "node/sections", "node/crc", "internal/diskwatch", "internal/limits", "internal/loglimit", "internal/topicname", "partition/history"}
 
 // free of the rule above: nothing may import both worlds but these.
 var bothWorlds = []string{"cmd/millrace"}
