@@ -45,7 +45,7 @@ var (
 			"A starting broker reads its whole WAL, and a new coordinator its whole partition"))
 	ExemptLagReads = forgive("lag-reads", A2,
 		"The measurement of consumer lag may read more with more groups.",
-		limit("sizing.md#costs-that-grow-with-age", "reads the log at each committed offset that has lag"))
+		defect("A new coordinator reads the log once for each group with lag."))
 	ExemptRepairAfterCopy = forgive("repair-after-copy", A3,
 		"A replica may also wait for the duration of an unthrottled copy.",
 		defect("A large copy keeps a restarted broker out of the ISRs of other topics."))
