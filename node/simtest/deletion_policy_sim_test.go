@@ -173,6 +173,7 @@ func TestRetentionFreesFullVoters(t *testing.T) {
 
 func (x *configWorld) expireOnFullDisks(restarts bool) {
 	const records, recordBytes = 24, 500 << 10
+	x.config.WALFirstBytes, x.config.WALFileBytes = 0, 0 // the defaults scale with the disk
 	for i, n := range x.brokers {
 		n.Crash(sim.Kill)
 		n.ReplaceDisk()
