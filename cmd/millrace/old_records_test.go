@@ -51,4 +51,5 @@ func TestOldRecordsOfProduceAndCopyBack(t *testing.T) {
 	to.ask(fmt.Sprint("produce orders old --timestamp ", almostExpired())).wantError(t, cli.ExitOK, expiryRisk)
 	to.wantExpiryWarning(t, "mirror copy-back m")
 	from.await(t, readCommitted, "old")
+	to.ask(fmt.Sprint("produce created old --timestamp ", almostExpired())).wantError(t, cli.ExitOK, expiryRisk)
 }

@@ -9,7 +9,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,7 +16,6 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/human"
-	"millrace/internal/recopy"
 )
 
 // produceOptions are the flags of produce.
@@ -47,9 +45,7 @@ type produceOptions struct {
 	// text and dropCR are set for a validated file: it is text, and its lines end in CRLF. lastEnds reports whether the last line
 	// read ended in a newline.
 	text, dropCR, lastEnds bool
-	// warnOfExpiry is called for each record that expiry affects, before it is sent.
-	expiry       recopy.Expiry
-	warnOfExpiry func()
+	expiry                 *expiryWarning
 }
 
 // lineBytesMax limits an input line, far above any broker's default record size.
@@ -194,9 +190,7 @@ func (o *produceOptions) record(line []byte) (*kgo.Record, error) {
 	} else if o.delay > 0 {
 		r.Timestamp = time.Now().Add(o.delay)
 	}
-	if o.expiry.Affects(r.Timestamp) {
-		o.warnOfExpiry()
-	}
+	o.expiry.observe(r.Timestamp)
 	if o.emptyNull && len(r.Value) == 0 {
 		r.Value = nil
 	}
@@ -239,8 +233,7 @@ func (o *produceOptions) loadLimits(ctx context.Context, s *cli.Session) (int32,
 	if err != nil {
 		return 0, err
 	}
-	o.expiry = recopy.ExpiryOf(topic, time.Now())
-	o.warnOfExpiry = sync.OnceFunc(func() { cli.Printf(s.Err, "warning: %s\n", o.expiry.Risk()) })
+	o.expiry = newExpiryWarning(s, topic)
 	return maxBatchBytes(topic), nil
 }
 
@@ -250,6 +243,7 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 	if err != nil {
 		return err
 	}
+	defer o.expiry.finish(ctx, o.topic)
 	if err := o.schemas.load(ctx, s, o.topic); err != nil {
 		return err
 	}
