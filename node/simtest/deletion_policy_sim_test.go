@@ -79,47 +79,82 @@ func (x *configWorld) missRaiseOf(name string, timestamp int64) {
 	x.await("the record is deleted", func() bool { return x.offsetAt(timestamp) > 0 })
 }
 
+const sourceAddr = "source:9092"
+
 // startSource starts another cluster, whose topic t has one record.
-func (x *configWorld) startSource(addr string) *client.Client {
+func (x *configWorld) startSource() *configWorld {
 	x.world.AddNode("source").Boot(func(h host.Host) {
 		c := x.config
-		c.Listen, c.NodeID, c.Bucket, c.Properties = addr, 1, nil, nil
+		c.Listen, c.NodeID, c.Bucket, c.Properties = sourceAddr, 1, nil, nil
 		if _, err := node.Start(h, c); err != nil {
 			x.world.Fail(fmt.Errorf("start the source: %w", err))
 		}
 	})
-	c := client.New(x.h, client.Options{Name: "source", Brokers: []string{addr}})
+	c := client.New(x.h, client.Options{Name: "source", Brokers: []string{sourceAddr}})
 	source := &configWorld{simBrokers: &simBrokers{h: x.h, c: c}}
 	x.must(source.createTopic("t", 1))
 	source.produce(x.record("first", 1))
-	return c
+	return source
+}
+
+type defineCall = adminapi.Call[adminapi.MirrorDefineRequest, adminapi.MirrorReport]
+
+func (x *configWorld) defineMirror(call defineCall, retentionMs int64) {
+	q := &adminapi.MirrorDefineRequest{Options: &adminapi.MirrorOptions{RetentionMs: retentionMs}}
+	q.Token, q.Link.Name, q.Link.Source.Brokers = fmt.Sprint(x.h.Clock.Now()), "m", []string{sourceAddr}
+	x.await("the mirror is defined", func() bool {
+		r, err := call.Invoke(x.adminOf(1), q)
+		x.must(err)
+		return !r.Running
+	})
+}
+
+// mirrorOnFirst mirrors the source's topic t to the first broker.
+func (x *configWorld) mirrorOnFirst(retentionMs int64) {
+	x.must(x.awaitBrokers())
+	x.defineMirror(adminapi.CallMirrorCreate, retentionMs)
+	x.moveToFirst()
+	x.await("the record is copied", func() bool { return x.offsetAt(client.Latest) == 1 })
 }
 
 func (x *configWorld) missMirrorRetention(strictMs int64) {
-	const addr = "source:9092"
-	source := x.startSource(addr)
-	defer source.Close()
-	define := func(call adminapi.Call[adminapi.MirrorDefineRequest, adminapi.MirrorReport], retentionMs int64) {
-		q := &adminapi.MirrorDefineRequest{Options: &adminapi.MirrorOptions{RetentionMs: retentionMs}}
-		q.Token, q.Link.Name, q.Link.Source.Brokers = fmt.Sprint(x.h.Clock.Now()), "m", []string{addr}
-		x.await("the mirror is defined", func() bool {
-			r, err := call.Invoke(x.adminOf(1), q)
-			x.must(err)
-			return !r.Running
-		})
-	}
-	x.must(x.awaitBrokers())
-	define(adminapi.CallMirrorCreate, strictMs)
-	x.moveToFirst()
-	x.await("the record is copied", func() bool { return x.offsetAt(client.Latest) == 1 })
+	source := x.startSource()
+	x.mirrorOnFirst(strictMs)
 	x.isolateFirst(func(*client.Client) {
-		define(adminapi.CallMirrorAlter, 86_400_000)
-		_, err := source.DeleteRecords("t", 0, 1)
+		x.defineMirror(adminapi.CallMirrorAlter, 86_400_000)
+		_, err := source.c.DeleteRecords("t", 0, 1)
 		x.must(err)
 	})
 	x.wantOffset(client.Earliest, 0)
-	define(adminapi.CallMirrorAlter, strictMs)
+	x.defineMirror(adminapi.CallMirrorAlter, strictMs)
 	x.await("the record is deleted", func() bool { return x.offsetAt(client.Earliest) == 1 })
+}
+
+// runSourceStopsCompacting lets a mirror copy records while it has no controller to copy the configs.
+func runSourceStopsCompacting(uint64) error {
+	return runConfigWorld(3, nil, func(x *configWorld) {
+		source := x.startSource()
+		duplicate := x.record("k", 1) // its timestamp puts it into the first segment
+		source.configureTopic("cleanup.policy", "compact", "segment.ms", "1000", "min.cleanable.dirty.ratio", "0")
+		x.mirrorOnFirst(0)
+		restart := killBrokers(1, 2)(x)
+		source.configureTopic("cleanup.policy", "delete")
+		first := source.produce(duplicate, duplicate)
+		source.roll(0)
+		x.h.Clock.Sleep(20 * time.Second)
+		restart()
+		x.h.Clock.Sleep(20 * time.Second)
+		x.want(x.holds(0, first), "got no record at offset %d, want all that followed the change", first)
+
+		source.configureTopic("cleanup.policy", "compact")
+		x.await("the record is compacted", func() bool { return !x.holds(0, first) })
+	})
+}
+
+func TestMirrorCompactsOnlyAsItsSource(t *testing.T) {
+	if err := runSourceStopsCompacting(0); err != nil {
+		t.Error(err)
+	}
 }
 
 func runMissedChange(name string) error {

@@ -31,6 +31,7 @@ func TestStoreMutants(t *testing.T) {
 }
 
 func TestDeletionPolicyMutants(t *testing.T) {
+	mutanttest.Search(t, "mirror-compacts-unconfirmed", 1, runSourceStopsCompacting)
 	for name := range missedChanges {
 		mutanttest.Search(t, "deletion-unconfirmed", 1, func(uint64) error { return runMissedChange(name) })
 	}

@@ -53,8 +53,8 @@ type cleaner struct {
 	// setbacks has the partitions whose last compaction did not finish. stuck publishes those that need an operator.
 	setbacks map[partition.ID]*setback
 	stuck    *host.Snapshot[[]StuckCompaction]
-	// waits has the partitions whose expired tombstones other replicas hold back.
-	waits map[partition.ID]tombstoneWait
+	// waits has the partitions whose expired tombstones other replicas hold back, or that wait for a mirror's source.
+	waits map[partition.ID]queryWait
 	// needsCheckpoint is set when a compaction has finished: only a checkpoint makes its result permanent.
 	needsCheckpoint bool
 	settings        settingsCache
@@ -75,9 +75,13 @@ type setback struct {
 	warned bool
 }
 
-// tombstoneWait spaces the queries of other replicas. They may hold back a tombstone for a long time: while one is
+// queryWait spaces the queries of other replicas. They may hold back a tombstone for a long time: while one is
 // offline, or has it in an active segment that nothing closes.
-type tombstoneWait struct{ since, next host.Instant }
+type queryWait struct {
+	since, next host.Instant
+	// forSource is set if the partition waits for its mirror's source instead, which holds back all its compaction.
+	forSource bool
+}
 
 func newCleaner(s *Set) *cleaner {
 	c := &cleaner{
@@ -177,7 +181,7 @@ func (c *cleaner) plan() (runs []*cleanRun) {
 	for _, id := range requests {
 		requested[id] = true
 	}
-	setbacks, waits := map[partition.ID]*setback{}, map[partition.ID]tombstoneWait{}
+	setbacks, waits := map[partition.ID]*setback{}, map[partition.ID]queryWait{}
 	now := c.set.host.Clock.Now()
 	var stuck []StuckCompaction
 	for p := range c.set.compactedPartitions(&c.settings) {
@@ -202,7 +206,8 @@ func (c *cleaner) plan() (runs []*cleanRun) {
 			continue
 		}
 		wait, waiting := c.waits[id]
-		if waiting && !dirty && !p.backlog.Overlong {
+		onlyTombstones := !dirty && !p.backlog.Overlong
+		if waiting && (onlyTombstones || wait.forSource) {
 			waits[id] = wait
 			if now < wait.next {
 				continue
@@ -285,7 +290,7 @@ func (c *cleaner) recordOutcome(r *cleanRun) {
 	switch {
 	case r.stats == nil:
 		delete(c.setbacks, id)
-		c.recordWait(id)
+		c.recordWait(id, r.awaitsSource)
 	case errors.Is(r.err, partition.ErrEnded), errors.Is(r.err, partition.ErrDropped):
 	case errors.Is(r.err, errLogChanged):
 		log.Info("log compaction stopped, because the partition was repaired, reassigned or reconfigured", "partition", id)
@@ -299,7 +304,7 @@ func (c *cleaner) recordOutcome(r *cleanRun) {
 }
 
 // recordWait delays the next query by a quarter of the time that the partition has waited.
-func (c *cleaner) recordWait(id partition.ID) {
+func (c *cleaner) recordWait(id partition.ID, forSource bool) {
 	now := c.set.host.Clock.Now()
 	wait, waiting := c.waits[id]
 	if !waiting {
@@ -307,6 +312,7 @@ func (c *cleaner) recordWait(id partition.ID) {
 	}
 	limit := maxWaitRounds * min(c.config().Every, time.Hour/maxWaitRounds)
 	wait.next = now.Add(min(now.Sub(wait.since)/4, limit))
+	wait.forSource = forSource
 	c.waits[id] = wait
 }
 

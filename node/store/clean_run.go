@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/shard"
 	"millrace/partition"
@@ -25,6 +26,8 @@ type cleanRun struct {
 	skipDirty, alone bool
 	// safe is partition.CompactOptions.Safe.
 	safe int64
+	// awaitsSource is set if the source of a mirrored topic has not confirmed the run.
+	awaitsSource bool
 	// stats and err are the outcome; both are nil if there was nothing to compact.
 	stats *partition.CompactStats
 	err   error
@@ -57,6 +60,11 @@ func (c *cleaner) clean(r *cleanRun, sharing int) {
 		run.Abandon()
 		return
 	}
+	if !c.sourcePermits(id.Topic, run) {
+		r.awaitsSource = true
+		run.Abandon()
+		return
+	}
 	r.safe = o.Safe
 	r.err = run.Run(o)
 	stats := run.Stats()
@@ -84,6 +92,22 @@ func (c *cleaner) installStep(r *cleanRun, step *partition.Compaction, space *co
 		return errLogChanged
 	}
 	return nil
+}
+
+// SourceCompaction asks the source of a mirrored topic how it compacts that topic now. It returns nil if the source
+// does not compact it, or does not respond.
+type SourceCompaction func(*catalog.Image, *catalog.Topic) *partition.CompactionConfig
+
+// sourcePermits reports whether the source of a topic, if it has one, allows a run that has chosen its records. It
+// precedes the work, because the cleaner cannot wait for one mirror as it does for the controller.
+func (c *cleaner) sourcePermits(topic catalog.ID, run *partition.Compaction) bool {
+	image := c.set.Catalog()
+	x := image.Importing(topic)
+	if x == nil || x.Kind != catalog.Mirrored || c.set.o.SourceCompaction == nil {
+		return true
+	}
+	t, stored := image.StoredTopic(topic)
+	return stored && run.PermittedBy(c.set.o.SourceCompaction(image, t))
 }
 
 // confirm returns an error unless the current configs allow what a run has removed. It waits for a controller, so that

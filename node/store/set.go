@@ -90,6 +90,8 @@ type Options struct {
 	// QueueTrimmed and RetentionHold are those of shard.Options. They may be nil.
 	QueueTrimmed  func(id partition.ID, group string, records int64)
 	RetentionHold func(image *catalog.Image, group string) int64
+	// SourceCompaction confirms the compaction of mirrored topics. It is nil on a node without mirrors.
+	SourceCompaction SourceCompaction
 	// Reconciled is called with the current image whenever that or a local shard may have changed. It must not block,
 	// and may be nil.
 	Reconciled func(*catalog.Image)

@@ -440,6 +440,7 @@ var declared = []Mutant{
 	{Name: "move-unproven-leader", Package: "node/store", UnitTest: true, Moves: true, Alters: "store: a new shard leader creates and reassigns partitions by its first metadata image"},
 	{Name: "move-listed-is-born", Package: "node/store", UnitTest: true, Moves: true, Alters: "store: a reassigned partition is created empty where the metadata lists it and the shard lacks it"},
 	{Name: "compaction-stops-producers", Package: "node/store", UnitTest: true, Alters: "store: the temporary files of a compaction count against produce requests"},
+	{Name: "mirror-compacts-unconfirmed", Package: "node/store", UnitTest: true, Alters: "store: a mirror compacts by a cleanup.policy that its source has replaced"},
 	{Name: "compaction-unconfirmed", Package: "node/store", Alters: "store: a replica compacts by a cleanup.policy that no controller has confirmed"},
 	{Name: "compaction-in-one-step", Package: "node/store", UnitTest: true, Alters: "store: a compaction keeps all its new files until it ends"},
 	{Name: "compaction-ignores-reserve", Package: "node/store", UnitTest: true, Alters: "store: a compaction writes without checking the free space"},

@@ -76,6 +76,9 @@ func (s *Service) explainOffset(c *core.Request, q *wire.DescribeLogDirsRequest)
 	if stuck && e.Compaction != nil {
 		e.Compaction.To, e.Compaction.Held = e.Cleaned, "compaction is stuck; see `millrace cluster health`"
 	}
+	if e.Compaction != nil && b.Store.DeletionsDelay() >= deletionsWarnAfter {
+		e.Compaction.To, e.Compaction.Held = e.Cleaned, "compaction waits for a controller"
+	}
 	if e.Compaction != nil && image.AwaitsReview(topic.ID) {
 		e.Compaction.To, e.Compaction.Held = e.Cleaned, "compaction is paused until `millrace recover retention`"
 	}

@@ -44,10 +44,12 @@ func (s *Service) ownProblems(image *catalog.Image) (all []Problem) {
 	return append(all, health.OfCompactions(id, s.broker.StuckCompactions())...)
 }
 
-// waitingDeletions reports deletions by config that have waited for longer than a controller's failover takes.
+// deletionsWarnAfter is longer than the failover of a controller takes.
+const deletionsWarnAfter = 5 * time.Second
+
+// waitingDeletions reports deletions by config that wait for a controller.
 func (s *Service) waitingDeletions() []Problem {
-	const warnAfter = 5 * time.Second
-	if s.broker.Store.DeletionsDelay() < warnAfter {
+	if s.broker.Store.DeletionsDelay() < deletionsWarnAfter {
 		return nil
 	}
 	id := s.broker.Config.NodeID

@@ -81,6 +81,7 @@ func Start(h host.Host, c Config, features func(*Broker) []Feature) (*Broker, er
 	options.Serve, options.Opened, options.Archiving = b.servePeerCall, b.serveClientStream, b.registry.archiving
 	options.QueueTrimmed, options.Relay = b.registry.queueTrimmed, b.Relay
 	options.Transfer, options.Reconciled, options.Partitions.Remote = b.registry.transfer, b.registry.reconciled, b.RemoteCache
+	options.SourceCompaction = b.registry.compaction
 	options.Withdrawn = b.disconnectClients
 	if b.Store, err = store.Open(h, options); err != nil {
 		b.stopOnDemand(true)

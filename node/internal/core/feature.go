@@ -63,6 +63,8 @@ type Feature struct {
 	// Transfer takes the place of Shard.Transfer for planned transfers of leadership, so that the feature can prepare them. It must
 	// not block, and may be called before Start. At most one feature sets it.
 	Transfer func(s *shard.Shard, to int32)
+	// SourceCompaction is that of store.Options, and may run before Start and after Stop. At most one feature sets it.
+	SourceCompaction store.SourceCompaction
 }
 
 // registry holds the tables that are built from the features. It is immutable once the broker has started.
@@ -78,6 +80,7 @@ type registry struct {
 	archiving      func(*shard.Shard)
 	queueTrimmed   func(id partition.ID, group string, records int64)
 	transfer       func(*shard.Shard, int32)
+	compaction     store.SourceCompaction
 	// clientStates creates the per-connection state of each ClientState.
 	clientStates []func() any
 }
@@ -122,6 +125,10 @@ func (b *Broker) install(features []Feature) error {
 		if f.Transfer != nil {
 			claim(f, "Transfer")
 			r.transfer = f.Transfer
+		}
+		if f.SourceCompaction != nil {
+			claim(f, "SourceCompaction")
+			r.compaction = f.SourceCompaction
 		}
 		if f.NewSASLSession != nil {
 			claim(f, "SASL")

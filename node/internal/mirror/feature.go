@@ -120,6 +120,8 @@ func New(b *core.Broker, i *imports.Service, g *groups.Service, r Registry) *Ser
 		Problems:     lostRecords,
 		OwnProblems:  s.ownProblems,
 		OldProblems:  s.oldProblems,
+
+		SourceCompaction: s.sourceCompaction,
 	}
 	return s
 }

@@ -36,6 +36,8 @@ type runner struct {
 	slowTasks *tasks.Semaphore
 	activity  *groupActivity
 
+	sourceCheck sourceCheck
+
 	writers        *source.Writers
 	forwardedBytes *host.Counter
 	// held describes the groups that wait. It is empty unless this broker is the active controller.
@@ -73,6 +75,8 @@ func (s *Service) startRunner(l *Link) *runner {
 		held: host.NewSnapshot(t, new([]adminapi.MirrorMovingGroup)), waiters: map[string]waiter{},
 	}
 	r.writers = source.NewWriters(s.broker.Host, func() *source.Client { return s.client(r.group, l.Source) })
+	r.sourceCheck = sourceCheck{lock: tasks.NewLock(t), client: s.client(r.group, l.Source)}
+	r.sourceCheck.client.Timeout = sourceCheckTimeout
 	r.rate = tasks.NewRate(r.group, r.limit)
 	r.group.Go("mirror.runner", r.run)
 	r.group.Go("mirror.sync", r.sync)
