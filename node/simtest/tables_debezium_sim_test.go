@@ -327,9 +327,9 @@ func keepsRulesOfLostTable(row string) func(*configWorld) {
 		s.produce(s.event("c", 1, "a"))
 		s.awaitBodies(row)
 		s.must(s.tables.Delete(strings.TrimPrefix(s.awaitRows(1).MetadataLocation, tableURL+"/"), s.h.Clock.Now().Add(time.Minute)))
-		s.config.Level = level.Ten
+		s.config.Level = level.Newest
 		s.blackout()
-		s.must(s.eventually("finish the upgrade", func() error { return s.c.UpdateFeature(level.Feature, int16(level.Ten)) }))
+		s.must(s.eventually("finish the upgrade", func() error { return s.c.UpdateFeature(level.Feature, int16(level.Newest)) }))
 		s.awaitTableState(adminapi.TablePaused, "missing or corrupt")
 		s.must(s.rebuildTable(false))
 		s.awaitBodies(row)
