@@ -21,6 +21,9 @@ type meter struct {
 	checked    int64
 	// lastCompaction is the end of the last request of a log cleaner.
 	lastCompaction time.Duration
+	// lastPoll and lastUnderReplicated describe the last poll of the health, which holds until the next.
+	lastPoll            time.Duration
+	lastUnderReplicated int
 }
 
 type secondMeter struct {
@@ -32,6 +35,8 @@ type secondMeter struct {
 type volumeMeter struct {
 	machine *sim.Node
 	use     map[Work]Use
+	// early are the requests from before the measurement. A saturated volume serves some of them during it.
+	early []sim.VolumeRequest
 }
 
 // acknowledgement describes one batch of the steady load.
@@ -41,6 +46,20 @@ type acknowledgement struct {
 	bytes         int64
 	// failover is set if its request waited for a failover. dueInFailover is also set for the backlog of that wait.
 	failover, dueInFailover bool
+}
+
+// start begins the measurement.
+func (m *meter) start(now time.Duration) {
+	m.begin = now
+	for i, v := range m.volumes {
+		for _, r := range v.early {
+			if r.End > now {
+				r.Start = max(r.Start, now)
+				m.volumeRequest(v.machine, r)
+			}
+		}
+		m.volumes[i].early = nil
+	}
 }
 
 // endWithSecond ends the measurement with the current second at the latest, so that a report has no partial one.
@@ -80,18 +99,29 @@ func (m *meter) acknowledged(a acknowledgement) {
 	latencies.latencies = append(latencies.latencies, a.at-a.due)
 }
 
+// underReplicated records a poll. On a saturated network, seconds pass between two of them.
 func (m *meter) underReplicated(now time.Duration, partitions int) {
-	if m.covers(now) {
-		s := m.second(now)
-		s.underReplicated = max(s.underReplicated, partitions)
+	record := func(at time.Duration, n int) {
+		if m.covers(at) {
+			s := m.second(at)
+			s.underReplicated = max(s.underReplicated, n)
+		}
 	}
+	for at := m.lastPoll; at < now; at += time.Second {
+		record(at, m.lastUnderReplicated)
+	}
+	record(now, partitions)
+	m.lastPoll, m.lastUnderReplicated = now, partitions
 }
 
 func (m *meter) volumeRequest(n *sim.Node, r sim.VolumeRequest) {
+	v := &m.volumes[slices.IndexFunc(m.volumes, func(v volumeMeter) bool { return v.machine == n })]
+	if m.begin == never {
+		v.early = append(v.early, r)
+	}
 	if !m.covers(r.Start) {
 		return
 	}
-	v := &m.volumes[slices.IndexFunc(m.volumes, func(v volumeMeter) bool { return v.machine == n })]
 	work := workOf(r)
 	if work == WorkCompaction {
 		m.lastCompaction = max(m.lastCompaction, r.End)
@@ -118,6 +148,7 @@ func (m *meter) report(now time.Duration) Report {
 	if m.begin == never {
 		return r
 	}
+	m.underReplicated(now, m.lastUnderReplicated)
 	r.Duration = min(now, m.end) - m.begin
 	n := int(math.Ceil(r.Duration.Seconds()))
 	var normal, failover samples

@@ -39,3 +39,15 @@ func TestMeterDividesRequestsAmongSeconds(t *testing.T) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
+
+func TestHealthHoldsBetweenPolls(t *testing.T) {
+	m := meter{end: never}
+	m.underReplicated(500*time.Millisecond, 3)
+	m.underReplicated(3200*time.Millisecond, 0)
+	seconds := m.report(5 * time.Second).Seconds
+	for i, want := range []int{3, 3, 3, 0, 0} {
+		if got := seconds[i].UnderReplicated; got != want {
+			t.Errorf("second %d: got %d under-replicated partitions, want %d", i, got, want)
+		}
+	}
+}

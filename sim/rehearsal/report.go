@@ -16,6 +16,8 @@ type Report struct {
 	Volumes    []Volume      `json:"volumes"`
 	Seconds    []Second      `json:"seconds"`
 	Events     []Event       `json:"events,omitempty"`
+	// Warnings say why the real event may cost more than this one has.
+	Warnings []string `json:"warnings,omitempty"`
 	// Records counts all acknowledged records. The final read has checked those that were not deleted.
 	Records int64  `json:"records"`
 	Hash    string `json:"hash"`

@@ -53,11 +53,18 @@ func Run(p Plan, scenario string, o Options) (Report, error) {
 	report := r.meter.report(r.world.Now())
 	report.Scenario = scenario
 	report.Hash = fmt.Sprintf("%016x", r.world.Hash())
-	return report, err
+	if err != nil {
+		return report, err
+	}
+	report.Warnings = report.warnings()
+	return report, report.checkKeptUp(p)
 }
 
+// setupTimeout limits the preparation of a scenario, and its final read.
+func (p Plan) setupTimeout() time.Duration { return max(p.Timeout, time.Minute) }
+
 func newRun(p Plan, scenario string, o Options) *run {
-	r := &run{plan: p, scenario: scenario, meter: meter{begin: never, end: never}, deadline: time.Hour}
+	r := &run{plan: p, scenario: scenario, meter: meter{begin: never, end: never}, deadline: p.setupTimeout()}
 	r.world = sim.New(p.Seed, sim.Options{
 		// A yield delays all machines, so it must cost almost nothing, or they would share one CPU.
 		YieldTime: time.Nanosecond,
@@ -107,7 +114,7 @@ func (r *run) drive() error {
 	producers := r.startLoad()
 	r.wait(warmUp)
 
-	r.meter.begin = r.world.Now()
+	r.meter.start(r.world.Now())
 	r.deadline = r.world.Now() + r.plan.Timeout
 	if err := r.maintain(); err != nil {
 		return err
@@ -118,7 +125,7 @@ func (r *run) drive() error {
 	r.waitingFor = "the producers, whose rate is too high for the cluster"
 	producers.Wait()
 
-	r.deadline = r.world.Now() + time.Hour
+	r.deadline = r.world.Now() + r.plan.setupTimeout()
 	r.waitingFor = "the final read"
 	for _, t := range r.topics {
 		if err := r.readAll(t); err != nil {

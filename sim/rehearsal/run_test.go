@@ -26,12 +26,7 @@ func mustRun(t *testing.T, p Plan, scenario string) Report {
 	return r
 }
 
-func bytesOf(r Report, work Work) (n int64) {
-	for _, v := range r.Volumes {
-		n += v.Use[work].Read + v.Use[work].Written
-	}
-	return n
-}
+func bytesOf(r Report, work Work) int64 { return r.total(work).Read + r.total(work).Written }
 
 func wantError(t *testing.T, got error, want string) {
 	t.Helper()
@@ -93,9 +88,31 @@ func TestOverloadCountsFromDueTime(t *testing.T) {
 	p := smallPlan()
 	p.Stored, p.Partitions, p.Rate, p.Batch = 0, 1, 2e6, 100_000
 	p.Hardware.Network = 3e6 // the leader sends each byte three times, so it manages half the rate
-	got := mustRun(t, p, Calm).Latency
+	r, err := Run(p, Calm, Options{})
+	wantError(t, err, "overloaded")
+	got := r.Latency
 	if got.Max < 3*time.Second || got.Pause > got.Max/2 {
 		t.Errorf("got %+v, want a latency of over 3s, and a much shorter pause", got)
+	}
+}
+
+func TestSaturatedVolumesAreBusy(t *testing.T) {
+	p := smallPlan()
+	p.Stored, p.Rate, p.Batch, p.Hardware.Bandwidth = 4e6, 2e6, 16_000, 1e6
+	r, err := Run(p, Calm, Options{})
+	wantError(t, err, "overloaded")
+	var busy time.Duration
+	for _, work := range KindsOfWork() {
+		busy += r.Volumes[0].Use[work].Busy
+	}
+	if busy < r.Duration*9/10 {
+		t.Errorf("got a volume that was busy for %v, want nearly all of %v", busy, r.Duration)
+	}
+}
+
+func TestCachedReplayWarns(t *testing.T) {
+	if got := mustRun(t, smallPlan(), Replay).Warnings; len(got) != 1 || !strings.Contains(got[0], "caches") {
+		t.Errorf("got the warnings %q, want one about the caches", got)
 	}
 }
 

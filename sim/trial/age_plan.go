@@ -8,6 +8,7 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/sim"
+	"millrace/sim/internal/checks"
 )
 
 const (
@@ -73,8 +74,11 @@ func validateAge(p *Plan) error {
 		left -= d
 	}
 	for _, name := range a.Strict {
-		if !slices.Contains(Exemptions(), name) {
-			return fmt.Errorf("there is no exemption %q", name)
+		ofAge := func(e *checks.Exemption) bool {
+			return e.Name == name && slices.Contains([]*checks.Check{checks.A1, checks.A2, checks.A3, checks.A4}, e.Check)
+		}
+		if !slices.ContainsFunc(checks.Exemptions(), ofAge) {
+			return fmt.Errorf("the checks A1 to A4 have no exemption %q", name)
 		}
 	}
 	return nil

@@ -1,6 +1,8 @@
 package simcmd
 
 import (
+	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -65,12 +67,8 @@ func (s *simulation) rehearse(c *cobra.Command, text []byte) error {
 			return fmt.Errorf("the scenario %s is too large: %w", scenario, err)
 		}
 	}
-	var page *os.File
-	if s.html != "" { // created now, so that a wrong path does not waste the run
-		if page, err = os.Create(s.html); err != nil {
-			return err
-		}
-		defer page.Close()
+	if err := checkOutputs(s.plan, s.html, s.log); err != nil {
+		return err
 	}
 	results, err := s.runScenarios(c.Context(), file, memory)
 	if err != nil {
@@ -79,8 +77,12 @@ func (s *simulation) rehearse(c *cobra.Command, text []byte) error {
 	if err := s.Print(results, func() error { return s.printRehearsal(results) }); err != nil {
 		return err
 	}
-	if page != nil {
-		if err := errors.Join(writeRehearsalPage(page, s.plan, results), page.Close()); err != nil {
+	if s.html != "" {
+		var page bytes.Buffer
+		if err := writeRehearsalPage(&page, s.plan, results); err != nil {
+			return err
+		}
+		if err := os.WriteFile(s.html, page.Bytes(), 0o666); err != nil {
 			return err
 		}
 		s.Note("the page is in %s", s.html)
@@ -91,13 +93,15 @@ func (s *simulation) rehearse(c *cobra.Command, text []byte) error {
 // runScenarios runs each scenario of a file. One that fails has its error in the results, and the others still run.
 func (s *simulation) runScenarios(ctx context.Context, f *rehearsalFile, m memoryLimit) (*rehearsalResults, error) {
 	o := rehearsal.Options{Interrupt: func() error { return errors.Join(ctx.Err(), m.checkHeap()) }}
+	flushLog := func() error { return nil }
 	if s.log != "" {
-		log, err := os.Create(s.log)
+		file, err := os.Create(s.log)
 		if err != nil {
 			return nil, err
 		}
-		defer log.Close()
-		o.Log = log
+		defer file.Close()
+		log := bufio.NewWriter(file) // it keeps the first error of a write
+		o.Log, flushLog = log, log.Flush
 	}
 	restore := m.apply()
 	defer restore()
@@ -106,8 +110,8 @@ func (s *simulation) runScenarios(ctx context.Context, f *rehearsalFile, m memor
 		s.Note("running %s (%d of %d)", scenario, i+1, len(f.scenarios))
 		runtime.GC() // the previous scenario's disks must not count
 		report, err := rehearsal.Run(f.plan, scenario, o)
-		if ctx.Err() != nil {
-			return nil, ctx.Err()
+		if err := errors.Join(flushLog(), ctx.Err()); err != nil {
+			return nil, err
 		}
 		result := scenarioResult{Report: report}
 		if err != nil {

@@ -42,7 +42,8 @@ func (l memoryLimit) check(live int64) error {
 	if needed <= l.bytes {
 		return nil
 	}
-	return fmt.Errorf("it needs about %s of memory or more, and %s allows %s; lower stored or rate, or set retention",
+	return fmt.Errorf("it needs about %s of memory or more, and %s allows %s; "+
+		"lower brokers, stored or rate, or set retention",
 		human.Bytes(needed), l.source, human.Bytes(l.bytes))
 }
 

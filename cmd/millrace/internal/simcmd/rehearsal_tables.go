@@ -27,6 +27,11 @@ func (s *simulation) printRehearsal(r *rehearsalResults) error {
 		}
 		fmt.Fprintln(s.Out)
 	}
+	for _, result := range r.Scenarios {
+		for _, text := range result.Warnings {
+			fmt.Fprintf(s.Out, "warning: %s: %s\n", result.Scenario, text)
+		}
+	}
 	_, err := fmt.Fprintln(s.Out, r.Note)
 	return err
 }

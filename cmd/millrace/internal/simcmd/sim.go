@@ -75,7 +75,7 @@ func Command(s *cli.Session) *cobra.Command {
 			"  millrace sim merge *.json             combine the shards' --json output\n" +
 			"  millrace sim --plan FILE              replay the plan of a failure\n" +
 			"  millrace sim --plan FILE --shrink     minimize a failing plan\n" +
-			"  millrace sim --plan FILE --html PAGE  rehearse maintenance; see docs/rehearsals.md\n" +
+			"  millrace sim --plan FILE --html PAGE  rehearse maintenance\n" +
 			"  millrace sim why FILE                 explain the failure",
 		Args:        cobra.NoArgs,
 		Annotations: cli.Reads(),
