@@ -60,15 +60,18 @@ func TestOldClustersFindKnownDefects(t *testing.T) {
 		{checks.ExemptExhaustedEpoch, AgePlan{Ballast: ballastProducers, LeaderEpoch: exhaustedEpoch}},
 	} {
 		t.Run(c.exemption.Name, func(t *testing.T) {
-			if r := runOld(1, c.age); r.Err != nil {
-				t.Fatalf("with the exemption: got %v, want no failure", r.Err)
+			const seeds = 6 // some defects depend on the order in which tasks run
+			strict := c.age
+			strict.Strict = []string{c.exemption.Name}
+			for seed := uint64(1); seed <= seeds; seed++ {
+				if r := runOld(seed, c.age); r.Err != nil {
+					t.Fatalf("seed %d with the exemption: got %v, want no failure", seed, r.Err)
+				}
+				if runOld(seed, strict).Check == c.exemption.Check {
+					return
+				}
 			}
-			c.age.Strict = []string{c.exemption.Name}
-			r := runOld(1, c.age)
-			if r.Check != c.exemption.Check {
-				t.Fatalf("without the exemption: got %v, want a violation of %s", r.Err, c.exemption.Check.ID)
-			}
-			t.Logf("%.200v", r.Err)
+			t.Errorf("without the exemption: got no violation of %s in %d seeds, want one", c.exemption.Check.ID, seeds)
 		})
 	}
 }

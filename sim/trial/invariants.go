@@ -13,3 +13,7 @@ var invariantSeedInterval uint64 = 4
 func checksInvariants(seed uint64) bool {
 	return !mutant.Built && seed%invariantSeedInterval == 0
 }
+
+// hasLargeBallast reports whether a run has too much state for the internal invariants, which visit all of a
+// partition's state after each append.
+func (p *Plan) hasLargeBallast() bool { return p.Age != nil && p.Age.Amount > 1000 }

@@ -224,7 +224,7 @@ func newTrial(plan *Plan, o Options) *trial {
 		TraceFrom:      o.TraceFrom,
 		Log:            o.Log,
 		Watch:          o.Recorder.watch(),
-		SkipInvariants: !checksInvariants(plan.Seed),
+		SkipInvariants: !checksInvariants(plan.Seed) || plan.hasLargeBallast(),
 	})
 	t = &trial{plan: plan, world: w, coders: coders, names: newTopicNames(), exemptions: plan.exemptionCounts()}
 	t.oracle, t.durability = newOracle(t), newDurabilityChecker(t, o.onInspection)
