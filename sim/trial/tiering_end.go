@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"millrace/internal/adminapi"
+	"millrace/internal/limits"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/level"
@@ -163,7 +164,8 @@ func (w *tieredStorage) restore() bool {
 		return t.eventually(checks.D17, "liveness: the restore", func() error {
 			_, err := operate(c, node.ActivityQuery{Backup: &node.BackupQuery{Token: t.token(), Restore: true, Key: backupKey}})
 			// Records from before an upgrade have no history, and retention may have deleted all that the uploads share with the backup.
-			unproven := t.plan.startsBelow(level.Eight) && says(err, "--accept-unknown-history")
+			trimmed := t.world.Reached()[limits.HistorySpans.Counter()] > 0
+			unproven := (trimmed || t.plan.startsBelow(level.Eight)) && says(err, "--accept-unknown-history")
 			if t.exempt(checks.ExemptUnprovenUploads, unproven) {
 				q := &adminapi.RestoreRequest{Job: adminapi.Job{Token: t.token()}, Key: backupKey, AcceptUnknownHistory: true}
 				_, err = backupJob(c, adminapi.CallBackupRestore, q)

@@ -45,7 +45,7 @@ var (
 		"If the last backup has failed, another one precedes the restore.",
 		precondition)
 	ExemptUnprovenUploads = forgive("unproven-uploads", B6,
-		"After an upgrade from below feature level 8, a restore may need --accept-unproven-uploads.",
+		"After an upgrade from below level 8, or once a history is full, a restore may need --accept-unproven-uploads.",
 		limit("restore.md#when-the-bucket-has-two-histories",
 			"uploads have no recorded history, and no records in common with the backup"))
 	ExemptPartitionAfterBackup = forgive("partition-after-backup", B6,
