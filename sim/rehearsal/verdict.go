@@ -3,8 +3,6 @@ package rehearsal
 import (
 	"fmt"
 	"time"
-
-	"millrace/internal/human"
 )
 
 // checkKeptUp returns an error if the scenario has ended with a backlog of the steady load. Its latencies then depend
@@ -16,9 +14,9 @@ func (r *Report) checkKeptUp(p Plan) error {
 	if last.P50 <= maxBacklog || float64(r.acknowledgedBytes()) >= 0.9*due {
 		return nil
 	}
-	return fmt.Errorf("the cluster is overloaded: it acknowledged %s of the %s that were due; "+
+	return fmt.Errorf("the cluster is overloaded: it acknowledged %.0f%% of the bytes that were due; "+
 		"lower the rate, or raise the limits of the volumes or, if they are not busy, of the network",
-		human.Bytes(r.acknowledgedBytes()), human.Bytes(int64(due)))
+		100*float64(r.acknowledgedBytes())/due)
 }
 
 // warnings returns the reasons for which a finished scenario may cost less than the real event.
