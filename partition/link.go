@@ -15,6 +15,9 @@ func (v *View) Linkable(end, minBytes int64) bool {
 	return !counts(&v.active) && !slices.ContainsFunc(v.rolled, blocks)
 }
 
+// RolledEnd returns the base offset of the active segment.
+func (v *View) RolledEnd() int64 { return v.active.info.Base }
+
 // awaitsCheckpoint reports whether a rolled segment's files may still change: recovery could truncate the segment, or
 // its index may not be completely written.
 func (v *View) awaitsCheckpoint(r *rolledSegment) bool {

@@ -117,6 +117,10 @@ func (m *Manifest) section(tag uint64, f *fields) bool {
 	return true
 }
 
+// HasState reports whether the manifest has producers and queues. From feature level 11 on, a reassignment may send
+// them as a StateDiff instead.
+func (m *Manifest) HasState() bool { return len(m.Producers) > 0 }
+
 // EpochOf returns the leader epoch of an offset, -1 when it is not known.
 func (m *Manifest) EpochOf(offset int64) int32 { return (&View{Epochs: m.Epochs}).EpochOf(offset) }
 
@@ -158,11 +162,14 @@ func (l *Log) Install(m Manifest, walRetained bool) error {
 // adoptManifest takes the producers, epochs, external state and log start from m. It requires l.end == m.End.
 func (l *Log) adoptManifest(m Manifest) error {
 	l.setExternal(m.External)
-	producers, err := DecodeProducers(m.Producers)
-	if err != nil {
-		return fmt.Errorf("install a manifest of %v: %w", l.id, err)
+	if m.HasState() {
+		producers, err := DecodeProducers(m.Producers)
+		if err != nil {
+			return fmt.Errorf("install a manifest of %v: %w", l.id, err)
+		}
+		l.producers, l.open = producers, producers.openTransactions()
 	}
-	l.producers, l.epochs, l.open = producers, slices.Clone(m.Epochs), producers.openTransactions()
+	l.epochs = slices.Clone(m.Epochs)
 	l.dirty = true
 	if err := l.SetLogStart(m.LogStart); err != nil {
 		return err

@@ -62,6 +62,33 @@ func (l *Log) ReadFile(base, generation, position, offset int64, maxBytes int) (
 	return out, nil
 }
 
+// BytesBetween returns the size of the local batches with offsets in [from, to). It may read two index blocks. Any task
+// may call it.
+func (l *Log) BytesBetween(from, to int64) (bytes int64) {
+	v := l.view.Load()
+	for i := v.segmentAt(from); i < v.Segments() && max(from, v.segment(i).info.Base) < to; i++ {
+		info := &v.segment(i).info
+		bytes += l.positionOf(info, to) - l.positionOf(info, from)
+	}
+	return max(bytes, 0)
+}
+
+// positionOf returns the size of a segment's batches below an offset. It estimates that if the file cannot be read.
+func (l *Log) positionOf(info *SegmentInfo, offset int64) int64 {
+	if offset <= info.Base || info.Bytes == 0 {
+		return 0
+	}
+	if offset >= info.End {
+		return info.Bytes
+	}
+	r, err := l.ReadFile(info.Base, info.Generation, -1, offset, 1)
+	if err != nil {
+		return info.Bytes / (info.End - info.Base) * (offset - info.Base)
+	}
+	defer r.Release()
+	return r.Position
+}
+
 // find locates the batches for ReadFile, and sets r.Position, r.Bytes and r.Parts.
 func (r *FileRange) find(position, offset int64, maxBytes int) error {
 	x := r.source

@@ -81,6 +81,7 @@ func (m *Manifest) Truncate(t Truncation) error {
 	m.End = min(m.End, t.End)
 	m.LogStart = min(m.LogStart, m.End)
 	kept := NewProducers()
+	var w pageWriter
 	for id, e := range previous.Image().all {
 		p := *e
 		p.batchCount = uint8(len(slices.DeleteFunc(p.batches(), func(b producerBatch) bool { return b.base >= m.End })))
@@ -88,9 +89,12 @@ func (m *Manifest) Truncate(t Truncation) error {
 			p.transactionStart = -1
 		}
 		if p.batchCount > 0 || p.transactionStart >= 0 {
-			kept.set(id, p)
+			w.add(id, &p)
+			kept.count++
 		}
 	}
+	w.flush()
+	kept.pages = w.pages
 	for _, p := range t.Open {
 		if p.TransactionStart < m.End && kept.OpenSince(p.ID) < 0 {
 			kept.set(p.ID, producer{epoch: p.Epoch, coordinatorEpoch: -1, transactionStart: p.TransactionStart})
