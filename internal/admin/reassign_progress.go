@@ -111,6 +111,7 @@ func (m *Reassignment) measure(reports map[int32]adminapi.MoveProgress) {
 		if r.Throttle > 0 && (m.Throttle == 0 || r.Throttle < m.Throttle) {
 			m.Throttle = r.Throttle
 		}
+		m.ProducerLimit = max(m.ProducerLimit, r.ProducerLimit)
 		if r.Old != nil {
 			m.Size = max(m.Size, r.Old.Bytes)
 		}
@@ -128,7 +129,7 @@ func (m *Reassignment) measure(reports map[int32]adminapi.MoveProgress) {
 		switch {
 		case r.New == nil:
 			m.Left += m.Size
-		case !r.New.Whole:
+		case !r.New.Whole || m.ProducerLimit > 0:
 			m.Left += m.Size - min(r.New.Bytes, m.Size)
 		}
 	}
@@ -141,6 +142,9 @@ func ReassignmentState(m *Reassignment) string {
 		missed := slices.Concat(m.Missed, m.Down)
 		slices.Sort(missed)
 		return "waiting for " + human.Brokers(slices.Compact(missed))
+	case m.ProducerLimit > 0:
+		return human.Bytes(m.Left) + " left; producers outrun the copy, and are slowed to " +
+			human.Bytes(m.ProducerLimit) + "/s"
 	case m.Throttle > 0:
 		return human.Bytes(m.Left) + " left, throttled to " + human.Bytes(m.Throttle) + "/s"
 	case m.Decided:

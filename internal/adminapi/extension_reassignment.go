@@ -21,6 +21,8 @@ type MoveProgress struct {
 	Missed []int32 `json:"missed,omitempty"`
 	// Throttle is the rate in bytes per second to which configs limit the copying, or 0.
 	Throttle int64 `json:"throttle,omitempty"`
+	// ProducerLimit is the rate in bytes per second to which the producers are slowed so that the copy gains, or 0.
+	ProducerLimit int64 `json:"producerLimit,omitempty"`
 	// Old and New are the responding broker's copies in the old and the new shard.
 	Old *ReplicaCopy `json:"old,omitempty"`
 	New *ReplicaCopy `json:"new,omitempty"`

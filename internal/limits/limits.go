@@ -18,13 +18,13 @@ type Limit struct {
 }
 
 var (
-	// TailReads limits the reads of a partition's tail before a reassignment seals it, so that a fast producer cannot
-	// delay the reassignment forever.
-	TailReads = Limit{"TailReads", 1, 64}
-	// TailBytes is the size of one such read.
+	// TailBytes is the size of a read of a partition's newest records for a reassignment. It also limits what is left
+	// to copy of all partitions that are sealed together.
 	TailBytes = Limit{"TailBytes", 1, 1 << 20}
-	// TailOffsets is the lag at which the destination is close enough for the source to be sealed.
-	TailOffsets = Limit{"TailOffsets", 1, 256}
+	// TailReads is the lag, in such reads, above which a reassignment copies segment files again.
+	TailReads = Limit{"TailReads", 1, 64}
+	// StateBytes is the size of the chunks in which a reassignment sends producer and queue state.
+	StateBytes = Limit{"StateBytes", 1, 256 << 10}
 	// RepairBytes is how much of a segment one repair call requests.
 	RepairBytes = Limit{"RepairBytes", 1, 1 << 20}
 	// VerifiedBytes is the unit in which a segment from before the last start is verified on its first read.
@@ -44,7 +44,7 @@ var (
 // All returns every limit.
 func All() []Limit {
 	return []Limit{
-		TailReads, TailBytes, TailOffsets, RepairBytes, VerifiedBytes, FrameBytes, Leaderships, HistorySpans,
+		TailReads, TailBytes, StateBytes, RepairBytes, VerifiedBytes, FrameBytes, Leaderships, HistorySpans,
 		ExportedGroups, ExportedOffsets,
 	}
 }

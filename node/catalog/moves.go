@@ -56,6 +56,9 @@ const Grown = 3
 // many elections to report an epoch that clients consider newer than the target shard's.
 const EpochStride = 1 << 16
 
+// MaxMovableEpoch is the highest leader epoch of a partition that can still be reassigned.
+const MaxMovableEpoch = math.MaxInt32 - 2*EpochStride
+
 // MovePartitions starts reassignments. An undecided reassignment of the same partition is redirected to the
 // new target; a decided one is followed by the new one. The command is idempotent.
 type MovePartitions struct {
@@ -284,7 +287,7 @@ func decideMoves(i *Image, c DecideMoves) Result {
 	e := edit{image: i}
 	for _, d := range c.Decisions {
 		m, ok := i.Moves.Get(d.ID)
-		if !ok || m.Number != d.Number || m.Decided || d.Epoch > math.MaxInt32-2*EpochStride {
+		if !ok || m.Number != d.Number || m.Decided || d.Epoch > MaxMovableEpoch {
 			continue
 		}
 		p := e.partition(d.ID)

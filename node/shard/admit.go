@@ -264,6 +264,8 @@ func (a *admitter) refuse(q *request) (Result, bool) {
 					"`millrace cluster health` names the volumes, and how to free them",
 			}, true
 		}
+	case kindPrepare, kindState:
+		return Result{Error: wire.ErrNotLeaderOrFollower}, q.term != 0 && q.term != a.term
 	case kindCommand: // kindAdopt is exempt: its topic already passed this check, and startup waits for it
 		if !space.Grow && !a.machine.Frees(q.command, space.Coordinate) {
 			return space.refusal(), true

@@ -174,6 +174,8 @@ func (r *replica) applyRecord(e *raftpb.Entry, wall int64, rec *record, bytes *p
 		return nil
 	case kindQueue:
 		return r.partitions.applyQueue(rec, result)
+	case kindState:
+		return r.partitions.applyState(rec, result)
 	case kindRemote:
 		return r.applyRemote(rec, result)
 	case kindImport:
@@ -226,6 +228,9 @@ func (r *replica) applyRecord(e *raftpb.Entry, wall int64, rec *record, bytes *p
 		r.noteComplete(p)
 	case kindRoll:
 		p.log.Roll()
+		if r.leading && p.migration.Stage == Expected {
+			result.Value = r.describe(p)
+		}
 	}
 	return nil
 }

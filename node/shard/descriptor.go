@@ -33,7 +33,8 @@ const (
 	kindImport      = 26 // since level 6
 	kindHistory     = 27 // since level 8
 	kindLeadership  = 28 // since level 9
-	newestKind      = kindLeadership
+	kindState       = 29 // since level 11
+	newestKind      = kindState
 
 	kindReadIndex = 255 // a request kind only; never written to an entry
 )

@@ -27,7 +27,7 @@ func (r *record) putHeaded(b []byte) []byte {
 	b = append(b, r.partition.Topic[:]...)
 	b = le.AppendUint64(b, r.number)
 	switch r.kind {
-	case kindPrepare, kindQueue, kindRemote, kindHistory:
+	case kindPrepare, kindQueue, kindRemote, kindHistory, kindState:
 		b = append(b, r.command...)
 	case kindCopy, kindImport:
 		b = le.AppendUint64(b, uint64(r.baseOffset))
@@ -50,7 +50,7 @@ func (r *record) getHeaded(b []byte) {
 	switch r.kind {
 	case kindPrepare:
 		r.last, r.command = b[1]&flagLast != 0, b[headSize:]
-	case kindQueue, kindRemote, kindHistory:
+	case kindQueue, kindRemote, kindHistory, kindState:
 		r.command = b[headSize:]
 	case kindImport:
 		r.command = b[copySize:]

@@ -47,6 +47,9 @@ type Import struct {
 // applied state. A concurrent step, or one that does not continue that state, fails with OffsetConflict. The shard
 // retains hold until it is done with the batches.
 func (s *Shard) Import(id partition.ID, step Import, hold *host.Buffer) *Pending {
+	if place, held := s.migrating.Peek().Get(id); held {
+		s.host.Clock.Sleep(place.Traffic.Limit.Charge(s.host.Clock, len(step.Batches)))
+	}
 	if hold != nil {
 		hold.Retain()
 	}

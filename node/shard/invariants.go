@@ -172,7 +172,7 @@ func (s *partitions) checkCounts() error {
 		migrating += oneIf(p.migration.Stage != Open || p.sealing)
 		changed += oneIf(p.changed)
 		stalled += oneIf(p.staging.stalledUntil > 0)
-		producers += p.log.Producers().Len()
+		producers += p.ownProducers()
 	}
 	return errors.Join(
 		checkCount("indexed partitions", len(s.byID), hosted),

@@ -16,6 +16,8 @@ type Traffic struct {
 	BytesOut, RecordsOut, RangesOut *host.Counter
 	// FailedProduces counts the batches that the log rejected, and FailedFetches the reads that failed on a storage error.
 	FailedProduces, FailedFetches *host.Counter
+	// Limit applies to what is produced or imported.
+	Limit WriteLimit
 
 	// collected has the values at the last call of Collect.
 	collected TrafficCounts
@@ -33,7 +35,7 @@ func newTraffic(tasks host.Tasks) *Traffic {
 	return &Traffic{
 		BytesIn: counter(), RecordsIn: counter(), BatchesIn: counter(),
 		BytesOut: counter(), RecordsOut: counter(), RangesOut: counter(),
-		FailedProduces: counter(), FailedFetches: counter(),
+		FailedProduces: counter(), FailedFetches: counter(), Limit: newWriteLimit(tasks),
 	}
 }
 
@@ -81,6 +83,8 @@ type Metrics struct {
 	Throttled *host.Counter
 	// Checkpoints is the duration of checkpoints, and Syncs the duration of their disk sync, in nanoseconds.
 	Checkpoints, Syncs *host.Histogram
+	// MovePauses has the time for which each partition that this node has taken over was sealed, in nanoseconds.
+	MovePauses *host.Histogram
 	// Snapshots counts installed snapshots. Filled counts the bytes fetched from other nodes for repair. Linked counts
 	// the bytes of migrating partitions that were hard-linked instead of copied.
 	Snapshots, Filled, Linked *host.Counter
@@ -95,7 +99,7 @@ func NewMetrics(tasks host.Tasks) *Metrics {
 	counter := func() *host.Counter { return host.NewCounter(tasks) }
 	return &Metrics{
 		Won: counter(), Lost: counter(), Campaigns: counter(), Retired: counter(), LogFull: counter(), InflightBytes: counter(),
-		Checkpoints: host.NewHistogram(tasks), Syncs: host.NewHistogram(tasks),
+		Checkpoints: host.NewHistogram(tasks), Syncs: host.NewHistogram(tasks), MovePauses: host.NewHistogram(tasks),
 		Snapshots: counter(), Filled: counter(), Linked: counter(), Evicted: counter(), Scrubbed: counter(),
 		Damaged: counter(), UnwrittenBytes: counter(), Throttled: counter(),
 	}

@@ -8,7 +8,6 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/node/sections"
 	"millrace/partition"
 	"millrace/partition/batch"
@@ -165,10 +164,7 @@ func (s *Shard) Settle(p partition.ID, number uint64, base int32) *Pending {
 // Prepare creates or updates an incoming partition from the source's manifest. Each replica then fetches the records
 // itself. last marks the manifest taken after the seal, which includes the queues.
 func (s *Shard) Prepare(m *partition.Manifest, number uint64, last bool) *Pending {
-	return s.request(&request{
-		kind: kindPrepare, partition: m.ID, number: number, last: last,
-		command: m.Encode(nil, level.Four),
-	})
+	return s.PrepareInTerm(m, number, 0, last)
 }
 
 // Copy appends batches with offsets in [start, end) unchanged to an incoming partition. Batches that do not continue
@@ -194,9 +190,8 @@ func (s *Shard) Sealing(id partition.ID) (*host.Future[Seal], bool) {
 		if r.dead || p == nil {
 			return Seal{}
 		}
-		m := p.log.Manifest()
-		m.Queues = r.partitions.queues.of(id)
-		return Seal{Passage: p.migration, Manifest: m, LeaderEpoch: leaderEpoch(p.base, r.term)}
+		described := r.describe(p)
+		return described.WithState()
 	})
 }
 
@@ -264,6 +259,11 @@ func (r *replica) applyMigration(e *raftpb.Entry, wall int64, rec *record, bytes
 		if rec.kind == kindSettle && current.migration.Stage == Open {
 			current.settledAt = r.host.Clock.Now()
 		}
+		if current.migration.Stage != Sealed {
+			current.sealedAt = 0
+		} else if current.sealedAt == 0 {
+			current.sealedAt = r.host.Clock.Now()
+		}
 		r.noteHoles(current)
 	}
 	return nil
@@ -275,6 +275,8 @@ func (s *partitions) applyMigration(rec *record, b []byte, wall int64) error {
 	switch rec.kind {
 	case kindPrepare:
 		return s.prepare(rec, p)
+	case kindState:
+		return s.applyState(rec, new(Result))
 	case kindCopy:
 		if p == nil || p.migration != (Passage{Incoming, rec.number}) {
 			return nil
@@ -301,6 +303,8 @@ func (s *partitions) applyMigration(rec *record, b []byte, wall int64) error {
 // setStage changes the stage of a partition. It leaves sealing to endSeals, because a seal may follow in the log.
 func (s *partitions) setStage(p *hostedPartition, to Passage) {
 	p.migration = to
+	place, _ := s.directory.Get(p.id)
+	place.Traffic.Limit.Set(0, 0)
 	s.touch(p)
 	s.updatePlace(p)
 }
@@ -334,7 +338,9 @@ func (s *partitions) prepare(rec *record, p *hostedPartition) error {
 	if err := p.log.Install(m, true); err != nil {
 		return err
 	}
-	s.queues.set(p.id, m.Queues)
+	if m.HasState() {
+		s.queues.set(p.id, m.Queues)
+	}
 	s.setStage(p, to)
 	return nil
 }

@@ -19,6 +19,9 @@ type hostedPartition struct {
 	// migration into this shard completed, or zero if none has since startup.
 	sealing   bool
 	settledAt host.Instant
+	// sealedAt is when this replica applied the seal, or zero. firstEnd is Lack.FirstEnd.
+	sealedAt host.Instant
+	firstEnd int64
 	// changed and touched record membership in the lists of those names in partitions. dropped is set once the
 	// partition is removed.
 	changed, touched, dropped bool
@@ -145,6 +148,7 @@ func (s *partitions) adopt(id partition.ID, base int32, term uint64) error {
 // add registers a partition. Readers see it after the next publish.
 func (s *partitions) add(p *hostedPartition) {
 	p.settings = s.settings[p.id]
+	p.firstEnd = p.log.End()
 	s.byID[p.id] = p
 	s.order = append(s.order, p)
 	s.countProducers(p)

@@ -33,10 +33,7 @@ func (s *Shard) ProducerEntries() int64 { return s.producerEntries.Load() }
 
 // countProducers brings ProducerEntries up to date with a partition.
 func (s *partitions) countProducers(p *hostedPartition) {
-	n := 0
-	if !p.dropped {
-		n = p.log.Producers().Len()
-	}
+	n := p.ownProducers()
 	if n != p.producers {
 		s.producerEntries.Add(int64(n - p.producers))
 		p.producers = n
@@ -48,7 +45,9 @@ func (s *partitions) countProducers(p *hostedPartition) {
 func (s *Shard) ProducerImages() (*host.Future[[]partition.ProducersImage], bool) {
 	return ask(s, func(r *replica) (images []partition.ProducersImage) {
 		for p := range r.partitions.all {
-			images = append(images, p.log.Producers().Image())
+			if p.ownProducers() > 0 {
+				images = append(images, p.log.Producers().Image())
+			}
 		}
 		return images
 	})
@@ -75,7 +74,7 @@ func (s *Shard) ExpireProducers(expiration int64) {
 // partition with producers written to the next checkpoint.
 func (r *replica) expireProducers(wall, expiration int64) (proposed bool) {
 	for p := range r.partitions.all {
-		if p.log.Producers().IdleSince(wall - expiration) {
+		if p.ownProducers() > 0 && p.log.Producers().IdleSince(wall-expiration) {
 			(&request{kind: kindExpire, value: expiration}).handle(r)
 			return true
 		}
@@ -87,7 +86,7 @@ func (r *replica) expireProducers(wall, expiration int64) (proposed bool) {
 func (r *replica) forgetProducers(rec *record, wall int64) {
 	for p := range r.partitions.all {
 		table := p.log.Producers()
-		if table.Len() == 0 {
+		if p.ownProducers() == 0 {
 			continue
 		}
 		if fork := p.admission.producers; fork != nil {

@@ -12,7 +12,8 @@ func (s *Shard) ChangeRemote(id partition.ID, leaderEpoch int32, c remote.Change
 	return s.request(&request{kind: kindRemote, partition: id, value: int64(leaderEpoch), command: c.Encode()})
 }
 
-// Roll starts a new segment, unless the active one is empty.
+// Roll starts a new segment, unless the active one is empty. For a partition in stage Expected, the result's Value is
+// an Outgoing that ends exactly at the new segment, so that all its files can be hard-linked.
 func (s *Shard) Roll(id partition.ID) *Pending {
 	return s.request(&request{kind: kindRoll, partition: id})
 }

@@ -47,6 +47,8 @@ type Lack struct {
 	Whole   bool
 	Wanted  []partition.OffsetRange
 	Damaged []*partition.Damage
+	// FirstEnd is the log end when the partition was added to this replica, or when the node started.
+	FirstEnd int64
 }
 
 // Release drops the references that keep the corrupt segment files from being deleted.
@@ -64,7 +66,9 @@ func (s *Shard) Lacks(id partition.ID) (*host.Future[Lack], bool) {
 			return Lack{}
 		}
 		r.noteComplete(p)
-		return Lack{Log: p.log, Whole: p.log.Whole(), Wanted: p.log.Wanted(), Damaged: p.log.Damaged()}
+		return Lack{
+			Log: p.log, Whole: p.log.Whole(), Wanted: p.log.Wanted(), Damaged: p.log.Damaged(), FirstEnd: p.firstEnd,
+		}
 	})
 }
 

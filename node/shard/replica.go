@@ -145,6 +145,8 @@ type request struct {
 	last        bool
 	command     []byte
 	step        *Import
+	// term, if not 0, is the only term in which the request may be admitted.
+	term uint64
 	// refusal is a rejection that is deferred until the leadership is confirmed; see reads.refuse.
 	refusal *Result
 	// refusedBy is the log that must reach refusal.BaseOffset before a conditional append is refused.

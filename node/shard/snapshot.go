@@ -143,7 +143,7 @@ func (a *pendingSnapshot) applyEntry(hosted *partitions, s *slot, saveUnlisted b
 	if err != nil && payloadLost(s, err) {
 		// This replica has no copy to preserve. The offsets become part of the hole that the snapshot leaves, and the
 		// partition is incomplete until they are fetched.
-		return nil
+		return a.applyStateOnly(hosted, entry)
 	}
 	if err != nil {
 		return err
@@ -167,7 +167,7 @@ func (a *pendingSnapshot) applyEntry(hosted *partitions, s *slot, saveUnlisted b
 			if m != nil && (m.base == rec.base(term) || (m.Import.Number > 0 && m.home == 0)) {
 				err = hosted.adopt(rec.partition, rec.base(term), term)
 			}
-		case kindPrepare, kindCopy, kindSettle:
+		case kindPrepare, kindState, kindCopy, kindSettle:
 			err = a.applyMigration(hosted, &rec, &bytes, entry.wall)
 		case kindImport:
 			err = a.applyImport(hosted, &rec, &bytes, entry.wall)
@@ -178,6 +178,23 @@ func (a *pendingSnapshot) applyEntry(hosted *partitions, s *slot, saveUnlisted b
 			}
 		}
 		if err != nil {
+			return err
+		}
+	}
+}
+
+// applyStateOnly applies the prepare and state records of an entry whose payload is lost. Later ones build on them.
+func (a *pendingSnapshot) applyStateOnly(hosted *partitions, entry entryReader) error {
+	var rec record
+	for {
+		more, err := entry.next(&rec)
+		if err != nil || !more {
+			return err
+		}
+		if rec.kind != kindPrepare && rec.kind != kindState {
+			continue
+		}
+		if err := a.applyMigration(hosted, &rec, nil, entry.wall); err != nil {
 			return err
 		}
 	}

@@ -34,7 +34,7 @@ func count(meter *zones.Meter, m *raftpb.Message, descriptors, payloads zones.Pa
 		}
 		for rec, size := range entryData(e.GetData()).records {
 			cause := zones.Replication
-			if rec.kind == kindCopy || rec.kind == kindPrepare {
+			if rec.kind == kindCopy || rec.kind == kindPrepare || rec.kind == kindState {
 				cause = zones.Repair
 			}
 			meter.Add(rec.partition.Topic, cause, descriptors, int64(size))

@@ -131,12 +131,16 @@ func (s *Set) diverged(id uint64) bool {
 // entire log.
 func (s *Set) sealsOfFenced(
 	listed *catalog.Shard, leaving *shard.Shard, all []moveQuery, deadline host.Instant,
-) ([]shard.Seal, error) {
+) ([]shard.Outgoing, error) {
 	status, image := leaving.Status(), s.Catalog()
 	if s.ownReplica(listed) != listed.Fence.Source || status.Fence == 0 || status.Applied < status.Last {
 		return nil, errNotReady
 	}
-	seals := make([]shard.Seal, len(all))
+	described, ok := s.describe(leaving, all, deadline)
+	if !ok {
+		return nil, errNotReady
+	}
+	seals := make([]shard.Outgoing, len(all))
 	for i, q := range all {
 		t, p, ok := image.Partition(q.ID)
 		m, moves := image.Moves.Get(q.ID)
@@ -144,14 +148,7 @@ func (s *Set) sealsOfFenced(
 		if !sameMove || !listed.Fence.Lets(q.ID, s.o.Settings(image, t).LossAllowed) {
 			continue
 		}
-		asked, ok := leaving.Sealing(partitionOf(q.ID))
-		if !ok {
-			return nil, errNotReady
-		}
-		seal, ok := awaitUntil(s.tasks, asked, deadline)
-		if !ok {
-			return nil, errNotReady
-		}
+		seal := described[i]
 		if s.fencedAwaitsStray(image, listed, p, m, seal.Passage) {
 			continue
 		}
@@ -161,18 +158,16 @@ func (s *Set) sealsOfFenced(
 			if image.Generation > 1 && p.Moved != 0 {
 				continue
 			}
-			seal.Manifest = partition.Manifest{ID: partitionOf(q.ID), Producers: partition.NewProducers().Encode(nil)}
+			seal.Manifest = partition.Manifest{ID: partitionOf(q.ID)}
 		}
 		if !listed.Fence.Clean {
 			// Offsets from the end on may have been lost, and will name other records. A queue that kept its state for
 			// them would treat those records as delivered.
 			end := seal.Manifest.End
-			seal.Manifest.Queues = seal.Manifest.Queues.Map(func(q *queue.Queue) *queue.Queue { return queue.Rewind(q, end) })
+			seal.State.Queues = seal.State.Queues.Map(func(q *queue.Queue) *queue.Queue { return queue.Rewind(q, end) })
 		}
-		seals[i] = shard.Seal{
-			Passage: shard.Passage{Stage: shard.Sealed, Number: q.Number}, Manifest: seal.Manifest,
-			LeaderEpoch: p.LeaderEpoch(status.Term),
-		}
+		seal.Passage, seal.LeaderEpoch = shard.Passage{Stage: shard.Sealed, Number: q.Number}, p.LeaderEpoch(status.Term)
+		seals[i] = seal
 	}
 	return seals, nil
 }

@@ -4,16 +4,17 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"millrace/node/host"
 	"millrace/node/level"
+	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/partition"
 )
 
 const (
-	fillerCount = 2
 	// fillTimeout limits one repair call.
 	fillTimeout = 3 * time.Second
 	// minFillBackoff and maxFillBackoff limit the exponential backoff after a failed repair. fillCheckpointPoll is how
@@ -31,6 +32,8 @@ var errRefused = errors.New("the fetched data does not fit the local log")
 // errNearlyFull means that a repair has paused, because it would use the reserved disk space.
 var errNearlyFull = errors.New("the disk is nearly full")
 
+var errNoData = errors.New("no data received")
+
 // fillRequest asks for the repair of a partition.
 type fillRequest struct {
 	shard *shard.Shard
@@ -45,13 +48,50 @@ type fillKey struct {
 
 func (o fillRequest) key() fillKey { return fillKey{o.shard.ID(), o.id} }
 
+// Compare implements ordered.Key.
+func (k fillKey) Compare(other fillKey) int {
+	return cmp.Or(cmp.Compare(k.shard, other.shard), k.id.Compare(other.id))
+}
+
+// Hash implements ordered.Key.
+func (k fillKey) Hash() uint64 { return ordered.Mix(k.id.Hash() + k.shard) }
+
+// fillOutcome is the result of an attempt.
+type fillOutcome uint8
+
+const (
+	fillUnfinished fillOutcome = iota
+	fillAwaitsCheckpoint
+	// fillDone means that the partition is complete or gone.
+	fillDone
+)
+
 // fillJob is an incomplete partition under repair.
 type fillJob struct {
 	fillRequest
-	due   host.Instant
-	delay time.Duration
+	fillSchedule
+	// suspend is positive if the attempt must return after its current piece.
+	suspend  *host.Counter
+	progress *host.Snapshot[fillProgress]
+
+	// The remaining fields belong to the attempt while one is running.
+	fillProgress
+	outcome fillOutcome
+	pool    fillPool
+	copying *fileCopy
+	// firstEnd is shard.Lack.FirstEnd.
+	firstEnd int64
+	// linkDeadline, if not 0, ends the wait for files to become linkable.
+	linkDeadline host.Instant
+	// paced is when the last pause for a throttle ended, and reportAt when reportCopied next calls the source.
+	paced, reportAt host.Instant
+	due             host.Instant
+	delay           time.Duration
 	// source is the index, modulo the number of sources, of the replica to try first.
 	source int
+	// failed counts the sources that have failed for the current hole, and failures has their errors.
+	failed   int
+	failures error
 	// salvaged holds the base offset and generation of the corrupt files whose valid batches were already extracted.
 	salvaged map[[2]int64]bool
 	// salvageIncomplete is set if a corrupt file could not be read to its end, so that it may hold more valid batches.
@@ -60,88 +100,77 @@ type fillJob struct {
 	stallLogged bool
 }
 
-// filler is a task that repairs incomplete partitions, one at a time.
-type filler struct {
-	set      *Set
-	waiter   host.Waiter // woken by requests
-	requests *host.Queue[fillRequest]
-	jobs     []*fillJob
-	known    map[fillKey]*fillJob
-	// received are the requests that are not jobs yet.
-	received []fillRequest
-	// yieldAt is when a throttled copy next lets other repairs run.
-	yieldAt host.Instant
-	// paced is when the last pause for the rate limit ended.
-	paced host.Instant
-	// progress publishes how much of the current file has been fetched.
-	progress *host.Snapshot[fillProgress]
-}
-
-// fillers are the repair tasks of a node. A hash of the partition id selects one.
-type fillers []*filler
-
-func newFillers(s *Set) fillers {
-	var all fillers
-	for range fillerCount {
-		w := s.host.Tasks.NewWaiter()
-		all = append(all, &filler{
-			set: s, waiter: w, requests: host.NewQueue[fillRequest](s.host.Tasks, 1, w),
-			known:    map[fillKey]*fillJob{},
-			progress: host.NewSnapshot(s.host.Tasks, &fillProgress{}),
-		})
-	}
-	return all
-}
-
-// fill requests the repair of a partition. Any task may call it.
-func (f fillers) fill(shard *shard.Shard, id partition.ID) {
-	f[id.Hash()%uint64(len(f))].requests.Post(fillRequest{shard, id})
-}
-
-// attempt tries to repair one partition. It returns true if no hole is left, so that the next checkpoint makes the
-// partition complete.
-func (f *filler) attempt(j *fillJob) bool {
+// attempt tries to repair one partition, and sets when and in which pool the next attempt runs.
+func (f *filler) attempt(j *fillJob) fillOutcome {
 	l, ok := f.askMissing(j)
 	if !ok || l.Log == nil || l.Whole {
 		// A complete partition can still list corrupt files, if the log start has passed them.
 		l.Release()
-		f.remove(j)
-		return false
+		j.abandonCopy()
+		return fillDone
 	}
-	defer l.Release() // releases this response's files, although l is reassigned below
+	defer l.Release()
 	if !f.set.Space().Produce {
-		j.due = f.set.host.Clock.Now().Add(fillSpacePoll)
-		return false
+		j.pool, j.due = poolPrepare, f.set.host.Clock.Now().Add(fillSpacePoll)
+		return fillUnfinished
 	}
-	err := f.salvage(j, l)
-	if l, ok = f.refreshMissing(j, l); !ok {
-		return false
-	}
-	for _, hole := range l.Wanted {
-		if err != nil {
-			break
-		}
-		err = f.pullHole(j, l.Log, hole)
-	}
-	stalled := err != nil && !errors.Is(err, errNearlyFull) && !f.set.stopped()
-	if stalled && f.mayDiscard(j) {
-		err = f.discardMissing(j, l)
+	err := f.repair(j, l)
+	if errors.Is(err, errSuspended) || f.set.stopped() {
+		return fillUnfinished
 	}
 	now := f.set.host.Clock.Now()
-	if err == nil {
-		j.due, j.delay, j.stallLogged = now.Add(fillCheckpointPoll), minFillBackoff, false
+	j.pool = poolPrepare
+	switch {
+	case errors.Is(err, errNotRolled):
+		j.due = now.Add(linkPoll)
+		return fillUnfinished
+	case errors.Is(err, errNotCheckpointed):
+		j.due = now.Add(linkPoll)
+		return fillAwaitsCheckpoint
+	case err == nil:
+		j.due, j.delay, j.stallLogged, j.linkDeadline = now.Add(fillCheckpointPoll), minFillBackoff, false, 0
 		if hasManyMoves(f.set.Catalog()) {
 			j.due = j.due.Add(coalesceInterval)
 		}
-		return true
-	}
-	if !j.stallLogged {
+		return fillAwaitsCheckpoint
+	case !j.stallLogged:
 		j.stallLogged = true
 		f.logStalled(j, l, err)
 	}
 	j.due = now.Add(j.delay)
 	j.delay = min(2*j.delay, maxFillBackoff)
-	return false
+	return fillUnfinished
+}
+
+// repair salvages and fetches what a partition lacks. It returns nil if no hole is left.
+func (f *filler) repair(j *fillJob, l shard.Lack) error {
+	j.firstEnd, j.missing = l.FirstEnd, 0
+	for _, hole := range l.Wanted {
+		j.missing += hole.End - hole.Start
+	}
+	err := f.salvage(j, l)
+	if len(l.Damaged) > 0 {
+		l, _ = f.askMissing(j) // if the partition is gone, the next attempt ends the job
+		l.Release()
+	}
+	holes := l.Wanted
+	if c := j.copying; c != nil && (c.log != l.Log || len(holes) == 0 || !c.continues(holes[0])) {
+		j.abandonCopy()
+	}
+	for ; len(holes) > 0 && err == nil; holes = holes[1:] {
+		err = f.pullHole(j, l.Log, holes[0])
+	}
+	if err != nil && !interrupted(err) && !f.set.stopped() && f.mayDiscard(j) {
+		j.abandonCopy()
+		err = f.discardMissing(j, l)
+	}
+	return err
+}
+
+// interrupted reports whether an error says nothing about a source.
+func interrupted(err error) bool {
+	is := func(target error) bool { return errors.Is(err, target) }
+	return slices.ContainsFunc([]error{errNearlyFull, errSuspended, errNotRolled, errNotCheckpointed}, is)
 }
 
 // askMissing returns the holes and corrupt files of the job's partition, or false if the shard has stopped.
@@ -151,21 +180,6 @@ func (f *filler) askMissing(j *fillJob) (shard.Lack, bool) {
 		return shard.Lack{}, false
 	}
 	return await(f.set.tasks, response)
-}
-
-// refreshMissing returns the holes that remain after corrupt files were salvaged. If the partition is gone, it removes
-// the job and returns false.
-func (f *filler) refreshMissing(j *fillJob, l shard.Lack) (shard.Lack, bool) {
-	if len(l.Damaged) == 0 {
-		return l, true
-	}
-	l, ok := f.askMissing(j)
-	l.Release()
-	if !ok || l.Log == nil {
-		f.remove(j)
-		return l, false
-	}
-	return l, true
 }
 
 // logStalled logs why a partition cannot be repaired, and the remedy.
@@ -204,7 +218,7 @@ func (f *filler) salvage(j *fillJob, l shard.Lack) error {
 		fits := true
 		pace := func(bytes int) bool {
 			fits = fits && f.set.space.allowance.Take(bytes)
-			return fits && f.pace(j.id, -1, bytes)
+			return fits && f.paceRate(j, bytes)
 		}
 		err := d.Salvage(l.Wanted, pace, func(fill *partition.Fill) error {
 			_, err := f.submit(j, fill) // if the shard rejects the file, any remaining hole is fetched from peers
@@ -236,31 +250,38 @@ func (f *filler) submit(j *fillJob, fill *partition.Fill) (taken bool, err error
 	return taken, nil
 }
 
-// pullHole fetches the records of a hole. It tries each source once, beginning with the last one that worked.
+// pullHole fetches the records of a hole. It tries each source once, beginning with the last one that worked. The count
+// survives a suspension, so that an attempt whose sources all fail ends.
 func (f *filler) pullHole(j *fillJob, log *partition.Log, hole partition.OffsetRange) error {
 	others := f.sources(j)
 	if len(others) == 0 {
+		j.abandonCopy()
 		return errors.New("there is no other replica")
 	}
-	var failures error
-	for range others {
+	if j.copying == nil && j.failed == 0 && f.canLink(others[0]) {
+		j.source = 0
+	}
+	for ; j.failed < len(others); j.failed++ {
 		from := others[j.source%len(others)]
 		at, err := f.pullFrom(j, log, hole, from)
 		if err == nil {
-			return nil
+			j.failures = nil
+			break
 		}
-		if errors.Is(err, errNearlyFull) {
+		if interrupted(err) {
 			return err
 		}
 		err = fmt.Errorf("node %d: %w", from.node, err)
-		if failures != nil {
-			err = fmt.Errorf("%w; %w", failures, err)
+		if j.failures != nil {
+			err = fmt.Errorf("%w; %w", j.failures, err)
 		}
-		failures = err
+		j.failures = err
 		hole.Start = at
 		j.source++
 	}
-	return failures
+	err := j.failures
+	j.failed, j.failures = 0, nil
+	return err
 }
 
 // pullFrom fetches the records of a hole from one source, file by file, and returns the first offset that is still
@@ -271,17 +292,25 @@ func (f *filler) pullFrom(j *fillJob, log *partition.Log, hole partition.OffsetR
 		return at, cmp.Or(err, errors.New("its later records were truncated"))
 	}
 	files := listing{fetch: func() ([]partition.SegmentInfo, error) { return f.files(j, from) }}
-	mayAwaitLink := f.canLink(from)
+	if c := j.copying; c != nil && (c.from.node != from.node || c.from.shard != from.shard) {
+		j.abandonCopy()
+	}
+	if j.copying != nil {
+		next, err := f.continueCopy(j)
+		if next == hole.Start && err == nil {
+			err = errNoData
+		}
+		hole.Start = max(hole.Start, next)
+		if err != nil && !errors.Is(err, partition.ErrChanged) {
+			return hole.Start, err
+		}
+	} else if err := f.awaitLinkable(j, from, hole); err != nil {
+		return hole.Start, err
+	}
 	for hole.Start < hole.End {
 		file, fresh, err := files.at(hole.Start)
 		if err != nil {
 			return hole.Start, err
-		}
-		if mayAwaitLink && file.Bytes >= f.set.o.LinkBytes {
-			mayAwaitLink = false
-			f.awaitLinkable(j, from, hole.End)
-			files.invalidate()
-			continue
 		}
 		next, err := f.pullFile(j, log, hole, from, file)
 		if !fresh && errors.Is(err, partition.ErrChanged) {
@@ -289,7 +318,7 @@ func (f *filler) pullFrom(j *fillJob, log *partition.Log, hole partition.OffsetR
 			continue
 		}
 		if next == hole.Start && err == nil {
-			err = errors.New("no data received")
+			err = errNoData
 		}
 		hole.Start = next
 		if err != nil {
@@ -297,52 +326,6 @@ func (f *filler) pullFrom(j *fillJob, log *partition.Log, hole partition.OffsetR
 		}
 	}
 	return hole.Start, nil
-}
-
-// pullFile fetches the beginning of a hole from one file of a source, and returns the first offset that is still
-// missing. If the connection breaks, the received batches are kept. If the source file changes, they are discarded, so
-// that a local file never mixes two versions.
-func (f *filler) pullFile(
-	j *fillJob, log *partition.Log, hole partition.OffsetRange, from fillSource, file *partition.SegmentInfo,
-) (int64, error) {
-	fill := log.StartFill(hole)
-	if f.canLink(from) {
-		if linked, err := f.link(j, fill, from, file); linked || err != nil {
-			return fill.Next(), err
-		}
-	}
-	fill.Source(*file)
-	f.progress.Store(&fillProgress{j.key(), 0})
-	defer f.progress.Store(&fillProgress{})
-	position := int64(-1)
-	var failed error
-	for more := true; more && position < file.Bytes && failed == nil; {
-		position, more, failed = f.pullPiece(j, fill, from, file, position)
-	}
-	if failed == nil && !fill.Agrees(*file) {
-		f.reportCorrupt(j, from, file)
-		fill.Abandon()
-		return hole.Start, fmt.Errorf("offset checksum mismatch in its segment %d: %w", file.Base, partition.ErrCorrupt)
-	}
-	if failed == nil && file.Sparse {
-		failed = fill.Reach(file.End)
-	}
-	if errors.Is(failed, partition.ErrChanged) || f.set.stopped() {
-		fill.Abandon()
-		return hole.Start, failed
-	}
-	next := fill.Next()
-	ok, err := fill.Finish()
-	if err == nil && ok {
-		// A rejected file must be an error. Otherwise it would be fetched forever, without backoff or a log line.
-		if ok, err = f.submit(j, fill); err == nil && !ok {
-			err = errRefused
-		}
-	}
-	if err != nil {
-		return hole.Start, err
-	}
-	return next, failed
 }
 
 // files asks a source for its list of the partition's segment files.

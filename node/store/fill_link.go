@@ -1,20 +1,27 @@
 package store
 
 import (
+	"errors"
 	"slices"
 	"time"
 
 	"millrace/node/catalog"
-	"millrace/node/ordered"
+	"millrace/node/level"
 	"millrace/node/shard"
 	"millrace/partition"
 )
 
 const (
-	// rollWait limits the wait for the local replica of the source shard to roll its active segment at the start of a
-	// move. rollPoll is the polling interval.
-	rollWait = 200 * time.Millisecond
-	rollPoll = 2 * time.Millisecond
+	// linkWait limits the wait for the local replica of the source shard to reach the end of a hole and roll. linkPoll
+	// is the polling interval.
+	linkWait = 3 * time.Second
+	linkPoll = 20 * time.Millisecond
+)
+
+// These errors postpone an attempt until its files can be linked.
+var (
+	errNotRolled       = errors.New("the local source replica has not rolled its segment")
+	errNotCheckpointed = errors.New("no checkpoint has the rolled segment")
 )
 
 // rollFrom returns the minimum size at which a move rolls the active segment, so that it can be hard-linked. It returns
@@ -29,37 +36,35 @@ func (o *Options) rollFrom(m *catalog.Move) int64 {
 // canLink reports whether from is this node's own replica of a move's source shard, whose files can be hard-linked.
 func (f *filler) canLink(from fillSource) bool { return from.number != 0 && from.node == f.set.o.Node }
 
-// sourcePlace returns the job's partition in the local replica of the source shard.
-func (f *filler) sourcePlace(j *fillJob, from fillSource) (*shard.Place, bool) {
-	at, ok := f.set.shards.Load().Get(ordered.Int(from.shard))
-	if !ok {
-		return nil, false
+// awaitLinkable returns an error while it is worth waiting for the local source's large segments to be rolled and
+// checkpointed, as hard-linking requires. Segments that are not ready in time are copied.
+func (f *filler) awaitLinkable(j *fillJob, from fillSource, hole partition.OffsetRange) error {
+	if !f.canLink(from) || f.set.Catalog().Fence(from.shard) != nil { // a fenced shard never applies the roll
+		return nil
 	}
-	return at.Held(j.id)
-}
-
-// awaitLinkable waits briefly until the source's large segments below end are rolled and checkpointed, as hard-linking
-// requires. Segments that are not ready in time are copied.
-func (f *filler) awaitLinkable(j *fillJob, from fillSource, end int64) {
-	if f.set.Catalog().Fence(from.shard) != nil { // a fenced shard never applies the roll
-		return
+	place, ok := f.set.heldIn(from.shard, j.id)
+	if !ok || place.Stage == shard.Sealed {
+		return nil
 	}
-	clock := f.set.host.Clock
-	for deadline := clock.Now().Add(rollWait); !f.set.stopped(); clock.Sleep(rollPoll) {
-		place, ok := f.sourcePlace(j, from)
-		if !ok || place.Log.View().Linkable(end, f.set.o.LinkBytes) {
-			return
-		}
-		if place.Number >= from.number || clock.Now() >= deadline {
-			_ = f.set.checkpointer.take(clock.Now().Add(fillTimeout)) // on failure the files are copied instead
-			return
-		}
+	now, v := f.set.host.Clock.Now(), place.Log.View()
+	if j.linkDeadline == 0 {
+		j.linkDeadline = now.Add(linkWait)
 	}
+	// Below level 11, a manifest may end within the active segment.
+	rollsNext := v.End == hole.End && f.set.Level() >= level.Eleven && !v.Linkable(hole.End, f.set.o.LinkBytes)
+	lags := place.Number < from.number || v.End < hole.End || (rollsNext && v.RolledEnd() < hole.End)
+	switch {
+	case lags && now < j.linkDeadline:
+		return errNotRolled
+	case !v.Linkable(min(hole.End, v.RolledEnd()), f.set.o.LinkBytes) && now < j.linkDeadline.Add(maxFillBackoff):
+		return errNotCheckpointed // this waits longer, since a copy would need a checkpoint too
+	}
+	return nil
 }
 
 // link hard-links a segment of the local source replica. It returns false if the file has to be copied instead.
 func (f *filler) link(j *fillJob, fill *partition.Fill, from fillSource, file *partition.SegmentInfo) (bool, error) {
-	place, ok := f.sourcePlace(j, from)
+	place, ok := f.set.heldIn(from.shard, j.id)
 	if !ok {
 		return false, nil
 	}

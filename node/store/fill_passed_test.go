@@ -29,7 +29,7 @@ func runPassed(seed uint64) error {
 // file is deleted.
 func (f *fillWorld) passDamage(h host.Host, s *Set) error {
 	// This filler has no task, so the test decides when it runs.
-	s.fillers = newFillers(s)[:1]
+	s.filler = newFiller(s)
 	passed := 0
 	for p := range f.acked {
 		j, log, err := f.jobAt(s, p)
@@ -46,7 +46,7 @@ func (f *fillWorld) passDamage(h host.Host, s *Set) error {
 			f.deleteUpTo(h, s, j, files[0].End)
 			h.Clock.Sleep(100 * time.Millisecond)
 		}
-		s.fillers[0].attempt(j)
+		s.filler.attempt(j)
 		if v := log.View(); !v.Whole || v.LogStart < files[0].End {
 			return fmt.Errorf("partition %d: got log start %d and holes %v, want a complete log after the corrupt segment",
 				p, v.LogStart, v.Holes())

@@ -12,33 +12,31 @@ import (
 // fillWriteBytes is the approximate size of one repair write. It is small because other writes queue while it runs.
 const fillWriteBytes = 128 << 10
 
-// pullPiece fetches one range of a source file and appends it to fill. It returns the file position after the range,
-// and whether fill needs more.
-func (f *filler) pullPiece(
-	j *fillJob, fill *partition.Fill, from fillSource, file *partition.SegmentInfo, position int64,
-) (int64, bool, error) {
+// pullPiece fetches and writes the next range of a source file. It reports whether the fill needs more.
+func (f *filler) pullPiece(j *fillJob, c *fileCopy) (bool, error) {
+	fill, from, file, position := c.fill, c.from, &c.file, c.position
 	w := segmentRequest{shard: from.shard, id: j.id, base: file.Base, generation: file.Generation, position: position,
 		offset: fill.Next(), bytes: int64(limits.RepairBytes.On(f.set.host))}
 	b, err := f.set.callAny(from.node, callRange, w.encode(), f.set.host.Clock.Now().Add(fillTimeout))
 	if err != nil {
-		return position, false, err
+		return false, err
 	}
 	defer b.Release()
 	f.set.countFetched(j.id, from.node, len(b.Bytes()))
 	response, err := readFillResponse(b.Bytes())
 	if err != nil {
-		return position, false, err
+		return false, err
 	}
 	at, n := binary.Varint(response)
 	ended := file.Sparse && at == file.Bytes
 	misplaced := position >= 0 && at != position
 	empty := len(response) == n && !ended
 	if n <= 0 || misplaced || empty {
-		return position, false, errors.New("malformed response")
+		return false, errors.New("malformed response")
 	}
 	batches := response[n:]
 	if !f.set.space.allowance.Take(len(batches)) {
-		return position, false, errNearlyFull
+		return false, errNearlyFull
 	}
 	for rest := batches; ; {
 		part := batchPrefix(rest, fillWriteBytes)
@@ -47,14 +45,15 @@ func (f *filler) pullPiece(
 			if errors.Is(err, partition.ErrCorrupt) {
 				f.reportCorrupt(j, from, file)
 			}
-			return position, false, err
+			return false, err
 		}
 		f.set.numbers.Filled.Add(int64(len(part)))
-		f.progress.Store(&fillProgress{j.key(), f.progress.Load().bytes + int64(len(part))})
-		f.pace(j.id, from.node, len(part))
+		j.publish()
+		f.pace(j, c, len(part))
 		rest = rest[len(part):]
-		if !more || len(rest) == 0 {
-			return at + int64(len(batches)), more, nil
+		if !more || len(rest) == 0 || (j.pool == poolThrottled && j.suspend.Load() > 0) {
+			c.position = at + int64(len(batches)-len(rest))
+			return more, nil
 		}
 	}
 }
@@ -62,9 +61,7 @@ func (f *filler) pullPiece(
 // reportCorrupt informs another node that one of its files returned corrupt data.
 func (f *filler) reportCorrupt(j *fillJob, from fillSource, file *partition.SegmentInfo) {
 	w := segmentRequest{shard: from.shard, id: j.id, base: file.Base, generation: file.Generation}
-	if b, err := f.set.callAny(from.node, callSuspect, w.encode(), f.set.host.Clock.Now().Add(fillTimeout)); err == nil {
-		b.Release()
-	}
+	f.notify(from.node, callSuspect, &w, f.set.host.Clock.Now().Add(fillTimeout))
 }
 
 // batchPrefix returns the shortest prefix of complete batches that has at least the given size. It returns all the

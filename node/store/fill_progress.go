@@ -2,10 +2,12 @@ package store
 
 import (
 	"cmp"
+	"math"
 	"time"
 
 	"millrace/internal/adminapi"
-	"millrace/node/ordered"
+	"millrace/node/host"
+	locks "millrace/node/tasks"
 	"millrace/partition"
 )
 
@@ -14,22 +16,24 @@ type Copy = adminapi.ReplicaCopy
 
 // ReplicaIn returns this node's replica of a partition in a shard.
 func (s *Set) ReplicaIn(shard uint64, id partition.ID) (Copy, bool) {
-	at, ok := s.shards.Load().Get(ordered.Int(shard))
-	if !ok {
-		return Copy{}, false
-	}
-	place, ok := at.Held(id)
+	place, ok := s.heldIn(shard, id)
 	if !ok {
 		return Copy{}, false
 	}
 	v := place.Log.View()
-	c := Copy{Bytes: v.Bytes, Whole: v.Whole}
-	for _, f := range s.fillers {
-		if now := f.progress.Load(); now.fillKey == (fillKey{shard, id}) {
-			c.Bytes += now.bytes
-		}
+	return Copy{Bytes: v.Bytes + s.fillProgressOf(shard, id).bytes, Whole: v.Whole}, true
+}
+
+// CatchesUp reports whether a replica is copying records that were written during its move, which no throttle limits.
+func (s *Set) CatchesUp(shard uint64, id partition.ID) bool {
+	return s.fillProgressOf(shard, id).newRecords
+}
+
+func (s *Set) fillProgressOf(shard uint64, id partition.ID) fillProgress {
+	if j, ok := s.filler.known.Load().Get(fillKey{shard, id}); ok {
+		return *j.progress.Load()
 	}
-	return c, true
+	return fillProgress{}
 }
 
 // Throttle returns the lowest rate, in bytes per second, to which configs limit this node's copying of a partition from
@@ -45,36 +49,72 @@ func (s *Set) Throttle(id partition.ID, sources []int32) (limit int64) {
 	return limit
 }
 
-// fillProgress names the partition for which a filler is fetching a file, and the bytes received of that file. It is
-// zero between files.
+// fillProgress is what other tasks know of a job.
 type fillProgress struct {
-	fillKey
-	bytes int64
+	// bytes have been received of the current file. missing counts the offsets in holes.
+	bytes, missing int64
+	// newRecords is that of the latest fileCopy.
+	newRecords bool
 }
 
-// pace throttles a repair that has read bytes from a node (-1 for local files). Busy fillers share Options.FillRate
-// equally. It returns false if the node is stopping.
-func (f *filler) pace(id partition.ID, from int32, bytes int) bool {
-	rate := func() int64 {
-		rate, busy := f.set.o.FillRate(f.set.Catalog(), id, from), int64(0)
-		for _, other := range f.set.fillers {
-			if *other.progress.Load() != (fillProgress{}) {
-				busy++
-			}
-		}
-		if rate <= 0 || busy < 2 {
-			return rate
-		}
-		return max(rate/busy, 1)
+func (j *fillJob) publish() {
+	j.bytes = 0
+	if j.copying != nil {
+		j.bytes = j.copying.fill.Bytes()
+	}
+	j.progress.Store(new(j.fillProgress))
+}
+
+// throttleOf returns the replication throttle of a copy, or 0.
+func (f *filler) throttleOf(j *fillJob, c *fileCopy) int64 {
+	if c.newRecords {
+		return 0
+	}
+	return f.set.Throttle(j.id, []int32{c.from.node})
+}
+
+// pace delays a copy that has written bytes. Throttled copies share their rate equally.
+func (f *filler) pace(j *fillJob, c *fileCopy, bytes int) {
+	if c.newRecords {
+		return
+	}
+	f.paceRate(j, bytes)
+	if j.pool != poolThrottled {
+		return
+	}
+	share := func() int64 {
+		rate := f.throttleOf(j, c)
+		return max(rate/f.throttled.Load(), min(rate, 1))
 	}
 	// The time spent working since the last pause counts towards this one.
-	worked := min(f.set.host.Clock.Now().Sub(f.paced), time.Second)
-	bytes -= int(float64(max(rate(), 0)) * worked.Seconds())
-	defer func() { f.paced = f.set.host.Clock.Now() }()
-	return f.set.paceBy(bytes, func() int64 {
-		f.yieldIfThrottled(id, from)
-		return rate()
+	worked := f.set.host.Clock.Now().Sub(j.paced)
+	f.set.paceBy(bytes-int(float64(share())*min(worked, time.Second).Seconds()), share)
+	j.paced = f.set.host.Clock.Now()
+}
+
+// fillRate is the account of Options.FillRate, which all repairs share.
+type fillRate struct {
+	lock locks.Lock
+	// owed is the number of bytes, as of settled, that the rate has not paid for yet.
+	owed    float64
+	settled host.Instant
+}
+
+// paceRate delays a repair for Options.FillRate. It returns false if the node is stopping.
+func (f *filler) paceRate(j *fillJob, bytes int) bool {
+	// burst is for how long an unused rate accumulates, so that the time of a fetch counts.
+	const burst = 100 * time.Millisecond
+	rate := func() int64 { return f.set.o.FillRate(f.set.Catalog(), j.id, -1) }
+	perSecond, r := float64(rate()), &f.rate
+	if perSecond <= 0 || perSecond >= math.MaxInt64 {
+		return !f.set.stopped()
+	}
+	r.lock.Do(func() {
+		now := f.set.host.Clock.Now()
+		r.owed = max(r.owed-perSecond*now.Sub(r.settled).Seconds(), -perSecond*burst.Seconds()) + float64(bytes)
+		r.settled, bytes = now, int(r.owed)
 	})
+	return f.set.paceBy(bytes, rate)
 }
 
 // shardOwns reports whether the catalog names the job's shard as the partition's owner. It does not while the partition

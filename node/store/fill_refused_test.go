@@ -41,7 +41,9 @@ func (f *fillWorld) jobAt(s *Set, p int) (*fillJob, *partition.Log, error) {
 	if !ok || log == nil {
 		return nil, nil, fmt.Errorf("partition %d is not here", p)
 	}
-	return &fillJob{fillRequest: fillRequest{shard, id}}, log, nil
+	j := s.filler.newJob(fillRequest{shard, id})
+	j.pool = poolCopy
+	return j, log, nil
 }
 
 // pullAgain fetches records that node 1 already has, and expects errRefused.
@@ -57,7 +59,7 @@ func (f *fillWorld) pullAgain(_ host.Host, s *Set) error {
 			continue
 		}
 		pulled++
-		at, err := s.fillers[0].pullFrom(j, log, partition.OffsetRange{Start: v.LogStart, End: v.End},
+		at, err := s.filler.pullFrom(j, log, partition.OffsetRange{Start: v.LogStart, End: v.End},
 			fillSource{node: 2, shard: j.shard.ID()})
 		if at != v.LogStart || !errors.Is(err, errRefused) {
 			return fmt.Errorf("partition %d: got offset %d, %w; want no progress and errRefused", p, at, err)

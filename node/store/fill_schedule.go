@@ -1,92 +1,217 @@
 package store
 
 import (
+	"errors"
 	"slices"
 	"time"
 
 	"millrace/node/host"
+	"millrace/node/ordered"
+	"millrace/node/shard"
+	locks "millrace/node/tasks"
 	"millrace/partition"
 )
 
-// fillYieldEvery is how often a throttled copy lets other repairs run.
-const fillYieldEvery = 500 * time.Millisecond
+// fillPool is a set of tasks for repairs. A job changes its pool when its work changes, so that neither a throttle nor
+// an unreachable source occupies the tasks of other copies.
+type fillPool uint8
 
-// run attempts the repairs that are due, until the node stops.
+const (
+	// poolPrepare finds holes and sources, salvages and links. Every attempt starts there.
+	poolPrepare fillPool = iota
+	poolCopy
+	poolThrottled
+	fillPools
+)
+
+const (
+	// fillPoolTasks is the size of each pool.
+	fillPoolTasks = 4
+	// rankEvery is how often all jobs are ranked again, since ISRs change.
+	rankEvery = time.Second
+)
+
+// errSuspended ends an attempt that continues later, where it has stopped.
+var errSuspended = errors.New("the copy is suspended")
+
+// filler repairs the incomplete partitions of a node. Its task schedules the jobs, and starts a task for each attempt.
+type filler struct {
+	set      *Set
+	waiter   host.Waiter // woken by requests and ended
+	requests *host.Queue[fillRequest]
+	// ended has the jobs whose attempt has returned.
+	ended *host.Queue[*fillJob]
+	known *host.Snapshot[ordered.Map[fillKey, *fillJob]]
+	// rate is for Options.FillRate without throttles. throttled counts the tasks that share a throttle.
+	rate      fillRate
+	throttled *host.Counter
+
+	// The remaining fields belong to the scheduling task. jobs are in the order of their first requests.
+	jobs     []*fillJob
+	running  [fillPools][]*fillJob
+	rankedAt host.Instant
+	// unsaved is set if a job waits for a checkpoint that has only been requested as deferred.
+	unsaved bool
+}
+
+// fillSchedule is the part of a job that belongs to the scheduling task.
+type fillSchedule struct {
+	rank    fillRank
+	running bool
+	// requested is the replica of a request that has arrived during the attempt, or nil.
+	requested *shard.Shard
+}
+
+func newFiller(s *Set) *filler {
+	t := s.host.Tasks
+	w := t.NewWaiter()
+	return &filler{
+		set: s, waiter: w, requests: host.NewQueue[fillRequest](t, 1, w), ended: host.NewQueue[*fillJob](t, 1, w),
+		known: host.NewSnapshot(t, &ordered.Map[fillKey, *fillJob]{}),
+		rate:  fillRate{lock: locks.NewLock(t)}, throttled: host.NewCounter(t),
+	}
+}
+
+func (f *filler) newJob(o fillRequest) *fillJob {
+	t := f.set.host.Tasks
+	return &fillJob{
+		fillRequest: o, salvaged: map[[2]int64]bool{},
+		suspend: host.NewCounter(t), progress: host.NewSnapshot(t, &fillProgress{}),
+	}
+}
+
+// fill requests the repair of a partition. Any task may call it.
+func (f *filler) fill(shard *shard.Shard, id partition.ID) { f.requests.Post(fillRequest{shard, id}) }
+
+// run schedules the jobs until the node stops.
 func (f *filler) run(w host.Waiter) {
 	for !f.set.stopped() {
-		if len(f.received) == 0 {
-			w.WaitUntil(f.next())
-		}
-		f.receive(partition.ID{})
-		f.attemptDue(func(*fillJob) bool { return true })
-	}
-}
-
-// receive turns requests into jobs. Those of the partition that is being copied wait, so that its job does not change.
-func (f *filler) receive(copying partition.ID) {
-	f.received, _ = f.requests.Drain(f.received)
-	for _, o := range f.received {
-		if o.id != copying {
+		f.collect()
+		requests, _ := f.requests.Drain(nil)
+		for _, o := range requests {
 			f.enqueue(o)
 		}
+		w.WaitUntil(f.schedule())
 	}
-	f.received = slices.DeleteFunc(f.received, func(o fillRequest) bool { return o.id != copying })
-}
-
-// attemptDue attempts the selected repairs that are due, and requests a checkpoint if one has finished.
-func (f *filler) attemptDue(selected func(*fillJob) bool) {
-	now, needsCheckpoint := f.set.host.Clock.Now(), false
-	for _, j := range slices.Clone(f.jobs) {
-		due := j.due <= now && f.known[j.key()] == j
-		if due && !f.set.stopped() && selected(j) {
-			needsCheckpoint = f.attempt(j) || needsCheckpoint
-		}
+	for f.collect(); f.busy(); f.collect() {
+		w.Wait()
 	}
-	switch {
-	case needsCheckpoint && hasManyMoves(f.set.Catalog()):
-		f.set.checkpointer.requestDeferred()
-	case needsCheckpoint:
-		f.set.checkpointer.request()
-	}
-}
-
-// yieldIfThrottled runs the unthrottled repairs during a pause of a throttled copy. A replication throttle would
-// otherwise keep the replicas of all other topics out of the ISR.
-func (f *filler) yieldIfThrottled(copying partition.ID, from int32) {
-	if f.set.host.Clock.Now() < f.yieldAt || f.set.Throttle(copying, []int32{from}) == 0 {
-		return
-	}
-	progress := f.progress.Load()
-	f.yieldAt = host.Never // these repairs must not yield in turn
-	f.receive(copying)
-	f.attemptDue(func(j *fillJob) bool {
-		throttled := func(s fillSource) bool { return f.set.Throttle(j.id, []int32{s.node}) != 0 }
-		return j.id != copying && !slices.ContainsFunc(f.sources(j), throttled)
-	})
-	f.progress.Store(progress)
-	f.yieldAt = f.set.host.Clock.Now().Add(fillYieldEvery)
-}
-
-// next returns when the next job is due.
-func (f *filler) next() host.Instant {
-	next := host.Never
 	for _, j := range f.jobs {
-		next = min(next, j.due)
+		j.abandonCopy()
 	}
-	return next
+}
+
+func (f *filler) busy() bool {
+	return slices.ContainsFunc(f.running[:], func(jobs []*fillJob) bool { return len(jobs) > 0 })
 }
 
 func (f *filler) enqueue(o fillRequest) {
-	j := f.known[o.key()]
-	if j == nil {
-		j = &fillJob{salvaged: map[[2]int64]bool{}}
-		f.known[o.key()] = j
+	j, ok := f.known.Peek().Get(o.key())
+	if !ok {
+		j = f.newJob(o)
+		f.known.Store(new(f.known.Peek().Set(o.key(), j)))
 		f.jobs = append(f.jobs, j)
 	}
-	j.fillRequest, j.due, j.delay = o, f.set.host.Clock.Now(), minFillBackoff
+	if j.running {
+		j.requested = o.shard
+		j.suspend.Add(1) // the holes or the urgency may have changed
+		return
+	}
+	j.shard, j.requested, j.due, j.delay = o.shard, nil, f.set.host.Clock.Now(), minFillBackoff
+	j.pool, j.rank = poolPrepare, f.rankOf(j)
 }
 
-func (f *filler) remove(j *fillJob) {
-	delete(f.known, j.key())
-	f.jobs = slices.DeleteFunc(f.jobs, func(o *fillJob) bool { return o == j })
+// collect takes back the jobs whose attempts have ended.
+func (f *filler) collect() {
+	ended, _ := f.ended.Drain(nil)
+	for _, j := range ended {
+		same := func(o *fillJob) bool { return o == j }
+		for pool := range f.running {
+			f.running[pool] = slices.DeleteFunc(f.running[pool], same)
+		}
+		j.running, j.rank = false, f.rankOf(j)
+		if j.outcome == fillAwaitsCheckpoint {
+			f.unsaved = true
+			f.set.checkpointer.requestDeferred()
+		}
+		switch {
+		case j.requested != nil:
+			f.enqueue(fillRequest{j.requested, j.id})
+		case j.outcome == fillDone:
+			f.known.Store(new(f.known.Peek().Delete(j.key())))
+			f.jobs = slices.DeleteFunc(f.jobs, same)
+		}
+	}
+}
+
+// schedule starts and suspends attempts, and returns when it must run again.
+func (f *filler) schedule() host.Instant {
+	now, next := f.set.host.Clock.Now(), host.Never
+	if now >= f.rankedAt.Add(rankEvery) {
+		f.rankedAt = now
+		for _, j := range f.jobs {
+			j.rank = f.rankOf(j)
+		}
+	}
+	var due [fillPools][]*fillJob
+	for _, j := range f.jobs {
+		switch {
+		case j.running:
+		case j.due > now:
+			next = min(next, j.due)
+		default:
+			due[j.pool] = keepBest(due[j.pool], j)
+		}
+	}
+	for pool := range fillPools {
+		f.schedulePool(pool, due[pool])
+	}
+	if f.busy() {
+		return min(next, f.rankedAt.Add(rankEvery))
+	}
+	if f.unsaved && !hasManyMoves(f.set.Catalog()) { // no further job could share the checkpoint
+		f.set.checkpointer.request()
+	}
+	f.unsaved = false
+	return next
+}
+
+// keepBest inserts a job into a sorted list, after its equals, and keeps as many as a pool can run.
+func keepBest(best []*fillJob, j *fillJob) []*fillJob {
+	at := len(best)
+	for at > 0 && j.rank.compare(best[at-1].rank) < 0 {
+		at--
+	}
+	best = slices.Insert(best, at, j)
+	return best[:min(len(best), fillPoolTasks)]
+}
+
+// schedulePool gives the tasks of a pool to the best of its running and due jobs.
+func (f *filler) schedulePool(pool fillPool, due []*fillJob) {
+	wanted := due
+	if pool != poolPrepare {
+		wanted = nil
+		for _, j := range slices.Concat(f.running[pool], due) {
+			wanted = keepBest(wanted, j)
+		}
+		// A less urgent copy would take a share of the disk.
+		wanted = slices.DeleteFunc(wanted, func(j *fillJob) bool { return j.rank.urgency < wanted[0].rank.urgency })
+		for _, j := range f.running[pool] {
+			if !slices.Contains(wanted, j) {
+				j.suspend.Add(1)
+			}
+		}
+	}
+	for _, j := range wanted {
+		if j.running || len(f.running[pool]) == fillPoolTasks {
+			continue
+		}
+		j.running = true
+		j.suspend.Add(-j.suspend.Peek())
+		f.running[pool] = append(f.running[pool], j)
+		f.set.host.Tasks.Go("replica-repair", func() {
+			j.outcome = f.attempt(j)
+			f.ended.Post(j)
+		})
+	}
 }

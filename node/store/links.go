@@ -29,6 +29,7 @@ const (
 	callConfChange = 9  // promotes and demotes controller quorum voters: see votes.go
 	callReplace    = 10 // asks for an automatic replacement: see replacement.go
 	callConfirm    = 11 // asks which replicas are complete: see replacement_confirm.go
+	callCatchUp    = 12 // is the first of the reassignment calls of level 11
 	callMoves      = 16 // is the first of the reassignment calls: see move_wire.go
 	callMovesEnd   = 24
 	callFill       = 32
@@ -130,8 +131,8 @@ func (h handler) Serve(from int32, kind uint8, request []byte) ([]host.Part, fun
 	case kind == callQuorum:
 		response, err := h.serveQuorum()
 		return []host.Part{{Bytes: response}}, nil, err
-	case kind >= callMoves && kind < callMovesEnd:
-		return h.serveMove(kind, request)
+	case kind >= callCatchUp && kind < callMovesEnd:
+		return h.serveMove(from, kind, request)
 	case kind >= callFill && kind < callFillEnd:
 		return h.serveFill(kind, request)
 	case kind == callTopicReady:

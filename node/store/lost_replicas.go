@@ -38,6 +38,7 @@ func (s *Set) renewShards(w host.Waiter) {
 			continue
 		}
 		c := catalog.MovePartitions{Begun: s.host.Clock.Wall().UnixMilli(), Moves: lostReplicas(s.Catalog(), renewAtOnce)}
+		c.Moves = s.Movable(s.Catalog(), c.Moves)
 		if len(c.Moves) == 0 {
 			w.Wait()
 			continue

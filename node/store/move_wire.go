@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"millrace/net/wire"
+	"millrace/net/peer"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/level"
@@ -22,6 +22,14 @@ const (
 	callTail     = callMoves + 2 // reads the newest batches of a partition from the source shard
 	callMoving   = callMoves + 3 // lists a partition's segment files in the source shard
 
+	// These need level 11.
+	callCapture    = callCatchUp     // replaces callSource
+	callProgressAt = callCatchUp + 1 // replaces callProgress
+	callState      = callCatchUp + 2 // reads a chunk of producer and queue state
+	callCopied     = callCatchUp + 3 // tells the source's leader how far a replica has copied the new records
+
+	// busyPause precedes the next attempt of a call that a peer was too busy for.
+	busyPause = 2 * time.Millisecond
 	// maxMoveQueries limits the partitions of one call, because the response contains the producer state of each.
 	maxMoveQueries = 64
 	// maxSealsBytes is the response size at which no further manifest is added. The mover requests the remaining ones
@@ -36,11 +44,34 @@ const (
 // errNotReady means that a step of a move must be retried later, for example because a shard's leader has changed.
 var errNotReady = errors.New("the other shard is not ready")
 
-// moveQuery names a partition and its move number in a callSource or callProgress request.
+// moveQuery names a partition and its move number in a request.
 type moveQuery struct {
 	catalog.Numbered
-	// seal asks the source shard to stop accepting writes to the partition.
-	seal bool
+	asks sourceRequests
+	// have is the caller's position, and version names a captured state. They are sent from level 11 on.
+	have    int64
+	version uint64
+}
+
+// sourceRequests are what a query asks of a source shard. Below level 11, only askSeal is sent.
+type sourceRequests uint8
+
+const (
+	askSeal  sourceRequests = 1 << iota // stop accepting writes
+	askRoll                             // end the manifest at a new segment
+	askState                            // capture the producers and queues
+)
+
+// sourceView is what a source shard reports of a partition.
+type sourceView struct {
+	shard.Seal
+	// These are the bytes that the destination lacks: of the log, of batches that are on their way into it, and of state.
+	lag, unapplied, stateBytes int64
+	sealedFor                  time.Duration
+	// chunks is 0 if the state travels in the manifest. Otherwise askState sets its version and counts.
+	chunks  int64
+	version uint64
+	counts  shard.StateCounts
 }
 
 func partitionOf(id catalog.PartitionID) partition.ID {
@@ -52,22 +83,29 @@ func catalogID(id partition.ID) catalog.PartitionID {
 }
 
 func encodeMoveQueries(from uint64, all []moveQuery) []byte {
+	return encodeQueriesOf(callSource, from, all)
+}
+
+func decodeMoveQueries(b []byte) (uint64, []moveQuery, error) { return decodeQueriesOf(callSource, b) }
+
+// encodeQueriesOf encodes the request of a kind of call.
+func encodeQueriesOf(kind uint8, from uint64, all []moveQuery) []byte {
 	b := binary.AppendUvarint([]byte{messageVersion}, from)
 	b = binary.AppendUvarint(b, uint64(len(all)))
 	for _, s := range all {
 		b = append(b, s.ID.Topic[:]...)
 		b = binary.AppendVarint(b, int64(s.ID.Index))
 		b = binary.AppendUvarint(b, s.Number)
-		flag := byte(0)
-		if s.seal {
-			flag = 1
+		if kind >= callMoves {
+			b = append(b, byte(s.asks&askSeal))
+			continue
 		}
-		b = append(b, flag)
+		b = binary.AppendUvarint(binary.AppendVarint(append(b, byte(s.asks)), s.have), s.version)
 	}
 	return b
 }
 
-func decodeMoveQueries(b []byte) (from uint64, all []moveQuery, err error) {
+func decodeQueriesOf(kind uint8, b []byte) (from uint64, all []moveQuery, err error) {
 	f := fieldsOf(b)
 	if f.Byte() != messageVersion {
 		return 0, nil, errMalformed
@@ -81,20 +119,20 @@ func decodeMoveQueries(b []byte) (from uint64, all []moveQuery, err error) {
 		s := moveQuery{
 			Numbered: catalog.Numbered{ID: catalog.PartitionID{Topic: f.ID(), Index: f.Int32()}, Number: f.Unsigned()},
 		}
-		s.seal = f.Byte() == 1
+		s.asks = sourceRequests(f.Byte())
+		if kind < callMoves {
+			s.have, s.version = f.Signed(), f.Unsigned()
+		}
 		all = append(all, s)
 	}
 	return from, all, f.done()
 }
 
 // serveMove dispatches the calls for reassignment and quorum loss.
-func (h handler) serveMove(kind uint8, request []byte) ([]host.Part, func(), error) {
+func (h handler) serveMove(node int32, kind uint8, request []byte) ([]host.Part, func(), error) {
 	switch kind {
-	case callSource:
-		response, err := h.serveSource(request)
-		return []host.Part{{Bytes: response}}, nil, err
-	case callProgress:
-		response, err := h.serveProgress(request)
+	case callSource, callCapture, callProgress, callProgressAt, callState:
+		response, err := h.set.serveQueries(kind, request)
 		return []host.Part{{Bytes: response}}, nil, err
 	case callLiveLog:
 		response, err := h.serveLiveLog(request)
@@ -128,8 +166,9 @@ func (h handler) serveMove(kind uint8, request []byte) ([]host.Part, func(), err
 		}
 		return []host.Part{{Bytes: partition.EncodeSegments([]byte{fillVersion, fillOK}, files, level.Four)}}, nil, nil
 	}
-	if kind != callTail {
-		return nil, nil, fmt.Errorf("%w: %d", ErrUnknownCall, kind)
+	h.set.observeCopy(node, place, w.offset)
+	if kind == callCopied {
+		return fillResponse(fillOK), nil, nil
 	}
 	r, err := place.Log.Read(w.offset, int(max(1, min(w.bytes, maxRangeBytes))), true)
 	if err != nil {
@@ -138,67 +177,52 @@ func (h handler) serveMove(kind uint8, request []byte) ([]host.Part, func(), err
 	return append(fillResponse(fillOK), r.Parts...), r.Release, nil
 }
 
-// serveSource runs on the leader of a source shard. It marks the requested partitions as Expected, seals them if asked
-// to, and returns their manifests. A stale image is harmless: if a move was already cancelled, this shard's mover
-// reopens the partition once the image shows that.
-func (h handler) serveSource(request []byte) ([]byte, error) {
-	s := h.set
-	from, all, err := decodeMoveQueries(request)
-	if err != nil {
+func (s *Set) serveQueries(kind uint8, request []byte) ([]byte, error) {
+	at, all, err := decodeQueriesOf(kind, request)
+	switch {
+	case err != nil:
 		return nil, err
+	case kind == callSource:
+		return s.serveSource(at, all)
+	case kind == callCapture:
+		return s.serveCapture(at, all)
+	case kind != callState:
+		return s.serveProgress(at, all), nil
+	case len(all) != 1:
+		return nil, errMalformed
 	}
-	leaving, ok := s.shards.Load().Get(ordered.Int(from))
-	image, deadline := s.Catalog(), s.host.Clock.Now().Add(moveEntryTimeout)
-	if listed, known := image.Shard(from); ok && known && listed.Fence != nil {
-		seals, err := s.sealsOfFenced(listed, leaving, all, deadline)
-		return encodeSeals(seals, s.Level()), err
-	}
-	if !ok || !leaving.Status().Serving {
-		return nil, errNotReady
-	}
-	var pending []*shard.Pending
-	for _, q := range all {
-		id := partitionOf(q.ID)
-		m, moving := image.Moves.Get(q.ID)
-		place, held := leaving.Held(id)
-		sameMove := held && moving && m.Number == q.Number
-		switch {
-		case !sameMove || (m.From != from && !stray(image, q.ID, from, place)):
-		case place.Stage == shard.Open && place.Number < q.Number:
-			pending = append(pending, leaving.Expect(id, q.Number, s.o.rollFrom(m)))
-			fallthrough
-		case place.Stage == shard.Expected && place.Number == q.Number:
-			if q.seal {
-				pending = append(pending, leaving.Seal(id, q.Number))
-			}
+	return s.serveState(all[0])
+}
+
+// encodeViews encodes the response of callCapture.
+func encodeViews(views []sourceView) (b []byte) {
+	seals := make([]shard.Seal, len(views))
+	for i, v := range views {
+		seals[i] = v.Seal
+		for _, n := range []int64{
+			v.lag, v.unapplied, v.stateBytes, int64(v.sealedFor), v.chunks, int64(v.version),
+			int64(v.counts.Producers), int64(v.counts.Queues), int64(v.counts.Ranges),
+		} {
+			b = binary.AppendVarint(b, n)
 		}
 	}
-	for _, p := range pending {
-		if r, ok := awaitUntil(s.tasks, p, deadline); !ok || r.Error != wire.ErrNone {
-			return nil, errNotReady
+	return append(b, encodeSeals(seals, level.Four)...)
+}
+
+func decodeViews(b []byte, n int) ([]sourceView, error) {
+	f, views := fieldsOf(b), make([]sourceView, n)
+	for i := range views {
+		views[i] = sourceView{
+			lag: f.Signed(), unapplied: f.Signed(), stateBytes: f.Signed(), sealedFor: time.Duration(f.Signed()),
+			chunks: f.Signed(), version: uint64(f.Signed()),
+			counts: shard.StateCounts{Producers: int(f.Signed()), Queues: int(f.Signed()), Ranges: int(f.Signed())},
 		}
 	}
-	seals, size := make([]shard.Seal, len(all)), 0
-	for i, q := range all {
-		if size >= maxSealsBytes {
-			break
-		}
-		asked, ok := leaving.Sealing(partitionOf(q.ID))
-		if !ok {
-			return nil, errNotReady
-		}
-		seal, ok := awaitUntil(s.tasks, asked, deadline)
-		if !ok || !leaving.Status().Serving {
-			return nil, errNotReady
-		}
-		if seal.Stage != shard.Sealed {
-			seal.Manifest.Queues = nil // share group state is needed only in the final manifest
-		}
-		if seal.Number == q.Number && (seal.Stage == shard.Expected || seal.Stage == shard.Sealed) {
-			seals[i], size = seal, size+len(seal.Manifest.Producers)+seal.Manifest.Queues.Size()
-		}
+	seals, err := decodeSeals(f.Left, n)
+	for i := range seals {
+		views[i].Seal = seals[i]
 	}
-	return encodeSeals(seals, s.Level()), nil
+	return views, err
 }
 
 // encodeSeals encodes the response of callSource. Stage Open, without a manifest, stands for a partition that is not
@@ -246,27 +270,39 @@ func decodeSeals(b []byte, n int) ([]shard.Seal, error) {
 }
 
 // serveProgress responds with two bytes for each requested partition: its stage in the local replica, and 1 if its log
-// is complete. The stage is 255 if the partition is absent or has a different move number.
-func (h handler) serveProgress(request []byte) ([]byte, error) {
-	to, all, err := decodeMoveQueries(request)
-	if err != nil {
-		return nil, err
-	}
+// is complete up to moveQuery.have. The stage is 255 if the partition is absent or has a different move number.
+func (s *Set) serveProgress(to uint64, all []moveQuery) []byte {
 	response := make([]byte, 0, 2*len(all))
-	entering, hosted := h.set.shards.Load().Get(ordered.Int(to))
+	entering, hosted := s.shards.Load().Get(ordered.Int(to))
 	for _, q := range all {
 		stage, whole := byte(255), byte(0)
 		if hosted {
 			if place, ok := entering.Held(partitionOf(q.ID)); ok && place.Number == q.Number {
 				stage = byte(place.Stage)
-				if place.Log.Whole() {
+				if v := place.Log.View(); v.Whole && v.End >= q.have {
 					whole = 1
 				}
 			}
 		}
 		response = append(response, stage, whole)
 	}
-	return response, nil
+	return response
+}
+
+// callPeer sends a call to another node, and repeats it while that is too busy. Small responses that a seal or a copy
+// waits for do not queue behind file ranges.
+func (s *Set) callPeer(node int32, kind uint8, request []byte, deadline host.Instant) (*host.Buffer, error) {
+	call := s.links.CallBulk
+	if kind == callProgress || kind == callProgressAt || kind == callCopied {
+		call = s.links.Call
+	}
+	for {
+		b, err := call(node, kind, request, deadline)
+		if !errors.Is(err, peer.ErrBusy) || s.stopped() || s.host.Clock.Now().Add(busyPause) >= deadline {
+			return b, err
+		}
+		s.host.Clock.Sleep(busyPause)
+	}
 }
 
 // callAny sends a call to a peer, or serves it directly if node is this node.
@@ -275,7 +311,7 @@ func (s *Set) callAny(node int32, kind uint8, request []byte, deadline host.Inst
 		if s.links == nil {
 			return nil, errors.New("there are no other nodes")
 		}
-		return s.links.CallBulk(node, kind, request, deadline)
+		return s.callPeer(node, kind, request, deadline)
 	}
 	parts, release, err := handler{s}.Serve(node, kind, request)
 	if err != nil {

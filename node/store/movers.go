@@ -19,6 +19,8 @@ type movers struct {
 	set *Set
 	// led are the shards for which a mover may run. Only the reconciler writes it.
 	led *host.Snapshot[leaderTerms]
+	// turnHolders counts the movers that hold a tailTurn.
+	turnHolders *host.Counter
 }
 
 // inboundMoves indexes the moves of an image by destination shard. It is updated from the differences between images,
@@ -67,6 +69,7 @@ func (m *movers) run(w host.Waiter) {
 		clear(running[len(kept):])
 		running = kept
 		image := m.set.Catalog()
+		m.set.outgoing.prune(image)
 		for id, term := range m.led.Load().All {
 			if at, hosted := m.set.shards.Load().Get(id); hosted && !hasMover(running, at) {
 				r := &mover{set: m.set, led: m.led, to: at, term: term, ended: host.NewFuture[struct{}](m.set.host.Tasks)}
@@ -98,6 +101,17 @@ type moveStep struct {
 	move   *catalog.Move
 	// from is the shard to copy from. It is set only for actionCopy.
 	from uint64
+	// copy is set for actionCopy and actionOpen, and source by askSource.
+	copy   *incomingCopy
+	source *sourceView
+}
+
+// numbered identifies the move that brings the partition into the shard.
+func (e *moveStep) numbered() catalog.Numbered {
+	if e.place != nil {
+		return catalog.Numbered{ID: e.id, Number: e.place.Number}
+	}
+	return catalog.Numbered{ID: e.id, Number: e.move.Number}
 }
 
 // updateInbound updates the mover's inbound moves and their queues to match image.

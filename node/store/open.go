@@ -65,7 +65,8 @@ func (s *Set) open() error {
 	if err != nil {
 		return err
 	}
-	s.checkpointer, s.fillers, s.scrubber, s.cleaner = newCheckpointer(s), newFillers(s), newScrubber(s), newCleaner(s)
+	s.checkpointer, s.filler, s.scrubber, s.cleaner = newCheckpointer(s), newFiller(s), newScrubber(s), newCleaner(s)
+	s.outgoing = newOutgoingMoves(s.host.Tasks)
 	s.partitions = partition.NewShared(s.host, s.partitionOptions(recovered))
 	s.space.wal, s.space.partitions = s.wal, s.partitions
 	if _, err := s.space.measureData(); err != nil { // recovery must not spend the last inodes on empty partitions
@@ -195,7 +196,7 @@ func (s *Set) awaitReady() error {
 	creatorWaiter := s.host.Tasks.NewWaiter()
 	s.creator = &creator{s, host.NewQueue[newPartition](s.host.Tasks, 1, creatorWaiter)}
 	s.taskOf("partition-creator", creatorWaiter, s.creator.run)
-	s.movers = &movers{s, host.NewSnapshot(s.host.Tasks, &leaderTerms{})}
+	s.movers = &movers{s, host.NewSnapshot(s.host.Tasks, &leaderTerms{}), host.NewCounter(s.host.Tasks)}
 	s.task("reassignments", s.movers.run)
 	s.task("metadata-reconciler", func(w host.Waiter) { newReconciler(s, w, ready).run() })
 	return s.awaitCatalog(ready)
@@ -219,9 +220,7 @@ func (s *Set) startTasks() {
 	s.taskOf("retention", retention, s.enforceRetention)
 	s.every("producer-expiration", s.o.ProducerExpirationEvery, s.expireProducers)
 	s.every("producer-limit", limitProducersEvery, s.limitProducers)
-	for i, f := range s.fillers {
-		s.taskOf(fmt.Sprintf("replica-repair-%d", i), f.waiter, f.run)
-	}
+	s.taskOf("replica-repair", s.filler.waiter, s.filler.run)
 	s.taskOf("scrub", s.scrubber.waiter, s.scrubber.run)
 	if s.cleaner.config().Every >= 0 {
 		s.task("log-cleaner", s.cleaner.run)
@@ -322,7 +321,7 @@ func (s *Set) shardOptions(id, replica uint64, members []shard.Member) shard.Opt
 		ID: id, Replica: replica, Members: members, Level: s.level, Knows: s.o.Knows,
 		Partitions: s.partitions, Peers: peers, Space: s.space.current, Allowance: s.space.allowance, Changes: s.changes,
 		Wrote: s.checkpointer.wrote, Full: s.checkpointer.reportFull, Checkpoint: s.checkpointer.request, Resumed: s.resumed,
-		Fill: s.fillers.fill, Fail: s.fail, Scheduler: s.writes, PeersSlow: func() bool { return s.Disk().peersSlow },
+		Fill: s.filler.fill, Fail: s.fail, Scheduler: s.writes, PeersSlow: func() bool { return s.Disk().peersSlow },
 		Metrics: s.numbers, EntryBytes: s.o.EntryBytes, LargeBatch: s.o.LargeBatch, SnapshotChunk: s.o.SnapshotChunk,
 		Limits: s.o.ShardLimits, Archiving: s.o.Archiving, NoStaging: walOnOwnVolume(s.host),
 		QueueTrimmed: s.o.QueueTrimmed, RetentionHold: s.retentionHold, TableHold: s.tableHold, Relay: s.o.Relay, Route: s.routeOf,

@@ -261,7 +261,8 @@ type Set struct {
 	// retentionRequests makes retention run before its next periodic check.
 	retentionRequests *host.Queue[struct{}]
 
-	fillers   fillers
+	filler    *filler
+	outgoing  outgoingMoves
 	creator   *creator
 	movers    *movers
 	scrubber  *scrubber

@@ -30,7 +30,7 @@ const (
 var oldLimits = map[string]int{
 	limits.TailReads.Name:       2,
 	limits.TailBytes.Name:       1 << 10,
-	limits.TailOffsets.Name:     2,
+	limits.StateBytes.Name:      8 << 10,
 	limits.RepairBytes.Name:     16 << 10,
 	limits.VerifiedBytes.Name:   8 << 10,
 	limits.FrameBytes.Name:      oldFrameBytes,

@@ -19,7 +19,7 @@ func drawLoweredLimits(d *sim.Draws, p *Plan) {
 	p.Limits = map[string]int{
 		limits.TailReads.Name:    int(d.Between(1, 3)),
 		limits.TailBytes.Name:    int(d.Skewed(256, 8<<10)),
-		limits.TailOffsets.Name:  int(d.Skewed(1, 16)),
+		limits.StateBytes.Name:   int(d.Skewed(64, 4<<10)),
 		limits.Leaderships.Name:  int(d.Between(4, 8)),
 		limits.HistorySpans.Name: int(d.Between(4, 8)),
 	}

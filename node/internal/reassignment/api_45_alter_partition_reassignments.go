@@ -10,6 +10,7 @@ import (
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
+	"millrace/node/store"
 )
 
 // All brokers apply a catalog command at the same time, which stalls their clients.
@@ -56,6 +57,7 @@ func (s *Service) alterPartitionReassignments(c *core.Request, q *wire.AlterPart
 		return a
 	}
 	r := reassigning{image: image, keepsFactor: !q.AllowReplicationFactorChange, wanted: map[catalog.PartitionID]*reassignment{}}
+	r.set = b.Store
 	for i := range q.Topics {
 		for n := range q.Topics[i].Partitions {
 			r.add(q.Topics[i].Name, &q.Topics[i].Partitions[n], &a.Responses[i].Partitions[n])
@@ -133,6 +135,7 @@ func (s *Service) refuseDecided(some []*reassignment) {
 
 // reassigning is the state of one AlterPartitionReassignments request.
 type reassigning struct {
+	set         *store.Set // nil in unit tests
 	image       *catalog.Image
 	keepsFactor bool
 	wanted      map[catalog.PartitionID]*reassignment // never ranged over
@@ -177,6 +180,11 @@ func (r *reassigning) check(topic string, p *wire.AlterPartitionReassignmentsReq
 	}
 	if result := r.image.CheckReplicas(p.Replicas); result.Error != wire.ErrNone {
 		return id, result
+	}
+	if r.set != nil && r.set.EpochExhausted(r.image, id) {
+		return refuse(wire.ErrInvalidReplicaAssignment,
+			"The leader epoch of %s:%d is exhausted, so it cannot be reassigned. Copy its records to a new topic.",
+			topic, p.PartitionIndex)
 	}
 	have := len(is.Replicas)
 	if moves {

@@ -79,10 +79,11 @@ func (l *listing) add(m *catalog.Move) {
 		id := partition.ID{Topic: m.ID.Topic, Index: m.ID.Index}
 		if c, ok := l.set.ReplicaIn(m.From, id); ok {
 			told.Old = &c
+			told.ProducerLimit = l.set.ProducerLimit(id)
 		}
 		if c, ok := l.set.ReplicaIn(m.To, id); ok {
 			told.New = &c
-			if !c.Whole {
+			if !c.Whole && !l.set.CatchesUp(m.To, id) {
 				told.Throttle = l.set.Throttle(id, m.Was)
 			}
 		}

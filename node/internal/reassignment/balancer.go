@@ -272,6 +272,10 @@ func (s *Service) plan() {
 		if s.stopped() {
 			return
 		}
+		c.Moves = b.Store.Movable(image, c.Moves)
+		if len(c.Moves) == 0 {
+			continue
+		}
 		c.Token, c.Begun = b.Topics.NewID(), wall
 		if !s.propose(c, c.Reason, len(c.Moves)) {
 			return

@@ -240,6 +240,7 @@ func (p *produceRun) append(part *producedPartition, topic *catalog.Topic, setti
 	acks := p.shardAcks()
 	part.bytes, part.count = len(info.Bytes), info.LastOffsetDelta+1
 	part.idempotent, part.maxTimestamp = info.ProducerID != batch.NoProducer, info.MaxTimestamp
+	p.slowForReassignment(part)
 	defer p.req.EndWait(p.req.BeginWait()) // the shard's queue may be full
 	next := p.client.followsRejected(key, &info.Header, p.req.Arrived)
 	joined.transaction.Next = next

@@ -97,6 +97,15 @@ func (p *produceRun) abandonIfQueued(now host.Instant) {
 	}
 }
 
+// slowForReassignment mutes the connection while a partition's reassignment cannot gain on its producers. The batch
+// itself is written at once, so it holds no ticket meanwhile.
+func (p *produceRun) slowForReassignment(part *producedPartition) {
+	limit, clock := part.traffic.Limit, p.req.Broker.Host.Clock
+	if delay := limit.Charge(clock, part.bytes); delay > 0 {
+		p.req.Connection.Throttle(delay, func() bool { return limit.Rate(clock) == 0 })
+	}
+}
+
 // shardAcks returns the acks for the request's batches. The gate must learn when a request with acks=0 is written, too.
 func (p *produceRun) shardAcks() int16 {
 	if p.acks == 0 && p.ticket != nil {

@@ -1,0 +1,198 @@
+package store
+
+import (
+	"bytes"
+	"time"
+
+	"millrace/internal/limits"
+	"millrace/net/wire"
+	"millrace/node/host"
+	"millrace/node/level"
+	"millrace/node/shard"
+	locks "millrace/node/tasks"
+	"millrace/partition"
+	"millrace/partition/batch"
+)
+
+const (
+	// maxTailEntries limits the uncommitted reads of one tail, and maxStateChunks the chunks in flight to one shard.
+	maxTailEntries = 2
+	maxStateChunks = 4
+	// A failure restarts the transfer of a state, so a chunk gets stateAttempts calls, and an entry transferTimeout.
+	stateAttempts   = 3
+	transferTimeout = 10 * time.Second
+)
+
+// each calls do for all moves concurrently, and returns those for which it has succeeded.
+func (m *mover) each(all []moveStep, do func(moveStep) bool) (done []moveStep) {
+	succeeded := make([]bool, len(all))
+	//nolint:errcheck // no call returns an error
+	_ = locks.NewGroup(m.set.host).Each("reassignment-transfer", len(all), len(all), func(i int) error {
+		succeeded[i] = do(all[i])
+		return nil
+	})
+	for i, e := range all {
+		if succeeded[i] {
+			done = append(done, e)
+		}
+	}
+	return done
+}
+
+// commit waits until a proposal is applied, and reports whether it has succeeded.
+func (m *mover) commit(p *shard.Pending) (shard.Result, bool) {
+	clock := m.set.host.Clock
+	for deadline := clock.Now().Add(transferTimeout); m.leads() && clock.Now() < deadline; {
+		if r, ok := awaitUntil(m.set.tasks, p, clock.Now().Add(movePause)); ok {
+			return r, r.Error == wire.ErrNone
+		}
+	}
+	return shard.Result{}, false
+}
+
+// adopt gives the incoming partition the manifest and the state of e.source. The records that it lacks become a hole,
+// which each replica fills. last marks the manifest as final.
+func (m *mover) adopt(e moveStep, last bool) bool {
+	c, manifest := e.copy, &e.source.Manifest
+	prepare := func(last bool) bool {
+		_, ok := m.commit(m.to.PrepareInTerm(manifest, e.move.Number, m.term, last))
+		return ok && m.end(manifest.ID) == manifest.End
+	}
+	if m.end(manifest.ID) < manifest.End {
+		c.holeEnd = manifest.End
+		if e.place != nil && m.set.Level() < level.Eleven {
+			c.notBefore = m.set.host.Clock.Now().Add(catchUpEvery) // callProgress cannot tell who has applied it
+		}
+	}
+	c.version = 0
+	if manifest.HasState() {
+		ok := prepare(last)
+		c.hasState = c.hasState || ok
+		return ok
+	}
+	c.hasState = prepare(false) && m.copyState(e)
+	if !c.hasState {
+		return false
+	}
+	c.version = e.source.version
+	return !last || prepare(true)
+}
+
+// copyState replicates the chunks of a state's difference, and compares the result with the source.
+func (m *mover) copyState(e moveStep) bool {
+	var r shard.Result
+	for i := range e.source.chunks {
+		m.chunks.Acquire()
+		chunk, ok := m.fetchChunk(e, i)
+		if ok {
+			r, ok = m.commit(m.to.PatchState(partitionOf(e.id), e.move.Number, m.term, chunk))
+		}
+		m.chunks.Release()
+		if !ok {
+			return false
+		}
+	}
+	if r.Value != e.source.counts {
+		m.set.limited.Warn("the copied state of a reassigned partition differs from its source; copying it again",
+			"partition", partitionOf(e.id), "got", r.Value, "want", e.source.counts)
+		return false
+	}
+	return true
+}
+
+func (m *mover) fetchChunk(e moveStep, i int64) ([]byte, bool) {
+	query := moveQuery{Numbered: e.numbered(), have: i, version: e.source.version}
+	for range stateAttempts {
+		b, err := m.callSource(e, callState, encodeQueriesOf(callState, e.from, []moveQuery{query}))
+		if err == nil {
+			chunk := bytes.Clone(b.Bytes())
+			b.Release()
+			return chunk, true
+		}
+	}
+	return nil, false
+}
+
+// callSource fetches data of a partition from its source shard. The caller must release the buffer.
+func (m *mover) callSource(e moveStep, kind uint8, request []byte) (*host.Buffer, error) {
+	node, known := m.set.sourceNode(e.from)
+	if !known {
+		return nil, errNotReady
+	}
+	b, err := m.set.callAny(node, kind, request, m.set.host.Clock.Now().Add(moveCallTimeout))
+	if err == nil {
+		m.set.countFetched(partitionOf(e.id), node, len(b.Bytes()))
+	}
+	return b, err
+}
+
+// copyTail replicates a partition's batches up to the end of e.source through the destination's Raft log. It stops
+// after the read that passes the deadline. It returns false if a read or an entry has failed.
+func (m *mover) copyTail(e moveStep, deadline host.Instant) bool {
+	id := partitionOf(e.id)
+	at, ok := m.end(id), true
+	var pending []*shard.Pending
+	for late := false; ok && !late && at < e.source.Manifest.End; late = m.set.host.Clock.Now() >= deadline {
+		var p *shard.Pending
+		if p, at = m.proposeTail(e, at); p == nil {
+			ok = false
+			break
+		}
+		pending = append(pending, p)
+		if len(pending) == maxTailEntries {
+			_, ok = m.commit(pending[0])
+			pending = pending[1:]
+		}
+	}
+	for _, p := range pending {
+		m.commit(p)
+	}
+	return ok && m.end(id) == at
+}
+
+// proposeTail reads batches from an offset on, and proposes them. It returns the offset after them, or nil.
+func (m *mover) proposeTail(e moveStep, at int64) (*shard.Pending, int64) {
+	w := segmentRequest{
+		shard: e.from, id: partitionOf(e.id), generation: int64(e.move.Number), offset: at,
+		bytes: int64(limits.TailBytes.On(m.set.host)),
+	}
+	b, err := m.callSource(e, callTail, w.encode())
+	if err != nil {
+		return nil, at
+	}
+	defer b.Release()
+	batches, err := readFillResponse(b.Bytes())
+	if err != nil {
+		return nil, at
+	}
+	size, largest, next := contiguousPrefix(batches, at, e.source.Manifest.End)
+	if size == 0 {
+		return nil, at
+	}
+	e.copy.largestBatch, e.copy.offsetBytes = int64(largest), int64(size)/(next-at)+1
+	return m.to.Copy(w.id, e.move.Number, at, next, batches[:size], b), next
+}
+
+// contiguousPrefix measures the valid batches that continue start without a gap, and begin below end.
+func contiguousPrefix(batches []byte, start, end int64) (size, largest int, next int64) {
+	for next = start; size < len(batches) && next < end; {
+		rest := batches[size:]
+		h, err := batch.Parse(rest)
+		if err != nil || h.Size() > len(rest) || h.BaseOffset != next || h.LastOffset() < next {
+			break
+		}
+		if batch.CheckCRC(rest[:h.Size()]) != nil {
+			break
+		}
+		size, largest, next = size+h.Size(), max(largest, h.Size()), h.LastOffset()+1
+	}
+	return size, largest, next
+}
+
+// end returns a partition's log end offset in the destination shard, or 0 if it is absent.
+func (m *mover) end(id partition.ID) int64 {
+	if place, ok := m.to.Held(id); ok {
+		return place.Log.View().End
+	}
+	return 0
+}
