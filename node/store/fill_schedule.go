@@ -25,8 +25,8 @@ const (
 )
 
 const (
-	// fillPoolTasks is the size of each pool.
-	fillPoolTasks = 4
+	// fillPoolTasks is the size of each pool. The writes of clients queue behind one piece of each copy.
+	fillPoolTasks = 2
 	// rankEvery is how often all jobs are ranked again, since ISRs change.
 	rankEvery = time.Second
 )

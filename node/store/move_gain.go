@@ -101,11 +101,9 @@ func (s *Set) observeCopy(node int32, place *shard.Place, offset int64) {
 }
 
 // ProducerLimit returns the rate to which this node slows the producers of a moving partition, or 0.
-func (s *Set) ProducerLimit(id partition.ID) int64 {
-	if at, hosted := s.shardOf(id); hosted {
-		if place, held := at.Held(id); held {
-			return place.Traffic.Limit.Rate(s.host.Clock)
-		}
+func (s *Set) ProducerLimit(shard uint64, id partition.ID) int64 {
+	if place, held := s.heldIn(shard, id); held {
+		return place.Traffic.Limit.Rate(s.host.Clock)
 	}
 	return 0
 }

@@ -100,7 +100,9 @@ func (m *mover) nearEnd(all []moveStep) (near, rest []moveStep) {
 		}
 		fitsAlone := records <= max(budget, e.copy.largestBatch*3/2)
 		stateReady := v.chunks <= 1 || e.copy.stateRounds >= maxStateRounds
-		if stateReady && (cost <= left || (len(near) == 0 && fitsAlone)) {
+		// A round often leaves nothing, so one comes before a seal that would use much of the limit.
+		tried := e.copy.tailing || records <= budget/maxTails
+		if stateReady && tried && (cost <= left || (len(near) == 0 && fitsAlone)) {
 			near, left = append(near, e), left-cost
 		} else {
 			rest = append(rest, e)
@@ -116,7 +118,7 @@ func (m *mover) nextTails(all []moveStep) []moveStep {
 	if len(begun) > 0 {
 		all = begun
 	}
-	n, left := 1, int64(maxTailEntries*limits.TailBytes.On(m.set.host))-all[0].source.lag
+	n, left := 1, int64(limits.TailBytes.On(m.set.host))-all[0].source.lag
 	for ; n < min(len(all), maxTails) && all[n].source.lag <= left; n++ {
 		left -= all[n].source.lag
 	}
@@ -150,7 +152,7 @@ func (m *mover) handOver(all []moveStep) bool {
 	all = m.each(m.askSource(all, askSeal|askState), func(e moveStep) bool {
 		// Appending a batch needs the state before it. Otherwise, and on failure, the fillers fetch the rest.
 		if e.copy.hasState {
-			m.copyTail(e, host.Never)
+			m.sendTail(e, host.Never) // the manifest follows in the same log
 		}
 		return m.adopt(e, true)
 	})

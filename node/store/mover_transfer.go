@@ -15,8 +15,7 @@ import (
 )
 
 const (
-	// maxTailEntries limits the uncommitted reads of one tail, and maxStateChunks the chunks in flight to one shard.
-	maxTailEntries = 2
+	// maxStateChunks limits the chunks in flight to one shard.
 	maxStateChunks = 4
 	// A failure restarts the transfer of a state, so a chunk gets stateAttempts calls, and an entry transferTimeout.
 	stateAttempts   = 3
@@ -129,25 +128,28 @@ func (m *mover) callSource(e moveStep, kind uint8, request []byte) (*host.Buffer
 // copyTail replicates a partition's batches up to the end of e.source through the destination's Raft log. It stops
 // after the read that passes the deadline. It returns false if a read or an entry has failed.
 func (m *mover) copyTail(e moveStep, deadline host.Instant) bool {
-	id := partitionOf(e.id)
-	at, ok := m.end(id), true
-	var pending []*shard.Pending
+	last, end, ok := m.sendTail(e, deadline)
+	if last != nil {
+		m.commit(last)
+	}
+	return ok && m.end(partitionOf(e.id)) == end
+}
+
+// sendTail is copyTail without the wait for its last entry, which it returns with the offset after it. It reads the
+// next batches while the previous ones commit.
+func (m *mover) sendTail(e moveStep, deadline host.Instant) (last *shard.Pending, at int64, ok bool) {
+	at, ok = m.end(partitionOf(e.id)), true
 	for late := false; ok && !late && at < e.source.Manifest.End; late = m.set.host.Clock.Now() >= deadline {
-		var p *shard.Pending
-		if p, at = m.proposeTail(e, at); p == nil {
-			ok = false
-			break
+		next, end := m.proposeTail(e, at)
+		if next == nil {
+			return last, at, false
 		}
-		pending = append(pending, p)
-		if len(pending) == maxTailEntries {
-			_, ok = m.commit(pending[0])
-			pending = pending[1:]
+		if last != nil {
+			_, ok = m.commit(last)
 		}
+		last, at = next, end
 	}
-	for _, p := range pending {
-		m.commit(p)
-	}
-	return ok && m.end(id) == at
+	return last, at, ok
 }
 
 // proposeTail reads batches from an offset on, and proposes them. It returns the offset after them, or nil.

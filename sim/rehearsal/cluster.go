@@ -66,6 +66,9 @@ func (r *run) config(id int32) node.Config {
 	if r.plan.Throttle > 0 {
 		c.Properties = map[string]string{"follower.replication.throttled.rate": fmt.Sprint(r.plan.Throttle)}
 	}
+	if r.configure != nil {
+		r.configure(&c)
+	}
 	var peers []node.Peer
 	for i := range int32(founders) {
 		peers = append(peers, node.Peer{Node: i + 1, Addr: peerAddress(i + 1)})

@@ -24,7 +24,7 @@ func (r *run) read(t *topic, partition int32, from, to int64) error {
 	fetcher := client.NewFetcher(c, client.FetchOptions{
 		MaxWait: 500 * time.Millisecond, MinBytes: 1, MaxBytes: 1 << 20, PartitionMaxBytes: 1 << 20,
 	})
-	position := &client.Position{Topic: t.name, Partition: partition, Offset: from, Gaps: t.compacted}
+	position := &client.Position{Topic: t.name, Partition: partition, Offset: from, Gaps: t.compacting}
 	fetcher.Add(position)
 	for position.Offset < to {
 		var got client.Delivery

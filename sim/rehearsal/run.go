@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"millrace/node"
 	"millrace/node/host"
 	"millrace/node/tasks"
 	"millrace/sim"
@@ -37,6 +38,8 @@ type run struct {
 	topics []*topic
 	health health
 	meter  meter
+	// configure, if not nil, changes the config of each broker.
+	configure func(*node.Config)
 	// waitingFor explains a timeout, which occurs at deadline.
 	waitingFor string
 	deadline   time.Duration

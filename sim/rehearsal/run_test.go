@@ -180,6 +180,6 @@ func TestChecks(t *testing.T) {
 }
 
 func TestCompactionKeepsTheLastRecordOfAKey(t *testing.T) {
-	compacted := &topic{ends: []int64{2}, compacted: true}
+	compacted := &topic{ends: []int64{2}, compacting: true, compacted: true}
 	wantError(t, compacted.check(0, client.Delivery{To: 2}), "offset 1 is missing")
 }

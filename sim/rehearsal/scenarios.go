@@ -43,7 +43,8 @@ func (r *run) maintain() error {
 		r.wait(r.plan.Outage)
 		r.restart(last)
 	case ReplaceDisk:
-		r.replaceDisk(last)
+		r.loseDisk(last)
+		r.restart(last)
 	case Join:
 		r.event("broker %d joins", last.id+1)
 		r.addBroker()
@@ -90,8 +91,8 @@ func (r *run) restartEach() error {
 	return nil
 }
 
-// replaceDisk follows the manual's procedure with `millrace broker replace`.
-func (r *run) replaceDisk(b *broker) {
+// loseDisk follows the manual's procedure with `millrace broker replace`.
+func (r *run) loseDisk(b *broker) {
 	r.event("broker %d loses its disk", b.id)
 	b.kill()
 	b.machine.ReplaceDisk()
@@ -105,7 +106,6 @@ func (r *run) replaceDisk(b *broker) {
 			r.await("the loss to be known", func() bool { return node.Newest(other.running).Gone.Len() > 0 })
 		}
 	}
-	r.restart(b)
 }
 
 func (r *run) drain(b *broker) error {

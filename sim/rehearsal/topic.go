@@ -25,8 +25,9 @@ type topic struct {
 	// padding ends each value. It has no zeros, which a lost write would leave too.
 	padding []byte
 	// retained, if not 0, is the number of records of a partition that retention must keep.
-	retained  int64
-	compacted bool
+	retained int64
+	// compacting allows the removal of superseded records, and compacted requires it.
+	compacting, compacted bool
 }
 
 func newTopic(name string, partitions int, recordBytes int64) *topic {
@@ -58,7 +59,7 @@ func (t *topic) check(partition int32, d client.Delivery) error {
 	for offset := d.From; offset < d.To; offset++ {
 		if len(rest) == 0 || rest[0].Offset != offset {
 			superseded := offset%2 == 0 && offset+1 < t.ends[partition]
-			if t.compacted && superseded {
+			if t.compacting && superseded {
 				continue
 			}
 			return fmt.Errorf("%s-%d: the record at offset %d is missing", t.name, partition, offset)
@@ -95,7 +96,7 @@ func (r *run) createTopics() error {
 	case Compaction:
 		partitions := min(int64(p.Partitions), p.Stored/minStored)
 		t := newTopic("compacted", int(partitions), p.Record)
-		t.compacted = true
+		t.compacting, t.compacted = true, true
 		return r.createTopic(t, "segment.bytes", segmentBytes(p.Stored/partitions))
 	}
 	return nil

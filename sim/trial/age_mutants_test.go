@@ -16,8 +16,10 @@ func TestMutantsOfOldClustersAreFound(t *testing.T) {
 		check *checks.Check
 	}{
 		{"move-seals-before-copy", checks.A1},
+		{"move-seals-long-tail", checks.A1},
+		{"move-state-follows-seal", checks.A1},
 		{"checkpoint-reads-all-segments", checks.A2},
-		{"repair-waits-for-throttled-copy", checks.A3},
+		{"repair-waits-for-large-copy", checks.A3},
 		{"move-stops-at-large-epoch", checks.A4},
 		{"sequence-does-not-wrap", checks.A5},
 		{"scrub-runs-on-first-day-only", checks.A6},

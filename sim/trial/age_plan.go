@@ -20,7 +20,7 @@ const (
 	// maxSkipped keeps the simulated clocks far from overflowing.
 	maxSkipped = 3650 * day
 	// exhaustedEpoch is the leader epoch above which no reassignment can raise it.
-	exhaustedEpoch = math.MaxInt32 - 2*catalog.EpochStride
+	exhaustedEpoch = catalog.MaxMovableEpoch
 )
 
 // AgePlan describes an old cluster; see age.go.

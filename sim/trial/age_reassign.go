@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"millrace/internal/limits"
 	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/node/config"
@@ -78,38 +77,22 @@ func (x *oldCluster) reassignUnderLoad(p *oldPartition) {
 	t.spending, t.onSend = m.spent, m.onSend
 	defer func() { t.spending, t.onSend = nil, nil }()
 	target := pickSome(x.d, []int32{1, 2, 4}, 3)
-	before, exceededTail := p.bytes, x.watch(limits.TailReads)
-	if !x.writeUntilReassigned(p, target, m) {
+	before := p.bytes
+	if !x.writeUntilReassigned(p, target) {
 		return
 	}
 	t.host.Log.Debug("age: reassigned", "topic", p.topic, "written", p.bytes-before, "sealed", m.sealed)
-
-	// The new leader fetches each byte, and sends it to its followers. Calls and entries add at most one more copy.
-	copies := int64(len(target) + 1)
-	limit := int64(maxSealedBytes)
-	if x.exempt(checks.ExemptSealedTail, exceededTail()) {
-		limit += copies * (p.bytes - before)
+	if m.sealed > maxSealedBytes {
+		x.violate(checks.A1, "the brokers sent %d bytes while %s was sealed, want at most %d",
+			m.sealed, p.topic, maxSealedBytes)
 	}
-	if p == x.aged && x.exempt(checks.ExemptSealedState, x.producerBytes() > 0) {
-		limit += copies * x.producerBytes()
-	}
-	if m.sealed > limit {
-		x.violate(checks.A1, "the brokers sent %d bytes while %s was sealed, want at most %d", m.sealed, p.topic, limit)
-	}
-}
-
-// watch returns a function that reports whether a broker has reached a limit since this call.
-func (x *oldCluster) watch(l limits.Limit) func() bool {
-	before := x.t.world.Reached()[l.Counter()]
-	return func() bool { return x.t.world.Reached()[l.Counter()] > before }
 }
 
 // writeUntilReassigned reassigns a partition, and writes one record for each poll of the result. It returns false if
-// the reassignment was refused, or cancelled because of a known defect.
-func (x *oldCluster) writeUntilReassigned(p *oldPartition, target []int32, m *sealMeter) bool {
+// the reassignment was refused.
+func (x *oldCluster) writeUntilReassigned(p *oldPartition, target []int32) bool {
 	const recordBytes = 1 << 10
-	exceededFrame := x.watch(limits.FrameBytes)
-	var exhausted, refused, stuck bool
+	var exhausted, refused bool
 	x.atLeader(p, "reassign", func(b *broker) error {
 		exhausted = x.c.Topic(p.topic).Partitions[0].LeaderEpoch > exhaustedEpoch
 		err := client.Reassign(x.c, b.addr(), p.topic, 0, target)
@@ -124,12 +107,6 @@ func (x *oldCluster) writeUntilReassigned(p *oldPartition, target []int32, m *se
 		if refused || x.assigned(p, target) == nil {
 			return nil
 		}
-		tooLarge := p == x.aged && x.producerBytes() > oldFrameBytes && exceededFrame()
-		x.stopped = x.exempt(checks.ExemptStateExceedsFrame, tooLarge)
-		stuck = x.exempt(checks.ExemptExhaustedEpoch, exhausted && m.isSealed())
-		if x.stopped || stuck {
-			return nil
-		}
 		b, err := x.leader(p)
 		if err != nil {
 			return err
@@ -140,14 +117,11 @@ func (x *oldCluster) writeUntilReassigned(p *oldPartition, target []int32, m *se
 		pending = x.next(p, recordBytes)
 		return x.assigned(p, target)
 	})
-	if stuck {
-		x.reassign(p, nil)
-	}
 	x.produce(p, pending)
-	return !stuck && !refused
+	return !refused
 }
 
-// reassign starts a reassignment, or cancels it if target is nil.
+// reassign starts a reassignment.
 func (x *oldCluster) reassign(p *oldPartition, target []int32) {
 	x.ask("reassign "+p.topic, func() error { return client.Reassign(x.c, x.c.Any(), p.topic, 0, target) })
 }
@@ -195,9 +169,6 @@ func (x *oldCluster) rejoinBesideCopy(large *oldPartition) {
 
 	// The repair may share its rate with the copy.
 	limit := 2*copyTime(missedBytes) + 2*time.Second
-	if x.exempt(checks.ExemptRepairAfterCopy, !x.plan.Throttled) {
-		limit += copyTime(large.bytes)
-	}
 	if took > limit {
 		x.violate(checks.A3, "%s had missed %d bytes, and rejoined the ISRs after %v, want at most %v",
 			b.node.Name(), missedBytes, took, limit)

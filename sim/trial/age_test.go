@@ -36,7 +36,7 @@ func TestOldClustersPassAndReachTheirLimits(t *testing.T) {
 			reached[name] += n
 		}
 	}
-	for _, l := range []limits.Limit{limits.TailReads, limits.FrameBytes, limits.Leaderships, limits.HistorySpans} {
+	for _, l := range []limits.Limit{limits.TailReads, limits.StateBytes, limits.Leaderships, limits.HistorySpans} {
 		if reached[l.Counter()] == 0 {
 			t.Errorf("got no run that reached %s, want some", l.Name)
 		}
@@ -50,14 +50,9 @@ func TestOldClustersFindKnownDefects(t *testing.T) {
 		exemption *checks.Exemption
 		age       AgePlan
 	}{
-		{checks.ExemptSealedTail, AgePlan{Ballast: ballastProducers}},
-		{checks.ExemptSealedState, AgePlan{Ballast: ballastProducers, Amount: producers[0]}},
 		{checks.ExemptRewrittenState, AgePlan{Ballast: ballastProducers, Amount: 5000}},
 		{checks.ExemptVerifiedSegments, AgePlan{Ballast: ballastCompacted, Amount: 200}},
-		{checks.ExemptRepairAfterCopy, AgePlan{Ballast: ballastProducers}},
-		{checks.ExemptStateExceedsFrame, AgePlan{Ballast: ballastProducers, Amount: producers[1]}},
 		{checks.ExemptStateFillsWAL, AgePlan{Ballast: ballastProducers, Amount: producers[2]}},
-		{checks.ExemptExhaustedEpoch, AgePlan{Ballast: ballastProducers, LeaderEpoch: exhaustedEpoch}},
 	} {
 		t.Run(c.exemption.Name, func(t *testing.T) {
 			const seeds = 6 // some defects depend on the order in which tasks run

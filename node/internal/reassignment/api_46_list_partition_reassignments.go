@@ -79,7 +79,7 @@ func (l *listing) add(m *catalog.Move) {
 		id := partition.ID{Topic: m.ID.Topic, Index: m.ID.Index}
 		if c, ok := l.set.ReplicaIn(m.From, id); ok {
 			told.Old = &c
-			told.ProducerLimit = l.set.ProducerLimit(id)
+			told.ProducerLimit = l.set.ProducerLimit(m.From, id)
 		}
 		if c, ok := l.set.ReplicaIn(m.To, id); ok {
 			told.New = &c

@@ -27,12 +27,6 @@ var (
 
 // The exemptions of an old cluster.
 var (
-	ExemptSealedTail = forgive("sealed-tail", A1,
-		"Once the reads of a tail have reached their limit, the records written during the copy may follow the seal.",
-		defect("A long reassignment ends in a long write outage."))
-	ExemptSealedState = forgive("sealed-state", A1,
-		"A partition's producer state may be sent once to each new replica while it is sealed.",
-		defect("A reassignment transfers all producer state while writes are stopped."))
 	ExemptRewrittenState = forgive("rewritten-state", A2,
 		"Each checkpoint may write a partition's producer state to the WAL again.",
 		defect("Every checkpoint rewrites all state of each partition that was written to."))
@@ -46,16 +40,7 @@ var (
 	ExemptLagReads = forgive("lag-reads", A2,
 		"The measurement of consumer lag may read more with more groups.",
 		defect("A new coordinator reads the log once for each group with lag."))
-	ExemptRepairAfterCopy = forgive("repair-after-copy", A3,
-		"A replica may also wait for the duration of an unthrottled copy.",
-		defect("A large copy keeps a restarted broker out of the ISRs of other topics."))
 	ExemptStateFillsWAL = forgive("state-fills-wal", A4,
 		"The run ends if requests fail while a WAL is full, and producer state takes over half of it.",
 		defect("State that fills the WAL stops the broker, also after a restart."))
-	ExemptStateExceedsFrame = forgive("state-exceeds-frame", A4,
-		"The run ends if the producer state of a partition that is being reassigned has exceeded a frame.",
-		defect("A partition with over 128 MiB of producer state cannot be reassigned."))
-	ExemptExhaustedEpoch = forgive("exhausted-epoch", A4,
-		"A reassignment is cancelled if its partition's leader epoch cannot be raised again.",
-		defect("A reassignment of a partition whose leader epoch is exhausted stops its writes."))
 )
