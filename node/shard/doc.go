@@ -237,7 +237,8 @@
 // The state of a share group in a partition (package queue) is replicated with the partition, from feature level 6 on
 // (queues.go). It changes only by entries: queue actions, a new log start, a drop. A checkpoint has a record for each
 // queue that changed, so an acknowledgement does not rewrite the partition's producers. Snapshots and the last prepare
-// of a migration carry the queues in the partition's manifest; actions are refused once the seal is admitted.
+// of a migration carry the queues in the partition's manifest, unless state records have carried them. Actions are
+// refused once the seal is admitted.
 //
 // Admission keeps every queue within its log. Actions are logged after the batches that they name, so a log that loses
 // its end loses those actions too. The size limits, and a full disk, refuse only actions that hand out or reopen
@@ -297,6 +298,7 @@
 //	               partition.Outline takes the place of the manifest
 //	history (27)   since level 8, with the home as well: the spans of the offsets that the next batch or import adds
 //	leadership (28) since level 9, alone in its entry, without a partition. In place of a move's number: a random id
+//	state (29)     since level 11: a chunk of a partition.StateDiff. A prepare without producers keeps that state
 //
 // State records of a shard in the WAL (u is an unsigned varint, z a zigzag varint, b a length-prefixed byte string):
 //

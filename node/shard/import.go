@@ -45,7 +45,7 @@ type Import struct {
 
 // Import replicates an import step. A partition has at most one in flight, so that admission can check it against the
 // applied state. A concurrent step, or one that does not continue that state, fails with OffsetConflict. The shard
-// retains hold until it is done with the batches.
+// retains hold until it is done with the batches. The caller waits for the WriteLimit of a moving partition.
 func (s *Shard) Import(id partition.ID, step Import, hold *host.Buffer) *Pending {
 	if place, held := s.migrating.Peek().Get(id); held {
 		s.host.Clock.Sleep(place.Traffic.Limit.Charge(s.host.Clock, len(step.Batches)))

@@ -178,7 +178,7 @@ func (a *admitter) refuseAction(p *hostedPartition, action *queue.Action) Result
 const queuesTooLarge = "the state of the share groups is at its size limit: " +
 	"finish open records, or delete unused share groups"
 
-// The limits on the size of all queues from feature level 7 on. A reassignment sends those of a partition in one frame.
+// The limits on the size of all queues from feature level 7 on. Below level 11, a partition's must fit one frame.
 const (
 	maxPartitionQueueBytes = 64 << 20
 	maxShardQueueBytes     = 128 << 20

@@ -178,6 +178,10 @@
 // catalog and of its shard's state, and [nextAction] is the only place that computes it. It acts only on an image that
 // is proven to be newer than its observation of the leadership.
 //
+// From level 11 on, new records are copied in further rounds of segments, and large producer and queue state as
+// differences (move_source.go, decision 78). The seal waits until little is left (mover_seal.go), and the source slows
+// producers that prevent that (move_gain.go).
+//
 // A node that has a replica in both shards hard-links the segments. An empty shard stops once the catalog has removed
 // it (removal.go).
 //
@@ -198,7 +202,8 @@
 //
 // A filler asks a shard which offsets a partition lacks. It salvages the valid batches of corrupt files and fetches the
 // rest from any member that has it. The shard accepts the finished files, which count as present from the next
-// checkpoint on. Package shard describes what a replica with an incomplete partition may do meanwhile.
+// checkpoint on. Package shard describes what a replica with an incomplete partition may do meanwhile. The most
+// urgent copies run (fill_urgency.go), and suspend the others (fill_schedule.go).
 //
 // Corruption is detected by readers, by the check before the first read after a start, and by a peer that received bad
 // bytes. The scrub, which reads everything once a day, finds the rest. A corrupt segment is verified, hidden from
@@ -304,6 +309,12 @@
 //	call 10, replace      since level 9, JSON both ways: the request of call 8, cluster, delayMs, obstacle; next (start, join, wait or
 //	                      ask-another), reason. A guest cannot know the level; an older release rejects the call.
 //	call 11, confirm      since level 9, JSON both ways: node; directory, reachable, complete (shard ids)
+//	call 12, capture      since level 11: as call 16, with flags (1 seal, 2 roll, 4 capture the state) | the caller's end z |
+//	                      version of its state u; response: for each, all z: missing bytes | unapplied bytes | state bytes |
+//	                      ns since the seal | chunks | version | producers | queues | ranges; then as call 16
+//	call 13, progress at  since level 11: as call 12; response as call 17, but complete only up to that end
+//	call 14, state        since level 11: as call 12, with the number of a chunk as end; response: the chunk
+//	call 15, copied       since level 11: as call 18; response: status
 //	call 16, source       version u8 (0) | the shard that partitions leave u | count u, { topic id 16 | index z | number of the move u |
 //	                      1 to seal it u8 } ...; response: version u8 (0) | count u, { shard.Stage u8; unless it is 0: leader epoch z |
 //	                      partition.Manifest b } ...

@@ -33,6 +33,8 @@
 //	actions   count u, { kind u8 | group b | epoch | start z | owner b | count u, span ... } ...
 //	span      first minus the end of the span before z | end minus first z | state + 8 × cause + 128 if undelivered u8
 //
+// A [Patch] is: group b | unless deleted: epoch | start z | next z | { skipped offsets z | owner b | range } ...
+//
 // State 5 is reserved for acknowledgements within transactions (KIP-1289). A decoder allocates in proportion to its
 // input, and rejects a queue that breaks an invariant.
 package queue

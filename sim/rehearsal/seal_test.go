@@ -258,7 +258,7 @@ func TestReplacementEndsBesideGreedyProducer(t *testing.T) {
 	for _, at := range []level.Level{level.Ten, level.Newest} {
 		c := sealCase{"small", ReplaceDisk, 1, 200e3, withGreed, 0}
 		p := c.plan()
-		p.Rate = 1e6
+		p.Rate, p.Stored = 1e6, 5e6
 		// Below level 11, the tail needs only the two fast brokers.
 		if w := runSealCase(t, c, p, at); at == level.Newest && !w.slowed {
 			t.Errorf("level %d: got no limit for the greedy producer, want one", at)
