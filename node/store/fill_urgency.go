@@ -53,7 +53,8 @@ func (f *filler) rankOf(j *fillJob) fillRank {
 	place, held := j.shard.Held(j.id)
 	progress := j.progress.Load()
 	switch {
-	case !held:
+	case !held || place.Log.Whole(): // its attempt only deletes the unfinished file
+		return fillRank{urgency: urgencyBlocking}
 	case place.Stage == shard.Arrived:
 		return fillRank{urgency: urgencyBlocking}
 	case place.Stage != shard.Incoming:
