@@ -126,6 +126,13 @@ var (
 		Action: "find the failed jobs in the workers' logs; to keep further ones, create a topic dlq.NAME with " +
 			"errors.deadletterqueue.group.enable=true, and set the group's errors.deadletterqueue.topic.name to it",
 	})
+	QueueRecordsSkipped = define(Kind{
+		Name: "queue-records-skipped", Severity: Warning,
+		Meaning: "Within the last hour, the first HTTP worker of a share group has started after existing records.",
+		Cause:   "the group had no queue in the topic, and share.auto.offset.reset is latest by default",
+		Action: "to run them, stop the workers and use `millrace group reset-offsets` with --to-earliest, which also " +
+			"repeats finished jobs; to leave them, set the group's share.auto.offset.reset=latest",
+	})
 	QueueNearRetention = define(Kind{
 		Name: "queue-near-retention", Severity: Warning, Meaning: "An unfinished record of a share group has used 80% of its retention.",
 		Cause: "the group is behind", Action: keepQueue + seeQueue,

@@ -102,6 +102,7 @@ var brings = [Newest + 1][]string{
 		"warnings of upsert tables about missing columns, and about rows that a snapshot did not repeat",
 	},
 	Eleven: {
+		"locks and retry delays that HTTP workers choose",
 		"topic creations that continue through a controller failure",
 	},
 }

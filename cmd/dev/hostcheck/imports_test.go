@@ -107,7 +107,7 @@ var importRules = map[string][]string{
 	// The simulated world knows nothing of what runs in it but the host interface; what drives a node through it lies below.
 	"sim":        {"node/host"},
 	"sim/client": {"node/host", "net/wire", "partition/batch"},
-	"sim/...":    {"internal/bucketio", "internal/adminapi", "internal/health", "internal/iceberg", "internal/iceberg/icebergtest", "internal/tablebackend", "internal/tabledata...", "node...", "net...", "partition...", "wal", "sim...", "linearizability"},
+	"sim/...":    {"internal/bucketio", "internal/httpmember", "internal/adminapi", "internal/health", "internal/iceberg", "internal/iceberg/icebergtest", "internal/tablebackend", "internal/tabledata...", "node...", "net...", "partition...", "wal", "sim...", "linearizability"},
 	// Chaos knows brokers as processes only.
 	"chaos...": {"linearizability", "internal/ctxtime"},
 

@@ -53,6 +53,9 @@ var (
 	Q17 = define("Q17", Queues,
 		"no offset without a record is locked",
 		"a queue stalls until locks expire, or gets false dead letters")
+	Q18 = define("Q18", Queues,
+		"no job is delivered before the lock or delay that a worker chose for it or its key has ended",
+		"a job runs twice at once, too early or out of order")
 )
 
 // Tiered storage and backups.
