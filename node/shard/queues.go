@@ -72,7 +72,7 @@ func (r *replica) trimQueues(id partition.ID, logStart int64) {
 //
 //	NOT_LEADER_OR_FOLLOWER      also once the partition is sealed: look up its leader again, and retry
 //	UNKNOWN_TOPIC_OR_PARTITION  the partition was deleted, or has left this shard
-//	KAFKA_STORAGE_ERROR         the disk is full, or the queues are at their size limit; never for Resolve, Archive or Close alone
+//	KAFKA_STORAGE_ERROR         the disk is full, or the queues are at their size limit; never for Resolve, Renew, Archive or Close alone
 //	OFFSET_OUT_OF_RANGE         a span of Take or Resolve ends beyond the log
 //	UNSUPPORTED_VERSION         the cluster is below feature level 6
 //	INVALID_REQUEST             an action is not valid, or they take more than a mebibyte
@@ -157,7 +157,7 @@ func (a *admitter) admitQueue(q *request, into *proposal) {
 }
 
 // refuseAction checks an action against the applied state, and returns a zero Result if it is allowed. Actions that
-// finish records or queues are exempt from the disk and size limits.
+// finish records or queues, or renew locks, are exempt from the disk and size limits.
 func (a *admitter) refuseAction(p *hostedPartition, action *queue.Action) Result {
 	end := int64(0)
 	for _, s := range action.Spans {
@@ -166,7 +166,7 @@ func (a *admitter) refuseAction(p *hostedPartition, action *queue.Action) Result
 	switch kind := action.Kind; {
 	case (kind == queue.Take || kind == queue.Resolve) && end > p.log.End():
 		return Result{Error: wire.ErrOffsetOutOfRange, Message: fmt.Sprintf("offset %d is beyond the end of the log", end-1)}
-	case kind == queue.Resolve || kind == queue.Archive || kind == queue.Close:
+	case kind == queue.Resolve || kind == queue.Archive || kind == queue.Close || kind == queue.Renew:
 	case !a.space.Coordinate:
 		return a.space.refusal()
 	case a.partitions.queues.tooLarge(p.id, action, end, a.o.level()):

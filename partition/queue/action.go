@@ -22,6 +22,8 @@ const (
 	Close
 	// Archive makes Archiving offsets Archived: their dead letters are written.
 	Archive
+	// Renew gives the records that Owner has locked the timer of their span. It needs feature level 11.
+	Renew
 )
 
 // Span is the offsets from First up to, but not including, End.
@@ -31,6 +33,9 @@ type Span struct {
 	State       State
 	Cause       Cause
 	Undelivered bool
+	// Millis and Until are the timer for Take, Renew, and a Resolve to Available. They need feature level 11.
+	Millis uint32
+	Until  int64
 }
 
 // Action is one change of a queue.
@@ -41,7 +46,7 @@ type Action struct {
 	Epoch Epoch
 	// Start is for Open and Reset.
 	Start int64
-	// Owner is for Take. If a Resolve has one, only records that this owner has locked change.
+	// Owner is for Take and Renew. If a Resolve has one, only records that this owner has locked change.
 	Owner string
 	// Spans take effect in order. Ascending spans are the cheapest.
 	Spans []Span
@@ -63,7 +68,7 @@ func Apply(q *Queue, a Action) *Queue {
 		if order >= 0 {
 			return nil
 		}
-	case Take, Resolve, Again, Archive:
+	case Take, Resolve, Again, Archive, Renew:
 		if q != nil && a.Epoch == q.Epoch {
 			return a.edit(q)
 		}
@@ -110,6 +115,7 @@ func (a *Action) change(r Range, s Span) Range {
 	switch {
 	case a.Kind == Take && r.State == Available:
 		r.State, r.Cause, r.Owner = Locked, NoCause, a.Owner
+		r = r.withTimer(s)
 		if r.Count < math.MaxInt16 {
 			r.Count++
 		}
@@ -117,7 +123,9 @@ func (a *Action) change(r Range, s Span) Range {
 		if s.Undelivered && r.Count > 0 {
 			r.Count--
 		}
-		return r.resolved(s.State, s.Cause)
+		return r.resolved(s.State, s.Cause).withTimer(s)
+	case a.Kind == Renew && r.State == Locked && r.Owner == a.Owner:
+		return r.withTimer(s)
 	case a.Kind == Again && r.State.Finished():
 		return r.resolved(Available, NoCause)
 	case a.Kind == Archive && r.State == Archiving:
@@ -129,6 +137,7 @@ func (a *Action) change(r Range, s Span) Range {
 // resolved returns the range in a state other than Locked, without the fields that this state does not have.
 func (r Range) resolved(state State, cause Cause) Range {
 	r.State, r.Cause, r.Owner = state, cause, ""
+	r.Millis, r.Until = 0, 0
 	if state.Finished() {
 		r.Count = 0
 	}

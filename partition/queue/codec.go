@@ -12,7 +12,8 @@ import (
 const (
 	stateMask       = 7
 	causeShift      = 3
-	causeMask       = 15
+	causeMask       = 7
+	flagTimer       = 64
 	flagUndelivered = 128
 )
 
@@ -68,7 +69,8 @@ func (q *Queue) Encode(b []byte) []byte {
 
 // appendRange appends a range without its owner.
 func appendRange(b []byte, r *Range) []byte {
-	b = append(binary.AppendUvarint(b, uint64(r.End-r.First)), byte(r.State)|byte(r.Cause)<<causeShift)
+	b = binary.AppendUvarint(b, uint64(r.End-r.First))
+	b = appendState(b, byte(r.State)|byte(r.Cause)<<causeShift, r.Millis, r.Until)
 	return binary.AppendUvarint(b, uint64(r.Count))
 }
 
@@ -111,7 +113,9 @@ func takeQueue(f *sections.Fields) *Queue {
 }
 
 func takeRange(f *sections.Fields, first int64, owners []string) Range {
-	offsets, state, count := f.Unsigned(), f.Byte(), f.Unsigned()
+	offsets := f.Unsigned()
+	state, millis, until := takeState(f)
+	count := f.Unsigned()
 	r := Range{First: first, End: first + int64(offsets), State: State(state & stateMask), Cause: Cause(state >> causeShift), Count: int16(count)}
 	valid := offsets > 0 && offsets <= uint64(math.MaxInt64-first) && count <= math.MaxInt16 && r.State <= Archived && r.Cause <= Aborted
 	if r.State != Locked {
@@ -121,7 +125,8 @@ func takeRange(f *sections.Fields, first int64, owners []string) Range {
 	} else {
 		valid = false
 	}
-	if !valid {
+	r = r.withTimer(Span{Millis: millis, Until: until})
+	if !valid || r.Until != until {
 		f.Fail()
 	}
 	return r
@@ -158,7 +163,7 @@ func (a *Action) Valid() bool {
 			return false
 		}
 	}
-	return a.Kind <= Archive
+	return a.Kind <= Renew
 }
 
 // EncodeActions appends valid actions to b.
@@ -174,7 +179,9 @@ func EncodeActions(b []byte, actions []Action) []byte {
 			if s.Undelivered {
 				state |= flagUndelivered
 			}
-			b, end = append(binary.AppendVarint(binary.AppendVarint(b, s.First-end), s.End-s.First), state), s.End
+			b = binary.AppendVarint(binary.AppendVarint(b, s.First-end), s.End-s.First)
+			b = appendState(b, state, s.Millis, s.Until)
+			end = s.End
 		}
 	}
 	return b
@@ -194,8 +201,11 @@ func DecodeActions(b []byte) ([]Action, error) {
 		for j := range a.Spans {
 			first := end + f.Signed()
 			end = first + f.Signed()
-			state := f.Byte()
-			a.Spans[j] = Span{first, end, State(state & stateMask), Cause(state >> causeShift & causeMask), state&flagUndelivered != 0}
+			state, millis, until := takeState(&f)
+			a.Spans[j] = Span{
+				First: first, End: end, State: State(state & stateMask), Cause: Cause(state >> causeShift & causeMask),
+				Undelivered: state&flagUndelivered != 0, Millis: millis, Until: until,
+			}
 		}
 		if !a.Valid() {
 			f.Fail()

@@ -1,5 +1,5 @@
 // Package queue is the replicated state of a queue: what one share group (KIP-932) has in one partition. It is pure:
-// package shard puts [Action] values into its entries, and every replica calls [Apply]. Timers, sessions and limits on
+// package shard puts [Action] values into its entries, and every replica calls [Apply]. Clocks, sessions and limits on
 // deliveries belong to the leader (package share).
 //
 // # State
@@ -32,6 +32,9 @@
 //	set       count u, queue ... ascending by group
 //	actions   count u, { kind u8 | group b | epoch | start z | owner b | count u, span ... } ...
 //	span      first minus the end of the span before z | end minus first z | state + 8 × cause + 128 if undelivered u8
+//
+// From feature level 11 on, a state byte with 64 added is followed by a timer: milliseconds u | end u. It is the lock
+// or delay that a worker has chosen. Apply only stores it, and the next change of state removes it.
 //
 // State 5 is reserved for acknowledgements within transactions (KIP-1289). A decoder allocates in proportion to its
 // input, and rejects a queue that breaks an invariant.

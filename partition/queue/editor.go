@@ -151,6 +151,9 @@ func (e *editor) push(r Range) {
 }
 
 func alike(a, b *Range) bool {
+	if a.Until != b.Until || a.Millis != b.Millis {
+		return false
+	}
 	return a.State == b.State && a.Count == b.Count && a.Cause == b.Cause && a.Owner == b.Owner
 }
 

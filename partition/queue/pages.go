@@ -19,6 +19,9 @@ func tallyOf(ranges []Range) tally {
 	t := tally{ranges: int32(len(ranges)), bytes: int32(rangeBytes * len(ranges))}
 	for i := range ranges {
 		r := &ranges[i]
+		if r.Until != 0 {
+			t.bytes += timerBytes
+		}
 		switch r.State {
 		case Locked:
 			t.locked += r.End - r.First
@@ -46,7 +49,7 @@ func (t *tally) add(o tally, sign int32) {
 type page struct {
 	first, end int64
 	tally
-	// data has for each range: offsets u | state + 8 × cause u8 | delivery count u | if Locked: owner b.
+	// data has for each range: what appendRange writes | if Locked: owner b.
 	data string
 }
 
@@ -78,7 +81,15 @@ func (p *page) uvarint(at int) (value int64, next int) {
 func (p *page) read(at int, r *Range) int {
 	offsets, at := p.uvarint(at)
 	state := p.data[at]
-	count, at := p.uvarint(at + 1)
+	at++
+	var millis, until int64
+	if state&flagTimer != 0 {
+		state &^= flagTimer
+		millis, at = p.uvarint(at)
+		until, at = p.uvarint(at)
+	}
+	r.Millis, r.Until = uint32(millis), until
+	count, at := p.uvarint(at)
 	r.First, r.End = r.End, r.End+offsets
 	r.State, r.Cause, r.Count, r.Owner = State(state&stateMask), Cause(state>>causeShift), int16(count), ""
 	if r.State != Locked {

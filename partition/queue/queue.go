@@ -67,6 +67,10 @@ type Range struct {
 	Cause Cause
 	// Count is the delivery count; 0 once the range is finished.
 	Count int16
+	// Millis and Until are the timer of a Locked or Available range: the length of the lock or delay that a worker has
+	// chosen, and its end in milliseconds since 1970. Until is 0 without one. They are no struct, which would be padded.
+	Millis uint32
+	Until  int64
 	// Owner is the member that holds the lock; empty unless the range is Locked.
 	Owner string
 }
@@ -137,6 +141,7 @@ type usage struct {
 const (
 	queueBytes = 64
 	rangeBytes = 12
+	timerBytes = 10
 )
 
 func (q *Queue) usage() usage {
