@@ -92,6 +92,9 @@ func (g Gateway) RequireLevelSeven() error { return g.requireLevel(level.Seven) 
 // RequireQueues returns an error until the feature level ensures that all brokers serve queues over HTTP.
 func (g Gateway) RequireQueues() error { return g.requireLevel(level.Ten) }
 
+// RequireQueueTimes returns an error until the feature level lets HTTP workers choose locks and delays.
+func (g Gateway) RequireQueueTimes() error { return g.requireLevel(level.Eleven) }
+
 func (g Gateway) requireLevel(needed level.Level) error {
 	if at := partsOf(g.b).core.Store.Catalog().Level(); at < needed {
 		return errors.New(level.Refusal(needed, at))

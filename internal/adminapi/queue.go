@@ -106,6 +106,8 @@ type Counts struct {
 	// dead letter topic has given up, if it has within the last hour. Both are set in totals only.
 	Expiring int64 `json:"expiringLocks,omitempty"`
 	GivenUp  int64 `json:"givenUp,omitempty"`
+	// Skipped counts the offsets that a first HTTP receive has started after within the last hour, in totals only.
+	Skipped int64 `json:"skipped,omitempty"`
 }
 
 // Add adds other counts, and keeps the oldest failure.
@@ -117,6 +119,7 @@ func (c *Counts) Add(o Counts) {
 	c.Removed += o.Removed
 	c.Expiring += o.Expiring
 	c.GivenUp += o.GivenUp
+	c.Skipped += o.Skipped
 	if o.LetterReason != "" && (c.LetterReason == "" || o.LetterSince.Before(c.LetterSince)) {
 		c.LetterReason, c.LetterSince = o.LetterReason, o.LetterSince
 	}
@@ -219,6 +222,8 @@ type QueueRange struct {
 	// DueInMs is the time until an available range may be delivered, after its back-off or at its timestamp.
 	DueInMs     int64 `json:"dueInMs,omitempty"`
 	ByTimestamp bool  `json:"byTimestamp,omitempty"`
+	// ChosenMs is the length of the lock or delay, if a worker has chosen it.
+	ChosenMs int64 `json:"chosenMs,omitempty"`
 	// BehindKey is set if each record of an available range waits for another of its key. It describes the first.
 	BehindKey *QueueKeyWait `json:"behindKey,omitempty"`
 }

@@ -127,6 +127,10 @@ func OfQueue(broker int32, t adminapi.QueueTotals) (found []Problem) {
 		message := name + " has given up " + human.Count(int(t.GivenUp), "record") + " without a dead letter"
 		found = append(found, QueueRecordsGivenUp.Problem(s, message+where))
 	}
+	if t.Skipped > 0 {
+		message := name + " has skipped " + human.Count(int(t.Skipped), "record") + " from before its first receive"
+		found = append(found, QueueRecordsSkipped.Problem(s, message+where))
+	}
 	if t.RetentionUsed >= nearRetention {
 		cause := fmt.Sprintf("the first of them is at %.0f%% of its retention limit", 100*t.RetentionUsed)
 		found = append(found, QueueNearRetention.Because(s, "retention is about to remove unfinished records of "+name+where, cause))

@@ -39,3 +39,17 @@ func Is(id string) bool { return len(id) == length && strings.HasPrefix(id, Pref
 func BelongsTo(id, user, group string) bool {
 	return Is(id) && id == withHash(id[:nonceEnd], user, group)
 }
+
+// topicBytes is how much of a topic's ID a nonce can begin with: one group of base64, which leaves 64 random bits.
+const topicBytes = 3
+
+// ForTopic returns the nonce with a mark of the topic whose records its ID will lock.
+func (n Nonce) ForTopic(topicID [16]byte) Nonce {
+	copy(n[:], topicID[len(topicID)-topicBytes:])
+	return n
+}
+
+// IsForTopic reports whether an ID has the mark of a topic. It detects mistakes, and is no protection.
+func IsForTopic(id string, topicID [16]byte) bool {
+	return strings.HasPrefix(id, Prefix+base64.RawURLEncoding.EncodeToString(topicID[len(topicID)-topicBytes:]))
+}

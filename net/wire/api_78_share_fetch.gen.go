@@ -18,6 +18,8 @@ type ShareFetchRequest struct {
 	IsRenewAck          bool // versions 2+
 	Topics              []ShareFetchRequestFetchTopic
 	ForgottenTopicsData []ShareFetchRequestForgottenTopic
+	MillraceLockMs      int64  // tag 19794
+	MillraceHolder      string // tag 19795
 }
 
 // NewShareFetchRequest returns one with the schema's defaults.
@@ -53,7 +55,18 @@ func (m *ShareFetchRequest) Decode(r *Reader, version int16) {
 	}
 	m.Topics = decodeArray[ShareFetchRequestFetchTopic](r, version, 18, false)
 	m.ForgottenTopicsData = decodeArray[ShareFetchRequestForgottenTopic](r, version, 18, false)
-	r.skipTagged()
+	for n := r.taggedCount(); n > 0 && r.err == nil; n-- {
+		switch tag, outer := r.beginTagged(); {
+		case tag == 19794:
+			m.MillraceLockMs = r.Int64()
+			r.endTagged(outer)
+		case tag == 19795:
+			m.MillraceHolder = r.String()
+			r.endTagged(outer)
+		default:
+			r.skipToEnd(outer)
+		}
+	}
 }
 
 // Encode appends that version to w; fields that it lacks are left out.
@@ -73,7 +86,24 @@ func (m *ShareFetchRequest) Encode(w *Writer, version int16) {
 	}
 	encodeArray(w, version, m.Topics, false)
 	encodeArray(w, version, m.ForgottenTopicsData, false)
-	w.noTagged()
+	n := 0
+	if m.MillraceLockMs != 0 {
+		n++
+	}
+	if m.MillraceHolder != "" {
+		n++
+	}
+	w.taggedCount(n)
+	if m.MillraceLockMs != 0 {
+		at := w.beginTagged(19794)
+		w.Int64(m.MillraceLockMs)
+		w.endTagged(at)
+	}
+	if m.MillraceHolder != "" {
+		at := w.beginTagged(19795)
+		w.String(m.MillraceHolder)
+		w.endTagged(at)
+	}
 }
 
 // ShareFetchRequestFetchTopic is a part of ShareFetchRequest.
@@ -281,6 +311,8 @@ type ShareFetchResponsePartitionData struct {
 	CurrentLeader           ShareFetchResponseLeaderIdAndEpoch
 	Records                 Records
 	AcquiredRecords         []ShareFetchResponseAcquiredRecords
+	MillraceReady           int64 // tag 19794
+	MillraceSkipped         int64 // tag 19795
 }
 
 // NewShareFetchResponsePartitionData returns one with the schema's defaults.
@@ -301,7 +333,18 @@ func (m *ShareFetchResponsePartitionData) decode(r *Reader, version int16) {
 	m.CurrentLeader.decode(r, version)
 	m.Records = r.Records(false)
 	m.AcquiredRecords = decodeArray[ShareFetchResponseAcquiredRecords](r, version, 19, false)
-	r.skipTagged()
+	for n := r.taggedCount(); n > 0 && r.err == nil; n-- {
+		switch tag, outer := r.beginTagged(); {
+		case tag == 19794:
+			m.MillraceReady = r.Int64()
+			r.endTagged(outer)
+		case tag == 19795:
+			m.MillraceSkipped = r.Int64()
+			r.endTagged(outer)
+		default:
+			r.skipToEnd(outer)
+		}
+	}
 }
 
 func (m *ShareFetchResponsePartitionData) encode(w *Writer, version int16) {
@@ -313,7 +356,24 @@ func (m *ShareFetchResponsePartitionData) encode(w *Writer, version int16) {
 	m.CurrentLeader.encode(w, version)
 	w.Records(m.Records, false)
 	encodeArray(w, version, m.AcquiredRecords, false)
-	w.noTagged()
+	n := 0
+	if m.MillraceReady != 0 {
+		n++
+	}
+	if m.MillraceSkipped != 0 {
+		n++
+	}
+	w.taggedCount(n)
+	if m.MillraceReady != 0 {
+		at := w.beginTagged(19794)
+		w.Int64(m.MillraceReady)
+		w.endTagged(at)
+	}
+	if m.MillraceSkipped != 0 {
+		at := w.beginTagged(19795)
+		w.Int64(m.MillraceSkipped)
+		w.endTagged(at)
+	}
 }
 
 // ShareFetchResponseLeaderIdAndEpoch is a part of ShareFetchResponse.

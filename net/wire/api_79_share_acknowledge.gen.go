@@ -9,6 +9,8 @@ type ShareAcknowledgeRequest struct {
 	ShareSessionEpoch int32
 	IsRenewAck        bool // versions 2+
 	Topics            []ShareAcknowledgeRequestAcknowledgeTopic
+	MillraceLockMs    int64 // tag 19794
+	MillraceDelay     int64 // tag 19795
 }
 
 // NewShareAcknowledgeRequest returns one with the schema's defaults.
@@ -37,7 +39,18 @@ func (m *ShareAcknowledgeRequest) Decode(r *Reader, version int16) {
 		m.IsRenewAck = r.Bool()
 	}
 	m.Topics = decodeArray[ShareAcknowledgeRequestAcknowledgeTopic](r, version, 18, false)
-	r.skipTagged()
+	for n := r.taggedCount(); n > 0 && r.err == nil; n-- {
+		switch tag, outer := r.beginTagged(); {
+		case tag == 19794:
+			m.MillraceLockMs = r.Int64()
+			r.endTagged(outer)
+		case tag == 19795:
+			m.MillraceDelay = r.Int64()
+			r.endTagged(outer)
+		default:
+			r.skipToEnd(outer)
+		}
+	}
 }
 
 // Encode appends that version to w; fields that it lacks are left out.
@@ -50,7 +63,24 @@ func (m *ShareAcknowledgeRequest) Encode(w *Writer, version int16) {
 		w.Bool(m.IsRenewAck)
 	}
 	encodeArray(w, version, m.Topics, false)
-	w.noTagged()
+	n := 0
+	if m.MillraceLockMs != 0 {
+		n++
+	}
+	if m.MillraceDelay != 0 {
+		n++
+	}
+	w.taggedCount(n)
+	if m.MillraceLockMs != 0 {
+		at := w.beginTagged(19794)
+		w.Int64(m.MillraceLockMs)
+		w.endTagged(at)
+	}
+	if m.MillraceDelay != 0 {
+		at := w.beginTagged(19795)
+		w.Int64(m.MillraceDelay)
+		w.endTagged(at)
+	}
 }
 
 // ShareAcknowledgeRequestAcknowledgeTopic is a part of ShareAcknowledgeRequest.
@@ -235,6 +265,8 @@ type ShareAcknowledgeResponsePartitionData struct {
 	ErrorCode      ErrorCode
 	ErrorMessage   *string // nullable
 	CurrentLeader  ShareAcknowledgeResponseLeaderIdAndEpoch
+	MillraceLockMs int64 // tag 19794
+	MillraceState  int64 // tag 19795
 }
 
 // NewShareAcknowledgeResponsePartitionData returns one with the schema's defaults.
@@ -253,7 +285,18 @@ func (m *ShareAcknowledgeResponsePartitionData) decode(r *Reader, version int16)
 	m.ErrorCode = r.ErrorCode()
 	m.ErrorMessage = r.NullableString(true)
 	m.CurrentLeader.decode(r, version)
-	r.skipTagged()
+	for n := r.taggedCount(); n > 0 && r.err == nil; n-- {
+		switch tag, outer := r.beginTagged(); {
+		case tag == 19794:
+			m.MillraceLockMs = r.Int64()
+			r.endTagged(outer)
+		case tag == 19795:
+			m.MillraceState = r.Int64()
+			r.endTagged(outer)
+		default:
+			r.skipToEnd(outer)
+		}
+	}
 }
 
 func (m *ShareAcknowledgeResponsePartitionData) encode(w *Writer, version int16) {
@@ -261,7 +304,24 @@ func (m *ShareAcknowledgeResponsePartitionData) encode(w *Writer, version int16)
 	w.ErrorCode(m.ErrorCode)
 	w.NullableString(m.ErrorMessage, true)
 	m.CurrentLeader.encode(w, version)
-	w.noTagged()
+	n := 0
+	if m.MillraceLockMs != 0 {
+		n++
+	}
+	if m.MillraceState != 0 {
+		n++
+	}
+	w.taggedCount(n)
+	if m.MillraceLockMs != 0 {
+		at := w.beginTagged(19794)
+		w.Int64(m.MillraceLockMs)
+		w.endTagged(at)
+	}
+	if m.MillraceState != 0 {
+		at := w.beginTagged(19795)
+		w.Int64(m.MillraceState)
+		w.endTagged(at)
+	}
 }
 
 // ShareAcknowledgeResponseLeaderIdAndEpoch is a part of ShareAcknowledgeResponse.

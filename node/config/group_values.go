@@ -50,6 +50,12 @@ func (g GroupValues) Int(name string) int64 {
 	return min(max(n, least), most)
 }
 
+// Overrides reports whether the group has its own value of a config.
+func (g GroupValues) Overrides(name string) bool {
+	_, own := g.overrides.Get(name)
+	return own
+}
+
 // Bool returns a Boolean config.
 func (g GroupValues) Bool(name string) bool { return g.String(name) == "true" }
 

@@ -43,7 +43,7 @@ var shareBrokerKeys = []Key{
 	{Name: "group.share.max.partition.max.record.locks", Kind: Int, Removes: Never, Default: "4000", Fixed: true, check: between(2000, 10_000),
 		Doc: maximumOf + "share.partition.max.record.locks."},
 	{Name: "group.share.max.record.lock.duration.ms", Kind: Int, Removes: Never, Default: "60000", Fixed: true, check: between(30_000, 3_600_000),
-		Doc: maximumOf + "share.record.lock.duration.ms."},
+		Doc: maximumOf + "share.record.lock.duration.ms. If set, it also limits the locks that HTTP workers choose."},
 	{Name: "group.share.max.session.timeout.ms", Kind: Int, Removes: Never, Default: "60000", Fixed: true, check: atLeast(1), Doc: maximumOf + "share.session.timeout.ms."},
 	{Name: "group.share.max.share.sessions", Kind: Int, Removes: Never, Default: "2000", Fixed: true, check: atLeast(1), Doc: "Maximum number of share sessions on a broker."},
 	{Name: "group.share.max.size", Kind: Int, Removes: Never, Default: "200", Fixed: true, check: between(1, 1000), Doc: "Maximum number of members in a share group."},
@@ -72,7 +72,8 @@ var shareGroupKeys = []Key{
 	{Name: deadLetterTopic, Kind: String, Removes: Never, Since: level.Six, Default: "",
 		Doc: "Dead letter topic of the share group, for records that are rejected or reach the delivery limit. Empty means none."},
 	{Name: shareBackoffMax, Kind: Int, Removes: Never, Since: level.Six, Default: "300000", check: atLeast(0), unlisted: true,
-		Doc: "Maximum delay before a record is redelivered." + schemaConfig},
+		Doc: "Maximum delay before a record is redelivered. " +
+			"If set, it also limits the delays that HTTP workers choose." + schemaConfig},
 	{Name: shareBackoff, Kind: Int, Removes: Never, Since: level.Six, Default: "0", check: atLeast(0), unlisted: true,
 		Doc: "Delay before the first redelivery of a released or expired record. It doubles with each further delivery; 0 redelivers at once." + schemaConfig},
 	{Name: ShareOrder, Kind: String, Removes: Never, Since: level.Nine, Default: "none", check: oneOf("key", "none"), unlisted: true,

@@ -14,8 +14,9 @@
 //
 // # Locks
 //
-// Holder and delivery count are replicated; deadlines are not. A new leader gives each lock that it finds a full duration, and
-// each released record its full back-off. It cannot know whether the holder ever received the record, so the end of an inherited
+// Holder and delivery count are replicated, and so are the locks and delays that workers have chosen (chosen.go). A new
+// leader continues those by its wall clock. It gives each other lock a full duration, and each other released record
+// its full back-off. It cannot know whether the holder ever received the record, so the end of an inherited
 // lock never archives it.
 //
 // share.partition.max.record.locks counts locked records, not the distance from the first unfinished record to the last. A record

@@ -21,6 +21,8 @@ type Subscription struct {
 	// Start is where such a queue begins: an altered offset, 0 for a partition that was added after the group subscribed, or
 	// StartByConfig.
 	Start int64
+	// ByConfig is set by a leader that has replaced StartByConfig with an offset.
+	ByConfig bool `json:"-"`
 }
 
 // StartByConfig says that share.auto.offset.reset decides where a queue begins.

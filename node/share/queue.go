@@ -72,6 +72,7 @@ type Queue struct {
 	// order is nil unless the queue is open and ordered. replays counts the replays in flight.
 	order   *keyOrder
 	replays int
+	wall    wallTime
 }
 
 const maxOrigins = 10_000
@@ -95,7 +96,10 @@ func (q *Queue) Update(applied *queue.Queue, c Config, now host.Instant) {
 	switch {
 	case applied == was:
 	case applied == nil || was == nil || applied.Epoch != was.Epoch:
-		*q = Queue{config: c, applied: applied, generation: q.generation + 1, next: host.Never, replays: q.replays}
+		*q = Queue{
+			config: c, applied: applied, generation: q.generation + 1, next: host.Never,
+			replays: q.replays, wall: q.wall,
+		}
 		if applied != nil {
 			q.inherit(now)
 		}
@@ -125,6 +129,8 @@ func (q *Queue) inherit(now host.Instant) {
 	for r := range q.applied.Scan(0) {
 		s := Span{r.First, r.End}
 		switch {
+		case r.Until != 0:
+			q.inheritTimer(r)
 		case r.State == queue.Locked:
 			q.setLock(s, lock{owner: r.Owner, deadline: now.Add(q.config.LockDuration), inherited: true, origin: s})
 		case r.State == queue.Available && r.Count > 0 && r.Cause != queue.NoCause:

@@ -2,6 +2,7 @@ package share
 
 import (
 	"slices"
+	"time"
 
 	"millrace/net/wire"
 	"millrace/node/host"
@@ -13,10 +14,16 @@ import (
 // It succeeds only if the member holds every offset now. Kafka's rules also accept offsets below the start, which would
 // report success for a record that another member has finished. The type Gap returns records that never reached a
 // worker: their delivery does not count. INVALID_CONFIG means that the group does not allow renewals.
-func (q *Queue) AcknowledgeSessionless(member string, acks []Ack, now host.Instant) (*Write, wire.ErrorCode) {
+//
+// LEADER_NOT_AVAILABLE asks for another attempt, since a write of these offsets is in flight. It may be a renewal,
+// after which the member still holds them.
+func (q *Queue) AcknowledgeSessionless(member string, acks []Ack, t Times, now host.Instant) (*Write, wire.ErrorCode) {
 	for _, a := range acks {
 		if a.Type == Renew && !q.config.Renew {
 			return nil, wire.ErrInvalidConfig
+		}
+		if q.busy.overlaps(a.Span) {
+			return nil, wire.ErrLeaderNotAvailable
 		}
 		if q.applied == nil || q.checkAck(member, a, false, now) != wire.ErrNone {
 			return nil, wire.ErrInvalidRecordState
@@ -28,8 +35,15 @@ func (q *Queue) AcknowledgeSessionless(member string, acks []Ack, now host.Insta
 			}
 		}
 	}
+	if d := q.RenewalLock(acks, t); d > 0 {
+		return q.renewFor(member, acks, d)
+	}
 	if !slices.ContainsFunc(acks, func(a Ack) bool { return a.Type == Gap }) {
-		return q.Acknowledge(member, acks, false, now)
+		w, code := q.Acknowledge(member, acks, false, now)
+		if w != nil && t.Delay != nil {
+			q.chooseDelay(w, *t.Delay)
+		}
+		return w, code
 	}
 	w := q.newWrite()
 	for _, a := range acks {
@@ -39,4 +53,28 @@ func (q *Queue) AcknowledgeSessionless(member string, acks []Ack, now host.Insta
 		q.add(w, queue.Resolve, member, q.afterLock(a.Span, 0, lock{end: undelivered}))
 	}
 	return q.begin(w), wire.ErrNone
+}
+
+// renewFor returns the write that renews a member's locks for a chosen time.
+func (q *Queue) renewFor(member string, acks []Ack, d time.Duration) (*Write, wire.ErrorCode) {
+	w := q.newWrite()
+	for _, a := range acks {
+		if a.Type != Renew {
+			return nil, wire.ErrInvalidRequest
+		}
+		q.add(w, queue.Renew, member, q.timed(queue.Span{First: a.First, End: a.End}, d))
+	}
+	return q.begin(w), wire.ErrNone
+}
+
+// Finished reports whether an open queue will deliver none of the acknowledged offsets again, short of a replay.
+func (q *Queue) Finished(acks []Ack) bool {
+	for _, a := range acks {
+		for _, r := range q.ranges(a.Span) {
+			if r.State == queue.Available || r.State == queue.Locked {
+				return false
+			}
+		}
+	}
+	return true
 }

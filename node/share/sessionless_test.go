@@ -23,7 +23,7 @@ func checkSessionless(t *testing.T) error {
 		{"a", []Ack{of(1, 1, Gap), of(2, 2, Accept)}, wire.ErrInvalidRequest},
 		{"a", []Ack{of(1, 1, Gap)}, wire.ErrNone},
 	} {
-		w, code := s.q.AcknowledgeSessionless(step.member, step.acks, s.now)
+		w, code := s.q.AcknowledgeSessionless(step.member, step.acks, Times{}, s.now)
 		if code != step.want {
 			return fmt.Errorf("%s acknowledges %v: got %v, want %v", step.member, step.acks, code, step.want)
 		}

@@ -110,6 +110,9 @@ func (q *Queue) Complete(w *Write, applied bool, now host.Instant) (acquired []D
 			if applied && a.Kind == queue.Resolve {
 				q.resolved(s, now)
 			}
+			if applied && a.Kind == queue.Renew {
+				q.renewed(Span{s.First, s.End}, now)
+			}
 		}
 	}
 	acquired = q.beginLocks(w, applied, now)
@@ -149,6 +152,8 @@ func (q *Queue) resolved(s queue.Span, now host.Instant) {
 	for part, r := range q.ranges(whole) {
 		switch {
 		case r.State != queue.Available:
+		case r.Until != 0:
+			q.delayUntil(part, now.Add(timerLength(r)), now)
 		case s.Undelivered || r.Count == 0:
 			q.waits.set(part, noWait)
 		default:
@@ -176,7 +181,7 @@ func (q *Queue) beginLocks(w *Write, applied bool, now host.Instant) (acquired [
 			acquired = append(acquired, Delivery{part, r.Count})
 			w.Load.lock(part.Len(), now)
 			for piece, origin := range q.origins.pieces(part) {
-				l := lock{owner: w.member, deadline: now.Add(q.config.LockDuration), origin: part, load: w.Load}
+				l := lock{owner: w.member, deadline: now.Add(q.lockDuration(r)), origin: part, load: w.Load}
 				if origin != nil && r.Count > 1 {
 					l.origin = *origin
 				}

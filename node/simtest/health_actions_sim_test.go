@@ -66,6 +66,7 @@ var actionCases = map[*health.Kind]actionCase{
 	health.QueueKeyLimit:       {cause: exceedKeyLimit},
 	health.QueueLocksExpiring:  {cause: outlastLocks},
 	health.QueueRecordsGivenUp: {cause: rejectWithoutLetter},
+	health.QueueRecordsSkipped: {cause: receiveWithoutQueue},
 	health.QueueNearRetention:  {cause: approachQueueRetention},
 	health.QueueRecordsRemoved: {cause: removeUnfinishedRecords},
 }

@@ -31,6 +31,15 @@ var extensions = []struct {
 	{"OffsetCommitValue", "", schemaField{Name: "MillraceOrigin", Type: "bytes"}},
 	// The expected offset plus one, so that the zero value of the structure is an unconditional produce.
 	{"ProduceRequest", "PartitionProduceData", schemaField{Name: "MillraceExpect", Type: "int64", Default: []byte("0")}},
+	// Package httpmember describes the fields of share requests, and has their tags.
+	{"ShareFetchRequest", "", schemaField{Name: "MillraceLockMs", Type: "int64"}},
+	{"ShareFetchRequest", "", schemaField{Name: "MillraceHolder", Type: "string"}},
+	{"ShareFetchResponse", "PartitionData", schemaField{Name: "MillraceReady", Type: "int64"}},
+	{"ShareFetchResponse", "PartitionData", schemaField{Name: "MillraceSkipped", Type: "int64"}},
+	{"ShareAcknowledgeRequest", "", schemaField{Name: "MillraceLockMs", Type: "int64"}},
+	{"ShareAcknowledgeRequest", "", schemaField{Name: "MillraceDelay", Type: "int64"}},
+	{"ShareAcknowledgeResponse", "PartitionData", schemaField{Name: "MillraceLockMs", Type: "int64"}},
+	{"ShareAcknowledgeResponse", "PartitionData", schemaField{Name: "MillraceState", Type: "int64"}},
 }
 
 const extensionTag = 19794 // "MR"

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	"millrace/internal/httpmember"
 	"millrace/net/wire"
 	"millrace/node/group/kind"
 )
@@ -154,7 +155,10 @@ func (g *group) updateEpoch(env *kind.Env, out *kind.Outcome, m member, why stri
 // updateTarget computes the target assignment for a group epoch if that is due. It returns the target of m and its epoch.
 func (g *group) updateTarget(env *kind.Env, out *kind.Outcome, m member, epoch int32) (assignment, int32) {
 	target, has := g.targets[m.id]
-	if has && (g.AssignmentEpoch >= epoch || g.AssignedWithin(env.Settings.Duration(assignmentInterval), env.WallMillis)) {
+	recent := g.AssignedWithin(env.Settings.Duration(assignmentInterval), env.WallMillis)
+	// A member of the HTTP server adds a topic for a receive that waits meanwhile, as it would for a join.
+	awaited := httpmember.Is(m.id) && !slices.Equal(m.topics, g.members[m.id].topics)
+	if has && (g.AssignmentEpoch >= epoch || (recent && !awaited)) {
 		return target, g.AssignmentEpoch
 	}
 	members := g.membersWith(m)

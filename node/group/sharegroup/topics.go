@@ -24,6 +24,7 @@ type topicState struct {
 	name string
 	// A member first subscribed at epoch, when the topic had initial partitions. partitions is their number when a member last
 	// subscribed. Both are 0 if there is no subscription, and initial is 0 for a topic that was created after it.
+	// Partitions from initial on start at their first record.
 	epoch               kind.Position
 	initial, partitions int32
 	orders              []order // sorted by partition
@@ -158,20 +159,24 @@ func (g *group) putTopics(out *kind.Outcome, changed map[wire.UUID]*topicState) 
 func (g *group) subscribe(env *kind.Env, out *kind.Outcome, topics []kind.Topic) {
 	changed := map[wire.UUID]*topicState{}
 	for _, topic := range topics {
-		t := *g.topic(topic.ID)
-		if t.partitions >= topic.Partitions && t.name == topic.Name {
-			continue
+		if t := g.topic(topic.ID); t.partitions < topic.Partitions || t.name != topic.Name {
+			changed[topic.ID] = g.subscribed(env, topic)
 		}
-		if t.partitions == 0 {
-			t.epoch, t.initial = env.Position, topic.Partitions
-			if g.awaited(topic.Name) {
-				t.initial = 0
-			}
-		}
-		t.name, t.partitions = topic.Name, max(t.partitions, topic.Partitions)
-		changed[topic.ID] = &t
 	}
 	g.putTopics(out, changed)
+}
+
+// subscribed returns a copy of a topic's state that has all its partitions.
+func (g *group) subscribed(env *kind.Env, topic kind.Topic) *topicState {
+	t := *g.topic(topic.ID)
+	if t.partitions == 0 {
+		t.epoch, t.initial = env.Position, topic.Partitions
+		if g.awaited(topic.Name) {
+			t.initial = 0
+		}
+	}
+	t.name, t.partitions = topic.Name, max(t.partitions, topic.Partitions)
+	return &t
 }
 
 // awaited reports whether a stored member subscribes to a topic. If the group has no state for that topic, it was

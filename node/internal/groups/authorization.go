@@ -22,7 +22,8 @@ func requiredOperation(r group.Request) (access.Operation, bool) {
 		return access.Delete, true
 	case *group.KindRequest:
 		switch r.Body.(type) {
-		case *sharegroup.Heartbeat, *sharegroup.AlterOffsets, *streamsgroup.Heartbeat, *streamsgroup.UpdateDescription:
+		case *sharegroup.Heartbeat, *sharegroup.AlterOffsets, *sharegroup.Subscribe,
+			*streamsgroup.Heartbeat, *streamsgroup.UpdateDescription:
 			return access.Read, true
 		case *sharegroup.Describe, *sharegroup.ListQueues, *streamsgroup.Describe:
 			return access.Describe, true

@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"millrace/internal/adminapi"
 	"millrace/node/access"
 	"millrace/node/coordinator"
 	"millrace/node/group"
@@ -68,6 +69,10 @@ func New(b *core.Broker) *Service {
 			core.NewRoute(read.And(access.Topic, access.Read), s.alterShareGroupOffsets, 0, 0).Since(level.Six),
 			core.NewRoute(remove.And(access.Topic, access.Read), s.deleteShareGroupOffsets, 0, 0).Since(level.Six),
 			core.NewRoute(read, s.updateTopologyDescription, 0, 0).Since(level.Six),
+		},
+		AdminCalls: []core.AdminCall{
+			core.AdminPerResource(adminapi.CallQueueSubscribe, read.And(access.Topic, access.Read), s.subscribeQueue).
+				Since(level.Six),
 		},
 		PeerCalls: []core.PeerCall{core.JSONCall(callSubscription, s.serveSubscription)},
 		Coordinators: []core.CoordinatorType{{

@@ -52,6 +52,7 @@ func (s *Service) adminCalls() []core.AdminCall {
 		core.AdminPerResource(adminapi.CallQueueDescribe, describe, s.serveDescribe),
 		core.AdminPerResource(adminapi.CallQueueExplain, describe, withReport(s.explain)),
 		core.AdminPerResource(adminapi.CallQueueReplay, read, withReport(s.replay)),
+		core.AdminPerResource(adminapi.CallQueueOpen, read, s.open),
 	}
 }
 
@@ -116,7 +117,7 @@ func (s *Service) totals() (list []Totals) {
 		counts := letters[[2]string{t.Group, t.Topic}]
 		counts.Locked, counts.Delayed, counts.BehindKey = t.Locked, t.Delayed, t.BehindKey
 		counts.Blocked, counts.KeyLimit, counts.RetentionUsed = t.Blocked, t.KeyLimit, t.RetentionUsed
-		counts.Expiring, counts.GivenUp = t.Expiring, t.GivenUp
+		counts.Expiring, counts.GivenUp, counts.Skipped = t.Expiring, t.GivenUp, t.Skipped
 		if s.broker.Host.Clock.Wall().Sub(t.RemovedAt) < shares.RemovalReported {
 			counts.Removed = t.Removed
 		}

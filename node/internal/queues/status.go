@@ -1,6 +1,8 @@
 package queues
 
 import (
+	"cmp"
+
 	"millrace/internal/adminapi"
 	"millrace/net/wire"
 	"millrace/node/access"
@@ -102,6 +104,7 @@ func (s *Service) status(c *core.Request, group string, t *catalog.Topic, index 
 
 func newRange(r shares.RangeStatus, c *share.Config) Range {
 	out := Range{First: r.First, Last: r.End - 1, State: r.State.String(), Deliveries: r.Count, DueInMs: r.DueIn.Milliseconds(), ByTimestamp: r.ByTimestamp}
+	out.ChosenMs = int64(r.Millis)
 	if r.Cause != queue.NoCause {
 		out.Cause = r.Cause.String()
 	}
@@ -110,7 +113,8 @@ func newRange(r shares.RangeStatus, c *share.Config) Range {
 	}
 	if r.State == queue.Locked {
 		out.Holder = &Holder{Member: r.Owner, Client: r.ClientID, Host: r.Host, Records: r.End - r.First}
-		out.HeldMs, out.LockLeftMs, out.Inherited = max(c.LockDuration-r.LockLeft, 0).Milliseconds(), r.LockLeft.Milliseconds(), r.Inherited
+		out.LockLeftMs, out.Inherited = r.LockLeft.Milliseconds(), r.Inherited
+		out.HeldMs = max(cmp.Or(out.ChosenMs, c.LockDuration.Milliseconds())-out.LockLeftMs, 0)
 	}
 	return out
 }

@@ -1,12 +1,15 @@
 package shares
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
+	"millrace/internal/httpmember"
 	"millrace/net/wire"
 	"millrace/node/host"
 	"millrace/node/internal/core"
+	"millrace/node/level"
 	"millrace/node/share"
 )
 
@@ -23,50 +26,87 @@ type acknowledgeCall struct {
 	Member []byte      `json:"member"`
 	Acks   []share.Ack `json:"acks"`
 	// Repeated says that an earlier attempt may have taken effect.
-	Repeated bool `json:"repeated,omitempty"`
+	Repeated bool        `json:"repeated,omitempty"`
+	Times    share.Times `json:"times,omitzero"`
+}
+
+// ackResult is the outcome of an acknowledgeCall. Only members without a session get more than the code.
+type ackResult struct {
+	Code wire.ErrorCode `json:"code"`
+	// Lock is the chosen lock that a renewal has begun, or 0.
+	Lock  time.Duration       `json:"lock,omitempty"`
+	State httpmember.JobState `json:"state,omitempty"`
 }
 
 // acknowledge decides on the acknowledgements of a partition. The future is set when they are durable or have failed.
-func (l *leader) acknowledge(key share.Key, member string, acks []share.Ack, repeated bool) *host.Future[wire.ErrorCode] {
-	result := host.NewFuture[wire.ErrorCode](l.broker.Host.Tasks)
+// valid is false if they are certain to fail at this broker.
+func (l *leader) acknowledge(call *acknowledgeCall) (result *host.Future[ackResult], valid bool) {
+	result = host.NewFuture[ackResult](l.broker.Host.Tasks)
+	q, code := l.lead(call.Key.key(), false)
+	if q == nil {
+		result.Set(ackResult{Code: cmp.Or(code, wire.ErrUnknownTopicOrPartition)})
+		return result, false
+	}
+	w, lock, code := l.decide(q, call)
 	done := func(code wire.ErrorCode) {
 		if code == wire.ErrNone {
-			l.service.counters.countAcks(acks)
+			l.service.counters.countAcks(call.Acks)
 		} else if code == wire.ErrUnknownTopicOrPartition { // it may have left the shard
 			code = wire.ErrNotLeaderOrFollower
 		}
-		result.Set(code)
+		result.Set(ackResult{Code: code, Lock: lock})
 	}
-	q, code := l.lead(key, false)
-	if q == nil {
-		if code == wire.ErrNone {
-			code = wire.ErrUnknownTopicOrPartition
-		}
-		result.Set(code)
-		return result
-	}
-	switch w, code := l.decide(q, member, acks, repeated); {
+	switch {
+	case code == wire.ErrInvalidRecordState && httpmember.Is(string(call.Member)):
+		l.refuseStale(q, call.Acks, result)
 	case code != wire.ErrNone:
-		result.Set(code)
+		result.Set(ackResult{Code: code})
 	case w != nil:
 		l.store(q, w, func(code wire.ErrorCode, _ []share.Delivery) { done(code) })
-	case slices.ContainsFunc(acks, func(a share.Ack) bool { return a.Type == share.Renew }):
+	case slices.ContainsFunc(call.Acks, func(a share.Ack) bool { return a.Type == share.Renew }):
 		l.track(q, q.at.Shard.ReadIndex(), done) // a deposed leader must not promise a lock
 	default:
 		done(wire.ErrNone)
 	}
-	return result
+	return result, code == wire.ErrNone
 }
 
 func (s *Service) serveAcknowledge(received host.Instant, q *acknowledgeCall) wire.ErrorCode {
-	var result *host.Future[wire.ErrorCode]
-	if !s.ask(func(l *leader) { result = l.acknowledge(q.Key.key(), string(q.Member), q.Acks, q.Repeated) }) {
-		return wire.ErrNotLeaderOrFollower
+	return s.serveSettle(received, q).Code
+}
+
+func (s *Service) serveSettle(received host.Instant, q *acknowledgeCall) ackResult {
+	var result *host.Future[ackResult]
+	if !s.ask(func(l *leader) { result, _ = l.acknowledge(q) }) {
+		return ackResult{Code: wire.ErrNotLeaderOrFollower}
 	}
-	if code, ok := result.GetUntil(received.Add(writeTimeout)); ok {
-		return code
+	if outcome, ok := result.GetUntil(received.Add(writeTimeout)); ok {
+		return outcome
 	}
-	return errUnknownOutcome
+	return ackResult{Code: errUnknownOutcome}
+}
+
+// acknowledgeAt makes one attempt at a broker.
+func (r *request) acknowledgeAt(node int32, q *acknowledgeCall, deadline host.Instant) (result ackResult) {
+	ok := true
+	switch b := r.Broker; {
+	case node == b.Config.NodeID:
+		result = r.service.serveSettle(deadline.Add(-writeTimeout), q)
+	case r.sessionless() && r.image.Level() >= level.Eleven:
+		result, ok = core.CallPeer[ackResult](b, node, callSettle, *q, deadline)
+	default:
+		result.Code, ok = core.CallPeer[wire.ErrorCode](b, node, callAcknowledge, *q, deadline)
+	}
+	if !ok {
+		return ackResult{Code: errUnknownOutcome}
+	}
+	return result
+}
+
+// callFor returns the acknowledgements of one of the request's partitions.
+func (r *request) callFor(p *namedPartition) *acknowledgeCall {
+	member := cmp.Or(r.holder, r.member.ID)
+	return &acknowledgeCall{Key: toWire(r.key(p.Partition)), Member: []byte(member), Acks: p.acks, Times: r.times}
 }
 
 // needsLeader reports whether an error calls for another attempt at the partition's current leader.
@@ -82,12 +122,13 @@ func (r *request) awaitAcks() {
 		if p.result == nil {
 			continue
 		}
-		code, ok := core.AwaitOutcome(r.Request, p.result, deadline)
+		result, ok := core.AwaitOutcome(r.Request, p.result, deadline)
 		if !ok {
-			code = errUnknownOutcome
+			result.Code = errUnknownOutcome
 		}
-		p.result, p.ackCode = nil, code
-		if needsLeader(code) {
+		p.result = nil
+		p.ackCode, p.lock, p.state = result.Code, result.Lock, result.State
+		if needsLeader(result.Code) {
 			r.Blocked(func() { p.ackCode = r.forward(p, deadline) })
 		}
 	}
@@ -97,7 +138,8 @@ func (r *request) awaitAcks() {
 // taken effect.
 func (r *request) forward(p *namedPartition, deadline host.Instant) wire.ErrorCode {
 	s, b, code := r.service, r.Broker, p.ackCode
-	q := acknowledgeCall{Key: toWire(r.key(p.Partition)), Member: []byte(r.member.ID), Acks: p.acks, Repeated: code == errUnknownOutcome}
+	q := r.callFor(p)
+	q.Repeated = code == errUnknownOutcome
 	for attempt := 0; needsLeader(code) && r.Now() < deadline && s.stopping.Load() < closingConnections; attempt++ {
 		if attempt > 0 {
 			b.Host.Clock.Sleep(leaderAgain)
@@ -106,12 +148,8 @@ func (r *request) forward(p *namedPartition, deadline host.Instant) wire.ErrorCo
 		if code = found; code != wire.ErrNone {
 			continue
 		}
-		var ok bool
-		if node == b.Config.NodeID {
-			code = s.serveAcknowledge(deadline.Add(-writeTimeout), &q)
-		} else if code, ok = core.CallPeer[wire.ErrorCode](b, node, callAcknowledge, q, deadline); !ok {
-			code = errUnknownOutcome
-		}
+		result := r.acknowledgeAt(node, q, deadline)
+		code, p.lock, p.state = result.Code, result.Lock, result.State
 		q.Repeated = q.Repeated || code == errUnknownOutcome
 	}
 	switch {

@@ -24,6 +24,9 @@ func (s *Service) shareFetch(c *core.Request, q *wire.ShareFetchRequest) wire.Me
 	if code != wire.ErrNone {
 		return &wire.ShareFetchResponse{ErrorCode: code}
 	}
+	if code, why := r.choose(q.MillraceLockMs, 0, q.MillraceHolder); code != wire.ErrNone {
+		return &wire.ShareFetchResponse{ErrorCode: code, ErrorMessage: &why}
+	}
 	f := &fetch{
 		request: r, maxRecords: int64(q.MaxRecords), exact: q.ShareAcquireMode == recordLimit,
 		maxBytes: min(int64(q.MaxBytes), s.broker.FetchMaxBytes, s.broker.Quotas.MaxFetchBytes(c)),
@@ -109,7 +112,9 @@ func (f *fetch) begin(q *wire.ShareFetchRequest) wire.ErrorCode {
 			}
 		}
 		if code == wire.ErrNone {
-			f.acknowledge(l, f.session)
+			if f.holder == "" {
+				f.acknowledge(l, f.session)
+			}
 			partitions, turn = f.session.Partitions, f.session.Fetches
 			f.began = l.now
 		}
@@ -142,7 +147,7 @@ func (f *fetch) response() *wire.ShareFetchResponse {
 		if items[at] != nil {
 			f.describe(items[at], &d)
 		}
-		ready := items[at] != nil && items[at].ready
+		ready := items[at] != nil && items[at].ready > 0
 		if codes := []wire.ErrorCode{d.ErrorCode, p.ackCode}; slices.Contains(codes, wire.ErrNotLeaderOrFollower) {
 			d.CurrentLeader.LeaderId, d.CurrentLeader.LeaderEpoch = f.currentLeader(p.Partition)
 		} else if f.maxRecords <= 0 && len(p.batches) == 0 && d.ErrorCode == wire.ErrNone && !ready {
@@ -166,6 +171,7 @@ func (f *fetch) response() *wire.ShareFetchResponse {
 // describe fills in the records or the error of a partition, and pins the records until they are sent.
 func (f *fetch) describe(item *fetchItem, d *wire.ShareFetchResponsePartitionData) {
 	d.ErrorCode, d.ErrorMessage = item.code, errorMessage(item.code)
+	d.MillraceReady, d.MillraceSkipped = item.ready, item.skipped
 	f.Broker.CountError(item.code)
 	if item.take == nil {
 		return

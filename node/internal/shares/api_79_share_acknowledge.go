@@ -10,6 +10,9 @@ import (
 func (s *Service) shareAcknowledge(c *core.Request, q *wire.ShareAcknowledgeRequest) wire.Message {
 	r, code := s.newRequest(c, q.GroupId, q.MemberId, q.ShareSessionEpoch)
 	if code == wire.ErrNone {
+		if code, why := r.choose(q.MillraceLockMs, q.MillraceDelay, ""); code != wire.ErrNone {
+			return &wire.ShareAcknowledgeResponse{ErrorCode: code, ErrorMessage: &why}
+		}
 		code = r.beginAcknowledge(q)
 	}
 	if code != wire.ErrNone {
@@ -23,6 +26,7 @@ func (s *Service) shareAcknowledge(c *core.Request, q *wire.ShareAcknowledgeRequ
 			continue
 		}
 		d := wire.ShareAcknowledgeResponsePartitionData{PartitionIndex: p.Index, ErrorCode: p.ackCode, ErrorMessage: p.ackMessage()}
+		d.MillraceLockMs, d.MillraceState = p.lock.Milliseconds(), int64(p.state)
 		if p.ackCode == wire.ErrNotLeaderOrFollower {
 			d.CurrentLeader.LeaderId, d.CurrentLeader.LeaderEpoch = r.currentLeader(p.Partition)
 		}

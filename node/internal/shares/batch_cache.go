@@ -16,7 +16,7 @@ const (
 	partOverhead   = 384
 	// partBytes and partRecords are the size of a part.
 	partBytes, partRecords = 32 << 10, 256
-	// batchesKept is how long the cache outlasts the last turn of an ordered queue.
+	// batchesKept is how long the cache outlasts the last turn that may have used it.
 	batchesKept = 30 * time.Second
 )
 
@@ -50,7 +50,7 @@ type partList struct {
 	bytes int
 }
 
-// batchCache keeps the decompressed batches from which ordered queues deliver a few records at a time.
+// batchCache keeps the decompressed batches from which ordered queues and HTTP workers take a few records at a time.
 //
 // It evicts parts, not batches. If each of many keys is in a batch of its own, and the keys take turns, whole batches would
 // all be evicted before their next use.
@@ -137,7 +137,7 @@ func (c *batchCache) evict() {
 	}
 }
 
-// expireBatches empties the cache once ordered queues have stopped using it.
+// expireBatches empties the cache once fetches have stopped using it.
 func (l *leader) expireBatches() {
 	switch {
 	case l.batchesUntil == 0:

@@ -20,7 +20,8 @@
 // A turn of an ordered queue also reads the keys of the next records (keys.go), and takes batches from a cache (batch_cache.go).
 // A member's pace limits what a fetch gets, and how long it waits (pacing.go, ready_keys.go).
 //
-// The HTTP server fetches and acknowledges without a session (sessionless.go).
+// The HTTP server fetches and acknowledges without a session (sessionless.go), and with times that its workers choose
+// (chosen.go).
 //
 // # Coordinators
 //
@@ -35,5 +36,6 @@
 //
 // # Peer calls
 //
-// All are JSON. acknowledgeCall, orderCall and the keys of Positions need feature level 6, and readyCall level 10.
+// All are JSON. acknowledgeCall, orderCall and the keys of Positions need feature level 6, readyCall level 10, and
+// callSettle level 11.
 package shares

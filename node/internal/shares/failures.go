@@ -6,6 +6,7 @@ import (
 
 	"millrace/node/host"
 	"millrace/node/share"
+	"millrace/partition/queue"
 )
 
 const (
@@ -53,6 +54,9 @@ type jobFailures struct {
 	group            string
 	topic            [16]byte
 	expired, givenUp streak
+	// skipped counts the offsets that the queues of the epoch skippedIn have started after.
+	skipped   streak
+	skippedIn queue.Epoch
 }
 
 // noteFailures counts the expired locks and the skipped records of an applied write, for health and the log.
@@ -92,7 +96,7 @@ func (l *leader) failuresOf(key share.Key) *jobFailures {
 		}
 	}
 	l.failures = slices.DeleteFunc(l.failures, func(f jobFailures) bool {
-		return l.now >= max(f.expired.until, f.givenUp.until)
+		return l.now >= max(f.expired.until, f.givenUp.until, f.skipped.until)
 	})
 	l.failures = append(l.failures, jobFailures{group: key.Group, topic: key.Topic})
 	l.failures = l.failures[max(len(l.failures)-shownQueues, 0):]
@@ -117,18 +121,21 @@ func (s *Service) addFailures(of func(group, topic string) *Totals) {
 			givenUp = 0
 		}
 		t, known := image.TopicByID(f.topic)
-		if known && expired+givenUp > 0 && s.hostsQueue(f.group, f.topic) {
+		if skipped := s.stillSkipped(image, &f); known && skipped > 0 {
+			of(f.group, t.Name).Skipped = skipped
+		}
+		if known && expired+givenUp > 0 && s.hostsQueue(f.group, f.topic, func(*queue.Queue) bool { return true }) {
 			sum := of(f.group, t.Name)
 			sum.Expiring, sum.GivenUp = expired, givenUp
 		}
 	}
 }
 
-// hostsQueue reports whether a replica of a topic on this broker has a queue of a group.
-func (s *Service) hostsQueue(group string, topic [16]byte) bool {
+// hostsQueue reports whether a replica of a topic on this broker has a matching queue of a group.
+func (s *Service) hostsQueue(group string, topic [16]byte, matches func(*queue.Queue) bool) bool {
 	for shard := range s.broker.Store.Shards {
 		for id, set := range shard.AllQueues() {
-			if id.Topic == topic && set.Get(group) != nil {
+			if id.Topic == topic && set.Get(group) != nil && matches(set.Get(group)) {
 				return true
 			}
 		}

@@ -16,6 +16,7 @@ const (
 	callOrder       = store.FirstCall + 28  // orderCall to the leader of partitions; returns an error code for each
 	callPositions   = store.FirstCall + 29  // keys to the leader of partitions; returns a share.Position for each
 	callReady       = store.FirstCall + 150 // readyCall to every other broker; returns nothing
+	callSettle      = store.FirstCall + 167 // callAcknowledge with chosen times; returns an ackResult
 )
 
 // Service serves share groups at the partitions that this broker leads.
@@ -66,6 +67,7 @@ func New(b *core.Broker, coordinators share.Coordinators) *Service {
 		},
 		PeerCalls: []core.PeerCall{
 			core.JSONCall(callAcknowledge, s.serveAcknowledge),
+			core.JSONCall(callSettle, s.serveSettle),
 			core.JSONCall(callOrder, s.serveOrder),
 			core.JSONCall(callPositions, s.servePositions),
 			core.JSONCall(callReady, s.serveReady),

@@ -30,6 +30,8 @@ type fetch struct {
 	maxRecords, maxBytes, minBytes int64
 	exact                          bool
 	acknowledges                   bool
+	// acksDeferred and acksFailed belong to acknowledgeAndAcquire.
+	acksDeferred, acksFailed bool
 	// ordered is set once the fetch has met an ordered queue.
 	ordered bool
 	// prefetches is set if the client may fetch more than it works on. Those of version 1 ask one broker at a time.
@@ -67,8 +69,8 @@ type fetchItem struct {
 	queue, watched *ledQueue
 	// unreadable is set if the records to deliver are missing until the partition is repaired.
 	unreadable bool
-	// ready is set if awaitWork has found work in the queue.
-	ready bool
+	// ready counts the records that awaitWork has found, and skipped those that a new queue has started after.
+	ready, skipped int64
 
 	turn
 	// parts are the batches of the response, and ranges what they refer to.
@@ -245,6 +247,9 @@ func (f *fetch) pick(l *leader) {
 		if q == nil {
 			continue
 		}
+		if f.sessionless() {
+			item.skipped += q.reportSkipped()
+		}
 		f.undecided = f.undecided || !q.confirmed || q.reading
 		if l.paused(q.at.Shard) {
 			f.deadline = min(f.deadline, f.Arrived.Add(pausedWait))
@@ -330,6 +335,12 @@ func (f *fetch) reauthorize() {
 
 // take ends the turns of a round, and proposes what was read if it is admitted. It runs in the leader task.
 func (f *fetch) take(l *leader, admitted bool) {
+	if f.acksDeferred && !f.proposeDeferred(l) {
+		admitted = false
+	}
+	if f.sessionless() {
+		l.batchesUntil = l.now.Add(batchesKept)
+	}
 	load := f.session.Pace.NewLoad()
 	delivers := false
 	for i := range f.items {
@@ -343,6 +354,10 @@ func (f *fetch) take(l *leader, admitted bool) {
 			l.update(q)
 			if w := q.state.Take(f.member.ID, &item.plan, &item.read); w != nil {
 				w.Load = load
+				if f.times.Lock > 0 {
+					l.setWall(q)
+					q.state.ChooseLock(w, f.times.Lock)
+				}
 				t := &take{q, w, host.NewFuture[takeResult](l.broker.Host.Tasks)}
 				l.store(q, w, func(code wire.ErrorCode, acquired []share.Delivery) { t.result.Set(takeResult{code, acquired}) })
 				if w.Delivers() {
@@ -373,7 +388,8 @@ func (f *fetch) awaitTakes() {
 			continue
 		}
 		result, _ := core.Await(f.Request, item.take.result, deadline)
-		if item.code, item.acquired = fetchError(result.code), result.acquired; len(item.acquired) == 0 || f.Closing() {
+		item.code, item.acquired = fetchError(result.code), result.acquired
+		if len(item.acquired) == 0 || f.Closing() || f.acksFailed {
 			abandoned, item.take = append(abandoned, item.take), nil
 			f.release(item)
 		}

@@ -155,10 +155,10 @@ func oneTimestamp(h *batch.Header) bool { return h.Count == 1 || h.LogAppendTime
 // selector is batch.Records.Select for one batch.
 type selector = func(end int64, keep func(offset, timestamp int64) bool) ([]byte, error)
 
-// openBatch loads a batch, in order to select records within some ascending spans. An ordered queue may deliver the records of a batch one
-// by one, so its batches are cached.
+// openBatch loads a batch, in order to select records within some ascending spans. Ordered queues and HTTP workers take
+// the records of a batch one by one, so their batches are cached.
 func (f *fetch) openBatch(item *fetchItem, h *batch.Header, load loader, spans []share.Span) (selector, error) {
-	if item.config.Ordered {
+	if item.config.Ordered || f.sessionless() {
 		return f.service.openCached(batchKey{item.queue.at.ID, *h}, load, spans)
 	}
 	b, err := load()

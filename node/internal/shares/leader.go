@@ -54,7 +54,7 @@ type leader struct {
 
 	// swept is the time of the last sweep, timer the next deadline that it found.
 	swept, timer host.Instant
-	// batchesUntil is when the cache of batches is emptied; 0 if no ordered queue has used it since.
+	// batchesUntil is when the cache of batches is emptied; 0 if no fetch has used it since.
 	batchesUntil host.Instant
 	// keyBudget limits the memory of all key indexes, and keyAllowance that of each.
 	keyBudget, keyAllowance int64

@@ -15,6 +15,8 @@ const (
 	askTimeout = 2 * time.Second
 	// askAgain is the pause after a question that has not opened the queue.
 	askAgain = 50 * time.Millisecond
+	// openAgain is how often Open looks whether the queue is open.
+	openAgain = 5 * time.Millisecond
 )
 
 // subscription is what a leader has learned from a queue's coordinator.
@@ -28,6 +30,36 @@ type subscription struct {
 	// askAt is when the next question may be asked. Until then fetches fail with refusal, or wait if it is NONE.
 	askAt   host.Instant
 	refusal wire.ErrorCode
+}
+
+// Open opens a queue whose partition this broker leads, as a first fetch would. existed is set if it was open before.
+func (s *Service) Open(key share.Key, deadline host.Instant) (at share.Position, existed bool) {
+	clock := s.broker.Host.Clock
+	var before *queue.Queue
+	for first := true; clock.Now() < deadline; first = false {
+		at = noPosition(wire.ErrNotLeaderOrFollower)
+		s.ask(func(l *leader) {
+			var q *ledQueue
+			if q, at.Error = l.lead(key, false); q == nil {
+				return
+			}
+			applied := q.state.Applied()
+			if first {
+				before = applied
+			}
+			if !q.confirmed {
+				at.Error = l.confirm(q)
+				return
+			}
+			at.Start, at.Lag = applied.Start, applied.Lag(q.at.Log.View().End)
+			existed = before != nil && before.Epoch == applied.Epoch
+		})
+		if at.Error != wire.ErrNone || at.Start >= 0 {
+			return at, existed
+		}
+		clock.Sleep(openAgain)
+	}
+	return noPosition(wire.ErrRequestTimedOut), false
 }
 
 // confirm begins to confirm a queue unless that is under way. It returns the error for a fetch that should not wait for it.
@@ -77,6 +109,7 @@ func (s *Service) subscription(q *ledQueue) (share.Subscription, wire.ErrorCode)
 		}
 	}
 	reset := groupConfig(b, image, q.key.Group).OffsetReset()
+	sub.ByConfig = true
 	view := q.at.Log.View()
 	switch sub.Start = view.End; {
 	case reset.Earliest:
@@ -116,7 +149,13 @@ func (l *leader) open(q *ledQueue, orders int, sub share.Subscription, code wire
 		finish(code)
 		return
 	}
-	l.propose(q, finish, queue.Action{Kind: queue.Open, Group: q.key.Group, Epoch: sub.Epoch, Start: sub.Start})
+	opened := func(code wire.ErrorCode) {
+		finish(code)
+		if q.confirmed && sub.ByConfig {
+			l.noteSkipped(q)
+		}
+	}
+	l.propose(q, opened, queue.Action{Kind: queue.Open, Group: q.key.Group, Epoch: sub.Epoch, Start: sub.Start})
 }
 
 // refusalFor returns the error of a fetch from a queue that could not be opened; NONE if the cause should pass soon.

@@ -108,6 +108,7 @@ func (l *leader) order(key share.Key, a queue.Action) *host.Future[wire.ErrorCod
 	}
 	void := func() { q.orders, q.confirmed, q.askAt = q.orders+1, false, 0 }
 	void()
+	q.firstReceive = firstReceive{}
 	l.propose(q, func(code wire.ErrorCode) {
 		void()
 		result.Set(code)

@@ -44,6 +44,7 @@ type ledQueue struct {
 	// readySince is when an ordered queue began to have work without a break, or 0.
 	readySince host.Instant
 	subscription
+	firstReceive
 	obstacles
 }
 
@@ -111,6 +112,9 @@ func (l *leader) update(q *ledQueue) {
 	if was := q.state.Applied(); applied != nil && (was == nil || applied.Next > was.Next) {
 		q.refused = obstacle{}
 	}
+	if was := q.state.Applied(); applied != nil && (was == nil || applied.Epoch != was.Epoch) {
+		l.setWall(q)
+	}
 	c.MaxKeyBytes = l.keyAllowance
 	q.state.Update(applied, c, l.now)
 	if c.ByTimestamp && !q.reading { // a turn converts timestamps with the clock of its pick
@@ -165,6 +169,9 @@ func groupConfig(b *core.Broker, image *catalog.Image, group string) config.Grou
 
 const (
 	lockDurationConfig = "share.record.lock.duration.ms"
+	maxLockConfig      = "group.share.max.record.lock.duration.ms"
+	maxBackoffConfig   = "millrace.share.backoff.max.ms"
+	offsetResetConfig  = "share.auto.offset.reset"
 	deadLetterConfig   = "errors.deadletterqueue.topic.name"
 )
 
@@ -175,7 +182,7 @@ func queueConfig(b *core.Broker, image *catalog.Image, key share.Key) share.Conf
 		DeliveryLimit: int16(g.Int("share.delivery.count.limit")),
 		MaxLocks:      g.Int("share.partition.max.record.locks"),
 		Backoff:       g.Duration("millrace.share.backoff.ms"),
-		MaxBackoff:    g.Duration("millrace.share.backoff.max.ms"),
+		MaxBackoff:    g.Duration(maxBackoffConfig),
 		Renew:         g.Bool("share.renew.acknowledge.enable"),
 		DeadLetters:   g.String(deadLetterConfig) != "",
 		Committed:     g.String("share.isolation.level") == "read_committed",

@@ -34,6 +34,9 @@ type request struct {
 	index map[share.Partition]int
 	// takes are the deliveries in the response.
 	takes []*take
+	// times and holder are set only without a session. holder replaces the member's ID in the acknowledgements.
+	times  share.Times
+	holder string
 
 	leaders  core.LeaderEndpoints
 	leaderBy host.Instant // deadline for finding leaders to name
@@ -45,9 +48,12 @@ type namedPartition struct {
 	batches []share.Batch
 	merged  bool // from several entries of the request
 	acks    []share.Ack
-	result  *host.Future[wire.ErrorCode]
+	result  *host.Future[ackResult]
 	ackCode wire.ErrorCode
 	refusal string // the message for ackCode, if there is a specific one
+	// lock and state are those of the ackResult.
+	lock  time.Duration
+	state httpmember.JobState
 }
 
 // ackMessage returns the message that goes with ackCode, or null.
@@ -128,8 +134,9 @@ func (r *request) parseAcks(p *namedPartition, renew bool) {
 func (r *request) acknowledge(l *leader, session *share.Session) {
 	for i := range r.named {
 		if p := &r.named[i]; len(p.acks) > 0 {
-			p.result = l.acknowledge(r.key(p.Partition), r.member.ID, p.acks, false)
-			if result, set := p.result.Try(); set && (result == wire.ErrInvalidRecordState || result == wire.ErrInvalidRequest) {
+			p.result, _ = l.acknowledge(r.callFor(p))
+			result, set := p.result.Try()
+			if set && (result.Code == wire.ErrInvalidRecordState || result.Code == wire.ErrInvalidRequest) {
 				if q := l.queues[r.key(p.Partition)]; q != nil && q.state.Applied() != nil {
 					p.refusal = q.state.Refusal(r.member.ID, p.acks, l.now)
 				}

@@ -6,6 +6,7 @@ import (
 
 	"millrace/internal/httpmember"
 	"millrace/net/wire"
+	"millrace/node/host"
 	"millrace/node/share"
 )
 
@@ -19,6 +20,8 @@ const (
 	// turnAgain is how often a fetch looks at a queue whose turn another fetch had. The end of a turn wakes it only if
 	// records are left.
 	turnAgain = 2 * time.Millisecond
+	// maxReady limits the ready records that a wait counts in a partition.
+	maxReady = 256
 )
 
 func (r *request) sessionless() bool { return httpmember.Is(r.member.ID) }
@@ -35,17 +38,44 @@ func (r *request) continueSession(l *leader) (*share.Session, wire.ErrorCode) {
 	return session, wire.ErrNone
 }
 
-// decide applies the rules for a member's kind to its acknowledgements.
-func (l *leader) decide(q *ledQueue, member string, acks []share.Ack, repeated bool) (*share.Write, wire.ErrorCode) {
-	if httpmember.Is(member) {
-		return q.state.AcknowledgeSessionless(member, acks, l.now)
+// decide applies the rules for a member's kind to its acknowledgements. lock is that of an ackResult.
+func (l *leader) decide(q *ledQueue, call *acknowledgeCall) (w *share.Write, lock time.Duration, code wire.ErrorCode) {
+	member := string(call.Member)
+	if !httpmember.Is(member) {
+		w, code = q.state.Acknowledge(member, call.Acks, call.Repeated, l.now)
+		return w, 0, code
 	}
-	return q.state.Acknowledge(member, acks, repeated, l.now)
+	l.setWall(q)
+	w, code = q.state.AcknowledgeSessionless(member, call.Acks, call.Times, l.now)
+	return w, q.state.RenewalLock(call.Acks, call.Times), code
+}
+
+// refuseStale reports what has become of the jobs of a stale receipt. It confirms the leadership first, since a deposed
+// leader does not know.
+func (l *leader) refuseStale(q *ledQueue, acks []share.Ack, result *host.Future[ackResult]) {
+	l.track(q, q.at.Shard.ReadIndex(), func(code wire.ErrorCode) {
+		at, found := l.broker.Cluster.Lookup(q.key.Topic, q.key.Partition)
+		refusal := ackResult{Code: wire.ErrInvalidRecordState}
+		switch {
+		case code != wire.ErrNone || found != wire.ErrNone || !q.ledAt(at):
+			refusal.Code = wire.ErrNotLeaderOrFollower
+		case q.state.Applied() == nil:
+		case q.state.Finished(acks):
+			refusal.State = httpmember.JobFinished
+		default:
+			refusal.State = httpmember.JobUnfinished
+		}
+		result.Set(refusal)
+	})
 }
 
 // runSessionless is run for a fetch without a session.
 func (f *fetch) runSessionless() {
 	defer f.unwatch()
+	if f.holder != "" {
+		f.acknowledgeAndAcquire()
+		return
+	}
 	f.awaitAcks()
 	if f.maxRecords <= 0 {
 		f.awaitWork()
@@ -53,6 +83,38 @@ func (f *fetch) runSessionless() {
 	}
 	f.acquireAvailable()
 	f.awaitTakes()
+}
+
+// acknowledgeAndAcquire serves a fetch with the acknowledgements of an earlier delivery. They are proposed together
+// with the take of the first round, so that both usually share one replicated write.
+func (f *fetch) acknowledgeAndAcquire() {
+	f.acksDeferred = true
+	result := f.round()
+	if f.acksDeferred {
+		f.inLeader(func(l *leader) { f.proposeDeferred(l) })
+	}
+	f.awaitAcks()
+	f.acksFailed = slices.ContainsFunc(f.named, func(p namedPartition) bool { return p.ackCode != wire.ErrNone })
+	taken := slices.ContainsFunc(f.items, func(item fetchItem) bool { return item.take != nil })
+	if result != finished && !taken && !f.acksFailed {
+		f.acquireAvailable() // the next record of an acknowledged key is ready only now
+	}
+	f.awaitTakes()
+}
+
+// proposeDeferred proposes the acknowledgements that have waited for a take, and reports whether they may succeed.
+func (f *fetch) proposeDeferred(l *leader) bool {
+	f.acksDeferred = false
+	all := true
+	for i := range f.named {
+		p := &f.named[i]
+		valid := p.ackCode == wire.ErrNone
+		if len(p.acks) > 0 {
+			p.result, valid = l.acknowledge(f.callFor(p))
+		}
+		all = all && valid
+	}
+	return all
 }
 
 // awaitWork waits until a queue has records to deliver or keys to read, and locks nothing. The response lists the
@@ -71,7 +133,7 @@ func (f *fetch) awaitWork() {
 				joined = f.joinReceivers()
 			}
 		})
-		ready := slices.ContainsFunc(f.items, func(item fetchItem) bool { return item.ready })
+		ready := slices.ContainsFunc(f.items, func(item fetchItem) bool { return item.ready > 0 })
 		if ready || f.failed() || f.Closing() || f.Now() >= f.deadline {
 			return
 		}
@@ -104,8 +166,12 @@ func (f *fetch) survey(l *leader) {
 		switch {
 		case q == nil:
 		case q.confirmed:
-			item.ready = l.hasWork(q)
+			item.ready = 0
+			if plan := l.plan(q, maxReady, true); !plan.Empty() {
+				item.ready = max(plan.Records, 1) // keys that are not read yet need one fetch
+			}
 		default:
+			q.overHTTP = true
 			item.code = l.confirm(q)
 		}
 	}

@@ -48,8 +48,8 @@ type Totals struct {
 	RemovedAt time.Time
 	// KeyBytes is the memory of the key indexes.
 	KeyBytes int64
-	// Expiring and GivenUp are those of adminapi.Counts.
-	Expiring, GivenUp int64
+	// Expiring, GivenUp and Skipped are those of adminapi.Counts.
+	Expiring, GivenUp, Skipped int64
 }
 
 func (t *Totals) addWaits(w waitState) {
