@@ -285,7 +285,7 @@ func TestQueuesOfAUserAreLimited(t *testing.T) {
 		startPoll(t.Context(), k, fmt.Sprint("group-", i))
 	}
 	awaitPolls(t, k, 128)
-	k.Do("POST", receivePath, "").Want(429, "128 queues")
+	k.Do("POST", receivePath, "").Want(429, "128 share groups")
 	for range 250 - 128 {
 		startPoll(t.Context(), k, "group-0")
 	}

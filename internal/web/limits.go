@@ -38,6 +38,10 @@ func limitsFor(files int) limits {
 	return limits{connections: n, requests: n - min(n/4, baseConnections), streams: streams, streamsPerUser: streams / 4}
 }
 
+// withUploads adds the streams that only uploads may use to a limit. Otherwise waiting readers could lock out the
+// producers that they wait for.
+func withUploads(limit int) int { return limit + (limit+4)/5 }
+
 // budget bounds the memory of request bodies to bodyMemory.
 type budget struct {
 	mu   sync.Mutex

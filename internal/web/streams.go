@@ -181,19 +181,23 @@ func (st *stream) Close() error { return nil }
 // BeginStream implements endpoint.Server. Without authentication all clients are one user, who has no limit of their own.
 func (s *Server) BeginStream(u endpoint.User) (end func(), err error) {
 	all, user := &s.streams, u.Who().User()
+	x, ok := u.(*exchange)
+	if !ok || x.stream == nil {
+		return nil, errors.New("the route is not declared as a stream")
+	}
+	limit, perUser := s.limits.streams, s.limits.streamsPerUser
+	if !x.consumes {
+		limit, perUser = withUploads(limit), withUploads(perUser)
+	}
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	switch {
 	case all.stopped:
 		return nil, errStopping
-	case int(s.usage.streams.Load()) >= s.limits.streams:
-		return nil, fmt.Errorf("the broker is serving its limit of %d streams", s.limits.streams)
-	case user != access.Anonymous && all.byUser[user] >= s.limits.streamsPerUser:
-		return nil, fmt.Errorf("%s has reached the limit of %d streams per user on this broker", user, s.limits.streamsPerUser)
-	}
-	x, ok := u.(*exchange)
-	if !ok || x.stream == nil {
-		return nil, errors.New("the route is not declared as a stream")
+	case int(s.usage.streams.Load()) >= limit:
+		return nil, fmt.Errorf("the broker is serving its limit of %d streams", limit)
+	case user != access.Anonymous && all.byUser[user] >= perUser:
+		return nil, fmt.Errorf("%s has reached the limit of %d streams per user on this broker", user, perUser)
 	}
 	x.stream.mu.Lock()
 	x.stream.begun = true

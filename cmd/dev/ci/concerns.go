@@ -26,8 +26,10 @@ var (
 	systemCode = []string{"node/host/machine/", "internal/osfile/", "internal/oserror/", "internal/objectstore/directory"}
 	tableCode  = []string{"node/internal/tables/", "internal/iceberg/", "internal/tabledata/", "internal/tablebackend/", "internal/web/icebergapi/"}
 
-	realClients = concern{files: []string{".ci/tools/compat/", ".ci/tools/go.", ".ci/serializers/", "docs/clients.md", "docs/coming-from-kafka.md", "docs/deploy/nginx.conf"},
-		code: slices.Concat(protocol, []string{"cmd/dev/compat/", "internal/registry/", "internal/web/registryapi/", "internal/web/restproxy/"})}
+	realClients = concern{files: []string{".ci/tools/compat/", ".ci/tools/go.", ".ci/serializers/", ".ci/openapi/",
+		"docs/clients.md", "docs/coming-from-kafka.md", "docs/deploy/nginx.conf"},
+		code: slices.Concat(protocol, []string{"cmd/dev/compat/", "internal/registry/", "internal/web/registryapi/", "internal/web/restproxy/",
+			"internal/web/openapi/"})}
 )
 
 // concerns has an entry for every section that --since can select. The paths name the code that a section exists to check, not

@@ -58,7 +58,12 @@ type operation struct {
 
 func document() node {
 	paths := map[string]node{}
-	schemas := node{"Error": object(node{"error_code": integer(), "message": text(), "detail": text(), "record": integer(), "next_offset": long()}, "error_code", "message")}
+	schemas := node{"Error": object(node{
+		"error_code": integer(), "message": text(), "detail": text(), "record": integer(), "next_offset": long(),
+		"finished": about(boolean(), "For a stale receipt: whether its job is finished. Absent if that is unknown."),
+		"accepted": about(boolean(), "A receive has failed after its accept succeeded."),
+		"results":  about(list(ref("Outcome")), "For an array of receipts: the outcome of each."),
+	}, "error_code", "message")}
 	var tags []node
 	for _, a := range []api{withQueues(records()), registry(), restV2(), restV3()} {
 		tags = append(tags, node{"name": a.tag, "description": a.description})

@@ -69,15 +69,17 @@ func New(s endpoint.Server, r *registry.Service) endpoint.Group {
 			{Pattern: "POST /t/{topic}", Stream: true,
 				Handler: a.serve((*call).produce, access.Write, "key", "partition", "tombstone", "schema", "key_schema", "message")},
 			{Pattern: "GET /t/{topic}", Stream: true,
-				Handler: a.serve((*call).consume, access.Read, "from", "partition", "max", "wait", "raw", "isolation", "group", "key_format", "format")},
+				Handler: a.serve((*call).consume, access.Read,
+					"from", "partition", "max", "wait", "raw", "isolation", "group", "key_format", "format", "array")},
 			{Pattern: "GET /t/{topic}/{partition}/{offset}", Handler: a.serve((*call).getRecord, access.Read, "raw", "isolation", "key_format", "format")},
 			{Pattern: "POST /t/{topic}/done", Handler: a.serve((*call).commit, access.Read, "id", "group")},
 			{Pattern: "POST /t/{topic}/receive", Stream: true, Consumes: true,
-				Handler: a.serveQueue((*queueCall).receive, "max", "wait", "raw", "key_format", "format")},
+				Handler: a.serveQueue((*queueCall).receive,
+					"max", "wait", "raw", "key_format", "format", "array", "lock", "accept")},
 			{Pattern: "POST /t/{topic}/accept", Handler: a.serveSettle(ackAccept)},
-			{Pattern: "POST /t/{topic}/release", Handler: a.serveSettle(ackRelease)},
+			{Pattern: "POST /t/{topic}/release", Handler: a.serveSettle(ackRelease, "delay")},
 			{Pattern: "POST /t/{topic}/reject", Handler: a.serveSettle(ackReject)},
-			{Pattern: "POST /t/{topic}/renew", Handler: a.serveSettle(ackRenew)},
+			{Pattern: "POST /t/{topic}/renew", Handler: a.serveSettle(ackRenew, "lock")},
 		},
 		Refuse: func(w http.ResponseWriter, _ *http.Request, status int, message string) {
 			fail(w, refuse(status, "%s", message))
@@ -186,7 +188,14 @@ type failure struct {
 	// Record is the line of the request, from 1.
 	Record     int    `json:"record,omitempty"`
 	NextOffset *int64 `json:"next_offset,omitempty"`
+	// Finished says for a stale receipt whether its job is finished, if that is known.
+	Finished *bool `json:"finished,omitempty"`
+	// Accepted is set if a receive has failed after its accept.
+	Accepted bool `json:"accepted,omitempty"`
+	// Results has the outcome of each receipt in a JSON array.
+	Results    []any `json:"results,omitempty"`
 	retryAfter int
+	stale      bool
 }
 
 func (f *failure) Error() string { return f.Message }

@@ -9,17 +9,23 @@
 //	reader.go    fetches from partition leaders
 //	clients.go   keeps the readers' Kafka clients between requests
 //	render.go    records as JSON
+//	formats.go   the formats text and base64
+//	deleted.go   tells a reader of deleted records
 //	page.go      GET of a page or of one record
 //	events.go    server-sent events
 //	group.go     group membership, and commits
 //
 // Queues keep their state in the job's receipt and at the partition's leader (decision 70):
 //
-//	queue.go          receipts, and what the routes share
-//	queue_receive.go  locks jobs for one request
-//	queue_settle.go   accept, release, reject and renew
-//	queue_members.go  membership in share groups
-//	queue_watch.go    waits at the leaders for all waiting receives
+//	queue.go            receipts, and what the routes share
+//	queue_times.go      locks and delays that a worker chooses
+//	queue_receive.go    locks jobs for one request
+//	queue_accept.go     accepts a job within a receive
+//	queue_settle.go     accept, release, reject and renew
+//	queue_members.go    members of share groups, their topics and limits
+//	queue_heartbeat.go  keeps a member in its group
+//	queue_watch.go      wakes the waiting receives of a topic
+//	queue_poll.go       waits at a leader for all topics of a member
 //
 // Single values go through the user's shared producer, which batches concurrent requests. NDJSON is appended in batches of its own,
 // one at a time for each partition, so that a refused record neither fails nor reorders others.

@@ -109,7 +109,10 @@ func (w *writer) showsOriginal(r *kgo.Record, p linePart) (bool, error) {
 
 // setFormatted restores a part that a page has decoded with a format. An edit is refused, since it would be lost.
 func setFormatted(r *kgo.Record, p linePart) error {
-	if _, err := serde.ParseFormat(string(p.format)); err != nil {
+	if isVerbatim(p.format) {
+		return setVerbatim(r, p)
+	}
+	if _, err := parseFormat(string(p.format)); err != nil {
 		return malformed("the format of the %s: %v", p.Part, err)
 	}
 	p.Set(r, p.original)

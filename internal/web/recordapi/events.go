@@ -44,6 +44,9 @@ func (c *call) streamEvents(from start, only int32, limit int, render *renderer)
 	if err := c.checkStream(&from); err != nil {
 		return err
 	}
+	if render.array {
+		return invalid("the parameter array does not apply to a stream")
+	}
 	end, err := c.beginStream()
 	if err != nil {
 		return err
@@ -160,6 +163,7 @@ func (e *events) followCluster(ctx context.Context) error {
 }
 
 func (e *events) add(record *kgo.Record) bool {
+	e.addDeleted()
 	b := append(e.reader.position.appendTo(append(e.buffer, "id: "...)), e.idSuffix...)
 	b = e.render.appendRecord(append(b, "\ndata: "...), record)
 	if e.render.err != nil {
@@ -176,6 +180,7 @@ func (e *events) add(record *kgo.Record) bool {
 }
 
 func (e *events) flush() {
+	e.addDeleted()
 	if len(e.buffer) == 0 {
 		return
 	}

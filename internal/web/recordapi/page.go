@@ -1,6 +1,7 @@
 package recordapi
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"net/http"
@@ -79,6 +80,23 @@ func (p *page) add(r *kgo.Record) bool {
 
 func (p *page) hasRoom() bool { return p.room > 0 && len(p.body) < pageBytes && p.render.err == nil }
 
+// send responds with the lines, or with an array of them.
+func (p *page) send() {
+	if !p.render.array {
+		p.render.send(linesType, p.body)
+		return
+	}
+	body := append(make([]byte, 0, len(p.body)+3), '[')
+	for line := range bytes.Lines(p.body) {
+		if len(body) > 1 {
+			body = append(body, ',')
+		}
+		body = append(body, line[:len(line)-1]...)
+	}
+	p.body = append(body, "]\n"...)
+	p.render.send(jsonType, p.body)
+}
+
 // reservePage waits until the memory for a page is free.
 func (c *call) reservePage(ctx context.Context) (release func(), err error) {
 	select {
@@ -123,7 +141,8 @@ func (c *call) getPage(from start, only int32, wait time.Duration, p *page) erro
 		c.setETag(r.position[0].offset)
 	}
 	c.w.Header().Set("Next", r.position.String())
-	c.send(linesType, p.body)
+	setDeletedHeader(c.w.Header(), r.deleted)
+	p.send()
 	return nil
 }
 

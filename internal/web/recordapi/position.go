@@ -124,6 +124,7 @@ func (r *reader) seek(ctx context.Context, from start, only int32) (ends positio
 			if given.offset > ends[i].offset {
 				return nil, beyondEnd(*given)
 			}
+			r.noteDeleted(*given, at.offset)
 			at.offset = max(at.offset, given.offset)
 		}
 	}

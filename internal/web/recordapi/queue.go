@@ -36,6 +36,8 @@ type queueCall struct {
 	gateway node.Gateway
 	group   string
 	topicID [16]byte
+	// lock and delay are the times that the request has chosen, or nil.
+	lock, delay *time.Duration
 }
 
 // serveQueue is serve for the routes of queues. It adds the parameter group, and checks the permission on it.
@@ -54,6 +56,9 @@ func (a *api) serveQueue(handle func(*queueCall) error, parameters ...string) en
 		var exists bool
 		if q.topicID, _, exists = q.gateway.Leader(c.topic, 0); !exists {
 			return refuse(http.StatusNotFound, "Topic %s not found.", c.topic)
+		}
+		if err := q.parseTimes(); err != nil {
+			return err
 		}
 		return handle(q)
 	}, access.Read, append(parameters, "group")...)
@@ -96,26 +101,45 @@ func (c *queueCall) parseReceipt(text string) (receipt, error) {
 	return r, nil
 }
 
-// shareFetch sends a ShareFetch without a session, which locks up to so many records for a member ID.
-func (key *memberKey) shareFetch(
-	ctx context.Context, k *kgo.Client, s source, member string, records int, wait time.Duration,
-) (*kmsg.ShareFetchResponse, error) {
-	if s.leader < 0 {
-		return nil, fmt.Errorf("partition %d: %w", s.partitions[0], kerr.LeaderNotAvailable)
-	}
+// newShareFetch returns a ShareFetch without a session, which locks up to so many records for a member ID.
+func newShareFetch(group, member string, records int, wait time.Duration) *kmsg.ShareFetchRequest {
 	q := kmsg.NewPtrShareFetchRequest()
-	q.GroupID, q.MemberID, q.ShareAcquireMode = &key.group, &member, recordLimit
+	q.GroupID, q.MemberID, q.ShareAcquireMode = &group, &member, recordLimit
 	q.MaxRecords, q.MaxBytes, q.MaxWaitMillis = int32(records), shareFetchBytes, int32(wait.Milliseconds())
-	topic := kmsg.ShareFetchRequestTopic{TopicID: key.topicID}
-	for _, p := range s.partitions {
+	return q
+}
+
+func fetchTopic(id [16]byte, partitions []int32) kmsg.ShareFetchRequestTopic {
+	topic := kmsg.ShareFetchRequestTopic{TopicID: id}
+	for _, p := range partitions {
 		topic.Partitions = append(topic.Partitions, kmsg.ShareFetchRequestTopicPartition{Partition: p})
 	}
-	q.Topics = append(q.Topics, topic)
-	ctx, cancel := context.WithTimeout(ctx, wait+shareTimeout)
-	defer cancel()
-	a, err := q.RequestWith(ctx, k.Broker(int(s.leader)))
-	if err != nil {
-		return nil, fmt.Errorf("fetching from broker %d: %w", s.leader, err)
+	return topic
+}
+
+func sendShareFetch(
+	ctx context.Context, k *kgo.Client, leader int32, q *kmsg.ShareFetchRequest,
+) (*kmsg.ShareFetchResponse, error) {
+	if leader < 0 {
+		return nil, fmt.Errorf("partition %d: %w", q.Topics[0].Partitions[0].Partition, kerr.LeaderNotAvailable)
 	}
-	return a, kerr.ErrorForCode(a.ErrorCode)
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(q.MaxWaitMillis)*time.Millisecond+shareTimeout)
+	defer cancel()
+	a, err := q.RequestWith(ctx, k.Broker(int(leader)))
+	if err != nil {
+		return nil, fmt.Errorf("fetching from broker %d: %w", leader, err)
+	}
+	return a, shareError(a.ErrorCode, a.ErrorMessage)
+}
+
+// shareError returns the error of a whole share request.
+func shareError(code int16, message *string) error {
+	switch {
+	case message == nil:
+	case code == kerr.PolicyViolation.Code: // a chosen time exceeds an operator's maximum
+		return invalid("%s", *message)
+	case code == kerr.UnsupportedVersion.Code: // the leader has yet to learn of an upgrade
+		return refuse(http.StatusServiceUnavailable, "%s", *message)
+	}
+	return kerr.ErrorForCode(code)
 }

@@ -3,18 +3,13 @@ package recordapi
 import (
 	"context"
 	"crypto/rand"
-	"errors"
-	"fmt"
 	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"millrace/internal/ctxtime"
 	"millrace/internal/httpmember"
 	"millrace/node"
 	"millrace/node/access"
@@ -23,14 +18,16 @@ import (
 const (
 	maxQueueMembers        = 512
 	maxQueueMembersPerUser = 128
+	// maxMemberTopics limits the subscriptions of a member, and maxSubscriptions those of a broker.
+	maxMemberTopics  = 2000
+	maxSubscriptions = 20_000
 	// memberIdleTime is how long a member stays after its last receive, if no lock lasts longer.
-	memberIdleTime   = 10 * time.Second
-	heartbeatTimeout = 5 * time.Second
-	leaveTimeout     = time.Second
-
-	joinEpoch  = 0
-	leaveEpoch = -1
+	memberIdleTime = 10 * time.Second
+	// topicIdleTime is the same for one topic. It is longer, since each change rewrites the member's records.
+	topicIdleTime = time.Minute
 )
+
+var errMemberLeft = refuse(http.StatusServiceUnavailable, "the broker has left the group")
 
 // queueMembers has this broker's members of share groups.
 type queueMembers struct {
@@ -40,21 +37,54 @@ type queueMembers struct {
 	running sync.WaitGroup
 }
 
-// memberKey leaves out the client's host, or a fleet of workers would exceed the size of a group. That is safe because
-// a member reads no records: each receive fetches as its own client.
+// memberKey usually leaves out the client's host, or a fleet of workers would exceed the size of a group. That is safe
+// because a member reads no records: each receive fetches as its own client.
 type memberKey struct {
-	identity, user, group, topic string
-	topicID                      [16]byte
+	identity, user, group string
 }
 
-// queueMember subscribes a share group to a topic for all of a user's receives at this broker, and tells those that
-// wait where there are jobs. It holds no locks.
+// usage is how many receives use a member or a subscription now, and until when it stays without any.
+type usage struct {
+	receives int
+	until    time.Time
+}
+
+func (u *usage) release(stay time.Duration) {
+	u.receives--
+	if until := time.Now().Add(stay); until.After(u.until) {
+		u.until = until
+	}
+}
+
+func (u *usage) expired(now time.Time) bool { return u.receives == 0 && !now.Before(u.until) }
+
+// queueMember subscribes a share group to the topics of all of a user's receives at this broker. It holds no locks.
 type queueMember struct {
 	memberKey
+	all     *queueMembers
 	id      string
-	kafka   *kgo.Client
+	who     *access.Who
 	gateway node.Gateway
+	// kafka has a client for each lane of a leaderPoll. The first also sends the heartbeats.
+	kafka [lanes]*kgo.Client
 	// ctx ends with the membership. Its cause is the error for the receives that still wait.
+	ctx   context.Context
+	end   context.CancelCauseFunc
+	tasks sync.WaitGroup
+	// subscribed has an element after a topic was added, and adopted after its first assignment.
+	subscribed, adopted chan struct{}
+
+	// queueMembers.mu guards these.
+	usage
+	topics map[[16]byte]*subscription
+}
+
+// subscription is one topic of a member. It tells the receives that wait where there are jobs.
+type subscription struct {
+	member  *queueMember
+	topic   string
+	topicID [16]byte
+	// ctx ends with the subscription, at the latest with its member.
 	ctx context.Context
 	end context.CancelCauseFunc
 	// joined is closed once assigned is set.
@@ -62,201 +92,204 @@ type queueMember struct {
 	assigned atomic.Pointer[[]int32]
 	// offers is unbuffered, so that each offer goes to the receive that has waited for longest.
 	offers chan offer
+	// watched and stopWatches belong to queueMember.maintain.
+	watched     map[int32][]int32
+	stopWatches context.CancelFunc
 
-	// queueMembers.mu guards the number of receives in progress, and the timer that ends an idle member at until.
-	receives int
-	idle     *time.Timer
-	until    time.Time
+	usage // queueMembers.mu guards it
 }
 
-func newMemberID(user, group string) string {
+func (c *queueCall) newMemberID() string {
 	var nonce httpmember.Nonce
 	rand.Read(nonce[:])
-	return httpmember.New(nonce, user, group)
+	return httpmember.New(nonce.ForTopic(c.topicID), c.user.Who().User(), c.group)
 }
 
-// use returns the member for a request, which stays until the matching call of release.
-func (all *queueMembers) use(c *queueCall) (*queueMember, error) {
-	who := access.Who{Principals: c.user.Who().Principals, Token: c.user.Who().Token}
-	key := memberKey{who.Key(), who.User(), c.group, c.topic, c.topicID}
+// notify puts an element into a channel of capacity 1, unless it has one.
+func notify(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// use returns the subscription for a request, which stays until the matching call of release.
+func (all *queueMembers) use(c *queueCall) (*subscription, error) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if m := all.byKey[key]; m != nil && m.ctx.Err() == nil {
-		m.receives++
+	m, err := all.memberFor(c)
+	if err != nil {
+		return nil, err
+	}
+	s := m.topics[c.topicID]
+	if s == nil {
+		if err := all.admitTopic(m); err != nil {
+			return nil, err
+		}
+		s = &subscription{member: m, topic: c.topic, topicID: c.topicID, stopWatches: func() {}}
+		s.joined, s.offers = make(chan struct{}), make(chan offer)
+		s.ctx, s.end = context.WithCancelCause(m.ctx)
+		m.topics[c.topicID] = s
+		notify(m.subscribed)
+	}
+	m.receives++
+	s.receives++
+	return s, nil
+}
+
+// memberFor finds or starts the member for a request. The caller holds mu.
+func (all *queueMembers) memberFor(c *queueCall) (*queueMember, error) {
+	who := c.user.Who()
+	anyHost := access.Who{Principals: who.Principals, Token: who.Token}
+	key := memberKey{anyHost.Key(), who.User(), c.group}
+	if m := all.byKey[key]; m != nil && !m.mayRead(c.topic) { // an ACL names the host of this client
+		key.identity = who.Key()
+	}
+	if m := all.byKey[key]; m != nil {
 		return m, nil
 	}
 	if err := all.admit(key.user); err != nil {
 		return nil, err
 	}
-	k, err := c.user.NewKafka()
-	if err != nil {
-		return nil, err
-	}
 	m := &queueMember{
-		memberKey: key, id: newMemberID(key.user, key.group), kafka: k, gateway: c.gateway,
-		joined: make(chan struct{}), offers: make(chan offer), receives: 1,
+		memberKey: key, all: all, id: c.newMemberID(), who: who, gateway: c.gateway,
+		subscribed: make(chan struct{}, 1), adopted: make(chan struct{}, 1), topics: map[[16]byte]*subscription{},
+	}
+	for lane := range m.kafka {
+		k, err := c.user.NewKafka()
+		if err != nil {
+			m.closeClients()
+			return nil, err
+		}
+		m.kafka[lane] = k
 	}
 	m.ctx, m.end = context.WithCancelCause(context.Background())
-	m.idle = time.AfterFunc(memberIdleTime, func() { all.endIfIdle(m) })
 	all.byKey[key] = m
-	all.running.Go(func() {
-		m.run()
-		all.remove(m)
-	})
+	all.running.Go(m.run)
 	return m, nil
+}
+
+func (m *queueMember) mayRead(topic string) bool {
+	return m.gateway.Allowed(m.who, access.Read, access.Topic, topic)
 }
 
 // admit checks the limits for a new member. Without authentication all clients are one user, who may have all members.
 func (all *queueMembers) admit(user string) error {
-	own := 0
-	for key := range all.byKey {
-		if key.user == user {
-			own++
-		}
-	}
+	own := func(m *queueMember) bool { return m.user == user }
 	switch {
 	case all.closed:
 		return refuse(http.StatusServiceUnavailable, "the broker is stopping")
-	case len(all.byKey) >= maxQueueMembers:
-		return refuse(http.StatusTooManyRequests, "the broker is receiving from its limit of %d queues",
-			maxQueueMembers)
-	case own >= maxQueueMembersPerUser && user != access.Anonymous:
-		return refuse(http.StatusTooManyRequests, "%s has reached the limit of %d queues per user on this broker",
+	case user != access.Anonymous && !all.evictAt(maxQueueMembersPerUser, own):
+		return refuse(http.StatusTooManyRequests, "%s has reached the limit of %d share groups per user on this broker",
 			user, maxQueueMembersPerUser)
+	case !all.evictAt(maxQueueMembers, func(*queueMember) bool { return true }):
+		return refuse(http.StatusTooManyRequests, "the broker is receiving from its limit of %d share groups",
+			maxQueueMembers)
 	}
 	return nil
 }
 
-// release keeps the member for as long as the request's locks may last: a group without members can be deleted or
-// reset, and would look unused while its workers are busy.
-func (all *queueMembers) release(m *queueMember, lockMillis int32) {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	m.receives--
-	stay := max(memberIdleTime, time.Duration(lockMillis)*time.Millisecond, time.Until(m.until))
-	m.until = time.Now().Add(stay)
-	if m.receives == 0 && m.ctx.Err() == nil {
-		m.idle.Reset(stay)
+// evictAt reports whether a limit on some members allows one more. At the limit it ends the member without receives
+// that would leave first, since locks hold without one.
+func (all *queueMembers) evictAt(limit int, counts func(*queueMember) bool) bool {
+	var idle *queueMember
+	for _, m := range all.byKey {
+		if !counts(m) {
+			continue
+		}
+		limit--
+		if m.receives == 0 && (idle == nil || m.until.Before(idle.until)) {
+			idle = m
+		}
 	}
+	if limit <= 0 && idle != nil {
+		all.remove(idle, errMemberLeft)
+		return true
+	}
+	return limit > 0
 }
 
-func (all *queueMembers) endIfIdle(m *queueMember) {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	if m.receives == 0 && !time.Now().Before(m.until) {
-		m.end(nil)
+// admitTopic checks the limits for a new subscription. At a limit, it takes the place of one without receives.
+func (all *queueMembers) admitTopic(m *queueMember) error {
+	total, largest := 0, m
+	for _, other := range all.byKey {
+		total += len(other.topics)
+		if len(other.topics) > len(largest.topics) {
+			largest = other
+		}
 	}
+	if len(m.topics) < maxMemberTopics && total < maxSubscriptions {
+		return nil
+	}
+	for _, s := range largest.topics {
+		if s.receives == 0 {
+			s.drop(errMemberLeft)
+			return nil
+		}
+	}
+	return refuse(http.StatusTooManyRequests, "the broker is receiving from its limit of topics")
 }
 
-func (all *queueMembers) remove(m *queueMember) {
+// release keeps the member for the group's lock duration after a job: a group without members can be deleted or reset,
+// and would look unused while its workers are busy. A chosen lock does not count, or a finished job would prevent a
+// reset for hours.
+func (all *queueMembers) release(s *subscription, groupLockMillis int32) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	m.idle.Stop()
+	lock := time.Duration(groupLockMillis) * time.Millisecond
+	s.release(max(topicIdleTime, lock))
+	s.member.release(max(memberIdleTime, lock))
+}
+
+// drop ends a subscription. The caller holds queueMembers.mu.
+func (s *subscription) drop(cause error) {
+	s.end(cause)
+	delete(s.member.topics, s.topicID)
+}
+
+// remove ends a member. The caller holds mu.
+func (all *queueMembers) remove(m *queueMember, cause error) {
+	m.end(cause)
 	if all.byKey[m.memberKey] == m {
 		delete(all.byKey, m.memberKey)
 	}
+}
+
+// prune drops the subscriptions that are idle or impossible, and returns the others. It also ends an idle member.
+// One topic that the member may not read would fail the heartbeat for all.
+func (m *queueMember) prune(metadataChanged bool) (left []*subscription) {
+	m.all.mu.Lock()
+	defer m.all.mu.Unlock()
+	now := time.Now()
+	for _, s := range m.topics {
+		switch {
+		case s.expired(now):
+			s.drop(errMemberLeft)
+		case metadataChanged && s.deleted():
+			s.drop(refuse(http.StatusNotFound, "topic %s was deleted", s.topic))
+		case metadataChanged && !m.mayRead(s.topic):
+			s.drop(refuse(http.StatusForbidden, "%s may no longer read topic %s", m.user, s.topic))
+		default:
+			left = append(left, s)
+		}
+	}
+	if len(left) == 0 || m.expired(now) {
+		m.all.remove(m, errMemberLeft)
+	}
+	return left
+}
+
+func (s *subscription) deleted() bool {
+	id, _, _ := s.member.gateway.Leader(s.topic, 0)
+	return id != s.topicID
 }
 
 func (all *queueMembers) close() {
 	all.mu.Lock()
 	all.closed = true
 	for _, m := range all.byKey {
-		m.end(nil)
+		all.remove(m, errMemberLeft)
 	}
 	all.mu.Unlock()
 	all.running.Wait()
-}
-
-// run keeps the member in its group until it ends.
-func (m *queueMember) run() {
-	defer m.kafka.Close()
-	var watching sync.WaitGroup
-	watching.Go(m.watchLeaders)
-	m.end(m.sendHeartbeats())
-	watching.Wait()
-	ctx, cancel := context.WithTimeout(context.Background(), leaveTimeout)
-	defer cancel()
-	_, _ = m.heartbeat(ctx, leaveEpoch) // after a failure, the session timeout removes the member
-}
-
-// sendHeartbeats returns when the member has ended, or after an error that a retry does not cure. Receives continue
-// with the last assignment while the coordinator is unavailable.
-func (m *queueMember) sendHeartbeats() error {
-	epoch := int32(joinEpoch)
-	for {
-		pause := retryPause
-		a, err := m.heartbeat(m.ctx, epoch)
-		switch {
-		case err == nil:
-			epoch = a.MemberEpoch
-			m.adopt(a.Assignment)
-			if m.assigned.Load() != nil {
-				pause = time.Duration(a.HeartbeatIntervalMillis) * time.Millisecond
-			}
-		case errors.Is(err, kerr.GroupIDNotFound) && epoch == joinEpoch:
-			return refuse(http.StatusConflict, "group %.100q exists, and is not a share group", m.group)
-		case errors.Is(err, kerr.GroupMaxSizeReached):
-			return refuse(http.StatusTooManyRequests, "group %.100q is full (group.share.max.size)", m.group)
-		case errors.Is(err, kerr.GroupIDNotFound), errors.Is(err, kerr.UnknownMemberID),
-			errors.Is(err, kerr.FencedMemberEpoch):
-			epoch = joinEpoch
-		case !temporary(err):
-			return fmt.Errorf("joining group %.100q: %w", m.group, err)
-		}
-		if err := ctxtime.Sleep(m.ctx, pause); err != nil {
-			return err
-		}
-	}
-}
-
-func (m *queueMember) heartbeat(ctx context.Context, epoch int32) (*kmsg.ShareGroupHeartbeatResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, heartbeatTimeout)
-	defer cancel()
-	q := kmsg.NewPtrShareGroupHeartbeatRequest()
-	q.GroupID, q.MemberID, q.MemberEpoch, q.SubscribedTopicNames = m.group, m.id, epoch, []string{m.topic}
-	// franz-go does not look for a new coordinator after a failed heartbeat, so each one begins with a lookup.
-	find := kmsg.NewPtrFindCoordinatorRequest()
-	find.CoordinatorKey = m.group
-	found, err := find.RequestWith(ctx, m.kafka)
-	if err != nil {
-		return nil, err
-	}
-	if err := kerr.ErrorForCode(found.ErrorCode); err != nil {
-		return nil, err
-	}
-	a, err := q.RequestWith(ctx, m.kafka.Broker(int(found.NodeID)))
-	if err != nil {
-		return nil, err
-	}
-	return a, kerr.ErrorForCode(a.ErrorCode)
-}
-
-// adopt stores an assignment. It has all partitions, except those whose offsets are still being reset.
-func (m *queueMember) adopt(assignment *kmsg.ShareGroupHeartbeatResponseAssignment) {
-	if assignment == nil {
-		return
-	}
-	for _, t := range assignment.TopicPartitions {
-		if t.TopicID != m.topicID {
-			continue
-		}
-		if m.assigned.Swap(&t.Partitions) == nil {
-			close(m.joined)
-		}
-	}
-}
-
-// awaitJoin waits for the member's first assignment.
-func (m *queueMember) awaitJoin(ctx context.Context) error {
-	select {
-	case <-m.joined:
-		return nil
-	case <-m.ctx.Done():
-		return context.Cause(m.ctx)
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(readTimeout):
-		return refuse(http.StatusServiceUnavailable, "the coordinator of group %.100q assigned nothing within %v",
-			m.group, readTimeout)
-	}
 }

@@ -9,12 +9,14 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"millrace/internal/httpmember"
 	"millrace/internal/serde"
 	"millrace/internal/web/rest"
 )
@@ -31,12 +33,16 @@ const (
 // receiver is the state of one receive.
 type receiver struct {
 	*queueCall
-	member *queueMember
-	page   page
+	subscription *subscription
+	// earlier is nil without the parameter accept.
+	earlier *earlierJob
+	// skipped counts the offsets that new queues have started after.
+	skipped int64
+	page    page
 	// jobs has the offsets of the jobs in the page.
 	jobs map[delivery][]int64
-	// lockMillis is the duration of their locks.
-	lockMillis int32
+	// groupLockMillis is the group's lock duration, once there are jobs.
+	groupLockMillis int32
 	// unreadable has the partitions whose next batch cannot be decoded. readErr is reported if no other has jobs.
 	unreadable []int32
 	readErr    error
@@ -61,17 +67,30 @@ func (c *queueCall) receive() error {
 	if _, err := io.ReadFull(c.Body, make([]byte, 1)); err != io.EOF {
 		return invalid("a receive has no body; its parameters belong in the URL")
 	}
-	m, err := c.members.use(c)
-	if err != nil {
-		return err
+	r := &receiver{queueCall: c, page: page{render: render, room: max(limit, 1)}, jobs: map[delivery][]int64{}}
+	var err error
+	if r.subscription, err = c.members.use(c); err == nil {
+		defer func() { c.members.release(r.subscription, r.groupLockMillis) }()
 	}
-	r := &receiver{queueCall: c, member: m, page: page{render: render, room: max(limit, 1)}}
-	r.jobs = map[delivery][]int64{}
-	defer func() { c.members.release(m, r.lockMillis) }()
-	if err := m.awaitJoin(c.Context()); err != nil {
-		return err
+	if c.query.Has("accept") { // also after an error, since the limits of receives must not make a job run again
+		if err := r.acceptEarlier(); err != nil {
+			return err
+		}
 	}
-	err = r.fetchFromAny()
+	if err == nil {
+		err = r.respond(wait)
+	}
+	return r.earlier.annotate(err)
+}
+
+// respond sends jobs, or an empty page at the end of the wait.
+func (r *receiver) respond(wait time.Duration) (err error) {
+	if len(r.jobs) == 0 {
+		if err := r.subscription.awaitJoin(r.Context()); err != nil {
+			return err
+		}
+		err = r.fetchFromAny()
+	}
 	if wait > 0 && r.continues(err) && r.readErr == nil {
 		err = r.awaitJobs(wait)
 	}
@@ -81,7 +100,7 @@ func (c *queueCall) receive() error {
 	case err != nil || r.readErr != nil:
 		return cmp.Or(err, r.readErr)
 	default:
-		c.send(linesType, nil)
+		r.page.send()
 	}
 	return nil
 }
@@ -94,7 +113,7 @@ func (r *receiver) continues(err error) bool {
 // fetchFromAny asks one leader after another until one has jobs. Asking all at once could lock more than was requested.
 func (r *receiver) fetchFromAny() (failed error) {
 	var sources []source
-	for leader, partitions := range r.member.partitionsByLeader() {
+	for leader, partitions := range r.subscription.partitionsByLeader() {
 		sources = append(sources, source{leader, partitions})
 	}
 	for _, i := range rand.Perm(len(sources)) {
@@ -117,13 +136,14 @@ func (r *receiver) awaitJobs(wait time.Duration) error {
 	timeout := time.After(wait)
 	for r.continues(err) && r.readErr == nil {
 		select {
-		case o := <-r.member.offers:
+		case o := <-r.subscription.offers:
+			o.wants <- r.page.room
 			err = r.fetchFrom(o.source)
 			o.found <- len(r.jobs) > 0
 		case <-timeout:
 			return r.fetchFromAny() // an empty response must not hide a leader that is unavailable
-		case <-r.member.ctx.Done():
-			return context.Cause(r.member.ctx)
+		case <-r.subscription.ctx.Done():
+			return context.Cause(r.subscription.ctx)
 		case <-r.Context().Done():
 			return nil
 		}
@@ -148,7 +168,7 @@ func (r *receiver) fetchFrom(s source) error {
 }
 
 func (r *receiver) fetchOnce(s source) (failed error) {
-	if id, _, _ := r.gateway.Leader(r.topic, 0); id != r.topicID {
+	if r.subscription.deleted() {
 		return refuse(http.StatusNotFound, "topic %s was deleted", r.topic)
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
@@ -169,22 +189,47 @@ func (r *receiver) fetchOnce(s source) (failed error) {
 		return err
 	}
 	defer giveBack()
-	first := rand.N(len(s.partitions)) // the first partition may fill the response
-	s.partitions = slices.Concat(s.partitions[first:], s.partitions[:first])
-	id := newMemberID(r.member.user, r.group)
+	id := r.newMemberID()
 	// The fetch outlives a client that disconnects: only its response says which jobs to return.
-	a, err := r.member.shareFetch(context.WithoutCancel(ctx), k, s, id, r.page.room, acquireWait)
+	a, err := sendShareFetch(context.WithoutCancel(ctx), k, s.leader, r.fetchRequest(id, s.partitions))
+	if r.earlier.pending() {
+		r.earlier.readOutcome(a)
+	}
 	if err != nil {
 		return err
 	}
 	limited := serde.LimitDecompression(k, pollBytes)
 	for _, t := range a.Topics {
 		for _, p := range t.Partitions {
+			r.noteSkipped(tagValue(&p.UnknownTags, httpmember.TagSkipped))
 			err := r.addJobs(delivery{id, p.Partition}, &p, a.AcquisitionLockTimeoutMillis, limited)
 			failed = cmp.Or(failed, err)
 		}
 	}
 	return cmp.Or(failed, r.page.render.err, rest.CheckQuota(r.user)) // a throttled fetch is empty
+}
+
+// fetchRequest returns the fetch of a delivery, with the accept if that is pending.
+func (r *receiver) fetchRequest(member string, partitions []int32) *kmsg.ShareFetchRequest {
+	first := rand.N(len(partitions)) // the first partition may fill the response
+	if r.earlier.pending() {
+		first = slices.Index(partitions, r.earlier.partition)
+	}
+	q := newShareFetch(r.group, member, r.page.room, acquireWait)
+	q.Topics = append(q.Topics, fetchTopic(r.topicID, slices.Concat(partitions[first:], partitions[:first])))
+	r.tagTimes(&q.UnknownTags)
+	if r.earlier.pending() {
+		r.earlier.addTo(q)
+	}
+	return q
+}
+
+// noteSkipped has the response say that a new queue has started after so many offsets.
+func (r *receiver) noteSkipped(offsets int64) {
+	if offsets > 0 {
+		r.skipped += offsets
+		r.w.Header().Set("Skipped-Records", strconv.FormatInt(r.skipped, 10))
+	}
 }
 
 // addJobs adds the acquired records of a partition to the page. It returns those to the queue that do not fit or cannot
@@ -233,10 +278,13 @@ func (r *receiver) addJob(record *kgo.Record, id receipt, count int16, lockMilli
 	if p.render.err != nil {
 		return false
 	}
+	r.groupLockMillis = lockMillis
+	if r.lock != nil {
+		lockMillis = int32(r.lock.Milliseconds())
+	}
 	unclosed := body[:len(body)-1]
 	p.body = fmt.Appendf(unclosed, `,"delivery_count":%d,"lock_ms":%d,"receipt":"%v"}`+"\n", count, lockMillis, id)
 	p.room--
-	r.lockMillis = lockMillis
 	r.jobs[id.delivery] = append(r.jobs[id.delivery], id.offset)
 	return true
 }
@@ -251,7 +299,7 @@ func (r *receiver) sendJobs() {
 		}
 		r.page.body = nil
 	}
-	r.send(linesType, r.page.body)
+	r.page.send()
 }
 
 // returnUnsent makes jobs available again without counting their delivery. If that fails, they come again when

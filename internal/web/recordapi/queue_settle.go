@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
+	"millrace/internal/httpmember"
 	"millrace/internal/web/endpoint"
 	"millrace/internal/web/rest"
 )
@@ -38,8 +39,39 @@ const (
 	parallelDeliveries = 4
 )
 
-var errStaleReceipt = refuse(http.StatusConflict, "the receipt is stale, and nothing was changed: "+
-	"the job's lock has expired, the job was already settled, or it is not in this topic")
+// staleReceipt returns the error for a receipt whose delivery has ended.
+func staleReceipt(state httpmember.JobState) error {
+	f := &failure{Status: http.StatusConflict, Message: "the receipt is stale, and nothing was changed: ", stale: true}
+	switch state {
+	case httpmember.JobFinished:
+		f.Finished = new(true)
+		f.Message += "the job is finished, and is not delivered again"
+	case httpmember.JobUnfinished:
+		f.Finished = new(false)
+		f.Message += "its lock has expired or was released, and the job is not finished"
+	default:
+		f.Message += "the job's lock has expired, the job was already settled, or it is not in this topic"
+	}
+	return f
+}
+
+func isStale(err error) bool {
+	f, ok := errors.AsType[*failure](err)
+	return ok && f.stale
+}
+
+func unconfirmed(partition int32, cause error) error {
+	return refuse(http.StatusServiceUnavailable,
+		"the leader of partition %d did not confirm the request, which may have taken effect; send it again: %v",
+		partition, cause)
+}
+
+// acknowledged is what a leader's response has besides its error.
+type acknowledged struct {
+	// chosenLockMillis is 0 unless a chosen lock was renewed.
+	groupLockMillis, chosenLockMillis int32
+	state                             httpmember.JobState
+}
 
 // settlement is one receipt of a request, with its outcome.
 type settlement struct {
@@ -56,12 +88,12 @@ type settled struct {
 }
 
 // serveSettle returns the handler of POST /t/TOPIC/accept, release, reject or renew.
-func (a *api) serveSettle(how ackType) endpoint.Handler {
-	return a.serveQueue(func(c *queueCall) error { return c.settle(how) }, "receipt")
+func (a *api) serveSettle(how ackType, parameters ...string) endpoint.Handler {
+	return a.serveQueue(func(c *queueCall) error { return c.settle(how) }, append(parameters, "receipt")...)
 }
 
 func (c *queueCall) settle(how ackType) error {
-	texts, err := c.receiptTexts()
+	texts, array, err := c.receiptTexts()
 	if err != nil {
 		return err
 	}
@@ -83,7 +115,7 @@ func (c *queueCall) settle(how ackType) error {
 	}
 	_ = running.Wait() // each settlement has its own error
 	if !c.query.Has("receipt") {
-		c.sendSettlements(all)
+		c.sendSettlements(all, array)
 		return nil
 	}
 	if all[0].err == nil {
@@ -92,45 +124,60 @@ func (c *queueCall) settle(how ackType) error {
 	return all[0].err
 }
 
-// receiptTexts returns the receipt in the query, or those in the body.
-func (c *queueCall) receiptTexts() ([]string, error) {
+// receiptTexts returns the receipt in the query, or those in the body, and whether that is a JSON array.
+func (c *queueCall) receiptTexts() (texts []string, array bool, _ error) {
 	const maxBytes = maxJobs * 128
 	body, err := io.ReadAll(io.LimitReader(rest.Text(c.Body), maxBytes+1))
 	if err != nil {
-		return nil, invalid("cannot read the body: %v", err)
+		return nil, false, invalid("cannot read the body: %v", err)
 	}
-	texts := strings.Fields(string(body))
+	array = bytes.HasPrefix(bytes.TrimSpace(body), []byte("["))
+	if array {
+		err = json.Unmarshal(body, &texts)
+	} else {
+		texts = strings.Fields(string(body))
+	}
 	switch {
 	case len(body) > maxBytes || len(texts) > maxJobs:
-		return nil, refuse(http.StatusRequestEntityTooLarge, "a request may have at most %d receipts", maxJobs)
+		err = refuse(http.StatusRequestEntityTooLarge, "a request may have at most %d receipts", maxJobs)
+	case err != nil:
+		err = invalid("the body is not a JSON array of receipts, which are strings")
+	case array && len(texts) == 0: // the receipts of an empty receive
 	case c.query.Has("receipt") == (len(texts) > 0):
-		return nil, invalid("send either the parameter receipt, or a body with one receipt on each line")
+		err = invalid("send either the parameter receipt, or a body with one receipt on each line or in a JSON array")
 	}
-	return append(texts, c.query["receipt"]...), nil
+	return append(texts, c.query["receipt"]...), array, err
 }
 
 func (s *settlement) response() settled { return settled{s.partition, s.offset, s.lockMillis} }
 
-// sendSettlements responds with a line for each receipt, and the status of the first that failed.
-func (c *queueCall) sendSettlements(all []settlement) {
-	var body bytes.Buffer
-	status, lines := http.StatusOK, json.NewEncoder(&body)
-	for i, s := range all {
-		var line any = s.response()
+// sendSettlements responds with a result for each receipt, and the status of the first that failed. In JSON, that error
+// has the results as a field, since generated clients expect one form for all errors.
+func (c *queueCall) sendSettlements(all []settlement, array bool) {
+	results, first := make([]any, len(all)), failure{Status: http.StatusOK}
+	for i, s := range slices.Backward(all) {
+		results[i] = s.response()
 		if s.err != nil {
-			f := *explain(s.err)
-			f.Record = i + 1
-			f.setRetryAfter(c.w.Header())
-			if status == http.StatusOK {
-				status = f.Status
-			}
-			line = f
+			first = *explain(s.err)
+			first.Record = i + 1
+			first.setRetryAfter(c.w.Header())
+			results[i] = first
 		}
-		_ = lines.Encode(line) // numbers and strings always encode
 	}
-	c.w.Header().Set("Content-Type", linesType)
-	c.w.WriteHeader(status)
-	_, _ = body.WriteTo(c.w) // it fails only if the client has left
+	switch {
+	case !array:
+		c.w.Header().Set("Content-Type", linesType)
+		c.w.WriteHeader(first.Status)
+		lines := json.NewEncoder(c.w)
+		for _, result := range results {
+			_ = lines.Encode(result) // it fails only if the client has left
+		}
+	case first.Status == http.StatusOK:
+		rest.Write(c.w, jsonType, http.StatusOK, results)
+	default:
+		first.Results = results
+		fail(c.w, &first)
+	}
 }
 
 // settleTogether sets the outcomes of receipts of one delivery. A leader refuses all offsets of a request if one is
@@ -141,45 +188,45 @@ func (c *queueCall) settleTogether(ctx context.Context, list []*settlement, how 
 	for i, s := range list {
 		offsets[i] = s.offset
 	}
-	var lockMillis int32
+	var got acknowledged
 	err := c.acks.Acquire(ctx, 1)
 	if err == nil {
-		lockMillis, err = c.acknowledge(list[0].delivery, offsets, how)
+		got, err = c.acknowledge(list[0].delivery, offsets, how)
 		c.acks.Release(1)
 	}
-	if errors.Is(err, errStaleReceipt) && len(list) > 1 {
+	if isStale(err) && len(list) > 1 {
 		c.settleTogether(ctx, list[:len(list)/2], how)
 		c.settleTogether(ctx, list[len(list)/2:], how)
 		return
 	}
 	if err == nil && how == ackRenew {
-		c.stayInGroup(lockMillis)
+		c.stayInGroup(got.groupLockMillis)
 	}
 	for _, s := range list {
 		s.err = err
 		if how == ackRenew {
-			s.lockMillis = lockMillis
+			s.lockMillis = cmp.Or(got.chosenLockMillis, got.groupLockMillis)
 		}
 	}
 }
 
-// stayInGroup gives the group a member for the duration of a renewed lock. The renewal holds without one too.
+// stayInGroup gives the group a member for its lock duration after a renewal. The renewal holds without one too.
 func (c *queueCall) stayInGroup(lockMillis int32) {
 	if m, err := c.members.use(c); err == nil {
 		c.members.release(m, lockMillis)
 	}
 }
 
-// acknowledge sends one ShareAcknowledge for ascending offsets, and returns the group's lock duration. Without an
+// acknowledge sends one ShareAcknowledge for ascending offsets. Without an
 // error, the leader has confirmed that the acknowledgement is durable.
-func (c *queueCall) acknowledge(d delivery, offsets []int64, how ackType) (lockMillis int32, err error) {
+func (c *queueCall) acknowledge(d delivery, offsets []int64, how ackType) (got acknowledged, err error) {
 	_, leader, exists := c.gateway.Leader(c.topic, d.partition)
 	if !exists {
-		return 0, errStaleReceipt
+		return got, staleReceipt(httpmember.JobUnknown)
 	}
 	k, giveBack, err := c.ackClients.take(c.user)
 	if err != nil {
-		return 0, err
+		return got, err
 	}
 	defer giveBack()
 	uncertain := false
@@ -188,7 +235,7 @@ func (c *queueCall) acknowledge(d delivery, offsets []int64, how ackType) (lockM
 		if broker < 0 {
 			continue
 		}
-		lockMillis, err = sendAcknowledge(k.Broker(int(broker)), c.acknowledgeRequest(d, offsets, how))
+		got, err = sendAcknowledge(k.Broker(int(broker)), c.acknowledgeRequest(d, offsets, how))
 		if err == nil || !temporary(err) {
 			break
 		}
@@ -196,17 +243,18 @@ func (c *queueCall) acknowledge(d delivery, offsets []int64, how ackType) (lockM
 	}
 	switch {
 	case err == nil:
-		return lockMillis, nil
+		return got, nil
 	case uncertain: // a refusal may be due to the success of the first attempt
-		return 0, refuse(http.StatusServiceUnavailable,
-			"the leader of partition %d did not confirm the request, which may have taken effect; send it again: %v",
-			d.partition, err)
+		return got, unconfirmed(d.partition, err)
 	case errors.Is(err, kerr.InvalidRecordState):
-		return 0, errStaleReceipt
+		if !httpmember.IsForTopic(d.member, c.topicID) { // the state may be that of another job
+			got.state = httpmember.JobUnknown
+		}
+		return got, staleReceipt(got.state)
 	case errors.Is(err, kerr.InvalidConfig):
-		return 0, invalid("group %.100q does not allow renewals: share.renew.acknowledge.enable is false", c.group)
+		return got, invalid("group %.100q does not allow renewals: share.renew.acknowledge.enable is false", c.group)
 	}
-	return 0, err
+	return got, err
 }
 
 func (c *queueCall) acknowledgeRequest(d delivery, offsets []int64, how ackType) *kmsg.ShareAcknowledgeRequest {
@@ -221,21 +269,29 @@ func (c *queueCall) acknowledgeRequest(d delivery, offsets []int64, how ackType)
 	q := kmsg.NewPtrShareAcknowledgeRequest()
 	q.GroupID, q.MemberID, q.IsRenewAck = &c.group, &d.member, how == ackRenew
 	q.Topics = append(q.Topics, topic)
+	if how == ackRenew || how == ackRelease {
+		c.tagTimes(&q.UnknownTags)
+	}
 	return q
 }
 
 // sendAcknowledge does not end with the HTTP request, since that would close a connection that others reuse.
-func sendAcknowledge(to *kgo.Broker, q *kmsg.ShareAcknowledgeRequest) (lockMillis int32, err error) {
+func sendAcknowledge(to *kgo.Broker, q *kmsg.ShareAcknowledgeRequest) (got acknowledged, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), shareTimeout)
 	defer cancel()
 	a, err := q.RequestWith(ctx, to)
 	switch {
 	case err != nil:
-		return 0, err
+		return got, err
 	case a.ErrorCode != 0:
-		return 0, kerr.ErrorForCode(a.ErrorCode)
+		return got, shareError(a.ErrorCode, a.ErrorMessage)
 	case len(a.Topics) != 1 || len(a.Topics[0].Partitions) != 1:
-		return 0, errors.New("the response has no result for the partition")
+		return got, errors.New("the response has no result for the partition")
 	}
-	return a.AcquisitionLockTimeoutMillis, kerr.ErrorForCode(a.Topics[0].Partitions[0].ErrorCode)
+	p := &a.Topics[0].Partitions[0]
+	return acknowledged{
+		groupLockMillis:  a.AcquisitionLockTimeoutMillis,
+		chosenLockMillis: int32(tagValue(&p.UnknownTags, httpmember.TagLock)),
+		state:            httpmember.JobState(tagValue(&p.UnknownTags, httpmember.TagState)),
+	}, kerr.ErrorForCode(p.ErrorCode)
 }

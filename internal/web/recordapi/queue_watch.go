@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"millrace/internal/ctxtime"
@@ -16,67 +15,109 @@ type source struct {
 	partitions []int32
 }
 
-// offer asks one waiting receive to fetch from a source, and to report on found whether it got jobs.
+// offer asks one waiting receive to fetch from a source. The receive sends how many jobs it wants at once, and later
+// whether it got any.
 type offer struct {
 	source
-	found chan<- bool
+	wants chan int
+	found chan bool
 }
 
 // partitionsByLeader groups the assigned partitions by the leaders that this broker knows now.
-func (m *queueMember) partitionsByLeader() map[int32][]int32 {
+func (s *subscription) partitionsByLeader() map[int32][]int32 {
+	assigned := s.assigned.Load()
+	if assigned == nil {
+		return nil
+	}
 	byLeader := map[int32][]int32{}
-	for _, p := range *m.assigned.Load() {
-		_, leader, _ := m.gateway.Leader(m.topic, p)
+	for _, p := range *assigned {
+		_, leader, _ := s.member.gateway.Leader(s.topic, p)
 		byLeader[leader] = append(byLeader[leader], p)
 	}
 	return byLeader
 }
 
-// watchLeaders keeps one watch running for each leader, until the member ends.
-func (m *queueMember) watchLeaders() {
-	select {
-	case <-m.joined:
-	case <-m.ctx.Done():
-	}
+// maintain keeps one watch running for each topic and leader, until the member ends.
+func (m *queueMember) maintain() {
+	polls := map[int32]*leaderPoll{}
+	var metadata any
 	for m.ctx.Err() == nil {
-		ctx, cancel := context.WithCancel(m.ctx)
-		var watches sync.WaitGroup
-		watched := m.partitionsByLeader()
-		for leader, partitions := range watched {
-			watches.Go(func() { m.watch(ctx, source{leader, partitions}) })
+		before := metadata
+		metadata = m.gateway.Metadata()
+		for _, s := range m.prune(metadata != before) {
+			s.followLeaders(polls)
 		}
-		_ = ctxtime.Poll(ctx, retryPause, func() (bool, error) { // it fails only when the member ends
-			return !maps.EqualFunc(watched, m.partitionsByLeader(), slices.Equal), nil
-		})
-		cancel()
-		watches.Wait()
+		select {
+		case <-time.After(retryPause):
+		case <-m.adopted:
+		case <-m.ctx.Done():
+		}
 	}
 }
 
-// watch offers a source to one waiting receive after another, for as long as it has jobs. It also does so after an
-// error, which the receive then meets and reports itself.
-func (m *queueMember) watch(ctx context.Context, s source) {
+// followLeaders starts the watches anew if the leaders have changed.
+func (s *subscription) followLeaders(polls map[int32]*leaderPoll) {
+	current := s.partitionsByLeader()
+	if maps.EqualFunc(s.watched, current, slices.Equal) {
+		return
+	}
+	s.stopWatches()
+	ctx, cancel := context.WithCancel(s.ctx)
+	s.watched, s.stopWatches = current, cancel
+	for leader, partitions := range current {
+		poll := polls[leader]
+		if poll == nil {
+			poll = &leaderPoll{member: s.member, leader: leader, waiting: map[*interest]struct{}{}}
+			polls[leader] = poll
+		}
+		s.member.tasks.Go(func() { s.watch(ctx, poll, source{leader, partitions}) })
+	}
+}
+
+// watch offers a source to waiting receives whenever it has jobs. It also does so after an error, which the receive
+// then meets and reports itself.
+func (s *subscription) watch(ctx context.Context, poll *leaderPoll, from source) {
 	var pause time.Duration
 	for ctxtime.Sleep(ctx, pause) == nil {
-		// A fetch of no records waits until there are some, and locks none.
-		a, err := m.shareFetch(ctx, m.kafka, s, m.id, 0, longPoll)
-		if err == nil && len(a.Topics) == 0 {
+		began := time.Now()
+		ready := poll.await(ctx, fetchTopic(s.topicID, from.partitions))
+		// The pause keeps jobs that cannot be fetched from causing a busy loop. If the leader has had none for a while,
+		// the last offer has only lost a race.
+		if time.Since(began) > pause {
 			pause = 0
-			continue
 		}
-		found := make(chan bool, 1)
-		select {
-		case m.offers <- offer{s, found}:
-		case <-ctx.Done():
+		pause = min(2*pause+time.Millisecond, retryPause)
+		if s.offerJobs(ctx, from, ready) {
+			pause = 0
 		}
+	}
+}
+
+// offerJobs waits for a receive, and wakes as many others with it as the ready jobs are enough for, so that their locks
+// share replicated writes. It reports whether any got jobs.
+func (s *subscription) offerJobs(ctx context.Context, from source, ready int) (found bool) {
+	o := offer{from, make(chan int, 1), make(chan bool, ready)}
+	select {
+	case s.offers <- o:
+	case <-ctx.Done():
+		return false
+	}
+	woken := 1
+	for ready -= <-o.wants; ready > 0; {
 		select {
-		case ok := <-found:
-			// The pause keeps jobs that cannot be fetched from causing a busy loop.
-			pause = min(2*pause+time.Millisecond, retryPause)
-			if ok {
-				pause = 0
-			}
+		case s.offers <- o:
+			woken++
+			ready -= <-o.wants
+		default:
+			ready = 0
+		}
+	}
+	for range woken {
+		select {
+		case ok := <-o.found:
+			found = found || ok
 		case <-ctx.Done():
 		}
 	}
+	return found
 }

@@ -37,6 +37,8 @@ type reader struct {
 	// fetchBytes limits a leader's response, except for its first batch.
 	fetchBytes int32
 	position   position
+	// deleted has the offsets that the position has passed because they were deleted.
+	deleted []deletion
 	// interrupt, if not nil, ends the wait of a poll.
 	interrupt <-chan struct{}
 
@@ -58,6 +60,8 @@ type run struct {
 	at      *cursor
 	records []*kgo.Record
 	next    int64
+	// deleted is set if next is the start of the log.
+	deleted bool
 }
 
 // openReader returns a reader without a position, which the caller closes.
@@ -153,6 +157,9 @@ func (r *reader) poll(ctx context.Context, wait time.Duration, deliver func(*kgo
 			}
 		}
 		u := &runs[oldest]
+		if u.deleted {
+			r.noteDeleted(*u.at, u.next)
+		}
 		if len(u.records) == 0 {
 			u.at.offset = u.next
 			runs = slices.Delete(runs, oldest, oldest+1)
@@ -235,7 +242,7 @@ func (r *reader) decode(ctx context.Context, responses []fetched) (runs []run, e
 			p, next := kgo.ProcessFetchPartition(o, &f.partitions[i], limited, nil)
 			switch {
 			case next > at.offset: // an error after these records recurs in the next poll
-				runs = append(runs, run{at, p.Records, next})
+				runs = append(runs, run{at: at, records: p.Records, next: next})
 			case p.Err == nil, errors.Is(p.Err, serde.ErrEnough):
 			case errors.Is(p.Err, kerr.OffsetOutOfRange):
 				first, err := r.listOffsets(ctx, []rest.TopicPartition{{Topic: o.Topic, Partition: at.partition}}, rest.Earliest, false)
@@ -243,7 +250,7 @@ func (r *reader) decode(ctx context.Context, responses []fetched) (runs []run, e
 				if err == nil && first[0].offset <= at.offset {
 					return nil, beyondEnd(*at)
 				} else if err == nil { // retention has passed the position
-					runs = append(runs, run{at: at, next: first[0].offset})
+					runs = append(runs, run{at: at, next: first[0].offset, deleted: true})
 				}
 			case kerr.IsRetriable(p.Err):
 				r.retrying = p.Err

@@ -21,6 +21,8 @@ import (
 type renderer struct {
 	*call
 	raw bool
+	// array makes a page a JSON array. Accept does not, since released clients send application/json and read lines.
+	array bool
 	// formats has the parts for which the request chooses one.
 	formats map[serde.Part]serde.Format
 	// err is why a record could not be rendered now. Nothing from that record on may be sent.
@@ -33,11 +35,14 @@ func (c *call) newRenderer() (*renderer, error) {
 		return nil, err
 	}
 	r := &renderer{call: c, raw: raw, formats: map[serde.Part]serde.Format{}}
+	if r.array, err = c.flag("array"); err != nil {
+		return nil, err
+	}
 	for part, name := range map[serde.Part]string{serde.Key: "key_format", serde.Value: "format"} {
 		if !c.query.Has(name) {
 			continue
 		}
-		r.formats[part], err = serde.ParseFormat(c.query.Get(name))
+		r.formats[part], err = parseFormat(c.query.Get(name))
 		if err != nil {
 			return nil, invalid("%s: %v", name, err)
 		}
@@ -62,13 +67,13 @@ func (r *renderer) appendPart(b []byte, record *kgo.Record, p serde.Part, prefix
 	data, start := p.Of(record), len(b)
 	var exact bool
 	if format := r.formats[p]; format != "" && data != nil {
-		d, err := format.Decode(record, p)
-		if err != nil {
+		var err error
+		if b, err = appendFormatted(b, format, record, p); err != nil {
 			b = appendText(b, data)
 			return appendString(field("error"), err.Error())
 		}
-		b = append(b, d.JSON...)
 		b = appendString(field("format"), string(format))
+		exact = isVerbatim(format)
 	} else if d, ok := r.decode(record, p); ok {
 		b = append(b, d.JSON...)
 		b = strconv.AppendInt(field("schema"), int64(d.Schema.ID), 10)
