@@ -34,6 +34,7 @@ import (
 //	Q13 Q9 for an ordered group: every key goes on, and a locked record delays no other key
 //	Q14 to Q16: workers that take time repeat no work, get the ready keys, and fit the memory (queues_work.go)
 //	Q17 no offset without a record is locked
+//	Q18 no job comes before the lock or delay that a worker has chosen has ended (queues_chosen.go)
 type queueWorkload struct {
 	noHooks
 	t    *trial
@@ -269,6 +270,9 @@ func (w *queueWorkload) start() {
 	}
 	if w.plan.Keys > 0 {
 		w.startUpdates()
+	}
+	if w.plan.Chosen {
+		t.spawn(chosenGroup, w.runChosen)
 	}
 }
 

@@ -45,6 +45,8 @@ type QueuesPlan struct {
 	Backlog int `json:",omitempty"`
 	// Work, if not empty, ends the run with workers that take time for the jobs of that load; see queues_work.go.
 	Work string `json:",omitempty"`
+	// Chosen adds workers without a session that choose their locks and delays; see queues_chosen.go.
+	Chosen bool `json:",omitempty"`
 	// Loss ends a run of five or more brokers with an accepted loss of records; see queues_loss.go.
 	Loss bool `json:",omitempty"`
 }
@@ -154,6 +156,9 @@ func addQueues(d *sim.Draws, p *Plan) {
 	if d := sim.NewDraws(p.Seed, "queues/work"); d.Chance(0.5) {
 		x.Work = sim.Pick(d, slices.Sorted(maps.Keys(workLoads))...)
 	}
+	if sim.NewDraws(p.Seed, "queues/chosen").Chance(0.5) {
+		x.Chosen = !p.avoids(checks.AvoidChosenTimesWithClockJumps, p.wallClockJumps())
+	}
 	p.avoids(checks.AvoidGrowingOrderedQueue, x.Keys > 0)
 }
 
@@ -226,6 +231,7 @@ func fewerQueues(p *Plan) []*Plan {
 		func(c *Plan) { c.Queues.Pins = false },
 		func(c *Plan) { c.Queues.Backlog = 0 },
 		func(c *Plan) { c.Queues.Work = "" },
+		func(c *Plan) { c.Queues.Chosen = false },
 		func(c *Plan) { c.Queues.Loss = false },
 		func(c *Plan) { c.Queues.Delay, c.Queues.Codec = 0, 0 },
 		func(c *Plan) { c.Queues.LateLetters, c.Queues.StrictLetters = false, false },
@@ -255,6 +261,9 @@ func describeQueues(p *Plan) (lines []string) {
 			plural(int(x.Jobs), "job"), plural(int(x.Partitions), "partition")))
 	if x.Keys > 0 {
 		lines = append(lines, fmt.Sprintf("the jobs share %s; a further group reads a compacted topic in order", plural(int(x.Keys), "key")))
+	}
+	if x.Chosen {
+		lines = append(lines, "the workers of a further group choose their locks and delays")
 	}
 	if x.Strikes > 0 {
 		lines = append(lines,

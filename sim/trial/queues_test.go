@@ -17,6 +17,7 @@ func TestQueuesAreExercised(t *testing.T) {
 		"log starts moved",
 		"locked records passed", "leaders crashed after a response", "transactions aborted",
 		"backlogs passed", "backlog limits reported", "locks checked for their order", "updates replayed",
+		"chosen delays", "chosen locks renewed", "redeliveries after a chosen time",
 	} {
 		missing[what] = true
 	}

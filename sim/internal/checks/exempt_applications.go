@@ -104,6 +104,9 @@ var (
 	AvoidDelayWithClockJumps = avoid("delay-with-clock-jumps",
 		"Jobs are not delivered by timestamp if wall clocks jump.",
 		limit("reliability.md#broker-network-and-clock-failures", "Timestamps and retention follow the clock."))
+	AvoidChosenTimesWithClockJumps = avoid("chosen-times-with-clock-jumps",
+		"Workers choose no locks and delays if wall clocks jump.",
+		limit("http-queues.md#failures", "A new leader continues them by its wall clock"))
 	AvoidGrowingOrderedQueue = avoid("growing-ordered-queue",
 		"The topic of an ordered group gets no further partitions.",
 		limit("ordered-queues.md#what-lets-a-key-go-on", "Adding partitions to a topic moves keys."))
