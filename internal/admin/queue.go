@@ -150,7 +150,7 @@ func (k Client) DescribeShareGroup(ctx context.Context, name string) (*Group, er
 
 func noShareGroup(name string) error {
 	return &Error{Kind: NotFound, Code: kerr.GroupIDNotFound.Message, Message: "share group " + human.OneLine(name) + " does not exist",
-		Hint: "see `millrace queue list`; a share group is created when a member joins"}
+		Hint: "see `millrace queue list`; a share group is created by `millrace queue create`, or when a member joins"}
 }
 
 // DescribeQueue adds to a share group what the leaders of its partitions know.

@@ -187,6 +187,8 @@ func (e *QueueExplanation) rangeState(r *adminapi.QueueRange) string {
 		parts = []string{keyWaitText(r)}
 	case r.DueInMs > 0 && r.ByTimestamp:
 		parts = []string{"due in " + seconds(r.DueInMs) + ", at its timestamp"}
+	case r.DueInMs > 0 && r.ChosenMs > 0:
+		parts = []string{"due in " + seconds(r.DueInMs) + ", after the delay that its worker chose"}
 	case r.DueInMs > 0:
 		parts = []string{"due in " + seconds(r.DueInMs) + ", after its back-off"}
 	case r.State == "acknowledged":

@@ -48,7 +48,7 @@ func alterCommand(s *cli.Session) *cobra.Command {
 				if err := k.AlterConfigs(ctx, r, changes, dry); err != nil {
 					return err
 				}
-				return printAltered(s, r, changes, dry)
+				return printAltered(s, r, changes, dry, k.HoldWarning(ctx, r, changes))
 			})
 		},
 	}
@@ -110,14 +110,23 @@ func configChanges(set, remove, add, subtract []string) ([]admin.ConfigChange, e
 	return changes, nil
 }
 
-func printAltered(s *cli.Session, r admin.ConfigResource, changes []admin.ConfigChange, dry bool) error {
+func printAltered(
+	s *cli.Session, r admin.ConfigResource, changes []admin.ConfigChange, dry bool, warning string,
+) error {
 	if s.JSON {
-		return s.PrintJSON(map[string]any{"kind": r.ConfigKind.Name, "name": r.Name, "changes": changes, "dryRun": dry})
+		result := map[string]any{"kind": r.ConfigKind.Name, "name": r.Name, "changes": changes, "dryRun": dry}
+		if warning != "" {
+			result["warning"] = warning
+		}
+		return s.PrintJSON(result)
 	}
 	done := "changed"
 	if dry {
 		done = "would change"
 	}
 	fmt.Fprintf(s.Out, "%s %s of %v\n", done, human.Count(len(changes), "config"), r)
+	if warning != "" {
+		s.Note("warning: %s", warning)
+	}
 	return nil
 }

@@ -19,12 +19,13 @@ func Command(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:        "queue",
 		SuggestFor: []string{"share", "share-group", "share-groups", "dlq"},
-		Short:      "Inspect share groups and their records, replay dead letters",
-		Long: "Inspect share groups (KIP-932) and their records, and replay dead letters. To reset or delete a share group, use " +
+		Short:      "Create and inspect queues (share groups), replay dead letters",
+		Long: "Create queues, inspect share groups (KIP-932) and their records, and replay dead letters. " +
+			"To reset or delete a share group, use " +
 			"`millrace group reset-offsets`, `group delete-offsets` and `group delete`.",
 	}
 	cli.Family(c)
-	s.AddClientCommands(c, listCommand(s), describeCommand(s), explainCommand(s), replayCommand(s))
+	s.AddClientCommands(c, createCommand(s), listCommand(s), describeCommand(s), explainCommand(s), replayCommand(s))
 	return c
 }
 

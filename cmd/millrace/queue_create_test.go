@@ -1,0 +1,45 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"millrace/cmd/millrace/internal/cli"
+)
+
+// In the command lines, @ is the name of both the topic and the share group.
+func TestQueueCreate(t *testing.T) {
+	at, name := testBroker(t), testTopic(t)
+	do := func(line string) result {
+		r := millrace("", append(strings.Fields(strings.ReplaceAll(line, "@", name)), "-b", at)...)
+		r.out = strings.ReplaceAll(r.out, name, "@")
+		return r
+	}
+	do("topic create @ @.more dlq.@.closed -p 1").wantOutput(t, "created")
+	do("produce @ a").wantOutput(t, "wrote")
+	do("produce @.more a").wantOutput(t, "wrote")
+	const hold = "config alter group @ --json --set millrace.share.retention.hold.bytes=1GB"
+	do(hold+" --set millrace.share.backoff.ms=7").wantOutput(t, "keeps nothing yet")
+	do("queue create @ @ -p 2").wantError(t, cli.ExitRefused, "has 1 partition")
+	do("queue create @ @ --retention-hold 1MB").wantError(t, cli.ExitRefused, "larger retention hold")
+	do("queue create @ @ --dead-letter-topic dlq.@.closed").wantError(t, cli.ExitRefused, "does not take dead letters")
+	do("queue create @ @ --dead-letter-topic x").wantError(t, cli.ExitUsage, "must begin with")
+	do("queue create @ @").want(t, cli.ExitOK, `created topic dlq.@
+set errors.deadletterqueue.copy.record.enable=true
+set errors.deadletterqueue.topic.name=dlq.@
+set share.auto.offset.reset=earliest
+set share.isolation.level=read_committed
+the queue of share group @ in topic @ is ready: 1 partition, lag 1 record
+`)
+	do("queue describe @").wantOutput(t, "lag 1 record")
+	if got := do(hold).out; strings.Contains(got, "warning") {
+		t.Errorf("a hold for a created queue: got %s, want no warning", got)
+	}
+	do("consume @ --share-group @ -n 1 --timeout 1m").want(t, cli.ExitOK, "a\n")
+	do("config alter group @ --delete share.auto.offset.reset").wantOutput(t, "changed")
+	do("queue create @ @").wantOutput(t, "lag 0 records")
+	do("queue create @ @.more --ordered").want(t, cli.ExitOK, `set millrace.share.order=key
+the queue of share group @ in topic @.more is ready: 1 partition, lag 1 record
+`)
+	do("queue create @.late @ --from latest --no-dead-letters").wantOutput(t, "lag 0 records")
+}
