@@ -31,6 +31,42 @@ var (
 		Cause:  "the source refuses them",
 		Action: "remove the cause that `millrace mirror status {mirror}` shows, or move the producers back to the source",
 	})
+	MirrorForwardingSlow = define(Kind{
+		Name: "mirror-forwarding-slow", Severity: Warning,
+		Meaning: "Writes that a rolling mirror forwards have waited for more than three seconds.",
+		Cause:   "the source is slow or unreachable, or its quota throttles the mirror",
+		Action: "remove the cause that `millrace mirror status {mirror}` shows, or raise the mirror's quota at the " +
+			"source; producers that time out can write records twice",
+	})
+	MirrorGroupStalled = define(Kind{
+		Name: "mirror-group-stalled", Severity: Error,
+		Meaning: "A rolling mirror has held a group for 30 seconds in which it was not seen to run at the source.",
+		Cause:   "the mirror cannot tell where the group continues",
+		Action: "remove the cause that `millrace mirror status {mirror}` shows, or move the group's members back to " +
+			"the source",
+	})
+	MirrorOffsetsContested = define(Kind{
+		Name: "mirror-offsets-contested", Severity: Warning,
+		Meaning: "A group that has moved through a rolling mirror has committed at the source again.",
+		Cause:   "an instance has run there without a copy-back, and has repeated or skipped records",
+		Action: "if the group belongs here, stop that instance and run " +
+			"`millrace mirror settle {mirror} --use here {group}`; " +
+			"if it has gone back, run `millrace mirror settle {mirror} --use source {group}`",
+	})
+	MirrorOffsetsVanished = define(Kind{
+		Name: "mirror-offsets-vanished", Severity: Warning,
+		Meaning: "The source of a rolling mirror no longer has the offsets of a group that has moved.",
+		Cause:   "they have expired or were deleted, so an instance that goes back starts by its auto.offset.reset",
+		Action: "if the group stays here, run `millrace mirror settle {mirror} --use here {group}`; " +
+			"before it goes back, stop it and run `millrace mirror copy-back {mirror} --groups PATTERN`",
+	})
+	MirrorLateReaders = define(Kind{
+		Name: "mirror-late-readers", Severity: Warning,
+		Meaning: "A group has read a topic at the source of a rolling mirror after its cutover.",
+		Cause:   "a consumer still has the source's address, where no new record arrives",
+		Action: "deploy it with this cluster's address, where it repeats what it has read since the cutover; " +
+			"if it is not needed, stop it and delete its group at the source",
+	})
 	MirrorUnwatched = define(Kind{
 		Name: "mirror-unwatched", Severity: Warning, Meaning: "It is unknown whether the source has taken writes since a failover.",
 		Cause:  "the source cannot be read",
