@@ -135,7 +135,7 @@ var importRules = map[string][]string{
 	"internal/tablebackend": {"internal/iceberg", "internal/tabledata", "node/host"},
 	"internal/backupkey":    {"internal/textfile"},
 	"internal/objectstore":  {"internal/bucketio", "internal/textfile", "internal/volume", "internal/human", "internal/oserror", "internal/osfile", "node/host"},
-	"internal/adminapi":     {"net/wire", "node/access", "node/catalog", "partition/history"},
+	"internal/adminapi":     {"internal/human", "net/wire", "node/access", "node/catalog", "partition/history"},
 	"internal/health...":    {"internal/adminapi", "internal/health", "internal/human"},
 	"internal/admin":        {"internal/adminapi", "internal/ctxtime", "internal/health", "internal/human", "node/access", "node/catalog", "node/config", "partition/explain"},
 	"internal/recopy":       {"internal/ctxtime", "partition/batch", "internal/admin", "internal/adminapi", "internal/human", "node/catalog", "node/schemas", "partition/history"},
