@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"time"
 
@@ -19,8 +20,8 @@ import (
 const maxHandshake = 1 << 20
 
 // Dial returns an authenticated connection to a broker, on which no request is outstanding. It connects to resolved,
-// and expects the certificate of addr.
-func (c *Config) Dial(addr, resolved string, timeout time.Duration) (net.Conn, error) {
+// and expects the certificate of addr. lifetime is that of the SASL session, or 0 if it does not expire.
+func (c *Config) Dial(addr, resolved string, timeout time.Duration) (_ net.Conn, lifetime time.Duration, _ error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	dial := new(net.Dialer).DialContext
@@ -32,40 +33,62 @@ func (c *Config) Dial(addr, resolved string, timeout time.Duration) (net.Conn, e
 	}
 	conn, err := dial(ctx, "tcp", resolved)
 	if err != nil || c.Mechanism == nil {
-		return conn, err
+		return conn, 0, err
 	}
 	deadline, _ := ctx.Deadline()
 	conn.SetDeadline(deadline)
-	if err := c.authenticate(ctx, conn, addr); err != nil {
+	lifetime, err = c.authenticate(ctx, conn, addr)
+	if err != nil {
 		conn.Close()
-		return nil, fmt.Errorf("authentication with %s failed: %w", c.Name, err)
+		return nil, 0, fmt.Errorf("authentication with %s failed: %w", c.Name, err)
 	}
-	return conn, nil
+	return conn, lifetime, nil
+}
+
+// handshake selects the mechanism, and returns the version of SaslAuthenticate to use. Version 1 reports the session's
+// lifetime, but Kafka 2.1 lacks it.
+func (c *Config) handshake(conn net.Conn) (version int16, _ error) {
+	served := new(kmsg.ApiVersionsResponse)
+	if err := exchange(conn, new(kmsg.ApiVersionsRequest), served); err != nil {
+		return 0, err
+	}
+	for _, api := range served.ApiKeys {
+		if api.ApiKey == kmsg.SASLAuthenticate.Int16() {
+			version = min(api.MaxVersion, 1)
+		}
+	}
+	offered := &kmsg.SASLHandshakeResponse{Version: 1}
+	if err := exchange(conn, &kmsg.SASLHandshakeRequest{Version: 1, Mechanism: c.Mechanism.Name()}, offered); err != nil {
+		return 0, err
+	}
+	if offered.ErrorCode != 0 {
+		return 0, fmt.Errorf("the listener offers the mechanisms %q", offered.SupportedMechanisms)
+	}
+	return version, nil
 }
 
 // authenticate carries the messages of franz-go's mechanism.
-func (c *Config) authenticate(ctx context.Context, conn net.Conn, addr string) error {
-	offered := &kmsg.SASLHandshakeResponse{Version: 1}
-	if err := exchange(conn, &kmsg.SASLHandshakeRequest{Version: 1, Mechanism: c.Mechanism.Name()}, offered); err != nil {
-		return err
-	}
-	if offered.ErrorCode != 0 {
-		return fmt.Errorf("the listener offers the mechanisms %q", offered.SupportedMechanisms)
+func (c *Config) authenticate(ctx context.Context, conn net.Conn, addr string) (lifetime time.Duration, _ error) {
+	version, err := c.handshake(conn)
+	if err != nil {
+		return 0, err
 	}
 	session, message, err := c.Mechanism.Authenticate(ctx, addr)
 	for done := false; err == nil && (!done || len(message) > 0); {
-		a := new(kmsg.SASLAuthenticateResponse)
-		if err := exchange(conn, &kmsg.SASLAuthenticateRequest{SASLAuthBytes: message}, a); err != nil {
-			return err
+		a := &kmsg.SASLAuthenticateResponse{Version: version}
+		q := &kmsg.SASLAuthenticateRequest{Version: version, SASLAuthBytes: message}
+		if err := exchange(conn, q, a); err != nil {
+			return 0, err
 		}
 		if a.ErrorCode != 0 && a.ErrorMessage != nil {
-			return errors.New(*a.ErrorMessage)
+			return 0, errors.New(*a.ErrorMessage)
 		}
+		lifetime = time.Duration(min(a.SessionLifetimeMillis, math.MaxInt32)) * time.Millisecond
 		if message, err = nil, kerr.ErrorForCode(a.ErrorCode); err == nil && !done {
 			done, message, err = session.Challenge(a.SASLAuthBytes)
 		}
 	}
-	return err
+	return lifetime, err
 }
 
 func exchange(conn net.Conn, q kmsg.Request, a kmsg.Response) error {

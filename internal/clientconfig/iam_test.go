@@ -28,14 +28,18 @@ func TestIAMSignsWithStaticKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer mock.Close()
-	received := make(chan string, 2)
+	received := make(chan string, 3)
 	go func() {
 		conn, err := mock.Accept()
 		if err != nil {
 			return
 		}
 		defer conn.Close()
-		for _, response := range []kmsg.Response{&kmsg.SASLHandshakeResponse{}, &kmsg.SASLAuthenticateResponse{SASLAuthBytes: []byte("{}")}} {
+		for _, response := range []kmsg.Response{
+			&kmsg.ApiVersionsResponse{ApiKeys: []kmsg.ApiVersionsResponseApiKey{{ApiKey: 36, MaxVersion: 2}}},
+			&kmsg.SASLHandshakeResponse{},
+			&kmsg.SASLAuthenticateResponse{Version: 1, SASLAuthBytes: []byte("{}"), SessionLifetimeMillis: 60000},
+		} {
 			var size uint32
 			if binary.Read(conn, binary.BigEndian, &size) != nil {
 				return
@@ -46,12 +50,15 @@ func TestIAMSignsWithStaticKeys(t *testing.T) {
 			conn.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(body))), body...))
 		}
 	}()
-	conn, err := c.Dial(mock.Addr().String(), mock.Addr().String(), time.Hour)
+	conn, lifetime, err := c.Dial(mock.Addr().String(), mock.Addr().String(), time.Hour)
 	if err != nil {
 		t.Fatal(err)
 	}
 	conn.Close()
-	got := <-received + <-received
+	if lifetime != time.Minute {
+		t.Errorf("got a session of %v, want one minute", lifetime)
+	}
+	got := <-received + <-received + <-received
 	want := `(?s)AWS_MSK_IAM.*kafka-cluster:Connect.*TESTKEY/\d{8}/eu-west-1/kafka-cluster/.*"x-amz-signature":"[0-9a-f]{64}"`
 	if !regexp.MustCompile(want).MatchString(got) || strings.Contains(got, "test-secret") {
 		t.Errorf("the broker got %q, want %s without the secret", got, want)

@@ -28,11 +28,14 @@ func SourceDialer(h *host.Host) host.Dialer {
 			h.Log.Debug("invalid client properties of a mirror", "reason", err)
 			return nil, fmt.Errorf("%s or a file that it names is unreadable or invalid on this broker: `millrace mirror check` there shows why", file)
 		}
-		conn, err := c.Dial(addr, resolved, deadline.Sub(real.Clock.Now()))
+		conn, lifetime, err := c.Dial(addr, resolved, deadline.Sub(real.Clock.Now()))
 		if err != nil {
 			return nil, err
 		}
 		adopted, err := machine.AdoptConn(real, conn)
+		if err == nil && lifetime > 0 {
+			return expiringConn{adopted, lifetime}, nil
+		}
 		hasCertificate := c.TLS != nil && c.TLS.GetClientCertificate != nil
 		if err != nil || c.Mechanism != nil || hasCertificate {
 			return adopted, err
@@ -46,6 +49,15 @@ type anonymousConn struct{ host.Conn }
 
 // Anonymous marks the type.
 func (anonymousConn) Anonymous() {}
+
+// expiringConn tells a rolling mirror for how long the source accepts requests on a connection.
+type expiringConn struct {
+	host.Conn
+	lifetime time.Duration
+}
+
+// SessionLifetime returns the lifetime of the SASL session.
+func (c expiringConn) SessionLifetime() time.Duration { return c.lifetime }
 
 // A connection to a source waits this long for a look-up, depending on whether an earlier one has succeeded.
 const (
