@@ -67,7 +67,7 @@ func (f *features) create(b *core.Broker) []core.Feature {
 	f.groups.SetHolder(mirrors)
 	f.admin = admin.New(b, f.groups, f.reassignment)
 	f.admin.CheckMirrored = mirror.CheckConfigChange
-	f.admin.AwaitsMirror = mirrors.Awaits
+	f.admin.CheckNewTopic = mirrors.CheckNewTopic
 	return []core.Feature{
 		f.records.Feature,
 		{Name: "quotas", Start: b.StartQuotas},

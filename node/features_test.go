@@ -78,6 +78,7 @@ func TestAdminCalls(t *testing.T) {
 		"mirror.queue GROUP:DESCRIBE, TOPIC:DESCRIBE",
 		"mirror.resume CLUSTER:ALTER",
 		"mirror.settings CLUSTER:ALL",
+		"mirror.settle CLUSTER:ALTER",
 		"mirror.status CLUSTER:DESCRIBE",
 		"mirror.unfence CLUSTER:ALTER",
 		"mirror.verify CLUSTER:ALTER",

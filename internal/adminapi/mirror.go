@@ -191,6 +191,8 @@ type MirrorPartition struct {
 type MirrorFailover struct {
 	// Waiting says why a planned failover cannot take place yet. Nothing else is set then, except in a dry run.
 	Waiting []string `json:"waiting,omitempty"`
+	// Repeated means that nothing was left to do, and that the rest is the report of the earlier failover.
+	Repeated bool `json:"repeated,omitempty"`
 	// Topics are as they were at the failover: their lag is what is missing.
 	Topics []MirrorTopic `json:"topics"`
 	// Confirmed means that the source has told its ends. Otherwise more may be missing than it was last seen to have.

@@ -13,6 +13,8 @@ type MirrorRolling struct {
 	// Groups wait here, or run at the source. Without GroupsKnown, the latter may be missing.
 	Groups      []MirrorMovingGroup `json:"groups"`
 	GroupsKnown bool                `json:"groupsKnown"`
+	// RefusedTopics are the topics that clients have recently tried to create here, and that only the source may create.
+	RefusedTopics []string `json:"refusedTopics,omitempty"`
 }
 
 // MirrorWriters says whether producers still write a topic at the source.
@@ -26,6 +28,8 @@ type MirrorWriters struct {
 	QuietSeconds float64 `json:"quietSeconds"`
 	// Problem is why forwarding fails.
 	Problem string `json:"problem,omitempty"`
+	// WaitSeconds is the longest recent wait of a forwarded write, if that was at least a second.
+	WaitSeconds float64 `json:"waitSeconds,omitempty"`
 }
 
 // MirrorMovingGroup is a group that has not finished its move.
@@ -35,6 +39,10 @@ type MirrorMovingGroup struct {
 	Reason string `json:"reason,omitempty"`
 	// Members are those at the source.
 	Members []MirrorMember `json:"sourceMembers,omitempty"`
+	// Warnings say what it could skip or repeat, each with its remedy.
+	Warnings []string `json:"warnings,omitempty"`
+	// StalledSeconds is for how long it has been held without being seen to run at the source.
+	StalledSeconds float64 `json:"stalledSeconds,omitempty"`
 }
 
 // The states of a MirrorMovingGroup.
@@ -43,6 +51,9 @@ const (
 	GroupWaiting  = "waiting"
 	GroupRefused  = "refused"
 	GroupSplit    = "on both sides"
+	// GroupIdle has offsets at the source, and has not run here. GroupUnsettled has only warnings.
+	GroupIdle      = "idle at the source"
+	GroupUnsettled = "unsettled"
 )
 
 // MirrorMember is a member of a group at the source.
@@ -85,4 +96,10 @@ func GroupKind(protocolType, assignor string) string {
 func StopAndMove(mirror, flags string) string {
 	return "stop the whole application, move it with `millrace mirror failover " + mirror + " --planned " + flags +
 		"`, and start it here"
+}
+
+// CreateAtSource is the advice for a topic whose creation a rolling mirror has refused.
+func CreateAtSource(mirror string) string {
+	return "create it at the source, or, if only moved clients use it, add it to the pattern of " +
+		"`millrace mirror alter " + mirror + " --exclude PATTERN`"
 }

@@ -31,7 +31,8 @@ const (
 	OwnerMoving
 	// OwnerHere offsets were committed here, after the source's last commit.
 	OwnerHere
-	// OwnerBoth is reported but not stored: the source has committed again, while the group has consumers here.
+	// OwnerBoth is reported but not stored: the source has committed again, while the group has consumers here
+	// or after it has moved through a rolling mirror.
 	OwnerBoth
 )
 
@@ -39,6 +40,8 @@ const (
 const (
 	sourceNone    = -1
 	sourceUnknown = -2
+	// sourceVanished is stored from level 11 on.
+	sourceVanished = -3
 )
 
 // origin is stored with an offset of a mirrored topic.
@@ -108,6 +111,10 @@ type SourceOffset struct {
 	Failback uint64
 	// HandOver means that the group moves: once it is copied, the offset counts as committed here.
 	HandOver bool
+	// Rolling selects the rules of followMoved. Assumed means that the source has no offset, and that the mirror has
+	// derived this one. Both need level 11, as does Settle.
+	Rolling, Assumed bool       `json:",omitempty"`
+	Settle           Settlement `json:",omitempty"`
 }
 
 // MirrorResponse has all offsets of the group as they were before the request, with their owners after it,
@@ -126,6 +133,8 @@ type OwnedOffset struct {
 	Since     int64
 	// Replaced means that the source's offset replaces one that was committed here.
 	Replaced bool
+	// AtSource is as it was before the request.
+	AtSource SourceRecord `json:",omitempty"`
 }
 
 func (*MirrorRequest) request()   {}
@@ -137,7 +146,10 @@ func (o *offsets) mirror(tag uint64, r *MirrorRequest) {
 	for _, key := range image.offsets.keys(r.GroupID) {
 		if v, _ := image.offsets.get(key); !o.topics.missing(key.topic, v.topicID) {
 			places[key] = len(out.Offsets)
-			out.Offsets = append(out.Offsets, OwnedOffset{key.topic, key.partition, v.offset, v.origin.owner, v.origin.since, false})
+			out.Offsets = append(out.Offsets, OwnedOffset{
+				Topic: key.topic, Partition: key.partition, Offset: v.offset,
+				Owner: v.origin.owner, Since: v.origin.since, AtSource: v.origin.record(),
+			})
 		}
 	}
 	var records []Record
@@ -189,10 +201,13 @@ func (o *offsets) consumes(groupID, topic string) bool {
 // the commit of a running consumer is never replaced. An offset of -1 stands for none.
 func followSource(was committed, s SourceOffset, consumed bool, number uint64, now int64) (committed, Owner) {
 	from := was.origin
+	voided := s.Failback > 0 && from.number <= s.Failback
 	switch {
+	case s.Rolling && from.owner > OwnerSource && !voided:
+		return followMoved(was, s, consumed, number, now)
 	case s.Offset < 0 && (from.owner != OwnerSource || consumed):
 		return was, from.owner
-	case was.offset < 0 || (s.Failback > 0 && from.number <= s.Failback):
+	case was.offset < 0 || voided:
 		from = origin{owner: OwnerSource, since: now}
 	case from.owner != 0:
 	case was.leaderEpoch >= 0 || was.expireMillis >= 0 || was.offset > s.Offset:
@@ -212,15 +227,25 @@ func followSource(was committed, s SourceOffset, consumed bool, number uint64, n
 	default:
 		from.since = now
 	}
-	next := committed{
-		offset: min(s.Offset, s.Limit), leaderEpoch: -1, metadata: s.Metadata, commitMillis: now, expireMillis: -1,
-		topicID: s.TopicID, origin: origin{OwnerSource, number, from.since, s.Offset},
-	}
-	if s.HandOver && s.Offset == next.offset {
-		next.origin.owner, next.origin.since = OwnerHere, now
-	}
+	next := copyOf(s, number, from.since, now)
 	if next.offset == was.offset && next.metadata == was.metadata && next.origin == was.origin {
 		return was, OwnerSource
 	}
 	return next, OwnerSource
+}
+
+// copyOf returns the copy of an offset that the source has owned since some time.
+func copyOf(s SourceOffset, number uint64, since, now int64) committed {
+	next := committed{
+		offset: min(s.Offset, s.Limit), leaderEpoch: -1, metadata: s.Metadata, commitMillis: now, expireMillis: -1,
+		topicID: s.TopicID, origin: origin{OwnerSource, number, since, s.Offset},
+	}
+	if s.Assumed {
+		next.origin.source = sourceNone
+	}
+	// A hand-over waits for the records, so an offset above the limit is beyond the source's end too.
+	if s.HandOver && (s.Offset == next.offset || s.Rolling) {
+		next.origin.owner, next.origin.since = OwnerHere, now
+	}
+	return next
 }

@@ -158,7 +158,7 @@ func (d *metadataRun) namedTopics(image *catalog.Image, q *wire.MetadataRequest,
 			code = d.service.groups.EnsureOffsetsTopic(c)
 			t, ok = b.Store.Catalog().Topic(name)
 		case catalog.IsInternal(name): // created by its own coordinator only
-		case create && !d.service.AwaitsMirror(image, name):
+		case create && d.service.CheckNewTopic(c, image, name, nil).Error == wire.ErrNone:
 			absent = append(absent, len(list))
 		}
 		if ok {

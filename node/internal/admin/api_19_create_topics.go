@@ -67,6 +67,9 @@ func (s *Service) prepareCreate(c *core.Request, image *catalog.Image, t *wire.C
 		return catalog.CreateTopic{}, catalog.Result{Error: wire.ErrTopicAuthorizationFailed, Message: "Authorization failed."}
 	}
 	command, result := s.admitCreate(c, image, t, 6)
+	if result.Error == wire.ErrNone {
+		result = s.CheckNewTopic(c, image, t.Name, command.Configs)
+	}
 	if result.Error == wire.ErrNone && validate {
 		command.ID = s.broker.Topics.NewID()
 		_, result = catalog.Apply(image, image.Index+1, command)

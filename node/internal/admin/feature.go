@@ -18,8 +18,8 @@ type Service struct {
 	Feature core.Feature
 	// CheckMirrored refuses a change of a topic's configs that a mirror would undo. It must be set before the start.
 	CheckMirrored func(before, after *catalog.Image, topic string) error
-	// AwaitsMirror reports whether a missing topic must not be created automatically. It must be set before the start.
-	AwaitsMirror func(image *catalog.Image, topic string) bool
+	// CheckNewTopic refuses a topic that a rolling mirror leaves to its source. It must be set before the start.
+	CheckNewTopic func(c *core.Request, image *catalog.Image, topic string, configs catalog.Configs) catalog.Result
 
 	broker       *core.Broker
 	groups       *groups.Service

@@ -97,6 +97,11 @@ func (s *Service) changeDeleted(c *core.Request, asked adminapi.DeletedTopicsReq
 	if catalog.IsInternal(name) || name == metadataTopic {
 		return catalog.Result{Error: wire.ErrInvalidRequest, Message: "Creation of internal topic " + name + " is prohibited."}
 	}
+	if image.Importing(id) == nil && c.Allowed(core.ToCreateTopic(name)...) {
+		if refused := s.CheckNewTopic(c, image, name, d.Topic.Configs); refused.Error != wire.ErrNone {
+			return refused
+		}
+	}
 	needs := [][]core.Permission{core.ToCreateTopic(name)}
 	if name != was { // the records leave the ACLs of their name
 		needs = append(needs, toDeleteTopic(was), []core.Permission{core.OnTopic(access.Read, was)})

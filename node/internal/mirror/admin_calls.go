@@ -37,6 +37,7 @@ func (s *Service) adminCalls() []core.AdminCall {
 		jobCall(s, adminapi.CallMirrorOwners, s.runOwners).Since(level.Seven),
 		jobCall(s, adminapi.CallMirrorFetchLate, s.runFetchLate).Since(level.Seven),
 		jobCall(s, adminapi.CallMirrorUnfence, s.runUnfence).Since(level.Seven),
+		jobCall(s, adminapi.CallMirrorSettle, s.runSettle).Since(level.Eleven),
 		core.Admin(adminapi.CallMirrorHistory, core.OnCluster(access.Describe), s.serveHistory),
 		core.AdminAudited(adminapi.CallMirrorFence, core.OnCluster(access.Alter), s.serveFence, auditFence).Since(level.Seven),
 		core.AdminPerResource(adminapi.CallMirrorSettings, core.Needs(access.Cluster, access.All), s.serveSettings),
@@ -74,6 +75,8 @@ func onlyReads(call string, q any) bool {
 	case *adminapi.MirrorDefineRequest:
 		return q.DryRun || call == string(adminapi.CallMirrorCheck)
 	case *adminapi.MirrorFailoverRequest:
+		return q.DryRun
+	case *adminapi.MirrorSettleRequest:
 		return q.DryRun
 	case *adminapi.MirrorResumeRequest:
 		return q.DryRun

@@ -5,10 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"millrace/internal/adminapi"
 	"millrace/node/access"
 	"millrace/node/host"
+	"millrace/node/internal/mirror/source"
 	"millrace/partition"
 )
 
@@ -44,6 +47,7 @@ func (f *failover) cutOver() error {
 	f.stillForwarded = f.link.compile().forwards
 	f.passes(f.checkSource)
 	f.checkDirectWrites(triesFence(f.request, f.millrace))
+	f.checkUndecided()
 	if len(f.result.Waiting) > 0 {
 		return nil
 	}
@@ -71,9 +75,28 @@ func (f *failover) cutOver() error {
 	return nil
 }
 
+// checkUndecided waits for the held groups whose position in a selected topic is unknown.
+// The cutover would release them.
+func (f *failover) checkUndecided() {
+	for _, w := range f.gatherWaiting(f.link.Name, nil) {
+		_, undecided := f.openStarts(f.broker.Store.Catalog(), source.Group{ID: w.Group})
+		if slices.ContainsFunc(topicsIn(undecided), f.pattern.MatchString) {
+			f.waitf("group %q: %s", w.Group, undecidedText(f.link.Name, w.Group, undecided))
+		}
+	}
+}
+
+// noteDoubtfulGroups names the groups that do not delay the cutover, but may not have moved.
 func (f *failover) noteDoubtfulGroups() {
+	selected := source.SortedIDs(f.groups)
+	for _, g := range f.gather(f.link.Name).synced.Unmoved {
+		if g.State == adminapi.GroupIdle && slices.Contains(selected, g.Group) {
+			f.notef("group %q has not run here: at the source it gets no new records", g.Group)
+		}
+	}
 	for _, g := range f.groups {
-		if doubt := f.activity().of(g.ID).doubt(g, f.now()); doubt != "" {
+		doubt := f.activity().of(g.ID).doubt(g, f.now())
+		if doubt != "" && !strings.HasPrefix(g.ID, adminapi.CopyBackPrefix) {
 			f.notef("group %q may still have a consumer at the source: %s", g.ID, doubt)
 		}
 	}
@@ -86,6 +109,9 @@ func (f *failover) resolvePromotion(id uint64, names []string, failure error) er
 	}
 	promoted := func(topic string) bool { return slices.Contains(f.link.FailedOver, topic) }
 	if f.link.Ended || slices.ContainsFunc(names, promoted) {
+		if f.repeatReport() {
+			return nil
+		}
 		return fmt.Errorf("the topics have failed over without a report (%w): see `millrace mirror status`", failure)
 	}
 	f.waitf("the attempt was voided: %v", failure)

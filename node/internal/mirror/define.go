@@ -196,7 +196,7 @@ func (s *Service) delete(image *catalog.Image, l *Link, force bool, r *Report) e
 	r.Notes = slices.Concat(late, d.Notes)
 	c := s.imports.End(nil)
 	c.Mirror, c.Document = l.Name, catalog.SetDocument{Key: l.key(), Version: l.version}
-	commands := append([]catalog.Command{c}, dropReleases(image, l.Name, func(release) bool { return true })...)
+	commands := append([]catalog.Command{c}, dropDocuments(image, l.Name, releasePrefix, startsPrefix, reportPrefix)...)
 	for _, key := range []string{settingsPrefix + l.Name, sharesPrefix + l.Name, aclsPrefix + l.Name} {
 		if version := image.Document(key, new(struct{})); version > 0 {
 			commands = append(commands, catalog.SetDocument{Key: key, Version: version})
@@ -208,8 +208,12 @@ func (s *Service) delete(image *catalog.Image, l *Link, force bool, r *Report) e
 // unfetched describes the late writes at the source now or, if that is unreachable, as they were seen last.
 func (s *syncer) unfetched() (all []string) {
 	s.client.Timeout = probeTimeout
-	s.Late = s.gather(s.link.Name).synced.Late
+	last := s.gather(s.link.Name).synced
+	s.Late = last.Late
 	s.watch()
+	for _, id := range last.Readers {
+		s.notef("%s", lateReaderText(s.link.Name, id))
+	}
 	for _, name := range slices.Sorted(maps.Keys(s.Late)) {
 		if s.Late[name] > 0 {
 			all = append(all, fmt.Sprintf("topic %s: only the source has %d offsets", name, s.Late[name]))

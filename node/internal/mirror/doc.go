@@ -26,6 +26,7 @@
 //
 //	forwarders  one for each producing connection: send its batches to the source, and await their import (forward*.go)
 //	holds       every broker refuses a group (hold.go) until the controller records its release (release.go)
+//	survey      names what is left to move (survey.go), and records positions that no commit has (starts.go)
 //	cutover     parks the batches, and promotes or is voided (cutover.go); strays.go has those that were in flight
 //
 // # Ownership

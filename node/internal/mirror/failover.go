@@ -128,7 +128,11 @@ func (s *Service) runFailover(_ *catalog.Image, q *adminapi.MirrorFailoverReques
 	noMatch := q.Topics != "" && len(f.selected(image)) == 0
 	switch {
 	case l.Ended, noMatch && slices.ContainsFunc(l.FailedOver, f.pattern.MatchString):
-		return nil // an earlier attempt has succeeded
+		// An earlier attempt has succeeded.
+		if !q.DryRun && q.Groups == "" {
+			f.repeatReport()
+		}
+		return nil
 	case noMatch:
 		return fmt.Errorf("mirror %s copies no topic that matches %s", l.Name, q.Topics)
 	case q.DryRun:

@@ -17,6 +17,7 @@ import (
 	"millrace/node/schemas"
 	"millrace/node/store"
 	"millrace/node/tasks"
+	"millrace/partition/batch"
 )
 
 // The peer calls.
@@ -65,6 +66,7 @@ type Service struct {
 	returns    func() *tasks.Jobs[error]
 	// attempts counts the cutovers that this broker runs.
 	attempts *host.Counter
+	coders   *host.Spares[*batch.Coders]
 
 	// planning admits one planned failover, and following one followRequest for each remainder of a partition's index.
 	planning  *tasks.Semaphore
@@ -103,6 +105,7 @@ func New(b *core.Broker, i *imports.Service, g *groups.Service, r Registry) *Ser
 			s.reconciled = host.NewSnapshot(b.Host.Tasks, new(uint64))
 			s.returns = core.OnDemandJobs[error](s.tasks)
 			s.attempts = host.NewCounter(b.Host.Tasks)
+			s.coders = batch.NewSpareCoders(b.Host.Tasks, 2)
 			s.planning = tasks.NewSemaphore(b.Host.Tasks, 1)
 			for i := range s.following {
 				s.following[i] = tasks.NewSemaphore(b.Host.Tasks, 1)

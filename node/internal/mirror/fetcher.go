@@ -32,8 +32,8 @@ type fetcher struct {
 	cursors []*cursor
 	planned *plan
 	session source.Session
-	// asked is when the last fetch was sent.
-	asked host.Instant
+	// asked is when the last fetch was sent, and throttled when the source's last throttle time ends, or 0.
+	asked, throttled host.Instant
 	// connection is the one on which the ready cursors were compared.
 	connection uint64
 	// confirmed is nil until the current response leads to a deletion.
@@ -71,7 +71,8 @@ func (r *runner) newFetcher(leader string) *fetcher {
 func (f *fetcher) run() {
 	for !f.group.Stopped() && f.replan() {
 		if ready := f.prepare(); len(ready) > 0 {
-			f.fetch(ready)
+			f.fetch(&f.session, f.limits(), ready)
+			f.fetchAwaited()
 		} else {
 			f.group.Sleep(50 * time.Millisecond)
 		}
@@ -127,6 +128,7 @@ func (f *fetcher) prepare() (ready []*cursor) {
 	}
 	if len(f.due()) > 0 {
 		f.match()
+		f.fetchAwaited()
 	}
 	for _, c := range f.cursors {
 		if c.ready {
@@ -163,29 +165,30 @@ func (c *cursor) fetchPosition() source.Position {
 	return p
 }
 
-func (f *fetcher) fetch(ready []*cursor) {
+// fetch reports whether the partitions have reached the source's ends.
+// With a session, they are in the order of cursors.
+func (f *fetcher) fetch(session *source.Session, limits source.Limits, ready []*cursor) (caughtUp bool) {
 	positions := make([]source.Position, len(ready))
 	for i, c := range ready {
 		positions[i] = c.fetchPosition()
 	}
-	limits := f.limits()
 	f.asked, f.confirmed = f.now(), nil
-	response, err := f.client.Fetch(&f.session, limits, positions...)
+	response, err := f.client.Fetch(session, limits, positions...)
 	if err != nil {
 		for _, c := range ready {
 			f.retry(c, err)
 		}
-		return
+		return false
 	}
 	note, throttledUntil := "", f.now().Add(response.Throttle)
 	if response.Throttle > 0 { // the request of label may already wait for it
-		note = noteQuota
+		note, f.throttled = noteQuota, throttledUntil
 		f.setNote(ready, note)
 	}
 	f.label(ready, response)
 	if !f.keptConnection() {
 		response.Frame.Release()
-		return
+		return false
 	}
 	bytes, began := 0, f.now()
 	var served []*cursor
@@ -209,11 +212,17 @@ func (f *fetcher) fetch(ready []*cursor) {
 			f.retry(c, err)
 		}
 	}
+	caughtUp = slices.EqualFunc(ready, response.Partitions, func(c *cursor, d *wire.FetchResponsePartitionData) bool {
+		return d != nil && c.position >= d.HighWatermark
+	})
 	response.Frame.Release()
-	f.moveBack(served)
+	if session != nil {
+		f.moveBack(served)
+	}
 	if left := throttledUntil.Sub(f.now()); left > 0 {
 		f.group.Sleep(left)
 	}
+	return caughtUp
 }
 
 func (f *fetcher) setNote(cursors []*cursor, note string) {

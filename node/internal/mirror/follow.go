@@ -156,6 +156,9 @@ func (c *coordinatorCall) follow(q *followRequest, r *followResponse) error {
 			failure = fmt.Errorf("group %q: %w", request.GroupID, a.Error)
 		}
 		for _, o := range a.Offsets {
+			if c.image.Level() < level.Eleven {
+				o.AtSource = 0
+			}
 			if t, ok := c.image.Topic(o.Topic); ok && l.copies(c.image, t.ID) {
 				r.Offsets = append(r.Offsets, ownedOffset{request.GroupID, o})
 			}

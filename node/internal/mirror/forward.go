@@ -15,7 +15,7 @@ import (
 
 const (
 	// A connection is no longer read once it has maxQueuedBatches in its lanes, and maxQueuedRequests more.
-	maxQueuedBatches  = 256
+	maxQueuedBatches  = 4096
 	maxQueuedRequests = 8
 	// forwardTick is how often a forwarder with work checks deadlines, leaders and the end of a cutover.
 	forwardTick = 20 * time.Millisecond
@@ -39,6 +39,10 @@ type forwardedBatch struct {
 	rejected, confirmed host.Instant
 	// inFlight counts the batch from its request to the source until its result. It is nil at other times.
 	inFlight *host.Counter
+	// write is what the source has accepted for it.
+	// alone is set once the source has rejected it as part of a merged one.
+	write *sourceWrite
+	alone bool
 	// answer is the source's result, and appended that of the shard after a cutover.
 	answer   shard.Result
 	appended *shard.Pending
@@ -187,12 +191,12 @@ func (f *forwarder) advance(stopping bool) {
 	image := f.broker.Store.Catalog()
 	var kept, served []*lane
 	for _, l := range f.lanes {
-		wasSending := l.sending
+		wasSending := len(l.sending) > 0
 		l.advance(image, stopping)
 		switch {
-		case l.sending && !wasSending:
+		case len(l.sending) > 0 && !wasSending:
 			served = append(served, l)
-		case l.sending || len(l.queued)+len(l.written) > 0:
+		case len(l.queued)+len(l.sending)+len(l.written) > 0:
 			kept = append(kept, l)
 		default:
 			l.watch(nil)

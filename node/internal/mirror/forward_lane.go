@@ -36,15 +36,18 @@ var (
 	errNotCopied = errors.New("the batch was written there, but is not at its offset here")
 )
 
-// lane has one connection's batches for one partition. Only one of them awaits the source's response at a time: a
-// source accepts any first sequence of a producer, so after a failure a second one would overtake it for good.
+// lane has one connection's batches for one partition. It makes one round trip to the source at a time, with as many
+// batches as no failure can reorder; see nextWrites.
 type lane struct {
 	*forwarder
 	id  partition.ID
 	log *partition.Log
-	// queued wait for their turn. written are at the source and await their import, or have gone to the shard.
-	queued, written []*forwardedBatch
-	sending         bool
+	// queued wait for their turn, and sending for the source's response. written are at the source and await their
+	// import, or have gone to the shard.
+	queued, sending, written []*forwardedBatch
+	// accepted follows the last batch, if the source has accepted that.
+	accepted  nextSequence
+	waitNoted host.Instant
 	// blockedSince is when the source became unable to take the first batch, or 0. retryAt delays the next request.
 	blockedSince, retryAt host.Instant
 }
@@ -68,11 +71,12 @@ func (l *lane) advance(image *catalog.Image, stopping bool) {
 	leads := code == wire.ErrNone && !stopping
 	if leads {
 		l.watch(at.Log)
+		l.noteWait(image)
 	}
 	for len(l.written) > 0 && l.settle(l.written[0], leads) {
 		l.written = l.written[1:]
 	}
-	for !l.sending && len(l.queued) > 0 {
+	for len(l.sending) == 0 && len(l.queued) > 0 {
 		switch b := l.queued[0]; {
 		case !leads:
 			l.failQueued(wire.ErrNotLeaderOrFollower, errDeposed)
@@ -156,7 +160,7 @@ func (l *lane) appendHere(image *catalog.Image, at store.Partition) bool {
 	return true
 }
 
-// forward is start before a failover. It adds the batch to the next request for the source's leader.
+// forward is start before a failover. It adds the first batches to the next request for the source's leader.
 func (l *lane) forward(link *rollingLink, t *catalog.Topic, at store.Partition) bool {
 	if link.parks(t.Name) {
 		l.blockedSince = 0
@@ -187,12 +191,18 @@ func (l *lane) forward(link *rollingLink, t *catalog.Topic, at store.Partition) 
 		l.finish(l.pop(), overtaken)
 		return true
 	}
-	if !r.beginFlight(b, t) {
+	settings := l.broker.TopicConfig(l.broker.Store.Catalog(), t)
+	writes := l.nextWrites(min(settings.MaxMessageBytes, int(settings.SegmentBytes), maxMergedBytes))
+	if !r.beginFlight(l.id, writes, t) {
 		return false
 	}
-	l.sending = true
-	b.confirmed = route.confirmed
-	q.add(l, l.pop(), route.to)
+	l.sending = partsOf(writes)
+	l.queued = l.queued[len(l.sending):]
+	for _, sent := range l.sending {
+		sent.guarded = b.guarded || sent.Condition.Next
+		sent.confirmed = route.confirmed
+	}
+	q.add(l, writes, route.to)
 	return true
 }
 
@@ -243,7 +253,8 @@ func (l *lane) settle(b *forwardedBatch, leads bool) bool {
 			return true
 		}
 	} else if v := l.log.View(); v.End > b.answer.BaseOffset || !v.Import.Active {
-		if l.imported(b) {
+		b.write.imported = b.write.imported || l.imported(b.write)
+		if b.write.imported {
 			b.answer.LogStart = v.LogStart
 			l.finish(b, b.answer)
 			return true
@@ -265,15 +276,15 @@ func (l *lane) settle(b *forwardedBatch, leads bool) bool {
 
 // imported reports whether a batch is committed here, at the offset that the source has given it. That offset has
 // another batch if the source was truncated, or if the topic has failed over meanwhile.
-func (l *lane) imported(b *forwardedBatch) bool {
-	offset := b.answer.BaseOffset
+func (l *lane) imported(w *sourceWrite) bool {
+	offset := w.offset
 	stored, _, _ := l.log.ReadBatch(offset) // an error leaves it empty
 	h, err := batch.Parse(stored)
 	if err == nil && h.BaseOffset <= offset {
-		return h.BaseOffset == offset && sameWrite(&b.Batch, &h, stored)
+		return h.BaseOffset == offset && sameWrite(&w.Info, &h, stored)
 	}
 	// Compaction or retention may have removed the original of a retry.
-	_, passed := l.producerOf(l.id, keyOf(&b.Batch.Header))
+	_, passed := l.producerOf(l.id, keyOf(&w.Header))
 	return passed && l.log.View().Import.Active
 }
 

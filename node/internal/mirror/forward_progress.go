@@ -47,6 +47,8 @@ type forwarding struct {
 	ledSince    host.Instant
 	// inFlight counts the batches that a cutover must wait for.
 	inFlight *host.Counter
+	// blocked is when a batch last had to wait for the partition to catch up, or 0.
+	blocked host.Instant
 
 	// sent counts the batches that have not come back yet. It replaces sentBefore once it has the age sentMemory.
 	sent, sentBefore map[batchKey]int
@@ -100,7 +102,7 @@ func (r *runner) routeOf(at store.Partition) (found route) {
 		case p.forwarding == nil || p.sourceEnd < 0 || !v.Import.Active || !v.Import.Matched:
 			found.err = errUnmatched
 		case p.sourceEnd > v.End && clock.Wall().Sub(p.current) > maxForwardLag:
-			found.err = errFarBehind
+			found.err, p.forwarding.blocked = errFarBehind, clock.Now()
 		default:
 			p.forwarding.lead(at.LeaderEpoch, clock.Now())
 			found.to, found.ledSince = p.forwarding.to, p.forwarding.ledSince
@@ -110,27 +112,31 @@ func (r *runner) routeOf(at store.Partition) (found route) {
 	return found
 }
 
-// beginFlight counts a batch as sent, unless a cutover has begun. It reads the metadata under the lock, so a status
+// beginFlight counts writes as sent, unless a cutover has begun. It reads the metadata under the lock, so a status
 // that has seen the cutover also sees every batch that has not.
-func (r *runner) beginFlight(b *forwardedBatch, t *catalog.Topic) bool {
-	r.update(b.Partition, func(p *progress) {
+func (r *runner) beginFlight(id partition.ID, writes []*sourceWrite, t *catalog.Topic) (begun bool) {
+	r.update(id, func(p *progress) {
 		image := r.broker.Store.Catalog()
 		l := r.rollingOf(image, t.ID)
 		if p.forwarding == nil || l == nil || l.parks(t.Name) || !l.copies(image, t.ID) {
 			return
 		}
-		b.inFlight = p.forwarding.inFlight
-		b.inFlight.Add(1)
-		p.forwarding.sent[keyOf(&b.Batch.Header)]++
+		begun = true
+		for _, w := range writes {
+			p.forwarding.sent[keyOf(&w.Header)]++
+			p.forwarding.inFlight.Add(int64(len(w.parts)))
+			for _, b := range w.parts {
+				b.inFlight = p.forwarding.inFlight
+			}
+		}
 	})
-	return b.inFlight != nil
+	return begun
 }
 
 // noteForwarded records the outcome of a batch at the source.
 func (r *runner) noteForwarded(id partition.ID, size int, failure error) {
-	if failure == nil {
-		r.forwardedBytes.Add(int64(size))
-	} else {
+	r.forwardedBytes.Add(int64(size))
+	if failure != nil {
 		r.failures.Add(1)
 	}
 	r.update(id, func(p *progress) {
@@ -188,6 +194,8 @@ type traffic struct {
 	// Failure is why forwarding has failed for the time FailedFor.
 	Failure   string
 	FailedFor time.Duration
+	// Wait is the longest recent wait of a forwarded write.
+	Wait time.Duration `json:",omitempty"`
 }
 
 func (p *progress) traffic(l *Link, now host.Instant) (t traffic) {
@@ -200,6 +208,7 @@ func (p *progress) traffic(l *Link, now host.Instant) (t traffic) {
 	if len(p.writes) > 0 {
 		t.Direct = append(t.Direct, now.Sub(p.lastWrite))
 	}
+	t.Wait = p.wait.asOf(now)
 	f := p.forwarding
 	if l.Attempt != nil && (f == nil || f.inFlight.Load() == 0) {
 		t.Drained = l.Attempt.ID

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"millrace/internal/adminapi"
@@ -39,11 +38,13 @@ type release struct {
 // jsonSafe returns a group's id as other brokers receive it: JSON replaces invalid UTF-8.
 func jsonSafe(id string) string { return string([]rune(id)) }
 
-// releaseKey has a digest, because a group's id may be longer than a key.
-func releaseKey(mirror, id string) string {
+// groupKey returns the key of a group's document. It has a digest, because a group's id may be longer than a key.
+func groupKey(prefix, mirror, id string) string {
 	sum := sha256.Sum256([]byte(jsonSafe(id)))
-	return fmt.Sprintf("%s%s/%x", releasePrefix, mirror, sum[:16])
+	return fmt.Sprintf("%s%s/%x", prefix, mirror, sum[:16])
 }
+
+func releaseKey(mirror, id string) string { return groupKey(releasePrefix, mirror, id) }
 
 // releaseCommands returns the commands that release groups.
 func (s *syncer) releaseCommands(image *catalog.Image, ids []string) (commands []catalog.Command) {
@@ -57,18 +58,13 @@ func (s *syncer) releaseCommands(image *catalog.Image, ids []string) (commands [
 
 // dropReleases returns the commands that delete some of a mirror's releases.
 func dropReleases(image *catalog.Image, mirror string, drops func(release) bool) (commands []catalog.Command) {
-	prefix := releasePrefix + mirror + "/"
-	image.Documents.From(ordered.String(prefix), func(key ordered.String, _ *catalog.Document) bool {
-		if !strings.HasPrefix(string(key), prefix) {
-			return false
-		}
+	for _, key := range documentKeys(image, releasePrefix+mirror+"/") {
 		var r release
-		version := image.Document(string(key), &r)
+		version := image.Document(key, &r)
 		if drops(r) {
-			commands = append(commands, catalog.SetDocument{Key: string(key), Version: version})
+			commands = append(commands, catalog.SetDocument{Key: key, Version: version})
 		}
-		return true
-	})
+	}
 	return commands
 }
 

@@ -142,6 +142,8 @@ func (s *syncer) watch() {
 		s.notef("%s%v", legacytext.Unwatched, err)
 		maps.Copy(late, s.Late)
 		maps.DeleteFunc(late, func(_ string, offsets int64) bool { return offsets == 0 })
+	} else {
+		s.watchReaders(all)
 	}
 	for _, w := range all {
 		name := w.topic.Name

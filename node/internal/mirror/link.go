@@ -95,6 +95,28 @@ func linkNames(image *catalog.Image) (names []string) {
 	return names
 }
 
+// documentKeys returns the sorted keys of the documents that begin with a prefix.
+func documentKeys(image *catalog.Image, prefix string) (keys []string) {
+	image.Documents.From(ordered.String(prefix), func(key ordered.String, _ *catalog.Document) bool {
+		matches := strings.HasPrefix(string(key), prefix)
+		if matches {
+			keys = append(keys, string(key))
+		}
+		return matches
+	})
+	return keys
+}
+
+// dropDocuments returns the commands that delete a mirror's documents of some kinds.
+func dropDocuments(image *catalog.Image, mirror string, prefixes ...string) (commands []catalog.Command) {
+	for _, prefix := range prefixes {
+		for _, key := range documentKeys(image, prefix+mirror+"/") {
+			commands = append(commands, catalog.SetDocument{Key: key, Version: image.Document(key, new(struct{}))})
+		}
+	}
+	return commands
+}
+
 // topicsOf yields the visible topics that a mirror copies or has copied, by name.
 func topicsOf(image *catalog.Image, mirror string) iter.Seq2[*catalog.Topic, *catalog.Import] {
 	return func(yield func(*catalog.Topic, *catalog.Import) bool) {

@@ -56,7 +56,7 @@ func (f *fetcher) match() {
 	}
 	f.keptConnection()
 	defer f.keptConnection()
-	for some := range slices.Chunk(f.due(), matchPartitions) {
+	for some := range slices.Chunk(f.dueFirst(), matchPartitions) {
 		f.matchKnown(some)
 		for _, c := range some {
 			if f.now() >= deadline {
@@ -130,8 +130,12 @@ func (f *fetcher) matchLastBatches(cursors []*cursor) {
 	var positions []source.Position
 	var ours [][]byte
 	limits := source.Limits{Bytes: 1}
+	maxBytes := matchBytes
+	if f.rationed() {
+		maxBytes = urgentBytes
+	}
 	for _, c := range cursors {
-		if limits.Bytes > matchBytes {
+		if limits.Bytes > maxBytes {
 			break
 		}
 		c.doubt = true

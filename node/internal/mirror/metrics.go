@@ -24,6 +24,8 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 		"Bytes of records that this broker has forwarded to the source of a rolling mirror.")
 	held := m.Add("millrace_mirror_waiting_groups", core.MetricGauge,
 		"On the controller: groups that wait here until they have stopped at the source of a rolling mirror.")
+	waits := m.Add("millrace_mirror_forward_wait_seconds", core.MetricGauge,
+		"Longest wait of a forwarded write in the last 15 seconds, or 0 if that was below a second.")
 	if !s.tasks.Used() {
 		return m.List()
 	}
@@ -55,6 +57,9 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 				}
 			}
 			labels := []string{"mirror", r.name, "topic", t.Name}
+			if len(t.Traffic) > 0 {
+				waits.Sample(t.longestWait().Seconds(), labels...)
+			}
 			lag.Sample(behind, labels...)
 			seconds.Sample(age, labels...)
 			paused.Sample(stuck, labels...)

@@ -213,6 +213,7 @@ func (f *failover) preview() {
 	fenced := triesFence(f.request, f.millrace)
 	if f.link.rolls() {
 		f.checkDirectWrites(fenced)
+		f.checkUndecided()
 	} else if !fenced {
 		f.checkSilence(writes)
 	}
@@ -258,25 +259,57 @@ func (f *failover) checkMovers() (err error) {
 	image, here := f.broker.Store.Catalog(), f.gatherConfirmed()
 	f.ends = map[partition.ID]int64{}
 	for _, g := range f.groups {
+		if err := f.checkCopied(here, g); err != nil {
+			f.waitf("group %q: %v", g.ID, err)
+		}
+		if _, undecided := f.openStarts(image, g); len(undecided) > 0 {
+			f.notef("group %q starts by its auto.offset.reset in %s", g.ID, partitionList(undecided))
+		}
 		for _, o := range g.Offsets {
-			if id, err := here.reaching(image, o); err != nil {
-				f.waitf("group %q: %v", g.ID, err)
-			} else {
-				f.ends[id] = here.partitions[id].SourceEnd
+			if id, p := here.partitionOf(image, o); p != nil {
+				f.ends[id] = p.SourceEnd
 			}
 		}
 	}
 	return f.checkGroups(here)
 }
 
-// reaching returns the partition of a group's offset, and an error unless it is copied that far.
-func (g gathered) reaching(image *catalog.Image, o source.Offset) (partition.ID, error) {
+// partitionOf returns the partition of an offset, with its status if it follows the source.
+func (g gathered) partitionOf(image *catalog.Image, o source.Offset) (partition.ID, *PartitionStatus) {
 	id := partition.ID{Index: o.Partition}
 	if t, ok := image.Topic(o.Topic); ok {
 		id.Topic = t.ID
 	}
-	if p := g.partitions[id]; p == nil || !p.Matched || p.End < o.Offset {
-		return id, fmt.Errorf("%s:%d is not copied up to its offset yet", o.Topic, o.Partition)
+	if p := g.partitions[id]; p != nil && p.Matched {
+		return id, p
 	}
 	return id, nil
+}
+
+// checkCopied fails unless a group's partitions are copied up to its offsets. No copy ever reaches an offset beyond
+// the source's end, as after a truncation there, so its partition only has to be current.
+func (s *syncer) checkCopied(here gathered, g source.Group) error {
+	image := s.broker.Store.Catalog()
+	var ahead []source.Offset
+	for _, o := range g.Offsets {
+		switch _, p := here.partitionOf(image, o); {
+		case p == nil:
+			return fmt.Errorf("%s:%d is not copied up to its offset yet: it does not follow the source",
+				o.Topic, o.Partition)
+		case p.End < o.Offset:
+			ahead = append(ahead, o)
+		}
+	}
+	seen := s.readBounds(ahead)
+	for _, o := range ahead {
+		_, p := here.partitionOf(image, o)
+		there, read := seen[position{"", o.Topic, o.Partition}]
+		current := p.End >= there.end || p.LagSeconds <= maxForwardLag.Seconds()
+		if !read || o.Offset <= there.end || !current {
+			return fmt.Errorf("%s:%d is not copied up to its offset yet", o.Topic, o.Partition)
+		}
+		s.notef("group %q has an offset beyond the source's end of %s:%d, and continues at the end",
+			g.ID, o.Topic, o.Partition)
+	}
+	return nil
 }

@@ -48,6 +48,7 @@ type progress struct {
 	observedSince, lastWrite host.Instant
 	// forwarding is nil unless the partition's writes are or were forwarded.
 	forwarding *forwarding
+	wait       recentWait
 
 	// outdated is set once a comparison has found that a tombstone or a marker was missed.
 	outdated bool

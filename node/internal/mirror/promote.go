@@ -55,6 +55,9 @@ func (f *failover) promote() error {
 	for _, id := range inUse { // a failover after a disaster cannot wait for them
 		f.missingf("group %q has members here, and keeps an offset beyond the records: reset it, or it skips new ones", id)
 	}
+	f.noteUndecided(image)
+	schemas := f.planSchemas(image, c.SchemasLost)
+	commands = append(commands, f.draftReport(image, here, schemas)...)
 	if err := f.change(commands...); err != nil {
 		return err
 	}
@@ -68,6 +71,14 @@ func (f *failover) promote() error {
 			f.ends = ends
 		}
 	}
+	f.ownSchemas(schemas)
+	f.describePromoted(topics, here)
+	f.saveReport(f.stored(), f.reportKey())
+	return nil
+}
+
+// describePromoted completes the result.
+func (f *failover) describePromoted(topics []*catalog.Topic, here gathered) {
 	for _, t := range topics {
 		status := f.lacking(t, here)
 		status.State = adminapi.MirrorFailedOver
@@ -76,9 +87,7 @@ func (f *failover) promote() error {
 	if f.result.GroupsAt.IsZero() {
 		f.result.GroupsAt, f.result.GroupsInUse = here.synced.GroupsAt, slices.Clone(here.synced.InUse)
 	}
-	f.ownSchemas(image, c.SchemasLost)
 	f.describeRest(topics, here)
-	return nil
 }
 
 func (f *failover) ownTopics(image *catalog.Image, topics []*catalog.Topic, here gathered) (commands []catalog.Command) {
@@ -153,22 +162,33 @@ func (f *failover) takeOver(image *catalog.Image, topics []*catalog.Topic) []cat
 	return []catalog.Command{c, record.command()}
 }
 
-// ownSchemas records from which id on this cluster assigns them. It skips those that the source may have assigned, after a
-// loss or in a registry that it has begun unseen, and those that it can still assign without a fence. before is the metadata before the failover.
-func (f *failover) ownSchemas(before *catalog.Image, lost bool) {
-	const timeout = 5 * time.Second
+// schemaTakeover is what a failover means for the Schema Registry.
+type schemaTakeover struct {
+	// Taken means that this cluster assigns the ids from now on. With Skips, it leaves out those that the source may
+	// have assigned, after a loss or in a registry that it has begun unseen, or can still assign without a fence.
+	Taken, Skips, Lost bool
+}
+
+// planSchemas needs the metadata before the failover.
+func (f *failover) planSchemas(before *catalog.Image, lost bool) schemaTakeover {
 	selects, _ := f.link.Selector()
 	_, exists := before.Topic(catalog.SchemasTopic)
 	mirrored := f.mirrored(before, catalog.SchemasTopic) != nil
 	unseen := !exists && selects(catalog.SchemasTopic) && (f.at == nil || f.at.Topic(catalog.SchemasTopic).Err == nil)
 	takenOver := f.pattern.MatchString(catalog.SchemasTopic) && (mirrored || unseen)
-	if !takenOver {
-		if mirrored {
-			f.notef("the Schema Registry here is read-only until %s fails over", catalog.SchemasTopic)
-		}
+	if mirrored && !takenOver {
+		f.notef("the Schema Registry here is read-only until %s fails over", catalog.SchemasTopic)
+	}
+	return schemaTakeover{Taken: takenOver, Skips: lost || unseen || !f.result.Fenced, Lost: lost}
+}
+
+// ownSchemas records from which id on this cluster assigns them.
+func (f *failover) ownSchemas(plan schemaTakeover) {
+	const timeout = 5 * time.Second
+	if !plan.Taken {
 		return
 	}
-	skips := lost || unseen || !f.result.Fenced
+	skips := plan.Skips
 	find := f.registry.HighestID
 	if skips {
 		find = f.registry.SkipIDs
@@ -178,7 +198,7 @@ func (f *failover) ownSchemas(before *catalog.Image, lost bool) {
 		skips = true
 		highest, err = f.registry.SkipIDs(timeout)
 	}
-	f.result.RepairRegistry = lost && err != nil
+	f.result.RepairRegistry = plan.Lost && err != nil
 	if err == nil && skips {
 		f.notef("the source may have schemas that were not copied, so new schema ids begin above %d", highest)
 	}

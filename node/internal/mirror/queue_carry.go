@@ -102,7 +102,7 @@ func (f *failover) carryQueues(here gathered) error {
 }
 
 func (f *failover) readQueues(here gathered) (all []*sourceQueue, _ error) {
-	c := &offsetCopy{f.syncer, f.broker.Store.Catalog(), f.at, here}
+	c := &offsetCopy{syncer: f.syncer, image: f.broker.Store.Catalog(), at: f.at, here: here}
 	for _, g := range f.groups {
 		if !g.Share {
 			continue

@@ -9,6 +9,7 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/group"
+	"millrace/node/internal/core"
 	"millrace/partition"
 )
 
@@ -41,10 +42,18 @@ func (f *failover) describeQueues(here gathered) {
 	image := f.broker.Store.Catalog()
 	repeats := map[string]repeatedJobs{}
 	add := func(id string, p partition.ID, start, finished int64) {
+		end, known := f.ends[p] // without a leader here, the source's end is an upper limit
 		if status := here.partitions[p]; status != nil {
-			r := repeatsOf(start, status.End, finished)
-			repeats[id] = repeatedJobs{repeats[id].certain + r.certain, repeats[id].possible + r.possible}
+			end, known = status.End, true
 		}
+		if !known {
+			name := core.PartitionName(image, catalog.PartitionID{Topic: p.Topic, Index: p.Index})
+			f.missingf("share group %q: every finished job from offset %d of %s may run again: without a leader, "+
+				"they cannot be counted", id, start, name)
+			return
+		}
+		r := repeatsOf(start, end, finished)
+		repeats[id] = repeatedJobs{repeats[id].certain + r.certain, repeats[id].possible + r.possible}
 	}
 	unread, _ := shareStarts(image, f.link.Name)
 	for i, g := range f.groups {

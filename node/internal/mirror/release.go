@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"millrace/internal/adminapi"
+	"millrace/node/host"
 	"millrace/node/internal/mirror/source"
 )
 
@@ -29,13 +30,15 @@ type releaseRound struct {
 	// fresh can start without offsets of the source, and stopped once they have them.
 	fresh   []string
 	stopped []source.Group
+	// running are those with members at the source.
+	running []describedGroup
 }
 
 // releaseGroups is the controller's task that lets waiting groups run once they have stopped at the source.
 func (r *runner) releaseGroups() {
 	s := &syncer{Service: r.Service, client: r.client(r.group, r.link.Load().Source)}
 	s.client.Timeout = probeTimeout
-	occupied := map[string]bool{}
+	occupied, stalled := map[string]bool{}, map[string]host.Instant{}
 	for r.group.Sleep(releaseEvery) {
 		s.link = r.link.Load()
 		var waiting []waitingGroup
@@ -49,12 +52,25 @@ func (r *runner) releaseGroups() {
 		} else {
 			x.run(waiting)
 		}
+		stalled = x.timeStalls(stalled)
 		var held []adminapi.MirrorMovingGroup
 		for _, id := range slices.Sorted(maps.Keys(x.held)) {
 			held = append(held, *x.held[id])
 		}
 		r.held.Store(&held)
 	}
+}
+
+// timeStalls returns since when each held group has not been seen to run at the source, given the last such result.
+func (x *releaseRound) timeStalls(before map[string]host.Instant) map[string]host.Instant {
+	since := map[string]host.Instant{}
+	for _, id := range slices.Sorted(maps.Keys(x.held)) {
+		if !x.occupied[id] && !x.committing(id) {
+			since[id] = cmp.Or(before[id], x.now())
+			x.held[id].StalledSeconds = x.now().Sub(since[id]).Seconds()
+		}
+	}
+	return since
 }
 
 func (x *releaseRound) run(waiting []waitingGroup) {
@@ -82,10 +98,16 @@ func (x *releaseRound) run(waiting []waitingGroup) {
 		for _, id := range ids {
 			if i := slices.IndexFunc(found, func(g source.Group) bool { return g.ID == id }); i >= 0 {
 				x.examine(requests[id], found[i])
+			} else if x.broker.Store.Catalog().HasDocument(groupKey(startsPrefix, x.link.Name, id)) {
+				x.examine(requests[id], unlistedGroup(id))
 			} else if requests[id].Age <= stillWaiting {
 				x.fresh = append(x.fresh, id)
 			}
 		}
+	}
+	if synced := x.runner.synced.Load(); synced != nil && synced.moved != nil {
+		// The last member may leave before the next round of the sync task, which reports an error.
+		_ = x.recordStarts(x.running, synced.moved)
 	}
 	x.conclude(x.fresh, x.change(x.releaseCommands(x.broker.Store.Catalog(), x.fresh)...))
 	if ids := x.copiedGroups(); len(ids) > 0 {
@@ -107,20 +129,21 @@ func (x *releaseRound) examine(w waitingGroup, g source.Group) {
 	image, link := x.broker.Store.Catalog(), x.link.compile()
 	unrelated := func(o source.Offset) bool { return !link.concerns(image, o.Topic) }
 	g.Offsets = slices.DeleteFunc(slices.Clone(g.Offsets), unrelated)
+	decided, undecided := x.openStarts(image, g)
+	g.Offsets = append(g.Offsets, decided...)
 	switch {
 	case g.Active:
 		x.occupied[g.ID] = true
 		m, _ := x.client.Members(g) // the group waits whether or not they can be named
 		held.Members, held.Reason = m.Members, "it has members at the source"
-		if n := x.uncommitted(g, m.Topics); n > 0 {
-			held.Reason += fmt.Sprintf("; %d of its partitions have no offset, where auto.offset.reset=latest "+
-				"skips what arrives during the move", n)
-		}
+		x.running = append(x.running, describedGroup{g, m})
 		if mustStop(w.Kind) {
 			held.State, held.Reason = adminapi.GroupRefused, refusalText(link.Name, w.Kind)
 		}
 	case seen.committing(x.now(), true):
 		held.Reason = committingText
+	case len(undecided) > 0:
+		held.Reason = undecidedText(link.Name, g.ID, undecided)
 	case x.now().Sub(seen.quietSince) < groupSilence:
 		held.Reason = fmt.Sprintf("it must stay empty at the source for %v", groupSilence)
 	case w.Age > stillWaiting:
@@ -132,31 +155,14 @@ func (x *releaseRound) examine(w waitingGroup, g source.Group) {
 	}
 }
 
-// uncommitted counts the mirrored partitions of a group's topics in which it has no offset. The mirror cannot supply
-// one, because only the consumers know their auto.offset.reset.
-func (x *releaseRound) uncommitted(g source.Group, topics []string) int {
-	image, partitions := x.broker.Store.Catalog(), 0
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(topics))) {
-		if t := x.mirrored(image, name); t != nil {
-			partitions += len(t.Partitions)
-		}
-	}
-	return partitions - len(g.Offsets)
-}
-
 // copiedGroups returns the stopped groups whose records are here, so that one which lags does not delay the others.
 func (x *releaseRound) copiedGroups() (ids []string) {
 	if len(x.stopped) == 0 {
 		return nil
 	}
-	image, here := x.broker.Store.Catalog(), x.gather(x.link.Name)
+	here := x.gather(x.link.Name)
 	for _, g := range x.stopped {
-		var failure error
-		for _, o := range g.Offsets {
-			_, err := here.reaching(image, o)
-			failure = cmp.Or(failure, err)
-		}
-		if failure == nil {
+		if failure := x.checkCopied(here, g); failure == nil {
 			ids = append(ids, g.ID)
 		} else {
 			x.held[g.ID].Reason = failure.Error()

@@ -68,16 +68,9 @@ func (s *Service) rollingOf(image *catalog.Image, topic catalog.ID) *rollingLink
 	return nil
 }
 
-// Awaits reports whether a rolling mirror would forward the writes to a topic that does not exist here. If a moved
-// client created it, its records would never reach the consumers at the source.
-func (s *Service) Awaits(image *catalog.Image, topic string) bool {
-	return slices.ContainsFunc(s.rollingIn(image), func(l *rollingLink) bool {
-		return l.rolls() && l.selectsTopic(topic) && l.forwards(topic)
-	})
-}
-
 // configureRolling applies --rolling to a mirror that has its other settings.
 func (s *Service) configureRolling(image *catalog.Image, l *Link, q *adminapi.MirrorDefineRequest) error {
+	rolled := l.Rolling != ""
 	if q.Rolling != nil && *q.Rolling != l.Rolling {
 		if l.Rolling == "" {
 			l.RollingSince = s.wall()
@@ -97,12 +90,28 @@ func (s *Service) configureRolling(image *catalog.Image, l *Link, q *adminapi.Mi
 	case l.Rate > 0:
 		return errors.New("--rolling cannot be combined with --rate, because forwarded writes wait for the copy: " +
 			"finish the first copy without --rolling, and then set it with --rate 0")
-	case q.Failback || len(l.Failback) > 0:
-		return errors.New("--rolling cannot be combined with --failback")
+	case q.Failback, !rolled && !s.finishedFailback(image, l):
+		return errors.New("--rolling cannot be combined with --failback until that has caught up: " +
+			"run `millrace mirror status --wait` without it, and then set it with `millrace mirror alter`")
 	case l.Rolling == catalog.SchemasTopic:
 		return errors.New("writes to _schemas are never forwarded: keep the source's registry until the cutover")
 	}
 	return nil
+}
+
+// finishedFailback reports whether no topic of a failback awaits its truncation, which needs its groups to be stopped.
+func (s *Service) finishedFailback(image *catalog.Image, l *Link) bool {
+	if len(l.Failback) == 0 {
+		return true
+	}
+	here := s.gather(l.Name)
+	return !slices.ContainsFunc(l.Failback, func(id catalog.ID) bool {
+		t, exists := image.TopicByID(id)
+		if !exists || slices.Contains(l.FailedOver, t.Name) {
+			return false
+		}
+		return slices.ContainsFunc(here.topic(t).Partitions, func(p PartitionStatus) bool { return !p.Matched })
+	})
 }
 
 // checkWaiting refuses a definition that no longer holds a waiting group, unless it excludes that group on purpose.
@@ -125,7 +134,7 @@ func (s *syncer) checkWaiting(r *Report) error {
 // the mirror here are released, so that they keep running.
 func (s *syncer) switchRolling(image *catalog.Image) ([]catalog.Command, error) {
 	if s.link.Rolling == "" {
-		return dropReleases(image, s.link.Name, func(release) bool { return true }), nil
+		return dropDocuments(image, s.link.Name, releasePrefix, startsPrefix), nil
 	}
 	if s.link.version == 0 {
 		return nil, nil

@@ -81,16 +81,18 @@ func (s *syncer) checkTransactions(at *source.Cluster, names []string) (found fi
 	return found
 }
 
-// checkKinds names the groups that must stop and move.
+// checkKinds names the groups that must stop and move, and those of checkPositions.
 func (s *syncer) checkKinds(at *source.Cluster, all []source.Group) (found findings) {
 	byKind := map[string][]string{}
 	var manual []string
+	var described []describedGroup
 	for _, g := range all {
 		m, err := s.client.Members(g)
 		found.unknown(fmt.Sprintf("whether group %q can move by a rolling deploy", g.ID), err)
 		if m.Kind == adminapi.GroupConsumer && g.State != "Stable" && hasStreamsTopics(at, g.ID) {
 			m.Kind = adminapi.GroupStreams
 		}
+		described = append(described, describedGroup{g, m})
 		byKind[m.Kind] = append(byKind[m.Kind], g.ID)
 		if g.ProtocolType == "" && len(g.Offsets) > 0 {
 			manual = append(manual, g.ID)
@@ -101,6 +103,34 @@ func (s *syncer) checkKinds(at *source.Cluster, all []source.Group) (found findi
 	}
 	found.add("these groups commit without members, and a rolling deploy cannot hold a manual assignment: "+
 		adminapi.StopAndMove("NAME", "--groups GROUP"), false, manual)
+	return append(found, s.checkPositions(at, described)...)
+}
+
+// checkPositions names the groups that could miss records after their move.
+func (s *syncer) checkPositions(at *source.Cluster, all []describedGroup) (found findings) {
+	link, image := s.link.compile(), s.broker.Store.Catalog()
+	open := make([][]source.Offset, len(all))
+	for i, g := range all {
+		open[i] = slices.DeleteFunc(g.uncommitted(), func(o source.Offset) bool { return !link.selectsTopic(o.Topic) })
+	}
+	seen := s.readBounds(slices.Concat(open...))
+	var undecided, partial []string
+	for i, g := range all {
+		filled := slices.DeleteFunc(open[i], func(o source.Offset) bool {
+			b, read := seen[position{"", o.Topic, o.Partition}]
+			return read && b.start == b.end
+		})
+		if len(filled) > 0 {
+			undecided = append(undecided, fmt.Sprintf("%s (%s)", g.ID, partitionList(filled)))
+		}
+		if topics := link.unmirrored(image, at, g.members.Topics); len(topics) > 0 {
+			partial = append(partial, fmt.Sprintf("%s (%s)", g.ID, shortList(topics)))
+		}
+	}
+	found.add("these groups have partitions with records but no committed offset, so their position is unknown: "+
+		"once the mirror runs, give their auto.offset.reset with "+
+		adminapi.SettleCommand("NAME", adminapi.UseLatest, "GROUP")+", or --use earliest", false, undecided)
+	found.add("these groups read topics that are not mirrored: "+unmirroredAdvice, false, partial)
 	return found
 }
 

@@ -13,56 +13,11 @@ import (
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
-	"millrace/node/internal/mirror/source"
 	"millrace/partition"
 )
 
-const (
-	// releaseMemory is how long the release of a group is kept that has neither members nor offsets here.
-	releaseMemory = 10 * time.Minute
-	splitText     = "it has members here and at the source, so records are processed twice: stop those on one side"
-)
-
-// surveyGroups records which groups still run at the source, or on both sides. It needs a complete round, which has
-// begun with the metadata before.
-func (s *syncer) surveyGroups(before *catalog.Image, all []source.Group) error {
-	link := s.link.compile()
-	s.Unmoved, s.Surveyed = nil, true
-	returned := map[string]bool{}
-	for _, g := range all {
-		occupied := g.Active && g.State != ""
-		found := adminapi.MirrorMovingGroup{Group: g.ID, State: adminapi.GroupAtSource}
-		doubt := s.activity().of(g.ID).doubt(g, s.now())
-		switch {
-		case occupied && slices.Contains(s.local.Reading, g.ID):
-			found.State, found.Reason = adminapi.GroupSplit, splitText
-		case !link.rolls():
-			continue
-		case occupied:
-			returned[g.ID] = !slices.Contains(s.local.Occupied, g.ID)
-		case s.committing(g.ID):
-			found.Reason = committingText
-		case doubt != "" && !before.HasDocument(releaseKey(link.Name, g.ID)):
-			found.Reason = doubt
-		default:
-			continue
-		}
-		m, _ := s.client.Members(g) // the group is listed whether or not they can be named
-		if found.Reason == "" && mustStop(m.Kind) {
-			found.Reason = refusalText(link.Name, m.Kind)
-		}
-		found.Members = m.Members
-		if link.reads(before, m.Entry) || m.Kind == adminapi.GroupConnect {
-			s.Unmoved = append(s.Unmoved, found)
-		}
-	}
-	// A group that has gone back to the source as a whole must wait again when it comes a second time.
-	return s.change(dropReleases(before, link.Name, func(r release) bool {
-		used := slices.Contains(s.local.Occupied, r.Group) || slices.Contains(s.local.MirroredGroups, r.Group)
-		expired := !used && s.wall()-r.Since > releaseMemory.Milliseconds()
-		return returned[r.Group] || expired
-	})...)
-}
+// stalledAfter is for how long a held group must run nowhere to be a problem.
+const stalledAfter = 30 * time.Second
 
 // trafficOf joins the reports of a topic's partitions. Observed is 0 if one of them does not follow the source.
 func (g gathered) trafficOf(t *catalog.Topic) traffic {
@@ -79,6 +34,7 @@ func (g gathered) trafficOf(t *catalog.Topic) traffic {
 		all.Observed = min(all.Observed, one.Observed)
 		all.Direct = append(all.Direct, one.Direct...)
 		all.Failure = cmp.Or(all.Failure, one.Failure)
+		all.Wait = max(all.Wait, one.Wait)
 	}
 	slices.Sort(all.Direct)
 	return all
@@ -92,6 +48,7 @@ func (s *Service) rollingStatus(image *catalog.Image, l *Link, g gathered) *admi
 	status := &adminapi.MirrorRolling{
 		Pattern: l.Rolling, CuttingOver: l.Attempt != nil, GroupsKnown: g.synced.Surveyed,
 		Topics: []adminapi.MirrorWriters{}, Groups: append([]adminapi.MirrorMovingGroup{}, g.held...),
+		RefusedTopics: slices.Compact(slices.Sorted(slices.Values(g.refused))),
 	}
 	for _, t := range activeTopics(image, l.Name) {
 		if slices.Contains(g.synced.Deleted, t.Name) {
@@ -99,6 +56,7 @@ func (s *Service) rollingStatus(image *catalog.Image, l *Link, g gathered) *admi
 		}
 		seen := g.trafficOf(t)
 		w := adminapi.MirrorWriters{Topic: t.Name, Forwarded: s.Forwards(image, t), Problem: seen.Failure}
+		w.WaitSeconds = seen.Wait.Seconds()
 		quiet := seen.Observed
 		if len(seen.Direct) > 0 {
 			w.Direct = seen.Direct[0] < max(shortestSilence, silenceNeeded(seen.Direct))
@@ -118,9 +76,13 @@ func (s *Service) rollingStatus(image *catalog.Image, l *Link, g gathered) *admi
 		status.Topics = append(status.Topics, adminapi.MirrorWriters{Topic: name}) // without a copy, nothing is known
 	}
 	for _, unmoved := range g.synced.Unmoved {
-		if !slices.ContainsFunc(g.held, func(h adminapi.MirrorMovingGroup) bool { return h.Group == unmoved.Group }) {
+		i := slices.IndexFunc(g.held, func(h adminapi.MirrorMovingGroup) bool { return h.Group == unmoved.Group })
+		if i < 0 {
 			status.Groups = append(status.Groups, unmoved)
+			continue
 		}
+		isReason := func(text string) bool { return text == g.held[i].Reason }
+		status.Groups[i].Warnings = slices.DeleteFunc(slices.Clone(unmoved.Warnings), isReason)
 	}
 	slices.SortFunc(status.Groups, func(a, b adminapi.MirrorMovingGroup) int { return cmp.Compare(a.Group, b.Group) })
 	return status
@@ -134,6 +96,9 @@ func hideRolling(c *core.Request, r *adminapi.MirrorRolling) {
 	r.Topics = slices.DeleteFunc(r.Topics, func(t adminapi.MirrorWriters) bool {
 		return !c.Allowed(core.OnTopic(access.Describe, t.Topic))
 	})
+	r.RefusedTopics = slices.DeleteFunc(r.RefusedTopics, func(topic string) bool {
+		return !c.Allowed(core.OnTopic(access.Describe, topic))
+	})
 	all := len(r.Groups)
 	r.Groups = slices.DeleteFunc(r.Groups, func(g adminapi.MirrorMovingGroup) bool {
 		return !c.Allowed(core.OnGroup(access.Describe, g.Group))
@@ -141,13 +106,26 @@ func hideRolling(c *core.Request, r *adminapi.MirrorRolling) {
 	r.GroupsKnown = r.GroupsKnown && len(r.Groups) == all
 }
 
-// migrationProblems returns the topics whose forwarding keeps failing, and the groups that run on both sides.
+// migrationProblems returns the topics whose forwarding fails or is slow, and the groups that need the operator.
 func (b brokerStatus) migrationProblems(mirror string) (all []health.Problem) {
 	for _, t := range b.Topics {
 		if i := slices.IndexFunc(t.Traffic, func(p traffic) bool { return p.FailedFor >= pauseAfter }); i >= 0 {
 			message := fmt.Sprintf("mirror %s cannot forward writes to topic %s", mirror, t.Name)
 			subject := health.Subject{Mirror: mirror, Topic: t.Name}
 			all = append(all, health.MirrorForwarding.Because(subject, message, t.Traffic[i].Failure))
+		}
+		if wait := t.longestWait(); wait >= slowWait {
+			message := fmt.Sprintf("writes that mirror %s forwards to topic %s have waited for up to %v",
+				mirror, t.Name, wait.Round(time.Second))
+			subject := health.Subject{Mirror: mirror, Topic: t.Name}
+			all = append(all, health.MirrorForwardingSlow.Problem(subject, message))
+		}
+	}
+	about := func(id string) health.Subject { return health.Subject{Mirror: mirror, Group: id} }
+	for _, g := range b.Held {
+		if g.StalledSeconds >= stalledAfter.Seconds() {
+			message := fmt.Sprintf("mirror %s holds group %q, which is not seen to run at the source", mirror, g.Group)
+			all = append(all, health.MirrorGroupStalled.Because(about(g.Group), message, g.Reason))
 		}
 	}
 	if b.Synced == nil {
@@ -156,8 +134,26 @@ func (b brokerStatus) migrationProblems(mirror string) (all []health.Problem) {
 	for _, g := range b.Synced.Unmoved {
 		if g.State == adminapi.GroupSplit {
 			message := fmt.Sprintf("group %q has members on both sides of mirror %s", g.Group, mirror)
-			all = append(all, health.MirrorGroupSplit.Problem(health.Subject{Mirror: mirror, Group: g.Group}, message))
+			all = append(all, health.MirrorGroupSplit.Problem(about(g.Group), message))
 		}
 	}
+	for _, id := range b.Synced.Contested {
+		message := fmt.Sprintf("group %q has committed at the source of mirror %s since it moved here", id, mirror)
+		all = append(all, health.MirrorOffsetsContested.Problem(about(id), message))
+	}
+	for _, id := range b.Synced.Vanished {
+		message := fmt.Sprintf("the offsets of group %q have vanished at the source of mirror %s", id, mirror)
+		all = append(all, health.MirrorOffsetsVanished.Problem(about(id), message))
+	}
+	for _, id := range b.Synced.Readers {
+		all = append(all, health.MirrorLateReaders.Problem(about(id), lateReaderText(mirror, id)))
+	}
 	return all
+}
+
+func (t *ledTopic) longestWait() (wait time.Duration) {
+	for _, p := range t.Traffic {
+		wait = max(wait, p.Wait)
+	}
+	return wait
 }

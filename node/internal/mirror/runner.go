@@ -48,6 +48,8 @@ type runner struct {
 	lock       tasks.Lock
 	partitions map[partition.ID]*progress
 	waiters    map[string]waiter
+	// refused has the topics that CheckNewTopic has refused, with the last time.
+	refused map[string]host.Instant
 }
 
 // plan says what the fetchers do.
@@ -73,6 +75,7 @@ func (s *Service) startRunner(l *Link) *runner {
 		slowTasks: tasks.NewSemaphore(t, 4), lock: tasks.NewLock(t), partitions: map[partition.ID]*progress{},
 		activity: s.newGroupActivity(), forwardedBytes: host.NewCounter(t),
 		held: host.NewSnapshot(t, new([]adminapi.MirrorMovingGroup)), waiters: map[string]waiter{},
+		refused: map[string]host.Instant{},
 	}
 	r.writers = source.NewWriters(s.broker.Host, func() *source.Client { return s.client(r.group, l.Source) })
 	r.sourceCheck = sourceCheck{lock: tasks.NewLock(t), client: s.client(r.group, l.Source)}

@@ -25,6 +25,8 @@ type brokerStatus struct {
 	Coded bool
 	// Held are the groups that wait, from the active controller.
 	Held []adminapi.MirrorMovingGroup `json:",omitempty"`
+	// Refused are the topics that clients could not create.
+	Refused []string `json:",omitempty"`
 }
 
 type ledTopic struct {
@@ -44,6 +46,7 @@ func (s *Service) localStatus(name *string) (status brokerStatus) {
 	r, running := s.runners.Load().Get(ordered.String(*name))
 	if running {
 		status.Synced, status.Held = r.synced.Load(), *r.held.Load()
+		status.Refused = r.refusedTopics(image)
 	}
 	for t, x := range topicsOf(image, *name) {
 		led := ledTopic{ID: t.ID, Name: t.Name}
@@ -108,6 +111,7 @@ type gathered struct {
 	synced    syncStatus
 	traffic   map[partition.ID]traffic
 	held      []adminapi.MirrorMovingGroup
+	refused   []string
 }
 
 // liveBrokers returns the brokers that this one can reach.
@@ -131,6 +135,7 @@ func (s *Service) gather(name string) gathered {
 	})
 	for _, r := range reports {
 		r.addLegacyCodes()
+		all.refused = append(all.refused, r.Refused...)
 		if len(r.Held) > 0 {
 			all.held = r.Held
 		}

@@ -9,6 +9,7 @@ import (
 
 	"millrace/internal/adminapi"
 	"millrace/node/catalog"
+	"millrace/node/host"
 	"millrace/node/internal/mirror/source"
 	"millrace/node/level"
 )
@@ -35,6 +36,11 @@ type syncStatus struct {
 	// from an earlier round.
 	Unmoved  []adminapi.MirrorMovingGroup `json:",omitempty"`
 	Surveyed bool                         `json:",omitempty"`
+	// Contested groups have committed at the source since their move, and Vanished ones have lost their offsets there.
+	// Readers have read there since a cutover.
+	Contested, Vanished, Readers []string `json:",omitempty"`
+	// moved are the offsets that this cluster owns. Each survey makes a new map.
+	moved map[position]bool
 }
 
 // syncer copies topics, configs, ACLs and group offsets. It belongs to one task.
@@ -69,6 +75,11 @@ type syncer struct {
 	// local is what the coordinators here have reported to the last copy of offsets.
 	local       followResponse
 	ownActivity *groupActivity
+	// unlisted has the times since which the source has not listed the groups with starts.
+	unlisted map[string]host.Instant
+	// readers is the last reading of the source's groups in readTopics, which have cut over.
+	readers    map[string]lateReader
+	readTopics []string
 }
 
 const (
@@ -124,7 +135,7 @@ func (r *runner) sync() {
 		}
 		s.link = link
 		if link.Ended {
-			s.syncStatus, s.skipped = syncStatus{Late: s.Late}, false
+			s.syncStatus, s.skipped = syncStatus{Late: s.Late, Readers: s.Readers}, false
 		} else {
 			s.round()
 		}
@@ -159,7 +170,7 @@ func (s *syncer) round() {
 		s.GroupsAt = s.broker.Host.Clock.Wall()
 	}
 	if err == nil && before.Level() >= level.Ten {
-		s.problem("released groups: ", s.surveyGroups(before, groups))
+		s.problem("released groups: ", s.surveyGroups(before, at, groups))
 	}
 }
 

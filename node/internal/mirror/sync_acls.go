@@ -177,7 +177,7 @@ func (s *syncer) wantedACLs(image *catalog.Image, scope *aclScope, entries []acc
 }
 
 // copyACLs adds the source's ACLs, and removes the copies of those that it no longer has. It does neither for an ACL that
-// concerns something that is owned here.
+// concerns something that is owned here, unless that would authorize forwarded writes.
 func (s *syncer) copyACLs(at *source.Cluster) error {
 	if s.link.SkipACLs {
 		return nil
@@ -194,7 +194,8 @@ func (s *syncer) copyACLs(at *source.Cluster) error {
 	}
 	scope, wanted := s.newACLScope(image, at, groups), map[access.Entry]bool{}
 	var c catalog.SetACLs
-	for _, e := range s.wantedACLs(image, scope, entries) {
+	granted := s.wantedACLs(image, scope, entries)
+	for _, e := range granted {
 		if !wanted[e] && !image.Entries.Has(e) && (unknown == nil || e.Resource != access.Group) {
 			c.Add = append(c.Add, aclOf(s.link.Name, e))
 		}
@@ -219,10 +220,11 @@ func (s *syncer) copyACLs(at *source.Cluster) error {
 			s.notef("ACLs that the source lacks are kept: %s", lostDataText)
 		}
 	}
-	return cmp.Or(s.changeACLs(image, c), unknown)
+	more := s.revokeForwarding(image, at, scope, granted, &c)
+	return cmp.Or(s.changeACLs(image, c, more), unknown)
 }
 
-func (s *syncer) changeACLs(image *catalog.Image, c catalog.SetACLs) error {
+func (s *syncer) changeACLs(image *catalog.Image, c catalog.SetACLs, more []catalog.Command) error {
 	for _, id := range c.Remove {
 		if a, ok := image.ACLs.Get(id); ok && s.previews {
 			s.removed = append(s.removed, fmt.Sprintf("ACL %v is removed", a.Entry))
@@ -231,7 +233,7 @@ func (s *syncer) changeACLs(image *catalog.Image, c catalog.SetACLs) error {
 	if len(c.Add)+len(c.Remove) == 0 || s.dryRun {
 		return nil
 	}
-	commands, dates := []catalog.Command{c}, map[string]int64{}
+	commands, dates := append([]catalog.Command{c}, more...), map[string]int64{}
 	version := image.Document(aclsPrefix+s.link.Name, &dates)
 	for _, a := range c.Add {
 		dates[a.ID.String()] = s.wall()

@@ -57,7 +57,15 @@ type offsetsResponse struct {
 }
 
 // sourceGroups returns the groups of all brokers of the source, or those that could be read.
-func (s *syncer) sourceGroups(at *source.Cluster, stable bool) (all []source.Group, failure error) {
+func (s *syncer) sourceGroups(at *source.Cluster, stable bool) ([]source.Group, error) {
+	all, err := s.listGroups(at, stable)
+	if err != nil { // a start must not stand in for a commit that could not be read
+		return all, err
+	}
+	return s.withStarts(all), nil
+}
+
+func (s *syncer) listGroups(at *source.Cluster, stable bool) (all []source.Group, failure error) {
 	for _, broker := range at.Brokers {
 		some, err := s.client.Groups(broker, s.link.groupFilter(), stable)
 		if err == nil {

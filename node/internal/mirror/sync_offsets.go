@@ -47,6 +47,8 @@ type offsetCopy struct {
 	image *catalog.Image
 	at    *source.Cluster
 	here  gathered
+	// vanishing are owned here, and the source has not listed their counterparts. Its confirmation is only recorded.
+	vanishing []ownedOffset
 }
 
 // copyOffsets gives the groups here the offsets that the source owns. groups must have only offsets that the filter selects.
@@ -58,11 +60,10 @@ func (s *syncer) copyOffsets(at *source.Cluster, groups []source.Group, here gat
 		}
 		return s.commitUnowned(groups, here)
 	}
-	c := &offsetCopy{s, s.broker.Store.Catalog(), at, here}
+	c := &offsetCopy{syncer: s, image: s.broker.Store.Catalog(), at: at, here: here}
 	starts, version := shareStarts(c.image, s.link.Name)
 	q := followRequest{DryRun: s.dryRun, Groups: c.translateAll(groups, starts)}
 	r, err := s.askCoordinators(q)
-	s.local = r
 	for _, g := range q.Groups {
 		if !g.Share || !slices.Contains(r.Reset, g.Group) {
 			continue
@@ -84,12 +85,16 @@ func (s *syncer) copyOffsets(at *source.Cluster, groups []source.Group, here gat
 		}
 	}
 	r.Offsets = slices.DeleteFunc(r.Offsets, func(o ownedOffset) bool { return !copies(o.Group) || !selects(o.Group, o.Topic) })
+	s.local = r
 	absent := c.compare(groups, r)
 	if err != nil || s.dryRun {
 		return err
 	}
 	// A group that has moved may never commit for a quiet partition, while its offsets expire at the source.
 	maps.DeleteFunc(absent, func(id string, _ []source.Offset) bool { return moved[id] })
+	for _, o := range c.vanishing {
+		absent[o.Group] = append(absent[o.Group], source.Offset{Topic: o.Topic, Partition: o.Partition, Offset: -1})
+	}
 	return c.deleteAbsent(absent)
 }
 
@@ -129,7 +134,7 @@ func (c *offsetCopy) translate(o source.Offset) (to group.SourceOffset, ok bool)
 		return to, false
 	}
 	to = group.SourceOffset{Topic: t.Name, TopicID: t.ID, Partition: o.Partition, Offset: o.Offset, Limit: p.End, Metadata: o.Metadata}
-	to.HandOver = c.handOver
+	to.HandOver, to.Rolling, to.Assumed = c.handOver, c.guardsOffsets(), o.Assumed
 	if slices.Contains(c.link.Failback, t.ID) {
 		to.Failback = c.link.FailbackAt
 	}
@@ -147,6 +152,7 @@ func (c *offsetCopy) compare(groups []source.Group, r followResponse) (absent ma
 	absent = map[string][]source.Offset{}
 	c.InUse = slices.Clone(r.InUse)
 	c.contested = r.InUse
+	guarded := c.guardsOffsets()
 	for _, o := range r.Offsets {
 		offset, listed := there[position{o.Group, o.Topic, o.Partition}]
 		if !listed {
@@ -158,9 +164,17 @@ func (c *offsetCopy) compare(groups []source.Group, r followResponse) (absent ma
 				Group: o.Group, Topic: o.Topic, Partition: o.Partition, Source: offset, Here: o.Offset, Kept: kept,
 			})
 		}
+		hadCounterpart := o.Owner > group.OwnerSource && o.AtSource == group.SourcePresent
+		if guarded && hadCounterpart && !listed {
+			c.vanishing = append(c.vanishing, o)
+		}
 		switch offsetStateOf(o.OwnedOffset, listed, c.dryRun) {
 		case offsetContested:
-			c.contested = append(c.contested, o.Group)
+			if guarded { // waiting would change nothing, and the survey reports it
+				c.InUse = append(c.InUse, o.Group)
+			} else {
+				c.contested = append(c.contested, o.Group)
+			}
 		case offsetInUse:
 			c.InUse = append(c.InUse, o.Group)
 		case offsetAbsent:
@@ -225,9 +239,10 @@ func contestedText(id string) string {
 func (c *offsetCopy) deleteAbsent(absent map[string][]source.Offset) (failure error) {
 	var gone []source.Group
 	for _, id := range slices.Sorted(maps.Keys(absent)) {
+		assumed, _ := c.openStarts(c.image, source.Group{ID: id})
 		offsets := slices.DeleteFunc(absent[id], func(o source.Offset) bool {
 			_, follows := c.translate(o)
-			return !follows
+			return !follows || hasAnyPartition(assumed, []source.Offset{o})
 		})
 		if len(offsets) == 0 {
 			continue
@@ -246,7 +261,7 @@ func (c *offsetCopy) deleteAbsent(absent map[string][]source.Offset) (failure er
 	}
 	at, err := c.client.Metadata(nil)
 	if err == nil {
-		again := &offsetCopy{c.newSyncer(c.link), c.image, at, c.here}
+		again := &offsetCopy{syncer: c.newSyncer(c.link), image: c.image, at: at, here: c.here}
 		_, err = c.askCoordinators(followRequest{Groups: again.translateAll(gone, nil)})
 	}
 	return cmp.Or(failure, err)

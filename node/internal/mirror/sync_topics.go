@@ -169,6 +169,9 @@ func (s *syncer) beginTopic(image *catalog.Image, there source.Topic, configs ca
 		c.Topic.ID, c.Import.MayTruncate = t.ID, true
 	case there.Name == catalog.SchemasTopic:
 		return errors.New(adminapi.MirrorSchemaCollision)
+	case s.link.rolls() && !image.ImportOf(t.ID).Owner.Fenced:
+		return errors.New("a topic of this name exists here, and its records do not reach the source: " +
+			"leave it out with --exclude, or delete it on the side whose records are not needed")
 	default:
 		return errors.New("a topic of this name exists here: delete it, or leave it out with --exclude; an old primary needs --failback")
 	}

@@ -149,7 +149,12 @@ type conn struct {
 	lacksHistories bool
 	// mutedUntil is the end of the throttle time of the last fetch. The broker reads no request before then.
 	mutedUntil host.Instant
+	// renewAt is the middle of the SASL session. The broker drops a request that it reads after the end.
+	renewAt host.Instant
 }
+
+// expiring is implemented by a connection whose SASL session has a limited lifetime.
+type expiring interface{ SessionLifetime() time.Duration }
 
 // deadline returns when a silence of the broker becomes an error.
 func (k *conn) deadline() host.Instant {
@@ -208,7 +213,10 @@ func (c *Client) connect(addr string) (k *conn, fresh bool, err error) {
 		raw.Close()
 	}
 	c.dials++
-	k = &conn{Conn: raw, client: c, addr: addr, closing: closing, number: c.dials}
+	k = &conn{Conn: raw, client: c, addr: addr, closing: closing, number: c.dials, renewAt: host.Never}
+	if session, expires := raw.(expiring); expires {
+		k.renewAt = c.host.Clock.Now().Add(session.SessionLifetime() / 2)
+	}
 	c.conns = append(c.conns, k)
 	a, frame, err := k.exchange(wire.NewApiVersionsRequest(), 0)
 	if err != nil {
@@ -255,40 +263,57 @@ func (k *conn) close() {
 
 // exchange sends a request and reads its response, whose records lie in the frame. An error closes the connection.
 func (k *conn) exchange(q wire.Message, version int16) (a wire.Message, frame *host.Buffer, err error) {
-	c := k.client
+	if err := k.write(q, version); err != nil {
+		return nil, nil, err
+	}
+	return k.receive(q.APIKey(), version, k.correlation)
+}
+
+// write is the first half of exchange.
+func (k *conn) write(q wire.Message, version int16) error {
 	k.correlation++
-	id := cmp.Or(c.id, adminapi.MirrorClientID)
+	id := cmp.Or(k.client.id, adminapi.MirrorClientID)
 	header := wire.RequestHeader{APIVersion: version, CorrelationID: k.correlation, ClientID: &id}
 	parts, err := wire.EncodeRequest(nil, header, q)
 	k.SetSendDeadline(k.deadline())
 	if err == nil {
 		_, err = k.Send(parts...)
 	}
+	if err != nil {
+		return k.fail(err)
+	}
+	return nil
+}
+
+// receive is the second half of exchange, for the request with a correlation id.
+func (k *conn) receive(key, version int16, wanted int32) (a wire.Message, frame *host.Buffer, err error) {
 	var prefix [4]byte
 	size, correlation := 0, int32(0)
-	if err == nil {
-		_, err = io.ReadFull(k, prefix[:])
-	}
+	_, err = io.ReadFull(k, prefix[:])
 	if err == nil {
 		size, err = wire.ResponseFrameSize(prefix[:], maxResponse)
 	}
 	if err == nil {
-		frame = c.host.Buffers.Get(size)
+		frame = k.client.host.Buffers.Get(size)
 		if _, err = io.ReadFull(k, frame.Bytes()); err == nil {
-			correlation, a, err = wire.DecodeResponse(frame.Bytes(), q.APIKey(), version)
+			correlation, a, err = wire.DecodeResponse(frame.Bytes(), key, version)
 		}
-		if err == nil && correlation == k.correlation {
+		if err == nil && correlation == wanted {
 			return a, frame, nil
 		}
 		frame.Release()
 	}
+	return nil, nil, k.fail(cmp.Or(err, errors.New("a response is out of order")))
+}
+
+// fail closes the connection after an error, and adds its probable cause.
+func (k *conn) fail(err error) error {
 	k.close()
-	err = cmp.Or(err, errors.New("a response is out of order"))
 	handshake := k.correlation <= 2
 	if handshake && !errors.Is(err, host.ErrTimeout) {
 		err = fmt.Errorf("%w; if its listener needs TLS or SASL, check --source-config", err)
 	}
-	return nil, nil, err
+	return err
 }
 
 // version returns the highest version of an API that both sides have.

@@ -37,9 +37,11 @@ const firstWindow, smallestWindow = 256 << 10, 4 << 10
 
 // adapt sizes the next response. An old Kafka never serves a fetch that exceeds its quota window (KAFKA-9677), and
 // mutes the connection in proportion to the excess.
-func (s *Session) adapt(throttled bool, bytes int) {
+func (s *Session) adapt(throttle time.Duration, bytes int) {
 	switch {
-	case throttled:
+	case throttle > time.Second && bytes > 0: // about a second's worth of the quota
+		s.window, s.throttled = max(min(s.window/2, bytes/int(throttle/time.Second)), smallestWindow), true
+	case throttle > 0:
 		s.window, s.throttled = max(s.window/2, smallestWindow), true
 	case bytes < s.window/2:
 	case s.throttled:
@@ -104,7 +106,7 @@ func (s *Session) complete(f *Fetched, id int32, positions []Position) {
 			s.epoch = -1
 		}
 	}
-	s.adapt(f.Throttle > 0, bytes)
+	s.adapt(f.Throttle, bytes)
 	s.id, s.epoch = id, s.epoch+1
 	if id == 0 {
 		s.epoch = 0

@@ -32,6 +32,8 @@ type Offset struct {
 	Metadata  string
 	// Unstable means that a transaction is about to change it. Offset is then -1.
 	Unstable bool
+	// Assumed means that the group has not committed it: the mirror has derived where it starts.
+	Assumed bool
 	// Lag is the number of offsets that a share group has not finished, or -1 if the source does not say.
 	Lag int64
 }

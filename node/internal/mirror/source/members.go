@@ -16,6 +16,22 @@ type Membership struct {
 	// Entry has the group's kind, and the topics that its members read.
 	groups.Entry
 	Members []adminapi.MirrorMember
+	// Subscribed are the topics of Entry without those in which the group only has offsets.
+	Subscribed []string
+	// Assigned are the partitions that the consumers have, by topic.
+	Assigned []wire.ConsumerProtocolAssignmentTopicPartition
+}
+
+// assignedIn decodes a classic consumer's assignment. It is empty during a rebalance.
+func assignedIn(encoded []byte) []wire.ConsumerProtocolAssignmentTopicPartition {
+	var assignment wire.ConsumerProtocolAssignment
+	r := wire.NewReader(encoded)
+	r.Int16() // every version begins like version 0
+	assignment.Decode(r, 0)
+	if r.Err() != nil {
+		return nil
+	}
+	return assignment.AssignedPartitions
 }
 
 func (m *Membership) add(id string, instance *string, clientID, clientHost string, topics []string) {
@@ -45,6 +61,7 @@ func (c *Client) Members(g Group) (m Membership, err error) {
 			err = c.consumerMembers(g, &m)
 		}
 	}
+	m.Subscribed = m.Topics[len(g.Offsets):]
 	m.AnyTopic = len(g.Offsets) == 0 && (m.AnyTopic || len(m.Members) == 0)
 	return m, err
 }
@@ -60,6 +77,9 @@ func (c *Client) classicMembers(g Group, m *Membership) error {
 		for _, one := range d.Members {
 			topics, known := groups.SubscribedTopics(d.ProtocolType, one.MemberMetadata)
 			m.add(one.MemberId, one.GroupInstanceId, one.ClientId, one.ClientHost, topics)
+			if known {
+				m.Assigned = append(m.Assigned, assignedIn(one.MemberAssignment)...)
+			}
 			rebalancing := !known && d.ProtocolType == adminapi.GroupConsumer
 			m.AnyTopic = m.AnyTopic || rebalancing
 		}
@@ -78,6 +98,8 @@ func (c *Client) consumerMembers(g Group, m *Membership) error {
 			m.add(one.MemberId, one.InstanceId, one.ClientId, one.ClientHost, one.SubscribedTopicNames)
 			for _, t := range one.TargetAssignment.TopicPartitions { // those of a regular expression
 				m.Topics = append(m.Topics, t.TopicName)
+				assigned := wire.ConsumerProtocolAssignmentTopicPartition{Topic: t.TopicName, Partitions: t.Partitions}
+				m.Assigned = append(m.Assigned, assigned)
 			}
 		}
 	}

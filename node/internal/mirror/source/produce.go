@@ -35,7 +35,7 @@ type Produced struct {
 	Throttle   time.Duration
 }
 
-// Writers is a pool of connections for forwarded writes, each with at most one request in flight. Any task may use it.
+// Writers is a pool of connections for forwarded writes, each used by one call at a time. Any task may use it.
 type Writers struct {
 	clock     host.Clock
 	newClient func() *Client
@@ -59,10 +59,11 @@ func NewWriters(h host.Host, newClient func() *Client) *Writers {
 	return &Writers{clock: h.Clock, newClient: newClient, lock: tasks.NewLock(h.Tasks)}
 }
 
-// Produce writes batches of different partitions to their common leader with acks=all, unless permit returns an
-// error. It never repeats the request: only the producer knows whether a duplicate is acceptable.
-func (p *Writers) Produce(batches []Batch, permit func(Security) error) (*Produced, error) {
-	w := p.take(batches[0].Leader)
+// Produce sends requests to the common leader of their partitions with acks=all, unless permit returns an error. They
+// are pipelined on one connection, and each has at most one batch of a partition. It never repeats a request: only the
+// producer knows whether a duplicate is acceptable.
+func (p *Writers) Produce(requests [][]Batch, permit func(Security) error) ([]*Produced, error) {
+	w := p.take(requests[0][0].Leader)
 	defer p.put(w)
 	if err := w.prepare(); err != nil {
 		return nil, err
@@ -75,18 +76,41 @@ func (p *Writers) Produce(batches []Batch, permit func(Security) error) (*Produc
 	if err != nil {
 		return nil, err
 	}
-	response, frame, err := k.exchange(produceRequest(batches), version)
+	all, err := k.produce(requests, version)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrOutcomeUnknown, err)
 	}
-	frame.Release()
-	produced, err := producedOf(response.(*wire.ProduceResponse), batches)
-	k.mutedUntil = p.clock.Now().Add(produced.Throttle)
-	return produced, err
+	return all, nil
+}
+
+func (k *conn) produce(requests [][]Batch, version int16) (all []*Produced, _ error) {
+	first := k.correlation + 1
+	for _, batches := range requests {
+		if err := k.write(produceRequest(batches), version); err != nil {
+			return nil, err
+		}
+	}
+	for i, batches := range requests {
+		response, frame, err := k.receive(wire.KeyProduce, version, first+int32(i))
+		if err != nil {
+			return nil, err
+		}
+		frame.Release()
+		produced, err := producedOf(response.(*wire.ProduceResponse), batches)
+		if err != nil {
+			return nil, k.fail(err)
+		}
+		k.mutedUntil = k.client.host.Clock.Now().Add(produced.Throttle)
+		all = append(all, produced)
+	}
+	return all, nil
 }
 
 // prepare leaves the writer with a connection that has worked recently, and with the security of that connection.
 func (w *writer) prepare() (err error) {
+	if k := w.connected(w.addr); k != nil && max(w.host.Clock.Now(), k.mutedUntil) >= k.renewAt {
+		k.close()
+	}
 	if w.host.Clock.Now().Sub(w.used) >= probeAfter && w.connected(w.addr) != nil {
 		// The broker may have closed it. This request is repeated on a new connection then.
 		q := &wire.MetadataRequest{Topics: []wire.MetadataRequestTopic{}}
@@ -130,7 +154,7 @@ func producedOf(a *wire.ProduceResponse, batches []Batch) (*Produced, error) {
 	for _, b := range batches {
 		p, ok := found[partitionKey{topic: b.Topic, index: b.Index}]
 		if !ok {
-			return produced, fmt.Errorf("%w: %w", ErrOutcomeUnknown, errOmitted)
+			return nil, errOmitted
 		}
 		produced.Partitions = append(produced.Partitions, p)
 	}

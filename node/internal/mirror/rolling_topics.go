@@ -1,0 +1,109 @@
+package mirror
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"millrace/internal/adminapi"
+	"millrace/net/wire"
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/internal/core"
+)
+
+// A broker reports at most maxRefusals refused topics, each for refusalMemory after its last request.
+const (
+	maxRefusals   = 100
+	refusalMemory = time.Hour
+)
+
+// awaits reports whether the mirror would forward the writes to a topic that does not exist here.
+func (l *rollingLink) awaits(image *catalog.Image, topic string) bool {
+	_, exists := image.Topic(topic)
+	return !exists && l.rolls() && l.selectsTopic(topic) && l.forwards(topic)
+}
+
+// CheckNewTopic refuses a topic that a rolling mirror awaits from its source. If a moved client created it here, its
+// records would never reach the consumers there.
+func (s *Service) CheckNewTopic(
+	c *core.Request, image *catalog.Image, topic string, configs catalog.Configs,
+) catalog.Result {
+	for _, l := range s.rollingIn(image) {
+		if !l.awaits(image, topic) || s.belongsToMoved(c, l, topic, configs) {
+			continue
+		}
+		if r, err := s.runnerOf(l.Link); err == nil {
+			r.noteRefusal(topic)
+		}
+		why := fmt.Sprintf("Until its cutover, mirror %s takes topic '%s' from its source: %s.",
+			l.Name, topic, adminapi.CreateAtSource(l.Name))
+		return catalog.Result{Error: wire.ErrPolicyViolation, Message: why}
+	}
+	return catalog.Result{}
+}
+
+// belongsToMoved recognizes the topics of queues, Connect and Streams. These never run on both sides, and could not
+// use a mirror: dead letters and transactions are not forwarded.
+func (s *Service) belongsToMoved(c *core.Request, l *rollingLink, topic string, configs catalog.Configs) bool {
+	deadLetters, _ := configs.Get("errors.deadletterqueue.group.enable")
+	connect := strings.HasPrefix(c.ClientID, "connector-") || strings.HasSuffix(c.ClientID, "-shared-admin")
+	if deadLetters == "true" || connect {
+		return true
+	}
+	stem, internal := cutStreamsSuffix(topic)
+	if !internal {
+		return false
+	}
+	var here followResponse
+	c.Blocked(func() {
+		// The coordinators that have responded are enough to find a group. The others matter only if none is found.
+		survey := s.newSyncer(l.Link)
+		var err error
+		here, err = survey.askCoordinators(followRequest{Survey: true})
+		if err != nil && survey.reload() == nil { // the release of any group changes the mirror's version
+			here, _ = survey.askCoordinators(followRequest{Survey: true})
+		}
+	})
+	return slices.ContainsFunc(here.Occupied, func(id string) bool { return strings.HasPrefix(stem, id+"-") })
+}
+
+// cutStreamsSuffix returns APPLICATION-NAME for the name of an internal topic of Kafka Streams.
+func cutStreamsSuffix(topic string) (stem string, found bool) {
+	for _, suffix := range []string{"-changelog", "-repartition"} {
+		if stem, found := strings.CutSuffix(topic, suffix); found {
+			return stem, true
+		}
+	}
+	stem, found = strings.CutSuffix(topic, "-topic") // those of foreign-key joins
+	return stem, found && strings.Contains(strings.ToLower(stem), "-subscription-re")
+}
+
+func (r *runner) noteRefusal(topic string) {
+	now := r.now()
+	r.lock.Do(func() {
+		maps.DeleteFunc(r.refused, func(_ string, at host.Instant) bool { return now.Sub(at) > refusalMemory })
+		if _, listed := r.refused[topic]; listed || len(r.refused) < maxRefusals {
+			r.refused[topic] = now
+		}
+	})
+}
+
+// refusedTopics returns the topics that this broker has recently refused, and would refuse again.
+func (r *runner) refusedTopics(image *catalog.Image) (names []string) {
+	now := r.now()
+	for _, l := range r.rollingIn(image) {
+		if l.Name != r.name {
+			continue
+		}
+		r.lock.Do(func() {
+			maps.DeleteFunc(r.refused, func(topic string, at host.Instant) bool {
+				return now.Sub(at) > refusalMemory || !l.awaits(image, topic)
+			})
+			names = slices.Sorted(maps.Keys(r.refused))
+		})
+	}
+	return names
+}

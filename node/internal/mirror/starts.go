@@ -1,0 +1,319 @@
+package mirror
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"millrace/internal/adminapi"
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/internal/mirror/source"
+	"millrace/node/level"
+	"millrace/partition"
+)
+
+// In a partition without a committed offset, only a consumer's memory has its position. After a move it would start
+// by its auto.offset.reset, and `latest` would skip what has arrived in between. The controller therefore records such
+// partitions while they are assigned at the source (docs/decisions/0084).
+
+// startsPrefix begins the documents of the groups with such partitions. They need level 11.
+const startsPrefix = "mirror-starts/"
+
+// groupStarts is that document.
+type groupStarts struct {
+	Group  string
+	Starts []start
+
+	key     string
+	version uint64
+}
+
+// start is where a group begins in one partition.
+type start struct {
+	Topic     catalog.ID `json:"t"`
+	Partition int32      `json:"p"`
+	// Decided means that Offset stands in for a commit: the partition was empty there, or an operator has chosen it.
+	// Otherwise Offset is the end at which the partition was first seen assigned, or -1.
+	Offset  int64 `json:"o"`
+	Decided bool  `json:"d,omitempty"`
+}
+
+func (x start) id() partition.ID { return partition.ID{Topic: x.Topic, Index: x.Partition} }
+
+// bounds are a partition's log start and end at the source.
+type bounds struct{ start, end int64 }
+
+// observe accounts for the bounds of an assigned partition. In an empty one, both reset policies have the same result.
+func (x *start) observe(b bounds) {
+	switch {
+	case b.start == b.end:
+		x.Offset, x.Decided = b.end, true
+	case x.Offset < 0:
+		x.Offset = b.end
+	}
+}
+
+// guardsOffsets reports whether the mirror records starts, and applies the rules for offsets that have moved.
+func (s *syncer) guardsOffsets() bool {
+	return s.link.rolls() && s.broker.Store.Catalog().Level() >= level.Eleven
+}
+
+func startsOf(image *catalog.Image, mirror, id string) *groupStarts {
+	d := &groupStarts{Group: id, key: groupKey(startsPrefix, mirror, id)}
+	d.version = image.Document(d.key, d)
+	return d
+}
+
+// groupsWithStarts returns the groups that have a document.
+func groupsWithStarts(image *catalog.Image, mirror string) (ids []string) {
+	for _, key := range documentKeys(image, startsPrefix+mirror+"/") {
+		var d struct{ Group string }
+		image.Document(key, &d)
+		ids = append(ids, d.Group)
+	}
+	return ids
+}
+
+func (d *groupStarts) command() catalog.Command {
+	if len(d.Starts) == 0 {
+		return catalog.SetDocument{Key: d.key, Version: d.version}
+	}
+	return catalog.NewDocument(d.key, d.version, d)
+}
+
+// committedIn returns the partitions in which a group has really committed at the source.
+func committedIn(g source.Group) map[position]bool {
+	all := map[position]bool{}
+	for _, o := range g.Offsets {
+		all[position{g.ID, o.Topic, o.Partition}] = !o.Assumed
+	}
+	return all
+}
+
+// openStarts returns a group's starts in the mirrored partitions where it has not committed since.
+func (s *syncer) openStarts(image *catalog.Image, g source.Group) (decided, undecided []source.Offset) {
+	d := startsOf(image, s.link.Name, g.ID)
+	if len(d.Starts) == 0 {
+		return nil, nil
+	}
+	committed := committedIn(g)
+	for _, x := range d.Starts {
+		t, exists := image.TopicByID(x.Topic)
+		if !exists || !s.link.copies(image, t.ID) || committed[position{g.ID, t.Name, x.Partition}] {
+			continue
+		}
+		o := source.Offset{Topic: t.Name, Partition: x.Partition, Offset: x.Offset, Assumed: true}
+		if x.Decided {
+			decided = append(decided, o)
+		} else {
+			undecided = append(undecided, o)
+		}
+	}
+	return decided, undecided
+}
+
+// unlistedGroup stands for a group with starts that the source has removed, as it does with one that has neither
+// members nor offsets.
+func unlistedGroup(id string) source.Group {
+	return source.Group{ID: id, State: "Empty", ProtocolType: adminapi.GroupConsumer}
+}
+
+// withStarts adds the decided starts to a complete reading of the source's groups, to be copied like commits.
+func (s *syncer) withStarts(all []source.Group) []source.Group {
+	image, selects := s.broker.Store.Catalog(), s.link.groupFilter()
+	for _, id := range groupsWithStarts(image, s.link.Name) {
+		if !selects(id) || !s.link.rolls() {
+			continue
+		}
+		i := slices.IndexFunc(all, func(g source.Group) bool { return g.ID == id })
+		if i < 0 {
+			i = len(all)
+			all = append(all, unlistedGroup(id))
+		}
+		decided, _ := s.openStarts(image, all[i])
+		all[i].Offsets = append(all[i].Offsets, decided...)
+	}
+	return all
+}
+
+// describedGroup is a group of the source with its members.
+type describedGroup struct {
+	source.Group
+	members source.Membership
+}
+
+// uncommitted returns the partitions that are assigned to a group's consumers, and have no committed offset.
+func (g describedGroup) uncommitted() (all []source.Offset) {
+	if g.members.Kind != adminapi.GroupConsumer {
+		return nil
+	}
+	committed := committedIn(g.Group)
+	for _, t := range g.members.Assigned {
+		for _, index := range t.Partitions {
+			if index >= 0 && !committed[position{g.ID, t.Topic, index}] {
+				all = append(all, source.Offset{Topic: t.Topic, Partition: index})
+			}
+		}
+	}
+	return all
+}
+
+// readBounds returns the source's bounds of the partitions of some offsets, by a position without a group. It leaves
+// out those that it cannot read.
+func (s *syncer) readBounds(offsets []source.Offset) map[position]bounds {
+	if len(offsets) == 0 {
+		return nil
+	}
+	at, err := s.client.Metadata(topicsIn(offsets))
+	if err != nil {
+		return nil
+	}
+	found := map[position]bounds{}
+	var partitions []source.Partition
+	for _, o := range offsets {
+		key, there := position{"", o.Topic, o.Partition}, at.Topic(o.Topic).Partitions
+		_, listed := found[key]
+		if !listed && int(o.Partition) < len(there) && there[o.Partition].Leader != "" {
+			found[key] = bounds{}
+			partitions = append(partitions, there[o.Partition])
+		}
+	}
+	starts, err := s.client.Offsets(source.Earliest, partitions...)
+	if err != nil {
+		return nil
+	}
+	ends, err := s.client.Offsets(source.Latest, partitions...)
+	if err != nil {
+		return nil
+	}
+	for i, p := range partitions {
+		found[position{"", p.Topic, p.Index}] = bounds{starts[i], ends[i]}
+	}
+	return found
+}
+
+// topicsIn returns the sorted topics of some offsets.
+func topicsIn(offsets []source.Offset) (names []string) {
+	for _, o := range offsets {
+		names = append(names, o.Topic)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// recordStarts brings the documents of some groups up to date. moved are the offsets that this cluster owns.
+func (s *syncer) recordStarts(all []describedGroup, moved map[position]bool) (failure error) {
+	if !s.guardsOffsets() {
+		return nil
+	}
+	image := s.broker.Store.Catalog()
+	assigned := make([][]source.Offset, len(all))
+	for i, g := range all {
+		assigned[i] = slices.DeleteFunc(g.uncommitted(), func(o source.Offset) bool {
+			return s.mirrored(image, o.Topic) == nil || moved[position{g.ID, o.Topic, o.Partition}]
+		})
+	}
+	seen := s.readBounds(slices.Concat(assigned...))
+	for i, g := range all {
+		d := startsOf(image, s.link.Name, g.ID)
+		before, committed := slices.Clone(d.Starts), committedIn(g.Group)
+		d.Starts = slices.DeleteFunc(d.Starts, func(x start) bool {
+			t, exists := image.TopicByID(x.Topic)
+			if !exists || !s.link.copies(image, t.ID) {
+				return true
+			}
+			at := position{g.ID, t.Name, x.Partition}
+			return committed[at] || moved[at]
+		})
+		d.addAssigned(image, assigned[i], seen)
+		if slices.Equal(before, d.Starts) {
+			continue
+		}
+		if err := s.change(d.command()); !errors.Is(err, catalog.Conflict) { // the next reading follows the other one
+			failure = cmp.Or(failure, err)
+		}
+	}
+	return failure
+}
+
+// addAssigned adds or updates the starts of mirrored partitions.
+func (d *groupStarts) addAssigned(image *catalog.Image, assigned []source.Offset, seen map[position]bounds) {
+	places := map[partition.ID]int{}
+	for i, x := range d.Starts {
+		places[x.id()] = i
+	}
+	for _, o := range assigned {
+		t, _ := image.Topic(o.Topic)
+		x := start{Topic: t.ID, Partition: o.Partition, Offset: -1}
+		if _, listed := places[x.id()]; !listed {
+			places[x.id()] = len(d.Starts)
+			d.Starts = append(d.Starts, x)
+		}
+		if b, read := seen[position{"", o.Topic, o.Partition}]; read {
+			d.Starts[places[x.id()]].observe(b)
+		}
+	}
+}
+
+// expireStarts returns the commands that delete the starts of groups which have been on neither side for releaseMemory,
+// such as those of console consumers.
+func (s *syncer) expireStarts(all []source.Group) (commands []catalog.Command) {
+	r, err := s.runnerOf(s.link)
+	if err != nil {
+		return nil
+	}
+	unlisted := map[string]host.Instant{}
+	for _, g := range all {
+		waits := func(h adminapi.MirrorMovingGroup) bool { return h.Group == g.ID }
+		if g.Coordinator != "" || slices.ContainsFunc(*r.held.Load(), waits) {
+			continue
+		}
+		unlisted[g.ID] = cmp.Or(s.unlisted[g.ID], s.now())
+		if s.now().Sub(unlisted[g.ID]) > releaseMemory {
+			d := startsOf(s.broker.Store.Catalog(), s.link.Name, g.ID)
+			d.Starts = nil
+			commands = append(commands, d.command())
+		}
+	}
+	s.unlisted = unlisted
+	return commands
+}
+
+// noteUndecided names the groups that a promotion leaves without a position in a selected topic.
+func (f *failover) noteUndecided(image *catalog.Image) {
+	selects := f.link.groupFilter()
+	for _, id := range groupsWithStarts(image, f.link.Name) {
+		_, undecided := f.openStarts(image, source.Group{ID: id})
+		undecided = slices.DeleteFunc(undecided, func(o source.Offset) bool { return !f.pattern.MatchString(o.Topic) })
+		if len(undecided) > 0 && selects(id) && !image.HasDocument(releaseKey(f.link.Name, id)) {
+			f.notef("group %q starts by its auto.offset.reset in %s", id, partitionList(undecided))
+		}
+	}
+}
+
+// undecidedText describes a group's partitions that have records but no offset, with the remedy.
+func undecidedText(mirror, id string, partitions []source.Offset) string {
+	return fmt.Sprintf("it has no committed offset in %s, so its position is unknown: give its auto.offset.reset with "+
+		"%s, or --use earliest", partitionList(partitions), adminapi.SettleCommand(mirror, adminapi.UseLatest, id))
+}
+
+func partitionList(offsets []source.Offset) string {
+	var names []string
+	for _, o := range offsets {
+		names = append(names, fmt.Sprint(o.Topic, ":", o.Partition))
+	}
+	return shortList(names)
+}
+
+// shortList joins the first of some names.
+func shortList(names []string) string {
+	const maxNames = 5
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	if len(names) <= maxNames {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], ", "), len(names)-maxNames)
+}
