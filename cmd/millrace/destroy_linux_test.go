@@ -40,6 +40,7 @@ var destroyingLines = []struct {
 	{"mirror failover m PLAIN", false},
 	{"mirror restore m PLAIN", false},
 	{"mirror resume m PLAIN", false},
+	{"mirror settle m billing --use source PLAIN", false},
 	{"mirror unfence m PLAIN", false},
 	{"quota remove --user alice PLAIN", true},
 	{"quota import NO-QUOTAS --replace PLAIN", true},

@@ -41,6 +41,12 @@ var actionCases = map[*health.Kind]func(*operator){
 	health.MirrorForwarding:    grantWriteAtSource,
 	health.TablePaused:         rebuildPausedTable,
 	health.TableGap:            acceptTableGap,
+
+	health.MirrorForwardingSlow:   grantWriteAtSource,
+	health.MirrorGroupStalled:     settleStalledGroup,
+	health.MirrorOffsetsContested: settleContestedOffsets,
+	health.MirrorOffsetsVanished:  copyBackVanishedOffsets,
+	health.MirrorLateReaders:      moveLateReader,
 }
 
 // TestActions runs the command lines that `cluster health` and `broker can-stop` advise.

@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/adminapi"
 )
 
 func TestOwnRetentionDoesNotGuessADeletedMarker(t *testing.T) {
@@ -44,7 +46,7 @@ func TestFailoverReportsWhatItsOwnRetentionHasDeleted(t *testing.T) {
 	t.Parallel()
 	from, to := startBroker(t), startBroker(t)
 	from.must(t, "topic create orders", "produce orders first second", "consume orders -g app --from-beginning -n 1")
-	to.must(t, "mirror create m --retention 1s --source "+from.Listen)
+	to.must(t, "mirror create m --retention 1s --source "+from.Listen, "mirror status --wait")
 	to.await(t, "mirror status --json", `"startOffset": ?2`)
 	for _, flags := range []string{"--dry-run", "--planned --groups app", "--planned"} {
 		to.ask("mirror failover m "+flags).wantOutput(t, "incomplete: orders:0: offsets 0 to 1 were deleted here")
@@ -123,7 +125,13 @@ func TestRepeatedCopyBackSkipsNoLateWrite(t *testing.T) {
 	from.must(t, "topic create orders", "produce orders first")
 	to.must(t, "mirror create m --source "+from.Listen, "mirror status --wait", "mirror failover m --planned",
 		"produce orders second third", "consume orders -g app --from-beginning -n 2")
-	to.ask("mirror copy-back m").wantError(t, cli.ExitRefused, "POLICY_VIOLATION")
+	to.ask("mirror copy-back m").wantError(t, cli.ExitRefused, "the source is fenced")
+	// This is the state of a run that was interrupted after its fence.
+	source, err := admin.NewClient(from.newClient(t), hang).Admin.BrokerMetadata(t.Context())
+	noError(t, err)
+	fence := &adminapi.MirrorFenceRequest{Topics: []string{"orders"}, Cluster: source.Cluster}
+	_, err = admin.Call(t.Context(), admin.NewClient(to.newClient(t), hang), 1, adminapi.CallMirrorFence, fence)
+	noError(t, err)
 	from.must(t, "mirror unfence", "produce orders late")
 	to.ask("mirror copy-back m").wantError(t, 1, "orders:0", "repeat")
 	from.ask("consume orders -g app -n 3").wantOutput(t, "^late\nsecond\nthird\n")

@@ -108,7 +108,7 @@ func TestRollingMirrorHoldsAGroupAgainAfterItsReturn(t *testing.T) {
 	old := from.joinBilling(t, "old")
 	from.await(t, "group describe billing", "old")
 	to.joinBilling(t, "new")
-	to.await(t, "mirror status", `billing is waiting.*1 of its partitions have no offset.*\s+member.*client old`)
+	to.await(t, "mirror status", `billing is waiting.*\s+member.*client old`)
 	to.ask("mirror alter m --rolling=").wantError(t, cli.ExitRefused, "would run on both sides")
 	to.ask("mirror alter m --groups other").wantError(t, cli.ExitRefused, "would run on both sides")
 	// It has no offsets there.

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"millrace/internal/adminapi"
 	"millrace/internal/human"
 )
@@ -48,6 +50,32 @@ func invokeMirrorJob[Q any](ctx context.Context, k Client, call adminapi.Call[Q,
 	}
 	job.Token = rand.Text()
 	return awaitMirrorJob(func() (*adminapi.MirrorReport, error) { return call.Invoke(k.transport(ctx, id), q) })
+}
+
+// SettleCopiedBack records a group's return. There is nothing to record below feature level 11, or for a group that
+// the mirror leaves out.
+func (k Client) SettleCopiedBack(ctx context.Context, q *adminapi.MirrorSettleRequest) error {
+	_, err := invokeMirrorJob(ctx, k, adminapi.CallMirrorSettle, q, &q.Job)
+	var code error
+	if refusal, ok := errors.AsType[*adminapi.Error](err); ok {
+		code = kerr.ErrorForCode(int16(refusal.Code))
+	}
+	if adminapi.IsUnknown(err) || errors.Is(code, kerr.UnsupportedVersion) || errors.Is(code, kerr.ResourceNotFound) {
+		return nil
+	}
+	return callError(err)
+}
+
+// SourceHistory asks a broker of a mirror's source who owns some topics. The result is empty from Kafka, and without
+// DESCRIBE on the cluster.
+func (k Client) SourceHistory(
+	ctx context.Context, id int32, q *adminapi.MirrorHistoryRequest,
+) (*adminapi.MirrorHistory, error) {
+	history, err := adminapi.CallMirrorHistory.Invoke(k.transport(ctx, id), q)
+	if adminapi.IsUnknown(err) || errors.Is(callError(err), kerr.ClusterAuthorizationFailed) {
+		return &adminapi.MirrorHistory{}, nil
+	}
+	return history, callError(err)
 }
 
 // Mirror asks for the status of mirrors, or changes one.

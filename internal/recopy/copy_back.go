@@ -19,10 +19,12 @@ import (
 type copyBack struct {
 	here, source admin.Client
 	mirror       *adminapi.MirrorStatus
-	selects      func(string) bool
+	// groups is nil without --groups.
+	selects, groups func(string) bool
 	// topics are the selected ones that have failed over, and mirrored the selected ones that have not.
-	topics, mirrored []string
-	history          *adminapi.MirrorHistory
+	// staying have failed over, and are not selected.
+	topics, mirrored, staying []string
+	history                   *adminapi.MirrorHistory
 
 	// The rest is the plan, which was made for state.
 	state      returnState
@@ -31,6 +33,8 @@ type copyBack struct {
 	partitions []*returningPartition
 	// movers are the groups that have moved here in topics that are still mirrors.
 	movers []*groupMove
+	// returning are the names of those groups, including the ones whose offsets the source already has.
+	returning []string
 }
 
 // returnState is all that a plan depends on, besides the records.
@@ -42,13 +46,14 @@ type returnState struct {
 // CopyBack returns topics that have failed over to a source that cannot mirror them. It fences them here, produces their
 // newer records there, and gives their groups the offsets that these records get. It checks everything before the fence.
 func CopyBack(ctx context.Context, k, source admin.Client, mirror *adminapi.MirrorStatus, o Options) (*Report, error) {
-	b := &copyBack{here: k, source: source, mirror: mirror, selects: o.Selects}
+	b := &copyBack{here: k, source: source, mirror: mirror, selects: o.Selects, groups: o.Groups}
 	for _, t := range mirror.Topics {
-		switch {
-		case !o.Selects(t.Topic):
-		case t.State == adminapi.MirrorFailedOver:
+		switch failedOver := t.State == adminapi.MirrorFailedOver; {
+		case failedOver && o.Selects(t.Topic):
 			b.topics = append(b.topics, t.Topic)
-		default:
+		case failedOver:
+			b.staying = append(b.staying, t.Topic)
+		case o.Selects(t.Topic), o.Groups != nil:
 			b.mirrored = append(b.mirrored, t.Topic)
 		}
 	}
@@ -56,14 +61,24 @@ func CopyBack(ctx context.Context, k, source admin.Client, mirror *adminapi.Mirr
 	if err != nil {
 		return nil, err
 	}
-	b.history, err = admin.Call(ctx, k, controller, adminapi.CallMirrorHistory, &adminapi.MirrorHistoryRequest{Topics: b.topics})
+	failedOver := &adminapi.MirrorHistoryRequest{Topics: slices.Concat(b.topics, b.staying)}
+	b.history, err = admin.Call(ctx, k, controller, adminapi.CallMirrorHistory, failedOver)
 	if err != nil {
 		return nil, err
 	}
 	if err := b.plan(ctx, o); err != nil {
 		return nil, err
 	}
+	if err := b.checkAccess(ctx); err != nil {
+		return nil, err
+	}
 	if o.DryRun {
+		return b.describe(), nil
+	}
+	if len(b.topics) == 0 { // only groups return, so there is nothing to fence
+		if err := b.run(ctx); err != nil {
+			return nil, err
+		}
 		return b.describe(), nil
 	}
 	fence := &adminapi.MirrorFenceRequest{Topics: b.topics, Cluster: mirror.Mirror.Source.ClusterID}
@@ -106,7 +121,7 @@ func (b *copyBack) plan(ctx context.Context, o Options) error {
 		return err
 	}
 	b.state, b.report = state, Report{Partitions: []Range{}}
-	b.registry, b.partitions, b.movers = nil, nil, nil
+	b.registry, b.partitions, b.movers, b.returning = nil, nil, nil, nil
 	if err := b.planRegistry(ctx); err != nil {
 		return err
 	}
@@ -125,7 +140,7 @@ func (b *copyBack) plan(ctx context.Context, o Options) error {
 	if err := b.planGroups(ctx); err != nil {
 		return err
 	}
-	if len(b.topics)+len(b.movers) == 0 {
+	if len(b.topics)+len(b.returning) == 0 {
 		return &admin.Error{Kind: admin.NotFound, Message: "no such topic of the mirror has failed over"}
 	}
 	b.nameOmissions()
@@ -142,6 +157,9 @@ func comparePartitions(a, b admin.TopicPartition) int {
 // planRegistry finds the schemas that the source lacks, also if _schemas is not selected: the records may need them.
 func (b *copyBack) planRegistry(ctx context.Context) error {
 	const name = catalog.SchemasTopic
+	if len(b.topics) == 0 {
+		return nil
+	}
 	i := slices.IndexFunc(b.mirror.Topics, func(t adminapi.MirrorTopic) bool { return t.Topic == name })
 	if i < 0 {
 		if topics, err := b.here.Admin.ListTopics(ctx, name); err == nil && topics.Has(name) {
@@ -184,14 +202,11 @@ func (b *copyBack) readRegistry(ctx context.Context) (*schemaCopy, error) {
 }
 
 func (b *copyBack) nameOmissions() {
-	var staying []string
-	for _, t := range b.mirror.Topics {
-		if t.State == adminapi.MirrorFailedOver && !b.selects(t.Topic) {
-			staying = append(staying, t.Topic)
-		}
+	if len(b.topics) == 0 && b.groups != nil {
+		return
 	}
-	if len(staying) > 0 {
-		addOnce(&b.report.LeftOut, "the topics that --topics does not select: %s", strings.Join(staying, ", "))
+	if len(b.staying) > 0 {
+		addOnce(&b.report.LeftOut, "the topics that --topics does not select: %s", strings.Join(b.staying, ", "))
 	}
 	addOnce(&b.report.LeftOut, "new topics, configs, ACLs and users")
 }
@@ -212,7 +227,7 @@ func (b *copyBack) run(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	return b.returnOwnership(ctx)
 }
 
 func (b *copyBack) describe() *Report {

@@ -130,6 +130,9 @@ func (b *copyBack) planGroups(ctx context.Context) error {
 	if err := b.planMovers(ctx); err != nil {
 		return err
 	}
+	if err := b.planSelected(); err != nil {
+		return err
+	}
 	formerly := map[string]kadm.OffsetResponses{}
 	for _, m := range b.allMoves() {
 		if _, read := formerly[m.Group]; !read {
@@ -149,6 +152,11 @@ func (b *copyBack) planGroups(ctx context.Context) error {
 		}
 		return m.Former >= m.Here
 	})
+	if b.groups == nil {
+		for _, m := range b.movers {
+			addOnce(&b.returning, "%s", m.Group)
+		}
+	}
 	return b.checkStopped(ctx)
 }
 
@@ -171,6 +179,7 @@ func (b *copyBack) planMovers(ctx context.Context) error {
 	for _, id := range slices.Sorted(maps.Keys(b.state.groups)) {
 		for _, o := range b.state.groups[id].Sorted() {
 			switch {
+			case b.groups != nil && !b.groups(id):
 			case !owned[fmt.Sprintf("%s %s:%d", id, o.Topic, o.Partition)]:
 			case slices.Contains(b.mirrored, o.Topic):
 				m := newGroupMove(id, o)
@@ -179,6 +188,52 @@ func (b *copyBack) planMovers(ctx context.Context) error {
 			default:
 				addOnce(&b.report.LeftOut, "group %q in topic %s, which --topics does not select: at the source it would repeat what it has read here", id, o.Topic)
 			}
+		}
+	}
+	return nil
+}
+
+// planSelected finds the groups of --groups. It refuses one that would miss records at the source.
+func (b *copyBack) planSelected() error {
+	if b.groups == nil {
+		return nil
+	}
+	found := false
+	for _, id := range slices.Sorted(maps.Keys(b.state.groups)) {
+		if !b.groups(id) {
+			continue
+		}
+		reads := func(topic string) bool { return b.state.groups[id][topic] != nil }
+		for _, topic := range b.staying {
+			if reads(topic) && !b.history.Topics[topic].Owner.Fenced {
+				return refusef("add the topic to --topics, which returns it with all its producers and groups",
+					"group %q reads topic %s, which has failed over, and gets no new records at the source", id, topic)
+			}
+		}
+		if slices.ContainsFunc(b.mirrored, reads) {
+			b.returning = append(b.returning, id)
+		}
+		found = found || slices.ContainsFunc(b.topics, reads)
+	}
+	if !found && len(b.returning) == 0 {
+		const why = "no consumer group that matches --groups has offsets in the mirror's topics"
+		return &admin.Error{Kind: admin.NotFound, Message: why}
+	}
+	return nil
+}
+
+// returnOwnership tells a rolling mirror that the groups have gone back. It would otherwise take their next commits at
+// the source for those of forgotten instances.
+func (b *copyBack) returnOwnership(ctx context.Context) error {
+	if b.mirror.Rolling == nil {
+		return nil
+	}
+	for _, id := range b.returning {
+		q := &adminapi.MirrorSettleRequest{Group: id, Use: adminapi.UseCopiedBack}
+		q.Name = b.mirror.Mirror.Name
+		if err := b.here.SettleCopiedBack(ctx, q); err != nil {
+			return fmt.Errorf("group %q has its offsets at the source, but the mirror has not recorded its return: %w",
+				id, err)
 		}
 	}
 	return nil
@@ -197,9 +252,15 @@ func (b *copyBack) checkStopped(ctx context.Context) error {
 	for _, m := range b.allMoves() {
 		moving[m.Group] = true
 	}
+	if b.groups != nil {
+		for _, id := range b.returning {
+			moving[id] = moving[id] || hasMembers(here[id])
+		}
+	}
 	for _, g := range here.Sorted() {
 		reads := slices.ContainsFunc(b.topics, func(t string) bool { return b.state.groups[g.Group][t] != nil })
 		switch {
+		case len(b.topics) == 0 && b.groups != nil && !b.groups(g.Group):
 		case g.ProtocolType == "share":
 			addOnce(&b.report.LeftOut, "share group %q: at the source it continues where it was, and gets every copied record of its topics", g.Group)
 		case hasMembers(g) && (reads || moving[g.Group]):
@@ -207,7 +268,7 @@ func (b *copyBack) checkStopped(ctx context.Context) error {
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(moving)) {
-		if hasMembers(there[id]) {
+		if moving[id] && hasMembers(there[id]) {
 			return refusef("", "group %q is active at the source: stop its consumers", id)
 		}
 	}

@@ -80,7 +80,7 @@ func (b *copyBack) planPartition(ctx context.Context, id admin.TopicPartition, s
 	p := &returningPartition{cut: cut, there: f.there}
 	p.Range = Range{Topic: id.Topic, Partition: id.Partition, Start: max(cut, f.here.start), End: f.here.end}
 	p.read = logRange{b.here, id.Topic, id.Partition, p.Start, p.End}
-	p.to, p.id = b.source, fmt.Sprintf("millrace-copy-back.%s.%d", id.Topic, cut)
+	p.to, p.id = b.source, fmt.Sprintf("%s%s.%d", adminapi.CopyBackPrefix, id.Topic, cut)
 	if err := p.readProgress(ctx); err != nil {
 		return err
 	}

@@ -12,7 +12,10 @@ import (
 // Options are those of RestoreLost and CopyBack.
 type Options struct {
 	Selects func(topic string) bool
-	DryRun  bool
+	// Groups, if not nil, selects the groups that CopyBack returns in the topics that are still mirrors. Selects then
+	// concerns only the topics that have failed over.
+	Groups func(id string) bool
+	DryRun bool
 	// Accept is the Code of a dry run that has Risks.
 	Accept string
 	// Warn, if not nil, gets each of the Warnings before anything is produced.

@@ -40,7 +40,8 @@ func failoverCommand(s *cli.Session) *cobra.Command {
 			return s.Print(f, func() error { return printPreview(s, f) })
 		}
 		err = s.Print(f, func() error { return printFailover(s, f, q.Planned) })
-		if q.Planned && slices.ContainsFunc(f.Topics, func(t adminapi.MirrorTopic) bool { return t.Lag > 0 }) {
+		lacking := slices.ContainsFunc(f.Topics, func(t adminapi.MirrorTopic) bool { return t.Lag > 0 })
+		if q.Planned && lacking && !f.Repeated {
 			return cli.CheckFailed(false, "a producer has written to the source during the failover", "stop it, and run `millrace mirror fetch-late`")
 		}
 		return err
@@ -67,6 +68,9 @@ func failoverCommand(s *cli.Session) *cobra.Command {
 
 func printFailover(s *cli.Session, f *adminapi.MirrorFailover, planned bool) error {
 	switch {
+	case f.Repeated:
+		fmt.Fprintln(s.Out, "no topic was left to fail over; this is the report of the earlier failover:")
+		printTopics(s, f, false)
 	case len(f.Topics) > 0:
 		printTopics(s, f, planned)
 	case len(f.Groups) > 0:

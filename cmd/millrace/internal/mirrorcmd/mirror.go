@@ -32,7 +32,7 @@ func Command(s *cli.Session) *cobra.Command {
 	cli.Family(c)
 	s.AddClientCommands(c, checkCommand(s), createCommand(s), statusCommand(s), verifyCommand(s), failoverCommand(s),
 		ownersCommand(s), unfenceCommand(s), fetchLateCommand(s), lostCommand(s), restoreCommand(s), copyBackCommand(s),
-		resumeCommand(s), alterCommand(s), deleteCommand(s))
+		settleCommand(s), resumeCommand(s), alterCommand(s), deleteCommand(s))
 	return c
 }
 

@@ -103,17 +103,23 @@ func restoreCommand(s *cli.Session) *cobra.Command {
 }
 
 func copyBackCommand(s *cli.Session) *cobra.Command {
-	var file string
-	c := recopyCommand(s, &cobra.Command{
+	var file, groups string
+	var c *cobra.Command
+	c = recopyCommand(s, &cobra.Command{
 		Use:   "copy-back NAME",
-		Short: "Return to Kafka after a failover",
+		Short: "Return topics or consumer groups to Kafka",
 		Long: "Fence the topics that have failed over, produce their newer records and schemas to the source from this machine, and move " +
 			"their consumer groups there, also those that have moved in topics which are still mirrors. Stop the applications first. " +
+			"With --groups, only these groups return, and the topics of an explicit --topics. " +
+			"It checks its permissions and the source's fence before it changes anything. " +
 			"A repeated run continues the last one.",
-	}, "Fence the topics here, and write to the source",
+	}, "Write to the source, and fence the returning topics here",
 		func(ctx context.Context, k admin.Client, mirror string, o recopy.Options) (*recopy.Report, error) {
 			if mirror == "" {
 				return nil, &admin.Error{Kind: admin.Invalid, Message: "the name is empty"}
+			}
+			if err := selectGroups(c, groups, &o); err != nil {
+				return nil, err
 			}
 			r, err := k.Mirror(ctx, adminapi.MirrorQuery{Link: adminapi.MirrorLink{Name: mirror}})
 			if err != nil {
@@ -129,5 +135,23 @@ func copyBackCommand(s *cli.Session) *cobra.Command {
 			return recopy.CopyBack(ctx, k, admin.NewClient(source, s.Timeout), &r.Mirrors[0], o)
 		})
 	c.Flags().StringVar(&file, "source-config", "", "client properties `FILE` of a user who may write to the source")
+	c.Flags().StringVar(&groups, "groups", "", "return only the groups that match `PATTERN`; the others keep running")
 	return c
+}
+
+// selectGroups applies --groups. It selects no topic by default, so that the return of one service fences nothing.
+func selectGroups(c *cobra.Command, pattern string, o *recopy.Options) (err error) {
+	if !c.Flags().Changed("groups") {
+		return nil
+	}
+	if pattern == "" {
+		return &admin.Error{Kind: admin.Invalid, Message: "--groups is empty"}
+	}
+	if o.Groups, err = adminapi.NameFilter(pattern, ""); err != nil {
+		return &admin.Error{Kind: admin.Invalid, Message: "--groups: " + err.Error()}
+	}
+	if !c.Flags().Changed("topics") {
+		o.Selects = func(string) bool { return false }
+	}
+	return nil
 }

@@ -17,8 +17,10 @@ var recopiedList = cli.List[recopy.Range]{
 }
 
 // printRecopied prints the result of `mirror restore` or `copy-back`.
-func printRecopied(s *cli.Session, r *recopy.Report) error {
-	err := recopiedList.Print(s, r.Partitions)
+func printRecopied(s *cli.Session, r *recopy.Report) (err error) {
+	if len(r.Partitions) > 0 || len(r.Groups) == 0 {
+		err = recopiedList.Print(s, r.Partitions)
+	}
 	for _, p := range r.Partitions {
 		count := func(n int64, format, noun string) {
 			if n > 0 {

@@ -11,7 +11,7 @@ import (
 )
 
 // printRolling prints what is left to move.
-func printRolling(s *cli.Session, r *adminapi.MirrorRolling) {
+func printRolling(s *cli.Session, mirror string, r *adminapi.MirrorRolling) {
 	if r == nil {
 		return
 	}
@@ -25,6 +25,16 @@ func printRolling(s *cli.Session, r *adminapi.MirrorRolling) {
 			return cmp.Compare(a.QuietSeconds, b.QuietSeconds)
 		})
 		left = append(left, "nothing is left to move, judging by the last "+human.Seconds(least.QuietSeconds))
+	}
+	for _, topic := range r.RefusedTopics {
+		left = append(left, fmt.Sprintf("topic %s: its creation here was refused: %s",
+			topic, adminapi.CreateAtSource(mirror)))
+	}
+	for _, t := range r.Topics {
+		if t.WaitSeconds > 0 {
+			wait := human.Seconds(t.WaitSeconds)
+			left = append(left, fmt.Sprintf("topic %s: forwarded writes have waited for up to %s", t.Topic, wait))
+		}
 	}
 	printLines(s, "  ", left)
 }
@@ -56,6 +66,9 @@ func unmovedGroups(r *adminapi.MirrorRolling) (lines []string) {
 		}
 		if more := len(g.Members) - maxMembers; more > 0 {
 			lines = append(lines, fmt.Sprintf("  and %d more; --json lists all", more))
+		}
+		for _, text := range g.Warnings {
+			lines = append(lines, "  "+text)
 		}
 	}
 	if !r.GroupsKnown {

@@ -79,7 +79,7 @@ func printMirrors(s *cli.Session, mirrors []adminapi.MirrorStatus) error {
 		if err := w.Flush(); err != nil {
 			return err
 		}
-		printRolling(s, m.Rolling)
+		printRolling(s, m.Mirror.Name, m.Rolling)
 	}
 	return nil
 }
