@@ -108,15 +108,6 @@ var (
 		"At feature level 7, previews are checked only on a single broker.",
 		limit("mirroring-reference.md#limits",
 			"Below feature level 8, a preview reads only the partitions and groups that the controller leads"))
-	ExemptUnreportedRegistryRepair = forgive("unreported-registry-repair", X9,
-		"After a repeated failover, the registry is repaired although no report has asked for that.",
-		defect("A repeated `mirror failover` has an empty report."))
-	ExemptUnreportedRepeats = forgive("unreported-repeats", X10,
-		"After a repeated failover, any number of finished jobs may run again.",
-		defect("A repeated `mirror failover` has an empty report."))
-	ExemptLeaderlessRepeats = forgive("leaderless-repeats", X10,
-		"If a queue had no leader during a failover, any number of finished jobs may run again.",
-		defect("An unplanned failover does not count the repeated jobs of a partition without a leader."))
 )
 
 // Exemptions of Iceberg tables.

@@ -155,6 +155,9 @@ var (
 	X17 = define("X17", Mirror,
 		"every cutover promotes, or resumes forwarding without its fence",
 		"producers stall until an operator intervenes")
+	X18 = define("X18", Mirror,
+		"a group without a committed offset keeps its position, and only a settlement lowers a moved offset",
+		"a migration skips or silently repeats records")
 )
 
 // Replication routes.
