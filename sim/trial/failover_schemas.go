@@ -61,7 +61,7 @@ func (k *stateKeeper) registerSome(s *site) bool {
 
 // repairRegistry is `schema check --repair`, if the report of a failover asks for it.
 func (k *stateKeeper) repairRegistry(s *site, report *node.MirrorFailover) bool {
-	if !k.t.exempt(checks.ExemptUnreportedRegistryRepair, len(report.Topics) == 0) && !report.RepairRegistry {
+	if !report.RepairRegistry {
 		return true
 	}
 	return k.inRegistry(s, checks.D17, "liveness: repairing the registry", func(store node.SchemaStore) error {

@@ -100,6 +100,9 @@ func (k *stateKeeper) disaster() bool {
 	var report *node.MirrorFailover
 	ok := k.operator("a failover", func(c *client.Client) error {
 		r, err := k.ask(c, node.MirrorQuery{Operation: node.MirrorFailOver})
+		if err == nil && k.d.Chance(0.3) { // the response was lost
+			r, err = k.ask(c, node.MirrorQuery{Operation: node.MirrorFailOver})
+		}
 		if err == nil {
 			report = r.Failover
 		}
@@ -111,15 +114,12 @@ func (k *stateKeeper) disaster() bool {
 	return ok
 }
 
-// announcedRepeats returns how many jobs a failover has said may run again. Any number may if its report was lost in a crash,
-// or lacks a partition.
+// announcedRepeats returns how many jobs a failover has said may run again.
 func (k *stateKeeper) announcedRepeats(f *node.MirrorFailover) (jobs int) {
-	leaderless := func(t node.MirrorTopic) bool { return t.Topic == failoverJobs && t.Partitions[0].Leader < 0 }
-	if k.t.exempt(checks.ExemptUnreportedRepeats, len(f.Topics) == 0) ||
-		k.t.exempt(checks.ExemptLeaderlessRepeats, slices.ContainsFunc(f.Topics, leaderless)) {
-		return anyRepeats
-	}
 	for _, text := range f.Missing {
+		if strings.Contains(text, "every finished job") && !strings.Contains(text, orderedWorkers) {
+			return anyRepeats
+		}
 		if _, rest, found := strings.Cut(text, "up to "); found && !strings.Contains(text, orderedWorkers) {
 			_, _ = fmt.Sscanf(rest, "%d finished jobs", &jobs) // another text leaves 0
 		}

@@ -18,7 +18,7 @@ import (
 )
 
 // rollingDeploy moves producers and the members of a group to a rolling mirror one at a time, and then fails over
-// under their load (X11 to X17). mirror_rolling_clients.go has the applications.
+// under their load (X11 to X18). mirror_rolling_clients.go has the applications.
 type rollingDeploy struct {
 	// movingApplication provides the operator's steps.
 	movingApplication
@@ -65,7 +65,7 @@ func (w *mirroring) deployGradually() bool {
 		target: w.t.newSite("new", w.plan.Nodes, configureRollingSite),
 	}
 	steps := []func() bool{
-		r.createMirror, r.checkRefusals, r.startApplications, r.deploy, r.checkRelease, r.checkPrefix,
+		r.createMirror, r.checkRefusals, r.moveQuietGroup, r.startApplications, r.deploy, r.checkRelease, r.checkPrefix,
 		r.end, r.stopApplications, r.checkRecords, r.checkStrays, r.source.stop, r.target.stop,
 	}
 	return all(steps, func(step func() bool) bool { return step() })
@@ -73,7 +73,8 @@ func (w *mirroring) deployGradually() bool {
 
 func (r *rollingDeploy) createMirror() bool {
 	stamps := sim.Pick(r.d, "CreateTime", "LogAppendTime")
-	created := all([]string{rolledTopic, forbiddenTopic, unforwardedTopic, chainedTopic}, func(name string) bool {
+	topics := []string{rolledTopic, forbiddenTopic, unforwardedTopic, chainedTopic, emptyTopic, filledTopic}
+	created := all(topics, func(name string) bool {
 		return r.on(r.source, checks.D17, "liveness: creating "+name, func(c *client.Client) error {
 			err := c.CreateTopic(name, rolledPartitions,
 				"retention.ms", "-1", "retention.bytes", "-1", "message.timestamp.type", stamps)
@@ -167,11 +168,11 @@ func (r *rollingDeploy) checkHeld() bool {
 		if !errors.Is(err, wire.ErrCoordinatorLoadInProgress) {
 			return fmt.Errorf("a commit here got %v, want COORDINATOR_LOAD_IN_PROGRESS", err)
 		}
-		status, err := r.status(c)
+		g, err := r.groupStatus(c, rolledGroup)
 		if err != nil {
 			return err
 		}
-		if g := status.Rolling.Groups; len(g) != 1 || g[0].State != adminapi.GroupWaiting || len(g[0].Members) == 0 {
+		if len(g) != 1 || g[0].State != adminapi.GroupWaiting || len(g[0].Members) == 0 {
 			return fmt.Errorf("the status has %+v, want one waiting group with a member", g)
 		}
 		return nil
@@ -180,13 +181,16 @@ func (r *rollingDeploy) checkHeld() bool {
 
 // checkRelease requires that the group continues at the source's final offsets, and no longer needs the source (X16).
 func (r *rollingDeploy) checkRelease() bool {
+	if !r.settle(rolledGroup, adminapi.UseEarliest) { // it may not have committed in every partition
+		return false
+	}
 	if !r.await(checks.X16, "the group is released", func() bool { return len(r.resumedAt) == rolledPartitions }) {
 		return false
 	}
 	r.verified = r.on(r.source, checks.X16, "mirror: rolling: a released group", func(c *client.Client) error {
 		for index := range int32(rolledPartitions) {
 			want, _, err := c.FetchOffset(rolledGroup, rolledTopic, index)
-			if got := r.resumedAt[index]; err != nil || got != want {
+			if got := r.resumedAt[index]; err != nil || got != max(want, 0) {
 				return cmp.Or(err, fmt.Errorf("it has resumed partition %d at %d, want %d", index, got, want))
 			}
 		}
