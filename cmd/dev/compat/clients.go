@@ -34,6 +34,8 @@ var clients = []*client{
 	{name: "migration from kafka", kind: scenario, needs: "Java 17, Maven and kcat", install: installMigration, least: 9, alone: true, kills: true, exclusive: true},
 	{name: "rolling deploy from kafka", kind: scenario, needs: "Java 17, Maven and Python 3 with venv",
 		install: installRollingMigration, least: 9, alone: true, kills: true, exclusive: true},
+	{name: "every client from kafka", kind: scenario, needs: "Java 17, Maven, Python 3 with venv and Node 18 with npm",
+		install: installClientMigration, least: 7, alone: true, kills: true, exclusive: true},
 	{name: "commands on kafka", kind: scenario, needs: "Java 17 and Maven", install: installCommands, least: 15, alone: true, kills: true, exclusive: true},
 	{name: "failover and failback", kind: scenario, needs: "Java 17 and Maven", install: installFailback, least: 3, alone: true, kills: true, exclusive: true},
 	{name: "stream processors", kind: system, needs: "Python 3 with venv", install: installSystems("faust", "quix", "bytewax"), least: 3, alone: true, kills: true},

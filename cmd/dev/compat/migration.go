@@ -33,7 +33,8 @@ type migration struct {
 	// guide has the page's code blocks, with this run's addresses and directory.
 	guide struct {
 		properties, check, create, verify, status, cutOver, remove string
-		failOver, audit, billing, shop, back                       string
+		failOver, audit, billing, shop                             string
+		backAlone, back, again                                     string
 	}
 	consumers []*application
 	streams   *application
@@ -62,7 +63,8 @@ func installMigration(ctx context.Context) (runner, error) {
 	})
 }
 
-func (x *migration) readGuide() error {
+// readGuide applies pairs of old and new texts before its own replacements.
+func (x *migration) readGuide(replace ...string) error {
 	page, err := os.ReadFile(migrationPage)
 	if err != nil {
 		return err
@@ -71,12 +73,13 @@ func (x *migration) readGuide() error {
 	g, blocks := &x.guide, regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(steps, -1)
 	into := []*string{
 		&g.properties, &g.check, &g.create, &g.verify, &g.status, &g.cutOver, &g.remove,
-		&g.failOver, &g.audit, &g.billing, &g.shop, &g.back,
+		&g.failOver, &g.audit, &g.billing, &g.shop, &g.backAlone, &g.back, &g.again,
 	}
 	if len(blocks) != len(into) {
 		return fmt.Errorf("%s has %d code blocks, want %d", migrationPage, len(blocks), len(into))
 	}
-	here := strings.NewReplacer("millrace:9092", x.millrace.at[0], "kafka:9093", x.kafka.cluster.Nodes[0].Secure, "/etc/millrace", x.dir)
+	here := strings.NewReplacer(append(replace,
+		"millrace:9092", x.millrace.at[0], "kafka:9093", x.kafka.cluster.Nodes[0].Secure, "/etc/millrace", x.dir)...)
 	for i, block := range blocks {
 		*into[i] = here.Replace(block[1])
 	}
