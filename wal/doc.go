@@ -117,6 +117,9 @@
 // are replaced, and are copied to the end of the log when nothing else in the oldest file is live. Entries are copied
 // only when the log approaches MaxBytes, and from a mostly live file only when it has reached that.
 //
+// The log is full at MaxBytes, or at twice its live keyed records plus half of MaxBytes if that is more. Keyed records
+// therefore never keep it full; callers must limit them.
+//
 // MaxBytes does not block appends: callers apply backpressure by consulting Pressure. The files on disk may exceed it,
 // since the next file is created ahead of time and there are spares. An oversized file replaces a spare.
 // Pressure.Growth predicts how much more disk space the log may need. If there is no space for the next file, the log

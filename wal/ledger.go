@@ -13,6 +13,8 @@ type ledger struct {
 	shards map[uint64]*shardLedger
 	ids    []uint64     // the keys of shards in ascending order, for deterministic iteration
 	files  []*fileUsage // one for each unfreed file, oldest first
+	// stateBytes is the encoded size of all live keyed records.
+	stateBytes int64
 }
 
 // fileUsage counts the live records in one file. The file can be freed when it is the oldest and all counts are 0.
@@ -266,6 +268,7 @@ func (l *ledger) wroteState(s *shardLedger, key string, at Location) {
 	s.states[key] = at
 	usage := l.usage(at.file)
 	usage.states = append(usage.states, stateRef{s.id, key, at.offset})
+	l.stateBytes += at.recordSize()
 	usage.liveBytes += at.recordSize()
 }
 
@@ -274,6 +277,7 @@ func (l *ledger) wroteState(s *shardLedger, key string, at Location) {
 func (l *ledger) deleteState(s *shardLedger, key string) {
 	if old, ok := s.states[key]; ok {
 		l.usage(old.file).liveBytes -= old.recordSize()
+		l.stateBytes -= old.recordSize()
 		delete(s.states, key)
 	}
 }
@@ -287,6 +291,7 @@ func (l *ledger) deleteShard(id uint64) {
 	l.releaseEntries(s.entries)
 	for _, at := range s.states { //host:ordered the subtractions commute
 		l.usage(at.file).liveBytes -= at.recordSize()
+		l.stateBytes -= at.recordSize()
 	}
 	if s.recordFile != 0 {
 		l.usage(s.recordFile).shardRecords--

@@ -189,6 +189,9 @@ func (l *Log) Submit(a Append) bool {
 // DurableSequence returns the sequence number of the last durable group. It covers every append whose Done was called.
 func (l *Log) DurableSequence() uint64 { return uint64(l.durable.Load()) }
 
+// MaxBytes returns Options.MaxBytes, or its default.
+func (l *Log) MaxBytes() int64 { return l.o.MaxBytes }
+
 // MaxInFlight returns the maximum number of groups in flight.
 func (l *Log) MaxInFlight() int { return *l.maxInFlight.Load() }
 
@@ -202,7 +205,8 @@ func (l *Log) SetMaxInFlight(groups int) {
 type Pressure struct {
 	// Written is the number of bytes written since Open, with padding.
 	Written int64
-	// Bytes is the total size of the files from the oldest unfreed one to the tail. Limit is Options.MaxBytes.
+	// Bytes is the total size of the files from the oldest unfreed one to the tail. Limit is Options.MaxBytes, or
+	// more while keyed records take over a quarter of that.
 	Bytes, Limit int64
 	// Usable is Bytes plus the sizes of the prepared next file and the spares. A freed file does not count until it has
 	// become a spare. FileSize is Options.FileSize.

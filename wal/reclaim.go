@@ -1,5 +1,7 @@
 package wal
 
+import "millrace/node/host"
+
 // relocation is the progress of copying the oldest file's live records to the tail.
 type relocation struct {
 	from      *logFile
@@ -47,13 +49,27 @@ func (w *writer) reclaim() {
 // A full log also relocates a mostly live file, if at most half of the whole log is live. No checkpoint discards an
 // uncommitted entry, so a shard without a quorum would otherwise keep the log full, and stop all other shards.
 func (w *writer) shouldRelocate(oldest *fileUsage) bool {
-	if w.totalBytes >= w.o.MaxBytes && w.ledger.liveBytes() <= w.totalBytes/2 {
+	if w.totalBytes >= w.limit() && w.ledger.liveBytes() <= w.totalBytes/2 {
 		return true
 	}
 	if oldest.entries > 0 {
-		return w.totalBytes > w.o.MaxBytes/4*3 && oldest.liveBytes <= oldest.size/2
+		return w.totalBytes > w.limit()-w.o.MaxBytes/4 && oldest.liveBytes <= oldest.size/2
 	}
-	return w.totalBytes > w.o.MaxBytes/2 || oldest.liveBytes <= oldest.size/8
+	// Relocating a log that is no larger than its copy may be could go on forever.
+	state, closed := w.ledger.stateBytes, w.totalBytes-w.o.FileSize
+	long := w.totalBytes > w.o.MaxBytes/2 && closed > w.stateFootprint()
+	return long || state <= closed/8 || oldest.liveBytes <= oldest.size/8
+}
+
+// limit returns the size at which the log is full. No checkpoint frees the live keyed records, so the limit rises once
+// they exceed a quarter of MaxBytes. Half of MaxBytes then remains for entries, including those that shrink the state.
+func (w *writer) limit() int64 { return max(w.o.MaxBytes, w.stateFootprint()+w.o.MaxBytes/2) }
+
+// stateFootprint returns the size of the files that a copy of the live keyed records may need. A record that does not
+// fit can leave half of a file unused, apart from the header and the padding.
+func (w *writer) stateFootprint() int64 {
+	usable := w.o.FileSize - min(4*host.Align, w.o.FileSize/4)
+	return int64(2 * float64(w.ledger.stateBytes) * float64(w.o.FileSize) / float64(usable))
 }
 
 // startRelocation lists the live entries and keyed records of the oldest file for copying, and queues its shard records
@@ -116,11 +132,12 @@ func (w *writer) retireFreed(first uint64) {
 
 // publishPressure updates the value that Log.Pressure returns, if it is out of date.
 func (w *writer) publishPressure() {
-	if !w.pressureStale {
+	limit := w.limit()
+	if !w.pressureStale && limit == w.pressure.Peek().Limit {
 		return
 	}
 	w.pressureStale = false
-	p := Pressure{Bytes: w.totalBytes, Limit: w.o.MaxBytes, Full: w.totalBytes >= w.o.MaxBytes}
+	p := Pressure{Bytes: w.totalBytes, Limit: limit, Full: w.totalBytes >= limit}
 	if len(w.files) > 1 {
 		p.Oldest = w.ledger.pinningShards(w.ledger.files[0].number)
 	}

@@ -103,3 +103,31 @@ func findWastedGroup(n *sim.Node) error {
 	}
 	return nil
 }
+
+// TestKeyedRecordsDoNotKeepTheLogFull uses records of just over half a file, which waste the most space.
+func TestKeyedRecordsDoNotKeepTheLogFull(t *testing.T) {
+	w := sim.New(1, sim.Options{})
+	defer w.Close()
+	w.AddNode("n").Boot(func(h host.Host) {
+		defer w.Stop()
+		l, _, err := wal.Open(h, wal.Options{FileSize: 64 << 10, FirstFileSize: 64 << 10, MaxBytes: 256 << 10})
+		if err != nil {
+			w.Fail(err)
+			return
+		}
+		for i := range 40 {
+			size := []int{29 << 10, 33 << 10}[i/20]
+			l.Submit(wal.Append{Shard: 1, State: []wal.State{{Key: fmt.Sprint(i % 16), Value: make([]byte, size)}}})
+			h.Clock.Sleep(5 * time.Second)
+			before := l.Pressure().Written
+			h.Clock.Sleep(time.Second)
+			if p := l.Pressure(); p.Full || p.Written != before {
+				w.Fail(fmt.Errorf("after write %d: got %+v, want space, and no write after %d bytes", i, p, before))
+				return
+			}
+		}
+	})
+	if err := w.Run(); err != nil {
+		t.Error(err)
+	}
+}
