@@ -54,6 +54,28 @@ var (
 		Cause:  "it lacks the disk space to rewrite one segment, or has failed",
 		Action: "free the missing disk space, or remove the cause of the error; compaction resumes within five minutes",
 	})
+	StateFilling = define(Kind{
+		Name: "state-filling", Severity: Warning,
+		Meaning: "The producers, segments, aborted transactions, remote extents and queues of a broker's partitions " +
+			"take over 60% of their limit.",
+		Cause: "from 75% on, the partitions with the most state refuse more of it",
+		Action: "reuse producers, or lower producer.id.expiration.ms; for other state, shorten the retention of " +
+			"{topic}, raise a small segment.bytes or segment.ms, or delete unused share groups; " +
+			"or add memory, WAL space or brokers (docs/state-limits.md)",
+	})
+	CoordinatorFilling = define(Kind{
+		Name: "coordinator-filling", Severity: Warning,
+		Meaning: "The groups or transactional ids that a broker coordinates take over 60% of their memory.",
+		Cause:   "at 100% the broker refuses new ones, and keeps serving those that exist",
+		Action: "delete unused groups, lower offsets.retention.minutes or transactional.id.expiration.ms, " +
+			"or raise the memory limit",
+	})
+	ClockSkew = define(Kind{
+		Name: "clock-skew", Severity: Warning,
+		Meaning: "A broker's clock differs by over 30 seconds from those of at least half of the running voters.",
+		Cause:   "retention, the validation of timestamps and the expiry of tokens depend on the clock",
+		Action:  "compare the clocks of broker {broker} and the voters, and synchronize them, for example with NTP",
+	})
 	DeletionsWaiting = define(Kind{
 		Name: "deletions-waiting", Severity: Warning,
 		Meaning: "Retention or compaction is due on a broker that reaches no controller, so its disk can fill.",

@@ -35,6 +35,10 @@ var (
 	Leaderships = Limit{"Leaderships", 2, 128}
 	// HistorySpans limits the history of a partition.
 	HistorySpans = Limit{"HistorySpans", 3, history.MaxSpans}
+	// WholeCheckpointBytes is the size of a partition's state up to which every checkpoint stores all of it.
+	WholeCheckpointBytes = Limit{"WholeCheckpointBytes", 16, 2 << 10}
+	// MinStateBytes is the budget for the partitions' state that a broker has however small its WAL is.
+	MinStateBytes = Limit{"MinStateBytes", 64 << 10, 2 << 20}
 	// ExportedGroups limits the groups in the lag metrics, since clients can create any number.
 	ExportedGroups = Limit{"ExportedGroups", 1, 2_000}
 	// ExportedOffsets limits the partitions and topics of groups in those metrics.
@@ -45,7 +49,7 @@ var (
 func All() []Limit {
 	return []Limit{
 		TailReads, TailBytes, TailOffsets, RepairBytes, VerifiedBytes, FrameBytes, Leaderships, HistorySpans,
-		ExportedGroups, ExportedOffsets,
+		ExportedGroups, ExportedOffsets, WholeCheckpointBytes, MinStateBytes,
 	}
 }
 

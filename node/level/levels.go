@@ -102,6 +102,8 @@ var brings = [Newest + 1][]string{
 		"warnings of upsert tables about missing columns, and about rows that a snapshot did not repeat",
 	},
 	Eleven: {
+		"incremental checkpoints, and checksums for each MiB of a compacted segment",
+		"the comparison of the brokers' clocks",
 		"topic creations that continue through a controller failure",
 	},
 }

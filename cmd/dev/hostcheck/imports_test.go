@@ -37,7 +37,7 @@ var importRules = map[string][]string{
 	"partition/queue":         {},
 	"partition/explain":       {},
 	"partition/history":       {},
-	"partition":               {"node/host", "node/ordered", "partition/batch", "partition/explain", "partition/queue", "partition/remote"},
+	"partition":               {"node/host", "node/ordered", "node/tasks", "partition/batch", "partition/explain", "partition/queue", "partition/remote"},
 	"partition/remote":        {"internal/bucketio", "node/host", "node/retrying", "node/tasks", "partition/batch"},
 	"partition/partitiontest": {"partition..."},
 	"wal":                     {"node/host", "partition/batch"},
