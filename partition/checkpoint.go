@@ -63,6 +63,8 @@ type SegmentInfo struct {
 	Transactional bool
 	// Horizon is the earliest delete horizon of the segment's tombstones and markers, in Unix milliseconds; 0 if none.
 	Horizon int64
+	// pieces has intermediate values of Sum. Checkpoints store them since feature level 11.
+	pieces pieceList
 }
 
 // CleanMark records that the log is compacted below Offset: each key occurs at most once there. All tombstones between
@@ -122,7 +124,7 @@ func (s *SegmentInfo) valid() bool {
 	inRange := s.Base >= 0 && s.End >= s.Base && s.Bytes >= 0 && s.Bytes <= maxSegmentBytes && s.Entries >= 0 &&
 		s.Indexed <= s.Bytes && s.Generation >= 0
 	hasNoRecords := s.End == s.Base || (s.Sparse && s.Bytes == 0)
-	return inRange && (s.Bytes == 0) == hasNoRecords
+	return inRange && (s.Bytes == 0) == hasNoRecords && s.pieces.valid(s.Bytes)
 }
 
 // vacant reports whether the segment covers offsets but has no batches, and therefore no file.
@@ -138,10 +140,17 @@ type PendingCheckpoint struct {
 // Wait blocks until all data that the checkpoint describes is written. The caller must then make it durable with
 // Disk.SyncAll. Any task may call it.
 func (p *PendingCheckpoint) Wait() (Checkpoint, error) {
-	if err := p.written.Get(); err != nil {
-		return Checkpoint{}, fmt.Errorf("checkpoint %v: %w", p.checkpoint.ID, err)
+	c, producers, err := p.WaitImage()
+	if err == nil {
+		c.Producers = producers.Encode(nil)
 	}
-	c := p.checkpoint
-	c.Producers = p.producers.Encode(nil)
-	return c, nil
+	return c, err
+}
+
+// WaitImage is like Wait, but returns the producers separately instead of encoding them.
+func (p *PendingCheckpoint) WaitImage() (Checkpoint, ProducersImage, error) {
+	if err := p.written.Get(); err != nil {
+		return Checkpoint{}, ProducersImage{}, fmt.Errorf("checkpoint %v: %w", p.checkpoint.ID, err)
+	}
+	return p.checkpoint, p.producers, nil
 }

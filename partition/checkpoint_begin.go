@@ -92,11 +92,14 @@ func (l *Log) trimIndexEntries() {
 		l.entries = slices.Clone(l.entries[from-l.entriesFrom:])
 		l.entriesFrom = from
 	}
+	shared := true // with the published view
 	for i, r := range l.rolled {
-		if r.info.Base < l.checkpointBase && r.entriesFrom < r.info.Entries {
-			rolled := slices.Clone(l.rolled)
-			rolled[i] = &rolledSegment{seg: r.seg, info: r.info, entriesFrom: r.info.Entries, aborted: r.aborted}
-			l.rolled = rolled
+		if r.info.Base >= l.checkpointBase || r.entriesFrom >= r.info.Entries {
+			continue
 		}
+		if shared {
+			l.rolled, shared = slices.Clone(l.rolled), false
+		}
+		l.rolled[i] = &rolledSegment{seg: r.seg, info: r.info, entriesFrom: r.info.Entries, aborted: r.aborted}
 	}
 }

@@ -23,13 +23,16 @@ const (
 
 	// sectionFile tags the fields of a SegmentInfo, since feature level 2.
 	sectionFile = 1
+	// sectionPieces tags its pieceList, since feature level 11.
+	sectionPieces = 2
 )
 
 // Encode appends the checkpoint to b in the format of the given feature level. A checkpoint with aborted transactions
 // or External state always uses tagged sections, even at feature level 1.
 func (c *Checkpoint) Encode(b []byte, at level.Level) []byte {
 	if at >= level.Two || len(c.Aborted) > 0 || c.used() { // the level 1 format cannot hold these fields
-		return c.encodeSections(b)
+		b = c.ID.append(append(b, checkpointVersion))
+		return sections.AppendSized(b, func(b []byte) []byte { return c.appendFields(b, max(at, level.Two)) })
 	}
 	b = append(b, checkpointVersionLevelOne)
 	b = c.ID.append(b)
@@ -44,26 +47,24 @@ func (c *Checkpoint) Encode(b []byte, at level.Level) []byte {
 	return append(b, c.Producers...)
 }
 
-func (c *Checkpoint) encodeSections(b []byte) []byte {
-	b = c.ID.append(append(b, checkpointVersion))
-	return sections.AppendSized(b, func(b []byte) []byte {
-		put := func(tag uint64, empty bool, with func([]byte) []byte) {
-			if !empty {
-				b = sections.Append(b, tag, with)
-			}
+// appendFields appends the tagged sections.
+func (c *Checkpoint) appendFields(b []byte, at level.Level) []byte {
+	put := func(tag uint64, empty bool, with func([]byte) []byte) {
+		if !empty {
+			b = sections.Append(b, tag, with)
 		}
-		put(sectionBounds, false, func(b []byte) []byte {
-			return appendSigned(b, c.LogStart, c.End, c.LastStable, c.Generations)
-		})
-		put(sectionHeld, len(c.Held) == 0, c.appendHeld)
-		put(sectionEpochs, len(c.Epochs) == 0, func(b []byte) []byte { return appendEpochs(b, c.Epochs) })
-		put(sectionSegments, false, func(b []byte) []byte { return appendSegments(b, c.Segments, level.Two) })
-		put(sectionDamaged, len(c.Damaged) == 0, func(b []byte) []byte { return appendSegments(b, c.Damaged, level.Two) })
-		put(sectionMarks, len(c.Marks) == 0, c.appendMarks)
-		put(sectionProducers, false, func(b []byte) []byte { return append(b, c.Producers...) })
-		put(sectionAborted, len(c.Aborted) == 0, func(b []byte) []byte { return appendAborted(b, c.Aborted) })
-		return c.appendSections(b)
+	}
+	put(sectionBounds, false, func(b []byte) []byte {
+		return appendSigned(b, c.LogStart, c.End, c.LastStable, c.Generations)
 	})
+	put(sectionHeld, len(c.Held) == 0, c.appendHeld)
+	put(sectionEpochs, len(c.Epochs) == 0, func(b []byte) []byte { return appendEpochs(b, c.Epochs) })
+	put(sectionSegments, false, func(b []byte) []byte { return appendSegments(b, c.Segments, at) })
+	put(sectionDamaged, len(c.Damaged) == 0, func(b []byte) []byte { return appendSegments(b, c.Damaged, at) })
+	put(sectionMarks, len(c.Marks) == 0, c.appendMarks)
+	put(sectionProducers, false, func(b []byte) []byte { return append(b, c.Producers...) })
+	put(sectionAborted, len(c.Aborted) == 0, func(b []byte) []byte { return appendAborted(b, c.Aborted) })
+	return c.appendSections(b)
 }
 
 // append encodes the id.
@@ -158,7 +159,13 @@ func appendSegments(b []byte, segments []SegmentInfo, at level.Level) []byte {
 			b = segments[i].append(b)
 			continue
 		}
-		b = sections.AppendSized(b, func(b []byte) []byte { return sections.Append(b, sectionFile, segments[i].append) })
+		b = sections.AppendSized(b, func(b []byte) []byte {
+			b = sections.Append(b, sectionFile, segments[i].append)
+			if at < level.Eleven || segments[i].pieces == "" {
+				return b
+			}
+			return sections.Append(b, sectionPieces, func(b []byte) []byte { return append(b, segments[i].pieces...) })
+		})
 	}
 	return b
 }
@@ -196,10 +203,15 @@ func (f *fields) segments(version byte) (segments []SegmentInfo) {
 		}
 		var s SegmentInfo
 		f.sections(f.Sized(), func(tag uint64, g *fields) bool {
-			if tag == sectionFile {
+			switch tag {
+			case sectionFile:
 				s = g.segment(checkpointVersionLevelOne)
+			case sectionPieces:
+				s.pieces = pieceList(g.Bytes(len(g.Left)))
+			default:
+				return false
 			}
-			return tag == sectionFile
+			return true
 		})
 		segments = append(segments, s)
 	}
@@ -232,6 +244,9 @@ func (f *fields) failure(what string) error {
 
 // LevelOf returns the lowest feature level that uses the format version of the encoded checkpoint b.
 func LevelOf(b []byte) level.Level {
+	if len(b) > 0 && b[0] == checkpointVersionChained {
+		return level.Eleven
+	}
 	if len(b) > 0 && b[0] > checkpointVersionLevelOne {
 		return level.Two
 	}
@@ -297,7 +312,7 @@ func (c *Checkpoint) decodeOlder(f *fields, version byte) {
 
 // EncodeSegments appends a segment list to b, in the format that brokers exchange at the given feature level.
 func EncodeSegments(b []byte, segments []SegmentInfo, at level.Level) []byte {
-	return appendSegments(b, segments, at)
+	return appendSegments(b, segments, min(at, level.Ten)) // the receiver computes the pieces of its own files
 }
 
 // DecodeSegments decodes the output of EncodeSegments for the same feature level.

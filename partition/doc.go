@@ -153,7 +153,8 @@
 // may be vacant: an offset range without a file. A read in a gap returns the next batch.
 //
 // No batch CRC covers offsets. In other segments, contiguity verifies them. For a sparse segment the checkpoint stores
-// a checksum over the first 16 bytes of all its batches, and the segment is verified as a whole.
+// a checksum over the first 16 bytes of all its batches. Since feature level 11 it also stores the value of that
+// checksum at each MiB, so that a read verifies only the pieces that it uses.
 //
 // Marks record how far the log is compacted, with the latest delete horizons. A fill that adds offsets below a mark
 // moves the mark back. A checkpoint repeats the last mark if records were removed in favor of ones beyond it
@@ -230,6 +231,15 @@
 //	 1 file        base z, offsets z, bytes z, index entries z, max timestamp z, first timestamp z, first wall z, last wall z,
 //	               position of the last index entry z, generation z, flags z (1 sparse, 2 transactional), checksum z,
 //	               earliest delete horizon z
+//	 2 pieces      of a checkpoint, since level 11: { position u32, checksum of the batches before it u32 } ..., big-endian
+//
+// Since level 11 a large checkpoint is a [CheckpointChain]. Its head has version 4, no elements in the sections 5, 7, 13,
+// 15, 19 and 23, and one more section. The parts and then the head's edits form one sequence:
+//
+//	29 chain       parts z | bytes of all edits z | live bytes z | time of the last expiry z | list is frozen z | edits
+//	edit           operations on the epochs, segments, aborted, foreign, extents and producers, each ended by 0
+//	on a list      1 keep u | 2 remove u | 3 insert a list in the format of its section
+//	on producers   2 remove the id z | 3 insert or replace one producer
 //
 // At level 1 the fields have no tags, and a segment is only its fields:
 //

@@ -52,6 +52,7 @@ func (f *Fill) Link(from *Log, file SegmentInfo) (bool, error) {
 	f.info = r.info
 	f.info.Generation, f.aborted = generation, r.aborted
 	f.seg.exists, f.seg.unverifiedBytes = true, r.seg.unverifiedBytes
+	f.seg.sparse = r.seg.sparse
 	f.next = r.info.End
 	err := linker.Link(r.seg.name+logSuffix, f.seg.name+logSuffix)
 	if err == nil && r.info.Entries > 0 {

@@ -93,6 +93,8 @@ type Log struct {
 	checkpointEntries, checkpointBase int64
 	// rolledBytes is the total size of the rolled segments, and rolledMaxTimestamp their largest timestamp, or -1.
 	rolledBytes, rolledMaxTimestamp int64
+	// rolledAborted counts their aborted transactions, and rolledChecksums the bytes of their pieceLists.
+	rolledAborted, rolledChecksums int
 
 	dirty   bool
 	dropped bool
@@ -163,7 +165,7 @@ func (l *Log) Append(b Batch) error {
 		l.info.FirstTimestamp, l.info.FirstWall = h.MaxTimestamp, b.Wall
 	}
 	l.info.Bytes += size
-	l.info.recordCompacted(&h, b.Bytes)
+	l.info.recordCompacted(&h, b.Bytes, l.shared.verifiedBytes)
 	l.info.Transactional = l.info.Transactional || h.Transactional() || h.Control()
 	l.info.MaxTimestamp = max(l.info.MaxTimestamp, h.MaxTimestamp)
 	l.info.LastWall = b.Wall
@@ -279,9 +281,12 @@ func (l *Log) deleteBelow(offset int64) {
 
 func (l *Log) setRolled(rolled []*rolledSegment) {
 	l.rolled, l.rolledBytes, l.rolledMaxTimestamp, l.hasHoles = rolled, 0, -1, false
+	l.rolledAborted, l.rolledChecksums = 0, 0
 	for i, r := range rolled {
 		l.hasHoles = l.hasHoles || (i > 0 && rolled[i-1].info.End < r.info.Base)
 		l.rolledBytes += r.info.Bytes
+		l.rolledAborted += len(r.aborted)
+		l.rolledChecksums += len(r.info.pieces)
 		l.rolledMaxTimestamp = max(l.rolledMaxTimestamp, r.info.MaxTimestamp)
 	}
 }

@@ -111,7 +111,7 @@ func open(s *Shared, dir string, c Checkpoint) (*Log, error) {
 func (l *Log) reopen(i SegmentInfo) *rolledSegment {
 	l.dirRef.Acquire() // cannot fail: the log holds a reference
 	g := newSegment(l.shared, l.writer, l.dir, l.dirRef, i.Base, i.Generation, true)
-	g.unverifiedBytes = i.Bytes
+	g.requireVerification(i)
 	return &rolledSegment{seg: g, info: i, entriesFrom: i.Entries}
 }
 
@@ -155,7 +155,8 @@ func (l *Log) openActive(exists bool) error {
 	if l.info.Entries == 0 {
 		l.active.expectFiles(pendingFiles{index: 1})
 	}
-	l.active.unverifiedBytes, l.active.neededForReplay = l.info.Bytes, replays
+	l.active.requireVerification(l.info)
+	l.active.neededForReplay = replays
 	if l.info.Bytes > 0 {
 		l.tail.stage.listed = l.active
 	}

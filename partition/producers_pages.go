@@ -240,12 +240,7 @@ func (p *Producers) Evict(cutoff int64) int {
 func (e *producer) idleSince(cutoff int64) bool { return e.wall <= cutoff && e.transactionStart < 0 }
 
 // IdleSince reports whether Evict(cutoff) would delete a producer.
-func (p *Producers) IdleSince(cutoff int64) bool {
-	p.pack()
-	return slices.ContainsFunc(p.pages, func(g producerPage) bool {
-		return g.oldest <= cutoff && g.oldest != math.MaxInt64
-	})
-}
+func (p *Producers) IdleSince(cutoff int64) bool { return p.Image().IdleSince(cutoff) }
 
 // ProducersImage is a table of producers as of one moment. It never changes, and any task may read it.
 type ProducersImage struct {

@@ -146,13 +146,16 @@ func (r *Range) find(offset, stop int64, all bool, maxBytes int, atLeastOne bool
 	if err != nil {
 		return false, err
 	}
-	limit := x.size
+	scanned, limit := x.scanStart, x.size
 	if !all {
 		if limit, _, err = x.locate(stop); err != nil {
 			return false, err
 		}
 	}
 	if start == limit {
+		if err := x.checkSparse(r.View, scanned, limit+1); err != nil {
+			return false, err
+		}
 		r.Next = stop
 		r.Release()
 		return true, nil
@@ -171,6 +174,10 @@ func (r *Range) find(offset, stop int64, all bool, maxBytes int, atLeastOne bool
 		r.Next = first.BaseOffset
 		r.Release()
 		return false, nil
+	}
+	// The header at end may be the one that has set the limit.
+	if err := x.checkSparse(r.View, scanned, end+1); err != nil {
+		return false, err
 	}
 	r.Bytes, r.Next = int(end-start), next
 	if err := r.buildParts(start, end); err != nil {

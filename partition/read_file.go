@@ -67,9 +67,11 @@ func (r *FileRange) find(position, offset int64, maxBytes int) error {
 	x := r.source
 	var first batch.Header
 	var err error
+	scanned := position
 	switch {
 	case position < 0 && offset >= x.seg.base && offset < r.View.segment(r.View.segmentAt(x.seg.base)).info.End:
 		position, first, err = x.locate(offset)
+		scanned = x.scanStart
 	case position == x.size && x.info.Sparse:
 		// The end of a sparse file is a valid position, and yields an empty range.
 	case position < 0 || position >= x.size:
@@ -83,7 +85,7 @@ func (r *FileRange) find(position, offset int64, maxBytes int) error {
 	r.Position = position
 	end := x.size
 	if position == end { // compaction removed all later batches
-		return nil
+		return x.checkSparse(r.View, scanned, end)
 	}
 	if end-position > int64(maxBytes) {
 		if end, _, err = x.boundaryBefore(position, &first, position+int64(maxBytes)); err != nil {
@@ -94,6 +96,9 @@ func (r *FileRange) find(position, offset int64, maxBytes int) error {
 		}
 	}
 	x.releaseReadBuf()
+	if err := x.checkSparse(r.View, scanned, end); err != nil {
+		return err
+	}
 	r.Bytes = int(end - position)
 	return r.buildParts(position, end)
 }

@@ -12,6 +12,8 @@ const (
 	// kafkaEntryBytes is the size of an entry in Kafka's offset index. It converts segment.index.bytes to an entry
 	// count.
 	kafkaEntryBytes = 8
+	// futureEntryMs is how far an entry time must be in the future to count as that of a wrong clock.
+	futureEntryMs = 86_400_000
 )
 
 // RollConfig are the topic's settings for segments; 0 means no limit.
@@ -78,6 +80,9 @@ func (t *Tail) RollNeeded(b Incoming, c RollConfig, wall int64) bool {
 	if c.SegmentMs <= 0 {
 		return false
 	}
+	if t.FirstWall-wall > futureEntryMs {
+		return true // its age would stay negative until the time of the wrong clock
+	}
 	if t.FirstTimestamp >= 0 {
 		return b.MaxTimestamp-t.FirstTimestamp > c.SegmentMs
 	}
@@ -98,12 +103,15 @@ func (t *Tail) Add(base int64, b Incoming, roll bool, wall int64) {
 // retentionStart returns the new log start (>= start) after deleting the oldest segments that exceed retention.bytes or
 // retention.ms. total is the size of all segments. A non-empty active segment can expire too. The scan stops at a hole,
 // because the size and age of missing records are unknown.
+//
+// A segment that was written while the clock was far ahead has no known age either. It expires with the first later
+// segment whose entry time has expired too, since it was written before that one.
 func retentionStart(start int64, segments []SegmentInfo, total int64, c RetentionConfig, wall int64) int64 {
 	over := int64(-1)
 	if c.RetentionBytes >= 0 {
 		over = total - c.RetentionBytes
 	}
-	at := start
+	at, undated := start, false
 	for i := range segments {
 		s := &segments[i]
 		if s.Base > at {
@@ -118,7 +126,15 @@ func retentionStart(start int64, segments []SegmentInfo, total int64, c Retentio
 		if newest < 0 {
 			newest = s.LastWall
 		}
+		if undated {
+			newest = max(newest, s.LastWall)
+		}
 		old := c.RetentionMs >= 0 && s.LastWall >= 0 && wall-newest > c.RetentionMs
+		undated = !large && !old && max(s.FirstWall, s.LastWall)-wall > futureEntryMs
+		if undated {
+			at, over = s.End, -1
+			continue
+		}
 		if !large && !old {
 			break
 		}

@@ -153,3 +153,20 @@ func TestIndexOfALargeSegmentStaysSmall(t *testing.T) {
 		t.Fatalf("got %d index entries, want at most 40000", n)
 	}
 }
+
+func TestSegmentOfAWrongClockExpiresWithItsSuccessor(t *testing.T) {
+	const year = 365 * futureEntryMs
+	segments := []SegmentInfo{
+		{Base: 0, End: 1, Bytes: 1, MaxTimestamp: year, FirstWall: year, LastWall: year},
+		{Base: 1, End: 2, Bytes: 1, MaxTimestamp: 1, FirstWall: 1000, LastWall: 1000},
+	}
+	for wall, want := range map[int64]int64{1100: 0, 1101: 2} {
+		if got := retentionStart(0, segments, 2, RetentionConfig{100, -1}, wall); got != want {
+			t.Errorf("at %d: got the log start %d, want %d", wall, got, want)
+		}
+	}
+	tail := Tail{Bytes: 1, FirstTimestamp: year, FirstWall: year}
+	if !tail.RollNeeded(Incoming{MaxTimestamp: 1000}, RollConfig{SegmentMs: 100}, 1000) {
+		t.Error("got no roll after the correction of the clock, want one")
+	}
+}

@@ -47,6 +47,8 @@ type segment struct {
 	// unverifiedBytes is the length of the file's prefix that was written before the log was opened. It may have been
 	// corrupted while the node was down, so it is verified on first read.
 	unverifiedBytes int64
+	// sparse takes the place of unverifiedBytes in a sparse segment.
+	sparse *sparseCheck
 	// walEnd is the offset after the last batch that SyncStaged synced to this file. The WAL may refer to the file for
 	// batches below it. Only the owner uses it.
 	walEnd int64

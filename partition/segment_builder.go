@@ -91,16 +91,17 @@ func (w *segmentBuilder) recordBatch(h *batch.Header, raw []byte) {
 	if h.Control() {
 		w.recordAborted(h, raw[:h.Size()])
 	}
-	i.recordCompacted(h, raw)
+	i.recordCompacted(h, raw, w.log.shared.verifiedBytes)
 }
 
-// recordCompacted updates the earliest delete horizon and, in a sparse segment, the offset checksum for an appended
-// batch.
-func (i *SegmentInfo) recordCompacted(h *batch.Header, raw []byte) {
+// recordCompacted updates the earliest delete horizon and, in a sparse segment, the offset checksums for an appended
+// batch, which i.Bytes must include.
+func (i *SegmentInfo) recordCompacted(h *batch.Header, raw []byte, pieceBytes int64) {
 	if horizon, ok := h.Horizon(); ok && horizon > 0 && (i.Horizon == 0 || horizon < i.Horizon) {
 		i.Horizon = horizon
 	}
 	if i.Sparse {
+		i.pieces = i.pieces.with(pieceStart{i.Bytes - int64(h.Size()), i.Sum}, pieceBytes)
 		i.Sum = crc.Update(i.Sum, raw[:batchPrefixBytes])
 	}
 }

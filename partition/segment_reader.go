@@ -32,6 +32,8 @@ type segmentReader struct {
 	readBuf   *host.Buffer
 	readBufAt int64
 	copied    *host.Buffer
+	// scanStart is the position of the first header that the last call of locate has read.
+	scanStart int64
 }
 
 type chunkState uint8
@@ -257,6 +259,7 @@ func (x *segmentReader) locate(offset int64) (int64, batch.Header, error) {
 	if err != nil {
 		return 0, batch.Header{}, err
 	}
+	x.scanStart = int64(e.pos)
 	for pos, next := int64(e.pos), x.seg.base+int64(e.rel); ; {
 		if x.info.Sparse && pos == x.size {
 			return pos, batch.Header{}, nil

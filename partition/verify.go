@@ -45,21 +45,32 @@ func (l *Log) Verify(base, generation int64, pace func(bytes int) bool) error {
 // verify checks the segment's first x.size bytes. If found is not nil, it receives each run of verified batches. If
 // pace returns false, verify stops and returns nil.
 func (x *segmentReader) verify(v *View, info SegmentInfo, pace func(bytes int) bool, found func(batches []byte) error) error {
-	buf := x.shared.host.Buffers.Get(int(min(x.size, scrubStep)))
-	defer func() { buf.Release() }()
 	at := scanPosition{next: info.Base, sparse: info.Sparse}
-	for pos := int64(0); pos < x.size; {
+	finished, err := x.verifyFrom(v, 0, &at, pace, found)
+	if finished && x.size == info.Bytes {
+		return at.checkEnd(&info)
+	}
+	return err
+}
+
+// verifyFrom is verify for the batches from position pos on, without the check of the segment's end. It advances at.
+func (x *segmentReader) verifyFrom(
+	v *View, pos int64, at *scanPosition, pace func(bytes int) bool, found func(batches []byte) error,
+) (finished bool, _ error) {
+	buf := x.shared.host.Buffers.Get(int(min(x.size-pos, scrubStep)))
+	defer func() { buf.Release() }()
+	for pos < x.size {
 		n := int(min(x.size-pos, int64(len(buf.Bytes()))))
 		if !pace(n) {
-			return nil
+			return false, nil
 		}
 		b := buf.Bytes()[:n]
 		if err := x.read(b, pos); err != nil {
-			return err
+			return false, err
 		}
 		h, err := x.parse(b, pos)
 		if err != nil {
-			return err
+			return false, err
 		}
 		if h.Size() > n { // the batch is larger than the buffer
 			buf.Release()
@@ -67,21 +78,18 @@ func (x *segmentReader) verify(v *View, info SegmentInfo, pace func(bytes int) b
 			continue
 		}
 		var done int
-		x.shared.host.Tasks.Compute("scrub", n, func() { done, err = v.verifyBatches(b, &at) })
+		x.shared.host.Tasks.Compute("scrub", n, func() { done, err = v.verifyBatches(b, at) })
 		if err != nil {
-			return x.corrupt(pos+int64(done), err)
+			return false, x.corrupt(pos+int64(done), err)
 		}
 		if found != nil {
 			if err := found(b[:done]); err != nil {
-				return err
+				return false, err
 			}
 		}
 		pos += int64(done)
 	}
-	if x.size == info.Bytes {
-		return at.checkEnd(&info)
-	}
-	return nil
+	return true, nil
 }
 
 // scanPosition is the state of a sequential verification of a segment's batches.
@@ -120,16 +128,8 @@ func (c *scanPosition) checkEnd(info *SegmentInfo) error {
 const scanBytes = 1 << 20
 
 // checkOnce verifies the pieces that overlap the positions [pos, end), if they were written before the log was opened
-// and have not been verified through h yet. A sparse segment is verified as a whole.
+// and have not been verified through h yet. checkSparse does so for a sparse segment.
 func (x *segmentReader) checkOnce(v *View, h *handle, pos, end int64) error {
-	if x.info.Sparse && x.seg.unverifiedBytes > 0 && h.checked[0].Load() == 0 {
-		if err := x.checkAll(v); err != nil {
-			return err
-		}
-		for _, c := range h.checked {
-			c.Add(1)
-		}
-	}
 	piece := x.shared.verifiedBytes
 	for k := pos / piece; k*piece < min(end, x.seg.unverifiedBytes); k++ {
 		if h.checked[k].Load() > 0 {
