@@ -195,7 +195,8 @@ var generalKeys = []Key{
 	{Name: "millrace.http.rest.protobuf.preserve.field.names", Kind: Boolean, Removes: Never, Default: "false", Fixed: true,
 		Doc: "Whether consumers of the REST proxy get Protobuf fields under their names in the schema (order_id), instead of their JSON names (orderId)."},
 	{Name: "millrace.producer.state.max.entries", Kind: Long, Removes: Never, Default: "4000000", Fixed: true, check: atLeast(1),
-		Doc: "Maximum number of producer-partition pairs for which a broker keeps producer state. Above the limit, the longest idle are evicted, except those with an open transaction."},
+		Doc: "Maximum number of producer-partition pairs for which a broker keeps producer state. Above the limit, the longest idle are evicted, except those with an open transaction. " +
+			"If unset, it is lower with a small WAL or memory limit, and spares producers that wrote in the last 15 minutes."},
 	{Name: "millrace.security", Kind: String, Removes: Never, Default: "", Fixed: true, check: oneOf("", "strict"),
 		Doc: "If strict, the broker refuses to start with an insecure configuration: plaintext or unauthenticated listeners reachable from other machines, no authorizer, or exposed passwords. Otherwise it logs a warning at each start."},
 	{Name: "millrace.secret.file", Kind: String, Removes: Never, Null: true, Fixed: true,

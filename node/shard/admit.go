@@ -181,8 +181,14 @@ func (a *admitter) admit(q *request, p *proposal) {
 		a.admitRemote(q, p)
 		return
 	case kindImport:
-		a.admitImport(q, p)
+		if len(q.batch.Bytes) == 0 || !a.refuseState(q, ProducerState, AbortedState) {
+			a.admitImport(q, p)
+		}
 		return
+	case kindRoll:
+		if a.refuseState(q, ExtentState) {
+			return
+		}
 	case kindExpect:
 		a.rollBefore(q, p)
 	case kindSeal:
@@ -302,6 +308,9 @@ func (a *admitter) admitBatch(q *request, into *proposal) {
 		}
 		if verdict == partition.Duplicate {
 			a.duplicate(q, into, p, base, timestamp)
+			return
+		}
+		if a.refuseProducerState(q, p, appended.producerTable()) {
 			return
 		}
 		if !known && b.BaseSequence != 0 && a.recentlyAcquired(p) {

@@ -93,7 +93,8 @@ type captureEvent struct {
 
 // Capture starts a checkpoint. The future yields nil if there is nothing to save or compact; false means that the shard
 // has stopped. A checkpoint is Capture, Collect, a sync of the whole disk, and Install. Installing before the sync
-// would let a power failure lose segment data whose WAL entries are already discarded.
+// would let a power failure lose segment data whose WAL entries are already discarded. Each checkpoint continues the
+// state records of the previous one, which must have been installed before.
 func (s *Shard) Capture() (*host.Future[*Captured], bool) {
 	c := &captureEvent{done: host.NewFuture[*Captured](s.host.Tasks)}
 	return c.done, s.inbox.Post(c)
@@ -113,6 +114,8 @@ type Captured struct {
 	installed *host.Future[struct{}]
 	// level is the feature level at which the state records are encoded.
 	level level.Level
+	// wholeBytes is partitions.wholeBytes.
+	wholeBytes int
 }
 
 type capturedPartition struct {
@@ -120,17 +123,19 @@ type capturedPartition struct {
 	hosted  *hostedPartition
 	id      partition.ID
 	pending *partition.PendingCheckpoint
+	chain   *partition.CheckpointChain
 }
 
 // partitionRecord is a "partition/..." record.
 type partitionRecord struct {
 	partitionMeta
 	partition.Checkpoint
+	chain *partition.CheckpointChain
 }
 
-// encode returns the state record in the format of a feature level. It uses movedVersion only for a partition with
-// migration state.
-func (r *partitionRecord) encode(at level.Level) wal.State {
+// appendRecords appends the state records that store a checkpoint of a partition. It uses movedVersion only for a
+// partition with migration state.
+func (r *partitionMeta) appendRecords(state []wal.State, id partition.ID, u partition.ChainUpdate) []wal.State {
 	version := byte(stateVersion)
 	if r.hasMigration() {
 		version = movedVersion
@@ -139,7 +144,11 @@ func (r *partitionRecord) encode(at level.Level) wal.State {
 	if version == movedVersion {
 		b = putMigration(b, r.home, r.migration)
 	}
-	return wal.State{Key: statePartition + r.ID.String(), Value: r.Checkpoint.Encode(b, at)}
+	name := id.String()
+	for i, part := range u.Parts {
+		state = append(state, wal.State{Key: partKey(name, u.First+i), Value: part})
+	}
+	return append(state, wal.State{Key: statePartition + name, Value: append(b, u.Head...)})
 }
 
 func (c *captureEvent) handle(r *replica) {
@@ -152,7 +161,7 @@ func (c *captureEvent) handle(r *replica) {
 	}
 	out := &Captured{
 		shard: r.Shard, index: r.applied, term: r.appliedTerm, installed: host.NewFuture[struct{}](r.host.Tasks),
-		level:   r.o.level(),
+		level: r.o.level(), wholeBytes: r.partitions.wholeBytes,
 		members: r.tracker.members, conf: r.tracker.conf,
 	}
 	r.partitions.releaseStaged(r.applied)
@@ -182,12 +191,12 @@ func (r *replica) completeCaptures() {
 // and queues. It runs in the checkpointer's task.
 func (c *Captured) Collect() error {
 	for _, p := range c.partitions {
-		checkpoint, err := p.pending.Wait()
+		checkpoint, producers, err := p.pending.WaitImage()
 		if err != nil {
 			return fmt.Errorf("flush partition %s: %w", p.id, err)
 		}
-		record := partitionRecord{p.partitionMeta, checkpoint}
-		c.state = append(c.state, record.encode(c.level))
+		update := p.chain.Next(checkpoint, producers, c.level, c.wholeBytes)
+		c.state = p.appendRecords(c.state, p.id, update)
 	}
 	c.state = c.queues.appendRecords(c.state)
 	return c.collectOrphans()
@@ -277,6 +286,7 @@ func (c installedEvent) handle(r *replica) {
 		if !p.hosted.dropped {
 			p.hosted.log.Checkpointed()
 			r.noteComplete(p.hosted)
+			r.partitions.chargeState(p.hosted)
 		}
 	}
 	for _, p := range c.dropped {
@@ -296,8 +306,9 @@ func (o *Options) level() level.Level {
 	return *o.Level.Load()
 }
 
-// decodePartition decodes a "partition/..." state record. It rejects formats above the given feature level.
-func decodePartition(s wal.State, maxLevel level.Level) (r partitionRecord, err error) {
+// decodePartition decodes a "partition/..." state record, with its parts from all records of the shard. It rejects
+// formats above the given feature level.
+func decodePartition(s wal.State, all []wal.State, maxLevel level.Level) (r partitionRecord, err error) {
 	fail := func(err error) (partitionRecord, error) {
 		return r, fmt.Errorf("read the checkpoint record %q: %w", s.Key, err)
 	}
@@ -317,10 +328,12 @@ func decodePartition(s wal.State, maxLevel level.Level) (r partitionRecord, err 
 	if required := partition.LevelOf(f.Left); required > maxLevel {
 		return fail(fmt.Errorf("it has feature level %d, but this release supports levels up to %d only", required, maxLevel))
 	}
-	if r.Checkpoint, err = partition.DecodeCheckpoint(f.Left); err != nil {
+	name := strings.TrimPrefix(s.Key, statePartition)
+	part := func(number int) []byte { return findState(all, partKey(name, number)) }
+	if r.Checkpoint, r.chain, err = partition.DecodeChain(f.Left, part); err != nil {
 		return fail(err)
 	}
-	if strings.TrimPrefix(s.Key, statePartition) != r.ID.String() {
+	if name != r.ID.String() {
 		return fail(fmt.Errorf("it belongs to partition %s", r.ID))
 	}
 	return r, nil

@@ -312,6 +312,8 @@
 //	"partition/<id>"   version u8 (0) | epoch base z | partition.Checkpoint
 //	                   version 1, of a partition that has moved or is moving: epoch base z | home u | stage u8 | number
 //	                   of the move u | partition.Checkpoint
+//	"partition-edits/<id>/<n>"
+//	                   since level 11: part n of the partition.CheckpointChain whose head is in "partition/<id>"
 //	"queue/<id>/<h>"   since level 6: version u8 (0) | queue.Queue; h is the first 16 bytes of the SHA-256 of its group, in hex
 //	"leaderships"      since level 9: the lineage up to the checkpoint, which is
 //	                   { id u64 | term u | first index u | 1 if it has committed batches u8 } ...

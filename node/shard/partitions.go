@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"millrace/internal/limits"
 	"millrace/node/host"
 	"millrace/partition"
 	"millrace/wal"
@@ -29,6 +30,8 @@ type hostedPartition struct {
 	staging    partitionStaging
 	// producers is this partition's contribution to partitions.producerEntries.
 	producers int
+	// charged is its share of Options.State.
+	charged [StateKinds]int64
 	// ends is valid on a serving leader.
 	ends recentEnds
 	// orphan is set if the partition was dropped, but its files may be kept.
@@ -65,6 +68,10 @@ type partitions struct {
 	touched []*hostedPartition
 	// changed lists the partitions that the next checkpoint captures, and dropped those whose state records it deletes.
 	changed, dropped []*hostedPartition
+	// chains describes the stored checkpoint of each partition. From a capture to its installation, the checkpointer's
+	// task uses the chains of the captured ones. wholeBytes caches limits.WholeCheckpointBytes.
+	chains     map[partition.ID]*partition.CheckpointChain
+	wholeBytes int
 	// droppedEarly lists the partitions that were dropped for a snapshot that is not installed yet.
 	droppedEarly []partition.ID
 	// lastCaptured lists the partitions of the last capture. Those still unchanged at the next one release their write
@@ -81,7 +88,8 @@ type partitions struct {
 func newPartitions(o *Options, tasks host.Tasks) *partitions {
 	return &partitions{
 		o: o, tasks: tasks, byID: map[partition.ID]*hostedPartition{}, settings: map[partition.ID]Settings{},
-		producerEntries: host.NewCounter(tasks),
+		producerEntries: host.NewCounter(tasks), chains: map[partition.ID]*partition.CheckpointChain{},
+		wholeBytes: limits.WholeCheckpointBytes.On(host.Host{Tasks: tasks}),
 	}
 }
 
@@ -105,11 +113,14 @@ func (s *partitions) configure(id partition.ID, c Settings) {
 // open opens the partitions and queues in a checkpoint's state records.
 func (s *partitions) open(state []wal.State) error {
 	s.unpublished = true
+	if err := s.queues.open(state); err != nil {
+		return err
+	}
 	for _, record := range state {
 		if !strings.HasPrefix(record.Key, statePartition) {
 			continue
 		}
-		r, err := decodePartition(record, s.o.Knows)
+		r, err := decodePartition(record, state, s.o.Knows)
 		if err != nil {
 			return err
 		}
@@ -117,13 +128,15 @@ func (s *partitions) open(state []wal.State) error {
 		if err != nil {
 			return fmt.Errorf("open partition %s: %w", r.ID, err)
 		}
+		r.chain.Resume(log)
+		s.chains[r.ID] = r.chain
 		p := &hostedPartition{id: r.ID, log: log, partitionMeta: r.partitionMeta}
 		s.add(p)
 		if log.Dirty() { // Open found a difference from the checkpoint, such as a missing file
 			s.change(p)
 		}
 	}
-	return s.queues.open(state)
+	return nil
 }
 
 // adopt creates an empty partition, unless it exists.
@@ -261,11 +274,12 @@ func (s *partitions) capture(out *Captured) {
 		s.expireLarge(p)
 		out.partitions = append(out.partitions, capturedPartition{
 			hosted: p, partitionMeta: p.partitionMeta, id: p.id, pending: p.log.BeginCheckpoint(),
+			chain: s.chainOf(p.id),
 		})
 	}
 	for _, p := range s.dropped {
 		if s.byID[p.id] == nil { // keep the state record if the partition was added again
-			out.state = append(out.state, wal.State{Key: statePartition + p.id.String()})
+			out.state = s.appendDeletions(out.state, p.id)
 		}
 	}
 	out.dropped = s.dropped
@@ -298,12 +312,12 @@ func (s *partitions) install(m *manifest) ([]wal.State, error) {
 		}
 		s.touch(hosted)
 		s.queues.set(p.ID, p.Queues)
-		record := partitionRecord{p.partitionMeta, hosted.log.Record()}
-		state = append(state, record.encode(s.o.level()))
+		update := s.chainOf(p.ID).Next(hosted.log.Record(), hosted.log.Producers().Image(), s.o.level(), s.wholeBytes)
+		state = p.appendRecords(state, p.ID, update)
 	}
 	for p := range s.all {
 		if !listed[p.id] {
-			state = append(state, wal.State{Key: statePartition + p.id.String()})
+			state = s.appendDeletions(state, p.id)
 			s.drop(p)
 		}
 	}

@@ -31,8 +31,9 @@ func (s *Shard) ProducersAmong(id partition.ID, producers []int64) *host.Future[
 // ProducerEntries is the number of producer-partition pairs that this replica remembers.
 func (s *Shard) ProducerEntries() int64 { return s.producerEntries.Load() }
 
-// countProducers brings ProducerEntries up to date with a partition.
+// countProducers brings ProducerEntries and the StateBudget up to date with a partition.
 func (s *partitions) countProducers(p *hostedPartition) {
+	s.chargeState(p)
 	n := 0
 	if !p.dropped {
 		n = p.log.Producers().Len()

@@ -171,6 +171,9 @@ func (a *admitter) refuseAction(p *hostedPartition, action *queue.Action) Result
 		return a.space.refusal()
 	case a.partitions.queues.tooLarge(p.id, action, end, a.o.level()):
 		return Result{Error: wire.ErrKafkaStorageError, Message: queuesTooLarge}
+	case a.partitions.queues.grows(p.id, action, end):
+		refusal, _ := a.stateRefusal(p, QueueState)
+		return refusal
 	}
 	return Result{}
 }
@@ -229,5 +232,6 @@ func (s *partitions) applyQueue(rec *record, result *Result) error {
 		set = set.With(action.Group, queue.Trim(queue.Apply(set.Get(action.Group), action), logStart))
 	}
 	s.queues.set(p.id, set)
+	s.chargeState(p)
 	return nil
 }

@@ -283,6 +283,7 @@ func (r *replica) shutdown() {
 		c.done.Set(nil)
 	}
 	r.window.truncate(r.window.first, func(s *slot) { s.payload.Release() })
+	r.partitions.releaseState()
 	for p := range r.partitions.all {
 		p.log.Close()
 	}

@@ -102,6 +102,8 @@ type Options struct {
 	// Rolls is how many more segments a leader may start for the batches of clients; nil means no limit. One request can
 	// roll every partition, so the periodic check of the free inodes would come too late.
 	Rolls *host.Counter
+	// State limits the state of the partitions; nil means no limit.
+	State *StateBudget
 	// Changes is woken when the status or the set of partitions changes. If nil, the shard creates its own.
 	Changes *host.Watchers
 	// MaxLag is replica.lag.time.max.ms: a replica that has not been caught up for this long leaves the ISR. 0 means 30

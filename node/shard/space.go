@@ -31,9 +31,13 @@ func (s Space) refusal() Result {
 	return Result{Error: wire.ErrKafkaStorageError, Message: "the disk is nearly full: free disk space, or delete records or topics"}
 }
 
-// refuseRoll deducts a new segment of a non-internal topic from Options.Rolls. If none is left, it fails the request that
-// would start the segment, and returns true.
+// refuseRoll deducts a new segment of a non-internal topic from Options.Rolls. If none is left, or Options.State is
+// exhausted, it fails the request that would start the segment, and returns true.
 func (a *admitter) refuseRoll(q *request) bool {
+	// Uploads are not limited themselves: each takes the place of segments, and frees the disk.
+	if a.refuseState(q, SegmentState, ExtentState) {
+		return true
+	}
 	if a.o.Rolls == nil || a.partitions.settings[q.partition].Internal || a.o.Rolls.Add(-1) >= 0 {
 		return false
 	}

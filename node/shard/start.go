@@ -64,7 +64,7 @@ func Start(h host.Host, w *wal.Log, o Options, recovered wal.RecoveredShard, m M
 	r.pipeline = appendPipeline{
 		clock: h.Clock, staging: &r.partitions.staging,
 		inflight: inflightBytes{
-			limit: int(min(o.Limits.inflight(), w.Pressure().Limit/inflightWALDivisor)), node: o.Metrics.InflightBytes,
+			limit: int(min(o.Limits.inflight(), w.MaxBytes()/inflightWALDivisor)), node: o.Metrics.InflightBytes,
 		},
 	}
 	if o.ID == 0 {

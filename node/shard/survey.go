@@ -113,7 +113,7 @@ func surveyStates(s wal.RecoveredShard) *shardSurvey {
 		if !strings.HasPrefix(state.Key, statePartition) {
 			continue
 		}
-		if r, err := decodePartition(state, level.Newest); err == nil {
+		if r, err := decodePartition(state, s.State, level.Newest); err == nil {
 			k.surveys = append(k.surveys, &Survey{
 				Shard: s.ID, Partition: r.ID, Start: r.LogStart, End: r.End, Applied: s.Compact, EpochBase: r.base,
 				Passage:   r.migration,

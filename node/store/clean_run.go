@@ -38,7 +38,10 @@ type cleanRun struct {
 // the I/O rate and the free space.
 func (c *cleaner) clean(r *cleanRun, sharing int) {
 	s, id, began := c.set, r.log.ID(), c.set.host.Clock.Now()
-	begun, ok := r.shard.BeginCompaction(id, s.host.Clock.Wall().UnixMilli())
+	if !s.awaitClock() {
+		return
+	}
+	begun, ok := r.shard.BeginCompaction(id, s.AgreedWall().UnixMilli())
 	if !ok {
 		return
 	}

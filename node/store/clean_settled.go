@@ -66,6 +66,6 @@ func (c *cleaner) askSettled(shard *shard.Shard, id partition.ID, node int32) (s
 func (c *cleaner) serveSettled(log *partition.Log) []host.Part {
 	c.compactionRequests.TryPut(log.ID())
 	v := log.View()
-	b := binary.AppendVarint([]byte{fillVersion, fillOK}, v.Settled(c.set.host.Clock.Wall().UnixMilli()))
+	b := binary.AppendVarint([]byte{fillVersion, fillOK}, v.Settled(c.set.AgreedWall().UnixMilli()))
 	return []host.Part{{Bytes: binary.AppendVarint(b, v.Incarnation())}}
 }

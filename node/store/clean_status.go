@@ -66,7 +66,7 @@ type compactedPartition struct {
 
 func (s *Set) compactedPartitions(cache *settingsCache) iter.Seq[compactedPartition] {
 	return func(yield func(compactedPartition) bool) {
-		image, wall := s.Catalog(), s.host.Clock.Wall().UnixMilli()
+		image, wall := s.Catalog(), s.AgreedWall().UnixMilli()
 		for _, shard := range s.shards.Load().All {
 			for _, place := range shard.Places() {
 				settings := cache.of(s, image, place.Log.ID().Topic)
@@ -99,5 +99,5 @@ func (s *Set) CompactionBacklog(id partition.ID) (partition.CompactionBacklog, b
 	if !ok {
 		return partition.CompactionBacklog{}, false
 	}
-	return place.Log.View().CompactionBacklog(*config, s.host.Clock.Wall().UnixMilli()), true
+	return place.Log.View().CompactionBacklog(*config, s.AgreedWall().UnixMilli()), true
 }

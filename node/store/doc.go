@@ -38,6 +38,7 @@
 //	                     purges expired deleted topics (purge.go)
 //	partition-creator    registers the first leader epoch of new partitions in the catalog (creator.go)
 //	reassignments        move partitions into the shards that this node leads, and drop those that have left (movers.go)
+//	clock-comparison     reads the voters' clocks (clock.go)
 //	raft-ticker          ticks the Raft clock of the shards that are not quiesced
 //	free-space-monitor   monitors free disk space
 //	disk-monitor         detects a stalled or slow disk and stale metadata, and gives up leadership and clients

@@ -33,6 +33,8 @@ const (
 	callMovesEnd   = 24
 	callFill       = 32
 	callFillEnd    = 40
+	// callClock asks for the wall time, from level 11: see clock.go.
+	callClock = 27
 	// callProposeBatch forwards several commands, from level 7: see forward_batch.go.
 	callProposeBatch = 28
 	// FirstCall is the lowest kind of call that is passed to Options.Serve.
@@ -143,6 +145,8 @@ func (h handler) Serve(from int32, kind uint8, request []byte) ([]host.Part, fun
 	case kind == callConfChange:
 		response, err := h.serveConfChange(request)
 		return []host.Part{{Bytes: response}}, nil, err
+	case kind == callClock:
+		return []host.Part{{Bytes: h.serveClock()}}, nil, nil
 	case kind == callLevel:
 		return []host.Part{{Bytes: h.serveLevel()}}, nil, nil
 	case kind == callTransfer:

@@ -35,6 +35,7 @@ func Open(h host.Host, o Options) (*Set, error) {
 	s.pair = newWALPair(s.host, s.o.DataDir)
 	s.space, s.membership = newSpaceMonitor(s.tasks, &s.o, s.numbers), &membership{set: s}
 	s.replacements = newReplacements(s)
+	s.clock = newAgreedClock(h)
 	s.policyReads = newPolicyReads(h.Tasks)
 	s.keeper, s.overtaken = newKeeper(s), host.NewSnapshot(h.Tasks, &map[catalog.Numbered]bool{})
 	if err := s.open(); err != nil {
@@ -65,6 +66,7 @@ func (s *Set) open() error {
 	if err != nil {
 		return err
 	}
+	s.state = s.newStateBudget()
 	s.checkpointer, s.fillers, s.scrubber, s.cleaner = newCheckpointer(s), newFillers(s), newScrubber(s), newCleaner(s)
 	s.partitions = partition.NewShared(s.host, s.partitionOptions(recovered))
 	s.space.wal, s.space.partitions = s.wal, s.partitions
@@ -114,6 +116,8 @@ func (s *Set) serve() error {
 	if err := s.awaitReady(); err != nil {
 		return err
 	}
+	awaitUntil(s.tasks, s.clock.compared, s.host.Clock.Now().Add(clockStartTimeout))
+	s.clock.compared.Set(struct{}{})
 	if !s.identity.Used {
 		s.identity.Used = true
 		if err := writeMeta(s.host.Disk, s.identity); err != nil {
@@ -227,8 +231,10 @@ func (s *Set) startTasks() {
 		s.task("log-cleaner", s.cleaner.run)
 	}
 	if s.cluster == nil {
+		s.clock.compared.Set(struct{}{})
 		return
 	}
+	s.task("clock-comparison", s.compareClocks)
 	s.task("peer-addresses", s.membership.followPeers)
 	s.task("quorum-voters", s.keepVoters)
 	s.task("replica-rebuild", s.renewShards)
@@ -267,7 +273,7 @@ func (s *Set) startRecovered(own wal.RecoveredShard, recovered []wal.RecoveredSh
 				m.Node, m.Directory = s.o.Node, s.identity.Directory
 			}
 		}
-		shard, err := shard.Start(s.host, s.wal, s.shardOptions(r.ID, replica, members), r, nil)
+		shard, err := shard.Start(s.AgreedHost(s.host), s.wal, s.shardOptions(r.ID, replica, members), r, nil)
 		if err != nil {
 			return err
 		}
@@ -281,7 +287,7 @@ func (s *Set) start(listed *catalog.Shard, own catalog.Member, fence uint64) err
 	o := s.shardOptions(listed.ID, own.Replica, electionOrder(listed))
 	o.Preferred = listed.Preferred == s.o.Node
 	o.Fence = fence
-	started, err := shard.Start(s.host, s.wal, o, wal.RecoveredShard{ID: listed.ID}, nil)
+	started, err := shard.Start(s.AgreedHost(s.host), s.wal, o, wal.RecoveredShard{ID: listed.ID}, nil)
 	if err != nil {
 		return err
 	}
@@ -326,7 +332,7 @@ func (s *Set) shardOptions(id, replica uint64, members []shard.Member) shard.Opt
 		Metrics: s.numbers, EntryBytes: s.o.EntryBytes, LargeBatch: s.o.LargeBatch, SnapshotChunk: s.o.SnapshotChunk,
 		Limits: s.o.ShardLimits, Archiving: s.o.Archiving, NoStaging: walOnOwnVolume(s.host),
 		QueueTrimmed: s.o.QueueTrimmed, RetentionHold: s.retentionHold, TableHold: s.tableHold, Relay: s.o.Relay, Route: s.routeOf,
-		Rolls: s.space.inodes.rolls, Keeper: s.keeper, Pair: s.pairOptions(id, members),
+		Rolls: s.space.inodes.rolls, Keeper: s.keeper, Pair: s.pairOptions(id, members), State: s.state,
 	}
 }
 

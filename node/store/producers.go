@@ -1,6 +1,7 @@
 package store
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -14,6 +15,14 @@ const (
 	limitProducersEvery = time.Second
 	// evictionTimeout limits the wait for one shard; the next check tries again.
 	evictionTimeout = 5 * time.Second
+	// recentProducerAge is for how long after its last write a producer is exempt from Options.AdaptProducerLimit. It
+	// is well above the time for which clients retry by default.
+	recentProducerAge = 15 * time.Minute
+	// evictionSlack spaces the evictions out while recent producers alone exceed the limit, since each reads them all.
+	evictionSlack = 15 * time.Second
+	// Idle producers are evicted once all state takes evictFrom of its budget, but not below minProducerShare of it.
+	evictFrom        = 0.5
+	minProducerShare = 0.125
 )
 
 // ProducerEntries is the number of producer-partition pairs that the replicas on this node remember.
@@ -26,6 +35,9 @@ func (s *Set) ProducerEntries() (n int64) {
 
 // expireProducers discards the state of idle producers in the shards that this node leads.
 func (s *Set) expireProducers() {
+	if !s.awaitClock() {
+		return
+	}
 	expiration := s.o.ProducerExpiration(s.Catalog()).Milliseconds()
 	for _, local := range s.shards.Load().All {
 		if local.Status().Serving && local.ProducerEntries() > 0 {
@@ -34,11 +46,22 @@ func (s *Set) expireProducers() {
 	}
 }
 
-// limitProducers enforces Options.MaxProducerEntries. It evicts producers from the shards that this node leads and that
+// producerLimit returns the number of producer-partition pairs above which some are evicted, or 0 for no limit.
+func (s *Set) producerLimit() int64 {
+	used := s.state.Used(shard.ProducerState)
+	allowed := max(evictFrom-(s.state.TotalUsed()-used), minProducerShare)
+	if !s.o.AdaptProducerLimit || used <= allowed {
+		return s.o.MaxProducerEntries
+	}
+	return min(s.o.MaxProducerEntries, int64(float64(s.ProducerEntries())*allowed/used))
+}
+
+// limitProducers enforces producerLimit. It evicts producers from the shards that this node leads and that
 // exceed their share of the limit; the other shards are left to their leaders. It evicts down to 90% of the share, so
 // that eviction is not needed again at once.
 func (s *Set) limitProducers() {
-	if s.o.MaxProducerEntries <= 0 || s.ProducerEntries() <= s.o.MaxProducerEntries || s.Level() < level.Six {
+	limit := s.producerLimit()
+	if limit <= 0 || s.ProducerEntries() <= limit || s.Level() < level.Six || !s.awaitClock() {
 		return
 	}
 	shards := s.shards.Load()
@@ -46,7 +69,7 @@ func (s *Set) limitProducers() {
 	for _, local := range shards.All {
 		sizes = append(sizes, local.ProducerEntries())
 	}
-	share := fairShare(sizes, s.o.MaxProducerEntries)
+	share := fairShare(sizes, limit)
 	for _, local := range shards.All {
 		if local.Status().Serving && local.ProducerEntries() > share && !s.stopped() {
 			s.evictProducers(local, int(share-share/10))
@@ -78,11 +101,19 @@ func (s *Set) evictProducers(from *shard.Shard, keep int) {
 	if !ok {
 		return
 	}
+	latest := int64(math.MaxInt64)
+	if s.o.AdaptProducerLimit {
+		latest = s.AgreedWall().Add(-recentProducerAge).UnixMilli()
+		due := func(m partition.ProducersImage) bool { return m.IdleSince(latest - evictionSlack.Milliseconds()) }
+		if !slices.ContainsFunc(images, due) {
+			return
+		}
+	}
 	var cutoff int64
 	s.host.Tasks.Compute("evict-producers", 32*int(from.ProducerEntries()), func() {
 		cutoff, ok = partition.EvictionCutoff(images, keep)
 	})
 	if ok {
-		awaitUntil(s.tasks, from.EvictProducers(cutoff), deadline)
+		awaitUntil(s.tasks, from.EvictProducers(min(cutoff, latest)), deadline)
 	}
 }

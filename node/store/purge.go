@@ -43,7 +43,7 @@ func (r *reconciler) dropUnlessStored(image *catalog.Image, t *catalog.Topic) {
 // returns when to call it again. It does not wait for the outcome: a remaining topic is proposed again, and the catalog
 // rejects duplicates.
 func (r *reconciler) purgeExpired() host.Instant {
-	image, clock := r.image, r.set.host.Clock
+	image, clock := r.image, r.set.clock
 	if image.Deleted.Len() == 0 || !r.set.catalog.Status().Serving {
 		return host.Never
 	}
@@ -52,6 +52,9 @@ func (r *reconciler) purgeExpired() host.Instant {
 		return r.purgeAfter
 	}
 	r.purgeAfter = now.Add(purgeEvery)
+	if _, compared := clock.compared.Try(); !compared {
+		return r.purgeAfter
+	}
 	wall, wait, proposed := clock.Wall().UnixMilli(), clockCheckEvery.Milliseconds(), 0
 	for id, d := range image.Deleted.All {
 		wait = min(wait, max(d.Until-wall, 0))

@@ -18,7 +18,7 @@ func (s *Set) enforceRetention(w host.Waiter) {
 	}
 	for {
 		s.until(w, s.host.Clock.Now().Add(s.o.RetentionEvery), requested)
-		if s.stoppedOrFailed() {
+		if s.stoppedOrFailed() || !s.awaitClock() {
 			return
 		}
 		s.expireProducers()

@@ -123,6 +123,11 @@ type Options struct {
 	ProducerExpirationEvery time.Duration
 	// MaxProducerEntries limits the producer-partition pairs that the node remembers; no limit unless it is positive.
 	MaxProducerEntries int64
+	// AdaptProducerLimit lowers MaxProducerEntries to what the state budget allows, and exempts the producers that have
+	// written recently. It is for the default limit; one that an operator has set applies exactly.
+	AdaptProducerLimit bool
+	// StateMemory limits the memory for the state of all partitions; no limit when 0.
+	StateMemory int64
 	// FillRate returns the limit, in bytes per second, for fetching a partition's missing records from a node; from is
 	// -1 when salvaging local files. A result <= 0 means no limit. It is called for each write, so the limit can
 	// change. Nil means DefaultFillRate.
@@ -237,6 +242,8 @@ type Set struct {
 	resumed *host.Watchers
 	space   *spaceMonitor
 	disk    *diskMonitor
+	state   *shard.StateBudget
+	clock   *agreedClock
 	// leaving counts the calls of StepDown.
 	leaving *host.Counter
 	// kept are the shards whose leadership does not return to the preferred leader.
