@@ -31,7 +31,7 @@ type Certificates struct {
 
 // Open adds to c what a node cannot open through the host interface. The plain settings of c must be filled in.
 func (o *Options) Open(c *node.Config, h host.Host) (err error) {
-	c.SchemaDecoder, c.CheckMounts = new(schemaDecoder).parse, o.checkMounts
+	c.SchemaDecoder, c.CheckMounts = (&schemaDecoder{memory: o.Memory}).parse, o.checkMounts
 	if c.Listeners, err = o.listeners(h); err != nil {
 		return err
 	}

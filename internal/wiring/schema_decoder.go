@@ -21,6 +21,16 @@ type schemaDecoder struct {
 	mu     sync.Mutex
 	parsed map[[sha256.Size]byte]func() (schema.Schema, error)
 	bytes  int
+	// memory is the broker's memory limit, if it is positive.
+	memory int64
+}
+
+// maxBytes returns the limit on the text of the cached schemas. Parsed, they take at most a sixteenth of the memory.
+func (d *schemaDecoder) maxBytes() int {
+	if d.memory <= 0 {
+		return maxDecoderBytes
+	}
+	return int(min(d.memory/16/schema.ParsedBytesPerByte, maxDecoderBytes))
 }
 
 func (d *schemaDecoder) parse(s node.SchemaSource) (node.ParsedSchema, error) {
@@ -37,7 +47,7 @@ func (d *schemaDecoder) parse(s node.SchemaSource) (node.ParsedSchema, error) {
 	d.mu.Lock()
 	parse, ok := d.parsed[key]
 	if !ok {
-		if d.parsed == nil || len(d.parsed) >= maxDecoderSchemas || d.bytes+size > maxDecoderBytes {
+		if d.parsed == nil || len(d.parsed) >= maxDecoderSchemas || d.bytes+size > d.maxBytes() {
 			d.parsed, d.bytes = map[[sha256.Size]byte]func() (schema.Schema, error){}, 0
 		}
 		parse = sync.OnceValues(func() (schema.Schema, error) { return formats.Parse(schema.Type(s.Type), source) })

@@ -92,6 +92,8 @@ type Kind[Q, A any] struct {
 	// even from a leader that was deposed without knowing it. If Prove is nil, no response requires
 	// confirmation.
 	Prove func(answer A) bool
+	// Budget, if not nil, limits the memory of the machines, which must be Sized.
+	Budget *Budget
 	// MaxMessageBytes is the topic's max.message.bytes.
 	MaxMessageBytes func(image *catalog.Image, topic *catalog.Topic) int
 }

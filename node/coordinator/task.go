@@ -33,6 +33,7 @@ type task[Q, A any] struct {
 	tag      uint64
 	open     []openAppend  // in order
 	proofs   []proof[Q, A] // in order
+	charged  int64         // its share of Kind.Budget
 	// told is why the partition could not be loaded, as the log has it.
 	told string
 }
@@ -166,6 +167,8 @@ func (t *task[Q, A]) leads() bool {
 func (t *task[Q, A]) lead() bool {
 	t.at.Shard.Watch(t.waiter)
 	defer t.at.Shard.Unwatch(t.waiter)
+	t.charge(true)
+	defer t.charge(false)
 	for {
 		arrived, more := t.partition.inbox.Drain(nil)
 		if !more || !t.leads() {
@@ -184,6 +187,7 @@ func (t *task[Q, A]) lead() bool {
 		}
 		t.settle()
 		t.conclude()
+		t.charge(true)
 		if now := t.now(); t.machine.Deadline() <= now.Instant {
 			t.handle(t.machine.Expire(now))
 			continue
@@ -197,6 +201,8 @@ func (t *task[Q, A]) lead() bool {
 
 func (t *task[Q, A]) take(a arrival[Q, A]) {
 	switch {
+	case a.answer != nil && t.exceedsBudget(a.request):
+		a.answer.Set(t.kind.Refusal(a.request, wire.ErrCoordinatorLoadInProgress))
 	case a.answer != nil:
 		t.tag++
 		t.calls[t.tag] = a

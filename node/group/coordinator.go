@@ -29,6 +29,8 @@ type Coordinator struct {
 	offsets       *offsets
 	deletions     *deletions
 	electedMillis int64
+	ranking       ranking
+	measured      measuredOffsets
 }
 
 // New returns the coordinator of an empty log. random generates member IDs. The configuration must be valid.

@@ -6,6 +6,10 @@ type ObserveRequest struct {
 	Most int
 	// Readers asks for the groups' members and subscriptions too.
 	Readers bool
+	// Groups, if not nil, limits the response to the offsets and readers of these groups, in this order.
+	Groups []string
+	// Rank asks for Counts, Joined and Ranked only.
+	Rank bool
 }
 
 // ObserveResponse is the response to an ObserveRequest.
@@ -16,6 +20,10 @@ type ObserveResponse struct {
 	Offsets []StoredOffset
 	Omitted int
 	Readers []Reader
+	// Joined are the groups that have members, sorted.
+	Joined []string
+	// Ranked has all groups in the order of CompareActivity. It is shared, and must not be modified.
+	Ranked []Activity
 }
 
 // Counted is the number of groups with a given type and state.
@@ -39,31 +47,20 @@ const maxStoryOffsets = 10_000
 
 // observe handles ObserveRequest.
 func (c *Coordinator) observe(r *ObserveRequest) *ObserveResponse {
+	if r.Groups != nil {
+		return c.observeGroups(r)
+	}
 	out := &ObserveResponse{}
+	c.countGroups(out)
+	if r.Rank {
+		out.Ranked = c.ranked()
+		return out
+	}
 	if r.Readers {
 		out.Readers = c.subscribers()
 	}
 	for i := range out.Readers {
 		out.Readers[i].CommitAges = c.commitAges(out.Readers[i].Group)
-	}
-	counts := map[string]map[string]int{typeClassic: {}, typeConsumer: {}}
-	for _, g := range c.groups.classic { //host:ordered they are only counted
-		counts[typeClassic][g.state.String()]++
-	}
-	for _, id := range sortedKeys(c.groups.consumer) {
-		state := c.groups.consumer[id].stateName()
-		counts[typeConsumer][state]++
-	}
-	for _, g := range c.groups.kinds.existing() {
-		if counts[g.kind.Name] == nil {
-			counts[g.kind.Name] = map[string]int{}
-		}
-		counts[g.kind.Name][g.Summary().State]++
-	}
-	for _, typ := range sortedKeys(counts) {
-		for _, state := range sortedKeys(counts[typ]) {
-			out.Counts = append(out.Counts, Counted{typ, state, counts[typ][state]})
-		}
 	}
 	for _, id := range sortedKeys(c.journal.image.offsets) {
 		if len(out.Offsets) < r.Most {

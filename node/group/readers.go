@@ -53,19 +53,24 @@ func (c *Coordinator) readers(r *ReadersRequest) *ReadersResponse {
 // subscribers returns all groups with their subscriptions, sorted by id.
 func (c *Coordinator) subscribers() []Reader {
 	var all []Reader
-	for id, g := range c.groups.classic { //host:ordered they are sorted below
-		all = append(all, Reader{Group: id, Type: typeClassic, Members: len(g.members), Subscribed: g.subscriptions()})
-	}
-	for id, g := range c.groups.consumer { //host:ordered they are sorted below
-		topics := slices.DeleteFunc(slices.Concat(sortedKeys(g.names), sortedKeys(g.matched)), func(t string) bool { return !g.subscribed(t) })
-		slices.Sort(topics)
-		all = append(all, Reader{Group: id, Type: typeConsumer, Members: len(g.members), Subscribed: slices.Compact(topics)})
-	}
-	for _, g := range c.groups.kinds.existing() {
-		all = append(all, Reader{Group: g.id, Type: g.kind.Name, Members: g.Summary().Members, Subscribed: g.Subscriptions()})
-	}
-	slices.SortFunc(all, func(a, b Reader) int { return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Type, b.Type)) })
+	c.eachGroup(func(id, _, _ string, _ int) { all = append(all, c.subscriber(id)) })
+	slices.SortFunc(all, func(a, b Reader) int { return cmp.Compare(a.Group, b.Group) })
 	return all
+}
+
+// subscriber returns an existing group with its subscriptions.
+func (c *Coordinator) subscriber(id string) Reader {
+	if g := c.groups.kinds.get(id); g != nil {
+		return Reader{Group: id, Type: g.kind.Name, Members: g.Summary().Members, Subscribed: g.Subscriptions()}
+	}
+	if g := c.groups.consumer[id]; g != nil {
+		topics := slices.Concat(sortedKeys(g.names), sortedKeys(g.matched))
+		topics = slices.DeleteFunc(topics, func(t string) bool { return !g.subscribed(t) })
+		slices.Sort(topics)
+		return Reader{Group: id, Type: typeConsumer, Members: len(g.members), Subscribed: slices.Compact(topics)}
+	}
+	g := c.groups.classic[id]
+	return Reader{Group: id, Type: typeClassic, Members: len(g.members), Subscribed: g.subscriptions()}
 }
 
 // subscriptions returns the topics of the members, sorted. During a rebalance g.topics lacks those of new members.

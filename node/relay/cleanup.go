@@ -100,6 +100,9 @@ func (r *Relay) takeDue() (names []string, sweep bool) {
 // sweep deletes the objects whose names show that they are void. It leaves them another lifetime, for their writer to
 // delete them, and because wall clocks differ.
 func (r *Relay) sweep() error {
+	if err := r.o.Allowed(); err != nil {
+		return err // the wall clock may not be usable before
+	}
 	limit := r.host.Clock.Wall().Add(-r.lifetime())
 	read := func(q bucketio.Query) (bucketio.Page, error) {
 		if err := r.o.Allowed(); err != nil {

@@ -36,6 +36,9 @@ var actionCases = map[*health.Kind]actionCase{
 	health.CheckFailed:     {nodes: 3, cause: pauseBroker},
 
 	health.ReplacementWaiting: {nodes: 3, cause: startOnUnmountedVolume},
+	health.StateFilling:       {cause: fillStateWithSegments},
+	health.CoordinatorFilling: {cause: fillCoordinatorWithGroups},
+	health.ClockSkew:          {nodes: 3, cause: setClockBack},
 	health.DeletionsWaiting:   {nodes: 3, cause: expireWithoutQuorum},
 
 	health.DiskStalled:     {nodes: 3, probed: true, cause: hangDisk},

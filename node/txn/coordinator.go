@@ -37,6 +37,8 @@ type Coordinator struct {
 	// Of the call under way.
 	now Now
 	out Output
+	// measured caches the work of StateBytes.
+	measured measuredIDs
 }
 
 // live is what only the leader knows of a transactional id.

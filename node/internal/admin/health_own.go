@@ -41,6 +41,8 @@ func (s *Service) ownProblems(image *catalog.Image) (all []Problem) {
 	all = append(all, s.corruptRecords(image)...)
 	all = append(all, s.relayedLinks()...)
 	all = append(all, s.waitingDeletions()...)
+	all = append(all, s.broker.StateProblems(image)...)
+	all = append(all, s.broker.ClockProblems()...)
 	return append(all, health.OfCompactions(id, s.broker.StuckCompactions())...)
 }
 

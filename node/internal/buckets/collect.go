@@ -158,7 +158,7 @@ func (c *collector) dueDecisions(scope string, grace time.Duration) ([]*Decision
 			clear(c.pinned)
 		}
 	}
-	count, now := 0, clock.Wall()
+	count, now := 0, c.broker.Store.AgreedWall()
 	afterStart := copyguard.Grace{Period: grace, Uptime: c.service.uptime()}
 	return c.readDecisions(scope, func(name string, at time.Time) bool {
 		if now.Sub(at) < grace || c.pinned[name] {

@@ -35,6 +35,8 @@ type MemoryBudgets struct {
 	Relay int64
 	// KeyIndexes is for the key indexes of all ordered queues.
 	KeyIndexes int64
+	// FetchSessions is for the incremental fetch sessions, and Telemetry for the metrics that clients push.
+	FetchSessions, Telemetry int64
 }
 
 const (
@@ -76,6 +78,7 @@ func BudgetsFor(limit int64) MemoryBudgets {
 		compaction: share(16, 128<<20), Decompressed: share(4, 128<<20), Validations: share(32<<20, 256),
 		RemoteCache: growing(16, 256<<20), Uploads: growing(16, 64<<20), Tables: share(8, 256<<20),
 		Relay: growing(32, 64<<20), KeyIndexes: growing(16, 128<<20),
+		FetchSessions: share(16, 512<<20), Telemetry: share(32, 32<<20),
 	}
 	if n := share(1024, 1<<20); n > 0 {
 		b.chunk = 1 << (bits.Len64(uint64(n)) - 1)

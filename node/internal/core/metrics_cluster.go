@@ -38,6 +38,10 @@ func clusterMetrics(set *store.Set, o *store.Overview) []Metric {
 		CounterMetric("millrace_snapshots_installed_total", "Snapshots that local replicas installed from their leaders.", MetricCounter, n.Snapshots),
 		GaugeMetric("millrace_producer_state_entries", "Producer-partition pairs that the replicas here remember.", float64(set.ProducerEntries())),
 		CounterMetric("millrace_producer_state_evictions_total", "Producer-partition pairs that were evicted here because of millrace.producer.state.max.entries.", MetricCounter, n.Evicted),
+		stateMetric(set.StateBudget()),
+		CounterMetric("millrace_partition_state_refusals_total",
+			"Requests that were refused because the partitions' state is at its limit.",
+			MetricCounter, set.StateBudget().Refused),
 	}
 	lag := Metric{
 		Name: "millrace_replica_lag_entries", Kind: MetricGauge,

@@ -111,6 +111,8 @@ func (s *Settings) StoreOptions() store.Options {
 	if static.Set("broker.session.timeout.ms") {
 		o.TakeoverDelay = o.SessionTimeout
 	}
+	o.AdaptProducerLimit = !static.Set("millrace.producer.state.max.entries")
+	o.StateMemory = c.Memory / partitionStateDivisor
 	s.Budgets.limitStore(&o)
 	tasks.configureStore(&o)
 	o.AppendStreams = s.appendStreams()

@@ -1,7 +1,9 @@
 package groups
 
 import (
+	"millrace/internal/health"
 	"millrace/node/access"
+	"millrace/node/catalog"
 	"millrace/node/coordinator"
 	"millrace/node/group"
 	"millrace/node/host"
@@ -18,6 +20,7 @@ type Service struct {
 
 	broker       *core.Broker
 	coordinators *coordinator.Service[group.Request, group.Response]
+	budget       *coordinator.Budget
 	leaders      share.Leaders
 	createTopic  TopicCreator
 	holder       Holder
@@ -77,6 +80,9 @@ func New(b *core.Broker) *Service {
 		Start:   s.start,
 		Stop:    s.stop,
 		Metrics: s.metrics,
+		OwnProblems: func(*catalog.Image) []health.Problem {
+			return b.CoordinatorProblems(s.budget, core.OffsetsTopic, "groups")
+		},
 	}
 	return s
 }
@@ -88,8 +94,11 @@ func (s *Service) start() {
 	for i := range s.rebalances {
 		s.rebalances[i] = host.NewCounter(tasks)
 	}
-	s.coordinators = coordinator.Start(b.Host, b.Store, coordinator.Kind[group.Request, group.Response]{
+	s.budget = coordinator.NewBudget(b.Host.Tasks, b.Config.Memory/core.GroupStateDivisor)
+	h := b.Store.AgreedHost(b.Host)
+	s.coordinators = coordinator.Start(h, b.Store, coordinator.Kind[group.Request, group.Response]{
 		Name: "group", Topic: core.OffsetsTopic, New: s.newMachine, Refusal: group.ErrorResponse, MaxMessageBytes: b.MaxMessageBytes,
+		Budget: s.budget,
 	})
 	tasks.Go("node.group-lag", func() {
 		defer s.metered.Set(struct{}{})

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/group"
 	"millrace/node/host"
@@ -35,19 +34,23 @@ type LagReport struct {
 	Lags []PartitionLag
 	// Topics are the totals of Lags by group and topic.
 	Topics []TopicLag
-	// Readers are all groups, sorted by id.
+	// Readers are the measured groups, sorted by id.
 	Readers []group.Reader
 	// Lagging are the groups that have lag or may have, those with the most first.
 	Lagging []GroupLag
 	// omitted counts the partitions that were skipped. failed is set if a coordinator did not respond.
 	omitted int
 	failed  bool
+	// priority numbers the measured groups in the order in which they get series. The other groups have
+	// unmeasuredOffsets in unmeasuredTopics.
+	priority                            map[string]int
+	unmeasuredOffsets, unmeasuredTopics int
 	// host has the limits of the exported series.
 	host host.Host
 }
 
 // Incomplete reports whether groups or partitions are missing from the report.
-func (r *LagReport) Incomplete() bool { return r.omitted > 0 || r.failed }
+func (r *LagReport) Incomplete() bool { return r.omitted > 0 || r.unmeasuredOffsets > 0 || r.failed }
 
 // waiting says whether a partition has a record at or after the position of a group.
 type waiting int8
@@ -110,15 +113,6 @@ type lagPoint struct {
 	offset int64
 }
 
-// observe sends a request to each coordinator that this broker leads.
-func (s *Service) observe(q group.ObserveRequest) (answers []*host.Future[group.Response]) {
-	all := s.coordinators.Current()
-	for _, i := range s.ledCoordinators(all) {
-		answers = append(answers, all.Ask(i, &q))
-	}
-	return answers
-}
-
 func compareOffsets(a, b group.StoredOffset) int {
 	if a.Group != b.Group {
 		return cmp.Compare(a.Group, b.Group)
@@ -126,38 +120,14 @@ func compareOffsets(a, b group.StoredOffset) int {
 	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }
 
-// Round measures the lag of all groups whose coordinators this broker leads.
+// Round measures the lag of the groups whose coordinators this broker leads.
 func (m *LagMeter) Round() *LagReport {
 	b := m.service.broker
-	answers := m.service.observe(group.ObserveRequest{Most: lagOffsets, Readers: true})
 	r := &LagReport{host: b.Host}
 	began := b.Host.Clock.Now()
 	deadline := began.Add(lagTimeout)
-	counts := map[group.Counted]int{}
-	var offsets []group.StoredOffset
-	for _, f := range answers {
-		answer, _ := f.GetUntil(deadline)
-		seen, ok := answer.(*group.ObserveResponse)
-		if !ok || seen.Error != wire.ErrNone {
-			r.failed = true
-			continue
-		}
-		r.Readers = append(r.Readers, seen.Readers...)
-		for _, c := range seen.Counts {
-			counts[group.Counted{Type: c.Type, State: c.State}] += c.Groups
-		}
-		fits := min(lagOffsets-len(offsets), len(seen.Offsets))
-		offsets = append(offsets, seen.Offsets[:fits]...)
-		r.omitted += seen.Omitted + len(seen.Offsets) - fits
-	}
-	for c, n := range counts { //host:ordered they are sorted below
-		c.Groups = n
-		r.Counts = append(r.Counts, c)
-	}
-	slices.SortFunc(r.Counts, func(a, b group.Counted) int {
-		return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.State, b.State))
-	})
-	slices.SortFunc(r.Readers, func(a, b group.Reader) int { return cmp.Compare(a.Group, b.Group) })
+	request := group.ObserveRequest{Most: lagOffsets, Readers: true}
+	offsets := m.service.observeChosen(r, m.stalledTopics, request, deadline)
 	image := b.Store.Catalog()
 	uncommitted, omitted := m.uncommitted(image, r.Readers, offsets, lagOffsets-len(offsets))
 	offsets, r.omitted = append(offsets, uncommitted...), r.omitted+omitted
@@ -196,6 +166,8 @@ type leaderQuery struct {
 	node int32
 	ask  []store.PositionQuery
 	of   []int
+	// asked has the index in ask of each point, since groups at the same offset share a query.
+	asked map[lagPoint]int
 }
 
 // queries groups offsets by leader. It requests up to lagTimes uncached timestamps, starting where the last round stopped.
@@ -213,10 +185,15 @@ func (m *LagMeter) queries(r *lagRound, which []int) []*leaderQuery {
 			continue
 		}
 		if by[node] == nil {
-			by[node] = &leaderQuery{node: node}
+			by[node] = &leaderQuery{node: node, asked: map[lagPoint]int{}}
 			all = append(all, by[node])
 		}
-		point := r.points[at]
+		point, leader := r.points[at], by[node]
+		leader.of = append(leader.of, at)
+		if _, shared := leader.asked[point]; shared {
+			continue
+		}
+		leader.asked[point] = len(leader.ask)
 		q := store.PositionQuery{Topic: point.topic, Index: point.index, Offset: -1}
 		_, has := r.known[point]
 		if !has && point.offset >= 0 && r.times < lagTimes {
@@ -225,7 +202,7 @@ func (m *LagMeter) queries(r *lagRound, which []int) []*leaderQuery {
 				m.turn = at
 			}
 		}
-		by[node].ask, by[node].of = append(by[node].ask, q), append(by[node].of, at)
+		leader.ask = append(leader.ask, q)
 	}
 	slices.SortFunc(all, func(a, b *leaderQuery) int { return cmp.Compare(a.node, b.node) })
 	return all
@@ -277,8 +254,9 @@ func (m *LagMeter) ask(r *lagRound, which []int) (stale []int) {
 		if !ok {
 			continue
 		}
-		for i, at := range q.of {
-			answer, point := answers[i], r.points[at]
+		for _, at := range q.of {
+			point := r.points[at]
+			answer := answers[q.asked[point]]
 			l := &r.lags[at]
 			cached := lagTime{start: answer.Start, end: answer.End, millis: answer.Timestamp}
 			if time, has := r.known[point]; has && answer.Known {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"millrace/internal/limits"
-	"millrace/net/wire"
 	"millrace/node/group"
 	"millrace/node/internal/core"
 	"millrace/node/store"
@@ -39,26 +38,18 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 func (s *Service) PartitionMetrics() []core.Metric {
 	r := LagReport{host: s.broker.Host}
 	image, deadline := s.broker.Store.Catalog(), s.broker.Host.Clock.Now().Add(scrapeTimeout)
-	for _, f := range s.observe(group.ObserveRequest{Most: limits.ExportedOffsets.On(r.host)}) {
-		answer, _ := f.GetUntil(deadline)
-		seen, ok := answer.(*group.ObserveResponse)
-		if !ok || seen.Error != wire.ErrNone {
-			continue // an older offset would look like the reset of a counter
-		}
-		r.omitted += seen.Omitted
-		for _, o := range seen.Offsets {
-			if _, exists := image.Topic(o.Topic); exists {
-				r.Lags = append(r.Lags, PartitionLag{StoredOffset: o})
-			}
+	// A coordinator that does not respond is left out: an older offset would look like the reset of a counter.
+	for _, o := range s.observeChosen(&r, nil, group.ObserveRequest{Most: limits.ExportedOffsets.On(r.host)}, deadline) {
+		if _, exists := image.Topic(o.Topic); exists {
+			r.Lags = append(r.Lags, PartitionLag{StoredOffset: o})
 		}
 	}
-	slices.SortFunc(r.Lags, func(a, b PartitionLag) int { return compareOffsets(a.StoredOffset, b.StoredOffset) })
 	return r.offsetMetrics()
 }
 
 func (r *LagReport) offsetMetrics() []core.Metric {
 	offsets := gauge("millrace_group_partition_committed_offset", "On request: the offset that a group has committed in a partition.")
-	hidden := r.omitted
+	hidden := r.omitted + r.unmeasuredOffsets
 	for i := range r.Lags {
 		switch l := &r.Lags[i]; {
 		case l.Offset < 0:
@@ -80,7 +71,8 @@ func gauge(name, help string) core.Metric {
 
 func (r *LagReport) memberMetric() core.Metric {
 	members := gauge("millrace_group_members", "Members of a group.")
-	for _, g := range r.Readers[:min(len(r.Readers), limits.ExportedGroups.On(r.host))] {
+	readers := byPriority(r, r.Readers, func(g *group.Reader) string { return g.Group })
+	for _, g := range readers[:min(len(readers), limits.ExportedGroups.On(r.host))] {
 		members.Samples = append(members.Samples, core.Sample{Labels: [][2]string{{"group", g.Group}}, Value: float64(g.Members)})
 	}
 	return members
@@ -98,7 +90,9 @@ func (r *LagReport) topicMetrics() []core.Metric {
 		"Age of the oldest record that a group has not committed, divided by retention.ms; from 1 on it may be removed.")
 	removed := core.Metric{Name: "millrace_group_removed_records_total", Kind: core.MetricCounter,
 		Help: "Records that retention or DeleteRecords removed before a group had committed them."}
-	shown := r.Topics[:min(len(r.Topics), limits.ExportedOffsets.On(r.host))]
+	shown := byPriority(r, r.Topics, func(t *TopicLag) string { return t.Group })
+	shown = shown[:min(len(shown), limits.ExportedOffsets.On(r.host))]
+	hidden := len(r.Topics) - len(shown) + r.unmeasuredTopics
 	for _, t := range shown {
 		labels := [][2]string{{"group", t.Group}, {"topic", t.Topic}}
 		unknown.Append(labels, float64(t.Unknown))
@@ -110,25 +104,26 @@ func (r *LagReport) topicMetrics() []core.Metric {
 	}
 	return []core.Metric{
 		unknown, committed, idle, stalled, used, removed,
-		core.GaugeMetric("millrace_group_topics_hidden", "Pairs of group and topic that are not shown, since there are too many.", float64(len(r.Topics)-len(shown))),
+		core.GaugeMetric("millrace_group_topics_hidden", "Pairs of group and topic that are not shown, since there are too many.", float64(hidden)),
 	}
 }
 
 // Metrics returns the lag of each group, in total and by partition. It is limited to the first groups and partitions
-// by name, and millrace_group_lag_hidden counts the omitted partitions.
+// by priority, and millrace_group_lag_hidden counts the omitted partitions.
 func (r *LagReport) Metrics() []core.Metric {
 	records := gauge("millrace_group_lag_records", "Consumer lag of a group in records, over the partitions whose lag is known.")
 	seconds := gauge("millrace_group_lag_seconds", "Age of the oldest record that a group has not committed.")
 	eachRecords := gauge("millrace_group_partition_lag_records", "Consumer lag of a group in one partition, in records.")
 	eachSeconds := gauge("millrace_group_partition_lag_seconds", "Age of the oldest record of a partition that a group has not committed.")
-	hidden := r.omitted
+	hidden := r.omitted + r.unmeasuredOffsets
+	lags := byPriority(r, r.Lags, func(l *PartitionLag) string { return l.Group })
 	partitions := 0
-	for i := 0; i < len(r.Lags); {
+	for i := 0; i < len(lags); {
 		first := i
 		var sum int64
 		oldest, committed := -1.0, false
-		for ; i < len(r.Lags) && r.Lags[i].Group == r.Lags[first].Group; i++ {
-			l := &r.Lags[i]
+		for ; i < len(lags) && lags[i].Group == lags[first].Group; i++ {
+			l := &lags[i]
 			committed = committed || l.Offset >= 0
 			if l.Offset < 0 || l.Records() < 0 {
 				continue // it has no commit, or its leader did not respond
@@ -148,7 +143,7 @@ func (r *LagReport) Metrics() []core.Metric {
 		if !committed || len(records.Samples) == limits.ExportedGroups.On(r.host) {
 			continue
 		}
-		labels := [][2]string{{"group", r.Lags[first].Group}}
+		labels := [][2]string{{"group", lags[first].Group}}
 		records.Append(labels, float64(sum))
 		if oldest >= 0 {
 			seconds.Append(labels, oldest)

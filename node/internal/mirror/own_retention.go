@@ -204,7 +204,8 @@ func (f *fetcher) startByRule(c *cursor, rule keepRule, sourceStart int64) int64
 func (f *fetcher) retainedStart(log *partition.Log, rule keepRule) (start int64) {
 	v := log.View()
 	if rule.ms >= 0 {
-		start, _ = startAtTime(log, f.wall()-rule.ms) // the next attempt may find it in the cache of the remote storage
+		now := f.broker.Store.AgreedWall().UnixMilli()
+		start, _ = startAtTime(log, now-rule.ms) // the next attempt may find it in the cache of the remote storage
 	}
 	if rule.bytes >= 0 {
 		start = max(start, min(startForSize(piecesOf(v), rule.bytes), v.LastStable))

@@ -110,7 +110,7 @@ func (s *Service) fetchList(c *core.Request, q *wire.FetchRequest) (session *fet
 		if len(list) > maxPartitionsPerSession {
 			return nil, list, wire.ErrNone
 		}
-		if slot := s.sessions.take(c, len(list)); slot != nil {
+		if slot := s.sessions.take(c, sizeOf(list...)); slot != nil {
 			session = newFetchSession(slot, byID, list)
 			k.session = slot
 		}
@@ -144,10 +144,10 @@ func (s *Service) fetchList(c *core.Request, q *wire.FetchRequest) (session *fet
 	}
 	session.update(q)
 	session.epoch = nextEpoch(session.epoch)
-	n := len(session.byKey)
-	grown := int64(n) > session.slot.size.Load()
-	session.slot.touch(c.Now(), n)
-	if n == 0 || n > maxPartitionsPerSession || (grown && !s.sessions.grow(c, session.slot, n)) {
+	n, size := len(session.byKey), max(session.size, session.firstSize)
+	grown := int64(size) > session.slot.size.Load()
+	session.slot.touch(c.Now(), size)
+	if n == 0 || n > maxPartitionsPerSession || (grown && !s.sessions.grow(c, session.slot, size)) {
 		s.sessions.release(session) // the response has session id 0
 		return nil, sortByTurn(session.active), wire.ErrNone
 	}

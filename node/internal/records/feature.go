@@ -75,7 +75,8 @@ func (s *Service) start() {
 	s.admitsAll = !config.Layers{Static: b.Static}.Bool(config.AdmissionEnable)
 	s.configureReadPacing()
 	s.throttled, s.abandoned = host.NewCounter(b.Host.Tasks), host.NewCounter(b.Host.Tasks)
-	s.sessions = startSessionSlots(b.Host, int(b.Layers(b.Store.Catalog()).Int("max.incremental.fetch.session.cache.slots")))
+	slots := b.Layers(b.Store.Catalog()).Int("max.incremental.fetch.session.cache.slots")
+	s.sessions = startSessionSlots(b.Host, int(slots), b.Budgets.FetchSessions)
 }
 
 // LimitSessionPartitions overrides the limit on the partitions of all fetch sessions. It is for tests, and must be called before

@@ -43,6 +43,14 @@ type fetchKey struct {
 
 func (p *fetchPartition) key() fetchKey { return fetchKey{p.topic, p.id, p.index} }
 
+// sizeOf returns the memory of partitions in units of partitionBytes. Only an invalid topic name adds to it.
+func sizeOf(partitions ...*fetchPartition) (size int) {
+	for _, p := range partitions {
+		size += 1 + (len(p.topic)+partitionBytes/2)/partitionBytes
+	}
+	return size
+}
+
 // fetchSession is an incremental fetch session (KIP-227). Its slot owns it, except during a fetch.
 type fetchSession struct {
 	slot *sessionSlot
@@ -57,6 +65,9 @@ type fetchSession struct {
 	conditions fetchConditions
 	changed    host.Triggers
 	lastTurn   uint64
+	// size is the memory in units of partitionBytes. At least firstSize is charged, because the partitions of the
+	// first request share one allocation.
+	size, firstSize int
 }
 
 // The epochs of requests that continue no session.
@@ -101,6 +112,7 @@ func (p *fetchPartition) want(f *wire.FetchRequestPartition) {
 // newFetchSession returns a session of those partitions.
 func newFetchSession(slot *sessionSlot, byID bool, partitions []*fetchPartition) *fetchSession {
 	s := &fetchSession{slot: slot, epoch: nextEpoch(initialEpoch), byID: byID, byKey: make(map[fetchKey]*fetchPartition, len(partitions))}
+	s.firstSize = sizeOf(partitions...)
 	for _, p := range partitions {
 		if first := s.byKey[p.key()]; first != nil {
 			p.turn = first.turn
@@ -116,6 +128,7 @@ func newFetchSession(slot *sessionSlot, byID bool, partitions []*fetchPartition)
 func (s *fetchSession) add(p *fetchPartition) {
 	p.turn = s.nextTurn()
 	s.byKey[p.key()] = p
+	s.size += sizeOf(p)
 	s.active = append(s.active, p)
 }
 
@@ -148,6 +161,7 @@ func (s *fetchSession) update(q *wire.FetchRequest) {
 				s.activate(p)
 				p.unwatch()
 				delete(s.byKey, key)
+				s.size -= sizeOf(p)
 			}
 		}
 	}

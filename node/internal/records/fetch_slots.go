@@ -13,7 +13,7 @@ import (
 // sessionSlots limits the broker's incremental fetch sessions (KIP-227). Any connection can continue a session, one at a time;
 // its slot holds it between fetches. One task allocates the slots.
 //
-// The total number of partitions is limited too. A session that would exceed it is not created, or is closed, and the client
+// Their memory is limited too. A session that would exceed it is not created, or is closed, and the client
 // fetches without one. Abandoned sessions are evicted first. An evicted session counts until the fetch that uses it ends.
 type sessionSlots struct {
 	host          host.Host
@@ -60,16 +60,24 @@ type slotRequest struct {
 	end    int32
 }
 
-// maxSessionPartitions limits the partitions of all sessions, at about 450 bytes each.
-const maxSessionPartitions = 1_000_000
+const (
+	// defaultSessionBytes limits the memory of all sessions, unless the broker's memory limit lowers that.
+	defaultSessionBytes = 512 << 20
+	// partitionBytes is about the memory of a partition in a session. Sizes are counted in this unit.
+	partitionBytes = 512
+	// abandonedShare is the fraction of the limit that abandoned sessions may take. Few are ever continued, and some
+	// clients abandon one with each fetch.
+	abandonedShare = 32
+)
 
 // sessionStale is how long a session must have been idle, or have existed, before it can be evicted.
 const sessionStale = 2 * time.Minute
 
-func startSessionSlots(h host.Host, limit int) *sessionSlots {
+func startSessionSlots(h host.Host, limit int, bytes int64) *sessionSlots {
 	s := &sessionSlots{
-		host: h, limit: limit, maxPartitions: maxSessionPartitions, requests: host.NewQueue[slotRequest](h.Tasks, 256, nil),
-		count: host.NewCounter(h.Tasks), evictions: host.NewCounter(h.Tasks),
+		host: h, limit: limit, maxPartitions: int(cmp.Or(bytes, defaultSessionBytes) / partitionBytes),
+		requests: host.NewQueue[slotRequest](h.Tasks, 256, nil),
+		count:    host.NewCounter(h.Tasks), evictions: host.NewCounter(h.Tasks),
 	}
 	h.Tasks.Go("node.fetch-sessions", s.run)
 	return s
@@ -155,8 +163,9 @@ type slotTable struct {
 func (s *sessionSlots) run() {
 	t := &slotTable{sessionSlots: s, slots: make(map[int32]*sessionSlot)}
 	var requests []slotRequest
+	nextTrim := host.Never
 	for more := true; more; {
-		requests, more = s.requests.Take(requests[:0])
+		requests, more = s.requests.TakeUntil(requests[:0], nextTrim)
 		for _, r := range requests {
 			switch {
 			case r.gone != nil:
@@ -164,6 +173,7 @@ func (s *sessionSlots) run() {
 				t.credit(r.gone)
 			case r.left != nil:
 				r.left.left = true
+				nextTrim = t.trimAbandoned()
 			case r.find != 0:
 				slot := t.slots[r.find]
 				if slot != nil && slot.owner != r.owner {
@@ -182,6 +192,9 @@ func (s *sessionSlots) run() {
 			}
 		}
 		clear(requests)
+		if s.host.Clock.Now() >= nextTrim {
+			nextTrim = t.trimAbandoned()
+		}
 	}
 }
 
@@ -205,11 +218,43 @@ func (t *slotTable) credit(slot *sessionSlot) {
 	slot.charged = 0
 }
 
-// oldestAbandoned returns the least recently used abandoned session, or nil.
+// trimAbandoned evicts the abandoned sessions that are stale, and the oldest ones beyond their share. It returns when
+// to call it again.
+func (t *slotTable) trimAbandoned() host.Instant {
+	var abandoned []*sessionSlot
+	for _, slot := range t.slots { //host:ordered they are sorted below
+		if slot.left {
+			abandoned = append(abandoned, slot)
+		}
+	}
+	slices.SortFunc(abandoned, func(a, b *sessionSlot) int {
+		return cmp.Or(cmp.Compare(b.used.Peek(), a.used.Peek()), cmp.Compare(a.id, b.id))
+	})
+	now, next, kept := t.host.Clock.Now(), host.Never, 0
+	for _, slot := range abandoned {
+		if slot.stale(now) || kept > t.maxPartitions/abandonedShare {
+			t.drop(slot)
+			t.evictions.Add(1)
+			continue
+		}
+		kept += slot.charged
+		next = now.Add(sessionStale / 2)
+	}
+	return next
+}
+
+func (s *sessionSlot) stale(now host.Instant) bool {
+	return now.Sub(host.Instant(s.used.Peek())) > sessionStale
+}
+
+// oldestAbandoned returns the least recently used session that is abandoned or stale, or nil.
 func (t *slotTable) oldestAbandoned() *sessionSlot {
 	var oldest *sessionSlot
+	now := t.host.Clock.Now()
 	for _, id := range slices.Sorted(maps.Keys(t.slots)) {
-		if slot := t.slots[id]; slot.left && (oldest == nil || slot.used.Load() < oldest.used.Load()) {
+		slot := t.slots[id]
+		dead := slot.left || slot.stale(now)
+		if dead && (oldest == nil || slot.used.Load() < oldest.used.Load()) {
 			oldest = slot
 		}
 	}
@@ -227,7 +272,7 @@ func (t *slotTable) enlarge(slot *sessionSlot, size int) *sessionSlot {
 	return slot
 }
 
-// evictFor evicts abandoned sessions until that many more partitions and sessions fit.
+// evictFor evicts abandoned and stale sessions until that many more partitions and sessions fit.
 func (t *slotTable) evictFor(partitions, sessions int) {
 	for t.partitions+partitions > t.maxPartitions || len(t.slots)+sessions > t.limit {
 		slot := t.oldestAbandoned()

@@ -3,6 +3,7 @@ package routing
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"millrace/node/catalog"
 	"millrace/node/config"
@@ -69,9 +70,19 @@ func (s *Service) init() error {
 	options := b.RelayOptions()
 	options.Bucket, options.Allowed, options.Ask = bucket, s.allowed(s.buckets.ReadOnly()), s.ask
 	options.SpreadNames = func() bool { return b.Store.Level() >= level.Nine }
-	b.Relay = relay.New(b.Host, options)
+	h := b.Host
+	h.Clock = relayClock{h.Clock, b}
+	b.Relay = relay.New(h, options)
 	return nil
 }
+
+// relayClock is the clock of store.Set.AgreedHost for the relay, which is created before the store.
+type relayClock struct {
+	host.Clock
+	broker *core.Broker
+}
+
+func (c relayClock) Wall() time.Time { return c.broker.Store.AgreedWall() }
 
 // allowed returns relay.Options.Allowed. The bucket of tiered storage is used only while the cluster owns it.
 func (s *Service) allowed(readOnly bool) func() error {

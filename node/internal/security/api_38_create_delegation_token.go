@@ -52,7 +52,7 @@ func (s *Service) createDelegationToken(c *core.Request, q *wire.CreateDelegatio
 		a.ErrorCode = wire.ErrUnknownServerError
 		return a
 	}
-	command := catalog.SetToken{Token: t, New: true, Now: now}
+	command := catalog.SetToken{Token: t, New: true, Now: s.broker.Store.AgreedWall().UnixMilli()}
 	if t.Owner == t.Requester {
 		a.ErrorCode = changeToken(c, command)
 	} else {

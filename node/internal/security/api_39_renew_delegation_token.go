@@ -23,7 +23,8 @@ func (s *Service) renewDelegationToken(c *core.Request, q *wire.RenewDelegationT
 		return a
 	}
 	t.Expires = min(t.Greatest, after(now, shorter(s.tokenTime("expiry.time.ms"), q.RenewPeriodMs)))
-	if a.ErrorCode = changeToken(c, catalog.SetToken{Token: t, Now: now}); a.ErrorCode == wire.ErrNone {
+	command := catalog.SetToken{Token: t, Now: s.broker.Store.AgreedWall().UnixMilli()}
+	if a.ErrorCode = changeToken(c, command); a.ErrorCode == wire.ErrNone {
 		a.ExpiryTimestampMs = t.Expires
 	}
 	return a

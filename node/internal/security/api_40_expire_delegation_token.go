@@ -24,7 +24,8 @@ func (s *Service) expireDelegationToken(c *core.Request, q *wire.ExpireDelegatio
 		return a
 	}
 	t.Expires = min(t.Greatest, after(now, max(0, q.ExpiryTimePeriodMs)))
-	if a.ErrorCode = changeToken(c, catalog.SetToken{Token: t, Remove: remove, Now: now}); a.ErrorCode == wire.ErrNone {
+	command := catalog.SetToken{Token: t, Remove: remove, Now: s.broker.Store.AgreedWall().UnixMilli()}
+	if a.ErrorCode = changeToken(c, command); a.ErrorCode == wire.ErrNone {
 		a.ExpiryTimestampMs = t.Expires
 	}
 	return a

@@ -107,7 +107,7 @@ func (s *Service) LogOut(l *Login) error {
 		if err != nil {
 			return err
 		}
-		command, err := logoutCommand(image, l, b.Host.Clock.Wall())
+		command, err := logoutCommand(image, l, b.Store.AgreedWall())
 		if err != nil {
 			return err
 		}

@@ -185,7 +185,7 @@ func (s *Service) static() config.Layers { return config.Layers{Static: s.broker
 
 func (s *Service) now() host.Instant { return s.broker.Host.Clock.Now() }
 
-func (s *Service) wall() int64 { return s.broker.Host.Clock.Wall().UnixMilli() }
+func (s *Service) wall() int64 { return s.broker.Store.AgreedWall().UnixMilli() }
 
 func (s *Service) compute(name string, cost int, work func()) {
 	s.cores.Acquire()
@@ -209,7 +209,10 @@ func (s *Service) identifier(topic string) iceberg.Identifier {
 // env returns the environment for one task.
 func (s *Service) env() commit.Env {
 	b := &s.backend
-	e := commit.Env{Host: s.broker.Host, Catalog: b.Catalog, Bucket: s.bucket, URL: b.URL, Files: b.Files, Timeout: requestTimeout}
+	e := commit.Env{
+		Host: s.broker.Store.AgreedHost(s.broker.Host), Catalog: b.Catalog, Bucket: s.bucket, URL: b.URL,
+		Files: b.Files, Timeout: requestTimeout,
+	}
 	if e.Catalog == nil {
 		e.Catalog = &builtinCatalog{Service: s}
 	}

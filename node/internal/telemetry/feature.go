@@ -29,6 +29,7 @@ type Service struct {
 // New returns the feature for a broker.
 func New(b *core.Broker) *Service {
 	s := &Service{broker: b, connections: core.NewClientState[connection](b)}
+	s.table.budget = int(b.Budgets.Telemetry)
 	s.Feature = core.Feature{
 		Name: "telemetry", Init: s.init, Metrics: s.metrics, ClientClosed: s.clientClosed,
 		Routes: []core.Route{

@@ -1,6 +1,7 @@
 package telemetry
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -54,10 +55,12 @@ type report struct {
 type table struct {
 	instances     ordered.Map[ordered.String, *instance]
 	series, bytes int
-	nextSweep     host.Instant
-	pushes        int64
-	rejected      map[wire.ErrorCode]int64
-	dropped       drops
+	// budget, unless it is 0, replaces maxSeriesBytes.
+	budget    int
+	nextSweep host.Instant
+	pushes    int64
+	rejected  map[wire.ErrorCode]int64
+	dropped   drops
 }
 
 func instanceKey(id wire.UUID) ordered.String { return ordered.String(id[:]) }
@@ -140,7 +143,8 @@ func (t *table) store(i *instance, r *report) {
 	r.accumulate(i.report)
 	t.setReport(i, nil)
 	kept := 0
-	for ; kept < len(r.series) && t.series+kept < maxSeries && t.bytes+r.bytes+r.series[kept].size() <= maxSeriesBytes; kept++ {
+	budget := cmp.Or(t.budget, maxSeriesBytes)
+	for ; kept < len(r.series) && t.series+kept < maxSeries && t.bytes+r.bytes+r.series[kept].size() <= budget; kept++ {
 		r.bytes += r.series[kept].size()
 	}
 	t.dropped[brokerLimit] += int64(len(r.series) - kept)

@@ -24,6 +24,7 @@ type Service struct {
 	broker       *core.Broker
 	groups       *groups.Service
 	coordinators *coordinator.Service[txn.Request, txn.Response]
+	budget       *coordinator.Budget
 	producerIDs  producerIDs
 	// sending counts the tasks that deliver markers to partitions.
 	sending *host.Counter
@@ -102,9 +103,12 @@ func (s *Service) start() {
 	for i := range s.ended {
 		s.ended[i] = host.NewCounter(b.Host.Tasks)
 	}
-	s.coordinators = coordinator.Start(b.Host, b.Store, coordinator.Kind[txn.Request, txn.Response]{
+	s.budget = coordinator.NewBudget(b.Host.Tasks, b.Config.Memory/core.TransactionStateDivisor)
+	h := b.Store.AgreedHost(b.Host)
+	s.coordinators = coordinator.Start(h, b.Store, coordinator.Kind[txn.Request, txn.Response]{
 		Name: "transaction", Topic: core.TransactionsTopic, New: s.newMachine, Refusal: txn.Refusal, Prove: txn.Response.Final,
 		MaxMessageBytes: b.MaxMessageBytes,
+		Budget:          s.budget,
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"millrace/internal/health"
 	"millrace/node/catalog"
+	"millrace/node/internal/core"
 )
 
 // ownProblems reports the tears that this broker's coordinators have found, and their oldest transaction if it has been open
@@ -18,8 +19,8 @@ func (s *Service) ownProblems(*catalog.Image) (all []health.Problem) {
 		all = append(all, p)
 	}
 	started := time.UnixMilli(seen.Oldest)
-	if age := clock.Wall().Sub(started); seen.Oldest >= 0 && age >= health.LongTransactionAge {
+	if age := s.broker.Store.AgreedWall().Sub(started); seen.Oldest >= 0 && age >= health.LongTransactionAge {
 		all = append(all, health.OfLongTransaction(seen.OldestID, started, age))
 	}
-	return all
+	return append(all, s.broker.CoordinatorProblems(s.budget, core.TransactionsTopic, "transactional ids")...)
 }

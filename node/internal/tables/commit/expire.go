@@ -46,7 +46,8 @@ func (t *Table) expire(s *State, m Maintenance, work *Work) error {
 		return nil
 	}
 	nowMs := t.env.Host.Clock.Wall().UnixMilli()
-	due := dueSnapshots(s.Metadata, nowMs, retention, hold{t.inherited, m.Grace})
+	dated := t.future.redate(s.Metadata, nowMs, t.env.Host.Clock.Now())
+	due := dueSnapshots(dated, nowMs, retention, hold{t.inherited, m.Grace})
 	if len(due) == 0 || !m.confirmed() {
 		return nil
 	}

@@ -48,6 +48,7 @@ type Table struct {
 	// listed has the live files of an upsert table, by the URL of their manifest.
 	listed    map[string][]LiveFile
 	rowSearch rowSearch
+	future    futureSnapshots
 	// firstJob is where the next Maintain starts.
 	firstJob int
 	// inherited is set by the first Load.

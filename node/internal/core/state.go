@@ -1,0 +1,85 @@
+package core
+
+import (
+	"fmt"
+	"time"
+
+	"millrace/internal/health"
+	"millrace/node/catalog"
+	"millrace/node/coordinator"
+	"millrace/node/shard"
+)
+
+// The state of partitions, groups and transactional ids may take these fractions of the memory limit, however large
+// that is.
+const (
+	partitionStateDivisor   = 4
+	GroupStateDivisor       = 4
+	TransactionStateDivisor = 16
+)
+
+// stateWarning is the usage of a state's budget from which health warns.
+const stateWarning = 0.6
+
+// StateProblems reports that the state of this broker's partitions approaches its limit.
+func (b *Broker) StateProblems(image *catalog.Image) []health.Problem {
+	budget, id := b.Store.StateBudget(), b.Config.NodeID
+	used := budget.TotalUsed()
+	if used < stateWarning {
+		return nil
+	}
+	largest, subject := b.Store.LargestState(), health.OnBroker(id)
+	resource := "WAL"
+	if budget.LimitedByMemory(largest.Kind) {
+		resource = "memory"
+	}
+	message := fmt.Sprintf("the state of the partitions on broker %d takes %.0f%% of what its %s allows, mainly for %v",
+		id, 100*used, resource, largest.Kind)
+	if t, stored := image.StoredTopic(largest.Partition.Topic); stored {
+		subject.Topic = t.Name
+		message += fmt.Sprintf("; %s-%d has the most (%.0f%%)", t.Name, largest.Partition.Index, 100*largest.Used)
+	}
+	if largest.Refusing {
+		message += ", and refuses more while this broker leads it"
+	}
+	return []health.Problem{health.StateFilling.Problem(subject, message)}
+}
+
+// CoordinatorProblems reports that the coordinators of an internal topic approach their memory limit.
+func (b *Broker) CoordinatorProblems(budget *coordinator.Budget, topic, state string) []health.Problem {
+	used, id := budget.Used(), b.Config.NodeID
+	if used < stateWarning {
+		return nil
+	}
+	message := fmt.Sprintf("the %s on broker %d take %.0f%% of their memory", state, id, 100*used)
+	if used >= 1 {
+		message += ", so it refuses new ones"
+	}
+	return []health.Problem{health.CoordinatorFilling.Problem(health.Subject{Broker: &id, Topic: topic}, message)}
+}
+
+// ClockProblems reports that this broker's clock differs from those of the voters.
+func (b *Broker) ClockProblems() []health.Problem {
+	skew, id := b.Store.ClockSkew().Round(time.Second), b.Config.NodeID
+	if skew == 0 {
+		return nil
+	}
+	direction := "ahead of"
+	if skew < 0 {
+		direction = "behind"
+	}
+	message := fmt.Sprintf("the clock of broker %d is %v %s those of other brokers", id, skew.Abs(), direction)
+	if b.Host.Clock.Wall().Sub(b.Store.AgreedWall()) > time.Minute {
+		message += ", so it deletes by the time of the voters' majority"
+	}
+	return []health.Problem{health.ClockSkew.Problem(health.OnBroker(id), message)}
+}
+
+func stateMetric(budget *shard.StateBudget) Metric {
+	m := Metric{Name: "millrace_partition_state_used_ratio", Kind: MetricGauge,
+		Help: "Share of the limit on the partitions' state that is in use, by kind of state."}
+	for k := range shard.StateKinds {
+		m.Sample(budget.Used(k), "kind", k.String())
+	}
+	return m
+}

@@ -1,0 +1,25 @@
+package txn
+
+// idBytes is about the memory of a transactional id without an open transaction, apart from its name.
+const idBytes = 512
+
+// measuredIDs is the number of transactional ids and the length of their names, as of the last count.
+type measuredIDs struct{ ids, nameBytes int }
+
+// StateBytes estimates the coordinator's memory. It reads all names only when their number has changed by an eighth.
+func (c *Coordinator) StateBytes() int64 {
+	n, m := len(c.known), &c.measured
+	if max(n-m.ids, m.ids-n) > m.ids/8 {
+		*m = measuredIDs{ids: n}
+		for id := range c.known { //host:ordered a sum
+			m.nameBytes += len(id)
+		}
+	}
+	return int64(n)*idBytes + int64(m.nameBytes)
+}
+
+// Creates reports whether a request would add a transactional id.
+func (c *Coordinator) Creates(r Request) bool {
+	q, initializes := r.(*InitRequest)
+	return initializes && c.known[q.ID] == nil
+}
