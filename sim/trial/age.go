@@ -3,7 +3,6 @@ package trial
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"millrace/internal/limits"
@@ -38,6 +37,7 @@ var oldLimits = map[string]int{
 	limits.HistorySpans.Name:    4,
 	limits.ExportedGroups.Name:  oldSeries,
 	limits.ExportedOffsets.Name: oldSeries,
+	limits.MinStateBytes.Name:   oldWALBytes / 2,
 }
 
 // oldCluster is the workload of Plan.Age: a sequential script on a cluster of its own. It runs after all other nodes
@@ -92,7 +92,7 @@ func (t *trial) finish() {
 func (x *oldCluster) run() {
 	for _, step := range []func(){
 		x.startBrokers, x.createPartitions, x.compareCosts, x.checkSeries, x.copyLargePartition, x.reassignBallast,
-		x.cutPower, x.skipDays,
+		x.cutPower, x.skipDays, x.runCycles,
 	} {
 		if !x.ended() {
 			step()
@@ -197,12 +197,8 @@ func (x *oldCluster) violate(check *checks.Check, format string, args ...any) {
 	}
 }
 
-const (
-	// oldTimeout limits a step. It allows for a broker's session timeout, and for the longest copy.
-	oldTimeout = 30 * time.Second
-	// defectPatience is how long a step must have failed before a known defect may explain that.
-	defectPatience = 2 * time.Second
-)
+// oldTimeout limits a step. It allows for a broker's session timeout, and for the longest copy.
+const oldTimeout = 30 * time.Second
 
 // await repeats an attempt until it succeeds (A4). An error that has a check of its own fails the run at once. Once the
 // script has ended, await does nothing, so that steps need no error checks between them.
@@ -216,20 +212,6 @@ func (x *oldCluster) await(what string, attempt func() error) {
 		x.t.host.Log.Debug("age: "+what, "error", err)
 		if checks.Of(err) != nil || waited > oldTimeout {
 			x.violate(checks.A4, "%s, after %v: %w", what, waited, err)
-		} else if waited > defectPatience {
-			x.stopped = x.exempt(checks.ExemptStateFillsWAL, x.stateFillsWAL())
 		}
 	}
-}
-
-func (x *oldCluster) stateFillsWAL() bool {
-	return x.producerBytes() > oldWALBytes/2 && slices.ContainsFunc(x.site.own, func(b *broker) bool {
-		bytes := 0
-		for _, name := range b.node.Files() {
-			if strings.HasSuffix(name, ".wal") {
-				bytes += len(b.node.Contents(name))
-			}
-		}
-		return bytes >= oldWALBytes
-	})
 }

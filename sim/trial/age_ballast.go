@@ -87,8 +87,11 @@ func addProducers(x *oldCluster, total int) {
 			h := batch.Header{LeaderEpoch: -1, ProducerID: firstID + int64(x.items)}
 			batches[i] = x.encode(h, fmt.Sprint(x.items), 0)
 		}
-		x.produce(x.aged, batches...)
+		if !x.offer(x.aged, batches...) {
+			x.outlastStateLimit()
+		}
 	}
+	x.checkProducerLimit()
 }
 
 func addAbortedTransaction(x *oldCluster) {

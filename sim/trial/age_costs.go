@@ -34,12 +34,9 @@ func (s spending) readBy(tasks ...string) (sum int64) {
 
 // stageCost is what one stage of the script has cost.
 type stageCost struct {
-	stage       string
-	spent       spending
-	checkpoints int
+	stage string
+	spent spending
 }
-
-const stageFetch = "a fetch"
 
 // comparedCosts lists the resources of check A2. An amount below floor counts as floor: small amounts vary by more than
 // a factor of two with the timing, and with the positions in files.
@@ -71,30 +68,21 @@ func (x *oldCluster) compareCosts() {
 }
 
 // forgivenCost returns the part of a cost that may grow with the ballast.
-func (x *oldCluster) forgivenCost(c stageCost, r resource) (amount int64) {
-	forgive := func(e *checks.Exemption, n int64) {
-		if x.exempt(e, n > 0) {
-			amount += n
-		}
+func (x *oldCluster) forgivenCost(c stageCost, r resource) int64 {
+	state := min(x.producerBytes(), oldWALBytes/2)
+	if r == spentWALBytes && x.exempt(checks.ExemptRelocatedState, state > oldWALBytes/16) {
+		const replicas, accesses = 3, 2 // a read and a write
+		return replicas * accesses * state
 	}
-	rewritten := int64(c.checkpoints) * x.producerBytes()
-	switch r {
-	case spentWALBytes:
-		// The WAL zeroes new files, and may read and copy a record to free an old one.
-		const accesses = 4
-		forgive(checks.ExemptRewrittenState, accesses*rewritten)
-	case spentSyncs:
-		const syncsPerFile = 3
-		forgive(checks.ExemptRewrittenState, syncsPerFile*rewritten/oldWALFileBytes)
-	case spentReadBytes:
-		recovered := min(c.spent.readBy("main"), oldBrokers*oldWALBytes)
-		forgive(checks.ExemptLoadedState, recovered+c.spent.readBy("node.group.0", "node.transaction.0"))
-		forgive(checks.ExemptLagReads, c.spent.readBy("node.group-lag"))
-		if c.stage == stageFetch && x.ballast.name == ballastCompacted {
-			forgive(checks.ExemptVerifiedSegments, x.aged.bytes)
-		}
+	if r != spentReadBytes {
+		return 0
 	}
-	return amount
+	recovered := min(c.spent.readBy("main"), oldBrokers*oldWALBytes)
+	loaded := recovered + c.spent.readBy("node.group.0", "node.transaction.0")
+	if !x.exempt(checks.ExemptLoadedState, loaded > 0) {
+		return 0
+	}
+	return loaded
 }
 
 // measureScript measures its stages separately, so that an expensive one does not hide the growth of another.
@@ -102,7 +90,7 @@ func (x *oldCluster) measureScript() []stageCost {
 	return []stageCost{
 		x.measure("writes", x.writeRounds),
 		x.measure("a rolling restart", x.restartEach),
-		x.measure(stageFetch, func() {
+		x.measure("a fetch", func() {
 			x.atLeader(x.aged, "fetch", func(*broker) error { return x.fetchOne(x.aged, x.plan.Offset) })
 		}),
 	}
@@ -110,11 +98,11 @@ func (x *oldCluster) measureScript() []stageCost {
 
 func (x *oldCluster) measure(stage string, run func()) stageCost {
 	x.sleep(time.Second) // until the work of the previous step has ended
-	spent, before := spending{}, x.checkpoints()
+	spent := spending{}
 	x.t.spending = spent
 	run()
 	x.t.spending = nil
-	return stageCost{stage, spent, x.checkpoints() - before}
+	return stageCost{stage, spent}
 }
 
 // writeRounds writes enough for several checkpoints, of which the ballast's partition gets very little.
@@ -151,11 +139,4 @@ func (x *oldCluster) stop(b *broker) {
 	if !x.ended() && b.stop() {
 		b.node.Crash(sim.Kill)
 	}
-}
-
-func (x *oldCluster) checkpoints() (n int) {
-	for _, b := range x.site.own {
-		n += b.node.Syncs()
-	}
-	return n
 }

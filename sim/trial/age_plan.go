@@ -35,6 +35,8 @@ type AgePlan struct {
 	Throttled bool `json:",omitempty"`
 	// Skips are the periods that pass while all nodes are paused.
 	Skips []time.Duration `json:",omitempty"`
+	// Cycles ends the script with the cycles of check R3.
+	Cycles bool `json:",omitempty"`
 	// Strict names exemptions of the old cluster that do not apply, so that a known defect fails the run.
 	Strict []string `json:",omitempty"`
 }
@@ -54,6 +56,7 @@ func addAge(d *sim.Draws, p *Plan) {
 		// The sums are just below and above one day and one week.
 		Skips: []time.Duration{23 * time.Hour, 2 * time.Hour, 5*day + 18*time.Hour, day, 400 * day},
 	}
+	p.Age.Cycles = d.Chance(0.25)
 }
 
 func validateAge(p *Plan) error {
@@ -90,6 +93,7 @@ func lessAge(p *Plan) []*Plan {
 	}
 	return variants(p, []func(*Plan){
 		func(p *Plan) { p.Age = nil },
+		func(p *Plan) { p.Age.Cycles = false },
 		func(p *Plan) { p.Age.Skips = nil },
 		func(p *Plan) { p.Age.Amount = 0 },
 		func(p *Plan) { p.Age.Offset = 0 },

@@ -148,13 +148,14 @@ func (x *oldCluster) send(addr string, p *oldPartition, batches ...oldBatch) err
 	q.Acks, q.TimeoutMs = -1, 1000
 	q.TopicData = append(q.TopicData, topic)
 	return request(x.c, addr, q, func(a *wire.ProduceResponse) error {
+		var failure error
 		for i, result := range a.Responses[0].PartitionResponses {
 			key, known := batches[i].key, p.keys[result.BaseOffset]
 			switch {
 			case result.ErrorCode == wire.ErrOutOfOrderSequenceNumber:
 				return checks.A5.Errorf("%q: %w", key, result.ErrorCode)
 			case result.ErrorCode != wire.ErrNone:
-				return result.ErrorCode
+				failure = cmp.Or(failure, result.ErrorCode.Err())
 			case known == "":
 				p.keys[result.BaseOffset] = key
 				p.bytes += int64(len(batches[i].encoded))
@@ -162,7 +163,7 @@ func (x *oldCluster) send(addr string, p *oldPartition, batches ...oldBatch) err
 				return checks.A5.Errorf("%q and %q both got offset %d", known, key, result.BaseOffset)
 			}
 		}
-		return nil
+		return failure
 	})
 }
 

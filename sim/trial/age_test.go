@@ -52,11 +52,8 @@ func TestOldClustersFindKnownDefects(t *testing.T) {
 	}{
 		{checks.ExemptSealedTail, AgePlan{Ballast: ballastProducers}},
 		{checks.ExemptSealedState, AgePlan{Ballast: ballastProducers, Amount: producers[0]}},
-		{checks.ExemptRewrittenState, AgePlan{Ballast: ballastProducers, Amount: 5000}},
-		{checks.ExemptVerifiedSegments, AgePlan{Ballast: ballastCompacted, Amount: 200}},
 		{checks.ExemptRepairAfterCopy, AgePlan{Ballast: ballastProducers}},
 		{checks.ExemptStateExceedsFrame, AgePlan{Ballast: ballastProducers, Amount: producers[1]}},
-		{checks.ExemptStateFillsWAL, AgePlan{Ballast: ballastProducers, Amount: producers[2]}},
 		{checks.ExemptExhaustedEpoch, AgePlan{Ballast: ballastProducers, LeaderEpoch: exhaustedEpoch}},
 	} {
 		t.Run(c.exemption.Name, func(t *testing.T) {

@@ -33,6 +33,7 @@ func (x *oldCluster) skipDays() {
 	x.commit(p.topic, p)
 	x.initTransactor(p.topic)
 	last := w.Now()
+	x.checkWrongClock(p)
 	for _, d := range x.plan.Skips {
 		scrubs := x.scrubs()
 		x.skip(d)

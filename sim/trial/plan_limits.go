@@ -23,6 +23,8 @@ func drawLoweredLimits(d *sim.Draws, p *Plan) {
 		limits.Leaderships.Name:  int(d.Between(4, 8)),
 		limits.HistorySpans.Name: int(d.Between(4, 8)),
 	}
+	p.Limits[limits.WholeCheckpointBytes.Name] = int(d.Skewed(16, 512))
+	p.Limits[limits.VerifiedBytes.Name] = int(d.Skewed(1<<10, 16<<10))
 }
 
 func validateLimits(p *Plan) error {

@@ -23,6 +23,15 @@ var (
 	A7 = define("A7", Groups,
 		"the lag metrics stay within their limits, and count the series that they omit",
 		"scrapes grow without limit, or alerts miss groups unnoticed")
+	A8 = define("A8", Progress,
+		"producer state stays within its limit, and only a partition with much of it refuses new producers",
+		"one application's short-lived producers stop other topics")
+	A9 = define("A9", Records,
+		"one broker whose clock is a year ahead deletes nothing early",
+		"a wrong clock empties topics, and discards offsets")
+	R3 = define("R3", Rest,
+		"collections, series, files and objects stop growing over cycles of creating, using and deleting",
+		"a long-running cluster leaks memory or storage")
 )
 
 // The exemptions of an old cluster.
@@ -33,25 +42,16 @@ var (
 	ExemptSealedState = forgive("sealed-state", A1,
 		"A partition's producer state may be sent once to each new replica while it is sealed.",
 		defect("A reassignment transfers all producer state while writes are stopped."))
-	ExemptRewrittenState = forgive("rewritten-state", A2,
-		"Each checkpoint may write a partition's producer state to the WAL again.",
-		defect("Every checkpoint rewrites all state of each partition that was written to."))
-	ExemptVerifiedSegments = forgive("verified-segments", A2,
-		"The first fetch after a restart may read a compacted segment once.",
-		defect("After a restart, a fetch reads whole compacted segments."))
 	ExemptLoadedState = forgive("loaded-state", A2,
 		"A starting broker may read its WAL, and a new coordinator its partition.",
 		limit("sizing.md#costs-that-grow-with-age",
 			"A starting broker reads its whole WAL, and a new coordinator its whole partition"))
-	ExemptLagReads = forgive("lag-reads", A2,
-		"The measurement of consumer lag may read more with more groups.",
-		defect("A new coordinator reads the log once for each group with lag."))
+	ExemptRelocatedState = forgive("relocated-state", A2,
+		"Each replica may copy its producer state once in a stage, if that takes over a sixteenth of the WAL.",
+		limit("sizing.md#costs-that-grow-with-age", "The WAL copies all state once each time that it reuses its files"))
 	ExemptRepairAfterCopy = forgive("repair-after-copy", A3,
 		"A replica may also wait for the duration of an unthrottled copy.",
 		defect("A large copy keeps a restarted broker out of the ISRs of other topics."))
-	ExemptStateFillsWAL = forgive("state-fills-wal", A4,
-		"The run ends if requests fail while a WAL is full, and producer state takes over half of it.",
-		defect("State that fills the WAL stops the broker, also after a restart."))
 	ExemptStateExceedsFrame = forgive("state-exceeds-frame", A4,
 		"The run ends if the producer state of a partition that is being reassigned has exceeded a frame.",
 		defect("A partition with over 128 MiB of producer state cannot be reassigned."))
