@@ -6,6 +6,7 @@
 //	bench floor                            the minimum cost of this machine's kernel and disk
 //	bench failover                         the longest gap between acknowledgements when the leader of three nodes fails
 //	bench rack-loss                        sixty brokers: their cost at rest, and the loss of a rack under a checked load
+//	bench age                              one load beside up to a million producers, and other unused state
 //	bench idle                             the cost of 10,000 idle connections
 //	bench bombs                            memory use under decompression bombs from many connections
 //	bench many-topics                      10,000 topics on one node: memory and restarts
