@@ -14,9 +14,9 @@ type producersPatch struct {
 	pages       []producerPage
 }
 
-// diffProducers returns the patches that turn previous into current, each of about maxBytes at most. It decodes only
+// producerPatches returns the patches that turn previous into current, each of about maxBytes at most. It decodes only
 // the pages next to a change.
-func diffProducers(previous, current ProducersImage, maxBytes int) (patches []producersPatch) {
+func producerPatches(previous, current ProducersImage, maxBytes int) (patches []producersPatch) {
 	old, pages := previous.pages, current.pages
 	var shared *producerPage // the last page that both have
 	for {

@@ -56,7 +56,7 @@ func DiffState(previous, current *StateImage, chunkBytes int) *StateDiff {
 		d.Bytes += bytes
 		return c
 	}
-	for _, p := range diffProducers(previous.Producers, current.Producers, chunkBytes) {
+	for _, p := range producerPatches(previous.Producers, current.Producers, chunkBytes) {
 		c := reserve(p.size())
 		c.producers = append(c.producers, p)
 	}

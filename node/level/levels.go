@@ -102,7 +102,10 @@ var brings = [Newest + 1][]string{
 		"warnings of upsert tables about missing columns, and about rows that a snapshot did not repeat",
 	},
 	Eleven: {
+		"reassignments that link new records, and send large state before writes pause",
 		"locks and retry delays that HTTP workers choose",
+		"incremental checkpoints, and checksums for each MiB of a compacted segment",
+		"the comparison of the brokers' clocks",
 		"topic creations that continue through a controller failure",
 	},
 }

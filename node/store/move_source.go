@@ -143,7 +143,7 @@ func (s *Set) advanceSource(image *catalog.Image, leaving *shard.Shard, q moveQu
 	case q.asks&askSeal != 0:
 		return leaving.Seal(id, q.Number)
 	case q.asks&askRoll != 0:
-		return leaving.Roll(id)
+		return leaving.RollForMove(id, q.Number)
 	}
 	return last
 }

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"millrace/internal/limits"
-	"millrace/sim/internal/checks"
 )
 
 // runOld runs an old cluster after the smallest load.
@@ -43,31 +42,14 @@ func TestOldClustersPassAndReachTheirLimits(t *testing.T) {
 	}
 }
 
-// TestOldClustersFindKnownDefects turns off one exemption at a time. The fix of a defect removes its case.
-func TestOldClustersFindKnownDefects(t *testing.T) {
-	producers := ballastNamed(ballastProducers).amounts
-	for _, c := range []struct {
-		exemption *checks.Exemption
-		age       AgePlan
-	}{
-		{checks.ExemptRewrittenState, AgePlan{Ballast: ballastProducers, Amount: 5000}},
-		{checks.ExemptVerifiedSegments, AgePlan{Ballast: ballastCompacted, Amount: 200}},
-		{checks.ExemptStateFillsWAL, AgePlan{Ballast: ballastProducers, Amount: producers[2]}},
+func TestOldClustersRefuseOrFinishReassignments(t *testing.T) {
+	for _, age := range []AgePlan{
+		{Ballast: ballastProducers, Amount: ballastNamed(ballastProducers).amounts[1]}, // more than a frame
+		{Ballast: ballastProducers, LeaderEpoch: exhaustedEpoch},
 	} {
-		t.Run(c.exemption.Name, func(t *testing.T) {
-			const seeds = 6 // some defects depend on the order in which tasks run
-			strict := c.age
-			strict.Strict = []string{c.exemption.Name}
-			for seed := uint64(1); seed <= seeds; seed++ {
-				if r := runOld(seed, c.age); r.Err != nil {
-					t.Fatalf("seed %d with the exemption: got %v, want no failure", seed, r.Err)
-				}
-				if runOld(seed, strict).Check == c.exemption.Check {
-					return
-				}
-			}
-			t.Errorf("without the exemption: got no violation of %s in %d seeds, want one", c.exemption.Check.ID, seeds)
-		})
+		if r := runOld(1, age); r.Err != nil {
+			t.Errorf("%+v: got %v, want no failure", age, r.Err)
+		}
 	}
 }
 
