@@ -49,7 +49,9 @@ func (s *Shard) Describe(ids ...partition.ID) (*host.Future[[]Outgoing], bool) {
 
 // RollForMove is Roll for a partition in stage Expected. The result's Value is an Outgoing that ends exactly at the new
 // segment, so that all its files can be hard-linked.
-func (s *Shard) RollForMove(p partition.ID, number uint64) *Pending { return s.requestMigration(kindRoll, p, number) }
+func (s *Shard) RollForMove(p partition.ID, number uint64) *Pending {
+	return s.requestMigration(kindRoll, p, number)
+}
 
 func (r *replica) describe(p *hostedPartition) Outgoing {
 	m, producers := p.log.ManifestImage()

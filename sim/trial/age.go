@@ -57,8 +57,6 @@ type oldCluster struct {
 	items int
 	// groups counts the groups that have committed an offset.
 	groups int
-	// stopped is set once a known defect has stopped the cluster.
-	stopped bool
 }
 
 func newOldCluster(t *trial) workload {
@@ -183,7 +181,7 @@ func (x *oldCluster) awaitBrokers() {
 	x.await("start the brokers", func() error { return differs("all are up", all(x.site.own, (*broker).up), true) })
 }
 
-func (x *oldCluster) ended() bool           { return x.stopped || x.t.diagnostics.violated }
+func (x *oldCluster) ended() bool           { return x.t.diagnostics.violated }
 func (x *oldCluster) sleep(d time.Duration) { x.t.host.Clock.Sleep(d) }
 
 // exempt is trial.exempt, unless the plan turns the exemption off.
