@@ -241,7 +241,6 @@ func (s *Set) viewState(q moveQuery, o *shard.Outgoing) sourceView {
 		}
 		return v
 	}
-	limits.StateBytes.Reach(s.host)
 	var previous *partition.StateImage
 	// A deposed leader's image may be older than records that a replica of the destination has applied. That replica
 	// has ignored its chunks, so no later term may build on it.
@@ -252,6 +251,7 @@ func (s *Set) viewState(q moveQuery, o *shard.Outgoing) sourceView {
 	diff := partition.DiffState(previous, &o.State, chunkBytes)
 	v.stateBytes, v.chunks = int64(diff.Bytes), int64(diff.Chunks())
 	if q.asks&askState != 0 {
+		limits.StateBytes.Reach(s.host)
 		v.version, v.counts = s.host.Random.Uint64("move-state")|1, shard.CountState(&o.State)
 		latest := &capturedState{version: v.version, term: o.Term, end: o.Manifest.End, image: o.State, diff: diff}
 		s.outgoing.with(q.Numbered, func(move *outgoingMove) { move.base, move.latest = base, latest })
