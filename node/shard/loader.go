@@ -36,6 +36,24 @@ func (c *committedEntries) add(m *raftpb.Message) {
 	c.responses = append(c.responses, m.GetResponses()...)
 }
 
+// takeResponses removes and returns the responses for the entries up to an index. It splits one that reaches beyond.
+func (c *committedEntries) takeResponses(applied uint64) (taken []*raftpb.Message) {
+	for len(c.responses) > 0 {
+		m := c.responses[0]
+		n := slices.IndexFunc(m.GetEntries(), func(e *raftpb.Entry) bool { return e.GetIndex() > applied })
+		if n < 0 {
+			taken, c.responses = append(taken, m), c.responses[1:]
+			continue
+		}
+		if n > 0 {
+			taken = append(taken, &raftpb.Message{Type: m.Type, From: m.From, To: m.To, Entries: m.Entries[:n]})
+			m.Entries = m.Entries[n:]
+		}
+		break
+	}
+	return taken
+}
+
 // loader is the state of the tasks that read for a replica.
 type loader struct {
 	// busy is set while committed entries or a snapshot wait for a task, and preloading while one runs that nothing waits for.
@@ -66,6 +84,8 @@ func (r *replica) applyCommitted() {
 	case r.dead:
 	case n < len(c.entries):
 		r.committed.entries = c.entries[n:]
+		// The window may discard applied entries, and Raft reads all that it takes for unapplied before it campaigns.
+		r.deliver(r.committed.takeResponses(r.applied))
 		r.loadEntries(r.applied+1, r.window.last())
 	default:
 		r.committed = committedEntries{}

@@ -131,3 +131,32 @@ func finishWithHungReads(s *scripted) error {
 		return nil
 	}))
 }
+
+// TestRaftLearnsOfAPartialApply commits two entries together, of which the second waits for the disk. The window may
+// discard the first, and a Raft that still took it for unapplied would panic at its next campaign.
+func TestRaftLearnsOfAPartialApply(t *testing.T) { inGroup(t, stagingOptions, applyPartially) }
+
+func applyPartially(s *scripted) error {
+	err := s.listSegment()
+	n := s.follower(nil)
+	err = errors.Join(err, s.restartFromCheckpoint(n))
+	n.node.HangDisk(everyOperation)
+	for i := range int32(4) {
+		adopt := func(shard *Shard) *Pending { return shard.Adopt(partition.ID{Index: 70 + i}, 0) }
+		err = errors.Join(err, s.want("an adoption", s.ask(s.leader(), time.Second, adopt), wire.ErrNone))
+	}
+	err = errors.Join(err, s.want("an append", s.appendBytes(s.leader(), 100, time.Second), wire.ErrNone))
+	s.h.Clock.Sleep(100 * time.Millisecond)
+	n.node.HangDisk(sim.DiskReads)
+	defer n.node.HangDisk(0)
+	s.h.Clock.Sleep(time.Second)
+	return errors.Join(err, s.on(n, func(shard *Shard) error {
+		checked, _ := ask(shard, func(r *replica) error {
+			if got := r.node.BasicStatus().Applied; got != r.applied || !r.loader.busy {
+				return fmt.Errorf("got applied index %d in Raft and loading %v, want %d and true", got, r.loader.busy, r.applied)
+			}
+			return nil
+		})
+		return checked.Get()
+	}))
+}

@@ -46,6 +46,7 @@ func TestMutantsAreFound(t *testing.T) {
 		"shard-slow-follower-awaited":          func() error { return inGroups(shortWindow, overloadSlowFollower) },
 		"shard-retention-overtakes-follower":   func() error { return inGroups(shortRetention, retainWhileFollowerLags) },
 		"shard-no-preload":                     func() error { return inGroups(stagingOptions, stallAfterRestart) },
+		"shard-partial-apply-unreported":       func() error { return inGroups(stagingOptions, applyPartially) },
 		"shard-unapplied-unlimited":            func() error { return inGroups(tightInflight, hangFollowersReads) },
 		"shard-run-passes-marker":              arrangeBacklogs,
 		"shard-stale-seal-blocks":              func() error { return sealCancelledMove(t) },

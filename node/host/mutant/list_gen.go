@@ -365,6 +365,7 @@ var declared = []Mutant{
 	{Name: "replica-histories-not-compared", Package: "node/shard", Alters: "shard: replicas take equal index and term for equal logs after a return to snapshots"},
 	{Name: "shard-reads-in-its-task", Package: "node/shard", Alters: "shard: the last block of a partition is read in the shard's task"},
 	{Name: "fenced-replica-spins", Package: "node/shard", UnitTest: true, Alters: "shard: a fenced replica wakes its watchers in a loop while it waits for the disk"},
+	{Name: "shard-partial-apply-unreported", Package: "node/shard", UnitTest: true, Alters: "shard: Raft learns of applied entries only once a later one has been read"},
 	{Name: "shard-no-preload", Package: "node/shard", UnitTest: true, Alters: "shard: a restarted leader reads a last block only when an append needs it"},
 	{Name: "shard-unapplied-unlimited", Package: "node/shard", UnitTest: true, Alters: "shard: a follower whose reads hang keeps all payloads in memory"},
 	{Name: "grant-released-early", Package: "node/shard", UnitTest: true, Alters: "shard: the grant of two replicas is released as soon as the other broker is back"},
