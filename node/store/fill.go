@@ -185,7 +185,7 @@ func (f *filler) askMissing(j *fillJob) (shard.Lack, bool) {
 // logStalled logs why a partition cannot be repaired, and the remedy.
 func (f *filler) logStalled(j *fillJob, l shard.Lack, err error) {
 	owned := f.shardOwns(j)
-	if !owned && len(f.sources(j)) == 0 {
+	if l.Log.View().Dropped || (!owned && len(f.sources(j)) == 0) {
 		return // the move into this shard was cancelled or redirected
 	}
 	if !owned || len(j.shard.Members()) > 1 || errors.Is(err, errNearlyFull) {
