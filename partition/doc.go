@@ -255,8 +255,10 @@
 //	u × { id z, epoch z, coordinator epoch z, first offset of the open transaction z (-1), entry time z,
 //	      u × { first sequence z, last sequence z, base offset z, max timestamp z } }
 //
-// A chunk of a StateDiff, since level 11: log end z, then { kind u8 | u bytes } ... Kind 2 is a queue.Patch, and 3 removes
-// all queues. Kind 1 replaces the producers of a range: first id z | last id z | { 0, unchanged id z or 1, producer } ...
+// A chunk of a StateDiff, since level 11: log end z, then { kind u8 | u bytes } ... Kind 2 is a queue.Patch, and 3
+// removes all queues. Kind 1 replaces the producers of a range:
+//
+//	first id z | last id z | { 0, unchanged id z or 1, producer } ...
 //
 // # Tests
 //

@@ -72,7 +72,8 @@ func (r *replica) trimQueues(id partition.ID, logStart int64) {
 //
 //	NOT_LEADER_OR_FOLLOWER      also once the partition is sealed: look up its leader again, and retry
 //	UNKNOWN_TOPIC_OR_PARTITION  the partition was deleted, or has left this shard
-//	KAFKA_STORAGE_ERROR         the disk is full, or the queues are at their size limit; never for Resolve, Renew, Archive or Close alone
+//	KAFKA_STORAGE_ERROR         the disk is full, or the queues are at their size limit; never for
+//	                            Resolve, Renew, Archive or Close alone
 //	OFFSET_OUT_OF_RANGE         a span of Take or Resolve ends beyond the log
 //	UNSUPPORTED_VERSION         the cluster is below feature level 6
 //	INVALID_REQUEST             an action is not valid, or they take more than a mebibyte

@@ -310,8 +310,8 @@
 //	call 10, replace      since level 9, JSON both ways: the request of call 8, cluster, delayMs, obstacle; next (start, join, wait or
 //	                      ask-another), reason. A guest cannot know the level; an older release rejects the call.
 //	call 11, confirm      since level 9, JSON both ways: node; directory, reachable, complete (shard ids)
-//	call 12, capture      since level 11: as call 16, with flags (1 seal, 2 roll, 4 capture the state) | the caller's end z |
-//	                      version of its state u; response: for each, all z: missing bytes | unapplied bytes | state bytes |
+//	call 12, capture      since level 11: as call 16, with flags (1 seal, 2 roll, 4 state) | the caller's end z |
+//	                      version of its state u; response: for each, all z: bytes missing | unapplied | of state |
 //	                      ns since the seal | chunks | version | producers | queues | ranges; then as call 16
 //	call 13, progress at  since level 11: as call 12; response as call 17, but complete only up to that end
 //	call 14, state        since level 11: as call 12, with the number of a chunk as end; response: the chunk

@@ -35,8 +35,8 @@ type fillRank struct {
 	order   int
 }
 
-// Within an urgency, repairs of the local replica come first, the small ones before the large. Each returns a whole shard
-// to the ISR. The new records of moves are next, because they grow while they wait.
+// Within an urgency, repairs of the local replica come first, the small ones before the large. Each returns a whole
+// shard to the ISR. The new records of moves are next, because they grow while they wait.
 const (
 	orderNewRecords = 64 + iota
 	orderOldRecords
