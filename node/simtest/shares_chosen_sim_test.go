@@ -8,6 +8,7 @@ import (
 
 	"millrace/internal/httpmember"
 	"millrace/net/wire"
+	"millrace/node"
 	"millrace/node/access"
 	"millrace/sim"
 )
@@ -80,4 +81,19 @@ func receiveWithoutQueue(x *configWorld) func() {
 		x.must(w.gets(1, time.Second, "0-0:1"))
 		x.acknowledge(w, 0, ackAccept)
 	}
+}
+
+func TestAHoldReachesAddedPartitions(t *testing.T) {
+	withLockedRecords(t, func(x *simBrokers, a, _ *shareMember, _ int) error {
+		err := errors.Join(a.heartbeat(-1), x.c.AlterGroup("g", "millrace.share.retention.hold.bytes", "1000000"))
+		x.h.Clock.Sleep(3 * time.Second)
+		err = errors.Join(err, x.c.CreatePartitions("t", 4))
+		x.h.Clock.Sleep(5 * time.Second)
+		for partition := range int32(4) {
+			if set, _ := node.Queues(x.started[0], x.c.Topic("t").ID, partition); set.Get("g") == nil {
+				err = errors.Join(err, fmt.Errorf("partition %d: got no queue, want one without a fetch", partition))
+			}
+		}
+		return err
+	})
 }

@@ -17,6 +17,7 @@ const (
 	callPositions   = store.FirstCall + 29  // keys to the leader of partitions; returns a share.Position for each
 	callReady       = store.FirstCall + 150 // readyCall to every other broker; returns nothing
 	callSettle      = store.FirstCall + 167 // callAcknowledge with chosen times; returns an ackResult
+	callOpenAdded   = store.FirstCall + 168 // keys to the leader of partitions; returns an error code for each
 )
 
 // Service serves share groups at the partitions that this broker leads.
@@ -32,6 +33,8 @@ type Service struct {
 	waiting      *host.Snapshot[[]waitState]
 	failures     *host.Snapshot[[]jobFailures]
 	ageSearches  *host.Snapshot[map[share.Key]ageSearch]
+	// holds runs the task of added.go.
+	holds *core.OnDemand
 	// removedLock orders the shards that replace removed.
 	removed     *host.Snapshot[[]removal]
 	removedLock tasks.Lock
@@ -68,11 +71,13 @@ func New(b *core.Broker, coordinators share.Coordinators) *Service {
 		PeerCalls: []core.PeerCall{
 			core.JSONCall(callAcknowledge, s.serveAcknowledge),
 			core.JSONCall(callSettle, s.serveSettle),
+			core.JSONCall(callOpenAdded, s.serveOpenAdded),
 			core.JSONCall(callOrder, s.serveOrder),
 			core.JSONCall(callPositions, s.servePositions),
 			core.JSONCall(callReady, s.serveReady),
 		},
 		Init:         s.init,
+		Reconciled:   s.reconciled,
 		Drain:        s.drain,
 		Stop:         s.stop,
 		Transfer:     s.transfer,
@@ -84,6 +89,7 @@ func New(b *core.Broker, coordinators share.Coordinators) *Service {
 }
 
 func (s *Service) init() error {
+	s.holds = core.NewOnDemand(s.broker)
 	s.removedLock = tasks.NewLock(s.broker.Host.Tasks)
 	s.batchesLock = tasks.NewLock(s.broker.Host.Tasks)
 	tasks := s.broker.Host.Tasks
