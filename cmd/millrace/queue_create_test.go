@@ -41,5 +41,6 @@ the queue of share group @ in topic @ is ready: 1 partition, lag 1 record
 	do("queue create @ @.more --ordered").want(t, cli.ExitOK, `set millrace.share.order=key
 the queue of share group @ in topic @.more is ready: 1 partition, lag 1 record
 `)
+	do("queue create @ @ --backoff 10m").wantOutput(t, "set millrace.share.backoff.max.ms=600000")
 	do("queue create @.late @ --from latest --no-dead-letters").wantOutput(t, "lag 0 records")
 }

@@ -80,6 +80,11 @@ func (k Client) planQueueConfigs(ctx context.Context, q QueueRequest, r *Created
 	} else if q.Configs[QueueLettersConfig] != "" {
 		wanted[letterCopiesConfig] = "true"
 	}
+	if backoff := q.Configs[QueueBackoffConfig]; given[maxBackoffConfig] == "" && exceedsDefaultMaximum(backoff) {
+		wanted[maxBackoffConfig] = backoff
+		r.Warnings = append(r.Warnings, "this back-off needs "+maxBackoffConfig+", which keeps it from doubling "+
+			"and also limits the delays that HTTP workers choose; set a higher one with --config")
+	}
 	maps.Copy(wanted, given)
 	for _, name := range sortedKeys(wanted) {
 		if was, set := current[name]; !set || was != wanted[name] {
@@ -108,6 +113,10 @@ func (k Client) planQueueConfigs(ctx context.Context, q QueueRequest, r *Created
 		r.Warnings = append(r.Warnings, "dead letters do not keep their payloads: "+letterCopiesConfig+" is false")
 	}
 	return nil
+}
+
+func exceedsDefaultMaximum(backoff string) bool {
+	return configNumber(backoff) > configNumber(config.GroupKey(maxBackoffConfig).Default)
 }
 
 // queueDefaults returns the configs of a new group that fit the given ones.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -175,6 +176,7 @@ func (c *queueCall) sendSettlements(all []settlement, array bool) {
 	case first.Status == http.StatusOK:
 		rest.Write(c.w, jsonType, http.StatusOK, results)
 	default:
+		first.Message = fmt.Sprintf("receipt %d (see results for the others): %s", first.Record, first.Message)
 		first.Results = results
 		fail(c.w, &first)
 	}
