@@ -91,11 +91,12 @@ func TestForwardedWritesPrecedeABackfill(t *testing.T) {
 
 func TestRollingMirrorRefusesToSplitATopic(t *testing.T) {
 	t.Parallel()
-	_, to := startRolling(t)
+	from, to := startRolling(t)
 	to.must(t, "mirror alter m --rolling *")
 	to.ask("topic create refunds").wantError(t, cli.ExitRefused, "--exclude")
 	to.ask("mirror status").wantOutput(t, "topic refunds: its creation here was refused")
 	to.consumeAndStay(t, 1)
+	from.must(t, "topic create customers")
 	for _, c := range []struct {
 		client, topic string
 		want          error
@@ -104,6 +105,8 @@ func TestRollingMirrorRefusesToSplitATopic(t *testing.T) {
 		{"streams", "billing-KTABLE-FK-JOIN-SUBSCRIPTION-RESPONSE-0000000014-topic", nil},
 		{"streams", "unmoved-totals-changelog", kerr.PolicyViolation},
 		{"connector-dlq-adminclient-", "sink-errors", nil},
+		{"connector-service", "events", kerr.PolicyViolation},
+		{"connector-adminclient-cdc-0", "customers", kerr.TopicAlreadyExists},
 	} {
 		_, err := kadm.NewClient(to.newClient(t, kgo.ClientID(c.client))).CreateTopic(t.Context(), 1, 1, nil, c.topic)
 		if !errors.Is(err, c.want) {
@@ -134,6 +137,24 @@ func TestRollingStatusNamesIdleGroupsAndUnmirroredTopics(t *testing.T) {
 	to.await(t, "mirror status", "nothing is left to move")
 }
 
+func TestRollingMirrorRemembersWhatNoCommitShows(t *testing.T) {
+	skipMigrationIfShort(t)
+	from, to := startRolling(t)
+	to.must(t, "mirror alter m --exclude other")
+	from.must(t, "topic create other")
+	billing := from.newClient(t, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders", "other"))
+	audit := from.newClient(t, kgo.ConsumerGroup("audit"), kgo.ConsumeTopics("orders"))
+	to.await(t, "mirror status", `(?s)latest audit.*latest billing.*not mirrored \(other\)`)
+	to.ask("mirror settle m billing --use earliest").wantOutput(t, "orders +0 +- +0")
+	to.ask("mirror settle m billing --use latest").wantOutput(t, "orders +0 +0 +1")
+	billing.Close()
+	audit.Close()
+	to.must(t, "produce orders second", "mirror failover m --planned --groups billing")
+	to.wantBillingAt(t, 1)
+	to.await(t, "mirror status", `has subscribed to topics that are not mirrored \(other\)`)
+	to.ask("mirror failover m --planned").wantOutput(t, `incomplete: group "audit" .*: orders,0,1`)
+}
+
 // moveBilling returns a rolling mirror whose group billing has read one record at the source, and two more here.
 func moveBilling(t *testing.T) (from, to *ownBroker) {
 	t.Helper()
@@ -155,6 +176,10 @@ func TestOneGroupGoesBackAlone(t *testing.T) {
 	to.must(t, "mirror copy-back m --groups billing", "mirror copy-back m --groups billing", "produce orders fourth")
 	from.ask("consume orders -g billing -n 1").want(t, cli.ExitOK, "fourth\n")
 	to.ask("mirror owners m").wantOutput(t, "offset +source .*billing")
+	from.must(t, "topic alter orders -p 3", "produce orders unread --partition 1")
+	to.await(t, "consume orders --from-beginning --until-end", "unread")
+	to.ask("mirror copy-back m --groups billing --dry-run").
+		wantOutput(t, "orders:2: .* to 0\nproblem: .*no offset in orders:1,")
 	to.must(t, "mirror failover m --yes")
 	to.ask("mirror copy-back m --groups billing").wantError(t, cli.ExitRefused, "has failed over")
 }
@@ -210,6 +235,7 @@ func settleStalledGroup(o *operator) {
 	moved := to.newClient(o.t, latest...)
 	o.await(to)
 	to.ask("mirror failover m --dry-run").wantOutput(o.t, "would wait.*no committed offset")
+	to.ask("mirror failover m --dry-run --groups billing").wantOutput(o.t, "would wait.*no committed offset")
 	o.run("mirror settle")
 	eventually(o.t, "the second record is fetched", func() bool { return moved.BufferedFetchRecords() > 0 })
 	to.wantBillingAt(o.t, 1)

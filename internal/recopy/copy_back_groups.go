@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -152,6 +153,11 @@ func (b *copyBack) planGroups(ctx context.Context) error {
 		}
 		return m.Former >= m.Here
 	})
+	for _, id := range b.returning {
+		if err := b.planUncommitted(ctx, id); err != nil {
+			return err
+		}
+	}
 	if b.groups == nil {
 		for _, m := range b.movers {
 			addOnce(&b.returning, "%s", m.Group)
@@ -218,6 +224,40 @@ func (b *copyBack) planSelected() error {
 	if !found && len(b.returning) == 0 {
 		const why = "no consumer group that matches --groups has offsets in the mirror's topics"
 		return &admin.Error{Kind: admin.NotFound, Message: why}
+	}
+	return nil
+}
+
+// planUncommitted handles the partitions of a returning group's topics in which it has an offset on neither side. An
+// empty one gets its end, which suits both reset policies. In any other, the group's position is unknown.
+func (b *copyBack) planUncommitted(ctx context.Context, id string) error {
+	here := b.state.groups[id]
+	topics := slices.DeleteFunc(slices.Clone(b.mirrored), func(topic string) bool { return here[topic] == nil })
+	bounds, err := boundsOf(ctx, b.here, topics...)
+	if err != nil {
+		return err
+	}
+	there, err := b.source.Admin.FetchOffsets(ctx, id)
+	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		return admin.GroupError{Group: id, Err: err}
+	}
+	var unknown []string
+	for _, p := range slices.SortedFunc(maps.Keys(bounds), comparePartitions) {
+		_, committedHere := here.Lookup(p.Topic, p.Partition)
+		_, committedThere := there.Lookup(p.Topic, p.Partition)
+		switch end := bounds[p].end; {
+		case committedHere, committedThere:
+		case bounds[p].start == end:
+			moved := MovedGroup{Group: id, Topic: p.Topic, Partition: p.Partition, Here: end, Former: -1, Moved: end}
+			b.movers = append(b.movers, &groupMove{MovedGroup: moved})
+		default:
+			unknown = append(unknown, fmt.Sprint(p.Topic, ":", p.Partition))
+		}
+	}
+	if len(unknown) > 0 {
+		addOnce(&b.report.Problems, "group %q has no offset in %s, where auto.offset.reset=latest skips the records: "+
+			"set one at the source with `millrace group reset-offsets` before it starts",
+			id, strings.Join(unknown, ", "))
 	}
 	return nil
 }

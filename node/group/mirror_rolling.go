@@ -35,7 +35,7 @@ func (o origin) record() SourceRecord {
 }
 
 // followMoved is followSource for an offset that has moved through a rolling mirror. The order of two commits does not
-// show which is right, because an old instance may run at the source for a moment. So only a settlement lowers the
+// show which is right, because an old instance may run at the source for a moment. So only a settlement changes the
 // offset, and it is reported as OwnerBoth for as long as the recorded offset of the source differs from the real one.
 func followMoved(was committed, s SourceOffset, consumed bool, number uint64, now int64) (committed, Owner) {
 	from := was.origin
@@ -60,13 +60,9 @@ func followMoved(was committed, s SourceOffset, consumed bool, number uint64, no
 		return copied, OwnerSource
 	case s.Settle == SettleHere, from.source == s.Offset, from.source == sourceUnknown, lastCommitSeenLate:
 		return accept(s.Offset)
-	case consumed, copied.offset <= was.offset:
-		return was, OwnerBoth
-	case from.source < 0: // it began there by auto.offset.reset, and may have skipped records
-		return was, OwnerBoth
-	case from.source == was.offset: // it has read nothing here
+	case !consumed && from.source == was.offset && s.Offset > was.offset: // it has read nothing here
 		return copied, OwnerSource
 	}
-	copied.origin = from // it has repeated there what it read here, and has gone further
-	return copied, OwnerBoth
+	// Not even a higher offset is followed: the group may have begun there by auto.offset.reset, and skipped records.
+	return was, OwnerBoth
 }

@@ -47,17 +47,17 @@ func TestOnlyASettlementLowersAMovedOffset(t *testing.T) {
 		settle           Settlement
 		want             result
 	}{
-		"a stale commit":              {10, 20, 0, result{90, 10, OwnerBoth}},
-		"it repeats and goes further": {10, 95, 0, result{95, 10, OwnerBoth}},
-		"it has read nothing here":    {90, 95, 0, result{95, 95, OwnerSource}},
-		"a rewind at the source":      {90, 5, 0, result{90, 90, OwnerBoth}},
-		"the source's has expired":    {10, -1, 0, result{90, sourceVanished, OwnerHere}},
-		"it has skipped after that":   {sourceVanished, 95, 0, result{90, sourceVanished, OwnerBoth}},
-		"the expiry is accepted":      {sourceVanished, -1, SettleHere, result{90, sourceNone, OwnerHere}},
-		"this side is chosen":         {10, 20, SettleHere, result{90, 20, OwnerHere}},
-		"the source is chosen":        {10, 20, SettleSource, result{20, 20, OwnerSource}},
-		"it was copied back":          {10, 90, SettleEqual, result{90, 90, OwnerSource}},
-		"it was not copied back":      {10, 10, SettleEqual, result{90, 10, OwnerHere}},
+		"a stale commit":            {10, 20, 0, result{90, 10, OwnerBoth}},
+		"a higher stale commit":     {10, 95, 0, result{90, 10, OwnerBoth}},
+		"it has read nothing here":  {90, 95, 0, result{95, 95, OwnerSource}},
+		"a rewind at the source":    {90, 5, 0, result{90, 90, OwnerBoth}},
+		"the source's has expired":  {10, -1, 0, result{90, sourceVanished, OwnerHere}},
+		"it has skipped after that": {sourceVanished, 95, 0, result{90, sourceVanished, OwnerBoth}},
+		"the expiry is accepted":    {sourceVanished, -1, SettleHere, result{90, sourceNone, OwnerHere}},
+		"this side is chosen":       {10, 20, SettleHere, result{90, 20, OwnerHere}},
+		"the source is chosen":      {10, 20, SettleSource, result{20, 20, OwnerSource}},
+		"it was copied back":        {10, 90, SettleEqual, result{90, 90, OwnerSource}},
+		"it was not copied back":    {10, 10, SettleEqual, result{90, 10, OwnerHere}},
 	} {
 		was := committed{offset: 90, origin: origin{OwnerHere, 5, 1, test.recorded}}
 		s := SourceOffset{Offset: test.source, Limit: 100, Rolling: true, Settle: test.settle}

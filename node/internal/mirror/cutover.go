@@ -78,10 +78,10 @@ func (f *failover) cutOver() error {
 // checkUndecided waits for the held groups whose position in a selected topic is unknown.
 // The cutover would release them.
 func (f *failover) checkUndecided() {
-	for _, w := range f.gatherWaiting(f.link.Name, nil) {
-		_, undecided := f.openStarts(f.broker.Store.Catalog(), source.Group{ID: w.Group})
-		if slices.ContainsFunc(topicsIn(undecided), f.pattern.MatchString) {
-			f.waitf("group %q: %s", w.Group, undecidedText(f.link.Name, w.Group, undecided))
+	waiting := f.gatherWaiting(f.link.Name, nil)
+	for _, g := range f.undecidedGroups(f.broker.Store.Catalog()) {
+		if slices.ContainsFunc(waiting, func(w waitingGroup) bool { return w.Group == g.ID }) {
+			f.waitf("group %q: %s", g.ID, undecidedText(f.link.Name, g.ID, g.Offsets))
 		}
 	}
 }

@@ -214,6 +214,7 @@ func (f *failover) preview() {
 	if f.link.rolls() {
 		f.checkDirectWrites(fenced)
 		f.checkUndecided()
+		f.reportUndecided(f.broker.Store.Catalog())
 	} else if !fenced {
 		f.checkSilence(writes)
 	}
@@ -257,13 +258,13 @@ func (f *failover) checkMovers() (err error) {
 		return err
 	}
 	image, here := f.broker.Store.Catalog(), f.gatherConfirmed()
+	for _, g := range f.undecidedGroups(image) {
+		f.waitf("group %q: %s", g.ID, undecidedText(f.link.Name, g.ID, g.Offsets))
+	}
 	f.ends = map[partition.ID]int64{}
 	for _, g := range f.groups {
 		if err := f.checkCopied(here, g); err != nil {
 			f.waitf("group %q: %v", g.ID, err)
-		}
-		if _, undecided := f.openStarts(image, g); len(undecided) > 0 {
-			f.notef("group %q starts by its auto.offset.reset in %s", g.ID, partitionList(undecided))
 		}
 		for _, o := range g.Offsets {
 			if id, p := here.partitionOf(image, o); p != nil {

@@ -55,7 +55,7 @@ func (f *failover) promote() error {
 	for _, id := range inUse { // a failover after a disaster cannot wait for them
 		f.missingf("group %q has members here, and keeps an offset beyond the records: reset it, or it skips new ones", id)
 	}
-	f.noteUndecided(image)
+	f.reportUndecided(image)
 	schemas := f.planSchemas(image, c.SchemasLost)
 	commands = append(commands, f.draftReport(image, here, schemas)...)
 	if err := f.change(commands...); err != nil {

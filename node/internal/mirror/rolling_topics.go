@@ -32,8 +32,15 @@ func (s *Service) CheckNewTopic(
 	c *core.Request, image *catalog.Image, topic string, configs catalog.Configs,
 ) catalog.Result {
 	for _, l := range s.rollingIn(image) {
-		if !l.awaits(image, topic) || s.belongsToMoved(c, l, topic, configs) {
+		if !l.awaits(image, topic) {
 			continue
+		}
+		if s.belongsToMoved(c, l, topic, configs) {
+			if !s.existsAtSource(c, l, topic) {
+				continue
+			}
+			why := fmt.Sprintf("Topic '%s' already exists at the source, and mirror %s will copy it.", topic, l.Name)
+			return catalog.Result{Error: wire.ErrTopicAlreadyExists, Message: why}
 		}
 		if r, err := s.runnerOf(l.Link); err == nil {
 			r.noteRefusal(topic)
@@ -49,8 +56,7 @@ func (s *Service) CheckNewTopic(
 // use a mirror: dead letters and transactions are not forwarded.
 func (s *Service) belongsToMoved(c *core.Request, l *rollingLink, topic string, configs catalog.Configs) bool {
 	deadLetters, _ := configs.Get("errors.deadletterqueue.group.enable")
-	connect := strings.HasPrefix(c.ClientID, "connector-") || strings.HasSuffix(c.ClientID, "-shared-admin")
-	if deadLetters == "true" || connect {
+	if deadLetters == "true" || isConnect(c.ClientID) {
 		return true
 	}
 	stem, internal := cutStreamsSuffix(topic)
@@ -68,6 +74,26 @@ func (s *Service) belongsToMoved(c *core.Request, l *rollingLink, topic string, 
 		}
 	})
 	return slices.ContainsFunc(here.Occupied, func(id string) bool { return strings.HasPrefix(stem, id+"-") })
+}
+
+// isConnect recognizes the default ids of the clients with which Kafka Connect creates topics.
+func isConnect(clientID string) bool {
+	prefixes := []string{"connector-producer-", "connector-adminclient-", "connector-dlq-"}
+	task := slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(clientID, prefix) })
+	return task || strings.HasSuffix(clientID, "-shared-admin")
+}
+
+// existsAtSource finds a topic that the next round will copy. An unreachable source must not stop an application that
+// has moved, so that counts as no; a round reports a topic that both sides have.
+func (s *Service) existsAtSource(c *core.Request, l *rollingLink, topic string) (exists bool) {
+	client := s.client(s.tasks.Tasks(), l.Source)
+	defer client.Close()
+	client.Timeout = returnPatience
+	c.Blocked(func() {
+		at, err := client.Metadata([]string{topic})
+		exists = err == nil && len(at.Topic(topic).Partitions) > 0
+	})
+	return exists
 }
 
 // cutStreamsSuffix returns APPLICATION-NAME for the name of an internal topic of Kafka Streams.

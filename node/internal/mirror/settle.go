@@ -23,10 +23,13 @@ type settlement struct {
 func (s *Service) runSettle(_ *catalog.Image, q *adminapi.MirrorSettleRequest, r *Report) error {
 	s.planning.Acquire()
 	defer s.planning.Release()
-	l, err := activeLink(s.broker.Store.Catalog(), q.Name)
+	l, err := linkOf(s.broker.Store.Catalog(), q.Name)
 	switch {
 	case err != nil:
 		return err
+	case l.Ended:
+		return fmt.Errorf("mirror %s has failed over: use `millrace group reset-offsets`; repeating "+
+			"`millrace mirror failover %[1]s --planned` shows the positions that it knew", l.Name)
 	case !l.rolls():
 		return fmt.Errorf("mirror %s has no --rolling, so the cluster that has committed last owns an offset", l.Name)
 	case l.Attempt != nil:
@@ -85,21 +88,28 @@ func (x *settlement) decideStarts(latest bool) error {
 		return adminapi.Errorf(wire.ErrResourceNotFound,
 			"mirror %s has seen neither offsets nor assigned partitions of group %.200q", x.link.Name, x.group.ID)
 	}
+	if x.image.HasDocument(releaseKey(x.link.Name, x.group.ID)) {
+		return nil // its offsets are its own by now
+	}
 	for i := range d.Starts {
 		open := &d.Starts[i]
 		t, exists := x.image.TopicByID(open.Topic)
-		if open.Decided || !exists || committed[position{x.group.ID, t.Name, open.Partition}] {
+		if open.Empty || !exists || committed[position{x.group.ID, t.Name, open.Partition}] {
 			continue
 		}
 		p := x.here.partitions[open.id()]
 		if p == nil || !p.Matched {
 			return fmt.Errorf("%s:%d does not follow the source: see `millrace mirror status`", t.Name, open.Partition)
 		}
-		if !latest || open.Offset < p.Start {
-			open.Offset = p.Start
+		before := int64(-1)
+		if open.Decided {
+			before = open.Offset
 		}
-		open.Decided = true
-		x.report(t.Name, open.Partition, -1, open.Offset)
+		open.Offset, open.Decided = p.Start, true
+		if latest {
+			open.Offset = max(open.FirstEnd, p.Start)
+		}
+		x.report(t.Name, open.Partition, before, open.Offset)
 	}
 	return x.change(d.command())
 }
@@ -126,6 +136,12 @@ func (x *settlement) chooseSide(side group.Settlement) error {
 	if returns {
 		hold := dropReleases(x.image, x.link.Name, func(r release) bool { return r.Group == id })
 		if err := x.change(hold...); err != nil {
+			return err
+		}
+	}
+	if d := startsOf(x.image, x.link.Name, id); len(d.Unmirrored) > 0 {
+		d.Unmirrored = nil
+		if err := x.change(d.command()); err != nil {
 			return err
 		}
 	}

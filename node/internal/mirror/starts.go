@@ -26,6 +26,9 @@ const startsPrefix = "mirror-starts/"
 type groupStarts struct {
 	Group  string
 	Starts []start
+	// Unmirrored are the topics without a mirror that it has subscribed to at the source. Nothing else shows them after
+	// its move: it may have no offset in them, and librdkafka does not subscribe to a topic that does not exist.
+	Unmirrored []string `json:",omitempty"`
 
 	key     string
 	version uint64
@@ -36,9 +39,11 @@ type start struct {
 	Topic     catalog.ID `json:"t"`
 	Partition int32      `json:"p"`
 	// Decided means that Offset stands in for a commit: the partition was empty there, or an operator has chosen it.
-	// Otherwise Offset is the end at which the partition was first seen assigned, or -1.
 	Offset  int64 `json:"o"`
 	Decided bool  `json:"d,omitempty"`
+	// Empty means the former. FirstEnd is the end at which the partition was first seen assigned, or -1.
+	Empty    bool  `json:"e,omitempty"`
+	FirstEnd int64 `json:"f"`
 }
 
 func (x start) id() partition.ID { return partition.ID{Topic: x.Topic, Index: x.Partition} }
@@ -50,9 +55,9 @@ type bounds struct{ start, end int64 }
 func (x *start) observe(b bounds) {
 	switch {
 	case b.start == b.end:
-		x.Offset, x.Decided = b.end, true
-	case x.Offset < 0:
-		x.Offset = b.end
+		x.Offset, x.Decided, x.Empty = b.end, true, true
+	case x.FirstEnd < 0:
+		x.FirstEnd = b.end
 	}
 }
 
@@ -78,7 +83,7 @@ func groupsWithStarts(image *catalog.Image, mirror string) (ids []string) {
 }
 
 func (d *groupStarts) command() catalog.Command {
-	if len(d.Starts) == 0 {
+	if len(d.Starts)+len(d.Unmirrored) == 0 {
 		return catalog.SetDocument{Key: d.key, Version: d.version}
 	}
 	return catalog.NewDocument(d.key, d.version, d)
@@ -93,7 +98,8 @@ func committedIn(g source.Group) map[position]bool {
 	return all
 }
 
-// openStarts returns a group's starts in the mirrored partitions where it has not committed since.
+// openStarts returns a group's starts in the mirrored partitions where it has not committed since. The
+// undecided ones have the offset that `latest` would give them.
 func (s *syncer) openStarts(image *catalog.Image, g source.Group) (decided, undecided []source.Offset) {
 	d := startsOf(image, s.link.Name, g.ID)
 	if len(d.Starts) == 0 {
@@ -109,6 +115,7 @@ func (s *syncer) openStarts(image *catalog.Image, g source.Group) (decided, unde
 		if x.Decided {
 			decided = append(decided, o)
 		} else {
+			o.Offset = max(x.FirstEnd, 0)
 			undecided = append(undecided, o)
 		}
 	}
@@ -247,7 +254,7 @@ func (d *groupStarts) addAssigned(image *catalog.Image, assigned []source.Offset
 	}
 	for _, o := range assigned {
 		t, _ := image.Topic(o.Topic)
-		x := start{Topic: t.ID, Partition: o.Partition, Offset: -1}
+		x := start{Topic: t.ID, Partition: o.Partition, FirstEnd: -1}
 		if _, listed := places[x.id()]; !listed {
 			places[x.id()] = len(d.Starts)
 			d.Starts = append(d.Starts, x)
@@ -261,20 +268,15 @@ func (d *groupStarts) addAssigned(image *catalog.Image, assigned []source.Offset
 // expireStarts returns the commands that delete the starts of groups which have been on neither side for releaseMemory,
 // such as those of console consumers.
 func (s *syncer) expireStarts(all []source.Group) (commands []catalog.Command) {
-	r, err := s.runnerOf(s.link)
-	if err != nil {
-		return nil
-	}
 	unlisted := map[string]host.Instant{}
 	for _, g := range all {
-		waits := func(h adminapi.MirrorMovingGroup) bool { return h.Group == g.ID }
-		if g.Coordinator != "" || slices.ContainsFunc(*r.held.Load(), waits) {
+		if g.Coordinator != "" || s.hasArrived(g.ID) {
 			continue
 		}
 		unlisted[g.ID] = cmp.Or(s.unlisted[g.ID], s.now())
 		if s.now().Sub(unlisted[g.ID]) > releaseMemory {
 			d := startsOf(s.broker.Store.Catalog(), s.link.Name, g.ID)
-			d.Starts = nil
+			d.Starts, d.Unmirrored = nil, nil
 			commands = append(commands, d.command())
 		}
 	}
@@ -282,15 +284,44 @@ func (s *syncer) expireStarts(all []source.Group) (commands []catalog.Command) {
 	return commands
 }
 
-// noteUndecided names the groups that a promotion leaves without a position in a selected topic.
-func (f *failover) noteUndecided(image *catalog.Image) {
-	selects := f.link.groupFilter()
+// hasArrived reports whether a group waits here, or has been released.
+func (s *syncer) hasArrived(id string) bool {
+	if s.broker.Store.Catalog().HasDocument(releaseKey(s.link.Name, id)) {
+		return true
+	}
+	r, err := s.runnerOf(s.link)
+	waits := func(h adminapi.MirrorMovingGroup) bool { return h.Group == id }
+	return err == nil && slices.ContainsFunc(*r.held.Load(), waits)
+}
+
+// undecidedGroups returns the selected groups that are not released, with their undecided starts in selected topics.
+func (f *failover) undecidedGroups(image *catalog.Image) (all []source.Group) {
+	copies := f.link.groupFilter()
 	for _, id := range groupsWithStarts(image, f.link.Name) {
-		_, undecided := f.openStarts(image, source.Group{ID: id})
-		undecided = slices.DeleteFunc(undecided, func(o source.Offset) bool { return !f.pattern.MatchString(o.Topic) })
-		if len(undecided) > 0 && selects(id) && !image.HasDocument(releaseKey(f.link.Name, id)) {
-			f.notef("group %q starts by its auto.offset.reset in %s", id, partitionList(undecided))
+		g := source.Group{ID: id}
+		if i := slices.IndexFunc(f.groups, func(read source.Group) bool { return read.ID == id }); i >= 0 {
+			g = f.groups[i] // it may have committed since the last round
 		}
+		_, undecided := f.openStarts(image, g)
+		g.Offsets = slices.DeleteFunc(undecided, func(o source.Offset) bool { return !f.selects(id, o.Topic) })
+		if len(g.Offsets) > 0 && copies(id) && !image.HasDocument(releaseKey(f.link.Name, id)) {
+			all = append(all, g)
+		}
+	}
+	return all
+}
+
+// reportUndecided gives the positions of the groups that a promotion leaves without an offset. Idle groups must not
+// delay it, so the report is the last place that has them.
+func (f *failover) reportUndecided(image *catalog.Image) {
+	for _, g := range f.undecidedGroups(image) {
+		var positions []string
+		for _, o := range g.Offsets {
+			positions = append(positions, fmt.Sprintf("%s,%d,%d", o.Topic, o.Partition, o.Offset))
+		}
+		f.missingf("group %q has no offset in %s, where auto.offset.reset=latest skips what has arrived since it "+
+			"stopped: before it starts here, give these lines to `millrace group reset-offsets GROUP --from-file - "+
+			"--execute`: %s", g.ID, partitionList(g.Offsets), strings.Join(positions, " "))
 	}
 }
 

@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -56,6 +57,7 @@ func (s *syncer) surveyGroups(before *catalog.Image, at *source.Cluster, all []s
 	}
 	unrecorded := s.recordStarts(described, s.moved)
 	for _, g := range described {
+		unrecorded = cmp.Or(unrecorded, x.recordUnmirrored(g))
 		found := adminapi.MirrorMovingGroup{Group: g.ID, Members: g.members.Members, Warnings: x.warnings(g)}
 		found.State, found.Reason = x.stateOf(g)
 		if found.State != "" || len(found.Warnings) > 0 {
@@ -143,6 +145,28 @@ func (x *groupSurvey) idle(g source.Group) bool {
 	})
 }
 
+// recordUnmirrored keeps a group's subscriptions to unmirrored topics. Once its members begin to move, those at the
+// source no longer show all of them.
+func (x *groupSurvey) recordUnmirrored(g describedGroup) error {
+	if !x.guardsOffsets() || len(g.members.Subscribed) == 0 || !x.rolling.reads(x.before, g.members.Entry) {
+		return nil
+	}
+	image := x.broker.Store.Catalog()
+	d, topics := startsOf(image, x.link.Name, g.ID), g.members.Subscribed
+	if x.hasArrived(g.ID) {
+		topics = slices.Concat(topics, d.Unmirrored)
+	}
+	topics = slices.Compact(slices.Sorted(slices.Values(x.rolling.unmirrored(image, x.at, topics))))
+	if slices.Equal(topics, d.Unmirrored) {
+		return nil
+	}
+	d.Unmirrored = topics
+	if err := x.change(d.command()); !errors.Is(err, catalog.Conflict) { // the next round tries again
+		return err
+	}
+	return nil
+}
+
 // warnings returns what a group could skip or repeat.
 func (x *groupSurvey) warnings(g describedGroup) (all []string) {
 	if !x.link.rolls() {
@@ -156,9 +180,14 @@ func (x *groupSurvey) warnings(g describedGroup) (all []string) {
 		all = append(all, fmt.Sprintf("it has no committed offset in %s: below feature level 11, "+
 			"auto.offset.reset=latest skips what arrives during its move", partitionList(open)))
 	}
+	recorded := startsOf(image, x.link.Name, g.ID).Unmirrored
 	if topics := x.rolling.unmirrored(image, x.at, g.members.Topics); len(topics) > 0 {
 		all = append(all, fmt.Sprintf("it reads topics that are not mirrored (%s): %s",
 			shortList(topics), unmirroredAdvice))
+	} else if former := x.rolling.unmirrored(image, x.at, recorded); len(former) > 0 {
+		all = append(all, fmt.Sprintf("it has subscribed to topics that are not mirrored (%s): mirror them, or "+
+			"confirm with %s that it no longer needs them",
+			shortList(former), adminapi.SettleCommand(x.link.Name, adminapi.UseHere, g.ID)))
 	}
 	if slices.Contains(x.Contested, g.ID) {
 		all = append(all, fmt.Sprintf("it has committed at the source since its move, and has repeated or skipped "+

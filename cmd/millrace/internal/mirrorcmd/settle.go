@@ -16,7 +16,7 @@ import (
 
 var settledList = cli.List[adminapi.MirrorOffsetChange]{
 	Key:     "offsets",
-	Empty:   "the group has no such offset to settle",
+	Empty:   "nothing was changed: no such offset is open; `millrace group reset-offsets` changes the others",
 	Columns: []string{"GROUP", "TOPIC", "PARTITION", "OFFSET", "CONTINUES-AT"},
 	Row: func(o *adminapi.MirrorOffsetChange) []any {
 		return []any{o.Group, o.Topic, o.Partition, human.NumberOrDash(o.From), o.To}
