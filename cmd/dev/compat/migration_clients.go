@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/internal/broker"
@@ -179,7 +180,17 @@ func (x *clientMigration) startOnKafka(ctx context.Context) error {
 	if err := x.shell(ctx, x.kafka, create); err != nil {
 		return err
 	}
-	if err := x.each(func(group string) error { return x.startService(group, x.kafka) }, x.progress(ctx)); err != nil {
+	// sarama gives up while Kafka is still creating its offsets topic.
+	coordinated := func(group string) error {
+		return until(ctx, "Kafka coordinates the group", func() (bool, error) {
+			_, err := onClusterValue(x.kafka, func(c *cluster) (kadm.OffsetResponses, error) {
+				return kadm.NewClient(c).FetchOffsets(ctx, group)
+			})
+			return err == nil, err
+		})
+	}
+	start := func(group string) error { return x.startService(group, x.kafka) }
+	if err := x.each(coordinated, start, x.progress(ctx)); err != nil {
 		return err
 	}
 	schemas, err := readStable(ctx, x.oldRegistry, "_schemas", kgo.ReadUncommitted())
