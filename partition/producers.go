@@ -98,7 +98,6 @@ type Producers struct {
 	shrinkAt int
 	// lastExpiry is the entry time of the last search for expired producers.
 	lastExpiry int64
-	measured   measuredPages
 }
 
 // NewProducers returns an empty table.

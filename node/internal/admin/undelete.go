@@ -29,7 +29,7 @@ func (s *Service) withUndeleteWindow(image *catalog.Image, t *catalog.Topic, com
 	if (window == 0 && !awaitsTable) || catalog.IsInternal(t.Name) {
 		return command
 	}
-	now := s.broker.Store.AgreedWall().UnixMilli()
+	now := s.broker.Host.Clock.Wall().UnixMilli()
 	return catalog.SoftDeleteTopic{DeleteTopic: command, At: now, Until: now + min(window, catalog.NoExpiry-max(now, 0))}
 }
 

@@ -76,7 +76,7 @@ func (s *Service) overdue(image *catalog.Image) string {
 		return "" // the rolling restart of an upgrade waits for a healthy cluster
 	}
 	state := s.bucket.Backups(image)
-	return p.overdue(&state, s.broker.Store.AgreedWall())
+	return p.overdue(&state, s.broker.Host.Clock.Wall())
 }
 
 func (p backupPolicy) overdue(state *buckets.Backups, now time.Time) string {

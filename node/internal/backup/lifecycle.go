@@ -208,7 +208,7 @@ func (c *creation) recordBegin(image *catalog.Image, state *buckets.Backups, v *
 	}
 	state.Begun = max(state.Begun, highest) + 1
 	state.Running = &buckets.RunningBackup{Broker: c.broker.Config.NodeID, Run: c.id}
-	state.Attempt = c.broker.Store.AgreedWall().UTC()
+	state.Attempt = c.broker.Host.Clock.Wall().UTC()
 	state.Unfinished = append(state.Unfinished, state.Begun)
 	if len(state.Unfinished) > maxUnfinished {
 		state.Drop(state.Unfinished[0])

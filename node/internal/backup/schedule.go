@@ -24,7 +24,7 @@ func (s *Service) schedule() {
 			continue
 		}
 		state := s.bucket.Backups(image)
-		if clock.Now() < notBefore || !policy.isDue(&state, s.broker.Store.AgreedWall()) {
+		if clock.Now() < notBefore || !policy.isDue(&state, clock.Wall()) {
 			continue
 		}
 		report := s.direct("", func(r *run) error { return r.backUp(new(adminapi.BackupRequest)) })

@@ -70,8 +70,7 @@ func (k *Bucket) Decide(since *catalog.Image, d Decision) error {
 	}
 	h := k.broker.Host
 	d.Backup = k.Backups(image).Begun
-	decided := k.broker.Store.AgreedWall()
-	name := fmt.Sprintf("%s%013d-%016x", k.scope(since), decided.UnixMilli(), h.Random.Uint64("buckets.decision"))
+	name := fmt.Sprintf("%s%013d-%016x", k.scope(since), h.Clock.Wall().UnixMilli(), h.Random.Uint64("buckets.decision"))
 	if err := k.Client.PutJSON(name, d, false); err != nil {
 		return err
 	}

@@ -211,7 +211,7 @@ func (p *produceRun) append(part *producedPartition, topic *catalog.Topic, setti
 	}
 	part.log, part.shard, part.traffic = at.Log, at.Shard, at.Traffic
 	info, err := p.validate(p.client.schemaValidator(p.service.registry, topic, settings), records,
-		batchOptions(topic, settings, part.index, p.req.Version, batchTime(b, settings)))
+		batchOptions(topic, settings, part.index, p.req.Version, b.Host.Clock.Wall().UnixMilli()))
 	joined, open := p.joins[at.ID]
 	switch {
 	case err == nil && open && info.Transactional():
@@ -288,19 +288,10 @@ func batchOptions(topic *catalog.Topic, settings *config.Topic, index int32, ver
 	}
 }
 
-// batchTime returns the time for a topic's timestamps. Retention goes by an append time, so that follows the clock by
-// which the broker deletes.
-func batchTime(b *core.Broker, settings *config.Topic) int64 {
-	if settings.LogAppendTime {
-		return b.Store.AgreedWall().UnixMilli()
-	}
-	return b.Host.Clock.Wall().UnixMilli()
-}
-
 // ValidateOwn validates a batch that a broker has written for a topic, without schemas and without limits on its timestamps.
 func (s *Service) ValidateOwn(topic *catalog.Topic, settings *config.Topic, index int32, records []byte) (batch.Info, error) {
 	const anyCodec = 7 // the first version of Produce with zstd
-	o := batchOptions(topic, settings, index, anyCodec, batchTime(s.broker, settings))
+	o := batchOptions(topic, settings, index, anyCodec, s.broker.Host.Clock.Wall().UnixMilli())
 	o.BeforeMax, o.AfterMax = 0, 0
 	return s.validators.validate(func() bool { return false }, new(time.Duration), records, o)
 }

@@ -194,7 +194,7 @@ func (s *Service) serveOrphans(c *core.Request, q *adminapi.RemoteOrphansRequest
 				return err
 			}
 		}
-		r.Orphans.DeleteAfter = s.broker.Store.AgreedWall().Add(s.buckets.Grace()).UTC()
+		r.Orphans.DeleteAfter = s.broker.Host.Clock.Wall().Add(s.buckets.Grace()).UTC()
 		return nil
 	})
 }

@@ -74,7 +74,7 @@ func (s situation) action() action {
 // next returns the partition's next step, or nil. No upload of this broker is in progress.
 func (w *worker) next(at led) func() error {
 	v, configs := at.view, at.policy.Tiering
-	b, merged := at.policy.backlog(v, w.broker.Store.AgreedWall().UnixMilli()), at.policy.merge(v)
+	b, merged := at.policy.backlog(v, w.broker.Host.Clock.Wall().UnixMilli()), at.policy.merge(v)
 	s := situation{
 		unsettled:  at.recordsUploads() && (v.Ledger == nil || v.Ledger.Pending != nil),
 		hasExtents: v.Remote != nil,

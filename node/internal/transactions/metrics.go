@@ -24,7 +24,7 @@ var endings = [...]string{txn.Committed: "committed", txn.Aborted: "aborted", tx
 // leads.
 func (s *Service) metrics(o *store.Overview) []core.Metric {
 	b := s.broker
-	now := b.Store.AgreedWall().UnixMilli()
+	now := b.Host.Clock.Wall().UnixMilli()
 	seen := s.observe(b.Host.Clock.Now().Add(observePatience))
 	states := core.Metric{Name: "millrace_transactions", Help: "Transactional ids that this node coordinates, by the state of their transaction.", Kind: core.MetricGauge}
 	for state, n := range seen.States {
