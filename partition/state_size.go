@@ -13,6 +13,10 @@ const (
 	ExtentStateBytes   = 45
 )
 
+// fullProducerBytes is the usual size of a producer with five batches. Each counts with it from its first batch on,
+// because its later ones cannot be refused.
+const fullProducerBytes = 96
+
 // StateSize is the approximate size of the lists in a log's checkpoint, in bytes.
 type StateSize struct {
 	Producers, Segments, Aborted, Extents int64
@@ -20,32 +24,15 @@ type StateSize struct {
 	Checksums int64
 }
 
-// StateSize returns the current size, in amortized constant time. Only the owner may call it.
+// StateSize returns the current size, in constant time. Only the owner may call it.
 func (l *Log) StateSize() StateSize {
 	return StateSize{
-		Producers: l.producers.size(),
+		Producers: fullProducerBytes * int64(l.producers.Len()),
 		Segments:  SegmentStateBytes * int64(len(l.rolled)+1),
 		Aborted:   AbortedStateBytes * int64(l.rolledAborted+len(l.aborted)+len(l.foreign)),
 		Extents:   ExtentStateBytes * int64(len(l.remote.All())),
 		Checksums: int64(l.rolledChecksums),
 	}
-}
-
-// measuredPages caches the size of a list of pages, which its first element and its length identify.
-type measuredPages struct {
-	first        *producerPage
-	pages, bytes int
-}
-
-// size estimates the encoded size of the table without packing it.
-func (p *Producers) size() int64 {
-	switch m := &p.measured; {
-	case len(p.pages) == 0:
-		*m = measuredPages{}
-	case m.first != &p.pages[0] || m.pages != len(p.pages):
-		*m = measuredPages{&p.pages[0], len(p.pages), ProducersImage{pages: p.pages}.Size()}
-	}
-	return int64(p.measured.bytes + ProducerStateBytes*p.inactive)
 }
 
 // IdleSince reports whether a producer without an open transaction has a last entry time <= cutoff.

@@ -1,6 +1,8 @@
 package coordinator
 
 import (
+	"time"
+
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -36,6 +38,8 @@ type Machine[Q, A any] interface {
 type Now struct {
 	Instant    host.Instant
 	WallMillis int64 // milliseconds since 1970
+	// LeadMillis is how far the wall clock is known to be ahead. It does not count towards an expiry.
+	LeadMillis int64
 }
 
 // Output is the work that a machine requests from its caller.
@@ -94,6 +98,8 @@ type Kind[Q, A any] struct {
 	Prove func(answer A) bool
 	// Budget, if not nil, limits the memory of the machines, which must be Sized.
 	Budget *Budget
+	// ClockLead, if not nil, returns Now.LeadMillis for a reading of the wall clock.
+	ClockLead func(wall time.Time) time.Duration
 	// MaxMessageBytes is the topic's max.message.bytes.
 	MaxMessageBytes func(image *catalog.Image, topic *catalog.Topic) int
 }

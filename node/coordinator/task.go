@@ -283,5 +283,10 @@ func (t *task[Q, A]) settle() {
 }
 
 func (t *task[Q, A]) now() Now {
-	return Now{Instant: t.host.Clock.Now(), WallMillis: t.host.Clock.Wall().UnixMilli()}
+	wall := t.host.Clock.Wall()
+	now := Now{Instant: t.host.Clock.Now(), WallMillis: wall.UnixMilli()}
+	if t.kind.ClockLead != nil {
+		now.LeadMillis = t.kind.ClockLead(wall).Milliseconds()
+	}
+	return now
 }

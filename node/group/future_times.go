@@ -27,7 +27,7 @@ func (f *futureTimes) beginSearch() {
 // ageMillis returns the time that has passed since the wall time from which an offset's retention counts. It is negative only if
 // that time is in the future and was not seen before.
 func (f *futureTimes) ageMillis(key offsetKey, since int64, now Now) int64 {
-	age := now.WallMillis - since
+	age := now.WallMillis - now.LeadMillis - since
 	known, found := f.previous[key]
 	if found && known.millis == since {
 		f.current[key] = known

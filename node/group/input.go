@@ -9,6 +9,8 @@ import (
 type Now struct {
 	Instant    host.Instant
 	WallMillis int64 // milliseconds since 1970
+	// LeadMillis is how far the wall clock is known to be ahead. It does not count towards an expiry.
+	LeadMillis int64
 }
 
 // Input is one request. Tag is returned with its reply, and must be nonzero and unique among pending

@@ -2,7 +2,7 @@ package group
 
 // About the memory of a group without members, of each topic in which it has offsets, and of each offset.
 const (
-	groupBytes  = 900
+	groupBytes  = 1400
 	topicBytes  = 700
 	offsetBytes = 150
 )

@@ -189,6 +189,8 @@ func (a *admitter) admit(q *request, p *proposal) {
 		if a.refuseState(q, ExtentState) {
 			return
 		}
+	case kindExpire:
+		q.value += a.wall - a.o.deletionTime(a.wall) // apply subtracts it from the entry time
 	case kindExpect:
 		a.rollBefore(q, p)
 	case kindSeal:

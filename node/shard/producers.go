@@ -68,7 +68,7 @@ func (s *Shard) ExpireProducers(expiration int64) {
 		if r.dead || !r.serving {
 			return false
 		}
-		return r.expireProducers(r.host.Clock.Wall().UnixMilli(), expiration)
+		return r.expireProducers(r.o.deletionTime(r.host.Clock.Wall().UnixMilli()), expiration)
 	})
 }
 

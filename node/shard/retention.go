@@ -1,6 +1,8 @@
 package shard
 
 import (
+	"time"
+
 	"millrace/node/host"
 	"millrace/partition"
 )
@@ -24,6 +26,14 @@ type Expired struct {
 	end, wall int64
 }
 
+// deletionTime returns the time that decides deletions, given a current reading of the wall clock in milliseconds.
+func (o *Options) deletionTime(wall int64) int64 {
+	if o.ClockLead == nil {
+		return wall
+	}
+	return wall - o.ClockLead(time.UnixMilli(wall)).Milliseconds()
+}
+
 // FindExpired returns what a retention would delete under the shard's settings, which may be outdated. It deletes
 // nothing. false means that the shard has stopped.
 func (s *Shard) FindExpired(kind RetentionKind) (*host.Future[[]Expired], bool) {
@@ -32,7 +42,7 @@ func (s *Shard) FindExpired(kind RetentionKind) (*host.Future[[]Expired], bool) 
 		if !enforces {
 			return nil
 		}
-		wall := r.host.Clock.Wall().UnixMilli()
+		wall := r.o.deletionTime(r.host.Clock.Wall().UnixMilli())
 		for p := range r.partitions.all {
 			if _, known := r.partitions.settings[p.id]; !known {
 				continue // without settings from the catalog, the zero limits would delete everything

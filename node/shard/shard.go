@@ -104,6 +104,8 @@ type Options struct {
 	Rolls *host.Counter
 	// State limits the state of the partitions; nil means no limit.
 	State *StateBudget
+	// ClockLead returns how far a current reading of the wall clock is known to be ahead. It may be nil.
+	ClockLead func(wall time.Time) time.Duration
 	// Changes is woken when the status or the set of partitions changes. If nil, the shard creates its own.
 	Changes *host.Watchers
 	// MaxLag is replica.lag.time.max.ms: a replica that has not been caught up for this long leaves the ISR. 0 means 30

@@ -28,22 +28,21 @@ var stateKinds = [StateKinds]struct {
 	// eighths is the usage of the budget from which large state of this kind stops growing. Producers stop first,
 	// because any client can create them, and must not keep other topics from starting segments.
 	eighths int64
+	// guaranteed is the encoded size that a partition may always reach.
+	guaranteed float64
 }{
-	ProducerState: {"producers", 3, 6},
-	SegmentState:  {"segments", 16, 7},
-	AbortedState:  {"aborted transactions", 8, 7},
-	ExtentState:   {"remote extents", 4, 7},
-	QueueState:    {"queues", 3, 7},
+	ProducerState: {"producers", 2, 6, 12 << 10},
+	SegmentState:  {"segments", 16, 7, 4 << 10},
+	AbortedState:  {"aborted transactions", 8, 7, 4 << 10},
+	ExtentState:   {"remote extents", 4, 7, 4 << 10},
+	QueueState:    {"queues", 3, 7, 4 << 10},
 }
 
 func (k StateKind) String() string { return stateKinds[k].name }
 
-const (
-	// In a nearly full budget, a partition's state of one kind may grow to 1/smallStateDivisor of what is left, and
-	// always to guaranteedStateBytes. One topic therefore cannot stop the others.
-	smallStateDivisor    = 64
-	guaranteedStateBytes = 4 << 10
-)
+// In a nearly full budget, a partition's state of one kind may grow to 1/smallStateDivisor of what is left, so that
+// the partitions with much state stop first.
+const smallStateDivisor = 64
 
 // StateBudget limits the state of all partitions of a node. Only leaders consult it, before they propose: a committed
 // entry is always applied. Any task may use it. A nil StateBudget is unlimited.
@@ -87,10 +86,14 @@ func (b *StateBudget) total() (sum int64) {
 // exceededBy reports whether a partition's state of one kind must stop growing.
 func (b *StateBudget) exceededBy(p *hostedPartition, k StateKind) bool {
 	// The coordinators limit their own state, and must be able to end transactions and to delete groups.
-	if b == nil || p.settings.Internal || float64(p.charged[k]) < guaranteedStateBytes*b.weights[k] {
+	if b == nil || p.settings.Internal || float64(p.charged[k]) < stateKinds[k].guaranteed*b.weights[k] {
 		return false
 	}
 	total := b.total()
+	if k != ProducerState {
+		// Producers can exceed their part, as on a follower or after an upgrade. That must not stop plain writes.
+		total -= max(b.used[ProducerState].Peek()-b.limit/8*stateKinds[ProducerState].eighths, 0)
+	}
 	return total >= b.limit/8*stateKinds[k].eighths && p.charged[k] >= (b.limit-total)/smallStateDivisor
 }
 

@@ -131,13 +131,31 @@ func TestBrokerThatStartsAheadDeletesByTheMajority(t *testing.T) {
 	err := runConfigWorld(3, nil, func(x *configWorld) {
 		x.placeOnFirst()
 		x.produce(x.record("first", 1))
-		restart := killBrokers(0)(x)
+		restart, restartLate := killBrokers(0)(x), killBrokers(2)(x)
 		x.brokers[0].WallOffset = clockError
 		restart()
+		x.h.Clock.Sleep(20 * time.Second)
+		restartLate()
 		x.h.Clock.Sleep(20 * time.Second)
 		x.wantOffset(client.Earliest, 0)
 		x.brokers[1].WallOffset = clockError
 		x.await("a majority that is ahead deletes", func() bool { return x.offsetAt(client.Earliest) > 0 })
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+func TestMajorityThatIsBehindDatesNoRecords(t *testing.T) {
+	err := runConfigWorld(3, nil, func(x *configWorld) {
+		x.placeOnFirst()
+		x.configureTopic("message.timestamp.type", "LogAppendTime")
+		x.brokers[1].WallOffset, x.brokers[2].WallOffset = -clockError, -clockError
+		x.h.Clock.Sleep(10 * time.Second)
+		x.produce(x.record("first", 1))
+		x.brokers[1].WallOffset, x.brokers[2].WallOffset = 0, 0
+		x.h.Clock.Sleep(10 * time.Second)
+		x.wantOffset(client.Earliest, 0)
 	})
 	if err != nil {
 		t.Error(err)

@@ -18,6 +18,9 @@ const (
 	// clockStartTimeout is how long a start waits for more voters, if those that have responded leave it open whether
 	// this node's clock is ahead.
 	clockStartTimeout = 3 * time.Second
+	// clockStartGrace is for how long after a start the voters that have not responded count as agreeing with those
+	// that are far behind this node. Clocks go wrong in a power failure, after which the voters return one by one.
+	clockStartGrace = 15 * time.Minute
 	// maxClockSkew is the difference up to which two clocks agree.
 	maxClockSkew = 30 * time.Second
 	// maxClockLead is how far this node's clock may be ahead of a majority of the voters, and still decide deletions.
@@ -56,16 +59,24 @@ func newAgreedClock(h host.Host) *agreedClock {
 // Wall implements host.Clock.
 func (c *agreedClock) Wall() time.Time {
 	own := c.Clock.Wall()
-	if majority := c.last.Peek().majority; majority != nil {
-		if theirs := majority.wallAt(c.Now()); own.Sub(theirs) > maxClockLead {
-			return theirs
-		}
-	}
-	return own
+	return own.Add(-c.lead(own))
 }
 
-// AgreedWall returns the time by which this node deletes, and dates what it will delete. That is its wall clock, unless
-// that is over an hour ahead of a majority of the voters; then it is their time.
+func (c *agreedClock) lead(own time.Time) time.Duration {
+	if majority := c.last.Peek().majority; majority != nil {
+		if lead := own.Sub(majority.wallAt(c.Now())); lead > maxClockLead {
+			return lead
+		}
+	}
+	return 0
+}
+
+// ClockLead returns how far a current reading of this node's wall clock is ahead of AgreedWall.
+func (s *Set) ClockLead(wall time.Time) time.Duration { return s.clock.lead(wall) }
+
+// AgreedWall returns the time by which this node deletes. That is its wall clock, unless that is over an hour ahead of
+// a majority of the voters; then it is their time. It must not date records or offsets: if the majority is wrong, they
+// would expire at its correction.
 func (s *Set) AgreedWall() time.Time { return s.clock.Wall() }
 
 // AgreedHost returns h with AgreedWall as its wall clock.
@@ -91,7 +102,7 @@ func (s *Set) compareClocks(w host.Waiter) {
 	for !s.stoppedOrFailed() {
 		conclusive := true
 		if s.Catalog().Level() >= level.Eleven {
-			readings, conclusive = s.compareClocksOnce(readings)
+			readings, conclusive = s.compareClocksOnce(readings, s.host.Clock.Now().Sub(began) < clockStartGrace)
 		}
 		if conclusive {
 			s.clock.compared.Set(struct{}{})
@@ -109,7 +120,9 @@ func (s *Set) compareClocks(w host.Waiter) {
 // compareClocksOnce publishes a comparison, and returns the latest reading of each other voter. One that does not
 // respond keeps its previous reading, so that its restart does not let a wrong clock delete. conclusive is false if
 // the voters without a reading could complete a majority that this node is ahead of.
-func (s *Set) compareClocksOnce(previous map[int32]clockReading) (readings map[int32]clockReading, conclusive bool) {
+func (s *Set) compareClocksOnce(
+	previous map[int32]clockReading, inGrace bool,
+) (readings map[int32]clockReading, conclusive bool) {
 	readings = map[int32]clockReading{}
 	var known []clockReading
 	var skews []time.Duration
@@ -140,14 +153,13 @@ func (s *Set) compareClocksOnce(previous map[int32]clockReading) (readings map[i
 	if c.skew != 0 && s.ClockSkew() == 0 {
 		s.limited.Warn("this broker's clock differs from those of the voters", "ahead by", c.skew.Round(time.Second))
 	}
-	s.clock.last.Store(&c)
-	behind := 0
-	for _, r := range known {
-		if s.leadOver(r) > maxClockLead {
-			behind++
-		}
+	behind := slices.DeleteFunc(slices.Clone(known), func(r clockReading) bool { return s.leadOver(r) <= maxClockLead })
+	conclusive = len(behind) > voters/2 || len(behind)+unknown <= voters/2
+	if !conclusive && inGrace && len(behind) > 0 {
+		c.majority = &behind[0]
 	}
-	return readings, behind > voters/2 || behind+unknown <= voters/2
+	s.clock.last.Store(&c)
+	return readings, conclusive
 }
 
 func (s *Set) leadOver(r clockReading) time.Duration {

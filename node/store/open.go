@@ -222,7 +222,7 @@ func (s *Set) startTasks() {
 	s.spawn("deletion-policy", s.confirmPolicies)
 	s.taskOf("retention", retention, s.enforceRetention)
 	s.every("producer-expiration", s.o.ProducerExpirationEvery, s.expireProducers)
-	s.every("producer-limit", limitProducersEvery, s.limitProducers)
+	s.every("producer-limit", limitProducersEvery, s.limitState())
 	for i, f := range s.fillers {
 		s.taskOf(fmt.Sprintf("replica-repair-%d", i), f.waiter, f.run)
 	}
@@ -273,7 +273,7 @@ func (s *Set) startRecovered(own wal.RecoveredShard, recovered []wal.RecoveredSh
 				m.Node, m.Directory = s.o.Node, s.identity.Directory
 			}
 		}
-		shard, err := shard.Start(s.AgreedHost(s.host), s.wal, s.shardOptions(r.ID, replica, members), r, nil)
+		shard, err := shard.Start(s.host, s.wal, s.shardOptions(r.ID, replica, members), r, nil)
 		if err != nil {
 			return err
 		}
@@ -287,7 +287,7 @@ func (s *Set) start(listed *catalog.Shard, own catalog.Member, fence uint64) err
 	o := s.shardOptions(listed.ID, own.Replica, electionOrder(listed))
 	o.Preferred = listed.Preferred == s.o.Node
 	o.Fence = fence
-	started, err := shard.Start(s.AgreedHost(s.host), s.wal, o, wal.RecoveredShard{ID: listed.ID}, nil)
+	started, err := shard.Start(s.host, s.wal, o, wal.RecoveredShard{ID: listed.ID}, nil)
 	if err != nil {
 		return err
 	}
@@ -333,6 +333,7 @@ func (s *Set) shardOptions(id, replica uint64, members []shard.Member) shard.Opt
 		Limits: s.o.ShardLimits, Archiving: s.o.Archiving, NoStaging: walOnOwnVolume(s.host),
 		QueueTrimmed: s.o.QueueTrimmed, RetentionHold: s.retentionHold, TableHold: s.tableHold, Relay: s.o.Relay, Route: s.routeOf,
 		Rolls: s.space.inodes.rolls, Keeper: s.keeper, Pair: s.pairOptions(id, members), State: s.state,
+		ClockLead: s.ClockLead,
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 )
 
 // largestStateTimeout limits the wait for the shards, because one that stops may never respond.
-const largestStateTimeout = time.Second
+const largestStateTimeout = 300 * time.Millisecond
 
 // newStateBudget returns the budget for the state of all partitions: half of the WAL, and Options.StateMemory.
 func (s *Set) newStateBudget() *shard.StateBudget {
@@ -19,17 +19,24 @@ func (s *Set) newStateBudget() *shard.StateBudget {
 // StateBudget returns the limit and the usage of the partitions' state.
 func (s *Set) StateBudget() *shard.StateBudget { return s.state }
 
-// LargestState returns the kind of state that takes the most of the budget, in the partition with the most of it. Used
-// is 0 if no shard has responded.
-func (s *Set) LargestState() (largest shard.PartitionState) {
-	for k := range shard.StateKinds {
-		if s.state.Used(k) > s.state.Used(largest.Kind) {
-			largest.Kind = k
+// limitState returns the periodic work that evicts producers, and logs refusals.
+func (s *Set) limitState() func() {
+	var logged int64
+	return func() {
+		s.limitProducers()
+		if refused := s.state.Refused.Peek(); refused > logged {
+			s.limited.Warn("partitions refuse new state at its limit; see `millrace cluster health`", "requests", refused)
+			logged = refused
 		}
 	}
+}
+
+// LargestState returns the partition with the most state of one kind. Used is 0 if no shard has reported any.
+func (s *Set) LargestState(kind shard.StateKind) shard.PartitionState {
+	largest := shard.PartitionState{Kind: kind}
 	deadline := s.host.Clock.Now().Add(largestStateTimeout)
 	for _, local := range s.shards.Load().All {
-		response, running := local.LargestState(largest.Kind)
+		response, running := local.LargestState(kind)
 		if !running {
 			continue
 		}

@@ -26,7 +26,7 @@ func earlier(stored, limit int64) int64 {
 
 // deadlineOf returns when an open transaction times out, for a coordinator that has no deadline for it yet.
 func (c *Coordinator) deadlineOf(r *record) host.Instant {
-	passed := min(max(c.now.WallMillis-r.startMillis(), 0), int64(r.timeout))
+	passed := min(max(c.now.WallMillis-c.now.LeadMillis-r.startMillis(), 0), int64(r.timeout))
 	return c.now.Instant.Add(time.Duration(int64(r.timeout)-passed) * time.Millisecond)
 }
 
@@ -48,7 +48,7 @@ type futureUpdate struct {
 
 // idleMillis returns how long a transactional ID has been unused.
 func (c *Coordinator) idleMillis(id string, r *record) int64 {
-	idle := c.now.WallMillis - r.updated
+	idle := c.now.WallMillis - c.now.LeadMillis - r.updated
 	known := c.future[id]
 	switch {
 	case known.record == r:

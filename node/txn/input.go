@@ -29,6 +29,8 @@ func DefaultConfig() Config {
 type Now struct {
 	Instant    host.Instant
 	WallMillis int64
+	// LeadMillis is how far the wall clock is known to be ahead. It does not count towards an expiry.
+	LeadMillis int64
 }
 
 // Request is one of InitRequest, JoinRequest and EndRequest, or of those in admin.go, observe.go and tears.go.

@@ -208,7 +208,7 @@ func (r *run) delete(q *adminapi.BackupDeleteRequest) error {
 		return err
 	}
 	r.report.URL, r.report.Number = k.URL, q.Number
-	r.report.DeleteAfter = r.broker.Store.AgreedWall().Add(r.buckets.Grace()).UTC()
+	r.report.DeleteAfter = r.broker.Host.Clock.Wall().Add(r.buckets.Grace()).UTC()
 	err = r.retry(func() error { return r.recordDropped(k) })
 	if errors.Is(err, bucketio.ErrFull) { // the metadata has the deletion
 		r.warn("the bucket is full, so the grace period begins once it has room: `millrace remote free` does not wait")

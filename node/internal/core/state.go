@@ -11,30 +11,46 @@ import (
 )
 
 // The state of partitions, groups and transactional ids may take these fractions of the memory limit, however large
-// that is.
+// that is. Together they must fit into the Go heap, which gets less than half of a small limit.
 const (
-	partitionStateDivisor   = 4
-	GroupStateDivisor       = 4
-	TransactionStateDivisor = 16
+	partitionStateDivisor   = 8
+	GroupStateDivisor       = 8
+	TransactionStateDivisor = 32
 )
 
 // stateWarning is the usage of a state's budget from which health warns.
 const stateWarning = 0.6
 
 // StateProblems reports that the state of this broker's partitions approaches its limit.
-func (b *Broker) StateProblems(image *catalog.Image) []health.Problem {
-	budget, id := b.Store.StateBudget(), b.Config.NodeID
-	used := budget.TotalUsed()
-	if used < stateWarning {
+// It has a problem for the largest kind of state, and for each kind that a partition refuses.
+func (b *Broker) StateProblems(image *catalog.Image) (all []health.Problem) {
+	budget := b.Store.StateBudget()
+	if budget.TotalUsed() < stateWarning {
 		return nil
 	}
-	largest, subject := b.Store.LargestState(), health.OnBroker(id)
+	var most shard.StateKind
+	for k := range shard.StateKinds {
+		if budget.Used(k) > budget.Used(most) {
+			most = k
+		}
+	}
+	for k := range shard.StateKinds {
+		if largest := b.Store.LargestState(k); largest.Refusing || k == most {
+			all = append(all, b.stateProblem(image, largest))
+		}
+	}
+	return all
+}
+
+func (b *Broker) stateProblem(image *catalog.Image, largest shard.PartitionState) health.Problem {
+	budget, id := b.Store.StateBudget(), b.Config.NodeID
+	subject := health.OnBroker(id)
 	resource := "WAL"
 	if budget.LimitedByMemory(largest.Kind) {
 		resource = "memory"
 	}
-	message := fmt.Sprintf("the state of the partitions on broker %d takes %.0f%% of what its %s allows, mainly for %v",
-		id, 100*used, resource, largest.Kind)
+	message := fmt.Sprintf("the state of the partitions on broker %d takes %.0f%% of what its %s allows, %.0f%% for %v",
+		id, 100*budget.TotalUsed(), resource, 100*budget.Used(largest.Kind), largest.Kind)
 	if t, stored := image.StoredTopic(largest.Partition.Topic); stored {
 		subject.Topic = t.Name
 		message += fmt.Sprintf("; %s-%d has the most (%.0f%%)", t.Name, largest.Partition.Index, 100*largest.Used)
@@ -42,7 +58,7 @@ func (b *Broker) StateProblems(image *catalog.Image) []health.Problem {
 	if largest.Refusing {
 		message += ", and refuses more while this broker leads it"
 	}
-	return []health.Problem{health.StateFilling.Problem(subject, message)}
+	return health.StateFilling.Problem(subject, message)
 }
 
 // CoordinatorProblems reports that the coordinators of an internal topic approach their memory limit.
@@ -70,7 +86,7 @@ func (b *Broker) ClockProblems() []health.Problem {
 	}
 	message := fmt.Sprintf("the clock of broker %d is %v %s those of other brokers", id, skew.Abs(), direction)
 	if b.Host.Clock.Wall().Sub(b.Store.AgreedWall()) > time.Minute {
-		message += ", so it deletes by the time of the voters' majority"
+		message += ", so it deletes by their time"
 	}
 	return []health.Problem{health.ClockSkew.Problem(health.OnBroker(id), message)}
 }

@@ -95,10 +95,9 @@ func (s *Service) start() {
 		s.rebalances[i] = host.NewCounter(tasks)
 	}
 	s.budget = coordinator.NewBudget(b.Host.Tasks, b.Config.Memory/core.GroupStateDivisor)
-	h := b.Store.AgreedHost(b.Host)
-	s.coordinators = coordinator.Start(h, b.Store, coordinator.Kind[group.Request, group.Response]{
+	s.coordinators = coordinator.Start(b.Host, b.Store, coordinator.Kind[group.Request, group.Response]{
 		Name: "group", Topic: core.OffsetsTopic, New: s.newMachine, Refusal: group.ErrorResponse, MaxMessageBytes: b.MaxMessageBytes,
-		Budget: s.budget,
+		Budget: s.budget, ClockLead: b.Store.ClockLead,
 	})
 	tasks.Go("node.group-lag", func() {
 		defer s.metered.Set(struct{}{})

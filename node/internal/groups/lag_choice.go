@@ -131,7 +131,7 @@ func (s *Service) chooseGroups(r *LagReport, stalled map[string][]string, deadli
 
 // latestGroups returns some of the groups that are not live, those with the latest commits first.
 func (s *Service) latestGroups(lists []rankedGroups, live map[string]bool) (chosen []candidate) {
-	limit, now := limits.ExportedOffsets.On(s.broker.Host), s.broker.Store.AgreedWall()
+	limit, now := limits.ExportedOffsets.On(s.broker.Host), s.broker.Host.Clock.Wall()
 	image := s.broker.Store.Catalog()
 	committing, offsets, dormant := 0, 0, 0
 	for len(chosen) < limit && offsets < lagOffsets && dormant < dormantOffsets {

@@ -104,11 +104,10 @@ func (s *Service) start() {
 		s.ended[i] = host.NewCounter(b.Host.Tasks)
 	}
 	s.budget = coordinator.NewBudget(b.Host.Tasks, b.Config.Memory/core.TransactionStateDivisor)
-	h := b.Store.AgreedHost(b.Host)
-	s.coordinators = coordinator.Start(h, b.Store, coordinator.Kind[txn.Request, txn.Response]{
+	s.coordinators = coordinator.Start(b.Host, b.Store, coordinator.Kind[txn.Request, txn.Response]{
 		Name: "transaction", Topic: core.TransactionsTopic, New: s.newMachine, Refusal: txn.Refusal, Prove: txn.Response.Final,
 		MaxMessageBytes: b.MaxMessageBytes,
-		Budget:          s.budget,
+		Budget:          s.budget, ClockLead: b.Store.ClockLead,
 	})
 }
 

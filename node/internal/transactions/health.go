@@ -19,7 +19,7 @@ func (s *Service) ownProblems(*catalog.Image) (all []health.Problem) {
 		all = append(all, p)
 	}
 	started := time.UnixMilli(seen.Oldest)
-	if age := s.broker.Store.AgreedWall().Sub(started); seen.Oldest >= 0 && age >= health.LongTransactionAge {
+	if age := clock.Wall().Sub(started); seen.Oldest >= 0 && age >= health.LongTransactionAge {
 		all = append(all, health.OfLongTransaction(seen.OldestID, started, age))
 	}
 	return append(all, s.broker.CoordinatorProblems(s.budget, core.TransactionsTopic, "transactional ids")...)
