@@ -106,7 +106,8 @@ func (o ageOptions) on(ctx context.Context, nodes int, b ballast, run func(*aged
 		if _, err := admin.CreateTopic(ctx, agedPartitions, int16(nodes), configs, agedTopic); err != nil {
 			return err
 		}
-		if _, err := admin.CreateTopic(ctx, agedPartitions, 1, map[string]*string{"retention.ms": new("-1")}, "load"); err != nil {
+		configs = map[string]*string{"retention.ms": new("-1")}
+		if _, err := admin.CreateTopic(ctx, agedPartitions, 1, configs, "load"); err != nil {
 			return err
 		}
 		return run(a, ctx)

@@ -126,7 +126,8 @@ func (m *LagMeter) Round() *LagReport {
 	r := &LagReport{host: b.Host}
 	began := b.Host.Clock.Now()
 	deadline := began.Add(lagTimeout)
-	offsets := m.service.observeChosen(r, m.stalledTopics, group.ObserveRequest{Most: lagOffsets, Readers: true}, deadline)
+	request := group.ObserveRequest{Most: lagOffsets, Readers: true}
+	offsets := m.service.observeChosen(r, m.stalledTopics, request, deadline)
 	image := b.Store.Catalog()
 	uncommitted, omitted := m.uncommitted(image, r.Readers, offsets, lagOffsets-len(offsets))
 	offsets, r.omitted = append(offsets, uncommitted...), r.omitted+omitted
