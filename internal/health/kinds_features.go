@@ -130,7 +130,8 @@ var (
 		Name: "queue-records-skipped", Severity: Warning,
 		Meaning: "Within the last hour, the first HTTP worker of a share group has started after existing records.",
 		Cause:   "the group had no queue in the topic, and share.auto.offset.reset is latest by default",
-		Action: "to run them, stop the workers and use `millrace group reset-offsets` with --to-earliest, which also " +
+		Action: "to run them, stop the workers and use " +
+			"`millrace group reset-offsets {group} --topic {topic} --to-earliest --execute`, which also " +
 			"repeats finished jobs; to leave them, set the group's share.auto.offset.reset=latest",
 	})
 	QueueNearRetention = define(Kind{
