@@ -102,6 +102,7 @@ var brings = [Newest + 1][]string{
 		"warnings of upsert tables about missing columns, and about rows that a snapshot did not repeat",
 	},
 	Eleven: {
+		"`mirror settle`, rolling mirrors that keep the positions of groups, and stored failover reports",
 		"topic creations that continue through a controller failure",
 	},
 }
