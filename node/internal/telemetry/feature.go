@@ -29,7 +29,6 @@ type Service struct {
 // New returns the feature for a broker.
 func New(b *core.Broker) *Service {
 	s := &Service{broker: b, connections: core.NewClientState[connection](b)}
-	s.table.budget = int(b.Budgets.Telemetry)
 	s.Feature = core.Feature{
 		Name: "telemetry", Init: s.init, Metrics: s.metrics, ClientClosed: s.clientClosed,
 		Routes: []core.Route{
@@ -41,6 +40,7 @@ func New(b *core.Broker) *Service {
 }
 
 func (s *Service) init() error {
+	s.table.budget = int(s.broker.Budgets.Telemetry)
 	tasks := s.broker.Host.Tasks
 	s.subscriptions, s.coders = host.NewSnapshot(tasks, &subscriptions{}), batch.NewSpareCoders(tasks, 1)
 	s.used, s.lock = host.NewCounter(tasks), host.NewQueue[struct{}](tasks, 1, nil)
