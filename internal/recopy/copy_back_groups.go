@@ -233,6 +233,10 @@ func (b *copyBack) planSelected() error {
 func (b *copyBack) planUncommitted(ctx context.Context, id string) error {
 	here := b.state.groups[id]
 	topics := slices.DeleteFunc(slices.Clone(b.mirrored), func(topic string) bool { return here[topic] == nil })
+	if len(topics) < len(b.mirrored) { // a stopped group has no subscription to read
+		addOnce(&b.report.LeftOut, "topics in which group %q has never committed: if it reads any but %s, set its offsets "+
+			"at the source, or auto.offset.reset=latest skips records", id, strings.Join(topics, ", "))
+	}
 	bounds, err := boundsOf(ctx, b.here, topics...)
 	if err != nil {
 		return err
