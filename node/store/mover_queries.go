@@ -124,7 +124,8 @@ func (m *mover) askSource(all []moveStep, asks sourceRequests) (viewed []moveSte
 		e.source = &v
 		if v.Stage == shard.Expected {
 			e.copy.sealedAt = 0
-		} else if since := m.set.host.Clock.Now().Add(-v.sealedFor); v.Stage == shard.Sealed {
+		} else if v.Stage == shard.Sealed {
+			since := m.set.host.Clock.Now().Add(-v.sealedFor)
 			e.copy.sealedAt = min(cmp.Or(e.copy.sealedAt, since), since)
 		}
 		switch {

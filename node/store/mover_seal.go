@@ -181,7 +181,8 @@ func (m *mover) decide(all []moveStep) bool {
 func (m *mover) decideSealed(all []moveStep) (rest []moveStep) {
 	var c catalog.DecideMoves
 	for i, have := range m.askProgress(all, true) {
-		if e := all[i]; have.enough(true) {
+		e := all[i]
+		if have.enough(true) {
 			c.Decisions = append(c.Decisions, catalog.Decision{Numbered: e.numbered(), Epoch: e.source.LeaderEpoch})
 		} else {
 			rest = append(rest, e)
