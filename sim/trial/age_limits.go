@@ -54,7 +54,7 @@ func (x *oldCluster) checkProducerLimit() {
 	})
 }
 
-// checkWrongClock sets the clock of a partition's leader a year ahead for one round of every periodic deletion (A9).
+// checkWrongClock sets the clock of a partition's leader a year ahead while every periodic deletion runs (A9).
 func (x *oldCluster) checkWrongClock(p *oldPartition) {
 	x.sleep(6 * time.Second) // until the brokers have compared their clocks since the last start
 	var wrong *broker
@@ -66,7 +66,9 @@ func (x *oldCluster) checkWrongClock(p *oldPartition) {
 		return
 	}
 	wrong.node.WallOffset += 365 * day
-	x.skip(11 * time.Minute)
+	for range 3 { // some removals need more than one round
+		x.skip(11 * time.Minute)
+	}
 	wrong.node.WallOffset -= 365 * day
 	for _, e := range x.expiringState() {
 		x.atLeader(p, "look for the state of "+e.config, func(b *broker) error {
