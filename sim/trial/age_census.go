@@ -114,6 +114,8 @@ func (x *oldCluster) takeCensus() map[string]int {
 			counts["objects in "+prefix]++
 		}
 	}
+	// The cache of topic configs is emptied at twice the topics plus 64 entries, which takes more cycles than these.
+	maps.DeleteFunc(counts, func(name string, _ int) bool { return strings.Contains(name, "core.cachedTopicConfig") })
 	x.t.host.Log.Debug("age: census", "counts", counts)
 	return counts
 }

@@ -70,10 +70,10 @@ func (w *walker) walkElements(v reflect.Value, field string) {
 func (w *walker) walkStruct(v reflect.Value) {
 	t := v.Type()
 	switch path := t.PkgPath(); {
-	case path == "sync/atomic" && strings.HasPrefix(t.Name(), "Pointer["):
-		// The first field is an empty array that has the type of the pointer.
-		target := t.Field(0).Type.Elem().Elem()
-		w.walk(reflect.NewAt(target, v.FieldByName("v").UnsafePointer()), "")
+	case path == module+"node/host" && strings.HasPrefix(t.Name(), "Snapshot["):
+		// The field is untyped, so the type comes from a method's result.
+		peek, _ := reflect.PointerTo(t).MethodByName("Peek")
+		w.walk(reflect.NewAt(peek.Type.Out(0).Elem(), v.FieldByName("value").UnsafePointer()), "")
 	case path == "" || (strings.HasPrefix(path, module) && !strings.HasPrefix(path, module+"sim")):
 		for i := range t.NumField() {
 			w.walk(v.Field(i), t.String()+"."+t.Field(i).Name)
