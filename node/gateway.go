@@ -166,3 +166,6 @@ func (g Gateway) Leader(topic string, partition int32) (topicID [16]byte, leader
 //
 //go:noinline
 func (g Gateway) Clock() host.Clock { return partsOf(g.b).core.Host.Clock }
+
+// MemoryLimit returns Config.Memory, by which the HTTP APIs size their caches.
+func (g Gateway) MemoryLimit() int64 { return partsOf(g.b).core.Config.Memory }

@@ -22,6 +22,9 @@ type digest = [sha256.Size]byte
 // cache holds what parsing a stored schema gives. Its keys are the schemas of the image, which are immutable; a version that is
 // referred to cannot be deleted, so their imports do not change either.
 type cache struct {
+	// memory is Options.Memory.
+	memory func() int64
+
 	mu     sync.RWMutex
 	parsed map[*schemas.Schema]cached
 	bytes  int
@@ -63,6 +66,14 @@ func (c *cache) parse(m *schemas.Image, s *schemas.Schema) (schema.Schema, error
 	return entry.schema, entry.err
 }
 
+// limit returns the limit on the texts. Parsed, they take at most a sixteenth of the broker's memory.
+func (c *cache) limit() int {
+	if c.memory == nil || c.memory() <= 0 {
+		return maxCachedBytes
+	}
+	return int(min(c.memory()/16/schema.ParsedBytesPerByte, maxCachedBytes))
+}
+
 // add evicts entries at random.
 func (c *cache) add(s *schemas.Schema, entry cached) {
 	c.mu.Lock()
@@ -71,7 +82,7 @@ func (c *cache) add(s *schemas.Schema, entry cached) {
 		c.parsed = map[*schemas.Schema]cached{}
 	}
 	for old, e := range c.parsed {
-		if c.bytes+entry.bytes <= maxCachedBytes {
+		if c.bytes+entry.bytes <= c.limit() {
 			break
 		}
 		c.bytes -= e.bytes

@@ -38,10 +38,14 @@ type Options struct {
 	AuthorizeIDs bool
 	// RequireLevelSeven returns an error while the cluster may have brokers of feature level 6.
 	RequireLevelSeven func() error
+	// Memory, if not nil, returns the broker's memory limit, which is not positive if there is none.
+	Memory func() int64
 }
 
 // OnStore returns a service that calls store at each use.
-func OnStore(store func() Store, o Options) *Service { return &Service{store: store, options: o} }
+func OnStore(store func() Store, o Options) *Service {
+	return &Service{store: store, options: o, cache: cache{memory: o.Memory}}
+}
 
 // Error is a refusal, with Confluent's HTTP status and error_code.
 type Error struct {

@@ -10,6 +10,7 @@ import (
 func NewRegistry(broker func() *node.Broker, authorizeIDs bool) *registry.Service {
 	return registry.OnStore(func() registry.Store { return broker().Schemas() }, registry.Options{
 		AuthorizeIDs:      authorizeIDs,
+		Memory:            func() int64 { return broker().Gateway().MemoryLimit() },
 		RequireLevelSeven: func() error { return broker().Gateway().RequireLevelSeven() },
 	})
 }

@@ -55,7 +55,9 @@ type partList struct {
 // It evicts parts, not batches. If each of many keys is in a batch of its own, and the keys take turns, whole batches would
 // all be evicted before their next use.
 type batchCache struct {
-	byKey map[batchKey]*cachedBatch
+	// memory is the broker's memory limit, if it is positive. The cache takes at most a sixteenth of it.
+	memory int64
+	byKey  map[batchKey]*cachedBatch
 	// used has the parts that were asked for, and spare the other parts of their batches. Each may keep half of the cache.
 	used, spare partList
 }
@@ -122,7 +124,11 @@ func (p *cachedPart) moveTo(to *partList) {
 }
 
 func (c *batchCache) evict() {
-	for c.used.bytes+c.spare.bytes > maxCachedBytes {
+	limit := maxCachedBytes
+	if c.memory > 0 {
+		limit = int(min(c.memory/16, maxCachedBytes))
+	}
+	for c.used.bytes+c.spare.bytes > limit {
 		from := &c.spare
 		if c.used.bytes > c.spare.bytes {
 			from = &c.used
@@ -167,7 +173,10 @@ func (s *Service) openCached(key batchKey, load loader, spans []share.Span) (sel
 		if invalid != nil {
 			all = []*batch.Part{{End: key.header.LastOffset() + 1}}
 		}
-		s.batchesLock.Do(func() { parts = s.batches.add(key, all, invalid, spans) })
+		s.batchesLock.Do(func() {
+			s.batches.memory = s.broker.Config.Memory
+			parts = s.batches.add(key, all, invalid, spans)
+		})
 	}
 	return func(end int64, keep func(offset, timestamp int64) bool) (out []byte, err error) {
 		if invalid != nil {

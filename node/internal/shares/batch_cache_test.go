@@ -40,4 +40,9 @@ func TestKeysInManyBatchesTakeTurns(t *testing.T) {
 	if bytes := c.used.bytes + c.spare.bytes; loads > batches*len(all) || bytes > maxCachedBytes {
 		t.Errorf("got %d loads and %d bytes, want at most one load for each of %d parts, and %d bytes", loads, bytes, batches*len(all), maxCachedBytes)
 	}
+	c.memory = 256 << 20
+	c.evict()
+	if bytes := c.used.bytes + c.spare.bytes; bytes > 16<<20 {
+		t.Errorf("with a memory limit of 256 MiB: got %d bytes, want at most 16 MiB", bytes)
+	}
 }
