@@ -81,7 +81,7 @@ func (c *Coordinator) activityOf(id string) Activity {
 	a := Activity{Group: id, Topics: sortedKeys(topics)}
 	for _, partitions := range topics { //host:ordered a sum and a maximum
 		a.Offsets += len(partitions)
-		for _, v := range partitions { //host:ordered a maximum
+		for _, v := range partitions {
 			a.CommitMillis = max(a.CommitMillis, v.commitMillis)
 		}
 	}

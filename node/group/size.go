@@ -20,7 +20,7 @@ func (c *Coordinator) StateBytes() int64 {
 			m.bytes += int64(len(id) + topicBytes*len(topics))
 			for _, partitions := range topics { //host:ordered a sum
 				m.offsets += int64(len(partitions))
-				for _, v := range partitions { //host:ordered a sum
+				for _, v := range partitions {
 					m.bytes += int64(offsetBytes + len(v.metadata))
 				}
 			}

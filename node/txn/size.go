@@ -11,7 +11,7 @@ func (c *Coordinator) StateBytes() int64 {
 	n, m := len(c.known), &c.measured
 	if max(n-m.ids, m.ids-n) > m.ids/8 {
 		*m = measuredIDs{ids: n}
-		for id := range c.known { //host:ordered a sum
+		for id := range c.known {
 			m.nameBytes += len(id)
 		}
 	}

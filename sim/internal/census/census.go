@@ -62,7 +62,7 @@ func (w *walker) walkElements(v reflect.Value, field string) {
 	if v.Type().Elem().Kind() <= reflect.Complex128 {
 		return // numbers refer to nothing
 	}
-	for _, element := range v.Seq2() { //host:ordered the counts are sums
+	for _, element := range v.Seq2() {
 		w.walk(element, field)
 	}
 }
