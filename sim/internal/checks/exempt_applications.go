@@ -23,7 +23,7 @@ var (
 			"must reach the tombstone within `delete.retention.ms`, or it may miss the deletion"))
 	ExemptTombstoneClock = forgive("tombstone-clock", D15Latest,
 		"If wall clocks jump, a consumer may keep a deleted key however fast it reads.",
-		limit("reliability.md#broker-network-and-clock-failures", "Timestamps and retention follow the clock."))
+		limit("reliability.md#broker-network-and-clock-failures", "Timestamps follow the clock, and so does retention"))
 	ExemptDeletedSegments = forgive("deleted-segments", D15Tombstone,
 		"With compact,delete, the files of a replica may have a value whose tombstone is gone.",
 		limit("retention.md#retention-by-time-and-size", "Disk space is freed after the next checkpoint"))
@@ -100,10 +100,10 @@ var (
 			"The new leader gives each lock a full duration, and each released record its full back-off"))
 	ExemptBacklogClock = forgive("backlog-clock", Q11,
 		"The backlog of delayed jobs is left out if wall clocks jump.",
-		limit("reliability.md#broker-network-and-clock-failures", "Timestamps and retention follow the clock."))
+		limit("reliability.md#broker-network-and-clock-failures", "Timestamps follow the clock, and so does retention"))
 	AvoidDelayWithClockJumps = avoid("delay-with-clock-jumps",
 		"Jobs are not delivered by timestamp if wall clocks jump.",
-		limit("reliability.md#broker-network-and-clock-failures", "Timestamps and retention follow the clock."))
+		limit("reliability.md#broker-network-and-clock-failures", "Timestamps follow the clock, and so does retention"))
 	AvoidChosenTimesWithClockJumps = avoid("chosen-times-with-clock-jumps",
 		"Workers choose no locks and delays if wall clocks jump.",
 		limit("http-queues.md#failures", "A new leader continues them by its wall clock"))
