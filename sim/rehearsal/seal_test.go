@@ -195,14 +195,14 @@ func runSealCase(t *testing.T, c sealCase, p Plan, at level.Level) *sealWatch {
 	return w
 }
 
-// TestSealsAreShort runs a scale model. With MILLRACE_TEST_SEALS=1 it runs the hardware profiles, which takes minutes
+// TestSealsAreShort runs a sample. With MILLRACE_TEST_SEALS=1 it runs all hardware profiles, which takes minutes
 // and over 10 GB of memory.
 func TestSealsAreShort(t *testing.T) {
 	if testing.Short() {
 		t.Skip("each case takes seconds")
 	}
 	cases := []sealCase{
-		{"small", ReplaceDisk, 4, 200e3, withCompaction, 2},
+		{"baseline", ReplaceDisk, 24, 1e6, withCompaction, 0}, // the scale model cannot shrink the reads of compaction
 		{"small", moveAll, 4, 100, withTransactions, 0},
 		{"small", Drain, 4, 100, withQueues, 0},
 		{"small", moveAll, 4, 100, withTiering, 0},
