@@ -23,6 +23,7 @@ var importRules = map[string][]string{
 	"node/sections":               {},
 	"node/crc":                    {},
 	"internal/diskwatch":          {"node/host"},
+	"internal/iosched":            {"node/host"},
 	"internal/claimrule":          {},
 	"internal/httpmember":         {},
 	"internal/volume":             {},
@@ -37,10 +38,11 @@ var importRules = map[string][]string{
 	"partition/queue":         {},
 	"partition/explain":       {},
 	"partition/history":       {},
-	"partition":               {"node/host", "node/ordered", "node/tasks", "partition/batch", "partition/explain", "partition/queue", "partition/remote"},
+	"node/scrub":              {"node/host", "partition"},
+	"partition":               {"internal/iosched", "node/host", "node/ordered", "node/tasks", "partition/batch", "partition/explain", "partition/queue", "partition/remote"},
 	"partition/remote":        {"internal/bucketio", "node/host", "node/retrying", "node/tasks", "partition/batch"},
 	"partition/partitiontest": {"partition..."},
-	"wal":                     {"node/host", "partition/batch"},
+	"wal":                     {"internal/iosched", "node/host", "partition/batch"},
 
 	"net/wire":         {"node/host", "partition/batch"},
 	"net/server":       {"node/host", "net/wire"},
@@ -63,7 +65,7 @@ var importRules = map[string][]string{
 	"node/zones":    {"node/catalog", "node/host", "node/ordered", "node/tasks"},
 	// net/wire for the names of Kafka's errors
 	"node/shard": {"node/aside", "node/zones", "node/relay", "node/host", "node/ordered", "node/catalog", "partition...", "wal", "net/wire"},
-	"node/store": {"node/aside", "internal/adminapi", "node/zones", "node/relay", "internal/volume", "node/host", "node/tasks", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},
+	"node/store": {"internal/iosched", "node/scrub", "node/aside", "internal/adminapi", "node/zones", "node/relay", "internal/volume", "node/host", "node/tasks", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},
 	// What runs the machines of coordinators knows none of them.
 	"node/coordinator": {"node/host", "node/catalog", "node/shard", "node/store", "partition...", "net/wire"},
 

@@ -41,6 +41,7 @@ var exceptions = map[string]level{
 	"internal/topicname":           simulated,
 	"internal/buckettest":          simulated,
 	"internal/adminapi":            simulated, // brokers run it
+	"internal/iosched":             simulated,
 	"internal/health":              simulated,
 	"internal/diskwatch":           hostInterface, // all tasks of a broker share its Tracker
 	"chaos":                        free,
