@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"millrace/internal/iosched"
 	"millrace/node/host"
 )
 
@@ -20,7 +21,6 @@ type fileManager struct {
 	events         *host.Queue[event]
 	ended          *host.Future[error]
 	waitingForFile *host.Counter // positive while the writer is blocked on switching files
-	opening        bool          // Open is preparing the first file; the writer has not started
 	writtenBytes   *host.Counter // see Pressure.Written
 	usableBytes    *host.Counter // see Pressure.Usable; never exceeds the size of the files on disk
 	spares         []spareFile
@@ -37,7 +37,7 @@ type spareFile struct {
 	needsSync bool // found by Open: the process that created it may have crashed before syncing it
 }
 
-// fileRequest is a request to the file manager. Exactly one of prepare, retire, unreferenced and copy is set.
+// fileRequest is a request to the file manager. At most one of prepare, retire, unreferenced and copy is set.
 type fileRequest struct {
 	prepare      int64        // prepare the next log file with this size in bytes
 	minSize      int64        // with prepare: the smallest acceptable size if the disk is nearly full
@@ -287,12 +287,8 @@ func (fm *fileManager) create(s *spareFile) error {
 	return err
 }
 
-// A new file is zeroed in writes of fillBytes, separated by fillPause, so that concurrent group writes are not delayed
-// for long.
-const (
-	fillBytes = 256 << 10
-	fillPause = 2 * time.Millisecond
-)
+// fillBytes is the size of the writes that zero a new file.
+const fillBytes = 256 << 10
 
 // zeroFill writes zeros to a new file. It stops early if the writer is waiting for the file or is writing faster than
 // the zeroing proceeds: at that rate, journal commits cost less than writing every block twice.
@@ -301,12 +297,17 @@ func (fm *fileManager) zeroFill(f host.File, size int64) error {
 	defer zeros.Release()
 	clear(zeros.Bytes())
 	before := fm.writtenBytes.Load()
-	for at := int64(0); at < size && fm.waitingForFile.Load() == 0 && fm.writtenBytes.Load()-before <= at; at += fillBytes {
-		if err := f.WriteAt(at, zeros.Bytes()[:min(fillBytes, size-at)]); err != nil {
-			return err
+	awaited := func() bool { return fm.waitingForFile.Load() > 0 }
+	for at := int64(0); at < size && !awaited() && fm.writtenBytes.Load()-before <= at; at += fillBytes {
+		n := min(fillBytes, size-at)
+		grant, ok := fm.o.Scheduler.AcquireUnless(iosched.Prepare, n, fm.waiter, awaited)
+		if !ok {
+			break
 		}
-		if !fm.opening {
-			fm.host.Clock.Sleep(fillPause)
+		err := f.WriteAt(at, zeros.Bytes()[:n])
+		grant.Done()
+		if err != nil {
+			return err
 		}
 	}
 	return nil

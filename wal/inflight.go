@@ -44,6 +44,8 @@ type groupWrite struct {
 	hasCopies bool // the group contains relocated entries or keyed records
 	needsMark bool // false for a group with only deferred work, such as a mark
 
+	backgroundDelay time.Duration // see iosched.Grant
+
 	began, ended host.Instant
 	done         bool // the disk write has returned, with the result in err
 	err          error
@@ -74,7 +76,7 @@ func (w *writer) nextWrite() *groupWrite {
 		for more := true; more; {
 			requests, more = worker.requests.Take(requests[:0])
 			for _, g := range requests {
-				g.write(w.host.Clock)
+				g.write(w.Log)
 				w.events.Post(event{written: g})
 			}
 		}
@@ -83,12 +85,14 @@ func (w *writer) nextWrite() *groupWrite {
 	return &worker.write
 }
 
-func (g *groupWrite) write(clock host.Clock) {
-	g.began = clock.Now()
+func (g *groupWrite) write(l *Log) {
+	grant := l.o.Scheduler.Foreground(g.staging.size)
+	defer grant.Done()
+	g.began, g.backgroundDelay = l.host.Clock.Now(), grant.BackgroundDelay
 	if err := g.file.handle.WriteAt(g.offset, g.slices...); err != nil {
 		g.err = fmt.Errorf("wal: writing %s at offset %d: %w", g.file.name, g.offset, err)
 	}
-	g.ended = clock.Now()
+	g.ended = l.host.Clock.Now()
 }
 
 // startWrite hands a group to its worker, or writes it inline if only one may be in flight or it is quick.
@@ -99,7 +103,7 @@ func (w *writer) startWrite(g *groupWrite) {
 		g.worker.requests.Post(g)
 		return
 	}
-	g.write(w.host.Clock)
+	g.write(w.Log)
 	w.complete(g)
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"millrace/internal/iosched"
 	"millrace/node/host"
 )
 
@@ -72,6 +73,8 @@ type Options struct {
 	IgnoreSaturation bool
 	// SegmentBytes, if not nil, counts the bytes that were written to segments on the same disk.
 	SegmentBytes *host.Counter
+	// Scheduler is that of the log's volume. If nil, the log creates its own.
+	Scheduler *iosched.Scheduler
 }
 
 func (o Options) withDefaults() (Options, error) {
@@ -147,6 +150,9 @@ type Log struct {
 // newLog allocates a Log without starting its tasks.
 func newLog(h host.Host, o Options) *Log {
 	l := &Log{host: h, external: h.Disk, o: o, waiter: host.NewGatheringWaiter(h.Tasks), durable: host.NewCounter(h.Tasks)}
+	if o.Scheduler == nil {
+		l.o.Scheduler = iosched.New(h)
+	}
 	if h.WAL != nil {
 		l.host.Disk = h.WAL.Disk
 	}

@@ -20,16 +20,14 @@ func Open(h host.Host, o Options) (*Log, []RecoveredShard, error) {
 	l := newLog(h, o)
 	w := &writer{Log: l, ledger: newLedger(), checksInvariants: host.ChecksInvariants(h)}
 	fm := &fileManager{
-		host: l.host, o: o, waiter: h.Tasks.NewWaiter(), events: l.events,
+		host: l.host, o: l.o, waiter: h.Tasks.NewWaiter(), events: l.events,
 		waitingForFile: l.waitingForFile, writtenBytes: l.writtenBytes, usableBytes: l.usableBytes, ended: l.managerEnded,
 	}
 	fm.requests = host.NewQueue[fileRequest](h.Tasks, o.Queue, fm.waiter)
 	l.fileRequests = fm.requests
 	scan, shards, err := w.load(fm)
 	if err == nil {
-		fm.opening = true
 		w.nextFile, err = fm.prepare(o.FirstFileSize, 0)
-		fm.opening = false
 	}
 	// If no file has a group, retire the empty files only now that a new log file exists. Otherwise a crash in between
 	// would leave no log file, and the next Open would report the log as lost (Options.Existing).

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"millrace/internal/iosched"
 	"millrace/node/crc"
 	"millrace/node/host"
 )
@@ -11,6 +12,7 @@ import (
 // fetch reads and verifies the record at a location. It returns the header, the data if wantData is set, and the
 // payload without its external parts in a buffer that the caller releases.
 func (c *cursor) fetch(pool *host.Pool, at Location, wantData bool) (recordHeader, []byte, *host.Buffer, error) {
+	c.wantedEnd = at.offset + at.recordSize()
 	b, err := c.readRange(at.offset, recordHeaderBytes+int64(at.data))
 	if err != nil {
 		return recordHeader{}, nil, nil, err
@@ -97,8 +99,9 @@ func (r *Reader) ReadPayload(at Location) (*host.Buffer, error) {
 }
 
 // ReadPayload is like Reader.ReadPayload, but reads only the blocks of this one record. Use a Reader for a sequence of
-// payloads.
+// payloads. It is for followers that catch up, and waits for the volume's scheduler.
 func (l *Log) ReadPayload(at Location) (*host.Buffer, error) {
+	defer l.o.Scheduler.Acquire(iosched.CatchUp, int64(at.Size())).Done()
 	r := Reader{log: l}
 	span := roundUp(at.offset+at.recordSize()) - at.offset&^(host.Align-1)
 	r.cursor.buffer = l.host.Buffers.Get(int(min(span, 1<<20)))

@@ -93,6 +93,8 @@ type saturationDetector struct {
 	fastest      time.Duration
 	slowUntil    host.Instant // when the last slow write ended
 	wasCongested bool         // the previous sample was congested
+	// backgroundDelay is that of the write that is being observed. Background work yields, so it saturates no disk.
+	backgroundDelay time.Duration
 
 	// The current or last period of saturation. period is 0 if it ended early.
 	period     time.Duration
@@ -112,7 +114,7 @@ func (d *saturationDetector) observe(began, ended host.Instant, appends int, byt
 		d.fastest = took
 	}
 	s := &d.sample
-	if took >= max(minSlowWrite, slowFactor*d.fastest) && ended > d.slowUntil {
+	if took >= max(minSlowWrite, slowFactor*d.fastest)+d.backgroundDelay && ended > d.slowUntil {
 		s.slow += ended.Sub(max(began, d.slowUntil))
 		d.slowUntil = ended
 	}
@@ -194,6 +196,7 @@ func (w *writer) observeWrite(g *groupWrite) {
 		total := counter.Peek()
 		bytes.segments, w.segmentBytes = total-w.segmentBytes, total
 	}
+	w.detector.backgroundDelay = g.backgroundDelay
 	if w.detector.observe(g.began, g.ended, len(g.group), bytes) {
 		d := &w.detector
 		w.saturation.Store(&publishedSaturation{d.Saturation, g.ended.Add(lowTime), g.ended < d.congestedUntil})

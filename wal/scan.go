@@ -19,6 +19,7 @@ type cursor struct {
 	filled    int64  // number of valid bytes in buffer
 	readAhead int64  // current size of a disk read, in bytes
 	eager     bool   // fill the whole buffer even after a seek
+	wantedEnd int64  // if not 0, the end of the record that is being fetched; a scan leaves it 0
 	joined    []byte // holds a result of readRange that spans several disk reads
 }
 
@@ -39,24 +40,41 @@ func (c *cursor) reset(handle host.File, name string, size int64) {
 // c.size.
 func (c *cursor) at(offset int64) ([]byte, error) {
 	if offset < c.start || offset >= c.start+c.filled {
-		start := offset &^ (host.Align - 1)
-		if c.filled > 0 && start == c.start+c.filled {
-			c.readAhead *= 4
-		} else if !c.eager {
-			c.readAhead = minReadAhead
-		} else {
-			c.readAhead = int64(len(c.buffer.Bytes()))
+		if err := c.refill(offset &^ (host.Align - 1)); err != nil {
+			return nil, err
 		}
-		c.readAhead = min(c.readAhead, int64(len(c.buffer.Bytes())))
-		n := min(c.readAhead, c.size-start)
-		c.filled = 0
-		got, err := c.handle.ReadAt(c.buffer.Bytes()[:n], start)
-		if err != nil && !(err == io.EOF && int64(got) == n) {
-			return nil, fmt.Errorf("wal: reading %s at offset %d: %w", c.name, start, err)
-		}
-		c.start, c.filled = start, n
 	}
 	return c.buffer.Bytes()[offset-c.start : c.filled], nil
+}
+
+// refill reads at least the block at start. A scan reads through small payloads, since a disk operation for each would
+// take longer. It also keeps the last bytes, because it returns to them after looking at the next groups.
+func (c *cursor) refill(start int64) error {
+	buffer := c.buffer.Bytes()
+	size, gap := int64(len(buffer)), start-(c.start+c.filled)
+	var kept int64
+	switch {
+	case c.filled > 0 && c.wantedEnd == 0 && gap >= 0 && gap <= size/16:
+		kept = min(c.filled, (size/4)&^(host.Align-1))
+		copy(buffer, buffer[c.filled-kept:c.filled])
+		start -= gap
+		c.readAhead = 4*c.readAhead + gap
+	case c.filled > 0 && gap == 0:
+		c.readAhead *= 4
+	case c.eager:
+		c.readAhead = size
+	default:
+		c.readAhead = max(minReadAhead, roundUp(c.wantedEnd)-start)
+	}
+	c.readAhead = min(c.readAhead, size-kept)
+	n := min(c.readAhead, c.size-start)
+	c.filled = 0
+	got, err := c.handle.ReadAt(buffer[kept:kept+n], start)
+	if err != nil && !(err == io.EOF && int64(got) == n) {
+		return fmt.Errorf("wal: reading %s at offset %d: %w", c.name, start, err)
+	}
+	c.start, c.filled = start-kept, kept+n
+	return nil
 }
 
 // readRange returns the n bytes at offset, and requires offset+n <= c.size. The result is valid until the cursor's next

@@ -218,6 +218,9 @@ func (w *writer) ensureSpace() error {
 	}
 	w.waitingForFile.Add(1)
 	defer w.waitingForFile.Add(-1)
+	if w.nextFile == nil {
+		w.fileRequests.Post(fileRequest{}) // ends the file manager's wait for the scheduler
+	}
 	// Finish all writes to the old file first. Otherwise a crash could tear one of them while a group in the new file
 	// survives, and recovery would report the gap in the sequence as corruption.
 	w.awaitWrites()
