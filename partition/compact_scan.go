@@ -3,6 +3,7 @@ package partition
 import (
 	"errors"
 
+	"millrace/internal/iosched"
 	"millrace/partition/batch"
 )
 
@@ -21,6 +22,7 @@ func (c *Compaction) scanSegment(
 		return ErrDropped // unreachable: BeginCompaction pinned the segment
 	}
 	defer x.close()
+	x.class = iosched.Compaction
 	walk := segmentWalk{Compaction: c, x: x, at: scanPosition{next: r.info.Base, sparse: r.info.Sparse}, do: do,
 		after: after}
 	if offset > r.info.Base && !r.info.Sparse {

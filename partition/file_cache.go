@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"millrace/node/host"
+	"millrace/node/tasks"
 )
 
 // handle is a segment file and its index, open for buffered reads. The file cache and each reader hold a reference; the
@@ -21,6 +22,8 @@ type handle struct {
 	checked []*host.Counter
 	ref     *host.Ref
 	uses    *host.Counter
+	// loading is held while pages are loaded, so that a reader waits for a prefetch instead of repeating it.
+	loading tasks.Lock
 }
 
 // filesOp is a request to the file cache task. Exactly one of open and evict is set.
@@ -122,7 +125,7 @@ func (f *fileCache) openHandle(g *segment) (*handle, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open segment %s: %w", g.name, err)
 	}
-	h := &handle{file: file, uses: host.NewCounter(f.shared.host.Tasks)}
+	h := &handle{file: file, uses: host.NewCounter(f.shared.host.Tasks), loading: tasks.NewLock(f.shared.host.Tasks)}
 	for range (g.unverifiedBytes + f.shared.verifiedBytes - 1) / f.shared.verifiedBytes {
 		h.checked = append(h.checked, host.NewCounter(f.shared.host.Tasks))
 	}

@@ -3,6 +3,7 @@ package partition
 import (
 	"fmt"
 
+	"millrace/internal/iosched"
 	"millrace/partition/batch"
 )
 
@@ -32,7 +33,8 @@ type pendingFill struct {
 // StartFill starts a fill for a hole; it may end up covering only a prefix. Any task may call it. The fill must end
 // with Log.Take or Abandon.
 func (l *Log) StartFill(hole OffsetRange) *Fill {
-	return &Fill{segmentBuilder: segmentBuilder{log: l}, hole: hole, next: -1, epochs: l.view.Load()}
+	builder := segmentBuilder{log: l, class: iosched.Copy}
+	return &Fill{segmentBuilder: builder, hole: hole, next: -1, epochs: l.view.Load()}
 }
 
 // Next returns the first offset of the hole that the fill does not cover yet.

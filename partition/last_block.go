@@ -30,7 +30,7 @@ func (l *Log) NeedsLastBlock() bool {
 // BeginLastBlock returns the block that the log needs. The caller must have its Read called.
 func (l *Log) BeginLastBlock() *LastBlock {
 	l.active.ref.Acquire() // cannot fail: the log holds a reference
-	x := &segmentReader{shared: l.shared, seg: l.active, entries: l.entries, entriesFrom: l.entriesFrom,
+	x := &segmentReader{shared: l.shared, awaited: true, seg: l.active, entries: l.entries, entriesFrom: l.entriesFrom,
 		size: l.info.Bytes, info: l.info}
 	return &LastBlock{seg: l.active, end: l.tail.pos, reader: x, view: l.view.Load()}
 }

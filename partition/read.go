@@ -296,5 +296,6 @@ func (r *Range) fromFile(pos, end int64) error {
 	if size < end {
 		return fmt.Errorf("segment %s has %d bytes, it should have %d: %w", r.source.seg.name, size, end, ErrCorrupt)
 	}
+	r.source.load(h, pos, end)
 	return r.source.checkOnce(r.View, h, pos, end)
 }

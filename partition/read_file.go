@@ -3,6 +3,7 @@ package partition
 import (
 	"fmt"
 
+	"millrace/internal/iosched"
 	"millrace/partition/batch"
 )
 
@@ -50,6 +51,7 @@ func (l *Log) ReadFile(base, generation, position, offset int64, maxBytes int) (
 	if r.source == nil {
 		return nil, fmt.Errorf("segment %d, generation %d, of %v was deleted: %w", base, generation, l.id, ErrChanged)
 	}
+	r.source.class = iosched.Copy
 	out := &FileRange{Range: r, Generation: info.Generation}
 	err := out.find(position, offset, maxBytes)
 	if l.isDropped() {

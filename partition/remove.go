@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
+	"millrace/internal/iosched"
 	"millrace/node/host"
 )
 
@@ -17,13 +17,9 @@ type removal struct {
 	save func() error
 }
 
-// A large file is truncated in steps of removedChunks*Options.LargestChunk bytes, with a pause after each, before it is
-// unlinked. A file system mounted with the discard option stalls all durable writes by about 50 ms per GB freed.
-// Steps grow with the rate of writes, or the disk of a fast broker would fill with expired segments.
-const (
-	removedChunks = 4
-	removalPause  = 10 * time.Millisecond
-)
+// A large file is truncated in scheduled steps of removedChunks*Options.LargestChunk bytes before it is unlinked. Steps
+// grow with the rate of writes, or the disk of a fast broker would fill with expired segments.
+const removedChunks = 4
 
 // runRemovals is the task that deletes files, so that slow deletions block neither writers nor readers.
 func (s *Shared) runRemovals() {
@@ -91,21 +87,12 @@ func (s *Shared) shrink(name string) error {
 	for step := piece; size > step && err == nil && s.closing.Load() == 0; {
 		size -= step
 		before := s.written.Peek()
-		if err = f.Truncate(size); err == nil {
-			s.pauseRemoval()
-		}
+		grant := s.acquire(iosched.Delete, 0)
+		err = f.Truncate(size)
+		grant.Done()
 		step = max(piece, (s.written.Peek()-before)*5/4)
 	}
 	return errors.Join(err, f.Close())
-}
-
-// pauseRemoval waits between two steps of a deletion. It waits twice as long on a saturated disk, unless further
-// deletions are queued: they must keep up with the writes.
-func (s *Shared) pauseRemoval() {
-	s.host.Clock.Sleep(removalPause)
-	if s.saturated() && s.removals.Len() == 0 {
-		s.host.Clock.Sleep(removalPause)
-	}
 }
 
 // remove deletes files; those that do not exist are no error.

@@ -54,6 +54,7 @@ func (s *Shared) replay(v *View, i int, offset int64, do func(batches []byte) er
 		return true, nil
 	}
 	defer x.close()
+	x.awaited = true // coordinators serve nothing until they have loaded
 	return false, x.verify(v, info, func(int) bool { return true }, func(batches []byte) error {
 		for len(batches) > 0 {
 			h, err := batch.Parse(batches)

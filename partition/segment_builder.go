@@ -4,26 +4,23 @@ import (
 	"errors"
 	"fmt"
 
+	"millrace/internal/iosched"
 	"millrace/node/crc"
 	"millrace/node/host"
 	"millrace/partition/batch"
 )
 
-// syncEvery is the number of bytes that a segmentBuilder writes between syncs. A large sync stalls all durable writes
-// on the disk: a whole segment for a second, while 8 MiB doubles their p99 latency. The small interval makes compaction
-// about 10% more expensive.
-const syncEvery = 512 << 10
-
 // segmentBuilder writes a new segment file for a fill or compaction. The file has a unique generation, so its name
 // never collides with an existing one. It is not safe for concurrent use.
 type segmentBuilder struct {
 	log     *Log
+	class   iosched.Class
 	info    SegmentInfo
 	seg     *segment
 	file    host.File
 	entries []indexEntry
-	// unsynced is the number of bytes written since the last sync.
-	unsynced int64
+	// unsynced is the number of bytes written since the last sync. The next one is due at pieceBytes.
+	unsynced, pieceBytes int64
 	// aborted are the aborted transactions whose markers were written.
 	aborted []AbortedTransaction
 }
@@ -58,12 +55,7 @@ func (w *segmentBuilder) write(b []byte) error {
 			return err
 		}
 	}
-	err := w.file.WriteAt(w.info.Bytes, b)
-	w.unsynced += int64(len(b))
-	if err == nil && w.unsynced >= syncEvery {
-		w.unsynced, err = 0, w.file.Sync()
-	}
-	if err != nil {
+	if err := w.writePieces(b); err != nil {
 		return fmt.Errorf("write segment %s: %w", w.seg.name, err)
 	}
 	for n := 0; n < len(b); {
@@ -72,6 +64,35 @@ func (w *segmentBuilder) write(b []byte) error {
 		n += h.Size()
 	}
 	return nil
+}
+
+// writePieces writes to the page cache, and syncs after each piece. The disk works only during a sync, and a large one
+// would stall all durable writes.
+func (w *segmentBuilder) writePieces(b []byte) error {
+	for at := w.info.Bytes; len(b) > 0; {
+		if w.unsynced == 0 {
+			w.pieceBytes, _ = w.log.shared.o.Scheduler.PieceBytes()
+		}
+		n := min(int64(len(b)), w.pieceBytes-w.unsynced)
+		if err := w.file.WriteAt(at, b[:n]); err != nil {
+			return err
+		}
+		at, b = at+n, b[n:]
+		w.unsynced += n
+		if w.unsynced < w.pieceBytes {
+			continue
+		}
+		if err := w.sync(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *segmentBuilder) sync() error {
+	defer w.log.shared.acquire(w.class, w.unsynced).Done()
+	w.unsynced = 0
+	return w.file.Sync()
 }
 
 // recordBatch updates the index, SegmentInfo and aborted transactions for a batch appended to the file.
@@ -113,7 +134,7 @@ func (w *segmentBuilder) finish() error {
 	if w.file == nil {
 		return nil
 	}
-	err := errors.Join(w.file.Sync(), w.file.Close())
+	err := errors.Join(w.sync(), w.file.Close())
 	w.file = nil
 	if err == nil && len(w.entries) > 0 {
 		err = w.log.shared.writeIndex(w.seg, indexWrite{entries: w.entries}, w.info.Bytes)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sort"
 
+	"millrace/internal/iosched"
 	"millrace/node/host"
 	"millrace/partition/batch"
 )
@@ -34,6 +35,11 @@ type segmentReader struct {
 	copied    *host.Buffer
 	// scanStart is the position of the first header that the last call of locate has read.
 	scanStart int64
+	// class is that of the reader's disk operations. They are not scheduled if awaited is set.
+	class   iosched.Class
+	awaited bool
+	// written is the length of a prefix that is known to be in the file, and may be read ahead.
+	written int64
 }
 
 type chunkState uint8
@@ -55,6 +61,9 @@ func (s *Shared) pin(v *View, i int) *segmentReader {
 		sendable: r.info.Bytes, info: r.info, rolled: i < len(v.rolled), chunks: v.chunksOf(r.seg)}
 	if !x.rolled {
 		x.sendable = blockFloor(x.size)
+	}
+	if !v.afterCheckpoint(&x.info) {
+		x.written = min(v.checkpointed(&x.info), x.sendable)
 	}
 	x.states = make([]chunkState, len(x.chunks))
 	return x
@@ -141,6 +150,7 @@ func (x *segmentReader) read(p []byte, pos int64) error {
 			if err != nil {
 				return err
 			}
+			x.load(h, pos, pos+int64(n))
 			if err := h.readFull(x.seg, p[:n], pos); err != nil {
 				return err
 			}
@@ -284,7 +294,7 @@ func (x *segmentReader) nextHeader(pos, next int64) (batch.Header, error) {
 
 // scanIndex recomputes the index entries for a segment's first size bytes, verifying the CRC of each batch.
 func (s *Shared) scanIndex(g *segment, size int64) ([]indexEntry, error) {
-	x := &segmentReader{shared: s, seg: g, size: size, sendable: size}
+	x := &segmentReader{shared: s, seg: g, size: size, sendable: size, awaited: true}
 	if !g.ref.Acquire() {
 		return nil, ErrDropped
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"hash/fnv"
 
+	"millrace/internal/iosched"
 	"millrace/internal/limits"
 	"millrace/node/host"
 	"millrace/partition/batch"
@@ -51,11 +52,18 @@ type Options struct {
 	// OnCorrupt, if not nil, is called when a reader detects a corrupt segment. It runs in the reader's task and must
 	// not block.
 	OnCorrupt func(id ID, base, generation int64)
-	// Saturated, if not nil, reports whether the disk is at its limit. Segment writes are then larger, and they and
-	// deletions are paced. Any task may call it.
+	// Saturated, if not nil, reports whether the disk is at its limit. Segment writes are then larger. Any task may
+	// call it.
 	Saturated func() bool
+	// Scheduler is that of the volume. If nil, NewShared creates one.
+	Scheduler *iosched.Scheduler
+	// UnpacedReads exempts consumers from the Scheduler.
+	UnpacedReads bool
+	// WALFilling and DiskFilling, if not nil, report whether writes will soon stop for lack of space. The work that frees
+	// it is then urgent. Any task may call them.
+	WALFilling, DiskFilling func() bool
 	// OwnVolume is set if the WAL is on another volume. The writers then judge the disk themselves, instead of asking
-	// Saturated, and do not pause.
+	// Saturated, and are its foreground work.
 	OwnVolume bool
 	// Written, if not nil, counts the bytes written to segments.
 	Written *host.Counter
@@ -109,6 +117,11 @@ type Shared struct {
 	firstWrites *host.Counter
 	// saturatedUntil is when the last saturation that a writer observed expires.
 	saturatedUntil *host.Snapshot[host.Instant]
+	// hurryUntil is until when the writers count as behind.
+	hurryUntil *host.Snapshot[host.Instant]
+	// prefetches counts the running prefetch tasks.
+	prefetches *host.Counter
+	pacedRead  *host.Snapshot[pacedRead]
 	// written counts the bytes written to segments.
 	written *host.Counter
 	// These are the counters of CompactionUsage.
@@ -130,6 +143,9 @@ type Shared struct {
 // NewShared starts the tasks that partitions share.
 func NewShared(h host.Host, o Options) *Shared {
 	o.setDefaults()
+	if o.Scheduler == nil {
+		o.Scheduler = iosched.New(h)
+	}
 	s := &Shared{host: h, o: o, coders: batch.NewSpareCoders(h.Tasks, 4), queued: host.NewCounter(h.Tasks),
 		tails:       host.NewCounter(h.Tasks),
 		firstWrites: host.NewCounter(h.Tasks), failed: host.NewFuture[error](h.Tasks)}
@@ -142,6 +158,8 @@ func NewShared(h host.Host, o Options) *Shared {
 	s.removals, s.closing = host.NewQueue[removal](h.Tasks, 1024, nil), host.NewCounter(h.Tasks)
 	s.spareLimit = host.NewSnapshot(h.Tasks, new(int64))
 	s.saturatedUntil = host.NewSnapshot(h.Tasks, new(host.Instant))
+	s.hurryUntil, s.pacedRead = host.NewSnapshot(h.Tasks, new(host.Instant)), host.NewSnapshot(h.Tasks, &pacedRead{})
+	s.prefetches = host.NewCounter(h.Tasks)
 	s.written = cmp.Or(o.Written, host.NewCounter(h.Tasks))
 	s.compactionOutput, s.compactionReplaced = host.NewCounter(h.Tasks), host.NewCounter(h.Tasks)
 	s.compactionRead, s.compactionWritten = host.NewCounter(h.Tasks), host.NewCounter(h.Tasks)
@@ -185,6 +203,7 @@ func (s *Shared) Failed() *host.Future[error] { return s.failed }
 // access happens after it returns, so the data directory may then be unlocked.
 func (s *Shared) Close() {
 	s.closing.Add(1)
+	s.awaitPrefetches()
 	s.cacheBudget.closing.Set(struct{}{})
 	for _, w := range s.writers {
 		w.queue.Close()

@@ -96,7 +96,13 @@ func (l *Log) completeChunk() error {
 	if err, failed := s.failed.Try(); failed {
 		return err
 	}
-	if s.queued.Load() > s.o.QueueBytes && t.lastWrite != nil {
+	queued := s.queued.Load()
+	if queued > s.o.QueueBytes/2 && t.lastWrite != nil {
+		if _, written := t.lastWrite.Try(); !written {
+			s.hurry()
+		}
+	}
+	if queued > s.o.QueueBytes && t.lastWrite != nil {
 		if err := s.awaitQueue(t.lastWrite); err != nil {
 			return err
 		}
@@ -122,9 +128,9 @@ func (l *Log) submitChunk(complete bool, done *host.Future[error]) {
 		t.chunk = nil
 	} else {
 		t.chunk.ref.Acquire() // cannot fail: the log holds a reference
-		t.written = op.to
+		t.written, op.flush = op.to, true
 	}
-	s.queued.Add(int64(op.to - op.from))
+	s.queued.Add(op.queuedBytes())
 	l.writer.post(op)
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"millrace/internal/iosched"
 	"millrace/node/crc"
 	"millrace/partition/batch"
 )
@@ -27,7 +28,7 @@ func (l *Log) Verify(base, generation int64, pace func(bytes int) bool) error {
 	}
 	defer x.close()
 	info := v.segment(i).info
-	x.chunks = nil
+	x.chunks, x.class = nil, iosched.Scrub
 	if v.afterCheckpoint(&info) {
 		return nil
 	}
@@ -149,6 +150,7 @@ func (x *segmentReader) checkAll(v *View) error {
 	// Include the chunks: the end of an imported segment may be only in memory.
 	y := &segmentReader{shared: x.shared, seg: x.seg, entries: x.entries, entriesFrom: x.entriesFrom, size: x.size,
 		sendable: x.size, info: x.info, rolled: true, chunks: x.chunks, states: make([]chunkState, len(x.chunks))}
+	y.class, y.awaited = x.class, x.awaited
 	defer y.close()
 	return y.verify(v, x.info, func(int) bool { return true }, nil)
 }
@@ -163,6 +165,7 @@ func (x *segmentReader) checkPiece(v *View, from, to int64, memory ...*chunk) er
 	x.seg.ref.Acquire() // for y, which releases it; cannot fail because the segment is pinned
 	y := &segmentReader{shared: x.shared, seg: x.seg, entries: x.entries, entriesFrom: x.entriesFrom, size: size,
 		sendable: size, info: x.info, rolled: x.rolled, chunks: memory, states: make([]chunkState, len(memory))}
+	y.class, y.awaited = x.class, x.awaited
 	defer y.close()
 	e, err := y.lookup(func(e indexEntry) bool { return int64(e.pos) <= from })
 	if err != nil {

@@ -39,7 +39,7 @@ const (
 	trimSpare
 )
 
-// writeOp is a request to a writer. Requests are executed in the order in which they were posted.
+// writeOp is a request to a writer. Requests are executed in the order in which they were posted, but see promoteSyncs.
 type writeOp struct {
 	kind        writeKind
 	seg         *segment
@@ -48,6 +48,10 @@ type writeOp struct {
 	paddedBlock *host.Buffer
 	// complete marks the last write of a chunk, after which the log's reference passes to the writer's cache.
 	complete bool
+	// flush marks a checkpoint's write of a chunk that is still being appended to.
+	flush bool
+	// awaited is set by promoteSyncs.
+	awaited bool
 	// size is the segment's final length for finishSegment, and the length that the index covers for writeIndex.
 	size  int64
 	index indexWrite
@@ -56,6 +60,15 @@ type writeOp struct {
 	onSynced  func(error)
 	spare     *spare
 	directory *directoryWork
+}
+
+// queuedBytes returns what a write counts towards Options.QueueBytes. A flush takes no memory beyond the tails, so a
+// checkpoint of many partitions blocks no append.
+func (op *writeOp) queuedBytes() int64 {
+	if op.flush {
+		return 0
+	}
+	return int64(op.to - op.from)
 }
 
 // writer is a task that writes segment and index files. A node has several; each log always uses the same one, which
@@ -110,11 +123,15 @@ func (w *writer) run() {
 			break
 		}
 		w.prepare(ops)
-		pacing, began := maxPacing, w.shared.host.Clock.Now()
-		for rest := ops; len(rest) > 0; {
+		began := w.shared.host.Clock.Now()
+		// Syncs are promoted only after another request has run, so that a stream of them cannot stop a checkpoint.
+		for rest, promote := ops, true; len(rest) > 0; {
+			if promote {
+				rest = w.takeSyncs(rest)
+			}
 			n := coalescedOps(rest)
+			promote = !rest[0].awaited
 			w.execute(rest[:n])
-			pacing -= w.pace(rest[:n], pacing)
 			rest = rest[n:]
 			w.shared.observeBusy(began)
 		}
@@ -244,19 +261,20 @@ func (w *writer) writeChunks(ops []writeOp) error {
 			slices = append(slices, op.paddedBlock.Bytes())
 		}
 	}
-	if err := o.file.WriteAt(at, slices...); err != nil {
+	end := at
+	for _, b := range slices {
+		end += int64(len(b))
+	}
+	if err := w.writePieces(o.file, at, end, slices); err != nil {
 		return fmt.Errorf("write segment %s at %d: %w", first.seg.name, at, err)
 	}
-	for _, b := range slices {
-		at += int64(len(b))
-	}
-	w.spares.wrote(first.seg, at)
+	w.spares.wrote(first.seg, end)
 	return nil
 }
 
 // wrote releases the buffers of a finished write, and moves a complete chunk to the cache unless the writer has failed.
 func (w *writer) wrote(op *writeOp) {
-	w.shared.queued.Add(-int64(op.to - op.from))
+	w.shared.queued.Add(-op.queuedBytes())
 	w.shared.written.Add(int64(op.to - op.from))
 	if op.paddedBlock != nil {
 		op.paddedBlock.Release()

@@ -54,7 +54,7 @@ func (c *pageCache) touch(key pageKey) bool {
 }
 
 // missing returns the pages that a read of n bytes at off takes from the volume, including those that it reads ahead.
-func (c *pageCache) missing(f *inode, off, n int64) (runs []pageRun) {
+func (c *pageCache) missing(f *inode, off, n, aheadPages int64) (runs []pageRun) {
 	want := pagesOf(off, min(n, f.size-off))
 	for page := want.first; page < want.end; page++ {
 		if c.touch(pageKey{f.id, page}) {
@@ -62,7 +62,7 @@ func (c *pageCache) missing(f *inode, off, n int64) (runs []pageRun) {
 		}
 		sequential := c.pages[pageKey{f.id, page - 1}] != nil
 		if sequential && len(runs) == 0 {
-			want.end = min(max(want.end, page+readAheadPages), pagesOf(0, f.size).end)
+			want.end = min(max(want.end, page+aheadPages), pagesOf(0, f.size).end)
 		}
 		runs = appendPage(runs, page)
 	}

@@ -75,16 +75,16 @@ func (f *file) chargeRead(off, n int64) [2]int64 {
 		f.disk.occupy(VolumeRequest{Task: f.world().Task(), Path: f.name, Read: true, Bytes: min(n, f.node.size-off)})
 		return f.disk.latency(false)
 	}
-	if f.loadPages(off, n) {
+	if f.loadPages(off, n, readAheadPages) {
 		return f.disk.latency(false)
 	}
 	return f.world().disk.cached
 }
 
 // loadPages reads the uncached pages of a range from the volume, and reports whether there were any.
-func (f *file) loadPages(off, n int64) bool {
+func (f *file) loadPages(off, n, aheadPages int64) bool {
 	d := f.disk.d
-	missing := d.cache.missing(f.node, off, n)
+	missing := d.cache.missing(f.node, off, n, aheadPages)
 	for _, run := range missing {
 		f.disk.occupy(VolumeRequest{Task: f.world().Task(), Path: f.name, Read: true, Bytes: run.bytes()})
 		d.cache.add(f.node, run, d.node.hardware.PageCache)
@@ -92,12 +92,26 @@ func (f *file) loadPages(off, n int64) bool {
 	return len(missing) > 0
 }
 
+// Cached implements host.PageLoader. A disk without limits has no page cache.
+func (f *file) Cached(off, n int64) bool {
+	return f.disk.limited() && len(f.disk.d.cache.missing(f.node, off, n, 0)) == 0
+}
+
+// Load implements host.PageLoader.
+func (f *file) Load(off, n int64) {
+	span := f.world().disk.cached
+	if f.disk.limited() && f.loadPages(off, n, 0) {
+		span = f.disk.latency(false)
+	}
+	_ = f.disk.begin("disk.read", span, 0) // the later read of the range fails too
+}
+
 // chargeSend waits until the start of a range can be sent from the page cache, and returns the length of that part.
 // wrapped is the sender's handle of f, whose observer sees the wait as a read.
 func (f *file) chargeSend(wrapped host.File, off, n int64) int64 {
 	n = min(n, sendfileBytes)
 	read := diskwatch.BeginRead(wrapped)
-	if f.loadPages(off, n) {
+	if f.loadPages(off, n, readAheadPages) {
 		f.world().sleep(int64(f.disk.d.node.hardware.Latency), "waits for the volume")
 	}
 	read.End()

@@ -60,3 +60,17 @@ func (f *file) Overwrites() bool {
 	o, ok := f.inner.(host.Overwriter)
 	return ok && o.Overwrites()
 }
+
+// Cached implements host.PageLoader. A file that cannot load pages has nothing to load.
+func (f *file) Cached(off, length int64) bool {
+	loader, ok := f.inner.(host.PageLoader)
+	return !ok || loader.Cached(off, length)
+}
+
+// Load implements host.PageLoader.
+func (f *file) Load(off, length int64) {
+	if loader, ok := f.inner.(host.PageLoader); ok {
+		defer f.observer.End(f.observer.Begin(Operation{Class: Read, Verb: "read", Name: f.name}))
+		loader.Load(off, length)
+	}
+}

@@ -106,11 +106,21 @@ type Linker interface {
 }
 
 // ReadPacer is an optional interface of a Disk that reads file ranges in pieces while sending them delays durable writes.
+// It is for a host that paces by itself. The broker paces the reads of a PageLoader.
 type ReadPacer interface {
 	// DisableReadPacing ends that for good.
 	DisableReadPacing()
 	// PacedReadBytes returns the current size of a piece, or 0 while reads are not paced.
 	PacedReadBytes() int64
+}
+
+// PageLoader is an optional interface of a File that is read through a page cache. It lets the broker decide when the
+// disk is read. Callers must work without it.
+type PageLoader interface {
+	// Cached reports whether all of a range is in the page cache.
+	Cached(off, length int64) bool
+	// Load brings a range into the page cache, without reading ahead. A later read of the range reports any error.
+	Load(off, length int64)
 }
 
 // Overwriter is an optional interface of a File that reports how overwrites behave. Callers must work without

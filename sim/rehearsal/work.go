@@ -41,6 +41,9 @@ var workByTask = []struct {
 	{"peer-", WorkCopies},
 	{"server.", WorkFetches},
 	{"log-cleaner", WorkCompaction},
+	{"prefetch-copy", WorkCopies},
+	{"prefetch-read", WorkFetches},
+	{"prefetch-compaction", WorkCompaction},
 	{"main", WorkStartup},
 }
 

@@ -42,9 +42,7 @@ func (f *file) readAhead(off, length int64) {
 		return
 	}
 	go func() {
-		began := uptime()
 		populate(mapped, unix.Madvise)
-		f.contention.read(began, uptime())
 		_ = unix.Munmap(mapped)
 		<-readingAhead
 	}()

@@ -22,7 +22,6 @@ type disk struct {
 	volumes     volumes
 	directories directories
 	changes     changes
-	contention  contention
 	// owner, if not nil, is a file whose owner gets the files that are created.
 	owner fs.FileInfo
 	// isWAL is set if root has the name host.WALName. walApart is set if another disk has that directory.
@@ -190,7 +189,7 @@ func (d *disk) open(path string, flags int, mode host.Mode) (*file, error) {
 		how = buffered
 	}
 	opened := &file{
-		f: f, fd: int(f.Fd()), durable: mode.Durable, dsync: v.dsync, contention: &d.contention,
+		f: f, fd: int(f.Fd()), durable: mode.Durable, dsync: v.dsync,
 		overwrites:     how == direct && v.overwrites,
 		bufferedDirect: mode.Direct && how == buffered && !mode.Durable && !mode.ReadOnly,
 	}

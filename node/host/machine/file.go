@@ -19,12 +19,11 @@ type file struct {
 	overwrites     bool
 	durable        bool
 	// dsync is that of the volume's traits.
-	dsync      bool
-	contention *contention
+	dsync bool
 	// aheadTo is the end of what was last read ahead.
 	aheadTo atomic.Int64
-	// pacedReads counts the consecutive paced reads; see readPaced.
-	pacedReads atomic.Int64
+	// loaded is set while Load has turned read-ahead off.
+	loaded atomic.Bool
 }
 
 func (f *file) ReadAt(p []byte, off int64) (int, error) {
@@ -36,10 +35,6 @@ func (f *file) ReadAt(p []byte, off int64) (int, error) {
 }
 
 func (f *file) WriteAt(off int64, slices ...[]byte) error {
-	if f.durable {
-		began := uptime()
-		defer func() { f.contention.wrote(began, uptime()) }()
-	}
 	err := f.write(off, slices)
 	switch {
 	case !f.durable:

@@ -94,7 +94,7 @@ func (c *conn) sendFile(p *host.Part) (int64, error) {
 		return 0, fmt.Errorf("send a file range: file type %T does not belong to package machine", p.File)
 	}
 	defer runtime.KeepAlive(f)
-	if !f.readPaced(p) {
+	if !f.paced(p.Off, p.Len) {
 		f.readAhead(p.Off, p.Len)
 	}
 	if p.Copy {

@@ -59,5 +59,5 @@ func readPart(p *host.Part, at int64, into []byte) (int, error) {
 	return len(into), nil
 }
 
-// readPaced does nothing: reads are paced on Linux only.
-func (*file) readPaced(*host.Part) bool { return false }
+// paced is false: reads are paced on Linux only.
+func (*file) paced(_, _ int64) bool { return false }

@@ -92,16 +92,13 @@ func (c *tlsConn) each(p *host.Part, use func([]byte) error) error {
 	memory := c.buffers.Get(int(min(p.Len, 16*gatherUpTo)))
 	defer memory.Release()
 	piece := memory.Bytes()
-	own, _ := diskwatch.Unwrap(p.File).(*file)
-	timed := own != nil && !own.readPaced(p)
+	if own, ok := diskwatch.Unwrap(p.File).(*file); ok {
+		own.paced(p.Off, p.Len) // resumes read-ahead if pacing has ended
+	}
 	for off := p.Off; off < p.Off+p.Len; {
 		b := piece[:min(int64(len(piece)), p.Off+p.Len-off)]
-		began := uptime()
 		if n, err := p.File.ReadAt(b, off); n < len(b) {
 			return fmt.Errorf("read %d bytes to send: %w", p.Len, err)
-		}
-		if timed {
-			own.contention.read(began, uptime())
 		}
 		if err := use(b); err != nil {
 			return err
