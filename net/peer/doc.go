@@ -45,6 +45,7 @@
 //	peer-receive    one per accepted connection: handshake, then frame → Handler
 //	peer-serve      one per call being served; peer-respond, one per connection, sends the responses
 //	peer-send       one per stream to a peer: dials, then queue → frames → Conn.Send
+//	peer-load       one per payload that peer-send reads from disk concurrently with another
 //	peer-responses  one per dialled connection: reads responses and wakes the callers
 //	peer-route      one per peer: chooses between the direct link and a relay; peer-relay forwards for other nodes
 //	peer-rtt        one per peer: estimates the round-trip time

@@ -67,7 +67,7 @@ func (o Options) withDefaults(h host.Host) Options {
 	or(&o.SmallQueueBytes, 8<<20)
 	or(&o.MaxFrameBytes, limits.FrameBytes.On(h))
 	or(&o.Calls, 64)
-	or(&o.BulkCalls, 8)
+	or(&o.BulkCalls, 16)
 	if o.Relay == nil {
 		o.Relay = func() bool { return false }
 	}

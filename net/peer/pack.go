@@ -13,10 +13,14 @@ const sendUpTo = 1 << 20
 // sendAll sends the batch, heartbeats first.
 func (s *sender) sendAll(c host.Conn, a *answers) error {
 	s.beats()
-	done := 0
+	done, loaded := 0, 0
 	for i := range s.batch {
+		if i == loaded {
+			loaded += s.loadTogether(s.batch[i:])
+		}
 		s.add(&s.batch[i], a)
-		if s.framer.size+s.framer.bytes < sendUpTo && i < len(s.batch)-1 {
+		fits := s.framer.size+s.framer.bytes < sendUpTo && i < len(s.batch)-1
+		if fits || i+1 < loaded {
 			continue
 		}
 		if err := s.flush(c); err != nil {

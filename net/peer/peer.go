@@ -151,7 +151,7 @@ type Options struct {
 	// Calls and BulkCalls are how many calls of one peer are served at once on the control and the bulk stream; more
 	// are refused. An answer that is not sent yet counts.
 	Calls     int // 64
-	BulkCalls int // 8
+	BulkCalls int // 16
 }
 
 // Errors of Call. They are wrapped; use errors.Is.
