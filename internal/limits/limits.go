@@ -25,8 +25,10 @@ var (
 	TailReads = Limit{"TailReads", 1, 64}
 	// StateBytes is the size of the chunks in which a reassignment sends producer and queue state.
 	StateBytes = Limit{"StateBytes", 1, 256 << 10}
-	// RepairBytes is how much of a segment one repair call requests.
-	RepairBytes = Limit{"RepairBytes", 1, 1 << 20}
+	// RepairBytes limits how much of a segment one repair call requests.
+	RepairBytes = Limit{"RepairBytes", 1, 4 << 20}
+	// CatchUpBytes is the lag in a shard from which a returning follower may copy segments instead of the Raft log.
+	CatchUpBytes = Limit{"CatchUpBytes", 1, 4 << 20}
 	// VerifiedBytes is the unit in which a segment from before the last start is verified on its first read.
 	VerifiedBytes = Limit{"VerifiedBytes", 1 << 10, 1 << 20}
 	// FrameBytes limits a frame between brokers. Small messages are packed into frames of about 64 KiB.
@@ -49,7 +51,7 @@ var (
 func All() []Limit {
 	return []Limit{
 		TailReads, TailBytes, StateBytes, RepairBytes, VerifiedBytes, FrameBytes, Leaderships, HistorySpans,
-		ExportedGroups, ExportedOffsets, WholeCheckpointBytes, MinStateBytes,
+		ExportedGroups, ExportedOffsets, WholeCheckpointBytes, MinStateBytes, CatchUpBytes,
 	}
 }
 

@@ -139,7 +139,7 @@ func (r *replica) updateISR() {
 	if !r.leading || r.alone() {
 		return
 	}
-	if r.tracker.updateISR(r.node, r.window, r.host.Clock.Now(), r.ticks) {
+	if r.tracker.updateISR(r.node, r.window, r.host.Clock.Now(), r.ticks, r.neededInSync) {
 		r.publishStatus()
 	}
 	r.minISRWaiters.settle(&r.tracker)

@@ -61,7 +61,7 @@ func (p *proposal) add(rec *record, q *request) {
 
 // propose packs requests from the backlog into entries and steps Raft with all of them at once. If the replica is not
 // serving, it fails them instead. It returns false if the backlog is empty or must wait: during a leadership transfer,
-// at the limit on in-flight bytes, while the WAL is full, while the WAL is busy and the backlog is small, or for a
+// at the limit on in-flight bytes, for its share of a full WAL, while the WAL is busy and the backlog is small, or for a
 // round of the WriteScheduler.
 func (r *replica) propose() bool {
 	a := &r.admitter
@@ -74,7 +74,7 @@ func (r *replica) propose() bool {
 		return true
 	}
 	batching := r.pipeline.awaited(r.applied, busyAppends) == busyAppends && !a.backlogReaches(eagerBytes)
-	if r.transferring || r.pipeline.inflight.full() || batching || r.walFull() {
+	if r.transferring || r.pipeline.inflight.full() || batching {
 		return false
 	}
 	if r.throttleAllows(a.backlog[:1]) == 0 {
@@ -83,7 +83,12 @@ func (r *replica) propose() bool {
 	if r.identifyLate() {
 		return true
 	}
-	requests := r.arrangeBacklog()
+	var requests int
+	if r.walFull() {
+		requests = r.fullWALAllows()
+	} else {
+		requests = r.arrangeBacklog()
+	}
 	if requests == 0 {
 		return false
 	}

@@ -93,7 +93,7 @@ func (r *replica) receive(e *messageEvent) {
 		}
 	}
 	// Hiding the window makes Raft send a snapshot. An error from Step only means that Raft ignored the message.
-	r.window.hidden = r.fullDiskSnapshotDue(from, m)
+	r.window.hidden = r.fullDiskSnapshotDue(from, m) || r.returnsFarBehind(from, m)
 	_ = r.node.Step(m)
 	r.window.hidden = false
 	if m.GetType() == raftpb.MsgAppResp && r.leading {

@@ -66,6 +66,7 @@ type replica struct {
 	sends    snapshotSends
 	// awaitingNudge is set from the call of Options.Full until the next Shard.Nudge.
 	awaitingNudge bool
+	walCredit     walCredit
 
 	// retired is why this replica has permanently stopped participating in Raft, or "".
 	retired string

@@ -18,6 +18,9 @@ const (
 	// maxProbingLag replaces MaxLag, if shorter, for a follower that Raft is probing after lost messages or sending a
 	// snapshot.
 	maxProbingLag = time.Second
+	// MaxJoinLag is the lag up to which a follower joins the ISR at once. With more, it must keep up for joinAfter.
+	MaxJoinLag = time.Second
+	joinAfter  = 10 * time.Second
 )
 
 // peerState is the local view of another replica. Its replication progress is valid only while this replica leads.
@@ -29,6 +32,11 @@ type peerState struct {
 	contact     host.Instant
 	contactTick int
 
+	// absent is set from when a leader finds the peer unresponsive until it responds to an append. It then slows no
+	// producers before graceUntil.
+	absent     bool
+	graceUntil host.Instant
+
 	// viaBucket is set while the peer's payloads are offered to the relay (route.go).
 	viaBucket bool
 
@@ -39,8 +47,10 @@ type peerState struct {
 	// leader's last index at time targetAt: once match >= target, caughtUp advances to targetAt.
 	caughtUp, targetAt host.Instant
 	target             uint64
-	// keepsUp is set if the peer meets the conditions of the ISR. It is then inSync, unless peerExcluded is set.
+	// keepsUp is set if the peer meets the conditions of the ISR. It has done so since keepsUpSince. It is inSync
+	// once it has joined, unless peerExcluded is set.
 	keepsUp, inSync bool
+	keepsUpSince    host.Instant
 	// progress is the rate at which match advances, in bytes. awaited is set while the peer lags and is healthy, so that
 	// producers and retention wait for it (throttle.go).
 	progress rateMeter
@@ -138,8 +148,9 @@ func (k *replicaTracker) resetProgress(last uint64, now host.Instant, tick int) 
 	}
 }
 
-// updateISR copies the followers' progress from Raft and recomputes the ISR. It reports whether the ISR changed.
-func (k *replicaTracker) updateISR(node *raft.RawNode, w *window, now host.Instant, tick int) bool {
+// updateISR copies the followers' progress from Raft and recomputes the ISR. It reports whether the ISR changed. needed
+// returns the size that writes require of the ISR.
+func (k *replicaTracker) updateISR(node *raft.RawNode, w *window, now host.Instant, tick int, needed func() int) bool {
 	last := w.last()
 	node.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
 		m := k.find(id)
@@ -159,11 +170,34 @@ func (k *replicaTracker) updateISR(node *raft.RawNode, w *window, now host.Insta
 	changed := false
 	for _, m := range k.peers {
 		previous := m.inSync
+		m.absent = m.absent || m.suspected || tick-m.contactTick > silentTicks
+		if !m.keepsUp {
+			m.keepsUpSince = now
+		}
 		m.keepsUp = k.decideInSync(m, w.first, now, tick)
-		m.inSync = m.keepsUp && !k.peerExcluded
+		m.inSync = m.keepsUp && !k.peerExcluded && (previous || m.canStay(now))
 		changed = changed || previous != m.inSync
 	}
+	for _, m := range k.peers {
+		if m.keepsUp && !m.inSync && !k.peerExcluded && k.inSync() < needed() {
+			m.inSync, changed = true, true
+		}
+	}
 	return changed
+}
+
+// canStay reports whether a follower that keeps up is likely to go on doing so.
+func (m *peerState) canStay(now host.Instant) bool {
+	return now.Sub(m.caughtUp) <= MaxJoinLag || now.Sub(m.keepsUpSince) >= joinAfter
+}
+
+// neededInSync returns the smallest ISR with which all partitions accept writes.
+func (r *replica) neededInSync() int {
+	needed := r.tracker.majority()
+	for p := range r.partitions.all {
+		needed = max(needed, r.tracker.minInSync(p))
+	}
+	return needed
 }
 
 func (k *replicaTracker) decideInSync(m *peerState, first uint64, now host.Instant, tick int) bool {

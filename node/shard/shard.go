@@ -120,6 +120,8 @@ type Options struct {
 	NoStaging bool
 	// Scheduler orders the writes of the node's shards on a saturated disk. If nil, the shard creates its own.
 	Scheduler *WriteScheduler
+	// WALShare is common to the node's shards. If nil, the shard creates its own.
+	WALShare *WALShare
 	// SnapshotChunk is the size of the chunks in which a snapshot is sent; 256 KiB when 0.
 	SnapshotChunk int
 	// Limits are the replica's memory limits.

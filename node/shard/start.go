@@ -125,6 +125,9 @@ func (o Options) withDefaults(h host.Host) Options {
 	if o.Metrics == nil {
 		o.Metrics = NewMetrics(h.Tasks)
 	}
+	if o.WALShare == nil {
+		o.WALShare = NewWALShare(h.Tasks)
+	}
 	if o.Scheduler == nil {
 		o.Scheduler = NewWriteScheduler(h)
 	}

@@ -145,6 +145,7 @@ func (r *replica) store(m *raftpb.Message, entries []wal.Entry, state []wal.Stat
 		s.last = e.Index
 		s.bytes += int64(len(e.Data) + e.Payload.Size() + entryOverhead)
 	}
+	r.earnWALShare(s.bytes)
 	if r.o.Wrote != nil {
 		r.o.Wrote(int(s.bytes))
 	}

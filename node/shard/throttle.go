@@ -94,7 +94,7 @@ func (r *replica) updateThrottle() {
 			}
 			continue
 		}
-		if lag < throttleFrom || (probing && lag < probeBelow) {
+		if lag < throttleFrom || now < m.graceUntil || (probing && lag < probeBelow) {
 			continue
 		}
 		gain := max(1+(maxGain-1)*(throttleTarget-lag)/(throttleTarget-throttleFrom), minGain)

@@ -31,6 +31,7 @@ var oldLimits = map[string]int{
 	limits.TailBytes.Name:       1 << 10,
 	limits.StateBytes.Name:      8 << 10,
 	limits.RepairBytes.Name:     16 << 10,
+	limits.CatchUpBytes.Name:    8 << 10,
 	limits.VerifiedBytes.Name:   8 << 10,
 	limits.FrameBytes.Name:      oldFrameBytes,
 	limits.Leaderships.Name:     4,
