@@ -106,6 +106,7 @@ var brings = [Newest + 1][]string{
 		"locks and retry delays that HTTP workers choose",
 		"incremental checkpoints, and checksums for each MiB of a compacted segment",
 		"the comparison of the brokers' clocks",
+		"scrubs that continue after a restart",
 		"`mirror settle`, rolling mirrors that keep the positions of groups, and stored failover reports",
 		"topic creations that continue through a controller failure",
 	},

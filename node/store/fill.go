@@ -87,7 +87,7 @@ type fillJob struct {
 	paced, reportAt host.Instant
 	due             host.Instant
 	delay           time.Duration
-	// source is the index, modulo the number of sources, of the replica to try first.
+	// source is the index, modulo the number of sources, of the replica to try first, or -1.
 	source int
 	// failed counts the sources that have failed for the current hole, and failures has their errors.
 	failed   int
@@ -258,7 +258,10 @@ func (f *filler) pullHole(j *fillJob, log *partition.Log, hole partition.OffsetR
 		j.abandonCopy()
 		return errors.New("there is no other replica")
 	}
-	if j.copying == nil && j.failed == 0 && f.canLink(others[0]) {
+	if j.source < 0 {
+		j.source = f.firstSource(j, others)
+	}
+	if j.copying == nil && j.failed == 0 && f.isLocal(j, others[0]) {
 		j.source = 0
 	}
 	for ; j.failed < len(others); j.failed++ {

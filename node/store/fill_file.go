@@ -21,6 +21,9 @@ type fileCopy struct {
 	file partition.SegmentInfo
 	// start is the first offset of the hole, and position the next byte of the file, or -1.
 	start, position int64
+	// end is that of the hole. ahead is the request for position if it was sent in advance, and otherwise nil.
+	end   int64
+	ahead *host.Future[fetchedRange]
 	// newRecords is set if the file was written during a move. No rate limits its copy, so that the move ends.
 	newRecords bool
 }
@@ -50,7 +53,7 @@ func (f *filler) pullFile(
 	}
 	fill.Source(*file)
 	j.copying = &fileCopy{
-		log: log, fill: fill, from: from, file: *file, start: hole.Start, position: -1,
+		log: log, fill: fill, from: from, file: *file, start: hole.Start, end: hole.End, position: -1,
 		newRecords: f.writtenDuringMove(j, hole.Start, file),
 	}
 	return f.continueCopy(j)
@@ -108,6 +111,9 @@ func (f *filler) continueCopy(j *fillJob) (int64, error) {
 
 // pullPieces copies a file for as long as the job may keep its task.
 func (f *filler) pullPieces(j *fillJob, c *fileCopy) (err error) {
+	f.copying.Add(1)
+	defer f.copying.Add(-1)
+	defer c.discardAhead()
 	j.newRecords = c.newRecords
 	j.publish()
 	if j.pool == poolThrottled {

@@ -4,26 +4,26 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"millrace/internal/limits"
 	"millrace/partition"
 	"millrace/partition/batch"
 )
 
-// fillWriteBytes is the approximate size of one repair write. It is small because other writes queue while it runs.
+// fillWriteBytes is the approximate size of one repair write. It is small, so that rate limits apply evenly.
 const fillWriteBytes = 128 << 10
 
 // pullPiece fetches and writes the next range of a source file. It reports whether the fill needs more.
 func (f *filler) pullPiece(j *fillJob, c *fileCopy) (bool, error) {
 	fill, from, file, position := c.fill, c.from, &c.file, c.position
-	w := segmentRequest{shard: from.shard, id: j.id, base: file.Base, generation: file.Generation, position: position,
-		offset: fill.Next(), bytes: int64(limits.RepairBytes.On(f.set.host))}
-	b, err := f.set.callAny(from.node, callRange, w.encode(), f.set.host.Clock.Now().Add(fillTimeout))
-	if err != nil {
-		return false, err
+	if c.ahead == nil {
+		c.ahead = f.fetchRange(j, c, position, fill.Next())
 	}
-	defer b.Release()
-	f.set.countFetched(j.id, from.node, len(b.Bytes()))
-	response, err := readFillResponse(b.Bytes())
+	fetched := c.ahead.Get()
+	c.ahead = nil
+	if fetched.err != nil {
+		return false, fetched.err
+	}
+	defer fetched.response.Release()
+	response, err := readFillResponse(fetched.response.Bytes())
 	if err != nil {
 		return false, err
 	}
@@ -37,6 +37,9 @@ func (f *filler) pullPiece(j *fillJob, c *fileCopy) (bool, error) {
 	batches := response[n:]
 	if !f.set.space.allowance.Take(len(batches)) {
 		return false, errNearlyFull
+	}
+	if next := at + int64(len(batches)); next < file.Bytes && j.pool == poolCopy && endsBelow(batches, c.end) {
+		c.ahead = f.fetchRange(j, c, next, 0)
 	}
 	for rest := batches; ; {
 		part := batchPrefix(rest, fillWriteBytes)
@@ -76,4 +79,14 @@ func batchPrefix(batches []byte, bytes int) []byte {
 		n += h.Size()
 	}
 	return batches[:n]
+}
+
+// endsBelow reports whether well-formed batches leave a gap before an offset.
+func endsBelow(batches []byte, offset int64) bool {
+	next := offset
+	err := batch.Batches(batches, func(h *batch.Header, _ []byte) error {
+		next = h.LastOffset() + 1
+		return nil
+	})
+	return err == nil && next < offset
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/iosched"
 	"millrace/node/host"
 	"millrace/node/ordered"
 	"millrace/node/shard"
@@ -24,12 +25,11 @@ const (
 	fillPools
 )
 
-const (
-	// fillPoolTasks is the size of each pool. The writes of clients queue behind one piece of each copy.
-	fillPoolTasks = 2
-	// rankEvery is how often all jobs are ranked again, since ISRs change.
-	rankEvery = time.Second
-)
+// fillPoolTasks is the size of each pool. The schedulers of the volume and the links limit what the tasks have in flight.
+var fillPoolTasks = [fillPools]int{poolPrepare: 8, poolCopy: 8, poolThrottled: 2}
+
+// rankEvery is how often all jobs are ranked again, since ISRs change.
+const rankEvery = time.Second
 
 // errSuspended ends an attempt that continues later, where it has stopped.
 var errSuspended = errors.New("the copy is suspended")
@@ -45,6 +45,11 @@ type filler struct {
 	// rate is for Options.FillRate without throttles. throttled counts the tasks that share a throttle.
 	rate      fillRate
 	throttled *host.Counter
+	// copying counts the tasks that copy a file, and started all jobs that have chosen a source.
+	copying, started *host.Counter
+	// links has the result of linkTo for each source.
+	links     map[int32]*iosched.Scheduler
+	linksLock host.Mutex
 
 	// The remaining fields belong to the scheduling task. jobs are in the order of their first requests.
 	jobs     []*fillJob
@@ -69,13 +74,15 @@ func newFiller(s *Set) *filler {
 		set: s, waiter: w, requests: host.NewQueue[fillRequest](t, 1, w), ended: host.NewQueue[*fillJob](t, 1, w),
 		known: host.NewSnapshot(t, &ordered.Map[fillKey, *fillJob]{}),
 		rate:  fillRate{lock: locks.NewLock(t)}, throttled: host.NewCounter(t),
+		copying: host.NewCounter(t), started: host.NewCounter(t),
+		links: map[int32]*iosched.Scheduler{}, linksLock: host.NewMutex(t),
 	}
 }
 
 func (f *filler) newJob(o fillRequest) *fillJob {
 	t := f.set.host.Tasks
 	return &fillJob{
-		fillRequest: o, salvaged: map[[2]int64]bool{},
+		fillRequest: o, source: -1, salvaged: map[[2]int64]bool{},
 		suspend: host.NewCounter(t), progress: host.NewSnapshot(t, &fillProgress{}),
 	}
 }
@@ -160,7 +167,7 @@ func (f *filler) schedule() host.Instant {
 		case j.due > now:
 			next = min(next, j.due)
 		default:
-			due[j.pool] = keepBest(due[j.pool], j)
+			due[j.pool] = keepBest(j.pool, due[j.pool], j)
 		}
 	}
 	for pool := range fillPools {
@@ -177,13 +184,13 @@ func (f *filler) schedule() host.Instant {
 }
 
 // keepBest inserts a job into a sorted list, after its equals, and keeps as many as a pool can run.
-func keepBest(best []*fillJob, j *fillJob) []*fillJob {
+func keepBest(pool fillPool, best []*fillJob, j *fillJob) []*fillJob {
 	at := len(best)
 	for at > 0 && j.rank.compare(best[at-1].rank) < 0 {
 		at--
 	}
 	best = slices.Insert(best, at, j)
-	return best[:min(len(best), fillPoolTasks)]
+	return best[:min(len(best), fillPoolTasks[pool])]
 }
 
 // schedulePool gives the tasks of a pool to the best of its running and due jobs.
@@ -192,7 +199,7 @@ func (f *filler) schedulePool(pool fillPool, due []*fillJob) {
 	if pool != poolPrepare {
 		wanted = nil
 		for _, j := range slices.Concat(f.running[pool], due) {
-			wanted = keepBest(wanted, j)
+			wanted = keepBest(pool, wanted, j)
 		}
 		// A less urgent copy would take a share of the disk.
 		wanted = slices.DeleteFunc(wanted, func(j *fillJob) bool { return j.rank.urgency < wanted[0].rank.urgency })
@@ -203,7 +210,7 @@ func (f *filler) schedulePool(pool fillPool, due []*fillJob) {
 		}
 	}
 	for _, j := range wanted {
-		if j.running || len(f.running[pool]) == fillPoolTasks {
+		if j.running || len(f.running[pool]) == fillPoolTasks[pool] {
 			continue
 		}
 		j.running = true

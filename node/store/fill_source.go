@@ -1,6 +1,8 @@
 package store
 
 import (
+	"slices"
+
 	"millrace/node/catalog"
 )
 
@@ -37,4 +39,29 @@ func (f *filler) sources(j *fillJob) (all []fillSource) {
 		}
 	}
 	return all
+}
+
+// firstSource returns the index of the source with which a job begins. Jobs take the in-sync replicas in turn, so that
+// a rebuild uses all their disks and links.
+func (f *filler) firstSource(j *fillJob, all []fillSource) int {
+	if f.isLocal(j, all[0]) || all[0].truncation != nil {
+		return 0
+	}
+	leader, _ := f.set.Leader(all[0].shard)
+	var healthy []int
+	for i, s := range all {
+		if s.shard == all[0].shard && slices.Contains(leader.InSync, s.node) && !f.set.demoted(s.node) {
+			healthy = append(healthy, i)
+		}
+	}
+	if len(healthy) == 0 {
+		return 0
+	}
+	return healthy[f.started.Add(1)%int64(len(healthy))]
+}
+
+// isLocal reports whether this node has a source's files. After a disk was replaced, it is listed without having them.
+func (f *filler) isLocal(j *fillJob, from fillSource) bool {
+	_, held := f.set.heldIn(from.shard, j.id)
+	return held && f.canLink(from)
 }

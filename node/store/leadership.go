@@ -43,16 +43,16 @@ type leadership struct {
 }
 
 // prefer transfers each shard that this node leads, except those in kept, to its preferred leader. That node must be in
-// sync and reachable, and not fenced, demoted, full or shutting down. It runs periodically, so that a restarted node
-// regains its leaderships.
-func (l *leadership) prefer(image *catalog.Image, kept []uint64) {
+// sync and reachable, and not fenced, demoted, full, catching up or shutting down. It runs periodically, so that a
+// restarted node regains its leaderships.
+func (l *leadership) prefer(image *catalog.Image, kept []uint64, catchingUp []int32) {
 	fenced := fencedBrokers(image)
 	for id, shard := range l.shards.Load().All {
 		if slices.Contains(kept, uint64(id)) {
 			continue
 		}
 		listed, ok := image.Shard(uint64(id))
-		if ok && l.demoted(listed.Preferred) {
+		if ok && (l.demoted(listed.Preferred) || slices.Contains(catchingUp, listed.Preferred)) {
 			continue
 		}
 		eligible := ok && listed.Preferred != l.self && !slices.Contains(fenced, listed.Preferred)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/iosched"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/ordered"
@@ -29,6 +30,7 @@ func Open(h host.Host, o Options) (*Set, error) {
 		kept:    host.NewSnapshot(h.Tasks, new([]uint64)),
 		numbers: shard.NewMetrics(h.Tasks), distances: newDistances(h.Tasks),
 		writes: shard.NewWriteScheduler(h), fencedWait: fencedWait{lock: host.NewMutex(h.Tasks)},
+		walShare: shard.NewWALShare(h.Tasks),
 	}
 	s.zones = zones.NewMeter(h.Tasks, o.Rack, func() *catalog.Image { return s.metadata.published.Peek() })
 	s.observeDisk()
@@ -59,6 +61,8 @@ func (s *Set) open() error {
 		return fmt.Errorf("create the partitions directory: %w", err)
 	}
 	if !walOnOwnVolume(s.host) {
+		scheduler := iosched.New(s.host)
+		s.o.WAL.Scheduler, s.o.Partitions.Scheduler = scheduler, scheduler
 		written := host.NewCounter(s.host.Tasks)
 		s.o.WAL.SegmentBytes, s.o.Partitions.Written = written, written
 	}
@@ -133,7 +137,7 @@ func (s *Set) serve() error {
 func (s *Set) partitionOptions(recovered []wal.RecoveredShard) partition.Options {
 	o := s.o.Partitions
 	o.OnCorrupt, o.ReferencedByWAL, o.SpareDir = s.scrubber.suspect, wal.ExternalFiles(recovered), shard.SparesDir
-	o.Saturated = s.wal.Saturated
+	o.Saturated, o.WALFilling, o.DiskFilling = s.wal.Saturated, s.walFilling, s.diskFilling
 	o.InodesLow = s.space.allowance.Waiter().Wake
 	if walOnOwnVolume(s.host) {
 		// A WAL that lacks the entries of any bytes in a segment is then rejected, before recovery truncates them.
@@ -332,7 +336,7 @@ func (s *Set) shardOptions(id, replica uint64, members []shard.Member) shard.Opt
 		Limits: s.o.ShardLimits, Archiving: s.o.Archiving, NoStaging: walOnOwnVolume(s.host),
 		QueueTrimmed: s.o.QueueTrimmed, RetentionHold: s.retentionHold, TableHold: s.tableHold, Relay: s.o.Relay, Route: s.routeOf,
 		Rolls: s.space.inodes.rolls, Keeper: s.keeper, Pair: s.pairOptions(id, members), State: s.state,
-		ClockLead: s.ClockLead,
+		ClockLead: s.ClockLead, WALShare: s.walShare,
 	}
 }
 

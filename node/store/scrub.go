@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"millrace/node/host"
+	"millrace/node/level"
+	"millrace/node/scrub"
 	"millrace/node/shard"
 	"millrace/partition"
 )
@@ -22,11 +24,25 @@ type scrubber struct {
 	waiter host.Waiter
 	// suspects are segments reported as corrupt. They are verified before the regular scan continues.
 	suspects *host.Queue[suspectSegment]
+	progress *host.Snapshot[scrub.Progress]
 }
 
 func newScrubber(s *Set) *scrubber {
 	w := s.host.Tasks.NewWaiter()
-	return &scrubber{set: s, waiter: w, suspects: host.NewQueue[suspectSegment](s.host.Tasks, 256, w)}
+	return &scrubber{
+		set: s, waiter: w, suspects: host.NewQueue[suspectSegment](s.host.Tasks, 256, w),
+		progress: host.NewSnapshot(s.host.Tasks, &scrub.Progress{}),
+	}
+}
+
+// ScrubAge returns the time since the last complete scrub ended, or -1 s if none is known.
+func (s *Set) ScrubAge() time.Duration {
+	completed := s.scrubber.progress.Peek().CompletedMs
+	age := s.host.Clock.Wall().Sub(time.UnixMilli(completed))
+	if completed == 0 || age < 0 { // a time in the future is from a wrong clock
+		return -time.Second
+	}
+	return age
 }
 
 // suspect queues a segment for verification. Any task may call it. It never blocks, and drops the report if the queue
@@ -35,15 +51,25 @@ func (c *scrubber) suspect(id partition.ID, base, generation int64) {
 	c.suspects.TryPut(suspectSegment{id, base, generation})
 }
 
-// firstScrubDivisor sets the first scrub to ScrubEvery/firstScrubDivisor after startup. Otherwise a node that restarts
-// more often than ScrubEvery would never be scrubbed.
-const firstScrubDivisor = 24
+const (
+	// The first scrub begins ScrubEvery/firstScrubDivisor after startup. Otherwise a node that restarts more often than
+	// ScrubEvery would never be scrubbed. An unfinished one continues after resumeScrubAfter at the latest.
+	firstScrubDivisor = 24
+	resumeScrubAfter  = time.Minute
+	// saveScrubEvery is how much of a scrub a crash may repeat, besides one segment.
+	saveScrubEvery = time.Minute
+)
 
 // run verifies all segments every ScrubEvery at a limited rate, and suspect segments at once.
 func (c *scrubber) run(w host.Waiter) {
 	next := host.Never
+	c.progress.Store(new(scrub.Load(c.set.host.Disk)))
 	if c.set.o.ScrubEvery > 0 {
-		next = c.set.host.Clock.Now().Add(c.set.o.ScrubEvery / firstScrubDivisor)
+		delay := c.set.o.ScrubEvery / firstScrubDivisor
+		if c.progress.Peek().Unfinished {
+			delay = min(delay, resumeScrubAfter)
+		}
+		next = c.set.host.Clock.Now().Add(delay)
 	}
 	for !c.set.stopped() {
 		w.WaitUntil(next)
@@ -58,76 +84,120 @@ func (c *scrubber) run(w host.Waiter) {
 func (c *scrubber) verifySuspects() {
 	suspects, _ := c.suspects.Drain(nil)
 	for i, d := range suspects {
-		if containsSuspect(suspects[:i], d) || c.set.stopped() {
+		if slices.Contains(suspects[:i], d) || c.set.stopped() {
 			continue
 		}
 		for _, shard := range c.set.shards.Load().All { // a moving partition may be in two shards
 			if place, ok := shard.Held(d.id); ok {
-				c.verify(shard, place.Log, d.base, d.generation, 0)
+				_ = c.verify(scrubbedLog{shard, place.Log}, d.base, d.generation, &scrub.Pace{}) // it logs errors
 			}
 		}
 	}
 }
 
-func containsSuspect(suspects []suspectSegment, d suspectSegment) bool {
-	for _, have := range suspects {
-		if have == d {
-			return true
-		}
-	}
-	return false
+type scrubbedLog struct {
+	shard *shard.Shard
+	log   *partition.Log
 }
 
-// checkAll verifies every segment once. It starts at a random partition, so that all are eventually covered even if
-// restarts interrupt every scrub.
-func (c *scrubber) checkAll() {
-	type held struct {
-		shard *shard.Shard
-		log   *partition.Log
-	}
-	var all []held
+// logs returns the local replicas in the order of a scrub, and their total size. Below level 11 no progress is stored,
+// so the order starts at random: all are then covered eventually, even if restarts interrupt every scrub.
+func (c *scrubber) logs(resumable bool) (all []scrubbedLog, bytes int64) {
 	for _, shard := range c.set.shards.Load().All {
 		for _, place := range shard.Places() {
-			all = append(all, held{shard, place.Log})
+			all = append(all, scrubbedLog{shard, place.Log})
+			bytes += place.Log.View().Bytes
 		}
 	}
-	began, found := c.set.host.Clock.Now(), 0
+	slices.SortStableFunc(all, func(a, b scrubbedLog) int { return a.log.ID().Compare(b.log.ID()) })
+	if resumable {
+		return all, bytes
+	}
 	first := int(c.set.host.Random.Uint64("scrub") % uint64(max(len(all), 1)))
-	for _, h := range slices.Concat(all[first:], all[:first]) {
-		files, err := h.log.Files()
-		if err != nil {
-			continue
-		}
-		for _, file := range files {
-			if c.set.stopped() {
-				return
-			}
-			c.verifySuspects()
-			if !c.verify(h.shard, h.log, file.Base, file.Generation, c.set.o.ScrubRate) {
-				found++
-			}
-		}
-	}
-	c.set.host.Log.Info("scrub finished",
-		"damaged segments", found, "took", c.set.host.Clock.Now().Sub(began).Round(time.Second))
+	return slices.Concat(all[first:], all[:first]), bytes
 }
 
-// verify checks one segment. If it is corrupt, verify has the shard hide and repair it, and returns false.
-func (c *scrubber) verify(shard *shard.Shard, log *partition.Log, base, generation, rate int64) bool {
-	err := log.Verify(base, generation, func(bytes int) bool {
+// current returns the replica that has the files now. A pass takes days, in which a partition may change its shard.
+func (c *scrubber) current(l scrubbedLog) scrubbedLog {
+	if !l.log.View().Dropped {
+		return l
+	}
+	for _, shard := range c.set.shards.Load().All {
+		if place, ok := shard.Held(l.log.ID()); ok {
+			return scrubbedLog{shard, place.Log}
+		}
+	}
+	return l
+}
+
+// checkAll verifies every segment that an unfinished scrub has not covered.
+func (c *scrubber) checkAll() {
+	clock, resumable := c.set.host.Clock, c.set.Level() >= level.Eleven
+	all, bytes := c.logs(resumable)
+	pace, resumed := scrub.NewPace(c.set.o.ScrubRate, bytes), *c.progress.Peek()
+	began, found, p := clock.Now(), 0, resumed
+	saved := began
+	for _, l := range all {
+		l = c.current(l)
+		files, _ := l.log.Files() // a dropped log has none
+		for _, file := range files {
+			if resumed.Covers(l.log.ID(), file.End) {
+				continue
+			}
+			c.verifySuspects()
+			err := c.verify(l, file.Base, file.Generation, &pace)
+			switch {
+			case c.set.stopped():
+				c.publish(p, resumable)
+				return
+			case errors.Is(err, partition.ErrCorrupt):
+				found++
+			case err != nil:
+				p.Skipped = true
+			}
+			p.Unfinished, p.Partition, p.Offset = true, l.log.ID(), file.End
+			if now := clock.Now(); now.Sub(saved) >= saveScrubEvery {
+				saved = now
+				c.publish(p, resumable)
+			}
+		}
+	}
+	if !p.Skipped {
+		p.CompletedMs = clock.Wall().UnixMilli()
+	}
+	c.publish(scrub.Progress{CompletedMs: p.CompletedMs}, resumable)
+	c.set.host.Log.Info("scrub finished", "damaged segments", found, "took", clock.Now().Sub(began).Round(time.Second))
+}
+
+func (c *scrubber) publish(p scrub.Progress, save bool) {
+	c.progress.Store(&p)
+	if !save || !c.set.Space().Produce {
+		return
+	}
+	if err := p.Save(c.set.host.Disk); err != nil {
+		c.set.limited.Warn("cannot save the progress of the scrub", "error", err)
+	}
+}
+
+// verify checks one segment. If it is corrupt, verify has the shard hide and repair it.
+func (c *scrubber) verify(l scrubbedLog, base, generation int64, pace *scrub.Pace) error {
+	clock := c.set.host.Clock
+	err := l.log.Verify(base, generation, func(bytes int) bool {
 		c.set.numbers.Scrubbed.Add(int64(bytes))
-		return c.set.pace(bytes, rate)
+		if delay := pace.Delay(bytes, clock.Now()); delay > 0 {
+			clock.Sleep(delay)
+		}
+		return !c.set.stopped()
 	})
-	if err == nil {
-		return true
-	}
-	if !errors.Is(err, partition.ErrCorrupt) {
+	switch {
+	case errors.Is(err, partition.ErrCorrupt):
+		c.set.numbers.Damaged.Add(1)
+		c.set.host.Log.Error(
+			"segment is corrupt; taking it offline and repairing it from its valid batches and other replicas",
+			"error", err)
+		l.shard.MarkDamaged(l.log.ID(), base, generation)
+	case err != nil:
 		c.set.host.Log.Warn("cannot verify a segment", "error", err)
-		return true
 	}
-	c.set.numbers.Damaged.Add(1)
-	c.set.host.Log.Error("segment is corrupt; taking it offline and repairing it from its valid batches and other replicas",
-		"error", err)
-	shard.MarkDamaged(log.ID(), base, generation)
-	return false
+	return err
 }

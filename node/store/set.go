@@ -2,6 +2,7 @@ package store
 
 import (
 	"io"
+	"math"
 	"time"
 
 	"millrace/net/peer"
@@ -18,8 +19,8 @@ import (
 	"millrace/wal"
 )
 
-// DefaultFillRate is the default of Options.FillRate, in bytes per second.
-const DefaultFillRate = 100 << 20
+// DefaultFillRate is the default of Options.FillRate: no limit.
+const DefaultFillRate = math.MaxInt64
 
 // unnamedDataDir is the default of Options.DataDir.
 const unnamedDataDir = "the data directory"
@@ -132,8 +133,10 @@ type Options struct {
 	// -1 when salvaging local files. A result <= 0 means no limit. It is called for each write, so the limit can
 	// change. Nil means DefaultFillRate.
 	FillRate func(image *catalog.Image, id partition.ID, from int32) int64
+	// CopyBytes limits the memory of the responses that repairs and reassignments have requested; 32 MiB when 0.
+	CopyBytes int64
 	// ScrubEvery is the interval between verifications of all local segments; a day when 0, never when negative.
-	// ScrubRate limits their reads, in bytes per second; 8 MiB when 0, no limit when negative.
+	// ScrubRate limits their reads, in bytes per second; by the size of the data when 0, no limit when negative.
 	ScrubEvery time.Duration
 	ScrubRate  int64
 	// Cleaning resolves the compaction settings. It is called at each use, so they can change at run time. Nil means
@@ -195,9 +198,6 @@ func (o Options) withDefaults() Options {
 	}
 	if o.ScrubEvery == 0 {
 		o.ScrubEvery = 24 * time.Hour
-	}
-	if o.ScrubRate == 0 {
-		o.ScrubRate = 8 << 20
 	}
 	if o.Cleaning == nil {
 		o.Cleaning = func(*catalog.Image) CompactionOptions { return CompactionOptions{} }
@@ -277,6 +277,7 @@ type Set struct {
 	numbers   *shard.Metrics
 	distances *distances
 	writes    *shard.WriteScheduler
+	walShare  *shard.WALShare
 	zones     *zones.Meter
 }
 

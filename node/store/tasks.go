@@ -138,15 +138,8 @@ func (t *tasks) every(name string, interval time.Duration, do func()) {
 	})
 }
 
-// pace sleeps for bytes/rate seconds, if rate > 0. It returns false if the node is stopping.
-func (t *tasks) pace(bytes int, rate int64) bool {
-	if rate > 0 {
-		t.host.Clock.Sleep(time.Duration(int64(bytes) * int64(time.Second) / rate))
-	}
-	return !t.stopped()
-}
-
-// paceBy is like pace, but reads the rate again every second. A rate <= 0 means no limit.
+// paceBy sleeps for bytes/rate seconds, and reads the rate again every second. A rate <= 0 means no limit. It returns
+// false if the node is stopping.
 func (t *tasks) paceBy(bytes int, rate func() int64) bool {
 	for owed := float64(bytes); owed > 0 && !t.stopped(); {
 		now := float64(rate())

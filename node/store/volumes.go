@@ -69,3 +69,18 @@ func (s *Set) FullWALDir() string {
 	}
 	return ""
 }
+
+// walFilling reports whether the WAL is near its limit. It retains up to three quarters of that for followers.
+func (s *Set) walFilling() bool {
+	p := s.wal.Pressure()
+	return p.Bytes > p.Limit-p.Limit/8 || !s.space.current.Peek().Produce
+}
+
+// diskFilling reports whether the data volume rejects produce requests, or has less than a tenth of its space left.
+func (s *Set) diskFilling() bool {
+	usage := s.space.usage.Peek()
+	return usage.Free < usage.Total/10 || !s.space.current.Peek().Produce
+}
+
+// PacedReadBytes is partition.Shared.PacedReadBytes.
+func (s *Set) PacedReadBytes() int64 { return s.partitions.PacedReadBytes() }

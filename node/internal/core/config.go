@@ -133,7 +133,7 @@ type Config struct {
 	SegmentBytes int64
 	// RetentionInterval is the interval of retention and segment age checks; the default is log.retention.check.interval.ms.
 	RetentionInterval time.Duration
-	// FillRate limits catch-up and repair traffic from peers, in bytes per second; negative means unlimited.
+	// FillRate limits catch-up and repair traffic from peers, in bytes per second; 0 or negative means unlimited.
 	FillRate int64
 	// ScrubInterval is the time between two scrubs of all local segments; negative disables them. ScrubRate limits their reads in
 	// bytes per second; negative means unlimited.

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"math"
 	"strconv"
 
 	"millrace/node/catalog"
@@ -14,11 +13,8 @@ import (
 // rates of both brokers.
 func (s *Settings) fillRate(image *catalog.Image, id partition.ID, from int32) int64 {
 	rate := s.Config.FillRate
-	switch {
-	case rate == 0:
+	if rate <= 0 {
 		rate = store.DefaultFillRate
-	case rate < 0:
-		rate = math.MaxInt64
 	}
 	t, ok := image.StoredTopic(id.Topic)
 	if !ok || from < 0 || from == s.Config.NodeID {

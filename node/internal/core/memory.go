@@ -24,7 +24,7 @@ type MemoryBudgets struct {
 	// entry sizes a raft entry, and with it a leader's send window.
 	entry, peerQueue, walGroup int64
 	shard                      shard.Limits
-	compaction                 int64
+	compaction, copies         int64
 	// Decompressed limits the records of one batch; Validations is how many small batches are decompressed at a time.
 	Decompressed, Validations int64
 	// RemoteCache is for downloads from the object store, and Uploads for uploads.
@@ -78,7 +78,7 @@ func BudgetsFor(limit int64) MemoryBudgets {
 		compaction: share(16, 128<<20), Decompressed: share(4, 128<<20), Validations: share(32<<20, 256),
 		RemoteCache: growing(16, 256<<20), Uploads: growing(16, 64<<20), Tables: share(8, 256<<20),
 		Relay: growing(32, 64<<20), KeyIndexes: growing(16, 128<<20),
-		FetchSessions: share(16, 512<<20), Telemetry: share(32, 32<<20),
+		FetchSessions: share(16, 512<<20), Telemetry: share(32, 32<<20), copies: growing(32, 32<<20),
 	}
 	if n := share(1024, 1<<20); n > 0 {
 		b.chunk = 1 << (bits.Len64(uint64(n)) - 1)
@@ -101,6 +101,7 @@ func (b MemoryBudgets) limitStore(o *store.Options) {
 	if p.LargestChunk == 0 && b.chunk > 0 {
 		p.LargestChunk = max(int(b.chunk), p.SmallestChunk)
 	}
+	o.CopyBytes = b.copies
 	o.EntryBytes = cmp.Or(o.EntryBytes, int(b.entry))
 	o.PeerQueueBytes, o.ShardLimits, o.WAL.GroupBytes = int(b.peerQueue), b.shard, int(b.walGroup)
 }

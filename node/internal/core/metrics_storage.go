@@ -50,6 +50,9 @@ func storageMetrics(set *store.Set, o *store.Overview) []Metric {
 		CounterMetric("millrace_filled_bytes_total", "Bytes copied from other brokers for catch-up and repair.", MetricCounter, n.Filled),
 		CounterMetric("millrace_linked_bytes_total", "Bytes of partitions that changed their shard on this node without being copied.", MetricCounter, n.Linked),
 		CounterMetric("millrace_scrubbed_bytes_total", "Bytes of segments that were read to be checked.", MetricCounter, n.Scrubbed),
+		GaugeMetric("millrace_scrub_age_seconds",
+			"Time since the end of the last scrub that checked every segment, or -1 if none is known.",
+			set.ScrubAge().Seconds()),
 		CounterMetric("millrace_damaged_segments_total", "Segments found to be corrupt.", MetricCounter, n.Damaged),
 	}
 	return list

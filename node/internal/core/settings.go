@@ -84,6 +84,7 @@ func (s *Settings) StoreOptions() store.Options {
 		Partitions: partition.Options{
 			CacheBytes: c.CacheBytes, SmallestChunk: c.SmallestChunkBytes, LargestChunk: c.LargestChunkBytes,
 			IndexInterval: c.IndexInterval, OpenFiles: files.Open, OpenWriters: files.perWriter(tasks.segmentWriters), SpareBytes: c.SpareBytes,
+			UnpacedReads: !static.Bool(config.ReadPacingEnable),
 		},
 		Settings:        s.ShardSettings,
 		CheckpointBytes: c.CheckpointBytes,

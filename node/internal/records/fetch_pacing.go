@@ -6,7 +6,7 @@ import (
 	"millrace/node/internal/core"
 )
 
-// The disk paces the reads of fetch responses, because only it knows which of them the page cache serves.
+// Package partition paces the reads of fetches. The disk of a program's own host may do so too.
 
 func (s *Service) configureReadPacing() {
 	enabled := config.Layers{Static: s.broker.Static}.Bool(config.ReadPacingEnable)
@@ -16,10 +16,10 @@ func (s *Service) configureReadPacing() {
 }
 
 func (s *Service) readPacingMetric() core.Metric {
-	var bytes int64
+	bytes := s.broker.Store.PacedReadBytes()
 	if pacer, ok := s.broker.Host.Disk.(host.ReadPacer); ok {
-		bytes = pacer.PacedReadBytes()
+		bytes = max(bytes, pacer.PacedReadBytes())
 	}
 	return core.GaugeMetric("millrace_paced_read_bytes",
-		"Size of the pieces in which consumers read from the disk while their reads delay writes; 0 while reads are not paced.", float64(bytes))
+		"Size of the pieces in which consumers read from the disk so that their reads do not delay writes; 0 while reads are not paced.", float64(bytes))
 }
