@@ -143,6 +143,9 @@ func (f *inode) write(off int64, b []byte, durable bool) {
 	}
 	f.size = max(f.size, off+int64(len(b)))
 	f.allocated = max(f.allocated, f.size)
+	if f.keepsWrites && f.data == nil && f.allocated > off+int64(len(b)) {
+		f.data = make([]byte, 0, f.allocated) // a WAL file would otherwise be copied a dozen times as it grows
+	}
 	if (durable || f.keepsWrites) && len(f.pending) == 0 {
 		f.moves(off)
 		f.data = put(f.data, off, b)
