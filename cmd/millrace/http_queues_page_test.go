@@ -46,17 +46,16 @@ func TestHTTPQueueWorkers(t *testing.T) {
 		language, program, needs, file string
 		arguments                      []string
 	}{
-		{"shell", "sh", "curl", "worker.sh", []string{"sh", "-c", shellWork}},
-		{"JavaScript", "node", "node", "worker.mjs", nil},
+		{"shell", "sh", "curl", "docs/workers/worker.sh", []string{"sh", "-c", shellWork}},
+		{"JavaScript", "node", "node", "docs/workers/worker.mjs", nil},
 	} {
 		t.Run(w.language, func(t *testing.T) {
 			if _, err := exec.LookPath(w.needs); err != nil {
 				t.Skip(err)
 			}
 			t.Parallel()
-			block := regexp.MustCompile("(?s)## A worker in " + w.language + ".*?```\\w+\n(.*?)```")
-			code := block.FindStringSubmatch(pageText(t, "docs/http-queues.md"))[1]
-			file := filepath.Join(t.TempDir(), w.file)
+			code := pageText(t, w.file)
+			file := filepath.Join(t.TempDir(), filepath.Base(w.file))
 			noError(t, os.WriteFile(file, []byte(strings.Replace(code, scriptPrint, scriptWork, 1)), 0o644))
 			checkHTTPWorker(t, func(url, group string) *exec.Cmd {
 				return exec.Command(w.program, append([]string{file, url, group}, w.arguments...)...)

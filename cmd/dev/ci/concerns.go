@@ -114,7 +114,7 @@ var concerns = map[string]concern{
 }
 
 // pages are the files outside of packages that the section quick checks, together with the tests that name them.
-var pages = []string{"*.md", "docs/images/", "docs/grafana.json", "api/", ".github/"}
+var pages = []string{"*.md", "docs/images/", "docs/workers/", "docs/grafana.json", "api/", ".github/"}
 
 // matchesAny reports whether a path matches one of the patterns. A "*" stands for any text, slashes included; without one, a
 // pattern matches every path that begins with it.
