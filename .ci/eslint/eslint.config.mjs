@@ -7,5 +7,5 @@ export default [
   // The tests call probe from Go, and load axe-core into the page.
   { files: ["browser/page.js"], languageOptions: { globals: { axe: "readonly" } }, rules: { "no-unused-vars": ["error", { varsIgnorePattern: "^probe$" }] } },
   { files: ["node/*.js", "fixtures/*.{js,cjs}"], languageOptions: { sourceType: "commonjs", globals: globals.node } },
-  { files: ["fixtures/*.mjs", "provider/*.mjs"], languageOptions: { globals: globals.node } },
+  { files: ["fixtures/*.mjs", "provider/*.mjs", "node/*.mjs"], languageOptions: { globals: globals.node } },
 ];

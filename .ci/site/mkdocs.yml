@@ -4,7 +4,7 @@ site_description: A distributed log that speaks the Kafka protocol
 docs_dir: ../../docs
 site_dir: ../../build/site
 use_directory_urls: false
-hooks: [pages.py]
+hooks: [pages.py, search.py]
 
 strict: true
 validation:
@@ -37,7 +37,8 @@ extra: {homepage: index.html}
 plugins:
   - search:
       # A dot within a word does not separate, so that a config's name is one search term.
-      separator: '[\s\-,:;=/()\[\]{}"]+|\.(?!\w)'
+      # Stop words separate too: the theme keeps them in queries, where "a" would match every word with that prefix.
+      separator: '[\s\-,:;=/()\[\]{}"?]+|\.(?!\w)|^(?:[Aa]n?|[Tt]he|[Ii][ns]?|[Cc]an|[Hh]ow|do|to|o[fn]|my|and)$'
 
 markdown_extensions:
   - toc: {permalink: true, toc_depth: 3}

@@ -23,6 +23,8 @@ INDEX = "docs/README.md"
 DECISIONS = "docs/decisions/"
 # A search ranks these lower than the pages for tasks.
 BACKGROUND = (DECISIONS, "docs/internals/", "CHANGELOG.md")
+# It ranks these higher, because they answer the first questions of a newcomer.
+BASICS = ("docs/concepts.md", "docs/scaling.md")
 
 Navigation = list[dict[str, "str | Navigation"]]
 
@@ -160,3 +162,5 @@ def on_page_markdown(markdown: str, page: Page, config: MkDocsConfig, files: Fil
         page.meta["search"] = {"exclude": True}
     elif name.startswith(BACKGROUND):
         page.meta["search"] = {"boost": 0.3}
+    elif name in BASICS:
+        page.meta["search"] = {"boost": 2}
