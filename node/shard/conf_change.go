@@ -197,7 +197,7 @@ func (r *replica) applyChange(e *raftpb.Entry) error {
 // campaignIfLeftAlone elects a replica that has replayed the removal of all other members. Raft refuses the campaign at
 // the start while such a change is not applied, and a single replica has no ticks that would repeat it.
 func (r *replica) campaignIfLeftAlone() {
-	if r.alone() && !r.leading && r.retired == "" && r.node.BasicStatus().RaftState == raft.StateFollower {
+	if r.alone() && !r.leading && r.state == participating && r.node.BasicStatus().RaftState == raft.StateFollower {
 		_ = r.node.Campaign()
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"millrace/node/sections"
 )
 
-// divergedCode is the value of Status.Retired for a replica from another history. State records have it from level 10 on.
+// divergedCode is the value of Status.Reason for a replica from another history. State records have it from level 10 on.
 const divergedCode = "replica-diverged"
 
 // isDiverged reports whether a replica has retired because it is from another history.
@@ -279,7 +279,7 @@ func (divergedEvent) handle(r *replica) { r.retireDiverged() }
 
 // retireDiverged withdraws a replica from another history. It keeps its log and its files.
 func (r *replica) retireDiverged() {
-	if r.dead || r.retired != "" {
+	if !r.participates() {
 		return
 	}
 	r.host.Log.Error("replica is from another history and stops participating in its shard; its files are kept", "shard", r.id,

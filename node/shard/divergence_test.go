@@ -166,7 +166,7 @@ func (c returnCase) checkRetired(s *scripted, n *groupNode) error {
 		return errors.New("no leader, or the node is starting")
 	}
 	status, want := s.leader().shard.Status(), []DivergedPeer{{Node: int32(n.index + 1), Overtaken: c.written > 0}}
-	if !slices.Equal(status.DivergedPeers, want) || len(status.InSync) != c.replicas-1 || !n.shard.Status().Diverged {
+	if !slices.Equal(status.DivergedPeers, want) || len(status.InSync) != c.replicas-1 || n.shard.Status().Cause != Diverged {
 		return fmt.Errorf("the leader has %+v and the replica %+v, want it retired as %+v", status, n.shard.Status(), want)
 	}
 	if place, held := n.shard.Held(groupPartition(1)); !held || place.Log.View().End < 24 || !place.Log.Whole() {

@@ -45,7 +45,7 @@ type tickEvent struct{}
 
 func (tickEvent) handle(r *replica) {
 	r.tickPair()
-	if r.dead || r.retired != "" || r.alone() || !r.tickCounts() {
+	if !r.participates() || r.alone() || !r.tickCounts() {
 		return
 	}
 	r.ticks++
@@ -211,7 +211,7 @@ func (u unreachableEvent) handle(r *replica) {
 type campaignEvent struct{}
 
 func (campaignEvent) handle(r *replica) {
-	if r.dead || r.retired != "" {
+	if !r.participates() {
 		return
 	}
 	r.wake(nil)

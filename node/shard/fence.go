@@ -4,7 +4,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// fencedReason is the value of Status.Retired in a fenced shard.
+// fencedReason is the value of Status.Reason in a fenced shard.
 const fencedReason = "the shard lost its majority, and the catalog has fenced it"
 
 // PromiseFence makes the replica promise never to vote, append or acknowledge in this shard again, even after a
@@ -22,7 +22,7 @@ func (s *Shard) FinishFenced() { s.inbox.Post(finishFencedEvent{}) }
 type fenceEvent uint64
 
 func (number fenceEvent) handle(r *replica) {
-	if r.dead || r.retired != "" {
+	if !r.participates() {
 		return
 	}
 	r.host.Log.Info("shard was fenced; replica stops participating", "shard", r.id, "last entry", r.window.last())
@@ -33,7 +33,7 @@ func (number fenceEvent) handle(r *replica) {
 type finishFencedEvent struct{}
 
 func (finishFencedEvent) handle(r *replica) {
-	if r.dead || !r.withdrawn || r.applied >= r.window.last() {
+	if r.dead || r.state != retired || r.applied >= r.window.last() {
 		return
 	}
 	// This replica cannot tell which of the entries were committed, so it keeps them all. No other log will contradict

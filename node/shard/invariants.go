@@ -115,8 +115,8 @@ func (r *replica) checkRole() error {
 	switch {
 	case r.term != r.window.hard.Term:
 		return fmt.Errorf("the term is %d, but the hard state has %d", r.term, r.window.hard.Term)
-	case r.leading && (r.leader != r.o.Replica || r.retired != ""):
-		return fmt.Errorf("leading with leader = %d and retired = %q", r.leader, r.retired)
+	case r.leading && (r.leader != r.o.Replica || r.state != participating):
+		return fmt.Errorf("leading with leader = %d and retired = %q", r.leader, r.record.retired)
 	case r.serving && (!r.leading || r.appliedTerm != r.term):
 		return fmt.Errorf("serving in term %d with leading = %t and applied term %d", r.term, r.leading, r.appliedTerm)
 	}

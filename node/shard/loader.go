@@ -159,11 +159,10 @@ func (e loadedEvent) handle(r *replica) {
 	r.publishLoaded()
 }
 
-// publishLoaded shows the new applied index, which no tick would do in a quiesced or fenced shard. It does not show a withdrawal
-// before that is durable; see withdraw.
+// publishLoaded shows the new applied index, which no tick would do in a quiesced or fenced shard.
+// A retiring replica is about to publish anyway.
 func (r *replica) publishLoaded() {
-	withdrawing := r.retired != "" && !r.withdrawn
-	if !withdrawing && !r.dead {
+	if r.state != retiring && !r.dead {
 		r.publishStatus()
 	}
 }

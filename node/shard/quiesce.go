@@ -210,7 +210,7 @@ func (r *replica) reportCompleteness(previous int) {
 // one, stays quiesced.
 func (r *replica) wake(m *raftpb.Message) {
 	r.idleTicks = 0
-	if !r.quiesced || r.alone() || r.retired != "" {
+	if !r.quiesced || r.alone() || r.state != participating {
 		return
 	}
 	r.quiesced = false

@@ -41,11 +41,11 @@ func (r *replica) markRead(e *messageEvent) {
 // receive validates a message, and passes it to Raft unless it is meant for this package.
 func (r *replica) receive(e *messageEvent) {
 	r.markRead(e)
-	if r.dead || r.retired != "" {
+	if !r.participates() {
 		// A replica that has withdrawn never responds to Raft, so no majority can include it. To the others it is a
 		// failed node.
 		release(e.payloads)
-		if isDiverged(r.retired) && e.m.GetType() == raftpb.MsgHeartbeat {
+		if r.record.cause() == Diverged && e.m.GetType() == raftpb.MsgHeartbeat {
 			r.sendSummary(e.m, signalRetired, remindEvery)
 		}
 		return
@@ -127,7 +127,7 @@ func (r *replica) checkMessage(e *messageEvent) (*raftpb.Message, error) {
 			// entry.
 			r.retire(fmt.Sprintf("the leader knows that this replica had entry %d, but its log ends at %d: acknowledged entries are lost",
 				m.GetCommit(), r.window.last()))
-			return nil, fmt.Errorf("%s", r.retired)
+			return nil, fmt.Errorf("%s", r.record.retired)
 		}
 	case raftpb.MsgHeartbeatResp:
 		switch c := m.GetContext(); {

@@ -67,10 +67,7 @@ type replica struct {
 	// awaitingNudge is set from the call of Options.Full until the next Shard.Nudge.
 	awaitingNudge bool
 
-	// retired is why this replica has permanently stopped participating in Raft, or "".
-	retired string
-	// withdrawn is set once that is durable.
-	withdrawn     bool
+	state         participation
 	dead, stopped bool
 	// checksInvariants caches host.ChecksInvariants.
 	checksInvariants bool
@@ -242,7 +239,7 @@ func (r *replica) run() {
 // turn runs after each batch of events. It starts reads, proposes requests and processes Raft's output until none of
 // them makes progress.
 func (r *replica) turn() {
-	for !r.dead && r.retired == "" {
+	for r.participates() {
 		asked := r.readable() && r.reads.startRound(r.node)
 		proposed := r.propose()
 		r.confirmChange()
@@ -255,7 +252,7 @@ func (r *replica) turn() {
 	clear(r.routing.offers)
 	r.routing.offers = r.routing.offers[:0]
 	r.sends.latest = nil
-	if r.retired != "" {
+	if r.state != participating {
 		r.refuseAll("the replica has lost its log")
 	}
 	if r.progressChanged && !r.dead {
@@ -317,12 +314,12 @@ func (r *replica) publishStatus() {
 func (r *replica) publishProgress() {
 	s := &Status{
 		Term: r.term, Leader: r.leader, LeaderNode: r.tracker.node(r.leader), Serving: r.serving, Quiet: r.quiesced,
-		Stopped: r.stopped, Deposed: r.deposed, Retired: r.retired, AwaitsBucket: r.ticks < r.routing.awaitsBucketUntil,
+		Stopped: r.stopped, Deposed: r.deposed, AwaitsBucket: r.ticks < r.routing.awaitsBucketUntil,
 		Applied: r.applied, Commit: max(r.window.hard.Commit, r.applied), Last: r.window.last(), Pair: r.pair.PairStatus,
 	}
 	s.LastTerm, _ = r.window.Term(s.Last)
-	s.Fence = r.record.fence // set by withdraw, which leaves publication to the completion of its WAL append
-	s.Diverged, s.Uncompared = isDiverged(r.retired), r.uncompared
+	s.Uncompared = r.uncompared
+	r.fillRetirement(s)
 	if r.leading {
 		r.tracker.fillStatus(s, r.window.first, r.pipeline.durable, r.host.Clock.Now())
 		s.DivergedPeers = r.divergedPeers()

@@ -401,7 +401,7 @@ func loseLog(s *scripted) error {
 		}, nil)
 	})
 	retired := func() error {
-		if lost.shard == nil || lost.shard.status.Load().Retired == "" {
+		if lost.shard == nil || !lost.shard.status.Load().Retired() {
 			return errors.New("the replica has not retired")
 		}
 		return nil

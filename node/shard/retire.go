@@ -9,7 +9,7 @@ import (
 // retire permanently stops this replica from voting and acknowledging, after it has lost acknowledged entries. The
 // reason is written to the shard's state record, so that it survives a restart.
 func (r *replica) retire(reason string) {
-	if r.retired != "" {
+	if r.state != participating {
 		return
 	}
 	r.o.Metrics.Retired.Add(1)
@@ -29,10 +29,8 @@ func (r *replica) withdraw(reason string, fence uint64) {
 	if fence != 0 {
 		r.leader = raft.None
 	}
-	r.retired = reason
+	r.state = retiring
 	r.record.retired, r.record.fence = reason, fence
-	// The status is published when this append is durable. If a fence were reported earlier, a crash could bring the
-	// replica back as a voter after the catalog has relied on its promise.
 	if !r.wal.Submit(wal.Append{
 		Shard: r.id, State: []wal.State{{Key: stateShard, Value: encodeShard(r.record)}},
 		Done: func(err error) { r.inbox.Post(retiredEvent{err}) },
@@ -56,7 +54,7 @@ func (e retiredEvent) handle(r *replica) {
 }
 
 func (r *replica) publishRetired() {
-	r.quiesced, r.withdrawn = true, true
+	r.quiesced, r.state = true, retired
 	r.publishStatus()
 }
 

@@ -259,7 +259,7 @@ func (w uploadWatcher) Uploaded() { w.shard.inbox.Post(uploadedEvent{}) }
 type uploadedEvent struct{}
 
 func (uploadedEvent) handle(r *replica) {
-	if r.dead || r.retired != "" {
+	if !r.participates() {
 		return
 	}
 	for _, m := range r.tracker.peers {
@@ -277,7 +277,7 @@ func (s *Shard) AvoidBucket() { s.inbox.Post(avoidBucketEvent{}) }
 type avoidBucketEvent struct{}
 
 func (avoidBucketEvent) handle(r *replica) {
-	if r.dead || r.retired != "" || !r.serving {
+	if !r.participates() || !r.serving {
 		return
 	}
 	r.routing.mixedUntil = r.ticks + avoidTicks

@@ -82,7 +82,7 @@ func (d downloadEvent) handle(r *replica) {
 	if d.err != nil {
 		m := q.event.m
 		r.dropDownloads()
-		if !r.dead && r.retired == "" {
+		if r.participates() {
 			r.signal(raftpb.MsgHeartbeatResp, m.GetFrom(), m.GetTerm(), signalDownloadFailed)
 		}
 		return

@@ -46,7 +46,7 @@ func (h *hedging) committed(latency time.Duration) {
 
 // hedgeAt returns when the oldest uncommitted entry is late, if a follower that waits for the bucket could commit it.
 func (r *replica) hedgeAt() host.Instant {
-	if r.routing.route != catalog.RouteMixed || r.dead || r.retired != "" || r.applied == r.window.last() {
+	if r.routing.route != catalog.RouteMixed || !r.participates() || r.applied == r.window.last() {
 		return host.Never
 	}
 	if !slices.ContainsFunc(r.tracker.peers, func(m *peerState) bool { return m.flow.routedThrough > 0 }) {

@@ -224,16 +224,14 @@ type Status struct {
 	Quiet bool
 	// AwaitsBucket is set on a leader whose commits have recently waited for uploads and downloads.
 	AwaitsBucket bool
-	// Retired is why this replica has permanently stopped participating (it lost acknowledged entries, it is from another
-	// history, or the shard was fenced), or "".
-	Retired string
-	// Diverged is set if this replica has retired because it is from another history. Its records must not be served.
-	Diverged bool
+	// Cause is why this replica has permanently stopped participating, and Reason describes that for an operator.
+	Cause  Cause
+	Reason string
 	// Uncompared is set if the replica has known no leader since its restart, so that it may be from another history.
 	Uncompared bool
 	// DivergedPeers lists, on a leader, the members from another history.
 	DivergedPeers []DivergedPeer
-	// Fence is the number passed to Shard.PromiseFence, or 0. If it is set, so is Retired.
+	// Fence is the number passed to Shard.PromiseFence if Cause is Fenced, and otherwise 0.
 	Fence uint64
 	// Pair is zero without Options.Pair.
 	Pair PairStatus

@@ -87,7 +87,7 @@ type snapshotEncoded struct {
 }
 
 func (e snapshotEncoded) handle(r *replica) {
-	if r.dead || r.retired != "" {
+	if !r.participates() {
 		return
 	}
 	e.image.data = e.data

@@ -63,7 +63,7 @@ func backoff(ticks, attempts int) int { return min(ticks<<min(attempts, 8), maxS
 // senderTo returns the sender to a follower in this term of leadership, nil when there is none.
 func (r *replica) senderTo(replica uint64) *snapshotSender {
 	for _, s := range r.sends.senders {
-		if s.replica == replica && s.term == r.term && r.leading && r.retired == "" {
+		if s.replica == replica && s.term == r.term && r.leading && r.state == participating {
 			return s
 		}
 	}

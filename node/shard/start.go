@@ -104,7 +104,7 @@ func Start(h host.Host, w *wal.Log, o Options, recovered wal.RecoveredShard, m M
 // A retired replica only applies what is committed.
 func (r *replica) firstStep(created bool) {
 	switch {
-	case r.retired != "":
+	case r.state != participating:
 		r.publishRetired()
 		r.ready() // apply the committed entries, so that a checkpoint can release them from the WAL
 	case r.tracker.isSoleVoter():
@@ -167,7 +167,7 @@ func (r *replica) recover(recovered wal.RecoveredShard) (bool, error) {
 		return false, fmt.Errorf("the shard record is compacted up to entry %d, but the write-ahead log begins after entry %d",
 			state.compact, recovered.Compact)
 	}
-	r.record, r.retired = state, state.retired
+	r.startFrom(state)
 	r.record.members = r.tracker.members // a version 0 record lacks the members' nodes and directories
 	hard := recovered.HardState
 	// The stored commit index may lag, because it is written only with other changes. Entries after it stay in the log,
@@ -199,8 +199,7 @@ func (r *replica) recover(recovered wal.RecoveredShard) (bool, error) {
 // create initializes a new shard and submits its first state record. It need not wait: the WAL makes appends durable in
 // order.
 func (r *replica) create() error {
-	r.record = firstState(&r.o)
-	r.retired = r.record.retired
+	r.startFrom(firstState(&r.o))
 	index, term := r.record.index, r.record.term
 	r.tracker.conf = r.record.conf
 	first := FirstAppend(&r.o)

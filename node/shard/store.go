@@ -244,7 +244,7 @@ func (r *replica) durable(s *pendingAppend) {
 // deliver passes the responses of a storage operation to the local Raft node or to the peers that they address. A
 // retired or fenced replica discards them.
 func (r *replica) deliver(messages []*raftpb.Message) {
-	if r.retired != "" {
+	if r.state != participating {
 		// A write that began before the replica withdrew may complete afterwards. Its vote or acknowledgement must not
 		// count any more, and Raft tolerates the loss of any message.
 		return

@@ -135,7 +135,7 @@ func stateOf(s wal.RecoveredShard) shardState {
 }
 
 // HasDiverged reports whether a recovered replica has retired because it is from another history.
-func HasDiverged(s wal.RecoveredShard) bool { return isDiverged(stateOf(s).retired) }
+func HasDiverged(s wal.RecoveredShard) bool { return stateOf(s).cause() == Diverged }
 
 // add updates the surveys with an entry's batch, adopt, drop, migration and import records. It stops at a record that
 // cannot be decoded.

@@ -87,7 +87,7 @@ func (r *replica) tickPair() {
 
 // followGrant takes the next step of a takeover or a release.
 func (r *replica) followGrant() {
-	if r.o.Pair == nil || r.dead || r.retired != "" {
+	if r.o.Pair == nil || !r.participates() {
 		return
 	}
 	p, before := &r.pair, r.pair.PairStatus

@@ -18,7 +18,7 @@ func (s *Set) UndecidedReplicas(image *catalog.Image) (ids []partition.ID, _ err
 	}
 	held := map[catalog.Numbered]bool{}
 	for _, local := range s.shards.Load().All {
-		diverged := local.Status().Diverged // it waits for the operator, and health reports it
+		diverged := local.Status().Cause == shard.Diverged // it waits for the operator, and health reports it
 		for id, place := range local.Places() {
 			held[catalog.Numbered{ID: catalogID(id), Number: place.Home}] = true
 			if !diverged && !isInUse(image, local.ID(), id, place) && mayKeep(id, place.Home) {

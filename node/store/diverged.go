@@ -14,7 +14,7 @@ import (
 // mayHaveOtherHistory reports whether a replica must not serve repairs, because its records may not be its shard's. One that
 // has retired for another reason never meets a leader again, and may have the only copy.
 func mayHaveOtherHistory(status *shard.Status) bool {
-	return status.Diverged || (status.Uncompared && status.Retired == "")
+	return status.Cause == shard.Diverged || (status.Uncompared && !status.Retired())
 }
 
 // saveCommitIndexes lets a volume snapshot show which entries of its idle shards were committed.
@@ -56,7 +56,7 @@ type DivergedReplica struct {
 func (s *Set) DivergedReplicas() (all []DivergedReplica) {
 	for id, local := range s.shards.Load().All {
 		status := local.Status()
-		if status.Diverged {
+		if status.Cause == shard.Diverged {
 			all = append(all, DivergedReplica{shard.DivergedPeer{Node: s.o.Node}, id == 0})
 		}
 		for _, p := range status.DivergedPeers {

@@ -111,7 +111,7 @@ func (s *Set) sourceNode(from uint64) (int32, bool) {
 // destination has already copied. A fenced shard does not compact, so there it suffices that the replica has not
 // diverged.
 func (s *Set) servesFiles(leaving *shard.Shard, place *shard.Place, number uint64) bool {
-	if leaving.Status().Diverged {
+	if leaving.Status().Cause == shard.Diverged {
 		return false
 	}
 	if listed, ok := s.Catalog().Shard(leaving.ID()); ok && listed.Fence != nil && leaving.Status().Fence != 0 {
@@ -182,7 +182,8 @@ func (s *Set) localSurvivor(id uint64) (r survivingReplica, hosted bool) {
 	}
 	status := local.Status()
 	r = survivingReplica{
-		node: s.o.Node, replica: s.ownReplica(listed), fence: status.Fence, lost: status.Retired != "" && status.Fence == 0,
+		node: s.o.Node, replica: s.ownReplica(listed), fence: status.Fence,
+		lost: status.Cause == shard.LostEntries || status.Cause == shard.Diverged,
 		term: status.LastTerm, index: status.Last,
 	}
 	if r.fence != 0 && (listed.Fence == nil || listed.Fence.Number != r.fence) {
@@ -236,7 +237,7 @@ func (r *reconciler) followFences(image *catalog.Image) {
 			continue
 		}
 		switch status := s.Status(); {
-		case status.Retired == "":
+		case !status.Retired():
 			s.PromiseFence(listed.Fence.Number)
 		case status.Fence != 0 && listed.Fence.Source == r.set.ownReplica(listed) && status.Applied < status.Last:
 			s.FinishFenced()

@@ -80,7 +80,7 @@ func (s *Set) eachPair(image *catalog.Image, visit func(*shard.Shard, pairView))
 
 // wantsClaim reports whether a replica should ask to continue alone.
 func wantsClaim(p pairView, status *shard.Status) bool {
-	able := p.grant.Eligible(p.own) && status.Pair.Complete && status.Retired == ""
+	able := p.grant.Eligible(p.own) && status.Pair.Complete && !status.Retired()
 	if !able || status.Pair.Alone || status.Pair.Releasing {
 		return false
 	}

@@ -6,6 +6,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/ordered"
+	"millrace/node/shard"
 	"millrace/partition"
 )
 
@@ -128,12 +129,12 @@ func (s *Set) follow(t *catalog.Topic, index int32) (Partition, wire.ErrorCode) 
 	if index < 0 || int(index) >= len(t.Partitions) {
 		return Partition{}, wire.ErrUnknownTopicOrPartition
 	}
-	shard, ok := s.shards.Load().Get(ordered.Int(t.Partitions[index].Shard))
-	if !ok || shard.Status().Diverged {
+	local, ok := s.shards.Load().Get(ordered.Int(t.Partitions[index].Shard))
+	if !ok || local.Status().Cause == shard.Diverged {
 		return Partition{}, wire.ErrNotLeaderOrFollower
 	}
 	id := partition.ID{Topic: t.ID, Index: index}
-	found, ok := shard.Held(id)
+	found, ok := local.Held(id)
 	if !ok {
 		return Partition{}, wire.ErrUnknownTopicOrPartition
 	}
@@ -141,7 +142,7 @@ func (s *Set) follow(t *catalog.Topic, index int32) (Partition, wire.ErrorCode) 
 		// The catalog has given the partition to this shard, but the local replica has not opened it yet.
 		return Partition{}, wire.ErrNotLeaderOrFollower
 	}
-	return Partition{ID: id, Log: found.Log, Shard: shard, LeaderEpoch: found.LeaderEpoch(shard.Status().Term),
+	return Partition{ID: id, Log: found.Log, Shard: local, LeaderEpoch: found.LeaderEpoch(local.Status().Term),
 		Traffic: found.Traffic}, wire.ErrNone
 }
 

@@ -153,15 +153,15 @@ func movingBytes(m *catalog.Move, shards map[uint64]*shardSummary) int64 {
 }
 
 // addShard counts a local shard in out, and returns its summary.
-func (s *Set) addShard(out *Overview, shard *shard.Shard) *shardSummary {
-	status := shard.Status()
-	leader, known := s.Leader(shard.ID())
+func (s *Set) addShard(out *Overview, local *shard.Shard) *shardSummary {
+	status := local.Status()
+	leader, known := s.Leader(local.ID())
 	at := &shardSummary{
-		shard: shard, local: true, serving: status.Serving, hasLeader: known && !leader.Offline,
-		inSync: len(status.InSync), members: len(shard.Members()), leader: leader.Node,
+		shard: local, local: true, serving: status.Serving, hasLeader: known && !leader.Offline,
+		inSync: len(status.InSync), members: len(local.Members()), leader: leader.Node,
 	}
 	out.Shards++
-	if status.Retired != "" && status.Fence == 0 && !status.Diverged {
+	if status.Cause == shard.LostEntries {
 		out.Retired++
 	}
 	if !at.hasLeader {
@@ -250,8 +250,8 @@ func (s *Set) Readiness() Readiness {
 	if r, ok := image.Broker(s.o.Node); ok {
 		out.Fenced = r.Fenced
 	}
-	for id, shard := range s.shards.Load().All {
-		if shard.Status().Diverged {
+	for id, local := range s.shards.Load().All {
+		if local.Status().Cause == shard.Diverged {
 			out.Diverged++
 			continue
 		}
@@ -259,11 +259,11 @@ func (s *Set) Readiness() Readiness {
 			continue
 		}
 		out.Shards++
-		switch status := shard.Status(); {
+		switch status := local.Status(); {
 		case status.Fence != 0: // the shard is fenced, and its partitions move to other shards
 			out.Shards--
 			continue
-		case status.Retired != "":
+		case status.Retired():
 			out.Retired++
 			continue
 		}

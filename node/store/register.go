@@ -49,7 +49,7 @@ const divergedMetadata = "the cluster metadata in the data directory is from ano
 func (s *Set) reportBlocked(status *shard.Status) {
 	switch {
 	case s.o.Blocked == nil:
-	case status.Diverged:
+	case status.Cause == shard.Diverged:
 		s.o.Blocked(divergedMetadata)
 	default:
 		s.o.Blocked(lostMetadata)
@@ -76,19 +76,18 @@ func (s *Set) awaitCatalog(response *host.Future[error]) error {
 			return s.reason()
 		}
 		now, status := s.host.Clock.Now(), s.catalog.Status()
-		retired := status.Retired
-		if retired != "" {
+		if status.Retired() {
 			s.leadership.resignAll()
 			s.reportBlocked(status)
 		}
 		if now >= remind {
 			switch {
-			case status.Diverged:
+			case status.Cause == shard.Diverged:
 				s.host.Log.Error("this node's cluster metadata is from another history, so it cannot serve clients: " +
 					"see `millrace cluster health` on another broker")
-			case retired != "":
+			case status.Retired():
 				s.host.Log.Error("this node lost part of the cluster metadata log and cannot serve clients; "+
-					"its partition replicas keep running: see `millrace broker replace`", "reason", retired)
+					"its partition replicas keep running: see `millrace broker replace`", "reason", status.Reason)
 			case s.majorityConnected():
 				s.host.Log.Warn("still waiting for the cluster metadata, although a majority of the voters is running; "+
 					"they may be unable to reach this node", "controller", s.Controller(), "address", s.PeerAddress())

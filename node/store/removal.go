@@ -85,7 +85,7 @@ func (r *reconciler) remove(image *catalog.Image, x *removal) bool {
 		r.restartIfListed(image, x.shard.ID())
 		return true
 	}
-	if x.shard.Status().Diverged {
+	if x.shard.Status().Cause == shard.Diverged {
 		return true // its records may exist nowhere else, so only DiscardDiverged removes it
 	}
 	if _, listed := image.Shard(x.shard.ID()); listed && !x.abandoned {
@@ -145,7 +145,7 @@ func (r *reconciler) abandon(x *removal) {
 	case !r.hasTailToKeep(x.shard):
 		x.abandoned = true
 		x.shard.Abandon()
-	case x.shard.Status().Retired == "":
+	case !x.shard.Status().Retired():
 		// A replica that applies uncommitted entries must never take part in Raft again.
 		x.shard.PromiseFence(fenceOfRemovedShard)
 	default:

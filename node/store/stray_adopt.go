@@ -28,7 +28,7 @@ func (s *Set) unreportedStrays(image *catalog.Image) (all []catalog.AdoptPartiti
 	}
 	for id, local := range s.shards.Load().All {
 		status := local.Status()
-		if id == 0 || status.Diverged || createdByOtherHistory(image, local) {
+		if id == 0 || status.Cause == shard.Diverged || createdByOtherHistory(image, local) {
 			continue
 		}
 		c := catalog.AdoptPartitions{Shard: local.ID()}
@@ -64,7 +64,7 @@ func (s *Set) isSoleReplica(image *catalog.Image, id catalog.PartitionID) bool {
 
 // hasLeader reports whether a local replica follows a leader that is reachable, or leads a majority.
 func (s *Set) hasLeader(status *shard.Status) bool {
-	if status.Retired != "" || status.LeaderNode < 0 {
+	if status.Retired() || status.LeaderNode < 0 {
 		return false
 	}
 	if status.LeaderNode == s.o.Node {

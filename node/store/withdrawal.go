@@ -54,7 +54,7 @@ func (w *withdrawal) update(stalled bool, peers peerDisks, interval time.Duratio
 		w.missing = nil
 	}
 	stale = w.lag(image.Index, peerIndex, interval) >= s.o.StallTimeout
-	stale = stale || s.catalog.Status().Diverged // the indexes of another history prove nothing
+	stale = stale || s.catalog.Status().Cause == shard.Diverged // the indexes of another history prove nothing
 	behind := image.Index < peerIndex
 	switch {
 	case stale:
