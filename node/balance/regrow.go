@@ -14,12 +14,16 @@ func (p *planner) regrow() {
 	var rescues *catalog.Rescues
 	for i := range p.parts {
 		q := &p.parts[i]
-		if int(q.wants) <= len(q.replicas) || q.moving || !p.canRegrow(q.replicas) {
+		if q.wants == 0 {
+			continue
+		}
+		current, free := p.regrowFrom(q)
+		if int(q.wants) <= len(current) || !free || !p.canRegrow(current) {
 			continue
 		}
 		rescues = rescues.At(p.image)
 		former := rescues.Former(q.id, q.wants)
-		replicas := slices.Clone(q.replicas)
+		replicas := slices.Clone(current)
 		for _, node := range former {
 			if len(replicas) < int(q.wants) && !slices.Contains(replicas, node) && p.takesBack(node) {
 				replicas = append(replicas, node)
@@ -31,15 +35,33 @@ func (p *planner) regrow() {
 			replicas = former
 		case slices.ContainsFunc(former, p.mayReturn):
 			// Below level 10, a partition that regains some replicas forgets that it lacks others.
-			if len(replicas) == len(q.replicas) || p.image.Level() < level.Ten {
+			if len(replicas) == len(current) || p.image.Level() < level.Ten {
 				p.cannot(reason + ", and waits for their brokers")
 				continue
 			}
 		default:
 			replicas = p.complete(q, replicas, int(q.wants))
 		}
+		isNew := func(node int32) bool { return !slices.Contains(q.replicas, node) }
+		if q.moving && !slices.ContainsFunc(replicas, isNew) {
+			continue // the reassignment in progress already copies to these brokers
+		}
 		p.need(q, replicas, reason, reason+", but too few brokers have enough free space")
 	}
+}
+
+// regrowFrom returns the replicas to which regrow may add others, or false if it must wait for a reassignment. It does
+// not wait for one of the balancer's own whose new broker has failed, because that broker may never return.
+func (p *planner) regrowFrom(q *part) ([]int32, bool) {
+	if !q.moving {
+		return q.replicas, true
+	}
+	m, running := p.image.Moves.Get(q.id)
+	if !running || q.redirected || m.Origin != catalog.OriginAutomatic || p.image.Level() < level.Ten {
+		return nil, false
+	}
+	failed := func(node int32) bool { return p.broker(node).Fenced && !slices.Contains(m.Was, node) }
+	return q.topic.Partitions[q.id.Index].Replicas, slices.ContainsFunc(m.Replicas, failed) && p.able(q.shard)
 }
 
 // canRegrow reports whether a reassignment that adds running brokers to these replicas can finish. From level 10 on,

@@ -135,3 +135,24 @@ func TestRegrowWaitsForOneOfTwo(t *testing.T) {
 	r.bringBack(t, r.former[2], r.former[:2])
 	r.bringBack(t, r.former[0], r.former[:3])
 }
+
+// A broker fails while it regains its replica, before or after the switch. Another one that returns must not wait.
+func TestRegrowPassesAnInterruptedCopy(t *testing.T) {
+	for _, decided := range []bool{false, true} {
+		r := newRescuedOfFour(t)
+		r.setSilence(r.former[2], 0)
+		r.propose(r.plan().Moves)
+		want := []int32{r.former[0], r.former[1], r.former[3]}
+		if decided {
+			m, _ := r.image.Moves.Get(r.id)
+			decision := catalog.Decision{Numbered: catalog.Numbered{ID: r.id, Number: m.Number}}
+			r.must(catalog.DecideMoves{Decisions: []catalog.Decision{decision}})
+			want = r.former
+		}
+		r.setSilence(r.former[2], time.Minute)
+		if moves := r.plan().Moves; len(moves) > 0 {
+			t.Fatalf("decided=%t: got %v while no other broker is back, want no reassignment", decided, moves)
+		}
+		r.bringBack(t, r.former[3], want)
+	}
+}

@@ -81,7 +81,13 @@ func (s *Service) ownProblems(image *catalog.Image) (all []health.Problem) {
 func addStalled(all *[]health.Problem, image *catalog.Image, m *catalog.Move, about health.Subject, message string) {
 	if t, visible := image.TopicByID(m.ID.Topic); visible {
 		name := health.TopicPartition{Topic: t.Name, Index: int(m.ID.Index)}
-		name.AddTo(all, health.ReassignmentStalled.Problem(about, message))
+		problem := health.ReassignmentStalled.Problem(about, message)
+		if !catalog.Cancellable(image, m) {
+			problem.Message += "; they cannot be cancelled"
+			problem.Action = "see `millrace move list`; start the brokers that they wait for, raise the throttle, " +
+				"or choose other brokers with `millrace move start`"
+		}
+		name.AddTo(all, problem)
 	}
 }
 
