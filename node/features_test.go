@@ -83,6 +83,7 @@ func TestAdminCalls(t *testing.T) {
 		"mirror.status CLUSTER:DESCRIBE",
 		"mirror.unfence CLUSTER:ALTER",
 		"mirror.verify CLUSTER:ALTER",
+		"partition.verdicts CLUSTER:DESCRIBE",
 		"queue.describe GROUP:DESCRIBE, TOPIC:DESCRIBE",
 		"queue.explain GROUP:DESCRIBE, TOPIC:DESCRIBE",
 		"queue.open GROUP:READ, TOPIC:READ",

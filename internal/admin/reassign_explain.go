@@ -21,6 +21,8 @@ type ReassignmentExplanation struct {
 	Replicas  []int32       `json:"replicas"`
 	Text      []string      `json:"text"`
 	Topic     string        `json:"topic"`
+	// Verdict is nil if the partition has a leader, or the cluster cannot tell why it has none.
+	Verdict *adminapi.Verdict `json:"verdict,omitempty"`
 }
 
 // ExplainReassignment explains where a partition is, where it is going, and what that is waiting for.
@@ -39,27 +41,53 @@ func (k Client) ExplainReassignment(ctx context.Context, topic string, partition
 		move = &moves[i]
 	}
 	where := fmt.Sprintf("%s is on %s", TopicPartition{topic, partition}, human.Brokers(p.Replicas))
+	verdict := k.verdictOf(ctx, topic, partition)
 	switch {
+	case verdict != nil && (p.Leader < 0 || slices.Contains(p.ISR, p.Leader)):
+		p.Leader = -1 // Metadata names the leader of the shard, even if that lacks the partition
+		where += "; it has no leader"
 	case slices.Contains(p.ISR, p.Leader):
 		where += fmt.Sprintf("; broker %d is the leader", p.Leader)
 	case p.Leader >= 0: // Metadata names a replica without an ISR, so that clients can read
 		where += fmt.Sprintf("; it has no leader, and broker %d serves only reads: see `millrace cluster health`", p.Leader)
 	}
-	text := append([]string{where}, describeReassignment(move)...)
-	if move == nil {
-		text = append(text, k.lastReassignment(ctx, topic, partition)...)
+	e := &ReassignmentExplanation{
+		Topic: topic, Partition: partition, Replicas: p.Replicas, Leader: p.Leader, Move: move, Verdict: verdict,
 	}
-	text = append(text, k.lostReassignment(ctx, topic, partition)...)
-	return &ReassignmentExplanation{Topic: topic, Partition: partition, Replicas: p.Replicas, Leader: p.Leader, Move: move, Text: text}, nil
+	e.Text = append([]string{where}, k.explainState(ctx, e)...)
+	return e, nil
+}
+
+// explainState describes a partition's verdict and reassignment. Only a verdict knows which disks are declared lost, so
+// it replaces the other advice on which brokers to start.
+func (k Client) explainState(ctx context.Context, e *ReassignmentExplanation) (text []string) {
+	move := e.Move
+	if v := e.Verdict; v != nil {
+		text = append(text, v.Cause+": "+v.Action)
+		if move != nil && v.State == adminapi.StateLost {
+			return append(text, "its reassignment to "+human.Brokers(move.To)+" cannot finish")
+		}
+		if move != nil {
+			move = new(*move)
+			move.Missed = nil
+		}
+	}
+	text = append(text, describeReassignment(move)...)
+	if move == nil {
+		text = append(text, k.lastReassignment(ctx, e.Topic, e.Partition)...)
+	}
+	missing, have, end := k.lostReassignment(ctx, e.Topic, e.Partition)
+	return append(text, describeLostReassignment(missing && e.Verdict == nil, have, end)...)
 }
 
 // lostReassignment locates a partition whose reassignment was lost in a recovery of the metadata.
-func (k Client) lostReassignment(ctx context.Context, topic string, partition int32) []string {
+func (k Client) lostReassignment(
+	ctx context.Context, topic string, partition int32,
+) (missing bool, have []int32, end int64) {
 	brokers, err := k.Admin.ListBrokers(ctx)
 	if err != nil {
-		return nil
+		return false, nil, 0
 	}
-	missing, end, have := false, int64(0), []int32{}
 	for _, b := range brokers {
 		_, text, err := k.describeLogDirsTagged(ctx, b.NodeID, []kmsg.DescribeLogDirsRequestTopic{{Topic: topic, Partitions: []int32{partition}}}, []byte{adminapi.AskBalance})
 		var report adminapi.BalanceStatus
@@ -71,7 +99,7 @@ func (k Client) lostReassignment(ctx context.Context, topic string, partition in
 			have, end = append(have, b.NodeID), max(end, *report.Left)
 		}
 	}
-	return describeLostReassignment(missing, have, end)
+	return missing, have, end
 }
 
 func describeLostReassignment(missing bool, have []int32, end int64) []string {

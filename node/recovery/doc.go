@@ -4,10 +4,12 @@
 //
 //	verdict.go      whether a partition is served, and what it waits for
 //	survivors.go    which replica of a shard without a quorum is authoritative, and whether it has everything
-//	rescue.go       which shards the controller fences, and where their partitions go
+//	rescue_step.go  which shards the controller fences, and when it records their authoritative replica
+//	rescue.go       where their partitions go
 //	lost_disks.go   which replicas are rebuilt after a data directory was declared lost
 //	generation.go   what a catalog that is rebuilt from one replica must no longer trust
 //	strays.go       which copies a lost reassignment may have outdated
 //	move_action.go  the next step of a reassignment, including one that a recovery has lost
+//	leftovers.go    which replicas a shard without a leader drops
 //	copies.go       whether a dropped replica is deleted or set aside
 package recovery

@@ -7,19 +7,23 @@ import (
 	"millrace/node/catalog"
 )
 
-// MayHideOrphans reports whether a shard is listed as empty and can never elect a leader again. Its replicas may have
+// mayHideOrphans reports whether a shard is listed as empty and can never elect a leader again. Its replicas may have
 // records that the cluster lacks, which only its removal sets aside.
-func MayHideOrphans(image *catalog.Image, listed *catalog.Shard) bool {
+func mayHideOrphans(image *catalog.Image, listed *catalog.Shard) bool {
 	if listed.Partitions > 0 {
 		return false
 	}
-	left := slices.DeleteFunc(slices.Clone(listed.Members), func(m catalog.Member) bool { return !MayReturn(image, m) })
-	lost, _ := QuorumLost(len(listed.Members), len(left))
-	return lost
+	return hasLostMajority(image, listed)
 }
 
-// OnlyReceives reports whether all partitions of a shard are still being copied into it, so that it has none to rescue.
-func OnlyReceives(image *catalog.Image, listed *catalog.Shard) bool {
+// hasLostMajority reports whether so many disks of a shard are lost that the rest can never be a majority.
+func hasLostMajority(image *catalog.Image, listed *catalog.Shard) bool {
+	left := slices.DeleteFunc(slices.Clone(listed.Members), func(m catalog.Member) bool { return !mayReturn(image, m) })
+	return !listed.IsMajority(left)
+}
+
+// onlyReceives reports whether all partitions of a shard are still being copied into it, so that it has none to rescue.
+func onlyReceives(image *catalog.Image, listed *catalog.Shard) bool {
 	incoming := int32(0)
 	for _, m := range image.Moves.All {
 		if m.To == listed.ID && !m.Decided {
@@ -29,9 +33,9 @@ func OnlyReceives(image *catalog.Image, listed *catalog.Shard) bool {
 	return incoming == listed.Partitions
 }
 
-// LacksGrantHolder reports whether the partitions of a shard of two wait for the replica that has continued alone. An
+// lacksGrantHolder reports whether the partitions of a shard of two wait for the replica that has continued alone. An
 // unknown holder does not count: after a recovery, a partition that seems new may have records.
-func LacksGrantHolder(image *catalog.Image, listed *catalog.Shard) bool {
+func lacksGrantHolder(image *catalog.Image, listed *catalog.Shard) bool {
 	if listed.Partitions == 0 || listed.Grant.Holder == catalog.UnknownHolder {
 		return false
 	}
@@ -42,7 +46,7 @@ func LacksGrantHolder(image *catalog.Image, listed *catalog.Shard) bool {
 // it.
 func LossReason(image *catalog.Image, listed *catalog.Shard, who string) string {
 	reason := fmt.Sprintf("of brokers %s it has lost %s",
-		catalog.ListNodes(catalog.NodesOf(listed.Members)), catalog.ListNodes(MissingNodes(image, listed)))
+		catalog.ListNodes(catalog.NodesOf(listed.Members)), catalog.ListNodes(missingNodes(image, listed)))
 	if who != "" {
 		reason += "; " + who
 	}
@@ -126,8 +130,8 @@ func withSubstitutes(image *catalog.Image, replicas []int32, count int) []int32 
 	return replicas
 }
 
-// MissingNodes returns the nodes of the shard's members that the catalog does not consider present.
-func MissingNodes(image *catalog.Image, listed *catalog.Shard) []int32 {
+// missingNodes returns the nodes of the shard's members that the catalog does not consider present.
+func missingNodes(image *catalog.Image, listed *catalog.Shard) []int32 {
 	present := catalog.NodesOf(image.Present(listed))
 	return slices.DeleteFunc(catalog.NodesOf(listed.Members), func(n int32) bool { return slices.Contains(present, n) })
 }

@@ -39,10 +39,10 @@ func SealedForLostMove(image *catalog.Image, p *catalog.Partition, place shard.P
 	return image.WasRecovered() && place.Stage == shard.Sealed && place.Number > p.Moved && !KnownMove(image, place.Number)
 }
 
-// MayHaveLostDecision reports whether a recovered catalog shows an undecided move into a shard. The decision may have
+// mayHaveLostDecision reports whether a recovered catalog shows an undecided move into a shard. The decision may have
 // been lost, and the shard may have accepted writes since. Fencing it would cancel the move, so only an operator may do
 // that.
-func MayHaveLostDecision(image *catalog.Image, listed *catalog.Shard) bool {
+func mayHaveLostDecision(image *catalog.Image, listed *catalog.Shard) bool {
 	if image.WasRecovered() {
 		for _, m := range image.Moves.All {
 			if m.To == listed.ID && !m.Decided {

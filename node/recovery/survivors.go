@@ -15,7 +15,7 @@ type Survivor struct {
 	// acknowledged Raft entries.
 	Fence uint64
 	Lost  bool
-	// Term and index identify the last entry of the replica's Raft log.
+	// Term and Index identify the last entry of the replica's Raft log.
 	Term, Index uint64
 	// Gaps lists the shard's partitions that are incomplete on this replica.
 	Gaps []Gap
@@ -61,8 +61,8 @@ func BestOfShard(listed *catalog.Shard, fence uint64, survivors []Survivor) (Sur
 	return best, clean && (listed.Grant.Eligible(best.Replica) || otherPromised)
 }
 
-// SupersedesSource reports whether best has a newer log than the replica that an accepted loss has selected earlier.
-func SupersedesSource(fence *catalog.Fence, best Survivor, survivors []Survivor) bool {
+// supersedesSource reports whether best has a newer log than the replica that an accepted loss has selected earlier.
+func supersedesSource(fence *catalog.Fence, best Survivor, survivors []Survivor) bool {
 	if fence == nil || fence.Clean {
 		return false
 	}
@@ -76,22 +76,21 @@ func compareLogs(a, b Survivor) int {
 	return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index))
 }
 
-// Unresponsive returns the brokers of the members that have not described their replicas, and so may have the best one.
-func Unresponsive(asked []catalog.Member, survivors []Survivor) []int32 {
+// unresponsive returns the brokers of the members that have not described their replicas, and so may have the best one.
+func unresponsive(asked []catalog.Member, survivors []Survivor) []int32 {
 	return slices.DeleteFunc(catalog.NodesOf(asked), func(node int32) bool {
 		return slices.ContainsFunc(survivors, func(r Survivor) bool { return r.Node == node })
 	})
 }
 
-// MayReturn reports whether the cluster would still admit a member's broker with the directory that has its replica.
-func MayReturn(image *catalog.Image, m catalog.Member) bool {
-	b, registered := image.Broker(m.Node)
-	return registered && b.Directory == m.Directory && !image.DeclaredLost(m.Directory)
+// mayReturn reports whether the cluster would still admit a member's broker with the directory that has its replica.
+func mayReturn(image *catalog.Image, m catalog.Member) bool {
+	return isRegistered(image, m) && !image.DeclaredLost(m.Directory)
 }
 
-// WithAbsentSinceRecovery adds the brokers that have neither returned since a recovery of the metadata nor been declared
+// withAbsentSinceRecovery adds the brokers that have neither returned since a recovery of the metadata nor been declared
 // lost. The recovery may have lost a reassignment to any of them, so a shard's members do not show who has a copy.
-func WithAbsentSinceRecovery(image *catalog.Image, brokers, lost []int32) []int32 {
+func withAbsentSinceRecovery(image *catalog.Image, brokers, lost []int32) []int32 {
 	for _, b := range image.Brokers.All {
 		absent := AbsentSinceRecovery(image, b.Node)
 		declared := slices.Contains(lost, b.Node) || image.DeclaredLost(b.Directory)
@@ -102,9 +101,9 @@ func WithAbsentSinceRecovery(image *catalog.Image, brokers, lost []int32) []int3
 	return brokers
 }
 
-// MayHaveContinued reports whether the missing brokers of a shard may have continued its partitions elsewhere, by changes that a
+// mayHaveContinued reports whether the missing brokers of a shard may have continued its partitions elsewhere, by changes that a
 // recovery has lost. The shard's own log then proves nothing.
-func MayHaveContinued(image *catalog.Image, listed *catalog.Shard, missing []int32) bool {
+func mayHaveContinued(image *catalog.Image, listed *catalog.Shard, missing []int32) bool {
 	if listed.Fence != nil && listed.Fence.BeforeRecovery {
 		return true
 	}

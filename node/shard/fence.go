@@ -2,6 +2,8 @@ package shard
 
 import (
 	"go.etcd.io/raft/v3/raftpb"
+
+	"millrace/partition"
 )
 
 // fencedReason is the value of Status.Reason in a fenced shard.
@@ -18,6 +20,24 @@ func (s *Shard) Fenced() bool { return s.startedFenced || s.Status().Fence != 0 
 // FinishFenced applies all local entries, including uncommitted ones, after the catalog has made this replica
 // authoritative or has removed its shard. It does nothing unless Status shows that the replica has retired.
 func (s *Shard) FinishFenced() { s.inbox.Post(finishFencedEvent{}) }
+
+// AbandonPartitions drops some partitions of a retired replica without replicating that. It does nothing while an
+// unapplied entry could still refer to them, and does not wait.
+func (s *Shard) AbandonPartitions(ids []partition.ID) {
+	ask(s, func(r *replica) struct{} {
+		if r.dead || r.state != retired || r.applied < r.window.last() {
+			return struct{}{}
+		}
+		for _, id := range ids {
+			if p := r.partitions.byID[id]; p != nil {
+				r.partitions.drop(p)
+				r.noteHoles(p)
+			}
+		}
+		r.publishApplied()
+		return struct{}{}
+	})
+}
 
 type fenceEvent uint64
 

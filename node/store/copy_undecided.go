@@ -13,22 +13,18 @@ import (
 // UndecidedReplicas returns the partitions with an old replica that AsideCopies does not list yet, but may. Call it
 // before AsideCopies. It looks where such a replica goes, in order, so that it misses none that advances meanwhile.
 func (s *Set) UndecidedReplicas(image *catalog.Image) (ids []partition.ID, _ error) {
-	mayKeep := func(id partition.ID, home uint64) bool {
-		old := &aside.Copy{Origin: aside.Origin{Home: home}, Log: partition.Checkpoint{ID: id}}
-		return s.keeper.dispose(image, old) != recovery.DeleteNow
-	}
 	held := map[catalog.Numbered]bool{}
 	for _, local := range s.shards.Load().All {
 		diverged := local.Status().Cause == shard.Diverged // it waits for the operator, and health reports it
 		for id, place := range local.Places() {
 			held[catalog.Numbered{ID: catalogID(id), Number: place.Home}] = true
-			if !diverged && !recovery.IsInUse(image, local.ID(), id, place) && mayKeep(id, place.Home) {
+			if !diverged && !recovery.IsInUse(image, local.ID(), id, place) && s.mayKeep(image, id, place.Home) {
 				ids = append(ids, id)
 			}
 		}
 	}
 	dropped, err := s.findReplicas(func(id partition.ID, home uint64) bool {
-		return !held[catalog.Numbered{ID: catalogID(id), Number: home}] && mayKeep(id, home)
+		return !held[catalog.Numbered{ID: catalogID(id), Number: home}] && s.mayKeep(image, id, home)
 	})
 	if err != nil {
 		return nil, err
@@ -40,6 +36,12 @@ func (s *Set) UndecidedReplicas(image *catalog.Image) (ids []partition.ID, _ err
 	}
 	unreported, err := s.unreportedCopies(image)
 	return append(ids, unreported...), err
+}
+
+// mayKeep reports whether the keeper may set a replica aside once its shard drops it.
+func (s *Set) mayKeep(image *catalog.Image, id partition.ID, home uint64) bool {
+	old := &aside.Copy{Origin: aside.Origin{Home: home}, Log: partition.Checkpoint{ID: id}}
+	return s.keeper.dispose(image, old) != recovery.DeleteNow
 }
 
 // unreportedCopies returns the partitions of the copies on the disk that are too new for AsideCopies.

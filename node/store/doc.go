@@ -68,6 +68,7 @@
 //	                     (replacement.go)
 //	replica-takeover     claims and releases the grants of shards with two replicas (grants.go)
 //	stray-adoption       reports strays that no leader reclaims (stray_adopt.go)
+//	leftover-replicas    drops the unused replicas of shards that can never have a leader again (leftovers.go)
 //	copy-review          compares the copies that are set aside with their partitions (keeper_review.go)
 //	shard-recovery       on the active controller, recovers shards that have lost their quorum (rescue.go)
 //
@@ -322,6 +323,8 @@
 //	call 22, live log     as call 16, for one partition, with its owner and its last move; response: version u8 (0) | a
 //	                      partition.Manifest without producers, or nothing unless the node leads a complete log
 //	call 23, surplus      as call 16, for one partition; response: 1 if the node has its directory or a later one's u8
+//	call 29, replicas     since level 11, both ways: version u8 (0) | count u, { topic id 16 | index z | last move u } ...;
+//	                      response: those that the node has; to an empty list, those that it should have but lacks
 //	call 32, files        version u8 (1) | shard u | topic id 16 | index z | five times 0 z; response: status, count u, segments as in
 //	                      a partition's checkpoint
 //	call 33, range        version u8 (1) | shard u | topic id 16 | index z | base z | generation z | position z (-1: of the batch that

@@ -94,7 +94,7 @@ func (l *lostWorld) lose(h host.Host) error {
 }
 
 // accept accepts the loss of records for all shards without a quorum, and returns those shards.
-func (l *lostWorld) accept(h host.Host, allows catalog.Loss) (found []Stranded, err error) {
+func (l *lostWorld) accept(h host.Host, allows catalog.Loss) (found []Judged, err error) {
 	err = l.on(h, 4, func(h host.Host, s *Set) error {
 		found = s.FindStranded(nil, deadline(h))
 		for _, at := range found {
@@ -216,7 +216,7 @@ func (l *lostWorld) acceptLoss(h host.Host, holes bool) error {
 	if err != nil {
 		return err
 	}
-	if len(found) != 2 || found[0].Best != 3 || found[0].Clean || !slices.Equal(found[0].Missing, []int32{1, 2}) ||
+	if len(found) != 2 || found[0].BestNode() != 3 || found[0].Clean || !slices.Equal(found[0].Missing, []int32{1, 2}) ||
 		strings.Contains(found[0].Lost, "offsets") != holes {
 		return fmt.Errorf("got %+v, want two unclean shards with survivor 3 that lack brokers 1 and 2", found)
 	}

@@ -18,11 +18,11 @@ const callIntact = callMoves + 5
 //
 // The offset is the replica's high watermark, not the end of its log. The entries in between are kept, but it does not
 // know that they were committed, and a later leader may have acknowledged other records at their offsets.
-func (s *Set) IntactBelow(at *Stranded, deadline host.Instant) []int64 {
-	if at.Best < 0 || (at.Best != s.o.Node && s.Catalog().Level() < level.Six) {
+func (s *Set) IntactBelow(at *Judged, deadline host.Instant) []int64 {
+	if at.BestNode() < 0 || (at.BestNode() != s.o.Node && s.Catalog().Level() < level.Six) {
 		return nil
 	}
-	response, err := s.callAny(at.Best, callIntact, binary.AppendUvarint([]byte{messageVersion}, at.Shard), deadline)
+	response, err := s.callAny(at.BestNode(), callIntact, binary.AppendUvarint([]byte{messageVersion}, at.Shard), deadline)
 	if err != nil {
 		return nil
 	}

@@ -64,10 +64,10 @@ func decodeSurvivor(b []byte) (r recovery.Survivor, err error) {
 	return r, f.done()
 }
 
-// askSurvivors asks members of a shard to describe their replicas. all reports whether every one responded.
+// askSurvivors asks members of a shard to describe their replicas. It omits those that do not respond.
 func (s *Set) askSurvivors(
 	id uint64, members []catalog.Member, deadline host.Instant,
-) (survivors []recovery.Survivor, all bool) {
+) (survivors []recovery.Survivor) {
 	request := binary.AppendUvarint([]byte{messageVersion}, id)
 	for _, m := range members {
 		response, err := s.callAny(m.Node, callSurvivor, request, deadline)
@@ -81,5 +81,5 @@ func (s *Set) askSurvivors(
 			survivors = append(survivors, r)
 		}
 	}
-	return survivors, len(survivors) == len(members)
+	return survivors
 }

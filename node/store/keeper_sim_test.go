@@ -107,7 +107,7 @@ func (s *story) awaitFenced(brokers ...int32) {
 }
 
 // acceptLosses resumes all partitions without a quorum, declares the given brokers lost, and returns the preview.
-func (s *story) acceptLosses(lost ...int32) (found []Stranded) {
+func (s *story) acceptLosses(lost ...int32) (found []Judged) {
 	s.awaitFenced(lost...)
 	s.do(func() error {
 		return s.on(s.h, slices.Index(s.sets, s.any()), func(h host.Host, set *Set) error {
@@ -431,7 +431,7 @@ func runNewestMinority(seed uint64) error {
 		s.do(func() error {
 			node, _, _, _ := s.any().PartitionLeader(newest(s.any(), t), 0)
 			got, err := values(s.sets[node-1], t, 0)
-			if len(preview) != 1 || preview[0].Best != 4 || !slices.Equal(got, []string{"old", "newer", "last"}) {
+			if len(preview) != 1 || preview[0].BestNode() != 4 || !slices.Equal(got, []string{"old", "newer", "last"}) {
 				return fmt.Errorf("got the preview %+v and the values %v, %w; want broker 4 and all three", preview, got, err)
 			}
 			return nil

@@ -38,6 +38,8 @@ const (
 	callClock = 27
 	// callProposeBatch forwards several commands, from level 7: see forward_batch.go.
 	callProposeBatch = 28
+	// callReplicas searches for partitions after a recovery, from level 11: see misplaced.go.
+	callReplicas = 29
 	// FirstCall is the lowest kind of call that is passed to Options.Serve.
 	FirstCall = 64
 )
@@ -145,6 +147,9 @@ func (h handler) Serve(from int32, kind uint8, request []byte) ([]host.Part, fun
 		return []host.Part{{Bytes: response}}, nil, err
 	case kind == callConfChange:
 		response, err := h.serveConfChange(request)
+		return []host.Part{{Bytes: response}}, nil, err
+	case kind == callReplicas:
+		response, err := h.serveReplicas(request)
 		return []host.Part{{Bytes: response}}, nil, err
 	case kind == callClock:
 		return []host.Part{{Bytes: h.serveClock()}}, nil, nil

@@ -228,6 +228,7 @@ func (s *Set) startTasks() {
 	s.task("shard-recovery", s.rescueShards)
 	s.task("replica-takeover", s.followGrants)
 	s.task("stray-adoption", s.adoptStrays)
+	s.task("leftover-replicas", s.dropLeftovers)
 	s.task("fenced-failover", s.relieveFenced)
 	s.task("raft-ticker", (&ticker{s.tasks, s.shards, s.changes, s.resumed}).run)
 	s.every("commit-index", shard.SaveCommitEvery, s.saveCommitIndexes)

@@ -80,10 +80,7 @@ func (r *rescuer) allHealthy(image *catalog.Image) bool {
 		if current == nil || r.healthy == nil {
 			return
 		}
-		s := *current
-		lost, _ := recovery.QuorumLost(len(s.Members), len(image.Present(s)))
-		stopped := lost && s.Partitions > 0 && !image.UsesGrant(s)
-		if s.Fence != nil || stopped || recovery.MayHideOrphans(image, s) || recovery.LacksGrantHolder(image, s) {
+		if recovery.MayNeedRescue(image, *current) {
 			r.healthy = nil
 		}
 	})
@@ -106,31 +103,21 @@ func (r *rescuer) pass(image *catalog.Image) (again time.Duration) {
 	withoutHolder := map[uint64]bool{}
 	ended := 0
 	for _, listed := range image.Shards.All {
-		switch {
-		case listed.Fence != nil && listed.Partitions == 0, recovery.MayHideOrphans(image, listed):
+		switch recovery.NextRescueStep(image, listed) {
+		case recovery.RescueRemove:
 			empty.Shards = append(empty.Shards, listed.ID)
-		case listed.Fence != nil && slices.ContainsFunc(r.undecided(image, listed), r.set.Alive):
-			soon(rescueLater) // a replica that is only withdrawn for a moment must not be left out
-		case listed.Fence != nil:
-			fenced = append(fenced, listed)
-		case recovery.LacksGrantHolder(image, listed):
+		case recovery.RescueEvacuate:
+			if slices.ContainsFunc(r.undecided(image, listed), r.set.Alive) {
+				soon(rescueLater) // a replica that is only withdrawn for a moment must not be left out
+			} else {
+				fenced = append(fenced, listed)
+			}
+		case recovery.RescueRelocate:
 			withoutHolder[listed.ID] = true
-		case listed.Partitions > 0 && !image.UsesGrant(listed):
-			lost, provable := recovery.QuorumLost(len(listed.Members), len(image.Present(listed)))
-			if !lost || recovery.MayHaveLostDecision(image, listed) || recovery.OnlyReceives(image, listed) {
-				continue
-			}
+		case recovery.RescueFence:
 			soon(rescueLater)
-			if r.set.unaccountedMember(image, listed) {
-				// That member may have continued without the others (lost_fence.go). Also, only a leader reclaims a
-				// shard's strays, and a fenced shard never has one again.
-				continue
-			}
 			gone := len(r.undecided(image, listed)) == 0
-			// Fencing needs no operator here, because every majority includes one of the remaining replicas, and so
-			// they have every acknowledged entry. That holds even if the missing brokers are only cut off: once the
-			// remaining replicas have promised, the others are too few to commit.
-			if provable && gone && r.leaderless(listed) && succeeded(r.fence(listed)) {
+			if gone && r.leaderless(listed) && succeeded(r.fence(listed)) {
 				ended++
 				soon(rescueSoon)
 			}
@@ -184,31 +171,23 @@ func (r *rescuer) fence(listed *catalog.Shard) catalog.Result {
 	return r.set.Change(r.set.AcceptLoss(listed.ID, catalog.LoseNothing, ""), r.set.host.Clock.Now().Add(proposalTimeout))
 }
 
-// decide records the authoritative replica of a fenced shard in the catalog, and reports whether it did. That needs
-// either proof that nothing is lost, or an accepted loss and the promises of all remaining replicas.
+// decide records the authoritative replica of a fenced shard in the catalog, and reports whether it did.
 func (r *rescuer) decide(image *catalog.Image, listed *catalog.Shard) bool {
-	present := image.Present(listed)
-	survivors, all := r.set.askSurvivors(listed.ID, present, r.set.host.Clock.Now().Add(moveCallTimeout))
-	best, clean := recovery.BestOfShard(listed, listed.Fence.Number, survivors)
-	promised := all && !slices.ContainsFunc(survivors, func(l recovery.Survivor) bool { return l.Fence == 0 && !l.Lost })
-	selectable := listed.Fence.Source == 0 || recovery.SupersedesSource(listed.Fence, best, survivors)
-	c := catalog.DecideFence{Shard: listed.ID, Number: listed.Fence.Number, Source: best.Replica, Clean: clean}
-	switch {
-	case clean:
-		// More replicas have promised than a majority can leave out, so one of them has the last committed entry. As in
-		// a Raft election, the log with the highest term and index then has all committed entries.
-	case best.Replica != 0 && promised && listed.Fence.Allows != catalog.LoseNothing && selectable:
-		// Records may be lost, and that has been accepted. Waiting for the promise of every remaining replica keeps the
-		// loss as small as possible.
-		c.Lost = r.set.describeLoss(image, recovery.MissingNodes(image, listed), listed.ID, best)
-	default:
-		if promised && !r.logged[listed.Fence.Number] {
-			r.logged[listed.Fence.Number] = true
+	survivors := r.set.askSurvivors(listed.ID, image.Present(listed), r.set.host.Clock.Now().Add(moveCallTimeout))
+	v := recovery.Judge(image, listed, recovery.Evidence{Survivors: survivors})
+	source, number := v.Selection.Source, listed.Fence.Number
+	if source.Replica == 0 {
+		if v.Selection.AllPromised && v.State == recovery.Waiting && !r.logged[number] {
+			r.logged[number] = true
 			r.set.host.Log.Warn("partitions are offline until brokers that may hold acknowledged records return: "+
 				"start them, or see `millrace recover partitions`",
-				"shard", listed.ID, "brokers", catalog.ListNodes(recovery.MissingNodes(image, listed)))
+				"shard", listed.ID, "brokers", catalog.ListNodes(v.Undeclared))
 		}
 		return false
+	}
+	c := catalog.DecideFence{Shard: listed.ID, Number: number, Source: source.Replica, Clean: v.Selection.Clean}
+	if !c.Clean {
+		c.Lost = r.set.describeLoss(image, v.Missing, listed.ID, source)
 	}
 	return succeeded(r.set.Change(c, r.set.host.Clock.Now().Add(proposalTimeout)))
 }

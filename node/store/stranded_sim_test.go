@@ -38,7 +38,7 @@ func runUnrepeatedFence(seed uint64) error {
 				adopted := newest(set, t).Partitions[0].Shard
 				for range 200 {
 					found := set.FindStranded([]int32{2, 3, 5}, deadline(h))
-					if !slices.ContainsFunc(found, func(at Stranded) bool { return at.Shard == adopted }) {
+					if !slices.ContainsFunc(found, func(at Judged) bool { return at.Shard == adopted }) {
 						return fmt.Errorf("got the stranded shards %+v, want shard %d among them", found, adopted)
 					}
 					h.Clock.Sleep(10 * time.Millisecond)

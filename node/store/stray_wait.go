@@ -1,7 +1,6 @@
 package store
 
 import (
-	"slices"
 	"time"
 
 	"millrace/node/catalog"
@@ -54,14 +53,6 @@ func (m *mover) awaitsStray(image *catalog.Image, e moveStep) bool {
 		return false
 	}
 	return !m.strayWait.over(m.set.host.Clock.Now(), m.set.allBrokersPresent(image))
-}
-
-// unaccountedMember reports whether a member of a shard has neither returned nor been declared lost since the catalog was recovered.
-func (s *Set) unaccountedMember(image *catalog.Image, listed *catalog.Shard) bool {
-	return slices.ContainsFunc(listed.Members, func(m catalog.Member) bool {
-		b, _ := image.Broker(m.Node)
-		return recovery.AbsentSinceRecovery(image, m.Node) && s.absent(image, b)
-	})
 }
 
 // fencedWait is the wait for strays of the fenced shards, which have no mover.

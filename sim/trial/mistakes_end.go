@@ -124,8 +124,6 @@ func (x *mistakes) checkService() bool {
 		}
 		for _, r := range missing {
 			if err := x.checkReported(r); err != nil {
-				x.endHopelessRescues(c, r)
-				x.cancelMoveToLostBrokers(m, c, r)
 				return checks.E5.Wrap(err)
 			}
 		}
@@ -140,7 +138,8 @@ func (x *mistakes) checkService() bool {
 			x.t.exempt(checks.ExemptAcceptedLoss, unserved)
 		}
 	}
-	return ok && x.eventually(checks.E5, "listing the copies", x.checkDecided)
+	return ok && x.eventually(checks.E5, "listing the copies", x.checkDecided) &&
+		x.eventually(checks.E4, "explaining the partitions", x.checkVerdicts)
 }
 
 // checkDecided returns an error if a broker may yet set a replica aside, because `recover copies list` fails until then.
@@ -150,7 +149,7 @@ func (x *mistakes) checkDecided(_ *machine, c *client.Client) error {
 		if err != nil {
 			return err
 		}
-		if len(listed.Undecided) > 0 && !x.t.exempt(checks.ExemptUndecidedReplica, m.hostsFencedShard()) {
+		if len(listed.Undecided) > 0 {
 			return fmt.Errorf("%v is undecided about its old replicas of %v, want a complete list", m, listed.Undecided)
 		}
 	}

@@ -78,6 +78,7 @@ func randomized[Q, R any](call adminapi.Call[Q, R]) randomCall {
 // randomCalls omits remote.test and remote.free, which delete without the decision that the bucket requires (B7).
 var randomCalls = []randomCall{
 	randomized(adminapi.CallActivity), randomized(adminapi.CallBrokerDemote),
+	randomized(adminapi.CallPartitionVerdicts),
 	randomized(adminapi.CallBackupCreate), randomized(adminapi.CallBackupList),
 	randomized(adminapi.CallBackupVerify), randomized(adminapi.CallBackupCancel),
 	randomized(adminapi.CallBackupDelete), randomized(adminapi.CallBackupRestore),

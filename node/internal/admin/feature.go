@@ -33,7 +33,10 @@ func New(b *core.Broker, g *groups.Service, r *reassignment.Service) *Service {
 	g.SetTopicCreator(s.createStreamsTopic)
 	describe, alter := core.Needs(access.Cluster, access.Describe), core.Needs(access.Cluster, access.Alter)
 	s.Feature = core.Feature{
-		Name: "admin", AdminCalls: []core.AdminCall{demoteCall()}, Init: s.init,
+		Name: "admin", Init: s.init,
+		AdminCalls: []core.AdminCall{
+			demoteCall(), core.Admin(adminapi.CallPartitionVerdicts, core.OnCluster(access.Describe), partitionVerdicts),
+		},
 		Metrics:  func(o *store.Overview) []core.Metric { return append(s.deletedMetrics(o), s.healthMetrics()...) },
 		Problems: s.upgradeProblems, OwnProblems: s.ownProblems,
 		Routes: []core.Route{

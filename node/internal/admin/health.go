@@ -34,6 +34,9 @@ func (s *Service) describeHealth(c *core.Request, a *wire.DescribeClusterRespons
 	h := s.checkReplication(image, failed.Error == wire.ErrNone)
 	health.Add(&h.Report, s.broker.ClusterProblems(image)...)
 	c.Blocked(func() { s.addOwnProblems(h, image) })
+	if failed.Error == wire.ErrNone { // a stale image may lack a takeover or a declared loss
+		c.Blocked(func() { s.explainOffline(h, image) })
+	}
 	h.Warnings = health.Shorten(slices.DeleteFunc(h.Warnings, func(p Problem) bool { return !visible(c, p.Subject) }))
 	for i, p := range h.Warnings {
 		if topic := p.Subject.Topic; topic != "" && !c.Allowed(core.OnTopic(access.Describe, topic)) {

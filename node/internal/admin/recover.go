@@ -14,6 +14,7 @@ import (
 	"millrace/node/internal/core"
 	"millrace/node/internal/reassignment"
 	"millrace/node/level"
+	"millrace/node/recovery"
 	"millrace/node/store"
 )
 
@@ -34,6 +35,8 @@ type partitionRecovery struct {
 	broker *core.Broker
 	req    *core.Request
 	adminapi.RecoveryRequest
+	// vanished are the partitions that no broker has, although their shard has survivors. It is read by key only.
+	vanished map[catalog.PartitionID]bool
 }
 
 func (r *partitionRecovery) run(timeoutMs int32) adminapi.RecoveryResult {
@@ -64,46 +67,66 @@ func (r *partitionRecovery) run(timeoutMs int32) adminapi.RecoveryResult {
 			told.Refusal = result.Message
 			return told
 		}
-		resuming := slices.DeleteFunc(slices.Clone(found), func(at store.Stranded) bool { return waitsFor(&at) != nil })
+		resuming := slices.DeleteFunc(slices.Clone(found), func(at store.Judged) bool { return at.WaitsFor() != nil })
 		for r.waiting(resuming) > 0 && b.Host.Clock.Now() < deadline {
 			b.Host.Clock.Sleep(100 * time.Millisecond)
+			r.findVanished()
 		}
 	}
-	image = b.Store.Catalog()
+	vanished := r.findVanished()
 	for i := range found {
-		at := &found[i]
-		is := adminapi.StrandedShard{
-			Missing: at.Missing, Best: at.Best, Clean: at.Clean, Lost: at.Lost, LostFrom: lostFrom[i],
-			WaitsFor: waitsFor(at), Waiting: r.waiting(found[i : i+1]),
-		}
-		for _, id := range at.Partitions {
-			is.Partitions = append(is.Partitions, core.PartitionName(image, id))
-		}
-		told.Shards = append(told.Shards, is)
+		told.Shards = append(told.Shards, r.describe(&found[i], lostFrom[i]))
 	}
+	told.Shards = slices.DeleteFunc(append(told.Shards, vanished), func(s adminapi.StrandedShard) bool {
+		return len(s.Partitions) == 0
+	})
 	return told
 }
 
+// findVanished updates r.vanished, and returns those partitions as an entry of the report.
+func (r *partitionRecovery) findVanished() adminapi.StrandedShard {
+	image, entry := r.broker.Store.Catalog(), adminapi.StrandedShard{Best: -1}
+	r.vanished = map[catalog.PartitionID]bool{}
+	for _, j := range r.broker.Store.JudgeMisplaced(image, recovery.Assumptions{Lost: r.Lost}, verdictTimeout) {
+		if j.State == recovery.Lost && len(j.Missing) > 0 {
+			r.vanished[j.Partitions[0]] = true
+			entry.Missing = j.Missing
+			entry.Partitions = append(entry.Partitions, core.PartitionName(image, j.Partitions[0]))
+		}
+	}
+	return entry
+}
+
+// describe returns the report's entry for a shard. lostFrom is nil, or has an offset for each of its partitions.
+func (r *partitionRecovery) describe(at *store.Judged, lostFrom []int64) adminapi.StrandedShard {
+	image := r.broker.Store.Catalog()
+	entry := adminapi.StrandedShard{
+		Missing: at.Missing, Best: at.BestNode(), Clean: at.Clean, Lost: at.Lost,
+		WaitsFor: at.WaitsFor(), Waiting: r.waiting([]store.Judged{*at}),
+	}
+	for i, id := range at.Partitions {
+		if r.vanished[id] {
+			continue
+		}
+		entry.Partitions = append(entry.Partitions, core.PartitionName(image, id))
+		if lostFrom != nil {
+			entry.LostFrom = append(entry.LostFrom, lostFrom[i])
+		}
+	}
+	return entry
+}
+
 // findStranded lists the shards without a quorum. Except in a dry run, it waits until none is Reselecting.
-func (r *partitionRecovery) findStranded(deadline host.Instant) (found []store.Stranded, ready bool) {
+func (r *partitionRecovery) findStranded(deadline host.Instant) (found []store.Judged, ready bool) {
 	clock := r.broker.Host.Clock
 	for {
 		found = r.broker.Store.FindStranded(r.Lost, clock.Now().Add(reassignment.QueryTimeout))
-		ready = !r.Do || !slices.ContainsFunc(found, func(at store.Stranded) bool { return at.Reselecting })
+		ready = !r.Do || !slices.ContainsFunc(found, func(at store.Judged) bool { return at.Reselecting })
 		if ready || clock.Now() >= deadline {
 			return found, ready
 		}
 		clock.Sleep(100 * time.Millisecond)
 	}
-}
-
-// waitsFor returns the brokers that must return, or be declared lost, before a shard's partitions resume. A survivor
-// with every acknowledged record waits for none: the controller resumes it without an accepted loss.
-func waitsFor(at *store.Stranded) []int32 {
-	if at.Clean {
-		return nil
-	}
-	return at.Undeclared
 }
 
 // refusal returns why the brokers cannot be declared lost, or "".
@@ -125,7 +148,7 @@ func (r *partitionRecovery) refusal(image *catalog.Image) string {
 
 // accept declares the disks lost and accepts the resulting data loss. It accepts none where a broker is only down,
 // because that broker may return with the missing records, which could then only be set aside.
-func (r *partitionRecovery) accept(image *catalog.Image, found []store.Stranded) catalog.Result {
+func (r *partitionRecovery) accept(image *catalog.Image, found []store.Judged) catalog.Result {
 	deadline := r.req.ChangeDeadline(0)
 	for _, node := range r.Lost {
 		broker, _ := image.Broker(node)
@@ -134,7 +157,7 @@ func (r *partitionRecovery) accept(image *catalog.Image, found []store.Stranded)
 		}
 	}
 	for i := range found {
-		if found[i].Best < 0 || found[i].Undeclared != nil {
+		if found[i].BestNode() < 0 || found[i].Undeclared != nil {
 			continue
 		}
 		command := r.broker.Store.AcceptLoss(found[i].Shard, catalog.LoseAnywhere, "the loss was accepted"+byPrincipal(r.req))
@@ -146,15 +169,15 @@ func (r *partitionRecovery) accept(image *catalog.Image, found []store.Stranded)
 }
 
 // waiting counts the partitions without a leader that have a surviving replica, or wait for a broker that is down.
-func (r *partitionRecovery) waiting(found []store.Stranded) int {
+func (r *partitionRecovery) waiting(found []store.Judged) int {
 	n, image := 0, r.broker.Store.Catalog()
 	for i := range found {
-		if found[i].Best < 0 && found[i].Undeclared == nil {
+		if found[i].BestNode() < 0 && found[i].Undeclared == nil {
 			continue
 		}
 		for _, id := range found[i].Partitions {
 			t, _, ok := image.Partition(id)
-			if !ok {
+			if !ok || r.vanished[id] {
 				continue
 			}
 			if _, _, _, led := r.broker.Cluster.PartitionLeader(t, int(id.Index)); !led {
@@ -197,9 +220,9 @@ func (e *electing) electUnclean(t *catalog.Topic, index int) (wire.ErrorCode, st
 		}
 		if !asked {
 			found := b.Store.FindStranded(nil, e.deadline)
-			i := slices.IndexFunc(found, func(s store.Stranded) bool { return s.Shard == p.Shard })
+			i := slices.IndexFunc(found, func(s store.Judged) bool { return s.Shard == p.Shard })
 			if i >= 0 && !found[i].Reselecting {
-				if found[i].Best < 0 {
+				if found[i].BestNode() < 0 {
 					return wire.ErrEligibleLeadersNotAvailable, "No broker that is there has a replica."
 				}
 				command := b.Store.AcceptLoss(p.Shard, catalog.LoseWhereAllowed, "an unclean election was asked for"+byPrincipal(e.req))

@@ -74,16 +74,9 @@ var (
 	ExemptUndoneLoss = forgive("undone-loss", E2,
 		"A record that follows an accepted loss may be only set aside, if recovered metadata may disagree about that loss.",
 		limit("recovering.md#recovering-the-controller-quorum", "A lost unclean election or `recover partitions`"))
-	ExemptUndecidedReplica = forgive("undecided-replica", E5,
-		"A broker may stay undecided about old replicas while one of its shards is being rescued. If that "+
-			"cannot end and hides a record, the operator deletes the topics without a survivor.",
-		limit("set-aside-copies.md#restoring-the-records", "stays undecided about the old replicas of a shard"))
 	ExemptExcludedLeader = forgive("excluded-leader", E2,
 		"A record may be only set aside if its leader had missed an unclean election, and had not yet learned of it.",
-		defect("Replicas that an unclean election has excluded can still acknowledge writes."))
-	ExemptCopyInStalledMove = forgive("copy-in-stalled-move", E5,
-		"If a reassignment to lost brokers keeps its destination undecided about a record, the operator cancels it.",
-		defect("A reassignment to lost brokers can keep copied records from being set aside."))
+		limit("reassignment.md#unclean-leader-election", "keeps acknowledging records until it reaches a controller"))
 	ExemptRefusedDirectory = forgive("refused-directory", Exit,
 		"A broker may exit if it was named as lost, or if a working quorum has refused its recovered metadata.",
 		limit("recovering.md#recovering-partitions", "it declares those disks permanently lost"))

@@ -1,0 +1,172 @@
+package admin
+
+import (
+	"slices"
+	"time"
+
+	"millrace/internal/adminapi"
+	"millrace/internal/health"
+	"millrace/internal/human"
+	"millrace/net/wire"
+	"millrace/node/catalog"
+	"millrace/node/internal/core"
+	"millrace/node/recovery"
+	"millrace/node/store"
+)
+
+// verdictTimeout limits each round of requests to the brokers that have replicas.
+const verdictTimeout = time.Second
+
+// explainState returns the name, the cause and the action of a state. All commands take their wording from here.
+func explainState(state recovery.State, waitsFor []int32) adminapi.Verdict {
+	switch state {
+	case recovery.Waiting:
+		brokers := human.Brokers(waitsFor)
+		return adminapi.Verdict{
+			State: "waiting", WaitsFor: waitsFor,
+			Cause: "acknowledged records may be missing from the reachable replicas, which wait for " + brokers,
+			Action: "start or reconnect " + brokers + ", and repair stalled disks; " +
+				"if a disk is lost for good, see `millrace recover partitions --help`",
+		}
+	case recovery.NeedsAcceptance:
+		return adminapi.Verdict{
+			State: "needs-acceptance", Cause: "the remaining replicas may lack acknowledged records",
+			Action: "preview the loss with `millrace recover partitions --dry-run`, " +
+				"and accept it with `millrace topic elect-leaders --unclean TOPIC`",
+		}
+	case recovery.Misplaced:
+		return adminapi.Verdict{
+			State: "misplaced", Cause: "a metadata recovery has lost a reassignment, but a replica survives",
+			Action: "wait a minute, then see `millrace recover partitions --dry-run` and `millrace recover copies list`",
+		}
+	case recovery.Unproven:
+		return adminapi.Verdict{
+			State: "unproven", Cause: "the remaining replicas are incomplete, retired or do not respond",
+			Action: "see `millrace cluster health`",
+		}
+	case recovery.Lost:
+		return adminapi.Verdict{
+			State: adminapi.StateLost, Cause: "no replica remains",
+			Action: "save any set-aside copies with `millrace recover copies restore --to`, then delete the topic",
+		}
+	}
+	return adminapi.Verdict{
+		State: "resuming", Cause: "enough replicas are up for an election or a rescue",
+		Action: "wait; if it lasts, see `millrace cluster health`",
+	}
+}
+
+// partitionVerdicts serves adminapi.CallPartitionVerdicts.
+func partitionVerdicts(c *core.Request, q *adminapi.VerdictRequest) (*adminapi.Verdicts, error) {
+	image, failed := c.LinearizableCatalog(c.Now().Add(2 * core.ReadIndexTimeout))
+	if failed.Error != wire.ErrNone {
+		return nil, adminapi.Errorf(failed.Error, "%s", failed.Message)
+	}
+	lost := union(q.Lost, nil)
+	for _, node := range lost {
+		if _, ok := image.Broker(node); !ok {
+			return nil, adminapi.Errorf(wire.ErrResourceNotFound, "broker %d does not exist", node)
+		}
+	}
+	defer c.EndWait(c.BeginWait())
+	all := []adminapi.Verdict{}
+	for _, j := range c.Broker.Store.Verdicts(image, lost, verdictTimeout) {
+		v := explainState(j.State, j.Undeclared)
+		v.Partitions = selectedNames(image, j.Partitions, q.Topics)
+		if len(v.Partitions) == 0 || (len(lost) > 0 && !mayLoseRecords(image, &j, lost)) {
+			continue
+		}
+		if j.Stranded && j.Best.Replica != 0 {
+			v.Excluded = j.Excluded
+		}
+		all = addVerdict(all, v)
+	}
+	return &adminapi.Verdicts{Verdicts: all}, nil
+}
+
+// addVerdict appends a verdict, or adds its partitions to an equal one.
+func addVerdict(all []adminapi.Verdict, v adminapi.Verdict) []adminapi.Verdict {
+	for i, other := range all {
+		sameBrokers := slices.Equal(other.WaitsFor, v.WaitsFor) && slices.Equal(other.Excluded, v.Excluded)
+		if other.State == v.State && sameBrokers {
+			all[i].Partitions = append(other.Partitions, v.Partitions...)
+			return all
+		}
+	}
+	return append(all, v)
+}
+
+// mayLoseRecords reports whether one of the lost brokers may have records that the judged partitions otherwise lack.
+func mayLoseRecords(image *catalog.Image, j *store.Judged, lost []int32) bool {
+	return j.State != recovery.Resuming && slices.ContainsFunc(lost, func(node int32) bool {
+		return j.NotInShard || slices.Contains(j.Excluded, node) || recovery.AbsentSinceRecovery(image, node)
+	})
+}
+
+// selectedNames names the partitions that VerdictRequest.Topics selects.
+func selectedNames(image *catalog.Image, ids []catalog.PartitionID, topics map[string][]int32) (names []string) {
+	for _, id := range ids {
+		selected := len(topics) == 0
+		if t, visible := image.TopicByID(id.Topic); visible && !selected {
+			indexes, named := topics[t.Name]
+			selected = named && (len(indexes) == 0 || slices.Contains(indexes, id.Index))
+		}
+		if selected {
+			names = append(names, core.PartitionName(image, id))
+		}
+	}
+	return names
+}
+
+// explainOffline divides the offline partitions of a health check by their verdicts. It keeps the original problems
+// unless the verdicts cover all their partitions, so that it never hides one.
+func (s *Service) explainOffline(h *health.Check, image *catalog.Image) {
+	first := slices.IndexFunc(h.Problems, health.Offline.Is)
+	if first < 0 {
+		return
+	}
+	verdicts := s.broker.Store.Verdicts(image, nil, verdictTimeout)
+	var explained []Problem
+	for state := recovery.Resuming; state <= recovery.Lost; state++ {
+		explained = append(explained, offlineProblem(image, verdicts, state)...)
+	}
+	if countOffline(explained) >= countOffline(h.Problems) {
+		h.Problems = slices.Insert(slices.DeleteFunc(h.Problems, health.Offline.Is), first, explained...)
+	}
+}
+
+// offlineProblem returns the one problem of the partitions in a state, or none.
+func offlineProblem(image *catalog.Image, verdicts []store.Judged, state recovery.State) (found []Problem) {
+	problem := health.Offline.Problem(health.Subject{}, "no leader")
+	var waitsFor []int32
+	for _, j := range verdicts {
+		for _, id := range j.Partitions {
+			if t, visible := image.TopicByID(id.Topic); visible && j.State == state {
+				health.TopicPartition{Topic: t.Name, Index: int(id.Index)}.AddTo(&found, problem)
+				waitsFor = union(waitsFor, j.Undeclared)
+			}
+		}
+	}
+	// What delays an election follows from the other problems, such as a full disk; see health.ExplainReplication.
+	if len(found) > 0 && state != recovery.Resuming {
+		v := explainState(state, waitsFor)
+		found[0].Cause, found[0].Action = v.Cause, v.Action
+	}
+	return found
+}
+
+func countOffline(problems []Problem) (partitions int) {
+	for _, p := range problems {
+		if health.Offline.Is(p) {
+			partitions += p.Partitions
+		}
+	}
+	return partitions
+}
+
+// union returns the brokers of two lists, sorted and without duplicates.
+func union(a, b []int32) []int32 {
+	all := slices.Concat(a, b)
+	slices.Sort(all)
+	return slices.Compact(all)
+}

@@ -1,0 +1,111 @@
+package store
+
+import (
+	"cmp"
+	"time"
+
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/level"
+	"millrace/node/recovery"
+	"millrace/node/shard"
+	"millrace/partition"
+)
+
+// leftoverPoll is the pause between two searches for leftovers, while a local shard can never have a leader again.
+const leftoverPoll = time.Second
+
+// dropLeftovers is the task that hands the leftovers of such shards to the keeper. They may have records that their
+// partitions lack, and an operator can restore those only from a copy that is set aside.
+func (s *Set) dropLeftovers(w host.Waiter) {
+	s.WatchCatalog(w)
+	var since map[uint64]host.Instant // when each shard began to have leftovers; read by key only
+	for !s.stoppedOrFailed() {
+		image, now := s.Catalog(), s.host.Clock.Now()
+		dead := s.deadShards(image)
+		next := map[uint64]host.Instant{}
+		for _, local := range dead {
+			ids := s.leftoversOf(image, local)
+			if len(ids) == 0 {
+				continue
+			}
+			// Most such shards are removed within this time. It also lets other brokers report their strays.
+			if began := cmp.Or(since[local.ID()], now); now.Sub(began) < abandonAfter {
+				next[local.ID()] = began
+			} else {
+				s.releaseLeftovers(image, local, ids)
+			}
+		}
+		since = next
+		if len(dead) == 0 {
+			w.Wait()
+		} else {
+			awaitUntil(s.tasks, s.stopping, now.Add(leftoverPoll))
+		}
+	}
+}
+
+// deadShards returns the listed local shards that can never have a leader again, if their records may be orphaned.
+func (s *Set) deadShards(image *catalog.Image) (all []*shard.Shard) {
+	if image.Level() < level.Eleven || !recovery.MayHaveOrphans(image) {
+		return nil
+	}
+	for _, local := range s.shards.Load().All {
+		listed, ok := image.Shard(local.ID())
+		if !ok || local.ID() == 0 || !sameShard(listed, local) {
+			continue
+		}
+		if listed.Fence != nil || recovery.IsDeadDestination(image, listed) {
+			all = append(all, local)
+		}
+	}
+	return all
+}
+
+// leftoversOf returns the leftovers of a shard that the keeper would not simply delete.
+func (s *Set) leftoversOf(image *catalog.Image, local *shard.Shard) (ids []partition.ID) {
+	if status := local.Status(); status.Cause == shard.Diverged || s.hasLeader(status) {
+		return nil
+	}
+	// As in the removal of a shard, a stray is given up only when no broker can make it the partition again.
+	if s.hasStrays(image, local) && (!s.allBrokersPresent(image) || len(s.unreportedStrays(image)) > 0) {
+		return nil
+	}
+	for id, place := range local.Places() {
+		if recovery.IsLeftover(image, local.ID(), catalogID(id), place) && s.mayKeep(image, id, place.Home) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// releaseLeftovers takes the next step toward dropping the given partitions of a shard.
+func (s *Set) releaseLeftovers(image *catalog.Image, local *shard.Shard, ids []partition.ID) {
+	listed, _ := image.Shard(local.ID())
+	deadline := s.host.Clock.Now().Add(proposalTimeout)
+	switch status := local.Status(); {
+	case listed.Fence == nil:
+		// The fence restarts the reassignments in another shard, and leaves this one empty, so that it is removed.
+		s.Change(s.AcceptLoss(listed.ID, catalog.LoseNothing, ""), deadline)
+	case !status.Retired():
+	case status.Applied >= status.Last:
+		local.AbandonPartitions(ids)
+		s.checkpointer.request()
+	case s.mayApplyTail(image, listed, deadline):
+		local.FinishFenced() // the copies need the acknowledged records among the unapplied entries
+	}
+}
+
+// mayApplyTail reports whether this replica of a fenced shard may apply entries that are not known to be committed.
+// They may contradict the authoritative log, so no rescue must copy the replica's files afterwards.
+func (s *Set) mayApplyTail(image *catalog.Image, listed *catalog.Shard, deadline host.Instant) bool {
+	if !listed.Fence.Serves(s.ownReplica(listed)) {
+		return true
+	}
+	source, reachable := s.sourceNode(listed.ID)
+	if !reachable {
+		return false
+	}
+	lacking, ok := s.askReplicas(source, nil, deadline)
+	return ok && recovery.NothingToRescue(image, listed, lacking)
+}

@@ -1,0 +1,156 @@
+package store
+
+import (
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/level"
+	"millrace/node/ordered"
+	"millrace/node/recovery"
+	"millrace/node/shard"
+	locks "millrace/node/tasks"
+)
+
+// JudgeMisplaced returns a verdict for each partition whose shard lacks its current records after a recovery. It
+// returns none below level 11, where the brokers cannot be asked.
+func (s *Set) JudgeMisplaced(image *catalog.Image, a recovery.Assumptions, timeout time.Duration) (all []Judged) {
+	if !image.WasRecovered() || image.Level() < level.Eleven {
+		return nil
+	}
+	var brokers []int32
+	for _, b := range image.Brokers.All {
+		usable := !s.absent(image, b) && !image.DeclaredLost(b.Directory)
+		if usable && !slices.Contains(a.Lost, b.Node) {
+			brokers = append(brokers, b.Node)
+		}
+	}
+	lacking, _ := s.askAllReplicas(brokers, nil, timeout)
+	lacking = slices.DeleteFunc(lacking, func(n catalog.Numbered) bool {
+		_, p, exists := image.Partition(n.ID)
+		return !exists || p.Moved != n.Number // one of the two images is stale
+	})
+	if len(lacking) == 0 {
+		return nil
+	}
+	found, searched := s.askAllReplicas(brokers, lacking, timeout)
+	for _, n := range lacking {
+		_, p, _ := image.Partition(n.ID)
+		_, exists := slices.BinarySearchFunc(found, n, byPartition)
+		all = append(all, Judged{
+			Verdict: recovery.JudgeMisplaced(image, a, searched, exists),
+			Shard:   p.Shard, Partitions: []catalog.PartitionID{n.ID}, NotInShard: true,
+		})
+	}
+	return all
+}
+
+func byPartition(a, b catalog.Numbered) int { return a.ID.Compare(b.ID) }
+
+// askAllReplicas returns the sorted union of askReplicas on several brokers, and those that have responded.
+func (s *Set) askAllReplicas(
+	brokers []int32, wanted []catalog.Numbered, timeout time.Duration,
+) (union []catalog.Numbered, responded []int32) {
+	deadline := s.host.Clock.Now().Add(timeout)
+	lists, ok := make([][]catalog.Numbered, len(brokers)), make([]bool, len(brokers))
+	_ = locks.NewGroup(s.host).Each("replica-search", len(brokers), len(brokers), func(i int) error {
+		lists[i], ok[i] = s.askReplicas(brokers[i], wanted, deadline)
+		return nil
+	})
+	for i, node := range brokers {
+		if ok[i] {
+			union = append(union, lists[i]...)
+			responded = append(responded, node)
+		}
+	}
+	slices.SortFunc(union, byPartition)
+	return slices.Compact(union), responded
+}
+
+// askReplicas asks a broker of which wanted partitions it has a replica in any shard. If none is wanted, it asks for
+// the broker's lackingPartitions.
+func (s *Set) askReplicas(node int32, wanted []catalog.Numbered, deadline host.Instant) ([]catalog.Numbered, bool) {
+	response, err := s.callAny(node, callReplicas, encodeNumbered(wanted), deadline)
+	if err != nil {
+		return nil, false
+	}
+	defer response.Release()
+	all, err := decodeNumbered(response.Bytes())
+	return all, err == nil
+}
+
+func (h handler) serveReplicas(request []byte) ([]byte, error) {
+	wanted, err := decodeNumbered(request)
+	if err != nil {
+		return nil, err
+	}
+	if _, started := h.set.disk.recovered.Try(); !started {
+		return nil, errNotReady // a shard that has yet to load may have a replica
+	}
+	if len(wanted) == 0 {
+		return encodeNumbered(h.set.lackingPartitions(h.set.Catalog())), nil
+	}
+	held := map[catalog.PartitionID]bool{}
+	for _, local := range h.set.shards.Load().All {
+		for id, place := range local.Places() {
+			if place.Stage != shard.Incoming {
+				held[catalogID(id)] = true
+			}
+		}
+	}
+	return encodeNumbered(slices.DeleteFunc(wanted, func(n catalog.Numbered) bool { return !held[n.ID] })), nil
+}
+
+// lackingPartitions returns, with their last moves, the partitions whose current records this node should have but
+// lacks: as their shard's leader, or as the authoritative replica of a fenced shard.
+func (s *Set) lackingPartitions(image *catalog.Image) (all []catalog.Numbered) {
+	shards := s.shards.Load()
+	for t := range s.LocalTopics(image).Stored {
+		for i, p := range t.Partitions {
+			local, hosted := shards.Get(ordered.Int(p.Shard))
+			if !hosted || !recovery.MayBeElsewhere(image, p) {
+				continue
+			}
+			id := catalog.PartitionID{Topic: t.ID, Index: int32(i)}
+			if cannotServe(image, id, p, local) || s.cannotRescue(image, id, local) {
+				all = append(all, catalog.Numbered{ID: id, Number: p.Moved})
+			}
+		}
+	}
+	return all
+}
+
+// cannotRescue reports whether the local replica is authoritative for a fenced shard, but lacks one of its partitions.
+func (s *Set) cannotRescue(image *catalog.Image, id catalog.PartitionID, owner *shard.Shard) bool {
+	listed, ok := image.Shard(owner.ID())
+	if !ok || listed.Fence == nil || listed.Fence.Source != s.ownReplica(listed) {
+		return false
+	}
+	status := owner.Status()
+	_, held := owner.Held(partitionOf(id))
+	return status.Fence != 0 && status.Applied >= status.Last && !held
+}
+
+func encodeNumbered(all []catalog.Numbered) []byte {
+	b := binary.AppendUvarint([]byte{messageVersion}, uint64(len(all)))
+	for _, n := range all {
+		b = append(b, n.ID.Topic[:]...)
+		b = binary.AppendVarint(b, int64(n.ID.Index))
+		b = binary.AppendUvarint(b, n.Number)
+	}
+	return b
+}
+
+func decodeNumbered(b []byte) (all []catalog.Numbered, _ error) {
+	f := fieldsOf(b)
+	if f.Byte() != messageVersion {
+		return nil, errMalformed
+	}
+	for n := f.Count(18); n > 0; n-- {
+		id := catalog.PartitionID{Topic: f.ID(), Index: f.Int32()}
+		all = append(all, catalog.Numbered{ID: id, Number: f.Unsigned()})
+	}
+	return all, f.done()
+}
