@@ -37,6 +37,7 @@ func TestProcedureSetAsideCopies(t *testing.T) {
 		millrace produce orders lost-1 lost-2
 		for id in 4 5; do ssh broker$id systemctl kill millrace; done
 		ssh broker3 systemctl start millrace`)
+	await("millrace topic elect-leaders --unclean orders:0 --dry-run", "stop brokers 4 and 5", 1)
 	await("millrace topic elect-leaders --unclean orders:0 && millrace "+readOrders, "common", 1)
 	p.sh("millrace produce orders newer")
 	out, err := p.try("millrace recover copies list")
@@ -59,11 +60,12 @@ func TestProcedureSetAsideCopies(t *testing.T) {
 	steps := p.blocks(page, "Restoring the records", 3)
 	p.prints(steps[0], "orders-0", "1 to 2")
 	wantRecords("orders", "common newer")
+	await("millrace recover copies discard --topic orders --dry-run", "has 2 records that orders-0 lacks", 2)
 	for range 2 {
 		p.run(steps[1])
 		wantRecords("orders", "common newer lost-1 lost-2")
 	}
-	p.prints(steps[2], "orders-0 on broker 4", "orders-0 on broker 5")
+	p.prints(steps[2], "no committed record that orders-0 lacks", "orders-0 on broker 4", "orders-0 on broker 5")
 	p.prints(steps[0], "no copies are set aside")
 	await("millrace cluster health --wait; ls hosts/*/var/lib/millrace/partitions", "aside", 0)
 }

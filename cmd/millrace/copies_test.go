@@ -139,7 +139,10 @@ func TestCopiesInADirectory(t *testing.T) {
 	running.destroy()
 	copies("discard").wantError(t, cli.ExitUsage, "--topic")
 	copies("discard c1 c3").wantError(t, cli.ExitNotFound, "c3")
-	copies("discard c1 c2").wantOutput(t, "copy c2 .*\n.*copy c1 ")
+	copies("discard c1 --dry-run").wantOutput(t, "copy c1 has offsets .* not compared")
+	discarded := copies("discard c1 c2")
+	discarded.wantError(t, cli.ExitOK, "warning: copy c1 has offsets")
+	discarded.wantOutput(t, "copy c2 .*\n.*copy c1 ")
 	copies("list").wantError(t, cli.ExitOK, "no copies")
 }
 

@@ -80,6 +80,7 @@ var harmlessLines = []string{
 	"acl import NO-ACLS --replace=false GUARDED",
 	"apply YAML --dry-run PLAIN",
 	"backup delete 1 --dry-run PLAIN",
+	"broker replace 1 --dry-run PLAIN",
 	"cluster upgrade PLAIN",
 	"group reset-offsets billing --topic orders --to-earliest PLAIN",
 	"mirror alter m --retention forever PLAIN",
@@ -89,6 +90,7 @@ var harmlessLines = []string{
 	"quota import NO-QUOTAS PLAIN",
 	"recover bucket --dry-run PLAIN",
 	"recover controllers --data STOPPED --dry-run",
+	"recover copies discard --topic orders --dry-run PLAIN",
 	"recover copies list --data STOPPED",
 	"recover copies restore --topic orders PLAIN",
 	"recover diverged --data STOPPED --dry-run",
@@ -98,6 +100,7 @@ var harmlessLines = []string{
 	"remote orphans PLAIN",
 	"secure client carol --dir SECURE --client-config NO-PROPERTIES GUARDED",
 	"topic elect-leaders PLAIN",
+	"topic elect-leaders orders --unclean --dry-run PLAIN",
 	"transaction abort billing --yes PLAIN",
 }
 

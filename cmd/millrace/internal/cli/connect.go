@@ -125,6 +125,7 @@ func (s *Session) Do(ctx context.Context, fn func(context.Context, admin.Client)
 	}
 	defer c.Close()
 	k := admin.NewClient(c, s.Timeout)
+	s.showPreview(ctx, k)
 	if s.question != "" && s.warn != nil {
 		s.warn(ctx, k)
 	}

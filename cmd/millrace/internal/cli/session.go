@@ -35,6 +35,8 @@ type Session struct {
 	noQuorum bool
 	// question is what Do has yet to ask before the command destroys something.
 	question string
+	// preview is the function of Preview, or nil.
+	preview func(context.Context, admin.Client)
 	// warn prints what the user should know before answering it. It may be nil.
 	warn func(context.Context, admin.Client)
 	// progressVisible is true while the terminal's last line shows progress.

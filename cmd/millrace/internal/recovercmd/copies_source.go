@@ -12,6 +12,7 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/admin"
 	"millrace/internal/adminapi"
+	"millrace/internal/recopy"
 	"millrace/node/aside"
 	"millrace/node/aside/copyread"
 	"millrace/node/host"
@@ -54,6 +55,7 @@ func (q *copySelection) parse(c *cobra.Command, ids []string, required bool) err
 type copySource struct {
 	list    *admin.Copies
 	read    func(adminapi.Copy) admin.CopyReader
+	loss    func(adminapi.Copy) recopy.CopyLoss
 	discard func(adminapi.Copy) error
 }
 
@@ -70,6 +72,9 @@ func (q *copySelection) inCluster(ctx context.Context, k admin.Client, use func(
 		list:    list,
 		read:    func(c adminapi.Copy) admin.CopyReader { return k.ReadCopy(ctx, c) },
 		discard: func(c adminapi.Copy) error { return k.DiscardCopy(ctx, c) },
+		loss: func(c adminapi.Copy) recopy.CopyLoss {
+			return recopy.LossOf(ctx, k, recopy.AsideCopy{Copy: c, Reader: k.ReadCopy(ctx, c)})
+		},
 	})
 }
 
@@ -109,6 +114,7 @@ func directorySource(disk host.Disk, node int32, copies []*aside.Copy) copySourc
 	return copySource{
 		list: list,
 		read: func(c adminapi.Copy) admin.CopyReader { return copyread.Reader{Copy: byID[c.ID], Disk: disk} },
+		loss: func(c adminapi.Copy) recopy.CopyLoss { return recopy.UnknownLoss(c, "its broker is stopped") },
 		discard: func(c adminapi.Copy) error {
 			if byID[c.ID].Pending {
 				return errors.New("the broker stopped while it set the copy aside: start it first")

@@ -170,10 +170,14 @@ func printRecovery(s *cli.Session, report recoveryReport, asked node.AskRecovery
 				fewPartitions(at.Partitions, len(at.Partitions)), human.Brokers(at.WaitsFor))
 			continue
 		}
-		fmt.Fprintf(s.Out, "%s: %s lost\n", fewPartitions(at.Partitions, len(at.Partitions)), human.Brokers(at.Missing))
+		missing := "replicas" // after a metadata recovery, brokers that are up may have dropped theirs
+		if len(at.Missing) > 0 {
+			missing = human.Brokers(at.Missing)
+		}
+		fmt.Fprintf(s.Out, "%s: %s lost\n", fewPartitions(at.Partitions, len(at.Partitions)), missing)
 		switch {
 		case at.Best < 0:
-			fmt.Fprintln(s.Out, "  no surviving broker has records: start a lost broker, or delete the topic")
+			fmt.Fprintln(s.Out, "  no surviving broker has records: once these disks are declared lost, delete the topic")
 			fmt.Fprintln(s.Out, "  first save any set-aside copies with `millrace recover copies restore --to`")
 		case at.Clean:
 			fmt.Fprintf(s.Out, "  broker %d has all acknowledged records\n", at.Best)
