@@ -109,6 +109,7 @@
 // leave any subset of them.
 //
 // After recovery the log continues in another file with a new generation, so a torn write can never become valid.
+// Its first group marks the shards that asked to know of a dropped write ([DroppedTailKey]).
 //
 // # Size
 //

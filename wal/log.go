@@ -42,6 +42,9 @@ type Options struct {
 	// MinSequence is an earlier result of Log.DurableSequence. If the log ends before it, Open returns ErrOutdated before
 	// it changes a log file or an external part.
 	MinSequence uint64
+	// MarksDroppedTail, if not nil, selects the shards that get the record DroppedTailKey if Open drops a write that
+	// may have been theirs.
+	MarksDroppedTail func(RecoveredShard) bool
 	// FileSize is the size of a log file, a multiple of host.Align. Default 64 MiB. A group that exceeds it gets a
 	// larger file.
 	FileSize int64

@@ -28,7 +28,8 @@ type logScan struct {
 	tails    []unreadTail // one for lastFile and for each later file
 	gapErr   error        // describes a gap in the group sequence; returned if files before the gap are needed
 
-	truncated []uint64 // IDs of the shards that lost entries in truncateIncomplete
+	truncated    []uint64 // IDs of the shards that lost entries in truncateIncomplete
+	droppedGroup bool     // see findDroppedGroup
 }
 
 // unreadTail is the part of a file after its last valid group, from offset to the end.
@@ -198,6 +199,9 @@ func (r *logScan) checkTails() error {
 			return fmt.Errorf("%w: %s has a corrupt group at offset %d, followed by a valid one at offset %d: "+
 				"acknowledged records are lost, restore them from a replica or a backup",
 				ErrCorrupt, tail.file.name, tail.offset, later)
+		}
+		if err := r.findDroppedGroup(tail); err != nil {
+			return err
 		}
 	}
 	return nil

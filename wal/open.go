@@ -46,6 +46,7 @@ func Open(h host.Host, o Options) (*Log, []RecoveredShard, error) {
 	for _, id := range scan.truncated {
 		w.queueTruncation(fm, w.ledger.shards[id])
 	}
+	w.markDroppedTails(scan, shards)
 	w.assertInvariants()
 	w.publishView()
 	w.pressureStale = true

@@ -122,6 +122,8 @@ type scanner struct {
 	header  fileHeader
 	records []scannedRecord // the records decoded by the last call to read
 	arena   []byte          // the memory block from which clone allocates small copies
+	// passedGroup is set once findProof has seen the header of a group that proves nothing.
+	passedGroup bool
 }
 
 // clone returns a copy of b that stays valid after further reads. Small copies share an allocation.
@@ -227,6 +229,7 @@ func (s *scanner) findProof(offset int64, sequence uint64) (int64, bool, error) 
 		if ok && g.durableThrough() >= sequence {
 			return offset, true, nil
 		}
+		s.passedGroup = s.passedGroup || ok
 	}
 	return 0, false, nil
 }

@@ -16,6 +16,7 @@ type writer struct {
 	inFlight
 
 	backlog       []Append // appends taken from the queue but not yet assigned to a group
+	indivisible   int      // number of appends at the front of the backlog that must share a group
 	eventBuf      []event
 	group         []Append       // appends of the group being assembled
 	holdsPayloads bool           // the payload buffers of group have not been released yet
@@ -176,7 +177,7 @@ func (w *writer) commit() {
 	for n < len(w.backlog) {
 		a := &w.backlog[n]
 		size += appendSize(a)
-		if n > 0 && (size > w.o.GroupBytes || a.Cut) {
+		if n >= max(1, w.indivisible) && (size > w.o.GroupBytes || a.Cut) {
 			break
 		}
 		n++
@@ -187,7 +188,7 @@ func (w *writer) commit() {
 	w.group, w.holdsPayloads = append(w.group[:0], w.backlog[:n]...), true
 	rest := copy(w.backlog, w.backlog[n:])
 	clear(w.backlog[rest:])
-	w.backlog = w.backlog[:rest]
+	w.backlog, w.indivisible = w.backlog[:rest], 0
 
 	if err := w.ensureSpace(); err != nil {
 		w.fail(err)
