@@ -44,7 +44,7 @@ var (
 		Action: "check the device and the kernel log; the broker returns by itself when the disk responds",
 	})
 	RecordsCorrupt = define(Kind{
-		Name: "records-corrupt", Severity: Error, Meaning: "Partitions without another replica have corrupt or missing records.",
+		Name: "records-corrupt", Severity: Error, Meaning: "Records are corrupt or missing on every replica of a partition.",
 		Cause: "reads of these records fail, and no other replica can repair them; the broker's log names the files and offsets",
 		Action: "restore the files from a backup and restart the broker, or discard them, and all intact records before them, with " +
 			"`millrace topic delete-records {topic}:PARTITION --before OFFSET`; for an internal topic, start the broker once with --past-damage instead",

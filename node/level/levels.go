@@ -103,6 +103,7 @@ var brings = [Newest + 1][]string{
 	},
 	Eleven: {
 		"reassignments that link new records, and send large state before writes pause",
+		"protection of two replicas from a corrupt end of a WAL, and service around records that every replica lacks",
 		"locks and retry delays that HTTP workers choose",
 		"incremental checkpoints, and checksums for each MiB of a compacted segment",
 		"the comparison of the brokers' clocks",

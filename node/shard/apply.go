@@ -91,7 +91,7 @@ func (r *replica) publishApplied() {
 				p.noteEnd(r.committedAt)
 			}
 			r.partitions.countProducers(p)
-			if !p.incomplete && !p.migration.incoming() && !p.log.Whole() { // the end of its last segment could not be read
+			if !p.incomplete && !p.migration.incoming() && p.awaitsRepair() { // the end of its last segment could not be read
 				r.noteHoles(p)
 			}
 		}

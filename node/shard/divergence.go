@@ -144,6 +144,7 @@ func (r *replica) compareWithCandidate(from *peerState, m *raftpb.Message) *raft
 	if !ok { // the candidate has no lineage
 		theirs = &logSummary{last: m.GetIndex()}
 	}
+	r.pair.notePeerLog(theirs)
 	own := r.summary()
 	if len(r.lineage) == 0 || theirs.canLead(own) {
 		if m.GetType() == raftpb.MsgVote && m.GetTerm() > r.term {
@@ -171,7 +172,7 @@ func (r *replica) compareWithLeader(m *raftpb.Message) *raftpb.Message {
 	case r.dead:
 		return nil
 	case m.GetTerm() < r.term: // Raft only tells the sender that it is deposed
-	case sender == r.accepted || len(r.lineage) == 0:
+	case sender == r.accepted || (len(r.lineage) == 0 && !r.pair.DroppedTail):
 		r.accepted = sender
 	case !hasSummary:
 		r.sendSummary(m, signalCompare, compareEvery)
@@ -181,6 +182,7 @@ func (r *replica) compareWithLeader(m *raftpb.Message) *raftpb.Message {
 		if !ok {
 			return nil
 		}
+		r.pair.notePeerLog(theirs)
 		if !theirs.canLead(r.summary()) {
 			if hasSignal(m, signalDiverged) {
 				r.retireDiverged()

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"millrace/internal/limits"
+	"millrace/node/holes"
 	"millrace/node/host"
 	"millrace/partition"
 	"millrace/wal"
@@ -28,9 +29,12 @@ type hostedPartition struct {
 	changed, touched, dropped bool
 	// incomplete is set while the partition is counted in partitions.incomplete.
 	incomplete bool
-	settings   Settings
-	admission  admission
-	staging    partitionStaging
+	// unrepairable are the offsets that every replica lacks. onlyUnrepairable is Place.Unrepairable.
+	unrepairable     holes.Set
+	onlyUnrepairable bool
+	settings         Settings
+	admission        admission
+	staging          partitionStaging
 	// producers is this partition's contribution to partitions.producerEntries.
 	producers int
 	// charged is its share of Options.State.
@@ -56,6 +60,8 @@ type partitions struct {
 	settings map[partition.ID]Settings
 	// incomplete is the number of partitions that lack records, excluding those that are migrating in.
 	incomplete int
+	// unrepairableChanged is set if saveUnrepairable has work to do.
+	unrepairableChanged bool
 	// freed is the index of the last entry that may have freed disk space.
 	freed uint64
 	// producerEntries counts the producers of all partitions.
@@ -174,6 +180,7 @@ func (s *partitions) updatePlace(p *hostedPartition) {
 	previous, _ := s.directory.Get(p.id)
 	current := &Place{
 		Log: p.log, Traffic: previous.Traffic, Passage: p.migration, Home: p.home, base: p.base, sealing: p.sealing,
+		Unrepairable: p.onlyUnrepairable,
 	}
 	s.directory = s.directory.Set(p.id, current)
 	if p.migration.Stage == Open && !p.sealing {
@@ -227,7 +234,8 @@ func (s *partitions) change(p *hostedPartition) {
 
 // updateIncomplete updates p.incomplete and the count of incomplete partitions. It reports whether they changed.
 func (s *partitions) updateIncomplete(p *hostedPartition) bool {
-	missing := !p.dropped && !p.migration.incoming() && !p.log.Whole()
+	s.updateUnrepairable(p)
+	missing := !p.dropped && !p.migration.incoming() && p.awaitsRepair()
 	if missing == p.incomplete {
 		return false
 	}

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"millrace/node/holes"
 	"millrace/node/host"
 	"millrace/partition"
 )
@@ -15,9 +16,9 @@ func (r *replica) countHoles() {
 	}
 }
 
-// noteHoles rechecks whether a partition is complete. It informs the leader if that changes this replica's
-// completeness, and requests a repair if records are missing.
-func (r *replica) noteHoles(p *hostedPartition) {
+// recheckComplete rechecks whether a partition is complete, and informs the leader if that changes this replica's
+// completeness.
+func (r *replica) recheckComplete(p *hostedPartition) {
 	previous := r.partitions.incomplete
 	if r.partitions.updateIncomplete(p) {
 		r.reportCompleteness(previous)
@@ -25,6 +26,11 @@ func (r *replica) noteHoles(p *hostedPartition) {
 			r.wake(nil) // ISR updates and leadership transfer need ticks
 		}
 	}
+}
+
+// noteHoles calls recheckComplete, and requests a repair if records are missing.
+func (r *replica) noteHoles(p *hostedPartition) {
+	r.recheckComplete(p)
 	if !p.dropped && !p.log.Whole() && r.o.Fill != nil {
 		r.o.Fill(r.Shard, p.id)
 	}
@@ -47,6 +53,8 @@ type Lack struct {
 	Whole   bool
 	Wanted  []partition.OffsetRange
 	Damaged []*partition.Damage
+	// Unrepairable is the last argument of Shard.SetUnrepairable.
+	Unrepairable holes.Set
 	// FirstEnd is the log end when the partition was added to this replica, or when the node started.
 	FirstEnd int64
 }
@@ -68,14 +76,15 @@ func (s *Shard) Lacks(id partition.ID) (*host.Future[Lack], bool) {
 		r.noteComplete(p)
 		return Lack{
 			Log: p.log, Whole: p.log.Whole(), Wanted: p.log.Wanted(), Damaged: p.log.Damaged(), FirstEnd: p.firstEnd,
+			Unrepairable: p.unrepairable,
 		}
 	})
 }
 
 // noteComplete records that an incomplete partition has become complete, if it has. It never requests a repair.
 func (r *replica) noteComplete(p *hostedPartition) {
-	if p.incomplete && p.log.Whole() {
-		r.noteHoles(p)
+	if len(p.unrepairable) > 0 || (p.incomplete && p.log.Whole()) {
+		r.recheckComplete(p)
 	}
 }
 

@@ -261,6 +261,8 @@ func (r *replica) turn() {
 			r.updateISR()
 		}
 	}
+	r.clearDroppedTail()
+	r.saveUnrepairable()
 	r.assertInvariants()
 }
 

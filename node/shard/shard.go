@@ -277,6 +277,8 @@ type Place struct {
 	Passage
 	// Home is the number of the move that brought the partition into this shard, or 0 if it was created in it.
 	Home uint64
+	// Unrepairable is set if the log has holes, and every other replica has reported all of them too.
+	Unrepairable bool
 	// base is the epoch base: leader epoch = base + term.
 	base int32
 	// sealing is set if this replica leads and has proposed the seal.
@@ -417,7 +419,7 @@ func (s *Shard) Lookup(p partition.ID) (*Place, int32, wire.ErrorCode) {
 	if !found.Lives() {
 		return nil, 0, wire.ErrNotLeaderOrFollower
 	}
-	if len(s.members) > 1 && !found.Log.Whole() {
+	if len(s.members) > 1 && !found.Complete() {
 		return nil, 0, wire.ErrLeaderNotAvailable
 	}
 	return found, found.LeaderEpoch(status.Term), wire.ErrNone

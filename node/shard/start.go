@@ -78,6 +78,9 @@ func Start(h host.Host, w *wal.Log, o Options, recovered wal.RecoveredShard, m M
 	}
 	r.startedFenced = r.record.fence != 0
 	r.pipeline.window = r.window
+	if r.pair.DroppedTail {
+		r.publishProgress()
+	}
 	node, err := raft.NewRawNode(&raft.Config{
 		ID: o.Replica, ElectionTick: electionTicks, HeartbeatTick: heartbeatTicks,
 		Storage: r.window, Applied: r.applied, AsyncStorageWrites: true,
@@ -191,6 +194,10 @@ func (r *replica) recover(recovered wal.RecoveredShard) (bool, error) {
 	if err := r.partitions.open(recovered.State); err != nil {
 		return false, err
 	}
+	if err := r.partitions.openUnrepairable(recovered.State); err != nil {
+		return false, err
+	}
+	r.pair.DroppedTail = findState(recovered.State, wal.DroppedTailKey) != nil
 	r.publishQueues()
 	r.publishPlaces()
 	return false, nil

@@ -30,6 +30,8 @@ type PairOptions struct {
 	// Grant returns the grant in the local image, and whether the other replica's broker is fit to share commits again.
 	// It must not block. The node calls Shard.GrantChanged after either has changed.
 	Grant func(shard uint64) (g catalog.Grant, peerFit bool)
+	// Disks compares the local disk with that of a broker. It must not block.
+	Disks func(node int32) PairDisks
 	// Incarnation identifies this process in claims.
 	Incarnation catalog.ID
 	// Silence is for how long the peer must not respond until it counts as absent. SilenceAtStart replaces it until the
@@ -44,13 +46,15 @@ type PairStatus struct {
 	// Alone is set while this replica commits without the other. Releasing is set once it has stopped that for a release,
 	// and Releasable when both replicas have all committed records.
 	Alone, Releasing, Releasable bool
-	// PeerAbsent is set if the other replica has not responded for PairOptions.Silence.
+	// PeerAbsent is set if the other replica has not responded, or has made no progress, for PairOptions.Silence.
 	PeerAbsent bool
-	// Complete is set if no local partition lacks records.
+	// Complete is set if no local partition lacks records that the other replica may have.
 	Complete bool
+	// DroppedTail is set while this replica may lack entries that it has acknowledged: see takeover_tail.go.
+	DroppedTail bool
 }
 
-// pair is a replica's state in the protocol. None of it is durable.
+// pair is a replica's state in the protocol. Only DroppedTail is durable.
 type pair struct {
 	PairStatus
 	// spent is set once a release has begun in this epoch. The release may commit at any later time.
@@ -61,6 +65,10 @@ type pair struct {
 	barrier uint64
 	// silence counts the node's ticks since the peer's last message. Unlike time, they stop in a pause of this process.
 	silence int
+	stall   stall
+	peerLog peerLog
+	// clearingTail is set once the deletion of the mark of a dropped tail is submitted.
+	clearingTail bool
 	// inSyncSince is since when a release has waited for the peer's lag, or 0.
 	inSyncSince host.Instant
 	releasedAt  host.Instant
@@ -81,6 +89,7 @@ func (grantEvent) handle(r *replica) {
 func (r *replica) tickPair() {
 	if r.o.Pair != nil && !r.quiesced {
 		r.pair.silence++
+		r.measureStall()
 		r.followGrant()
 	}
 }
@@ -93,7 +102,7 @@ func (r *replica) followGrant() {
 	p, before := &r.pair, r.pair.PairStatus
 	g, peerFit := r.o.Pair.Grant(r.id)
 	if g.Epoch != p.Epoch {
-		p.Epoch, p.spent = g.Epoch, false
+		p.Epoch, p.spent, p.stall = g.Epoch, false, stall{}
 		p.endRelease()
 	}
 	holds := g.Holder == r.o.Replica
@@ -103,8 +112,9 @@ func (r *replica) followGrant() {
 	r.updateISR()
 	p.Complete, p.PeerAbsent = r.partitions.incomplete == 0, r.peerAbsent()
 	owesRelease := holds || g.Holder == catalog.UnknownHolder
+	peerReady := peerFit && r.tracker.peers[0].keepsUp && !p.PeerAbsent
 	// The holder's own holes do not matter: the peer can be complete only if it has those records.
-	if owesRelease && peerFit && r.serving && r.tracker.peers[0].keepsUp && (holds || p.Complete) {
+	if owesRelease && peerReady && r.serving && (holds || p.Complete) {
 		r.beginRelease()
 	} else {
 		p.endRelease()
@@ -115,18 +125,6 @@ func (r *replica) followGrant() {
 	if p.PairStatus != before {
 		r.publishStatus()
 	}
-}
-
-func (r *replica) peerAbsent() bool {
-	limit := r.o.Pair.Silence
-	if r.uncompared {
-		limit = r.o.Pair.SilenceAtStart
-	}
-	if !r.tracker.peers[0].suspected {
-		// Without a leader, a working peer sends only one message in each election timeout.
-		limit = max(limit, time.Duration(3*electionTicks*r.stretch())*TickEvery)
-	}
-	return time.Duration(r.pair.silence)*TickEvery >= limit
 }
 
 // setAlone makes this replica Raft's only voter, or restores both. No entry records that: checkpoints and snapshots always
@@ -161,13 +159,14 @@ func (r *replica) setAlone(alone bool) {
 // beginRelease restores both voters once the peer is close, and proposes the entry that it must acknowledge.
 func (r *replica) beginRelease() {
 	p, now := &r.pair, r.host.Clock.Now()
-	if p.inSyncSince == 0 {
+	slow := p.Alone && r.pairDisks().peerUnfit()
+	if p.inSyncSince == 0 || slow {
 		p.inSyncSince = now
 	}
 	waited := now.Sub(p.inSyncSince)
 	lags := now.Sub(r.tracker.peers[0].caughtUp) > releaseLag+waited/releaseLagDivisor
 	flapping := p.flaps >= maxFlaps && waited < flapDelay
-	if p.Releasing || lags || flapping {
+	if p.Releasing || lags || flapping || slow {
 		return
 	}
 	p.spent = true

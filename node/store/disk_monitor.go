@@ -32,6 +32,8 @@ type DiskState struct {
 	OldestWrite, OldestRead, OldestOther time.Duration
 	// usageHangs is set while a query of the free space is pending. peersSlow is shard.Options.PeersSlow.
 	usageHangs, peersSlow bool
+	// latency is what the peers compare their disks with.
+	latency time.Duration
 	// data and wal describe each volume.
 	data, wal VolumeActivity
 }
@@ -249,6 +251,9 @@ func (m *diskMonitor) judge(sample *diskSample, peers peerDisks, interval time.D
 		usageHangs:  age(diskwatch.Usage) > 0,
 		peersSlow:   peers.load.latency >= longOperation || peers.load.saturated(),
 	}
+	_, measured := m.measured.estimates()
+	// A pending read counts, so that a peer does not take this disk for fast while the reads of both hang.
+	state.latency = max(measured, state.OldestRead)
 	latency, _ := m.latencies.estimates()
 	slow := peers.known && diskLoad{latency, m.rate}.slowerThan(peers.load)
 	inherited := m.readers.update(sample.Reading, interval, slow && peers.recovered && !m.demotion.active())
@@ -295,9 +300,7 @@ func (m *diskMonitor) report(state *DiskState, comparing bool, now host.Instant)
 		return
 	}
 	m.reported = now
-	_, latency := m.measured.estimates()
-	// A pending read counts, so that a peer does not take this disk for fast while the reads of both hang.
-	load := diskLoad{max(latency, state.OldestRead), m.rate}
+	load := diskLoad{state.latency, m.rate}
 	message := encodeDiskReport(diskReport{state.DiskCondition, load, comparing, s.Catalog().Index})
 	for node, p := range s.cluster.view.Load().alive.All {
 		if p.linked {

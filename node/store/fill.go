@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"millrace/node/holes"
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/node/ordered"
@@ -73,6 +74,8 @@ type fillJob struct {
 	// suspend is positive if the attempt must return after its current piece.
 	suspend  *host.Counter
 	progress *host.Snapshot[fillProgress]
+	// report is what the last failed attempt has left missing.
+	report *host.Snapshot[holes.Report]
 
 	// The remaining fields belong to the attempt while one is running.
 	fillProgress
@@ -96,13 +99,13 @@ type fillJob struct {
 	salvaged map[[2]int64]bool
 	// salvageIncomplete is set if a corrupt file could not be read to its end, so that it may hold more valid batches.
 	salvageIncomplete bool
-	// stallLogged is set once the failure of this repair has been logged.
-	stallLogged bool
+	// stallLogged is set once the failure of this repair has been logged, and lossLogged if that was errUnrepairable.
+	stallLogged, lossLogged bool
 }
 
 // attempt tries to repair one partition, and sets when and in which pool the next attempt runs.
 func (f *filler) attempt(j *fillJob) fillOutcome {
-	l, ok := f.askMissing(j)
+	l, ok := f.askMissing(j.fillRequest)
 	if !ok || l.Log == nil || l.Whole {
 		// A complete partition can still list corrupt files, if the log start has passed them.
 		l.Release()
@@ -133,8 +136,8 @@ func (f *filler) attempt(j *fillJob) fillOutcome {
 			j.due = j.due.Add(coalesceInterval)
 		}
 		return fillAwaitsCheckpoint
-	case !j.stallLogged:
-		j.stallLogged = true
+	case !j.stallLogged || errors.Is(err, errUnrepairable) != j.lossLogged:
+		j.stallLogged, j.lossLogged = true, errors.Is(err, errUnrepairable)
 		f.logStalled(j, l, err)
 	}
 	j.due = now.Add(j.delay)
@@ -150,17 +153,29 @@ func (f *filler) repair(j *fillJob, l shard.Lack) error {
 	}
 	err := f.salvage(j, l)
 	if len(l.Damaged) > 0 {
-		l, _ = f.askMissing(j) // if the partition is gone, the next attempt ends the job
+		l, _ = f.askMissing(j.fillRequest) // if the partition is gone, the next attempt ends the job
 		l.Release()
 	}
-	holes := l.Wanted
-	if c := j.copying; c != nil && (c.log != l.Log || len(holes) == 0 || !c.continues(holes[0])) {
+	wanted := holes.Set(l.Wanted).Without(l.Unrepairable)
+	if c := j.copying; c != nil && (c.log != l.Log || len(wanted) == 0 || !c.continues(wanted[0])) {
 		j.abandonCopy()
 	}
-	for ; len(holes) > 0 && err == nil; holes = holes[1:] {
-		err = f.pullHole(j, l.Log, holes[0])
+	for ; len(wanted) > 0 && err == nil; wanted = wanted[1:] {
+		err = f.pullHole(j, l.Log, wanted[0])
 	}
-	if err != nil && !interrupted(err) && !f.set.stopped() && f.mayDiscard(j) {
+	if err == nil && len(l.Unrepairable.Intersect(l.Wanted)) > 0 {
+		err = errUnrepairable
+	}
+	if err == nil || interrupted(err) || f.set.stopped() {
+		return err
+	}
+	log := l.Log
+	l, _ = f.askMissing(j.fillRequest) // this attempt may have fetched some of the records
+	l.Release()
+	if l.Log != log || slices.ContainsFunc(l.Damaged, j.needsSalvage) {
+		return err
+	}
+	if verdict := f.compareHoles(j, l); f.mayDiscard(j, verdict) {
 		j.abandonCopy()
 		err = f.discardMissing(j, l)
 	}
@@ -173,8 +188,8 @@ func interrupted(err error) bool {
 	return slices.ContainsFunc([]error{errNearlyFull, errSuspended, errNotRolled, errNotCheckpointed}, is)
 }
 
-// askMissing returns the holes and corrupt files of the job's partition, or false if the shard has stopped.
-func (f *filler) askMissing(j *fillJob) (shard.Lack, bool) {
+// askMissing returns the holes and corrupt files of a partition, or false if the shard has stopped.
+func (f *filler) askMissing(j fillRequest) (shard.Lack, bool) {
 	response, ok := j.shard.Lacks(j.id)
 	if !ok {
 		return shard.Lack{}, false
@@ -188,7 +203,11 @@ func (f *filler) logStalled(j *fillJob, l shard.Lack, err error) {
 	if l.Log.View().Dropped || (!owned && len(f.sources(j)) == 0) {
 		return // the move into this shard was cancelled or redirected
 	}
-	if !owned || len(j.shard.Members()) > 1 || errors.Is(err, errNearlyFull) {
+	repairable := len(j.shard.Members()) > 1
+	if errors.Is(err, errUnrepairable) {
+		repairable, l.Wanted = false, l.Unrepairable
+	}
+	if !owned || repairable || errors.Is(err, errNearlyFull) {
 		f.set.host.Log.Warn("partition is missing records and cannot be repaired yet; retrying",
 			"partition", j.id, "missing", l.Wanted, "reason", err)
 		return
@@ -203,6 +222,10 @@ func (f *filler) logStalled(j *fillJob, l shard.Lack, err error) {
 		"restore the segment file from a backup and restart, "+
 		"or discard them by deleting the records up to the end of the gap (kafka-delete-records)",
 		"partition", j.id, "missing", l.Wanted)
+}
+
+func (j *fillJob) needsSalvage(d *partition.Damage) bool {
+	return !j.salvaged[[2]int64{d.Info().Base, d.Info().Generation}]
 }
 
 // salvage copies the valid batches of corrupt files into new files. Each file is tried once, unless the disk fills up.

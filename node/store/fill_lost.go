@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"millrace/node/catalog"
+	"millrace/node/holes"
 	"millrace/node/level"
 	"millrace/node/shard"
 	"millrace/partition"
@@ -16,8 +17,8 @@ const discardAfter = 6 * time.Second
 
 // mayDiscard reports whether a stalled repair may give up its missing records. A failed repair alone never permits that,
 // because a replica that has them may only be unreachable.
-func (f *filler) mayDiscard(j *fillJob) bool {
-	if f.mayDiscardInternal(j) {
+func (f *filler) mayDiscard(j *fillJob, verdict holes.Verdict) bool {
+	if verdict.Discardable && f.mayDiscardInternal(j) {
 		return true
 	}
 	return j.delay > discardAfter && f.set.lossAccepted(j.shard, j.id)
@@ -48,11 +49,9 @@ func (f *filler) internalTopic(j *fillJob) string {
 	return ""
 }
 
-// mayDiscardInternal reports whether missing records of an internal topic may be discarded: the operator set
-// Options.PastDamage, all valid batches were salvaged, and there is no other replica.
+// mayDiscardInternal reports whether Options.PastDamage permits discarding records of the job that no replica has.
 func (f *filler) mayDiscardInternal(j *fillJob) bool {
-	permitted := f.set.o.PastDamage && !j.salvageIncomplete && f.internalTopic(j) != ""
-	return permitted && f.shardOwns(j) && len(j.shard.Members()) == 1 && len(f.sources(j)) == 0
+	return f.set.o.PastDamage && f.internalTopic(j) != "" && f.shardOwns(j)
 }
 
 // discardMissing closes the holes of a partition with empty ranges, which readers skip like compacted ones.
@@ -86,13 +85,13 @@ func (f *filler) discardMissing(j *fillJob, l shard.Lack) error {
 
 // recordGaps records the offsets that an accepted loss gives up. The partition's history still covers them, so a broker
 // that returns with their records could not tell otherwise that it has the only copy.
-func (f *filler) recordGaps(j *fillJob, holes []partition.OffsetRange) error {
+func (f *filler) recordGaps(j *fillJob, missing []partition.OffsetRange) error {
 	image := f.set.Catalog()
 	if image.Level() < level.Six || image.Fence(j.shard.ID()) == nil {
 		return nil
 	}
 	var gaps []catalog.Gap
-	for _, hole := range holes {
+	for _, hole := range missing {
 		gaps = append(gaps, catalog.Gap(hole))
 	}
 	r := f.set.Change(image.RecordGaps(catalogID(j.id), gaps), f.set.host.Clock.Now().Add(proposalTimeout))

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"millrace/node/holes"
 	"millrace/node/host"
 	"millrace/node/ordered"
 	"millrace/node/shard"
@@ -77,6 +78,7 @@ func (f *filler) newJob(o fillRequest) *fillJob {
 	return &fillJob{
 		fillRequest: o, salvaged: map[[2]int64]bool{},
 		suspend: host.NewCounter(t), progress: host.NewSnapshot(t, &fillProgress{}),
+		report: host.NewSnapshot(t, &holes.Report{}),
 	}
 }
 

@@ -18,6 +18,7 @@ const (
 	callSuspect  = callFill + 2 // reports that a range was corrupt, so that its file is verified
 	callSettled  = callFill + 3 // asks how far a partition is compacted
 	callSegments = callFill + 4 // replaces callFiles since level 2; the response uses tagged sections
+	callHoles    = callFill + 5 // since level 11: asks for a holes.Report
 
 	fillVersion = 1 // version 0 could not describe segments with offset gaps
 	// maxRangeBytes limits the bytes that one call returns, unless a single batch is larger.
@@ -66,7 +67,7 @@ func decodeSegmentRequest(b []byte) (segmentRequest, error) {
 }
 
 // serveFill serves a peer's repair or compaction call. It runs outside the shard's task, and so reads only published
-// state.
+// state, or asks that task.
 func (h handler) serveFill(kind uint8, request []byte) ([]host.Part, func(), error) {
 	s := h.set
 	w, err := decodeSegmentRequest(request)
@@ -98,6 +99,8 @@ func (h handler) serveFill(kind uint8, request []byte) ([]host.Part, func(), err
 	case callSuspect:
 		s.scrubber.suspect(w.id, w.base, w.generation)
 		return fillResponse(fillOK), nil, nil
+	case callHoles:
+		return s.filler.serveHoles(shard, w.id), nil, nil
 	case callSettled:
 		return s.cleaner.serveSettled(log), nil, nil
 	}

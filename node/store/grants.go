@@ -26,8 +26,8 @@ func (s *Set) pairOptions(id uint64, members []shard.Member) *shard.PairOptions 
 		return nil
 	}
 	return &shard.PairOptions{
-		Incarnation: s.identity.Incarnation,
-		Silence:     max(minTakeoverDelay, s.o.TakeoverDelay), SilenceAtStart: max(minTakeoverDelay, s.o.SessionTimeout),
+		Incarnation: s.identity.Incarnation, Disks: s.pairDisks,
+		Silence: max(minTakeoverDelay, s.o.TakeoverDelay), SilenceAtStart: max(minTakeoverDelay, s.o.SessionTimeout),
 		Grant: func(id uint64) (catalog.Grant, bool) {
 			p, _ := s.pairOf(s.metadata.published.Peek(), id)
 			return p.grant, p.peerFit
@@ -35,10 +35,23 @@ func (s *Set) pairOptions(id uint64, members []shard.Member) *shard.PairOptions 
 	}
 }
 
+// pairDisks implements shard.PairOptions.Disks.
+func (s *Set) pairDisks(node int32) shard.PairDisks {
+	d := shard.PairDisks{Own: s.Disk().latency}
+	if s.cluster == nil {
+		return d
+	}
+	if r, ok := s.cluster.disks.Peek().Get(ordered.Int(node)); ok {
+		d.Known, d.Peer = s.host.Clock.Now().Sub(r.at) <= maxReportAge, r.load.latency
+	}
+	return d
+}
+
 // pairView is what the catalog and the peer's announcements say about a local shard with two replicas.
 type pairView struct {
-	grant catalog.Grant
-	own   uint64
+	grant    catalog.Grant
+	own      uint64
+	peerNode int32
 	// peerYields is set if the other replica's broker is reachable, but is shutting down or has less disk space than
 	// produce requests need. peerFit is set if it is reachable, registered and neither.
 	peerYields, peerFit bool
@@ -62,6 +75,7 @@ func (s *Set) pairOf(image *catalog.Image, id uint64) (pairView, bool) {
 	p.peerYields = stopping || (state.full && s.space.current.Peek().Produce)
 	// A broker that has not registered since a recovery might still receive a grant that the recovery has lost.
 	p.peerFit = reachable && !p.peerYields && !absentSinceRecovery(image, peer.Node)
+	p.peerNode = peer.Node
 	p.peerLost = declaredLost(image, peer.Directory)
 	return p, p.own != 0
 }
@@ -80,12 +94,33 @@ func (s *Set) eachPair(image *catalog.Image, visit func(*shard.Shard, pairView))
 
 // wantsClaim reports whether a replica should ask to continue alone.
 func wantsClaim(p pairView, status *shard.Status) bool {
-	able := p.grant.Eligible(p.own) && status.Pair.Complete && !status.Retired()
-	if !able || status.Pair.Alone || status.Pair.Releasing {
+	switch {
+	case !p.grant.Eligible(p.own), status.Retired(), status.Pair.Alone, status.Pair.Releasing:
+		return false
+	case p.grant.Holder == p.own:
+		return true // after its restart or a failed release; whatever it lacks, the other replica may not lead
+	case !status.Pair.Complete, awaitsPeer(p, status):
 		return false
 	}
-	// A holder claims again after its restart or a failed release. A peer that yields first transfers its leadership.
-	return p.grant.Holder == p.own || status.Pair.PeerAbsent || p.peerLost || (p.peerYields && status.Serving)
+	// A peer that yields first transfers its leadership.
+	return status.Pair.PeerAbsent || p.peerLost || (p.peerYields && status.Serving)
+}
+
+// awaitsPeer reports whether an eligible replica needs the other, because it has dropped the tail of its WAL. Declaring
+// the other's directory lost gives up what only that one had.
+func awaitsPeer(p pairView, status *shard.Status) bool {
+	return status.Pair.DroppedTail && p.grant.Holder == 0 && !p.peerLost
+}
+
+// AwaitedPeers maps the local shards that have no leader because of a dropped tail to the broker that they wait for.
+func (s *Set) AwaitedPeers(image *catalog.Image) map[uint64]int32 {
+	awaited := map[uint64]int32{}
+	s.eachPair(image, func(local *shard.Shard, p pairView) {
+		if status := local.Status(); awaitsPeer(p, status) && status.Leader == 0 && !status.Retired() {
+			awaited[local.ID()] = p.peerNode
+		}
+	})
+	return awaited
 }
 
 // followGrants is the task that tells the local shards of two replicas about their grants, and claims and releases them.

@@ -8,6 +8,7 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/node/zones"
@@ -168,6 +169,9 @@ func (s *Set) openWAL() ([]wal.RecoveredShard, error) {
 	o, err := fitLog(s.host, s.o.WAL)
 	if err != nil {
 		return nil, err
+	}
+	if s.identity.Level >= level.Eleven {
+		o.MarksDroppedTail = shard.IsPair
 	}
 	o.MaxInFlight = s.o.walMaxInFlight(s.identity.Level)
 	recovered, err := s.pair.openLog(&s.identity, o)

@@ -138,7 +138,7 @@ func (s *Set) lacks(image *catalog.Image, own *catalog.Broker, id catalog.Partit
 		return true
 	}
 	place, ok := local.Held(partition.ID{Topic: id.Topic, Index: id.Index})
-	return !ok || place.Comes() || !place.Log.Whole()
+	return !ok || place.Comes() || !place.Complete()
 }
 
 // Refilling reports whether a partition is moving because a broker has lost its disk. The ISR of the new shard can list

@@ -181,7 +181,7 @@ func (s *Set) incompleteShards(image *catalog.Image) map[uint64]bool {
 				continue
 			}
 			place, held := local.Held(partition.ID{Topic: t.ID, Index: int32(i)})
-			if !held || place.Comes() || !place.Log.Whole() {
+			if !held || place.Comes() || !place.Complete() {
 				incomplete[p.Shard] = true
 			}
 		}

@@ -36,6 +36,7 @@ func (s *Service) ownProblems(image *catalog.Image) (all []Problem) {
 		all = append(all, health.ReplacementWaiting.Because(health.OnBroker(w.Node), message, w.Reason))
 	}
 	all = append(all, s.lostPartitions(image)...)
+	all = append(all, s.droppedTails(image)...)
 	all = append(all, s.divergedReplicas()...)
 	all = append(all, s.refusedRecoveries()...)
 	all = append(all, s.corruptRecords(image)...)
@@ -113,19 +114,22 @@ func fullDisk(image *catalog.Image, id int32) Problem {
 	return health.DiskFull.Problem(health.OnBroker(id), message)
 }
 
-// corruptRecords returns a problem for each topic whose only replicas here lack records. Other replicas repair themselves, and
-// so does the target of a reassignment.
+// corruptRecords returns a problem for each topic whose leaders here lack records that no other replica has. The only
+// replica of a reassignment's target repairs itself.
 func (s *Service) corruptRecords(image *catalog.Image) (all []Problem) {
 	id := s.broker.Config.NodeID
 	for _, t := range image.Topics.All {
 		var found []Problem
 		for i, p := range t.Partitions {
-			if shard, ok := image.Shard(p.Shard); !ok || len(shard.Members) != 1 {
+			if !slices.Contains(p.Replicas, id) {
 				continue
 			}
 			_, moving := image.Moves.Get(catalog.PartitionID{Topic: t.ID, Index: int32(i)})
 			at, code := s.broker.Store.Lookup(t.ID, int32(i))
-			if moving || code != wire.ErrNone || at.Log.View().Whole {
+			if code != wire.ErrNone || at.Log.View().Whole || at.Shard.CanRepair(at.ID) {
+				continue
+			}
+			if moving && len(at.Shard.Members()) == 1 {
 				continue
 			}
 			message := fmt.Sprintf("records of %s on broker %d are corrupt or missing", t.Name, id)

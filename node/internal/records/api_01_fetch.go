@@ -416,7 +416,7 @@ func (f *fetchRun) fetchError(item *fetchItem, err error) wire.ErrorCode {
 	switch {
 	case errors.Is(err, partition.ErrOffsetOutOfRange):
 		return wire.ErrOffsetOutOfRange
-	case errors.Is(err, partition.ErrMissing) && len(item.at.Shard.Members()) == 1: // no other replica can repair it
+	case errors.Is(err, partition.ErrMissing) && !item.at.Shard.CanRepair(item.at.ID):
 		return wire.ErrKafkaStorageError
 	case errors.Is(err, partition.ErrMissing) && version >= 11: // repair is in progress
 		return wire.ErrOffsetNotAvailable

@@ -102,7 +102,7 @@ func (f *fetch) readFailed(item *fetchItem, offset int64, err error) {
 	case item.bytes > 0 || errors.Is(err, partition.ErrOffsetOutOfRange): // the log start has moved: the next round begins there
 	case errors.Is(err, partition.ErrDropped):
 		item.code = wire.ErrNotLeaderOrFollower
-	case errors.Is(err, partition.ErrMissing) && len(item.queue.at.Shard.Members()) > 1:
+	case errors.Is(err, partition.ErrMissing) && item.queue.at.Shard.CanRepair(item.queue.at.ID):
 		item.unreadable = true
 	default:
 		item.code = wire.ErrKafkaStorageError
