@@ -10,22 +10,22 @@ import (
 	"os"
 	"path/filepath"
 
+	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/host/machine"
-	"millrace/node/store"
 )
 
 // Recorded returns where a data directory last had its WAL. It is the zero value if the directory does not exist.
-func Recorded(dataDir string) (store.WALPlace, error) {
+func Recorded(dataDir string) (datadir.WALPlace, error) {
 	if _, err := os.Stat(dataDir); errors.Is(err, fs.ErrNotExist) {
-		return store.WALPlace{}, nil
+		return datadir.WALPlace{}, nil
 	}
 	h, release, err := machine.New(machine.Options{Dir: dataDir, ReadOnly: true})
 	if err != nil {
-		return store.WALPlace{}, err
+		return datadir.WALPlace{}, err
 	}
 	defer release()
-	return store.ReadWALPlace(h.Disk)
+	return datadir.ReadWALPlace(h.Disk)
 }
 
 // Path returns the directory that a value of wal.dir stands for.
@@ -62,7 +62,7 @@ func RefuseCopy(dataDir, walDir string) error {
 	}
 	return fmt.Errorf("%w: %s is a copy of %s, whose WAL is in %s, and the original could not start again once the copy had used it: "+
 		"copy the WAL too and give its path with --wal-dir, or rename the original if the copy replaces it",
-		store.ErrWALForeign, dataDir, place.DataDir, shared)
+		datadir.ErrWALForeign, dataDir, place.DataDir, shared)
 }
 
 // RefuseOtherDataDir returns an error if walDir, which need not exist, lies in a data directory other than dataDir. That
@@ -80,7 +80,7 @@ func RefuseOtherDataDir(dataDir, walDir string) error {
 		for ; dir != filepath.Dir(dir) && !machine.SameDirectory(dir, dataDir); dir = filepath.Dir(dir) {
 			if isDataDir(dir) {
 				return fmt.Errorf("%w: %s is in %s, the data directory of another broker: choose a directory outside it",
-					store.ErrWALForeign, walDir, dir)
+					datadir.ErrWALForeign, walDir, dir)
 			}
 		}
 	}

@@ -43,7 +43,7 @@ func (i *Image) Relisted(shard uint64) bool { return i.HasDocument(relistedKey(s
 // Adoptable reports whether a replica that was opened by the given reassignment is newer than the partition's owner.
 func (i *Image) Adoptable(n Numbered) bool {
 	_, p, exists := i.Partition(n.ID)
-	if !exists || i.Generation <= 1 {
+	if !exists || !i.WasRecovered() {
 		return false
 	}
 	return p.Unborn || (n.Number > p.Moved && i.MayHaveLostMove(n.Number))

@@ -33,7 +33,7 @@ func (i *Image) UsesGrant(s *Shard) bool {
 // grant.
 func (s *Shard) Suffice(members []Member) bool {
 	holds := func(m Member) bool { return m.Replica == s.Grant.Holder }
-	return len(members) > len(s.Members)/2 || (s.Grant.Holder != 0 && slices.ContainsFunc(members, holds))
+	return s.IsMajority(members) || (s.Grant.Holder != 0 && slices.ContainsFunc(members, holds))
 }
 
 // AwaitsHolder reports whether a shard cannot work until a broker returns, although a new one on the same brokers could.

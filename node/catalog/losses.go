@@ -140,7 +140,7 @@ func (i *Image) recordPurge(topic ID) {
 			i.Documents = i.Documents.Delete(key)
 		}
 	}
-	if i.Generation <= 1 {
+	if !i.WasRecovered() {
 		return
 	}
 	count := 0

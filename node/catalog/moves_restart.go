@@ -53,7 +53,7 @@ func (i *Image) restartMovesToLostDisks() {
 			b, registered := i.Broker(member.Node)
 			return registered && b.Directory != member.Directory
 		})
-		return len(intact) <= len(to.Members)/2
+		return !to.IsMajority(intact)
 	})
 }
 

@@ -182,13 +182,7 @@ func (p *placer) put(t *Topic, replicas []int32) uint64 {
 }
 
 // nodes are the nodes of the members, in order.
-func (s *Shard) nodes() []int32 {
-	nodes := make([]int32, len(s.Members))
-	for i, m := range s.Members {
-		nodes[i] = m.Node
-	}
-	return nodes
-}
+func (s *Shard) nodes() []int32 { return NodesOf(s.Members) }
 
 // createShard makes an empty shard, with new replica numbers. Members are in order of node ids: they are a set.
 func (i *Image) createShard(preferred int32, nodes []int32, route Route) *Shard {

@@ -13,6 +13,9 @@ import (
 // cluster.
 const Recovered = 1
 
+// WasRecovered reports whether the catalog was ever rebuilt from one replica, so that it may lack committed changes.
+func (i *Image) WasRecovered() bool { return i.Generation > 1 }
+
 // Doubt marks the partitions of a rebuilt catalog; see Recovered. Deleted topics stop expiring, because a lost change may have
 // restored them.
 func Doubt(i *Image) *Image {
@@ -60,7 +63,7 @@ func RecordLostMoves(i *Image, known uint64) {
 // lostMoves returns the numbers of the reassignments that recoveries may have lost. After a recovery that has left no
 // record, as in 0.4.0, those are all.
 func (i *Image) lostMoves() (ranges []moveRange) {
-	if i.Generation <= 1 {
+	if !i.WasRecovered() {
 		return nil
 	}
 	i.Document(lostMovesKey, &ranges)

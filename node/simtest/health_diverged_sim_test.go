@@ -6,7 +6,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/host"
-	"millrace/node/store"
+	"millrace/node/offline"
 	"millrace/sim"
 	"millrace/wal"
 )
@@ -32,11 +32,11 @@ func returnToStaggeredSnapshots(x *configWorld) func() {
 	x.await("the broker has started", func() bool { return !x.refuses(2) })
 	return func() {
 		newest.Crash(sim.Kill)
-		var found store.OfflineDiverged
+		var found offline.Diverged
 		var err error
 		done := false
 		newest.Boot(func(h host.Host) {
-			found, err = store.DiscardDiverged(h, wal.Options{FirstFileSize: x.config.WALFirstBytes, FileSize: x.config.WALFileBytes}, true)
+			found, err = offline.DiscardDiverged(h, wal.Options{FirstFileSize: x.config.WALFirstBytes, FileSize: x.config.WALFileBytes}, true)
 			done = true
 		})
 		x.await("the replicas are discarded", func() bool { return done })
@@ -57,7 +57,7 @@ func recoverBesideQuorum(x *configWorld) func() {
 	var err error
 	done := false
 	n.Boot(func(h host.Host) {
-		_, err = store.RecoverCatalog(h, wal.Options{FirstFileSize: x.config.WALFirstBytes, FileSize: x.config.WALFileBytes}, true)
+		_, err = offline.RecoverCatalog(h, wal.Options{FirstFileSize: x.config.WALFirstBytes, FileSize: x.config.WALFileBytes}, true)
 		done = true
 	})
 	x.await("the metadata is recovered", func() bool { return done })

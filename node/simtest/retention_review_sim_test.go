@@ -12,7 +12,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
-	"millrace/node/store"
+	"millrace/node/offline"
 	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/wal"
@@ -27,7 +27,7 @@ func (x *configWorld) recoverMetadata() {
 	done := false
 	x.brokers[0].Boot(func(h host.Host) {
 		o := wal.Options{FirstFileSize: x.config.WALFirstBytes, FileSize: x.config.WALFileBytes}
-		_, err = store.RecoverCatalog(h, o, true)
+		_, err = offline.RecoverCatalog(h, o, true)
 		done = true
 	})
 	x.await("the metadata is recovered", func() bool { return done })

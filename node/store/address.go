@@ -82,7 +82,7 @@ func registeredAddress(image *catalog.Image, node int32) string {
 // node uses, such as a proxy, so it is replaced only if it equals the peer's previous address or was already replaced.
 func (n addressMessage) handle(c *cluster) {
 	s, m := c.set, c.set.membership
-	if !c.self.Load().formed() || slices.Contains(m.peerList(), peer.Address{Node: n.node, Addr: n.address}) {
+	if !c.self.Load().Formed() || slices.Contains(m.peerList(), peer.Address{Node: n.node, Addr: n.address}) {
 		return
 	}
 	all := *m.announced.Load()
@@ -117,7 +117,7 @@ func (m *membership) withAnnounced(list []peer.Address, image *catalog.Image) []
 // sends, so that it leaves other simulated schedules unchanged.
 func (c *cluster) announceAddress() {
 	s, m := c.set, c.set.membership
-	if !c.self.Peek().formed() {
+	if !c.self.Peek().Formed() {
 		return
 	}
 	if last := m.lastAddress(s.PeekCatalog()); last != "" && last != m.address {

@@ -7,25 +7,26 @@ import (
 
 	"millrace/net/peer"
 	"millrace/node/catalog"
+	"millrace/node/datadir"
 )
 
 // admit returns the reason to reject a peer's handshake, or nil. It is a pure function.
-func admit(self *Identity, peers []int32, image *catalog.Image, hello peer.Hello) error {
+func admit(self *datadir.Identity, peers []int32, image *catalog.Image, hello peer.Hello) error {
 	registered, known := image.Broker(hello.Node)
-	member, founder := self.controller(hello.Node)
+	member, founder := self.Controller(hello.Node)
 	if i := slices.IndexFunc(image.Controllers, func(m catalog.Member) bool { return m.Node == hello.Node }); i >= 0 {
 		member, founder = image.Controllers[i], true
 	}
-	sameCluster := self.formed() && hello.Cluster == self.ClusterID
+	sameCluster := self.Formed() && hello.Cluster == self.ClusterID
 	switch {
-	case self.formed() && hello.Cluster != "" && hello.Cluster != self.ClusterID:
+	case self.Formed() && hello.Cluster != "" && hello.Cluster != self.ClusterID:
 		return fmt.Errorf("node %d belongs to cluster %s, node %d to cluster %s: %s",
 			hello.Node, hello.Cluster, self.Node, self.ClusterID, otherClusterAdvice)
-	case self.formed() && hello.Node < 0: // a guest, which may send only join requests
+	case self.Formed() && hello.Node < 0: // a guest, which may send only join requests
 		return nil
 	case !known && !founder && !slices.Contains(peers, hello.Node) && !sameCluster:
-		return fmt.Errorf("node %d is not in the peer list (%s) of node %d", hello.Node, listNodes(peers), self.Node)
-	case !self.formed():
+		return fmt.Errorf("node %d is not in the peer list (%s) of node %d", hello.Node, catalog.ListNodes(peers), self.Node)
+	case !self.Formed():
 		return nil
 	}
 	if node, gone := image.Gone.Get(hello.Directory); gone {
@@ -37,7 +38,7 @@ func admit(self *Identity, peers []int32, image *catalog.Image, hello peer.Hello
 	}
 	switch {
 	case directory == hello.Directory:
-	case hello.Cluster == "" && known && declaredLost(image, directory):
+	case hello.Cluster == "" && known && image.DeclaredLost(directory):
 		// The peer's old directory was declared lost. It restarts empty with its original peer list, and will ask to be
 		// readmitted.
 		return nil
@@ -48,7 +49,7 @@ func admit(self *Identity, peers []int32, image *catalog.Image, hello peer.Hello
 		// The local image is stale, and the missing entries may declare the peer's old directory lost.
 		return notYet(hello)
 	case !known && !founder:
-		return errors.New(notMember(hello.Node, self.ClusterID, self.nodes()))
+		return errors.New(notMember(hello.Node, self.ClusterID, self.Nodes()))
 	default:
 		return errors.New(wrongDirectory(hello.Node, self.ClusterID, directory))
 	}
@@ -59,15 +60,9 @@ func admit(self *Identity, peers []int32, image *catalog.Image, hello peer.Hello
 }
 
 // listsSelf reports whether a node's metadata has caught up with the registration of its own data directory.
-func listsSelf(image *catalog.Image, self *Identity) bool {
+func listsSelf(image *catalog.Image, self *datadir.Identity) bool {
 	b, ok := image.Broker(self.Node)
 	return ok && b.Directory == self.Directory
-}
-
-// declaredLost reports whether a data directory was declared lost, so that its broker may rejoin with a new one.
-func declaredLost(image *catalog.Image, directory catalog.ID) bool {
-	_, gone := image.Gone.Get(directory)
-	return gone
 }
 
 // notYet returns the temporary rejection of a peer that the local image may not list yet.
@@ -76,7 +71,7 @@ func notYet(hello peer.Hello) error { return peer.NotYet(fmt.Sprintf("node %d", 
 // notMember is the error text for an empty node that was started with the peers of a cluster it is not part of.
 func notMember(node int32, cluster string, nodes []int32) string {
 	return fmt.Sprintf("node %d is not a member of cluster %s (nodes %s): add it with `millrace start --join HOST:PORT`",
-		node, cluster, listNodes(nodes))
+		node, cluster, catalog.ListNodes(nodes))
 }
 
 // checkBootCount returns an error if a node runs on an old copy or a clone of its data directory.
@@ -98,6 +93,6 @@ func checkBootCount(b *catalog.Broker, hello peer.Hello) error {
 // receives the catalog, so only the rejection of its next handshake tells it to stop.
 func (c *cluster) revokeLostDirectories() {
 	if image := c.set.PeekCatalog(); image.Gone.Len() > 0 {
-		c.set.links.Revoke(func(hello peer.Hello) bool { return declaredLost(image, hello.Directory) })
+		c.set.links.Revoke(func(hello peer.Hello) bool { return image.DeclaredLost(hello.Directory) })
 	}
 }

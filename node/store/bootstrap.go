@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"millrace/net/peer"
 	"millrace/node/catalog"
+	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/level"
 )
@@ -43,8 +42,16 @@ func (o *Options) peerNodes() []int32 {
 	return nodes
 }
 
+// directory returns the options that the data directory must agree with.
+func (o *Options) directory() datadir.Options {
+	return datadir.Options{
+		DataDir: o.DataDir, Node: o.Node, ClusterID: o.ClusterID, Pinned: o.Pinned, Knows: o.Knows, Alone: o.alone(),
+		CheckPeers: func(identity *datadir.Identity) error { return checkPeers(identity, *o) },
+	}
+}
+
 // checkPeers returns an error if the configured peer list is invalid, or contradicts the data directory.
-func checkPeers(identity *Identity, o Options) error {
+func checkPeers(identity *datadir.Identity, o Options) error {
 	nodes := o.peerNodes()
 	switch n := len(nodes); {
 	case identity.Replica != 0:
@@ -52,30 +59,21 @@ func checkPeers(identity *Identity, o Options) error {
 		return nil
 	case len(o.Peers) > 0 && !slices.ContainsFunc(o.Peers, func(p peer.Address) bool { return p.Node == o.Node }):
 		return fmt.Errorf("the peer list (%s) does not include this node, %d: list all nodes of the cluster",
-			listNodes(nodes), o.Node)
+			catalog.ListNodes(nodes), o.Node)
 	case len(slices.Compact(slices.Clone(nodes))) != n:
-		return fmt.Errorf("the peer list (%s) has a node twice: node ids must be unique", listNodes(nodes))
+		return fmt.Errorf("the peer list (%s) has a node twice: node ids must be unique", catalog.ListNodes(nodes))
 	case n%2 == 0 || n > maxControllers:
 		return fmt.Errorf("%d peers: a new cluster must have 1, 3, 5 or 7 nodes", n)
-	case !identity.formed() || slices.Equal(nodes, identity.nodes()):
+	case !identity.Formed() || slices.Equal(nodes, identity.Nodes()):
 		return nil
 	case len(identity.Controllers) == 1:
 		return fmt.Errorf("%w (node %d) "+
 			"and cannot join a cluster of nodes %s: start it without peers, or use an empty directory",
-			ErrSingleNode, identity.Node, listNodes(nodes))
+			datadir.ErrSingleNode, identity.Node, catalog.ListNodes(nodes))
 	}
 	return fmt.Errorf("the cluster was formed with nodes %s, but the peer list has %s: list the same nodes; "+
 		"the peer list can change addresses, but cannot add or replace nodes",
-		listNodes(identity.nodes()), listNodes(nodes))
-}
-
-// listNodes formats node ids as "1, 2, 3".
-func listNodes(nodes []int32) string {
-	var words []string
-	for _, n := range nodes {
-		words = append(words, strconv.Itoa(int(n)))
-	}
-	return strings.Join(words, ", ")
+		catalog.ListNodes(identity.Nodes()), catalog.ListNodes(nodes))
 }
 
 // introduction is the JSON request and response with which nodes identify themselves during bootstrap.
@@ -86,8 +84,8 @@ type introduction struct {
 	// Peers are the ids in the sender's configured peer list.
 	Peers []int32 `json:"peers"`
 	// Cluster and Controllers describe the sender's cluster; they are empty if it has none.
-	Cluster     string           `json:"cluster,omitempty"`
-	Controllers []metaController `json:"controllers,omitempty"`
+	Cluster     string                   `json:"cluster,omitempty"`
+	Controllers []datadir.MetaController `json:"controllers,omitempty"`
 	// Level is the feature level of the sender's cluster or, without a cluster, the highest that the sender supports.
 	// Level 1 is omitted.
 	Level      level.Level `json:"level,omitempty"`
@@ -98,12 +96,12 @@ type introduction struct {
 
 const introductionVersion = 1
 
-func introduce(identity *Identity, o *Options, expectedBy string) []byte {
+func introduce(identity *datadir.Identity, o *Options, expectedBy string) []byte {
 	i := introduction{
 		Version: introductionVersion, Node: identity.Node, Directory: identity.Directory.String(), Peers: o.peerNodes(),
-		Cluster: identity.ClusterID, Controllers: controllersToMeta(identity.Controllers), Level: o.Knows,
+		Cluster: identity.ClusterID, Controllers: datadir.ControllersToMeta(identity.Controllers), Level: o.Knows,
 	}
-	if identity.formed() {
+	if identity.Formed() {
 		i.Level, i.Generation = identity.Level, identity.Generation
 	} else if o.Knows >= level.Seven {
 		i.ExpectedBy = expectedBy
@@ -147,13 +145,13 @@ func decodeIntroduction(b []byte) (peerIdentity, error) {
 	if out.directory, err = catalog.ParseID(i.Directory); err != nil {
 		return peerIdentity{}, fmt.Errorf("decode bootstrap message: %w", err)
 	}
-	out.controllers, err = controllersFromMeta(i.Controllers)
+	out.controllers, err = datadir.ControllersFromMeta(i.Controllers)
 	return out, err
 }
 
 // bootstrap is an empty node's knowledge of its peers during bootstrap. decide is pure; Set.form drives it.
 type bootstrap struct {
-	self      Identity
+	self      datadir.Identity
 	peers     []int32
 	responses map[int32]peerIdentity
 	// reachedMember is set once a member of a cluster has responded.
@@ -177,7 +175,7 @@ func (f *bootstrap) decide() (join *peerIdentity, found []catalog.Member, err er
 				node, a.node)
 		case !slices.Equal(a.peers, f.peers):
 			return nil, nil, fmt.Errorf("node %d was started with peers %s, this node with %s: start all nodes with the same peer list",
-				node, listNodes(a.peers), listNodes(f.peers))
+				node, catalog.ListNodes(a.peers), catalog.ListNodes(f.peers))
 		case len(a.controllers) > 0:
 			if err := f.checkMember(a); err != nil {
 				return nil, nil, err
@@ -216,14 +214,11 @@ func (f *bootstrap) checkMember(a peerIdentity) error {
 	return nil
 }
 
-// replaceCommand is the command that declares a broker's directory lost, so that it can rejoin with an empty one.
-const replaceCommand = "millrace broker replace"
-
 // wrongDirectory is the error text for a node whose data directory is not the registered one.
 func wrongDirectory(node int32, cluster string, known catalog.ID) string {
 	return fmt.Sprintf("node %d is registered in cluster %s with data directory %s, but was started with another: "+
 		"start it with its original directory or restore that, because it may hold acknowledged records; "+
-		"if the disk is lost, replace it with `%s %d`", node, cluster, known, replaceCommand, node)
+		"if the disk is lost, replace it with `%s %d`", node, cluster, known, datadir.ReplaceCommand, node)
 }
 
 // form waits until the node belongs to a cluster, and makes that durable.
@@ -235,7 +230,7 @@ func (s *Set) form() error {
 		defer s.o.Cancel.Unwatch(w)
 	}
 	s.cluster.refused.Watch(w)
-	s.host.Log.Info("waiting for all peers to form a new cluster", "peers", listNodes(f.peers))
+	s.host.Log.Info("waiting for all peers to form a new cluster", "peers", catalog.ListNodes(f.peers))
 	remind := s.host.Clock.Now().Add(remindEvery)
 	for {
 		f.ask(s)
@@ -257,23 +252,23 @@ func (s *Set) form() error {
 			if err := f.checkNoSurvivor(s.cluster); err != nil {
 				return err
 			}
-			if err := identity.createCluster(s.host, s.o.ClusterID, members, f.level(s.o.Knows)); err != nil {
+			if err := identity.CreateCluster(s.host, s.o.ClusterID, members, f.level(s.o.Knows)); err != nil {
 				return err
 			}
 		}
-		if identity.formed() {
+		if identity.Formed() {
 			// The WAL exists, and this replica is about to vote. From now on a start without the WAL must fail, or the
 			// node could vote twice in a term.
 			identity.Used = true
 			// Write before peers can learn of the cluster. Otherwise this node could crash and create a second one.
-			if err := writeMeta(s.host.Disk, identity); err != nil {
+			if err := datadir.WriteMeta(s.host.Disk, identity); err != nil {
 				return err
 			}
 			s.identity = identity
 			s.useLevel(identity.Level)
 			s.cluster.formed(identity)
 			s.host.Log.Info("cluster formed",
-				"cluster", identity.ClusterID, "nodes", listNodes(identity.nodes()), "founder", members != nil)
+				"cluster", identity.ClusterID, "nodes", catalog.ListNodes(identity.Nodes()), "founder", members != nil)
 			return nil
 		}
 		if now := s.host.Clock.Now(); now >= remind {
@@ -318,7 +313,7 @@ func (f *bootstrap) logWaiting(log *slog.Logger, undecided error) {
 		log.Warn("still waiting for the cluster to readmit this node", "reason", undecided)
 		return
 	}
-	log.Warn("still waiting for peers to form the cluster; all of them must be running", "silent", listNodes(f.unreachable()))
+	log.Warn("still waiting for peers to form the cluster; all of them must be running", "silent", catalog.ListNodes(f.unreachable()))
 }
 
 // unreachable returns the peers that did not respond in the last round.

@@ -10,6 +10,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/offline"
 	"millrace/sim"
 )
 
@@ -25,11 +26,11 @@ func TestCatalogRecoveryFromOneVoter(t *testing.T) {
 	}
 }
 
-// recoverCatalog runs RecoverCatalog in a node that is down.
-func (c *clusterWorld) recoverCatalog(h host.Host, i int, alone bool) (left OfflineCatalog, err error) {
+// recoverCatalog runs offline.RecoverCatalog in a node that is down.
+func (c *clusterWorld) recoverCatalog(h host.Host, i int, alone bool) (left offline.Catalog, err error) {
 	done := false
 	c.nodes[i].Boot(func(h host.Host) {
-		left, err = RecoverCatalog(h, smallOptions().WAL, alone)
+		left, err = offline.RecoverCatalog(h, smallOptions().WAL, alone)
 		done = true
 	})
 	if late := until(h, time.Minute, "the directory is read", func() bool { return done }); late != nil {

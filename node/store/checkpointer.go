@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"millrace/node/datadir"
+	"millrace/node/diskspace"
 	"millrace/node/host"
 	"millrace/node/shard"
 	"millrace/wal"
@@ -28,10 +30,10 @@ type checkpointer struct {
 	*tasks
 	o       *Options
 	wal     *wal.Log
-	pair    *walPair
+	pair    *datadir.Pair
 	keeper  *keeper
 	shards  *host.Snapshot[shardMap]
-	space   *spaceMonitor
+	space   *diskspace.Monitor
 	numbers *shard.Metrics
 	// requests holds one element for each request of an immediate checkpoint: a future for the result, or nil if the
 	// caller does not wait. Posting wakes waiter.
@@ -68,15 +70,15 @@ func (c *checkpointer) wrote(n int) {
 // threshold returns the number of WAL bytes after which a checkpoint is due. It is lower on a nearly full disk, to keep
 // the WAL small, and higher for many partitions on a saturated disk.
 func (c *checkpointer) threshold() int64 {
-	bytes := cmp.Or(c.o.CheckpointBytes, defaultLogBytes/checkpointsPerLog)
-	if !c.space.current.Load().Produce {
+	bytes := cmp.Or(c.o.CheckpointBytes, datadir.DefaultLogBytes/checkpointsPerLog)
+	if !c.space.Current.Load().Produce {
 		return min(bytes, 4<<20)
 	}
-	if walOnOwnVolume(c.host) && c.space.partitions.Saturated() {
+	if datadir.WALOnOwnVolume(c.host) && c.space.Partitions.Saturated() {
 		return max(bytes, c.wal.Pressure().Limit*3/8) // a long WAL costs the saturated volume nothing
 	}
-	changed := c.space.partitions.FirstWrites() - c.firstWrites.Peek()
-	if steps := changed / partitionsPerStep; steps > 0 && c.space.partitions.Saturated() {
+	changed := c.space.Partitions.FirstWrites() - c.firstWrites.Peek()
+	if steps := changed / partitionsPerStep; steps > 0 && c.space.Partitions.Saturated() {
 		return max(bytes, min((1+steps)*bytes, c.wal.Pressure().Limit/4))
 	}
 	return bytes
@@ -179,7 +181,7 @@ func (c *checkpointer) takeOne(withCatalog bool) error {
 		c.written.Add(-c.written.Load())
 	}
 	c.deferredRequests.Add(-c.deferredRequests.Load())
-	c.firstWrites.Add(c.space.partitions.FirstWrites() - c.firstWrites.Peek())
+	c.firstWrites.Add(c.space.Partitions.FirstWrites() - c.firstWrites.Peek())
 	var captures []*host.Future[*shard.Captured]
 	for id, shard := range c.shards.Load().All {
 		if id == 0 && !withCatalog {
@@ -201,7 +203,7 @@ func (c *checkpointer) takeOne(withCatalog bool) error {
 			continue
 		}
 		if err := captured.Collect(); err != nil {
-			return errSegmentWrite(err)
+			return diskspace.SegmentWriteError(err)
 		}
 		all = append(all, captured)
 	}
@@ -218,7 +220,7 @@ func (c *checkpointer) takeOne(withCatalog bool) error {
 	if err := c.keeper.prepare(all); err != nil {
 		return err
 	}
-	if err := c.pair.recordSync(); err != nil {
+	if err := c.pair.RecordSync(); err != nil {
 		return err
 	}
 	// Install only after the sync. A checkpoint lets the WAL discard its entries, so a power loss would otherwise lose

@@ -245,12 +245,12 @@ func (c *cleaner) judgeSetback(p compactedPartition, last *setback) (retry bool,
 	if last.err != nil {
 		return waited, problem
 	}
-	if !c.set.space.inodes.data.Peek().mayCompact(p.internal) {
+	if !c.set.space.DataInodes().MayCompact(p.internal) {
 		problem.Err = errors.New("the data volume is nearly out of inodes")
 		return false, problem
 	}
 	// The run itself may have freed the space that it lacked.
-	problem.Needed = last.needed - c.set.space.compactionRoom(p.internal)
+	problem.Needed = last.needed - c.set.space.CompactionRoom(p.internal)
 	if problem.Needed <= 0 {
 		return true, nil
 	}

@@ -159,7 +159,7 @@ type compactionSpace struct {
 }
 
 func (c *compactionSpace) Fits(bytes int64) bool {
-	return bytes*c.sharing <= c.set.space.compactionRoom(c.internal)
+	return bytes*c.sharing <= c.set.space.CompactionRoom(c.internal)
 }
 
 func (c *compactionSpace) Reclaim() {

@@ -4,7 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"millrace/net/peer"
+	"millrace/node/catalog"
+	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/ordered"
 )
@@ -25,7 +26,7 @@ type cluster struct {
 	// inbox receives events from the links and the set.
 	inbox *host.Queue[clusterEvent]
 	// self publishes the node's identity to the tasks that handle peer connections.
-	self *host.Snapshot[Identity]
+	self *host.Snapshot[datadir.Identity]
 	view *host.Snapshot[clusterView]
 	// disks publishes the measurements of the peers.
 	disks *host.Snapshot[diskReports]
@@ -103,7 +104,7 @@ type announcement struct {
 type clusterEvent interface{ handle(c *cluster) }
 
 // newCluster creates the state of the cluster task. Events in its inbox wake w.
-func newCluster(s *Set, w host.Waiter, self *Identity) *cluster {
+func newCluster(s *Set, w host.Waiter, self *datadir.Identity) *cluster {
 	return &cluster{
 		set: s, inbox: host.NewQueue[clusterEvent](s.host.Tasks, 1, w),
 		self: host.NewSnapshot(s.host.Tasks, self), view: host.NewSnapshot(s.host.Tasks, &clusterView{}),
@@ -126,7 +127,7 @@ func (s *Set) startCluster(hasEntries bool) error {
 	s.membership.announced = host.NewSnapshot(s.host.Tasks, new([]announcedAddress))
 	s.leadership = &leadership{tasks: s.tasks, self: s.o.Node, shards: s.shards, changes: s.changes, others: s.cluster.view,
 		leave: func() { s.cluster.inbox.Post(shutdownEvent{}) }, transfer: s.o.Transfer, demoted: s.demoted}
-	s.space.changed = func(full bool) { s.cluster.inbox.Post(fullDisk{full}) }
+	s.space.Changed = func(full bool) { s.cluster.inbox.Post(fullDisk{full}) }
 	s.heartbeats = host.NewQueue[heartbeat](s.host.Tasks, 1, heartbeats)
 	s.expiredSessions = host.NewSnapshot(s.host.Tasks, new([]expiredSession))
 	if err := s.membership.startLinks(); err != nil {
@@ -138,13 +139,8 @@ func (s *Set) startCluster(hasEntries bool) error {
 	return nil
 }
 
-// hello returns what the node sends in the handshake of a peer connection.
-func (i *Identity) hello() peer.Hello {
-	return peer.Hello{Cluster: i.ClusterID, Node: i.Node, Directory: i.Directory, Incarnation: i.Incarnation, Boots: i.Boots}
-}
-
 // formed publishes the identity of a node that has just become a cluster member, for use in later handshakes.
-func (c *cluster) formed(identity Identity) {
+func (c *cluster) formed(identity datadir.Identity) {
 	c.self.Store(&identity)
 	c.set.links.SetSelf(c.hello())
 }
@@ -233,7 +229,7 @@ func (c *cluster) scanLocalShards() []*announcement {
 		default:
 			if !known || previous.Node != self || previous.Term != status.Term {
 				c.set.host.Log.Info("became shard leader",
-					"shard", uint64(id), "term", status.Term, "in sync", listNodes(status.InSync))
+					"shard", uint64(id), "term", status.Term, "in sync", catalog.ListNodes(status.InSync))
 			}
 			c.sequence++
 			current := &announcement{

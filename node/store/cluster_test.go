@@ -11,6 +11,7 @@ import (
 
 	"millrace/net/peer"
 	"millrace/node/catalog"
+	"millrace/node/datadir"
 	"millrace/node/legacytext"
 )
 
@@ -65,7 +66,7 @@ func TestBootstrapDecision(t *testing.T) {
 		})}, "error: correct the list"},
 	} {
 		f := bootstrap{
-			self: Identity{Node: c.self, Directory: catalog.ID{byte(c.self)}}, peers: peers,
+			self: datadir.Identity{Node: c.self, Directory: catalog.ID{byte(c.self)}}, peers: peers,
 			responses: map[int32]peerIdentity{},
 		}
 		for i, a := range c.answers {
@@ -100,15 +101,15 @@ func TestAdmission(t *testing.T) {
 	image, _ := catalog.Apply(catalog.Empty(), 1, catalog.RegisterBroker{
 		Node: 2, Directory: catalog.ID{2}, Incarnation: catalog.ID{7}, Boots: 5,
 	})
-	self := &Identity{Node: 1, ClusterID: "c", Directory: catalog.ID{1}, Controllers: threeControllers()}
+	self := &datadir.Identity{Node: 1, ClusterID: "c", Directory: catalog.ID{1}, Controllers: threeControllers()}
 	image, _ = catalog.Apply(image, 2, catalog.RegisterBroker{
 		Node: 1, Directory: catalog.ID{1}, Incarnation: catalog.ID{6}, Boots: 1,
 	})
-	joined := &Identity{Node: 3, ClusterID: "c", Directory: catalog.ID{3}, Controllers: threeControllers()}
+	joined := &datadir.Identity{Node: 3, ClusterID: "c", Directory: catalog.ID{3}, Controllers: threeControllers()}
 	peers := []int32{1, 2, 3, 4}
 	for _, c := range []struct {
 		name  string
-		self  *Identity
+		self  *datadir.Identity
 		hello peer.Hello
 		want  string
 	}{
@@ -130,7 +131,7 @@ func TestAdmission(t *testing.T) {
 			joined, peer.Hello{Node: 4, Directory: [16]byte{4}, Boots: 1}, legacytext.NotYet},
 		{"a stranger", self, peer.Hello{Node: 5, Directory: [16]byte{5}, Boots: 1}, "is not in the peer list"},
 		{"anybody, before there is a cluster",
-			&Identity{Node: 1}, peer.Hello{Cluster: "c", Node: 2, Directory: [16]byte{2}, Boots: 6}, ""},
+			&datadir.Identity{Node: 1}, peer.Hello{Cluster: "c", Node: 2, Directory: [16]byte{2}, Boots: 6}, ""},
 	} {
 		err := admit(c.self, peers, image, c.hello)
 		if got := fmt.Sprint(err); (c.want == "" && err != nil) || (c.want != "" && !strings.Contains(got, c.want)) {
@@ -224,7 +225,7 @@ func TestOldDirectories(t *testing.T) {
 	h := newMachine(t, dir)
 	formatOne := `{"format": 1, "cluster.id": "AAAAAAAAAAAAAAAAAAAAAA", "node.id": 1,
 		"directory.id": "AQAAAAAAAAAAAAAAAAAAAA", "used": false}`
-	if err := replaceMeta(h.Disk, []byte(formatOne)); err != nil {
+	if err := datadir.ReplaceMeta(h.Disk, []byte(formatOne)); err != nil {
 		t.Fatal(err)
 	}
 	s, err := Open(h, smallOptions())

@@ -5,6 +5,7 @@ import (
 
 	"millrace/node/aside"
 	"millrace/node/catalog"
+	"millrace/node/recovery"
 	"millrace/node/shard"
 	"millrace/partition"
 )
@@ -14,14 +15,14 @@ import (
 func (s *Set) UndecidedReplicas(image *catalog.Image) (ids []partition.ID, _ error) {
 	mayKeep := func(id partition.ID, home uint64) bool {
 		old := &aside.Copy{Origin: aside.Origin{Home: home}, Log: partition.Checkpoint{ID: id}}
-		return s.keeper.dispose(image, old) != deleteNow
+		return s.keeper.dispose(image, old) != recovery.DeleteNow
 	}
 	held := map[catalog.Numbered]bool{}
 	for _, local := range s.shards.Load().All {
 		diverged := local.Status().Cause == shard.Diverged // it waits for the operator, and health reports it
 		for id, place := range local.Places() {
 			held[catalog.Numbered{ID: catalogID(id), Number: place.Home}] = true
-			if !diverged && !isInUse(image, local.ID(), id, place) && mayKeep(id, place.Home) {
+			if !diverged && !recovery.IsInUse(image, local.ID(), id, place) && mayKeep(id, place.Home) {
 				ids = append(ids, id)
 			}
 		}
@@ -41,26 +42,13 @@ func (s *Set) UndecidedReplicas(image *catalog.Image) (ids []partition.ID, _ err
 	return append(ids, unreported...), err
 }
 
-// isInUse reports whether a replica in a shard serves its partition, or is the destination of its reassignment.
-func isInUse(image *catalog.Image, own uint64, id partition.ID, place *shard.Place) bool {
-	if m, moving := image.Moves.Get(catalogID(id)); moving && m.Number == place.Home {
-		return true
-	}
-	_, p, exists := image.Partition(catalogID(id))
-	if !exists || p.Shard != own {
-		return false
-	}
-	// A stray that is reclaimed into its own shard keeps its home.
-	return p.Moved <= max(place.Home, catalog.Recovered) || image.MayHaveLostMove(place.Home)
-}
-
 // unreportedCopies returns the partitions of the copies on the disk that are too new for AsideCopies.
 func (s *Set) unreportedCopies(image *catalog.Image) (ids []partition.ID, _ error) {
 	copies, err := aside.List(s.host.Disk)
 	reported := s.AsideCopies()
 	for _, c := range copies {
 		same := func(r *aside.Copy) bool { return r.ID == c.ID }
-		if c.Unreadable == nil && !slices.ContainsFunc(reported, same) && s.keeper.dispose(image, c) != deleteNow {
+		if c.Unreadable == nil && !slices.ContainsFunc(reported, same) && s.keeper.dispose(image, c) != recovery.DeleteNow {
 			ids = append(ids, c.Log.ID)
 		}
 	}

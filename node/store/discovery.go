@@ -6,6 +6,7 @@ import (
 
 	"millrace/net/peer"
 	"millrace/node/catalog"
+	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/shard"
 )
@@ -118,7 +119,7 @@ func (m *membership) discover() bool {
 		return false
 	}
 	reported := &reportedMembers{}
-	if reported.members, err = controllersFromMeta(a.Controllers); err != nil {
+	if reported.members, err = datadir.ControllersFromMeta(a.Controllers); err != nil {
 		s.limited.Warn("cannot decode the membership response of a broker", "error", err)
 		return false
 	}
@@ -128,6 +129,6 @@ func (m *membership) discover() bool {
 	m.discovery.reported.Store(reported)
 	s.metadata.changes.Wake() // makes followPeers dial the discovered brokers
 	s.host.Log.Info("discovered brokers that joined while this node was offline",
-		"cluster", listNodes(nodesOf(reported.members)))
+		"cluster", catalog.ListNodes(catalog.NodesOf(reported.members)))
 	return true
 }

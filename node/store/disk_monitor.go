@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"millrace/internal/diskwatch"
+	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/level"
 )
@@ -42,7 +43,7 @@ func (s *Set) Disk() *DiskState { return s.disk.state.Peek() }
 // DiskUsage is host.Disk.Usage for diagnosis. While the disk hangs it returns the last known result.
 func (s *Set) DiskUsage() (host.Usage, error) {
 	if state := s.Disk(); state.Stalled || state.usageHangs {
-		return *s.space.usage.Load(), nil
+		return *s.space.Usage.Load(), nil
 	}
 	return s.host.Disk.Usage()
 }
@@ -80,7 +81,7 @@ func (s *Set) observeDisk() {
 	tracker := diskwatch.NewTracker(s.host.Clock)
 	s.disk = &diskMonitor{
 		set: s, tracker: tracker, withdrawal: withdrawal{set: s},
-		probe:  &diskProbe{tasks: s.tasks, disk: s.host.Disk, tracker: tracker, name: probeName, dir: s.o.DataDir, waiter: s.host.Tasks.NewWaiter()},
+		probe:  &diskProbe{tasks: s.tasks, disk: s.host.Disk, tracker: tracker, name: datadir.ProbeName, dir: s.o.DataDir, waiter: s.host.Tasks.NewWaiter()},
 		state:  host.NewSnapshot(s.host.Tasks, &DiskState{}),
 		closed: host.NewFuture[struct{}](s.host.Tasks), recovered: host.NewFuture[struct{}](s.host.Tasks),
 	}
@@ -91,7 +92,7 @@ func (s *Set) observeDisk() {
 			tracker = diskwatch.NewTracker(s.host.Clock)
 			s.disk.walProbe = &diskProbe{
 				tasks: s.tasks, disk: observed.Disk, tracker: tracker, waiter: s.host.Tasks.NewWaiter(),
-				name: host.WALName + "/" + probeName, dir: describeWALDir(s.o.DataDir, observed.Path),
+				name: host.WALName + "/" + datadir.ProbeName, dir: datadir.DescribeWALDir(s.o.DataDir, observed.Path),
 			}
 		}
 		observed.Disk = diskwatch.Wrap(observed.Disk, tracker)

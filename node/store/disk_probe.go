@@ -8,9 +8,6 @@ import (
 	"millrace/node/host"
 )
 
-// probeName is the file that tests a disk. It is unlinked while it is open, so it is not part of the directory's format.
-const probeName = "probe"
-
 // diskProbe writes, syncs and reads one block on request, so that the tracker can measure a disk without other load.
 type diskProbe struct {
 	*tasks

@@ -1,14 +1,10 @@
 package store
 
 import (
-	"errors"
-	"fmt"
 	"slices"
 
 	"millrace/node/catalog"
-	"millrace/node/host"
 	"millrace/node/shard"
-	"millrace/wal"
 )
 
 // mayHaveOtherHistory reports whether a replica must not serve repairs, because its records may not be its shard's. One that
@@ -64,70 +60,4 @@ func (s *Set) DivergedReplicas() (all []DivergedReplica) {
 		}
 	}
 	return all
-}
-
-// OfflineDiverged describes the replicas from another history in a data directory.
-type OfflineDiverged struct {
-	Node int32 `json:"broker"`
-	// Metadata is set if the cluster metadata is among them. Shards counts the others.
-	Metadata bool `json:"metadata"`
-	Shards   int  `json:"shards"`
-	// Partitions names the partitions of those shards. A topic that the directory's metadata lacks is named by its id.
-	Partitions []string `json:"partitions"`
-}
-
-// DiscardDiverged describes the replicas in the data directory of a stopped node that have retired because they are from
-// another history. With discard it also empties them, so that they catch up with their leaders after the next start.
-//
-// That loses nothing of the leaders' history: a majority has confirmed it without these replicas, which have acknowledged
-// nothing in it since the two diverged.
-func DiscardDiverged(h host.Host, o wal.Options, discard bool) (found OfflineDiverged, err error) {
-	d, err := openOffline(h, o)
-	if err != nil {
-		return found, err
-	}
-	defer func() { err = errors.Join(err, d.close()) }()
-	logged, err := shard.ReadSurvivor(d.catalog)
-	if err != nil {
-		return found, err
-	}
-	m, err := d.metadataWith(h, logged.Commands)
-	if err != nil {
-		return found, err
-	}
-	shards := slices.DeleteFunc(slices.Clone(d.shards), func(s wal.RecoveredShard) bool { return !shard.HasDiverged(s) })
-	found = OfflineDiverged{Node: d.identity.Node, Metadata: shard.HasDiverged(d.catalog), Shards: len(shards), Partitions: []string{}}
-	for _, s := range shard.SurveyOf(shards) {
-		name := catalog.ID(s.Partition.Topic).String()
-		if t, ok := m.image.StoredTopic(s.Partition.Topic); ok {
-			name = t.Name
-		}
-		found.Partitions = append(found.Partitions, fmt.Sprintf("%s-%d", name, s.Partition.Index))
-	}
-	slices.Sort(found.Partitions)
-	if !discard {
-		return found, nil
-	}
-	// The next start deletes the partitions' directories as orphans, and creates the shards that the catalog lists.
-	for _, s := range shards {
-		if err := d.write(h, wal.Append{Shard: s.ID, Forget: true}); err != nil {
-			return found, err
-		}
-	}
-	if found.Metadata {
-		return found, d.emptyCatalog(h)
-	}
-	return found, nil
-}
-
-// emptyCatalog replaces the catalog's replica with that of a member that has not received anything yet.
-func (d *offlineDirectory) emptyCatalog(h host.Host) error {
-	replica, members, joins, err := catalogReplica(&d.identity, wal.RecoveredShard{})
-	if err != nil {
-		return err
-	}
-	if err := d.write(h, wal.Append{Forget: true}); err != nil {
-		return err
-	}
-	return d.write(h, shard.FirstAppend(&shard.Options{Replica: replica, Members: members, Joins: joins}))
 }

@@ -9,6 +9,7 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/offline"
 	"millrace/node/shard"
 	"millrace/sim"
 )
@@ -64,13 +65,13 @@ func (c *returnedCluster) createAndWrite(name string, replicas ...int32) (*catal
 }
 
 // diverged runs node 3 for a while, and returns what it has found to be from another history.
-func (c *returnedCluster) diverged(discard bool) (found OfflineDiverged, err error) {
+func (c *returnedCluster) diverged(discard bool) (found offline.Diverged, err error) {
 	c.boot(2, nil)
 	c.h.Clock.Sleep(2 * abandonAfter)
 	c.crash(2, sim.Kill)
 	done := false
 	c.nodes[2].Boot(func(h host.Host) {
-		found, err = DiscardDiverged(h, smallOptions().WAL, discard)
+		found, err = offline.DiscardDiverged(h, smallOptions().WAL, discard)
 		done = true
 	})
 	late := until(c.h, time.Minute, "the directory is read", func() bool { return done })

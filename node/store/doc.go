@@ -2,6 +2,9 @@
 // and starts a shard.Shard for each replica that the catalog (the cluster metadata, replicated by shard 0) assigns to
 // this node. The leader of shard 0 is the active controller.
 //
+// Package recovery makes the decisions after a loss, and package voters chooses the controller quorum. This package
+// collects their inputs and acts on the results. Packages datadir and diskspace manage the directory and its free space.
+//
 // # Terms
 //
 //	shard       a Raft group that replicates many partitions; it is quiesced (gets no ticks) while idle
@@ -45,7 +48,7 @@
 //	                     (disk_monitor.go)
 //	disk-probe           writes and reads a test block, periodically and while disks are being compared; one for each
 //	                     volume
-//	wal.position         records in the data directory how far a separate WAL has come (pairing.go)
+//	wal.position         records in the data directory how far a separate WAL has come (package datadir)
 //	write-error-monitor  stops the node when segments or the WAL can no longer be written, even if the node is idle
 //	retention            proposes new log starts for expired records (retention.go)
 //	deletion-policy      confirms the configs before they delete anything (deletion_policy.go)
@@ -176,7 +179,7 @@
 // Only the catalog decides which shard owns a partition. The leader of the destination shard does the rest
 // (mover_copy.go): it has its replicas copy the records from the source shard, replicates the tail through its own log,
 // has the source seal the partition, and asks the catalog for the decision. A leader's next step is a function of the
-// catalog and of its shard's state, and [nextAction] is the only place that computes it. It acts only on an image that
+// catalog and of its shard's state, and [recovery.NextAction] is the only place that computes it. It acts only on an image that
 // is proven to be newer than its observation of the leadership.
 //
 // From level 11 on, new records are copied in further rounds of segments, and large producer and queue state as
@@ -193,7 +196,7 @@
 // others. The partitions then move, as if sealed, to new shards of the remaining replicas.
 //
 // Every acknowledged entry is in the logs of a majority. Nothing is lost, therefore, if more replicas have promised
-// than a minority has and the best log has no holes; [bestSurvivor] decides that. Half of the replicas suffice, and the
+// than a minority has and the best log has no holes; package recovery decides that. Half of the replicas suffice, and the
 // shard is then fenced automatically after the session timeout. From level 10 on, a shard of two is not: it continues on
 // a grant (grants.go), and only an eligible replica has all entries. Otherwise the partitions stay offline until their other
 // brokers return or an operator accepts the loss. The queues of share groups are then rewound with their log, and all
@@ -224,7 +227,7 @@
 //
 // After a return to snapshots of different moments, a replica may have committed what its shard's majority never had. It
 // retires (see package shard), serves neither clients nor repairs, and is never removed. So does a replica whose shard id the
-// catalog has given to other members. [DiscardDiverged] empties such replicas while their node is stopped (diverged.go).
+// catalog has given to other members. Package offline empties such replicas while their node is stopped.
 //
 // # Recovered brokers
 //
@@ -240,7 +243,7 @@
 //
 // # Lost reassignments
 //
-// [RecoverCatalog] rebuilds the catalog from one replica, which may lack the latest reassignments. Partitions in a
+// Package offline rebuilds the catalog from one replica, which may lack the latest reassignments. Partitions in a
 // recovered catalog are never recreated empty. If a partition is found in a shard that the catalog does not know, or
 // does not name as its owner, it is reassigned from there (stray.go). A copy that was sealed for a lost reassignment is
 // neither reopened nor copied until every broker has had the time to report such a partition (stray_wait.go). A shard whose
@@ -249,9 +252,9 @@
 //
 // # Orphaned copies
 //
-// After a recovery or an accepted loss, a replica that its shard drops may have the last copy of some records. [dispose]
-// is the only place that decides whether its files are deleted. The keeper sets the others aside (package aside) in the
-// checkpoint that drops them. docs/decisions/0066 gives the reasons.
+// After a recovery or an accepted loss, a replica that its shard drops may have the last copy of some records.
+// [recovery.Dispose] is the only place that decides whether its files are deleted. The keeper sets the others aside
+// (package aside) in the checkpoint that drops them. docs/decisions/0066 gives the reasons.
 //
 // # Compaction
 //
@@ -261,23 +264,12 @@
 // gives the reasons.
 //
 // A run installs a few segments at a time, each step with a checkpoint (clean_run.go). It may use the free space down
-// to the low mark, and what it holds between the two marks does not count against produce requests (space.go). A run
+// to the low mark, and what it holds between the two marks does not count against produce requests. A run
 // that lacks space is not repeated until there is enough, or the partition has new records.
 //
 // # Formats
 //
-// Package shard describes the formats of a shard.
-//
-// The file "meta" in a data directory is JSON. Format 1 had neither boots nor controllers, and is read as a single-node
-// cluster:
-//
-//	{"format": 3, "cluster.id": "", "node.id": 1, "directory.id": "...", "boots": 3,
-//	 "controllers": [{"node.id": 1, "directory.id": "...", "replica": 1}, ...], "used": true, "level": 2, "generation": 1}
-//
-// Once the catalog's membership has changed, the file also has this node's replica number, "replica": 4, and all peer
-// addresses: "peers": [{"node.id": 1, "address": "10.0.0.1:9192"}, ...].
-//
-// At feature level 1 it is written in format 2, without level and generation.
+// Package shard describes the formats of a shard, and package datadir those of the data directory.
 //
 // One-way messages and calls (RPCs) between nodes, carried by net/peer. u is an unsigned varint, z a zigzag
 // varint, b a length-prefixed byte string:

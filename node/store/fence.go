@@ -1,13 +1,13 @@
 package store
 
 import (
-	"cmp"
 	"slices"
 
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/ordered"
+	"millrace/node/recovery"
 	"millrace/node/shard"
 	"millrace/partition"
 	"millrace/partition/queue"
@@ -16,75 +16,6 @@ import (
 // The catalog fences a shard that has lost its quorum. Its remaining replicas promise never to participate in it again.
 // The catalog then names the authoritative replica, from which the partitions move as if they were sealed. See "Quorum
 // loss" in the package comment.
-
-// survivingReplica describes one member's replica of a shard that has lost its quorum.
-type survivingReplica struct {
-	node    int32
-	replica uint64
-	// fence is the number of the fence that the replica has promised to obey, or 0. lost is set if the replica has lost
-	// acknowledged Raft entries.
-	fence uint64
-	lost  bool
-	// term and index identify the last entry of the replica's Raft log.
-	term, index uint64
-	// gaps lists the shard's partitions that are incomplete on this replica.
-	gaps []gap
-}
-
-// gap is how many offsets a partition lacks.
-type gap struct {
-	id      catalog.PartitionID
-	offsets int64
-}
-
-// quorumLost reports whether a shard has lost its quorum, and whether the remaining members can prove that nothing is
-// missing: every acknowledged entry is in the logs of a majority, and so in one of theirs.
-func quorumLost(members, present int) (lost, provable bool) {
-	majority := members/2 + 1
-	return present < majority, present > members-majority
-}
-
-// bestSurvivor picks the authoritative replica of a fenced shard, and reports whether it provably has all acknowledged
-// records. It is a pure function and the only place that decides this. Only replicas that have promised to obey the
-// fence count; the others might still acknowledge entries.
-func bestSurvivor(members int, fence uint64, survivors []survivingReplica) (best survivingReplica, clean bool) {
-	promised := slices.DeleteFunc(slices.Clone(survivors), func(r survivingReplica) bool {
-		return r.fence != fence || r.lost
-	})
-	if len(promised) == 0 {
-		return survivingReplica{}, false
-	}
-	best = slices.MaxFunc(promised, func(a, b survivingReplica) int {
-		return cmp.Or(compareLogs(a, b), cmp.Compare(len(b.gaps), len(a.gaps)), cmp.Compare(b.node, a.node))
-	})
-	_, provable := quorumLost(members, len(promised))
-	return best, provable && len(best.gaps) == 0 // a replica with gaps must first be repaired from the others
-}
-
-// bestOfShard is bestSurvivor for a listed shard. One replica of two proves nothing if the other may have committed alone.
-func bestOfShard(listed *catalog.Shard, fence uint64, survivors []survivingReplica) (survivingReplica, bool) {
-	best, clean := bestSurvivor(len(listed.Members), fence, survivors)
-	// A promise with an empty replica counts, because that replica dropped only partitions that have continued elsewhere.
-	otherPromised := slices.ContainsFunc(survivors, func(r survivingReplica) bool {
-		return r.replica != best.replica && r.fence == fence
-	})
-	return best, clean && (listed.Grant.Eligible(best.replica) || otherPromised)
-}
-
-// supersedesSource reports whether best has a newer log than the replica that an accepted loss has selected earlier.
-func supersedesSource(fence *catalog.Fence, best survivingReplica, survivors []survivingReplica) bool {
-	if fence == nil || fence.Clean {
-		return false
-	}
-	return slices.ContainsFunc(survivors, func(r survivingReplica) bool {
-		return r.replica == fence.Source && compareLogs(best, r) > 0
-	})
-}
-
-// compareLogs orders replicas by their last entries, as a Raft election does.
-func compareLogs(a, b survivingReplica) int {
-	return cmp.Or(cmp.Compare(a.term, b.term), cmp.Compare(a.index, b.index))
-}
 
 // ownReplica returns this node's replica number in a shard, or 0 if it is not a member.
 func (s *Set) ownReplica(listed *catalog.Shard) uint64 {
@@ -155,7 +86,7 @@ func (s *Set) sealsOfFenced(
 		if seal.Manifest.ID != partitionOf(q.ID) {
 			// The shard was fenced before it created the partition, which therefore leaves empty. After a catalog
 			// recovery, however, its records may be in another shard (stray.go).
-			if image.Generation > 1 && p.Moved != 0 {
+			if recovery.MayBeElsewhere(image, p) {
 				continue
 			}
 			seal.Manifest = partition.Manifest{ID: partitionOf(q.ID)}
@@ -173,7 +104,7 @@ func (s *Set) sealsOfFenced(
 }
 
 // localSurvivor describes the local replica of a shard, or returns false if none is running.
-func (s *Set) localSurvivor(id uint64) (r survivingReplica, hosted bool) {
+func (s *Set) localSurvivor(id uint64) (r recovery.Survivor, hosted bool) {
 	image := s.Catalog()
 	listed, known := image.Shard(id)
 	local, runs := s.shards.Load().Get(ordered.Int(id))
@@ -181,17 +112,17 @@ func (s *Set) localSurvivor(id uint64) (r survivingReplica, hosted bool) {
 		return r, false
 	}
 	status := local.Status()
-	r = survivingReplica{
-		node: s.o.Node, replica: s.ownReplica(listed), fence: status.Fence,
-		lost: status.Cause == shard.LostEntries || status.Cause == shard.Diverged,
-		term: status.LastTerm, index: status.Last,
+	r = recovery.Survivor{
+		Node: s.o.Node, Replica: s.ownReplica(listed), Fence: status.Fence,
+		Lost: status.Cause == shard.LostEntries || status.Cause == shard.Diverged,
+		Term: status.LastTerm, Index: status.Last,
 	}
-	if r.fence != 0 && (listed.Fence == nil || listed.Fence.Number != r.fence) {
+	if r.Fence != 0 && (listed.Fence == nil || listed.Fence.Number != r.Fence) {
 		// A recovery has lost the fence of this promise, which is as binding as a new one. But a replica without
 		// partitions may have dropped them because of other lost changes.
-		r.lost = !holdsPartitions(local)
+		r.Lost = !holdsPartitions(local)
 		if listed.Fence != nil {
-			r.fence = listed.Fence.Number
+			r.Fence = listed.Fence.Number
 		}
 	}
 	for id, place := range local.Places() {
@@ -206,14 +137,14 @@ func (s *Set) localSurvivor(id uint64) (r survivingReplica, hosted bool) {
 		if !ok {
 			return r, false
 		}
-		g := gap{id: catalogID(id)}
+		g := recovery.Gap{ID: catalogID(id)}
 		for _, hole := range lack.Wanted {
-			g.offsets += hole.End - hole.Start
+			g.Offsets += hole.End - hole.Start
 		}
 		lack.Release()
 		if !lack.Whole {
 			// An incomplete partition without holes has been repaired, and waits for a checkpoint.
-			r.gaps = append(r.gaps, g)
+			r.Gaps = append(r.Gaps, g)
 		}
 	}
 	return r, true

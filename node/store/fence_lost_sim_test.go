@@ -12,6 +12,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/offline"
 	"millrace/node/shard"
 	"millrace/partition"
 	"millrace/partition/batch"
@@ -310,14 +311,14 @@ func (l *lostWorld) acceptLossWhereAllowed(h host.Host) error {
 	return nil
 }
 
-// findLeft checks that ReadOfflinePartitions finds, in the directory of node 2, the five records of each partition that the cluster
+// findLeft checks that offline.ReadPartitions finds, in the directory of node 2, the five records of each partition that the cluster
 // has lost.
 func (l *lostWorld) findLeft(h host.Host, loose *catalog.Topic) error {
-	var left []OfflinePartition
+	var left []offline.Partition
 	var err error
 	done := false
 	l.nodes[1].Boot(func(h host.Host) {
-		_, left, err = ReadOfflinePartitions(h, wal.Options{FileSize: 256 << 10, FirstFileSize: 64 << 10, MaxBytes: 1 << 20})
+		_, left, err = offline.ReadPartitions(h, wal.Options{FileSize: 256 << 10, FirstFileSize: 64 << 10, MaxBytes: 1 << 20})
 		done = true
 	})
 	if late := until(h, time.Minute, "the directory is read", func() bool { return done }); late != nil || err != nil {

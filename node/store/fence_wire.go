@@ -5,6 +5,7 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/recovery"
 )
 
 // callSurvivor asks a member of a shard that has lost its quorum to describe its replica. The package comment has the
@@ -27,37 +28,38 @@ func (h handler) serveSurvivor(request []byte) ([]byte, error) {
 	if !hosted {
 		return nil, errNotHere
 	}
-	return r.encode(), nil
+	return encodeSurvivor(r), nil
 }
 
-func (r *survivingReplica) encode() []byte {
-	b := binary.AppendUvarint([]byte{messageVersion}, r.replica)
-	b = binary.AppendUvarint(b, r.fence)
+func encodeSurvivor(r recovery.Survivor) []byte {
+	b := binary.AppendUvarint([]byte{messageVersion}, r.Replica)
+	b = binary.AppendUvarint(b, r.Fence)
 	lost := byte(0)
-	if r.lost {
+	if r.Lost {
 		lost = 1
 	}
 	b = append(b, lost)
-	b = binary.AppendUvarint(b, r.term)
-	b = binary.AppendUvarint(b, r.index)
-	gaps := r.gaps[:min(len(r.gaps), maxGaps)]
+	b = binary.AppendUvarint(b, r.Term)
+	b = binary.AppendUvarint(b, r.Index)
+	gaps := r.Gaps[:min(len(r.Gaps), maxGaps)]
 	b = binary.AppendUvarint(b, uint64(len(gaps)))
 	for _, g := range gaps {
-		b = append(b, g.id.Topic[:]...)
-		b = binary.AppendVarint(b, int64(g.id.Index))
-		b = binary.AppendVarint(b, g.offsets)
+		b = append(b, g.ID.Topic[:]...)
+		b = binary.AppendVarint(b, int64(g.ID.Index))
+		b = binary.AppendVarint(b, g.Offsets)
 	}
 	return b
 }
 
-func decodeSurvivor(b []byte) (r survivingReplica, err error) {
+func decodeSurvivor(b []byte) (r recovery.Survivor, err error) {
 	f := fieldsOf(b)
 	if f.Byte() != messageVersion {
 		return r, errMalformed
 	}
-	r.replica, r.fence, r.lost, r.term, r.index = f.Unsigned(), f.Unsigned(), f.Byte() == 1, f.Unsigned(), f.Unsigned()
+	r.Replica, r.Fence, r.Lost, r.Term, r.Index = f.Unsigned(), f.Unsigned(), f.Byte() == 1, f.Unsigned(), f.Unsigned()
 	for n := f.Count(18); n > 0; n-- {
-		r.gaps = append(r.gaps, gap{catalog.PartitionID{Topic: f.ID(), Index: f.Int32()}, f.Signed()})
+		id := catalog.PartitionID{Topic: f.ID(), Index: f.Int32()}
+		r.Gaps = append(r.Gaps, recovery.Gap{ID: id, Offsets: f.Signed()})
 	}
 	return r, f.done()
 }
@@ -65,7 +67,7 @@ func decodeSurvivor(b []byte) (r survivingReplica, err error) {
 // askSurvivors asks members of a shard to describe their replicas. all reports whether every one responded.
 func (s *Set) askSurvivors(
 	id uint64, members []catalog.Member, deadline host.Instant,
-) (survivors []survivingReplica, all bool) {
+) (survivors []recovery.Survivor, all bool) {
 	request := binary.AppendUvarint([]byte{messageVersion}, id)
 	for _, m := range members {
 		response, err := s.callAny(m.Node, callSurvivor, request, deadline)
@@ -74,8 +76,8 @@ func (s *Set) askSurvivors(
 		}
 		r, err := decodeSurvivor(response.Bytes())
 		response.Release()
-		if err == nil && r.replica == m.Replica {
-			r.node = m.Node
+		if err == nil && r.Replica == m.Replica {
+			r.Node = m.Node
 			survivors = append(survivors, r)
 		}
 	}

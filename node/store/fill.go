@@ -217,7 +217,7 @@ func (f *filler) salvage(j *fillJob, l shard.Lack) error {
 			"file", d.Name(), "from", info.Base, "to", info.End)
 		fits := true
 		pace := func(bytes int) bool {
-			fits = fits && f.set.space.allowance.Take(bytes)
+			fits = fits && f.set.space.Allowance.Take(bytes)
 			return fits && f.paceRate(j, bytes)
 		}
 		err := d.Salvage(l.Wanted, pace, func(fill *partition.Fill) error {

@@ -35,7 +35,7 @@ func (f *filler) pullPiece(j *fillJob, c *fileCopy) (bool, error) {
 		return false, errors.New("malformed response")
 	}
 	batches := response[n:]
-	if !f.set.space.allowance.Take(len(batches)) {
+	if !f.set.space.Allowance.Take(len(batches)) {
 		return false, errNearlyFull
 	}
 	for rest := batches; ; {

@@ -27,7 +27,7 @@ func (m *metadata) formerTopic(id catalog.ID) formerTopic {
 // noteFormerTopics records the topics that the next image no longer stores. It must precede the image's publication.
 func (m *metadata) noteFormerTopics(before, after *catalog.Image) {
 	sameGeneration := before.Generation == after.Generation
-	if after.Generation <= 1 || (sameGeneration && before.Level() >= level.Ten) {
+	if !after.WasRecovered() || (sameGeneration && before.Level() >= level.Ten) {
 		return
 	}
 	former := *m.former.Peek()

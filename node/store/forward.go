@@ -49,7 +49,7 @@ func (s *Set) changeBatch(proposals []Proposal, deadline host.Instant) []catalog
 			c.result = *refused
 			continue
 		}
-		if refused := s.refuseInodes(p.Command); refused != nil {
+		if refused := s.space.RefuseInodes(p.Command, s.o.Node, s.Catalog); refused != nil {
 			c.result = *refused
 			continue
 		}

@@ -6,6 +6,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/ordered"
+	"millrace/node/recovery"
 	"millrace/node/shard"
 )
 
@@ -59,10 +60,10 @@ func (s *Set) pairOf(image *catalog.Image, id uint64) (pairView, bool) {
 	}
 	state, reachable := s.cluster.view.Peek().alive.Get(ordered.Int(peer.Node))
 	stopping := state.leaving && !state.disk.Stalled && !state.disk.Withdrawn // those are announced in the same way
-	p.peerYields = stopping || (state.full && s.space.current.Peek().Produce)
+	p.peerYields = stopping || (state.full && s.space.Current.Peek().Produce)
 	// A broker that has not registered since a recovery might still receive a grant that the recovery has lost.
-	p.peerFit = reachable && !p.peerYields && !absentSinceRecovery(image, peer.Node)
-	p.peerLost = declaredLost(image, peer.Directory)
+	p.peerFit = reachable && !p.peerYields && !recovery.AbsentSinceRecovery(image, peer.Node)
+	p.peerLost = image.DeclaredLost(peer.Directory)
 	return p, p.own != 0
 }
 

@@ -7,11 +7,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 
 	"millrace/net/peer"
 	"millrace/node/catalog"
+	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/level"
 )
@@ -55,27 +55,21 @@ type joinRequest struct {
 // joinResponse is the JSON response to a joinRequest.
 type joinResponse struct {
 	// Refused is the reason why the node cannot join. If it is set, the other fields are empty.
-	Refused     string           `json:"refused,omitempty"`
-	Node        int32            `json:"node"`
-	Replica     uint64           `json:"replica"`
-	Cluster     string           `json:"cluster"`
-	Generation  uint64           `json:"generation"`
-	Level       level.Level      `json:"level"`
-	Controllers []metaController `json:"controllers"`
-	Peers       []metaPeer       `json:"peers"`
-}
-
-// NodeOf returns the node that a data directory belongs to; false when it belongs to none yet.
-func NodeOf(d host.Disk) (int32, bool) {
-	identity, err := readMeta(d)
-	return identity.Node, err == nil && identity.Node >= 0
+	Refused     string                   `json:"refused,omitempty"`
+	Node        int32                    `json:"node"`
+	Replica     uint64                   `json:"replica"`
+	Cluster     string                   `json:"cluster"`
+	Generation  uint64                   `json:"generation"`
+	Level       level.Level              `json:"level"`
+	Controllers []datadir.MetaController `json:"controllers"`
+	Peers       []datadir.MetaPeer       `json:"peers"`
 }
 
 // Join registers a data directory as a new broker of a cluster and returns its node id; Open then starts it. A
 // directory that already belongs to a cluster is left unchanged.
 func Join(h host.Host, o JoinOptions) (int32, error) {
-	identity, lock, err := openGuest(h, o.Node)
-	if err != nil || identity.formed() {
+	identity, lock, err := datadir.OpenGuest(h, o.Node)
+	if err != nil || identity.Formed() {
 		if lock != nil {
 			lock.Close()
 		}
@@ -94,10 +88,10 @@ func Join(h host.Host, o JoinOptions) (int32, error) {
 	if err != nil {
 		return 0, err
 	}
-	if err := identity.admitted(a, addr); err != nil {
+	if err := a.applyTo(&identity, addr); err != nil {
 		return 0, err
 	}
-	if err := writeMeta(h.Disk, identity); err != nil {
+	if err := datadir.WriteMeta(h.Disk, identity); err != nil {
 		return 0, err
 	}
 	h.Log.Info("joined the cluster", "cluster", a.Cluster, "node", a.Node)
@@ -131,9 +125,9 @@ func (o *JoinOptions) request(node int32, directory catalog.ID, addr string) joi
 	return joinRequest{Version: introductionVersion, Node: node, Directory: directory.String(), Peer: addr, Knows: cmp.Or(o.Knows, level.Newest)}
 }
 
-// admitted fills in the identity from a successful join response. addr is this node's peer address.
-func (i *Identity) admitted(a *joinResponse, addr string) (err error) {
-	if i.Controllers, err = controllersFromMeta(a.Controllers); err != nil {
+// applyTo fills in an identity from a successful join response. addr is this node's peer address.
+func (a *joinResponse) applyTo(i *datadir.Identity, addr string) (err error) {
+	if i.Controllers, err = datadir.ControllersFromMeta(a.Controllers); err != nil {
 		return fmt.Errorf("join the cluster: %w", err)
 	}
 	i.Node, i.ClusterID, i.Replica, i.Level, i.Generation = a.Node, a.Cluster, a.Replica, a.Level, a.Generation
@@ -150,7 +144,7 @@ func (i *Identity) admitted(a *joinResponse, addr string) (err error) {
 // restarts with its original peer list. reason is the rejection derived from their bootstrap responses. Those may be
 // stale, so it is returned only if the catalog also rejects the node or there is no peer to ask. undecided is set while
 // the catalog cannot decide.
-func (m *membership) rejoin(identity *Identity, f *bootstrap, reason error) (undecided, refused error) {
+func (m *membership) rejoin(identity *datadir.Identity, f *bootstrap, reason error) (undecided, refused error) {
 	s := m.set
 	request, err := json.Marshal(joinRequest{
 		Version: introductionVersion, Node: identity.Node, Directory: identity.Directory.String(), Peer: m.address,
@@ -174,7 +168,7 @@ func (m *membership) rejoin(identity *Identity, f *bootstrap, reason error) (und
 			if err != nil {
 				return nil, fmt.Errorf("%w; the cluster refused to readmit the node: %w", reason, err)
 			}
-			return nil, identity.admitted(admission, m.address)
+			return nil, admission.applyTo(identity, m.address)
 		case f.checkMember(a) != nil && !IsUnknownCall(err):
 			// Retry later, unless the peer's release is older than level 4 and so does not support joins.
 			undecided = err
@@ -206,39 +200,8 @@ func transportOrDefault(h host.Host, t host.Transport) host.Transport {
 	return h.Transport
 }
 
-// openGuest locks the directory and reads or creates its identity. The directory id is durable before the join request
-// is sent: after a crash the node repeats the same request, and is not admitted twice.
-func openGuest(h host.Host, node int32) (Identity, io.Closer, error) {
-	names, lock, err := lockForStart(h)
-	if err != nil {
-		return Identity{}, nil, err
-	}
-	identity, err := readMeta(h.Disk)
-	if errors.Is(err, host.ErrNotExist) {
-		if err = checkEmpty(h, unnamedDataDir, names); err == nil {
-			identity = Identity{Node: node, Level: level.One}
-			identity.Directory, err = newID(h)
-		}
-	}
-	switch {
-	case err != nil:
-	case identity.formed() && node >= 0 && identity.Node != node:
-		err = fmt.Errorf("%w node %d, but this is node %d: use the right directory or the right node id",
-			ErrOtherOwner, identity.Node, node)
-	case !identity.formed():
-		identity.Node = node
-		identity.Boots++ // so that peers can tell a restarted guest from its previous process
-		err = writeMeta(h.Disk, identity)
-	}
-	if err != nil {
-		return identity, lock, err
-	}
-	identity.Incarnation, err = newID(h)
-	return identity, lock, err
-}
-
 // guestNode returns the node id for a guest's handshake. It is negative, and so never that of a broker.
-func guestNode(i *Identity) int32 {
+func guestNode(i *datadir.Identity) int32 {
 	if i.Node >= 0 {
 		return ^i.Node
 	}
@@ -248,7 +211,7 @@ func guestNode(i *Identity) int32 {
 
 // requestJoin sends a join request to each broker in turn, until one responds or the deadline passes.
 func requestJoin(
-	h host.Host, identity *Identity, o *JoinOptions, through []peer.Address, addr string, deadline host.Instant,
+	h host.Host, identity *datadir.Identity, o *JoinOptions, through []peer.Address, addr string, deadline host.Instant,
 ) (*joinResponse, error) {
 	g, err := dialAsGuest(h, identity, o, through)
 	if err != nil {

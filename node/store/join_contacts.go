@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"millrace/net/peer"
+	"millrace/node/datadir"
 	"millrace/node/host"
 )
 
@@ -50,8 +51,8 @@ type guestLinks struct {
 }
 
 // dialAsGuest starts to dial brokers of a cluster. The caller closes the links.
-func dialAsGuest(h host.Host, identity *Identity, o *JoinOptions, through []peer.Address) (*guestLinks, error) {
-	self := identity.hello()
+func dialAsGuest(h host.Host, identity *datadir.Identity, o *JoinOptions, through []peer.Address) (*guestLinks, error) {
+	self := identity.Hello()
 	self.Node = guestNode(identity)
 	handler, contacts := newJoinHandler(h.Tasks, o.ClusterID), newJoinContacts(h, through)
 	links, err := peer.Start(h, peer.Options{

@@ -11,6 +11,7 @@ import (
 	"millrace/net/peer"
 	"millrace/net/wire"
 	"millrace/node/catalog"
+	"millrace/node/datadir"
 )
 
 // serveAdmit serves a join request.
@@ -60,7 +61,7 @@ func (m *membership) admitBroker(q *joinRequest, directory catalog.ID, guest boo
 	case wire.ErrNone:
 	case wire.ErrDuplicateBrokerRegistration:
 		if q.Node >= 0 {
-			r.Message += fmt.Sprintf("; if the disk of node %d is lost, see `%s %d`", q.Node, replaceCommand, q.Node)
+			r.Message += fmt.Sprintf("; if the disk of node %d is lost, see `%s %d`", q.Node, datadir.ReplaceCommand, q.Node)
 		}
 		return &joinResponse{Refused: r.Message}, nil
 	default:
@@ -74,7 +75,7 @@ func (m *membership) admitBroker(q *joinRequest, directory catalog.ID, guest boo
 	own := image.Controllers[i]
 	return &joinResponse{
 		Node: own.Node, Replica: own.Replica, Cluster: image.ClusterID, Generation: image.Generation, Level: image.Level(),
-		Controllers: controllersToMeta(m.replicasWith(own)), Peers: peersToMeta(m.allPeers()),
+		Controllers: datadir.ControllersToMeta(m.replicasWith(own)), Peers: datadir.PeersToMeta(m.allPeers()),
 	}, nil
 }
 

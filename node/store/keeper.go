@@ -11,6 +11,7 @@ import (
 	"millrace/node/aside"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/recovery"
 	"millrace/node/shard"
 	locks "millrace/node/tasks"
 	"millrace/partition"
@@ -93,20 +94,20 @@ func (k *keeper) load(hosted map[string]bool) error {
 
 // Doubts implements shard.Keeper.
 func (k *keeper) Doubts() bool {
-	return mayHaveOrphans(k.set.metadata.published.Peek())
+	return recovery.MayHaveOrphans(k.set.metadata.published.Peek())
 }
 
 // MayKeep implements shard.Keeper.
 func (k *keeper) MayKeep(id partition.ID, from aside.Origin) bool {
 	d := k.dispose(k.set.metadata.published.Peek(), &aside.Copy{Origin: from, Log: partition.Checkpoint{ID: id}})
-	if d == deleteIfCovered || d == keepUnlisted {
+	if d == recovery.DeleteIfCovered || d == recovery.KeepUnlisted {
 		k.set.checkpointer.requestDeferred() // an operator can see the copy only after a checkpoint
 	}
-	return d != deleteNow
+	return d != recovery.DeleteNow
 }
 
-func (k *keeper) dispose(image *catalog.Image, c *aside.Copy) disposal {
-	return dispose(image, c, k.set.metadata.formerTopic(c.Log.ID.Topic).purged)
+func (k *keeper) dispose(image *catalog.Image, c *aside.Copy) recovery.Disposal {
+	return recovery.Dispose(image, c, k.set.metadata.formerTopic(c.Log.ID.Topic).purged)
 }
 
 // prepare records durably which orphans of a checkpoint are set aside. It runs between the checkpoint's sync and its
@@ -117,7 +118,7 @@ func (k *keeper) prepare(all []*shard.Captured) error {
 		for _, o := range captured.Orphans() {
 			image := k.set.Catalog()
 			c := k.describe(image, o)
-			if len(c.Missing) == 0 || k.dispose(image, c) == deleteNow {
+			if len(c.Missing) == 0 || k.dispose(image, c) == recovery.DeleteNow {
 				continue
 			}
 			if err := k.write(c); err != nil {
@@ -141,7 +142,7 @@ func (k *keeper) describe(image *catalog.Image, o *shard.Orphan) *aside.Copy {
 	if t, stored := image.StoredTopic(o.Log.ID.Topic); stored {
 		c.Topic = t.Name
 	}
-	c.Missing = storedRanges(c)
+	c.Missing = recovery.StoredRanges(c)
 	return c
 }
 
@@ -154,7 +155,7 @@ func (k *keeper) write(c *aside.Copy) error {
 	c.ID = hex.EncodeToString(id[:])
 	err := aside.Prepare(k.set.host.Disk, c)
 	full := errors.Is(err, host.ErrNoSpace) || errors.Is(err, host.ErrNoInodes)
-	if full && k.set.space.reserve.release() {
+	if full && k.set.space.ReleaseReserve() {
 		return aside.Prepare(k.set.host.Disk, c)
 	}
 	return err
@@ -200,7 +201,7 @@ func (s *Set) AsideCopies() (all []*aside.Copy) {
 	for _, c := range *s.keeper.copies.Peek() {
 		if c.Orphaned || s.host.Clock.Now() >= c.reportFrom {
 			// A restore may follow a loss before the next review.
-			all = append(all, withoutStaleComparison(s.metadata.published.Peek(), c.Copy))
+			all = append(all, recovery.WithoutStaleComparison(s.metadata.published.Peek(), c.Copy))
 		}
 	}
 	return all

@@ -8,6 +8,7 @@ import (
 	"millrace/node/aside"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/recovery"
 	"millrace/partition"
 )
 
@@ -38,23 +39,23 @@ func (k *keeper) review(w host.Waiter) {
 
 func (k *keeper) reviewCopy(c *aside.Copy, unreachable map[int32]bool) error {
 	image := k.set.Catalog()
-	if isForeignCopy(image, c) {
+	if recovery.IsForeignCopy(image, c) {
 		return nil
 	}
-	if current := withoutStaleComparison(image, c); current != c {
+	if current := recovery.WithoutStaleComparison(image, c); current != c {
 		return k.replace(c.ID, current)
 	}
 	updated := *c
 	switch d := k.dispose(image, c); d {
-	case deleteNow:
+	case recovery.DeleteNow:
 		return k.replace(c.ID, nil)
-	case awaitMetadata:
+	case recovery.AwaitMetadata:
 		return nil
-	case keepUnlisted:
+	case recovery.KeepUnlisted:
 		if c.Orphaned {
 			return nil
 		}
-	case deleteIfServed, deleteIfCovered:
+	case recovery.DeleteIfServed, recovery.DeleteIfCovered:
 		if c.Compared {
 			return nil // a partition never regains offsets that it has continued without
 		}
@@ -62,9 +63,9 @@ func (k *keeper) reviewCopy(c *aside.Copy, unreachable map[int32]bool) error {
 		if live == nil {
 			return nil
 		}
-		updated.Missing, updated.Compared = missingFrom(image, c, live), true
-		updated.Losses = lossesOf(image, c)
-		if d == deleteIfServed || len(updated.Missing) == 0 {
+		updated.Missing, updated.Compared = recovery.MissingFrom(image, c, live), true
+		updated.Losses = recovery.LossesOf(image, c)
+		if d == recovery.DeleteIfServed || len(updated.Missing) == 0 {
 			return k.replace(c.ID, nil)
 		}
 	}
@@ -78,7 +79,7 @@ func (k *keeper) reviewCopy(c *aside.Copy, unreachable map[int32]bool) error {
 // leaders in unreachable, and adds one that fails, so that a review waits for each at most once.
 func (k *keeper) liveLog(image *catalog.Image, id partition.ID, unreachable map[int32]bool) *partition.Manifest {
 	_, p, _ := image.Partition(catalogID(id))
-	if !hasQuorum(image, p.Shard) {
+	if !recovery.HasQuorum(image, p.Shard) {
 		return nil
 	}
 	leader, known := k.set.Leader(p.Shard)

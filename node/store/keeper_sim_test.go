@@ -13,6 +13,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/level"
+	"millrace/node/recovery"
 	"millrace/node/shard"
 	"millrace/partition"
 	"millrace/sim"
@@ -260,7 +261,7 @@ func runFormerReplica(seed uint64) error {
 		s.expectUndecidedUntilListed(4)
 		s.expect("the missing offsets", func() any { return s.copiesOf(4)[0].Missing }, "[{0 1}]")
 		// Otherwise neither the bucket nor `topic delete` considers the copies of a broker that is down.
-		s.expect("AfterRecovery", func() any { return AfterRecovery(s.sets[3].Catalog()) }, "true")
+		s.expect("AfterRecovery", func() any { return recovery.HasOccurred(s.sets[3].Catalog()) }, "true")
 	})
 }
 

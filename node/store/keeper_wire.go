@@ -8,6 +8,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/level"
 	"millrace/node/ordered"
+	"millrace/node/recovery"
 	"millrace/node/shard"
 	"millrace/partition"
 )
@@ -71,7 +72,7 @@ func (s *Set) CheckNewPartitions(topic string) catalog.Result {
 	image := s.metadata.published.Peek()
 	t, exists := image.Topic(topic)
 	// A recovery leaves no partition with Moved 0, so such a topic is newer.
-	if !exists || image.Generation <= 1 || t.Partitions[0].Moved == 0 {
+	if !exists || !recovery.MayBeElsewhere(image, t.Partitions[0]) {
 		return catalog.Result{}
 	}
 	first := catalog.Numbered{ID: catalog.PartitionID{Topic: t.ID, Index: int32(len(t.Partitions))}}
@@ -79,8 +80,8 @@ func (s *Set) CheckNewPartitions(topic string) catalog.Result {
 	refuse := func(format string, node int32) catalog.Result {
 		return catalog.Result{Error: wire.ErrPolicyViolation, Message: fmt.Sprintf(format, node)}
 	}
-	for _, node := range CopyHolders(image) {
-		if absentSinceRecovery(image, node) {
+	for _, node := range recovery.CopyHolders(image) {
+		if recovery.AbsentSinceRecovery(image, node) {
 			return refuse("Broker %d has not returned since the metadata was recovered, and may have further "+
 				"partitions of this topic: start it, or declare it lost with `millrace recover partitions`.", node)
 		}

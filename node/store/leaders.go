@@ -92,9 +92,9 @@ func (s *Set) EligibleReplicas(t *catalog.Topic, index int) []int32 {
 		return p.Replicas
 	}
 	stale := func(m catalog.Member) bool {
-		return !listed.Grant.Eligible(m.Replica) || declaredLost(image, m.Directory)
+		return !listed.Grant.Eligible(m.Replica) || image.DeclaredLost(m.Directory)
 	}
-	return nodesOf(slices.DeleteFunc(slices.Clone(listed.Members), stale))
+	return catalog.NodesOf(slices.DeleteFunc(slices.Clone(listed.Members), stale))
 }
 
 // LastEpoch returns the highest leader epoch of a partition that this node knows, or -1.

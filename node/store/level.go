@@ -10,6 +10,7 @@ import (
 	"millrace/net/peer"
 	"millrace/net/wire"
 	"millrace/node/catalog"
+	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/level"
 )
@@ -30,7 +31,7 @@ func (s *Set) followLevel(w host.Waiter) {
 			identity.Level, identity.Generation = image.Level(), image.Generation
 		}
 		if s.membership.updateIdentity(&identity) || raised {
-			if err := writeMeta(s.host.Disk, identity); err != nil {
+			if err := datadir.WriteMeta(s.host.Disk, identity); err != nil {
 				s.fail(err)
 				return
 			}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"millrace/net/wire"
+	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/sim"
@@ -26,7 +27,7 @@ func TestUpgrade(t *testing.T) {
 func (c *clusterWorld) expectLevel(h host.Host, want level.Level) error {
 	at := func() (found []level.Level) {
 		for i, s := range c.sets {
-			identity, err := readMeta(c.hosts[i].Disk)
+			identity, err := datadir.ReadMeta(c.hosts[i].Disk)
 			if s == nil || err != nil {
 				return nil
 			}

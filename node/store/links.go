@@ -66,7 +66,7 @@ type handler struct{ set *Set }
 func (h handler) Admit(hello peer.Hello) error {
 	s := h.set
 	self, peers := s.cluster.self.Load(), s.o.peerNodes()
-	if !self.formed() && hello.Cluster != "" && !guest(hello.Node) && !slices.Contains(peers, hello.Node) {
+	if !self.Formed() && hello.Cluster != "" && !guest(hello.Node) && !slices.Contains(peers, hello.Node) {
 		// A broker that joined later dials the replacement of a founder. Final rejections would make it exit.
 		s.cluster.expectedBy.Set(fmt.Sprintf("broker %d of cluster %s", hello.Node, hello.Cluster))
 		return notYet(hello)

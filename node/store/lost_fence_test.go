@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"millrace/node/catalog"
+	"millrace/node/datadir"
+	"millrace/node/recovery"
 )
 
 func TestRemovalAfterRestart(t *testing.T) {
@@ -25,29 +27,17 @@ func checkRemovalAfterRestart() error {
 		{name: "recovered elsewhere", catalog: 2, directory: 1, want: true},
 		{name: "registered since", catalog: 2, directory: 1, registered: true},
 	} {
-		own := &catalog.Broker{Node: 1, Epoch: epochBeforeRecovery}
+		own := &catalog.Broker{Node: 1, Epoch: recovery.EpochBeforeRecovery}
 		if c.registered {
 			own.Epoch = 100
 		}
 		image := *catalog.Empty()
 		image.Generation = c.catalog
 		image.Brokers = image.Brokers.Set(1, own)
-		r := reconciler{started: catalog.Empty(), set: &Set{o: Options{Node: 1}, identity: Identity{Generation: c.directory}}}
+		r := reconciler{started: catalog.Empty(), set: &Set{o: Options{Node: 1}, identity: datadir.Identity{Generation: c.directory}}}
 		if got := r.mayHaveRemoved(&image, 1); got != c.want {
 			return fmt.Errorf("%s: got %t, want %t", c.name, got, c.want)
 		}
 	}
 	return nil
-}
-
-func TestMarkOldFences(t *testing.T) {
-	for allows, want := range map[catalog.Loss]bool{catalog.LoseNothing: true, catalog.LoseAnywhere: false} {
-		image := *catalog.Empty()
-		image.Shards = image.Shards.Set(1, &catalog.Shard{ID: 1, Fence: &catalog.Fence{Allows: allows}})
-		markOldFences(&image)
-		listed, _ := image.Shard(1)
-		if got := mayHaveLostEvacuation(&image, listed); got != want {
-			t.Errorf("a fence that allows loss %v: got %t, want %t", allows, got, want)
-		}
-	}
 }

@@ -11,10 +11,11 @@ import (
 	"millrace/net/peer"
 	"millrace/net/wire"
 	"millrace/node/catalog"
+	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/level"
+	"millrace/node/recovery"
 	"millrace/node/shard"
-	"millrace/wal"
 )
 
 // The catalog is the authority on members and their addresses. Until the local image has them, a node uses the
@@ -45,26 +46,6 @@ func (s *Set) Alone() bool {
 // linked reports whether this node has peers or accepts joins.
 func (s *Set) linked() bool {
 	return !s.o.alone() || s.o.PeerListen != "" || s.identity.Replica != 0
-}
-
-// catalogReplica returns this node's replica number in the catalog shard and all known members. joins is true for a new
-// replica, which gets its first state from the leader.
-func catalogReplica(i *Identity, own wal.RecoveredShard) (replica uint64, members []shard.Member, joins bool, err error) {
-	if len(own.State) > 0 {
-		replica, members, err = shard.Recorded(own)
-		// Older single-node releases did not record a member's node and directory.
-		for n := range members {
-			if m := &members[n]; m.Node < 0 && m.Replica == replica {
-				m.Node, m.Directory = i.Node, i.Directory
-			}
-		}
-		return replica, members, false, err
-	}
-	for _, m := range i.Controllers {
-		members = append(members, shard.Member{Replica: m.Replica, Node: m.Node, Directory: m.Directory})
-	}
-	self, _ := i.controller(i.Node)
-	return self.Replica, members, i.Replica != 0, nil
 }
 
 // startLinks starts listening for peers and dialling the known ones. An automatically chosen port is reused after a
@@ -203,7 +184,7 @@ func (m *membership) peerList() []peer.Address {
 		}
 		replace := true
 		if at, listed := positions[b.Node]; listed && at < len(s.o.Peers) {
-			previous, known := s.identity.controller(b.Node)
+			previous, known := s.identity.Controller(b.Node)
 			replace = known && previous.Directory != b.Directory
 		}
 		put(peer.Address{Node: b.Node, Addr: b.Peer}, replace)
@@ -213,18 +194,8 @@ func (m *membership) peerList() []peer.Address {
 	}
 	return slices.DeleteFunc(m.withAnnounced(list, image), func(p peer.Address) bool {
 		_, registered := image.Broker(p.Node)
-		return !registered && hasLostDirectory(image, p.Node)
+		return !registered && recovery.HasLostDirectory(image, p.Node)
 	})
-}
-
-// hasLostDirectory reports whether a data directory of the node was declared lost.
-func hasLostDirectory(image *catalog.Image, node int32) bool {
-	for _, owner := range image.Gone.All {
-		if owner == node {
-			return true
-		}
-	}
-	return false
 }
 
 // followPeers is the task that updates the links from the catalog and registers this node's peer address.
@@ -246,7 +217,7 @@ func (m *membership) followPeers(w host.Waiter) {
 			listed[p.Node] = true
 		}
 		for _, p := range list {
-			if !listed[p.Node] && !hasLostDirectory(s.Catalog(), p.Node) {
+			if !listed[p.Node] && !recovery.HasLostDirectory(s.Catalog(), p.Node) {
 				now = append(now, p)
 			}
 		}
@@ -287,7 +258,7 @@ func (s *Set) awaitPeers(w host.Waiter) {
 
 // updateIdentity copies the catalog's members and their addresses into the identity, for the next start, and reports
 // whether it changed anything. The initial membership needs no update.
-func (m *membership) updateIdentity(i *Identity) bool {
+func (m *membership) updateIdentity(i *datadir.Identity) bool {
 	all := m.set.catalog.Members()
 	if slices.Equal(all, m.recorded) {
 		return false

@@ -1,19 +1,12 @@
 package store
 
 import (
-	"strings"
-
 	"millrace/node/catalog"
+	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/wal"
 )
-
-// stateCatalog is the key prefix of the catalog's records in a checkpoint of shard 0.
-const stateCatalog = "catalog/"
-
-// This does not compile if a record's key could exceed the WAL's limit.
-const _ = uint(wal.MaxKey - len(stateCatalog) - catalog.MaxRecordKey)
 
 // metadata is the state machine (shard.Machine) of shard 0. It applies commands to the catalog.
 type metadata struct {
@@ -29,7 +22,7 @@ type metadata struct {
 
 // newMetadata restores the catalog from the state of shard 0.
 func newMetadata(tasks host.Tasks, state []wal.State, knows level.Level) (*metadata, error) {
-	image, err := restoreCatalog(state, knows)
+	image, err := datadir.RestoreCatalog(state, knows)
 	if err != nil {
 		return nil, err
 	}
@@ -57,12 +50,12 @@ func (m *metadata) Records() []wal.State { return m.Image()() }
 // Image implements shard.Imager.
 func (m *metadata) Image() func() []wal.State {
 	image := m.image
-	return func() []wal.State { return catalogStates(catalog.Records(catalog.Empty(), image)) }
+	return func() []wal.State { return datadir.CatalogStates(catalog.Records(catalog.Empty(), image)) }
 }
 
 // Install implements shard.Machine.
 func (m *metadata) Install(state []wal.State) ([]wal.State, error) {
-	image, err := restoreCatalog(state, m.knows)
+	image, err := datadir.RestoreCatalog(state, m.knows)
 	if err != nil {
 		return nil, err
 	}
@@ -115,26 +108,7 @@ func (m *metadata) Frees(command []byte, internal bool) bool {
 
 // Capture implements shard.Machine.
 func (m *metadata) Capture() []wal.State {
-	state := catalogStates(catalog.Records(m.captured, m.image))
+	state := datadir.CatalogStates(catalog.Records(m.captured, m.image))
 	m.captured = m.image
 	return state
-}
-
-func catalogStates(records []catalog.Record) []wal.State {
-	var state []wal.State
-	for _, record := range records {
-		state = append(state, wal.State{Key: stateCatalog + record.Key, Value: record.Value})
-	}
-	return state
-}
-
-// restoreCatalog builds an image from the checkpoint or snapshot records of shard 0.
-func restoreCatalog(state []wal.State, knows level.Level) (*catalog.Image, error) {
-	var records []catalog.Record
-	for _, s := range state {
-		if name, ok := strings.CutPrefix(s.Key, stateCatalog); ok {
-			records = append(records, catalog.Record{Key: name, Value: s.Value})
-		}
-	}
-	return catalog.Restore(records, knows)
 }

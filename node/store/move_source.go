@@ -6,6 +6,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/ordered"
+	"millrace/node/recovery"
 	"millrace/node/shard"
 	locks "millrace/node/tasks"
 	"millrace/partition"
@@ -132,7 +133,7 @@ func (s *Set) advanceSource(image *catalog.Image, leaving *shard.Shard, q moveQu
 	place, held := leaving.Held(id)
 	sameMove := held && moving && m.Number == q.Number
 	switch {
-	case !sameMove || (m.From != leaving.ID() && !stray(image, q.ID, leaving.ID(), place)):
+	case !sameMove || (m.From != leaving.ID() && !recovery.IsStray(image, q.ID, leaving.ID(), place)):
 		return nil
 	case place.Stage == shard.Open && place.Number < q.Number:
 		last = leaving.Expect(id, q.Number, s.o.rollFrom(m))

@@ -8,6 +8,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/ordered"
+	"millrace/node/recovery"
 	"millrace/node/shard"
 	locks "millrace/node/tasks"
 )
@@ -92,30 +93,30 @@ func (m *mover) pass(image *catalog.Image, all []moveStep) bool {
 	for _, e := range all {
 		id := partitionOf(e.id)
 		switch e.action {
-		case actionCopy:
+		case recovery.ActionCopy:
 			copying = append(copying, e)
-		case actionFinish:
+		case recovery.ActionFinish:
 			finishing = append(finishing, e)
-		case actionRedecide:
+		case recovery.ActionRedecide:
 			// Choose Epoch so that the catalog arrives at the epoch base that the partition already uses.
 			redecide.Decisions = append(redecide.Decisions, catalog.Decision{
 				Numbered: catalog.Numbered{ID: e.id, Number: e.move.Number},
 				Epoch:    e.place.LeaderEpoch(0) - catalog.EpochStride,
 			})
-		case actionRestart:
+		case recovery.ActionRestart:
 			restart.Moves = append(restart.Moves, catalog.Numbered{ID: e.id, Number: e.move.Number})
-		case actionReclaim:
+		case recovery.ActionReclaim:
 			strays = append(strays, e)
-		case actionRelease:
+		case recovery.ActionRelease:
 			if m.awaitsStray(image, e) {
 				continue
 			}
 			pending = append(pending, m.to.Release(id, e.place.Number))
-		case actionLeave:
+		case recovery.ActionLeave:
 			pending = append(pending, m.to.Leave(id, e.place.Number))
-		case actionDrop:
+		case recovery.ActionDrop:
 			pending = append(pending, m.to.Drop(id))
-		case actionOpen:
+		case recovery.ActionOpen:
 			opening = append(opening, e)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/level"
+	"millrace/node/recovery"
 	"millrace/node/shard"
 )
 
@@ -45,7 +46,7 @@ func (m *mover) attachCopies(image *catalog.Image, all []moveStep) {
 	copies := map[catalog.Numbered]*incomingCopy{}
 	for i := range all {
 		e := &all[i]
-		if e.action != actionCopy && e.action != actionOpen {
+		if e.action != recovery.ActionCopy && e.action != recovery.ActionOpen {
 			continue
 		}
 		key := e.numbered()
@@ -139,7 +140,7 @@ func (m *mover) follow(all []moveStep) bool {
 	var ready, filling, sealed, far, near []moveStep
 	for i, have := range m.askProgress(all, false) {
 		// A broker that is fenced may still respond, but the source would restart the move as soon as it is sealed.
-		if have.enough(false) && !cannotBeDecided(m.set.Catalog(), all[i].move) {
+		if have.enough(false) && !recovery.CannotBeDecided(m.set.Catalog(), all[i].move) {
 			ready = append(ready, all[i])
 		} else {
 			filling = append(filling, all[i])

@@ -9,6 +9,7 @@ import (
 	"millrace/internal/limits"
 	"millrace/node/catalog"
 	"millrace/node/level"
+	"millrace/node/recovery"
 	"millrace/node/shard"
 	"millrace/partition"
 )
@@ -65,7 +66,7 @@ func (m *mover) askProgress(all []moveStep, untilArrived bool) []replicaProgress
 			members, make([]bool, len(members)), make([]bool, len(members)), make([]bool, len(members)), lost,
 		}
 		number := e.move.Number
-		if e.action == actionFinish {
+		if e.action == recovery.ActionFinish {
 			// A stray that was reclaimed into its own shard still has the number of the lost move.
 			number = e.place.Number
 		}

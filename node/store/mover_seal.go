@@ -7,6 +7,7 @@ import (
 	"millrace/internal/limits"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/recovery"
 	"millrace/node/shard"
 )
 
@@ -203,7 +204,7 @@ func (m *mover) settle(all []moveStep) bool {
 	for _, e := range all {
 		id := partitionOf(e.id)
 		place, held := m.to.Held(id)
-		if !held || nextAction(image, e.id, m.to.ID(), place) != actionOpen {
+		if !held || recovery.NextAction(image, e.id, m.to.ID(), place) != recovery.ActionOpen {
 			continue
 		}
 		t, p, _ := image.Partition(e.id)

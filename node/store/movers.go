@@ -7,6 +7,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/ordered"
+	"millrace/node/recovery"
 	"millrace/node/shard"
 )
 
@@ -96,12 +97,12 @@ func hasMover(running []*mover, at *shard.Shard) bool {
 // moveStep is a partition with its next reassignment step.
 type moveStep struct {
 	id     catalog.PartitionID
-	action moveAction
+	action recovery.MoveAction
 	place  *shard.Place // nil if the shard does not have the partition
 	move   *catalog.Move
-	// from is the shard to copy from. It is set only for actionCopy.
+	// from is the shard to copy from. It is set only for recovery.ActionCopy.
 	from uint64
-	// copy is set for actionCopy and actionOpen, and source by askSource.
+	// copy is set for recovery.ActionCopy and recovery.ActionOpen, and source by askSource.
 	copy   *incomingCopy
 	source *sourceView
 }
@@ -140,14 +141,14 @@ func (m *mover) updateInbound(image *catalog.Image) {
 func (m *mover) steps(image *catalog.Image) []moveStep {
 	var all []moveStep
 	add := func(id catalog.PartitionID, place *shard.Place) {
-		d := nextAction(image, id, m.to.ID(), place)
-		if place != nil && stray(image, id, m.to.ID(), place) && m.set.isOvertaken(id, place) {
-			d = actionDrop
+		d := recovery.NextAction(image, id, m.to.ID(), place)
+		if place != nil && recovery.IsStray(image, id, m.to.ID(), place) && m.set.isOvertaken(id, place) {
+			d = recovery.ActionDrop
 		}
-		if d != actionNone {
+		if d != recovery.ActionNone {
 			e := moveStep{id: id, action: d, place: place}
 			e.move, _ = image.Moves.Get(id)
-			if d == actionCopy {
+			if d == recovery.ActionCopy {
 				e.from = m.set.origin(image, e.move)
 			}
 			all = append(all, e)
@@ -158,7 +159,7 @@ func (m *mover) steps(image *catalog.Image) []moveStep {
 	}
 	m.updateInbound(image)
 	waiting := map[uint64]int{} // counts rate-limited moves that have not started, by source shard
-	later := func(from uint64) bool { return waiting[from] >= maxPacedStarts && image.Generation <= 1 }
+	later := func(from uint64) bool { return waiting[from] >= maxPacedStarts && !image.WasRecovered() }
 	passing := len(all)
 	for id, move := range m.queues.eligible(later) {
 		place, held := m.to.Held(partitionOf(id))
@@ -175,7 +176,7 @@ func (m *mover) steps(image *catalog.Image) []moveStep {
 	}
 	// Sort by partition, so that the source shard with the lowest id does not always come first.
 	slices.SortFunc(all[passing:], func(a, b moveStep) int { return a.id.Compare(b.id) })
-	if image.Generation > 1 {
+	if image.WasRecovered() {
 		for id, place := range m.to.Places() {
 			_, p, exists := image.Partition(catalogID(id))
 			if exists && p.Shard != m.to.ID() && place.Stage == shard.Open {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"millrace/node/catalog"
+	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/ordered"
 	"millrace/node/shard"
@@ -32,9 +33,10 @@ func Open(h host.Host, o Options) (*Set, error) {
 	}
 	s.zones = zones.NewMeter(h.Tasks, o.Rack, func() *catalog.Image { return s.metadata.published.Peek() })
 	s.observeDisk()
-	s.pair = newWALPair(s.host, s.o.DataDir)
-	s.space, s.membership = newSpaceMonitor(s.tasks, &s.o, s.numbers), &membership{set: s}
+	s.pair = datadir.NewPair(s.host, s.o.DataDir)
+	s.space, s.membership = s.newSpaceMonitor(), &membership{set: s}
 	s.replacements = newReplacements(s)
+	s.tableHolds.active = host.NewSnapshot(h.Tasks, new(bool))
 	s.clock = newAgreedClock(h)
 	s.policyReads = newPolicyReads(h.Tasks)
 	s.keeper, s.overtaken = newKeeper(s), host.NewSnapshot(h.Tasks, &map[catalog.Numbered]bool{})
@@ -50,7 +52,7 @@ func (s *Set) open() error {
 		return fmt.Errorf("wal.dir=%s: this broker's disk has no separate directory for the WAL; remove the setting", s.o.WALDir)
 	}
 	var err error
-	if s.identity, s.lock, err = openDirectory(s.host, s.o, s.pair); err != nil {
+	if s.identity, s.lock, err = datadir.Open(s.host, s.o.directory(), s.pair); err != nil {
 		return err
 	}
 	at := s.identity.Level
@@ -58,7 +60,7 @@ func (s *Set) open() error {
 	if err := s.host.Disk.Mkdir(shard.PartitionsDir); err != nil {
 		return fmt.Errorf("create the partitions directory: %w", err)
 	}
-	if !walOnOwnVolume(s.host) {
+	if !datadir.WALOnOwnVolume(s.host) {
 		written := host.NewCounter(s.host.Tasks)
 		s.o.WAL.SegmentBytes, s.o.Partitions.Written = written, written
 	}
@@ -70,15 +72,15 @@ func (s *Set) open() error {
 	s.checkpointer, s.filler, s.scrubber, s.cleaner = newCheckpointer(s), newFiller(s), newScrubber(s), newCleaner(s)
 	s.outgoing = newOutgoingMoves(s.host.Tasks)
 	s.partitions = partition.NewShared(s.host, s.partitionOptions(recovered))
-	s.space.wal, s.space.partitions = s.wal, s.partitions
-	if _, err := s.space.measureData(); err != nil { // recovery must not spend the last inodes on empty partitions
+	s.space.Attach(s.wal, s.partitions)
+	if _, err := s.space.MeasureData(); err != nil { // recovery must not spend the last inodes on empty partitions
 		return err
 	}
 	s.task("write-error-monitor", s.watchWriters)
 	if err := s.removeLeftovers(recovered); err != nil {
 		return err
 	}
-	own, recovered, err := splitRecovered(&s.identity, recovered)
+	own, recovered, err := datadir.SplitRecovered(&s.identity, recovered)
 	if err != nil {
 		return err
 	}
@@ -89,7 +91,7 @@ func (s *Set) open() error {
 		if err := s.startCluster(len(own.Entries) > 0); err != nil {
 			return fmt.Errorf("listen for peers: %w", err)
 		}
-		if !s.identity.formed() {
+		if !s.identity.Formed() {
 			if err := s.form(); err != nil {
 				return err
 			}
@@ -99,7 +101,7 @@ func (s *Set) open() error {
 		// A node that has joined acknowledges entries as soon as its shards start. Record that first, so that after a
 		// crash a missing WAL is not mistaken for a first start.
 		s.identity.Used = true
-		if err := writeMeta(s.host.Disk, s.identity); err != nil {
+		if err := datadir.WriteMeta(s.host.Disk, s.identity); err != nil {
 			return err
 		}
 	}
@@ -111,8 +113,8 @@ func (s *Set) open() error {
 
 // serve starts the tasks of a node whose shards are running, and waits until it is ready.
 func (s *Set) serve() error {
-	s.space.findReserve()
-	s.space.check()
+	s.space.FindReserve()
+	s.space.Check()
 	s.startTasks()
 	if err := s.awaitReady(); err != nil {
 		return err
@@ -121,7 +123,7 @@ func (s *Set) serve() error {
 	s.clock.compared.Set(struct{}{})
 	if !s.identity.Used {
 		s.identity.Used = true
-		if err := writeMeta(s.host.Disk, s.identity); err != nil {
+		if err := datadir.WriteMeta(s.host.Disk, s.identity); err != nil {
 			return err
 		}
 	}
@@ -134,10 +136,10 @@ func (s *Set) partitionOptions(recovered []wal.RecoveredShard) partition.Options
 	o := s.o.Partitions
 	o.OnCorrupt, o.ReferencedByWAL, o.SpareDir = s.scrubber.suspect, wal.ExternalFiles(recovered), shard.SparesDir
 	o.Saturated = s.wal.Saturated
-	o.InodesLow = s.space.allowance.Waiter().Wake
-	if walOnOwnVolume(s.host) {
+	o.InodesLow = s.space.Allowance.Waiter().Wake
+	if datadir.WALOnOwnVolume(s.host) {
 		// A WAL that lacks the entries of any bytes in a segment is then rejected, before recovery truncates them.
-		o.OwnVolume, o.BeforeWrites = true, s.pair.recordWAL
+		o.OwnVolume, o.BeforeWrites = true, s.pair.RecordWAL
 		if o.QueueBytes == 0 || o.CacheLimit > 0 { // it is unset, or follows from a memory limit
 			o.QueueBytes = max(o.QueueBytes, deepQueueBytes(o.CacheLimit))
 		}
@@ -159,38 +161,23 @@ func deepQueueBytes(cacheLimit int64) int64 {
 // openWAL sizes the write-ahead log for the machine and its disk, and recovers it.
 func (s *Set) openWAL() ([]wal.RecoveredShard, error) {
 	share := int64(grownLogShare)
-	if walOnOwnVolume(s.host) {
-		share = ownVolumeLogShare
+	if datadir.WALOnOwnVolume(s.host) {
+		share = datadir.OwnVolumeLogShare
 	}
-	if err := s.o.growLog(walDisk(s.host), share); err != nil {
+	if err := s.o.growLog(datadir.WALDisk(s.host), share); err != nil {
 		return nil, err
 	}
-	o, err := fitLog(s.host, s.o.WAL)
+	o, err := datadir.FitLog(s.host, s.o.WAL)
 	if err != nil {
 		return nil, err
 	}
 	o.MaxInFlight = s.o.walMaxInFlight(s.identity.Level)
-	recovered, err := s.pair.openLog(&s.identity, o)
-	s.wal = s.pair.log
+	recovered, err := s.pair.OpenLog(&s.identity, o)
+	s.wal = s.pair.Log
 	if err != nil {
 		return nil, err
 	}
-	return recovered, s.pair.markStart(&s.identity)
-}
-
-// splitRecovered separates shard 0 from the other recovered shards. It fails if there are shards without shard 0, or in
-// a directory that belongs to no cluster.
-func splitRecovered(
-	identity *Identity, recovered []wal.RecoveredShard,
-) (own wal.RecoveredShard, others []wal.RecoveredShard, err error) {
-	if len(recovered) == 0 {
-		return own, nil, nil
-	}
-	if recovered[0].ID != 0 || !identity.formed() {
-		return own, nil, errors.New("the write-ahead log is corrupt (it has shards but no cluster metadata): " +
-			"restore the data directory from a backup")
-	}
-	return recovered[0], recovered[1:], nil
+	return recovered, s.pair.MarkStart(&s.identity)
 }
 
 // awaitReady starts the creator, the movers and the reconciler, and waits until the reconciler reports that the node is
@@ -211,14 +198,14 @@ func (s *Set) startTasks() {
 	retention := s.host.Tasks.NewWaiter()
 	s.retentionRequests = host.NewQueue[struct{}](s.host.Tasks, 1, retention)
 	s.spawn("checkpointer", s.checkpointer.run)
-	s.taskOf("free-space-monitor", s.space.allowance.Waiter(), s.monitorSpace)
+	s.taskOf("free-space-monitor", s.space.Allowance.Waiter(), s.monitorSpace)
 	s.disk.recovered.Set(struct{}{})
 	s.taskOf("disk-probe", s.disk.probe.waiter, s.disk.probe.run)
 	if p := s.disk.walProbe; p != nil {
 		s.taskOf("disk-probe", p.waiter, p.run)
 	}
 	if s.host.WAL != nil {
-		s.every("wal.position", recordWALEvery, func() { s.fail(s.pair.recordWAL()) })
+		s.every("wal.position", datadir.RecordWALEvery, func() { s.fail(s.pair.RecordWAL()) })
 	}
 	s.spawn("deletion-policy", s.confirmPolicies)
 	s.taskOf("retention", retention, s.enforceRetention)
@@ -251,7 +238,7 @@ func (s *Set) startTasks() {
 
 // startRecovered starts the catalog and all shards that the write-ahead log knows.
 func (s *Set) startRecovered(own wal.RecoveredShard, recovered []wal.RecoveredShard) error {
-	replica, members, joins, err := catalogReplica(&s.identity, own)
+	replica, members, joins, err := datadir.CatalogReplica(&s.identity, own)
 	if err != nil {
 		return err
 	}
@@ -325,13 +312,13 @@ func (s *Set) shardOptions(id, replica uint64, members []shard.Member) shard.Opt
 	}
 	return shard.Options{
 		ID: id, Replica: replica, Members: members, Level: s.level, Knows: s.o.Knows,
-		Partitions: s.partitions, Peers: peers, Space: s.space.current, Allowance: s.space.allowance, Changes: s.changes,
+		Partitions: s.partitions, Peers: peers, Space: s.space.Current, Allowance: s.space.Allowance, Changes: s.changes,
 		Wrote: s.checkpointer.wrote, Full: s.checkpointer.reportFull, Checkpoint: s.checkpointer.request, Resumed: s.resumed,
 		Fill: s.filler.fill, Fail: s.fail, Scheduler: s.writes, PeersSlow: func() bool { return s.Disk().peersSlow },
 		Metrics: s.numbers, EntryBytes: s.o.EntryBytes, LargeBatch: s.o.LargeBatch, SnapshotChunk: s.o.SnapshotChunk,
-		Limits: s.o.ShardLimits, Archiving: s.o.Archiving, NoStaging: walOnOwnVolume(s.host),
+		Limits: s.o.ShardLimits, Archiving: s.o.Archiving, NoStaging: datadir.WALOnOwnVolume(s.host),
 		QueueTrimmed: s.o.QueueTrimmed, RetentionHold: s.retentionHold, TableHold: s.tableHold, Relay: s.o.Relay, Route: s.routeOf,
-		Rolls: s.space.inodes.rolls, Keeper: s.keeper, Pair: s.pairOptions(id, members), State: s.state,
+		Rolls: s.space.Rolls(), Keeper: s.keeper, Pair: s.pairOptions(id, members), State: s.state,
 		ClockLead: s.ClockLead,
 	}
 }
@@ -344,7 +331,7 @@ const finalCheckpointTimeout = 30 * time.Second
 func (s *Set) Close() error {
 	err := s.checkpointer.take(s.host.Clock.Now().Add(finalCheckpointTimeout))
 	if err == nil {
-		err = s.pair.markStop()
+		err = s.pair.MarkStop()
 	}
 	return errors.Join(err, s.shutDown())
 }
@@ -374,7 +361,7 @@ func (s *Set) shutDown() error {
 	if s.partitions != nil {
 		s.partitions.Close()
 	}
-	err := errors.Join(s.pair.closeLog(), s.pair.release())
+	err := errors.Join(s.pair.CloseLog(), s.pair.Release())
 	if s.lock != nil {
 		err = errors.Join(err, s.lock.Close())
 	}

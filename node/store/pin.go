@@ -2,15 +2,13 @@ package store
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
+
+	"millrace/node/datadir"
 )
 
 // A node without peers cannot tell a first start from a start on the wrong disk, and neither can a set of nodes that
 // are all empty. Options.Pinned supplies the missing fact: the cluster exists.
-
-// ErrNoCluster is wrapped by the error of a pinned node that would have to create a cluster.
-var ErrNoCluster = errors.New("a pinned broker never creates a cluster")
 
 // OtherClusterWarning is logged when a member's address is served by a broker of a different cluster.
 const OtherClusterWarning = "another cluster answers at the address of a broker, " +
@@ -18,10 +16,6 @@ const OtherClusterWarning = "another cluster answers at the address of a broker,
 
 // otherClusterAdvice is the suffix by which release 0.2.0 identifies the rejection of a node of a different cluster.
 const otherClusterAdvice = "check the peer list and the data directories"
-
-func errEmptyDirectory(cluster string) error {
-	return fmt.Errorf("this broker is pinned to cluster %s, but its data directory is empty, and %w", cluster, ErrNoCluster)
-}
 
 // checkClusterID fails if a peer belongs to a cluster other than the configured one, or if this node is pinned and all
 // peers report that they have no cluster.
@@ -39,7 +33,7 @@ func (f *bootstrap) checkClusterID(o *Options) error {
 	}
 	if o.Pinned && empty == len(f.peers) {
 		return fmt.Errorf("this broker is pinned to cluster %s, but the data directories of all peers are empty, and %w",
-			o.ClusterID, ErrNoCluster)
+			o.ClusterID, datadir.ErrNoCluster)
 	}
 	return nil
 }

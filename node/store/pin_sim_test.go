@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/sim"
@@ -39,7 +40,7 @@ func TestFirstBrokerOnAnEmptyDisk(t *testing.T) {
 		volume := g.nodes[0].CopyDisk()
 		g.nodes[0].ReplaceDisk()
 		g.start(0, pinned)
-		if err := g.refusal(h, 0); !errors.Is(err, ErrNoCluster) || slices.Contains(g.nodes[0].Files(), metaName) {
+		if err := g.refusal(h, 0); !errors.Is(err, datadir.ErrNoCluster) || slices.Contains(g.nodes[0].Files(), datadir.MetaName) {
 			return fmt.Errorf("pinned: got %v and the files %v, want ErrNoCluster and no identity", err, g.nodes[0].Files())
 		}
 		g.start(0, listenOn(7000))
@@ -91,7 +92,7 @@ func runAllPinnedAndEmpty(seed uint64) error {
 	c := newClusterWorld(seed, 3, clusterLimit)
 	c.options = func(_ int, o *Options) { o.ClusterID, o.Pinned = "c", true }
 	return c.drive(func(h host.Host) error {
-		if err := c.up(h, 0, 1, 2); !errors.Is(err, ErrNoCluster) {
+		if err := c.up(h, 0, 1, 2); !errors.Is(err, datadir.ErrNoCluster) {
 			return fmt.Errorf("got %v, want ErrNoCluster", err)
 		}
 		return nil

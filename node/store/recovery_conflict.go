@@ -1,29 +1,13 @@
 package store
 
 import (
-	"errors"
-	"fmt"
 	"slices"
 
 	"millrace/net/peer"
 	"millrace/node/catalog"
+	"millrace/node/datadir"
 	"millrace/node/host"
 )
-
-// refusedRecoveryName is an empty file that marks a data directory whose recovered metadata a working quorum has refused.
-// It prevents further starts, each of which would serve old metadata for a moment, and might find the quorum down.
-const refusedRecoveryName = "refused-recovery"
-
-// ErrRefusedRecovery means that a node must not run, because of the marker refusedRecoveryName.
-var ErrRefusedRecovery = errors.New("the metadata in this data directory comes from `millrace recover controllers`, " +
-	"and a working controller quorum has refused it")
-
-// errRefusedRecovery returns the error with which a marked node stops, or does not start.
-func errRefusedRecovery(node int32) error {
-	return fmt.Errorf("%w: keep the directory, run `%s %d` on that cluster, and start with an empty one; "+
-		"only if that quorum is stopped for good, delete the file %q instead (see docs/recovering.md)",
-		ErrRefusedRecovery, replaceCommand, node, refusedRecoveryName)
-}
 
 // RecoveryConflict is a broker that has no link with this one, because one of the two has refused the other's recovery.
 type RecoveryConflict struct {
@@ -62,7 +46,7 @@ func (c *cluster) expireConflicts() {
 		if c.set.host.Clock.Now().Sub(conflict.seen) < rejectionLapsesAfter {
 			return false
 		}
-		return c.linked(conflict.Node) || declaredLost(c.set.PeekCatalog(), conflict.directory)
+		return c.linked(conflict.Node) || c.set.PeekCatalog().DeclaredLost(conflict.directory)
 	})
 }
 
@@ -75,7 +59,7 @@ func (c *cluster) removeConflicts(resolved func(RecoveryConflict) bool) {
 
 // hasRecoveredSoleVoter reports whether this node's catalog was recovered, and has not regained other voters.
 func (c *cluster) hasRecoveredSoleVoter() bool {
-	return c.set.PeekCatalog().Generation > 1 && len(c.voters(c.self.Peek())) == 1
+	return c.set.PeekCatalog().WasRecovered() && len(c.voters(c.self.Peek())) == 1
 }
 
 // rejectedForRecovery handles a rejection that results from differing recoveries, and reports whether it was one.
@@ -100,8 +84,8 @@ func (c *cluster) rejectedForRecovery(r peerRejected) bool {
 
 // stopForRefusedRecovery marks the data directory, and fails the node.
 func (c *cluster) stopForRefusedRecovery() {
-	if err := createMarker(c.set.host.Disk, refusedRecoveryName); err != nil {
+	if err := datadir.CreateMarker(c.set.host.Disk, datadir.RefusedRecoveryName); err != nil {
 		c.set.limited.Error("cannot mark the data directory as a refused recovery; do not start it again", "error", err)
 	}
-	c.set.fail(errRefusedRecovery(c.set.o.Node))
+	c.set.fail(datadir.RefusedRecoveryError(c.set.o.Node))
 }

@@ -9,6 +9,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/level"
+	"millrace/node/recovery"
 	"millrace/node/shard"
 )
 
@@ -93,7 +94,7 @@ func (o *Options) legacyLinks() bool { return o.Knows < level.Ten }
 
 // hello returns what this node states in the handshakes of its links.
 func (c *cluster) hello() peer.Hello {
-	hello := c.self.Peek().hello()
+	hello := c.self.Peek().Hello()
 	hello.Recovery = c.gate.policy.Peek().own
 	return hello
 }
@@ -176,7 +177,7 @@ func (c *cluster) decideRecovery(p *pendingRecovery, round bool) bool {
 		return p.absent > lapseRounds
 	}
 	c.set.host.Log.Warn("following recovered metadata, because this node's controller quorum has stayed down",
-		"peers", listNodes(p.nodes), "waited", waited)
+		"peers", catalog.ListNodes(p.nodes), "waited", waited)
 	c.gate.followed = p
 	c.stateRecovery()
 	return true
@@ -229,7 +230,7 @@ func (c *cluster) refuseRecovery(p *pendingRecovery) {
 	next.refused = append(slices.Clip(next.refused), refused)
 	c.gate.policy.Store(&next)
 	c.set.host.Log.Error("refusing recovered metadata, because the controller quorum works",
-		"peers", listNodes(p.nodes), "remedy", "see `millrace cluster health`")
+		"peers", catalog.ListNodes(p.nodes), "remedy", "see `millrace cluster health`")
 }
 
 // expireFollowed returns this node to its own quorum if the peers of a recovery vanish before its catalog has arrived.
@@ -272,9 +273,9 @@ func (c *cluster) stateRecovery() {
 
 // recoveryOf identifies the last recovery of a catalog. One by release 0.4.0 or older has no id of its own.
 func recoveryOf(image *catalog.Image) peer.Recovery {
-	if image.Generation <= 1 {
+	if !image.WasRecovered() {
 		return peer.Recovery{}
 	}
-	id, _ := image.Features.Get(recoveryFeature)
+	id, _ := image.Features.Get(recovery.IDFeature)
 	return peer.Recovery{Count: uint16(image.Generation - 1), ID: uint16(id)}
 }

@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"millrace/node/catalog"
+	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/level"
+	"millrace/node/recovery"
 	"millrace/sim"
 )
 
@@ -256,7 +258,7 @@ func stopWith(text string, nodes ...int) step {
 	})
 }
 
-func areRefused(nodes ...int) step { return stopWith(refusedRecoveryName, nodes...) }
+func areRefused(nodes ...int) step { return stopWith(datadir.RefusedRecoveryName, nodes...) }
 
 // beginsToFollow waits until node 2 has decided for the recovery, and keeps it from receiving that catalog.
 func beginsToFollow(w *staleWorld) error {
@@ -288,7 +290,7 @@ func staysMarked(w *staleWorld) error {
 	if err := isolates(1)(w); err != nil {
 		return err
 	}
-	return w.refusedStart(w.h, 0, refusedRecoveryName)
+	return w.refusedStart(w.h, 0, datadir.RefusedRecoveryName)
 }
 
 // writesAlone writes a record that only node 1 has.
@@ -310,7 +312,7 @@ func readsAlone(w *staleWorld) error {
 }
 
 func unmarks(w *staleWorld) (err error) {
-	w.nodes[0].Boot(func(h host.Host) { err = removeMarker(h.Disk, refusedRecoveryName) })
+	w.nodes[0].Boot(func(h host.Host) { err = datadir.RemoveMarker(h.Disk, datadir.RefusedRecoveryName) })
 	w.h.Clock.Sleep(time.Second)
 	w.crash(0, sim.Power)
 	return err
@@ -372,7 +374,7 @@ func follow(nodes ...int) step {
 	return onEach(nodes, func(w *staleWorld, i int) error {
 		w.h.Clock.Sleep(20 * time.Second)
 		b, _ := w.sets[0].Catalog().Broker(int32(i + 1))
-		if b.Fenced || b.Epoch == epochBeforeRecovery || b.Incarnation != w.sets[i].Identity().Incarnation {
+		if b.Fenced || b.Epoch == recovery.EpochBeforeRecovery || b.Incarnation != w.sets[i].Identity().Incarnation {
 			return fmt.Errorf("got the registration %+v, want a new and unfenced one of the running process", b)
 		}
 		return nil

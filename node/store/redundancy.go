@@ -5,7 +5,9 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/ordered"
+	"millrace/node/recovery"
 	"millrace/node/shard"
+	"millrace/node/voters"
 	"millrace/partition"
 )
 
@@ -85,7 +87,7 @@ func (s *Set) pendingConfChange(image *catalog.Image) shard.ConfChange {
 	if s.cluster == nil {
 		return shard.ConfChange{}
 	}
-	change, _ := nextConfChange(image, s.catalog.Members(), s.Controller(), s.Alive)
+	change, _ := voters.NextChange(image, s.catalog.Members(), s.Controller(), s.Alive)
 	return change
 }
 
@@ -131,25 +133,12 @@ func (s *Set) lacks(image *catalog.Image, own *catalog.Broker, id catalog.Partit
 		return listed.Fence.Clean // a recovery that may lose records waits for an operator, not for this node
 	}
 	if _, member := listed.Member(own.Node, own.Directory); !member {
-		return slices.ContainsFunc(listed.Members, func(m catalog.Member) bool { return !declaredLost(image, m.Directory) })
+		return slices.ContainsFunc(listed.Members, func(m catalog.Member) bool { return !image.DeclaredLost(m.Directory) })
 	}
 	local, ok := s.shards.Load().Get(ordered.Int(p.Shard))
-	if !ok || Refilling(image, id, own) {
+	if !ok || recovery.Refilling(image, id, own) {
 		return true
 	}
 	place, ok := local.Held(partition.ID{Topic: id.Topic, Index: id.Index})
 	return !ok || place.Comes() || !place.Log.Whole()
-}
-
-// Refilling reports whether a partition is moving because a broker has lost its disk. The ISR of the new shard can list
-// that broker for a moment before it reports its holes, so the ISR is no evidence until the move has ended.
-func Refilling(image *catalog.Image, id catalog.PartitionID, b *catalog.Broker) bool {
-	m, ok := image.Moves.Get(id)
-	if !ok {
-		return false
-	}
-	from, ok := image.Shard(m.From)
-	return ok && slices.ContainsFunc(from.Members, func(member catalog.Member) bool {
-		return member.Node == b.Node && member.Directory != b.Directory
-	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"millrace/net/peer"
 	"millrace/node/catalog"
+	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/legacytext"
 	"millrace/sim"
@@ -46,7 +47,7 @@ func (c *clusterWorld) staysRefused(h host.Host) error {
 		return err
 	}
 	c.crash(2, sim.Power)
-	for _, text := range []string{refusedEarlier, "millrace broker replace 3", refusedCopyName} {
+	for _, text := range []string{refusedEarlier, "millrace broker replace 3", datadir.RefusedCopyName} {
 		if err := c.refusedStart(h, 2, text); err != nil {
 			return err
 		}
@@ -112,7 +113,7 @@ func TestOriginalStartsOnceUnmarked(t *testing.T) {
 			return err
 		}
 		removal := errors.New("the marker was not removed")
-		c.nodes[2].Boot(func(h host.Host) { removal = h.Disk.Remove(refusedCopyName) })
+		c.nodes[2].Boot(func(h host.Host) { removal = h.Disk.Remove(datadir.RefusedCopyName) })
 		h.Clock.Sleep(time.Second)
 		c.crash(2, sim.Kill)
 		return errors.Join(removal, c.up(h, 2))
@@ -150,7 +151,7 @@ func TestRegistrationDecidesTheMarker(t *testing.T) {
 				return fmt.Errorf("step %d: %w", i, err)
 			}
 			h.Clock.Sleep(2 * announceEvery)
-			if got := slices.Contains(c.nodes[2].Files(), refusedCopyName); got != step.marked {
+			if got := slices.Contains(c.nodes[2].Files(), datadir.RefusedCopyName); got != step.marked {
 				return fmt.Errorf("step %d: got marked %v, want %v", i, got, step.marked)
 			}
 		}

@@ -5,6 +5,7 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node/catalog"
+	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/shard"
 )
@@ -22,7 +23,7 @@ func (s *Set) Register(c catalog.RegisterBroker) error {
 			response.Set(s.reason())
 		default:
 			if r.Error == wire.ErrDuplicateBrokerRegistration && registersCopy(s.Catalog(), c) {
-				markRefusedCopy(s.host)
+				datadir.MarkRefusedCopy(s.host)
 			}
 			response.Set(fmt.Errorf("%v: %s", r.Error, r.Message))
 		}

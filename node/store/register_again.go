@@ -3,6 +3,7 @@ package store
 import (
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/recovery"
 )
 
 // knowsLostChanges reports whether this node knows of changes that a recovered catalog lacks, and has yet to repeat them.
@@ -26,7 +27,7 @@ func (r *registration) renew(s *Set, image *catalog.Image, w host.Waiter) {
 	if !listed {
 		return
 	}
-	if own.Epoch != epochBeforeRecovery {
+	if own.Epoch != recovery.EpochBeforeRecovery {
 		if own.Incarnation == s.identity.Incarnation {
 			r.last = own
 		}

@@ -7,6 +7,7 @@ import (
 
 	"millrace/net/peer"
 	"millrace/node/catalog"
+	"millrace/node/datadir"
 	"millrace/node/host"
 )
 
@@ -71,7 +72,7 @@ func (r peerRejected) handle(c *cluster) {
 	}
 	c.markIfCopy(r)
 	switch {
-	case self.formed():
+	case self.Formed():
 		if r.conclusive() || c.rejectedByVoters(self, now) {
 			c.refused.Set(r.Reason)
 			c.set.fail(fmt.Errorf("the cluster rejected this node: %s", r.Reason))
@@ -90,7 +91,7 @@ func (r peerRejected) conclusive() bool { return r.OldCopy || r.Code == peer.Ref
 
 // rejectedByVoters reports whether a majority of the voters, identified by cluster and data directory, currently reject
 // this process. That stops only a process that has not registered: otherwise the change was not on this node.
-func (c *cluster) rejectedByVoters(self *Identity, now host.Instant) bool {
+func (c *cluster) rejectedByVoters(self *datadir.Identity, now host.Instant) bool {
 	if c.registered() {
 		return false
 	}
@@ -105,7 +106,7 @@ func (c *cluster) rejectedByVoters(self *Identity, now host.Instant) bool {
 }
 
 // voters returns the voters of the controller quorum or, until the local replica has started, all members.
-func (c *cluster) voters(self *Identity) []catalog.Member {
+func (c *cluster) voters(self *datadir.Identity) []catalog.Member {
 	metadata, started := c.set.shards.Load().Get(0)
 	if !started {
 		return self.Controllers
@@ -130,7 +131,7 @@ func (c *cluster) rejectedByAllPeers(now host.Instant) bool {
 	return !o.alone() && !slices.ContainsFunc(o.peerNodes(), undecided)
 }
 
-func (c *cluster) logRejection(r peerRejected, self *Identity) {
+func (c *cluster) logRejection(r peerRejected, self *datadir.Identity) {
 	if otherCluster(r.By, self.ClusterID) {
 		c.set.host.Log.Error(OtherClusterWarning, "broker", r.By.Node, "other cluster", r.By.Cluster, "reason", r.Reason)
 		return

@@ -86,7 +86,7 @@ func (r *reconciler) remove(image *catalog.Image, x *removal) bool {
 		return true
 	}
 	if x.shard.Status().Cause == shard.Diverged {
-		return true // its records may exist nowhere else, so only DiscardDiverged removes it
+		return true // its records may exist nowhere else, so only offline.DiscardDiverged removes it
 	}
 	if _, listed := image.Shard(x.shard.ID()); listed && !x.abandoned {
 		return true // a recovery, or the adoption of a stray, has listed it again

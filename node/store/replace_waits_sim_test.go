@@ -10,6 +10,7 @@ import (
 	"millrace/net/peer"
 	"millrace/net/wire"
 	"millrace/node/catalog"
+	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/sim"
 )
@@ -145,8 +146,8 @@ func votes(s *Set, nodes ...int32) bool {
 // metaLists reports whether the meta files of all other nodes list node with the given directory.
 func (c *clusterWorld) metaLists(node int32, directory catalog.ID) bool {
 	for i := range c.nodes {
-		identity, err := readMeta(c.hosts[i].Disk)
-		if current, ok := identity.controller(node); int32(i+1) != node &&
+		identity, err := datadir.ReadMeta(c.hosts[i].Disk)
+		if current, ok := identity.Controller(node); int32(i+1) != node &&
 			(err != nil || !ok || current.Directory != directory) {
 			return false
 		}
@@ -190,11 +191,11 @@ func (c *clusterWorld) loseFounder(h host.Host) error {
 	}
 	for formed := false; !formed; {
 		h.Clock.Sleep(100 * time.Microsecond)
-		identity, err := readMeta(c.hosts[0].Disk)
-		formed = err == nil && identity.formed()
+		identity, err := datadir.ReadMeta(c.hosts[0].Disk)
+		formed = err == nil && identity.Formed()
 	}
 	c.crash(0, sim.Kill)
-	if identity, err := readMeta(c.hosts[1].Disk); err != nil || identity.formed() {
+	if identity, err := datadir.ReadMeta(c.hosts[1].Disk); err != nil || identity.Formed() {
 		return fmt.Errorf("got a cluster on node 2 (error: %w), want none yet", err)
 	}
 	c.crash(2, sim.Kill)

@@ -11,6 +11,7 @@ import (
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/node/ordered"
+	"millrace/node/recovery"
 	locks "millrace/node/tasks"
 )
 
@@ -52,7 +53,7 @@ func (s *Set) WaitingReplacements() (all []WaitingReplacement) {
 	for node, w := range s.replacements.waiting.Peek().All {
 		image := s.Catalog()
 		b, registered := image.Broker(int32(node))
-		unchanged := registered && b.Epoch == w.registration && !declaredLost(image, b.Directory)
+		unchanged := registered && b.Epoch == w.registration && !image.DeclaredLost(b.Directory)
 		if unchanged && s.host.Clock.Now().Sub(w.at) < waitingLapsesAfter {
 			all = append(all, WaitingReplacement{b.Node, w.reason})
 		}
@@ -72,7 +73,7 @@ func (h handler) serveReplace(from int32, request []byte) ([]byte, error) {
 		return nil, fmt.Errorf("decode replacement request: %w", err)
 	}
 	self, controller := s.cluster.self.Load(), s.Controller()
-	founder, listed := self.controller(q.Node)
+	founder, listed := self.Controller(q.Node)
 	_, started := s.shards.Load().Get(0)
 	var a replacementResponse
 	switch {
@@ -116,8 +117,8 @@ func (r *replacements) decide(q *replacementRequest, directory catalog.ID) repla
 		return replacementResponse{stepAskAnother, noController}
 	}
 	old, registered := image.Broker(q.Node)
-	if !registered || old.Directory == directory || declaredLost(image, old.Directory) {
-		if hasLostDirectory(image, q.Node) {
+	if !registered || old.Directory == directory || image.DeclaredLost(old.Directory) {
+		if recovery.HasLostDirectory(image, q.Node) {
 			return replacementResponse{Next: stepJoin}
 		}
 		return replacementResponse{Next: stepStart}
@@ -207,15 +208,15 @@ func (r *replacements) otherReplacement(image *catalog.Image, node int32) (other
 // partition. A partition without any other replica does not count, because it is never restored.
 func (r *replacements) withLostReplicas(image *catalog.Image) (nodes []int32) {
 	add := func(node int32, directory catalog.ID) {
-		if _, registered := image.Broker(node); registered && declaredLost(image, directory) && !slices.Contains(nodes, node) {
+		if _, registered := image.Broker(node); registered && image.DeclaredLost(directory) && !slices.Contains(nodes, node) {
 			nodes = append(nodes, node)
 		}
 	}
 	for _, m := range r.set.catalog.Members() {
 		add(m.Node, m.Directory)
 	}
-	for _, owner := range owningShards(image, func(*catalog.Shard) bool { return true }) {
-		if slices.ContainsFunc(owner.Members, func(m catalog.Member) bool { return !declaredLost(image, m.Directory) }) {
+	for _, owner := range recovery.OwningShards(image, func(*catalog.Shard) bool { return true }) {
+		if slices.ContainsFunc(owner.Members, func(m catalog.Member) bool { return !image.DeclaredLost(m.Directory) }) {
 			for _, m := range owner.Members {
 				add(m.Node, m.Directory)
 			}
@@ -257,7 +258,7 @@ func (r *replacements) finished(image *catalog.Image, node int32) bool {
 		return false
 	}
 	own := r.confirmations([]int32{node}, node)[node]
-	return own.has(0, b.Directory) && !slices.ContainsFunc(shardsOn(image, b), func(owner owningShard) bool {
+	return own.has(0, b.Directory) && !slices.ContainsFunc(recovery.ShardsOn(image, b), func(owner recovery.OwningShard) bool {
 		return !own.has(owner.ID, b.Directory)
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/ordered"
+	"millrace/node/recovery"
 	"millrace/node/shard"
 	locks "millrace/node/tasks"
 	"millrace/partition"
@@ -42,45 +43,13 @@ func (c confirmation) has(shard uint64, directory catalog.ID) bool {
 	return complete && c.Directory == directory.String()
 }
 
-// owningShard is a shard that owns partitions, with the name of one for messages.
-type owningShard struct {
-	*catalog.Shard
-	example string
-}
-
-// owningShards returns the selected shards among those that own a partition, also one of a deleted topic that can still be
-// restored. The other shard of a reassignment holds only a copy.
-func owningShards(image *catalog.Image, selected func(*catalog.Shard) bool) (all []owningShard) {
-	seen := map[uint64]bool{}
-	for t := range image.StoredTopics {
-		for i, p := range t.Partitions {
-			if seen[p.Shard] {
-				continue
-			}
-			seen[p.Shard] = true
-			if listed, ok := image.Shard(p.Shard); ok && selected(listed) {
-				all = append(all, owningShard{listed, fmt.Sprintf("%s-%d", t.Name, i)})
-			}
-		}
-	}
-	return all
-}
-
-// shardsOn returns the owning shards that have a replica in a broker's registered directory.
-func shardsOn(image *catalog.Image, b *catalog.Broker) []owningShard {
-	return owningShards(image, func(s *catalog.Shard) bool {
-		_, member := s.Member(b.Node, b.Directory)
-		return member
-	})
-}
-
 // checkRedundancy returns an obstacle unless a majority of the voters, and of each shard with a replica in the directory
 // of old, is complete without it. Every acknowledged record then has as many copies as its acknowledgement promised.
 func (r *replacements) checkRedundancy(image *catalog.Image, old *catalog.Broker) string {
 	s := r.set
-	shards := shardsOn(image, old)
-	if i := slices.IndexFunc(shards, func(owner owningShard) bool { return len(owner.Members) == 1 }); i >= 0 {
-		return fmt.Sprintf("the only replica of %s is in the old data directory", shards[i].example)
+	shards := recovery.ShardsOn(image, old)
+	if i := slices.IndexFunc(shards, func(owner recovery.OwningShard) bool { return len(owner.Members) == 1 }); i >= 0 {
+		return fmt.Sprintf("the only replica of %s is in the old data directory", shards[i].Example)
 	}
 	var others []int32
 	for _, b := range image.Brokers.All {
@@ -92,8 +61,8 @@ func (r *replacements) checkRedundancy(image *catalog.Image, old *catalog.Broker
 	if slices.ContainsFunc(others, func(node int32) bool { return confirmed[node].Reachable }) {
 		return stillReachable(old.Node)
 	}
-	metadata := owningShard{&catalog.Shard{Members: s.cluster.voters(s.cluster.self.Load())}, "the cluster metadata"}
-	for _, owner := range slices.Concat([]owningShard{metadata}, shards) {
+	metadata := recovery.OwningShard{&catalog.Shard{Members: s.cluster.voters(s.cluster.self.Load())}, "the cluster metadata"}
+	for _, owner := range slices.Concat([]recovery.OwningShard{metadata}, shards) {
 		var complete []catalog.Member
 		for _, m := range owner.Members {
 			if confirmed[m.Node].has(owner.ID, m.Directory) {
@@ -102,7 +71,7 @@ func (r *replacements) checkRedundancy(image *catalog.Image, old *catalog.Broker
 		}
 		if !owner.Suffice(complete) {
 			return fmt.Sprintf("%s needs %d replicas in sync without the old data directory, and has %d; its replicas are on brokers %s",
-				owner.example, len(owner.Members)/2+1, len(complete), listNodes(nodesOf(owner.Members)))
+				owner.Example, len(owner.Members)/2+1, len(complete), catalog.ListNodes(catalog.NodesOf(owner.Members)))
 		}
 	}
 	return ""

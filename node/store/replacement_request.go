@@ -9,6 +9,7 @@ import (
 
 	"millrace/net/peer"
 	"millrace/node/catalog"
+	"millrace/node/datadir"
 	"millrace/node/host"
 )
 
@@ -107,7 +108,7 @@ func (x *emptyBroker) round() (replacementResponse, error) {
 	if err != nil {
 		return replacementResponse{}, err
 	}
-	identity, err := readMeta(x.host.Disk)
+	identity, err := datadir.ReadMeta(x.host.Disk)
 	if errors.Is(err, host.ErrNotExist) {
 		err = x.checkEmpty()
 	}
@@ -116,11 +117,11 @@ func (x *emptyBroker) round() (replacementResponse, error) {
 		err = cmp.Or(mounted, err)
 	}
 	switch {
-	case errors.Is(err, ErrWALForeign): // the WAL is left, so the data volume may only be missing
+	case errors.Is(err, datadir.ErrWALForeign): // the WAL is left, so the data volume may only be missing
 		obstacle = cmp.Or(obstacle, err.Error())
 	case err != nil:
 		return replacementResponse{}, err
-	case identity.formed():
+	case identity.Formed():
 		if obstacle != "" {
 			x.host.Log.Warn("this broker would not be replaced automatically after a disk loss", "reason", obstacle)
 		}
@@ -139,7 +140,7 @@ func (x *emptyBroker) checkEmpty() error {
 	if err != nil {
 		return fmt.Errorf("list the data directory: %w", err)
 	}
-	return checkEmpty(x.host, cmp.Or(x.o.DataDir, unnamedDataDir), names)
+	return datadir.CheckEmpty(x.host, cmp.Or(x.o.DataDir, datadir.Unnamed), names)
 }
 
 // connect dials the cluster under a random identity, because the directory gets its own only when the node joins.
@@ -151,11 +152,11 @@ func (x *emptyBroker) connect() error {
 	if x.address, err = x.o.peerAddress(x.host, through); err != nil {
 		return err
 	}
-	id, err := newID(x.host)
+	id, err := datadir.NewID(x.host)
 	if err != nil {
 		return err
 	}
-	x.guest, err = dialAsGuest(x.host, &Identity{Node: x.o.Node, Directory: id, Incarnation: id, Boots: 1}, &x.o.JoinOptions, through)
+	x.guest, err = dialAsGuest(x.host, &datadir.Identity{Node: x.o.Node, Directory: id, Incarnation: id, Boots: 1}, &x.o.JoinOptions, through)
 	return err
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"millrace/net/peer"
 	"millrace/node/catalog"
+	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/partition"
@@ -159,7 +160,7 @@ func (c *replacingCluster) waits(reason string, machines ...int) error {
 	before := c.lost()
 	c.h.Clock.Sleep(3 * replacementDelay)
 	for _, i := range machines {
-		waiting := c.errs[i] == nil && c.sets[i] == nil && !slices.Contains(c.nodes[i].Files(), metaName)
+		waiting := c.errs[i] == nil && c.sets[i] == nil && !slices.Contains(c.nodes[i].Files(), datadir.MetaName)
 		if !waiting || c.lost() != before || !strings.Contains(c.reasons[i], reason) {
 			return fmt.Errorf("machine %d: got the error %v, the reason %q and %d newly lost directories; want it to wait because %q",
 				i+1, c.errs[i], c.reasons[i], c.lost()-before, reason)
@@ -246,7 +247,7 @@ func (c *replacingCluster) waitsForEmptyWAL() error {
 	c.crash(0, sim.Power)
 	var emptyVolume *sim.Image
 	c.restore(0, emptyVolume.WithWALOf(c.nodes[0].CopyDisk()))
-	if err := c.waits(ErrWALForeign.Error(), 0); err != nil {
+	if err := c.waits(datadir.ErrWALForeign.Error(), 0); err != nil {
 		return err
 	}
 	c.empty(0)
@@ -371,8 +372,8 @@ func (c *replacingCluster) fallsBack() error {
 	if err := until(c.h, time.Minute, "the start fails", func() bool { return c.errs[2] != nil }); err != nil {
 		return err
 	}
-	if !strings.Contains(c.errs[2].Error(), replaceCommand) {
-		return fmt.Errorf("got %w, want the advice %q", c.errs[2], replaceCommand)
+	if !strings.Contains(c.errs[2].Error(), datadir.ReplaceCommand) {
+		return fmt.Errorf("got %w, want the advice %q", c.errs[2], datadir.ReplaceCommand)
 	}
 	c.crash(0, sim.Kill)
 	c.crash(1, sim.Kill)

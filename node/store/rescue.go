@@ -10,6 +10,7 @@ import (
 	"millrace/node/legacytext"
 	"millrace/node/level"
 	"millrace/node/ordered"
+	"millrace/node/recovery"
 )
 
 const (
@@ -80,9 +81,9 @@ func (r *rescuer) allHealthy(image *catalog.Image) bool {
 			return
 		}
 		s := *current
-		lost, _ := quorumLost(len(s.Members), len(image.Present(s)))
+		lost, _ := recovery.QuorumLost(len(s.Members), len(image.Present(s)))
 		stopped := lost && s.Partitions > 0 && !image.UsesGrant(s)
-		if s.Fence != nil || stopped || mayHideOrphans(image, s) || lacksGrantHolder(image, s) {
+		if s.Fence != nil || stopped || recovery.MayHideOrphans(image, s) || recovery.LacksGrantHolder(image, s) {
 			r.healthy = nil
 		}
 	})
@@ -106,17 +107,17 @@ func (r *rescuer) pass(image *catalog.Image) (again time.Duration) {
 	ended := 0
 	for _, listed := range image.Shards.All {
 		switch {
-		case listed.Fence != nil && listed.Partitions == 0, mayHideOrphans(image, listed):
+		case listed.Fence != nil && listed.Partitions == 0, recovery.MayHideOrphans(image, listed):
 			empty.Shards = append(empty.Shards, listed.ID)
 		case listed.Fence != nil && slices.ContainsFunc(r.undecided(image, listed), r.set.Alive):
 			soon(rescueLater) // a replica that is only withdrawn for a moment must not be left out
 		case listed.Fence != nil:
 			fenced = append(fenced, listed)
-		case lacksGrantHolder(image, listed):
+		case recovery.LacksGrantHolder(image, listed):
 			withoutHolder[listed.ID] = true
 		case listed.Partitions > 0 && !image.UsesGrant(listed):
-			lost, provable := quorumLost(len(listed.Members), len(image.Present(listed)))
-			if !lost || mayHaveLostDecision(image, listed) || onlyReceives(image, listed) {
+			lost, provable := recovery.QuorumLost(len(listed.Members), len(image.Present(listed)))
+			if !lost || recovery.MayHaveLostDecision(image, listed) || recovery.OnlyReceives(image, listed) {
 				continue
 			}
 			soon(rescueLater)
@@ -159,33 +160,11 @@ func (r *rescuer) pass(image *catalog.Image) (again time.Duration) {
 	return again
 }
 
-// mayHideOrphans reports whether a shard is listed as empty and can never elect a leader again. Its replicas may have
-// records that the cluster lacks, which only its removal sets aside.
-func mayHideOrphans(image *catalog.Image, listed *catalog.Shard) bool {
-	if listed.Partitions > 0 {
-		return false
-	}
-	left := slices.DeleteFunc(slices.Clone(listed.Members), func(m catalog.Member) bool { return !mayReturn(image, m) })
-	lost, _ := quorumLost(len(listed.Members), len(left))
-	return lost
-}
-
-// onlyReceives reports whether all partitions of a shard are still being copied into it, so that it has none to rescue.
-func onlyReceives(image *catalog.Image, listed *catalog.Shard) bool {
-	incoming := int32(0)
-	for _, m := range image.Moves.All {
-		if m.To == listed.ID && !m.Decided {
-			incoming++
-		}
-	}
-	return incoming == listed.Partitions
-}
-
 // undecided returns the brokers that have a replica of the shard and are fenced, but whose session has not expired.
 func (r *rescuer) undecided(image *catalog.Image, listed *catalog.Shard) (nodes []int32) {
 	for _, m := range listed.Members {
 		b, registered := image.Broker(m.Node)
-		intact := registered && b.Directory == m.Directory && !declaredLost(image, m.Directory)
+		intact := registered && b.Directory == m.Directory && !image.DeclaredLost(m.Directory)
 		if intact && b.Fenced && !r.set.sessionExpired(m.Node) {
 			nodes = append(nodes, m.Node)
 		}
@@ -205,40 +184,29 @@ func (r *rescuer) fence(listed *catalog.Shard) catalog.Result {
 	return r.set.Change(r.set.AcceptLoss(listed.ID, catalog.LoseNothing, ""), r.set.host.Clock.Now().Add(proposalTimeout))
 }
 
-// lossReason returns the reason that is recorded with a fence: the shard's brokers, the missing ones, and who requested
-// it.
-func lossReason(image *catalog.Image, listed *catalog.Shard, who string) string {
-	reason := fmt.Sprintf("of brokers %s it has lost %s",
-		listNodes(nodesOf(listed.Members)), listNodes(missingNodes(image, listed)))
-	if who != "" {
-		reason += "; " + who
-	}
-	return reason
-}
-
 // decide records the authoritative replica of a fenced shard in the catalog, and reports whether it did. That needs
 // either proof that nothing is lost, or an accepted loss and the promises of all remaining replicas.
 func (r *rescuer) decide(image *catalog.Image, listed *catalog.Shard) bool {
 	present := image.Present(listed)
 	survivors, all := r.set.askSurvivors(listed.ID, present, r.set.host.Clock.Now().Add(moveCallTimeout))
-	best, clean := bestOfShard(listed, listed.Fence.Number, survivors)
-	promised := all && !slices.ContainsFunc(survivors, func(l survivingReplica) bool { return l.fence == 0 && !l.lost })
-	selectable := listed.Fence.Source == 0 || supersedesSource(listed.Fence, best, survivors)
-	c := catalog.DecideFence{Shard: listed.ID, Number: listed.Fence.Number, Source: best.replica, Clean: clean}
+	best, clean := recovery.BestOfShard(listed, listed.Fence.Number, survivors)
+	promised := all && !slices.ContainsFunc(survivors, func(l recovery.Survivor) bool { return l.Fence == 0 && !l.Lost })
+	selectable := listed.Fence.Source == 0 || recovery.SupersedesSource(listed.Fence, best, survivors)
+	c := catalog.DecideFence{Shard: listed.ID, Number: listed.Fence.Number, Source: best.Replica, Clean: clean}
 	switch {
 	case clean:
 		// More replicas have promised than a majority can leave out, so one of them has the last committed entry. As in
 		// a Raft election, the log with the highest term and index then has all committed entries.
-	case best.replica != 0 && promised && listed.Fence.Allows != catalog.LoseNothing && selectable:
+	case best.Replica != 0 && promised && listed.Fence.Allows != catalog.LoseNothing && selectable:
 		// Records may be lost, and that has been accepted. Waiting for the promise of every remaining replica keeps the
 		// loss as small as possible.
-		c.Lost = r.set.describeLoss(image, missingNodes(image, listed), listed.ID, best)
+		c.Lost = r.set.describeLoss(image, recovery.MissingNodes(image, listed), listed.ID, best)
 	default:
 		if promised && !r.logged[listed.Fence.Number] {
 			r.logged[listed.Fence.Number] = true
 			r.set.host.Log.Warn("partitions are offline until brokers that may hold acknowledged records return: "+
 				"start them, or see `millrace recover partitions`",
-				"shard", listed.ID, "brokers", listNodes(missingNodes(image, listed)))
+				"shard", listed.ID, "brokers", catalog.ListNodes(recovery.MissingNodes(image, listed)))
 		}
 		return false
 	}
@@ -246,24 +214,24 @@ func (r *rescuer) decide(image *catalog.Image, listed *catalog.Shard) bool {
 }
 
 // describeLoss describes what may be lost if best becomes authoritative.
-func (s *Set) describeLoss(image *catalog.Image, missing []int32, shard uint64, best survivingReplica) string {
-	text := fmt.Sprintf("what only %s had", describeBrokers(missing))
+func (s *Set) describeLoss(image *catalog.Image, missing []int32, shard uint64, best recovery.Survivor) string {
+	text := fmt.Sprintf("what only %s had", recovery.DescribeBrokers(missing))
 	if leader, known := s.Leader(shard); known && slices.Contains(missing, leader.Node) {
-		if slices.Contains(leader.InSync, best.node) {
+		if slices.Contains(leader.InSync, best.Node) {
 			text = fmt.Sprintf("records that were acknowledged in the last moments of broker %d, with which broker %d was in sync",
-				leader.Node, best.node)
+				leader.Node, best.Node)
 		} else {
 			text = fmt.Sprintf("records that were acknowledged since broker %d was last in sync with broker %d",
-				best.node, leader.Node)
+				best.Node, leader.Node)
 		}
 	}
-	for i, g := range best.gaps {
+	for i, g := range best.Gaps {
 		if i == maxNamed {
-			text += fmt.Sprintf(", and of %d more partitions", len(best.gaps)-i)
+			text += fmt.Sprintf(", and of %d more partitions", len(best.Gaps)-i)
 			break
 		}
-		if t, _, ok := image.Partition(g.id); ok {
-			text += fmt.Sprintf(", and %d offsets of %s-%d", g.offsets, t.Name, g.id.Index)
+		if t, _, ok := image.Partition(g.ID); ok {
+			text += fmt.Sprintf(", and %d offsets of %s-%d", g.Offsets, t.Name, g.ID.Index)
 		}
 	}
 	return text
@@ -280,7 +248,7 @@ func (r *rescuer) evacuate(image *catalog.Image, fenced []*catalog.Shard) {
 		if listed.Fence.Lost != "" {
 			c.Reason += legacytext.MayBeLost + listed.Fence.Lost
 		}
-		c.Moves = evacuationMoves(image, listed, func(t *catalog.Topic) bool {
+		c.Moves = recovery.EvacuationMoves(image, listed, func(t *catalog.Topic) bool {
 			return r.set.o.Settings(image, t).LossAllowed
 		}, rescueAtOnce)
 		r.reassign(c)
@@ -296,103 +264,4 @@ func (r *rescuer) reassign(c catalog.MovePartitions) {
 		r.set.limited.Warn("failed to reassign partitions off a shard without a quorum; retrying",
 			"cause", c.Reason, "error", result.Error, "reason", result.Message)
 	}
-}
-
-// evacuationMoves returns up to limit reassignments, to their remaining brokers, of the partitions that may leave a
-// fenced shard. It skips partitions with an undecided move, unless that can follow later, or its destination has lost
-// its quorum too.
-func evacuationMoves(
-	image *catalog.Image, listed *catalog.Shard, allowed func(*catalog.Topic) bool, limit int,
-) []catalog.Reassignment {
-	present := nodesOf(image.Present(listed))
-	var all []catalog.Reassignment
-	for t := range image.StoredTopics {
-		for p := range t.Partitions {
-			part := t.Partitions[p]
-			id := catalog.PartitionID{Topic: t.ID, Index: int32(p)}
-			if part.Shard != listed.ID {
-				continue
-			}
-			// A partition that is not created yet has no records to lose, so it may leave whatever the fence allows.
-			if !part.Unborn && !listed.Fence.Lets(id, allowed(t)) {
-				continue
-			}
-			if m, moves := image.Moves.Get(id); moves && !m.Decided && !catalog.Deferrable(image, m) {
-				if to, ok := image.Shard(m.To); ok && len(image.Present(to)) > len(to.Members)/2 {
-					continue
-				}
-			}
-			stay := slices.DeleteFunc(slices.Clone(part.Replicas), func(n int32) bool { return !slices.Contains(present, n) })
-			if part.Unborn && len(stay) > 0 {
-				// The catalog restores the replication factor only of a partition that exists.
-				stay = withSubstitutes(image, stay, len(part.Replicas))
-			}
-			if len(stay) > 0 {
-				all = append(all, catalog.Reassignment{ID: id, Replicas: stay})
-			}
-			if len(all) == limit {
-				return all
-			}
-		}
-	}
-	return all
-}
-
-// withSubstitutes adds running brokers to replicas until there are count of them, or no broker is left. It prefers
-// those that are not draining, and then other machines and racks.
-func withSubstitutes(image *catalog.Image, replicas []int32, count int) []int32 {
-	const sameRack, sameMachine, draining = 1, 2, 4
-	penalty := func(b *catalog.Broker) (bits int) {
-		if catalog.Draining(image, b.Node) {
-			bits = draining
-		}
-		for _, node := range replicas {
-			other, _ := image.Broker(node)
-			if b.Rack == other.Rack {
-				bits |= sameRack
-			}
-			if b.Machine != "" && b.Machine == other.Machine {
-				bits |= sameMachine
-			}
-		}
-		return bits
-	}
-	for len(replicas) < count {
-		var best *catalog.Broker
-		for _, b := range image.Brokers.All {
-			if b.Fenced || slices.Contains(replicas, b.Node) {
-				continue
-			}
-			if best == nil || penalty(b) < penalty(best) {
-				best = b
-			}
-		}
-		if best == nil {
-			break
-		}
-		replicas = append(replicas, best.Node)
-	}
-	return replicas
-}
-
-func nodesOf(members []catalog.Member) []int32 {
-	nodes := make([]int32, len(members))
-	for i, m := range members {
-		nodes[i] = m.Node
-	}
-	return nodes
-}
-
-// missingNodes returns the nodes of the shard's members that the catalog does not consider present.
-func missingNodes(image *catalog.Image, listed *catalog.Shard) []int32 {
-	present := nodesOf(image.Present(listed))
-	return slices.DeleteFunc(nodesOf(listed.Members), func(n int32) bool { return slices.Contains(present, n) })
-}
-
-// describeBrokers formats node ids as "broker 1" or "brokers 1, 2".
-func describeBrokers(nodes []int32) string {
-	if len(nodes) == 1 {
-		return fmt.Sprintf("broker %d", nodes[0])
-	}
-	return "brokers " + listNodes(nodes)
 }

@@ -2,15 +2,6 @@ package store
 
 import "millrace/node/catalog"
 
-// lacksGrantHolder reports whether the partitions of a shard of two wait for the replica that has continued alone. An
-// unknown holder does not count: after a recovery, a partition that seems new may have records.
-func lacksGrantHolder(image *catalog.Image, listed *catalog.Shard) bool {
-	if listed.Partitions == 0 || listed.Grant.Holder == catalog.UnknownHolder {
-		return false
-	}
-	return image.AwaitsHolder(listed)
-}
-
 // relocateNewPartitions places the partitions that the given shards have not created yet in other shards on the same
 // brokers, and reports whether there were any. Placement avoids such shards only once the holder's broker is fenced.
 func (r *rescuer) relocateNewPartitions(image *catalog.Image, shards map[uint64]bool) bool {

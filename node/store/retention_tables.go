@@ -4,6 +4,8 @@ import (
 	"math"
 
 	"millrace/node/catalog"
+	"millrace/node/diskspace"
+	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/partition"
 )
@@ -20,19 +22,26 @@ func tableOffset(image *catalog.Image, id partition.ID) int64 {
 	return image.TableOffset(id.Topic, id.Index)
 }
 
+// tableHolds tracks whether retention keeps expired records for tables.
+type tableHolds struct {
+	// active is set if it may have kept some. nextRelease belongs to the task monitorSpace.
+	active      *host.Snapshot[bool]
+	nextRelease host.Instant
+}
+
 // tableHold is shard.Options.TableHold.
 func (s *Set) tableHold(id partition.ID) (needed int64, spaceLow bool) {
-	if !*s.space.holding.Peek() {
-		s.space.holding.Store(new(true))
+	if !*s.tableHolds.active.Peek() {
+		s.tableHolds.active.Store(new(true))
 	}
 	return tableOffset(s.Catalog(), id), s.SpaceLow()
 }
 
 // SpaceLow reports whether the data volume is too full to keep expired records for tables.
 func (s *Set) SpaceLow() bool {
-	usage := s.space.usage.Peek()
-	full := !s.space.data.Peek().Produce || !s.space.inodes.data.Peek().allowed.Produce
-	return full || usage.Free < holdMarks*highMark(usage.Total, s.o.ReserveHigh)
+	usage := s.space.Usage.Peek()
+	full := !s.space.Data.Peek().Produce || !s.space.DataInodes().Allowed.Produce
+	return full || usage.Free < holdMarks*diskspace.HighMark(usage.Total, s.o.ReserveHigh)
 }
 
 // anyDiskLow is SpaceLow, or that another broker has announced a full disk.
@@ -49,12 +58,12 @@ func (s *Set) anyDiskLow() bool {
 
 // releaseHolds enforces retention early if space is needed, since a disk can fill between two periodic checks.
 func (s *Set) releaseHolds() {
-	if !*s.space.holding.Peek() || !s.anyDiskLow() {
+	if !*s.tableHolds.active.Peek() || !s.anyDiskLow() {
 		return
 	}
-	if now := s.host.Clock.Now(); now >= s.space.nextRelease {
-		s.space.nextRelease = now.Add(spaceEvery)
-		s.space.holding.Store(new(false))
+	if now := s.host.Clock.Now(); now >= s.tableHolds.nextRelease {
+		s.tableHolds.nextRelease = now.Add(diskspace.CheckEvery)
+		s.tableHolds.active.Store(new(false))
 		s.retentionRequests.Post(struct{}{})
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/recovery"
 )
 
 const (
@@ -121,7 +122,7 @@ func (s *sessions) sendHeartbeat() {
 	leader := s.set.Controller()
 	own, ok := s.set.Catalog().Broker(s.set.o.Node)
 	// After a recovery, only a new registration may show the controller that this broker is present.
-	registered := ok && own.Incarnation == s.set.identity.Incarnation && own.Epoch != epochBeforeRecovery
+	registered := ok && own.Incarnation == s.set.identity.Incarnation && own.Epoch != recovery.EpochBeforeRecovery
 	if leader < 0 || leader == s.set.o.Node || !registered || s.set.leaving.Load() > 0 || s.set.Disk().Withdrawn {
 		return
 	}

@@ -7,6 +7,8 @@ import (
 	"millrace/net/peer"
 	"millrace/net/wire"
 	"millrace/node/catalog"
+	"millrace/node/datadir"
+	"millrace/node/diskspace"
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/node/ordered"
@@ -20,9 +22,6 @@ import (
 
 // DefaultFillRate is the default of Options.FillRate, in bytes per second.
 const DefaultFillRate = 100 << 20
-
-// unnamedDataDir is the default of Options.DataDir.
-const unnamedDataDir = "the data directory"
 
 // Options are the options of a node's shards. Zero values mean the defaults.
 type Options struct {
@@ -179,7 +178,7 @@ func (o Options) withDefaults() Options {
 		o.StallTimeout = 10 * time.Second
 	}
 	if o.DataDir == "" {
-		o.DataDir = unnamedDataDir
+		o.DataDir = datadir.Unnamed
 	}
 	if o.PreferredEvery == 0 {
 		o.PreferredEvery = 10 * time.Second
@@ -222,11 +221,11 @@ type shardMap = ordered.Map[ordered.Int, *shard.Shard]
 type Set struct {
 	*tasks
 	o        Options
-	identity Identity
+	identity datadir.Identity
 	// level is the feature level whose formats this node may write. After Open, only followLevel changes it.
 	level      *host.Snapshot[level.Level]
 	lock       io.Closer
-	pair       *walPair
+	pair       *datadir.Pair
 	wal        *wal.Log
 	partitions *partition.Shared
 	metadata   *metadata
@@ -240,10 +239,12 @@ type Set struct {
 	changes *host.Watchers
 	// resumed is woken when a quiesced shard needs ticks again.
 	resumed *host.Watchers
-	space   *spaceMonitor
-	disk    *diskMonitor
-	state   *shard.StateBudget
-	clock   *agreedClock
+	space   *diskspace.Monitor
+	// tableHolds is released when space runs low.
+	tableHolds tableHolds
+	disk       *diskMonitor
+	state      *shard.StateBudget
+	clock      *agreedClock
 	// leaving counts the calls of StepDown.
 	leaving *host.Counter
 	// kept are the shards whose leadership does not return to the preferred leader.
@@ -281,13 +282,13 @@ type Set struct {
 }
 
 // Identity returns the identity of the data directory.
-func (s *Set) Identity() Identity { return s.identity }
+func (s *Set) Identity() datadir.Identity { return s.identity }
 
 // WAL returns the node's write-ahead log, for metrics.
 func (s *Set) WAL() *wal.Log { return s.wal }
 
 // Space returns which kinds of writes the free disk space currently allows.
-func (s *Set) Space() shard.Space { return *s.space.current.Load() }
+func (s *Set) Space() shard.Space { return *s.space.Current.Load() }
 
 // Catalog returns the newest local image, which may be stale.
 func (s *Set) Catalog() *catalog.Image { return s.metadata.published.Load() }
@@ -362,7 +363,7 @@ func (s *Set) watchWriters(w host.Waiter) {
 	log.Watch(w)
 	for !s.stopped() {
 		if err, ok := segments.Try(); ok {
-			s.fail(errSegmentWrite(err))
+			s.fail(diskspace.SegmentWriteError(err))
 			return
 		}
 		if err, ok := log.Try(); ok {

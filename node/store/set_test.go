@@ -10,6 +10,7 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node/catalog"
+	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/shard"
 	"millrace/partition/partitiontest"
@@ -222,17 +223,17 @@ func TestDirectoriesAreGuarded(t *testing.T) {
 	rewrite := func(old, with string) {
 		t.Helper()
 		h := newMachine(t, dir)
-		identity, err := readMeta(h.Disk)
+		identity, err := datadir.ReadMeta(h.Disk)
 		if err != nil {
 			t.Fatal(err)
 		}
 		_ = identity
-		f, _ := h.Disk.Open(metaName, host.Mode{})
+		f, _ := h.Disk.Open(datadir.MetaName, host.Mode{})
 		size, _ := f.Size()
 		b := make([]byte, size)
 		f.ReadAt(b, 0)
 		f.Close()
-		if err := replaceMeta(h.Disk, []byte(strings.Replace(string(b), old, with, 1))); err != nil {
+		if err := datadir.ReplaceMeta(h.Disk, []byte(strings.Replace(string(b), old, with, 1))); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -261,24 +262,6 @@ func TestVolumeEntriesDoNotPreventTheFirstStart(t *testing.T) {
 	}
 	if err := s.Close(); err != nil {
 		t.Error(err)
-	}
-}
-
-func TestSpaceMarks(t *testing.T) {
-	const gib = 1 << 30
-	for _, c := range []struct {
-		free, total, high, low int64
-		want                   shard.Space
-	}{
-		{100 * gib, 1000 * gib, 0, 0, shard.Space{Produce: true, Grow: true}},
-		{gib - 1, 1000 * gib, 0, 0, shard.Space{Produce: false, Grow: true}},
-		{gib/2 - 1, 1000 * gib, 0, 0, shard.Space{Produce: false, Grow: false}},
-		{gib / 2, 4 * gib, 0, 0, shard.Space{Produce: true, Grow: true}}, // a small disk has a small reserve
-		{50, 100, 60, 40, shard.Space{Produce: false, Grow: true}},
-	} {
-		if got := decideSpace(c.free, c.total, c.high, c.low); got != c.want {
-			t.Errorf("%+v: got %+v, want %+v", c, got, c.want)
-		}
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/recovery"
 )
 
 // Stranded is a shard with partitions that has lost its quorum.
@@ -35,9 +36,9 @@ func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Stranded {
 		present := slices.DeleteFunc(image.Present(listed), func(m catalog.Member) bool {
 			return slices.Contains(lost, m.Node)
 		})
-		few, _ := quorumLost(len(listed.Members), len(present))
+		few, _ := recovery.QuorumLost(len(listed.Members), len(present))
 		// After a recovery, a member that is present may have an empty replica, which proves nothing.
-		unproven := image.Generation > 1 && listed.Fence != nil && !listed.Fence.Clean
+		unproven := image.WasRecovered() && listed.Fence != nil && !listed.Fence.Clean
 		if listed.Partitions == 0 {
 			continue
 		}
@@ -50,34 +51,34 @@ func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Stranded {
 				continue
 			}
 			at.Missing = append(at.Missing, m.Node)
-			if !slices.Contains(lost, m.Node) && mayReturn(image, m) {
+			if !slices.Contains(lost, m.Node) && recovery.MayReturn(image, m) {
 				at.Undeclared = append(at.Undeclared, m.Node)
 			}
 		}
 		survivors, _ := s.askSurvivors(listed.ID, present, deadline)
 		fence := uint64(1)
 		for i := range survivors { // predict the outcome as if all had promised to obey a fence
-			if !survivors[i].lost || survivors[i].fence != 0 {
-				survivors[i].fence = fence
+			if !survivors[i].Lost || survivors[i].Fence != 0 {
+				survivors[i].Fence = fence
 			}
 		}
-		if best, clean := bestOfShard(listed, fence, survivors); best.replica != 0 {
-			at.Best, at.Clean = best.node, clean
-			at.Reselecting = supersedesSource(listed.Fence, best, survivors)
-			grantUnknown := listed.Grant.Holder == catalog.UnknownHolder && len(best.gaps) == 0
+		if best, clean := recovery.BestOfShard(listed, fence, survivors); best.Replica != 0 {
+			at.Best, at.Clean = best.Node, clean
+			at.Reselecting = recovery.SupersedesSource(listed.Fence, best, survivors)
+			grantUnknown := listed.Grant.Holder == catalog.UnknownHolder && len(best.Gaps) == 0
 			if !clean && !grantUnknown {
 				at.Lost = s.describeLoss(image, at.Missing, listed.ID, best)
-			} else if !clean || mayHaveContinued(image, listed, at.Missing) {
+			} else if !clean || recovery.MayHaveContinued(image, listed, at.Missing) {
 				at.Clean = false
-				at.Lost = fmt.Sprintf("records that were written without broker %d before the metadata was recovered", best.node)
+				at.Lost = fmt.Sprintf("records that were written without broker %d before the metadata was recovered", best.Node)
 			}
 		}
 		if at.Clean && image.UsesGrant(listed) {
 			continue // the survivor continues in this shard
 		}
 		if !at.Clean {
-			at.Undeclared = append(at.Undeclared, unresponsive(present, survivors)...)
-			at.Undeclared = withAbsentSinceRecovery(image, at.Undeclared, lost)
+			at.Undeclared = append(at.Undeclared, recovery.Unresponsive(present, survivors)...)
+			at.Undeclared = recovery.WithAbsentSinceRecovery(image, at.Undeclared, lost)
 		}
 		byShard[listed.ID] = len(all)
 		all = append(all, at)
@@ -100,7 +101,7 @@ func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Stranded {
 func (s *Set) lacksVoters(
 	image *catalog.Image, listed *catalog.Shard, present []catalog.Member, deadline host.Instant,
 ) bool {
-	if image.Generation <= 1 || listed.Fence != nil {
+	if !image.WasRecovered() || listed.Fence != nil {
 		return false
 	}
 	if leader, known := s.Leader(listed.ID); known && !leader.Offline {
@@ -112,47 +113,12 @@ func (s *Set) lacksVoters(
 		voters = len(survivors) // a replica that has yet to start begins with a fence
 	}
 	for _, r := range survivors {
-		if r.fence != 0 {
+		if r.Fence != 0 {
 			voters--
 		}
 	}
-	lost, _ := quorumLost(len(listed.Members), voters)
+	lost, _ := recovery.QuorumLost(len(listed.Members), voters)
 	return lost
-}
-
-// unresponsive returns the brokers of the members that have not described their replicas, and so may have the best one.
-func unresponsive(asked []catalog.Member, survivors []survivingReplica) []int32 {
-	return slices.DeleteFunc(nodesOf(asked), func(node int32) bool {
-		return slices.ContainsFunc(survivors, func(r survivingReplica) bool { return r.node == node })
-	})
-}
-
-// mayReturn reports whether the cluster would still admit a member's broker with the directory that has its replica.
-func mayReturn(image *catalog.Image, m catalog.Member) bool {
-	b, registered := image.Broker(m.Node)
-	return registered && b.Directory == m.Directory && !declaredLost(image, m.Directory)
-}
-
-// withAbsentSinceRecovery adds the brokers that have neither returned since a recovery of the metadata nor been declared
-// lost. The recovery may have lost a reassignment to any of them, so a shard's members do not show who has a copy.
-func withAbsentSinceRecovery(image *catalog.Image, brokers, lost []int32) []int32 {
-	for _, b := range image.Brokers.All {
-		absent := absentSinceRecovery(image, b.Node)
-		declared := slices.Contains(lost, b.Node) || declaredLost(image, b.Directory)
-		if absent && !declared && !slices.Contains(brokers, b.Node) {
-			brokers = append(brokers, b.Node)
-		}
-	}
-	return brokers
-}
-
-// mayHaveContinued reports whether the missing brokers of a shard may have continued its partitions elsewhere, by changes that a
-// recovery has lost. The shard's own log then proves nothing.
-func mayHaveContinued(image *catalog.Image, listed *catalog.Shard, missing []int32) bool {
-	if listed.Fence != nil && listed.Fence.BeforeRecovery {
-		return true
-	}
-	return slices.ContainsFunc(missing, func(node int32) bool { return absentSinceRecovery(image, node) })
 }
 
 // AcceptLoss returns the command that recovers the partitions of a shard without the records that only lost brokers
@@ -161,7 +127,7 @@ func (s *Set) AcceptLoss(shard uint64, allows catalog.Loss, who string) catalog.
 	image := s.Catalog()
 	reason := who
 	if listed, ok := image.Shard(shard); ok {
-		reason = lossReason(image, listed, who)
+		reason = recovery.LossReason(image, listed, who)
 	}
 	return catalog.FenceShard{Shard: shard, Begun: s.host.Clock.Wall().UnixMilli(), Allows: allows, Reason: reason}
 }

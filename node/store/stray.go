@@ -11,6 +11,7 @@ import (
 	"millrace/node/legacytext"
 	"millrace/node/level"
 	"millrace/node/ordered"
+	"millrace/node/recovery"
 	"millrace/node/shard"
 )
 
@@ -19,19 +20,6 @@ import (
 // shard's leader reclaims it: it asks the catalog for a move to a new shard on the same nodes, which copies from the
 // stray. Until then the shard is kept, and the partition is not recreated.
 
-// arrivedByLostMove reports whether, after a catalog recovery, shard own has a partition that it does not own, with a
-// higher move number than the partition's last decided move.
-func arrivedByLostMove(image *catalog.Image, id catalog.PartitionID, own uint64, place *shard.Place) bool {
-	_, p, exists := image.Partition(id)
-	return exists && image.Generation > 1 && p.Shard != own && place.Number > p.Moved
-}
-
-// stray reports whether a partition entered shard own by a lost move and was opened there, so that it may have
-// acknowledged records.
-func stray(image *catalog.Image, id catalog.PartitionID, own uint64, place *shard.Place) bool {
-	return !place.Comes() && arrivedByLostMove(image, id, own, place)
-}
-
 // hasStrays reports whether a shard has a partition that fully arrived by a lost move. It may be the only copy of those
 // records.
 func (s *Set) hasStrays(image *catalog.Image, local *shard.Shard) bool {
@@ -39,36 +27,23 @@ func (s *Set) hasStrays(image *catalog.Image, local *shard.Shard) bool {
 		if s.isOvertaken(catalogID(id), place) {
 			continue
 		}
-		if place.Stage != shard.Incoming && arrivedByLostMove(image, catalogID(id), local.ID(), place) {
+		if place.Stage != shard.Incoming && recovery.ArrivedByLostMove(image, catalogID(id), local.ID(), place) {
 			return true
 		}
 	}
 	return false
 }
 
-// knownMove reports whether the catalog has a record of a move number, so that the move was not lost in a recovery.
-func knownMove(image *catalog.Image, number uint64) bool {
-	_, ok := image.Reasons.Get(ordered.Int(number))
-	return ok
-}
-
-// sealedForLostMove reports whether a partition was sealed for a move that the recovered catalog does not know. The
-// destination may or may not have opened it.
-func sealedForLostMove(image *catalog.Image, p *catalog.Partition, place shard.Passage) bool {
-	recovered := image.Generation > 1
-	return recovered && place.Stage == shard.Sealed && place.Number > p.Moved && !knownMove(image, place.Number)
-}
-
 // origin returns the shard to copy a moving partition from: a local shard in which it is a stray, or else the move's
 // source. Searching locally suffices, because a stray is moved to a shard on the same nodes.
 func (s *Set) origin(image *catalog.Image, m *catalog.Move) uint64 {
-	if image.Generation <= 1 {
+	if !image.WasRecovered() {
 		return m.From
 	}
 	for id, local := range s.shards.Load().All {
 		if place, held := local.Held(partitionOf(m.ID)); held && uint64(id) != m.To && uint64(id) != m.From {
 			outbound := !place.Comes() && place.Stage != shard.Open && place.Number == m.Number
-			if stray(image, m.ID, uint64(id), place) || outbound {
+			if recovery.IsStray(image, m.ID, uint64(id), place) || outbound {
 				return uint64(id)
 			}
 		}
@@ -76,24 +51,10 @@ func (s *Set) origin(image *catalog.Image, m *catalog.Move) uint64 {
 	return m.From
 }
 
-// mayHaveLostDecision reports whether a recovered catalog shows an undecided move into a shard. The decision may have
-// been lost, and the shard may have accepted writes since. Fencing it would cancel the move, so only an operator may do
-// that.
-func mayHaveLostDecision(image *catalog.Image, listed *catalog.Shard) bool {
-	if image.Generation > 1 {
-		for _, m := range image.Moves.All {
-			if m.To == listed.ID && !m.Decided {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // nodesWith returns the nodes of a shard: from the catalog or, if that does not list the shard, from the local replica.
 func (s *Set) nodesWith(image *catalog.Image, id uint64) []int32 {
 	if listed, ok := image.Shard(id); ok {
-		return nodesOf(listed.Members)
+		return catalog.NodesOf(listed.Members)
 	}
 	var nodes []int32
 	if local, hosted := s.shards.Load().Get(ordered.Int(id)); hosted {
@@ -197,7 +158,7 @@ func (s *Set) isOvertaken(id catalog.PartitionID, place *shard.Place) bool {
 func (s *Set) InspectRecovered(id catalog.PartitionID) (missing bool, end *int64) {
 	image := s.Catalog()
 	_, p, ok := image.Partition(id)
-	if !ok || image.Generation <= 1 || p.Moved == 0 {
+	if !ok || !recovery.MayBeElsewhere(image, p) {
 		return false, nil
 	}
 	for at, local := range s.shards.Load().All {
@@ -205,7 +166,7 @@ func (s *Set) InspectRecovered(id catalog.PartitionID) (missing bool, end *int64
 		switch {
 		case uint64(at) == p.Shard:
 			missing = cannotServe(image, id, p, local)
-		case held && stray(image, id, uint64(at), place):
+		case held && recovery.IsStray(image, id, uint64(at), place):
 			end = new(place.Log.View().End)
 		}
 	}
@@ -218,13 +179,13 @@ func cannotServe(image *catalog.Image, id catalog.PartitionID, p *catalog.Partit
 		return false
 	}
 	place, held := owner.Held(partitionOf(id))
-	return !held || sealedForLostMove(image, p, place.Passage)
+	return !held || recovery.SealedForLostMove(image, p, place.Passage)
 }
 
 // LostPartitions names the partitions that this node should lead according to a recovered catalog, but cannot serve,
 // because their move or deletion was lost in the recovery.
 func (s *Set) LostPartitions(image *catalog.Image) (names []string) {
-	if image.Generation <= 1 {
+	if !image.WasRecovered() {
 		return nil
 	}
 	shards := s.shards.Load()

@@ -7,6 +7,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/level"
+	"millrace/node/recovery"
 	"millrace/node/shard"
 )
 
@@ -23,7 +24,7 @@ const (
 
 // unreportedStrays returns the commands that report this node's strays, as far as no leader reclaims them.
 func (s *Set) unreportedStrays(image *catalog.Image) (all []catalog.AdoptPartitions) {
-	if _, registered := image.Broker(s.o.Node); !registered || image.Generation <= 1 || image.Level() < level.Ten {
+	if _, registered := image.Broker(s.o.Node); !registered || !image.WasRecovered() || image.Level() < level.Ten {
 		return nil
 	}
 	for id, local := range s.shards.Load().All {
@@ -36,7 +37,7 @@ func (s *Set) unreportedStrays(image *catalog.Image) (all []catalog.AdoptPartiti
 		for id, place := range local.Places() {
 			n := catalog.Numbered{ID: catalogID(id), Number: place.Home}
 			movable := led && !s.isSoleReplica(image, n.ID)
-			reclaimable := movable && (place.Stage == shard.Open || knownMove(image, place.Number))
+			reclaimable := movable && (place.Stage == shard.Open || recovery.KnownMove(image, place.Number))
 			if reclaimable || place.Comes() || !image.Adoptable(n) || s.isOvertaken(n.ID, place) {
 				continue
 			}
@@ -76,7 +77,7 @@ func (s *Set) hasLeader(status *shard.Status) bool {
 // adoptStrays is the task that proposes the unreportedStrays.
 func (s *Set) adoptStrays(w host.Waiter) {
 	s.WatchCatalog(w)
-	for s.Catalog().Generation <= 1 && !s.stopped() {
+	for !s.Catalog().WasRecovered() && !s.stopped() {
 		w.Wait()
 	}
 	s.changes.Add(w)

@@ -6,39 +6,12 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/ordered"
+	"millrace/node/recovery"
 	"millrace/node/shard"
 )
 
 // The copy that a recovered catalog names may be older than a stray (stray.go) on a broker that is still down. Using it would
 // discard the stray, so it stays offline until the brokers have had the time to reclaim theirs.
-
-// epochBeforeRecovery is the epoch of a broker that has not registered since the recovery. No registration has this index.
-const epochBeforeRecovery = 0
-
-// absentSinceRecovery reports whether a broker has not registered since the catalog was recovered.
-func absentSinceRecovery(image *catalog.Image, node int32) bool {
-	b, registered := image.Broker(node)
-	return image.Generation > 1 && registered && b.Epoch == epochBeforeRecovery
-}
-
-func forgetBrokerEpochs(image *catalog.Image) {
-	for node, registered := range image.Brokers.All {
-		b := *registered
-		b.Epoch = epochBeforeRecovery
-		image.Brokers = image.Brokers.Set(node, &b)
-	}
-}
-
-// forgetUndecidedMoves makes knownMove false for the moves whose decision a recovery may have lost. If such a move is then
-// cancelled or redirected, its source waits for a stray instead of reopening the partition.
-func forgetUndecidedMoves(image *catalog.Image) {
-	for _, m := range image.Moves.All {
-		if !m.Decided {
-			image.Reasons = image.Reasons.Delete(ordered.Int(m.Number))
-		}
-	}
-}
 
 // strayWait is the time that brokers get to reclaim their strays, before a copy that was sealed for a lost move is used again.
 type strayWait struct {
@@ -61,8 +34,8 @@ func (w *strayWait) over(now host.Instant, allPresent bool) bool {
 // absent reports whether a broker is unreachable or fenced, and may return with its data directory.
 func (s *Set) absent(image *catalog.Image, b *catalog.Broker) bool {
 	// A broker registers only after it has reported its strays.
-	away := b.Fenced || !s.Alive(b.Node) || absentSinceRecovery(image, b.Node)
-	return away && !declaredLost(image, b.Directory)
+	away := b.Fenced || !s.Alive(b.Node) || recovery.AbsentSinceRecovery(image, b.Node)
+	return away && !image.DeclaredLost(b.Directory)
 }
 
 func (s *Set) allBrokersPresent(image *catalog.Image) bool {
@@ -77,7 +50,7 @@ func (s *Set) allBrokersPresent(image *catalog.Image) bool {
 // awaitsStray reports whether a sealed partition must stay sealed, because a stray may have newer records.
 func (m *mover) awaitsStray(image *catalog.Image, e moveStep) bool {
 	_, p, ok := image.Partition(e.id)
-	if !ok || !sealedForLostMove(image, p, e.place.Passage) {
+	if !ok || !recovery.SealedForLostMove(image, p, e.place.Passage) {
 		return false
 	}
 	return !m.strayWait.over(m.set.host.Clock.Now(), m.set.allBrokersPresent(image))
@@ -87,7 +60,7 @@ func (m *mover) awaitsStray(image *catalog.Image, e moveStep) bool {
 func (s *Set) unaccountedMember(image *catalog.Image, listed *catalog.Shard) bool {
 	return slices.ContainsFunc(listed.Members, func(m catalog.Member) bool {
 		b, _ := image.Broker(m.Node)
-		return absentSinceRecovery(image, m.Node) && s.absent(image, b)
+		return recovery.AbsentSinceRecovery(image, m.Node) && s.absent(image, b)
 	})
 }
 
@@ -101,15 +74,14 @@ type fencedWait struct {
 func (s *Set) fencedAwaitsStray(
 	image *catalog.Image, listed *catalog.Shard, p *catalog.Partition, m *catalog.Move, local shard.Passage,
 ) (awaits bool) {
-	mayHaveMoved := image.Generation > 1 && p.Moved != 0
-	if !mayHaveMoved {
+	if !recovery.MayBeElsewhere(image, p) {
 		return false
 	}
 	if m.Reclaims {
 		return true
 	}
-	sealed := local.Number != m.Number && sealedForLostMove(image, p, local)
-	if !sealed && !mayHaveLostEvacuation(image, listed) {
+	sealed := local.Number != m.Number && recovery.SealedForLostMove(image, p, local)
+	if !sealed && !recovery.MayHaveLostEvacuation(image, listed) {
 		return false
 	}
 	now, allPresent := s.host.Clock.Now(), s.allBrokersPresent(image)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"millrace/net/peer"
+	"millrace/node/datadir"
 	"millrace/node/level"
 	"millrace/node/ordered"
 )
@@ -27,9 +28,9 @@ type topology struct {
 
 // newTopology returns the choice of a node whose shards have not started. In a large cluster it dials nobody yet, but
 // answers the peers that need it.
-func newTopology(self *Identity) topology {
+func newTopology(self *datadir.Identity) topology {
 	t := topology{controller: -1}
-	if self.formed() && !fullMesh(self.Level, max(len(self.Controllers), len(self.Peers))) {
+	if self.Formed() && !fullMesh(self.Level, max(len(self.Controllers), len(self.Peers))) {
 		t.interests.Default = peer.OnDemand
 	}
 	return t

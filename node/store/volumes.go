@@ -35,17 +35,17 @@ type VolumeActivity struct {
 
 // Volumes returns the data volume, followed by the WAL's if it has its own. It does not access them.
 func (s *Set) Volumes() []Volume {
-	state, inodes := s.Disk(), s.space.inodes.data.Peek()
+	state, inodes := s.Disk(), s.space.DataInodes()
 	all := []Volume{{
-		Name: DataVolume, Dir: s.o.DataDir, Usage: *s.space.usage.Load(), Full: !s.space.data.Load().Produce,
+		Name: DataVolume, Dir: s.o.DataDir, Usage: *s.space.Usage.Load(), Full: !s.space.Data.Load().Produce,
 		Saturated: s.partitions.Saturated(), VolumeActivity: state.data,
-		InodesFull: !inodes.allowed.Produce, PendingFiles: inodes.pending,
+		InodesFull: !inodes.Allowed.Produce, PendingFiles: inodes.Pending,
 	}}
-	if v := s.space.walVolume; v != nil {
+	if v := s.space.WALVolume; v != nil {
 		all = append(all, Volume{
-			Name: WALVolume, Dir: s.pair.place(), Usage: *v.usage.Load(), Full: *v.full.Load(),
+			Name: WALVolume, Dir: s.pair.Place(), Usage: *v.Usage.Load(), Full: *v.Full.Load(),
 			Saturated: s.wal.Saturated(), VolumeActivity: state.wal,
-			InodesFull: !s.space.inodes.wal.Peek().allowed.Produce,
+			InodesFull: !s.space.WALInodes().Allowed.Produce,
 		})
 	}
 	return all
@@ -54,18 +54,18 @@ func (s *Set) Volumes() []Volume {
 // DirWithoutInodes returns the node's directory on a volume that has too few inodes for produce requests, or "".
 func (s *Set) DirWithoutInodes() string {
 	switch {
-	case !s.space.inodes.data.Peek().allowed.Produce:
-		return s.pair.dataDir
-	case !s.space.inodes.wal.Peek().allowed.Produce:
-		return s.pair.place()
+	case !s.space.DataInodes().Allowed.Produce:
+		return s.pair.DataDir
+	case !s.space.WALInodes().Allowed.Produce:
+		return s.pair.Place()
 	}
 	return ""
 }
 
 // FullWALDir returns the WAL's directory if its own volume is too full for produce requests, and otherwise "".
 func (s *Set) FullWALDir() string {
-	if v := s.space.walVolume; v != nil && *v.full.Load() {
-		return s.pair.place()
+	if v := s.space.WALVolume; v != nil && *v.Full.Load() {
+		return s.pair.Place()
 	}
 	return ""
 }

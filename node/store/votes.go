@@ -8,7 +8,9 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/recovery"
 	"millrace/node/shard"
+	"millrace/node/voters"
 )
 
 // SetVoter promotes a catalog replica to voter, or demotes it, at an operator's request, and turns automatic voter
@@ -35,8 +37,8 @@ func (s *Set) SetVoter(node int32, directory catalog.ID, vote bool, deadline hos
 	case !vote && len(s.VotingNodes()) == 1:
 		return wire.ErrInvalidRequest, fmt.Sprintf("node %d is the only voter", node)
 	}
-	if !votersChosen(s.Catalog()) {
-		if r := s.Change(catalog.SetFeature{Name: VotersChosen, Level: 1}, deadline); r.Error != wire.ErrNone {
+	if !voters.Chosen(s.Catalog()) {
+		if r := s.Change(catalog.SetFeature{Name: voters.ChosenFeature, Level: 1}, deadline); r.Error != wire.ErrNone {
 			return r.Error, r.Message
 		}
 	}
@@ -112,7 +114,7 @@ func (b voteCount) summary() string {
 	text := fmt.Sprintf("%d of %d controller quorum voters available, and %d are needed", b.available, b.votes, b.votes/2+1)
 	if len(b.lost) > 0 {
 		text += fmt.Sprintf("; the vote of %s, whose disk was declared lost, has not been transferred yet",
-			describeBrokers(b.lost))
+			recovery.DescribeBrokers(b.lost))
 	}
 	return text
 }

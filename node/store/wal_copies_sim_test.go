@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"millrace/node/catalog"
+	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/sim"
 	"millrace/wal"
@@ -18,8 +19,8 @@ import (
 func (w *volumeWorld) olderRelease(n int) func(host.Host) error {
 	return func(h host.Host) error {
 		h.Disk = withoutPairing{h.Disk}
-		_ = h.Disk.Remove(dataPairingName) // it may not exist
-		_ = h.Disk.Remove(walPairingName)
+		_ = h.Disk.Remove(datadir.DataPairingName) // it may not exist
+		_ = h.Disk.Remove(datadir.WALPairingName)
 		return w.producing(n)(h)
 	}
 }
@@ -28,7 +29,7 @@ func (w *volumeWorld) olderRelease(n int) func(host.Host) error {
 type withoutPairing struct{ host.Disk }
 
 func diverted(name string) string {
-	if strings.Contains(name, dataPairingName) {
+	if strings.Contains(name, datadir.DataPairingName) {
 		return ".ignored-" + strings.ReplaceAll(name, "/", "-")
 	}
 	return name
@@ -46,13 +47,13 @@ func (d withoutPairing) Rename(a, b string) error { return d.Disk.Rename(diverte
 // copyWALOutside is a process that copies the WAL as an operator would.
 func copyWALOutside(h host.Host) error {
 	to := elsewhere(h).Disk
-	names, err := listWAL(h.Disk)
+	names, err := datadir.ListWAL(h.Disk)
 	if err = errors.Join(err, to.Mkdir(host.WALName), to.SyncDir("")); err != nil {
 		return err
 	}
 	for _, name := range names {
-		b, err := readSmallFile(h.Disk, host.WALName+"/"+name, 1<<20)
-		if err = errors.Join(err, replaceFile(to, host.WALName+"/"+name, b)); err != nil {
+		b, err := datadir.ReadSmallFile(h.Disk, host.WALName+"/"+name, 1<<20)
+		if err = errors.Join(err, datadir.ReplaceFile(to, host.WALName+"/"+name, b)); err != nil {
 			return err
 		}
 	}
@@ -62,7 +63,7 @@ func copyWALOutside(h host.Host) error {
 func (w *volumeWorld) contents() map[string]string {
 	all := map[string]string{}
 	for _, name := range w.node.Files() {
-		if !strings.HasSuffix(name, lockName) {
+		if !strings.HasSuffix(name, datadir.LockName) {
 			all[name] = string(w.node.Contents(name))
 		}
 	}
@@ -90,10 +91,10 @@ func TestStaleCopyOfASubdirectoryIsRefused(t *testing.T) {
 			unpaired := w.node.CopyDisk()
 			err = errors.Join(err, w.run(nil, w.producing(3)), w.run(nil, copyWALOutside))
 			stopped := w.node.CopyDisk()
-			err = errors.Join(err, w.wantUntouched(withWALOutside(true, w.producing(0)), ErrWALMoving, "last used wal: keep that"))
+			err = errors.Join(err, w.wantUntouched(withWALOutside(true, w.producing(0)), datadir.ErrWALMoving, "last used wal: keep that"))
 			err = errors.Join(err, w.run(nil, w.producing(3)))
 			crashed := w.node.CopyDisk()
-			err = errors.Join(err, w.wantUntouched(withWALOutside(true, w.producing(0)), ErrWALOlder, "which was last in wal"))
+			err = errors.Join(err, w.wantUntouched(withWALOutside(true, w.producing(0)), datadir.ErrWALOlder, "which was last in wal"))
 			err = errors.Join(err, w.run(nil, w.serve(func(h host.Host, s *Set, topic *catalog.Topic) error {
 				running = w.node.CopyDisk()
 				return errors.Join(w.produce(h, s, topic, 3), s.Close())
@@ -102,11 +103,11 @@ func TestStaleCopyOfASubdirectoryIsRefused(t *testing.T) {
 			for _, layout := range []sim.WALLayout{twoVolumes, {}} {
 				w.node.SetWALLayout(layout)
 				w.node.RestoreDisk(crashed.WithWALOf(stopped))
-				err = errors.Join(err, w.wantUntouched(w.producing(0), ErrWALOlder, "use the current WAL"))
+				err = errors.Join(err, w.wantUntouched(w.producing(0), datadir.ErrWALOlder, "use the current WAL"))
 				w.node.RestoreDisk(closed.WithWALOf(running))
-				err = errors.Join(err, w.wantUntouched(w.producing(0), ErrWALOlder, "use the current WAL"))
+				err = errors.Join(err, w.wantUntouched(w.producing(0), datadir.ErrWALOlder, "use the current WAL"))
 				w.node.RestoreDisk(crashed.WithWALOf(unpaired))
-				err = errors.Join(err, w.wantUntouched(w.producing(0), ErrWALUnpaired, "older than the data directory"))
+				err = errors.Join(err, w.wantUntouched(w.producing(0), datadir.ErrWALUnpaired, "older than the data directory"))
 			}
 			w.node.RestoreDisk(stopped) // a whole directory can be restored, and rolled back and forward
 			w.acked = w.acked[:6]
@@ -132,20 +133,20 @@ func TestCrashWhilePairingASubdirectoryIsNoMismatch(t *testing.T) {
 }
 
 func TestDeletedPairingFileIsNamed(t *testing.T) {
-	for _, names := range [][2]string{{dataPairingName, walPairingName}, {walPairingName, dataPairingName}} {
+	for _, names := range [][2]string{{datadir.DataPairingName, datadir.WALPairingName}, {datadir.WALPairingName, datadir.DataPairingName}} {
 		remove := func(name string) func(host.Host) error {
 			return func(h host.Host) error {
 				disk := h.Disk
-				if name == walPairingName {
-					disk = walDisk(h)
+				if name == datadir.WALPairingName {
+					disk = datadir.WALDisk(h)
 				}
-				return errors.Join(disk.Remove(name), disk.SyncDir(parentOf(name)))
+				return errors.Join(disk.Remove(name), disk.SyncDir(datadir.ParentOf(name)))
 			}
 		}
 		err := inVolumeWorld(1, twoVolumes, func(w *volumeWorld) error {
 			return errors.Join(
 				w.run(nil, w.producing(3)), w.run(nil, remove(names[0])),
-				w.wantUntouched(w.producing(0), ErrWALUnpaired, names[1]+" too"),
+				w.wantUntouched(w.producing(0), datadir.ErrWALUnpaired, names[1]+" too"),
 				w.run(nil, remove(names[1])), w.run(nil, w.producing(1)),
 			)
 		})

@@ -11,6 +11,8 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node/catalog"
+	"millrace/node/datadir"
+	"millrace/node/diskspace"
 	"millrace/node/host"
 	"millrace/partition/partitiontest"
 	"millrace/sim"
@@ -109,11 +111,11 @@ func (w *volumeWorld) producing(n int) func(host.Host) error {
 // wantRefusal starts the broker on an image.
 func (w *volumeWorld) wantRefusal(what string, image *sim.Image, want error) error {
 	w.node.RestoreDisk(image)
-	meta := string(w.node.Contents(metaName))
+	meta := string(w.node.Contents(datadir.MetaName))
 	if err := w.run(nil, w.producing(0)); !errors.Is(err, want) {
 		return fmt.Errorf("%s: got error %v, want %v", what, err, want)
 	}
-	if got := string(w.node.Contents(metaName)); got != meta && !errors.Is(want, ErrWALOlder) {
+	if got := string(w.node.Contents(datadir.MetaName)); got != meta && !errors.Is(want, datadir.ErrWALOlder) {
 		return fmt.Errorf("%s: got the meta file %q after the refusal, want %q", what, got, meta)
 	}
 	return nil
@@ -160,15 +162,15 @@ func startWithMismatchedVolumes(seed uint64) error {
 		}
 		current := w.node.CopyDisk()
 		return errors.Join(
-			w.wantRefusal("no WAL", current.WithWALOf(nil), ErrWALMissing),
-			w.wantRefusal("no data", (*sim.Image)(nil).WithWALOf(current), ErrWALForeign),
-			w.wantRefusal("another broker's WAL", current.WithWALOf(foreign), ErrWALForeign),
-			w.wantRefusal("WAL of an earlier run", current.WithWALOf(earlierRun), ErrWALOlder),
-			w.wantRefusal("WAL from the same run", current.WithWALOf(sameRun), ErrWALOlder),
-			w.wantRefusal("data of an earlier run", earlierRun.WithWALOf(current), ErrWALNewer),
-			w.wantRefusal("data from the same run", sameRun.WithWALOf(current), ErrWALNewer),
-			w.wantRefusal("WAL of an abandoned run", current.WithWALOf(fork), ErrWALOlder),
-			w.wantRefusal("data of an abandoned run", fork.WithWALOf(current), ErrWALOlder),
+			w.wantRefusal("no WAL", current.WithWALOf(nil), datadir.ErrWALMissing),
+			w.wantRefusal("no data", (*sim.Image)(nil).WithWALOf(current), datadir.ErrWALForeign),
+			w.wantRefusal("another broker's WAL", current.WithWALOf(foreign), datadir.ErrWALForeign),
+			w.wantRefusal("WAL of an earlier run", current.WithWALOf(earlierRun), datadir.ErrWALOlder),
+			w.wantRefusal("WAL from the same run", current.WithWALOf(sameRun), datadir.ErrWALOlder),
+			w.wantRefusal("data of an earlier run", earlierRun.WithWALOf(current), datadir.ErrWALNewer),
+			w.wantRefusal("data from the same run", sameRun.WithWALOf(current), datadir.ErrWALNewer),
+			w.wantRefusal("WAL of an abandoned run", current.WithWALOf(fork), datadir.ErrWALOlder),
+			w.wantRefusal("data of an abandoned run", fork.WithWALOf(current), datadir.ErrWALOlder),
 		)
 	})
 }
@@ -216,7 +218,7 @@ func restoreWALJustBeforeACrash(seed uint64) error {
 		if err != nil {
 			return err
 		}
-		return w.wantRefusal("WAL from before a segment write", crashed.WithWALOf(snapshot), ErrWALOlder)
+		return w.wantRefusal("WAL from before a segment write", crashed.WithWALOf(snapshot), datadir.ErrWALOlder)
 	})
 }
 
@@ -282,12 +284,12 @@ func fillAndHangOneVolume(seed uint64) error {
 			w.options.ReserveHigh, w.options.ReserveLow = 1<<20, 1<<10
 			return w.run(nil, w.serve(func(h host.Host, s *Set, topic *catalog.Topic) error {
 				w.node.SetCapacity(w.node.Used() + 512<<10)
-				h.Clock.Sleep(3 * spaceEvery)
+				h.Clock.Sleep(3 * diskspace.CheckEvery)
 				if v := s.Volumes(); s.Space().Produce || !v[faulty].Full || v[1-faulty].Full {
 					return fmt.Errorf("got %+v and %+v, want no produce requests, and only that volume full", s.Space(), v)
 				}
 				w.node.SetCapacity(0)
-				h.Clock.Sleep(3 * spaceEvery)
+				h.Clock.Sleep(3 * diskspace.CheckEvery)
 				w.node.HangDisk(sim.DiskWrites)
 				if name == DataVolume { // acknowledgements do not wait for it
 					if err := w.produce(h, s, topic, 1); err != nil {
@@ -354,7 +356,7 @@ func (w *volumeWorld) moving(out bool) func(host.Host) error {
 		if !out {
 			from, to = to, from
 		}
-		place, err := ReadWALPlace(h.Disk)
+		place, err := datadir.ReadWALPlace(h.Disk)
 		if err != nil {
 			return err
 		}
@@ -362,7 +364,7 @@ func (w *volumeWorld) moving(out bool) func(host.Host) error {
 			from = to
 		}
 		h.WAL = from
-		_, err = MoveWAL(h, w.options.WAL, "/data", to)
+		_, err = datadir.MoveWAL(h, w.options.WAL, "/data", to)
 		return err
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/node/ordered"
-	"millrace/node/store"
+	"millrace/node/voters"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
 )
@@ -88,7 +88,7 @@ func membershipMismatch(t *trial, c *client.Client, b *broker) string {
 	if err != nil {
 		return fmt.Sprintf("the list of brokers: %v", err)
 	}
-	if chosen, _ := image.Features.Get(ordered.String(store.VotersChosen)); chosen == 0 && len(voters)%2 == 0 {
+	if chosen, _ := image.Features.Get(ordered.String(voters.ChosenFeature)); chosen == 0 && len(voters)%2 == 0 {
 		return fmt.Sprintf("the controller quorum has %d voters", len(voters))
 	}
 	for _, x := range t.brokers {

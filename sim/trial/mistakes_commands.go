@@ -11,8 +11,9 @@ import (
 	"millrace/internal/adminapi"
 	"millrace/net/wire"
 	"millrace/node"
+	"millrace/node/datadir"
 	"millrace/node/host"
-	"millrace/node/store"
+	"millrace/node/offline"
 	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
@@ -96,9 +97,9 @@ func (x *mistakes) recoverControllers(m *machine) (changed bool) {
 	o := wal.Options{FileSize: plan.WALFileBytes, FirstFileSize: plan.WALFirstBytes, MaxBytes: plan.WALMaxBytes}
 	m.running = nil
 	m.node.Boot(func(h host.Host) {
-		found, err := store.RecoverCatalog(h, o, false)
+		found, err := offline.RecoverCatalog(h, o, false)
 		if err == nil && !slices.Equal(found.Voters, []int32{int32(m.id)}) {
-			_, err = store.RecoverCatalog(h, o, true)
+			_, err = offline.RecoverCatalog(h, o, true)
 			changed = true
 		}
 		if err == nil && m.refused() { // the manual's way to continue without the quorum that has refused it
@@ -114,7 +115,7 @@ func (x *mistakes) recoverControllers(m *machine) (changed bool) {
 	}
 	m.node.Crash(sim.Power)
 	if changed {
-		var identity store.Identity
+		var identity datadir.Identity
 		if err := json.Unmarshal(m.node.Contents("meta"), &identity); err != nil {
 			x.t.violate(checks.E4, "recovery: the meta file of %v: %w", m, err)
 		}

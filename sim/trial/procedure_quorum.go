@@ -11,7 +11,7 @@ import (
 	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/store"
+	"millrace/node/offline"
 	"millrace/partition/batch"
 	"millrace/sim"
 	"millrace/sim/client"
@@ -177,18 +177,18 @@ func makeSoleVoter(r *round, b *broker, end int64) {
 	plan := b.options()
 	o := wal.Options{FileSize: plan.WALFileBytes, FirstFileSize: plan.WALFirstBytes, MaxBytes: plan.WALMaxBytes}
 	rewrite := func(h host.Host) error {
-		_, partitions, err := store.ReadOfflinePartitions(h, o)
+		_, partitions, err := offline.ReadPartitions(h, o)
 		if err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(partitions, func(p store.OfflinePartition) bool { return p.Name == r.name && p.End == end }) {
+		if !slices.ContainsFunc(partitions, func(p offline.Partition) bool { return p.Name == r.name && p.End == end }) {
 			return fmt.Errorf("the directory has %+v, want %s up to offset %d", partitions, r.name, end)
 		}
-		found, err := store.RecoverCatalog(h, o, false)
+		found, err := offline.RecoverCatalog(h, o, false)
 		if err != nil || slices.Equal(found.Voters, []int32{int32(b.id)}) {
 			return err
 		}
-		_, err = store.RecoverCatalog(h, o, true)
+		_, err = offline.RecoverCatalog(h, o, true)
 		return err
 	}
 	b.running = nil

@@ -10,7 +10,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/host"
-	"millrace/node/store"
+	"millrace/node/offline"
 	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
@@ -159,7 +159,7 @@ func (x *staggeredReturn) discardDiverged(b *broker) {
 	b.node.Crash(sim.Kill)
 	b.running = nil
 	b.node.Boot(func(h host.Host) {
-		found, err := store.DiscardDiverged(h, o, true)
+		found, err := offline.DiscardDiverged(h, o, true)
 		if err != nil {
 			x.t.violate(checks.H3, "snapshots: discarding the replicas of %s: %w", b.node.Name(), err)
 		}

@@ -10,8 +10,8 @@ import (
 
 	"millrace/node"
 	"millrace/node/config"
+	"millrace/node/datadir"
 	"millrace/node/host"
-	"millrace/node/store"
 	"millrace/sim"
 	"millrace/sim/internal/checks"
 	"millrace/wal"
@@ -175,7 +175,7 @@ func (w *walOperator) refuses(spare *sim.Node, what string, retries int) bool {
 	}
 	injected := spare.Faulty()
 	spare.Crash(sim.Kill)
-	causes := []error{store.ErrWALMissing, store.ErrWALOlder, store.ErrWALNewer, store.ErrWALForeign, wal.ErrForeign}
+	causes := []error{datadir.ErrWALMissing, datadir.ErrWALOlder, datadir.ErrWALNewer, datadir.ErrWALForeign, wal.ErrForeign}
 	// An injected corruption is found first. A bad sector fails every attempt.
 	unreadable := errors.Is(err, wal.ErrCorrupt) || (err != nil && injected && retries == 0)
 	corrupt := t.exempt(checks.ExemptCorruptWALCopy, unreadable && t.corruptsWAL())

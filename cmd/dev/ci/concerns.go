@@ -20,8 +20,11 @@ type concern struct {
 
 var (
 	simulator = concern{builtFrom: "sim/trial", code: []string{"cmd/millrace/internal/simcmd/"}}
-	storage   = []string{"wal/", "partition/", "node/store/", "node/shard/", "node/host/machine/"}
-	protocol  = []string{"net/wire/", "net/server/", "node/group/", "node/txn/", "node/share/", "node/coordinator/", "node/internal/records/",
+	store     = []string{
+		"node/store/", "node/datadir/", "node/diskspace/", "node/offline/", "node/recovery/", "node/voters/",
+	}
+	storage  = slices.Concat(store, []string{"wal/", "partition/", "node/shard/", "node/host/machine/"})
+	protocol = []string{"net/wire/", "net/server/", "node/group/", "node/txn/", "node/share/", "node/coordinator/", "node/internal/records/",
 		"node/internal/groups/", "node/internal/transactions/", "node/internal/shares/", "node/internal/admin/", "node/internal/security/"}
 	systemCode = []string{"node/host/machine/", "internal/osfile/", "internal/oserror/", "internal/objectstore/directory"}
 	tableCode  = []string{"node/internal/tables/", "internal/iceberg/", "internal/tabledata/", "internal/tablebackend/", "internal/web/icebergapi/"}
@@ -48,7 +51,7 @@ var concerns = map[string]concern{
 	"long-tests":    {files: []string{"node/store/", "sim/trial/"}, code: storage},
 	"mutants":       {files: []string{"*mutants.diff", "*mutants_test.go", "wal/mutant_test.go"}, code: []string{"sim/", "node/host/mutant/", "cmd/internal/plant/"}},
 	"mutants-shard": {files: []string{"node/shard/"}},
-	"mutants-store": {files: []string{"node/store/"}},
+	"mutants-store": {files: store},
 	"mutants-node":  {files: []string{"node/*mutants.diff", "node/*mutants_test.go"}},
 
 	"readme":  {files: []string{"README.md", "docs/tour.md", ".gitignore", "cmd/millrace/readme_test.go"}},

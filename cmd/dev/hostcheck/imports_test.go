@@ -62,8 +62,15 @@ var importRules = map[string][]string{
 	"node/relay":    {"internal/bucketio", "node/host", "node/tasks", "wal"},
 	"node/zones":    {"node/catalog", "node/host", "node/ordered", "node/tasks"},
 	// net/wire for the names of Kafka's errors
-	"node/shard": {"node/aside", "node/zones", "node/relay", "node/host", "node/ordered", "node/catalog", "partition...", "wal", "net/wire"},
-	"node/store": {"node/aside", "internal/adminapi", "node/zones", "node/relay", "internal/volume", "node/host", "node/tasks", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},
+	"node/shard":     {"node/aside", "node/zones", "node/relay", "node/host", "node/ordered", "node/catalog", "partition...", "wal", "net/wire"},
+	"node/datadir":   {"internal/volume", "node/host", "node/tasks", "node/shard", "node/catalog", "wal", "net/peer"},
+	"node/diskspace": {"node/datadir", "node/host", "node/shard", "node/catalog", "partition", "wal", "net/wire"},
+	"node/offline":   {"node/aside", "node/datadir", "node/recovery", "node/host", "node/shard", "node/catalog", "partition", "wal"},
+	// Pure decisions, without the host interface.
+	"node/recovery": {"node/aside", "node/ordered", "node/shard", "node/catalog", "partition"},
+	"node/voters":   {"node/ordered", "node/shard", "node/catalog"},
+
+	"node/store": {"node/datadir", "node/diskspace", "node/recovery", "node/voters", "node/aside", "internal/adminapi", "node/zones", "node/relay", "internal/volume", "node/host", "node/tasks", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},
 	// What runs the machines of coordinators knows none of them.
 	"node/coordinator": {"node/host", "node/catalog", "node/shard", "node/store", "partition...", "net/wire"},
 
@@ -131,7 +138,7 @@ var importRules = map[string][]string{
 	"internal/buckettest":   {"node/host", "node/ordered"},
 	"internal/iceberg/...":  {"internal/iceberg"},
 	"internal/dirorigin":    {"internal/osfile"},
-	"internal/walplace":     {"node/host", "node/host/machine", "node/store"},
+	"internal/walplace":     {"node/host", "node/host/machine", "node/datadir"},
 	"internal/tablebackend": {"internal/iceberg", "internal/tabledata", "node/host"},
 	"internal/backupkey":    {"internal/textfile"},
 	"internal/objectstore":  {"internal/bucketio", "internal/textfile", "internal/volume", "internal/human", "internal/oserror", "internal/osfile", "node/host"},
@@ -182,7 +189,7 @@ var importRules = map[string][]string{
 
 // feature lists what every package of the broker may import, and more.
 func feature(more ...string) []string {
-	return append(more, "internal/adminapi", "internal/health", "node/internal/core", "node/access", "node/catalog", "node/config", "node/host", "node/ordered", "node/relay", "node/shard", "node/store", "node/tasks", "node/zones", "partition...", "internal/address", "net/wire")
+	return append(more, "internal/adminapi", "internal/health", "node/internal/core", "node/access", "node/catalog", "node/config", "node/host", "node/ordered", "node/recovery", "node/relay", "node/shard", "node/store", "node/tasks", "node/zones", "partition...", "internal/address", "net/wire")
 }
 
 // everywhere lists packages without effects of their own: the names of planted bugs, the levels of a cluster, the sections of formats, checksums,

@@ -9,6 +9,7 @@ import (
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
+	"millrace/node/recovery"
 	"millrace/node/store"
 	"millrace/node/tasks"
 )
@@ -122,7 +123,7 @@ func (s *Service) checkReplication(image *catalog.Image, current bool) *health.C
 			if _, moving := image.Moves.Get(id); moving {
 				r.InSync = slices.DeleteFunc(slices.Clone(r.InSync), func(node int32) bool {
 					registered, _ := image.Broker(node)
-					return store.Refilling(image, id, registered)
+					return recovery.Refilling(image, id, registered)
 				})
 			}
 			name := health.TopicPartition{Topic: t.Name, Index: i}

@@ -24,19 +24,19 @@ func (s *Service) recoverPartitions(c *core.Request, q *wire.ElectLeadersRequest
 		a.ErrorCode = wire.ErrInvalidRequest
 		return
 	}
-	r := recovery{broker: s.broker, req: c, RecoveryRequest: asked}
+	r := partitionRecovery{broker: s.broker, req: c, RecoveryRequest: asked}
 	told := r.run(q.TimeoutMs)
 	a.MillraceTold, _ = json.Marshal(told)
 }
 
-// recovery is the state of one RecoveryRequest.
-type recovery struct {
+// partitionRecovery is the state of one RecoveryRequest.
+type partitionRecovery struct {
 	broker *core.Broker
 	req    *core.Request
 	adminapi.RecoveryRequest
 }
 
-func (r *recovery) run(timeoutMs int32) adminapi.RecoveryResult {
+func (r *partitionRecovery) run(timeoutMs int32) adminapi.RecoveryResult {
 	defer r.req.EndWait(r.req.BeginWait())
 	told := adminapi.RecoveryResult{Shards: []adminapi.StrandedShard{}}
 	b, deadline := r.broker, r.req.ChangeDeadline(timeoutMs)
@@ -85,7 +85,7 @@ func (r *recovery) run(timeoutMs int32) adminapi.RecoveryResult {
 }
 
 // findStranded lists the shards without a quorum. Except in a dry run, it waits until none is Reselecting.
-func (r *recovery) findStranded(deadline host.Instant) (found []store.Stranded, ready bool) {
+func (r *partitionRecovery) findStranded(deadline host.Instant) (found []store.Stranded, ready bool) {
 	clock := r.broker.Host.Clock
 	for {
 		found = r.broker.Store.FindStranded(r.Lost, clock.Now().Add(reassignment.QueryTimeout))
@@ -107,7 +107,7 @@ func waitsFor(at *store.Stranded) []int32 {
 }
 
 // refusal returns why the brokers cannot be declared lost, or "".
-func (r *recovery) refusal(image *catalog.Image) string {
+func (r *partitionRecovery) refusal(image *catalog.Image) string {
 	if image.Level() < level.Five {
 		return level.Refusal(level.Five, image.Level())
 	}
@@ -125,7 +125,7 @@ func (r *recovery) refusal(image *catalog.Image) string {
 
 // accept declares the disks lost and accepts the resulting data loss. It accepts none where a broker is only down,
 // because that broker may return with the missing records, which could then only be set aside.
-func (r *recovery) accept(image *catalog.Image, found []store.Stranded) catalog.Result {
+func (r *partitionRecovery) accept(image *catalog.Image, found []store.Stranded) catalog.Result {
 	deadline := r.req.ChangeDeadline(0)
 	for _, node := range r.Lost {
 		broker, _ := image.Broker(node)
@@ -146,7 +146,7 @@ func (r *recovery) accept(image *catalog.Image, found []store.Stranded) catalog.
 }
 
 // waiting counts the partitions without a leader that have a surviving replica, or wait for a broker that is down.
-func (r *recovery) waiting(found []store.Stranded) int {
+func (r *partitionRecovery) waiting(found []store.Stranded) int {
 	n, image := 0, r.broker.Store.Catalog()
 	for i := range found {
 		if found[i].Best < 0 && found[i].Undeclared == nil {

@@ -9,6 +9,7 @@ import (
 	"millrace/node/aside"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
+	"millrace/node/recovery"
 	"millrace/node/store"
 	"millrace/partition/remote"
 )
@@ -65,12 +66,12 @@ type asidePins struct {
 
 // readAsidePins asks all brokers, unless the cluster has had neither a recovery nor a loss.
 func (k *Bucket) readAsidePins(image *catalog.Image) (p asidePins) {
-	if k != k.service.Tier || !store.AfterRecovery(image) {
+	if k != k.service.Tier || !recovery.HasOccurred(image) {
 		return p
 	}
 	p.prefixes = map[string]bool{}
 	running := k.broker.RunningBrokers(image)
-	for _, node := range store.CopyHolders(image) {
+	for _, node := range recovery.CopyHolders(image) {
 		if !slices.Contains(running, node) {
 			p.unknown = append(p.unknown, node)
 			continue

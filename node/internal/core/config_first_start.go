@@ -13,8 +13,8 @@ import (
 	"millrace/internal/address"
 	"millrace/node/catalog"
 	"millrace/node/config"
+	"millrace/node/datadir"
 	"millrace/node/host"
-	"millrace/node/store"
 )
 
 // ErrFirstStart marks an ErrConfig with which a broker that already has a data directory would start, with a warning.
@@ -41,7 +41,7 @@ func (c *Config) checkFirstStart(h host.Host, known config.Map) error {
 	if len(problems) == 0 {
 		return nil
 	}
-	if _, exists := store.NodeOf(h.Disk); !exists {
+	if _, exists := datadir.NodeOf(h.Disk); !exists {
 		return fmt.Errorf("%w: %w:\n  %s", ErrConfig, ErrFirstStart, strings.Join(problems, "\n  "))
 	}
 	for _, p := range problems {

@@ -11,6 +11,7 @@ import (
 	"millrace/internal/address"
 	"millrace/net/peer"
 	"millrace/node/config"
+	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/store"
 )
@@ -23,7 +24,7 @@ func (c *Config) ownID(h host.Host) {
 	if c.NodeID != 0 || c.Properties["node.id"] != "" || c.Properties["broker.id"] != "" || len(c.Peers) > 0 {
 		return
 	}
-	node, ok := store.NodeOf(h.Disk)
+	node, ok := datadir.NodeOf(h.Disk)
 	if !ok && c.Join != nil {
 		node = -1
 	}

@@ -8,6 +8,7 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/config"
+	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/store"
 )
@@ -51,7 +52,7 @@ func loadStores(h host.Host, c *Config) (*ListenerStores, error) {
 			commit()
 		} else {
 			err = fmt.Errorf("%w: the listener %s: %w", ErrConfig, l.Name, err)
-			if _, hasData := store.NodeOf(h.Disk); !hasData {
+			if _, hasData := datadir.NodeOf(h.Disk); !hasData {
 				return nil, err
 			}
 			h.Log.Warn("the stores in the properties cannot be loaded; the start fails unless dynamic configs replace them", "error", err)

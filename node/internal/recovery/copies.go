@@ -12,6 +12,7 @@ import (
 	"millrace/node/aside/copyread"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
+	"millrace/node/recovery"
 	"millrace/node/store"
 )
 
@@ -40,7 +41,7 @@ func permission(to access.Operation, topic string) core.Permission {
 func (s *Service) listCopies(c *core.Request, _ *struct{}) (*adminapi.BrokerCopies, error) {
 	// A broker that has just returned may not know yet that a partition has left it.
 	image := c.LatestCatalog()
-	r := &adminapi.BrokerCopies{Brokers: store.CopyHolders(image), AfterRecovery: store.AfterRecovery(image)}
+	r := &adminapi.BrokerCopies{Brokers: recovery.CopyHolders(image), AfterRecovery: recovery.HasOccurred(image)}
 	var err error
 	if r.Undecided, err = s.undecidedTopics(c, image); err != nil {
 		return nil, err

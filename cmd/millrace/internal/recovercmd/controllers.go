@@ -13,7 +13,7 @@ import (
 	"millrace/internal/walplace"
 	"millrace/node/host"
 	"millrace/node/host/machine"
-	"millrace/node/store"
+	"millrace/node/offline"
 	"millrace/wal"
 )
 
@@ -72,9 +72,9 @@ func rewriteDirectory(ctx context.Context, s *cli.Session, dir, walDir string, d
 }
 
 func recoverControllers(ctx context.Context, s *cli.Session, dir, walDir string, dry bool) error {
-	var left store.OfflineCatalog
+	var left offline.Catalog
 	err := rewriteDirectory(ctx, s, dir, walDir, dry, func(h host.Host) (err error) {
-		left, err = store.RecoverCatalog(h, wal.Options{}, !dry)
+		left, err = offline.RecoverCatalog(h, wal.Options{}, !dry)
 		return err
 	})
 	if err != nil {

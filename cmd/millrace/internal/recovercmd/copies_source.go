@@ -15,7 +15,7 @@ import (
 	"millrace/node/aside"
 	"millrace/node/aside/copyread"
 	"millrace/node/host"
-	"millrace/node/store"
+	"millrace/node/offline"
 )
 
 // copySelection is what a command line says about the copies to use.
@@ -79,7 +79,7 @@ func (q *copySelection) inDirectory(
 ) error {
 	var failure error // it keeps its exit code, while any error of the directory is a refusal
 	err := rewriteDirectory(ctx, s, q.dir, q.walDir, readOnly, func(h host.Host) error {
-		return store.WithOfflineCopies(h, func(node int32, copies []*aside.Copy) error {
+		return offline.WithCopies(h, func(node int32, copies []*aside.Copy) error {
 			source := directorySource(h.Disk, node, copies)
 			s.Note("%s", source.list.Note)
 			if failure = q.filter(source.list); failure == nil {

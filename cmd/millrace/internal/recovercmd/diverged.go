@@ -10,7 +10,7 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/human"
 	"millrace/node/host"
-	"millrace/node/store"
+	"millrace/node/offline"
 	"millrace/wal"
 )
 
@@ -41,9 +41,9 @@ func divergedCommand(s *cli.Session) *cobra.Command {
 }
 
 func discardDiverged(ctx context.Context, s *cli.Session, dir, walDir string, dry bool) error {
-	var found store.OfflineDiverged
+	var found offline.Diverged
 	err := rewriteDirectory(ctx, s, dir, walDir, dry, func(h host.Host) (err error) {
-		found, err = store.DiscardDiverged(h, wal.Options{}, !dry)
+		found, err = offline.DiscardDiverged(h, wal.Options{}, !dry)
 		return err
 	})
 	if err != nil {

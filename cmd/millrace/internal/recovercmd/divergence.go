@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"millrace/internal/admin"
-	"millrace/node/store"
+	"millrace/node/offline"
 )
 
 // lostRecords is a range of offsets, both inclusive, that only a lost broker's data directory has.
@@ -35,7 +35,7 @@ type divergence struct {
 
 // compareLostDirectory compares the partitions of a lost broker's data directory with the cluster, by leader epoch.
 func compareLostDirectory(
-	ctx context.Context, k admin.Client, broker int32, left []store.OfflinePartition,
+	ctx context.Context, k admin.Client, broker int32, left []offline.Partition,
 ) (*divergence, error) {
 	topics, err := k.Admin.ListTopicsWithInternal(ctx)
 	if err != nil {
@@ -51,7 +51,7 @@ func compareLostDirectory(
 	for i := range left { // the directory does not name topics that are newer than its last checkpoint
 		left[i].Name = names[left[i].Topic]
 	}
-	left = slices.DeleteFunc(left, func(p store.OfflinePartition) bool {
+	left = slices.DeleteFunc(left, func(p offline.Partition) bool {
 		if p.Name == "" {
 			deleted++
 			return true

@@ -12,7 +12,7 @@ import (
 	"millrace/internal/human"
 	"millrace/internal/walplace"
 	"millrace/node/host/machine"
-	"millrace/node/store"
+	"millrace/node/offline"
 	"millrace/wal"
 )
 
@@ -38,7 +38,7 @@ func showCommand(s *cli.Session) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			broker, left, err := store.ReadOfflinePartitions(h, wal.Options{})
+			broker, left, err := offline.ReadPartitions(h, wal.Options{})
 			wait()
 			if err != nil {
 				return &cli.Failure{Exit: cli.ExitRefused, Message: err.Error()}

@@ -14,7 +14,7 @@ import (
 	"millrace/cmd/millrace/internal/kafkaimage"
 	"millrace/cmd/millrace/internal/settings"
 	"millrace/internal/oserror"
-	"millrace/node/store"
+	"millrace/node/datadir"
 )
 
 // kafkaVolumes are the mount points that files for Kafka's images use without setting log.dirs, and the data directory on each.
@@ -160,12 +160,12 @@ func (o options) containerHint(err error, firstStart bool) string {
 	case kafka && firstStart && namesConfig(err, "zookeeper.connect"):
 		return "replace KAFKA_ZOOKEEPER_CONNECT with KAFKA_CONTROLLER_QUORUM_VOTERS on all brokers. A broker with ID 0 or 1 may have started alone: " +
 			"remove its volume too, which deletes its records; see docs/deploy/containers.md"
-	case kafka && errors.Is(err, store.ErrSingleNode):
+	case kafka && errors.Is(err, datadir.ErrSingleNode):
 		return "this broker has run alone, as it does with KAFKA_ZOOKEEPER_CONNECT and ID 0 or 1: to form a new cluster, remove the volume of " + o.data +
 			", which deletes its records. If version 0.2.0 wrote it, MILLRACE_KAFKA_ENV=false starts the broker as before"
 	case kafka && firstStart:
 		return "a config such as controller.quorum.voters is the variable KAFKA_CONTROLLER_QUORUM_VOTERS, and --join is MILLRACE_JOIN; see docs/deploy/containers.md"
-	case kafka && errors.Is(err, store.ErrOtherOwner):
+	case kafka && errors.Is(err, datadir.ErrOtherOwner):
 		return "version 0.2.0 ignored KAFKA_ variables: if it wrote this directory, MILLRACE_KAFKA_ENV=false starts the broker as before"
 	}
 	return ""

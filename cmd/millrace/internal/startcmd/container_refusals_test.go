@@ -13,7 +13,7 @@ import (
 	"millrace/cmd/millrace/internal/kafkaimage"
 	"millrace/node"
 	"millrace/node/catalog"
-	"millrace/node/store"
+	"millrace/node/datadir"
 )
 
 // inContainer is an invocation with --container, one file if it is named, and one wanted text. It must show no password.
@@ -121,7 +121,7 @@ func TestLeavingZooKeeperNamesTheVolume(t *testing.T) {
 	_, one := invocation{args: "--container", variables: "KAFKA_BROKER_ID=1"}.outcome(t)
 	for want, err := range map[string]error{
 		"remove its volume":                        fmt.Errorf("%w: zookeeper.connect=zk:2181: ZooKeeper is not used", node.ErrFirstStart),
-		"remove the volume of " + one.options.data: fmt.Errorf("%w (node 1)", store.ErrSingleNode),
+		"remove the volume of " + one.options.data: fmt.Errorf("%w (node 1)", datadir.ErrSingleNode),
 	} {
 		if got := one.options.containerHint(err, errors.Is(err, node.ErrFirstStart)); !strings.Contains(got, want) {
 			t.Errorf("%v: got the hint %q, want %q", err, got, want)

@@ -22,9 +22,9 @@ import (
 	"millrace/internal/web"
 	"millrace/node"
 	"millrace/node/config"
+	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/host/machine"
-	"millrace/node/store"
 )
 
 // startedNode is a node that runs in this process.
@@ -231,7 +231,7 @@ func explainStart(err error, p setup) error {
 		if p.config.Properties["listeners"] != "" {
 			f.Hint = "the properties define the listeners; see docs/listeners.md and docs/authentication.md for examples"
 		}
-	case errors.Is(err, store.ErrNoCluster):
+	case errors.Is(err, datadir.ErrNoCluster):
 		f.Hint = "check that the volume of " + cli.AbsPath(p.data) + " is mounted; if its data is lost, see docs/identity.md"
 	case errors.Is(err, host.ErrLocked):
 		f.Hint = "another broker is using " + p.data + "; stop it, or choose another directory with --data"
@@ -245,7 +245,7 @@ func explainStart(err error, p setup) error {
 // explainStop adds a hint to the fatal error of a running broker, unless the error has its own remedy.
 func explainStop(err error) error {
 	f := &cli.Failure{Exit: cli.ExitFailed, Message: "the broker stopped: " + err.Error()}
-	if !errors.Is(err, store.ErrRefusedRecovery) {
+	if !errors.Is(err, datadir.ErrRefusedRecovery) {
 		f.Hint = "acknowledged records are safe unless the disk lost them; check the disk's health and free space, then restart"
 	}
 	return f

@@ -11,8 +11,8 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/human"
 	"millrace/internal/walplace"
+	"millrace/node/datadir"
 	"millrace/node/host/machine"
-	"millrace/node/store"
 	"millrace/wal"
 )
 
@@ -73,7 +73,7 @@ func MoveOut(data, to string) error {
 	return err
 }
 
-func move(data, from, to string) (done store.WALMove, err error) {
+func move(data, from, to string) (done datadir.WALMove, err error) {
 	if _, err := os.Stat(filepath.Join(data, "meta")); err != nil {
 		return done, fmt.Errorf("no data of a single broker in %s: %w", data, err)
 	}
@@ -104,10 +104,10 @@ func move(data, from, to string) (done store.WALMove, err error) {
 		return done, err
 	}
 	defer wait()
-	return store.MoveWAL(h, wal.Options{}, data, target)
+	return datadir.MoveWAL(h, wal.Options{}, data, target)
 }
 
-func report(s *cli.Session, data string, done store.WALMove) {
+func report(s *cli.Session, data string, done datadir.WALMove) {
 	switch {
 	case done.From == done.To:
 		fmt.Fprintf(s.Out, "the WAL is already in %s\n", done.To)

@@ -9,8 +9,9 @@ import (
 
 	"millrace"
 	"millrace/node/config"
+	"millrace/node/datadir"
 	"millrace/node/host/machine"
-	"millrace/node/store"
+	"millrace/node/offline"
 	"millrace/wal"
 )
 
@@ -56,7 +57,7 @@ func must(t *testing.T, err error) {
 func TestMoveThereAndBack(t *testing.T) {
 	data, outside := t.TempDir(), filepath.Join(t.TempDir(), "wal")
 	useTopic(t, data, "", nil)
-	wantRefusal(t, data, outside, store.ErrWALMissing, "millrace wal move")
+	wantRefusal(t, data, outside, datadir.ErrWALMissing, "millrace wal move")
 	for _, copies := range []bool{true, false} {
 		if done, err := move(data, "", outside); err != nil || (done.Files > 0) != copies {
 			t.Fatalf("got %+v (%v), want files to be copied: %v", done, err, copies)
@@ -65,12 +66,12 @@ func TestMoveThereAndBack(t *testing.T) {
 	if left, err := os.ReadDir(filepath.Join(data, "wal")); err != nil || len(left) > 0 {
 		t.Errorf("got %v (%v) in the old directory, want nothing", left, err)
 	}
-	wantRefusal(t, data, "", store.ErrWALMissing, "last in "+outside)
+	wantRefusal(t, data, "", datadir.ErrWALMissing, "last in "+outside)
 	useTopic(t, data, outside, millrace.ErrTopicExists)
 
 	h, wait, err := machine.New(machine.Options{Dir: data, WALDir: outside, ReadOnly: true})
 	must(t, err)
-	_, partitions, err := store.ReadOfflinePartitions(h, wal.Options{})
+	_, partitions, err := offline.ReadPartitions(h, wal.Options{})
 	wait()
 	if err != nil || len(partitions) != 1 {
 		t.Errorf("offline: got %+v (%v), want one partition", partitions, err)
@@ -78,7 +79,7 @@ func TestMoveThereAndBack(t *testing.T) {
 
 	_, err = move(data, "", filepath.Join(data, "wal"))
 	must(t, err)
-	wantRefusal(t, data, outside, store.ErrWALMissing, "remove wal.dir")
+	wantRefusal(t, data, outside, datadir.ErrWALMissing, "remove wal.dir")
 	useTopic(t, data, "", millrace.ErrTopicExists)
 }
 
@@ -91,7 +92,7 @@ func TestWALDirectoryIsNotShared(t *testing.T) {
 	if _, err := move(data, "", t.TempDir()); !errors.Is(err, millrace.ErrLocked) {
 		t.Errorf("move beside a running broker: got %v, want %v", err, millrace.ErrLocked)
 	}
-	wantRefusal(t, t.TempDir(), outside, store.ErrWALForeign, data)
+	wantRefusal(t, t.TempDir(), outside, datadir.ErrWALForeign, data)
 	must(t, b.Close())
 	if _, err := move(other, "", outside); err == nil || !strings.Contains(err.Error(), "is not empty") {
 		t.Errorf("move onto another broker's WAL: got %v, want a refusal", err)
@@ -99,9 +100,9 @@ func TestWALDirectoryIsNotShared(t *testing.T) {
 
 	clone := filepath.Join(t.TempDir(), "clone")
 	must(t, os.CopyFS(clone, os.DirFS(data)))
-	wantRefusal(t, clone, outside, store.ErrWALForeign, "is a copy of "+data)
-	if _, err := move(clone, "", t.TempDir()); !errors.Is(err, store.ErrWALForeign) {
-		t.Errorf("move for a copy: got %v, want %v", err, store.ErrWALForeign)
+	wantRefusal(t, clone, outside, datadir.ErrWALForeign, "is a copy of "+data)
+	if _, err := move(clone, "", t.TempDir()); !errors.Is(err, datadir.ErrWALForeign) {
+		t.Errorf("move for a copy: got %v, want %v", err, datadir.ErrWALForeign)
 	}
 	must(t, os.Rename(data, filepath.Join(t.TempDir(), "replaced")))
 	useTopic(t, clone, outside, nil)
@@ -112,8 +113,8 @@ func TestMoveIntoAnotherDataDirectoryIsRefused(t *testing.T) {
 	useTopic(t, data, "", nil)
 	useTopic(t, other, otherWAL, nil)
 	for _, name := range []string{"wal", "a/b"} {
-		if _, err := move(data, "", filepath.Join(other, name)); !errors.Is(err, store.ErrWALForeign) {
-			t.Errorf("move to %s: got %v, want %v", name, err, store.ErrWALForeign)
+		if _, err := move(data, "", filepath.Join(other, name)); !errors.Is(err, datadir.ErrWALForeign) {
+			t.Errorf("move to %s: got %v, want %v", name, err, datadir.ErrWALForeign)
 		}
 	}
 	useTopic(t, other, otherWAL, millrace.ErrTopicExists)
@@ -125,7 +126,7 @@ func TestWALLinkedByHand(t *testing.T) {
 	inside := filepath.Join(data, "wal")
 	useTopic(t, data, "", nil)
 	must(t, os.CopyFS(outside, os.DirFS(inside)))
-	wantRefusal(t, data, outside, store.ErrWALMoving, "last used "+inside+": keep that")
+	wantRefusal(t, data, outside, datadir.ErrWALMoving, "last used "+inside+": keep that")
 	must(t, os.Rename(inside, inside+".old"))
 	if err := os.Symlink(outside, inside); err != nil {
 		t.Skipf("no symbolic links: %v", err)
@@ -133,5 +134,5 @@ func TestWALLinkedByHand(t *testing.T) {
 	useTopic(t, data, "", millrace.ErrTopicExists)
 	must(t, os.Remove(inside))
 	must(t, os.Rename(inside+".old", inside))
-	wantRefusal(t, data, "", store.ErrWALOlder, "use the current WAL")
+	wantRefusal(t, data, "", datadir.ErrWALOlder, "use the current WAL")
 }

@@ -1,4 +1,4 @@
-package store
+package datadir
 
 import (
 	"errors"
@@ -24,9 +24,9 @@ func lockForStart(h host.Host) ([]string, io.Closer, error) {
 	return names, lock, err
 }
 
-// lockOffline is lockDirectory for a command on a stopped broker. It refuses an old lock, because a warning would come too
+// LockOffline is lockDirectory for a command on a stopped broker. It refuses an old lock, because a warning would come too
 // late: moving the WAL of a running broker loses the records that it acknowledges afterwards.
-func lockOffline(h host.Host) ([]string, io.Closer, error) {
+func LockOffline(h host.Host) ([]string, io.Closer, error) {
 	names, lock, err := lockDirectory(h)
 	if err == nil && slices.Contains(names, oldLockName) {
 		refusal := fmt.Errorf("a broker of an older release may be running on the data directory: stop it, remove its file %s, and try again", oldLockName)

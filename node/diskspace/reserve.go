@@ -1,19 +1,13 @@
-package store
+package diskspace
 
 import (
 	"errors"
 	"fmt"
 	"log/slog"
 
+	"millrace/node/datadir"
 	"millrace/node/host"
 )
-
-// reserveName is a file that only occupies space. If another program fills the disk, the node deletes this file in
-// order to start; otherwise it could not even run to delete topics.
-const reserveName = "reserve"
-
-// walReserveName is the reserve file of a volume that only the WAL uses.
-const walReserveName = host.WALName + "/" + reserveName
 
 // reserveFile is the reserve file of one volume.
 type reserveFile struct {
@@ -23,37 +17,9 @@ type reserveFile struct {
 	bytes *host.Counter
 }
 
-// wantedReserve returns the target size of the reserve file on a disk of total bytes. It approximates the most segment
-// data that a node buffers in memory, which a start after a crash must write again.
-func wantedReserve(total int64) int64 { return min(128<<20, total/32) &^ (host.Align - 1) }
-
-// inodesToStart is how many files a start creates before it can delete any: the next meta file, and a WAL file.
-const inodesToStart = 2
-
-// useReserve deletes the reserve file at startup if less than its target size is free, or if its inode is needed. The directory must be locked.
-func useReserve(disk host.Disk, name string, log *slog.Logger) error {
-	usage, err := disk.Usage()
-	if err != nil {
-		return fmt.Errorf("get the free disk space: %w", err)
-	}
-	hasInodes := usage.Inodes == 0 || usage.FreeInodes >= inodesToStart
-	if usage.Free >= wantedReserve(usage.Total) && hasInodes {
-		return nil
-	}
-	err = disk.Remove(name)
-	if errors.Is(err, host.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("release the reserve file: %w", err)
-	}
-	log.Warn("the disk is full; released the reserve file to start", "file", name, "free MiB", usage.Free>>20)
-	return nil
-}
-
-// errSegmentWrite describes a failed write of segments. On a full disk it gives the remedy, because a start that has more
+// SegmentWriteError describes a failed write of segments. On a full disk it gives the remedy, because a start that has more
 // to replay than the reserve file held fails in the same way each time.
-func errSegmentWrite(err error) error {
+func SegmentWriteError(err error) error {
 	if errors.Is(err, host.ErrNoInodes) {
 		return fmt.Errorf("write segments: %w: the write-ahead log keeps the records; free inodes on the data volume (see `df -i`) by "+
 			"removing other programs' files, or enlarge it, and start again; each partition needs up to three; "+
@@ -67,14 +33,14 @@ func errSegmentWrite(err error) error {
 		"delete none of the broker's files", err)
 }
 
-// keepReserve maintains the reserve file of each volume. It does nothing if Options.ReserveHigh is set, which must then cover startup too.
-func (s *spaceMonitor) keepReserve() {
+// KeepReserve maintains the reserve file of each volume. It does nothing if Options.ReserveHigh is set, which must then cover startup too.
+func (s *Monitor) KeepReserve() {
 	if s.o.ReserveHigh != 0 {
 		return
 	}
 	s.reserve.keep(s.host.Log)
-	if s.walVolume != nil {
-		s.walVolume.reserve.keep(s.host.Log)
+	if s.WALVolume != nil {
+		s.WALVolume.reserve.keep(s.host.Log)
 	}
 }
 
@@ -85,7 +51,7 @@ func (r *reserveFile) keep(log *slog.Logger) {
 	if err != nil {
 		return // check reports the error
 	}
-	have, want := r.bytes.Load(), wantedReserve(usage.Total)
+	have, want := r.bytes.Load(), datadir.WantedReserve(usage.Total)
 	if have >= want || (have > 0 && usage.Free < 2*want) {
 		return
 	}
@@ -107,8 +73,10 @@ func (r *reserveFile) keep(log *slog.Logger) {
 	r.bytes.Add(size)
 }
 
-// release deletes the file, and reports whether it existed. keep creates it again when there is space.
-func (r *reserveFile) release() bool {
+// ReleaseReserve deletes the data volume's reserve file, and reports whether it existed. KeepReserve creates it again
+// when there is space.
+func (s *Monitor) ReleaseReserve() bool {
+	r := &s.reserve
 	if r.disk.Remove(r.name) != nil {
 		return false
 	}
@@ -116,11 +84,11 @@ func (r *reserveFile) release() bool {
 	return true
 }
 
-// findReserve records the sizes of the reserve files that an earlier run left.
-func (s *spaceMonitor) findReserve() {
+// FindReserve records the sizes of the reserve files that an earlier run left.
+func (s *Monitor) FindReserve() {
 	s.reserve.find()
-	if s.walVolume != nil {
-		s.walVolume.reserve.find()
+	if s.WALVolume != nil {
+		s.WALVolume.reserve.find()
 	}
 }
 

@@ -1,4 +1,4 @@
-package store
+package datadir
 
 import (
 	"bytes"
@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// dataPairingName and walPairingName are the two files that tie a data directory to its WAL.
-	dataPairingName = "pairing"
-	walPairingName  = host.WALName + "/pairing"
+	// DataPairingName and WALPairingName are the two files that tie a data directory to its WAL.
+	DataPairingName = "pairing"
+	WALPairingName  = host.WALName + "/pairing"
 	pairingFormat   = 1
 	// A pairing file has two slots, which are overwritten in turn: that needs no free space, and a torn write leaves the
 	// previous contents. A slot is a checksum in hex, a space, and a line of JSON, padded with spaces.
@@ -63,7 +63,7 @@ func (f *pairingFile) exists() bool { return f.Version > 0 }
 
 func readPairing(disk host.Disk, name string) (*pairingFile, error) {
 	f := &pairingFile{disk: disk, name: name}
-	b, err := readSmallFile(disk, name, 2*slotBytes)
+	b, err := ReadSmallFile(disk, name, 2*slotBytes)
 	if errors.Is(err, host.ErrNotExist) {
 		return f, nil
 	}
@@ -87,7 +87,7 @@ func readPairing(disk host.Disk, name string) (*pairingFile, error) {
 	return f, nil
 }
 
-func readSmallFile(disk host.Disk, name string, limit int) ([]byte, error) {
+func ReadSmallFile(disk host.Disk, name string, limit int) ([]byte, error) {
 	f, err := disk.Open(name, host.Mode{ReadOnly: true})
 	if err != nil {
 		return nil, err
@@ -138,7 +138,7 @@ func (f *pairingFile) store(p pairing) error {
 		if err != nil {
 			return err
 		}
-		return replaceFile(f.disk, f.name, append(slot, slot...))
+		return ReplaceFile(f.disk, f.name, append(slot, slot...))
 	}
 	if f.file == nil {
 		if err := f.open(); err != nil {
@@ -160,7 +160,7 @@ func (f *pairingFile) open() error {
 	if err := f.writeSlot(f.pairing); err != nil {
 		return err
 	}
-	return f.disk.SyncDir(parentOf(f.name))
+	return f.disk.SyncDir(ParentOf(f.name))
 }
 
 func (f *pairingFile) writeSlot(p pairing) error {

@@ -1,4 +1,4 @@
-package store
+package recovery
 
 import (
 	"slices"
@@ -42,7 +42,7 @@ func TestMissingOffsets(t *testing.T) {
 			Segments: []partition.SegmentInfo{{End: 10, Bytes: 1}, {Base: 20, End: 30, Bytes: 1}},
 		}}
 		live := &partition.Manifest{End: c.liveEnd, Epochs: c.liveEpochs, External: partition.External{Spans: c.live}}
-		if got := missingFrom(catalog.Empty(), kept, live); !slices.Equal(got, c.want) {
+		if got := MissingFrom(catalog.Empty(), kept, live); !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %v, want %v", c.name, got, c.want)
 		}
 	}

@@ -1,4 +1,4 @@
-package store
+package recovery
 
 import (
 	"slices"
@@ -39,7 +39,7 @@ func TestLostReplicas(t *testing.T) {
 	}
 	wants := func(when string, limit, want int) []catalog.Reassignment {
 		t.Helper()
-		moves := lostReplicas(image, limit)
+		moves := LostReplicas(image, limit)
 		if len(moves) != want {
 			t.Fatalf("%s: got %d moves with limit %d, want %d", when, len(moves), limit, want)
 		}

@@ -1,4 +1,4 @@
-package store
+package datadir
 
 import (
 	"bytes"
@@ -39,14 +39,14 @@ func MoveWAL(h host.Host, o wal.Options, dataDir string, to *host.WALDirectory) 
 	if h.WAL == nil {
 		h.WAL = &host.WALDirectory{Disk: h.Disk}
 	}
-	names, lock, err := lockOffline(h)
+	names, lock, err := LockOffline(h)
 	if err != nil {
 		return move, err
 	}
-	m := &walMover{host: h, to: to, offlineDirectory: &offlineDirectory{lock: lock, pair: newWALPair(h, dataDir)}}
-	defer func() { err = errors.Join(err, m.pair.release(), lock.Close()) }()
+	m := &walMover{host: h, to: to, Stopped: &Stopped{lock: lock, pair: NewPair(h, dataDir)}}
+	defer func() { err = errors.Join(err, m.pair.Release(), lock.Close()) }()
 	m.pair.movingInside = to.Path == ""
-	m.From, m.To = describeWALDir(dataDir, h.WAL.Path), describeWALDir(dataDir, to.Path)
+	m.From, m.To = DescribeWALDir(dataDir, h.WAL.Path), DescribeWALDir(dataDir, to.Path)
 	if err := m.openSource(o, names); err != nil || m.From == m.To {
 		return m.WALMove, err
 	}
@@ -65,7 +65,7 @@ func MoveWAL(h host.Host, o wal.Options, dataDir string, to *host.WALDirectory) 
 
 // walMover is the state of one call of MoveWAL.
 type walMover struct {
-	*offlineDirectory
+	*Stopped
 	WALMove
 	host host.Host
 	to   *host.WALDirectory
@@ -73,11 +73,11 @@ type walMover struct {
 
 // openSource recovers the WAL, which shows that it is complete and current, unless only its deletion remains.
 func (m *walMover) openSource(o wal.Options, names []string) error {
-	if err := useReserve(m.host.Disk, reserveName, m.host.Log); err != nil {
+	if err := useReserve(m.host.Disk, ReserveName, m.host.Log); err != nil {
 		return err
 	}
 	err := m.open(m.host, o, names)
-	closed := m.pair.closeLog()
+	closed := m.pair.CloseLog()
 	if err == nil {
 		return closed
 	}
@@ -94,7 +94,7 @@ func (m *walMover) copyAndSwitch() error {
 	if err := m.claimTarget(); err != nil {
 		return err
 	}
-	files, err := wal.CopyOrder(from, host.WALName, m.identity.Directory)
+	files, err := wal.CopyOrder(from, host.WALName, m.Identity.Directory)
 	if err != nil {
 		return err
 	}
@@ -122,13 +122,13 @@ func (m *walMover) copyAndSwitch() error {
 			return err
 		}
 	}
-	token, err := newID(m.host)
+	token, err := NewID(m.host)
 	if err != nil {
 		return err
 	}
 	data, log := m.pair.data.pairing, m.pair.wal.pairing
 	log.Token, log.Starts, log.WALDir = token.String(), log.Starts+1, m.to.Path
-	if err := (&pairingFile{disk: to, name: walPairingName}).write(log); err != nil {
+	if err := (&pairingFile{disk: to, name: WALPairingName}).write(log); err != nil {
 		return err
 	}
 	data.Token, data.Starts, data.WALDir, data.MovedFrom = log.Token, log.Starts, log.WALDir, new(m.host.WAL.Path)
@@ -138,16 +138,16 @@ func (m *walMover) copyAndSwitch() error {
 // claimTarget verifies that the target is empty but for an earlier attempt of this move, and marks it.
 func (m *walMover) claimTarget() error {
 	to := m.to.Disk
-	names, err := listWAL(to)
+	names, err := ListWAL(to)
 	if err != nil {
 		return err
 	}
-	marker, err := readSmallFile(to, incomingName, maxIncomingBytes)
+	marker, err := ReadSmallFile(to, incomingName, maxIncomingBytes)
 	if err != nil && !errors.Is(err, host.ErrNotExist) {
 		return err
 	}
 	lines := strings.Split(string(marker), "\n")
-	ours := lines[0] == m.identity.Directory.String()
+	ours := lines[0] == m.Identity.Directory.String()
 	if ours {
 		if err := m.checkUnchanged(names, lines[1:]); err != nil {
 			return err
@@ -171,8 +171,8 @@ func (m *walMover) claimTarget() error {
 
 // markTarget writes the file incomingName: the data directory's id, and the digestLine of each copy.
 func (m *walMover) markTarget(digests []string) error {
-	lines := append([]string{m.identity.Directory.String()}, digests...)
-	return replaceFile(m.to.Disk, incomingName, []byte(strings.Join(lines, "\n")+"\n"))
+	lines := append([]string{m.Identity.Directory.String()}, digests...)
+	return ReplaceFile(m.to.Disk, incomingName, []byte(strings.Join(lines, "\n")+"\n"))
 }
 
 func digestLine(name string, digest hash.Hash) string {
@@ -204,12 +204,12 @@ func (m *walMover) checkUnchanged(names, digests []string) error {
 
 // isCopied reports whether a move writes a file of this name to its target.
 func isCopied(name string) bool {
-	return wal.IsLogFile(strings.TrimSuffix(name, copySuffix)) || strings.TrimSuffix(name, temporarySuffix) == path.Base(walPairingName)
+	return wal.IsLogFile(strings.TrimSuffix(name, copySuffix)) || strings.TrimSuffix(name, temporarySuffix) == path.Base(WALPairingName)
 }
 
 // clearTarget deletes what an attempt of this move has copied.
 func (m *walMover) clearTarget() error {
-	files, err := wal.CopyOrder(m.to.Disk, host.WALName, m.identity.Directory)
+	files, err := wal.CopyOrder(m.to.Disk, host.WALName, m.Identity.Directory)
 	if err != nil {
 		return err
 	}
@@ -219,7 +219,7 @@ func (m *walMover) clearTarget() error {
 // deleteSource deletes the old copy, as far as the new one has the same bytes.
 func (m *walMover) deleteSource() error {
 	from, to := m.host.WAL.Disk, m.to.Disk
-	target, err := readPairing(to, walPairingName)
+	target, err := readPairing(to, WALPairingName)
 	if err != nil {
 		return err
 	}
@@ -230,7 +230,7 @@ func (m *walMover) deleteSource() error {
 	if err := m.pair.data.write(m.pair.data.pairing); err != nil {
 		return err
 	}
-	files, err := wal.CopyOrder(from, host.WALName, m.identity.Directory)
+	files, err := wal.CopyOrder(from, host.WALName, m.Identity.Directory)
 	if err != nil && !errors.Is(err, host.ErrNotExist) {
 		return err
 	}
@@ -240,7 +240,7 @@ func (m *walMover) deleteSource() error {
 				"(see docs/wal-volume.md): %w", path.Base(name), m.From, m.To, err)
 		}
 	}
-	ours := []string{path.Base(walPairingName), path.Base(walReserveName), probeName, lockName, oldLockName}
+	ours := []string{path.Base(WALPairingName), path.Base(WALReserveName), ProbeName, LockName, oldLockName}
 	if err := removeWAL(from, files, func(name string) bool { return wal.IsSpareFile(name) || slices.Contains(ours, name) }); err != nil {
 		return fmt.Errorf("delete the old copy in %s: %w", m.From, err)
 	}

@@ -1,4 +1,4 @@
-package store
+package recovery
 
 import (
 	"slices"
@@ -40,7 +40,7 @@ func TestNewPartitionKeepsItsReplicationFactor(t *testing.T) {
 		image.Brokers = image.Brokers.Set(ordered.Int(2), &catalog.Broker{Node: 2, Fenced: true})
 
 		listed, _ := image.Shard(p.Shard)
-		got := evacuationMoves(image, listed, func(*catalog.Topic) bool { return false }, 10)
+		got := EvacuationMoves(image, listed, func(*catalog.Topic) bool { return false }, 10)
 		if len(got) != 1 || !slices.Equal(got[0].Replicas, c.want) {
 			t.Errorf("racks %q: got the moves %v, want one to %v", c.racks, got, c.want)
 		}

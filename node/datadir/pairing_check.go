@@ -1,4 +1,4 @@
-package store
+package datadir
 
 import (
 	"cmp"
@@ -29,23 +29,23 @@ var (
 )
 
 const (
-	walLockName = host.WALName + "/" + lockName
+	walLockName = host.WALName + "/" + LockName
 	ifWALLost   = "; if it is lost, see docs/wal-volume.md"
 	// ifWALSplit describes what a broker of 0.3.0 left if a volume was mounted or detached while it ran.
 	ifWALSplit = "; if its volume was mounted or detached while a broker ran, the WAL is split between the volume and the directory " +
 		"below it: delete nothing, and see \"A split WAL\" in docs/wal-volume.md"
 )
 
-// walDisk returns the disk that holds the WAL's directory.
-func walDisk(h host.Host) host.Disk {
+// WALDisk returns the disk that holds the WAL's directory.
+func WALDisk(h host.Host) host.Disk {
 	if h.WAL != nil {
 		return h.WAL.Disk
 	}
 	return h.Disk
 }
 
-// walOnOwnVolume reports whether the WAL shares neither space nor throughput with the data directory.
-func walOnOwnVolume(h host.Host) bool { return h.WAL != nil && h.WAL.OwnVolume }
+// WALOnOwnVolume reports whether the WAL shares neither space nor throughput with the data directory.
+func WALOnOwnVolume(h host.Host) bool { return h.WAL != nil && h.WAL.OwnVolume }
 
 // configuredWALDir returns the path of the WAL's directory, or "" if that is the data directory's entry.
 func configuredWALDir(h host.Host) string {
@@ -55,16 +55,16 @@ func configuredWALDir(h host.Host) string {
 	return h.WAL.Path
 }
 
-// describeWALDir names a WAL directory, as configuredWALDir returns it, in messages.
-func describeWALDir(dataDir, walDir string) string {
-	if dataDir == unnamedDataDir {
+// DescribeWALDir names a WAL directory, as configuredWALDir returns it, in messages.
+func DescribeWALDir(dataDir, walDir string) string {
+	if dataDir == Unnamed {
 		dataDir = ""
 	}
 	return cmp.Or(walDir, path.Join(dataDir, host.WALName))
 }
 
-// listWAL returns the entries of a WAL directory, and none if it does not exist.
-func listWAL(disk host.Disk) ([]string, error) {
+// ListWAL returns the entries of a WAL directory, and none if it does not exist.
+func ListWAL(disk host.Disk) ([]string, error) {
 	names, err := disk.List(host.WALName)
 	if err != nil && !errors.Is(err, host.ErrNotExist) {
 		return nil, fmt.Errorf("list the WAL directory: %w", err)
@@ -74,7 +74,7 @@ func listWAL(disk host.Disk) ([]string, error) {
 
 // isLeftover reports whether a WAL directory with this entry still counts as empty.
 func isLeftover(name string) bool {
-	return name == lockName || name == oldLockName || volume.IsSystemEntry(name)
+	return name == LockName || name == oldLockName || volume.IsSystemEntry(name)
 }
 
 // checkNewWAL returns an error unless the WAL directory of a data directory without a meta file is empty too. names are
@@ -91,14 +91,14 @@ func checkNewWAL(h host.Host, dataDir string, names []string) error {
 		if disks[dir] == nil {
 			continue
 		}
-		entries, err := listWAL(disks[dir])
+		entries, err := ListWAL(disks[dir])
 		if err != nil {
 			return err
 		}
 		if i := slices.IndexFunc(entries, func(name string) bool { return !isLeftover(name) }); i >= 0 {
 			return fmt.Errorf("%w: the data directory has no file %q, but %s contains %q%s: mount the data volume, unmount an empty volume "+
 				"that hides the data directory, or give this broker an empty WAL directory; empty this one only if its data directory is lost for good",
-				ErrWALForeign, metaName, describeWALDir(dataDir, dir), entries[i], describeOwner(disks[dir]))
+				ErrWALForeign, MetaName, DescribeWALDir(dataDir, dir), entries[i], describeOwner(disks[dir]))
 		}
 	}
 	return nil
@@ -106,7 +106,7 @@ func checkNewWAL(h host.Host, dataDir string, names []string) error {
 
 // describeOwner names the broker that last used a WAL directory, if that is known.
 func describeOwner(disk host.Disk) string {
-	f, err := readPairing(disk, walPairingName)
+	f, err := readPairing(disk, WALPairingName)
 	if err != nil || !f.exists() {
 		return ""
 	}
@@ -114,12 +114,12 @@ func describeOwner(disk host.Disk) string {
 }
 
 // checkSubdirectory verifies a WAL that has always been an ordinary subdirectory. Recovery reports one without log files.
-func (p *walPair) checkSubdirectory(identity *Identity) error {
-	names, err := listWAL(p.wal.disk)
+func (p *Pair) checkSubdirectory(identity *Identity) error {
+	names, err := ListWAL(p.wal.disk)
 	if err != nil {
 		return err
 	}
-	found, err := readPairing(p.wal.disk, walPairingName)
+	found, err := readPairing(p.wal.disk, WALPairingName)
 	if err != nil {
 		return err
 	}
@@ -132,8 +132,8 @@ func (p *walPair) checkSubdirectory(identity *Identity) error {
 }
 
 // checkPresent returns an error unless exactly the configured directory has a WAL.
-func (p *walPair) checkPresent(identity *Identity) error {
-	names, err := listWAL(p.wal.disk)
+func (p *Pair) checkPresent(identity *Identity) error {
+	names, err := ListWAL(p.wal.disk)
 	if err != nil {
 		return err
 	}
@@ -141,42 +141,42 @@ func (p *walPair) checkPresent(identity *Identity) error {
 	walDir := configuredWALDir(p.host)
 	var inside []string
 	if walDir != "" && !p.movingInside {
-		if inside, err = listWAL(p.host.Disk); err != nil {
+		if inside, err = ListWAL(p.host.Disk); err != nil {
 			return err
 		}
 	}
 	switch {
 	case slices.Contains(names, path.Base(incomingName)):
 		return fmt.Errorf("%w: %s has an unfinished copy: repeat `millrace wal move`, or start with the WAL in %s",
-			ErrWALMoving, p.place(), describeWALDir(p.dataDir, p.data.WALDir))
+			ErrWALMoving, p.Place(), DescribeWALDir(p.DataDir, p.data.WALDir))
 	case slices.ContainsFunc(inside, wal.IsLogFile):
 		return p.errWALInside(identity, present, inside)
 	case present:
 		return nil
 	case p.data.exists() && p.data.WALDir != walDir:
 		return fmt.Errorf("%w: %s has none, and it was last in %s: set wal.dir (--wal-dir) to that directory; "+
-			"`millrace wal move` moves it", ErrWALMissing, p.place(), describeWALDir(p.dataDir, p.data.WALDir))
+			"`millrace wal move` moves it", ErrWALMissing, p.Place(), DescribeWALDir(p.DataDir, p.data.WALDir))
 	case p.data.exists() || identity.Used:
 		return fmt.Errorf("%w: %s has none, although the data directory has been in use: mount its volume; "+
 			"if an empty volume is mounted there, it hides the WAL: unmount it%s",
-			ErrWALMissing, p.place(), ifWALLost)
+			ErrWALMissing, p.Place(), ifWALLost)
 	}
 	return nil
 }
 
 // errWALInside rejects log files in the data directory's entry, which has names, while the WAL is configured to be
 // elsewhere. An older release would start on them, and discard every later record.
-func (p *walPair) errWALInside(identity *Identity, present bool, names []string) error {
-	inside := describeWALDir(p.dataDir, "")
+func (p *Pair) errWALInside(identity *Identity, present bool, names []string) error {
+	inside := DescribeWALDir(p.DataDir, "")
 	if !present {
 		return fmt.Errorf("%w: %s has none, but %s has one: move it with `millrace wal move`, or remove wal.dir (--wal-dir)",
-			ErrWALMissing, p.place(), inside)
+			ErrWALMissing, p.Place(), inside)
 	}
 	if slices.Contains(names, path.Base(incomingName)) {
 		return fmt.Errorf("%w: %s has an unfinished copy: run `millrace wal move --data %s --to %s` again",
-			ErrWALMoving, inside, p.dataDir, inside)
+			ErrWALMoving, inside, p.DataDir, inside)
 	}
-	found, err := readPairing(p.wal.disk, walPairingName)
+	found, err := readPairing(p.wal.disk, WALPairingName)
 	if err != nil {
 		return err
 	}
@@ -187,34 +187,34 @@ func (p *walPair) errWALInside(identity *Identity, present bool, names []string)
 	// Older releases leave no trace in the pairing files, so the WAL inside may be the newer one in either case.
 	if p.data.exists() && p.data.WALDir == "" {
 		return fmt.Errorf("%w: both %s and %s have one, and the broker last used %[3]s: keep that, and start without wal.dir "+
-			"(--wal-dir), or move it to an empty directory with `millrace wal move`", ErrWALMoving, p.place(), inside)
+			"(--wal-dir), or move it to an empty directory with `millrace wal move`", ErrWALMoving, p.Place(), inside)
 	}
 	return fmt.Errorf("%w: both %s and %s have one, and an older release may have added records to %[3]s: delete neither "+
-		"before you have read \"Two WALs\" in docs/wal-volume.md", ErrWALMoving, p.place(), inside)
+		"before you have read \"Two WALs\" in docs/wal-volume.md", ErrWALMoving, p.Place(), inside)
 }
 
 // checkPaired compares the two pairing files.
-func (p *walPair) checkPaired(identity *Identity) error {
+func (p *Pair) checkPaired(identity *Identity) error {
 	data, log := p.data, p.wal
 	if !log.exists() && (data.exists() || identity.Used) { // only the log files can tell whose they are
 		if _, err := wal.CopyOrder(log.disk, host.WALName, identity.Directory); errors.Is(err, wal.ErrForeign) {
-			return fmt.Errorf("%w: %s: %w", ErrWALForeign, p.place(), err)
+			return fmt.Errorf("%w: %s: %w", ErrWALForeign, p.Place(), err)
 		}
 	}
 	interrupted := data.Previous != nil && *data.Previous == log.Token
 	switch {
 	case log.exists() && log.Directory != identity.Directory.String():
 		return fmt.Errorf("%w: %s is the WAL of node %d with the data directory %s (id %s): "+
-			"mount the right volume, or correct wal.dir (--wal-dir)", ErrWALForeign, p.place(), log.Node, log.DataDir, log.Directory)
+			"mount the right volume, or correct wal.dir (--wal-dir)", ErrWALForeign, p.Place(), log.Node, log.DataDir, log.Directory)
 	case log.Token == data.Token || interrupted:
 	case !log.exists():
 		return fmt.Errorf("%w: %s has none: either it was deleted, or this WAL is a copy that is older than the data directory, and "+
 			"starting would discard acknowledged records: use the WAL that was last in %s%s; only if this is the complete WAL, delete %s too",
-			ErrWALUnpaired, p.place(), describeWALDir(p.dataDir, data.WALDir), ifWALSplit, path.Join(p.dataDir, dataPairingName))
+			ErrWALUnpaired, p.Place(), DescribeWALDir(p.DataDir, data.WALDir), ifWALSplit, path.Join(p.DataDir, DataPairingName))
 	case !data.exists():
 		return fmt.Errorf("%w: the data directory has none: either it was deleted, or the data directory is a copy that is older than "+
 			"the WAL: restore the file; or, only if neither directory is a copy or a snapshot, delete %s too",
-			ErrWALUnpaired, path.Join(p.place(), path.Base(walPairingName)))
+			ErrWALUnpaired, path.Join(p.Place(), path.Base(WALPairingName)))
 	case log.Starts > data.Starts:
 		return p.errNewer("has been used since the data directory was")
 	default:
@@ -226,16 +226,16 @@ func (p *walPair) checkPaired(identity *Identity) error {
 	return nil
 }
 
-func (p *walPair) errOlder(evidence string) error {
+func (p *Pair) errOlder(evidence string) error {
 	last := ""
 	if p.data.WALDir != configuredWALDir(p.host) {
-		last = ", which was last in " + describeWALDir(p.dataDir, p.data.WALDir)
+		last = ", which was last in " + DescribeWALDir(p.DataDir, p.data.WALDir)
 	}
 	return fmt.Errorf("%w: %s %s, so starting would discard acknowledged records: if it is a restored snapshot or an old copy, "+
-		"use the current WAL%s%s%s", ErrWALOlder, p.place(), evidence, last, ifWALSplit, ifWALLost)
+		"use the current WAL%s%s%s", ErrWALOlder, p.Place(), evidence, last, ifWALSplit, ifWALLost)
 }
 
-func (p *walPair) errNewer(evidence string) error {
+func (p *Pair) errNewer(evidence string) error {
 	return fmt.Errorf("%w: %s %s, so the data directory is a restored snapshot or an old copy that lacks acknowledged records: "+
-		"use the current data directory, which was last at %s%s", ErrWALNewer, p.place(), evidence, p.wal.DataDir, ifWALLost)
+		"use the current data directory, which was last at %s%s", ErrWALNewer, p.Place(), evidence, p.wal.DataDir, ifWALLost)
 }

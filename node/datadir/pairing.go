@@ -1,4 +1,4 @@
-package store
+package datadir
 
 import (
 	"cmp"
@@ -13,24 +13,24 @@ import (
 )
 
 const (
-	// recordWALEvery is how often the data directory records the position of a WAL that advances.
-	recordWALEvery = 250 * time.Millisecond
+	// RecordWALEvery is how often the data directory records the position of a WAL that advances.
+	RecordWALEvery = 250 * time.Millisecond
 	// minRecordInterval limits the disk operations that segment writes spend on recording it.
 	minRecordInterval = 25 * time.Millisecond
 )
 
-// walPair ties a data directory to a WAL that can be unmounted, restored or replaced without it (decision 38). It is
+// Pair ties a data directory to a WAL that can be unmounted, restored or replaced without it (decision 38). It is
 // inactive for a WAL that has always been an ordinary subdirectory: that gets a new token when the node starts and stops,
 // and nothing is written in between.
-type walPair struct {
+type Pair struct {
 	host    host.Host
-	dataDir string
+	DataDir string
 	// movingInside is set while the WAL is being moved into the data directory, where a copy may already be.
 	movingInside bool
 	// walLock is nil if the pair is inactive.
 	walLock io.Closer
-	// log is set once it is recovered.
-	log *wal.Log
+	// Log is set once it is recovered.
+	Log *wal.Log
 	// recorded is data.Sequence, for readers that do not hold writing.
 	recorded *host.Counter
 
@@ -42,30 +42,31 @@ type walPair struct {
 	err error
 }
 
-func newWALPair(h host.Host, dataDir string) *walPair {
-	return &walPair{
-		host: h, dataDir: cmp.Or(dataDir, unnamedDataDir), recorded: host.NewCounter(h.Tasks), writing: locks.NewLock(h.Tasks),
-		data: &pairingFile{}, wal: &pairingFile{disk: walDisk(h)},
+// NewPair returns an unchecked pair. DataDir names the data directory in messages, and may be empty.
+func NewPair(h host.Host, dataDir string) *Pair {
+	return &Pair{
+		host: h, DataDir: cmp.Or(dataDir, Unnamed), recorded: host.NewCounter(h.Tasks), writing: locks.NewLock(h.Tasks),
+		data: &pairingFile{}, wal: &pairingFile{disk: WALDisk(h)},
 	}
 }
 
-func (p *walPair) active() bool { return p.walLock != nil }
+func (p *Pair) active() bool { return p.walLock != nil }
 
-// place names the WAL's directory in messages.
-func (p *walPair) place() string { return describeWALDir(p.dataDir, configuredWALDir(p.host)) }
+// Place names the WAL's directory in messages.
+func (p *Pair) Place() string { return DescribeWALDir(p.DataDir, configuredWALDir(p.host)) }
 
-// check locks the WAL's directory, and verifies that it belongs to the data directory.
-func (p *walPair) check(identity *Identity) (err error) {
-	if p.data, err = readPairing(p.host.Disk, dataPairingName); err != nil {
+// Check locks the WAL's directory, and verifies that it belongs to the data directory.
+func (p *Pair) Check(identity *Identity) (err error) {
+	if p.data, err = readPairing(p.host.Disk, DataPairingName); err != nil {
 		p.data = &pairingFile{}
 		return err
 	}
-	if p.dataDir == unnamedDataDir {
-		p.dataDir = cmp.Or(p.data.DataDir, unnamedDataDir)
+	if p.DataDir == Unnamed {
+		p.DataDir = cmp.Or(p.data.DataDir, Unnamed)
 	}
 	if p.data.MovedFrom != nil {
 		return fmt.Errorf("%w: run `millrace wal move --data %s --to %s` again",
-			ErrWALMoving, p.dataDir, describeWALDir(p.dataDir, p.data.WALDir))
+			ErrWALMoving, p.DataDir, DescribeWALDir(p.DataDir, p.data.WALDir))
 	}
 	if p.host.WAL == nil && (p.data.Subdirectory || !p.data.exists()) {
 		return p.checkSubdirectory(identity)
@@ -73,10 +74,10 @@ func (p *walPair) check(identity *Identity) (err error) {
 	if err := p.checkPresent(identity); err != nil {
 		return err
 	}
-	if p.walLock, err = lockWAL(p.wal.disk, p.place()); err != nil {
+	if p.walLock, err = lockWAL(p.wal.disk, p.Place()); err != nil {
 		return err
 	}
-	found, err := readPairing(p.wal.disk, walPairingName)
+	found, err := readPairing(p.wal.disk, WALPairingName)
 	if err != nil {
 		return err
 	}
@@ -100,20 +101,20 @@ func lockWAL(disk host.Disk, place string) (io.Closer, error) {
 	return lock, nil
 }
 
-// openLog recovers the WAL, unless it is older than the data directory, and records that both are in use together.
-func (p *walPair) openLog(identity *Identity, o wal.Options) (recovered []wal.RecoveredShard, err error) {
-	if walOnOwnVolume(p.host) {
-		if err := useReserve(p.host.WAL.Disk, walReserveName, p.host.Log); err != nil {
+// OpenLog recovers the WAL, unless it is older than the data directory, and records that both are in use together.
+func (p *Pair) OpenLog(identity *Identity, o wal.Options) (recovered []wal.RecoveredShard, err error) {
+	if WALOnOwnVolume(p.host) {
+		if err := useReserve(p.host.WAL.Disk, WALReserveName, p.host.Log); err != nil {
 			return nil, err
 		}
 	}
 	o.Directory, o.Existing, o.MinSequence = identity.Directory, identity.Used, p.data.Sequence
-	p.log, recovered, err = wal.Open(p.host, o)
+	p.Log, recovered, err = wal.Open(p.host, o)
 	if errors.Is(err, wal.ErrOutdated) {
 		return nil, p.errOlder(fmt.Sprintf("lacks writes that were durable (%v)", err))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("open the write-ahead log in %s: %w", p.place(), err)
+		return nil, fmt.Errorf("open the write-ahead log in %s: %w", p.Place(), err)
 	}
 	if !p.active() {
 		return recovered, nil
@@ -122,39 +123,39 @@ func (p *walPair) openLog(identity *Identity, o wal.Options) (recovered []wal.Re
 	return recovered, p.err
 }
 
-// markStart outdates every earlier copy of an ordinary subdirectory. It must precede the node's first append.
-func (p *walPair) markStart(identity *Identity) error {
+// MarkStart outdates every earlier copy of an ordinary subdirectory. It must precede the node's first append.
+func (p *Pair) MarkStart(identity *Identity) error {
 	if p.active() {
-		return nil // openLog has done it
+		return nil // OpenLog has done it
 	}
 	return p.renew(identity.Directory.String(), identity.Node)
 }
 
-// markStop outdates the copies of an ordinary subdirectory that were made while the node ran.
-func (p *walPair) markStop() error {
+// MarkStop outdates the copies of an ordinary subdirectory that were made while the node ran.
+func (p *Pair) MarkStop() error {
 	if p.active() {
-		return nil // closeLog records the final position
+		return nil // CloseLog records the final position
 	}
 	return p.renew(p.data.Directory, p.data.Node)
 }
 
 // renew gives both files a new token. After a crash at any step checkPaired accepts them.
-func (p *walPair) renew(directory string, node int32) error {
-	token, err := newID(p.host)
+func (p *Pair) renew(directory string, node int32) error {
+	token, err := NewID(p.host)
 	if err != nil {
 		return err
 	}
 	both := pairing{
 		Directory: directory, Node: node, Token: token.String(), Starts: p.wal.Starts + 1,
-		Syncs: p.wal.Syncs, DataDir: p.dataDir, WALDir: configuredWALDir(p.host),
+		Syncs: p.wal.Syncs, DataDir: p.DataDir, WALDir: configuredWALDir(p.host),
 	}
 	if p.wal.exists() { // the token that is about to be recorded as the previous one must survive a power failure
 		if err := p.wal.open(); err != nil {
-			return fmt.Errorf("write %q: %w", walPairingName, err)
+			return fmt.Errorf("write %q: %w", WALPairingName, err)
 		}
 	}
 	data := both
-	data.Previous, data.Sequence = new(p.wal.Token), p.log.DurableSequence()
+	data.Previous, data.Sequence = new(p.wal.Token), p.Log.DurableSequence()
 	if !p.active() {
 		data.Subdirectory, data.Sequence = true, 0
 	}
@@ -169,10 +170,10 @@ func (p *walPair) renew(directory string, node int32) error {
 	return p.data.write(data)
 }
 
-// recordWAL returns once the data directory has recorded the WAL's present position. Any task may call it, and concurrent
+// RecordWAL returns once the data directory has recorded the WAL's present position. Any task may call it, and concurrent
 // calls share a write.
-func (p *walPair) recordWAL() (err error) {
-	wanted := p.log.DurableSequence()
+func (p *Pair) RecordWAL() (err error) {
+	wanted := p.Log.DurableSequence()
 	if !p.active() || uint64(p.recorded.Load()) >= wanted {
 		return nil
 	}
@@ -189,9 +190,9 @@ func (p *walPair) recordWAL() (err error) {
 }
 
 // writeData writes the data directory's file, with the WAL's present position.
-func (p *walPair) writeData(data pairing) error {
+func (p *Pair) writeData(data pairing) error {
 	before := p.data.Sequence
-	data.Sequence, p.lastWrite = p.log.DurableSequence(), p.host.Clock.Now()
+	data.Sequence, p.lastWrite = p.Log.DurableSequence(), p.host.Clock.Now()
 	if err := p.data.write(data); err != nil {
 		return err
 	}
@@ -199,9 +200,9 @@ func (p *walPair) writeData(data pairing) error {
 	return nil
 }
 
-// recordSync counts a sync of the data directory on both sides. A checkpoint calls it before it reaches the WAL, which
+// RecordSync counts a sync of the data directory on both sides. A checkpoint calls it before it reaches the WAL, which
 // from then on rejects every earlier state of the data directory.
-func (p *walPair) recordSync() (err error) {
+func (p *Pair) RecordSync() (err error) {
 	if !p.active() {
 		return nil
 	}
@@ -220,22 +221,22 @@ func (p *walPair) recordSync() (err error) {
 	return err
 }
 
-// closeLog closes the WAL and records its final position.
-func (p *walPair) closeLog() error {
-	if p.log == nil {
+// CloseLog closes the WAL and records its final position.
+func (p *Pair) CloseLog() error {
+	if p.Log == nil {
 		return nil
 	}
-	if err := p.log.Close(); err != nil {
+	if err := p.Log.Close(); err != nil {
 		return err
 	}
 	if p.err != nil {
 		return nil // it was reported when it happened
 	}
-	return p.recordWAL()
+	return p.RecordWAL()
 }
 
-// release closes the pairing files and unlocks the WAL's directory.
-func (p *walPair) release() error {
+// Release closes the pairing files and unlocks the WAL's directory.
+func (p *Pair) Release() error {
 	p.data.close()
 	p.wal.close()
 	if !p.active() {
@@ -256,7 +257,7 @@ type WALPlace struct {
 
 // ReadWALPlace returns where a data directory last had its WAL.
 func ReadWALPlace(d host.Disk) (WALPlace, error) {
-	f, err := readPairing(d, dataPairingName)
+	f, err := readPairing(d, DataPairingName)
 	if err != nil {
 		return WALPlace{}, err
 	}

@@ -1,4 +1,4 @@
-package store
+package recovery
 
 import (
 	"cmp"
@@ -6,65 +6,66 @@ import (
 
 	"millrace/node/aside"
 	"millrace/node/catalog"
+	"millrace/node/shard"
 	"millrace/partition"
 	"millrace/partition/history"
 )
 
-// disposal is what the metadata allows for a replica that its shard has dropped. Decision 66 gives the reasons.
-type disposal uint8
+// Disposal is what the metadata allows for a replica that its shard has dropped. Decision 66 gives the reasons.
+type Disposal uint8
 
 const (
-	// deleteNow means that the topic was purged, or that a successor of the replica has taken over all its records.
-	deleteNow disposal = iota
-	// deleteIfServed means that there is such a successor, but that it may not have survived.
-	deleteIfServed
-	// deleteIfCovered means that the partition may have continued without some of the replica's records.
-	deleteIfCovered
-	// awaitMetadata means that the image does not show the change that has dropped the replica.
-	awaitMetadata
-	// keepUnlisted means that the metadata has forgotten the partition.
-	keepUnlisted
+	// DeleteNow means that the topic was purged, or that a successor of the replica has taken over all its records.
+	DeleteNow Disposal = iota
+	// DeleteIfServed means that there is such a successor, but that it may not have survived.
+	DeleteIfServed
+	// DeleteIfCovered means that the partition may have continued without some of the replica's records.
+	DeleteIfCovered
+	// AwaitMetadata means that the image does not show the change that has dropped the replica.
+	AwaitMetadata
+	// KeepUnlisted means that the metadata has forgotten the partition.
+	KeepUnlisted
 )
 
-// dispose decides about every replica that a shard drops, for whatever reason, and about every copy that is set aside.
+// Dispose decides about every replica that a shard drops, for whatever reason, and about every copy that is set aside.
 // purged is set if this node has seen the purge of the topic. The image may be stale.
-func dispose(image *catalog.Image, c *aside.Copy, purged bool) disposal {
+func Dispose(image *catalog.Image, c *aside.Copy, purged bool) Disposal {
 	id, from := catalogID(c.Log.ID), c.Origin
 	if image.ClusterID == "" {
-		return awaitMetadata
+		return AwaitMetadata
 	}
 	if _, stored := image.StoredTopic(id.Topic); !stored {
 		// Absence proves a purge only in metadata that has never gone back.
 		neverRecovered := max(image.Generation, c.Generation) <= 1
 		if neverRecovered || purged || image.PurgedSinceRecovery(id.Topic) {
-			return deleteNow
+			return DeleteNow
 		}
-		return keepUnlisted
+		return KeepUnlisted
 	}
 	_, p, exists := image.Partition(id)
 	if !exists {
-		return keepUnlisted
+		return KeepUnlisted
 	}
 	// The source of the last reassignment has nothing beyond its seal, and the destination has received all of that.
 	lastSource := from.Sealed && from.Move == p.Moved && !image.MayHaveLostMove(from.Move)
 	mayDiffer := from.Home < image.LastLoss(id) || image.MayHaveLostMove(from.Home)
 	stillOwner := p.Shard == from.Shard && p.Moved <= max(from.Home, catalog.Recovered)
-	createdTwice := image.Generation > 1 && p.Moved <= catalog.Recovered && from.Home == 0 && !stillOwner
+	createdTwice := image.WasRecovered() && p.Moved <= catalog.Recovered && from.Home == 0 && !stillOwner
 	switch {
 	case c.Orphaned, createdTwice, c.Generation > max(image.Generation, 1):
-		return deleteIfCovered
+		return DeleteIfCovered
 	case stillOwner, from.Move > image.Index && !from.Incoming:
-		return awaitMetadata
+		return AwaitMetadata
 	case mayDiffer && !lastSource:
-		return deleteIfCovered
-	case image.BeforeRecovery(p.Moved), !hasQuorum(image, p.Shard):
-		return deleteIfServed
+		return DeleteIfCovered
+	case image.BeforeRecovery(p.Moved), !HasQuorum(image, p.Shard):
+		return DeleteIfServed
 	}
-	return deleteNow
+	return DeleteNow
 }
 
-// hasQuorum reports whether a shard is not fenced, and enough of its brokers are up.
-func hasQuorum(image *catalog.Image, id uint64) bool {
+// HasQuorum reports whether a shard is not fenced, and enough of its brokers are up.
+func HasQuorum(image *catalog.Image, id uint64) bool {
 	listed, ok := image.Shard(id)
 	return ok && listed.Fence == nil && listed.Suffice(image.Present(listed))
 }
@@ -75,7 +76,7 @@ func hasLostShard(image *catalog.Image) bool {
 	if image.Gone.Len() == 0 {
 		return false
 	}
-	survives := func(m catalog.Member) bool { return !declaredLost(image, m.Directory) }
+	survives := func(m catalog.Member) bool { return !image.DeclaredLost(m.Directory) }
 	for _, listed := range image.Shards.All {
 		if listed.Partitions > 0 && !slices.ContainsFunc(listed.Members, survives) {
 			return true
@@ -84,52 +85,53 @@ func hasLostShard(image *catalog.Image) bool {
 	return false
 }
 
-// isForeignCopy reports whether an operator has brought a copy from another cluster.
-func isForeignCopy(image *catalog.Image, c *aside.Copy) bool {
+// IsForeignCopy reports whether an operator has brought a copy from another cluster.
+func IsForeignCopy(image *catalog.Image, c *aside.Copy) bool {
 	return c.Cluster != "" && c.Cluster != image.ClusterID
 }
 
-func lossesOf(image *catalog.Image, c *aside.Copy) aside.Losses {
+// LossesOf identifies the losses that a copy's partition has had so far.
+func LossesOf(image *catalog.Image, c *aside.Copy) aside.Losses {
 	id := catalogID(c.Log.ID)
 	return aside.Losses{Generation: image.Generation, Move: image.LastLoss(id), Gaps: len(image.Gaps(id))}
 }
 
-// withoutStaleComparison returns c, or a description in which all offsets are missing if a further loss has voided c's.
-func withoutStaleComparison(image *catalog.Image, c *aside.Copy) *aside.Copy {
+// WithoutStaleComparison returns c, or a description in which all offsets are missing if a further loss has voided c's.
+func WithoutStaleComparison(image *catalog.Image, c *aside.Copy) *aside.Copy {
 	if !c.Compared || !mayHaveLostMore(image, c) {
 		return c
 	}
-	return withoutComparison(c)
+	return WithoutComparison(c)
 }
 
-// withoutComparison returns a description of c in which all stored offsets are missing.
-func withoutComparison(c *aside.Copy) *aside.Copy {
+// WithoutComparison returns a description of c in which all stored offsets are missing.
+func WithoutComparison(c *aside.Copy) *aside.Copy {
 	voided := *c
-	voided.Missing, voided.Compared = storedRanges(c), false
+	voided.Missing, voided.Compared = StoredRanges(c), false
 	return &voided
 }
 
 // mayHaveLostMore reports whether a partition may lack records that it had when a copy was compared with it. That
 // includes a partition that stays offline after the loss of a disk.
 func mayHaveLostMore(image *catalog.Image, c *aside.Copy) bool {
-	if isForeignCopy(image, c) {
+	if IsForeignCopy(image, c) {
 		return false
 	}
-	if c.Losses != lossesOf(image, c) {
+	if c.Losses != LossesOf(image, c) {
 		return true
 	}
 	_, p, exists := image.Partition(catalogID(c.Log.ID))
-	if !exists || hasQuorum(image, p.Shard) {
+	if !exists || HasQuorum(image, p.Shard) {
 		return false
 	}
 	listed, ok := image.Shard(p.Shard)
 	return ok && slices.ContainsFunc(listed.Members, func(m catalog.Member) bool {
-		return declaredLost(image, m.Directory)
+		return image.DeclaredLost(m.Directory)
 	})
 }
 
-// storedRanges returns the offsets of a copy that are in its files or its remote extents.
-func storedRanges(c *aside.Copy) []partition.OffsetRange {
+// StoredRanges returns the offsets of a copy that are in its files or its remote extents.
+func StoredRanges(c *aside.Copy) []partition.OffsetRange {
 	stored := []partition.OffsetRange{{Start: c.Log.LogStart, End: c.Log.Remote.End()}}
 	for _, s := range c.Files() {
 		stored = append(stored, partition.OffsetRange{Start: s.Base, End: s.End})
@@ -137,9 +139,9 @@ func storedRanges(c *aside.Copy) []partition.OffsetRange {
 	return intersect(stored, []partition.OffsetRange{{Start: c.Log.LogStart, End: c.Log.End}})
 }
 
-// missingFrom returns the stored offsets of a copy that the live partition is not proven to have, or to have had before
+// MissingFrom returns the stored offsets of a copy that the live partition is not proven to have, or to have had before
 // retention or compaction removed them.
-func missingFrom(image *catalog.Image, c *aside.Copy, live *partition.Manifest) []partition.OffsetRange {
+func MissingFrom(image *catalog.Image, c *aside.Copy, live *partition.Manifest) []partition.OffsetRange {
 	compared := history.Compare(history.Of(c.Log.Spans, c.Log.End), live.History())
 	common := compared.Common
 	// Records from before level 8 have no history. Their leader epochs identify them, unless a recovery may have
@@ -152,7 +154,7 @@ func missingFrom(image *catalog.Image, c *aside.Copy, live *partition.Manifest) 
 	for _, gap := range image.Gaps(catalogID(c.Log.ID)) {
 		lacking = append(lacking, partition.OffsetRange(gap))
 	}
-	return intersect(storedRanges(c), lacking)
+	return intersect(StoredRanges(c), lacking)
 }
 
 // commonByEpochs returns the offset below which the leader epochs of two logs show that they are equal.
@@ -191,4 +193,42 @@ func intersect(a, b []partition.OffsetRange) (merged []partition.OffsetRange) {
 		}
 	}
 	return merged
+}
+
+// HasOccurred reports whether a cluster has had a recovery or an accepted loss, so that brokers may have orphaned
+// copies of partitions.
+func HasOccurred(image *catalog.Image) bool {
+	return MayHaveOrphans(image) || image.HasDocument(catalog.RemoteLoss)
+}
+
+// MayHaveOrphans reports whether the catalog was recovered, or a partition has lost records or all its replicas.
+func MayHaveOrphans(image *catalog.Image) bool {
+	return image.WasRecovered() || image.HasLosses() || hasLostShard(image)
+}
+
+// CopyHolders returns the brokers that can have such copies: all whose data directories are not declared lost.
+func CopyHolders(image *catalog.Image) (ids []int32) {
+	for _, b := range image.Brokers.All {
+		if !image.DeclaredLost(b.Directory) {
+			ids = append(ids, b.Node)
+		}
+	}
+	return ids
+}
+
+// IsInUse reports whether a replica in a shard serves its partition, or is the destination of its reassignment.
+func IsInUse(image *catalog.Image, own uint64, id partition.ID, place *shard.Place) bool {
+	if m, moving := image.Moves.Get(catalogID(id)); moving && m.Number == place.Home {
+		return true
+	}
+	_, p, exists := image.Partition(catalogID(id))
+	if !exists || p.Shard != own {
+		return false
+	}
+	// A stray that is reclaimed into its own shard keeps its home.
+	return p.Moved <= max(place.Home, catalog.Recovered) || image.MayHaveLostMove(place.Home)
+}
+
+func catalogID(id partition.ID) catalog.PartitionID {
+	return catalog.PartitionID{Topic: id.Topic, Index: id.Index}
 }

@@ -1,0 +1,13 @@
+// Package recovery decides what happens to partitions after replicas or cluster metadata were lost. Its functions are
+// pure: they take a catalog image and what brokers have reported, and use no clock, disk or network. Package store
+// collects those inputs and acts on the results; its package comment defines the terms.
+//
+//	verdict.go      whether a partition is served, and what it waits for
+//	survivors.go    which replica of a shard without a quorum is authoritative, and whether it has everything
+//	rescue.go       which shards the controller fences, and where their partitions go
+//	lost_disks.go   which replicas are rebuilt after a data directory was declared lost
+//	generation.go   what a catalog that is rebuilt from one replica must no longer trust
+//	strays.go       which copies a lost reassignment may have outdated
+//	move_action.go  the next step of a reassignment, including one that a recovery has lost
+//	copies.go       whether a dropped replica is deleted or set aside
+package recovery
