@@ -34,7 +34,7 @@ func (f *filler) compareHoles(j *fillJob, l shard.Lack) holes.Verdict {
 	}
 	var others []*holes.Report
 	for _, from := range sources {
-		lost := func(m shard.Member) bool { return m.Node == from.node && declaredLost(image, m.Directory) }
+		lost := func(m shard.Member) bool { return m.Node == from.node && image.DeclaredLost(m.Directory) }
 		if from.number != 0 || !slices.ContainsFunc(j.shard.Members(), lost) {
 			others = append(others, f.askHoles(j, from))
 		}
