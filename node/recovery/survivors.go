@@ -15,6 +15,8 @@ type Survivor struct {
 	// acknowledged Raft entries.
 	Fence uint64
 	Lost  bool
+	// DroppedTail is set if it is one of two, and may have lost acknowledged entries with the end of its WAL.
+	DroppedTail bool
 	// Term and index identify the last entry of the replica's Raft log.
 	Term, Index uint64
 	// Gaps lists the shard's partitions that are incomplete on this replica.
@@ -58,7 +60,9 @@ func BestOfShard(listed *catalog.Shard, fence uint64, survivors []Survivor) (Sur
 	otherPromised := slices.ContainsFunc(survivors, func(r Survivor) bool {
 		return r.Replica != best.Replica && r.Fence == fence
 	})
-	return best, clean && (listed.Grant.Eligible(best.Replica) || otherPromised)
+	doubted := best.DroppedTail && listed.Grant.Holder != best.Replica
+	eligible := listed.Grant.Eligible(best.Replica) && !doubted
+	return best, clean && (eligible || otherPromised)
 }
 
 // SupersedesSource reports whether best has a newer log than the replica that an accepted loss has selected earlier.

@@ -5,8 +5,12 @@ import "millrace/wal"
 // The catalog takes both replicas of a pair to have every committed entry. One whose WAL has dropped its last writes
 // may not, and would make the intact one truncate them. So it claims no grant until it has caught up (decision 91).
 
-// IsPair reports whether a recovered shard of partitions has two replicas. It is for wal.Options.MarksDroppedTail.
-func IsPair(s wal.RecoveredShard) bool { return s.ID != 0 && len(stateOf(s).members) == 2 }
+// IsPair reports whether a recovered replica participates in a shard of partitions with two replicas. It is for
+// wal.Options.MarksDroppedTail.
+func IsPair(s wal.RecoveredShard) bool {
+	state := stateOf(s)
+	return s.ID != 0 && len(state.members) == 2 && state.cause() == NotRetired
+}
 
 // peerLog is the end of the other replica's log, as it has last described it to this process.
 type peerLog struct {

@@ -115,7 +115,7 @@ func (s *Set) localSurvivor(id uint64) (r recovery.Survivor, hosted bool) {
 	r = recovery.Survivor{
 		Node: s.o.Node, Replica: s.ownReplica(listed), Fence: status.Fence,
 		Lost: status.Cause == shard.LostEntries || status.Cause == shard.Diverged,
-		Term: status.LastTerm, Index: status.Last,
+		Term: status.LastTerm, Index: status.Last, DroppedTail: status.Pair.DroppedTail,
 	}
 	if r.Fence != 0 && (listed.Fence == nil || listed.Fence.Number != r.Fence) {
 		// A recovery has lost the fence of this promise, which is as binding as a new one. But a replica without

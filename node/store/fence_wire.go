@@ -12,6 +12,9 @@ import (
 // format.
 const callSurvivor = callMoves + 4
 
+// The states of a replica in the response, besides 0. The second occurs from level 11 on.
+const survivorLost, survivorDroppedTail = 1, 2
+
 // maxGaps limits the incomplete partitions that one response lists.
 const maxGaps = 1000
 
@@ -34,11 +37,13 @@ func (h handler) serveSurvivor(request []byte) ([]byte, error) {
 func encodeSurvivor(r recovery.Survivor) []byte {
 	b := binary.AppendUvarint([]byte{messageVersion}, r.Replica)
 	b = binary.AppendUvarint(b, r.Fence)
-	lost := byte(0)
+	state := byte(0)
 	if r.Lost {
-		lost = 1
+		state = survivorLost
+	} else if r.DroppedTail {
+		state = survivorDroppedTail
 	}
-	b = append(b, lost)
+	b = append(b, state)
 	b = binary.AppendUvarint(b, r.Term)
 	b = binary.AppendUvarint(b, r.Index)
 	gaps := r.Gaps[:min(len(r.Gaps), maxGaps)]
@@ -56,7 +61,9 @@ func decodeSurvivor(b []byte) (r recovery.Survivor, err error) {
 	if f.Byte() != messageVersion {
 		return r, errMalformed
 	}
-	r.Replica, r.Fence, r.Lost, r.Term, r.Index = f.Unsigned(), f.Unsigned(), f.Byte() == 1, f.Unsigned(), f.Unsigned()
+	var state byte
+	r.Replica, r.Fence, state, r.Term, r.Index = f.Unsigned(), f.Unsigned(), f.Byte(), f.Unsigned(), f.Unsigned()
+	r.Lost, r.DroppedTail = state == survivorLost, state == survivorDroppedTail
 	for n := f.Count(18); n > 0; n-- {
 		id := catalog.PartitionID{Topic: f.ID(), Index: f.Int32()}
 		r.Gaps = append(r.Gaps, recovery.Gap{ID: id, Offsets: f.Signed()})

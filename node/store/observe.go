@@ -20,8 +20,11 @@ func (s *Set) PeekPartition(in uint64, id partition.ID) (place *shard.Place, lea
 	return at.Look(id)
 }
 
-// PeekPeerAbsent reports whether a local replica of two considers the other absent. It does not yield.
-func (s *Set) PeekPeerAbsent(in uint64) bool {
+// PeekPair returns the state of a local replica of two, or the zero value. It does not yield.
+func (s *Set) PeekPair(in uint64) shard.PairStatus {
 	at, ok := s.shards.Peek().Get(ordered.Int(in))
-	return ok && at.PeekStatus().Pair.PeerAbsent
+	if !ok {
+		return shard.PairStatus{}
+	}
+	return at.PeekStatus().Pair
 }

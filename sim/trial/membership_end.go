@@ -77,19 +77,19 @@ func (x *membershipChanges) converge(catchUp time.Duration) bool {
 // membershipMismatch returns how b's view of the membership differs from the operator's changes, or "".
 func membershipMismatch(t *trial, c *client.Client, b *broker) string {
 	image := node.Newest(b.running)
-	voters, observers, err := client.Quorum(c, b.addr())
+	voting, observers, err := client.Quorum(c, b.addr())
 	if err != nil {
 		return fmt.Sprintf("describe the quorum: %v", err)
 	}
-	if why := lostMetadataReplica(b, slices.Concat(voters, observers)); why != "" {
+	if why := lostMetadataReplica(b, slices.Concat(voting, observers)); why != "" {
 		return why
 	}
 	listed, err := client.Listed(c, b.addr())
 	if err != nil {
 		return fmt.Sprintf("the list of brokers: %v", err)
 	}
-	if chosen, _ := image.Features.Get(ordered.String(voters.ChosenFeature)); chosen == 0 && len(voters)%2 == 0 {
-		return fmt.Sprintf("the controller quorum has %d voters", len(voters))
+	if chosen, _ := image.Features.Get(ordered.String(voters.ChosenFeature)); chosen == 0 && len(voting)%2 == 0 {
+		return fmt.Sprintf("the controller quorum has %d voters", len(voting))
 	}
 	for _, x := range t.brokers {
 		r, registered := image.Broker(int32(x.id))
