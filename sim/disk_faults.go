@@ -108,14 +108,7 @@ func (n *Node) Rot(match func(path string) bool) string {
 	if !ok {
 		return ""
 	}
-	bit := byte(1) << n.disk.draws("rot.bit").Below(8)
-	f.moves(at)
-	f.stable[at] ^= bit
-	if at < int64(len(f.data)) && !f.one {
-		f.data[at] ^= bit
-	}
-	n.disk.damaged++
-	n.world.fault("bit rot")
+	n.flip(f, at)
 	return fmt.Sprintf("%s at %d", p, at)
 }
 

@@ -37,6 +37,8 @@ type broker struct {
 	// marks a broker that is being or has been decommissioned. operatorManaged means that the membership workload
 	// decides when it restarts while it is lost.
 	joins, hasNodeID, leaves, operatorManaged bool
+	// diskReturns is set if its emptied disk will come back, and declared once declareIfAwaited has acted.
+	diskReturns, declared bool
 	// onLostStart, if not nil, lets a lost broker start, and is called when it has.
 	onLostStart func(*node.Broker)
 	// mayBeRefused, if not nil, reports whether the operator has given the cluster a reason to refuse the broker.
@@ -200,6 +202,7 @@ func (b *broker) state() string {
 // awaitsRefusal is true.
 func (t *trial) keepRunning(except *broker) {
 	for _, b := range t.brokers {
+		t.declareIfAwaited(b)
 		if b == except || b.node.Running() || (b.lost != "" && !b.awaitsRefusal()) {
 			continue
 		}

@@ -29,6 +29,9 @@ func (t *trial) liveness() bool {
 		stopBrokersWithoutMetadata(t)
 		t.host.Clock.Sleep(20 * time.Millisecond)
 	}
+	for _, b := range t.brokers {
+		t.declareIfAwaited(b)
+	}
 	if !t.produceToAll(c) {
 		return false
 	}

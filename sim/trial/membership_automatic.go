@@ -132,6 +132,9 @@ func (x *membershipChanges) replaceAutomatically(b *broker, p *MembershipChangeP
 	if a.plan.ReturnAfter == 0 || returning.old == nil {
 		returning = nil
 	}
+	for _, d := range a.disks {
+		d.b.diskReturns = d == returning
+	}
 	running := x.await("an automatic replacement", func() bool {
 		if t.host.Clock.Now() >= a.mountedAt {
 			a.mountedAt = 0
@@ -143,7 +146,7 @@ func (x *membershipChanges) replaceAutomatically(b *broker, p *MembershipChangeP
 		return a.poll()
 	})
 	for _, d := range a.disks {
-		d.b.operatorManaged = false
+		d.b.operatorManaged, d.b.declared = false, false
 	}
 	return running && all(a.disks, func(d *lostDisk) bool { return x.awaitRestoredReplicas(d.b) })
 }
@@ -251,6 +254,9 @@ func (a *automaticReplacement) poll() bool {
 // check verifies M7 and M8 in the first image that shows a directory as lost.
 func (a *automaticReplacement) check(image *catalog.Image, d *lostDisk) {
 	t, name := a.t, d.b.node.Name()
+	if t.exempt(checks.ExemptDroppedTail, d.b.declared) {
+		return // the operator has decided, and not the controller
+	}
 	t.world.Struck("broker replaced automatically")
 	if early := d.notBefore.Sub(t.host.Clock.Now()); early > 0 {
 		t.violate(checks.M7, "the directory of %s was declared lost %v before the end of the delay, or before its volume was mounted", name, early)

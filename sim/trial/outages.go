@@ -45,6 +45,8 @@ type outageBroker struct {
 	absent bool
 	// since is when it became absent.
 	since time.Duration
+	// crashedAt is when its process last ended, and settledAt when the cluster last settled with it.
+	crashedAt, settledAt time.Duration
 	// Its disk completes no write between stuckSince and stuckUntil.
 	stuckSince, stuckUntil time.Duration
 }

@@ -23,6 +23,9 @@ func (x *outages) settle() {
 		}
 	}
 	x.returned = nil
+	for _, id := range filter(x.ids, x.present) {
+		x.brokers[id].settledAt = x.t.world.Now()
+	}
 	x.await(checks.P1, func() error {
 		voters, _, err := client.Quorum(x.c, x.anyAddr())
 		x.voters = nil
@@ -59,7 +62,7 @@ func (x *outages) mustLead(p *outagePartition, replicas []int32) bool {
 	if p.rescued && slices.ContainsFunc(p.survivors, x.absent) {
 		return false // it depends on whether and when it was rescued
 	}
-	return 2*len(present) >= len(replicas) && !slices.Equal(present, []int32{p.stale})
+	return 2*len(present) >= len(replicas) && !slices.Equal(present, []int32{p.stale}) && !x.awaitsPeer(replicas)
 }
 
 func (x *outages) writable(p *outagePartition, replicas []int32) bool {
@@ -92,7 +95,7 @@ func (x *outages) compareMetadata(p *outagePartition, at int32) error {
 	case x.mustLead(p, p.replicas):
 		compare("a present replica leads", slices.Contains(present, got.LeaderId) && len(got.IsrNodes) > 0, true)
 		compare("ISR", got.IsrNodes, present)
-	case !p.rescued:
+	case !p.rescued && !x.awaitsPeer(p.replicas):
 		compare("ISR", got.IsrNodes, []int32{}) // a broker may be named as a stand-in for the leader
 	}
 	return err
@@ -137,10 +140,12 @@ func (x *outages) expectNoTakeover(pairs []*outagePartition, d time.Duration, wh
 	}
 }
 
+const takeoverMessage = "continuing without the other of two replicas"
+
 // takeovers counts how often brokers have logged a takeover.
 func (x *outages) takeovers() (n int) {
 	for _, id := range x.ids {
-		n += x.brokers[id].node.Said("continuing without the other of two replicas")
+		n += x.brokers[id].node.Said(takeoverMessage)
 	}
 	return n
 }

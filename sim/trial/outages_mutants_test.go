@@ -32,6 +32,28 @@ func TestMutantsOfOutagesAreFound(t *testing.T) {
 	}
 }
 
+// TestMutantsOfBadDisksAreFound uses whole default seeds, of those that draw the procedure.
+func TestMutantsOfBadDisksAreFound(t *testing.T) {
+	for _, m := range []struct {
+		name  string
+		check *checks.Check
+	}{
+		{"slow-peer-counts-as-present", checks.P7},
+		{"takeover-after-dropped-tail", checks.P8},
+		{"shared-hole-blocks-shard", checks.P9},
+	} {
+		mutanttest.Search(t, m.name, 200, func(seed uint64) error {
+			if Draw(seed).procedure(procedureBadDisks) == nil {
+				return nil
+			}
+			if r := Run(seed, Options{}); r.Check == m.check {
+				return r.Err
+			}
+			return nil
+		})
+	}
+}
+
 // TestMutantsOfReleasesAreFound uses the default seeds whose first topic has two replicas. Their disks are inspected,
 // so no second failure is needed to notice that a replica without some records has become eligible.
 func TestMutantsOfReleasesAreFound(t *testing.T) {

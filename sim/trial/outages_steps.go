@@ -58,6 +58,9 @@ func (x *outages) takeAway(id int32, kind outageKind) {
 		b.node.Crash(sim.Power)
 	}
 	b.absent, b.since = true, x.t.world.Now()
+	if kind != outageIsolation {
+		b.crashedAt = b.since
+	}
 	x.setLinks()
 	x.noteRescues()
 }

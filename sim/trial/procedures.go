@@ -42,6 +42,7 @@ type procedureKind struct {
 const (
 	procedureInvalid   = "invalid requests"
 	procedureOutages   = "replica outages"
+	procedureBadDisks  = "bad disks of two replicas"
 	procedureRelaxed   = "relaxed configs"
 	procedureHealth    = "health checks"
 	procedureExpiry    = "producer expiry"
@@ -68,6 +69,7 @@ func procedureKinds() []procedureKind {
 		{name: procedureHealth, check: checks.O10, atEnd: true, run: checkHealth},
 		{name: procedureExpiry, check: checks.O11, level: level.Six, atEnd: true, run: forgetProducers, configure: fewCoordinators},
 		{name: procedureOutages, check: checks.P1, atEnd: true, run: outlastOutages},
+		{name: procedureBadDisks, check: checks.P7, atEnd: true, run: outlastBadDisks},
 		{name: procedureRelaxed, check: checks.P6, atEnd: true, run: relaxConfigs},
 		{name: procedureOverload, check: checks.O15, atEnd: true, run: overloadBrokers},
 		{name: procedureSnapshots, check: checks.H3, atEnd: true, run: returnToSnapshots,

@@ -41,6 +41,8 @@ func testAlone(t *testing.T, procedure string) {
 
 func TestReplicaOutages(t *testing.T) { testAlone(t, procedureOutages) }
 
+func TestBadDisksOfTwoReplicas(t *testing.T) { testAlone(t, procedureBadDisks) }
+
 func TestRecoveryMistakes(t *testing.T) { testAlone(t, procedureMistakes) }
 
 func TestRelaxedConfigs(t *testing.T) { testAlone(t, procedureRelaxed) }

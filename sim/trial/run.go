@@ -238,7 +238,8 @@ func newTrial(plan *Plan, o Options) *trial {
 // as long as the load.
 func (p *Plan) maxYields() uint64 {
 	factor := uint64(LimitFactor(p.Nodes))
-	ownCluster := p.procedure(procedureMistakes) != nil || p.procedure(procedureOutages) != nil || p.Age != nil
+	ownCluster := p.procedure(procedureMistakes) != nil || p.procedure(procedureOutages) != nil ||
+		p.procedure(procedureBadDisks) != nil || p.Age != nil
 	if p.Mirror != nil || p.Tiering != nil || p.Tables != nil || ownCluster {
 		return cmp.Or(p.World.Steps, 150e6*factor)
 	}

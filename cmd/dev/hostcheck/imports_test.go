@@ -62,7 +62,8 @@ var importRules = map[string][]string{
 	"node/relay":    {"internal/bucketio", "node/host", "node/tasks", "wal"},
 	"node/zones":    {"node/catalog", "node/host", "node/ordered", "node/tasks"},
 	// net/wire for the names of Kafka's errors
-	"node/shard":     {"node/aside", "node/zones", "node/relay", "node/host", "node/ordered", "node/catalog", "partition...", "wal", "net/wire"},
+	"node/holes":     {"partition"},
+	"node/shard":     {"node/holes", "node/aside", "node/zones", "node/relay", "node/host", "node/ordered", "node/catalog", "partition...", "wal", "net/wire"},
 	"node/datadir":   {"internal/volume", "node/host", "node/tasks", "node/shard", "node/catalog", "wal", "net/peer"},
 	"node/diskspace": {"node/datadir", "node/host", "node/shard", "node/catalog", "partition", "wal", "net/wire"},
 	"node/offline":   {"node/aside", "node/datadir", "node/recovery", "node/host", "node/shard", "node/catalog", "partition", "wal"},
@@ -70,7 +71,7 @@ var importRules = map[string][]string{
 	"node/recovery": {"node/aside", "node/ordered", "node/shard", "node/catalog", "partition"},
 	"node/voters":   {"node/ordered", "node/shard", "node/catalog"},
 
-	"node/store": {"node/datadir", "node/diskspace", "node/recovery", "node/voters", "node/aside", "internal/adminapi", "node/zones", "node/relay", "internal/volume", "node/host", "node/tasks", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},
+	"node/store": {"node/holes", "node/datadir", "node/diskspace", "node/recovery", "node/voters", "node/aside", "internal/adminapi", "node/zones", "node/relay", "internal/volume", "node/host", "node/tasks", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},
 	// What runs the machines of coordinators knows none of them.
 	"node/coordinator": {"node/host", "node/catalog", "node/shard", "node/store", "partition...", "net/wire"},
 

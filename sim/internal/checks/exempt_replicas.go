@@ -36,6 +36,9 @@ var (
 	ExemptLastCopy = forgive("last-copy", D1Lost,
 		"The loss of a disk waits while its broker is the survivor of a partition with two replicas.",
 		limit("two-replicas.md#limits", "If the survivor fails too, the partition waits for it"))
+	ExemptDroppedTail = forgive("dropped-tail", P1,
+		"One of two replicas whose crash has torn a write waits for the other. If that is lost, the operator declares so.",
+		limit("two-replicas.md#a-torn-or-corrupt-last-write", "does not take over until it has caught up"))
 	ExemptLossBeforeUpgrade = forgive("loss-before-upgrade", D17Progress,
 		"The loss of a broker waits for an upgrade that the run must finish.",
 		precondition)
@@ -46,7 +49,7 @@ var (
 		"A plan that destroys data, and begins below feature level 5, has no partition with two replicas.",
 		limit("upgrading.md#feature-levels", "partition recovery after a shard loses its quorum"))
 	AvoidCorruptPair = avoid("corruption-with-two-replicas",
-		"A plan that corrupts files has no partition with two replicas.",
+		"A plan that corrupts random bytes has no partition with two replicas. P8 and P9 corrupt chosen records of those.",
 		limit("two-replicas.md#limits", "During the outage, new records have one copy"))
 	ExemptRescuedCopy = forgive("rescued-copy", P3,
 		"After an outage of two of its four replicas, a partition may be copied in full.",

@@ -29,6 +29,15 @@ var (
 	P6 = define("P6", Replicas,
 		"a replica that misses a change of configs deletes no later record, and the current configs do delete",
 		"retention or compaction removes records that the topic should keep, or disks fill")
+	P7 = define("P7", Replicas,
+		"of two replicas, the healthy one continues without a slow disk; short or equal slowness causes no takeover",
+		"one slow disk stops its partitions, or records have one copy without need")
+	P8 = define("P8", Records,
+		"one of two replicas that has dropped the end of its WAL waits for the other, and health says so",
+		"the intact replica truncates acknowledged records")
+	P9 = define("P9", Replicas,
+		"a record that no replica has intact is reported, can be deleted, and blocks no write",
+		"one corrupt record stops all partitions of its shard")
 )
 
 // WAL volumes.

@@ -1,0 +1,223 @@
+package trial
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"millrace/internal/health"
+	"millrace/node"
+	"millrace/sim"
+	"millrace/sim/internal/checks"
+)
+
+// badDisks is the procedure "bad disks of two replicas". It makes the disks of two of its three brokers slow or corrupt,
+// under the load and the checks of the procedure "replica outages".
+type badDisks struct {
+	*outages
+	pair []int32
+	// lenient and strict share a shard, and have min.insync.replicas 1 and 2. reversed prefers the other leader.
+	lenient, strict, reversed *outagePartition
+}
+
+// badDisksWALFile is small, so that a few records take an absent replica beyond the WAL.
+const badDisksWALFile = 64 << 10
+
+func outlastBadDisks(r *round) {
+	x := &badDisks{outages: &outages{t: r.t, d: r.d}}
+	x.session = sim.Pick(x.d, defaultSession, defaultSession, 2*time.Second)
+	r.err = x.inCluster("bad-disk-", 3, func(b *broker, c *node.Config, nodes int) {
+		x.configure(b, c, nodes)
+		c.WALFileBytes, c.WALFirstBytes, c.WALMaxBytes = badDisksWALFile, badDisksWALFile, 6*badDisksWALFile
+	}, x.run)
+}
+
+func (x *badDisks) run() {
+	x.settle()
+	x.pair = pickSome(x.d, x.ids, 2)
+	x.lenient, x.strict = x.createPartitionOn(x.pair, 1), x.createPartitionOn(x.pair, 2)
+	x.reversed = x.createPartitionOn([]int32{x.pair[1], x.pair[0]}, 1)
+	x.startLoad()
+	x.settle()
+	steps := []func(bad, other int32){x.slowOne, x.slowBriefly, x.slowBoth, x.corruptTail, x.corruptAllCopies}
+	for _, step := range pickSome(x.d, steps, 3) {
+		if order := pickSome(x.d, x.pair, 2); !x.failed() {
+			step(order[0], order[1])
+			x.settle()
+		}
+	}
+	x.stopLoad()
+	for _, p := range x.partitions {
+		x.await(checks.P4, func() error { return x.readBack(p, checks.P4) })
+	}
+}
+
+// slowOne makes one disk slow, but not so slow that it counts as stalled. The producers time out long before one of its
+// writes returns, so only a takeover serves them.
+func (x *badDisks) slowOne(bad, _ int32) {
+	x.sleep(time.Second) // a broker logs a takeover up to that much later
+	n, delay := x.brokers[bad].node, time.Duration(x.d.Between(2200, 2400))*time.Millisecond
+	before := n.Said(takeoverMessage)
+	x.log("slow disk", "broker", bad, "delay", delay)
+	n.DelayDisk(delay)
+	for range 3 {
+		x.sleep(delay)
+		since := x.t.world.Now()
+		x.await(checks.P7, x.lenient.servedSince(since))
+		x.await(checks.P7, x.reversed.servedSince(since))
+	}
+	if n.Said(takeoverMessage) > before {
+		x.violate(checks.P7, "broker %d has taken over with a slow disk", bad)
+	}
+	n.DelayDisk(0)
+}
+
+func (x *badDisks) slowBriefly(bad, _ int32) {
+	x.withoutTakeover("a disk stalls for under a second", func() {
+		x.brokers[bad].node.StickDisk(time.Duration(x.d.Between(500, 999)) * time.Millisecond)
+	})
+}
+
+func (x *badDisks) slowBoth(a, b int32) {
+	x.withoutTakeover("both disks are equally slow", func() {
+		for _, delay := range []time.Duration{time.Duration(x.d.Between(100, 1500)) * time.Millisecond, 0} {
+			x.brokers[a].node.DelayDisk(delay)
+			x.brokers[b].node.DelayDisk(delay)
+			x.sleep(8 * delay)
+		}
+	})
+}
+
+func (x *badDisks) withoutTakeover(what string, fault func()) {
+	x.sleep(3 * time.Second) // the latencies of an earlier step still count
+	before := x.takeovers()
+	x.log(what)
+	fault()
+	x.sleep(4 * time.Second)
+	if x.takeovers() > before {
+		x.violate(checks.P7, "a replica has taken over because %s", what)
+	}
+}
+
+// writeUnique writes a value that no other record has, and returns it with its offset.
+func (x *badDisks) writeUnique(p *outagePartition) (value []byte, offset int64) {
+	x.await(checks.P1, func() error {
+		value = fmt.Appendf(nil, "unique %016x", x.d.Uint64())
+		return x.write(x.c, p, string(value))
+	})
+	for _, at := range slices.Sorted(maps.Keys(p.values)) {
+		if p.values[at] == string(value) {
+			offset = at
+		}
+	}
+	return value, offset
+}
+
+// corruptTail cuts the power of both replicas just after a write, corrupts that write on one, and starts that one first.
+func (x *badDisks) corruptTail(bad, other int32) {
+	x.idleUntil = x.t.world.Now() + 3*time.Second
+	x.sleep(2 * time.Second)
+	value, _ := x.writeUnique(x.strict)
+	x.takeAway(bad, outagePower)
+	x.takeAway(other, outagePower)
+	flipped := x.brokers[bad].node.FlipLastWrite(value)
+	x.bringBack(bad)
+	if flipped {
+		x.log("corrupt end of a WAL", "broker", bad)
+		if x.d.Chance(0.5) {
+			x.sleep(time.Duration(x.d.Skewed(1, 3000)) * time.Millisecond)
+			x.takeAway(bad, sim.Pick(x.d, outageStop, outageKill, outagePower))
+			x.bringBack(bad)
+		}
+		x.sleep(x.session + 3*time.Second)
+		x.awaitProblem(checks.P8, true, func(p health.Problem) bool {
+			return health.Offline.Is(p) && health.IsAbout(p, bad)
+		})
+	}
+	x.bringBack(other)
+	x.settle()
+	x.await(checks.P8, func() error { return x.readBack(x.strict, checks.P8) })
+	x.continueWithout(other, checks.P8) // having caught up, the replica is eligible again
+}
+
+// continueWithout checks that the survivor takes over from a broker, also if it has to start first.
+func (x *badDisks) continueWithout(id int32, check *checks.Check) {
+	x.idleUntil = x.t.world.Now() + 2*time.Second // no write is torn
+	x.sleep(2 * time.Second)
+	x.takeAway(id, outageKill)
+	if survivor := filter(x.pair, x.present)[0]; x.d.Chance(0.5) {
+		x.takeAway(survivor, outageStop)
+		x.bringBack(survivor)
+	}
+	x.await(check, x.lenient.servedSince(x.t.world.Now()))
+	x.bringBack(id)
+}
+
+// corruptAllCopies corrupts a record on both replicas, or one that only the survivor of an outage has.
+func (x *badDisks) corruptAllCopies(bad, other int32) {
+	p := x.lenient
+	if x.d.Chance(0.6) {
+		x.takeAway(other, outageStop)
+	}
+	value, offset := x.writeUnique(p)
+	x.evictFromWALs(value)
+	x.log("no intact copy", "partition", p, "offset", offset, "brokers", filter(x.pair, x.present))
+	for _, id := range filter([]int32{other, bad}, x.present) {
+		x.takeAway(id, outageStop)
+		if !x.brokers[id].node.FlipValue(value, isSegment) {
+			x.violate(checks.P4, "no segment of broker %d has offset %d of %v", id, offset, p)
+		}
+	}
+	x.bringBack(bad)
+	x.bringBack(other)
+	x.await(checks.P9, func() error {
+		if _, err := x.countMissing(p); err == nil { // a read finds the corruption
+			x.violate(checks.P9, "a consumer of %v has passed the corrupt offset %d without an error", p, offset)
+		}
+		return x.compareHealth(true, health.RecordsCorrupt.Is)
+	})
+	for _, q := range x.partitions {
+		x.await(checks.P9, q.servedSince(x.t.world.Now()))
+	}
+	x.settle()
+	x.continueWithout(sim.Pick(x.d, x.pair...), checks.P9)
+	x.await(checks.P9, func() error {
+		_, err := x.c.DeleteRecords(p.topic, 0, offset+1)
+		return err
+	})
+	for at := range offset + 1 {
+		delete(p.values, at)
+	}
+	x.awaitProblem(checks.P9, false, health.RecordsCorrupt.Is)
+	x.await(checks.P9, func() error { return x.readBack(p, checks.P9) })
+}
+
+// evictFromWALs writes until only segments have a value.
+func (x *badDisks) evictFromWALs(value []byte) {
+	for _, id := range x.pair {
+		n := x.brokers[id].node
+		has := func(path string) bool {
+			return strings.HasSuffix(path, ".wal") && bytes.Contains(n.Contents(path), value)
+		}
+		for written := 0; !x.failed() && (written < 32 || slices.ContainsFunc(n.Files(), has)); written++ {
+			x.await(checks.P1, func() error { return x.write(x.c, x.lenient, fmt.Sprintf("%*d", oldRecordBytes, written)) })
+		}
+	}
+}
+
+func (x *badDisks) awaitProblem(check *checks.Check, want bool, is func(health.Problem) bool) {
+	x.await(check, func() error { return x.compareHealth(want, is) })
+}
+
+// compareHealth returns an error unless the health report has, or lacks, a problem as wanted.
+func (x *badDisks) compareHealth(want bool, is func(health.Problem) bool) error {
+	report, err := requestHealth(x.c, x.anyAddr())
+	if err != nil {
+		return err
+	}
+	what := fmt.Sprintf("the fault is among the problems %v", report.Problems)
+	return differs(what, slices.ContainsFunc(report.Problems, is), want)
+}
