@@ -9,6 +9,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/datadir"
 	"millrace/node/host"
+	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/node/zones"
@@ -170,6 +171,9 @@ func (s *Set) openWAL() ([]wal.RecoveredShard, error) {
 	o, err := datadir.FitLog(s.host, s.o.WAL)
 	if err != nil {
 		return nil, err
+	}
+	if s.identity.Level >= level.Eleven {
+		o.MarksDroppedTail = shard.IsPair
 	}
 	o.MaxInFlight = s.o.walMaxInFlight(s.identity.Level)
 	recovered, err := s.pair.OpenLog(&s.identity, o)

@@ -140,5 +140,5 @@ func (s *Set) lacks(image *catalog.Image, own *catalog.Broker, id catalog.Partit
 		return true
 	}
 	place, ok := local.Held(partition.ID{Topic: id.Topic, Index: id.Index})
-	return !ok || place.Comes() || !place.Log.Whole()
+	return !ok || place.Comes() || !place.Complete()
 }
