@@ -16,7 +16,7 @@ const (
 	ActionCopy
 	// ActionOpen opens a partition that the catalog has given to this shard.
 	ActionOpen
-	// ActionReclaim asks the catalog to reassign a stray (stray.go).
+	// ActionReclaim asks the catalog to reassign a stray (strays.go).
 	ActionReclaim
 	// ActionRedecide repeats the decision of a move, which was lost in a catalog recovery.
 	ActionRedecide
