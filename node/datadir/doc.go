@@ -1,8 +1,9 @@
 // Package datadir opens a broker's data directory, and refuses one that must not be used.
 //
 // [Open] locks the directory, checks its [Identity] against the configuration, and durably counts the start. Marker
-// files (marker.go) keep a directory that the cluster has refused from starting again. A [Pair] ties the directory to its
-// write-ahead log (WAL), which may be on another volume, and [MoveWAL] relocates that. docs/architecture.md lists all files.
+// files (marker.go) keep a directory that the cluster has refused from starting again. A [Pair] ties the directory to
+// its write-ahead log (WAL), which may be on another volume, and [MoveWAL] relocates that. docs/architecture.md lists
+// all files.
 //
 // # Formats
 //

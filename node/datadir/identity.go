@@ -16,11 +16,13 @@ import (
 )
 
 const (
+	// MetaName is the file with the Identity.
 	MetaName      = "meta"
 	metaTemporary = MetaName + temporarySuffix
 	// temporarySuffix marks the next content of a file while it is being written.
 	temporarySuffix = ".new"
-	LockName        = "lock"
+	// LockName is the file that the running broker locks.
+	LockName = "lock"
 	// The format versions of the data directory. Format 1 supported only single-node clusters; format 3 adds the
 	// feature level.
 	formatOfLevelOne = 2

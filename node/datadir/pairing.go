@@ -23,7 +23,8 @@ const (
 // inactive for a WAL that has always been an ordinary subdirectory: that gets a new token when the node starts and stops,
 // and nothing is written in between.
 type Pair struct {
-	host    host.Host
+	host host.Host
+	// DataDir names the data directory in messages.
 	DataDir string
 	// movingInside is set while the WAL is being moved into the data directory, where a copy may already be.
 	movingInside bool
@@ -42,7 +43,7 @@ type Pair struct {
 	err error
 }
 
-// NewPair returns an unchecked pair. DataDir names the data directory in messages, and may be empty.
+// NewPair returns an unchecked pair. dataDir names the data directory in messages, and may be empty.
 func NewPair(h host.Host, dataDir string) *Pair {
 	return &Pair{
 		host: h, DataDir: cmp.Or(dataDir, Unnamed), recorded: host.NewCounter(h.Tasks), writing: locks.NewLock(h.Tasks),

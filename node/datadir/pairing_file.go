@@ -87,6 +87,7 @@ func readPairing(disk host.Disk, name string) (*pairingFile, error) {
 	return f, nil
 }
 
+// ReadSmallFile returns up to limit bytes of a file.
 func ReadSmallFile(disk host.Disk, name string, limit int) ([]byte, error) {
 	f, err := disk.Open(name, host.Mode{ReadOnly: true})
 	if err != nil {

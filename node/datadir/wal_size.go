@@ -15,7 +15,7 @@ const DefaultLogBytes = 1 << 30
 const (
 	logShare = 8
 	logFiles = 8
-	// OwnVolumeLogShare replaces logShare and grownLogShare on a volume that only the WAL uses.
+	// OwnVolumeLogShare replaces logShare on a volume that only the WAL uses.
 	OwnVolumeLogShare = 3
 	// minLogFileBytes is the minimum size of a WAL file.
 	minLogFileBytes = 1 << 20

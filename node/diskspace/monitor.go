@@ -36,9 +36,10 @@ type Options struct {
 
 // Monitor measures the free disk space, and publishes which writes it allows.
 type Monitor struct {
-	host       host.Host
-	o          Options
-	wal        *wal.Log
+	host host.Host
+	o    Options
+	wal  *wal.Log
+	// Partitions is set by Attach.
 	Partitions *partition.Shared
 	numbers    *shard.Metrics
 	// Current is which kinds of writes are allowed. Allowance is how many bytes may be appended before the next check.

@@ -17,8 +17,8 @@ type reserveFile struct {
 	bytes *host.Counter
 }
 
-// SegmentWriteError describes a failed write of segments. On a full disk it gives the remedy, because a start that has more
-// to replay than the reserve file held fails in the same way each time.
+// SegmentWriteError describes a failed write of segments. On a full disk it gives the remedy, because a start that has
+// more to replay than the reserve file held fails in the same way each time.
 func SegmentWriteError(err error) error {
 	if errors.Is(err, host.ErrNoInodes) {
 		return fmt.Errorf("write segments: %w: the write-ahead log keeps the records; free inodes on the data volume (see `df -i`) by "+

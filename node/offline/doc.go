@@ -1,3 +1,3 @@
-// Package offline inspects and repairs the data directory of a stopped broker, for the `millrace recover` commands. Each
-// function holds the directory's lock while it runs, and starts no shard.
+// Package offline inspects and repairs the data directory of a stopped broker, for the `millrace recover` commands.
+// Each function holds the directory's lock while it runs, and starts no shard.
 package offline

@@ -26,8 +26,8 @@ type Partition struct {
 	Epochs []partition.EpochStart
 }
 
-// ReadPartitions lists the partitions in the data directory of a stopped node. Their offset ranges include records that were
-// never acknowledged.
+// ReadPartitions lists the partitions in the data directory of a stopped node. Their offset ranges include records that
+// were never acknowledged.
 func ReadPartitions(h host.Host, o wal.Options) (node int32, all []Partition, err error) {
 	d, err := datadir.OpenStopped(h, o)
 	if err != nil {

@@ -3,7 +3,8 @@
 // this node. The leader of shard 0 is the active controller.
 //
 // Package recovery makes the decisions after a loss, and package voters chooses the controller quorum. This package
-// collects their inputs and acts on the results. Packages datadir and diskspace manage the directory and its free space.
+// collects their inputs and acts on the results. Packages datadir and diskspace manage the directory and its free
+// space.
 //
 // # Terms
 //
@@ -180,8 +181,8 @@
 // Only the catalog decides which shard owns a partition. The leader of the destination shard does the rest
 // (mover_copy.go): it has its replicas copy the records from the source shard, replicates the tail through its own log,
 // has the source seal the partition, and asks the catalog for the decision. A leader's next step is a function of the
-// catalog and of its shard's state, and [recovery.NextAction] is the only place that computes it. It acts only on an image that
-// is proven to be newer than its observation of the leadership.
+// catalog and of its shard's state, and [recovery.NextAction] is the only place that computes it. It acts only on an
+// image that is proven to be newer than its observation of the leadership.
 //
 // From level 11 on, new records are copied in further rounds of segments, and large producer and queue state as
 // differences (move_source.go, decision 78). The seal waits until little is left (mover_seal.go), and the source slows
@@ -197,11 +198,11 @@
 // others. The partitions then move, as if sealed, to new shards of the remaining replicas.
 //
 // Every acknowledged entry is in the logs of a majority. Nothing is lost, therefore, if more replicas have promised
-// than a minority has and the best log has no holes; package recovery decides that. Half of the replicas suffice, and the
-// shard is then fenced automatically after the session timeout. From level 10 on, a shard of two is not: it continues on
-// a grant (grants.go), and only an eligible replica has all entries. Otherwise the partitions stay offline until their other
-// brokers return or an operator accepts the loss. The queues of share groups are then rewound with their log, and all
-// their locks end, because the lost offsets will name other records.
+// than a minority has and the best log has no holes; package recovery decides that. Half of the replicas suffice, and
+// the shard is then fenced automatically after the session timeout. From level 10 on, a shard of two is not: it
+// continues on a grant (grants.go), and only an eligible replica has all entries. Otherwise the partitions stay offline
+// until their other brokers return or an operator accepts the loss. The queues of share groups are then rewound with
+// their log, and all their locks end, because the lost offsets will name other records.
 //
 // # Repair
 //
@@ -323,7 +324,7 @@
 //	call 22, live log     as call 16, for one partition, with its owner and its last move; response: version u8 (0) | a
 //	                      partition.Manifest without producers, or nothing unless the node leads a complete log
 //	call 23, surplus      as call 16, for one partition; response: 1 if the node has its directory or a later one's u8
-//	call 29, replicas     since level 11, both ways: version u8 (0) | count u, { topic id 16 | index z | last move u } ...;
+//	call 29, replicas     since level 11, both ways: version u8 (0) | count u, { topic id 16 | index z | move u } ...;
 //	                      response: those that the node has; to an empty list, those that it should have but lacks
 //	call 32, files        version u8 (1) | shard u | topic id 16 | index z | five times 0 z; response: status, count u, segments as in
 //	                      a partition's checkpoint

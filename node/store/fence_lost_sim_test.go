@@ -311,8 +311,8 @@ func (l *lostWorld) acceptLossWhereAllowed(h host.Host) error {
 	return nil
 }
 
-// findLeft checks that offline.ReadPartitions finds, in the directory of node 2, the five records of each partition that the cluster
-// has lost.
+// findLeft checks that offline.ReadPartitions finds, in the directory of node 2, the five records of each partition
+// that the cluster has lost.
 func (l *lostWorld) findLeft(h host.Host, loose *catalog.Topic) error {
 	var left []offline.Partition
 	var err error

@@ -25,7 +25,7 @@ const reportAfter = 5 * time.Second
 // ErrNoCopy means that this broker has no copy with the given id.
 var ErrNoCopy = errors.New("no copy with that id is set aside on this broker")
 
-// keeper sets aside the dropped replicas that dispose does not allow to delete. It implements shard.Keeper.
+// keeper sets aside the dropped replicas that recovery.Dispose keeps. It implements shard.Keeper.
 type keeper struct {
 	set *Set
 	// waiter belongs to the task that reviews the copies (keeper_review.go).

@@ -36,7 +36,8 @@ func (s *Set) renewShards(w host.Waiter) {
 			s.host.Clock.Sleep(renewEvery)
 			continue
 		}
-		c := catalog.MovePartitions{Begun: s.host.Clock.Wall().UnixMilli(), Moves: recovery.LostReplicas(s.Catalog(), renewAtOnce)}
+		c := catalog.MovePartitions{Begun: s.host.Clock.Wall().UnixMilli()}
+		c.Moves = recovery.LostReplicas(s.Catalog(), renewAtOnce)
 		c.Moves = s.Movable(s.Catalog(), c.Moves)
 		if len(c.Moves) == 0 {
 			w.Wait()

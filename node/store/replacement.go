@@ -258,7 +258,6 @@ func (r *replacements) finished(image *catalog.Image, node int32) bool {
 		return false
 	}
 	own := r.confirmations([]int32{node}, node)[node]
-	return own.has(0, b.Directory) && !slices.ContainsFunc(recovery.ShardsOn(image, b), func(owner recovery.OwningShard) bool {
-		return !own.has(owner.ID, b.Directory)
-	})
+	lacks := func(owner recovery.OwningShard) bool { return !own.has(owner.ID, b.Directory) }
+	return own.has(0, b.Directory) && !slices.ContainsFunc(recovery.ShardsOn(image, b), lacks)
 }

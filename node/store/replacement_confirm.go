@@ -61,7 +61,8 @@ func (r *replacements) checkRedundancy(image *catalog.Image, old *catalog.Broker
 	if slices.ContainsFunc(others, func(node int32) bool { return confirmed[node].Reachable }) {
 		return stillReachable(old.Node)
 	}
-	metadata := recovery.OwningShard{&catalog.Shard{Members: s.cluster.voters(s.cluster.self.Load())}, "the cluster metadata"}
+	quorum := &catalog.Shard{Members: s.cluster.voters(s.cluster.self.Load())}
+	metadata := recovery.OwningShard{Shard: quorum, Example: "the cluster metadata"}
 	for _, owner := range slices.Concat([]recovery.OwningShard{metadata}, shards) {
 		var complete []catalog.Member
 		for _, m := range owner.Members {

@@ -15,7 +15,8 @@ func (s *Set) newSpaceMonitor() *diskspace.Monitor {
 	return diskspace.NewMonitor(s.host, o, s.numbers)
 }
 
-// monitorSpace is the task that checks the free space: every diskspace.CheckEvery, and when the allowance for appends is used up.
+// monitorSpace is the task that checks the free space: every diskspace.CheckEvery, and when the allowance for appends
+// is used up.
 func (s *Set) monitorSpace(w host.Waiter) {
 	for !s.stoppedOrFailed() {
 		s.space.KeepReserve()
