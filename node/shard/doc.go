@@ -154,6 +154,9 @@
 //	catch up   the other returns as a follower, by entries or a snapshot
 //	release    the holder restores both voters, and gives up the grant once the other has a later entry and no holes
 //
+// A peer without progress is absent too (takeover_absence.go). A replica whose WAL has dropped its last writes claims
+// nothing until it has caught up (takeover_tail.go).
+//
 // # Other histories
 //
 // Raft takes equal index and term to mean equal logs, which is false once a majority has returned to a snapshot. From
@@ -218,7 +221,8 @@
 // A replica with an incomplete partition is not in sync, and says so in its append responses. It campaigns last, and
 // transfers leadership if it leads. Lookup of such a partition returns LEADER_NOT_AVAILABLE. The ISR is per shard: one
 // incomplete partition removes the replica from the ISR of all partitions of the shard. To repair it, package store
-// calls [Shard.Lacks] and delivers files with [Shard.TakeFill].
+// calls [Shard.Lacks] and delivers files with [Shard.TakeFill]. Holes that every replica has reported do not count
+// (unrepairable.go).
 //
 // # Migration
 //
@@ -319,6 +323,8 @@
 //	"queue/<id>/<h>"   since level 6: version u8 (0) | queue.Queue; h is the first 16 bytes of the SHA-256 of its group, in hex
 //	"leaderships"      since level 9: the lineage up to the checkpoint, which is
 //	                   { id u64 | term u | first index u | 1 if it has committed batches u8 } ...
+//	"dropped-tail"     since level 11: empty; see wal.DroppedTailKey
+//	"unrepairable"     since level 11: { topic id 16 | index z | home u | holes.Set } ...
 //	"catalog/<key>"    a catalog.Record
 //
 // The epoch base of a partition is its first leader epoch minus the term of the entry that adopted it; its leader epoch

@@ -9,7 +9,7 @@ import (
 
 // This is a model of the protocol in takeover.go, which a breadth-first search checks in every reachable state. It has
 // Raft's elections and commits for two replicas, delayed responses, delayed catalog commands, stale images, restarts,
-// snapshots that leave holes, and a catalog that is recovered from an earlier state. Any replica may claim at any time.
+// snapshots that leave holes, and a catalog that is recovered from an earlier state. A claim needs no absence.
 
 // modelRule is a rule of the protocol, which a search can leave out to show that it is needed.
 type modelRule string
@@ -66,6 +66,8 @@ type modelReplica struct {
 	term, incarnation uint8
 	holes             bool
 	image             modelGrant
+	// corrupt is set if it lacks one old record, and unrepairable if it takes the other replica to lack that too.
+	corrupt, unrepairable, droppedTail bool
 	// These are in flight from the replica, for any length of time.
 	response       modelResponse
 	claim, release modelCommand
@@ -82,20 +84,27 @@ type modelState struct {
 	recoveredAt uint8
 	// overwritten is set once a leader has committed a log without an earlier commit.
 	overwritten bool
+	// tails counts the dropped tails.
+	tails uint8
 }
 
 // takeoverModel has the limits of a search.
 type takeoverModel struct {
-	terms, entries, epochs, restarts uint8
-	recovers                         bool
-	without                          modelRule
+	terms, entries, epochs, restarts, tails uint8
+	recovers, corrupts                      bool
+	without                                 modelRule
 }
 
 // safe reports whether no commit is lost, and each replica that may continue alone has all committed records.
 func (s *modelState) safe() bool {
 	for i, r := range s.replicas {
-		eligible := s.grant.holder == modelNobody || s.grant.holder == uint8(i)
-		if eligible && (r.holes || !r.log.extends(s.committed)) {
+		if r.unrepairable && !s.replicas[1-i].corrupt {
+			return false // the operator would be advised to discard a record that exists
+		}
+		eligible := (s.grant.holder == modelNobody && !r.droppedTail) || s.grant.holder == uint8(i)
+		// After a dropped tail, a snapshot can leave holes without a grant. They then keep the replica from claiming.
+		holes := r.holes && (s.tails == 0 || s.grant.holder == uint8(i))
+		if eligible && (holes || !r.log.extends(s.committed)) {
 			return false
 		}
 	}
@@ -118,6 +127,12 @@ func (s *modelState) commit(r *modelReplica, index uint8) {
 
 func (r *modelReplica) follow(term uint8) {
 	r.term, r.candidate, r.leading, r.barrier = term, false, false, 0
+}
+
+func (r *modelReplica) restart() {
+	r.follow(r.term)
+	r.incarnation++
+	r.alone, r.spent = false, 0
 }
 
 func (r *modelReplica) append() {
@@ -154,14 +169,13 @@ func (m takeoverModel) raftSteps(r, peer modelReplica, step modelStep) {
 			if !r.log.extends(peer.log) {
 				r.log = peer.log
 			}
-			r.response = modelResponse{r.term, peer.log.n, r.holes}
+			r.response = modelResponse{r.term, peer.log.n, r.incomplete()}
 		})
 	}
 	step("fills its holes", r.holes && !peer.holes, func(_ *modelState, r, _ *modelReplica) { r.holes = false })
 	step("restarts", r.incarnation+peer.incarnation < m.restarts, func(_ *modelState, r, _ *modelReplica) {
-		r.follow(r.term)
-		r.incarnation++
-		r.alone, r.spent = false, 0
+		r.restart()
+		r.droppedTail = r.droppedTail && m.without != ruleDurableMark
 	})
 }
 
@@ -171,7 +185,7 @@ func (m takeoverModel) grantSteps(s *modelState, self uint8, step modelStep) {
 	step("gets the image", r.image != s.grant, func(s *modelState, r, _ *modelReplica) {
 		r.image, r.alone, r.spent, r.barrier = s.grant, false, 0, 0
 	})
-	step("claims", !r.alone, func(_ *modelState, r, _ *modelReplica) {
+	step("claims", !r.alone && m.mayClaim(r, self), func(_ *modelState, r, _ *modelReplica) {
 		r.claim = modelCommand{true, r.image.epoch, r.incarnation}
 	})
 	applies := func(c modelCommand) bool {
@@ -227,6 +241,11 @@ func (m takeoverModel) forgetObsolete(s *modelState) {
 
 // search returns the number of states, and the shortest trace that ends in an unsafe one, or nil.
 func (m takeoverModel) search() (int, []string) {
+	return m.searchFrom(modelReplica{}, func(s *modelState) bool { return !s.safe() })
+}
+
+// searchFrom is search for any goal, with both replicas in a given state at first.
+func (m takeoverModel) searchFrom(first modelReplica, goal func(*modelState) bool) (int, []string) {
 	type visit struct {
 		state   modelState
 		replica uint8
@@ -234,11 +253,12 @@ func (m takeoverModel) search() (int, []string) {
 		name    string
 	}
 	free := modelGrant{holder: modelNobody}
-	queue := []visit{{state: modelState{grant: free, replicas: [2]modelReplica{{image: free}, {image: free}}}}}
+	first.image = free
+	queue := []visit{{state: modelState{grant: free, replicas: [2]modelReplica{first, first}}}}
 	seen := map[modelState]struct{}{queue[0].state: {}}
 	var s, next modelState
 	for at := 0; at < len(queue); at++ {
-		if s = queue[at].state; !s.safe() {
+		if s = queue[at].state; goal(&s) {
 			var trace []string
 			for v := queue[at]; v.name != ""; v = queue[v.from] {
 				trace = slices.Insert(trace, 0, fmt.Sprintf("%c %s", 'A'+v.replica, v.name))
@@ -260,6 +280,7 @@ func (m takeoverModel) search() (int, []string) {
 			}
 			m.raftSteps(s.replicas[self], s.replicas[1-self], step)
 			m.grantSteps(&s, self, step)
+			m.diskSteps(&s, self, step)
 		}
 	}
 	return len(queue), nil

@@ -211,7 +211,7 @@
 //
 // Corruption is detected by readers, by the check before the first read after a start, and by a peer that received bad
 // bytes. The scrub, which reads everything once a day, finds the rest. A corrupt segment is verified, hidden from
-// readers, salvaged and repaired. Without another replica its bad batches stay missing: reads of them fail, a log line
+// readers, salvaged and repaired. Bad batches that no replica has stay missing: reads of them fail, a log line
 // names the remedy, and nothing is deleted. With Options.PastDamage, missing records of coordinators are discarded: a
 // file without records closes the hole.
 //
@@ -315,7 +315,7 @@
 //	call 18, tail         as call 33, with the number of the move as generation; response: status, whole batches from the offset on
 //	call 19, moving       as call 36, with the number of the move as generation
 //	call 20, survivor     version u8 (0) | shard u; response: version u8 (0) | replica u | fence that it has promised to obey u |
-//	                      1 when it has lost its log u8 | term and index of the last entry, both u | partitions that lack records:
+//	                      u8: 1 lost its log, 2 dropped a tail | term and index of the last entry, both u | partitions that lack records:
 //	                      count u, { topic id 16 | index z | missing offsets z } ...
 //	call 21, intact       since level 6: as call 20; response: version u8 (0) | count u, { topic id 16 | index z | offset below which
 //	                      the replica has all committed records z } ...
@@ -329,5 +329,6 @@
 //	call 34, suspect      as call 33: the data received from that file was corrupt; response: status
 //	call 35, settled      as call 32; response: status, settled offset z | incarnation of the log z
 //	call 36, segments     call 32 since level 2: the segments are sections
+//	call 37, holes        since level 11: as call 32; response: status, a holes.Report
 //	                      status: version u8 (1) | 0 ok, 1 the partition is not here, 2 the file has changed
 package store

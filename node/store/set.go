@@ -138,7 +138,7 @@ type Options struct {
 	// Cleaning resolves the compaction settings. It is called at each use, so they can change at run time. Nil means
 	// the defaults.
 	Cleaning func(*catalog.Image) CompactionOptions
-	// PastDamage discards corrupt or missing records of internal topics that have no other replica, so that their
+	// PastDamage discards corrupt or missing records of internal topics that no replica has, so that their
 	// coordinators can load.
 	PastDamage bool
 	// EntryBytes limits the size of a Raft entry with more than one batch; 1 MiB when 0.
