@@ -49,6 +49,7 @@ func (e tailClearedEvent) handle(r *replica) {
 		r.fail(e.err)
 		return
 	}
-	r.pair.DroppedTail, r.pair.Complete = false, r.partitions.incomplete == 0
+	r.followGrant() // PeerAbsent and Complete may be from before the peer returned, and would cause a claim
+	r.pair.DroppedTail = false
 	r.publishStatus()
 }

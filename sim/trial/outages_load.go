@@ -137,11 +137,11 @@ func (x *outages) readBack(p *outagePartition, check *checks.Check) error {
 
 // countMissing returns how many acknowledged records a consumer of a partition does not get.
 func (x *outages) countMissing(p *outagePartition) (int, error) {
+	missing := maps.Clone(p.values) // first, because producers may be running
 	got, err := readContents(x.c, client.TopicPartition{Topic: p.topic})
 	if err != nil {
 		return 0, err
 	}
-	missing := maps.Clone(p.values)
 	for _, r := range got.all {
 		if missing[r.Offset] == string(r.Value) {
 			delete(missing, r.Offset)

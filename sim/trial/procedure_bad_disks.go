@@ -120,10 +120,13 @@ func (x *badDisks) writeUnique(p *outagePartition) (value []byte, offset int64) 
 func (x *badDisks) corruptTail(bad, other int32) {
 	x.idleUntil = x.t.world.Now() + 3*time.Second
 	x.sleep(2 * time.Second)
+	n := x.brokers[bad].node
+	oldest := filter(n.Files(), isWALFile)[0]
 	value, _ := x.writeUnique(x.strict)
 	x.takeAway(bad, outagePower)
 	x.takeAway(other, outagePower)
-	flipped := x.brokers[bad].node.FlipLastWrite(value)
+	// A write that has freed a file is provably durable. Its corruption drops no tail, but prevents the start.
+	flipped := slices.Contains(n.Files(), oldest) && n.FlipLastWrite(value)
 	x.bringBack(bad)
 	if flipped {
 		x.log("corrupt end of a WAL", "broker", bad)
@@ -195,12 +198,14 @@ func (x *badDisks) corruptAllCopies(bad, other int32) {
 	x.await(checks.P9, func() error { return x.readBack(p, checks.P9) })
 }
 
+func isWALFile(path string) bool { return strings.HasSuffix(path, ".wal") }
+
 // evictFromWALs writes until only segments have a value.
 func (x *badDisks) evictFromWALs(value []byte) {
 	for _, id := range x.pair {
 		n := x.brokers[id].node
 		has := func(path string) bool {
-			return strings.HasSuffix(path, ".wal") && bytes.Contains(n.Contents(path), value)
+			return isWALFile(path) && bytes.Contains(n.Contents(path), value)
 		}
 		for written := 0; !x.failed() && (written < 32 || slices.ContainsFunc(n.Files(), has)); written++ {
 			x.await(checks.P1, func() error { return x.write(x.c, x.lenient, fmt.Sprintf("%*d", oldRecordBytes, written)) })
