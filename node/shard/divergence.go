@@ -14,7 +14,7 @@ import (
 	"millrace/node/sections"
 )
 
-// divergedCode is the value of Status.Retired for a replica from another history. State records have it from level 10 on.
+// divergedCode is the value of Status.Reason for a replica from another history. State records have it from level 10 on.
 const divergedCode = "replica-diverged"
 
 // isDiverged reports whether a replica has retired because it is from another history.
@@ -144,6 +144,7 @@ func (r *replica) compareWithCandidate(from *peerState, m *raftpb.Message) *raft
 	if !ok { // the candidate has no lineage
 		theirs = &logSummary{last: m.GetIndex()}
 	}
+	r.pair.notePeerLog(theirs)
 	own := r.summary()
 	if len(r.lineage) == 0 || theirs.canLead(own) {
 		if m.GetType() == raftpb.MsgVote && m.GetTerm() > r.term {
@@ -171,7 +172,7 @@ func (r *replica) compareWithLeader(m *raftpb.Message) *raftpb.Message {
 	case r.dead:
 		return nil
 	case m.GetTerm() < r.term: // Raft only tells the sender that it is deposed
-	case sender == r.accepted || len(r.lineage) == 0:
+	case sender == r.accepted || (len(r.lineage) == 0 && !r.pair.DroppedTail):
 		r.accepted = sender
 	case !hasSummary:
 		r.sendSummary(m, signalCompare, compareEvery)
@@ -181,6 +182,7 @@ func (r *replica) compareWithLeader(m *raftpb.Message) *raftpb.Message {
 		if !ok {
 			return nil
 		}
+		r.pair.notePeerLog(theirs)
 		if !theirs.canLead(r.summary()) {
 			if hasSignal(m, signalDiverged) {
 				r.retireDiverged()
@@ -279,7 +281,7 @@ func (divergedEvent) handle(r *replica) { r.retireDiverged() }
 
 // retireDiverged withdraws a replica from another history. It keeps its log and its files.
 func (r *replica) retireDiverged() {
-	if r.dead || r.retired != "" {
+	if !r.participates() {
 		return
 	}
 	r.host.Log.Error("replica is from another history and stops participating in its shard; its files are kept", "shard", r.id,

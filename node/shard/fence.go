@@ -2,9 +2,11 @@ package shard
 
 import (
 	"go.etcd.io/raft/v3/raftpb"
+
+	"millrace/partition"
 )
 
-// fencedReason is the value of Status.Retired in a fenced shard.
+// fencedReason is the value of Status.Reason in a fenced shard.
 const fencedReason = "the shard lost its majority, and the catalog has fenced it"
 
 // PromiseFence makes the replica promise never to vote, append or acknowledge in this shard again, even after a
@@ -19,10 +21,28 @@ func (s *Shard) Fenced() bool { return s.startedFenced || s.Status().Fence != 0 
 // authoritative or has removed its shard. It does nothing unless Status shows that the replica has retired.
 func (s *Shard) FinishFenced() { s.inbox.Post(finishFencedEvent{}) }
 
+// AbandonPartitions drops some partitions of a retired replica without replicating that. It does nothing while an
+// unapplied entry could still refer to them, and does not wait.
+func (s *Shard) AbandonPartitions(ids []partition.ID) {
+	ask(s, func(r *replica) struct{} {
+		if r.dead || r.state != retired || r.applied < r.window.last() {
+			return struct{}{}
+		}
+		for _, id := range ids {
+			if p := r.partitions.byID[id]; p != nil {
+				r.partitions.drop(p)
+				r.noteHoles(p)
+			}
+		}
+		r.publishApplied()
+		return struct{}{}
+	})
+}
+
 type fenceEvent uint64
 
 func (number fenceEvent) handle(r *replica) {
-	if r.dead || r.retired != "" {
+	if !r.participates() {
 		return
 	}
 	r.host.Log.Info("shard was fenced; replica stops participating", "shard", r.id, "last entry", r.window.last())
@@ -33,7 +53,7 @@ func (number fenceEvent) handle(r *replica) {
 type finishFencedEvent struct{}
 
 func (finishFencedEvent) handle(r *replica) {
-	if r.dead || !r.withdrawn || r.applied >= r.window.last() {
+	if r.dead || r.state != retired || r.applied >= r.window.last() {
 		return
 	}
 	// This replica cannot tell which of the entries were committed, so it keeps them all. No other log will contradict

@@ -5,6 +5,7 @@ import (
 
 	"millrace/node/aside"
 	"millrace/node/catalog"
+	"millrace/node/recovery"
 	"millrace/node/shard"
 	"millrace/partition"
 )
@@ -12,22 +13,18 @@ import (
 // UndecidedReplicas returns the partitions with an old replica that AsideCopies does not list yet, but may. Call it
 // before AsideCopies. It looks where such a replica goes, in order, so that it misses none that advances meanwhile.
 func (s *Set) UndecidedReplicas(image *catalog.Image) (ids []partition.ID, _ error) {
-	mayKeep := func(id partition.ID, home uint64) bool {
-		old := &aside.Copy{Origin: aside.Origin{Home: home}, Log: partition.Checkpoint{ID: id}}
-		return s.keeper.dispose(image, old) != deleteNow
-	}
 	held := map[catalog.Numbered]bool{}
 	for _, local := range s.shards.Load().All {
-		diverged := local.Status().Diverged // it waits for the operator, and health reports it
+		diverged := local.Status().Cause == shard.Diverged // it waits for the operator, and health reports it
 		for id, place := range local.Places() {
 			held[catalog.Numbered{ID: catalogID(id), Number: place.Home}] = true
-			if !diverged && !isInUse(image, local.ID(), id, place) && mayKeep(id, place.Home) {
+			if !diverged && !recovery.IsInUse(image, local.ID(), id, place) && s.mayKeep(image, id, place.Home) {
 				ids = append(ids, id)
 			}
 		}
 	}
 	dropped, err := s.findReplicas(func(id partition.ID, home uint64) bool {
-		return !held[catalog.Numbered{ID: catalogID(id), Number: home}] && mayKeep(id, home)
+		return !held[catalog.Numbered{ID: catalogID(id), Number: home}] && s.mayKeep(image, id, home)
 	})
 	if err != nil {
 		return nil, err
@@ -41,17 +38,10 @@ func (s *Set) UndecidedReplicas(image *catalog.Image) (ids []partition.ID, _ err
 	return append(ids, unreported...), err
 }
 
-// isInUse reports whether a replica in a shard serves its partition, or is the destination of its reassignment.
-func isInUse(image *catalog.Image, own uint64, id partition.ID, place *shard.Place) bool {
-	if m, moving := image.Moves.Get(catalogID(id)); moving && m.Number == place.Home {
-		return true
-	}
-	_, p, exists := image.Partition(catalogID(id))
-	if !exists || p.Shard != own {
-		return false
-	}
-	// A stray that is reclaimed into its own shard keeps its home.
-	return p.Moved <= max(place.Home, catalog.Recovered) || image.MayHaveLostMove(place.Home)
+// mayKeep reports whether the keeper may set a replica aside once its shard drops it.
+func (s *Set) mayKeep(image *catalog.Image, id partition.ID, home uint64) bool {
+	old := &aside.Copy{Origin: aside.Origin{Home: home}, Log: partition.Checkpoint{ID: id}}
+	return s.keeper.dispose(image, old) != recovery.DeleteNow
 }
 
 // unreportedCopies returns the partitions of the copies on the disk that are too new for AsideCopies.
@@ -60,7 +50,7 @@ func (s *Set) unreportedCopies(image *catalog.Image) (ids []partition.ID, _ erro
 	reported := s.AsideCopies()
 	for _, c := range copies {
 		same := func(r *aside.Copy) bool { return r.ID == c.ID }
-		if c.Unreadable == nil && !slices.ContainsFunc(reported, same) && s.keeper.dispose(image, c) != deleteNow {
+		if c.Unreadable == nil && !slices.ContainsFunc(reported, same) && s.keeper.dispose(image, c) != recovery.DeleteNow {
 			ids = append(ids, c.Log.ID)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"millrace/internal/diskwatch"
+	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/level"
 )
@@ -32,6 +33,8 @@ type DiskState struct {
 	OldestWrite, OldestRead, OldestOther time.Duration
 	// usageHangs is set while a query of the free space is pending. peersSlow is shard.Options.PeersSlow.
 	usageHangs, peersSlow bool
+	// latency is what the peers compare their disks with.
+	latency time.Duration
 	// data and wal describe each volume.
 	data, wal VolumeActivity
 }
@@ -42,7 +45,7 @@ func (s *Set) Disk() *DiskState { return s.disk.state.Peek() }
 // DiskUsage is host.Disk.Usage for diagnosis. While the disk hangs it returns the last known result.
 func (s *Set) DiskUsage() (host.Usage, error) {
 	if state := s.Disk(); state.Stalled || state.usageHangs {
-		return *s.space.usage.Load(), nil
+		return *s.space.Usage.Load(), nil
 	}
 	return s.host.Disk.Usage()
 }
@@ -80,7 +83,7 @@ func (s *Set) observeDisk() {
 	tracker := diskwatch.NewTracker(s.host.Clock)
 	s.disk = &diskMonitor{
 		set: s, tracker: tracker, withdrawal: withdrawal{set: s},
-		probe:  &diskProbe{tasks: s.tasks, disk: s.host.Disk, tracker: tracker, name: probeName, dir: s.o.DataDir, waiter: s.host.Tasks.NewWaiter()},
+		probe:  &diskProbe{tasks: s.tasks, disk: s.host.Disk, tracker: tracker, name: datadir.ProbeName, dir: s.o.DataDir, waiter: s.host.Tasks.NewWaiter()},
 		state:  host.NewSnapshot(s.host.Tasks, &DiskState{}),
 		closed: host.NewFuture[struct{}](s.host.Tasks), recovered: host.NewFuture[struct{}](s.host.Tasks),
 	}
@@ -91,7 +94,7 @@ func (s *Set) observeDisk() {
 			tracker = diskwatch.NewTracker(s.host.Clock)
 			s.disk.walProbe = &diskProbe{
 				tasks: s.tasks, disk: observed.Disk, tracker: tracker, waiter: s.host.Tasks.NewWaiter(),
-				name: host.WALName + "/" + probeName, dir: describeWALDir(s.o.DataDir, observed.Path),
+				name: host.WALName + "/" + datadir.ProbeName, dir: datadir.DescribeWALDir(s.o.DataDir, observed.Path),
 			}
 		}
 		observed.Disk = diskwatch.Wrap(observed.Disk, tracker)
@@ -249,6 +252,9 @@ func (m *diskMonitor) judge(sample *diskSample, peers peerDisks, interval time.D
 		usageHangs:  age(diskwatch.Usage) > 0,
 		peersSlow:   peers.load.latency >= longOperation || peers.load.saturated(),
 	}
+	_, measured := m.measured.estimates()
+	// A pending read counts, so that a peer does not take this disk for fast while the reads of both hang.
+	state.latency = max(measured, state.OldestRead)
 	latency, _ := m.latencies.estimates()
 	slow := peers.known && diskLoad{latency, m.rate}.slowerThan(peers.load)
 	inherited := m.readers.update(sample.Reading, interval, slow && peers.recovered && !m.demotion.active())
@@ -295,9 +301,7 @@ func (m *diskMonitor) report(state *DiskState, comparing bool, now host.Instant)
 		return
 	}
 	m.reported = now
-	_, latency := m.measured.estimates()
-	// A pending read counts, so that a peer does not take this disk for fast while the reads of both hang.
-	load := diskLoad{max(latency, state.OldestRead), m.rate}
+	load := diskLoad{state.latency, m.rate}
 	message := encodeDiskReport(diskReport{state.DiskCondition, load, comparing, s.Catalog().Index})
 	for node, p := range s.cluster.view.Load().alive.All {
 		if p.linked {

@@ -2,6 +2,10 @@
 // and starts a shard.Shard for each replica that the catalog (the cluster metadata, replicated by shard 0) assigns to
 // this node. The leader of shard 0 is the active controller.
 //
+// Package recovery makes the decisions after a loss, and package voters chooses the controller quorum. This package
+// collects their inputs and acts on the results. Packages datadir and diskspace manage the directory and its free
+// space.
+//
 // # Terms
 //
 //	shard       a Raft group that replicates many partitions; it is quiesced (gets no ticks) while idle
@@ -45,7 +49,7 @@
 //	                     (disk_monitor.go)
 //	disk-probe           writes and reads a test block, periodically and while disks are being compared; one for each
 //	                     volume
-//	wal.position         records in the data directory how far a separate WAL has come (pairing.go)
+//	wal.position         records in the data directory how far a separate WAL has come (package datadir)
 //	write-error-monitor  stops the node when segments or the WAL can no longer be written, even if the node is idle
 //	retention            proposes new log starts for expired records (retention.go)
 //	deletion-policy      confirms the configs before they delete anything (deletion_policy.go)
@@ -65,6 +69,7 @@
 //	                     (replacement.go)
 //	replica-takeover     claims and releases the grants of shards with two replicas (grants.go)
 //	stray-adoption       reports strays that no leader reclaims (stray_adopt.go)
+//	leftover-replicas    drops the unused replicas of shards that can never have a leader again (leftovers.go)
 //	copy-review          compares the copies that are set aside with their partitions (keeper_review.go)
 //	shard-recovery       on the active controller, recovers shards that have lost their quorum (rescue.go)
 //
@@ -176,8 +181,8 @@
 // Only the catalog decides which shard owns a partition. The leader of the destination shard does the rest
 // (mover_copy.go): it has its replicas copy the records from the source shard, replicates the tail through its own log,
 // has the source seal the partition, and asks the catalog for the decision. A leader's next step is a function of the
-// catalog and of its shard's state, and [nextAction] is the only place that computes it. It acts only on an image that
-// is proven to be newer than its observation of the leadership.
+// catalog and of its shard's state, and [recovery.NextAction] is the only place that computes it. It acts only on an
+// image that is proven to be newer than its observation of the leadership.
 //
 // From level 11 on, new records are copied in further rounds of segments, and large producer and queue state as
 // differences (move_source.go, decision 78). The seal waits until little is left (mover_seal.go), and the source slows
@@ -193,11 +198,11 @@
 // others. The partitions then move, as if sealed, to new shards of the remaining replicas.
 //
 // Every acknowledged entry is in the logs of a majority. Nothing is lost, therefore, if more replicas have promised
-// than a minority has and the best log has no holes; [bestSurvivor] decides that. Half of the replicas suffice, and the
-// shard is then fenced automatically after the session timeout. From level 10 on, a shard of two is not: it continues on
-// a grant (grants.go), and only an eligible replica has all entries. Otherwise the partitions stay offline until their other
-// brokers return or an operator accepts the loss. The queues of share groups are then rewound with their log, and all
-// their locks end, because the lost offsets will name other records.
+// than a minority has and the best log has no holes; package recovery decides that. Half of the replicas suffice, and
+// the shard is then fenced automatically after the session timeout. From level 10 on, a shard of two is not: it
+// continues on a grant (grants.go), and only an eligible replica has all entries. Otherwise the partitions stay offline
+// until their other brokers return or an operator accepts the loss. The queues of share groups are then rewound with
+// their log, and all their locks end, because the lost offsets will name other records.
 //
 // # Repair
 //
@@ -208,7 +213,7 @@
 //
 // Corruption is detected by readers, by the check before the first read after a start, and by a peer that received bad
 // bytes. The scrub, which reads everything once a day, finds the rest. A corrupt segment is verified, hidden from
-// readers, salvaged and repaired. Without another replica its bad batches stay missing: reads of them fail, a log line
+// readers, salvaged and repaired. Bad batches that no replica has stay missing: reads of them fail, a log line
 // names the remedy, and nothing is deleted. With Options.PastDamage, missing records of coordinators are discarded: a
 // file without records closes the hole.
 //
@@ -224,7 +229,7 @@
 //
 // After a return to snapshots of different moments, a replica may have committed what its shard's majority never had. It
 // retires (see package shard), serves neither clients nor repairs, and is never removed. So does a replica whose shard id the
-// catalog has given to other members. [DiscardDiverged] empties such replicas while their node is stopped (diverged.go).
+// catalog has given to other members. Package offline empties such replicas while their node is stopped.
 //
 // # Recovered brokers
 //
@@ -240,7 +245,7 @@
 //
 // # Lost reassignments
 //
-// [RecoverCatalog] rebuilds the catalog from one replica, which may lack the latest reassignments. Partitions in a
+// Package offline rebuilds the catalog from one replica, which may lack the latest reassignments. Partitions in a
 // recovered catalog are never recreated empty. If a partition is found in a shard that the catalog does not know, or
 // does not name as its owner, it is reassigned from there (stray.go). A copy that was sealed for a lost reassignment is
 // neither reopened nor copied until every broker has had the time to report such a partition (stray_wait.go). A shard whose
@@ -249,9 +254,9 @@
 //
 // # Orphaned copies
 //
-// After a recovery or an accepted loss, a replica that its shard drops may have the last copy of some records. [dispose]
-// is the only place that decides whether its files are deleted. The keeper sets the others aside (package aside) in the
-// checkpoint that drops them. docs/decisions/0066 gives the reasons.
+// After a recovery or an accepted loss, a replica that its shard drops may have the last copy of some records.
+// [recovery.Dispose] is the only place that decides whether its files are deleted. The keeper sets the others aside
+// (package aside) in the checkpoint that drops them. docs/decisions/0066 gives the reasons.
 //
 // # Compaction
 //
@@ -261,23 +266,12 @@
 // gives the reasons.
 //
 // A run installs a few segments at a time, each step with a checkpoint (clean_run.go). It may use the free space down
-// to the low mark, and what it holds between the two marks does not count against produce requests (space.go). A run
+// to the low mark, and what it holds between the two marks does not count against produce requests. A run
 // that lacks space is not repeated until there is enough, or the partition has new records.
 //
 // # Formats
 //
-// Package shard describes the formats of a shard.
-//
-// The file "meta" in a data directory is JSON. Format 1 had neither boots nor controllers, and is read as a single-node
-// cluster:
-//
-//	{"format": 3, "cluster.id": "", "node.id": 1, "directory.id": "...", "boots": 3,
-//	 "controllers": [{"node.id": 1, "directory.id": "...", "replica": 1}, ...], "used": true, "level": 2, "generation": 1}
-//
-// Once the catalog's membership has changed, the file also has this node's replica number, "replica": 4, and all peer
-// addresses: "peers": [{"node.id": 1, "address": "10.0.0.1:9192"}, ...].
-//
-// At feature level 1 it is written in format 2, without level and generation.
+// Package shard describes the formats of a shard, and package datadir those of the data directory.
 //
 // One-way messages and calls (RPCs) between nodes, carried by net/peer. u is an unsigned varint, z a zigzag
 // varint, b a length-prefixed byte string:
@@ -323,13 +317,15 @@
 //	call 18, tail         as call 33, with the number of the move as generation; response: status, whole batches from the offset on
 //	call 19, moving       as call 36, with the number of the move as generation
 //	call 20, survivor     version u8 (0) | shard u; response: version u8 (0) | replica u | fence that it has promised to obey u |
-//	                      1 when it has lost its log u8 | term and index of the last entry, both u | partitions that lack records:
+//	                      u8: 1 lost its log, 2 dropped a tail | term and index of the last entry, both u | partitions that lack records:
 //	                      count u, { topic id 16 | index z | missing offsets z } ...
 //	call 21, intact       since level 6: as call 20; response: version u8 (0) | count u, { topic id 16 | index z | offset below which
 //	                      the replica has all committed records z } ...
 //	call 22, live log     as call 16, for one partition, with its owner and its last move; response: version u8 (0) | a
 //	                      partition.Manifest without producers, or nothing unless the node leads a complete log
 //	call 23, surplus      as call 16, for one partition; response: 1 if the node has its directory or a later one's u8
+//	call 29, replicas     since level 11, both ways: version u8 (0) | count u, { topic id 16 | index z | move u } ...;
+//	                      response: those that the node has; to an empty list, those that it should have but lacks
 //	call 32, files        version u8 (1) | shard u | topic id 16 | index z | five times 0 z; response: status, count u, segments as in
 //	                      a partition's checkpoint
 //	call 33, range        version u8 (1) | shard u | topic id 16 | index z | base z | generation z | position z (-1: of the batch that
@@ -337,5 +333,6 @@
 //	call 34, suspect      as call 33: the data received from that file was corrupt; response: status
 //	call 35, settled      as call 32; response: status, settled offset z | incarnation of the log z
 //	call 36, segments     call 32 since level 2: the segments are sections
+//	call 37, holes        since level 11: as call 32; response: status, a holes.Report
 //	                      status: version u8 (1) | 0 ok, 1 the partition is not here, 2 the file has changed
 package store

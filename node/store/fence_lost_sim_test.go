@@ -12,6 +12,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/offline"
 	"millrace/node/shard"
 	"millrace/partition"
 	"millrace/partition/batch"
@@ -93,7 +94,7 @@ func (l *lostWorld) lose(h host.Host) error {
 }
 
 // accept accepts the loss of records for all shards without a quorum, and returns those shards.
-func (l *lostWorld) accept(h host.Host, allows catalog.Loss) (found []Stranded, err error) {
+func (l *lostWorld) accept(h host.Host, allows catalog.Loss) (found []Judged, err error) {
 	err = l.on(h, 4, func(h host.Host, s *Set) error {
 		found = s.FindStranded(nil, deadline(h))
 		for _, at := range found {
@@ -215,7 +216,7 @@ func (l *lostWorld) acceptLoss(h host.Host, holes bool) error {
 	if err != nil {
 		return err
 	}
-	if len(found) != 2 || found[0].Best != 3 || found[0].Clean || !slices.Equal(found[0].Missing, []int32{1, 2}) ||
+	if len(found) != 2 || found[0].BestNode() != 3 || found[0].Clean || !slices.Equal(found[0].Missing, []int32{1, 2}) ||
 		strings.Contains(found[0].Lost, "offsets") != holes {
 		return fmt.Errorf("got %+v, want two unclean shards with survivor 3 that lack brokers 1 and 2", found)
 	}
@@ -310,14 +311,14 @@ func (l *lostWorld) acceptLossWhereAllowed(h host.Host) error {
 	return nil
 }
 
-// findLeft checks that ReadOfflinePartitions finds, in the directory of node 2, the five records of each partition that the cluster
-// has lost.
+// findLeft checks that offline.ReadPartitions finds, in the directory of node 2, the five records of each partition
+// that the cluster has lost.
 func (l *lostWorld) findLeft(h host.Host, loose *catalog.Topic) error {
-	var left []OfflinePartition
+	var left []offline.Partition
 	var err error
 	done := false
 	l.nodes[1].Boot(func(h host.Host) {
-		_, left, err = ReadOfflinePartitions(h, wal.Options{FileSize: 256 << 10, FirstFileSize: 64 << 10, MaxBytes: 1 << 20})
+		_, left, err = offline.ReadPartitions(h, wal.Options{FileSize: 256 << 10, FirstFileSize: 64 << 10, MaxBytes: 1 << 20})
 		done = true
 	})
 	if late := until(h, time.Minute, "the directory is read", func() bool { return done }); late != nil || err != nil {

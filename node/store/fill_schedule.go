@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"millrace/internal/iosched"
+	"millrace/node/holes"
 	"millrace/node/host"
 	"millrace/node/ordered"
 	"millrace/node/shard"
@@ -84,6 +85,7 @@ func (f *filler) newJob(o fillRequest) *fillJob {
 	return &fillJob{
 		fillRequest: o, source: -1, salvaged: map[[2]int64]bool{},
 		suspend: host.NewCounter(t), progress: host.NewSnapshot(t, &fillProgress{}),
+		report: host.NewSnapshot(t, &holes.Report{}),
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
+	"millrace/node/recovery"
 	"millrace/node/store"
 	"millrace/node/tasks"
 )
@@ -33,6 +34,9 @@ func (s *Service) describeHealth(c *core.Request, a *wire.DescribeClusterRespons
 	h := s.checkReplication(image, failed.Error == wire.ErrNone)
 	health.Add(&h.Report, s.broker.ClusterProblems(image)...)
 	c.Blocked(func() { s.addOwnProblems(h, image) })
+	if failed.Error == wire.ErrNone { // a stale image may lack a takeover or a declared loss
+		c.Blocked(func() { s.explainOffline(h, image) })
+	}
 	h.Warnings = health.Shorten(slices.DeleteFunc(h.Warnings, func(p Problem) bool { return !visible(c, p.Subject) }))
 	for i, p := range h.Warnings {
 		if topic := p.Subject.Topic; topic != "" && !c.Allowed(core.OnTopic(access.Describe, topic)) {
@@ -122,7 +126,7 @@ func (s *Service) checkReplication(image *catalog.Image, current bool) *health.C
 			if _, moving := image.Moves.Get(id); moving {
 				r.InSync = slices.DeleteFunc(slices.Clone(r.InSync), func(node int32) bool {
 					registered, _ := image.Broker(node)
-					return store.Refilling(image, id, registered)
+					return recovery.Refilling(image, id, registered)
 				})
 			}
 			name := health.TopicPartition{Topic: t.Name, Index: i}

@@ -12,10 +12,11 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/admin"
 	"millrace/internal/adminapi"
+	"millrace/internal/recopy"
 	"millrace/node/aside"
 	"millrace/node/aside/copyread"
 	"millrace/node/host"
-	"millrace/node/store"
+	"millrace/node/offline"
 )
 
 // copySelection is what a command line says about the copies to use.
@@ -54,6 +55,7 @@ func (q *copySelection) parse(c *cobra.Command, ids []string, required bool) err
 type copySource struct {
 	list    *admin.Copies
 	read    func(adminapi.Copy) admin.CopyReader
+	loss    func(adminapi.Copy) recopy.CopyLoss
 	discard func(adminapi.Copy) error
 }
 
@@ -70,6 +72,9 @@ func (q *copySelection) inCluster(ctx context.Context, k admin.Client, use func(
 		list:    list,
 		read:    func(c adminapi.Copy) admin.CopyReader { return k.ReadCopy(ctx, c) },
 		discard: func(c adminapi.Copy) error { return k.DiscardCopy(ctx, c) },
+		loss: func(c adminapi.Copy) recopy.CopyLoss {
+			return recopy.LossOf(ctx, k, recopy.AsideCopy{Copy: c, Reader: k.ReadCopy(ctx, c)})
+		},
 	})
 }
 
@@ -79,7 +84,7 @@ func (q *copySelection) inDirectory(
 ) error {
 	var failure error // it keeps its exit code, while any error of the directory is a refusal
 	err := rewriteDirectory(ctx, s, q.dir, q.walDir, readOnly, func(h host.Host) error {
-		return store.WithOfflineCopies(h, func(node int32, copies []*aside.Copy) error {
+		return offline.WithCopies(h, func(node int32, copies []*aside.Copy) error {
 			source := directorySource(h.Disk, node, copies)
 			s.Note("%s", source.list.Note)
 			if failure = q.filter(source.list); failure == nil {
@@ -109,6 +114,7 @@ func directorySource(disk host.Disk, node int32, copies []*aside.Copy) copySourc
 	return copySource{
 		list: list,
 		read: func(c adminapi.Copy) admin.CopyReader { return copyread.Reader{Copy: byID[c.ID], Disk: disk} },
+		loss: func(c adminapi.Copy) recopy.CopyLoss { return recopy.UnknownLoss(c, "its broker is stopped") },
 		discard: func(c adminapi.Copy) error {
 			if byID[c.ID].Pending {
 				return errors.New("the broker stopped while it set the copy aside: start it first")
