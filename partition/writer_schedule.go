@@ -44,7 +44,7 @@ func (s *Shared) urgent(c iosched.Class) bool {
 // acquire waits until a piece of background work may start.
 func (s *Shared) acquire(c iosched.Class, bytes int64) iosched.Grant {
 	if s.urgent(c) {
-		return s.o.Scheduler.Urgent(bytes)
+		return s.o.Scheduler.Urgent(c, bytes)
 	}
 	return s.o.Scheduler.Acquire(c, bytes)
 }
@@ -115,7 +115,10 @@ func (w *writer) acquire(bytes int64) (grant iosched.Grant, n int64) {
 			return grant, n
 		}
 	}
-	return scheduler.Urgent(bytes), bytes
+	if w.queuedSyncs.Peek() > 0 {
+		return scheduler.Awaited(bytes), bytes
+	}
+	return scheduler.Urgent(iosched.Segments, bytes), bytes
 }
 
 // splitBuffers divides buffers after n bytes. It may modify the argument.

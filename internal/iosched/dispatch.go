@@ -6,7 +6,6 @@ import "millrace/node/host"
 func (s *Scheduler) dispatch(now host.Instant) {
 	for {
 		var best *classQueue
-		var weight int64
 		next := host.Never
 		for c := range classes {
 			q := &s.queues[c]
@@ -18,14 +17,14 @@ func (s *Scheduler) dispatch(now host.Instant) {
 			case at > now:
 				next = min(next, at)
 			case best == nil || q.served < best.served:
-				best, weight = q, weights[c]
+				best = q
 			}
 		}
 		if best == nil {
 			s.setTimer(next)
 			return
 		}
-		s.grantFirst(best, weight, now)
+		s.grantFirst(best, now)
 	}
 }
 
@@ -35,19 +34,23 @@ func (s *Scheduler) allowedAt(c Class, now host.Instant) host.Instant {
 		s.window.sample.full = true
 		return host.Never
 	}
+	// A few writers make the segment writes, one after the other. They cannot fill the window with small ones, so the
+	// other classes must leave them their share.
+	if s.segmentWrites > 1 && s.queues[c].served > s.queues[Segments].served {
+		return host.Never
+	}
 	if !s.contended(now) {
 		return now
 	}
 	return max(s.throttle.allowedAt(now), s.queues[c].granted.Add(intervals[c]))
 }
 
-func (s *Scheduler) grantFirst(q *classQueue, weight int64, now host.Instant) {
+func (s *Scheduler) grantFirst(q *classQueue, now host.Instant) {
 	r := q.waiting[0]
 	q.waiting[0] = nil
 	q.waiting = q.waiting[1:]
 	if now < max(q.granted, r.arrived).Add(maxWait) { // an overdue grant is out of turn, and does not count
-		s.served = max(s.served, q.served)
-		q.served += r.grant.cost / weight
+		s.chargeClass(r.grant)
 	}
 	q.granted = now
 	s.begin(&r.grant, now)
@@ -55,6 +58,13 @@ func (s *Scheduler) grantFirst(q *classQueue, weight int64, now host.Instant) {
 	if r.waiter != nil {
 		r.waiter.Wake()
 	}
+}
+
+// chargeClass counts an operation towards the share of its class.
+func (s *Scheduler) chargeClass(g Grant) {
+	q := &s.queues[g.class]
+	s.served = max(s.served, q.served)
+	q.served = s.served + g.cost/weights[g.class]
 }
 
 // setTimer has dispatch called again no later than at. With host.Never, it ends the timer's task.

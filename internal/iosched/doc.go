@@ -11,5 +11,6 @@
 // The classes of background work share what is left by weight (class.go). The scheduler affects only when an operation
 // starts, never whether its result is durable.
 //
-// A scheduler from [NewLink] applies the same window to the requests that copy from one peer.
+// A scheduler from [NewLink] applies the same window to the requests that copy from one peer. It is judged by probes,
+// which wait in the same network queues as replication and heartbeats.
 package iosched

@@ -18,16 +18,17 @@ const (
 	// idleFactor widens the window of a volume without foreground writes.
 	idleFactor = 4
 	// The limits of PieceBytes. A cloud volume counts minPiece as one operation.
-	minPiece = 256 << 10
-	maxPiece = 4 << 20
+	minPiece     = 256 << 10
+	minLinkPiece = 64 << 10
+	maxPiece     = 4 << 20
 )
 
 // Scheduler orders the work of one volume. Any task may call its methods.
 type Scheduler struct {
 	clock host.Clock
 	tasks host.Tasks
-	// link is set if there is no foreground work, so that the requests themselves show the base latency.
-	link bool
+	// piece is the smallest result of PieceBytes.
+	piece int64
 
 	// lock guards the remaining fields.
 	lock     host.Mutex
@@ -35,6 +36,8 @@ type Scheduler struct {
 	throttle throttle
 	// inFlight is the cost of the operations in progress.
 	inFlight [priorities]int64
+	// segmentWrites counts the operations of the class Segments in progress.
+	segmentWrites int
 	// activeUntil is until when foreground writes are expected.
 	activeUntil host.Instant
 	queues      [classes]classQueue
@@ -59,6 +62,7 @@ const (
 type Grant struct {
 	scheduler *Scheduler
 	priority  priority
+	class     Class
 	cost      int64
 	began     host.Instant
 	// queued is the cost that was in flight at its beginning, including its own.
@@ -70,27 +74,37 @@ type Grant struct {
 // New returns the scheduler of a volume. It needs no shutdown, because it has a task only while requests wait.
 func New(h host.Host) *Scheduler {
 	return &Scheduler{
-		clock: h.Clock, tasks: h.Tasks, lock: host.NewMutex(h.Tasks),
-		window: window{bytes: 2 * minPiece, delay: volumeDelay},
+		clock: h.Clock, tasks: h.Tasks, lock: host.NewMutex(h.Tasks), piece: minPiece,
+		window: window{bytes: 2 * minPiece, minBytes: minPiece, delay: volumeDelay},
 	}
 }
 
-// NewLink returns a scheduler for the requests to one peer.
+// NewLink returns a scheduler for the requests to one peer. Its foreground operations are probes of the round trip.
 func NewLink(h host.Host) *Scheduler {
 	s := New(h)
-	s.link, s.activeUntil, s.window.delay = true, host.Never, linkDelay
+	s.piece, s.activeUntil = minLinkPiece, host.Never
+	s.window = window{bytes: minPiece, minBytes: minLinkPiece, delay: linkDelay}
+	s.throttle.disabled = true
 	return s
 }
 
 // Foreground reports a write that acknowledgements wait for, and whose latency is to stay low.
-func (s *Scheduler) Foreground(bytes int64) Grant { return s.bypass(foreground, bytes) }
+func (s *Scheduler) Foreground(bytes int64) Grant { return s.bypass(foreground, awaited, bytes) }
 
-// Urgent reports any other operation that must not wait.
-func (s *Scheduler) Urgent(bytes int64) Grant { return s.bypass(urgent, bytes) }
+// Awaited reports any other operation that an acknowledgement waits for.
+func (s *Scheduler) Awaited(bytes int64) Grant { return s.bypass(urgent, awaited, bytes) }
 
-func (s *Scheduler) bypass(p priority, bytes int64) Grant {
-	g := Grant{scheduler: s, priority: p, cost: max(bytes, operationBytes)}
-	s.lock.Do(func() { s.begin(&g, s.clock.Now()) })
+// Urgent reports background work that must not wait.
+func (s *Scheduler) Urgent(c Class, bytes int64) Grant { return s.bypass(urgent, c, bytes) }
+
+func (s *Scheduler) bypass(p priority, c Class, bytes int64) Grant {
+	g := Grant{scheduler: s, priority: p, class: c, cost: max(bytes, operationBytes)}
+	s.lock.Do(func() {
+		if c == Segments {
+			s.chargeClass(g)
+		}
+		s.begin(&g, s.clock.Now())
+	})
 	return g
 }
 
@@ -104,7 +118,7 @@ func (s *Scheduler) Acquire(c Class, bytes int64) Grant {
 // is woken.
 func (s *Scheduler) AcquireUnless(c Class, bytes int64, w host.Waiter, cancel func() bool) (Grant, bool) {
 	q := &s.queues[c]
-	r := &request{grant: Grant{scheduler: s, cost: max(bytes, operationBytes)}}
+	r := &request{grant: Grant{scheduler: s, class: c, cost: max(bytes, operationBytes)}}
 	var granted, cancelled bool
 	s.lock.Do(func() {
 		r.arrived = s.clock.Now()
@@ -136,13 +150,11 @@ func (g Grant) Done() {
 		now := s.clock.Now()
 		took := now.Sub(g.began)
 		s.window.advance(now, true)
-		s.inFlight[g.priority] -= g.cost
+		s.count(g, -1)
 		s.throttle.completed(g, now)
 		if g.priority == foreground {
 			s.activeUntil = max(s.activeUntil, now.Add(min(max(activeFactor*took, minActive), maxActive)))
 			s.throttle.observeForeground(g, now, s.window.target())
-		}
-		if g.priority == foreground || s.link {
 			s.window.observeLatency(took, now)
 		}
 		s.window.completed(g.cost)
@@ -150,11 +162,12 @@ func (g Grant) Done() {
 	})
 }
 
-// Failed is Done for an operation whose duration says nothing about the capacity.
+// Failed is Done for a request that has failed or nearly timed out. It halves the window.
 func (g Grant) Failed() {
 	s := g.scheduler
 	s.lock.Do(func() {
-		s.inFlight[g.priority] -= g.cost
+		s.count(g, -1)
+		s.window.bytes = max(s.window.bytes/2, s.window.minBytes)
 		s.dispatch(s.clock.Now())
 	})
 }
@@ -166,7 +179,7 @@ func (s *Scheduler) PieceBytes() (bytes int64, contended bool) {
 		now := s.clock.Now()
 		bytes, contended = s.windowBytes(now)/2, s.contended(now)
 	})
-	return min(max(bytes/minPiece, 1)*minPiece, maxPiece), contended
+	return min(max(bytes/s.piece, 1)*s.piece, maxPiece), contended
 }
 
 func (s *Scheduler) contended(now host.Instant) bool {
@@ -192,10 +205,18 @@ func (s *Scheduler) windowBytes(now host.Instant) int64 {
 func (s *Scheduler) begin(g *Grant, now host.Instant) {
 	s.window.advance(now, s.inFlight != [priorities]int64{})
 	g.began = now
-	s.inFlight[g.priority] += g.cost
+	s.count(*g, 1)
 	g.queued = s.inFlight[background] + s.inFlight[urgent] + s.inFlight[foreground]
 	if s.inFlight[background] > 0 {
 		g.BackgroundDelay = 3 * s.window.target()
 	}
 	s.throttle.charge(*g)
+}
+
+// count adds an operation to those in progress, or removes it if sign is -1.
+func (s *Scheduler) count(g Grant, sign int) {
+	s.inFlight[g.priority] += int64(sign) * g.cost
+	if g.class == Segments {
+		s.segmentWrites += sign
+	}
 }

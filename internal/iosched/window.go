@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	// The target latency is twice the base latency plus one of these delays. That of a link includes the source's disk.
+	// The target latency is twice the base latency plus one of these delays.
 	volumeDelay = 2 * time.Millisecond
-	linkDelay   = 14 * time.Millisecond
+	linkDelay   = 4 * time.Millisecond
 	// sampleTime is the least busy time that a sample covers.
 	sampleTime = 20 * time.Millisecond
 	// The base latency is the lowest of the last one or two periods of baseTime.
@@ -23,8 +23,8 @@ const (
 
 // window learns how much background work may be in flight.
 type window struct {
-	bytes int64
-	delay time.Duration
+	bytes, minBytes int64
+	delay           time.Duration
 	// base is the latency without a queue. nextBase is the lowest latency since baseSince.
 	base, nextBase        time.Duration
 	baseSince, drainUntil host.Instant
@@ -56,8 +56,9 @@ func (w *window) advance(now host.Instant, busy bool) {
 }
 
 func (w *window) observeLatency(took time.Duration, now host.Instant) {
-	if now.Sub(w.baseSince) >= baseTime {
-		w.base, w.nextBase, w.baseSince = w.nextBase, 0, now
+	// The periods of all windows begin together, since the links to several sources share a network interface.
+	if period := now - now%host.Instant(baseTime); period != w.baseSince {
+		w.base, w.nextBase, w.baseSince = w.nextBase, 0, period
 		w.drainUntil = now.Add(min(drainTargets*w.target(), maxWait))
 	}
 	w.base = min(cmp.Or(w.base, took), took)
@@ -84,6 +85,6 @@ func (w *window) completed(cost int64) {
 	}
 	// The volume has shown that it completes this much within the target.
 	proven := int64(float64(s.cost) * target.Seconds() / s.busy.Seconds())
-	w.bytes = min(max(w.bytes, proven, minPiece), maxWindow)
+	w.bytes = min(max(w.bytes, proven, w.minBytes), maxWindow)
 	*s = sample{}
 }

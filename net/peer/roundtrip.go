@@ -4,6 +4,8 @@ import (
 	"errors"
 	"slices"
 	"time"
+
+	"millrace/node/host"
 )
 
 const (
@@ -51,4 +53,13 @@ func (l *Links) measure(p *peer) {
 		}
 		p.measuring.WaitUntil(l.Align(l.host.Clock.Now().Add(p.link.Peek().local.paced(measureEvery))))
 	}
+}
+
+// Echo returns after a round trip to a node, beside the votes and heartbeats.
+func (l *Links) Echo(node int32, deadline host.Instant) error {
+	response, err := l.Call(node, callEcho, nil, deadline)
+	if err == nil {
+		response.Release()
+	}
+	return err
 }

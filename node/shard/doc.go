@@ -105,7 +105,8 @@
 // Before a healthy follower gets near these limits, the leader slows its producers to that follower's rate
 // (throttle.go), and retention keeps the staged batches that it lacks.
 //
-// A follower behind the window gets a snapshot (snapshot.go) and then fetches the missing records.
+// A follower behind the window gets a snapshot (snapshot.go) and then fetches the missing records. So does one that
+// returns far behind (catch_up.go).
 //
 // A replica is in sync if it was caught up within Options.MaxLag, has responded recently, is not suspected, and all of
 // its partitions are complete (replica_tracker.go). With too few in-sync replicas, admission fails with

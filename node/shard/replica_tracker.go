@@ -175,15 +175,21 @@ func (k *replicaTracker) updateISR(node *raft.RawNode, w *window, now host.Insta
 			m.keepsUpSince = now
 		}
 		m.keepsUp = k.decideInSync(m, w.first, now, tick)
-		m.inSync = m.keepsUp && !k.peerExcluded && (previous || m.canStay(now))
+		m.inSync = m.keepsUp && !k.peerExcluded && previous
 		changed = changed || previous != m.inSync
 	}
+	return k.admitToISR(now, needed) || changed
+}
+
+// admitToISR adds the followers that can stay in the ISR or that writes need, and reports whether there were any.
+func (k *replicaTracker) admitToISR(now host.Instant, needed func() int) (joined bool) {
 	for _, m := range k.peers {
-		if m.keepsUp && !m.inSync && !k.peerExcluded && k.inSync() < needed() {
-			m.inSync, changed = true, true
+		eligible := m.keepsUp && !m.inSync && !k.peerExcluded
+		if eligible && (m.canStay(now) || k.inSync() < needed()) {
+			m.inSync, joined = true, true
 		}
 	}
-	return changed
+	return joined
 }
 
 // canStay reports whether a follower that keeps up is likely to go on doing so.

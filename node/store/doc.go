@@ -209,10 +209,11 @@
 // A filler asks a shard which offsets a partition lacks. It salvages the valid batches of corrupt files and fetches the
 // rest from any member that has it. The shard accepts the finished files, which count as present from the next
 // checkpoint on. Package shard describes what a replica with an incomplete partition may do meanwhile. The most
-// urgent copies run (fill_urgency.go), and suspend the others (fill_schedule.go).
+// urgent copies run (fill_urgency.go), and suspend the others (fill_schedule.go). The schedulers of the link
+// (fill_fetch.go) and of both volumes decide their speed.
 //
 // Corruption is detected by readers, by the check before the first read after a start, and by a peer that received bad
-// bytes. The scrub, which reads everything once a day, finds the rest. A corrupt segment is verified, hidden from
+// bytes. The scrub, which reads everything in turn, finds the rest. A corrupt segment is verified, hidden from
 // readers, salvaged and repaired. Bad batches that no replica has stay missing: reads of them fail, a log line
 // names the remedy, and nothing is deleted. With Options.PastDamage, missing records of coordinators are discarded: a
 // file without records closes the hole.

@@ -2,6 +2,7 @@ package store
 
 import (
 	"cmp"
+	"time"
 
 	"millrace/internal/iosched"
 	"millrace/internal/limits"
@@ -15,6 +16,8 @@ const (
 	responseOverhead = 64
 	// limitedRangeBytes limits the requests of a copy with a rate limit, which a suspension discards.
 	limitedRangeBytes = 1 << 20
+	// probePause separates the probes of a link.
+	probePause = 5 * time.Millisecond
 )
 
 // fetchedRange is the result of a callRange.
@@ -23,20 +26,45 @@ type fetchedRange struct {
 	err      error
 }
 
-// linkTo returns the scheduler of the requests to a source. It keeps the link's queues short, since replication and
-// heartbeats wait in them too.
-func (f *filler) linkTo(node int32) (link *iosched.Scheduler) {
+// copyLink schedules the requests to one source. It keeps the network's queues short, since replication and heartbeats
+// wait in them too.
+type copyLink struct {
+	*iosched.Scheduler
+	// probes is positive while a probe or its pause is in progress.
+	probes *host.Counter
+}
+
+func (f *filler) linkTo(node int32) (link *copyLink) {
 	f.linksLock.Do(func() {
 		if f.links[node] == nil {
-			f.links[node] = iosched.NewLink(f.set.host)
+			f.links[node] = &copyLink{iosched.NewLink(f.set.host), host.NewCounter(f.set.host.Tasks)}
 		}
 		link = f.links[node]
 	})
 	return link
 }
 
+// probe measures the round trip to a source in another task. The responses cannot, since they include its disk.
+func (f *filler) probe(link *copyLink, node int32) {
+	if link.probes.Add(1) > 1 || f.set.links == nil {
+		link.probes.Add(-1)
+		return
+	}
+	h := f.set.host
+	h.Tasks.Go("replica-repair-probe", func() {
+		defer link.probes.Add(-1)
+		grant := link.Foreground(0)
+		if node == f.set.o.Node || f.set.links.Echo(node, h.Clock.Now().Add(fillTimeout)) == nil {
+			grant.Done()
+		} else {
+			grant.Failed()
+		}
+		h.Clock.Sleep(probePause)
+	})
+}
+
 // rangeBytes returns the size of a request. Each running copy holds at most two responses.
-func (f *filler) rangeBytes(j *fillJob, link *iosched.Scheduler) int64 {
+func (f *filler) rangeBytes(j *fillJob, link *copyLink) int64 {
 	limit, _ := link.PieceBytes()
 	limit = min(limit, cmp.Or(f.set.o.CopyBytes, defaultCopyBytes)/(2*max(f.copying.Peek(), 1)))
 	if j.pool == poolThrottled {
@@ -60,11 +88,15 @@ func (f *filler) fetchRange(j *fillJob, c *fileCopy, position, offset int64) *ho
 	expected := min(w.bytes, c.file.Bytes-position)
 	h.Tasks.Go("replica-repair", func() {
 		grant := link.Acquire(iosched.Copy, expected)
-		b, err := f.set.callAny(node, callRange, w.encode(), h.Clock.Now().Add(fillTimeout))
-		if err != nil {
+		f.probe(link, node)
+		began := h.Clock.Now()
+		b, err := f.set.callAny(node, callRange, w.encode(), began.Add(fillTimeout))
+		if err != nil || h.Clock.Now().Sub(began) > fillTimeout/6 {
 			grant.Failed()
 		} else {
 			grant.Done()
+		}
+		if err == nil {
 			f.set.countFetched(w.id, node, len(b.Bytes()))
 		}
 		result.Set(fetchedRange{b, err})

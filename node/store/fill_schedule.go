@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/iosched"
 	"millrace/node/holes"
 	"millrace/node/host"
 	"millrace/node/ordered"
@@ -49,7 +48,7 @@ type filler struct {
 	// copying counts the tasks that copy a file, and started all jobs that have chosen a source.
 	copying, started *host.Counter
 	// links has the result of linkTo for each source.
-	links     map[int32]*iosched.Scheduler
+	links     map[int32]*copyLink
 	linksLock host.Mutex
 
 	// The remaining fields belong to the scheduling task. jobs are in the order of their first requests.
@@ -76,7 +75,7 @@ func newFiller(s *Set) *filler {
 		known: host.NewSnapshot(t, &ordered.Map[fillKey, *fillJob]{}),
 		rate:  fillRate{lock: locks.NewLock(t)}, throttled: host.NewCounter(t),
 		copying: host.NewCounter(t), started: host.NewCounter(t),
-		links: map[int32]*iosched.Scheduler{}, linksLock: host.NewMutex(t),
+		links: map[int32]*copyLink{}, linksLock: host.NewMutex(t),
 	}
 }
 

@@ -3,6 +3,7 @@ package store
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -51,4 +52,43 @@ func TestScrubBetweenRestarts(t *testing.T) {
 	if err != nil {
 		t.Error(err)
 	}
+}
+
+func TestScrubContinuesAfterARestart(t *testing.T) {
+	if err := continueScrub(1); err != nil {
+		t.Error(err)
+	}
+}
+
+// continueScrub kills a node every 200 s, during a scrub that takes about 300 s.
+func continueScrub(seed uint64) error {
+	c := newClusterWorld(seed, 1, time.Hour)
+	c.options = func(_ int, o *Options) {
+		o.Peers, o.ScrubEvery, o.ScrubRate = nil, 12*time.Minute, 1000
+		o.RetentionEvery = time.Hour // the test records have timestamps in 1970
+	}
+	return c.drive(func(h host.Host) error {
+		if err := c.up(h, 0); err != nil {
+			return err
+		}
+		err := c.on(h, 0, func(h host.Host, s *Set) (err error) {
+			create := catalog.CreateTopic{Name: "kept", ID: catalog.ID{1}, Partitions: 30, Replication: 1}
+			topic := s.Change(create, deadline(h)).Topic
+			for p := range topic.Partitions {
+				err = errors.Join(err, c.produce(h, s, topic, p, strings.Repeat("x", 10_000)))
+			}
+			return errors.Join(err, s.Checkpoint())
+		})
+		var known []bool
+		for life := 0; life < 4 && err == nil; life++ {
+			h.Clock.Sleep(200 * time.Second)
+			known = append(known, c.sets[0].ScrubAge() >= 0)
+			c.crash(0, sim.Kill)
+			err = c.up(h, 0)
+		}
+		if err == nil && (known[0] || !known[3]) {
+			return fmt.Errorf("got a complete scrub in the runs %v, want none in the first and one in the last", known)
+		}
+		return err
+	})
 }

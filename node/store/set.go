@@ -113,7 +113,7 @@ type Options struct {
 	// CheckpointEvery is the longest interval between checkpoints; 30 s when 0.
 	CheckpointEvery time.Duration
 	// LinkBytes is the minimum segment size for which a move rolls the segment and waits for a checkpoint, so that
-	// brokers in both assignments can hard-link it; 1 MiB when 0. A smaller segment is cheaper to copy.
+	// brokers in both assignments can hard-link it; 128 KiB when 0. A smaller segment is cheaper to copy.
 	LinkBytes int64
 	// RetentionEvery is log.retention.check.interval.ms; 5 minutes when 0.
 	RetentionEvery time.Duration
@@ -187,7 +187,7 @@ func (o Options) withDefaults() Options {
 		o.PreferredEvery = 10 * time.Second
 	}
 	if o.LinkBytes == 0 {
-		o.LinkBytes = 1 << 20
+		o.LinkBytes = 128 << 10
 	}
 	if o.CheckpointEvery == 0 {
 		o.CheckpointEvery = 30 * time.Second
