@@ -158,11 +158,11 @@ func TestRecoverReportsLostReassignment(t *testing.T) {
 	start(0)
 	start(1)
 
-	const want = "t-0: no leader, since broker"
+	const want = "t-0: broker 3 lost\n  no surviving broker has records"
 	var r result
 	eventually(t, "the dry run reports t-0", func() bool {
 		r = millrace("", "recover", "partitions", "--lost", "3", "--dry-run", one)
-		return strings.Contains(r.out, want) && strings.Contains(r.out, "are then set aside")
+		return strings.Contains(r.out, want)
 	})
 	if strings.Contains(r.out, "enough replicas") {
 		t.Errorf("dry run: got %q, want no claim about every partition", r.out)
@@ -170,6 +170,18 @@ func TestRecoverReportsLostReassignment(t *testing.T) {
 	eventually(t, "move explain names the cause", func() bool {
 		return strings.Contains(millrace("", "move", "explain", "t", "0", one).out, "may lack a reassignment")
 	})
+	eventually(t, "the recovery ends without waiting for t-0", func() bool {
+		r = millrace("", "recover", "partitions", "--lost", "3", one)
+		return r.code == cli.ExitOK && strings.Contains(r.out, want)
+	})
+	eventually(t, "move explain and health call t-0 lost", func() bool {
+		r = millrace("", "move", "explain", "t", "0", one)
+		health := millrace("", "cluster", "health", "--json", one)
+		return strings.Contains(r.out, "no replica remains") && strings.Contains(health.out, "no replica remains")
+	})
+	if strings.Contains(r.out, "is the leader") || strings.Contains(r.out, "start") {
+		t.Errorf("move explain: got %q, want neither a leader nor brokers to start", r.out)
+	}
 }
 
 // TestRecoveryWaitsForEveryAbsentBroker has a partition on brokers 1 and 2. The recovered metadata cannot show that it

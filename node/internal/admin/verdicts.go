@@ -17,7 +17,15 @@ import (
 // verdictTimeout limits each round of requests to the brokers that have replicas.
 const verdictTimeout = time.Second
 
-// explainState returns the name, the cause and the action of a state. All commands take their wording from here.
+// explainVerdict returns the name, the cause and the action of a verdict. All commands take their wording from here.
+func explainVerdict(j *store.Judged) adminapi.Verdict {
+	v := explainState(j.State, j.Undeclared)
+	if j.NotInShard {
+		v.Cause += " (the recovered metadata may lack a reassignment or deletion)"
+	}
+	return v
+}
+
 func explainState(state recovery.State, waitsFor []int32) adminapi.Verdict {
 	switch state {
 	case recovery.Waiting:
@@ -36,7 +44,7 @@ func explainState(state recovery.State, waitsFor []int32) adminapi.Verdict {
 		}
 	case recovery.Misplaced:
 		return adminapi.Verdict{
-			State: "misplaced", Cause: "a metadata recovery has lost a reassignment, but a replica survives",
+			State: "misplaced", Cause: "the remaining replicas are outdated, or on other brokers",
 			Action: "wait a minute, then see `millrace recover partitions --dry-run` and `millrace recover copies list`",
 		}
 	case recovery.Unproven:
@@ -71,7 +79,7 @@ func partitionVerdicts(c *core.Request, q *adminapi.VerdictRequest) (*adminapi.V
 	defer c.EndWait(c.BeginWait())
 	all := []adminapi.Verdict{}
 	for _, j := range c.Broker.Store.Verdicts(image, lost, verdictTimeout) {
-		v := explainState(j.State, j.Undeclared)
+		v := explainVerdict(&j)
 		v.Partitions = selectedNames(image, j.Partitions, q.Topics)
 		if len(v.Partitions) == 0 || (len(lost) > 0 && !mayLoseRecords(image, &j, lost)) {
 			continue
@@ -87,8 +95,7 @@ func partitionVerdicts(c *core.Request, q *adminapi.VerdictRequest) (*adminapi.V
 // addVerdict appends a verdict, or adds its partitions to an equal one.
 func addVerdict(all []adminapi.Verdict, v adminapi.Verdict) []adminapi.Verdict {
 	for i, other := range all {
-		sameBrokers := slices.Equal(other.WaitsFor, v.WaitsFor) && slices.Equal(other.Excluded, v.Excluded)
-		if other.State == v.State && sameBrokers {
+		if other.Cause == v.Cause && slices.Equal(other.Excluded, v.Excluded) {
 			all[i].Partitions = append(other.Partitions, v.Partitions...)
 			return all
 		}
@@ -138,18 +145,19 @@ func (s *Service) explainOffline(h *health.Check, image *catalog.Image) {
 // offlineProblem returns the one problem of the partitions in a state, or none.
 func offlineProblem(image *catalog.Image, verdicts []store.Judged, state recovery.State) (found []Problem) {
 	problem := health.Offline.Problem(health.Subject{}, "no leader")
-	var waitsFor []int32
+	merged := store.Judged{Verdict: recovery.Verdict{State: state}}
 	for _, j := range verdicts {
 		for _, id := range j.Partitions {
 			if t, visible := image.TopicByID(id.Topic); visible && j.State == state {
 				health.TopicPartition{Topic: t.Name, Index: int(id.Index)}.AddTo(&found, problem)
-				waitsFor = union(waitsFor, j.Undeclared)
+				merged.Undeclared = union(merged.Undeclared, j.Undeclared)
+				merged.NotInShard = merged.NotInShard || j.NotInShard
 			}
 		}
 	}
 	// What delays an election follows from the other problems, such as a full disk; see health.ExplainReplication.
 	if len(found) > 0 && state != recovery.Resuming {
-		v := explainState(state, waitsFor)
+		v := explainVerdict(&merged)
 		found[0].Cause, found[0].Action = v.Cause, v.Action
 	}
 	return found
