@@ -87,6 +87,7 @@ type disk struct {
 	misreads int
 	last     *placed   // the last write to a durable file
 	tail     extent    // the last one that does not begin its file
+	begun    extent    // as tail, but it may not have completed
 	lies     []*placed // writes that are gone after a power cut
 }
 

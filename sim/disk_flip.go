@@ -12,9 +12,9 @@ func (n *Node) FlipValue(value []byte, match func(path string) bool) (flipped bo
 	return flipped
 }
 
-// FlipLastWrite is FlipValue for the last write to a durable file, which Node.Rot spares.
+// FlipLastWrite is FlipValue for the last write that has begun on a durable file, which no later one proves complete.
 func (n *Node) FlipLastWrite(value []byte) bool {
-	return n.disk.tail.file != nil && n.flipIn(n.disk.tail, value)
+	return n.disk.begun.file != nil && n.flipIn(n.disk.begun, value)
 }
 
 func (n *Node) flipIn(x extent, value []byte) bool {
