@@ -40,6 +40,7 @@ func TestProcedureSetAsideCopies(t *testing.T) {
 	await("millrace topic elect-leaders --unclean orders:0 --dry-run", "stop brokers 4 and 5", 1)
 	await("millrace topic elect-leaders --unclean orders:0 && millrace "+readOrders, "common", 1)
 	p.sh("millrace produce orders newer")
+	await("millrace broker replace 4 --dry-run", "broker 4 may have records that an earlier", 1)
 	out, err := p.try("millrace recover copies list")
 	if err == nil || !strings.Contains(out, "copies of broker 4 are unknown") || strings.Contains(out, "no copies") {
 		t.Fatalf("got %q and %v, want a failure that names broker 4", out, err)

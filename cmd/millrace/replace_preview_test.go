@@ -28,7 +28,7 @@ func TestReplaceNamesWhatItGivesUp(t *testing.T) {
 		})
 	}
 	const dryRun, named = "millrace broker replace 3 --dry-run", "payments-0: without the disk of broker 3"
-	await(dryRun, "other replicas have the acknowledged records")
+	await(dryRun, "other replicas have the current records")
 	p.sh(`ssh broker2 systemctl stop millrace
 		millrace produce payments alone
 		ssh broker3 systemctl kill millrace`)

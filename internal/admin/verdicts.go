@@ -17,10 +17,10 @@ const maxVerdictAttempts = 3
 
 // Verdicts returns what the selected partitions without a leader wait for, or with q.Lost which partitions may lose
 // records with the disks of those brokers.
-func (k Client) Verdicts(ctx context.Context, q adminapi.VerdictRequest) ([]adminapi.Verdict, error) {
+func (k Client) Verdicts(ctx context.Context, q adminapi.VerdictRequest) (adminapi.Verdicts, error) {
 	ids, err := k.brokerIDs(ctx)
 	if err != nil {
-		return nil, err
+		return adminapi.Verdicts{}, err
 	}
 	// A broker that has just failed is still listed.
 	isLost := func(id int32) bool { return slices.Contains(q.Lost, id) }
@@ -33,14 +33,14 @@ func (k Client) Verdicts(ctx context.Context, q adminapi.VerdictRequest) ([]admi
 		response, failure := Call(limited, k, id, adminapi.CallPartitionVerdicts, &q)
 		cancel()
 		if failure == nil {
-			return response.Verdicts, nil
+			return *response, nil
 		}
 		err = failure
 		if refusal, ok := errors.AsType[*Error](err); ok && refusal.Kind == NotFound {
 			break
 		}
 	}
-	return nil, err
+	return adminapi.Verdicts{}, err
 }
 
 // verdictOf returns the verdict of a partition, or nil if it is served or the cluster cannot tell.
@@ -48,10 +48,10 @@ func (k Client) verdictOf(ctx context.Context, topic string, partition int32) *a
 	ctx, cancel := context.WithTimeout(ctx, min(verdictTimeout, k.timeout/2))
 	defer cancel()
 	all, err := k.Verdicts(ctx, adminapi.VerdictRequest{Topics: map[string][]int32{topic: {partition}}})
-	if err != nil || len(all) == 0 {
+	if err != nil || len(all.Verdicts) == 0 {
 		return nil
 	}
-	return &all[0]
+	return &all.Verdicts[0]
 }
 
 // SelectedVerdicts is Verdicts for arguments of the form TOPIC[:PARTITION,...]. It fails if one of them does not exist.
@@ -60,5 +60,6 @@ func (k Client) SelectedVerdicts(ctx context.Context, args []string) ([]adminapi
 	if err != nil {
 		return nil, err
 	}
-	return k.Verdicts(ctx, adminapi.VerdictRequest{Topics: topics})
+	all, err := k.Verdicts(ctx, adminapi.VerdictRequest{Topics: topics})
+	return all.Verdicts, err
 }

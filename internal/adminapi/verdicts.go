@@ -14,6 +14,8 @@ type VerdictRequest struct {
 // Verdicts is the response to a VerdictRequest.
 type Verdicts struct {
 	Verdicts []Verdict `json:"verdicts"`
+	// AfterRecovery means that any disk may have records without which their partitions have already continued.
+	AfterRecovery bool `json:"afterRecovery,omitempty"`
 }
 
 // Verdict is the state of some partitions that are not served.

@@ -11,8 +11,8 @@ import (
 	"millrace/node/host"
 )
 
+// DataPairingName and WALPairingName are the two files that tie a data directory to its WAL.
 const (
-	// DataPairingName and WALPairingName are the two files that tie a data directory to its WAL.
 	DataPairingName = "pairing"
 	WALPairingName  = host.WALName + "/pairing"
 	pairingFormat   = 1

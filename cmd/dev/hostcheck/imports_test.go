@@ -78,7 +78,7 @@ var importRules = map[string][]string{
 	"node/coordinator": {"node/host", "node/catalog", "node/shard", "node/store", "partition...", "net/wire"},
 
 	// The broker: core imports no feature, and a feature only the features that its constructor takes.
-	"node/internal/core":         feature("node/retrying", "node/coordinator", "node/login", "node/balance", "node/quota", "wal", "net..."),
+	"node/internal/core":         feature("node/datadir", "node/retrying", "node/coordinator", "node/login", "node/balance", "node/quota", "wal", "net..."),
 	"node/internal/groups":       feature("node/coordinator", "node/group...", "node/share", "node/topology"),
 	"node/internal/transactions": feature("node/internal/groups", "node/coordinator", "node/group", "node/txn"),
 	"node/internal/admission":    feature(),
@@ -104,7 +104,7 @@ var importRules = map[string][]string{
 	"node/internal/recovery":     feature("node/internal/buckets", "node/aside", "node/aside/copyread", "internal/human"),
 	"node/internal/telemetry":    feature(),
 	"node/internal/deadletters":  feature("node/internal/records"),
-	"node/internal/admin":        feature("node/internal/groups", "node/internal/reassignment", "internal/release"),
+	"node/internal/admin":        feature("node/internal/groups", "node/internal/reassignment", "internal/human", "internal/release"),
 	"node":                       feature("node/internal/...", "node/balance", "node/group", "node/schemas", "net/peer"),
 
 	"node/simtest": {},

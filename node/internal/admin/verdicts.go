@@ -89,7 +89,7 @@ func partitionVerdicts(c *core.Request, q *adminapi.VerdictRequest) (*adminapi.V
 		}
 		all = addVerdict(all, v)
 	}
-	return &adminapi.Verdicts{Verdicts: all}, nil
+	return &adminapi.Verdicts{Verdicts: all, AfterRecovery: recovery.MayHaveOrphans(image)}, nil
 }
 
 // addVerdict appends a verdict, or adds its partitions to an equal one.

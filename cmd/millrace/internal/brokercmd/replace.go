@@ -20,6 +20,8 @@ type replacement struct {
 	// AtRisk are the partitions that may lose records with the disk. LossUnknown is why they could not be determined.
 	AtRisk      []adminapi.Verdict `json:"atRisk,omitempty"`
 	LossUnknown string             `json:"lossUnknown,omitempty"`
+	// MayHaveCopies is set if the disk may also have records that are set aside, or would be at its next start.
+	MayHaveCopies bool `json:"mayHaveCopies,omitempty"`
 }
 
 func replaceCommand(s *cli.Session) *cobra.Command {
@@ -51,13 +53,23 @@ func replaceCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-func (r *replacement) findLoss(ctx context.Context, k admin.Client) (err error) {
-	r.AtRisk, err = k.Verdicts(ctx, adminapi.VerdictRequest{Lost: []int32{r.Broker}})
+func (r *replacement) findLoss(ctx context.Context, k admin.Client) error {
+	found, err := k.Verdicts(ctx, adminapi.VerdictRequest{Lost: []int32{r.Broker}})
+	r.AtRisk, r.MayHaveCopies = found.Verdicts, found.AfterRecovery
 	return err
 }
 
-func (r *replacement) describe(v adminapi.Verdict) string {
-	return fmt.Sprintf("%s: without the disk of broker %d, %s", strings.Join(v.Partitions, ", "), r.Broker, v.Cause)
+// risks returns a line for each thing that may be lost with the disk.
+func (r *replacement) risks() (lines []string) {
+	for _, v := range r.AtRisk {
+		names := strings.Join(v.Partitions, ", ")
+		lines = append(lines, fmt.Sprintf("%s: without the disk of broker %d, %s", names, r.Broker, v.Cause))
+	}
+	if r.MayHaveCopies {
+		lines = append(lines, fmt.Sprintf("broker %d may have records that an earlier recovery or unclean election has "+
+			"given up; if its disk is readable, start it and see `millrace recover copies list` first", r.Broker))
+	}
+	return lines
 }
 
 func (r *replacement) dryRun(ctx context.Context, s *cli.Session, k admin.Client) error {
@@ -65,11 +77,11 @@ func (r *replacement) dryRun(ctx context.Context, s *cli.Session, k admin.Client
 		return fmt.Errorf("cannot determine what only broker %d has: %w", r.Broker, err)
 	}
 	return s.Print(r, func() error {
-		for _, v := range r.AtRisk {
-			cli.Printf(s.Out, "%s\n", r.describe(v))
+		for _, line := range r.risks() {
+			cli.Printf(s.Out, "%s\n", line)
 		}
 		if len(r.AtRisk) == 0 {
-			fmt.Fprintf(s.Out, "other replicas have the acknowledged records of all partitions of broker %d\n", r.Broker)
+			fmt.Fprintf(s.Out, "other replicas have the current records of all partitions of broker %d\n", r.Broker)
 		}
 		fmt.Fprintln(s.Out, "dry run: nothing was changed")
 		return nil
@@ -85,8 +97,8 @@ func (r *replacement) warn(ctx context.Context, s *cli.Session, k admin.Client) 
 		r.LossUnknown = err.Error()
 		s.WarnOfLoss("cannot determine what only broker %d has: %s", r.Broker, r.LossUnknown)
 	}
-	for _, v := range r.AtRisk {
-		s.WarnOfLoss("%s", r.describe(v))
+	for _, line := range r.risks() {
+		s.WarnOfLoss("%s", line)
 	}
 }
 

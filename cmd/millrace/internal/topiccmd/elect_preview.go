@@ -37,8 +37,8 @@ func excludedBrokers(verdicts []adminapi.Verdict) (all []int32) {
 
 // warn names the brokers that an unclean election in the given topics excludes.
 func (e *election) warn(ctx context.Context, s *cli.Session, k admin.Client, topics map[string][]int32) {
-	verdicts, err := k.Verdicts(ctx, adminapi.VerdictRequest{Topics: topics})
-	e.StopFirst = excludedBrokers(verdicts)
+	all, err := k.Verdicts(ctx, adminapi.VerdictRequest{Topics: topics})
+	e.StopFirst = excludedBrokers(all.Verdicts)
 	switch {
 	case err != nil:
 		e.StopUnknown = err.Error()
