@@ -32,16 +32,26 @@ type copyLink struct {
 	*iosched.Scheduler
 	// probes is positive while a probe or its pause is in progress.
 	probes *host.Counter
+	// oversize is the size of the last response if that exceeded its request, as a large batch does, and otherwise 0.
+	oversize *host.Snapshot[int64]
 }
 
 func (f *filler) linkTo(node int32) (link *copyLink) {
 	f.linksLock.Do(func() {
 		if f.links[node] == nil {
-			f.links[node] = &copyLink{iosched.NewLink(f.set.host), host.NewCounter(f.set.host.Tasks)}
+			h := f.set.host
+			f.links[node] = &copyLink{iosched.NewLink(h), host.NewCounter(h.Tasks), host.NewSnapshot(h.Tasks, new(int64))}
 		}
 		link = f.links[node]
 	})
 	return link
+}
+
+func (l *copyLink) noteSize(requested, received int64) {
+	if received <= requested+responseOverhead {
+		received = 0
+	}
+	l.oversize.Store(&received)
 }
 
 // probe measures the round trip to a source in another task. The responses cannot, since they include its disk.
@@ -63,10 +73,15 @@ func (f *filler) probe(link *copyLink, node int32) {
 	})
 }
 
-// rangeBytes returns the size of a request. Each running copy holds at most two responses.
+// responseBudget returns the memory for one response. Each running copy holds two, or one batch that is larger.
+func (f *filler) responseBudget() int64 {
+	return cmp.Or(f.set.o.CopyBytes, defaultCopyBytes) / (2 * max(f.copying.Peek(), 1))
+}
+
+// rangeBytes returns the size of a request.
 func (f *filler) rangeBytes(j *fillJob, link *copyLink) int64 {
 	limit, _ := link.PieceBytes()
-	limit = min(limit, cmp.Or(f.set.o.CopyBytes, defaultCopyBytes)/(2*max(f.copying.Peek(), 1)))
+	limit = min(limit, f.responseBudget())
 	if j.pool == poolThrottled {
 		limit = min(limit, limitedRangeBytes)
 	}
@@ -85,7 +100,7 @@ func (f *filler) fetchRange(j *fillJob, c *fileCopy, position, offset int64) *ho
 		shard: c.from.shard, id: j.id, base: c.file.Base, generation: c.file.Generation,
 		position: position, offset: offset, bytes: f.rangeBytes(j, link),
 	}
-	expected := min(w.bytes, c.file.Bytes-position)
+	expected := min(max(w.bytes, *link.oversize.Peek()), c.file.Bytes-position)
 	h.Tasks.Go("replica-repair", func() {
 		grant := link.Acquire(iosched.Copy, expected)
 		f.probe(link, node)
@@ -98,6 +113,7 @@ func (f *filler) fetchRange(j *fillJob, c *fileCopy, position, offset int64) *ho
 		}
 		if err == nil {
 			f.set.countFetched(w.id, node, len(b.Bytes()))
+			link.noteSize(w.bytes, int64(len(b.Bytes())))
 		}
 		result.Set(fetchedRange{b, err})
 	})

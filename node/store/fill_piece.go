@@ -38,7 +38,8 @@ func (f *filler) pullPiece(j *fillJob, c *fileCopy) (bool, error) {
 	if !f.set.space.Allowance.Take(len(batches)) {
 		return false, errNearlyFull
 	}
-	if next := at + int64(len(batches)); next < file.Bytes && j.pool == poolCopy && endsBelow(batches, c.end) {
+	pipelined := j.pool == poolCopy && int64(len(batches)) <= f.responseBudget()
+	if next := at + int64(len(batches)); next < file.Bytes && pipelined && endsBelow(batches, c.end) {
 		c.ahead = f.fetchRange(j, c, next, 0)
 	}
 	for rest := batches; ; {

@@ -52,7 +52,10 @@ func (l *leadership) prefer(image *catalog.Image, kept []uint64, catchingUp []in
 			continue
 		}
 		listed, ok := image.Shard(uint64(id))
-		if ok && (l.demoted(listed.Preferred) || slices.Contains(catchingUp, listed.Preferred)) {
+		if ok && slices.Contains(catchingUp, listed.Preferred) {
+			continue
+		}
+		if ok && l.demoted(listed.Preferred) {
 			continue
 		}
 		eligible := ok && listed.Preferred != l.self && !slices.Contains(fenced, listed.Preferred)

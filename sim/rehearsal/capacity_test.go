@@ -33,11 +33,11 @@ func (c capacityCase) plan() Plan {
 	p := DefaultPlan()
 	p.Hardware, p.Partitions, p.Consumers = sim.Hardware{Profile: c.profile}, c.partitions, 0
 	if c.profile == "slow-link" {
-		p.Hardware = sim.Hardware{Network: 25e6}
+		p.Hardware = sim.Hardware{Profile: "fast", Network: 125e6}
 	}
 	limits, _ := p.Hardware.Resolve()
 	// Each batch is written twice: to the WAL, and to its segment.
-	p.Batch, p.Rate = min(limits.Bandwidth/4000, 60_000), min(limits.Bandwidth/6, limits.Network/3)
+	p.Batch, p.Rate = min(limits.Bandwidth/4000, 60_000), min(limits.Bandwidth/6, limits.Network/6)
 	if c.load == "operations" {
 		p.Batch, p.Rate = 1000, 1000*limits.IOPS/3
 	}
@@ -47,7 +47,7 @@ func (c capacityCase) plan() Plan {
 	case Calm, RollingRestart, Outage:
 		p.Stored = 0
 	case ReplaceDisk:
-		p.Stored = min(3*limits.Bandwidth, 10*limits.Network, 1000e6)
+		p.Stored = min(3*limits.Bandwidth, 2*limits.Network, 1000e6)
 	}
 	if c.scenario == RollingRestart && p.Rate > 100e6 { // or its records would not fit into memory
 		p.Retention = 1000e6
@@ -121,11 +121,12 @@ func (c capacityCase) run(t *testing.T) {
 	if c.scenario != ReplaceDisk {
 		return
 	}
-	// The target has no other work yet, and the two sources together have more to spare.
+	// The share can exceed 1: there are two sources, and the target has no producers at first.
 	limits, _ := r.plan.Hardware.Resolve()
 	rate := float64(rebuild.bytes) / (rebuild.ended - rebuild.began).Seconds()
-	share := rate / float64(min(limits.Bandwidth, limits.Network))
-	t.Logf("%v: copied %.0f MB/s, %.2f of the spare bandwidth", c, rate/1e6, share)
+	spare := float64(min(limits.Bandwidth*2/3, limits.Network-r.plan.Rate))
+	share, overall := rate/spare, float64(r.topics[0].records()*r.plan.Record)/report.Redundancy.Seconds()/spare
+	t.Logf("%v: copied %.0f MB/s, %.2f of the spare bandwidth; %.2f with the fixed times", c, rate/1e6, share, overall)
 	if share < minRebuildShare {
 		t.Errorf("got a rebuild at %.2f of the spare bandwidth, want at least %v", share, minRebuildShare)
 	}

@@ -156,7 +156,7 @@ type Config struct {
 	PastDamage bool
 	// SpareBytes is the size from which the file of a deleted segment may be used for a new one; default 16 MiB.
 	SpareBytes int64
-	// LinkBytes is the size from which a broker that keeps a moving partition links the segment being written; default 1 MiB.
+	// LinkBytes is the size from which a broker that keeps a moving partition links the segment being written; default 128 KiB.
 	LinkBytes int64
 	// Below ReserveHigh free bytes on the file system, produce requests are rejected; below ReserveLow, everything that does not
 	// free space.
