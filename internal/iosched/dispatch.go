@@ -39,7 +39,7 @@ func (s *Scheduler) allowedAt(c Class, now host.Instant) host.Instant {
 	if s.segmentWrites > 1 && s.queues[c].served > s.queues[Segments].served {
 		return host.Never
 	}
-	if !s.contended(now) {
+	if !s.contended(now) && c != Delete { // a deletion also delays the writes that come later
 		return now
 	}
 	return max(s.throttle.allowedAt(now), s.queues[c].granted.Add(intervals[c]))

@@ -24,7 +24,7 @@ func TestFullWALIsShared(t *testing.T) {
 
 // partitionOn returns the partition whose preferred leader is node i.
 func partitionOn(topic *catalog.Topic, i int) int {
-	return slices.IndexFunc(topic.Partitions, func(p catalog.Partition) bool { return p.Replicas[0] == int32(i+1) })
+	return slices.IndexFunc(topic.Partitions, func(p *catalog.Partition) bool { return p.Replicas[0] == int32(i+1) })
 }
 
 // shareFullWALs keeps first one WAL full and then all, by ending the checkpoints.
