@@ -42,7 +42,7 @@ func returnAfterCatchingUp(seed uint64) error {
 		}
 		c.boot(2, func(h host.Host, s *Set) { c.errs[2] = register(h, s) })
 		err = until(h, time.Minute, "the return of leadership", func() bool {
-			node, _, _, _ := s.PartitionLeader(topic, partitionOn(topic, 2))
+			node, _, _, _ := s.PartitionLeader(newest(s, topic), partitionOn(topic, 2))
 			return node == 3
 		})
 		inSync := func(i int) bool {

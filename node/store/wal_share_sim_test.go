@@ -94,7 +94,7 @@ func (c *clusterWorld) fillAllWALs(h host.Host, topic *catalog.Topic, value stri
 	}
 	c.crash(1, sim.Kill)
 	return until(h, 10*time.Second, "a failover with all WALs full", func() bool {
-		node, _, _, ok := c.sets[0].PartitionLeader(topic, busy)
+		node, _, _, ok := c.sets[0].PartitionLeader(newest(c.sets[0], topic), busy)
 		return ok && node != 2
 	})
 }
