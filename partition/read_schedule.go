@@ -41,7 +41,7 @@ func (x *segmentReader) load(h *handle, pos, end int64) {
 	if !ok || unpaced || end-pos <= readAhead {
 		return
 	}
-	if _, contended := s.o.Scheduler.PieceBytes(); !contended {
+	if !s.o.Scheduler.Paces(x.class) {
 		return
 	}
 	if !file.Cached(pos, end-pos) {
@@ -82,7 +82,7 @@ func (s *Shared) awaitPrefetches() {
 
 func (s *Shared) loadPieces(file host.PageLoader, class iosched.Class, pos, end int64) {
 	for pos < end && s.closing.Peek() == 0 {
-		piece, _ := s.o.Scheduler.PieceBytes()
+		piece := s.o.Scheduler.PieceBytes()
 		n := min(piece, end-pos)
 		if !file.Cached(pos, n) {
 			grant := s.acquire(class, n)

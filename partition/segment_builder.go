@@ -71,7 +71,7 @@ func (w *segmentBuilder) write(b []byte) error {
 func (w *segmentBuilder) writePieces(b []byte) error {
 	for at := w.info.Bytes; len(b) > 0; {
 		if w.unsynced == 0 {
-			w.pieceBytes, _ = w.log.shared.o.Scheduler.PieceBytes()
+			w.pieceBytes = w.log.shared.o.Scheduler.PieceBytes()
 		}
 		n := min(int64(len(b)), w.pieceBytes-w.unsynced)
 		if err := w.file.WriteAt(at, b[:n]); err != nil {

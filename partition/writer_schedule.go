@@ -109,7 +109,7 @@ func (w *writer) acquire(bytes int64) (grant iosched.Grant, n int64) {
 	}
 	urgent := func() bool { return w.queuedSyncs.Peek() > 0 || w.shared.urgent(iosched.Segments) }
 	if !urgent() {
-		piece, _ := scheduler.PieceBytes()
+		piece := scheduler.PieceBytes()
 		n = min(bytes, piece)
 		if grant, ok := scheduler.AcquireUnless(iosched.Segments, n, w.waiter, urgent); ok {
 			return grant, n

@@ -34,6 +34,7 @@ type Scheduler struct {
 	lock     host.Mutex
 	window   window
 	throttle throttle
+	speed    speed
 	// inFlight is the cost of the operations in progress.
 	inFlight [priorities]int64
 	// segmentWrites counts the operations of the class Segments in progress.
@@ -155,9 +156,10 @@ func (g Grant) Done() {
 		if g.priority == foreground {
 			s.activeUntil = max(s.activeUntil, now.Add(min(max(activeFactor*took, minActive), maxActive)))
 			s.throttle.observeForeground(g, now, s.window.target())
+			s.speed.observeForeground(g.began, now)
 			s.window.observeLatency(took, now)
 		}
-		s.window.completed(g.cost)
+		s.speed.observeRate(s.window.completed(g.cost), now)
 		s.dispatch(now)
 	})
 }
@@ -172,16 +174,13 @@ func (g Grant) Failed() {
 	})
 }
 
-// PieceBytes returns the size into which background work is to be divided, a multiple of host.Align. contended is false
-// while there are no foreground writes to protect.
-func (s *Scheduler) PieceBytes() (bytes int64, contended bool) {
-	s.lock.Do(func() {
-		now := s.clock.Now()
-		bytes, contended = s.windowBytes(now)/2, s.contended(now)
-	})
-	return min(max(bytes/s.piece, 1)*s.piece, maxPiece), contended
+// PieceBytes returns the size into which background work is to be divided, a multiple of host.Align.
+func (s *Scheduler) PieceBytes() (bytes int64) {
+	s.lock.Do(func() { bytes = s.windowBytes(s.clock.Now()) / 2 })
+	return min(max(bytes/s.piece, 1)*s.piece, maxPiece)
 }
 
+// contended reports whether there are foreground writes to protect.
 func (s *Scheduler) contended(now host.Instant) bool {
 	return now < s.activeUntil || s.inFlight[foreground] > 0
 }

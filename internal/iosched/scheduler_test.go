@@ -51,7 +51,7 @@ func (v *volume) start(c Class) {
 	for range 4 {
 		v.Tasks.Go(c.String(), func() {
 			for {
-				n, _ := v.PieceBytes()
+				n := v.PieceBytes()
 				v.do(v.Acquire(c, n), n)
 				v.served[c] += n
 			}

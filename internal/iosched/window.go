@@ -67,13 +67,15 @@ func (w *window) observeLatency(took time.Duration, now host.Instant) {
 	w.sample.latencies++
 }
 
-// completed counts an operation, and adjusts the window at the end of a sample.
-func (w *window) completed(cost int64) {
+// completed counts an operation, and adjusts the window at the end of a sample. It then returns the sample's cost per
+// second, and otherwise 0.
+func (w *window) completed(cost int64) (rate float64) {
 	s, target := &w.sample, w.target()
 	s.cost += cost
 	if s.busy < max(sampleTime, 2*target) {
-		return
+		return 0
 	}
+	rate = float64(s.cost) / s.busy.Seconds()
 	mean := s.latency / time.Duration(max(s.latencies, 1))
 	switch {
 	case mean > 2*target:
@@ -84,7 +86,8 @@ func (w *window) completed(cost int64) {
 		w.bytes += w.bytes / 4
 	}
 	// The volume has shown that it completes this much within the target.
-	proven := int64(float64(s.cost) * target.Seconds() / s.busy.Seconds())
+	proven := int64(rate * target.Seconds())
 	w.bytes = min(max(w.bytes, proven, w.minBytes), maxWindow)
 	*s = sample{}
+	return rate
 }

@@ -80,7 +80,7 @@ func (f *filler) responseBudget() int64 {
 
 // rangeBytes returns the size of a request.
 func (f *filler) rangeBytes(j *fillJob, link *copyLink) int64 {
-	limit, _ := link.PieceBytes()
+	limit := link.PieceBytes()
 	limit = min(limit, f.responseBudget())
 	if j.pool == poolThrottled {
 		limit = min(limit, limitedRangeBytes)
