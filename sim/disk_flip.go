@@ -17,6 +17,14 @@ func (n *Node) FlipLastWrite(value []byte) bool {
 	return n.disk.begun.file != nil && n.flipIn(n.disk.begun, value)
 }
 
+// beginWrite notes a write in flight.
+func (d *disk) beginWrite(w *flight) {
+	d.writing = append(d.writing, w)
+	if w.durable && w.off > 0 {
+		d.begun = extent{w.file, w.off, w.off + size(w.slices)}
+	}
+}
+
 func (n *Node) flipIn(x extent, value []byte) bool {
 	end := min(x.end, int64(len(x.file.stable)))
 	i := bytes.Index(x.file.stable[min(x.off, end):end], value)

@@ -96,10 +96,7 @@ func (f *file) WriteAt(off int64, parts ...[]byte) error {
 		return fmt.Errorf("write %s: %w", f.name, host.ErrNoSpace)
 	}
 	fl := &flight{inc: inc, file: f.node, off: off, slices: parts, durable: f.mode.Durable}
-	d.writing = append(d.writing, fl)
-	if f.mode.Durable && off > 0 {
-		d.begun = extent{f.node, off, off + n}
-	}
+	d.beginWrite(fl)
 	inc.reach(PointWrite)
 	if f.disk.limited() {
 		span = f.chargeWrite(off, n)

@@ -44,7 +44,8 @@ func (x *badDisks) run() {
 	x.settle()
 	steps := []func(bad, other int32){x.slowOne, x.slowBriefly, x.slowBoth, x.corruptTail, x.corruptAllCopies}
 	for _, step := range pickSome(x.d, steps, 3) {
-		if order := pickSome(x.d, x.pair, 2); !x.failed() {
+		order := pickSome(x.d, x.pair, 2)
+		if !x.failed() {
 			step(order[0], order[1])
 			x.settle()
 		}
@@ -151,7 +152,8 @@ func (x *badDisks) continueWithout(id int32, check *checks.Check) {
 	x.idleUntil = x.t.world.Now() + 2*time.Second // no write is torn
 	x.sleep(2 * time.Second)
 	x.takeAway(id, outageKill)
-	if survivor := filter(x.pair, x.present)[0]; x.d.Chance(0.5) {
+	if x.d.Chance(0.5) {
+		survivor := filter(x.pair, x.present)[0]
 		x.takeAway(survivor, outageStop)
 		x.bringBack(survivor)
 	}
