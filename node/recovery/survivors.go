@@ -15,7 +15,7 @@ type Survivor struct {
 	// acknowledged Raft entries.
 	Fence uint64
 	Lost  bool
-	// DroppedTail is set if it is one of two, and may have lost acknowledged entries with the end of its WAL.
+	// DroppedTail is set if it may have lost acknowledged entries with the end of its WAL.
 	DroppedTail bool
 	// Term and Index identify the last entry of the replica's Raft log.
 	Term, Index uint64
@@ -49,7 +49,10 @@ func bestSurvivor(members int, fence uint64, survivors []Survivor) (best Survivo
 	best = slices.MaxFunc(promised, func(a, b Survivor) int {
 		return cmp.Or(compareLogs(a, b), cmp.Compare(len(b.Gaps), len(a.Gaps)), cmp.Compare(b.Node, a.Node))
 	})
-	_, provable := QuorumLost(members, len(promised))
+	few, provable := QuorumLost(members, len(promised))
+	if few && members > 2 && slices.ContainsFunc(promised, func(r Survivor) bool { return r.DroppedTail }) {
+		provable = false // half of the members may share only that replica with a majority; BestOfShard judges pairs
+	}
 	return best, provable && len(best.Gaps) == 0 // a replica with gaps must first be repaired from the others
 }
 

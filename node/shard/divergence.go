@@ -14,7 +14,7 @@ import (
 	"millrace/node/sections"
 )
 
-// divergedCode is the value of Status.Reason for a replica from another history. State records have it from level 10 on.
+// divergedCode is Status.Reason for a replica from another history. State records have it from level 10 on.
 const divergedCode = "replica-diverged"
 
 // isDiverged reports whether a replica has retired because it is from another history.
@@ -144,11 +144,14 @@ func (r *replica) compareWithCandidate(from *peerState, m *raftpb.Message) *raft
 	if !ok { // the candidate has no lineage
 		theirs = &logSummary{last: m.GetIndex()}
 	}
-	r.pair.notePeerLog(theirs)
+	if r.o.Pair != nil {
+		r.pair.notePeerLog(theirs)
+	}
 	own := r.summary()
 	if len(r.lineage) == 0 || theirs.canLead(own) {
 		if m.GetType() == raftpb.MsgVote && m.GetTerm() > r.term {
 			r.accepted = leaderTerm{m.GetFrom(), m.GetTerm()} // which saves the winner a round trip
+			r.pair.notePeerLog(theirs)
 		}
 		return m
 	}
@@ -182,7 +185,6 @@ func (r *replica) compareWithLeader(m *raftpb.Message) *raftpb.Message {
 		if !ok {
 			return nil
 		}
-		r.pair.notePeerLog(theirs)
 		if !theirs.canLead(r.summary()) {
 			if hasSignal(m, signalDiverged) {
 				r.retireDiverged()
@@ -190,6 +192,7 @@ func (r *replica) compareWithLeader(m *raftpb.Message) *raftpb.Message {
 			return nil
 		}
 		r.accepted = sender
+		r.pair.notePeerLog(theirs)
 	}
 	if hasSummary { // the response to a heartbeat makes the leader repeat the appends that were dropped
 		return &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), To: m.To, From: m.From, Term: m.Term}

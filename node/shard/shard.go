@@ -235,7 +235,7 @@ type Status struct {
 	DivergedPeers []DivergedPeer
 	// Fence is the number passed to Shard.PromiseFence if Cause is Fenced, and otherwise 0.
 	Fence uint64
-	// Pair is zero without Options.Pair.
+	// Pair is zero without Options.Pair, except for DroppedTail.
 	Pair PairStatus
 	// Stopped is set if the shard's task has ended.
 	Stopped bool

@@ -36,7 +36,8 @@ func (m takeoverModel) diskSteps(s *modelState, self uint8, step modelStep) {
 	if m.without == ruleWholeLog {
 		needed = s.committed
 	}
-	step("clears its mark", r.droppedTail && (r.leading || r.log.extends(needed)), func(_ *modelState, r, _ *modelReplica) {
+	caughtUp := r.leading || r.log.extends(needed)
+	step("clears its mark", r.droppedTail && caughtUp, func(_ *modelState, r, _ *modelReplica) {
 		r.droppedTail = false
 	})
 

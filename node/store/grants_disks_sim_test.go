@@ -49,6 +49,29 @@ func TestDroppedTailOfTwoReplicas(t *testing.T) {
 	}
 }
 
+// Two of four replicas are not rescued if the only one of them that had a record has dropped it.
+func TestDroppedTailPreventsRescue(t *testing.T) {
+	err := runStory(1, level.Eleven, func(s *story) {
+		topic := s.create(1, 2, 3, 4, 5)
+		s.write(topic, "before")
+		s.cut(4)
+		s.h.Clock.Sleep(10 * time.Second)
+		s.write(topic, "the last write")
+		s.cut(2, 3, 5)
+		s.expect("the write is corrupt", func() any { return s.nodes[1].FlipLastWrite([]byte("the last write")) }, true)
+		s.start(2, 4)
+		s.h.Clock.Sleep(30 * time.Second)
+		s.expect("the ISR without an intact replica", func() any { return s.inSync(topic) }, "[]")
+		s.start(3)
+		s.write(topic, "after")
+		leader, _, _, _ := s.any().PartitionLeader(newest(s.any(), topic), 0)
+		s.expectValues(int(leader), topic, "before", "the last write", "after")
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
 // corruptLastWrite cuts the power of brokers 2 and 3 after a write. It corrupts that on some, and starts them.
 func (s *story) corruptLastWrite(t *catalog.Topic, brokers ...int) {
 	const value = "the last write"

@@ -177,7 +177,7 @@ func (s *Set) openWAL() ([]wal.RecoveredShard, error) {
 		return nil, err
 	}
 	if s.identity.Level >= level.Eleven {
-		o.MarksDroppedTail = shard.IsPair
+		o.MarksDroppedTail = shard.HalfMayContinue
 	}
 	o.MaxInFlight = s.o.walMaxInFlight(s.identity.Level)
 	recovered, err := s.pair.OpenLog(&s.identity, o)

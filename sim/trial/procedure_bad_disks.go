@@ -14,7 +14,7 @@ import (
 	"millrace/sim/internal/checks"
 )
 
-// badDisks is the procedure "bad disks of two replicas". It makes the disks of two of its three brokers slow or corrupt,
+// badDisks is the procedure "bad disks of two replicas". It makes two of its three disks slow or corrupt,
 // under the load and the checks of the procedure "replica outages".
 type badDisks struct {
 	*outages
@@ -117,7 +117,7 @@ func (x *badDisks) writeUnique(p *outagePartition) (value []byte, offset int64) 
 	return value, offset
 }
 
-// corruptTail cuts the power of both replicas just after a write, corrupts that write on one, and starts that one first.
+// corruptTail cuts the power of both replicas just after a write, corrupts it on one, and starts that one first.
 func (x *badDisks) corruptTail(bad, other int32) {
 	x.idleUntil = x.t.world.Now() + 3*time.Second
 	x.sleep(2 * time.Second)

@@ -25,7 +25,8 @@ func (s *Service) droppedTails(image *catalog.Image) (all []Problem) {
 }
 
 func awaitsPeer(id, peer int32) Problem {
-	p := health.Offline.Because(health.OnBroker(id), fmt.Sprintf("no leader, since broker %d waits for broker %d", id, peer),
+	message := fmt.Sprintf("no leader, since broker %d waits for broker %d", id, peer)
+	p := health.Offline.Because(health.OnBroker(id), message,
 		fmt.Sprintf("broker %d dropped a torn or corrupt write at its start, "+
 			"so broker %d may have the only copy of acknowledged records", id, peer))
 	p.Action = fmt.Sprintf("start or reconnect broker %d; if its disk is lost for good, "+
