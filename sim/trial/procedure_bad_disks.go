@@ -14,7 +14,7 @@ import (
 	"millrace/sim/internal/checks"
 )
 
-// badDisks is the procedure "bad disks of two replicas". It makes the disks of two of its three brokers slow or corrupt,
+// badDisks is the procedure "bad disks of two replicas". It makes two of its three disks slow or corrupt,
 // under the load and the checks of the procedure "replica outages".
 type badDisks struct {
 	*outages
@@ -44,7 +44,8 @@ func (x *badDisks) run() {
 	x.settle()
 	steps := []func(bad, other int32){x.slowOne, x.slowBriefly, x.slowBoth, x.corruptTail, x.corruptAllCopies}
 	for _, step := range pickSome(x.d, steps, 3) {
-		if order := pickSome(x.d, x.pair, 2); !x.failed() {
+		order := pickSome(x.d, x.pair, 2)
+		if !x.failed() {
 			step(order[0], order[1])
 			x.settle()
 		}
@@ -116,7 +117,7 @@ func (x *badDisks) writeUnique(p *outagePartition) (value []byte, offset int64) 
 	return value, offset
 }
 
-// corruptTail cuts the power of both replicas just after a write, corrupts that write on one, and starts that one first.
+// corruptTail cuts the power of both replicas just after a write, corrupts it on one, and starts that one first.
 func (x *badDisks) corruptTail(bad, other int32) {
 	x.idleUntil = x.t.world.Now() + 3*time.Second
 	x.sleep(2 * time.Second)
@@ -151,7 +152,8 @@ func (x *badDisks) continueWithout(id int32, check *checks.Check) {
 	x.idleUntil = x.t.world.Now() + 2*time.Second // no write is torn
 	x.sleep(2 * time.Second)
 	x.takeAway(id, outageKill)
-	if survivor := filter(x.pair, x.present)[0]; x.d.Chance(0.5) {
+	if x.d.Chance(0.5) {
+		survivor := filter(x.pair, x.present)[0]
 		x.takeAway(survivor, outageStop)
 		x.bringBack(survivor)
 	}
