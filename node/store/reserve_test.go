@@ -105,8 +105,10 @@ func deleteOnFull(h host.Host, s *Set, sent int) error {
 	if err != nil {
 		return err
 	}
+	log := s.wal.Pressure().Usable
 	return until(h, time.Minute, "room after the deletion", func() bool {
 		after, err := h.Disk.Usage()
-		return err == nil && after.Free > usage.Free+int64(sent*1000)
+		grown := max(s.wal.Pressure().Usable-log, 0) // the next WAL file can be larger than a few records
+		return err == nil && after.Free+grown > usage.Free+int64(sent*1000)
 	})
 }
