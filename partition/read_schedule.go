@@ -41,11 +41,11 @@ func (x *segmentReader) load(h *handle, pos, end int64) {
 	if !ok || unpaced || end-pos <= readAhead {
 		return
 	}
-	if !s.o.Scheduler.Paces(x.class) {
+	if s.o.Scheduler.ReadBytes(x.class) == 0 {
 		return
 	}
 	if !file.Cached(pos, end-pos) {
-		h.loading.Do(func() { s.loadPieces(file, x.class, pos, end) })
+		h.loading.Do(func() { s.loadPieces(file, x.class, pos, end, x.size) })
 	}
 	// The next read also needs the header after its range.
 	x.prefetch(h, file, end, min(end+min(end-pos, maxPrefetchBytes)+2*readAhead, x.written))
@@ -53,7 +53,7 @@ func (x *segmentReader) load(h *handle, pos, end int64) {
 
 // prefetch loads a range in another task, while the reader works on the previous one.
 func (x *segmentReader) prefetch(h *handle, file host.PageLoader, pos, end int64) {
-	s, class := x.shared, x.class
+	s, class, size := x.shared, x.class, x.size
 	if pos >= end || file.Cached(pos, end-pos) {
 		return
 	}
@@ -66,7 +66,7 @@ func (x *segmentReader) prefetch(h *handle, file host.PageLoader, pos, end int64
 	pinned.Acquire()
 	h.ref.Acquire()
 	s.host.Tasks.Go("prefetch-"+class.String(), func() {
-		h.loading.Do(func() { s.loadPieces(file, class, pos, end) })
+		h.loading.Do(func() { s.loadPieces(file, class, pos, end, size) })
 		h.ref.Release()
 		pinned.Release()
 		s.prefetches.Add(-1)
@@ -80,18 +80,25 @@ func (s *Shared) awaitPrefetches() {
 	}
 }
 
-func (s *Shared) loadPieces(file host.PageLoader, class iosched.Class, pos, end int64) {
+// loadPieces loads the positions [pos, end) of a file that has size bytes.
+func (s *Shared) loadPieces(file host.PageLoader, class iosched.Class, pos, end, size int64) {
 	for pos < end && s.closing.Peek() == 0 {
-		piece := s.o.Scheduler.PieceBytes()
-		n := min(piece, end-pos)
-		if !file.Cached(pos, n) {
-			grant := s.acquire(class, n)
-			file.Load(pos, n)
+		piece := s.o.Scheduler.ReadBytes(class)
+		from, n := blockFloor(pos), min(piece, end-blockFloor(pos))
+		switch piece {
+		case 0:
+			return
+		case iosched.LargePage:
+			from, n = pos-pos%piece, piece
+		}
+		if !file.Cached(pos, min(from+n, end)-pos) {
+			grant := s.acquire(class, min(n, size-from))
+			file.Load(from, n)
 			grant.Done()
 			if class == iosched.Read {
 				s.pacedRead.Store(&pacedRead{piece, s.host.Clock.Now()})
 			}
 		}
-		pos += n
+		pos = from + n
 	}
 }

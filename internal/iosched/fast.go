@@ -6,8 +6,13 @@ import (
 	"millrace/node/host"
 )
 
+// LargePage is the size in which consumers read from a fast volume. Smaller pieces take several times the CPU.
+const LargePage = 2 << 20
+
 const (
-	// fastRate is the bandwidth, in bytes per second, from which a volume serves the kernel's read-ahead quickly.
+	// While consumers read large pages, the window is at least largePageWindow.
+	largePageWindow = 2 * LargePage
+	// fastRate is the bandwidth, in bytes per second, from which a volume reads a large page quickly.
 	fastRate = 300 << 20
 	// A volume stops counting as fast, for slowFor, once writes of over longWrite have taken maxLongTime more than half
 	// of the time.
@@ -16,8 +21,7 @@ const (
 	slowFor     = time.Minute
 )
 
-// speed tells whether a volume is fast enough for consumers to bypass the scheduler. Their pieces cannot use large
-// pages, and that takes more CPU than such a volume gains.
+// speed tells whether a volume is fast enough for large pages.
 type speed struct {
 	fast      bool
 	slowUntil host.Instant
@@ -42,11 +46,19 @@ func (v *speed) observeForeground(began, now host.Instant) {
 	}
 }
 
-// Paces reports whether the reads of a class must ask for grants now.
-func (s *Scheduler) Paces(c Class) (paces bool) {
+// ReadBytes is PieceBytes for reads through the page cache. It returns 0 while they need no grants.
+func (s *Scheduler) ReadBytes(c Class) (bytes int64) {
 	s.lock.Do(func() {
-		exempt := c == Read && s.speed.fast && s.throttle.limit == 0
-		paces = !exempt && s.contended(s.clock.Now())
+		now := s.clock.Now()
+		switch {
+		case !s.contended(now):
+		case c == Read && s.isFast():
+			bytes = LargePage
+		default:
+			bytes = min(s.pieceBytes(now), LargePage)
+		}
 	})
-	return paces
+	return bytes
 }
+
+func (s *Scheduler) isFast() bool { return s.speed.fast && s.throttle.limit == 0 }

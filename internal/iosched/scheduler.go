@@ -176,8 +176,12 @@ func (g Grant) Failed() {
 
 // PieceBytes returns the size into which background work is to be divided, a multiple of host.Align.
 func (s *Scheduler) PieceBytes() (bytes int64) {
-	s.lock.Do(func() { bytes = s.windowBytes(s.clock.Now()) / 2 })
-	return min(max(bytes/s.piece, 1)*s.piece, maxPiece)
+	s.lock.Do(func() { bytes = s.pieceBytes(s.clock.Now()) })
+	return bytes
+}
+
+func (s *Scheduler) pieceBytes(now host.Instant) int64 {
+	return min(max(s.windowBytes(now)/2/s.piece, 1)*s.piece, maxPiece)
 }
 
 // contended reports whether there are foreground writes to protect.
@@ -195,6 +199,9 @@ func (s *Scheduler) windowBytes(now host.Instant) int64 {
 		return operationBytes
 	}
 	own := s.window.bytes
+	if s.isFast() && now.Sub(s.queues[Read].granted) < maxWait {
+		own = max(own, largePageWindow)
+	}
 	if s.throttle.limit > 0 {
 		own = min(own, int64(s.throttle.limit*s.window.target().Seconds()))
 	}

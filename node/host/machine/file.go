@@ -22,8 +22,8 @@ type file struct {
 	dsync bool
 	// aheadTo is the end of what was last read ahead.
 	aheadTo atomic.Int64
-	// loaded is set while Load has turned read-ahead off.
-	loaded atomic.Bool
+	// loaded is set while Load has turned readAhead off, and random while it has turned off that of the kernel too.
+	loaded, random atomic.Bool
 }
 
 func (f *file) ReadAt(p []byte, off int64) (int, error) {

@@ -19,8 +19,12 @@ func (f *file) Cached(off, length int64) bool {
 
 // Load implements host.PageLoader. An error only means that the range is read later.
 func (f *file) Load(off, length int64) {
+	f.loaded.Store(true)
+	if length == largePage && off%largePage == 0 && f.loadLargePage(off) {
+		return
+	}
 	end := off + length
-	if !f.loaded.Swap(true) {
+	if !f.random.Swap(true) {
 		f.stopReadAhead(off)
 	}
 	for at := off; at < end; at += adviceBytes {
@@ -30,6 +34,21 @@ func (f *file) Load(off, length int64) {
 	for at := off; at < end; at += adviceBytes {
 		_, _ = f.f.ReadAt(last[:], min(at+adviceBytes, end)-1)
 	}
+}
+
+// loadLargePage reads one large page as readAhead does, and reports whether the kernel can do that.
+func (f *file) loadLargePage(off int64) bool {
+	mapped, err := unix.Mmap(f.fd, off, largePage, unix.PROT_READ, unix.MAP_SHARED)
+	if err != nil {
+		return false
+	}
+	defer unix.Munmap(mapped) //nolint:errcheck // it fails only for a range that is not mapped
+	for _, advice := range []int{unix.MADV_HUGEPAGE, unix.MADV_RANDOM, unix.MADV_POPULATE_READ} {
+		if err := unix.Madvise(mapped, advice); err != nil {
+			return err == unix.EFAULT // the file ends within the page
+		}
+	}
+	return true
 }
 
 // stopReadAhead ends the kernel's own read-ahead, which the search for batch boundaries starts too. Reading a page that
@@ -49,6 +68,8 @@ func (f *file) paced(off, length int64) bool {
 		return true
 	}
 	f.loaded.Store(false)
-	_ = unix.Fadvise(f.fd, 0, 0, unix.FADV_NORMAL)
+	if f.random.Swap(false) {
+		_ = unix.Fadvise(f.fd, 0, 0, unix.FADV_NORMAL)
+	}
 	return false
 }
