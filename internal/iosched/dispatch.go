@@ -42,6 +42,9 @@ func (s *Scheduler) allowedAt(c Class, now host.Instant) host.Instant {
 	if !s.contended(now) && c != Delete { // a deletion also delays the writes that come later
 		return now
 	}
+	if !s.rateLimited(c) {
+		return now
+	}
 	return max(s.throttle.allowedAt(now), s.queues[c].granted.Add(intervals[c]))
 }
 

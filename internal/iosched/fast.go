@@ -15,7 +15,7 @@ const (
 	// fastRate is the bandwidth, in bytes per second, from which a volume reads a large page quickly.
 	fastRate = 300 << 20
 	// A volume stops counting as fast, for slowFor, once writes of over longWrite have taken maxLongTime more than half
-	// of the time.
+	// of the time beside consumers.
 	longWrite   = 40 * time.Millisecond
 	maxLongTime = 150 * time.Millisecond
 	slowFor     = time.Minute
@@ -52,7 +52,7 @@ func (s *Scheduler) ReadBytes(c Class) (bytes int64) {
 		now := s.clock.Now()
 		switch {
 		case !s.contended(now):
-		case c == Read && s.isFast():
+		case c == Read && s.speed.fast:
 			bytes = LargePage
 		default:
 			bytes = min(s.pieceBytes(now), LargePage)
@@ -61,4 +61,11 @@ func (s *Scheduler) ReadBytes(c Class) (bytes int64) {
 	return bytes
 }
 
-func (s *Scheduler) isFast() bool { return s.speed.fast && s.throttle.limit == 0 }
+// consumersRead reports whether the class Read has had a grant since shortly before an instant.
+func (s *Scheduler) consumersRead(since host.Instant) bool {
+	return since.Sub(s.queues[Read].granted) < maxWait
+}
+
+// rateLimited reports whether the rate limit applies to a class. A volume may have a quota for writes alone, so
+// consumers are exempt until writes stall beside them.
+func (s *Scheduler) rateLimited(c Class) bool { return c != Read || !s.speed.fast }

@@ -156,7 +156,9 @@ func (g Grant) Done() {
 		if g.priority == foreground {
 			s.activeUntil = max(s.activeUntil, now.Add(min(max(activeFactor*took, minActive), maxActive)))
 			s.throttle.observeForeground(g, now, s.window.target())
-			s.speed.observeForeground(g.began, now)
+			if s.consumersRead(g.began) {
+				s.speed.observeForeground(g.began, now)
+			}
 			s.window.observeLatency(took, now)
 		}
 		s.speed.observeRate(s.window.completed(g.cost), now)
@@ -199,11 +201,11 @@ func (s *Scheduler) windowBytes(now host.Instant) int64 {
 		return operationBytes
 	}
 	own := s.window.bytes
-	if s.isFast() && now.Sub(s.queues[Read].granted) < maxWait {
-		own = max(own, largePageWindow)
-	}
 	if s.throttle.limit > 0 {
 		own = min(own, int64(s.throttle.limit*s.window.target().Seconds()))
+	}
+	if s.speed.fast && s.consumersRead(now) {
+		own = max(own, largePageWindow)
 	}
 	return own + (s.inFlight[foreground]+s.inFlight[urgent])/2
 }
@@ -216,7 +218,9 @@ func (s *Scheduler) begin(g *Grant, now host.Instant) {
 	if s.inFlight[background] > 0 {
 		g.BackgroundDelay = 3 * s.window.target()
 	}
-	s.throttle.charge(*g)
+	if s.rateLimited(g.class) {
+		s.throttle.charge(*g)
+	}
 }
 
 // count adds an operation to those in progress, or removes it if sign is -1.
