@@ -28,3 +28,10 @@ func Throttled(topic Values, list string, partition, broker int32) bool {
 	replica := strconv.Itoa(int(partition)) + ":" + strconv.Itoa(int(broker))
 	return value == "*" || slices.Contains(split(value), replica)
 }
+
+// ListsThrottled reports whether a topic has any throttled replicas.
+func ListsThrottled(topic Values) bool {
+	leaders, _ := topic.Get(ThrottledLeaders)
+	followers, _ := topic.Get(ThrottledFollowers)
+	return leaders != "" || followers != ""
+}

@@ -44,6 +44,11 @@ func (r *replica) returnsFarBehind(m *peerState, response *raftpb.Message) bool 
 	if to-from < uint64(limits.CatchUpBytes.On(r.host)) || operations < uint64(copyOperations*len(r.partitions.byID)) {
 		return false
 	}
+	for p := range r.partitions.all {
+		if p.settings.Throttled { // a throttle would slow the copy, but does not apply to the log
+			return false
+		}
+	}
 	limits.CatchUpBytes.Reach(r.host)
 	return true
 }

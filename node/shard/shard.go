@@ -188,6 +188,8 @@ type Settings struct {
 	Compaction *partition.CompactionConfig
 	// MinInSync is min.insync.replicas; 0 means 1.
 	MinInSync int
+	// Throttled is set if the topic lists throttled replicas.
+	Throttled bool
 	// Wants is the intended replication factor of a partition that lost replicas with its previous shard; otherwise 0.
 	Wants int
 	// Moved is the number of the reassignment that brought the partition into this shard, or 0.

@@ -50,6 +50,9 @@ func (f *filler) firstSource(j *fillJob, all []fillSource) int {
 	leader, _ := f.set.Leader(all[0].shard)
 	var healthy []int
 	for i, s := range all {
+		if f.set.Throttle(j.id, []int32{s.node}) > 0 {
+			return 0 // another source would evade a throttle that is set on only some
+		}
 		if s.shard == all[0].shard && slices.Contains(leader.InSync, s.node) && !f.set.demoted(s.node) {
 			healthy = append(healthy, i)
 		}

@@ -173,6 +173,7 @@ func (s *Settings) ConfiguredSettings(image *catalog.Image, t *catalog.Topic) sh
 		Roll:      partition.RollConfig{SegmentBytes: c.SegmentBytes, SegmentMs: c.SegmentMs, JitterMs: c.SegmentJitterMs, IndexBytes: c.IndexBytes},
 		Retention: partition.RetentionConfig{RetentionMs: -1, RetentionBytes: -1},
 		MinInSync: c.MinInsyncReplicas,
+		Throttled: config.ListsThrottled(t.Configs),
 		Internal:  catalog.IsInternal(t.Name), LossAllowed: c.Unclean,
 	}
 	if c.Compact {
