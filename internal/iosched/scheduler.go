@@ -85,7 +85,7 @@ func NewLink(h host.Host) *Scheduler {
 	s := New(h)
 	s.piece, s.activeUntil = minLinkPiece, host.Never
 	s.window = window{bytes: minPiece, minBytes: minLinkPiece, delay: linkDelay}
-	s.throttle.disabled = true
+	s.throttle.ignoreBefore = host.Never
 	return s
 }
 
@@ -94,6 +94,14 @@ func (s *Scheduler) Foreground(bytes int64) Grant { return s.bypass(foreground, 
 
 // Awaited reports any other operation that an acknowledgement waits for.
 func (s *Scheduler) Awaited(bytes int64) Grant { return s.bypass(urgent, awaited, bytes) }
+
+// Unmetered runs an operation of unknown size, such as a syncfs. The stalls that it causes say nothing about a quota.
+// Only one task may call it.
+func (s *Scheduler) Unmetered(do func() error) error {
+	s.lock.Do(func() { s.throttle.ignoreBefore = host.Never })
+	defer s.lock.Do(func() { s.throttle.ignoreBefore, s.throttle.series = s.clock.Now(), stallSeries{} })
+	return do()
+}
 
 // Urgent reports background work that must not wait.
 func (s *Scheduler) Urgent(c Class, bytes int64) Grant { return s.bypass(urgent, c, bytes) }

@@ -33,7 +33,8 @@ const (
 // throttle detects a volume with a quota for each interval, and keeps the work below it. The window does not help
 // there: the operations that use up the quota are fast, and all later ones wait for the next interval.
 type throttle struct {
-	disabled bool
+	// Writes that begin before ignoreBefore do not count as stalls.
+	ignoreBefore host.Instant
 	// limit is the rate of all work in bytes of cost per second, or 0. quota is the measurement that it began with.
 	limit, quota float64
 	// At paidAt, the limit has paid for all work so far, and at sharePaidAt, its minimum share for the background work.
@@ -105,7 +106,7 @@ func (t *throttle) set(limit, probe float64, now host.Instant) {
 // observeForeground starts or lowers the limit if a write has stalled.
 func (t *throttle) observeForeground(g Grant, now host.Instant, target time.Duration) {
 	s, began := &t.series, g.began
-	if t.disabled || now.Sub(max(began, s.ended)) < target+minStall { // concurrent writes share a stall
+	if began < t.ignoreBefore || now.Sub(max(began, s.ended)) < target+minStall { // concurrent writes share a stall
 		return
 	}
 	if s.stalls == 0 || began.Sub(s.ended) > maxStallGap {

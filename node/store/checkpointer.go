@@ -211,7 +211,7 @@ func (c *checkpointer) takeOne(withCatalog bool) error {
 		return nil
 	}
 	syncing := c.host.Clock.Now()
-	if err := c.host.Disk.SyncAll(); err != nil {
+	if err := c.o.Partitions.Scheduler.Unmetered(c.host.Disk.SyncAll); err != nil {
 		// The node stops instead of retrying, because a second sync can succeed without writing the data. Nothing is
 		// installed, so the WAL still has the entries, and the next start applies them again.
 		return fmt.Errorf("sync the data directory: %w", err)

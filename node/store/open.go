@@ -63,9 +63,9 @@ func (s *Set) open() error {
 	if err := s.host.Disk.Mkdir(shard.PartitionsDir); err != nil {
 		return fmt.Errorf("create the partitions directory: %w", err)
 	}
+	s.o.Partitions.Scheduler = iosched.New(s.host)
 	if !datadir.WALOnOwnVolume(s.host) {
-		scheduler := iosched.New(s.host)
-		s.o.WAL.Scheduler, s.o.Partitions.Scheduler = scheduler, scheduler
+		s.o.WAL.Scheduler = s.o.Partitions.Scheduler
 		written := host.NewCounter(s.host.Tasks)
 		s.o.WAL.SegmentBytes, s.o.Partitions.Written = written, written
 	}

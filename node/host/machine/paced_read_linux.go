@@ -13,6 +13,11 @@ const adviceBytes = 128 << 10
 // Cached implements host.PageLoader.
 func (f *file) Cached(off, length int64) bool {
 	from := off &^ int64(os.Getpagesize()-1)
+	var stat unix.Cachestat_t
+	span := unix.CachestatRange{Off: uint64(from), Len: uint64(off + length - from)}
+	if unix.Cachestat(uint(f.fd), &span, &stat, 0) == nil { // since Linux 6.5; it needs no mapping
+		return stat.Cache*uint64(os.Getpagesize()) >= span.Len
+	}
 	pages, err := f.residency(from, int(off+length-from))
 	return err == nil && !slices.ContainsFunc(pages, func(state byte) bool { return !resident(state) })
 }
@@ -43,8 +48,12 @@ func (f *file) loadLargePage(off int64) bool {
 		return false
 	}
 	defer unix.Munmap(mapped) //nolint:errcheck // it fails only for a range that is not mapped
-	for _, advice := range []int{unix.MADV_HUGEPAGE, unix.MADV_RANDOM, unix.MADV_POPULATE_READ} {
-		if err := unix.Madvise(mapped, advice); err != nil {
+	if unix.Madvise(mapped, unix.MADV_HUGEPAGE) != nil || unix.Madvise(mapped, unix.MADV_RANDOM) != nil {
+		return false
+	}
+	// The first page that is missing brings the others. The search for a batch may have read one end already.
+	for _, at := range []int{0, largePage / 2, largePage - os.Getpagesize()} {
+		if err := unix.Madvise(mapped[at:at+1], unix.MADV_POPULATE_READ); err != nil {
 			return err == unix.EFAULT // the file ends within the page
 		}
 	}
