@@ -39,7 +39,7 @@ func TestReplaceNamesWhatItGivesUp(t *testing.T) {
 	await(dryRun, named)
 	await(dryRun+" --json", "needs-acceptance")
 	for _, report := range []string{"millrace cluster health", "millrace move explain payments 0"} {
-		await(report, "which wait for broker 3")
+		await(report, "broker 3 may have acknowledged records")
 	}
 	p.prints("millrace broker replace 3 2>&1", "warning: "+named, "declared the data directory of broker 3 lost")
 	for _, report := range []string{"millrace cluster health", "millrace move explain payments 0"} {

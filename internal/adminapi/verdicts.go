@@ -32,5 +32,9 @@ type Verdict struct {
 	Action string `json:"action"`
 }
 
-// StateLost is the State of partitions without any replica.
-const StateLost = "lost"
+const (
+	// StateLost is the State of partitions without any replica.
+	StateLost = "lost"
+	// StateUnproven is that of partitions that keep their quorum without VerdictRequest.Lost, but may lose records.
+	StateUnproven = "unproven"
+)

@@ -84,6 +84,8 @@ type Verdict struct {
 	// Reselecting is set until the controller has replaced an older authoritative replica with Best. Accept no loss
 	// meanwhile: a waiting reassignment would copy the older replica at once.
 	Reselecting bool
+	// Incomplete is set if the shard has a leader, which cannot serve the partition before it is repaired.
+	Incomplete bool
 	// Selection is what the rescuer may record for a fenced shard now.
 	Selection Selection
 }
@@ -108,19 +110,8 @@ func (v *Verdict) BestNode() int32 {
 // Judge returns the verdict for the partitions of a shard. JudgeMisplaced overrides it for those that the shard lacks.
 func Judge(image *catalog.Image, listed *catalog.Shard, e Evidence) Verdict {
 	present := e.Present(image, listed)
-	v := Verdict{Selection: selectSource(listed, e.Survivors, len(present))}
-	for _, m := range listed.Members {
-		if slices.Contains(present, m) {
-			continue
-		}
-		v.Missing = append(v.Missing, m.Node)
-		if isRegistered(image, m) {
-			v.Excluded = append(v.Excluded, m.Node)
-		}
-		if !slices.Contains(e.Lost, m.Node) && mayReturn(image, m) {
-			v.Undeclared = append(v.Undeclared, m.Node)
-		}
-	}
+	v := absentMembers(image, listed, e.Assumptions)
+	v.Selection = selectSource(listed, e.Survivors, len(present))
 	v.predictBest(image, listed, e.Survivors)
 	takesOver := v.Clean && image.UsesGrant(listed)
 	v.Stranded = lacksQuorum(image, listed, present, e) && !takesOver
@@ -129,6 +120,24 @@ func Judge(image *catalog.Image, listed *catalog.Shard, e Evidence) Verdict {
 		v.Undeclared = withAbsentSinceRecovery(image, v.Undeclared, e.Lost)
 	}
 	v.State = v.state(image, listed, e)
+	return v
+}
+
+// absentMembers returns a verdict with only its lists of brokers.
+func absentMembers(image *catalog.Image, listed *catalog.Shard, a Assumptions) (v Verdict) {
+	present := a.Present(image, listed)
+	for _, m := range listed.Members {
+		if slices.Contains(present, m) {
+			continue
+		}
+		v.Missing = append(v.Missing, m.Node)
+		if isRegistered(image, m) {
+			v.Excluded = append(v.Excluded, m.Node)
+		}
+		if !slices.Contains(a.Lost, m.Node) && mayReturn(image, m) {
+			v.Undeclared = append(v.Undeclared, m.Node)
+		}
+	}
 	return v
 }
 
@@ -212,9 +221,39 @@ func isEvacuating(image *catalog.Image, listed *catalog.Shard, best Survivor) bo
 
 // hasAllRecords reports whether the survivors overlap every majority, and one of them has no holes.
 func hasAllRecords(listed *catalog.Shard, survivors []Survivor) bool {
-	valid := slices.DeleteFunc(slices.Clone(survivors), func(r Survivor) bool { return r.Lost })
+	valid := slices.DeleteFunc(slices.Clone(survivors), func(r Survivor) bool { return r.Lost || r.DroppedTail })
 	_, provable := QuorumLost(len(listed.Members), len(valid))
 	return provable && slices.ContainsFunc(valid, func(r Survivor) bool { return len(r.Gaps) == 0 })
+}
+
+// JudgeIncomplete returns the verdict for a partition that its leader does not serve, because records are corrupt or
+// missing there. Any member that is down may have the only intact copy.
+func JudgeIncomplete(image *catalog.Image, listed *catalog.Shard, a Assumptions) Verdict {
+	v := absentMembers(image, listed, a)
+	v.State, v.Incomplete = Resuming, true
+	switch {
+	case a.givesUpMember(image, listed):
+		v.State = Unproven
+	case len(v.Undeclared) > 0:
+		v.State = Waiting
+	}
+	return v
+}
+
+// OnlyHoles returns the partitions with holes if the other partitions of a served shard can do without e.Lost, and
+// otherwise nil.
+func OnlyHoles(image *catalog.Image, listed *catalog.Shard, e Evidence) (ids []catalog.PartitionID) {
+	e.Survivors = slices.Clone(e.Survivors)
+	for i, r := range e.Survivors {
+		for _, g := range r.Gaps {
+			ids = append(ids, g.ID)
+		}
+		e.Survivors[i].Gaps = nil
+	}
+	if !e.Led || listed.Fence != nil || Judge(image, listed, e).State != Resuming {
+		return nil
+	}
+	return ids
 }
 
 // JudgeMisplaced returns the verdict for a partition whose shard lacks its current records, because a recovery has lost

@@ -325,8 +325,8 @@
 //	call 22, live log     as call 16, for one partition, with its owner and its last move; response: version u8 (0) | a
 //	                      partition.Manifest without producers, or nothing unless the node leads a complete log
 //	call 23, surplus      as call 16, for one partition; response: 1 if the node has its directory or a later one's u8
-//	call 29, replicas     since level 11, both ways: version u8 (0) | count u, { topic id 16 | index z | move u } ...;
-//	                      response: those that the node has; to an empty list, those that it should have but lacks
+//	call 29, replicas     since level 11: u8 (0 lacking, 1 incomplete, 2 held among these) | list; response: list, which is
+//	                      version u8 (0) | count u, { topic id 16 | index z | last move u } ...
 //	call 32, files        version u8 (1) | shard u | topic id 16 | index z | five times 0 z; response: status, count u, segments as in
 //	                      a partition's checkpoint
 //	call 33, range        version u8 (1) | shard u | topic id 16 | index z | base z | generation z | position z (-1: of the batch that

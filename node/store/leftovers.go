@@ -106,6 +106,6 @@ func (s *Set) mayApplyTail(image *catalog.Image, listed *catalog.Shard, deadline
 	if !reachable {
 		return false
 	}
-	lacking, ok := s.askReplicas(source, nil, deadline)
+	lacking, ok := s.askReplicas(source, replicaQuery{kind: queryLacking}, deadline)
 	return ok && recovery.NothingToRescue(image, listed, lacking)
 }

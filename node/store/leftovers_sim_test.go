@@ -18,6 +18,7 @@ func TestLeftoversAndVerdicts(t *testing.T) {
 	for name, run := range map[string]func(uint64) error{
 		"endless rescue": runEndlessRescue, "dead destination": runDeadDestination,
 		"vanished partition": runVanishedPartition, "excluded holder": runExcludedHolder,
+		"corrupt survivor": runCorruptSurvivor,
 	} {
 		for seed := range seedCount(6, 1) {
 			if err := run(seed); err != nil {
@@ -49,15 +50,23 @@ func (s *story) expectVerdict(broker int, t *catalog.Topic, lost []int32, want r
 	})
 }
 
+// createBeside creates topics until one is in the shard of t.
+func (s *story) createBeside(t *catalog.Topic) *catalog.Topic {
+	for id := t.ID[0] + 1; s.err == nil; id++ {
+		other := s.create(id, t.Partitions[0].Replicas...)
+		if s.err == nil && other.Partitions[0].Shard == t.Partitions[0].Shard {
+			return other
+		}
+	}
+	return t
+}
+
 // runEndlessRescue leaves a fenced shard with a partition that no survivor has. The brokers that return must still set
 // aside their records of its other partition, although only one of them becomes authoritative.
 func runEndlessRescue(seed uint64) error {
 	return runStory(seed, level.Eleven, func(s *story) {
 		t := s.create(1, 2, 3, 4)
-		gone := s.create(2, 2, 3, 4)
-		for id := byte(3); s.err == nil && gone.Partitions[0].Shard != t.Partitions[0].Shard; id++ {
-			gone = s.create(id, 2, 3, 4)
-		}
+		gone := s.createBeside(t)
 		s.write(t, "shared")
 		s.write(gone, "gone")
 		s.h.Clock.Sleep(time.Second)
@@ -158,5 +167,33 @@ func runExcludedHolder(seed uint64) error {
 		}
 		s.expectCopy(5, partition.OffsetRange{Start: 1, End: 3}, "after the election")
 		s.expectValues(4, t, "shared", "elected")
+	})
+}
+
+// runCorruptSurvivor corrupts a record on the one of two replicas that is up. Only that partition needs the other.
+func runCorruptSurvivor(seed uint64) error {
+	return runStory(seed, level.Eleven, func(s *story) {
+		t := s.create(1, 2, 3)
+		intact := s.createBeside(t)
+		s.write(t, "corrupt")
+		s.h.Clock.Sleep(time.Second)
+		s.cut(3)
+		s.write(t, "alone")
+		s.do(func() error { return s.on(s.h, 1, func(_ host.Host, set *Set) error { return set.Checkpoint() }) })
+		s.cut(2)
+		s.nodes[1].FlipValue([]byte("corrupt"), func(path string) bool { return strings.HasSuffix(path, ".log") })
+		s.start(2)
+		s.write(intact, "served")
+		s.do(func() error {
+			return s.on(s.h, 1, func(_ host.Host, set *Set) error {
+				_, _ = values(set, t, 0) // the read finds the corruption
+				return nil
+			})
+		})
+		s.expectVerdict(1, t, nil, recovery.Waiting, 3)
+		s.expectVerdict(1, t, []int32{3}, recovery.Unproven)
+		s.expectVerdict(1, intact, []int32{3}, recovery.Served)
+		s.start(3)
+		s.expectVerdict(1, t, nil, recovery.Served)
 	})
 }

@@ -38,7 +38,7 @@ const (
 	callClock = 27
 	// callProposeBatch forwards several commands, from level 7: see forward_batch.go.
 	callProposeBatch = 28
-	// callReplicas searches for partitions after a recovery, from level 11: see misplaced.go.
+	// callReplicas asks which partitions a node lacks or has, from level 11: see verdicts_partition.go.
 	callReplicas = 29
 	// FirstCall is the lowest kind of call that is passed to Options.Serve.
 	FirstCall = 64

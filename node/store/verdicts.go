@@ -23,6 +23,8 @@ type Judged struct {
 	NotInShard bool
 	// Lost describes what the best replica of a stranded shard may lack.
 	Lost string
+	// onlyHoles, if not nil, are the only partitions that depend on the disks that are assumed to be lost.
+	onlyHoles []catalog.PartitionID
 }
 
 // FindStranded lists the shards that lack a quorum without the fenced brokers and those in lost.
@@ -32,7 +34,7 @@ func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Judged {
 }
 
 // Verdicts judges all partitions that have no leader, or have a replica on the brokers in lost. It is for reports, so a
-// broker counts as down as soon as it is unreachable. timeout limits each of at most three rounds of requests.
+// broker counts as down as soon as it is unreachable. timeout limits each of at most four rounds of requests.
 func (s *Set) Verdicts(image *catalog.Image, lost []int32, timeout time.Duration) []Judged {
 	a := recovery.Assumptions{Lost: lost}
 	for _, b := range image.Brokers.All {
@@ -42,15 +44,17 @@ func (s *Set) Verdicts(image *catalog.Image, lost []int32, timeout time.Duration
 	}
 	all := s.judgeShards(image, a, s.host.Clock.Now().Add(timeout))
 	all = slices.DeleteFunc(all, func(j Judged) bool { return j.State == recovery.Served })
-	misplaced := s.JudgeMisplaced(image, a, timeout)
+	single := append(s.JudgeMisplaced(image, a, timeout), s.judgeIncomplete(image, a, timeout)...)
 	overridden := map[catalog.PartitionID]bool{}
-	for _, j := range misplaced {
+	for _, j := range single {
 		overridden[j.Partitions[0]] = true
 	}
 	for i, j := range all {
-		all[i].Partitions = slices.DeleteFunc(j.Partitions, func(id catalog.PartitionID) bool { return overridden[id] })
+		all[i].Partitions = slices.DeleteFunc(j.Partitions, func(id catalog.PartitionID) bool {
+			return overridden[id] || (j.onlyHoles != nil && !slices.Contains(j.onlyHoles, id))
+		})
 	}
-	return append(all, misplaced...)
+	return append(all, single...)
 }
 
 // judgeShards collects the evidence for the shards that may not be served, and returns their verdicts.
@@ -92,6 +96,9 @@ func (s *Set) judgeShard(
 		e.Survivors = s.askSurvivors(listed.ID, e.Present(image, listed), deadline)
 	}
 	j := Judged{Verdict: recovery.Judge(image, listed, e), Shard: listed.ID}
+	if ids := recovery.OnlyHoles(image, listed, e); len(ids) < maxGaps { // otherwise a response may be truncated
+		j.onlyHoles = ids
+	}
 	switch {
 	case !j.Stranded || j.Clean || j.Best.Replica == 0:
 	case j.MayBeOutdated:

@@ -36,6 +36,7 @@ func (s *Service) ownProblems(image *catalog.Image) (all []Problem) {
 		all = append(all, health.ReplacementWaiting.Because(health.OnBroker(w.Node), message, w.Reason))
 	}
 	all = append(all, s.lostPartitions(image)...)
+	all = append(all, s.incompletePartitions(image)...)
 	all = append(all, s.droppedTails(image)...)
 	all = append(all, s.divergedReplicas()...)
 	all = append(all, s.refusedRecoveries()...)

@@ -20,6 +20,9 @@ const verdictTimeout = time.Second
 // explainVerdict returns the name, the cause and the action of a verdict. All commands take their wording from here.
 func explainVerdict(j *store.Judged) adminapi.Verdict {
 	v := explainState(j.State, j.Undeclared)
+	if j.Incomplete {
+		v.Cause += " (records are corrupt or missing on the leader, which serves again once they are repaired)"
+	}
 	if j.NotInShard {
 		v.Cause += " (the recovered metadata may lack a reassignment or deletion)"
 	}
@@ -32,14 +35,14 @@ func explainState(state recovery.State, waitsFor []int32) adminapi.Verdict {
 		brokers := human.Brokers(waitsFor)
 		return adminapi.Verdict{
 			State: "waiting", WaitsFor: waitsFor,
-			Cause: "acknowledged records may be missing from the reachable replicas, which wait for " + brokers,
+			Cause: brokers + " may have acknowledged records that no reachable broker has",
 			Action: "start or reconnect " + brokers + ", and repair stalled disks; " +
 				"if a disk is lost for good, see `millrace recover partitions --help`",
 		}
 	case recovery.NeedsAcceptance:
 		return adminapi.Verdict{
 			State: "needs-acceptance", Cause: "the remaining replicas may lack acknowledged records",
-			Action: "preview the loss with `millrace recover partitions --dry-run`, " +
+			Action: "if it stays offline, preview the loss with `millrace recover partitions --dry-run`, " +
 				"and accept it with `millrace topic elect-leaders --unclean TOPIC`",
 		}
 	case recovery.Misplaced:
@@ -49,7 +52,7 @@ func explainState(state recovery.State, waitsFor []int32) adminapi.Verdict {
 		}
 	case recovery.Unproven:
 		return adminapi.Verdict{
-			State: "unproven", Cause: "the remaining replicas are incomplete, retired or do not respond",
+			State: adminapi.StateUnproven, Cause: "the remaining replicas are incomplete, retired or do not respond",
 			Action: "see `millrace cluster health`",
 		}
 	case recovery.Lost:
@@ -59,7 +62,7 @@ func explainState(state recovery.State, waitsFor []int32) adminapi.Verdict {
 		}
 	}
 	return adminapi.Verdict{
-		State: "resuming", Cause: "enough replicas are up for an election or a rescue",
+		State: "resuming", Cause: "enough replicas are up for an election, a repair or a rescue",
 		Action: "wait; if it lasts, see `millrace cluster health`",
 	}
 }
@@ -142,6 +145,23 @@ func (s *Service) explainOffline(h *health.Check, image *catalog.Image) {
 	}
 }
 
+// incompletePartitions reports those that this broker leads, but may be unable to repair while a member is down. Their
+// shard has a leader, so checkReplication does not find them.
+func (s *Service) incompletePartitions(image *catalog.Image) []Problem {
+	var verdicts []store.Judged
+	for _, n := range s.broker.Store.IncompletePartitions(image) {
+		_, p, _ := image.Partition(n.ID)
+		listed, _ := image.Shard(p.Shard)
+		v := recovery.JudgeIncomplete(image, listed, recovery.Assumptions{})
+		verdicts = append(verdicts, store.Judged{Verdict: v, Partitions: []catalog.PartitionID{n.ID}})
+	}
+	found := offlineProblem(image, verdicts, recovery.Waiting)
+	for i := range found {
+		found[i].Subject = health.OnBroker(s.broker.Config.NodeID)
+	}
+	return found
+}
+
 // offlineProblem returns the one problem of the partitions in a state, or none.
 func offlineProblem(image *catalog.Image, verdicts []store.Judged, state recovery.State) (found []Problem) {
 	problem := health.Offline.Problem(health.Subject{}, "no leader")
@@ -151,6 +171,7 @@ func offlineProblem(image *catalog.Image, verdicts []store.Judged, state recover
 			if t, visible := image.TopicByID(id.Topic); visible && j.State == state {
 				health.TopicPartition{Topic: t.Name, Index: int(id.Index)}.AddTo(&found, problem)
 				merged.Undeclared = union(merged.Undeclared, j.Undeclared)
+				merged.Incomplete = merged.Incomplete || j.Incomplete
 				merged.NotInShard = merged.NotInShard || j.NotInShard
 			}
 		}

@@ -66,8 +66,8 @@ func (r *replacement) risks() (lines []string) {
 		lines = append(lines, fmt.Sprintf("%s: without the disk of broker %d, %s", names, r.Broker, v.Cause))
 	}
 	if r.MayHaveCopies {
-		lines = append(lines, fmt.Sprintf("broker %d may have records that an earlier recovery or unclean election has "+
-			"given up; if its disk is readable, start it and see `millrace recover copies list` first", r.Broker))
+		lines = append(lines, fmt.Sprintf("broker %d may have records that an earlier loss or recovery has given up; "+
+			"if its disk is readable, see docs/set-aside-copies.md first", r.Broker))
 	}
 	return lines
 }

@@ -12,6 +12,7 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/remotecmd"
 	"millrace/internal/admin"
+	"millrace/internal/adminapi"
 	"millrace/internal/ctxtime"
 	"millrace/internal/human"
 	"millrace/node"
@@ -80,6 +81,8 @@ func recoverPartitions(ctx context.Context, s *cli.Session, k admin.Client, aske
 	if err != nil {
 		return err
 	}
+	result := recoveryReport{AtRisk: atRisk}
+	result.addVerdicts(ctx, k, asked.Lost)
 	report, err := k.Recover(ctx, asked)
 	if err != nil {
 		return err
@@ -94,7 +97,7 @@ func recoverPartitions(ctx context.Context, s *cli.Session, k admin.Client, aske
 			hint = "start the brokers that they wait for; add one to --lost only if its disk is gone for good"
 		}
 	}
-	result := recoveryReport{ToldRecovery: report, AtRisk: atRisk}
+	result.ToldRecovery = report
 	var failure error
 	if asked.Do && waiting > 0 {
 		failure = &cli.Failure{Exit: cli.ExitTimeout, Message: fmt.Sprintf("%d partitions have no leader yet", waiting), Hint: hint}
@@ -151,11 +154,32 @@ type recoveryReport struct {
 	checked bool
 	// AtRisk were offline in that way before the disks were declared lost, which lets them resume from an older copy.
 	AtRisk []node.Problem `json:"atRisk,omitempty"`
+	// Unproven keep their quorum without the lost disks, but may lose records with them.
+	Unproven []adminapi.Verdict `json:"unproven,omitempty"`
+}
+
+// addVerdicts adds what the lost disks mean for partitions with a quorum. Older releases cannot tell.
+func (r *recoveryReport) addVerdicts(ctx context.Context, k admin.Client, lost []int32) {
+	if len(lost) == 0 {
+		return
+	}
+	found, err := k.Verdicts(ctx, adminapi.VerdictRequest{Lost: lost})
+	if err == nil && !found.AfterRecovery {
+		r.AtRisk = nil // no reassignment was lost
+	}
+	for _, v := range found.Verdicts {
+		if v.State == adminapi.StateUnproven {
+			r.Unproven = append(r.Unproven, v)
+		}
+	}
 }
 
 func printRecovery(s *cli.Session, report recoveryReport, asked node.AskRecovery) {
-	if report.checked && len(report.Shards)+len(report.Offline)+len(report.AtRisk) == 0 {
+	if report.checked && len(report.Shards)+len(report.Offline)+len(report.AtRisk)+len(report.Unproven) == 0 {
 		fmt.Fprintln(s.Out, "every partition has enough replicas")
+	}
+	for _, v := range report.Unproven {
+		fmt.Fprintf(s.Out, "%s: records may be lost with these disks: %s\n", strings.Join(v.Partitions, ", "), v.Cause)
 	}
 	for _, p := range report.AtRisk {
 		fmt.Fprintf(s.Out, "%s: if a metadata recovery has lost their reassignment, declaring the disks lost can resume them from an older copy\n"+

@@ -45,7 +45,7 @@ func electCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&unclean, "unclean", false, "elect leaders for partitions without a quorum; acknowledged records may be lost")
-	c.Flags().BoolVar(&e.DryRun, "dry-run", false, "with --unclean: only name the partitions, and the brokers to stop")
+	c.Flags().BoolVar(&e.DryRun, "dry-run", false, "with --unclean and a TOPIC: only name the brokers to stop first")
 	s.DestroysWith(c, cli.Changes(), "unclean", cli.Ask("Elect leaders that may lack acknowledged records, which are then lost"))
 	return c
 }
@@ -56,6 +56,9 @@ func (e *election) run(ctx context.Context, s *cli.Session, k admin.Client, args
 		done, none = "led by a surviving replica", "every partition has a leader"
 	}
 	elected, err := k.ElectLeaders(ctx, args, unclean)
+	if unclean && len(elected) == 0 && err == nil {
+		err = checkNotWaiting(ctx, k, args)
+	}
 	if len(elected) == 0 && err == nil && !s.JSON {
 		fmt.Fprintln(s.Out, none)
 	}

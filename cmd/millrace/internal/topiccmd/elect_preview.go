@@ -13,7 +13,7 @@ import (
 )
 
 // stopAdvice states the limit of an unclean election: it cannot stop a broker that does not hear of it.
-const stopAdvice = "stop %s before the election: an excluded broker that is only cut off keeps acknowledging " +
+const stopAdvice = "stop %s: an excluded broker that is only cut off keeps acknowledging " +
 	"records, which are later set aside"
 
 // election is the result of `topic elect-leaders`.
@@ -66,4 +66,17 @@ func (e *election) dryRun(ctx context.Context, s *cli.Session, k admin.Client, a
 		fmt.Fprintln(s.Out, "dry run: nothing was changed")
 		return nil
 	})
+}
+
+// checkNotWaiting returns an error if a selected partition needs no election, but still waits for a broker.
+func checkNotWaiting(ctx context.Context, k admin.Client, args []string) error {
+	topics, _ := admin.ParseTopics(args)                                 // the command has validated them
+	found, _ := k.Verdicts(ctx, adminapi.VerdictRequest{Topics: topics}) // older releases have no verdicts
+	for _, v := range found.Verdicts {
+		if len(v.WaitsFor) > 0 && len(v.Excluded) == 0 {
+			message := fmt.Sprintf("an election cannot resume %s: %s", strings.Join(v.Partitions, ", "), v.Cause)
+			return &cli.Failure{Exit: cli.ExitRefused, Message: message, Hint: v.Action}
+		}
+	}
+	return nil
 }

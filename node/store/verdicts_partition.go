@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/level"
@@ -14,20 +15,73 @@ import (
 	locks "millrace/node/tasks"
 )
 
-// JudgeMisplaced returns a verdict for each partition whose shard lacks its current records after a recovery. It
-// returns none below level 11, where the brokers cannot be asked.
-func (s *Set) JudgeMisplaced(image *catalog.Image, a recovery.Assumptions, timeout time.Duration) (all []Judged) {
-	if !image.WasRecovered() || image.Level() < level.Eleven {
+// replicaQuery is the question of callReplicas. The response lists partitions with their last moves.
+type replicaQuery struct {
+	kind byte
+	// wanted are the partitions of queryHeld.
+	wanted []catalog.Numbered
+}
+
+const (
+	// queryLacking asks for the lackingPartitions, and queryIncomplete for the IncompletePartitions.
+	queryLacking = iota
+	queryIncomplete
+	// queryHeld asks of which wanted partitions the broker has a replica in any shard.
+	queryHeld
+)
+
+// brokersToAsk returns the brokers that are up with their disks, or none below level 11, which added callReplicas.
+func (s *Set) brokersToAsk(image *catalog.Image, a recovery.Assumptions) (brokers []int32) {
+	if image.Level() < level.Eleven {
 		return nil
 	}
-	var brokers []int32
 	for _, b := range image.Brokers.All {
 		usable := !s.absent(image, b) && !image.DeclaredLost(b.Directory)
 		if usable && !slices.Contains(a.Lost, b.Node) {
 			brokers = append(brokers, b.Node)
 		}
 	}
-	lacking, _ := s.askAllReplicas(brokers, nil, timeout)
+	return brokers
+}
+
+// judgeIncomplete returns a verdict for each partition whose leader must repair it before it serves.
+func (s *Set) judgeIncomplete(image *catalog.Image, a recovery.Assumptions, timeout time.Duration) (all []Judged) {
+	found, _ := s.askAllReplicas(s.brokersToAsk(image, a), replicaQuery{kind: queryIncomplete}, timeout)
+	for _, n := range found {
+		if _, p, exists := image.Partition(n.ID); exists && p.Moved == n.Number {
+			listed, _ := image.Shard(p.Shard)
+			v := recovery.JudgeIncomplete(image, listed, a)
+			all = append(all, Judged{Verdict: v, Shard: p.Shard, Partitions: []catalog.PartitionID{n.ID}})
+		}
+	}
+	return all
+}
+
+// IncompletePartitions returns those that this node leads, but does not serve until it has repaired them.
+func (s *Set) IncompletePartitions(image *catalog.Image) (all []catalog.Numbered) {
+	for _, local := range s.shards.Load().All {
+		if !local.Status().Serving {
+			continue
+		}
+		for id := range local.Places() {
+			if _, _, code := local.Lookup(id); code != wire.ErrLeaderNotAvailable {
+				continue
+			}
+			if _, p, exists := image.Partition(catalogID(id)); exists && p.Shard == local.ID() {
+				all = append(all, catalog.Numbered{ID: catalogID(id), Number: p.Moved})
+			}
+		}
+	}
+	return all
+}
+
+// JudgeMisplaced returns a verdict for each partition whose shard lacks its current records after a recovery.
+func (s *Set) JudgeMisplaced(image *catalog.Image, a recovery.Assumptions, timeout time.Duration) (all []Judged) {
+	if !image.WasRecovered() {
+		return nil
+	}
+	brokers := s.brokersToAsk(image, a)
+	lacking, _ := s.askAllReplicas(brokers, replicaQuery{kind: queryLacking}, timeout)
 	lacking = slices.DeleteFunc(lacking, func(n catalog.Numbered) bool {
 		_, p, exists := image.Partition(n.ID)
 		return !exists || p.Moved != n.Number // one of the two images is stale
@@ -35,7 +89,7 @@ func (s *Set) JudgeMisplaced(image *catalog.Image, a recovery.Assumptions, timeo
 	if len(lacking) == 0 {
 		return nil
 	}
-	found, searched := s.askAllReplicas(brokers, lacking, timeout)
+	found, searched := s.askAllReplicas(brokers, replicaQuery{queryHeld, lacking}, timeout)
 	for _, n := range lacking {
 		_, p, _ := image.Partition(n.ID)
 		_, exists := slices.BinarySearchFunc(found, n, byPartition)
@@ -51,12 +105,12 @@ func byPartition(a, b catalog.Numbered) int { return a.ID.Compare(b.ID) }
 
 // askAllReplicas returns the sorted union of askReplicas on several brokers, and those that have responded.
 func (s *Set) askAllReplicas(
-	brokers []int32, wanted []catalog.Numbered, timeout time.Duration,
+	brokers []int32, q replicaQuery, timeout time.Duration,
 ) (union []catalog.Numbered, responded []int32) {
 	deadline := s.host.Clock.Now().Add(timeout)
 	lists, ok := make([][]catalog.Numbered, len(brokers)), make([]bool, len(brokers))
 	_ = locks.NewGroup(s.host).Each("replica-search", len(brokers), len(brokers), func(i int) error {
-		lists[i], ok[i] = s.askReplicas(brokers[i], wanted, deadline)
+		lists[i], ok[i] = s.askReplicas(brokers[i], q, deadline)
 		return nil
 	})
 	for i, node := range brokers {
@@ -69,10 +123,9 @@ func (s *Set) askAllReplicas(
 	return slices.Compact(union), responded
 }
 
-// askReplicas asks a broker of which wanted partitions it has a replica in any shard. If none is wanted, it asks for
-// the broker's lackingPartitions.
-func (s *Set) askReplicas(node int32, wanted []catalog.Numbered, deadline host.Instant) ([]catalog.Numbered, bool) {
-	response, err := s.callAny(node, callReplicas, encodeNumbered(wanted), deadline)
+// askReplicas returns a broker's response to a query, or false if there is none.
+func (s *Set) askReplicas(node int32, q replicaQuery, deadline host.Instant) ([]catalog.Numbered, bool) {
+	response, err := s.callAny(node, callReplicas, append([]byte{q.kind}, encodeNumbered(q.wanted)...), deadline)
 	if err != nil {
 		return nil, false
 	}
@@ -82,14 +135,20 @@ func (s *Set) askReplicas(node int32, wanted []catalog.Numbered, deadline host.I
 }
 
 func (h handler) serveReplicas(request []byte) ([]byte, error) {
-	wanted, err := decodeNumbered(request)
+	if len(request) == 0 || request[0] > queryHeld {
+		return nil, errMalformed
+	}
+	wanted, err := decodeNumbered(request[1:])
 	if err != nil {
 		return nil, err
 	}
 	if _, started := h.set.disk.recovered.Try(); !started {
 		return nil, errNotReady // a shard that has yet to load may have a replica
 	}
-	if len(wanted) == 0 {
+	switch request[0] {
+	case queryIncomplete:
+		return encodeNumbered(h.set.IncompletePartitions(h.set.Catalog())), nil
+	case queryLacking:
 		return encodeNumbered(h.set.lackingPartitions(h.set.Catalog())), nil
 	}
 	held := map[catalog.PartitionID]bool{}
