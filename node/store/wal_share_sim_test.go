@@ -24,7 +24,7 @@ func TestFullWALIsShared(t *testing.T) {
 
 // partitionOn returns the partition whose preferred leader is node i.
 func partitionOn(topic *catalog.Topic, i int) int {
-	return slices.IndexFunc(topic.Partitions, func(p catalog.Partition) bool { return p.Replicas[0] == int32(i+1) })
+	return slices.IndexFunc(topic.Partitions, func(p *catalog.Partition) bool { return p.Replicas[0] == int32(i+1) })
 }
 
 // shareFullWALs keeps first one WAL full and then all, by ending the checkpoints.
@@ -94,7 +94,7 @@ func (c *clusterWorld) fillAllWALs(h host.Host, topic *catalog.Topic, value stri
 	}
 	c.crash(1, sim.Kill)
 	return until(h, 10*time.Second, "a failover with all WALs full", func() bool {
-		node, _, _, ok := c.sets[0].PartitionLeader(topic, busy)
+		node, _, _, ok := c.sets[0].PartitionLeader(newest(c.sets[0], topic), busy)
 		return ok && node != 2
 	})
 }
