@@ -17,4 +17,7 @@ func TestNextMutants(t *testing.T) {
 
 func TestSurvivorMutants(t *testing.T) {
 	mutanttest.Search(t, "fence-best-log-only", 1, func(uint64) error { return checkBestSurvivor() })
+	mutanttest.Search(t, "recovery-omits-unfenced-shard", 1, func(uint64) error {
+		return mutanttest.Failure(checkLostFenceStrands)
+	})
 }

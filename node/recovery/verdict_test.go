@@ -10,11 +10,11 @@ import (
 	"millrace/node/ordered"
 )
 
-// judgeLetters judges a shard without a leader. It has one member for each letter, on brokers 1, 2, ...:
+// shardOfLetters returns a shard without a leader. It has one member for each letter, on brokers 1, 2, ...:
 //
 //	u  up        h  up, with holes    s  up, but does not respond
 //	d  down      l  declared lost     a  down, and assumed to be lost
-func judgeLetters(members string, holder uint64, fence *catalog.Fence) (Verdict, RescueStep) {
+func shardOfLetters(members string, holder uint64, fence *catalog.Fence) (*catalog.Image, *catalog.Shard, Evidence) {
 	format := catalog.Format{ClusterID: "test", Level: level.Newest}
 	image, _ := catalog.Apply(catalog.Empty(), 1, format)
 	listed := &catalog.Shard{ID: 1, Partitions: 1, Grant: catalog.Grant{Holder: holder}, Fence: fence}
@@ -40,6 +40,11 @@ func judgeLetters(members string, holder uint64, fence *catalog.Fence) (Verdict,
 			e.Survivors = append(e.Survivors, survivor)
 		}
 	}
+	return image, listed, e
+}
+
+func judgeLetters(members string, holder uint64, fence *catalog.Fence) (Verdict, RescueStep) {
+	image, listed, e := shardOfLetters(members, holder, fence)
 	return Judge(image, listed, e), NextRescueStep(image, listed)
 }
 
@@ -102,5 +107,17 @@ func checkAgreement(t *testing.T, members string, holder uint64) {
 	if v.State == NeedsAcceptance {
 		accepted, _ := judgeLetters(members, holder, &catalog.Fence{Number: 7, Allows: catalog.LoseAnywhere})
 		expect("the source after the loss is accepted", accepted.Selection.Source.Node, v.Best.Node)
+	}
+}
+
+func TestLostFenceStrands(t *testing.T) { checkLostFenceStrands(t) }
+
+// checkLostFenceStrands has a majority up, but one of them obeys a fence that the recovered catalog lacks.
+func checkLostFenceStrands(t testing.TB) {
+	image, listed, e := shardOfLetters("uul", 0, nil)
+	image.Generation = 2
+	e.Survivors[0].Fence, e.Survivors[0].Lost = 1, true
+	if v := Judge(image, listed, e); !v.Stranded {
+		t.Errorf("got %+v, want a stranded shard", v)
 	}
 }

@@ -158,7 +158,7 @@ func TestReassignmentAfterCatalogRecovery(t *testing.T) {
 	}
 }
 
-// Seeds of runIntervention with rare cases. The searches for their planted bugs start there.
+// Seeds of runIntervention with rare cases. The search for a planted bug starts at the second.
 const (
 	seedMoveIntoStray = 386
 	seedLostDecision  = 129

@@ -15,7 +15,3 @@ func TestRecoveryGateMutantsAreFound(t *testing.T) {
 	mutanttest.Search(t, "recovery-declares-quorum-lost", 3, staleScenarios["quorum declared lost"].run)
 	mutanttest.Search(t, "survivor-stays-fenced", 3, staleScenarios["running survivor"].run)
 }
-
-func TestStrandedMutantsAreFound(t *testing.T) {
-	mutanttest.Search(t, "recovery-omits-unfenced-shard", 6, runUnrepeatedFence)
-}

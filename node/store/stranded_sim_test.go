@@ -23,7 +23,7 @@ func TestStrandedBeforeItsFence(t *testing.T) {
 func runUnrepeatedFence(seed uint64) error {
 	return runStory(seed, level.Ten, func(s *story) {
 		t := s.create(1, 2, 3, 1)
-		s.create(2, 1, 2, 3, 5) // its rescue waits for absent brokers, so the rescuer repeats the fence late
+		s.create(2, 1, 2, 3, 5) // its rescue waits for absent brokers
 		s.write(t, "old")
 		s.h.Clock.Sleep(time.Second)
 		s.cut(1)
