@@ -61,6 +61,7 @@ func (s *Service) run() {
 	defer s.requests.Remove(w)
 	var surveyAt, planAt host.Instant
 	var joins joinDelay
+	var ended bool
 	var surveys surveySchedule
 	seen, served := b.Store.Catalog(), s.requested.Load()
 	for !s.stopped() {
@@ -96,10 +97,11 @@ func (s *Service) run() {
 				s.reset()
 			}
 		}
-		ended := s.more && image.Moves != s.planned // others may be able to start
+		// Others may be able to start. The flag stays set, since all reassignments may have ended before planAt.
+		ended = s.more && (ended || image.Moves != s.planned)
 		if len(s.lastSeen) > 0 && (fresh || (ended && now >= planAt)) {
 			s.plan()
-			planAt = b.Host.Clock.Now().Add(planEvery)
+			planAt, ended = b.Host.Clock.Now().Add(planEvery), false
 		} else if ended {
 			w.WaitUntil(min(planAt, surveyAt))
 			continue
