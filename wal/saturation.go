@@ -63,7 +63,7 @@ func (l *Log) Saturated() bool {
 	if s := l.saturation.Peek(); s.congested && l.host.Clock.Now() < s.expires {
 		return true
 	}
-	return l.Saturation() != Saturation{}
+	return l.Saturation() != Saturation{} || (!l.o.IgnoreSaturation && l.o.Scheduler.Throttled())
 }
 
 // writeSample sums up consecutive group writes.

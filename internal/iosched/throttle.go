@@ -132,3 +132,11 @@ func (t *throttle) observeForeground(g Grant, now host.Instant, target time.Dura
 	}
 	*s = stallSeries{stalls: 1, began: now, ended: now}
 }
+
+// Throttled reports whether the volume's quota has recently delayed background work. The WAL then sees no stalls,
+// although the volume is at its limit.
+func (s *Scheduler) Throttled() (throttled bool) {
+	const recently = 2 * time.Second
+	s.lock.Do(func() { throttled = s.throttle.limit > 0 && s.clock.Now().Sub(s.throttle.delayedAt) < recently })
+	return throttled
+}
