@@ -59,7 +59,7 @@ type Options struct {
 	Scheduler *iosched.Scheduler
 	// UnpacedReads exempts consumers from the Scheduler.
 	UnpacedReads bool
-	// WALFilling and DiskFilling, if not nil, report whether writes will soon stop for lack of space. The work that frees
+	// WALFilling and DiskFilling, if not nil, report whether writes will soon stop for lack of space. Work that frees
 	// it is then urgent. Any task may call them.
 	WALFilling, DiskFilling func() bool
 	// OwnVolume is set if the WAL is on another volume. The writers then judge the disk themselves, instead of asking

@@ -37,7 +37,7 @@ func (c Class) String() string {
 }
 
 // weights are the shares of the classes that wait together. Those weigh most that must keep up with producers.
-var weights = [classes]int64{Read: 16, Segments: 32, CatchUp: 32, Copy: 8, Compaction: 4, Scrub: 1, Prepare: 1, Delete: 4}
+var weights = [...]int64{Read: 16, Segments: 32, CatchUp: 32, Copy: 8, Compaction: 4, Scrub: 1, Prepare: 1, Delete: 4}
 
 // intervals separate the pieces of a class beside foreground writes.
 //

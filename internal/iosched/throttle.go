@@ -9,7 +9,7 @@ import (
 const (
 	// A foreground write has stalled if it exceeds the target latency by minStall.
 	minStall = 20 * time.Millisecond
-	// A volume counts as throttled after seriesStalls stalls that are at most maxStallGap apart. Linux refills the quota
+	// A volume is throttled after seriesStalls stalls that are at most maxStallGap apart. Linux refills the quota
 	// of a cgroup every 100 ms.
 	seriesStalls = 3
 	maxStallGap  = 120 * time.Millisecond

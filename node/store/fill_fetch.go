@@ -39,8 +39,8 @@ type copyLink struct {
 func (f *filler) linkTo(node int32) (link *copyLink) {
 	f.linksLock.Do(func() {
 		if f.links[node] == nil {
-			h := f.set.host
-			f.links[node] = &copyLink{iosched.NewLink(h), host.NewCounter(h.Tasks), host.NewSnapshot(h.Tasks, new(int64))}
+			t := f.set.host.Tasks
+			f.links[node] = &copyLink{iosched.NewLink(f.set.host), host.NewCounter(t), host.NewSnapshot(t, new(int64))}
 		}
 		link = f.links[node]
 	})

@@ -25,7 +25,7 @@ const (
 	fillPools
 )
 
-// fillPoolTasks is the size of each pool. The schedulers of the volume and the links limit what the tasks have in flight.
+// fillPoolTasks is the size of each pool. The schedulers of the volume and the links limit what is in flight.
 var fillPoolTasks = [fillPools]int{poolPrepare: 8, poolCopy: 8, poolThrottled: 2}
 
 // rankEvery is how often all jobs are ranked again, since ISRs change.

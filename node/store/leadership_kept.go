@@ -25,7 +25,7 @@ func (s *Set) ReleaseLeadership() { s.kept.Store(new([]uint64)) }
 func (s *Set) returnLeadership() { s.leadership.prefer(s.Catalog(), *s.kept.Peek(), s.catchingUp()) }
 
 // catchingUp returns the peers that would serve slowly because they are busy with returning to an ISR: they replay a
-// Raft log that this node leads, or their disk is saturated. A replica that is stuck delays no other shard's leadership.
+// Raft log that this node leads, or their disk is saturated. A stuck replica delays no other shard's leadership.
 func (s *Set) catchingUp() (nodes []int32) {
 	now, disks := s.host.Clock.Now(), s.cluster.disks.Peek()
 	for id, local := range s.shards.Load().All {

@@ -163,7 +163,8 @@ func TestMaintenanceSparesClients(t *testing.T) {
 		for _, profile := range []string{"baseline", "fast", "nvme"} {
 			for _, scenario := range slices.DeleteFunc(Scenarios(), func(s string) bool { return s == Greedy }) {
 				for _, load := range []string{"bytes", "operations"} {
-					cases = append(cases, capacityCase{profile, 24, load, scenario}, capacityCase{profile, 500, load, scenario})
+					cases = append(cases, capacityCase{profile, 24, load, scenario})
+					cases = append(cases, capacityCase{profile, 500, load, scenario})
 				}
 			}
 		}
