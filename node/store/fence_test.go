@@ -12,7 +12,7 @@ import (
 func TestSurvivorRoundTrip(t *testing.T) {
 	r := recovery.Survivor{
 		Replica: 11, Fence: 7, Lost: true, Term: 3, Index: 1 << 40,
-		Gaps: []recovery.Gap{{catalog.PartitionID{Topic: catalog.ID{1}, Index: 2}, 300}},
+		Gaps: []recovery.Gap{{ID: catalog.PartitionID{Topic: catalog.ID{1}, Index: 2}, Offsets: 300}},
 	}
 	b := encodeSurvivor(r)
 	if got, err := decodeSurvivor(b); err != nil || fmt.Sprint(got) != fmt.Sprint(r) {
