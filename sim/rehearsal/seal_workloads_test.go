@@ -159,6 +159,11 @@ func (w *sealWatch) startGreedyProducer() (func() error, error) {
 	if err != nil {
 		return nil, err
 	}
+	for range 50 { // an empty partition would be reassigned before its producer gets ahead
+		if _, err := p.write(1); err != nil {
+			return nil, err
+		}
+	}
 	var longest time.Duration
 	return w.repeat(func() error {
 		began := w.world.Now()
