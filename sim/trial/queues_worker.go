@@ -18,13 +18,15 @@ type queueWorker struct {
 	// held are the jobs of the last fetch, and acks what the next one acknowledges.
 	held []*workJob
 	acks []client.ShareAck
+	// acquired has the job at each partition and offset. It is read by key only.
+	acquired map[[2]int64]*workJob
 	// idleSince is when the last job ended. overloaded is set once a fetch has outlasted its lock.
 	idleSince  host.Instant
 	overloaded bool
 }
 
 func (r *workRun) newWorker(name string) *queueWorker {
-	m := &queueWorker{r: r, name: name}
+	m := &queueWorker{r: r, name: name, acquired: map[[2]int64]*workJob{}}
 	library, wait := client.ShareLibrdkafka, workWait
 	if r.parallel { // the simulated client waits for all responses, so a long wait would delay its jobs
 		library, wait = client.ShareJava, 300*time.Millisecond
@@ -72,6 +74,12 @@ func (m *queueWorker) exchanged(e *client.ShareExchange) {
 	for _, a := range e.Acks {
 		code := e.AckErrors[a.Partition]
 		r.disturbed = r.disturbed || (code != wire.ErrNone && code != wire.ErrInvalidRecordState)
+		// A new leader restarts the locks that it inherits, so it can accept a job that has outlasted its first lock.
+		acceptedLate := r.disturbed && e.Err == nil && code == wire.ErrNone
+		if j := m.acquired[[2]int64{int64(a.Partition), a.Offset}]; acceptedLate && !j.ran {
+			j.ran = true
+			r.runs++
+		}
 	}
 	// Only an announcement ends a fetch this early. A leader that is about to hand over waits longer.
 	if took := e.Received.Sub(e.Sent); r.list == nil && len(e.Fetched) > 0 && took < 40*time.Millisecond {
@@ -87,6 +95,7 @@ func (m *queueWorker) exchanged(e *client.ShareExchange) {
 			return
 		}
 		m.receive(n)
+		m.acquired[[2]int64{int64(a.Partition), a.Offset}] = r.list[n]
 		m.acks = append(m.acks, client.ShareAck{
 			Addr: e.Session.Addr, Partition: a.Partition, Offset: a.Offset, Type: client.AckAccept,
 		})
