@@ -125,9 +125,9 @@ func (s *Surveyor) orderedGroups(files []*SurveyedFile) []*surveyedGroup {
 	groups := s.groups[:0]
 	for _, f := range files {
 		for i, g := range f.groups {
-			// Like recovery, ignore the rest of a file after a torn or missing group.
-			if !g.valid || (i > 0 && g.header.sequence != f.groups[i-1].header.sequence+1) {
-				break
+			lacksFirst := i == 0 && g.header.offset != headerBlock
+			if !g.valid || lacksFirst || (i > 0 && g.header.sequence != f.groups[i-1].header.sequence+1) {
+				break // like recovery, which ignores the rest of a file after a torn or missing group
 			}
 			groups = append(groups, g)
 		}
