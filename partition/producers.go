@@ -122,10 +122,11 @@ func (p *Producers) Knows(id int64, epoch int16) bool {
 	return e != nil && e.epoch == epoch && e.batchCount > 0
 }
 
-// Check validates a batch's epoch and sequence numbers by Kafka's rules. For a Duplicate it returns the base offset and
-// largest timestamp of the original. Errors are of type *batch.Error.
+// Check validates a batch's epoch and sequence numbers. For a Duplicate it returns the base offset and largest
+// timestamp of the original. Errors are of type *batch.Error. All rules but the second are Kafka's.
 //
 //   - An unknown producer may start at any sequence, because its state may have expired.
+//   - A transactional batch is rejected if it starts where one of an ended transaction did. See reusesSequence.
 //   - A batch with the epoch and sequence range of one of the last five is a duplicate.
 //   - An older epoch is rejected, and a newer one must start at sequence 0.
 //   - A non-transactional batch is rejected while the producer has an open transaction.
@@ -137,6 +138,10 @@ func (p *Producers) Check(s Sequence) (v Verdict, base, timestamp int64, err err
 	e := p.find(s.ProducerID)
 	if e == nil {
 		return Accept, 0, 0, nil
+	}
+	if e.reusesSequence(s) {
+		return Accept, 0, 0, refuse(batch.UnknownProducerID,
+			"producer %d, epoch %d, has used sequence %d in a transaction that has ended", s.ProducerID, s.Epoch, s.First)
 	}
 	if s.Epoch == e.epoch {
 		for _, b := range e.batches() {
@@ -167,6 +172,22 @@ func (p *Producers) Check(s Sequence) (v Verdict, base, timestamp int64, err err
 			s.First, s.ProducerID, s.Epoch, last, e.epoch)
 	}
 	return Accept, 0, 0, nil
+}
+
+// reusesSequence reports whether a transactional batch starts at the sequence of a batch whose transaction has ended.
+// No client waits for such a retry, but librdkafka gives new records the sequence of a batch that an abort has purged.
+// As a duplicate they would be acknowledged and lost. UNKNOWN_PRODUCER_ID makes the client abort and bump its epoch,
+// whereas OUT_OF_ORDER_SEQUENCE_NUMBER would be fatal to it.
+func (e *producer) reusesSequence(s Sequence) bool {
+	if !s.Transactional || s.Epoch != e.epoch {
+		return false
+	}
+	for _, b := range e.batches() {
+		if b.first == s.First {
+			return e.transactionStart < 0 || b.base < e.transactionStart
+		}
+	}
+	return false
 }
 
 // lastOffsets maps each producer id to the last offset of its last batch.

@@ -54,6 +54,34 @@ func TestProducerRules(t *testing.T) {
 	step(seq(1, 1, 1), 116, Accept, 0, 0)
 }
 
+func TestSequenceOfAnEndedTransactionIsNoDuplicate(t *testing.T) { checkReusedSequence(t) }
+
+func checkReusedSequence(t testing.TB) {
+	p := NewProducers()
+	seq := func(first, count int32) Sequence {
+		return Sequence{ProducerID: 9, First: first, LastDelta: count - 1, Transactional: true}
+	}
+	want := func(what string, s Sequence, verdict Verdict, code batch.Code) {
+		t.Helper()
+		if got, _, _, err := p.Check(s); got != verdict || codeOf(err) != code {
+			t.Fatalf("%s: got verdict %d and %v, want %d and code %d", what, got, err, verdict, code)
+		}
+	}
+	p.Update(seq(0, 2), 100, 0, 0)
+	want("a retry in the open transaction", seq(0, 2), Duplicate, 0)
+	p.End(9, 0, 0, 0)
+	want("as many records after the marker", seq(0, 2), Accept, batch.UnknownProducerID)
+	want("more records after the marker", seq(0, 3), Accept, batch.UnknownProducerID)
+	want("the next sequence", seq(2, 1), Accept, 0)
+	p.Update(seq(2, 1), 103, 0, 0)
+	want("a retry in the next transaction", seq(2, 1), Duplicate, 0)
+	want("the old sequence in the next transaction", seq(0, 2), Accept, batch.UnknownProducerID)
+	p.End(9, 1, 0, 0)
+	bumped := seq(0, 2)
+	bumped.Epoch = 1
+	want("the old sequence in a new epoch", bumped, Accept, 0)
+}
+
 func TestSequencesWrap(t *testing.T) {
 	p := NewProducers()
 	s := Sequence{ProducerID: 1, First: 1<<31 - 3, LastDelta: 4} // 2^31-3, -2, -1, 0, 1

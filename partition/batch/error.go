@@ -21,6 +21,7 @@ const (
 	TransactionalIDAuthorizationFailed Code = 53
 
 	KafkaStorageError          Code = 56
+	UnknownProducerID          Code = 59
 	UnsupportedCompressionType Code = 76
 	InvalidRecord              Code = 87
 )
