@@ -317,10 +317,10 @@ func (a *admitter) admitBatch(q *request, into *proposal) {
 		if a.refuseProducerState(q, p, appended.producerTable()) {
 			return
 		}
-		if !known && b.BaseSequence != 0 && a.recentlyAcquired(p) {
+		if !known && b.BaseSequence != 0 && a.mayOvertakeFirstBatch(q, p) {
 			q.answer(Result{
 				Error:   wire.ErrNotLeaderOrFollower,
-				Message: "the partition has a new leader, and an earlier batch of this producer may still be in flight",
+				Message: "the producer is unknown, and an earlier batch of it may have gone to another broker",
 			})
 			return
 		}

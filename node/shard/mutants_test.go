@@ -29,6 +29,7 @@ func TestMutantsAreFound(t *testing.T) {
 		"shard-stale-incomplete-kept":          func() error { return inGroups(noCheckpoints, reportIncompleteLate) },
 		"gap-after-rejection-out-of-order":     func() error { return skipRejected(t, 0) },
 		"gap-after-follower-out-of-order":      func() error { return inGroups(nil, overtakeAtLeader) },
+		"second-batch-overtakes-first":         func() error { return inGroups(nil, overtakeFirstBatch) },
 		"deposed-leader-judges-deletion":       func() error { return inGroups(nil, deleteAtDeposed) },
 		"fenced-replica-spins":                 func() error { return inGroups(stagingOptions, finishWithHungReads) },
 		"shard-takes-after-refused":            func() error { return followRefused(t) },

@@ -169,6 +169,16 @@ func (a *admitter) retryMayCloseGap(q *request, p *hostedPartition, producers *p
 	return byShard.unwritten(next) || q.rejected.unwritten(next) || a.recentlyAcquired(p)
 }
 
+// mayOvertakeFirstBatch reports whether a batch of an unknown producer, which does not start at sequence 0, must get a
+// retriable error. The producer may have expired, or its first batch may have gone to a replica that does not lead.
+func (a *admitter) mayOvertakeFirstBatch(q *request, p *hostedPartition) bool {
+	if a.recentlyAcquired(p) {
+		return true
+	}
+	key := producerKey{q.partition, q.batch.ProducerID, q.batch.ProducerEpoch}
+	return len(a.tracker.peers) > 0 && a.gaps.awaitsRetry(key, q.batch.BaseSequence, a.host.Clock.Now())
+}
+
 // recentlyAcquired reports whether this leader took over a partition within rejectionTTL, by election or migration. It
 // does not know what the previous leader rejected, so a batch with a nonzero sequence may have overtaken an earlier
 // one. An election does not count in a shard with one replica, or at leader epoch 0.

@@ -41,6 +41,22 @@ func (g *sequenceGaps) observe(key producerKey, missing int32, now host.Instant)
 	return true
 }
 
+// awaitsRetry reports whether the first sequence of an unknown producer must be rejected. It rejects the lowest
+// sequence once, and higher ones until that has been retried, for at most rejectionTTL. Clients retry from their oldest
+// unacknowledged batch, so the retry shows that no earlier batch is pending, and an expired producer waits for only one
+// backoff. Like observe, it reports false if the table is full.
+func (g *sequenceGaps) awaitsRetry(key producerKey, first int32, now host.Instant) bool {
+	gap, known := g.byProducer[key]
+	if known && !sequenceBefore(first, gap.missing) {
+		return first != gap.missing && now.Sub(gap.since) < rejectionTTL
+	}
+	if !known && !g.makeSpace(now) {
+		return false
+	}
+	g.byProducer[key] = sequenceGap{first, now}
+	return true
+}
+
 // makeSpace discards the old gaps of a full table, and reports whether another gap fits.
 func (g *sequenceGaps) makeSpace(now host.Instant) bool {
 	if g.byProducer == nil {

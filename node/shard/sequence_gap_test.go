@@ -100,6 +100,29 @@ func overtakeAtLeader(s *scripted) error {
 		s.want("a new gap", s.appendAs(leader, 5, 5), wire.ErrNotLeaderOrFollower))
 }
 
+// TestUnknownProducerRetriesOnce has a producer whose first batch goes to a follower, and one that has expired.
+func TestUnknownProducerRetriesOnce(t *testing.T) {
+	if err := inGroups(nil, overtakeFirstBatch); err != nil {
+		t.Error(err)
+	}
+}
+
+func overtakeFirstBatch(s *scripted) error {
+	s.h.Clock.Sleep(rejectionTTL + time.Second)
+	leader := s.leader()
+	return errors.Join(
+		s.want("the first batch, at a follower", s.appendAs(s.follower(nil), 5, 0), wire.ErrNotLeaderOrFollower),
+		s.want("the second", s.appendAs(leader, 5, 1), wire.ErrNotLeaderOrFollower),
+		s.want("the third", s.appendAs(leader, 5, 2), wire.ErrNotLeaderOrFollower),
+		s.want("the first again", s.appendAs(leader, 5, 0), wire.ErrNone),
+		s.want("the second again", s.appendAs(leader, 5, 1), wire.ErrNone),
+		s.want("the third again", s.appendAs(leader, 5, 2), wire.ErrNone),
+		s.want("an expired producer's batch", s.appendAs(leader, 6, 70), wire.ErrNotLeaderOrFollower),
+		s.want("its next one", s.appendAs(leader, 6, 71), wire.ErrNotLeaderOrFollower),
+		s.want("its retry", s.appendAs(leader, 6, 70), wire.ErrNone),
+		s.want("its next retry", s.appendAs(leader, 6, 71), wire.ErrNone))
+}
+
 func TestGapsExpireInAFullTable(t *testing.T) {
 	const start = host.Instant(1)
 	var gaps sequenceGaps
