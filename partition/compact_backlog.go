@@ -10,6 +10,9 @@ type CompactionConfig struct {
 	MinLagMs, MaxLagMs, DeleteRetentionMs int64
 	// SegmentBytes is segment.bytes. It limits the total size of the segments that are merged into one file.
 	SegmentBytes int64
+	// ClockLeadMs is how far the local clock is ahead of the time by which the compaction deletes. Delete horizons
+	// count from the local clock, so that they are not early if the other time is the wrong one.
+	ClockLeadMs int64
 }
 
 // horizon returns the delete horizon of a tombstone that is compacted at the given time. It saturates at a century from
@@ -17,7 +20,7 @@ type CompactionConfig struct {
 // of them in floating point.
 func (c *CompactionConfig) horizon(wall int64) int64 {
 	const century = 100 * 365 * 24 * 3600 * 1000
-	return wall + min(c.DeleteRetentionMs, century)
+	return wall + c.ClockLeadMs + min(c.DeleteRetentionMs, century)
 }
 
 // CompactionBacklog describes how much of a log can be compacted now, and whether a run is due.

@@ -23,9 +23,10 @@ const (
 // each. Neither a page nor a list of pages ever changes, so a ProducersImage shares them with its table.
 type producerPage struct {
 	first int64
-	// oldest is the earliest entry time of the producers that have no open transaction; math.MaxInt64 if none.
-	oldest int64
-	data   []byte
+	// oldest and newest are the earliest and latest entry time of the producers that have no open transaction;
+	// math.MaxInt64 and math.MinInt64 if there is none.
+	oldest, newest int64
+	data           []byte
 }
 
 // each decodes the producers in order until visit returns false. Each is decoded into e.
@@ -99,10 +100,11 @@ type pageWriter struct {
 
 func (w *pageWriter) add(id int64, e *producer) {
 	if w.count == 0 {
-		w.next = producerPage{first: id, oldest: math.MaxInt64, data: w.next.data[:0]}
+		w.next = producerPage{first: id, oldest: math.MaxInt64, newest: math.MinInt64, data: w.next.data[:0]}
 	}
 	if e.transactionStart < 0 {
 		w.next.oldest = min(w.next.oldest, e.wall)
+		w.next.newest = max(w.next.newest, e.wall)
 	}
 	w.next.data = appendProducer(w.next.data, id, e)
 	w.count++
@@ -113,7 +115,7 @@ func (w *pageWriter) add(id int64, e *producer) {
 
 func (w *pageWriter) flush() {
 	if w.count > 0 {
-		w.pages = append(w.pages, producerPage{w.next.first, w.next.oldest, bytes.Clone(w.next.data)})
+		w.pages = append(w.pages, producerPage{w.next.first, w.next.oldest, w.next.newest, bytes.Clone(w.next.data)})
 		w.count = 0
 	}
 }
@@ -209,18 +211,41 @@ func (p *Producers) Evict(cutoff int64) int {
 	if !p.IdleSince(cutoff) {
 		return 0
 	}
+	return p.evict(
+		func(page *producerPage) bool { return page.oldest <= cutoff },
+		func(e *producer) bool { return e.idleSince(cutoff) })
+}
+
+// EvictAfter deletes the producers that have no open transaction and a last entry time > cutoff.
+func (p *Producers) EvictAfter(cutoff int64) {
+	if !p.DatedAfter(cutoff) {
+		return
+	}
+	p.evict(
+		func(page *producerPage) bool { return page.newest > cutoff },
+		func(e *producer) bool { return e.wall > cutoff && e.transactionStart < 0 })
+}
+
+// DatedAfter reports whether EvictAfter(cutoff) would delete a producer.
+func (p *Producers) DatedAfter(cutoff int64) bool {
+	return slices.ContainsFunc(p.Image().pages, func(page producerPage) bool { return page.newest > cutoff })
+}
+
+// evict deletes the due producers of a packed table, and returns their number. hasDue tells which pages have any.
+func (p *Producers) evict(hasDue func(*producerPage) bool, due func(*producer) bool) int {
 	before := p.count
 	var w pageWriter
 	var e producer
-	for _, page := range p.pages {
+	for i := range p.pages {
+		page := &p.pages[i]
 		// Reuse a page without evictions as it is, unless w has less than half a page of survivors to merge with it.
-		if page.oldest > cutoff && (w.count == 0 || w.count >= maxPageProducers/2) {
+		if !hasDue(page) && (w.count == 0 || w.count >= maxPageProducers/2) {
 			w.flush()
-			w.pages = append(w.pages, page)
+			w.pages = append(w.pages, *page)
 			continue
 		}
 		page.each(&e, func(id int64) bool {
-			if e.idleSince(cutoff) {
+			if due(&e) {
 				p.count--
 				delete(p.recent, id)
 			} else {
@@ -228,7 +253,7 @@ func (p *Producers) Evict(cutoff int64) int {
 			}
 			return true
 		})
-		if page.oldest > cutoff {
+		if !hasDue(page) {
 			w.flush()
 		}
 	}

@@ -26,6 +26,7 @@ type admitter struct {
 	backlog []*request
 	// elected is when this replica last became the leader.
 	elected host.Instant
+	future  futureProducers
 
 	// Inputs of the current round (one call of build), sampled once at its start.
 	term  uint64
@@ -47,6 +48,7 @@ func (a *admitter) begin(term uint64, tick int) {
 	clear(a.roundBatches)
 	a.roundBatches = a.roundBatches[:0]
 	a.term, a.tick, a.wall = term, tick, a.host.Clock.Wall().UnixMilli()
+	a.future.latestWall = max(a.future.latestWall, a.wall)
 	a.space = Space{Produce: true, Coordinate: true, Grow: true}
 	if a.o.Space != nil {
 		a.space = *a.o.Space.Load()
@@ -191,6 +193,8 @@ func (a *admitter) admit(q *request, p *proposal) {
 		}
 	case kindExpire:
 		q.value += a.wall - a.o.deletionTime(a.wall) // apply subtracts it from the entry time
+	case kindEvictFuture:
+		q.number = max(q.number, uint64(a.future.cutoff())) // the clock may have jumped while the request waited
 	case kindExpect:
 		a.rollBefore(q, p)
 	case kindSeal:

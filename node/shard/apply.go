@@ -169,7 +169,7 @@ func (r *replica) applyRecord(e *raftpb.Entry, wall int64, rec *record, bytes *p
 	switch rec.kind {
 	case kindAdopt:
 		return r.partitions.adopt(rec.partition, rec.base(e.GetTerm()), e.GetTerm())
-	case kindExpire, kindEvict:
+	case kindExpire, kindEvict, kindEvictFuture:
 		r.forgetProducers(rec, wall)
 		return nil
 	case kindQueue:

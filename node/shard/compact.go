@@ -8,13 +8,16 @@ import (
 // BeginCompaction plans a log compaction of a partition, which the caller runs outside the shard's task. The future
 // yields nil if there is nothing to compact, or the partition is not hosted, has compaction disabled or is migrating
 // into the shard. false means that the shard has stopped.
-func (s *Shard) BeginCompaction(id partition.ID, wall int64) (*host.Future[*partition.Compaction], bool) {
+func (s *Shard) BeginCompaction(id partition.ID) (*host.Future[*partition.Compaction], bool) {
 	return ask(s, func(r *replica) *partition.Compaction {
 		p := r.partitions.byID[id]
 		if r.dead || p == nil || p.settings.Compaction == nil || p.migration.incoming() {
 			return nil
 		}
-		return p.log.BeginCompaction(*p.settings.Compaction, wall)
+		own, config := r.host.Clock.Wall().UnixMilli(), *p.settings.Compaction
+		wall := r.o.deletionTime(own)
+		config.ClockLeadMs = own - wall
+		return p.log.BeginCompaction(config, wall)
 	})
 }
 

@@ -34,7 +34,8 @@ const (
 	kindHistory     = 27 // since level 8
 	kindLeadership  = 28 // since level 9
 	kindState       = 29 // since level 11
-	newestKind      = kindState
+	kindEvictFuture = 30 // since level 11
+	newestKind      = kindEvictFuture
 
 	kindReadIndex = 255 // a request kind only; never written to an entry
 )

@@ -108,8 +108,8 @@ func TestKindsOfLaterReleases(t *testing.T) {
 	b = append(b, make([]byte, headSize)...)
 	endEntry(b, 1)
 	if _, _, err := decodeRecords(b); err == nil || errors.Is(err, errMalformed) ||
-		!strings.Contains(err.Error(), "kind 30") {
-		t.Errorf("unknown kind: got %v, want an error that names kind 30 and is not errMalformed", err)
+		!strings.Contains(err.Error(), "kind 31") {
+		t.Errorf("unknown kind: got %v, want an error that names kind 31 and is not errMalformed", err)
 	}
 	b[entryHeaderSize+4] = 7
 	if _, _, err := decodeRecords(b); !errors.Is(err, errMalformed) {

@@ -304,6 +304,7 @@
 //	history (27)   since level 8, with the home as well: the spans of the offsets that the next batch or import adds
 //	leadership (28) since level 9, alone in its entry, without a partition. In place of a move's number: a random id
 //	state (29)     since level 11: a chunk of a partition.StateDiff. A prepare without producers keeps that state
+//	evict future (30) since level 11: as evict, but for the idle producers with a later entry time
 //
 // State records of a shard in the WAL (u is an unsigned varint, z a zigzag varint, b a length-prefixed byte string):
 //

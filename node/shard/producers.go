@@ -1,7 +1,10 @@
 package shard
 
 import (
+	"time"
+
 	"millrace/node/host"
+	"millrace/node/level"
 	"millrace/partition"
 )
 
@@ -62,25 +65,64 @@ func (s *Shard) EvictProducers(cutoff int64) *Pending {
 
 // ExpireProducers makes a serving leader propose to discard the producers that have been idle for expiration
 // milliseconds, if there are any.
-func (s *Shard) ExpireProducers(expiration int64) {
-	ask(s, func(r *replica) (proposed bool) {
-		if r.dead || !r.serving {
-			return false
-		}
-		return r.expireProducers(r.o.deletionTime(r.host.Clock.Wall().UnixMilli()), expiration)
-	})
+func (s *Shard) ExpireProducers(expiration int64) { s.inbox.Post(expireProducersEvent(expiration)) }
+
+type expireProducersEvent int64
+
+// handle proposes an entry only if it removes a producer. The entry wakes a quiesced shard, and has every partition
+// with producers written to the next checkpoint.
+func (e expireProducersEvent) handle(r *replica) {
+	if r.dead || !r.serving {
+		return
+	}
+	expiration, wall := int64(e), r.host.Clock.Wall().UnixMilli()
+	if r.anyProducers((*partition.Producers).IdleSince, r.o.deletionTime(wall)-expiration) {
+		(&request{kind: kindExpire, value: expiration}).handle(r)
+	}
+	r.expireFutureProducers(wall, expiration)
 }
 
-// expireProducers proposes an expiry only if it removes a producer. The entry wakes a quiesced shard, and has every
-// partition with producers written to the next checkpoint.
-func (r *replica) expireProducers(wall, expiration int64) (proposed bool) {
+// anyProducers reports whether the table of any partition matches a cutoff.
+func (r *replica) anyProducers(matches func(table *partition.Producers, cutoff int64) bool, cutoff int64) bool {
 	for p := range r.partitions.all {
-		if p.ownProducers() > 0 && p.log.Producers().IdleSince(wall-expiration) {
-			(&request{kind: kindExpire, value: expiration}).handle(r)
+		if p.ownProducers() > 0 && matches(p.log.Producers(), cutoff) {
 			return true
 		}
 	}
 	return false
+}
+
+// futureProducers finds the idle producers that a clock which was ahead has dated. A write replaces its producer's
+// date. So one that is dated after all of a leader's entries in some period has been idle for that period, whichever
+// clock is wrong.
+type futureProducers struct {
+	// since is the start of the period, and latestWall the highest entry time in it.
+	since      host.Instant
+	latestWall int64
+}
+
+// futureMargin leaves producers to the ordinary expiry if they are dated only slightly ahead.
+const futureMargin = time.Hour
+
+func (f *futureProducers) cutoff() int64 { return f.latestWall + futureMargin.Milliseconds() }
+
+// expireFutureProducers ends a period of futureProducers once this leader has had all its partitions for expiration
+// milliseconds of it.
+func (r *replica) expireFutureProducers(wall, expiration int64) {
+	f, now := &r.admitter.future, r.host.Clock.Now()
+	since := max(f.since, r.admitter.elected)
+	for p := range r.partitions.all {
+		since = max(since, p.settledAt)
+	}
+	if now.Sub(since).Milliseconds() < expiration || r.o.level() < level.Eleven {
+		return
+	}
+	f.latestWall = max(f.latestWall, wall)
+	cutoff := f.cutoff()
+	*f = futureProducers{since: now, latestWall: wall}
+	if r.anyProducers((*partition.Producers).DatedAfter, cutoff) {
+		(&request{kind: kindEvictFuture, number: uint64(cutoff)}).handle(r)
+	}
 }
 
 // forgetProducers applies an expiry or an eviction to all partitions.
@@ -93,12 +135,18 @@ func (r *replica) forgetProducers(rec *record, wall int64) {
 		if fork := p.admission.producers; fork != nil {
 			fork.Shrink() // otherwise the leader's fork would keep the producers removed below
 		}
-		if rec.kind == kindExpire {
+		switch rec.kind {
+		case kindExpire:
 			table.Expire(wall, rec.value)
 			r.partitions.touch(p)
-		} else if n := table.Evict(int64(rec.number)); n > 0 {
-			r.o.Metrics.Evicted.Add(int64(n))
+		case kindEvictFuture:
+			table.EvictAfter(int64(rec.number))
 			r.partitions.touch(p)
+		case kindEvict:
+			if n := table.Evict(int64(rec.number)); n > 0 {
+				r.o.Metrics.Evicted.Add(int64(n))
+				r.partitions.touch(p)
+			}
 		}
 	}
 }

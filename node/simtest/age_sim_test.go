@@ -162,6 +162,52 @@ func TestMajorityThatIsBehindDatesNoRecords(t *testing.T) {
 	}
 }
 
+func TestMajorityThatIsBehindDatesNoTombstones(t *testing.T) {
+	err := runConfigWorld(3, nil, func(x *configWorld) {
+		x.placeOnFirst()
+		x.configureTopic("cleanup.policy", "compact", "segment.ms", "1000", "delete.retention.ms", "600000")
+		x.brokers[1].WallOffset, x.brokers[2].WallOffset = -clockError, -clockError
+		x.h.Clock.Sleep(10 * time.Second)
+		value, tombstone := x.produce(x.record("k", 1)), x.produce(x.tombstone("k"))
+		x.roll(0)
+		x.await("the partition is compacted", func() bool { return !x.holds(0, value) })
+		x.brokers[1].WallOffset, x.brokers[2].WallOffset = 0, 0
+		x.h.Clock.Sleep(9 * time.Minute)
+		x.want(x.holds(0, tombstone), "got no tombstone after 9 minutes, want it for 10")
+		x.h.Clock.Sleep(time.Minute)
+		x.await("the tombstone expires", func() bool { return !x.holds(0, tombstone) })
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+func TestProducersOfAClockThatWasAheadExpire(t *testing.T) {
+	properties := map[string]string{
+		"producer.id.expiration.ms": "60000", "producer.id.expiration.check.interval.ms": "5000",
+	}
+	err := runConfigWorld(1, properties, func(x *configWorld) {
+		x.must(x.createTopic("t", 1))
+		x.produce(x.record("first", 1))
+		x.configureTopic("message.timestamp.type", "LogAppendTime")
+		x.h.Clock.Sleep(50 * time.Second) // a period of the expiry ends just after the writes
+		x.brokers[0].WallOffset = clockError
+		x.must(errors.Join(x.produceAs(1, 0, 0), x.produceAs(2, 0, 0)))
+		x.brokers[0].WallOffset = 0
+		for i := range int32(14) {
+			got := x.knownProducers()
+			x.want(i > 5 || len(got) == 2, "after %d s: got the producers %v, want both for a minute", 10*i, got)
+			x.must(x.produceAs(2, 0, i+1))
+			x.h.Clock.Sleep(10 * time.Second)
+		}
+		got := x.knownProducers()
+		x.want(slices.Equal(got, []int64{2}), "got the producers %v, want only the active one, 2", got)
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
 func TestAbandonedGroupsDoNotHideLiveOnes(t *testing.T) {
 	err := runConfigWorld(1, nil, func(x *configWorld) {
 		x.brokers[0].SetLimits(map[string]int{limits.ExportedGroups.Name: 3, limits.ExportedOffsets.Name: 3})

@@ -41,7 +41,7 @@ func (c *cleaner) clean(r *cleanRun, sharing int) {
 	if !s.awaitClock() {
 		return
 	}
-	begun, ok := r.shard.BeginCompaction(id, s.AgreedWall().UnixMilli())
+	begun, ok := r.shard.BeginCompaction(id)
 	if !ok {
 		return
 	}

@@ -66,7 +66,8 @@ type compactedPartition struct {
 
 func (s *Set) compactedPartitions(cache *settingsCache) iter.Seq[compactedPartition] {
 	return func(yield func(compactedPartition) bool) {
-		image, wall := s.Catalog(), s.AgreedWall().UnixMilli()
+		image := s.Catalog()
+		wall, lead := s.compactionTime()
 		for _, shard := range s.shards.Load().All {
 			for _, place := range shard.Places() {
 				settings := cache.of(s, image, place.Log.ID().Topic)
@@ -75,7 +76,9 @@ func (s *Set) compactedPartitions(cache *settingsCache) iter.Seq[compactedPartit
 				}
 				p := compactedPartition{shard: shard, log: place.Log, internal: settings.Internal, wall: wall}
 				p.view = p.log.View()
-				p.backlog = p.view.CompactionBacklog(*settings.Compaction, wall)
+				config := *settings.Compaction
+				config.ClockLeadMs = lead
+				p.backlog = p.view.CompactionBacklog(config, wall)
 				if !yield(p) {
 					return
 				}
@@ -99,5 +102,15 @@ func (s *Set) CompactionBacklog(id partition.ID) (partition.CompactionBacklog, b
 	if !ok {
 		return partition.CompactionBacklog{}, false
 	}
-	return place.Log.View().CompactionBacklog(*config, s.AgreedWall().UnixMilli()), true
+	wall, lead := s.compactionTime()
+	dated := *config
+	dated.ClockLeadMs = lead
+	return place.Log.View().CompactionBacklog(dated, wall), true
+}
+
+// compactionTime returns AgreedWall and partition.CompactionConfig.ClockLeadMs in milliseconds, as a run would get them.
+func (s *Set) compactionTime() (wall, lead int64) {
+	own := s.host.Clock.Wall()
+	lead = s.ClockLead(own).Milliseconds()
+	return own.UnixMilli() - lead, lead
 }
