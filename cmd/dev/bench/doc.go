@@ -5,6 +5,7 @@
 //	bench txn|isolation                    the same with transactions: commits, and reads at both isolation levels
 //	bench floor                            the minimum cost of this machine's kernel and disk
 //	bench failover                         the longest gap between acknowledgements when the leader of three nodes fails
+//	bench replace                          a broker of three with an empty disk, under load: time until in sync, latency
 //	bench rack-loss                        sixty brokers: their cost at rest, and the loss of a rack under a checked load
 //	bench age                              one load beside up to a million producers, and other unused state
 //	bench idle                             the cost of 10,000 idle connections
@@ -26,7 +27,7 @@
 //	bench pair --tls                       the same with TLS clients, plus new connections per second
 //	bench pair --loads defaults            the same with the Java client, librdkafka and kafka-python at their defaults
 //	bench pair --loads services            the same with applications that wait for each record, commit or transaction
-//	bench figures                          the manual's comparison with Kafka: pair and failover on an idle machine
+//	bench figures                          the manual's comparison with Kafka: pair, failover and replace on an idle machine
 //	bench regression                       a fixed set of loads on this build and on the last release in turns; names what is worse
 //	bench flows                            replication over one connection and over four, each limited to 20 MB/s (root, tc)
 //	bench requests                         small produce requests on Millrace, an ideal broker and Kafka; also on a limited disk

@@ -28,11 +28,13 @@ var figureRuns = []struct {
 	{runPair, figuresPair + ",tiny,java12,rd12,c1k --cluster"},
 	{runFailover, "--times 3 --how kill --broker kafka"},
 	{runFailover, "--times 3 --how kill"},
+	{runReplace, "--broker kafka"},
+	{runReplace, ""},
 }
 
 func runFigures(ctx context.Context, args []string) (failures error) {
 	if len(args) > 0 {
-		return errors.New("figures takes no arguments: pair and failover run parts of it")
+		return errors.New("figures takes no arguments: pair, failover and replace run parts of it")
 	}
 	if err := requireIdleMachine(ctx); err != nil {
 		return err

@@ -109,10 +109,15 @@ const pause = 500 * time.Microsecond
 
 // send hands records over at the rate and returns how many.
 func (p *paced) send(ctx context.Context) int64 {
+	return p.sendWhile(ctx, func(since time.Duration) bool { return since < p.l.warmUp+p.l.duration })
+}
+
+// sendWhile is send for as long as continues, which gets the time since the start, returns true.
+func (p *paced) sendWhile(ctx context.Context, continues func(since time.Duration) bool) int64 {
 	pool := values(512, max(p.l.size, 16))
 	p.began = time.Now()
 	sent := int64(0)
-	for since := time.Duration(0); since < p.l.warmUp+p.l.duration && ctx.Err() == nil; since = time.Since(p.began) {
+	for since := time.Duration(0); continues(since) && ctx.Err() == nil; since = time.Since(p.began) {
 		for due := int64(since.Seconds() * p.l.rate); sent <= due; sent++ {
 			p.sendOne(ctx, sent, pool[sent%int64(len(pool))])
 		}

@@ -30,7 +30,7 @@ var commands = map[string]func(context.Context, []string) error{
 	"floor": runFloor, "pair": runPair, "regression": runRegression, "requests": runRequests, "stalls": runStalls,
 	"overload": runOverload, "fairness": runFairness, "volumes": runVolumes, "flows": runFlows, "tasks": runTasks,
 	"idle": runIdle, "bombs": runBombs, "failover": runFailover, "rack-loss": runRackLoss,
-	"many-topics": runManyTopics, "move": runMove, "queue": runQueue, "age": runAge,
+	"many-topics": runManyTopics, "move": runMove, "replace": runReplace, "queue": runQueue, "age": runAge,
 	"tiering": runTiering, "zones": runZones, "restore": runRestore, "mirror": runMirror, "tables": runTables,
 	"upserts": runUpserts, "http": runHTTP, "console": runConsole, "start": runStart, "figures": runFigures,
 }
