@@ -34,6 +34,10 @@ type assignment struct {
 	byKey   map[string][]int // the candidates that know a key
 	taken   map[int]bool
 	slots   []*slot
+	// owners has the field of each candidate whose name is misleading. superseded marks those that had lost their name
+	// to a rename before this schema.
+	owners     map[int]string
+	superseded map[int]bool
 }
 
 // assign returns the slots that have a column, after adding and renaming columns as needed.
@@ -51,6 +55,7 @@ func (a *adoption) assign(parent *iceberg.Type, source SourceType, where place) 
 	}
 	// A column that a user has dropped or altered is replaced. But a field that got none must not move between verifications.
 	if !a.known || !a.Types[a.current].Partial {
+		m.resolveReusedNames()
 		m.claim()
 		m.removeDivertedBranches()
 		names := namesOf(parent.Fields, where)
@@ -204,7 +209,8 @@ func (m *assignment) addColumns(names columnNames) {
 		}
 		f := m.newField(names.take(name))
 		l := &lineage{Name: s.field.Name, Schema: m.schemaID, OfKey: m.key && m.where == atTop}
-		if at := slices.IndexFunc(m.columns, func(at int) bool { return m.lineageAt(at).Name == l.Name }); at >= 0 {
+		sameField := func(at int) bool { return m.lineageAt(at).Name == l.Name && !m.isOfOtherField(at, l.Name) }
+		if at := slices.IndexFunc(m.columns, sameField); at >= 0 {
 			older := m.parent.Fields[m.columns[at]]
 			l.Beside = older.ID
 			f.Doc = fmt.Sprintf("Added for schema %d: the values of its field that the column %s cannot hold.", m.schemaID, older.Name)

@@ -64,11 +64,18 @@ func (m *assignment) claim() {
 func (m *assignment) evidenceFor(s *slot, at int) evidence {
 	l, name, aliases := m.lineageAt(at), s.field.Name, s.keys[2:]
 	renamedLater := l.Schema > m.schemaID
+	owned := m.owners[at] == name && name != noField
 	switch {
 	case s.field.Number != 0 && l.knows(s.keys[0]):
 		return sameNumber
 	case s.field.Number != 0 && l.numberedIn(m.source.Message):
 		return noEvidence
+	case m.isOfOtherField(at, name):
+		return noEvidence
+	case owned && renamedLater:
+		return formerName
+	case owned:
+		return aliasOfName
 	case l.Name == name:
 		return sameName
 	case l.knows(nameKey(name)) && renamedLater && !m.hasField(l.Name) && !m.hasColumnNamed(name):
@@ -85,6 +92,14 @@ func (m *assignment) evidenceFor(s *slot, at int) evidence {
 		return aliasOfFormerName
 	}
 	return noEvidence
+}
+
+func (m *assignment) isOfOtherField(at int, name string) bool {
+	owner, decided := m.owners[at]
+	if decided && owner == noField {
+		return m.superseded[at] || m.lineageAt(at).Name == name
+	}
+	return decided && owner != name
 }
 
 // isKeptAlias reports whether an alias remains from an earlier rename of a slot's field: it is a former name of the

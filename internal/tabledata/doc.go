@@ -7,9 +7,10 @@
 // # Which column holds a field
 //
 // The first record of a schema has the table adopt its type (adopt.go). Each field claims a column by its Protobuf number, name or
-// alias (claim.go), if that can hold its values and keep its meaning, and otherwise gets a new one (assign.go). The table property
-// [FieldsProperty] records the result (history.go). So an adopted type keeps its columns whatever is adopted later, and converting
-// a record again gives the same row. A column is named after its field in the schema with the highest id.
+// alias (claim.go, claim_reused.go), if that can hold its values and keep its meaning, and otherwise gets a new one
+// (assign.go). The table property [FieldsProperty] records the result (history.go). So an adopted type keeps its
+// columns whatever is adopted later, and converting a record again gives the same row. A column is named after its
+// field in the schema with the highest id.
 //
 // A table without that property follows the legacy rules of feature level 7, which record only names and numbers, in
 // [ColumnsProperty]. There are no metadata columns, and a field that does not fit its column fails the whole value.
