@@ -31,6 +31,11 @@ var tableLifecycleCases = map[string]dynamicCase{
 	"drop":                           {run: tableIsDropped},
 	"drop keeping the files":         {run: tableIsDroppedWithoutFiles},
 	"names that differ only in case": {run: tableRefusesSameName},
+	"rollback of a rebuild":          {run: tablePausesBeforeRebuild},
+	"rollback of a raw rebuild":      {run: tableWithoutColumnsUndoesRebuild},
+	"disabled past a tombstone":      {run: disabledUpsertsPause},
+	"rollback past a tombstone":      {run: rolledBackUpsertsPause},
+	"stalled before a tombstone":     {run: stalledUpsertsContinue},
 	"nothing is recorded at level 7": {level: level.Seven, run: tableHoldsNothingAtSeven},
 }
 

@@ -57,6 +57,9 @@ type icebergTable struct {
 	reachable map[string]bool
 	// heads are the snapshots that were observed as the head of main.
 	heads []*tableSnapshot
+	// gapsBeforeRebuild were recorded before a rebuild that a user has undone. A rollback restores their count, but not
+	// the property that lists them.
+	gapsBeforeRebuild []tableGap
 }
 
 const reachedTableRows = "(iceberg) rows compared with the log"
@@ -218,14 +221,10 @@ func (w *icebergTables) actAsUser(table *icebergTable, action string) error {
 	n := int(w.d.Between(1, 3))
 	switch action {
 	case "rollback":
-		if w.t.exempt(checks.ExemptRollbackPastTombstone, table == w.upserts && w.plan.CompactUpserts) {
-			return nil // the log no longer has the tombstones to repeat
-		}
-		// A rebuild resets the columns, which a rollback does not restore.
 		isRebuild := func(s iceberg.Snapshot) bool { return s.Summary["operation"] == "delete" }
-		rebuild := slices.IndexFunc(m.Ancestors(m.CurrentSnapshotID), isRebuild)
-		if w.t.exempt(checks.ExemptRollbackOfRebuild, 0 <= rebuild && rebuild < n) {
-			n = rebuild
+		if rebuild := slices.IndexFunc(m.Ancestors(m.CurrentSnapshotID), isRebuild); 0 <= rebuild && rebuild < n {
+			w.t.world.Struck("table: rollback to before a rebuild")
+			table.rememberGaps()
 		}
 		return user.Rollback(n)
 	case "rewrite":

@@ -84,11 +84,18 @@ func (w *icebergTables) awaitTable(c *client.Client, table *icebergTable) bool {
 		if w.t.exempt(checks.ExemptTableWithoutOffsets, paused && positionLost(table.current.Metadata)) {
 			w.t.countIf(rebuildTable(c, table) == nil, "table rebuilt after a pause")
 		}
+		if paused && w.pausesForRollback(table) {
+			w.t.countIf(rebuildTable(c, table) == nil, "table rebuilt after a rollback")
+		}
+		if table.latestHead().lacksColumns {
+			return fmt.Errorf("it is %s after a rollback to before a rebuild, want a pause", status.State)
+		}
 		if status.State != adminapi.TableActive || status.Rebuilding || status.Lag > 0 {
 			return fmt.Errorf("it is %s with a lag of %d (rebuilding: %t): %s", status.State, status.Lag, status.Rebuilding, status.Reason)
 		}
 		// The log is read after the snapshots, so it has all of their records.
 		heads := append([]*tableSnapshot{{}}, table.heads...)
+		heads = slices.DeleteFunc(heads, func(s *tableSnapshot) bool { return s.lacksColumns })
 		for _, l := range table.topic.logs[:table.topic.partitions] {
 			if err := w.comparePartition(c, l, heads); err != nil {
 				return err
@@ -104,6 +111,17 @@ func (w *icebergTables) awaitTable(c *client.Client, table *icebergTable) bool {
 		}
 		return w.checkLoad(c, table)
 	})
+}
+
+// pausesForRollback reports whether a table is at a user's rollback from which it may be unable to continue.
+func (w *icebergTables) pausesForRollback(table *icebergTable) bool {
+	var last tablePosition
+	m, head := table.current.Metadata, table.latestHead()
+	if m == nil || json.Unmarshal([]byte(m.Properties[offsetsProperty]), &last) != nil {
+		return false
+	}
+	losesTombstones := table == w.upserts && w.plan.CompactUpserts
+	return last.Snapshot != head.position.Snapshot && (head.lacksColumns || losesTombstones)
 }
 
 // positionLost reports whether a user has removed both proofs of a table's offsets, so that it may pause.

@@ -34,6 +34,8 @@ type tableSnapshot struct {
 	iceberg.Snapshot
 	position tablePosition
 	gaps     []tableGap
+	// lacksColumns is set if a rollback has brought back rows whose columns a rebuild had dropped. The table must pause.
+	lacksColumns bool
 	// rows are sorted by partition and offset.
 	rows []*tableRow
 }
@@ -119,6 +121,8 @@ func (w *icebergTables) checkVersion(table *icebergTable) error {
 	if head.position.Snapshot == head.ID && table.observed(head.ID) == nil {
 		w.t.world.Reach("(iceberg) snapshot: " + head.Summary["operation"])
 	}
+	head.gaps = append(head.gaps, table.gapsBeforeRebuild...)
+	head.lacksColumns = table.lacksColumns(head)
 	w.noteColumns(m.CurrentSchema(), head)
 	table.heads = append(table.heads, head)
 	if table.id.Name == backfillTopic {
@@ -127,6 +131,28 @@ func (w *icebergTables) checkVersion(table *icebergTable) error {
 		}
 	}
 	return head.checkOffsets(table.dense)
+}
+
+func (table *icebergTable) rememberGaps() {
+	for _, head := range table.heads {
+		for _, gap := range head.gaps {
+			if !slices.Contains(table.gapsBeforeRebuild, gap) {
+				table.gapsBeforeRebuild = append(table.gapsBeforeRebuild, gap)
+			}
+		}
+	}
+}
+
+// lacksColumns reports whether the last commit of a broker that a head descends from had columns which are gone.
+func (table *icebergTable) lacksColumns(head *tableSnapshot) bool {
+	commit, m := head, table.current.Metadata
+	if earlier := table.observed(head.position.Snapshot); earlier != nil {
+		commit = earlier
+	}
+	written, _ := m.Schema(commit.SchemaID)
+	return slices.ContainsFunc(written.Fields, func(f iceberg.Field) bool {
+		return !slices.ContainsFunc(m.CurrentSchema().Fields, func(now iceberg.Field) bool { return now.ID == f.ID })
+	})
 }
 
 func (w *icebergTables) noteColumns(schema iceberg.Schema, head *tableSnapshot) {

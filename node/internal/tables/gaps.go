@@ -18,6 +18,16 @@ const acceptedDocuments = "tables/accepted/"
 type acceptedGaps struct {
 	Identity string `json:"table"`
 	Offsets  int64  `json:"offsets"`
+	// ResumesAt is the sequence number of the commit with which the table may continue although it may have missed
+	// tombstones. It is recorded from feature level 11 on.
+	ResumesAt int64 `json:"resumesAt,omitempty"`
+}
+
+// acceptsResumption reports whether an operator has let a table continue from its present state.
+func acceptsResumption(image *catalog.Image, topic string, s *commit.State) bool {
+	var accepted acceptedGaps
+	image.Document(acceptedDocuments+topic, &accepted)
+	return accepted.Identity == identityOf(s) && accepted.ResumesAt == s.Metadata.LastSequenceNumber+1
 }
 
 // identityOf changes when a table is rebuilt or replaced.
@@ -55,9 +65,17 @@ func (s *Service) serveAcceptGaps(c *core.Request, q *adminapi.TableRequest) (*a
 	}
 	image, key := s.broker.Store.Catalog(), acceptedDocuments+q.Topic
 	r := &adminapi.TableAcceptedGaps{Offsets: unacceptedOffsets(image, q.Topic, identityOf(state), state.Position)}
+	accepted := acceptedGaps{Identity: identityOf(state), Offsets: state.Position.Missing}
+	missed, err := s.missedTombstones(image, q.Topic, state)
+	if err != nil {
+		return nil, err
+	}
+	if missed > 0 || acceptsResumption(image, q.Topic, state) {
+		r.Offsets += missed
+		accepted.ResumesAt = state.Metadata.LastSequenceNumber + 1
+	}
 	if r.Offsets == 0 {
 		return r, nil
 	}
-	accepted := acceptedGaps{Identity: identityOf(state), Offsets: state.Position.Missing}
 	return r, s.broker.Change(catalog.NewDocument(key, image.Document(key, new(acceptedGaps)), accepted))
 }

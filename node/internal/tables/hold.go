@@ -69,6 +69,18 @@ func (r *round) finishDeleted(outcome error) error {
 	return r.broker.Change(catalog.NewDocument(key, r.broker.Store.Catalog().Document(key, new(uint64)), r.deletion.Number))
 }
 
+// releaseHold deletes the offsets of a table that has just been disabled. Compaction no longer waits for them, so a
+// table that is enabled again before forgetHolds runs must not take them as evidence that it has.
+func (s *Service) releaseHold(topic catalog.ID) {
+	image, key := s.broker.Store.Catalog(), catalog.TableOffsets+topic.String()
+	t, exists := image.TopicByID(topic)
+	d, recorded := image.Documents.Get(ordered.String(key))
+	if exists && recorded && !config.TableEnabled(t.Configs) {
+		// forgetHolds repeats it after an error.
+		s.tasks.Tasks().Go("tables.release", func() { _ = s.deleteDocument(key, d.Version) })
+	}
+}
+
 // forgetHolds deletes the documents of topics that are purged, or have no table any more.
 func (s *Service) forgetHolds(image *catalog.Image) error {
 	inUse := map[string]bool{}

@@ -17,6 +17,8 @@ const (
 	metadataLost  commit.Reason = "metadata-lost"
 	keysMoved     commit.Reason = "keys-moved"
 	staleRows     commit.Reason = "stale-rows"
+	// tombstonesMissed ends with a rebuild, or when an operator accepts the gaps.
+	tombstonesMissed commit.Reason = "tombstones-missed"
 )
 
 func pausef(reason commit.Reason, format string, args ...any) error {

@@ -31,6 +31,8 @@ type round struct {
 	topic    *catalog.Topic
 	settings config.Table
 	state    *commit.State
+	// openedHead is the snapshot with which the round began.
+	openedHead int64
 	// deletion is nil unless the topic was deleted before the round began.
 	deletion *catalog.DeletedTopic
 	surveyed []partitionSurvey
@@ -61,9 +63,16 @@ func (r *round) run() error {
 	if err := r.open(); err != nil {
 		return err
 	}
+	r.openedHead = r.state.Metadata.CurrentSnapshotID
+	unheld := resumesUnheld(r.broker.Store.Catalog(), r.topic, r.state)
 	// A rebuild or a rollback takes the offsets back, and the conversion may fail for long.
-	r.incomplete = r.recordOffsets()
-	surveyed := &tableSurvey{topic: r.topic, position: r.state.Position}
+	if !unheld || r.state.RolledBack {
+		r.incomplete = r.recordOffsets()
+	}
+	if r.incomplete != nil && r.settings.Upsert {
+		return r.incomplete // compaction may not be waiting for its tombstones
+	}
+	surveyed := &tableSurvey{topic: r.topic, position: r.state.Position, withExpired: unheld}
 	r.survey(surveyTimeout, surveyed)
 	r.surveyed = surveyed.partitions
 	if err := r.checkDivergence(surveyed.partitions); err != nil {
@@ -71,6 +80,11 @@ func (r *round) run() error {
 	}
 	if err := r.prepareUpserts(); err != nil {
 		return err
+	}
+	if unheld {
+		if err := r.resume(); err != nil {
+			return err
+		}
 	}
 	if err := r.choosePartitioning(); err != nil {
 		return err
@@ -314,6 +328,9 @@ func (r *round) maintain() (finished bool) {
 	}
 	until := r.now().Add(r.workTime())
 	for step := 0; !r.stopped() && (step < minMaintenanceSteps || r.now() < until); step++ {
+		if r.state.RolledBack && r.state.Metadata.CurrentSnapshotID != r.openedHead {
+			break // a merge would hide the rollback from the next round
+		}
 		r.slots.Acquire()
 		work, err := r.table.Maintain(r.state, jobs)
 		r.slots.Release()

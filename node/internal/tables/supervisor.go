@@ -47,6 +47,7 @@ func (s *Service) adjustCommitters(running, wanted topicMap) {
 		}
 		if was != nil {
 			c.stop()
+			s.releaseHold(c.topicID)
 			all = all.Delete(name)
 		}
 		if is != nil {

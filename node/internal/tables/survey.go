@@ -31,6 +31,8 @@ type topicCursors struct {
 	Cursors []cursor
 	// WithHistory asks for partitionSurvey.History.
 	WithHistory bool `json:",omitempty"`
+	// WithExpired asks for partitionSurvey.ExpiredEnd.
+	WithExpired bool `json:",omitempty"`
 }
 
 // partitionSurvey is a leader's comparison of its log with a cursor.
@@ -40,6 +42,8 @@ type partitionSurvey struct {
 	// Diverged means that the log has lost records which the table has. Error has the evidence.
 	Diverged bool            `json:",omitempty"`
 	History  history.History `json:",omitzero"`
+	// ExpiredEnd is the offset below which compaction may have removed tombstones. Release 0.5.0 and older omit it.
+	ExpiredEnd int64 `json:",omitempty"`
 }
 
 func (p partitionSurvey) lag() int64 { return max(p.StableEnd-max(p.Offset, p.LogStart), 0) }
@@ -53,6 +57,7 @@ type tableSurvey struct {
 	topic       *catalog.Topic
 	position    commit.Position
 	withHistory bool
+	withExpired bool
 	partitions  []partitionSurvey
 }
 
@@ -87,7 +92,7 @@ func (s *Service) survey(timeout time.Duration, tables ...*tableSurvey) {
 
 func withCursor(list []topicCursors, t *tableSurvey, at cursor) []topicCursors {
 	if len(list) == 0 || list[len(list)-1].Topic != t.topic.ID {
-		list = append(list, topicCursors{Topic: t.topic.ID, WithHistory: t.withHistory})
+		list = append(list, topicCursors{Topic: t.topic.ID, WithHistory: t.withHistory, WithExpired: t.withExpired})
 	}
 	last := &list[len(list)-1]
 	last.Cursors = append(last.Cursors, at)
@@ -114,6 +119,9 @@ func (s *Service) serveSurvey(q *[]topicCursors) [][]partitionSurvey {
 				p.OpenTransaction, p.AtRisk = v.End > v.LastStable, atRisk(v, at.Next, &settings, hold, s.wall())
 				if asked.WithHistory {
 					p.History = v.History()
+				}
+				if asked.WithExpired {
+					p.ExpiredEnd = expiredEnd(v, s.broker.Store.AgreedWall().UnixMilli(), settings.DeleteRetentionMs)
 				}
 			}
 			response[i] = append(response[i], p)

@@ -118,9 +118,6 @@ var (
 	ExemptRowWithoutSchemaID = forgive("row-without-schema-id", I1,
 		"After an upgrade from below feature level 8, a row may lack its schema id and type name.",
 		limit("tables.md#older-tables", "the same table gains the columns, which are null in its older rows"))
-	ExemptRollbackOfRebuild = forgive("rollback-of-rebuild", I1,
-		"No user rolls a table back to before a rebuild.",
-		defect("A rollback to before `table rebuild`"))
 	ExemptTablesAfterComparison = forgive("tables-after-comparison", I3,
 		"Tables are not observed during other workloads' endings.",
 		notModelled)
@@ -144,10 +141,6 @@ var (
 	ExemptEarlierUpsertSnapshot = forgive("earlier-upsert-snapshot", I8,
 		"Of a compacted topic, only the snapshots that have the whole log are compared with it.",
 		notModelled)
-	ExemptRollbackPastTombstone = forgive("rollback-past-tombstone", I8,
-		"No user rolls back the upsert table of a compacted topic.",
-		limit("upsert-tables.md#keys",
-			"rolled back past a tombstone that compaction has removed, the key's old row stays"))
 	ExemptMarkedPlaceholder = forgive("marked-placeholder", I9,
 		"A row may be marked instead of having a placeholder's value if the log can have lost records.",
 		limit("debezium.md#large-values",

@@ -65,6 +65,8 @@ func New(env Env, id iceberg.Identifier, source Source) *Table {
 type State struct {
 	iceberg.Table
 	Position Position
+	// RolledBack is set from a rollback until Millrace's next snapshot.
+	RolledBack bool
 
 	dir    string // the table's location in the bucket
 	nextID int64  // of the snapshot that the commit adds
@@ -132,6 +134,11 @@ func (t *Table) Load() (*State, error) {
 	}
 	if stored.TopicID != t.source.TopicID {
 		return nil, paused(OtherTopic, "the table has the records of topic id %q, but the topic's id is %q", stored.TopicID, t.source.TopicID)
+	}
+	if s.RolledBack = isRolledBack(s.Metadata, stored); s.RolledBack {
+		if err := checkColumnsAfterRollback(s.Metadata, stored); err != nil {
+			return nil, err
+		}
 	}
 	s.Position = stored.position(s.Metadata.Properties[GapsKey])
 	if s.Position.KeyFormats, err = stored.keyFormats(s.Metadata.Properties[keyFormatsKey]); err != nil {
