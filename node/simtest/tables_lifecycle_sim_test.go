@@ -162,6 +162,8 @@ func tableDelaysPurge(x *configWorld) {
 	took := x.took(func() { x.await("the topic is purged", func() bool { return x.deletedTopics() == 0 }) })
 	x.want(took < 10*time.Second, "got the purge %v after the bucket's return, want it within 10 s", took)
 	x.wantTableKeys("first", "last")
+	warnings := x.awaitTableState(adminapi.TableStopped, "").Warnings
+	x.want(len(warnings) == 0, "got the warnings %q for a complete table, want none", warnings)
 	x.await("the documents of the purged topic are deleted", func() bool { return len(x.tableHolds()) == 0 })
 }
 
@@ -181,6 +183,11 @@ func obeysTableDeletionWait(x *configWorld) {
 	x.must(x.c.DeleteTopic("t"))
 	took := x.took(func() { x.await("the topic is purged", func() bool { return x.deletedTopics() == 0 }) })
 	x.want(took > 55*time.Second && took < 65*time.Second, "got the purge after %v, want a minute", took)
+	x.tables.down = false
+	x.blackout()
+	warnings := x.awaitTableState(adminapi.TableStopped, "deleted").Warnings
+	const gap = "may lack partition 0 from offset 1"
+	x.want(len(warnings) == 1 && strings.Contains(warnings[0], gap), "got the warnings %q, want %q", warnings, gap)
 }
 
 func tableHoldsNothingAtSeven(x *configWorld) {

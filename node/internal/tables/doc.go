@@ -31,6 +31,7 @@
 //	tables/diverged/TOPIC    an offset of the table that the log no longer matches
 //	tables/offsets/ID        the offsets from which retention and compaction wait for a topic's table (hold.go)
 //	tables/finished/ID       that the purge of a deleted topic need not wait any longer
+//	tables/complete/TOPIC    that a table has all records of its deleted topic (purged.go)
 //	tables/accepted/TOPIC    the gaps that an operator has acknowledged
 //	tables/warnings/TOPIC    how an upsert table may differ from its database, and what an operator has acknowledged
 //	tables/dropped/UUID      the decision to delete the files of a dropped table

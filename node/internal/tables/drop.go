@@ -46,7 +46,8 @@ func (s *Service) serveDrop(c *core.Request, q *adminapi.TableDropRequest) (*adm
 	}
 	p := pointerOf(image, q.Topic)
 	commands := []catalog.Command{catalog.SetDocument{Key: pointerDocuments + q.Topic, Version: p.version}}
-	for _, prefix := range []string{rebuildDocuments, divergedDocuments, acceptedDocuments, warningDocuments} {
+	prefixes := []string{rebuildDocuments, divergedDocuments, acceptedDocuments, warningDocuments, completeDocuments}
+	for _, prefix := range prefixes {
 		if d, exists := image.Documents.Get(ordered.String(prefix + q.Topic)); exists {
 			commands = append(commands, catalog.SetDocument{Key: prefix + q.Topic, Version: d.Version})
 		}

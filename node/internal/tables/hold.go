@@ -64,6 +64,10 @@ func (r *round) finishDeleted(outcome error) error {
 		r.broker.Host.Log.Warn("a deleted topic is purged although its table is paused", "topic", r.name, "reason", outcome)
 	case outcome != nil || slices.ContainsFunc(r.surveyed, lacksRecords):
 		return outcome
+	default:
+		if err := r.recordCompletion(); err != nil {
+			return err
+		}
 	}
 	key := catalog.TableFinished + r.topicID.String()
 	return r.broker.Change(catalog.NewDocument(key, r.broker.Store.Catalog().Document(key, new(uint64)), r.deletion.Number))

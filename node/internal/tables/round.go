@@ -49,6 +49,9 @@ type round struct {
 }
 
 func (r *round) run() error {
+	if err := r.forgetCompletion(); err != nil {
+		return err
+	}
 	owner, err := r.owner.confirm(r.settings.CommitInterval)
 	if err != nil {
 		return err

@@ -176,6 +176,7 @@ func (s *Service) addColumns(status *adminapi.TableStatus) {
 	for _, f := range table.Metadata.CurrentSchema().Fields {
 		status.Columns = append(status.Columns, adminapi.TableColumn{Name: f.Name, Type: f.Type.String()})
 	}
+	status.Warnings = append(status.Warnings, s.purgeWarnings(status.Topic, table.Metadata)...)
 	status.PartitionedBy = describeSpec(table.Metadata)
 	for _, name := range slices.Sorted(maps.Keys(table.Metadata.Refs)) {
 		if ref := table.Metadata.Refs[name]; ref.Type == iceberg.Tag {

@@ -284,6 +284,15 @@ func (s storedPosition) position(gaps string) Position {
 	return p
 }
 
+// LastPosition returns the position of Millrace's last commit to a table of any topic, without gaps and key formats.
+func LastPosition(m *iceberg.Metadata) (_ Position, known bool) {
+	stored, err := decodePosition(m.Properties[OffsetsKey])
+	if err != nil {
+		return Position{}, false
+	}
+	return stored.position(""), true
+}
+
 // keyFormats reads the value of keyFormatsKey.
 func (s storedPosition) keyFormats(property string) (formats []tabledata.KeyFormat, _ error) {
 	if s.KeyFormats <= 0 {
