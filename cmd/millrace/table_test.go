@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -59,6 +60,30 @@ func TestTableCommands(t *testing.T) {
 	b.ask("table verify orders").wantError(t, cli.ExitRefused, "table rebuild orders")
 	b.must(t, "table rebuild orders", awaitTable+"orders")
 	b.ask("table verify orders").want(t, cli.ExitOK, "1 of 1 row matched the log of orders\n")
+
+	checkTableWarnings(t, b)
+}
+
+// checkTableWarnings has a database add a column with a default.
+func checkTableWarnings(t *testing.T, b *ownBroker) {
+	b.must(t, "topic create changes --partitions 1 -c table.mode=upsert"+withTable)
+	k := tableProducer(t, b)
+	for i, column := range []string{"", `,{"type":"int32","field":"tax","optional":true,"default":7}`} {
+		row := `"type":"struct","fields":[{"type":"int32","field":"id"}` + column + `]`
+		value := fmt.Appendf(nil, `{"schema":{"type":"struct","fields":[{%s,"field":"before"},{%[1]s,"field":"after"},`+
+			`{"type":"struct","field":"source","fields":[]},{"type":"string","field":"op"}]},`+
+			`"payload":{"before":null,"after":{"id":%d},"source":{},"op":"c"}}`, row, i)
+		record := &kgo.Record{Topic: "changes", Key: fmt.Append(nil, i), Value: value}
+		if err := k.ProduceSync(t.Context(), record).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	b.ask(awaitTable+"changes").wantOutput(t, `warning: .* null in "tax".*\n  not checked: unrepeated rows`)
+	b.ask("table verify changes").wantOutput(t, `warning: .* null in "tax"`)
+	if r := b.ask("table verify changes --fail-on-warnings"); r.code != cli.ExitFailed {
+		t.Errorf("verify with a warning: got %+v, want exit code %d", r, cli.ExitFailed)
+	}
+	b.must(t, "table accept-warnings changes", "table verify changes --fail-on-warnings")
 }
 
 // wantVerdict expects a verification that completes and fails.

@@ -122,6 +122,8 @@ type TableStatus struct {
 	// Warnings concern a table in any state, such as retention that is about to leave a gap, or a missing column.
 	Warnings   []string `json:"warnings,omitempty"`
 	IntervalMs int64    `json:"intervalMs"`
+	// NotChecked lists the ways in which an upsert table can differ from its database without a warning.
+	NotChecked []string `json:"notChecked,omitempty"`
 
 	// UUID is empty if the table has not been loaded. The fields below are unknown then.
 	UUID             string `json:"uuid,omitempty"`

@@ -97,6 +97,9 @@ func (a *adoption) adoptRecord(table *iceberg.Type, source SourceType) projectio
 	p := a.fitStruct(table, source, atTop)
 	if !a.known && a.layout.Envelope != "" {
 		a.Types[a.current].Order = p.columnIDs(table.Fields)
+		if a.layout.RecordsDefaults {
+			a.Types[a.current].Defaulted = p.defaultedIDs(source, table.Fields)
+		}
 	}
 	return p
 }

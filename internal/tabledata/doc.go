@@ -19,7 +19,7 @@
 //
 // [Converter.Upsert] unwraps change events (envelope.go). With a [Layout.Envelope], it also reads the schemas in Kafka Connect's JSON
 // (embedded.go), maps logical types (logical.go), finds Debezium's placeholders (placeholder.go), and tells the formats of keys
-// apart (keyformat.go). provenance.go and missing.go supply the warnings about snapshots and missing columns.
+// apart (keyformat.go). provenance.go, missing.go and defaults.go supply the warnings about snapshots and columns.
 //
 // # When a row keeps the value's bytes
 //

@@ -32,6 +32,8 @@ type adoptedType struct {
 	Partial bool `json:"partial,omitempty"`
 	// Order has the ids of a record's columns, in the order of its fields. It is recorded only with a Layout.Envelope.
 	Order []int `json:"order,omitempty"`
+	// Defaulted is the part of Order whose fields have a default. It is recorded only with Layout.RecordsDefaults.
+	Defaulted []int `json:"defaulted,omitempty"`
 }
 
 // lineage is what a column means.

@@ -34,6 +34,8 @@ type Layout struct {
 	Upsert bool `json:",omitempty"`
 	// Envelope is empty unless an upsert table follows the rules of feature level 9, which know Connect and Debezium.
 	Envelope Envelope `json:",omitempty"`
+	// RecordsDefaults keeps the evidence for AddedDefaults, from feature level 11 on. Only Evolve needs it.
+	RecordsDefaults bool `json:"-"`
 }
 
 func (l Layout) legacy() bool { return l.Fields == "" }

@@ -1,6 +1,7 @@
 package simtest_test
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,6 +18,8 @@ type watchedTable struct {
 	name       string
 	// amountType is the type of the column amount, or "" if events lack it.
 	amountType string
+	// amountRule is the rest of its schema, if it is not simply optional.
+	amountRule string
 	micros     int
 }
 
@@ -29,7 +32,7 @@ func (w *watchedTable) change(op, marker string, id int) batch.Record {
 		`{"type":"string","field":"table"},{"type":"int64","field":"ts_us"}]}`
 	fields, row := `{"type":"int64","field":"id"}`, fmt.Sprintf(`{"id":%d}`, id)
 	if w.amountType != "" {
-		fields += fmt.Sprintf(`,{"type":%q,"field":"amount"}`, w.amountType)
+		fields += fmt.Sprintf(`,{"type":%q,"field":"amount",%s}`, w.amountType, cmp.Or(w.amountRule, `"optional":true`))
 		row = fmt.Sprintf(`{"id":%d,"amount":1}`, id)
 	}
 	schema := fmt.Sprintf(`{"type":"struct","fields":[{%s,"field":"before"},{%[1]s,"field":"after"},%s,`+
@@ -128,6 +131,46 @@ func acceptsNewColumns(x *configWorld) {
 	repeated.Value = nil
 	w.produce(repeated)
 	w.wantWarnings(1)
+}
+
+func warnsOfNewDefault(rule string, repair func(*watchedTable)) func(*configWorld) {
+	return func(x *configWorld) {
+		w := x.newWatchedTable(2)
+		w.amountType = ""
+		w.snapshot(0, 1)
+		w.wantWarnings(2)
+		w.amountType, w.amountRule = "int64", rule
+		w.stream("c", 2)
+		w.wantWarnings(3, `older rows wrongly have null in "amount"`)
+		w.blackout()
+		w.wantWarnings(3, `older rows wrongly have null in "amount"`)
+		repair(w)
+		w.amountType = "double"
+		w.stream("u", 2)
+		w.wantWarnings(3)
+	}
+}
+
+func (w *watchedTable) snapshotAll() { w.snapshot(0, 1, 2) }
+
+func (w *watchedTable) wantNotChecked(rows int64, want ...string) {
+	got := w.awaitRows(rows).NotChecked
+	w.want(slices.EqualFunc(got, want, strings.Contains), "got %q as not checked, want %q", got, want)
+}
+
+func saysWhatIsNotChecked(x *configWorld) {
+	w := x.newWatchedTable(1)
+	w.produce(w.record("unwrapped", 1))
+	w.wantNotChecked(1, "no change events")
+	w.advance()
+	w.send("r", "first", 0)
+	w.wantNotChecked(2, "both ends")
+	w.send("r", "last", 1)
+	w.wantNotChecked(3, "incremental")
+	w.configureTopic("table.columns", "latest")
+	w.name = "another"
+	w.stream("c", 2)
+	w.wantNotChecked(4, "schemas.enable=false", "several source tables")
 }
 
 func warnsOfUnrepeatedRows(partitions int) func(*configWorld) {

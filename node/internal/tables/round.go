@@ -185,6 +185,7 @@ func (r *round) load() (err error) {
 	r.progress.position, r.progress.identity = new(r.state.Position), identityOf(r.state)
 	r.oldRules = hasOldRules(r.state.Metadata)
 	describeTable(&r.progress.status, r.state)
+	r.progress.status.NotChecked = r.uncheckedWarnings()
 	r.publish()
 	return nil
 }

@@ -32,6 +32,7 @@ func layoutOf(m *iceberg.Metadata) tabledata.Layout {
 func (r *round) layout() tabledata.Layout {
 	l := layoutOf(r.state.Metadata)
 	l.Upsert, l.Envelope = r.settings.Upsert, r.mode().Envelope()
+	l.RecordsDefaults = r.broker.Store.Level() >= level.Eleven
 	if l.Upsert || r.broker.Store.Level() >= level.Eight {
 		l.Fields = cmp.Or(l.Fields, tabledata.EmptyProperty)
 	}

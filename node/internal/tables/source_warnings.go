@@ -8,6 +8,7 @@ import (
 
 	"millrace/internal/adminapi"
 	"millrace/internal/health"
+	"millrace/internal/human"
 	"millrace/internal/tabledata"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -29,6 +30,10 @@ type sourceWarnings struct {
 	Accepted []string `json:"accepted,omitempty"`
 	// Carried has the highest tabledata.MissingColumn.LastCarried of each.
 	Carried map[string]int64 `json:"carried"`
+	// Added and AcceptedAdded are the new columns with a default, which older rows lack. An operator has acknowledged
+	// the latter. Both are recorded from feature level 11 on.
+	Added         []string `json:"added,omitempty"`
+	AcceptedAdded []string `json:"acceptedAdded,omitempty"`
 	// Snapshot is the beginning of the last full snapshot that was checked. Unrepeated counts the older rows, until
 	// they are acknowledged. Partitions counts those of the topic.
 	Snapshot   commit.SourceRow `json:"snapshot,omitzero"`
@@ -57,19 +62,41 @@ func (w *sourceWarnings) setColumns(missing []tabledata.MissingColumn) {
 	}
 }
 
+// setAdded keeps every acknowledgement.
+func (w *sourceWarnings) setAdded(columns []string) {
+	w.Added = nil
+	for _, name := range columns {
+		if !slices.Contains(w.AcceptedAdded, name) {
+			w.Added = append(w.Added, name)
+		}
+	}
+}
+
+func quoteColumns(names []string) string {
+	quoted := make([]string, min(len(names), maxMissingColumns))
+	for i := range quoted {
+		quoted[i] = fmt.Sprintf("%q", names[i])
+	}
+	if len(quoted) < len(names) {
+		quoted = append(quoted, "and others")
+	}
+	return strings.Join(quoted, ", ")
+}
+
 func (w sourceWarnings) problems(topic string) (all []health.Problem) {
 	subject := health.Subject{Topic: topic}
 	if len(w.Missing) > 0 {
-		quoted := make([]string, min(len(w.Missing), maxMissingColumns))
-		for i := range quoted {
-			quoted[i] = fmt.Sprintf("%q", w.Missing[i])
-		}
-		if len(quoted) < len(w.Missing) {
-			quoted = append(quoted, "and others")
-		}
 		message := fmt.Sprintf("events of %s have stopped carrying columns, so their rows have null in %s",
-			topic, strings.Join(quoted, ", "))
+			topic, quoteColumns(w.Missing))
 		all = append(all, health.TableMissingColumns.Problem(subject, message))
+	}
+	if len(w.Added) > 0 {
+		message := fmt.Sprintf("the source of %s has new columns with a default, so older rows wrongly have null in %s",
+			topic, quoteColumns(w.Added))
+		p := health.TableMissingColumns.Because(subject, message, "the database sends no events for the rows that it fills")
+		p.Action = "take a snapshot (docs/debezium.md#missing-columns); " +
+			"after an incremental one, run `millrace table accept-warnings " + human.ShellArgument(topic, "TOPIC") + "`"
+		all = append(all, p)
 	}
 	if w.Unrepeated > 0 {
 		noun := "rows"
@@ -125,6 +152,7 @@ func (s *Service) serveAcceptWarnings(c *core.Request, q *adminapi.TableRequest)
 		return accepted, nil
 	}
 	w.Accepted = append(w.Accepted, w.Missing...)
-	w.Missing, w.Unrepeated = nil, 0
+	w.AcceptedAdded = append(w.AcceptedAdded, w.Added...)
+	w.Missing, w.Added, w.Unrepeated = nil, nil, 0
 	return accepted, s.broker.Change(catalog.NewDocument(key, version, w))
 }

@@ -57,6 +57,11 @@ func (r *round) checkSource() error {
 		return err
 	}
 	w.setColumns(missing)
+	added, err := layoutOf(r.state.Metadata).AddedDefaults(position.Schemas, w.Snapshot.Micros)
+	if err != nil {
+		return err
+	}
+	w.setAdded(added)
 	if !reflect.DeepEqual(w, stored) {
 		if err := r.broker.Change(catalog.NewDocument(key, version, w)); err != nil {
 			return fmt.Errorf("record the table's warnings: %w", err)
@@ -134,6 +139,11 @@ func (r *round) logWarnings(old, now sourceWarnings) {
 	for _, name := range now.Missing {
 		if !slices.Contains(old.Missing, name) {
 			log.Warn("change events no longer carry a column of their table", "topic", r.name, "column", name)
+		}
+	}
+	for _, name := range now.Added {
+		if !slices.Contains(old.Added, name) {
+			log.Warn("the older rows of a table lack the default of a new column", "topic", r.name, "column", name)
 		}
 	}
 	if now.Unrepeated > 0 && now.Snapshot != old.Snapshot {

@@ -131,6 +131,8 @@ def wal_of_other_tables(shell: Shell) -> None:
 def incremental_snapshot(shell: Shell) -> None:
     shell.postgres.run("ALTER TABLE lines ADD unit text DEFAULT 'kg'")
     take_snapshot(shell, "incremental")
+    await_warning(shell, "table-missing-columns", 'older rows wrongly have null in "unit"')
+    cli(shell, "table accept-warnings shop.public.lines")
     await_equal(shell, "lines", ["id", "n", "unit"])
 
 

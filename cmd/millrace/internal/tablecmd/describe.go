@@ -128,6 +128,7 @@ func (d description) print(s *cli.Session) error {
 		cli.Printf(s.Out, "  a rebuild was requested\n")
 	}
 	printLines(s, "  warning: ", d.Warnings)
+	printLines(s, "  not checked: ", d.NotChecked)
 	if d.UUID != "" {
 		cli.Printf(s.Out, "  rows: %s, of which %s with kafka_error\n", human.NumberOrDash(d.Rows), human.NumberOrDash(d.ErrorRows))
 		cli.Printf(s.Out, "  files: %s, %s\n", human.NumberOrDash(d.Files), size(d.Bytes))

@@ -13,7 +13,8 @@ import (
 )
 
 func verifyCommand(s *cli.Session) *cobra.Command {
-	return &cobra.Command{
+	var failOnWarnings bool
+	c := &cobra.Command{
 		Use:   "verify TOPIC",
 		Short: "Compare a table's rows with the log",
 		Long: "Compare the content of a table's rows with the committed records that the log still has. The brokers read both, " +
@@ -21,12 +22,17 @@ func verifyCommand(s *cli.Session) *cobra.Command {
 		Args:        cobra.ExactArgs(1),
 		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
-			return s.DoLong(c, func(ctx context.Context, k admin.Client) error { return verify(ctx, s, k, args[0]) })
+			return s.DoLong(c, func(ctx context.Context, k admin.Client) error {
+				return verify(ctx, s, k, args[0], failOnWarnings)
+			})
 		},
 	}
+	c.Flags().BoolVar(&failOnWarnings, "fail-on-warnings", false,
+		"exit with 1 also for an unacknowledged warning that the table differs from its database")
+	return c
 }
 
-func verify(ctx context.Context, s *cli.Session, k admin.Client, topic string) error {
+func verify(ctx context.Context, s *cli.Session, k admin.Client, topic string, failOnWarnings bool) error {
 	var done, total atomic.Int64
 	stop := s.ShowProgress(cli.Progress{Noun: "row", Done: &done, Fraction: func(time.Duration) float64 {
 		return float64(done.Load()) / float64(max(total.Load(), 1))
@@ -42,14 +48,17 @@ func verify(ctx context.Context, s *cli.Session, k admin.Client, topic string) e
 	if err := s.Print(v, func() error { return printVerification(s, v) }); err != nil {
 		return err
 	}
-	switch argument := human.ShellArgument(topic, "TOPIC"); v.Result {
-	case admin.TableDiffers:
+	switch argument := human.ShellArgument(topic, "TOPIC"); {
+	case v.Result == admin.TableDiffers:
 		return cli.CheckFailed(false, "the table differs from the log", "`millrace table rebuild "+argument+"` writes it again from the log")
-	case admin.TableHasGaps:
+	case v.Result == admin.TableHasGaps:
 		return cli.CheckFailed(false, "the table lacks "+human.Count(int(v.UnacceptedOffsets), "offset")+" that the log no longer has",
 			"`millrace table explain "+argument+"` lists the gaps, and `millrace table accept-gaps "+argument+"` acknowledges them; "+
 				"a paused or stopped table must continue first")
-	case admin.TableInconclusive:
+	case failOnWarnings && len(v.Warnings) > 0:
+		return cli.CheckFailed(false, "the table may differ from its database: "+human.Count(len(v.Warnings), "warning"),
+			"repair the table, or acknowledge with `millrace table accept-warnings "+argument+"`")
+	case v.Result == admin.TableInconclusive:
 		return &cli.Failure{Exit: cli.ExitInconclusive, Message: "nothing was compared: no record is in both the table and the log",
 			Hint: "see `millrace table explain " + argument + "`"}
 	}
@@ -88,9 +97,10 @@ func printVerification(s *cli.Session, v *admin.TableVerification) error {
 
 func acceptGapsCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:         "accept-gaps TOPIC",
-		Short:       "Acknowledge the records that a table has missed",
-		Long:        "Acknowledge the gaps that a table has now, so that `table verify` passes until there is a new one. The gaps stay recorded.",
+		Use:   "accept-gaps TOPIC",
+		Short: "Acknowledge the records that a table has missed",
+		Long: "Acknowledge the gaps that a table has now, so that `table verify` passes until there is a new one. " +
+			"The gaps stay recorded. An upsert table that has paused for missed tombstones continues.",
 		Args:        cobra.ExactArgs(1),
 		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -112,8 +122,8 @@ func acceptWarningsCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "accept-warnings TOPIC",
 		Short: "Acknowledge missing columns and unrepeated rows",
-		Long: "Acknowledge that change events have stopped carrying some columns of an upsert table, and that a " +
-			"snapshot did not repeat some rows. No row changes. Another column or snapshot causes a new warning.",
+		Long: "Acknowledge that rows of an upsert table lack some columns, and that a snapshot did not repeat some " +
+			"rows. No row changes. Another column or snapshot causes a new warning.",
 		Args:        cobra.ExactArgs(1),
 		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {

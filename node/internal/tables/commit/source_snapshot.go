@@ -82,18 +82,27 @@ func commonTable(a, b int64) int64 {
 // Passed reports whether the partition can have no further rows of the snapshot that has ended at some time.
 func (m SourceMarks) Passed(end int64) bool { return m.Ended >= end || m.Streamed > end }
 
+// HasSeveralSources reports whether the events are of more than one source table.
+func (p Position) HasSeveralSources() bool {
+	var table int64
+	for _, o := range p.Offsets {
+		table = commonTable(table, o.Stream.Source.Table)
+	}
+	return table == severalTables
+}
+
 // SourceSnapshot returns the beginning of the latest full snapshot, and the time of its last row. It finds none while
 // a snapshot is unfinished, if its beginning is unknown, or if it covers only one of several source tables.
 func (p Position) SourceSnapshot() (begin SourceRow, end int64, found bool) {
-	var table, previousEnd int64
+	var previousEnd int64
 	for _, o := range p.Offsets {
 		m := o.Stream.Source
-		table, end = commonTable(table, m.Table), max(end, m.Ended)
+		end = max(end, m.Ended)
 		if m.First.Micros > begin.Micros {
 			begin = m.First
 		}
 	}
-	if end == 0 || begin.Micros > end || table == severalTables {
+	if end == 0 || begin.Micros > end || p.HasSeveralSources() {
 		return SourceRow{}, 0, false
 	}
 	for _, o := range p.Offsets {
