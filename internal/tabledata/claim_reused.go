@@ -72,7 +72,7 @@ func (m *assignment) findEarlierName(at int) {
 	}
 }
 
-// followsRename reports whether the schema was written after a column had changed from a former name to its present one.
+// followsRename reports whether the schema is from after a column changed from a former name to its present one.
 func (m *assignment) followsRename(l *lineage, former string) bool {
 	if l.Schema <= m.schemaID || m.lastUse(l) > 0 {
 		return true

@@ -45,7 +45,7 @@ var debeziumCases = map[string]dynamicCase{
 	"a table that is lost":             {run: keepsRulesOfLostTable("1=a")},
 	"a missing column":                 {run: warnsOfMissingColumn},
 	"columns that are not missing":     {run: acceptsNewColumns},
-	"a new default":                    {run: warnsOfNewDefault(`"optional":true,"default":0`, (*watchedTable).snapshotAll)},
+	"a new default":                    {run: warnsOfNewDefault(defaultOfZero, (*watchedTable).snapshotAll)},
 	"a new column that is not null":    {run: warnsOfNewDefault(`"optional":false`, (*watchedTable).acceptWarning)},
 	"what is not checked":              {run: saysWhatIsNotChecked},
 	"unrepeated rows":                  {run: warnsOfUnrepeatedRows(1)},

@@ -133,6 +133,8 @@ func acceptsNewColumns(x *configWorld) {
 	w.wantWarnings(1)
 }
 
+const defaultOfZero = `"optional":true,"default":0`
+
 func warnsOfNewDefault(rule string, repair func(*watchedTable)) func(*configWorld) {
 	return func(x *configWorld) {
 		w := x.newWatchedTable(2)

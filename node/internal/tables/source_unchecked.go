@@ -22,7 +22,7 @@ func (r *round) uncheckedWarnings() (list []string) {
 		list = append(list, "new defaults: the cluster is below feature level 11")
 	}
 	if position.HasSeveralSources() {
-		return append(list, "unrepeated rows: the topic has had events of several source tables, or of a renamed database")
+		return append(list, "unrepeated rows: the events are of several source tables, or of a renamed database")
 	}
 	if _, _, found := position.SourceSnapshot(); !found {
 		return append(list, "unrepeated rows: the table has not read both ends of the latest full snapshot, if any")

@@ -8,7 +8,6 @@ import (
 
 	"millrace/internal/adminapi"
 	"millrace/internal/health"
-	"millrace/internal/human"
 	"millrace/internal/tabledata"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -93,9 +92,9 @@ func (w sourceWarnings) problems(topic string) (all []health.Problem) {
 	if len(w.Added) > 0 {
 		message := fmt.Sprintf("the source of %s has new columns with a default, so older rows wrongly have null in %s",
 			topic, quoteColumns(w.Added))
-		p := health.TableMissingColumns.Because(subject, message, "the database sends no events for the rows that it fills")
+		p := health.TableMissingColumns.Because(subject, message, "the database sends no events for existing rows")
 		p.Action = "take a snapshot (docs/debezium.md#missing-columns); " +
-			"after an incremental one, run `millrace table accept-warnings " + human.ShellArgument(topic, "TOPIC") + "`"
+			"after an incremental one, run `millrace table accept-warnings " + topic + "`"
 		all = append(all, p)
 	}
 	if w.Unrepeated > 0 {

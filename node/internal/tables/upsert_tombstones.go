@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"millrace/node/catalog"
+	"millrace/node/config"
 	"millrace/node/internal/tables/commit"
 	"millrace/node/level"
 	"millrace/partition"
@@ -31,7 +32,8 @@ func resumesUnheld(image *catalog.Image, t *catalog.Topic, s *commit.State) bool
 }
 
 // expiredEnd returns the offset below which compaction may have removed tombstones, in any replica. Unlike
-// View.Settled it errs on the high side: a horizon beyond delete.retention.ms may have passed before the clock went back.
+// View.Settled it errs on the high side: a horizon beyond delete.retention.ms may have passed before the clock
+// went back.
 func expiredEnd(v *partition.View, wall, deleteRetentionMs int64) (end int64) {
 	for _, m := range v.Marks {
 		if m.Horizon <= wall || m.Horizon-wall > deleteRetentionMs {
@@ -81,7 +83,10 @@ func (r *round) resume() error {
 // level 11, where they cannot be acknowledged.
 func (s *Service) missedTombstones(image *catalog.Image, topic string, state *commit.State) (int64, error) {
 	t, exists := image.Topic(topic)
-	if !exists || image.Level() < level.Eleven || !resumesUnheld(image, t, state) {
+	if !exists || !config.TableEnabled(t.Configs) {
+		return 0, nil // more tombstones can expire until it is enabled
+	}
+	if image.Level() < level.Eleven || !resumesUnheld(image, t, state) {
 		return 0, nil
 	}
 	surveyed := &tableSurvey{topic: t, position: state.Position, withExpired: true}
