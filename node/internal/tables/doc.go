@@ -19,6 +19,7 @@
 // values of the replaced row (upsert_previous.go). upsert_stale.go pauses a table that cannot follow its source, as
 // after a delete whose key does not identify its row (upsert_deletes.go). source_watch.go finds the columns that events
 // no longer carry and the rows that a snapshot has not repeated, and source_warnings.go reports them.
+// upsert_tombstones.go pauses a table that resumes where compaction may have removed tombstones.
 //
 // Package copyguard explains how a copy of the cluster is kept from harming the tables, and takeover.go takes them back.
 //
@@ -30,6 +31,7 @@
 //	tables/diverged/TOPIC    an offset of the table that the log no longer matches
 //	tables/offsets/ID        the offsets from which retention and compaction wait for a topic's table (hold.go)
 //	tables/finished/ID       that the purge of a deleted topic need not wait any longer
+//	tables/complete/TOPIC    that a table has all records of its deleted topic (purged.go)
 //	tables/accepted/TOPIC    the gaps that an operator has acknowledged
 //	tables/warnings/TOPIC    how an upsert table may differ from its database, and what an operator has acknowledged
 //	tables/dropped/UUID      the decision to delete the files of a dropped table

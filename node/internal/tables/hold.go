@@ -64,9 +64,25 @@ func (r *round) finishDeleted(outcome error) error {
 		r.broker.Host.Log.Warn("a deleted topic is purged although its table is paused", "topic", r.name, "reason", outcome)
 	case outcome != nil || slices.ContainsFunc(r.surveyed, lacksRecords):
 		return outcome
+	default:
+		if err := r.recordCompletion(); err != nil {
+			return err
+		}
 	}
 	key := catalog.TableFinished + r.topicID.String()
 	return r.broker.Change(catalog.NewDocument(key, r.broker.Store.Catalog().Document(key, new(uint64)), r.deletion.Number))
+}
+
+// releaseHold deletes the offsets of a table that has just been disabled. Compaction no longer waits for them, so a
+// table that is enabled again before forgetHolds runs must not take them as evidence that it has.
+func (s *Service) releaseHold(topic catalog.ID) {
+	image, key := s.broker.Store.Catalog(), catalog.TableOffsets+topic.String()
+	t, exists := image.TopicByID(topic)
+	d, recorded := image.Documents.Get(ordered.String(key))
+	if exists && recorded && !config.TableEnabled(t.Configs) {
+		// forgetHolds repeats it after an error.
+		s.tasks.Tasks().Go("tables.release", func() { _ = s.deleteDocument(key, d.Version) })
+	}
 }
 
 // forgetHolds deletes the documents of topics that are purged, or have no table any more.
