@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/adminapi"
 	"millrace/internal/health"
 	"millrace/internal/limits"
 	"millrace/net/wire"
@@ -176,6 +177,33 @@ func TestMajorityThatIsBehindDatesNoTombstones(t *testing.T) {
 		x.want(x.holds(0, tombstone), "got no tombstone after 9 minutes, want it for 10")
 		x.h.Clock.Sleep(time.Minute)
 		x.await("the tombstone expires", func() bool { return !x.holds(0, tombstone) })
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+func TestMajorityThatIsBehindExpiresNoSnapshots(t *testing.T) {
+	err := runConfigWorld(3, nil, func(x *configWorld) {
+		x.placeOnFirst()
+		x.produce(x.record("k", 1))
+		x.configureTopic("table.snapshot.retention.ms", "600000")
+		controller := x.ask(x.listens[0], wire.NewMetadataRequest()).(*wire.MetadataResponse).ControllerId
+		for i, b := range x.brokers {
+			if int32(i+1) != controller {
+				b.WallOffset = -clockError
+			}
+		}
+		x.h.Clock.Sleep(10 * time.Second)
+		x.commitSingly(5)
+		for _, b := range x.brokers {
+			b.WallOffset = 0
+		}
+		x.h.Clock.Sleep(8 * time.Minute)
+		got := x.awaitRows(5).Snapshots
+		x.want(got == 5, "got %d snapshots after 8 minutes, want 5 for 10 minutes", got)
+		x.h.Clock.Sleep(3 * time.Minute)
+		x.awaitTable("one snapshot", func(s adminapi.TableStatus) bool { return s.Snapshots == 1 })
 	})
 	if err != nil {
 		t.Error(err)

@@ -212,6 +212,7 @@ func (s *Service) env() commit.Env {
 	e := commit.Env{
 		Host: s.broker.Store.AgreedHost(s.broker.Host), Catalog: b.Catalog, Bucket: s.bucket, URL: b.URL,
 		Files: b.Files, Timeout: requestTimeout,
+		ClockLead: func() time.Duration { return s.broker.Store.ClockLead(s.broker.Host.Clock.Wall()) },
 	}
 	if e.Catalog == nil {
 		e.Catalog = &builtinCatalog{Service: s}

@@ -157,10 +157,9 @@ func (d *draft) finish(operation string) error {
 		return err
 	}
 	m := d.state.Metadata
-	// Catalogs refuse a snapshot that is much older than the last, as it could be after a failover.
-	d.snapshot.TimestampMs = max(d.table.env.Host.Clock.Wall().UnixMilli(), m.LastUpdatedMs)
 	d.snapshot.SchemaID = d.schema.ID
 	d.snapshot.Summary = d.summary(operation)
+	d.date()
 	position := d.position.encode(d.snapshot.ID, d.snapshot.SequenceNumber)
 	d.snapshot.Summary[OffsetsKey], d.properties[OffsetsKey] = position, position
 	if gaps := jsonText(d.position.Gaps); len(d.position.Gaps) > 0 && gaps != m.Properties[GapsKey] {

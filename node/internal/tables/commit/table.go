@@ -32,6 +32,8 @@ type Env struct {
 	Files tabledata.Files
 	// Timeout applies to each request to the catalog.
 	Timeout time.Duration
+	// ClockLead, if not nil, returns how far the local clock is ahead of the wall clock of Host.
+	ClockLead func() time.Duration
 }
 
 // Source identifies the cluster that may write a table, and the topic that it copies.
