@@ -164,7 +164,13 @@ func TestMajorityThatIsBehindDatesNoRecords(t *testing.T) {
 }
 
 func TestMajorityThatIsBehindDatesNoTombstones(t *testing.T) {
-	err := runConfigWorld(3, nil, func(x *configWorld) {
+	if err := compactWithVotersBehind(); err != nil {
+		t.Error(err)
+	}
+}
+
+func compactWithVotersBehind() error {
+	return runConfigWorld(3, nil, func(x *configWorld) {
 		x.placeOnFirst()
 		x.configureTopic("cleanup.policy", "compact", "segment.ms", "1000", "delete.retention.ms", "600000")
 		x.brokers[1].WallOffset, x.brokers[2].WallOffset = -clockError, -clockError
@@ -178,13 +184,16 @@ func TestMajorityThatIsBehindDatesNoTombstones(t *testing.T) {
 		x.h.Clock.Sleep(time.Minute)
 		x.await("the tombstone expires", func() bool { return !x.holds(0, tombstone) })
 	})
-	if err != nil {
+}
+
+func TestMajorityThatIsBehindExpiresNoSnapshots(t *testing.T) {
+	if err := commitWithVotersBehind(); err != nil {
 		t.Error(err)
 	}
 }
 
-func TestMajorityThatIsBehindExpiresNoSnapshots(t *testing.T) {
-	err := runConfigWorld(3, nil, func(x *configWorld) {
+func commitWithVotersBehind() error {
+	return runConfigWorld(3, nil, func(x *configWorld) {
 		x.placeOnFirst()
 		x.produce(x.record("k", 1))
 		x.configureTopic("table.snapshot.retention.ms", "600000")
@@ -205,16 +214,19 @@ func TestMajorityThatIsBehindExpiresNoSnapshots(t *testing.T) {
 		x.h.Clock.Sleep(3 * time.Minute)
 		x.awaitTable("one snapshot", func(s adminapi.TableStatus) bool { return s.Snapshots == 1 })
 	})
-	if err != nil {
+}
+
+func TestProducersOfAClockThatWasAheadExpire(t *testing.T) {
+	if err := produceWithClockAhead(); err != nil {
 		t.Error(err)
 	}
 }
 
-func TestProducersOfAClockThatWasAheadExpire(t *testing.T) {
+func produceWithClockAhead() error {
 	properties := map[string]string{
 		"producer.id.expiration.ms": "60000", "producer.id.expiration.check.interval.ms": "5000",
 	}
-	err := runConfigWorld(1, properties, func(x *configWorld) {
+	return runConfigWorld(1, properties, func(x *configWorld) {
 		x.must(x.createTopic("t", 1))
 		x.produce(x.record("first", 1))
 		x.configureTopic("message.timestamp.type", "LogAppendTime")
@@ -231,9 +243,6 @@ func TestProducersOfAClockThatWasAheadExpire(t *testing.T) {
 		got := x.knownProducers()
 		x.want(slices.Equal(got, []int64{2}), "got the producers %v, want only the active one, 2", got)
 	})
-	if err != nil {
-		t.Error(err)
-	}
 }
 
 func TestAbandonedGroupsDoNotHideLiveOnes(t *testing.T) {
