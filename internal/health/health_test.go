@@ -129,3 +129,14 @@ func TestManyWarningsAreCounted(t *testing.T) {
 		t.Errorf("got %+v, want %d of 25 different warnings, the number of the others, and the other kind", got, maxWarnings)
 	}
 }
+
+func TestAPausedTopicIsListedOnce(t *testing.T) {
+	var r Report
+	for _, cause := range []string{"read tcp 127.0.0.1:40001: reset", "read tcp 127.0.0.1:40002: reset"} {
+		Add(&r, MirrorPaused.Because(Subject{Mirror: "m", Topic: "t"}, "topic t of mirror m is paused", cause),
+			MirrorPaused.Because(Subject{Mirror: "m"}, "mirror m cannot copy everything", cause))
+	}
+	if len(r.Warnings) != 3 {
+		t.Errorf("got %+v, want the topic once, and the mirror with each cause", r.Warnings)
+	}
+}

@@ -117,8 +117,22 @@ var (
 	})
 )
 
-// Transactions and share groups.
+// ApplyFailed is a failure of `millrace start --apply`.
+var ApplyFailed = define(Kind{
+	Name: "apply-failed", Severity: Warning, Meaning: "A broker has not applied the files of `--apply` completely.",
+	Cause:  "the cluster has refused a change, or was unavailable",
+	Action: "remove the cause, and run `millrace apply FILE` with the files of broker {broker}, or restart it",
+})
+
+// Transactions and groups.
 var (
+	OffsetBeyondEnd = define(Kind{
+		Name: "offset-beyond-end", Severity: Warning,
+		Meaning: "A group's committed offset was beyond the end of its partition, and has not changed since.",
+		Cause:   "the partition has lost records or the offset was set too high, so the group skips new records",
+		Action: "stop the group, and reset each of these offsets to the end that the message names; " +
+			"see `millrace group reset-offsets --help`",
+	})
 	LongTransaction = define(Kind{
 		Name: "long-transaction", Severity: Warning, Meaning: "A transaction has been open for a minute or more.",
 		Cause:  "read_committed consumers cannot read past it",
@@ -147,6 +161,13 @@ var (
 		Action: "run `millrace queue explain {group} {topic} PARTITION` to see the keys with the most waiting records, and let those finish, " +
 			"or raise the limit that the cause names: the group's millrace.share.partition.max.waiting, " +
 			"or the broker's millrace.share.key.index.bytes",
+	})
+	QueueKeysMoved = define(Kind{
+		Name: "queue-keys-moved", Severity: Warning,
+		Meaning: "Within the last hour, partitions were added to a topic in which an ordered share group had a backlog.",
+		Cause:   "a key's new records can go to another partition, and overtake its unfinished ones",
+		Action: "pause the producers until `millrace queue describe {group}` shows no lag, and check the keys that " +
+			"ran meanwhile; if their order does not matter, set the group's millrace.share.order=none",
 	})
 	QueueLocksExpiring = define(Kind{
 		Name: "queue-locks-expiring", Severity: Warning,

@@ -38,10 +38,10 @@ type Broker struct {
 func Add(r *Report, problems ...Problem) {
 	seen := map[[3]string]bool{}
 	for _, p := range slices.Concat(r.Problems, r.Warnings) {
-		seen[[3]string{p.Kind, p.Message, p.Cause}] = true
+		seen[identity(p)] = true
 	}
 	for _, p := range problems {
-		key := [3]string{p.Kind, p.Message, p.Cause}
+		key := identity(p)
 		switch {
 		case seen[key]:
 		case p.Severity == Warning:
@@ -52,6 +52,15 @@ func Add(r *Report, problems ...Problem) {
 		seen[key] = true
 	}
 	r.Healthy = len(r.Problems) == 0
+}
+
+// identity is equal for repetitions of a problem. The cause of a paused topic is left out, because each leader quotes
+// the error of its own connection.
+func identity(p Problem) [3]string {
+	if MirrorPaused.Is(p) && p.Subject.Topic != "" {
+		return [3]string{p.Kind, p.Message}
+	}
+	return [3]string{p.Kind, p.Message, p.Cause}
 }
 
 // maxWarnings limits the warnings of one kind that Shorten keeps.

@@ -22,7 +22,7 @@ var commandLineKinds = []*health.Kind{
 	health.MirrorUnwatched, health.PruningHeld, health.RecordsCorrupt, health.RemoteStorage, health.RemoteUnreadable, health.RetentionPaused, health.SingleReplica,
 	health.TableGap, health.TablePaused, health.UpgradeUnfinished, health.CopySetAside, health.ReassignmentStalled,
 	health.MirrorForwarding, health.MirrorGroupSplit, health.MirrorForwardingSlow, health.MirrorGroupStalled,
-	health.MirrorOffsetsContested, health.MirrorOffsetsVanished, health.MirrorLateReaders,
+	health.MirrorOffsetsContested, health.MirrorOffsetsVanished, health.MirrorLateReaders, health.ApplyFailed,
 }
 
 // Run runs a subtest for each case, and fails for each kind of the harness that has none.
