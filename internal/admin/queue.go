@@ -189,11 +189,26 @@ func (k Client) DescribeQueue(ctx context.Context, g *Group) *Queue {
 // leaderPatience is how long a query about a queue is repeated while its leader changes, or asks for that.
 const leaderPatience = 5 * time.Second
 
+// changePatience takes its place after the errors of a step that changes a queue, so that the command outlasts a
+// failover or the end of a reassignment.
+const changePatience = 3 * leaderPatience
+
 // askQueue sends a query to the leader of its partition.
 func (k Client) askQueue(ctx context.Context, q *adminapi.QueueQuery) (*adminapi.QueueReport, error) {
+	return k.askQueueFor(ctx, q, leaderPatience)
+}
+
+// askQueueFor is askQueue with a time for which errors are retried.
+func (k Client) askQueueFor(
+	ctx context.Context, q *adminapi.QueueQuery, patience time.Duration,
+) (*adminapi.QueueReport, error) {
 	for began := time.Now(); ; {
 		r, retry, err := k.askQueueOnce(ctx, q)
-		if !retry || time.Since(began) > leaderPatience {
+		limit := patience
+		if err == nil {
+			limit = leaderPatience
+		}
+		if !retry || time.Since(began) > limit {
 			return r, err
 		}
 		select {

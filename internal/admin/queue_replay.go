@@ -76,6 +76,8 @@ type replayer struct {
 	result   Replay
 	producer *kgo.Client // nil until the first copy
 	queues   map[queueID]*ReplayedQueue
+	// starts and ends are those of the dead letter topic when the run began.
+	starts, ends kadm.ListedOffsets
 	// positions are those of each group in the partition that is being read.
 	partition int32
 	positions map[string]*replayPosition
@@ -92,24 +94,15 @@ func (k Client) ReplayLetters(ctx context.Context, o ReplayRequest) (*Replay, er
 	if !ok || topic.Err != nil {
 		return nil, TopicError{Topic: o.Topic, Err: cmp.Or[error](topic.Err, kerr.UnknownTopicOrPartition)}
 	}
-	starts, err := k.Admin.ListStartOffsets(ctx, o.Topic)
-	if err != nil {
-		return nil, fmt.Errorf("listing start offsets: %w", err)
-	}
-	ends, err := k.Admin.ListEndOffsets(ctx, o.Topic)
-	if err != nil {
-		return nil, fmt.Errorf("listing end offsets: %w", err)
-	}
 	r := &replayer{Client: k, ReplayRequest: o, queues: map[queueID]*ReplayedQueue{}}
+	err = retryQueueStep(ctx, func() error { return r.listOffsets(ctx) })
+	if err != nil && r.ends == nil { // the error of one partition does not keep those before it from their replay
+		return nil, err
+	}
 	r.result = Replay{Topic: o.Topic, DryRun: o.DryRun, Queues: []ReplayedQueue{}}
 	for _, index := range sortedPartitions(topic.Partitions) {
-		start, noStart := LookupOffset(starts, o.Topic, index)
-		end, noEnd := LookupOffset(ends, o.Topic, index)
-		if err = cmp.Or(noStart, noEnd); err == nil {
-			r.partition, r.positions = index, map[string]*replayPosition{}
-			err = r.readPartition(ctx, topic, start, end)
-		}
-		if err != nil {
+		r.partition, r.positions = index, map[string]*replayPosition{}
+		if err = r.readPartition(ctx, topic); err != nil {
 			break
 		}
 	}
@@ -128,7 +121,39 @@ func (k Client) ReplayLetters(ctx context.Context, o ReplayRequest) (*Replay, er
 	return &r.result, err
 }
 
-func (r *replayer) readPartition(ctx context.Context, topic kadm.TopicDetail, offset, end int64) error {
+// listOffsets reads the range of each partition of the dead letter topic.
+func (r *replayer) listOffsets(ctx context.Context) (err error) {
+	if r.starts, err = r.Admin.ListStartOffsets(ctx, r.Topic); err != nil {
+		return fmt.Errorf("listing start offsets: %w", err)
+	}
+	if r.ends, err = r.Admin.ListEndOffsets(ctx, r.Topic); err != nil {
+		return fmt.Errorf("listing end offsets: %w", err)
+	}
+	return cmp.Or(r.starts.Error(), r.ends.Error())
+}
+
+// fetch is fetchOnce that follows the partition to a new leader, which it notes in the topic.
+func (r *replayer) fetch(
+	ctx context.Context, topic kadm.TopicDetail, offset int64,
+) (records []*kgo.Record, next int64, _ error) {
+	err := retryQueueStep(ctx, func() (err error) {
+		if records, next, err = r.fetchOnce(ctx, topic, r.partition, offset); err == nil {
+			return nil
+		}
+		if p, unknown := r.partitionOf(ctx, r.Topic, r.partition); unknown == nil {
+			topic.Partitions[r.partition] = p
+		}
+		return err
+	})
+	return records, next, err
+}
+
+func (r *replayer) readPartition(ctx context.Context, topic kadm.TopicDetail) error {
+	offset, noStart := LookupOffset(r.starts, r.Topic, r.partition)
+	end, noEnd := LookupOffset(r.ends, r.Topic, r.partition)
+	if err := cmp.Or(noStart, noEnd); err != nil {
+		return err
+	}
 	if r.Group != "" && offset < end {
 		p, err := r.position(ctx, r.Group)
 		if err != nil {
@@ -137,7 +162,7 @@ func (r *replayer) readPartition(ctx context.Context, topic kadm.TopicDetail, of
 		offset = max(offset, p.resume(&r.ReplayRequest))
 	}
 	for offset < end {
-		records, next, err := r.fetchOnce(ctx, topic, r.partition, offset)
+		records, next, err := r.fetch(ctx, topic, offset)
 		if err != nil {
 			return err
 		}
@@ -258,7 +283,8 @@ func (r *replayer) askReplay(ctx context.Context, id queueID, letters []deadLett
 	for _, l := range letters {
 		replay.Letters = append(replay.Letters, l.QueueLetter)
 	}
-	report, err := r.askQueue(ctx, &adminapi.QueueQuery{Group: []byte(id.group), Topic: id.Topic, Partition: id.Partition, Replay: replay})
+	query := &adminapi.QueueQuery{Group: []byte(id.group), Topic: id.Topic, Partition: id.Partition, Replay: replay}
+	report, err := r.askQueueFor(ctx, query, changePatience)
 	explained, _ := errors.AsType[*Error](err)
 	switch {
 	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.InvalidTopicException), explained != nil && explained.Kind == NotFound:
