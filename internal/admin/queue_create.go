@@ -37,7 +37,8 @@ type CreatedQueue struct {
 }
 
 // CreateQueue creates what is missing of a queue: its topics, the group, and its state in each partition. The group is
-// created after its configs are set, so a repetition completes an interrupted call.
+// created after its configs are set, so a repetition completes an interrupted call. With an error, the result has
+// what was done before it, or is nil.
 func (k Client) CreateQueue(ctx context.Context, q QueueRequest) (*CreatedQueue, error) {
 	kind, err := k.GroupType(ctx, q.Group)
 	if err != nil {
@@ -54,24 +55,31 @@ func (k Client) CreateQueue(ctx context.Context, q QueueRequest) (*CreatedQueue,
 	if err := k.alterQueueConfigs(ctx, r, true); err != nil {
 		return nil, err
 	}
+	partitions, err := k.prepareQueue(ctx, q, r)
+	if err != nil {
+		r.Changes = []ConfigChange{} // they were only planned
+		return r, err
+	}
+	if err := k.subscribeQueue(ctx, q); err != nil {
+		return r, err
+	}
+	return r, k.openQueues(ctx, r, partitions)
+}
+
+// prepareQueue creates the topics, sets the configs, and returns the number of partitions.
+func (k Client) prepareQueue(ctx context.Context, q QueueRequest, r *CreatedQueue) (int32, error) {
 	partitions, err := k.ensureQueueTopic(ctx, r, q.Topic, q.Partitions, nil)
 	if err != nil {
-		return nil, err
+		return 0, err
 	}
 	if q.Partitions > 0 && partitions != q.Partitions {
-		return nil, &Error{Kind: Rejected, Hint: "leave out --partitions",
+		return 0, &Error{Kind: Rejected, Hint: "leave out --partitions",
 			Message: fmt.Sprintf("topic %s exists, and has %s", q.Topic, human.Count(int(partitions), "partition"))}
 	}
 	if err := k.ensureLetterTopic(ctx, r); err != nil {
-		return nil, err
+		return 0, err
 	}
-	if err := k.alterQueueConfigs(ctx, r, false); err != nil {
-		return nil, err
-	}
-	if err := k.subscribeQueue(ctx, q); err != nil {
-		return nil, err
-	}
-	return r, k.openQueues(ctx, r, partitions)
+	return partitions, k.alterQueueConfigs(ctx, r, false)
 }
 
 // topicMetadata describes a topic without the client's cache, which may predate its creation.
@@ -126,7 +134,7 @@ func retryQueueStep(ctx context.Context, step func() error) error {
 		}
 		code, known := errors.AsType[*kerr.Error](err)
 		permanent := known && !code.Retriable
-		if err == nil || permanent || time.Since(began) > 3*leaderPatience {
+		if err == nil || permanent || time.Since(began) > changePatience {
 			return err
 		}
 		if ctxtime.Sleep(ctx, 100*time.Millisecond) != nil {

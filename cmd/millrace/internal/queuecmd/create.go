@@ -52,6 +52,7 @@ func createCommand(s *cli.Session) *cobra.Command {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				r, err := k.CreateQueue(ctx, q)
 				if err != nil {
+					printUnfinished(s, r)
 					return err
 				}
 				return s.Print(r, func() error {
@@ -110,13 +111,29 @@ func (o *createFlags) request(c *cobra.Command, group, topic string) (q admin.Qu
 	return q, nil
 }
 
-func printCreated(s *cli.Session, r *admin.CreatedQueue) {
+// printUnfinished lists what a failed command has changed, if anything. r may be nil.
+func printUnfinished(s *cli.Session, r *admin.CreatedQueue) {
+	if r == nil || len(r.CreatedTopics)+len(r.Changes) == 0 {
+		return
+	}
+	_ = s.Print(r, func() error { // the command's own error matters more
+		printChanges(s, r)
+		return nil
+	})
+	s.Note("the queue is not ready; these changes stay, and repeating the command completes it")
+}
+
+func printChanges(s *cli.Session, r *admin.CreatedQueue) {
 	for _, name := range r.CreatedTopics {
 		cli.Printf(s.Out, "created topic %s\n", name)
 	}
 	for _, change := range r.Changes {
 		cli.Printf(s.Out, "set %s=%s\n", change.Name, *change.Value)
 	}
+}
+
+func printCreated(s *cli.Session, r *admin.CreatedQueue) {
+	printChanges(s, r)
 	existed, lag := 0, 0
 	for _, p := range r.Partitions {
 		lag += int(p.Lag)
