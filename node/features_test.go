@@ -90,6 +90,7 @@ func TestAdminCalls(t *testing.T) {
 		"queue.replay GROUP:READ, TOPIC:READ",
 		"queue.subscribe GROUP:READ, TOPIC:READ",
 		"queue.totals GROUP:DESCRIBE, TOPIC:DESCRIBE",
+		"queue.unlock GROUP:READ, TOPIC:READ",
 		"remote.check CLUSTER:ALTER",
 		"remote.claim CLUSTER:ALTER",
 		"remote.free CLUSTER:ALTER",

@@ -42,6 +42,7 @@ var destroyingLines = []struct {
 	{"mirror resume m PLAIN", false},
 	{"mirror settle m billing --use source PLAIN", false},
 	{"mirror unfence m PLAIN", false},
+	{"queue unlock billing PLAIN", false},
 	{"quota remove --user alice PLAIN", true},
 	{"quota import NO-QUOTAS --replace PLAIN", true},
 	{"recover bucket PLAIN", false},

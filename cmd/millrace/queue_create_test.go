@@ -1,6 +1,7 @@
 package main
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 
@@ -42,5 +43,35 @@ the queue of share group @ in topic @ is ready: 1 partition, lag 1 record
 the queue of share group @ in topic @.more is ready: 1 partition, lag 1 record
 `)
 	do("queue create @ @ --backoff 10m").wantOutput(t, "set millrace.share.backoff.max.ms=600000")
+	failed := do("queue create @ @.new --dead-letter-topic dlq.@.closed")
+	failed.wantError(t, cli.ExitRefused, "these changes stay")
+	failed.want(t, cli.ExitRefused, "created topic @.new\n")
 	do("queue create @.late @ --from latest --no-dead-letters").wantOutput(t, "lag 0 records")
+}
+
+func TestQueueUnlock(t *testing.T) {
+	t.Parallel()
+	b := startBroker(t, "--override=group.share.min.record.lock.duration.ms=1000")
+	b.must(t, "queue create workers jobs -p 1 -c share.record.lock.duration.ms=1000", "produce jobs a")
+	response, err := http.Post("http://"+b.HTTP+"/t/jobs/receive?group=workers&lock=12h", "", nil)
+	noError(t, err)
+	response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		t.Fatalf("a receive: got %s, want 200", response.Status)
+	}
+	if !testing.Short() { // the member stays for ten seconds
+		b.await(t, "group describe workers", "Empty")
+		for _, line := range []string{
+			"group reset-offsets workers --topic jobs --to-earliest --execute",
+			"group delete-offsets workers --topic jobs", "group delete workers",
+		} {
+			b.ask(line).wantError(t, cli.ExitRefused, "millrace queue unlock workers")
+		}
+	}
+	b.ask("queue unlock unknown").wantError(t, cli.ExitNotFound, "does not exist")
+	b.ask("queue unlock workers").want(t, cli.ExitOK, "released 1 job\n")
+	b.ask("queue unlock workers").want(t, cli.ExitOK, "released 0 jobs\n")
+	if !testing.Short() {
+		b.must(t, "group delete workers")
+	}
 }

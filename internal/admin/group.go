@@ -59,7 +59,7 @@ func (k Client) DeleteGroups(ctx context.Context, names []string, ifExists bool)
 		case errors.Is(failed, kerr.GroupIDNotFound) && ifExists:
 			d.Missing = append(d.Missing, name)
 		case err == nil:
-			err = GroupError{name, failed}
+			err = k.discardError(ctx, name, failed)
 		}
 	}
 	return d, err

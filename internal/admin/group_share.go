@@ -204,7 +204,7 @@ func (k Client) currentOffsets(ctx context.Context, group string) (kadm.OffsetRe
 func (k Client) CommitShareReset(ctx context.Context, group string, plan []OffsetReset) error {
 	responses, err := k.Admin.AlterShareGroupOffsets(ctx, group, resetOffsets(plan))
 	if err != nil {
-		return GroupError{group, err}
+		return k.discardError(ctx, group, err)
 	}
 	for _, r := range plan {
 		if err, ok := responses[r.Topic][r.Partition]; !ok {
@@ -223,7 +223,7 @@ func (k Client) deleteShareOffsets(ctx context.Context, group string, selectors 
 	}
 	responses, err := k.Admin.DeleteShareGroupOffsets(ctx, group, sortedKeys(chosen)...)
 	if err != nil {
-		return nil, GroupError{group, err}
+		return nil, k.discardError(ctx, group, err)
 	}
 	done := []DeletedOffset{}
 	for _, topic := range sortedKeys(chosen) {

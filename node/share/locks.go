@@ -98,6 +98,18 @@ func (q *Queue) discarded(s Span, cause queue.Cause) queue.Span {
 	return queue.Span{First: s.First, End: s.End, State: queue.Archived, Cause: cause}
 }
 
+// Held returns the holders for which selects returns true, and the number of records whose locks have not ended.
+func (q *Queue) Held(selects func(member string) bool, now host.Instant) (members []string, records int64) {
+	for _, e := range q.locks {
+		if e.value.deadline > now && selects(e.value.owner) {
+			members = append(members, e.value.owner)
+			records += e.Len()
+		}
+	}
+	slices.Sort(members)
+	return slices.Compact(members), records
+}
+
 // Release makes the locks of a member whose session has ended due for Expire, including those of its takes in flight.
 func (q *Queue) Release(member string, now host.Instant) {
 	for i := range q.locks {

@@ -43,6 +43,12 @@ type Position struct {
 	Error       wire.ErrorCode
 }
 
+// Locks counts the records of a queue that HTTP workers hold.
+type Locks struct {
+	Records int64
+	Error   wire.ErrorCode
+}
+
 // Leaders is what a group coordinator asks of the partitions' leaders. Its methods block, and reach any broker. They return one
 // result for each key, and may be repeated. A queue ignores an order whose epoch is older than its own, which is no error.
 type Leaders interface {
@@ -51,4 +57,6 @@ type Leaders interface {
 	// Close deletes the queues. A queue or partition that does not exist is no error.
 	Close(keys []Key, epoch queue.Epoch, deadline host.Instant) []wire.ErrorCode
 	Positions(keys []Key, deadline host.Instant) []Position
+	// HTTPLocks counts the locks of HTTP workers, and with release ends them. It needs feature level 11.
+	HTTPLocks(keys []Key, release bool, deadline host.Instant) []Locks
 }

@@ -67,6 +67,8 @@ var actionCases = map[*health.Kind]actionCase{
 	health.WaitingLetters:      {cause: omitDeadLetterTopic},
 	health.QueueBlocked:        {cause: exceedWaitingLimit},
 	health.QueueKeyLimit:       {cause: exceedKeyLimit},
+	health.QueueKeysMoved:      {cause: addPartitionsUnderBacklog},
+	health.OffsetBeyondEnd:     {cause: commitBeyondEnd},
 	health.QueueLocksExpiring:  {cause: outlastLocks},
 	health.QueueRecordsGivenUp: {cause: rejectWithoutLetter},
 	health.QueueRecordsSkipped: {cause: receiveWithoutQueue},

@@ -137,8 +137,9 @@ func (g *group) updateEpoch(env *kind.Env, out *kind.Outcome, m member, why stri
 	if why == "" && g.checked == env.Cluster {
 		return g.Epoch
 	}
-	topics := subscribedTopics(env.Cluster, g.membersWith(m))
-	g.subscribe(env, out, topics)
+	members := g.membersWith(m)
+	topics := subscribedTopics(env.Cluster, members)
+	g.subscribe(env, out, topics, recordsHTTP(env, members))
 	hash := g.hash(env, topics)
 	switch {
 	case why != "":

@@ -4,7 +4,23 @@ import (
 	"slices"
 
 	"millrace/internal/httpmember"
+	"millrace/node/group/kind"
 )
+
+// HTTPLocks is an optional interface of a kind.Cluster.
+type HTTPLocks interface {
+	// ReportsHTTPLocks reports whether the feature level lets coordinators ask leaders for the locks of HTTP workers.
+	ReportsHTTPLocks() bool
+}
+
+// recordsHTTP reports whether a group with these members must record that it has HTTP workers.
+func recordsHTTP(env *kind.Env, members []member) bool {
+	cluster, ok := env.Cluster.(HTTPLocks)
+	if !ok || !cluster.ReportsHTTPLocks() {
+		return false
+	}
+	return slices.ContainsFunc(members, func(m member) bool { return httpmember.Is(m.id) })
+}
 
 // assignBesideHTTP returns the target of each member. A member of the HTTP server gets what it would get alone, and the
 // others divide the partitions as if it were absent: it fetches only while a worker asks, so no partition may depend on

@@ -67,9 +67,20 @@ func (r *AlterOffsets) Evaluate(env *kind.Env, of kind.Group) kind.Outcome {
 		for _, p := range slices.Sorted(maps.Keys(orders[id])) {
 			changed[id].orders = append(changed[id].orders, orders[id][p])
 		}
+		if topic, exists := env.Cluster.TopicByID(id); exists {
+			changed[id].subscribeIfReset(env.Position, topic.Partitions)
+		}
 	}
 	g.putOrders(env, &out, changed)
 	return out
+}
+
+// subscribeIfReset subscribes to a topic whose partitions all have a start offset, so that those added later get a
+// queue too. It is for a state that is not stored yet.
+func (t *topicState) subscribeIfReset(epoch kind.Position, partitions int32) {
+	if t.partitions == 0 && len(t.known()) >= int(partitions) {
+		t.epoch, t.initial, t.partitions = epoch, partitions, partitions
+	}
 }
 
 // closed returns the state of a topic whose queues are all to be deleted. That includes partitions that were added since a member
@@ -136,15 +147,22 @@ type TopicQueues struct {
 	Partitions []int32
 	// Ordered has the start offsets that leaders have not confirmed yet, by partition. They are -1 for queues being deleted.
 	Ordered map[int32]int64
+	// HTTP is set if HTTP workers may hold locks in them without a member.
+	HTTP bool
 }
 
 // Evaluate implements kind.Request.
-func (*ListQueues) Evaluate(_ *kind.Env, of kind.Group) kind.Outcome {
+func (*ListQueues) Evaluate(env *kind.Env, of kind.Group) kind.Outcome {
 	g := of.(*group)
 	var list []TopicQueues
 	for _, id := range sortedIDs(g.topics) {
-		q := TopicQueues{Topic: id, Partitions: g.topics[id].known(), Ordered: map[int32]int64{}}
-		for _, o := range g.topics[id].orders {
+		t := *g.topics[id]
+		if t.partitions > 0 { // a subscription includes the partitions that were added since
+			topic, _ := env.Cluster.TopicByID(id)
+			t.partitions = max(t.partitions, topic.Partitions)
+		}
+		q := TopicQueues{Topic: id, Partitions: t.known(), Ordered: map[int32]int64{}, HTTP: t.http}
+		for _, o := range t.orders {
 			if o.pending {
 				q.Ordered[o.partition] = max(o.start, -1)
 			}

@@ -28,6 +28,9 @@ type topicState struct {
 	epoch               kind.Position
 	initial, partitions int32
 	orders              []order // sorted by partition
+	// http is set once the group has had a member of the HTTP server, whose locks can outlast it. It is stored from
+	// feature level 11 on, as a last byte.
+	http bool
 }
 
 // order is the last order for a partition. One that deletes the queue is forgotten when it is confirmed.
@@ -56,6 +59,9 @@ func (t *topicState) Encode(w *wire.Writer, _ int16) {
 		w.Int64(o.start)
 		w.Bool(o.pending)
 	}
+	if t.http {
+		w.Bool(true)
+	}
 }
 
 func (t *topicState) Decode(r *wire.Reader, _ int16) {
@@ -63,6 +69,9 @@ func (t *topicState) Decode(r *wire.Reader, _ int16) {
 	*t = topicState{name: r.String(), epoch: position(), initial: r.Int32(), partitions: r.Int32()}
 	for r.Err() == nil && r.Remaining() >= orderBytes {
 		t.orders = append(t.orders, order{partition: r.Int32(), epoch: position(), start: r.Int64(), pending: r.Bool()})
+	}
+	if r.Err() == nil && r.Remaining() > 0 {
+		t.http = r.Bool()
 	}
 }
 
@@ -155,12 +164,14 @@ func (g *group) putTopics(out *kind.Outcome, changed map[wire.UUID]*topicState) 
 	out.Put(kind.GroupKey(keyPartitions, g.id), &summary)
 }
 
-// subscribe records the topics and partitions that the group did not have.
-func (g *group) subscribe(env *kind.Env, out *kind.Outcome, topics []kind.Topic) {
+// subscribe records the topics and partitions that the group did not have, and with http that HTTP workers read them.
+func (g *group) subscribe(env *kind.Env, out *kind.Outcome, topics []kind.Topic, http bool) {
 	changed := map[wire.UUID]*topicState{}
 	for _, topic := range topics {
-		if t := g.topic(topic.ID); t.partitions < topic.Partitions || t.name != topic.Name {
+		t := g.topic(topic.ID)
+		if t.partitions < topic.Partitions || t.name != topic.Name || (http && !t.http) {
 			changed[topic.ID] = g.subscribed(env, topic)
+			changed[topic.ID].http = t.http || http
 		}
 	}
 	g.putTopics(out, changed)

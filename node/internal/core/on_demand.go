@@ -42,6 +42,12 @@ func (o *OnDemand) Start(name string, run func()) {
 	})
 }
 
+// BrokerStarted reports whether all features have started. Before that, Feature.Reconciled must not use Broker.Store.
+func (o *OnDemand) BrokerStarted() bool {
+	_, started := o.broker.started.Try()
+	return started
+}
+
 // Used reports whether Tasks or Start was called.
 func (o *OnDemand) Used() bool { return o.used.Peek() > 0 }
 

@@ -16,12 +16,13 @@ func (s *Service) deleteGroups(c *core.Request, q *wire.DeleteGroupsRequest) wir
 	a := wire.NewDeleteGroupsResponse()
 	var requests []*group.DeleteRequest
 	var answers []*host.Future[group.Response]
+	checksEnd := Deadline(c)
 	seen := make(map[string]bool, len(q.GroupsNames))
 	for _, id := range q.GroupsNames {
 		if !seen[id] {
 			seen[id] = true
 			r := &group.DeleteRequest{GroupIDs: []string{id}}
-			requests, answers = append(requests, r), append(answers, s.ask(c, id, r))
+			requests, answers = append(requests, r), append(answers, s.askUnlessLocked(c, id, r, checksEnd))
 		}
 	}
 	deadline := Deadline(c)
@@ -44,4 +45,18 @@ func (s *Service) deleteGroups(c *core.Request, q *wire.DeleteGroupsRequest) wir
 		s.deliverPending(c, id, deadline)
 	}
 	return a
+}
+
+// askUnlessLocked is ask for the deletion of a group, unless HTTP workers hold its locks.
+func (s *Service) askUnlessLocked(
+	c *core.Request, id string, r *group.DeleteRequest, deadline host.Instant,
+) *host.Future[group.Response] {
+	code := wire.ErrNone
+	if c.Allowed(core.OnGroup(access.Delete, id)) { // otherwise ask denies it
+		c.Blocked(func() { code, _ = s.CheckLocks(id, AllQueues, deadline) })
+	}
+	if code != wire.ErrNone {
+		return host.Done(s.broker.Host.Tasks, group.ErrorResponse(r, code))
+	}
+	return s.ask(c, id, r)
 }

@@ -8,6 +8,7 @@ import (
 	"millrace/node/access"
 	"millrace/node/group/sharegroup"
 	"millrace/node/internal/core"
+	"millrace/node/share"
 )
 
 // alterShareGroupOffsets sets the start offsets of a share group without members. It succeeds once the coordinator has stored them.
@@ -20,6 +21,7 @@ func (s *Service) alterShareGroupOffsets(c *core.Request, q *wire.AlterShareGrou
 	image := c.LatestCatalog()
 	a, alter := wire.NewAlterShareGroupOffsetsResponse(), &sharegroup.AlterOffsets{}
 	var audited []string
+	altered := map[share.Key]bool{}
 	for _, t := range q.Topics {
 		result := wire.AlterShareGroupOffsetsResponseTopic{TopicName: t.TopicName}
 		denied := c.Authorize(core.OnTopic(access.Read, t.TopicName))
@@ -37,6 +39,7 @@ func (s *Service) alterShareGroupOffsets(c *core.Request, q *wire.AlterShareGrou
 				r.ErrorCode, r.ErrorMessage = wire.ErrUnknownTopicOrPartition, core.NullString(core.NotHostedMessage)
 			default:
 				alter.Offsets = append(alter.Offsets, sharegroup.Offset{Topic: topic, Partition: p.PartitionIndex, Start: p.StartOffset})
+				altered[share.Key{Group: q.GroupId, Topic: topic.ID, Partition: p.PartitionIndex}] = true
 				if len(audited) < maxAudited {
 					audited = append(audited, fmt.Sprintf("%s-%d=%d", topic.Name, p.PartitionIndex, p.StartOffset))
 				}
@@ -44,6 +47,9 @@ func (s *Service) alterShareGroupOffsets(c *core.Request, q *wire.AlterShareGrou
 			result.Partitions = append(result.Partitions, r)
 		}
 		a.Responses = append(a.Responses, result)
+	}
+	if code, why := s.checkLocks(c, q.GroupId, func(key share.Key) bool { return altered[key] }); code != wire.ErrNone {
+		return &wire.AlterShareGroupOffsetsResponse{ErrorCode: code, ErrorMessage: core.NullString(why)}
 	}
 	if r := s.writeKind(c, q.GroupId, alter); r.Error != wire.ErrNone {
 		return &wire.AlterShareGroupOffsetsResponse{ErrorCode: r.Error, ErrorMessage: core.NullString(r.ErrorMessage)}

@@ -1,10 +1,13 @@
 package groups
 
 import (
+	"slices"
+
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/group/sharegroup"
 	"millrace/node/internal/core"
+	"millrace/node/share"
 )
 
 // deleteShareGroupOffsets deletes the queues that a share group without members has in some topics.
@@ -25,6 +28,10 @@ func (s *Service) deleteShareGroupOffsets(c *core.Request, q *wire.DeleteShareGr
 			result.ErrorCode, result.ErrorMessage = wire.ErrUnknownTopicOrPartition, core.NullString(core.NotHostedMessage)
 		}
 		a.Responses = append(a.Responses, result)
+	}
+	removed := func(key share.Key) bool { return slices.Contains(remove.Topics, key.Topic) }
+	if code, why := s.checkLocks(c, q.GroupId, removed); code != wire.ErrNone {
+		return &wire.DeleteShareGroupOffsetsResponse{ErrorCode: code, ErrorMessage: core.NullString(why)}
 	}
 	r := s.writeKind(c, q.GroupId, remove)
 	if r.Error != wire.ErrNone {

@@ -76,6 +76,8 @@ func New(b *core.Broker) *Service {
 		AdminCalls: []core.AdminCall{
 			core.AdminPerResource(adminapi.CallQueueSubscribe, read.And(access.Topic, access.Read), s.subscribeQueue).
 				Since(level.Six),
+			core.AdminPerResource(adminapi.CallQueueUnlock, read.And(access.Topic, access.Read), s.unlockQueues).
+				Since(level.Eleven),
 		},
 		PeerCalls: []core.PeerCall{core.JSONCall(callSubscription, s.serveSubscription)},
 		Coordinators: []core.CoordinatorType{{
@@ -86,7 +88,8 @@ func New(b *core.Broker) *Service {
 		Stop:    s.stop,
 		Metrics: s.metrics,
 		OwnProblems: func(*catalog.Image) []health.Problem {
-			return b.CoordinatorProblems(s.budget, core.OffsetsTopic, "groups")
+			filling := b.CoordinatorProblems(s.budget, core.OffsetsTopic, "groups")
+			return append(filling, s.report.Peek().beyondProblems()...)
 		},
 	}
 	return s

@@ -39,6 +39,8 @@ func (c *groupCluster) Mirrored(topic [16]byte) (number uint64, since int64) {
 	return number, x.Owner.Since
 }
 
+func (c *groupCluster) ReportsHTTPLocks() bool { return c.image.Level() >= level.Eleven }
+
 func (c *groupCluster) RestoredMillis() (millis int64) {
 	c.image.Document(core.RestoreTimeDocument, &millis)
 	return millis

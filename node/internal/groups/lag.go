@@ -38,6 +38,8 @@ type LagReport struct {
 	Readers []group.Reader
 	// Lagging are the groups that have lag or may have, those with the most first.
 	Lagging []GroupLag
+	// beyond are the committed offsets beyond the ends of their partitions.
+	beyond []beyondEnd
 	// omitted counts the partitions that were skipped. failed is set if a coordinator did not respond.
 	omitted int
 	failed  bool
@@ -98,6 +100,7 @@ type LagMeter struct {
 	progress      map[progressKey]progress
 	stalledTopics map[string][]string
 	tracked       host.Instant
+	beyond        map[progressKey]beyondEnd
 }
 
 // NewLagMeter returns a meter for the groups that this broker coordinates.
@@ -134,6 +137,7 @@ func (m *LagMeter) Round() *LagReport {
 	slices.SortFunc(offsets, compareOffsets)
 	r.Lags = m.measure(image, offsets, deadline)
 	r.Topics = m.track(image, r.Readers, r.Lags, began)
+	r.beyond = m.trackBeyond(image, r.Lags, began)
 	r.Lagging = SumLag(r.Lags, func(l *PartitionLag) bool { return l.Records() != 0 })
 	return r
 }

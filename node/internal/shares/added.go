@@ -10,42 +10,68 @@ import (
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/level"
+	"millrace/node/ordered"
 	"millrace/node/share"
 )
 
-// A retention hold applies only where its group has a queue. The leader of a topic's first partition therefore has
-// queues opened in partitions that are added later, without waiting for a worker.
+// A group's lag and its retention hold cover only the partitions in which it has a queue. The leader of a topic's
+// first partition therefore has queues opened in partitions that are added later, without waiting for a worker.
 
 // addedInterval is how often it looks for such partitions.
 const addedInterval = time.Second
 
-// reconciled starts that task once a group has a hold.
+// reconciled starts that task once a topic has grown or a group has a hold.
 func (s *Service) reconciled(image *catalog.Image) {
-	if s.holds.Used() || image.Level() < level.Eleven {
+	grown := grownTopics(s.reconciledImage, image)
+	s.reconciledImage = image
+	s.noteReordering(image, grown)
+	if s.added.Used() || image.Level() < level.Eleven {
 		return
 	}
-	for _, r := range image.Resources.All {
-		if _, set := r.Configs.Get(config.ShareRetentionHold); set && r.Type == catalog.ResourceGroup {
-			s.holds.Start("shares.added-partitions", s.followAddedPartitions)
-			return
-		}
+	if len(grown) > 0 || hasHold(image) {
+		s.added.Start("shares.added-partitions", s.followAddedPartitions)
 	}
 }
 
+// grownTopics returns the topics that have more partitions than before. before may be nil.
+func grownTopics(before, after *catalog.Image) (grown []*catalog.Topic) {
+	if before == nil || before == after {
+		return nil
+	}
+	ordered.Diff(before.Topics, after.Topics, func(_ ordered.String, was, is **catalog.Topic) {
+		if was == nil || is == nil {
+			return
+		}
+		if (*was).ID == (*is).ID && len((*is).Partitions) > len((*was).Partitions) {
+			grown = append(grown, *is)
+		}
+	})
+	return grown
+}
+
+func hasHold(image *catalog.Image) bool {
+	for _, r := range image.Resources.All {
+		if _, set := r.Configs.Get(config.ShareRetentionHold); set && r.Type == catalog.ResourceGroup {
+			return true
+		}
+	}
+	return false
+}
+
 func (s *Service) followAddedPartitions() {
-	group := s.holds.Tasks()
+	group := s.added.Tasks()
 	var done map[share.Key]bool
 	for group.Sleep(addedInterval) {
 		before := done
 		done = map[share.Key]bool{}
-		for _, last := range s.heldTopics() {
+		for _, last := range s.queuedTopics() {
 			done[last] = before[last] || (!group.Stopped() && s.openUpTo(last))
 		}
 	}
 }
 
-// heldTopics returns the last partition of each topic whose first one this broker leads, for each group with a hold.
-func (s *Service) heldTopics() (lasts []share.Key) {
+// queuedTopics returns the last partition of each topic whose first one this broker leads, for each queue there.
+func (s *Service) queuedTopics() (lasts []share.Key) {
 	b := s.broker
 	image := b.Store.Catalog()
 	for shard := range b.Store.Shards {
@@ -58,10 +84,8 @@ func (s *Service) heldTopics() (lasts []share.Key) {
 				continue
 			}
 			for group := range set.All {
-				if groupConfig(b, image, group).Int(config.ShareRetentionHold) > 0 {
-					last := int32(len(t.Partitions) - 1)
-					lasts = append(lasts, share.Key{Group: group, Topic: t.ID, Partition: last})
-				}
+				last := int32(len(t.Partitions) - 1)
+				lasts = append(lasts, share.Key{Group: group, Topic: t.ID, Partition: last})
 			}
 		}
 	}

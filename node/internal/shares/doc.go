@@ -37,5 +37,5 @@
 // # Peer calls
 //
 // All are JSON. acknowledgeCall, orderCall and the keys of Positions need feature level 6, readyCall level 10, and
-// callSettle and callOpenAdded level 11.
+// callSettle, callOpenAdded and callLocks level 11.
 package shares

@@ -2,6 +2,7 @@ package shares
 
 import (
 	"millrace/node/access"
+	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/level"
@@ -18,6 +19,7 @@ const (
 	callReady       = store.FirstCall + 150 // readyCall to every other broker; returns nothing
 	callSettle      = store.FirstCall + 167 // callAcknowledge with chosen times; returns an ackResult
 	callOpenAdded   = store.FirstCall + 168 // keys to the leader of partitions; returns an error code for each
+	callLocks       = store.FirstCall + 177 // locksCall to the leader of partitions; returns a share.Locks for each
 )
 
 // Service serves share groups at the partitions that this broker leads.
@@ -33,8 +35,11 @@ type Service struct {
 	waiting      *host.Snapshot[[]waitState]
 	failures     *host.Snapshot[[]jobFailures]
 	ageSearches  *host.Snapshot[map[share.Key]ageSearch]
-	// holds runs the task of added.go.
-	holds *core.OnDemand
+	// added runs the task of added.go. reconciledImage belongs to the task that calls reconciled, which also stores
+	// reordered.
+	added           *core.OnDemand
+	reconciledImage *catalog.Image
+	reordered       *host.Snapshot[[]reordering]
 	// removedLock orders the shards that replace removed.
 	removed     *host.Snapshot[[]removal]
 	removedLock tasks.Lock
@@ -72,6 +77,7 @@ func New(b *core.Broker, coordinators share.Coordinators) *Service {
 			core.JSONCall(callAcknowledge, s.serveAcknowledge),
 			core.JSONCall(callSettle, s.serveSettle),
 			core.JSONCall(callOpenAdded, s.serveOpenAdded),
+			core.JSONCall(callLocks, s.serveLocks),
 			core.JSONCall(callOrder, s.serveOrder),
 			core.JSONCall(callPositions, s.servePositions),
 			core.JSONCall(callReady, s.serveReady),
@@ -82,6 +88,7 @@ func New(b *core.Broker, coordinators share.Coordinators) *Service {
 		Stop:         s.stop,
 		Transfer:     s.transfer,
 		Metrics:      s.metrics,
+		OwnProblems:  s.reorderingProblems,
 		QueueTrimmed: s.queueTrimmed,
 		ClientClosed: s.clientClosed,
 	}
@@ -89,7 +96,8 @@ func New(b *core.Broker, coordinators share.Coordinators) *Service {
 }
 
 func (s *Service) init() error {
-	s.holds = core.NewOnDemand(s.broker)
+	s.added = core.NewOnDemand(s.broker)
+	s.reordered = host.NewSnapshot(s.broker.Host.Tasks, new([]reordering))
 	s.removedLock = tasks.NewLock(s.broker.Host.Tasks)
 	s.batchesLock = tasks.NewLock(s.broker.Host.Tasks)
 	tasks := s.broker.Host.Tasks

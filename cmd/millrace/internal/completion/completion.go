@@ -40,6 +40,7 @@ var completions = map[string]completer{
 	"queue describe":       first(groupNames),
 	"queue explain":        first(groupNames),
 	"queue replay":         first(topicNames),
+	"queue unlock":         first(groupNames),
 	"table describe":       first(topicNames),
 	"table explain":        first(topicNames),
 	"table verify":         first(topicNames),

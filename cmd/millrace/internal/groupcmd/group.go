@@ -65,7 +65,7 @@ func deleteCommand(s *cli.Session) *cobra.Command {
 		Short:      "Delete empty groups and their committed offsets",
 		Args:       cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, names []string) error {
-			return doWithLockWarning(c.Context(), s, names, func(ctx context.Context, k admin.Client) error {
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				d, err := k.DeleteGroups(ctx, names, ifExists)
 				return s.PrintDeletion("group", d, err)
 			})

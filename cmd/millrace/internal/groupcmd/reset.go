@@ -40,7 +40,7 @@ func resetCommand(s *cli.Session) *cobra.Command {
 			if err := o.validate(); err != nil {
 				return cli.Usage(c, err)
 			}
-			return doWithLockWarning(c.Context(), s, args, func(ctx context.Context, k admin.Client) error {
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				return reset(ctx, s, k, &o)
 			})
 		},
@@ -142,7 +142,7 @@ func deleteOffsetsCommand(s *cli.Session) *cobra.Command {
 			if _, err := admin.ParseTopics(topics); err != nil {
 				return cli.Usage(c, err)
 			}
-			return doWithLockWarning(c.Context(), s, args, func(ctx context.Context, k admin.Client) error {
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				done, err := k.DeleteOffsets(ctx, args[0], topics)
 				return cli.PrintResults(s, map[string]any{"group": args[0], "deleted": done}, done, err, func(d admin.DeletedOffset) {
 					cli.Printf(s.Out, "deleted the offset of group %s in %s-%d\n", args[0], d.Topic, d.Partition)

@@ -25,7 +25,9 @@ func Command(s *cli.Session) *cobra.Command {
 			"`millrace group reset-offsets`, `group delete-offsets` and `group delete`.",
 	}
 	cli.Family(c)
-	s.AddClientCommands(c, createCommand(s), listCommand(s), describeCommand(s), explainCommand(s), replayCommand(s))
+	s.AddClientCommands(c,
+		createCommand(s), listCommand(s), describeCommand(s), explainCommand(s), replayCommand(s), unlockCommand(s),
+	)
 	return c
 }
 

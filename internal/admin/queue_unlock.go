@@ -1,0 +1,53 @@
+package admin
+
+import (
+	"context"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"millrace/internal/adminapi"
+	"millrace/internal/human"
+)
+
+// UnlockQueue releases the jobs of a share group that HTTP workers hold.
+func (k Client) UnlockQueue(ctx context.Context, group string) (r *adminapi.QueueUnlocked, _ error) {
+	switch kind, err := k.GroupType(ctx, group); {
+	case err != nil:
+		return nil, err
+	case kind == "":
+		return nil, noShareGroup(group)
+	case kind != "share":
+		return nil, NotShareGroup(group, kind)
+	}
+	request := &adminapi.QueueUnlockRequest{Group: []byte(group)}
+	err := retryQueueStep(ctx, func() error {
+		node, err := k.coordinator(ctx, group)
+		if err == nil {
+			r, err = adminapi.CallQueueUnlock.Invoke(k.transport(ctx, node), request)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, GroupError{group, err}
+	}
+	return r, nil
+}
+
+// discardError returns the error of a reset or deletion. A share group without members is refused for its locks.
+func (k Client) discardError(ctx context.Context, group string, failed error) error {
+	if !errors.Is(failed, kerr.NonEmptyGroup) {
+		return GroupError{group, failed}
+	}
+	g, err := k.findGroup(ctx, group)
+	if err != nil || g.Type != "share" || len(g.Members) > 0 {
+		return GroupError{group, failed}
+	}
+	name := human.ShellArgument(group, "GROUP")
+	return &Error{
+		Kind: Rejected, Code: kerr.NonEmptyGroup.Message,
+		Message: "HTTP workers may still be running jobs of share group " + human.OneLine(group),
+		Hint: "wait until `millrace queue describe " + name + "` shows no locks and no unavailable partition, " +
+			"or end the locks with `millrace queue unlock " + name + "`",
+	}
+}
