@@ -33,6 +33,12 @@ func (g Gateway) AnnounceRegistry(at RegistryAddress) {
 	partsOf(g.b).features.admin.AnnounceRegistry(at)
 }
 
+// ReportApplyFailure makes the cluster's health warn that this broker has not applied the files of `start --apply`.
+// An empty reason ends the warning.
+func (g Gateway) ReportApplyFailure(reason string) {
+	partsOf(g.b).features.admin.ReportApplyFailure(reason)
+}
+
 // Secured reports whether HTTP clients must authenticate: a listener requires authentication, or there is an authorizer.
 func (g Gateway) Secured() bool { return partsOf(g.b).core.Secured() }
 

@@ -40,6 +40,7 @@ var actionCases = map[*health.Kind]func(*operator){
 	health.MirrorGroupSplit:    excludeSplitGroup,
 	health.MirrorForwarding:    grantWriteAtSource,
 	health.TablePaused:         rebuildPausedTable,
+	health.ApplyFailed:         applyCorrectedFile,
 	health.TableGap:            acceptTableGap,
 
 	health.MirrorForwardingSlow:   grantWriteAtSource,

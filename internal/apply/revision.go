@@ -22,6 +22,18 @@ func (c *Cluster) SplitApplied(ctx context.Context, spec *Spec) (fresh, applied 
 	return fresh, applied, nil
 }
 
+// AppliedCompletely reports whether the content of all files has been applied, with its secrets.
+func (c *Cluster) AppliedCompletely(ctx context.Context, spec *Spec) (bool, error) {
+	l, err := c.readLedger(ctx)
+	if err != nil {
+		return false, err
+	}
+	return !slices.ContainsFunc(spec.files, func(f *file) bool {
+		r := l.records[revisionKey(f)]
+		return r == nil || r.Pending
+	}), nil
+}
+
 // secretsOnly returns a file with just the items whose values brokers may refuse to return.
 func (f *file) secretsOnly(l *ledger) *file {
 	part := *f

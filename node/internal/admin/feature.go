@@ -25,6 +25,7 @@ type Service struct {
 	groups       *groups.Service
 	reassignment *reassignment.Service
 	registry     *host.Snapshot[adminapi.RegistryAddress]
+	applyFailure *host.Snapshot[string]
 }
 
 // New returns the feature for a broker. Metadata creates the offsets topic through g; r checks drains and reports the balance.
@@ -67,5 +68,6 @@ func New(b *core.Broker, g *groups.Service, r *reassignment.Service) *Service {
 
 func (s *Service) init() error {
 	s.registry = host.NewSnapshot[adminapi.RegistryAddress](s.broker.Host.Tasks, nil)
+	s.applyFailure = host.NewSnapshot(s.broker.Host.Tasks, new(string))
 	return nil
 }

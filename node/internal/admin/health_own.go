@@ -45,6 +45,7 @@ func (s *Service) ownProblems(image *catalog.Image) (all []Problem) {
 	all = append(all, s.waitingDeletions()...)
 	all = append(all, s.broker.StateProblems(image)...)
 	all = append(all, s.broker.ClockProblems()...)
+	all = append(all, s.applyProblems()...)
 	return append(all, health.OfCompactions(id, s.broker.StuckCompactions())...)
 }
 

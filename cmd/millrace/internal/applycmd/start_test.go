@@ -31,7 +31,9 @@ func TestStartup(t *testing.T) {
 		}
 		var log bytes.Buffer
 		running = startBroker(t, millrace.Options{Dir: data, Properties: guardedProperties(), BeforeReady: func(ctx context.Context, b *millrace.Broker) {
-			startup.Run(ctx, b.Node(), slog.New(slog.NewTextHandler(&log, nil))).Wait()
+			background := startup.Run(ctx, b.Node(), slog.New(slog.NewTextHandler(&log, nil)))
+			background.Wait()
+			background.Stop()
 		}})
 		c.address = running.Node().Listeners()[0].Listen
 		if !strings.Contains(log.String(), wantLog) {

@@ -28,10 +28,13 @@ const (
 	startAttempts = 4
 	startPause    = time.Second
 	startClientID = "millrace-apply"
+	// repairInterval is how often a broker that has failed looks whether its files have been applied since.
+	repairInterval = 5 * time.Second
 )
 
 // Startup is the work of `millrace start --apply`.
 type Startup struct {
+	path      string
 	spec      *apply.Spec
 	principal string
 }
@@ -47,11 +50,11 @@ func NewStartup(path string, properties map[string]string) (*Startup, error) {
 		return nil, err
 	}
 	if strings.TrimSpace(properties["authorizer.class.name"]) == "" {
-		return &Startup{spec, access.Anonymous}, nil
+		return &Startup{path, spec, access.Anonymous}, nil
 	}
 	for user := range strings.SplitSeq(properties["super.users"], ";") {
 		if user = strings.TrimSpace(user); strings.HasPrefix(user, "User:") {
-			return &Startup{spec, user}, nil
+			return &Startup{path, spec, user}, nil
 		}
 	}
 	return nil, errors.New("with an authorizer, super.users must name a user, whose permissions the files are applied with")
@@ -60,7 +63,8 @@ func NewStartup(path string, properties map[string]string) (*Startup, error) {
 // Background is the work of a Startup that continues after the broker is ready.
 type Background struct {
 	cancel context.CancelFunc
-	done   sync.WaitGroup
+	// done covers the files, and watching the wait for the repair of a failure.
+	done, watching sync.WaitGroup
 }
 
 // Stop ends the work. It must be called before the broker stops, and accepts nil.
@@ -68,14 +72,16 @@ func (b *Background) Stop() {
 	if b != nil {
 		b.cancel()
 		b.Wait()
+		b.watching.Wait()
 	}
 }
 
-// Wait returns when the work has ended.
+// Wait returns when the files have been applied and compared, or that has failed.
 func (b *Background) Wait() { b.done.Wait() }
 
 // Run applies each file unless the same content was applied before: a broker that restarts with an old file must not bring back
-// a revoked ACL or password. It only logs a failure, because a file must not keep a cluster from serving its clients.
+// a revoked ACL or password. A failure is logged and shown in the cluster's health, because a file must not keep a
+// cluster from serving its clients.
 // Hashing secrets and comparing the other files continue after it returns.
 func (st *Startup) Run(ctx context.Context, b *node.Broker, log *slog.Logger) *Background {
 	for _, skipped := range st.spec.Skipped {
@@ -85,13 +91,13 @@ func (st *Startup) Run(ctx context.Context, b *node.Broker, log *slog.Logger) *B
 	cluster, err := st.connect(b, pool)
 	if err != nil {
 		pool.Close()
-		st.logFailure(ctx, log, err)
+		st.reportFailure(ctx, b, log, err)
 		return nil
 	}
 	limited, cancel := context.WithTimeout(ctx, startLimit)
 	defer cancel()
 	fresh, applied := &apply.Spec{}, &apply.Spec{}
-	st.logFailure(ctx, log, retryAtStart(limited, func() error {
+	failed := st.reportFailure(ctx, b, log, retryAtStart(limited, func() error {
 		f, a, err := cluster.SplitApplied(limited, st.spec)
 		if err != nil {
 			return err
@@ -104,11 +110,17 @@ func (st *Startup) Run(ctx context.Context, b *node.Broker, log *slog.Logger) *B
 	background := &Background{cancel: stop}
 	waiting, stopWaiting := context.WithTimeout(limited, secretsWait)
 	background.done.Go(func() {
-		defer pool.Close()
-		defer cluster.Admin.Kafka.Close()
-		st.logFailure(later, log, retryAtStart(later, func() error { return cluster.ApplySecrets(later, st.spec) }))
+		err := retryAtStart(later, func() error { return cluster.ApplySecrets(later, st.spec) })
+		secretsFailed := st.reportFailure(later, b, log, err)
 		stopWaiting()
 		compareApplied(later, log, cluster, applied)
+		background.watching.Go(func() {
+			defer pool.Close()
+			defer cluster.Admin.Kafka.Close()
+			if failed || secretsFailed {
+				st.awaitRepair(later, b, cluster)
+			}
+		})
 	})
 	if len(fresh.Files()) > 0 {
 		<-waiting.Done()
@@ -133,15 +145,33 @@ func (st *Startup) connect(b *node.Broker, pool *bridge.Pool) (*apply.Cluster, e
 	}, nil
 }
 
-func (st *Startup) logFailure(ctx context.Context, log *slog.Logger, err error) {
+// awaitRepair ends the health warning once the files have been applied. It reads them again, since the repair may be a
+// correction of them.
+func (st *Startup) awaitRepair(ctx context.Context, b *node.Broker, cluster *apply.Cluster) {
+	for ctxtime.Sleep(ctx, repairInterval) == nil {
+		spec, err := apply.Load([]string{st.path}, nil)
+		if err != nil {
+			spec = st.spec
+		}
+		if complete, _ := cluster.AppliedCompletely(ctx, spec); complete { // the warning stays after an error
+			b.Gateway().ReportApplyFailure("")
+			return
+		}
+	}
+}
+
+// reportFailure logs an error, and shows it in the cluster's health. It returns false if there is none to report.
+func (st *Startup) reportFailure(ctx context.Context, b *node.Broker, log *slog.Logger, err error) bool {
 	if err == nil || ctx.Err() != nil {
-		return
+		return false
 	}
 	hint := "run `millrace apply` with these files"
 	if explained, ok := errors.AsType[*admin.Error](err); ok && explained.Hint != "" {
 		hint = explained.Hint
 	}
 	log.Error("the files of --apply were not applied completely; the broker becomes ready anyway", "files", st.spec.Files(), "error", err, "hint", hint)
+	b.Gateway().ReportApplyFailure(err.Error())
+	return true
 }
 
 func retryAtStart(ctx context.Context, do func() error) error {
