@@ -179,6 +179,10 @@ func TestMirrorCheckWithoutAlterSaysWhatItSkips(t *testing.T) {
 	to, address, login := startWithUser(t)
 	from.must(t, "topic create orders", "acl allow shop read orders")
 	check := "mirror check --source " + from.Listen
-	(&ownBroker{Listen: address}).ask(check+" --client-config "+login).wantOutput(t, "unknown whether the migration can finish")
+	r := (&ownBroker{Listen: address}).ask(check + " --client-config " + login)
+	r.wantError(t, cli.ExitInconclusive, "needs ALTER")
+	if want := "unknown whether the migration can finish"; !strings.Contains(r.out, want) {
+		t.Errorf("got %+v, want %q", r, want)
+	}
 	to.ask(check+" --principals shop").wantOutput(t, "select none of the source's ACLs")
 }

@@ -7,8 +7,13 @@ import (
 	"path/filepath"
 	"regexp"
 	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/adminapi"
 )
 
 const readCommitted = readOrders + " --read-committed"
@@ -107,12 +112,42 @@ func TestCopyBackMovesOrNamesGroupsOfMirroredTopics(t *testing.T) {
 	from.must(t, "topic create sales", "topic create orders", "produce sales a b c", "consume sales -g billing --from-beginning -n 1")
 	to.must(t, "mirror create m --source "+from.Listen, "mirror status --wait", "mirror failover m --planned --groups billing",
 		"mirror failover m --planned --topics orders", "consume sales -g billing -n 1", "mirror unfence m --topics orders")
+	to.ask("mirror failover m --dry-run").wantOutput(t, `billing +consumer +\w+ +1\n`)
+	to.ask("mirror copy-back m --groups billing,biling").wantError(t, cli.ExitNotFound, `"biling"`)
 	to.ask("mirror copy-back m --topics orders").wantOutput(t, `left out: group "billing" in topic sales`)
 	to.ask("mirror copy-back m --topics sales").wantOutput(t, "group billing, sales:0: .* from 1 to 2")
 	from.ask("consume sales -g billing -n 1").wantOutput(t, "^c")
 	to.must(t, "mirror copy-back m")
 	from.must(t, "produce sales d")
 	from.ask("consume sales -g billing -n 1").wantOutput(t, "^d")
+}
+
+func TestMovedGroupsAreJudgedByWhatTheyDidHere(t *testing.T) {
+	t.Parallel()
+	from, to := startBroker(t), startBroker(t)
+	from.must(t, "topic create sales refunds -p 1", "produce sales a b c", "produce refunds r",
+		"consume sales -g billing --from-beginning -n 1", "queue create workers sales")
+	to.must(t, "mirror create m --source "+from.Listen, "mirror status --wait",
+		"mirror failover m --planned --groups billing,workers",
+		"consume sales -g billing -n 1", "consume sales --share-group workers -n 3")
+	to.await(t, "mirror failover m --dry-run", `workers +share +\w+ +0\n`)
+
+	member := to.newClient(t, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("refunds"), kgo.DisableAutoCommit(),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
+	to.awaitSubscription(t, "billing")
+	member.Close()
+	to.ask("mirror copy-back m --groups billing").wantError(t, cli.ExitFailed, "no offset in refunds:0")
+}
+
+// awaitSubscription waits until the mirror m has recorded a topic that a group reads without an offset.
+func (b *ownBroker) awaitSubscription(t *testing.T, group string) {
+	k := admin.NewClient(b.newClient(t), hang)
+	eventually(t, "the mirror knows the subscription of "+group, func() bool {
+		time.Sleep(100 * time.Millisecond)
+		q := &adminapi.MirrorRequest{Name: "m"}
+		r, err := admin.MirrorJob(t.Context(), k, adminapi.CallMirrorOwners, q, &q.Job)
+		return err == nil && len(r.Subscriptions[group]) > 0
+	})
 }
 
 func TestCopyBackOfARecordThatFitsOnlyCompressed(t *testing.T) {
@@ -174,6 +209,8 @@ func TestFailoverCarriesOrCountsFinishedJobs(t *testing.T) {
 	}
 	unplanned.ask("mirror failover m --yes").wantOutput(t, "(3 finished jobs will|up to 4 finished jobs may) run again")
 	planned.ask("mirror failover m --planned").wantOutput(t, `(?s)nothing is missing.*workers +share +stopped +1\n`)
+	unplanned.ask("transaction check").wantOutput(t, "^not compared: topic jobs ")
+	planned.ask("transaction check").wantOutput(t, "^0 contradictions")
 	planned.must(t, "produce jobs new")
 	planned.ask("consume jobs --share-group workers -n 1").want(t, cli.ExitOK, "new\n")
 }

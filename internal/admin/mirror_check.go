@@ -35,6 +35,8 @@ type MirrorCheck struct {
 	Findings []MirrorFinding `json:"findings"`
 	// CopiesSettings means that users, quotas and group configs are copied.
 	CopiesSettings bool `json:"copiesSettings,omitempty"`
+	// Inconclusive means that the brokers have not tried the source, so it is unknown whether a mirror would work.
+	Inconclusive bool `json:"inconclusive,omitempty"`
 }
 
 // MirrorFinding is something that does not carry over.
@@ -100,6 +102,7 @@ func (k Client) CheckMirror(ctx context.Context, source Client, q *adminapi.Mirr
 		c.add("feature", "the source is older than Apache Kafka 2.1", true)
 	}
 	ran := c.dryRun(ctx, k, q) // it finds the collision itself
+	c.Inconclusive = !ran
 	if !ran && q.Rolling != nil {
 		c.add("rolling", "--rolling was not checked, because only the brokers can do that", true)
 	}

@@ -108,6 +108,8 @@ type MirrorReport struct {
 	Owners  []MirrorOwner  `json:"owners,omitempty"`
 	// CopiesSettings means that the checked mirror would copy users, quotas and group configs.
 	CopiesSettings bool `json:"copiesSettings,omitempty"`
+	// Subscriptions come with Owners: by group, the mirrored topics to which it has subscribed here without an offset.
+	Subscriptions map[string][]string `json:"subscriptions,omitempty"`
 	// Problems would keep a migration from finishing. Notes would not.
 	Problems []string `json:"problems,omitempty"`
 	Notes    []string `json:"notes,omitempty"`

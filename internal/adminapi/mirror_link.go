@@ -94,7 +94,7 @@ func CompileTopicPattern(pattern string) (*regexp.Regexp, error) {
 		return nil, errors.New("the topic pattern is longer than 64 KiB")
 	}
 	expression := pattern
-	if !strings.ContainsAny(pattern, `\^$|?+()[]{}`) {
+	if isList(pattern) {
 		expression = strings.NewReplacer(".*", ".*", "*", ".*", ".", `\.`, ",", "|", " ", "").Replace(pattern)
 	}
 	r, err := regexp.Compile("^(?:" + expression + ")$")
@@ -102,6 +102,16 @@ func CompileTopicPattern(pattern string) (*regexp.Regexp, error) {
 		return nil, fmt.Errorf("invalid topic pattern: %w", err)
 	}
 	return r, nil
+}
+
+func isList(pattern string) bool { return !strings.ContainsAny(pattern, `\^$|?+()[]{}`) }
+
+// PatternItems returns the items of a pattern that is a list, each a pattern itself, and nil for a regular expression.
+func PatternItems(pattern string) []string {
+	if !isList(pattern) {
+		return nil
+	}
+	return strings.FieldsFunc(strings.ReplaceAll(pattern, " ", ""), func(r rune) bool { return r == ',' })
 }
 
 // ApplyTopic holds what `millrace apply` owns in one cluster. A mirror must not make it read-only.

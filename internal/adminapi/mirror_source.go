@@ -79,6 +79,8 @@ type MirrorCutover struct {
 	Ends    []int64 `json:"ends"`
 	Stable  []int64 `json:"stable"`
 	Fetched []int64 `json:"fetched"`
+	// Planned is recorded from feature level 11 on.
+	Planned bool `json:"planned,omitempty"`
 }
 
 // MirrorFenceRequest makes topics refuse producers, in favour of another cluster. It succeeds once all their partitions do.

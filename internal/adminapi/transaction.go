@@ -18,6 +18,9 @@ type TransactionCheck struct {
 	// UnavailableCoordinators counts the partitions of __transaction_state that have not responded.
 	UnavailableCoordinators int               `json:"unavailableCoordinators"`
 	Tears                   []TransactionTear `json:"tears"`
+	// NotCompared are the topics that have failed over without a record of a planned failover. The coordinators of
+	// their transactions from before that are in the other cluster.
+	NotCompared []string `json:"notCompared,omitempty"`
 }
 
 // Complete reports whether every coordinator has made all of its comparisons.

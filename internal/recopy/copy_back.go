@@ -21,6 +21,7 @@ type copyBack struct {
 	mirror       *adminapi.MirrorStatus
 	// groups is nil without --groups.
 	selects, groups func(string) bool
+	groupNames      []string
 	// topics are the selected ones that have failed over, and mirrored the selected ones that have not.
 	// staying have failed over, and are not selected.
 	topics, mirrored, staying []string
@@ -35,6 +36,8 @@ type copyBack struct {
 	movers []*groupMove
 	// returning are the names of those groups, including the ones whose offsets the source already has.
 	returning []string
+	// subscribed has, by group, the mirrored topics to which it has subscribed here without an offset.
+	subscribed map[string][]string
 }
 
 // returnState is all that a plan depends on, besides the records.
@@ -47,6 +50,7 @@ type returnState struct {
 // newer records there, and gives their groups the offsets that these records get. It checks everything before the fence.
 func CopyBack(ctx context.Context, k, source admin.Client, mirror *adminapi.MirrorStatus, o Options) (*Report, error) {
 	b := &copyBack{here: k, source: source, mirror: mirror, selects: o.Selects, groups: o.Groups}
+	b.groupNames = o.GroupNames
 	for _, t := range mirror.Topics {
 		switch failedOver := t.State == adminapi.MirrorFailedOver; {
 		case failedOver && o.Selects(t.Topic):

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -176,6 +177,7 @@ func (b *copyBack) planMovers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	b.subscribed = r.Subscriptions
 	owned := map[string]bool{}
 	for _, o := range r.Owners {
 		if o.Kind == "offset" && o.Here {
@@ -204,7 +206,7 @@ func (b *copyBack) planSelected() error {
 	if b.groups == nil {
 		return nil
 	}
-	found := false
+	var found []string
 	for _, id := range slices.Sorted(maps.Keys(b.state.groups)) {
 		if !b.groups(id) {
 			continue
@@ -219,21 +221,38 @@ func (b *copyBack) planSelected() error {
 		if slices.ContainsFunc(b.mirrored, reads) {
 			b.returning = append(b.returning, id)
 		}
-		found = found || slices.ContainsFunc(b.topics, reads)
+		if slices.ContainsFunc(b.mirrored, reads) || slices.ContainsFunc(b.topics, reads) {
+			found = append(found, id)
+		}
 	}
-	if !found && len(b.returning) == 0 {
-		const why = "no consumer group that matches --groups has offsets in the mirror's topics"
-		return &admin.Error{Kind: admin.NotFound, Message: why}
+	if len(found) == 0 {
+		return noSuchGroup("--groups")
+	}
+	for _, name := range b.groupNames {
+		matches, err := adminapi.NameFilter(name, "")
+		if err != nil {
+			return err
+		}
+		if !slices.ContainsFunc(found, matches) {
+			return noSuchGroup(strconv.Quote(name) + " in --groups")
+		}
 	}
 	return nil
+}
+
+func noSuchGroup(pattern string) error {
+	message := "no consumer group that matches " + pattern + " has offsets in the mirror's topics"
+	return &admin.Error{Kind: admin.NotFound, Message: message}
 }
 
 // planUncommitted handles the partitions of a returning group's topics in which it has an offset on neither side. An
 // empty one gets its end, which suits both reset policies. In any other, the group's position is unknown.
 func (b *copyBack) planUncommitted(ctx context.Context, id string) error {
 	here := b.state.groups[id]
-	topics := slices.DeleteFunc(slices.Clone(b.mirrored), func(topic string) bool { return here[topic] == nil })
-	if len(topics) < len(b.mirrored) { // a stopped group has no subscription to read
+	topics := slices.DeleteFunc(slices.Clone(b.mirrored), func(topic string) bool {
+		return here[topic] == nil && !slices.Contains(b.subscribed[id], topic)
+	})
+	if len(topics) < len(b.mirrored) { // the mirror sees neither a manual assignment nor a subscription of seconds
 		addOnce(&b.report.LeftOut, "topics in which group %q has never committed: if it reads any but %s, set its offsets "+
 			"at the source, or auto.offset.reset=latest skips records", id, strings.Join(topics, ", "))
 	}

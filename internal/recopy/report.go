@@ -15,7 +15,9 @@ type Options struct {
 	// Groups, if not nil, selects the groups that CopyBack returns in the topics that are still mirrors. Selects then
 	// concerns only the topics that have failed over.
 	Groups func(id string) bool
-	DryRun bool
+	// GroupNames are the items of the list behind Groups. CopyBack fails unless each of them selects a group.
+	GroupNames []string
+	DryRun     bool
 	// Accept is the Code of a dry run that has Risks.
 	Accept string
 	// Warn, if not nil, gets each of the Warnings before anything is produced.

@@ -11,6 +11,7 @@ import (
 	"millrace/node/group"
 	"millrace/node/host"
 	"millrace/node/internal/core"
+	"millrace/node/internal/groups"
 	"millrace/partition"
 )
 
@@ -18,6 +19,7 @@ import (
 type coordinatorCall struct {
 	*offsetsRequest
 	ask      func(group.Request) *host.Future[group.Response]
+	groups   *groups.Service
 	image    *catalog.Image
 	deadline host.Instant
 }
@@ -34,7 +36,7 @@ func awaitGroup[R group.Response](c *coordinatorCall, q group.Request, f *host.F
 // atCoordinator begins a call, once this broker is confirmed to lead a partition of the offsets topic.
 func (s *Service) atCoordinator(index int32) (*coordinatorCall, error) {
 	all := s.groups.Current()
-	c := &coordinatorCall{deadline: s.now().Add(4 * time.Second)}
+	c := &coordinatorCall{groups: s.groups, deadline: s.now().Add(4 * time.Second)}
 	at, code := s.broker.Store.Lookup(all.Topic(), index)
 	if code != wire.ErrNone || int(index) >= all.Len() {
 		return c, wire.ErrNotCoordinator

@@ -197,7 +197,8 @@ func (s *Service) delete(image *catalog.Image, l *Link, force bool, r *Report) e
 	c := s.imports.End(nil)
 	c.Mirror, c.Document = l.Name, catalog.SetDocument{Key: l.key(), Version: l.version}
 	commands := append([]catalog.Command{c}, dropDocuments(image, l.Name, releasePrefix, startsPrefix, reportPrefix)...)
-	for _, key := range []string{settingsPrefix + l.Name, sharesPrefix + l.Name, aclsPrefix + l.Name} {
+	for _, prefix := range []string{settingsPrefix, sharesPrefix, aclsPrefix, subscriptionsPrefix} {
+		key := prefix + l.Name
 		if version := image.Document(key, new(struct{})); version > 0 {
 			commands = append(commands, catalog.SetDocument{Key: key, Version: version})
 		}

@@ -206,13 +206,10 @@ func (f *failover) copyGroups(here gathered) error {
 	image := f.broker.Store.Catalog()
 	replaced := slices.DeleteFunc(f.result.Offsets, func(o adminapi.MirrorOffset) bool { return o.Kept }) // by an earlier call
 	f.result.Groups, f.result.Offsets, f.result.GroupsInUse = nil, append(replaced, f.differing...), f.InUse
+	kept := keptOffsets(f.differing)
 	for _, g := range f.groups {
 		described := adminapi.MirrorGroup{Group: g.ID, Share: g.Share, Active: g.Active || f.committing(g.ID)}
-		for _, o := range g.Offsets {
-			if t, ok := image.Topic(o.Topic); ok && !o.Unstable {
-				described.Backlog += max(f.ends[partition.ID{Topic: t.ID, Index: o.Partition}]-o.Offset, 0)
-			}
-		}
+		described.Backlog = f.backlog(image, g, kept[g.ID])
 		f.result.Groups = append(f.result.Groups, described)
 	}
 	if err == nil && f.skipped {

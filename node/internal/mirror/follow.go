@@ -14,6 +14,7 @@ import (
 	"millrace/node/group/sharegroup"
 	"millrace/node/host"
 	"millrace/node/internal/core"
+	"millrace/node/internal/groups"
 	"millrace/node/level"
 	"millrace/partition"
 )
@@ -42,12 +43,14 @@ type followResponse struct {
 	core.Outcome
 	// Offsets are those in mirrored topics.
 	Offsets []ownedOffset
-	// Reset are the share groups that have got their start offsets, and InUse those that have members.
+	// Reset are the share groups that have got their start offsets, and InUse those that have members or locks.
 	Reset, InUse []string
 	// MirroredGroups have offsets in mirrored topics, and LocalGroups in those that are owned here.
 	MirroredGroups, LocalGroups []string
 	// Occupied groups have members, and those of Reading subscribe to a mirrored topic. Both need level 10.
 	Occupied, Reading []string `json:",omitempty"`
+	// Subscribed has the mirrored topics of each group of Reading. It needs level 11.
+	Subscribed map[string][]string `json:",omitempty"`
 }
 
 type ownedOffset struct {
@@ -77,7 +80,9 @@ func (s *syncer) askCoordinators(q followRequest) (all followResponse, _ error) 
 		responses[i] = r
 		return nil
 	})
+	all.Subscribed = map[string][]string{}
 	for _, r := range responses {
+		maps.Copy(all.Subscribed, r.Subscribed)
 		err = cmp.Or(err, r.Err())
 		all.Offsets = append(all.Offsets, r.Offsets...)
 		all.Reset = append(all.Reset, r.Reset...)
@@ -172,13 +177,19 @@ func (r *followResponse) addMembers(image *catalog.Image, l *Link, readers []gro
 		t, exists := image.Topic(topic)
 		return exists && l.copies(image, t.ID)
 	}
+	r.Subscribed = map[string][]string{}
 	for _, g := range readers {
 		if g.Members == 0 {
 			continue
 		}
 		r.Occupied = append(r.Occupied, g.Group)
-		if slices.ContainsFunc(g.Subscribed, mirrored) {
-			r.Reading = append(r.Reading, g.Group)
+		topics := slices.DeleteFunc(slices.Clone(g.Subscribed), func(topic string) bool { return !mirrored(topic) })
+		if len(topics) == 0 {
+			continue
+		}
+		r.Reading = append(r.Reading, g.Group)
+		if image.Level() >= level.Eleven {
+			r.Subscribed[g.Group] = topics
 		}
 	}
 }
@@ -192,8 +203,12 @@ func (c *coordinatorCall) resetShareGroup(g sourceOffsets, r *followResponse) er
 			alter.Offsets = append(alter.Offsets, sharegroup.Offset{Topic: topic, Partition: o.Partition, Start: startOf(o)})
 		}
 	}
-	q := &group.KindRequest{GroupID: g.Group, Body: alter}
-	switch code := awaitGroup[*group.KindResponse](c, q, c.ask(q)).Error; code {
+	code, _ := c.groups.CheckLocks(g.Group, groups.AllQueues, c.deadline)
+	if code == wire.ErrNone {
+		q := &group.KindRequest{GroupID: g.Group, Body: alter}
+		code = awaitGroup[*group.KindResponse](c, q, c.ask(q)).Error
+	}
+	switch code {
 	case wire.ErrNone:
 		r.Reset = append(r.Reset, g.Group)
 	case wire.ErrNonEmptyGroup:

@@ -185,6 +185,7 @@ func (s *Service) runOwners(image *catalog.Image, q *adminapi.MirrorRequest, r *
 			add("setting", key, taken.Settings[key] > 0 || was.Digest != present[key].digest(), max(was.Since, taken.Settings[key]))
 		}
 	}
+	r.Subscriptions, _ = uncommittedSubscriptions(image, l.Name)
 	found, err := s.newSyncer(l).askCoordinators(followRequest{DryRun: true})
 	for _, o := range found.Offsets {
 		add("offset", fmt.Sprintf("%s %s:%d", o.Group, o.Topic, o.Partition), o.Owner > group.OwnerSource, o.Since)

@@ -9,6 +9,7 @@ import (
 	"millrace/internal/adminapi"
 	"millrace/node/catalog"
 	"millrace/node/internal/mirror/source"
+	"millrace/node/level"
 	"millrace/partition"
 )
 
@@ -94,6 +95,7 @@ func (f *failover) ownTopics(image *catalog.Image, topics []*catalog.Topic, here
 	for _, t := range topics {
 		x, c := image.Importing(t.ID), cutoverOf(image, t.ID)
 		c.MirrorCutover = adminapi.MirrorCutover{Source: x.Source}
+		c.Planned = f.request.Planned && image.Level() >= level.Eleven
 		for _, p := range here.topic(t).Partitions {
 			if p.Leader < 0 {
 				p.End, p.LastStable = -1, -1

@@ -77,6 +77,7 @@ func (f *failover) describeQueues(here gathered) {
 			}
 		}
 	}
+	f.limitQueueBacklogs(image, here)
 	if !f.request.Planned && !f.dryRun { // the source may not have been read: the last round has copied these start offsets
 		f.eachSelectedQueue(image, unread, func(id string, p partition.ID, start int64) { add(id, p, start, -1) })
 	}

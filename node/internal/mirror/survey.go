@@ -55,7 +55,7 @@ func (s *syncer) surveyGroups(before *catalog.Image, at *source.Cluster, all []s
 		returned[g.ID] = occupied(g) && !slices.Contains(s.local.Occupied, g.ID)
 		stored[g.ID] = len(g.Offsets) > 0
 	}
-	unrecorded := s.recordStarts(described, s.moved)
+	unrecorded := cmp.Or(s.recordStarts(described, s.moved), s.recordSubscriptions())
 	for _, g := range described {
 		unrecorded = cmp.Or(unrecorded, x.recordUnmirrored(g))
 		found := adminapi.MirrorMovingGroup{Group: g.ID, Members: g.members.Members, Warnings: x.warnings(g)}

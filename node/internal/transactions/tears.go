@@ -45,6 +45,7 @@ func (s *Service) serveTears(accept bool) core.AdminHandler[struct{}, adminapi.T
 			return nil, err
 		}
 		check := &adminapi.TransactionCheck{Tears: []adminapi.TransactionTear{}}
+		check.NotCompared = failedOverTopics(c, image)
 		topic, used := image.Topic(core.TransactionsTopic)
 		if !used {
 			return check, nil

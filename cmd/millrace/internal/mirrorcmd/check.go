@@ -24,7 +24,8 @@ func checkCommand(s *cli.Session) *cobra.Command {
 		Short: "Report what would not carry over, before copying",
 		Long: "Read the source from this machine and with the mirror's own code on the brokers. " +
 			"Report the disk space that a mirror needs and what it does not copy. It fails if " +
-			"the mirror could not be complete. " + patternHelp,
+			"the mirror could not be complete. Without ALTER on this cluster, the exit code is 8 instead of 0. " +
+			patternHelp,
 		Args:        cobra.NoArgs,
 		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -48,6 +49,10 @@ func checkCommand(s *cli.Session) *cobra.Command {
 				})
 				if slices.ContainsFunc(check.Findings, func(f admin.MirrorFinding) bool { return f.Blocking }) {
 					return cli.CheckFailed(false, "a mirror of this source would be incomplete", "")
+				}
+				if check.Inconclusive {
+					return &cli.Failure{Exit: cli.ExitInconclusive, Message: "the brokers have not tried the source",
+						Hint: "that needs ALTER on this cluster, and a current release on its brokers"}
 				}
 				return err
 			})

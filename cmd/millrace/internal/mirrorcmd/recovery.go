@@ -150,6 +150,7 @@ func selectGroups(c *cobra.Command, pattern string, o *recopy.Options) (err erro
 	if o.Groups, err = adminapi.NameFilter(pattern, ""); err != nil {
 		return &admin.Error{Kind: admin.Invalid, Message: "--groups: " + err.Error()}
 	}
+	o.GroupNames = adminapi.PatternItems(pattern)
 	if !c.Flags().Changed("topics") {
 		o.Selects = func(string) bool { return false }
 	}

@@ -45,6 +45,9 @@ func printCheck(s *cli.Session, check *adminapi.TransactionCheck, accepted bool)
 	for _, t := range check.Tears {
 		cli.Printf(s.Out, "%s\n", human.Printable(t.Message))
 	}
+	for _, topic := range check.NotCompared {
+		cli.Printf(s.Out, "not compared: topic %s may have partial transactions from before its failover\n", topic)
+	}
 	found := human.Count(len(check.Tears), "contradiction")
 	if accepted {
 		found += " acknowledged"
