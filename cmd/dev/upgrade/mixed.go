@@ -3,17 +3,12 @@ package main
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/internal/broker"
 	"millrace/node/level"
@@ -28,6 +23,8 @@ type mixed struct {
 	levels bool
 	// finished is set once the cluster has the new level.
 	finished bool
+	// loads have written during the upgrade.
+	loads []*load
 }
 
 // upgradeCluster is the whole way from the old release to the new one.
@@ -63,14 +60,19 @@ func upgradeCluster(ctx context.Context, r release, old, binary, dir string) err
 	if err != nil {
 		return err
 	}
-	load, err := startLoad(ctx, m.cluster.Brokers())
+	load, err := startLoad(ctx, m.cluster.Brokers(), loadTopic, 6, *loadReplicas)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(m.roll(ctx), load.stop()); err != nil {
+	m.loads = append(m.loads, load)
+	roll := m.roll
+	if r.level >= level.Ten { // earlier ones cannot restart one of two replicas without downtime
+		roll = m.rollDuringReassignments
+	}
+	if err := errors.Join(roll(ctx), load.stop()); err != nil {
 		return err
 	}
-	if err := m.compare(ctx, want, load); err != nil {
+	if err := m.compare(ctx, want); err != nil {
 		return err
 	}
 	if m.levels {
@@ -81,7 +83,7 @@ func upgradeCluster(ctx context.Context, r release, old, binary, dir string) err
 	if err != nil {
 		return err
 	}
-	return m.compare(ctx, want, load)
+	return m.compare(ctx, want)
 }
 
 func (m *mixed) choose(node int, binary string) error {
@@ -145,15 +147,20 @@ func (m *mixed) restart(ctx context.Context, node int, binary string) error {
 	return settled(ctx, m.cluster.Brokers())
 }
 
+// cli runs a command of the new release on the cluster.
+func (m *mixed) cli(ctx context.Context, args ...string) (string, error) {
+	return run(ctx, "", m.new, append(args, "--brokers", strings.Join(m.cluster.Brokers(), ","))...)
+}
+
 // await runs a check of the new release until it passes.
 func (m *mixed) await(ctx context.Context, check ...string) error {
-	_, err := run(ctx, "", m.new, append(check, "--wait", "--timeout", "5m", "--brokers", strings.Join(m.cluster.Brokers(), ","))...)
+	_, err := m.cli(ctx, append(check, "--wait", "--timeout", "5m")...)
 	return err
 }
 
 // finish is what an operator types.
 func (m *mixed) finish(ctx context.Context) error {
-	_, err := run(ctx, "", m.new, "cluster", "upgrade", "--finish", "--brokers", strings.Join(m.cluster.Brokers(), ","))
+	_, err := m.cli(ctx, "cluster", "upgrade", "--finish")
 	return err
 }
 
@@ -195,21 +202,25 @@ func (m *mixed) startAgain(ctx context.Context, node int) error {
 }
 
 // compare looks for everything that was there before, and for what was acknowledged since.
-func (m *mixed) compare(ctx context.Context, want *contents, l *load) error {
+func (m *mixed) compare(ctx context.Context, want *contents) error {
 	now, err := read(ctx, m.cluster.Brokers())
 	if err != nil {
 		return err
 	}
 	list := want.differences(now)
-	written := now.Topics[loadTopic]
-	if written == nil {
-		return errors.New("the workload's topic is missing")
+	acknowledged := 0
+	for _, l := range m.loads {
+		written := now.Topics[l.topic]
+		if written == nil {
+			return fmt.Errorf("the workload's topic %s is missing", l.topic)
+		}
+		list = append(list, l.differences(written)...)
+		acknowledged += len(l.acknowledged)
 	}
-	list = append(list, l.differences(written)...)
 	if len(list) > 0 {
 		return fmt.Errorf("the contents changed:\n%s", strings.Join(list, "\n"))
 	}
-	fmt.Printf("%d records written before and %d during the upgrade are at their offsets, as are the configs and committed offsets\n", want.count(), len(l.acknowledged))
+	fmt.Printf("%d records written before and %d during the upgrade are at their offsets, as are the configs and committed offsets\n", want.count(), acknowledged)
 	return nil
 }
 
@@ -220,86 +231,4 @@ func (c *contents) count() (n int) {
 		}
 	}
 	return n
-}
-
-// load writes without a pause.
-type load struct {
-	client *kgo.Client
-	end    chan struct{}
-	ended  sync.WaitGroup
-	mutex  sync.Mutex
-	// acknowledged are the values by partition and offset.
-	acknowledged map[string]string
-	errs         []error
-}
-
-const loadTopic = "load"
-
-var loadReplicas = flag.Int("replicas", 3, "the replication factor of the topic that is written during the upgrade")
-
-func startLoad(ctx context.Context, brokers []string) (*load, error) {
-	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.DefaultProduceTopic(loadTopic), kgo.RecordDeliveryTimeout(time.Minute))
-	if err != nil {
-		return nil, err
-	}
-	configs := map[string]*string{"internal.segment.bytes": value("65536")}
-	if _, err := kadm.NewClient(client).CreateTopic(ctx, 6, int16(*loadReplicas), configs, loadTopic); err != nil {
-		return nil, err
-	}
-	l := &load{client: client, end: make(chan struct{}), acknowledged: map[string]string{}}
-	l.ended.Go(func() { l.run(ctx) })
-	return l, nil
-}
-
-func (l *load) run(ctx context.Context) {
-	for n := 0; ; n++ {
-		select {
-		case <-l.end:
-			return
-		case <-time.After(2 * time.Millisecond):
-		}
-		l.client.Produce(ctx, &kgo.Record{Value: fmt.Append(nil, "record ", n)}, func(r *kgo.Record, err error) {
-			l.mutex.Lock()
-			defer l.mutex.Unlock()
-			if err != nil {
-				l.errs = append(l.errs, err)
-				return
-			}
-			l.acknowledged[place(r.Partition, r.Offset)] = string(r.Value)
-		})
-	}
-}
-
-func place(partition int32, offset int64) string { return fmt.Sprintf("%d@%d", partition, offset) }
-
-// stop ends the load. A record that was not acknowledged in the end is an error: restarts in order cost clients nothing.
-func (l *load) stop() error {
-	close(l.end)
-	l.ended.Wait()
-	err := l.client.Flush(context.Background())
-	l.client.Close()
-	return errors.Join(append(l.errs, err)...)
-}
-
-// differences says which acknowledged records are not there, or are there twice.
-func (l *load) differences(t *topic) (list []string) {
-	found := map[string]int{}
-	missing := len(l.acknowledged)
-	for i, p := range t.Partitions {
-		for _, r := range p.Records {
-			found[string(r.Value)]++
-			if l.acknowledged[place(int32(i), r.Offset)] == string(r.Value) {
-				missing--
-			}
-		}
-	}
-	if missing > 0 {
-		list = append(list, fmt.Sprintf("of %d acknowledged records %d are not at their offsets", len(l.acknowledged), missing))
-	}
-	for value, n := range found {
-		if n > 1 {
-			list = append(list, fmt.Sprintf("%q appears %d times", value, n))
-		}
-	}
-	return list
 }
