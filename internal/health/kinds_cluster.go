@@ -51,7 +51,9 @@ var (
 	})
 	UnderReplicated = define(Kind{
 		Name: "under-replicated", Severity: Error, Meaning: "Partitions have replicas that are not in sync.",
-		Cause: "another failure may stop these partitions", Action: restoreReplicas,
+		Cause: "another failure may stop these partitions",
+		Action: restoreReplicas + "; if a running broker never does, producers are faster than its disk or link: " +
+			"set a quota, or give it a faster one",
 	})
 	ReplicaRetired = define(Kind{
 		Name: "replica-retired", Severity: Error, Meaning: "Replicas on a broker have lost acknowledged records, and no longer take part.",

@@ -103,7 +103,7 @@ var (
 	})
 	TableMissingColumns = define(Kind{
 		Name: "table-missing-columns", Severity: Warning,
-		Meaning: "Change events have stopped carrying a column of an upsert table, so it is null in their rows.",
+		Meaning: "A column of an upsert table is null in rows whose change events lacked it.",
 		Cause:   "the column is generated, or was dropped, renamed or excluded",
 		Action: "put a generated column in the connector's column.exclude.list (docs/debezium.md#missing-columns); " +
 			"once no query relies on the column, run `millrace table accept-warnings {topic}`",
