@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -65,8 +66,7 @@ func (r *restoration) chooseLast() error {
 		return err
 	}
 	if announced > r.m.Number && !r.inventory.deleted[announced] {
-		r.lose("the cluster's last backup, number %d, is not in this bucket: it is in a %s (with --data: --backup-url), "+
-			"or %s is missing", announced, config.BackupURL, buckets.ManifestName(announced))
+		r.noteAbsentBackup(announced)
 	}
 	if announced > r.m.Number && r.inventory.deleted[announced] { // it is no evidence for the backups before it
 		announced = r.inventory.state.Complete
@@ -217,4 +217,16 @@ func (v *inventory) lastWith(topic string, among []entry) (*manifest, error) {
 		}
 	}
 	return new(manifest), nil
+}
+
+// noteAbsentBackup counts the cluster's last backup as lost, because no listing has shown its manifest.
+func (r *restoration) noteAbsentBackup(number int32) {
+	name := buckets.ManifestName(number)
+	_, err := r.buckets.Backup.CheckUnlisted(buckets.Manifests, []string{name})
+	if errors.Is(err, buckets.ErrIncompleteListing) {
+		r.lose("the cluster's last backup, number %d, is left out: %v", number, err)
+		return
+	}
+	r.lose("the cluster's last backup, number %d, is not in this bucket: it is in a %s (with --data: --backup-url), "+
+		"or %s is missing", number, config.BackupURL, name)
 }

@@ -65,15 +65,24 @@ func (x *execution) addPrefix(prefix string) error {
 		}
 		return nil
 	})
-	firstPart := prefix + "0"
-	if err != nil || listed || kindOf(firstPart) != extentPart {
+	first, known := firstObject(prefix)
+	if err != nil || listed || !known {
 		return err
 	}
-	exists, err := x.Client.Exists(firstPart)
+	exists, err := x.Client.Exists(first)
 	if exists {
-		x.unlisted = omitted(firstPart)
+		x.unlisted = omitted(first)
 	}
 	return err
+}
+
+// firstObject returns the object that is written first below the prefix of an upload or of a topic. A read of it tells
+// whether an empty listing is true.
+func firstObject(prefix string) (name string, known bool) {
+	if topic := PartitionOf(prefix).Topic; prefix == remote.TopicDir(remote.Topics, topic) {
+		return TopicObject(topic), true
+	}
+	return prefix + "0", kindOf(prefix+"0") == extentPart
 }
 
 // deletable reports whether a decision covers an unpinned object below one of its prefixes, whatever else is pinned.

@@ -77,7 +77,7 @@ func (k *Bucket) Free(since *catalog.Image, unrecorded []Decision, dryRun bool) 
 func (k *Bucket) checkDeleted(name string) error {
 	exists, err := k.Client.Exists(name)
 	if exists {
-		return fmt.Errorf("the store accepted the deletion of %s, but it still exists: run `millrace remote test`", name)
+		return fmt.Errorf("delete %s: %w: run `millrace remote test`", name, errNotDeleted)
 	}
 	return err
 }

@@ -22,6 +22,12 @@ func (s *Service) problemsCall() core.LeaderCall[struct{}, []string] {
 	return core.NewLeaderCall(s.broker, callProblems, func(*struct{}) []string { return s.Unavailable() })
 }
 
+// IsTiered reports whether a topic's configs turn tiered storage on.
+func IsTiered(t *catalog.Topic) bool {
+	enabled, _ := t.Configs.Get("remote.storage.enable")
+	return enabled == "true"
+}
+
 // missingStore returns an error if the cluster has tiered topics, and this broker no bucket for them.
 func (s *Service) missingStore() error {
 	image := s.broker.Store.Catalog()
@@ -29,7 +35,7 @@ func (s *Service) missingStore() error {
 		return nil
 	}
 	for _, t := range image.Topics.All {
-		if enabled, _ := t.Configs.Get("remote.storage.enable"); enabled == "true" {
+		if IsTiered(t) {
 			return fmt.Errorf("the topic %s is tiered, but %s is not set: restart the broker with it", t.Name, config.RemoteURL)
 		}
 	}
@@ -83,6 +89,12 @@ func (k *Bucket) full() error {
 	return k.Client.Full()
 }
 
+// awaitsFirstWrite reports whether this broker must write the heartbeats, and has tried none since its start. Only a
+// write shows that a bucket is full or read-only, and awaitEndOfSilence delays the first.
+func (k *Bucket) awaitsFirstWrite(image *catalog.Image) bool {
+	return k.status.Peek().Err == errUnchecked && k.broker.IsController() && k.Claim(image).Number > 0
+}
+
 // usesBucket reports whether the cluster depends on a bucket.
 func (s *Service) usesBucket(image *catalog.Image) bool {
 	configured := s.Backup != nil || image.HasDocument(catalog.RemoteClaim)
@@ -103,6 +115,10 @@ func (s *Service) ownProblems(image *catalog.Image) []health.Problem {
 	}
 	all := problemsOf(s.broker.Config.NodeID, s.unavailable(bucketio.ErrFull))
 	for _, k := range s.All {
+		if k.awaitsFirstWrite(image) {
+			message := "it is unknown whether the bucket of " + k.Config + " takes writes: the controller has just started"
+			all = append(all, health.CheckFailed.Problem(health.OnBroker(s.broker.Config.NodeID), message))
+		}
 		if err := k.full(); err != nil {
 			message := "the bucket of " + k.Config + " is full"
 			all = append(all, health.RemoteFull.Because(health.Subject{}, message, err.Error()))

@@ -18,7 +18,7 @@ func expectedRecords(k *Bucket, x *explanations) recordedNames {
 		names[ManifestName(kept.Number)] = false
 	}
 	for _, t := range x.image.Topics.All {
-		if enabled, _ := t.Configs.Get("remote.storage.enable"); enabled == "true" && k == k.service.Tier {
+		if IsTiered(t) && k == k.service.Tier {
 			names[TopicObject(t.ID)] = false
 		}
 	}
