@@ -25,6 +25,7 @@ func TestStoreMutants(t *testing.T) {
 		"full-bucket-stays-full":    "a full bucket frees itself",
 		"free-ignores-pins":         "free spares a backup",
 		"unlisted-object-unnoticed": "unlisted decisions",
+		"claim-returns-early":       "a claim awaits the lists",
 	} {
 		mutanttest.Search(t, name, 1, func(uint64) error { return runStoreCase(scenario) })
 	}

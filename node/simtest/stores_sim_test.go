@@ -3,6 +3,7 @@ package simtest_test
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,12 +15,16 @@ import (
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/partition/remote"
+	"millrace/sim"
 )
 
 // storeCases have stores with a quota, a limit of versions, or false responses.
 var storeCases = map[string]func(*configWorld){
 	"a full bucket frees itself":     fullBucketFreesItself,
 	"free spares a backup":           freeSparesBackup,
+	"free notices an unlisted topic": freeNoticesUnlistedTopic,
+	"a restart on a full bucket":     restartOnFullBucket,
+	"a claim awaits the lists":       claimAwaitsLists,
 	"unlisted decisions":             stallDeletions(func(x *configWorld) { x.bucket.Unlisted = "deletions/" }),
 	"unlisted extents":               stallDeletions(func(x *configWorld) { x.bucket.Unlisted = remote.Topics }),
 	"ignored deletions":              stallDeletions(func(x *configWorld) { x.bucket.IgnoresDeletions = true }),
@@ -138,6 +143,54 @@ func freeSparesBackup(x *configWorld) {
 	x.want(gone() && len(x.objects("backups/")) == 0, "got %+v, want the backup and its object deleted", freed)
 }
 
+func freeNoticesUnlistedTopic(x *configWorld) {
+	gone := x.offloadOne()
+	x.fullUntil(gone)
+	x.configureTopic("millrace.undelete.window.ms", "0")
+	x.must(x.c.DeleteTopic("t"))
+	x.h.Clock.Sleep(10 * time.Second)
+	x.bucket.Unlisted = remote.Topics
+	_, err := awaitRemoteJob(x, adminapi.CallRemoteFree, &adminapi.RemoteFreeRequest{Job: x.newJob()})
+	x.want(strings.Contains(fmt.Sprint(err), "listings are incomplete"), "got %v, want an incomplete listing", err)
+	x.bucket.Unlisted = ""
+	freed := x.free(false)
+	x.want(gone(), "got %+v, want the purged topic's object deleted", freed)
+}
+
+func restartOnFullBucket(x *configWorld) {
+	x.fullUntil(x.offloadOne())
+	x.blackout()
+	x.await("the bucket is reported as full", func() bool {
+		all := x.problems()
+		full := slices.ContainsFunc(all, health.RemoteFull.Is)
+		x.want(full || slices.ContainsFunc(all, health.CheckFailed.Is), "got %+v, want a full or unchecked bucket", all)
+		return full
+	})
+}
+
+// claimAwaitsLists claims the bucket after a return to a snapshot, at first while the store refuses the lists.
+func claimAwaitsLists(x *configWorld) {
+	x.offloadOne()
+	goBack := x.saveDisk()
+	x.h.Clock.Sleep(time.Minute)
+	before := len(x.objects("lists/"))
+	goBack()
+	x.must(x.awaitBrokers())
+	x.bucket.BeforePut = func(name string) error {
+		if strings.HasPrefix(name, "lists/") {
+			return host.ErrBucketRefused
+		}
+		return nil
+	}
+	_, err := awaitRemoteJob(x, adminapi.CallRemoteClaim, &adminapi.RemoteClaimRequest{Job: x.newJob()})
+	x.want(strings.Contains(fmt.Sprint(err), "(t-0, t-1)"), "got %v, want an error that names both partitions", err)
+	x.bucket.BeforePut = nil
+	_, err = awaitRemoteJob(x, adminapi.CallRemoteClaim, &adminapi.RemoteClaimRequest{Job: x.newJob()})
+	x.must(err)
+	got := len(x.objects("lists/"))
+	x.want(got == before+2, "got %d lists after the claim, want %d", got, before+2)
+}
+
 func stallDeletions(cause func(*configWorld)) func(*configWorld) {
 	return func(x *configWorld) {
 		x.alter(catalog.ResourceBroker, "", config.RemoteGrace, "0")
@@ -169,6 +222,14 @@ func commandsNoticeOmissions(x *configWorld) {
 	x.bucket.Unlisted = "test/"
 	_, err = awaitRemoteJob(x, adminapi.CallRemoteTest, &adminapi.RemoteTestRequest{Job: x.newJob()})
 	wantNoticed("remote test", err)
+	x.bucket.Unlisted = ""
+	x.backUp()
+	x.h.Clock.Sleep(10 * time.Second) // until a heartbeat announces it
+	x.bucket.Unlisted = "backups/"
+	x.brokers[0].Crash(sim.Power)
+	x.brokers[0].ReplaceDisk()
+	x.boot(0)
+	wantNoticed("a restore", awaitBackupJob(x, adminapi.CallBackupRestore, &adminapi.RestoreRequest{Job: x.newJob()}))
 }
 
 // versionLimit returns a BeforePut that refuses more than 1,000 versions of the objects with a prefix.

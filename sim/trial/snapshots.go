@@ -20,8 +20,6 @@ import (
 // bucket, and is the one to keep. Then the cluster is lost, and restored in several ways (snapshots_restores.go).
 type snapshotOperator struct {
 	*carelessOperator
-	// disputed is set if the bucket does not show which run has made the uploads after the first backup.
-	disputed bool
 }
 
 // timeline is what one run of a cluster has acknowledged.

@@ -2,7 +2,6 @@ package trial
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	"millrace/internal/adminapi"
@@ -36,9 +35,7 @@ func (o *snapshotOperator) checkRestores(common, discarded, kept *timeline) bool
 	if ambiguous {
 		o.t.world.Reach("(snapshots) the last backup is of the discarded run")
 	}
-	idle := kept.backup == common.backup && len(kept.values[ledgerTopic]) == len(common.values[ledgerTopic])
-	o.disputed = o.t.exempt(checks.ExemptLossAfterClaim, idle && !o.tieredSinceClaim())
-	if !o.tryRestore(adminapi.RestoreRequest{}, kept, ambiguous || o.disputed) {
+	if !o.tryRestore(adminapi.RestoreRequest{}, kept, ambiguous) {
 		return false
 	}
 	if ownBackup {
@@ -56,12 +53,6 @@ func (o *snapshotOperator) checkRestores(common, discarded, kept *timeline) bool
 		return false
 	}
 	return o.replace(kept)
-}
-
-// tieredSinceClaim reports whether the second run has published its list of uploads, by which a restore tells them
-// from those of the first run. The only tiered partition has one list for each claim.
-func (o *snapshotOperator) tieredSinceClaim() bool {
-	return len(maps.Collect(o.tier.under("lists/"))) > 1
 }
 
 // refuses reports whether an error is a restore's refusal to choose between two histories.
@@ -156,16 +147,9 @@ func (o *snapshotOperator) checkSchemaID(common, later *timeline) bool {
 	return true
 }
 
-// replace restores the kept run into its successor, with the flags that a refusal advises.
+// replace restores the kept run into its successor.
 func (o *snapshotOperator) replace(kept *timeline) bool {
 	q := adminapi.RestoreRequest{Backup: kept.backup, Newer: true}
-	if o.disputed {
-		if !o.wantRefusal(q) {
-			return false
-		}
-		q.AcceptLoss = true
-		kept.values[ledgerTopic] = kept.values[ledgerTopic][:kept.saved[ledgerTopic]]
-	}
 	o.owner = o.newSite("successor", sim.Pick(o.d, 1, 1, 3))
 	return o.restoreInto(o.owner, q, o.w.plan.Crashes) && o.hasTimeline(o.owner, kept) && o.owner.stop()
 }

@@ -174,7 +174,7 @@ func (s *Service) claim(r *Report) error {
 			r.Warnings = append(r.Warnings, fmt.Sprintf("backups that the previous owner has deleted may stay hidden until the next `remote claim`: %v", err))
 		}
 	}
-	return nil
+	return s.awaitLists()
 }
 
 func (s *Service) serveRelease(c *core.Request, q *adminapi.RemoteReleaseRequest) (*Report, error) {

@@ -9,6 +9,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
+	"millrace/node/internal/buckets"
 	"millrace/node/level"
 	"millrace/node/store"
 	"millrace/node/tasks"
@@ -65,27 +66,29 @@ func (p policy) with(topic config.Topic) *policy {
 func (s *Service) lookup(image *catalog.Image, id partition.ID) (led, bool) {
 	at, code := s.broker.Store.Lookup(id.Topic, id.Index)
 	t, ok := image.TopicByID(id.Topic)
-	x := image.Importing(id.Topic)
-	restoring := x != nil && x.Kind == catalog.Restored
-	if code != wire.ErrNone || !ok || restoring {
+	if code != wire.ErrNone || !ok || isRestoring(image, id.Topic) {
 		return led{}, false
 	}
 	return led{Partition: at, image: image, topic: t, view: at.Log.View()}, true
+}
+
+func isRestoring(image *catalog.Image, topic catalog.ID) bool {
+	x := image.Importing(topic)
+	return x != nil && x.Kind == catalog.Restored
 }
 
 // eachLed visits the led partitions that have objects, or may have.
 func (s *Service) eachLed(image *catalog.Image, visit func(led)) {
 	shared := s.sharedPolicy(image)
 	for _, t := range s.broker.Store.LocalTopics(image).Topics.All {
-		enabled, _ := t.Configs.Get("remote.storage.enable")
 		deletes, _ := t.Configs.Get("remote.log.delete.on.disable")
+		configured := buckets.IsTiered(t) || deletes == "true"
 		var p *policy
 		for index := range t.Partitions {
 			at, ok := s.lookup(image, partition.ID{Topic: t.ID, Index: int32(index)})
 			if !ok {
 				continue
 			}
-			configured := enabled == "true" || deletes == "true"
 			hasObjects := at.view.Remote != nil || !at.view.Ledger.Empty()
 			if !configured && !hasObjects {
 				continue
