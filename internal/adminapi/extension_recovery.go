@@ -28,9 +28,20 @@ type StrandedShard struct {
 	Lost string `json:"lost,omitempty"`
 	// LostFrom has, for each of Partitions, the first offset that may be lost. It is empty if the survivor could not be asked.
 	LostFrom []int64 `json:"lostFrom,omitempty"`
+	// Losses has, for each of Partitions, the offsets that may be lost. It is empty where LostFrom is, and below feature
+	// level 11.
+	Losses []PartitionLoss `json:"losses,omitempty"`
 	// WaitsFor are the brokers that are down but not declared lost, and may have records that Best lacks. The
 	// partitions are recovered only if there is none.
 	WaitsFor []int32 `json:"waitsFor,omitempty"`
 	// Waiting is the number of partitions that have no leader yet.
 	Waiting int `json:"waiting"`
+}
+
+// PartitionLoss has the offsets of a partition that a recovery may lose.
+type PartitionLoss struct {
+	// Holes are corrupt or missing on the survivor.
+	Holes []Offsets `json:"holes,omitempty"`
+	// From is the offset from which all records may be lost. It is nil if the survivor provably has the newest ones.
+	From *int64 `json:"from,omitempty"`
 }

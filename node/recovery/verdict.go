@@ -81,6 +81,8 @@ type Verdict struct {
 	// Clean is set if Best provably has all acknowledged records. MayBeOutdated is set if only changes that a recovery
 	// has lost could make it incomplete.
 	Clean, MayBeOutdated bool
+	// OnlyGaps is set if Best provably has all acknowledged records outside its Gaps, and has some of those.
+	OnlyGaps bool
 	// Reselecting is set until the controller has replaced an older authoritative replica with Best. Accept no loss
 	// meanwhile: a waiting reassignment would copy the older replica at once.
 	Reselecting bool
@@ -160,7 +162,16 @@ func (v *Verdict) predictBest(image *catalog.Image, listed *catalog.Shard, survi
 		v.Clean = !v.MayBeOutdated
 	} else {
 		v.MayBeOutdated = listed.Grant.Holder == catalog.UnknownHolder && len(v.Best.Gaps) == 0
+		v.OnlyGaps = isCleanWithoutGaps(listed, v.Best, survivors) && !mayHaveContinued(image, listed, v.Missing)
 	}
+}
+
+// isCleanWithoutGaps reports whether the best survivor would provably have all acknowledged records after a repair.
+func isCleanWithoutGaps(listed *catalog.Shard, best Survivor, survivors []Survivor) bool {
+	survivors = slices.Clone(survivors)
+	survivors[slices.IndexFunc(survivors, func(r Survivor) bool { return r.Replica == best.Replica })].Gaps = nil
+	_, clean := BestOfShard(listed, best.Fence, survivors)
+	return clean
 }
 
 // lacksQuorum reports whether the present members are too few to elect a leader, or to prove that nothing is missing.

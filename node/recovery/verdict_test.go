@@ -70,6 +70,21 @@ func TestJudge(t *testing.T) {
 	}
 }
 
+func TestOnlyGaps(t *testing.T) {
+	for _, c := range []struct {
+		members string
+		holder  uint64
+		want    bool
+	}{
+		{"ha", 0, true}, {"ha", 1, true}, {"hhll", 0, true},
+		{"ha", 2, false}, {"ha", catalog.UnknownHolder, false}, {"hll", 0, false}, {"ua", 1, false},
+	} {
+		if v, _ := judgeLetters(c.members, c.holder, nil); v.OnlyGaps != c.want {
+			t.Errorf("%s with holder %d: got %+v, want OnlyGaps to be %t", c.members, c.holder, v, c.want)
+		}
+	}
+}
+
 // TestVerdictsAgree enumerates all shards of up to five members.
 func TestVerdictsAgree(t *testing.T) {
 	for queue := strings.Split("uhsdl", ""); len(queue[0]) <= 5; queue = queue[1:] {

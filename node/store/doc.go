@@ -321,7 +321,8 @@
 //	                      u8: 1 lost its log, 2 dropped a tail | term and index of the last entry, both u | partitions that lack records:
 //	                      count u, { topic id 16 | index z | missing offsets z } ...
 //	call 21, intact       since level 6: as call 20; response: version u8 (0) | count u, { topic id 16 | index z | offset below which
-//	                      the replica has all committed records z } ...
+//	                      the replica has all committed records z } ...; since level 11 the request may end with u8 (1), which
+//	                      adds to each partition: high watermark z | count u, { a hole's start z | end z } ...
 //	call 22, live log     as call 16, for one partition, with its owner and its last move; response: version u8 (0) | a
 //	                      partition.Manifest without producers, or nothing unless the node leads a complete log
 //	call 23, surplus      as call 16, for one partition; response: 1 if the node has its directory or a later one's u8

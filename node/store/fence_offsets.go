@@ -7,22 +7,40 @@ import (
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/node/ordered"
+	"millrace/partition"
 )
 
 // callIntact asks a replica of a shard without a quorum how far its partitions are intact. The package comment has the
 // format.
 const callIntact = callMoves + 5
 
-// IntactBelow returns, for each partition of a stranded shard, the offset below which its best replica has every
-// acknowledged record. It returns nil if that replica cannot be asked.
-//
-// The offset is the replica's high watermark, not the end of its log. The entries in between are kept, but it does not
-// know that they were committed, and a later leader may have acknowledged other records at their offsets.
-func (s *Set) IntactBelow(at *Judged, deadline host.Instant) []int64 {
-	if at.BestNode() < 0 || (at.BestNode() != s.o.Node && s.Catalog().Level() < level.Six) {
+// withHoles ends a request of callIntact that asks for Intact.End and Intact.Holes. It needs feature level 11.
+const withHoles = 1
+
+// Intact says which acknowledged records of a partition a replica has.
+type Intact struct {
+	// Below is the offset below which it has all.
+	Below int64
+	// Exact means that it has all below End, except for Holes. Those two are unknown below feature level 11.
+	Exact bool
+	Holes []partition.OffsetRange
+	// End is the replica's high watermark, not the end of its log. The entries in between are kept, but it does not
+	// know that they were committed, and a later leader may have acknowledged other records at their offsets.
+	End int64
+}
+
+// IntactOffsets describes each partition of a stranded shard on its best replica. It returns nil if that replica cannot
+// be asked.
+func (s *Set) IntactOffsets(at *Judged, deadline host.Instant) []Intact {
+	current := s.Catalog().Level()
+	if at.BestNode() < 0 || (at.BestNode() != s.o.Node && current < level.Six) {
 		return nil
 	}
-	response, err := s.callAny(at.BestNode(), callIntact, binary.AppendUvarint([]byte{messageVersion}, at.Shard), deadline)
+	request, exact := binary.AppendUvarint([]byte{messageVersion}, at.Shard), current >= level.Eleven
+	if exact {
+		request = append(request, withHoles)
+	}
+	response, err := s.callAny(at.BestNode(), callIntact, request, deadline)
 	if err != nil {
 		return nil
 	}
@@ -31,19 +49,27 @@ func (s *Set) IntactBelow(at *Judged, deadline host.Instant) []int64 {
 	if f.Byte() != messageVersion {
 		return nil
 	}
-	known := map[catalog.PartitionID]int64{}
+	known := map[catalog.PartitionID]Intact{}
 	for n := f.Count(18); n > 0; n-- {
 		id := catalog.PartitionID{Topic: f.ID(), Index: f.Int32()}
-		known[id] = f.Signed()
+		intact := Intact{Below: f.Signed()}
+		if exact {
+			intact.End = f.Signed()
+			for holes := f.Count(2); holes > 0; holes-- {
+				intact.Holes = append(intact.Holes, partition.OffsetRange{Start: f.Signed(), End: f.Signed()})
+			}
+		}
+		known[id] = intact
 	}
 	if f.done() != nil {
 		return nil
 	}
-	offsets := make([]int64, len(at.Partitions))
+	all := make([]Intact, len(at.Partitions))
 	for i, id := range at.Partitions {
-		offsets[i] = known[id] // 0 if the replica does not have the partition
+		all[i] = known[id] // nothing is intact if the replica does not have the partition
+		all[i].Exact = exact
 	}
-	return offsets
+	return all
 }
 
 func (h handler) serveIntact(request []byte) ([]byte, error) {
@@ -52,6 +78,7 @@ func (h handler) serveIntact(request []byte) ([]byte, error) {
 		return nil, errMalformed
 	}
 	number := f.Unsigned()
+	exact := f.done() != nil && f.Byte() == withHoles
 	if err := f.done(); err != nil {
 		return nil, err
 	}
@@ -62,14 +89,25 @@ func (h handler) serveIntact(request []byte) ([]byte, error) {
 	var list []byte
 	count := uint64(0)
 	for id, place := range local.Places() {
-		view := place.Log.View()
-		intact := view.End
-		if !view.Whole {
-			intact = view.LogStart
-		}
-		list = append(list, id.Topic[:]...)
-		list = binary.AppendVarint(binary.AppendVarint(list, int64(id.Index)), intact)
+		list = binary.AppendVarint(append(list, id.Topic[:]...), int64(id.Index))
+		list = appendIntact(list, place.Log.View(), exact)
 		count++
 	}
 	return append(binary.AppendUvarint([]byte{messageVersion}, count), list...), nil
+}
+
+func appendIntact(b []byte, view *partition.View, exact bool) []byte {
+	below, holes := view.End, view.Holes()
+	if len(holes) > 0 {
+		below = holes[0].Start
+	}
+	b = binary.AppendVarint(b, below)
+	if !exact {
+		return b
+	}
+	b = binary.AppendUvarint(binary.AppendVarint(b, view.End), uint64(len(holes)))
+	for _, hole := range holes {
+		b = binary.AppendVarint(binary.AppendVarint(b, hole.Start), hole.End)
+	}
+	return b
 }

@@ -1,8 +1,10 @@
 package store
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"millrace/node/catalog"
@@ -187,33 +189,40 @@ func (r *rescuer) decide(image *catalog.Image, listed *catalog.Shard) bool {
 	}
 	c := catalog.DecideFence{Shard: listed.ID, Number: number, Source: source.Replica, Clean: v.Selection.Clean}
 	if !c.Clean {
-		c.Lost = r.set.describeLoss(image, v.Missing, listed.ID, source)
+		c.Lost = r.set.describeLoss(image, &v, listed.ID, source)
 	}
 	return succeeded(r.set.Change(c, r.set.host.Clock.Now().Add(proposalTimeout)))
 }
 
 // describeLoss describes what may be lost if best becomes authoritative.
-func (s *Set) describeLoss(image *catalog.Image, missing []int32, shard uint64, best recovery.Survivor) string {
-	text := fmt.Sprintf("what only %s had", recovery.DescribeBrokers(missing))
-	if leader, known := s.Leader(shard); known && slices.Contains(missing, leader.Node) {
-		if slices.Contains(leader.InSync, best.Node) {
-			text = fmt.Sprintf("records that were acknowledged in the last moments of broker %d, with which broker %d was in sync",
-				leader.Node, best.Node)
-		} else {
-			text = fmt.Sprintf("records that were acknowledged since broker %d was last in sync with broker %d",
-				best.Node, leader.Node)
-		}
+func (s *Set) describeLoss(image *catalog.Image, v *recovery.Verdict, shard uint64, best recovery.Survivor) string {
+	var parts []string
+	if !v.OnlyGaps || best.Replica != v.Best.Replica {
+		parts = append(parts, s.describeLostTail(v.Missing, shard, best.Node))
 	}
 	for i, g := range best.Gaps {
 		if i == maxNamed {
-			text += fmt.Sprintf(", and of %d more partitions", len(best.Gaps)-i)
+			parts = append(parts, fmt.Sprintf("of %d more partitions", len(best.Gaps)-i))
 			break
 		}
 		if t, _, ok := image.Partition(g.ID); ok {
-			text += fmt.Sprintf(", and %d offsets of %s-%d", g.Offsets, t.Name, g.ID.Index)
+			parts = append(parts, fmt.Sprintf("%d offsets of %s-%d", g.Offsets, t.Name, g.ID.Index))
 		}
 	}
-	return text
+	return cmp.Or(strings.Join(parts, ", and "), "corrupt or missing records")
+}
+
+// describeLostTail describes the newest records of a shard, which the broker best may not have received.
+func (s *Set) describeLostTail(missing []int32, shard uint64, best int32) string {
+	leader, known := s.Leader(shard)
+	switch {
+	case !known || !slices.Contains(missing, leader.Node):
+		return fmt.Sprintf("what only %s had", recovery.DescribeBrokers(missing))
+	case slices.Contains(leader.InSync, best):
+		return fmt.Sprintf("records that were acknowledged in the last moments of broker %d, with which broker %d was in sync",
+			leader.Node, best)
+	}
+	return fmt.Sprintf("records that were acknowledged since broker %d was last in sync with broker %d", best, leader.Node)
 }
 
 // evacuate reassigns the partitions of fenced shards to their remaining brokers. Balancing restores the replication
@@ -230,17 +239,18 @@ func (r *rescuer) evacuate(image *catalog.Image, fenced []*catalog.Shard) {
 		c.Moves = recovery.EvacuationMoves(image, listed, func(t *catalog.Topic) bool {
 			return r.set.o.Settings(image, t).LossAllowed
 		}, rescueAtOnce)
-		r.reassign(c)
+		r.reassign(c, "shard", listed.ID)
 	}
 }
 
-// reassign proposes the moves of a command, if it has any. The next pass repeats them after a failure.
-func (r *rescuer) reassign(c catalog.MovePartitions) {
+// reassign proposes the moves of a command, if it has any. The next pass repeats them after a failure, which is logged
+// with attrs.
+func (r *rescuer) reassign(c catalog.MovePartitions, attrs ...any) {
 	if len(c.Moves) == 0 || !r.set.newToken(c.Token[:]) {
 		return
 	}
 	if result := r.set.Change(c, r.set.host.Clock.Now().Add(proposalTimeout)); !succeeded(result) {
 		r.set.limited.Warn("failed to reassign partitions off a shard without a quorum; retrying",
-			"cause", c.Reason, "error", result.Error, "reason", result.Message)
+			append(attrs, "cause", c.Reason, "error", result.Error, "reason", result.Message)...)
 	}
 }

@@ -27,6 +27,14 @@ type Judged struct {
 	onlyHoles []catalog.PartitionID
 }
 
+// IsIntact reports whether the best replica provably has all acknowledged records of one of the partitions.
+func (j *Judged) IsIntact(id catalog.PartitionID) bool {
+	if !j.OnlyGaps || len(j.Best.Gaps) >= maxGaps { // the list may be truncated
+		return j.Clean
+	}
+	return !slices.ContainsFunc(j.Best.Gaps, func(g recovery.Gap) bool { return g.ID == id })
+}
+
 // FindStranded lists the shards that lack a quorum without the fenced brokers and those in lost.
 func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Judged {
 	all := s.judgeShards(s.Catalog(), recovery.Assumptions{Lost: lost}, deadline)
@@ -104,7 +112,7 @@ func (s *Set) judgeShard(
 	case j.MayBeOutdated:
 		j.Lost = fmt.Sprintf("records that were written without broker %d before the metadata was recovered", j.Best.Node)
 	default:
-		j.Lost = s.describeLoss(image, j.Missing, listed.ID, j.Best)
+		j.Lost = s.describeLoss(image, &j.Verdict, listed.ID, j.Best)
 	}
 	return j
 }

@@ -56,10 +56,10 @@ func (r *partitionRecovery) run(timeoutMs int32) adminapi.RecoveryResult {
 		told.Refusal = "the controller is still switching to a newer replica that has returned; nothing was changed: retry"
 		return told
 	}
-	lostFrom := make([][]int64, len(found))
+	offsets := make([][]store.Intact, len(found))
 	for i := range found { // before the recovery, which commits the survivor's whole log
 		if r.Offsets && !found[i].Clean {
-			lostFrom[i] = b.Store.IntactBelow(&found[i], b.Host.Clock.Now().Add(reassignment.QueryTimeout))
+			offsets[i] = b.Store.IntactOffsets(&found[i], b.Host.Clock.Now().Add(reassignment.QueryTimeout))
 		}
 	}
 	if r.Do {
@@ -68,14 +68,14 @@ func (r *partitionRecovery) run(timeoutMs int32) adminapi.RecoveryResult {
 			return told
 		}
 		resuming := slices.DeleteFunc(slices.Clone(found), func(at store.Judged) bool { return at.WaitsFor() != nil })
-		for r.waiting(resuming) > 0 && b.Host.Clock.Now() < deadline {
+		for r.anyWaiting(resuming) && b.Host.Clock.Now() < deadline {
 			b.Host.Clock.Sleep(100 * time.Millisecond)
 			r.findVanished()
 		}
 	}
 	vanished := r.findVanished()
 	for i := range found {
-		told.Shards = append(told.Shards, r.describe(&found[i], lostFrom[i]))
+		told.Shards = append(told.Shards, r.describe(&found[i], offsets[i])...)
 	}
 	told.Shards = slices.DeleteFunc(append(told.Shards, vanished), func(s adminapi.StrandedShard) bool {
 		return len(s.Partitions) == 0
@@ -97,23 +97,45 @@ func (r *partitionRecovery) findVanished() adminapi.StrandedShard {
 	return entry
 }
 
-// describe returns the report's entry for a shard. lostFrom is nil, or has an offset for each of its partitions.
-func (r *partitionRecovery) describe(at *store.Judged, lostFrom []int64) adminapi.StrandedShard {
+// describe returns the report's entries for a shard: one for its intact partitions, and one for the others. offsets is
+// nil, or describes each of its partitions.
+func (r *partitionRecovery) describe(at *store.Judged, offsets []store.Intact) []adminapi.StrandedShard {
 	image := r.broker.Store.Catalog()
-	entry := adminapi.StrandedShard{
-		Missing: at.Missing, Best: at.BestNode(), Clean: at.Clean, Lost: at.Lost,
-		WaitsFor: at.WaitsFor(), Waiting: r.waiting([]store.Judged{*at}),
-	}
+	intact := adminapi.StrandedShard{Missing: at.Missing, Best: at.BestNode(), Clean: true}
+	others := adminapi.StrandedShard{Missing: at.Missing, Best: at.BestNode(), Lost: at.Lost, WaitsFor: at.WaitsFor()}
 	for i, id := range at.Partitions {
 		if r.vanished[id] {
 			continue
 		}
+		entry := &others
+		if at.IsIntact(id) && at.WaitsFor() == nil {
+			entry = &intact
+		}
 		entry.Partitions = append(entry.Partitions, core.PartitionName(image, id))
-		if lostFrom != nil {
-			entry.LostFrom = append(entry.LostFrom, lostFrom[i])
+		if r.isWaiting(image, at, id) {
+			entry.Waiting++
+		}
+		if offsets != nil && !entry.Clean {
+			addLoss(entry, offsets[i], at.OnlyGaps)
 		}
 	}
-	return entry
+	return []adminapi.StrandedShard{others, intact}
+}
+
+// addLoss adds the offsets that a partition may lose to its entry.
+func addLoss(entry *adminapi.StrandedShard, offsets store.Intact, onlyHoles bool) {
+	entry.LostFrom = append(entry.LostFrom, offsets.Below)
+	if !offsets.Exact {
+		return
+	}
+	var loss adminapi.PartitionLoss
+	for _, hole := range offsets.Holes {
+		loss.Holes = append(loss.Holes, adminapi.Offsets(hole))
+	}
+	if !onlyHoles {
+		loss.From = &offsets.End
+	}
+	entry.Losses = append(entry.Losses, loss)
 }
 
 // findStranded lists the shards without a quorum. Except in a dry run, it waits until none is Reselecting.
@@ -168,24 +190,25 @@ func (r *partitionRecovery) accept(image *catalog.Image, found []store.Judged) c
 	return catalog.Result{}
 }
 
-// waiting counts the partitions without a leader that have a surviving replica, or wait for a broker that is down.
-func (r *partitionRecovery) waiting(found []store.Judged) int {
-	n, image := 0, r.broker.Store.Catalog()
-	for i := range found {
-		if found[i].BestNode() < 0 && found[i].Undeclared == nil {
-			continue
-		}
-		for _, id := range found[i].Partitions {
-			t, _, ok := image.Partition(id)
-			if !ok || r.vanished[id] {
-				continue
-			}
-			if _, _, _, led := r.broker.Cluster.PartitionLeader(t, int(id.Index)); !led {
-				n++
-			}
-		}
+// anyWaiting reports whether isWaiting is true of any partition.
+func (r *partitionRecovery) anyWaiting(found []store.Judged) bool {
+	image := r.broker.Store.Catalog()
+	return slices.ContainsFunc(found, func(at store.Judged) bool {
+		return slices.ContainsFunc(at.Partitions, func(id catalog.PartitionID) bool { return r.isWaiting(image, &at, id) })
+	})
+}
+
+// isWaiting reports whether a partition has no leader, but has a surviving replica or waits for a broker that is down.
+func (r *partitionRecovery) isWaiting(image *catalog.Image, at *store.Judged, id catalog.PartitionID) bool {
+	if at.BestNode() < 0 && at.Undeclared == nil {
+		return false
 	}
-	return n
+	t, _, ok := image.Partition(id)
+	if !ok || r.vanished[id] {
+		return false
+	}
+	_, _, _, led := r.broker.Cluster.PartitionLeader(t, int(id.Index))
+	return !led
 }
 
 // byPrincipal returns " by PRINCIPAL" for an authenticated client, otherwise "".

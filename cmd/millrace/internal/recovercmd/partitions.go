@@ -43,7 +43,7 @@ func partitionsCommand(s *cli.Session) *cobra.Command {
 		Short: "Recover partitions that have lost a majority of their replicas",
 		Long: "Permanently declare the disks of brokers lost, and recover the partitions that lost a majority of their replicas with " +
 			"them. Each partition resumes from the newest surviving records. Records that existed only on the lost disks are lost; " +
-			"the command reports the first offset of each partition that may be affected. A partition that also lacks a broker " +
+			"the command reports the offsets of each partition that may be affected. A partition that also lacks a broker " +
 			"which is not declared lost keeps waiting for it.\n\n" +
 			"Partitions that still have a quorum recover automatically, as do those with one of two replicas left in sync. If a broker can " +
 			"return with its disk, start it instead. See docs/recovering.md.",
@@ -207,9 +207,7 @@ func printRecovery(s *cli.Session, report recoveryReport, asked node.AskRecovery
 			fmt.Fprintf(s.Out, "  broker %d has all acknowledged records\n", at.Best)
 		default:
 			fmt.Fprintf(s.Out, "  broker %d has the newest surviving records; possibly lost: %s\n", at.Best, at.Lost)
-			for i, offset := range at.LostFrom[:min(len(at.LostFrom), len(at.Partitions))] {
-				fmt.Fprintf(s.Out, "  %s: offsets from %d on may be lost\n", at.Partitions[i], offset)
-			}
+			printLosses(s, at)
 		}
 	}
 	switch {
@@ -218,6 +216,25 @@ func printRecovery(s *cli.Session, report recoveryReport, asked node.AskRecovery
 		fmt.Fprintf(s.Out, "declared the disks of %s lost\n", human.Brokers(asked.Lost))
 	default:
 		fmt.Fprintf(s.Out, "nothing was changed; without --dry-run the disks of %s are permanently declared lost\n", human.Brokers(asked.Lost))
+	}
+}
+
+// printLosses prints the offsets that each partition of a shard may lose.
+func printLosses(s *cli.Session, at adminapi.StrandedShard) {
+	losses := at.Losses
+	if len(losses) == 0 { // below feature level 11, only the first offset is known
+		for _, offset := range at.LostFrom {
+			losses = append(losses, adminapi.PartitionLoss{From: &offset})
+		}
+	}
+	for i, loss := range losses[:min(len(losses), len(at.Partitions))] {
+		for _, hole := range loss.Holes {
+			fmt.Fprintf(s.Out, "  %s: offsets %d to %d are corrupt or missing on broker %d, and may be lost\n",
+				at.Partitions[i], hole.Start, hole.End-1, at.Best)
+		}
+		if loss.From != nil {
+			fmt.Fprintf(s.Out, "  %s: offsets from %d on may be lost\n", at.Partitions[i], *loss.From)
+		}
 	}
 }
 
