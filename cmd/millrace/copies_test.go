@@ -109,6 +109,14 @@ func restoreAndDiscardCopy(o *operator) {
 	o.broker.ask(readOrders).want(o.t, cli.ExitOK, "lost\n")
 }
 
+// wantPartialList checks the result of `recover copies list --data`.
+func wantPartialList(t *testing.T, r result, pattern string) {
+	t.Helper()
+	if r.code != cli.ExitInconclusive || !regexp.MustCompile(pattern).MatchString(r.out) {
+		t.Errorf("got %+v, want exit code %d and %s", r, cli.ExitInconclusive, pattern)
+	}
+}
+
 func TestCopiesInADirectory(t *testing.T) {
 	t.Parallel()
 	d := newCopiesDir(t)
@@ -121,9 +129,9 @@ func TestCopiesInADirectory(t *testing.T) {
 	b.must(t, "topic create orders")
 	copies := func(line string) result { return b.ask("recover copies " + line + " --data " + d.path) }
 
-	copies("list").wantOutput(t, `c2 .*unknown.*\n *c1 .*orders-0 +0 to 2`)
-	copies("list").wantError(t, cli.ExitOK, "its other replicas may also have records")
-	copies("list --json").wantOutput(t, `"note": ?".*its other replicas may also have records`)
+	wantPartialList(t, copies("list"), `c2 .*unknown.*\n *c1 .*orders-0 +0 to 2`)
+	copies("list").wantError(t, cli.ExitInconclusive, "its other replicas may also have records")
+	wantPartialList(t, copies("list --json"), `"note": ?".*its other replicas may also have records`)
 	copies("restore c2").wantError(t, cli.ExitRefused, "checksum")
 	copies("restore c1").wantError(t, cli.ExitRefused, "no longer exists", "--to")
 	copies("restore c1 --to orders").wantError(t, cli.ExitRefused, "offsets 1 to 1 are unreadable")
@@ -143,7 +151,7 @@ func TestCopiesInADirectory(t *testing.T) {
 	discarded := copies("discard c1 c2")
 	discarded.wantError(t, cli.ExitOK, "warning: copy c1 has offsets")
 	discarded.wantOutput(t, "copy c2 .*\n.*copy c1 ")
-	copies("list").wantError(t, cli.ExitOK, "no copies")
+	copies("list").wantError(t, cli.ExitInconclusive, "no copies")
 }
 
 // The partition may have lost or deleted the shared record while the copy's broker was stopped.
@@ -152,14 +160,17 @@ func TestCopiesInADirectoryAreNotCompared(t *testing.T) {
 	live, stopped := newCopiesDir(t), newCopiesDir(t)
 	stopped.topic, stopped.shared = live.topic, 1
 	stopped.add("c1", "orders", "shared", "lost")
+	stopped.add("c2", "other", "shared", "lost") // equal records of another topic are no duplicates
 	b := live.start()
 	b.must(t, "topic create saved")
 	b.must(t, "produce orders deleted")
 	b.must(t, "topic delete-records orders --before 1 --yes")
 	copies := func(line string) result { return b.ask("recover copies " + line + " --data " + stopped.path) }
 
-	copies("list").wantOutput(t, `c1 .*orders-0 +0 to 1`)
+	wantPartialList(t, copies("list"), `c1 .*orders-0 +0 to 1`)
 	copies("restore c1 --to saved").wantOutput(t, `saved-0 +2 +0 +0`)
+	copies("restore c2 --to saved").wantOutput(t, `saved-0 +2 +0 +0`)
+	copies("restore c2 --to saved").wantOutput(t, `saved-0 +0 +2 +0`)
 	copies("restore c1").wantError(t, cli.ExitRefused, "1 record below the start offset")
 }
 

@@ -195,6 +195,9 @@ func TestRecoveryWaitsForEveryAbsentBroker(t *testing.T) {
 		"topic create t --partitions 1 --replication-factor 2 --if-not-exists",
 		"balance pause",
 		"move start t:0 --to 1,2 --exactly --wait",
+		"topic create solo --partitions 1 --replication-factor 1 --if-not-exists",
+		"move start solo:0 --to 3 --exactly --wait",
+		"produce solo only",
 		"cluster health --wait",
 	} {
 		eventually(t, line, func() bool { return millrace("", append(strings.Fields(line), one)...).code == cli.ExitOK })
@@ -215,4 +218,5 @@ func TestRecoveryWaitsForEveryAbsentBroker(t *testing.T) {
 	if r.code != cli.ExitTimeout || !strings.Contains(r.out, "t-0: waiting for broker 3") {
 		t.Errorf("got %+v, want t-0 to wait for broker 3", r)
 	}
+	millrace("", "recover", "show", filepath.Join(dir, "2"), one).wantError(t, cli.ExitInconclusive, "keep the directory")
 }

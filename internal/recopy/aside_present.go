@@ -1,6 +1,7 @@
 package recopy
 
 import (
+	"cmp"
 	"context"
 	"math"
 
@@ -10,9 +11,25 @@ import (
 // searchWindow limits the records that one search holds in memory, at about 200 bytes each.
 const searchWindow = 1 << 19
 
+// originTopicHeader is the header in which a record from a set-aside copy has the id of the topic that it was first
+// written to. It tells equal records of two topics apart in a shared destination.
+const originTopicHeader = "millrace.origin.topic.id"
+
+// originTopicOf returns a record's originTopicHeader, or "".
+func originTopicOf(r *kgo.Record) string {
+	for _, h := range r.Headers {
+		if h.Key == originTopicHeader {
+			return string(h.Value)
+		}
+	}
+	return ""
+}
+
 // presenceSearch finds the records of a set-aside copy that need not be produced: the destination has them, as
 // originals or from an earlier restore, or gets them from another copy.
 type presenceSearch struct {
+	// topic is the id of the copy's topic.
+	topic string
 	// elsewhere visits those other records. It may skip the ones that cannot match the window.
 	elsewhere func(w *window) error
 	limit     int
@@ -24,8 +41,10 @@ type presenceSearch struct {
 // window has consecutive committed records of a copy.
 type window struct {
 	records []recordTraits
-	found   []bool
-	byID    map[recordID][]int32
+	// topics has the id of the topic that each record was first written to.
+	topics []string
+	found  []bool
+	byID   map[recordID][]int32
 	// firstOrigin and firstMillis are the lowest ones of the records.
 	firstOrigin, firstMillis int64
 }
@@ -45,6 +64,7 @@ func (s *presenceSearch) add(r *kgo.Record) error {
 	id, traits := idOf(r), traitsOf(r)
 	w.byID[id] = append(w.byID[id], int32(len(w.records)))
 	w.records = append(w.records, traits)
+	w.topics = append(w.topics, cmp.Or(originTopicOf(r), s.topic))
 	w.firstOrigin, w.firstMillis = min(w.firstOrigin, traits.origin), min(w.firstMillis, traits.millis)
 	if len(w.records) < s.limit {
 		return nil
@@ -76,10 +96,13 @@ func (s *presenceSearch) flush() error {
 }
 
 // visit marks the records of the window that are the same write as r. Two originals are if their offsets, contents
-// and timestamps are equal.
+// and timestamps are equal. Without originTopicHeader, which release 0.5.0 did not write, r may be of any topic.
 func (w *window) visit(r *kgo.Record) {
-	other := traitsOf(r)
+	other, topic := traitsOf(r), originTopicOf(r)
 	for _, i := range w.byID[idOf(r)] {
+		if topic != "" && topic != w.topics[i] {
+			continue
+		}
 		if own := w.records[i]; own.millis == other.millis || own.isSameRecord(other) {
 			w.found[i] = true
 		}

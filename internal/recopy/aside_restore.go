@@ -27,10 +27,8 @@ type CopyOptions struct {
 	// To is the destination topic, or "" for each copy's own.
 	To string
 	// Whole selects all offsets of a copy instead of the missing ones.
-	Whole bool
-	// Uncompared is set if the missing offsets may include records that the partition has had, and deleted.
-	Uncompared bool
-	DryRun     bool
+	Whole  bool
+	DryRun bool
 	// Accept is the Code of a dry run that has Risks.
 	Accept string
 	// Warn, if not nil, gets each of the Warnings before anything is produced.
@@ -200,7 +198,7 @@ func (x *asideRestore) planCopy(ctx context.Context, i int) error {
 			r.Topic, r.Partition, b.stable)
 	}
 	here := logRange{x.Client, r.Topic, r.Partition, b.start, b.end}
-	search := presenceSearch{limit: searchWindow}
+	search := presenceSearch{topic: r.source.TopicID, limit: searchWindow}
 	search.elsewhere = func(w *window) error { return x.searchElsewhere(ctx, i, here, w) }
 	if err := search.run(ctx, r.source, r.Start); err != nil {
 		return err
@@ -231,7 +229,7 @@ func (x *asideRestore) planCopy(ctx context.Context, i int) error {
 		addOnce(&x.report.Risks, "%s:%d no longer has %d records that were restored from copy %s, so they are produced again",
 			r.Topic, r.Partition, gone, r.Copy)
 	}
-	if belowStart > 0 && x.options.Uncompared && r.Topic == r.source.Topic {
+	if belowStart > 0 && r.source.Uncompared && r.Topic == r.source.Topic {
 		addOnce(&x.report.Risks, "copy %s has %s below the start offset of %s:%d, which the topic may have deleted",
 			r.Copy, human.Count(belowStart, "record"), r.Topic, r.Partition)
 	}
@@ -267,6 +265,16 @@ func (x *asideRestore) searchElsewhere(ctx context.Context, i int, here logRange
 		}
 	}
 	return nil
+}
+
+// newRecord returns a record's copy for the destination.
+func (r *asideRange) newRecord(record *kgo.Record) *kgo.Record {
+	restored := r.rangeCopy.newRecord(record)
+	if originTopicOf(record) == "" {
+		header := kgo.RecordHeader{Key: originTopicHeader, Value: []byte(r.source.TopicID)}
+		restored.Headers = append(slices.Clip(restored.Headers), header)
+	}
+	return restored
 }
 
 // produce writes the records that the plan has counted.

@@ -18,6 +18,8 @@ import (
 type AsideCopy struct {
 	adminapi.Copy
 	Reader admin.CopyReader
+	// Uncompared is set if the missing offsets may include records that the partition has had, and deleted.
+	Uncompared bool
 }
 
 // offsetSet is a list of ascending, disjoint ranges.

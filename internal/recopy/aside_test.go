@@ -85,7 +85,7 @@ func (m *memoryCopy) addSegment(t *testing.T, base int64, letters string) string
 
 // read returns the values of the committed records from start up to end.
 func (m *memoryCopy) read(t *testing.T, start, end int64) (values []string, _ *committedCopy) {
-	from := AsideCopy{copyread.Describe(&m.copy), copyread.Reader{Copy: &m.copy, Disk: m}}
+	from := AsideCopy{Copy: copyread.Describe(&m.copy), Reader: copyread.Reader{Copy: &m.copy, Disk: m}}
 	c, err := readCommitted(t.Context(), from, offsetSet{{Start: start, End: end}})
 	if err != nil {
 		t.Fatal(err)
@@ -169,17 +169,26 @@ func TestPresenceSearchSpansWindows(t *testing.T) {
 	m := new(memoryCopy)
 	m.addSegment(t, 0, "pp_ppppp")
 	_, c := m.read(t, 0, 8)
-	search := presenceSearch{limit: 3, elsewhere: func(w *window) error {
+	search := presenceSearch{topic: c.TopicID, limit: 3, elsewhere: func(w *window) error {
 		return c.each(t.Context(), 1, 8, func(r *kgo.Record) error {
 			if r.Offset == 5 {
 				r.Value = []byte("another record at the same offset")
 			}
-			w.visit(new(rangeCopy).newRecord(r))
+			restored := new(rangeCopy).newRecord(r) // as by release 0.5.0
+			switch r.Offset {
+			case 3:
+				restored = (&asideRange{source: c}).newRecord(r)
+			case 7:
+				other := *c
+				other.TopicID = "another"
+				restored = (&asideRange{source: &other}).newRecord(r)
+			}
+			w.visit(restored)
 			return nil
 		})
 	}}
 	err := search.run(t.Context(), c, 0)
-	if got, want := fmt.Sprint(search.present), "[{1 5} {6 8}]"; err != nil || got != want {
+	if got, want := fmt.Sprint(search.present), "[{1 5} {6 7}]"; err != nil || got != want {
 		t.Errorf("got %s and %v, want %s", got, err, want)
 	}
 }

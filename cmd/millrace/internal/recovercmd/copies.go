@@ -37,6 +37,7 @@ func listCopiesCommand(s *cli.Session) *cobra.Command {
 		Short: "List the copies that are set aside",
 		Long: "List the replicas that brokers have set aside after a recovery or an unclean election. MISSING are the " +
 			"offsets that the partition is not proven to have. The command fails if a broker cannot be asked. " +
+			"With --data, exit code 8 means that the list may be incomplete, as that of a stopped broker always is. " +
 			"See docs/set-aside-copies.md.",
 		Args:        cobra.NoArgs,
 		Annotations: cli.Reads(),
@@ -45,7 +46,12 @@ func listCopiesCommand(s *cli.Session) *cobra.Command {
 				return err
 			}
 			return withCopies(c, s, &q, true, func(from copySource) error {
-				return cmp.Or(s.Print(from.list, func() error { return printCopies(s, from.list) }), incomplete(from.list))
+				err := cmp.Or(s.Print(from.list, func() error { return printCopies(s, from.list) }), incomplete(from.list))
+				if err == nil && from.stopped {
+					const message = "the list may be incomplete, because only a running broker sets replicas aside"
+					return &cli.Failure{Exit: cli.ExitInconclusive, Message: message}
+				}
+				return err
 			})
 		},
 	}
@@ -91,7 +97,6 @@ func restoreCopiesCommand(s *cli.Session) *cobra.Command {
 			if o.Whole && o.To == "" {
 				return cli.Usage(c, errors.New("--whole needs --to: it also restores records that the topic has deleted"))
 			}
-			o.Uncompared = q.dir != ""
 			return s.DoLong(c, func(ctx context.Context, k admin.Client) error {
 				restore := func(from copySource) error {
 					if len(from.list.Copies) == 0 {
@@ -118,7 +123,7 @@ func restoreCopiesCommand(s *cli.Session) *cobra.Command {
 func restoreCopies(ctx context.Context, s *cli.Session, k admin.Client, from copySource, o recopy.CopyOptions) error {
 	var copies []recopy.AsideCopy
 	for _, c := range from.list.Copies {
-		copies = append(copies, recopy.AsideCopy{Copy: c, Reader: from.read(c)})
+		copies = append(copies, recopy.AsideCopy{Copy: c, Reader: from.read(c), Uncompared: from.stopped})
 	}
 	o.Warn = func(text string) { cli.Printf(s.Err, "warning: %s\n", text) }
 	report, err := recopy.RestoreCopies(ctx, k, copies, o)

@@ -57,6 +57,8 @@ type copySource struct {
 	read    func(adminapi.Copy) admin.CopyReader
 	loss    func(adminapi.Copy) recopy.CopyLoss
 	discard func(adminapi.Copy) error
+	// stopped is set for a data directory.
+	stopped bool
 }
 
 // inCluster calls use with the selected copies of the running brokers.
@@ -112,7 +114,7 @@ func directorySource(disk host.Disk, node int32, copies []*aside.Copy) copySourc
 	}
 	list.Sort()
 	return copySource{
-		list: list,
+		list: list, stopped: true,
 		read: func(c adminapi.Copy) admin.CopyReader { return copyread.Reader{Copy: byID[c.ID], Disk: disk} },
 		loss: func(c adminapi.Copy) recopy.CopyLoss { return recopy.UnknownLoss(c, "its broker is stopped") },
 		discard: func(c adminapi.Copy) error {

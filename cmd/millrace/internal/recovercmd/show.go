@@ -1,6 +1,7 @@
 package recovercmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -22,7 +23,8 @@ func showCommand(s *cli.Session) *cobra.Command {
 		Use:   "show DIRECTORY",
 		Short: "List the records that exist only in a lost broker's data directory",
 		Long: "Compare the data directory of a broker that was declared lost with the cluster, and list the records that the cluster " +
-			"lacks: those written shortly before the quorum was lost. Some may never have been acknowledged. Neither side is modified, and the directory may be mounted read-only.",
+			"lacks: those written shortly before the quorum was lost. Some may never have been acknowledged. Neither side is modified, and the directory may be mounted read-only. " +
+			"Exit code 8 means that partitions without a leader were not compared.",
 		Example:     "  millrace recover show /mnt/old-disk/millrace",
 		Args:        cobra.ExactArgs(1),
 		Annotations: cli.Reads(),
@@ -48,7 +50,7 @@ func showCommand(s *cli.Session) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return s.Print(d, func() error { return printDivergence(s, d) })
+				return cmp.Or(s.Print(d, func() error { return printDivergence(s, d) }), uncompared(d))
 			})
 		},
 	}
@@ -65,7 +67,17 @@ func printDivergence(s *cli.Session, d *divergence) error {
 	fmt.Fprintf(s.Out, "the directory of broker %d has %s of the cluster, %d of them with records that the cluster lacks\n", d.Broker, human.Count(d.Partitions, "partition"), len(d.Records))
 	if len(d.Unknown) > 0 {
 		fmt.Fprintf(s.Out, "without a leader, and not compared: %s\n", strings.Join(d.Unknown, ", "))
-		fmt.Fprintln(s.Out, "they may have such records too: keep the directory, and repeat this once they have leaders")
 	}
 	return nil
+}
+
+// uncompared returns an error if the directory may have more records than the comparison has found.
+func uncompared(d *divergence) error {
+	if len(d.Unknown) == 0 {
+		return nil
+	}
+	return &cli.Failure{
+		Exit: cli.ExitInconclusive, Message: "the comparison lacks " + human.Count(len(d.Unknown), "partition"),
+		Hint: "they may have such records too: keep the directory, and repeat this once they have leaders",
+	}
 }
