@@ -50,21 +50,28 @@ func (r *registry) startSome() {
 		if e.admitted != nil {
 			e.admitted.Set(ok)
 		}
+		if e.listener != Adopted {
+			r.Numbers.unadmitted.Add(-1)
+		}
 	}
-	if len(r.intake) == 0 {
-		for _, emptied := range r.awaiting {
-			emptied.Set(true)
+	if !r.intakeIsFull() {
+		for _, hasSpace := range r.awaiting {
+			hasSpace.Set(true)
 		}
 		r.awaiting = nil
 	}
 }
 
-// awaitIntake waits until all accepted connections have been admitted or refused. Only an accept task may call it,
-// because the registry outlives those.
+func (s *Server) intakeIsFull() bool {
+	return s.Numbers.unadmitted.Load() >= int64(s.options.MaxAccepted)
+}
+
+// awaitIntake waits until the intake has had space. The caller does not check again, because a flood on another listener
+// could then starve it. Only an accept task may call it, because the registry outlives those.
 func (s *Server) awaitIntake() {
-	emptied := host.NewFuture[bool](s.host.Tasks)
-	s.events.Post(event{emptied: emptied})
-	emptied.Get()
+	hasSpace := host.NewFuture[bool](s.host.Tasks)
+	s.events.Post(event{hasSpace: hasSpace})
+	hasSpace.Get()
 }
 
 // nextEvents waits for events. If connections wait to be started, it only yields to the runnable tasks.

@@ -15,9 +15,9 @@ func TestFloodWaitsInTheAcceptQueue(t *testing.T) {
 	}
 }
 
-// floodSlowRegistry dials two listeners faster than the registry decides, as on a broker that is short of CPU.
+// floodSlowRegistry dials several listeners faster than the registry decides, as on a broker that is short of CPU.
 func floodSlowRegistry() error {
-	const maxAccepted, maxConnections, listeners, dials = 4, 3, 2, 100
+	const maxAccepted, maxConnections, listeners, dials = 4, 3, 8, 100
 	var server *simulated
 	var decided, mostWaiting int64
 	slowBounds := func() Bounds {
@@ -34,7 +34,7 @@ func floodSlowRegistry() error {
 			flood = append(flood, s.dialListener(i%listeners))
 		}
 		s.h.Clock.Sleep(2 * time.Second)
-		if got, want := mostWaiting, int64(listeners*maxAccepted); got > want {
+		if got, want := mostWaiting, int64(maxAccepted+listeners); got > want {
 			return fmt.Errorf("got %d accepted connections that no limit counts, want at most %d", got, want)
 		}
 		if got, want := s.Numbers.Refused.Load(), int64(dials-maxConnections); got != want {

@@ -11,7 +11,7 @@ import (
 type event struct {
 	dialled    host.Conn          // a new connection
 	admitted   *host.Future[bool] // if not nil, receives whether it was admitted
-	emptied    *host.Future[bool] // is set once the intake is empty
+	hasSpace   *host.Future[bool] // is set once the intake is not full
 	listener   int                // by which it came
 	closed     *Connection        // one that has ended
 	known      *Connection        // one whose client is known now
@@ -27,7 +27,7 @@ type event struct {
 type registry struct {
 	*Server
 	intake          intake
-	awaiting        []*host.Future[bool] // of the accept tasks that wait for an empty intake
+	awaiting        []*host.Future[bool] // of the accept tasks that wait for space in the intake
 	open            map[int64]*Connection
 	from            map[string]int // open connections by the client's address without its port
 	last            int64          // id
@@ -51,8 +51,8 @@ func (r *registry) run() {
 			switch {
 			case e.dialled != nil:
 				r.intake = append(r.intake, dialledConn{e, r.host.Clock.Now()})
-			case e.emptied != nil:
-				r.awaiting = append(r.awaiting, e.emptied)
+			case e.hasSpace != nil:
+				r.awaiting = append(r.awaiting, e.hasSpace)
 			case e.closed != nil:
 				delete(r.open, e.closed.id)
 				r.by[e.closed.Listener]--

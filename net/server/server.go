@@ -77,8 +77,9 @@ type Options struct {
 	// AcceptRate is how many connections are taken in a second; those above wait in the kernel's queue. It is asked for
 	// each. Nil: no bound.
 	AcceptRate func() int64
-	// MaxAccepted limits the connections of a listener that wait to be admitted or refused. They have a file descriptor,
-	// but no connection limit counts them yet. Further ones wait in the kernel's queue. The default is no limit.
+	// MaxAccepted limits the connections of all listeners that wait to be admitted or refused. They have a file
+	// descriptor, but no connection limit counts them yet. Each listener can exceed it by one, and further connections
+	// wait in the kernel's queue. The default is no limit.
 	MaxAccepted int
 	// Hold, if set, says for how long a connection from an address "host:port" is to be held, and then closed; 0 lets it in.
 	Hold func(remote string) time.Duration
@@ -162,7 +163,8 @@ type Numbers struct {
 	BytesIn                 *host.Counter
 	BytesOut                *host.Counter
 
-	holding *host.Counter // connections that are held now
+	holding    *host.Counter // connections that are held now
+	unadmitted *host.Counter // connections that count towards Options.MaxAccepted
 }
 
 // Start serves the listeners until Stop.
@@ -175,7 +177,7 @@ func Start(h host.Host, listeners []Listener, o Options, handler Handler) *Serve
 		stopped: host.NewFuture[struct{}](h.Tasks),
 		Numbers: Numbers{
 			Connections: counter(), Accepted: counter(), Refused: counter(), RefusedAddress: counter(), Strangers: counter(), Paced: counter(), Malformed: counter(),
-			Held: counter(), holding: counter(),
+			Held: counter(), holding: counter(), unadmitted: counter(),
 			Relieved: counter(), AcceptFailed: counter(), BytesIn: counter(), BytesOut: counter(),
 		},
 	}
@@ -226,11 +228,9 @@ const cutPatience = 2 * time.Second
 func (s *Server) accept(listener int) {
 	defer s.events.Post(event{accepted: true})
 	pause, warned := shortestPause, host.Instant(0)
-	accepted := 0 // since the intake was last known to be empty
 	for {
-		if accepted >= s.options.MaxAccepted {
+		if s.intakeIsFull() {
 			s.awaitIntake()
-			accepted = 0
 		}
 		conn, err := s.listeners[listener].Accept()
 		switch {
@@ -242,8 +242,8 @@ func (s *Server) accept(listener int) {
 			if s.hold(conn) {
 				continue
 			}
+			s.Numbers.unadmitted.Add(1)
 			s.events.Put(event{dialled: conn, listener: listener})
-			accepted++
 			if wait := s.pause(&s.listeners[listener]); wait > 0 {
 				s.Numbers.Paced.Add(1)
 				s.host.Clock.Sleep(wait)

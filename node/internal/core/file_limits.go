@@ -4,8 +4,8 @@ package core
 type fileShares struct {
 	// Connections is for clients, Open for segments that are open for reading, and Writing for those of all writers.
 	Connections, Open, Writing int
-	// Accepted is for the connections of a listener that are not admitted or refused yet. They need it only for a
-	// moment, so it is part of the share of fetches.
+	// Accepted is for the connections that are not admitted or refused yet, and again for those that a quota delays.
+	// Together they take half of the share of fetches.
 	Accepted int
 }
 
@@ -26,10 +26,10 @@ func shareFiles(files int) fileShares {
 	}
 	segments := min(segmentFiles, files/4)
 	rest := files - segments - fixedFiles
-	connections := max(rest-min(rest/2, fetchFiles), 8)
+	fetches := min(rest/2, fetchFiles)
 	return fileShares{
-		Connections: connections,
-		Accepted:    max(connections/8, 8),
+		Connections: max(rest-fetches, 8),
+		Accepted:    max(fetches/4, 8),
 		Open:        max(segments/4, 8),
 		Writing:     max(segments/4, 8),
 	}

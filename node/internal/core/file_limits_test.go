@@ -12,7 +12,7 @@ func TestFilesAreShared(t *testing.T) {
 			t.Errorf("of %d files: %+v", files, s)
 		}
 		// Segments have an index beside them.
-		if used := s.Connections + 2*s.Open + 2*s.Writing + fixedFiles; files >= 256 && used > files {
+		if used := s.Connections + 2*s.Accepted + 2*s.Open + 2*s.Writing + fixedFiles; files >= 256 && used > files {
 			t.Errorf("of %d files %d are given away: %+v", files, used, s)
 		}
 	}
