@@ -267,20 +267,17 @@ func (e *injector) watch(ctx context.Context) error {
 // takeIfEnded reserves a node whose process has exited by itself. It does not look at a node that a fault has reserved,
 // because that fault may be stopping or starting the process.
 func (e *injector) takeIfEnded(node int) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.struck[node] || !e.nodes[node-1].Ended() {
-		return false
-	}
-	e.struck[node] = true
-	return true
+	return e.takeIf(node, func() bool { return e.nodes[node-1].Ended() })
 }
 
 // takeOne reserves this node and no other.
-func (e *injector) takeOne(node int) bool {
+func (e *injector) takeOne(node int) bool { return e.takeIf(node, func() bool { return true }) }
+
+// takeIf reserves a node if it is free, and then meets a condition.
+func (e *injector) takeIf(node int, condition func() bool) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.struck[node] {
+	if e.struck[node] || !condition() {
 		return false
 	}
 	e.struck[node] = true

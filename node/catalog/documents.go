@@ -90,18 +90,14 @@ func (i *Image) HasDocument(key string) bool {
 	return ok
 }
 
-func (i *Image) replaceDocument(key, text string) {
-	NewDocument(key, i.Document(key, new(string)), text).apply(i)
-}
-
 // holdRemote sets RemoteHold and RemoteLoss if the cluster has a bucket.
 func (i *Image) holdRemote(reason string) {
 	if !i.HasDocument(RemoteClaim) && !i.HasDocument(backupClaim) {
 		return
 	}
-	i.replaceDocument(RemoteHold, reason)
+	i.putDocument(RemoteHold, reason)
 	if i.Level() >= level.Seven {
-		i.replaceDocument(RemoteLoss, reason)
+		i.putDocument(RemoteLoss, reason)
 	}
 }
 
@@ -114,7 +110,7 @@ func (i *Image) notePurged(t *Topic) {
 		return
 	}
 	if slices.ContainsFunc(t.Configs, func(c Config) bool { return strings.HasPrefix(c.Name, "remote.") }) {
-		i.replaceDocument(RemotePurged+t.ID.String(), t.Name)
+		i.putDocument(RemotePurged+t.ID.String(), t.Name)
 	}
 }
 

@@ -20,7 +20,7 @@ func RequireReview(i *Image) {
 	}
 	for t := range i.StoredTopics {
 		if !IsInternal(t.Name) {
-			i.replaceDocument(retentionReview+t.ID.String(), t.Name)
+			i.putDocument(retentionReview+t.ID.String(), t.Name)
 		}
 	}
 }

@@ -2,14 +2,12 @@ package store
 
 import (
 	"fmt"
-	"strings"
 
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/node/recovery"
-	"millrace/node/shard"
 	"millrace/partition"
 )
 
@@ -108,16 +106,15 @@ func (h handler) serveSurplus(request []byte) ([]byte, error) {
 	if err != nil || len(all) != 1 {
 		return nil, errMalformed
 	}
-	names, err := h.set.host.Disk.List(shard.PartitionsDir)
+	found, err := h.set.findReplicas(func(id partition.ID, _ uint64) bool {
+		return id.Topic == all[0].ID.Topic && id.Index >= all[0].ID.Index
+	})
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range names {
-		name, _, _ = strings.Cut(strings.TrimSuffix(name, "/"), ".")
-		if id, ok := partition.ParseID(name); ok && id.Topic == all[0].ID.Topic && id.Index >= all[0].ID.Index {
-			h.set.checkpointer.requestDeferred() // the directory of a dropped partition stays until then
-			return []byte{1}, nil
-		}
+	if len(found) == 0 {
+		return []byte{0}, nil
 	}
-	return []byte{0}, nil
+	h.set.checkpointer.requestDeferred() // the directory of a dropped partition stays until then
+	return []byte{1}, nil
 }

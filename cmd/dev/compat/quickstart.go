@@ -51,7 +51,7 @@ func parseQuickStarts(page string) ([]quickStart, error) {
 	for _, section := range strings.Split(page, "\n## ")[1:] {
 		var q quickStart
 		q.title, _, _ = strings.Cut(section, "\n")
-		if q.title == "C#" { // no check installs .NET, and the page says that CI does not run this example
+		if strings.Contains(section, "This example is not run in CI.") {
 			continue
 		}
 		if m := programBlock.FindStringSubmatch(section); m != nil {

@@ -22,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/cmd/internal/children"
+	"millrace/internal/ctxtime"
 	"millrace/net/ports"
 	"millrace/node"
 	"millrace/node/host/machine"
@@ -90,19 +91,21 @@ func (o *opened) awaitAddresses(t *testing.T, broker string) {
 	}
 	defer client.Close()
 	got := make([]string, len(o.listen))
-	for began := time.Now(); time.Since(began) < hang; time.Sleep(50 * time.Millisecond) {
-		response, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), client.SeedBrokers()[0])
+	ctx, cancel := context.WithTimeout(t.Context(), hang)
+	defer cancel()
+	err = ctxtime.Poll(ctx, 50*time.Millisecond, func() (bool, error) {
+		response, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, client.SeedBrokers()[0])
 		if err != nil {
-			t.Fatal(err)
+			return true, err
 		}
 		for _, b := range response.Brokers {
 			got[b.NodeID-1] = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
 		}
-		if slices.Equal(got, o.listen) {
-			return
-		}
+		return slices.Equal(got, o.listen), nil
+	})
+	if err != nil {
+		t.Fatalf("%s advertises %v, want %v: %v", broker, got, o.listen, err)
 	}
-	t.Fatalf("%s advertises %v, want %v", broker, got, o.listen)
 }
 
 func (o *opened) open(t *testing.T, i int) error {
