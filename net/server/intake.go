@@ -66,8 +66,8 @@ func (s *Server) intakeIsFull() bool {
 	return s.Numbers.unadmitted.Load() >= int64(s.options.MaxAccepted)
 }
 
-// awaitIntake waits until the intake has had space. The caller does not check again, because a flood on another listener
-// could then starve it. Only an accept task may call it, because the registry outlives those.
+// awaitIntake waits until the intake has had space. The caller does not check again, because a flood on another
+// listener could then starve it. Only an accept task may call it, because the registry outlives those.
 func (s *Server) awaitIntake() {
 	hasSpace := host.NewFuture[bool](s.host.Tasks)
 	s.events.Post(event{hasSpace: hasSpace})

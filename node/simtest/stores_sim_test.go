@@ -183,7 +183,7 @@ func claimAwaitsLists(x *configWorld) {
 		return nil
 	}
 	_, err := awaitRemoteJob(x, adminapi.CallRemoteClaim, &adminapi.RemoteClaimRequest{Job: x.newJob()})
-	x.want(strings.Contains(fmt.Sprint(err), "(t-0, t-1)"), "got %v, want an error that names both partitions", err)
+	x.want(strings.Contains(fmt.Sprint(err), "of t-0, t-1, so"), "got %v, want an error that names both partitions", err)
 	x.bucket.BeforePut = nil
 	_, err = awaitRemoteJob(x, adminapi.CallRemoteClaim, &adminapi.RemoteClaimRequest{Job: x.newJob()})
 	x.must(err)

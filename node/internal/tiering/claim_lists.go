@@ -1,12 +1,12 @@
 package tiering
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"millrace/internal/adminapi"
-	"millrace/internal/human"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/internal/buckets"
@@ -90,10 +90,10 @@ func unfinishedClaim(image *catalog.Image, ids []partition.ID) error {
 		names = append(names, core.PartitionName(image, catalog.PartitionID{Topic: id.Topic, Index: id.Index}))
 	}
 	if len(ids) > maxNamed {
-		names = append(names, "and others")
+		names = append(names, fmt.Sprintf("and %d more", len(ids)-maxNamed))
 	}
 	return adminapi.Errorf(wire.ErrRequestTimedOut, "the bucket belongs to this cluster, but it lacks the new list of "+
-		"uploads of %s (%s), so a restore may need --accept-loss: repair what `millrace cluster health` and "+
+		"uploads of %s, so a restore may need --accept-loss: repair what `millrace cluster health` and "+
 		"`millrace remote status` report, and repeat `millrace remote claim`",
-		human.Count(len(ids), "partition"), strings.Join(names, ", "))
+		strings.Join(names, ", "))
 }

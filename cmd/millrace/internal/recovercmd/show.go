@@ -23,7 +23,8 @@ func showCommand(s *cli.Session) *cobra.Command {
 		Use:   "show DIRECTORY",
 		Short: "List the records that exist only in a lost broker's data directory",
 		Long: "Compare the data directory of a broker that was declared lost with the cluster, and list the records that the cluster " +
-			"lacks: those written shortly before the quorum was lost. Some may never have been acknowledged. Neither side is modified, and the directory may be mounted read-only. " +
+			"lacks: those written shortly before the quorum was lost. Some may never have been acknowledged. " +
+			"Neither side is modified, and the directory may be mounted read-only. " +
 			"Exit code 8 means that partitions without a leader were not compared.",
 		Example:     "  millrace recover show /mnt/old-disk/millrace",
 		Args:        cobra.ExactArgs(1),

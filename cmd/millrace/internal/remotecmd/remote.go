@@ -257,7 +257,8 @@ func claimCommand(s *cli.Session) *cobra.Command {
 		Use:   "claim",
 		Short: "Take the bucket over for this cluster",
 		Long: "Make this cluster the owner of its bucket, after `recover controllers` or a change of remote.storage.url. It is refused " +
-			"while the previous owner is running, which takes about 15 s to find out. Objects and backups that this cluster does not know are kept. " +
+			"while the previous owner is running, which takes about 15 s to find out. " +
+			"Objects and backups that this cluster does not know are kept. " +
 			"It then waits until every tiered partition has published its list of uploads; repeat it if that times out.",
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
