@@ -124,7 +124,7 @@ var (
 		Name: "min-isr", Severity: Blocker, Meaning: "Partitions would have fewer replicas in sync than `min.insync.replicas`.",
 		Cause: "writes with acks=all would be rejected",
 		Action: "wait until the other replicas are in sync; if all are, lower the config below the replication factor, " +
-			"as in `millrace config alter topic {topic} --set min.insync.replicas=2`",
+			"as in `millrace config alter topic {topic} --set min.insync.replicas=1`",
 	})
 	SingleReplica = define(Kind{
 		Name: "single-replica", Severity: Blocker, Meaning: "Partitions have their only replica on the broker.",

@@ -84,14 +84,6 @@ var (
 	ExemptBackupOfOtherRun = forgive("backup-of-other-run", B9,
 		"A restore without flags may be refused if the last backup is that of a discarded run.",
 		limit("restore.md#when-the-bucket-has-two-histories", "the last owner has no record of the last backup"))
-	ExemptLossAfterClaim = forgive("loss-after-claim", B9,
-		"A cluster that is lost just after `remote claim` is restored only up to its backup, with --accept-loss.",
-		limit("restore.md#when-the-bucket-has-two-histories",
-			"a topic was tiered before `remote claim`, and not since"))
-)
-
-// Exemptions of mirrors.
-var (
 	ExemptShortLivedTombstones = forgive("short-lived-tombstones", X1,
 		"Other workloads' compacted topics, whose tombstones expire within an outage, are not mirrored.",
 		limit("mirroring.md#watch-it", "the source has removed tombstones or markers before they were copied"))
