@@ -26,6 +26,7 @@ type conn struct {
 	frame   []byte // what has arrived of a frame that is needed whole
 	out     []byte // what the broker reads next
 	share   shareSession
+	failed  map[producerPartition]failedBatch // see order.go
 
 	// established says that a response other than those of the handshake was sent. It belongs to the sending task.
 	established bool

@@ -18,6 +18,7 @@
 // An injected error means that the request was not applied. table.go says which codes each API can return and where its
 // response has them, and mirror.go builds that response from the request. If the rule names a topic and the error belongs to
 // topics or partitions, that topic is removed from the request, and its errors are added to the broker's response.
+// An idempotent producer's batches do not overtake one that got a retriable error (order.go).
 //
 // An incremental fetch does not name its partitions. While a rule needs them, Fetch sessions are declined, as by a broker
 // whose session cache is full. Share sessions cannot be declined, so their partitions are tracked (sessions.go).

@@ -150,6 +150,9 @@ func expectsResponse(r *wire.Reader, h wire.RequestHeader) bool {
 }
 
 func (c *conn) needsBody(h wire.RequestHeader) bool {
+	if h.APIKey == wire.KeyProduce && len(c.failed) > 0 {
+		return true
+	}
 	return c.injector.observe != nil || h.APIKey == wire.KeySaslHandshake || h.APIKey == wire.KeyShareFetch ||
 		len(c.injector.candidates(c.broker, h)) > 0
 }
@@ -180,9 +183,13 @@ func (c *conn) handle(k *call) (err error) {
 	produce, _ := k.request.(*wire.ProduceRequest)
 	responds := produce == nil || produce.Acks != 0
 	rules := c.injector.candidates(c.broker, k.header)
+	sent := sequencedBatches(produce)
 	changed := c.exposePartitions(k, rules)
 	if !k.withheld {
 		changed = c.applyRules(k, rules, responds) || changed
+	}
+	if len(sent) > 0 {
+		c.keepOrder(k, sent)
 	}
 	switch {
 	case k.withheld && !responds:

@@ -43,7 +43,7 @@ func (g *sequenceGaps) observe(key producerKey, missing int32, now host.Instant)
 
 // awaitsRetry reports whether the first sequence of an unknown producer must be rejected. It rejects the lowest
 // sequence once, and higher ones until that has been retried, for at most rejectionTTL. Clients retry from their oldest
-// unacknowledged batch, so the retry shows that no earlier batch is pending, and an expired producer waits for only one
+// unacknowledged batch, so an earlier one arrives before that retry, and an expired producer waits for only one
 // backoff. Like observe, it reports false if the table is full.
 func (g *sequenceGaps) awaitsRetry(key producerKey, first int32, now host.Instant) bool {
 	gap, known := g.byProducer[key]

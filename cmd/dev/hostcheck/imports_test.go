@@ -129,7 +129,7 @@ var importRules = map[string][]string{
 	"millracetest/schedule":    {"millracetest"},
 	"internal/testcluster":     {"millrace", "internal/authority", "internal/objectstore", "internal/testcluster/...", "net/wire", "node", "node/catalog", "node/config", "node/login", "node/host", "node/host/keystore", "node/host/machine"},
 	"internal/testcluster/...": {"node/host"},
-	"internal/faultrule":       {"net/wire", "node/host"},
+	"internal/faultrule":       {"net/wire", "node/host", "partition/batch"},
 	"internal/faultapi":        {"millrace", "internal/faultapi/faultwire", "internal/faultrule", "internal/testcluster", "internal/web/rest", "net/wire"},
 	"internal/verdict":         {"internal/human"},
 	"internal/verdict/render":  {"internal/human", "internal/verdict"},
