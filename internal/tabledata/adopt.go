@@ -13,14 +13,15 @@ type adoption struct {
 	*history
 	base     [baseColumns]int
 	schemaID int32
+	order    versionOrder
 	key      bool
 	// current is the position in Types of the type that is being placed, and known is set if it was there before.
 	current int
 	known   bool
 }
 
-func adopt(l Layout, schemaID int32, source SourceType, key bool) (_ *plan, err error) {
-	a := &adoption{plan: newPlan(l), schemaID: schemaID, key: key}
+func adopt(l Layout, schemaID int32, order versionOrder, source SourceType, key bool) (_ *plan, err error) {
+	a := &adoption{plan: newPlan(l), schemaID: schemaID, order: order, key: key}
 	if a.base, err = findBase(l.Schema); err != nil {
 		return nil, err
 	}
@@ -97,7 +98,7 @@ func (a *adoption) adoptRecord(table *iceberg.Type, source SourceType) projectio
 	p := a.fitStruct(table, source, atTop)
 	if !a.known && a.layout.Envelope != "" {
 		a.Types[a.current].Order = p.columnIDs(table.Fields)
-		if a.layout.RecordsDefaults {
+		if a.layout.RecordsWarnings {
 			a.Types[a.current].Defaulted = p.defaultedIDs(source, table.Fields)
 		}
 	}

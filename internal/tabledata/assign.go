@@ -58,6 +58,7 @@ func (a *adoption) assign(parent *iceberg.Type, source SourceType, where place) 
 		m.resolveReusedNames()
 		m.claim()
 		m.removeDivertedBranches()
+		m.recordAmbiguities()
 		names := namesOf(parent.Fields, where)
 		if where == atTop {
 			names.partitionNames = a.layout.PartitionNames
@@ -181,7 +182,7 @@ func (m *assignment) columnsOfField(s *slot) (list []int) {
 
 // mayRename requires a newer schema, and that no other kind of record still has the column under its present name.
 func (m *assignment) mayRename(l *lineage, name string) bool {
-	if l.Name == name || l.Schema >= m.schemaID {
+	if l.Name == name || !m.isOlder(l.Schema) {
 		return false
 	}
 	agreed := append(m.usersOf(l, name), m.Types[m.current])

@@ -60,10 +60,10 @@ func (m *assignment) claim() {
 	}
 }
 
-// evidenceFor relies on schema ids, which grow with the versions of a subject, since records arrive in any order.
+// evidenceFor relies on the order of versions, since records arrive in any order.
 func (m *assignment) evidenceFor(s *slot, at int) evidence {
 	l, name, aliases := m.lineageAt(at), s.field.Name, s.keys[2:]
-	renamedLater := l.Schema > m.schemaID
+	renamedLater := m.isNewer(l.Schema)
 	owned := m.owners[at] == name && name != noField
 	switch {
 	case s.field.Number != 0 && l.knows(s.keys[0]):
@@ -86,7 +86,7 @@ func (m *assignment) evidenceFor(s *slot, at int) evidence {
 			return noEvidence
 		}
 		return aliasOfName
-	case slices.ContainsFunc(m.usersOf(l, name), func(t adoptedType) bool { return t.Schema >= l.Schema }):
+	case slices.ContainsFunc(m.usersOf(l, name), func(t adoptedType) bool { return !m.order.before(t.Schema, l.Schema) }):
 		return sameName // another kind of record has kept the column from being renamed
 	case m.hasFormerNameAsAlias(s, l), l.knows(nameKey(name)) && renamedLater:
 		return aliasOfFormerName
@@ -128,7 +128,7 @@ func (m *assignment) hasColumnNamed(name string) bool {
 func (m *assignment) namesColumn(key string) bool {
 	return slices.ContainsFunc(m.byKey[key], func(at int) bool {
 		l := m.lineageAt(at)
-		return nameKey(l.Name) == key && l.Schema <= m.schemaID
+		return nameKey(l.Name) == key && !m.isNewer(l.Schema)
 	})
 }
 

@@ -36,7 +36,7 @@ func (m *assignment) separateNamesakes(at int) {
 	for _, other := range m.byKey[nameKey(renamed.Name)] {
 		removed := m.lineageAt(other)
 		split := removed.Beside == m.parent.Fields[at].ID || renamed.Beside == m.parent.Fields[other].ID
-		if removed.Name != renamed.Name || removed.Schema >= renamed.Schema || split {
+		if removed.Name != renamed.Name || !m.order.before(removed.Schema, renamed.Schema) || split {
 			continue
 		}
 		former := slices.IndexFunc(renamed.Holds, func(h holding) bool { return !removed.knows(nameKey(h.Field)) })
@@ -51,10 +51,11 @@ func (m *assignment) separateNamesakes(at int) {
 	}
 }
 
-// findEarlierName handles a schema that has fields with both the former and the present name of a column.
+// findEarlierName handles a schema whose field has a name that a column got only later. The column is that of another
+// field if this schema, or a newer one, has its former name.
 func (m *assignment) findEarlierName(at int) {
 	l := m.lineageAt(at)
-	if l.Schema <= m.schemaID || !m.hasField(l.Name) || !m.isOfThisRecord(l) {
+	if !m.isNewer(l.Schema) || !m.hasField(l.Name) || !m.isOfThisRecord(l) {
 		return
 	}
 	var former []string
@@ -67,6 +68,12 @@ func (m *assignment) findEarlierName(at int) {
 		}
 		former = append(former, f.Name)
 	}
+	for _, h := range l.Holds {
+		usedLater := slices.ContainsFunc(m.usersOf(l, h.Field), func(t adoptedType) bool { return m.isNewer(t.Schema) })
+		if h.Field != l.Name && usedLater && !m.followsRename(l, h.Field) {
+			former = append(former, h.Field)
+		}
+	}
 	if len(former) > 0 {
 		m.owners[at] = former[0]
 	}
@@ -74,7 +81,7 @@ func (m *assignment) findEarlierName(at int) {
 
 // followsRename reports whether the schema is from after a column changed from a former name to its present one.
 func (m *assignment) followsRename(l *lineage, former string) bool {
-	if l.Schema <= m.schemaID || m.lastUse(l) > 0 {
+	if !m.isNewer(l.Schema) || m.lastUse(l) > 0 {
 		return true
 	}
 	at := m.source.fieldIndex(l.Name)
@@ -134,7 +141,7 @@ func (m *assignment) ownsColumn(field string) bool {
 func (m *assignment) columnsNamed(name string) (list []int) {
 	for _, at := range m.byKey[nameKey(name)] {
 		l := m.lineageAt(at)
-		if l.Name == name && l.Schema < m.schemaID && m.isOfThisRecord(l) && !m.superseded[at] {
+		if l.Name == name && m.isOlder(l.Schema) && m.isOfThisRecord(l) && !m.superseded[at] {
 			list = append(list, at)
 		}
 	}
@@ -151,12 +158,12 @@ func (m *assignment) isOfThisRecord(l *lineage) bool {
 	})
 }
 
-// lastUse returns the highest schema id up to the current one that has a column under its present name, or 0.
-func (m *assignment) lastUse(l *lineage) (id int32) {
+// lastUse returns the rank of the newest schema up to the current one that has a column under its present name, or 0.
+func (m *assignment) lastUse(l *lineage) (rank int32) {
 	for _, t := range m.usersOf(l, l.Name) {
-		if t.Schema <= m.schemaID {
-			id = max(id, t.Schema)
+		if !m.isNewer(t.Schema) {
+			rank = max(rank, m.order.rank(t.Schema))
 		}
 	}
-	return id
+	return rank
 }

@@ -25,15 +25,61 @@ var renameHistories = map[string][]string{
 func TestRenameToTheNameOfAnotherColumn(t *testing.T) {
 	for name, versions := range renameHistories {
 		t.Run(name, func(t *testing.T) {
-			for _, order := range permutations(len(versions)) {
-				if !strings.HasPrefix(name, "in order") || slices.IsSorted(order) {
-					checkRenames(t, versions, order)
+			all := permutations(len(versions))
+			for i, order := range all {
+				if strings.HasPrefix(name, "in order") && !slices.IsSorted(order) {
+					continue
+				}
+				// The ids grow with the versions, fall, or are in some other order.
+				for _, ids := range [][]int{all[len(all)-1], all[0], all[(i+1)%len(all)]} {
+					tb := newRenameTable(t, versions, ids)
+					if got := tb.write(order); got != "" {
+						t.Fatalf("order %v, ids %v: got %s, want one column for each field", order, tb.versions, got)
+					}
 				}
 			}
 		})
 	}
 }
 
+func TestAmbiguousAliases(t *testing.T) {
+	swap, apart := []string{"a=1 b=2", "b<a=1 a<b=2"}, []string{"b=2 x=3", "a=1 x=3", "b<a=1 x=3"}
+	for _, c := range []struct {
+		name      string
+		versions  []string
+		order     []int
+		noSubject bool
+		want      []string
+	}{
+		{"swap", swap, []int{0, 1}, false, nil},
+		{"swap, then no aliases", append(swap, "a=2 b=1"), []int{0, 1, 2}, false, nil},
+		{"second swap", append(swap, "a<b=1 b<a=2"), []int{0, 1, 2}, false, []string{"a of schema 3", "b of schema 3"}},
+		{"swap without a subject", swap, []int{1, 0}, true, []string{"a of schema 1", "b of schema 1"}},
+		{"renames without a subject", []string{"a=1", "b<a=1", "b<a=1 c=2"}, []int{0, 1, 2}, true, nil},
+		{"kept alias", []string{"a=1", "b<a=1", "b<a=1 a=2", "b<a=1 a=2 c=3"}, []int{3, 0, 1, 2}, false, nil},
+		{"unused alias", []string{"b=1", "b<x=1"}, []int{1, 0}, false, nil},
+		{"removed field last", apart, []int{1, 2, 0}, false, nil},
+		{"removed field last, newest first", apart, []int{2, 1, 0}, false, nil},
+		{"skipped version", apart, []int{0, 2}, false, []string{"b of schema 3"}},
+		{"skipped version, newest first", apart, []int{2, 0}, false, []string{"b of schema 1"}},
+	} {
+		all := permutations(len(c.versions))
+		tb := newRenameTable(t, c.versions, all[len(all)-1])
+		if c.noSubject {
+			tb.versions = nil
+		}
+		fault := tb.write(c.order)
+		got, err := tb.layout.AmbiguousFields()
+		if err != nil || !slices.Equal(got, c.want) {
+			t.Errorf("%s: got the ambiguous fields %q (%v), want %q", c.name, got, err, c.want)
+		}
+		if fault != "" && c.want == nil {
+			t.Errorf("%s: got %s, want one column for each field", c.name, fault)
+		}
+	}
+}
+
+// permutations begins with the descending order, and ends with the ascending one.
 func permutations(n int) (all [][]int) {
 	if n == 0 {
 		return [][]int{nil}
@@ -46,13 +92,19 @@ func permutations(n int) (all [][]int) {
 	return all
 }
 
-// checkRenames writes a record of each version, and expects exactly one column for each field.
-func checkRenames(t *testing.T, versions []string, order []int) {
-	tb := newTable(t)
-	var values [][]byte
-	for _, version := range versions {
+// renameTable has a value for each version of its subject.
+type renameTable struct {
+	*table
+	values [][]byte
+}
+
+// newRenameTable gives ids to the versions in the order of registered.
+func newRenameTable(t *testing.T, versions []string, registered []int) renameTable {
+	tb := renameTable{newTable(t), make([][]byte, len(versions))}
+	tb.layout.RecordsWarnings, tb.versions = true, make([]int32, len(versions))
+	for _, i := range registered {
 		var fields, members []string
-		for field := range strings.FieldsSeq(version) {
+		for field := range strings.FieldsSeq(versions[i]) {
 			names, value, _ := strings.Cut(field, "=")
 			name, alias, renamed := strings.Cut(names, "<")
 			text := name + ` "int"`
@@ -61,26 +113,34 @@ func checkRenames(t *testing.T, versions []string, order []int) {
 			}
 			fields, members = append(fields, text), append(members, fmt.Sprintf("%q:%s", name, value))
 		}
-		id := tb.register(schema.Avro, record("R", fields...))
-		values = append(values, tb.encode(id, "{"+strings.Join(members, ",")+"}"))
+		tb.versions[i] = tb.register(schema.Avro, record("R", fields...))
+		tb.values[i] = tb.encode(tb.versions[i], "{"+strings.Join(members, ",")+"}")
 	}
+	return tb
+}
+
+// write adds a record of some versions. It describes the fault unless each field has exactly one column of its own.
+func (tb renameTable) write(order []int) string {
 	for _, i := range order {
-		tb.add(values[i])
+		tb.add(tb.values[i])
 	}
 	tb.verify()
 	columnOf, fieldOf := map[int64]int{}, map[int]int64{}
 	for i := range order {
-		for field, got := range (&observer{tb: tb}).cells(tb.read(i)) {
-			if want, placed := columnOf[field]; placed && got.column != want {
-				t.Fatalf("order %v: got field %d in the columns %d and %d, want one", order, field, want, got.column)
+		for field, got := range (&observer{tb: tb.table}).cells(tb.read(i)) {
+			if first, placed := columnOf[field]; placed && got.column != first {
+				return fmt.Sprintf("field %d in the columns %d and %d", field, first, got.column)
 			}
 			if other, used := fieldOf[got.column]; used && other != field {
-				t.Fatalf("order %v: got the fields %d and %d in column %s, want one", order, other, field, got.name)
+				return fmt.Sprintf("the fields %d and %d in column %s", other, field, got.name)
 			}
 			columnOf[field], fieldOf[got.column] = got.column, field
 		}
 	}
-	if split, err := tb.layout.SplitColumns(); err != nil || len(split) > 0 {
-		t.Errorf("order %v: got the split columns %v (%v), want none", order, split, err)
+	split, err := tb.layout.SplitColumns()
+	tb.must(err)
+	if len(split) > 0 {
+		return fmt.Sprintf("the split columns %v", split)
 	}
+	return ""
 }

@@ -162,7 +162,8 @@ func (d *partDecoder) bind(s Registered, message string) *binding {
 	if err != nil {
 		return &binding{message: message, err: err}
 	}
-	p, err := d.layout.plan(s.ID, decoder.Type, d.key)
+	// The order of versions matters only for a type that the layout lacks, and Evolve places that.
+	p, err := d.layout.plan(s.ID, versionOrder{}, decoder.Type, d.key)
 	if err != nil {
 		return &binding{message: message, err: err}
 	}

@@ -12,7 +12,7 @@ import (
 // such a column, its existing rows get a value without a change event.
 func (p *projection) defaultedIDs(source SourceType, columns []iceberg.Field) (ids []int) {
 	for i, f := range source.Fields {
-		defaulted := f.Default != "" || f.Required
+		defaulted := f.HasDefault || f.Required
 		if part := &p.parts[i]; defaulted && part.step != stepNoColumn {
 			ids = append(ids, columns[part.position].ID)
 		}

@@ -27,7 +27,7 @@ func (l Layout) Evolve(s Registered, need Need) (_ Layout, changed bool, _ error
 	if err != nil {
 		return l, false, err
 	}
-	p, err := l.plan(s.ID, decoder.Type, need.Key)
+	p, err := l.plan(s.ID, s.versionOrder(), decoder.Type, need.Key)
 	if err != nil || !p.outdated() {
 		return l, false, err
 	}
@@ -51,11 +51,11 @@ type plan struct {
 	free int
 }
 
-func (l Layout) plan(schemaID int32, source SourceType, key bool) (*plan, error) {
+func (l Layout) plan(schemaID int32, order versionOrder, source SourceType, key bool) (*plan, error) {
 	if l.legacy() {
 		return planLegacy(l, schemaID, source)
 	}
-	return adopt(l, schemaID, source, key)
+	return adopt(l, schemaID, order, source, key)
 }
 
 func newPlan(l Layout) plan {

@@ -32,8 +32,10 @@ type adoptedType struct {
 	Partial bool `json:"partial,omitempty"`
 	// Order has the ids of a record's columns, in the order of its fields. It is recorded only with a Layout.Envelope.
 	Order []int `json:"order,omitempty"`
-	// Defaulted is the part of Order whose fields have a default. It is recorded only with Layout.RecordsDefaults.
+	// Defaulted is the part of Order whose fields have a default. It is recorded only with Layout.RecordsWarnings.
 	Defaulted []int `json:"defaulted,omitempty"`
+	// Ambiguous has the fields that may be in the column of another. It is recorded only with Layout.RecordsWarnings.
+	Ambiguous []string `json:"ambiguous,omitempty"`
 }
 
 // lineage is what a column means.

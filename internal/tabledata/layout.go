@@ -34,8 +34,9 @@ type Layout struct {
 	Upsert bool `json:",omitempty"`
 	// Envelope is empty unless an upsert table follows the rules of feature level 9, which know Connect and Debezium.
 	Envelope Envelope `json:",omitempty"`
-	// RecordsDefaults keeps the evidence for AddedDefaults, from feature level 11 on. Only Evolve needs it.
-	RecordsDefaults bool `json:"-"`
+	// RecordsWarnings keeps the evidence for AddedDefaults and AmbiguousFields, from feature level 11 on.
+	// Only Evolve needs it.
+	RecordsWarnings bool `json:"-"`
 }
 
 func (l Layout) legacy() bool { return l.Fields == "" }

@@ -89,6 +89,8 @@ type SourceField struct {
 	// Optional or Required is set in a schema of Kafka Connect. Default is then the text of a scalar default, without quotes, or "".
 	Optional, Required bool
 	Default            string
+	// HasDefault tells an empty Default from none. A default of null does not count.
+	HasDefault bool
 }
 
 // ListOf returns the type of a list.
@@ -128,6 +130,8 @@ type Registered struct {
 	Guessed bool
 	// MixedIndexes is the result of schemas.Image.MixedIndexes.
 	MixedIndexes bool
+	// Versions returns the ids of the versions of the schema's subject, oldest first. It is nil if there is no registry.
+	Versions func() []int32
 }
 
 // ErrNotRegistered means that an up-to-date registry does not have a schema.

@@ -35,6 +35,8 @@ type table struct {
 	latest       int32
 	noSubject    bool
 	jsonVersions []int32
+	// versions has the ids in the order of the subject, or is nil if there is none.
+	versions []int32
 	// row is the last one that was added.
 	row tabledata.Row
 }
@@ -66,7 +68,9 @@ func (tb *table) lookup(ref schemas.Ref) (tabledata.Registered, error) {
 	if ref.ByGUID || int(ref.ID) > len(tb.schemas) {
 		return tabledata.Registered{}, tabledata.ErrNotRegistered
 	}
-	return tabledata.Registered{ID: ref.ID, Guessed: slices.Contains(tb.guessed, ref.ID), Source: tb.schemas[ref.ID-1].(tabledata.Source)}, nil
+	s := tabledata.Registered{ID: ref.ID, Guessed: slices.Contains(tb.guessed, ref.ID)}
+	s.Source, s.Versions = tb.schemas[ref.ID-1].(tabledata.Source), func() []int32 { return tb.versions }
+	return s, nil
 }
 
 func (tb *table) options(ignoreRenames bool) tabledata.Options {

@@ -50,7 +50,7 @@ func (b *columnBuilder) sourceField(f *field, t tabledata.SourceType) tabledata.
 	s.Optional = slices.ContainsFunc(f.typ.branches, func(n *node) bool { return n.kind == kindNull })
 	s.Required = !s.Optional
 	if d := f.defaultValue; d != nil && !d.is(jsonNull) {
-		s.Default = d.text
+		s.Default, s.HasDefault = d.text, true
 	}
 	return s
 }

@@ -132,6 +132,7 @@ func (s *connectSchema) logical() tabledata.LogicalType {
 func (s *connectSchema) describeField(f *tabledata.SourceField) {
 	f.Optional = string(s.Optional) == "true"
 	f.Required = !f.Optional
+	f.HasDefault = len(s.Default) > 0 && string(s.Default) != "null"
 	if json.Unmarshal(s.Default, &f.Default) != nil {
 		f.Default = string(s.Default) // it is not a string
 	}

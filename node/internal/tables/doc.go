@@ -33,7 +33,7 @@
 //	tables/finished/ID       that the purge of a deleted topic need not wait any longer
 //	tables/complete/TOPIC    that a table has all records of its deleted topic (purged.go)
 //	tables/accepted/TOPIC    the gaps that an operator has acknowledged
-//	tables/warnings/TOPIC    how an upsert table may differ from its database, and what an operator has acknowledged
+//	tables/warnings/TOPIC    how a table may differ from its source, and what an operator has acknowledged
 //	tables/dropped/UUID      the decision to delete the files of a dropped table
 //
 // Backups and mirrors copy none of them, so a restored or mirrored cluster is another owner.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"millrace/internal/iceberg"
@@ -32,7 +33,7 @@ func layoutOf(m *iceberg.Metadata) tabledata.Layout {
 func (r *round) layout() tabledata.Layout {
 	l := layoutOf(r.state.Metadata)
 	l.Upsert, l.Envelope = r.settings.Upsert, r.mode().Envelope()
-	l.RecordsDefaults = r.broker.Store.Level() >= level.Eleven
+	l.RecordsWarnings = r.broker.Store.Level() >= level.Eleven
 	if l.Upsert || r.broker.Store.Level() >= level.Eight {
 		l.Fields = cmp.Or(l.Fields, tabledata.EmptyProperty)
 	}
@@ -123,6 +124,25 @@ func (l schemaLookup) jsonVersions() (ids []int32) {
 	return ids
 }
 
+// versions returns the ids in the subject under which the topic has a schema, including the soft-deleted ones.
+func (l schemaLookup) versions(s *schemas.Schema) (ids []int32) {
+	uses := slices.Collect(l.image.Uses(s))
+	// These are the subjects of TopicNameStrategy, TopicRecordNameStrategy and RecordNameStrategy.
+	for _, matches := range []func(*schemas.Version) bool{
+		func(v *schemas.Version) bool { return v.Subject == l.image.Target(l.subject) },
+		func(v *schemas.Version) bool { return schemas.SubjectTies(l.subject, v.Subject) },
+		func(v *schemas.Version) bool { return !strings.Contains(v.Subject, "-") },
+	} {
+		if at := slices.IndexFunc(uses, matches); at >= 0 {
+			for _, v := range l.image.Versions(uses[at].Subject, true) {
+				ids = append(ids, v.ID)
+			}
+			break
+		}
+	}
+	return ids
+}
+
 func (l schemaLookup) ties(s *schemas.Schema) bool {
 	return l.image.Ties(l.subject, s) || (l.strategy == config.RecordName && l.image.HasRecordSubject(s))
 }
@@ -137,6 +157,7 @@ func (l schemaLookup) find(ref schemas.Ref) (tabledata.Registered, error) {
 		return tabledata.Registered{}, tabledata.ErrNotRegistered
 	}
 	r := tabledata.Registered{ID: stored.ID, Guessed: !l.ties(stored), MixedIndexes: l.image.MixedIndexes(stored)}
+	r.Versions = func() []int32 { return l.versions(stored) }
 	r.Source, r.Invalid = l.parse(stored)
 	return r, nil
 }

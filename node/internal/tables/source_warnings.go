@@ -20,7 +20,7 @@ const warningDocuments = "tables/warnings/"
 // maxMissingColumns limits the names in a warning.
 const maxMissingColumns = 20
 
-// sourceWarnings says how an upsert table may differ from its database although it matches its log. It is a document
+// sourceWarnings says how a table may differ from its source although it matches its log. It is a document
 // in the cluster metadata, so every broker can report it, also while the table is starting, paused or stopped.
 type sourceWarnings struct {
 	Identity string `json:"table"`
@@ -33,6 +33,9 @@ type sourceWarnings struct {
 	// the latter. Both are recorded from feature level 11 on.
 	Added         []string `json:"added,omitempty"`
 	AcceptedAdded []string `json:"acceptedAdded,omitempty"`
+	// Ambiguous and AcceptedAmbiguous are the same for tabledata.Layout.AmbiguousFields, in any mode of table.
+	Ambiguous         []string `json:"ambiguous,omitempty"`
+	AcceptedAmbiguous []string `json:"acceptedAmbiguous,omitempty"`
 	// Snapshot is the beginning of the last full snapshot that was checked. Unrepeated counts the older rows, until
 	// they are acknowledged. Partitions counts those of the topic.
 	Snapshot   commit.SourceRow `json:"snapshot,omitzero"`
@@ -61,14 +64,14 @@ func (w *sourceWarnings) setColumns(missing []tabledata.MissingColumn) {
 	}
 }
 
-// setAdded keeps every acknowledgement.
-func (w *sourceWarnings) setAdded(columns []string) {
-	w.Added = nil
-	for _, name := range columns {
-		if !slices.Contains(w.AcceptedAdded, name) {
-			w.Added = append(w.Added, name)
+// without returns nil if nothing remains, as does a stored document.
+func without(names, excluded []string) (rest []string) {
+	for _, name := range names {
+		if !slices.Contains(excluded, name) {
+			rest = append(rest, name)
 		}
 	}
+	return rest
 }
 
 func quoteColumns(names []string) string {
@@ -124,7 +127,16 @@ func (w sourceWarnings) texts(topic string) (all []string) {
 	for _, p := range w.problems(topic) {
 		all = append(all, p.Message+"; "+p.Action)
 	}
+	if len(w.Ambiguous) > 0 {
+		all = append(all, w.ambiguity(topic)+"; check their rows (docs/tables.md#schema-changes), "+
+			"and run `millrace table accept-warnings "+topic+"`")
+	}
 	return all
+}
+
+func (w sourceWarnings) ambiguity(topic string) string {
+	return fmt.Sprintf("the table of %s may have put fields in the column of another, because aliases are ambiguous: %s",
+		topic, quoteColumns(w.Ambiguous))
 }
 
 func (s *Service) serveAcceptWarnings(c *core.Request, q *adminapi.TableRequest) (*adminapi.TableWarnings, error) {
@@ -147,11 +159,15 @@ func (s *Service) serveAcceptWarnings(c *core.Request, q *adminapi.TableRequest)
 	for _, p := range w.problems(q.Topic) {
 		accepted.Warnings = append(accepted.Warnings, p.Message)
 	}
+	if len(w.Ambiguous) > 0 {
+		accepted.Warnings = append(accepted.Warnings, w.ambiguity(q.Topic))
+	}
 	if len(accepted.Warnings) == 0 {
 		return accepted, nil
 	}
 	w.Accepted = append(w.Accepted, w.Missing...)
 	w.AcceptedAdded = append(w.AcceptedAdded, w.Added...)
-	w.Missing, w.Added, w.Unrepeated = nil, nil, 0
+	w.AcceptedAmbiguous = append(w.AcceptedAmbiguous, w.Ambiguous...)
+	w.Missing, w.Added, w.Ambiguous, w.Unrepeated = nil, nil, nil, 0
 	return accepted, s.broker.Change(catalog.NewDocument(key, version, w))
 }

@@ -41,7 +41,11 @@ func (r *round) checkSource() error {
 		return nil
 	}
 	r.checkedWarnings = nil
-	if len(position.Schemas) == 0 && version == 0 {
+	ambiguous, err := layoutOf(r.state.Metadata).AmbiguousFields()
+	if err != nil {
+		return err
+	}
+	if len(position.Schemas) == 0 && len(ambiguous) == 0 && version == 0 {
 		r.checkedWarnings = &stored
 		return nil
 	}
@@ -61,7 +65,7 @@ func (r *round) checkSource() error {
 	if err != nil {
 		return err
 	}
-	w.setAdded(added)
+	w.Added, w.Ambiguous = without(added, w.AcceptedAdded), without(ambiguous, w.AcceptedAmbiguous)
 	if !reflect.DeepEqual(w, stored) {
 		if err := r.broker.Change(catalog.NewDocument(key, version, w)); err != nil {
 			return fmt.Errorf("record the table's warnings: %w", err)
@@ -145,6 +149,9 @@ func (r *round) logWarnings(old, now sourceWarnings) {
 		if !slices.Contains(old.Added, name) {
 			log.Warn("the older rows of a table lack the default of a new column", "topic", r.name, "column", name)
 		}
+	}
+	for _, field := range without(now.Ambiguous, old.Ambiguous) {
+		log.Warn("a column may mix two fields, because aliases are ambiguous", "topic", r.name, "field", field)
 	}
 	if now.Unrepeated > 0 && now.Snapshot != old.Snapshot {
 		log.Warn("a snapshot did not repeat some rows of its table", "topic", r.name, "rows", now.Unrepeated)

@@ -28,7 +28,7 @@ func verifyCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&failOnWarnings, "fail-on-warnings", false,
-		"exit with 1 also for an unacknowledged warning that the table differs from its database")
+		"exit with 1 also for an unacknowledged warning that the table differs from its source")
 	return c
 }
 
@@ -56,7 +56,7 @@ func verify(ctx context.Context, s *cli.Session, k admin.Client, topic string, f
 			"`millrace table explain "+argument+"` lists the gaps, and `millrace table accept-gaps "+argument+"` acknowledges them; "+
 				"a paused or stopped table must continue first")
 	case failOnWarnings && len(v.Warnings) > 0:
-		return cli.CheckFailed(false, "the table may differ from its database: "+human.Count(len(v.Warnings), "warning"),
+		return cli.CheckFailed(false, "the table may differ from its source: "+human.Count(len(v.Warnings), "warning"),
 			"repair the table, or acknowledge with `millrace table accept-warnings "+argument+"`")
 	case v.Result == admin.TableInconclusive:
 		return &cli.Failure{Exit: cli.ExitInconclusive, Message: "nothing was compared: no record is in both the table and the log",
@@ -99,8 +99,9 @@ func acceptGapsCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "accept-gaps TOPIC",
 		Short: "Acknowledge the records that a table has missed",
-		Long: "Acknowledge the gaps that a table has now, so that `table verify` passes until there is a new one. " +
-			"The gaps stay recorded. An upsert table that has paused for missed tombstones continues.",
+		Long: "Acknowledge the gaps that a table has now, so that `table verify` no longer fails for them. " +
+			"They stay recorded. An upsert table that has paused for missed tombstones continues, " +
+			"but `table verify` fails while it keeps a deleted row.",
 		Args:        cobra.ExactArgs(1),
 		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -121,9 +122,9 @@ func acceptGapsCommand(s *cli.Session) *cobra.Command {
 func acceptWarningsCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "accept-warnings TOPIC",
-		Short: "Acknowledge missing columns and unrepeated rows",
-		Long: "Acknowledge that rows of an upsert table lack some columns, and that a snapshot did not repeat some " +
-			"rows. No row changes. Another column or snapshot causes a new warning.",
+		Short: "Acknowledge a table's warnings",
+		Long: "Acknowledge missing columns, rows that a snapshot did not repeat, and ambiguous aliases. " +
+			"No row changes. Another column, snapshot or schema causes a new warning.",
 		Args:        cobra.ExactArgs(1),
 		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {

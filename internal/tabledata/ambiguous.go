@@ -1,0 +1,104 @@
+package tabledata
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// AmbiguousFields describes the fields whose aliases fit more than one history, so that they may share a column with
+// another field. Each entry names the field and its schema.
+func (l Layout) AmbiguousFields() (list []string, _ error) {
+	if !strings.Contains(l.Fields, `"ambiguous":`) {
+		return nil, nil // each commit asks, and the property can be large
+	}
+	h, err := parseHistory(l)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range h.Types {
+		for _, name := range t.Ambiguous {
+			list = append(list, fmt.Sprintf("%s of schema %d", name, t.Schema))
+		}
+	}
+	return list, nil
+}
+
+// recordAmbiguities notes the fields of a new type that got an existing column on an assumption. It must precede
+// rename and record, which overwrite the evidence.
+func (m *assignment) recordAmbiguities() {
+	if m.known || !m.layout.RecordsWarnings || m.source.Message != "" {
+		return
+	}
+	t := &m.Types[m.current]
+	for _, s := range m.slots {
+		if s.position < 0 || slices.Contains(t.Ambiguous, s.field.Name) {
+			continue
+		}
+		if m.dependsOnUnknownOrder(s) || m.repeatsSwap(s) || m.mayMissRename(s) {
+			t.Ambiguous = append(t.Ambiguous, s.field.Name)
+		}
+	}
+}
+
+// dependsOnUnknownOrder reports whether a slot's column is a matter of which schema is newer, and no subject says that.
+func (m *assignment) dependsOnUnknownOrder(s *slot) bool {
+	l := m.lineageAt(s.position)
+	if l.Schema == 0 || (m.order.has(l.Schema) && m.order.has(m.schemaID)) {
+		return false
+	}
+	if !m.isOfThisRecord(l) {
+		return false
+	}
+	otherField := func(other *slot) bool { return other.index != s.index && slices.ContainsFunc(other.keys, l.knows) }
+	otherColumn := func(at int) bool {
+		other := m.lineageAt(at)
+		return other.Name != l.Name && slices.ContainsFunc(s.keys, other.knows)
+	}
+	return slices.ContainsFunc(m.slots, otherField) || slices.ContainsFunc(m.columns, otherColumn)
+}
+
+// repeatsSwap reports whether a field stays in the column of its name, although its aliases are those of a swap or a
+// rotation. They may remain from an earlier version, or exchange the names again.
+func (m *assignment) repeatsSwap(s *slot) bool {
+	l := m.lineageAt(s.position)
+	if l.Name != s.field.Name || !m.isOfThisRecord(l) {
+		return false
+	}
+	reached := slices.DeleteFunc(slices.Clone(s.field.Aliases), func(alias string) bool { return alias == l.Name })
+	for i := 0; i < len(reached); i++ {
+		at := m.source.fieldIndex(reached[i])
+		if at < 0 {
+			continue
+		}
+		for _, alias := range m.source.Fields[at].Aliases {
+			if !slices.Contains(reached, alias) {
+				reached = append(reached, alias)
+			}
+		}
+	}
+	return slices.Contains(reached, l.Name)
+}
+
+// mayMissRename reports whether a field shares its column with a namesake in another version, although the newer of the
+// two has gained an alias. A version between them may have removed the field, and added the one that the alias names.
+func (m *assignment) mayMissRename(s *slot) bool {
+	l := m.lineageAt(s.position)
+	if l.Name != s.field.Name {
+		return false
+	}
+	versions := []int32{m.schemaID}
+	for _, t := range m.usersOf(l, l.Name) {
+		if t.Label == m.Types[m.current].Label && !slices.Contains(versions, t.Schema) {
+			versions = append(versions, t.Schema)
+		}
+	}
+	slices.SortFunc(versions, func(a, b int32) int { return cmp.Compare(m.order.rank(a), m.order.rank(b)) })
+	if at := slices.Index(versions, m.schemaID); at > 0 {
+		gained := slices.ContainsFunc(s.keys, func(key string) bool { return !l.knows(key) })
+		return gained && !m.order.consecutive(versions[at-1], m.schemaID)
+	}
+	gainedLater := slices.ContainsFunc(l.Keys, func(key string) bool { return !slices.Contains(s.keys, key) })
+	return gainedLater && len(versions) > 1 && !m.order.consecutive(m.schemaID, versions[1])
+}
