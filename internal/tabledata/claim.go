@@ -64,6 +64,7 @@ func (m *assignment) claim() {
 func (m *assignment) evidenceFor(s *slot, at int) evidence {
 	l, name, aliases := m.lineageAt(at), s.field.Name, s.keys[2:]
 	renamedLater := m.isNewer(l.Schema)
+	sinceRename := func(t adoptedType) bool { return !m.order.before(t.Schema, l.Schema) }
 	owned := m.owners[at] == name && name != noField
 	switch {
 	case s.field.Number != 0 && l.knows(s.keys[0]):
@@ -86,7 +87,7 @@ func (m *assignment) evidenceFor(s *slot, at int) evidence {
 			return noEvidence
 		}
 		return aliasOfName
-	case slices.ContainsFunc(m.usersOf(l, name), func(t adoptedType) bool { return !m.order.before(t.Schema, l.Schema) }):
+	case slices.ContainsFunc(m.usersOf(l, name), sinceRename):
 		return sameName // another kind of record has kept the column from being renamed
 	case m.hasFormerNameAsAlias(s, l), l.knows(nameKey(name)) && renamedLater:
 		return aliasOfFormerName

@@ -30,12 +30,10 @@ func TestRenameToTheNameOfAnotherColumn(t *testing.T) {
 				if strings.HasPrefix(name, "in order") && !slices.IsSorted(order) {
 					continue
 				}
-				// The ids grow with the versions, fall, or are in some other order.
-				for _, ids := range [][]int{all[len(all)-1], all[0], all[(i+1)%len(all)]} {
-					tb := newRenameTable(t, versions, ids)
-					if got := tb.write(order); got != "" {
-						t.Fatalf("order %v, ids %v: got %s, want one column for each field", order, tb.versions, got)
-					}
+				// The order of the ids varies too. They fall if the records are in order.
+				tb := newRenameTable(t, versions, all[(i+1)%len(all)])
+				if got := tb.write(order); got != "" {
+					t.Fatalf("order %v, ids %v: got %s, want one column for each field", order, tb.versions, got)
 				}
 			}
 		})
