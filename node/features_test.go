@@ -28,7 +28,7 @@ func TestRegisteredNumbers(t *testing.T) {
 		"transactions: call +110", "transactions: call +111", "transactions: call +112", "transactions: key type 1",
 		"reassignment: call +4", "reassignment: call +5", // +3 belongs to core
 		"registry: call +22", "registry: call +23", "registry: call +24",
-		"shares: call +27", "shares: call +167", "shares: call +168",
+		"shares: call +27", "shares: call +167", "shares: call +168", "shares: call +177",
 		"shares: call +28", "shares: call +29", "shares: call +150",
 		"deadletters: call +25",
 		"buckets: call +46", "buckets: call +120", "tiering: call +40", "tiering: call +47", "tiering: call +140",

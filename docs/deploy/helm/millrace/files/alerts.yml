@@ -65,7 +65,7 @@ groups:
         annotations:
           summary: "{{ $value }} partitions are under-replicated"
           kind: under-replicated
-          action: "Start or reconnect the brokers that are down, and repair stalled or full disks; then wait until the replicas have caught up. `millrace cluster health` names the cause."
+          action: "Start or reconnect the brokers that are down, and repair stalled or full disks; then wait until the replicas have caught up; if a running broker never does, producers are faster than its disk or link: set a quota, or give it a faster one. `millrace cluster health` names the cause."
       - alert: MillraceFenced
         expr: millrace_fenced == 1 and millrace_up == 1
         for: 5m
