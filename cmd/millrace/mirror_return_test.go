@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"testing"
 	"time"
 
@@ -125,7 +126,7 @@ func TestCopyBackMovesOrNamesGroupsOfMirroredTopics(t *testing.T) {
 func TestMovedGroupsAreJudgedByWhatTheyDidHere(t *testing.T) {
 	t.Parallel()
 	from, to := startBroker(t), startBroker(t)
-	from.must(t, "topic create sales refunds -p 1", "produce sales a b c", "produce refunds r",
+	from.must(t, "topic create sales refunds quiet -p 1", "produce sales a b c", "produce refunds r",
 		"consume sales -g billing --from-beginning -n 1", "queue create workers sales")
 	to.must(t, "mirror create m --source "+from.Listen, "mirror status --wait",
 		"mirror failover m --planned --groups billing,workers",
@@ -134,19 +135,26 @@ func TestMovedGroupsAreJudgedByWhatTheyDidHere(t *testing.T) {
 
 	member := to.newClient(t, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("refunds"), kgo.DisableAutoCommit(),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
-	to.awaitSubscription(t, "billing")
+	to.awaitSubscription(t, "billing", "refunds")
 	member.Close()
 	to.ask("mirror copy-back m --groups billing").wantError(t, cli.ExitFailed, "no offset in refunds:0")
+
+	to.must(t, "mirror failover m --planned --topics quiet")
+	to.ask("mirror copy-back m --groups billing --dry-run").wantOutput(t, "left out: .*failed over.*: quiet")
+	member = to.newClient(t, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("quiet"), kgo.DisableAutoCommit())
+	to.awaitSubscription(t, "billing", "quiet")
+	member.Close()
+	to.ask("mirror copy-back m --groups billing").wantError(t, cli.ExitRefused, "has subscribed to topic quiet")
 }
 
 // awaitSubscription waits until the mirror m has recorded a topic that a group reads without an offset.
-func (b *ownBroker) awaitSubscription(t *testing.T, group string) {
+func (b *ownBroker) awaitSubscription(t *testing.T, group, topic string) {
 	k := admin.NewClient(b.newClient(t), hang)
-	eventually(t, "the mirror knows the subscription of "+group, func() bool {
+	eventually(t, "the mirror knows the subscription of "+group+" to "+topic, func() bool {
 		time.Sleep(100 * time.Millisecond)
 		q := &adminapi.MirrorRequest{Name: "m"}
 		r, err := admin.MirrorJob(t.Context(), k, adminapi.CallMirrorOwners, q, &q.Job)
-		return err == nil && len(r.Subscriptions[group]) > 0
+		return err == nil && slices.Contains(r.Subscriptions[group], topic)
 	})
 }
 

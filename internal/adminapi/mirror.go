@@ -108,7 +108,8 @@ type MirrorReport struct {
 	Owners  []MirrorOwner  `json:"owners,omitempty"`
 	// CopiesSettings means that the checked mirror would copy users, quotas and group configs.
 	CopiesSettings bool `json:"copiesSettings,omitempty"`
-	// Subscriptions come with Owners: by group, the mirrored topics to which it has subscribed here without an offset.
+	// Subscriptions come with Owners: by group, the topics to which it has subscribed here, if they have failed over
+	// or it has no offset in them.
 	Subscriptions map[string][]string `json:"subscriptions,omitempty"`
 	// Problems would keep a migration from finishing. Notes would not.
 	Problems []string `json:"problems,omitempty"`

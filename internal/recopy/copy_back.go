@@ -36,7 +36,7 @@ type copyBack struct {
 	movers []*groupMove
 	// returning are the names of those groups, including the ones whose offsets the source already has.
 	returning []string
-	// subscribed has, by group, the mirrored topics to which it has subscribed here without an offset.
+	// subscribed has, by group, the topics to which it has subscribed here, at least those without an offset.
 	subscribed map[string][]string
 }
 

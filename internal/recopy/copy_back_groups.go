@@ -212,11 +212,8 @@ func (b *copyBack) planSelected() error {
 			continue
 		}
 		reads := func(topic string) bool { return b.state.groups[id][topic] != nil }
-		for _, topic := range b.staying {
-			if reads(topic) && !b.history.Topics[topic].Owner.Fenced {
-				return refusef("add the topic to --topics, which returns it with all its producers and groups",
-					"group %q reads topic %s, which has failed over, and gets no new records at the source", id, topic)
-			}
+		if err := b.checkStaying(id); err != nil {
+			return err
 		}
 		if slices.ContainsFunc(b.mirrored, reads) {
 			b.returning = append(b.returning, id)
@@ -228,6 +225,10 @@ func (b *copyBack) planSelected() error {
 	if len(found) == 0 {
 		return noSuchGroup("--groups")
 	}
+	if written := b.writtenHere(); len(written) > 0 && len(b.topics) == 0 { // a manual assignment leaves no trace
+		addOnce(&b.report.LeftOut, "the topics that have failed over, of which a group gets no new records at the "+
+			"source: %s", strings.Join(written, ", "))
+	}
 	for _, name := range b.groupNames {
 		matches, err := adminapi.NameFilter(name, "")
 		if err != nil {
@@ -235,6 +236,27 @@ func (b *copyBack) planSelected() error {
 		}
 		if !slices.ContainsFunc(found, matches) {
 			return noSuchGroup(strconv.Quote(name) + " in --groups")
+		}
+	}
+	return nil
+}
+
+// writtenHere returns the topics whose new records the source will not get.
+func (b *copyBack) writtenHere() []string {
+	return slices.DeleteFunc(slices.Clone(b.staying), func(t string) bool { return b.history.Topics[t].Owner.Fenced })
+}
+
+// checkStaying refuses a group that has offsets in such a topic. A subscription alone is a risk that the operator can
+// accept, since it stays on record after the application has dropped it.
+func (b *copyBack) checkStaying(id string) error {
+	for _, topic := range b.writtenHere() {
+		switch {
+		case b.state.groups[id][topic] != nil:
+			return refusef("add the topic to --topics, which returns it with all its producers and groups",
+				"group %q reads topic %s, which has failed over, and gets no new records at the source", id, topic)
+		case slices.Contains(b.subscribed[id], topic):
+			addOnce(&b.report.Risks, "group %q has subscribed to topic %s, which has failed over, and gets no new "+
+				"records at the source unless --topics returns the topic too", id, topic)
 		}
 	}
 	return nil

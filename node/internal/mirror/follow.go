@@ -49,7 +49,7 @@ type followResponse struct {
 	MirroredGroups, LocalGroups []string
 	// Occupied groups have members, and those of Reading subscribe to a mirrored topic. Both need level 10.
 	Occupied, Reading []string `json:",omitempty"`
-	// Subscribed has the mirrored topics of each group of Reading. It needs level 11.
+	// Subscribed has the topics of each group of Occupied that are mirrored or have failed over. It needs level 11.
 	Subscribed map[string][]string `json:",omitempty"`
 }
 
@@ -183,12 +183,11 @@ func (r *followResponse) addMembers(image *catalog.Image, l *Link, readers []gro
 			continue
 		}
 		r.Occupied = append(r.Occupied, g.Group)
-		topics := slices.DeleteFunc(slices.Clone(g.Subscribed), func(topic string) bool { return !mirrored(topic) })
-		if len(topics) == 0 {
-			continue
+		if slices.ContainsFunc(g.Subscribed, mirrored) {
+			r.Reading = append(r.Reading, g.Group)
 		}
-		r.Reading = append(r.Reading, g.Group)
-		if image.Level() >= level.Eleven {
+		topics := slices.DeleteFunc(slices.Clone(g.Subscribed), func(topic string) bool { return !l.has(image, topic) })
+		if len(topics) > 0 && image.Level() >= level.Eleven {
 			r.Subscribed[g.Group] = topics
 		}
 	}

@@ -8,9 +8,9 @@ import (
 	"millrace/node/level"
 )
 
-// subscriptionsPrefix, followed by a mirror's name, is the document with the mirrored topics to which each group has
-// subscribed here without an offset. A stopped group has no subscription, so `mirror copy-back` would miss those
-// topics. It needs level 11.
+// subscriptionsPrefix, followed by a mirror's name, is the document with the topics to which each group has
+// subscribed here: mirrored ones in which it has no offset, and those that have failed over. A stopped group has no
+// subscription, so `mirror copy-back` would miss those topics. It needs level 11.
 const subscriptionsPrefix = "mirror-subscriptions/"
 
 // uncommittedSubscriptions returns that document and its version.
@@ -20,8 +20,14 @@ func uncommittedSubscriptions(image *catalog.Image, mirror string) (topics map[s
 	return topics, version
 }
 
-// recordSubscriptions updates the document after a complete round. A group without any offset is left out, since there
-// is nothing to copy back. A topic stays until the group has an offset in it, because members stop one by one.
+// has reports whether a topic exists, and is mirrored or has failed over.
+func (l *Link) has(image *catalog.Image, topic string) bool {
+	t, exists := image.Topic(topic)
+	return exists && (l.copies(image, t.ID) || slices.Contains(l.FailedOver, topic))
+}
+
+// recordSubscriptions updates the document after a complete round. A group without an offset in a mirrored topic is
+// left out, since it cannot return alone. A topic stays when the subscription ends, because members stop one by one.
 func (s *syncer) recordSubscriptions() error {
 	image := s.broker.Store.Catalog()
 	if image.Level() < level.Eleven {
@@ -38,7 +44,7 @@ func (s *syncer) recordSubscriptions() error {
 	after := map[string][]string{}
 	for _, id := range slices.Sorted(maps.Keys(committed)) {
 		topics := slices.DeleteFunc(slices.Concat(before[id], s.local.Subscribed[id]), func(topic string) bool {
-			return committed[id][topic] || s.mirrored(image, topic) == nil
+			return committed[id][topic] || !s.link.has(image, topic)
 		})
 		if len(topics) > 0 {
 			slices.Sort(topics)
