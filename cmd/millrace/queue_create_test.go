@@ -49,6 +49,22 @@ the queue of share group @ in topic @.more is ready: 1 partition, lag 1 record
 	do("queue create @.late @ --from latest --no-dead-letters").wantOutput(t, "lag 0 records")
 }
 
+func TestRefusalSaysHowLongHTTPMembersStay(t *testing.T) {
+	t.Parallel()
+	b := startBroker(t, "--override=group.share.max.record.lock.duration.ms=3600000")
+	b.must(t, "queue create workers jobs -p 1 -c share.record.lock.duration.ms=3600000", "produce jobs a")
+	response, err := http.Post("http://"+b.HTTP+"/t/jobs/receive?group=workers", "", nil)
+	noError(t, err)
+	response.Body.Close()
+	b.must(t, "queue unlock workers")
+	for _, line := range []string{
+		"group reset-offsets workers --topic jobs --to-earliest --execute",
+		"group delete-offsets workers --topic jobs", "group delete workers",
+	} {
+		b.ask(line).wantError(t, cli.ExitRefused, "HTTP workers", "wait for the group's share.record.lock.duration.ms")
+	}
+}
+
 func TestQueueUnlock(t *testing.T) {
 	t.Parallel()
 	b := startBroker(t, "--override=group.share.min.record.lock.duration.ms=1000")

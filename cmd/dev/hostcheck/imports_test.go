@@ -147,7 +147,7 @@ var importRules = map[string][]string{
 	"internal/objectstore":  {"internal/bucketio", "internal/textfile", "internal/volume", "internal/human", "internal/oserror", "internal/osfile", "node/host"},
 	"internal/adminapi":     {"internal/human", "net/wire", "node/access", "node/catalog", "partition/history"},
 	"internal/health...":    {"internal/adminapi", "internal/health", "internal/human"},
-	"internal/admin":        {"internal/adminapi", "internal/ctxtime", "internal/health", "internal/human", "node/access", "node/catalog", "node/config", "partition/explain"},
+	"internal/admin":        {"internal/adminapi", "internal/ctxtime", "internal/health", "internal/httpmember", "internal/human", "node/access", "node/catalog", "node/config", "partition/explain"},
 	"internal/recopy":       {"internal/ctxtime", "partition/batch", "internal/admin", "internal/adminapi", "internal/human", "node/catalog", "node/schemas", "partition/history"},
 	"internal/apply":        {"internal/admin", "internal/adminapi", "internal/human", "internal/textfile", "node/access", "node/config", "node/schemas", "internal/ctxtime"},
 	"internal/openid":       {"internal/textfile", "node/config", "node/host/keystore"},

@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/admin"
@@ -70,7 +69,7 @@ func reset(ctx context.Context, s *cli.Session, k admin.Client, o *resetOptions)
 		return err
 	}
 	if active && o.execute {
-		return admin.GroupError{Group: o.Group, Err: kerr.NonEmptyGroup}
+		return k.ActiveGroupError(ctx, o.Group)
 	}
 	commit := k.CommitReset
 	if o.share {
