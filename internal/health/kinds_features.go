@@ -128,8 +128,9 @@ var ApplyFailed = define(Kind{
 var (
 	OffsetBeyondEnd = define(Kind{
 		Name: "offset-beyond-end", Severity: Warning,
-		Meaning: "A group's committed offset was beyond the end of its partition, and has not changed since.",
-		Cause:   "the partition has lost records or the offset was set too high, so the group skips new records",
+		Meaning: "A group's committed offset was beyond the end of its partition. The warning lasts until " +
+			"the offset changes or, once the log has passed it, the coordinator restarts or moves.",
+		Cause: "the partition has lost records or the offset was set too high, so the group skips new records",
 		Action: "stop the group, and reset each of these offsets to the end that the message names; " +
 			"see `millrace group reset-offsets --help`",
 	})
@@ -164,8 +165,9 @@ var (
 	})
 	QueueKeysMoved = define(Kind{
 		Name: "queue-keys-moved", Severity: Warning,
-		Meaning: "Within the last hour, partitions were added to a topic in which an ordered share group had a backlog.",
-		Cause:   "a key's new records can go to another partition, and overtake its unfinished ones",
+		Meaning: "Partitions were added to a topic in which an ordered share group had a backlog. The warning lasts " +
+			"until that backlog is finished, or the brokers that led it restart or lose their replicas.",
+		Cause: "a key's new records can go to another partition, and overtake its unfinished ones",
 		Action: "pause the producers until `millrace queue describe {group}` shows no lag, and check the keys that " +
 			"ran meanwhile; if their order does not matter, set the group's millrace.share.order=none",
 	})

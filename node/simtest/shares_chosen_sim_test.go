@@ -182,7 +182,24 @@ func addPartitionsUnderBacklog(x *configWorld) func() {
 	x.want(!x.reports(health.QueueKeysMoved), "got %s without a backlog, want no warning", x.healthAt(0))
 	x.produceKeys("k")
 	x.must(x.c.CreatePartitions("t", count+2))
-	return func() { x.configureGroup(config.ShareOrder, "none") }
+	return func() {
+		x.configureGroup(config.ShareOrder, "none")
+		x.await("the warning ends without an order", func() bool { return !x.reports(health.QueueKeysMoved) })
+		x.configureGroup(config.ShareOrder, "key")
+		x.awaitProblem(health.QueueKeysMoved)
+		x.produceKeys("later") // it is no part of the backlog
+		x.must(m.gets(1, time.Second, "1-1:1"))
+		x.acknowledge(m, 1, ackAccept)
+		x.wantSaidOnce("partitions were added while an ordered share group had unfinished records")
+	}
+}
+
+func (x *configWorld) wantSaidOnce(message string) {
+	lines := 0
+	for _, n := range x.brokers {
+		lines += int(n.Said(message))
+	}
+	x.want(lines == 1, "got %d log lines %q, want 1", lines, message)
 }
 
 func commitBeyondEnd(x *configWorld) func() {
@@ -207,6 +224,7 @@ func commitBeyondEnd(x *configWorld) func() {
 		x.h.Clock.Sleep(30 * time.Second)
 		got := x.awaitProblem(health.OffsetBeyondEnd).Message
 		x.want(strings.HasSuffix(got, "offset 2 in partition 0 (end 1)"), "got %q, want offset 2 and the end 1", got)
+		x.wantSaidOnce("a group has committed beyond the end of a partition")
 		commit(1)
 	}
 }

@@ -39,6 +39,10 @@ func (m *LagMeter) trackBeyond(image *catalog.Image, lags []PartitionLag, now ho
 			continue
 		case seen:
 			b.confirmed = now.Sub(b.since) >= beyondPatience
+			if b.confirmed { // the next coordinator cannot tell, once the log has passed the offset
+				m.service.broker.Host.Log.Warn("a group has committed beyond the end of a partition",
+					"group", b.Group, "topic", b.Topic, "partition", b.Partition, "offset", b.Offset, "end", b.end)
+			}
 		default:
 			b = beyondEnd{StoredOffset: l.StoredOffset, end: l.end, since: now}
 		}
