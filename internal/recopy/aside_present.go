@@ -36,14 +36,26 @@ type presenceSearch struct {
 	window    window
 	// present is the result. It may include offsets without a committed record, which keeps it short.
 	present offsetSet
+	// assumed counts the records of present that only an assumedMatch has found.
+	assumed int
 }
+
+// match says how certain it is that a record need not be produced.
+type match uint8
+
+const (
+	noMatch match = iota
+	// assumedMatch is an equal restored record in another topic, which does not name the topic that it is from.
+	assumedMatch
+	provenMatch
+)
 
 // window has consecutive committed records of a copy.
 type window struct {
 	records []recordTraits
 	// topics has the id of the topic that each record was first written to.
 	topics []string
-	found  []bool
+	found  []match
 	byID   map[recordID][]int32
 	// firstOrigin and firstMillis are the lowest ones of the records.
 	firstOrigin, firstMillis int64
@@ -79,32 +91,41 @@ func (s *presenceSearch) flush() error {
 	if len(w.records) == 0 {
 		return nil
 	}
-	w.found = make([]bool, len(w.records))
+	w.found = make([]match, len(w.records))
 	if err := s.elsewhere(&w); err != nil {
 		return err
 	}
 	for i, r := range w.records {
 		start := r.offset
-		if i > 0 && w.found[i-1] {
+		if i > 0 && w.found[i-1] != noMatch {
 			start = w.records[i-1].offset + 1
 		}
-		if w.found[i] {
+		if w.found[i] != noMatch {
 			s.present.add(start, r.offset+1)
+		}
+		if w.found[i] == assumedMatch {
+			s.assumed++
 		}
 	}
 	return nil
 }
 
-// visit marks the records of the window that are the same write as r. Two originals are if their offsets, contents
-// and timestamps are equal. Without originTopicHeader, which release 0.5.0 did not write, r may be of any topic.
-func (w *window) visit(r *kgo.Record) {
+// visit marks the records of the window that are the same write as r, which is in the topic with the id holder. Two
+// originals are if their topics, offsets, contents and timestamps are equal. A restored record without
+// originTopicHeader, which release 0.5.0 did not write, may be from any topic.
+func (w *window) visit(r *kgo.Record, holder string) {
 	other, topic := traitsOf(r), originTopicOf(r)
+	anyTopic := other.hasOrigin && topic == ""
 	for _, i := range w.byID[idOf(r)] {
-		if topic != "" && topic != w.topics[i] {
-			continue
+		found := provenMatch
+		if cmp.Or(topic, holder) != w.topics[i] {
+			if !anyTopic {
+				continue
+			}
+			found = assumedMatch
 		}
 		if own := w.records[i]; own.millis == other.millis || own.isSameRecord(other) {
-			w.found[i] = true
+			w.found[i] = max(w.found[i], found)
 		}
 	}
 }

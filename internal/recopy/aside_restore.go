@@ -40,6 +40,8 @@ type asideRange struct {
 	rangeCopy
 	source  *committedCopy
 	present offsetSet
+	// intoID is the id of the destination topic.
+	intoID string
 }
 
 // asideRestore is one call of RestoreCopies.
@@ -169,6 +171,7 @@ func (x *asideRestore) addCopy(ctx context.Context, c AsideCopy) error {
 	if err != nil {
 		return err
 	}
+	r.intoID = ids[topic]
 	// The progress is valid only for these records and this destination. A run that selects or can read more records
 	// starts again, and its search finds what is already there.
 	scope := digestOf(fmt.Append(nil, ids[topic], selected, source.unreadable, source.undecided))
@@ -198,12 +201,9 @@ func (x *asideRestore) planCopy(ctx context.Context, i int) error {
 			r.Topic, r.Partition, b.stable)
 	}
 	here := logRange{x.Client, r.Topic, r.Partition, b.start, b.end}
-	search := presenceSearch{topic: r.source.TopicID, limit: searchWindow}
-	search.elsewhere = func(w *window) error { return x.searchElsewhere(ctx, i, here, w) }
-	if err := search.run(ctx, r.source, r.Start); err != nil {
+	if err := x.findPresent(ctx, i, here); err != nil {
 		return err
 	}
-	r.present = search.present
 	used, gone, belowStart := usedIDs{}, 0, 0
 	err = r.source.each(ctx, r.Start, r.End, func(record *kgo.Record) error {
 		if r.present.has(record.Offset) {
@@ -243,13 +243,31 @@ func (x *asideRestore) planCopy(ctx context.Context, i int) error {
 	return x.checkIDs(ctx, used, here)
 }
 
+// findPresent finds the records that x.ranges[i] need not produce, and warns of those for which that is uncertain.
+func (x *asideRestore) findPresent(ctx context.Context, i int, here logRange) error {
+	r := x.ranges[i]
+	search := presenceSearch{topic: r.source.TopicID, limit: searchWindow}
+	search.elsewhere = func(w *window) error { return x.searchElsewhere(ctx, i, here, w) }
+	if err := search.run(ctx, r.source, r.Start); err != nil {
+		return err
+	}
+	r.present = search.present
+	if search.assumed > 0 {
+		addOnce(&x.report.Warnings, "skipping %s of copy %s: %s:%d has equal ones from a restore that did not record "+
+			"their topic, as in release 0.5.0; if that was another topic, restore this copy into an empty topic",
+			human.Count(search.assumed, "record"), r.Copy, r.Topic, r.Partition)
+	}
+	return nil
+}
+
 // searchElsewhere visits the records of the destination, and those that other copies will produce before x.ranges[i].
 func (x *asideRestore) searchElsewhere(ctx context.Context, i int, here logRange, w *window) error {
 	here, err := here.since(ctx, w.firstMillis, w.firstOrigin)
 	if err != nil {
 		return err
 	}
-	if _, err := here.eachCommitted(ctx, w.visit); err != nil {
+	visit := func(r *kgo.Record) { w.visit(r, x.ranges[i].intoID) }
+	if _, err := here.eachCommitted(ctx, visit); err != nil {
 		return err
 	}
 	for _, other := range x.ranges[:i] {
@@ -257,7 +275,7 @@ func (x *asideRestore) searchElsewhere(ctx context.Context, i int, here logRange
 			continue
 		}
 		err := other.source.each(ctx, w.firstOrigin, other.End, func(r *kgo.Record) error {
-			w.visit(r)
+			w.visit(r, other.source.TopicID)
 			return nil
 		})
 		if err != nil {

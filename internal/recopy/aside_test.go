@@ -169,6 +169,7 @@ func TestPresenceSearchSpansWindows(t *testing.T) {
 	m := new(memoryCopy)
 	m.addSegment(t, 0, "pp_ppppp")
 	_, c := m.read(t, 0, 8)
+	c.TopicID = "own"
 	search := presenceSearch{topic: c.TopicID, limit: 3, elsewhere: func(w *window) error {
 		return c.each(t.Context(), 1, 8, func(r *kgo.Record) error {
 			if r.Offset == 5 {
@@ -178,17 +179,19 @@ func TestPresenceSearchSpansWindows(t *testing.T) {
 			switch r.Offset {
 			case 3:
 				restored = (&asideRange{source: c}).newRecord(r)
+			case 6: // an original of the destination
+				restored = r
 			case 7:
 				other := *c
 				other.TopicID = "another"
 				restored = (&asideRange{source: &other}).newRecord(r)
 			}
-			w.visit(restored)
+			w.visit(restored, "destination")
 			return nil
 		})
 	}}
 	err := search.run(t.Context(), c, 0)
-	if got, want := fmt.Sprint(search.present), "[{1 5} {6 7}]"; err != nil || got != want {
+	if got, want := fmt.Sprint(search.present, search.assumed), "[{1 5}] 2"; err != nil || got != want {
 		t.Errorf("got %s and %v, want %s", got, err, want)
 	}
 }
