@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"millrace/internal/admin"
+	"millrace/internal/adminapi"
 	"millrace/node/offline"
 )
 
@@ -29,6 +30,8 @@ type divergence struct {
 	Records []lostRecords `json:"records"`
 	// Unknown are partitions without a leader, which could not be compared.
 	Unknown []string `json:"unknown"`
+	// Copies are the directory's set-aside copies, which are not compared.
+	Copies []adminapi.Copy `json:"copies,omitempty"`
 	// Partitions counts the directory's partitions that the cluster has too.
 	Partitions int `json:"-"`
 }

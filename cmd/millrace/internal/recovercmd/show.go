@@ -10,8 +10,10 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/admin"
+	"millrace/internal/adminapi"
 	"millrace/internal/human"
 	"millrace/internal/walplace"
+	"millrace/node/aside"
 	"millrace/node/host/machine"
 	"millrace/node/offline"
 	"millrace/wal"
@@ -25,7 +27,7 @@ func showCommand(s *cli.Session) *cobra.Command {
 		Long: "Compare the data directory of a broker that was declared lost with the cluster, and list the records that the cluster " +
 			"lacks: those written shortly before the quorum was lost. Some may never have been acknowledged. " +
 			"Neither side is modified, and the directory may be mounted read-only. " +
-			"Exit code 8 means that partitions without a leader were not compared.",
+			"Exit code 8 means that set-aside copies or leaderless partitions were not compared.",
 		Example:     "  millrace recover show /mnt/old-disk/millrace",
 		Args:        cobra.ExactArgs(1),
 		Annotations: cli.Reads(),
@@ -42,6 +44,13 @@ func showCommand(s *cli.Session) *cobra.Command {
 				return err
 			}
 			broker, left, err := offline.ReadPartitions(h, wal.Options{})
+			var copies []adminapi.Copy
+			if err == nil {
+				err = offline.WithCopies(h, func(node int32, found []*aside.Copy) error {
+					copies = directorySource(h.Disk, node, found).list.Copies
+					return nil
+				})
+			}
 			wait()
 			if err != nil {
 				return &cli.Failure{Exit: cli.ExitRefused, Message: err.Error()}
@@ -51,7 +60,8 @@ func showCommand(s *cli.Session) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return cmp.Or(s.Print(d, func() error { return printDivergence(s, d) }), uncompared(d))
+				d.Copies = copies
+				return cmp.Or(s.Print(d, func() error { return printDivergence(s, d) }), uncompared(d, args[0]))
 			})
 		},
 	}
@@ -65,7 +75,19 @@ func printDivergence(s *cli.Session, d *divergence) error {
 	for _, r := range d.Records {
 		fmt.Fprintf(s.Out, "%s: offsets %d to %d exist only here\n", admin.TopicPartition{Topic: r.Topic, Partition: r.Partition}, r.From, r.To)
 	}
-	fmt.Fprintf(s.Out, "the directory of broker %d has %s of the cluster, %d of them with records that the cluster lacks\n", d.Broker, human.Count(d.Partitions, "partition"), len(d.Records))
+	for _, c := range d.Copies {
+		if c.Unreadable != "" {
+			fmt.Fprintf(s.Out, "set-aside copy %s may have records that exist only here: %s\n", c.ID, c.Unreadable)
+			continue
+		}
+		fmt.Fprintf(s.Out, "%s: set-aside copy %s has offsets %s, which may exist only here\n",
+			c.Name(), c.ID, adminapi.FormatOffsets(c.Missing))
+	}
+	if len(d.Copies) > 0 {
+		fmt.Fprint(s.Out, "apart from its set-aside copies, ")
+	}
+	fmt.Fprintf(s.Out, "the directory of broker %d has %s of the cluster, %d of them with records that the cluster lacks\n",
+		d.Broker, human.Count(d.Partitions, "partition"), len(d.Records))
 	if len(d.Unknown) > 0 {
 		fmt.Fprintf(s.Out, "without a leader, and not compared: %s\n", strings.Join(d.Unknown, ", "))
 	}
@@ -73,12 +95,21 @@ func printDivergence(s *cli.Session, d *divergence) error {
 }
 
 // uncompared returns an error if the directory may have more records than the comparison has found.
-func uncompared(d *divergence) error {
-	if len(d.Unknown) == 0 {
+func uncompared(d *divergence, dir string) error {
+	var omitted, steps []string
+	if len(d.Unknown) > 0 {
+		omitted = append(omitted, human.Count(len(d.Unknown), "partition"))
+		steps = append(steps, "repeat this once they have leaders")
+	}
+	if len(d.Copies) > 0 {
+		omitted = append(omitted, "the set-aside copies")
+		steps = append(steps, fmt.Sprintf("run `millrace recover copies restore COPY --data %s --dry-run`", dir))
+	}
+	if len(omitted) == 0 {
 		return nil
 	}
 	return &cli.Failure{
-		Exit: cli.ExitInconclusive, Message: "the comparison lacks " + human.Count(len(d.Unknown), "partition"),
-		Hint: "they may have such records too: keep the directory, and repeat this once they have leaders",
+		Exit: cli.ExitInconclusive, Message: "the comparison lacks " + strings.Join(omitted, " and "),
+		Hint: "they may have such records too: keep the directory, and " + strings.Join(steps, ", and "),
 	}
 }
