@@ -56,10 +56,15 @@ func TestClaimListsBackupsThatACopyHasDeleted(t *testing.T) {
 	noError(t, exec.Command("cp", "-a", data, copied).Run())
 	other := startTiered(t, bucket, "--data", copied)
 	other.must(t, "produce orders test", "backup", "backup delete 1")
+	other.must(t, "topic create newer -c remote.storage.enable=true", "produce newer test")
+	other.await(t, "remote explain newer", "everything is uploaded")
 	other.destroy()
 
 	b = startTiered(t, bucket, "--data", data)
-	b.must(t, "remote claim")
+	const warning = "tiered topics that this cluster lacks: newer;"
+	if r := b.ask("remote claim"); r.code != cli.ExitOK || !strings.Contains(r.out+r.err, warning) {
+		t.Errorf("got %+v, want success and %q", r, warning)
+	}
 	b.await(t, "backup list", `(?m)^1 +complete`)
 	startDrill(t, bucket).await(t, "backup list", `(?m)^1 +complete`)
 }

@@ -3,11 +3,44 @@ package backup
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"millrace/node/catalog"
 	"millrace/node/internal/buckets"
 	"millrace/node/schemas"
 )
+
+// beforeTakeover prepares the claim of some buckets, each with its entry in owners, and returns warnings.
+func (s *Service) beforeTakeover(foreign []*buckets.Bucket, owners []buckets.Owner) []string {
+	warnings := s.skipIDsBeforeClaim(foreign, owners)
+	if !slices.Contains(foreign, s.buckets.Tier) {
+		return warnings
+	}
+	switch names, err := s.unknownTieredTopics(); {
+	case err != nil:
+		return append(warnings, fmt.Sprint("the bucket may have tiered topics that this cluster lacks: ", err))
+	case len(names) > 0:
+		return append(warnings, fmt.Sprintf("the bucket has tiered topics that this cluster lacks: %s; a restore of "+
+			"the cluster leaves them out, and may need --accept-loss; see `millrace recover bucket --topic`",
+			strings.Join(names, ", ")))
+	}
+	return warnings
+}
+
+// unknownTieredTopics returns the names of the topics in the bucket that the cluster neither has nor has purged.
+func (s *Service) unknownTieredTopics() (names []string, _ error) {
+	search := &restoration{run: &run{Service: s}, source: s.buckets.Tier, m: new(manifest)}
+	found, err := search.readTiered(search.source.Client)
+	image := s.broker.Store.Catalog()
+	for _, t := range found {
+		_, known := image.StoredTopic(t.id)
+		if !known && t.unreadable == nil && !t.description.Purged {
+			names = append(names, t.description.Name)
+		}
+	}
+	slices.Sort(names)
+	return names, err
+}
 
 // skipIDsBeforeClaim keeps the registry from assigning ids that records in some buckets may have, which other owners have
 // written since this cluster's claim. Each bucket has its entry in owners. It returns the warnings for the operator.

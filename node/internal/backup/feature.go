@@ -58,7 +58,7 @@ func New(b *core.Broker, stores *buckets.Service, t *tiering.Service, i *imports
 	s := &Service{broker: b, buckets: stores, tiering: t, imports: i, transactions: x, registry: r}
 	stores.ReadPins, t.CheckBackups, t.Warnings = s.readPins, s.checkAll, s.problems
 	stores.DroppedBackups = s.droppedBackups
-	t.SkipSchemaIDs = s.skipIDsBeforeClaim
+	t.BeforeTakeover = s.beforeTakeover
 	s.Feature = core.Feature{
 		Name: "backup", Init: s.init, Start: s.start, AdminCalls: s.adminCalls(), Metrics: s.metrics, Problems: s.problems,
 		PeerCalls: []core.PeerCall{s.partitionCall().PeerCall(), s.cutCall().PeerCall(), s.progressCall().PeerCall()},

@@ -37,8 +37,8 @@ type Service struct {
 	// restores. The backup feature sets them.
 	CheckBackups func(read bool) ([]Damage, error)
 	Warnings     func(*catalog.Image) []health.Problem
-	// SkipSchemaIDs precedes the takeover of buckets from their owners, and returns warnings. The backup feature sets it.
-	SkipSchemaIDs func([]*buckets.Bucket, []buckets.Owner) []string
+	// BeforeTakeover precedes the takeover of buckets from their owners, and returns warnings. The backup feature sets it.
+	BeforeTakeover func([]*buckets.Bucket, []buckets.Owner) []string
 
 	broker  *core.Broker
 	buckets *buckets.Service

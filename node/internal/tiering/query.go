@@ -159,7 +159,7 @@ func (s *Service) claim(r *Report) error {
 		}
 		owners[i] = o
 	}
-	r.Warnings = append(r.Warnings, s.SkipSchemaIDs(foreign, owners)...) // first: a second attempt would find the buckets owned
+	r.Warnings = append(r.Warnings, s.BeforeTakeover(foreign, owners)...) // first: a second attempt would find the buckets owned
 	for i, k := range foreign {
 		version := s.broker.Store.Catalog().Document(catalog.RemoteHold, new(string))
 		if err := s.broker.Change(catalog.NewDocument(catalog.RemoteHold, version, "the bucket was taken over")); err != nil {
