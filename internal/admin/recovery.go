@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -21,7 +22,11 @@ func (k Client) Recover(ctx context.Context, asked adminapi.RecoveryRequest) (*a
 	}
 	q := kmsg.NewPtrElectLeadersRequest()
 	q.ElectionType, q.Topics = 1, []kmsg.ElectLeadersRequestTopic{}
-	q.TimeoutMillis = int32(max(k.timeout-replyMargin, replyMargin).Milliseconds())
+	timeout := k.timeout
+	if deadline, ok := ctx.Deadline(); ok { // a late response would lose the report
+		timeout = min(timeout, time.Until(deadline))
+	}
+	q.TimeoutMillis = int32(max(timeout-replyMargin, replyMargin).Milliseconds())
 	value := binary.AppendUvarint(nil, uint64(len(question)+1)) // compact bytes: the length + 1
 	q.UnknownTags.Set(adminapi.TellTag, append(value, question...))
 	a, err := q.RequestWith(ctx, k.Kafka)

@@ -8,6 +8,8 @@ type RecoveryRequest struct {
 	Do bool `json:"do"`
 	// Offsets asks for StrandedShard.LostFrom.
 	Offsets bool `json:"offsets,omitempty"`
+	// Verify has the survivors read their segments first, for at most a third of the request's timeout.
+	Verify bool `json:"verify,omitempty"`
 }
 
 // RecoveryResult is the response to a RecoveryRequest.
@@ -24,6 +26,9 @@ type StrandedShard struct {
 	// Best is the broker whose log is kept, or -1 if no replica survives.
 	Best  int32 `json:"best"`
 	Clean bool  `json:"clean"`
+	// Verified means that Best has just read all its local segments. Otherwise it may have corrupt records that Clean,
+	// LostFrom and Losses do not account for.
+	Verified bool `json:"verified"`
 	// Lost describes what that log may lack.
 	Lost string `json:"lost,omitempty"`
 	// LostFrom has, for each of Partitions, the first offset that may be lost. It is empty if the survivor could not be asked.

@@ -14,6 +14,7 @@ import (
 )
 
 // corruptSurvivor creates two partitions on some brokers, and stops all but broker 1, where offset 1 of t-0 is corrupt.
+// Nothing has read it yet.
 func (x *configWorld) corruptSurvivor(replicas ...int32) {
 	x.must(x.awaitBrokers())
 	create := wire.NewCreateTopicsRequest()
@@ -38,18 +39,18 @@ func (x *configWorld) corruptSurvivor(replicas ...int32) {
 	x.brokers[0].Crash(sim.Power)
 	isSegment := func(path string) bool { return strings.HasSuffix(path, ".log") }
 	x.want(x.brokers[0].FlipValue([]byte("corrupt"), isSegment), "got no segment with the record, want one")
-	x.config.ScrubInterval = 10 * time.Second
 	x.boot(0)
-	x.h.Clock.Sleep(time.Minute) // until a scrub has found it
+	x.h.Clock.Sleep(time.Minute)
 }
 
 // previewRecovery returns the entries of a dry run of `recover partitions`, each with the offsets that it gives up.
 func (x *configWorld) previewRecovery(lost ...int32) (entries []string) {
 	q := wire.NewElectLeadersRequest()
-	q.MillraceRecover, _ = json.Marshal(adminapi.RecoveryRequest{Lost: lost, Offsets: true})
+	q.MillraceRecover, _ = json.Marshal(adminapi.RecoveryRequest{Lost: lost, Offsets: true, Verify: true})
 	var result adminapi.RecoveryResult
 	x.must(json.Unmarshal(x.ask(x.listens[0], q).(*wire.ElectLeadersResponse).MillraceTold, &result))
 	for _, s := range result.Shards {
+		x.want(s.Verified, "got %v unverified, want them verified", s.Partitions)
 		losses, _ := json.Marshal(s.Losses)
 		entries = append(entries, fmt.Sprint(s.Partitions, " clean=", s.Clean, " ", s.LostFrom, " ", string(losses)))
 	}

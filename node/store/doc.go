@@ -328,6 +328,8 @@
 //	call 23, surplus      as call 16, for one partition; response: 1 if the node has its directory or a later one's u8
 //	call 29, replicas     since level 11: u8 (0 lacking, 1 incomplete, 2 held among these) | list; response: list, which is
 //	                      version u8 (0) | count u, { topic id 16 | index z | last move u } ...
+//	call 30, verify       since level 11: version u8 (0) | shard u | time limit in ms u; response: version u8 (0) |
+//	                      u8: 1 if all segments were read
 //	call 32, files        version u8 (1) | shard u | topic id 16 | index z | five times 0 z; response: status, count u, segments as in
 //	                      a partition's checkpoint
 //	call 33, range        version u8 (1) | shard u | topic id 16 | index z | base z | generation z | position z (-1: of the batch that

@@ -76,6 +76,8 @@ type fillJob struct {
 	progress *host.Snapshot[fillProgress]
 	// report is what the last failed attempt has left missing.
 	report *host.Snapshot[holes.Report]
+	// salvagedFiles has the keys of salvaged, for other tasks.
+	salvagedFiles *host.Snapshot[[][2]int64]
 
 	// The remaining fields belong to the attempt while one is running.
 	fillProgress
@@ -255,6 +257,7 @@ func (f *filler) salvage(j *fillJob, l shard.Lack) error {
 			j.salvageIncomplete = true
 		}
 		j.salvaged[file] = true
+		j.salvagedFiles.Store(new(append(slices.Clone(*j.salvagedFiles.Load()), file)))
 	}
 	return nil
 }

@@ -84,7 +84,7 @@ func (f *filler) newJob(o fillRequest) *fillJob {
 	return &fillJob{
 		fillRequest: o, source: -1, salvaged: map[[2]int64]bool{},
 		suspend: host.NewCounter(t), progress: host.NewSnapshot(t, &fillProgress{}),
-		report: host.NewSnapshot(t, &holes.Report{}),
+		report: host.NewSnapshot(t, &holes.Report{}), salvagedFiles: host.NewSnapshot(t, new([][2]int64)),
 	}
 }
 

@@ -40,6 +40,8 @@ const (
 	callProposeBatch = 28
 	// callReplicas asks which partitions a node lacks or has, from level 11: see verdicts_partition.go.
 	callReplicas = 29
+	// callVerify has a replica verify its segments, from level 11: see fence_verify.go.
+	callVerify = 30
 	// FirstCall is the lowest kind of call that is passed to Options.Serve.
 	FirstCall = 64
 )
@@ -150,6 +152,9 @@ func (h handler) Serve(from int32, kind uint8, request []byte) ([]host.Part, fun
 		return []host.Part{{Bytes: response}}, nil, err
 	case kind == callReplicas:
 		response, err := h.serveReplicas(request)
+		return []host.Part{{Bytes: response}}, nil, err
+	case kind == callVerify:
+		response, err := h.serveVerify(request)
 		return []host.Part{{Bytes: response}}, nil, err
 	case kind == callClock:
 		return []host.Part{{Bytes: h.serveClock()}}, nil, nil

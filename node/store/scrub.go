@@ -189,6 +189,12 @@ func (c *scrubber) verify(l scrubbedLog, base, generation int64, pace *scrub.Pac
 		}
 		return !c.set.stopped()
 	})
+	c.handleResult(l, base, generation, err)
+	return err
+}
+
+// handleResult logs a failed verification, and reports a corrupt segment to its shard. Any task may call it.
+func (c *scrubber) handleResult(l scrubbedLog, base, generation int64, err error) {
 	switch {
 	case errors.Is(err, partition.ErrCorrupt):
 		c.set.numbers.Damaged.Add(1)
@@ -199,5 +205,4 @@ func (c *scrubber) verify(l scrubbedLog, base, generation int64, pace *scrub.Pac
 	case err != nil:
 		c.set.host.Log.Warn("cannot verify a segment", "error", err)
 	}
-	return err
 }

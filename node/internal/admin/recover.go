@@ -37,7 +37,12 @@ type partitionRecovery struct {
 	adminapi.RecoveryRequest
 	// vanished are the partitions that no broker has, although their shard has survivors. It is read by key only.
 	vanished map[catalog.PartitionID]bool
+	// verified has, by shard, the broker that has verified all its segments. It is read by key only.
+	verified map[uint64]int32
 }
+
+// verifyDivisor limits the verification to a part of the request's time, which leaves the rest for the recovery.
+const verifyDivisor = 3
 
 func (r *partitionRecovery) run(timeoutMs int32) adminapi.RecoveryResult {
 	defer r.req.EndWait(r.req.BeginWait())
@@ -52,6 +57,11 @@ func (r *partitionRecovery) run(timeoutMs int32) adminapi.RecoveryResult {
 		return told
 	}
 	found, ready := r.findStranded(deadline)
+	if ready && r.Verify && len(found) > 0 {
+		now := b.Host.Clock.Now()
+		r.verified = b.Store.VerifySurvivors(found, now.Add(deadline.Sub(now)/verifyDivisor))
+		found, ready = r.findStranded(deadline) // corruption changes the verdicts
+	}
 	if !ready {
 		told.Refusal = "the controller is still switching to a newer replica that has returned; nothing was changed: retry"
 		return told
@@ -103,6 +113,9 @@ func (r *partitionRecovery) describe(at *store.Judged, offsets []store.Intact) [
 	image := r.broker.Store.Catalog()
 	intact := adminapi.StrandedShard{Missing: at.Missing, Best: at.BestNode(), Clean: true}
 	others := adminapi.StrandedShard{Missing: at.Missing, Best: at.BestNode(), Lost: at.Lost, WaitsFor: at.WaitsFor()}
+	if node, ok := r.verified[at.Shard]; ok && node == at.BestNode() {
+		intact.Verified, others.Verified = true, true
+	}
 	for i, id := range at.Partitions {
 		if r.vanished[id] {
 			continue

@@ -53,7 +53,7 @@ func partitionsCommand(s *cli.Session) *cobra.Command {
 			if len(asked.Lost) == 0 && !dry {
 				return cli.Usage(c, errors.New("specify the permanently lost brokers with --lost; --dry-run alone lists the partitions without a quorum"))
 			}
-			asked.Do, asked.Offsets = !dry, true
+			asked.Do, asked.Offsets, asked.Verify = !dry, true, true
 			if !c.Flags().Changed("timeout") { // all commands share one variable, which holds the default registered last
 				s.Timeout = recoveryTimeout
 			}
@@ -61,7 +61,8 @@ func partitionsCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	s.ClientFlags(c)
-	c.Flags().DurationVar(&s.Timeout, "timeout", recoveryTimeout, "how long to wait until the partitions have leaders")
+	c.Flags().DurationVar(&s.Timeout, "timeout", recoveryTimeout,
+		"how long to wait for leaders; up to a third is for verifying segments")
 	c.Flags().Int32SliceVar(&asked.Lost, "lost", nil, "brokers whose disks are lost, comma separated")
 	c.Flags().BoolVar(&dry, "dry-run", false, "only report what would be lost")
 	s.Destroys(c, cli.Ask("Declare the disks of %s lost permanently, with the records that only they have", "lost"))
@@ -203,12 +204,15 @@ func printRecovery(s *cli.Session, report recoveryReport, asked node.AskRecovery
 		case at.Best < 0:
 			fmt.Fprintln(s.Out, "  no surviving broker has records: once these disks are declared lost, delete the topic")
 			fmt.Fprintln(s.Out, "  first save any set-aside copies with `millrace recover copies restore --to`")
-		case at.Clean:
+		case at.Clean && at.Verified:
 			fmt.Fprintf(s.Out, "  broker %d has all acknowledged records\n", at.Best)
+		case at.Clean:
+			fmt.Fprintf(s.Out, "  broker %d has all acknowledged records, unless some are corrupt\n", at.Best)
 		default:
 			fmt.Fprintf(s.Out, "  broker %d has the newest surviving records; possibly lost: %s\n", at.Best, at.Lost)
 			printLosses(s, at)
 		}
+		printUnverified(s, at, asked.Do)
 	}
 	switch {
 	case len(asked.Lost) == 0:
@@ -217,6 +221,19 @@ func printRecovery(s *cli.Session, report recoveryReport, asked node.AskRecovery
 	default:
 		fmt.Fprintf(s.Out, "nothing was changed; without --dry-run the disks of %s are permanently declared lost\n", human.Brokers(asked.Lost))
 	}
+}
+
+// printUnverified says if a survivor may have corrupt records that the report omits, and how to find them.
+func printUnverified(s *cli.Session, at adminapi.StrandedShard, recovered bool) {
+	if at.Best < 0 || at.Verified {
+		return
+	}
+	remedy := "try a longer --timeout, or that broker alone in --brokers"
+	if recovered {
+		remedy = "consume these partitions, and search its log for `records lost` and `segment is corrupt`"
+	}
+	fmt.Fprintf(s.Out, "  not verified: broker %d has not read all its segments, so any offset may be corrupt; %s\n",
+		at.Best, remedy)
 }
 
 // printLosses prints the offsets that each partition of a shard may lose.
