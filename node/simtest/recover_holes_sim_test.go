@@ -14,7 +14,7 @@ import (
 )
 
 // corruptSurvivor creates two partitions on some brokers, and stops all but broker 1, where offset 1 of t-0 is corrupt.
-// Nothing has read it yet.
+// With three replicas, nothing has read it yet.
 func (x *configWorld) corruptSurvivor(replicas ...int32) {
 	x.must(x.awaitBrokers())
 	create := wire.NewCreateTopicsRequest()
@@ -39,6 +39,9 @@ func (x *configWorld) corruptSurvivor(replicas ...int32) {
 	x.brokers[0].Crash(sim.Power)
 	isSegment := func(path string) bool { return strings.HasSuffix(path, ".log") }
 	x.want(x.brokers[0].FlipValue([]byte("corrupt"), isSegment), "got no segment with the record, want one")
+	if len(replicas) == 2 { // an in-sync replica of a pair resumes by itself, unless a scrub finds the corruption first
+		x.config.ScrubInterval = 10 * time.Second
+	}
 	x.boot(0)
 	x.h.Clock.Sleep(time.Minute)
 }
