@@ -31,11 +31,10 @@ var (
 	notModelled = Basis{Simulator: "not modelled"}
 )
 
-// limit cites an intended limit of the product.
-func limit(page, quote string) Basis { return Basis{Page: page, Quote: quote} }
-
-// defect cites an entry of the manual's list of known defects.
-func defect(quote string) Basis { return Basis{Page: "known-defects.md", Quote: quote, Defect: true} }
+// limit cites an intended limit of the product, or an entry of the manual's list of known defects.
+func limit(page, quote string) Basis {
+	return Basis{Page: page, Quote: quote, Defect: page == "known-defects.md"}
+}
 
 var exemptions []*Exemption
 
