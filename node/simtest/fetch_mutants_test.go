@@ -24,6 +24,7 @@ func TestFetchMutantsAreFound(t *testing.T) {
 		"fetch-waits-for-overdue-shard":      runUndecidedPosition,
 		"fetch-busy-follower-keeps-consumer": runBusyStoppedFollower,
 		"fetch-reassigned-is-unknown":        runFetchThroughReassignment,
+		"fetch-finds-newer-partition":        runFetchOfAddedPartitions,
 	} {
 		mutanttest.Search(t, name, 1, func(uint64) error { return run() })
 	}

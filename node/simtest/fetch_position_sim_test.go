@@ -2,6 +2,7 @@ package simtest_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -16,6 +17,7 @@ func TestFetchPositions(t *testing.T) {
 		"undecided":                        runUndecidedPosition,
 		"at the end of a stopped follower": runBusyStoppedFollower,
 		"reassigned":                       runFetchThroughReassignment,
+		"added":                            runFetchOfAddedPartitions,
 	} {
 		if err := run(); err != nil {
 			t.Errorf("%s: %v", name, err)
@@ -156,5 +158,38 @@ func runFetchThroughReassignment() error {
 		for _, err := range results {
 			x.wantCode("a waiting fetch", err, wire.ErrNotLeaderOrFollower)
 		}
+	})
+}
+
+// runFetchOfAddedPartitions adds partitions while fetches name them already, so that some appear during a request.
+func runFetchOfAddedPartitions() error {
+	const first, last = 100, 120
+	return runConfigWorld(3, nil, func(x *configWorld) {
+		x.must(x.awaitBrokers())
+		x.c.SetReplicas(1)
+		x.must(x.createTopic("t", first))
+		x.must(x.c.Refresh("t"))
+		q := x.fetchOfOffsets(make([]int64, last)...)
+		q.RackId, q.MaxWaitMs = "east", 0
+		adding := true
+		for i, addr := range x.listens {
+			x.world.AddNode(fmt.Sprint("consumer", i)).Boot(func(h host.Host) {
+				c := client.New(h, client.Options{Name: "c", Brokers: x.listens})
+				defer c.Close()
+				for adding {
+					_, _ = c.Do(addr, q) // the simulator fails the test if a broker panics
+				}
+			})
+		}
+		for count := int32(first + 1); count <= last; count++ {
+			x.must(x.c.CreatePartitions("t", count))
+		}
+		adding = false
+		x.must(x.c.Refresh("t"))
+		x.await("a broker serves the last partition", func() bool {
+			return slices.ContainsFunc(x.listens, func(addr string) bool {
+				return x.fetchPartitions(addr, q)[last-1].ErrorCode == wire.ErrNone
+			})
+		})
 	})
 }

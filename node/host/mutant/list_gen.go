@@ -180,6 +180,7 @@ var declared = []Mutant{
 	{Name: "fetch-opens-every-segment", Package: "node/internal/records", UnitTest: true, Alters: "node: a fetch holds every segment open that it crosses"},
 	{Name: "delete-records-answered-early", Package: "node/internal/records", Alters: "node: DeleteRecords responds before the log start offset has advanced"},
 	{Name: "rights-cache-not-renewed", Package: "node/internal/records", UnitTest: true, Alters: "node: a connection keeps the topic authorization of its first batch"},
+	{Name: "fetch-finds-newer-partition", Package: "node/internal/records", UnitTest: true, Alters: "records: a fetch finds a partition that its own image of the metadata lacks"},
 	{Name: "fetch-session-keeps-rights", Package: "node/internal/records", UnitTest: true, Alters: "node: a fetch session keeps the authorization that it started with"},
 	{Name: "long-poll-not-checked-again", Package: "node/internal/records", UnitTest: true, Alters: "node: a long-poll fetch is not authorized again after waiting"},
 	{Name: "fetch-repairing-leader-refuses", Package: "node/internal/records", UnitTest: true, Alters: "node: a leader under repair fails a fetch with an error that is fatal to Java consumers"},

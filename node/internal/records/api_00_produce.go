@@ -204,6 +204,11 @@ func (p *produceRun) topic(t *wire.ProduceRequestTopicProduceData) (*catalog.Top
 // append validates one batch and hands it to its shard.
 func (p *produceRun) append(part *producedPartition, topic *catalog.Topic, settings *config.Topic, key rejectedKey, records []byte) {
 	b := p.req.Broker
+	// The lookup uses the newest image, which may have more partitions than the request's.
+	if int(part.index) >= len(topic.Partitions) {
+		part.code = wire.ErrUnknownTopicOrPartition
+		return
+	}
 	at, code := b.Cluster.Lookup(topic.ID, part.index)
 	if code != wire.ErrNone {
 		part.code = code

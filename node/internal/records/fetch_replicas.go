@@ -42,6 +42,11 @@ func (f *fetchRun) find(item *fetchItem) {
 	if f.unauthorized(item, f.image) {
 		return
 	}
+	// The lookups use the newest image, which may have more partitions than the request's.
+	if want.index < 0 || int(want.index) >= len(item.topic.Partitions) {
+		item.code = wire.ErrUnknownTopicOrPartition
+		return
+	}
 	at, code := b.Cluster.LookupCached(&want.lookup, item.topic, want.index)
 	item.leads = code == wire.ErrNone
 	// A leader under repair serves the records that it has until it has handed over to a complete replica.
@@ -57,8 +62,7 @@ func (f *fetchRun) find(item *fetchItem) {
 	} else if repaired {
 		code = wire.ErrNotLeaderOrFollower // Java consumers do not survive the other code
 	}
-	listed := want.index >= 0 && int(want.index) < len(item.topic.Partitions)
-	if code == wire.ErrUnknownTopicOrPartition && listed { // the local shard is ahead of the metadata, or lags
+	if code == wire.ErrUnknownTopicOrPartition { // the local shard is ahead of the metadata, or lags
 		code = wire.ErrNotLeaderOrFollower
 	}
 	if code == wire.ErrUnknownTopicId && f.req.Version < 13 { // deleted a moment ago
