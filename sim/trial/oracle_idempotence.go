@@ -80,12 +80,16 @@ func (o *oracle) mayFollow(id, later recordID) bool {
 // recognizedBatches is how many of a producer's last batches the manual promises that a partition recognizes.
 const recognizedBatches = 5
 
-// laterBatches counts the batches of b's producer that its partition can have stored after b.
+// laterBatches counts the batches of b's producer that its partition can have stored after b. A batch that was
+// resent in a new epoch has new record ids, but keeps the position of the original among the queued batches.
 func (t *trial) laterBatches(b *client.Batch) (count int) {
 	first, _ := parseValue(b.Records[0].Value)
 	for _, other := range t.oracle.values[first].log.batches {
 		id, _ := parseValue(other.Records[0].Value)
-		later := id.producer == first.producer && id.count > first.count
+		if id.producer != first.producer || other.Session < b.Session {
+			continue
+		}
+		later := t.oracle.original(id) > t.oracle.original(first)
 		if later && other.Connection != 0 && other.Outcome != client.Refused {
 			count++
 		}
