@@ -2,7 +2,6 @@ package faultrule
 
 import (
 	"maps"
-	"math"
 	"slices"
 	"time"
 
@@ -38,12 +37,6 @@ type failedBatch struct {
 	until    time.Time
 }
 
-// precedes reports whether the batch comes before a sequence. Sequences wrap from 2^31-1 to 0.
-func (f failedBatch) precedes(sequence int32) bool {
-	distance := (sequence - f.sequence) & math.MaxInt32
-	return distance > 0 && distance <= math.MaxInt32/2
-}
-
 // sequencedBatches returns the idempotent batches of a request, which may be nil.
 func sequencedBatches(q *wire.ProduceRequest) (all []sequenced) {
 	if q == nil || q.Acks == 0 {
@@ -65,6 +58,9 @@ func sequencedBatches(q *wire.ProduceRequest) (all []sequenced) {
 // before the rules were applied.
 func (c *conn) keepOrder(k *call, sent []sequenced) {
 	maps.DeleteFunc(c.failed, func(_ producerPartition, f failedBatch) bool { return k.began.After(f.until) })
+	if k.rule == nil && len(c.failed) == 0 {
+		return
+	}
 	var forwarded []sequenced
 	if !k.withheld {
 		forwarded = sequencedBatches(k.request.(*wire.ProduceRequest))
@@ -87,7 +83,7 @@ func (c *conn) keepOrder(k *call, sent []sequenced) {
 
 func (c *conn) overtakes(b sequenced) bool {
 	f, failed := c.failed[b.producerPartition]
-	return failed && f.precedes(b.sequence)
+	return failed && batch.SequenceBefore(f.sequence, b.sequence)
 }
 
 func (c *conn) noteFailed(k *call, batches []sequenced) {

@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"math"
 	"time"
 
 	"millrace/node/host"
@@ -38,19 +37,13 @@ const (
 	maxRejections = 1024
 )
 
-// sequenceBefore reports whether sequence a comes before b. Sequences wrap from 2^31-1 to 0.
-func sequenceBefore(a, b int32) bool {
-	distance := (b - a) & math.MaxInt32
-	return distance > 0 && distance <= math.MaxInt32/2
-}
-
 // Note remembers a rejected batch by its first sequence for rejectionTTL.
 func (t *RejectedBatches[K]) Note(key K, sequence int32, now host.Instant) {
 	r, _ := t.get(key)
-	if r.lowestUntil <= now || !sequenceBefore(r.lowest, sequence) {
+	if r.lowestUntil <= now || !batch.SequenceBefore(r.lowest, sequence) {
 		r.lowest, r.lowestUntil = sequence, now.Add(rejectionTTL)
 	}
-	if r.highestUntil <= now || sequenceBefore(r.highest, sequence) {
+	if r.highestUntil <= now || batch.SequenceBefore(r.highest, sequence) {
 		r.highest = sequence
 	}
 	r.highestUntil = now.Add(rejectionTTL)
@@ -72,7 +65,7 @@ func (t *RejectedBatches[K]) Precedes(key K, sequence int32, now host.Instant) b
 	case r.highestUntil <= now:
 		t.remove(key)
 	case r.lowestUntil <= now:
-	case sequenceBefore(r.lowest, sequence):
+	case batch.SequenceBefore(r.lowest, sequence):
 		return true
 	default:
 		r.lowestUntil = 0
@@ -116,7 +109,9 @@ type Rejection struct {
 
 // unwritten reports whether a partition that expects the sequence next still lacks the batch. Its retry may have gone
 // through another connection or leader.
-func (r Rejection) unwritten(next int32) bool { return r.valid && !sequenceBefore(r.sequence, next) }
+func (r Rejection) unwritten(next int32) bool {
+	return r.valid && !batch.SequenceBefore(r.sequence, next)
+}
 
 // rejectionTracker remembers the batches that this shard rejected. Those rejected before they reach a shard are tracked
 // per client connection.
@@ -157,7 +152,7 @@ func (a *admitter) retryMayCloseGap(q *request, p *hostedPartition, producers *p
 	if producers.Knows(b.ProducerID, b.ProducerEpoch) {
 		next = batch.AddSequence(producers.Of(b.ProducerID).LastSequence, 1)
 	}
-	if !sequenceBefore(next, b.BaseSequence) {
+	if !batch.SequenceBefore(next, b.BaseSequence) {
 		return false
 	}
 	key, now := producerKey{q.partition, b.ProducerID, b.ProducerEpoch}, a.host.Clock.Now()

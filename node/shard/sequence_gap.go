@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"millrace/node/host"
+	"millrace/partition/batch"
 )
 
 const (
@@ -47,7 +48,7 @@ func (g *sequenceGaps) observe(key producerKey, missing int32, now host.Instant)
 // backoff. Like observe, it reports false if the table is full.
 func (g *sequenceGaps) awaitsRetry(key producerKey, first int32, now host.Instant) bool {
 	gap, known := g.byProducer[key]
-	if known && !sequenceBefore(first, gap.missing) {
+	if known && !batch.SequenceBefore(first, gap.missing) {
 		return first != gap.missing && now.Sub(gap.since) < rejectionTTL
 	}
 	if !known && !g.makeSpace(now) {

@@ -311,6 +311,17 @@ func TestSequenceWraps(t *testing.T) {
 	}
 }
 
+func TestSequenceBefore(t *testing.T) {
+	for _, c := range []struct {
+		a, b int32
+		want bool
+	}{{0, 1, true}, {1, 0, false}, {5, 5, false}, {1<<31 - 1, 0, true}, {0, 1<<31 - 1, false}} {
+		if got := SequenceBefore(c.a, c.b); got != c.want {
+			t.Errorf("SequenceBefore(%d, %d) = %v, want %v", c.a, c.b, got, c.want)
+		}
+	}
+}
+
 func FuzzBatch(f *testing.F) {
 	for _, c := range codecs {
 		f.Add(foreign(f, c, some(5, 20)), byte(c))

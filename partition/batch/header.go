@@ -2,6 +2,7 @@ package batch
 
 import (
 	"encoding/binary"
+	"math"
 
 	"millrace/node/crc"
 )
@@ -155,6 +156,12 @@ func (h *Header) Idempotent() bool { return h.ProducerID > NoProducer }
 
 // AddSequence is the sequence number n records after s.
 func AddSequence(s, n int32) int32 { return int32((uint32(s) + uint32(n)) & 0x7fffffff) }
+
+// SequenceBefore reports whether sequence a comes before b. Sequences wrap from 2^31-1 to 0.
+func SequenceBefore(a, b int32) bool {
+	distance := (b - a) & math.MaxInt32
+	return distance > 0 && distance <= math.MaxInt32/2
+}
 
 // put writes the header to b, which is at least HeaderSize long.
 func (h *Header) put(b []byte) {
