@@ -10,9 +10,15 @@ type CompactionConfig struct {
 	MinLagMs, MaxLagMs, DeleteRetentionMs int64
 	// SegmentBytes is segment.bytes. It limits the total size of the segments that are merged into one file.
 	SegmentBytes int64
-	// ClockLeadMs is how far the local clock is ahead of the time by which the compaction deletes. Delete horizons
-	// count from the local clock, so that they are not early if the other time is the wrong one.
-	ClockLeadMs int64
+	// clockLeadMs is set by WithClocks.
+	clockLeadMs int64
+}
+
+// WithClocks returns the settings of a compaction that deletes by the time wall, while the local clock shows own.
+// Delete horizons count from the local clock, so that they are not early if the other time is the wrong one.
+func (c CompactionConfig) WithClocks(own, wall int64) CompactionConfig {
+	c.clockLeadMs = own - wall
+	return c
 }
 
 // horizon returns the delete horizon of a tombstone that is compacted at the given time. It saturates at a century from
@@ -20,7 +26,7 @@ type CompactionConfig struct {
 // of them in floating point.
 func (c *CompactionConfig) horizon(wall int64) int64 {
 	const century = 100 * 365 * 24 * 3600 * 1000
-	return wall + c.ClockLeadMs + min(c.DeleteRetentionMs, century)
+	return wall + c.clockLeadMs + min(c.DeleteRetentionMs, century)
 }
 
 // CompactionBacklog describes how much of a log can be compacted now, and whether a run is due.

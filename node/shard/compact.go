@@ -14,10 +14,9 @@ func (s *Shard) BeginCompaction(id partition.ID) (*host.Future[*partition.Compac
 		if r.dead || p == nil || p.settings.Compaction == nil || p.migration.incoming() {
 			return nil
 		}
-		own, config := r.host.Clock.Wall().UnixMilli(), *p.settings.Compaction
+		own := r.host.Clock.Wall().UnixMilli()
 		wall := r.o.deletionTime(own)
-		config.ClockLeadMs = own - wall
-		return p.log.BeginCompaction(config, wall)
+		return p.log.BeginCompaction(p.settings.Compaction.WithClocks(own, wall), wall)
 	})
 }
 

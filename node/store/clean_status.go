@@ -67,7 +67,7 @@ type compactedPartition struct {
 func (s *Set) compactedPartitions(cache *settingsCache) iter.Seq[compactedPartition] {
 	return func(yield func(compactedPartition) bool) {
 		image := s.Catalog()
-		wall, lead := s.compactionTime()
+		own, wall := s.compactionTime()
 		for _, shard := range s.shards.Load().All {
 			for _, place := range shard.Places() {
 				settings := cache.of(s, image, place.Log.ID().Topic)
@@ -76,9 +76,7 @@ func (s *Set) compactedPartitions(cache *settingsCache) iter.Seq[compactedPartit
 				}
 				p := compactedPartition{shard: shard, log: place.Log, internal: settings.Internal, wall: wall}
 				p.view = p.log.View()
-				config := *settings.Compaction
-				config.ClockLeadMs = lead
-				p.backlog = p.view.CompactionBacklog(config, wall)
+				p.backlog = p.view.CompactionBacklog(settings.Compaction.WithClocks(own, wall), wall)
 				if !yield(p) {
 					return
 				}
@@ -102,15 +100,12 @@ func (s *Set) CompactionBacklog(id partition.ID) (partition.CompactionBacklog, b
 	if !ok {
 		return partition.CompactionBacklog{}, false
 	}
-	wall, lead := s.compactionTime()
-	dated := *config
-	dated.ClockLeadMs = lead
-	return place.Log.View().CompactionBacklog(dated, wall), true
+	own, wall := s.compactionTime()
+	return place.Log.View().CompactionBacklog(config.WithClocks(own, wall), wall), true
 }
 
-// compactionTime returns AgreedWall and partition.CompactionConfig.ClockLeadMs in milliseconds, as a run would get them.
-func (s *Set) compactionTime() (wall, lead int64) {
-	own := s.host.Clock.Wall()
-	lead = s.ClockLead(own).Milliseconds()
-	return own.UnixMilli() - lead, lead
+// compactionTime returns the local time and AgreedWall in milliseconds, as a run would get them.
+func (s *Set) compactionTime() (own, wall int64) {
+	now := s.host.Clock.Wall()
+	return now.UnixMilli(), now.UnixMilli() - s.ClockLead(now).Milliseconds()
 }
