@@ -187,23 +187,15 @@ func (r *diskReplacement) checkCopied(ctx context.Context) error {
 func (r *diskReplacement) underLoad(ctx context.Context, event func() error) (result, error) {
 	p := &paced{l: r.load, every: 1, ack: newTimings(), intendedAck: newTimings()}
 	p.l.roundRobin = true
-	options, err := p.l.producerOptions()
-	if err != nil {
-		return result{}, err
-	}
-	if p.producer, err = kgo.NewClient(append(options, retrySoon)...); err != nil {
+	if err := p.connect(ctx); err != nil {
 		return result{}, err
 	}
 	defer p.producer.Close()
-	// The first connection and the producer's id are not measured.
-	if err := p.producer.ProduceSync(ctx, &kgo.Record{Value: []byte("first")}).FirstErr(); err != nil {
-		return result{}, err
-	}
 	running, stop := context.WithCancel(ctx)
 	var sender sync.WaitGroup
 	sender.Go(func() { p.sendWhile(ctx, func(time.Duration) bool { return running.Err() == nil }) })
 	began := time.Now()
-	err = event()
+	err := event()
 	measured := result{Seconds: time.Since(began).Seconds()}
 	stop()
 	sender.Wait()

@@ -56,20 +56,12 @@ func (t *produceTimes) fill(r *result) {
 // was due, whether or not it could be sent then.
 func (l load) steady(ctx context.Context) (result, error) {
 	p := &paced{l: l, every: sampleEvery, ack: newTimings(), intendedAck: newTimings()}
-	opts, err := l.producerOptions()
-	if err != nil {
-		return result{}, err
-	}
-	if p.producer, err = kgo.NewClient(append(opts, retrySoon)...); err != nil {
+	if err := p.connect(ctx); err != nil {
 		return result{}, err
 	}
 	defer p.producer.Close()
-	// The connection and the producer's id are no part of what is measured.
-	if err := p.producer.ProduceSync(ctx, &kgo.Record{Value: []byte("first")}).FirstErr(); err != nil {
-		return result{}, err
-	}
 	r := result{}
-	err = l.measured(&r, func() (int64, error) {
+	err := l.measured(&r, func() (int64, error) {
 		r.Records = p.send(ctx)
 		return r.Records * int64(l.size), p.producer.Flush(ctx)
 	})
@@ -77,6 +69,23 @@ func (l load) steady(ctx context.Context) (result, error) {
 	r.acks(p.ack)
 	r.IntendedAckP50, r.IntendedAckP99 = p.intendedAck.ms(50), p.intendedAck.ms(99)
 	return r, err
+}
+
+// connect creates the producer and sends one record, so that the first connection and the producer's id are not
+// measured. The caller closes the producer if it succeeds.
+func (p *paced) connect(ctx context.Context) error {
+	options, err := p.l.producerOptions()
+	if err != nil {
+		return err
+	}
+	if p.producer, err = kgo.NewClient(append(options, retrySoon)...); err != nil {
+		return err
+	}
+	if err := p.producer.ProduceSync(ctx, &kgo.Record{Value: []byte("first")}).FirstErr(); err != nil {
+		p.producer.Close()
+		return err
+	}
+	return nil
 }
 
 // withSteady runs a load at full speed, and then its records or transactions at a steady rate to a topic of their own.
