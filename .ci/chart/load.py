@@ -119,4 +119,6 @@ class Load:
         self.stopping.set()
         for thread in self.threads:
             thread.join()
+        # An open producer would auto-create its topic in the next cluster at the same address.
+        self.producer.close()
         want("acknowledged records", len(self.acknowledged), self.sent)
