@@ -194,14 +194,15 @@ func (c *Cache) startDownloads() {
 // evictFor frees memory, and reports whether a cost fits the budget.
 func (c *Cache) evictFor(cost int64) bool {
 	now := c.client.host.Clock.Now()
-	// Indexes go last: a reader needs its index again to find the block that it waits for.
+	// Indexes go last: a reader needs its index again to find the block that it waits for. They stay while unread
+	// entries have most of the budget, because reading those will free more.
 	for _, indexes := range []bool{false, true} {
 		for e := range entriesOf(&c.ready) {
 			if c.used+cost <= c.budget {
 				return true
 			}
 			stale := now.Sub(e.lastUse) > keepUnread
-			inTurn := e.number >= 0 || (indexes && c.unread == 0)
+			inTurn := e.number >= 0 || (indexes && c.unread <= c.budget/2)
 			evictable := stale || (!e.unread && inTurn)
 			if e.pins == 0 && evictable {
 				c.remove(e)

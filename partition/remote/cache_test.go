@@ -94,3 +94,33 @@ func TestReadAheadHidesLatency(t *testing.T) {
 		f.want(rate >= 350, "got %.0f blocks a second, want at least 350", rate)
 	})
 }
+
+func TestSpentIndexesDoNotStallAReader(t *testing.T) { run(t, readManyExtents) }
+
+// readManyExtents reads extents whose indexes exceed the budget, after another reader has left a block unread.
+func readManyExtents(f *fixture) {
+	extents := make([]remote.Extent, 60)
+	for i := range extents {
+		var err error
+		extents[i], err = f.write(1, nil).Finish(1, 0, nil)
+		f.want(err == nil, "upload: got %v, want no error", err)
+	}
+	cache, began := remote.NewCache(f.client, 16<<10), f.elapsed()
+	for i := range extents {
+		err := cache.Await(f.began.Add(time.Hour), func() error {
+			x, err := cache.Index("p/", &extents[i])
+			if err != nil {
+				return err
+			}
+			p, err := cache.Block("p/", extents[i:i+1], x, 0, false)
+			if err == nil {
+				p.Finished = i > 0
+				p.Release()
+			}
+			return err
+		})
+		f.want(err == nil, "extent %d: got %v, want no error", i, err)
+	}
+	took := f.elapsed() - began
+	f.want(took < time.Second, "got the blocks in %v, want less than a second", took)
+}

@@ -647,6 +647,7 @@ var declared = []Mutant{
 	{Name: "remote-name-reused", Package: "partition/remote", Tiering: true, Alters: "remote: uploads from one offset in one leader epoch have the same name"},
 	{Name: "remote-block-unchecked", Package: "partition/remote", Tiering: true, Alters: "remote: a downloaded block is served despite a wrong checksum"},
 	{Name: "remote-budget-ignored", Package: "partition/remote", Tiering: true, Alters: "remote: downloads start without room in the cache"},
+	{Name: "remote-indexes-fill-cache", Package: "partition/remote", UnitTest: true, Alters: "remote: one unread block keeps all indexes in a full cache"},
 	{Name: "remote-deleted-before-drop", Package: "partition/remote", Tiering: true, Alters: "remote: the extent that holds the log start is retired with those before it"},
 	{Name: "harness-rejected-codec-kept", Package: "sim/trial", UnitTest: true, Alters: "sim/trial: a producer keeps using a codec that its request version does not support"},
 	{Name: "harness-reassigns-to-absent-broker", Package: "sim/trial", UnitTest: true, Alters: "sim/trial: a partition is reassigned to a broker that never joins in this plan"},
