@@ -26,17 +26,7 @@ import (
 // find looks the partition up and checks the epochs that the client knows.
 func (f *fetchRun) find(item *fetchItem) {
 	want, b := item.want, f.broker
-	var ok bool
-	if f.req.Version < 13 {
-		if item.topic, ok = f.image.Topic(want.topic); !ok && !f.req.Authorized(core.OnTopic(access.Read, want.topic)) {
-			item.code = wire.ErrTopicAuthorizationFailed
-			return
-		} else if !ok {
-			item.code = wire.ErrUnknownTopicOrPartition
-			return
-		}
-	} else if item.topic, ok = f.topicByID(want.id); !ok {
-		item.code = wire.ErrUnknownTopicId
+	if item.topic, item.code = f.topicOf(want); item.code != wire.ErrNone {
 		return
 	}
 	if f.unauthorized(item, f.image) {
@@ -135,6 +125,23 @@ func (f *fetchRun) leaderUnknown(item *fetchItem) bool {
 	}
 	_, _, _, known := f.broker.Cluster.PartitionLeader(item.topic, int(item.want.index))
 	return !known && !item.standIn // leaveStandIn decides for a stand-in
+}
+
+// topicOf returns the topic that a partition names, by its id from version 13 on.
+func (f *fetchRun) topicOf(want *fetchPartition) (*catalog.Topic, wire.ErrorCode) {
+	if f.req.Version >= 13 {
+		if t, ok := f.topicByID(want.id); ok {
+			return t, wire.ErrNone
+		}
+		return nil, wire.ErrUnknownTopicId
+	}
+	if t, ok := f.image.Topic(want.topic); ok {
+		return t, wire.ErrNone
+	}
+	if !f.req.Authorized(core.OnTopic(access.Read, want.topic)) {
+		return nil, wire.ErrTopicAuthorizationFailed
+	}
+	return nil, wire.ErrUnknownTopicOrPartition
 }
 
 // topicByID saves the search for consecutive partitions of one topic.
