@@ -37,6 +37,13 @@ const (
 	transactionDelivery = 15 * time.Second // for delivering a batch
 )
 
+// Producers that share a transactional id can fence each other hundreds of times a second for the whole load, which
+// would exhaust the run's steps. So a producer waits restartBackoff once it has had immediateRestarts incarnations.
+const (
+	immediateRestarts = 300
+	restartBackoff    = 100 * time.Millisecond
+)
+
 // transact is the task of a transactional producer. It starts a new incarnation whenever the previous one fails or is
 // abandoned.
 func (g *txnWorkload) transact(name string, p TransactorPlan) {
@@ -55,6 +62,9 @@ func (g *txnWorkload) transact(name string, p TransactorPlan) {
 		x.consumer.close()
 		if x.txn == nil { // otherwise a separate task continues the open transaction, and closes the client
 			x.client.Close()
+		}
+		if incarnation >= immediateRestarts {
+			g.t.host.Clock.Sleep(restartBackoff)
 		}
 	}
 }
