@@ -6,10 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -19,10 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/cmd/internal/children"
-	"millrace/internal/ctxtime"
 	"millrace/net/ports"
 	"millrace/node"
 	"millrace/node/host/machine"
@@ -33,9 +29,6 @@ func TestMain(m *testing.M) {
 	children.RaiseParallel()
 	m.Run()
 }
-
-// hang is how long a test waits before it concludes that something never happens.
-const hang = 5 * time.Minute
 
 // opened is this build on data directories 1, 2, ... below dir.
 type opened struct {
@@ -73,38 +66,8 @@ func (o *opened) start(t *testing.T) {
 	if err := errors.Join(errs...); err != nil {
 		t.Fatal(err)
 	}
-	for _, address := range o.listen {
-		o.awaitAddresses(t, address)
-	}
 	if err := settled(t.Context(), o.listen); err != nil {
 		t.Fatal(err)
-	}
-}
-
-// awaitAddresses waits until a broker advertises the current addresses of all. Until it has applied their registrations,
-// it advertises the ports that the test data has recorded.
-func (o *opened) awaitAddresses(t *testing.T, broker string) {
-	t.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(broker))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
-	got := make([]string, len(o.listen))
-	ctx, cancel := context.WithTimeout(t.Context(), hang)
-	defer cancel()
-	err = ctxtime.Poll(ctx, 50*time.Millisecond, func() (bool, error) {
-		response, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, client.SeedBrokers()[0])
-		if err != nil {
-			return true, err
-		}
-		for _, b := range response.Brokers {
-			got[b.NodeID-1] = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
-		}
-		return slices.Equal(got, o.listen), nil
-	})
-	if err != nil {
-		t.Fatalf("%s advertises %v, want %v: %v", broker, got, o.listen, err)
 	}
 }
 

@@ -5,13 +5,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"slices"
+	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"millrace/internal/ctxtime"
 	"millrace/node/level"
 )
+
+// hang is how long a check waits before it concludes that something never happens.
+const hang = 5 * time.Minute
 
 // forever keeps records whose timestamps are from when the data was made.
 var forever = "-1"
@@ -181,8 +189,48 @@ func join(ctx context.Context, brokers []string, group string, opts ...kgo.Group
 	return nil
 }
 
-// settled waits until all replicas of all partitions are in sync.
+// awaitAddresses waits until every broker advertises the current addresses of all. Until a broker has applied their
+// registrations, it advertises the ports that the test data has recorded.
+func awaitAddresses(ctx context.Context, brokers []string) error {
+	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(ctx, hang)
+	defer cancel()
+	for i, seed := range client.SeedBrokers() {
+		var got []string
+		var failure error
+		err := ctxtime.Poll(ctx, 50*time.Millisecond, func() (bool, error) {
+			got, failure = advertised(ctx, seed)
+			return slices.Equal(got, slices.Sorted(slices.Values(brokers))), nil
+		})
+		if err != nil {
+			return fmt.Errorf("%s advertises %v, want %v: %w", brokers[i], got, brokers, errors.Join(err, failure))
+		}
+	}
+	return nil
+}
+
+// advertised returns the sorted addresses in a broker's metadata.
+func advertised(ctx context.Context, seed *kgo.Broker) (addresses []string, _ error) {
+	response, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, seed)
+	if err != nil {
+		return nil, err
+	}
+	for _, b := range response.Brokers {
+		addresses = append(addresses, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))))
+	}
+	slices.Sort(addresses)
+	return addresses, nil
+}
+
+// settled waits until the brokers know each other's addresses, and all replicas of all partitions are in sync.
 func settled(ctx context.Context, brokers []string) error {
+	if err := awaitAddresses(ctx, brokers); err != nil {
+		return err
+	}
 	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...))
 	if err != nil {
 		return err

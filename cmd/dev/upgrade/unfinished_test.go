@@ -37,9 +37,8 @@ func (o *oldFeatures) startHolderLast(t *testing.T) {
 	if err := o.Nodes[1].WaitReady(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	cluster := &opened{listen: o.Brokers()}
-	for _, address := range cluster.listen {
-		cluster.awaitAddresses(t, address)
+	if err := awaitAddresses(t.Context(), o.Brokers()); err != nil {
+		t.Fatal(err)
 	}
 	o.mustAwait(t, "topic describe "+grantedTopic, `\[2 3\] +\[[23] [23]\]`)
 }
