@@ -32,16 +32,10 @@ func recoverQuorum(r *round) {
 	r.c.SetReplicas(3)
 	id := r.createTopic(r.name, 1)
 	written := r.write("before the loss", r.records(3)...)
-	survivor, before := chooseSurvivor(r, id, int64(len(written)))
+	survivor, before := stopSurvivor(r, id, int64(len(written)))
 	if r.err != nil {
 		return
 	}
-	// A graceful shutdown makes the survivor's high watermarks durable, so the recovery must report all that as intact.
-	if !survivor.stop() {
-		r.err = errBrokerDown
-		return
-	}
-	survivor.node.Crash(sim.Power)
 	lostProducer := r.newProducer().ProducerID
 	r.write("without the survivor", r.records(2)...)
 	if r.err != nil {
@@ -122,6 +116,30 @@ func compareRecovered(c *client.Client, l *partitionLog, want contents) error {
 		want.committed = within(want.committed, want.start, want.end)
 	}
 	return got.equals(&want, false)
+}
+
+// stopSurvivor shuts down the broker that chooseSurvivor returns. A graceful shutdown makes its high watermarks
+// durable, so the recovery must report all that as intact.
+//
+// The balancer may take the round's partition from the broker before it has stopped. Then the broker is started again,
+// and another is chosen.
+func stopSurvivor(r *round, id wire.UUID, end int64) (*broker, map[*partitionLog]*contents) {
+	for {
+		survivor, before := chooseSurvivor(r, id, end)
+		if r.err != nil {
+			return nil, nil
+		}
+		if !survivor.stop() {
+			r.err = errBrokerDown
+			return nil, nil
+		}
+		survivor.node.Crash(sim.Power)
+		topic, _ := r.t.oracle.shards.newest().Topic(r.name)
+		if slices.Contains(topic.Partitions[0].Replicas, int32(survivor.id)) {
+			return survivor, before
+		}
+		survivor.boot()
+	}
 }
 
 // chooseSurvivor returns an undamaged broker that has the round's topic up to end and that the cluster can do without,
