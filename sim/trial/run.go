@@ -235,9 +235,15 @@ func newTrial(plan *Plan, o Options) *trial {
 }
 
 // maxYields returns the limit of a run's yields. Failovers, restores and recoveries add nodes, and take several times
-// as long as the load.
+// as long as the load. The brokers that join count towards the size of the cluster.
 func (p *Plan) maxYields() uint64 {
-	factor := uint64(LimitFactor(p.Nodes))
+	nodes := p.Nodes
+	for _, change := range p.Builds {
+		if change.Kind == changeJoin {
+			nodes++
+		}
+	}
+	factor := uint64(LimitFactor(nodes))
 	ownCluster := p.procedure(procedureMistakes) != nil || p.procedure(procedureOutages) != nil ||
 		p.procedure(procedureBadDisks) != nil || p.Age != nil
 	if p.Mirror != nil || p.Tiering != nil || p.Tables != nil || ownCluster {
