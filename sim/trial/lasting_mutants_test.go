@@ -30,6 +30,10 @@ func TestMutantsInLastingFaults(t *testing.T) {
 			if name == "disk-returns-before-catching-up" {
 				plan.Lasting.Hangs = sim.DiskWrites | sim.DiskSyncs // so that the broker's metadata falls behind
 			}
+			if name == "disk-read-not-watched" {
+				// Every seed is needed: in most, the broker's metadata also becomes stale, and it is fenced for that.
+				plan.Lasting.Hangs = sim.DiskReads
+			}
 			err := Run(seed, Options{Plan: plan}).Err
 			if err != nil && (strings.HasPrefix(err.Error(), "liveness: ") || strings.HasPrefix(err.Error(), "disk fault: ")) {
 				return err
