@@ -245,6 +245,18 @@ func (c *cluster) expireFollowed() {
 	}
 	if p.absent > lapseRounds {
 		c.gate.followed = nil
+		c.forgetRecoveredLeaders(p.nodes)
+	}
+}
+
+// forgetRecoveredLeaders removes the controller, and the leaderships of a recovery's nodes, from the view. A recovery
+// raises terms, so these announcements would supersede all later ones of this node's own cluster.
+func (c *cluster) forgetRecoveredLeaders(nodes []int32) {
+	for id, a := range c.current.leaders.All {
+		if id == 0 || slices.Contains(nodes, a.Node) {
+			c.current.leaders = c.current.leaders.Delete(id)
+			delete(c.missedRounds, uint64(id))
+		}
 	}
 }
 

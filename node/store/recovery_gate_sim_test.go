@@ -60,6 +60,9 @@ var staleScenarios = map[string]staleScenario{
 	"follower returns to its quorum": {nodes: 5, steps: []step{
 		isolates(1, 2), starts(1), beginsToFollow, crashes(1), heals, conflictEndsWithLink,
 	}},
+	"follower returns to its controller": {nodes: 5, steps: []step{
+		isolates(1, 2), starts(1), hearsRecoveredController, crashes(1), heals, findsController, keepGeneration(1, 2),
+	}},
 	"non-voters": {nodes: 5, steps: []step{demotes(4, 5), boots(1), areRefused(1), quorumServes(2, 3, 4, 5)}},
 	"two quorums": {nodes: 7, steps: []step{
 		isolates(1, 2, 3), starts(1), follow(2, 3), passes(10 * time.Second), heals, passes(90 * time.Second),
@@ -267,6 +270,22 @@ func beginsToFollow(w *staleWorld) error {
 		return err
 	}
 	return isolates(1)(w)
+}
+
+// hearsRecoveredController waits until node 2 takes node 1 for the controller, which is before it has that catalog.
+func hearsRecoveredController(w *staleWorld) error {
+	s := w.sets[1]
+	heard := func() bool { return s.cluster.gate.followed != nil && s.Controller() == 1 }
+	return pollUntil(w.h, time.Millisecond, followLimit, "node 2 knows the recovered controller", heard)
+}
+
+// findsController checks that node 2 knows the controller of its own quorum again, although that has a lower term.
+func findsController(w *staleWorld) error {
+	agrees := func() bool {
+		controller := w.sets[2].Controller()
+		return controller >= 0 && controller == w.sets[1].Controller()
+	}
+	return until(w.h, followLimit, "node 2 knows the same controller as node 3", agrees)
 }
 
 // conflictEndsWithLink checks that node 3 does not advise to replace node 2 once that has rejoined it.

@@ -554,6 +554,7 @@ var declared = []Mutant{
 	{Name: "unknown-shard-is-removed", Package: "node/store", UnitTest: true, Alters: "store: a shard that another history has created is removed like one that the metadata has deleted"},
 	{Name: "recovery-overrules-quorum", Package: "node/store", UnitTest: true, Alters: "store: a working controller quorum adopts the metadata of a recovered broker"},
 	{Name: "recovery-followed-during-restart", Package: "node/store", UnitTest: true, Alters: "store: one of three voters follows a recovery while another restarts"},
+	{Name: "recovered-controller-remembered", Package: "node/store", UnitTest: true, Alters: "store: a node that returns from a recovery ignores its own controller"},
 	{Name: "rival-recoveries-link", Package: "node/store", UnitTest: true, Alters: "store: two brokers that were both recovered replicate to each other"},
 	{Name: "recovery-declares-quorum-lost", Package: "node/store", UnitTest: true, Alters: "store: a recovered broker stops a working quorum by declaring its disks lost"},
 	{Name: "survivor-stays-fenced", Package: "node/store", UnitTest: true, Alters: "store: a broker that kept running through a metadata recovery does not register again"},
