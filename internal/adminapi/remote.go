@@ -57,7 +57,7 @@ type BucketFreed struct {
 	URL     string `json:"url"`
 	Objects int    `json:"objects"`
 	Bytes   int64  `json:"bytes"`
-	// Pinned means that other objects stay because a backup or a set-aside copy needs them.
+	// Pinned means that other objects stay because a backup, a set-aside copy or an out-of-sync replica needs them.
 	Pinned bool `json:"pinned"`
 }
 

@@ -110,6 +110,7 @@ var brings = [Newest + 1][]string{
 		"scrubs that continue after a restart",
 		"`mirror settle`, rolling mirrors that keep the positions of groups, and stored failover reports",
 		"topic creations that continue through a controller failure",
+		"tiered objects that stay after a merge while a replica may still list them",
 	},
 }
 

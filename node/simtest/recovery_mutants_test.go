@@ -20,6 +20,10 @@ func TestCopyObjectMutants(t *testing.T) {
 	}
 }
 
+func TestReplacedObjectMutants(t *testing.T) {
+	mutanttest.Search(t, "replaced-objects-unpinned", 1, func(uint64) error { return runMissedMerge(recoverFromStale) })
+}
+
 func TestStoreMutants(t *testing.T) {
 	for name, scenario := range map[string]string{
 		"full-bucket-stays-full":    "a full bucket frees itself",

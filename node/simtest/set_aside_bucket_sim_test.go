@@ -14,18 +14,17 @@ import (
 	"millrace/sim"
 )
 
-// loseUploadedRecord elects broker 3 for a tiered partition whose offset 1 only brokers 4 and 5 know, which stay down.
-func (x *configWorld) loseUploadedRecord() {
+// createTieredOnLastBrokers creates t on brokers 4, 5 and 3.
+func (x *configWorld) createTieredOnLastBrokers() {
 	create := wire.NewCreateTopicsRequest()
 	create.Topics = []wire.CreateTopicsRequestCreatableTopic{{Name: "t", NumPartitions: -1, ReplicationFactor: -1,
 		Assignments: []wire.CreateTopicsRequestCreatableReplicaAssignment{{BrokerIds: []int32{4, 5, 3}}}}}
 	x.must(x.ask(x.listens[0], create).(*wire.CreateTopicsResponse).Topics[0].ErrorCode.Err())
 	x.tier("local.retention.bytes", "0")
-	x.offload(1)
-	x.h.Clock.Sleep(5 * time.Second)
-	x.brokers[2].Crash(sim.Power)
-	x.offload(1)
-	x.h.Clock.Sleep(5 * time.Second)
+}
+
+// electStaleReplica stops brokers 4 and 5, starts broker 3, and makes it the leader of t.
+func (x *configWorld) electStaleReplica() {
 	x.brokers[3].Crash(sim.Power)
 	x.brokers[4].Crash(sim.Power)
 	x.boot(2)
@@ -34,6 +33,17 @@ func (x *configWorld) loseUploadedRecord() {
 	elect.ElectionType = 1
 	elect.TopicPartitions = []wire.ElectLeadersRequestTopicPartitions{{Topic: "t", Partitions: []int32{0}}}
 	x.ask(x.listens[0], elect)
+}
+
+// loseUploadedRecord elects broker 3 for a tiered partition whose offset 1 only brokers 4 and 5 know, which stay down.
+func (x *configWorld) loseUploadedRecord() {
+	x.createTieredOnLastBrokers()
+	x.offload(1)
+	x.h.Clock.Sleep(5 * time.Second)
+	x.brokers[2].Crash(sim.Power)
+	x.offload(1)
+	x.h.Clock.Sleep(5 * time.Second)
+	x.electStaleReplica()
 	x.want(x.produce(x.record("newer", 1)) == 1, "got no loss, want offset 1 to be written again")
 	x.h.Clock.Sleep(time.Minute) // until broker 3 has removed its former replica, which pins the whole partition
 }

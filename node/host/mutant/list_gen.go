@@ -129,6 +129,7 @@ var declared = []Mutant{
 	{Name: "free-ignores-pins", Package: "node/internal/buckets", UnitTest: true, Tiering: true, Alters: "buckets: `remote free` deletes the objects that backups need"},
 	{Name: "unlisted-object-unnoticed", Package: "node/internal/buckets", UnitTest: true, Alters: "buckets: a listing that omits an object counts as complete"},
 	{Name: "remote-fresh-copy-writes", Package: "node/internal/buckets", UnitTest: true, Tiering: true, Alters: "buckets: a fresh copy continues the heartbeat before its running original does"},
+	{Name: "replaced-objects-unpinned", Package: "node/internal/buckets", UnitTest: true, Alters: "buckets: merged objects are deleted while a replica still lists them"},
 	{Name: "unlisted-replica-unpinned", Package: "node/internal/buckets", UnitTest: true, Alters: "buckets: objects are deleted before a returning broker has set its replica aside"},
 	{Name: "copy-objects-unpinned", Package: "node/internal/buckets", UnitTest: true, Alters: "buckets: the objects of a set-aside copy are deleted"},
 	{Name: "absent-copy-unpinned", Package: "node/internal/buckets", UnitTest: true, Alters: "buckets: orphans are deleted while a broker that may need them is down"},

@@ -23,7 +23,8 @@ const maxDecisions = 10_000
 // collector carries out the decisions of one bucket, on the active controller.
 type collector struct {
 	*Bucket
-	// pinned are the decisions that wait for a backup. They are read again when manifests has changed, or at recheckAt.
+	// pinned are the decisions that wait for a backup or a replica. They are read again when manifests has changed, or
+	// at recheckAt.
 	pinned    map[string]bool
 	manifests []host.Object
 	recheckAt host.Instant
@@ -109,6 +110,7 @@ func (c *collector) carryOutAll(scope string, due []*Decision) error {
 	}
 	backups := c.Backups(image)
 	due = slices.DeleteFunc(due, func(d *Decision) bool { return d.awaitsBackup(backups) })
+	due = c.withoutHeldByReplicas(image, due)
 
 	// A manifest goes before the objects that it names, so every manifest in the bucket can be restored.
 	var refused error
@@ -135,6 +137,18 @@ func (c *collector) carryOutAll(scope string, due []*Decision) error {
 		}
 	}
 	return refused
+}
+
+// withoutHeldByReplicas removes and pins the decisions whose uploads a replica may still list.
+func (c *collector) withoutHeldByReplicas(image *catalog.Image, due []*Decision) []*Decision {
+	replicas := c.service.newReplicaCheck(image)
+	return slices.DeleteFunc(due, func(d *Decision) bool {
+		held := replicas.holds(d)
+		if held {
+			c.pinned[d.name] = true
+		}
+		return held
+	})
 }
 
 // refreshAside asks the brokers what their copies need now.

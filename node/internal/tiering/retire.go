@@ -33,9 +33,10 @@ func (s *Service) retireForever() {
 // retired returns the decisions for about limit uploads in the ledgers of the led partitions, and those partitions.
 func (s *Service) retired(image *catalog.Image, limit int) (_ []buckets.Decision, partitions []led) {
 	expired, abandoned := buckets.Decision{Reason: buckets.Expired}, buckets.Decision{Reason: buckets.Abandoned}
+	replaced, count := buckets.Decision{Reason: buckets.Expired, Replaced: true}, 0
 	s.eachLed(image, func(at led) {
 		g := at.view.Ledger
-		if g == nil || len(g.Retired) == 0 || len(expired.Prefixes)+len(abandoned.Prefixes) >= limit {
+		if g == nil || len(g.Retired) == 0 || count >= limit {
 			return
 		}
 		// After a recovery with a loss, the abandoned shard may have retired what the recovered one lists.
@@ -43,8 +44,11 @@ func (s *Service) retired(image *catalog.Image, limit int) (_ []buckets.Decision
 			return
 		}
 		partitions = append(partitions, at)
+		count += len(g.Retired)
 		for _, r := range g.Retired {
 			switch prefix := r.Prefix(at.ID.RemoteDir()); {
+			case r.Listed && image.Level() >= level.Eleven && covers(at.view.Remote, r.Start):
+				replaced.Prefixes = append(replaced.Prefixes, prefix)
 			case r.Listed:
 				expired.Prefixes = append(expired.Prefixes, prefix)
 			case !image.HasDocument(catalog.RemoteHold): // otherwise a lost entry may have listed it, so it becomes an orphan
@@ -52,7 +56,12 @@ func (s *Service) retired(image *catalog.Image, limit int) (_ []buckets.Decision
 			}
 		}
 	})
-	return []buckets.Decision{expired, abandoned}, partitions
+	return []buckets.Decision{expired, replaced, abandoned}, partitions
+}
+
+// covers reports whether the extents of a list have an offset.
+func covers(list *remote.List, offset int64) bool {
+	return offset < list.End() && offset >= list.Extents[0].Start
 }
 
 // retireUploads empties the ledgers of the led partitions. The decisions are written first: after a crash in between,
