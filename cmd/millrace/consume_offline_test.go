@@ -32,3 +32,19 @@ func TestIdleConsumerReportsAnOfflinePartition(t *testing.T) {
 	idle.wantError(t, cli.ExitInconclusive, "orders-1 has no leader")
 	run("consume orders:0 --timeout 500ms").want(t, cli.ExitOK, "")
 }
+
+func TestConsumeUntilEndReportsUnreadRecords(t *testing.T) {
+	t.Parallel()
+	cluster := millracetest.NewCluster(t, 1)
+	run := func(line string) result {
+		return millrace("", append(strings.Fields(line), "--brokers", cluster.Addrs()[0])...)
+	}
+	if r := run("produce orders first"); r.code != cli.ExitOK {
+		t.Fatalf("produce: got %+v, want success", r)
+	}
+	cluster.Inject(millracetest.Rule{API: "Fetch", Topic: "orders", Error: "KAFKA_STORAGE_ERROR"})
+	run("consume orders --from-beginning --until-end --timeout 3s").
+		wantError(t, cli.ExitInconclusive, "orders-0 was read only up to offset 0 of 1")
+	cluster.ClearRules()
+	run("consume orders --from-beginning --until-end --timeout 1m").want(t, cli.ExitOK, "first\n")
+}

@@ -50,7 +50,8 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 			"Without --group it reads independently, by default from the end. With --group it joins a consumer group, shares the " +
 			"partitions with the other members, and resumes from the committed offsets. With --share-group it reads the topics as a queue, " +
 			"and accepts each record after it was written to the output. " +
-			"Except with --share-group, the exit code is 8 if --timeout passes while a partition has no leader.\n\n" +
+			"Except with --share-group, the exit code is 8 if --timeout passes while a partition has no leader, " +
+			"or before --until-end has read everything.\n\n" +
 			"On a terminal, keys and values with a schema id are shown as JSON. A pipe or file gets their exact bytes, unless --decode, " +
 			"--registry or --avro-json is given. --format json has both: it adds the fields keyDecoded and valueDecoded. " +
 			"--key-format and --value-format decode numbers, UUIDs and the records of __consumer_offsets, which have no schema id.",
@@ -118,7 +119,7 @@ type consumer struct {
 	// read counts the records read, of an estimated total; that is 0 if unknown.
 	read  atomic.Int64
 	total int64
-	// begin is where each partition is read from, if that had to be looked up.
+	// begin is where each partition is read from, if that had to be looked up. With --until-end it advances.
 	begin map[string]map[int32]int64
 	// ends holds the end offsets for --until-end. A partition is removed when it reaches its end.
 	ends map[string]map[int32]int64
@@ -175,6 +176,9 @@ func consume(ctx context.Context, s *cli.Session, o consumeOptions) error {
 	}
 	if err == nil && c.timedOut {
 		err = c.checkLeaders(partitions)
+	}
+	if err == nil && c.timedOut {
+		err = c.checkEnds(ctx)
 	}
 	finishErr := c.finish(ctx) // the member leaves its group after an error too
 	return cmp.Or(err, finishErr)
@@ -356,6 +360,7 @@ func (c *consumer) wanted(r *kgo.Record) bool {
 		if !ok {
 			return false
 		}
+		c.begin[r.Topic][r.Partition] = r.Offset + 1
 		if r.Offset+1 >= end {
 			delete(c.ends[r.Topic], r.Partition)
 			if len(c.ends[r.Topic]) == 0 {

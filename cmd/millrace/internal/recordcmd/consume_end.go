@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/browse"
 )
 
 // commitInterval is short enough that a consumer has committed its offsets when its --timeout ends.
@@ -34,6 +36,32 @@ func (c *consumer) checkLeaders(partitions map[string][]int32) error {
 					Hint:    "`millrace cluster health` shows the cause",
 				}
 			}
+		}
+	}
+	return nil
+}
+
+// checkEnds fails if --until-end has left records unread. A partition can also stay before its end because compaction
+// has removed its last records.
+func (c *consumer) checkEnds(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, c.s.ConnectLimit())
+	defer cancel()
+	for _, topic := range c.o.topics {
+		for _, p := range slices.Sorted(maps.Keys(c.ends[topic])) {
+			at, end := c.begin[topic][p], c.ends[topic][p]
+			next, err := browse.Get(ctx, c.client, topic, p, at)
+			if next == nil && err == nil {
+				continue
+			}
+			f := &cli.Failure{
+				Exit:    cli.ExitInconclusive,
+				Message: fmt.Sprintf("%s-%d was read only up to offset %d of %d", topic, p, at, end),
+				Hint:    "raise --timeout",
+			}
+			if err != nil {
+				f.Message, f.Hint = fmt.Sprintf("%s: %v", f.Message, err), "`millrace cluster health` shows the cause"
+			}
+			return f
 		}
 	}
 	return nil
