@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"millrace/net/wire"
+	"millrace/node"
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/partition/remote"
@@ -62,6 +64,20 @@ func catchUpWithMerge(x *configWorld, kept func() bool) {
 	x.await("the merged objects are deleted", func() bool { return !kept() })
 }
 
+func reassignAfterMerge(x *configWorld, kept func() bool) {
+	move := wire.NewAlterPartitionReassignmentsRequest()
+	move.Topics = []wire.AlterPartitionReassignmentsRequestReassignableTopic{{Name: "t",
+		Partitions: []wire.AlterPartitionReassignmentsRequestReassignablePartition{{Replicas: []int32{4, 5, 1}}}}}
+	x.ask(x.listens[0], move)
+	x.await("the reassignment ends", func() bool {
+		t, _ := node.Newest(x.started[0]).Topic("t")
+		return !slices.Contains(t.Partitions[0].Replicas, 3)
+	})
+	x.h.Clock.Sleep(3 * time.Minute)
+	x.want(kept(), "got objects deleted, want those of the old replica kept while its broker is down")
+	catchUpWithMerge(x, kept)
+}
+
 func expireAfterMerge(x *configWorld, kept func() bool) {
 	x.expireAll()
 	x.await("the expired objects are deleted while broker 3 is down", func() bool { return !kept() })
@@ -70,6 +86,7 @@ func expireAfterMerge(x *configWorld, kept func() bool) {
 func TestMergedObjectsWaitForReplicas(t *testing.T) {
 	for name, ending := range map[string]func(*configWorld, func() bool){
 		"recovery": recoverFromStale, "return": catchUpWithMerge, "expiry": expireAfterMerge,
+		"reassignment": reassignAfterMerge,
 	} {
 		t.Run(name, func(t *testing.T) {
 			if err := runMissedMerge(ending); err != nil {

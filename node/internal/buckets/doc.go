@@ -22,7 +22,7 @@
 //   - No backup names the object, and none is running that began before the decision.
 //   - No copy that a broker has set aside lists the object. After a recovery, orphans and abandoned uploads also wait
 //     until every broker has said so (set_aside.go).
-//   - If another upload has replaced the object, every replica has said that it no longer lists it (replaced.go).
+//   - If another upload has replaced the object, no broker is down, and no replica lists it (replaced.go).
 //
 // A full bucket takes no heartbeat and no decision. Its recorded decisions are still carried out. An operator's
 // [Bucket.Free] needs neither a record nor the grace period, and keeps the other conditions.

@@ -54,8 +54,8 @@ func (s *Service) newReplicaCheck(image *catalog.Image) *replicaCheck {
 	return r
 }
 
-// holds reports whether a replica may still list a replaced upload of a decision. A disk that is declared lost
-// does not count.
+// holds reports whether a replica may still list a replaced upload of a decision. A broker that is down counts
+// even if the partition has been reassigned away from it, unless its disk is declared lost.
 func (r *replicaCheck) holds(d *Decision) bool {
 	if !d.Replaced {
 		return false
@@ -70,16 +70,13 @@ func (r *replicaCheck) holds(d *Decision) bool {
 		}
 	}
 	return slices.ContainsFunc(recovery.CopyHolders(r.image), func(node int32) bool {
-		return r.mayList(node, byBroker[node])
+		return !r.reachable[node] || r.mayList(node, byBroker[node])
 	})
 }
 
 // mayList reports whether a broker lists any of some uploads, or cannot say.
 func (r *replicaCheck) mayList(node int32, prefixes []string) bool {
 	for some := range slices.Chunk(prefixes, uploadsPerCall) {
-		if !r.reachable[node] {
-			return true
-		}
 		listed, err := r.service.mayListCall().To(node, &some, 5*time.Second)
 		r.reachable[node] = err == nil
 		if err != nil || listed {

@@ -53,7 +53,7 @@ func printFreed(s *cli.Session, buckets []adminapi.BucketFreed, dryRun bool) {
 	for _, b := range buckets {
 		cli.Printf(s.Out, "%s: %s %s with %s\n", b.URL, verb, human.Count(b.Objects, "object"), human.Bytes(b.Bytes))
 		if b.Pinned {
-			fmt.Fprintln(s.Out, "out-of-sync replicas, backups or set-aside copies need other objects: "+
+			fmt.Fprintln(s.Out, "brokers that are down or behind, backups or set-aside copies need other objects: "+
 				"see `millrace cluster health` and `millrace backup list`")
 		}
 	}
