@@ -47,7 +47,8 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 		SuggestFor: []string{"read", "subscribe", "tail", "consumer"},
 		Short:      "Read records and print them",
 		Long: "Read records from topics and print them until interrupted, or until --count, --until-end or --timeout ends the command. " +
-			"Without --group it reads independently, by default from the end. With --group it joins a consumer group, shares the " +
+			"Without --group it reads the partitions that exist at its start, by default from the end. " +
+			"With --group it joins a consumer group, shares the " +
 			"partitions with the other members, and resumes from the committed offsets. With --share-group it reads the topics as a queue, " +
 			"and accepts each record after it was written to the output. " +
 			"Except with --share-group, the exit code is 8 if --timeout passes while a partition has no leader, " +
