@@ -81,6 +81,9 @@ type Member struct {
 	revoke   host.Instant // when it will have given back what is not in target
 	lost     host.Instant // when the first heartbeat since the last answered one was sent
 	interval time.Duration
+	// revokeBy, if not 0, is when the coordinator may fence the member for a revocation that it has not confirmed. The
+	// member then loses the partitions that it was to keep, too.
+	revokeBy host.Instant
 }
 
 // Holding is a partition that a member has: until End, if that is not zero, when it has to give it back.
@@ -112,6 +115,9 @@ func lease(d time.Duration) time.Duration { return d * 8 / 10 }
 // Has says whether the member may be sure that it has a partition.
 func (m *Member) Has(p TopicPartition) bool {
 	now := m.c.h.Clock.Now()
+	if m.revokeBy != 0 && now >= m.revokeBy {
+		return false
+	}
 	return now < m.Until && slices.ContainsFunc(m.Owned, func(h Holding) bool { return h.TopicPartition == p && (h.End == 0 || now < h.End) })
 }
 
@@ -157,12 +163,13 @@ func (m *Member) Subscribe(topics []string) {
 // Forget is the end of the process: nothing is said to anybody.
 func (m *Member) Forget() {
 	m.Owned, m.Joined, m.ID, m.Generation, m.Until = nil, false, "", -1, 0
-	m.told, m.target, m.Earlier = false, nil, 0
+	m.told, m.target, m.Earlier, m.revokeBy = false, nil, 0, 0
 }
 
 // abandon stops having everything, because others may have it by now.
 func (m *Member) abandon() {
 	m.Owned, m.Joined, m.told, m.target, m.Earlier = nil, false, false, nil, 0
+	m.revokeBy = 0
 }
 
 // find looks for the coordinator if it is not known.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -55,6 +56,9 @@ func (m *Member) beat() error {
 	since := m.lost
 	m.Generation, m.again, m.report, m.lost = a.MemberEpoch, false, false, 0
 	m.interval = time.Duration(a.HeartbeatIntervalMs) * time.Millisecond
+	if !slices.ContainsFunc(m.Owned, func(h Holding) bool { return h.End != 0 }) {
+		m.revokeBy = 0 // the request has reported every revocation
+	}
 	if a.Assignment != nil {
 		if err := m.instructed(a.Assignment, since); err != nil {
 			return err
@@ -113,6 +117,7 @@ func (m *Member) instructed(a *wire.ConsumerGroupHeartbeatResponseAssignment, si
 		switch gone := !slices.Contains(list, h.TopicPartition); {
 		case gone && h.End == 0:
 			h.End = since.Add(lease(m.o.Rebalance))
+			m.revokeBy = cmp.Or(m.revokeBy, h.End)
 			revokes = true
 		case !gone:
 			h.End = 0

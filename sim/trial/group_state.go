@@ -34,7 +34,7 @@ func (w *consumerGroups) actor(kind string) actorFunc {
 
 // groupState is the model of a consumer group. The workload checks that:
 //   - A partition has one owner at a time. A member owns it from its assignment until it revokes it, or until its
-//     session may have expired.
+//     session or its rebalance timeout may have expired.
 //   - A classic group accepts no commit from a generation older than one that it has announced.
 //   - No commit is acknowledged for a partition that another member owns.
 //   - committed offset <= highest position that a member has read up to.

@@ -54,7 +54,7 @@ var (
 		"a consumer cannot commit for a partition that it has lost, or after it has left the group",
 		"a replaced consumer rewinds the group or makes it skip records")
 	D14 = define("D14", Groups,
-		"a partition has one owner in a group, until the owner revokes it or its session may have expired",
+		"a partition has one owner in a group, until the owner revokes it or may have timed out",
 		"two consumers of a group read the same records and overwrite each other's commits")
 	D15Latest = define("D15", Records,
 		"compaction keeps the last record of each key", "a table built from the topic has a wrong value")
