@@ -25,6 +25,7 @@ const decisionPrecision = 10 * time.Millisecond
 type sentDecision struct {
 	Prefixes []string
 	Copies   []int32
+	Replaced bool
 
 	name string
 	at   time.Duration
@@ -202,8 +203,26 @@ func (w *tieredStorage) orphanExemption(image *catalog.Image, name string) *chec
 		return checks.ExemptLateDeletionByClock
 	case fired["accepted loss of _schemas"]+fired["accepted loss under share groups"] > 0:
 		return checks.ExemptOrphanAfterLoss
+	case s.decidedAsReplaced(name) && w.t.hasUndeclaredLoss(image):
+		return checks.ExemptReplacedWhileBrokerDown
 	}
 	return nil
+}
+
+// decidedAsReplaced reports whether a decision says that other uploads have the records of an object.
+func (s *objectStore) decidedAsReplaced(name string) bool {
+	names := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
+	return slices.ContainsFunc(s.decisions, func(d sentDecision) bool {
+		return d.Replaced && slices.ContainsFunc(d.Prefixes, names)
+	})
+}
+
+// hasUndeclaredLoss reports whether a registered broker is down for good, and its disk is not declared lost.
+func (t *trial) hasUndeclaredLoss(image *catalog.Image) bool {
+	return slices.ContainsFunc(t.brokers, func(b *broker) bool {
+		registered, ok := image.Broker(int32(b.id))
+		return ok && b.lost != "" && !image.DeclaredLost(registered.Directory)
+	})
 }
 
 // awaitsPurge reports whether an object belongs to a topic that is deleted, but still stored.

@@ -28,6 +28,9 @@ var (
 	ExemptObjectsBeforePurge = forgive("objects-before-purge", B3,
 		"The objects of a deleted topic may stay until it is purged.",
 		limit("tiered-storage.md#what-is-deleted", "its topic was [purged](deleting-topics.md)"))
+	ExemptReplacedWhileBrokerDown = forgive("replaced-while-broker-down", B3,
+		"An object whose records were uploaded again may stay while a broker is down.",
+		limit("tiered-storage.md#what-is-deleted", "every broker is up or declared lost"))
 	ExemptLateDeletionByClock = forgive("late-deletion-by-clock", B3,
 		"After a jump of a wall clock, an object whose deletion is recorded may stay.",
 		limit("tiered-storage.md#what-is-deleted", "The grace period is measured by the brokers' wall clocks"))
