@@ -31,6 +31,11 @@ type sentDecision struct {
 	at   time.Duration
 }
 
+// hasPrefixOf reports whether the decision names an object by a prefix.
+func (d sentDecision) hasPrefixOf(name string) bool {
+	return slices.ContainsFunc(d.Prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+}
+
 func (s *objectStore) noteDecision(name string, data []byte) {
 	if !strings.HasPrefix(name, "deletions/") {
 		return
@@ -48,8 +53,7 @@ func (s *objectStore) decided(name string) (time.Duration, bool) {
 	_, u, _, isPart := remote.ParseObject(name)
 	isCopy := isPart && strings.HasPrefix(name, remote.Copies)
 	for _, d := range s.decisions {
-		byPrefix := slices.ContainsFunc(d.Prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
-		if byPrefix || d.name == name || (isCopy && slices.Contains(d.Copies, u.Epoch)) {
+		if d.hasPrefixOf(name) || d.name == name || (isCopy && slices.Contains(d.Copies, u.Epoch)) {
 			return d.at, true
 		}
 	}
@@ -211,10 +215,7 @@ func (w *tieredStorage) orphanExemption(image *catalog.Image, name string) *chec
 
 // decidedAsReplaced reports whether a decision says that other uploads have the records of an object.
 func (s *objectStore) decidedAsReplaced(name string) bool {
-	names := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
-	return slices.ContainsFunc(s.decisions, func(d sentDecision) bool {
-		return d.Replaced && slices.ContainsFunc(d.Prefixes, names)
-	})
+	return slices.ContainsFunc(s.decisions, func(d sentDecision) bool { return d.Replaced && d.hasPrefixOf(name) })
 }
 
 // hasUndeclaredLoss reports whether a registered broker is down for good, and its disk is not declared lost.
