@@ -215,7 +215,7 @@ func overrideSource(id ID) kmsg.ConfigSource {
 	return kmsg.ConfigSourceDynamicBrokerConfig
 }
 
-// readConfigs reads the named configs of each resource, or all for nil.
+// readConfigs reads the named configs of each resource, or all for nil. It removes topics that are found to be deleted.
 func (c *Cluster) readConfigs(ctx context.Context, s *state, wanted map[ID][]string) error {
 	var resources []kmsg.DescribeConfigsRequestResource
 	for id, names := range wanted {
@@ -230,6 +230,9 @@ func (c *Cluster) readConfigs(ctx context.Context, s *state, wanted map[ID][]str
 		q := kmsg.NewPtrDescribeConfigsRequest()
 		q.Resources, q.IncludeSynonyms = batch, true
 		err := c.retry(ctx, func(ctx context.Context) error {
+			if err := c.omitDeletedTopics(ctx, s, q); err != nil || len(q.Resources) == 0 {
+				return err
+			}
 			a, err := q.RequestWith(ctx, c.Admin.Kafka)
 			if err != nil {
 				return err
@@ -241,6 +244,43 @@ func (c *Cluster) readConfigs(ctx context.Context, s *state, wanted map[ID][]str
 		}
 	}
 	return nil
+}
+
+// omitDeletedTopics removes deleted topics from the state and from a request that is to be repeated. A broker gives
+// UNKNOWN_TOPIC_OR_PARTITION for a deleted topic and for one that it has not learned of yet, so the metadata decides.
+func (c *Cluster) omitDeletedTopics(ctx context.Context, s *state, q *kmsg.DescribeConfigsRequest) error {
+	var names []string
+	for id, err := range s.unknown {
+		if id.Kind == kindTopic && errors.Is(err, kerr.UnknownTopicOrPartition) {
+			names = append(names, id.Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	now := newState()
+	if err := c.readTopics(ctx, now, names); err != nil {
+		return err
+	}
+	deleted := map[ID]bool{}
+	for _, name := range names {
+		id := ID{Kind: kindTopic, Name: name}
+		deleted[id] = now.items[id] == nil && now.unknown[id] == nil
+	}
+	s.removeResources(deleted)
+	q.Resources = slices.DeleteFunc(q.Resources, func(r kmsg.DescribeConfigsRequestResource) bool {
+		return deleted[resourceID(r.ResourceType, r.ResourceName)]
+	})
+	return nil
+}
+
+// removeResources records that resources, and so their configs, do not exist.
+func (s *state) removeResources(deleted map[ID]bool) {
+	maps.DeleteFunc(s.items, func(id ID, _ *found) bool { return deleted[id.resource()] })
+	maps.DeleteFunc(s.unknown, func(id ID, _ error) bool { return deleted[id] })
+	maps.DeleteFunc(s.configs, func(id ID, _ *kmsg.DescribeConfigsResponseResourceConfig) bool {
+		return deleted[id.resource()]
+	})
 }
 
 // addConfigs returns an error if the request should be repeated, as when a broker does not know a new topic yet.
