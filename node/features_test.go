@@ -67,6 +67,7 @@ func TestAdminCalls(t *testing.T) {
 		"copy.list TOPIC:DESCRIBE or CLUSTER:DESCRIBE",
 		"copy.parts TOPIC:READ or CLUSTER:ALTER",
 		"copy.read TOPIC:READ or CLUSTER:ALTER",
+		"metadata.confirm open",
 		"mirror.alter CLUSTER:ALTER",
 		"mirror.check CLUSTER:ALTER",
 		"mirror.create CLUSTER:ALTER",

@@ -76,7 +76,7 @@ func ACLFilter(user []string, resource string) (*kmsg.DescribeACLsRequest, error
 
 // ListACLs returns the ACLs that match a filter, sorted by principal.
 func (k Client) ListACLs(ctx context.Context, filter *kmsg.DescribeACLsRequest) ([]access.Entry, error) {
-	a, err := filter.RequestWith(ctx, k.Kafka)
+	a, err := filter.RequestWith(ctx, k)
 	if err != nil {
 		return nil, fmt.Errorf("describing ACLs: %w", err)
 	}

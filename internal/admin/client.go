@@ -25,6 +25,9 @@ type Client struct {
 	timeout time.Duration
 	// producers are the idle producer ids of ProduceAt.
 	producers chan producerEpoch
+	// reads gets the requests of Request; see Current.
+	reads         requestor
+	confirmations *confirmations
 }
 
 // NewClient wraps a connection, which the caller closes. The timeout is passed to brokers for operations that wait; the context of
@@ -32,7 +35,10 @@ type Client struct {
 func NewClient(c *kgo.Client, timeout time.Duration) Client {
 	a := kadm.NewClient(c)
 	a.SetTimeoutMillis(int32(timeout.Milliseconds()))
-	return Client{Kafka: c, Admin: a, timeout: timeout, producers: make(chan producerEpoch, idleProducers)}
+	return Client{
+		Kafka: c, Admin: a, timeout: timeout, producers: make(chan producerEpoch, idleProducers),
+		reads: c, confirmations: &confirmations{},
+	}
 }
 
 // optionalTimeout limits a request whose result is optional, so that one unreachable broker does not fail the whole operation.

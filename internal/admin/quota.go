@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/human"
 )
@@ -85,12 +86,22 @@ func entityName(entity kadm.ClientQuotaEntity) string {
 
 // ListQuotas returns all quotas, sorted by entity.
 func (k Client) ListQuotas(ctx context.Context) ([]Quota, error) {
-	all, err := k.Admin.DescribeClientQuotas(ctx, false, nil)
+	a, err := kmsg.NewPtrDescribeClientQuotasRequest().RequestWith(ctx, k)
+	if err == nil {
+		err = kerr.ErrorForCode(a.ErrorCode)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("describing quotas: %w", err)
 	}
 	list := []Quota{}
-	for _, q := range all {
+	for _, e := range a.Entries {
+		var q kadm.DescribedClientQuota
+		for _, part := range e.Entity {
+			q.Entity = append(q.Entity, kadm.ClientQuotaEntityComponent{Type: part.Type, Name: part.Name})
+		}
+		for _, v := range e.Values {
+			q.Values = append(q.Values, kadm.ClientQuotaValue{Key: v.Key, Value: v.Value})
+		}
 		list = append(list, newQuota(q.Entity, q.Values))
 	}
 	slices.SortFunc(list, func(a, b Quota) int { return strings.Compare(a.Name, b.Name) })

@@ -1,12 +1,15 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/human"
 	"millrace/node/access"
@@ -28,18 +31,30 @@ type User struct {
 
 // Users returns the named users, or all without names. A missing user is an error.
 func (k Client) Users(ctx context.Context, names ...string) ([]User, error) {
-	all := []User{}
-	described, err := k.Admin.DescribeUserSCRAMs(ctx, names...)
+	q := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
+	for _, name := range names {
+		q.Users = append(q.Users, kmsg.DescribeUserSCRAMCredentialsRequestUser{Name: name})
+	}
+	a, err := q.RequestWith(ctx, k)
+	if err == nil {
+		err = kerr.ErrorForCode(a.ErrorCode)
+	}
 	if err != nil {
 		return nil, levelError{fmt.Errorf("describing users: %w", err), level.Three}
 	}
-	for _, d := range described.Sorted() {
-		if d.Err != nil {
-			return nil, UserError{d.User, d.Err, d.ErrMessage}
+	slices.SortFunc(a.Results, func(x, y kmsg.DescribeUserSCRAMCredentialsResponseResult) int {
+		return strings.Compare(x.User, y.User)
+	})
+	all := []User{}
+	for _, d := range a.Results {
+		if err := kerr.ErrorForCode(d.ErrorCode); err != nil {
+			return nil, UserError{d.User, err, *cmp.Or(d.ErrorMessage, new(""))}
 		}
-		u := User{User: d.User, credentials: d.CredInfos}
-		for _, c := range d.CredInfos {
-			u.Mechanisms = append(u.Mechanisms, mechanismNames[c.Mechanism])
+		u := User{User: d.User}
+		for _, c := range d.CredentialInfos {
+			mechanism := kadm.ScramMechanism(c.Mechanism)
+			u.credentials = append(u.credentials, kadm.CredInfo{Mechanism: mechanism, Iterations: c.Iterations})
+			u.Mechanisms = append(u.Mechanisms, mechanismNames[mechanism])
 		}
 		slices.Sort(u.Mechanisms)
 		all = append(all, u)

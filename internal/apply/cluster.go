@@ -23,6 +23,26 @@ type Cluster struct {
 	Timeout time.Duration
 	// HashWorkers limits the processors that hash secrets. 0 means all.
 	HashWorkers int
+
+	// acceptsStale lets an export read from brokers that reach no controller.
+	acceptsStale bool
+}
+
+// current returns a client that avoids brokers with stale metadata. A stale read could end the ownership of a new
+// topic, or hide the need for consent.
+func (c *Cluster) current() admin.Client {
+	if c.acceptsStale {
+		return c.Admin
+	}
+	return c.Admin.Current()
+}
+
+// currentOn is current for the configs of one broker.
+func (c *Cluster) currentOn(broker int32) admin.Client {
+	if c.acceptsStale {
+		return c.Admin
+	}
+	return c.Admin.CurrentOn(broker)
 }
 
 // Caller is the client's own identity.
@@ -44,16 +64,28 @@ const (
 func (c *Cluster) retry(ctx context.Context, do func(context.Context) error) error {
 	limited, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
+	var previous error
 	for pause := firstPause; ; pause = min(2*pause, maxPause) {
 		err := do(limited)
-		_, disconnected := errors.AsType[*net.OpError](err)
-		if !kerr.IsRetriable(err) && !disconnected {
+		if errors.Is(err, context.DeadlineExceeded) && errors.Is(previous, admin.ErrUnconfirmed) {
+			return previous // it is the cause, wherever the limit has ended the last attempt
+		}
+		previous = err
+		if !isTransient(err) {
 			return err
 		}
 		if ctxtime.Sleep(limited, pause) != nil {
+			if errors.Is(ctx.Err(), context.Canceled) {
+				return ctx.Err()
+			}
 			return err
 		}
 	}
+}
+
+func isTransient(err error) bool {
+	_, disconnected := errors.AsType[*net.OpError](err)
+	return disconnected || kerr.IsRetriable(err) || errors.Is(err, admin.ErrUnconfirmed)
 }
 
 func isDenial(err error) bool {
@@ -89,7 +121,7 @@ func (c *Cluster) metadata(ctx context.Context, topics []string) (*kmsg.Metadata
 	for _, name := range topics {
 		q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
-	return q.RequestWith(ctx, c.Admin.Kafka)
+	return q.RequestWith(ctx, c.current())
 }
 
 func clusterID(m *kmsg.MetadataResponse) string {

@@ -92,6 +92,12 @@ func (c *Cluster) export(ctx context.Context, owner string, undeclared bool) (*E
 		return nil, &admin.Error{Kind: admin.Invalid, Message: "the owner must have 1 to 100 of the characters a-z A-Z 0-9 . _ / -"}
 	}
 	s, err := c.readAll(ctx)
+	if errors.Is(err, admin.ErrUnconfirmed) { // an export that is marked as incomplete is still useful
+		stale := *c
+		stale.acceptsStale = true
+		c = &stale
+		s, err = c.readAll(ctx)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -114,6 +120,9 @@ func (c *Cluster) export(ctx context.Context, owner string, undeclared bool) (*E
 		if !admin.AuthorizerDisabled(s.unknown[id]) {
 			e.Unknown = append(e.Unknown, fmt.Sprintf("%v: %v", id, s.unknown[id]))
 		}
+	}
+	if c.acceptsStale {
+		e.Unknown = append(e.Unknown, "any recent changes: "+admin.ErrUnconfirmed.Error())
 	}
 	e.Notes = append(e.Notes, "Not included: records, committed offsets, replica placement, internal topics, static broker configs, throttles and delegation tokens.")
 	if !s.seesAll {
@@ -152,7 +161,7 @@ func (c *Cluster) readAll(ctx context.Context) (*state, error) {
 		err := c.retry(ctx, func(ctx context.Context) error {
 			q := kmsg.NewPtrListConfigResourcesRequest()
 			q.ResourceTypes = []int8{int8(configTypes[kind])}
-			a, err := q.RequestWith(ctx, c.Admin.Kafka)
+			a, err := q.RequestWith(ctx, c.current())
 			if err != nil {
 				return err
 			}

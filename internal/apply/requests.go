@@ -53,7 +53,7 @@ func (c *Cluster) createTopics(ctx context.Context, changes []*Change, validate 
 		}
 		q.Topics, byName[ch.Name] = append(q.Topics, t), ch
 	}
-	a, err := q.RequestWith(ctx, c.Admin.Kafka)
+	a, err := q.RequestWith(ctx, c.current())
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +75,7 @@ func (c *Cluster) addPartitions(ctx context.Context, changes []*Change, validate
 		q.Topics = append(q.Topics, kmsg.CreatePartitionsRequestTopic{Topic: ch.Name, Count: ch.item.partitions})
 		wanted[ch.ID] = ch.item.partitions
 	}
-	a, err := q.RequestWith(ctx, c.Admin.Kafka)
+	a, err := q.RequestWith(ctx, c.current())
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +108,7 @@ func (c *Cluster) deleteTopics(ctx context.Context, changes []*Change, _ bool) (
 		q.Topics = append(q.Topics, kmsg.DeleteTopicsRequestTopic{TopicID: ch.found.topicID})
 		byTopicID[ch.found.topicID] = ch.ID
 	}
-	a, err := q.RequestWith(ctx, c.Admin.Kafka)
+	a, err := q.RequestWith(ctx, c.current())
 	if err != nil {
 		return nil, err
 	}

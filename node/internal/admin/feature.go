@@ -37,6 +37,7 @@ func New(b *core.Broker, g *groups.Service, r *reassignment.Service) *Service {
 		Name: "admin", Init: s.init,
 		AdminCalls: []core.AdminCall{
 			demoteCall(), core.Admin(adminapi.CallPartitionVerdicts, core.OnCluster(access.Describe), partitionVerdicts),
+			core.AdminPerResource(adminapi.CallConfirmMetadata, core.NoRequirements, confirmMetadata),
 		},
 		Metrics:  func(o *store.Overview) []core.Metric { return append(s.deletedMetrics(o), s.healthMetrics()...) },
 		Problems: s.upgradeProblems, OwnProblems: s.ownProblems,

@@ -1,0 +1,6 @@
+package adminapi
+
+// CallConfirmMetadata succeeds once the broker's cluster metadata has every change that was acknowledged before the
+// call, so that later reads from that broker are not stale. It fails with REQUEST_TIMED_OUT if the broker reaches no
+// controller. It discloses nothing, and needs no permission.
+const CallConfirmMetadata Call[struct{}, struct{}] = "metadata.confirm"
