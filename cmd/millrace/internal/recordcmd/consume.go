@@ -52,7 +52,8 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 			"partitions with the other members, and resumes from the committed offsets. With --share-group it reads the topics as a queue, " +
 			"and accepts each record after it was written to the output. " +
 			"Except with --share-group, the exit code is 8 if --timeout passes while a partition has no leader, " +
-			"or before --until-end has read everything.\n\n" +
+			"or before --until-end has read everything. " +
+			"If offsets must be looked up, as for --until-end, a partition without a leader at the start fails it with 6.\n\n" +
 			"On a terminal, keys and values with a schema id are shown as JSON. A pipe or file gets their exact bytes, unless --decode, " +
 			"--registry or --avro-json is given. --format json has both: it adds the fields keyDecoded and valueDecoded. " +
 			"--key-format and --value-format decode numbers, UUIDs and the records of __consumer_offsets, which have no schema id.",
@@ -97,7 +98,7 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 	f.StringVarP(&o.group, "group", "g", "", "read as a member of this consumer group")
 	f.StringVar(&o.shareGroup, "share-group", "", "read as a member of this share group")
 	f.Int64VarP(&o.count, "count", "n", 0, "exit after this many records")
-	f.BoolVar(&o.untilEnd, "until-end", false, "exit at the end offsets found at startup")
+	f.BoolVar(&o.untilEnd, "until-end", false, "exit at the end offsets found at startup; not with --group")
 	f.DurationVar(&o.timeout, "timeout", 0, "exit if no record arrives for this long; an error if --count has not been reached")
 	f.BoolVar(&o.committed, "read-committed", false, "skip records of open and aborted transactions")
 	f.StringVarP(&o.print.format, "format", "f", "text", "text (values), raw (no separator), hex, base64, json (one object per line), or a template with %t topic, %p partition, "+
