@@ -22,8 +22,8 @@ var ErrUnconfirmed error = &Error{
 
 // confirmations is what a client has learned from adminapi.CallConfirmMetadata.
 type confirmations struct {
-	// last is the broker that has confirmed most recently, or nil.
-	last atomic.Pointer[int32]
+	// fastest is the broker that confirmed first when all were asked, or nil.
+	fastest atomic.Pointer[int32]
 	// unsupported means that the cluster is Kafka, or has a broker of a release without that call.
 	unsupported atomic.Bool
 }
@@ -59,7 +59,6 @@ func (r currentReads) Request(ctx context.Context, q kmsg.Request) (kmsg.Respons
 	if !known.unsupported.Load() {
 		broker, err := r.confirmedBroker(ctx)
 		if err == nil {
-			known.last.Store(&broker)
 			return r.k.Kafka.Broker(int(broker)).RetriableRequest(ctx, q)
 		}
 		if !errors.Is(err, errors.ErrUnsupported) {
@@ -70,10 +69,10 @@ func (r currentReads) Request(ctx context.Context, q kmsg.Request) (kmsg.Respons
 	return r.k.Kafka.Request(ctx, q)
 }
 
-// confirmedBroker prefers the broker that has confirmed last, so that calls do not pile up on one that lags.
+// confirmedBroker asks all brokers only if the fastest fails, so that calls do not pile up on one that lags.
 func (r currentReads) confirmedBroker(ctx context.Context) (int32, error) {
-	last := r.k.confirmations.last.Load()
-	if last == nil {
+	fastest := r.k.confirmations.fastest.Load()
+	if fastest == nil {
 		if err := r.k.checkConfirmationSupport(ctx); err != nil {
 			return 0, err
 		}
@@ -81,8 +80,8 @@ func (r currentReads) confirmedBroker(ctx context.Context) (int32, error) {
 	if r.only != nil {
 		return r.k.firstToConfirm(ctx, *r.only)
 	}
-	if last != nil {
-		if broker, err := r.k.firstToConfirm(ctx, *last); err == nil || ctx.Err() != nil {
+	if fastest != nil {
+		if broker, err := r.k.firstToConfirm(ctx, *fastest); err == nil || ctx.Err() != nil {
 			return broker, err
 		}
 	}
@@ -90,7 +89,11 @@ func (r currentReads) confirmedBroker(ctx context.Context) (int32, error) {
 	if err != nil {
 		return 0, err
 	}
-	return r.k.firstToConfirm(ctx, brokers...)
+	broker, err := r.k.firstToConfirm(ctx, brokers...)
+	if err == nil {
+		r.k.confirmations.fastest.Store(&broker)
+	}
+	return broker, err
 }
 
 // checkConfirmationSupport keeps the call from Kafka, which would log it as a denied request of most users.

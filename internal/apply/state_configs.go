@@ -51,9 +51,11 @@ func overrideSource(id ID) kmsg.ConfigSource {
 
 // readConfigs reads the named configs of each resource, or all for nil. It removes topics that are found to be deleted.
 func (c *Cluster) readConfigs(ctx context.Context, s *state, wanted map[ID][]string) error {
+	for id := range wanted { // first, so that an error leaves the rest unknown
+		s.unknown[id] = errors.New("the response omits it")
+	}
 	var shared []kmsg.DescribeConfigsRequestResource
 	for id, names := range wanted {
-		s.unknown[id] = errors.New("the response omits it")
 		r := kmsg.DescribeConfigsRequestResource{
 			ResourceType: configTypes[id.Kind], ResourceName: wireName(id), ConfigNames: names,
 		}

@@ -53,7 +53,8 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 			"and accepts each record after it was written to the output. " +
 			"Except with --share-group, the exit code is 8 if --timeout passes while a partition has no leader, " +
 			"or before --until-end has read everything. " +
-			"If offsets must be looked up, as for --until-end, a partition without a leader at the start fails it with 6.\n\n" +
+			"If offsets must be looked up, as for --until-end, " +
+			"a partition without a leader at the start fails it with 6.\n\n" +
 			"On a terminal, keys and values with a schema id are shown as JSON. A pipe or file gets their exact bytes, unless --decode, " +
 			"--registry or --avro-json is given. --format json has both: it adds the fields keyDecoded and valueDecoded. " +
 			"--key-format and --value-format decode numbers, UUIDs and the records of __consumer_offsets, which have no schema id.",
