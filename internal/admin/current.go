@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -20,17 +21,24 @@ var ErrUnconfirmed error = &Error{
 	Hint:    "`millrace cluster health` shows the cause",
 }
 
-// confirmations is what a client has learned from adminapi.CallConfirmMetadata.
+// ErrBrokerUnconfirmed is ErrUnconfirmed for a broker that is down, slow or cut off, while others can confirm.
+var ErrBrokerUnconfirmed error = &Error{
+	Kind:    Timeout,
+	Message: "the broker has not confirmed that its metadata is current",
+	Hint:    "`millrace cluster health` shows the cause",
+}
+
+// confirmations is what a client has learned about the brokers.
 type confirmations struct {
-	// fastest is the broker that confirmed first when all were asked, or nil.
-	fastest atomic.Pointer[int32]
-	// unsupported means that the cluster is Kafka, or has a broker of a release without that call.
-	unsupported atomic.Bool
+	// chosen is the result of chooseBroker when it last asked all brokers, or nil.
+	chosen atomic.Pointer[int32]
+	// foreign means that the cluster is not Millrace.
+	foreign atomic.Bool
 }
 
 // Current returns a client whose Request, ListACLs, ListQuotas and Users see every change that was acknowledged before
-// them, or fail. Otherwise any broker may respond, even one that lags or is cut off from the controller. With Kafka and
-// with releases before 0.6.0, which cannot confirm their metadata, it changes nothing.
+// them, or fail. Otherwise any broker may respond, even one that lags or is cut off from the controller. Kafka and
+// brokers before 0.6.0 cannot confirm their metadata, and are believed.
 func (k Client) Current() Client {
 	k.reads = currentReads{k: k}
 	return k
@@ -55,100 +63,108 @@ type currentReads struct {
 }
 
 func (r currentReads) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
-	known := r.k.confirmations
-	if !known.unsupported.Load() {
-		broker, err := r.confirmedBroker(ctx)
-		if err == nil {
-			return r.k.Kafka.Broker(int(broker)).RetriableRequest(ctx, q)
-		}
-		if !errors.Is(err, errors.ErrUnsupported) {
-			return nil, err
-		}
-		known.unsupported.Store(true)
-	}
-	return r.k.Kafka.Request(ctx, q)
-}
-
-// confirmedBroker asks all brokers only if the fastest fails, so that calls do not pile up on one that lags.
-func (r currentReads) confirmedBroker(ctx context.Context) (int32, error) {
-	fastest := r.k.confirmations.fastest.Load()
-	if fastest == nil {
-		if err := r.k.checkConfirmationSupport(ctx); err != nil {
-			return 0, err
-		}
-	}
-	if r.only != nil {
-		return r.k.firstToConfirm(ctx, *r.only)
-	}
-	if fastest != nil {
-		if broker, err := r.k.firstToConfirm(ctx, *fastest); err == nil || ctx.Err() != nil {
-			return broker, err
-		}
-	}
-	brokers, err := r.k.brokerIDs(ctx)
+	foreign, err := r.k.isForeign(ctx)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	broker, err := r.k.firstToConfirm(ctx, brokers...)
-	if err == nil {
-		r.k.confirmations.fastest.Store(&broker)
+	if foreign {
+		return r.k.Kafka.Request(ctx, q)
 	}
-	return broker, err
+	broker, err := r.k.chooseBroker(ctx)
+	if err == nil && r.only != nil {
+		broker, err = r.k.firstToConfirm(ctx, *r.only)
+		if errors.Is(err, ErrUnconfirmed) {
+			err = ErrBrokerUnconfirmed
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return r.k.Kafka.Broker(int(broker)).RetriableRequest(ctx, q)
 }
 
-// checkConfirmationSupport keeps the call from Kafka, which would log it as a denied request of most users.
-func (k Client) checkConfirmationSupport(ctx context.Context) error {
+// isForeign keeps the admin call from Kafka, which would log it as a denied request of most users.
+func (k Client) isForeign(ctx context.Context) (bool, error) {
+	known := k.confirmations
+	if known.foreign.Load() || known.chosen.Load() != nil {
+		return known.foreign.Load(), nil
+	}
 	q := kmsg.NewPtrApiVersionsRequest()
 	q.ClientSoftwareName, q.ClientSoftwareVersion = "millrace", "1"
 	a, err := q.RequestWith(ctx, k.responsive(ctx))
 	if err != nil {
-		return err
+		return false, err
 	}
-	if level.Level(new(FeatureLevel).record(a)) < level.Eleven {
-		return errors.ErrUnsupported
-	}
-	return nil
+	foreign := !slices.ContainsFunc(a.SupportedFeatures, func(f kmsg.ApiVersionsResponseSupportedFeature) bool {
+		return f.Name == level.Feature
+	})
+	known.foreign.Store(foreign)
+	return foreign, nil
 }
 
-// firstToConfirm asks the brokers concurrently, and returns the first that confirms its metadata. It returns another
-// error than ErrUnconfirmed only if no broker has timed out.
+// chooseBroker asks all brokers only if the last choice fails, so that calls do not pile up on one that lags.
+func (k Client) chooseBroker(ctx context.Context) (int32, error) {
+	if chosen := k.confirmations.chosen.Load(); chosen != nil {
+		if broker, err := k.firstToConfirm(ctx, *chosen); err == nil || ctx.Err() != nil {
+			return broker, err
+		}
+	}
+	brokers, err := k.brokerIDs(ctx)
+	if err != nil {
+		return 0, err
+	}
+	broker, err := k.firstToConfirm(ctx, brokers...)
+	if err == nil {
+		k.confirmations.chosen.Store(&broker)
+	}
+	return broker, err
+}
+
+// firstToConfirm asks the brokers concurrently, and returns the first that confirms its metadata, or else the first
+// that is too old for that. It returns another error than ErrUnconfirmed only if no broker has timed out.
 func (k Client) firstToConfirm(ctx context.Context, brokers ...int32) (int32, error) {
 	replies := make(chan reply[int32], len(brokers))
 	for _, id := range brokers {
-		go func() {
-			// Not cancelled with the others: that would close a connection that later requests need.
-			send := k.transport(context.WithoutCancel(ctx), id)
-			_, err := adminapi.CallConfirmMetadata.Invoke(send, &struct{}{})
-			replies <- reply[int32]{id, err}
-		}()
+		go func() { replies <- reply[int32]{id, k.confirm(ctx, id)} }()
 	}
-	ctx, cancel := context.WithTimeout(ctx, optionalTimeout)
+	limited, cancel := optionalContext(ctx)
 	defer cancel()
+	var old []int32
 	var failure error
 	for range brokers {
+		var r reply[int32]
 		select {
-		case r := <-replies:
-			switch {
-			case r.err == nil:
-				return r.value, nil
-			case adminapi.IsUnknown(r.err):
-				return 0, errors.ErrUnsupported
-			case callTimedOut(r.err):
-				failure = ErrUnconfirmed
-			case failure == nil:
-				failure = r.err
-			}
-		case <-ctx.Done():
-			if errors.Is(ctx.Err(), context.Canceled) {
-				return 0, ctx.Err()
-			}
-			return 0, ErrUnconfirmed
+		case r = <-replies:
+		case <-limited.Done():
+			r.err = ErrUnconfirmed
 		}
+		switch {
+		case r.err == nil:
+			return r.value, nil
+		case adminapi.IsUnknown(r.err):
+			old = append(old, r.value)
+		case failure == nil || errors.Is(r.err, ErrUnconfirmed):
+			failure = r.err
+		}
+	}
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return 0, ctx.Err()
+	}
+	if len(old) > 0 {
+		return old[0], nil
 	}
 	return 0, cmp.Or(failure, ErrUnconfirmed)
 }
 
-func callTimedOut(err error) bool {
-	e, ok := errors.AsType[*adminapi.Error](err)
-	return ok && int16(e.Code) == kerr.RequestTimedOut.Code
+// confirm is not cancelled with its caller: that would close a connection that later requests need.
+func (k Client) confirm(ctx context.Context, broker int32) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), optionalTimeout)
+	defer cancel()
+	_, err := adminapi.CallConfirmMetadata.Invoke(k.transport(ctx, broker), &struct{}{})
+	e, refused := errors.AsType[*adminapi.Error](err)
+	timedOut := refused && int16(e.Code) == kerr.RequestTimedOut.Code
+	if timedOut || errors.Is(err, context.DeadlineExceeded) {
+		return ErrUnconfirmed
+	}
+	return err
 }

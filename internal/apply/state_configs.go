@@ -81,9 +81,9 @@ func (c *Cluster) readBrokerConfigs(ctx context.Context, s *state, id ID, r kmsg
 		return nil
 	}
 	err = c.describeConfigs(ctx, c.currentOn(int32(broker)), s, r)
-	if errors.Is(err, admin.ErrUnconfirmed) {
-		s.unknown[id] = err
-		return ctx.Err()
+	if errors.Is(err, admin.ErrBrokerUnconfirmed) {
+		s.unknown[id] = admin.ErrBrokerUnconfirmed
+		return nil
 	}
 	return err
 }
