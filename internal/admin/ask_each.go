@@ -27,6 +27,12 @@ func optionalContext(ctx context.Context) (context.Context, context.CancelFunc) 
 	return context.WithTimeout(ctx, limit)
 }
 
+// detachedContext lets a request outlive its caller, whose cancellation would close a connection that later requests
+// need. It still expires, because the client library reconnects to a paused broker for each request that is queued.
+func detachedContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), optionalTimeout)
+}
+
 // askEach calls ask for all brokers concurrently. It returns when its optionalContext ends, even if ask has not: the client
 // library ignores the context of the first request on a connection.
 func askEach[T any](ctx context.Context, brokers []int32, ask func(context.Context, int32) (T, error)) map[int32]reply[T] {
@@ -66,8 +72,9 @@ func (k Client) responsive(ctx context.Context) requestor {
 	responded := make(chan *kgo.Broker, len(brokers))
 	for _, b := range brokers {
 		go func() {
-			// Not cancelled with the others: that would close a connection that later requests need.
-			if _, err := b.Request(context.WithoutCancel(ctx), kmsg.NewPtrApiVersionsRequest()); err != nil {
+			ctx, cancel := detachedContext(ctx)
+			defer cancel()
+			if _, err := b.Request(ctx, kmsg.NewPtrApiVersionsRequest()); err != nil {
 				responded <- nil
 				return
 			}

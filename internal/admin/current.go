@@ -156,9 +156,9 @@ func (k Client) firstToConfirm(ctx context.Context, brokers ...int32) (int32, er
 	return 0, cmp.Or(failure, ErrUnconfirmed)
 }
 
-// confirm is not cancelled with its caller: that would close a connection that later requests need.
+// confirm makes the admin call, and returns ErrUnconfirmed for a timeout of the broker or of the client.
 func (k Client) confirm(ctx context.Context, broker int32) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), optionalTimeout)
+	ctx, cancel := detachedContext(ctx)
 	defer cancel()
 	_, err := adminapi.CallConfirmMetadata.Invoke(k.transport(ctx, broker), &struct{}{})
 	e, refused := errors.AsType[*adminapi.Error](err)
