@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -123,12 +124,12 @@ func (k Client) chooseBroker(ctx context.Context) (int32, error) {
 // firstToConfirm asks the brokers concurrently, and returns the first that confirms its metadata, or else the first
 // that is too old for that. It returns another error than ErrUnconfirmed only if no broker has timed out.
 func (k Client) firstToConfirm(ctx context.Context, brokers ...int32) (int32, error) {
-	replies := make(chan reply[int32], len(brokers))
-	for _, id := range brokers {
-		go func() { replies <- reply[int32]{id, k.confirm(ctx, id)} }()
-	}
 	limited, cancel := optionalContext(ctx)
 	defer cancel()
+	replies := make(chan reply[int32], len(brokers))
+	for _, id := range brokers {
+		go func() { replies <- reply[int32]{id, k.confirm(limited, id)} }()
+	}
 	var old []int32
 	var failure error
 	for range brokers {
@@ -156,11 +157,14 @@ func (k Client) firstToConfirm(ctx context.Context, brokers ...int32) (int32, er
 	return 0, cmp.Or(failure, ErrUnconfirmed)
 }
 
-// confirm makes the admin call, and returns ErrUnconfirmed for a timeout of the broker or of the client.
+// confirm makes the admin call, and returns ErrUnconfirmed for a timeout of the broker or of the client. The broker
+// stops waiting before the deadline of ctx, so that the call does not delay the next request on its connection.
 func (k Client) confirm(ctx context.Context, broker int32) error {
+	deadline, _ := ctx.Deadline()
+	q := &adminapi.ConfirmRequest{TimeoutMs: int32(time.Until(deadline).Milliseconds() * 4 / 5)}
 	ctx, cancel := detachedContext(ctx)
 	defer cancel()
-	_, err := adminapi.CallConfirmMetadata.Invoke(k.transport(ctx, broker), &struct{}{})
+	_, err := adminapi.CallConfirmMetadata.Invoke(k.transport(ctx, broker), q)
 	e, refused := errors.AsType[*adminapi.Error](err)
 	timedOut := refused && int16(e.Code) == kerr.RequestTimedOut.Code
 	if timedOut || errors.Is(err, context.DeadlineExceeded) {

@@ -12,7 +12,7 @@ import (
 func TestIsolatedBrokerDoesNotConfirmItsMetadata(t *testing.T) {
 	err := runConfigWorld(3, nil, func(x *configWorld) {
 		confirm := func(broker int) error {
-			_, err := adminapi.CallConfirmMetadata.Invoke(x.adminOf(broker), &struct{}{})
+			_, err := adminapi.CallConfirmMetadata.Invoke(x.adminOf(broker), &adminapi.ConfirmRequest{TimeoutMs: 4000})
 			return err
 		}
 		x.must(x.awaitBrokers())

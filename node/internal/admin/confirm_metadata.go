@@ -8,12 +8,12 @@ import (
 	"millrace/node/internal/core"
 )
 
-// confirmTimeout is a little shorter than the time for which the client waits.
-const confirmTimeout = 4 * time.Second
+const maxConfirmTimeout = 5 * time.Second
 
 // confirmMetadata serves adminapi.CallConfirmMetadata.
-func confirmMetadata(c *core.Request, _ *struct{}) (*struct{}, error) {
-	_, failed := c.LinearizableCatalog(c.Now().Add(confirmTimeout))
+func confirmMetadata(c *core.Request, q *adminapi.ConfirmRequest) (*struct{}, error) {
+	timeout := min(max(time.Duration(q.TimeoutMs)*time.Millisecond, 0), maxConfirmTimeout)
+	_, failed := c.LinearizableCatalog(c.Now().Add(timeout))
 	if failed.Error != wire.ErrNone {
 		return nil, adminapi.Errorf(failed.Error, "%s", failed.Message)
 	}

@@ -76,7 +76,7 @@ func TestStaleBrokerIsNotBelieved(t *testing.T) {
 		c.apply("b", raised, "--dry-run").want(cli.ExitDrift, "DATA LOSS")
 	}
 	// The export is incomplete if broker 3, whose own configs it then lacks, is not fenced yet.
-	r := c.run("export --no-schemas --timeout 5s")
+	r := c.run("export --no-schemas")
 	if !strings.Contains(r.out, "999999999") || strings.Contains(r.out, "deleted:") {
 		t.Errorf("got the export\n%s%s\nwant the raised retention, and not the deleted topic", r.out, r.err)
 	}
@@ -94,7 +94,7 @@ func TestNoSuccessWithoutAController(t *testing.T) {
 		target{t: t, address: address}.run("config describe topic orders").want(ok)
 	}
 	cluster.Partition([]int32{1}, []int32{2})
-	c.flags = []string{"--timeout", "3s"}
+	c.flags = []string{"--timeout", "5s"}
 	c.apply("a", "topics: {orders: }", "--dry-run").want(cli.ExitTimeout, "has not confirmed")
 	c.run("export --no-schemas").want(cli.ExitInconclusive, "orders:", "any recent changes")
 }
