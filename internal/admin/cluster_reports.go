@@ -63,9 +63,7 @@ func (d *Cluster) requestReports(ctx context.Context, k Client) map[int32]reply[
 }
 
 func (k Client) requestReport(ctx context.Context, id int32) (r brokerReport, err error) {
-	versions := kmsg.NewPtrApiVersionsRequest()
-	versions.ClientSoftwareName, versions.ClientSoftwareVersion = "millrace", "1"
-	if r.versions, err = versions.RequestWith(ctx, k.Kafka.Broker(int(id))); err != nil {
+	if r.versions, err = apiVersions(ctx, k.Kafka.Broker(int(id))); err != nil {
 		return brokerReport{}, err
 	}
 	q := kmsg.NewPtrDescribeClusterRequest()

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -12,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/adminapi"
-	"millrace/node/level"
 )
 
 // ErrUnconfirmed means that a read was not made, because its result might have been stale. It may be repeated.
@@ -72,7 +70,7 @@ func (r currentReads) Request(ctx context.Context, q kmsg.Request) (kmsg.Respons
 		return r.k.Kafka.Request(ctx, q)
 	}
 	broker, err := r.k.chooseBroker(ctx)
-	if err == nil && r.only != nil {
+	if err == nil && r.only != nil && *r.only != broker {
 		broker, err = r.k.firstToConfirm(ctx, *r.only)
 		if errors.Is(err, ErrUnconfirmed) {
 			err = ErrBrokerUnconfirmed
@@ -90,17 +88,13 @@ func (k Client) isForeign(ctx context.Context) (bool, error) {
 	if known.foreign.Load() || known.chosen.Load() != nil {
 		return known.foreign.Load(), nil
 	}
-	q := kmsg.NewPtrApiVersionsRequest()
-	q.ClientSoftwareName, q.ClientSoftwareVersion = "millrace", "1"
-	a, err := q.RequestWith(ctx, k.responsive(ctx))
+	a, err := apiVersions(ctx, k.responsive(ctx))
 	if err != nil {
 		return false, err
 	}
-	foreign := !slices.ContainsFunc(a.SupportedFeatures, func(f kmsg.ApiVersionsResponseSupportedFeature) bool {
-		return f.Name == level.Feature
-	})
-	known.foreign.Store(foreign)
-	return foreign, nil
+	_, hasLevel := supportedLevel(a)
+	known.foreign.Store(!hasLevel)
+	return !hasLevel, nil
 }
 
 // chooseBroker asks all brokers only if the last choice fails, so that calls do not pile up on one that lags.

@@ -19,6 +19,23 @@ type levelError struct {
 
 func (e levelError) Unwrap() error { return e.error }
 
+// apiVersions asks a broker for its APIs and features.
+func apiVersions(ctx context.Context, broker kmsg.Requestor) (*kmsg.ApiVersionsResponse, error) {
+	q := kmsg.NewPtrApiVersionsRequest()
+	q.ClientSoftwareName, q.ClientSoftwareVersion = "millrace", "1"
+	return q.RequestWith(ctx, broker)
+}
+
+// supportedLevel returns the highest feature level that a broker supports, and whether it advertises one.
+func supportedLevel(a *kmsg.ApiVersionsResponse) (int16, bool) {
+	for _, f := range a.SupportedFeatures {
+		if f.Name == level.Feature {
+			return f.MaxVersion, true
+		}
+	}
+	return int16(level.One), false
+}
+
 // LacksRequest reports whether err means that a broker does not advertise a request.
 func LacksRequest(err error) bool { return foreigntext.IsBrokerTooOld(err) }
 
@@ -28,9 +45,7 @@ func (k Client) ExplainLevel(ctx context.Context, err error) error {
 	if !LacksRequest(err) {
 		return err
 	}
-	q := kmsg.NewPtrApiVersionsRequest()
-	q.ClientSoftwareName, q.ClientSoftwareVersion = "millrace", "1"
-	a, failed := q.RequestWith(ctx, k.Kafka)
+	a, failed := apiVersions(ctx, k.Kafka)
 	if failed != nil {
 		return err
 	}

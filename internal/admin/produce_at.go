@@ -221,9 +221,7 @@ func (c *conditionalProduce) findLeader(ctx context.Context) (*kgo.Broker, [16]b
 
 // requireConditional fails for a broker that would skip the tagged field and append.
 func requireConditional(ctx context.Context, broker kmsg.Requestor) error {
-	q := kmsg.NewPtrApiVersionsRequest()
-	q.ClientSoftwareName, q.ClientSoftwareVersion = "millrace", "1"
-	a, err := q.RequestWith(ctx, broker)
+	a, err := apiVersions(ctx, broker)
 	if err == nil {
 		err = kerr.ErrorForCode(a.ErrorCode)
 	}

@@ -72,10 +72,6 @@ func (l *FeatureLevel) record(a *kmsg.ApiVersionsResponse) int16 {
 			l.Current = max(l.Current, f.MaxVersionLevel)
 		}
 	}
-	for _, f := range a.SupportedFeatures {
-		if f.Name == level.Feature {
-			return f.MaxVersion
-		}
-	}
-	return int16(level.One)
+	supported, _ := supportedLevel(a)
+	return supported
 }
