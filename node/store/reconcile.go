@@ -18,8 +18,13 @@ import (
 // retryEvery is the polling interval for unfinished work, such as a rejected proposal.
 const retryEvery = 100 * time.Millisecond
 
-// proofTimeout is how long the reconciler waits for a read index before it requests another.
-const proofTimeout = time.Second
+// proofTimeout is how long the reconciler waits for a read index before it requests another. It doubles after each
+// timeout, at most maxProofDoublings times: a follower needs two round trips, and would otherwise never get a proof
+// over a slow link.
+const (
+	proofTimeout      = time.Second
+	maxProofDoublings = 3
+)
 
 // reconciler applies the catalog to the local shards. It starts shards, configures partitions, and creates and drops
 // partitions in the shards that this node leads. Its work derives from the image and the shards' state, so it can be
@@ -42,6 +47,7 @@ type reconciler struct {
 	led, newlyLed    map[ordered.Int]uint64
 	proof            *shard.Pending
 	proofRequestedAt host.Instant
+	proofDoublings   int
 	proven           bool
 	format           *shard.Pending
 	todo             []*partitionStep
@@ -164,13 +170,18 @@ func (r *reconciler) pollProof() bool {
 		return false
 	}
 	result, answered := r.proof.Try()
-	proven, timeout := answered && result.Error == wire.ErrNone, proofTimeout
+	proven, timeout := answered && result.Error == wire.ErrNone, proofTimeout<<r.proofDoublings
 	if answered {
 		// Delay the retry: a retired replica fails every read index at once, which would be a busy loop.
 		timeout = retryEvery
 	}
 	if !proven && r.set.host.Clock.Now().Sub(r.proofRequestedAt) < timeout {
 		return false
+	}
+	if answered {
+		r.proofDoublings = 0
+	} else {
+		r.proofDoublings = min(r.proofDoublings+1, maxProofDoublings)
 	}
 	r.proof = nil
 	r.proven = r.proven || proven

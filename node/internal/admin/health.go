@@ -122,6 +122,7 @@ func (s *Service) checkReplication(image *catalog.Image, current bool) *health.C
 				r = b.Store.ShardRedundancy(image, p.Shard)
 				shards[p.Shard] = r
 			}
+			r.Led = r.Led && !p.Unborn // a new partition has no leader until its epoch is registered
 			id := catalog.PartitionID{Topic: t.ID, Index: int32(i)}
 			if _, moving := image.Moves.Get(id); moving {
 				r.InSync = slices.DeleteFunc(slices.Clone(r.InSync), func(node int32) bool {
