@@ -32,11 +32,12 @@ func (m *assignment) recordAmbiguities() {
 		return
 	}
 	t := &m.Types[m.current]
+	trace := &recordTrace{order: m.order, record: m.source, steps: map[int]*versionStep{}}
 	for _, s := range m.slots {
 		if s.position < 0 || slices.Contains(t.Ambiguous, s.field.Name) {
 			continue
 		}
-		if m.dependsOnUnknownOrder(s) || m.repeatsSwap(s) || m.mayMissRename(s) {
+		if m.dependsOnUnknownOrder(s) || m.repeatsSwap(s) || m.mayMissRename(s) || m.contradictsSubject(s, trace) {
 			t.Ambiguous = append(t.Ambiguous, s.field.Name)
 		}
 	}
@@ -66,19 +67,7 @@ func (m *assignment) repeatsSwap(s *slot) bool {
 	if l.Name != s.field.Name || !m.isOfThisRecord(l) {
 		return false
 	}
-	reached := slices.DeleteFunc(slices.Clone(s.field.Aliases), func(alias string) bool { return alias == l.Name })
-	for i := 0; i < len(reached); i++ {
-		at := m.source.fieldIndex(reached[i])
-		if at < 0 {
-			continue
-		}
-		for _, alias := range m.source.Fields[at].Aliases {
-			if !slices.Contains(reached, alias) {
-				reached = append(reached, alias)
-			}
-		}
-	}
-	return slices.Contains(reached, l.Name)
+	return recordFields(m.source.Fields).inCycle(l.Name)
 }
 
 // mayMissRename reports whether a field shares its column with a namesake in another version, although the newer of the
@@ -101,4 +90,31 @@ func (m *assignment) mayMissRename(s *slot) bool {
 	}
 	gainedLater := slices.ContainsFunc(l.Keys, func(key string) bool { return !slices.Contains(s.keys, key) })
 	return gainedLater && len(versions) > 1 && !m.order.consecutive(m.schemaID, versions[1])
+}
+
+// contradictsSubject reports whether the subject's versions, read in order, fail to identify a slot's field with the
+// one that its column holds in the nearest older or newer version.
+func (m *assignment) contradictsSubject(s *slot, trace *recordTrace) bool {
+	here, known := m.order.positions[m.schemaID]
+	if !known || m.source.Name == "" || m.source.Union {
+		return false
+	}
+	var older, newer []fieldUse
+	l := m.lineageAt(s.position)
+	for _, h := range l.Holds {
+		for _, t := range m.usersOf(l, h.Field) {
+			at, inSubject := m.order.positions[t.Schema]
+			switch {
+			case inSubject && at < here:
+				older = append(older, fieldUse{h.Field, at, here - at})
+			case inSubject && at > here:
+				newer = append(newer, fieldUse{h.Field, at, at - here})
+			}
+		}
+	}
+	if u, found := trace.nearest(older); found && trace.follow(u.name, u.position, here) != s.field.Name {
+		return true
+	}
+	u, found := trace.nearest(newer)
+	return found && trace.follow(s.field.Name, here, u.position) != u.name
 }

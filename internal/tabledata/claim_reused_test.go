@@ -60,6 +60,12 @@ func TestAmbiguousAliases(t *testing.T) {
 		{"removed field last, newest first", apart, []int{2, 1, 0}, false, nil},
 		{"skipped version", apart, []int{0, 2}, false, []string{"b of schema 3"}},
 		{"skipped version, newest first", apart, []int{2, 0}, false, []string{"b of schema 1"}},
+		{"skipped rename", []string{"a=1", "b<a=1", "c<a<b=1", "c=1 d=2"}, []int{0, 2, 3}, false, nil},
+		{"late alias", []string{"a=1", "x=2", "b<a=1 x=2"}, []int{2, 0, 1}, false, nil},
+		{"skipped replacement", []string{"a=1 b=2", "b<a=1", "b=1"}, []int{0, 2}, false, []string{"b of schema 3"}},
+		{"skipped swap", append(swap, "a=2 b=1"), []int{0, 2}, false, []string{"a of schema 3", "b of schema 3"}},
+		{"swap first", []string{swap[1], swap[0]}, []int{0, 1}, false, []string{"a of schema 2", "b of schema 2"}},
+		{"repeated alias", []string{"a=1", "b<a=1 a=2", "b<a=2"}, []int{0, 1, 2}, false, []string{"b of schema 3"}},
 	} {
 		all := permutations(len(c.versions))
 		tb := newRenameTable(t, c.versions, all[len(all)-1])
@@ -104,10 +110,10 @@ func newRenameTable(t *testing.T, versions []string, registered []int) renameTab
 		var fields, members []string
 		for field := range strings.FieldsSeq(versions[i]) {
 			names, value, _ := strings.Cut(field, "=")
-			name, alias, renamed := strings.Cut(names, "<")
+			name, aliases, renamed := strings.Cut(names, "<")
 			text := name + ` "int"`
 			if renamed {
-				text += fmt.Sprintf(`,"aliases":[%q]`, alias)
+				text += `,"aliases":["` + strings.ReplaceAll(aliases, "<", `","`) + `"]`
 			}
 			fields, members = append(fields, text), append(members, fmt.Sprintf("%q:%s", name, value))
 		}
@@ -117,22 +123,36 @@ func newRenameTable(t *testing.T, versions []string, registered []int) renameTab
 	return tb
 }
 
+// mixedColumn describes a column with the values of two fields, or returns "".
+func (tb renameTable) mixedColumn() string {
+	fieldOf := map[int]int64{}
+	for i := range tb.records {
+		for field, got := range (&observer{tb: tb.table}).cells(tb.read(i)) {
+			if other, used := fieldOf[got.column]; used && other != field {
+				return fmt.Sprintf("the fields %d and %d in column %s", other, field, got.name)
+			}
+			fieldOf[got.column] = field
+		}
+	}
+	return ""
+}
+
 // write adds a record of some versions. It describes the fault unless each field has exactly one column of its own.
 func (tb renameTable) write(order []int) string {
 	for _, i := range order {
 		tb.add(tb.values[i])
 	}
 	tb.verify()
-	columnOf, fieldOf := map[int64]int{}, map[int]int64{}
+	if mixed := tb.mixedColumn(); mixed != "" {
+		return mixed
+	}
+	columnOf := map[int64]int{}
 	for i := range order {
 		for field, got := range (&observer{tb: tb.table}).cells(tb.read(i)) {
 			if first, placed := columnOf[field]; placed && got.column != first {
 				return fmt.Sprintf("field %d in the columns %d and %d", field, first, got.column)
 			}
-			if other, used := fieldOf[got.column]; used && other != field {
-				return fmt.Sprintf("the fields %d and %d in column %s", other, field, got.name)
-			}
-			columnOf[field], fieldOf[got.column] = got.column, field
+			columnOf[field] = got.column
 		}
 	}
 	split, err := tb.layout.SplitColumns()

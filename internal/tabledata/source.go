@@ -132,6 +132,8 @@ type Registered struct {
 	MixedIndexes bool
 	// Versions returns the ids of the versions of the schema's subject, oldest first. It is nil if there is no registry.
 	Versions func() []int32
+	// Version returns the Source of one of those ids, or nil if it cannot be parsed. It is nil if Versions is.
+	Version func(id int32) Source
 }
 
 // ErrNotRegistered means that an up-to-date registry does not have a schema.

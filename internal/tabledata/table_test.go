@@ -70,6 +70,7 @@ func (tb *table) lookup(ref schemas.Ref) (tabledata.Registered, error) {
 	}
 	s := tabledata.Registered{ID: ref.ID, Guessed: slices.Contains(tb.guessed, ref.ID)}
 	s.Source, s.Versions = tb.schemas[ref.ID-1].(tabledata.Source), func() []int32 { return tb.versions }
+	s.Version = func(id int32) tabledata.Source { return tb.schemas[id-1].(tabledata.Source) }
 	return s, nil
 }
 

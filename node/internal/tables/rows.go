@@ -158,6 +158,10 @@ func (l schemaLookup) find(ref schemas.Ref) (tabledata.Registered, error) {
 	}
 	r := tabledata.Registered{ID: stored.ID, Guessed: !l.ties(stored), MixedIndexes: l.image.MixedIndexes(stored)}
 	r.Versions = func() []int32 { return l.versions(stored) }
+	r.Version = func(id int32) tabledata.Source {
+		source, _ := l.parse(l.image.Schema(stored.Context, id)) // the error shows once a record has that version
+		return source
+	}
 	r.Source, r.Invalid = l.parse(stored)
 	return r, nil
 }
