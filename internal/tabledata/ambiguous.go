@@ -32,7 +32,7 @@ func (m *assignment) recordAmbiguities() {
 		return
 	}
 	t := &m.Types[m.current]
-	trace := &recordTrace{order: m.order, record: m.source, steps: map[int]*versionStep{}}
+	trace := newRecordTrace(m.order, m.schemaID, m.source)
 	for _, s := range m.slots {
 		if s.position < 0 || slices.Contains(t.Ambiguous, s.field.Name) {
 			continue

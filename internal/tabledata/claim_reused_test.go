@@ -83,6 +83,25 @@ func TestAmbiguousAliases(t *testing.T) {
 	}
 }
 
+func TestSkippedSwapInARenamedRecord(t *testing.T) {
+	tb := newTable(t)
+	tb.layout.RecordsWarnings = true
+	swapped := record("New", `b "int","aliases":["a"]`, `a "int","aliases":["b"]`)
+	for _, nested := range []string{
+		record("Old", `a "int"`, `b "int"`),
+		strings.Replace(swapped, "{", `{"aliases":["Old"],`, 1),
+		record("New", `b "int"`, `a "int"`),
+	} {
+		tb.versions = append(tb.versions, tb.register(schema.Avro, record("R", "n "+nested)))
+	}
+	tb.add(tb.encode(1, `{"n":{"a":1,"b":2}}`))
+	tb.add(tb.encode(3, `{"n":{"b":1,"a":2}}`))
+	got, err := tb.layout.AmbiguousFields()
+	if want := []string{"b of schema 3", "a of schema 3"}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("got the ambiguous fields %q (%v), want %q", got, err, want)
+	}
+}
+
 // permutations begins with the descending order, and ends with the ascending one.
 func permutations(n int) (all [][]int) {
 	if n == 0 {

@@ -139,24 +139,44 @@ func (s *versionStep) follow(name string) string {
 
 // recordTrace follows the fields of one record through the versions of a subject, by their positions.
 type recordTrace struct {
-	order  versionOrder
-	record SourceType
-	steps  map[int]*versionStep
+	order versionOrder
+	// origin is the position of the version that is being adopted.
+	origin int
+	// records has the record at each position. A version that lacks it has its neighbour's, without the fields.
+	records map[int]SourceType
+	steps   map[int]*versionStep
+}
+
+func newRecordTrace(order versionOrder, schemaID int32, record SourceType) *recordTrace {
+	origin := order.positions[schemaID]
+	return &recordTrace{
+		order: order, origin: origin, records: map[int]SourceType{origin: record}, steps: map[int]*versionStep{},
+	}
 }
 
 // fieldsAt returns nil if a version lacks the record.
-func (t *recordTrace) fieldsAt(position int) recordFields {
-	records := t.order.recordsAt(position)
-	at := slices.IndexFunc(records, func(r SourceType) bool { return r.Name == t.record.Name })
+func (t *recordTrace) fieldsAt(position int) recordFields { return t.recordAt(position).Fields }
+
+// recordAt goes version by version from the origin, because the record can be renamed too.
+func (t *recordTrace) recordAt(position int) SourceType {
+	record, known := t.records[position]
+	if known {
+		return record
+	}
+	record = t.recordAt(position + cmp.Compare(t.origin, position))
+	candidates := t.order.recordsAt(position)
+	at := slices.IndexFunc(candidates, func(r SourceType) bool { return r.Name == record.Name })
 	if at < 0 {
-		at = slices.IndexFunc(records, func(r SourceType) bool {
-			return r.answersTo(t.record.Label) || t.record.answersTo(r.Label)
+		at = slices.IndexFunc(candidates, func(r SourceType) bool {
+			return r.answersTo(record.Label) || record.answersTo(r.Label)
 		})
 	}
-	if at < 0 {
-		return nil
+	record.Fields = nil
+	if at >= 0 {
+		record = candidates[at]
 	}
-	return records[at].Fields
+	t.records[position] = record
+	return record
 }
 
 // fieldUse is a field that a column holds, with the position of its version and the distance from the current one.
