@@ -46,7 +46,7 @@ func (m *assignment) recordAmbiguities() {
 // dependsOnUnknownOrder reports whether a slot's column is a matter of which schema is newer, and no subject says that.
 func (m *assignment) dependsOnUnknownOrder(s *slot) bool {
 	l := m.lineageAt(s.position)
-	if l.Schema == 0 || (m.order.has(l.Schema) && m.order.has(m.schemaID)) {
+	if l.Schema == 0 || m.areInSubject(l.Schema) {
 		return false
 	}
 	if !m.isOfThisRecord(l) {
@@ -72,6 +72,7 @@ func (m *assignment) repeatsSwap(s *slot) bool {
 
 // mayMissRename reports whether a field shares its column with a namesake in another version, although the newer of the
 // two has gained an alias. A version between them may have removed the field, and added the one that the alias names.
+// If the subject has both, contradictsSubject decides.
 func (m *assignment) mayMissRename(s *slot) bool {
 	l := m.lineageAt(s.position)
 	if l.Name != s.field.Name {
@@ -86,21 +87,25 @@ func (m *assignment) mayMissRename(s *slot) bool {
 	slices.SortFunc(versions, func(a, b int32) int { return cmp.Compare(m.order.rank(a), m.order.rank(b)) })
 	if at := slices.Index(versions, m.schemaID); at > 0 {
 		gained := slices.ContainsFunc(s.keys, func(key string) bool { return !l.knows(key) })
-		return gained && !m.order.consecutive(versions[at-1], m.schemaID)
+		return gained && !m.areInSubject(versions[at-1])
 	}
 	gainedLater := slices.ContainsFunc(l.Keys, func(key string) bool { return !slices.Contains(s.keys, key) })
-	return gainedLater && len(versions) > 1 && !m.order.consecutive(m.schemaID, versions[1])
+	return gainedLater && len(versions) > 1 && !m.areInSubject(versions[1])
+}
+
+// areInSubject reports whether the subject has both the current schema and another.
+func (m *assignment) areInSubject(other int32) bool {
+	return m.order.has(other) && m.order.has(m.schemaID)
 }
 
 // contradictsSubject reports whether the subject's versions, read in order, fail to identify a slot's field with the
 // one that its column holds in the nearest older or newer version.
 func (m *assignment) contradictsSubject(s *slot, trace *recordTrace) bool {
-	here, known := m.order.positions[m.schemaID]
-	if !known || m.source.Name == "" || m.source.Union {
+	if trace == nil {
 		return false
 	}
 	var older, newer []fieldUse
-	l := m.lineageAt(s.position)
+	l, here := m.lineageAt(s.position), trace.origin
 	for _, h := range l.Holds {
 		for _, t := range m.usersOf(l, h.Field) {
 			at, inSubject := m.order.positions[t.Schema]
@@ -112,9 +117,45 @@ func (m *assignment) contradictsSubject(s *slot, trace *recordTrace) bool {
 			}
 		}
 	}
-	if u, found := trace.nearest(older); found && trace.follow(u.name, u.position, here) != s.field.Name {
+	if u, found := trace.nearest(newer); found && trace.follow(s.field.Name, here, u.position) != u.name {
 		return true
 	}
-	u, found := trace.nearest(newer)
-	return found && trace.follow(s.field.Name, here, u.position) != u.name
+	if u, found := trace.nearest(older); found {
+		return trace.follow(u.name, u.position, here) != s.field.Name
+	}
+	return m.contradictsPredecessor(s, trace)
+}
+
+// contradictsPredecessor is contradictsSubject for a column whose older schemas are not in the subject. They were
+// deleted, or have the subject of the record's former name. The newest counts as the version before the first.
+func (m *assignment) contradictsPredecessor(s *slot, trace *recordTrace) bool {
+	predecessor, name := -1, ""
+	for _, h := range m.lineageAt(s.position).Holds {
+		for i, t := range m.Types {
+			if !h.Types.has(i) || m.order.has(t.Schema) || !m.isOlder(t.Schema) {
+				continue
+			}
+			if predecessor < 0 || t.Schema > m.Types[predecessor].Schema {
+				predecessor, name = i, h.Field
+			}
+		}
+	}
+	if predecessor < 0 || name != s.field.Name {
+		return false
+	}
+	first := trace.first()
+	name = newVersionStep(m.fieldsOf(predecessor), trace.fieldsAt(first)).follow(name)
+	return trace.follow(name, first, trace.origin) != s.field.Name
+}
+
+// fieldsOf returns the fields that an adopted type has in this struct. The history does not have their aliases.
+func (m *assignment) fieldsOf(adopted int) (fields recordFields) {
+	for _, at := range m.columns {
+		for _, h := range m.lineageAt(at).Holds {
+			if h.Types.has(adopted) {
+				fields = append(fields, SourceField{Name: h.Field})
+			}
+		}
+	}
+	return fields
 }

@@ -61,6 +61,7 @@ func TestAmbiguousAliases(t *testing.T) {
 		{"skipped version", apart, []int{0, 2}, false, []string{"b of schema 3"}},
 		{"skipped version, newest first", apart, []int{2, 0}, false, []string{"b of schema 1"}},
 		{"skipped rename", []string{"a=1", "b<a=1", "c<a<b=1", "c=1 d=2"}, []int{0, 2, 3}, false, nil},
+		{"skipped rename, undone", []string{"a=1", "b<a=1", "a<b=1"}, []int{0, 2}, false, nil},
 		{"late alias", []string{"a=1", "x=2", "b<a=1 x=2"}, []int{2, 0, 1}, false, nil},
 		{"skipped replacement", []string{"a=1 b=2", "b<a=1", "b=1"}, []int{0, 2}, false, []string{"b of schema 3"}},
 		{"skipped swap", append(swap, "a=2 b=1"), []int{0, 2}, false, []string{"a of schema 3", "b of schema 3"}},
@@ -84,21 +85,29 @@ func TestAmbiguousAliases(t *testing.T) {
 }
 
 func TestSkippedSwapInARenamedRecord(t *testing.T) {
-	tb := newTable(t)
-	tb.layout.RecordsWarnings = true
 	swapped := record("New", `b "int","aliases":["a"]`, `a "int","aliases":["b"]`)
-	for _, nested := range []string{
-		record("Old", `a "int"`, `b "int"`),
-		strings.Replace(swapped, "{", `{"aliases":["Old"],`, 1),
-		record("New", `b "int"`, `a "int"`),
+	aliased := strings.Replace(swapped, "{", `{"aliases":["Old"],`, 1)
+	for _, c := range []struct {
+		name, second string
+		subject      []int32
+	}{
+		{"with an alias", aliased, []int32{1, 2, 3}},
+		{"without an alias", swapped, []int32{1, 2, 3}},
+		{"first version not in the subject", aliased, []int32{2, 3}},
 	} {
-		tb.versions = append(tb.versions, tb.register(schema.Avro, record("R", "n "+nested)))
-	}
-	tb.add(tb.encode(1, `{"n":{"a":1,"b":2}}`))
-	tb.add(tb.encode(3, `{"n":{"b":1,"a":2}}`))
-	got, err := tb.layout.AmbiguousFields()
-	if want := []string{"b of schema 3", "a of schema 3"}; err != nil || !slices.Equal(got, want) {
-		t.Errorf("got the ambiguous fields %q (%v), want %q", got, err, want)
+		tb := newTable(t)
+		tb.layout.RecordsWarnings, tb.versions = true, c.subject
+		for _, nested := range []string{
+			record("Old", `a "int"`, `b "int"`), c.second, record("New", `b "int"`, `a "int"`),
+		} {
+			tb.register(schema.Avro, record("R", "n "+nested))
+		}
+		tb.add(tb.encode(1, `{"n":{"a":1,"b":2}}`))
+		tb.add(tb.encode(3, `{"n":{"b":1,"a":2}}`))
+		got, err := tb.layout.AmbiguousFields()
+		if want := []string{"b of schema 3", "a of schema 3"}; err != nil || !slices.Equal(got, want) {
+			t.Errorf("%s: got the ambiguous fields %q (%v), want %q", c.name, got, err, want)
+		}
 	}
 }
 

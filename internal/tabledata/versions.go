@@ -15,14 +15,14 @@ type versionOrder struct {
 	// ids are in the order of the subject. records has the result of recordsAt for each position that was asked for.
 	ids     []int32
 	version func(id int32) Source
-	records map[int][]SourceType
+	records map[int][]versionRecord
 }
 
 func (s Registered) versionOrder() versionOrder {
 	if s.Versions == nil {
 		return versionOrder{}
 	}
-	o := versionOrder{positions: map[int32]int{}, version: s.Version, records: map[int][]SourceType{}}
+	o := versionOrder{positions: map[int32]int{}, version: s.Version, records: map[int][]versionRecord{}}
 	for _, id := range s.Versions() {
 		if !o.has(id) { // a deleted version can be registered again
 			o.positions[id] = len(o.ids)
@@ -49,38 +49,38 @@ func (o versionOrder) rank(id int32) int32 {
 
 func (o versionOrder) before(a, b int32) bool { return o.rank(a) < o.rank(b) }
 
-// consecutive reports whether b is the version that follows a.
-func (o versionOrder) consecutive(a, b int32) bool {
-	return o.has(a) && o.has(b) && o.positions[a]+1 == o.positions[b]
+// versionRecord is a named record of a version, without the types of its fields. path has the fields that lead to it.
+type versionRecord struct {
+	SourceType
+	path string
 }
 
-// recordsAt returns the named records of a version, at any depth, without the types of their fields. A version that
-// cannot be read has none.
-func (o versionOrder) recordsAt(position int) []SourceType {
+// recordsAt returns the records of a version, at any depth. A version that cannot be read has none.
+func (o versionOrder) recordsAt(position int) []versionRecord {
 	records, parsed := o.records[position]
 	if parsed {
 		return records
 	}
 	if source := o.version(o.ids[position]); source != nil {
 		if decoder, err := source.RowDecoder(""); err == nil {
-			records = appendRecords(nil, decoder.Type)
+			records = appendRecords(nil, decoder.Type, "")
 		}
 	}
 	o.records[position] = records
 	return records
 }
 
-func appendRecords(records []SourceType, t SourceType) []SourceType {
-	listed := slices.ContainsFunc(records, func(r SourceType) bool { return r.Name == t.Name })
+func appendRecords(records []versionRecord, t SourceType, path string) []versionRecord {
+	listed := slices.ContainsFunc(records, func(r versionRecord) bool { return r.Name == t.Name })
 	if t.Kind == iceberg.Struct && t.Name != "" && !listed {
 		r := SourceType{Name: t.Name, Label: t.Label, Aliases: t.Aliases, Fields: []SourceField{}}
 		for _, f := range t.Fields {
 			r.Fields = append(r.Fields, SourceField{Name: f.Name, Aliases: f.Aliases})
 		}
-		records = append(records, r)
+		records = append(records, versionRecord{r, path})
 	}
 	for _, f := range t.Fields {
-		records = appendRecords(records, f.Type)
+		records = appendRecords(records, f.Type, path+"."+f.Name)
 	}
 	return records
 }
