@@ -135,7 +135,7 @@ func (s *Session) Do(ctx context.Context, fn func(context.Context, admin.Client)
 	limited, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	err = k.ExplainLevel(limited, fn(limited, k))
-	s.noQuorum = ctx.Err() == nil && (unreachable(err) || errors.Is(err, context.DeadlineExceeded)) && k.LacksQuorum(ctx)
+	s.noQuorum = ctx.Err() == nil && (Unreachable(err) || errors.Is(err, context.DeadlineExceeded)) && k.LacksQuorum(ctx)
 	return err
 }
 

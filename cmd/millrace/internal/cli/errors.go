@@ -113,7 +113,7 @@ func (s *Session) explain(ctx context.Context, c *cobra.Command, err error) *Fai
 		return &Failure{Exit: ExitFailed, Message: err.Error(), Hint: "the cluster's release or feature level lacks this feature; Kafka 3 has no share groups, for example"}
 	}
 	at := strings.Join(s.Brokers, ",")
-	if unreachable(err) {
+	if Unreachable(err) {
 		return s.explainUnreachable(c, err)
 	}
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, kgo.ErrRecordTimeout) {
@@ -233,8 +233,8 @@ func explainCode(c *cobra.Command, err error, code *kerr.Error) *Failure {
 // topicMayBeNew lists the commands for which creating a missing topic is a useful hint.
 var topicMayBeNew = map[string]bool{"produce": true, "consume": true, "topic describe": true}
 
-// unreachable reports whether err means that no connection could be made or kept.
-func unreachable(err error) bool {
+// Unreachable reports whether err means that no connection could be made or kept.
+func Unreachable(err error) bool {
 	var dial *kgo.ErrFirstReadEOF
 	var op *net.OpError
 	var dns *net.DNSError

@@ -40,7 +40,7 @@ func (s *Session) Poll(c *cobra.Command, wait bool, attempt func(context.Context
 		if deadline, limited := ctx.Deadline(); err == nil || (ctx.Err() == nil && (!limited || time.Now().Before(deadline))) {
 			last = err
 		}
-		if last != nil && (s.explainAuth(last) != nil || (!unreachable(last) && !errors.Is(last, context.DeadlineExceeded))) {
+		if last != nil && (s.explainAuth(last) != nil || (!Unreachable(last) && !errors.Is(last, context.DeadlineExceeded))) {
 			return last
 		}
 		select {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -49,7 +50,9 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 		Long: "Read records from topics and print them until interrupted, or until --count, --until-end or --timeout ends the command. " +
 			"Without --group it reads the partitions that exist at its start, by default from the end. " +
 			"With --group it joins a consumer group, shares the " +
-			"partitions with the other members, and resumes from the committed offsets. With --share-group it reads the topics as a queue, " +
+			"partitions with the other members, and resumes from the committed offsets. " +
+			"Unless --timeout is set, it tries for 30 seconds to rejoin if brokers become unreachable. " +
+			"With --share-group it reads the topics as a queue, " +
 			"and accepts each record after it was written to the output. " +
 			"Except with --share-group, the exit code is 8 if --timeout passes while a partition has no leader, " +
 			"or before --until-end has read everything. " +
@@ -117,6 +120,8 @@ type consumer struct {
 	decoder decoder
 	acks    ackFailure
 	printed int64
+	// rejoin is nil without --group, and with --timeout, which asks for a prompt result.
+	rejoin *rejoin
 	// timedOut is set when --timeout has passed without a record.
 	timedOut bool
 	// read counts the records read, of an estimated total; that is 0 if unknown.
@@ -174,9 +179,7 @@ func consume(ctx context.Context, s *cli.Session, o consumeOptions) error {
 	err = c.loop(ctx)
 	stop()
 	flushErr := c.out.Flush()
-	if err == nil {
-		err = flushErr
-	}
+	err = cmp.Or(err, flushErr, c.rejoin.unfinished())
 	if err == nil && c.timedOut {
 		err = c.checkLeaders(partitions)
 	}
@@ -227,6 +230,10 @@ func (c *consumer) clientOptions(partitions map[string][]int32) ([]kgo.Opt, erro
 	opts := []kgo.Opt{kgo.FetchMaxWait(500 * time.Millisecond), kgo.KeepControlRecords()}
 	if c.o.committed {
 		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	}
+	if c.o.group != "" && c.o.timeout <= 0 {
+		c.rejoin = &rejoin{s: c.s, group: c.o.group}
+		opts = append(opts, c.rejoin.options()...)
 	}
 	if c.o.group != "" {
 		return append(opts, kgo.ConsumerGroup(c.o.group), kgo.ConsumeTopics(c.o.topics...), kgo.ConsumeResetOffset(start),
@@ -322,7 +329,7 @@ func (c *consumer) poll(ctx context.Context, limit int, last time.Time) (kgo.Fet
 
 // printRecords prints the records of one poll and returns how many there were.
 func (c *consumer) printRecords(fetches kgo.Fetches) (int, error) {
-	if errs := fetches.Errors(); len(errs) > 0 {
+	if errs := slices.DeleteFunc(fetches.Errors(), c.rejoin.tolerates); len(errs) > 0 {
 		e := errs[0]
 		if group := cmp.Or(c.o.group, c.o.shareGroup); e.Topic == "" && group != "" {
 			return 0, admin.GroupError{Group: group, Err: e.Err}
