@@ -75,3 +75,25 @@ func TestGroupConsumerRejoinsAfterAnOutage(t *testing.T) {
 	outage(2)
 	p.endsBy(t, syscall.SIGINT, cli.ExitInterrupted, "interrupted")
 }
+
+func TestGroupConsumerExitsIfARejoinCouldSkipOrMiscountRecords(t *testing.T) {
+	t.Parallel()
+	cluster := millracetest.NewCluster(t, 1)
+	cluster.Topic("t", 1)
+	at := "--brokers=" + cluster.Addrs()[0]
+	members := []*process{
+		startProcess(t, nil, "consume", "t", "--group", "end", at),
+		startProcess(t, nil, "consume", "t", "--group", "counted", "--from-beginning", "--count", "1000000", at),
+	}
+	eventually(t, "both members read", func() bool {
+		millrace("", "produce", "t", "value", at)
+		return members[0].out.String() != "" && members[1].out.String() != ""
+	})
+	cluster.Kill(1)
+	for _, p := range members {
+		_ = p.Wait() // its error is the exit code again
+		if got := p.ProcessState.ExitCode(); got != cli.ExitNoBroker || strings.Contains(p.err.String(), "rejoining") {
+			t.Errorf("%q: got exit code %d and %q, want %d and no rejoin", p.Args[1:], got, p.err.String(), cli.ExitNoBroker)
+		}
+	}
+}

@@ -51,7 +51,8 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 			"Without --group it reads the partitions that exist at its start, by default from the end. " +
 			"With --group it joins a consumer group, shares the " +
 			"partitions with the other members, and resumes from the committed offsets. " +
-			"Unless --timeout is set, it tries for 30 seconds to rejoin if brokers become unreachable. " +
+			"If brokers become unreachable, a member with --from-beginning and neither --count nor --timeout " +
+			"tries for 30 seconds to rejoin, and may then repeat records. " +
 			"With --share-group it reads the topics as a queue, " +
 			"and accepts each record after it was written to the output. " +
 			"Except with --share-group, the exit code is 8 if --timeout passes while a partition has no leader, " +
@@ -120,7 +121,7 @@ type consumer struct {
 	decoder decoder
 	acks    ackFailure
 	printed int64
-	// rejoin is nil without --group, and with --timeout, which asks for a prompt result.
+	// rejoin is nil unless the options allow it.
 	rejoin *rejoin
 	// timedOut is set when --timeout has passed without a record.
 	timedOut bool
@@ -231,7 +232,7 @@ func (c *consumer) clientOptions(partitions map[string][]int32) ([]kgo.Opt, erro
 	if c.o.committed {
 		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
-	if c.o.group != "" && c.o.timeout <= 0 {
+	if c.o.mayRejoin() {
 		c.rejoin = &rejoin{s: c.s, group: c.o.group}
 		opts = append(opts, c.rejoin.options()...)
 	}

@@ -23,6 +23,14 @@ type rejoin struct {
 	lost atomic.Pointer[lostSession]
 }
 
+// mayRejoin excludes the options with which a rejoin would give a wrong result. A partition without a committed offset
+// starts anew, which skips records if that is at its end. --count would count repeated records, and --timeout could
+// take the outage for an idle topic.
+func (o *consumeOptions) mayRejoin() bool {
+	bounded := o.count > 0 || o.timeout > 0
+	return o.group != "" && o.fromBeginning && !bounded
+}
+
 type lostSession struct {
 	at    time.Time
 	cause error
