@@ -133,9 +133,7 @@ func (m *assignment) namesColumn(key string) bool {
 	})
 }
 
-func (m *assignment) hasField(name string) bool {
-	return slices.ContainsFunc(m.source.Fields, func(f SourceField) bool { return f.Name == name })
-}
+func (m *assignment) hasField(name string) bool { return recordFields(m.source.Fields).has(name) }
 
 // distance reports whether a column can take a slot, and how well.
 func (m *assignment) distance(s *slot, column iceberg.Field) (_ int, ok bool) {

@@ -98,7 +98,7 @@ func TestFieldsShareAColumnOnlyWithAWarning(t *testing.T) {
 		var versions []string
 		var all []int
 		for i := range rapid.IntRange(2, 5).Draw(rt, "versions") {
-			// A field that is in every version keeps them distinct, as a registry requires.
+			// A field of its own keeps each version distinct, as a registry requires.
 			versions, all = append(versions, fmt.Sprintf("%s v%d=%d", h.next(rt), i, 100+i)), append(all, i)
 		}
 		order := rapid.Permutation(all).Draw(rt, "order")[:rapid.IntRange(2, len(all)).Draw(rt, "read")]

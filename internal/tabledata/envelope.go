@@ -115,9 +115,7 @@ type envelope struct {
 	provenance *provenanceFields
 }
 
-func (t SourceType) fieldIndex(name string) int {
-	return slices.IndexFunc(t.Fields, func(f SourceField) bool { return f.Name == name })
-}
+func (t SourceType) fieldIndex(name string) int { return recordFields(t.Fields).index(name) }
 
 // envelopeOf reports whether a type can be unwrapped, which does not make it a change event.
 func envelopeOf(t SourceType) (e envelope, found bool) {
