@@ -18,8 +18,9 @@ const (
 	Nine   Level = 9
 	Ten    Level = 10
 	Eleven Level = 11
+	Twelve Level = 12
 	// Newest is the highest level that this release can write.
-	Newest = Eleven
+	Newest = Twelve
 )
 
 // Feature is the name under which Kafka clients see the feature level.
@@ -111,6 +112,9 @@ var brings = [Newest + 1][]string{
 		"`mirror settle`, rolling mirrors that keep the positions of groups, and stored failover reports",
 		"topic creations that continue through a controller failure",
 		"tiered objects that stay after a merge while a replica may still list them",
+	},
+	Twelve: {
+		"changing offsets.retention.minutes and transactional.id.expiration.ms without a restart",
 	},
 }
 

@@ -26,10 +26,11 @@ var releases = []release{
 	{"20edfb8", level.Five},
 	{"8f7026e", level.Five},
 	{"03988c53", level.Six},
-	{"8bd45b27", level.Seven}, // 0.2.0
-	{"de7e362a", level.Eight}, // 0.3.0
-	{"fa809378", level.Nine},  // 0.4.0
-	{"99fe6e94", level.Ten},   // 0.5.0
+	{"8bd45b27", level.Seven},  // 0.2.0
+	{"de7e362a", level.Eight},  // 0.3.0
+	{"fa809378", level.Nine},   // 0.4.0
+	{"99fe6e94", level.Ten},    // 0.5.0
+	{"5b81fa66", level.Eleven}, // 0.6.0
 }
 
 // dataOf names the data that a release has left with so many brokers.

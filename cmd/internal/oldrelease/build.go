@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// Last is the commit of the last release, 0.5.0.
-const Last = "99fe6e94"
+// Last is the commit of the last release, 0.6.0.
+const Last = "5b81fa66"
 
 // Build builds a commit of the repository that the working directory belongs to.
 func Build(ctx context.Context, commit, dir string) (string, error) {
