@@ -13,7 +13,7 @@ import (
 const waits = wire.ErrorCode(-100)
 
 // TestEndInEveryState asks for the end of a transaction in each state, with each epoch and by clients of both versions. The
-// answers are Kafka's, but for what waits here, where Kafka says CONCURRENT_TRANSACTIONS.
+// answers are Kafka's with KAFKA-20785, but for what waits here, where Kafka says CONCURRENT_TRANSACTIONS.
 func TestEndInEveryState(t *testing.T) {
 	const (
 		none    = wire.ErrNone
@@ -33,9 +33,9 @@ func TestEndInEveryState(t *testing.T) {
 		Empty:          {invalid, none, fenced, fenced},
 		Ongoing:        {none, none, fenced, fenced},
 		PrepareCommit:  {waits, waits, waits, invalid},
-		PrepareAbort:   {waits, waits, invalid, waits},
+		PrepareAbort:   {waits, waits, fenced, waits},
 		CompleteCommit: {invalid, none, none, invalid},
-		CompleteAbort:  {invalid, none, invalid, none},
+		CompleteAbort:  {invalid, none, fenced, none},
 	}
 	for client, table := range map[int16]map[State][4]wire.ErrorCode{1: first, 2: second} {
 		for state, want := range table {
@@ -63,6 +63,37 @@ func endIn(t *testing.T, state State, client, epoch int16, commit bool) wire.Err
 		}
 	}
 	return a.Error
+}
+
+// TestCommitAfterATimeoutIsFenced commits while the markers of the abort are under way, and after them. A new
+// coordinator changes the producer ID with its first abort.
+func TestCommitAfterATimeoutIsFenced(t *testing.T) {
+	for _, client := range []int16{1, 2} {
+		for _, newCoordinator := range []bool{false, true} {
+			s := newStory()
+			a := s.begin(t)
+			if newCoordinator {
+				clear(s.c.generated)
+				s.c.newID = func() int64 { return a.ProducerID + 1 }
+			}
+			s.advance(time.Hour)
+			for _, state := range []State{PrepareAbort, CompleteAbort} {
+				found := s.ask(&DescribeRequest{ID: "id"}).Found[0]
+				if found.State != state {
+					t.Fatalf("got the state %v, want %v", found.State, state)
+				}
+				if changed := found.ProducerID != a.ProducerID; state == CompleteAbort && changed != newCoordinator {
+					t.Fatalf("the producer ID has changed: got %v, want %v", changed, newCoordinator)
+				}
+				commit := &EndRequest{ID: "id", ProducerID: a.ProducerID, Epoch: a.Epoch, Commit: true, Client: client}
+				if got := s.ask(commit).Error; got != wire.ErrProducerFenced {
+					t.Errorf("version %d, new coordinator %v, %v: got %v, want PRODUCER_FENCED",
+						client, newCoordinator, state, got)
+				}
+				s.mark()
+			}
+		}
+	}
 }
 
 // TestOthersWhileItEnds asks for anything else while the markers of a decided transaction are under way. Who is the present producer

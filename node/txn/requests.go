@@ -195,6 +195,11 @@ func (c *Coordinator) decide(id string, r *record, tag uint64, q *EndRequest) bo
 		return true
 	case repeated && r.state == prepare:
 		return false
+	case repeated && second && q.Commit:
+		// An abort has raised the epoch, and a producer that commits did not ask for it: the transaction has timed out.
+		// Kafka Streams recovers from this error, whereas INVALID_TXN_STATE shuts it down (KAFKA-20785).
+		c.refuse(tag, wire.ErrProducerFenced)
+		return true
 	case repeated:
 		c.refuse(tag, wire.ErrInvalidTxnState)
 		return true
