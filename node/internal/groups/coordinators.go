@@ -34,7 +34,7 @@ func (s *Service) ask(c *core.Request, groupID string, r group.Request) *host.Fu
 		return host.Done(s.broker.Host.Tasks, response)
 	}
 	if code := s.admitRequest(c, r); code != wire.ErrNone {
-		return host.Done(s.broker.Host.Tasks, heldResponse(c, r, code))
+		return host.Done(s.broker.Host.Tasks, heldResponse(c.Client.SoftwareName, r, code))
 	}
 	return all.Ask(group.PartitionOf(groupID, int32(all.Len())), r)
 }

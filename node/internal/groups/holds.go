@@ -67,11 +67,16 @@ func SubscribedTopics(protocolType string, metadata []byte) (topics []string, kn
 	if protocolType != adminapi.GroupConsumer {
 		return nil, false
 	}
+	subscription, err := decodeSubscription(metadata)
+	return subscription.Topics, err == nil
+}
+
+func decodeSubscription(metadata []byte) (wire.ConsumerProtocolSubscription, error) {
 	var subscription wire.ConsumerProtocolSubscription
 	r := wire.NewReader(metadata)
 	r.Int16() // every version begins like version 0
 	subscription.Decode(r, 0)
-	return subscription.Topics, r.Err() == nil
+	return subscription, r.Err()
 }
 
 // admitHeartbeat applies the holds to an authorized heartbeat. Only one that joins or changes its subscription names

@@ -14,20 +14,43 @@ import (
 // placeholderID is its member id. Those of the coordinator end with a UUID.
 const placeholderID = "held-by-mirror"
 
-// needsPlaceholder leaves out the Java client. It retries without a limit, and a custom assignor of its application
-// may be unable to decode an empty assignment.
-func needsPlaceholder(c *core.Request, r *group.JoinRequest) bool {
-	consumer := r.ProtocolType == adminapi.GroupConsumer && entryOfJoin(r).Kind == adminapi.GroupConsumer
-	return consumer && c.Client.SoftwareName != "apache-kafka-java"
+// isBuiltIn reports whether a protocol is the built-in assignor of a client library. None of those needs user data in
+// its assignment. A custom assignor may, as Faust's does, and only its application knows the format.
+func isBuiltIn(software string, p group.Protocol) bool {
+	switch p.Name {
+	case "sticky", "cooperative-sticky", "rack-affinity":
+		return true
+	case "range", "roundrobin", "RoundRobinAssigner":
+		// These subscribe without user data, so any shows a custom assignor that has inherited the name. Only sarama
+		// lets an application add its own to a built-in assignor.
+		subscription, err := decodeSubscription(p.Metadata)
+		return err == nil && (len(subscription.UserData) == 0 || software == "sarama")
+	}
+	return false
 }
 
-// heldResponse returns the response to a request that the Holder has refused.
-func heldResponse(c *core.Request, r group.Request, code wire.ErrorCode) group.Response {
-	q, joins := r.(*group.JoinRequest)
-	if !joins || code != wire.ErrCoordinatorLoadInProgress || !needsPlaceholder(c, q) {
-		return group.ErrorResponse(r, code)
+// placeholderAssignor returns the first built-in assignor that a join offers, or "" if it gets no placeholder. A client
+// passes its assignment only to the assignor that the response names. Java's needs none: it retries without a limit.
+func placeholderAssignor(software string, r *group.JoinRequest) string {
+	if r.ProtocolType != adminapi.GroupConsumer || software == "apache-kafka-java" {
+		return ""
 	}
-	return &group.JoinResponse{MemberID: placeholderID, ProtocolType: q.ProtocolType, ProtocolName: q.Protocols[0].Name}
+	for _, p := range r.Protocols {
+		if isBuiltIn(software, p) {
+			return p.Name
+		}
+	}
+	return ""
+}
+
+// heldResponse returns the response to a request that the Holder has refused. software is the client's name for itself.
+func heldResponse(software string, r group.Request, code wire.ErrorCode) group.Response {
+	if q, joins := r.(*group.JoinRequest); joins && code == wire.ErrCoordinatorLoadInProgress {
+		if assignor := placeholderAssignor(software, q); assignor != "" {
+			return &group.JoinResponse{MemberID: placeholderID, ProtocolType: q.ProtocolType, ProtocolName: assignor}
+		}
+	}
+	return group.ErrorResponse(r, code)
 }
 
 // join sends a JoinGroup request to the coordinator, unless its group is held.
@@ -43,7 +66,9 @@ func placeholderResponse(r group.Request) group.Response {
 	switch r := r.(type) {
 	case *group.SyncRequest:
 		if r.MemberID == placeholderID {
-			nothing := make([]byte, 2+4+4) // version 0, no topics, no user data
+			// It has version 0, no topics, and null user data. sarama would put empty user data into its next
+			// subscription, which its sticky assignor then fails to decode.
+			nothing := []byte{0, 0, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff}
 			return &group.SyncResponse{ProtocolType: r.ProtocolType, ProtocolName: r.ProtocolName, Assignment: nothing}
 		}
 	case *group.LeaveRequest:
