@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/admin"
+	"millrace/internal/ctxtime"
 )
 
 // rangeCopy produces a range exactly once: each transaction also commits its progress, as the offset of a group.
@@ -49,7 +51,7 @@ func (c *rangeCopy) groupID() string { return cmp.Or(c.group, c.id) }
 
 func (c *rangeCopy) readProgress(ctx context.Context) error {
 	c.progress = copyProgress{next: -1}
-	offsets, err := c.to.Admin.FetchOffsets(kadm.RequireStable(ctx), c.groupID())
+	offsets, err := c.fetchProgress(ctx)
 	o, found := offsets.Lookup(c.read.topic, c.Partition)
 	switch {
 	case found:
@@ -60,6 +62,17 @@ func (c *rangeCopy) readProgress(ctx context.Context) error {
 		return nil
 	}
 	return err
+}
+
+// fetchProgress waits for the group's coordinator. Kafka creates its coordinators when a group is first used.
+func (c *rangeCopy) fetchProgress(ctx context.Context) (offsets kadm.OffsetResponses, err error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	err = ctxtime.Poll(ctx, time.Second, func() (bool, error) {
+		offsets, err = c.to.Admin.FetchOffsets(kadm.RequireStable(ctx), c.groupID())
+		return !kerr.IsRetriable(err), err
+	})
+	return offsets, err
 }
 
 // pending returns the part of the range that no run has copied.
@@ -80,7 +93,7 @@ func newWriter(k admin.Client, id string, into *destination) (*kgo.Client, error
 }
 
 // run copies what is pending. begin, if not nil, runs first, once no other run can interfere.
-func (c *rangeCopy) run(ctx context.Context, begin func() error) error {
+func (c *rangeCopy) run(ctx context.Context, begin func(writer *kgo.Client) error) error {
 	writer, err := newWriter(c.to, c.id, c.into)
 	if err != nil {
 		return err
@@ -95,7 +108,7 @@ func (c *rangeCopy) run(ctx context.Context, begin func() error) error {
 	}
 	c.noteProducer(producer)
 	if begin != nil {
-		if err := begin(); err != nil {
+		if err := begin(writer); err != nil {
 			return err
 		}
 	}
@@ -126,19 +139,31 @@ func (c *rangeCopy) write(ctx context.Context, writer *kgo.Client, records []*kg
 	if len(copies) == 0 {
 		return nil
 	}
+	c.Records += int64(len(copies))
+	return c.transact(ctx, writer, copies, former[len(former)-1]+1, func() error {
+		if c.beforeCommit == nil {
+			return nil
+		}
+		return c.beforeCommit(copies, former)
+	})
+}
+
+// transact produces records, and commits them with the progress next. beforeCommit runs once they have their offsets.
+func (c *rangeCopy) transact(
+	ctx context.Context, writer *kgo.Client, records []*kgo.Record, next int64, beforeCommit func() error,
+) error {
 	if err := writer.BeginTransaction(); err != nil {
 		return err
 	}
-	for _, batch := range splitBatches(copies, c.into.batchSize()) {
+	for _, batch := range splitBatches(records, c.into.batchSize()) {
 		if err := writer.ProduceSync(ctx, batch...).FirstErr(); err != nil {
 			return errors.Join(err, writer.EndTransaction(ctx, kgo.TryAbort))
 		}
 	}
-	err := c.addProgress(ctx, writer, former[len(former)-1]+1)
-	if err == nil && c.beforeCommit != nil {
-		err = c.beforeCommit(copies, former)
+	err := c.addProgress(ctx, writer, next)
+	if err == nil {
+		err = beforeCommit()
 	}
-	c.Records += int64(len(copies))
 	return errors.Join(err, writer.EndTransaction(ctx, err == nil))
 }
 

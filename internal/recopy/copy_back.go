@@ -32,6 +32,8 @@ type copyBack struct {
 	report     Report
 	registry   []*schemaCopy
 	partitions []*returningPartition
+	// listing is what is left of the limits on the listed keys.
+	listing keyBudget
 	// movers are the groups that have moved here in topics that are still mirrors.
 	movers []*groupMove
 	// returning are the names of those groups, including the ones whose offsets the source already has.
@@ -125,6 +127,7 @@ func (b *copyBack) plan(ctx context.Context, o Options) error {
 		return err
 	}
 	b.state, b.report = state, Report{Partitions: []Range{}}
+	b.listing = keyBudget{maxListedKeys, maxListedBytes}
 	b.registry, b.partitions, b.movers, b.returning = nil, nil, nil, nil
 	if err := b.planRegistry(ctx); err != nil {
 		return err
@@ -148,6 +151,9 @@ func (b *copyBack) plan(ctx context.Context, o Options) error {
 		return &admin.Error{Kind: admin.NotFound, Message: "no such topic of the mirror has failed over"}
 	}
 	b.nameOmissions()
+	if err := b.approveKeys(o); err != nil {
+		return err
+	}
 	return b.report.approve(o)
 }
 
@@ -222,7 +228,11 @@ func (b *copyBack) run(ctx context.Context) error {
 		}
 	}
 	for _, p := range b.partitions {
-		if err := p.runWithGroups(ctx); err != nil {
+		err := p.runWithGroups(ctx)
+		if err == nil {
+			err = p.recheckKeys(ctx, &b.report)
+		}
+		if err != nil {
 			return fmt.Errorf("%s:%d: %w", p.Topic, p.Partition, err)
 		}
 	}

@@ -69,6 +69,8 @@ type returningPartition struct {
 	moves []*groupMove
 	// positions is a digest of all groups' offsets here.
 	positions string
+	// keys is nil unless the topic is compacted.
+	keys *keyCheck
 }
 
 func (b *copyBack) planPartition(ctx context.Context, id admin.TopicPartition, sourceTopic [16]byte) error {
@@ -104,6 +106,9 @@ func (b *copyBack) planPartition(ctx context.Context, id admin.TopicPartition, s
 	}
 	p.planMoves(b.state.groups, &b.report)
 	b.partitions = append(b.partitions, p)
+	if err := b.planKeys(ctx, p, f); err != nil {
+		return err
+	}
 	if p.progress.next >= p.End {
 		return nil
 	}
@@ -124,7 +129,7 @@ func (p *returningPartition) survey(
 		records := slices.Concat(committed, undecided)
 		slices.SortFunc(records, func(a, b *kgo.Record) int { return cmp.Compare(a.Offset, b.Offset) })
 		for _, r := range records {
-			if !slices.Contains(p.progress.Producers, r.ProducerID) {
+			if !p.isOwnCopy(r) {
 				p.late.add(r)
 			}
 		}
@@ -175,16 +180,24 @@ func (p *returningPartition) runWithGroups(ctx context.Context) error {
 		}
 		return nil
 	}
-	return p.run(ctx, func() error {
-		p.progress.Groups = p.positions
-		if p.progress.next >= 0 {
-			return nil
+	return p.run(ctx, func(writer *kgo.Client) error {
+		if err := p.placeGroups(ctx); err != nil {
+			return err
 		}
-		for _, m := range p.moves {
-			if err := m.commit(ctx, p.to, firstPosition(m.Here, p.cut, p.there.end, m.limit)); err != nil {
-				return err
-			}
-		}
-		return p.saveProgress(ctx, p.Start) // at once, so that a later run does not rewind the groups
+		return p.writeTombstones(ctx, writer)
 	})
+}
+
+// placeGroups gives the groups their offsets before the first copy, unless an earlier run has.
+func (p *returningPartition) placeGroups(ctx context.Context) error {
+	p.progress.Groups = p.positions
+	if p.progress.next >= 0 {
+		return nil
+	}
+	for _, m := range p.moves {
+		if err := m.commit(ctx, p.to, firstPosition(m.Here, p.cut, p.there.end, m.limit)); err != nil {
+			return err
+		}
+	}
+	return p.saveProgress(ctx, p.Start) // at once, so that a later run does not rewind the groups
 }

@@ -27,6 +27,8 @@ type destination struct {
 	compacted bool
 	limit     int
 	expiry    Expiry
+	// tombstoneMillis is its delete.retention.ms.
+	tombstoneMillis int64
 	// codecs are ordered from the fastest to the strongest.
 	codecs []kgo.Compressor
 }
@@ -53,6 +55,8 @@ func describeDestination(ctx context.Context, k admin.Client, topic string) *des
 		switch c.Key {
 		case "cleanup.policy":
 			d.compacted = strings.Contains(c.MaybeValue(), "compact")
+		case "delete.retention.ms":
+			d.tombstoneMillis, _ = strconv.ParseInt(c.MaybeValue(), 10, 64) // 0 is the cautious value
 		case "max.message.bytes":
 			if limit, err := strconv.Atoi(c.MaybeValue()); err == nil {
 				d.limit = limit

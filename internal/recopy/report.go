@@ -20,6 +20,8 @@ type Options struct {
 	DryRun     bool
 	// Accept is the Code of a dry run that has Risks.
 	Accept string
+	// DeleteKeys or KeepKeys is the KeysCode of a dry run of CopyBack that has MissingKeys.
+	DeleteKeys, KeepKeys string
 	// Warn, if not nil, gets each of the Warnings before anything is produced.
 	Warn func(text string)
 }
@@ -38,6 +40,8 @@ type Report struct {
 	// Risks are the reasons for which the operation is refused unless it is given Code.
 	Risks []string `json:"risks,omitempty"`
 	Code  string   `json:"code,omitempty"`
+	// KeysCode identifies the MissingKeys of all partitions. CopyBack needs it to delete or to keep them.
+	KeysCode string `json:"keysCode,omitempty"`
 }
 
 // Range is a range of a partition whose committed records were produced again.
@@ -55,9 +59,25 @@ type Range struct {
 	ReplacedKeys int64 `json:"replacedKeys,omitempty"`
 	// Late counts the records that other producers have written to the source since the failover, and that are not here.
 	Late int64 `json:"late,omitempty"`
+	// Missing counts the keys of a compacted topic that have a value at the source, and no record here. MissingKeys
+	// lists them in a dry run, up to a limit. Tombstones counts those that this run has deleted at the source.
+	Missing     int64        `json:"missing,omitempty"`
+	MissingKeys []MissingKey `json:"missingKeys,omitempty"`
+	Tombstones  int64        `json:"tombstones,omitempty"`
 	// Copy is the id of the set-aside copy that has the range, and Unreadable are the offsets that it has lost.
 	Copy       string             `json:"copy,omitempty"`
 	Unreadable []adminapi.Offsets `json:"unreadable,omitempty"`
+}
+
+// MissingKey is a key that may have been deleted here, and whose tombstone CopyBack cannot copy.
+type MissingKey struct {
+	Key []byte `json:"key"`
+	// Offset is that of its value at the source.
+	Offset int64 `json:"offset"`
+	// Expired means that the offset is below the log start here, so retention may have removed the key. Late means that
+	// the value is a late write, which may never have been restored here.
+	Expired bool `json:"expired,omitempty"`
+	Late    bool `json:"late,omitempty"`
 }
 
 // MovedGroup is a consumer group's position in a partition.

@@ -199,6 +199,9 @@ func (x *restore) planRange(ctx context.Context, r admin.LostRange) error {
 	if err := x.survey(ctx, c, whole.from(max(r.Start, b.start)), used); err != nil {
 		return err
 	}
+	if err := x.checkRevivals(ctx, c, whole); err != nil {
+		return err
+	}
 	return x.checkIDs(ctx, used, before)
 }
 

@@ -88,6 +88,15 @@ func (x logRange) scan(ctx context.Context, do func([]*kgo.Record) error) error 
 	return nil
 }
 
+// count returns the number of offsets that have a record or a marker.
+func (x logRange) count(ctx context.Context) (n int64, err error) {
+	err = x.scan(ctx, func(records []*kgo.Record) error {
+		n += int64(len(records))
+		return nil
+	})
+	return n, err
+}
+
 // outcomes has, by producer id, whether each of the markers ahead of a reader commits.
 type outcomes map[int64][]bool
 

@@ -97,13 +97,15 @@ func restoreCommand(s *cli.Session) *cobra.Command {
 		Use:   "restore NAME",
 		Short: "Append lost records to their topics",
 		Long: "Append the committed records that `millrace mirror lost` lists to their partitions, which must be writable. They " +
-			"get new offsets, and in a compacted topic replace newer values. Lost schemas are added to the registry with their ids. " +
+			"get new offsets, and in a compacted topic replace newer values. " +
+			"To revive keys that may have been deleted since, it needs the code of a dry run. " +
+			"Lost schemas are added to the registry with their ids. " +
 			"A repeated run continues the last one.",
 	}, "Append the lost records after the newer ones", recopy.RestoreLost)
 }
 
 func copyBackCommand(s *cli.Session) *cobra.Command {
-	var file, groups string
+	var file, groups, deleteKeys, keepKeys string
 	var c *cobra.Command
 	c = recopyCommand(s, &cobra.Command{
 		Use:   "copy-back NAME",
@@ -112,6 +114,8 @@ func copyBackCommand(s *cli.Session) *cobra.Command {
 			"their consumer groups there, also those that have moved in topics which are still mirrors. Stop the applications first. " +
 			"With --groups, only these groups return, and the topics of an explicit --topics. " +
 			"It checks its permissions and the source's fence before it changes anything. " +
+			"If a compacted topic has keys at the source that may have been deleted here, " +
+			"it needs --delete-keys or --keep-keys. " +
 			"A repeated run continues the last one.",
 	}, "Write to the source, and fence the returning topics here",
 		func(ctx context.Context, k admin.Client, mirror string, o recopy.Options) (*recopy.Report, error) {
@@ -121,6 +125,10 @@ func copyBackCommand(s *cli.Session) *cobra.Command {
 			if err := selectGroups(c, groups, &o); err != nil {
 				return nil, err
 			}
+			if deleteKeys != "" && keepKeys != "" {
+				return nil, &admin.Error{Kind: admin.Invalid, Message: "give either --delete-keys or --keep-keys"}
+			}
+			o.DeleteKeys, o.KeepKeys = deleteKeys, keepKeys
 			r, err := k.Mirror(ctx, adminapi.MirrorQuery{Link: adminapi.MirrorLink{Name: mirror}})
 			if err != nil {
 				return nil, err
@@ -136,6 +144,10 @@ func copyBackCommand(s *cli.Session) *cobra.Command {
 		})
 	c.Flags().StringVar(&file, "source-config", "", "client properties `FILE` of a user who may write to the source")
 	c.Flags().StringVar(&groups, "groups", "", "return only the groups that match `PATTERN`; the others keep running")
+	c.Flags().StringVar(&deleteKeys, "delete-keys", "",
+		"write tombstones at the source for the keys that --dry-run lists with this `CODE`")
+	c.Flags().StringVar(&keepKeys, "keep-keys", "",
+		"leave the source's values of the keys that --dry-run lists with this `CODE`")
 	return c
 }
 

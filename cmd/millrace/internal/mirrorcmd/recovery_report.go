@@ -2,6 +2,7 @@ package mirrorcmd
 
 import (
 	"fmt"
+	"strconv"
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/human"
@@ -30,6 +31,11 @@ func printRecopied(s *cli.Session, r *recopy.Report) (err error) {
 		count(p.Present, "the destination already has %s", "record")
 		count(p.ReplacedKeys, "the copies replace the destination's own values of %s", "key")
 		count(p.Late, "only the source has %s", "late write")
+		count(p.Missing, "only the source has %s, which may have been deleted here", "key")
+		count(p.Tombstones, "deleted %s at the source", "key")
+		if r.DryRun {
+			printMissingKeys(s, p)
+		}
 	}
 	for _, v := range r.Schemas {
 		how := ""
@@ -51,6 +57,27 @@ func printRecopied(s *cli.Session, r *recopy.Report) (err error) {
 	if r.Code != "" {
 		cli.Printf(s.Out, "to go on nevertheless, add --accept-unknown-history %s\n", r.Code)
 	}
+	if r.KeysCode != "" {
+		cli.Printf(s.Out, "to delete the listed keys at the source, add --delete-keys %s\n", r.KeysCode)
+		cli.Printf(s.Out, "to leave them there, add --keep-keys %s\n", r.KeysCode)
+	}
 	fmt.Fprintln(s.Out, "dry run: nothing was changed")
 	return err
+}
+
+// printMissingKeys quotes the keys, since they are arbitrary bytes.
+func printMissingKeys(s *cli.Session, p recopy.Range) {
+	for _, k := range p.MissingKeys {
+		doubt := ""
+		switch {
+		case k.Late:
+			doubt = " (a late write, which may never have been restored here)"
+		case k.Expired:
+			doubt = " (below the log start here, so it may have expired)"
+		}
+		cli.Printf(s.Out, "  %s at offset %d%s\n", strconv.Quote(string(k.Key)), k.Offset, doubt)
+	}
+	if unlisted := p.Missing - int64(len(p.MissingKeys)); unlisted > 0 {
+		cli.Printf(s.Out, "  and %d more, which a dry run lists once these are deleted\n", unlisted)
+	}
 }
