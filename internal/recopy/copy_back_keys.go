@@ -17,7 +17,7 @@ import (
 )
 
 // A key that was deleted here after the failover still has its value at the source. Once compaction has removed the
-// tombstone, no copy deletes it there. Retention here, or a late write, leaves the same picture, so the operator decides.
+// tombstone, no copy deletes it there. Retention here, or a late write, looks the same, so the operator decides.
 
 // keyCheck is the plan for the keys of a compacted partition.
 type keyCheck struct {
@@ -105,8 +105,8 @@ func (b *copyBack) approveKeys(o Options) error {
 	var approved bool
 	b.report.KeysCode, approved = adminapi.ApproveRisks(listed.Sum(nil), given, o.DryRun)
 	if !approved {
-		message := fmt.Sprintf("the source has %s of %s that may have been deleted here, and no tombstone is left to copy",
-			human.Count(missing, "key"), strings.Join(topics, ", "))
+		message := fmt.Sprintf("the source has %s of %s that may have been deleted here, "+
+			"and no tombstone is left to copy", human.Count(missing, "key"), strings.Join(topics, ", "))
 		if given != "" {
 			message += ": the code is not that of these keys"
 		}

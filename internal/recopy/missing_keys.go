@@ -29,11 +29,15 @@ func (b *keyBudget) take(key []byte) bool {
 	return true
 }
 
-// keyClass is the keys whose digests leave a remainder. A comparison that does not fit into memory is divided into such.
+// keyClass is the keys whose digests leave a remainder. They divide a comparison that exceeds its limit.
 type keyClass struct{ modulus, remainder uint64 }
 
 func (c keyClass) has(key digest) bool {
 	return binary.BigEndian.Uint64(key[:])%c.modulus == c.remainder
+}
+
+func (c keyClass) halves() []keyClass {
+	return []keyClass{{2 * c.modulus, c.remainder}, {2 * c.modulus, c.remainder + c.modulus}}
 }
 
 // keyComparison finds the keys whose latest record there is a value, and of which no record is here.
@@ -54,8 +58,7 @@ func (c *keyComparison) run(ctx context.Context, found func(*kgo.Record)) error 
 			return err
 		}
 		if !fits {
-			halved := 2 * class.modulus
-			classes = append(classes, keyClass{halved, class.remainder}, keyClass{halved, class.remainder + class.modulus})
+			classes = append(classes, class.halves()...)
 			continue
 		}
 		if err := c.findMissing(ctx, values, found); err != nil {
