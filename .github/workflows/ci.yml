@@ -1,62 +1,55 @@
-# Runs every section of the gate, of all turns, as parallel jobs. `.ci/run --list SECTION` prints a section's commands.
+# Runs the three lists of .ci/run: the gate for each change, release for a tag, and explore each night.
 # This workflow passes actionlint, but has not run on GitHub yet.
 name: CI
 
 on:
   push:
     branches: [main]
+    tags: ["v*"]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+    inputs:
+      list:
+        description: The list to run
+        type: choice
+        options: [gate, release, explore]
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}-${{ inputs.list }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  sections:
-    name: ${{ matrix.name }}
+  run:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
-    strategy:
-      fail-fast: false
-      matrix:
-        include:
-          - {name: lint, sections: lint generated scripts docs lint-tools}
-          - {name: test, sections: test}
-          - {name: simulator, sections: seeds beyond large long-tests}
-          - {name: mutants, sections: mutants mutants-shard mutants-store mutants-node}
-          - {name: durability, sections: durability power-cuts upgrade}
-          - {name: race, sections: race race-cli}
-          - {name: packages, sections: readme package importing containers dist-darwin dist-windows}
-          - {name: platforms, sections: portable wine}
-          - {name: deployments, sections: alerts chart kubernetes console}
-          - {name: applications, sections: fixtures examples clients tables}
-          - {name: oracles, sections: oracle avro-oracle answers}
-          - {name: clients, sections: compat compat-systems}
-          - {name: scenarios, sections: compat-scenarios}
+    timeout-minutes: 360
+    env:
+      LIST: ${{ inputs.list || (github.event_name == 'schedule' && 'explore') || (github.ref_type == 'tag' && 'release') || 'gate' }}
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # the section upgrade builds old releases
+          fetch-depth: 0 # the upgrades build old releases
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
           cache: false # the sections run as root, which has caches of its own
       # Several sections mount file systems or create namespaces, and skip without root. The section kubernetes skips
-      # on hosted runners, which lack cgroup v1. The mode release continues after a failure.
-      - name: .ci/run release install ${{ matrix.sections }}
-        env:
-          SECTIONS: ${{ matrix.sections }}
-        run: |
-          read -ra sections <<<"$SECTIONS"
-          sudo --set-home env "PATH=$PATH" .ci/run release install "${sections[@]}"
+      # on hosted runners, which lack cgroup v1.
+      - if: env.LIST == 'gate'
+        run: sudo --set-home env "PATH=$PATH" .ci/run
+      - if: env.LIST == 'release'
+        run: sudo --set-home env "PATH=$PATH" .ci/run release
+      - if: env.LIST == 'explore'
+        run: sudo --set-home env "PATH=$PATH" SEEDS=4000 .ci/run explore
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: logs-${{ matrix.name }}
+          name: logs
           path: |
             build/ci/*.log
             build/plans

@@ -25,8 +25,8 @@ func init() {
 	}
 }
 
-// TestPlantedRace is a control of the gate, which requires it to fail with the race detector's report. Like a test that
-// expects its broker to die, it looks at neither the exit status nor the output.
+// TestPlantedRace is a control of the section race-cli, which requires it to fail with the race detector's report.
+// Like a test that expects its broker to die, it looks at neither the exit status nor the output.
 func TestPlantedRace(t *testing.T) {
 	p := startProcess(t, nil, "start", "--data", filepath.Join(t.TempDir(), "data"), "--listen=127.0.0.1:0", "--http=")
 	limit := time.AfterFunc(hang, func() { p.Process.Kill() })

@@ -33,7 +33,7 @@ var readmeWords = map[string]string{
 // exit status, their output, and that git ignores all that they create. It differs from a reader in this:
 //   - Ports are replaced by free ones. Where a command names none, the environment does.
 //   - After a command that starts brokers, it waits until they listen.
-//   - Without -readme.build, which the gate sets, make and go run give this binary, and the planted bug is left out.
+//   - Without -readme.build, which the section readme sets, make and go run give this binary, and the planted bug is left out.
 //   - It leaves out `make test`, which runs the tests, DuckDB, which `make tables` checks, and Docker, which `make containers` does.
 func TestReadme(t *testing.T) {
 	if testing.Short() {

@@ -151,7 +151,7 @@ func (s *Set) shardOf(id partition.ID) (*shard.Shard, bool) {
 	return s.shards.Load().Get(ordered.Int(p.Shard))
 }
 
-// seedCount returns how many seeds a simulated test runs: all in the gate's section long-tests or if a flag sets a
+// seedCount returns how many seeds a simulated test runs: all in CI's section long-tests or if a flag sets a
 // number of seeds, at most quickSeeds otherwise, and few with -short. The race build uses -short, and gains little from
 // more seeds, because the simulator runs one task at a time.
 func seedCount(all, few uint64) uint64 {

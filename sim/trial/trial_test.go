@@ -17,7 +17,8 @@ func sample(full, short uint64) uint64 {
 	return full
 }
 
-// long reports whether the slowest cases run too, as they do in the gate's section long-tests.
+// long reports whether the slowest cases run too, as they do in CI's section long-tests. That section names
+// the tests that call it (cmd/dev/ci/sections.go).
 func long() bool { return os.Getenv("MILLRACE_TEST_LONG") != "" && !testing.Short() }
 
 // TestSeeds runs a few seeds; .ci/run runs many. SIM_SEEDS sets how many, SIM_NODES with how many nodes.

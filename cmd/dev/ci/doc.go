@@ -1,40 +1,33 @@
-// Command ci runs the checks that a change must pass. .ci/run starts it from the root of the repository.
+// Command ci runs the project's checks. .ci/run starts it from the root of the repository.
 //
-//	.ci/run                       the gate
-//	.ci/run SECTION...            only these sections; "quick" has the checks of pages, lists and imports
-//	.ci/run --since REV           quick, and the tests and sections that the changes since REV concern
-//	.ci/run release [SECTION...]  every section, including those that no gate runs
-//	.ci/run explore [SECTION...]  fresh seeds, fuzzing, chaos, and everything of which the gate runs a sample
-//	.ci/run --list ...            print the sections and commands of any of these, and run nothing
-//	.ci/run times                 copy the recorded times to docs/internals/targets.md, and print each turn's sum
+//	.ci/run             the gate, which every change must pass
+//	.ci/run release     the gate and every further check, without those that have passed on this commit
+//	.ci/run explore     open-ended searches: fresh seeds, fuzzing and planted bugs
+//	.ci/run SECTION...  only these sections; "quick" has the checks of pages, lists and imports
+//	.ci/run --list ...  print the sections and commands of any of these, and run nothing
 //
-// # Selection
+// # Lists
 //
-// The gate is repeatable. The base seed in .ci/seed selects simulator seeds and property tests. The rotation, a number
-// derived from the hash of HEAD's tree, selects the slow sections, the planted bugs that the simulator searches for,
-// and the clients, old releases and packages that sections sample. Rotations 1 to 20 are the twenty turns.
+// A section is a named sequence of shell commands. It is in one of three fixed lists (sections.go); only quick, which
+// is a part of the gate's sections, is in none.
 //
-// A section of some turn that fails is remembered beside the build cache, with its rotation and seed (failures.go).
-// Every gate on that machine then runs it with those until it passes, although the fix has changed the tree's turn.
-//
-// With --since, the files that differ between REV and the working tree select instead of the turn (since.go). Each section
-// declares the files that concern it (concerns.go). A file that nothing claims, such as the Makefile, selects the whole gate.
-//
-// The environment may set ROTATION, SEED (the base seed), SEEDS (simulated runs, 600) and LIMIT (seeds per planted
-// bug, 2000). Explore draws a new base seed.
+// The gate and release are repeatable: the base seed in .ci/seed selects their simulator seeds, property tests and
+// faults. Explore draws a new seed. The environment may set SEED, which replaces both, and for explore SEEDS (simulated
+// runs, 600) and LIMIT (seeds per planted bug, 2000).
 //
 // # Order
 //
-// The cheap sections run first. After the static checks the simulator runs beside the other sections, at a low priority,
-// and uses the time in which they wait for real processes. Sections that judge rates or resource use run last, alone.
-// Release and explore continue after a failure; the other modes stop.
+// After the static checks the simulator runs beside the other sections, at a low priority, and uses the time in which
+// they wait for real processes. Sections that judge rates or resource use run last, alone. Release and explore continue
+// after a failure; the gate and named sections stop.
 //
 // # Results
 //
-// A section's output, with the times of each command, goes to build/ci/SECTION.log, and its counts and times to
-// build/ci/SECTION.json. Its CPU time includes every descendant process that its parent waited for.
+// A section's output, with the times of each command, goes to build/ci/SECTION.log. Its CPU time includes every
+// descendant process that its parent waited for. A section that passes on a commit without local changes leaves a
+// record beside its log, by which release continues (records.go).
 //
-// The runner prints the tests that skipped and the sections that it left out. The last line is the sum, "N passed,
-// N failed". A section that this machine or this clone cannot run is "skipped", with the reason. The exit status is 0
-// only when no section failed and some check passed.
+// The runner prints the tests that skipped. The last line is the sum, "N passed, N failed". A section that this machine
+// or this clone cannot run is "skipped", with the reason. The exit status is 0 only when no section failed and some
+// check passed.
 package main

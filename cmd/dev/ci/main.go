@@ -3,13 +3,15 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"os"
 	"os/signal"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -35,34 +37,49 @@ func main() {
 
 // request is the parsed command line.
 type request struct {
-	mode  mode
-	list  bool
-	since string
-	names []string
+	// list is "release", "explore", or empty for the gate and for named sections.
+	list      string
+	names     []string
+	printOnly bool
 }
 
 func parseRequest(args []string) (r request, err error) {
-	for i := 0; i < len(args); i++ {
-		arg := args[i]
+	for _, arg := range args {
 		if arg == "--list" {
-			r.list = true
-		} else if arg == "--since" {
-			i++
-			if i == len(args) || args[i] == "" {
-				return r, errors.New("--since needs a revision")
-			}
-			r.since = args[i]
-		} else if m, isMode := modeNames[arg]; isMode && r.mode == gateMode {
-			r.mode = m
+			r.printOnly = true
 		} else {
 			r.names = append(r.names, arg)
 		}
 	}
-	selectsOtherwise := r.mode != gateMode || r.names != nil
-	if r.since != "" && selectsOtherwise {
-		return r, errors.New("--since selects the sections itself: give it no mode and no names")
+	i := slices.IndexFunc(r.names, func(name string) bool { return name == releaseList || name == exploreList })
+	if i < 0 {
+		return r, nil
 	}
+	if len(r.names) > 1 {
+		return r, fmt.Errorf("%s is a whole list: give either that, or the names of sections", r.names[i])
+	}
+	r.list, r.names = r.names[i], nil
 	return r, nil
+}
+
+// choose returns the sections of the request, in the order of the lists.
+func (r request) choose(o options) ([]section, error) {
+	switch {
+	case r.list == releaseList:
+		return slices.Concat(o.gate(), o.release()), nil
+	case r.list == exploreList:
+		return o.explore(), nil
+	case r.names == nil:
+		return o.gate(), nil
+	}
+	all := o.all()
+	for _, name := range r.names {
+		if !slices.Contains(names(all), name) {
+			return nil, fmt.Errorf("there is no section %q: want %s, %s, or some of %s",
+				name, releaseList, exploreList, strings.Join(names(all), " "))
+		}
+	}
+	return slices.DeleteFunc(all, func(s section) bool { return !slices.Contains(r.names, s.name) }), nil
 }
 
 // buildSettings returns the environment variables for every go command. Like the Makefile, they compile as a release
@@ -74,39 +91,35 @@ func buildSettings(flags string) []string {
 }
 
 func run(ctx context.Context, args []string) (bool, error) {
-	if len(args) == 1 && args[0] == "times" {
-		return true, publishTimes(resultsDir, timesPage, os.Stdout)
-	}
 	req, err := parseRequest(args)
 	if err != nil {
 		return false, err
 	}
-	o, err := readOptions(req.mode)
+	o, err := readOptions()
 	if err != nil {
 		return false, err
 	}
-	var sections, leftOut []section
-	if req.since != "" {
-		sections, leftOut, err = o.chooseSince(req.since, os.Stdout)
+	sections, err := req.choose(o)
+	if err != nil {
+		return false, err
+	}
+	if req.list == exploreList {
+		fmt.Println("fresh seed", o.freshSeed)
 	} else {
-		sections, leftOut, err = o.choose(req.names)
+		fmt.Println("base seed", o.seed)
 	}
-	if err != nil {
-		return false, err
-	}
-	fmt.Printf("base seed %d, rotation %d (turn %d of %d)\n", o.seed, o.rotation, o.rotation.turn(), turns)
-	failures := openFailures(o)
-	isGate := req.mode == gateMode && req.since == "" && req.names == nil
-	sections, leftOut = failures.repeat(o, sections, leftOut, isGate, os.Stdout)
-	if req.list {
-		printCommands(os.Stdout, sections)
-		printLeftOut(os.Stdout, leftOut)
-		return true, nil
-	}
-	env := append(buildSettings(os.Getenv("GOFLAGS")), "CI=true", fmt.Sprint("RAPID_SEED=", o.seed))
+	// With -count=1 the README's `make test` takes no result from the cache of go test.
+	env := append(buildSettings(os.Getenv("GOFLAGS")), "CI=true", "TESTFLAGS=-count=1", fmt.Sprint("RAPID_SEED=", o.seed))
 	r := &runner{
-		dir: resultsDir, env: env, keepGoing: o.mode != gateMode, resized: o.resized(), leftOut: leftOut,
-		failures: failures, out: os.Stdout,
+		dir: resultsDir, env: env, keepGoing: req.list != "", out: os.Stdout,
+		records: openRecords(".", resultsDir, o.seed),
+	}
+	if req.list == releaseList {
+		sections = r.resume(sections)
+	}
+	if req.printOnly {
+		printCommands(os.Stdout, sections)
+		return true, nil
 	}
 	if err := os.MkdirAll(r.dir, 0o755); err != nil {
 		return false, err
@@ -116,32 +129,34 @@ func run(ctx context.Context, args []string) (bool, error) {
 	return r.run(ctx, sections), nil
 }
 
-func readOptions(m mode) (options, error) {
+func readOptions() (options, error) {
 	stored, err := os.ReadFile(".ci/seed")
-	base := strings.TrimSpace(string(stored))
-	if m == exploreMode {
-		base = fmt.Sprint(1_000 + rand.Uint64N(1_000_000))
+	if err != nil {
+		return options{}, err
 	}
 	number := func(name, otherwise string) int {
-		text := os.Getenv(name)
-		if text == "" {
-			text = otherwise
-		}
+		text := cmp.Or(os.Getenv(name), otherwise)
 		n, bad := strconv.Atoi(text)
 		if bad != nil || n < 1 {
-			err = errors.Join(err, fmt.Errorf("%s is %q, want a positive number", name, text))
+			err = cmp.Or(err, fmt.Errorf("%s is %q, want a positive number", name, text))
 		}
 		return n
 	}
-	o := options{mode: m, jobs: runtime.NumCPU()}
-	o.chosenCases = os.Getenv("ROTATION") != "" || os.Getenv("SEED") != ""
-	o.seed = uint64(number("SEED", base))
-	o.seeds = number("SEEDS", strconv.Itoa(defaultSeeds))
-	o.limit = number("LIMIT", strconv.Itoa(defaultLimit))
-	if os.Getenv("ROTATION") != "" {
-		o.rotation = rotation(number("ROTATION", ""))
-	} else if err == nil {
-		o.rotation, err = treeRotation(".")
+	o := options{
+		seed:       uint64(number("SEED", strings.TrimSpace(string(stored)))),
+		freshSeed:  uint64(number("SEED", fmt.Sprint(1_000+rand.IntN(1_000_000)))),
+		freshSeeds: number("SEEDS", "600"),
+		limit:      number("LIMIT", "2000"),
+		jobs:       runtime.NumCPU(),
 	}
 	return o, err
+}
+
+func printCommands(w io.Writer, sections []section) {
+	for _, s := range sections {
+		fmt.Fprintln(w, s.name)
+		for _, one := range s.steps {
+			fmt.Fprintln(w, "   ", one.command)
+		}
+	}
 }

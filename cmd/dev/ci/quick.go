@@ -23,14 +23,14 @@ var (
 	}
 )
 
-// quickSection finds forgotten bookkeeping. No gate runs it, because the sections lint and test include all of it.
+// quickSection finds forgotten bookkeeping. It is in no list, because the gate includes all of it.
 func quickSection() section {
 	packages := slices.Sorted(maps.Keys(quickTests))
 	var names []string
 	for _, p := range packages {
 		names = append(names, quickTests[p]...)
 	}
-	return section{name: "quick", from: releaseMode, steps: []step{
+	return section{name: "quick", steps: []step{
 		{command: "make vet"},
 		tests("go test " + testFlags + " " + strings.Join(quickPackages, " ")),
 		tests("go test " + testFlags + " -run '^(" + strings.Join(names, "|") + ")' " + strings.Join(packages, " ")),

@@ -3,8 +3,8 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -21,20 +21,46 @@ import (
 // logTail is how many lines of a failed section's log are printed.
 const logTail = 120
 
+// cost is the time that something took.
+type cost struct{ wall, cpu time.Duration }
+
+func (c cost) String() string {
+	return fmt.Sprintf("%.0f s, %.0f s of CPU", c.wall.Seconds(), c.cpu.Seconds())
+}
+
 // runner runs sections and sums up their results.
 type runner struct {
-	dir       string // for logs and counts
+	dir       string // for logs
 	env       []string
 	keepGoing bool
-	resized   bool      // see options.resized
-	leftOut   []section // named in the summary
-	failures  failureMemory
+	records   records
 	out       io.Writer
 
 	mu              sync.Mutex
 	sum             gate.Counts
-	cpu             float64
+	cpu             time.Duration
 	failed, skipped []string
+}
+
+// resume prints the sections that have passed on this commit, adds their counts to the sum, and returns the others.
+func (r *runner) resume(sections []section) (remaining []section) {
+	if r.records.commit == "" {
+		fmt.Fprintln(r.out, "the working tree differs from its commit: no earlier result counts, and none is recorded")
+		return sections
+	}
+	var passed []string
+	for _, s := range sections {
+		counts, found := r.records.passed(s.name)
+		if found {
+			passed = append(passed, s.name)
+			r.sum.Add(counts)
+		} else {
+			remaining = append(remaining, s)
+		}
+	}
+	fmt.Fprintf(r.out, "passed on %.8s, %d of %d sections: %s\n",
+		r.records.commit, len(passed), len(sections), cmp.Or(strings.Join(passed, " "), "none"))
+	return remaining
 }
 
 // run runs the sections, prints the sum, and reports whether all passed.
@@ -63,8 +89,7 @@ func (r *runner) run(ctx context.Context, sections []section) bool {
 	wg.Go(func() { runLane(sections, background) })
 	wg.Wait()
 	runLane(sections, alone)
-	printLeftOut(r.out, r.leftOut)
-	fmt.Fprintf(r.out, "all sections: %v\n", cost{time.Since(began).Seconds(), r.cpu})
+	fmt.Fprintf(r.out, "all sections: %v\n", cost{time.Since(began), r.cpu})
 	if r.skipped != nil {
 		fmt.Fprintln(r.out, "sections that skipped:", strings.Join(r.skipped, " "))
 	}
@@ -77,15 +102,15 @@ func (r *runner) run(ctx context.Context, sections []section) bool {
 
 // section runs one section and prints its result. One that was interrupted has none.
 func (r *runner) section(ctx context.Context, s section) (passed bool) {
-	path := filepath.Join(r.dir, s.name)
-	result, err := r.steps(ctx, s, path+".log")
-	skipped := result.Passed == 0 && result.Skipped > 0
-	result.Representative = err == nil && !skipped && !r.resized
-	encoded, _ := json.Marshal(result) // it has no value that can fail
-	err = errors.Join(err, os.WriteFile(path+".json", encoded, 0o644))
+	logPath := filepath.Join(r.dir, s.name+".log")
+	var took cost
+	counts, err := r.records.around(s.name, func() (counts gate.Counts, err error) {
+		counts, took, err = r.steps(ctx, s, logPath)
+		return counts, errors.Join(err, ctx.Err())
+	})
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.cpu += result.CPU
+	r.cpu += took.cpu
 	if ctx.Err() != nil {
 		fmt.Fprintf(r.out, "== %s: interrupted\n", s.name)
 		return false
@@ -93,19 +118,16 @@ func (r *runner) section(ctx context.Context, s section) (passed bool) {
 	verdict := "passed"
 	if err != nil {
 		verdict = "FAILED"
-		result.Failed = max(result.Failed, 1)
+		counts.Failed = max(counts.Failed, 1)
 		r.failed = append(r.failed, s.name)
-		fmt.Fprintf(r.out, "-- from %s.log\n%s\n%v\n", path, excerpt(path+".log"), err)
-	} else if skipped {
+		fmt.Fprintf(r.out, "-- from %s\n%s\n%v\n", logPath, excerpt(logPath), err)
+	} else if counts.Passed == 0 && counts.Skipped > 0 {
 		verdict = "skipped"
 		r.skipped = append(r.skipped, s.name)
 	}
-	if !skipped || err != nil {
-		r.failures.record(s, err != nil, r.out)
-	}
-	r.sum.Add(result.Counts)
-	fmt.Fprintf(r.out, "== %s: %s, %d passed, %d failed, %v\n", s.name, verdict, result.Passed, result.Failed, result.cost)
-	repeatLines(r.out, path+".log", append([]string{gate.SkippedPrefix}, s.shown...))
+	r.sum.Add(counts)
+	fmt.Fprintf(r.out, "== %s: %s, %d passed, %d failed, %v\n", s.name, verdict, counts.Passed, counts.Failed, took)
+	repeatLines(r.out, logPath, append([]string{gate.SkippedPrefix}, s.shown...))
 	return err == nil
 }
 
@@ -119,30 +141,25 @@ func repeatLines(w io.Writer, path string, prefixes []string) {
 	}
 }
 
-func (r *runner) steps(ctx context.Context, s section, logPath string) (sum record, err error) {
+func (r *runner) steps(ctx context.Context, s section, logPath string) (sum gate.Counts, total cost, err error) {
 	log, err := os.Create(logPath)
 	if err != nil {
-		return sum, err
+		return sum, total, err
 	}
 	defer log.Close()
-	env := r.env
-	if s.repeats != nil {
-		env = append(slices.Clone(env), fmt.Sprint("RAPID_SEED=", s.repeats.seed)) // the last value counts
-	}
 	for _, one := range s.steps {
 		began := time.Now()
-		sh := &shell{env: env, lowPriority: s.lane == background}
+		sh := &shell{env: r.env, lowPriority: s.lane == background}
 		counts, err := one.run(ctx, sh, log)
-		took := cost{time.Since(began).Seconds(), sh.cpu.Seconds()}
+		took := cost{time.Since(began), sh.cpu}
 		fmt.Fprintln(log, "took", took)
-		sum.Wall += took.Wall
-		sum.CPU += took.CPU
+		total = cost{total.wall + took.wall, total.cpu + took.cpu}
 		sum.Add(counts)
 		if err != nil {
-			return sum, err
+			return sum, total, err
 		}
 	}
-	return sum, nil
+	return sum, total, nil
 }
 
 // excerpt is the end of a log, after those earlier lines that speak of a failure.

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// kindNames stand for all clients of a kind. The gate runs the kinds in separate sections.
+// kindNames stand for all clients of a kind. `.ci/run release` runs the kinds in separate sections.
 var kindNames = map[kind]string{library: "libraries", system: "systems", scenario: "scenarios", httpClient: "http"}
 
 // choose returns the clients that a comma-separated list of names and kinds selects, or all for an empty list.

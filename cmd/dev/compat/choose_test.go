@@ -5,7 +5,7 @@ package main
 import "testing"
 
 func TestChoose(t *testing.T) {
-	// A client of another kind would be in no section of the gate.
+	// A client of another kind would be in no section of `.ci/run release`.
 	const kinds = "libraries,http,systems,scenarios"
 	for names, want := range map[string]int{"": len(clients), kinds: len(clients), kinds + ",kcat": len(clients), "kcat,curl": 2} {
 		if got, err := choose(names); err != nil || len(got) != want {

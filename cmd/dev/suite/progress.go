@@ -5,10 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"regexp"
 	"strings"
 	"time"
+
+	"millrace/cmd/internal/gate"
 )
 
 // silenceLimit is the longest time without a line of output. The first packages take minutes to compile.
@@ -27,6 +30,8 @@ type event struct {
 type progress struct {
 	out   io.Writer
 	total int
+	// namesSkips is set under the CI runner, which lists the tests that skipped.
+	namesSkips bool
 
 	finished, passed, failed, skipped int
 	failedPackages                    []string
@@ -48,7 +53,7 @@ func runWithProgress(c *exec.Cmd, packages int, out io.Writer) error {
 	fmt.Fprintf(out, "compiling and testing %d packages\n", packages)
 	events := make(chan event, 1024)
 	go readEvents(stdout, events)
-	p := &progress{out: out, total: packages}
+	p := &progress{out: out, total: packages, namesSkips: os.Getenv(gate.CountsVariable) != ""}
 	silence := time.NewTicker(silenceLimit)
 	defer silence.Stop()
 	for {
@@ -58,6 +63,7 @@ func runWithProgress(c *exec.Cmd, packages int, out io.Writer) error {
 		case e, more := <-events:
 			if !more {
 				p.printSummary(since(began))
+				gate.Report(gate.Counts{Passed: p.passed, Failed: p.failed})
 				return c.Wait()
 			}
 			if p.handle(e) {
@@ -125,6 +131,9 @@ func (p *progress) finishTest(e event) {
 		p.passed++
 	case "skip":
 		p.skipped++
+		if p.namesSkips {
+			fmt.Fprintf(p.out, "%s%s %s\n", gate.SkippedPrefix, e.Package, e.Test)
+		}
 	case "fail":
 		p.failed++
 		if text := p.output[e.Package][e.Test]; text != nil {

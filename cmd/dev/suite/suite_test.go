@@ -123,7 +123,8 @@ func TestProgressShowsOnlyFailures(t *testing.T) {
 {"Action":"fail","Package":"c"}
 no JSON
 `
-	const want = `[  1/4] ok   a 1.5s
+	const want = `skipped: a TestSlow
+[  1/4] ok   a 1.5s
 got 1, want 2
 panic: test timed out
 [  2/4] FAIL b 0.0s
@@ -135,7 +136,7 @@ packages that failed: b c
 1 passed, 2 failed, 1 skipped
 `
 	var got strings.Builder
-	p, events := &progress{out: &got, total: 4}, make(chan event)
+	p, events := &progress{out: &got, total: 4, namesSkips: true}, make(chan event)
 	go readEvents(strings.NewReader(lines), events)
 	for e := range events {
 		p.handle(e)

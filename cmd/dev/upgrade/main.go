@@ -27,7 +27,7 @@ func command(ctx context.Context) int {
 	data := flag.String("data", "", "only generate the test data, in this directory")
 	limit := flag.Duration("limit", 5*time.Minute, "overall timeout")
 	keep := flag.Bool("keep", false, "keep the brokers' data and logs in the temporary directory")
-	seed := flag.Uint64("seed", 0, "test only the newest release and one older one, selected by this seed")
+	older := flag.Bool("older", false, "leave out the last release, which the gate tests")
 	flag.Parse()
 	ctx, cancel := context.WithTimeout(ctx, *limit)
 	defer cancel()
@@ -48,9 +48,8 @@ func command(ctx context.Context) int {
 		defer os.RemoveAll(dir)
 	}
 	tried := releases
-	newest := len(releases) - 1
-	if *seed != 0 {
-		tried = []release{releases[*seed%uint64(newest)], releases[newest]}
+	if *older {
+		tried = slices.DeleteFunc(slices.Clone(releases), func(r release) bool { return r.commit == oldrelease.Last })
 	}
 	if *from != "" {
 		tried = slices.DeleteFunc(slices.Clone(releases), func(r release) bool { return r.commit != *from })

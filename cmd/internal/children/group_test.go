@@ -61,7 +61,7 @@ func TestKilledTestLeavesNoProcess(t *testing.T) {
 	})
 }
 
-// TestReportsAreErrors writes where the race detector would. The gate's section race-cli plants a real race.
+// TestReportsAreErrors writes where the race detector would. CI's section race-cli plants a real race.
 func TestReportsAreErrors(t *testing.T) {
 	g, err := Open()
 	if err != nil {

@@ -27,4 +27,6 @@
 //	sim --moves --queues     the simulator with these flags; see workloadFields
 //	unit test                a test with Mutants in its name, which `make package-mutants` runs
 //	unit test, sim --tables  such a test; the flags apply if a search names the bug
+//
+// Plant a new bug only to test the simulator's checks. An ordinary regression test is seen to fail once instead.
 package main
