@@ -18,6 +18,9 @@
 // The checks of share consumers are written once, in shares.go. A driver in the client's language runs the consumers for them;
 // see shareDriver. share_order.go has workers of all three libraries in one group, on a cluster of its own.
 //
+// The cases of docs/internals/differences.md are in differences.go. They also use drivers, one for each library, against
+// `millrace start --faults`.
+//
 // The clients of the Schema Registry and the HTTP APIs run against clusters of their own; see registry.go. Their
 // harnesses and schemas are in the directory registry.
 //

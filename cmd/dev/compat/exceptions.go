@@ -2,6 +2,8 @@
 
 package main
 
+import "slices"
+
 // exception is a check that may fail, with what it then says and the reason why that is right.
 type exception struct{ client, area, name, says, reason string }
 
@@ -9,4 +11,13 @@ type exception struct{ client, area, name, says, reason string }
 var exceptions = []exception{
 	{"kafkajs", "records", "write lz4", "failed the validation", "lz4js does not mark its blocks as independent, so Java clients cannot read them; " +
 		"Kafka rejects them too"},
+	{"differences from kafka", "idempotent", "limit on one partition's producers, kafkajs", "want none",
+		"KafkaJS rewinds the sequences of all partitions of a request if one is refused, so it loses and repeats records. " +
+			"The limit keeps the broker from running out of memory"},
+}
+
+func hasException(client, area, name string) bool {
+	return slices.ContainsFunc(exceptions, func(e exception) bool {
+		return e.client == client && e.area == area && e.name == name
+	})
 }

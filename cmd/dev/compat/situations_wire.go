@@ -38,17 +38,25 @@ var (
 // oneRecord is a record without a key.
 var oneRecord = []byte("\x16\x00\x00\x00\x01\x0avalue\x00")
 
+// encodeBatch completes a header for one encoded record, and returns the batch.
+func encodeBatch(header kmsg.RecordBatch, record []byte) []byte {
+	now := time.Now().UnixMilli()
+	header.PartitionLeaderEpoch, header.Magic, header.FirstTimestamp, header.MaxTimestamp = -1, 2, now, now
+	header.NumRecords, header.Records = 1, record
+	b := header.AppendTo(nil)
+	binary.BigEndian.PutUint32(b[8:], uint32(len(b)-12))
+	binary.BigEndian.PutUint32(b[17:], crc32.Checksum(b[21:], crc32.MakeTable(crc32.Castagnoli)))
+	return b
+}
+
 // linkedBlocks sends a batch that Java's consumers could not read.
 func (s *situations) linkedBlocks(ctx context.Context) (string, error) {
 	const topic = "situation-lz4"
 	return "rejected, while the same records in independent blocks are accepted", s.with(ctx, topic, func(c *kgo.Client, id [16]byte) error {
 		send := func(frame []byte) error {
 			body := binary.LittleEndian.AppendUint32(slices.Clone(frame), uint32(len(oneRecord))|1<<31) // a block as it is
-			now := time.Now().UnixMilli()
-			b := (&kmsg.RecordBatch{PartitionLeaderEpoch: -1, Magic: 2, Attributes: 3, FirstTimestamp: now, MaxTimestamp: now, ProducerID: -1, ProducerEpoch: -1,
-				FirstSequence: -1, NumRecords: 1, Records: append(append(body, oneRecord...), 0, 0, 0, 0)}).AppendTo(nil)
-			binary.BigEndian.PutUint32(b[8:], uint32(len(b)-12))
-			binary.BigEndian.PutUint32(b[17:], crc32.Checksum(b[21:], crc32.MakeTable(crc32.Castagnoli)))
+			header := kmsg.RecordBatch{Attributes: 3, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1}
+			b := encodeBatch(header, append(append(body, oneRecord...), 0, 0, 0, 0))
 			q := kmsg.NewPtrProduceRequest()
 			q.Acks, q.TimeoutMillis = -1, 5000
 			t, p := kmsg.NewProduceRequestTopic(), kmsg.NewProduceRequestTopicPartition()

@@ -176,7 +176,7 @@ var importRules = map[string][]string{
 	"cmd/dev/bench":  {"millrace", "partition/batch", "partition/remote", "net/ports", "cmd/internal...", "internal/authority", "internal/objectstore", "node", "node/host", "node/host/machine", "internal/ctxtime"},
 	"cmd/dev/tables": {"net/ports", "cmd/internal...", "internal/objectstore/gcsmock"},
 	"cmd/dev/oracle": {"net/wire", "net/ports", "partition/batch", "cmd/internal...", "internal/ctxtime"},
-	"cmd/dev/compat": {"cmd/dev/compat/answers", "net/wire", "net/ports", "cmd/internal...", "internal/authority", "internal/clientconfig", "internal/ctxtime"},
+	"cmd/dev/compat": {"cmd/dev/compat/answers", "net/wire", "net/ports", "cmd/internal...", "internal/authority", "internal/clientconfig", "internal/ctxtime", "internal/faultapi/faultwire"},
 	// It changes the answers of a broker.
 	"cmd/dev/compat/answers": {"net/wire"},
 	"cmd/dev/avrooracle":     {"internal/schema...", "cmd/internal/install"},
