@@ -5,6 +5,7 @@
 //   - [Producer]: batches, with at most five requests in flight by default. An idempotent producer retries with the same
 //     sequence and takes a new epoch after a gap; a plain one sends each batch once. It follows the rules of the Java
 //     client or of librdkafka.
+//   - [KafkaJS]: an idempotent producer whose retries partition the records anew.
 //   - [Transactor]: a transactional producer.
 //   - [Fetcher]: positions in partitions, with or without a fetch session. It verifies every batch's CRC.
 //   - [StreamsMember]: a member of a streams group, which reports its tasks as the Java client does.

@@ -199,6 +199,10 @@ func (p *Producer) Pump() bool {
 	return true
 }
 
+// Launch sends what may be sent, and neither waits for responses nor processes them. A pause before it is like a slow
+// link, on which a batch arrives long after the broker has responded to the one before.
+func (p *Producer) Launch() { p.launch() }
+
 // Take takes the answers that have come by now. It sends nothing and does not wait.
 func (p *Producer) Take() {
 	for i := 0; i < len(p.flying); {

@@ -46,6 +46,7 @@ const (
 	procedureRelaxed   = "relaxed configs"
 	procedureHealth    = "health checks"
 	procedureExpiry    = "producer expiry"
+	procedureResume    = "expired producers"
 	procedureOverload  = "overload"
 	procedureQuorum    = "quorum recovery"
 	procedureMistakes  = "recovery mistakes"
@@ -68,6 +69,7 @@ func procedureKinds() []procedureKind {
 			avoided: []*checks.Exemption{checks.AvoidRandomBucketTest}},
 		{name: procedureHealth, check: checks.O10, atEnd: true, run: checkHealth},
 		{name: procedureExpiry, check: checks.O11, level: level.Six, atEnd: true, run: forgetProducers, configure: fewCoordinators},
+		{name: procedureResume, check: checks.O16, chance: 0.25, level: level.Six, atEnd: true, run: resumeProducers},
 		{name: procedureOutages, check: checks.P1, atEnd: true, run: outlastOutages},
 		{name: procedureBadDisks, check: checks.P7, atEnd: true, run: outlastBadDisks},
 		{name: procedureRelaxed, check: checks.P6, atEnd: true, run: relaxConfigs},

@@ -120,6 +120,9 @@ var (
 	O15 = define("O15", Procedures,
 		"an overloaded broker drops only the last batches of a connection, and writes none that it reports as dropped",
 		"a producer's retries reorder or duplicate its records")
+	O16 = define("O16", Procedures,
+		"an expired producer gets no error from a quiet cluster, and no batch overtakes an unknown producer's first one",
+		"KafkaJS or librdkafka loses acknowledged records")
 )
 
 // The checks of an operator's mistakes during a recovery.
