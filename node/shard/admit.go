@@ -4,6 +4,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/crc"
 	"millrace/node/host"
+	"millrace/node/internal/batchorder"
 	"millrace/node/level"
 	"millrace/partition"
 	"millrace/partition/batch"
@@ -19,11 +20,12 @@ type admitter struct {
 	machine    Machine
 	inflight   *inflightBytes
 	reads      *reads
-	rejected   rejectionTracker
-	gaps       sequenceGaps
+	inbox      *host.Queue[event]
 	tickets    ticketTable
 	// backlog are the requests that wait to be put into entries.
 	backlog []*request
+	// held are the batches of unknown producers that wait for an inquiry; see batch_order.go.
+	held map[batchorder.Key][]*request
 	// elected is when this replica last became the leader.
 	elected host.Instant
 	future  futureProducers
@@ -55,18 +57,20 @@ func (a *admitter) begin(term uint64, tick int) {
 	}
 }
 
-// refuseAll fails every request in the backlog with result.
+// refuseAll fails every waiting request with result.
 func (a *admitter) refuseAll(result Result) {
+	a.releaseHeld()
 	for _, q := range a.backlog {
-		a.rejected.noteRequest(q)
+		a.noteRejection(q)
 		q.answer(result)
 	}
 	clear(a.backlog)
 	a.backlog = a.backlog[:0]
 }
 
-// drop releases the buffers of all backlog requests without completing the requests.
+// drop releases the buffers of all waiting requests without completing the requests.
 func (a *admitter) drop() {
+	a.releaseHeld()
 	for _, q := range a.backlog {
 		q.drop()
 	}
@@ -97,6 +101,9 @@ func (a *admitter) build(requests int, term uint64, tick int) (built []*proposal
 			continue
 		}
 		q.dequeued()
+		if a.holdBehindInquiry(q) {
+			continue
+		}
 		if !p.fits(q) || p.mixesMarker(q, a.o.LargeBatch) {
 			built, p = append(built, p), a.newProposal(a.backlog[taken:])
 		}
@@ -141,7 +148,8 @@ func (a *admitter) undo(built []*proposal, reason error) {
 		d := &a.roundBatches[i]
 		d.p.admission.undo(&d.admissionDecision)
 		if s := d.sequence; s.ProducerID > batch.NoProducer && s.First != batch.NoSequence {
-			a.rejected.note(d.p.id, s.ProducerID, s.Epoch, s.First)
+			key := batchorder.Key{Partition: d.p.id, Producer: s.ProducerID, Epoch: s.Epoch}
+			a.o.Rejections.Note(batchorder.Batch{Key: key, Sequence: s.First})
 		}
 	}
 	clear(a.roundBatches)
@@ -160,7 +168,7 @@ func (a *admitter) undo(built []*proposal, reason error) {
 // admit adds a request to the entry p, unless the request is rejected or needs no record.
 func (a *admitter) admit(q *request, p *proposal) {
 	if refusal, refused := a.refuse(q); refused {
-		a.rejected.noteRequest(q)
+		a.noteRejection(q)
 		q.answer(refusal)
 		return
 	}
@@ -302,13 +310,6 @@ func (a *admitter) admitBatch(q *request, into *proposal) {
 	appended, b := a.admissionFor(p, a.term), &q.batch
 	if b.Idempotent() {
 		known := appended.producerTable().Knows(b.ProducerID, b.ProducerEpoch)
-		if (a.rejected.awaitsRetry(q) || q.next) && !known {
-			q.answer(Result{
-				Error:   wire.ErrNotLeaderOrFollower,
-				Message: "an earlier batch of this producer was rejected and has not been retried",
-			})
-			return
-		}
 		verdict, base, timestamp, err := appended.check(b, q.transaction)
 		if err != nil {
 			a.refuseSequence(q, p, refusal(err))
@@ -321,11 +322,7 @@ func (a *admitter) admitBatch(q *request, into *proposal) {
 		if a.refuseProducerState(q, p, appended.producerTable()) {
 			return
 		}
-		if !known && b.BaseSequence != 0 && a.mayOvertakeFirstBatch(q, p) {
-			q.answer(Result{
-				Error:   wire.ErrNotLeaderOrFollower,
-				Message: "the producer is unknown, and an earlier batch of it may have gone to another broker",
-			})
+		if !known && !a.admitsFirstBatch(q, p) {
 			return
 		}
 	}
@@ -336,7 +333,7 @@ func (a *admitter) admitBatch(q *request, into *proposal) {
 	if b.Idempotent() {
 		if refused, ok := a.checkTicket(q, p, appended.producerTable()); !ok {
 			if refused.Error == wire.ErrNotLeaderOrFollower {
-				a.rejected.noteRequest(q)
+				a.noteRejection(q)
 			}
 			q.answer(refused)
 			return

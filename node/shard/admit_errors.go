@@ -11,6 +11,7 @@ import (
 
 // refuseSequence fails a batch that the partition's producer table has rejected with result.
 func (a *admitter) refuseSequence(q *request, p *hostedPartition, result Result) {
+	result = q.repeatUnknownProducer(result)
 	if result.Error == wire.ErrOutOfOrderSequenceNumber && a.retryMayCloseGap(q, p, p.admission.producerTable()) {
 		q.answer(Result{
 			Error:   wire.ErrNotLeaderOrFollower,
@@ -19,6 +20,23 @@ func (a *admitter) refuseSequence(q *request, p *hostedPartition, result Result)
 		return
 	}
 	a.refuseAsLeader(q, result)
+}
+
+// repeatUnknownProducer gives the UNKNOWN_PRODUCER_ID of a reused sequence also to the out-of-order batches that follow
+// it on the connection. librdkafka would keep a batch with any other error for a retry, which it never sends, and its
+// commit would wait until the transaction times out.
+func (q *request) repeatUnknownProducer(result Result) Result {
+	if q.client == nil {
+		return result
+	}
+	epoch := producerEpoch{q.batch.ProducerID, q.batch.ProducerEpoch}
+	switch {
+	case result.Error == wire.ErrUnknownProducerId:
+		q.client.failed.Store(&epoch)
+	case result.Error == wire.ErrOutOfOrderSequenceNumber && *q.client.failed.Load() == epoch:
+		return Result{Error: wire.ErrUnknownProducerId, Message: "an earlier batch of the producer has reused a sequence"}
+	}
+	return result
 }
 
 // refuseAsLeader fails a request with a permanent error that is right only if this replica has the newest log. A

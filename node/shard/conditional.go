@@ -16,11 +16,7 @@ const OffsetConflict = wire.ErrOffsetOutOfRange
 type Condition struct {
 	// Offset is the offset that the batch's first record must get.
 	Offset int64
-	// Next is set if this broker has rejected an earlier batch of the idempotent producer with a retriable error. If the
-	// partition does not know the producer, the batch then fails with NOT_LEADER_OR_FOLLOWER; see [RejectedBatches].
-	// Otherwise the usual sequence check decides, since the retry may have gone through another leader.
-	Next bool
-	// Transactional is set if the batch belongs to Transaction, as in AppendTransactional. Transaction.Next is ignored.
+	// Transactional is set if the batch belongs to Transaction, as in AppendTransactional.
 	Transactional bool
 	Transaction   Transaction
 }
@@ -32,7 +28,7 @@ func (s *Shard) AppendAt(p partition.ID, b batch.Info, hold *host.Buffer, acks i
 		hold.Retain()
 	}
 	q := &request{
-		kind: kindBatch, partition: p, batch: b, hold: hold, acks: acks, next: c.Next, conditional: true, value: c.Offset,
+		kind: kindBatch, partition: p, batch: b, hold: hold, acks: acks, conditional: true, value: c.Offset,
 	}
 	if c.Transactional {
 		q.transaction = &c.Transaction

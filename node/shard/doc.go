@@ -78,7 +78,8 @@
 // leadership. Requests not yet proposed by then are rejected.
 //
 // A batch from a client has an [Origin] (origin.go). It is dropped from the backlog if that client has given up, and batches of
-// light clients and of coordinators may pass it.
+// light clients and of coordinators may pass it. The batch of an unknown producer may be held while the other brokers
+// are asked whether they have rejected an earlier one (batch_order.go).
 //
 // A conditional append (conditional.go) is compared with the appended state, after the check for duplicates. A refusal
 // waits until the leadership is confirmed and the batches that it counts are applied.

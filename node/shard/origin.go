@@ -5,6 +5,7 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node/host"
+	"millrace/node/internal/batchorder"
 	"millrace/partition"
 	"millrace/partition/batch"
 )
@@ -14,11 +15,22 @@ type Origin struct {
 	// queued counts the batches that no shard has admitted or refused yet.
 	queued    *host.Counter
 	abandoned *host.Counter
+	// failed is the producer epoch that has last reused a sequence on this connection; see refuseSequence.
+	failed *host.Snapshot[producerEpoch]
+}
+
+// producerEpoch identifies one epoch of a producer.
+type producerEpoch struct {
+	producer int64
+	epoch    int16
 }
 
 // NewOrigin returns the Origin of a new connection.
 func NewOrigin(tasks host.Tasks) *Origin {
-	return &Origin{queued: host.NewCounter(tasks), abandoned: host.NewCounter(tasks)}
+	return &Origin{
+		queued: host.NewCounter(tasks), abandoned: host.NewCounter(tasks),
+		failed: host.NewSnapshot(tasks, &producerEpoch{producer: batch.NoProducer}),
+	}
 }
 
 // Queued reports whether a batch of the connection waits in a shard's backlog.
@@ -45,8 +57,11 @@ type ClientBatch struct {
 	Conditional bool
 	Condition   Condition
 	Origin      *Origin
-	// Rejected is the producer's highest batch that this connection has rejected before it reached a shard.
-	Rejected Rejection
+	// FollowsRejected is set if a mirror's forwarder may have rejected an earlier batch of the producer. The batch then
+	// gets a retriable error, unless the partition knows the producer.
+	FollowsRejected bool
+	// Inquire asks the brokers about the batch of an unknown producer, without blocking. If nil, nobody is asked.
+	Inquire func(batchorder.Inquiry)
 	// Unanswered is set if the client expects no response. It cannot retry, so the batch is written even if Origin is abandoned.
 	Unanswered bool
 	// Light lets the batch pass those of other connections in the backlog.
@@ -59,9 +74,9 @@ func (s *Shard) AppendFrom(b *ClientBatch) *Pending {
 		b.Hold.Retain()
 	}
 	q := &request{
-		kind: kindBatch, partition: b.Partition, batch: b.Batch, hold: b.Hold, acks: b.Acks, next: b.Condition.Next,
+		kind: kindBatch, partition: b.Partition, batch: b.Batch, hold: b.Hold, acks: b.Acks, next: b.FollowsRejected,
 		conditional: b.Conditional, value: b.Condition.Offset, origin: b.Origin, unanswered: b.Unanswered, urgent: b.Light,
-		rejected: b.Rejected,
+		client: b.Origin, inquire: b.Inquire,
 	}
 	if b.Condition.Transactional {
 		transaction := b.Condition.Transaction
@@ -103,7 +118,7 @@ func (a *admitter) dropIfAbandoned(q *request) bool {
 	if q.origin == nil || q.unanswered || !q.origin.Abandoned() {
 		return false
 	}
-	a.rejected.noteRequest(q)
+	a.noteRejection(q)
 	q.answer(Result{Error: wire.ErrRequestTimedOut, Message: AbandonedMessage})
 	return true
 }

@@ -7,6 +7,7 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node/host"
+	"millrace/node/internal/batchorder"
 	"millrace/partition"
 	"millrace/partition/batch"
 	"millrace/sim"
@@ -65,7 +66,7 @@ func TestAbandonedBatchesAreDropped(t *testing.T) {
 	defer w.Close()
 	w.AddNode("n").Boot(func(h host.Host) {
 		defer w.Stop()
-		a := admitter{rejected: rejectionTracker{clock: h.Clock}}
+		a := admitter{o: &Options{Rejections: batchorder.NewTable(h, nil)}}
 		for _, c := range []struct{ abandoned, unanswered, want bool }{{false, false, false}, {true, true, false}, {true, false, true}} {
 			origin := NewOrigin(h.Tasks)
 			origin.queued.Add(1)

@@ -7,6 +7,7 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node/host"
+	"millrace/node/internal/batchorder"
 	"millrace/partition"
 	"millrace/partition/batch"
 	"millrace/wal"
@@ -125,11 +126,14 @@ type request struct {
 	batch     batch.Info
 	hold      *host.Buffer
 	acks      int16
-	next      bool      // see Condition.Next
-	rejected  Rejection // see ClientBatch.Rejected
-	postponed bool      // see postponeShortRuns
-	// origin is the connection of a client's batch until that leaves the backlog; see ClientBatch. urgent is for enqueue.
-	origin             *Origin
+	next      bool // see ClientBatch.FollowsRejected
+	postponed bool // see postponeShortRuns
+	// inquire is ClientBatch.Inquire, and inquiry its result.
+	inquiry inquiryState
+	inquire func(batchorder.Inquiry)
+	// client is the connection of a client's batch, and origin the same until the batch leaves the backlog; see
+	// ClientBatch. urgent is for enqueue.
+	client, origin     *Origin
 	unanswered, urgent bool
 	// conditional is set if the batch must get the offset in value; see AppendAt.
 	conditional bool

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"millrace/net/wire"
-	"millrace/node/host"
+	"millrace/node/internal/batchorder"
 	"millrace/partition"
 	"millrace/partition/batch"
 	"millrace/partition/partitiontest"
@@ -43,7 +43,6 @@ func skipRejected(t *testing.T, first int32) error {
 		{"the first retry", false, 1, wire.ErrNone},
 		{"a batch before the second retry", false, 3, wire.ErrNotLeaderOrFollower},
 		{"the second retry", false, 2, wire.ErrNone},
-		{"a true gap after the retries", false, 4, wire.ErrOutOfOrderSequenceNumber},
 	} {
 		space.Store(&Space{Produce: !step.full, Grow: true})
 		b, err := partitiontest.Batch(partitiontest.Producer{ID: 5, First: batch.AddSequence(first, step.batch)}, "x")
@@ -87,7 +86,7 @@ func TestGapAfterAFollowersRejectionIsRetriable(t *testing.T) {
 }
 
 func overtakeAtLeader(s *scripted) error {
-	s.h.Clock.Sleep(rejectionTTL + time.Second)
+	s.h.Clock.Sleep(batchorder.Window + time.Second)
 	leader := s.leader()
 	return errors.Join(
 		s.want("the first batch", s.appendAs(leader, 5, 0), wire.ErrNone),
@@ -100,73 +99,9 @@ func overtakeAtLeader(s *scripted) error {
 		s.want("a new gap", s.appendAs(leader, 5, 5), wire.ErrNotLeaderOrFollower))
 }
 
-// TestUnknownProducerRetriesOnce has a producer whose first batch goes to a follower, and one that has expired.
-func TestUnknownProducerRetriesOnce(t *testing.T) {
-	if err := inGroups(nil, overtakeFirstBatch); err != nil {
-		t.Error(err)
-	}
-}
-
-func overtakeFirstBatch(s *scripted) error {
-	s.h.Clock.Sleep(rejectionTTL + time.Second)
-	leader := s.leader()
-	return errors.Join(
-		s.want("the first batch, at a follower", s.appendAs(s.follower(nil), 5, 0), wire.ErrNotLeaderOrFollower),
-		s.want("the second", s.appendAs(leader, 5, 1), wire.ErrNotLeaderOrFollower),
-		s.want("the third", s.appendAs(leader, 5, 2), wire.ErrNotLeaderOrFollower),
-		s.want("the first again", s.appendAs(leader, 5, 0), wire.ErrNone),
-		s.want("the second again", s.appendAs(leader, 5, 1), wire.ErrNone),
-		s.want("the third again", s.appendAs(leader, 5, 2), wire.ErrNone),
-		s.want("an expired producer's batch", s.appendAs(leader, 6, 70), wire.ErrNotLeaderOrFollower),
-		s.want("its next one", s.appendAs(leader, 6, 71), wire.ErrNotLeaderOrFollower),
-		s.want("its retry", s.appendAs(leader, 6, 70), wire.ErrNone),
-		s.want("its next retry", s.appendAs(leader, 6, 71), wire.ErrNone))
-}
-
-func TestGapsExpireInAFullTable(t *testing.T) {
-	const start = host.Instant(1)
-	var gaps sequenceGaps
-	for _, round := range []struct {
-		after time.Duration
-		want  int
-	}{{0, maxGaps}, {rejectionTTL - 1, maxGaps}, {rejectionTTL, 0}} {
-		got := 0
-		for producer := range int64(maxGaps + 10) {
-			if gaps.observe(producerKey{producer: producer}, 7, start.Add(round.after)) {
-				got++
-			}
-		}
-		if got != round.want {
-			t.Errorf("after %v: got %d retriable gaps, want %d", round.after, got, round.want)
-		}
-	}
-	if !gaps.observe(producerKey{producer: maxGaps}, 7, start.Add(gapMemory)) {
-		t.Errorf("after %v: got no space for a new gap, want the old ones discarded", gapMemory)
-	}
-}
-
 // awaitOutOfOrder repeats a batch until the gap before it is no longer retriable.
 func (s *scripted) awaitOutOfOrder(n *groupNode, producer int64, first int32) error {
-	return s.await("a permanent error", rejectionTTL+time.Second, func() error {
+	return s.await("a permanent error", batchorder.Window+time.Second, func() error {
 		return s.want("a gap", s.appendAs(n, producer, first), wire.ErrOutOfOrderSequenceNumber)
 	})
-}
-
-func TestLatestRejectionsAreRemembered(t *testing.T) {
-	const keys, now = 5*maxRejections + 1, host.Instant(1)
-	var rejected RejectedBatches[int]
-	for key := range keys {
-		rejected.Note(key, 7, now)
-	}
-	for key := keys - maxRejections; key < keys; key++ {
-		if !rejected.Highest(key, now).unwritten(7) {
-			t.Fatalf("got no rejection for key %d of %d, want the last %d", key, keys, maxRejections)
-		}
-	}
-	if got := len(rejected.recent) + len(rejected.older); got > 2*maxRejections {
-		t.Errorf("got %d entries, want at most %d", got, 2*maxRejections)
-	}
-	if got := rejected.Highest(keys-1, now.Add(rejectionTTL)); got.valid {
-		t.Errorf("got %+v after %v, want no rejection", got, rejectionTTL)
-	}
 }

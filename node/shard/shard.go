@@ -7,6 +7,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/internal/batchorder"
 	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/node/relay"
@@ -104,6 +105,8 @@ type Options struct {
 	Rolls *host.Counter
 	// State limits the state of the partitions; nil means no limit.
 	State *StateBudget
+	// Rejections remembers the broker's retriable errors for idempotent batches. If nil, the shard creates its own.
+	Rejections *batchorder.Table
 	// ClockLead returns how far a current reading of the wall clock is known to be ahead. It may be nil.
 	ClockLead func(wall time.Time) time.Duration
 	// Changes is woken when the status or the set of partitions changes. If nil, the shard creates its own.

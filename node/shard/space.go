@@ -41,7 +41,7 @@ func (a *admitter) refuseRoll(q *request) bool {
 	if a.o.Rolls == nil || a.partitions.settings[q.partition].Internal || a.o.Rolls.Add(-1) >= 0 {
 		return false
 	}
-	a.rejected.noteRequest(q)
+	a.noteRejection(q)
 	q.answer(Result{
 		Error:   wire.ErrKafkaStorageError,
 		Message: "segments are rolled too fast for the free inodes: retry, or raise segment.bytes and segment.ms",

@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"millrace/node/host"
+	"millrace/node/internal/batchorder"
 	"millrace/node/level"
 	"millrace/wal"
 )
@@ -59,7 +60,7 @@ func Start(h host.Host, w *wal.Log, o Options, recovered wal.RecoveredShard, m M
 	r.record = shardState{replica: o.Replica, members: o.Members}
 	r.admitter = admitter{
 		host: h, o: &r.o, partitions: r.partitions, tracker: &r.tracker, machine: m, inflight: &r.pipeline.inflight,
-		reads: &r.reads, rejected: rejectionTracker{clock: h.Clock},
+		reads: &r.reads, inbox: r.inbox,
 	}
 	r.pipeline = appendPipeline{
 		clock: h.Clock, staging: &r.partitions.staging,
@@ -130,6 +131,9 @@ func (o Options) withDefaults(h host.Host) Options {
 	}
 	if o.WALShare == nil {
 		o.WALShare = NewWALShare(h.Tasks)
+	}
+	if o.Rejections == nil {
+		o.Rejections = batchorder.NewTable(h, nil)
 	}
 	if o.Scheduler == nil {
 		o.Scheduler = NewWriteScheduler(h)

@@ -149,7 +149,7 @@ func (a *admitter) stateRefusal(p *hostedPartition, kinds ...StateKind) (Result,
 func (a *admitter) refuseState(q *request, kinds ...StateKind) bool {
 	result, refused := a.stateRefusal(a.partitions.byID[q.partition], kinds...)
 	if refused {
-		a.rejected.noteRequest(q)
+		a.noteRejection(q)
 		q.answer(result)
 	}
 	return refused

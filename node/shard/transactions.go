@@ -29,8 +29,6 @@ type Transaction struct {
 	Number int64
 	// Unsequenced marks a batch written by a coordinator. Its sequence is always 0 and is not checked.
 	Unsequenced bool
-	// Next is set if an earlier batch of the producer was rejected; see Condition.Next.
-	Next bool
 	// Begins is set if the client starts each epoch at sequence 0 (KIP-890), so that an unknown producer must start at
 	// 0 too.
 	Begins bool
@@ -142,7 +140,7 @@ func (s *Shard) AppendTransactional(p partition.ID, b batch.Info, hold *host.Buf
 	if hold != nil {
 		hold.Retain()
 	}
-	return s.request(&request{kind: kindBatch, partition: p, batch: b, hold: hold, acks: acks, transaction: &t, next: t.Next})
+	return s.request(&request{kind: kindBatch, partition: p, batch: b, hold: hold, acks: acks, transaction: &t})
 }
 
 // EndTransaction appends a transaction marker. It succeeds without one if the marker is a duplicate, m.IfOpen is set

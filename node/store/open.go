@@ -328,7 +328,7 @@ func (s *Set) shardOptions(id, replica uint64, members []shard.Member) shard.Opt
 		Limits: s.o.ShardLimits, Archiving: s.o.Archiving, NoStaging: datadir.WALOnOwnVolume(s.host),
 		QueueTrimmed: s.o.QueueTrimmed, RetentionHold: s.retentionHold, TableHold: s.tableHold, Relay: s.o.Relay, Route: s.routeOf,
 		Rolls: s.space.Rolls(), Keeper: s.keeper, Pair: s.pairOptions(id, members), State: s.state,
-		ClockLead: s.ClockLead, WALShare: s.walShare,
+		ClockLead: s.ClockLead, WALShare: s.walShare, Rejections: s.o.Rejections,
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"millrace/node/datadir"
 	"millrace/node/diskspace"
 	"millrace/node/host"
+	"millrace/node/internal/batchorder"
 	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/node/relay"
@@ -119,6 +120,8 @@ type Options struct {
 	RetentionEvery time.Duration
 	// ProducerExpiration resolves producer.id.expiration.ms. Nil means a day.
 	ProducerExpiration func(*catalog.Image) time.Duration
+	// Rejections is shard.Options.Rejections.
+	Rejections *batchorder.Table
 	// ProducerExpirationEvery is producer.id.expiration.check.interval.ms; 10 minutes when 0.
 	ProducerExpirationEvery time.Duration
 	// MaxProducerEntries limits the producer-partition pairs that the node remembers; no limit unless it is positive.

@@ -8,6 +8,7 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node/catalog"
+	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
 )
@@ -195,6 +196,7 @@ func (s *resumption) assigned() []int32 {
 }
 
 // overtakeFirstBatch sends a new producer's first batch to a broker that does not lead, and its second to the leader.
+// If the former is a replica, it may crash in between.
 func (s *resumption) overtakeFirstBatch() {
 	live := s.t.liveBrokers()
 	if len(live) < 2 {
@@ -203,9 +205,14 @@ func (s *resumption) overtakeFirstBatch() {
 	s.t.host.Clock.Sleep(quietFor)
 	s.atLeader("overtake a first batch", func(leader string) error {
 		first := s.newProducer()
-		other := live[s.d.Below(int64(len(live)))].addr()
-		if err := s.produce(other, first, s.records(1)); !client.IsCode(err, wire.ErrNotLeaderOrFollower) {
+		other := live[s.d.Below(int64(len(live)))]
+		err := s.produce(other.addr(), first, s.records(1))
+		if !client.IsCode(err, wire.ErrNotLeaderOrFollower) {
 			return fmt.Errorf("the first batch was not rejected: %v", err)
+		}
+		if slices.Contains(s.assigned(), int32(other.id)) && s.d.Chance(0.3) {
+			other.node.Crash(sim.Kill)
+			defer other.boot()
 		}
 		second := first
 		second.BaseSequence = 1

@@ -29,6 +29,9 @@ func TestMutantsOfProceduresAreFound(t *testing.T) {
 		{"batch-shares-first-result", "topic batches", 3},
 		{"health-ignores-down-broker", procedureHealth, 3},
 		{"producer-forgotten-in-transaction", procedureExpiry, 1},
+		{"expired-producer-rejected-once", procedureResume, 3},
+		{"first-batch-rejection-ends-by-timer", procedureResume, 3},
+		{"second-batch-overtakes-first", procedureResume, 3},
 		{"overload-later-batch-written", procedureOverload, 1},
 	} {
 		mutanttest.Search(t, m.name, 60, func(seed uint64) error {

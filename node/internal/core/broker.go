@@ -2,6 +2,7 @@ package core
 
 import (
 	"fmt"
+	"time"
 
 	"millrace/internal/address"
 	"millrace/internal/loglimit"
@@ -9,6 +10,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
+	"millrace/node/internal/batchorder"
 	"millrace/node/relay"
 	"millrace/node/store"
 	"millrace/node/tasks"
@@ -26,6 +28,8 @@ type Broker struct {
 	Server    *server.Server
 	Quotas    *Quotas
 	KeyStores *ListenerStores
+	// Rejections remembers the retriable errors of idempotent batches, for the shards and the produce handler.
+	Rejections *batchorder.Table
 	// encryption runs the task that encrypts stored passwords; nil without a secret.
 	encryption *tasks.Group
 	// RemoteCache reads from the object store; nil without one. A feature sets it in Init.
@@ -83,6 +87,8 @@ func Start(h host.Host, c Config, features func(*Broker) []Feature) (*Broker, er
 	options.Transfer, options.Reconciled, options.Partitions.Remote = b.registry.transfer, b.registry.reconciled, b.RemoteCache
 	options.SourceCompaction = b.registry.compaction
 	options.Withdrawn = b.disconnectClients
+	b.Rejections = batchorder.NewTable(h, func() time.Duration { return options.ProducerExpiration(b.Store.Catalog()) })
+	options.Rejections = b.Rejections
 	if b.Store, err = store.Open(h, options); err != nil {
 		b.stopOnDemand(true)
 		return nil, fmt.Errorf("open the data directory: %w", err)

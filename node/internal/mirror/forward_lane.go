@@ -125,7 +125,7 @@ func (l *lane) block(why error) {
 // start deals with the first waiting batch, and returns false if that must wait.
 func (l *lane) start(image *catalog.Image, at store.Partition) bool {
 	b := l.queued[0]
-	b.guarded = b.Condition.Next || l.retriesUntil != 0
+	b.guarded = b.FollowsRejected || l.retriesUntil != 0
 	if image.Importing(l.id.Topic) == nil {
 		return l.appendHere(image, at)
 	}
@@ -151,7 +151,7 @@ func (l *lane) appendHere(image *catalog.Image, at store.Partition) bool {
 	}
 	b := l.pop()
 	if b.guarded && b.Batch.BaseSequence > 0 {
-		b.Condition.Next = true
+		b.FollowsRejected = true
 	}
 	b.appended = at.Shard.AppendFrom(&b.ClientBatch)
 	b.appended.Watch(l.waiter)
@@ -199,7 +199,7 @@ func (l *lane) forward(link *rollingLink, t *catalog.Topic, at store.Partition) 
 	l.sending = partsOf(writes)
 	l.queued = l.queued[len(l.sending):]
 	for _, sent := range l.sending {
-		sent.guarded = b.guarded || sent.Condition.Next
+		sent.guarded = b.guarded || sent.FollowsRejected
 		sent.confirmed = route.confirmed
 	}
 	q.add(l, writes, route.to)

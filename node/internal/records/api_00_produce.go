@@ -12,6 +12,7 @@ import (
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/admission"
+	"millrace/node/internal/batchorder"
 	"millrace/node/internal/core"
 	"millrace/node/internal/routelimit"
 	"millrace/node/internal/transactions"
@@ -116,8 +117,9 @@ type producedPartition struct {
 	bytes   int
 	count   int32
 	traffic *shard.Traffic
-	// idempotent says that the batch has a producer ID. maxTimestamp is that of its header.
+	// idempotent says that the batch has a producer ID, and order then identifies it. maxTimestamp is that of its header.
 	idempotent   bool
+	order        batchorder.Batch
 	maxTimestamp int64
 	// mirrored says that the topic is or was a mirror; see produce_forward.go.
 	mirrored bool
@@ -163,7 +165,6 @@ func (p *produceRun) begin(t *wire.ProduceRequestTopicProduceData) {
 		d := &t.PartitionData[i]
 		part := refused
 		part.index = d.Index
-		key := rejectedKey{topic: t.Name, id: t.TopicId, index: d.Index}
 		if part.code == wire.ErrNone && d.MillraceExpect != 0 {
 			p.expect(&part, d.MillraceExpect)
 		}
@@ -171,10 +172,10 @@ func (p *produceRun) begin(t *wire.ProduceRequestTopicProduceData) {
 			p.refuseUnforwardable(&part, d.Records)
 		}
 		if part.code == wire.ErrNone {
-			p.append(&part, topic, &settings, key, d.Records)
+			p.append(&part, topic, &settings, d.Records)
 		}
-		if willBeRetried(part.code) || part.code == registryUnavailable {
-			p.client.noteRejected(key, d.Records, p.admitted)
+		if part.code != wire.ErrNone && part.code.Retriable() && !p.abandoned { // an abandoned request is not authorized
+			p.noteRejected(partition.ID{Topic: p.idOf(t, topic), Index: d.Index}, d.Records)
 		}
 		p.parts = append(p.parts, part)
 	}
@@ -202,7 +203,7 @@ func (p *produceRun) topic(t *wire.ProduceRequestTopicProduceData) (*catalog.Top
 }
 
 // append validates one batch and hands it to its shard.
-func (p *produceRun) append(part *producedPartition, topic *catalog.Topic, settings *config.Topic, key rejectedKey, records []byte) {
+func (p *produceRun) append(part *producedPartition, topic *catalog.Topic, settings *config.Topic, records []byte) {
 	b := p.req.Broker
 	// The lookup uses the newest image, which may have more partitions than the request's.
 	if int(part.index) >= len(topic.Partitions) {
@@ -223,9 +224,6 @@ func (p *produceRun) append(part *producedPartition, topic *catalog.Topic, setti
 		joined.code = joined.codeAt(at.Shard)
 		if joined.code != wire.ErrNone {
 			part.code, part.log = joined.code, nil // the log was not asked
-			if joined.code.Retriable() {
-				p.client.noteRejected(key, records, p.admitted)
-			}
 			if joined.code == wire.ErrInvalidTxnState {
 				part.message = "Partition was not added to the transaction"
 			}
@@ -247,14 +245,13 @@ func (p *produceRun) append(part *producedPartition, topic *catalog.Topic, setti
 	part.idempotent, part.maxTimestamp = info.ProducerID != batch.NoProducer, info.MaxTimestamp
 	p.slowForReassignment(part)
 	defer p.req.EndWait(p.req.BeginWait()) // the shard's queue may be full
-	next := p.client.followsRejected(key, &info.Header, p.req.Arrived)
-	joined.transaction.Next = next
+	part.order = batchorder.Of(at.ID, &info.Header)
 	producer := &p.client.producer
 	part.pending = p.submit(part, &shard.ClientBatch{
 		Partition: at.ID, Batch: info, Hold: hold, Acks: acks, Conditional: part.conditional,
-		Condition: shard.Condition{Offset: part.expected, Next: next, Transactional: open && info.Transactional(), Transaction: joined.transaction},
+		Condition: shard.Condition{Offset: part.expected, Transactional: open && info.Transactional(), Transaction: joined.transaction},
 		Origin:    producer.origin, Unanswered: p.acks == 0, Light: producer.flow.Light(),
-		Rejected: p.client.highestRejected(key, &info.Header, p.req.Arrived),
+		Inquire: p.service.inquire,
 	})
 }
 

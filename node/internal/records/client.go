@@ -12,9 +12,8 @@ import (
 
 // clientState is what this feature keeps for each connection.
 type clientState struct {
-	// topics and rejected belong to the read task.
+	// topics belongs to the read task.
 	topics   map[catalog.ID]*topicState
-	rejected rejectedBatches
 	producer producerState
 	// route is set at most once, by the read task.
 	route *routeState

@@ -7,6 +7,7 @@ import (
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/admission"
+	"millrace/node/internal/batchorder"
 	"millrace/node/internal/core"
 	"millrace/node/internal/registry"
 	"millrace/node/internal/routelimit"
@@ -32,6 +33,9 @@ type Service struct {
 	topicTraffic *topicTraffic
 	mirrors      mirrorFetchers
 	gate         *admission.Gate
+	inquiries    *inquiries
+	// inquire is inquiries.add, which would allocate if each batch took it anew.
+	inquire func(batchorder.Inquiry)
 	// admitsAll is set if the gate is switched off.
 	admitsAll bool
 	warnings  *loglimit.Log
@@ -55,8 +59,11 @@ func New(b *core.Broker, t *transactions.Service, r *registry.Service, routeLimi
 		AdminCalls: []core.AdminCall{
 			core.AdminPerResource(adminapi.CallRecentEnds, core.Needs(access.Topic, access.Describe), s.recentEnds),
 		},
+		PeerCalls: []core.PeerCall{
+			core.JSONCall(callClears, func(now host.Instant, q *[]inquiredBatch) []bool { return s.inquiries.serve(now, *q) }),
+		},
 		Start:        s.start,
-		Stop:         func() { s.sessions.stop() },
+		Stop:         s.stop,
 		Metrics:      s.metrics,
 		ClientClosed: func(k *core.Client) { s.clients.Of(k).leaveSession(s.sessions) },
 	}
@@ -77,6 +84,13 @@ func (s *Service) start() {
 	s.throttled, s.abandoned = host.NewCounter(b.Host.Tasks), host.NewCounter(b.Host.Tasks)
 	slots := b.Layers(b.Store.Catalog()).Int("max.incremental.fetch.session.cache.slots")
 	s.sessions = startSessionSlots(b.Host, int(slots), b.Budgets.FetchSessions)
+	s.inquiries = startInquiries(b)
+	s.inquire = s.inquiries.add
+}
+
+func (s *Service) stop() {
+	s.sessions.stop()
+	s.inquiries.stop()
 }
 
 // LimitSessionPartitions overrides the limit on the partitions of all fetch sessions. It is for tests, and must be called before

@@ -19,8 +19,8 @@ const (
 	// abandonAfter is how long a request must have waited before the state of its connection matters. A client may end its own
 	// side of the stream and still read the responses.
 	abandonAfter = time.Second
-	// delayedFor is how long a connection counts as delayed after a wait of abandonAfter.
-	delayedFor = 10 * time.Second
+	// abandonedPause is how long an abandoned connection is not read, since nothing that follows would be written.
+	abandonedPause = 10 * time.Second
 )
 
 // producerState is a connection's state of admission. The read task owns it; the write task uses origin and unfinished after the
@@ -30,8 +30,6 @@ type producerState struct {
 	origin *shard.Origin
 	// unfinished counts the requests that were admitted and have no response yet.
 	unfinished *host.Counter
-	// delayedUntil is until when a batch may follow a rejected one that the broker has forgotten; see shard.RejectedBatches.
-	delayedUntil host.Instant
 	// unanswered is set once the connection has sent a request with acks=0.
 	unanswered bool
 }
@@ -51,8 +49,8 @@ func (p *produceRun) admit() bool {
 	if p.acks == 0 || !k.origin.Abandoned() {
 		return true
 	}
-	if !k.unanswered { // nothing that follows would be written
-		c.Connection.Pause(delayedFor)
+	if !k.unanswered {
+		c.Connection.Pause(abandonedPause)
 	}
 	return false
 }
@@ -70,7 +68,6 @@ func (p *produceRun) awaitTurn() {
 	}
 	p.ticket, p.admitted = ticket, c.Now()
 	if p.admitted.Sub(c.Arrived) >= abandonAfter {
-		k.delayedUntil = p.admitted.Add(delayedFor)
 		ok = ok && !p.givenUp()
 	}
 	if !ok && p.acks != 0 {

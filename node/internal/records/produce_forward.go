@@ -74,6 +74,7 @@ func (p *produceRun) submit(part *producedPartition, b *shard.ClientBatch) *shar
 		return part.shard.AppendFrom(b)
 	}
 	p.forwarded = true
+	b.FollowsRejected = part.idempotent && p.followsRejected(part)
 	return p.service.forwarder.Forward(p.req, *b, p.deadline)
 }
 

@@ -2,59 +2,46 @@ package records
 
 import (
 	"millrace/net/wire"
-	"millrace/node/host"
-	"millrace/node/shard"
+	"millrace/node/catalog"
+	"millrace/node/internal/batchorder"
+	"millrace/partition"
 	"millrace/partition/batch"
 )
 
-// rejectedBatches are the batches of a connection that were rejected because this broker did not serve their partition; see
-// shard.RejectedBatches. Such a batch may have been retried elsewhere before the leadership came here. The partition then knows the
-// producer, and the sequence number decides.
-//
-// It belongs to the read task.
-type rejectedBatches = shard.RejectedBatches[rejectedKey]
+// This file notes the retriable errors of idempotent batches, so that no later batch overtakes one; see package
+// batchorder. A shard notes its own errors.
 
-type rejectedKey struct {
-	topic    string
-	id       wire.UUID
-	index    int32
-	producer int64
-	epoch    int16
-}
-
-// willBeRetried reports whether producers retry a batch after this error.
-func willBeRetried(code wire.ErrorCode) bool {
-	switch code {
-	case wire.ErrNotLeaderOrFollower, wire.ErrLeaderNotAvailable, wire.ErrUnknownTopicOrPartition, wire.ErrUnknownTopicId:
-		return true
+// idOf returns the ID under which the batches for a topic of a request are noted. known may be nil.
+func (p *produceRun) idOf(t *wire.ProduceRequestTopicProduceData, known *catalog.Topic) [16]byte {
+	switch {
+	case known != nil:
+		return known.ID
+	case p.req.Version >= 13:
+		return t.TopicId
 	}
-	return false
+	return batchorder.IDOfName(t.Name)
 }
 
-// noteRejected records a rejected batch.
-func (k *clientState) noteRejected(key rejectedKey, records []byte, now host.Instant) {
+// noteRejected notes a batch that gets a retriable error before it reaches a shard. It runs in the read task, and so
+// before the next batch of the connection is judged.
+func (p *produceRun) noteRejected(id partition.ID, records []byte) {
 	h, err := batch.Parse(records)
-	if err != nil || !h.Idempotent() {
-		return
+	if err == nil && h.Idempotent() {
+		p.req.Broker.Rejections.Note(batchorder.Of(id, &h))
 	}
-	key.producer, key.epoch = h.ProducerID, h.ProducerEpoch
-	k.rejected.Note(key, h.BaseSequence, now)
 }
 
-// followsRejected reports whether a batch follows a rejected one that has not been retried, or may do so because its
-// connection was delayed for longer than rejections are remembered.
-func (k *clientState) followsRejected(key rejectedKey, h *batch.Header, now host.Instant) bool {
-	if !h.Idempotent() {
-		return false
+// noteFailed notes the error of a batch that a shard or the forwarder has taken. That covers the batches whose entry
+// was lost with a leadership, or has timed out.
+func (p *produceRun) noteFailed(part *producedPartition) {
+	if part.pending != nil && part.idempotent && part.code.Retriable() {
+		p.req.Broker.Rejections.Note(part.order)
 	}
-	key.producer, key.epoch = h.ProducerID, h.ProducerEpoch
-	delayed := now < k.producer.delayedUntil && h.BaseSequence != 0
-	return k.rejected.Precedes(key, h.BaseSequence, now) || delayed
 }
 
-// highestRejected returns the evidence that a gap before a batch is this broker's doing. Unlike followsRejected it
-// ignores delays, which overload can renew without end.
-func (k *clientState) highestRejected(key rejectedKey, h *batch.Header, now host.Instant) shard.Rejection {
-	key.producer, key.epoch = h.ProducerID, h.ProducerEpoch
-	return k.rejected.Highest(key, now)
+// followsRejected reports whether a batch that is to be forwarded follows one that this broker has rejected.
+func (p *produceRun) followsRejected(part *producedPartition) bool {
+	byName := part.order
+	byName.Partition.Topic = batchorder.IDOfName(part.topic.Name)
+	return p.req.Broker.Rejections.Follows(part.order) || p.req.Broker.Rejections.Follows(byName)
 }

@@ -78,6 +78,7 @@ func (p *produceRun) Finish() wire.Message {
 			}
 		}
 		if part.code != wire.ErrNone {
+			p.noteFailed(part)
 			p.describe(part, a)
 			b.CountError(part.code)
 			p.req.CloseWithoutResponse = p.req.CloseWithoutResponse || p.acks == 0

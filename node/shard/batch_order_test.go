@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"millrace/net/wire"
+	"millrace/node/internal/batchorder"
 	"millrace/partition"
 	"millrace/partition/partitiontest"
 )
@@ -35,7 +36,6 @@ func followRefused(t *testing.T) error {
 		{false, 0, wire.ErrNone},
 		{false, 1, wire.ErrNone},
 		{false, 2, wire.ErrNone},
-		{false, 9, wire.ErrOutOfOrderSequenceNumber},
 	} {
 		space.Store(&Space{Produce: !step.full, Grow: true})
 		b, err := partitiontest.Batch(partitiontest.Producer{ID: 5, First: step.first}, fmt.Sprint(step.first))
@@ -109,10 +109,78 @@ func followToSuccessor(s *scripted) error {
 		s.want("what follows it", s.appendAs(next, 5, 1), wire.ErrNotLeaderOrFollower),
 		s.want("it, again", s.appendAs(next, 5, 0), wire.ErrNone),
 		s.want("what follows it, again", s.appendAs(next, 5, 1), wire.ErrNone))
-	// The rejection must expire: a producer whose state was removed never sends sequence 0 again.
-	return errors.Join(err, s.await("a forgotten producer", rejectionTTL+time.Second, func() error {
-		return s.want("its batch", s.appendAs(next, 6, 70), wire.ErrNone)
-	}))
+	err = errors.Join(err,
+		s.want("an expired producer's batch", s.appendAs(next, 6, 70), wire.ErrNotLeaderOrFollower),
+		s.want("its retry", s.appendAs(next, 6, 70), wire.ErrNone),
+		s.want("another one's batch", s.appendAs(next, 7, 70), wire.ErrNotLeaderOrFollower))
+	s.h.Clock.Sleep(batchorder.Window + time.Second)
+	return errors.Join(err,
+		s.want("its next batch, when the election is old", s.appendAs(next, 7, 71), wire.ErrNotLeaderOrFollower),
+		s.want("its retry", s.appendAs(next, 7, 70), wire.ErrNone),
+		s.want("a third one's batch", s.appendAs(next, 8, 70), wire.ErrNone))
+}
+
+// TestBatchesWaitInOrderForAnInquiry pipelines the batches of two expired producers, of which the brokers clear one.
+func TestBatchesWaitInOrderForAnInquiry(t *testing.T) {
+	h, s, _ := startAlone(t)
+	id := partition.ID{Topic: [16]byte{1}}
+	done(t, h, s.Adopt(id, 0))
+	origin, asked := NewOrigin(h.Tasks), make(chan batchorder.Inquiry, 10)
+	send := func(producer int64, first int32) *Pending {
+		b, err := partitiontest.Batch(partitiontest.Producer{ID: producer, First: first}, "x")
+		if err != nil {
+			t.Fatal(err)
+		}
+		inquire := func(q batchorder.Inquiry) { asked <- q }
+		return s.AppendFrom(&ClientBatch{Partition: id, Batch: b, Acks: -1, Origin: origin, Inquire: inquire})
+	}
+	pending := []*Pending{send(5, 70), send(5, 71), send(6, 70), send(6, 71)}
+	if r := send(7, 0).Get(); r.Error != wire.ErrNone || r.BaseOffset != 0 {
+		t.Fatalf("a new producer: got %v at offset %d, want it to pass the held batches", r.Error, r.BaseOffset)
+	}
+	for range 2 {
+		q := <-asked
+		q.Reply(q.Producer == 5)
+	}
+	pending = append(pending, send(6, 70), send(6, 71))
+	rejected := wire.ErrNotLeaderOrFollower
+	for i, want := range []wire.ErrorCode{wire.ErrNone, wire.ErrNone, rejected, rejected, wire.ErrNone, wire.ErrNone} {
+		if got := pending[i].Get().Error; got != want {
+			t.Errorf("batch %d: got %v, want %v", i, got, want)
+		}
+	}
+	held := send(8, 70)
+	<-asked
+	s.Stop()
+	if got := held.Get().Error; got != rejected {
+		t.Errorf("a held batch at the stop: got %v, want %v", got, rejected)
+	}
+}
+
+// TestBatchAfterAReusedSequenceFailsToo pipelines two batches after an abort, as librdkafka does when it has purged one.
+func TestBatchAfterAReusedSequenceFailsToo(t *testing.T) {
+	if err := inGroups(nil, reuseInPipeline); err != nil {
+		t.Error(err)
+	}
+}
+
+func reuseInPipeline(s *scripted) error {
+	leader, id := s.leader(), groupPartition(1)
+	origin, other := NewOrigin(leader.host.Tasks), NewOrigin(leader.host.Tasks)
+	send := func(o *Origin, number int64, first int32) wire.ErrorCode {
+		return s.ask(leader, 2*time.Second, func(shard *Shard) *Pending {
+			b := transactionalBatch(5, 0, first)
+			txn := Transaction{Ticket: shard.Ticket(id, 5, 0).Get(), Number: number}
+			c := Condition{Transactional: true, Transaction: txn}
+			return shard.AppendFrom(&ClientBatch{Partition: id, Batch: b, Acks: -1, Origin: o, Condition: c})
+		})
+	}
+	return errors.Join(
+		s.want("the purged batch", send(origin, 1, 0), wire.ErrNone),
+		s.want("the abort", s.mark(leader, Marker{ProducerID: 5, Number: 1}), wire.ErrNone),
+		s.want("the reused sequence", send(origin, 2, 0), wire.ErrUnknownProducerId),
+		s.want("the batch after it", send(origin, 2, 2), wire.ErrUnknownProducerId),
+		s.want("a gap on another connection", send(other, 2, 2), wire.ErrNotLeaderOrFollower))
 }
 
 // appendAs appends a batch of an idempotent producer.

@@ -1,0 +1,204 @@
+package batchorder
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"time"
+
+	"millrace/node/host"
+	"millrace/partition"
+	"millrace/partition/batch"
+)
+
+const (
+	// Window is how long a retry is awaited. A producer that abandons a batch normally bumps its epoch, but one that
+	// does not must not be blocked forever.
+	Window = 10 * time.Second
+	// maxMemory is the longest time for which a rejection counts. It exceeds the request timeouts of all clients.
+	maxMemory = 10 * time.Minute
+	// generationSize limits each of the two maps of a table.
+	generationSize = 8192
+)
+
+// Key identifies one epoch of a producer in a partition.
+type Key struct {
+	Partition partition.ID
+	Producer  int64
+	Epoch     int16
+}
+
+// Compare orders keys, so that a map of them can be visited in a fixed order.
+func (k Key) Compare(other Key) int {
+	return cmp.Or(
+		bytes.Compare(k.Partition.Topic[:], other.Partition.Topic[:]),
+		cmp.Compare(k.Partition.Index, other.Partition.Index),
+		cmp.Compare(k.Producer, other.Producer),
+		cmp.Compare(k.Epoch, other.Epoch))
+}
+
+// Batch identifies a batch of an idempotent producer by its first sequence.
+type Batch struct {
+	Key
+	Sequence int32
+}
+
+// Of returns the identity of a batch for a partition.
+func Of(p partition.ID, h *batch.Header) Batch {
+	return Batch{Key{p, h.ProducerID, h.ProducerEpoch}, h.BaseSequence}
+}
+
+// IDOfName returns the topic ID under which a broker notes the batches for a topic name that it does not know.
+func IDOfName(topic string) [16]byte {
+	sum := sha256.Sum256([]byte(topic))
+	return [16]byte(sum[:16])
+}
+
+// rejections are those of one Key.
+type rejections struct {
+	// lowest is the lowest rejected sequence, and lastAt the time of the last rejection.
+	lowest int32
+	// awaited is the sequence whose retry is awaited, since awaitedAt. It is lowest until that counts as abandoned.
+	awaited int32
+	// missing is the sequence that a later batch has skipped at gapAt. gapAt is 0 if there is no gap.
+	missing                  int32
+	lastAt, awaitedAt, gapAt host.Instant
+}
+
+// table is the pure state of a [Table].
+type table struct {
+	// A key is in at most one map. When recent is full, it replaces older.
+	recent, older map[Key]rejections
+	// rotatedAt is when that last happened, so older has no later rejection.
+	rotatedAt host.Instant
+	// forgottenAt is the time of the latest rejection that may have been dropped for lack of space, or 0.
+	forgottenAt host.Instant
+}
+
+// moment is the time of an operation, and how long ago a rejection may have been to count.
+type moment struct {
+	now    host.Instant
+	memory func() time.Duration
+}
+
+// remembers reports whether an event at the given time, or 0 for none, still counts.
+func (m moment) remembers(at host.Instant) bool { return at != 0 && m.now.Sub(at) < m.memory() }
+
+func (t *table) get(key Key) (rejections, bool) {
+	r, ok := t.recent[key]
+	if !ok {
+		r, ok = t.older[key]
+	}
+	return r, ok
+}
+
+// put stores an entry. A full table keeps the entries of the last Window instead of making space: if it evicted them, a
+// burst of retries could evict each other's entries without end.
+func (t *table) put(key Key, r rejections, now host.Instant) {
+	if _, ok := t.recent[key]; ok {
+		t.recent[key] = r
+		return
+	}
+	if t.recent == nil {
+		t.recent = map[Key]rejections{}
+	}
+	if len(t.recent) >= generationSize && !t.rotate(now) {
+		if _, ok := t.older[key]; ok {
+			t.older[key] = r
+		}
+		t.forgottenAt = now
+		return
+	}
+	delete(t.older, key)
+	t.recent[key] = r
+}
+
+// rotate drops the older generation, unless it may be younger than a Window.
+func (t *table) rotate(now host.Instant) bool {
+	if len(t.older) > 0 {
+		if now.Sub(t.rotatedAt) < Window {
+			return false
+		}
+		t.forgottenAt = max(t.forgottenAt, t.rotatedAt)
+	}
+	t.older, t.recent, t.rotatedAt = t.recent, map[Key]rejections{}, now
+	return true
+}
+
+// withRejection returns the entry of a batch's producer, with that batch added. A lower batch that has not been
+// retried for a Window counts as abandoned.
+func (t *table) withRejection(b Batch, m moment) rejections {
+	r, ok := t.get(b.Key)
+	if !t.precedes(b, m) {
+		r.lowest = b.Sequence
+	}
+	waits := ok && batch.SequenceBefore(r.awaited, b.Sequence) && m.now.Sub(r.awaitedAt) < Window
+	if !waits {
+		r.awaited, r.awaitedAt = b.Sequence, m.now
+	}
+	if b.Sequence == r.missing {
+		r.gapAt = 0 // this rejection explains the gap anew
+	}
+	r.lastAt = m.now
+	return r
+}
+
+func (t *table) note(b Batch, m moment) { t.put(b.Key, t.withRejection(b, m), m.now) }
+
+// precedes reports whether a rejection of an earlier batch is remembered.
+func (t *table) precedes(b Batch, m moment) bool {
+	r, _ := t.get(b.Key)
+	return m.remembers(r.lastAt) && batch.SequenceBefore(r.lowest, b.Sequence)
+}
+
+// clears reports whether it is certain that no earlier batch was rejected.
+func (t *table) clears(b Batch, m moment) bool {
+	return !t.precedes(b, m) && !m.remembers(t.forgottenAt)
+}
+
+// retries reports whether a producer has gone back to the awaited batch, or further.
+func (t *table) retries(b Batch, now host.Instant) bool {
+	r, ok := t.get(b.Key)
+	if !ok || batch.SequenceBefore(r.awaited, b.Sequence) {
+		return false
+	}
+	if r.awaited != b.Sequence { // a leader change may still drop b, and its successor must then not pass as a retry
+		r.awaited, r.awaitedAt = b.Sequence, now
+		t.put(b.Key, r, now)
+	}
+	return true
+}
+
+func (t *table) start(b Batch, unsure bool, m moment) Verdict {
+	switch {
+	case t.retries(b, m.now), b.Sequence == 0:
+		return Accept
+	case unsure, !t.clears(b, m):
+		t.note(b, m)
+		return Reject
+	}
+	return Ask
+}
+
+func (t *table) gapMayClose(b Batch, missing int32, unsure bool, m moment) bool {
+	r, _ := t.get(b.Key)
+	if r.gapAt != 0 && r.missing == missing {
+		return m.now.Sub(r.gapAt) < Window
+	}
+	if !unsure && t.clears(b, m) {
+		return false
+	}
+	r = t.withRejection(b, m)
+	r.missing, r.gapAt = missing, m.now
+	t.put(b.Key, r, m.now)
+	return true
+}
+
+// follows reports whether a batch follows a rejected one that has not been retried. A retry removes the entry.
+func (t *table) follows(b Batch, m moment) bool {
+	if t.retries(b, m.now) {
+		delete(t.recent, b.Key)
+		delete(t.older, b.Key)
+	}
+	return t.precedes(b, m)
+}

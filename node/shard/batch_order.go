@@ -1,0 +1,142 @@
+package shard
+
+import (
+	"maps"
+	"slices"
+
+	"millrace/net/wire"
+	"millrace/node/internal/batchorder"
+	"millrace/partition"
+	"millrace/partition/batch"
+)
+
+// This file applies the rules of package batchorder, by which no batch overtakes an earlier one of its producer.
+
+// overtakingBatch is the result of an unknown producer's batch that may not be the first to store.
+var overtakingBatch = Result{
+	Error:   wire.ErrNotLeaderOrFollower,
+	Message: "the producer is unknown, and an earlier batch of it may await its retry",
+}
+
+// inquiryState is what the other brokers have said about a request.
+type inquiryState uint8
+
+const (
+	notAsked inquiryState = iota
+	cleared
+	notCleared
+)
+
+// orderedBatch returns the identity of a request's batch, if that is of an idempotent producer.
+func (q *request) orderedBatch() (batchorder.Batch, bool) {
+	return batchorder.Of(q.partition, &q.batch.Header), q.kind == kindBatch && q.marker == nil && q.batch.Idempotent()
+}
+
+// noteRejection remembers a request that gets a retriable error, if it is an idempotent batch.
+func (a *admitter) noteRejection(q *request) {
+	if b, ok := q.orderedBatch(); ok {
+		a.o.Rejections.Note(b)
+	}
+}
+
+// admitsFirstBatch reports whether the batch of an unknown producer may be stored now. Otherwise it has rejected the
+// request, or holds it for an inquiry.
+func (a *admitter) admitsFirstBatch(q *request, p *hostedPartition) bool {
+	b, _ := q.orderedBatch()
+	if q.next || q.inquiry == notCleared {
+		a.noteRejection(q)
+		q.answer(overtakingBatch)
+		return false
+	}
+	verdict := a.o.Rejections.Start(b, a.recentlyAcquired(p))
+	switch {
+	case verdict == batchorder.Reject:
+		q.answer(overtakingBatch)
+		return false
+	case verdict == batchorder.Ask && q.inquiry == notAsked && q.inquire != nil:
+		a.inquire(q, b)
+		return false
+	}
+	return true
+}
+
+// inquire holds a request until the brokers have said whether they have rejected an earlier batch.
+func (a *admitter) inquire(q *request, b batchorder.Batch) {
+	if a.held == nil {
+		a.held = map[batchorder.Key][]*request{}
+	}
+	a.held[b.Key] = []*request{q}
+	inbox := a.inbox
+	q.inquire(batchorder.Inquiry{Batch: b, Reply: func(ok bool) { inbox.Post(inquiryEvent{b.Key, q, ok}) }})
+}
+
+// holdBehindInquiry holds a request if an earlier batch of its producer is held, and reports whether it did.
+func (a *admitter) holdBehindInquiry(q *request) bool {
+	if len(a.held) == 0 {
+		return false
+	}
+	b, ok := q.orderedBatch()
+	if !ok || a.held[b.Key] == nil {
+		return false
+	}
+	a.held[b.Key] = append(a.held[b.Key], q)
+	return true
+}
+
+// releaseHeld returns all held requests to the backlog, for a caller that fails or drops all of it.
+func (a *admitter) releaseHeld() {
+	for _, key := range slices.SortedFunc(maps.Keys(a.held), batchorder.Key.Compare) {
+		a.backlog = slices.Insert(a.backlog, 0, a.held[key]...)
+	}
+	a.held = nil
+}
+
+// inquiryEvent is the reply to the inquiry about the request first.
+type inquiryEvent struct {
+	key     batchorder.Key
+	first   *request
+	cleared bool
+}
+
+// handle puts a producer's held requests before the backlog, which may have its later batches.
+func (e inquiryEvent) handle(r *replica) {
+	a := &r.admitter
+	held := a.held[e.key]
+	if len(held) == 0 || held[0] != e.first { // the requests have failed meanwhile
+		return
+	}
+	delete(a.held, e.key)
+	e.first.inquiry = notCleared
+	if e.cleared {
+		e.first.inquiry = cleared
+	}
+	a.backlog = slices.Insert(a.backlog, 0, held...)
+	r.wake(nil)
+}
+
+// retryMayCloseGap reports whether an out-of-order batch is ahead of its producer's next sequence, and a retriable
+// error may have caused that.
+func (a *admitter) retryMayCloseGap(q *request, p *hostedPartition, producers *partition.Producers) bool {
+	b, _ := q.orderedBatch()
+	next := int32(0)
+	if producers.Knows(b.Producer, b.Epoch) {
+		next = batch.AddSequence(producers.Of(b.Producer).LastSequence, 1)
+	}
+	if !batch.SequenceBefore(next, b.Sequence) {
+		return false
+	}
+	// Metadata names only replicas as leaders, so a single replica has seen every rejection itself.
+	unsure := len(a.tracker.peers) > 0 || a.recentlyAcquired(p)
+	return a.o.Rejections.GapMayClose(b, next, unsure)
+}
+
+// recentlyAcquired reports whether this leader took over a partition within batchorder.Window, by election or
+// migration. A batch may then still be in transit to the previous leader, or wait there for a commit that never comes.
+// An election does not count in a shard with one replica, or at leader epoch 0.
+func (a *admitter) recentlyAcquired(p *hostedPartition) bool {
+	since := p.settledAt
+	if len(a.tracker.peers) > 0 && leaderEpoch(p.base, a.term) > 0 {
+		since = max(since, a.elected)
+	}
+	return since != 0 && a.host.Clock.Now().Sub(since) <= batchorder.Window
+}
