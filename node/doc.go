@@ -11,6 +11,7 @@
 //     it: topics, configs, feature levels, log directories, leader elections, the controller quorum and broker removal.
 //   - admission decides when a broker starts work on a produce request (decision 37).
 //   - backup copies a running cluster into a bucket, and restores a cluster or a topic from there.
+//   - batchorder keeps an idempotent producer's batch from overtaking an earlier one that got a retriable error (decision 93).
 //   - buckets decides which cluster may write to a bucket, and is the only code that deletes stored records from one.
 //   - copyguard has the decisions by which buckets and tables protect a cluster from a copy of its data directories.
 //   - core is the part of the broker that every feature uses: startup and shutdown, request dispatch, authorization, quotas,
