@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"maps"
 	"slices"
 
 	"millrace/net/wire"
@@ -85,10 +84,20 @@ func (a *admitter) holdBehindInquiry(q *request) bool {
 
 // releaseHeld returns all held requests to the backlog, for a caller that fails or drops all of it.
 func (a *admitter) releaseHeld() {
-	for _, key := range slices.SortedFunc(maps.Keys(a.held), batchorder.Key.Compare) {
-		a.backlog = slices.Insert(a.backlog, 0, a.held[key]...)
+	if len(a.held) == 0 {
+		return
 	}
-	a.held = nil
+	var keys []batchorder.Key
+	//host:ordered the keys are sorted below
+	for key := range a.held {
+		keys = append(keys, key)
+	}
+	slices.SortFunc(keys, batchorder.Key.Compare)
+	var released []*request
+	for _, key := range keys {
+		released = append(released, a.held[key]...)
+	}
+	a.backlog, a.held = append(released, a.backlog...), nil
 }
 
 // inquiryEvent is the reply to the inquiry about the request first.

@@ -62,8 +62,8 @@ func resumeProducers(r *round) {
 	}
 	s.reassignAndReturn()
 	s.pipeline(librdkafka, time.Duration(r.d.Below(int64(maxLinkDelay))))
-	s.overtakeFirstBatch()
 	s.checkContents()
+	s.overtakeFirstBatch()
 	restartWith(r, nil)
 }
 
