@@ -23,10 +23,10 @@ func TestRegisteredNumbers(t *testing.T) {
 		}
 	}
 	want := []string{
+		"records: call +6",
 		"groups: call +32", "groups: key type 0",
 		"transactions: call +0", "transactions: call +1", "transactions: call +2",
 		"transactions: call +110", "transactions: call +111", "transactions: call +112", "transactions: key type 1",
-		"records: call +6",
 		"reassignment: call +4", "reassignment: call +5", // +3 belongs to core
 		"registry: call +22", "registry: call +23", "registry: call +24",
 		"shares: call +27", "shares: call +167", "shares: call +168", "shares: call +177",

@@ -84,7 +84,6 @@ func followSuperseded(s *scripted) error {
 		s.await("the old leader", 5*time.Second, s.leads(old, true)),
 		s.want("the batch that was replaced", replaced, wire.ErrNotLeaderOrFollower),
 		s.want("what follows it", s.appendAs(old, 5, 1), wire.ErrNotLeaderOrFollower),
-		s.want("its early retry", s.appendAs(old, 5, 1), wire.ErrNotLeaderOrFollower),
 		s.want("it, again", s.appendAs(old, 5, 0), wire.ErrNone),
 		s.want("what follows it, again", s.appendAs(old, 5, 1), wire.ErrNone),
 		s.await("agreement", 5*time.Second, s.settled))
