@@ -223,6 +223,9 @@ func (p *Producers) checkInvariants() error {
 	if p.count != count {
 		return fmt.Errorf("got a producer count of %d, want %d", p.count, count)
 	}
+	if want := dataBytes(p.pages); p.pageBytes != want {
+		return fmt.Errorf("got %d bytes of encoded producers, want %d", p.pageBytes, want)
+	}
 	return nil
 }
 

@@ -90,6 +90,8 @@ type Producers struct {
 	// pages.
 	recent map[int64]*producer
 	pages  []producerPage
+	// pageBytes is the size of the data of all pages.
+	pageBytes int
 	// count is the number of distinct producers in recent and pages. A fork does not maintain it.
 	count int
 	// inactive counts the producers that were new or idle when they entered recent, since the table was last packed.

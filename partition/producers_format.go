@@ -13,13 +13,7 @@ const producersVersion = 0
 func (p *Producers) Encode(b []byte) []byte { return p.Image().Encode(b) }
 
 // Size returns a tight upper limit on the number of bytes that Encode appends.
-func (m ProducersImage) Size() int {
-	size := 1 + 2*binary.MaxVarintLen64
-	for i := range m.pages {
-		size += len(m.pages[i].data)
-	}
-	return size
-}
+func (m ProducersImage) Size() int { return 1 + 2*binary.MaxVarintLen64 + dataBytes(m.pages) }
 
 // Encode appends the table with its format version to b.
 func (m ProducersImage) Encode(b []byte) []byte {
@@ -82,6 +76,6 @@ func DecodeProducers(b []byte) (*Producers, error) {
 		return nil, fmt.Errorf("decode producers: %w", ErrCorrupt)
 	}
 	w.flush()
-	p.pages = w.pages
+	p.setPages(w.pages)
 	return p, nil
 }

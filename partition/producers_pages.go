@@ -143,8 +143,28 @@ func (p *Producers) pack() {
 		p.merge(&w, &old[i], ids[:n], &e)
 		ids, old = ids[n:], old[i+1:]
 	}
-	p.pages = append(w.pages, old...)
+	p.setPages(append(w.pages, old...))
 	p.keepActive()
+}
+
+func (p *Producers) setPages(pages []producerPage) {
+	p.pages, p.pageBytes = pages, dataBytes(pages)
+}
+
+func dataBytes(pages []producerPage) (size int) {
+	for i := range pages {
+		size += len(pages[i].data)
+	}
+	return size
+}
+
+// Decoded returns the number of producers that the table keeps in decoded form.
+func (p *Producers) Decoded() int { return len(p.recent) }
+
+// EncodeAll releases the memory of the decoded producers, including the active ones. It panics on a fork.
+func (p *Producers) EncodeAll() {
+	p.pack()
+	p.recent = map[int64]*producer{}
 }
 
 // keepActive reduces p.recent, which must be packed, to the active producers that have written since the previous call.
@@ -203,7 +223,8 @@ func (p *Producers) remove(id int64) {
 		return true
 	})
 	w.flush()
-	p.pages, p.count = slices.Concat(p.pages[:i], w.pages, p.pages[i+1:]), p.count-1
+	p.setPages(slices.Concat(p.pages[:i], w.pages, p.pages[i+1:]))
+	p.count--
 }
 
 // Evict deletes the producers that have no open transaction and a last entry time <= cutoff, and returns their number.
@@ -258,7 +279,7 @@ func (p *Producers) evict(hasDue func(*producerPage) bool, due func(*producer) b
 		}
 	}
 	w.flush()
-	p.pages = w.pages
+	p.setPages(w.pages)
 	return before - p.count
 }
 

@@ -94,14 +94,14 @@ func (p *producersPatch) encode(b []byte, previous ProducersImage) []byte {
 // patchProducers applies encoded patches to the producer table and the open transactions.
 func (l *Log) patchProducers(patches [][]byte) error {
 	table := l.producers
-	table.pack()
-	table.recent = map[int64]*producer{}
+	table.EncodeAll()
 	table.pages = slices.Clone(table.pages) // images share the list
 	for _, b := range patches {
 		if err := l.replaceProducers(fieldsOf(b)); err != nil {
 			return err
 		}
 	}
+	table.setPages(table.pages)
 	slices.SortFunc(l.open, func(a, b openTransaction) int { return compare(a.first, b.first) })
 	return nil
 }

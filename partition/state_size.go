@@ -13,25 +13,30 @@ const (
 	ExtentStateBytes   = 45
 )
 
-// fullProducerBytes is the usual size of a producer with five batches. Each counts with it from its first batch on,
-// because its later ones cannot be refused.
+// fullProducerBytes is the usual size of a producer with five batches.
 const fullProducerBytes = 96
 
 // StateSize is the approximate size of the lists in a log's checkpoint, in bytes.
 type StateSize struct {
 	Producers, Segments, Aborted, Extents int64
+	// FullProducers is the size of the producers once each has five batches. Producers is at most that.
+	FullProducers int64
 	// Checksums are those of the pieces of sparse segments.
 	Checksums int64
 }
 
 // StateSize returns the current size, in constant time. Only the owner may call it.
 func (l *Log) StateSize() StateSize {
+	table := l.producers
+	full := fullProducerBytes * int64(table.Len())
 	return StateSize{
-		Producers: fullProducerBytes * int64(l.producers.Len()),
-		Segments:  SegmentStateBytes * int64(len(l.rolled)+1),
-		Aborted:   AbortedStateBytes * int64(l.rolledAborted+len(l.aborted)+len(l.foreign)),
-		Extents:   ExtentStateBytes * int64(len(l.remote.All())),
-		Checksums: int64(l.rolledChecksums),
+		// The pages lack the newest producers until the table is packed.
+		Producers:     min(int64(table.pageBytes+ProducerStateBytes*table.inactive), full),
+		FullProducers: full,
+		Segments:      SegmentStateBytes * int64(len(l.rolled)+1),
+		Aborted:       AbortedStateBytes * int64(l.rolledAborted+len(l.aborted)+len(l.foreign)),
+		Extents:       ExtentStateBytes * int64(len(l.remote.All())),
+		Checksums:     int64(l.rolledChecksums),
 	}
 }
 

@@ -94,7 +94,7 @@ func (m *Manifest) Truncate(t Truncation) error {
 		}
 	}
 	w.flush()
-	kept.pages = w.pages
+	kept.setPages(w.pages)
 	for _, p := range t.Open {
 		if p.TransactionStart < m.End && kept.OpenSince(p.ID) < 0 {
 			kept.set(p.ID, producer{epoch: p.Epoch, coordinatorEpoch: -1, transactionStart: p.TransactionStart})

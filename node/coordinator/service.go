@@ -3,6 +3,7 @@ package coordinator
 import (
 	"strconv"
 
+	"millrace/internal/loglimit"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -24,6 +25,7 @@ type Cluster interface {
 // Service runs the coordinators of one internal topic, as long as the topic exists.
 type Service[Q, A any] struct {
 	host    host.Host
+	limited *loglimit.Log
 	cluster Cluster
 	kind    Kind[Q, A]
 	// current are those of the topic that exists. Only the service's task stores it, and wakes the watchers then.
@@ -36,7 +38,7 @@ type Service[Q, A any] struct {
 // Start starts a service.
 func Start[Q, A any](h host.Host, cluster Cluster, kind Kind[Q, A]) *Service[Q, A] {
 	s := &Service[Q, A]{
-		host: h, cluster: cluster, kind: kind,
+		host: h, cluster: cluster, kind: kind, limited: loglimit.New(h),
 		current:  host.NewSnapshot(h.Tasks, &Partitions[Q, A]{}),
 		watchers: host.NewWatchers(h.Tasks),
 		stopping: host.NewFuture[struct{}](h.Tasks),

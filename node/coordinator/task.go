@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/loglimit"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -16,6 +17,7 @@ import (
 // task runs the coordinator of one partition.
 type task[Q, A any] struct {
 	host      host.Host
+	limited   *loglimit.Log
 	cluster   Cluster
 	kind      *Kind[Q, A]
 	topic     catalog.ID
@@ -48,6 +50,7 @@ type openAppend struct {
 func newTask[Q, A any](s *Service[Q, A], topic catalog.ID, index int32) *task[Q, A] {
 	w := s.host.Tasks.NewWaiter()
 	return &task[Q, A]{host: s.host, cluster: s.cluster, kind: &s.kind, topic: topic, index: index, waiter: w,
+		limited: s.limited,
 		partition: &partition[Q, A]{
 			inbox:  host.NewQueue[arrival[Q, A]](s.host.Tasks, 1024, w),
 			ended:  host.NewFuture[struct{}](s.host.Tasks),
@@ -202,6 +205,7 @@ func (t *task[Q, A]) lead() bool {
 func (t *task[Q, A]) take(a arrival[Q, A]) {
 	switch {
 	case a.answer != nil && t.exceedsBudget(a.request):
+		t.kind.logRefusal(t.limited)
 		a.answer.Set(t.kind.Refusal(a.request, wire.ErrCoordinatorLoadInProgress))
 	case a.answer != nil:
 		t.tag++

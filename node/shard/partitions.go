@@ -37,8 +37,9 @@ type hostedPartition struct {
 	staging          partitionStaging
 	// producers is this partition's contribution to partitions.producerEntries.
 	producers int
-	// charged is its share of Options.State.
-	charged [StateKinds]int64
+	// charged is its share of Options.State, and decoded its share of the decoded producers there.
+	charged stateCharge
+	decoded int
 	// ends is valid on a serving leader.
 	ends recentEnds
 	// orphan is set if the partition was dropped, but its files may be kept.

@@ -1,10 +1,9 @@
 package shard
 
 import (
-	"millrace/net/wire"
 	"millrace/node/host"
+	"millrace/node/statememory"
 	"millrace/partition"
-	"millrace/partition/queue"
 )
 
 // StateKind is a kind of state that a partition keeps in memory and in its checkpoints.
@@ -24,12 +23,12 @@ const (
 var stateKinds = [StateKinds]struct {
 	name string
 	// memory is the memory for each encoded byte, including the copies that a checkpoint makes.
-	memory float64
-	// eighths is the usage of the budget from which large state of this kind stops growing. Producers stop first,
+	memory int64
+	// eighths is the usage of a limit from which large state of this kind stops growing. Producers stop first,
 	// because any client can create them, and must not keep other topics from starting segments.
 	eighths int64
-	// guaranteed is the encoded size that a partition may always reach.
-	guaranteed float64
+	// guaranteed is the encoded size that a partition may always reach. Producers count with five batches here.
+	guaranteed int64
 }{
 	ProducerState: {"producers", 2, 6, 12 << 10},
 	SegmentState:  {"segments", 16, 7, 4 << 10},
@@ -44,138 +43,206 @@ func (k StateKind) String() string { return stateKinds[k].name }
 // the partitions with much state stop first.
 const smallStateDivisor = 64
 
+// stateResource is what state takes. Each has a limit of its own.
+type stateResource int
+
+const (
+	inWAL stateResource = iota
+	inMemory
+	stateResources
+)
+
+// stateBytes is the size of each kind of state in one resource.
+type stateBytes [StateKinds]int64
+
+func (s stateBytes) total() (sum int64) {
+	for _, bytes := range s {
+		sum += bytes
+	}
+	return sum
+}
+
+// stops reports whether a partition that has own bytes of one kind must stop growing, if all partitions use s.
+func (s stateBytes) stops(k StateKind, own, limit int64) bool {
+	// Other kinds can exceed their part: on a follower, after an upgrade, or once memory that they have borrowed is no
+	// longer unused. That must not stop plain writes.
+	if k != ProducerState {
+		s[ProducerState] = min(s[ProducerState], limit/8*stateKinds[ProducerState].eighths)
+	}
+	total := s[k] + min(s.total()-s[k], limit/8*stateKinds[SegmentState].eighths)
+	return total >= limit/8*stateKinds[k].eighths && own >= (limit-total)/smallStateDivisor
+}
+
+// stateCharge is what one partition is charged.
+type stateCharge struct {
+	bytes [stateResources]stateBytes
+	// large is set for the kinds that have reached their guaranteed size.
+	large [StateKinds]bool
+}
+
+// chargeFor returns the charge for the state of a log and the encoded size of its queues.
+func chargeFor(size partition.StateSize, queues int64) (c stateCharge) {
+	encoded := stateBytes{
+		ProducerState: size.Producers, SegmentState: size.Segments, AbortedState: size.Aborted,
+		ExtentState: size.Extents, QueueState: queues,
+	}
+	for k, bytes := range encoded {
+		c.bytes[inWAL][k], c.bytes[inMemory][k] = bytes, bytes*stateKinds[k].memory
+		c.large[k] = bytes >= stateKinds[k].guaranteed
+	}
+	// Checksums take no more memory than their encoding.
+	c.bytes[inWAL][SegmentState] += size.Checksums
+	c.bytes[inMemory][SegmentState] += size.Checksums
+	// A producer's later batches cannot be refused, so the table counts with space for them, and only a checkpoint's
+	// copy with the current size. The WAL needs no such space, because its limit can rise.
+	c.bytes[inMemory][ProducerState] = size.FullProducers + size.Producers
+	c.large[ProducerState] = size.FullProducers >= stateKinds[ProducerState].guaranteed
+	return c
+}
+
 // StateBudget limits the state of all partitions of a node. Only leaders consult it, before they propose: a committed
 // entry is always applied. Any task may use it. A nil StateBudget is unlimited.
 type StateBudget struct {
-	limit int64
-	// weights are the charges for one encoded byte. They exceed 1 if memory is scarcer than the WAL.
-	weights [StateKinds]float64
-	used    [StateKinds]*host.Counter
+	walBytes int64
+	// memory is nil without a memory limit.
+	memory *statememory.Account
+	// used has an element for each resource that is limited.
+	used [][StateKinds]*host.Counter
+	// decoded counts the producers that are kept in decoded form.
+	decoded *host.Counter
 	// Refused counts the requests that were refused.
 	Refused *host.Counter
 }
 
-// NewStateBudget returns a budget for walBytes of checkpoints and, unless it is 0, memoryBytes of memory.
-func NewStateBudget(t host.Tasks, walBytes, memoryBytes int64) *StateBudget {
-	b := &StateBudget{limit: walBytes, Refused: host.NewCounter(t)}
-	for k := range StateKinds {
-		b.used[k], b.weights[k] = host.NewCounter(t), 1
-		if memoryBytes > 0 {
-			b.weights[k] = max(1, stateKinds[k].memory*float64(walBytes)/float64(memoryBytes))
+// NewStateBudget returns a budget for walBytes of checkpoints and, unless it is nil, an account of memory.
+func NewStateBudget(t host.Tasks, walBytes int64, memory *statememory.Account) *StateBudget {
+	b := &StateBudget{walBytes: walBytes, memory: memory, decoded: host.NewCounter(t), Refused: host.NewCounter(t)}
+	b.used = make([][StateKinds]*host.Counter, stateResources)
+	if memory == nil {
+		b.used = b.used[:inMemory]
+	}
+	for r := range b.resources() {
+		for k := range StateKinds {
+			b.used[r][k] = host.NewCounter(t)
 		}
 	}
 	return b
 }
 
+// resources returns the number of resources that are limited.
+func (b *StateBudget) resources() stateResource { return stateResource(len(b.used)) }
+
+// limit returns how much of a resource the state may take now.
+func (b *StateBudget) limit(r stateResource) int64 {
+	if r == inMemory {
+		return b.memory.Limit()
+	}
+	return b.walBytes
+}
+
+func (b *StateBudget) usage(r stateResource) (s stateBytes) {
+	for k, used := range b.used[r] {
+		s[k] = used.Peek()
+	}
+	return s
+}
+
+// fraction returns the largest fraction of a resource's limit that an amount takes.
+func (b *StateBudget) fraction(amount func(stateResource) int64) (largest float64) {
+	for r := range b.resources() {
+		largest = max(largest, float64(amount(r))/float64(b.limit(r)))
+	}
+	return largest
+}
+
 // Used returns the fraction of the budget that one kind of state takes.
-func (b *StateBudget) Used(k StateKind) float64 { return float64(b.used[k].Peek()) / float64(b.limit) }
+func (b *StateBudget) Used(k StateKind) float64 {
+	return b.fraction(func(r stateResource) int64 { return b.used[r][k].Peek() })
+}
 
 // TotalUsed returns the fraction of the budget that all state takes.
-func (b *StateBudget) TotalUsed() float64 { return float64(b.total()) / float64(b.limit) }
+func (b *StateBudget) TotalUsed() float64 {
+	return b.fraction(func(r stateResource) int64 { return b.usage(r).total() })
+}
 
-// LimitedByMemory reports whether memory limits a kind of state, and not the WAL.
-func (b *StateBudget) LimitedByMemory(k StateKind) bool { return b.weights[k] > 1 }
-
-func (b *StateBudget) total() (sum int64) {
-	for _, used := range b.used {
-		sum += used.Peek()
+// LimitedByMemory reports whether memory is scarcer than the WAL.
+func (b *StateBudget) LimitedByMemory() bool {
+	if b.memory == nil {
+		return false
 	}
-	return sum
+	return b.memory.Used() > float64(b.usage(inWAL).total())/float64(b.walBytes)
+}
+
+// ProducerUsage is the fraction of a resource that producers take, and that the other kinds take.
+type ProducerUsage struct{ Producers, Others float64 }
+
+// ProducerUsages returns the usage of each resource. Memory is measured against the partitions' own share, so that idle
+// producers give way before anything is borrowed, and groups and transactional ids never cause an eviction.
+func (b *StateBudget) ProducerUsages() (all []ProducerUsage) {
+	for r := range b.resources() {
+		used, share := b.usage(r), float64(b.walBytes)
+		if r == inMemory {
+			share = float64(b.memory.Share())
+		}
+		producers := used[ProducerState]
+		all = append(all, ProducerUsage{float64(producers) / share, float64(used.total()-producers) / share})
+	}
+	return all
 }
 
 // exceededBy reports whether a partition's state of one kind must stop growing.
 func (b *StateBudget) exceededBy(p *hostedPartition, k StateKind) bool {
 	// The coordinators limit their own state, and must be able to end transactions and to delete groups.
-	if b == nil || p.settings.Internal || float64(p.charged[k]) < stateKinds[k].guaranteed*b.weights[k] {
+	if b == nil || p.settings.Internal || !p.charged.large[k] {
 		return false
 	}
-	total := b.total()
-	if k != ProducerState {
-		// Producers can exceed their part, as on a follower or after an upgrade. That must not stop plain writes.
-		total -= max(b.used[ProducerState].Peek()-b.limit/8*stateKinds[ProducerState].eighths, 0)
-	}
-	return total >= b.limit/8*stateKinds[k].eighths && p.charged[k] >= (b.limit-total)/smallStateDivisor
-}
-
-// charge replaces what a partition is charged by the charges for some encoded sizes.
-func (b *StateBudget) charge(p *hostedPartition, sizes [StateKinds]int64) {
-	if b == nil {
-		return
-	}
-	for k, size := range sizes {
-		if charge := int64(float64(size) * b.weights[k]); charge != p.charged[k] {
-			b.used[k].Add(charge - p.charged[k])
-			p.charged[k] = charge
+	for r := range b.resources() {
+		if b.usage(r).stops(k, p.charged.bytes[r][k], b.limit(r)) {
+			return true
 		}
-	}
-}
-
-// chargeState brings the budget up to date with a partition.
-func (s *partitions) chargeState(p *hostedPartition) {
-	var sizes [StateKinds]int64
-	if !p.dropped && s.o.State != nil {
-		size := p.log.StateSize()
-		// Checksums take no more memory than their encoding, so the weight of segments does not apply to them.
-		checksums := int64(float64(size.Checksums) / s.o.State.weights[SegmentState])
-		sizes = [StateKinds]int64{
-			ProducerState: size.Producers, SegmentState: size.Segments + checksums, AbortedState: size.Aborted,
-			ExtentState: size.Extents, QueueState: int64(s.queues.of(p.id).Size()),
-		}
-	}
-	s.o.State.charge(p, sizes)
-}
-
-// releaseState returns the charges of a replica that has stopped.
-func (s *partitions) releaseState() {
-	for p := range s.all {
-		s.o.State.charge(p, [StateKinds]int64{})
-	}
-}
-
-// stateRefusal returns a retriable error if a partition may not add state of one of some kinds.
-func (a *admitter) stateRefusal(p *hostedPartition, kinds ...StateKind) (Result, bool) {
-	for _, k := range kinds {
-		if a.o.State.exceededBy(p, k) {
-			a.o.State.Refused.Add(1)
-			message := "the broker's state is at its limit, and this partition has too many " + k.String() +
-				": see `millrace cluster health`"
-			return Result{Error: wire.ErrKafkaStorageError, Message: message}, true
-		}
-	}
-	return Result{}, false
-}
-
-// refuseState fails a request that would add state of some kinds beyond the budget, and then returns true.
-func (a *admitter) refuseState(q *request, kinds ...StateKind) bool {
-	result, refused := a.stateRefusal(a.partitions.byID[q.partition], kinds...)
-	if refused {
-		a.noteRejection(q)
-		q.answer(result)
-	}
-	return refused
-}
-
-// refuseProducerState is refuseState for the batch of an idempotent producer. An abort cannot be refused, so the limit
-// on aborted transactions applies when a transaction begins.
-func (a *admitter) refuseProducerState(q *request, p *hostedPartition, table *partition.Producers) bool {
-	b, budget := &q.batch, a.o.State
-	if budget.exceededBy(p, ProducerState) && table.Of(b.ProducerID).Epoch < 0 {
-		return a.refuseState(q, ProducerState)
-	}
-	if b.Transactional() && budget.exceededBy(p, AbortedState) && table.OpenSince(b.ProducerID) < 0 {
-		return a.refuseState(q, AbortedState)
 	}
 	return false
 }
 
-// grows reports whether an action whose spans reach up to end adds state. As in tooLarge, redeliveries and the
-// deliveries of a queue without open records do not count, so that every queue can make progress.
-func (s *queues) grows(id partition.ID, action *queue.Action, end int64) bool {
-	q := s.of(id).Get(action.Group)
-	if q == nil || action.Kind == queue.Again {
-		return true
+// charge replaces what a partition is charged.
+func (b *StateBudget) charge(p *hostedPartition, next stateCharge) {
+	for r := range b.resources() {
+		for k, bytes := range next.bytes[r] {
+			if change := bytes - p.charged.bytes[r][k]; change != 0 {
+				b.used[r][k].Add(change)
+			}
+		}
 	}
-	return action.Kind == queue.Take && end > q.Next && q.Len() > 0
+	change := next.bytes[inMemory].total() - p.charged.bytes[inMemory].total()
+	if b.memory != nil && change != 0 {
+		b.memory.Add(change)
+	}
+	p.charged = next
+}
+
+// chargeState brings the budget up to date with a partition. During a move, a broker can have it in two shards. It
+// counts only in the one that accepts requests, so that the temporary copy causes no refusal and no eviction.
+func (s *partitions) chargeState(p *hostedPartition) {
+	if s.o.State == nil {
+		return
+	}
+	s.o.State.limitDecoded(p)
+	var next stateCharge
+	if !p.dropped && p.migration.acceptsRequests() {
+		next = chargeFor(p.log.StateSize(), int64(s.queues.of(p.id).Size()))
+	}
+	s.o.State.charge(p, next)
+}
+
+// releaseState returns the charges of a replica that has stopped.
+func (s *partitions) releaseState() {
+	if s.o.State == nil {
+		return
+	}
+	for p := range s.all {
+		s.o.State.charge(p, stateCharge{})
+		s.o.State.countDecoded(p, 0)
+	}
 }
 
 // PartitionState is one kind of state of one partition.
@@ -192,9 +259,10 @@ func (s *Shard) LargestState(k StateKind) (*host.Future[PartitionState], bool) {
 	return ask(s, func(r *replica) (largest PartitionState) {
 		b, charged := r.o.State, int64(0)
 		for p := range r.partitions.all {
-			if p.charged[k] > charged {
-				charged = p.charged[k]
-				largest = PartitionState{p.id, k, float64(charged) / float64(b.limit), b.exceededBy(p, k)}
+			if bytes := p.charged.bytes[inMemory][k]; bytes > charged {
+				charged = bytes
+				used := b.fraction(func(in stateResource) int64 { return p.charged.bytes[in][k] })
+				largest = PartitionState{p.id, k, used, b.exceededBy(p, k)}
 			}
 		}
 		return largest

@@ -73,7 +73,7 @@ func (s *Set) open() error {
 	if err != nil {
 		return err
 	}
-	s.state = s.newStateBudget()
+	s.createStateBudget()
 	s.checkpointer, s.filler, s.scrubber, s.cleaner = newCheckpointer(s), newFiller(s), newScrubber(s), newCleaner(s)
 	s.outgoing = newOutgoingMoves(s.host.Tasks)
 	s.partitions = partition.NewShared(s.host, s.partitionOptions(recovered))

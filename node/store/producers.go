@@ -20,7 +20,7 @@ const (
 	recentProducerAge = 15 * time.Minute
 	// evictionSlack spaces the evictions out while recent producers alone exceed the limit, since each reads them all.
 	evictionSlack = 15 * time.Second
-	// Idle producers are evicted once all state takes evictFrom of its budget, but not below minProducerShare of it.
+	// Idle producers are evicted once all state takes evictFrom of its share, but not below minProducerShare of it.
 	evictFrom        = 0.5
 	minProducerShare = 0.125
 )
@@ -48,12 +48,16 @@ func (s *Set) expireProducers() {
 
 // producerLimit returns the number of producer-partition pairs above which some are evicted, or 0 for no limit.
 func (s *Set) producerLimit() int64 {
-	used := s.state.Used(shard.ProducerState)
-	allowed := max(evictFrom-(s.state.TotalUsed()-used), minProducerShare)
-	if !s.o.AdaptProducerLimit || used <= allowed {
-		return s.o.MaxProducerEntries
+	limit := s.o.MaxProducerEntries
+	if !s.o.AdaptProducerLimit {
+		return limit
 	}
-	return min(s.o.MaxProducerEntries, int64(float64(s.ProducerEntries())*allowed/used))
+	for _, used := range s.state.ProducerUsages() {
+		if allowed := max(evictFrom-used.Others, minProducerShare); used.Producers > allowed {
+			limit = min(limit, int64(float64(s.ProducerEntries())*allowed/used.Producers))
+		}
+	}
+	return limit
 }
 
 // limitProducers enforces producerLimit. It evicts producers from the shards that this node leads and that

@@ -16,6 +16,7 @@ import (
 	"millrace/node/ordered"
 	"millrace/node/relay"
 	"millrace/node/shard"
+	"millrace/node/statememory"
 	"millrace/node/zones"
 	"millrace/partition"
 	"millrace/partition/queue"
@@ -129,8 +130,8 @@ type Options struct {
 	// AdaptProducerLimit lowers MaxProducerEntries to what the state budget allows, and exempts the producers that have
 	// written recently. It is for the default limit; one that an operator has set applies exactly.
 	AdaptProducerLimit bool
-	// StateMemory limits the memory for the state of all partitions; no limit when 0.
-	StateMemory int64
+	// Memory is the broker's memory limit, of which state gets a part; no limit when 0.
+	Memory int64
 	// FillRate returns the limit, in bytes per second, for fetching a partition's missing records from a node; from is
 	// -1 when salvaging local files. A result <= 0 means no limit. It is called for each write, so the limit can
 	// change. Nil means DefaultFillRate.
@@ -244,10 +245,11 @@ type Set struct {
 	resumed *host.Watchers
 	space   *diskspace.Monitor
 	// tableHolds is released when space runs low.
-	tableHolds tableHolds
-	disk       *diskMonitor
-	state      *shard.StateBudget
-	clock      *agreedClock
+	tableHolds  tableHolds
+	disk        *diskMonitor
+	state       *shard.StateBudget
+	stateMemory *statememory.Pool
+	clock       *agreedClock
 	// leaving counts the calls of StepDown.
 	leaving *host.Counter
 	// kept are the shards whose leadership does not return to the preferred leader.

@@ -5,16 +5,21 @@ import (
 
 	"millrace/internal/limits"
 	"millrace/node/shard"
+	"millrace/node/statememory"
 )
 
 // largestStateTimeout limits the wait for the shards, because one that stops may never respond.
 const largestStateTimeout = 300 * time.Millisecond
 
-// newStateBudget returns the budget for the state of all partitions: half of the WAL, and Options.StateMemory.
-func (s *Set) newStateBudget() *shard.StateBudget {
+// createStateBudget gives the state of all partitions half of the WAL, and its part of Options.Memory.
+func (s *Set) createStateBudget() {
 	walBytes := max(s.wal.MaxBytes()/2, int64(limits.MinStateBytes.On(s.host)))
-	return shard.NewStateBudget(s.host.Tasks, walBytes, s.o.StateMemory)
+	s.stateMemory = statememory.New(s.host.Tasks, s.o.Memory)
+	s.state = shard.NewStateBudget(s.host.Tasks, walBytes, s.stateMemory.Account(statememory.Partitions))
 }
+
+// StateMemory returns the memory that the partitions' state shares with that of the coordinators.
+func (s *Set) StateMemory() *statememory.Pool { return s.stateMemory }
 
 // StateBudget returns the limit and the usage of the partitions' state.
 func (s *Set) StateBudget() *shard.StateBudget { return s.state }

@@ -1,7 +1,12 @@
 package txn
 
-// idBytes is about the memory of a transactional id without an open transaction, apart from its name.
-const idBytes = 512
+const (
+	// idBytes is the memory of a transactional id without an open transaction, apart from its name: its record, and its
+	// entries in three maps that have just grown.
+	idBytes = 288
+	// nameCopies is how many copies of the name those maps can hold.
+	nameCopies = 3
+)
 
 // measuredIDs is the number of transactional ids and the length of their names, as of the last count.
 type measuredIDs struct{ ids, nameBytes int }
@@ -15,7 +20,7 @@ func (c *Coordinator) StateBytes() int64 {
 			m.nameBytes += len(id)
 		}
 	}
-	return int64(n)*idBytes + int64(m.nameBytes)
+	return int64(n)*idBytes + nameCopies*int64(m.nameBytes)
 }
 
 // Creates reports whether a request would add a transactional id.

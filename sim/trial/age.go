@@ -38,7 +38,7 @@ var oldLimits = map[string]int{
 	limits.HistorySpans.Name:    4,
 	limits.ExportedGroups.Name:  oldSeries,
 	limits.ExportedOffsets.Name: oldSeries,
-	limits.MinStateBytes.Name:   oldWALBytes * 3 / 2, // the ballast takes a third of what is reserved for it
+	limits.MinStateBytes.Name:   oldWALBytes / 2,
 }
 
 // oldCluster is the workload of Plan.Age: a sequential script on a cluster of its own. It runs after all other nodes

@@ -65,22 +65,25 @@ var importRules = map[string][]string{
 	"node/zones":    {"node/catalog", "node/host", "node/ordered", "node/tasks"},
 	// net/wire for the names of Kafka's errors
 	"node/holes":     {"partition"},
-	"node/shard":     {"node/internal/batchorder", "node/holes", "node/aside", "node/zones", "node/relay", "node/host", "node/ordered", "node/catalog", "partition...", "wal", "net/wire"},
+	"node/shard":     {"node/statememory", "node/internal/batchorder", "node/holes", "node/aside", "node/zones", "node/relay", "node/host", "node/ordered", "node/catalog", "partition...", "wal", "net/wire"},
 	"node/datadir":   {"internal/volume", "node/host", "node/tasks", "node/shard", "node/catalog", "wal", "net/peer"},
 	"node/diskspace": {"node/datadir", "node/host", "node/shard", "node/catalog", "partition", "wal", "net/wire"},
 	"node/offline":   {"node/aside", "node/datadir", "node/recovery", "node/host", "node/shard", "node/catalog", "partition", "wal"},
+
+	"node/statememory": {"node/host"},
+
 	// Pure decisions, without the host interface.
 	"node/recovery": {"node/aside", "node/ordered", "node/shard", "node/catalog", "partition"},
 	"node/voters":   {"node/ordered", "node/shard", "node/catalog"},
 
-	"node/store": {"node/internal/batchorder", "internal/iosched", "node/scrub", "node/holes", "node/datadir", "node/diskspace", "node/recovery", "node/voters", "node/aside", "internal/adminapi", "node/zones", "node/relay", "internal/volume", "node/host", "node/tasks", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},
+	"node/store": {"node/statememory", "node/internal/batchorder", "internal/iosched", "node/scrub", "node/holes", "node/datadir", "node/diskspace", "node/recovery", "node/voters", "node/aside", "internal/adminapi", "node/zones", "node/relay", "internal/volume", "node/host", "node/tasks", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},
 	// What runs the machines of coordinators knows none of them.
-	"node/coordinator": {"node/host", "node/catalog", "node/shard", "node/store", "partition...", "net/wire"},
+	"node/coordinator": {"node/statememory", "node/host", "node/catalog", "node/shard", "node/store", "partition...", "net/wire"},
 
 	// The broker: core imports no feature, and a feature only the features that its constructor takes.
-	"node/internal/core":         feature("node/internal/batchorder", "node/datadir", "node/retrying", "node/coordinator", "node/login", "node/balance", "node/quota", "wal", "net..."),
-	"node/internal/groups":       feature("node/coordinator", "node/group...", "node/share", "node/topology"),
-	"node/internal/transactions": feature("node/internal/groups", "node/coordinator", "node/group", "node/txn"),
+	"node/internal/core":         feature("node/statememory", "node/internal/batchorder", "node/datadir", "node/retrying", "node/coordinator", "node/login", "node/balance", "node/quota", "wal", "net..."),
+	"node/internal/groups":       feature("node/statememory", "node/coordinator", "node/group...", "node/share", "node/topology"),
+	"node/internal/transactions": feature("node/statememory", "node/internal/groups", "node/coordinator", "node/group", "node/txn"),
 	"node/internal/admission":    feature(),
 	"node/internal/records":      feature("node/internal/admission", "node/internal/batchorder", "node/internal/routelimit", "node/internal/transactions", "node/internal/registry", "node/schemas", "node/txn", "net/server"),
 	"node/internal/shares":       feature("internal/httpmember", "node/share", "net/server"),

@@ -113,7 +113,7 @@ func (s *Settings) StoreOptions() store.Options {
 		o.TakeoverDelay = o.SessionTimeout
 	}
 	o.AdaptProducerLimit = !static.Set("millrace.producer.state.max.entries")
-	o.StateMemory = c.Memory / partitionStateDivisor
+	o.Memory = c.Memory
 	s.Budgets.limitStore(&o)
 	tasks.configureStore(&o)
 	o.AppendStreams = s.appendStreams()

@@ -6,16 +6,8 @@ import (
 
 	"millrace/internal/health"
 	"millrace/node/catalog"
-	"millrace/node/coordinator"
 	"millrace/node/shard"
-)
-
-// The state of partitions, groups and transactional ids may take these fractions of the memory limit, however large
-// that is. Together they must fit into the Go heap, which gets less than half of a small limit.
-const (
-	partitionStateDivisor   = 8
-	GroupStateDivisor       = 8
-	TransactionStateDivisor = 32
+	"millrace/node/statememory"
 )
 
 // stateWarning is the usage of a state's budget from which health warns.
@@ -46,7 +38,7 @@ func (b *Broker) stateProblem(image *catalog.Image, largest shard.PartitionState
 	budget, id := b.Store.StateBudget(), b.Config.NodeID
 	subject := health.OnBroker(id)
 	resource := "WAL"
-	if budget.LimitedByMemory(largest.Kind) {
+	if budget.LimitedByMemory() {
 		resource = "memory"
 	}
 	message := fmt.Sprintf("the state of the partitions on broker %d takes %.0f%% of what its %s allows, %.0f%% for %v",
@@ -62,12 +54,13 @@ func (b *Broker) stateProblem(image *catalog.Image, largest shard.PartitionState
 }
 
 // CoordinatorProblems reports that the coordinators of an internal topic approach their memory limit.
-func (b *Broker) CoordinatorProblems(budget *coordinator.Budget, topic, state string) []health.Problem {
+func (b *Broker) CoordinatorProblems(budget *statememory.Account, topic, state string) []health.Problem {
 	used, id := budget.Used(), b.Config.NodeID
 	if used < stateWarning {
 		return nil
 	}
-	message := fmt.Sprintf("the %s on broker %d take %.0f%% of their memory", state, id, 100*used)
+	message := fmt.Sprintf("the %s on broker %d take %.0f%% of the %d MiB that they can have",
+		state, id, 100*used, budget.Limit()>>20)
 	if used >= 1 {
 		message += ", so it refuses new ones"
 	}

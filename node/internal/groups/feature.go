@@ -11,6 +11,7 @@ import (
 	"millrace/node/internal/core"
 	"millrace/node/level"
 	"millrace/node/share"
+	"millrace/node/statememory"
 	"millrace/node/store"
 )
 
@@ -21,7 +22,7 @@ type Service struct {
 
 	broker       *core.Broker
 	coordinators *coordinator.Service[group.Request, group.Response]
-	budget       *coordinator.Budget
+	budget       *statememory.Account
 	leaders      share.Leaders
 	createTopic  TopicCreator
 	holder       Holder
@@ -102,7 +103,7 @@ func (s *Service) start() {
 	for i := range s.rebalances {
 		s.rebalances[i] = host.NewCounter(tasks)
 	}
-	s.budget = coordinator.NewBudget(b.Host.Tasks, b.Config.Memory/core.GroupStateDivisor)
+	s.budget = b.Store.StateMemory().Account(statememory.Groups)
 	s.coordinators = coordinator.Start(b.Host, b.Store, coordinator.Kind[group.Request, group.Response]{
 		Name: "group", Topic: core.OffsetsTopic, New: s.newMachine, Refusal: group.ErrorResponse, MaxMessageBytes: b.MaxMessageBytes,
 		Budget: s.budget, ClockLead: b.Store.ClockLead,

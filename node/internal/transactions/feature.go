@@ -12,6 +12,7 @@ import (
 	"millrace/node/internal/core"
 	"millrace/node/internal/groups"
 	"millrace/node/level"
+	"millrace/node/statememory"
 	"millrace/node/store"
 	"millrace/node/txn"
 )
@@ -24,7 +25,7 @@ type Service struct {
 	broker       *core.Broker
 	groups       *groups.Service
 	coordinators *coordinator.Service[txn.Request, txn.Response]
-	budget       *coordinator.Budget
+	budget       *statememory.Account
 	producerIDs  producerIDs
 	// sending counts the tasks that deliver markers to partitions.
 	sending *host.Counter
@@ -103,7 +104,7 @@ func (s *Service) start() {
 	for i := range s.ended {
 		s.ended[i] = host.NewCounter(b.Host.Tasks)
 	}
-	s.budget = coordinator.NewBudget(b.Host.Tasks, b.Config.Memory/core.TransactionStateDivisor)
+	s.budget = b.Store.StateMemory().Account(statememory.TransactionalIDs)
 	s.coordinators = coordinator.Start(b.Host, b.Store, coordinator.Kind[txn.Request, txn.Response]{
 		Name: "transaction", Topic: core.TransactionsTopic, New: s.newMachine, Refusal: txn.Refusal, Prove: txn.Response.Final,
 		MaxMessageBytes: b.MaxMessageBytes,
