@@ -65,10 +65,13 @@ var (
 	})
 	CoordinatorFilling = define(Kind{
 		Name: "coordinator-filling", Severity: Warning,
-		Meaning: "The groups or transactional ids that a broker coordinates take over 60% of their memory.",
-		Cause:   "at 100% the broker refuses new ones, and keeps serving those that exist",
-		Action: "delete unused groups, lower offsets.retention.minutes or transactional.id.expiration.ms, " +
-			"or raise the memory limit",
+		Meaning: "The groups or transactional ids that a broker coordinates take over 60% of the memory " +
+			"that they can have.",
+		Cause: "at 100% the broker refuses new ones, which stops every application that needs one, " +
+			"such as a running Flink job",
+		Action: "reuse transactional ids, delete unused groups, lower transactional.id.expiration.ms or " +
+			"offsets.retention.minutes with `millrace config alter brokers`, or raise the memory limit " +
+			"(docs/state-limits.md)",
 	})
 	ClockSkew = define(Kind{
 		Name: "clock-skew", Severity: Warning,

@@ -208,7 +208,8 @@ var generalKeys = []Key{
 	{Name: "offset.metadata.max.bytes", Kind: Int, Removes: Never, Default: "4096", Fixed: true, Doc: "Maximum size of the metadata in an offset commit."},
 	{Name: "offsets.commit.timeout.ms", Kind: Int, Removes: Never, Default: "5000", Fixed: true, check: atLeast(1), Doc: "Time that an offset commit waits to become durable."},
 	{Name: "offsets.retention.check.interval.ms", Kind: Long, Removes: Never, Default: "600000", Fixed: true, check: atLeast(1), Doc: "Interval between checks for expired committed offsets."},
-	{Name: "offsets.retention.minutes", Kind: Int, Removes: Never, Default: "10080", Fixed: true, check: atLeast(1), Doc: "Retention time of the committed offsets of a group without members."},
+	{Name: "offsets.retention.minutes", Kind: Int, Removes: IfLowered, Since: level.Twelve, Default: "10080",
+		check: atLeast(1), Doc: "Retention time of the committed offsets of a group without members."},
 	{Name: "offsets.topic.num.partitions", Kind: Int, Removes: Never, Default: "50", Fixed: true, check: atLeast(1), Doc: "Number of partitions with which __consumer_offsets is created."},
 	{Name: "offsets.topic.replication.factor", Kind: Short, Removes: Never, Default: "3", Fixed: true, check: atLeast(1),
 		Doc: "Replication factor with which __consumer_offsets is created, capped at the number of brokers."},
@@ -248,8 +249,9 @@ var generalKeys = []Key{
 		Doc: "Replication factor with which __transaction_state is created, capped at the number of brokers."},
 	{Name: "transaction.state.log.segment.bytes", Kind: Int, Removes: Never, Default: "104857600", Fixed: true, check: atLeast(1),
 		Doc: "Segment size of __transaction_state."},
-	{Name: "transactional.id.expiration.ms", Kind: Int, Removes: Never, Default: "604800000", Fixed: true, check: atLeast(1),
-		Doc: "Time after which an unused transactional ID expires. A producer that returns later must initialize again."},
+	{Name: "transactional.id.expiration.ms", Kind: Int, Removes: IfLowered, Since: level.Twelve, Default: "604800000",
+		check: atLeast(1),
+		Doc:   "Time after which an unused transactional ID expires. A producer that returns later must initialize again."},
 	{Name: "unclean.leader.election.enable", Kind: Boolean, Default: "false", Doc: forTopics + "unclean.leader.election.enable."},
 }
 

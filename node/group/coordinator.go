@@ -105,6 +105,7 @@ func (c *Coordinator) Resign(now Now) Output {
 	c.groups.reset()
 	c.timers.reset()
 	c.history.reset()
+	c.deletions.confirmation = confirmation{}
 	for _, w := range c.journal.takeWaiting() {
 		c.reply(w.tag, ErrorResponse(w.request, wire.ErrNotCoordinator))
 	}

@@ -22,6 +22,7 @@ type deletions struct {
 	future     futureTimes
 	// restoredMillis is the result of [Restores] for the running search for expired offsets.
 	restoredMillis int64
+	confirmation   confirmation
 }
 
 // deleteOffsets handles OffsetDelete.

@@ -43,6 +43,7 @@
 //
 //	out = c.Step(now, group.Input{Tag: 7, Request: &group.SyncRequest{…}})           // a request arrived
 //	out = c.Expire(now)                                                              // c.Deadline() is reached
+//	out = c.Confirmed(now, current)                                                  // after ConfirmConfig
 //	out = c.Committed(now, token, baseOffset)                                        // an append was applied
 //	out = c.Failed(now, token, code)                                                 // … or definitely was not
 //

@@ -110,7 +110,7 @@ func (d *deletions) expired(g *classic, key offsetKey, v committed) bool {
 // group may be running at the source. Its time begins at the failover.
 func (d *deletions) retentionOver(key offsetKey, v committed, since int64) bool {
 	number, ownedSince := d.topics.mirrored(v.topicID)
-	return number == 0 && d.ageMillis(key, max(since, ownedSince)) >= d.retentionMillis()
+	return number == 0 && d.confirmedDue(d.ageMillis(key, max(since, ownedSince)))
 }
 
 // ownRetentionOver reports whether the retention time that a commit has named has passed.

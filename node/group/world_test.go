@@ -2,6 +2,7 @@ package group
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -76,6 +77,9 @@ func (w *world) handle(out Output) {
 	}
 	if !w.hold {
 		w.commitAll()
+	}
+	if slices.Contains(out.Work, any(ConfirmConfig{})) {
+		w.handle(w.c.Confirmed(w.time(), true))
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"millrace/internal/limits"
 	"millrace/net/wire"
 	"millrace/node"
+	"millrace/node/catalog"
 	"millrace/sim/client"
 )
 
@@ -72,8 +73,8 @@ func fillCoordinatorWithGroups(x *configWorld) func() {
 	x.repeatUntilRefused(wire.ErrCoordinatorLoadInProgress, func(i int) error { return commit(fmt.Sprint("job-", i)) })
 	x.must(commit("other"))
 	return func() {
-		x.config.Properties["offsets.retention.minutes"] = "1"
-		x.blackout()
+		x.alter(catalog.ResourceBroker, "", offsetsRetention, "1")
+		x.h.Clock.Sleep(time.Minute)
 		x.must(x.eventually("commit", func() error { return commit("new") }))
 	}
 }
@@ -103,28 +104,6 @@ func TestOnlyTheDefaultProducerLimitFollowsTheBudget(t *testing.T) {
 		if err != nil {
 			t.Errorf("with %v: %v", properties, err)
 		}
-	}
-}
-
-func TestTransactionalIDsAreLimitedByMemory(t *testing.T) {
-	err := runConfigWorld(1, nil, func(x *configWorld) {
-		x.must(x.createTopic("t", 1))
-		x.restartWithMemory(128 << 10)
-		initialize := func(i int) error {
-			q := wire.NewInitProducerIdRequest()
-			q.TransactionalId, q.TransactionTimeoutMs = new(fmt.Sprint("job-", i)), 1000
-			addr, err := client.TransactionCoordinator(x.c, *q.TransactionalId)
-			if err != nil {
-				return err
-			}
-			return x.ask(addr, q).(*wire.InitProducerIdResponse).ErrorCode.Err()
-		}
-		x.must(x.eventually("initialize", func() error { return initialize(0) }))
-		x.repeatUntilRefused(wire.ErrCoordinatorLoadInProgress, initialize)
-		x.must(initialize(0))
-	})
-	if err != nil {
-		t.Error(err)
 	}
 }
 

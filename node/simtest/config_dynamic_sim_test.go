@@ -120,7 +120,9 @@ var dynamicCases = map[string]dynamicCase{
 	"max.connections":                     {run: refusesConnection("1")},
 	"max.connections.per.ip":              {run: refusesConnection("1")},
 	"max.connections.per.ip.overrides":    {run: obeysAddressOverride},
+	"offsets.retention.minutes":           {run: expiringOffset.obeys},
 	"producer.id.expiration.ms":           {run: obeysProducerExpiration},
+	"transactional.id.expiration.ms":      {run: expiringID.obeys},
 
 	"consumer.assignment.interval.ms": {run: obeysAssignmentInterval},
 	"consumer.heartbeat.interval.ms":  {run: obeysHeartbeatInterval},

@@ -1,7 +1,7 @@
 // Package statememory divides the memory for state among a broker's partitions, groups and transactional ids.
 //
 // Each owner has a share, which it can always fill, and may borrow what the others leave of theirs. Nothing is evicted
-// to return borrowed memory, so all state can exceed the sum of the shares by what was borrowed. That amount is limited.
+// to return borrowed memory, so all state can exceed the sum of the shares by what was borrowed, which is limited.
 package statememory
 
 import "millrace/node/host"

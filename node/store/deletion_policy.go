@@ -63,6 +63,13 @@ func (s *Set) ConfirmPolicy() (DeletionPolicy, error) {
 	return s.confirmPolicyUntil(s.host.Clock.Now().Add(left))
 }
 
+// ConfirmClusterConfigs reports whether the local metadata is now confirmed to have every change that was acknowledged
+// before the call, and its broker configs may delete data.
+func (s *Set) ConfirmClusterConfigs() bool {
+	policy, err := s.ConfirmPolicy()
+	return err == nil && policy.CoversCluster()
+}
+
 // awaitPolicy is ConfirmPolicy for a task that has no other work. It fails only if the node stops or fails.
 func (s *Set) awaitPolicy() (DeletionPolicy, error) { return s.confirmPolicyUntil(host.Never) }
 

@@ -31,6 +31,7 @@ type Coordinator struct {
 	flights   []flight               // appends without a fate, in their order
 	token     uint64
 	sweep     host.Instant
+	expiry    expiry
 	future    map[string]futureUpdate
 	comparison
 
@@ -125,6 +126,7 @@ func (c *Coordinator) Resign(now Now) Output {
 		}
 	}
 	c.live, c.newest = map[string]*live{}, map[string]int64{}
+	c.expiry = expiry{}
 	clear(c.future)
 	clear(c.generated)
 	return c.end()
@@ -185,6 +187,7 @@ func (c *Coordinator) Committed(now Now, token uint64) Output {
 			c.carryOut(f.id)
 		}
 		c.proceed(f.id)
+		c.removeExpired()
 	}
 	return c.end()
 }
@@ -251,22 +254,9 @@ func (c *Coordinator) Expire(now Now) Output {
 		c.proceed(id)
 	}
 	if c.sweep <= now.Instant {
-		c.sweep = now.Instant.Add(c.config.Sweep)
-		c.forget()
+		c.chooseExpired()
 	}
 	return c.end()
-}
-
-// forget removes the transactional ids that nobody has used for the expiration time.
-func (c *Coordinator) forget() {
-	for _, id := range slices.Sorted(maps.Keys(c.known)) {
-		r := c.known[id]
-		idle := r.state != Ongoing && !r.state.preparing()
-		l := c.live[id]
-		if idle && (l == nil || !l.open) && c.idleMillis(id, r) >= c.config.Expiration.Milliseconds() {
-			c.append(id, nil, 0, Response{})
-		}
-	}
 }
 
 // of is what is live of a transactional id.

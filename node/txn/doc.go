@@ -27,6 +27,7 @@
 //
 //	out = c.Step(now, tag, request) · c.Expire(now) · c.Committed(now, token) · c.Failed(now, token, code)
 //	out = c.Marked(now, mark, partition)     a partition has a marker, or is gone
+//	out = c.Confirmed(now, current)          the configuration is confirmed, so idle IDs may expire
 //
 // Each call returns an [Output]. Appends and Replies are as in package group. Marks are markers to write,
 // with retries, until each partition has one.

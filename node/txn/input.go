@@ -124,6 +124,8 @@ type Output struct {
 	Ended []Ending
 	// Tears are new ones whose records were just committed, for the broker's log.
 	Tears []Tear
+	// Confirm asks the caller to bring the expiration up to date, and then to call Confirmed.
+	Confirm bool
 }
 
 // Reply is the response to the request with this tag.

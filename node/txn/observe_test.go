@@ -31,6 +31,9 @@ func (s *story) do(out Output) {
 	for _, a := range out.Appends {
 		s.do(s.c.Committed(s.now, a.Token))
 	}
+	if out.Confirm {
+		s.do(s.c.Confirmed(s.now, true))
+	}
 }
 
 func (s *story) ask(r Request) Response {

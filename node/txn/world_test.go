@@ -175,6 +175,9 @@ func (w *world) handle(out Output) {
 			f(r.Response)
 		}
 	}
+	if out.Confirm {
+		w.handle(w.c.Confirmed(w.now, true))
+	}
 }
 
 // ask sends a request of a client.

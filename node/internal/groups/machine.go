@@ -61,7 +61,11 @@ func (m *groupMachine) Resign(now coordinator.Now) groupOutput {
 // Follow applies config changes and removes the offsets of topics that were deleted since the last image.
 func (m *groupMachine) Follow(now coordinator.Now, image *catalog.Image) groupOutput {
 	if b := m.service.broker; b.Reconfigured(m.image, image) {
-		m.Reconfigure(m.service.groupConfig(image))
+		config := m.service.groupConfig(image)
+		m.Reconfigure(config)
+		if config.OffsetsRetention < m.service.groupConfig(m.image).OffsetsRetention {
+			m.ExpireSoon(group.Now(now))
+		}
 	}
 	names := deletedTopics(m.image, image)
 	m.SetCluster(&groupCluster{image}, createdTopics(m.image, image))
@@ -76,8 +80,15 @@ func (m *groupMachine) Step(now coordinator.Now, tag uint64, r group.Request) gr
 	return m.output(m.Coordinator.Step(group.Now(now), group.Input{Tag: tag, Request: r}))
 }
 
-// Reported takes the outcome of readCatalog. Follow has seen the image that was read, or a newer one, by now.
+// confirmed is the outcome of confirmConfig.
+type confirmed bool
+
+// Reported takes the outcome of readCatalog or confirmConfig. Follow has seen the image that was read, or a newer one,
+// by now.
 func (m *groupMachine) Reported(now coordinator.Now, current any) groupOutput {
+	if outcome, ofConfig := current.(confirmed); ofConfig {
+		return m.output(m.Confirmed(group.Now(now), bool(outcome)))
+	}
 	if !current.(bool) {
 		m.readCatalog()
 		return groupOutput{}
@@ -104,6 +115,10 @@ func (m *groupMachine) output(from group.Output) groupOutput {
 		m.service.rebalanceStarted(e)
 	}
 	for _, work := range from.Work {
+		if _, confirms := work.(group.ConfirmConfig); confirms {
+			m.confirmConfig()
+			continue
+		}
 		m.service.work(work)
 	}
 	var out groupOutput
@@ -134,6 +149,12 @@ func (m *groupMachine) readCatalog() {
 		_, code := b.Cluster.ReadCatalog(b.Host.Clock.Now().Add(core.ReadIndexTimeout))
 		report(code == wire.ErrNone)
 	})
+}
+
+// confirmConfig confirms the broker configs before offsets expire, in a task of its own.
+func (m *groupMachine) confirmConfig() {
+	b, report := m.service.broker, m.report
+	b.Host.Tasks.Go("node.group-expiry", func() { report(confirmed(b.Store.ConfirmClusterConfigs())) })
 }
 
 func (m *groupMachine) forgetTopics(now coordinator.Now, r *group.TopicsDeletedRequest) groupOutput {

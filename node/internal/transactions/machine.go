@@ -16,6 +16,8 @@ type txnMachine struct {
 	*txn.Coordinator
 	service *Service
 	report  coordinator.Report
+	// image is the metadata that the configuration is from.
+	image *catalog.Image
 	// ended is set when the leadership ends, which stops the delivery of markers.
 	ended *host.Future[struct{}]
 	// comparer is nil if the log had no receipts at the election.
@@ -33,9 +35,12 @@ type marked struct {
 	receipts  []txn.Receipt
 }
 
+// confirmed reports to the machine whether its configuration is current. Follow has seen that metadata by then.
+type confirmed bool
+
 func (s *Service) newMachine(image *catalog.Image, report coordinator.Report) coordinator.Machine[txn.Request, txn.Response] {
 	return &txnMachine{Coordinator: txn.New(s.config(image), s.producerIDs.next), service: s, report: report,
-		ended: host.NewFuture[struct{}](s.broker.Host.Tasks)}
+		image: image, ended: host.NewFuture[struct{}](s.broker.Host.Tasks)}
 }
 
 func (m *txnMachine) Apply(h *batch.Header, r *batch.Record) error {
@@ -60,8 +65,14 @@ func (m *txnMachine) Resign(now coordinator.Now) txnOutput {
 	return m.output(m.Coordinator.Resign(txn.Now(now)))
 }
 
-// Follow does nothing: sendMarker detects deleted partitions.
-func (m *txnMachine) Follow(coordinator.Now, *catalog.Image) txnOutput { return txnOutput{} }
+// Follow applies a change of the expiration. It ignores deleted partitions, which sendMarker detects.
+func (m *txnMachine) Follow(now coordinator.Now, image *catalog.Image) txnOutput {
+	if m.service.broker.Reconfigured(m.image, image) {
+		m.SetExpiration(txn.Now(now), m.service.config(image).Expiration)
+	}
+	m.image = image
+	return txnOutput{}
+}
 
 func (m *txnMachine) Step(now coordinator.Now, tag uint64, r txn.Request) txnOutput {
 	return m.output(m.Coordinator.Step(txn.Now(now), tag, r))
@@ -71,6 +82,8 @@ func (m *txnMachine) Reported(now coordinator.Now, report any) txnOutput {
 	switch r := report.(type) {
 	case marked:
 		return m.output(m.Marked(txn.Now(now), r.mark, r.partition, r.receipts...))
+	case confirmed:
+		return m.output(m.Confirmed(txn.Now(now), bool(r)))
 	case []txn.Evidence:
 		return m.output(m.Compared(txn.Now(now), r))
 	}
@@ -123,6 +136,9 @@ func (m *txnMachine) output(from txn.Output) txnOutput {
 		for _, p := range mark.Partitions {
 			m.do("node.transaction-marker", func() { m.deliverMarker(mark, p) })
 		}
+	}
+	if from.Confirm {
+		m.do("node.transaction-expiry", func() { m.report(confirmed(m.service.broker.Store.ConfirmClusterConfigs())) })
 	}
 	for _, t := range from.Tears {
 		m.service.broker.Host.Log.Warn("transactions may be torn; run `millrace transaction check`", "reason", describeTear(t))
