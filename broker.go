@@ -5,8 +5,8 @@ import (
 	"os"
 	"sync"
 
-	"millrace/internal/web"
-	"millrace/internal/wiring"
+	"millrace/internal/server/web"
+	"millrace/internal/server/wiring"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/host"

@@ -9,9 +9,9 @@ import (
 	"runtime"
 	"sync"
 
-	"millrace/internal/osfile"
-	"millrace/internal/web"
-	"millrace/internal/wiring"
+	"millrace/internal/server/web"
+	"millrace/internal/server/wiring"
+	"millrace/internal/system/osfile"
 	"millrace/node"
 	"millrace/node/host"
 	"millrace/node/host/machine"

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 	lin "millrace/linearizability"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 )
 
 // The faults of a disk. They occur only as lasting faults.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 )
 
 // LastingFaults are the values of Options.Lasting.

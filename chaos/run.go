@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 	lin "millrace/linearizability"
 )
 

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"millrace"
-	"millrace/internal/faultrule"
-	"millrace/internal/testcluster"
-	"millrace/internal/testcluster/process"
+	"millrace/internal/testkit/faultrule"
+	"millrace/internal/testkit/testcluster"
+	"millrace/internal/testkit/testcluster/process"
 	"millrace/node"
 	"millrace/node/host"
 )

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"millrace"
-	"millrace/internal/faultrule"
-	"millrace/internal/testcluster"
+	"millrace/internal/testkit/faultrule"
+	"millrace/internal/testkit/testcluster"
 )
 
 // TB is what a Cluster needs of a test. *testing.T, *testing.B and rapid's *T implement it.

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"millrace/internal/testcluster"
+	"millrace/internal/testkit/testcluster"
 )
 
 // handshakeTimeout is franz-go's default for a dial, which it does not apply to a custom dialer.

@@ -1,6 +1,6 @@
 package millracetest
 
-import "millrace/internal/testcluster"
+import "millrace/internal/testkit/testcluster"
 
 // Leader returns the leader of a partition. During a failover it waits for the new one.
 func (c *Cluster) Leader(topic string, partition int32) int32 {

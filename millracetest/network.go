@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"millrace/internal/testcluster/process"
+	"millrace/internal/testkit/testcluster/process"
 	"millrace/node/host"
 )
 

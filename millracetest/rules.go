@@ -1,6 +1,6 @@
 package millracetest
 
-import "millrace/internal/faultrule"
+import "millrace/internal/testkit/faultrule"
 
 // Rule selects requests and says what happens to them. Its fields:
 //

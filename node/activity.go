@@ -1,6 +1,6 @@
 package node
 
-import "millrace/internal/adminapi"
+import "millrace/internal/api/adminapi"
 
 // Extensions of DescribeLogDirs for the console and for diagnoses.
 type (

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"millrace/internal/address"
+	"millrace/internal/base/address"
 )
 
 func produce(t testing.TB, cl *kgo.Client, r *kgo.Record) *kgo.Record {

@@ -1,8 +1,8 @@
 package node
 
 import (
-	"millrace/internal/address"
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/base/address"
 	"millrace/node/internal/core"
 	"millrace/node/internal/reassignment"
 )

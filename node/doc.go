@@ -7,12 +7,12 @@
 //
 //   - activity reports what a broker is doing, for the console and for diagnoses: the last hour of its totals, and the current
 //     traffic and consumers of topics.
-//   - admin serves the APIs with which clients discover the cluster (ApiVersions, Metadata, FindCoordinator) and operators manage
-//     it: topics, configs, feature levels, log directories, leader elections, the controller quorum and broker removal.
 //   - admission decides when a broker starts work on a produce request (decision 37).
 //   - backup copies a running cluster into a bucket, and restores a cluster or a topic from there.
 //   - batchorder keeps an idempotent producer's batch from overtaking an earlier one that got a retriable error (decision 93).
 //   - buckets decides which cluster may write to a bucket, and is the only code that deletes stored records from one.
+//   - clusteradmin serves the APIs with which clients discover the cluster (ApiVersions, Metadata, FindCoordinator) and operators
+//     manage it: topics, configs, feature levels, log directories, leader elections, the controller quorum and broker removal.
 //   - copyguard has the decisions by which buckets and tables protect a cluster from a copy of its data directories.
 //   - core is the part of the broker that every feature uses: startup and shutdown, request dispatch, authorization, quotas,
 //     settings, the view of the cluster, the audit log and metrics.
@@ -27,9 +27,9 @@
 //   - records serves the APIs that write and read partitions: Produce, Fetch, ListOffsets, OffsetForLeaderEpoch, DeleteRecords
 //     and DescribeProducers.
 //   - recovery serves the operator's steps after a recovery; docs/recovering.md has the procedures.
-//   - registry keeps a broker's image of the Schema Registry, writes to its topic, and validates produced records against it.
 //   - routelimit takes topics off replication.route=bucket while the bucket's latency limits their producers.
 //   - routing gives a broker its relay.Relay, through which topics with replication.route=mixed or bucket are replicated.
+//   - schemalog keeps a broker's image of the Schema Registry, writes to its topic, and validates produced records against it.
 //   - security authenticates clients with SASL, and serves the APIs that manage ACLs, SCRAM users, delegation tokens and client
 //     quotas.
 //   - shares serves share groups (KIP-932) at the leaders of partitions: ShareFetch, ShareAcknowledge, and the orders of the
@@ -66,7 +66,7 @@
 //
 // An operation that Kafka's protocol lacks, such as a backup, is a named call with a JSON request and response.
 //
-//  1. Declare its name and its types in millrace/internal/adminapi, whose package comment has the compatibility rules.
+//  1. Declare its name and its types in millrace/internal/api/adminapi, whose package comment has the compatibility rules.
 //  2. Add it to the AdminCalls of its feature. Core authorizes, decodes and audits it before the handler runs.
 //  3. Add its line to TestAdminCalls.
 //
@@ -75,7 +75,7 @@
 //	core.Admin(adminapi.CallMirrorStatus, core.OnCluster(access.Describe), s.describe)
 //
 // core.AdminAudited also takes the text for the audit log. With core.AdminPerResource, the handler authorizes each topic
-// and group. The CLI and the console make a call with Call of millrace/internal/admin. Other callers pass a transport,
+// and group. The CLI and the console make a call with Call of millrace/internal/client/admin. Other callers pass a transport,
 // such as [AdminTransport], to the call's Invoke method.
 //
 // # Adding a feature

@@ -1,8 +1,8 @@
 package node
 
 import (
-	"millrace/internal/adminapi"
-	"millrace/internal/health"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/api/health"
 )
 
 // Millrace extends some Kafka APIs with tagged fields, which other clients and brokers skip. Most of them carry JSON.

@@ -3,9 +3,9 @@ package node
 import (
 	"millrace/net/wire"
 	"millrace/node/internal/activity"
-	"millrace/node/internal/admin"
 	"millrace/node/internal/backup"
 	"millrace/node/internal/buckets"
+	"millrace/node/internal/clusteradmin"
 	"millrace/node/internal/core"
 	"millrace/node/internal/deadletters"
 	"millrace/node/internal/groups"
@@ -15,9 +15,9 @@ import (
 	"millrace/node/internal/reassignment"
 	"millrace/node/internal/records"
 	"millrace/node/internal/recovery"
-	"millrace/node/internal/registry"
 	"millrace/node/internal/routelimit"
 	"millrace/node/internal/routing"
+	"millrace/node/internal/schemalog"
 	"millrace/node/internal/security"
 	"millrace/node/internal/shares"
 	"millrace/node/internal/tables"
@@ -33,8 +33,8 @@ type features struct {
 	transactions *transactions.Service
 	records      *records.Service
 	reassignment *reassignment.Service
-	admin        *admin.Service
-	registry     *registry.Service
+	admin        *clusteradmin.Service
+	registry     *schemalog.Service
 	activity     *activity.Service
 	security     *security.Service
 	shares       *shares.Service
@@ -48,7 +48,7 @@ type features struct {
 func (f *features) create(b *core.Broker) []core.Feature {
 	f.groups = groups.New(b)
 	f.transactions = transactions.New(b, f.groups)
-	f.registry = registry.New(b, f.groups)
+	f.registry = schemalog.New(b, f.groups)
 	routeLimit := routelimit.New(b)
 	f.records = records.New(b, f.transactions, f.registry, routeLimit)
 	f.reassignment = reassignment.New(b)
@@ -65,7 +65,7 @@ func (f *features) create(b *core.Broker) []core.Feature {
 	mirrors := mirror.New(b, f.imports, f.groups, f.registry)
 	f.records.SetForwarder(mirrors)
 	f.groups.SetHolder(mirrors)
-	f.admin = admin.New(b, f.groups, f.reassignment)
+	f.admin = clusteradmin.New(b, f.groups, f.reassignment)
 	f.admin.CheckMirrored = mirror.CheckConfigChange
 	f.admin.CheckNewTopic = mirrors.CheckNewTopic
 	return []core.Feature{

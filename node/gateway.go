@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/access"
 	"millrace/node/host"
 	"millrace/node/internal/core"

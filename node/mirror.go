@@ -1,7 +1,7 @@
 package node
 
 import (
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/config"
 )
 

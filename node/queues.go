@@ -1,6 +1,6 @@
 package node
 
-import "millrace/internal/adminapi"
+import "millrace/internal/api/adminapi"
 
 type (
 	// QueueQuery asks a broker about the share groups of the partitions that it leads, as part of an ActivityQuery.

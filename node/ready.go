@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/health"
+	"millrace/internal/api/health"
 	"millrace/node/balance"
 	"millrace/node/catalog"
 	"millrace/node/host"

@@ -1,6 +1,6 @@
 package node
 
-import "millrace/internal/adminapi"
+import "millrace/internal/api/adminapi"
 
 type (
 	// RemoteQuery asks a broker about its remote storage, as part of an ActivityQuery.

@@ -3,7 +3,7 @@ package node
 import (
 	"time"
 
-	"millrace/node/internal/registry"
+	"millrace/node/internal/schemalog"
 	"millrace/node/schemas"
 )
 
@@ -38,7 +38,7 @@ var (
 )
 
 // SchemaRepairMargin is how many ids a repair skips, for those that were assigned in the lost records.
-const SchemaRepairMargin = registry.RepairMargin
+const SchemaRepairMargin = schemalog.RepairMargin
 
 // Schemas returns the state of the Schema Registry.
 //

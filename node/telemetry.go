@@ -1,6 +1,6 @@
 package node
 
-import "millrace/internal/adminapi"
+import "millrace/internal/api/adminapi"
 
 type (
 	// TelemetryQuery asks a broker for the metrics that the members of a group have pushed, as part of an ActivityQuery.

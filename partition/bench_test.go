@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"millrace/internal/benchcpu"
+	"millrace/internal/testkit/benchcpu"
 	"millrace/partition"
 	"millrace/partition/batch"
 )

@@ -3,7 +3,7 @@ package partition
 import (
 	"fmt"
 
-	"millrace/internal/iosched"
+	"millrace/internal/storage/iosched"
 	"millrace/partition/batch"
 )
 

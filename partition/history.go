@@ -1,7 +1,7 @@
 package partition
 
 import (
-	"millrace/internal/limits"
+	"millrace/internal/base/limits"
 	"millrace/partition/history"
 )
 

@@ -3,7 +3,7 @@ package partition
 import (
 	"time"
 
-	"millrace/internal/iosched"
+	"millrace/internal/storage/iosched"
 	"millrace/node/host"
 )
 

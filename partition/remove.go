@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"millrace/internal/iosched"
+	"millrace/internal/storage/iosched"
 	"millrace/node/host"
 )
 

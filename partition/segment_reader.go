@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"sort"
 
-	"millrace/internal/iosched"
+	"millrace/internal/storage/iosched"
 	"millrace/node/host"
 	"millrace/partition/batch"
 )

@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 	"hash/fnv"
 
-	"millrace/internal/iosched"
-	"millrace/internal/limits"
+	"millrace/internal/base/limits"
+	"millrace/internal/storage/iosched"
 	"millrace/node/host"
 	"millrace/partition/batch"
 	"millrace/partition/remote"

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/buckettest"
+	"millrace/internal/testkit/buckettest"
 	"millrace/node/host/machine"
 	"millrace/partition"
 	"millrace/partition/batch"

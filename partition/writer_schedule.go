@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/iosched"
+	"millrace/internal/storage/iosched"
 	"millrace/node/host"
 )
 

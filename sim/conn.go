@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"millrace/internal/diskwatch"
+	"millrace/internal/storage/diskwatch"
 	"millrace/node/host"
 )
 

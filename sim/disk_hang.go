@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/diskwatch"
+	"millrace/internal/storage/diskwatch"
 	"millrace/node/host"
 )
 

@@ -3,7 +3,7 @@ package wal_test
 import (
 	"testing"
 
-	"millrace/internal/benchcpu"
+	"millrace/internal/testkit/benchcpu"
 	"millrace/node/host"
 	"millrace/node/host/machine"
 	"millrace/wal"

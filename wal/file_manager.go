@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"time"
 
-	"millrace/internal/iosched"
+	"millrace/internal/storage/iosched"
 	"millrace/node/host"
 )
 

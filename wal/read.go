@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"millrace/internal/iosched"
+	"millrace/internal/storage/iosched"
 	"millrace/node/crc"
 	"millrace/node/host"
 )

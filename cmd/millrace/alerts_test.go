@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"millrace/internal/health"
+	"millrace/internal/api/health"
 )
 
 func TestAlertsFire(t *testing.T) {

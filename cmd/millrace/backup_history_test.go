@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 )
 
 // A copy of the data directory makes a backup while its original is stopped. Returning to a copy leaves the same bucket.

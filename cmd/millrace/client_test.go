@@ -15,8 +15,8 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/recordcmd"
-	"millrace/internal/admin"
-	"millrace/internal/release"
+	"millrace/internal/base/release"
+	"millrace/internal/client/admin"
 	"millrace/net/ports"
 )
 

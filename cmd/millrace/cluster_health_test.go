@@ -15,8 +15,8 @@ import (
 	"testing"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/release"
+	"millrace/internal/base/release"
+	"millrace/internal/client/admin"
 	"millrace/net/ports"
 	"millrace/node"
 )

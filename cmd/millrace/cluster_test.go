@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
+	"millrace/internal/client/admin"
 	"millrace/node/level"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
+	"millrace/internal/client/admin"
 )
 
 func TestConfigCommands(t *testing.T) {

@@ -17,9 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/adminapi"
-	"millrace/internal/recopy"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/client/admin"
+	"millrace/internal/client/recopy"
 	"millrace/node/aside"
 	"millrace/node/catalog"
 	"millrace/node/config"

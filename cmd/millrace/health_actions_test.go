@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/health"
-	"millrace/internal/health/healthtest"
+	"millrace/internal/api/health"
+	"millrace/internal/api/health/healthtest"
+	"millrace/internal/client/admin"
 )
 
 var actionCases = map[*health.Kind]func(*operator){

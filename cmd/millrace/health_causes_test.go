@@ -13,9 +13,9 @@ import (
 
 	embedded "millrace"
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/authority"
-	"millrace/internal/testcluster"
-	"millrace/internal/web/webtest"
+	"millrace/internal/auth/authority"
+	"millrace/internal/server/web/webtest"
+	"millrace/internal/testkit/testcluster"
 	"millrace/net/ports"
 	"millrace/node"
 	"millrace/node/host"

@@ -20,7 +20,7 @@ import (
 
 	embedded "millrace"
 	"millrace/cmd/internal/children"
-	"millrace/internal/web/webtest"
+	"millrace/internal/server/web/webtest"
 )
 
 // The work that the test gives the manual's workers. It prints each job. The job "slow" blocks beyond its lock,

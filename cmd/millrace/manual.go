@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra/doc"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/release"
+	"millrace/internal/base/release"
 )
 
 // A binary built with the tag manual only writes the man pages and shell completions to the given directory. cmd/dev/dist

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"millrace/internal/web"
+	"millrace/internal/server/web"
 	"millrace/node"
 	"millrace/node/host/machine"
 )

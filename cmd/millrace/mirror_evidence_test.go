@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/client/admin"
 )
 
 func TestOwnRetentionDoesNotGuessADeletedMarker(t *testing.T) {

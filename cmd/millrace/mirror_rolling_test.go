@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/clientconfig"
-	"millrace/internal/ctxtime"
+	"millrace/internal/client/clientconfig"
+	"millrace/internal/system/ctxtime"
 	"millrace/partition/batch"
 )
 

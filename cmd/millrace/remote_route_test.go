@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/objectstore/gcsmock"
+	"millrace/internal/backend/objectstore/gcsmock"
 )
 
 // startWithGoogleMock starts a broker whose only source of tokens is a mock with the bucket logs. In the configs,

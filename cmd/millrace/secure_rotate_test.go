@@ -11,7 +11,7 @@ import (
 
 	broker "millrace"
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/authority"
+	"millrace/internal/auth/authority"
 	"millrace/node"
 	"millrace/node/config"
 	"millrace/node/host"

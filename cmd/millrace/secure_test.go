@@ -14,9 +14,9 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/securecmd"
-	"millrace/internal/authority"
-	"millrace/internal/clientconfig"
-	"millrace/internal/textfile"
+	"millrace/internal/auth/authority"
+	"millrace/internal/client/clientconfig"
+	"millrace/internal/system/textfile"
 	"millrace/net/ports"
 	"millrace/node/config"
 	"millrace/node/login"
@@ -32,7 +32,7 @@ func madeSecure(t *testing.T, args ...string) string {
 	return dir
 }
 
-// hasFileModes is false on Windows, whose ACLs the tests of internal/osfile check.
+// hasFileModes is false on Windows, whose ACLs the tests of internal/system/osfile check.
 const hasFileModes = runtime.GOOS != "windows"
 
 // TestSecureInit makes files that fit together, and that nobody else can read.

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"millrace/internal/health"
+	"millrace/internal/api/health"
 	"millrace/partition/batch"
 )
 

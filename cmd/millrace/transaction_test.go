@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
+	"millrace/internal/client/admin"
 )
 
 // openTransaction writes a record and leaves its transaction open.

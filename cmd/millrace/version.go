@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/release"
+	"millrace/internal/base/release"
 )
 
 //go:embed licences.txt

@@ -12,9 +12,9 @@ import (
 
 	broker "millrace"
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/adminapi"
-	"millrace/internal/web/webtest"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/client/admin"
+	"millrace/internal/server/web/webtest"
 	"millrace/node/config"
 )
 

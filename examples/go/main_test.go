@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/verdict"
-	"millrace/internal/verdict/harness"
+	"millrace/internal/testkit/verdict"
+	"millrace/internal/testkit/verdict/harness"
 )
 
 // TestMain lets the test binary stand in for the service.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/diskwatch"
-	"millrace/internal/limits"
+	"millrace/internal/base/limits"
+	"millrace/internal/storage/diskwatch"
 	"millrace/node/crc"
 	"millrace/node/host"
 )

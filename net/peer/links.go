@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/limits"
-	"millrace/internal/loglimit"
+	"millrace/internal/base/limits"
+	"millrace/internal/base/loglimit"
 	"millrace/net/resolve"
 	"millrace/node/host"
 )

@@ -6,7 +6,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"millrace/internal/limits"
+	"millrace/internal/base/limits"
 	"millrace/net/resolve"
 	"millrace/node/host"
 )

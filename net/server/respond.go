@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"millrace/internal/diskwatch"
+	"millrace/internal/storage/diskwatch"
 	"millrace/node/host"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/claimrule"
+	"millrace/internal/base/claimrule"
 )
 
 // OAuthTokens are the sasl.oauthbearer settings of a listener.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/claimrule"
+	"millrace/internal/base/claimrule"
 )
 
 // TestSASL has settings in all the places where Kafka looks for them.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/claimrule"
+	"millrace/internal/base/claimrule"
 )
 
 // The settings of single sign-on. Client configs have those that ReadOpenIDClient reads too.

@@ -1,6 +1,6 @@
 package coordinator
 
-import "millrace/internal/loglimit"
+import "millrace/internal/base/loglimit"
 
 // Sized is the interface of a Machine whose Kind has a Budget.
 type Sized[Q any] interface {

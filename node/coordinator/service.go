@@ -3,7 +3,7 @@ package coordinator
 import (
 	"strconv"
 
-	"millrace/internal/loglimit"
+	"millrace/internal/base/loglimit"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"

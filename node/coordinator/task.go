@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/loglimit"
+	"millrace/internal/base/loglimit"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"

@@ -7,7 +7,7 @@ import (
 	"path"
 	"slices"
 
-	"millrace/internal/volume"
+	"millrace/internal/storage/volume"
 	"millrace/node/host"
 	"millrace/wal"
 )

@@ -10,7 +10,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 
-	"millrace/internal/claimrule"
+	"millrace/internal/base/claimrule"
 )
 
 // OAuth is the mechanism OAUTHBEARER.

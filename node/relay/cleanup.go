@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"millrace/internal/bucketio"
+	"millrace/internal/storage/bucketio"
 	"millrace/node/host"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"millrace/internal/loglimit"
+	"millrace/internal/base/loglimit"
 	"millrace/node/host"
 	"millrace/node/tasks"
 )

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/buckettest"
+	"millrace/internal/testkit/buckettest"
 	"millrace/node/host"
 	"millrace/sim"
 	"millrace/wal"

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/bucketio"
-	"millrace/internal/buckettest"
+	"millrace/internal/storage/bucketio"
+	"millrace/internal/testkit/buckettest"
 	"millrace/node/host"
 	"millrace/node/retrying"
 	"millrace/node/tasks"

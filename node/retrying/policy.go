@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"millrace/internal/bucketio"
+	"millrace/internal/storage/bucketio"
 	"millrace/node/host"
 	"millrace/node/tasks"
 )

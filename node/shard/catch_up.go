@@ -5,7 +5,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"millrace/internal/limits"
+	"millrace/internal/base/limits"
 )
 
 // Catching up through the Raft log costs the leader a disk read for each entry, and the follower writes each byte

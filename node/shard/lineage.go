@@ -8,7 +8,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"millrace/internal/limits"
+	"millrace/internal/base/limits"
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/node/sections"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 
-	"millrace/internal/foreigntext"
+	"millrace/internal/base/foreigntext"
 )
 
 // logger adapts the node's logger for Raft, and lowers Info to Debug. Fatal and Panic report a broken Raft invariant,

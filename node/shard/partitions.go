@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/internal/limits"
+	"millrace/internal/base/limits"
 	"millrace/node/holes"
 	"millrace/node/host"
 	"millrace/partition"

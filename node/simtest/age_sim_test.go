@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/health"
-	"millrace/internal/limits"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/api/health"
+	"millrace/internal/base/limits"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/catalog"

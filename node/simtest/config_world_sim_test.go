@@ -8,7 +8,7 @@ import (
 	"maps"
 	"time"
 
-	"millrace/internal/buckettest"
+	"millrace/internal/testkit/buckettest"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/catalog"

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/sim/client"
 )

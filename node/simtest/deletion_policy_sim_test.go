@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/health"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/api/health"
 	"millrace/node"
 	"millrace/node/config"
 	"millrace/node/host"

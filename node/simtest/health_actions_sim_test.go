@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/health"
-	"millrace/internal/health/healthtest"
+	"millrace/internal/api/health"
+	"millrace/internal/api/health/healthtest"
 	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/node/config"

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/health"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/api/health"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/catalog"

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/health"
+	"millrace/internal/api/health"
 	"millrace/node"
 	"millrace/node/config"
 	"millrace/node/host"

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node/config"
 	"millrace/node/host"

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/health"
-	"millrace/internal/httpmember"
+	"millrace/internal/api/health"
+	"millrace/internal/api/httpmember"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/access"

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/httpmember"
+	"millrace/internal/api/httpmember"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/sim"

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/bucketio"
-	"millrace/internal/health"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/api/health"
+	"millrace/internal/storage/bucketio"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/tabledata"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/table/tabledata"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"

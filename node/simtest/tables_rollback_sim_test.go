@@ -3,10 +3,10 @@ package simtest_test
 import (
 	"time"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/iceberg"
-	"millrace/internal/iceberg/icebergtest"
-	"millrace/internal/tablebackend"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/iceberg/icebergtest"
+	"millrace/internal/table/tablebackend"
 	"millrace/node/config"
 )
 

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/iceberg/icebergtest"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/table/iceberg/icebergtest"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/health"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/api/health"
 	"millrace/net/wire"
 	"millrace/node/level"
 	"millrace/partition/batch"

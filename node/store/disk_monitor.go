@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"millrace/internal/diskwatch"
+	"millrace/internal/storage/diskwatch"
 	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/level"

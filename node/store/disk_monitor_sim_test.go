@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/diskwatch"
+	"millrace/internal/storage/diskwatch"
 	"millrace/node/host"
 	"millrace/sim"
 )

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"millrace/internal/diskwatch"
+	"millrace/internal/storage/diskwatch"
 	"millrace/node/host"
 )
 

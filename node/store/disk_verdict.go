@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/diskwatch"
+	"millrace/internal/storage/diskwatch"
 )
 
 // These factors scale Options.StallTimeout.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/diskwatch"
+	"millrace/internal/storage/diskwatch"
 )
 
 func TestStalledOperation(t *testing.T) {

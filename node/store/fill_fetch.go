@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"time"
 
-	"millrace/internal/iosched"
-	"millrace/internal/limits"
+	"millrace/internal/base/limits"
+	"millrace/internal/storage/iosched"
 	"millrace/node/host"
 )
 

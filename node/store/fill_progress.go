@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/host"
 	locks "millrace/node/tasks"
 	"millrace/partition"

@@ -1,7 +1,7 @@
 package store
 
 import (
-	"millrace/internal/loglimit"
+	"millrace/internal/base/loglimit"
 	"millrace/net/peer"
 	"millrace/node/catalog"
 	"millrace/node/ordered"

@@ -1,7 +1,7 @@
 package store
 
 import (
-	"millrace/internal/limits"
+	"millrace/internal/base/limits"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"

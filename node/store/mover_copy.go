@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/limits"
+	"millrace/internal/base/limits"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/level"

@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"millrace/internal/limits"
+	"millrace/internal/base/limits"
 	"millrace/node/catalog"
 	"millrace/node/level"
 	"millrace/node/recovery"

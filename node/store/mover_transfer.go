@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"time"
 
-	"millrace/internal/limits"
+	"millrace/internal/base/limits"
 	"millrace/net/wire"
 	"millrace/node/host"
 	"millrace/node/level"

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/iosched"
+	"millrace/internal/storage/iosched"
 	"millrace/node/catalog"
 	"millrace/node/datadir"
 	"millrace/node/host"

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/diskwatch"
+	"millrace/internal/storage/diskwatch"
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/sim"

@@ -3,7 +3,7 @@ package store
 import (
 	"time"
 
-	"millrace/internal/limits"
+	"millrace/internal/base/limits"
 	"millrace/node/shard"
 	"millrace/node/statememory"
 )

@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	"millrace/internal/loglimit"
+	"millrace/internal/base/loglimit"
 	"millrace/node/host"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/internal/topicname"
+	"millrace/internal/base/topicname"
 	"millrace/net/wire"
 )
 

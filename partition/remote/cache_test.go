@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/buckettest"
+	"millrace/internal/testkit/buckettest"
 	"millrace/node/host"
 	"millrace/partition/batch"
 	"millrace/partition/remote"

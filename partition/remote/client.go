@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"path"
 
-	"millrace/internal/bucketio"
+	"millrace/internal/storage/bucketio"
 	"millrace/node/crc"
 	"millrace/node/host"
 	"millrace/node/retrying"

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/buckettest"
+	"millrace/internal/testkit/buckettest"
 	"millrace/node/host"
 	"millrace/node/tasks"
 	"millrace/partition/batch"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/sim/client"

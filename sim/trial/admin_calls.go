@@ -1,7 +1,7 @@
 package trial
 
 import (
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/sim/client"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/limits"
+	"millrace/internal/base/limits"
 	"millrace/node"
 	"millrace/node/host"
 	"millrace/node/level"

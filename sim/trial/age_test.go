@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"millrace/internal/limits"
+	"millrace/internal/base/limits"
 )
 
 // runOld runs an old cluster after the smallest load.

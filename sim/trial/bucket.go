@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/bucketio"
+	"millrace/internal/storage/bucketio"
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/node/ordered"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/ordered"
 	"millrace/partition/remote"
 	"millrace/sim/internal/checks"

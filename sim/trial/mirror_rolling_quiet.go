@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"millrace/internal/limits"
+	"millrace/internal/base/limits"
 	"millrace/node"
 	"millrace/sim"
 )

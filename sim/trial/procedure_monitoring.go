@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/access"

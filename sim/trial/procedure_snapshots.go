@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/health"
+	"millrace/internal/api/health"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/host"

@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"

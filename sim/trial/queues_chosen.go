@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/httpmember"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/api/httpmember"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/host"

@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"strings"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/sim"
 	"millrace/sim/client"

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/iceberg"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/table/iceberg"
 	"millrace/net/wire"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 	"millrace/node"
 	"millrace/node/schemas"
 	"millrace/partition/batch"

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 	"millrace/sim/internal/checks"
 )
 

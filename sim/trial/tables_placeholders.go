@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/tabledata"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/table/tabledata"
 	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
-	"millrace/internal/tabledata/parquetfile"
+	"millrace/internal/backend/parquetfile"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 	"millrace/node/level"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"

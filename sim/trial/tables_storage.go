@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/iceberg"
-	"millrace/internal/iceberg/icebergtest"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/iceberg/icebergtest"
 	"millrace/node/host"
 	"millrace/node/ordered"
 	"millrace/sim/internal/checks"

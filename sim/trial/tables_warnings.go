@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/internal/tabledata"
+	"millrace/internal/table/tabledata"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
 )

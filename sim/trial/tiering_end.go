@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/limits"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/base/limits"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/level"

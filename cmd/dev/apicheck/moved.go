@@ -14,3 +14,6 @@ var listedAs = map[string]string{
 	"millrace/internal/adminapi.RemoteTestResult": "millrace/node/internal/tiering.TestResult",
 	"millrace/internal/adminapi.ReplicaCopy":      "millrace/node/store.Copy",
 }
+
+// listedIn has the paths under which api/ lists internal packages that have moved since.
+var listedIn = map[string]string{"millrace/internal/api/adminapi": "millrace/internal/adminapi"}

@@ -18,7 +18,7 @@ func (l *lister) typeString(t types.Type) string {
 		}
 		name := o.Name()
 		if o.Pkg() != nil && o.Pkg() != l.pkg {
-			name = o.Pkg().Path() + "." + name
+			name = cmp.Or(listedIn[o.Pkg().Path()], o.Pkg().Path()) + "." + name
 		}
 		var args []string
 		for arg := range t.TypeArgs().Types() {

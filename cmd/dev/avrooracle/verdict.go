@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/internal/schema"
-	"millrace/internal/schema/avro"
+	"millrace/internal/format/schema"
+	"millrace/internal/format/schema/avro"
 )
 
 // pair is one case, and a line of Oracle.java's input.

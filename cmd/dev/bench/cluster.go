@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/internal/broker"
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 )
 
 // onCluster measures on a new cluster, whose data is kept in a directory of parent meanwhile. When that fails, it shows the end of

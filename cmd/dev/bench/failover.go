@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/internal/broker"
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 )
 
 // A failover is measured on a topic of one partition with a replica on every node, whose leader is struck.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 )
 
 const (

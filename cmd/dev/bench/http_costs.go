@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 )
 
 // validation compares the broker's CPU time for the same records, in topics with and without validation of schema ids.

@@ -16,7 +16,7 @@ import (
 
 	"millrace/cmd/internal/broker"
 	"millrace/cmd/internal/kafka"
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 )
 
 // mirrorRun copies a topic from one broker of Apache Kafka to one of Millrace, by a mirror and by MirrorMaker 2.

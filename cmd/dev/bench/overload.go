@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 )
 
 // capacityOffer keeps the brokers busy with full batches, and their queues well below the clients' timeout.

@@ -21,7 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 	"millrace/node/crc"
 )
 

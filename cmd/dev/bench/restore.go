@@ -18,7 +18,7 @@ import (
 
 	"millrace/cmd/internal/broker"
 	"millrace/cmd/internal/s3server"
-	"millrace/internal/objectstore"
+	"millrace/internal/backend/objectstore"
 	"millrace/node/host"
 	"millrace/partition/remote"
 )

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"millrace/cmd/internal/loopdisk"
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 	"millrace/cmd/internal/broker"
 	"millrace/cmd/internal/icebergtools"
 	"millrace/cmd/internal/s3server"
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 	"millrace/net/ports"
 )
 

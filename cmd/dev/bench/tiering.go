@@ -24,7 +24,7 @@ import (
 
 	"millrace/cmd/internal/broker"
 	"millrace/cmd/internal/s3server"
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 )
 
 // tieringRun measures tiered storage on three brokers and an S3 server, all on this machine.

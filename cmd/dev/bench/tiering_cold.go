@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"millrace/internal/ctxtime"
-	"millrace/internal/objectstore"
+	"millrace/internal/backend/objectstore"
+	"millrace/internal/system/ctxtime"
 	"millrace/node/host"
 	"millrace/partition/batch"
 )

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"millrace/cmd/internal/broker"
-	"millrace/internal/authority"
+	"millrace/internal/auth/authority"
 	"millrace/net/ports"
 )
 

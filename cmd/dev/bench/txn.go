@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 )
 
 // transactor is a producer that commits one transaction after the other.

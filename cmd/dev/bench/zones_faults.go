@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 )
 
 const (

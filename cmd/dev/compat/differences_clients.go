@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"millrace/cmd/internal/install"
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 )
 
 // defaultsLibrary is a client library with a driver that runs it at its defaults. The driver's commands are:

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"millrace/internal/faultapi/faultwire"
+	"millrace/internal/testkit/faultapi/faultwire"
 )
 
 // This file changes the cluster of a trial. Each change ends with the leaders that the clients know, so Kafka would

@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"millrace/internal/ctxtime"
-	"millrace/internal/faultapi/faultwire"
+	"millrace/internal/system/ctxtime"
+	"millrace/internal/testkit/faultapi/faultwire"
 )
 
 // refusalTime is how long a limit lasts. sarama and KafkaJS give up sooner, and their application tries again.

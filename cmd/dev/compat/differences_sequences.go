@@ -8,8 +8,8 @@ import (
 	"net/http"
 	"time"
 
-	"millrace/internal/ctxtime"
-	"millrace/internal/faultapi/faultwire"
+	"millrace/internal/system/ctxtime"
+	"millrace/internal/testkit/faultapi/faultwire"
 )
 
 // settleTime exceeds the time for which a new leader doubts unknown producers.

@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"strings"
 
-	"millrace/internal/faultapi/faultwire"
+	"millrace/internal/testkit/faultapi/faultwire"
 )
 
 // faultCluster is a process of `millrace start --faults`.

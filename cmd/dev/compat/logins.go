@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/internal/broker"
-	"millrace/internal/authority"
-	"millrace/internal/clientconfig"
+	"millrace/internal/auth/authority"
+	"millrace/internal/client/clientconfig"
 	"millrace/net/ports"
 )
 

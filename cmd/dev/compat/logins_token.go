@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/internal/clientconfig"
+	"millrace/internal/client/clientconfig"
 )
 
 // issuer signs bearer tokens; the broker reads its key from a file.

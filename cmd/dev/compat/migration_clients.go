@@ -17,7 +17,7 @@ import (
 
 	"millrace/cmd/internal/broker"
 	"millrace/cmd/internal/install"
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 	"millrace/net/ports"
 )
 

@@ -17,8 +17,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/internal/clientconfig"
-	"millrace/internal/ctxtime"
+	"millrace/internal/client/clientconfig"
+	"millrace/internal/system/ctxtime"
 )
 
 // instance is one life of a service that writes and reads rolledTopic. Its output has these lines:

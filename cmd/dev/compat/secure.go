@@ -18,7 +18,7 @@ import (
 	"millrace/cmd/internal/broker"
 	"millrace/cmd/internal/gate"
 	"millrace/cmd/internal/install"
-	"millrace/internal/authority"
+	"millrace/internal/auth/authority"
 	"millrace/net/ports"
 )
 

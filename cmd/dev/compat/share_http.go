@@ -15,7 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 )
 
 // httpShareClient runs workers that use queues over HTTP. Each request goes to the next broker, as it would behind a

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"millrace/cmd/internal/broker"
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 	"millrace/net/ports"
 )
 

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 	"millrace/net/ports"
 )
 

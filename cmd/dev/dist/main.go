@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"millrace/cmd/internal/buildflags"
-	"millrace/internal/release"
+	"millrace/internal/base/release"
 )
 
 // platform is a system that binaries are made for.

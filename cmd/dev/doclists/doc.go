@@ -1,6 +1,6 @@
 // Command doclists writes the parts of the documentation that repeat a list from elsewhere in the repository:
 //
-//   - the kinds of health problems in docs/health.md, from their definitions in internal/health;
+//   - the kinds of health problems in docs/health.md, from their definitions in internal/api/health;
 //   - the packages of the broker in node/doc.go, from their package comments;
 //   - the README's table of figures, from docs/performance.md.
 //

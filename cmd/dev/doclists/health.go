@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"strings"
 
-	"millrace/internal/health"
+	"millrace/internal/api/health"
 )
 
 // healthKinds returns the table of all kinds of problems, from their definitions.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"millrace/cmd/internal/gate"
-	"millrace/internal/verdict"
+	"millrace/internal/testkit/verdict"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"millrace/internal/verdict"
+	"millrace/internal/testkit/verdict"
 )
 
 func TestSampleHasEachServiceAndBug(t *testing.T) {

@@ -10,8 +10,8 @@ var (
 	}
 	// clientCode reaches a cluster over the network only.
 	clientCode = []string{
-		"internal/admin", "internal/adminapi", "internal/health", "internal/apply", "internal/browse", "internal/recopy",
-		"internal/registry", "internal/clientconfig", "cmd/millrace/internal/...",
+		"internal/client/admin", "internal/api/adminapi", "internal/api/health", "internal/client/apply", "internal/client/browse", "internal/client/recopy",
+		"internal/format/registry", "internal/client/clientconfig", "cmd/millrace/internal/...",
 	}
 	// brokerCommands run a broker, or open its data directory.
 	brokerCommands = []string{
@@ -35,7 +35,7 @@ func TestClientsDoNotImportTheBroker(t *testing.T) {
 		}
 		switch exempt := matches(brokerCommands, pkg); {
 		case got != nil && !exempt:
-			t.Errorf("%s depends on %v: want its types from a leaf package, such as internal/adminapi", pkg, got)
+			t.Errorf("%s depends on %v: want its types from a leaf package, such as internal/api/adminapi", pkg, got)
 		case got == nil && exempt:
 			t.Errorf("%s does not depend on the broker: want it removed from brokerCommands", pkg)
 		}

@@ -13,7 +13,7 @@ import (
 
 // freeToMatch are the directories that exist to match texts, or that are not part of the product.
 var freeToMatch = []string{
-	"node/legacytext/", "internal/foreigntext/", ".ci/", "chaos/", "cmd/dev/", "cmd/internal/", "examples/", "sim/",
+	"node/legacytext/", "internal/base/foreigntext/", ".ci/", "chaos/", "cmd/dev/", "cmd/internal/", "examples/", "sim/",
 }
 
 const (
@@ -30,16 +30,16 @@ var textMatchers = map[string]string{
 	"cmd/millrace/internal/recordcmd/produce_refusal.go explain":   "adds a hint; Kafka's protocol has no finer code",
 	"cmd/millrace/internal/simcmd/shrink.go begin":                 "finds an error of the same binary in a child's report",
 	"cmd/millrace/internal/startcmd/container_data.go namesConfig": namesConfig,
-	"internal/apply/apply.go describeFailure":                      namesConfig,
-	"internal/apply/ledger.go createLedger":                        namesConfig,
+	"internal/client/apply/apply.go describeFailure":               namesConfig,
+	"internal/client/apply/ledger.go createLedger":                 namesConfig,
 
-	"internal/objectstore/s3_errors.go mentions":    "object stores use one code for several causes",
-	"internal/apply/load.go explainSyntax":          ownLibrary,
-	"internal/schema/protobuf/compile.go tolerated": ownLibrary,
-	"internal/schema/protobuf/compile.go explain":   ownLibrary,
-	"node/host/keystore/java.go readJKS":            ownLibrary,
-	"node/host/keystore/pkcs12.go readPKCS12":       ownLibrary,
-	"node/host/keystore/pkcs12.go readLegacy":       ownLibrary,
+	"internal/backend/objectstore/s3_errors.go mentions":   "object stores use one code for several causes",
+	"internal/client/apply/load.go explainSyntax":          ownLibrary,
+	"internal/format/schema/protobuf/compile.go tolerated": ownLibrary,
+	"internal/format/schema/protobuf/compile.go explain":   ownLibrary,
+	"node/host/keystore/java.go readJKS":                   ownLibrary,
+	"node/host/keystore/pkcs12.go readPKCS12":              ownLibrary,
+	"node/host/keystore/pkcs12.go readLegacy":              ownLibrary,
 }
 
 var (

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 	"millrace/net/wire"
 )
 

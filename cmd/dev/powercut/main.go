@@ -15,7 +15,7 @@ import (
 
 	"millrace/cmd/internal/gate"
 	"millrace/cmd/internal/loopdisk"
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 )
 
 // roundLimit ends a round in which the cluster does not recover. A round takes seconds.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"millrace/cmd/internal/loopdisk"
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 )
 
 // scenario is what happens in one round. It numbers the brokers from a partition's leader on, with the others in random order.

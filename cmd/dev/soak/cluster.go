@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"millrace/cmd/internal/broker"
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 )
 
 const (

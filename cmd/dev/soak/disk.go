@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 )
 
 const (

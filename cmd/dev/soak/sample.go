@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 )
 
 const (

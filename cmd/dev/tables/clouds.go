@@ -15,7 +15,7 @@ import (
 	"millrace/cmd/internal/azurite"
 	"millrace/cmd/internal/icebergtools"
 	"millrace/cmd/internal/install"
-	"millrace/internal/objectstore/gcsmock"
+	"millrace/internal/backend/objectstore/gcsmock"
 )
 
 // withClouds runs the checks while Azurite and the mock of Google Cloud Storage are up.
@@ -68,7 +68,7 @@ func testContract(ctx context.Context, dir string, azure *azurite.Server) error 
 		}
 		query := url.Values{"account": {azurite.Account}, "endpoint": {azure.Endpoint}, "read-back": {"auto"}, parameter: {file}}
 		bucket := "az://logs/" + parameter + "?" + query.Encode()
-		if err := install.Run(ctx, ".", "go", "test", "./internal/objectstore", "-run", "^TestContract$", "-bucket", bucket); err != nil {
+		if err := install.Run(ctx, ".", "go", "test", "./internal/backend/objectstore", "-run", "^TestContract$", "-bucket", bucket); err != nil {
 			return err
 		}
 		fmt.Println("passed  azure: contract test with", parameter)

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"millrace/internal/apply"
+	"millrace/internal/client/apply"
 )
 
 // oldFeatures is this build on a copy of a release's featureCluster.

@@ -6,7 +6,7 @@ import (
 	"io"
 	"slices"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/aside"
 	"millrace/node/crc"
 	"millrace/node/host"

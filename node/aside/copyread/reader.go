@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node/aside"
 	"millrace/node/catalog"

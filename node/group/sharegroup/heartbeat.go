@@ -6,7 +6,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"millrace/internal/httpmember"
+	"millrace/internal/api/httpmember"
 	"millrace/net/wire"
 	"millrace/node/group/kind"
 )

@@ -3,7 +3,7 @@ package sharegroup
 import (
 	"slices"
 
-	"millrace/internal/httpmember"
+	"millrace/internal/api/httpmember"
 	"millrace/node/group/kind"
 )
 

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/osfile"
-	systemfiles "millrace/internal/volume"
+	systemfiles "millrace/internal/storage/volume"
+	"millrace/internal/system/osfile"
 )
 
 // changeNote is a file in a directory that has taken the place of a broker's own. Without it, the next start could not tell

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"millrace/internal/osfile"
+	"millrace/internal/system/osfile"
 	"millrace/node/host"
 )
 

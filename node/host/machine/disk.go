@@ -10,9 +10,9 @@ import (
 	"strings"
 	"syscall"
 
-	"millrace/internal/oserror"
-	"millrace/internal/osfile"
-	"millrace/internal/ownership"
+	"millrace/internal/system/oserror"
+	"millrace/internal/system/osfile"
+	"millrace/internal/system/ownership"
 	"millrace/node/host"
 )
 

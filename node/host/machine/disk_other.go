@@ -5,7 +5,7 @@ package machine
 import (
 	"os"
 
-	"millrace/internal/osfile"
+	"millrace/internal/system/osfile"
 	"millrace/node/host"
 )
 

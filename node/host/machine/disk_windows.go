@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/windows"
 
-	"millrace/internal/osfile"
+	"millrace/internal/system/osfile"
 	"millrace/node/host"
 )
 

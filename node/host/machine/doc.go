@@ -24,7 +24,7 @@
 //
 //   - A Durable write is a write followed by a flush of the drive. There is no direct I/O, and no sendfile.
 //   - There is no syncfs.
-//   - Package internal/osfile lets Windows rename and remove open files.
+//   - Package internal/system/osfile lets Windows rename and remove open files.
 //
 // The files for macOS use only what Linux has too, so that `make portable` can run them there.
 package machine

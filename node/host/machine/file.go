@@ -6,7 +6,7 @@ import (
 	"os"
 	"sync/atomic"
 
-	"millrace/internal/osfile"
+	"millrace/internal/system/osfile"
 )
 
 // file implements host.File.

@@ -5,7 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"millrace/internal/osfile"
+	"millrace/internal/system/osfile"
 	"millrace/node/host"
 )
 

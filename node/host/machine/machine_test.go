@@ -220,7 +220,7 @@ func TestDeadlines(t *testing.T) {
 // TestFilesArePrivate looks at who can read the data: records, what checks passwords, and delegation tokens, which are passwords.
 func TestFilesArePrivate(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("Windows has no file modes; TestPrivateFileHasItsOwnACL in internal/osfile checks its ACLs")
+		t.Skip("Windows has no file modes; TestPrivateFileHasItsOwnACL in internal/system/osfile checks its ACLs")
 	}
 	dir := tempDir(t)
 	h, _, err := New(Options{Dir: dir})

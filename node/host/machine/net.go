@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"millrace/internal/oserror"
+	"millrace/internal/system/oserror"
 	"millrace/node/host"
 )
 

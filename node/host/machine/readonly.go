@@ -11,7 +11,7 @@ import (
 	"slices"
 	"sync"
 
-	"millrace/internal/osfile"
+	"millrace/internal/system/osfile"
 	"millrace/node/host"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"millrace/internal/diskwatch"
+	"millrace/internal/storage/diskwatch"
 	"millrace/node/host"
 )
 

@@ -9,7 +9,7 @@ import (
 	"net"
 	"sync/atomic"
 
-	"millrace/internal/diskwatch"
+	"millrace/internal/storage/diskwatch"
 	"millrace/node/host"
 )
 

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"millrace/internal/osfile"
-	systemfiles "millrace/internal/volume"
+	systemfiles "millrace/internal/storage/volume"
+	"millrace/internal/system/osfile"
 )
 
 // unlisted reports whether List leaves out a directory entry. The broker refuses a partition with a file that it does

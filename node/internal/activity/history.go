@@ -3,8 +3,8 @@ package activity
 import (
 	"time"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/health"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/api/health"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"

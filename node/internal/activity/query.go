@@ -3,7 +3,7 @@ package activity
 import (
 	"slices"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/access"
 	"millrace/node/internal/core"
 	"millrace/node/internal/groups"

@@ -1,12 +1,12 @@
 package backup
 
 import (
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/access"
 	"millrace/node/internal/buckets"
 	"millrace/node/internal/core"
 	"millrace/node/internal/imports"
-	"millrace/node/internal/registry"
+	"millrace/node/internal/schemalog"
 	"millrace/node/internal/tiering"
 	"millrace/node/internal/transactions"
 	"millrace/node/level"
@@ -42,7 +42,7 @@ type Service struct {
 	tiering      *tiering.Service
 	imports      *imports.Service
 	transactions *transactions.Service
-	registry     *registry.Service
+	registry     *schemalog.Service
 	// bucket is where backups go. It is nil without an object store, and so is all that follows.
 	bucket     *buckets.Bucket
 	tasks      *tasks.Group
@@ -54,7 +54,7 @@ type Service struct {
 }
 
 // New returns the feature for a broker.
-func New(b *core.Broker, stores *buckets.Service, t *tiering.Service, i *imports.Service, x *transactions.Service, r *registry.Service) *Service {
+func New(b *core.Broker, stores *buckets.Service, t *tiering.Service, i *imports.Service, x *transactions.Service, r *schemalog.Service) *Service {
 	s := &Service{broker: b, buckets: stores, tiering: t, imports: i, transactions: x, registry: r}
 	stores.ReadPins, t.CheckBackups, t.Warnings = s.readPins, s.checkAll, s.problems
 	stores.DroppedBackups = s.droppedBackups

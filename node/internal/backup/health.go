@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/health"
+	"millrace/internal/api/health"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/buckets"

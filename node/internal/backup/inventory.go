@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node/host"
 	"millrace/node/internal/buckets"

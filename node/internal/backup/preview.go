@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/partition"
 	"millrace/partition/history"
 	"millrace/partition/remote"

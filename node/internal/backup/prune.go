@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/bucketio"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/storage/bucketio"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"

@@ -10,7 +10,7 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/internal/buckets"
-	"millrace/node/internal/registry"
+	"millrace/node/internal/schemalog"
 	"millrace/node/internal/tiering"
 	"millrace/node/schemas"
 	"millrace/partition/batch"
@@ -112,7 +112,7 @@ func (r *restoration) uploadsHadRegistry() bool {
 // assignedIDs returns the id up to which other clusters may have assigned ids. Each restore and each `remote claim` has
 // skipped a margin of them, and its cluster may have been lost without a backup.
 func assignedIDs(highestSaved int32, margins int) int32 {
-	return int32(min(int64(highestSaved)+int64(margins)*registry.RepairMargin, math.MaxInt32))
+	return int32(min(int64(highestSaved)+int64(margins)*schemalog.RepairMargin, math.MaxInt32))
 }
 
 // registryOf returns nil for a backup without a registry, and what is readable of a damaged one.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/topicname"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/base/topicname"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/internal/buckets"

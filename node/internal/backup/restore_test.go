@@ -3,7 +3,7 @@ package backup
 import (
 	"testing"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/partition/batch"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/catalog"
 	"millrace/node/internal/buckets"
 	"millrace/node/level"

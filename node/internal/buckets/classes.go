@@ -3,7 +3,7 @@ package buckets
 import (
 	"strings"
 
-	"millrace/internal/bucketio"
+	"millrace/internal/storage/bucketio"
 	"millrace/node/host"
 	"millrace/partition/remote"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/catalog"
 	"millrace/node/host"
 )

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/internal/bucketio"
-	"millrace/internal/health"
+	"millrace/internal/api/health"
+	"millrace/internal/storage/bucketio"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/core"

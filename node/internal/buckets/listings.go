@@ -7,7 +7,7 @@ import (
 	"path"
 	"slices"
 
-	"millrace/internal/bucketio"
+	"millrace/internal/storage/bucketio"
 	"millrace/node/host"
 	"millrace/node/tasks"
 )

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/bucketio"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/storage/bucketio"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/partition"

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/bucketio"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/storage/bucketio"
 	"millrace/node/host"
 	"millrace/node/tasks"
 )

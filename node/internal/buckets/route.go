@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/bucketio"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/storage/bucketio"
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/relay"

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/level"

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/topicname"
+	"millrace/internal/base/topicname"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/host"

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"millrace/internal/address"
-	"millrace/internal/loglimit"
+	"millrace/internal/base/address"
+	"millrace/internal/base/loglimit"
 	"millrace/net/server"
 	"millrace/node/catalog"
 	"millrace/node/config"

@@ -3,7 +3,7 @@ package core
 import (
 	"time"
 
-	"millrace/internal/address"
+	"millrace/internal/base/address"
 	"millrace/net/server"
 	"millrace/node/catalog"
 	"millrace/node/host"

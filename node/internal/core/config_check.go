@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/internal/address"
+	"millrace/internal/base/address"
 	"millrace/net/peer"
 	"millrace/node/access"
 	"millrace/node/host"

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"millrace/internal/address"
+	"millrace/internal/base/address"
 )
 
 // TestCheckCluster refuses what cannot work, with a sentence that says why.

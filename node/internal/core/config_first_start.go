@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"millrace/internal/address"
+	"millrace/internal/base/address"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/datadir"

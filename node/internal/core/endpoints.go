@@ -3,7 +3,7 @@ package core
 import (
 	"slices"
 
-	"millrace/internal/address"
+	"millrace/internal/base/address"
 	"millrace/net/server"
 	"millrace/net/wire"
 	"millrace/node/catalog"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/internal/health"
+	"millrace/internal/api/health"
 	"millrace/net/server"
 	"millrace/net/wire"
 	"millrace/node/catalog"

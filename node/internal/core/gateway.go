@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/address"
+	"millrace/internal/base/address"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/config"

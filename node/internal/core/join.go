@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"millrace/internal/address"
+	"millrace/internal/base/address"
 	"millrace/net/peer"
 	"millrace/node/config"
 	"millrace/node/datadir"

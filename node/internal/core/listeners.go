@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/address"
+	"millrace/internal/base/address"
 	"millrace/net/server"
 	"millrace/node/catalog"
 	"millrace/node/config"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"

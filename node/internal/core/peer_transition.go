@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/internal/address"
+	"millrace/internal/base/address"
 	"millrace/net/peer"
 )
 

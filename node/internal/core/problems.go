@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"millrace/internal/health"
+	"millrace/internal/api/health"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/store"

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"millrace/internal/address"
+	"millrace/internal/base/address"
 	"millrace/node/config"
 	"millrace/node/host"
 )

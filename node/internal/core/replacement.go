@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/internal/address"
+	"millrace/internal/base/address"
 	"millrace/node/config"
 	"millrace/node/store"
 )

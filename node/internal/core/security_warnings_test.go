@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"millrace/internal/address"
+	"millrace/internal/base/address"
 	"millrace/node/config"
 	"millrace/node/host"
 )

@@ -10,15 +10,15 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/address"
+	"millrace/internal/base/address"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/internal/groups"
 	"millrace/node/internal/records"
-	"millrace/node/internal/registry"
 	"millrace/node/internal/routelimit"
+	"millrace/node/internal/schemalog"
 	"millrace/node/internal/transactions"
 	"millrace/node/shard"
 	"millrace/node/store"
@@ -84,7 +84,7 @@ func (c *cluster) boot(i int) {
 		var s *Service
 		_, err := core.Start(h, config, func(b *core.Broker) []core.Feature {
 			g := groups.New(b)
-			s = New(b, records.New(b, transactions.New(b, g), registry.New(b, g), routelimit.New(b)))
+			s = New(b, records.New(b, transactions.New(b, g), schemalog.New(b, g), routelimit.New(b)))
 			return []core.Feature{s.records.Feature, s.Feature}
 		})
 		if err != nil {

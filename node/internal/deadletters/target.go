@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"millrace/internal/topicname"
+	"millrace/internal/base/topicname"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"

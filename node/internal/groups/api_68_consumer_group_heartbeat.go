@@ -1,7 +1,7 @@
 package groups
 
 import (
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/group"

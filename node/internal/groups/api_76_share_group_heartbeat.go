@@ -1,7 +1,7 @@
 package groups
 
 import (
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node/group/sharegroup"
 	"millrace/node/internal/core"

@@ -1,8 +1,8 @@
 package groups
 
 import (
-	"millrace/internal/adminapi"
-	"millrace/internal/health"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/api/health"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/coordinator"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"millrace/internal/health"
+	"millrace/internal/api/health"
 	"millrace/node/catalog"
 	"millrace/node/group"
 	"millrace/node/host"

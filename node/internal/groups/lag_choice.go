@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/limits"
+	"millrace/internal/base/limits"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/group"

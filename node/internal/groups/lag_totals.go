@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 )
 
 // GroupLag is a group's lag over several partitions.

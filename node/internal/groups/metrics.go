@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"millrace/internal/limits"
+	"millrace/internal/base/limits"
 	"millrace/node/group"
 	"millrace/node/internal/core"
 	"millrace/node/store"

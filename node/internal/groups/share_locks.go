@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/group/sharegroup"

@@ -3,7 +3,7 @@ package groups
 import (
 	"math"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/group/sharegroup"

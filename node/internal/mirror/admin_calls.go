@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"

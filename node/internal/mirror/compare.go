@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/catalog"
 	"millrace/node/internal/mirror/source"
 	"millrace/partition/batch"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/access"
 	"millrace/node/host"
 	"millrace/node/internal/mirror/source"

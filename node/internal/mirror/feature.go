@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"time"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/health"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/api/health"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
 	"millrace/node/ordered"

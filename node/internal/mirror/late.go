@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/catalog"
 	"millrace/node/internal/mirror/source"
 	"millrace/node/legacytext"

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/internal/address"
-	"millrace/internal/adminapi"
-	"millrace/internal/topicname"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/base/address"
+	"millrace/internal/base/topicname"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/internal/mirror/source"

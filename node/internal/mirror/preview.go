@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/catalog"
 	"millrace/node/group"
 	"millrace/node/internal/mirror/source"

@@ -7,7 +7,7 @@ import (
 	"hash/fnv"
 	"slices"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/catalog"
 	"millrace/node/group"
 	"millrace/node/internal/mirror/source"

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/catalog"
 	"millrace/node/group"
 	"millrace/partition/queue"

@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"slices"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/catalog"
 )
 

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/health"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/api/health"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/access"
 )
 

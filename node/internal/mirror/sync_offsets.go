@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/catalog"
 	"millrace/node/group"
 	"millrace/node/internal/mirror/source"

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/topicname"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/base/topicname"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/core"

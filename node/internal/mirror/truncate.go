@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"

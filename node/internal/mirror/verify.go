@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/config"
 	"millrace/node/crc"
 	"millrace/node/internal/core"

@@ -2,7 +2,7 @@
 // waits, and the replay of dead letters.
 //
 // Package adminapi declares its calls. A broker responds only for the partitions that it leads, so
-// there are no peer calls and no tasks. Package internal/admin finds the leaders and merges their reports.
+// there are no peer calls and no tasks. Package internal/client/admin finds the leaders and merges their reports.
 //
 // # Replay
 //

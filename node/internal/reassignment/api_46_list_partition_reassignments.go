@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"slices"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node/balance"
 	"millrace/node/catalog"

@@ -3,7 +3,7 @@ package reassignment
 import (
 	"time"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node/balance"
 	"millrace/node/catalog"

@@ -1,7 +1,7 @@
 package reassignment
 
 import (
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/access"
 	"millrace/node/balance"
 	"millrace/node/catalog"

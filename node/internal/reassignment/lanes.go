@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/balance"
 	"millrace/node/catalog"
 	"millrace/node/host"

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/health"
-	"millrace/internal/human"
+	"millrace/internal/api/health"
+	"millrace/internal/base/human"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/partition"

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/net/server"
 	"millrace/net/wire"
 	"millrace/node/catalog"

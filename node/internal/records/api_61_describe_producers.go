@@ -3,7 +3,7 @@ package records
 import (
 	"time"
 
-	"millrace/internal/topicname"
+	"millrace/internal/base/topicname"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"

@@ -5,7 +5,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/core"
-	"millrace/node/internal/registry"
+	"millrace/node/internal/schemalog"
 	"millrace/node/shard"
 	"millrace/partition"
 )
@@ -30,7 +30,7 @@ type topicState struct {
 	topic  *catalog.Topic
 	writes cachedDecision
 	// schemas is created by the first batch that needs it, for the settings keySchema and valueSchema.
-	schemas                *registry.Validator
+	schemas                *schemalog.Validator
 	keySchema, valueSchema config.SchemaValidation
 }
 
@@ -62,7 +62,7 @@ func (k *clientState) stateOf(t *catalog.Topic) *topicState {
 }
 
 // schemaValidator returns the validator of a topic, or nil if its records are not validated. It runs in the read task.
-func (k *clientState) schemaValidator(r *registry.Service, t *catalog.Topic, c *config.Topic) *registry.Validator {
+func (k *clientState) schemaValidator(r *schemalog.Service, t *catalog.Topic, c *config.Topic) *schemalog.Validator {
 	if c.KeySchema.Check == config.CheckNone && c.ValueSchema.Check == config.CheckNone {
 		return nil
 	}

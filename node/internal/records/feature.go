@@ -1,16 +1,16 @@
 package records
 
 import (
-	"millrace/internal/adminapi"
-	"millrace/internal/loglimit"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/base/loglimit"
 	"millrace/node/access"
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/admission"
 	"millrace/node/internal/batchorder"
 	"millrace/node/internal/core"
-	"millrace/node/internal/registry"
 	"millrace/node/internal/routelimit"
+	"millrace/node/internal/schemalog"
 	"millrace/node/internal/transactions"
 	"millrace/node/tasks"
 )
@@ -22,7 +22,7 @@ type Service struct {
 
 	broker       *core.Broker
 	transactions *transactions.Service
-	registry     *registry.Service
+	registry     *schemalog.Service
 	routeLimit   *routelimit.Service
 	forwarder    Forwarder
 	clients      core.ClientState[clientState]
@@ -44,7 +44,7 @@ type Service struct {
 }
 
 // New returns the feature for a broker. Transactional batches join their transaction through t, and r validates schemas.
-func New(b *core.Broker, t *transactions.Service, r *registry.Service, routeLimit *routelimit.Service) *Service {
+func New(b *core.Broker, t *transactions.Service, r *schemalog.Service, routeLimit *routelimit.Service) *Service {
 	s := &Service{broker: b, transactions: t, registry: r, routeLimit: routeLimit, clients: core.NewClientState[clientState](b)}
 	s.Feature = core.Feature{
 		Name: "records",

@@ -2,7 +2,7 @@ package records
 
 import (
 	"millrace/net/wire"
-	"millrace/node/internal/registry"
+	"millrace/node/internal/schemalog"
 	"millrace/partition/batch"
 )
 
@@ -12,7 +12,7 @@ const registryUnavailable = wire.ErrNotEnoughReplicas
 
 // validate validates a batch, and its records' schemas unless schemas is nil. A schema is reported as unknown only by the latest
 // image of the registry.
-func (p *produceRun) validate(schemas *registry.Validator, records []byte, o batch.Options) (batch.Info, error) {
+func (p *produceRun) validate(schemas *schemalog.Validator, records []byte, o batch.Options) (batch.Info, error) {
 	validators := p.service.validators
 	if schemas == nil {
 		return validators.validate(p.req.Closing, &p.req.Waited, records, o)

@@ -9,5 +9,5 @@
 // # Set-aside copies
 //
 // Each broker reports, reads and discards its own copies (package aside). Clients ask every broker, and produce the
-// records themselves (internal/recopy), so a restore has the permissions and quotas of its user.
+// records themselves (internal/client/recopy), so a restore has the permissions and quotas of its user.
 package recovery

@@ -1,7 +1,7 @@
 package recovery
 
 import (
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/access"
 	"millrace/node/internal/buckets"
 	"millrace/node/internal/core"

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/health"
-	"millrace/internal/human"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/api/health"
+	"millrace/internal/base/human"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
 	"millrace/node/store"

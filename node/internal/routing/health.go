@@ -3,7 +3,7 @@ package routing
 import (
 	"fmt"
 
-	"millrace/internal/health"
+	"millrace/internal/api/health"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
 	"millrace/node/store"

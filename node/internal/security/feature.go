@@ -1,7 +1,7 @@
 package security
 
 import (
-	"millrace/internal/health"
+	"millrace/internal/api/health"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/httpmember"
+	"millrace/internal/api/httpmember"
 	"millrace/net/wire"
 	"millrace/node/host"
 	"millrace/node/internal/core"

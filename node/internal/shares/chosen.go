@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"millrace/internal/httpmember"
+	"millrace/internal/api/httpmember"
 	"millrace/net/wire"
 	"millrace/node/level"
 )

@@ -1,7 +1,7 @@
 package shares
 
 import (
-	"millrace/internal/httpmember"
+	"millrace/internal/api/httpmember"
 	"millrace/net/wire"
 	"millrace/node/host"
 	"millrace/node/internal/core"

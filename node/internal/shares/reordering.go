@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"millrace/internal/health"
+	"millrace/internal/api/health"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/iceberg"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/table/iceberg"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/config"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/iceberg"
+	"millrace/internal/table/iceberg"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/crc"

@@ -3,7 +3,7 @@ package tables
 import (
 	"testing"
 
-	"millrace/internal/tablebackend"
+	"millrace/internal/table/tablebackend"
 )
 
 func TestIndexObjectAvoidsAFinalDotOnlyInAzure(t *testing.T) {

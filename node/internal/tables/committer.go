@@ -3,8 +3,8 @@ package tables
 import (
 	"time"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/iceberg"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/table/iceberg"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"

@@ -6,9 +6,9 @@ import (
 	"io"
 	"time"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/iceberg"
-	"millrace/internal/tablebackend"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tablebackend"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"

@@ -3,7 +3,7 @@ package tables
 import (
 	"errors"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"

@@ -3,8 +3,8 @@ package tables
 import (
 	"fmt"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/health"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/api/health"
 	"millrace/node/catalog"
 )
 

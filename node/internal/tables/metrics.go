@@ -1,7 +1,7 @@
 package tables
 
 import (
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/internal/core"
 	"millrace/node/retrying"
 	"millrace/node/store"

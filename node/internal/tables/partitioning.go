@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 	"millrace/node/config"
 	"millrace/node/internal/tables/commit"
 	"millrace/node/level"

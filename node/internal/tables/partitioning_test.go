@@ -4,8 +4,8 @@ import (
 	"math"
 	"testing"
 
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 )
 
 func TestPartitionValueMustNotOverflow(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"millrace/internal/iceberg"
+	"millrace/internal/table/iceberg"
 	"millrace/node/catalog"
 	"millrace/node/internal/tables/commit"
 	"millrace/node/level"

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"

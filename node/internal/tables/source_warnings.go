@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/health"
-	"millrace/internal/tabledata"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/api/health"
+	"millrace/internal/table/tabledata"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"

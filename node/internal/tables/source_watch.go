@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"slices"
 
-	"millrace/internal/tabledata"
+	"millrace/internal/table/tabledata"
 	"millrace/node/catalog"
 	"millrace/node/internal/tables/commit"
 )

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/iceberg"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/table/iceberg"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"millrace/internal/iceberg"
+	"millrace/internal/table/iceberg"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/copyguard"

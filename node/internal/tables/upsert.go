@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 	"millrace/node/internal/tables/commit"
 	"millrace/node/level"
 )

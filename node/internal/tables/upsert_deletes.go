@@ -3,7 +3,7 @@ package tables
 import (
 	"cmp"
 
-	"millrace/internal/tabledata"
+	"millrace/internal/table/tabledata"
 	"millrace/node/internal/tables/commit"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 	"millrace/node/internal/tables/commit"
 )
 

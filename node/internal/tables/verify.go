@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/iceberg"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/table/iceberg"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/internal/core"

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"testing"
 
-	"millrace/internal/schema/jsonschema"
-	"millrace/internal/tabledata"
+	"millrace/internal/format/schema/jsonschema"
+	"millrace/internal/table/tabledata"
 )
 
 func TestCarriedValuesAreCompared(t *testing.T) {

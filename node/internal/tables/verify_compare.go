@@ -7,9 +7,9 @@ import (
 	"math"
 	"slices"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 )
 
 // expectedRow is a committed record. Its row is raw if it was not decoded when it was written.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/tabledata"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/table/tabledata"
 )
 
 // rawRow parses "PARTITION:OFFSET=VALUE".

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"millrace/internal/iceberg"
+	"millrace/internal/table/iceberg"
 )
 
 func TestFilePagesEndAtTheirLimits(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 	"math"
 	"slices"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"

@@ -6,9 +6,9 @@ import (
 	"maps"
 	"slices"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 	"millrace/net/wire"
 	"millrace/node/internal/tables/commit"
 	"millrace/partition"

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/internal/tables/commit"

@@ -3,7 +3,7 @@ package tiering
 import (
 	"cmp"
 
-	"millrace/internal/health"
+	"millrace/internal/api/health"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/internal/health"
+	"millrace/internal/api/health"
 	"millrace/node/catalog"
 	"millrace/partition/remote"
 )

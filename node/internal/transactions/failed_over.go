@@ -1,7 +1,7 @@
 package transactions
 
 import (
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"

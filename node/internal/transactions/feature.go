@@ -3,7 +3,7 @@ package transactions
 import (
 	"time"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/coordinator"

@@ -3,7 +3,7 @@ package transactions
 import (
 	"time"
 
-	"millrace/internal/health"
+	"millrace/internal/api/health"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
 )

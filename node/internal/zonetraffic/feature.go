@@ -1,7 +1,7 @@
 package zonetraffic
 
 import (
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/access"
 	"millrace/node/host"
 	"millrace/node/internal/core"

@@ -3,7 +3,7 @@ package zonetraffic
 import (
 	"slices"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
 	"millrace/node/zones"

@@ -73,7 +73,7 @@ var producersAndConsumers = []Errors{
 		},
 	},
 	{
-		API: wire.KeyMetadata, At: []int{1}, Protocol: "classic", Sources: []string{"internal/admin/api_03_metadata.go"},
+		API: wire.KeyMetadata, At: []int{1}, Protocol: "classic", Sources: []string{"internal/clusteradmin/api_03_metadata.go"},
 		Codes: []wire.ErrorCode{wire.ErrInvalidRequest, wire.ErrInvalidTopicException, wire.ErrUnknownTopicId, wire.ErrUnknownTopicOrPartition, wire.ErrTopicAuthorizationFailed},
 	},
 	{
@@ -81,7 +81,7 @@ var producersAndConsumers = []Errors{
 		Codes: []wire.ErrorCode{wire.ErrLeaderNotAvailable, wire.ErrListenerNotFound},
 	},
 	{
-		API: wire.KeyFindCoordinator, At: []int{0, 1}, Protocol: "classic", Sources: []string{"internal/admin/api_10_find_coordinator.go", "internal/groups/offsets_topic.go"},
+		API: wire.KeyFindCoordinator, At: []int{0, 1}, Protocol: "classic", Sources: []string{"internal/clusteradmin/api_10_find_coordinator.go", "internal/groups/offsets_topic.go"},
 		Codes: []wire.ErrorCode{wire.ErrCoordinatorNotAvailable, wire.ErrInvalidRequest, wire.ErrUnsupportedVersion, wire.ErrGroupAuthorizationFailed},
 	},
 	{

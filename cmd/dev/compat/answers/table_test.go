@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"millrace/internal/faultrule"
+	"millrace/internal/testkit/faultrule"
 	"millrace/net/wire"
 )
 
@@ -53,7 +53,7 @@ func identifier(code wire.ErrorCode) string {
 func TestRulesAllowTheTable(t *testing.T) {
 	for _, row := range Rows("") {
 		if allowed, err := faultrule.Errors(wire.Name(row.API)); !slices.Contains(allowed, row.Code.String()) {
-			t.Errorf("internal/faultrule lacks %s for %s (%v)", row.Code.String(), wire.Name(row.API), err)
+			t.Errorf("internal/testkit/faultrule lacks %s for %s (%v)", row.Code.String(), wire.Name(row.API), err)
 		}
 	}
 }

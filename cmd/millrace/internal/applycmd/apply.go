@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/apply"
-	"millrace/internal/clientconfig"
-	"millrace/internal/human"
+	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
+	"millrace/internal/client/apply"
+	"millrace/internal/client/clientconfig"
 	"millrace/node/access"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/apply"
+	"millrace/internal/client/apply"
 )
 
 const (

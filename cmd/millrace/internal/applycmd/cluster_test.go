@@ -18,7 +18,7 @@ import (
 	"millrace/cmd/millrace/internal/configcmd"
 	"millrace/cmd/millrace/internal/schemacmd"
 	"millrace/cmd/millrace/internal/topiccmd"
-	"millrace/internal/apply"
+	"millrace/internal/client/apply"
 	"millrace/node/config"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"millrace/internal/apply"
+	"millrace/internal/client/apply"
 )
 
 const twoTopics = "topics: {orders: {configs: {segment.ms: 70000}}, returns: {configs: {segment.ms: 70000}}}"

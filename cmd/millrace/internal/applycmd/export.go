@@ -9,7 +9,7 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/registryclient"
-	"millrace/internal/apply"
+	"millrace/internal/client/apply"
 )
 
 // ExportCommand returns `millrace export`.

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"pgregory.net/rapid"
 
-	"millrace/internal/admin"
-	"millrace/internal/apply"
+	"millrace/internal/client/admin"
+	"millrace/internal/client/apply"
 )
 
 // thing is an item that histories declare, with the requests that create and delete it. Its name in the cluster is its key in things.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/internal/apply"
+	"millrace/internal/client/apply"
 )
 
 // model is the section "Ownership and pruning" of docs/apply.md. It shares no code with package apply.

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"millrace/internal/admin"
-	"millrace/internal/apply"
+	"millrace/internal/client/admin"
+	"millrace/internal/client/apply"
 )
 
 // replacingConn replaces a text in requests by another of the same length, and restores it in responses.

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/apply"
-	"millrace/internal/human"
+	"millrace/internal/base/human"
+	"millrace/internal/client/apply"
 )
 
 func printPlan(s *cli.Session, plan *apply.Plan) {

@@ -8,8 +8,8 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/registryclient"
-	"millrace/internal/apply"
-	"millrace/internal/schema"
+	"millrace/internal/client/apply"
+	"millrace/internal/format/schema"
 	"millrace/node/schemas"
 )
 

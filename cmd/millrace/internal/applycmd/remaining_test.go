@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/apply"
+	"millrace/internal/client/apply"
 )
 
 const matches = "the cluster matches the files"

@@ -10,7 +10,7 @@ import (
 
 	"millrace"
 	"millrace/cmd/millrace/internal/startapply"
-	"millrace/internal/apply"
+	"millrace/internal/client/apply"
 	"millrace/net/ports"
 	"millrace/node/config"
 )

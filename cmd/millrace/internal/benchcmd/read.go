@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
+	"millrace/internal/client/admin"
 )
 
 // benchReader consumes the records that a run produces.

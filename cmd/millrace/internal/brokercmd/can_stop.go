@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/health"
+	"millrace/internal/api/health"
+	"millrace/internal/client/admin"
 )
 
 func canStopCommand(s *cli.Session) *cobra.Command {

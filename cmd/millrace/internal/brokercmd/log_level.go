@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
+	"millrace/internal/client/admin"
 )
 
 var logLevels = []string{"debug", "info", "warn", "error"}

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/client/admin"
 )
 
 // replacement is the result of `broker replace`.

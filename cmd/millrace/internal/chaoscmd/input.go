@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/millrace/internal/recordcmd"
-	"millrace/internal/textfile"
-	"millrace/internal/verdict"
-	"millrace/internal/verdict/harness"
+	"millrace/internal/system/textfile"
+	"millrace/internal/testkit/verdict"
+	"millrace/internal/testkit/verdict/harness"
 )
 
 // The limits of an input file. A line fits into a batch of the default size.

@@ -17,10 +17,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/human"
-	"millrace/internal/verdict"
-	"millrace/internal/verdict/harness"
-	"millrace/internal/verdict/render"
+	"millrace/internal/base/human"
+	"millrace/internal/testkit/verdict"
+	"millrace/internal/testkit/verdict/harness"
+	"millrace/internal/testkit/verdict/render"
 	"millrace/node/config"
 )
 

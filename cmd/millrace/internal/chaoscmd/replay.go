@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"millrace/internal/human"
-	"millrace/internal/verdict"
-	"millrace/internal/verdict/harness"
+	"millrace/internal/base/human"
+	"millrace/internal/testkit/verdict"
+	"millrace/internal/testkit/verdict/harness"
 )
 
 // addReplay gives a failed report the command line that repeats only its suspects.

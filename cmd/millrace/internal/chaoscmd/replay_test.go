@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"millrace/internal/verdict"
-	"millrace/internal/verdict/harness"
+	"millrace/internal/testkit/verdict"
+	"millrace/internal/testkit/verdict/harness"
 )
 
 func TestReplayKeepsTheFlagsAndQuotesTheArguments(t *testing.T) {

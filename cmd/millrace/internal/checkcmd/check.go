@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/human"
-	"millrace/internal/textfile"
+	"millrace/internal/base/human"
+	"millrace/internal/system/textfile"
 	"millrace/linearizability"
 )
 

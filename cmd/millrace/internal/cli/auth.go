@@ -16,11 +16,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/internal/admin"
-	"millrace/internal/clientconfig"
-	"millrace/internal/foreigntext"
-	"millrace/internal/human"
-	"millrace/internal/oserror"
+	"millrace/internal/base/foreigntext"
+	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
+	"millrace/internal/client/clientconfig"
+	"millrace/internal/system/oserror"
 )
 
 // Connection holds the bootstrap brokers and the client's security settings.

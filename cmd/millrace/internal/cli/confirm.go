@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"millrace/internal/admin"
+	"millrace/internal/client/admin"
 )
 
 // WarnBeforeQuestion makes [Session.Do] call warn if it is about to ask for a confirmation.

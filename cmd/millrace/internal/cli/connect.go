@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/internal/admin"
-	"millrace/internal/oserror"
+	"millrace/internal/client/admin"
+	"millrace/internal/system/oserror"
 )
 
 // ConnectTimeout is how long a command waits for a broker to listen and respond.

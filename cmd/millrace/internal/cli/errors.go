@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/internal/admin"
-	"millrace/internal/human"
-	"millrace/internal/oserror"
+	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
+	"millrace/internal/system/oserror"
 )
 
 // Exit codes. Scripts depend on them. The table in docs/cli.md is generated from these lines and their comments. A command that

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"io"
 
-	"millrace/internal/human"
+	"millrace/internal/base/human"
 )
 
 // Printf is fmt.Fprintf for arguments that other people may have chosen: only the format can break lines and columns.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"millrace/internal/textfile"
+	"millrace/internal/system/textfile"
 )
 
 // Export writes v to standard output as indented JSON, for a file that people edit and compare.

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"millrace/internal/human"
+	"millrace/internal/base/human"
 	"millrace/node/config"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"millrace/internal/admin"
+	"millrace/internal/client/admin"
 )
 
 // DoLong is Do for an operation whose duration depends on the amount of data. Only an explicit --timeout limits it.

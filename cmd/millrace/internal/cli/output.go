@@ -8,8 +8,8 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"millrace/internal/admin"
-	"millrace/internal/human"
+	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
 )
 
 // PrintJSON writes v as one line of JSON.

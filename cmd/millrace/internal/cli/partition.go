@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"millrace/internal/admin"
+	"millrace/internal/client/admin"
 )
 
 // SplitPartitions parses one argument of the form TOPIC[:PARTITION,...].

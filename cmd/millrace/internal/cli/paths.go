@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"millrace/internal/osfile"
+	"millrace/internal/system/osfile"
 )
 
 // AbsPath returns the absolute form of a path, or the path itself if that fails.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"millrace/internal/admin"
-	"millrace/internal/health"
+	"millrace/internal/api/health"
+	"millrace/internal/client/admin"
 )
 
 // pollInterval is the pause between two checks of a command with --wait.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"millrace/internal/admin"
+	"millrace/internal/client/admin"
 )
 
 // previewTimeout limits a preview. It does not count against --timeout, so that it cannot make a command fail.

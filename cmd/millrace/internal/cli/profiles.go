@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"millrace/internal/osfile"
-	"millrace/internal/textfile"
+	"millrace/internal/system/osfile"
+	"millrace/internal/system/textfile"
 )
 
 // The environment variables that select the current profile, and the file of all profiles.

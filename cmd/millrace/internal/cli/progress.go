@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"millrace/internal/human"
+	"millrace/internal/base/human"
 )
 
 // Progress describes a long operation for ShowProgress.

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"millrace/internal/admin"
-	"millrace/internal/human"
+	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
 )
 
 // ShowReassignments shows on a terminal the bytes, rate and remaining time of the given reassignments, or of all if only is nil,

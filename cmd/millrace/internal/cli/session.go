@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"millrace/internal/admin"
+	"millrace/internal/client/admin"
 )
 
 // Streams are a command's standard input, output and error.

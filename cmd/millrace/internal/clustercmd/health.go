@@ -7,9 +7,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/health"
-	"millrace/internal/human"
+	"millrace/internal/api/health"
+	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
 )
 
 func healthCommand(s *cli.Session) *cobra.Command {

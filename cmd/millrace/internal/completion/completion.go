@@ -12,7 +12,7 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/registryclient"
-	"millrace/internal/admin"
+	"millrace/internal/client/admin"
 	"millrace/node/config"
 )
 

@@ -17,10 +17,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/human"
-	"millrace/internal/osfile"
-	"millrace/internal/release"
+	"millrace/internal/base/human"
+	"millrace/internal/base/release"
+	"millrace/internal/client/admin"
+	"millrace/internal/system/osfile"
 )
 
 // Command returns `millrace debug`.

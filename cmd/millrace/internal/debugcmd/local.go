@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
+	"millrace/internal/client/admin"
 )
 
 // pages are the files that come from an HTTP endpoint, with their paths there. The command line and heap profiles are left out,

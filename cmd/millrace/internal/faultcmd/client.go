@@ -16,8 +16,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/faultapi/faultwire"
-	"millrace/internal/human"
+	"millrace/internal/base/human"
+	"millrace/internal/testkit/faultapi/faultwire"
 )
 
 // urlVariable provides the default of --url.

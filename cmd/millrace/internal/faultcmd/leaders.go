@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/faultapi/faultwire"
+	"millrace/internal/testkit/faultapi/faultwire"
 )
 
 const toUsage = "`ID` of the broker to move it to (default: any other)"

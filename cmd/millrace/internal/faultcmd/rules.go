@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/faultapi/faultwire"
-	"millrace/internal/faultrule"
-	"millrace/internal/human"
+	"millrace/internal/base/human"
+	"millrace/internal/testkit/faultapi/faultwire"
+	"millrace/internal/testkit/faultrule"
 )
 
 func (f *client) ruleCommand() *cobra.Command {

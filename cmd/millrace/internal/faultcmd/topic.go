@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/faultapi/faultwire"
+	"millrace/internal/testkit/faultapi/faultwire"
 )
 
 func (f *client) createTopicCommand() *cobra.Command {

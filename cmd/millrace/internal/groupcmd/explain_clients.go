@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/adminapi"
-	"millrace/internal/human"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/base/human"
 )
 
 // shownMetrics is the number of metrics that are printed for each client.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"millrace/internal/human"
+	"millrace/internal/base/human"
 )
 
 // parsePlan reads CSV rows of topic,partition,offset, or with a group in front; those of other groups are left out. It accepts

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/human"
-	"millrace/internal/textfile"
+	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
+	"millrace/internal/system/textfile"
 )
 
 // resetOptions are the flags of group reset-offsets.

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"millrace/cmd/millrace/internal/settings"
-	"millrace/internal/textfile"
+	"millrace/internal/system/textfile"
 	"millrace/node/config"
 )
 

@@ -13,10 +13,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/adminapi"
-	"millrace/internal/clientconfig"
-	"millrace/internal/human"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
+	"millrace/internal/client/clientconfig"
 	"millrace/node/legacytext"
 )
 

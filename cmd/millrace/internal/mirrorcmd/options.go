@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"millrace/internal/adminapi"
-	"millrace/internal/human"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/base/human"
 )
 
 // optionFlags are the flags for adminapi.MirrorOptions.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/adminapi"
-	"millrace/internal/human"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/base/human"
 )
 
 // printChange prints the result of an operation on a mirror, with all that it removes. truncates means that it can have cuts.

@@ -8,10 +8,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/adminapi"
-	"millrace/internal/human"
-	"millrace/internal/recopy"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
+	"millrace/internal/client/recopy"
 )
 
 func topicsRequest(q adminapi.MirrorQuery) adminapi.MirrorTopicsRequest {

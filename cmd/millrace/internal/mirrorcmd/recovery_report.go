@@ -5,8 +5,8 @@ import (
 	"strconv"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/human"
-	"millrace/internal/recopy"
+	"millrace/internal/base/human"
+	"millrace/internal/client/recopy"
 )
 
 var recopiedList = cli.List[recopy.Range]{

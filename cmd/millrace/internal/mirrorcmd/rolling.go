@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/adminapi"
-	"millrace/internal/human"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/base/human"
 )
 
 // printRolling prints what is left to move.

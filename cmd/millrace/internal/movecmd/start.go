@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/human"
+	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
 )
 
 // moveOptions are the flags of move start.

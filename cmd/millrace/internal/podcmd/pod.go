@@ -14,7 +14,7 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/securecmd"
 	"millrace/cmd/millrace/internal/walcmd"
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 	"millrace/node/config"
 )
 

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"millrace/cmd/millrace/internal/securecmd"
-	"millrace/internal/authority"
+	"millrace/internal/auth/authority"
 	"millrace/node/config"
 )
 

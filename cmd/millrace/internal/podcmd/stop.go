@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/ctxtime"
+	"millrace/internal/system/ctxtime"
 )
 
 // stopWait delays the SIGTERM of a broker until it can stop.

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/human"
+	"millrace/internal/base/human"
 )
 
 // Command returns `millrace profile`.

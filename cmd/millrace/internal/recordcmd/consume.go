@@ -16,9 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/human"
-	"millrace/internal/serde"
+	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
+	"millrace/internal/format/serde"
 )
 
 // consumeOptions are the flags of consume.

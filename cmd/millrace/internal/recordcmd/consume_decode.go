@@ -12,9 +12,9 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/registryclient"
-	"millrace/internal/human"
-	"millrace/internal/schema"
-	"millrace/internal/serde"
+	"millrace/internal/base/human"
+	"millrace/internal/format/schema"
+	"millrace/internal/format/serde"
 	"millrace/node/schemas"
 )
 

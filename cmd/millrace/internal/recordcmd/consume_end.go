@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/browse"
+	"millrace/internal/client/browse"
 )
 
 // commitInterval is short enough that a consumer has committed its offsets when its --timeout ends.

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"millrace/internal/admin"
-	"millrace/internal/human"
+	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
 )
 
 // setTopics takes the topics and their partitions from the arguments and from --partition.

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/internal/admin"
+	"millrace/internal/client/admin"
 )
 
 // start returns the start offset in the client library's form.

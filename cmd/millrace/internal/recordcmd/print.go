@@ -13,8 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/internal/human"
-	"millrace/internal/serde"
+	"millrace/internal/base/human"
+	"millrace/internal/format/serde"
 )
 
 // printOptions control how consume prints a record.

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/human"
+	"millrace/internal/base/human"
 )
 
 // produceOptions are the flags of produce.

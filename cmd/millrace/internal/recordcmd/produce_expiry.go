@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/recopy"
+	"millrace/internal/client/recopy"
 )
 
 // expiryWarning warns once of records that the topic's retention may soon delete.

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/foreigntext"
+	"millrace/internal/base/foreigntext"
+	"millrace/internal/client/admin"
 )
 
 // explainProduce looks for the cause behind a produce error: a missing ACL, a missing partition or a full disk.

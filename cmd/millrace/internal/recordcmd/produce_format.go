@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/schema"
-	"millrace/internal/serde"
+	"millrace/internal/format/schema"
+	"millrace/internal/format/serde"
 )
 
 // The formats in which produce reads records.

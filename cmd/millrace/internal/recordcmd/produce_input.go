@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/textfile"
+	"millrace/internal/system/textfile"
 )
 
 // recordInput is a source of records.

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/human"
+	"millrace/internal/base/human"
 )
 
 // setDestination takes the topic and partition from the argument TOPIC[:PARTITION] and from --partition.

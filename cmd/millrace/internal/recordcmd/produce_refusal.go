@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/human"
+	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
 )
 
 // numberedRecords are records of one partition, with their lines or their positions among the arguments.

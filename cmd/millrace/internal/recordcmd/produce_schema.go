@@ -16,10 +16,10 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/registryclient"
-	"millrace/internal/human"
-	"millrace/internal/schema"
-	"millrace/internal/serde"
-	"millrace/internal/textfile"
+	"millrace/internal/base/human"
+	"millrace/internal/format/schema"
+	"millrace/internal/format/serde"
+	"millrace/internal/system/textfile"
 	"millrace/node/schemas"
 )
 

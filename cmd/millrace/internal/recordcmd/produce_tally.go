@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/internal/human"
+	"millrace/internal/base/human"
 )
 
 // producedPartition is the output of produce for one partition.

@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/adminapi"
-	"millrace/internal/recopy"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/client/admin"
+	"millrace/internal/client/recopy"
 )
 
 // discard is one run of `recover copies discard`.

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/adminapi"
-	"millrace/internal/recopy"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/client/admin"
+	"millrace/internal/client/recopy"
 	"millrace/node/aside"
 	"millrace/node/aside/copyread"
 	"millrace/node/host"

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/human"
+	"millrace/internal/base/human"
 	"millrace/node/host"
 	"millrace/node/offline"
 	"millrace/wal"

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"millrace/internal/admin"
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/client/admin"
 	"millrace/node/offline"
 )
 

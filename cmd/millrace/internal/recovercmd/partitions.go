@@ -11,10 +11,10 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/remotecmd"
-	"millrace/internal/admin"
-	"millrace/internal/adminapi"
-	"millrace/internal/ctxtime"
-	"millrace/internal/human"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
+	"millrace/internal/system/ctxtime"
 	"millrace/node"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"millrace"
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
+	"millrace/internal/client/admin"
 )
 
 // withBroker runs a broker on a data directory for the duration of a call. It accepts only the caller, since it has no ACLs yet.

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/clientconfig"
+	"millrace/internal/client/admin"
+	"millrace/internal/client/clientconfig"
 )
 
 const (

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/schema"
-	"millrace/internal/schema/formats"
-	"millrace/internal/textfile"
+	"millrace/internal/format/schema"
+	"millrace/internal/format/schema/formats"
+	"millrace/internal/system/textfile"
 )
 
 // ReadFile reads a schema from a file, or from standard input for "-". An empty type is inferred.

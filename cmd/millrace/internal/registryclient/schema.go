@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"millrace/internal/schema"
-	"millrace/internal/schema/formats"
+	"millrace/internal/format/schema"
+	"millrace/internal/format/schema/formats"
 	"millrace/node/schemas"
 )
 

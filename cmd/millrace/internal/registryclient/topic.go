@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/schema"
+	"millrace/internal/client/admin"
+	"millrace/internal/format/schema"
 	"millrace/node/schemas"
 )
 

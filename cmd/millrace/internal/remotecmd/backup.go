@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/adminapi"
-	"millrace/internal/backupkey"
-	"millrace/internal/human"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/auth/backupkey"
+	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
 )
 
 // readKey derives the AES key from a key file, or returns nil without one.

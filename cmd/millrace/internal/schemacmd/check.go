@@ -14,8 +14,8 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/registryclient"
-	"millrace/internal/human"
-	"millrace/internal/registry"
+	"millrace/internal/base/human"
+	"millrace/internal/format/registry"
 	"millrace/node/schemas"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/web/webtest"
+	"millrace/internal/server/web/webtest"
 )
 
 // TestChosenFormats follows binary numbers through the CLI and the HTTP API, and back.

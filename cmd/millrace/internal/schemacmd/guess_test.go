@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/web/webtest"
+	"millrace/internal/server/web/webtest"
 )
 
 func TestEveryReaderMarksAGuess(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/registryclient"
-	"millrace/internal/clientconfig"
-	"millrace/internal/human"
+	"millrace/internal/base/human"
+	"millrace/internal/client/clientconfig"
 	"millrace/node/schemas"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/web/webtest"
+	"millrace/internal/server/web/webtest"
 )
 
 func TestImportTakesWhatWouldBeRefusedAsNew(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/human"
-	"millrace/internal/schema/jsonschema"
+	"millrace/internal/base/human"
+	"millrace/internal/format/schema/jsonschema"
 )
 
 func inferCommand(s *cli.Session) *cobra.Command {

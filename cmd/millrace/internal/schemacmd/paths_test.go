@@ -13,8 +13,8 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/registryclient"
-	"millrace/internal/schema"
-	"millrace/internal/web/webtest"
+	"millrace/internal/format/schema"
+	"millrace/internal/server/web/webtest"
 	"millrace/node/schemas"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/registryclient"
-	"millrace/internal/human"
-	"millrace/internal/schema"
+	"millrace/internal/base/human"
+	"millrace/internal/format/schema"
 	"millrace/node/schemas"
 )
 

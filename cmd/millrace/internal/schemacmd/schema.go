@@ -12,9 +12,9 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/registryclient"
-	"millrace/internal/human"
-	"millrace/internal/schema"
-	"millrace/internal/schema/schematext"
+	"millrace/internal/base/human"
+	"millrace/internal/format/schema"
+	"millrace/internal/format/schema/schematext"
 	"millrace/node/schemas"
 )
 

@@ -20,8 +20,8 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/recordcmd"
 	"millrace/cmd/millrace/internal/schemacmd"
-	"millrace/internal/adminapi"
-	"millrace/internal/web/webtest"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/server/web/webtest"
 )
 
 func TestMain(m *testing.M) {

@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/authority"
-	"millrace/internal/human"
-	"millrace/internal/textfile"
+	"millrace/internal/auth/authority"
+	"millrace/internal/base/human"
+	"millrace/internal/system/textfile"
 	"millrace/node/config"
 )
 

@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/human"
+	"millrace/internal/base/human"
 )
 
 func checkCommand(s *cli.Session) *cobra.Command {

@@ -17,11 +17,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/authority"
-	"millrace/internal/human"
-	"millrace/internal/osfile"
-	"millrace/internal/textfile"
+	"millrace/internal/auth/authority"
+	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
+	"millrace/internal/system/osfile"
+	"millrace/internal/system/textfile"
 	"millrace/node/config"
 )
 

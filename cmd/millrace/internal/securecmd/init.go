@@ -16,11 +16,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/address"
-	"millrace/internal/authority"
-	"millrace/internal/human"
-	"millrace/internal/osfile"
-	"millrace/internal/ownership"
+	"millrace/internal/auth/authority"
+	"millrace/internal/base/address"
+	"millrace/internal/base/human"
+	"millrace/internal/system/osfile"
+	"millrace/internal/system/ownership"
 )
 
 // DefaultDir is the default directory for the files of a secure cluster.

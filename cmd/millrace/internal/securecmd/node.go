@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/authority"
+	"millrace/internal/auth/authority"
 	"millrace/node/catalog"
 	"millrace/node/login"
 )

@@ -14,8 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/authority"
-	"millrace/internal/human"
+	"millrace/internal/auth/authority"
+	"millrace/internal/base/human"
 )
 
 func renewCommand(s *cli.Session) *cobra.Command {

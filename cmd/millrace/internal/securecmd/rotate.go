@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/authority"
-	"millrace/internal/osfile"
-	"millrace/internal/textfile"
+	"millrace/internal/auth/authority"
+	"millrace/internal/system/osfile"
+	"millrace/internal/system/textfile"
 )
 
 // During a rotation, a second file lies next to authorities/NAME.pem: first the CA that will replace it, then the one that it

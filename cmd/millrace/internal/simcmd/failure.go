@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"millrace/internal/human"
+	"millrace/internal/base/human"
 	"millrace/sim/story"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"millrace/internal/human"
+	"millrace/internal/base/human"
 	"millrace/sim/rehearsal"
 )
 

@@ -6,7 +6,7 @@ import (
 	"runtime/metrics"
 	"strings"
 
-	"millrace/internal/human"
+	"millrace/internal/base/human"
 )
 
 // memoryLimit is the memory that a rehearsal may use. The simulated disks are in the heap.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/human"
+	"millrace/internal/base/human"
 	"millrace/sim/rehearsal"
 )
 

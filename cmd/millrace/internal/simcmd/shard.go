@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/release"
+	"millrace/internal/base/release"
 )
 
 // maxShards bounds N of --shard I/N.

@@ -15,7 +15,7 @@ import (
 	"pgregory.net/rapid"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/release"
+	"millrace/internal/base/release"
 )
 
 // execute runs `millrace sim` in this process.

@@ -18,7 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/textfile"
+	"millrace/internal/system/textfile"
 	"millrace/sim/story"
 	"millrace/sim/trial"
 )

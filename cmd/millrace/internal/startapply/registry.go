@@ -5,9 +5,9 @@ import (
 	"errors"
 	"net/http"
 
-	"millrace/internal/apply"
-	"millrace/internal/registry"
-	"millrace/internal/schema"
+	"millrace/internal/client/apply"
+	"millrace/internal/format/registry"
+	"millrace/internal/format/schema"
 	"millrace/node/access"
 	"millrace/node/schemas"
 )

@@ -10,10 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/internal/admin"
-	"millrace/internal/apply"
-	"millrace/internal/ctxtime"
-	"millrace/internal/web/bridge"
+	"millrace/internal/client/admin"
+	"millrace/internal/client/apply"
+	"millrace/internal/server/web/bridge"
+	"millrace/internal/system/ctxtime"
 	"millrace/node"
 	"millrace/node/access"
 )

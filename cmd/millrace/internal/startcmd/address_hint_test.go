@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/address"
+	"millrace/internal/base/address"
 )
 
 func TestAddressHint(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/web"
+	"millrace/internal/server/web"
 )
 
 // defaultRegistry is where clients and tutorials expect a Schema Registry.

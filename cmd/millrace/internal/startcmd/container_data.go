@@ -13,7 +13,7 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/kafkaimage"
 	"millrace/cmd/millrace/internal/settings"
-	"millrace/internal/oserror"
+	"millrace/internal/system/oserror"
 	"millrace/node/datadir"
 )
 

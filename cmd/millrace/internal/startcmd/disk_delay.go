@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/diskwatch"
+	"millrace/internal/storage/diskwatch"
 )
 
 // diskDelayFlag lets `millrace chaos` slow or hang a broker's disk without privileges.

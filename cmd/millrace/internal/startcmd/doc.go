@@ -4,5 +4,5 @@
 // Package settings records the source of each value, and package kafkaimage translates the variables of Kafka's images.
 // The defaults of --container are in container.go and container_data.go.
 //
-// With --faults it runs an internal/testcluster behind internal/faultapi instead (faults.go).
+// With --faults it runs an internal/testkit/testcluster behind internal/testkit/faultapi instead (faults.go).
 package startcmd

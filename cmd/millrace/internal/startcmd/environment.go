@@ -10,7 +10,7 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/kafkaimage"
 	"millrace/cmd/millrace/internal/settings"
-	"millrace/internal/clientconfig"
+	"millrace/internal/client/clientconfig"
 	"millrace/node/config"
 )
 

@@ -10,11 +10,11 @@ import (
 
 	"millrace"
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/faultapi"
-	"millrace/internal/faultapi/faultwire"
-	"millrace/internal/faultrule"
-	"millrace/internal/testcluster"
-	"millrace/internal/web"
+	"millrace/internal/server/web"
+	"millrace/internal/testkit/faultapi"
+	"millrace/internal/testkit/faultapi/faultwire"
+	"millrace/internal/testkit/faultrule"
+	"millrace/internal/testkit/testcluster"
 	"millrace/node"
 	"millrace/node/host"
 )

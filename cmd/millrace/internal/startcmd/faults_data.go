@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/volume"
+	"millrace/internal/storage/volume"
 )
 
 // faultMarker is the file that marks the data directory of a test cluster, whose brokers never sync and may lose writes on

@@ -10,9 +10,9 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/settings"
-	"millrace/internal/faultapi"
-	"millrace/internal/faultapi/faultwire"
-	"millrace/internal/testcluster"
+	"millrace/internal/testkit/faultapi"
+	"millrace/internal/testkit/faultapi/faultwire"
+	"millrace/internal/testkit/testcluster"
 	"millrace/node/config"
 )
 

@@ -6,7 +6,7 @@ import (
 	"os"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/testcluster"
+	"millrace/internal/testkit/testcluster"
 )
 
 // clientSecurity is what a client needs to connect to a test cluster with TLS or SASL.

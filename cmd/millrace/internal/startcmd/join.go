@@ -15,7 +15,7 @@ import (
 
 	"millrace"
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
+	"millrace/internal/client/admin"
 	"millrace/net/resolve"
 	"millrace/node"
 	"millrace/node/host/machine"

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/human"
+	"millrace/internal/base/human"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/kafkaimage"
 	"millrace/cmd/millrace/internal/settings"
-	"millrace/internal/human"
-	"millrace/internal/textfile"
+	"millrace/internal/base/human"
+	"millrace/internal/system/textfile"
 	"millrace/node/catalog"
 	"millrace/node/config"
 )

@@ -15,7 +15,7 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/securecmd"
 	"millrace/cmd/millrace/internal/settings"
-	"millrace/internal/textfile"
+	"millrace/internal/system/textfile"
 	"millrace/node/catalog"
 	"millrace/node/config"
 )

@@ -12,8 +12,8 @@ import (
 	"millrace"
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/startapply"
-	"millrace/internal/objectstore"
-	"millrace/internal/textfile"
+	"millrace/internal/backend/objectstore"
+	"millrace/internal/system/textfile"
 	"millrace/node"
 	"millrace/node/config"
 )

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/client/admin"
 )
 
 // copyWarner names the set-aside copies that a deletion removes. It does so once: before the confirmation if there is

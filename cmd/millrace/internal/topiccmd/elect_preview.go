@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/adminapi"
-	"millrace/internal/human"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
 )
 
 // stopAdvice states the limit of an unclean election: it cannot stop a broker that does not hear of it.

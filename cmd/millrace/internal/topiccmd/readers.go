@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/client/admin"
 )
 
 // readersOf limits the query, so that a broker that hangs does not use up the time of the command itself.

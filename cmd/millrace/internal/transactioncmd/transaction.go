@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/human"
+	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
 )
 
 // Command returns `millrace transaction`.

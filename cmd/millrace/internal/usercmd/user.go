@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/human"
-	"millrace/internal/textfile"
+	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
+	"millrace/internal/system/textfile"
 )
 
 // Command returns `millrace user`.

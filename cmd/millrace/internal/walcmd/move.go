@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/human"
-	"millrace/internal/walplace"
+	"millrace/internal/base/human"
+	"millrace/internal/server/walplace"
 	"millrace/node/datadir"
 	"millrace/node/host/machine"
 	"millrace/wal"

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/admin"
-	"millrace/internal/adminapi"
-	"millrace/internal/human"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
 )
 
 func printBill(s *cli.Session, bill *admin.ZoneBill) error {

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/internal/adminapi"
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 )
 

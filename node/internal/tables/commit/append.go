@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 )
 
 // Change is what Append commits atomically.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/internal/iceberg"
+	"millrace/internal/table/iceberg"
 )
 
 // maxRemembered limits the objects of earlier attempts. Those of forgotten attempts stay in the bucket.

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"millrace/internal/iceberg"
+	"millrace/internal/table/iceberg"
 	"millrace/node/host"
 )
 

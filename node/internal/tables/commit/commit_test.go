@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/iceberg"
-	"millrace/internal/iceberg/icebergtest"
-	"millrace/internal/tabledata"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/iceberg/icebergtest"
+	"millrace/internal/table/tabledata"
 )
 
 func TestRollbackReplays(t *testing.T) {

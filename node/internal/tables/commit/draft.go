@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"millrace/internal/iceberg"
+	"millrace/internal/table/iceberg"
 )
 
 var errUsed = errors.New("this version of the table has been used for a commit: load it again")

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"millrace/internal/iceberg"
+	"millrace/internal/table/iceberg"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 	"millrace/node/host"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strconv"
 
-	"millrace/internal/iceberg"
+	"millrace/internal/table/iceberg"
 	"millrace/node/host"
 )
 

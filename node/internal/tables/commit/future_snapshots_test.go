@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/iceberg"
+	"millrace/internal/table/iceberg"
 	"millrace/node/host"
 )
 

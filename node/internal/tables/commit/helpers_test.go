@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/buckettest"
-	"millrace/internal/iceberg"
-	"millrace/internal/iceberg/icebergtest"
-	"millrace/internal/tabledata"
-	"millrace/internal/tabledata/parquetfile"
+	"millrace/internal/backend/parquetfile"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/iceberg/icebergtest"
+	"millrace/internal/table/tabledata"
+	"millrace/internal/testkit/buckettest"
 	"millrace/node/host"
 	"millrace/partition/history"
 )

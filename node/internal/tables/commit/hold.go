@@ -3,7 +3,7 @@ package commit
 import (
 	"time"
 
-	"millrace/internal/iceberg"
+	"millrace/internal/table/iceberg"
 	"millrace/node/internal/copyguard"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/iceberg"
-	"millrace/internal/iceberg/icebergtest"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/iceberg/icebergtest"
 	"millrace/node/host"
 )
 

@@ -6,8 +6,8 @@ import (
 	"io"
 	"slices"
 
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 	"millrace/node/host"
 )
 

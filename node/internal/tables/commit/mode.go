@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"millrace/internal/tabledata"
+	"millrace/internal/table/tabledata"
 )
 
 // Mode is how records become rows. Only a table without records can change it.

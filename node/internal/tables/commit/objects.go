@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/internal/iceberg"
+	"millrace/internal/table/iceberg"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 )
 
 // partitioningKey records the spec that the configs last asked for. While they ask for the same, another default spec is

@@ -3,8 +3,8 @@ package commit
 import (
 	"testing"
 
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 )
 
 func TestLaterChoiceOfPartitioningWins(t *testing.T) {

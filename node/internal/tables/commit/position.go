@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 	"millrace/partition/history"
 )
 

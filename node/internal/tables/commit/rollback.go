@@ -3,8 +3,8 @@ package commit
 import (
 	"slices"
 
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 )
 
 // ColumnsLost means that a rollback has brought back rows whose columns a rebuild had dropped. A rebuild ends it, as

@@ -3,7 +3,7 @@ package commit
 import (
 	"cmp"
 
-	"millrace/internal/tabledata"
+	"millrace/internal/table/tabledata"
 )
 
 // severalTables is the SourceMarks.Table of a partition with the events of more than one source table.

@@ -1,6 +1,6 @@
 package commit
 
-import "millrace/internal/tabledata"
+import "millrace/internal/table/tabledata"
 
 // Stream is what an upsert table remembers of a partition's change events.
 type Stream struct {

@@ -3,7 +3,7 @@ package commit
 import (
 	"strconv"
 
-	"millrace/internal/iceberg"
+	"millrace/internal/table/iceberg"
 )
 
 // Totals counts data files.

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 )
 
 // uncommitted is the sequence number of the files that the next commit adds.

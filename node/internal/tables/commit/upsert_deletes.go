@@ -8,8 +8,8 @@ import (
 	"math"
 	"slices"
 
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 )
 
 // The Iceberg specification fixes the columns of a position delete file.

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 )
 
 // ForeignFiles means that an upsert table has files to which its position deletes cannot apply. A rebuild ends it.

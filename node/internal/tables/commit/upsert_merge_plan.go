@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"millrace/internal/tabledata"
+	"millrace/internal/table/tabledata"
 )
 
 const (

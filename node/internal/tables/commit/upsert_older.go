@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"math"
 
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 )
 
 // bounds are the lowest and the highest value that a column can have in a file.

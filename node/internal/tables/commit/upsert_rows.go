@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 )
 
 const errorRowBytes = 8

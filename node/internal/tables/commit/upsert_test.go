@@ -7,9 +7,9 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"millrace/internal/iceberg"
-	"millrace/internal/tabledata"
-	"millrace/internal/tabledata/parquetfile"
+	"millrace/internal/backend/parquetfile"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/tabledata"
 	"millrace/node/host"
 )
 

@@ -1,0 +1,104 @@
+package objectstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
+	"github.com/aws/smithy-go"
+
+	"millrace/internal/base/human"
+)
+
+// staticLifetime stands for the lifetime of keys that do not expire.
+const staticLifetime = 100 * 365 * 24 * time.Hour
+
+// awsKeys renews the keys of one credential chain early. The SDK renews most roles only after their expiry.
+type awsKeys struct {
+	current  renewed[aws.Credentials]
+	provider aws.CredentialsProvider
+	// ofInstance means that the chain ends at the instance's role, as it also does without any credentials.
+	ofInstance bool
+	// worked is set once the chain has returned keys.
+	worked atomic.Bool
+}
+
+func newAWSKeys(open context.Context, provider aws.CredentialsProvider) *awsKeys {
+	k := &awsKeys{provider: provider}
+	k.current.open, k.current.fetch = open, k.fetch
+	if chain, ok := provider.(aws.CredentialProviderSource); ok {
+		sources := chain.ProviderSources()
+		k.ofInstance = len(sources) > 0 && sources[len(sources)-1] == aws.CredentialSourceIMDS
+	}
+	return k
+}
+
+// Retrieve implements aws.CredentialsProvider.
+func (k *awsKeys) Retrieve(ctx context.Context) (aws.Credentials, error) {
+	keys, err := k.current.get(ctx)
+	if err != nil && ctx.Err() != nil {
+		err = k.explain(context.Cause(ctx))
+	}
+	return keys, err
+}
+
+func (k *awsKeys) fetch(ctx context.Context) (aws.Credentials, time.Time, error) {
+	if !k.ofInstance { // the SDK renews that role early, and needs its cached keys to extend them during an outage
+		k.clearCache()
+	}
+	keys, err := k.provider.Retrieve(ctx)
+	if err != nil {
+		return keys, time.Time{}, k.explain(err)
+	}
+	k.worked.Store(true)
+	if !keys.CanExpire {
+		return keys, time.Now().Add(staticLifetime), nil
+	}
+	return keys, keys.Expires, nil
+}
+
+// discard drops keys that the store has found expired.
+func (k *awsKeys) discard(keys aws.Credentials) {
+	k.clearCache()
+	k.current.discard(keys)
+}
+
+func (k *awsKeys) clearCache() {
+	if cache, ok := k.provider.(*aws.CredentialsCache); ok {
+		cache.Invalidate()
+	}
+}
+
+func (k *awsKeys) explain(err error) error {
+	cause := redactToken(human.RootCause(err).Error(), "")
+	if k.isOutage(err) {
+		return tokenFailure("the service that issues the credentials is unavailable: "+cause, true)
+	}
+	const advice = "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use a profile or a role"
+	return tokenFailure(fmt.Sprintf("no credentials: %s (%s)", advice, cause), false)
+}
+
+// isOutage reports whether a failure may end without an operator.
+func (k *awsKeys) isOutage(err error) bool {
+	if k.ofInstance && !k.worked.Load() {
+		return false
+	}
+	retryable := retry.IsErrorRetryables(retry.DefaultRetryables).IsErrorRetryable(err) == aws.TrueTernary
+	if retryable || errors.Is(err, context.DeadlineExceeded) {
+		return true
+	}
+	if e, ok := errors.AsType[smithy.APIError](err); ok && e.ErrorCode() == "IDPCommunicationError" {
+		return true
+	}
+	var response interface{ HTTPStatusCode() int }
+	if errors.As(err, &response) {
+		status := response.HTTPStatusCode()
+		return status/100 != 4 || status == http.StatusTooManyRequests
+	}
+	return k.worked.Load() // such as a credential process that fails, or a token file that is being replaced
+}

@@ -1,0 +1,171 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"millrace/internal/api/adminapi"
+	"millrace/internal/api/health"
+	"millrace/internal/base/human"
+)
+
+// Finding is a problem or a warning with its beginning, as the command line and the console show it.
+type Finding struct {
+	// Kind is the name of a health.Kind, unless a newer broker has reported it.
+	Kind string `json:"kind"`
+	// Warning marks a finding that does not make the cluster unhealthy.
+	Warning bool   `json:"warning,omitempty"`
+	Message string `json:"message"`
+	// Since is when it was first seen, at most a sampling interval after it began; zero if unknown.
+	Since time.Time `json:"since,omitzero"`
+	// Why and Action are empty if neither the broker nor this client knows the kind.
+	Why      string          `json:"why"`
+	Action   string          `json:"action"`
+	Severity health.Severity `json:"severity"`
+	Subject  health.Subject  `json:"subject,omitzero"`
+}
+
+// DiagnosisQuery is the query whose result Diagnose needs.
+func DiagnosisQuery() adminapi.ActivityQuery {
+	return adminapi.ActivityQuery{History: true, Load: true, Queues: &adminapi.QueueQuery{Totals: true}}
+}
+
+// Diagnose returns the problems and warnings of a health report, and adds the warnings that only a client finds. If traffic is
+// uneven and the brokers have no rates yet, it measures for a second.
+func (k Client) Diagnose(ctx context.Context, h *health.Report, a Activity) []Finding {
+	if len(a) > 1 && !a.Measured() && slices.ContainsFunc(a.Brokers(), func(id int32) bool { return !a.dominantSince(id).IsZero() }) {
+		select {
+		case <-ctx.Done():
+		case <-time.After(time.Second):
+			a = k.activityOf(ctx, a.Brokers(), DiagnosisQuery())
+		}
+	}
+	warnings := slices.Concat(h.Warnings, a.leaderSkew(), health.Shorten(a.uncheckedWarnings(h)))
+	if len(a.BlockedTopics()) > 0 {
+		warnings = k.withOldestTransaction(ctx, warnings)
+	}
+	all := []Finding{}
+	for _, p := range h.Problems {
+		all = append(all, a.finding(p, health.Error))
+	}
+	for _, p := range warnings {
+		all = append(all, a.finding(p, health.Warning))
+	}
+	return all
+}
+
+func (a Activity) finding(p health.Problem, severity health.Severity) Finding {
+	return Finding{
+		Kind: p.Kind, Warning: severity == health.Warning, Severity: severity, Subject: p.Subject,
+		Message: DescribeProblem(p), Since: a.since(p), Why: p.Cause, Action: p.Action,
+	}
+}
+
+// since returns when a problem began, from the brokers' histories unless its feature knows. It is zero if unknown.
+func (a Activity) since(p health.Problem) time.Time {
+	if health.DiskFilling.Is(p) && p.Subject.Broker != nil {
+		return a.fillingSince(*p.Subject.Broker)
+	}
+	since, key := p.Since, health.FaultKey(p.Kind, p.Subject)
+	for _, r := range a {
+		if ms := r.Faults[key]; ms > 0 && (since.IsZero() || ms < since.UnixMilli()) {
+			since = time.UnixMilli(ms).UTC()
+		}
+	}
+	return since
+}
+
+func (a Activity) fillingSince(id int32) (since time.Time) {
+	if a[id] == nil {
+		return since
+	}
+	for _, s := range slices.Backward(a[id].Samples) {
+		if DiskPercent(&s) < health.FillingPercent {
+			break
+		}
+		since = time.UnixMilli(s.At).UTC()
+	}
+	return since
+}
+
+// uncheckedWarnings derives warnings from the activity of the brokers that have not reported their own, such as those of 0.3.0.
+func (a Activity) uncheckedWarnings(h *health.Report) (found []health.Problem) {
+	for _, id := range a.Brokers() {
+		if slices.ContainsFunc(h.Brokers, func(b health.Broker) bool { return b.Broker == id && b.Checked }) {
+			continue
+		}
+		r := a[id]
+		full := r.Faults[health.FaultKey(health.DiskFull.Name, health.OnBroker(id))] > 0
+		if n := len(r.Samples); n > 0 && !full {
+			found = append(found, health.OfUsage(health.DiskFilling, id, r.Samples[n-1].DiskBytes, r.Samples[n-1].FreeBytes)...)
+		}
+		found = append(found, health.OfCompactions(id, r.Compaction)...)
+		if r.Queues != nil {
+			for _, t := range r.Queues.Totals {
+				found = append(found, health.OfQueue(id, t)...)
+			}
+		}
+	}
+	return found
+}
+
+// Leadership is skewed if one broker receives skewShare of at least skewRate bytes per second, in at least skewPartitions.
+const skewShare, skewRate, skewPartitions = 0.9, 3000, 3
+
+// dominantSince returns since when a broker has received nearly all produced bytes, or zero if it does not now.
+func (a Activity) dominantSince(id int32) (since time.Time) {
+	samples := a[id].Samples
+	for i := len(samples) - 1; i > 0; i-- {
+		from, to := samples[i-1].At, samples[i].At
+		own, all := &History{Disk: map[int32][]float64{}}, &History{Disk: map[int32][]float64{}}
+		own.addStep(Activity{id: a[id]}, from, to)
+		all.addStep(a, from, to)
+		if own.Produced[0] <= 0 || own.Produced[0] < skewShare*all.Produced[0] {
+			break
+		}
+		since = time.UnixMilli(from).UTC()
+	}
+	return since
+}
+
+func (a Activity) leaderSkew() (found []health.Problem) {
+	var all adminapi.ActivityLoad
+	for _, r := range a {
+		if r.Total != nil {
+			all.Add(*r.Total)
+		}
+	}
+	for id, r := range a {
+		own := r.Total
+		if len(a) < 2 || own == nil || own.Busy < skewPartitions || own.Produced < max(skewRate, skewShare*all.Produced) {
+			continue
+		}
+		cause := fmt.Sprintf("producers write to leaders, so it receives %.0f%% of the cluster's %s/s, and limits the throughput",
+			100*own.Produced/all.Produced, human.Bytes(int64(all.Produced)))
+		p := health.LeaderSkew.Because(health.OnBroker(id), fmt.Sprintf("broker %d leads %d of %d busy partitions", id, own.Busy, all.Busy), cause)
+		p.Since = a.dominantSince(id)
+		found = append(found, p)
+	}
+	return found
+}
+
+// withOldestTransaction adds the oldest long transaction that the client may describe, with its partitions and its timeout. That
+// replaces the coordinator's warning, which lacks them.
+func (k Client) withOldestTransaction(ctx context.Context, warnings []health.Problem) []health.Problem {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	open, _ := k.ListTransactions(ctx, nil, []string{"Ongoing"})
+	open = slices.DeleteFunc(open, func(t Transaction) bool {
+		return t.OpenSeconds == nil || *t.OpenSeconds < health.LongTransactionAge.Seconds()
+	})
+	if len(open) == 0 {
+		return warnings
+	}
+	t := slices.MinFunc(open, func(a, b Transaction) int { return a.Started.Compare(*b.Started) })
+	p := health.OfLongTransaction(t.ID, *t.Started, time.Duration(*t.OpenSeconds*float64(time.Second)))
+	p.Cause += " in " + human.Partitions(t.Partitions) + "; " + t.Outlook()
+	others := slices.DeleteFunc(warnings, func(w health.Problem) bool { return health.LongTransaction.Is(w) && w.Subject.Transaction == t.ID })
+	return append(others, p)
+}

@@ -1,0 +1,306 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"millrace/internal/api/adminapi"
+)
+
+// Group describes a group of any type with its members, offsets and lag.
+type Group struct {
+	Group       string `json:"group"`
+	Type        string `json:"type"`
+	State       string `json:"state"`
+	Protocol    string `json:"protocol"`           // the protocol type; empty for a group that only commits offsets
+	Assignor    string `json:"assignor,omitempty"` // for a classic group, the selected protocol
+	Epoch       *int32 `json:"epoch,omitempty"`    // for a classic group the generation, if the broker reports it
+	Coordinator int32  `json:"coordinator"`
+	// Lag is the total over the partitions whose lag is known. LagIncomplete is set if there are others.
+	Lag           int64                    `json:"lag"`
+	LagIncomplete bool                     `json:"lagIncomplete"`
+	Members       []GroupMember            `json:"members"`
+	Partitions    []GroupPartition         `json:"partitions"`
+	Explanation   *adminapi.GroupInfo      `json:"-"`
+	Rebalances    []GroupRebalance         `json:"rebalances,omitempty"`
+	Waiting       []adminapi.PendingMember `json:"waiting,omitempty"`
+	// Uncommitted are the partitions that may have records but are not in Partitions, although others of their topic are.
+	Uncommitted map[string][]int32 `json:"uncommitted,omitempty"`
+}
+
+// GroupMember is a member of a group.
+type GroupMember struct {
+	Member   string             `json:"member"`
+	Instance string             `json:"instance,omitempty"`
+	Client   string             `json:"client"`
+	Host     string             `json:"host"`
+	Epoch    *int32             `json:"epoch,omitempty"`
+	Classic  bool               `json:"classic,omitempty"` // a classic member of a KIP-848 group
+	Assigned map[string][]int32 `json:"assigned"`
+	Target   map[string][]int32 `json:"target,omitempty"` // the target assignment in a KIP-848 group
+}
+
+// GroupPartition is a partition that is assigned or has a committed offset.
+type GroupPartition struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	// Committed, End and Lag are -1 if absent or unknown. In a share group, Committed is the start offset and Lag counts the
+	// unfinished records.
+	Committed int64 `json:"committed"`
+	End       int64 `json:"end"`
+	Lag       int64 `json:"lag"`
+	// Behind is the age in seconds of the first uncommitted record; nil if the broker does not report it.
+	Behind *float64 `json:"behindSeconds,omitempty"`
+	Member string   `json:"member,omitempty"`
+	Client string   `json:"client,omitempty"`
+	Host   string   `json:"host,omitempty"`
+	Error  string   `json:"error,omitempty"`
+	// Members is the number of members of a share group that the partition is assigned to.
+	Members int `json:"members,omitempty"`
+	// empty is set if the partition is known to have no records.
+	empty bool
+}
+
+// lagUnknown reports whether the partition may have lag that Lag does not show.
+func (p *GroupPartition) lagUnknown() bool { return p.Lag < 0 && !p.empty }
+
+// GroupRebalance is a recent rebalance.
+type GroupRebalance struct {
+	At     time.Time `json:"at"`
+	Epoch  int32     `json:"epoch"`
+	Reason string    `json:"reason"`
+}
+
+// DescribeGroups describes several groups, and fails if any cannot be described.
+func (k Client) DescribeGroups(ctx context.Context, names []string) ([]Group, error) {
+	groups := []Group{}
+	for _, name := range names {
+		g, err := k.DescribeGroup(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		groups = append(groups, *g)
+	}
+	return groups, nil
+}
+
+// DescribeGroup returns a group with its committed offsets and lag.
+func (k Client) DescribeGroup(ctx context.Context, name string) (g *Group, err error) {
+	if err = retryCoordinator(ctx, func() error {
+		g, err = k.findGroup(ctx, name)
+		return err
+	}); err != nil {
+		return nil, GroupError{name, err}
+	}
+	if err := k.addGroupPartitions(ctx, g); err != nil {
+		return nil, err
+	}
+	// Members that wait for their first assignment have partitions that are not listed yet.
+	unassigned := len(g.Partitions) == 0 && len(g.Members) > 0 && g.State != "Stable"
+	g.LagIncomplete = g.LagIncomplete || unassigned || len(g.Uncommitted) > 0 ||
+		slices.ContainsFunc(g.Partitions, func(p GroupPartition) bool { return p.lagUnknown() })
+	if t := g.Explanation; t != nil {
+		g.Epoch, g.Waiting = &t.Epoch, t.Waiting
+		for _, r := range t.Rebalances {
+			g.Rebalances = append(g.Rebalances, GroupRebalance{time.UnixMilli(r.At), r.Epoch, r.Reason})
+		}
+	}
+	return g, nil
+}
+
+// findGroup describes a group of any type, without its partitions.
+func (k Client) findGroup(ctx context.Context, name string) (*Group, error) {
+	coordinator, err := k.coordinator(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	g, err := k.describeClassic(ctx, name, coordinator)
+	if errors.Is(err, kerr.GroupIDNotFound) {
+		report := g.Explanation
+		if g, err = k.describeOther(ctx, name, coordinator, report); err == nil {
+			g.Explanation = report
+		}
+	}
+	return g, err
+}
+
+// describeOther describes a group that is not a classic one. report is the broker's explanation, if it sends one.
+func (k Client) describeOther(ctx context.Context, name string, coordinator int32, report *adminapi.GroupInfo) (g *Group, err error) {
+	kind := ""
+	if report != nil {
+		kind = report.Type
+	} else if kind, err = k.listedType(ctx, name, coordinator); err != nil {
+		return nil, err
+	}
+	switch kind {
+	case "share":
+		return k.describeShare(ctx, name, coordinator)
+	case "streams":
+		return k.describeStreams(ctx, name, coordinator)
+	}
+	g, err = k.describeConsumer(ctx, name, coordinator)
+	if errors.Is(err, kerr.UnsupportedVersion) || LacksRequest(err) { // Kafka 3 has only classic groups
+		return nil, kerr.GroupIDNotFound
+	}
+	return g, err
+}
+
+// addGroupPartitions adds the committed offsets, end offsets and owners of the group's partitions.
+func (k Client) addGroupPartitions(ctx context.Context, g *Group) error {
+	if g.Type == "share" {
+		return k.addSharePartitions(ctx, g)
+	}
+	committed, err := k.Admin.FetchOffsets(ctx, g.Group)
+	if err != nil {
+		return GroupError{g.Group, fmt.Errorf("fetching committed offsets: %w", err)}
+	}
+	at := map[string]map[int32]*GroupPartition{}
+	add := func(topic string, partition int32) *GroupPartition {
+		if at[topic] == nil {
+			at[topic] = map[int32]*GroupPartition{}
+		}
+		if at[topic][partition] == nil {
+			at[topic][partition] = &GroupPartition{Topic: topic, Partition: partition, Committed: -1, End: -1, Lag: -1}
+		}
+		return at[topic][partition]
+	}
+	for topic, list := range committed {
+		for partition, o := range list {
+			p := add(topic, partition)
+			p.Committed = o.At
+			if o.Err != nil {
+				p.Error = o.Err.Error()
+			}
+		}
+	}
+	for _, m := range g.Members {
+		for topic, list := range m.Assigned {
+			for _, partition := range list {
+				p := add(topic, partition)
+				p.Member, p.Client, p.Host = m.Member, m.Client, m.Host
+			}
+		}
+	}
+	topics := sortedKeys(at)
+	if len(topics) == 0 {
+		return nil
+	}
+	ends, absent, err := k.reachableEnds(ctx, topics)
+	if err != nil {
+		return err
+	}
+	for _, topic := range topics {
+		for _, p := range at[topic] {
+			end, ok := ends.Lookup(topic, p.Partition)
+			switch {
+			case !ok:
+				p.Error = absent
+			case end.Err != nil:
+				p.Error = end.Err.Error()
+			default:
+				p.End = end.Offset
+			}
+			p.computeLag(g.Explanation)
+			if p.Lag > 0 {
+				g.Lag += p.Lag
+			}
+			g.Partitions = append(g.Partitions, *p)
+		}
+	}
+	slices.SortFunc(g.Partitions, func(a, b GroupPartition) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	k.addUncommitted(ctx, g, ends, func(topic string, partition int32) bool { return at[topic][partition] != nil })
+	g.LagIncomplete = absent == leaderSilent
+	return nil
+}
+
+// addUncommitted sets g.Uncommitted, and marks the empty partitions of g.
+func (k Client) addUncommitted(ctx context.Context, g *Group, ends kadm.ListedOffsets, listed func(string, int32) bool) {
+	all := slices.Clone(g.Partitions)
+	ends.Each(func(o kadm.ListedOffset) {
+		if o.Partition < 0 || listed(o.Topic, o.Partition) {
+			return
+		}
+		p := GroupPartition{Topic: o.Topic, Partition: o.Partition, Committed: -1, End: -1, Lag: -1}
+		if o.Err == nil {
+			p.End = o.Offset
+		}
+		all = append(all, p)
+	})
+	k.markEmpty(ctx, all)
+	g.Uncommitted = map[string][]int32{}
+	for _, p := range all[copy(g.Partitions, all):] {
+		if p.lagUnknown() {
+			g.Uncommitted[p.Topic] = append(g.Uncommitted[p.Topic], p.Partition)
+		}
+	}
+	for _, partitions := range g.Uncommitted {
+		slices.Sort(partitions)
+	}
+}
+
+const leaderSilent = "the leader did not respond"
+
+// reachableEnds lists the end offsets of topics, without those whose leader does not respond. absent is the reason to give for a
+// partition that ends lacks.
+func (k Client) reachableEnds(ctx context.Context, topics []string) (ends kadm.ListedOffsets, absent string, err error) {
+	limited, cancel := optionalContext(ctx)
+	defer cancel()
+	ends, err = k.Admin.ListEndOffsets(limited, topics...)
+	_, partial := errors.AsType[*kadm.ShardErrors](err)
+	switch {
+	case err == nil:
+		return ends, "the topic or partition does not exist", nil
+	case ctx.Err() == nil && (partial || limited.Err() != nil):
+		return ends, leaderSilent, nil
+	}
+	return nil, "", fmt.Errorf("listing end offsets: %w", err)
+}
+
+// markEmpty finds the partitions of unknown lag that have no records. Many clients never commit for those.
+func (k Client) markEmpty(ctx context.Context, partitions []GroupPartition) {
+	topics := map[string]bool{}
+	for _, p := range partitions {
+		if p.Lag < 0 && p.End > 0 {
+			topics[p.Topic] = true
+		}
+	}
+	var starts kadm.ListedOffsets
+	if len(topics) > 0 {
+		ctx, cancel := optionalContext(ctx)
+		defer cancel()
+		starts, _ = k.Admin.ListStartOffsets(ctx, sortedKeys(topics)...) // the lag of a missing partition stays unknown
+	}
+	for i := range partitions {
+		p := &partitions[i]
+		start, err := LookupOffset(starts, p.Topic, p.Partition)
+		p.empty = p.End == 0 || (err == nil && start == p.End)
+	}
+}
+
+// computeLag computes the lag in records, and takes the lag in seconds from the broker's explanation. That may be slightly
+// older than the end offset. The end was read after the commit, so a consumer that keeps up is not beyond it.
+func (p *GroupPartition) computeLag(report *adminapi.GroupInfo) {
+	if p.End > 0 && p.Committed > p.End {
+		p.Error = "the committed offset is beyond the end"
+	} else if p.Committed >= 0 && p.End >= 0 {
+		p.Lag = max(p.End-p.Committed, 0)
+	}
+	if report == nil || p.Lag < 0 {
+		return
+	}
+	for _, l := range report.Lag {
+		if l.Topic == p.Topic && l.Partition == p.Partition && l.Committed == p.Committed && l.Seconds >= 0 {
+			behind := l.Seconds
+			p.Behind = &behind
+		}
+	}
+}

@@ -1,0 +1,70 @@
+package admin
+
+import (
+	"context"
+	"slices"
+
+	"millrace/internal/api/adminapi"
+)
+
+// BlockingTransactions finds the open transactions that would block the group's read_committed consumers. Topics that cannot be
+// queried are skipped.
+func (k Client) BlockingTransactions(ctx context.Context, g *Group) []BlockedPartition {
+	if g.Type == "share" {
+		return nil
+	}
+	behind := map[string][]int32{}
+	for _, p := range g.Partitions {
+		if p.Lag > 0 {
+			behind[p.Topic] = append(behind[p.Topic], p.Partition)
+		}
+	}
+	var all []BlockedPartition
+	for _, topic := range sortedKeys(behind) {
+		held, err := k.BlockedPartitions(ctx, topic, behind[topic])
+		if err != nil {
+			continue
+		}
+		for _, h := range held {
+			if slices.ContainsFunc(g.Partitions, func(p GroupPartition) bool {
+				return h.End >= 0 && p.Topic == h.Topic && p.Partition == h.Partition && p.Committed >= h.Stable
+			}) {
+				all = append(all, h)
+			}
+		}
+	}
+	return all
+}
+
+// stateDescriptions explains each state, by group type.
+var stateDescriptions = map[string]string{
+	"classic Empty":               "no members; offsets are retained until they expire",
+	"classic PreparingRebalance":  "waiting for the members to join the next generation",
+	"classic CompletingRebalance": "all members have joined; waiting for the leader's assignment",
+	"classic Stable":              "every member has its assignment",
+	"consumer Empty":              "no members; offsets are retained until they expire",
+	"consumer Assigning":          "the group has changed, and the target assignment is not computed yet",
+	"consumer Reconciling":        "members are converging on the target assignment",
+	"share Empty":                 "no members; the state of its records is kept until the group or its offsets are deleted",
+	"share Stable":                "its members share the records of their partitions",
+	"streams Empty":               "no members; offsets are retained until they expire",
+	"streams NotReady":            "a source topic is missing or wrongly partitioned, or internal topics are being created",
+	"streams Assigning":           "the group has changed, and the target assignment is not computed yet",
+	"streams Reconciling":         "members are converging on the target assignment",
+	"streams Stable":              "every member has its target assignment",
+	"consumer Stable":             "every member has its target assignment",
+}
+
+// StateDescription explains the group's state; it is empty for an unknown state.
+func (g *Group) StateDescription() string { return stateDescriptions[g.Type+" "+g.State] }
+
+// OldestLag returns the partition with the oldest uncommitted record, or nil if the group has no lag.
+func (g *Group) OldestLag() *adminapi.LagInfo {
+	var worst *adminapi.LagInfo
+	for i := range g.Explanation.Lag {
+		if l := &g.Explanation.Lag[i]; l.Lag > 0 && (worst == nil || l.Seconds > worst.Seconds) {
+			worst = l
+		}
+	}
+	return worst
+}

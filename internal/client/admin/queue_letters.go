@@ -1,0 +1,96 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"millrace/internal/api/adminapi"
+)
+
+// The headers of a dead letter (KIP-1191), and the prefix that the broker adds to such headers of the record itself.
+const (
+	letterPrefix   = "__dlq.errors."
+	originalPrefix = "__dlq.original."
+)
+
+// queueID names the state of a share group in a partition.
+type queueID struct {
+	group string
+	TopicPartition
+}
+
+// deadLetter is a record of a dead letter topic.
+type deadLetter struct {
+	record *kgo.Record
+	queue  queueID
+	adminapi.QueueLetter
+}
+
+// parseLetter returns false for a record that is not a dead letter.
+func parseLetter(r *kgo.Record) (deadLetter, bool) {
+	headers := map[string]string{}
+	for _, h := range r.Headers {
+		if name, ok := strings.CutPrefix(h.Key, letterPrefix); ok {
+			headers[name] = string(h.Value)
+		}
+	}
+	partition, badPartition := strconv.ParseUint(headers["partition"], 10, 31)
+	offset, badOffset := strconv.ParseUint(headers["offset"], 10, 63)
+	l := deadLetter{record: r, queue: queueID{headers["group"], TopicPartition{headers["topic"], int32(partition)}}}
+	l.Offset = int64(offset)
+	if ms, err := strconv.ParseInt(headers["timestamp"], 10, 64); err == nil {
+		l.Timestamp = &ms
+	}
+	return l, badPartition == nil && badOffset == nil && l.queue.group != "" && l.queue.Topic != ""
+}
+
+// hasCopy reports whether the letter has its record's key, value and headers.
+func (l *deadLetter) hasCopy() bool { return l.Timestamp != nil }
+
+// copy returns the letter's record for producing. It gets a new timestamp, since retention would remove it again with the old one.
+func (l *deadLetter) copy() *kgo.Record {
+	r := &kgo.Record{Topic: l.queue.Topic, Partition: l.queue.Partition, Key: l.record.Key, Value: l.record.Value}
+	for _, h := range l.record.Headers {
+		if strings.HasPrefix(h.Key, originalPrefix+letterPrefix) {
+			r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Key[len(originalPrefix):], Value: h.Value})
+		} else if !strings.HasPrefix(h.Key, letterPrefix) {
+			r.Headers = append(r.Headers, h)
+		}
+	}
+	return r
+}
+
+// fetchOnce returns some records of a partition from an offset on, and the offset after them.
+func (k Client) fetchOnce(ctx context.Context, t kadm.TopicDetail, index int32, offset int64) ([]*kgo.Record, int64, error) {
+	if leaderless(t.Partitions[index]) {
+		return nil, 0, TopicError{Topic: t.Topic, Err: kerr.LeaderNotAvailable}
+	}
+	p := kmsg.NewFetchRequestTopicPartition()
+	p.Partition, p.FetchOffset, p.PartitionMaxBytes = index, offset, 1<<20
+	q := kmsg.NewPtrFetchRequest()
+	q.MinBytes, q.MaxWaitMillis = 1, 500
+	q.Topics = []kmsg.FetchRequestTopic{{Topic: t.Topic, TopicID: t.ID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	a, err := q.RequestWith(ctx, k.Kafka.Broker(int(t.Partitions[index].Leader)))
+	if err == nil {
+		err = kerr.ErrorForCode(a.ErrorCode)
+	}
+	if err != nil {
+		return nil, 0, fmt.Errorf("reading %s-%d: %w", t.Topic, index, err)
+	}
+	if len(a.Topics) == 0 || len(a.Topics[0].Partitions) == 0 { // throttled
+		return nil, offset, nil
+	}
+	got, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Topic: t.Topic, Partition: index, Offset: offset},
+		&a.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
+	if got.Err != nil {
+		return nil, 0, TopicError{Topic: t.Topic, Err: got.Err}
+	}
+	return got.Records, next, nil
+}

@@ -1,0 +1,120 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"millrace/internal/base/human"
+)
+
+// Transfer is the progress of copying data to new replicas.
+type Transfer struct {
+	// Total is the bytes to copy, to all new replicas together, and Left those still missing.
+	Total int64 `json:"total"`
+	Left  int64 `json:"left"`
+	// BytesPerSecond and SecondsLeft are 0 if no progress was observed.
+	BytesPerSecond int64 `json:"bytesPerSecond"`
+	SecondsLeft    int64 `json:"secondsLeft"`
+}
+
+// setRate sets the rate and the remaining time from the bytes copied in a period.
+func (t *Transfer) setRate(copied int64, period time.Duration) {
+	if copied > 0 && period > 0 {
+		rate := float64(copied) / period.Seconds()
+		t.BytesPerSecond, t.SecondsLeft = int64(math.Ceil(rate)), int64(math.Ceil(float64(t.Left)/rate))
+	}
+}
+
+// Copied formats the bytes that have arrived: "1.5 MB of 3.0 MB".
+func (t Transfer) Copied() string { return human.Bytes(t.Total-t.Left) + " of " + human.Bytes(t.Total) }
+
+// Pace formats the rate and the remaining time, or returns dashes if they are unknown.
+func (t Transfer) Pace() (rate, timeLeft string) {
+	if t.BytesPerSecond == 0 {
+		return "-", "-"
+	}
+	return human.Bytes(t.BytesPerSecond) + "/s", (time.Duration(min(t.SecondsLeft, math.MaxInt32)) * time.Second).String()
+}
+
+// Summary describes the progress in one line.
+func (t Transfer) Summary() string {
+	if t.BytesPerSecond == 0 {
+		return t.Copied() + " copied"
+	}
+	rate, left := t.Pace()
+	return fmt.Sprintf("%s copied, %s, about %s left", t.Copied(), rate, left)
+}
+
+// Meter derives the overall progress from successive measurements of reassignments. The zero value is ready for use.
+type Meter struct {
+	last map[TopicPartition]Transfer
+	// finished is the Total of the reassignments that have ended, and copied the sum of all decreases of Left.
+	finished, copied int64
+	samples          []sample
+}
+
+type sample struct {
+	at     time.Time
+	copied int64
+}
+
+// meterWindow is the number of measurements over which a Meter averages the rate.
+const meterWindow = 15
+
+// Add takes a measurement of the reassignments in progress, and returns their progress together with those that have ended.
+func (m *Meter) Add(now time.Time, moves []Reassignment) Transfer {
+	var all Transfer
+	current := map[TopicPartition]Transfer{}
+	for i := range moves {
+		current[moves[i].TopicPartition()] = moves[i].Transfer
+		all.Total, all.Left = all.Total+moves[i].Total, all.Left+moves[i].Left
+	}
+	for p, was := range m.last {
+		is, running := current[p]
+		m.copied += max(was.Left-is.Left, 0)
+		if !running {
+			m.finished += was.Total
+		}
+	}
+	m.last, m.samples = current, append(m.samples[max(len(m.samples)-meterWindow, 0):], sample{now, m.copied})
+	all.Total += m.finished
+	all.setRate(m.copied-m.samples[0].copied, now.Sub(m.samples[0].at))
+	return all
+}
+
+// Brokers copy in pieces of up to a batch, so a rate needs enough bytes or enough time.
+const (
+	sampleInterval = time.Second
+	sampleBytes    = 8 << 20
+	samplesMax     = 3
+)
+
+// MeasureRates is MeasureProgress, but also observes for a few seconds how fast the data arrives. It returns the overall progress.
+func (k Client) MeasureRates(ctx context.Context, moves []Reassignment) (all Transfer) {
+	k.MeasureProgress(ctx, moves)
+	for i := range moves {
+		all.Total, all.Left = all.Total+moves[i].Total, all.Left+moves[i].Left
+	}
+	began, later, copied := time.Now(), slices.Clone(moves), int64(0)
+	for n := 0; n < samplesMax && copied < min(all.Left, sampleBytes); n++ {
+		if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < 2*sampleInterval {
+			break
+		}
+		select {
+		case <-ctx.Done():
+			return all
+		case <-time.After(sampleInterval):
+		}
+		k.MeasureProgress(ctx, later)
+		copied = 0
+		for i := range moves {
+			moves[i].setRate(moves[i].Left-later[i].Left, time.Since(began))
+			copied += max(moves[i].Left-later[i].Left, 0)
+		}
+		all.setRate(copied, time.Since(began))
+	}
+	return all
+}

@@ -1,0 +1,256 @@
+package browse
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/internal/client/admin"
+	"millrace/internal/format/serde"
+	"millrace/internal/system/ctxtime"
+)
+
+// scan is a search's state in one partition.
+type scan struct {
+	partition int32
+	// low and high enclose the offsets that have not been searched.
+	low, high int64
+	// queue has the matches that have not been reported, in the order of reporting.
+	queue []Match
+	// failures counts the fetches that have failed in a row.
+	failures int
+
+	// The current window reaches from "from" to "to", and has been read up to next. width is the size that it was planned with.
+	from, next, to, width int64
+	// found and scanned are the window's matches and its number of records. ahead counts those that precede "from".
+	found          []Match
+	scanned, ahead int64
+}
+
+const (
+	// roundBytes is what one round should read at most, and roundMatches what it may keep.
+	roundBytes   = 32 << 20
+	roundMatches = 5000
+	// A partition is given up after maxFailures fetches, which are retryPause apart.
+	maxFailures = 10
+	retryPause  = 200 * time.Millisecond
+	maxWorkers  = 4
+)
+
+// hungry reports whether the next round reads the partition.
+func (c *scan) hungry() bool { return len(c.queue) == 0 && c.low < c.high && c.failures < maxFailures }
+
+// recordBytes estimates the size of a record.
+func (s *Search) recordBytes() int64 { return (s.bytes+256)/(s.records+1) + 16 }
+
+// round reads the next window of each partition that has no match waiting.
+func (s *Search) round(ctx context.Context, wanted int, byteLimit int64) error {
+	scans := slices.DeleteFunc(slices.Clone(s.scans), func(c *scan) bool { return !c.hungry() })
+	if len(scans) == 0 {
+		return nil
+	}
+	keep := max(min(wanted, roundMatches/len(scans)), 1)
+	widest := max(min(roundBytes, (byteLimit-s.bytes)/2)/s.recordBytes()/int64(len(scans)), 1)
+	for _, c := range scans {
+		c.width = min(max(c.width*8, int64(keep)), widest)
+		width := min(c.width, c.high-c.low)
+		c.from = c.low
+		if s.backward() {
+			c.from = c.high - width
+		}
+		c.next, c.to, c.found, c.scanned, c.ahead = c.from, c.from+width, nil, 0, 0
+	}
+	var err error
+	// A round may exceed the limit by its own size, so that even a small budget completes a window.
+	for open := slices.Clone(scans); len(open) > 0 && err == nil && s.bytes < byteLimit+roundBytes; {
+		err = s.step(ctx, open, keep)
+		open = slices.DeleteFunc(open, func(c *scan) bool { return c.next >= c.to || c.failures >= maxFailures })
+	}
+	for _, c := range scans {
+		s.closeWindow(c)
+	}
+	return err
+}
+
+// closeWindow queues a window's matches. Going backward, a window that was not read to its end has to be read again.
+func (s *Search) closeWindow(c *scan) {
+	before := c.high - c.low
+	switch {
+	case !s.backward():
+		c.low = min(c.next, c.to)
+	case c.next >= c.to:
+		c.high = c.from
+		slices.Reverse(c.found)
+		for i := range c.found {
+			c.found[i].after = c.scanned - c.found[i].after - 1
+		}
+		c.scanned -= c.ahead
+	default:
+		return
+	}
+	c.queue = c.found
+	s.totals.Scanned += c.scanned
+	s.totals.Covered += before - (c.high - c.low)
+}
+
+// outcome is the result of examining one partition's part of a response.
+type outcome struct {
+	bytes, records, undecided int64
+	reason, err               error
+}
+
+// step fetches once for each scan, and examines the partitions in parallel.
+func (s *Search) step(ctx context.Context, scans []*scan, keep int) error {
+	responses := s.source.fetch(ctx, scans, s.recordBytes())
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	outcomes, workers := make([]outcome, len(scans)), make(chan struct{}, min(runtime.GOMAXPROCS(0), maxWorkers))
+	var running sync.WaitGroup
+	for i, c := range scans {
+		workers <- struct{}{}
+		running.Go(func() {
+			defer func() {
+				if cause := recover(); cause != nil { // a decoder's panic on a user's record must not stop the broker
+					outcomes[i].err = fmt.Errorf("reading partition %d from offset %d: %v", c.partition, c.next, cause)
+				}
+				<-workers
+			}()
+			outcomes[i] = s.examine(ctx, c, responses[c.partition], keep)
+		})
+	}
+	running.Wait()
+	var failed []*scan
+	for i, o := range outcomes {
+		s.bytes, s.records, s.undecided = s.bytes+o.bytes, s.records+o.records, s.undecided+o.undecided
+		if o.reason != nil && s.reason == "" {
+			s.reason = o.reason.Error()
+		}
+		switch {
+		case o.err == nil:
+			scans[i].failures = 0
+		case kerr.IsRetriable(o.err) || errors.Is(o.err, kerr.OffsetOutOfRange):
+			failed = append(failed, scans[i])
+		default:
+			return o.err
+		}
+	}
+	if failed == nil {
+		return nil
+	}
+	return s.prepareRetry(ctx, failed)
+}
+
+// prepareRetry looks for new leaders, and for records that retention has removed since the search opened.
+func (s *Search) prepareRetry(ctx context.Context, failed []*scan) error {
+	var partitions []int32
+	for _, c := range failed {
+		c.failures++
+		partitions = append(partitions, c.partition)
+	}
+	if err := ctxtime.Sleep(ctx, retryPause); err != nil {
+		return err
+	}
+	if err := s.source.locate(ctx); err != nil {
+		return err
+	}
+	starts, err := s.source.offsets(ctx, partitions, logStart)
+	for _, c := range failed {
+		if start := starts[c.partition]; start > c.next {
+			c.low = min(start, c.high)
+			c.from, c.next, c.to = max(c.from, c.low), c.low, max(c.to, c.low)
+		}
+	}
+	return err
+}
+
+// examine advances a window by one response, and keeps the matches that will be reported first.
+func (s *Search) examine(ctx context.Context, c *scan, f fetched, keep int) (o outcome) {
+	if f.data == nil || (f.data.ErrorCode == 0 && f.exhausted && f.data.HighWatermark < c.to) { // a new leader that is catching up
+		return outcome{err: kerr.LeaderNotAvailable}
+	}
+	records, next, err := s.source.records(f.data, c.next)
+	if err != nil {
+		return outcome{err: admin.TopicError{Topic: s.Topic, Err: err}}
+	}
+	for _, r := range records {
+		o.bytes += int64(size(r))
+	}
+	o.records = int64(len(records))
+	vars := &variables{ctx: ctx, decoder: s.decoder, formats: s.Formats}
+	for _, r := range records {
+		if r.Offset >= c.to {
+			break
+		}
+		matched := s.matches(vars, r, &o)
+		if o.err != nil {
+			return o
+		}
+		c.next, c.scanned = r.Offset+1, c.scanned+1
+		if !matched {
+			continue
+		}
+		m := newMatch(ctx, s.decoder, r, s.Formats)
+		m.after = c.scanned - 1
+		switch c.found = append(c.found, m); {
+		case !s.backward() && len(c.found) == keep:
+			c.to = c.next
+		case len(c.found) > keep:
+			c.from, c.ahead, c.found = c.found[0].Offset+1, c.found[0].after+1, c.found[1:]
+		}
+	}
+	c.next = max(c.next, next)
+	if f.exhausted {
+		c.next = c.to
+	}
+	return o
+}
+
+func (s *Search) matches(vars *variables, r *kgo.Record, o *outcome) bool {
+	if s.Key != nil && !s.hasKey(r) {
+		return false
+	}
+	if s.Phrase != nil && !s.Phrase.test(vars, r) {
+		o.err = vars.ctx.Err() // a schema's lookup may have been interrupted, so the record must be read again
+		return false
+	}
+	if s.Filter == nil {
+		return true
+	}
+	matched, err := s.Filter.test(vars, r)
+	switch o.err = vars.ctx.Err(); {
+	case errors.Is(err, errTooCostly):
+		o.err = &admin.Error{Kind: admin.Invalid, Hint: "use fewer nested loops and regular expressions",
+			Message: fmt.Sprintf("the filter exceeds its cost limit at offset %d of partition %d", r.Offset, r.Partition)}
+	case err != nil && o.err == nil:
+		o.undecided, o.reason = o.undecided+1, err
+	}
+	return matched
+}
+
+func (s *Search) hasKey(r *kgo.Record) bool {
+	if r.Key != nil && bytes.Equal(r.Key, s.Key) {
+		return true
+	}
+	if s.Formats.Key != Format(serde.UUID) {
+		return false
+	}
+	decoded, err := serde.UUID.Decode(r, serde.Key)
+	return err == nil && bytes.Equal(decoded.Text(), s.Key)
+}
+
+func size(r *kgo.Record) int {
+	n := len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		n += len(h.Key) + len(h.Value)
+	}
+	return n
+}

@@ -1,0 +1,289 @@
+package browse
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/internal/client/admin"
+	"millrace/internal/format/serde"
+)
+
+// Start says where a search begins.
+type Start string
+
+// Newest reads backward, and the others forward. End is for Follow.
+const (
+	Newest   Start = "newest"
+	Oldest   Start = "oldest"
+	AtOffset Start = "offset"
+	AtTime   Start = "time"
+	End      Start = "live"
+)
+
+// Query describes a search.
+type Query struct {
+	Topic string
+	// Partitions is nil for all.
+	Partitions []int32
+	Start      Start
+	Offset     int64
+	Time       time.Time
+	// Cursor, if not nil, continues an earlier search with the same Query.
+	Cursor *Cursor
+	// Committed leaves out aborted and open transactions.
+	Committed bool
+
+	// Key, if not nil, must equal a record's key. As a serde.UUID, either form of it does.
+	Key []byte
+	// Phrase and Filter must both match, unless they are nil.
+	Phrase *Phrase
+	Filter *Filter
+	// Formats decode keys and values for the matches, the phrase and the filter.
+	Formats Formats
+}
+
+// Selective reports whether a search may have to read many records for one match.
+func (q *Query) Selective() bool { return q.Key != nil || q.Phrase != nil || q.Filter != nil }
+
+// Budget limits one run of a search.
+type Budget struct {
+	Matches int
+	Time    time.Duration
+	// Bytes counts keys, values and headers after decompression.
+	Bytes int64
+}
+
+// DefaultBudget returns the budget for one page of matches.
+func DefaultBudget() Budget { return Budget{Matches: 50, Time: 30 * time.Second, Bytes: 1 << 30} }
+
+// State says why a run has ended, if it has.
+type State string
+
+// After Full and Spent there are offsets left to search.
+const (
+	Running  State = "running"
+	Complete State = "complete"
+	Full     State = "full"
+	Spent    State = "spent"
+)
+
+// Update is the progress of a search.
+type Update struct {
+	// Matches are those since the last update.
+	Matches []Match
+	State   State
+	Cursor  Cursor
+	// Remaining is the number of offsets left to search.
+	Remaining int64
+	// Unavailable lists the partitions that could not be read.
+	Unavailable []int32
+	// Undecided counts the records of this run for which the filter had no result, and Reason is one of its errors.
+	Undecided int64
+	Reason    string
+}
+
+// Slots limits how many selective searches run at once.
+type Slots chan struct{}
+
+// NewSlots returns the slots of one broker.
+func NewSlots() Slots { return make(Slots, 2) }
+
+// ErrBusy means that no slot became free within slotWait.
+var ErrBusy = errors.New("this broker is already running two searches")
+
+const slotWait = 2 * time.Second
+
+// Search is an open query. It is not safe for concurrent use.
+type Search struct {
+	Query
+	source  source
+	decoder *serde.Decoder
+	slots   Slots
+	scans   []*scan
+	// unlisted are the partitions whose offsets are unknown.
+	unlisted []int32
+
+	totals    Cursor
+	undecided int64
+	reason    string
+	// bytes and records measure what has been read, including what lay outside the windows.
+	bytes, records int64
+}
+
+// Open determines the offsets to search. The client must stay open while the search is used.
+func Open(ctx context.Context, client *kgo.Client, d *serde.Decoder, slots Slots, q Query) (*Search, error) {
+	s := &Search{Query: q, decoder: d, slots: slots}
+	s.source = source{client: client, topic: q.Topic, committed: q.Committed}
+	if q.Cursor != nil {
+		s.totals = *q.Cursor
+	}
+	starts, ends, err := s.bounds(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var atTime map[int32]int64
+	if q.Start == AtTime && q.Cursor == nil {
+		if atTime, err = s.source.offsets(ctx, s.partitions(), max(q.Time.UnixMilli(), 0)); err != nil {
+			return nil, err
+		}
+	}
+	for _, p := range s.partitions() {
+		start, hasStart := starts[p]
+		end, hasEnd := ends[p]
+		at, ok := s.position(p, end, atTime)
+		if !hasStart || !hasEnd || !ok {
+			s.unlisted = append(s.unlisted, p)
+			continue
+		}
+		c := &scan{partition: p, low: min(max(at, start), end), high: end}
+		if q.Start == Newest {
+			c.low, c.high = min(start, end), c.low
+		}
+		s.scans = append(s.scans, c)
+	}
+	return s, nil
+}
+
+// position returns where a partition's scan begins, which may be outside its log.
+func (s *Search) position(partition int32, end int64, atTime map[int32]int64) (_ int64, known bool) {
+	if s.Cursor != nil {
+		if at, ok := s.Cursor.Positions[partition]; ok {
+			return at, true
+		}
+	}
+	switch s.Start {
+	case Oldest:
+		return 0, true
+	case AtOffset:
+		return s.Offset, true
+	case AtTime:
+		if at, ok := atTime[partition]; at >= 0 {
+			return at, ok
+		}
+	}
+	return end, true
+}
+
+func (s *Search) partitions() []int32 {
+	if s.Partitions != nil {
+		return s.Partitions
+	}
+	return slices.Sorted(maps.Keys(s.source.leaders))
+}
+
+// bounds returns the first and the end offsets of the partitions that are available.
+func (s *Search) bounds(ctx context.Context) (starts, ends map[int32]int64, err error) {
+	if err := s.source.locate(ctx); err != nil {
+		return nil, nil, err
+	}
+	for _, p := range s.Partitions {
+		if _, ok := s.source.leaders[p]; !ok {
+			return nil, nil, admin.NoPartition(s.Topic, p, len(s.source.leaders))
+		}
+	}
+	if starts, err = s.source.offsets(ctx, s.partitions(), logStart); err == nil {
+		ends, err = s.source.offsets(ctx, s.partitions(), logEnd)
+	}
+	return starts, ends, err
+}
+
+// Run searches until the budget is spent or nothing is left. It reports after each round, the last time with a final State.
+func (s *Search) Run(ctx context.Context, b Budget, report func(Update) error) error {
+	if s.Selective() && s.Progress().Remaining > 0 {
+		select {
+		case s.slots <- struct{}{}:
+			defer func() { <-s.slots }()
+		case <-time.After(slotWait):
+			return ErrBusy
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	limited, cancel := context.WithTimeout(ctx, b.Time)
+	defer cancel()
+	for wanted, byteLimit := b.Matches, s.bytes+b.Bytes; ; {
+		err := s.round(limited, wanted, byteLimit)
+		if ctx.Err() != nil {
+			return ctx.Err()
+		} else if err != nil && limited.Err() == nil {
+			return err
+		}
+		matches := s.merge(wanted)
+		u := s.Progress()
+		u.Matches, wanted = matches, wanted-len(matches)
+		switch {
+		case !slices.ContainsFunc(s.scans, func(c *scan) bool { return c.hungry() || len(c.queue) > 0 }):
+			u.State = Complete
+		case wanted == 0:
+			u.State = Full
+		case limited.Err() != nil || s.bytes >= byteLimit:
+			u.State = Spent
+		}
+		if err := report(u); err != nil || u.State != Running {
+			return err
+		}
+	}
+}
+
+// merge takes up to n matches from the scans, by timestamp.
+func (s *Search) merge(n int) (matches []Match) {
+	for len(matches) < n {
+		var best *scan
+		for _, c := range s.scans {
+			switch {
+			case c.hungry() && !s.Selective(): // its next record may come first
+				return matches
+			case len(c.queue) == 0:
+			case best == nil, s.backward() && c.queue[0].Timestamp.After(best.queue[0].Timestamp),
+				!s.backward() && c.queue[0].Timestamp.Before(best.queue[0].Timestamp):
+				best = c
+			}
+		}
+		if best == nil {
+			break
+		}
+		matches, best.queue = append(matches, best.queue[0]), best.queue[1:]
+		s.totals.Matched++
+	}
+	return matches
+}
+
+func (s *Search) backward() bool { return s.Start == Newest || s.Start == End }
+
+// Progress returns the current position, without matches.
+func (s *Search) Progress() Update {
+	u := Update{State: Running, Cursor: s.totals, Unavailable: slices.Clone(s.unlisted), Undecided: s.undecided, Reason: s.reason}
+	u.Cursor.Positions = map[int32]int64{}
+	for _, p := range s.unlisted {
+		if at, ok := s.totals.Positions[p]; ok {
+			u.Cursor.Positions[p] = at
+		}
+	}
+	for _, c := range s.scans {
+		low, high, unreported := c.low, c.high, int64(0)
+		if len(c.queue) > 0 && s.backward() {
+			high, unreported = c.queue[0].Offset+1, c.queue[0].Offset+1-high
+		} else if len(c.queue) > 0 {
+			low, unreported = c.queue[0].Offset, low-c.queue[0].Offset
+		}
+		// What is read again after the cursor is counted then.
+		u.Cursor.Covered -= unreported
+		if len(c.queue) > 0 {
+			u.Cursor.Scanned -= c.scanned - c.queue[0].after
+		}
+		u.Remaining += high - low
+		u.Cursor.Positions[c.partition] = low
+		if s.Start == Newest {
+			u.Cursor.Positions[c.partition] = high
+		}
+		if c.failures >= maxFailures {
+			u.Unavailable = append(u.Unavailable, c.partition)
+		}
+	}
+	return u
+}

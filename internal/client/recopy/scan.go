@@ -1,0 +1,156 @@
+package recopy
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/internal/client/admin"
+)
+
+// logBounds are the start, last stable offset and end of a partition.
+type logBounds struct{ start, stable, end int64 }
+
+// boundsOf returns the bounds of all partitions of some topics.
+func boundsOf(ctx context.Context, k admin.Client, topics ...string) (map[admin.TopicPartition]logBounds, error) {
+	all := map[admin.TopicPartition]logBounds{}
+	if len(topics) == 0 { // kadm would list all
+		return all, nil
+	}
+	var starts, stable, ends kadm.ListedOffsets
+	for _, step := range []struct {
+		into *kadm.ListedOffsets
+		list func(context.Context, ...string) (kadm.ListedOffsets, error)
+	}{{&starts, k.Admin.ListStartOffsets}, {&stable, k.Admin.ListCommittedOffsets}, {&ends, k.Admin.ListEndOffsets}} {
+		offsets, err := step.list(ctx, topics...)
+		if err != nil {
+			return nil, err
+		}
+		offsets.Each(func(o kadm.ListedOffset) {
+			if o.Err != nil {
+				err = cmp.Or[error](err, admin.TopicError{Topic: o.Topic, Err: o.Err})
+			}
+		})
+		if err != nil {
+			return nil, err
+		}
+		*step.into = offsets
+	}
+	ends.Each(func(o kadm.ListedOffset) {
+		key := admin.TopicPartition{Topic: o.Topic, Partition: o.Partition}
+		all[key] = logBounds{starts[o.Topic][o.Partition].Offset, stable[o.Topic][o.Partition].Offset, o.Offset}
+	})
+	return all, nil
+}
+
+// logRange is the offsets of a partition from start up to, but not including, end.
+type logRange struct {
+	cluster    admin.Client
+	topic      string
+	partition  int32
+	start, end int64
+}
+
+func (x logRange) from(start int64) logRange {
+	x.start = start
+	return x
+}
+
+// scan passes all records of the range, with aborted ones and markers.
+func (x logRange) scan(ctx context.Context, do func([]*kgo.Record) error) error {
+	if x.start >= x.end {
+		return nil
+	}
+	reader, err := kgo.NewClient(append(slices.Clone(x.cluster.Kafka.Opts()), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
+		kgo.FetchIsolationLevel(kgo.ReadUncommitted()),
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{x.topic: {x.partition: kgo.NewOffset().At(x.start)}}))...)
+	if err != nil {
+		return err
+	}
+	defer reader.Close()
+	for next := x.start; next < x.end; {
+		limited, cancel := context.WithTimeout(ctx, time.Minute)
+		fetches := reader.PollFetches(limited)
+		cancel()
+		if err := fetches.Err(); err != nil {
+			return fmt.Errorf("read offset %d of %s:%d: %w", next, x.topic, x.partition, err)
+		}
+		fetches.EachRecord(func(r *kgo.Record) { next = r.Offset + 1 })
+		if err := do(slices.DeleteFunc(fetches.Records(), func(r *kgo.Record) bool { return r.Offset >= x.end })); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// count returns the number of offsets that have a record or a marker.
+func (x logRange) count(ctx context.Context) (n int64, err error) {
+	err = x.scan(ctx, func(records []*kgo.Record) error {
+		n += int64(len(records))
+		return nil
+	})
+	return n, err
+}
+
+// outcomes has, by producer id, whether each of the markers ahead of a reader commits.
+type outcomes map[int64][]bool
+
+// scanCommitted passes the committed records, and apart from them those of transactions that have no marker in the range.
+// A read_committed consumer would stop for ever at such a transaction, so the markers are read ahead from the first one on.
+func (x logRange) scanCommitted(ctx context.Context, do func(committed, undecided []*kgo.Record) error) error {
+	var ahead outcomes
+	return x.scan(ctx, func(records []*kgo.Record) (err error) {
+		var committed, undecided []*kgo.Record
+		for _, r := range records {
+			if ahead == nil && r.Attrs.IsTransactional() {
+				if ahead, err = x.from(r.Offset).readOutcomes(ctx); err != nil {
+					return err
+				}
+			}
+			next := ahead[r.ProducerID]
+			switch {
+			case r.Attrs.IsControl():
+				if len(next) > 0 {
+					ahead[r.ProducerID] = next[1:]
+				}
+			case r.Attrs.IsTransactional() && len(next) == 0:
+				undecided = append(undecided, r)
+			case !r.Attrs.IsTransactional() || next[0]:
+				committed = append(committed, r)
+			}
+		}
+		return do(committed, undecided)
+	})
+}
+
+// commits reports whether a transaction marker is that of a commit.
+func commits(marker *kgo.Record) bool { return len(marker.Key) >= 4 && marker.Key[3] == 1 }
+
+func (x logRange) readOutcomes(ctx context.Context) (outcomes, error) {
+	all := outcomes{}
+	return all, x.scan(ctx, func(records []*kgo.Record) error {
+		for _, r := range records {
+			if r.Attrs.IsControl() {
+				all[r.ProducerID] = append(all[r.ProducerID], commits(r))
+			}
+		}
+		return nil
+	})
+}
+
+// eachCommitted visits the committed records, and returns the number of undecided ones.
+func (x logRange) eachCommitted(ctx context.Context, visit func(*kgo.Record)) (undecided int64, _ error) {
+	err := x.scanCommitted(ctx, func(committed, open []*kgo.Record) error {
+		undecided += int64(len(open))
+		for _, r := range committed {
+			visit(r)
+		}
+		return nil
+	})
+	return undecided, err
+}

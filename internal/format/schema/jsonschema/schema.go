@@ -1,0 +1,78 @@
+package jsonschema
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+
+	lib "github.com/santhosh-tekuri/jsonschema/v6"
+
+	"millrace/internal/format/schema"
+)
+
+// parsed implements schema.Schema.
+type parsed struct {
+	canonical, normalized string
+	title                 string
+	root                  *node
+	empty                 *lib.Schema
+	meter                 *meter
+}
+
+// Parse parses a JSON Schema of draft 4, 6, 7, 2019-09 or 2020-12. Without a known $schema it is draft 7.
+func Parse(source schema.Source) (schema.Schema, error) {
+	doc, err := readDocument(source.Text)
+	if err != nil {
+		return nil, err
+	}
+	s := &parsed{canonical: doc.canonical, normalized: string(appendSorted(nil, doc.value, false)), meter: &meter{}}
+	if s.normalized == s.canonical {
+		s.normalized = s.canonical // one copy in memory
+	}
+	switch root := doc.value.(type) {
+	case map[string]any:
+		s.title, _ = root["title"].(string)
+	case bool:
+	default:
+		return nil, errors.New("invalid JSON Schema: it must be an object or a boolean, but is " + show(root))
+	}
+	l, err := newLoader(source.Imports)
+	if err != nil {
+		return nil, err
+	}
+	roots, err := l.compile(doc, s.meter)
+	if err != nil {
+		return nil, err
+	}
+	if s.empty, err = compileEmpty(); err != nil {
+		return nil, err
+	}
+	if s.root, err = buildModel(s, l, roots); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *parsed) Type() schema.Type            { return schema.JSON }
+func (s *parsed) Canonical() string            { return s.canonical }
+func (s *parsed) Normalized() string           { return s.normalized }
+func (s *parsed) Identity() string             { return s.normalized }
+func (s *parsed) Format(string) (string, bool) { return "", false }
+func (s *parsed) RecordName([]byte) string     { return s.title }
+
+// Decode returns a valid payload as JSON on one line.
+func (s *parsed) Decode(payload []byte, _ schema.Options) ([]byte, error) {
+	if err := s.Validate(payload); err != nil {
+		return nil, err
+	}
+	var out bytes.Buffer
+	err := json.Compact(&out, payload)
+	return out.Bytes(), err
+}
+
+// Encode is the same as Decode, since the payload is JSON.
+func (s *parsed) Encode(text []byte, o schema.Options) ([]byte, error) {
+	return s.Decode(bytes.TrimPrefix(text, []byte("\uFEFF")), o)
+}
+
+func (s *parsed) HasField(name string) bool { return s.root.resolved().properties[name] != nil }

@@ -1,0 +1,112 @@
+package serde
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/internal/format/schema"
+	"millrace/node/schemas"
+)
+
+const (
+	// maxRemembered limits the parsed schemas that a Decoder keeps in memory.
+	maxRemembered = 64
+	// maxConfirmedMisses limits the requests to the registry's leader for binary data that only looks like the wire format.
+	maxConfirmedMisses = 8
+	// textCopies is how often a response holds a decoded text.
+	textCopies = 3
+)
+
+// ErrNoSchema is the error for data that names no schema.
+var ErrNoSchema = errors.New("no magic byte and schema id")
+
+// Schema is a parsed schema with its place in the registry.
+type Schema struct {
+	schema.Schema
+	ID      int32
+	Context string
+	// Guessed means that no subject ties the schema to the topic. A reader must say so, and offer the bytes too.
+	Guessed bool
+	// MixedIndexes is the result of schemas.Image.MixedIndexes.
+	MixedIndexes bool
+}
+
+// Decoder remembers its lookups. It is safe for concurrent use.
+type Decoder struct {
+	// Lookup finds a schema. Unless confirm is set, it need not wait for the latest registrations.
+	Lookup func(ctx context.Context, subject string, ref schemas.Ref, confirm bool) (Schema, error)
+
+	mu     sync.Mutex
+	found  map[use]result
+	misses int
+}
+
+type use struct {
+	topic string
+	part  Part
+	ref   schemas.Ref
+}
+
+type result struct {
+	schema Schema
+	err    error
+}
+
+// Reset discards the lookups, so that a stream sees new schemas.
+func (d *Decoder) Reset() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.found, d.misses = nil, 0
+}
+
+// Find returns the schema that an id or a GUID means in a topic.
+func (d *Decoder) Find(ctx context.Context, topic string, p Part, ref schemas.Ref) (Schema, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	key := use{topic, p, ref}
+	if r, ok := d.found[key]; ok {
+		return r.schema, r.err
+	}
+	if d.misses >= maxConfirmedMisses {
+		return d.Lookup(ctx, p.Subject(topic), ref, false)
+	}
+	s, err := d.Lookup(ctx, p.Subject(topic), ref, true)
+	if err != nil {
+		d.misses++
+	}
+	if d.found == nil || len(d.found) >= maxRemembered {
+		d.found = map[use]result{}
+	}
+	d.found[key] = result{s, err}
+	return s, err
+}
+
+// Decode converts a key or value to JSON. After an error other than ErrNoSchema, the result has its Frame.
+func (d *Decoder) Decode(ctx context.Context, r *kgo.Record, p Part, o schema.Options) (Decoded, error) {
+	frame, ok := p.Frame(r)
+	if !ok {
+		return Decoded{}, ErrNoSchema
+	}
+	s, err := d.Find(ctx, r.Topic, p, frame.Ref)
+	if err != nil {
+		return Decoded{Frame: frame}, err
+	}
+	return s.DecodeFrame(frame, o)
+}
+
+// DecodeLeased is Decode for a response, whose lease then covers the text. It may return schema.ErrBusy.
+func (d *Decoder) DecodeLeased(ctx context.Context, r *kgo.Record, p Part, o schema.Options, lease *schema.Lease) (Decoded, error) {
+	decoded, err := d.Decode(ctx, r, p, o)
+	size := textCopies * len(decoded.JSON)
+	if err != nil || lease.Grow(size) == nil {
+		return decoded, err
+	}
+	// The text is not kept while the request waits.
+	if err := lease.Await(ctx, size); err != nil {
+		return Decoded{}, err
+	}
+	return d.Decode(ctx, r, p, o)
+}

@@ -1,6 +1,0 @@
-// Package openid connects to an OpenID Connect provider: the discovery of its endpoints, and an HTTP client with limits. The
-// console's authorization code flow (internal/web/sso) and the command line's login (internal/clientconfig) build on it.
-//
-// Nothing contacts the provider before the first call of Discover. Every request uses TLS, unless the issuer itself is an http://
-// URL on loopback, and follows no redirect.
-package openid

@@ -1,0 +1,210 @@
+package console
+
+import (
+	"cmp"
+	"math"
+	"net"
+	"slices"
+	"strconv"
+
+	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
+	"millrace/node"
+	"millrace/node/access"
+)
+
+func brokerRoutes() []route {
+	return []route{
+		{pattern: "GET brokers", handler: withAdmin(listBrokers)},
+		{pattern: "GET brokers/reassignments", handler: withAdmin(showReassignments)},
+		{pattern: "GET brokers/transactions", handler: withAdmin(showTransactions)},
+		{pattern: "GET brokers/{broker}/configs", handler: withAdmin(showBrokerConfigs)},
+	}
+}
+
+func brokersPage(tab, template string, data any) *page {
+	return &page{Template: template, Data: data, Section: "Brokers", Title: "Brokers", Tab: tab, Refresh: refreshSeconds, Tabs: []anchor{
+		{Label: "Load", URL: link("brokers")},
+		{Label: "Reassignments", URL: link("brokers", "reassignments")},
+		{Label: "Transactions", URL: link("brokers", "transactions")},
+	}}
+}
+
+// brokerRow is a broker. Numbers are -1 if it did not report them.
+type brokerRow struct {
+	ID          int32   `json:"broker"`
+	Address     string  `json:"address"`
+	Rack        string  `json:"rack,omitempty"`
+	Up          bool    `json:"up"`
+	Controller  bool    `json:"controller"`
+	Leads       int     `json:"leads"`
+	Bytes       int64   `json:"bytes"`
+	Produced    float64 `json:"producedBytesPerSecond"`
+	Fetched     float64 `json:"fetchedBytesPerSecond"`
+	DiskPercent float64 `json:"diskPercent"`
+}
+
+// mapRow is a topic in the map, with a cell for each broker.
+type mapRow struct {
+	Topic string    `json:"topic"`
+	Cells []mapCell `json:"brokers"`
+}
+
+type mapCell struct {
+	Broker   int32 `json:"broker"`
+	Leads    int   `json:"leads"`
+	Replicas int   `json:"replicas"`
+	// Traffic is the produced and fetched bytes per second, or -1. Heat is its share of the busiest cell, from 0 to 4.
+	Traffic float64 `json:"bytesPerSecond"`
+	Heat    int     `json:"-"`
+}
+
+func listBrokers(q *request, k admin.Client) (*page, error) {
+	if err := q.require(access.Describe, access.Cluster, access.ClusterName); err != nil {
+		return nil, err
+	}
+	h, err := k.Health(q.ctx)
+	if err != nil {
+		return nil, err
+	}
+	topics, l, placed, err := q.pageOfTopics(k)
+	if err != nil {
+		return nil, err
+	}
+	a := k.Activity(q.ctx, node.ActivityQuery{History: true, Load: true, Topics: namesOf(topics)})
+	brokers := make([]brokerRow, len(h.Brokers))
+	for i, b := range h.Brokers {
+		brokers[i] = q.brokerRow(b, a[b.Broker])
+		brokers[i].Controller = b.Broker == h.Controller
+	}
+	p := brokersPage("Load", "brokers", struct {
+		Brokers []brokerRow `json:"brokers"`
+		Map     []mapRow    `json:"map"`
+		List    *listing    `json:"list"`
+	}{brokers, topicMap(topics, placed, brokers, a), l})
+	p.Refresh = q.refreshFor(a)
+	return p, nil
+}
+
+func (q *request) brokerRow(b node.BrokerHealth, r *node.ActivityReport) brokerRow {
+	row := brokerRow{ID: b.Broker, Up: b.Up, Leads: -1, Bytes: -1, Produced: -1, Fetched: -1, DiskPercent: -1}
+	// The user's client knows brokers by internal names, so the addresses come from the metadata.
+	if known, ok := node.Newest(q.server.Broker()).Broker(b.Broker); ok {
+		row.Rack = known.Rack
+		if len(known.Listeners) > 0 && known.Listeners[0].Host != "" {
+			row.Address = net.JoinHostPort(known.Listeners[0].Host, strconv.Itoa(int(known.Listeners[0].Port)))
+		}
+	}
+	if row.Address == "" && b.Broker == q.server.Broker().NodeID() {
+		row.Address = q.server.Broker().Addr()
+	}
+	if r == nil || r.Total == nil {
+		return row
+	}
+	row.Leads, row.Bytes = r.Total.Leads, r.Total.Bytes
+	if r.Measured {
+		row.Produced, row.Fetched = r.Total.Produced, r.Total.Fetched
+	}
+	if n := len(r.Samples); n > 0 {
+		row.DiskPercent = admin.DiskPercent(&r.Samples[n-1])
+	}
+	return row
+}
+
+func topicMap(topics []topicRow, placed map[string]*admin.Topic, brokers []brokerRow, a admin.Activity) []mapRow {
+	rows, busiest := make([]mapRow, len(topics)), 1.0
+	for i, t := range topics {
+		rows[i].Topic = t.Name
+		for _, b := range brokers {
+			cell := mapCell{Broker: b.ID, Traffic: -1}
+			for _, p := range placed[t.Name].Partitions {
+				if p.Leader == b.ID {
+					cell.Leads++
+				}
+				if slices.Contains(p.Replicas, b.ID) {
+					cell.Replicas++
+				}
+			}
+			if r := a[b.ID]; r != nil && r.Measured {
+				cell.Traffic = r.Topics[t.Name].Produced + r.Topics[t.Name].Fetched
+			}
+			rows[i].Cells, busiest = append(rows[i].Cells, cell), max(busiest, cell.Traffic)
+		}
+	}
+	for _, row := range rows {
+		for i := range row.Cells {
+			row.Cells[i].Heat = int(math.Ceil(4 * max(row.Cells[i].Traffic, 0) / busiest))
+		}
+	}
+	return rows
+}
+
+func showBrokerConfigs(q *request, k admin.Client) (*page, error) {
+	id, err := strconv.ParseInt(q.name("broker"), 10, 32)
+	if _, known := node.Newest(q.server.Broker()).Broker(int32(id)); err != nil || !known {
+		return nil, errNoPage
+	}
+	name := strconv.FormatInt(id, 10)
+	p := brokersPage("", "", nil).below("Configs of broker "+name, link("brokers"))
+	return showConfigs(q, k, p, "broker", name, "")
+}
+
+type reassignmentRow struct {
+	admin.Reassignment
+	State string `json:"state"`
+	// Refill is set if the replicas stay, and a broker that has lost its copy gets it back.
+	Refill bool  `json:"refill"`
+	Done   int64 `json:"-"`
+}
+
+func showReassignments(q *request, k admin.Client) (*page, error) {
+	moves, err := k.Reassignments(q.ctx)
+	if err != nil {
+		return nil, err
+	}
+	moves, l := paginate(q, "reassignments", moves, nil, nil)
+	k.MeasureProgress(q.ctx, moves)
+	rows := make([]reassignmentRow, len(moves))
+	for i, m := range moves {
+		stays := slices.Equal(slices.Sorted(slices.Values(m.From)), slices.Sorted(slices.Values(m.To)))
+		rows[i] = reassignmentRow{m, admin.ReassignmentState(&m), stays && m.Total > 0, m.Total - m.Left}
+	}
+	return brokersPage("Reassignments", "reassignments", struct {
+		Reassignments []reassignmentRow `json:"reassignments"`
+		List          *listing          `json:"list"`
+	}{rows, l}), nil
+}
+
+type transactionRow struct {
+	admin.Transaction
+	Holds, Ends string `json:"-"`
+}
+
+func showTransactions(q *request, k admin.Client) (*page, error) {
+	open, err := k.ListTransactions(q.ctx, nil, []string{"Ongoing", "PrepareCommit", "PrepareAbort"})
+	if err != nil {
+		return nil, err
+	}
+	open = slices.DeleteFunc(open, func(t admin.Transaction) bool { return t.OpenSeconds == nil })
+	slices.SortFunc(open, func(a, b admin.Transaction) int { return cmp.Compare(*b.OpenSeconds, *a.OpenSeconds) })
+	open, l := paginate(q, "transactions", open, nil, nil)
+	rows := make([]transactionRow, len(open))
+	for i, t := range open {
+		rows[i] = transactionRow{t, human.Partitions(t.Partitions), t.Outlook()}
+	}
+	blocked := []admin.BlockedPartition{}
+	for _, topic := range k.Activity(q.ctx, node.ActivityQuery{Load: true}).BlockedTopics() {
+		if len(blocked) < pageRows && q.user.Allowed(access.Read, access.Topic, topic) {
+			some, err := k.BlockedPartitions(q.ctx, topic, nil)
+			if err != nil {
+				return nil, err
+			}
+			blocked = append(blocked, some...)
+		}
+	}
+	return brokersPage("Transactions", "transactions", struct {
+		Transactions []transactionRow         `json:"transactions"`
+		Blocked      []admin.BlockedPartition `json:"blocked"`
+		List         *listing                 `json:"list"`
+	}{rows, blocked[:min(len(blocked), pageRows)], l}), nil
+}

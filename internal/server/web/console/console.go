@@ -1,0 +1,160 @@
+package console
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"millrace/internal/client/browse"
+	"millrace/internal/format/registry"
+	"millrace/internal/server/web/endpoint"
+)
+
+// Root is the path of the console's first page.
+const Root = "/ui/"
+
+// Options configure the console.
+type Options struct {
+	// ReadOnly refuses every change, whatever the user's ACLs allow.
+	ReadOnly bool
+}
+
+type console struct {
+	Options
+	server  endpoint.Server
+	schemas *registry.Service
+	// origins has no trusted origins: those that may call the HTTP APIs may still not submit the console's forms.
+	origins http.CrossOriginProtection
+	// searches limits the searches for records that run at once.
+	searches browse.Slots
+}
+
+// handler returns the page to render, or nil if it has written the response itself.
+type handler func(*request) (*page, error)
+
+// route is one page or action.
+type route struct {
+	// pattern is an http.ServeMux pattern, with a path below Root: "GET topics/{topic}".
+	pattern string
+	handler handler
+	// form marks a GET that leads to a change, and safe a POST that changes nothing in the cluster.
+	form, safe bool
+	// stream and anonymous are as in endpoint.Route.
+	stream, anonymous bool
+}
+
+// formRoutes returns the routes of a handler that shows a form and receives it.
+func formRoutes(path string, h handler) []route {
+	return []route{{pattern: "GET " + path, handler: h, form: true}, {pattern: "POST " + path, handler: h}}
+}
+
+func routes() []route {
+	return slices.Concat(
+		sessionRoutes(), topicRoutes(), groupRoutes(), queueRoutes(), brokerRoutes(),
+		schemaRoutes(), securityRoutes(),
+		[]route{
+			{pattern: "GET {$}", handler: withAdmin(showOverview)},
+			{pattern: "GET remote", handler: withAdmin(showRemote)},
+			{pattern: "GET mirrors", handler: withAdmin(showMirrors)},
+			{pattern: "GET tables", handler: withAdmin(showTables)},
+			{pattern: "GET tables/{topic}", handler: withAdmin(showTable)},
+			{pattern: "GET assets/{file}", handler: serveAsset, anonymous: true},
+			{pattern: "GET ", handler: func(*request) (*page, error) { return nil, errNoPage }},
+		},
+	)
+}
+
+// section is an entry of the navigation.
+type section struct{ Label, Icon, URL string }
+
+// sections returns the navigation. A page belongs to the section whose Label is its Section.
+func sections() []section {
+	return []section{
+		{"Overview", "overview", Root},
+		{"Topics", "topics", link("topics")},
+		{"Consumer groups", "groups", link("groups")},
+		{"Queues", "queues", link("queues")},
+		{"Tables", "tables", link("tables")},
+		{"Brokers", "brokers", link("brokers")},
+		{"Remote storage", "remote", link("remote")},
+		{"Mirrors", "move", link("mirrors")},
+		{"Schemas", "schemas", link("schemas")},
+		{"Security", "security", link("users")},
+	}
+}
+
+// New returns the console's routes.
+func New(s endpoint.Server, schemas *registry.Service, o Options) endpoint.Group {
+	c := &console{Options: o, server: s, schemas: schemas, searches: browse.NewSlots()}
+	g := endpoint.Group{Name: "console", Refuse: c.refuse}
+	for _, r := range routes() {
+		method, path, _ := strings.Cut(r.pattern, " ")
+		changes := r.form || (method != http.MethodGet && !r.safe)
+		g.Routes = append(g.Routes, endpoint.Route{
+			Pattern: method + " " + Root + path, Handler: c.serve(r, changes), Stream: r.stream, Anonymous: r.anonymous,
+		})
+	}
+	return g
+}
+
+// pageTimeout limits the requests that a page makes to the cluster.
+const pageTimeout = 15 * time.Second
+
+func (c *console) serve(r route, changes bool) endpoint.Handler {
+	return func(w http.ResponseWriter, in *http.Request, u endpoint.User) {
+		setHeaders(w.Header())
+		if !r.stream {
+			ctx, cancel := context.WithTimeout(in.Context(), pageTimeout)
+			defer cancel()
+			in = in.WithContext(ctx)
+		}
+		q := c.newRequest(w, in, u)
+		defer q.lease.Release()
+		var p *page
+		var err error
+		switch {
+		case c.origins.Check(in) != nil:
+			err = &problem{Status: http.StatusForbidden, Message: "the form was sent from another site", Hint: "open the console and submit it there"}
+		case changes && c.ReadOnly:
+			err = &problem{Status: http.StatusForbidden, Message: "this console is read-only",
+				Hint: "the broker was started with `--console=read`; make the change with the `millrace` command"}
+		default:
+			p, err = r.handler(q)
+		}
+		if err != nil {
+			p = problemPage(explain(err))
+		}
+		if p != nil {
+			q.render(p)
+		}
+	}
+}
+
+// refuse responds to a request that reached no handler.
+func (c *console) refuse(w http.ResponseWriter, r *http.Request, status int, message string) {
+	setHeaders(w.Header())
+	q := c.newRequest(w, r, nil)
+	if status != http.StatusUnauthorized || q.wantsJSON() {
+		q.render(problemPage(&problem{Status: status, Message: message}))
+		return
+	}
+	w.Header().Del("WWW-Authenticate")
+	to := link("login")
+	if r.Method == http.MethodGet && r.URL.Path != Root {
+		to += "?next=" + url.QueryEscape(r.URL.RequestURI())
+	}
+	q.redirect(to)
+}
+
+func setHeaders(h http.Header) {
+	h.Set("Content-Security-Policy", "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "+
+		"form-action 'self'; base-uri 'none'; frame-ancestors 'none'")
+	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Cross-Origin-Resource-Policy", "same-origin")
+	// With no-referrer, browsers would send "Origin: null" with the console's own forms.
+	h.Set("Referrer-Policy", "same-origin")
+	h.Set("Cache-Control", "no-store")
+}

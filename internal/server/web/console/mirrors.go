@@ -1,0 +1,49 @@
+package console
+
+import (
+	"cmp"
+
+	"millrace/internal/client/admin"
+	"millrace/node"
+)
+
+// mirroredTopic is a row of the page of mirrors.
+type mirroredTopic struct {
+	Mirror string `json:"mirror"`
+	node.MirrorTopic
+	Badge        badge  `json:"-"`
+	Copied, Left string `json:"-"`
+}
+
+var mirrorBadges = map[string]badge{
+	node.MirrorCopying: {"Copying", "info"}, node.MirrorMirroring: {"Mirroring", "good"}, node.MirrorPaused: {"Paused", "bad"}, node.MirrorFailedOver: {"Failed over", ""},
+}
+
+func showMirrors(q *request, k admin.Client) (*page, error) {
+	r, err := k.Mirror(q.ctx, node.MirrorQuery{})
+	if err != nil {
+		return nil, err
+	}
+	var paused, others []mirroredTopic
+	for i, m := range r.Mirrors {
+		for _, t := range m.Topics {
+			row := mirroredTopic{Mirror: m.Mirror.Name, MirrorTopic: t, Badge: mirrorBadges[t.State]}
+			row.Copied, row.Left = admin.MirrorProgress(&t)
+			if t.State == node.MirrorPaused {
+				paused = append(paused, row)
+			} else {
+				others = append(others, row)
+			}
+		}
+		r.Mirrors[i].Topics = nil // the rows have them, a page at a time
+	}
+	rows, l := paginate(q, "topics", append(paused, others...), func(t mirroredTopic) string { return t.Topic }, orders[mirroredTopic]{
+		"topic": func(a, b mirroredTopic) int { return cmp.Compare(a.Topic, b.Topic) },
+		"lag":   func(a, b mirroredTopic) int { return cmp.Compare(a.Lag, b.Lag) },
+	})
+	return &page{Template: "mirrors", Section: "Mirrors", Title: "Mirrors", Refresh: refreshSeconds, Data: struct {
+		*node.MirrorReport
+		Topics []mirroredTopic `json:"topics"`
+		List   *listing        `json:"list"`
+	}{r, rows, l}}, nil
+}

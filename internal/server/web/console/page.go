@@ -1,0 +1,116 @@
+package console
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"html/template"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+
+	"millrace/internal/base/human"
+	"millrace/internal/base/release"
+)
+
+// page is a handler's result.
+type page struct {
+	// Template is the file in templates/, without its extension, and Data what it shows.
+	Template string
+	Data     any
+	// Status is the HTTP status; 0 means 200.
+	Status int
+
+	// Section is the label of the current navigation entry.
+	Section string
+	Title   string
+	// Summary is a sentence below the title.
+	Summary string
+	// Crumbs lead to the pages above this one.
+	Crumbs  []anchor
+	Badges  []badge
+	Actions []anchor
+	Tabs    []anchor
+	// Tab is the label of the current tab.
+	Tab string
+
+	// Refresh is the number of seconds after which the script reloads the elements that have an id and data-live. 0 means never.
+	Refresh int
+	// Assets are further scripts and style sheets, by their names in assets/.
+	Assets []string
+}
+
+// anchor is a link. As an action it is a button, whose Style is "", "primary" or "danger".
+type anchor struct{ Label, URL, Style string }
+
+// badge shows a state in words. Tone is "", "good", "warn", "bad" or "info".
+type badge struct{ Label, Tone string }
+
+// refreshSeconds is the usual page.Refresh.
+const refreshSeconds = 5
+
+// frame is the data of layout.html.
+type frame struct {
+	*page
+	// Sections is empty for a visitor who has not been authenticated.
+	Sections []section
+	// User is empty on a cluster without authentication.
+	User     string
+	Broker   int32
+	Version  string
+	ReadOnly bool
+	Notice   string
+}
+
+func (q *request) render(p *page) {
+	var body bytes.Buffer
+	var err error
+	contentType := "text/html; charset=utf-8"
+	if q.wantsJSON() {
+		contentType, err = "application/json", json.NewEncoder(&body).Encode(p.Data)
+	} else {
+		err = execute(&body, p.Template, "layout", q.frame(p))
+	}
+	if err != nil {
+		q.server.Log().Error("failed to render a console page", "page", p.Template, "error", err)
+		http.Error(q.w, "The page could not be rendered. The broker's log has the cause.", http.StatusInternalServerError)
+		return
+	}
+	q.w.Header().Set("Content-Type", contentType)
+	q.w.WriteHeader(cmp.Or(p.Status, http.StatusOK))
+	// Escaping the whole page covers a template that forgets to.
+	io.WriteString(q.w, human.Escape(q.publicLinks(body.String()), "\t\r\n"))
+}
+
+func (q *request) frame(p *page) frame {
+	f := frame{page: p, ReadOnly: q.ReadOnly}
+	if q.user == nil {
+		return f
+	}
+	f.Sections, f.Broker, f.Version, f.Notice = sections(), q.server.Broker().NodeID(), release.Version, q.takeNotice()
+	if q.server.Secured() {
+		f.User = strings.TrimPrefix(q.user.Who().User(), "User:")
+	}
+	return f
+}
+
+// parsed caches a *template.Template for each page that has been shown.
+var parsed sync.Map
+
+// execute renders one template of templates/FILE.html. A stream uses it for fragments.
+func execute(w io.Writer, file, name string, data any) error {
+	t, ok := parsed.Load(file)
+	if !ok {
+		fresh, err := parse(file)
+		if err != nil {
+			return err
+		}
+		t, _ = parsed.LoadOrStore(file, fresh)
+	}
+	return t.(*template.Template).ExecuteTemplate(w, name, data)
+}
+
+func parse(file string) (*template.Template, error) {
+	return template.New(file).Funcs(functions()).ParseFS(files, "templates/layout.html", "templates/components.html", "templates/"+file+".html")
+}

@@ -1,0 +1,197 @@
+package console
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+
+	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
+	"millrace/node/access"
+)
+
+func queueRoutes() []route {
+	return slices.Concat(
+		[]route{
+			{pattern: "GET queues", handler: withAdmin(listQueues)},
+			{pattern: "GET queues/{group}", handler: withAdmin(showQueue)},
+			{pattern: "GET queues/{group}/explain", handler: withAdmin(explainQueue)},
+		},
+		formRoutes("queues/{group}/replay", withAdmin(replayLetters)),
+	)
+}
+
+func listQueues(q *request, k admin.Client) (*page, error) {
+	groups, err := k.ShareGroups(q.ctx)
+	if err != nil {
+		return nil, err
+	}
+	type summary = admin.GroupSummary
+	groups, l := paginate(q, "queues", groups, func(g summary) string { return g.Group }, orders[summary]{
+		"name": func(a, b summary) int { return cmp.Compare(a.Group, b.Group) },
+	})
+	return &page{Template: "queues", Section: "Queues", Title: "Queues", Refresh: refreshSeconds, Data: struct {
+		Queues []admin.QueueSummary `json:"queues"`
+		List   *listing             `json:"list"`
+	}{k.SummarizeQueues(q.ctx, groups), l}}, nil
+}
+
+// asQueue moves a page of groupPage to the section of share groups.
+func asQueue(q *request, p *page, name string) {
+	p.Section, p.Crumbs = "Queues", []anchor{{Label: "Queues", URL: link("queues")}}
+	p.Tabs = []anchor{
+		{Label: "Partitions", URL: link("queues", name)},
+		{Label: "Explain", URL: link("queues", name, "explain")},
+		{Label: "Rebalances", URL: link("groups", name, "rebalances")},
+	}
+	if q.may(access.Read, access.Group, name) {
+		p.Actions = append(p.Actions, anchor{"Replay dead letters", link("queues", name, "replay"), ""})
+	}
+}
+
+// queuePage is groupPage, and fails unless the group is a share group.
+func queuePage(q *request, k admin.Client, tab string) (*page, *admin.Group, error) {
+	p, g, err := groupPage(q, k, tab)
+	if err == nil && g.Type != "share" {
+		err = admin.NotShareGroup(g.Group, g.Type)
+	}
+	return p, g, err
+}
+
+func showQueue(q *request, k admin.Client) (*page, error) {
+	p, g, err := queuePage(q, k, "Partitions")
+	if err != nil {
+		return nil, err
+	}
+	return queueDetails(q, k, p, g), nil
+}
+
+type queueMemberRow struct {
+	admin.QueueMember
+	Partitions string `json:"-"`
+}
+
+func queueDetails(q *request, k admin.Client, p *page, g *admin.Group) *page {
+	d := k.DescribeQueue(q.ctx, g)
+	members := make([]queueMemberRow, len(d.Members))
+	for i, m := range d.Members {
+		members[i] = queueMemberRow{m, human.Partitions(m.Assigned)}
+	}
+	var l *listing
+	d.Partitions, l = paginate(q, "partitions", d.Partitions, nil, orders[admin.QueuePartition]{
+		"lag": func(a, b admin.QueuePartition) int { return cmp.Compare(a.Lag, b.Lag) },
+	})
+	p.Template, p.Tab, p.Data = "queue", "Partitions", struct {
+		*admin.Queue
+		List *listing         `json:"list"`
+		Rows []queueMemberRow `json:"-"`
+	}{d, l, members}
+	return p
+}
+
+func explainQueue(q *request, k admin.Client) (*page, error) {
+	p, g, err := queuePage(q, k, "Explain")
+	if err != nil {
+		return nil, err
+	}
+	f := &form{Fields: []*field{
+		{Name: "topic", Label: "Topic", Required: true},
+		{Name: "partition", Label: "Partition", Value: "0", Required: true},
+		{Name: "offset", Label: "Offset", Placeholder: "All unfinished"},
+	}}
+	d := &struct {
+		Form        *form                   `json:"form"`
+		Explanation *admin.QueueExplanation `json:"explanation,omitempty"`
+	}{Form: f}
+	p.Template, p.Data, p.Refresh = "queue-explain", d, 0
+	if !q.query.Has("topic") {
+		if len(g.Partitions) > 0 {
+			f.Field("topic").Value = g.Partitions[0].Topic
+		}
+		return p, nil
+	}
+	for _, in := range f.Fields {
+		in.Value = strings.TrimSpace(q.query.Get(in.Name))
+	}
+	if f.value("topic") == "" {
+		f.Field("topic").Error = "This field is required."
+	}
+	partition := f.integer("partition", 0, math.MaxInt32, 0)
+	var offset *int64
+	if n := f.integer("offset", 0, math.MaxInt64, -1); n >= 0 {
+		offset = &n
+	}
+	if f.valid() {
+		d.Explanation, err = k.ExplainQueue(q.ctx, g.Group, f.value("topic"), int32(partition), offset)
+		f.succeeded(err)
+	}
+	p.Status = f.status()
+	return p, nil
+}
+
+// replay is the page of a replay. Apply carries the previewed choices.
+type replay struct {
+	Choose  *form               `json:"choose"`
+	Apply   *form               `json:"apply,omitempty"`
+	Preview *admin.Replay       `json:"preview,omitempty"`
+	Total   admin.ReplayedQueue `json:"-"`
+	// Shown is the beginning of the preview's queues.
+	Shown []admin.ReplayedQueue `json:"-"`
+}
+
+func replayLetters(q *request, k admin.Client) (*page, error) {
+	p, g, err := queuePage(q, k, "")
+	if err == nil {
+		err = q.require(access.Read, access.Group, g.Group)
+	}
+	if err != nil {
+		return nil, err
+	}
+	back := link("queues", g.Group)
+	f := &form{Submit: "Preview", Cancel: back, Fields: []*field{
+		{Name: "topic", Label: "Dead letter topic", Required: true},
+		{Name: "since", Label: "Letters since", Placeholder: "The last replay", Hint: "A time such as `2026-01-31 14:00`, or an age such as `2h`."},
+		{Name: "all", Type: "checkbox", Label: "Include letters that were replayed before"},
+		{Name: "copy", Type: "checkbox", Label: "Produce removed records anew", Hint: "From the copies in their letters. All consumers of the topic get those."},
+	}}
+	d := &replay{Choose: f}
+	p = p.below("Replay dead letters", back)
+	p.Template, p.Data = "queue-replay", d
+	if !q.posted() {
+		f.Field("topic").Value = k.DescribeQueue(q.ctx, g).LetterTopic
+	} else if q.submitted(f) {
+		o := replayRequest(f, g.Group, q.r.PostFormValue("apply") == "")
+		if f.valid() {
+			r, err := k.ReplayLetters(q.ctx, o)
+			if f.succeeded(err) && !o.DryRun {
+				return q.done(back, "Replayed %s, and copied %s.", count(r.Total().Replayed, "record"), number(r.Total().Copied))
+			} else if err == nil {
+				d.setPreview(r)
+			}
+		}
+	}
+	p.Status = f.status()
+	return p, nil
+}
+
+// replayRequest reads the form, and sets the errors of its fields.
+func replayRequest(f *form, group string, dryRun bool) admin.ReplayRequest {
+	o := admin.ReplayRequest{Topic: strings.TrimSpace(f.value("topic")), Group: group, DryRun: dryRun,
+		FromBeginning: f.value("all") != "", CopyRemoved: f.value("copy") != ""}
+	if since := strings.TrimSpace(f.value("since")); since != "" {
+		var err error
+		if o.Since, err = human.ParseTimeOrAge(since); err != nil {
+			f.Field("since").Error = err.Error()
+		}
+	}
+	return o
+}
+
+func (d *replay) setPreview(r *admin.Replay) {
+	d.Preview, d.Total, d.Shown = r, r.Total(), r.Queues[:min(len(r.Queues), pageRows)]
+	d.Apply = &form{Submit: "Replay", Fields: []*field{{Name: "apply", Type: "hidden", Value: "on"}}}
+	for _, in := range d.Choose.Fields {
+		d.Apply.Fields = append(d.Apply.Fields, &field{Name: in.Name, Type: "hidden", Value: in.Value})
+	}
+}

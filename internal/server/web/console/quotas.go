@@ -1,0 +1,237 @@
+package console
+
+import (
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"millrace/internal/client/admin"
+	"millrace/node/access"
+)
+
+type quotaList struct {
+	Quotas []quotaRow `json:"quotas"`
+	List   *listing   `json:"list"`
+	// Labels are the headers of the columns.
+	Labels    []string `json:"-"`
+	MayChange bool     `json:"-"`
+}
+
+type quotaRow struct {
+	admin.Quota
+	// Values has an entry for each label, which is empty if that limit is not set.
+	Values       []string `json:"-"`
+	Edit, Remove string   `json:"-"`
+}
+
+func quotaLabel(kind admin.QuotaKind) string {
+	if kind.Name == "changes" {
+		return "Partition changes"
+	}
+	return strings.ToUpper(kind.Name[:1]) + kind.Name[1:]
+}
+
+// entityQuery identifies an entity in an address, by the names of the command's flags.
+func entityQuery(of admin.Quota) string {
+	query := url.Values{}
+	for _, part := range of.Entity {
+		if part.Name == nil {
+			query.Set("each-"+part.Type, "on")
+		} else {
+			query.Set(part.Type, *part.Name)
+		}
+	}
+	return query.Encode()
+}
+
+func listQuotas(q *request, k admin.Client) (*page, error) {
+	if err := q.requireOnCluster(access.DescribeConfigs); err != nil {
+		return deniedTab("Quotas", err)
+	}
+	all, err := k.ListQuotas(q.ctx)
+	if err != nil {
+		return nil, err
+	}
+	d := &quotaList{Quotas: []quotaRow{}, MayChange: q.mayOnCluster(access.AlterConfigs)}
+	all, d.List = paginate(q, "quotas", all, func(of admin.Quota) string { return of.Name }, nil)
+	for _, kind := range admin.QuotaKinds {
+		d.Labels = append(d.Labels, quotaLabel(kind))
+	}
+	for _, of := range all {
+		query := "?" + entityQuery(of)
+		d.Quotas = append(d.Quotas, quotaRow{of, quotaValues(of), link("quotas", "edit") + query, link("quotas", "remove") + query})
+	}
+	p := securityPage("Quotas", "quotas", d)
+	p.Refresh = refreshSeconds
+	if d.MayChange {
+		p.Actions = []anchor{{"Set quotas", link("new-quota"), "primary"}}
+	}
+	return p, nil
+}
+
+// quotaValues formats an entity's limits, in the order of admin.QuotaKinds.
+func quotaValues(of admin.Quota) []string {
+	values := make([]string, len(admin.QuotaKinds))
+	for i, kind := range admin.QuotaKinds {
+		if v, ok := of.Quotas[kind.Key]; ok {
+			values[i] = kind.Format(v)
+		}
+	}
+	return values
+}
+
+func limitField(kind admin.QuotaKind, value string) *field {
+	return &field{Name: kind.Name, Label: quotaLabel(kind), Value: value, Hint: strings.ToUpper(kind.Help[:1]) + kind.Help[1:] + "."}
+}
+
+// quotaChanges returns the operations for the fields that differ from an entity's limits.
+func quotaChanges(f *form, old admin.Quota) (ops []kadm.AlterClientQuotaOp) {
+	shown := quotaValues(old)
+	for _, in := range f.Fields {
+		i := slices.IndexFunc(admin.QuotaKinds, func(kind admin.QuotaKind) bool { return kind.Name == in.Name })
+		value := strings.TrimSpace(in.Value)
+		if i < 0 || value == shown[i] {
+			continue
+		}
+		kind := admin.QuotaKinds[i]
+		op := kadm.AlterClientQuotaOp{Key: kind.Key, Remove: value == ""}
+		if !op.Remove {
+			var err error
+			if op.Value, err = kind.Parse(strings.TrimSuffix(value, kind.Unit)); err != nil {
+				in.Error = err.Error()
+			}
+		}
+		ops = append(ops, op)
+	}
+	return ops
+}
+
+// entityTypes are the parts of an entity, with their labels.
+var entityTypes = [...]struct{ name, label, each string }{
+	{"user", "User", "Each user"}, {"client-id", "Client ID", "Each client ID"}, {"ip", "IP address", "Each IP address"},
+}
+
+// chosenEntity reads the entity from the form of createQuota.
+func chosenEntity(f *form) (entity kadm.ClientQuotaEntity) {
+	for _, t := range entityTypes {
+		switch name, each := strings.TrimSpace(f.value(t.name)), f.value("each-"+t.name) != ""; {
+		case name != "" && each:
+			f.Field(t.name).Error = "Enter a name or select “" + t.each + "”, not both."
+		case name != "":
+			entity = append(entity, kadm.ClientQuotaEntityComponent{Type: t.name, Name: &name})
+		case each:
+			entity = append(entity, kadm.ClientQuotaEntityComponent{Type: t.name})
+		}
+	}
+	switch {
+	case len(entity) == 0 && f.valid():
+		f.Field("user").Error = "Choose a user, a client ID or an IP address."
+	case len(entity) > 1 && entity[len(entity)-1].Type == "ip":
+		f.Field("ip").Error = "An IP quota cannot be combined with a user or client ID."
+	}
+	return entity
+}
+
+func createQuota(q *request, k admin.Client) (*page, error) {
+	p, err := securityForm(q, access.AlterConfigs, "Quotas", link("quotas"), "Set quotas")
+	if err != nil {
+		return nil, err
+	}
+	f := &form{Submit: "Set quotas", Cancel: link("quotas")}
+	for _, t := range entityTypes {
+		f.Fields = append(f.Fields, &field{Name: t.name, Label: t.label}, &field{Name: "each-" + t.name, Label: t.each, Type: "checkbox"})
+	}
+	for _, kind := range admin.QuotaKinds {
+		f.Fields = append(f.Fields, limitField(kind, ""))
+	}
+	if q.submitted(f) {
+		entity, ops := chosenEntity(f), quotaChanges(f, admin.Quota{})
+		if len(ops) == 0 {
+			f.Field(admin.QuotaKinds[0].Name).Error = "Enter at least one limit."
+		}
+		if f.valid() {
+			if set, err := k.AlterQuotas(q.ctx, entity, ops); f.succeeded(err) {
+				return q.done(f.Cancel, "Set %s of %s.", count(int64(len(ops)), "quota"), set.Name)
+			}
+		}
+	}
+	p.Template, p.Data, p.Status = "quota-form", f, f.status()
+	return p, nil
+}
+
+// quotaForm returns the page of a change to the quotas of the entity in the address.
+func quotaForm(q *request, k admin.Client, title string) (p *page, of admin.Quota, entity kadm.ClientQuotaEntity, err error) {
+	if p, err = securityForm(q, access.AlterConfigs, "Quotas", link("quotas"), title); err != nil {
+		return nil, of, nil, err
+	}
+	all, err := k.ListQuotas(q.ctx)
+	if err != nil {
+		return nil, of, nil, err
+	}
+	asked := q.r.URL.Query()
+	asked.Del("json")
+	i := slices.IndexFunc(all, func(of admin.Quota) bool { return entityQuery(of) == asked.Encode() })
+	if i < 0 {
+		return nil, of, nil, &problem{Status: http.StatusNotFound, Message: "these quotas do not exist, or have been removed"}
+	}
+	for _, part := range all[i].Entity {
+		entity = append(entity, kadm.ClientQuotaEntityComponent{Type: part.Type, Name: part.Name})
+	}
+	p.Title += " " + all[i].Name
+	return p, all[i], entity, nil
+}
+
+func editQuota(q *request, k admin.Client) (*page, error) {
+	p, of, entity, err := quotaForm(q, k, "Quotas of")
+	if err != nil {
+		return nil, err
+	}
+	f := &form{Submit: "Save quotas", Cancel: link("quotas"), Text: []string{"Each broker enforces these limits separately. Empty a field to remove its limit."}}
+	for i, value := range quotaValues(of) {
+		// Only IP addresses have a connection rate, and they have nothing else.
+		if kind := admin.QuotaKinds[i]; (kind.Name == "connections") == (entity[0].Type == "ip") {
+			f.Fields = append(f.Fields, limitField(kind, value))
+		}
+	}
+	if !q.submitted(f) {
+		return f.show(p)
+	}
+	switch ops := quotaChanges(f, of); {
+	case !slices.ContainsFunc(f.Fields, func(in *field) bool { return strings.TrimSpace(in.Value) != "" }):
+		q.redirect(link("quotas", "remove") + "?" + entityQuery(of))
+		return nil, nil
+	case len(ops) == 0:
+		return q.done(f.Cancel, "The quotas of %s are unchanged.", of.Name)
+	case f.valid():
+		if _, err := k.AlterQuotas(q.ctx, entity, ops); f.succeeded(err) {
+			return q.done(f.Cancel, "Changed %s of %s.", count(int64(len(ops)), "quota"), of.Name)
+		}
+	}
+	return f.show(p)
+}
+
+func removeQuota(q *request, k admin.Client) (*page, error) {
+	p, of, entity, err := quotaForm(q, k, "Remove the quotas of")
+	if err != nil {
+		return nil, err
+	}
+	name := of.Name
+	if len(entity) == 1 && entity[0].Name != nil {
+		name = *entity[0].Name
+	}
+	f := &form{Submit: "Remove quotas", Danger: true, Cancel: link("quotas"), Fields: []*field{confirmation(name)}, Text: []string{
+		"This removes " + count(int64(len(of.Quotas)), "limit") + ". The next most specific quotas then apply, or none."}}
+	if q.confirmed(f, name) {
+		ops, err := k.QuotaRemovals(q.ctx, entity)
+		if err == nil {
+			_, err = k.AlterQuotas(q.ctx, entity, ops)
+		}
+		if f.succeeded(err) {
+			return q.done(f.Cancel, "Removed the quotas of %s.", of.Name)
+		}
+	}
+	return f.show(p)
+}

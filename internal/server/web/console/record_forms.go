@@ -1,0 +1,235 @@
+package console
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/internal/client/admin"
+	"millrace/internal/format/serde"
+	"millrace/internal/server/web/rest"
+	"millrace/internal/system/textfile"
+	"millrace/node/access"
+)
+
+// maxFileRecords bounds the memory and time of one upload.
+const maxFileRecords = 100_000
+
+func (q *request) mayProduce(t *admin.Topic) bool {
+	return !t.Internal && q.may(access.Write, access.Topic, t.Name)
+}
+
+// producePage returns the page of a form that produces to the route's topic, if the user may do that.
+func producePage(q *request, k admin.Client, tab string) (*page, *admin.Topic, error) {
+	p, t, err := topicPage(q, k, "")
+	if err == nil {
+		err = q.require(access.Write, access.Topic, t.Name)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	p = belowRecords(p, t.Name, "Produce")
+	p.Tab, p.Tabs = tab, []anchor{{Label: "One record", URL: link("topics", t.Name, "produce")}, {Label: "From a file", URL: link("topics", t.Name, "upload")}}
+	return p, t, nil
+}
+
+func partitionField() *field {
+	return &field{Name: "partition", Label: "Partition", Type: "number", Placeholder: "Automatic", Hint: "By default the key decides, as in the Java client."}
+}
+
+// afterProduce returns the page below the Records tab, or the topic's page for a user who may only write.
+func (q *request) afterProduce(topic string, below ...any) string {
+	if !q.user.Allowed(access.Read, access.Topic, topic) {
+		return link("topics", topic)
+	}
+	return link(append([]any{"topics", topic, "records"}, below...)...)
+}
+
+func produceRecord(q *request, k admin.Client) (*page, error) {
+	p, t, err := producePage(q, k, "One record")
+	if err != nil {
+		return nil, err
+	}
+	f := &form{Submit: "Produce", Cancel: q.afterProduce(t.Name), Fields: slices.Concat(
+		encodingFields(t.Name, "key", option{"null", "Null"}, option{"empty", "Empty (0 bytes)"}),
+		encodingFields(t.Name, "value", option{"null", "Null (tombstone)"}, option{"empty", "Empty (0 bytes)"}),
+		[]*field{
+			{Name: "key", Label: "Key", Type: "textarea", Hint: "Leave the text blank for a null key."},
+			{Name: "value", Label: "Value", Type: "textarea"},
+			{Name: "headers", Label: "Headers", Type: "textarea", Hint: "One per line: `name=value`, `name=\"with\\nescapes\"`, or only a name for null."},
+			partitionField(),
+		},
+	)}
+	if partition, offset, ok := strings.Cut(q.query.Get("copy"), "-"); ok && !q.posted() {
+		if err := q.require(access.Read, access.Topic, t.Name); err != nil {
+			return nil, err
+		}
+		r, err := q.readRecord(t.Name, partition, offset)
+		if err != nil {
+			return nil, err
+		}
+		q.prefill(f, r, serde.Key)
+		q.prefill(f, r, serde.Value)
+		f.Field("headers").Value, f.Field("partition").Value = formatHeaders(r.Headers), fmt.Sprint(r.Partition)
+		p.Summary = fmt.Sprintf("A copy of offset %d of partition %d, with a new timestamp.", r.Offset, r.Partition)
+	}
+	if q.submitted(f) {
+		r := q.enteredRecord(f, t)
+		if f.valid() && f.succeeded(q.produce(k, []*kgo.Record{r})) {
+			return q.done(q.afterProduce(t.Name, r.Partition, r.Offset), "Produced the record to partition %d at offset %d.", r.Partition, r.Offset)
+		}
+	}
+	p.Template, p.Data, p.Status = "record-produce", f, f.status()
+	return p, nil
+}
+
+// enteredRecord builds the record of the form, or sets the errors of its fields.
+func (q *request) enteredRecord(f *form, t *admin.Topic) *kgo.Record {
+	part := func(name string) []byte {
+		encode := q.encoderOf(f, t.Name, name)
+		if encode == nil {
+			return nil
+		}
+		// Browsers send every line break of a textarea as CRLF.
+		data, err := encode([]byte(strings.ReplaceAll(f.value(name), "\r\n", "\n")))
+		if err != nil {
+			f.Field(name).Error = err.Error()
+		}
+		return data
+	}
+	r := &kgo.Record{Topic: t.Name, Partition: int32(f.integer("partition", 0, int64(len(t.Partitions)-1), -1)), Key: part("key"), Value: part("value")}
+	if f.value("key-format") == "text" && len(r.Key) == 0 {
+		r.Key = nil
+	}
+	var err error
+	if r.Headers, err = parseHeaders(f.value("headers")); err != nil {
+		f.Field("headers").Error = err.Error()
+	}
+	for _, p := range []serde.Part{serde.Key, serde.Value} {
+		if f.value(string(p)+"-format") == "schema" {
+			p.DropSchemaHeader(r)
+		}
+	}
+	return r
+}
+
+// produce writes records as the user. The error says how many were written nevertheless.
+func (q *request) produce(k admin.Client, records []*kgo.Record) error {
+	if err := q.checkQuota(); err != nil {
+		return err
+	}
+	errs, err := rest.Produce(q.ctx, k.Kafka, records)
+	if err != nil {
+		return &problem{http.StatusServiceUnavailable, "the cluster did not respond in time", "the records may have been written, so look before you try again"}
+	}
+	all := len(errs)
+	if errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil }); len(errs) == 0 {
+		return nil
+	}
+	p := *explain(admin.TopicError{Topic: records[0].Topic, Err: errs[0]})
+	switch { // the client drops the broker's own message
+	case errors.Is(errs[0], kerr.InvalidRecord):
+		p.Message, p.Hint = "the broker refused a record as invalid", "a compacted topic needs a key, and a topic with schema validation needs a schema of its subject"
+	case errors.Is(errs[0], kerr.PolicyViolation):
+		p.Message, p.Hint = "the topic is read-only", admin.ReadOnlyHint
+	case errors.Is(errs[0], kerr.MessageTooLarge):
+		p.Message, p.Hint = "a record is larger than the topic’s `max.message.bytes`", ""
+	}
+	if all > 1 {
+		p.Message = fmt.Sprintf("%s of %s were produced: %s", number(int64(all-len(errs))), count(int64(all), "record"), p.Message)
+	}
+	return &p
+}
+
+func produceFile(q *request, k admin.Client) (*page, error) {
+	p, t, err := producePage(q, k, "From a file")
+	if err != nil {
+		return nil, err
+	}
+	f := &form{Submit: "Produce", Cancel: q.afterProduce(t.Name), Fields: slices.Concat(
+		[]*field{
+			{Name: "file", Label: "File", Type: "file", Required: true, Hint: "Up to 10 MiB. For more, use `millrace produce`."},
+			{Name: "split", Label: "Records", Type: "radio", Value: "lines", Options: []option{{"lines", "One for each line that is not empty"}, {"whole", "One, with the whole file as its value"}}},
+			{Name: "separator", Label: "Key separator", Placeholder: "None", Hint: "The text before it in each line is the key. Enter `\\t` for a tab."},
+		},
+		encodingFields(t.Name, "value", option{"bytes", "Bytes, unchanged"}),
+		[]*field{partitionField()},
+	)}
+	if q.submitted(f) {
+		records, err := q.uploadedRecords(f, t)
+		if err != nil {
+			f.Field("file").Error = err.Error()
+		}
+		if f.valid() && f.succeeded(q.produce(k, records)) {
+			return q.done(f.Cancel, "Produced %s.", count(int64(len(records)), "record"))
+		}
+	}
+	return f.show(p)
+}
+
+// uploadedRecords encodes the whole file before anything is written. Errors of other fields are set in the form.
+func (q *request) uploadedRecords(f *form, t *admin.Topic) ([]*kgo.Record, error) {
+	partition, whole := int32(f.integer("partition", 0, int64(len(t.Partitions)-1), -1)), f.value("split") == "whole"
+	separator := []byte(strings.ReplaceAll(f.value("separator"), `\t`, "\t"))
+	if whole && len(separator) > 0 {
+		f.Field("separator").Error = "A separator needs one record for each line."
+	}
+	file, _, err := q.r.FormFile("file")
+	if err != nil {
+		return nil, errors.New("choose a file")
+	}
+	defer file.Close()
+	data, err := io.ReadAll(file)
+	encode := encoder(func(data []byte) ([]byte, error) { return data, nil })
+	if err == nil && f.value("value-format") != "bytes" {
+		encode = q.encoderOf(f, t.Name, "value")
+		if data, err = textfile.Decode(data); err == nil {
+			err = textfile.Valid(data)
+		}
+		if err != nil {
+			err = fmt.Errorf("%w; for a binary file, choose the format “Bytes, unchanged”", err)
+		}
+	}
+	if err != nil || !f.valid() {
+		return nil, err
+	}
+	if whole {
+		value, err := encode(data)
+		return []*kgo.Record{{Topic: t.Name, Partition: partition, Value: value}}, err
+	}
+	if err := q.lease.Await(q.ctx, rest.RecordCost*min(bytes.Count(data, []byte("\n")), maxFileRecords)); err != nil {
+		return nil, err
+	}
+	var records []*kgo.Record
+	n := 0
+	for line := range bytes.Lines(data) {
+		if n, line = n+1, bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r")); len(line) == 0 {
+			continue
+		}
+		if len(records) == maxFileRecords {
+			return nil, fmt.Errorf("the file has more than %s; use `millrace produce`", count(maxFileRecords, "record"))
+		}
+		r, found := &kgo.Record{Topic: t.Name, Partition: partition}, true
+		if len(separator) > 0 {
+			if r.Key, line, found = bytes.Cut(line, separator); !found {
+				return nil, fmt.Errorf("line %d has no key separator", n)
+			}
+		}
+		if r.Value, err = encode(line); cmp.Or(err, q.ctx.Err()) != nil {
+			return nil, fmt.Errorf("line %d: %w", n, cmp.Or(err, q.ctx.Err()))
+		}
+		records = append(records, r)
+	}
+	if records == nil {
+		return nil, errors.New("the file has no records")
+	}
+	return records, nil
+}

@@ -1,0 +1,189 @@
+package console
+
+import (
+	"cmp"
+	"slices"
+
+	"millrace/internal/client/admin"
+	"millrace/node"
+	"millrace/node/access"
+)
+
+func topicRoutes() []route {
+	return slices.Concat(
+		[]route{
+			{pattern: "GET topics", handler: withAdmin(listTopics)},
+			{pattern: "GET topics/{topic}", handler: withAdmin(showPartitions)},
+			{pattern: "GET topics/{topic}/consumers", handler: withAdmin(showConsumers)},
+			{pattern: "GET topics/{topic}/configs", handler: withAdmin(showTopicConfigs)},
+		},
+		recordRoutes(),
+		formRoutes("new-topic", withAdmin(createTopic)),
+		formRoutes("topics/{topic}/partitions", withAdmin(addPartitions)),
+		formRoutes("topics/{topic}/configs/{config}", withAdmin(editTopicConfig)),
+		formRoutes("topics/{topic}/empty", emptyTopic),
+		formRoutes("topics/{topic}/delete", withAdmin(deleteTopic)),
+	)
+}
+
+// topicRow is a topic in a list. Sizes and rates are -1 if they are unknown.
+type topicRow struct {
+	Name       string  `json:"name"`
+	Partitions int     `json:"partitions"`
+	Replicas   int     `json:"replicationFactor"`
+	Bytes      int64   `json:"bytes"`
+	Produced   float64 `json:"producedBytesPerSecond"`
+	Fetched    float64 `json:"fetchedBytesPerSecond"`
+	// Consumers are the names of the groups among Readers.
+	Consumers []string           `json:"consumers"`
+	Readers   admin.TopicReaders `json:"readers"`
+	State     badge              `json:"-"`
+}
+
+// topicNames returns the topics that the user may describe, with their partition counts. It reads the broker's own metadata, since
+// a Metadata request would describe every partition.
+func (q *request) topicNames(internal bool) []topicRow {
+	var rows []topicRow
+	for _, t := range node.Newest(q.server.Broker()).Topics.All {
+		if (internal || (t.Name != "__consumer_offsets" && t.Name != "__transaction_state")) && q.user.Allowed(access.Describe, access.Topic, t.Name) {
+			rows = append(rows, topicRow{Name: t.Name, Partitions: len(t.Partitions)})
+		}
+	}
+	return rows
+}
+
+// pageOfTopics returns the topics to show, with their placement. The load of all topics is only fetched to sort by it.
+func (q *request) pageOfTopics(k admin.Client) (rows []topicRow, l *listing, placed map[string]*admin.Topic, err error) {
+	rows = q.topicNames(q.query.Has("internal"))
+	if slices.Contains([]string{"size", "produced", "consumed"}, q.sortKey()) {
+		a := k.Activity(q.ctx, node.ActivityQuery{Load: true, AllTopics: true})
+		for i := range rows {
+			rows[i].measure(a)
+		}
+	}
+	rows, l = paginate(q, "topics", rows, func(t topicRow) string { return t.Name }, orders[topicRow]{
+		"name":       func(a, b topicRow) int { return cmp.Compare(a.Name, b.Name) },
+		"partitions": func(a, b topicRow) int { return cmp.Compare(a.Partitions, b.Partitions) },
+		"size":       func(a, b topicRow) int { return cmp.Compare(a.Bytes, b.Bytes) },
+		"produced":   func(a, b topicRow) int { return cmp.Compare(a.Produced, b.Produced) },
+		"consumed":   func(a, b topicRow) int { return cmp.Compare(a.Fetched, b.Fetched) },
+	})
+	if placed, err = k.Placements(q.ctx, namesOf(rows)...); placed == nil {
+		return nil, nil, nil, err
+	}
+	return slices.DeleteFunc(rows, func(t topicRow) bool { return placed[t.Name] == nil }), l, placed, nil // just deleted
+}
+
+func namesOf(rows []topicRow) (names []string) {
+	for _, t := range rows {
+		names = append(names, t.Name)
+	}
+	return names
+}
+
+func (t *topicRow) measure(a admin.Activity) {
+	load := a.Topic(t.Name)
+	t.Bytes, t.Produced, t.Fetched = -1, -1, -1
+	if load.Leads > 0 && int(load.Leads) >= t.Partitions { // the sum of some partitions is not the size
+		t.Bytes = load.LedBytes
+	}
+	if a.Measured() {
+		t.Produced, t.Fetched = load.Produced, load.Fetched
+	}
+}
+
+func (t *topicRow) describe(topic *admin.Topic, a admin.Activity) {
+	t.measure(a)
+	t.Partitions, t.State = len(topic.Partitions), partitionsState(topic.Partitions...)
+	for _, p := range topic.Partitions {
+		t.Replicas = max(t.Replicas, len(p.Replicas))
+	}
+}
+
+// partitionsState returns the worst state of some partitions.
+func partitionsState(partitions ...admin.Partition) badge {
+	switch {
+	case slices.ContainsFunc(partitions, func(p admin.Partition) bool { return p.Leader < 0 }):
+		return badge{"Offline", "bad"}
+	case slices.ContainsFunc(partitions, func(p admin.Partition) bool { return len(p.ISR) < len(p.Replicas) }):
+		return badge{"Under-replicated", "warn"}
+	}
+	return badge{"In sync", "good"}
+}
+
+// refreshFor returns page.Refresh for a page with rates. The brokers' first reading has none, so the second comes soon.
+func (q *request) refreshFor(a admin.Activity) int {
+	if len(a) > 0 && !a.Measured() && q.seesCluster() {
+		return 1
+	}
+	return refreshSeconds
+}
+
+func listTopics(q *request, k admin.Client) (*page, error) {
+	rows, l, placed, err := q.pageOfTopics(k)
+	if err != nil {
+		return nil, err
+	}
+	a := k.Activity(q.ctx, node.ActivityQuery{Load: true, Topics: namesOf(rows)})
+	readers := k.Readers(q.ctx, admin.ReadersQuery{Topics: namesOf(rows)})
+	for i := range rows {
+		rows[i].describe(placed[rows[i].Name], a)
+		rows[i].setReaders(readers[rows[i].Name])
+	}
+	p := &page{Template: "topics", Section: "Topics", Title: "Topics", Refresh: q.refreshFor(a), Data: struct {
+		Topics   []topicRow `json:"topics"`
+		List     *listing   `json:"list"`
+		Internal bool       `json:"-"`
+		Load     bool       `json:"-"`
+	}{rows, l, q.query.Has("internal"), q.seesCluster()}}
+	if !q.ReadOnly { // a prefixed ACL may allow names that are not known yet
+		p.Actions = []anchor{{"Create topic", link("new-topic"), "primary"}}
+	}
+	return p, nil
+}
+
+// topicPage looks up the route's topic, and returns a page with its heading and tabs.
+func topicPage(q *request, k admin.Client, tab string) (*page, *admin.Topic, error) {
+	name := q.name("topic")
+	if err := q.require(access.Describe, access.Topic, name); err != nil {
+		return nil, nil, err
+	}
+	placed, err := k.Placements(q.ctx, name)
+	t := placed[name]
+	if t == nil {
+		return nil, nil, cmp.Or(err, error(errNoPage))
+	}
+	p := &page{Section: "Topics", Title: name, Crumbs: []anchor{{Label: "Topics", URL: link("topics")}}, Badges: []badge{partitionsState(t.Partitions...)}, Tab: tab}
+	p.Tabs = []anchor{
+		{Label: "Partitions", URL: link("topics", name)},
+		{Label: "Records", URL: link("topics", name, "records")},
+		{Label: "Consumers", URL: link("topics", name, "consumers")},
+		{Label: "Configs", URL: link("topics", name, "configs")},
+	}
+	if !t.Internal && q.may(access.Alter, access.Topic, name) {
+		p.Actions = append(p.Actions, anchor{"Add partitions", link("topics", name, "partitions"), ""})
+	}
+	if !t.Internal && q.may(access.Delete, access.Topic, name) {
+		p.Actions = append(p.Actions, anchor{"Empty", link("topics", name, "empty"), "danger"}, anchor{"Delete", link("topics", name, "delete"), "danger"})
+	}
+	return p, t, nil
+}
+
+func showPartitions(q *request, k admin.Client) (*page, error) {
+	p, t, err := topicPage(q, k, "Partitions")
+	if err != nil {
+		return nil, err
+	}
+	a, summary := k.Activity(q.ctx, node.ActivityQuery{Load: true, Topics: []string{t.Name}}), topicRow{Name: t.Name, Partitions: len(t.Partitions)}
+	summary.describe(t, a)
+	summary.setReaders(k.Readers(q.ctx, admin.ReadersQuery{Topics: []string{t.Name}})[t.Name])
+	contents, rows := q.describeContents(k, t)
+	rows, l := paginate(q, "partitions", rows, nil, nil)
+	p.Template, p.Refresh, p.Data = "topic", q.refreshFor(a), struct {
+		Topic      topicRow       `json:"topic"`
+		Partitions []partitionRow `json:"partitions"`
+		List       *listing       `json:"list"`
+		Contents   topicContents  `json:"contents"`
+	}{summary, rows, l, contents}
+	return p, nil
+}

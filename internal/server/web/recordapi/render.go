@@ -1,0 +1,189 @@
+package recordapi
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strconv"
+	"unicode/utf8"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/internal/format/schema"
+	"millrace/internal/format/serde"
+	"millrace/internal/server/web/rest"
+	"millrace/node/schemas"
+)
+
+// renderer converts records to JSON, in the form that parseLine reads back.
+type renderer struct {
+	*call
+	raw bool
+	// array makes a page a JSON array. Accept does not, since released clients send application/json and read lines.
+	array bool
+	// formats has the parts for which the request chooses one.
+	formats map[serde.Part]serde.Format
+	// err is why a record could not be rendered now. Nothing from that record on may be sent.
+	err error
+}
+
+func (c *call) newRenderer() (*renderer, error) {
+	raw, err := c.flag("raw")
+	if err != nil {
+		return nil, err
+	}
+	r := &renderer{call: c, raw: raw, formats: map[serde.Part]serde.Format{}}
+	if r.array, err = c.flag("array"); err != nil {
+		return nil, err
+	}
+	for part, name := range map[serde.Part]string{serde.Key: "key_format", serde.Value: "format"} {
+		if !c.query.Has(name) {
+			continue
+		}
+		r.formats[part], err = parseFormat(c.query.Get(name))
+		if err != nil {
+			return nil, invalid("%s: %v", name, err)
+		}
+	}
+	return r, nil
+}
+
+func (r *renderer) appendRecord(b []byte, record *kgo.Record) []byte {
+	b = strconv.AppendInt(append(b, `{"partition":`...), int64(record.Partition), 10)
+	b = strconv.AppendInt(append(b, `,"offset":`...), record.Offset, 10)
+	b = strconv.AppendInt(append(b, `,"timestamp":`...), record.Timestamp.UnixMilli(), 10)
+	b = r.appendPart(append(b, `,"key":`...), record, serde.Key, "key_", appendKey)
+	b = r.appendPart(append(b, `,"value":`...), record, serde.Value, "", appendValue)
+	return append(appendHeaders(append(b, `,"headers":`...), record.Headers), '}')
+}
+
+// appendPart appends a key or value, and the fields that restore its bytes. Their names begin with prefix.
+func (r *renderer) appendPart(b []byte, record *kgo.Record, p serde.Part, prefix string, appendPlain func(b, data []byte) []byte) []byte {
+	field := func(name string) []byte {
+		return append(append(append(append(b, `,"`...), prefix...), name...), `":`...)
+	}
+	data, start := p.Of(record), len(b)
+	var exact bool
+	if format := r.formats[p]; format != "" && data != nil {
+		var err error
+		if b, err = appendFormatted(b, format, record, p); err != nil {
+			b = appendText(b, data)
+			return appendString(field("error"), err.Error())
+		}
+		b = appendString(field("format"), string(format))
+		exact = isVerbatim(format)
+	} else if d, ok := r.decode(record, p); ok {
+		b = append(b, d.JSON...)
+		b = strconv.AppendInt(field("schema"), int64(d.Schema.ID), 10)
+		if d.Schema.Context != schemas.DefaultContext {
+			b = appendString(field("context"), d.Schema.Context)
+		}
+		if d.Message != "" {
+			b = appendString(field("message"), d.Message)
+		}
+		if d.Schema.Guessed {
+			b = append(field("guessed"), "true"...)
+		}
+		exact = !d.Schema.Guessed && !rest.IsNull(d.JSON) && d.Reproduces()
+	} else {
+		b = appendPlain(b, data)
+		exact = len(b)-start >= len(data) // only JSON that has lost white space is shorter
+	}
+	if exact {
+		return b
+	}
+	return append(base64.StdEncoding.AppendEncode(append(field("bytes"), '"'), data), '"')
+}
+
+// decode reports false for data that is to be shown as it is.
+func (r *renderer) decode(record *kgo.Record, p serde.Part) (serde.Decoded, bool) {
+	if r.raw {
+		return serde.Decoded{}, false
+	}
+	record.Topic = r.topic
+	d, err := r.decoder.DecodeLeased(r.Context(), record, p, schema.Options{}, &r.lease)
+	if errors.Is(err, schema.ErrBusy) {
+		r.err = err
+	}
+	return d, err == nil
+}
+
+// appendValue shows JSON as JSON, unless parseData would take it for something else: a string, null, or the form for binary data.
+func appendValue(b, data []byte) []byte {
+	trimmed := bytes.TrimLeft(data, " \t\r\n")
+	if len(trimmed) > 0 && trimmed[0] != '"' && trimmed[0] != 'n' && rest.ValidJSON(trimmed) && base64Field(trimmed) == nil {
+		return appendCompact(b, trimmed)
+	}
+	return appendText(b, data)
+}
+
+// appendKey keeps every byte, since they decide the partition, and keeps keys such as 42 and a42 of one JSON type.
+func appendKey(b, key []byte) []byte {
+	if len(key) > 0 && (key[0] == '{' || key[0] == '[') {
+		if out := appendValue(b, key); bytes.Equal(out[len(b):], key) {
+			return out
+		}
+	}
+	return appendText(b, key)
+}
+
+// appendCompact appends valid JSON on one line.
+func appendCompact(b, valid []byte) []byte {
+	if !bytes.ContainsAny(valid, " \t\r\n") {
+		return append(b, valid...)
+	}
+	out := bytes.NewBuffer(b)
+	_ = json.Compact(out, valid) // it fails only for invalid JSON
+	return out.Bytes()
+}
+
+// appendText appends null, a string, or {"base64":…} for data that is not UTF-8 or has control characters other than white space.
+func appendText(b, data []byte) []byte {
+	if data == nil {
+		return append(b, "null"...)
+	}
+	if !utf8.Valid(data) || slices.ContainsFunc(data, func(c byte) bool { return c < ' ' && c != '\t' && c != '\r' && c != '\n' }) {
+		return append(base64.StdEncoding.AppendEncode(append(b, `{"base64":"`...), data), `"}`...)
+	}
+	if !bytes.ContainsAny(data, "\"\\\t\r\n") {
+		return append(append(append(b, '"'), data...), '"')
+	}
+	return appendString(b, string(data))
+}
+
+func appendString(b []byte, s string) []byte {
+	quoted, _ := json.Marshal(s) // a string always marshals
+	return append(b, quoted...)
+}
+
+// appendHeaders appends an object, in which a repeated name has an array.
+func appendHeaders(b []byte, headers []kgo.RecordHeader) []byte {
+	values := map[string][][]byte{}
+	for _, h := range headers {
+		values[h.Key] = append(values[h.Key], h.Value)
+	}
+	b = append(b, '{')
+	for i, h := range headers {
+		list := values[h.Key]
+		if list == nil {
+			continue
+		}
+		delete(values, h.Key)
+		if i > 0 {
+			b = append(b, ',')
+		}
+		b = append(appendString(b, h.Key), ':')
+		if len(list) == 1 {
+			b = appendText(b, list[0])
+			continue
+		}
+		b = append(b, '[')
+		for _, v := range list {
+			b = append(appendText(b, v), ',')
+		}
+		b[len(b)-1] = ']'
+	}
+	return append(b, '}')
+}

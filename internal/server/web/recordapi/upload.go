@@ -1,0 +1,209 @@
+package recordapi
+
+import (
+	"bufio"
+	"cmp"
+	"io"
+	"net/http"
+	"strconv"
+	"time"
+
+	"millrace/internal/server/web/rest"
+)
+
+const (
+	// An upload reads ahead by at most this much while a batch is being written.
+	batchRecords = 2000
+	batchBytes   = 512 << 10
+
+	// The response is held back so that its status can report a failure: up to heldBytes, and while the next record of a body of
+	// known length arrives within sizedPatience. That of a chunked body begins chunkedPatience after the first outcome.
+	heldBytes       = 4 << 20
+	sizedPatience   = time.Second
+	chunkedPatience = 50 * time.Millisecond
+
+	failedField = "Failed-Records"
+)
+
+func (w *writer) newLineReader() *lineReader {
+	return &lineReader{in: bufio.NewReaderSize(rest.Text(w.Body), 16<<10), limit: w.maxText()}
+}
+
+// readItem returns the next line's record or error, or nil at the end of the body.
+func (w *writer) readItem(in *lineReader) *item {
+	text, err := in.next()
+	it := &item{number: in.number}
+	switch {
+	case err == io.EOF:
+		return nil
+	case err == errLongLine:
+		it.err = w.tooLarge(in.limit)
+	case err != nil:
+		it.err = refuse(http.StatusServiceUnavailable, "the body was read only up to this record: %v", err)
+	default:
+		it.record, it.err = w.parseLine(text)
+	}
+	r := it.record
+	if it.err == nil {
+		if r.Partition == anyPartition {
+			r.Partition = w.partition
+		}
+		if r.Key == nil {
+			r.Key = w.key
+		}
+		if it.size() > w.maxRecord {
+			it.err = w.tooLarge(w.maxRecord)
+		}
+	}
+	if it.err != nil {
+		it.record = nil
+	}
+	return it
+}
+
+// readAhead sends the body's items until that ends or fails, or stop is closed. After batchBytes it sends nil, and waits until the
+// receiver has taken that and sends on resume.
+func (w *writer) readAhead(items chan<- *item, resume, stop <-chan struct{}) {
+	defer close(items)
+	in, size := w.newLineReader(), 0
+	for it := w.readItem(in); it != nil; it = w.readItem(in) {
+		last := it.err != nil && explain(it.err).Status == http.StatusServiceUnavailable
+		size += it.size()
+		items <- it
+		if last {
+			return
+		}
+		if size >= batchBytes {
+			items <- nil
+			select {
+			case <-resume:
+			case <-stop:
+			}
+			size = 0
+		}
+		select {
+		case <-stop:
+			return
+		default:
+		}
+	}
+}
+
+// upload writes the lines of the body, and responds with a line for each, in order.
+func (w *writer) upload() error {
+	out := &outcomes{w: w.w, control: http.NewResponseController(w.w)}
+	_ = out.control.EnableFullDuplex() // HTTP/2 needs none
+	items, resume, stop := make(chan *item, batchRecords), make(chan struct{}, 1), make(chan struct{})
+	go w.readAhead(items, resume, stop)
+	complete := w.writeItems(items, resume, out)
+	close(stop)
+	if !complete {
+		w.w.Header().Set("Connection", "close")
+		_ = out.control.SetReadDeadline(time.Now()) // wakes readAhead
+	}
+	for range items {
+	}
+	if complete && out.last == 0 {
+		return invalid("the body has no record")
+	}
+	if !complete {
+		out.add(&item{number: out.last + 1, err: refuse(http.StatusServiceUnavailable, "the upload ends after a failure; nothing from this line on was written")})
+	}
+	out.finish()
+	return nil
+}
+
+// writeItems reports whether it has reached the end of the items.
+func (w *writer) writeItems(items <-chan *item, resume chan<- struct{}, out *outcomes) bool {
+	var impatient <-chan time.Time
+	for {
+		var batch []*item
+		select {
+		case it, more := <-items:
+			if !more {
+				return true
+			}
+			for n := len(items); it != nil; n, it = n-1, <-items {
+				batch = append(batch, it)
+				if n == 0 {
+					break
+				}
+			}
+			if it == nil {
+				resume <- struct{}{}
+			}
+		case <-impatient:
+			out.streaming = true
+		}
+		healthy := len(batch) == 0 || w.write(batch)
+		for _, it := range batch {
+			out.add(it)
+		}
+		switch {
+		case !healthy:
+			return false
+		case out.streaming || len(out.buffer) >= heldBytes:
+			impatient = nil
+			if out.flush() != nil {
+				return false
+			}
+		case w.ContentLength >= 0:
+			impatient = time.After(sizedPatience)
+		case impatient == nil:
+			impatient = time.After(chunkedPatience)
+		}
+	}
+}
+
+// outcomes is the response to an upload.
+type outcomes struct {
+	w       http.ResponseWriter
+	control *http.ResponseController
+	buffer  []byte
+	// streaming ends the holding back. begun is set once the status has been sent.
+	streaming, begun bool
+	// last is the number of the last record.
+	last, failed int
+	firstFailure *failure
+}
+
+func (o *outcomes) add(it *item) {
+	o.buffer, o.last = it.appendOutcome(o.buffer), it.number
+	if it.err != nil {
+		o.failed++
+		o.firstFailure = cmp.Or(o.firstFailure, explain(it.err))
+	}
+}
+
+func (o *outcomes) write() error {
+	h := o.w.Header()
+	if !o.begun {
+		o.begun = true
+		h.Set("Content-Type", linesType)
+		if o.firstFailure != nil {
+			o.firstFailure.setRetryAfter(h)
+			o.w.WriteHeader(o.firstFailure.Status)
+		}
+	}
+	_, err := o.w.Write(o.buffer)
+	o.buffer = nil
+	return err
+}
+
+func (o *outcomes) flush() error {
+	o.streaming = true
+	if !o.begun {
+		o.w.Header().Set("Trailer", failedField)
+		o.w.Header().Set("X-Accel-Buffering", "no")
+	}
+	if err := o.write(); err != nil {
+		return err
+	}
+	return o.control.Flush()
+}
+
+// finish sends the number of failures as a header, or as a trailer if the response has begun.
+func (o *outcomes) finish() {
+	o.w.Header().Set(failedField, strconv.Itoa(o.failed))
+	_ = o.write() // it fails only if the client has left
+}

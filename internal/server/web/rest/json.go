@@ -1,0 +1,70 @@
+package rest
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+
+	"millrace/internal/base/foreigntext"
+	"millrace/internal/system/textfile"
+)
+
+// MaxBody limits a request, or one record of a stream.
+const MaxBody = 10 << 20
+
+// Write sends a JSON response.
+func Write(w http.ResponseWriter, contentType string, status int, v any) {
+	w.Header().Set("Content-Type", contentType)
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(v) // it fails only if the client has left
+}
+
+// Text converts a body that has a byte-order mark or is UTF-16. Other bodies do not pay for the converter's buffer.
+func Text(body io.Reader) io.Reader {
+	b := bufio.NewReaderSize(body, 16)
+	if head, _ := b.Peek(2); len(head) == 2 && (head[0] == 0 || head[1] == 0 || head[0] >= 0xef) {
+		return textfile.NewReader(b)
+	}
+	return b
+}
+
+// Read decodes a body of one JSON value, and leaves v as it is if the body is empty. Unknown fields and wrong types get the code invalid.
+func Read(body io.Reader, v any, invalid int) error {
+	d := json.NewDecoder(Text(body))
+	d.DisallowUnknownFields()
+	if err := d.Decode(v); err != nil && err != io.EOF {
+		return BadJSON(err, invalid)
+	}
+	return End(d)
+}
+
+// End checks that nothing follows the decoded value.
+func End(d *json.Decoder) error {
+	if _, err := d.Token(); err != io.EOF {
+		return Errorf(http.StatusBadRequest, "the body has more than one JSON value")
+	}
+	return nil
+}
+
+// BadJSON explains a decoder's error. Well-formed JSON of the wrong shape gets the code invalid.
+func BadJSON(err error, invalid int) error {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e
+	}
+	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		if e.Field == "" {
+			return Errorf(invalid, "unexpected JSON %s", e.Value)
+		}
+		return Errorf(invalid, "the field %s cannot be a JSON %s", e.Field, e.Value)
+	}
+	if name, ok := foreigntext.UnknownJSONField(err); ok {
+		return Errorf(invalid, "unknown field %.200s", name)
+	}
+	return Errorf(http.StatusBadRequest, "the body is not valid JSON: %v", err)
+}
+
+// IsNull reports whether a field is absent or null.
+func IsNull(v json.RawMessage) bool { return len(v) == 0 || bytes.Equal(v, []byte("null")) }

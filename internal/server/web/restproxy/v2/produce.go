@@ -1,0 +1,280 @@
+package v2
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/internal/format/registry"
+	"millrace/internal/format/schema"
+	"millrace/internal/server/web/rest"
+	"millrace/node/access"
+)
+
+// Limits of one request. Defaults in a schema can make a record much larger than its JSON.
+const (
+	maxRecords      = 100_000
+	maxEncodedBytes = 32 << 20
+)
+
+// number is a non-negative int32, which clients also send as a string.
+type number int32
+
+func (n *number) UnmarshalJSON(data []byte) error {
+	v, err := strconv.ParseUint(string(bytes.Trim(data, `"`)), 10, 31)
+	if err != nil {
+		return rest.Errorf(422, "%.40s is not a valid partition or schema id", data)
+	}
+	*n = number(v)
+	return nil
+}
+
+type produceRecord struct {
+	Key       json.RawMessage `json:"key"`
+	Value     json.RawMessage `json:"value"`
+	Partition *number         `json:"partition"`
+}
+
+// recordList stops decoding at maxRecords, since an empty record takes far more memory than JSON.
+type recordList []produceRecord
+
+func (l *recordList) UnmarshalJSON(data []byte) error {
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.DisallowUnknownFields()
+	if t, _ := d.Token(); t != json.Delim('[') {
+		return rest.Errorf(400, "records must be an array")
+	}
+	for d.More() {
+		if len(*l) == maxRecords {
+			return rest.Errorf(413, "a request may have at most %d records", maxRecords)
+		}
+		*l = append(*l, produceRecord{})
+		if err := d.Decode(&(*l)[len(*l)-1]); err != nil {
+			if _, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+				return rest.Errorf(400, "record %d must be an object", len(*l)-1)
+			}
+			return rest.BadJSON(err, 422)
+		}
+	}
+	return nil
+}
+
+type produceRequest struct {
+	KeySchema     string     `json:"key_schema"`
+	KeySchemaID   *number    `json:"key_schema_id"`
+	ValueSchema   string     `json:"value_schema"`
+	ValueSchemaID *number    `json:"value_schema_id"`
+	Records       recordList `json:"records"`
+}
+
+type produceResponse struct {
+	KeySchemaID   *number  `json:"key_schema_id"`
+	ValueSchemaID *number  `json:"value_schema_id"`
+	Offsets       []result `json:"offsets"`
+}
+
+type result struct {
+	Partition *int32  `json:"partition"`
+	Offset    *int64  `json:"offset"`
+	ErrorCode *int    `json:"error_code"`
+	Error     *string `json:"error"`
+}
+
+func readProduce(body io.Reader) (*produceRequest, error) {
+	q := &produceRequest{}
+	if err := rest.Read(body, q, 422); err != nil {
+		return nil, err
+	}
+	if len(q.Records) == 0 {
+		return nil, rest.Errorf(422, "records is missing or empty")
+	}
+	return q, nil
+}
+
+func (a *api) produce(c call) (any, error) {
+	name := c.PathValue("topic")
+	if err := cmp.Or(rest.Require(c.user, access.Write, access.Topic, name), rest.CheckQuota(c.user)); err != nil {
+		return nil, err
+	}
+	k, err := c.user.Kafka()
+	if err != nil {
+		return nil, err
+	}
+	body, err := io.ReadAll(c.Body)
+	if err != nil {
+		return nil, err
+	}
+	var lease schema.Lease
+	defer lease.Release()
+	listCost := rest.RecordCost * min(1+bytes.Count(body, []byte(",")), maxRecords)
+	if err := lease.Await(c.Context(), listCost+len(body)); err != nil {
+		return nil, err
+	}
+	q, err := readProduce(bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	records, err := place(c, k, q.Records)
+	if err != nil {
+		return nil, err
+	}
+	var response produceResponse
+	var keys, values rest.Encoder
+	if slices.ContainsFunc(q.Records, func(r produceRecord) bool { return !rest.IsNull(r.Key) }) {
+		if keys, response.KeySchemaID, err = a.encoder(c, "key", q.KeySchema, q.KeySchemaID, 42201); err != nil {
+			return nil, err
+		}
+	}
+	if slices.ContainsFunc(q.Records, func(r produceRecord) bool { return !rest.IsNull(r.Value) }) {
+		if values, response.ValueSchemaID, err = a.encoder(c, "value", q.ValueSchema, q.ValueSchemaID, 42202); err != nil {
+			return nil, err
+		}
+	}
+	if err := q.Records.encode(records, keys, values, &lease); err != nil {
+		return nil, err
+	}
+	errs, err := rest.Produce(c.Context(), k, records)
+	if err != nil {
+		return nil, err
+	}
+	status := response.report(records, errs)
+	if status == http.StatusOK {
+		return response, nil
+	}
+	if status == http.StatusServiceUnavailable {
+		c.w.Header().Set("Retry-After", "1")
+	}
+	rest.Write(c.w, contentType, status, response)
+	return written{}, nil
+}
+
+// place returns empty records with their topic and partition. Those with neither key nor partition share a random one, and so keep their order.
+func place(c call, k *kgo.Client, list recordList) ([]*kgo.Record, error) {
+	name, inPath := c.PathValue("topic"), c.PathValue("partition")
+	highest, _ := strconv.ParseInt(inPath, 10, 32)
+	for _, r := range list {
+		if r.Partition != nil && inPath == "" {
+			highest = max(highest, int64(*r.Partition))
+		}
+	}
+	t, err := rest.TopicForProduce(c.Context(), k, name, int32(highest), 40401)
+	if err != nil {
+		return nil, err
+	}
+	last, err := rest.FindPartition(t, cmp.Or(inPath, strconv.FormatInt(highest, 10)), 40402)
+	if err != nil {
+		return nil, err
+	}
+	keyless := int32(-1)
+	if p := t.Partitions[rand.IntN(len(t.Partitions))]; p.Leader >= 0 {
+		keyless = p.Partition
+	}
+	records := make([]*kgo.Record, len(list))
+	for i, r := range list {
+		records[i] = &kgo.Record{Topic: name, Partition: -1}
+		switch {
+		case inPath != "":
+			records[i].Partition = last.Partition
+		case r.Partition != nil:
+			records[i].Partition = int32(*r.Partition)
+		case rest.IsNull(r.Key):
+			records[i].Partition = keyless
+		}
+	}
+	return records, nil
+}
+
+// encoder returns the encoder of the keys or values and its schema id, registering the schema if it is given as text.
+func (a *api) encoder(c call, part, text string, id *number, missing int) (rest.Encoder, *number, error) {
+	format, _ := mediaFormat(c.Header.Get("Content-Type"))
+	t, subject := rest.SchemaType(format), c.PathValue("topic")+"-"+part
+	switch {
+	case format == "json":
+		return rest.EncodeJSON, nil, nil
+	case t == "":
+		return rest.EncodeBinary, nil, nil
+	case id == nil && text == "":
+		return nil, nil, rest.Errorf(missing, "the format %s needs %s_schema or %[2]s_schema_id for records with a %[2]s", format, part)
+	case id == nil:
+		r, err := a.registry.Register(c.Context(), c.user, subject, registry.Registration{Type: t, Text: text})
+		if err != nil {
+			return nil, nil, rest.SchemaError(fmt.Sprintf("Error when registering schema. format = %s, subject = %s", t, subject), err)
+		}
+		id = new(number(r.ID))
+	}
+	s, err := a.registry.Parsed(c.Context(), c.user, int32(*id), subject)
+	if err != nil {
+		return nil, nil, rest.SchemaError(fmt.Sprintf("Invalid schema. format = %s, schema_id = %d", t, *id), err)
+	}
+	return rest.SchemaEncoder(int32(*id), s), id, nil
+}
+
+// encode fills in the keys and values of the records.
+func (l recordList) encode(records []*kgo.Record, keys, values rest.Encoder, lease *schema.Lease) (err error) {
+	size := 0
+	for i, r := range records {
+		if r.Key, err = encode(keys, l[i].Key, "key", i); err != nil {
+			return err
+		}
+		if r.Value, err = encode(values, l[i].Value, "value", i); err != nil {
+			return err
+		}
+		size += len(r.Key) + len(r.Value)
+		if size > maxEncodedBytes {
+			return rest.Errorf(413, "the encoded records exceed %d bytes", maxEncodedBytes)
+		}
+		if err := lease.Grow(rest.RecordCost*len(l) + size); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func encode(e rest.Encoder, data json.RawMessage, part string, index int) ([]byte, error) {
+	if rest.IsNull(data) {
+		return nil, nil
+	}
+	out, err := e(data)
+	if err != nil {
+		f := rest.Explain(err)
+		f.Detail = fmt.Sprintf("%s of record %d: %s", part, index, cmp.Or(f.Detail, f.Message))
+		return nil, f
+	}
+	return out, nil
+}
+
+// tooLarge is the protocol's traditional description of MESSAGE_TOO_LARGE, which Karapace sends too.
+const tooLarge = "The server has a configurable maximum message size to avoid unbounded memory allocation. " +
+	"This error is thrown if the client attempt to produce a message larger than this maximum."
+
+// report lists the outcomes. The status is 200 if any record was written, since a retry of the request would repeat it.
+func (p *produceResponse) report(records []*kgo.Record, errs []error) (status int) {
+	p.Offsets = make([]result, len(records))
+	for i, err := range errs {
+		if err == nil {
+			p.Offsets[i], status = result{Partition: &records[i].Partition, Offset: &records[i].Offset}, http.StatusOK
+			continue
+		}
+		code, failure, message := 1, http.StatusUnprocessableEntity, err.Error()
+		switch s := rest.Explain(err).Status(); {
+		case s >= 500:
+			code, failure = 2, http.StatusServiceUnavailable
+		case s == http.StatusForbidden, s == http.StatusNotFound:
+			failure = s
+		case errors.Is(err, kerr.MessageTooLarge):
+			message = tooLarge
+		}
+		p.Offsets[i], status = result{ErrorCode: &code, Error: &message}, cmp.Or(status, failure)
+	}
+	return status
+}

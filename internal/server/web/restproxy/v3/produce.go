@@ -1,0 +1,199 @@
+package v3
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/internal/format/registry"
+	"millrace/internal/format/serde"
+	"millrace/internal/server/web/endpoint"
+	"millrace/internal/server/web/rest"
+	"millrace/node/access"
+)
+
+// A stream reads ahead by at most this much while a batch is being written.
+const (
+	batchRecords = 1000
+	batchBytes   = 1 << 20
+)
+
+type producer struct {
+	server   endpoint.Server
+	registry *registry.Service
+}
+
+type report struct {
+	Code      int           `json:"error_code"`
+	Cluster   string        `json:"cluster_id"`
+	Topic     string        `json:"topic_name"`
+	Partition int32         `json:"partition_id"`
+	Offset    int64         `json:"offset"`
+	Timestamp string        `json:"timestamp"`
+	Key       *responseData `json:"key,omitempty"`
+	Value     *responseData `json:"value,omitempty"`
+}
+
+// item is one object of the stream: a record or an error.
+type item struct {
+	record     *kgo.Record
+	key, value *responseData
+	err        error
+	// drained is closed once the item is answered; the reader waits for it after batchBytes.
+	drained chan struct{}
+}
+
+// recordLimit fails a JSON value that needs more than rest.MaxBody bytes.
+type recordLimit struct {
+	io.Reader
+	left int
+}
+
+func (l *recordLimit) Read(p []byte) (int, error) {
+	if l.left <= 0 {
+		return 0, rest.Errorf(413, "a record's JSON exceeds %d bytes", rest.MaxBody)
+	}
+	n, err := l.Reader.Read(p)
+	l.left -= n
+	return n, err
+}
+
+// produce answers each object of the body in order, while the body still arrives.
+func (p producer) produce(c *call) (any, error) {
+	name := c.PathValue("topic")
+	if err := rest.Require(c.user, access.Write, access.Topic, name); err != nil {
+		return nil, err
+	}
+	topic, err := rest.TopicForProduce(c.Context(), c.admin.Kafka, name, 0, 40403)
+	if err != nil {
+		return nil, err
+	}
+	if c.ContentLength < 0 || c.ContentLength > 64<<10 {
+		end, err := p.server.BeginStream(c.user)
+		if err != nil {
+			return nil, rest.Errorf(429, "%v", err)
+		}
+		defer end()
+	}
+	control, items := http.NewResponseController(c.w), make(chan item, batchRecords)
+	_ = control.EnableFullDuplex() // HTTP/2 needs none
+	ctx, cancel := context.WithCancel(c.Context())
+	go p.read(ctx, c, topic, items)
+	defer func() {
+		cancel()
+		for range items {
+		}
+	}()
+	c.w.Header().Set("Content-Type", contentType)
+	c.w.Header().Set("X-Accel-Buffering", "no")
+	out, answered := bufio.NewWriter(c.w), false
+	for first := range items {
+		batch := []item{first}
+		for n := len(items); n > 0; n-- {
+			batch = append(batch, <-items)
+		}
+		answered = true
+		if c.write(batch, json.NewEncoder(out)) != nil || out.Flush() != nil || control.Flush() != nil {
+			_ = control.SetReadDeadline(time.Now()) // ends the reader
+			break
+		}
+	}
+	if !answered && c.ContentLength >= 0 {
+		return nil, rest.Errorf(400, "the body has no record")
+	}
+	c.status = 0
+	return nil, nil
+}
+
+func (p producer) read(ctx context.Context, c *call, topic *rest.Topic, items chan<- item) {
+	defer close(items)
+	body := &recordLimit{Reader: rest.Text(c.Body)}
+	d, size := json.NewDecoder(body), 0
+	d.DisallowUnknownFields()
+	keys := partEncoder{registry: p.registry, user: c.user, topic: *topic.Topic, part: "key"}
+	values := partEncoder{registry: p.registry, user: c.user, topic: *topic.Topic, part: "value"}
+	for more := true; more && ctx.Err() == nil; {
+		var q produceRequest
+		var it item
+		body.left = rest.MaxBody
+		start := d.InputOffset()
+		err := d.Decode(&q)
+		if err == io.EOF {
+			return
+		} else if err != nil {
+			// After a syntax or read error, the start of the next object is unknown.
+			_, syntax := errors.AsType[*json.SyntaxError](err)
+			it.err, more = rest.BadJSON(err, 400), !syntax && d.InputOffset() > start
+		} else if it.record, it.err = q.record(*topic.Topic); it.err == nil {
+			var errs [3]error
+			errs[0] = c.checkPartition(topic, it.record.Partition)
+			it.record.Key, it.key, errs[1] = keys.apply(ctx, q.Key)
+			it.record.Value, it.value, errs[2] = values.apply(ctx, q.Value)
+			it.key.dropSchemaHeader(it.record, serde.Key)
+			it.value.dropSchemaHeader(it.record, serde.Value)
+			it.err, size = cmp.Or(errs[:]...), size+len(it.record.Key)+len(it.record.Value)
+		}
+		if size += int(d.InputOffset() - start); size >= batchBytes {
+			it.drained, size = make(chan struct{}), 0
+		}
+		items <- it
+		if it.drained != nil {
+			select {
+			case <-it.drained:
+			case <-ctx.Done():
+			}
+		}
+	}
+}
+
+func (c *call) checkPartition(t *rest.Topic, partition int32) error {
+	if int(partition) < len(t.Partitions) {
+		return nil
+	}
+	t, err := rest.FindTopic(c.Context(), c.admin.Kafka, *t.Topic, 40403)
+	if err == nil {
+		_, err = rest.FindPartition(t, strconv.Itoa(int(partition)), 40403)
+	}
+	return err
+}
+
+// write produces a batch and reports each item.
+func (c *call) write(batch []item, out *json.Encoder) error {
+	var records []*kgo.Record
+	for _, it := range batch {
+		if it.err == nil {
+			records = append(records, it.record)
+		}
+	}
+	errs, failed := rest.Produce(c.Context(), c.admin.Kafka, records)
+	for _, it := range batch {
+		if it.err == nil {
+			it.err = failed
+			if failed == nil {
+				it.err, errs = errs[0], errs[1:]
+			}
+		}
+		var answer any
+		r := it.record
+		if it.err == nil {
+			answer = report{200, c.id, r.Topic, r.Partition, r.Offset, r.Timestamp.UTC().Format("2006-01-02T15:04:05.999Z"), it.key, it.value}
+		} else {
+			answer = rest.Explain(it.err)
+		}
+		if err := out.Encode(answer); err != nil {
+			return err
+		}
+		if it.drained != nil {
+			close(it.drained)
+		}
+	}
+	return failed
+}

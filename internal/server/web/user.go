@@ -1,0 +1,55 @@
+package web
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/internal/server/web/bridge"
+	"millrace/node/access"
+)
+
+// The methods of endpoint.User.
+
+func (x *exchange) Who() *access.Who { return x.who }
+
+func (x *exchange) Kafka() (_ *kgo.Client, err error) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.kafka == nil {
+		x.kafka, x.release, err = x.s.pool.Acquire(x.who)
+	}
+	return x.kafka, err
+}
+
+func (x *exchange) NewKafka(options ...kgo.Opt) (*kgo.Client, error) {
+	return x.s.pool.New(x.who, options...)
+}
+
+func (x *exchange) Throttled() int {
+	kind := bridge.Shared
+	if x.consumes {
+		kind = bridge.Own
+	}
+	return int((x.s.pool.Throttled(x.who.User(), kind) + time.Second - 1) / time.Second)
+}
+
+func (x *exchange) Allowed(to access.Operation, on access.Resource, name string) bool {
+	return x.s.Broker().Gateway().Allowed(x.who, to, on, name)
+}
+
+func (x *exchange) Denied(to access.Operation, on access.Resource, name string) bool {
+	return x.s.Broker().Gateway().Denied(x.who, to, on, name)
+}
+
+func (x *exchange) Authorize(to access.Operation, on access.Resource, name string) bool {
+	if x.Allowed(to, on, name) {
+		return true
+	}
+	x.s.Broker().Gateway().AuditDenial(x.who, x.request.Pattern, to, on, name)
+	return false
+}
+
+func (x *exchange) AuditChange(to access.Operation, on access.Resource, name, change string) {
+	x.s.Broker().Gateway().AuditChange(x.who, x.request.Pattern, to, on, name, change)
+}

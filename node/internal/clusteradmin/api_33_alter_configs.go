@@ -1,0 +1,27 @@
+package clusteradmin
+
+import (
+	"millrace/net/wire"
+	"millrace/node/config"
+	"millrace/node/internal/core"
+)
+
+// alterConfigs replaces all configs of resources, unsetting those that the request omits. Kafka has deprecated it for
+// IncrementalAlterConfigs, but older clients still send it.
+func (s *Service) alterConfigs(c *core.Request, q *wire.AlterConfigsRequest) wire.Message {
+	a := wire.NewAlterConfigsResponse()
+	list := make([]resourceChanges, len(q.Resources))
+	for i, r := range q.Resources {
+		list[i].resourceKey = resourceKey{r.ResourceType, r.ResourceName}
+		for _, o := range r.Configs {
+			list[i].changes = append(list[i].changes, alteration{o.Name, config.Set, o.Value})
+		}
+	}
+	s.alterAll(c, list, true, q.ValidateOnly)
+	for _, r := range list {
+		a.Responses = append(a.Responses, wire.AlterConfigsResponseResourceResponse{
+			ResourceType: r.kind, ResourceName: r.name, ErrorCode: r.code, ErrorMessage: r.message,
+		})
+	}
+	return a
+}
