@@ -96,6 +96,8 @@ func TestLevelOf(t *testing.T) {
 		"millrace/wal_test [millrace/wal.test]": simulated,
 		"millrace/node/coordinator":             simulated,
 		"millrace/node/internal/new":            simulated,
+		"millrace/internal/base/new":            simulated,
+		"millrace/internal/client/new":          free,
 		module + "cmdlike":                      simulated,
 		strings.TrimSuffix(module, "/"):         free,
 		"millrace/node/host":                    hostInterface,

@@ -24,7 +24,7 @@
 // -export", because the x/tools drivers need modules that nothing else in this repository uses.
 //
 // This package's tests enforce the repository's other structural rules: the allowed imports between packages
-// (imports_test.go), the size limits (tidy_test.go), and one statement a line (statements_test.go).
+// (imports_test.go, positions_test.go), the size limits (tidy_test.go), and one statement a line (statements_test.go).
 //
 // Exit status: 0 for no findings, 1 for findings, 2 if the packages could not be loaded.
 package main

@@ -22,15 +22,7 @@ var importRules = map[string][]string{
 	"node/legacytext":             {},
 	"node/sections":               {},
 	"node/crc":                    {},
-	"internal/storage/diskwatch":  {"node/host"},
-	"internal/storage/iosched":    {"node/host"},
-	"internal/base/claimrule":     {},
-	"internal/api/httpmember":     {},
-	"internal/storage/volume":     {},
-	"internal/base/limits":        {"node/host"},
-	"internal/base/loglimit":      {"node/host"},
 	"node/tasks":                  {"node/host", "node/ordered"},
-	"internal/storage/bucketio":   {"node/host"},
 	"node/retrying":               {"internal/storage/bucketio", "node/host", "node/tasks"},
 	"node/quota":                  {"node/host", "node/ordered"},
 
@@ -44,12 +36,11 @@ var importRules = map[string][]string{
 	"partition/partitiontest": {"partition..."},
 	"wal":                     {"internal/storage/iosched", "node/host", "partition/batch"},
 
-	"net/wire":              {"node/host", "partition/batch"},
-	"net/server":            {"node/host", "net/wire"},
-	"net/resolve":           {"node/host"},
-	"net/peer":              {"node/host", "net/resolve", "partition/batch"},
-	"internal/base/address": {},
-	"net/ports":             {},
+	"net/wire":    {"node/host", "partition/batch"},
+	"net/server":  {"node/host", "net/wire"},
+	"net/resolve": {"node/host"},
+	"net/peer":    {"node/host", "net/resolve", "partition/batch"},
+	"net/ports":   {},
 
 	"node/catalog":  {"node/access", "node/host", "node/ordered", "node/quota", "partition/batch", "net/wire"},
 	"node/group...": {"internal/api/httpmember", "node/group...", "node/topology", "node/host", "node/ordered", "partition/batch", "net/wire"},
@@ -114,8 +105,7 @@ var importRules = map[string][]string{
 	"node/simtest": {},
 
 	// The commit protocol of tables knows no broker.
-	"node/internal/tables/commit":        {"node/internal/copyguard", "internal/table/iceberg", "internal/table/tabledata", "node/host"},
-	"internal/table/iceberg/icebergtest": {"internal/table/iceberg", "internal/table/tabledata", "node/host"},
+	"node/internal/tables/commit": {"node/internal/copyguard", "internal/table/iceberg", "internal/table/tabledata", "node/host"},
 
 	"linearizability": {},
 	// The simulated world knows nothing of what runs in it but the host interface; what drives a node through it lies below.
@@ -130,50 +120,41 @@ var importRules = map[string][]string{
 	"millracetest": {"millrace", "node", "node/host", "internal/testkit/faultrule", "internal/testkit/testcluster..."},
 
 	// Fault testing for users runs whole brokers, so it lies above the root package.
-	"millracetest/schedule":            {"millracetest"},
-	"internal/testkit/testcluster":     {"millrace", "internal/auth/authority", "internal/backend/objectstore", "internal/testkit/testcluster/...", "net/wire", "node", "node/catalog", "node/config", "node/login", "node/host", "node/host/keystore", "node/host/machine"},
-	"internal/testkit/testcluster/...": {"node/host"},
-	"internal/testkit/faultrule":       {"net/wire", "node/host", "partition/batch"},
-	"internal/testkit/faultapi":        {"millrace", "internal/testkit/faultapi/faultwire", "internal/testkit/faultrule", "internal/testkit/testcluster", "internal/server/web/rest", "net/wire"},
-	"internal/testkit/verdict":         {"internal/base/human"},
-	"internal/testkit/verdict/render":  {"internal/base/human", "internal/testkit/verdict"},
-	"internal/testkit/verdict/harness": {"millrace", "internal/testkit/faultrule", "internal/testkit/testcluster", "internal/testkit/verdict", "net/wire", "node/host", "partition/batch", "internal/system/ctxtime"},
-	"examples/...":                     {},
+	"millracetest/schedule": {"millracetest"},
+	"examples/...":          {},
 
-	// The root package imports internal/server/web, and through it whatever a console needs: nothing here may import the root package.
-	"internal/...":                 {},
-	"internal/testkit/buckettest":  {"node/host", "node/ordered"},
-	"internal/backend/icebergrest": {"internal/table/iceberg"},
-	"internal/system/dirorigin":    {"internal/system/osfile"},
-	"internal/server/walplace":     {"node/host", "node/host/machine", "node/datadir"},
-	"internal/table/tablebackend":  {"internal/table/iceberg", "internal/table/tabledata", "node/host"},
-	"internal/auth/backupkey":      {"internal/system/textfile"},
-	"internal/backend/objectstore": {"internal/storage/bucketio", "internal/system/textfile", "internal/storage/volume", "internal/base/human", "internal/system/oserror", "internal/system/osfile", "node/host"},
-	"internal/api/adminapi":        {"internal/base/human", "net/wire", "node/access", "node/catalog", "partition/history"},
-	"internal/api/health...":       {"internal/api/adminapi", "internal/api/health", "internal/base/human"},
-	"internal/client/admin":        {"internal/api/adminapi", "internal/system/ctxtime", "internal/api/health", "internal/api/httpmember", "internal/base/human", "node/access", "node/catalog", "node/config", "partition/explain"},
-	"internal/client/recopy":       {"internal/system/ctxtime", "partition/batch", "internal/client/admin", "internal/api/adminapi", "internal/base/human", "node/catalog", "node/schemas", "partition/history"},
-	"internal/client/apply":        {"internal/client/admin", "internal/api/adminapi", "internal/base/human", "internal/system/textfile", "node/access", "node/config", "node/schemas", "internal/system/ctxtime"},
-	"internal/auth/openid":         {"internal/system/textfile", "node/config", "node/host/keystore"},
-	"internal/client/clientconfig": {"internal/system/ctxtime", "internal/auth/openid", "internal/system/osfile", "internal/system/textfile", "node/config", "node/host/keystore"},
-	"internal/format/schema...":    {"internal/format/schema...", "internal/system/textfile", "internal/table/iceberg", "internal/table/tabledata"},
-	"internal/table/tabledata":     {"internal/table/iceberg", "node/schemas"},
-	"internal/format/serde":        {"internal/format/schema", "net/wire", "node/schemas"},
-	"internal/format/registry":     {"internal/format/serde", "internal/format/schema...", "node/access", "node/schemas"},
-	"internal/client/browse":       {"internal/format/serde", "internal/client/admin", "internal/base/human", "internal/format/schema...", "internal/system/ctxtime"},
-	"internal/server/web...":       {"internal...", "node", "node/access", "node/config", "node/host", "node/host/keystore", "node/host/machine", "node/schemas"},
-
-	"internal/auth/jwks": {"internal/system/osfile", "node/config", "node/login"},
-	"internal/server/wiring": {
-		"internal/auth/backupkey", "internal/client/clientconfig", "internal/system/dirorigin", "internal/backend/icebergrest", "internal/auth/jwks", "internal/backend/objectstore", "internal/system/osfile",
-		"internal/format/schema", "internal/format/schema/formats", "internal/format/schema/jsonschema", "internal/table/tablebackend", "internal/backend/parquetfile", "internal/server/walplace",
-		"net/resolve", "net/wire", "node", "node/config", "node/host", "node/host/keystore", "node/host/machine",
+	// The directories of internal, from the bottom. A package has an entry of its own only where that of its directory
+	// would allow too much or too little. positions_test.go checks the indirect imports.
+	"internal/base/...":    {"node/host"},
+	"internal/storage/...": {"node/host"},
+	"internal/api/...":     {"internal/api/...", "internal/base/human", "net/wire", "node/access", "node/catalog"},
+	"internal/table/...":   {"internal/table/...", "node/host", "node/schemas"},
+	"internal/system/...":  {"internal/system/..."},
+	"internal/auth/...":    {"internal/system/...", "node/config", "node/host/keystore", "node/login"},
+	"internal/backend/...": slices.Concat(belowBroker, []string{"internal/system/...", "node/host"}),
+	"internal/format/...": {
+		"internal/format/...", "internal/system/...", "internal/table/...", "net/wire", "node/access", "node/schemas",
 	},
+	"internal/client/...": {
+		"internal/api/...", "internal/auth/...", "internal/base/...", "internal/client/...", "internal/format/...",
+		"internal/system/...", "node/access", "node/catalog", "node/config", "node/host/keystore", "node/schemas",
+		"partition/batch", "partition/explain",
+	},
+	// The root package imports server, and testkit imports the root package.
+	"internal/server/...": aboveBroker("internal/server/...", "net/resolve", "node/access", "node/schemas"),
+	"internal/testkit/...": aboveBroker(
+		"millrace", "internal/server/web/rest", "internal/testkit/...", "node/catalog", "node/login", "partition/batch",
+	),
 
+	// The group coordinator, a pure state machine, imports it.
+	"internal/api/httpmember": {},
+	// The simulator runs these two.
 	"internal/backend/parquetfile": {"internal/table/iceberg", "internal/table/tabledata"},
-	// Only tests import these.
-	"internal/auth/openid/openidtest": {},
-	"internal/server/web/webtest":     {"millrace", "net/ports", "node", "node/catalog", "node/host", "node/login"},
+	"internal/testkit/buckettest":  {"node/host", "node/ordered"},
+	// It alone opens a data directory without a broker.
+	"internal/server/walplace": {"node/datadir", "node/host", "node/host/machine"},
+	// Only tests import it.
+	"internal/server/web/webtest": {"millrace", "net/ports", "node", "node/catalog", "node/host", "node/login"},
 
 	"cmd/millrace...": {"millrace", "node...", "net...", "partition...", "wal", "sim...", "linearizability", "chaos...", "cmd/internal...", "internal...", "cmd/millrace/internal..."},
 
@@ -190,8 +171,12 @@ var importRules = map[string][]string{
 	"cmd/dev/protocolpage":   {"node", "node/level", "net/wire"},
 	"cmd/internal/...":       {"cmd/internal...", "net/ports"},
 	"cmd/...":                {"cmd/internal...", "net/ports", "internal/base/release", "internal/system/ctxtime"},
+}
 
-	"internal/backend/objectstore/gcsmock": {},
+// aboveBroker lists what the directories of internal that run a broker may import, and more.
+func aboveBroker(more ...string) []string {
+	broker := []string{"net/wire", "node", "node/config", "node/host", "node/host/keystore", "node/host/machine"}
+	return slices.Concat(belowBroker, besideBroker, broker, more)
 }
 
 // feature lists what every package of the broker may import, and more.
@@ -228,9 +213,9 @@ var modules = map[string][]string{
 	"github.com/spf13/pflag":                     {"cmd..."},
 	"github.com/HdrHistogram/hdrhistogram-go":    {"cmd..."},
 	// The public client: for the client's side of the command line and the tools around it, never in the broker.
-	"github.com/twmb/franz-go":          {"millracetest", "internal/format/serde", "cmd...", "examples/go", "internal/testkit/verdict/harness", "chaos", "internal/client/admin", "internal/client/recopy", "internal/client/apply", "internal/client/browse", "internal/client/clientconfig", "internal/server/web..."},
-	"github.com/twmb/franz-go/pkg/kadm": {"cmd...", "internal/testkit/verdict/harness", "chaos", "internal/client/admin", "internal/client/recopy", "internal/client/apply", "internal/client/browse", "internal/client/clientconfig", "internal/server/web..."},
-	"github.com/twmb/franz-go/pkg/kmsg": {"cmd...", "internal/testkit/verdict/harness", "chaos", "internal/client/admin", "internal/client/recopy", "internal/client/apply", "internal/client/browse", "internal/client/clientconfig", "internal/server/web..."},
+	"github.com/twmb/franz-go":          {"millracetest", "internal/format/serde", "cmd...", "examples/go", "internal/testkit/verdict/harness", "chaos", "internal/client/...", "internal/server/web..."},
+	"github.com/twmb/franz-go/pkg/kadm": {"cmd...", "internal/testkit/verdict/harness", "chaos", "internal/client/...", "internal/server/web..."},
+	"github.com/twmb/franz-go/pkg/kmsg": {"cmd...", "internal/testkit/verdict/harness", "chaos", "internal/client/...", "internal/server/web..."},
 	"pgregory.net/rapid":                {"millracetest/schedule"},
 	"github.com/anishathalye/porcupine": {"linearizability"},
 

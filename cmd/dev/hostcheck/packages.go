@@ -22,42 +22,38 @@ const (
 // exceptions lists the packages that are not simulated, by import path without the module's name. Every other package of the
 // module is, so that a new one starts under the rule. A name that ends in a slash stands for everything below it.
 var exceptions = map[string]level{
-	"millrace":                           free,
-	"millracetest":                       free,
-	"millracetest/":                      free,
-	"examples/":                          free,
-	"cmd/":                               free,
-	"internal/":                          free,
-	"internal/base/address":              simulated,
-	"internal/base/foreigntext":          simulated,
-	"internal/storage/volume":            simulated,
-	"internal/table/tabledata":           simulated,
-	"internal/table/iceberg":             simulated,
-	"internal/table/iceberg/icebergtest": simulated,
-	"internal/table/tablebackend":        simulated,
-	"internal/base/loglimit":             simulated,
-	"internal/base/claimrule":            simulated,
-	"internal/api/httpmember":            simulated,
-	"internal/base/topicname":            simulated,
-	"internal/testkit/buckettest":        simulated,
-	"internal/api/adminapi":              simulated, // brokers run it
-	"internal/storage/iosched":           simulated,
-	"internal/api/health":                simulated,
-	"internal/storage/diskwatch":         hostInterface, // all tasks of a broker share its Tracker
-	"chaos":                              free,
-	"linearizability":                    free,
-	"net/ports":                          free,
-	"node/host":                          hostInterface,
-	"node/host/hosttest":                 free,
-	"node/host/keystore":                 free,
-	"node/host/machine":                  free,
-	"node/host/mutant/mutanttest":        free,
-	"node/crc":                           repeatable, // it asks what the processor can do, which changes no result
-	"sim":                                repeatable,
-	"sim/examples/":                      free,
-	"sim/rehearsal":                      repeatable,
-	"sim/story":                          free,
-	"sim/trial":                          repeatable,
+	"millrace":                    free,
+	"millracetest":                free,
+	"millracetest/":               free,
+	"examples/":                   free,
+	"cmd/":                        free,
+	"chaos":                       free,
+	"linearizability":             free,
+	"net/ports":                   free,
+	"node/host":                   hostInterface,
+	"node/host/hosttest":          free,
+	"node/host/keystore":          free,
+	"node/host/machine":           free,
+	"node/host/mutant/mutanttest": free,
+	"node/crc":                    repeatable, // it asks what the processor can do, which changes no result
+	"sim":                         repeatable,
+	"sim/examples/":               free,
+	"sim/rehearsal":               repeatable,
+	"sim/story":                   free,
+	"sim/trial":                   repeatable,
+
+	// The directories of internal that lie below the broker are simulated.
+	"internal/auth/":              free,
+	"internal/backend/":           free,
+	"internal/client/":            free,
+	"internal/format/":            free,
+	"internal/server/":            free,
+	"internal/system/":            free,
+	"internal/testkit/":           free,
+	"internal/testkit/buckettest": simulated,
+	"internal/base/human":         free,          // commands parse times relative to the real clock
+	"internal/base/release":       free,          // it reads the binary's build information
+	"internal/storage/diskwatch":  hostInterface, // all tasks of a broker share its Tracker
 }
 
 // module is the name of this module, with the slash that follows it in import paths.
