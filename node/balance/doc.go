@@ -1,5 +1,5 @@
-// Package balance plans partition reassignments. [Plan] is a pure function of the cluster metadata and the
-// brokers' load reports. The controller (the catalog's leader) calls it periodically and proposes the
+// Package balance plans partition reassignments (decision 78). [Plan] is a pure function of the cluster metadata and
+// the brokers' load reports. The controller (the catalog's leader) calls it periodically and proposes the
 // reassignments, which the catalog and the shards carry out.
 //
 // A partition is reassigned for the first reason that applies:

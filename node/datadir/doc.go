@@ -1,4 +1,4 @@
-// Package datadir opens a broker's data directory, and refuses one that must not be used.
+// Package datadir opens a broker's data directory, and refuses one that must not be used (decision 38).
 //
 // [Open] locks the directory, checks its [Identity] against the configuration, and durably counts the start. Marker
 // files (marker.go) keep a directory that the cluster has refused from starting again. A [Pair] ties the directory to

@@ -1,6 +1,6 @@
-// Package recovery decides what happens to partitions after replicas or cluster metadata were lost. Its functions are
-// pure: they take a catalog image and what brokers have reported, and use no clock, disk or network. Package store
-// collects those inputs and acts on the results; its package comment defines the terms.
+// Package recovery decides what happens to partitions after replicas or cluster metadata were lost
+// (decisions 89 and 90). Its functions are pure: they take a catalog image and what brokers have reported, and use no
+// clock, disk or network. Package store collects those inputs and acts on the results; its doc.go defines the terms.
 //
 //	verdict.go      whether a partition is served, and what it waits for
 //	survivors.go    which replica of a shard without a quorum is authoritative, and whether it has everything

@@ -1,5 +1,6 @@
-// Package schemas is the state machine of the Schema Registry: the records of the topic _schemas, the immutable [Image] that they
-// add up to, and the decisions that produce new records. It is pure. It neither reads the log nor parses schemas.
+// Package schemas is the state machine of the Schema Registry: the records of the topic _schemas, the immutable [Image]
+// that they add up to, and the decisions that produce new records (decision 17). It is pure. It neither reads the log
+// nor parses schemas.
 //
 // A decision is a method of an image that returns the records to write. The caller appends them as one batch, on condition that the
 // log still ends where the image does, and decides again if it does not.

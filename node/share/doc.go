@@ -1,6 +1,7 @@
-// Package share is what the leader of a partition knows of share groups (KIP-932) beyond the replicated state in package queue:
-// share sessions, lock deadlines, redelivery back-off and the writes in flight. It is pure: callers pass in the time and the
-// applied state, and propose the actions that it returns. Package shares runs it.
+// Package share is what the leader of a partition knows of share groups (KIP-932) beyond the replicated state in
+// package queue: share sessions, lock deadlines, redelivery back-off and the writes in flight
+// (decisions 30, 58 and 69). It is pure: callers pass in the time and the applied state, and propose the actions that
+// it returns. Package shares runs it.
 //
 // # Decisions and writes
 //

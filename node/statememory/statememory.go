@@ -1,4 +1,4 @@
-// Package statememory divides the memory for state among a broker's partitions, groups and transactional ids.
+// Package statememory divides a broker's memory for state among partitions, groups and transactional ids (decision 96).
 //
 // Each owner has a share, which it can always fill, and may borrow what the others leave of theirs. Nothing is evicted
 // to return borrowed memory, so all state can exceed the sum of the shares by what was borrowed, which is limited.

@@ -1,6 +1,6 @@
-// Package queue is the replicated state of a queue: what one share group (KIP-932) has in one partition. It is pure:
-// package shard puts [Action] values into its entries, and every replica calls [Apply]. Clocks, sessions and limits on
-// deliveries belong to the leader (package share).
+// Package queue is the replicated state of a queue: what one share group (KIP-932) has in one partition (decision 19).
+// It is pure: package shard puts [Action] values into its entries, and every replica calls [Apply]. Clocks, sessions
+// and limits on deliveries belong to the leader (package share).
 //
 // # State
 //

@@ -1,4 +1,4 @@
-// Package rehearsal measures what maintenance costs clients on limited hardware, in simulated time.
+// Package rehearsal measures what maintenance costs clients on limited hardware, in simulated time (decision 76).
 // docs/rehearsals.md defines the scenarios and the figures.
 //
 // [Run] gives each scenario a world of its own, without random faults:

@@ -5,5 +5,5 @@
 //   - the README's table of figures, from docs/performance.md.
 //
 // It compiles none of the broker's features. `go generate ./node` runs it. Its tests fail if one of these parts
-// is stale, if a page is missing from the manual's index, or if a package is missing from docs/architecture.md.
+// is stale, if a page is missing from the manual's index, or a directory of internal from docs/architecture.md.
 package main

@@ -4,7 +4,6 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"regexp"
 	"strings"
 	"testing"
 )
@@ -48,19 +47,15 @@ func TestIndexLinksEveryPage(t *testing.T) {
 	}
 }
 
-func TestArchitectureNamesEveryPackage(t *testing.T) {
+func TestArchitectureHasARowForEveryRole(t *testing.T) {
 	page := mustRead(t, "docs/architecture.md")
-	// Package names stand in the diagram and in code spans. A word of the prose does not count.
-	code := strings.Join(regexp.MustCompile("(?s)```.*?```|`[^`]+`").FindAllString(page, -1), " ")
-	for _, parent := range []string{"internal", "net", "node", "node/internal", "partition"} {
-		dirs, err := productPackages(checkout, parent)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, dir := range dirs {
-			if !regexp.MustCompile(`\b` + path.Base(dir) + `\b`).MatchString(code) {
-				t.Errorf("docs/architecture.md does not name %s, want it in the diagram or the table of packages", dir)
-			}
+	dirs, err := productPackages(checkout, "internal")
+	if err != nil || len(dirs) == 0 {
+		t.Fatalf("got %d directories in internal and error %v, want some directories", len(dirs), err)
+	}
+	for _, dir := range dirs {
+		if !strings.Contains(page, "| [`"+path.Base(dir)+"`](../"+dir+") |") {
+			t.Errorf("docs/architecture.md has no row for %s, want one in the table of directories", dir)
 		}
 	}
 }

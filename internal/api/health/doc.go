@@ -1,4 +1,4 @@
-// Package health defines what can be wrong with a cluster, and what an operator does about it.
+// Package health defines what can be wrong with a cluster, and what an operator does about it (decision 52).
 //
 // A [Kind] is the only definition of a problem's name, severity, usual cause and action. The feature that detects the condition
 // turns it into a [Problem] with a subject. The command line, the console, /readyz, /stopz, the metric millrace_health_problems

@@ -1,4 +1,4 @@
-// Package httpmember defines the member IDs with which the HTTP server uses share groups (decision 70).
+// Package httpmember defines the member IDs with which the HTTP server uses share groups (decisions 70, 85 and 86).
 //
 // Brokers serve such a member without a share session. A session is what ties other members to their user, so the ID
 // does that instead: it is a prefix, a random nonce, and a hash of the nonce, the user and the group.

@@ -1,6 +1,6 @@
 // Package objectstore implements host.Bucket for S3, Google Cloud Storage, Azure Blob Storage and a directory. Retries and
 // rate limits are the simulated code's. A deadline is extended while the request makes progress. docs/object-stores.md
-// describes the URLs, and contract_test.go has what every driver must do.
+// describes the URLs, and contract_test.go has what every driver must do. Decision 63 explains the Azure driver.
 //
 // By default, S3 requests use what every S3-compatible store has: single PUTs, ranged GETs, ListObjectsV2 and single
 // DELETEs, without checksum headers. A PUT is repeated only to adapt to the store: without a condition that it does

@@ -1,4 +1,4 @@
-// Package limits declares the broker's fixed sizes that a simulated host may lower, so that a small run exceeds them.
+// Package limits declares fixed sizes that a simulated host may lower, so that a small run exceeds them (decision 77).
 //
 // They are not configs: on any other host each has its production value. All brokers of a simulated cluster must have
 // the same values. Decoders accept the production values on every host, so no format depends on a lowered limit.

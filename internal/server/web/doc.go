@@ -1,4 +1,4 @@
-// Package web is a broker's HTTP server. It serves two kinds of endpoints, with separate access control:
+// Package web is a broker's HTTP server (decision 18). It serves two kinds of endpoints, with separate access control:
 //
 //   - For operators: /metrics, /healthz, /readyz, /stopz and /debug/pprof/ (routes.go). guard.go protects them with
 //     millrace.http.login.file.

@@ -1,4 +1,4 @@
-// Package diskwatch observes the operations of a host.Disk, to detect a disk that hangs or is slow.
+// Package diskwatch observes the operations of a host.Disk, to detect a disk that hangs or is slow (decision 25).
 //
 // [Wrap] reports the beginning and the end of every operation to an [Observer]. [Tracker] is the observer that keeps
 // the pending operations and the latency of durable writes. Neither allocates for a read or a write. Package store

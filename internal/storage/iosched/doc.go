@@ -1,4 +1,4 @@
-// Package iosched shares a volume between the writes that acknowledgements wait for and all other work (decision 87).
+// Package iosched shares a volume between the writes that acknowledgements wait for and other work (decisions 87, 88).
 //
 // Foreground writes never wait. They only report to the [Scheduler], which judges the volume by their latency.
 // Background work asks for a [Grant] before each piece, and two limits apply to it:

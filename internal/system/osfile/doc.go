@@ -1,5 +1,5 @@
-// Package osfile gives files the same behavior on Linux, macOS and Windows. On the first two it is little more than
-// package os. On Windows it differs from package os in these ways:
+// Package osfile gives files the same behavior on Linux, macOS and Windows (decision 50). On the first two it is
+// little more than package os. On Windows it differs from package os in these ways:
 //
 //   - A file that [Open] has opened can be renamed, linked and removed meanwhile (FILE_SHARE_DELETE).
 //   - A mode without group and other permissions gives a new file an ACL for its creator, SYSTEM and the administrators.

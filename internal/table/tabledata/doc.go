@@ -1,4 +1,4 @@
-// Package tabledata turns records into the rows of an Iceberg table. It only computes, so simulated code can use it.
+// Package tabledata turns records into the rows of an Iceberg table (decision 39). It is pure, so it can be simulated.
 //
 // A table is created with [BaseSchema]. A registered schema is a [Source], which describes its values and decodes them. A [Converter]
 // places them in the columns of a [Layout]. If the layout has to change first, it returns a [Need], and the table's committer calls

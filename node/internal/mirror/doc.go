@@ -1,5 +1,5 @@
 // Package mirror copies topics from another Kafka cluster with the same offsets, and fails over to them. A [Link] in the cluster
-// metadata describes a mirror, and package imports keeps its topics read-only. docs/decisions/0022 has the reasons for the design.
+// metadata describes a mirror, and package imports keeps its topics read-only. Decisions 22, 83 and 84 have the reasons.
 //
 // # Tasks of a mirror, on every broker
 //

@@ -1,5 +1,5 @@
 // Package tables keeps an Iceberg table for each topic with table.enable=true. Package commit has the commit protocol
-// and the maintenance; this package runs them in a cluster.
+// and the maintenance; this package runs them in a cluster. See decisions 41, 42, 59 and 73.
 //
 // # A round
 //

@@ -1,4 +1,4 @@
-// Package census counts the elements of all collections that are reachable from a value, to find leaks.
+// Package census counts the elements of all collections that are reachable from a value, to find leaks (decision 81).
 //
 // It reads without synchronization, which is safe in the simulator because only one task runs at a time. It cannot see
 // what only a task's stack or a closure refers to.
