@@ -27,7 +27,7 @@ var clients = []*client{
 	{name: "flink", kind: system, rotation: "engines", needs: "Java 17 and Maven", install: installFlink, least: 1, alone: true},
 	{name: "spark", kind: system, rotation: "engines", needs: "Java 17 and Maven", install: installSpark, least: 1, alone: true},
 	{name: "authentication", kind: scenario, needs: "Java 17, Maven and Python 3 with venv", install: installLogins, least: 13, alone: true, kills: true},
-	{name: "differences from kafka", kind: scenario, needs: "Java 17, Maven, Python 3 with venv and Node 18 with npm",
+	{name: differencesName, kind: scenario, needs: "Java 17, Maven, Python 3 with venv and Node 18 with npm",
 		install: installDifferences, least: len(differences), alone: true, kills: true, exclusive: true},
 	{name: "ordered queue", kind: scenario, needs: "Java 17, Maven and Python 3 with venv", install: installOrderedQueue, least: 1, alone: true, kills: true, exclusive: true},
 	{name: "job matrix", kind: scenario, needs: "Java 17, Maven and Python 3 with venv", install: installJobMatrix,

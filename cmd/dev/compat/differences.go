@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+const differencesName = "differences from kafka"
+
 // difference is a case of docs/internals/differences.md, in which Millrace may answer otherwise than Kafka.
 type difference struct {
 	area, name, detail string
@@ -25,7 +27,7 @@ const (
 	continues = "each producer continues afterwards, and no acknowledged record is lost, repeated or reordered"
 )
 
-// differences are in an order in which the quiet cases precede all elections, and the flood of producers comes last.
+// differences are in an order: the quiet cases precede all elections, and the last case of each cluster damages it.
 var differences = []difference{
 	{"idempotent", "expired producer, one broker", exact, 1, survivesExpiry, (*trial).expireQuietly},
 	{"idempotent", "expired producer, three brokers", exact, 3, survivesExpiry, (*trial).expireQuietly},
@@ -37,6 +39,7 @@ var differences = []difference{
 	{"transactions", "commit delayed by a backup", exact, 3, transactionalSenders, (*trial).delayCommit},
 	{"transactions", "abort after a change of coordinator", exact, 3, transactionalSenders, (*trial).moveCoordinator},
 	{"transactions", "abort of a batch without a response", continues, 3, abortingSenders, (*trial).reuseSequence},
+	{"idempotent", "expired producer without a replica", exact, 3, survivesExpiry, (*trial).expireWithoutReplica},
 	{"transactions", "limit on transactional ids", continues, 1, transactionalSenders, (*trial).refuseTransactionalIDs},
 	{"groups", "limit on groups", "each consumer reads every record once afterwards", 1, nil, (*trial).refuseGroups},
 	{"idempotent", "limit on one partition's producers", continues, 1, allSenders, (*trial).refuseOnePartition},
@@ -110,21 +113,30 @@ type trial struct {
 	ballastProducers int64
 }
 
-// report runs a case. A library that has an exception for it gets a check of its own, which hides no other's failure.
+// exceptedSenders are the producers that can have an exception for a case, under the name "CASE, NAME".
+var exceptedSenders = map[string]func(*sender) bool{
+	"kafkajs":              func(s *sender) bool { return s.library == "kafkajs" },
+	"kafkajs without keys": func(s *sender) bool { return s.library == "kafkajs" && !s.keyed },
+}
+
+// report runs a case. Producers with an exception get a check of their own, so that it hides no other's failure.
 func (t *trial) report(ctx context.Context, d difference, r *report) {
-	excepted := func(s *sender) bool { return hasException(r.client, d.area, d.name+", "+s.library) }
+	exception, excepted := "", func(*sender) bool { return false }
+	for name, selects := range exceptedSenders {
+		if hasException(r.client, d.area, d.name+", "+name) {
+			exception, excepted = d.name+", "+name, selects
+		}
+	}
 	r.check(ctx, t.cluster.place, d.area, d.name, func(ctx context.Context) (string, error) {
 		if err := t.run(ctx, d); err != nil {
 			return "", err
 		}
 		return d.detail, t.verdict(ctx, func(s *sender) bool { return !excepted(s) })
 	})
-	for _, l := range t.libraries {
-		if name := d.name + ", " + l.name; hasException(r.client, d.area, name) {
-			r.check(ctx, t.cluster.place, d.area, name, func(ctx context.Context) (string, error) {
-				return d.detail, t.verdict(ctx, func(s *sender) bool { return s.library == l.name })
-			})
-		}
+	if exception != "" {
+		r.check(ctx, t.cluster.place, d.area, exception, func(ctx context.Context) (string, error) {
+			return d.detail, t.verdict(ctx, excepted)
+		})
 	}
 }
 

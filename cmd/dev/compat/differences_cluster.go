@@ -16,7 +16,7 @@ import (
 	"millrace/internal/testkit/faultapi/faultwire"
 )
 
-// This file changes the cluster of a trial. Each change ends with the leaders that the clients know, so Kafka would
+// This file changes the cluster of a trial. The clients know the leaders with which each change ends, so Kafka would
 // give them no error afterwards.
 
 const trialPartitions = 12
@@ -106,6 +106,23 @@ func (t *trial) electAndReturn(ctx context.Context) error {
 		}
 	}
 	return t.awaitAssignment(ctx, 0)
+}
+
+// stopLastBroker stops a broker for good, and waits until the others lead its partitions.
+func (t *trial) stopLastBroker(ctx context.Context) error {
+	last := int32(t.cluster.factor)
+	if err := t.cluster.request(ctx, http.MethodPost, fmt.Sprintf("/brokers/%d/stop", last), nil, nil); err != nil {
+		return err
+	}
+	t.cluster.at = t.cluster.at[:last-1]
+	return until(ctx, "the other brokers lead all partitions", func() (bool, error) {
+		m, err := onClusterValue(t.cluster.place, func(c *cluster) (kadm.Metadata, error) {
+			return kadm.NewClient(c).Metadata(ctx)
+		})
+		moved := err == nil && len(m.Brokers) == len(t.cluster.at)
+		m.Topics.EachPartition(func(p kadm.PartitionDetail) { moved = moved && p.Leader > 0 && p.Leader != last })
+		return moved, err
+	})
 }
 
 // expireProducers lowers producer.id.expiration.ms until the topic knows no producer.

@@ -53,6 +53,14 @@ func (t *trial) expireAndReassign(ctx context.Context) error {
 
 func (t *trial) expireAndElect(ctx context.Context) error { return t.expire(ctx, t.electAndReturn) }
 
+// expireWithoutReplica stops a broker before the producers start, so that they see no change of leaders.
+func (t *trial) expireWithoutReplica(ctx context.Context) error {
+	if err := t.stopLastBroker(ctx); err != nil {
+		return err
+	}
+	return t.expireQuietly(ctx)
+}
+
 func (t *trial) recreateTopic(ctx context.Context) error {
 	t.warmUp(ctx)
 	if err := t.verdict(ctx, allSenders); err != nil {
