@@ -7,6 +7,7 @@ import (
 	"millrace/net/peer"
 	"millrace/node/catalog"
 	"millrace/node/level"
+	"millrace/node/store/internal/peercall"
 )
 
 // A node registers its peer address in the catalog, but it can do so only once the others dial that address: Raft needs
@@ -38,7 +39,7 @@ type addressMessage struct {
 }
 
 func (n addressMessage) encode() []byte {
-	b := []byte{messageVersion}
+	b := []byte{peercall.Version}
 	for _, text := range []string{n.address, n.previous} {
 		b = append(binary.AppendUvarint(b, uint64(len(text))), text...)
 	}
@@ -46,15 +47,15 @@ func (n addressMessage) encode() []byte {
 }
 
 func decodeAddressMessage(from int32, b []byte) (addressMessage, error) {
-	f := fieldsOf(b)
-	if f.Byte() != messageVersion {
-		return addressMessage{}, errMalformed
+	f := peercall.FieldsOf(b)
+	if f.Byte() != peercall.Version {
+		return addressMessage{}, peercall.ErrMalformed
 	}
 	n := addressMessage{node: from, address: string(f.Sized()), previous: string(f.Sized())}
 	if _, _, ok := cutPort(n.address); !ok {
-		return n, errMalformed
+		return n, peercall.ErrMalformed
 	}
-	return n, f.done()
+	return n, f.Done()
 }
 
 // announcedAddress is an address that a peer has announced. registered is what the local catalog had for it at that

@@ -9,6 +9,7 @@ import (
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/node/ordered"
+	"millrace/node/store/internal/peercall"
 	"millrace/partition"
 )
 
@@ -93,7 +94,7 @@ func (s *Set) awaitTopic(topic *catalog.Topic, deadline host.Instant, created fu
 		default:
 			woken := w.WaitUntil(min(deadline, s.host.Clock.Now().Add(retryAfter)))
 			timedOut := !woken && s.host.Clock.Now() >= deadline
-			if timedOut || s.stoppedOrFailed() {
+			if timedOut || s.tasks.StoppedOrFailed() {
 				return false
 			}
 		}
@@ -133,11 +134,11 @@ func (s *Set) askTopicsReady(node int32, topics []*catalog.Topic, deadline host.
 	if s.links == nil {
 		return false
 	}
-	request := []byte{messageVersion}
+	request := []byte{peercall.Version}
 	for _, t := range topics {
 		request = append(request, t.ID[:]...)
 	}
-	response, err := s.links.Call(node, callTopicReady, request, min(deadline, s.host.Clock.Now().Add(awaitTimeout)))
+	response, err := s.links.Call(node, peercall.TopicReady, request, min(deadline, s.host.Clock.Now().Add(awaitTimeout)))
 	if err != nil {
 		return false
 	}
@@ -149,21 +150,21 @@ func (s *Set) askTopicsReady(node int32, topics []*catalog.Topic, deadline host.
 // with 0 after awaitTimeout.
 func (h handler) serveTopicReady(request []byte) ([]byte, error) {
 	s := h.set
-	f := fieldsOf(request)
-	if f.Byte() != messageVersion {
-		return nil, errMalformed
+	f := peercall.FieldsOf(request)
+	if f.Byte() != peercall.Version {
+		return nil, peercall.ErrMalformed
 	}
 	ids := []catalog.ID{f.ID()}
 	for len(f.Left) > 0 && len(ids) < maxBatchCommands {
 		ids = append(ids, f.ID())
 	}
-	if err := f.done(); err != nil {
+	if err := f.Done(); err != nil {
 		return nil, err
 	}
 	w := s.host.Tasks.NewWaiter()
 	s.changes.Add(w)
 	defer s.changes.Remove(w)
-	if s.until(w, s.host.Clock.Now().Add(awaitTimeout), func() bool {
+	if s.tasks.Until(w, s.host.Clock.Now().Add(awaitTimeout), func() bool {
 		for ; len(ids) > 0; ids = ids[1:] {
 			if topic, ok := s.Catalog().TopicByID(ids[0]); !ok || !hostsLedPartitions(s.shards.Load(), topic) {
 				return false

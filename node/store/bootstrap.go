@@ -13,6 +13,8 @@ import (
 	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/level"
+	"millrace/node/store/internal/background"
+	"millrace/node/store/internal/peercall"
 )
 
 const (
@@ -332,7 +334,7 @@ func (f *bootstrap) ask(s *Set) {
 		if node == s.o.Node {
 			continue
 		}
-		response, err := s.links.Call(node, callIntroduce, request, s.host.Clock.Now().Add(askTimeout))
+		response, err := s.links.Call(node, peercall.Introduce, request, s.host.Clock.Now().Add(askTimeout))
 		if err != nil {
 			continue
 		}
@@ -350,7 +352,7 @@ func (f *bootstrap) ask(s *Set) {
 func (s *Set) pause(w host.Waiter, d time.Duration) error {
 	w.WaitUntil(s.host.Clock.Now().Add(d))
 	if s.cancelled() {
-		return errStopped
+		return background.ErrStopped
 	}
 	if reason, ok := s.cluster.refused.Try(); ok {
 		return errors.New(reason)

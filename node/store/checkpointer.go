@@ -10,6 +10,7 @@ import (
 	"millrace/node/diskspace"
 	"millrace/node/host"
 	"millrace/node/shard"
+	"millrace/node/store/internal/background"
 	"millrace/wal"
 )
 
@@ -27,7 +28,8 @@ const (
 
 // checkpointer takes all checkpoints of a node, in a task of its own.
 type checkpointer struct {
-	*tasks
+	host    host.Host
+	tasks   *background.Tasks
 	o       *Options
 	wal     *wal.Log
 	pair    *datadir.Pair
@@ -52,7 +54,7 @@ type checkpointer struct {
 func newCheckpointer(s *Set) *checkpointer {
 	w := s.host.Tasks.NewWaiter()
 	return &checkpointer{
-		tasks: s.tasks, o: &s.o, wal: s.wal, pair: s.pair, shards: s.shards, space: s.space, numbers: s.numbers,
+		host: s.host, tasks: s.tasks, o: &s.o, wal: s.wal, pair: s.pair, shards: s.shards, space: s.space, numbers: s.numbers,
 		requests: host.NewQueue[*host.Future[error]](s.host.Tasks, 1, w), waiter: w, keeper: s.keeper,
 		written: host.NewCounter(s.host.Tasks), blockedShards: host.NewCounter(s.host.Tasks),
 		deferredRequests: host.NewCounter(s.host.Tasks), firstWrites: host.NewCounter(s.host.Tasks),
@@ -109,11 +111,11 @@ func (s *Set) Checkpoint() error { return s.checkpointer.take(host.Never) }
 func (c *checkpointer) take(deadline host.Instant) error {
 	done := host.NewFuture[error](c.host.Tasks)
 	if !c.requests.Post(done) {
-		return errStopped
+		return background.ErrStopped
 	}
-	err, ok := awaitUntil(c.tasks, done, deadline)
-	if _, failed := c.failed.Try(); !ok && (failed || c.stopped()) {
-		return c.reason()
+	err, ok := background.AwaitUntil(c.tasks, done, deadline)
+	if _, failed := c.tasks.Failed().Try(); !ok && (failed || c.tasks.Stopped()) {
+		return c.tasks.Reason()
 	} else if !ok {
 		return errors.New("checkpoint timed out")
 	}
@@ -150,7 +152,7 @@ func (c *checkpointer) run() {
 		if all || (now.Sub(last) >= coalesceInterval && c.deferredRequests.Load() > 0) {
 			err := c.takeOne(all)
 			if err != nil {
-				c.fail(fmt.Errorf("take a checkpoint: %w", err))
+				c.tasks.Fail(fmt.Errorf("take a checkpoint: %w", err))
 			}
 			last = c.host.Clock.Now()
 			if all {
@@ -195,10 +197,10 @@ func (c *checkpointer) takeOne(withCatalog bool) error {
 	}
 	var all []*shard.Captured
 	for _, f := range captures {
-		captured, ok := await(c.tasks, f)
+		captured, ok := background.Await(c.tasks, f)
 		switch {
 		case !ok:
-			return c.reason()
+			return c.tasks.Reason()
 		case captured == nil:
 			continue
 		}
@@ -230,8 +232,8 @@ func (c *checkpointer) takeOne(withCatalog bool) error {
 		installed = append(installed, captured.Install())
 	}
 	for _, f := range installed {
-		if _, ok := await(c.tasks, f); !ok {
-			return c.reason()
+		if _, ok := background.Await(c.tasks, f); !ok {
+			return c.tasks.Reason()
 		}
 	}
 	c.numbers.Checkpoints.Observe(int64(c.host.Clock.Now().Sub(began)))

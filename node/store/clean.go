@@ -115,7 +115,7 @@ func (c *cleaner) run(w host.Waiter) {
 	for last := clock.Now(); ; last = clock.Now() {
 		// A catalog change ends the wait early, because it may have changed the interval.
 		for w.WaitUntil(last.Add(c.config().Every)) {
-			if c.set.stopped() {
+			if c.set.tasks.Stopped() {
 				return
 			}
 		}
@@ -129,7 +129,7 @@ func (c *cleaner) cleanAll() {
 		return
 	}
 	runs := c.plan()
-	for len(runs) > 0 && !c.set.stopped() {
+	for len(runs) > 0 && !c.set.tasks.Stopped() {
 		config := c.config()
 		if config.Paused || !c.set.Space().Coordinate {
 			break

@@ -7,6 +7,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/shard"
+	"millrace/node/store/internal/background"
 	"millrace/partition"
 )
 
@@ -45,7 +46,7 @@ func (c *cleaner) clean(r *cleanRun, sharing int) {
 	if !ok {
 		return
 	}
-	run, ok := await(s.tasks, begun)
+	run, ok := background.Await(s.tasks, begun)
 	if !ok || run == nil {
 		return
 	}
@@ -79,7 +80,7 @@ func (c *cleaner) clean(r *cleanRun, sharing int) {
 
 // pace throttles a compaction to its share of the current rate limit. It returns false if the node is stopping.
 func (c *cleaner) pace(bytes, sharing int) bool {
-	return c.set.paceBy(bytes*sharing, func() int64 { return c.config().Rate })
+	return c.set.tasks.PaceBy(bytes*sharing, func() int64 { return c.config().Rate })
 }
 
 // installStep installs a part of a run's output. The files that it replaces are deleted while the next step is written.
@@ -139,7 +140,7 @@ func (c *cleaner) submit(r *cleanRun, run *partition.Compaction) error {
 		run.Abandon()
 		return partition.ErrEnded
 	}
-	taken, ok := await(c.set.tasks, response)
+	taken, ok := background.Await(c.set.tasks, response)
 	switch {
 	case !ok:
 		return partition.ErrEnded
@@ -165,7 +166,7 @@ func (c *compactionSpace) Fits(bytes int64) bool {
 func (c *compactionSpace) Reclaim() {
 	clock := c.set.host.Clock
 	deadline := clock.Now().Add(reclaimTimeout)
-	for !c.pinned && c.set.partitions.CompactionUsage().Replaced > 0 && !c.set.stopped() {
+	for !c.pinned && c.set.partitions.CompactionUsage().Replaced > 0 && !c.set.tasks.Stopped() {
 		clock.Sleep(reclaimPoll)
 		c.pinned = clock.Now() > deadline
 	}

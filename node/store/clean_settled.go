@@ -9,6 +9,7 @@ import (
 
 	"millrace/node/host"
 	"millrace/node/shard"
+	"millrace/node/store/internal/peercall"
 	"millrace/partition"
 )
 
@@ -44,7 +45,7 @@ func (c *cleaner) askSettled(shard *shard.Shard, id partition.ID, node int32) (s
 		return 0, 0, errors.New("the replica is unreachable")
 	}
 	w := segmentRequest{shard: shard.ID(), id: id}
-	b, err := c.set.links.Call(node, callSettled, w.encode(), c.set.host.Clock.Now().Add(settledTimeout))
+	b, err := c.set.links.Call(node, peercall.Settled, w.encode(), c.set.host.Clock.Now().Add(settledTimeout))
 	if err != nil {
 		return 0, 0, err
 	}
@@ -53,9 +54,9 @@ func (c *cleaner) askSettled(shard *shard.Shard, id partition.ID, node int32) (s
 	if err != nil {
 		return 0, 0, err
 	}
-	f := fieldsOf(response)
+	f := peercall.FieldsOf(response)
 	settled, incarnation = f.Signed(), f.Signed()
-	if f.done() != nil {
+	if f.Done() != nil {
 		return 0, 0, fmt.Errorf("malformed response")
 	}
 	return settled, incarnation, nil

@@ -7,6 +7,8 @@ import (
 
 	"millrace/node/host"
 	"millrace/node/level"
+	"millrace/node/store/internal/background"
+	"millrace/node/store/internal/peercall"
 )
 
 const (
@@ -91,7 +93,7 @@ func (s *Set) ClockSkew() time.Duration { return s.clock.last.Load().skew }
 
 // awaitClock waits until deletions may use AgreedWall. It returns false if the node stops or fails.
 func (s *Set) awaitClock() bool {
-	_, compared := await(s.tasks, s.clock.compared)
+	_, compared := background.Await(s.tasks, s.clock.compared)
 	return compared
 }
 
@@ -99,7 +101,7 @@ func (s *Set) awaitClock() bool {
 func (s *Set) compareClocks(w host.Waiter) {
 	var readings map[int32]clockReading
 	began := s.host.Clock.Now()
-	for !s.stoppedOrFailed() {
+	for !s.tasks.StoppedOrFailed() {
 		conclusive := true
 		if s.Catalog().Level() >= level.Eleven {
 			readings, conclusive = s.compareClocksOnce(readings, s.host.Clock.Now().Sub(began) < clockStartGrace)
@@ -188,22 +190,22 @@ func disagreement(skews []time.Duration) time.Duration {
 
 // readClock asks another node for its wall time.
 func (s *Set) readClock(node int32) (clockReading, bool) {
-	if s.stopped() || !s.Alive(node) {
+	if s.tasks.Stopped() || !s.Alive(node) {
 		return clockReading{}, false
 	}
 	deadline := s.host.Clock.Now().Add(clockCallTimeout)
-	response, err := s.links.Call(node, callClock, nil, deadline)
+	response, err := s.links.Call(node, peercall.Clock, nil, deadline)
 	if err != nil {
 		return clockReading{}, false
 	}
 	defer response.Release()
-	f := fieldsOf(response.Bytes())
+	f := peercall.FieldsOf(response.Bytes())
 	version := f.Byte()
 	r := clockReading{time.UnixMilli(f.Signed()), s.host.Clock.Now()}
 	// A response that has waited for a paused process would look like a clock that is behind.
-	return r, version == messageVersion && f.Whole() && r.at <= deadline
+	return r, version == peercall.Version && f.Whole() && r.at <= deadline
 }
 
 func (h handler) serveClock() []byte {
-	return binary.AppendVarint([]byte{messageVersion}, h.set.host.Clock.Wall().UnixMilli())
+	return binary.AppendVarint([]byte{peercall.Version}, h.set.host.Clock.Wall().UnixMilli())
 }

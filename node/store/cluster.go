@@ -125,7 +125,7 @@ func (s *Set) startCluster(hasEntries bool) error {
 	s.cluster.gate = newRecoveryGate(s, hasEntries)
 	s.membership.discovery = newDiscovery(s.host.Tasks, discoveryWaiter)
 	s.membership.announced = host.NewSnapshot(s.host.Tasks, new([]announcedAddress))
-	s.leadership = &leadership{tasks: s.tasks, self: s.o.Node, shards: s.shards, changes: s.changes, others: s.cluster.view,
+	s.leadership = &leadership{host: s.host, tasks: s.tasks, self: s.o.Node, shards: s.shards, changes: s.changes, others: s.cluster.view,
 		leave: func() { s.cluster.inbox.Post(shutdownEvent{}) }, transfer: s.o.Transfer, demoted: s.demoted}
 	s.space.Changed = func(full bool) { s.cluster.inbox.Post(fullDisk{full}) }
 	s.heartbeats = host.NewQueue[heartbeat](s.host.Tasks, 1, heartbeats)
@@ -133,9 +133,9 @@ func (s *Set) startCluster(hasEntries bool) error {
 	if err := s.membership.startLinks(); err != nil {
 		return err
 	}
-	s.taskOf("leader-tracker", w, s.cluster.run)
-	s.taskOf("broker-heartbeats", heartbeats, func(w host.Waiter) { newSessions(s).run(w) })
-	s.taskOf("broker-discovery", discoveryWaiter, s.membership.runDiscovery)
+	s.tasks.StartWith("leader-tracker", w, s.cluster.run)
+	s.tasks.StartWith("broker-heartbeats", heartbeats, func(w host.Waiter) { newSessions(s).run(w) })
+	s.tasks.StartWith("broker-discovery", discoveryWaiter, s.membership.runDiscovery)
 	return nil
 }
 
@@ -150,7 +150,7 @@ func (c *cluster) run(w host.Waiter) {
 	c.set.changes.Add(w)
 	var events []clusterEvent
 	next := c.set.host.Clock.Now()
-	for !c.set.stopped() {
+	for !c.set.tasks.Stopped() {
 		if c.set.Alone() {
 			w.Wait()
 		} else {

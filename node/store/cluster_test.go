@@ -13,6 +13,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/datadir"
 	"millrace/node/legacytext"
+	"millrace/node/store/internal/peercall"
 )
 
 func threeControllers() []catalog.Member {
@@ -180,7 +181,7 @@ func TestMessageRoundTrip(t *testing.T) {
 		got.epoch != 7 || got.incarnation != (catalog.ID{3}) {
 		t.Errorf("got heartbeat %+v, %v; want epoch 7 and incarnation 3", got, err)
 	}
-	if _, _, _, err := decodeLeaders([]byte{messageVersion, 0, 0xff, 0xff, 0xff, 0xff, 0x0f}); err == nil {
+	if _, _, _, err := decodeLeaders([]byte{peercall.Version, 0, 0xff, 0xff, 0xff, 0xff, 0x0f}); err == nil {
 		t.Error("count larger than the message: got no error, want one")
 	}
 }

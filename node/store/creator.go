@@ -36,7 +36,7 @@ type newPartition struct {
 func (b *creator) run(w host.Waiter) {
 	var waiting []newPartition
 	timeout := createTimeout
-	for !b.set.stopped() {
+	for !b.set.tasks.Stopped() {
 		if len(waiting) == 0 {
 			w.Wait()
 		} else {

@@ -8,6 +8,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/shard"
+	"millrace/node/store/internal/background"
 )
 
 const (
@@ -76,7 +77,7 @@ func (s *Set) awaitPolicy() (DeletionPolicy, error) { return s.confirmPolicyUnti
 func (s *Set) confirmPolicyUntil(deadline host.Instant) (DeletionPolicy, error) {
 	round := s.policyReads.next.Load()
 	round.requested.Set(struct{}{})
-	if _, confirmed := awaitUntil(s.tasks, round.confirmed, deadline); !confirmed {
+	if _, confirmed := background.AwaitUntil(s.tasks, round.confirmed, deadline); !confirmed {
 		return DeletionPolicy{}, ErrPolicyUnconfirmed
 	}
 	return s.LocalPolicy(), nil
@@ -116,7 +117,7 @@ func (s *Set) confirmPolicies() {
 	reads := s.policyReads
 	for {
 		round := reads.next.Load()
-		if _, requested := await(s.tasks, round.requested); !requested {
+		if _, requested := background.Await(s.tasks, round.requested); !requested {
 			return
 		}
 		reads.next.Store(newPolicyRound(s.host.Tasks))
@@ -132,8 +133,8 @@ func (s *Set) confirmPolicies() {
 // awaitCatalogRead waits for a successful read index of the metadata. It returns false if the node stops or fails.
 func (s *Set) awaitCatalogRead() bool {
 	// The timeout doubles, so that a slow read ends in time, and few abandoned reads accumulate in a long outage.
-	for timeout := policyRetry; !s.stoppedOrFailed(); timeout = min(2*timeout, time.Minute) {
-		result, answered := awaitUntil(s.tasks, s.catalog.PostReadIndex(), s.host.Clock.Now().Add(timeout))
+	for timeout := policyRetry; !s.tasks.StoppedOrFailed(); timeout = min(2*timeout, time.Minute) {
+		result, answered := background.AwaitUntil(s.tasks, s.catalog.PostReadIndex(), s.host.Clock.Now().Add(timeout))
 		if !answered {
 			continue
 		}
@@ -141,7 +142,7 @@ func (s *Set) awaitCatalogRead() bool {
 			return true
 		}
 		// A retired replica fails every read at once.
-		s.stopping.GetUntil(s.host.Clock.Now().Add(policyRetry))
+		s.tasks.Stopping().GetUntil(s.host.Clock.Now().Add(policyRetry))
 	}
 	return false
 }

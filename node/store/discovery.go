@@ -85,7 +85,7 @@ func (h *reportedMembers) addresses(image *catalog.Image) []peer.Address {
 func (m *membership) runDiscovery(w host.Waiter) {
 	since := map[catalog.ID]host.Instant{}
 	var refused []catalog.ID
-	for !m.set.stopped() {
+	for !m.set.tasks.Stopped() {
 		w.Wait()
 		refused, _ = m.discovery.rejected.Drain(refused[:0])
 		now, persists := m.set.host.Clock.Now(), false
@@ -110,7 +110,7 @@ func (m *membership) discover() bool {
 		through[i] = s.links.LastGood(p)
 	}
 	o := JoinOptions{
-		Secret: s.o.Secret, Transport: s.o.PeerTransport, Transition: s.o.PeerTransition, Cancel: s.stopping,
+		Secret: s.o.Secret, Transport: s.o.PeerTransport, Transition: s.o.PeerTransition, Cancel: s.tasks.Stopping(),
 		Knows: s.o.Knows, ClusterID: s.cluster.self.Load().ClusterID,
 	}
 	a, err := requestJoin(s.host, s.cluster.self.Load(), &o, through, m.address, s.host.Clock.Now().Add(discoveryTimeout))

@@ -83,7 +83,7 @@ func (s *Set) observeDisk() {
 	tracker := diskwatch.NewTracker(s.host.Clock)
 	s.disk = &diskMonitor{
 		set: s, tracker: tracker, withdrawal: withdrawal{set: s},
-		probe:  &diskProbe{tasks: s.tasks, disk: s.host.Disk, tracker: tracker, name: datadir.ProbeName, dir: s.o.DataDir, waiter: s.host.Tasks.NewWaiter()},
+		probe:  &diskProbe{host: s.host, tasks: s.tasks, disk: s.host.Disk, tracker: tracker, name: datadir.ProbeName, dir: s.o.DataDir, waiter: s.host.Tasks.NewWaiter()},
 		state:  host.NewSnapshot(s.host.Tasks, &DiskState{}),
 		closed: host.NewFuture[struct{}](s.host.Tasks), recovered: host.NewFuture[struct{}](s.host.Tasks),
 	}
@@ -93,7 +93,7 @@ func (s *Set) observeDisk() {
 		if observed.OwnVolume {
 			tracker = diskwatch.NewTracker(s.host.Clock)
 			s.disk.walProbe = &diskProbe{
-				tasks: s.tasks, disk: observed.Disk, tracker: tracker, waiter: s.host.Tasks.NewWaiter(),
+				host: s.host, tasks: s.tasks, disk: observed.Disk, tracker: tracker, waiter: s.host.Tasks.NewWaiter(),
 				name: host.WALName + "/" + datadir.ProbeName, dir: datadir.DescribeWALDir(s.o.DataDir, observed.Path),
 			}
 		}
@@ -211,7 +211,7 @@ func (m *diskMonitor) check(now host.Instant, interval, late time.Duration) {
 	}
 	m.rate = (3*m.rate + sample.Written*int64(time.Second/interval)) / 4
 	state := m.judge(&sample, peers, interval)
-	if s.stopped() {
+	if s.tasks.Stopped() {
 		state.Withdrawn = previous.Withdrawn
 		m.state.Store(state)
 		return

@@ -6,11 +6,13 @@ import (
 
 	"millrace/internal/storage/diskwatch"
 	"millrace/node/host"
+	"millrace/node/store/internal/background"
 )
 
 // diskProbe writes, syncs and reads one block on request, so that the tracker can measure a disk without other load.
 type diskProbe struct {
-	*tasks
+	host  host.Host
+	tasks *background.Tasks
 	// disk is not observed: the write and its sync are reported to tracker as one operation.
 	disk    host.Disk
 	tracker *diskwatch.Tracker
@@ -22,14 +24,14 @@ type diskProbe struct {
 }
 
 func (p *diskProbe) run(w host.Waiter) {
-	for !p.stoppedOrFailed() {
+	for !p.tasks.StoppedOrFailed() {
 		w.Wait()
-		if p.stoppedOrFailed() {
+		if p.tasks.StoppedOrFailed() {
 			break
 		}
 		// A lack of space or of file descriptors is no fault of the disk, and is reported elsewhere.
 		if err := p.probe(); errors.Is(err, host.ErrIO) {
-			p.fail(fmt.Errorf("test %s: %w", p.dir, err))
+			p.tasks.Fail(fmt.Errorf("test %s: %w", p.dir, err))
 		}
 	}
 	if p.file != nil {

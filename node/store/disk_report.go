@@ -7,6 +7,7 @@ import (
 
 	"millrace/node/host"
 	"millrace/node/ordered"
+	"millrace/node/store/internal/peercall"
 )
 
 // DiskCondition is a broker's verdict on its own disk and metadata.
@@ -42,7 +43,7 @@ func (r *diskReport) flags() [6]*bool {
 }
 
 func encodeDiskReport(r diskReport) []byte {
-	b := []byte{messageVersion, 0}
+	b := []byte{peercall.Version, 0}
 	for i, set := range r.flags() {
 		if *set {
 			b[1] |= 1 << i
@@ -56,9 +57,9 @@ func encodeDiskReport(r diskReport) []byte {
 }
 
 func decodeDiskReport(b []byte) (r diskReport, err error) {
-	f := fieldsOf(b)
-	if f.Byte() != messageVersion {
-		return r, errMalformed
+	f := peercall.FieldsOf(b)
+	if f.Byte() != peercall.Version {
+		return r, peercall.ErrMalformed
 	}
 	flags := f.Byte()
 	for i, set := range r.flags() {
@@ -66,7 +67,7 @@ func decodeDiskReport(b []byte) (r diskReport, err error) {
 	}
 	r.load = diskLoad{latency: time.Duration(f.Signed()), rate: f.Signed()}
 	r.index, r.Detail = f.Unsigned(), string(f.Sized())
-	return r, f.done()
+	return r, f.Done()
 }
 
 // peerDiskReport is a received diskReport.

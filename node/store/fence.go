@@ -9,6 +9,7 @@ import (
 	"millrace/node/ordered"
 	"millrace/node/recovery"
 	"millrace/node/shard"
+	"millrace/node/store/internal/background"
 	"millrace/partition"
 	"millrace/partition/queue"
 )
@@ -133,7 +134,7 @@ func (s *Set) localSurvivor(id uint64) (r recovery.Survivor, hosted bool) {
 		if !ok {
 			return r, false
 		}
-		lack, ok := await(s.tasks, asked)
+		lack, ok := background.Await(s.tasks, asked)
 		if !ok {
 			return r, false
 		}

@@ -7,14 +7,11 @@ import (
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/node/ordered"
+	"millrace/node/store/internal/peercall"
 	"millrace/partition"
 )
 
-// callIntact asks a replica of a shard without a quorum how far its partitions are intact. The package comment has the
-// format.
-const callIntact = callMoves + 5
-
-// withHoles ends a request of callIntact that asks for Intact.End and Intact.Holes. It needs feature level 11.
+// withHoles ends a request of peercall.Intact that asks for Intact.End and Intact.Holes. It needs feature level 11.
 const withHoles = 1
 
 // Intact says which acknowledged records of a partition a replica has.
@@ -36,17 +33,17 @@ func (s *Set) IntactOffsets(at *Judged, deadline host.Instant) []Intact {
 	if at.BestNode() < 0 || (at.BestNode() != s.o.Node && current < level.Six) {
 		return nil
 	}
-	request, exact := binary.AppendUvarint([]byte{messageVersion}, at.Shard), current >= level.Eleven
+	request, exact := binary.AppendUvarint([]byte{peercall.Version}, at.Shard), current >= level.Eleven
 	if exact {
 		request = append(request, withHoles)
 	}
-	response, err := s.callAny(at.BestNode(), callIntact, request, deadline)
+	response, err := s.callAny(at.BestNode(), peercall.Intact, request, deadline)
 	if err != nil {
 		return nil
 	}
 	defer response.Release()
-	f := fieldsOf(response.Bytes())
-	if f.Byte() != messageVersion {
+	f := peercall.FieldsOf(response.Bytes())
+	if f.Byte() != peercall.Version {
 		return nil
 	}
 	known := map[catalog.PartitionID]Intact{}
@@ -61,7 +58,7 @@ func (s *Set) IntactOffsets(at *Judged, deadline host.Instant) []Intact {
 		}
 		known[id] = intact
 	}
-	if f.done() != nil {
+	if f.Done() != nil {
 		return nil
 	}
 	all := make([]Intact, len(at.Partitions))
@@ -73,13 +70,13 @@ func (s *Set) IntactOffsets(at *Judged, deadline host.Instant) []Intact {
 }
 
 func (h handler) serveIntact(request []byte) ([]byte, error) {
-	f := fieldsOf(request)
-	if f.Byte() != messageVersion {
-		return nil, errMalformed
+	f := peercall.FieldsOf(request)
+	if f.Byte() != peercall.Version {
+		return nil, peercall.ErrMalformed
 	}
 	number := f.Unsigned()
-	exact := f.done() != nil && f.Byte() == withHoles
-	if err := f.done(); err != nil {
+	exact := f.Done() != nil && f.Byte() == withHoles
+	if err := f.Done(); err != nil {
 		return nil, err
 	}
 	local, runs := h.set.shards.Load().Get(ordered.Int(number))
@@ -93,7 +90,7 @@ func (h handler) serveIntact(request []byte) ([]byte, error) {
 		list = appendIntact(list, place.Log.View(), exact)
 		count++
 	}
-	return append(binary.AppendUvarint([]byte{messageVersion}, count), list...), nil
+	return append(binary.AppendUvarint([]byte{peercall.Version}, count), list...), nil
 }
 
 func appendIntact(b []byte, view *partition.View, exact bool) []byte {

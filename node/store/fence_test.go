@@ -8,7 +8,7 @@ import (
 	"millrace/node/recovery"
 )
 
-// TestSurvivorRoundTrip encodes and decodes the response of callSurvivor.
+// TestSurvivorRoundTrip encodes and decodes the response of peercall.Survivor.
 func TestSurvivorRoundTrip(t *testing.T) {
 	r := recovery.Survivor{
 		Replica: 11, Fence: 7, Lost: true, Term: 3, Index: 1 << 40,

@@ -10,6 +10,7 @@ import (
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/node/ordered"
+	"millrace/node/store/internal/peercall"
 	locks "millrace/node/tasks"
 	"millrace/partition"
 )
@@ -17,7 +18,7 @@ import (
 const (
 	// verifyAtOnce limits the shards that VerifySurvivors reads at the same time.
 	verifyAtOnce = 8
-	// verifyMargin is the time for the response to a callVerify that has used all its time.
+	// verifyMargin is the time for the response to a peercall.Verify that has used all its time.
 	verifyMargin = time.Second
 	// maxVerifyTime keeps the time in a request from overflowing.
 	maxVerifyTime = 30 * 24 * time.Hour
@@ -49,25 +50,25 @@ func (s *Set) askVerify(at *Judged, deadline host.Instant) bool {
 	if node != s.o.Node && s.Catalog().Level() < level.Eleven {
 		return false
 	}
-	request := binary.AppendUvarint([]byte{messageVersion}, at.Shard)
+	request := binary.AppendUvarint([]byte{peercall.Version}, at.Shard)
 	request = binary.AppendUvarint(request, uint64(left.Milliseconds()))
-	response, err := s.callAny(node, callVerify, request, deadline.Add(verifyMargin))
+	response, err := s.callAny(node, peercall.Verify, request, deadline.Add(verifyMargin))
 	if err != nil {
 		return false
 	}
 	defer response.Release()
-	return slices.Equal(response.Bytes(), []byte{messageVersion, 1})
+	return slices.Equal(response.Bytes(), []byte{peercall.Version, 1})
 }
 
 // serveVerify verifies the segments of a shard within the requested time, and responds whether it has read them all.
 func (h handler) serveVerify(request []byte) ([]byte, error) {
-	f := fieldsOf(request)
-	if f.Byte() != messageVersion {
-		return nil, errMalformed
+	f := peercall.FieldsOf(request)
+	if f.Byte() != peercall.Version {
+		return nil, peercall.ErrMalformed
 	}
 	number := f.Unsigned()
 	millis := min(f.Unsigned(), uint64(maxVerifyTime.Milliseconds()))
-	if err := f.done(); err != nil {
+	if err := f.Done(); err != nil {
 		return nil, err
 	}
 	local, runs := h.set.shards.Load().Get(ordered.Int(number))
@@ -88,7 +89,7 @@ func (h handler) serveVerify(request []byte) ([]byte, error) {
 	for _, l := range logs {
 		h.set.filler.awaitSalvage(fillRequest{local, l.log.ID()}, deadline)
 	}
-	return []byte{messageVersion, finished}, nil
+	return []byte{peercall.Version, finished}, nil
 }
 
 // verifyUntil verifies a replica without the scrub's rate limit, and reports whether each segment has proved to be
@@ -96,7 +97,7 @@ func (h handler) serveVerify(request []byte) ([]byte, error) {
 func (c *scrubber) verifyUntil(l scrubbedLog, deadline host.Instant) bool {
 	inTime, conclusive := true, true
 	proceed := func(int) bool {
-		inTime = c.set.host.Clock.Now() < deadline && !c.set.stopped()
+		inTime = c.set.host.Clock.Now() < deadline && !c.set.tasks.Stopped()
 		return inTime
 	}
 	files, _ := l.log.Files() // a dropped log has none
@@ -117,7 +118,7 @@ func (c *scrubber) verifyUntil(l scrubbedLog, deadline host.Instant) bool {
 // holes cover those segments entirely, which overstates the loss.
 func (f *filler) awaitSalvage(o fillRequest, deadline host.Instant) {
 	clock := f.set.host.Clock
-	for clock.Now() < deadline && !f.set.stopped() && !f.isSalvaged(o) {
+	for clock.Now() < deadline && !f.set.tasks.Stopped() && !f.isSalvaged(o) {
 		clock.Sleep(salvagePoll)
 	}
 }

@@ -6,11 +6,8 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/recovery"
+	"millrace/node/store/internal/peercall"
 )
-
-// callSurvivor asks a member of a shard that has lost its quorum to describe its replica. The package comment has the
-// format.
-const callSurvivor = callMoves + 4
 
 // The states of a replica in the response, besides 0. The second occurs from level 11 on.
 const survivorLost, survivorDroppedTail = 1, 2
@@ -19,12 +16,12 @@ const survivorLost, survivorDroppedTail = 1, 2
 const maxGaps = 1000
 
 func (h handler) serveSurvivor(request []byte) ([]byte, error) {
-	f := fieldsOf(request)
-	if f.Byte() != messageVersion {
-		return nil, errMalformed
+	f := peercall.FieldsOf(request)
+	if f.Byte() != peercall.Version {
+		return nil, peercall.ErrMalformed
 	}
 	id := f.Unsigned()
-	if err := f.done(); err != nil {
+	if err := f.Done(); err != nil {
 		return nil, err
 	}
 	r, hosted := h.set.localSurvivor(id)
@@ -35,7 +32,7 @@ func (h handler) serveSurvivor(request []byte) ([]byte, error) {
 }
 
 func encodeSurvivor(r recovery.Survivor) []byte {
-	b := binary.AppendUvarint([]byte{messageVersion}, r.Replica)
+	b := binary.AppendUvarint([]byte{peercall.Version}, r.Replica)
 	b = binary.AppendUvarint(b, r.Fence)
 	state := byte(0)
 	if r.Lost {
@@ -57,9 +54,9 @@ func encodeSurvivor(r recovery.Survivor) []byte {
 }
 
 func decodeSurvivor(b []byte) (r recovery.Survivor, err error) {
-	f := fieldsOf(b)
-	if f.Byte() != messageVersion {
-		return r, errMalformed
+	f := peercall.FieldsOf(b)
+	if f.Byte() != peercall.Version {
+		return r, peercall.ErrMalformed
 	}
 	var state byte
 	r.Replica, r.Fence, state, r.Term, r.Index = f.Unsigned(), f.Unsigned(), f.Byte(), f.Unsigned(), f.Unsigned()
@@ -68,16 +65,16 @@ func decodeSurvivor(b []byte) (r recovery.Survivor, err error) {
 		id := catalog.PartitionID{Topic: f.ID(), Index: f.Int32()}
 		r.Gaps = append(r.Gaps, recovery.Gap{ID: id, Offsets: f.Signed()})
 	}
-	return r, f.done()
+	return r, f.Done()
 }
 
 // askSurvivors asks members of a shard to describe their replicas. It omits those that do not respond.
 func (s *Set) askSurvivors(
 	id uint64, members []catalog.Member, deadline host.Instant,
 ) (survivors []recovery.Survivor) {
-	request := binary.AppendUvarint([]byte{messageVersion}, id)
+	request := binary.AppendUvarint([]byte{peercall.Version}, id)
 	for _, m := range members {
-		response, err := s.callAny(m.Node, callSurvivor, request, deadline)
+		response, err := s.callAny(m.Node, peercall.Survivor, request, deadline)
 		if err != nil {
 			continue
 		}

@@ -12,6 +12,8 @@ import (
 	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/node/shard"
+	"millrace/node/store/internal/background"
+	"millrace/node/store/internal/peercall"
 	"millrace/partition"
 )
 
@@ -120,7 +122,7 @@ func (f *filler) attempt(j *fillJob) fillOutcome {
 		return fillUnfinished
 	}
 	err := f.repair(j, l)
-	if errors.Is(err, errSuspended) || f.set.stopped() {
+	if errors.Is(err, errSuspended) || f.set.tasks.Stopped() {
 		return fillUnfinished
 	}
 	now := f.set.host.Clock.Now()
@@ -168,7 +170,7 @@ func (f *filler) repair(j *fillJob, l shard.Lack) error {
 	if err == nil && len(l.Unrepairable.Intersect(l.Wanted)) > 0 {
 		err = errUnrepairable
 	}
-	if err == nil || interrupted(err) || f.set.stopped() {
+	if err == nil || interrupted(err) || f.set.tasks.Stopped() {
 		return err
 	}
 	log := l.Log
@@ -196,7 +198,7 @@ func (f *filler) askMissing(j fillRequest) (shard.Lack, bool) {
 	if !ok {
 		return shard.Lack{}, false
 	}
-	return await(f.set.tasks, response)
+	return background.Await(f.set.tasks, response)
 }
 
 // logStalled logs why a partition cannot be repaired, and the remedy.
@@ -252,7 +254,7 @@ func (f *filler) salvage(j *fillJob, l shard.Lack) error {
 		if !fits {
 			return errNearlyFull
 		}
-		if err != nil && !f.set.stopped() {
+		if err != nil && !f.set.tasks.Stopped() {
 			f.set.host.Log.Warn("salvage of a corrupt segment is incomplete", "file", d.Name(), "error", err)
 			j.salvageIncomplete = true
 		}
@@ -267,11 +269,11 @@ func (f *filler) submit(j *fillJob, fill *partition.Fill) (taken bool, err error
 	response, ok := j.shard.TakeFill(j.id, fill)
 	if !ok {
 		fill.Abandon()
-		return false, errStopped
+		return false, background.ErrStopped
 	}
-	taken, ok = await(f.set.tasks, response)
+	taken, ok = background.Await(f.set.tasks, response)
 	if !ok {
-		return false, f.set.reason()
+		return false, f.set.tasks.Reason()
 	}
 	return taken, nil
 }
@@ -360,14 +362,14 @@ func (f *filler) pullFrom(j *fillJob, log *partition.Log, hole partition.OffsetR
 // files asks a source for its list of the partition's segment files.
 func (f *filler) files(j *fillJob, from fillSource) ([]partition.SegmentInfo, error) {
 	w := segmentRequest{shard: from.shard, id: j.id, generation: int64(from.number)}
-	at, kind := f.set.Level(), uint8(callFiles)
+	at, kind := f.set.Level(), uint8(peercall.Files)
 	switch {
 	case from.number != 0:
 		// Moves always use the encoding of level 4, because the two nodes may raise their feature level at different
 		// times.
-		kind, at = callMoving, level.Four
+		kind, at = peercall.Moving, level.Four
 	case at >= level.Two:
-		kind = callSegments
+		kind = peercall.Segments
 	}
 	b, err := f.set.callAny(from.node, kind, w.encode(), f.set.host.Clock.Now().Add(fillTimeout))
 	if err != nil {

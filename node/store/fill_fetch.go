@@ -7,6 +7,7 @@ import (
 	"millrace/internal/base/limits"
 	"millrace/internal/storage/iosched"
 	"millrace/node/host"
+	"millrace/node/store/internal/peercall"
 )
 
 const (
@@ -20,7 +21,7 @@ const (
 	probePause = 5 * time.Millisecond
 )
 
-// fetchedRange is the result of a callRange.
+// fetchedRange is the result of a peercall.Range.
 type fetchedRange struct {
 	response *host.Buffer
 	err      error
@@ -105,7 +106,7 @@ func (f *filler) fetchRange(j *fillJob, c *fileCopy, position, offset int64) *ho
 		grant := link.Acquire(iosched.Copy, expected)
 		f.probe(link, node)
 		began := h.Clock.Now()
-		b, err := f.set.callAny(node, callRange, w.encode(), began.Add(fillTimeout))
+		b, err := f.set.callAny(node, peercall.Range, w.encode(), began.Add(fillTimeout))
 		if err != nil || h.Clock.Now().Sub(began) > fillTimeout/6 {
 			grant.Failed()
 		} else {

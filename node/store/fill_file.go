@@ -7,6 +7,7 @@ import (
 
 	"millrace/node/host"
 	"millrace/node/level"
+	"millrace/node/store/internal/peercall"
 	"millrace/partition"
 )
 
@@ -87,7 +88,7 @@ func (f *filler) continueCopy(j *fillJob) (int64, error) {
 	if failed == nil && c.file.Sparse {
 		failed = c.fill.Reach(c.file.End)
 	}
-	if errors.Is(failed, partition.ErrChanged) || f.set.stopped() {
+	if errors.Is(failed, partition.ErrChanged) || f.set.tasks.Stopped() {
 		c.fill.Abandon()
 		return c.start, failed
 	}
@@ -126,7 +127,7 @@ func (f *filler) pullPieces(j *fillJob, c *fileCopy) (err error) {
 		if f.throttleOf(j, c) > 0 {
 			pool = poolThrottled
 		}
-		if pool != j.pool || j.suspend.Load() > 0 || f.set.stopped() {
+		if pool != j.pool || j.suspend.Load() > 0 || f.set.tasks.Stopped() {
 			j.pool = pool
 			return errSuspended
 		}
@@ -149,7 +150,7 @@ func (f *filler) reportCopied(j *fillJob, c *fileCopy) {
 	}
 	if node, known := f.set.sourceNode(m.From); known {
 		w := segmentRequest{shard: m.From, id: j.id, generation: int64(m.Number), offset: c.fill.Next()}
-		f.notify(node, callCopied, &w, now.Add(gainWindow))
+		f.notify(node, peercall.Copied, &w, now.Add(gainWindow))
 	}
 }
 

@@ -88,7 +88,7 @@ func (f *filler) pace(j *fillJob, c *fileCopy, bytes int) {
 	}
 	// The time spent working since the last pause counts towards this one.
 	worked := f.set.host.Clock.Now().Sub(j.paced)
-	f.set.paceBy(bytes-int(float64(share())*min(worked, time.Second).Seconds()), share)
+	f.set.tasks.PaceBy(bytes-int(float64(share())*min(worked, time.Second).Seconds()), share)
 	j.paced = f.set.host.Clock.Now()
 }
 
@@ -107,14 +107,14 @@ func (f *filler) paceRate(j *fillJob, bytes int) bool {
 	rate := func() int64 { return f.set.o.FillRate(f.set.Catalog(), j.id, -1) }
 	perSecond, r := float64(rate()), &f.rate
 	if perSecond <= 0 || perSecond >= math.MaxInt64 {
-		return !f.set.stopped()
+		return !f.set.tasks.Stopped()
 	}
 	r.lock.Do(func() {
 		now := f.set.host.Clock.Now()
 		r.owed = max(r.owed-perSecond*now.Sub(r.settled).Seconds(), -perSecond*burst.Seconds()) + float64(bytes)
 		r.settled, bytes = now, int(r.owed)
 	})
-	return f.set.paceBy(bytes, rate)
+	return f.set.tasks.PaceBy(bytes, rate)
 }
 
 // shardOwns reports whether the catalog names the job's shard as the partition's owner. It does not while the partition

@@ -93,7 +93,7 @@ func (f *filler) fill(shard *shard.Shard, id partition.ID) { f.requests.Post(fil
 
 // run schedules the jobs until the node stops.
 func (f *filler) run(w host.Waiter) {
-	for !f.set.stopped() {
+	for !f.set.tasks.Stopped() {
 		f.collect()
 		requests, _ := f.requests.Drain(nil)
 		for _, o := range requests {

@@ -8,18 +8,11 @@ import (
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/node/ordered"
+	"millrace/node/store/internal/peercall"
 	"millrace/partition"
 )
 
-// The calls for repair and compaction. The package comment has their formats.
 const (
-	callFiles    = callFill     // lists the segment files of a partition
-	callRange    = callFill + 1 // reads a range of a segment file
-	callSuspect  = callFill + 2 // reports that a range was corrupt, so that its file is verified
-	callSettled  = callFill + 3 // asks how far a partition is compacted
-	callSegments = callFill + 4 // replaces callFiles since level 2; the response uses tagged sections
-	callHoles    = callFill + 5 // since level 11: asks for a holes.Report
-
 	fillVersion = 1 // version 0 could not describe segments with offset gaps
 	// maxRangeBytes limits the bytes that one call returns, unless a single batch is larger.
 	maxRangeBytes = 4 << 20
@@ -57,10 +50,10 @@ func decodeSegmentRequest(b []byte) (segmentRequest, error) {
 	if len(b) == 0 || b[0] != fillVersion {
 		return w, fmt.Errorf("unsupported version of a repair request")
 	}
-	f := fieldsOf(b[1:])
+	f := peercall.FieldsOf(b[1:])
 	w.shard, w.id.Topic, w.id.Index = f.Unsigned(), f.ID(), f.Int32()
 	w.base, w.generation, w.position, w.offset, w.bytes = f.Signed(), f.Signed(), f.Signed(), f.Signed(), f.Signed()
-	if f.done() != nil {
+	if f.Done() != nil {
 		return w, fmt.Errorf("malformed repair request")
 	}
 	return w, nil
@@ -84,24 +77,24 @@ func (h handler) serveFill(kind uint8, request []byte) ([]host.Part, func(), err
 	}
 	log := place.Log
 	switch kind {
-	case callFiles, callSegments:
+	case peercall.Files, peercall.Segments:
 		files, err := log.Files()
 		if err != nil {
 			return fillResponse(fillNotHere), nil, nil
 		}
 		at := level.One
-		if kind == callSegments {
+		if kind == peercall.Segments {
 			at = level.Two
 		}
 		return []host.Part{{Bytes: partition.EncodeSegments([]byte{fillVersion, fillOK}, files, at)}}, nil, nil
-	case callRange:
+	case peercall.Range:
 		return serveRange(log, &w, s.scrubber)
-	case callSuspect:
+	case peercall.Suspect:
 		s.scrubber.suspect(w.id, w.base, w.generation)
 		return fillResponse(fillOK), nil, nil
-	case callHoles:
+	case peercall.Holes:
 		return s.filler.serveHoles(shard, w.id), nil, nil
-	case callSettled:
+	case peercall.Settled:
 		return s.cleaner.serveSettled(log), nil, nil
 	}
 	return nil, nil, fmt.Errorf("this release does not know calls of kind %d", kind)

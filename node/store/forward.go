@@ -11,6 +11,8 @@ import (
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/node/shard"
+	"millrace/node/store/internal/background"
+	"millrace/node/store/internal/peercall"
 )
 
 const (
@@ -67,7 +69,7 @@ func (s *Set) changeBatch(proposals []Proposal, deadline host.Instant) []catalog
 		if !slices.ContainsFunc(open, func(c *change) bool { return c.outcome != decided }) {
 			continue // any that remain only need to be encoded for a newer image
 		}
-		if now := s.host.Clock.Now(); now >= deadline || s.stoppedOrFailed() {
+		if now := s.host.Clock.Now(); now >= deadline || s.tasks.StoppedOrFailed() {
 			break
 		}
 		waiter.WaitUntil(min(deadline, s.host.Clock.Now().Add(retryAfter)))
@@ -209,7 +211,7 @@ func (c *change) try() (catalog.Result, outcome) {
 	if leader < 0 || leader == s.o.Node {
 		return catalog.Result{}, failed
 	}
-	response, err := s.links.Call(leader, callPropose, c.bytes, min(c.deadline, s.host.Clock.Now().Add(proposalTimeout)))
+	response, err := s.links.Call(leader, peercall.Propose, c.bytes, min(c.deadline, s.host.Clock.Now().Add(proposalTimeout)))
 	switch {
 	case errors.Is(err, peer.ErrNotConnected), errors.Is(err, peer.ErrBusy):
 		return catalog.Result{}, failed
@@ -241,8 +243,8 @@ func localOutcome(result shard.Result, ok bool) (catalog.Result, outcome) {
 func (c *change) awaitProposal(pending *shard.Pending, term uint64) (shard.Result, bool) {
 	s := c.set
 	for {
-		result, ok := awaitUntil(s.tasks, pending, min(c.deadline, s.host.Clock.Now().Add(proposalTimeout)))
-		if ok || s.stoppedOrFailed() || s.host.Clock.Now() >= c.deadline {
+		result, ok := background.AwaitUntil(s.tasks, pending, min(c.deadline, s.host.Clock.Now().Add(proposalTimeout)))
+		if ok || s.tasks.StoppedOrFailed() || s.host.Clock.Now() >= c.deadline {
 			return result, ok
 		}
 		if status := s.catalog.Status(); idempotent(c.command) && (!status.Serving || status.Term != term) {
@@ -300,17 +302,17 @@ func (c *change) resolveRetry(result catalog.Result, image *catalog.Image) catal
 func (c *change) await(index uint64) (*catalog.Image, bool) {
 	c.set.WatchCatalog(c.waiter)
 	defer c.set.UnwatchCatalog(c.waiter)
-	c.set.failed.Watch(c.waiter)
-	defer c.set.failed.Unwatch(c.waiter) // the future outlives this call, and would leak the waiter
+	c.set.tasks.Failed().Watch(c.waiter)
+	defer c.set.tasks.Failed().Unwatch(c.waiter) // the future outlives this call, and would leak the waiter
 	var image *catalog.Image
-	seen := c.set.until(c.waiter, c.deadline, func() bool {
+	seen := c.set.tasks.Until(c.waiter, c.deadline, func() bool {
 		image = c.set.Catalog()
 		return image.Index >= index
 	})
 	return image, seen
 }
 
-// The first byte of a response to callPropose. A catalog.Result follows responseDecided.
+// The first byte of a response to peercall.Propose. A catalog.Result follows responseDecided.
 const (
 	responseFailed  = 0
 	responseUnknown = 1
@@ -351,11 +353,11 @@ func decodeOutcome(b []byte) (catalog.Result, outcome) {
 // ReadCatalog returns an image that has everything that was acknowledged before the call.
 func (s *Set) ReadCatalog(deadline host.Instant) (*catalog.Image, wire.ErrorCode) {
 	for {
-		result, ok := awaitUntil(s.tasks, s.catalog.ReadIndex(), min(deadline, s.host.Clock.Now().Add(proposalTimeout)))
+		result, ok := background.AwaitUntil(s.tasks, s.catalog.ReadIndex(), min(deadline, s.host.Clock.Now().Add(proposalTimeout)))
 		if ok && result.Error == wire.ErrNone {
 			return s.Catalog(), wire.ErrNone
 		}
-		if s.host.Clock.Now() >= deadline || s.stoppedOrFailed() {
+		if s.host.Clock.Now() >= deadline || s.tasks.StoppedOrFailed() {
 			return nil, wire.ErrRequestTimedOut
 		}
 		s.host.Clock.Sleep(retryAfter)

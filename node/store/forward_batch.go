@@ -11,6 +11,8 @@ import (
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/node/shard"
+	"millrace/node/store/internal/background"
+	"millrace/node/store/internal/peercall"
 )
 
 // A batch ends with the command that reaches one of these limits. They bound how long one request occupies the task of
@@ -34,7 +36,7 @@ type Proposal struct {
 func (s *Set) ChangeAll(proposals []Proposal, deadline host.Instant) []catalog.Result {
 	results := make([]catalog.Result, 0, len(proposals))
 	for len(results) < len(proposals) {
-		if len(results) > 0 && (s.host.Clock.Now() >= deadline || s.stoppedOrFailed()) {
+		if len(results) > 0 && (s.host.Clock.Now() >= deadline || s.tasks.StoppedOrFailed()) {
 			results = append(results, catalog.Result{
 				Error: wire.ErrRequestTimedOut, Message: "the request timed out before this change was proposed",
 			})
@@ -51,7 +53,7 @@ func (s *Set) nextBatch(proposals []Proposal) []Proposal {
 		return proposals
 	}
 	image := s.Catalog()
-	if image.Level() < level.Seven && !s.Alone() { // the controller may not know callProposeBatch
+	if image.Level() < level.Seven && !s.Alone() { // the controller may not know peercall.ProposeBatch
 		return proposals[:1]
 	}
 	n, partitions, bytes := 0, 0, 0
@@ -122,7 +124,7 @@ func (s *Set) forwardAll(changes []*change, deadline host.Instant) {
 	if leader < 0 || leader == s.o.Node {
 		return
 	}
-	response, err := s.links.Call(leader, callProposeBatch, encodeBatch(commands), min(deadline, s.host.Clock.Now().Add(proposalTimeout)))
+	response, err := s.links.Call(leader, peercall.ProposeBatch, encodeBatch(commands), min(deadline, s.host.Clock.Now().Add(proposalTimeout)))
 	if errors.Is(err, peer.ErrNotConnected) || errors.Is(err, peer.ErrBusy) {
 		return
 	}
@@ -168,14 +170,14 @@ func (s *Set) proposeForwarded(commands [][]byte) ([][]byte, error) {
 	}
 	outcomes, deadline := make([][]byte, len(commands)), s.host.Clock.Now().Add(proposalTimeout)
 	for i := range pending {
-		result, fate := localOutcome(awaitUntil(s.tasks, pending[i], deadline))
+		result, fate := localOutcome(background.AwaitUntil(s.tasks, pending[i], deadline))
 		outcomes[i] = encodeOutcome(result, fate, at)
 	}
 	return outcomes, nil
 }
 
 func encodeBatch(items [][]byte) []byte {
-	b := binary.AppendUvarint([]byte{messageVersion}, uint64(len(items)))
+	b := binary.AppendUvarint([]byte{peercall.Version}, uint64(len(items)))
 	for _, item := range items {
 		b = append(binary.AppendUvarint(b, uint64(len(item))), item...)
 	}
@@ -184,14 +186,14 @@ func encodeBatch(items [][]byte) []byte {
 
 // decodeBatch is the inverse of encodeBatch. The items point into b.
 func decodeBatch(b []byte) ([][]byte, error) {
-	f := fieldsOf(b)
+	f := peercall.FieldsOf(b)
 	version, n := f.Byte(), f.Count(1)
-	if version != messageVersion || n > maxBatchCommands {
-		return nil, errMalformed
+	if version != peercall.Version || n > maxBatchCommands {
+		return nil, peercall.ErrMalformed
 	}
 	items := make([][]byte, n)
 	for i := range items {
 		items[i] = f.Sized()
 	}
-	return items, f.done()
+	return items, f.Done()
 }

@@ -129,7 +129,7 @@ func (s *Set) followGrants(w host.Waiter) {
 	s.WatchCatalog(w)
 	s.changes.Add(w)
 	told := map[*shard.Shard]pairView{}
-	for !s.stoppedOrFailed() {
+	for !s.tasks.StoppedOrFailed() {
 		image, previous := s.Catalog(), told
 		told = make(map[*shard.Shard]pairView, len(previous))
 		c := catalog.ChangeGrants{Node: s.o.Node, Directory: s.identity.Directory, Incarnation: s.identity.Incarnation}
@@ -200,7 +200,7 @@ func (s *Set) changeGrants(c catalog.ChangeGrants) {
 // awaitGrants waits, during a graceful shutdown, while a grant with a fit peer is in a state for which pending is true.
 func (s *Set) awaitGrants(deadline host.Instant, pending func(pairView) bool) {
 	deadline = min(deadline, s.host.Clock.Now().Add(handOverGrantsTimeout))
-	for s.host.Clock.Now() < deadline && !s.stoppedOrFailed() {
+	for s.host.Clock.Now() < deadline && !s.tasks.StoppedOrFailed() {
 		done := true
 		s.eachPair(s.Catalog(), func(_ *shard.Shard, p pairView) { done = done && !(p.peerFit && pending(p)) })
 		if done {

@@ -14,6 +14,8 @@ import (
 	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/level"
+	"millrace/node/store/internal/background"
+	"millrace/node/store/internal/peercall"
 )
 
 // A node with an empty directory sends a join request to any broker, as a guest that may do nothing else. The catalog
@@ -159,9 +161,9 @@ func (m *membership) rejoin(identity *datadir.Identity, f *bootstrap, reason err
 			continue
 		}
 		if s.cancelled() {
-			return nil, errStopped
+			return nil, background.ErrStopped
 		}
-		response, err := s.links.Call(node, callAdmit, request, s.host.Clock.Now().Add(2*proposalTimeout))
+		response, err := s.links.Call(node, peercall.Admit, request, s.host.Clock.Now().Add(2*proposalTimeout))
 		switch {
 		case err == nil:
 			admission, err := readJoinResponse(node, response)
@@ -232,7 +234,7 @@ func requestJoin(
 	lastError := "no broker responded"
 	for remind := h.Clock.Now().Add(remindEvery); h.Clock.Now() < deadline; {
 		for _, p := range g.dialled(h.Clock.Now()) {
-			response, err := g.links.Call(p.Node, callAdmit, request, min(deadline, h.Clock.Now().Add(2*proposalTimeout)))
+			response, err := g.links.Call(p.Node, peercall.Admit, request, min(deadline, h.Clock.Now().Add(2*proposalTimeout)))
 			if err != nil {
 				if errors.Is(err, peer.ErrServed) {
 					lastError = fmt.Sprintf("broker %d: %v", p.Node, err)
@@ -253,7 +255,7 @@ func requestJoin(
 		}
 		w.WaitUntil(h.Clock.Now().Add(askEvery))
 		if isSet(o.Cancel) {
-			return nil, errStopped
+			return nil, background.ErrStopped
 		}
 	}
 	return nil, errors.New(lastError)

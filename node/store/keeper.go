@@ -149,8 +149,8 @@ func (k *keeper) describe(image *catalog.Image, o *shard.Orphan) *aside.Copy {
 // write gives a copy its id and its directory. On a full disk that takes the space of the reserve file.
 func (k *keeper) write(c *aside.Copy) error {
 	var id [6]byte
-	if !k.set.newToken(id[:]) {
-		return k.set.reason()
+	if !k.set.tasks.NewToken(id[:]) {
+		return k.set.tasks.Reason()
 	}
 	c.ID = hex.EncodeToString(id[:])
 	err := aside.Prepare(k.set.host.Disk, c)
@@ -164,7 +164,7 @@ func (k *keeper) write(c *aside.Copy) error {
 // complete moves the files of a prepared copy, and hands it to the review.
 func (k *keeper) complete(c *aside.Copy) error {
 	if err := aside.Complete(k.set.host.Disk, c); err != nil {
-		k.set.fail(fmt.Errorf("set %s aside: %w", c.Origin.Directory, err)) // the next start repeats it
+		k.set.tasks.Fail(fmt.Errorf("set %s aside: %w", c.Origin.Directory, err)) // the next start repeats it
 		return err
 	}
 	added := keptCopy{c, k.set.host.Clock.Now().Add(reportAfter)}

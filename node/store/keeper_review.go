@@ -18,7 +18,7 @@ const reviewEvery = 500 * time.Millisecond
 // review is the task that deletes copies once that is proven safe, and finds out which records only the others have. It
 // starts when the image is newer than the start of this node, and so than the copies of earlier starts.
 func (k *keeper) review(w host.Waiter) {
-	for !k.set.stoppedOrFailed() {
+	for !k.set.tasks.StoppedOrFailed() {
 		copies := *k.copies.Load()
 		if len(copies) == 0 {
 			w.Wait()
@@ -26,7 +26,7 @@ func (k *keeper) review(w host.Waiter) {
 		}
 		unreachable := map[int32]bool{}
 		for _, c := range copies {
-			if c.Unreadable != nil || k.set.stopped() {
+			if c.Unreadable != nil || k.set.tasks.Stopped() {
 				continue
 			}
 			if err := k.reviewCopy(c.Copy, unreachable); err != nil && !errors.Is(err, ErrNoCopy) {

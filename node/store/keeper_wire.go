@@ -8,27 +8,21 @@ import (
 	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/node/recovery"
+	"millrace/node/store/internal/peercall"
 	"millrace/partition"
-)
-
-// The calls about orphaned copies. The package comment has their formats. An older release rejects them, which deletes
-// nothing.
-const (
-	callLiveLog = callMoves + 6
-	callSurplus = callMoves + 7
 )
 
 // askLiveLog asks a shard's leader for the offsets, epochs and history of a partition. It returns nil if that node does
 // not serve the complete log that the reassignment has brought.
 func (s *Set) askLiveLog(node int32, owner uint64, n catalog.Numbered) (*partition.Manifest, error) {
 	request := encodeMoveQueries(owner, []moveQuery{{Numbered: n}})
-	response, err := s.callAny(node, callLiveLog, request, s.host.Clock.Now().Add(moveCallTimeout))
+	response, err := s.callAny(node, peercall.LiveLog, request, s.host.Clock.Now().Add(moveCallTimeout))
 	if err != nil {
 		return nil, err
 	}
 	defer response.Release()
 	b := response.Bytes()
-	if len(b) <= 1 || b[0] != messageVersion {
+	if len(b) <= 1 || b[0] != peercall.Version {
 		return nil, nil
 	}
 	live, err := partition.DecodeManifest(b[1:])
@@ -42,9 +36,9 @@ func (s *Set) askLiveLog(node int32, owner uint64, n catalog.Numbered) (*partiti
 func (h handler) serveLiveLog(request []byte) ([]byte, error) {
 	owner, all, err := decodeMoveQueries(request)
 	if err != nil || len(all) != 1 {
-		return nil, errMalformed
+		return nil, peercall.ErrMalformed
 	}
-	id, response := partitionOf(all[0].ID), []byte{messageVersion}
+	id, response := partitionOf(all[0].ID), []byte{peercall.Version}
 	local, runs := h.set.shards.Load().Get(ordered.Int(owner))
 	if !runs || !local.Status().Serving {
 		return response, nil
@@ -92,7 +86,7 @@ func (s *Set) CheckNewPartitions(topic string) catalog.Result {
 }
 
 func (s *Set) hasSurplus(node int32, request []byte) bool {
-	response, err := s.callAny(node, callSurplus, request, s.host.Clock.Now().Add(moveCallTimeout))
+	response, err := s.callAny(node, peercall.Surplus, request, s.host.Clock.Now().Add(moveCallTimeout))
 	if err != nil {
 		return s.Catalog().Level() >= level.Ten // below it, the broker may run a release without this call
 	}
@@ -104,7 +98,7 @@ func (s *Set) hasSurplus(node int32, request []byte) bool {
 func (h handler) serveSurplus(request []byte) ([]byte, error) {
 	_, all, err := decodeMoveQueries(request)
 	if err != nil || len(all) != 1 {
-		return nil, errMalformed
+		return nil, peercall.ErrMalformed
 	}
 	found, err := h.set.findReplicas(func(id partition.ID, _ uint64) bool {
 		return id.Topic == all[0].ID.Topic && id.Index >= all[0].ID.Index

@@ -11,6 +11,8 @@ import (
 	"millrace/node/host"
 	"millrace/node/ordered"
 	"millrace/node/shard"
+	"millrace/node/store/internal/background"
+	"millrace/node/store/internal/peercall"
 )
 
 const (
@@ -28,7 +30,8 @@ const (
 
 // leadership transfers the leadership of shards from this node to its peers. It exists only on a node with peer links.
 type leadership struct {
-	*tasks
+	host    host.Host
+	tasks   *background.Tasks
 	self    int32
 	shards  *host.Snapshot[shardMap]
 	changes *host.Watchers
@@ -132,7 +135,7 @@ func (l *leadership) handOverAll(deadline host.Instant) {
 	l.changes.Add(w)
 	defer l.changes.Remove(w)
 	next := l.host.Clock.Now()
-	for !l.stopped() {
+	for !l.tasks.Stopped() {
 		again := l.host.Clock.Now() >= next
 		if again {
 			next = l.host.Clock.Now().Add(handOverEvery)
@@ -199,7 +202,7 @@ func (s *Set) ElectPreferred(t *catalog.Topic, index int, deadline host.Instant)
 		case ok && ask:
 			s.askTransfer(leader.Node, id, preferred)
 		}
-		if s.host.Clock.Now() >= deadline || s.stoppedOrFailed() {
+		if s.host.Clock.Now() >= deadline || s.tasks.StoppedOrFailed() {
 			return wire.ErrRequestTimedOut, "the preferred leader did not take over in time"
 		}
 		w.WaitUntil(min(deadline, s.host.Clock.Now().Add(handOverEvery)))
@@ -213,19 +216,19 @@ func (s *Set) Transfer(id uint64, to int32) {
 	}
 }
 
-// encodeTransfer encodes the request of callTransfer: a shard, and the node that is to lead it.
+// encodeTransfer encodes the request of peercall.Transfer: a shard, and the node that is to lead it.
 func encodeTransfer(shard uint64, to int32) []byte {
-	return binary.AppendVarint(binary.AppendUvarint([]byte{messageVersion}, shard), int64(to))
+	return binary.AppendVarint(binary.AppendUvarint([]byte{peercall.Version}, shard), int64(to))
 }
 
 func (h handler) serveTransfer(request []byte) error {
 	s := h.set
-	f := fieldsOf(request)
-	if f.Byte() != messageVersion {
-		return errMalformed
+	f := peercall.FieldsOf(request)
+	if f.Byte() != peercall.Version {
+		return peercall.ErrMalformed
 	}
 	shard, to := f.Unsigned(), f.Int32()
-	if err := f.done(); err != nil {
+	if err := f.Done(); err != nil {
 		return err
 	}
 	s.Transfer(shard, to)

@@ -5,6 +5,7 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/store/internal/peercall"
 )
 
 // relieveFenced is the task that requests the leadership of shards that a fenced broker still leads, since clients are
@@ -12,7 +13,7 @@ import (
 // it is fenced.
 func (s *Set) relieveFenced(w host.Waiter) {
 	s.WatchCatalog(w)
-	for !s.stopped() {
+	for !s.tasks.Stopped() {
 		image := s.Catalog()
 		fenced := fencedBrokers(image)
 		if len(fenced) == 0 || slices.Contains(fenced, s.o.Node) {
@@ -26,7 +27,7 @@ func (s *Set) relieveFenced(w host.Waiter) {
 				s.askTransfer(leader, uint64(id), s.o.Node)
 			}
 		}
-		for !s.stopped() && w.WaitUntil(next) {
+		for !s.tasks.Stopped() && w.WaitUntil(next) {
 		}
 	}
 }
@@ -42,7 +43,7 @@ func fencedBrokers(image *catalog.Image) (nodes []int32) {
 
 // askTransfer asks a shard's leader to transfer leadership. It ignores errors: callers watch the leader, and ask again.
 func (s *Set) askTransfer(leader int32, shard uint64, to int32) {
-	if response, err := s.links.Call(leader, callTransfer, encodeTransfer(shard, to),
+	if response, err := s.links.Call(leader, peercall.Transfer, encodeTransfer(shard, to),
 		s.host.Clock.Now().Add(transferRetry)); err == nil {
 		response.Release()
 	}

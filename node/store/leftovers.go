@@ -9,6 +9,7 @@ import (
 	"millrace/node/level"
 	"millrace/node/recovery"
 	"millrace/node/shard"
+	"millrace/node/store/internal/background"
 	"millrace/partition"
 )
 
@@ -20,7 +21,7 @@ const leftoverPoll = time.Second
 func (s *Set) dropLeftovers(w host.Waiter) {
 	s.WatchCatalog(w)
 	var since map[uint64]host.Instant // when each shard began to have leftovers; read by key only
-	for !s.stoppedOrFailed() {
+	for !s.tasks.StoppedOrFailed() {
 		image, now := s.Catalog(), s.host.Clock.Now()
 		dead := s.deadShards(image)
 		next := map[uint64]host.Instant{}
@@ -40,7 +41,7 @@ func (s *Set) dropLeftovers(w host.Waiter) {
 		if len(dead) == 0 {
 			w.Wait()
 		} else {
-			awaitUntil(s.tasks, s.stopping, now.Add(leftoverPoll))
+			background.AwaitUntil(s.tasks, s.tasks.Stopping(), now.Add(leftoverPoll))
 		}
 	}
 }

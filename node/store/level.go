@@ -13,6 +13,7 @@ import (
 	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/level"
+	"millrace/node/store/internal/peercall"
 )
 
 // Level returns the feature level that this node may use. It rises once the catalog has raised it and the meta file has
@@ -24,7 +25,7 @@ func (s *Set) followLevel(w host.Waiter) {
 	s.WatchCatalog(w)
 	s.changes.Add(w) // a Raft configuration change publishes no new image
 	identity := s.identity
-	for !s.stopped() {
+	for !s.tasks.Stopped() {
 		image := s.Catalog()
 		raised := image.Level() > identity.Level
 		if raised {
@@ -32,7 +33,7 @@ func (s *Set) followLevel(w host.Waiter) {
 		}
 		if s.membership.updateIdentity(&identity) || raised {
 			if err := datadir.WriteMeta(s.host.Disk, identity); err != nil {
-				s.fail(err)
+				s.tasks.Fail(err)
 				return
 			}
 		}
@@ -97,7 +98,7 @@ func (s *Set) SupportedLevel(node int32, deadline host.Instant) level.Level {
 	if s.links == nil {
 		return 0
 	}
-	response, err := s.links.Call(node, callLevel, nil, min(deadline, s.host.Clock.Now().Add(askLevelTimeout)))
+	response, err := s.links.Call(node, peercall.Level, nil, min(deadline, s.host.Clock.Now().Add(askLevelTimeout)))
 	if errors.Is(err, peer.ErrServed) { // the peer rejected the call, which releases of level 1 do not have
 		return level.One
 	}
@@ -105,17 +106,17 @@ func (s *Set) SupportedLevel(node int32, deadline host.Instant) level.Level {
 		return 0
 	}
 	defer response.Release()
-	f := fieldsOf(response.Bytes())
-	if f.Byte() != messageVersion {
+	f := peercall.FieldsOf(response.Bytes())
+	if f.Byte() != peercall.Version {
 		return 0
 	}
 	knows := level.Level(f.Unsigned())
-	if f.done() != nil {
+	if f.Done() != nil {
 		return 0
 	}
 	return knows
 }
 
 func (h handler) serveLevel() []byte {
-	return binary.AppendUvarint([]byte{messageVersion}, uint64(h.set.o.Knows))
+	return binary.AppendUvarint([]byte{peercall.Version}, uint64(h.set.o.Knows))
 }

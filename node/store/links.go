@@ -13,38 +13,12 @@ import (
 	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/node/shard"
+	"millrace/node/store/internal/peercall"
 	"millrace/wal"
 )
 
-// The kinds of calls between nodes. A number is never reused.
-const (
-	callIntroduce  = 1  // exchanges identities during bootstrap: see bootstrap.go
-	callPropose    = 2  // forwards a command to the active controller: see forward.go
-	callTransfer   = 3  // asks a shard's leader to transfer its leadership
-	callQuorum     = 4  // asks the active controller for the state of the quorum
-	callTopicReady = 5  // waits until a leader has created a topic's partitions: see await.go
-	callPositions  = 6  // asks for log start and end offsets: see positions.go
-	callLevel      = 7  // asks for the highest supported feature level: see level.go
-	callAdmit      = 8  // is a join request: see join.go
-	callConfChange = 9  // promotes and demotes controller quorum voters: see votes.go
-	callReplace    = 10 // asks for an automatic replacement: see replacement.go
-	callConfirm    = 11 // asks which replicas are complete: see replacement_confirm.go
-	callCatchUp    = 12 // is the first of the reassignment calls of level 11
-	callMoves      = 16 // is the first of the reassignment calls: see move_wire.go
-	callMovesEnd   = 24
-	callFill       = 32
-	callFillEnd    = 40
-	// callClock asks for the wall time, from level 11: see clock.go.
-	callClock = 27
-	// callProposeBatch forwards several commands, from level 7: see forward_batch.go.
-	callProposeBatch = 28
-	// callReplicas asks which partitions a node lacks or has, from level 11: see verdicts_partition.go.
-	callReplicas = 29
-	// callVerify has a replica verify its segments, from level 11: see fence_verify.go.
-	callVerify = 30
-	// FirstCall is the lowest kind of call that is passed to Options.Serve.
-	FirstCall = 64
-)
+// FirstCall is the lowest kind of call that is passed to Options.Serve. Package peercall has the lower ones.
+const FirstCall = 64
 
 // ErrUnknownCall means that this release does not support a kind of call.
 var ErrUnknownCall = peer.ErrUnknownCall
@@ -111,56 +85,56 @@ func (h handler) Receive(from int32, m peer.Message) {
 // Serve implements peer.Handler.
 func (h handler) Serve(from int32, kind uint8, request []byte) ([]host.Part, func(), error) {
 	switch {
-	case kind == callAdmit:
+	case kind == peercall.Admit:
 		response, err := h.serveAdmit(from, request)
 		return []host.Part{{Bytes: response}}, nil, err
-	case kind == callReplace && h.set.o.Knows >= level.Nine:
+	case kind == peercall.Replace && h.set.o.Knows >= level.Nine:
 		response, err := h.serveReplace(from, request)
 		return []host.Part{{Bytes: response}}, nil, err
 	case guest(from):
 		return nil, nil, peer.ErrGuestCall
-	case kind == callConfirm:
+	case kind == peercall.Confirm:
 		response, err := h.serveConfirm(request)
 		return []host.Part{{Bytes: response}}, nil, err
-	case kind == callIntroduce:
+	case kind == peercall.Introduce:
 		if _, err := decodeIntroduction(request); err != nil {
 			return nil, nil, err
 		}
 		expectedBy, _ := h.set.cluster.expectedBy.Try()
 		return []host.Part{{Bytes: introduce(h.set.cluster.self.Load(), &h.set.o, expectedBy)}}, nil, nil
-	case kind == callPropose:
+	case kind == peercall.Propose:
 		response, err := h.servePropose(request)
 		return []host.Part{{Bytes: response}}, nil, err
-	case kind == callProposeBatch:
+	case kind == peercall.ProposeBatch:
 		response, err := h.serveProposeBatch(request)
 		return []host.Part{{Bytes: response}}, nil, err
-	case kind == callQuorum:
+	case kind == peercall.Quorum:
 		response, err := h.serveQuorum()
 		return []host.Part{{Bytes: response}}, nil, err
-	case kind >= callCatchUp && kind < callMovesEnd:
+	case kind >= peercall.Capture && kind <= peercall.Surplus:
 		return h.serveMove(from, kind, request)
-	case kind >= callFill && kind < callFillEnd:
+	case kind >= peercall.Files && kind <= peercall.Holes:
 		return h.serveFill(kind, request)
-	case kind == callTopicReady:
+	case kind == peercall.TopicReady:
 		response, err := h.serveTopicReady(request)
 		return []host.Part{{Bytes: response}}, nil, err
-	case kind == callPositions:
+	case kind == peercall.Positions:
 		response, err := h.servePositions(request)
 		return []host.Part{{Bytes: response}}, nil, err
-	case kind == callConfChange:
+	case kind == peercall.ConfChange:
 		response, err := h.serveConfChange(request)
 		return []host.Part{{Bytes: response}}, nil, err
-	case kind == callReplicas:
+	case kind == peercall.Replicas:
 		response, err := h.serveReplicas(request)
 		return []host.Part{{Bytes: response}}, nil, err
-	case kind == callVerify:
+	case kind == peercall.Verify:
 		response, err := h.serveVerify(request)
 		return []host.Part{{Bytes: response}}, nil, err
-	case kind == callClock:
+	case kind == peercall.Clock:
 		return []host.Part{{Bytes: h.serveClock()}}, nil, nil
-	case kind == callLevel:
+	case kind == peercall.Level:
 		return []host.Part{{Bytes: h.serveLevel()}}, nil, nil
-	case kind == callTransfer:
+	case kind == peercall.Transfer:
 		return nil, nil, h.serveTransfer(request)
 	case kind >= FirstCall && h.set.o.Serve != nil:
 		response, err := h.set.o.Serve(kind, request)

@@ -25,7 +25,7 @@ const (
 func (s *Set) renewShards(w host.Waiter) {
 	s.WatchCatalog(w)
 	s.changes.Add(w)
-	for !s.stopped() {
+	for !s.tasks.Stopped() {
 		own, ok := s.shards.Load().Get(0)
 		if !ok || !own.Status().Serving || s.Catalog().Gone.Len() == 0 {
 			w.Wait()
@@ -45,7 +45,7 @@ func (s *Set) renewShards(w host.Waiter) {
 		}
 		c.Origin = catalog.OriginAutomatic
 		c.Reason = fmt.Sprintf("a broker has lost its disk, and %d partitions have replicas there", len(c.Moves))
-		if !s.newToken(c.Token[:]) {
+		if !s.tasks.NewToken(c.Token[:]) {
 			return
 		}
 		if r := s.Change(c, s.host.Clock.Now().Add(proposalTimeout)); r.Error != wire.ErrNone {

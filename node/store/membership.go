@@ -205,7 +205,7 @@ func (m *membership) followPeers(w host.Waiter) {
 	list := m.peerList()
 	s.links.SetPeers(list) // a broker may have joined since startLinks
 	var known []shard.Member
-	for !s.stopped() {
+	for !s.tasks.Stopped() {
 		if now := m.knownReplicas(); !slices.Equal(now, known) {
 			known = now
 			s.catalog.Discover(now)
@@ -251,7 +251,7 @@ func (s *Set) awaitPeers(w host.Waiter) {
 	}
 	s.WatchCatalog(w)
 	defer s.UnwatchCatalog(w)
-	for s.Alone() && !s.stopped() {
+	for s.Alone() && !s.tasks.Stopped() {
 		w.Wait()
 	}
 }

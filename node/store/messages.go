@@ -2,27 +2,9 @@ package store
 
 import (
 	"encoding/binary"
-	"errors"
 
-	"millrace/node/sections"
+	"millrace/node/store/internal/peercall"
 )
-
-// messageVersion is the first byte of every peer message, and of most requests and responses.
-const messageVersion = 0
-
-var errMalformed = errors.New("malformed message, or one from a newer release")
-
-// fields decodes the fields of a peer message, request or response.
-type fields struct{ sections.Fields }
-
-func fieldsOf(b []byte) fields { return fields{sections.Fields{Left: b}} }
-
-func (f *fields) done() error {
-	if !f.Whole() {
-		return errMalformed
-	}
-	return nil
-}
 
 const (
 	flagLeaving = 1
@@ -32,7 +14,7 @@ const (
 // encodeLeaders encodes the message in which a node announces the shards that it leads.
 func encodeLeaders(leaving, full bool, leaders []*announcement) []byte {
 	b := make([]byte, 2, 16+16*len(leaders))
-	b[0] = messageVersion
+	b[0] = peercall.Version
 	if leaving {
 		b[1] = flagLeaving
 	}
@@ -58,7 +40,7 @@ func appendAnnouncement(b []byte, a *announcement) []byte {
 	return b
 }
 
-func (f *fields) announcement() *announcement {
+func readAnnouncement(f *peercall.Fields) *announcement {
 	a := &announcement{Leader: Leader{Shard: f.Unsigned(), Term: f.Unsigned()}, sequence: f.Unsigned()}
 	for n := f.Count(1); n > 0; n-- {
 		a.InSync = append(a.InSync, f.Int32())
@@ -67,32 +49,32 @@ func (f *fields) announcement() *announcement {
 }
 
 func decodeLeaders(b []byte) (leaving, full bool, leaders []*announcement, err error) {
-	f := fieldsOf(b)
-	if f.Byte() != messageVersion {
-		return false, false, nil, errMalformed
+	f := peercall.FieldsOf(b)
+	if f.Byte() != peercall.Version {
+		return false, false, nil, peercall.ErrMalformed
 	}
 	flags := f.Byte()
 	leaving, full = flags&flagLeaving != 0, flags&flagFull != 0
 	for n := f.Count(4); n > 0; n-- {
-		a := f.announcement()
+		a := readAnnouncement(&f)
 		if f.Bad {
 			break
 		}
 		leaders = append(leaders, a)
 	}
-	return leaving, full, leaders, f.done()
+	return leaving, full, leaders, f.Done()
 }
 
 func encodeHeartbeat(b heartbeat) []byte {
-	out := binary.AppendVarint([]byte{messageVersion}, b.epoch)
+	out := binary.AppendVarint([]byte{peercall.Version}, b.epoch)
 	return append(out, b.incarnation[:]...)
 }
 
 func decodeHeartbeat(b []byte) (out heartbeat, err error) {
-	f := fieldsOf(b)
-	if f.Byte() != messageVersion {
-		return out, errMalformed
+	f := peercall.FieldsOf(b)
+	if f.Byte() != peercall.Version {
+		return out, peercall.ErrMalformed
 	}
 	out.epoch, out.incarnation = f.Signed(), f.ID()
-	return out, f.done()
+	return out, f.Done()
 }

@@ -8,6 +8,7 @@ import (
 	"millrace/node/ordered"
 	"millrace/node/recovery"
 	"millrace/node/shard"
+	"millrace/node/store/internal/background"
 	locks "millrace/node/tasks"
 	"millrace/partition"
 )
@@ -107,7 +108,7 @@ func (s *Set) describeOutgoing(from uint64, all []moveQuery) ([]shard.Outgoing, 
 		if p == nil {
 			continue
 		}
-		if results[i], ok = awaitUntil(s.tasks, p, deadline); !ok || results[i].Error != wire.ErrNone {
+		if results[i], ok = background.AwaitUntil(s.tasks, p, deadline); !ok || results[i].Error != wire.ErrNone {
 			return nil, errNotReady
 		}
 	}
@@ -158,10 +159,10 @@ func (s *Set) describe(leaving *shard.Shard, all []moveQuery, deadline host.Inst
 	if !ok {
 		return nil, false
 	}
-	return awaitUntil(s.tasks, asked, deadline)
+	return background.AwaitUntil(s.tasks, asked, deadline)
 }
 
-// serveSource serves callSource, whose manifests have all the state.
+// serveSource serves peercall.Source, whose manifests have all the state.
 func (s *Set) serveSource(from uint64, all []moveQuery) ([]byte, error) {
 	described, err := s.describeOutgoing(from, all)
 	if err != nil {
@@ -180,7 +181,7 @@ func (s *Set) serveSource(from uint64, all []moveQuery) ([]byte, error) {
 	return encodeSeals(seals, s.Level()), nil
 }
 
-// serveCapture serves callCapture.
+// serveCapture serves peercall.Capture.
 func (s *Set) serveCapture(from uint64, all []moveQuery) ([]byte, error) {
 	described, err := s.describeOutgoing(from, all)
 	if err != nil {
@@ -232,7 +233,7 @@ func truncateOutgoing(o *shard.Outgoing, t *catalog.Truncation) error {
 }
 
 // viewState measures the state that the destination lacks. With askState, it also puts a small state into the
-// manifest, or keeps the difference of a large one for callState.
+// manifest, or keeps the difference of a large one for peercall.State.
 func (s *Set) viewState(q moveQuery, o *shard.Outgoing) sourceView {
 	v := sourceView{Seal: o.Seal, unapplied: o.Unapplied, sealedFor: o.SealedFor, stateBytes: int64(o.State.Size())}
 	chunkBytes := limits.StateBytes.On(s.host)
@@ -260,7 +261,7 @@ func (s *Set) viewState(q moveQuery, o *shard.Outgoing) sourceView {
 	return v
 }
 
-// serveState serves callState: q.have is the number of the chunk.
+// serveState serves peercall.State: q.have is the number of the chunk.
 func (s *Set) serveState(q moveQuery) ([]byte, error) {
 	c := s.outgoing.captured(q.Numbered, q.version)
 	if c == nil || q.have < 0 || q.have >= int64(c.diff.Chunks()) {

@@ -12,22 +12,11 @@ import (
 	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/node/shard"
+	"millrace/node/store/internal/peercall"
 	"millrace/partition"
 )
 
-// The reassignment calls. The package comment has their formats.
 const (
-	callSource   = callMoves     // starts or seals moves in the source shard, and returns manifests
-	callProgress = callMoves + 1 // asks a destination replica whether its copies are complete
-	callTail     = callMoves + 2 // reads the newest batches of a partition from the source shard
-	callMoving   = callMoves + 3 // lists a partition's segment files in the source shard
-
-	// These need level 11.
-	callCapture    = callCatchUp     // replaces callSource
-	callProgressAt = callCatchUp + 1 // replaces callProgress
-	callState      = callCatchUp + 2 // reads a chunk of producer and queue state
-	callCopied     = callCatchUp + 3 // tells the source's leader how far a replica has copied the new records
-
 	// busyPause precedes the next attempt of a call that a peer was too busy for.
 	busyPause = 2 * time.Millisecond
 	// maxMoveQueries limits the partitions of one call, because the response contains the producer state of each.
@@ -83,20 +72,22 @@ func catalogID(id partition.ID) catalog.PartitionID {
 }
 
 func encodeMoveQueries(from uint64, all []moveQuery) []byte {
-	return encodeQueriesOf(callSource, from, all)
+	return encodeQueriesOf(peercall.Source, from, all)
 }
 
-func decodeMoveQueries(b []byte) (uint64, []moveQuery, error) { return decodeQueriesOf(callSource, b) }
+func decodeMoveQueries(b []byte) (uint64, []moveQuery, error) {
+	return decodeQueriesOf(peercall.Source, b)
+}
 
 // encodeQueriesOf encodes the request of a kind of call.
 func encodeQueriesOf(kind uint8, from uint64, all []moveQuery) []byte {
-	b := binary.AppendUvarint([]byte{messageVersion}, from)
+	b := binary.AppendUvarint([]byte{peercall.Version}, from)
 	b = binary.AppendUvarint(b, uint64(len(all)))
 	for _, s := range all {
 		b = append(b, s.ID.Topic[:]...)
 		b = binary.AppendVarint(b, int64(s.ID.Index))
 		b = binary.AppendUvarint(b, s.Number)
-		if kind >= callMoves {
+		if kind >= peercall.Source {
 			b = append(b, byte(s.asks&askSeal))
 			continue
 		}
@@ -106,44 +97,44 @@ func encodeQueriesOf(kind uint8, from uint64, all []moveQuery) []byte {
 }
 
 func decodeQueriesOf(kind uint8, b []byte) (from uint64, all []moveQuery, err error) {
-	f := fieldsOf(b)
-	if f.Byte() != messageVersion {
-		return 0, nil, errMalformed
+	f := peercall.FieldsOf(b)
+	if f.Byte() != peercall.Version {
+		return 0, nil, peercall.ErrMalformed
 	}
 	from = f.Unsigned()
 	n := f.Count(19)
 	if n > maxMoveQueries {
-		return 0, nil, errMalformed
+		return 0, nil, peercall.ErrMalformed
 	}
 	for range n {
 		s := moveQuery{
 			Numbered: catalog.Numbered{ID: catalog.PartitionID{Topic: f.ID(), Index: f.Int32()}, Number: f.Unsigned()},
 		}
 		s.asks = sourceRequests(f.Byte())
-		if kind < callMoves {
+		if kind < peercall.Source {
 			s.have, s.version = f.Signed(), f.Unsigned()
 		}
 		all = append(all, s)
 	}
-	return from, all, f.done()
+	return from, all, f.Done()
 }
 
 // serveMove dispatches the calls for reassignment and quorum loss.
 func (h handler) serveMove(node int32, kind uint8, request []byte) ([]host.Part, func(), error) {
 	switch kind {
-	case callSource, callCapture, callProgress, callProgressAt, callState:
+	case peercall.Source, peercall.Capture, peercall.Progress, peercall.ProgressAt, peercall.State:
 		response, err := h.set.serveQueries(kind, request)
 		return []host.Part{{Bytes: response}}, nil, err
-	case callLiveLog:
+	case peercall.LiveLog:
 		response, err := h.serveLiveLog(request)
 		return []host.Part{{Bytes: response}}, nil, err
-	case callSurplus:
+	case peercall.Surplus:
 		response, err := h.serveSurplus(request)
 		return []host.Part{{Bytes: response}}, nil, err
-	case callIntact:
+	case peercall.Intact:
 		response, err := h.serveIntact(request)
 		return []host.Part{{Bytes: response}}, nil, err
-	case callSurvivor:
+	case peercall.Survivor:
 		response, err := h.serveSurvivor(request)
 		return []host.Part{{Bytes: response}}, nil, err
 	}
@@ -159,7 +150,7 @@ func (h handler) serveMove(node int32, kind uint8, request []byte) ([]host.Part,
 	if !ok || !h.set.servesFiles(leaving, place, uint64(w.generation)) {
 		return fillResponse(fillNotHere), nil, nil
 	}
-	if kind == callMoving {
+	if kind == peercall.Moving {
 		files, err := place.Log.Files()
 		if err != nil {
 			return fillResponse(fillNotHere), nil, nil
@@ -167,7 +158,7 @@ func (h handler) serveMove(node int32, kind uint8, request []byte) ([]host.Part,
 		return []host.Part{{Bytes: partition.EncodeSegments([]byte{fillVersion, fillOK}, files, level.Four)}}, nil, nil
 	}
 	h.set.observeCopy(node, place, w.offset)
-	if kind == callCopied {
+	if kind == peercall.Copied {
 		return fillResponse(fillOK), nil, nil
 	}
 	r, err := place.Log.Read(w.offset, int(max(1, min(w.bytes, maxRangeBytes))), true)
@@ -182,19 +173,19 @@ func (s *Set) serveQueries(kind uint8, request []byte) ([]byte, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case kind == callSource:
+	case kind == peercall.Source:
 		return s.serveSource(at, all)
-	case kind == callCapture:
+	case kind == peercall.Capture:
 		return s.serveCapture(at, all)
-	case kind != callState:
+	case kind != peercall.State:
 		return s.serveProgress(at, all), nil
 	case len(all) != 1:
-		return nil, errMalformed
+		return nil, peercall.ErrMalformed
 	}
 	return s.serveState(all[0])
 }
 
-// encodeViews encodes the response of callCapture.
+// encodeViews encodes the response of peercall.Capture.
 func encodeViews(views []sourceView) (b []byte) {
 	seals := make([]shard.Seal, len(views))
 	for i, v := range views {
@@ -210,7 +201,7 @@ func encodeViews(views []sourceView) (b []byte) {
 }
 
 func decodeViews(b []byte, n int) ([]sourceView, error) {
-	f, views := fieldsOf(b), make([]sourceView, n)
+	f, views := peercall.FieldsOf(b), make([]sourceView, n)
 	for i := range views {
 		views[i] = sourceView{
 			lag: f.Signed(), unapplied: f.Signed(), stateBytes: f.Signed(), sealedFor: time.Duration(f.Signed()),
@@ -225,10 +216,10 @@ func decodeViews(b []byte, n int) ([]sourceView, error) {
 	return views, err
 }
 
-// encodeSeals encodes the response of callSource. Stage Open, without a manifest, stands for a partition that is not
+// encodeSeals encodes the response of peercall.Source. Stage Open, without a manifest, stands for a partition that is not
 // leaving or does not fit in the response.
 func encodeSeals(seals []shard.Seal, at level.Level) []byte {
-	b := binary.AppendUvarint([]byte{messageVersion}, uint64(len(seals)))
+	b := binary.AppendUvarint([]byte{peercall.Version}, uint64(len(seals)))
 	for i := range seals {
 		seal := &seals[i]
 		if len(b) >= maxSealsBytes {
@@ -246,9 +237,9 @@ func encodeSeals(seals []shard.Seal, at level.Level) []byte {
 }
 
 func decodeSeals(b []byte, n int) ([]shard.Seal, error) {
-	f := fieldsOf(b)
-	if f.Byte() != messageVersion || f.Count(1) != n {
-		return nil, errMalformed
+	f := peercall.FieldsOf(b)
+	if f.Byte() != peercall.Version || f.Count(1) != n {
+		return nil, peercall.ErrMalformed
 	}
 	seals := make([]shard.Seal, n)
 	for i := range seals {
@@ -259,14 +250,14 @@ func decodeSeals(b []byte, n int) ([]shard.Seal, error) {
 		seals[i].LeaderEpoch = f.Int32()
 		encoded := f.Sized()
 		if f.Bad {
-			return nil, errMalformed
+			return nil, peercall.ErrMalformed
 		}
 		var err error
 		if seals[i].Manifest, err = partition.DecodeManifest(encoded); err != nil {
 			return nil, err
 		}
 	}
-	return seals, f.done()
+	return seals, f.Done()
 }
 
 // serveProgress responds with two bytes for each requested partition: its stage in the local replica, and 1 if its log
@@ -293,12 +284,12 @@ func (s *Set) serveProgress(to uint64, all []moveQuery) []byte {
 // waits for do not queue behind file ranges.
 func (s *Set) callPeer(node int32, kind uint8, request []byte, deadline host.Instant) (*host.Buffer, error) {
 	call := s.links.CallBulk
-	if kind == callProgress || kind == callProgressAt || kind == callCopied {
+	if kind == peercall.Progress || kind == peercall.ProgressAt || kind == peercall.Copied {
 		call = s.links.Call
 	}
 	for {
 		b, err := call(node, kind, request, deadline)
-		if !errors.Is(err, peer.ErrBusy) || s.stopped() || s.host.Clock.Now().Add(busyPause) >= deadline {
+		if !errors.Is(err, peer.ErrBusy) || s.tasks.Stopped() || s.host.Clock.Now().Add(busyPause) >= deadline {
 			return b, err
 		}
 		s.host.Clock.Sleep(busyPause)

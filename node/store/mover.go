@@ -10,6 +10,7 @@ import (
 	"millrace/node/ordered"
 	"millrace/node/recovery"
 	"millrace/node/shard"
+	"millrace/node/store/internal/background"
 	locks "millrace/node/tasks"
 )
 
@@ -51,8 +52,8 @@ func (m *mover) run() {
 	defer m.endTurn()
 	m.chunks = locks.NewSemaphore(m.set.host.Tasks, maxStateChunks)
 	w := m.set.host.Tasks.NewWaiter()
-	m.set.stopping.Watch(w)
-	defer m.set.stopping.Unwatch(w)
+	m.set.tasks.Stopping().Watch(w)
+	defer m.set.tasks.Stopping().Unwatch(w)
 	m.set.changes.Add(w)
 	defer m.set.changes.Remove(w)
 	m.set.WatchCatalog(w)
@@ -78,7 +79,7 @@ func (m *mover) run() {
 func (m *mover) leads() bool {
 	term, led := m.led.Load().Get(ordered.Int(m.to.ID()))
 	status := m.to.Status()
-	return !m.set.stoppedOrFailed() && led && term == m.term && status.Serving && status.Term == m.term
+	return !m.set.tasks.StoppedOrFailed() && led && term == m.term && status.Serving && status.Term == m.term
 }
 
 // pass attempts each step once, and reports whether any made progress.
@@ -133,7 +134,7 @@ func (m *mover) pass(image *catalog.Image, all []moveStep) bool {
 func (m *mover) await(pending []*shard.Pending) bool {
 	deadline, good := m.set.host.Clock.Now().Add(moveEntryTimeout), true
 	for _, p := range pending {
-		r, ok := awaitUntil(m.set.tasks, p, deadline)
+		r, ok := background.AwaitUntil(m.set.tasks, p, deadline)
 		good = good && ok && r.Error == wire.ErrNone
 	}
 	return good

@@ -11,6 +11,7 @@ import (
 	"millrace/node/level"
 	"millrace/node/recovery"
 	"millrace/node/shard"
+	"millrace/node/store/internal/peercall"
 	"millrace/partition"
 )
 
@@ -75,9 +76,9 @@ func (m *mover) askProgress(all []moveStep, untilArrived bool) []replicaProgress
 			sources[i].have = e.copy.holeEnd
 		}
 	}
-	kind := uint8(callProgress)
+	kind := uint8(peercall.Progress)
 	if m.set.Level() >= level.Eleven {
-		kind = callProgressAt
+		kind = peercall.ProgressAt
 	}
 	request := encodeQueriesOf(kind, m.to.ID(), sources)
 	image := m.set.Catalog()
@@ -153,9 +154,9 @@ func (m *mover) fetchViews(all []moveStep, asks sourceRequests) []sourceView {
 	if !known {
 		return nil
 	}
-	kind, timeout := uint8(callCapture), moveCallTimeout
+	kind, timeout := uint8(peercall.Capture), moveCallTimeout
 	if m.set.Level() < level.Eleven {
-		kind = callSource
+		kind = peercall.Source
 	}
 	queries := make([]moveQuery, len(all))
 	for i, e := range all {
@@ -171,7 +172,7 @@ func (m *mover) fetchViews(all []moveStep, asks sourceRequests) []sourceView {
 	encoded := bytes.Clone(response.Bytes()) // the manifests refer to it
 	response.Release()
 	var views []sourceView
-	if kind == callSource {
+	if kind == peercall.Source {
 		views, err = m.viewsOfSeals(all, encoded)
 	} else {
 		views, err = decodeViews(encoded, len(all))
@@ -183,7 +184,7 @@ func (m *mover) fetchViews(all []moveStep, asks sourceRequests) []sourceView {
 	return views
 }
 
-// viewsOfSeals decodes the response of callSource. That has no sizes, so the lag is estimated from the last read.
+// viewsOfSeals decodes the response of peercall.Source. That has no sizes, so the lag is estimated from the last read.
 func (m *mover) viewsOfSeals(all []moveStep, encoded []byte) ([]sourceView, error) {
 	seals, err := decodeSeals(encoded, len(all))
 	views := make([]sourceView, len(seals))

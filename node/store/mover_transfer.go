@@ -9,6 +9,8 @@ import (
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/node/shard"
+	"millrace/node/store/internal/background"
+	"millrace/node/store/internal/peercall"
 	locks "millrace/node/tasks"
 	"millrace/partition"
 	"millrace/partition/batch"
@@ -42,7 +44,7 @@ func (m *mover) each(all []moveStep, do func(moveStep) bool) (done []moveStep) {
 func (m *mover) commit(p *shard.Pending) (shard.Result, bool) {
 	clock := m.set.host.Clock
 	for deadline := clock.Now().Add(transferTimeout); m.leads() && clock.Now() < deadline; {
-		if r, ok := awaitUntil(m.set.tasks, p, clock.Now().Add(movePause)); ok {
+		if r, ok := background.AwaitUntil(m.set.tasks, p, clock.Now().Add(movePause)); ok {
 			return r, r.Error == wire.ErrNone
 		}
 	}
@@ -60,7 +62,7 @@ func (m *mover) adopt(e moveStep, last bool) bool {
 	if m.end(manifest.ID) < manifest.End {
 		c.holeEnd = manifest.End
 		if e.place != nil && m.set.Level() < level.Eleven {
-			c.notBefore = m.set.host.Clock.Now().Add(catchUpEvery) // callProgress cannot tell who has applied it
+			c.notBefore = m.set.host.Clock.Now().Add(catchUpEvery) // peercall.Progress cannot tell who has applied it
 		}
 	}
 	c.version = 0
@@ -102,7 +104,7 @@ func (m *mover) copyState(e moveStep) bool {
 func (m *mover) fetchChunk(e moveStep, i int64) ([]byte, bool) {
 	query := moveQuery{Numbered: e.numbered(), have: i, version: e.source.version}
 	for range stateAttempts {
-		b, err := m.callSource(e, callState, encodeQueriesOf(callState, e.from, []moveQuery{query}))
+		b, err := m.callSource(e, peercall.State, encodeQueriesOf(peercall.State, e.from, []moveQuery{query}))
 		if err == nil {
 			chunk := bytes.Clone(b.Bytes())
 			b.Release()
@@ -158,7 +160,7 @@ func (m *mover) proposeTail(e moveStep, at int64) (*shard.Pending, int64) {
 		shard: e.from, id: partitionOf(e.id), generation: int64(e.move.Number), offset: at,
 		bytes: int64(limits.TailBytes.On(m.set.host)),
 	}
-	b, err := m.callSource(e, callTail, w.encode())
+	b, err := m.callSource(e, peercall.Tail, w.encode())
 	if err != nil {
 		return nil, at
 	}

@@ -60,7 +60,7 @@ func (m *movers) run(w host.Waiter) {
 	m.set.WatchCatalog(w)
 	var running []*mover
 	var coming inboundMoves
-	for !m.set.stopped() {
+	for !m.set.tasks.Stopped() {
 		kept := running[:0]
 		for _, r := range running {
 			if _, ended := r.ended.Try(); !ended {

@@ -20,7 +20,7 @@ func TestMoversDoNotSpin(t *testing.T) {
 		when string
 		stop func(s *Set, shard uint64)
 	}{
-		{"the node has failed", func(s *Set, _ uint64) { s.fail(errors.New("a disk that fails")) }},
+		{"the node has failed", func(s *Set, _ uint64) { s.tasks.Fail(errors.New("a disk that fails")) }},
 		{"the shard is led in a term that is not compared yet", func(s *Set, shard uint64) {
 			term, _ := s.movers.led.Load().Get(ordered.Int(shard))
 			led := s.movers.led.Load().Set(ordered.Int(shard), term-1)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/loglimit"
 	"millrace/internal/storage/iosched"
 	"millrace/node/catalog"
 	"millrace/node/datadir"
@@ -13,6 +14,7 @@ import (
 	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/node/shard"
+	"millrace/node/store/internal/background"
 	"millrace/node/zones"
 	"millrace/partition"
 	"millrace/wal"
@@ -25,7 +27,7 @@ import (
 // previously acknowledged changes, which needs the controller quorum; other shards may still lack a leader.
 func Open(h host.Host, o Options) (*Set, error) {
 	s := &Set{
-		tasks: newTasks(h), o: o.withDefaults(),
+		host: h, limited: loglimit.New(h), tasks: background.New(h), o: o.withDefaults(),
 		shards:  host.NewSnapshot(h.Tasks, &shardMap{}),
 		changes: host.NewWatchers(h.Tasks), resumed: host.NewWatchers(h.Tasks),
 		leaving: host.NewCounter(h.Tasks),
@@ -81,7 +83,7 @@ func (s *Set) open() error {
 	if _, err := s.space.MeasureData(); err != nil { // recovery must not spend the last inodes on empty partitions
 		return err
 	}
-	s.task("write-error-monitor", s.watchWriters)
+	s.tasks.Start("write-error-monitor", s.watchWriters)
 	if err := s.removeLeftovers(recovered); err != nil {
 		return err
 	}
@@ -124,7 +126,7 @@ func (s *Set) serve() error {
 	if err := s.awaitReady(); err != nil {
 		return err
 	}
-	awaitUntil(s.tasks, s.clock.compared, s.host.Clock.Now().Add(clockStartTimeout))
+	background.AwaitUntil(s.tasks, s.clock.compared, s.host.Clock.Now().Add(clockStartTimeout))
 	s.clock.compared.Set(struct{}{})
 	if !s.identity.Used {
 		s.identity.Used = true
@@ -132,8 +134,8 @@ func (s *Set) serve() error {
 			return err
 		}
 	}
-	s.taskOf("copy-review", s.keeper.waiter, s.keeper.review)
-	s.task("feature-level", s.followLevel) // from here on, only this task writes the meta file
+	s.tasks.StartWith("copy-review", s.keeper.waiter, s.keeper.review)
+	s.tasks.Start("feature-level", s.followLevel) // from here on, only this task writes the meta file
 	return nil
 }
 
@@ -194,10 +196,10 @@ func (s *Set) awaitReady() error {
 	ready := host.NewFuture[error](s.host.Tasks)
 	creatorWaiter := s.host.Tasks.NewWaiter()
 	s.creator = &creator{s, host.NewQueue[newPartition](s.host.Tasks, 1, creatorWaiter)}
-	s.taskOf("partition-creator", creatorWaiter, s.creator.run)
+	s.tasks.StartWith("partition-creator", creatorWaiter, s.creator.run)
 	s.movers = &movers{s, host.NewSnapshot(s.host.Tasks, &leaderTerms{}), host.NewCounter(s.host.Tasks)}
-	s.task("reassignments", s.movers.run)
-	s.task("metadata-reconciler", func(w host.Waiter) { newReconciler(s, w, ready).run() })
+	s.tasks.Start("reassignments", s.movers.run)
+	s.tasks.Start("metadata-reconciler", func(w host.Waiter) { newReconciler(s, w, ready).run() })
 	return s.awaitCatalog(ready)
 }
 
@@ -205,43 +207,43 @@ func (s *Set) awaitReady() error {
 func (s *Set) startTasks() {
 	retention := s.host.Tasks.NewWaiter()
 	s.retentionRequests = host.NewQueue[struct{}](s.host.Tasks, 1, retention)
-	s.spawn("checkpointer", s.checkpointer.run)
-	s.taskOf("free-space-monitor", s.space.Allowance.Waiter(), s.monitorSpace)
+	s.tasks.Spawn("checkpointer", s.checkpointer.run)
+	s.tasks.StartWith("free-space-monitor", s.space.Allowance.Waiter(), s.monitorSpace)
 	s.disk.recovered.Set(struct{}{})
-	s.taskOf("disk-probe", s.disk.probe.waiter, s.disk.probe.run)
+	s.tasks.StartWith("disk-probe", s.disk.probe.waiter, s.disk.probe.run)
 	if p := s.disk.walProbe; p != nil {
-		s.taskOf("disk-probe", p.waiter, p.run)
+		s.tasks.StartWith("disk-probe", p.waiter, p.run)
 	}
 	if s.host.WAL != nil {
-		s.every("wal.position", datadir.RecordWALEvery, func() { s.fail(s.pair.RecordWAL()) })
+		s.tasks.Every("wal.position", datadir.RecordWALEvery, func() { s.tasks.Fail(s.pair.RecordWAL()) })
 	}
-	s.spawn("deletion-policy", s.confirmPolicies)
-	s.taskOf("retention", retention, s.enforceRetention)
-	s.every("producer-expiration", s.o.ProducerExpirationEvery, s.expireProducers)
-	s.every("producer-limit", limitProducersEvery, s.limitState())
-	s.taskOf("replica-repair", s.filler.waiter, s.filler.run)
-	s.taskOf("scrub", s.scrubber.waiter, s.scrubber.run)
+	s.tasks.Spawn("deletion-policy", s.confirmPolicies)
+	s.tasks.StartWith("retention", retention, s.enforceRetention)
+	s.tasks.Every("producer-expiration", s.o.ProducerExpirationEvery, s.expireProducers)
+	s.tasks.Every("producer-limit", limitProducersEvery, s.limitState())
+	s.tasks.StartWith("replica-repair", s.filler.waiter, s.filler.run)
+	s.tasks.StartWith("scrub", s.scrubber.waiter, s.scrubber.run)
 	if s.cleaner.config().Every >= 0 {
-		s.task("log-cleaner", s.cleaner.run)
+		s.tasks.Start("log-cleaner", s.cleaner.run)
 	}
 	if s.cluster == nil {
 		s.clock.compared.Set(struct{}{})
 		return
 	}
-	s.task("clock-comparison", s.compareClocks)
-	s.task("peer-addresses", s.membership.followPeers)
-	s.task("quorum-voters", s.keepVoters)
-	s.task("replica-rebuild", s.renewShards)
-	s.task("broker-replacement", s.replacements.follow)
-	s.task("shard-recovery", s.rescueShards)
-	s.task("replica-takeover", s.followGrants)
-	s.task("stray-adoption", s.adoptStrays)
-	s.task("leftover-replicas", s.dropLeftovers)
-	s.task("fenced-failover", s.relieveFenced)
-	s.task("raft-ticker", (&ticker{s.tasks, s.shards, s.changes, s.resumed}).run)
-	s.every("commit-index", shard.SaveCommitEvery, s.saveCommitIndexes)
+	s.tasks.Start("clock-comparison", s.compareClocks)
+	s.tasks.Start("peer-addresses", s.membership.followPeers)
+	s.tasks.Start("quorum-voters", s.keepVoters)
+	s.tasks.Start("replica-rebuild", s.renewShards)
+	s.tasks.Start("broker-replacement", s.replacements.follow)
+	s.tasks.Start("shard-recovery", s.rescueShards)
+	s.tasks.Start("replica-takeover", s.followGrants)
+	s.tasks.Start("stray-adoption", s.adoptStrays)
+	s.tasks.Start("leftover-replicas", s.dropLeftovers)
+	s.tasks.Start("fenced-failover", s.relieveFenced)
+	s.tasks.Start("raft-ticker", (&ticker{s.host, s.tasks, s.shards, s.changes, s.resumed}).run)
+	s.tasks.Every("commit-index", shard.SaveCommitEvery, s.saveCommitIndexes)
 	if s.o.PreferredEvery > 0 {
-		s.every("preferred-leaders", s.o.PreferredEvery, s.returnLeadership)
+		s.tasks.Every("preferred-leaders", s.o.PreferredEvery, s.returnLeadership)
 	}
 }
 
@@ -323,7 +325,7 @@ func (s *Set) shardOptions(id, replica uint64, members []shard.Member) shard.Opt
 		ID: id, Replica: replica, Members: members, Level: s.level, Knows: s.o.Knows,
 		Partitions: s.partitions, Peers: peers, Space: s.space.Current, Allowance: s.space.Allowance, Changes: s.changes,
 		Wrote: s.checkpointer.wrote, Full: s.checkpointer.reportFull, Checkpoint: s.checkpointer.request, Resumed: s.resumed,
-		Fill: s.filler.fill, Fail: s.fail, Scheduler: s.writes, PeersSlow: func() bool { return s.Disk().peersSlow },
+		Fill: s.filler.fill, Fail: s.tasks.Fail, Scheduler: s.writes, PeersSlow: func() bool { return s.Disk().peersSlow },
 		Metrics: s.numbers, EntryBytes: s.o.EntryBytes, LargeBatch: s.o.LargeBatch, SnapshotChunk: s.o.SnapshotChunk,
 		Limits: s.o.ShardLimits, Archiving: s.o.Archiving, NoStaging: datadir.WALOnOwnVolume(s.host),
 		QueueTrimmed: s.o.QueueTrimmed, RetentionHold: s.retentionHold, TableHold: s.tableHold, Relay: s.o.Relay, Route: s.routeOf,
@@ -348,13 +350,11 @@ func (s *Set) Close() error {
 // shutDown stops all tasks and shards and closes all files, without a checkpoint. It also works on a partly opened set.
 func (s *Set) shutDown() error {
 	defer s.disk.closed.Set(struct{}{})
-	s.stopping.Set(struct{}{})
+	s.tasks.Stop()
 	if s.checkpointer != nil {
 		s.checkpointer.requests.Close()
 	}
-	for _, f := range s.ended {
-		f.Get()
-	}
+	s.tasks.Wait()
 	// Close each component before those that it uses: links, shards, segments, WAL, and the directory lock.
 	if s.links != nil {
 		s.links.Close()

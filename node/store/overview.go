@@ -245,7 +245,7 @@ func (s *Set) inSyncWith(leader Leader) bool {
 
 // Readiness returns this node's readiness.
 func (s *Set) Readiness() Readiness {
-	out := Readiness{Controller: s.Controller(), Leaving: s.leaving.Load() > 0 || s.stopped()}
+	out := Readiness{Controller: s.Controller(), Leaving: s.leaving.Load() > 0 || s.tasks.Stopped()}
 	image := s.Catalog()
 	if r, ok := image.Broker(s.o.Node); ok {
 		out.Fenced = r.Fenced

@@ -9,6 +9,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/store/internal/peercall"
 	"millrace/partition"
 	"millrace/partition/batch"
 )
@@ -49,7 +50,7 @@ func (s *Set) Positions(node int32, queries []PositionQuery, deadline host.Insta
 	all := make([]Position, 0, len(queries))
 	for len(queries) > 0 {
 		n := min(len(queries), positionsAtOnce)
-		response, err := s.links.CallBulk(node, callPositions, encodePositionQueries(queries[:n]), deadline)
+		response, err := s.links.CallBulk(node, peercall.Positions, encodePositionQueries(queries[:n]), deadline)
 		if err != nil {
 			return nil, false
 		}
@@ -156,7 +157,7 @@ func (h handler) servePositions(request []byte) ([]byte, error) {
 }
 
 func encodePositionQueries(queries []PositionQuery) []byte {
-	b := binary.AppendUvarint([]byte{messageVersion}, uint64(len(queries)))
+	b := binary.AppendUvarint([]byte{peercall.Version}, uint64(len(queries)))
 	for _, q := range queries {
 		b = append(b, q.Topic[:]...)
 		b = binary.AppendVarint(b, int64(q.Index))
@@ -166,23 +167,23 @@ func encodePositionQueries(queries []PositionQuery) []byte {
 }
 
 func decodePositionQueries(b []byte) ([]PositionQuery, error) {
-	f := fieldsOf(b)
-	if f.Byte() != messageVersion {
-		return nil, errMalformed
+	f := peercall.FieldsOf(b)
+	if f.Byte() != peercall.Version {
+		return nil, peercall.ErrMalformed
 	}
 	n := f.Count(18)
 	if n > positionsAtOnce {
-		return nil, errMalformed
+		return nil, peercall.ErrMalformed
 	}
 	queries := make([]PositionQuery, 0, n)
 	for ; n > 0; n-- {
 		queries = append(queries, PositionQuery{Topic: f.ID(), Index: f.Int32(), Offset: f.Signed()})
 	}
-	return queries, f.done()
+	return queries, f.Done()
 }
 
 func encodePositions(all []Position) []byte {
-	b := binary.AppendUvarint([]byte{messageVersion}, uint64(len(all)))
+	b := binary.AppendUvarint([]byte{peercall.Version}, uint64(len(all)))
 	for _, p := range all {
 		if !p.Known {
 			b = append(b, 0)
@@ -197,9 +198,9 @@ func encodePositions(all []Position) []byte {
 }
 
 func decodePositions(b []byte) ([]Position, error) {
-	f := fieldsOf(b)
-	if f.Byte() != messageVersion {
-		return nil, errMalformed
+	f := peercall.FieldsOf(b)
+	if f.Byte() != peercall.Version {
+		return nil, peercall.ErrMalformed
 	}
 	all := make([]Position, f.Count(1))
 	for i := range all {
@@ -208,5 +209,5 @@ func decodePositions(b []byte) ([]Position, error) {
 			all[i] = Position{Known: true, Start: f.Signed(), End: f.Signed(), Timestamp: f.Signed()}
 		}
 	}
-	return all, f.done()
+	return all, f.Done()
 }

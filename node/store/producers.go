@@ -7,6 +7,7 @@ import (
 
 	"millrace/node/level"
 	"millrace/node/shard"
+	"millrace/node/store/internal/background"
 	"millrace/partition"
 )
 
@@ -75,7 +76,7 @@ func (s *Set) limitProducers() {
 	}
 	share := fairShare(sizes, limit)
 	for _, local := range shards.All {
-		if local.Status().Serving && local.ProducerEntries() > share && !s.stopped() {
+		if local.Status().Serving && local.ProducerEntries() > share && !s.tasks.Stopped() {
 			s.evictProducers(local, int(share-share/10))
 		}
 	}
@@ -101,7 +102,7 @@ func (s *Set) evictProducers(from *shard.Shard, keep int) {
 	if !ok {
 		return
 	}
-	images, ok := awaitUntil(s.tasks, asked, deadline)
+	images, ok := background.AwaitUntil(s.tasks, asked, deadline)
 	if !ok {
 		return
 	}
@@ -118,6 +119,6 @@ func (s *Set) evictProducers(from *shard.Shard, keep int) {
 		cutoff, ok = partition.EvictionCutoff(images, keep)
 	})
 	if ok {
-		awaitUntil(s.tasks, from.EvictProducers(min(cutoff, latest)), deadline)
+		background.AwaitUntil(s.tasks, from.EvictProducers(min(cutoff, latest)), deadline)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"millrace/node/host"
 	"millrace/node/ordered"
 	"millrace/node/shard"
+	"millrace/node/store/internal/peercall"
 )
 
 // Quorum is the active controller's view of the catalog's replicas.
@@ -43,7 +44,7 @@ func (s *Set) Quorum(deadline host.Instant) (Quorum, wire.ErrorCode) {
 	if leader == s.o.Node {
 		return s.ownQuorum()
 	}
-	response, err := s.links.Call(leader, callQuorum, nil, deadline)
+	response, err := s.links.Call(leader, peercall.Quorum, nil, deadline)
 	if err != nil {
 		return Quorum{}, wire.ErrNotController
 	}
@@ -117,7 +118,7 @@ func (h handler) serveQuorum() ([]byte, error) {
 	s := h.set
 	q, code := s.ownQuorum()
 	if code != wire.ErrNone {
-		return nil, errMalformed
+		return nil, peercall.ErrMalformed
 	}
 	return encodeQuorum(q), nil
 }
@@ -126,7 +127,7 @@ func (h handler) serveQuorum() ([]byte, error) {
 const quorumVersionLearners = 1
 
 func encodeQuorum(q Quorum) []byte {
-	version := byte(messageVersion)
+	version := byte(peercall.Version)
 	if slices.ContainsFunc(q.Voters, func(v Voter) bool { return v.Learner }) {
 		version = quorumVersionLearners
 	}
@@ -141,7 +142,7 @@ func encodeQuorum(q Quorum) []byte {
 		b = binary.AppendVarint(b, v.LastContact)
 		b = binary.AppendVarint(b, v.LastCaughtUp)
 		switch {
-		case version == messageVersion:
+		case version == peercall.Version:
 		case v.Learner:
 			b = append(b, 1)
 		default:
@@ -152,10 +153,10 @@ func encodeQuorum(q Quorum) []byte {
 }
 
 func decodeQuorum(b []byte) (q Quorum, err error) {
-	f := fieldsOf(b)
+	f := peercall.FieldsOf(b)
 	version := f.Byte()
 	if version > quorumVersionLearners {
-		return q, errMalformed
+		return q, peercall.ErrMalformed
 	}
 	q.Term, q.Commit = f.Unsigned(), f.Unsigned()
 	for n := f.Count(20); n > 0; n-- {
@@ -163,5 +164,5 @@ func decodeQuorum(b []byte) (q Quorum, err error) {
 		v.Learner = version == quorumVersionLearners && f.Byte() == 1
 		q.Voters = append(q.Voters, v)
 	}
-	return q, f.done()
+	return q, f.Done()
 }

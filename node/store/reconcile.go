@@ -90,9 +90,9 @@ func (r *reconciler) run() {
 	defer func() { r.set.removals = r.removals }()
 	r.set.changes.Add(r.waiter)
 	r.set.metadata.changes.Add(r.waiter)
-	for !r.set.stopped() {
+	for !r.set.tasks.Stopped() {
 		if err := r.pass(); err != nil {
-			r.set.fail(fmt.Errorf("apply cluster metadata: %w", err))
+			r.set.tasks.Fail(fmt.Errorf("apply cluster metadata: %w", err))
 			r.ready.Set(err)
 			return
 		}

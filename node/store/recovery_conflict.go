@@ -87,5 +87,5 @@ func (c *cluster) stopForRefusedRecovery() {
 	if err := datadir.CreateMarker(c.set.host.Disk, datadir.RefusedRecoveryName); err != nil {
 		c.set.limited.Error("cannot mark the data directory as a refused recovery; do not start it again", "error", err)
 	}
-	c.set.fail(datadir.RefusedRecoveryError(c.set.o.Node))
+	c.set.tasks.Fail(datadir.RefusedRecoveryError(c.set.o.Node))
 }

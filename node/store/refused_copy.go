@@ -26,7 +26,7 @@ func (c *cluster) unmarkIfRegistered() {
 	}
 	c.markedAsCopy = false
 	if err := datadir.UnmarkRefusedCopy(c.set.host.Disk); err != nil {
-		c.set.fail(err)
+		c.set.tasks.Fail(err)
 	}
 }
 

@@ -19,8 +19,8 @@ func (s *Set) Register(c catalog.RegisterBroker) error {
 		switch {
 		case r.Error == wire.ErrNone:
 			response.Set(nil)
-		case s.stoppedOrFailed():
-			response.Set(s.reason())
+		case s.tasks.StoppedOrFailed():
+			response.Set(s.tasks.Reason())
 		default:
 			if r.Error == wire.ErrDuplicateBrokerRegistration && registersCopy(s.Catalog(), c) {
 				datadir.MarkRefusedCopy(s.host)
@@ -62,8 +62,8 @@ func (s *Set) reportBlocked(status *shard.Status) {
 func (s *Set) awaitCatalog(response *host.Future[error]) error {
 	w := s.host.Tasks.NewWaiter()
 	response.Watch(w)
-	s.failed.Watch(w)
-	defer s.failed.Unwatch(w) // the future outlives this call, and would leak the waiter
+	s.tasks.Failed().Watch(w)
+	defer s.tasks.Failed().Unwatch(w) // the future outlives this call, and would leak the waiter
 	if s.o.Cancel != nil {
 		s.o.Cancel.Watch(w)
 		defer s.o.Cancel.Unwatch(w)
@@ -73,8 +73,8 @@ func (s *Set) awaitCatalog(response *host.Future[error]) error {
 		if err, ok := response.Try(); ok {
 			return err
 		}
-		if _, failed := s.failed.Try(); failed || s.cancelled() {
-			return s.reason()
+		if _, failed := s.tasks.Failed().Try(); failed || s.cancelled() {
+			return s.tasks.Reason()
 		}
 		now, status := s.host.Clock.Now(), s.catalog.Status()
 		if status.Retired() {

@@ -41,10 +41,10 @@ func (r *registration) renew(s *Set, image *catalog.Image, w host.Waiter) {
 	attempt.Watch(w)
 	s.host.Tasks.Go("broker-registration", func() {
 		result := s.Change(command, s.host.Clock.Now().Add(proposalTimeout))
-		if !succeeded(result) && !s.stopped() {
+		if !succeeded(result) && !s.tasks.Stopped() {
 			s.limited.Warn("failed to register with the recovered controller; retrying",
 				"error", result.Error, "reason", result.Message)
-			s.stopping.GetUntil(s.host.Clock.Now().Add(fenceRetry))
+			s.tasks.Stopping().GetUntil(s.host.Clock.Now().Add(fenceRetry))
 		}
 		attempt.Set(struct{}{})
 	})

@@ -8,6 +8,7 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/store/internal/background"
 	"millrace/sim"
 )
 
@@ -55,8 +56,8 @@ func (c *clusterWorld) registerAlone(h host.Host, cancelled bool) error {
 		}); err != nil {
 			return err
 		}
-		if err, _ := done.Try(); !errors.Is(err, errStopped) {
-			return fmt.Errorf("after Cancel: got %w, want errStopped", err)
+		if err, _ := done.Try(); !errors.Is(err, background.ErrStopped) {
+			return fmt.Errorf("after Cancel: got %w, want background.ErrStopped", err)
 		}
 		return nil
 	}

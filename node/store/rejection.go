@@ -75,7 +75,7 @@ func (r peerRejected) handle(c *cluster) {
 	case self.Formed():
 		if r.conclusive() || c.rejectedByVoters(self, now) {
 			c.refused.Set(r.Reason)
-			c.set.fail(fmt.Errorf("the cluster rejected this node: %s", r.Reason))
+			c.set.tasks.Fail(fmt.Errorf("the cluster rejected this node: %s", r.Reason))
 		}
 	case r.OldCopy || c.rejectedByAllPeers(now):
 		c.refused.Set(r.Reason)

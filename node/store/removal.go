@@ -77,7 +77,7 @@ func (r *reconciler) remove(image *catalog.Image, x *removal) bool {
 		r.set.host.Log.Info("stopped a shard that was removed from the cluster metadata", "shard", x.shard.ID())
 		forgotten := func(err error) {
 			if err != nil && !errors.Is(err, wal.ErrClosed) {
-				r.set.fail(err)
+				r.set.tasks.Fail(err)
 			}
 		}
 		// Erase the shard from the WAL last. A checkpoint written after this record would revive it at the next start.
@@ -160,6 +160,6 @@ func (r *reconciler) restartIfListed(image *catalog.Image, id uint64) {
 		return
 	}
 	if own, member := listed.Member(r.set.o.Node, r.set.identity.Directory); member {
-		r.set.fail(r.set.start(listed, own, fenceOfRemovedShard))
+		r.set.tasks.Fail(r.set.start(listed, own, fenceOfRemovedShard))
 	}
 }

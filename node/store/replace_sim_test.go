@@ -143,7 +143,7 @@ func loseConnectedDirectory(seed uint64) error {
 		}
 		defer c.crash(2, sim.Kill)
 		return until(h, 10*time.Second, "the broker is rejected", func() bool {
-			err, failed := lost.failed.Try()
+			err, failed := lost.Failed().Try()
 			return failed && strings.HasSuffix(err.Error(), legacytext.DeclaredLost)
 		})
 	})

@@ -12,6 +12,7 @@ import (
 	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/node/recovery"
+	"millrace/node/store/internal/peercall"
 	locks "millrace/node/tasks"
 )
 
@@ -84,7 +85,7 @@ func (h handler) serveReplace(from int32, request []byte) ([]byte, error) {
 	case !started:
 		a = replacementResponse{stepAskAnother, fmt.Sprintf("broker %d is still starting", self.Node)}
 	case guest(from) && controller >= 0 && controller != self.Node && s.Catalog().Level() >= level.Nine:
-		if a, err = callJSON[replacementResponse](s.links, controller, callReplace, request, s.host.Clock.Now().Add(replacementTimeout)); err != nil {
+		if a, err = callJSON[replacementResponse](s.links, controller, peercall.Replace, request, s.host.Clock.Now().Add(replacementTimeout)); err != nil {
 			a = replacementResponse{stepAskAnother, fmt.Sprintf("the active controller does not respond: %v", err)}
 		}
 	default:
@@ -229,7 +230,7 @@ func (r *replacements) withLostReplicas(image *catalog.Image) (nodes []int32) {
 func (r *replacements) follow(w host.Waiter) {
 	s := r.set
 	s.WatchCatalog(w)
-	for !s.stopped() {
+	for !s.tasks.Stopped() {
 		image := s.Catalog()
 		var node int32
 		version := image.Document(catalog.Replacing, &node)

@@ -11,6 +11,8 @@ import (
 	"millrace/node/ordered"
 	"millrace/node/recovery"
 	"millrace/node/shard"
+	"millrace/node/store/internal/background"
+	"millrace/node/store/internal/peercall"
 	locks "millrace/node/tasks"
 	"millrace/partition"
 )
@@ -22,7 +24,7 @@ import (
 // confirmTimeout is how long a broker waits for the read indexes of its shards.
 const confirmTimeout = 2 * time.Second
 
-// confirmRequest is the JSON request of callConfirm. It concerns the catalog, and the shards that have a replica on Node.
+// confirmRequest is the JSON request of peercall.Confirm. It concerns the catalog, and the shards that have a replica on Node.
 type confirmRequest struct {
 	Node int32 `json:"node"`
 }
@@ -87,7 +89,7 @@ func (r *replacements) confirmations(brokers []int32, about int32) map[int32]con
 	_ = locks.NewGroup(s.host).Each("replacement-check", len(brokers), len(brokers), func(i int) error {
 		if brokers[i] == s.o.Node {
 			responses[i] = r.confirm(about)
-		} else if a, err := callJSON[confirmation](s.links, brokers[i], callConfirm, request, s.host.Clock.Now().Add(2*confirmTimeout)); err == nil {
+		} else if a, err := callJSON[confirmation](s.links, brokers[i], peercall.Confirm, request, s.host.Clock.Now().Add(2*confirmTimeout)); err == nil {
 			responses[i] = a
 		}
 		return nil
@@ -129,7 +131,7 @@ func (r *replacements) confirm(node int32) confirmation {
 	}
 	current := []uint64{0}
 	for i, read := range reads {
-		if result, ok := awaitUntil(s.tasks, read, deadline); ok && result.Error == wire.ErrNone {
+		if result, ok := background.AwaitUntil(s.tasks, read, deadline); ok && result.Error == wire.ErrNone {
 			current = append(current, ids[i])
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/datadir"
 	"millrace/node/host"
+	"millrace/node/store/internal/background"
+	"millrace/node/store/internal/peercall"
 )
 
 // This file is the empty broker's side of an automatic replacement. The broker asks as a guest: it listens for no peer,
@@ -36,7 +38,7 @@ type ReplacementOptions struct {
 	Blocked func(reason string)
 }
 
-// replacementRequest is the JSON request of callReplace. Its Directory is zero unless an earlier start has chosen one.
+// replacementRequest is the JSON request of peercall.Replace. Its Directory is zero unless an earlier start has chosen one.
 type replacementRequest struct {
 	joinRequest
 	Cluster string `json:"cluster"`
@@ -85,7 +87,7 @@ func AwaitReplacement(h host.Host, o ReplacementOptions) (mustJoin bool, err err
 		x.report(a)
 		w.WaitUntil(h.Clock.Now().Add(askReplacementEvery))
 		if isSet(o.Cancel) {
-			return false, errStopped
+			return false, background.ErrStopped
 		}
 	}
 }
@@ -173,9 +175,9 @@ func (x *emptyBroker) ask(directory catalog.ID, obstacle string) (replacementRes
 	undecided := ""
 	for _, p := range x.guest.dialled(x.host.Clock.Now()) {
 		if isSet(x.o.Cancel) {
-			return replacementResponse{}, errStopped
+			return replacementResponse{}, background.ErrStopped
 		}
-		a, err := callJSON[replacementResponse](x.guest.links, p.Node, callReplace, request, x.host.Clock.Now().Add(replacementTimeout))
+		a, err := callJSON[replacementResponse](x.guest.links, p.Node, peercall.Replace, request, x.host.Clock.Now().Add(replacementTimeout))
 		switch {
 		case errors.Is(err, peer.ErrGuestCall):
 			x.host.Log.Warn("automatic replacement is unavailable: a broker runs an older release", "broker", p.Node)

@@ -45,7 +45,7 @@ func (s *Set) rescueShards(w host.Waiter) {
 	r := rescuer{set: s, logged: map[uint64]bool{}}
 	var seen *catalog.Image
 	again := time.Duration(0)
-	for !s.stopped() {
+	for !s.tasks.Stopped() {
 		image := s.Catalog()
 		if r.repeatLostFences(image) {
 			s.host.Clock.Sleep(rescueSoon)
@@ -246,7 +246,7 @@ func (r *rescuer) evacuate(image *catalog.Image, fenced []*catalog.Shard) {
 // reassign proposes the moves of a command, if it has any. The next pass repeats them after a failure, which is logged
 // with attrs.
 func (r *rescuer) reassign(c catalog.MovePartitions, attrs ...any) {
-	if len(c.Moves) == 0 || !r.set.newToken(c.Token[:]) {
+	if len(c.Moves) == 0 || !r.set.tasks.NewToken(c.Token[:]) {
 		return
 	}
 	if result := r.set.Change(c, r.set.host.Clock.Now().Add(proposalTimeout)); !succeeded(result) {

@@ -5,6 +5,7 @@ import (
 
 	"millrace/node/host"
 	"millrace/node/shard"
+	"millrace/node/store/internal/background"
 )
 
 // expiryTimeout limits the wait for the shards' expired records, because a shard that stops may never respond.
@@ -17,8 +18,8 @@ func (s *Set) enforceRetention(w host.Waiter) {
 		return len(requests) > 0
 	}
 	for {
-		s.until(w, s.host.Clock.Now().Add(s.o.RetentionEvery), requested)
-		if s.stoppedOrFailed() || !s.awaitClock() {
+		s.tasks.Until(w, s.host.Clock.Now().Add(s.o.RetentionEvery), requested)
+		if s.tasks.StoppedOrFailed() || !s.awaitClock() {
 			return
 		}
 		s.expireProducers()
@@ -71,7 +72,7 @@ func (s *Set) findExpired(kind shard.RetentionKind) (found []expiredInShard) {
 	for i, response := range responses {
 		expired, responded := response.Try()
 		if !responded {
-			expired, _ = awaitUntil(s.tasks, response, deadline)
+			expired, _ = background.AwaitUntil(s.tasks, response, deadline)
 		}
 		if len(expired) > 0 {
 			found = append(found, expiredInShard{asked[i], expired})

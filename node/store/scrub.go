@@ -71,10 +71,10 @@ func (c *scrubber) run(w host.Waiter) {
 		}
 		next = c.set.host.Clock.Now().Add(delay)
 	}
-	for !c.set.stopped() {
+	for !c.set.tasks.Stopped() {
 		w.WaitUntil(next)
 		c.verifySuspects()
-		if now := c.set.host.Clock.Now(); now >= next && !c.set.stopped() {
+		if now := c.set.host.Clock.Now(); now >= next && !c.set.tasks.Stopped() {
 			next = now.Add(c.set.o.ScrubEvery)
 			c.checkAll()
 		}
@@ -84,7 +84,7 @@ func (c *scrubber) run(w host.Waiter) {
 func (c *scrubber) verifySuspects() {
 	suspects, _ := c.suspects.Drain(nil)
 	for i, d := range suspects {
-		if slices.Contains(suspects[:i], d) || c.set.stopped() {
+		if slices.Contains(suspects[:i], d) || c.set.tasks.Stopped() {
 			continue
 		}
 		for _, shard := range c.set.shards.Load().All { // a moving partition may be in two shards
@@ -147,7 +147,7 @@ func (c *scrubber) checkAll() {
 			c.verifySuspects()
 			err := c.verify(l, file.Base, file.Generation, &pace)
 			switch {
-			case c.set.stopped():
+			case c.set.tasks.Stopped():
 				c.publish(p, resumable)
 				return
 			case errors.Is(err, partition.ErrCorrupt):
@@ -187,7 +187,7 @@ func (c *scrubber) verify(l scrubbedLog, base, generation int64, pace *scrub.Pac
 		if delay := pace.Delay(bytes, clock.Now()); delay > 0 {
 			clock.Sleep(delay)
 		}
-		return !c.set.stopped()
+		return !c.set.tasks.Stopped()
 	})
 	c.handleResult(l, base, generation, err)
 	return err

@@ -65,7 +65,7 @@ func newSessions(s *Set) *sessions { return &sessions{set: s, brokers: map[int32
 func (s *sessions) run(w host.Waiter) {
 	var heartbeats []heartbeat
 	next := s.set.host.Clock.Now()
-	for !s.set.stopped() {
+	for !s.set.tasks.Stopped() {
 		s.set.awaitPeers(w)
 		w.WaitUntil(next)
 		heartbeats, _ = s.set.heartbeats.Drain(heartbeats[:0])

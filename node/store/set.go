@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"millrace/internal/base/loglimit"
 	"millrace/net/peer"
 	"millrace/net/wire"
 	"millrace/node/catalog"
@@ -17,6 +18,7 @@ import (
 	"millrace/node/relay"
 	"millrace/node/shard"
 	"millrace/node/statememory"
+	"millrace/node/store/internal/background"
 	"millrace/node/zones"
 	"millrace/partition"
 	"millrace/partition/queue"
@@ -223,7 +225,10 @@ type shardMap = ordered.Map[ordered.Int, *shard.Shard]
 // Set is all shards of a node, with the WAL, the catalog and the background tasks that they share. Its methods may be
 // called from any task.
 type Set struct {
-	*tasks
+	host  host.Host
+	tasks *background.Tasks
+	// limited is the log for warnings whose cause can repeat quickly.
+	limited  *loglimit.Log
 	o        Options
 	identity datadir.Identity
 	// level is the feature level whose formats this node may write. After Open, only followLevel changes it.
@@ -286,6 +291,12 @@ type Set struct {
 	walShare  *shard.WALShare
 	zones     *zones.Meter
 }
+
+// Failed returns a future that is set to the node's first fatal error, such as a failed disk write.
+func (s *Set) Failed() *host.Future[error] { return s.tasks.Failed() }
+
+// Stopping is set when the data directory is being closed.
+func (s *Set) Stopping() *host.Future[struct{}] { return s.tasks.Stopping() }
 
 // Identity returns the identity of the data directory.
 func (s *Set) Identity() datadir.Identity { return s.identity }
@@ -367,13 +378,13 @@ func (s *Set) watchWriters(w host.Waiter) {
 	segments, log := s.partitions.Failed(), s.wal.Failed()
 	segments.Watch(w)
 	log.Watch(w)
-	for !s.stopped() {
+	for !s.tasks.Stopped() {
 		if err, ok := segments.Try(); ok {
-			s.fail(diskspace.SegmentWriteError(err))
+			s.tasks.Fail(diskspace.SegmentWriteError(err))
 			return
 		}
 		if err, ok := log.Try(); ok {
-			s.fail(err)
+			s.tasks.Fail(err)
 			return
 		}
 		w.Wait()

@@ -13,6 +13,7 @@ import (
 	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/shard"
+	"millrace/node/store/internal/background"
 	"millrace/partition/partitiontest"
 )
 
@@ -268,7 +269,7 @@ func TestVolumeEntriesDoNotPreventTheFirstStart(t *testing.T) {
 // TestAwaitLeaksNoWaiters checks that await removes its waiter from the node's long-lived futures.
 func TestAwaitLeaksNoWaiters(t *testing.T) {
 	h := newMachine(t, t.TempDir())
-	s := newTasks(h)
+	s := background.New(h)
 	heap := func() uint64 {
 		var m runtime.MemStats
 		runtime.GC()
@@ -277,7 +278,7 @@ func TestAwaitLeaksNoWaiters(t *testing.T) {
 	}
 	before := heap()
 	for range 50_000 {
-		await(s, host.Done(h.Tasks, 1))
+		background.Await(s, host.Done(h.Tasks, 1))
 	}
 	if after := heap(); after > before+1<<20 {
 		t.Errorf("got %d more heap bytes after 50,000 waits, want at most 1 MiB", after-before)

@@ -69,7 +69,7 @@ func fill(h host.Host, s *Set, topic *catalog.Topic) (int, error) {
 		}
 		switch r, ok := p.GetUntil(deadline(h)); {
 		case !ok:
-			return sent, fmt.Errorf("value %d was not answered: %v", sent, s.reason())
+			return sent, fmt.Errorf("value %d was not answered: %v", sent, s.tasks.Reason())
 		case r.Error == wire.ErrKafkaStorageError:
 			return sent, nil
 		case r.Error != wire.ErrNone:
@@ -139,7 +139,7 @@ func TestCloseWithoutRoomForTheLog(t *testing.T) {
 			w.Fail(fmt.Errorf("got %+v for a batch that does not fit, want it to block", r))
 		}
 		if _, failed := s.Failed().Try(); failed {
-			w.Fail(fmt.Errorf("got %v, want the node to keep running", s.reason()))
+			w.Fail(fmt.Errorf("got %v, want the node to keep running", s.tasks.Reason()))
 		}
 		s.Close()
 		w.Stop()

@@ -49,7 +49,7 @@ func TestADiskThatFillsFasterThanItIsLookedAt(t *testing.T) {
 				for _, p := range inflight {
 					switch r, ok := p.GetUntil(deadline(h)); {
 					case !ok:
-						w.Fail(fmt.Errorf("seed %d, round %d: no answer after %d values: %v", seed, round, sent, s.reason()))
+						w.Fail(fmt.Errorf("seed %d, round %d: no answer after %d values: %v", seed, round, sent, s.tasks.Reason()))
 						return
 					case r.Error == wire.ErrNone:
 						sent++

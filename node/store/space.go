@@ -11,14 +11,14 @@ import (
 const minSpaceInterval = 20 * time.Millisecond
 
 func (s *Set) newSpaceMonitor() *diskspace.Monitor {
-	o := diskspace.Options{DataDir: s.o.DataDir, ReserveHigh: s.o.ReserveHigh, ReserveLow: s.o.ReserveLow, Fail: s.fail}
+	o := diskspace.Options{DataDir: s.o.DataDir, ReserveHigh: s.o.ReserveHigh, ReserveLow: s.o.ReserveLow, Fail: s.tasks.Fail}
 	return diskspace.NewMonitor(s.host, o, s.numbers)
 }
 
 // monitorSpace is the task that checks the free space: every diskspace.CheckEvery, and when the allowance for appends
 // is used up.
 func (s *Set) monitorSpace(w host.Waiter) {
-	for !s.stoppedOrFailed() {
+	for !s.tasks.StoppedOrFailed() {
 		s.space.KeepReserve()
 		s.space.Check()
 		s.releaseHolds()
@@ -26,7 +26,7 @@ func (s *Set) monitorSpace(w host.Waiter) {
 			s.leadership.transferOffFullDisk()
 		}
 		w.WaitUntil(s.host.Clock.Now().Add(diskspace.CheckEvery))
-		if !s.stoppedOrFailed() {
+		if !s.tasks.StoppedOrFailed() {
 			s.host.Clock.Sleep(minSpaceInterval)
 		}
 	}

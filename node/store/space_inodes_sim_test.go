@@ -54,7 +54,7 @@ func (c *fewInodes) burst(h host.Host, s *Set, topic *catalog.Topic, each, bytes
 	for i, p := range sent {
 		switch r, ok := p.GetUntil(deadline(h)); {
 		case !ok:
-			return fmt.Errorf("got no response (%v), want one", s.reason())
+			return fmt.Errorf("got no response (%v), want one", s.tasks.Reason())
 		case r.Error == wire.ErrNone:
 			c.acknowledged[int32(i%partitions)]++
 		case r.Error != wire.ErrKafkaStorageError || !strings.Contains(r.Message, "inodes"):
@@ -94,7 +94,7 @@ func (c *fewInodes) deleteAndRecover(h host.Host) error {
 	}
 	s := c.sets[len(c.sets)-1]
 	return until(h, time.Minute, "writes are accepted, and no files are pending", func() bool {
-		return s.Space().Produce && s.Volumes()[0].PendingFiles == 0 && !s.stoppedOrFailed()
+		return s.Space().Produce && s.Volumes()[0].PendingFiles == 0 && !s.tasks.StoppedOrFailed()
 	})
 }
 
@@ -113,8 +113,8 @@ func rollUntilInodesRunOut(seed uint64) error {
 				h.Clock.Sleep(time.Second)
 			}
 			h.Clock.Sleep(15 * time.Second)
-			if err == nil && (s.stoppedOrFailed() || c.nodes[0].UsedInodes() < 150) {
-				return fmt.Errorf("got %d used inodes and %q, want a running node that has used most", c.nodes[0].UsedInodes(), s.reason())
+			if err == nil && (s.tasks.StoppedOrFailed() || c.nodes[0].UsedInodes() < 150) {
+				return fmt.Errorf("got %d used inodes and %q, want a running node that has used most", c.nodes[0].UsedInodes(), s.tasks.Reason())
 			}
 			return err
 		})
@@ -142,8 +142,8 @@ func overcommitFollower(seed uint64) error {
 			}
 		}
 		h.Clock.Sleep(15 * time.Second)
-		if s := c.sets[2]; s.stoppedOrFailed() || !s.Space().InodesFull {
-			return fmt.Errorf("got %+v and %q, want a running follower that lacks inodes", s.Space(), s.reason())
+		if s := c.sets[2]; s.tasks.StoppedOrFailed() || !s.Space().InodesFull {
+			return fmt.Errorf("got %+v and %q, want a running follower that lacks inodes", s.Space(), s.tasks.Reason())
 		}
 		c.crash(2, sim.Power)
 		if err := c.up(h, 2); err != nil {

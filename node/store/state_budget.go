@@ -6,6 +6,7 @@ import (
 	"millrace/internal/base/limits"
 	"millrace/node/shard"
 	"millrace/node/statememory"
+	"millrace/node/store/internal/background"
 )
 
 // largestStateTimeout limits the wait for the shards, because one that stops may never respond.
@@ -45,7 +46,7 @@ func (s *Set) LargestState(kind shard.StateKind) shard.PartitionState {
 		if !running {
 			continue
 		}
-		if found, _ := awaitUntil(s.tasks, response, deadline); found.Used > largest.Used {
+		if found, _ := background.AwaitUntil(s.tasks, response, deadline); found.Used > largest.Used {
 			largest = found
 		}
 	}

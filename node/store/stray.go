@@ -13,6 +13,7 @@ import (
 	"millrace/node/ordered"
 	"millrace/node/recovery"
 	"millrace/node/shard"
+	"millrace/node/store/internal/peercall"
 )
 
 // A catalog that RecoverCatalog rebuilt from one replica may lack the latest moves. A partition's records may then be
@@ -106,7 +107,7 @@ func (m *mover) reclaim(image *catalog.Image, all []moveStep) bool {
 	if len(c.Moves) == 0 {
 		return false
 	}
-	if !m.set.newToken(c.Token[:]) {
+	if !m.set.tasks.NewToken(c.Token[:]) {
 		return false
 	}
 	m.set.host.Log.Warn("found partitions whose reassignment was lost in a metadata recovery; reassigning them again",
@@ -137,7 +138,7 @@ func (s *Set) askResumed(leader int32, p *catalog.Partition, lost catalog.Number
 		live, err := s.askLiveLog(leader, p.Shard, catalog.Numbered{ID: lost.ID, Number: p.Moved})
 		return live != nil, err
 	}
-	response, err := s.callAny(leader, callProgress, encodeMoveQueries(p.Shard, []moveQuery{{Numbered: lost}}),
+	response, err := s.callAny(leader, peercall.Progress, encodeMoveQueries(p.Shard, []moveQuery{{Numbered: lost}}),
 		s.host.Clock.Now().Add(moveCallTimeout))
 	if err != nil {
 		return false, err

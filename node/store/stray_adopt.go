@@ -77,12 +77,12 @@ func (s *Set) hasLeader(status *shard.Status) bool {
 // adoptStrays is the task that proposes the unreportedStrays.
 func (s *Set) adoptStrays(w host.Waiter) {
 	s.WatchCatalog(w)
-	for !s.Catalog().WasRecovered() && !s.stopped() {
+	for !s.Catalog().WasRecovered() && !s.tasks.Stopped() {
 		w.Wait()
 	}
 	s.changes.Add(w)
 	var since host.Instant
-	for !s.stoppedOrFailed() {
+	for !s.tasks.StoppedOrFailed() {
 		image, now := s.Catalog(), s.host.Clock.Now()
 		all := s.unreportedStrays(image)
 		switch {
@@ -96,7 +96,7 @@ func (s *Set) adoptStrays(w host.Waiter) {
 				s.adopt(image, c)
 			}
 		}
-		if !s.stopped() {
+		if !s.tasks.Stopped() {
 			s.host.Clock.Sleep(adoptPoll)
 		}
 	}

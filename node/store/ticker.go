@@ -3,12 +3,14 @@ package store
 import (
 	"millrace/node/host"
 	"millrace/node/shard"
+	"millrace/node/store/internal/background"
 )
 
 // ticker drives the Raft clocks of the shards that are not quiesced. While all are quiesced, it sleeps until a shard's
 // status changes.
 type ticker struct {
-	*tasks
+	host             host.Host
+	tasks            *background.Tasks
 	shards           *host.Snapshot[shardMap]
 	changes, resumed *host.Watchers
 }
@@ -18,7 +20,7 @@ func (t *ticker) run(w host.Waiter) {
 	t.changes.Add(w)
 	t.resumed.Add(w)
 	next := t.host.Clock.Now().Add(shard.TickEvery)
-	for !t.stopped() {
+	for !t.tasks.Stopped() {
 		if allQuiesced(t.shards.Load()) {
 			w.Wait()
 			next = max(next, t.host.Clock.Now())

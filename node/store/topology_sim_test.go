@@ -11,6 +11,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/level"
+	"millrace/node/store/internal/peercall"
 	"millrace/sim"
 )
 
@@ -121,7 +122,7 @@ func (c *largeCluster) leader() int {
 // call makes one call from the observer to a broker, without a retry.
 func (c *largeCluster) call(h host.Host, to int) error {
 	return c.on(h, c.observer, func(h host.Host, s *Set) error {
-		response, err := s.links.Call(c.ids[to], callLevel, nil, h.Clock.Now().Add(time.Minute))
+		response, err := s.links.Call(c.ids[to], peercall.Level, nil, h.Clock.Now().Add(time.Minute))
 		if err == nil {
 			response.Release()
 		}

@@ -12,10 +12,11 @@ import (
 	"millrace/node/ordered"
 	"millrace/node/recovery"
 	"millrace/node/shard"
+	"millrace/node/store/internal/peercall"
 	locks "millrace/node/tasks"
 )
 
-// replicaQuery is the question of callReplicas. The response lists partitions with their last moves.
+// replicaQuery is the question of peercall.Replicas. The response lists partitions with their last moves.
 type replicaQuery struct {
 	kind byte
 	// wanted are the partitions of queryHeld.
@@ -30,7 +31,7 @@ const (
 	queryHeld
 )
 
-// brokersToAsk returns the brokers that are up with their disks, or none below level 11, which added callReplicas.
+// brokersToAsk returns the brokers that are up with their disks, or none below level 11, which added peercall.Replicas.
 func (s *Set) brokersToAsk(image *catalog.Image, a recovery.Assumptions) (brokers []int32) {
 	if image.Level() < level.Eleven {
 		return nil
@@ -125,7 +126,7 @@ func (s *Set) askAllReplicas(
 
 // askReplicas returns a broker's response to a query, or false if there is none.
 func (s *Set) askReplicas(node int32, q replicaQuery, deadline host.Instant) ([]catalog.Numbered, bool) {
-	response, err := s.callAny(node, callReplicas, append([]byte{q.kind}, encodeNumbered(q.wanted)...), deadline)
+	response, err := s.callAny(node, peercall.Replicas, append([]byte{q.kind}, encodeNumbered(q.wanted)...), deadline)
 	if err != nil {
 		return nil, false
 	}
@@ -136,7 +137,7 @@ func (s *Set) askReplicas(node int32, q replicaQuery, deadline host.Instant) ([]
 
 func (h handler) serveReplicas(request []byte) ([]byte, error) {
 	if len(request) == 0 || request[0] > queryHeld {
-		return nil, errMalformed
+		return nil, peercall.ErrMalformed
 	}
 	wanted, err := decodeNumbered(request[1:])
 	if err != nil {
@@ -193,7 +194,7 @@ func (s *Set) cannotRescue(image *catalog.Image, id catalog.PartitionID, owner *
 }
 
 func encodeNumbered(all []catalog.Numbered) []byte {
-	b := binary.AppendUvarint([]byte{messageVersion}, uint64(len(all)))
+	b := binary.AppendUvarint([]byte{peercall.Version}, uint64(len(all)))
 	for _, n := range all {
 		b = append(b, n.ID.Topic[:]...)
 		b = binary.AppendVarint(b, int64(n.ID.Index))
@@ -203,13 +204,13 @@ func encodeNumbered(all []catalog.Numbered) []byte {
 }
 
 func decodeNumbered(b []byte) (all []catalog.Numbered, _ error) {
-	f := fieldsOf(b)
-	if f.Byte() != messageVersion {
-		return nil, errMalformed
+	f := peercall.FieldsOf(b)
+	if f.Byte() != peercall.Version {
+		return nil, peercall.ErrMalformed
 	}
 	for n := f.Count(18); n > 0; n-- {
 		id := catalog.PartitionID{Topic: f.ID(), Index: f.Int32()}
 		all = append(all, catalog.Numbered{ID: id, Number: f.Unsigned()})
 	}
-	return all, f.done()
+	return all, f.Done()
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"millrace/node/ordered"
+	"millrace/node/store/internal/peercall"
 )
 
 // sharedView is the part of a clusterView that a voter passes on. brokers does not list the voter itself.
@@ -20,15 +21,15 @@ type subscribeRequest struct {
 	full bool
 }
 
-func (r subscribeRequest) encode() []byte { return []byte{messageVersion, packFlags(&r.full)} }
+func (r subscribeRequest) encode() []byte { return []byte{peercall.Version, packFlags(&r.full)} }
 
 func decodeSubscribeRequest(from int32, b []byte) (subscribeRequest, error) {
-	f, r := fieldsOf(b), subscribeRequest{from: from}
-	if f.Byte() != messageVersion {
-		return r, errMalformed
+	f, r := peercall.FieldsOf(b), subscribeRequest{from: from}
+	if f.Byte() != peercall.Version {
+		return r, peercall.ErrMalformed
 	}
 	unpackFlags(f.Byte(), &r.full)
-	return r, f.done()
+	return r, f.Done()
 }
 
 // viewUpdate turns version base of a sharedView into the next. Version 0 is the empty view.
@@ -93,7 +94,7 @@ func (u *viewUpdate) applyTo(v sharedView) sharedView {
 }
 
 func (u *viewUpdate) encode() []byte {
-	out := binary.AppendUvarint([]byte{messageVersion}, u.base)
+	out := binary.AppendUvarint([]byte{peercall.Version}, u.base)
 	out = binary.AppendUvarint(out, u.version)
 	out = binary.AppendUvarint(out, uint64(len(u.brokers)))
 	for _, b := range u.brokers {
@@ -109,9 +110,9 @@ func (u *viewUpdate) encode() []byte {
 }
 
 func decodeViewUpdate(from int32, message []byte) (*viewUpdate, error) {
-	f := fieldsOf(message)
-	if f.Byte() != messageVersion {
-		return nil, errMalformed
+	f := peercall.FieldsOf(message)
+	if f.Byte() != peercall.Version {
+		return nil, peercall.ErrMalformed
 	}
 	u := &viewUpdate{from: from, base: f.Unsigned(), version: f.Unsigned()}
 	for n := f.Count(3); n > 0 && !f.Bad; n-- {
@@ -121,12 +122,12 @@ func decodeViewUpdate(from int32, message []byte) (*viewUpdate, error) {
 		u.brokers = append(u.brokers, b)
 	}
 	for n := f.Count(6); n > 0 && !f.Bad; n-- {
-		a := f.announcement()
+		a := readAnnouncement(&f)
 		a.Node = f.Int32()
 		unpackFlags(f.Byte(), &a.Offline)
 		u.leaders = append(u.leaders, a)
 	}
-	return u, f.done()
+	return u, f.Done()
 }
 
 // packFlags returns up to eight flags as a byte, the first in the lowest bit.

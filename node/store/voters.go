@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"millrace/node/host"
+	"millrace/node/store/internal/background"
 	"millrace/node/voters"
 )
 
@@ -15,7 +16,7 @@ func (s *Set) keepVoters(w host.Waiter) {
 	s.WatchCatalog(w)
 	s.changes.Add(w)
 	refused := ""
-	for !s.stopped() {
+	for !s.tasks.Stopped() {
 		own, ok := s.shards.Load().Get(0)
 		if !ok || !own.Status().Serving {
 			w.Wait()
@@ -30,7 +31,7 @@ func (s *Set) keepVoters(w host.Waiter) {
 		if !ok {
 			return
 		}
-		reason, ok := awaitUntil(s.tasks, response, s.host.Clock.Now().Add(proposalTimeout))
+		reason, ok := background.AwaitUntil(s.tasks, response, s.host.Clock.Now().Add(proposalTimeout))
 		if ok && reason != "" && reason != refused {
 			s.host.Log.Info("controller quorum change postponed", "reason", reason)
 			refused = reason

@@ -10,6 +10,8 @@ import (
 	"millrace/node/host"
 	"millrace/node/recovery"
 	"millrace/node/shard"
+	"millrace/node/store/internal/background"
+	"millrace/node/store/internal/peercall"
 	"millrace/node/voters"
 )
 
@@ -51,7 +53,7 @@ func (s *Set) SetVoter(node int32, directory catalog.ID, vote bool, deadline hos
 		if m, ok := find(); ok && m.Learner != vote {
 			return s.awaitVote(m, deadline)
 		}
-		if s.host.Clock.Now() >= deadline || s.stoppedOrFailed() {
+		if s.host.Clock.Now() >= deadline || s.tasks.StoppedOrFailed() {
 			return wire.ErrRequestTimedOut, reason
 		}
 		if rejection, ok := s.requestConfChange(change, deadline); ok && rejection != "" {
@@ -147,7 +149,7 @@ func (s *Set) AwaitVotes(deadline host.Instant) string {
 // obstacle.
 func (s *Set) awaitVoters(deadline host.Instant, wrong func([]Voter) string) string {
 	reason := "the state of the controller quorum is unavailable"
-	for !s.stoppedOrFailed() {
+	for !s.tasks.StoppedOrFailed() {
 		if q, code := s.Quorum(deadline); code == wire.ErrNone {
 			reason = wrong(q.Voters)
 			if reason == "" {
@@ -171,7 +173,7 @@ func (s *Set) requestConfChange(change shard.ConfChange, deadline host.Instant) 
 	if leader == s.o.Node {
 		return s.proposeConfChange(change, deadline)
 	}
-	response, err := s.links.Call(leader, callConfChange, encodeConfChange(change), deadline)
+	response, err := s.links.Call(leader, peercall.ConfChange, encodeConfChange(change), deadline)
 	if err != nil {
 		return "", false
 	}
@@ -188,12 +190,12 @@ func (s *Set) proposeConfChange(change shard.ConfChange, deadline host.Instant) 
 	if !ok {
 		return "", false
 	}
-	return awaitUntil(s.tasks, response, deadline)
+	return background.AwaitUntil(s.tasks, response, deadline)
 }
 
-// encodeConfChange encodes the request of callConfChange: the replicas to promote and those to demote.
+// encodeConfChange encodes the request of peercall.ConfChange: the replicas to promote and those to demote.
 func encodeConfChange(change shard.ConfChange) []byte {
-	b := []byte{messageVersion}
+	b := []byte{peercall.Version}
 	for _, list := range [][]uint64{change.Promote, change.Demote} {
 		b = binary.AppendUvarint(b, uint64(len(list)))
 		for _, replica := range list {
@@ -204,9 +206,9 @@ func encodeConfChange(change shard.ConfChange) []byte {
 }
 
 func (h handler) serveConfChange(request []byte) ([]byte, error) {
-	f := fieldsOf(request)
-	if f.Byte() != messageVersion {
-		return nil, errMalformed
+	f := peercall.FieldsOf(request)
+	if f.Byte() != peercall.Version {
+		return nil, peercall.ErrMalformed
 	}
 	var change shard.ConfChange
 	for _, list := range []*[]uint64{&change.Promote, &change.Demote} {
@@ -214,12 +216,12 @@ func (h handler) serveConfChange(request []byte) ([]byte, error) {
 			*list = append(*list, f.Unsigned())
 		}
 	}
-	if err := f.done(); err != nil {
+	if err := f.Done(); err != nil {
 		return nil, err
 	}
 	reason, ok := h.set.proposeConfChange(change, h.set.host.Clock.Now().Add(proposalTimeout))
 	if !ok {
-		return nil, errMalformed
+		return nil, peercall.ErrMalformed
 	}
 	return []byte(reason), nil
 }

@@ -67,7 +67,12 @@ var importRules = map[string][]string{
 	"node/recovery": {"node/aside", "node/ordered", "node/shard", "node/catalog", "partition"},
 	"node/voters":   {"node/ordered", "node/shard", "node/catalog"},
 
-	"node/store": {"node/statememory", "node/internal/batchorder", "internal/storage/iosched", "node/scrub", "node/holes", "node/datadir", "node/diskspace", "node/recovery", "node/voters", "node/aside", "internal/api/adminapi", "node/zones", "node/relay", "internal/storage/volume", "node/host", "node/tasks", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},
+	// The parts of the store know nothing of it.
+	"node/store/internal/background": {"node/host"},
+	"node/store/internal/peercall":   {"node/store/internal/background", "node/host", "net/peer"},
+	"node/store/internal/readindex":  {"node/store/internal/background", "node/host", "node/shard", "net/wire"},
+
+	"node/store": {"node/store/internal/...", "node/statememory", "node/internal/batchorder", "internal/storage/iosched", "node/scrub", "node/holes", "node/datadir", "node/diskspace", "node/recovery", "node/voters", "node/aside", "internal/api/adminapi", "node/zones", "node/relay", "internal/storage/volume", "node/host", "node/tasks", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},
 	// What runs the machines of coordinators knows none of them.
 	"node/coordinator": {"node/statememory", "node/host", "node/catalog", "node/shard", "node/store", "partition...", "net/wire"},
 
