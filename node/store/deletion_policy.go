@@ -4,19 +4,15 @@ import (
 	"errors"
 	"time"
 
-	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
+	"millrace/node/store/internal/readindex"
 )
 
-const (
-	// policyTimeout limits the wait of ConfirmPolicy.
-	policyTimeout = 2 * time.Second
-	// policyRetry is the time after which a failed or unanswered read index is requested again.
-	policyRetry = 5 * time.Second
-)
+// policyTimeout limits the wait of ConfirmPolicy.
+const policyTimeout = 2 * time.Second
 
 // ErrPolicyUnconfirmed means that a deletion must wait, because the local configs may be outdated.
 var ErrPolicyUnconfirmed = errors.New("deletions wait until a controller has confirmed the configs")
@@ -122,27 +118,10 @@ func (s *Set) confirmPolicies() {
 		}
 		reads.next.Store(newPolicyRound(s.host.Tasks))
 		reads.since.Store(new(s.host.Clock.Now()))
-		if !s.awaitCatalogRead() {
+		if !readindex.Await(s.catalog, s.host, s.tasks, host.Never) {
 			return
 		}
 		reads.since.Store(nil)
 		round.confirmed.Set(struct{}{})
 	}
-}
-
-// awaitCatalogRead waits for a successful read index of the metadata. It returns false if the node stops or fails.
-func (s *Set) awaitCatalogRead() bool {
-	// The timeout doubles, so that a slow read ends in time, and few abandoned reads accumulate in a long outage.
-	for timeout := policyRetry; !s.tasks.StoppedOrFailed(); timeout = min(2*timeout, time.Minute) {
-		result, answered := background.AwaitUntil(s.tasks, s.catalog.PostReadIndex(), s.host.Clock.Now().Add(timeout))
-		if !answered {
-			continue
-		}
-		if result.Error == wire.ErrNone {
-			return true
-		}
-		// A retired replica fails every read at once.
-		s.tasks.Stopping().GetUntil(s.host.Clock.Now().Add(policyRetry))
-	}
-	return false
 }

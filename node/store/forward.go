@@ -13,6 +13,7 @@ import (
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
 	"millrace/node/store/internal/peercall"
+	"millrace/node/store/internal/readindex"
 )
 
 const (
@@ -352,14 +353,8 @@ func decodeOutcome(b []byte) (catalog.Result, outcome) {
 
 // ReadCatalog returns an image that has everything that was acknowledged before the call.
 func (s *Set) ReadCatalog(deadline host.Instant) (*catalog.Image, wire.ErrorCode) {
-	for {
-		result, ok := background.AwaitUntil(s.tasks, s.catalog.ReadIndex(), min(deadline, s.host.Clock.Now().Add(proposalTimeout)))
-		if ok && result.Error == wire.ErrNone {
-			return s.Catalog(), wire.ErrNone
-		}
-		if s.host.Clock.Now() >= deadline || s.tasks.StoppedOrFailed() {
-			return nil, wire.ErrRequestTimedOut
-		}
-		s.host.Clock.Sleep(retryAfter)
+	if !readindex.Await(s.catalog, s.host, s.tasks, deadline) {
+		return nil, wire.ErrRequestTimedOut
 	}
+	return s.Catalog(), wire.ErrNone
 }

@@ -12,19 +12,12 @@ import (
 	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/node/shard"
+	"millrace/node/store/internal/readindex"
 	"millrace/partition"
 )
 
 // retryEvery is the polling interval for unfinished work, such as a rejected proposal.
 const retryEvery = 100 * time.Millisecond
-
-// proofTimeout is how long the reconciler waits for a read index before it requests another. It doubles after each
-// timeout, at most maxProofDoublings times: a follower needs two round trips, and would otherwise never get a proof
-// over a slow link.
-const (
-	proofTimeout      = time.Second
-	maxProofDoublings = 3
-)
 
 // reconciler applies the catalog to the local shards. It starts shards, configures partitions, and creates and drops
 // partitions in the shards that this node leads. Its work derives from the image and the shards' state, so it can be
@@ -44,14 +37,12 @@ type reconciler struct {
 	image, started *catalog.Image
 	// led and newlyLed map the shards that this node leads to their terms: led after the first comparison of their
 	// partitions, newlyLed before it. proof is a read index requested after all of newlyLed were observed.
-	led, newlyLed    map[ordered.Int]uint64
-	proof            *shard.Pending
-	proofRequestedAt host.Instant
-	proofDoublings   int
-	proven           bool
-	format           *shard.Pending
-	todo             []*partitionStep
-	planned          map[partition.ID]*partitionStep // each partition's last step in todo
+	led, newlyLed map[ordered.Int]uint64
+	proof         *readindex.Read
+	proven        bool
+	format        *shard.Pending
+	todo          []*partitionStep
+	planned       map[partition.ID]*partitionStep // each partition's last step in todo
 	// removals are the local shards that are being removed. pruned is the last image that was searched for such shards.
 	removals []*removal
 	pruned   *catalog.Image
@@ -163,36 +154,20 @@ func (r *reconciler) settled() bool {
 	return true
 }
 
-// pollProof reports whether the pending read index has just succeeded. An image loaded afterwards is at least as new as
-// anything observed before its request. A failed or overdue read index is discarded.
+// pollProof reports whether the pending read has just succeeded. An image loaded afterwards is at least as new as
+// anything observed before its request.
 func (r *reconciler) pollProof() bool {
-	if r.proof == nil {
+	if r.proof == nil || !r.proof.Confirmed() {
 		return false
 	}
-	result, answered := r.proof.Try()
-	proven, timeout := answered && result.Error == wire.ErrNone, proofTimeout<<r.proofDoublings
-	if answered {
-		// Delay the retry: a retired replica fails every read index at once, which would be a busy loop.
-		timeout = retryEvery
-	}
-	if !proven && r.set.host.Clock.Now().Sub(r.proofRequestedAt) < timeout {
-		return false
-	}
-	if answered {
-		r.proofDoublings = 0
-	} else {
-		r.proofDoublings = min(r.proofDoublings+1, maxProofDoublings)
-	}
-	r.proof = nil
-	r.proven = r.proven || proven
-	return proven
+	r.proof, r.proven = nil, true
+	return true
 }
 
-// requestProof requests a read index after startup or for a new leadership, unless one is in flight.
+// requestProof begins a read after startup or for a new leadership, unless one is in flight.
 func (r *reconciler) requestProof() {
 	if r.proof == nil && (!r.proven || len(r.newlyLed) > 0) {
-		r.proof, r.proofRequestedAt = r.set.catalog.ReadIndex(), r.set.host.Clock.Now()
-		r.proof.Watch(r.waiter)
+		r.proof = readindex.Begin(r.set.catalog, r.set.host.Clock, r.waiter)
 	}
 }
 

@@ -5,12 +5,11 @@ import (
 	"time"
 
 	"millrace/net/peer"
-	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/node/recovery"
-	"millrace/node/shard"
+	"millrace/node/store/internal/readindex"
 )
 
 // A recovered catalog outbids every Raft term, and its broker drops partitions by old metadata in the shards that it leads.
@@ -63,7 +62,7 @@ type pendingRecovery struct {
 	peer.Recovery
 	nodes []int32
 	// read is a read index that was requested after the recovery appeared, or nil.
-	read *shard.Pending
+	read *readindex.Read
 	// leaderless counts the rounds without an active controller, and absent those without a sign of nodes. Unlike the
 	// clock, rounds stand still while this process is paused.
 	leaderless, absent int
@@ -190,13 +189,13 @@ func (c *cluster) quorumConfirmed(p *pendingRecovery) bool {
 		return false
 	}
 	if p.read == nil {
-		p.read = metadata.PostReadIndex()
+		p.read = readindex.Begin(metadata, c.set.host.Clock, nil)
 	}
-	result, done := p.read.Try()
-	if done {
-		p.read = nil
+	if !p.read.Confirmed() {
+		return false
 	}
-	return done && result.Error == wire.ErrNone
+	p.read = nil
+	return true
 }
 
 // followAfter returns how long this node's quorum must be down before it follows a recovery.

@@ -6,9 +6,9 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"millrace/net/wire"
 	"millrace/node/ordered"
 	"millrace/node/shard"
+	"millrace/node/store/internal/readindex"
 )
 
 // withdrawal decides when a node refuses clients and lets itself be fenced. It belongs to the disk monitor's task.
@@ -20,7 +20,7 @@ type withdrawal struct {
 	// sampled is the sum of the sampling intervals. Unlike the clock, it stands still while the process is paused.
 	sampled time.Duration
 	// read is the read index that must complete before the node returns, or nil.
-	read *shard.Pending
+	read *readindex.Read
 }
 
 // missingIndex is a catalog index, and the value of withdrawal.sampled when a peer first reported it.
@@ -72,13 +72,13 @@ func (w *withdrawal) update(stalled bool, peers peerDisks, interval time.Duratio
 // caughtUp reports whether the local image has everything that was committed when the fault ended.
 func (w *withdrawal) caughtUp() bool {
 	if w.read == nil {
-		w.read = w.set.catalog.PostReadIndex()
+		w.read = readindex.Begin(w.set.catalog, w.set.host.Clock, nil)
 	}
-	result, done := w.read.Try()
-	if done {
-		w.read = nil
+	if !w.read.Confirmed() {
+		return false
 	}
-	return done && result.Error == wire.ErrNone
+	w.read = nil
+	return true
 }
 
 // othersHaveQuorum reports whether a majority of the catalog's voters are peers that are connected, and neither stalled,

@@ -81,6 +81,16 @@ func (t *Tasks) StoppedOrFailed() bool {
 	return failed || t.Stopped()
 }
 
+// Watch wakes w when the node fails or stops. The caller must call unwatch, or it leaks the waiter.
+func (t *Tasks) Watch(w host.Waiter) (unwatch func()) {
+	t.failed.Watch(w)
+	t.stopping.Watch(w)
+	return func() {
+		t.stopping.Unwatch(w)
+		t.failed.Unwatch(w)
+	}
+}
+
 // Await waits for a future. It returns false if the node fails or stops first.
 func Await[T any](t *Tasks, f *host.Future[T]) (T, bool) { return AwaitUntil(t, f, host.Never) }
 
@@ -88,10 +98,7 @@ func Await[T any](t *Tasks, f *host.Future[T]) (T, bool) { return AwaitUntil(t, 
 func AwaitUntil[T any](t *Tasks, f *host.Future[T], deadline host.Instant) (T, bool) {
 	w := t.host.Tasks.NewWaiter()
 	f.Watch(w)
-	t.failed.Watch(w)
-	t.stopping.Watch(w)
-	defer t.failed.Unwatch(w) // these futures outlive the call, and would leak the waiter
-	defer t.stopping.Unwatch(w)
+	defer t.Watch(w)()
 	var v T
 	done := func() (ok bool) {
 		v, ok = f.Try()
