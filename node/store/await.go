@@ -131,14 +131,11 @@ func (s *Set) partitionReady(topic *catalog.Topic, index int) (ready bool, leade
 // askTopicsReady reports whether a peer has created all partitions of the topics that it leads. Several topics need
 // level 7.
 func (s *Set) askTopicsReady(node int32, topics []*catalog.Topic, deadline host.Instant) bool {
-	if s.links == nil {
-		return false
-	}
 	request := []byte{peercall.Version}
 	for _, t := range topics {
 		request = append(request, t.ID[:]...)
 	}
-	response, err := s.links.Call(node, peercall.TopicReady, request, min(deadline, s.host.Clock.Now().Add(awaitTimeout)))
+	response, err := s.peers.Call(node, peercall.TopicReady, request, min(deadline, s.host.Clock.Now().Add(awaitTimeout)))
 	if err != nil {
 		return false
 	}

@@ -41,11 +41,11 @@ func (c *cleaner) safeOffset(shard *shard.Shard, id partition.ID) int64 {
 // askSettled returns the offset up to which another replica is compacted, and the incarnation of its log, which changes
 // whenever earlier responses become invalid.
 func (c *cleaner) askSettled(shard *shard.Shard, id partition.ID, node int32) (settled, incarnation int64, err error) {
-	if c.set.links == nil || node < 0 {
+	if node < 0 {
 		return 0, 0, errors.New("the replica is unreachable")
 	}
 	w := segmentRequest{shard: shard.ID(), id: id}
-	b, err := c.set.links.Call(node, peercall.Settled, w.encode(), c.set.host.Clock.Now().Add(settledTimeout))
+	b, err := c.set.peers.Call(node, peercall.Settled, w.encode(), c.set.host.Clock.Now().Add(settledTimeout))
 	if err != nil {
 		return 0, 0, err
 	}

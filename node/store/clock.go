@@ -194,7 +194,7 @@ func (s *Set) readClock(node int32) (clockReading, bool) {
 		return clockReading{}, false
 	}
 	deadline := s.host.Clock.Now().Add(clockCallTimeout)
-	response, err := s.links.Call(node, peercall.Clock, nil, deadline)
+	response, err := s.peers.Call(node, peercall.Clock, nil, deadline)
 	if err != nil {
 		return clockReading{}, false
 	}

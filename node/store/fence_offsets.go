@@ -37,7 +37,7 @@ func (s *Set) IntactOffsets(at *Judged, deadline host.Instant) []Intact {
 	if exact {
 		request = append(request, withHoles)
 	}
-	response, err := s.callAny(at.BestNode(), peercall.Intact, request, deadline)
+	response, err := s.peers.Call(at.BestNode(), peercall.Intact, request, deadline)
 	if err != nil {
 		return nil
 	}

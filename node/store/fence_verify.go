@@ -52,7 +52,7 @@ func (s *Set) askVerify(at *Judged, deadline host.Instant) bool {
 	}
 	request := binary.AppendUvarint([]byte{peercall.Version}, at.Shard)
 	request = binary.AppendUvarint(request, uint64(left.Milliseconds()))
-	response, err := s.callAny(node, peercall.Verify, request, deadline.Add(verifyMargin))
+	response, err := s.peers.Call(node, peercall.Verify, request, deadline.Add(verifyMargin))
 	if err != nil {
 		return false
 	}

@@ -74,7 +74,7 @@ func (s *Set) askSurvivors(
 ) (survivors []recovery.Survivor) {
 	request := binary.AppendUvarint([]byte{peercall.Version}, id)
 	for _, m := range members {
-		response, err := s.callAny(m.Node, peercall.Survivor, request, deadline)
+		response, err := s.peers.Call(m.Node, peercall.Survivor, request, deadline)
 		if err != nil {
 			continue
 		}

@@ -156,7 +156,7 @@ func (f *filler) reportCopied(j *fillJob, c *fileCopy) {
 
 // notify makes a call whose result does not matter.
 func (f *filler) notify(node int32, kind uint8, w *segmentRequest, deadline host.Instant) {
-	if b, err := f.set.callAny(node, kind, w.encode(), deadline); err == nil {
+	if b, err := f.set.peers.Call(node, kind, w.encode(), deadline); err == nil {
 		b.Release()
 	}
 }

@@ -212,7 +212,7 @@ func (c *change) try() (catalog.Result, outcome) {
 	if leader < 0 || leader == s.o.Node {
 		return catalog.Result{}, failed
 	}
-	response, err := s.links.Call(leader, peercall.Propose, c.bytes, min(c.deadline, s.host.Clock.Now().Add(proposalTimeout)))
+	response, err := s.peers.Call(leader, peercall.Propose, c.bytes, min(c.deadline, s.host.Clock.Now().Add(proposalTimeout)))
 	switch {
 	case errors.Is(err, peer.ErrNotConnected), errors.Is(err, peer.ErrBusy):
 		return catalog.Result{}, failed

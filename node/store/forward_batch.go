@@ -124,7 +124,7 @@ func (s *Set) forwardAll(changes []*change, deadline host.Instant) {
 	if leader < 0 || leader == s.o.Node {
 		return
 	}
-	response, err := s.links.Call(leader, peercall.ProposeBatch, encodeBatch(commands), min(deadline, s.host.Clock.Now().Add(proposalTimeout)))
+	response, err := s.peers.Call(leader, peercall.ProposeBatch, encodeBatch(commands), min(deadline, s.host.Clock.Now().Add(proposalTimeout)))
 	if errors.Is(err, peer.ErrNotConnected) || errors.Is(err, peer.ErrBusy) {
 		return
 	}

@@ -43,7 +43,7 @@ func fencedBrokers(image *catalog.Image) (nodes []int32) {
 
 // askTransfer asks a shard's leader to transfer leadership. It ignores errors: callers watch the leader, and ask again.
 func (s *Set) askTransfer(leader int32, shard uint64, to int32) {
-	if response, err := s.links.Call(leader, peercall.Transfer, encodeTransfer(shard, to),
+	if response, err := s.peers.Call(leader, peercall.Transfer, encodeTransfer(shard, to),
 		s.host.Clock.Now().Add(transferRetry)); err == nil {
 		response.Release()
 	}

@@ -87,6 +87,7 @@ func (m *membership) startLinks() error {
 			return err
 		}
 	}
+	s.peers.Links = s.links
 	m.address = cmp.Or(s.o.PeerAdvertise, given, reachable(s.links.Addr(), s.o.PeerHost))
 	return nil
 }

@@ -3,10 +3,8 @@ package store
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"time"
 
-	"millrace/net/peer"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/level"
@@ -17,8 +15,6 @@ import (
 )
 
 const (
-	// busyPause precedes the next attempt of a call that a peer was too busy for.
-	busyPause = 2 * time.Millisecond
 	// maxMoveQueries limits the partitions of one call, because the response contains the producer state of each.
 	maxMoveQueries = 64
 	// maxSealsBytes is the response size at which no further manifest is added. The mover requests the remaining ones
@@ -278,55 +274,4 @@ func (s *Set) serveProgress(to uint64, all []moveQuery) []byte {
 		response = append(response, stage, whole)
 	}
 	return response
-}
-
-// callPeer sends a call to another node, and repeats it while that is too busy. Small responses that a seal or a copy
-// waits for do not queue behind file ranges.
-func (s *Set) callPeer(node int32, kind uint8, request []byte, deadline host.Instant) (*host.Buffer, error) {
-	call := s.links.CallBulk
-	if kind == peercall.Progress || kind == peercall.ProgressAt || kind == peercall.Copied {
-		call = s.links.Call
-	}
-	for {
-		b, err := call(node, kind, request, deadline)
-		if !errors.Is(err, peer.ErrBusy) || s.tasks.Stopped() || s.host.Clock.Now().Add(busyPause) >= deadline {
-			return b, err
-		}
-		s.host.Clock.Sleep(busyPause)
-	}
-}
-
-// callAny sends a call to a peer, or serves it directly if node is this node.
-func (s *Set) callAny(node int32, kind uint8, request []byte, deadline host.Instant) (*host.Buffer, error) {
-	if node != s.o.Node {
-		if s.links == nil {
-			return nil, errors.New("there are no other nodes")
-		}
-		return s.callPeer(node, kind, request, deadline)
-	}
-	parts, release, err := handler{s}.Serve(node, kind, request)
-	if err != nil {
-		return nil, err
-	}
-	if release != nil {
-		defer release()
-	}
-	size := 0
-	for _, p := range parts {
-		size += len(p.Bytes) + int(p.Len)
-	}
-	b := s.host.Buffers.Get(size)
-	into := b.Bytes()
-	for _, p := range parts {
-		n := copy(into, p.Bytes)
-		if p.File != nil {
-			n, err = p.File.ReadAt(into[:p.Len], p.Off)
-			if int64(n) < p.Len {
-				b.Release()
-				return nil, fmt.Errorf("read local segment: %w", err)
-			}
-		}
-		into = into[n:]
-	}
-	return b, nil
 }

@@ -120,7 +120,7 @@ func (m *mover) callSource(e moveStep, kind uint8, request []byte) (*host.Buffer
 	if !known {
 		return nil, errNotReady
 	}
-	b, err := m.set.callAny(node, kind, request, m.set.host.Clock.Now().Add(moveCallTimeout))
+	b, err := m.set.peers.Call(node, kind, request, m.set.host.Clock.Now().Add(moveCallTimeout))
 	if err == nil {
 		m.set.countFetched(partitionOf(e.id), node, len(b.Bytes()))
 	}

@@ -15,6 +15,7 @@ import (
 	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
+	"millrace/node/store/internal/peercall"
 	"millrace/node/zones"
 	"millrace/partition"
 	"millrace/wal"
@@ -38,6 +39,7 @@ func Open(h host.Host, o Options) (*Set, error) {
 	}
 	s.zones = zones.NewMeter(h.Tasks, o.Rack, func() *catalog.Image { return s.metadata.published.Peek() })
 	s.observeDisk()
+	s.peers = &peercall.Caller{Host: s.host, Tasks: s.tasks, Self: s.o.Node, Serve: handler{s}.Serve}
 	s.pair = datadir.NewPair(s.host, s.o.DataDir)
 	s.space, s.membership = s.newSpaceMonitor(), &membership{set: s}
 	s.replacements = newReplacements(s)

@@ -44,13 +44,10 @@ func (s *Set) Positions(node int32, queries []PositionQuery, deadline host.Insta
 	if node == s.o.Node {
 		return s.ownPositions(queries), true
 	}
-	if s.links == nil {
-		return nil, false
-	}
 	all := make([]Position, 0, len(queries))
 	for len(queries) > 0 {
 		n := min(len(queries), positionsAtOnce)
-		response, err := s.links.CallBulk(node, peercall.Positions, encodePositionQueries(queries[:n]), deadline)
+		response, err := s.peers.Call(node, peercall.Positions, encodePositionQueries(queries[:n]), deadline)
 		if err != nil {
 			return nil, false
 		}

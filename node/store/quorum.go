@@ -44,7 +44,7 @@ func (s *Set) Quorum(deadline host.Instant) (Quorum, wire.ErrorCode) {
 	if leader == s.o.Node {
 		return s.ownQuorum()
 	}
-	response, err := s.links.Call(leader, peercall.Quorum, nil, deadline)
+	response, err := s.peers.Call(leader, peercall.Quorum, nil, deadline)
 	if err != nil {
 		return Quorum{}, wire.ErrNotController
 	}

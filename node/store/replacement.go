@@ -85,7 +85,7 @@ func (h handler) serveReplace(from int32, request []byte) ([]byte, error) {
 	case !started:
 		a = replacementResponse{stepAskAnother, fmt.Sprintf("broker %d is still starting", self.Node)}
 	case guest(from) && controller >= 0 && controller != self.Node && s.Catalog().Level() >= level.Nine:
-		if a, err = callJSON[replacementResponse](s.links, controller, peercall.Replace, request, s.host.Clock.Now().Add(replacementTimeout)); err != nil {
+		if a, err = callJSON[replacementResponse](s.peers, controller, peercall.Replace, request, s.host.Clock.Now().Add(replacementTimeout)); err != nil {
 			a = replacementResponse{stepAskAnother, fmt.Sprintf("the active controller does not respond: %v", err)}
 		}
 	default:

@@ -217,8 +217,13 @@ func (x *emptyBroker) close() {
 	}
 }
 
+// caller is a peercall.Caller, or the links of a guest, which has no store yet.
+type caller interface {
+	Call(node int32, kind uint8, request []byte, deadline host.Instant) (*host.Buffer, error)
+}
+
 // callJSON calls a node, and decodes its response.
-func callJSON[A any](links *peer.Links, node int32, kind uint8, request []byte, deadline host.Instant) (a A, err error) {
+func callJSON[A any](links caller, node int32, kind uint8, request []byte, deadline host.Instant) (a A, err error) {
 	response, err := links.Call(node, kind, request, deadline)
 	if err != nil {
 		return a, err

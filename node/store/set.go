@@ -19,6 +19,7 @@ import (
 	"millrace/node/shard"
 	"millrace/node/statememory"
 	"millrace/node/store/internal/background"
+	"millrace/node/store/internal/peercall"
 	"millrace/node/zones"
 	"millrace/partition"
 	"millrace/partition/queue"
@@ -260,6 +261,8 @@ type Set struct {
 	// kept are the shards whose leadership does not return to the preferred leader.
 	kept         *host.Snapshot[[]uint64]
 	checkpointer *checkpointer
+	// peers makes all calls to other nodes.
+	peers *peercall.Caller
 	// links, cluster, heartbeats and leadership are nil on a single node that accepts no joins.
 	links      *peer.Links
 	cluster    *cluster

@@ -138,7 +138,7 @@ func (s *Set) askResumed(leader int32, p *catalog.Partition, lost catalog.Number
 		live, err := s.askLiveLog(leader, p.Shard, catalog.Numbered{ID: lost.ID, Number: p.Moved})
 		return live != nil, err
 	}
-	response, err := s.callAny(leader, peercall.Progress, encodeMoveQueries(p.Shard, []moveQuery{{Numbered: lost}}),
+	response, err := s.peers.Call(leader, peercall.Progress, encodeMoveQueries(p.Shard, []moveQuery{{Numbered: lost}}),
 		s.host.Clock.Now().Add(moveCallTimeout))
 	if err != nil {
 		return false, err

@@ -126,7 +126,7 @@ func (s *Set) askAllReplicas(
 
 // askReplicas returns a broker's response to a query, or false if there is none.
 func (s *Set) askReplicas(node int32, q replicaQuery, deadline host.Instant) ([]catalog.Numbered, bool) {
-	response, err := s.callAny(node, peercall.Replicas, append([]byte{q.kind}, encodeNumbered(q.wanted)...), deadline)
+	response, err := s.peers.Call(node, peercall.Replicas, append([]byte{q.kind}, encodeNumbered(q.wanted)...), deadline)
 	if err != nil {
 		return nil, false
 	}

@@ -173,7 +173,7 @@ func (s *Set) requestConfChange(change shard.ConfChange, deadline host.Instant) 
 	if leader == s.o.Node {
 		return s.proposeConfChange(change, deadline)
 	}
-	response, err := s.links.Call(leader, peercall.ConfChange, encodeConfChange(change), deadline)
+	response, err := s.peers.Call(leader, peercall.ConfChange, encodeConfChange(change), deadline)
 	if err != nil {
 		return "", false
 	}

@@ -48,3 +48,14 @@ const (
 	Segments = 36 // replaces Files from level 2; the response uses tagged sections
 	Holes    = 37 // asks for a holes.Report; from level 11
 )
+
+// isBulk reports whether a call takes the bulk stream, where it cannot delay votes and heartbeats. The small responses
+// that a seal, a copy or a compaction waits for must not queue behind the file ranges there.
+func isBulk(kind uint8) bool {
+	switch kind {
+	case Positions, Capture, State, Source, Tail, Moving, Survivor, Intact, LiveLog, Surplus, Replicas, Verify,
+		Files, Range, Suspect, Segments, Holes:
+		return true
+	}
+	return false
+}
