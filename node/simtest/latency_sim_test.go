@@ -2,6 +2,7 @@ package simtest_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -34,6 +35,23 @@ func TestNewPartitionsGetLeadersOverSlowLinks(t *testing.T) {
 				t.Fatal(err)
 			}
 		})
+	}
+}
+
+// The health check needs a read index at a follower, which takes two round trips.
+func TestEveryBrokerReachesTheControllerOverSlowLinks(t *testing.T) {
+	err := runConfigWorld(3, nil, func(x *configWorld) {
+		x.must(x.awaitBrokers())
+		x.must(x.eventually("create the topic", x.createWithoutWaiting))
+		x.delayLinks([]int{0, 1, 2}, 1100*time.Millisecond)
+		x.h.Clock.Sleep(time.Minute)
+		for i := range x.brokers {
+			got := x.healthAt(i)
+			x.want(strings.Contains(got, `"healthy":true`), "broker %d: got %s, want a healthy cluster", i+1, got)
+		}
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 }
 

@@ -135,7 +135,7 @@ func (s *Set) askTopicsReady(node int32, topics []*catalog.Topic, deadline host.
 	for _, t := range topics {
 		request = append(request, t.ID[:]...)
 	}
-	response, err := s.peers.Call(node, peercall.TopicReady, request, min(deadline, s.host.Clock.Now().Add(awaitTimeout)))
+	response, err := s.peers.Call(node, peercall.TopicReady, request, min(deadline, s.peers.Deadline(awaitTimeout)))
 	if err != nil {
 		return false
 	}

@@ -334,7 +334,7 @@ func (f *bootstrap) ask(s *Set) {
 		if node == s.o.Node {
 			continue
 		}
-		response, err := s.peers.Call(node, peercall.Introduce, request, s.host.Clock.Now().Add(askTimeout))
+		response, err := s.peers.Call(node, peercall.Introduce, request, s.peers.Deadline(askTimeout))
 		if err != nil {
 			continue
 		}

@@ -45,7 +45,7 @@ func (c *cleaner) askSettled(shard *shard.Shard, id partition.ID, node int32) (s
 		return 0, 0, errors.New("the replica is unreachable")
 	}
 	w := segmentRequest{shard: shard.ID(), id: id}
-	b, err := c.set.peers.Call(node, peercall.Settled, w.encode(), c.set.host.Clock.Now().Add(settledTimeout))
+	b, err := c.set.peers.Call(node, peercall.Settled, w.encode(), c.set.peers.Deadline(settledTimeout))
 	if err != nil {
 		return 0, 0, err
 	}

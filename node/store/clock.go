@@ -193,7 +193,7 @@ func (s *Set) readClock(node int32) (clockReading, bool) {
 	if s.tasks.Stopped() || !s.Alive(node) {
 		return clockReading{}, false
 	}
-	deadline := s.host.Clock.Now().Add(clockCallTimeout)
+	deadline := s.peers.Deadline(clockCallTimeout)
 	response, err := s.peers.Call(node, peercall.Clock, nil, deadline)
 	if err != nil {
 		return clockReading{}, false

@@ -44,7 +44,7 @@ func (b *creator) run(w host.Waiter) {
 		}
 		waiting, _ = b.requests.Drain(waiting)
 		if c := b.command(waiting); len(c.Births) > 0 {
-			if result := b.set.Change(c, b.set.host.Clock.Now().Add(timeout)); result.Error != wire.ErrNone {
+			if result := b.set.Change(c, b.set.peers.Deadline(timeout)); result.Error != wire.ErrNone {
 				log := b.set.limited.Warn
 				if timeout == createTimeout { // a change of the controller fails one attempt
 					log = b.set.host.Log.Info

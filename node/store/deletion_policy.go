@@ -53,7 +53,7 @@ func (s *Set) LocalPolicy() DeletionPolicy { return DeletionPolicy{s.Catalog()} 
 // fails at once while an earlier confirmation is overdue, so that callers continue their other work without a
 // controller.
 func (s *Set) ConfirmPolicy() (DeletionPolicy, error) {
-	left := policyTimeout - s.DeletionsDelay()
+	left := s.PeerWait(policyTimeout) - s.DeletionsDelay()
 	if left <= 0 {
 		return DeletionPolicy{}, ErrPolicyUnconfirmed
 	}

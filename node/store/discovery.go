@@ -113,7 +113,7 @@ func (m *membership) discover() bool {
 		Secret: s.o.Secret, Transport: s.o.PeerTransport, Transition: s.o.PeerTransition, Cancel: s.tasks.Stopping(),
 		Knows: s.o.Knows, ClusterID: s.cluster.self.Load().ClusterID,
 	}
-	a, err := requestJoin(s.host, s.cluster.self.Load(), &o, through, m.address, s.host.Clock.Now().Add(discoveryTimeout))
+	a, err := requestJoin(s.host, s.cluster.self.Load(), &o, through, m.address, s.peers.Deadline(discoveryTimeout))
 	if err != nil {
 		s.host.Log.Info("cannot discover brokers that joined while this node was offline; retrying", "reason", err)
 		return false

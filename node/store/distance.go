@@ -15,18 +15,22 @@ const distanceMemory = 5 * time.Minute
 type distances struct {
 	lock  locks.Lock
 	peers []peerDistance
-	// farthest is the largest of them.
-	farthest *host.Snapshot[time.Duration]
+	// largest has the maximums over all peers.
+	largest *host.Snapshot[roundTrips]
 }
 
+// roundTrips are the shortest recent round trip, and the current estimate, which includes load.
+type roundTrips struct{ shortest, current time.Duration }
+
 type peerDistance struct {
-	node      int32
-	roundTrip time.Duration
-	at        host.Instant
+	node int32
+	roundTrips
+	// at is when shortest was measured.
+	at host.Instant
 }
 
 func newDistances(t host.Tasks) *distances {
-	return &distances{lock: locks.NewLock(t), farthest: host.NewSnapshot(t, new(time.Duration))}
+	return &distances{lock: locks.NewLock(t), largest: host.NewSnapshot(t, new(roundTrips))}
 }
 
 // observe takes an estimate of the round trip to a peer; 0 means that it is unknown.
@@ -36,19 +40,27 @@ func (d *distances) observe(node int32, roundTrip time.Duration, now host.Instan
 	}
 	d.lock.Do(func() {
 		d.peers = slices.DeleteFunc(d.peers, func(p peerDistance) bool {
-			beaten := p.node == node && roundTrip <= p.roundTrip
+			beaten := p.node == node && roundTrip <= p.shortest
 			return beaten || now.Sub(p.at) > distanceMemory
 		})
-		if !slices.ContainsFunc(d.peers, func(p peerDistance) bool { return p.node == node }) {
-			d.peers = append(d.peers, peerDistance{node, roundTrip, now})
+		if i := slices.IndexFunc(d.peers, func(p peerDistance) bool { return p.node == node }); i >= 0 {
+			d.peers[i].current = roundTrip
+		} else {
+			d.peers = append(d.peers, peerDistance{node, roundTrips{roundTrip, roundTrip}, now})
 		}
-		farthest := time.Duration(0)
+		var largest roundTrips
 		for _, p := range d.peers {
-			farthest = max(farthest, p.roundTrip)
+			largest = roundTrips{max(largest.shortest, p.shortest), max(largest.current, p.current)}
 		}
-		d.farthest.Store(&farthest)
+		d.largest.Store(&largest)
 	})
 }
 
+// slowest returns the largest current estimate of a round trip, or 0.
+func (d *distances) slowest() time.Duration { return d.largest.Peek().current }
+
 // Distance returns the round trip to the farthest peer without queueing, or 0 if none is known.
-func (s *Set) Distance() time.Duration { return *s.distances.farthest.Peek() }
+func (s *Set) Distance() time.Duration { return s.distances.largest.Peek().shortest }
+
+// PeerWait returns how long to wait for peers' responses that may take d on a local network.
+func (s *Set) PeerWait(d time.Duration) time.Duration { return s.peers.Wait(d) }

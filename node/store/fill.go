@@ -371,7 +371,7 @@ func (f *filler) files(j *fillJob, from fillSource) ([]partition.SegmentInfo, er
 	case at >= level.Two:
 		kind = peercall.Segments
 	}
-	b, err := f.set.peers.Call(from.node, kind, w.encode(), f.set.host.Clock.Now().Add(fillTimeout))
+	b, err := f.set.peers.Call(from.node, kind, w.encode(), f.set.peers.Deadline(fillTimeout))
 	if err != nil {
 		return nil, err
 	}

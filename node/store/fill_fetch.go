@@ -65,7 +65,7 @@ func (f *filler) probe(link *copyLink, node int32) {
 	h.Tasks.Go("replica-repair-probe", func() {
 		defer link.probes.Add(-1)
 		grant := link.Foreground(0)
-		if node == f.set.o.Node || f.set.peers.Echo(node, h.Clock.Now().Add(fillTimeout)) == nil {
+		if node == f.set.o.Node || f.set.peers.Echo(node, f.set.peers.Deadline(fillTimeout)) == nil {
 			grant.Done()
 		} else {
 			grant.Failed()
@@ -106,7 +106,7 @@ func (f *filler) fetchRange(j *fillJob, c *fileCopy, position, offset int64) *ho
 		grant := link.Acquire(iosched.Copy, expected)
 		f.probe(link, node)
 		began := h.Clock.Now()
-		b, err := f.set.peers.Call(node, peercall.Range, w.encode(), began.Add(fillTimeout))
+		b, err := f.set.peers.Call(node, peercall.Range, w.encode(), f.set.peers.Deadline(fillTimeout))
 		if err != nil || h.Clock.Now().Sub(began) > fillTimeout/6 {
 			grant.Failed()
 		} else {

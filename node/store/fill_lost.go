@@ -94,7 +94,7 @@ func (f *filler) recordGaps(j *fillJob, missing []partition.OffsetRange) error {
 	for _, hole := range missing {
 		gaps = append(gaps, catalog.Gap(hole))
 	}
-	r := f.set.Change(image.RecordGaps(catalogID(j.id), gaps), f.set.host.Clock.Now().Add(proposalTimeout))
+	r := f.set.Change(image.RecordGaps(catalogID(j.id), gaps), f.set.peers.Deadline(proposalTimeout))
 	if !succeeded(r) {
 		return fmt.Errorf("record the lost offsets: %v: %s", r.Error, r.Message)
 	}

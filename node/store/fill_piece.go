@@ -66,7 +66,7 @@ func (f *filler) pullPiece(j *fillJob, c *fileCopy) (bool, error) {
 // reportCorrupt informs another node that one of its files returned corrupt data.
 func (f *filler) reportCorrupt(j *fillJob, from fillSource, file *partition.SegmentInfo) {
 	w := segmentRequest{shard: from.shard, id: j.id, base: file.Base, generation: file.Generation}
-	f.notify(from.node, peercall.Suspect, &w, f.set.host.Clock.Now().Add(fillTimeout))
+	f.notify(from.node, peercall.Suspect, &w, f.set.peers.Deadline(fillTimeout))
 }
 
 // batchPrefix returns the shortest prefix of complete batches that has at least the given size. It returns all the

@@ -53,7 +53,7 @@ func (f *filler) askHoles(j *fillJob, from fillSource) *holes.Report {
 		return nil
 	}
 	w := segmentRequest{shard: from.shard, id: j.id}
-	b, err := f.set.peers.Call(from.node, peercall.Holes, w.encode(), f.set.host.Clock.Now().Add(fillTimeout))
+	b, err := f.set.peers.Call(from.node, peercall.Holes, w.encode(), f.set.peers.Deadline(fillTimeout))
 	if err != nil {
 		return nil
 	}

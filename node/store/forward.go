@@ -212,7 +212,7 @@ func (c *change) try() (catalog.Result, outcome) {
 	if leader < 0 || leader == s.o.Node {
 		return catalog.Result{}, failed
 	}
-	response, err := s.peers.Call(leader, peercall.Propose, c.bytes, min(c.deadline, s.host.Clock.Now().Add(proposalTimeout)))
+	response, err := s.peers.Call(leader, peercall.Propose, c.bytes, min(c.deadline, s.peers.Deadline(proposalTimeout)))
 	switch {
 	case errors.Is(err, peer.ErrNotConnected), errors.Is(err, peer.ErrBusy):
 		return catalog.Result{}, failed
@@ -244,7 +244,7 @@ func localOutcome(result shard.Result, ok bool) (catalog.Result, outcome) {
 func (c *change) awaitProposal(pending *shard.Pending, term uint64) (shard.Result, bool) {
 	s := c.set
 	for {
-		result, ok := background.AwaitUntil(s.tasks, pending, min(c.deadline, s.host.Clock.Now().Add(proposalTimeout)))
+		result, ok := background.AwaitUntil(s.tasks, pending, min(c.deadline, s.peers.Deadline(proposalTimeout)))
 		if ok || s.tasks.StoppedOrFailed() || s.host.Clock.Now() >= c.deadline {
 			return result, ok
 		}

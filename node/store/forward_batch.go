@@ -124,7 +124,7 @@ func (s *Set) forwardAll(changes []*change, deadline host.Instant) {
 	if leader < 0 || leader == s.o.Node {
 		return
 	}
-	response, err := s.peers.Call(leader, peercall.ProposeBatch, encodeBatch(commands), min(deadline, s.host.Clock.Now().Add(proposalTimeout)))
+	response, err := s.peers.Call(leader, peercall.ProposeBatch, encodeBatch(commands), min(deadline, s.peers.Deadline(proposalTimeout)))
 	if errors.Is(err, peer.ErrNotConnected) || errors.Is(err, peer.ErrBusy) {
 		return
 	}
@@ -168,7 +168,7 @@ func (s *Set) proposeForwarded(commands [][]byte) ([][]byte, error) {
 	for i, command := range commands {
 		pending[i] = own.Propose(slices.Clone(command))
 	}
-	outcomes, deadline := make([][]byte, len(commands)), s.host.Clock.Now().Add(proposalTimeout)
+	outcomes, deadline := make([][]byte, len(commands)), s.peers.Deadline(proposalTimeout)
 	for i := range pending {
 		result, fate := localOutcome(background.AwaitUntil(s.tasks, pending[i], deadline))
 		outcomes[i] = encodeOutcome(result, fate, at)

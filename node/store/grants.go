@@ -171,7 +171,7 @@ func (s *Set) mayClaim(image *catalog.Image) bool {
 
 func (s *Set) changeGrants(c catalog.ChangeGrants) {
 	before := s.Catalog()
-	s.Change(c, s.host.Clock.Now().Add(grantTimeout))
+	s.Change(c, s.peers.Deadline(grantTimeout))
 	after := s.Catalog()
 	changed, claimed, released := false, 0, 0
 	for _, change := range c.Changes {

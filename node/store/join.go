@@ -163,7 +163,7 @@ func (m *membership) rejoin(identity *datadir.Identity, f *bootstrap, reason err
 		if s.cancelled() {
 			return nil, background.ErrStopped
 		}
-		response, err := s.peers.Call(node, peercall.Admit, request, s.host.Clock.Now().Add(2*proposalTimeout))
+		response, err := s.peers.Call(node, peercall.Admit, request, s.peers.Deadline(2*proposalTimeout))
 		switch {
 		case err == nil:
 			admission, err := readJoinResponse(node, response)

@@ -39,7 +39,7 @@ func (m *membership) admitBroker(q *joinRequest, directory catalog.ID, guest boo
 		return nil, errors.New("this node is still starting")
 	}
 	// Without a read index, the checks below could use a stale image.
-	if _, code := s.ReadCatalog(s.host.Clock.Now().Add(proposalTimeout)); code != wire.ErrNone {
+	if _, code := s.ReadCatalog(s.peers.Deadline(proposalTimeout)); code != wire.ErrNone {
 		return nil, errors.New("no active controller")
 	}
 	if refused := s.refuseLevel(catalog.AdmitBroker{}); refused != nil {
@@ -56,7 +56,7 @@ func (m *membership) admitBroker(q *joinRequest, directory catalog.ID, guest boo
 		return &joinResponse{Refused: refusal}, nil
 	}
 	r := s.Change(catalog.AdmitBroker{Node: q.Node, Directory: directory, Peer: q.Peer},
-		s.host.Clock.Now().Add(proposalTimeout))
+		s.peers.Deadline(proposalTimeout))
 	switch r.Error {
 	case wire.ErrNone:
 	case wire.ErrDuplicateBrokerRegistration:

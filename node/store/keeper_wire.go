@@ -16,7 +16,7 @@ import (
 // not serve the complete log that the reassignment has brought.
 func (s *Set) askLiveLog(node int32, owner uint64, n catalog.Numbered) (*partition.Manifest, error) {
 	request := encodeMoveQueries(owner, []moveQuery{{Numbered: n}})
-	response, err := s.peers.Call(node, peercall.LiveLog, request, s.host.Clock.Now().Add(moveCallTimeout))
+	response, err := s.peers.Call(node, peercall.LiveLog, request, s.peers.Deadline(moveCallTimeout))
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +86,7 @@ func (s *Set) CheckNewPartitions(topic string) catalog.Result {
 }
 
 func (s *Set) hasSurplus(node int32, request []byte) bool {
-	response, err := s.peers.Call(node, peercall.Surplus, request, s.host.Clock.Now().Add(moveCallTimeout))
+	response, err := s.peers.Call(node, peercall.Surplus, request, s.peers.Deadline(moveCallTimeout))
 	if err != nil {
 		return s.Catalog().Level() >= level.Ten // below it, the broker may run a release without this call
 	}

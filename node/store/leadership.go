@@ -116,7 +116,7 @@ func (s *Set) StepDown(deadline host.Instant) {
 	s.awaitGrants(deadline, func(p pairView) bool { return p.grant.Holder == 0 })
 	if own, ok := s.Catalog().Broker(s.o.Node); ok && !own.Fenced {
 		fence := catalog.FenceBroker{Node: s.o.Node, Epoch: own.Epoch, Fenced: true}
-		s.Change(fence, min(deadline, s.host.Clock.Now().Add(selfFenceTimeout)))
+		s.Change(fence, min(deadline, s.peers.Deadline(selfFenceTimeout)))
 	}
 }
 

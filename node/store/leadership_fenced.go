@@ -20,7 +20,7 @@ func (s *Set) relieveFenced(w host.Waiter) {
 			w.Wait()
 			continue
 		}
-		next := s.host.Clock.Now().Add(transferRetry)
+		next := s.peers.Deadline(transferRetry)
 		for id, shard := range s.shards.Load().All {
 			leader := shard.Status().LeaderNode
 			if id != 0 && slices.Contains(fenced, leader) && s.Alive(leader) && s.leaving.Load() == 0 && !s.Disk().Withdrawn {

@@ -83,7 +83,7 @@ func (s *Set) leftoversOf(image *catalog.Image, local *shard.Shard) (ids []parti
 // releaseLeftovers takes the next step toward dropping the given partitions of a shard.
 func (s *Set) releaseLeftovers(image *catalog.Image, local *shard.Shard, ids []partition.ID) {
 	listed, _ := image.Shard(local.ID())
-	deadline := s.host.Clock.Now().Add(proposalTimeout)
+	deadline := s.peers.Deadline(proposalTimeout)
 	switch status := local.Status(); {
 	case listed.Fence == nil:
 		// The fence restarts the reassignments in another shard, and leaves this one empty, so that it is removed.

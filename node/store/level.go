@@ -95,7 +95,7 @@ func (s *Set) SupportedLevel(node int32, deadline host.Instant) level.Level {
 	if node == s.o.Node {
 		return s.o.Knows
 	}
-	response, err := s.peers.Call(node, peercall.Level, nil, min(deadline, s.host.Clock.Now().Add(askLevelTimeout)))
+	response, err := s.peers.Call(node, peercall.Level, nil, min(deadline, s.peers.Deadline(askLevelTimeout)))
 	if errors.Is(err, peer.ErrServed) { // the peer rejected the call, which releases of level 1 do not have
 		return level.One
 	}

@@ -63,7 +63,7 @@ func (r *rescuer) repeatLostFences(image *catalog.Image) bool {
 	for _, id := range ids {
 		c := r.set.AcceptLoss(id, catalog.LoseNothing, "")
 		c.Reason, c.BeforeRecovery = legacytext.LostFenceReason, true
-		if !succeeded(r.set.Change(c, r.set.host.Clock.Now().Add(proposalTimeout))) {
+		if !succeeded(r.set.Change(c, r.set.peers.Deadline(proposalTimeout))) {
 			break
 		}
 	}

@@ -32,7 +32,7 @@ func (s *Set) renewShards(w host.Waiter) {
 			continue
 		}
 		if done := recovery.SwitchedToLostDisks(s.Catalog()); len(done) > 0 {
-			s.Change(catalog.FinishMoves{Done: done}, s.host.Clock.Now().Add(proposalTimeout))
+			s.Change(catalog.FinishMoves{Done: done}, s.peers.Deadline(proposalTimeout))
 			s.host.Clock.Sleep(renewEvery)
 			continue
 		}
@@ -48,7 +48,7 @@ func (s *Set) renewShards(w host.Waiter) {
 		if !s.tasks.NewToken(c.Token[:]) {
 			return
 		}
-		if r := s.Change(c, s.host.Clock.Now().Add(proposalTimeout)); r.Error != wire.ErrNone {
+		if r := s.Change(c, s.peers.Deadline(proposalTimeout)); r.Error != wire.ErrNone {
 			s.limited.Warn("failed to reassign the partitions of a lost disk; retrying",
 				"error", r.Error, "reason", r.Message)
 		}

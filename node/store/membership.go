@@ -239,7 +239,7 @@ func (m *membership) registerAddress() {
 	if !lacksAddress || own.Incarnation != s.identity.Incarnation || m.address == "" {
 		return
 	}
-	r := s.Change(registrationOf(own, m.address), s.host.Clock.Now().Add(proposalTimeout))
+	r := s.Change(registrationOf(own, m.address), s.peers.Deadline(proposalTimeout))
 	if r.Error != wire.ErrNone {
 		s.limited.Warn("failed to register the peer address with the controller", "error", r.Error, "reason", r.Message)
 	}

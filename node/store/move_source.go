@@ -92,7 +92,7 @@ func (o outgoingMoves) captured(n catalog.Numbered, version uint64) (found *capt
 // move was already cancelled, this shard's mover reopens the partition once the image shows that.
 func (s *Set) describeOutgoing(from uint64, all []moveQuery) ([]shard.Outgoing, error) {
 	leaving, ok := s.shards.Load().Get(ordered.Int(from))
-	image, deadline := s.Catalog(), s.host.Clock.Now().Add(moveEntryTimeout)
+	image, deadline := s.Catalog(), s.peers.Deadline(moveEntryTimeout)
 	if listed, known := image.Shard(from); ok && known && listed.Fence != nil {
 		return s.sealsOfFenced(listed, leaving, all, deadline)
 	}

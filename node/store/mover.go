@@ -132,7 +132,7 @@ func (m *mover) pass(image *catalog.Image, all []moveStep) bool {
 
 // await waits for proposals to the shard, and reports whether all succeeded in time.
 func (m *mover) await(pending []*shard.Pending) bool {
-	deadline, good := m.set.host.Clock.Now().Add(moveEntryTimeout), true
+	deadline, good := m.set.peers.Deadline(moveEntryTimeout), true
 	for _, p := range pending {
 		r, ok := background.AwaitUntil(m.set.tasks, p, deadline)
 		good = good && ok && r.Error == wire.ErrNone
@@ -156,5 +156,5 @@ func (m *mover) finish(all []moveStep) bool {
 }
 
 func (m *mover) change(c catalog.Command) bool {
-	return m.set.Change(c, m.set.host.Clock.Now().Add(moveCallTimeout)).Error == wire.ErrNone
+	return m.set.Change(c, m.set.peers.Deadline(moveCallTimeout)).Error == wire.ErrNone
 }

@@ -93,7 +93,7 @@ func (m *mover) askProgress(all []moveStep, untilArrived bool) []replicaProgress
 		if lost[at] || !m.set.Alive(member.Node) {
 			continue
 		}
-		response, err := m.set.peers.Call(member.Node, kind, request, m.set.host.Clock.Now().Add(moveCallTimeout))
+		response, err := m.set.peers.Call(member.Node, kind, request, m.set.peers.Deadline(moveCallTimeout))
 		if err != nil {
 			continue
 		}
@@ -165,7 +165,7 @@ func (m *mover) fetchViews(all []moveStep, asks sourceRequests) []sourceView {
 			timeout = transferTimeout
 		}
 	}
-	response, err := m.set.peers.Call(node, kind, encodeQueriesOf(kind, from, queries), m.set.host.Clock.Now().Add(timeout))
+	response, err := m.set.peers.Call(node, kind, encodeQueriesOf(kind, from, queries), m.set.peers.Deadline(timeout))
 	if err != nil {
 		return nil
 	}

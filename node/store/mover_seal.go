@@ -162,7 +162,7 @@ func (m *mover) handOver(all []moveStep) bool {
 		return !held || !place.Log.Whole()
 	}
 	// Poll quickly: producers are blocked, and the followers only have to apply entries that are already committed.
-	deadline := m.set.host.Clock.Now().Add(moveEntryTimeout)
+	deadline := m.set.peers.Deadline(moveEntryTimeout)
 	for rest := slices.DeleteFunc(slices.Clone(all), hasHole); ; m.set.host.Clock.Sleep(arrivalPoll) {
 		rest = m.decideSealed(rest)
 		if len(rest) == 0 || !m.leads() || m.set.host.Clock.Now() >= deadline {

@@ -43,7 +43,7 @@ func (m *mover) each(all []moveStep, do func(moveStep) bool) (done []moveStep) {
 // commit waits until a proposal is applied, and reports whether it has succeeded.
 func (m *mover) commit(p *shard.Pending) (shard.Result, bool) {
 	clock := m.set.host.Clock
-	for deadline := clock.Now().Add(transferTimeout); m.leads() && clock.Now() < deadline; {
+	for deadline := m.set.peers.Deadline(transferTimeout); m.leads() && clock.Now() < deadline; {
 		if r, ok := background.AwaitUntil(m.set.tasks, p, clock.Now().Add(movePause)); ok {
 			return r, r.Error == wire.ErrNone
 		}
@@ -120,7 +120,7 @@ func (m *mover) callSource(e moveStep, kind uint8, request []byte) (*host.Buffer
 	if !known {
 		return nil, errNotReady
 	}
-	b, err := m.set.peers.Call(node, kind, request, m.set.host.Clock.Now().Add(moveCallTimeout))
+	b, err := m.set.peers.Call(node, kind, request, m.set.peers.Deadline(moveCallTimeout))
 	if err == nil {
 		m.set.countFetched(partitionOf(e.id), node, len(b.Bytes()))
 	}

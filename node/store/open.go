@@ -39,7 +39,9 @@ func Open(h host.Host, o Options) (*Set, error) {
 	}
 	s.zones = zones.NewMeter(h.Tasks, o.Rack, func() *catalog.Image { return s.metadata.published.Peek() })
 	s.observeDisk()
-	s.peers = &peercall.Caller{Host: s.host, Tasks: s.tasks, Self: s.o.Node, Serve: handler{s}.Serve}
+	s.peers = &peercall.Caller{
+		Host: s.host, Tasks: s.tasks, Self: s.o.Node, Serve: handler{s}.Serve, RoundTrip: s.distances.slowest,
+	}
 	s.pair = datadir.NewPair(s.host, s.o.DataDir)
 	s.space, s.membership = s.newSpaceMonitor(), &membership{set: s}
 	s.replacements = newReplacements(s)

@@ -97,7 +97,7 @@ func fairShare(sizes []int64, limit int64) int64 {
 
 // evictProducers reduces a shard's producer state to about keep producer-partition pairs.
 func (s *Set) evictProducers(from *shard.Shard, keep int) {
-	deadline := s.host.Clock.Now().Add(evictionTimeout)
+	deadline := s.peers.Deadline(evictionTimeout)
 	asked, ok := from.ProducerImages()
 	if !ok {
 		return

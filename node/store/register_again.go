@@ -40,7 +40,7 @@ func (r *registration) renew(s *Set, image *catalog.Image, w host.Waiter) {
 	r.attempt = attempt
 	attempt.Watch(w)
 	s.host.Tasks.Go("broker-registration", func() {
-		result := s.Change(command, s.host.Clock.Now().Add(proposalTimeout))
+		result := s.Change(command, s.peers.Deadline(proposalTimeout))
 		if !succeeded(result) && !s.tasks.Stopped() {
 			s.limited.Warn("failed to register with the recovered controller; retrying",
 				"error", result.Error, "reason", result.Message)

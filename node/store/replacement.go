@@ -85,7 +85,7 @@ func (h handler) serveReplace(from int32, request []byte) ([]byte, error) {
 	case !started:
 		a = replacementResponse{stepAskAnother, fmt.Sprintf("broker %d is still starting", self.Node)}
 	case guest(from) && controller >= 0 && controller != self.Node && s.Catalog().Level() >= level.Nine:
-		if a, err = callJSON[replacementResponse](s.peers, controller, peercall.Replace, request, s.host.Clock.Now().Add(replacementTimeout)); err != nil {
+		if a, err = callJSON[replacementResponse](s.peers, controller, peercall.Replace, request, s.peers.Deadline(replacementTimeout)); err != nil {
 			a = replacementResponse{stepAskAnother, fmt.Sprintf("the active controller does not respond: %v", err)}
 		}
 	default:
@@ -113,7 +113,7 @@ func (r *replacements) decide(q *replacementRequest, directory catalog.ID) repla
 	if s.Controller() < 0 {
 		return replacementResponse{stepAskAnother, noController}
 	}
-	image, code := s.ReadCatalog(s.host.Clock.Now().Add(proposalTimeout))
+	image, code := s.ReadCatalog(s.peers.Deadline(proposalTimeout))
 	if code != wire.ErrNone {
 		return replacementResponse{stepAskAnother, noController}
 	}
@@ -164,7 +164,7 @@ func (r *replacements) replace(image *catalog.Image, old *catalog.Broker, q *rep
 		return obstacle
 	}
 	command := catalog.ReplaceDirectory{LoseDirectory: catalog.LoseDirectory{Node: old.Node, Directory: old.Directory}, Checked: now.Index}
-	if result := s.Change(command, s.host.Clock.Now().Add(proposalTimeout)); !succeeded(result) {
+	if result := s.Change(command, s.peers.Deadline(proposalTimeout)); !succeeded(result) {
 		return fmt.Sprintf("%v: %s", result.Error, result.Message)
 	}
 	return ""
@@ -240,7 +240,7 @@ func (r *replacements) follow(w host.Waiter) {
 		}
 		if s.catalog.Status().Serving && r.finished(image, node) {
 			done := catalog.SetDocument{Key: catalog.Replacing, Version: version}
-			if succeeded(s.Change(done, s.host.Clock.Now().Add(proposalTimeout))) {
+			if succeeded(s.Change(done, s.peers.Deadline(proposalTimeout))) {
 				s.host.Log.Info("automatic replacement finished", "broker", node)
 			}
 		}

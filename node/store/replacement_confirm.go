@@ -89,7 +89,7 @@ func (r *replacements) confirmations(brokers []int32, about int32) map[int32]con
 	_ = locks.NewGroup(s.host).Each("replacement-check", len(brokers), len(brokers), func(i int) error {
 		if brokers[i] == s.o.Node {
 			responses[i] = r.confirm(about)
-		} else if a, err := callJSON[confirmation](s.peers, brokers[i], peercall.Confirm, request, s.host.Clock.Now().Add(2*confirmTimeout)); err == nil {
+		} else if a, err := callJSON[confirmation](s.peers, brokers[i], peercall.Confirm, request, s.peers.Deadline(2*confirmTimeout)); err == nil {
 			responses[i] = a
 		}
 		return nil
@@ -114,7 +114,7 @@ func (r *replacements) confirm(node int32) confirmation {
 	s := r.set
 	_, reachable := s.cluster.view.Load().alive.Get(ordered.Int(node))
 	out := confirmation{Directory: s.cluster.self.Load().Directory.String(), Reachable: reachable}
-	deadline := s.host.Clock.Now().Add(confirmTimeout)
+	deadline := s.peers.Deadline(confirmTimeout)
 	if _, started := s.shards.Load().Get(0); !started {
 		return out
 	}

@@ -130,7 +130,7 @@ func (r *rescuer) pass(image *catalog.Image) (again time.Duration) {
 			"shards", ended)
 	}
 	if len(empty.Shards) > 0 {
-		r.set.Change(empty, r.set.host.Clock.Now().Add(proposalTimeout))
+		r.set.Change(empty, r.set.peers.Deadline(proposalTimeout))
 		soon(rescueSoon)
 	}
 	for _, listed := range fenced {
@@ -170,12 +170,12 @@ func (r *rescuer) leaderless(listed *catalog.Shard) bool {
 
 // fence asks the catalog to fence a shard, without accepting any loss of records.
 func (r *rescuer) fence(listed *catalog.Shard) catalog.Result {
-	return r.set.Change(r.set.AcceptLoss(listed.ID, catalog.LoseNothing, ""), r.set.host.Clock.Now().Add(proposalTimeout))
+	return r.set.Change(r.set.AcceptLoss(listed.ID, catalog.LoseNothing, ""), r.set.peers.Deadline(proposalTimeout))
 }
 
 // decide records the authoritative replica of a fenced shard in the catalog, and reports whether it did.
 func (r *rescuer) decide(image *catalog.Image, listed *catalog.Shard) bool {
-	survivors := r.set.askSurvivors(listed.ID, image.Present(listed), r.set.host.Clock.Now().Add(moveCallTimeout))
+	survivors := r.set.askSurvivors(listed.ID, image.Present(listed), r.set.peers.Deadline(moveCallTimeout))
 	v := recovery.Judge(image, listed, recovery.Evidence{Survivors: survivors})
 	source, number := v.Selection.Source, listed.Fence.Number
 	if source.Replica == 0 {
@@ -191,7 +191,7 @@ func (r *rescuer) decide(image *catalog.Image, listed *catalog.Shard) bool {
 	if !c.Clean {
 		c.Lost = r.set.describeLoss(image, &v, listed.ID, source)
 	}
-	return succeeded(r.set.Change(c, r.set.host.Clock.Now().Add(proposalTimeout)))
+	return succeeded(r.set.Change(c, r.set.peers.Deadline(proposalTimeout)))
 }
 
 // describeLoss describes what may be lost if best becomes authoritative.
@@ -249,7 +249,7 @@ func (r *rescuer) reassign(c catalog.MovePartitions, attrs ...any) {
 	if len(c.Moves) == 0 || !r.set.tasks.NewToken(c.Token[:]) {
 		return
 	}
-	if result := r.set.Change(c, r.set.host.Clock.Now().Add(proposalTimeout)); !succeeded(result) {
+	if result := r.set.Change(c, r.set.peers.Deadline(proposalTimeout)); !succeeded(result) {
 		r.set.limited.Warn("failed to reassign partitions off a shard without a quorum; retrying",
 			append(attrs, "cause", c.Reason, "error", result.Error, "reason", result.Message)...)
 	}

@@ -68,7 +68,7 @@ func (s *Set) findExpired(kind shard.RetentionKind) (found []expiredInShard) {
 			responses = append(responses, response)
 		}
 	}
-	deadline := s.host.Clock.Now().Add(expiryTimeout)
+	deadline := s.peers.Deadline(expiryTimeout)
 	for i, response := range responses {
 		expired, responded := response.Try()
 		if !responded {

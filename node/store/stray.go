@@ -139,7 +139,7 @@ func (s *Set) askResumed(leader int32, p *catalog.Partition, lost catalog.Number
 		return live != nil, err
 	}
 	response, err := s.peers.Call(leader, peercall.Progress, encodeMoveQueries(p.Shard, []moveQuery{{Numbered: lost}}),
-		s.host.Clock.Now().Add(moveCallTimeout))
+		s.peers.Deadline(moveCallTimeout))
 	if err != nil {
 		return false, err
 	}

@@ -112,7 +112,7 @@ func (s *Set) adopt(image *catalog.Image, c catalog.AdoptPartitions) {
 		return
 	}
 	c.Begun = s.host.Clock.Wall().UnixMilli()
-	if succeeded(s.Change(c, s.host.Clock.Now().Add(proposalTimeout))) {
+	if succeeded(s.Change(c, s.peers.Deadline(proposalTimeout))) {
 		s.host.Log.Info("reported the newest copies of partitions whose reassignment was lost in a metadata recovery",
 			"shard", c.Shard, "partitions", len(c.Partitions))
 	}

@@ -31,7 +31,7 @@ func (s *Set) keepVoters(w host.Waiter) {
 		if !ok {
 			return
 		}
-		reason, ok := background.AwaitUntil(s.tasks, response, s.host.Clock.Now().Add(proposalTimeout))
+		reason, ok := background.AwaitUntil(s.tasks, response, s.peers.Deadline(proposalTimeout))
 		if ok && reason != "" && reason != refused {
 			s.host.Log.Info("controller quorum change postponed", "reason", reason)
 			refused = reason

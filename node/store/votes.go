@@ -219,7 +219,7 @@ func (h handler) serveConfChange(request []byte) ([]byte, error) {
 	if err := f.Done(); err != nil {
 		return nil, err
 	}
-	reason, ok := h.set.proposeConfChange(change, h.set.host.Clock.Now().Add(proposalTimeout))
+	reason, ok := h.set.proposeConfChange(change, h.set.peers.Deadline(proposalTimeout))
 	if !ok {
 		return nil, peercall.ErrMalformed
 	}

@@ -27,7 +27,7 @@ func (s *Service) describeHealth(c *core.Request, a *wire.DescribeClusterRespons
 		a.ErrorMessage = core.AuthorizationMessage(a.ErrorCode)
 		return
 	}
-	image, failed := c.LinearizableCatalog(c.Now().Add(2 * core.ReadIndexTimeout))
+	image, failed := c.LinearizableCatalog(c.Now().Add(2 * c.Broker.ReadIndexTimeout()))
 	if image == nil {
 		image = s.broker.Store.Catalog()
 	}
@@ -81,7 +81,7 @@ func (s *Service) CheckStops() (brokers []BrokerHealth, current bool) {
 	if b.Standalone() {
 		return s.checkReplication(b.Store.Catalog(), true).Result().Brokers, true
 	}
-	image, code := b.Cluster.ReadCatalog(b.Host.Clock.Now().Add(2 * core.ReadIndexTimeout))
+	image, code := b.Cluster.ReadCatalog(b.Host.Clock.Now().Add(2 * b.ReadIndexTimeout()))
 	current = code == wire.ErrNone
 	if !current {
 		image = b.Store.Catalog()

@@ -69,7 +69,7 @@ func explainState(state recovery.State, waitsFor []int32) adminapi.Verdict {
 
 // partitionVerdicts serves adminapi.CallPartitionVerdicts.
 func partitionVerdicts(c *core.Request, q *adminapi.VerdictRequest) (*adminapi.Verdicts, error) {
-	image, failed := c.LinearizableCatalog(c.Now().Add(2 * core.ReadIndexTimeout))
+	image, failed := c.LinearizableCatalog(c.Now().Add(2 * c.Broker.ReadIndexTimeout()))
 	if failed.Error != wire.ErrNone {
 		return nil, adminapi.Errorf(failed.Error, "%s", failed.Message)
 	}

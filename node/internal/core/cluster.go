@@ -122,8 +122,8 @@ func (v *View) LiveBrokers(image *catalog.Image) []int32 {
 	return list
 }
 
-// ReadIndexTimeout limits how long a read waits for confirmation that it is current.
-const ReadIndexTimeout = time.Second
+// ReadIndexTimeout returns how long a read waits for confirmation that it is current.
+func (b *Broker) ReadIndexTimeout() time.Duration { return b.Store.PeerWait(time.Second) }
 
 // LatestCatalog returns an image with every change that any broker has acknowledged. If the controller does not respond in time,
 // it falls back to the local image.
@@ -131,7 +131,7 @@ func (c *Request) LatestCatalog() *catalog.Image {
 	b := c.Broker
 	if !b.Standalone() {
 		defer c.EndWait(c.BeginWait())
-		image, code := b.Cluster.ReadCatalog(c.Now().Add(ReadIndexTimeout))
+		image, code := b.Cluster.ReadCatalog(c.Now().Add(b.ReadIndexTimeout()))
 		if code == wire.ErrNone {
 			return image
 		}

@@ -6,7 +6,6 @@ import (
 	"millrace/node/coordinator"
 	"millrace/node/group"
 	"millrace/node/host"
-	"millrace/node/internal/core"
 	"millrace/node/shard"
 	"millrace/partition/batch"
 )
@@ -146,7 +145,7 @@ func (m *groupMachine) output(from group.Output) groupOutput {
 func (m *groupMachine) readCatalog() {
 	b, report := m.service.broker, m.report
 	b.Host.Tasks.Go("node.group-topics", func() {
-		_, code := b.Cluster.ReadCatalog(b.Host.Clock.Now().Add(core.ReadIndexTimeout))
+		_, code := b.Cluster.ReadCatalog(b.Host.Clock.Now().Add(b.ReadIndexTimeout()))
 		report(code == wire.ErrNone)
 	})
 }

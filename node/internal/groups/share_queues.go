@@ -78,7 +78,7 @@ func (s *Service) findSubscription(q *subscriptionCall, deadline host.Instant) s
 }
 
 func (s *Service) serveSubscription(received host.Instant, q *subscriptionCall) subscriptionResult {
-	return s.localSubscription(q, received.Add(core.ReadIndexTimeout))
+	return s.localSubscription(q, received.Add(s.broker.ReadIndexTimeout()))
 }
 
 // localSubscription confirms the leadership first: a deposed coordinator could name the start of a queue that was deleted since.
@@ -150,7 +150,7 @@ func (s *Service) deliver(orders sharegroup.Orders, deadline host.Instant) {
 			}
 		}
 	}
-	s.askKind(orders.GroupID, confirm, s.broker.Host.Clock.Now().Add(core.ReadIndexTimeout))
+	s.askKind(orders.GroupID, confirm, s.broker.Host.Clock.Now().Add(s.broker.ReadIndexTimeout()))
 }
 
 // work starts the work that a group has emitted.

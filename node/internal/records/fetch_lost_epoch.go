@@ -5,7 +5,6 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node/host"
-	"millrace/node/internal/core"
 	"millrace/node/store"
 	"millrace/partition"
 )
@@ -44,7 +43,7 @@ func (f *fetchRun) unknownEpochError(item *fetchItem, at store.Partition) wire.E
 
 	// The replica may be cut off. Only a ReadIndex proves that no other has a higher epoch.
 	f.barrier.Add(at.Shard)
-	f.req.AwaitBarrier(f.barrier, f.req.Arrived.Add(core.ReadIndexTimeout))
+	f.req.AwaitBarrier(f.barrier, f.req.Arrived.Add(f.req.Broker.ReadIndexTimeout()))
 	if !f.barrier.Passed(at.Shard) {
 		return wire.ErrUnknownLeaderEpoch
 	}

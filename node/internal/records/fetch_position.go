@@ -2,7 +2,6 @@ package records
 
 import (
 	"millrace/net/wire"
-	"millrace/node/internal/core"
 	"millrace/node/shard"
 	"millrace/node/store"
 )
@@ -14,7 +13,7 @@ import (
 // wrong position, and the consumer would skip the records before it.
 //
 // The fetch therefore waits for the ReadIndex, whatever its min_bytes, max_wait_ms and other partitions are. A position
-// that is still undecided after core.ReadIndexTimeout gets a retriable error.
+// that is still undecided after Broker.ReadIndexTimeout gets a retriable error.
 
 // locate checks the client's offset and last fetched epoch against the applied log. It sets beyond while that cannot be
 // decided.
@@ -65,7 +64,7 @@ func (f *fetchRun) confirm() {
 		if item := &f.items[i]; item.undecided() {
 			item.readIndex = f.barrier.Add(item.at.Shard)
 			item.readIndex.Watch(f.req.Waiter)
-			f.confirmBy = f.req.Now().Add(core.ReadIndexTimeout)
+			f.confirmBy = f.req.Now().Add(f.req.Broker.ReadIndexTimeout())
 		}
 	}
 }

@@ -106,7 +106,7 @@ type brokerResponse struct {
 // collect returns the responses of this broker, and of all reachable ones that respond in time.
 func (x *inquiries) collect(image *catalog.Image, batches []inquiredBatch) []brokerResponse {
 	b := x.broker
-	deadline := b.Host.Clock.Now().Add(inquiryTimeout + 2*b.Store.Distance())
+	deadline := b.Host.Clock.Now().Add(b.Store.PeerWait(inquiryTimeout))
 	var calls []*host.Future[brokerResponse]
 	for _, peer := range image.Brokers.All {
 		if peer.Node == b.Config.NodeID || !b.Cluster.Alive(peer.Node) {

@@ -227,7 +227,7 @@ func (s *Service) route(keys []wireKey, deadline host.Instant, wanted func(int) 
 		}
 		node, code := s.leaderOf(image, k.key())
 		if code != wire.ErrNone && !needsLeader(code) && !latest {
-			newer, failure := b.Cluster.ReadCatalog(min(deadline, b.Host.Clock.Now().Add(core.ReadIndexTimeout)))
+			newer, failure := b.Cluster.ReadCatalog(min(deadline, b.Host.Clock.Now().Add(b.ReadIndexTimeout())))
 			if failure != wire.ErrNone {
 				return nodes, byNode
 			}

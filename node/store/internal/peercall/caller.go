@@ -16,6 +16,10 @@ const (
 	maxBusyPause = 64 * time.Millisecond
 )
 
+// roundTrips is how many of them a wait allows for. A metadata change needs three from a follower, and a call on a link
+// that must first be opened needs four.
+const roundTrips = 4
+
 // Links are the connections to the other nodes; see peer.Links.
 type Links interface {
 	Call(node int32, kind uint8, request []byte, deadline host.Instant) (*host.Buffer, error)
@@ -32,7 +36,16 @@ type Caller struct {
 	Serve func(from int32, kind uint8, request []byte) ([]host.Part, func(), error)
 	// Links is nil on a single node that accepts no joins.
 	Links Links
+	// RoundTrip returns the measured round trip to the slowest peer, or 0. The links limit it to a second.
+	RoundTrip func() time.Duration
 }
+
+// Wait returns how long to wait for peers' responses that may take d on a local network. It is for calls, commits and
+// read indexes, not for failure detectors or disks.
+func (c *Caller) Wait(d time.Duration) time.Duration { return d + roundTrips*c.RoundTrip() }
+
+// Deadline returns the end of a Wait that begins now.
+func (c *Caller) Deadline(d time.Duration) host.Instant { return c.Host.Clock.Now().Add(c.Wait(d)) }
 
 // Call sends a call to a node, which may be this one. It repeats the call while the peer is too busy for it. The caller
 // must release the response.
