@@ -104,7 +104,7 @@ func newReadiness(b *core.Broker) *readiness {
 // Disk returns a broker's verdict on its disk. It never blocks, and also works during a shutdown.
 //
 //go:noinline
-func Disk(b *Broker) store.DiskCondition { return partsOf(b).core.Store.Disk().DiskCondition }
+func Disk(b *Broker) store.DiskCondition { return partsOf(b).core.Store.Disk().Condition }
 
 // Ready reports whether the broker should receive clients.
 func (b *Broker) Ready() bool { return ReadyBy(b.Conditions()) }

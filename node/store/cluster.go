@@ -8,6 +8,7 @@ import (
 	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/ordered"
+	"millrace/node/store/internal/diskhealth"
 )
 
 const (
@@ -29,7 +30,7 @@ type cluster struct {
 	self *host.Snapshot[datadir.Identity]
 	view *host.Snapshot[clusterView]
 	// disks publishes the measurements of the peers.
-	disks *host.Snapshot[diskReports]
+	disks *host.Snapshot[diskhealth.Reports]
 	// refused is set to the reason when the cluster rejects this node.
 	refused *host.Future[string]
 	// lastingRejection is set to the reason when a member of a cluster has rejected this empty node for rejectionGrace.
@@ -109,7 +110,7 @@ func newCluster(s *Set, w host.Waiter, self *datadir.Identity) *cluster {
 		set: s, inbox: host.NewQueue[clusterEvent](s.host.Tasks, 1, w),
 		self: host.NewSnapshot(s.host.Tasks, self), view: host.NewSnapshot(s.host.Tasks, &clusterView{}),
 		refused: host.NewFuture[string](s.host.Tasks), lastingRejection: host.NewFuture[string](s.host.Tasks),
-		disks: host.NewSnapshot(s.host.Tasks, &diskReports{}), expectedBy: host.NewFuture[string](s.host.Tasks),
+		disks: host.NewSnapshot(s.host.Tasks, &diskhealth.Reports{}), expectedBy: host.NewFuture[string](s.host.Tasks),
 		refusals: rejections{}, warnedUnreachable: map[int32]host.Instant{},
 		memberCounts: map[uint64]int{}, missedRounds: map[uint64]int{},
 		addressRepeats: map[int32]int{}, topology: newTopology(self), subscription: subscription{source: -1},
@@ -205,7 +206,7 @@ func (c *cluster) scanLocalShards() []*announcement {
 			c.topology.outdated = true
 			for _, node := range memberNodes(s) {
 				p, alive := c.current.alive.Get(ordered.Int(node))
-				if (!alive && node != self) || p.disk.down() {
+				if (!alive && node != self) || p.disk.Down() {
 					s.Suspect(node)
 				}
 				if p.full {

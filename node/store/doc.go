@@ -45,10 +45,7 @@
 //	clock-comparison     reads the voters' clocks (clock.go)
 //	raft-ticker          ticks the Raft clock of the shards that are not quiesced
 //	free-space-monitor   monitors free disk space
-//	disk-monitor         detects a stalled or slow disk and stale metadata, and gives up leadership and clients
-//	                     (disk_monitor.go)
-//	disk-probe           writes and reads a test block, periodically and while disks are being compared; one for each
-//	                     volume
+//	disk-monitor         with disk-probe, detects a stalled or slow disk and stale metadata (package diskhealth)
 //	wal.position         records in the data directory how far a separate WAL has come (package datadir)
 //	write-error-monitor  stops the node when segments or the WAL can no longer be written, even if the node is idle
 //	retention            proposes new log starts for expired records (retention.go)
@@ -281,8 +278,7 @@
 //	                      nearly full | count u, shard u | term u | sequence u | in sync: count u, node z ...
 //	message 2, heartbeat  version u8 (0) | broker epoch z | incarnation 16
 //	message 3, address    since level 6: version u8 (0) | peer address b | the address before this start, if it differs b
-//	message 4, disk       since level 7: version u8 (0) | flags u8: 1 stalled, 2 slow, 4 stale, 8 demoted, 16 withdrawn,
-//	                      32 asks for measurements | latency z, ns | bytes written per second z | catalog index u | detail b
+//	message 4, disk       see package diskhealth
 //	message 5, subscribe  since level 7, every second: version u8 (0) | 1 to get the full view u8
 //	message 6, view       since level 7: version u8 (0) | number of the view that it changes u (0: the empty one) | new number u |
 //	                      count u, { node z | flags u8: 1 reachable, 2 leaving, 4 full, 8 stalled, 16 slow, 32 stale, 64 demoted,

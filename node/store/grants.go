@@ -8,6 +8,7 @@ import (
 	"millrace/node/ordered"
 	"millrace/node/recovery"
 	"millrace/node/shard"
+	"millrace/node/store/internal/diskhealth"
 )
 
 const (
@@ -38,12 +39,12 @@ func (s *Set) pairOptions(id uint64, members []shard.Member) *shard.PairOptions 
 
 // pairDisks implements shard.PairOptions.Disks.
 func (s *Set) pairDisks(node int32) shard.PairDisks {
-	d := shard.PairDisks{Own: s.Disk().latency}
+	d := shard.PairDisks{Own: s.Disk().Latency}
 	if s.cluster == nil {
 		return d
 	}
 	if r, ok := s.cluster.disks.Peek().Get(ordered.Int(node)); ok {
-		d.Known, d.Peer = s.host.Clock.Now().Sub(r.at) <= maxReportAge, r.load.latency
+		d.Known, d.Peer = s.host.Clock.Now().Sub(r.At) <= diskhealth.MaxReportAge, r.Load.Latency
 	}
 	return d
 }

@@ -163,5 +163,5 @@ func (s *Set) Alive(node int32) bool {
 		return false
 	}
 	p, alive := s.cluster.view.Load().alive.Get(ordered.Int(node))
-	return alive && !p.disk.down()
+	return alive && !p.disk.Down()
 }

@@ -40,7 +40,7 @@ func (s *Set) catchingUp() (nodes []int32) {
 		leader, led := s.Leader(uint64(id))
 		for _, m := range local.Members() {
 			report, known := disks.Get(ordered.Int(m.Node))
-			if led && known && id != 0 && report.load.saturated() && !slices.Contains(leader.InSync, m.Node) {
+			if led && known && id != 0 && report.Load.Saturated() && !slices.Contains(leader.InSync, m.Node) {
 				nodes = append(nodes, m.Node)
 			}
 		}

@@ -13,6 +13,7 @@ import (
 	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/node/shard"
+	"millrace/node/store/internal/diskhealth"
 	"millrace/node/store/internal/peercall"
 	"millrace/wal"
 )
@@ -163,9 +164,9 @@ func (h handler) Told(from int32, kind uint8, message []byte) {
 			h.set.heartbeats.Post(b)
 		}
 	case messageDisk:
-		var r diskReport
-		if r, err = decodeDiskReport(message); err == nil {
-			h.set.cluster.inbox.Post(&peerDiskReport{diskReport: r, from: from, at: h.set.host.Clock.Now()})
+		var r diskhealth.Report
+		if r, err = diskhealth.DecodeReport(message); err == nil {
+			h.set.cluster.inbox.Post(diskEvent{&diskhealth.PeerReport{Report: r, From: from, At: h.set.host.Clock.Now()}})
 		}
 	case messageSubscribe:
 		var r subscribeRequest
@@ -257,7 +258,7 @@ type raftSender struct {
 
 // Send implements shard.Peers.
 func (c raftSender) Send(id uint64, node int32, m *raftpb.Message, payloads []shard.OutgoingPayload) bool {
-	if c.set.Disk().suppresses(m.GetType()) {
+	if c.set.Disk().Suppresses(m.GetType()) {
 		return false
 	}
 	out := peer.Message{Shard: id, Raft: m, Lane: c.lane}

@@ -133,7 +133,7 @@ func (c *cluster) adoptReported(node int32) {
 	if reported.full != p.full {
 		c.setPeerFull(node, reported.full)
 	}
-	if reported.disk.down() != p.disk.down() {
+	if reported.disk.Down() != p.disk.Down() {
 		c.wakeShards(node, reported)
 	}
 }

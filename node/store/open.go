@@ -15,6 +15,7 @@ import (
 	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
+	"millrace/node/store/internal/diskhealth"
 	"millrace/node/store/internal/peercall"
 	"millrace/node/zones"
 	"millrace/partition"
@@ -38,7 +39,10 @@ func Open(h host.Host, o Options) (*Set, error) {
 		walShare: shard.NewWALShare(h.Tasks),
 	}
 	s.zones = zones.NewMeter(h.Tasks, o.Rack, func() *catalog.Image { return s.metadata.published.Peek() })
-	s.observeDisk()
+	s.disk, s.host = diskhealth.Observe(h, s.tasks, diskNode{s}, diskhealth.Options{
+		DataDir: s.o.DataDir, StallTimeout: s.o.StallTimeout, TransferRetry: transferRetry,
+		Blocked: o.Blocked, Withdrawn: o.Withdrawn,
+	})
 	s.peers = &peercall.Caller{
 		Host: s.host, Tasks: s.tasks, Self: s.o.Node, Serve: handler{s}.Serve, RoundTrip: s.distances.slowest,
 	}
@@ -213,11 +217,11 @@ func (s *Set) startTasks() {
 	s.retentionRequests = host.NewQueue[struct{}](s.host.Tasks, 1, retention)
 	s.tasks.Spawn("checkpointer", s.checkpointer.run)
 	s.tasks.StartWith("free-space-monitor", s.space.Allowance.Waiter(), s.monitorSpace)
-	s.disk.recovered.Set(struct{}{})
-	s.tasks.StartWith("disk-probe", s.disk.probe.waiter, s.disk.probe.run)
-	if p := s.disk.walProbe; p != nil {
-		s.tasks.StartWith("disk-probe", p.waiter, p.run)
+	monitored := diskhealth.Parts{Partitions: s.partitions, Metadata: s.catalog}
+	if s.cluster != nil {
+		monitored.Peers = s.cluster.disks
 	}
+	s.disk.Start(monitored)
 	if s.host.WAL != nil {
 		s.tasks.Every("wal.position", datadir.RecordWALEvery, func() { s.tasks.Fail(s.pair.RecordWAL()) })
 	}
@@ -329,7 +333,7 @@ func (s *Set) shardOptions(id, replica uint64, members []shard.Member) shard.Opt
 		ID: id, Replica: replica, Members: members, Level: s.level, Knows: s.o.Knows,
 		Partitions: s.partitions, Peers: peers, Space: s.space.Current, Allowance: s.space.Allowance, Changes: s.changes,
 		Wrote: s.checkpointer.wrote, Full: s.checkpointer.reportFull, Checkpoint: s.checkpointer.request, Resumed: s.resumed,
-		Fill: s.filler.fill, Fail: s.tasks.Fail, Scheduler: s.writes, PeersSlow: func() bool { return s.Disk().peersSlow },
+		Fill: s.filler.fill, Fail: s.tasks.Fail, Scheduler: s.writes, PeersSlow: func() bool { return s.Disk().PeersSlow },
 		Metrics: s.numbers, EntryBytes: s.o.EntryBytes, LargeBatch: s.o.LargeBatch, SnapshotChunk: s.o.SnapshotChunk,
 		Limits: s.o.ShardLimits, Archiving: s.o.Archiving, NoStaging: datadir.WALOnOwnVolume(s.host),
 		QueueTrimmed: s.o.QueueTrimmed, RetentionHold: s.retentionHold, TableHold: s.tableHold, Relay: s.o.Relay, Route: s.routeOf,
@@ -353,7 +357,7 @@ func (s *Set) Close() error {
 
 // shutDown stops all tasks and shards and closes all files, without a checkpoint. It also works on a partly opened set.
 func (s *Set) shutDown() error {
-	defer s.disk.closed.Set(struct{}{})
+	defer s.disk.Close()
 	s.tasks.Stop()
 	if s.checkpointer != nil {
 		s.checkpointer.requests.Close()

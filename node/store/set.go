@@ -19,6 +19,7 @@ import (
 	"millrace/node/shard"
 	"millrace/node/statememory"
 	"millrace/node/store/internal/background"
+	"millrace/node/store/internal/diskhealth"
 	"millrace/node/store/internal/peercall"
 	"millrace/node/zones"
 	"millrace/partition"
@@ -252,7 +253,7 @@ type Set struct {
 	space   *diskspace.Monitor
 	// tableHolds is released when space runs low.
 	tableHolds  tableHolds
-	disk        *diskMonitor
+	disk        *diskhealth.Monitor
 	state       *shard.StateBudget
 	stateMemory *statememory.Pool
 	clock       *agreedClock

@@ -223,7 +223,7 @@ func runLateConsumer(seed uint64) error {
 				h.Clock.Sleep(latency)
 				continue
 			}
-			n, tracker := c.nodes[leader-1], c.sets[leader-1].disk.tracker
+			n, tracker := c.nodes[leader-1], c.sets[leader-1].disk.Tracker()
 			n.DelayDisk(latency)
 			read := tracker.Begin(diskwatch.Operation{Class: diskwatch.Read, Verb: "read"})
 			h.Clock.Sleep(latency)

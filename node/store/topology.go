@@ -95,7 +95,7 @@ func (c *cluster) announcedController() int32 {
 		return -1
 	}
 	p, alive := c.current.alive.Get(ordered.Int(a.Node))
-	usable := alive && !p.disk.down()
+	usable := alive && !p.disk.Down()
 	if a.Node == c.set.o.Node || usable {
 		return a.Node
 	}

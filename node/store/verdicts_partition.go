@@ -143,7 +143,7 @@ func (h handler) serveReplicas(request []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, started := h.set.disk.recovered.Try(); !started {
+	if _, started := h.set.disk.Started().Try(); !started {
 		return nil, errNotReady // a shard that has yet to load may have a replica
 	}
 	switch request[0] {

@@ -1,8 +1,6 @@
 package store
 
 import (
-	"time"
-
 	"millrace/node/host"
 )
 
@@ -26,25 +24,18 @@ type Volume struct {
 	VolumeActivity
 }
 
-// VolumeActivity describes the pending operations of one volume.
-type VolumeActivity struct {
-	// Oldest is the age of the oldest one. Stalled is set if one hangs.
-	Oldest  time.Duration
-	Stalled bool
-}
-
 // Volumes returns the data volume, followed by the WAL's if it has its own. It does not access them.
 func (s *Set) Volumes() []Volume {
 	state, inodes := s.Disk(), s.space.DataInodes()
 	all := []Volume{{
 		Name: DataVolume, Dir: s.o.DataDir, Usage: *s.space.Usage.Load(), Full: !s.space.Data.Load().Produce,
-		Saturated: s.partitions.Saturated(), VolumeActivity: state.data,
+		Saturated: s.partitions.Saturated(), VolumeActivity: state.Data,
 		InodesFull: !inodes.Allowed.Produce, PendingFiles: inodes.Pending,
 	}}
 	if v := s.space.WALVolume; v != nil {
 		all = append(all, Volume{
 			Name: WALVolume, Dir: s.pair.Place(), Usage: *v.Usage.Load(), Full: *v.Full.Load(),
-			Saturated: s.wal.Saturated(), VolumeActivity: state.wal,
+			Saturated: s.wal.Saturated(), VolumeActivity: state.WAL,
 			InodesFull: !s.space.WALInodes().Allowed.Produce,
 		})
 	}

@@ -14,6 +14,7 @@ import (
 	"millrace/node/datadir"
 	"millrace/node/diskspace"
 	"millrace/node/host"
+	"millrace/node/store/internal/diskhealth"
 	"millrace/partition/partitiontest"
 	"millrace/sim"
 )
@@ -296,7 +297,7 @@ func fillAndHangOneVolume(seed uint64) error {
 						return err
 					}
 				}
-				h.Clock.Sleep(probeEvery + s.o.StallTimeout + 3*time.Second)
+				h.Clock.Sleep(diskhealth.ProbeEvery + s.o.StallTimeout + 3*time.Second)
 				v, disk := s.Volumes(), s.Disk()
 				if !disk.Stalled || !v[faulty].Stalled || v[1-faulty].Stalled || !strings.HasPrefix(disk.Detail, v[faulty].Dir+":") {
 					return fmt.Errorf("got %+v and %+v, want only that volume stalled", disk, v)

@@ -13,6 +13,8 @@ var listedAs = map[string]string{
 	"millrace/internal/adminapi.RemoteDamage":     "millrace/node/internal/tiering.Damage",
 	"millrace/internal/adminapi.RemoteTestResult": "millrace/node/internal/tiering.TestResult",
 	"millrace/internal/adminapi.ReplicaCopy":      "millrace/node/store.Copy",
+
+	"millrace/node/store/internal/diskhealth.Condition": "millrace/node/store.DiskCondition",
 }
 
 // listedIn has the paths under which api/ lists internal packages that have moved since.

@@ -71,6 +71,10 @@ var importRules = map[string][]string{
 	"node/store/internal/background": {"node/host"},
 	"node/store/internal/peercall":   {"node/store/internal/background", "node/host", "net/peer"},
 	"node/store/internal/readindex":  {"node/store/internal/background", "node/host", "node/shard", "net/wire"},
+	"node/store/internal/diskhealth": {
+		"node/store/internal/background", "node/store/internal/peercall", "node/store/internal/readindex",
+		"node/host", "node/datadir", "node/ordered", "node/shard", "node/catalog", "partition",
+	},
 
 	"node/store": {"node/store/internal/...", "node/statememory", "node/internal/batchorder", "internal/storage/iosched", "node/scrub", "node/holes", "node/datadir", "node/diskspace", "node/recovery", "node/voters", "node/aside", "internal/api/adminapi", "node/zones", "node/relay", "internal/storage/volume", "node/host", "node/tasks", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},
 	// What runs the machines of coordinators knows none of them.
@@ -199,7 +203,7 @@ var bothWorlds = []string{"cmd/millrace"}
 // modules says which packages may import a module of others, outside tests. Modules not listed are for tests only, and
 // so is every module for packages not listed.
 var modules = map[string][]string{
-	"go.etcd.io/raft/v3":                         {"node/shard", "node/store", "wal", "net/peer", "sim", "sim/...", "internal/testkit/testcluster"},
+	"go.etcd.io/raft/v3":                         {"node/shard", "node/store", "node/store/internal/diskhealth", "wal", "net/peer", "sim", "sim/...", "internal/testkit/testcluster"},
 	"google.golang.org/protobuf":                 {"node/shard", "wal", "net/peer", "node/internal/telemetry", "internal/format/schema/protobuf", "cmd/dev/compat"},
 	"github.com/klauspost/compress":              {"partition...", "internal/table/iceberg", "internal/backend/parquetfile"},
 	"github.com/pierrec/lz4/v4":                  {"partition..."},

@@ -1,4 +1,4 @@
-package store
+package diskhealth
 
 import (
 	"errors"
@@ -9,8 +9,8 @@ import (
 	"millrace/node/store/internal/background"
 )
 
-// diskProbe writes, syncs and reads one block on request, so that the tracker can measure a disk without other load.
-type diskProbe struct {
+// probe writes, syncs and reads one block on request, so that the tracker can measure a disk without other load.
+type probe struct {
 	host  host.Host
 	tasks *background.Tasks
 	// disk is not observed: the write and its sync are reported to tracker as one operation.
@@ -23,7 +23,7 @@ type diskProbe struct {
 	file   host.File
 }
 
-func (p *diskProbe) run(w host.Waiter) {
+func (p *probe) run(w host.Waiter) {
 	for !p.tasks.StoppedOrFailed() {
 		w.Wait()
 		if p.tasks.StoppedOrFailed() {
@@ -39,7 +39,7 @@ func (p *diskProbe) run(w host.Waiter) {
 	}
 }
 
-func (p *diskProbe) probe() error {
+func (p *probe) probe() error {
 	block := p.host.Buffers.Get(host.Align)
 	defer block.Release()
 	clear(block.Bytes())
@@ -51,7 +51,7 @@ func (p *diskProbe) probe() error {
 	return nil
 }
 
-func (p *diskProbe) write(block []byte) error {
+func (p *probe) write(block []byte) error {
 	defer p.tracker.End(p.tracker.Begin(diskwatch.Operation{Class: diskwatch.Probe, Verb: "test write"}))
 	if p.file == nil {
 		_ = p.disk.Remove(p.name) // a crash may have left it; if it stays, Create fails

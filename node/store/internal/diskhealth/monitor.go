@@ -1,23 +1,23 @@
-package store
+package diskhealth
 
 import (
 	"fmt"
 	"time"
 
 	"millrace/internal/storage/diskwatch"
-	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/level"
+	"millrace/node/store/internal/background"
 )
 
 const (
 	// sampleDiskEvery is how often a node with peers judges its disk, and sampleAloneEvery how often one without does.
 	sampleDiskEvery  = 250 * time.Millisecond
 	sampleAloneEvery = time.Second
-	// reportDiskEvery is how often a node repeats its diskReport while no disks are being compared.
+	// reportDiskEvery is how often a node repeats its Report while no disks are being compared.
 	reportDiskEvery = time.Second
-	// probeEvery is the longest interval between two probes.
-	probeEvery = 5 * time.Second
+	// ProbeEvery is the longest interval between two probes.
+	ProbeEvery = 5 * time.Second
 	// longOperation is the age of a pending operation from which all disks are probed. Peers whose latency is below it
 	// count as fast.
 	longOperation = 500 * time.Millisecond
@@ -26,41 +26,40 @@ const (
 	schedulingFactor = 4
 )
 
-// DiskState is the state of the local disk at the last sample. It is immutable.
-type DiskState struct {
-	DiskCondition
+// State is the state of the local disk at the last sample. It is immutable.
+type State struct {
+	Condition
 	// The ages of the oldest pending operations: writes, reads, and all others, such as syncs.
 	OldestWrite, OldestRead, OldestOther time.Duration
-	// usageHangs is set while a query of the free space is pending. peersSlow is shard.Options.PeersSlow.
-	usageHangs, peersSlow bool
-	// latency is what the peers compare their disks with.
-	latency time.Duration
-	// data and wal describe each volume.
-	data, wal VolumeActivity
+	// UsageHangs is set while a query of the free space is pending. PeersSlow is shard.Options.PeersSlow.
+	UsageHangs, PeersSlow bool
+	// Latency is what the peers compare their disks with.
+	Latency time.Duration
+	// Data and WAL describe each volume.
+	Data, WAL VolumeActivity
 }
 
-// Disk returns the state of the local disk. It neither accesses the disk nor yields.
-func (s *Set) Disk() *DiskState { return s.disk.state.Peek() }
-
-// DiskUsage is host.Disk.Usage for diagnosis. While the disk hangs it returns the last known result.
-func (s *Set) DiskUsage() (host.Usage, error) {
-	if state := s.Disk(); state.Stalled || state.usageHangs {
-		return *s.space.Usage.Load(), nil
-	}
-	return s.host.Disk.Usage()
+// VolumeActivity describes the pending operations of one volume.
+type VolumeActivity struct {
+	// Oldest is the age of the oldest one. Stalled is set if one hangs.
+	Oldest  time.Duration
+	Stalled bool
 }
 
-// diskMonitor judges the local disk, and acts on the verdict. Its task never accesses the disk.
-type diskMonitor struct {
-	set     *Set
-	tracker *diskwatch.Tracker
-	probe   *diskProbe
+// Monitor judges the local disk, and acts on the verdict. Its task never accesses the disk.
+type Monitor struct {
+	host  host.Host
+	tasks *background.Tasks
+	o     Options
+	node  Node
+	parts Parts
+	probe *probe
 	// walProbe has the tracker of the WAL's volume. It is nil unless the WAL has its own.
-	walProbe *diskProbe
-	state    *host.Snapshot[DiskState]
+	walProbe *probe
+	state    *host.Snapshot[State]
 	// closed is set when the data directory has been closed. The monitor runs until then, since a shutdown can hang too.
 	closed *host.Future[struct{}]
-	// recovered is set when the shards have started. Until then the monitor must not access the set's other parts.
+	// recovered is set when the shards have started. Until then the monitor must not access node and parts.
 	recovered *host.Future[struct{}]
 
 	// Only the monitor's task may access the remaining fields.
@@ -78,37 +77,12 @@ type diskMonitor struct {
 	reported, handedOver host.Instant
 }
 
-// observeDisk starts the monitor, and makes the set use an observed disk.
-func (s *Set) observeDisk() {
-	tracker := diskwatch.NewTracker(s.host.Clock)
-	s.disk = &diskMonitor{
-		set: s, tracker: tracker, withdrawal: withdrawal{set: s},
-		probe:  &diskProbe{host: s.host, tasks: s.tasks, disk: s.host.Disk, tracker: tracker, name: datadir.ProbeName, dir: s.o.DataDir, waiter: s.host.Tasks.NewWaiter()},
-		state:  host.NewSnapshot(s.host.Tasks, &DiskState{}),
-		closed: host.NewFuture[struct{}](s.host.Tasks), recovered: host.NewFuture[struct{}](s.host.Tasks),
-	}
-	s.host.Disk = diskwatch.Wrap(s.host.Disk, tracker)
-	if s.host.WAL != nil {
-		observed := *s.host.WAL
-		if observed.OwnVolume {
-			tracker = diskwatch.NewTracker(s.host.Clock)
-			s.disk.walProbe = &diskProbe{
-				host: s.host, tasks: s.tasks, disk: observed.Disk, tracker: tracker, waiter: s.host.Tasks.NewWaiter(),
-				name: host.WALName + "/" + datadir.ProbeName, dir: datadir.DescribeWALDir(s.o.DataDir, observed.Path),
-			}
-		}
-		observed.Disk = diskwatch.Wrap(observed.Disk, tracker)
-		s.host.WAL = &observed
-	}
-	s.host.Tasks.Go("disk-monitor", s.disk.run)
-}
-
 // probes returns the probe of each volume, the data volume's first.
-func (m *diskMonitor) probes() []*diskProbe {
+func (m *Monitor) probes() []*probe {
 	if m.walProbe == nil {
-		return []*diskProbe{m.probe}
+		return []*probe{m.probe}
 	}
-	return []*diskProbe{m.probe, m.walProbe}
+	return []*probe{m.probe, m.walProbe}
 }
 
 // diskSample is a sample of all volumes.
@@ -121,8 +95,8 @@ type diskSample struct {
 	slowest string
 }
 
-func (m *diskMonitor) sample(interval time.Duration) diskSample {
-	data := m.tracker.Sample(interval)
+func (m *Monitor) sample(interval time.Duration) diskSample {
+	data := m.probe.tracker.Sample(interval)
 	all := diskSample{Sample: data, volumes: []diskwatch.Sample{data}, slowest: m.probe.dir}
 	if m.walProbe == nil {
 		return all
@@ -130,7 +104,7 @@ func (m *diskMonitor) sample(interval time.Duration) diskSample {
 	log := m.walProbe.tracker.Sample(interval)
 	all.volumes = append(all.volumes, log)
 	// No acknowledgement waits for a write to the data volume until its queue fills.
-	if memory := m.set.partitions.Memory(); memory.Queued < memory.QueuedLimit/2 && (data.Latency > 0 || log.Latency > 0) {
+	if memory := m.parts.Partitions.Memory(); memory.Queued < memory.QueuedLimit/2 && (data.Latency > 0 || log.Latency > 0) {
 		all.Latency = data.TestRead
 	}
 	if log.Latency >= all.Latency {
@@ -145,15 +119,15 @@ func (m *diskMonitor) sample(interval time.Duration) diskSample {
 	return all
 }
 
-func (m *diskMonitor) run() {
-	clock, w := m.set.host.Clock, m.set.host.Tasks.NewWaiter()
+func (m *Monitor) run() {
+	clock, w := m.host.Clock, m.host.Tasks.NewWaiter()
 	m.closed.Watch(w)
 	if !m.watchRecovery(w) {
 		return
 	}
 	for {
 		interval := sampleDiskEvery
-		if m.set.Alone() {
+		if m.node.Alone() {
 			interval = sampleAloneEvery
 		}
 		due := clock.Now().Add(interval)
@@ -168,11 +142,11 @@ func (m *diskMonitor) run() {
 }
 
 // watchRecovery reports stalls to Options.Blocked until the directory is recovered. It returns false if that fails.
-func (m *diskMonitor) watchRecovery(w host.Waiter) bool {
+func (m *Monitor) watchRecovery(w host.Waiter) bool {
 	m.recovered.Watch(w)
-	o, reported := &m.set.o, ""
+	o, reported := &m.o, ""
 	for {
-		w.WaitUntil(m.set.host.Clock.Now().Add(sampleAloneEvery))
+		w.WaitUntil(m.host.Clock.Now().Add(sampleAloneEvery))
 		if _, closed := m.closed.Try(); closed {
 			return false
 		}
@@ -201,9 +175,8 @@ func describeStall(dir string, op diskwatch.Pending) string {
 }
 
 // check takes one sample. late is by how much the monitor's timer was delayed.
-func (m *diskMonitor) check(now host.Instant, interval, late time.Duration) {
-	s := m.set
-	previous, sample, peers := s.Disk(), m.sample(interval), s.peerDisks(now)
+func (m *Monitor) check(now host.Instant, interval, late time.Duration) {
+	previous, sample, peers := m.State(), m.sample(interval), m.peerDisks(now)
 	if sample.Latency > 0 {
 		m.measured.add(sample.Latency)
 		m.slowest = sample.slowest
@@ -211,27 +184,27 @@ func (m *diskMonitor) check(now host.Instant, interval, late time.Duration) {
 	}
 	m.rate = (3*m.rate + sample.Written*int64(time.Second/interval)) / 4
 	state := m.judge(&sample, peers, interval)
-	if s.tasks.Stopped() {
+	if m.tasks.Stopped() {
 		state.Withdrawn = previous.Withdrawn
 		m.state.Store(state)
 		return
 	}
-	if s.cluster != nil {
+	if m.parts.Peers != nil {
 		state.Stale, state.Withdrawn = m.withdrawal.update(state.Stalled, peers, interval)
 	}
 	m.state.Store(state)
 
 	pending := max(state.OldestWrite, state.OldestRead, state.OldestOther) >= longOperation
-	comparing := pending || (peers.known && diskLoad{m.latencies[0], m.rate}.slowerThan(peers.load))
+	comparing := pending || (peers.known && Load{m.latencies[0], m.rate}.slowerThan(peers.load))
 	m.sinceProbe += interval
-	if comparing || peers.comparing || m.sinceProbe >= probeEvery {
+	if comparing || peers.comparing || m.sinceProbe >= ProbeEvery {
 		m.sinceProbe = 0
 		for _, p := range m.probes() {
 			p.waiter.Wake()
 		}
 	}
-	changed := state.DiskCondition != previous.DiskCondition
-	if s.cluster != nil {
+	changed := state.Condition != previous.Condition
+	if m.parts.Peers != nil {
 		if changed || comparing || peers.comparing || now.Sub(m.reported) >= reportDiskEvery {
 			m.report(state, comparing, now)
 		}
@@ -243,24 +216,24 @@ func (m *diskMonitor) check(now host.Instant, interval, late time.Duration) {
 }
 
 // judge decides whether the disk is stalled or slow.
-func (m *diskMonitor) judge(sample *diskSample, peers peerDisks, interval time.Duration) *DiskState {
+func (m *Monitor) judge(sample *diskSample, peers peerDisks, interval time.Duration) *State {
 	age := func(c diskwatch.Class) time.Duration { return sample.Oldest[c].Age }
-	state := &DiskState{
+	state := &State{
 		OldestWrite: max(age(diskwatch.DurableWrite), age(diskwatch.Write), age(diskwatch.Probe)),
 		OldestRead:  age(diskwatch.Read),
 		OldestOther: max(age(diskwatch.Metadata), age(diskwatch.Usage), age(diskwatch.Bulk)),
-		usageHangs:  age(diskwatch.Usage) > 0,
-		peersSlow:   peers.load.latency >= longOperation || peers.load.saturated(),
+		UsageHangs:  age(diskwatch.Usage) > 0,
+		PeersSlow:   peers.load.Latency >= longOperation || peers.load.Saturated(),
 	}
 	_, measured := m.measured.estimates()
 	// A pending read counts, so that a peer does not take this disk for fast while the reads of both hang.
-	state.latency = max(measured, state.OldestRead)
+	state.Latency = max(measured, state.OldestRead)
 	latency, _ := m.latencies.estimates()
-	slow := peers.known && diskLoad{latency, m.rate}.slowerThan(peers.load)
+	slow := peers.known && Load{latency, m.rate}.slowerThan(peers.load)
 	inherited := m.readers.update(sample.Reading, interval, slow && peers.recovered && !m.demotion.active())
 	// The peers' disks are no measure for this one while they hang too, or while it serves readers that slowed one of them.
 	comparable := peers.known && !peers.mostHung && !inherited
-	peersFast := comparable && peers.load.latency < longOperation
+	peersFast := comparable && peers.load.Latency < longOperation
 	m.findStalls(state, sample, peersFast)
 	stalled := state.Stalled
 	m.demotion.update(comparable && slow, interval)
@@ -272,65 +245,58 @@ func (m *diskMonitor) judge(sample *diskSample, peers peerDisks, interval time.D
 		state.Slow = true
 		_, latency = m.measured.estimates()
 		state.Detail = fmt.Sprintf("%s: a write or read takes %v, and %v on the other brokers",
-			m.slowest, latency.Round(time.Millisecond), peers.load.latency.Round(10*time.Microsecond))
+			m.slowest, latency.Round(time.Millisecond), peers.load.Latency.Round(10*time.Microsecond))
 	}
 	return state
 }
 
 // findStalls judges each volume by its own operations.
-func (m *diskMonitor) findStalls(state *DiskState, sample *diskSample, peersFast bool) {
-	previous := m.set.Disk()
-	wasStalled := [...]bool{previous.data.Stalled, previous.wal.Stalled}
-	activities := [...]*VolumeActivity{&state.data, &state.wal}
+func (m *Monitor) findStalls(state *State, sample *diskSample, peersFast bool) {
+	previous := m.State()
+	wasStalled := [...]bool{previous.Data.Stalled, previous.WAL.Stalled}
+	activities := [...]*VolumeActivity{&state.Data, &state.WAL}
 	for i, volume := range m.probes() {
 		for _, op := range sample.volumes[i].Oldest {
 			activities[i].Oldest = max(activities[i].Oldest, op.Age)
 		}
 		// A stall that was declared early lasts until the operation returns, whatever the peers report meanwhile.
-		op, stalled := stalledOperation(&sample.volumes[i], m.set.o.StallTimeout, peersFast || wasStalled[i])
+		op, stalled := stalledOperation(&sample.volumes[i], m.o.StallTimeout, peersFast || wasStalled[i])
 		if stalled {
 			activities[i].Stalled, state.Stalled, state.Detail = true, true, describeStall(volume.dir, op)
 		}
 	}
 }
 
-// report sends a diskReport to all linked peers.
-func (m *diskMonitor) report(state *DiskState, comparing bool, now host.Instant) {
-	s := m.set
-	if s.Level() < level.Seven {
+// report sends a Report to all linked peers.
+func (m *Monitor) report(state *State, comparing bool, now host.Instant) {
+	if m.node.Level() < level.Seven {
 		return
 	}
 	m.reported = now
-	load := diskLoad{state.latency, m.rate}
-	message := encodeDiskReport(diskReport{state.DiskCondition, load, comparing, s.Catalog().Index})
-	for node, p := range s.cluster.view.Load().alive.All {
-		if p.linked {
-			s.links.Tell(int32(node), messageDisk, message)
-		}
-	}
+	load := Load{state.Latency, m.rate}
+	m.node.Broadcast(encodeReport(Report{state.Condition, load, comparing, m.node.Catalog().Index}))
 }
 
 // stepAside gives up the clients and the leaderships that the node should not have in its state.
-func (m *diskMonitor) stepAside(previous, state *DiskState, now host.Instant) {
-	s := m.set
+func (m *Monitor) stepAside(previous, state *State, now host.Instant) {
 	if impaired := state.Stalled || state.Withdrawn; impaired != (previous.Stalled || previous.Withdrawn) {
-		s.cluster.inbox.Post(impairedEvent(impaired))
+		m.node.SetImpaired(impaired)
 	}
-	if state.Withdrawn && s.o.Withdrawn != nil {
-		s.o.Withdrawn()
+	if state.Withdrawn && m.o.Withdrawn != nil {
+		m.o.Withdrawn()
 	}
-	if now.Sub(m.handedOver) >= transferRetry && (state.Withdrawn || s.demoted(s.o.Node)) {
+	if now.Sub(m.handedOver) >= m.o.TransferRetry && (state.Withdrawn || m.node.Demoted()) {
 		m.handedOver = now
-		s.leadership.transferOffDemoted(s.Catalog())
+		m.node.TransferLeaderships()
 	}
 }
 
 // logChange logs in other tasks, because the log may be on the disk that hangs.
-func (m *diskMonitor) logChange(previous, state *DiskState) {
-	log := m.set.host.Log
+func (m *Monitor) logChange(previous, state *State) {
+	log := m.host.Log
 	when := func(happened bool, write func()) {
 		if happened {
-			m.set.host.Tasks.Go("disk-state-logger", write)
+			m.host.Tasks.Go("disk-state-logger", write)
 		}
 	}
 	when(state.Stalled && !previous.Stalled, func() { log.Error("the disk is stalled", "disk", state.Detail) })

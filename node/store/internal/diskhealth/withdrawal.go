@@ -1,4 +1,4 @@
-package store
+package diskhealth
 
 import (
 	"slices"
@@ -6,15 +6,14 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/node/store/internal/readindex"
 )
 
 // withdrawal decides when a node refuses clients and lets itself be fenced. It belongs to the disk monitor's task.
 type withdrawal struct {
-	set    *Set
-	active bool
+	monitor *Monitor
+	active  bool
 	// missing are the catalog indexes that a peer has applied and this node has not, the oldest first.
 	missing []missingIndex
 	// sampled is the sum of the sampling intervals. Unlike the clock, it stands still while the process is paused.
@@ -37,7 +36,7 @@ func (w *withdrawal) lag(local, peer uint64, interval time.Duration) time.Durati
 	if n := len(w.missing); n > 0 {
 		newest, lag = w.missing[n-1].index, w.sampled-w.missing[0].since
 	}
-	if peer > newest && lag < w.set.o.StallTimeout { // the second condition limits the list
+	if peer > newest && lag < w.monitor.o.StallTimeout { // the second condition limits the list
 		w.missing = append(w.missing, missingIndex{peer, w.sampled})
 	}
 	return lag
@@ -45,26 +44,24 @@ func (w *withdrawal) lag(local, peer uint64, interval time.Duration) time.Durati
 
 // update returns the new state.
 func (w *withdrawal) update(stalled bool, peers peerDisks, interval time.Duration) (stale, withdrawn bool) {
-	s, peerIndex := w.set, peers.index
-	image, hasController := s.Catalog(), s.Controller() >= 0
-	own, listed := image.Broker(s.o.Node)
-	registered := listed && own.Incarnation == s.identity.Incarnation
+	m, peerIndex := w.monitor, peers.index
+	image, hasController := m.node.Catalog(), m.node.Controller() >= 0
 	// Without a controller no node can catch up, and each serves what it has.
-	if !hasController || !registered {
+	if !hasController || !m.node.Registered(image) {
 		w.missing = nil
 	}
-	stale = w.lag(image.Index, peerIndex, interval) >= s.o.StallTimeout
-	stale = stale || s.catalog.Status().Cause == shard.Diverged // the indexes of another history prove nothing
+	stale = w.lag(image.Index, peerIndex, interval) >= m.o.StallTimeout
+	stale = stale || m.parts.Metadata.Status().Cause == shard.Diverged // the indexes of another history prove nothing
 	behind := image.Index < peerIndex
 	switch {
 	case stale:
 		w.active, w.read = true, nil
 	case stalled:
 		// If the others have no quorum, the metadata cannot change, and clients have nowhere better to go.
-		othersServe := s.othersHaveQuorum(peers.hung)
+		othersServe := m.othersHaveQuorum(peers.hung)
 		w.active, w.read = othersServe || (w.active && behind), nil
 	case w.active:
-		w.active = (hasController || s.othersHaveQuorum(nil)) && !w.caughtUp()
+		w.active = (hasController || m.othersHaveQuorum(nil)) && !w.caughtUp()
 	}
 	return stale, w.active
 }
@@ -72,7 +69,7 @@ func (w *withdrawal) update(stalled bool, peers peerDisks, interval time.Duratio
 // caughtUp reports whether the local image has everything that was committed when the fault ended.
 func (w *withdrawal) caughtUp() bool {
 	if w.read == nil {
-		w.read = readindex.Begin(w.set.catalog, w.set.host.Clock, nil)
+		w.read = readindex.Begin(w.monitor.parts.Metadata, w.monitor.host.Clock, nil)
 	}
 	if !w.read.Confirmed() {
 		return false
@@ -83,24 +80,23 @@ func (w *withdrawal) caughtUp() bool {
 
 // othersHaveQuorum reports whether a majority of the catalog's voters are peers that are connected, and neither stalled,
 // shutting down nor among hung.
-func (s *Set) othersHaveQuorum(hung []int32) bool {
+func (m *Monitor) othersHaveQuorum(hung []int32) bool {
 	voters, working := 0, 0
-	for _, m := range s.catalog.Members() {
-		if m.Learner {
+	for _, member := range m.parts.Metadata.Members() {
+		if member.Learner {
 			continue
 		}
 		voters++
-		p, alive := s.cluster.view.Load().alive.Get(ordered.Int(m.Node))
-		if alive && !p.leaving && !slices.Contains(hung, m.Node) {
+		if m.node.PeerWorks(member.Node) && !slices.Contains(hung, member.Node) {
 			working++
 		}
 	}
 	return working > voters/2
 }
 
-// suppresses reports whether a Raft message must not be sent. Heartbeats, their responses and campaigns need no disk. A
+// Suppresses reports whether a Raft message must not be sent. Heartbeats, their responses and campaigns need no disk. A
 // stalled node could otherwise keep or win a leadership in which it applies nothing, or keep a leader in office that
 // cannot commit without it. Without them, its shards recover as after a crash.
-func (d *DiskState) suppresses(kind raftpb.MessageType) bool {
-	return d.down() && kind != raftpb.MsgTimeoutNow // which completes a leadership transfer
+func (d *State) Suppresses(kind raftpb.MessageType) bool {
+	return d.Down() && kind != raftpb.MsgTimeoutNow // which completes a leadership transfer
 }

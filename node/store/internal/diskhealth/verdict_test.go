@@ -1,4 +1,4 @@
-package store
+package diskhealth
 
 import (
 	"testing"
@@ -36,16 +36,16 @@ func TestStalledOperation(t *testing.T) {
 func TestSlowerThanPeers(t *testing.T) {
 	const ms = time.Millisecond
 	for _, c := range []struct {
-		own, peers diskLoad
+		own, peers Load
 		want       bool
 	}{
-		{diskLoad{50 * ms, 0}, diskLoad{ms, 0}, true},
-		{diskLoad{400 * ms, 18 << 20}, diskLoad{40 * ms, 20 << 20}, false},
-		{diskLoad{400 * ms, 5 << 20}, diskLoad{40 * ms, 20 << 20}, true},
-		{diskLoad{15 * ms, 0}, diskLoad{ms / 10, 0}, false},
-		{diskLoad{400 * ms, 0}, diskLoad{100 * ms, 0}, false},
-		{diskLoad{50 * ms, 200 << 20}, diskLoad{ms, 10 << 20}, false},
-		{diskLoad{50 * ms, 200 << 20}, diskLoad{ms, 200 << 20}, true},
+		{Load{50 * ms, 0}, Load{ms, 0}, true},
+		{Load{400 * ms, 18 << 20}, Load{40 * ms, 20 << 20}, false},
+		{Load{400 * ms, 5 << 20}, Load{40 * ms, 20 << 20}, true},
+		{Load{15 * ms, 0}, Load{ms / 10, 0}, false},
+		{Load{400 * ms, 0}, Load{100 * ms, 0}, false},
+		{Load{50 * ms, 200 << 20}, Load{ms, 10 << 20}, false},
+		{Load{50 * ms, 200 << 20}, Load{ms, 200 << 20}, true},
 	} {
 		if got := c.own.slowerThan(c.peers); got != c.want {
 			t.Errorf("%v beside %v: slow is %v, want %v", c.own, c.peers, got, c.want)
@@ -76,13 +76,13 @@ func TestRepeatedDemotionsLastLonger(t *testing.T) {
 }
 
 func TestDiskReportRoundTrip(t *testing.T) {
-	want := diskReport{DiskCondition{Stalled: true, Demoted: true, Detail: "/data"}, diskLoad{time.Second, 7}, true, 9}
-	b := encodeDiskReport(want)
-	if got, err := decodeDiskReport(b); got != want || err != nil {
+	want := Report{Condition{Stalled: true, Demoted: true, Detail: "/data"}, Load{time.Second, 7}, true, 9}
+	b := encodeReport(want)
+	if got, err := DecodeReport(b); got != want || err != nil {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}
 	for n := range b {
-		if _, err := decodeDiskReport(b[:n]); err == nil {
+		if _, err := DecodeReport(b[:n]); err == nil {
 			t.Errorf("%d of %d bytes were accepted, want an error", n, len(b))
 		}
 	}

@@ -1,4 +1,4 @@
-package store
+package diskhealth
 
 import (
 	"slices"
@@ -54,19 +54,20 @@ const (
 	maxDemotion = 16 * time.Minute
 )
 
-// diskLoad is the latency of a disk's durable writes or test reads, and its write rate in bytes per second.
-type diskLoad struct {
-	latency time.Duration
+// Load is the latency of a disk's durable writes or test reads, and its write rate in bytes per second.
+type Load struct {
+	Latency time.Duration
 	rate    int64
 }
 
-func (l diskLoad) saturated() bool { return l.latency >= minSlowLatency && l.rate >= loadedRate }
+// Saturated reports whether the disk is slow under a load that explains it.
+func (l Load) Saturated() bool { return l.Latency >= minSlowLatency && l.rate >= loadedRate }
 
 // slowerThan reports whether a disk is much slower than its peers, and its load does not explain that.
-func (l diskLoad) slowerThan(peers diskLoad) bool {
+func (l Load) slowerThan(peers Load) bool {
 	busier := l.rate >= max(busyRate, 2*peers.rate)
-	keepsUp := peers.saturated() && l.rate >= peers.rate*3/4
-	return !busier && !keepsUp && l.latency >= max(minSlowLatency, slowFactor*peers.latency)
+	keepsUp := peers.Saturated() && l.rate >= peers.rate*3/4
+	return !busier && !keepsUp && l.Latency >= max(minSlowLatency, slowFactor*peers.Latency)
 }
 
 // latencyHistory holds the most recent latency samples, the newest first.
