@@ -8,6 +8,7 @@
 //	rescue.go       where their partitions go
 //	lost_disks.go   which replicas are rebuilt after a data directory was declared lost
 //	generation.go   what a catalog that is rebuilt from one replica must no longer trust
+//	history.go      whether a local shard is the one that the catalog lists
 //	strays.go       which copies a lost reassignment may have outdated
 //	move_action.go  the next step of a reassignment, including one that a recovery has lost
 //	leftovers.go    which replicas a shard without a leader drops

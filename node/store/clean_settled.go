@@ -44,13 +44,13 @@ func (c *cleaner) askSettled(shard *shard.Shard, id partition.ID, node int32) (s
 	if node < 0 {
 		return 0, 0, errors.New("the replica is unreachable")
 	}
-	w := segmentRequest{shard: shard.ID(), id: id}
-	b, err := c.set.peers.Call(node, peercall.Settled, w.encode(), c.set.peers.Deadline(settledTimeout))
+	w := peercall.SegmentRequest{Shard: shard.ID(), ID: id}
+	b, err := c.set.peers.Call(node, peercall.Settled, w.Encode(), c.set.peers.Deadline(settledTimeout))
 	if err != nil {
 		return 0, 0, err
 	}
 	defer b.Release()
-	response, err := readFillResponse(b.Bytes())
+	response, err := peercall.ReadFillResponse(b.Bytes())
 	if err != nil {
 		return 0, 0, err
 	}
@@ -67,6 +67,6 @@ func (c *cleaner) askSettled(shard *shard.Shard, id partition.ID, node int32) (s
 func (c *cleaner) serveSettled(log *partition.Log) []host.Part {
 	c.compactionRequests.TryPut(log.ID())
 	v := log.View()
-	b := binary.AppendVarint([]byte{fillVersion, fillOK}, v.Settled(c.set.AgreedWall().UnixMilli()))
+	b := binary.AppendVarint([]byte{peercall.FillVersion, peercall.FillOK}, v.Settled(c.set.AgreedWall().UnixMilli()))
 	return []host.Part{{Bytes: binary.AppendVarint(b, v.Incarnation())}}
 }

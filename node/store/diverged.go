@@ -1,11 +1,6 @@
 package store
 
-import (
-	"slices"
-
-	"millrace/node/catalog"
-	"millrace/node/shard"
-)
+import "millrace/node/shard"
 
 // mayHaveOtherHistory reports whether a replica must not serve repairs, because its records may not be its shard's. One that
 // has retired for another reason never meets a leader again, and may have the only copy.
@@ -18,27 +13,6 @@ func (s *Set) saveCommitIndexes() {
 	for _, local := range s.shards.Load().All {
 		local.SaveCommit()
 	}
-}
-
-// createdByOtherHistory reports whether a local shard of partitions was created by cluster metadata that the image does not
-// continue. The image must be newer than the start of this node.
-func createdByOtherHistory(image *catalog.Image, local *shard.Shard) bool {
-	if listed, ok := image.Shard(local.ID()); ok {
-		return !sameShard(listed, local)
-	}
-	return local.ID() >= image.NextShard
-}
-
-// sameShard reports whether a local shard is the one that the catalog lists under its id. Members never change, but each
-// history assigns the ids anew.
-func sameShard(listed *catalog.Shard, local *shard.Shard) bool {
-	for _, m := range local.Members() {
-		same := func(l catalog.Member) bool { return l.Replica == m.Replica && l.Node == m.Node }
-		if m.Node >= 0 && !slices.ContainsFunc(listed.Members, same) {
-			return false
-		}
-	}
-	return len(listed.Members) == len(local.Members())
 }
 
 // DivergedReplica is a replica from another history than its shard's leader.

@@ -41,7 +41,8 @@
 //	                     and creates and drops partitions in the shards that this node leads; on the active controller,
 //	                     purges expired deleted topics (purge.go)
 //	partition-creator    registers the first leader epoch of new partitions in the catalog (creator.go)
-//	reassignments        move partitions into the shards that this node leads, and drop those that have left (movers.go)
+//	reassignments        move partitions into the shards that this node leads, and drop those that have left
+//	                     (package reassign)
 //	clock-comparison     reads the voters' clocks (clock.go)
 //	raft-ticker          ticks the Raft clock of the shards that are not quiesced
 //	free-space-monitor   monitors free disk space
@@ -65,7 +66,7 @@
 //	broker-replacement   on the active controller, records that an automatically replaced broker is in sync
 //	                     (replacement.go)
 //	replica-takeover     claims and releases the grants of shards with two replicas (grants.go)
-//	stray-adoption       reports strays that no leader reclaims (stray_adopt.go)
+//	stray-adoption       reports strays that no leader reclaims (package reassign)
 //	leftover-replicas    drops the unused replicas of shards that can never have a leader again (leftovers.go)
 //	copy-review          compares the copies that are set aside with their partitions (keeper_review.go)
 //	shard-recovery       on the active controller, recovers shards that have lost their quorum (rescue.go)
@@ -173,21 +174,6 @@
 // only do what is cheap to undo: route clients, transfer leadership, choose among candidates, or wait. Discarding a
 // replica needs an expired session (sessionExpired), and replacing one needs the balancer's half hour.
 //
-// # Reassignment
-//
-// Only the catalog decides which shard owns a partition. The leader of the destination shard does the rest
-// (mover_copy.go): it has its replicas copy the records from the source shard, replicates the tail through its own log,
-// has the source seal the partition, and asks the catalog for the decision. A leader's next step is a function of the
-// catalog and of its shard's state, and [recovery.NextAction] is the only place that computes it. It acts only on an
-// image that is proven to be newer than its observation of the leadership.
-//
-// From level 11 on, new records are copied in further rounds of segments, and large producer and queue state as
-// differences (move_source.go, decision 78). The seal waits until little is left (mover_seal.go), and the source slows
-// producers that prevent that (move_gain.go).
-//
-// A node that has a replica in both shards hard-links the segments. An empty shard stops once the catalog has removed
-// it (removal.go).
-//
 // # Quorum loss
 //
 // From feature level 5 on, the catalog fences a shard that has lost its quorum (rescue.go). Its remaining replicas
@@ -241,15 +227,6 @@
 // A refused node whose catalog has a single voter creates the file "refused-recovery" and exits. If that catalog has several
 // voters again, or both sides have a single recovered one, both continue and report the conflict (recovery_conflict.go).
 //
-// # Lost reassignments
-//
-// Package offline rebuilds the catalog from one replica, which may lack the latest reassignments. Partitions in a
-// recovered catalog are never recreated empty. If a partition is found in a shard that the catalog does not know, or
-// does not name as its owner, it is reassigned from there (stray.go). A copy that was sealed for a lost reassignment is
-// neither reopened nor copied until every broker has had the time to report such a partition (stray_wait.go). A shard whose
-// fence or removal was lost is fenced again (lost_fence.go). From level 10 on, a stray's shard that has no leader becomes the
-// owner again, and is recovered like any other (stray_adopt.go).
-//
 // # Orphaned copies
 //
 // After a recovery or an accepted loss, a replica that its shard drops may have the last copy of some records.
@@ -301,18 +278,6 @@
 //	call 10, replace      since level 9, JSON both ways: the request of call 8, cluster, delayMs, obstacle; next (start, join, wait or
 //	                      ask-another), reason. A guest cannot know the level; an older release rejects the call.
 //	call 11, confirm      since level 9, JSON both ways: node; directory, reachable, complete (shard ids)
-//	call 12, capture      since level 11: as call 16, with flags (1 seal, 2 roll, 4 state) | the caller's end z |
-//	                      version of its state u; response: for each, all z: bytes missing | unapplied | of state |
-//	                      ns since the seal | chunks | version | producers | queues | ranges; then as call 16
-//	call 13, progress at  since level 11: as call 12; response as call 17, but complete only up to that end
-//	call 14, state        since level 11: as call 12, with the number of a chunk as end; response: the chunk
-//	call 15, copied       since level 11: as call 18; response: status
-//	call 16, source       version u8 (0) | the shard that partitions leave u | count u, { topic id 16 | index z | number of the move u |
-//	                      1 to seal it u8 } ...; response: version u8 (0) | count u, { shard.Stage u8; unless it is 0: leader epoch z |
-//	                      partition.Manifest b } ...
-//	call 17, progress     as call 16, with the shard that they enter; response for each: shard.Stage u8 (255: not here) | 1 when complete u8
-//	call 18, tail         as call 33, with the number of the move as generation; response: status, whole batches from the offset on
-//	call 19, moving       as call 36, with the number of the move as generation
 //	call 20, survivor     version u8 (0) | shard u; response: version u8 (0) | replica u | fence that it has promised to obey u |
 //	                      u8: 1 lost its log, 2 dropped a tail | term and index of the last entry, both u | partitions that lack records:
 //	                      count u, { topic id 16 | index z | missing offsets z } ...

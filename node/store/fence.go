@@ -1,107 +1,22 @@
 package store
 
 import (
-	"slices"
-
 	"millrace/net/wire"
 	"millrace/node/catalog"
-	"millrace/node/host"
 	"millrace/node/ordered"
 	"millrace/node/recovery"
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
-	"millrace/partition"
-	"millrace/partition/queue"
 )
 
 // The catalog fences a shard that has lost its quorum. Its remaining replicas promise never to participate in it again.
 // The catalog then names the authoritative replica, from which the partitions move as if they were sealed. See "Quorum
 // loss" in the package comment.
 
-// ownReplica returns this node's replica number in a shard, or 0 if it is not a member.
-func (s *Set) ownReplica(listed *catalog.Shard) uint64 {
-	m, _ := listed.Member(s.o.Node, s.identity.Directory)
-	return m.Replica
-}
-
-// sourceNode returns the node that serves partitions leaving a shard: its leader, or the authoritative replica if it is
-// fenced.
-func (s *Set) sourceNode(from uint64) (int32, bool) {
-	if listed, ok := s.Catalog().Shard(from); ok && listed.Fence != nil {
-		i := slices.IndexFunc(listed.Members, func(m catalog.Member) bool { return m.Replica == listed.Fence.Source })
-		if i < 0 || !s.Alive(listed.Members[i].Node) {
-			return -1, false
-		}
-		return listed.Members[i].Node, true
-	}
-	leader, known := s.Leader(from)
-	return leader.Node, known && !leader.Offline
-}
-
-// servesFiles reports whether the destination of move number may copy the local files of a partition. The source
-// replica must have applied the start of that move: until then compaction may remove tombstones for records that the
-// destination has already copied. A fenced shard does not compact, so there it suffices that the replica has not
-// diverged.
-func (s *Set) servesFiles(leaving *shard.Shard, place *shard.Place, number uint64) bool {
-	if leaving.Status().Cause == shard.Diverged {
-		return false
-	}
-	if listed, ok := s.Catalog().Shard(leaving.ID()); ok && listed.Fence != nil && leaving.Status().Fence != 0 {
-		return listed.Fence.Serves(s.ownReplica(listed))
-	}
-	return (place.Stage == shard.Expected || place.Stage == shard.Sealed) && place.Number == number
-}
-
 // diverged reports whether the local replica of a fenced shard may differ from the authoritative one.
 func (s *Set) diverged(id uint64) bool {
 	listed, ok := s.Catalog().Shard(id)
-	return ok && listed.Fence != nil && !listed.Fence.Serves(s.ownReplica(listed))
-}
-
-// sealsOfFenced returns the final manifests of partitions that leave a fenced shard, as if they were sealed. The seal
-// of a partition that may not leave is zero. It fails unless the local replica is authoritative and has applied its
-// entire log.
-func (s *Set) sealsOfFenced(
-	listed *catalog.Shard, leaving *shard.Shard, all []moveQuery, deadline host.Instant,
-) ([]shard.Outgoing, error) {
-	status, image := leaving.Status(), s.Catalog()
-	if s.ownReplica(listed) != listed.Fence.Source || status.Fence == 0 || status.Applied < status.Last {
-		return nil, errNotReady
-	}
-	described, ok := s.describe(leaving, all, deadline)
-	if !ok {
-		return nil, errNotReady
-	}
-	seals := make([]shard.Outgoing, len(all))
-	for i, q := range all {
-		t, p, ok := image.Partition(q.ID)
-		m, moves := image.Moves.Get(q.ID)
-		sameMove := ok && moves && m.Number == q.Number && p.Shard == listed.ID
-		if !sameMove || !listed.Fence.Lets(q.ID, s.o.Settings(image, t).LossAllowed) {
-			continue
-		}
-		seal := described[i]
-		if s.fencedAwaitsStray(image, listed, p, m, seal.Passage) {
-			continue
-		}
-		if seal.Manifest.ID != partitionOf(q.ID) {
-			// The shard was fenced before it created the partition, which therefore leaves empty. After a catalog
-			// recovery, however, its records may be in another shard (stray.go).
-			if recovery.MayBeElsewhere(image, p) {
-				continue
-			}
-			seal.Manifest = partition.Manifest{ID: partitionOf(q.ID)}
-		}
-		if !listed.Fence.Clean {
-			// Offsets from the end on may have been lost, and will name other records. A queue that kept its state for
-			// them would treat those records as delivered.
-			end := seal.Manifest.End
-			seal.State.Queues = seal.State.Queues.Map(func(q *queue.Queue) *queue.Queue { return queue.Rewind(q, end) })
-		}
-		seal.Passage, seal.LeaderEpoch = shard.Passage{Stage: shard.Sealed, Number: q.Number}, p.LeaderEpoch(status.Term)
-		seals[i] = seal
-	}
-	return seals, nil
+	return ok && listed.Fence != nil && !listed.Fence.Serves(s.moves.OwnReplica(listed))
 }
 
 // localSurvivor describes the local replica of a shard, or returns false if none is running.
@@ -114,7 +29,7 @@ func (s *Set) localSurvivor(id uint64) (r recovery.Survivor, hosted bool) {
 	}
 	status := local.Status()
 	r = recovery.Survivor{
-		Node: s.o.Node, Replica: s.ownReplica(listed), Fence: status.Fence,
+		Node: s.o.Node, Replica: s.moves.OwnReplica(listed), Fence: status.Fence,
 		Lost: status.Cause == shard.LostEntries || status.Cause == shard.Diverged,
 		Term: status.LastTerm, Index: status.Last, DroppedTail: status.Pair.DroppedTail,
 	}
@@ -171,7 +86,7 @@ func (r *reconciler) followFences(image *catalog.Image) {
 		switch status := s.Status(); {
 		case !status.Retired():
 			s.PromiseFence(listed.Fence.Number)
-		case status.Fence != 0 && listed.Fence.Source == r.set.ownReplica(listed) && status.Applied < status.Last:
+		case status.Fence != 0 && listed.Fence.Source == r.set.moves.OwnReplica(listed) && status.Applied < status.Last:
 			s.FinishFenced()
 		default:
 			continue

@@ -81,7 +81,7 @@ func (h handler) serveIntact(request []byte) ([]byte, error) {
 	}
 	local, runs := h.set.shards.Load().Get(ordered.Int(number))
 	if !runs {
-		return nil, errNotHere
+		return nil, peercall.ErrNotHere
 	}
 	var list []byte
 	count := uint64(0)

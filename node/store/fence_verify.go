@@ -73,7 +73,7 @@ func (h handler) serveVerify(request []byte) ([]byte, error) {
 	}
 	local, runs := h.set.shards.Load().Get(ordered.Int(number))
 	if !runs {
-		return nil, errNotHere
+		return nil, peercall.ErrNotHere
 	}
 	deadline := h.set.host.Clock.Now().Add(time.Duration(millis) * time.Millisecond)
 	var logs []scrubbedLog

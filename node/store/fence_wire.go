@@ -26,7 +26,7 @@ func (h handler) serveSurvivor(request []byte) ([]byte, error) {
 	}
 	r, hosted := h.set.localSurvivor(id)
 	if !hosted {
-		return nil, errNotHere
+		return nil, peercall.ErrNotHere
 	}
 	return encodeSurvivor(r), nil
 }

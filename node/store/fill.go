@@ -14,6 +14,7 @@ import (
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
 	"millrace/node/store/internal/peercall"
+	"millrace/node/store/internal/reassign"
 	"millrace/partition"
 )
 
@@ -136,7 +137,7 @@ func (f *filler) attempt(j *fillJob) fillOutcome {
 		return fillAwaitsCheckpoint
 	case err == nil:
 		j.due, j.delay, j.stallLogged, j.linkDeadline = now.Add(fillCheckpointPoll), minFillBackoff, false, 0
-		if hasManyMoves(f.set.Catalog()) {
+		if reassign.HasManyMoves(f.set.Catalog()) {
 			j.due = j.due.Add(coalesceInterval)
 		}
 		return fillAwaitsCheckpoint
@@ -361,7 +362,7 @@ func (f *filler) pullFrom(j *fillJob, log *partition.Log, hole partition.OffsetR
 
 // files asks a source for its list of the partition's segment files.
 func (f *filler) files(j *fillJob, from fillSource) ([]partition.SegmentInfo, error) {
-	w := segmentRequest{shard: from.shard, id: j.id, generation: int64(from.number)}
+	w := peercall.SegmentRequest{Shard: from.shard, ID: j.id, Generation: int64(from.number)}
 	at, kind := f.set.Level(), uint8(peercall.Files)
 	switch {
 	case from.number != 0:
@@ -371,12 +372,12 @@ func (f *filler) files(j *fillJob, from fillSource) ([]partition.SegmentInfo, er
 	case at >= level.Two:
 		kind = peercall.Segments
 	}
-	b, err := f.set.peers.Call(from.node, kind, w.encode(), f.set.peers.Deadline(fillTimeout))
+	b, err := f.set.peers.Call(from.node, kind, w.Encode(), f.set.peers.Deadline(fillTimeout))
 	if err != nil {
 		return nil, err
 	}
 	defer b.Release()
-	response, err := readFillResponse(b.Bytes())
+	response, err := peercall.ReadFillResponse(b.Bytes())
 	if err != nil {
 		return nil, err
 	}

@@ -97,24 +97,24 @@ func (f *filler) rangeBytes(j *fillJob, link *copyLink) int64 {
 func (f *filler) fetchRange(j *fillJob, c *fileCopy, position, offset int64) *host.Future[fetchedRange] {
 	h, node := f.set.host, c.from.node
 	link, result := f.linkTo(node), host.NewFuture[fetchedRange](h.Tasks)
-	w := segmentRequest{
-		shard: c.from.shard, id: j.id, base: c.file.Base, generation: c.file.Generation,
-		position: position, offset: offset, bytes: f.rangeBytes(j, link),
+	w := peercall.SegmentRequest{
+		Shard: c.from.shard, ID: j.id, Base: c.file.Base, Generation: c.file.Generation,
+		Position: position, Offset: offset, Bytes: f.rangeBytes(j, link),
 	}
-	expected := min(max(w.bytes, *link.oversize.Peek()), c.file.Bytes-position)
+	expected := min(max(w.Bytes, *link.oversize.Peek()), c.file.Bytes-position)
 	h.Tasks.Go("replica-repair", func() {
 		grant := link.Acquire(iosched.Copy, expected)
 		f.probe(link, node)
 		began := h.Clock.Now()
-		b, err := f.set.peers.Call(node, peercall.Range, w.encode(), f.set.peers.Deadline(fillTimeout))
+		b, err := f.set.peers.Call(node, peercall.Range, w.Encode(), f.set.peers.Deadline(fillTimeout))
 		if err != nil || h.Clock.Now().Sub(began) > fillTimeout/6 {
 			grant.Failed()
 		} else {
 			grant.Done()
 		}
 		if err == nil {
-			f.set.countFetched(w.id, node, len(b.Bytes()))
-			link.noteSize(w.bytes, int64(len(b.Bytes())))
+			f.set.countFetched(w.ID, node, len(b.Bytes()))
+			link.noteSize(w.Bytes, int64(len(b.Bytes())))
 		}
 		result.Set(fetchedRange{b, err})
 	})

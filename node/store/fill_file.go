@@ -8,11 +8,12 @@ import (
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/node/store/internal/peercall"
+	"millrace/node/store/internal/reassign"
 	"millrace/partition"
 )
 
 // reportEvery is how often a copy of new records tells the source's leader of its position.
-const reportEvery = gainWindow + 250*time.Millisecond
+const reportEvery = reassign.GainWindow + 250*time.Millisecond
 
 // fileCopy is the copy of one file of one source. It outlives a suspended attempt.
 type fileCopy struct {
@@ -148,15 +149,15 @@ func (f *filler) reportCopied(j *fillJob, c *fileCopy) {
 	if !moving {
 		return
 	}
-	if node, known := f.set.sourceNode(m.From); known {
-		w := segmentRequest{shard: m.From, id: j.id, generation: int64(m.Number), offset: c.fill.Next()}
-		f.notify(node, peercall.Copied, &w, now.Add(gainWindow))
+	if node, known := f.set.moves.SourceNode(m.From); known {
+		w := peercall.SegmentRequest{Shard: m.From, ID: j.id, Generation: int64(m.Number), Offset: c.fill.Next()}
+		f.notify(node, peercall.Copied, &w, now.Add(reassign.GainWindow))
 	}
 }
 
 // notify makes a call whose result does not matter.
-func (f *filler) notify(node int32, kind uint8, w *segmentRequest, deadline host.Instant) {
-	if b, err := f.set.peers.Call(node, kind, w.encode(), deadline); err == nil {
+func (f *filler) notify(node int32, kind uint8, w *peercall.SegmentRequest, deadline host.Instant) {
+	if b, err := f.set.peers.Call(node, kind, w.Encode(), deadline); err == nil {
 		b.Release()
 	}
 }

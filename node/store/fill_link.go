@@ -2,10 +2,8 @@ package store
 
 import (
 	"errors"
-	"slices"
 	"time"
 
-	"millrace/node/catalog"
 	"millrace/node/level"
 	"millrace/node/shard"
 	"millrace/partition"
@@ -24,15 +22,6 @@ var (
 	errNotCheckpointed = errors.New("no checkpoint has the rolled segment")
 )
 
-// rollFrom returns the minimum size at which a move rolls the active segment, so that it can be hard-linked. It returns
-// 0 (no roll) if no broker is in both the old and the new assignment.
-func (o *Options) rollFrom(m *catalog.Move) int64 {
-	if !slices.ContainsFunc(m.Replicas, func(node int32) bool { return slices.Contains(m.Was, node) }) {
-		return 0
-	}
-	return o.LinkBytes
-}
-
 // canLink reports whether from is this node's own replica of a move's source shard, whose files can be hard-linked.
 func (f *filler) canLink(from fillSource) bool { return from.number != 0 && from.node == f.set.o.Node }
 
@@ -42,7 +31,7 @@ func (f *filler) awaitLinkable(j *fillJob, from fillSource, hole partition.Offse
 	if !f.canLink(from) || f.set.Catalog().Fence(from.shard) != nil { // a fenced shard never applies the roll
 		return nil
 	}
-	place, ok := f.set.heldIn(from.shard, j.id)
+	place, ok := f.set.moves.HeldIn(from.shard, j.id)
 	if !ok || place.Stage == shard.Sealed {
 		return nil
 	}
@@ -64,7 +53,7 @@ func (f *filler) awaitLinkable(j *fillJob, from fillSource, hole partition.Offse
 
 // link hard-links a segment of the local source replica. It returns false if the file has to be copied instead.
 func (f *filler) link(j *fillJob, fill *partition.Fill, from fillSource, file *partition.SegmentInfo) (bool, error) {
-	place, ok := f.set.heldIn(from.shard, j.id)
+	place, ok := f.set.moves.HeldIn(from.shard, j.id)
 	if !ok {
 		return false, nil
 	}

@@ -29,7 +29,7 @@ func (f *filler) mayDiscard(j *fillJob, verdict holes.Verdict) bool {
 func (s *Set) lossAccepted(local *shard.Shard, id partition.ID) bool {
 	image := s.Catalog()
 	listed, ok := image.Shard(local.ID())
-	if !ok || listed.Fence == nil || listed.Fence.Source != s.ownReplica(listed) {
+	if !ok || listed.Fence == nil || listed.Fence.Source != s.moves.OwnReplica(listed) {
 		return false
 	}
 	t, p, ok := image.Partition(catalogID(id))

@@ -24,7 +24,7 @@ func (f *filler) pullPiece(j *fillJob, c *fileCopy) (bool, error) {
 		return false, fetched.err
 	}
 	defer fetched.response.Release()
-	response, err := readFillResponse(fetched.response.Bytes())
+	response, err := peercall.ReadFillResponse(fetched.response.Bytes())
 	if err != nil {
 		return false, err
 	}
@@ -65,7 +65,7 @@ func (f *filler) pullPiece(j *fillJob, c *fileCopy) (bool, error) {
 
 // reportCorrupt informs another node that one of its files returned corrupt data.
 func (f *filler) reportCorrupt(j *fillJob, from fillSource, file *partition.SegmentInfo) {
-	w := segmentRequest{shard: from.shard, id: j.id, base: file.Base, generation: file.Generation}
+	w := peercall.SegmentRequest{Shard: from.shard, ID: j.id, Base: file.Base, Generation: file.Generation}
 	f.notify(from.node, peercall.Suspect, &w, f.set.peers.Deadline(fillTimeout))
 }
 

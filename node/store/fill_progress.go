@@ -16,7 +16,7 @@ type Copy = adminapi.ReplicaCopy
 
 // ReplicaIn returns this node's replica of a partition in a shard.
 func (s *Set) ReplicaIn(shard uint64, id partition.ID) (Copy, bool) {
-	place, ok := s.heldIn(shard, id)
+	place, ok := s.moves.HeldIn(shard, id)
 	if !ok {
 		return Copy{}, false
 	}

@@ -9,6 +9,7 @@ import (
 	"millrace/node/host"
 	"millrace/node/ordered"
 	"millrace/node/shard"
+	"millrace/node/store/internal/reassign"
 	locks "millrace/node/tasks"
 	"millrace/partition"
 )
@@ -177,7 +178,7 @@ func (f *filler) schedule() host.Instant {
 	if f.busy() {
 		return min(next, f.rankedAt.Add(rankEvery))
 	}
-	if f.unsaved && !hasManyMoves(f.set.Catalog()) { // no further job could share the checkpoint
+	if f.unsaved && !reassign.HasManyMoves(f.set.Catalog()) { // no further job could share the checkpoint
 		f.set.checkpointer.request()
 	}
 	f.unsaved = false

@@ -23,8 +23,8 @@ type fillSource struct {
 func (f *filler) sources(j *fillJob) (all []fillSource) {
 	image := f.set.Catalog()
 	if m, moving := image.Moves.Get(catalogID(j.id)); moving && m.To == j.shard.ID() {
-		from := f.set.origin(image, m)
-		for _, node := range f.set.nodesWith(image, from) {
+		from := f.set.moves.Origin(image, m)
+		for _, node := range f.set.moves.NodesWith(image, from) {
 			s := fillSource{node, from, m.Number, m.Truncation}
 			if node == f.set.o.Node {
 				all = append([]fillSource{s}, all...)
@@ -65,6 +65,6 @@ func (f *filler) firstSource(j *fillJob, all []fillSource) int {
 
 // isLocal reports whether this node has a source's files. After a disk was replaced, it is listed without having them.
 func (f *filler) isLocal(j *fillJob, from fillSource) bool {
-	_, held := f.set.heldIn(from.shard, j.id)
+	_, held := f.set.moves.HeldIn(from.shard, j.id)
 	return held && f.canLink(from)
 }

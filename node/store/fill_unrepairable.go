@@ -52,13 +52,13 @@ func (f *filler) askHoles(j *fillJob, from fillSource) *holes.Report {
 	if !f.set.Alive(from.node) {
 		return nil
 	}
-	w := segmentRequest{shard: from.shard, id: j.id}
-	b, err := f.set.peers.Call(from.node, peercall.Holes, w.encode(), f.set.peers.Deadline(fillTimeout))
+	w := peercall.SegmentRequest{Shard: from.shard, ID: j.id}
+	b, err := f.set.peers.Call(from.node, peercall.Holes, w.Encode(), f.set.peers.Deadline(fillTimeout))
 	if err != nil {
 		return nil
 	}
 	defer b.Release()
-	response, err := readFillResponse(b.Bytes())
+	response, err := peercall.ReadFillResponse(b.Bytes())
 	if err != nil {
 		return nil
 	}
@@ -74,7 +74,7 @@ func (f *filler) serveHoles(local *shard.Shard, id partition.ID) []host.Part {
 	l, ok := f.askMissing(fillRequest{local, id})
 	l.Release()
 	if !ok || l.Log == nil {
-		return fillResponse(fillNotHere)
+		return peercall.FillResponse(peercall.FillNotHere)
 	}
 	// Until the first attempt after a start has ended, the stored verdict holds, but permits no discarding.
 	report := holes.Report{Missing: l.Unrepairable, Unread: true}
@@ -82,5 +82,5 @@ func (f *filler) serveHoles(local *shard.Shard, id partition.ID) []host.Part {
 		report = *j.report.Load()
 	}
 	report.Missing = report.Missing.Intersect(l.Wanted)
-	return []host.Part{{Bytes: report.AppendTo([]byte{fillVersion, fillOK})}}
+	return []host.Part{{Bytes: report.AppendTo([]byte{peercall.FillVersion, peercall.FillOK})}}
 }

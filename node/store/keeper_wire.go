@@ -9,14 +9,15 @@ import (
 	"millrace/node/ordered"
 	"millrace/node/recovery"
 	"millrace/node/store/internal/peercall"
+	"millrace/node/store/internal/reassign"
 	"millrace/partition"
 )
 
 // askLiveLog asks a shard's leader for the offsets, epochs and history of a partition. It returns nil if that node does
 // not serve the complete log that the reassignment has brought.
 func (s *Set) askLiveLog(node int32, owner uint64, n catalog.Numbered) (*partition.Manifest, error) {
-	request := encodeMoveQueries(owner, []moveQuery{{Numbered: n}})
-	response, err := s.peers.Call(node, peercall.LiveLog, request, s.peers.Deadline(moveCallTimeout))
+	request := reassign.EncodeQuery(owner, n)
+	response, err := s.peers.Call(node, peercall.LiveLog, request, s.peers.Deadline(reassign.CallTimeout))
 	if err != nil {
 		return nil, err
 	}
@@ -34,17 +35,17 @@ func (s *Set) askLiveLog(node int32, owner uint64, n catalog.Numbered) (*partiti
 }
 
 func (h handler) serveLiveLog(request []byte) ([]byte, error) {
-	owner, all, err := decodeMoveQueries(request)
-	if err != nil || len(all) != 1 {
-		return nil, peercall.ErrMalformed
+	owner, n, err := reassign.DecodeQuery(request)
+	if err != nil {
+		return nil, err
 	}
-	id, response := partitionOf(all[0].ID), []byte{peercall.Version}
+	id, response := partitionOf(n.ID), []byte{peercall.Version}
 	local, runs := h.set.shards.Load().Get(ordered.Int(owner))
 	if !runs || !local.Status().Serving {
 		return response, nil
 	}
 	place, held := local.Held(id)
-	if !held || !place.Lives() || place.Home > all[0].Number {
+	if !held || !place.Lives() || place.Home > n.Number {
 		return response, nil
 	}
 	view := place.Log.View()
@@ -68,7 +69,7 @@ func (s *Set) CheckNewPartitions(topic string) catalog.Result {
 		return catalog.Result{}
 	}
 	first := catalog.Numbered{ID: catalog.PartitionID{Topic: t.ID, Index: int32(len(t.Partitions))}}
-	request := encodeMoveQueries(0, []moveQuery{{Numbered: first}})
+	request := reassign.EncodeQuery(0, first)
 	refuse := func(format string, node int32) catalog.Result {
 		return catalog.Result{Error: wire.ErrPolicyViolation, Message: fmt.Sprintf(format, node)}
 	}
@@ -86,7 +87,7 @@ func (s *Set) CheckNewPartitions(topic string) catalog.Result {
 }
 
 func (s *Set) hasSurplus(node int32, request []byte) bool {
-	response, err := s.peers.Call(node, peercall.Surplus, request, s.peers.Deadline(moveCallTimeout))
+	response, err := s.peers.Call(node, peercall.Surplus, request, s.peers.Deadline(reassign.CallTimeout))
 	if err != nil {
 		return s.Catalog().Level() >= level.Ten // below it, the broker may run a release without this call
 	}
@@ -96,12 +97,12 @@ func (s *Set) hasSurplus(node int32, request []byte) bool {
 
 // serveSurplus responds whether this node has a directory of the given partition, or of a later one of its topic.
 func (h handler) serveSurplus(request []byte) ([]byte, error) {
-	_, all, err := decodeMoveQueries(request)
-	if err != nil || len(all) != 1 {
-		return nil, peercall.ErrMalformed
+	_, n, err := reassign.DecodeQuery(request)
+	if err != nil {
+		return nil, err
 	}
 	found, err := h.set.findReplicas(func(id partition.ID, _ uint64) bool {
-		return id.Topic == all[0].ID.Topic && id.Index >= all[0].ID.Index
+		return id.Topic == n.ID.Topic && id.Index >= n.ID.Index
 	})
 	if err != nil {
 		return nil, err

@@ -10,17 +10,8 @@ import (
 	"millrace/partition"
 )
 
-// Leader is the announced leader of a shard. It is immutable.
-type Leader struct {
-	Shard uint64
-	// Node leads in Term.
-	Node int32
-	Term uint64
-	// InSync are the nodes whose replicas are in sync, in order of node ids.
-	InSync []int32
-	// Offline reports that the leader is unreachable or has stopped announcing itself.
-	Offline bool
-}
+// Leader is the announced leader of a shard.
+type Leader = shard.Leader
 
 // Leader returns the leader of a shard according to the announcement with the highest term.
 func (s *Set) Leader(shard uint64) (Leader, bool) {

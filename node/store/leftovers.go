@@ -53,7 +53,7 @@ func (s *Set) deadShards(image *catalog.Image) (all []*shard.Shard) {
 	}
 	for _, local := range s.shards.Load().All {
 		listed, ok := image.Shard(local.ID())
-		if !ok || local.ID() == 0 || !sameShard(listed, local) {
+		if !ok || local.ID() == 0 || !recovery.SameShard(listed, local) {
 			continue
 		}
 		if listed.Fence != nil || recovery.IsDeadDestination(image, listed) {
@@ -65,11 +65,11 @@ func (s *Set) deadShards(image *catalog.Image) (all []*shard.Shard) {
 
 // leftoversOf returns the leftovers of a shard that the keeper would not simply delete.
 func (s *Set) leftoversOf(image *catalog.Image, local *shard.Shard) (ids []partition.ID) {
-	if status := local.Status(); status.Cause == shard.Diverged || s.hasLeader(status) {
+	if status := local.Status(); status.Cause == shard.Diverged || s.moves.HasLeader(status) {
 		return nil
 	}
 	// As in the removal of a shard, a stray is given up only when no broker can make it the partition again.
-	if s.hasStrays(image, local) && (!s.allBrokersPresent(image) || len(s.unreportedStrays(image)) > 0) {
+	if s.moves.HasStrays(image, local) && (!s.moves.AllBrokersPresent(image) || len(s.moves.UnreportedStrays(image)) > 0) {
 		return nil
 	}
 	for id, place := range local.Places() {
@@ -100,10 +100,10 @@ func (s *Set) releaseLeftovers(image *catalog.Image, local *shard.Shard, ids []p
 // mayApplyTail reports whether this replica of a fenced shard may apply entries that are not known to be committed.
 // They may contradict the authoritative log, so no rescue must copy the replica's files afterwards.
 func (s *Set) mayApplyTail(image *catalog.Image, listed *catalog.Shard, deadline host.Instant) bool {
-	if !listed.Fence.Serves(s.ownReplica(listed)) {
+	if !listed.Fence.Serves(s.moves.OwnReplica(listed)) {
 		return true
 	}
-	source, reachable := s.sourceNode(listed.ID)
+	source, reachable := s.moves.SourceNode(listed.ID)
 	if !reachable {
 		return false
 	}

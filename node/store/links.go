@@ -112,8 +112,11 @@ func (h handler) Serve(from int32, kind uint8, request []byte) ([]host.Part, fun
 	case kind == peercall.Quorum:
 		response, err := h.serveQuorum()
 		return []host.Part{{Bytes: response}}, nil, err
-	case kind >= peercall.Capture && kind <= peercall.Surplus:
-		return h.serveMove(from, kind, request)
+	case kind >= peercall.Capture && kind <= peercall.Moving:
+		return h.set.moves.Serve(from, kind, request)
+	case kind >= peercall.Survivor && kind <= peercall.Surplus:
+		response, err := h.serveRecovery(kind, request)
+		return []host.Part{{Bytes: response}}, nil, err
 	case kind >= peercall.Files && kind <= peercall.Holes:
 		return h.serveFill(kind, request)
 	case kind == peercall.TopicReady:
@@ -142,6 +145,19 @@ func (h handler) Serve(from int32, kind uint8, request []byte) ([]host.Part, fun
 		return []host.Part{{Bytes: response}}, nil, err
 	}
 	return nil, nil, fmt.Errorf("%w: %d", ErrUnknownCall, kind)
+}
+
+// serveRecovery dispatches the calls about the replicas that a loss has left.
+func (h handler) serveRecovery(kind uint8, request []byte) ([]byte, error) {
+	switch kind {
+	case peercall.LiveLog:
+		return h.serveLiveLog(request)
+	case peercall.Surplus:
+		return h.serveSurplus(request)
+	case peercall.Intact:
+		return h.serveIntact(request)
+	}
+	return h.serveSurvivor(request)
 }
 
 // Told implements peer.Handler.

@@ -13,6 +13,7 @@ import (
 	"millrace/node/host"
 	"millrace/node/ordered"
 	"millrace/node/shard"
+	"millrace/node/store/internal/reassign"
 	"millrace/partition"
 	"millrace/sim"
 )
@@ -164,7 +165,7 @@ func runTombstoneUnderWay(seed uint64) error {
 
 // runManyMoves starts enough moves to be rate-limited, and cuts the power of their destination node.
 func runManyMoves(seed uint64) error {
-	const partitions = 4 * maxUnpacedMoves
+	const partitions = 4 * reassign.MaxUnpacedMoves
 	c := newClusterWorld(seed, 3, 10*time.Minute)
 	return c.drive(func(h host.Host) error {
 		if err := c.up(h, 0, 1, 2); err != nil {
@@ -177,7 +178,7 @@ func runManyMoves(seed uint64) error {
 		if err != nil {
 			return err
 		}
-		h.Clock.Sleep(partitions * beginEvery / 4)
+		h.Clock.Sleep(partitions * reassign.BeginEvery / 4)
 		begun := 0
 		for _, s := range c.sets[1].shards.Load().All {
 			for id := range s.Places() {
@@ -230,7 +231,7 @@ func (c *clusterWorld) checkpointsAreShared(h host.Host) error {
 	}
 	before, taken := whole(), checkpoints()
 	if err := until(h, time.Minute, "partitions are filled", func() bool {
-		return whole() >= before+maxUnpacedMoves
+		return whole() >= before+reassign.MaxUnpacedMoves
 	}); err != nil {
 		return err
 	}

@@ -22,10 +22,7 @@ func TestMoversDoNotSpin(t *testing.T) {
 	}{
 		{"the node has failed", func(s *Set, _ uint64) { s.tasks.Fail(errors.New("a disk that fails")) }},
 		{"the shard is led in a term that is not compared yet", func(s *Set, shard uint64) {
-			term, _ := s.movers.led.Load().Get(ordered.Int(shard))
-			led := s.movers.led.Load().Set(ordered.Int(shard), term-1)
-			s.movers.led.Store(&led)
-			s.changes.Wake()
+			s.moves.PublishTerm(ordered.Int(shard), s.moves.Term(ordered.Int(shard))-1)
 		}},
 	} {
 		w := newClusterWorld(1, 3, clusterLimit)
@@ -64,8 +61,7 @@ func (c *clusterWorld) checkMoversIdle(h host.Host, stop func(s *Set, shard uint
 		if m, ok := set.Catalog().Moves.Get(id); ok {
 			to = m.To
 		}
-		_, led := set.movers.led.Load().Get(ordered.Int(to))
-		return to != 0 && led
+		return to != 0 && set.moves.Term(ordered.Int(to)) != 0
 	}); err != nil {
 		return err
 	}

@@ -35,7 +35,7 @@ func Open(h host.Host, o Options) (*Set, error) {
 		leaving: host.NewCounter(h.Tasks),
 		kept:    host.NewSnapshot(h.Tasks, new([]uint64)),
 		numbers: shard.NewMetrics(h.Tasks), distances: newDistances(h.Tasks),
-		writes: shard.NewWriteScheduler(h), fencedWait: fencedWait{lock: host.NewMutex(h.Tasks)},
+		writes:   shard.NewWriteScheduler(h),
 		walShare: shard.NewWALShare(h.Tasks),
 	}
 	s.zones = zones.NewMeter(h.Tasks, o.Rack, func() *catalog.Image { return s.metadata.published.Peek() })
@@ -52,7 +52,7 @@ func Open(h host.Host, o Options) (*Set, error) {
 	s.tableHolds.active = host.NewSnapshot(h.Tasks, new(bool))
 	s.clock = newAgreedClock(h)
 	s.policyReads = newPolicyReads(h.Tasks)
-	s.keeper, s.overtaken = newKeeper(s), host.NewSnapshot(h.Tasks, &map[catalog.Numbered]bool{})
+	s.keeper = newKeeper(s)
 	if err := s.open(); err != nil {
 		s.shutDown()
 		return nil, err
@@ -85,7 +85,7 @@ func (s *Set) open() error {
 	}
 	s.createStateBudget()
 	s.checkpointer, s.filler, s.scrubber, s.cleaner = newCheckpointer(s), newFiller(s), newScrubber(s), newCleaner(s)
-	s.outgoing = newOutgoingMoves(s.host.Tasks)
+	s.moves = newMoves(s)
 	s.partitions = partition.NewShared(s.host, s.partitionOptions(recovered))
 	s.space.Attach(s.wal, s.partitions)
 	if _, err := s.space.MeasureData(); err != nil { // recovery must not spend the last inodes on empty partitions
@@ -205,8 +205,7 @@ func (s *Set) awaitReady() error {
 	creatorWaiter := s.host.Tasks.NewWaiter()
 	s.creator = &creator{s, host.NewQueue[newPartition](s.host.Tasks, 1, creatorWaiter)}
 	s.tasks.StartWith("partition-creator", creatorWaiter, s.creator.run)
-	s.movers = &movers{s, host.NewSnapshot(s.host.Tasks, &leaderTerms{}), host.NewCounter(s.host.Tasks)}
-	s.tasks.Start("reassignments", s.movers.run)
+	s.tasks.Start("reassignments", s.moves.Run)
 	s.tasks.Start("metadata-reconciler", func(w host.Waiter) { newReconciler(s, w, ready).run() })
 	return s.awaitCatalog(ready)
 }
@@ -245,7 +244,7 @@ func (s *Set) startTasks() {
 	s.tasks.Start("broker-replacement", s.replacements.follow)
 	s.tasks.Start("shard-recovery", s.rescueShards)
 	s.tasks.Start("replica-takeover", s.followGrants)
-	s.tasks.Start("stray-adoption", s.adoptStrays)
+	s.tasks.Start("stray-adoption", s.moves.AdoptStrays)
 	s.tasks.Start("leftover-replicas", s.dropLeftovers)
 	s.tasks.Start("fenced-failover", s.relieveFenced)
 	s.tasks.Start("raft-ticker", (&ticker{s.host, s.tasks, s.shards, s.changes, s.resumed}).run)

@@ -235,7 +235,7 @@ func (r *reconciler) observeLeadership() {
 		case !status.Serving:
 			delete(r.led, id)
 			delete(r.newlyLed, id)
-			r.publishTerm(id, 0)
+			r.set.moves.PublishTerm(id, 0)
 		case r.led[id] != status.Term && r.newlyLed[id] != status.Term:
 			// Discard a read index in flight: it may predate this leadership.
 			r.newlyLed[id], r.proof = status.Term, nil
@@ -252,7 +252,7 @@ func (r *reconciler) takeOver(image *catalog.Image) {
 	for id, s := range r.set.shards.Load().All {
 		if term, fresh := r.newlyLed[id]; fresh && s.Status().Term == term {
 			r.led[id] = term
-			r.publishTerm(id, term)
+			r.set.moves.PublishTerm(id, term)
 			for id, place := range s.Places() {
 				// The image is proven to be newer than this leadership, so it has every topic for which an earlier
 				// leader created a partition. One that it lacks was deleted. A partition that takes part in a move is
@@ -266,20 +266,6 @@ func (r *reconciler) takeOver(image *catalog.Image) {
 	clear(r.newlyLed)
 	r.createMissing(image)
 	r.logLost(image)
-}
-
-// publishTerm informs the movers of the term in which this node leads a shard; 0 means that it does not.
-func (r *reconciler) publishTerm(id ordered.Int, term uint64) {
-	led := *r.set.movers.led.Load()
-	if previous, _ := led.Get(id); previous == term {
-		return
-	}
-	led = led.Delete(id)
-	if term > 0 {
-		led = led.Set(id, term)
-	}
-	r.set.movers.led.Store(&led)
-	r.set.changes.Wake()
 }
 
 // createMissing plans the creation of every partition in the image that its shard lacks.

@@ -3,13 +3,14 @@ package store
 import (
 	"errors"
 	"slices"
-	"time"
 
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/node/ordered"
+	"millrace/node/recovery"
 	"millrace/node/shard"
+	"millrace/node/store/internal/reassign"
 	"millrace/wal"
 )
 
@@ -24,7 +25,7 @@ type removal struct {
 	checkpoint *host.Future[error]
 	asked      host.Instant
 	// strayWait is the time for which the shard has had strays but no leader, with all brokers present.
-	strayWait strayWait
+	strayWait reassign.StrayWait
 	// abandoned is set once the replica has dropped its partitions on its own.
 	abandoned bool
 }
@@ -32,7 +33,7 @@ type removal struct {
 // abandonAfter is how long a removed shard may take to commit the removal of its partitions, before the local replica
 // discards them on its own. The shard may have no quorum, because a decommissioned broker is stopped as soon as it is
 // empty.
-const abandonAfter = 10 * time.Second
+const abandonAfter = reassign.StrayTimeout
 
 // removeShards starts and advances the removal of local shards that the image does not list. The image must be proven
 // newer than the start of this node, or it might merely not list them yet.
@@ -42,7 +43,7 @@ func (r *reconciler) removeShards(image *catalog.Image) {
 		for id, s := range r.set.shards.Load().All {
 			switch _, listed := image.Shard(uint64(id)); {
 			case id == 0:
-			case createdByOtherHistory(image, s):
+			case recovery.CreatedByOtherHistory(image, s):
 				s.RetireDiverged()
 			case !listed && !r.removes(s.ID()):
 				r.removals = append(r.removals, &removal{shard: s, began: r.set.host.Clock.Now()})
@@ -121,11 +122,11 @@ func (r *reconciler) remove(image *catalog.Image, x *removal) bool {
 // awaitsReclaim reports whether a removed shard has strays that may still become their partitions again. They cannot if
 // it has no leader although all brokers are present, and no replica can report them.
 func (r *reconciler) awaitsReclaim(image *catalog.Image, x *removal) bool {
-	if !r.set.hasStrays(image, x.shard) {
+	if !r.set.moves.HasStrays(image, x.shard) {
 		return false
 	}
-	stuck := !r.set.hasLeader(x.shard.Status()) && r.set.allBrokersPresent(image)
-	return !x.strayWait.over(r.set.host.Clock.Now(), stuck && len(r.set.unreportedStrays(image)) == 0)
+	stuck := !r.set.moves.HasLeader(x.shard.Status()) && r.set.moves.AllBrokersPresent(image)
+	return !x.strayWait.Over(r.set.host.Clock.Now(), stuck && len(r.set.moves.UnreportedStrays(image)) == 0)
 }
 
 // hasTailToKeep reports whether a removed shard has unapplied entries, which may be the last copy of acknowledged

@@ -13,6 +13,7 @@ import (
 	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/node/recovery"
+	"millrace/node/store/internal/reassign"
 )
 
 const (
@@ -175,7 +176,7 @@ func (r *rescuer) fence(listed *catalog.Shard) catalog.Result {
 
 // decide records the authoritative replica of a fenced shard in the catalog, and reports whether it did.
 func (r *rescuer) decide(image *catalog.Image, listed *catalog.Shard) bool {
-	survivors := r.set.askSurvivors(listed.ID, image.Present(listed), r.set.peers.Deadline(moveCallTimeout))
+	survivors := r.set.askSurvivors(listed.ID, image.Present(listed), r.set.peers.Deadline(reassign.CallTimeout))
 	v := recovery.Judge(image, listed, recovery.Evidence{Survivors: survivors})
 	source, number := v.Selection.Source, listed.Fence.Number
 	if source.Replica == 0 {

@@ -21,6 +21,7 @@ import (
 	"millrace/node/store/internal/background"
 	"millrace/node/store/internal/diskhealth"
 	"millrace/node/store/internal/peercall"
+	"millrace/node/store/internal/reassign"
 	"millrace/node/zones"
 	"millrace/partition"
 	"millrace/partition/queue"
@@ -274,19 +275,15 @@ type Set struct {
 	// membership and replacements are never nil.
 	membership   *membership
 	replacements *replacements
-	fencedWait   fencedWait
-	// overtaken are the strays, by partition and home, whose partitions have resumed from an older copy.
-	overtaken *host.Snapshot[map[catalog.Numbered]bool]
-	keeper    *keeper
+	keeper       *keeper
 
 	policyReads policyReads
 	// retentionRequests makes retention run before its next periodic check.
 	retentionRequests *host.Queue[struct{}]
 
 	filler    *filler
-	outgoing  outgoingMoves
 	creator   *creator
-	movers    *movers
+	moves     *reassign.Manager
 	scrubber  *scrubber
 	cleaner   *cleaner
 	numbers   *shard.Metrics

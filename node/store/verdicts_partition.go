@@ -13,6 +13,7 @@ import (
 	"millrace/node/recovery"
 	"millrace/node/shard"
 	"millrace/node/store/internal/peercall"
+	"millrace/node/store/internal/reassign"
 	locks "millrace/node/tasks"
 )
 
@@ -37,7 +38,7 @@ func (s *Set) brokersToAsk(image *catalog.Image, a recovery.Assumptions) (broker
 		return nil
 	}
 	for _, b := range image.Brokers.All {
-		usable := !s.absent(image, b) && !image.DeclaredLost(b.Directory)
+		usable := !s.moves.Absent(image, b) && !image.DeclaredLost(b.Directory)
 		if usable && !slices.Contains(a.Lost, b.Node) {
 			brokers = append(brokers, b.Node)
 		}
@@ -144,7 +145,7 @@ func (h handler) serveReplicas(request []byte) ([]byte, error) {
 		return nil, err
 	}
 	if _, started := h.set.disk.Started().Try(); !started {
-		return nil, errNotReady // a shard that has yet to load may have a replica
+		return nil, reassign.ErrNotReady // a shard that has yet to load may have a replica
 	}
 	switch request[0] {
 	case queryIncomplete:
@@ -174,7 +175,7 @@ func (s *Set) lackingPartitions(image *catalog.Image) (all []catalog.Numbered) {
 				continue
 			}
 			id := catalog.PartitionID{Topic: t.ID, Index: int32(i)}
-			if cannotServe(image, id, p, local) || s.cannotRescue(image, id, local) {
+			if reassign.CannotServe(image, id, p, local) || s.cannotRescue(image, id, local) {
 				all = append(all, catalog.Numbered{ID: id, Number: p.Moved})
 			}
 		}
@@ -185,7 +186,7 @@ func (s *Set) lackingPartitions(image *catalog.Image) (all []catalog.Numbered) {
 // cannotRescue reports whether the local replica is authoritative for a fenced shard, but lacks one of its partitions.
 func (s *Set) cannotRescue(image *catalog.Image, id catalog.PartitionID, owner *shard.Shard) bool {
 	listed, ok := image.Shard(owner.ID())
-	if !ok || listed.Fence == nil || listed.Fence.Source != s.ownReplica(listed) {
+	if !ok || listed.Fence == nil || listed.Fence.Source != s.moves.OwnReplica(listed) {
 		return false
 	}
 	status := owner.Status()

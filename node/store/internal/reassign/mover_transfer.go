@@ -1,4 +1,4 @@
-package store
+package reassign
 
 import (
 	"bytes"
@@ -28,7 +28,7 @@ const (
 func (m *mover) each(all []moveStep, do func(moveStep) bool) (done []moveStep) {
 	succeeded := make([]bool, len(all))
 	//nolint:errcheck // no call returns an error
-	_ = locks.NewGroup(m.set.host).Each("reassignment-transfer", len(all), len(all), func(i int) error {
+	_ = locks.NewGroup(m.Host).Each("reassignment-transfer", len(all), len(all), func(i int) error {
 		succeeded[i] = do(all[i])
 		return nil
 	})
@@ -42,9 +42,9 @@ func (m *mover) each(all []moveStep, do func(moveStep) bool) (done []moveStep) {
 
 // commit waits until a proposal is applied, and reports whether it has succeeded.
 func (m *mover) commit(p *shard.Pending) (shard.Result, bool) {
-	clock := m.set.host.Clock
-	for deadline := m.set.peers.Deadline(transferTimeout); m.leads() && clock.Now() < deadline; {
-		if r, ok := background.AwaitUntil(m.set.tasks, p, clock.Now().Add(movePause)); ok {
+	clock := m.Host.Clock
+	for deadline := m.Peers.Deadline(transferTimeout); m.leads() && clock.Now() < deadline; {
+		if r, ok := background.AwaitUntil(m.Tasks, p, clock.Now().Add(movePause)); ok {
 			return r, r.Error == wire.ErrNone
 		}
 	}
@@ -61,8 +61,8 @@ func (m *mover) adopt(e moveStep, last bool) bool {
 	}
 	if m.end(manifest.ID) < manifest.End {
 		c.holeEnd = manifest.End
-		if e.place != nil && m.set.Level() < level.Eleven {
-			c.notBefore = m.set.host.Clock.Now().Add(catchUpEvery) // peercall.Progress cannot tell who has applied it
+		if e.place != nil && m.Node.Level() < level.Eleven {
+			c.notBefore = m.Host.Clock.Now().Add(catchUpEvery) // peercall.Progress cannot tell who has applied it
 		}
 	}
 	c.version = 0
@@ -94,7 +94,7 @@ func (m *mover) copyState(e moveStep) bool {
 		}
 	}
 	if r.Value != e.source.counts {
-		m.set.limited.Warn("the copied state of a reassigned partition differs from its source; copying it again",
+		m.Limited.Warn("the copied state of a reassigned partition differs from its source; copying it again",
 			"partition", partitionOf(e.id), "got", r.Value, "want", e.source.counts)
 		return false
 	}
@@ -116,13 +116,13 @@ func (m *mover) fetchChunk(e moveStep, i int64) ([]byte, bool) {
 
 // callSource fetches data of a partition from its source shard. The caller must release the buffer.
 func (m *mover) callSource(e moveStep, kind uint8, request []byte) (*host.Buffer, error) {
-	node, known := m.set.sourceNode(e.from)
+	node, known := m.SourceNode(e.from)
 	if !known {
-		return nil, errNotReady
+		return nil, ErrNotReady
 	}
-	b, err := m.set.peers.Call(node, kind, request, m.set.peers.Deadline(moveCallTimeout))
+	b, err := m.Peers.Call(node, kind, request, m.Peers.Deadline(CallTimeout))
 	if err == nil {
-		m.set.countFetched(partitionOf(e.id), node, len(b.Bytes()))
+		m.Node.CountFetched(partitionOf(e.id), node, len(b.Bytes()))
 	}
 	return b, err
 }
@@ -141,7 +141,7 @@ func (m *mover) copyTail(e moveStep, deadline host.Instant) bool {
 // next batches while the previous ones commit.
 func (m *mover) sendTail(e moveStep, deadline host.Instant) (last *shard.Pending, at int64, ok bool) {
 	at, ok = m.end(partitionOf(e.id)), true
-	for late := false; ok && !late && at < e.source.Manifest.End; late = m.set.host.Clock.Now() >= deadline {
+	for late := false; ok && !late && at < e.source.Manifest.End; late = m.Host.Clock.Now() >= deadline {
 		next, end := m.proposeTail(e, at)
 		if next == nil {
 			return last, at, false
@@ -156,16 +156,16 @@ func (m *mover) sendTail(e moveStep, deadline host.Instant) (last *shard.Pending
 
 // proposeTail reads batches from an offset on, and proposes them. It returns the offset after them, or nil.
 func (m *mover) proposeTail(e moveStep, at int64) (*shard.Pending, int64) {
-	w := segmentRequest{
-		shard: e.from, id: partitionOf(e.id), generation: int64(e.move.Number), offset: at,
-		bytes: int64(limits.TailBytes.On(m.set.host)),
+	w := peercall.SegmentRequest{
+		Shard: e.from, ID: partitionOf(e.id), Generation: int64(e.move.Number), Offset: at,
+		Bytes: int64(limits.TailBytes.On(m.Host)),
 	}
-	b, err := m.callSource(e, peercall.Tail, w.encode())
+	b, err := m.callSource(e, peercall.Tail, w.Encode())
 	if err != nil {
 		return nil, at
 	}
 	defer b.Release()
-	batches, err := readFillResponse(b.Bytes())
+	batches, err := peercall.ReadFillResponse(b.Bytes())
 	if err != nil {
 		return nil, at
 	}
@@ -174,7 +174,7 @@ func (m *mover) proposeTail(e moveStep, at int64) (*shard.Pending, int64) {
 		return nil, at
 	}
 	e.copy.largestBatch, e.copy.offsetBytes = int64(largest), int64(size)/(next-at)+1
-	return m.to.Copy(w.id, e.move.Number, at, next, batches[:size], b), next
+	return m.to.Copy(w.ID, e.move.Number, at, next, batches[:size], b), next
 }
 
 // contiguousPrefix measures the valid batches that continue start without a gap, and begin below end.

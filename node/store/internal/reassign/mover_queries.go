@@ -1,4 +1,4 @@
-package store
+package reassign
 
 import (
 	"bytes"
@@ -77,12 +77,12 @@ func (m *mover) askProgress(all []moveStep, untilArrived bool) []replicaProgress
 		}
 	}
 	kind := uint8(peercall.Progress)
-	if m.set.Level() >= level.Eleven {
+	if m.Node.Level() >= level.Eleven {
 		kind = peercall.ProgressAt
 	}
 	request := encodeQueriesOf(kind, m.to.ID(), sources)
-	image := m.set.Catalog()
-	own := max(slices.IndexFunc(members, func(member shard.Member) bool { return member.Node == m.set.o.Node }), 0)
+	image := m.Node.Catalog()
+	own := max(slices.IndexFunc(members, func(member shard.Member) bool { return member.Node == m.Self }), 0)
 	for n := range members {
 		if untilArrived && !slices.ContainsFunc(out, func(c replicaProgress) bool { return !c.enough(true) }) {
 			break
@@ -90,10 +90,10 @@ func (m *mover) askProgress(all []moveStep, untilArrived bool) []replicaProgress
 		at := (own + n) % len(members)
 		member := members[at]
 		_, lost[at] = image.Gone.Get(member.Directory)
-		if lost[at] || !m.set.Alive(member.Node) {
+		if lost[at] || !m.Node.Alive(member.Node) {
 			continue
 		}
-		response, err := m.set.peers.Call(member.Node, kind, request, m.set.peers.Deadline(moveCallTimeout))
+		response, err := m.Peers.Call(member.Node, kind, request, m.Peers.Deadline(CallTimeout))
 		if err != nil {
 			continue
 		}
@@ -117,7 +117,7 @@ func (m *mover) askSource(all []moveStep, asks sourceRequests) (viewed []moveSte
 	}
 	for _, e := range all {
 		if asks&askSeal != 0 && e.copy.sealedAt == 0 {
-			e.copy.sealedAt = m.set.host.Clock.Now()
+			e.copy.sealedAt = m.Host.Clock.Now()
 		}
 	}
 	var cancel catalog.CancelMoves
@@ -127,14 +127,14 @@ func (m *mover) askSource(all []moveStep, asks sourceRequests) (viewed []moveSte
 		if v.Stage == shard.Expected {
 			e.copy.sealedAt = 0
 		} else if v.Stage == shard.Sealed {
-			since := m.set.host.Clock.Now().Add(-v.sealedFor)
+			since := m.Host.Clock.Now().Add(-v.sealedFor)
 			e.copy.sealedAt = min(cmp.Or(e.copy.sealedAt, since), since)
 		}
 		switch {
 		case v.Stage == shard.Open:
 		case v.LeaderEpoch > catalog.MaxMovableEpoch:
-			m.set.warnExhausted(e.id)
-			if catalog.Cancellable(m.set.Catalog(), e.move) {
+			m.warnExhausted(e.id)
+			if catalog.Cancellable(m.Node.Catalog(), e.move) {
 				cancel.Partitions = append(cancel.Partitions, e.id)
 			}
 		case v.Stage == shard.Sealed || asks&askSeal == 0:
@@ -150,12 +150,12 @@ func (m *mover) askSource(all []moveStep, asks sourceRequests) (viewed []moveSte
 // fetchViews makes the call of askSource. It returns nil if that fails.
 func (m *mover) fetchViews(all []moveStep, asks sourceRequests) []sourceView {
 	from := all[0].from
-	node, known := m.set.sourceNode(from)
+	node, known := m.SourceNode(from)
 	if !known {
 		return nil
 	}
-	kind, timeout := uint8(peercall.Capture), moveCallTimeout
-	if m.set.Level() < level.Eleven {
+	kind, timeout := uint8(peercall.Capture), CallTimeout
+	if m.Node.Level() < level.Eleven {
 		kind = peercall.Source
 	}
 	queries := make([]moveQuery, len(all))
@@ -165,7 +165,7 @@ func (m *mover) fetchViews(all []moveStep, asks sourceRequests) []sourceView {
 			timeout = transferTimeout
 		}
 	}
-	response, err := m.set.peers.Call(node, kind, encodeQueriesOf(kind, from, queries), m.set.peers.Deadline(timeout))
+	response, err := m.Peers.Call(node, kind, encodeQueriesOf(kind, from, queries), m.Peers.Deadline(timeout))
 	if err != nil {
 		return nil
 	}
@@ -178,7 +178,7 @@ func (m *mover) fetchViews(all []moveStep, asks sourceRequests) []sourceView {
 		views, err = decodeViews(encoded, len(all))
 	}
 	if err != nil {
-		m.set.host.Log.Warn("cannot decode the reassignment response of the source shard", "shard", from, "error", err)
+		m.Host.Log.Warn("cannot decode the reassignment response of the source shard", "shard", from, "error", err)
 		return nil
 	}
 	return views
@@ -195,7 +195,7 @@ func (m *mover) viewsOfSeals(all []moveStep, encoded []byte) ([]sourceView, erro
 			}
 		}
 		offsets := min(max(seal.Manifest.End-m.end(partitionOf(all[i].id)), 0), math.MaxInt32)
-		offsetBytes := cmp.Or(all[i].copy.offsetBytes, int64(limits.TailBytes.On(m.set.host))+1)
+		offsetBytes := cmp.Or(all[i].copy.offsetBytes, int64(limits.TailBytes.On(m.Host))+1)
 		views[i] = sourceView{Seal: seal, lag: offsets * offsetBytes, stateBytes: int64(len(seal.Manifest.Producers))}
 	}
 	return views, err

@@ -1,9 +1,10 @@
-package store
+package reassign
 
 import (
 	"slices"
 	"time"
 
+	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/level"
@@ -20,20 +21,22 @@ const (
 	adoptAfter = 2 * time.Second
 	// adoptPoll is the shortest pause between two searches for strays.
 	adoptPoll = 200 * time.Millisecond
+	// adoptTimeout limits the wait for the catalog.
+	adoptTimeout = 5 * time.Second
 )
 
-// unreportedStrays returns the commands that report this node's strays, as far as no leader reclaims them.
-func (s *Set) unreportedStrays(image *catalog.Image) (all []catalog.AdoptPartitions) {
-	if _, registered := image.Broker(s.o.Node); !registered || !image.WasRecovered() || image.Level() < level.Ten {
+// UnreportedStrays returns the commands that report this node's strays, as far as no leader reclaims them.
+func (s *Manager) UnreportedStrays(image *catalog.Image) (all []catalog.AdoptPartitions) {
+	if _, registered := image.Broker(s.Self); !registered || !image.WasRecovered() || image.Level() < level.Ten {
 		return nil
 	}
-	for id, local := range s.shards.Load().All {
+	for id, local := range s.Shards.Load().All {
 		status := local.Status()
-		if id == 0 || status.Cause == shard.Diverged || createdByOtherHistory(image, local) {
+		if id == 0 || status.Cause == shard.Diverged || recovery.CreatedByOtherHistory(image, local) {
 			continue
 		}
 		c := catalog.AdoptPartitions{Shard: local.ID()}
-		led := s.hasLeader(status)
+		led := s.HasLeader(status)
 		for id, place := range local.Places() {
 			n := catalog.Numbered{ID: catalogID(id), Number: place.Home}
 			movable := led && !s.isSoleReplica(image, n.ID)
@@ -57,34 +60,34 @@ func (s *Set) unreportedStrays(image *catalog.Image) (all []catalog.AdoptPartiti
 
 // isSoleReplica reports whether a partition is at rest, and assigned to this node alone. A stray of it cannot be
 // reclaimed here, because the catalog starts no reassignment for an unchanged assignment.
-func (s *Set) isSoleReplica(image *catalog.Image, id catalog.PartitionID) bool {
+func (s *Manager) isSoleReplica(image *catalog.Image, id catalog.PartitionID) bool {
 	_, p, exists := image.Partition(id)
 	_, moving := image.Moves.Get(id)
-	return exists && !moving && slices.Equal(p.Replicas, []int32{s.o.Node})
+	return exists && !moving && slices.Equal(p.Replicas, []int32{s.Self})
 }
 
-// hasLeader reports whether a local replica follows a leader that is reachable, or leads a majority.
-func (s *Set) hasLeader(status *shard.Status) bool {
+// HasLeader reports whether a local replica follows a leader that is reachable, or leads a majority.
+func (s *Manager) HasLeader(status *shard.Status) bool {
 	if status.Retired() || status.LeaderNode < 0 {
 		return false
 	}
-	if status.LeaderNode == s.o.Node {
+	if status.LeaderNode == s.Self {
 		return len(status.InSync) > len(status.Matches)/2
 	}
-	return s.Alive(status.LeaderNode)
+	return s.Node.Alive(status.LeaderNode)
 }
 
-// adoptStrays is the task that proposes the unreportedStrays.
-func (s *Set) adoptStrays(w host.Waiter) {
-	s.WatchCatalog(w)
-	for !s.Catalog().WasRecovered() && !s.tasks.Stopped() {
+// AdoptStrays is the task that proposes the UnreportedStrays.
+func (s *Manager) AdoptStrays(w host.Waiter) {
+	s.Node.WatchCatalog(w)
+	for !s.Node.Catalog().WasRecovered() && !s.Tasks.Stopped() {
 		w.Wait()
 	}
-	s.changes.Add(w)
+	s.Changes.Add(w)
 	var since host.Instant
-	for !s.tasks.StoppedOrFailed() {
-		image, now := s.Catalog(), s.host.Clock.Now()
-		all := s.unreportedStrays(image)
+	for !s.Tasks.StoppedOrFailed() {
+		image, now := s.Node.Catalog(), s.Host.Clock.Now()
+		all := s.UnreportedStrays(image)
 		switch {
 		case len(all) == 0:
 			since = 0
@@ -93,27 +96,27 @@ func (s *Set) adoptStrays(w host.Waiter) {
 			since = now
 		case now.Sub(since) >= adoptAfter:
 			for _, c := range all {
-				s.adopt(image, c)
+				s.proposeAdoption(image, c)
 			}
 		}
-		if !s.tasks.Stopped() {
-			s.host.Clock.Sleep(adoptPoll)
+		if !s.Tasks.Stopped() {
+			s.Host.Clock.Sleep(adoptPoll)
 		}
 	}
 }
 
-// adopt proposes a command, without the partitions that have resumed from an older copy in the meantime.
-func (s *Set) adopt(image *catalog.Image, c catalog.AdoptPartitions) {
-	c.Partitions = slices.DeleteFunc(c.Partitions[:min(len(c.Partitions), renewAtOnce)], func(a catalog.Adoption) bool {
+// proposeAdoption proposes a command, without the partitions that have resumed from an older copy in the meantime.
+func (s *Manager) proposeAdoption(image *catalog.Image, c catalog.AdoptPartitions) {
+	c.Partitions = slices.DeleteFunc(c.Partitions[:min(len(c.Partitions), maxReclaimed)], func(a catalog.Adoption) bool {
 		_, p, _ := image.Partition(a.ID)
 		return p.Shard != c.Shard && s.ownerMayHaveResumed(p, a.ID, a.Number, a.Number)
 	})
 	if len(c.Partitions) == 0 {
 		return
 	}
-	c.Begun = s.host.Clock.Wall().UnixMilli()
-	if succeeded(s.Change(c, s.peers.Deadline(proposalTimeout))) {
-		s.host.Log.Info("reported the newest copies of partitions whose reassignment was lost in a metadata recovery",
+	c.Begun = s.Host.Clock.Wall().UnixMilli()
+	if s.Node.Change(c, s.Peers.Deadline(adoptTimeout)).Error == wire.ErrNone {
+		s.Host.Log.Info("reported the newest copies of partitions whose reassignment was lost in a metadata recovery",
 			"shard", c.Shard, "partitions", len(c.Partitions))
 	}
 }

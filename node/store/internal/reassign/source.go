@@ -1,6 +1,8 @@
-package store
+package reassign
 
 import (
+	"slices"
+
 	"millrace/internal/base/limits"
 	"millrace/net/wire"
 	"millrace/node/catalog"
@@ -90,14 +92,14 @@ func (o outgoingMoves) captured(n catalog.Numbered, version uint64) (found *capt
 // describeOutgoing runs on the leader of a source shard. It marks the requested partitions as Expected, rolls or seals
 // them if asked to, and describes them. One that is not leaving has the zero value. A stale image is harmless: if a
 // move was already cancelled, this shard's mover reopens the partition once the image shows that.
-func (s *Set) describeOutgoing(from uint64, all []moveQuery) ([]shard.Outgoing, error) {
-	leaving, ok := s.shards.Load().Get(ordered.Int(from))
-	image, deadline := s.Catalog(), s.peers.Deadline(moveEntryTimeout)
+func (s *Manager) describeOutgoing(from uint64, all []moveQuery) ([]shard.Outgoing, error) {
+	leaving, ok := s.Shards.Load().Get(ordered.Int(from))
+	image, deadline := s.Node.Catalog(), s.Peers.Deadline(moveEntryTimeout)
 	if listed, known := image.Shard(from); ok && known && listed.Fence != nil {
 		return s.sealsOfFenced(listed, leaving, all, deadline)
 	}
 	if !ok || !leaving.Status().Serving {
-		return nil, errNotReady
+		return nil, ErrNotReady
 	}
 	pending := make([]*shard.Pending, len(all))
 	for i, q := range all {
@@ -108,13 +110,13 @@ func (s *Set) describeOutgoing(from uint64, all []moveQuery) ([]shard.Outgoing, 
 		if p == nil {
 			continue
 		}
-		if results[i], ok = background.AwaitUntil(s.tasks, p, deadline); !ok || results[i].Error != wire.ErrNone {
-			return nil, errNotReady
+		if results[i], ok = background.AwaitUntil(s.Tasks, p, deadline); !ok || results[i].Error != wire.ErrNone {
+			return nil, ErrNotReady
 		}
 	}
 	described, ok := s.describe(leaving, all, deadline)
 	if !ok || !leaving.Status().Serving {
-		return nil, errNotReady
+		return nil, ErrNotReady
 	}
 	for i, q := range all {
 		if atRoll, rolled := results[i].Value.(shard.Outgoing); rolled {
@@ -128,7 +130,7 @@ func (s *Set) describeOutgoing(from uint64, all []moveQuery) ([]shard.Outgoing, 
 }
 
 // advanceSource proposes what a query asks for, and returns the last proposal or nil.
-func (s *Set) advanceSource(image *catalog.Image, leaving *shard.Shard, q moveQuery) (last *shard.Pending) {
+func (s *Manager) advanceSource(image *catalog.Image, leaving *shard.Shard, q moveQuery) (last *shard.Pending) {
 	id := partitionOf(q.ID)
 	m, moving := image.Moves.Get(q.ID)
 	place, held := leaving.Held(id)
@@ -137,7 +139,7 @@ func (s *Set) advanceSource(image *catalog.Image, leaving *shard.Shard, q moveQu
 	case !sameMove || (m.From != leaving.ID() && !recovery.IsStray(image, q.ID, leaving.ID(), place)):
 		return nil
 	case place.Stage == shard.Open && place.Number < q.Number:
-		last = leaving.Expect(id, q.Number, s.o.rollFrom(m))
+		last = leaving.Expect(id, q.Number, s.rollFrom(m))
 	case place.Stage != shard.Expected || place.Number != q.Number:
 		return nil
 	}
@@ -150,7 +152,7 @@ func (s *Set) advanceSource(image *catalog.Image, leaving *shard.Shard, q moveQu
 	return last
 }
 
-func (s *Set) describe(leaving *shard.Shard, all []moveQuery, deadline host.Instant) ([]shard.Outgoing, bool) {
+func (s *Manager) describe(leaving *shard.Shard, all []moveQuery, deadline host.Instant) ([]shard.Outgoing, bool) {
 	ids := make([]partition.ID, len(all))
 	for i, q := range all {
 		ids[i] = partitionOf(q.ID)
@@ -159,11 +161,11 @@ func (s *Set) describe(leaving *shard.Shard, all []moveQuery, deadline host.Inst
 	if !ok {
 		return nil, false
 	}
-	return background.AwaitUntil(s.tasks, asked, deadline)
+	return background.AwaitUntil(s.Tasks, asked, deadline)
 }
 
 // serveSource serves peercall.Source, whose manifests have all the state.
-func (s *Set) serveSource(from uint64, all []moveQuery) ([]byte, error) {
+func (s *Manager) serveSource(from uint64, all []moveQuery) ([]byte, error) {
 	described, err := s.describeOutgoing(from, all)
 	if err != nil {
 		return nil, err
@@ -178,18 +180,18 @@ func (s *Set) serveSource(from uint64, all []moveQuery) ([]byte, error) {
 			size += o.State.Size()
 		}
 	}
-	return encodeSeals(seals, s.Level()), nil
+	return encodeSeals(seals, s.Node.Level()), nil
 }
 
 // serveCapture serves peercall.Capture.
-func (s *Set) serveCapture(from uint64, all []moveQuery) ([]byte, error) {
+func (s *Manager) serveCapture(from uint64, all []moveQuery) ([]byte, error) {
 	described, err := s.describeOutgoing(from, all)
 	if err != nil {
 		return nil, err
 	}
 	views := make([]sourceView, len(all))
 	for i, q := range all {
-		m, moving := s.Catalog().Moves.Get(q.ID)
+		m, moving := s.Node.Catalog().Moves.Get(q.ID)
 		o := &described[i]
 		if o.Stage == shard.Open || !moving || m.Number != q.Number {
 			continue
@@ -198,15 +200,16 @@ func (s *Set) serveCapture(from uint64, all []moveQuery) ([]byte, error) {
 			return nil, err
 		}
 		views[i] = s.viewState(q, o)
-		if place, held := s.heldIn(from, partitionOf(q.ID)); held && q.asks == 0 {
+		if place, held := s.HeldIn(from, partitionOf(q.ID)); held && q.asks == 0 {
 			views[i].lag = place.Log.BytesBetween(q.have, o.Manifest.End)
 		}
 	}
 	return encodeViews(views), nil
 }
 
-func (s *Set) heldIn(from uint64, id partition.ID) (*shard.Place, bool) {
-	at, ok := s.shards.Load().Get(ordered.Int(from))
+// HeldIn returns a partition of a local shard.
+func (s *Manager) HeldIn(from uint64, id partition.ID) (*shard.Place, bool) {
+	at, ok := s.Shards.Load().Get(ordered.Int(from))
 	if !ok {
 		return nil, false
 	}
@@ -234,9 +237,9 @@ func truncateOutgoing(o *shard.Outgoing, t *catalog.Truncation) error {
 
 // viewState measures the state that the destination lacks. With askState, it also puts a small state into the
 // manifest, or keeps the difference of a large one for peercall.State.
-func (s *Set) viewState(q moveQuery, o *shard.Outgoing) sourceView {
+func (s *Manager) viewState(q moveQuery, o *shard.Outgoing) sourceView {
 	v := sourceView{Seal: o.Seal, unapplied: o.Unapplied, sealedFor: o.SealedFor, stateBytes: int64(o.State.Size())}
-	chunkBytes := limits.StateBytes.On(s.host)
+	chunkBytes := limits.StateBytes.On(s.Host)
 	if v.stateBytes <= int64(chunkBytes/inlineStateDivisor) {
 		if q.asks&askState != 0 {
 			v.Seal = o.WithState()
@@ -253,8 +256,8 @@ func (s *Set) viewState(q moveQuery, o *shard.Outgoing) sourceView {
 	diff := partition.DiffState(previous, &o.State, chunkBytes)
 	v.stateBytes, v.chunks = int64(diff.Bytes), int64(diff.Chunks())
 	if q.asks&askState != 0 {
-		limits.StateBytes.Reach(s.host)
-		v.version, v.counts = s.host.Random.Uint64("move-state")|1, shard.CountState(&o.State)
+		limits.StateBytes.Reach(s.Host)
+		v.version, v.counts = s.Host.Random.Uint64("move-state")|1, shard.CountState(&o.State)
 		latest := &capturedState{version: v.version, term: o.Term, end: o.Manifest.End, image: o.State, diff: diff}
 		s.outgoing.with(q.Numbered, func(move *outgoingMove) { move.base, move.latest = base, latest })
 	}
@@ -262,26 +265,26 @@ func (s *Set) viewState(q moveQuery, o *shard.Outgoing) sourceView {
 }
 
 // serveState serves peercall.State: q.have is the number of the chunk.
-func (s *Set) serveState(q moveQuery) ([]byte, error) {
+func (s *Manager) serveState(q moveQuery) ([]byte, error) {
 	c := s.outgoing.captured(q.Numbered, q.version)
 	if c == nil || q.have < 0 || q.have >= int64(c.diff.Chunks()) {
-		return nil, errNotReady
+		return nil, ErrNotReady
 	}
 	return c.diff.Chunk(int(q.have), c.end), nil
 }
 
 // EpochExhausted reports whether a partition's leader epoch is too high for another reassignment.
-func (s *Set) EpochExhausted(image *catalog.Image, id catalog.PartitionID) bool {
+func (s *Manager) EpochExhausted(image *catalog.Image, id catalog.PartitionID) bool {
 	_, p, ok := image.Partition(id)
 	if !ok || p.Base < catalog.MaxMovableEpoch/2 { // no term is that high
 		return false
 	}
-	leader, _ := s.Leader(p.Shard)
+	leader, _ := s.Node.Leader(p.Shard)
 	return p.LeaderEpoch(leader.Term) > catalog.MaxMovableEpoch
 }
 
 // Movable returns the reassignments that can be decided, and warns of the others.
-func (s *Set) Movable(image *catalog.Image, all []catalog.Reassignment) (movable []catalog.Reassignment) {
+func (s *Manager) Movable(image *catalog.Image, all []catalog.Reassignment) (movable []catalog.Reassignment) {
 	for _, r := range all {
 		if s.EpochExhausted(image, r.ID) {
 			s.warnExhausted(r.ID)
@@ -292,6 +295,15 @@ func (s *Set) Movable(image *catalog.Image, all []catalog.Reassignment) (movable
 	return movable
 }
 
-func (s *Set) warnExhausted(id catalog.PartitionID) {
-	s.limited.Warn("cannot reassign a partition whose leader epoch is exhausted", "partition", partitionOf(id))
+func (s *Manager) warnExhausted(id catalog.PartitionID) {
+	s.Limited.Warn("cannot reassign a partition whose leader epoch is exhausted", "partition", partitionOf(id))
+}
+
+// rollFrom returns the minimum size at which a move rolls the active segment, so that it can be hard-linked. It returns
+// 0 (no roll) if no broker is in both the old and the new assignment.
+func (s *Manager) rollFrom(m *catalog.Move) int64 {
+	if !slices.ContainsFunc(m.Replicas, func(node int32) bool { return slices.Contains(m.Was, node) }) {
+		return 0
+	}
+	return s.LinkBytes
 }

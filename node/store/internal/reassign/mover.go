@@ -1,4 +1,4 @@
-package store
+package reassign
 
 import (
 	"slices"
@@ -26,8 +26,7 @@ const (
 // mover moves partitions into one shard that this node leads, and removes those that have left it. Every step derives
 // from the catalog and the shard's replicated state, so a new leader can resume at any point.
 type mover struct {
-	set   *Set
-	led   *host.Snapshot[leaderTerms]
+	*Manager
 	to    *shard.Shard
 	term  uint64
 	ended *host.Future[struct{}]
@@ -43,34 +42,34 @@ type mover struct {
 	chunks *locks.Semaphore
 	// lastReclaim is when strays were last reported to the catalog.
 	lastReclaim host.Instant
-	strayWait   strayWait
+	strayWait   StrayWait
 }
 
 // run executes steps until none is left or this node loses the shard's leadership.
 func (m *mover) run() {
 	defer m.ended.Set(struct{}{})
 	defer m.endTurn()
-	m.chunks = locks.NewSemaphore(m.set.host.Tasks, maxStateChunks)
-	w := m.set.host.Tasks.NewWaiter()
-	m.set.tasks.Stopping().Watch(w)
-	defer m.set.tasks.Stopping().Unwatch(w)
-	m.set.changes.Add(w)
-	defer m.set.changes.Remove(w)
-	m.set.WatchCatalog(w)
-	defer m.set.UnwatchCatalog(w)
+	m.chunks = locks.NewSemaphore(m.Host.Tasks, maxStateChunks)
+	w := m.Host.Tasks.NewWaiter()
+	m.Tasks.Stopping().Watch(w)
+	defer m.Tasks.Stopping().Unwatch(w)
+	m.Changes.Add(w)
+	defer m.Changes.Remove(w)
+	m.Node.WatchCatalog(w)
+	defer m.Node.UnwatchCatalog(w)
 	for m.leads() {
-		image := m.set.Catalog()
+		image := m.Node.Catalog()
 		all := m.steps(image)
 		if len(all) == 0 {
 			return
 		}
 		switch {
 		case m.pass(image, all):
-		case m.inbound.Len() > maxUnpacedMoves:
+		case m.inbound.Len() > MaxUnpacedMoves:
 			// With this many moves the waiter is woken constantly, so sleep instead of spinning.
-			m.set.host.Clock.Sleep(m.pause())
+			m.Host.Clock.Sleep(m.pause())
 		default:
-			w.WaitUntil(m.set.host.Clock.Now().Add(m.pause()))
+			w.WaitUntil(m.Host.Clock.Now().Add(m.pause()))
 		}
 	}
 }
@@ -79,7 +78,7 @@ func (m *mover) run() {
 func (m *mover) leads() bool {
 	term, led := m.led.Load().Get(ordered.Int(m.to.ID()))
 	status := m.to.Status()
-	return !m.set.tasks.StoppedOrFailed() && led && term == m.term && status.Serving && status.Term == m.term
+	return !m.Tasks.StoppedOrFailed() && led && term == m.term && status.Serving && status.Term == m.term
 }
 
 // pass attempts each step once, and reports whether any made progress.
@@ -132,9 +131,9 @@ func (m *mover) pass(image *catalog.Image, all []moveStep) bool {
 
 // await waits for proposals to the shard, and reports whether all succeeded in time.
 func (m *mover) await(pending []*shard.Pending) bool {
-	deadline, good := m.set.peers.Deadline(moveEntryTimeout), true
+	deadline, good := m.Peers.Deadline(moveEntryTimeout), true
 	for _, p := range pending {
-		r, ok := background.AwaitUntil(m.set.tasks, p, deadline)
+		r, ok := background.AwaitUntil(m.Tasks, p, deadline)
 		good = good && ok && r.Error == wire.ErrNone
 	}
 	return good
@@ -156,5 +155,5 @@ func (m *mover) finish(all []moveStep) bool {
 }
 
 func (m *mover) change(c catalog.Command) bool {
-	return m.set.Change(c, m.set.peers.Deadline(moveCallTimeout)).Error == wire.ErrNone
+	return m.Node.Change(c, m.Peers.Deadline(CallTimeout)).Error == wire.ErrNone
 }

@@ -1,4 +1,4 @@
-package store
+package reassign
 
 import (
 	"fmt"
@@ -14,15 +14,6 @@ import (
 // leaderTerms maps the shards that this node leads to their terms. A shard is added only after a read index has proven
 // the image newer than the start of that leadership.
 type leaderTerms = ordered.Map[ordered.Int, uint64]
-
-// movers runs a mover for each shard that this node leads and that has reassignment work.
-type movers struct {
-	set *Set
-	// led are the shards for which a mover may run. Only the reconciler writes it.
-	led *host.Snapshot[leaderTerms]
-	// turnHolders counts the movers that hold a tailTurn.
-	turnHolders *host.Counter
-}
 
 // inboundMoves indexes the moves of an image by destination shard. It is updated from the differences between images,
 // because there may be thousands of moves.
@@ -54,13 +45,34 @@ func (n *inboundMoves) into(image *catalog.Image, shard uint64) moves {
 	return n.to[shard]
 }
 
-// run starts movers as they are needed. When the node stops, it waits for them to end.
-func (m *movers) run(w host.Waiter) {
-	m.set.changes.Add(w)
-	m.set.WatchCatalog(w)
+// PublishTerm informs the movers of the term in which this node leads a shard; 0 means that it does not.
+func (s *Manager) PublishTerm(id ordered.Int, term uint64) {
+	led := *s.led.Load()
+	if previous, _ := led.Get(id); previous == term {
+		return
+	}
+	led = led.Delete(id)
+	if term > 0 {
+		led = led.Set(id, term)
+	}
+	s.led.Store(&led)
+	s.Changes.Wake()
+}
+
+// Term returns the last term of PublishTerm.
+func (s *Manager) Term(id ordered.Int) uint64 {
+	term, _ := s.led.Load().Get(id)
+	return term
+}
+
+// Run is the task that starts a mover for each shard that this node leads and that has reassignment work. When the node
+// stops, it waits for them to end.
+func (s *Manager) Run(w host.Waiter) {
+	s.Changes.Add(w)
+	s.Node.WatchCatalog(w)
 	var running []*mover
 	var coming inboundMoves
-	for !m.set.tasks.Stopped() {
+	for !s.Tasks.Stopped() {
 		kept := running[:0]
 		for _, r := range running {
 			if _, ended := r.ended.Try(); !ended {
@@ -69,17 +81,17 @@ func (m *movers) run(w host.Waiter) {
 		}
 		clear(running[len(kept):])
 		running = kept
-		image := m.set.Catalog()
-		m.set.outgoing.prune(image)
-		for id, term := range m.led.Load().All {
-			if at, hosted := m.set.shards.Load().Get(id); hosted && !hasMover(running, at) {
-				r := &mover{set: m.set, led: m.led, to: at, term: term, ended: host.NewFuture[struct{}](m.set.host.Tasks)}
+		image := s.Node.Catalog()
+		s.outgoing.prune(image)
+		for id, term := range s.led.Load().All {
+			if at, hosted := s.Shards.Load().Get(id); hosted && !hasMover(running, at) {
+				r := &mover{Manager: s, to: at, term: term, ended: host.NewFuture[struct{}](s.Host.Tasks)}
 				r.seen, r.inbound = image.Moves, coming.into(image, at.ID())
 				// A mover without work would end at once and wake this loop, which would then spin.
 				if r.leads() && len(r.steps(image)) > 0 {
 					r.ended.Watch(w)
 					running = append(running, r)
-					m.set.host.Tasks.Go(fmt.Sprintf("shard-%d-reassignment", at.ID()), r.run)
+					s.Host.Tasks.Go(fmt.Sprintf("shard-%d-reassignment", at.ID()), r.run)
 				}
 			}
 		}
@@ -142,14 +154,14 @@ func (m *mover) steps(image *catalog.Image) []moveStep {
 	var all []moveStep
 	add := func(id catalog.PartitionID, place *shard.Place) {
 		d := recovery.NextAction(image, id, m.to.ID(), place)
-		if place != nil && recovery.IsStray(image, id, m.to.ID(), place) && m.set.isOvertaken(id, place) {
+		if place != nil && recovery.IsStray(image, id, m.to.ID(), place) && m.isOvertaken(id, place) {
 			d = recovery.ActionDrop
 		}
 		if d != recovery.ActionNone {
 			e := moveStep{id: id, action: d, place: place}
 			e.move, _ = image.Moves.Get(id)
 			if d == recovery.ActionCopy {
-				e.from = m.set.origin(image, e.move)
+				e.from = m.Origin(image, e.move)
 			}
 			all = append(all, e)
 		}

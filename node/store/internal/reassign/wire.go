@@ -1,4 +1,4 @@
-package store
+package reassign
 
 import (
 	"encoding/binary"
@@ -20,14 +20,14 @@ const (
 	// maxSealsBytes is the response size at which no further manifest is added. The mover requests the remaining ones
 	// later.
 	maxSealsBytes = 8 << 20
-	// moveCallTimeout limits a reassignment call. moveEntryTimeout limits the wait for a shard to apply a move's Raft
+	// CallTimeout limits a reassignment call. moveEntryTimeout limits the wait for a shard to apply a move's Raft
 	// entries.
-	moveCallTimeout  = 2 * time.Second
+	CallTimeout      = 2 * time.Second
 	moveEntryTimeout = time.Second
 )
 
-// errNotReady means that a step of a move must be retried later, for example because a shard's leader has changed.
-var errNotReady = errors.New("the other shard is not ready")
+// ErrNotReady means that a step of a move must be retried later, for example because a shard's leader has changed.
+var ErrNotReady = errors.New("the other shard is not ready")
 
 // moveQuery names a partition and its move number in a request.
 type moveQuery struct {
@@ -59,20 +59,26 @@ type sourceView struct {
 	counts  shard.StateCounts
 }
 
+// EncodeQuery encodes a request that names one partition of a shard, and a move.
+func EncodeQuery(shard uint64, n catalog.Numbered) []byte {
+	return encodeQueriesOf(peercall.Source, shard, []moveQuery{{Numbered: n}})
+}
+
+// DecodeQuery is the inverse of EncodeQuery.
+func DecodeQuery(b []byte) (shard uint64, n catalog.Numbered, _ error) {
+	shard, all, err := decodeQueriesOf(peercall.Source, b)
+	if err != nil || len(all) != 1 {
+		return 0, n, peercall.ErrMalformed
+	}
+	return shard, all[0].Numbered, nil
+}
+
 func partitionOf(id catalog.PartitionID) partition.ID {
 	return partition.ID{Topic: id.Topic, Index: id.Index}
 }
 
 func catalogID(id partition.ID) catalog.PartitionID {
 	return catalog.PartitionID{Topic: id.Topic, Index: id.Index}
-}
-
-func encodeMoveQueries(from uint64, all []moveQuery) []byte {
-	return encodeQueriesOf(peercall.Source, from, all)
-}
-
-func decodeMoveQueries(b []byte) (uint64, []moveQuery, error) {
-	return decodeQueriesOf(peercall.Source, b)
 }
 
 // encodeQueriesOf encodes the request of a kind of call.
@@ -115,56 +121,44 @@ func decodeQueriesOf(kind uint8, b []byte) (from uint64, all []moveQuery, err er
 	return from, all, f.Done()
 }
 
-// serveMove dispatches the calls for reassignment and quorum loss.
-func (h handler) serveMove(node int32, kind uint8, request []byte) ([]host.Part, func(), error) {
+// Serve serves a node's call of a reassignment; see peer.Handler.
+func (s *Manager) Serve(node int32, kind uint8, request []byte) ([]host.Part, func(), error) {
 	switch kind {
 	case peercall.Source, peercall.Capture, peercall.Progress, peercall.ProgressAt, peercall.State:
-		response, err := h.set.serveQueries(kind, request)
-		return []host.Part{{Bytes: response}}, nil, err
-	case peercall.LiveLog:
-		response, err := h.serveLiveLog(request)
-		return []host.Part{{Bytes: response}}, nil, err
-	case peercall.Surplus:
-		response, err := h.serveSurplus(request)
-		return []host.Part{{Bytes: response}}, nil, err
-	case peercall.Intact:
-		response, err := h.serveIntact(request)
-		return []host.Part{{Bytes: response}}, nil, err
-	case peercall.Survivor:
-		response, err := h.serveSurvivor(request)
+		response, err := s.serveQueries(kind, request)
 		return []host.Part{{Bytes: response}}, nil, err
 	}
-	w, err := decodeSegmentRequest(request)
+	w, err := peercall.DecodeSegmentRequest(request)
 	if err != nil {
 		return nil, nil, err
 	}
-	leaving, ok := h.set.shards.Load().Get(ordered.Int(w.shard))
+	leaving, ok := s.Shards.Load().Get(ordered.Int(w.Shard))
 	if !ok {
-		return fillResponse(fillNotHere), nil, nil
+		return peercall.FillResponse(peercall.FillNotHere), nil, nil
 	}
-	place, ok := leaving.Held(w.id)
-	if !ok || !h.set.servesFiles(leaving, place, uint64(w.generation)) {
-		return fillResponse(fillNotHere), nil, nil
+	place, ok := leaving.Held(w.ID)
+	if !ok || !s.servesFiles(leaving, place, uint64(w.Generation)) {
+		return peercall.FillResponse(peercall.FillNotHere), nil, nil
 	}
 	if kind == peercall.Moving {
 		files, err := place.Log.Files()
 		if err != nil {
-			return fillResponse(fillNotHere), nil, nil
+			return peercall.FillResponse(peercall.FillNotHere), nil, nil
 		}
-		return []host.Part{{Bytes: partition.EncodeSegments([]byte{fillVersion, fillOK}, files, level.Four)}}, nil, nil
+		return []host.Part{{Bytes: partition.EncodeSegments([]byte{peercall.FillVersion, peercall.FillOK}, files, level.Four)}}, nil, nil
 	}
-	h.set.observeCopy(node, place, w.offset)
+	s.observeCopy(node, place, w.Offset)
 	if kind == peercall.Copied {
-		return fillResponse(fillOK), nil, nil
+		return peercall.FillResponse(peercall.FillOK), nil, nil
 	}
-	r, err := place.Log.Read(w.offset, int(max(1, min(w.bytes, maxRangeBytes))), true)
+	r, err := place.Log.Read(w.Offset, int(max(1, min(w.Bytes, peercall.MaxRangeBytes))), true)
 	if err != nil {
-		return fillResponse(fillNotHere), nil, nil
+		return peercall.FillResponse(peercall.FillNotHere), nil, nil
 	}
-	return append(fillResponse(fillOK), r.Parts...), r.Release, nil
+	return append(peercall.FillResponse(peercall.FillOK), r.Parts...), r.Release, nil
 }
 
-func (s *Set) serveQueries(kind uint8, request []byte) ([]byte, error) {
+func (s *Manager) serveQueries(kind uint8, request []byte) ([]byte, error) {
 	at, all, err := decodeQueriesOf(kind, request)
 	switch {
 	case err != nil:
@@ -258,9 +252,9 @@ func decodeSeals(b []byte, n int) ([]shard.Seal, error) {
 
 // serveProgress responds with two bytes for each requested partition: its stage in the local replica, and 1 if its log
 // is complete up to moveQuery.have. The stage is 255 if the partition is absent or has a different move number.
-func (s *Set) serveProgress(to uint64, all []moveQuery) []byte {
+func (s *Manager) serveProgress(to uint64, all []moveQuery) []byte {
 	response := make([]byte, 0, 2*len(all))
-	entering, hosted := s.shards.Load().Get(ordered.Int(to))
+	entering, hosted := s.Shards.Load().Get(ordered.Int(to))
 	for _, q := range all {
 		stage, whole := byte(255), byte(0)
 		if hosted {

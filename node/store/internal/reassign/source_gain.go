@@ -1,4 +1,4 @@
-package store
+package reassign
 
 import (
 	"slices"
@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// gainWindow is the least time over which a copy's rate is compared with that of the producers.
-	gainWindow = 500 * time.Millisecond
+	// GainWindow is the least time over which a copy's rate is compared with that of the producers.
+	GainWindow = 500 * time.Millisecond
 	// A copy that has not advanced for copyIdleAfter is stalled or suspended, and slower producers would not help it.
 	copyIdleAfter = 3 * time.Second
 	// minProducerRate is the lowest limit for the producers of a partition, in bytes per second.
@@ -70,12 +70,12 @@ func (g *gainControl) limit() (lowest int64) {
 }
 
 // observeCopy notes that a node has copied the new records of a moving partition up to an offset.
-func (s *Set) observeCopy(node int32, place *shard.Place, offset int64) {
+func (s *Manager) observeCopy(node int32, place *shard.Place, offset int64) {
 	if place.Stage != shard.Expected {
 		return
 	}
 	n := catalog.Numbered{ID: catalogID(place.Log.ID()), Number: place.Number}
-	now, end := s.host.Clock.Now(), place.Log.View().End
+	now, end := s.Host.Clock.Now(), place.Log.View().End
 	var window copyMeter
 	s.outgoing.with(n, func(move *outgoingMove) {
 		c := move.gain.meter(node, now, offset, end)
@@ -85,7 +85,7 @@ func (s *Set) observeCopy(node int32, place *shard.Place, offset int64) {
 		}
 	})
 	elapsed := window.seen.Sub(window.began)
-	if elapsed < gainWindow {
+	if elapsed < GainWindow {
 		return
 	}
 	// This may read the disk, so it is outside the lock.
@@ -101,9 +101,9 @@ func (s *Set) observeCopy(node int32, place *shard.Place, offset int64) {
 }
 
 // ProducerLimit returns the rate to which this node slows the producers of a moving partition, or 0.
-func (s *Set) ProducerLimit(shard uint64, id partition.ID) int64 {
-	if place, held := s.heldIn(shard, id); held {
-		return place.Traffic.Limit.Rate(s.host.Clock)
+func (s *Manager) ProducerLimit(shard uint64, id partition.ID) int64 {
+	if place, held := s.HeldIn(shard, id); held {
+		return place.Traffic.Limit.Rate(s.Host.Clock)
 	}
 	return 0
 }

@@ -1,4 +1,4 @@
-package store
+package reassign
 
 import (
 	"slices"
@@ -34,12 +34,12 @@ type tailTurn struct {
 
 // takeTurn reports whether the mover may copy tails.
 func (m *mover) takeTurn() bool {
-	t, holders := &m.turn, m.set.movers.turnHolders
+	t, holders := &m.turn, m.turnHolders
 	t.wanted = true
 	if t.held {
 		return true
 	}
-	now := m.set.host.Clock.Now()
+	now := m.Host.Clock.Now()
 	if t.waitingSince == 0 {
 		t.waitingSince = now
 	}
@@ -58,7 +58,7 @@ func (m *mover) endTurn() {
 	}
 	if t.held && !t.used {
 		t.held = false
-		m.set.movers.turnHolders.Add(-1)
+		m.turnHolders.Add(-1)
 	}
 	t.used, t.wanted = false, false
 }
@@ -69,14 +69,14 @@ func (m *mover) drain(all []moveStep) (progressed bool) {
 	if slices.ContainsFunc(all, active) && !m.takeTurn() {
 		all = slices.DeleteFunc(all, active)
 	}
-	deadline := m.set.host.Clock.Now().Add(tailSlice)
+	deadline := m.Host.Clock.Now().Add(tailSlice)
 	for len(all) > 0 {
 		near, rest := m.nearEnd(all)
 		progressed = m.handOver(near) || progressed
 		if len(rest) == 0 || !m.turn.held {
 			break
 		}
-		if m.set.host.Clock.Now() >= deadline && progressed {
+		if m.Host.Clock.Now() >= deadline && progressed {
 			m.turn.used = true
 			break
 		}
@@ -90,7 +90,7 @@ func (m *mover) drain(all []moveStep) (progressed bool) {
 // nearEnd selects the partitions that may be sealed together: all that is left of them is within limits.TailBytes, or
 // is one batch.
 func (m *mover) nearEnd(all []moveStep) (near, rest []moveStep) {
-	budget := int64(limits.TailBytes.On(m.set.host))
+	budget := int64(limits.TailBytes.On(m.Host))
 	left := budget
 	for _, e := range all {
 		v := e.source
@@ -119,7 +119,7 @@ func (m *mover) nextTails(all []moveStep) []moveStep {
 	if len(begun) > 0 {
 		all = begun
 	}
-	n, left := 1, int64(limits.TailBytes.On(m.set.host))-all[0].source.lag
+	n, left := 1, int64(limits.TailBytes.On(m.Host))-all[0].source.lag
 	for ; n < min(len(all), maxTails) && all[n].source.lag <= left; n++ {
 		left -= all[n].source.lag
 	}
@@ -135,7 +135,7 @@ func (m *mover) tailRound(all []moveStep, deadline host.Instant) []moveStep {
 			c.tailing, c.lag = true, e.source.lag
 		}
 		if e.source.lag == 0 { // only unapplied batches are left
-			m.set.host.Clock.Sleep(arrivalPoll)
+			m.Host.Clock.Sleep(arrivalPoll)
 		}
 		c.tailFailed = !m.copyTail(e, deadline)
 		if c.tailFailed || e.source.chunks == 0 || m.end(partitionOf(e.id)) < e.source.Manifest.End {
@@ -162,10 +162,10 @@ func (m *mover) handOver(all []moveStep) bool {
 		return !held || !place.Log.Whole()
 	}
 	// Poll quickly: producers are blocked, and the followers only have to apply entries that are already committed.
-	deadline := m.set.peers.Deadline(moveEntryTimeout)
-	for rest := slices.DeleteFunc(slices.Clone(all), hasHole); ; m.set.host.Clock.Sleep(arrivalPoll) {
+	deadline := m.Peers.Deadline(moveEntryTimeout)
+	for rest := slices.DeleteFunc(slices.Clone(all), hasHole); ; m.Host.Clock.Sleep(arrivalPoll) {
 		rest = m.decideSealed(rest)
-		if len(rest) == 0 || !m.leads() || m.set.host.Clock.Now() >= deadline {
+		if len(rest) == 0 || !m.leads() || m.Host.Clock.Now() >= deadline {
 			return len(all) > 0
 		}
 	}
@@ -198,7 +198,7 @@ func (m *mover) decideSealed(all []moveStep) (rest []moveStep) {
 
 // settle opens for clients the partitions whose move the catalog has decided in favour of this shard.
 func (m *mover) settle(all []moveStep) bool {
-	image := m.set.Catalog()
+	image := m.Node.Catalog()
 	var pending []*shard.Pending
 	var opened []moveStep
 	for _, e := range all {
@@ -208,7 +208,7 @@ func (m *mover) settle(all []moveStep) bool {
 			continue
 		}
 		t, p, _ := image.Partition(e.id)
-		settings := m.set.o.Settings(image, t)
+		settings := m.Settings(image, t)
 		settings.Wants, settings.Moved = int(p.Wants), p.Moved
 		// The partition needs settings before it opens, and the reconciler may not have seen the decision yet. If it has,
 		// it may also have applied a newer image than this one. It sends settings only when they change, so it would
@@ -228,15 +228,15 @@ func (m *mover) settle(all []moveStep) bool {
 
 // reportPauses records for how long partitions that have just opened were sealed.
 func (m *mover) reportPauses(opened []moveStep) {
-	now, longest := m.set.host.Clock.Now(), time.Duration(0)
+	now, longest := m.Host.Clock.Now(), time.Duration(0)
 	for _, e := range opened {
 		if e.copy.sealedAt != 0 {
-			m.set.numbers.MovePauses.Observe(int64(now.Sub(e.copy.sealedAt)))
+			m.Metrics.MovePauses.Observe(int64(now.Sub(e.copy.sealedAt)))
 			longest = max(longest, now.Sub(e.copy.sealedAt))
 		}
 	}
 	if longest > 0 {
-		m.set.host.Log.Info("reassigned partitions switched to this shard", "shard", m.to.ID(), "partitions", len(opened),
+		m.Host.Log.Info("reassigned partitions switched to this shard", "shard", m.to.ID(), "partitions", len(opened),
 			"writes stood still", longest)
 	}
 }

@@ -1,4 +1,4 @@
-package store
+package reassign
 
 import (
 	"slices"
@@ -67,9 +67,9 @@ func (m *mover) attachCopies(image *catalog.Image, all []moveStep) {
 //  3. When little is left, the source seals the partition. The last records and the final manifest follow.
 //  4. The catalog makes the destination the owner.
 func (m *mover) bringIn(image *catalog.Image, all []moveStep) (progressed bool) {
-	incoming := map[urgency]int{} // counted apart, so that routine moves do not keep urgent ones from starting
+	incoming := map[int]int{} // counted apart, so that routine moves do not keep urgent ones from starting
 	for len(all) > 0 {
-		from, now := all[0].from, m.set.host.Clock.Now()
+		from, now := all[0].from, m.Host.Clock.Now()
 		var fresh, coming, arrived, others []moveStep
 		for _, e := range all {
 			switch {
@@ -86,12 +86,12 @@ func (m *mover) bringIn(image *catalog.Image, all []moveStep) (progressed bool) 
 		}
 		all = others
 		if len(fresh) > 0 {
-			class := m.set.urgencyOf(image, fresh[0].id)
+			class := m.Node.Urgency(image, fresh[0].id)
 			fresh = fresh[:min(len(fresh), max(0, maxIncoming-incoming[class]-len(coming)))]
 			incoming[class] += len(fresh)
 		}
 		if len(coming) > 0 {
-			incoming[m.set.urgencyOf(image, coming[0].id)] += len(coming)
+			incoming[m.Node.Urgency(image, coming[0].id)] += len(coming)
 		}
 		for group := range slices.Chunk(arrived, maxMoveQueries) {
 			progressed = m.decide(group) || progressed
@@ -127,9 +127,9 @@ func (m *mover) segmentRound(all []moveStep) bool {
 	return len(m.each(m.askSource(all, askRoll|askState), func(e moveStep) bool {
 		c, ok := e.copy, m.adopt(e, false)
 		c.tailing, c.tailFailed, c.stateRounds = false, false, 0
-		c.nextRefresh = m.set.host.Clock.Now().Add(catchUpEvery + c.refreshPause)
+		c.nextRefresh = m.Host.Clock.Now().Add(catchUpEvery + c.refreshPause)
 		if !ok { // each attempt leaves a segment
-			c.notBefore = m.set.host.Clock.Now().Add(catchUpEvery)
+			c.notBefore = m.Host.Clock.Now().Add(catchUpEvery)
 		}
 		return ok
 	})) > 0
@@ -140,7 +140,7 @@ func (m *mover) follow(all []moveStep) bool {
 	var ready, filling, sealed, far, near []moveStep
 	for i, have := range m.askProgress(all, false) {
 		// A broker that is fenced may still respond, but the source would restart the move as soon as it is sealed.
-		if have.enough(false) && !recovery.CannotBeDecided(m.set.Catalog(), all[i].move) {
+		if have.enough(false) && !recovery.CannotBeDecided(m.Node.Catalog(), all[i].move) {
 			ready = append(ready, all[i])
 		} else {
 			filling = append(filling, all[i])
@@ -161,28 +161,28 @@ func (m *mover) follow(all []moveStep) bool {
 		return true // the other views are out of date now
 	}
 	progressed := m.drain(near)
-	return m.segmentRound(append(far, m.overtaken(filling)...)) || progressed
+	return m.segmentRound(append(far, m.outdated(filling)...)) || progressed
 }
 
 // needsSegments reports whether a partition catches up by another round of segments, rather than by its tail. A round
 // takes checkpoints, but every replica writes the tail twice.
 func (m *mover) needsSegments(e moveStep) bool {
 	c, lag := e.copy, e.source.lag
-	small := int64(limits.TailBytes.On(m.set.host))
-	large := small * int64(limits.TailReads.On(m.set.host))
+	small := int64(limits.TailBytes.On(m.Host))
+	large := small * int64(limits.TailReads.On(m.Host))
 	switch {
 	case !c.hasState:
 		return true
 	case c.tailFailed: // the tail may have an offset gap, or the source's log start may have passed it
 		return true
-	case m.set.Level() < level.Eleven || lag <= small:
+	case m.Node.Level() < level.Eleven || lag <= small:
 		return false
 	case c.tailing:
 		return lag > large+2*c.lag
 	case lag <= large:
 		return c.lag == 0 || lag <= c.lag/2
 	}
-	limits.TailReads.Reach(m.set.host)
+	limits.TailReads.Reach(m.Host)
 	return c.poorRounds < maxPoorRounds
 }
 
@@ -195,10 +195,10 @@ func (c *incomingCopy) countRound(lag int64) {
 	c.lag = lag
 }
 
-// overtaken returns the partitions whose source has deleted records or uploaded them to the object store. They need a
+// outdated returns the partitions whose source has deleted records or uploaded them to the object store. They need a
 // new manifest: deleted records can no longer be copied, and uploaded ones need not be.
-func (m *mover) overtaken(all []moveStep) (passed []moveStep) {
-	now := m.set.host.Clock.Now()
+func (m *mover) outdated(all []moveStep) (passed []moveStep) {
+	now := m.Host.Clock.Now()
 	all = slices.DeleteFunc(all, func(e moveStep) bool { return now < e.copy.nextRefresh })
 	for _, e := range all {
 		e.copy.nextRefresh = now - now%host.Instant(catchUpEvery) + host.Instant(catchUpEvery) // all share one call

@@ -1,4 +1,4 @@
-package store
+package reassign
 
 import (
 	"iter"
@@ -11,27 +11,27 @@ import (
 // Moving a partition costs a directory, files and syncs, however small it is. Thousands of moves at once would starve
 // client traffic of CPU and disk, so their starts are rate-limited (paced).
 const (
-	// maxUnpacedMoves is the number of moves in the cluster above which they are rate-limited.
-	maxUnpacedMoves = 64
+	// MaxUnpacedMoves is the number of moves in the cluster above which they are rate-limited.
+	MaxUnpacedMoves = 64
 	// maxPacedStarts limits the rate-limited moves into a shard that start together.
 	maxPacedStarts = 16
-	// beginEvery is the average interval between the starts of rate-limited moves, across the cluster.
-	beginEvery = 2750 * time.Microsecond
+	// BeginEvery is the average interval between the starts of rate-limited moves, across the cluster.
+	BeginEvery = 2750 * time.Microsecond
 )
 
-// hasManyMoves reports whether so many partitions are moving that limiting their load matters more than the latency of
+// HasManyMoves reports whether so many partitions are moving that limiting their load matters more than the latency of
 // each move.
-func hasManyMoves(image *catalog.Image) bool { return image.Moves.Len() > maxUnpacedMoves }
+func HasManyMoves(image *catalog.Image) bool { return image.Moves.Len() > MaxUnpacedMoves }
 
 // paced reports whether moves out of a shard are rate-limited. Those out of a fenced shard never are, because its
 // partitions are offline until they have moved.
 func paced(image *catalog.Image, from uint64) bool {
-	return hasManyMoves(image) && image.Fence(from) == nil
+	return HasManyMoves(image) && image.Fence(from) == nil
 }
 
 // allowed returns how many rate-limited moves may start now.
 func (m *mover) allowed() int {
-	if m.set.host.Clock.Now() < m.nextStart {
+	if m.Host.Clock.Now() < m.nextStart {
 		return 0
 	}
 	return maxPacedStarts
@@ -40,13 +40,13 @@ func (m *mover) allowed() int {
 // delayNextStart charges the given number of started moves to the rate limit. A shard's share of the cluster's rate
 // equals its share of the moves. Jitter keeps shards from starting theirs simultaneously.
 func (m *mover) delayNextStart(moves int) {
-	pause := beginEvery * time.Duration(moves*m.seen.Len()/max(1, m.inbound.Len()))
-	m.nextStart = m.set.host.Clock.Now().Add(pause/2 + time.Duration(m.set.host.Random.Uint64("move-pace")%uint64(pause+1)))
+	pause := BeginEvery * time.Duration(moves*m.seen.Len()/max(1, m.inbound.Len()))
+	m.nextStart = m.Host.Clock.Now().Add(pause/2 + time.Duration(m.Host.Random.Uint64("move-pace")%uint64(pause+1)))
 }
 
 // pause returns how long the mover waits after a pass without progress.
 func (m *mover) pause() time.Duration {
-	if left := m.nextStart.Sub(m.set.host.Clock.Now()); left > 0 {
+	if left := m.nextStart.Sub(m.Host.Clock.Now()); left > 0 {
 		return min(left, movePause)
 	}
 	return movePause

@@ -1,0 +1,87 @@
+package store
+
+import (
+	"fmt"
+	"strings"
+
+	"millrace/node/catalog"
+	"millrace/node/ordered"
+	"millrace/node/store/internal/reassign"
+	"millrace/partition"
+)
+
+// reassignNode implements reassign.Node.
+type reassignNode struct{ *Set }
+
+func (n reassignNode) Urgency(image *catalog.Image, id catalog.PartitionID) int {
+	return int(n.urgencyOf(image, id))
+}
+
+func (n reassignNode) CountFetched(id partition.ID, from int32, bytes int) {
+	n.countFetched(id, from, bytes)
+}
+
+func (n reassignNode) AskLiveLog(node int32, owner uint64, moved catalog.Numbered) (*partition.Manifest, error) {
+	return n.askLiveLog(node, owner, moved)
+}
+
+func newMoves(s *Set) *reassign.Manager {
+	return reassign.New(reassign.Options{
+		Node: reassignNode{s}, Self: s.o.Node, Directory: s.identity.Directory, Host: s.host, Tasks: s.tasks,
+		Peers: s.peers, Limited: s.limited, Shards: s.shards, Changes: s.changes, Metrics: s.numbers,
+		Settings: s.o.Settings, LinkBytes: s.o.LinkBytes,
+	})
+}
+
+// ProducerLimit returns the rate to which this node slows the producers of a moving partition, or 0.
+func (s *Set) ProducerLimit(shard uint64, id partition.ID) int64 {
+	return s.moves.ProducerLimit(shard, id)
+}
+
+// EpochExhausted reports whether a partition's leader epoch is too high for another reassignment.
+func (s *Set) EpochExhausted(image *catalog.Image, id catalog.PartitionID) bool {
+	return s.moves.EpochExhausted(image, id)
+}
+
+// Movable returns the reassignments that can be decided, and warns of the others.
+func (s *Set) Movable(image *catalog.Image, all []catalog.Reassignment) []catalog.Reassignment {
+	return s.moves.Movable(image, all)
+}
+
+// InspectRecovered examines a partition after a metadata recovery; see reassign.Manager.InspectRecovered.
+func (s *Set) InspectRecovered(id catalog.PartitionID) (missing bool, end *int64) {
+	return s.moves.InspectRecovered(id)
+}
+
+// LostPartitions names the partitions that this node should lead according to a recovered catalog, but cannot serve,
+// because their move or deletion was lost in the recovery.
+func (s *Set) LostPartitions(image *catalog.Image) (names []string) {
+	if !image.WasRecovered() {
+		return nil
+	}
+	shards := s.shards.Load()
+	for _, t := range s.LocalTopics(image).Topics.All {
+		for i, p := range t.Partitions {
+			local, hosted := shards.Get(ordered.Int(p.Shard))
+			if hosted && reassign.CannotServe(image, catalog.PartitionID{Topic: t.ID, Index: int32(i)}, p, local) {
+				names = append(names, fmt.Sprintf("%s-%d", t.Name, i))
+			}
+		}
+	}
+	return names
+}
+
+func (r *reconciler) logLost(image *catalog.Image) {
+	if names := r.set.LostPartitions(image); len(names) > 0 {
+		r.set.host.Log.Warn("partitions have no leader because their reassignment or deletion was lost in a metadata recovery: "+
+			"see `millrace move explain`", "partitions", len(names), "among them", strings.Join(names[:min(len(names), maxNamed)], ", "))
+	}
+}
+
+func partitionOf(id catalog.PartitionID) partition.ID {
+	return partition.ID{Topic: id.Topic, Index: id.Index}
+}
+
+func catalogID(id partition.ID) catalog.PartitionID {
+	return catalog.PartitionID{Topic: id.Topic, Index: id.Index}
+}
