@@ -11,6 +11,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/shard"
+	"millrace/node/store/internal/cleaning"
 	"millrace/partition"
 	"millrace/partition/partitiontest"
 	"millrace/sim"
@@ -220,7 +221,7 @@ func TestCorruptSegmentIsReportedAsStuck(t *testing.T) {
 		d.node.Rot(func(name string) bool { return strings.HasSuffix(name, "00000000000000000000.log") })
 		d.paused = false
 		d.h.Clock.Sleep(10 * time.Minute)
-		if stuck := d.set.StuckCompactions(); len(stuck) != 1 || !errors.Is(stuck[0].Err, errCorruptRange) {
+		if stuck := d.set.StuckCompactions(); len(stuck) != 1 || !errors.Is(stuck[0].Err, cleaning.ErrCorruptRange) {
 			return fmt.Errorf("got the stuck partitions %+v, want one with a corrupt segment", stuck)
 		}
 		return nil

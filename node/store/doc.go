@@ -49,9 +49,7 @@
 //	disk-monitor         with disk-probe, detects a stalled or slow disk and stale metadata (package diskhealth)
 //	wal.position         records in the data directory how far a separate WAL has come (package datadir)
 //	write-error-monitor  stops the node when segments or the WAL can no longer be written, even if the node is idle
-//	retention            proposes new log starts for expired records (retention.go)
-//	deletion-policy      confirms the configs before they delete anything (deletion_policy.go)
-//	log-cleaner          compacts partitions (clean.go)
+//	retention            with deletion-policy and log-cleaner, deletes what configs allow (package cleaning)
 //	replica-repair       repairs partitions that are missing records (fill.go)
 //	scrub                reads and verifies all segments (scrub.go)
 //	leader-tracker       tracks which nodes are reachable and which shards they lead, and chooses the links
@@ -232,17 +230,6 @@
 // After a recovery or an accepted loss, a replica that its shard drops may have the last copy of some records.
 // [recovery.Dispose] is the only place that decides whether its files are deleted. The keeper sets the others aside
 // (package aside) in the checkpoint that drops them. docs/decisions/0066 gives the reasons.
-//
-// # Compaction
-//
-// The cleaner compacts the dirtiest partition first, on each replica independently (see package partition). Before it
-// removes expired tombstones, it asks the other members how far they are compacted (call 35). It asks twice, because
-// the condition must hold for all of them at one instant. A member that is asked compacts soon. docs/decisions/0006
-// gives the reasons.
-//
-// A run installs a few segments at a time, each step with a checkpoint (clean_run.go). It may use the free space down
-// to the low mark, and what it holds between the two marks does not count against produce requests. A run
-// that lacks space is not repeated until there is enough, or the partition has new records.
 //
 // # Formats
 //

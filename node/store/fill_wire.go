@@ -48,7 +48,7 @@ func (h handler) serveFill(kind uint8, request []byte) ([]host.Part, func(), err
 	case peercall.Holes:
 		return s.filler.serveHoles(shard, w.ID), nil, nil
 	case peercall.Settled:
-		return s.cleaner.serveSettled(log), nil, nil
+		return s.cleaner.ServeSettled(log), nil, nil
 	}
 	return nil, nil, fmt.Errorf("this release does not know calls of kind %d", kind)
 }

@@ -49,9 +49,7 @@ func Open(h host.Host, o Options) (*Set, error) {
 	s.pair = datadir.NewPair(s.host, s.o.DataDir)
 	s.space, s.membership = s.newSpaceMonitor(), &membership{set: s}
 	s.replacements = newReplacements(s)
-	s.tableHolds.active = host.NewSnapshot(h.Tasks, new(bool))
 	s.clock = newAgreedClock(h)
-	s.policyReads = newPolicyReads(h.Tasks)
 	s.keeper = newKeeper(s)
 	if err := s.open(); err != nil {
 		s.shutDown()
@@ -84,10 +82,11 @@ func (s *Set) open() error {
 		return err
 	}
 	s.createStateBudget()
-	s.checkpointer, s.filler, s.scrubber, s.cleaner = newCheckpointer(s), newFiller(s), newScrubber(s), newCleaner(s)
+	s.checkpointer, s.filler, s.scrubber = newCheckpointer(s), newFiller(s), newScrubber(s)
 	s.moves = newMoves(s)
 	s.partitions = partition.NewShared(s.host, s.partitionOptions(recovered))
 	s.space.Attach(s.wal, s.partitions)
+	s.policies, s.retention, s.cleaner = newCleaning(s)
 	if _, err := s.space.MeasureData(); err != nil { // recovery must not spend the last inodes on empty partitions
 		return err
 	}
@@ -212,8 +211,6 @@ func (s *Set) awaitReady() error {
 
 // startTasks starts the node's background tasks.
 func (s *Set) startTasks() {
-	retention := s.host.Tasks.NewWaiter()
-	s.retentionRequests = host.NewQueue[struct{}](s.host.Tasks, 1, retention)
 	s.tasks.Spawn("checkpointer", s.checkpointer.run)
 	s.tasks.StartWith("free-space-monitor", s.space.Allowance.Waiter(), s.monitorSpace)
 	monitored := diskhealth.Parts{Partitions: s.partitions, Metadata: s.catalog}
@@ -224,15 +221,13 @@ func (s *Set) startTasks() {
 	if s.host.WAL != nil {
 		s.tasks.Every("wal.position", datadir.RecordWALEvery, func() { s.tasks.Fail(s.pair.RecordWAL()) })
 	}
-	s.tasks.Spawn("deletion-policy", s.confirmPolicies)
-	s.tasks.StartWith("retention", retention, s.enforceRetention)
+	s.tasks.Spawn("deletion-policy", func() { s.policies.Run(s.catalog) })
+	s.retention.Start()
 	s.tasks.Every("producer-expiration", s.o.ProducerExpirationEvery, s.expireProducers)
 	s.tasks.Every("producer-limit", limitProducersEvery, s.limitState())
 	s.tasks.StartWith("replica-repair", s.filler.waiter, s.filler.run)
 	s.tasks.StartWith("scrub", s.scrubber.waiter, s.scrubber.run)
-	if s.cleaner.config().Every >= 0 {
-		s.tasks.Start("log-cleaner", s.cleaner.run)
-	}
+	s.cleaner.Start(s.metadata.changes)
 	if s.cluster == nil {
 		s.clock.compared.Set(struct{}{})
 		return
@@ -335,7 +330,7 @@ func (s *Set) shardOptions(id, replica uint64, members []shard.Member) shard.Opt
 		Fill: s.filler.fill, Fail: s.tasks.Fail, Scheduler: s.writes, PeersSlow: func() bool { return s.Disk().PeersSlow },
 		Metrics: s.numbers, EntryBytes: s.o.EntryBytes, LargeBatch: s.o.LargeBatch, SnapshotChunk: s.o.SnapshotChunk,
 		Limits: s.o.ShardLimits, Archiving: s.o.Archiving, NoStaging: datadir.WALOnOwnVolume(s.host),
-		QueueTrimmed: s.o.QueueTrimmed, RetentionHold: s.retentionHold, TableHold: s.tableHold, Relay: s.o.Relay, Route: s.routeOf,
+		QueueTrimmed: s.o.QueueTrimmed, RetentionHold: s.retentionHold, TableHold: s.retention.TableHold, Relay: s.o.Relay, Route: s.routeOf,
 		Rolls: s.space.Rolls(), Keeper: s.keeper, Pair: s.pairOptions(id, members), State: s.state,
 		ClockLead: s.ClockLead, WALShare: s.walShare, Rejections: s.o.Rejections,
 	}

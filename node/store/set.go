@@ -19,6 +19,7 @@ import (
 	"millrace/node/shard"
 	"millrace/node/statememory"
 	"millrace/node/store/internal/background"
+	"millrace/node/store/internal/cleaning"
 	"millrace/node/store/internal/diskhealth"
 	"millrace/node/store/internal/peercall"
 	"millrace/node/store/internal/reassign"
@@ -250,10 +251,8 @@ type Set struct {
 	// changes.
 	changes *host.Watchers
 	// resumed is woken when a quiesced shard needs ticks again.
-	resumed *host.Watchers
-	space   *diskspace.Monitor
-	// tableHolds is released when space runs low.
-	tableHolds  tableHolds
+	resumed     *host.Watchers
+	space       *diskspace.Monitor
 	disk        *diskhealth.Monitor
 	state       *shard.StateBudget
 	stateMemory *statememory.Pool
@@ -277,15 +276,14 @@ type Set struct {
 	replacements *replacements
 	keeper       *keeper
 
-	policyReads policyReads
-	// retentionRequests makes retention run before its next periodic check.
-	retentionRequests *host.Queue[struct{}]
+	policies  *cleaning.Policies
+	retention *cleaning.Retention
+	cleaner   *cleaning.Cleaner
 
 	filler    *filler
 	creator   *creator
 	moves     *reassign.Manager
 	scrubber  *scrubber
-	cleaner   *cleaner
 	numbers   *shard.Metrics
 	distances *distances
 	writes    *shard.WriteScheduler

@@ -70,11 +70,15 @@ var importRules = map[string][]string{
 	// The parts of the store know nothing of it.
 	"node/store/internal/background": {"node/host"},
 	"node/store/internal/peercall":   {"node/store/internal/background", "node/host", "net/peer", "partition"},
-	"node/store/internal/reassign": {"node/store/internal/background", "node/store/internal/peercall", "node/host", "node/tasks", "node/ordered", "node/catalog", "node/recovery", "node/shard", "partition...", "net/wire"},
+	"node/store/internal/reassign":   {"node/store/internal/background", "node/store/internal/peercall", "node/host", "node/tasks", "node/ordered", "node/catalog", "node/recovery", "node/shard", "partition...", "net/wire"},
 	"node/store/internal/readindex":  {"node/store/internal/background", "node/host", "node/shard", "net/wire"},
 	"node/store/internal/diskhealth": {
 		"node/store/internal/background", "node/store/internal/peercall", "node/store/internal/readindex",
 		"node/host", "node/datadir", "node/ordered", "node/shard", "node/catalog", "partition",
+	},
+	"node/store/internal/cleaning": {
+		"node/store/internal/background", "node/store/internal/peercall", "node/store/internal/readindex",
+		"node/host", "node/diskspace", "node/ordered", "node/shard", "node/catalog", "partition",
 	},
 
 	"node/store": {"node/store/internal/...", "node/statememory", "node/internal/batchorder", "internal/storage/iosched", "node/scrub", "node/holes", "node/datadir", "node/diskspace", "node/recovery", "node/voters", "node/aside", "internal/api/adminapi", "node/zones", "node/relay", "internal/storage/volume", "node/host", "node/tasks", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},

@@ -1,4 +1,4 @@
-package store
+package cleaning
 
 import (
 	"encoding/binary"
@@ -21,11 +21,11 @@ const settledTimeout = 3 * time.Second
 //
 // The condition must hold for all replicas at one instant. So each is asked twice, and the incarnation of its log must
 // not change in between (see docs/decisions/0006).
-func (c *cleaner) safeOffset(shard *shard.Shard, id partition.ID) int64 {
+func (c *Cleaner) safeOffset(shard *shard.Shard, id partition.ID) int64 {
 	safe, incarnations := int64(math.MaxInt64), map[int32]int64{}
 	for round := range 2 {
 		for _, m := range shard.Members() {
-			if m.Node == c.set.o.Node {
+			if m.Node == c.o.Self {
 				continue
 			}
 			settled, incarnation, err := c.askSettled(shard, id, m.Node)
@@ -40,12 +40,12 @@ func (c *cleaner) safeOffset(shard *shard.Shard, id partition.ID) int64 {
 
 // askSettled returns the offset up to which another replica is compacted, and the incarnation of its log, which changes
 // whenever earlier responses become invalid.
-func (c *cleaner) askSettled(shard *shard.Shard, id partition.ID, node int32) (settled, incarnation int64, err error) {
+func (c *Cleaner) askSettled(shard *shard.Shard, id partition.ID, node int32) (settled, incarnation int64, err error) {
 	if node < 0 {
 		return 0, 0, errors.New("the replica is unreachable")
 	}
 	w := peercall.SegmentRequest{Shard: shard.ID(), ID: id}
-	b, err := c.set.peers.Call(node, peercall.Settled, w.Encode(), c.set.peers.Deadline(settledTimeout))
+	b, err := c.o.Peers.Call(node, peercall.Settled, w.Encode(), c.o.Peers.Deadline(settledTimeout))
 	if err != nil {
 		return 0, 0, err
 	}
@@ -62,11 +62,11 @@ func (c *cleaner) askSettled(shard *shard.Shard, id partition.ID, node int32) (s
 	return settled, incarnation, nil
 }
 
-// serveSettled responds to askSettled, in any task. It also queues the partition for compaction, since the peer cannot
+// ServeSettled responds to askSettled, in any task. It also queues the partition for compaction, since the peer cannot
 // remove tombstones until this replica is compacted.
-func (c *cleaner) serveSettled(log *partition.Log) []host.Part {
+func (c *Cleaner) ServeSettled(log *partition.Log) []host.Part {
 	c.compactionRequests.TryPut(log.ID())
 	v := log.View()
-	b := binary.AppendVarint([]byte{peercall.FillVersion, peercall.FillOK}, v.Settled(c.set.AgreedWall().UnixMilli()))
+	b := binary.AppendVarint([]byte{peercall.FillVersion, peercall.FillOK}, v.Settled(c.o.Node.AgreedWall().UnixMilli()))
 	return []host.Part{{Bytes: binary.AppendVarint(b, v.Incarnation())}}
 }

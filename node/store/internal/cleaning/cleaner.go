@@ -1,4 +1,4 @@
-package store
+package cleaning
 
 import (
 	"cmp"
@@ -25,8 +25,8 @@ const (
 	maxUninstalledBytes = 8 << 20
 )
 
-// errCorruptRange is why a partition is not compacted until it is repaired.
-var errCorruptRange = errors.New("a corrupt segment has not been repaired")
+// ErrCorruptRange is why a partition is not compacted until it is repaired.
+var ErrCorruptRange = errors.New("a corrupt segment has not been repaired")
 
 // CompactionOptions configures log compaction.
 type CompactionOptions struct {
@@ -43,11 +43,12 @@ type CompactionOptions struct {
 	Paused bool
 }
 
-// cleaner is the task that compacts the partitions of a node, the dirtiest first. Other tasks may call only clean,
-// serveSettled and config, and use counters and stuck.
-type cleaner struct {
-	set      *Set
-	counters CompactionCounters
+// Cleaner is the task that compacts the partitions of a node, the dirtiest first. Other tasks may call only clean,
+// config and the exported methods.
+type Cleaner struct {
+	o        *Options
+	policies *Policies
+	counters Counters
 	// compactionRequests receives the partitions whose local compaction another replica waits for.
 	compactionRequests *host.Queue[partition.ID]
 	// setbacks has the partitions whose last compaction did not finish. stuck publishes those that need an operator.
@@ -83,20 +84,22 @@ type queryWait struct {
 	forSource bool
 }
 
-func newCleaner(s *Set) *cleaner {
-	c := &cleaner{
-		set: s, setbacks: map[partition.ID]*setback{}, stuck: host.NewSnapshot(s.host.Tasks, new([]StuckCompaction)),
-		compactionRequests: host.NewQueue[partition.ID](s.host.Tasks, maxCompactionRequests, nil),
+// NewCleaner returns a cleaner whose task has not started.
+func NewCleaner(o *Options, policies *Policies) *Cleaner {
+	c := &Cleaner{
+		o: o, policies: policies, setbacks: map[partition.ID]*setback{},
+		stuck:              host.NewSnapshot(o.Host.Tasks, new([]StuckCompaction)),
+		compactionRequests: host.NewQueue[partition.ID](o.Host.Tasks, maxCompactionRequests, nil),
 	}
 	for _, n := range []**host.Counter{&c.counters.Runs, &c.counters.Failed, &c.counters.Removed} {
-		*n = host.NewCounter(s.host.Tasks)
+		*n = host.NewCounter(o.Host.Tasks)
 	}
 	return c
 }
 
 // config returns the current compaction settings, with defaults applied.
-func (c *cleaner) config() CompactionOptions {
-	config := c.set.o.Cleaning(c.set.Catalog())
+func (c *Cleaner) config() CompactionOptions {
+	config := c.o.Cleaning(c.o.Node.Catalog())
 	if config.Every == 0 {
 		config.Every = 15 * time.Second
 	}
@@ -107,15 +110,22 @@ func (c *cleaner) config() CompactionOptions {
 	return config
 }
 
+// Start starts the task, unless compaction is disabled. catalogChanges is woken by each new image.
+func (c *Cleaner) Start(catalogChanges *host.Watchers) {
+	if c.config().Every >= 0 {
+		c.o.Tasks.Start("log-cleaner", func(w host.Waiter) { c.run(w, catalogChanges) })
+	}
+}
+
 // run starts a round of compaction at the configured interval, until the node stops.
-func (c *cleaner) run(w host.Waiter) {
-	c.set.WatchCatalog(w)
-	defer c.set.UnwatchCatalog(w)
-	clock := c.set.host.Clock
+func (c *Cleaner) run(w host.Waiter, catalogChanges *host.Watchers) {
+	catalogChanges.Add(w)
+	defer catalogChanges.Remove(w)
+	clock := c.o.Host.Clock
 	for last := clock.Now(); ; last = clock.Now() {
 		// A catalog change ends the wait early, because it may have changed the interval.
 		for w.WaitUntil(last.Add(c.config().Every)) {
-			if c.set.tasks.Stopped() {
+			if c.o.Tasks.Stopped() {
 				return
 			}
 		}
@@ -124,34 +134,34 @@ func (c *cleaner) run(w host.Waiter) {
 }
 
 // cleanAll compacts each partition that is due, once.
-func (c *cleaner) cleanAll() {
+func (c *Cleaner) cleanAll() {
 	if c.awaitsCheckpoint() && !c.checkpoint() {
 		return
 	}
 	runs := c.plan()
-	for len(runs) > 0 && !c.set.tasks.Stopped() {
+	for len(runs) > 0 && !c.o.Tasks.Stopped() {
 		config := c.config()
-		if config.Paused || !c.set.Space().Coordinate {
+		if config.Paused || !c.o.Space.Current.Load().Coordinate {
 			break
 		}
 		n := concurrentRuns(runs, config.Threads)
 		c.cleanConcurrently(runs[:n])
 		runs = runs[n:]
-		large := c.set.partitions.CompactionUsage().Output >= maxUninstalledBytes
+		large := c.o.Partitions.CompactionUsage().Output >= maxUninstalledBytes
 		if large && c.needsCheckpoint && !c.checkpoint() {
 			return
 		}
 	}
 	if c.needsCheckpoint {
 		c.needsCheckpoint = false
-		c.set.checkpointer.request()
+		c.o.Node.RequestCheckpoint()
 	}
 }
 
 // checkpoint takes a checkpoint and waits for it. It returns false if the node has failed or is stopping.
-func (c *cleaner) checkpoint() bool {
+func (c *Cleaner) checkpoint() bool {
 	c.needsCheckpoint = false
-	return c.set.checkpointer.take(host.Never) == nil
+	return c.o.Node.TakeCheckpoint() == nil
 }
 
 // concurrentRuns returns how many of the first runs start together. One that was short of space gets all of it.
@@ -165,8 +175,8 @@ func concurrentRuns(runs []*cleanRun, threads int) int {
 
 // awaitsCheckpoint reports whether a compacted partition has a closed segment that no checkpoint covers. Compaction
 // cannot read such a segment, nor tell whether it makes the partition due, so a round takes the checkpoint first.
-func (c *cleaner) awaitsCheckpoint() bool {
-	for p := range c.set.compactedPartitions(&c.settings) {
+func (c *Cleaner) awaitsCheckpoint() bool {
+	for p := range c.compactedPartitions(&c.settings) {
 		if p.backlog.Waiting > 0 {
 			return true
 		}
@@ -175,16 +185,16 @@ func (c *cleaner) awaitsCheckpoint() bool {
 }
 
 // plan returns the runs of a round, the dirtiest partition first, and publishes the partitions that are stuck.
-func (c *cleaner) plan() (runs []*cleanRun) {
+func (c *Cleaner) plan() (runs []*cleanRun) {
 	requested := map[partition.ID]bool{}
 	requests, _ := c.compactionRequests.Drain(nil)
 	for _, id := range requests {
 		requested[id] = true
 	}
 	setbacks, waits := map[partition.ID]*setback{}, map[partition.ID]queryWait{}
-	now := c.set.host.Clock.Now()
+	now := c.o.Host.Clock.Now()
 	var stuck []StuckCompaction
-	for p := range c.set.compactedPartitions(&c.settings) {
+	for p := range c.compactedPartitions(&c.settings) {
 		id := p.log.ID()
 		// Partitions are being copied out of a fenced shard, and the copies need all tombstones.
 		if p.shard.Status().Fence != 0 {
@@ -194,7 +204,7 @@ func (c *cleaner) plan() (runs []*cleanRun) {
 		last := c.setbacks[id]
 		if p.view.HasCorruptRange() {
 			last = cmp.Or(last, &setback{since: p.wall})
-			last.err, setbacks[id] = errCorruptRange, last
+			last.err, setbacks[id] = ErrCorruptRange, last
 			stuck = append(stuck, StuckCompaction{ID: id, Since: last.since, Err: last.err})
 			continue
 		}
@@ -236,27 +246,27 @@ func (p *compactedPartition) servesRequest() bool {
 }
 
 // judgeSetback reports whether a partition that is due is compacted in this round, and what an operator should know.
-func (c *cleaner) judgeSetback(p compactedPartition, last *setback) (retry bool, problem *StuckCompaction) {
+func (c *Cleaner) judgeSetback(p compactedPartition, last *setback) (retry bool, problem *StuckCompaction) {
 	if last == nil {
 		return true, nil
 	}
 	problem = &StuckCompaction{ID: p.log.ID(), Since: last.since, Err: last.err}
-	waited := c.set.host.Clock.Now() >= last.retryAt
+	waited := c.o.Host.Clock.Now() >= last.retryAt
 	if last.err != nil {
 		return waited, problem
 	}
-	if !c.set.space.DataInodes().MayCompact(p.internal) {
+	if !c.o.Space.DataInodes().MayCompact(p.internal) {
 		problem.Err = errors.New("the data volume is nearly out of inodes")
 		return false, problem
 	}
 	// The run itself may have freed the space that it lacked.
-	problem.Needed = last.needed - c.set.space.CompactionRoom(p.internal)
+	problem.Needed = last.needed - c.o.Space.CompactionRoom(p.internal)
 	if problem.Needed <= 0 {
 		return true, nil
 	}
 	if !last.warned {
 		last.warned = true
-		c.set.host.Log.Warn("log compaction needs more free disk space: delete topics or records, or enlarge the disk",
+		c.o.Host.Log.Warn("log compaction needs more free disk space: delete topics or records, or enlarge the disk",
 			"partition", p.log.ID(), "missing bytes", problem.Needed)
 	}
 	// New records may supersede enough old ones to make the output fit.
@@ -265,12 +275,12 @@ func (c *cleaner) judgeSetback(p compactedPartition, last *setback) (retry bool,
 
 // cleanConcurrently compacts the first partition in the calling task and each other one in a new task, and waits for
 // all.
-func (c *cleaner) cleanConcurrently(runs []*cleanRun) {
+func (c *Cleaner) cleanConcurrently(runs []*cleanRun) {
 	var others []*host.Future[struct{}]
 	for _, r := range runs[1:] {
-		ended := host.NewFuture[struct{}](c.set.host.Tasks)
+		ended := host.NewFuture[struct{}](c.o.Host.Tasks)
 		others = append(others, ended)
-		c.set.host.Tasks.Go("log-cleaner", func() {
+		c.o.Host.Tasks.Go("log-cleaner", func() {
 			c.clean(r, len(runs))
 			ended.Set(struct{}{})
 		})
@@ -285,8 +295,8 @@ func (c *cleaner) cleanConcurrently(runs []*cleanRun) {
 }
 
 // recordOutcome counts and logs a finished compaction, and remembers why it fell short.
-func (c *cleaner) recordOutcome(r *cleanRun) {
-	log, id := c.set.host.Log, r.log.ID()
+func (c *Cleaner) recordOutcome(r *cleanRun) {
+	log, id := c.o.Host.Log, r.log.ID()
 	switch {
 	case r.stats == nil:
 		delete(c.setbacks, id)
@@ -304,8 +314,8 @@ func (c *cleaner) recordOutcome(r *cleanRun) {
 }
 
 // recordWait delays the next query by a quarter of the time that the partition has waited.
-func (c *cleaner) recordWait(id partition.ID, forSource bool) {
-	now := c.set.host.Clock.Now()
+func (c *Cleaner) recordWait(id partition.ID, forSource bool) {
+	now := c.o.Host.Clock.Now()
 	wait, waiting := c.waits[id]
 	if !waiting {
 		wait.since = now
@@ -316,8 +326,8 @@ func (c *cleaner) recordWait(id partition.ID, forSource bool) {
 	c.waits[id] = wait
 }
 
-func (c *cleaner) recordSetback(r *cleanRun) {
-	clock, id := c.set.host.Clock, r.log.ID()
+func (c *Cleaner) recordSetback(r *cleanRun) {
+	clock, id := c.o.Host.Clock, r.log.ID()
 	s := c.setbacks[id]
 	if s == nil {
 		s = &setback{since: clock.Wall().UnixMilli()}
@@ -333,7 +343,7 @@ func (c *cleaner) recordSetback(r *cleanRun) {
 }
 
 // recordStats handles a run without an error, whose last files wait for a checkpoint.
-func (c *cleaner) recordStats(r *cleanRun) {
+func (c *Cleaner) recordStats(r *cleanRun) {
 	stats, id := r.stats, r.log.ID()
 	c.needsCheckpoint = true
 	delete(c.waits, id)
@@ -344,7 +354,7 @@ func (c *cleaner) recordStats(r *cleanRun) {
 	}
 	delete(c.setbacks, id)
 	c.counters.Runs.Add(1)
-	c.set.host.Log.Info("log compaction finished",
+	c.o.Host.Log.Info("log compaction finished",
 		"partition", id, "from", stats.From, "to", stats.To, "records", stats.Records,
 		"kept", stats.Kept, "bytes read", stats.Read, "bytes written", stats.Written, "took", r.took.Round(time.Millisecond))
 }
@@ -355,14 +365,14 @@ type settingsCache struct {
 	topics map[catalog.ID]shard.Settings
 }
 
-func (c *settingsCache) of(s *Set, image *catalog.Image, id catalog.ID) shard.Settings {
+func (c *settingsCache) of(o *Options, image *catalog.Image, id catalog.ID) shard.Settings {
 	if c.image != image {
 		c.image, c.topics = image, make(map[catalog.ID]shard.Settings)
 	}
 	settings, known := c.topics[id]
 	if !known {
 		if topic, ok := image.StoredTopic(id); ok {
-			settings = s.o.Settings(image, topic)
+			settings = o.Settings(image, topic)
 		}
 		c.topics[id] = settings
 	}

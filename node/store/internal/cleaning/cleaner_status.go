@@ -1,4 +1,4 @@
-package store
+package cleaning
 
 import (
 	"iter"
@@ -9,16 +9,16 @@ import (
 	"millrace/partition"
 )
 
-// CompactionCounters counts the work of compaction since the node started.
-type CompactionCounters struct {
+// Counters counts the work of compaction since the node started.
+type Counters struct {
 	// Runs counts finished compactions, and Failed those that ended with an error.
 	Runs, Failed *host.Counter
 	// Removed counts the records that were discarded.
 	Removed *host.Counter
 }
 
-// CompactionCounters returns the compaction counters.
-func (s *Set) CompactionCounters() CompactionCounters { return s.cleaner.counters }
+// Counters returns the counters.
+func (c *Cleaner) Counters() Counters { return c.counters }
 
 // StuckCompaction is a local partition whose compaction cannot finish.
 type StuckCompaction struct {
@@ -30,21 +30,21 @@ type StuckCompaction struct {
 	Needed int64
 }
 
-// StuckCompactions returns the stuck partitions as of the start of the cleaner's last round.
-func (s *Set) StuckCompactions() []StuckCompaction { return *s.cleaner.stuck.Load() }
+// Stuck returns the stuck partitions as of the start of the cleaner's last round.
+func (c *Cleaner) Stuck() []StuckCompaction { return *c.stuck.Load() }
 
-// CompactionStatus summarizes the local partitions of compacted topics.
-type CompactionStatus struct {
+// Status summarizes the local partitions of compacted topics.
+type Status struct {
 	partition.CompactionUsage
 	// Dirty is the size of the closed segments that can be compacted, and Due the part in partitions that are due.
 	Dirty, Due    int64
 	MaxDirtyRatio float64
 }
 
-// CompactionStatus returns the current status. The cost is linear in the local partitions and their compacted segments.
-func (s *Set) CompactionStatus() CompactionStatus {
-	status := CompactionStatus{CompactionUsage: s.partitions.CompactionUsage()}
-	for p := range s.compactedPartitions(&settingsCache{}) {
+// Status returns the current status. The cost is linear in the local partitions and their compacted segments.
+func (c *Cleaner) Status() Status {
+	status := Status{CompactionUsage: c.o.Partitions.CompactionUsage()}
+	for p := range c.compactedPartitions(&settingsCache{}) {
 		status.Dirty += p.backlog.Dirty
 		status.MaxDirtyRatio = max(status.MaxDirtyRatio, p.backlog.Ratio())
 		if p.backlog.DirtyDue {
@@ -64,13 +64,13 @@ type compactedPartition struct {
 	backlog  partition.CompactionBacklog
 }
 
-func (s *Set) compactedPartitions(cache *settingsCache) iter.Seq[compactedPartition] {
+func (c *Cleaner) compactedPartitions(cache *settingsCache) iter.Seq[compactedPartition] {
 	return func(yield func(compactedPartition) bool) {
-		image := s.Catalog()
-		own, wall := s.compactionTime()
-		for _, shard := range s.shards.Load().All {
+		image := c.o.Node.Catalog()
+		own, wall := c.compactionTime()
+		for _, shard := range c.o.Shards.Load().All {
 			for _, place := range shard.Places() {
-				settings := cache.of(s, image, place.Log.ID().Topic)
+				settings := cache.of(c.o, image, place.Log.ID().Topic)
 				if settings.Compaction == nil {
 					continue
 				}
@@ -85,14 +85,14 @@ func (s *Set) compactedPartitions(cache *settingsCache) iter.Seq[compactedPartit
 	}
 }
 
-// CompactionBacklog returns the pending compaction work of a local partition; false if it is not hosted here or not compacted.
-func (s *Set) CompactionBacklog(id partition.ID) (partition.CompactionBacklog, bool) {
-	topic, ok := s.Catalog().TopicByID(id.Topic)
+// Backlog returns the pending compaction work of a local partition; false if it is not hosted here or not compacted.
+func (c *Cleaner) Backlog(id partition.ID) (partition.CompactionBacklog, bool) {
+	topic, ok := c.o.Node.Catalog().TopicByID(id.Topic)
 	if !ok || id.Index < 0 || int(id.Index) >= len(topic.Partitions) {
 		return partition.CompactionBacklog{}, false
 	}
-	config := s.o.Settings(s.Catalog(), topic).Compaction
-	shard, ok := s.shards.Load().Get(ordered.Int(topic.Partitions[id.Index].Shard))
+	config := c.o.Settings(c.o.Node.Catalog(), topic).Compaction
+	shard, ok := c.o.Shards.Load().Get(ordered.Int(topic.Partitions[id.Index].Shard))
 	if !ok || config == nil {
 		return partition.CompactionBacklog{}, false
 	}
@@ -100,12 +100,12 @@ func (s *Set) CompactionBacklog(id partition.ID) (partition.CompactionBacklog, b
 	if !ok {
 		return partition.CompactionBacklog{}, false
 	}
-	own, wall := s.compactionTime()
+	own, wall := c.compactionTime()
 	return place.Log.View().CompactionBacklog(config.WithClocks(own, wall), wall), true
 }
 
 // compactionTime returns the local time and AgreedWall in milliseconds, as a run would get them.
-func (s *Set) compactionTime() (own, wall int64) {
-	now := s.host.Clock.Wall()
-	return now.UnixMilli(), now.UnixMilli() - s.ClockLead(now).Milliseconds()
+func (c *Cleaner) compactionTime() (own, wall int64) {
+	now := c.o.Host.Clock.Wall()
+	return now.UnixMilli(), now.UnixMilli() - c.o.Node.ClockLead(now).Milliseconds()
 }

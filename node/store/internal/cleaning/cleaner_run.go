@@ -1,11 +1,10 @@
-package store
+package cleaning
 
 import (
 	"errors"
 	"time"
 
 	"millrace/node/catalog"
-	"millrace/node/host"
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
 	"millrace/partition"
@@ -37,20 +36,20 @@ type cleanRun struct {
 
 // clean compacts one partition, in any task. sharing is the number of concurrent compactions, which divide the memory,
 // the I/O rate and the free space.
-func (c *cleaner) clean(r *cleanRun, sharing int) {
-	s, id, began := c.set, r.log.ID(), c.set.host.Clock.Now()
-	if !s.awaitClock() {
+func (c *Cleaner) clean(r *cleanRun, sharing int) {
+	id, began := r.log.ID(), c.o.Host.Clock.Now()
+	if !c.o.Node.AwaitClock() {
 		return
 	}
 	begun, ok := r.shard.BeginCompaction(id)
 	if !ok {
 		return
 	}
-	run, ok := background.Await(s.tasks, begun)
+	run, ok := background.Await(c.o.Tasks, begun)
 	if !ok || run == nil {
 		return
 	}
-	space := &compactionSpace{set: s, internal: r.internal, sharing: int64(sharing)}
+	space := &compactionSpace{o: c.o, internal: r.internal, sharing: int64(sharing)}
 	o := partition.CompactOptions{
 		MapBytes: max(c.config().Memory/int64(sharing), 1), SkipDirty: r.skipDirty, Space: space,
 		Pace:    func(bytes int) bool { return c.pace(bytes, sharing) },
@@ -58,7 +57,7 @@ func (c *cleaner) clean(r *cleanRun, sharing int) {
 	}
 	place, held := r.shard.Held(id)
 	if run.Expired() && held && place.Stage == shard.Open {
-		o.Safe = s.keepTombstones(id, c.safeOffset(r.shard, id))
+		o.Safe = c.o.keepTombstones(id, c.safeOffset(r.shard, id))
 	}
 	if run.Futile(o) {
 		run.Abandon()
@@ -75,21 +74,21 @@ func (c *cleaner) clean(r *cleanRun, sharing int) {
 	if r.err == nil {
 		r.err = c.submit(r, run)
 	}
-	r.stats, r.took = &stats, s.host.Clock.Now().Sub(began)
+	r.stats, r.took = &stats, c.o.Host.Clock.Now().Sub(began)
 }
 
 // pace throttles a compaction to its share of the current rate limit. It returns false if the node is stopping.
-func (c *cleaner) pace(bytes, sharing int) bool {
-	return c.set.tasks.PaceBy(bytes*sharing, func() int64 { return c.config().Rate })
+func (c *Cleaner) pace(bytes, sharing int) bool {
+	return c.o.Tasks.PaceBy(bytes*sharing, func() int64 { return c.config().Rate })
 }
 
 // installStep installs a part of a run's output. The files that it replaces are deleted while the next step is written.
-func (c *cleaner) installStep(r *cleanRun, step *partition.Compaction, space *compactionSpace) error {
+func (c *Cleaner) installStep(r *cleanRun, step *partition.Compaction, space *compactionSpace) error {
 	space.Reclaim()
 	if err := c.submit(r, step); err != nil {
 		return err
 	}
-	if c.set.checkpointer.take(host.Never) != nil {
+	if c.o.Node.TakeCheckpoint() != nil {
 		return partition.ErrEnded
 	}
 	if r.log.View().Compacting { // the shard is being stopped or replaced, and has no checkpoints
@@ -104,25 +103,25 @@ type SourceCompaction func(*catalog.Image, *catalog.Topic) *partition.Compaction
 
 // sourcePermits reports whether the source of a topic, if it has one, allows a run that has chosen its records. It
 // precedes the work, because the cleaner cannot wait for one mirror as it does for the controller.
-func (c *cleaner) sourcePermits(topic catalog.ID, run *partition.Compaction) bool {
-	image := c.set.Catalog()
+func (c *Cleaner) sourcePermits(topic catalog.ID, run *partition.Compaction) bool {
+	image := c.o.Node.Catalog()
 	x := image.Importing(topic)
-	if x == nil || x.Kind != catalog.Mirrored || c.set.o.SourceCompaction == nil {
+	if x == nil || x.Kind != catalog.Mirrored || c.o.SourceCompaction == nil {
 		return true
 	}
 	t, stored := image.StoredTopic(topic)
-	return stored && run.PermittedBy(c.set.o.SourceCompaction(image, t))
+	return stored && run.PermittedBy(c.o.SourceCompaction(image, t))
 }
 
 // confirm returns an error unless the current configs allow what a run has removed. It waits for a controller, so that
 // an outage does not waste the work.
-func (c *cleaner) confirm(r *cleanRun, run *partition.Compaction) error {
-	policy, err := c.set.awaitPolicy()
+func (c *Cleaner) confirm(r *cleanRun, run *partition.Compaction) error {
+	policy, err := c.policies.await()
 	if err != nil {
 		return partition.ErrEnded
 	}
-	settings, _ := c.set.settingsUnder(policy, r.log.ID().Topic)
-	tableNeedsTombstones := c.set.keepTombstones(r.log.ID(), r.safe) < r.safe
+	settings, _ := c.o.settingsUnder(policy, r.log.ID().Topic)
+	tableNeedsTombstones := c.o.keepTombstones(r.log.ID(), r.safe) < r.safe
 	if tableNeedsTombstones || !run.PermittedBy(settings.Compaction) {
 		return errLogChanged
 	}
@@ -130,7 +129,7 @@ func (c *cleaner) confirm(r *cleanRun, run *partition.Compaction) error {
 }
 
 // submit passes the compacted files to the shard, which installs them unless the log or its configs have changed.
-func (c *cleaner) submit(r *cleanRun, run *partition.Compaction) error {
+func (c *Cleaner) submit(r *cleanRun, run *partition.Compaction) error {
 	if err := c.confirm(r, run); err != nil {
 		run.Abandon()
 		return err
@@ -140,7 +139,7 @@ func (c *cleaner) submit(r *cleanRun, run *partition.Compaction) error {
 		run.Abandon()
 		return partition.ErrEnded
 	}
-	taken, ok := background.Await(c.set.tasks, response)
+	taken, ok := background.Await(c.o.Tasks, response)
 	switch {
 	case !ok:
 		return partition.ErrEnded
@@ -152,7 +151,7 @@ func (c *cleaner) submit(r *cleanRun, run *partition.Compaction) error {
 
 // compactionSpace is the partition.CompactionSpace of one run.
 type compactionSpace struct {
-	set      *Set
+	o        *Options
 	internal bool
 	sharing  int64
 	// pinned is set once Reclaim has timed out, so that a file which stays open delays the run only once.
@@ -160,13 +159,13 @@ type compactionSpace struct {
 }
 
 func (c *compactionSpace) Fits(bytes int64) bool {
-	return bytes*c.sharing <= c.set.space.CompactionRoom(c.internal)
+	return bytes*c.sharing <= c.o.Space.CompactionRoom(c.internal)
 }
 
 func (c *compactionSpace) Reclaim() {
-	clock := c.set.host.Clock
+	clock := c.o.Host.Clock
 	deadline := clock.Now().Add(reclaimTimeout)
-	for !c.pinned && c.set.partitions.CompactionUsage().Replaced > 0 && !c.set.tasks.Stopped() {
+	for !c.pinned && c.o.Partitions.CompactionUsage().Replaced > 0 && !c.o.Tasks.Stopped() {
 		clock.Sleep(reclaimPoll)
 		c.pinned = clock.Now() > deadline
 	}
