@@ -60,14 +60,14 @@
 //	peer-addresses       keeps the links in step with the catalog's peer addresses
 //	feature-level        records the feature level and the membership in the meta file
 //	quorum-voters        on the active controller, maintains the controller quorum (voters.go)
-//	replica-rebuild      on the active controller, restores the replicas of replaced disks (lost_replicas.go)
+//	replica-rebuild      on the active controller, restores the replicas of replaced disks (package rescue)
 //	broker-replacement   on the active controller, records that an automatically replaced broker is in sync
 //	                     (replacement.go)
 //	replica-takeover     claims and releases the grants of shards with two replicas (grants.go)
 //	stray-adoption       reports strays that no leader reclaims (package reassign)
-//	leftover-replicas    drops the unused replicas of shards that can never have a leader again (leftovers.go)
+//	leftover-replicas    drops the unused replicas of shards that can never have a leader again (package rescue)
 //	copy-review          compares the copies that are set aside with their partitions (keeper_review.go)
-//	shard-recovery       on the active controller, recovers shards that have lost their quorum (rescue.go)
+//	shard-recovery       on the active controller, recovers shards that have lost their quorum (package rescue)
 //
 // The local catalog image may be stale. The reconciler therefore drops a partition that is absent from the image only
 // after a read index, started after the partition was seen, has proven the image current.
@@ -104,7 +104,7 @@
 // The active controller also chooses the voters (voters.go): one, three or five replicas, spread over racks. A
 // directory that was declared lost never returns; the catalog records it permanently. Its broker joins with a new
 // directory and regains the vote through joint consensus. Its partitions are reassigned to shards that include the new
-// directory (lost_replicas.go).
+// directory (package rescue).
 //
 // With automatic replacement, an empty node first asks as a guest to have its old directory declared lost
 // (replacement_request.go). The active controller does that once the directory has been unreachable for a set time, no
@@ -171,19 +171,6 @@
 // A broker that withdraws or shuts down is fenced at once. Readers of "fenced", "unreachable" and "demoted" may therefore
 // only do what is cheap to undo: route clients, transfer leadership, choose among candidates, or wait. Discarding a
 // replica needs an expired session (sessionExpired), and replacing one needs the balancer's half hour.
-//
-// # Quorum loss
-//
-// From feature level 5 on, the catalog fences a shard that has lost its quorum (rescue.go). Its remaining replicas
-// promise never to participate in it again. The best of their logs becomes authoritative and is repaired from the
-// others. The partitions then move, as if sealed, to new shards of the remaining replicas.
-//
-// Every acknowledged entry is in the logs of a majority. Nothing is lost, therefore, if more replicas have promised
-// than a minority has and the best log has no holes; package recovery decides that. Half of the replicas suffice, and
-// the shard is then fenced automatically after the session timeout. From level 10 on, a shard of two is not: it
-// continues on a grant (grants.go), and only an eligible replica has all entries. Otherwise the partitions stay offline
-// until their other brokers return or an operator accepts the loss. The queues of share groups are then rewound with
-// their log, and all their locks end, because the lost offsets will name other records.
 //
 // # Repair
 //
@@ -265,12 +252,6 @@
 //	call 10, replace      since level 9, JSON both ways: the request of call 8, cluster, delayMs, obstacle; next (start, join, wait or
 //	                      ask-another), reason. A guest cannot know the level; an older release rejects the call.
 //	call 11, confirm      since level 9, JSON both ways: node; directory, reachable, complete (shard ids)
-//	call 20, survivor     version u8 (0) | shard u; response: version u8 (0) | replica u | fence that it has promised to obey u |
-//	                      u8: 1 lost its log, 2 dropped a tail | term and index of the last entry, both u | partitions that lack records:
-//	                      count u, { topic id 16 | index z | missing offsets z } ...
-//	call 21, intact       since level 6: as call 20; response: version u8 (0) | count u, { topic id 16 | index z | offset below which
-//	                      the replica has all committed records z } ...; since level 11 the request may end with u8 (1), which
-//	                      adds to each partition: high watermark z | count u, { a hole's start z | end z } ...
 //	call 22, live log     as call 16, for one partition, with its owner and its last move; response: version u8 (0) | a
 //	                      partition.Manifest without producers, or nothing unless the node leads a complete log
 //	call 23, surplus      as call 16, for one partition; response: 1 if the node has its directory or a later one's u8

@@ -155,9 +155,9 @@ func (h handler) serveRecovery(kind uint8, request []byte) ([]byte, error) {
 	case peercall.Surplus:
 		return h.serveSurplus(request)
 	case peercall.Intact:
-		return h.serveIntact(request)
+		return h.set.rescue.ServeIntact(request)
 	}
-	return h.serveSurvivor(request)
+	return h.set.rescue.ServeSurvivor(request)
 }
 
 // Told implements peer.Handler.

@@ -2,7 +2,6 @@ package store
 
 import (
 	"millrace/node/catalog"
-	"millrace/node/legacytext"
 	"millrace/node/level"
 	"millrace/node/recovery"
 )
@@ -39,33 +38,4 @@ func (r *reconciler) firstFence(image *catalog.Image, id uint64) uint64 {
 		return fenceOfRemovedShard
 	}
 	return 0
-}
-
-// lostFences returns the shards whose local replica obeys a fence that the catalog lacks.
-func (s *Set) lostFences(image *catalog.Image) (ids []uint64) {
-	if !image.WasRecovered() {
-		return nil
-	}
-	for id, local := range s.shards.Load().All {
-		if !local.Fenced() {
-			continue
-		}
-		if listed, ok := image.Shard(uint64(id)); ok && listed.Fence == nil {
-			ids = append(ids, listed.ID)
-		}
-	}
-	return ids
-}
-
-// repeatLostFences asks the catalog for the lostFences, and reports whether there are any.
-func (r *rescuer) repeatLostFences(image *catalog.Image) bool {
-	ids := r.set.lostFences(image)
-	for _, id := range ids {
-		c := r.set.AcceptLoss(id, catalog.LoseNothing, "")
-		c.Reason, c.BeforeRecovery = legacytext.LostFenceReason, true
-		if !succeeded(r.set.Change(c, r.set.peers.Deadline(proposalTimeout))) {
-			break
-		}
-	}
-	return len(ids) > 0
 }

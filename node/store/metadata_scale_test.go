@@ -47,15 +47,6 @@ func TestAConfigChangeVisitsOnlyTheTopicsThatItAffects(t *testing.T) {
 	}
 }
 
-func TestTheRescuerChecksOnlyChangedShards(t *testing.T) {
-	before := catalogtest.Cluster(t, 30, 2000)
-	after := catalogtest.Apply(t, before, catalogtest.Create("new"))
-	got := testing.AllocsPerRun(1, func() { (&rescuer{healthy: before}).pass(after) })
-	if want := 3.0 * catalogtest.TopicPartitions; got > want {
-		t.Errorf("got %.0f allocations with %d shards, want at most %.0f", got, after.Shards.Len(), want)
-	}
-}
-
 // BenchmarkScale runs three simulated nodes whose metadata lists 100 other brokers with all the partitions. It measures
 // the real time that the simulation takes to start a node, which is CPU time without any waiting.
 func BenchmarkScale(b *testing.B) {

@@ -7,6 +7,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/ordered"
 	"millrace/node/store/internal/reassign"
+	"millrace/node/store/internal/rescue"
 	"millrace/partition"
 )
 
@@ -74,7 +75,7 @@ func (s *Set) LostPartitions(image *catalog.Image) (names []string) {
 func (r *reconciler) logLost(image *catalog.Image) {
 	if names := r.set.LostPartitions(image); len(names) > 0 {
 		r.set.host.Log.Warn("partitions have no leader because their reassignment or deletion was lost in a metadata recovery: "+
-			"see `millrace move explain`", "partitions", len(names), "among them", strings.Join(names[:min(len(names), maxNamed)], ", "))
+			"see `millrace move explain`", "partitions", len(names), "among them", strings.Join(names[:min(len(names), rescue.MaxNamed)], ", "))
 	}
 }
 

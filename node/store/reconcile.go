@@ -47,7 +47,7 @@ type reconciler struct {
 	removals []*removal
 	pruned   *catalog.Image
 	// fenced are the fenced shards whose local replica may still have to promise or to apply its log (see
-	// followFences).
+	// rescue.Manager.FollowFences).
 	fenced       []uint64
 	purgeAfter   host.Instant
 	registration registration
@@ -114,7 +114,7 @@ func (r *reconciler) pass() error {
 	if err := r.startShards(image); err != nil {
 		return err
 	}
-	r.followFences(image)
+	r.fenced = r.set.rescue.FollowFences(image, r.fenced)
 	if r.proven {
 		// Only this branch plans drops and removals. Before the first proof, the image may be an old one that the
 		// restart has recovered, and may lack topics and shards that exist.

@@ -13,6 +13,7 @@ import (
 	"millrace/node/ordered"
 	"millrace/node/recovery"
 	"millrace/node/store/internal/peercall"
+	"millrace/node/store/internal/rescue"
 	locks "millrace/node/tasks"
 )
 
@@ -244,7 +245,7 @@ func (r *replacements) follow(w host.Waiter) {
 				s.host.Log.Info("automatic replacement finished", "broker", node)
 			}
 		}
-		s.host.Clock.Sleep(renewEvery)
+		s.host.Clock.Sleep(rescue.RenewEvery)
 	}
 }
 

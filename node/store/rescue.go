@@ -1,257 +1,49 @@
 package store
 
 import (
-	"cmp"
-	"fmt"
-	"slices"
-	"strings"
-	"time"
-
+	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/legacytext"
-	"millrace/node/level"
-	"millrace/node/ordered"
-	"millrace/node/recovery"
-	"millrace/node/store/internal/reassign"
+	"millrace/node/store/internal/rescue"
+	"millrace/partition"
 )
 
-const (
-	// rescueSoon is the rescuer's pause after a pass that made progress, and rescueLater its pause while it can only
-	// wait.
-	rescueSoon  = 100 * time.Millisecond
-	rescueLater = time.Second
-	// rescueAtOnce limits the partitions that one command reassigns out of a fenced shard.
-	rescueAtOnce = 1000
-	// maxNamed limits the partitions that a message lists by name.
-	maxNamed = 5
-)
+// rescueNode implements rescue.Node.
+type rescueNode struct{ *Set }
 
-// rescuer reassigns the partitions of shards that have lost their quorum to the remaining replicas. It runs on the
-// active controller.
-type rescuer struct {
-	set *Set
-	// leaderSince is when this node became the active controller, or 0 if it is not.
-	leaderSince host.Instant
-	// logged holds the fence numbers for which the warning about offline partitions was logged.
-	logged map[uint64]bool
-	// healthy is the image of the last pass if no shard was fenced or without a quorum, and otherwise nil.
-	healthy *catalog.Image
+func (n rescueNode) SessionExpired(node int32) bool { return n.sessionExpired(node) }
+
+func (n rescueNode) RequestCheckpoint() { n.checkpointer.request() }
+
+func (n rescueNode) MayKeep(image *catalog.Image, id partition.ID, home uint64) bool {
+	return n.mayKeep(image, id, home)
 }
 
-// rescueShards is the task that runs the rescuer while this node is the active controller. Every node repeats lost fences.
-func (s *Set) rescueShards(w host.Waiter) {
-	s.WatchCatalog(w)
-	s.changes.Add(w)
-	r := rescuer{set: s, logged: map[uint64]bool{}}
-	var seen *catalog.Image
-	again := time.Duration(0)
-	for !s.tasks.Stopped() {
-		image := s.Catalog()
-		if r.repeatLostFences(image) {
-			s.host.Clock.Sleep(rescueSoon)
-			continue
-		}
-		own, ok := s.shards.Load().Get(0)
-		switch {
-		case !ok || !own.Status().Serving:
-			r.leaderSince, r.healthy, seen, again = 0, nil, nil, 0
-			w.Wait()
-			continue
-		case r.leaderSince == 0:
-			r.leaderSince = s.host.Clock.Now()
-		case image == seen && again == 0:
-			w.Wait()
-			continue
-		}
-		seen = image
-		again = r.pass(image)
-		if again > 0 {
-			s.host.Clock.Sleep(again)
-		}
+func (n rescueNode) AskLacking(node int32, deadline host.Instant) ([]catalog.Numbered, bool) {
+	return n.askReplicas(node, replicaQuery{kind: queryLacking}, deadline)
+}
+
+func newRescue(s *Set) *rescue.Manager {
+	return &rescue.Manager{
+		Node: rescueNode{s}, Self: s.o.Node, Host: s.host, Tasks: s.tasks, Peers: s.peers, Limited: s.limited,
+		Shards: s.shards, Changes: s.changes, Moves: s.moves, Settings: s.o.Settings, SessionTimeout: s.o.SessionTimeout,
 	}
 }
 
-// allHealthy reports whether no shard needs the rescuer. While the brokers stay the same, it checks only changed shards.
-func (r *rescuer) allHealthy(image *catalog.Image) bool {
-	var checked ordered.Map[ordered.Int, *catalog.Shard]
-	if r.healthy != nil && r.healthy.Brokers == image.Brokers && r.healthy.Gone == image.Gone {
-		checked = r.healthy.Shards
-	}
-	r.healthy = image
-	ordered.Diff(checked, image.Shards, func(_ ordered.Int, _, current **catalog.Shard) {
-		if current == nil || r.healthy == nil {
-			return
-		}
-		if recovery.MayNeedRescue(image, *current) {
-			r.healthy = nil
-		}
-	})
-	return r.healthy != nil
+// Intact says which acknowledged records of a partition a replica has.
+type Intact = rescue.Intact
+
+// IntactOffsets describes each partition of a stranded shard on its best replica. It returns nil if that replica cannot
+// be asked.
+func (s *Set) IntactOffsets(at *Judged, deadline host.Instant) []Intact {
+	return s.rescue.IntactOffsets(at.BestNode(), at.Shard, at.Partitions, deadline)
 }
 
-// pass fences shards that have lost their quorum, chooses their authoritative replicas, reassigns their partitions, and
-// removes them once they are empty. It returns the pause before the next pass, or 0 to wait for a catalog change.
-func (r *rescuer) pass(image *catalog.Image) (again time.Duration) {
-	if image.Level() < level.Five || r.allHealthy(image) {
-		return 0
-	}
-	soon := func(after time.Duration) {
-		if again == 0 || after < again {
-			again = after
-		}
-	}
-	var empty catalog.RemoveShards
-	var fenced []*catalog.Shard
-	withoutHolder := map[uint64]bool{}
-	ended := 0
-	for _, listed := range image.Shards.All {
-		switch recovery.NextRescueStep(image, listed) {
-		case recovery.RescueRemove:
-			empty.Shards = append(empty.Shards, listed.ID)
-		case recovery.RescueEvacuate:
-			if slices.ContainsFunc(r.undecided(image, listed), r.set.Alive) {
-				soon(rescueLater) // a replica that is only withdrawn for a moment must not be left out
-			} else {
-				fenced = append(fenced, listed)
-			}
-		case recovery.RescueRelocate:
-			withoutHolder[listed.ID] = true
-		case recovery.RescueFence:
-			soon(rescueLater)
-			gone := len(r.undecided(image, listed)) == 0
-			if gone && r.leaderless(listed) && succeeded(r.fence(listed)) {
-				ended++
-				soon(rescueSoon)
-			}
-		}
-	}
-	if ended > 0 {
-		r.set.host.Log.Warn("shards lost their quorum; recovering their partitions from the remaining replicas",
-			"shards", ended)
-	}
-	if len(empty.Shards) > 0 {
-		r.set.Change(empty, r.set.peers.Deadline(proposalTimeout))
-		soon(rescueSoon)
-	}
-	for _, listed := range fenced {
-		if listed.Fence.Clean || r.decide(image, listed) {
-			soon(rescueSoon)
-		} else {
-			soon(rescueLater)
-		}
-	}
-	if len(fenced) > 0 {
-		r.evacuate(image, fenced)
-	}
-	if len(withoutHolder) > 0 && r.relocateNewPartitions(image, withoutHolder) {
-		soon(rescueSoon)
-	}
-	return again
+// diverged reports whether the local replica of a fenced shard may differ from the authoritative one.
+func (s *Set) diverged(id uint64) bool {
+	listed, ok := s.Catalog().Shard(id)
+	return ok && listed.Fence != nil && !listed.Fence.Serves(s.moves.OwnReplica(listed))
 }
 
-// undecided returns the brokers that have a replica of the shard and are fenced, but whose session has not expired.
-func (r *rescuer) undecided(image *catalog.Image, listed *catalog.Shard) (nodes []int32) {
-	for _, m := range listed.Members {
-		b, registered := image.Broker(m.Node)
-		intact := registered && b.Directory == m.Directory && !image.DeclaredLost(m.Directory)
-		if intact && b.Fenced && !r.set.sessionExpired(m.Node) {
-			nodes = append(nodes, m.Node)
-		}
-	}
-	return nodes
-}
-
-// leaderless reports whether a shard has no reachable leader. It is false until this node has been the active
-// controller for a session timeout, and so knows which brokers are down.
-func (r *rescuer) leaderless(listed *catalog.Shard) bool {
-	leader, known := r.set.Leader(listed.ID)
-	return (!known || leader.Offline) && r.set.host.Clock.Now().Sub(r.leaderSince) >= r.set.o.SessionTimeout
-}
-
-// fence asks the catalog to fence a shard, without accepting any loss of records.
-func (r *rescuer) fence(listed *catalog.Shard) catalog.Result {
-	return r.set.Change(r.set.AcceptLoss(listed.ID, catalog.LoseNothing, ""), r.set.peers.Deadline(proposalTimeout))
-}
-
-// decide records the authoritative replica of a fenced shard in the catalog, and reports whether it did.
-func (r *rescuer) decide(image *catalog.Image, listed *catalog.Shard) bool {
-	survivors := r.set.askSurvivors(listed.ID, image.Present(listed), r.set.peers.Deadline(reassign.CallTimeout))
-	v := recovery.Judge(image, listed, recovery.Evidence{Survivors: survivors})
-	source, number := v.Selection.Source, listed.Fence.Number
-	if source.Replica == 0 {
-		if v.Selection.AllPromised && v.State == recovery.Waiting && !r.logged[number] {
-			r.logged[number] = true
-			r.set.host.Log.Warn("partitions are offline until brokers that may hold acknowledged records return: "+
-				"start them, or see `millrace recover partitions`",
-				"shard", listed.ID, "brokers", catalog.ListNodes(v.Undeclared))
-		}
-		return false
-	}
-	c := catalog.DecideFence{Shard: listed.ID, Number: number, Source: source.Replica, Clean: v.Selection.Clean}
-	if !c.Clean {
-		c.Lost = r.set.describeLoss(image, &v, listed.ID, source)
-	}
-	return succeeded(r.set.Change(c, r.set.peers.Deadline(proposalTimeout)))
-}
-
-// describeLoss describes what may be lost if best becomes authoritative.
-func (s *Set) describeLoss(image *catalog.Image, v *recovery.Verdict, shard uint64, best recovery.Survivor) string {
-	var parts []string
-	if !v.OnlyGaps || best.Replica != v.Best.Replica {
-		parts = append(parts, s.describeLostTail(v.Missing, shard, best.Node))
-	}
-	for i, g := range best.Gaps {
-		if i == maxNamed {
-			parts = append(parts, fmt.Sprintf("of %d more partitions", len(best.Gaps)-i))
-			break
-		}
-		if t, _, ok := image.Partition(g.ID); ok {
-			parts = append(parts, fmt.Sprintf("%d offsets of %s-%d", g.Offsets, t.Name, g.ID.Index))
-		}
-	}
-	return cmp.Or(strings.Join(parts, ", and "), "corrupt or missing records")
-}
-
-// describeLostTail describes the newest records of a shard, which the broker best may not have received.
-func (s *Set) describeLostTail(missing []int32, shard uint64, best int32) string {
-	leader, known := s.Leader(shard)
-	switch {
-	case !known || !slices.Contains(missing, leader.Node):
-		return fmt.Sprintf("what only %s had", recovery.DescribeBrokers(missing))
-	case slices.Contains(leader.InSync, best):
-		return fmt.Sprintf("records that were acknowledged in the last moments of broker %d, with which broker %d was in sync",
-			leader.Node, best)
-	}
-	return fmt.Sprintf("records that were acknowledged since broker %d was last in sync with broker %d", best, leader.Node)
-}
-
-// evacuate reassigns the partitions of fenced shards to their remaining brokers. Balancing restores the replication
-// factor when more brokers are available.
-func (r *rescuer) evacuate(image *catalog.Image, fenced []*catalog.Shard) {
-	for _, listed := range fenced {
-		c := catalog.MovePartitions{
-			Begun: r.set.host.Clock.Wall().UnixMilli(), Reason: "most replicas of its shard are lost: " + listed.Fence.Reason,
-			Origin: catalog.OriginRescue,
-		}
-		if listed.Fence.Lost != "" {
-			c.Reason += legacytext.MayBeLost + listed.Fence.Lost
-		}
-		c.Moves = recovery.EvacuationMoves(image, listed, func(t *catalog.Topic) bool {
-			return r.set.o.Settings(image, t).LossAllowed
-		}, rescueAtOnce)
-		r.reassign(c, "shard", listed.ID)
-	}
-}
-
-// reassign proposes the moves of a command, if it has any. The next pass repeats them after a failure, which is logged
-// with attrs.
-func (r *rescuer) reassign(c catalog.MovePartitions, attrs ...any) {
-	if len(c.Moves) == 0 || !r.set.tasks.NewToken(c.Token[:]) {
-		return
-	}
-	if result := r.set.Change(c, r.set.peers.Deadline(proposalTimeout)); !succeeded(result) {
-		r.set.limited.Warn("failed to reassign partitions off a shard without a quorum; retrying",
-			append(attrs, "cause", c.Reason, "error", result.Error, "reason", result.Message)...)
-	}
-}
+// succeeded reports whether the catalog accepted a command.
+func succeeded(r catalog.Result) bool { return r.Error == wire.ErrNone }

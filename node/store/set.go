@@ -23,6 +23,7 @@ import (
 	"millrace/node/store/internal/diskhealth"
 	"millrace/node/store/internal/peercall"
 	"millrace/node/store/internal/reassign"
+	"millrace/node/store/internal/rescue"
 	"millrace/node/zones"
 	"millrace/partition"
 	"millrace/partition/queue"
@@ -283,6 +284,7 @@ type Set struct {
 	filler    *filler
 	creator   *creator
 	moves     *reassign.Manager
+	rescue    *rescue.Manager
 	scrubber  *scrubber
 	numbers   *shard.Metrics
 	distances *distances

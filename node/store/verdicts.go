@@ -8,6 +8,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/recovery"
+	"millrace/node/store/internal/rescue"
 	locks "millrace/node/tasks"
 )
 
@@ -29,7 +30,7 @@ type Judged struct {
 
 // IsIntact reports whether the best replica provably has all acknowledged records of one of the partitions.
 func (j *Judged) IsIntact(id catalog.PartitionID) bool {
-	if !j.OnlyGaps || len(j.Best.Gaps) >= maxGaps { // the list may be truncated
+	if !j.OnlyGaps || len(j.Best.Gaps) >= rescue.MaxGaps { // the list may be truncated
 		return j.Clean
 	}
 	return !slices.ContainsFunc(j.Best.Gaps, func(g recovery.Gap) bool { return g.ID == id })
@@ -101,10 +102,10 @@ func (s *Set) judgeShard(
 	image *catalog.Image, listed *catalog.Shard, e recovery.Evidence, deadline host.Instant,
 ) Judged {
 	if e.NeedsSurvivors(image, listed) {
-		e.Survivors = s.askSurvivors(listed.ID, e.Present(image, listed), deadline)
+		e.Survivors = s.rescue.AskSurvivors(listed.ID, e.Present(image, listed), deadline)
 	}
 	j := Judged{Verdict: recovery.Judge(image, listed, e), Shard: listed.ID}
-	if ids := recovery.OnlyHoles(image, listed, e); len(ids) < maxGaps { // otherwise a response may be truncated
+	if ids := recovery.OnlyHoles(image, listed, e); len(ids) < rescue.MaxGaps { // otherwise a response may be truncated
 		j.onlyHoles = ids
 	}
 	switch {
@@ -112,7 +113,7 @@ func (s *Set) judgeShard(
 	case j.MayBeOutdated:
 		j.Lost = fmt.Sprintf("records that were written without broker %d before the metadata was recovered", j.Best.Node)
 	default:
-		j.Lost = s.describeLoss(image, &j.Verdict, listed.ID, j.Best)
+		j.Lost = s.rescue.DescribeLoss(image, &j.Verdict, listed.ID, j.Best)
 	}
 	return j
 }

@@ -167,7 +167,7 @@ func (m *mover) steps(image *catalog.Image) []moveStep {
 		}
 	}
 	for id, place := range m.to.Migrating() {
-		add(catalogID(id), place)
+		add(CatalogID(id), place)
 	}
 	m.updateInbound(image)
 	waiting := map[uint64]int{} // counts rate-limited moves that have not started, by source shard
@@ -190,9 +190,9 @@ func (m *mover) steps(image *catalog.Image) []moveStep {
 	slices.SortFunc(all[passing:], func(a, b moveStep) int { return a.id.Compare(b.id) })
 	if image.WasRecovered() {
 		for id, place := range m.to.Places() {
-			_, p, exists := image.Partition(catalogID(id))
+			_, p, exists := image.Partition(CatalogID(id))
 			if exists && p.Shard != m.to.ID() && place.Stage == shard.Open {
-				add(catalogID(id), place)
+				add(CatalogID(id), place)
 			}
 		}
 	}

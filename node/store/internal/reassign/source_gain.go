@@ -74,7 +74,7 @@ func (s *Manager) observeCopy(node int32, place *shard.Place, offset int64) {
 	if place.Stage != shard.Expected {
 		return
 	}
-	n := catalog.Numbered{ID: catalogID(place.Log.ID()), Number: place.Number}
+	n := catalog.Numbered{ID: CatalogID(place.Log.ID()), Number: place.Number}
 	now, end := s.Host.Clock.Now(), place.Log.View().End
 	var window copyMeter
 	s.outgoing.with(n, func(move *outgoingMove) {

@@ -31,10 +31,10 @@ const (
 // records.
 func (s *Manager) HasStrays(image *catalog.Image, local *shard.Shard) bool {
 	for id, place := range local.Places() {
-		if s.isOvertaken(catalogID(id), place) {
+		if s.isOvertaken(CatalogID(id), place) {
 			continue
 		}
-		if place.Stage != shard.Incoming && recovery.ArrivedByLostMove(image, catalogID(id), local.ID(), place) {
+		if place.Stage != shard.Incoming && recovery.ArrivedByLostMove(image, CatalogID(id), local.ID(), place) {
 			return true
 		}
 	}

@@ -38,7 +38,7 @@ func (s *Manager) UnreportedStrays(image *catalog.Image) (all []catalog.AdoptPar
 		c := catalog.AdoptPartitions{Shard: local.ID()}
 		led := s.HasLeader(status)
 		for id, place := range local.Places() {
-			n := catalog.Numbered{ID: catalogID(id), Number: place.Home}
+			n := catalog.Numbered{ID: CatalogID(id), Number: place.Home}
 			movable := led && !s.isSoleReplica(image, n.ID)
 			reclaimable := movable && (place.Stage == shard.Open || recovery.KnownMove(image, place.Number))
 			if reclaimable || place.Comes() || !image.Adoptable(n) || s.isOvertaken(n.ID, place) {

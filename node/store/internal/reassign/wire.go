@@ -77,7 +77,8 @@ func partitionOf(id catalog.PartitionID) partition.ID {
 	return partition.ID{Topic: id.Topic, Index: id.Index}
 }
 
-func catalogID(id partition.ID) catalog.PartitionID {
+// CatalogID converts the id of a partition.
+func CatalogID(id partition.ID) catalog.PartitionID {
 	return catalog.PartitionID{Topic: id.Topic, Index: id.Index}
 }
 

@@ -1,4 +1,4 @@
-package store
+package rescue
 
 import (
 	"encoding/binary"
@@ -26,18 +26,17 @@ type Intact struct {
 	End int64
 }
 
-// IntactOffsets describes each partition of a stranded shard on its best replica. It returns nil if that replica cannot
-// be asked.
-func (s *Set) IntactOffsets(at *Judged, deadline host.Instant) []Intact {
-	current := s.Catalog().Level()
-	if at.BestNode() < 0 || (at.BestNode() != s.o.Node && current < level.Six) {
+// IntactOffsets describes partitions of a stranded shard on a node's replica. It returns nil if that cannot be asked.
+func (s *Manager) IntactOffsets(node int32, shard uint64, ids []catalog.PartitionID, deadline host.Instant) []Intact {
+	current := s.Node.Catalog().Level()
+	if node < 0 || (node != s.Self && current < level.Six) {
 		return nil
 	}
-	request, exact := binary.AppendUvarint([]byte{peercall.Version}, at.Shard), current >= level.Eleven
+	request, exact := binary.AppendUvarint([]byte{peercall.Version}, shard), current >= level.Eleven
 	if exact {
 		request = append(request, withHoles)
 	}
-	response, err := s.peers.Call(at.BestNode(), peercall.Intact, request, deadline)
+	response, err := s.Peers.Call(node, peercall.Intact, request, deadline)
 	if err != nil {
 		return nil
 	}
@@ -61,15 +60,16 @@ func (s *Set) IntactOffsets(at *Judged, deadline host.Instant) []Intact {
 	if f.Done() != nil {
 		return nil
 	}
-	all := make([]Intact, len(at.Partitions))
-	for i, id := range at.Partitions {
+	all := make([]Intact, len(ids))
+	for i, id := range ids {
 		all[i] = known[id] // nothing is intact if the replica does not have the partition
 		all[i].Exact = exact
 	}
 	return all
 }
 
-func (h handler) serveIntact(request []byte) ([]byte, error) {
+// ServeIntact serves peercall.Intact.
+func (s *Manager) ServeIntact(request []byte) ([]byte, error) {
 	f := peercall.FieldsOf(request)
 	if f.Byte() != peercall.Version {
 		return nil, peercall.ErrMalformed
@@ -79,7 +79,7 @@ func (h handler) serveIntact(request []byte) ([]byte, error) {
 	if err := f.Done(); err != nil {
 		return nil, err
 	}
-	local, runs := h.set.shards.Load().Get(ordered.Int(number))
+	local, runs := s.Shards.Load().Get(ordered.Int(number))
 	if !runs {
 		return nil, peercall.ErrNotHere
 	}

@@ -1,4 +1,4 @@
-package store
+package rescue
 
 import (
 	"cmp"
@@ -10,19 +10,20 @@ import (
 	"millrace/node/recovery"
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
+	"millrace/node/store/internal/reassign"
 	"millrace/partition"
 )
 
 // leftoverPoll is the pause between two searches for leftovers, while a local shard can never have a leader again.
 const leftoverPoll = time.Second
 
-// dropLeftovers is the task that hands the leftovers of such shards to the keeper. They may have records that their
+// DropLeftovers is the task that hands the leftovers of such shards to the keeper. They may have records that their
 // partitions lack, and an operator can restore those only from a copy that is set aside.
-func (s *Set) dropLeftovers(w host.Waiter) {
-	s.WatchCatalog(w)
+func (s *Manager) DropLeftovers(w host.Waiter) {
+	s.Node.WatchCatalog(w)
 	var since map[uint64]host.Instant // when each shard began to have leftovers; read by key only
-	for !s.tasks.StoppedOrFailed() {
-		image, now := s.Catalog(), s.host.Clock.Now()
+	for !s.Tasks.StoppedOrFailed() {
+		image, now := s.Node.Catalog(), s.Host.Clock.Now()
 		dead := s.deadShards(image)
 		next := map[uint64]host.Instant{}
 		for _, local := range dead {
@@ -31,7 +32,7 @@ func (s *Set) dropLeftovers(w host.Waiter) {
 				continue
 			}
 			// Most such shards are removed within this time. It also lets other brokers report their strays.
-			if began := cmp.Or(since[local.ID()], now); now.Sub(began) < abandonAfter {
+			if began := cmp.Or(since[local.ID()], now); now.Sub(began) < reassign.StrayTimeout {
 				next[local.ID()] = began
 			} else {
 				s.releaseLeftovers(image, local, ids)
@@ -41,17 +42,17 @@ func (s *Set) dropLeftovers(w host.Waiter) {
 		if len(dead) == 0 {
 			w.Wait()
 		} else {
-			background.AwaitUntil(s.tasks, s.tasks.Stopping(), now.Add(leftoverPoll))
+			background.AwaitUntil(s.Tasks, s.Tasks.Stopping(), now.Add(leftoverPoll))
 		}
 	}
 }
 
 // deadShards returns the listed local shards that can never have a leader again, if their records may be orphaned.
-func (s *Set) deadShards(image *catalog.Image) (all []*shard.Shard) {
+func (s *Manager) deadShards(image *catalog.Image) (all []*shard.Shard) {
 	if image.Level() < level.Eleven || !recovery.MayHaveOrphans(image) {
 		return nil
 	}
-	for _, local := range s.shards.Load().All {
+	for _, local := range s.Shards.Load().All {
 		listed, ok := image.Shard(local.ID())
 		if !ok || local.ID() == 0 || !recovery.SameShard(listed, local) {
 			continue
@@ -64,16 +65,16 @@ func (s *Set) deadShards(image *catalog.Image) (all []*shard.Shard) {
 }
 
 // leftoversOf returns the leftovers of a shard that the keeper would not simply delete.
-func (s *Set) leftoversOf(image *catalog.Image, local *shard.Shard) (ids []partition.ID) {
-	if status := local.Status(); status.Cause == shard.Diverged || s.moves.HasLeader(status) {
+func (s *Manager) leftoversOf(image *catalog.Image, local *shard.Shard) (ids []partition.ID) {
+	if status := local.Status(); status.Cause == shard.Diverged || s.Moves.HasLeader(status) {
 		return nil
 	}
 	// As in the removal of a shard, a stray is given up only when no broker can make it the partition again.
-	if s.moves.HasStrays(image, local) && (!s.moves.AllBrokersPresent(image) || len(s.moves.UnreportedStrays(image)) > 0) {
+	if s.Moves.HasStrays(image, local) && (!s.Moves.AllBrokersPresent(image) || len(s.Moves.UnreportedStrays(image)) > 0) {
 		return nil
 	}
 	for id, place := range local.Places() {
-		if recovery.IsLeftover(image, local.ID(), catalogID(id), place) && s.mayKeep(image, id, place.Home) {
+		if recovery.IsLeftover(image, local.ID(), reassign.CatalogID(id), place) && s.Node.MayKeep(image, id, place.Home) {
 			ids = append(ids, id)
 		}
 	}
@@ -81,17 +82,17 @@ func (s *Set) leftoversOf(image *catalog.Image, local *shard.Shard) (ids []parti
 }
 
 // releaseLeftovers takes the next step toward dropping the given partitions of a shard.
-func (s *Set) releaseLeftovers(image *catalog.Image, local *shard.Shard, ids []partition.ID) {
+func (s *Manager) releaseLeftovers(image *catalog.Image, local *shard.Shard, ids []partition.ID) {
 	listed, _ := image.Shard(local.ID())
-	deadline := s.peers.Deadline(proposalTimeout)
+	deadline := s.Peers.Deadline(proposalTimeout)
 	switch status := local.Status(); {
 	case listed.Fence == nil:
 		// The fence restarts the reassignments in another shard, and leaves this one empty, so that it is removed.
-		s.Change(s.AcceptLoss(listed.ID, catalog.LoseNothing, ""), deadline)
+		s.Node.Change(s.Node.AcceptLoss(listed.ID, catalog.LoseNothing, ""), deadline)
 	case !status.Retired():
 	case status.Applied >= status.Last:
 		local.AbandonPartitions(ids)
-		s.checkpointer.request()
+		s.Node.RequestCheckpoint()
 	case s.mayApplyTail(image, listed, deadline):
 		local.FinishFenced() // the copies need the acknowledged records among the unapplied entries
 	}
@@ -99,14 +100,14 @@ func (s *Set) releaseLeftovers(image *catalog.Image, local *shard.Shard, ids []p
 
 // mayApplyTail reports whether this replica of a fenced shard may apply entries that are not known to be committed.
 // They may contradict the authoritative log, so no rescue must copy the replica's files afterwards.
-func (s *Set) mayApplyTail(image *catalog.Image, listed *catalog.Shard, deadline host.Instant) bool {
-	if !listed.Fence.Serves(s.moves.OwnReplica(listed)) {
+func (s *Manager) mayApplyTail(image *catalog.Image, listed *catalog.Shard, deadline host.Instant) bool {
+	if !listed.Fence.Serves(s.Moves.OwnReplica(listed)) {
 		return true
 	}
-	source, reachable := s.moves.SourceNode(listed.ID)
+	source, reachable := s.Moves.SourceNode(listed.ID)
 	if !reachable {
 		return false
 	}
-	lacking, ok := s.askReplicas(source, replicaQuery{kind: queryLacking}, deadline)
+	lacking, ok := s.Node.AskLacking(source, deadline)
 	return ok && recovery.NothingToRescue(image, listed, lacking)
 }

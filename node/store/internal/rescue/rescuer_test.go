@@ -1,10 +1,11 @@
-package store
+package rescue
 
 import (
 	"fmt"
 	"testing"
 
 	"millrace/node/catalog"
+	"millrace/node/internal/catalogtest"
 	"millrace/node/recovery"
 )
 
@@ -22,5 +23,14 @@ func TestSurvivorRoundTrip(t *testing.T) {
 		if _, err := decodeSurvivor(b[:n]); err == nil {
 			t.Errorf("%d of %d bytes: got no error, want one", n, len(b))
 		}
+	}
+}
+
+func TestTheRescuerChecksOnlyChangedShards(t *testing.T) {
+	before := catalogtest.Cluster(t, 30, 2000)
+	after := catalogtest.Apply(t, before, catalogtest.Create("new"))
+	got := testing.AllocsPerRun(1, func() { (&rescuer{healthy: before}).pass(after) })
+	if want := 3.0 * catalogtest.TopicPartitions; got > want {
+		t.Errorf("got %.0f allocations with %d shards, want at most %.0f", got, after.Shards.Len(), want)
 	}
 }

@@ -1,4 +1,4 @@
-package store
+package rescue
 
 import (
 	"encoding/binary"
@@ -12,10 +12,11 @@ import (
 // The states of a replica in the response, besides 0. The second occurs from level 11 on.
 const survivorLost, survivorDroppedTail = 1, 2
 
-// maxGaps limits the incomplete partitions that one response lists.
-const maxGaps = 1000
+// MaxGaps limits the incomplete partitions that one response lists.
+const MaxGaps = 1000
 
-func (h handler) serveSurvivor(request []byte) ([]byte, error) {
+// ServeSurvivor serves peercall.Survivor.
+func (s *Manager) ServeSurvivor(request []byte) ([]byte, error) {
 	f := peercall.FieldsOf(request)
 	if f.Byte() != peercall.Version {
 		return nil, peercall.ErrMalformed
@@ -24,7 +25,7 @@ func (h handler) serveSurvivor(request []byte) ([]byte, error) {
 	if err := f.Done(); err != nil {
 		return nil, err
 	}
-	r, hosted := h.set.localSurvivor(id)
+	r, hosted := s.localSurvivor(id)
 	if !hosted {
 		return nil, peercall.ErrNotHere
 	}
@@ -43,7 +44,7 @@ func encodeSurvivor(r recovery.Survivor) []byte {
 	b = append(b, state)
 	b = binary.AppendUvarint(b, r.Term)
 	b = binary.AppendUvarint(b, r.Index)
-	gaps := r.Gaps[:min(len(r.Gaps), maxGaps)]
+	gaps := r.Gaps[:min(len(r.Gaps), MaxGaps)]
 	b = binary.AppendUvarint(b, uint64(len(gaps)))
 	for _, g := range gaps {
 		b = append(b, g.ID.Topic[:]...)
@@ -68,13 +69,13 @@ func decodeSurvivor(b []byte) (r recovery.Survivor, err error) {
 	return r, f.Done()
 }
 
-// askSurvivors asks members of a shard to describe their replicas. It omits those that do not respond.
-func (s *Set) askSurvivors(
+// AskSurvivors asks members of a shard to describe their replicas. It omits those that do not respond.
+func (s *Manager) AskSurvivors(
 	id uint64, members []catalog.Member, deadline host.Instant,
 ) (survivors []recovery.Survivor) {
 	request := binary.AppendUvarint([]byte{peercall.Version}, id)
 	for _, m := range members {
-		response, err := s.peers.Call(m.Node, peercall.Survivor, request, deadline)
+		response, err := s.Peers.Call(m.Node, peercall.Survivor, request, deadline)
 		if err != nil {
 			continue
 		}
