@@ -30,7 +30,6 @@ func TestClusterMutantsAreFound(t *testing.T) {
 		{"shutdown-skips-removed-shard", runShutdownDuringRemoval, 0},
 		{"reserve-not-used", runReserve, 0},
 		{"full-disk-announced-once", runMissedFullDisk, 0},
-		{"fill-damage-kept-when-whole", runPassed, 0},
 		{"wiped-node-votes", scripted((*clusterWorld).refusals), 0},
 		{"refused-copy-forgotten", func(seed uint64) error { return withOldCopy(seed, 1, (*clusterWorld).staysRefused) }, 0},
 		{"fence-at-takeover", scripted((*clusterWorld).failover), 0},

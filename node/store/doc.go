@@ -50,8 +50,7 @@
 //	wal.position         records in the data directory how far a separate WAL has come (package datadir)
 //	write-error-monitor  stops the node when segments or the WAL can no longer be written, even if the node is idle
 //	retention            with deletion-policy and log-cleaner, deletes what configs allow (package cleaning)
-//	replica-repair       repairs partitions that are missing records (fill.go)
-//	scrub                reads and verifies all segments (scrub.go)
+//	replica-repair       with scrub, finds corrupt segments and fetches missing records (package repair)
 //	leader-tracker       tracks which nodes are reachable and which shards they lead, and chooses the links
 //	broker-heartbeats    sends this broker's heartbeats; on the active controller, fences brokers
 //	preferred-leaders    returns leadership to preferred leaders
@@ -174,18 +173,7 @@
 //
 // # Repair
 //
-// A filler asks a shard which offsets a partition lacks. It salvages the valid batches of corrupt files and fetches the
-// rest from any member that has it. The shard accepts the finished files, which count as present from the next
-// checkpoint on. Package shard describes what a replica with an incomplete partition may do meanwhile. The most
-// urgent copies run (fill_urgency.go), and suspend the others (fill_schedule.go). The schedulers of the link
-// (fill_fetch.go) and of both volumes decide their speed.
-//
-// Corruption is detected by readers, by the check before the first read after a start, and by a peer that received bad
-// bytes. The scrub, which reads everything in turn, finds the rest. A corrupt segment is verified, hidden from
-// readers, salvaged and repaired. Bad batches that no replica has stay missing: reads of them fail, a log line
-// names the remedy, and nothing is deleted. With Options.PastDamage, missing records of coordinators are discarded: a
-// file without records closes the hole.
-//
+// Package repair restores missing and corrupt records.
 // Two kinds of loss cannot be repaired in place (see docs/recovering.md):
 //
 //   - Corruption in the middle of the WAL (see package wal). The node does not start, because it cannot tell which
@@ -259,13 +247,5 @@
 //	                      version u8 (0) | count u, { topic id 16 | index z | last move u } ...
 //	call 30, verify       since level 11: version u8 (0) | shard u | time limit in ms u; response: version u8 (0) |
 //	                      u8: 1 if all segments were read
-//	call 32, files        version u8 (1) | shard u | topic id 16 | index z | five times 0 z; response: status, count u, segments as in
-//	                      a partition's checkpoint
-//	call 33, range        version u8 (1) | shard u | topic id 16 | index z | base z | generation z | position z (-1: of the batch that
-//	                      holds the offset) | offset z | bytes z; response: status, position z, whole batches
-//	call 34, suspect      as call 33: the data received from that file was corrupt; response: status
-//	call 35, settled      as call 32; response: status, settled offset z | incarnation of the log z
-//	call 36, segments     call 32 since level 2: the segments are sections
-//	call 37, holes        since level 11: as call 32; response: status, a holes.Report
-//	                      status: version u8 (1) | 0 ok, 1 the partition is not here, 2 the file has changed
+//	calls 32 to 37        see packages repair and cleaning
 package store

@@ -2,17 +2,14 @@ package store
 
 import (
 	"encoding/binary"
-	"errors"
 	"slices"
 	"time"
 
-	"millrace/node/holes"
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/node/store/internal/peercall"
 	locks "millrace/node/tasks"
-	"millrace/partition"
 )
 
 const (
@@ -22,7 +19,6 @@ const (
 	verifyMargin = time.Second
 	// maxVerifyTime keeps the time in a request from overflowing.
 	maxVerifyTime = 30 * 24 * time.Hour
-	salvagePoll   = 50 * time.Millisecond
 )
 
 // VerifySurvivors has the best replica of each stranded shard verify its segments, so that its holes include corruption
@@ -76,73 +72,9 @@ func (h handler) serveVerify(request []byte) ([]byte, error) {
 		return nil, peercall.ErrNotHere
 	}
 	deadline := h.set.host.Clock.Now().Add(time.Duration(millis) * time.Millisecond)
-	var logs []scrubbedLog
-	for _, place := range local.Places() {
-		logs = append(logs, scrubbedLog{local, place.Log})
-	}
-	finished := byte(1)
-	for _, l := range logs {
-		if !h.set.scrubber.verifyUntil(l, deadline) {
-			finished = 0
-		}
-	}
-	for _, l := range logs {
-		h.set.filler.awaitSalvage(fillRequest{local, l.log.ID()}, deadline)
+	finished := byte(0)
+	if h.set.filler.Verify(local, deadline) {
+		finished = 1
 	}
 	return []byte{peercall.Version, finished}, nil
-}
-
-// verifyUntil verifies a replica without the scrub's rate limit, and reports whether each segment has proved to be
-// either valid or corrupt before the deadline.
-func (c *scrubber) verifyUntil(l scrubbedLog, deadline host.Instant) bool {
-	inTime, conclusive := true, true
-	proceed := func(int) bool {
-		inTime = c.set.host.Clock.Now() < deadline && !c.set.tasks.Stopped()
-		return inTime
-	}
-	files, _ := l.log.Files() // a dropped log has none
-	for _, file := range files {
-		err := l.log.Verify(file.Base, file.Generation, proceed)
-		c.handleResult(l, file.Base, file.Generation, err)
-		if !inTime {
-			return false
-		}
-		if err != nil && !errors.Is(err, partition.ErrCorrupt) {
-			conclusive = false
-		}
-	}
-	return conclusive && !l.log.View().Dropped
-}
-
-// awaitSalvage waits until the valid batches of a partition's corrupt segments are readable again. Before that, its
-// holes cover those segments entirely, which overstates the loss.
-func (f *filler) awaitSalvage(o fillRequest, deadline host.Instant) {
-	clock := f.set.host.Clock
-	for clock.Now() < deadline && !f.set.tasks.Stopped() && !f.isSalvaged(o) {
-		clock.Sleep(salvagePoll)
-	}
-}
-
-// isSalvaged reports whether awaitSalvage is done. It requests the checkpoint that makes salvaged batches readable.
-func (f *filler) isSalvaged(o fillRequest) bool {
-	l, ok := f.askMissing(o)
-	defer l.Release()
-	if !ok || l.Log == nil || l.Whole || len(l.Damaged) == 0 {
-		return true
-	}
-	j, ok := f.known.Load().Get(o.key())
-	if !ok {
-		return false
-	}
-	salvaged := *j.salvagedFiles.Load()
-	for _, d := range l.Damaged {
-		if !slices.Contains(salvaged, [2]int64{d.Info().Base, d.Info().Generation}) {
-			return false
-		}
-	}
-	if holes.Set(l.Wanted).Covers(l.Log.View().Holes()) {
-		return true
-	}
-	f.set.checkpointer.request()
-	return false
 }

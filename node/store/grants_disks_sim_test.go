@@ -8,6 +8,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/level"
+	"millrace/node/store/internal/repair"
 	"millrace/sim"
 )
 
@@ -105,7 +106,9 @@ func TestPastDamageNeedsEveryReplica(t *testing.T) {
 			options(i, o)
 			o.PastDamage, o.ScrubEvery = i == 2, time.Minute
 		}
-		discards := func() any { return s.nodes[2].Said("coordinator discarded corrupt or missing records: " + afterLoss) }
+		discards := func() any {
+			return s.nodes[2].Said("coordinator discarded corrupt or missing records: " + repair.AfterLoss)
+		}
 		s.start(3, 4)
 		s.h.Clock.Sleep(30 * time.Second)
 		s.expect("discarded ranges without broker 5", discards, 0)

@@ -82,9 +82,10 @@ func (s *Set) open() error {
 		return err
 	}
 	s.createStateBudget()
-	s.checkpointer, s.filler, s.scrubber = newCheckpointer(s), newFiller(s), newScrubber(s)
+	s.checkpointer = newCheckpointer(s)
 	s.moves = newMoves(s)
 	s.rescue = newRescue(s)
+	s.filler, s.scrubber = newRepair(s)
 	s.partitions = partition.NewShared(s.host, s.partitionOptions(recovered))
 	s.space.Attach(s.wal, s.partitions)
 	s.policies, s.retention, s.cleaner = newCleaning(s)
@@ -149,7 +150,7 @@ func (s *Set) serve() error {
 
 func (s *Set) partitionOptions(recovered []wal.RecoveredShard) partition.Options {
 	o := s.o.Partitions
-	o.OnCorrupt, o.ReferencedByWAL, o.SpareDir = s.scrubber.suspect, wal.ExternalFiles(recovered), shard.SparesDir
+	o.OnCorrupt, o.ReferencedByWAL, o.SpareDir = s.scrubber.Suspect, wal.ExternalFiles(recovered), shard.SparesDir
 	o.Saturated, o.WALFilling, o.DiskFilling = s.wal.Saturated, s.walFilling, s.diskFilling
 	o.InodesLow = s.space.Allowance.Waiter().Wake
 	if datadir.WALOnOwnVolume(s.host) {
@@ -226,8 +227,8 @@ func (s *Set) startTasks() {
 	s.retention.Start()
 	s.tasks.Every("producer-expiration", s.o.ProducerExpirationEvery, s.expireProducers)
 	s.tasks.Every("producer-limit", limitProducersEvery, s.limitState())
-	s.tasks.StartWith("replica-repair", s.filler.waiter, s.filler.run)
-	s.tasks.StartWith("scrub", s.scrubber.waiter, s.scrubber.run)
+	s.filler.Start()
+	s.scrubber.Start()
 	s.cleaner.Start(s.metadata.changes)
 	if s.cluster == nil {
 		s.clock.compared.Set(struct{}{})
@@ -328,7 +329,7 @@ func (s *Set) shardOptions(id, replica uint64, members []shard.Member) shard.Opt
 		ID: id, Replica: replica, Members: members, Level: s.level, Knows: s.o.Knows,
 		Partitions: s.partitions, Peers: peers, Space: s.space.Current, Allowance: s.space.Allowance, Changes: s.changes,
 		Wrote: s.checkpointer.wrote, Full: s.checkpointer.reportFull, Checkpoint: s.checkpointer.request, Resumed: s.resumed,
-		Fill: s.filler.fill, Fail: s.tasks.Fail, Scheduler: s.writes, PeersSlow: func() bool { return s.Disk().PeersSlow },
+		Fill: s.filler.Fill, Fail: s.tasks.Fail, Scheduler: s.writes, PeersSlow: func() bool { return s.Disk().PeersSlow },
 		Metrics: s.numbers, EntryBytes: s.o.EntryBytes, LargeBatch: s.o.LargeBatch, SnapshotChunk: s.o.SnapshotChunk,
 		Limits: s.o.ShardLimits, Archiving: s.o.Archiving, NoStaging: datadir.WALOnOwnVolume(s.host),
 		QueueTrimmed: s.o.QueueTrimmed, RetentionHold: s.retentionHold, TableHold: s.retention.TableHold, Relay: s.o.Relay, Route: s.routeOf,

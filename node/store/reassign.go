@@ -15,7 +15,7 @@ import (
 type reassignNode struct{ *Set }
 
 func (n reassignNode) Urgency(image *catalog.Image, id catalog.PartitionID) int {
-	return int(n.urgencyOf(image, id))
+	return int(n.filler.UrgencyOf(image, id))
 }
 
 func (n reassignNode) CountFetched(id partition.ID, from int32, bytes int) {

@@ -23,6 +23,7 @@ import (
 	"millrace/node/store/internal/diskhealth"
 	"millrace/node/store/internal/peercall"
 	"millrace/node/store/internal/reassign"
+	"millrace/node/store/internal/repair"
 	"millrace/node/store/internal/rescue"
 	"millrace/node/zones"
 	"millrace/partition"
@@ -281,11 +282,11 @@ type Set struct {
 	retention *cleaning.Retention
 	cleaner   *cleaning.Cleaner
 
-	filler    *filler
+	filler    *repair.Filler
 	creator   *creator
 	moves     *reassign.Manager
 	rescue    *rescue.Manager
-	scrubber  *scrubber
+	scrubber  *repair.Scrubber
 	numbers   *shard.Metrics
 	distances *distances
 	writes    *shard.WriteScheduler

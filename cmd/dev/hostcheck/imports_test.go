@@ -81,6 +81,11 @@ var importRules = map[string][]string{
 		"node/store/internal/background", "node/store/internal/peercall", "node/store/internal/readindex",
 		"node/host", "node/diskspace", "node/ordered", "node/shard", "node/catalog", "partition",
 	},
+	"node/store/internal/repair": {
+		"node/store/internal/background", "node/store/internal/peercall", "node/store/internal/reassign",
+		"node/host", "node/tasks", "node/diskspace", "node/holes", "node/scrub", "node/ordered", "node/shard", "node/catalog",
+		"partition...", "net/wire", "internal/storage/iosched",
+	},
 
 	"node/store": {"node/store/internal/...", "node/statememory", "node/internal/batchorder", "internal/storage/iosched", "node/scrub", "node/holes", "node/datadir", "node/diskspace", "node/recovery", "node/voters", "node/aside", "internal/api/adminapi", "node/zones", "node/relay", "internal/storage/volume", "node/host", "node/tasks", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},
 	// What runs the machines of coordinators knows none of them.

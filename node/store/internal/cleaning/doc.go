@@ -14,4 +14,8 @@
 // A run installs a few segments at a time, each step with a checkpoint (cleaner_run.go). It may use the free space down
 // to the low mark, and what it holds between the two marks does not count against produce requests. A run
 // that lacks space is not repeated until there is enough, or the partition has new records.
+//
+// Its call, in the notation of packages store and repair:
+//
+//	call 35, settled      as call 32; response: status, settled offset z | incarnation of the log z
 package cleaning

@@ -1,4 +1,4 @@
-package store
+package repair
 
 import (
 	"encoding/binary"
@@ -7,28 +7,16 @@ import (
 
 	"millrace/node/host"
 	"millrace/node/level"
-	"millrace/node/ordered"
+	"millrace/node/shard"
 	"millrace/node/store/internal/peercall"
 	"millrace/partition"
 )
 
-// serveFill serves a peer's repair or compaction call. It runs outside the shard's task, and so reads only published
+// Serve serves a peer's repair call for a local replica. It runs outside the shard's task, and so reads only published
 // state, or asks that task.
-func (h handler) serveFill(kind uint8, request []byte) ([]host.Part, func(), error) {
-	s := h.set
-	w, err := peercall.DecodeSegmentRequest(request)
-	if err != nil {
-		return nil, nil, err
-	}
-	shard, ok := s.shards.Load().Get(ordered.Int(w.Shard))
-	if !ok {
-		return peercall.FillResponse(peercall.FillNotHere), nil, nil
-	}
-	place, ok := shard.Held(w.ID)
-	if !ok || s.diverged(w.Shard) || mayHaveOtherHistory(shard.Status()) {
-		return peercall.FillResponse(peercall.FillNotHere), nil, nil
-	}
-	log := place.Log
+func (f *Filler) Serve(
+	kind uint8, w *peercall.SegmentRequest, local *shard.Shard, log *partition.Log,
+) ([]host.Part, func(), error) {
 	switch kind {
 	case peercall.Files, peercall.Segments:
 		files, err := log.Files()
@@ -39,21 +27,20 @@ func (h handler) serveFill(kind uint8, request []byte) ([]host.Part, func(), err
 		if kind == peercall.Segments {
 			at = level.Two
 		}
-		return []host.Part{{Bytes: partition.EncodeSegments([]byte{peercall.FillVersion, peercall.FillOK}, files, at)}}, nil, nil
+		head := []byte{peercall.FillVersion, peercall.FillOK}
+		return []host.Part{{Bytes: partition.EncodeSegments(head, files, at)}}, nil, nil
 	case peercall.Range:
-		return serveRange(log, &w, s.scrubber)
+		return serveRange(log, w, f.scrubber)
 	case peercall.Suspect:
-		s.scrubber.suspect(w.ID, w.Base, w.Generation)
+		f.scrubber.Suspect(w.ID, w.Base, w.Generation)
 		return peercall.FillResponse(peercall.FillOK), nil, nil
 	case peercall.Holes:
-		return s.filler.serveHoles(shard, w.ID), nil, nil
-	case peercall.Settled:
-		return s.cleaner.ServeSettled(log), nil, nil
+		return f.serveHoles(local, w.ID), nil, nil
 	}
 	return nil, nil, fmt.Errorf("this release does not know calls of kind %d", kind)
 }
 
-func serveRange(log *partition.Log, w *peercall.SegmentRequest, damaged *scrubber) ([]host.Part, func(), error) {
+func serveRange(log *partition.Log, w *peercall.SegmentRequest, damaged *Scrubber) ([]host.Part, func(), error) {
 	r, err := log.ReadFile(w.Base, w.Generation, w.Position, w.Offset, int(max(1, min(w.Bytes, peercall.MaxRangeBytes))))
 	switch {
 	case errors.Is(err, partition.ErrChanged):
@@ -61,7 +48,7 @@ func serveRange(log *partition.Log, w *peercall.SegmentRequest, damaged *scrubbe
 	case errors.Is(err, partition.ErrDropped):
 		return peercall.FillResponse(peercall.FillNotHere), nil, nil
 	case errors.Is(err, partition.ErrCorrupt):
-		damaged.suspect(w.ID, w.Base, w.Generation)
+		damaged.Suspect(w.ID, w.Base, w.Generation)
 		return nil, nil, err
 	case err != nil:
 		return nil, nil, err

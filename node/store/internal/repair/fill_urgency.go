@@ -1,4 +1,4 @@
-package store
+package repair
 
 import (
 	"cmp"
@@ -9,14 +9,14 @@ import (
 	"millrace/node/shard"
 )
 
-// urgency is the number of copies that a partition lacks, or urgencyBlocking.
-type urgency int
+// Urgency is the number of copies that a partition lacks, or urgencyBlocking.
+type Urgency int
 
 // urgencyBlocking is for sealed partitions, which take no writes, and for those that coordinators need.
 const urgencyBlocking = math.MaxInt32
 
-// urgencyOf returns the urgency of a partition by the ISR of the shard that owns it.
-func (s *Set) urgencyOf(image *catalog.Image, id catalog.PartitionID) urgency {
+// UrgencyOf returns the urgency of a partition by the ISR of the shard that owns it.
+func (f *Filler) UrgencyOf(image *catalog.Image, id catalog.PartitionID) Urgency {
 	t, p, ok := image.Partition(id)
 	if !ok {
 		return 0
@@ -25,13 +25,13 @@ func (s *Set) urgencyOf(image *catalog.Image, id catalog.PartitionID) urgency {
 	if !listed || owner.Fence != nil || catalog.IsInternal(t.Name) {
 		return urgencyBlocking
 	}
-	leader, _ := s.Leader(p.Shard)
-	return urgency(max(len(owner.Members), int(p.Wants)) - len(leader.InSync))
+	leader, _ := f.o.Node.Leader(p.Shard)
+	return Urgency(max(len(owner.Members), int(p.Wants)) - len(leader.InSync))
 }
 
 // fillRank orders repairs. Only the most urgent ones copy, and their order decides who gets a task.
 type fillRank struct {
-	urgency urgency
+	urgency Urgency
 	order   int
 }
 
@@ -48,8 +48,8 @@ func (r fillRank) compare(other fillRank) int {
 }
 
 // rankOf returns the rank of a job. It may be running.
-func (f *filler) rankOf(j *fillJob) fillRank {
-	r := fillRank{f.set.urgencyOf(f.set.Catalog(), catalogID(j.id)), orderOldRecords}
+func (f *Filler) rankOf(j *fillJob) fillRank {
+	r := fillRank{f.UrgencyOf(f.o.Node.Catalog(), catalogID(j.id)), orderOldRecords}
 	place, held := j.shard.Held(j.id)
 	progress := j.progress.Load()
 	switch {

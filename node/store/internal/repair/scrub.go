@@ -1,4 +1,4 @@
-package store
+package repair
 
 import (
 	"errors"
@@ -18,36 +18,40 @@ type suspectSegment struct {
 	base, generation int64
 }
 
-// scrubber is the task that reads and verifies all local segments.
-type scrubber struct {
-	set    *Set
+// Scrubber is the task that reads and verifies all local segments.
+type Scrubber struct {
+	o      *Options
 	waiter host.Waiter
 	// suspects are segments reported as corrupt. They are verified before the regular scan continues.
 	suspects *host.Queue[suspectSegment]
 	progress *host.Snapshot[scrub.Progress]
 }
 
-func newScrubber(s *Set) *scrubber {
-	w := s.host.Tasks.NewWaiter()
-	return &scrubber{
-		set: s, waiter: w, suspects: host.NewQueue[suspectSegment](s.host.Tasks, 256, w),
-		progress: host.NewSnapshot(s.host.Tasks, &scrub.Progress{}),
+// NewScrubber returns a scrubber that queues suspects until Start.
+func NewScrubber(o *Options) *Scrubber {
+	w := o.Host.Tasks.NewWaiter()
+	return &Scrubber{
+		o: o, waiter: w, suspects: host.NewQueue[suspectSegment](o.Host.Tasks, 256, w),
+		progress: host.NewSnapshot(o.Host.Tasks, &scrub.Progress{}),
 	}
 }
 
-// ScrubAge returns the time since the last complete scrub ended, or -1 s if none is known.
-func (s *Set) ScrubAge() time.Duration {
-	completed := s.scrubber.progress.Peek().CompletedMs
-	age := s.host.Clock.Wall().Sub(time.UnixMilli(completed))
+// Start starts the task.
+func (c *Scrubber) Start() { c.o.Tasks.StartWith("scrub", c.waiter, c.run) }
+
+// Age returns the time since the last complete scrub ended, or -1 s if none is known.
+func (c *Scrubber) Age() time.Duration {
+	completed := c.progress.Peek().CompletedMs
+	age := c.o.Host.Clock.Wall().Sub(time.UnixMilli(completed))
 	if completed == 0 || age < 0 { // a time in the future is from a wrong clock
 		return -time.Second
 	}
 	return age
 }
 
-// suspect queues a segment for verification. Any task may call it. It never blocks, and drops the report if the queue
+// Suspect queues a segment for verification. Any task may call it. It never blocks, and drops the report if the queue
 // is full.
-func (c *scrubber) suspect(id partition.ID, base, generation int64) {
+func (c *Scrubber) Suspect(id partition.ID, base, generation int64) {
 	c.suspects.TryPut(suspectSegment{id, base, generation})
 }
 
@@ -61,33 +65,33 @@ const (
 )
 
 // run verifies all segments every ScrubEvery at a limited rate, and suspect segments at once.
-func (c *scrubber) run(w host.Waiter) {
+func (c *Scrubber) run(w host.Waiter) {
 	next := host.Never
-	c.progress.Store(new(scrub.Load(c.set.host.Disk)))
-	if c.set.o.ScrubEvery > 0 {
-		delay := c.set.o.ScrubEvery / firstScrubDivisor
+	c.progress.Store(new(scrub.Load(c.o.Host.Disk)))
+	if c.o.ScrubEvery > 0 {
+		delay := c.o.ScrubEvery / firstScrubDivisor
 		if c.progress.Peek().Unfinished {
 			delay = min(delay, resumeScrubAfter)
 		}
-		next = c.set.host.Clock.Now().Add(delay)
+		next = c.o.Host.Clock.Now().Add(delay)
 	}
-	for !c.set.tasks.Stopped() {
+	for !c.o.Tasks.Stopped() {
 		w.WaitUntil(next)
 		c.verifySuspects()
-		if now := c.set.host.Clock.Now(); now >= next && !c.set.tasks.Stopped() {
-			next = now.Add(c.set.o.ScrubEvery)
+		if now := c.o.Host.Clock.Now(); now >= next && !c.o.Tasks.Stopped() {
+			next = now.Add(c.o.ScrubEvery)
 			c.checkAll()
 		}
 	}
 }
 
-func (c *scrubber) verifySuspects() {
+func (c *Scrubber) verifySuspects() {
 	suspects, _ := c.suspects.Drain(nil)
 	for i, d := range suspects {
-		if slices.Contains(suspects[:i], d) || c.set.tasks.Stopped() {
+		if slices.Contains(suspects[:i], d) || c.o.Tasks.Stopped() {
 			continue
 		}
-		for _, shard := range c.set.shards.Load().All { // a moving partition may be in two shards
+		for _, shard := range c.o.Shards.Load().All { // a moving partition may be in two shards
 			if place, ok := shard.Held(d.id); ok {
 				_ = c.verify(scrubbedLog{shard, place.Log}, d.base, d.generation, &scrub.Pace{}) // it logs errors
 			}
@@ -102,8 +106,8 @@ type scrubbedLog struct {
 
 // logs returns the local replicas in the order of a scrub, and their total size. Below level 11 no progress is stored,
 // so the order starts at random: all are then covered eventually, even if restarts interrupt every scrub.
-func (c *scrubber) logs(resumable bool) (all []scrubbedLog, bytes int64) {
-	for _, shard := range c.set.shards.Load().All {
+func (c *Scrubber) logs(resumable bool) (all []scrubbedLog, bytes int64) {
+	for _, shard := range c.o.Shards.Load().All {
 		for _, place := range shard.Places() {
 			all = append(all, scrubbedLog{shard, place.Log})
 			bytes += place.Log.View().Bytes
@@ -113,16 +117,16 @@ func (c *scrubber) logs(resumable bool) (all []scrubbedLog, bytes int64) {
 	if resumable {
 		return all, bytes
 	}
-	first := int(c.set.host.Random.Uint64("scrub") % uint64(max(len(all), 1)))
+	first := int(c.o.Host.Random.Uint64("scrub") % uint64(max(len(all), 1)))
 	return slices.Concat(all[first:], all[:first]), bytes
 }
 
 // current returns the replica that has the files now. A pass takes days, in which a partition may change its shard.
-func (c *scrubber) current(l scrubbedLog) scrubbedLog {
+func (c *Scrubber) current(l scrubbedLog) scrubbedLog {
 	if !l.log.View().Dropped {
 		return l
 	}
-	for _, shard := range c.set.shards.Load().All {
+	for _, shard := range c.o.Shards.Load().All {
 		if place, ok := shard.Held(l.log.ID()); ok {
 			return scrubbedLog{shard, place.Log}
 		}
@@ -131,10 +135,10 @@ func (c *scrubber) current(l scrubbedLog) scrubbedLog {
 }
 
 // checkAll verifies every segment that an unfinished scrub has not covered.
-func (c *scrubber) checkAll() {
-	clock, resumable := c.set.host.Clock, c.set.Level() >= level.Eleven
+func (c *Scrubber) checkAll() {
+	clock, resumable := c.o.Host.Clock, c.o.Node.Level() >= level.Eleven
 	all, bytes := c.logs(resumable)
-	pace, resumed := scrub.NewPace(c.set.o.ScrubRate, bytes), *c.progress.Peek()
+	pace, resumed := scrub.NewPace(c.o.ScrubRate, bytes), *c.progress.Peek()
 	began, found, p := clock.Now(), 0, resumed
 	saved := began
 	for _, l := range all {
@@ -147,7 +151,7 @@ func (c *scrubber) checkAll() {
 			c.verifySuspects()
 			err := c.verify(l, file.Base, file.Generation, &pace)
 			switch {
-			case c.set.tasks.Stopped():
+			case c.o.Tasks.Stopped():
 				c.publish(p, resumable)
 				return
 			case errors.Is(err, partition.ErrCorrupt):
@@ -166,43 +170,43 @@ func (c *scrubber) checkAll() {
 		p.CompletedMs = clock.Wall().UnixMilli()
 	}
 	c.publish(scrub.Progress{CompletedMs: p.CompletedMs}, resumable)
-	c.set.host.Log.Info("scrub finished", "damaged segments", found, "took", clock.Now().Sub(began).Round(time.Second))
+	c.o.Host.Log.Info("scrub finished", "damaged segments", found, "took", clock.Now().Sub(began).Round(time.Second))
 }
 
-func (c *scrubber) publish(p scrub.Progress, save bool) {
+func (c *Scrubber) publish(p scrub.Progress, save bool) {
 	c.progress.Store(&p)
-	if !save || !c.set.Space().Produce {
+	if !save || !c.o.Space.Current.Load().Produce {
 		return
 	}
-	if err := p.Save(c.set.host.Disk); err != nil {
-		c.set.limited.Warn("cannot save the progress of the scrub", "error", err)
+	if err := p.Save(c.o.Host.Disk); err != nil {
+		c.o.Limited.Warn("cannot save the progress of the scrub", "error", err)
 	}
 }
 
 // verify checks one segment. If it is corrupt, verify has the shard hide and repair it.
-func (c *scrubber) verify(l scrubbedLog, base, generation int64, pace *scrub.Pace) error {
-	clock := c.set.host.Clock
+func (c *Scrubber) verify(l scrubbedLog, base, generation int64, pace *scrub.Pace) error {
+	clock := c.o.Host.Clock
 	err := l.log.Verify(base, generation, func(bytes int) bool {
-		c.set.numbers.Scrubbed.Add(int64(bytes))
+		c.o.Metrics.Scrubbed.Add(int64(bytes))
 		if delay := pace.Delay(bytes, clock.Now()); delay > 0 {
 			clock.Sleep(delay)
 		}
-		return !c.set.tasks.Stopped()
+		return !c.o.Tasks.Stopped()
 	})
 	c.handleResult(l, base, generation, err)
 	return err
 }
 
 // handleResult logs a failed verification, and reports a corrupt segment to its shard. Any task may call it.
-func (c *scrubber) handleResult(l scrubbedLog, base, generation int64, err error) {
+func (c *Scrubber) handleResult(l scrubbedLog, base, generation int64, err error) {
 	switch {
 	case errors.Is(err, partition.ErrCorrupt):
-		c.set.numbers.Damaged.Add(1)
-		c.set.host.Log.Error(
+		c.o.Metrics.Damaged.Add(1)
+		c.o.Host.Log.Error(
 			"segment is corrupt; taking it offline and repairing it from its valid batches and other replicas",
 			"error", err)
 		l.shard.MarkDamaged(l.log.ID(), base, generation)
 	case err != nil:
-		c.set.host.Log.Warn("cannot verify a segment", "error", err)
+		c.o.Host.Log.Warn("cannot verify a segment", "error", err)
 	}
 }

@@ -1,4 +1,4 @@
-package store
+package repair
 
 import (
 	"slices"
@@ -20,13 +20,13 @@ type fillSource struct {
 
 // sources returns the replicas that may have a partition's missing records. During a move, those of the source shard
 // come first, beginning with the local one.
-func (f *filler) sources(j *fillJob) (all []fillSource) {
-	image := f.set.Catalog()
+func (f *Filler) sources(j *fillJob) (all []fillSource) {
+	image := f.o.Node.Catalog()
 	if m, moving := image.Moves.Get(catalogID(j.id)); moving && m.To == j.shard.ID() {
-		from := f.set.moves.Origin(image, m)
-		for _, node := range f.set.moves.NodesWith(image, from) {
+		from := f.o.Moves.Origin(image, m)
+		for _, node := range f.o.Moves.NodesWith(image, from) {
 			s := fillSource{node, from, m.Number, m.Truncation}
-			if node == f.set.o.Node {
+			if node == f.o.Self {
 				all = append([]fillSource{s}, all...)
 			} else {
 				all = append(all, s)
@@ -34,7 +34,7 @@ func (f *filler) sources(j *fillJob) (all []fillSource) {
 		}
 	}
 	for _, m := range j.shard.Members() {
-		if m.Node != f.set.o.Node && m.Node >= 0 {
+		if m.Node != f.o.Self && m.Node >= 0 {
 			all = append(all, fillSource{node: m.Node, shard: j.shard.ID()})
 		}
 	}
@@ -43,17 +43,17 @@ func (f *filler) sources(j *fillJob) (all []fillSource) {
 
 // firstSource returns the index of the source with which a job begins. Jobs take the in-sync replicas in turn, so that
 // a rebuild uses all their disks and links.
-func (f *filler) firstSource(j *fillJob, all []fillSource) int {
+func (f *Filler) firstSource(j *fillJob, all []fillSource) int {
 	if f.isLocal(j, all[0]) || all[0].truncation != nil {
 		return 0
 	}
-	leader, _ := f.set.Leader(all[0].shard)
+	leader, _ := f.o.Node.Leader(all[0].shard)
 	var healthy []int
 	for i, s := range all {
-		if f.set.Throttle(j.id, []int32{s.node}) > 0 {
+		if f.Throttle(j.id, []int32{s.node}) > 0 {
 			return 0 // another source would evade a throttle that is set on only some
 		}
-		if s.shard == all[0].shard && slices.Contains(leader.InSync, s.node) && !f.set.demoted(s.node) {
+		if s.shard == all[0].shard && slices.Contains(leader.InSync, s.node) && !f.o.Node.Demoted(s.node) {
 			healthy = append(healthy, i)
 		}
 	}
@@ -64,7 +64,7 @@ func (f *filler) firstSource(j *fillJob, all []fillSource) int {
 }
 
 // isLocal reports whether this node has a source's files. After a disk was replaced, it is listed without having them.
-func (f *filler) isLocal(j *fillJob, from fillSource) bool {
-	_, held := f.set.moves.HeldIn(from.shard, j.id)
+func (f *Filler) isLocal(j *fillJob, from fillSource) bool {
+	_, held := f.o.Moves.HeldIn(from.shard, j.id)
 	return held && f.canLink(from)
 }

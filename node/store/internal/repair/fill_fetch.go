@@ -1,4 +1,4 @@
-package store
+package repair
 
 import (
 	"cmp"
@@ -37,11 +37,11 @@ type copyLink struct {
 	oversize *host.Snapshot[int64]
 }
 
-func (f *filler) linkTo(node int32) (link *copyLink) {
+func (f *Filler) linkTo(node int32) (link *copyLink) {
 	f.linksLock.Do(func() {
 		if f.links[node] == nil {
-			t := f.set.host.Tasks
-			f.links[node] = &copyLink{iosched.NewLink(f.set.host), host.NewCounter(t), host.NewSnapshot(t, new(int64))}
+			t := f.o.Host.Tasks
+			f.links[node] = &copyLink{iosched.NewLink(f.o.Host), host.NewCounter(t), host.NewSnapshot(t, new(int64))}
 		}
 		link = f.links[node]
 	})
@@ -56,16 +56,16 @@ func (l *copyLink) noteSize(requested, received int64) {
 }
 
 // probe measures the round trip to a source in another task. The responses cannot, since they include its disk.
-func (f *filler) probe(link *copyLink, node int32) {
-	if link.probes.Add(1) > 1 || f.set.links == nil {
+func (f *Filler) probe(link *copyLink, node int32) {
+	if link.probes.Add(1) > 1 || f.o.Peers.Links == nil {
 		link.probes.Add(-1)
 		return
 	}
-	h := f.set.host
+	h := f.o.Host
 	h.Tasks.Go("replica-repair-probe", func() {
 		defer link.probes.Add(-1)
 		grant := link.Foreground(0)
-		if node == f.set.o.Node || f.set.peers.Echo(node, f.set.peers.Deadline(fillTimeout)) == nil {
+		if node == f.o.Self || f.o.Peers.Echo(node, f.o.Peers.Deadline(fillTimeout)) == nil {
 			grant.Done()
 		} else {
 			grant.Failed()
@@ -75,12 +75,12 @@ func (f *filler) probe(link *copyLink, node int32) {
 }
 
 // responseBudget returns the memory for one response. Each running copy holds two, or one batch that is larger.
-func (f *filler) responseBudget() int64 {
-	return cmp.Or(f.set.o.CopyBytes, defaultCopyBytes) / (2 * max(f.copying.Peek(), 1))
+func (f *Filler) responseBudget() int64 {
+	return cmp.Or(f.o.CopyBytes, defaultCopyBytes) / (2 * max(f.copying.Peek(), 1))
 }
 
 // rangeBytes returns the size of a request.
-func (f *filler) rangeBytes(j *fillJob, link *copyLink) int64 {
+func (f *Filler) rangeBytes(j *fillJob, link *copyLink) int64 {
 	limit := link.PieceBytes()
 	limit = min(limit, f.responseBudget())
 	if j.pool == poolThrottled {
@@ -90,12 +90,12 @@ func (f *filler) rangeBytes(j *fillJob, link *copyLink) int64 {
 	for 2*bytes <= limit {
 		bytes *= 2
 	}
-	return min(bytes-responseOverhead, int64(limits.RepairBytes.On(f.set.host)))
+	return min(bytes-responseOverhead, int64(limits.RepairBytes.On(f.o.Host)))
 }
 
 // fetchRange requests the batches at a position of the source's file or, if that is negative, at an offset.
-func (f *filler) fetchRange(j *fillJob, c *fileCopy, position, offset int64) *host.Future[fetchedRange] {
-	h, node := f.set.host, c.from.node
+func (f *Filler) fetchRange(j *fillJob, c *fileCopy, position, offset int64) *host.Future[fetchedRange] {
+	h, node := f.o.Host, c.from.node
 	link, result := f.linkTo(node), host.NewFuture[fetchedRange](h.Tasks)
 	w := peercall.SegmentRequest{
 		Shard: c.from.shard, ID: j.id, Base: c.file.Base, Generation: c.file.Generation,
@@ -106,14 +106,14 @@ func (f *filler) fetchRange(j *fillJob, c *fileCopy, position, offset int64) *ho
 		grant := link.Acquire(iosched.Copy, expected)
 		f.probe(link, node)
 		began := h.Clock.Now()
-		b, err := f.set.peers.Call(node, peercall.Range, w.Encode(), f.set.peers.Deadline(fillTimeout))
+		b, err := f.o.Peers.Call(node, peercall.Range, w.Encode(), f.o.Peers.Deadline(fillTimeout))
 		if err != nil || h.Clock.Now().Sub(began) > fillTimeout/6 {
 			grant.Failed()
 		} else {
 			grant.Done()
 		}
 		if err == nil {
-			f.set.countFetched(w.ID, node, len(b.Bytes()))
+			f.o.Node.CountFetched(w.ID, node, len(b.Bytes()))
 			link.noteSize(w.Bytes, int64(len(b.Bytes())))
 		}
 		result.Set(fetchedRange{b, err})

@@ -1,4 +1,4 @@
-package store
+package repair
 
 import (
 	"errors"
@@ -16,14 +16,14 @@ var errUnrepairable = errors.New("no replica has these records")
 
 // compareHoles asks the other replicas what they lack after a repair has failed, and tells the shard which offsets are
 // missing everywhere. Each attempt asks again, because an operator may restore a file.
-func (f *filler) compareHoles(j *fillJob, l shard.Lack) holes.Verdict {
+func (f *Filler) compareHoles(j *fillJob, l shard.Lack) holes.Verdict {
 	sources := f.sources(j)
 	own := holes.Report{Missing: l.Wanted, Unread: j.salvageIncomplete}
 	if len(sources) == 0 {
 		return holes.Judge(own, nil, nil)
 	}
-	image := f.set.Catalog()
-	if f.set.Level() < level.Eleven || image.Fence(j.shard.ID()) != nil {
+	image := f.o.Node.Catalog()
+	if f.o.Node.Level() < level.Eleven || image.Fence(j.shard.ID()) != nil {
 		return holes.Verdict{}
 	}
 	j.report.Store(&own)
@@ -31,7 +31,7 @@ func (f *filler) compareHoles(j *fillJob, l shard.Lack) holes.Verdict {
 		return holes.Verdict{}
 	}
 	if !own.Missing.Covers(l.Log.View().Holes()) {
-		f.set.checkpointer.request() // no replica can read the salvaged batches before that
+		f.o.Node.RequestCheckpoint() // no replica can read the salvaged batches before that
 	}
 	var others []*holes.Report
 	for _, from := range sources {
@@ -48,12 +48,12 @@ func (f *filler) compareHoles(j *fillJob, l shard.Lack) holes.Verdict {
 }
 
 // askHoles returns another replica's report, or nil if it gives none.
-func (f *filler) askHoles(j *fillJob, from fillSource) *holes.Report {
-	if !f.set.Alive(from.node) {
+func (f *Filler) askHoles(j *fillJob, from fillSource) *holes.Report {
+	if !f.o.Node.Alive(from.node) {
 		return nil
 	}
 	w := peercall.SegmentRequest{Shard: from.shard, ID: j.id}
-	b, err := f.set.peers.Call(from.node, peercall.Holes, w.Encode(), f.set.peers.Deadline(fillTimeout))
+	b, err := f.o.Peers.Call(from.node, peercall.Holes, w.Encode(), f.o.Peers.Deadline(fillTimeout))
 	if err != nil {
 		return nil
 	}
@@ -70,7 +70,7 @@ func (f *filler) askHoles(j *fillJob, from fillSource) *holes.Report {
 }
 
 // serveHoles reports the offsets that the local replica still lacks after a failed repair.
-func (f *filler) serveHoles(local *shard.Shard, id partition.ID) []host.Part {
+func (f *Filler) serveHoles(local *shard.Shard, id partition.ID) []host.Part {
 	l, ok := f.askMissing(fillRequest{local, id})
 	l.Release()
 	if !ok || l.Log == nil {

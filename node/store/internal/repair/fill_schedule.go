@@ -1,4 +1,4 @@
-package store
+package repair
 
 import (
 	"errors"
@@ -35,9 +35,10 @@ const rankEvery = time.Second
 // errSuspended ends an attempt that continues later, where it has stopped.
 var errSuspended = errors.New("the copy is suspended")
 
-// filler repairs the incomplete partitions of a node. Its task schedules the jobs, and starts a task for each attempt.
-type filler struct {
-	set      *Set
+// Filler repairs the incomplete partitions of a node. Its task schedules the jobs, and starts a task for each attempt.
+type Filler struct {
+	o        *Options
+	scrubber *Scrubber
 	waiter   host.Waiter // woken by requests and ended
 	requests *host.Queue[fillRequest]
 	// ended has the jobs whose attempt has returned.
@@ -68,11 +69,13 @@ type fillSchedule struct {
 	requested *shard.Shard
 }
 
-func newFiller(s *Set) *filler {
-	t := s.host.Tasks
+// NewFiller returns a filler that queues requests until Start.
+func NewFiller(o *Options, scrubber *Scrubber) *Filler {
+	t := o.Host.Tasks
 	w := t.NewWaiter()
-	return &filler{
-		set: s, waiter: w, requests: host.NewQueue[fillRequest](t, 1, w), ended: host.NewQueue[*fillJob](t, 1, w),
+	return &Filler{
+		o: o, scrubber: scrubber, waiter: w,
+		requests: host.NewQueue[fillRequest](t, 1, w), ended: host.NewQueue[*fillJob](t, 1, w),
 		known: host.NewSnapshot(t, &ordered.Map[fillKey, *fillJob]{}),
 		rate:  fillRate{lock: locks.NewLock(t)}, throttled: host.NewCounter(t),
 		copying: host.NewCounter(t), started: host.NewCounter(t),
@@ -80,8 +83,8 @@ func newFiller(s *Set) *filler {
 	}
 }
 
-func (f *filler) newJob(o fillRequest) *fillJob {
-	t := f.set.host.Tasks
+func (f *Filler) newJob(o fillRequest) *fillJob {
+	t := f.o.Host.Tasks
 	return &fillJob{
 		fillRequest: o, source: -1, salvaged: map[[2]int64]bool{},
 		suspend: host.NewCounter(t), progress: host.NewSnapshot(t, &fillProgress{}),
@@ -89,12 +92,15 @@ func (f *filler) newJob(o fillRequest) *fillJob {
 	}
 }
 
-// fill requests the repair of a partition. Any task may call it.
-func (f *filler) fill(shard *shard.Shard, id partition.ID) { f.requests.Post(fillRequest{shard, id}) }
+// Fill requests the repair of a partition. Any task may call it.
+func (f *Filler) Fill(shard *shard.Shard, id partition.ID) { f.requests.Post(fillRequest{shard, id}) }
+
+// Start starts the scheduling task.
+func (f *Filler) Start() { f.o.Tasks.StartWith("replica-repair", f.waiter, f.run) }
 
 // run schedules the jobs until the node stops.
-func (f *filler) run(w host.Waiter) {
-	for !f.set.tasks.Stopped() {
+func (f *Filler) run(w host.Waiter) {
+	for !f.o.Tasks.Stopped() {
 		f.collect()
 		requests, _ := f.requests.Drain(nil)
 		for _, o := range requests {
@@ -110,11 +116,11 @@ func (f *filler) run(w host.Waiter) {
 	}
 }
 
-func (f *filler) busy() bool {
+func (f *Filler) busy() bool {
 	return slices.ContainsFunc(f.running[:], func(jobs []*fillJob) bool { return len(jobs) > 0 })
 }
 
-func (f *filler) enqueue(o fillRequest) {
+func (f *Filler) enqueue(o fillRequest) {
 	j, ok := f.known.Peek().Get(o.key())
 	if !ok {
 		j = f.newJob(o)
@@ -126,12 +132,12 @@ func (f *filler) enqueue(o fillRequest) {
 		j.suspend.Add(1) // the holes or the urgency may have changed
 		return
 	}
-	j.shard, j.requested, j.due, j.delay = o.shard, nil, f.set.host.Clock.Now(), minFillBackoff
+	j.shard, j.requested, j.due, j.delay = o.shard, nil, f.o.Host.Clock.Now(), minFillBackoff
 	j.pool, j.rank = poolPrepare, f.rankOf(j)
 }
 
 // collect takes back the jobs whose attempts have ended.
-func (f *filler) collect() {
+func (f *Filler) collect() {
 	ended, _ := f.ended.Drain(nil)
 	for _, j := range ended {
 		same := func(o *fillJob) bool { return o == j }
@@ -141,7 +147,7 @@ func (f *filler) collect() {
 		j.running, j.rank = false, f.rankOf(j)
 		if j.outcome == fillAwaitsCheckpoint {
 			f.unsaved = true
-			f.set.checkpointer.requestDeferred()
+			f.o.Node.RequestDeferredCheckpoint()
 		}
 		switch {
 		case j.requested != nil:
@@ -154,8 +160,8 @@ func (f *filler) collect() {
 }
 
 // schedule starts and suspends attempts, and returns when it must run again.
-func (f *filler) schedule() host.Instant {
-	now, next := f.set.host.Clock.Now(), host.Never
+func (f *Filler) schedule() host.Instant {
+	now, next := f.o.Host.Clock.Now(), host.Never
 	if now >= f.rankedAt.Add(rankEvery) {
 		f.rankedAt = now
 		for _, j := range f.jobs {
@@ -178,8 +184,8 @@ func (f *filler) schedule() host.Instant {
 	if f.busy() {
 		return min(next, f.rankedAt.Add(rankEvery))
 	}
-	if f.unsaved && !reassign.HasManyMoves(f.set.Catalog()) { // no further job could share the checkpoint
-		f.set.checkpointer.request()
+	if f.unsaved && !reassign.HasManyMoves(f.o.Node.Catalog()) { // no further job could share the checkpoint
+		f.o.Node.RequestCheckpoint()
 	}
 	f.unsaved = false
 	return next
@@ -196,7 +202,7 @@ func keepBest(pool fillPool, best []*fillJob, j *fillJob) []*fillJob {
 }
 
 // schedulePool gives the tasks of a pool to the best of its running and due jobs.
-func (f *filler) schedulePool(pool fillPool, due []*fillJob) {
+func (f *Filler) schedulePool(pool fillPool, due []*fillJob) {
 	wanted := due
 	if pool != poolPrepare {
 		wanted = nil
@@ -218,7 +224,7 @@ func (f *filler) schedulePool(pool fillPool, due []*fillJob) {
 		j.running = true
 		j.suspend.Add(-j.suspend.Peek())
 		f.running[pool] = append(f.running[pool], j)
-		f.set.host.Tasks.Go("replica-repair", func() {
+		f.o.Host.Tasks.Go("replica-repair", func() {
 			j.outcome = f.attempt(j)
 			f.ended.Post(j)
 		})

@@ -1,4 +1,4 @@
-package store
+package repair
 
 import (
 	"errors"
@@ -23,37 +23,37 @@ var (
 )
 
 // canLink reports whether from is this node's own replica of a move's source shard, whose files can be hard-linked.
-func (f *filler) canLink(from fillSource) bool { return from.number != 0 && from.node == f.set.o.Node }
+func (f *Filler) canLink(from fillSource) bool { return from.number != 0 && from.node == f.o.Self }
 
 // awaitLinkable returns an error while it is worth waiting for the local source's large segments to be rolled and
 // checkpointed, as hard-linking requires. Segments that are not ready in time are copied.
-func (f *filler) awaitLinkable(j *fillJob, from fillSource, hole partition.OffsetRange) error {
-	if !f.canLink(from) || f.set.Catalog().Fence(from.shard) != nil { // a fenced shard never applies the roll
+func (f *Filler) awaitLinkable(j *fillJob, from fillSource, hole partition.OffsetRange) error {
+	if !f.canLink(from) || f.o.Node.Catalog().Fence(from.shard) != nil { // a fenced shard never applies the roll
 		return nil
 	}
-	place, ok := f.set.moves.HeldIn(from.shard, j.id)
+	place, ok := f.o.Moves.HeldIn(from.shard, j.id)
 	if !ok || place.Stage == shard.Sealed {
 		return nil
 	}
-	now, v := f.set.host.Clock.Now(), place.Log.View()
+	now, v := f.o.Host.Clock.Now(), place.Log.View()
 	if j.linkDeadline == 0 {
 		j.linkDeadline = now.Add(linkWait)
 	}
 	// Below level 11, a manifest may end within the active segment.
-	rollsNext := v.End == hole.End && f.set.Level() >= level.Eleven && !v.Linkable(hole.End, f.set.o.LinkBytes)
+	rollsNext := v.End == hole.End && f.o.Node.Level() >= level.Eleven && !v.Linkable(hole.End, f.o.LinkBytes)
 	lags := place.Number < from.number || v.End < hole.End || (rollsNext && v.RolledEnd() < hole.End)
 	switch {
 	case lags && now < j.linkDeadline:
 		return errNotRolled
-	case !v.Linkable(min(hole.End, v.RolledEnd()), f.set.o.LinkBytes) && now < j.linkDeadline.Add(maxFillBackoff):
+	case !v.Linkable(min(hole.End, v.RolledEnd()), f.o.LinkBytes) && now < j.linkDeadline.Add(maxFillBackoff):
 		return errNotCheckpointed // this waits longer, since a copy would need a checkpoint too
 	}
 	return nil
 }
 
 // link hard-links a segment of the local source replica. It returns false if the file has to be copied instead.
-func (f *filler) link(j *fillJob, fill *partition.Fill, from fillSource, file *partition.SegmentInfo) (bool, error) {
-	place, ok := f.set.moves.HeldIn(from.shard, j.id)
+func (f *Filler) link(j *fillJob, fill *partition.Fill, from fillSource, file *partition.SegmentInfo) (bool, error) {
+	place, ok := f.o.Moves.HeldIn(from.shard, j.id)
 	if !ok {
 		return false, nil
 	}
@@ -65,6 +65,6 @@ func (f *filler) link(j *fillJob, fill *partition.Fill, from fillSource, file *p
 	if err == nil && !taken {
 		err = errRefused
 	}
-	f.set.numbers.Linked.Add(file.Bytes)
+	f.o.Metrics.Linked.Add(file.Bytes)
 	return true, err
 }

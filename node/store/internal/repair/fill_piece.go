@@ -1,4 +1,4 @@
-package store
+package repair
 
 import (
 	"encoding/binary"
@@ -13,7 +13,7 @@ import (
 const fillWriteBytes = 128 << 10
 
 // pullPiece fetches and writes the next range of a source file. It reports whether the fill needs more.
-func (f *filler) pullPiece(j *fillJob, c *fileCopy) (bool, error) {
+func (f *Filler) pullPiece(j *fillJob, c *fileCopy) (bool, error) {
 	fill, from, file, position := c.fill, c.from, &c.file, c.position
 	if c.ahead == nil {
 		c.ahead = f.fetchRange(j, c, position, fill.Next())
@@ -36,7 +36,7 @@ func (f *filler) pullPiece(j *fillJob, c *fileCopy) (bool, error) {
 		return false, errors.New("malformed response")
 	}
 	batches := response[n:]
-	if !f.set.space.Allowance.Take(len(batches)) {
+	if !f.o.Space.Allowance.Take(len(batches)) {
 		return false, errNearlyFull
 	}
 	pipelined := j.pool == poolCopy && int64(len(batches)) <= f.responseBudget()
@@ -52,7 +52,7 @@ func (f *filler) pullPiece(j *fillJob, c *fileCopy) (bool, error) {
 			}
 			return false, err
 		}
-		f.set.numbers.Filled.Add(int64(len(part)))
+		f.o.Metrics.Filled.Add(int64(len(part)))
 		j.publish()
 		f.pace(j, c, len(part))
 		rest = rest[len(part):]
@@ -64,9 +64,9 @@ func (f *filler) pullPiece(j *fillJob, c *fileCopy) (bool, error) {
 }
 
 // reportCorrupt informs another node that one of its files returned corrupt data.
-func (f *filler) reportCorrupt(j *fillJob, from fillSource, file *partition.SegmentInfo) {
+func (f *Filler) reportCorrupt(j *fillJob, from fillSource, file *partition.SegmentInfo) {
 	w := peercall.SegmentRequest{Shard: from.shard, ID: j.id, Base: file.Base, Generation: file.Generation}
-	f.notify(from.node, peercall.Suspect, &w, f.set.peers.Deadline(fillTimeout))
+	f.notify(from.node, peercall.Suspect, &w, f.o.Peers.Deadline(fillTimeout))
 }
 
 // batchPrefix returns the shortest prefix of complete batches that has at least the given size. It returns all the

@@ -1,4 +1,4 @@
-package store
+package repair
 
 import (
 	"errors"
@@ -44,7 +44,7 @@ func (j *fillJob) abandonCopy() {
 
 // pullFile fetches the beginning of a hole from one file of a source, and returns the first offset that is still
 // missing.
-func (f *filler) pullFile(
+func (f *Filler) pullFile(
 	j *fillJob, log *partition.Log, hole partition.OffsetRange, from fillSource, file *partition.SegmentInfo,
 ) (int64, error) {
 	fill := log.StartFill(hole)
@@ -62,8 +62,8 @@ func (f *filler) pullFile(
 }
 
 // writtenDuringMove reports whether a file's records from an offset on are newer than the move that brings them here.
-func (f *filler) writtenDuringMove(j *fillJob, offset int64, file *partition.SegmentInfo) bool {
-	m, moving := f.set.Catalog().Moves.Get(catalogID(j.id))
+func (f *Filler) writtenDuringMove(j *fillJob, offset int64, file *partition.SegmentInfo) bool {
+	m, moving := f.o.Node.Catalog().Moves.Get(catalogID(j.id))
 	if !moving || m.To != j.shard.ID() || m.Decided {
 		return false
 	}
@@ -74,7 +74,7 @@ func (f *filler) writtenDuringMove(j *fillJob, offset int64, file *partition.Seg
 // continueCopy runs the job's fileCopy until it ends or is suspended, and returns the first offset that is still
 // missing. If the connection breaks, the received batches are kept. If the source file changes, they are discarded, so
 // that a local file never mixes two versions.
-func (f *filler) continueCopy(j *fillJob) (int64, error) {
+func (f *Filler) continueCopy(j *fillJob) (int64, error) {
 	c := j.copying
 	failed := f.pullPieces(j, c)
 	if errors.Is(failed, errSuspended) {
@@ -89,7 +89,7 @@ func (f *filler) continueCopy(j *fillJob) (int64, error) {
 	if failed == nil && c.file.Sparse {
 		failed = c.fill.Reach(c.file.End)
 	}
-	if errors.Is(failed, partition.ErrChanged) || f.set.tasks.Stopped() {
+	if errors.Is(failed, partition.ErrChanged) || f.o.Tasks.Stopped() {
 		c.fill.Abandon()
 		return c.start, failed
 	}
@@ -106,20 +106,20 @@ func (f *filler) continueCopy(j *fillJob) (int64, error) {
 		return c.start, err
 	}
 	if ok {
-		f.set.checkpointer.requestDeferred() // a restart keeps only the files that a checkpoint lists
+		f.o.Node.RequestDeferredCheckpoint() // a restart keeps only the files that a checkpoint lists
 	}
 	return next, failed
 }
 
 // pullPieces copies a file for as long as the job may keep its task.
-func (f *filler) pullPieces(j *fillJob, c *fileCopy) (err error) {
+func (f *Filler) pullPieces(j *fillJob, c *fileCopy) (err error) {
 	f.copying.Add(1)
 	defer f.copying.Add(-1)
 	defer c.discardAhead()
 	j.newRecords = c.newRecords
 	j.publish()
 	if j.pool == poolThrottled {
-		j.paced = f.set.host.Clock.Now()
+		j.paced = f.o.Host.Clock.Now()
 		f.throttled.Add(1)
 		defer f.throttled.Add(-1)
 	}
@@ -128,7 +128,7 @@ func (f *filler) pullPieces(j *fillJob, c *fileCopy) (err error) {
 		if f.throttleOf(j, c) > 0 {
 			pool = poolThrottled
 		}
-		if pool != j.pool || j.suspend.Load() > 0 || f.set.tasks.Stopped() {
+		if pool != j.pool || j.suspend.Load() > 0 || f.o.Tasks.Stopped() {
 			j.pool = pool
 			return errSuspended
 		}
@@ -139,25 +139,25 @@ func (f *filler) pullPieces(j *fillJob, c *fileCopy) (err error) {
 }
 
 // reportCopied lets the source's leader compare a copy of new records with their producers.
-func (f *filler) reportCopied(j *fillJob, c *fileCopy) {
-	now := f.set.host.Clock.Now()
-	if !c.newRecords || now < j.reportAt || f.set.Level() < level.Eleven {
+func (f *Filler) reportCopied(j *fillJob, c *fileCopy) {
+	now := f.o.Host.Clock.Now()
+	if !c.newRecords || now < j.reportAt || f.o.Node.Level() < level.Eleven {
 		return
 	}
 	j.reportAt = now.Add(reportEvery)
-	m, moving := f.set.Catalog().Moves.Get(catalogID(j.id))
+	m, moving := f.o.Node.Catalog().Moves.Get(catalogID(j.id))
 	if !moving {
 		return
 	}
-	if node, known := f.set.moves.SourceNode(m.From); known {
+	if node, known := f.o.Moves.SourceNode(m.From); known {
 		w := peercall.SegmentRequest{Shard: m.From, ID: j.id, Generation: int64(m.Number), Offset: c.fill.Next()}
 		f.notify(node, peercall.Copied, &w, now.Add(reassign.GainWindow))
 	}
 }
 
 // notify makes a call whose result does not matter.
-func (f *filler) notify(node int32, kind uint8, w *peercall.SegmentRequest, deadline host.Instant) {
-	if b, err := f.set.peers.Call(node, kind, w.Encode(), deadline); err == nil {
+func (f *Filler) notify(node int32, kind uint8, w *peercall.SegmentRequest, deadline host.Instant) {
+	if b, err := f.o.Peers.Call(node, kind, w.Encode(), deadline); err == nil {
 		b.Release()
 	}
 }

@@ -1,4 +1,4 @@
-package store
+package repair
 
 import (
 	"cmp"
@@ -109,7 +109,7 @@ type fillJob struct {
 }
 
 // attempt tries to repair one partition, and sets when and in which pool the next attempt runs.
-func (f *filler) attempt(j *fillJob) fillOutcome {
+func (f *Filler) attempt(j *fillJob) fillOutcome {
 	l, ok := f.askMissing(j.fillRequest)
 	if !ok || l.Log == nil || l.Whole {
 		// A complete partition can still list corrupt files, if the log start has passed them.
@@ -118,15 +118,15 @@ func (f *filler) attempt(j *fillJob) fillOutcome {
 		return fillDone
 	}
 	defer l.Release()
-	if !f.set.Space().Produce {
-		j.pool, j.due = poolPrepare, f.set.host.Clock.Now().Add(fillSpacePoll)
+	if !f.o.Space.Current.Load().Produce {
+		j.pool, j.due = poolPrepare, f.o.Host.Clock.Now().Add(fillSpacePoll)
 		return fillUnfinished
 	}
 	err := f.repair(j, l)
-	if errors.Is(err, errSuspended) || f.set.tasks.Stopped() {
+	if errors.Is(err, errSuspended) || f.o.Tasks.Stopped() {
 		return fillUnfinished
 	}
-	now := f.set.host.Clock.Now()
+	now := f.o.Host.Clock.Now()
 	j.pool = poolPrepare
 	switch {
 	case errors.Is(err, errNotRolled):
@@ -137,8 +137,8 @@ func (f *filler) attempt(j *fillJob) fillOutcome {
 		return fillAwaitsCheckpoint
 	case err == nil:
 		j.due, j.delay, j.stallLogged, j.linkDeadline = now.Add(fillCheckpointPoll), minFillBackoff, false, 0
-		if reassign.HasManyMoves(f.set.Catalog()) {
-			j.due = j.due.Add(coalesceInterval)
+		if reassign.HasManyMoves(f.o.Node.Catalog()) {
+			j.due = j.due.Add(f.o.CoalesceInterval)
 		}
 		return fillAwaitsCheckpoint
 	case !j.stallLogged || errors.Is(err, errUnrepairable) != j.lossLogged:
@@ -151,7 +151,7 @@ func (f *filler) attempt(j *fillJob) fillOutcome {
 }
 
 // repair salvages and fetches what a partition lacks. It returns nil if no hole is left.
-func (f *filler) repair(j *fillJob, l shard.Lack) error {
+func (f *Filler) repair(j *fillJob, l shard.Lack) error {
 	j.firstEnd, j.missing = l.FirstEnd, 0
 	for _, hole := range l.Wanted {
 		j.missing += hole.End - hole.Start
@@ -171,7 +171,7 @@ func (f *filler) repair(j *fillJob, l shard.Lack) error {
 	if err == nil && len(l.Unrepairable.Intersect(l.Wanted)) > 0 {
 		err = errUnrepairable
 	}
-	if err == nil || interrupted(err) || f.set.tasks.Stopped() {
+	if err == nil || interrupted(err) || f.o.Tasks.Stopped() {
 		return err
 	}
 	log := l.Log
@@ -194,16 +194,16 @@ func interrupted(err error) bool {
 }
 
 // askMissing returns the holes and corrupt files of a partition, or false if the shard has stopped.
-func (f *filler) askMissing(j fillRequest) (shard.Lack, bool) {
+func (f *Filler) askMissing(j fillRequest) (shard.Lack, bool) {
 	response, ok := j.shard.Lacks(j.id)
 	if !ok {
 		return shard.Lack{}, false
 	}
-	return background.Await(f.set.tasks, response)
+	return background.Await(f.o.Tasks, response)
 }
 
 // logStalled logs why a partition cannot be repaired, and the remedy.
-func (f *filler) logStalled(j *fillJob, l shard.Lack, err error) {
+func (f *Filler) logStalled(j *fillJob, l shard.Lack, err error) {
 	owned := f.shardOwns(j)
 	if l.Log.View().Dropped || (!owned && len(f.sources(j)) == 0) {
 		return // the move into this shard was cancelled or redirected
@@ -213,17 +213,17 @@ func (f *filler) logStalled(j *fillJob, l shard.Lack, err error) {
 		repairable, l.Wanted = false, l.Unrepairable
 	}
 	if !owned || repairable || errors.Is(err, errNearlyFull) {
-		f.set.host.Log.Warn("partition is missing records and cannot be repaired yet; retrying",
+		f.o.Host.Log.Warn("partition is missing records and cannot be repaired yet; retrying",
 			"partition", j.id, "missing", l.Wanted, "reason", err)
 		return
 	}
 	if topic := f.internalTopic(j); topic != "" {
-		f.set.host.Log.Error("coordinator is blocked by corrupt or missing records that have no other replica: "+
-			"restore the segment file from a backup and restart, or start once with --past-damage to discard them; then "+afterLoss,
+		f.o.Host.Log.Error("coordinator is blocked by corrupt or missing records that have no other replica: "+
+			"restore the segment file from a backup and restart, or start once with --past-damage to discard them; then "+AfterLoss,
 			"topic", topic, "partition", j.id.Index, "missing", l.Wanted)
 		return
 	}
-	f.set.host.Log.Error("partition has corrupt or missing records and no other replica: "+
+	f.o.Host.Log.Error("partition has corrupt or missing records and no other replica: "+
 		"restore the segment file from a backup and restart, "+
 		"or discard them by deleting the records up to the end of the gap (kafka-delete-records)",
 		"partition", j.id, "missing", l.Wanted)
@@ -234,18 +234,18 @@ func (j *fillJob) needsSalvage(d *partition.Damage) bool {
 }
 
 // salvage copies the valid batches of corrupt files into new files. Each file is tried once, unless the disk fills up.
-func (f *filler) salvage(j *fillJob, l shard.Lack) error {
+func (f *Filler) salvage(j *fillJob, l shard.Lack) error {
 	for _, d := range l.Damaged {
 		info := d.Info()
 		file := [2]int64{info.Base, info.Generation}
 		if j.salvaged[file] {
 			continue
 		}
-		f.set.host.Log.Warn("salvaging valid batches from a corrupt segment",
+		f.o.Host.Log.Warn("salvaging valid batches from a corrupt segment",
 			"file", d.Name(), "from", info.Base, "to", info.End)
 		fits := true
 		pace := func(bytes int) bool {
-			fits = fits && f.set.space.Allowance.Take(bytes)
+			fits = fits && f.o.Space.Allowance.Take(bytes)
 			return fits && f.paceRate(j, bytes)
 		}
 		err := d.Salvage(l.Wanted, pace, func(fill *partition.Fill) error {
@@ -255,8 +255,8 @@ func (f *filler) salvage(j *fillJob, l shard.Lack) error {
 		if !fits {
 			return errNearlyFull
 		}
-		if err != nil && !f.set.tasks.Stopped() {
-			f.set.host.Log.Warn("salvage of a corrupt segment is incomplete", "file", d.Name(), "error", err)
+		if err != nil && !f.o.Tasks.Stopped() {
+			f.o.Host.Log.Warn("salvage of a corrupt segment is incomplete", "file", d.Name(), "error", err)
 			j.salvageIncomplete = true
 		}
 		j.salvaged[file] = true
@@ -266,22 +266,22 @@ func (f *filler) salvage(j *fillJob, l shard.Lack) error {
 }
 
 // submit passes a finished file to the shard, and reports whether the shard accepted it.
-func (f *filler) submit(j *fillJob, fill *partition.Fill) (taken bool, err error) {
+func (f *Filler) submit(j *fillJob, fill *partition.Fill) (taken bool, err error) {
 	response, ok := j.shard.TakeFill(j.id, fill)
 	if !ok {
 		fill.Abandon()
 		return false, background.ErrStopped
 	}
-	taken, ok = background.Await(f.set.tasks, response)
+	taken, ok = background.Await(f.o.Tasks, response)
 	if !ok {
-		return false, f.set.tasks.Reason()
+		return false, f.o.Tasks.Reason()
 	}
 	return taken, nil
 }
 
 // pullHole fetches the records of a hole. It tries each source once, beginning with the last one that worked. The count
 // survives a suspension, so that an attempt whose sources all fail ends.
-func (f *filler) pullHole(j *fillJob, log *partition.Log, hole partition.OffsetRange) error {
+func (f *Filler) pullHole(j *fillJob, log *partition.Log, hole partition.OffsetRange) error {
 	others := f.sources(j)
 	if len(others) == 0 {
 		j.abandonCopy()
@@ -318,7 +318,7 @@ func (f *filler) pullHole(j *fillJob, log *partition.Log, hole partition.OffsetR
 
 // pullFrom fetches the records of a hole from one source, file by file, and returns the first offset that is still
 // missing.
-func (f *filler) pullFrom(j *fillJob, log *partition.Log, hole partition.OffsetRange, from fillSource) (int64, error) {
+func (f *Filler) pullFrom(j *fillJob, log *partition.Log, hole partition.OffsetRange, from fillSource) (int64, error) {
 	if t := from.truncation; t != nil && hole.End > t.End {
 		at, err := f.pullFrom(j, log, partition.OffsetRange{Start: hole.Start, End: t.End}, from)
 		return at, cmp.Or(err, errors.New("its later records were truncated"))
@@ -361,9 +361,9 @@ func (f *filler) pullFrom(j *fillJob, log *partition.Log, hole partition.OffsetR
 }
 
 // files asks a source for its list of the partition's segment files.
-func (f *filler) files(j *fillJob, from fillSource) ([]partition.SegmentInfo, error) {
+func (f *Filler) files(j *fillJob, from fillSource) ([]partition.SegmentInfo, error) {
 	w := peercall.SegmentRequest{Shard: from.shard, ID: j.id, Generation: int64(from.number)}
-	at, kind := f.set.Level(), uint8(peercall.Files)
+	at, kind := f.o.Node.Level(), uint8(peercall.Files)
 	switch {
 	case from.number != 0:
 		// Moves always use the encoding of level 4, because the two nodes may raise their feature level at different
@@ -372,7 +372,7 @@ func (f *filler) files(j *fillJob, from fillSource) ([]partition.SegmentInfo, er
 	case at >= level.Two:
 		kind = peercall.Segments
 	}
-	b, err := f.set.peers.Call(from.node, kind, w.Encode(), f.set.peers.Deadline(fillTimeout))
+	b, err := f.o.Peers.Call(from.node, kind, w.Encode(), f.o.Peers.Deadline(fillTimeout))
 	if err != nil {
 		return nil, err
 	}
