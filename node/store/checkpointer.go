@@ -11,6 +11,7 @@ import (
 	"millrace/node/host"
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
+	"millrace/node/store/internal/repair"
 	"millrace/wal"
 )
 
@@ -33,7 +34,7 @@ type checkpointer struct {
 	o       *Options
 	wal     *wal.Log
 	pair    *datadir.Pair
-	keeper  *keeper
+	keeper  *repair.Keeper
 	shards  *host.Snapshot[shardMap]
 	space   *diskspace.Monitor
 	numbers *shard.Metrics
@@ -219,7 +220,7 @@ func (c *checkpointer) takeOne(withCatalog bool) error {
 		return fmt.Errorf("sync the data directory: %w", err)
 	}
 	c.numbers.Syncs.Observe(int64(c.host.Clock.Now().Sub(syncing)))
-	if err := c.keeper.prepare(all); err != nil {
+	if err := c.keeper.Prepare(all); err != nil {
 		return err
 	}
 	if err := c.pair.RecordSync(); err != nil {

@@ -65,7 +65,7 @@
 //	replica-takeover     claims and releases the grants of shards with two replicas (grants.go)
 //	stray-adoption       reports strays that no leader reclaims (package reassign)
 //	leftover-replicas    drops the unused replicas of shards that can never have a leader again (package rescue)
-//	copy-review          compares the copies that are set aside with their partitions (keeper_review.go)
+//	copy-review          compares the copies that are set aside with their partitions (package repair)
 //	shard-recovery       on the active controller, recovers shards that have lost their quorum (package rescue)
 //
 // The local catalog image may be stale. The reconciler therefore drops a partition that is absent from the image only
@@ -199,12 +199,6 @@
 //
 // A refused node whose catalog has a single voter creates the file "refused-recovery" and exits. If that catalog has several
 // voters again, or both sides have a single recovered one, both continue and report the conflict (recovery_conflict.go).
-//
-// # Orphaned copies
-//
-// After a recovery or an accepted loss, a replica that its shard drops may have the last copy of some records.
-// [recovery.Dispose] is the only place that decides whether its files are deleted. The keeper sets the others aside
-// (package aside) in the checkpoint that drops them. docs/decisions/0066 gives the reasons.
 //
 // # Formats
 //

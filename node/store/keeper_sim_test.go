@@ -15,6 +15,7 @@ import (
 	"millrace/node/level"
 	"millrace/node/recovery"
 	"millrace/node/shard"
+	"millrace/node/store/internal/repair"
 	"millrace/partition"
 	"millrace/sim"
 )
@@ -173,12 +174,7 @@ func (s *story) expectCopy(broker int, missing partition.OffsetRange, value stri
 	})
 }
 
-func (s *story) copiesOf(broker int) (all []*aside.Copy) {
-	for _, c := range *s.sets[broker-1].keeper.copies.Peek() {
-		all = append(all, c.Copy)
-	}
-	return all
-}
+func (s *story) copiesOf(broker int) []*aside.Copy { return s.sets[broker-1].keeper.Copies() }
 
 // expectUndecidedUntilListed checks that a broker reports its old replica without a gap: as undecided, then as a copy.
 func (s *story) expectUndecidedUntilListed(broker int) {
@@ -210,7 +206,7 @@ func (s *story) expectNoCopies(brokers ...int) {
 				if err := set.Checkpoint(); err != nil {
 					return err
 				}
-				h.Clock.Sleep(2 * reviewEvery)
+				h.Clock.Sleep(2 * repair.ReviewEvery)
 				names, err := h.Disk.List(shard.PartitionsDir)
 				if strings.Contains(strings.Join(names, " "), aside.Prefix) {
 					return fmt.Errorf("broker %d: got the directories %v, want no copy", b, names)
@@ -310,10 +306,10 @@ func runSecondLoss(seed uint64) error {
 		s.expectCopy(2, partition.OffsetRange{Start: 1, End: 2}, "lost first")
 		s.cut(3)
 		s.awaitFenced(3)
-		s.h.Clock.Sleep(4 * reviewEvery)
+		s.h.Clock.Sleep(4 * repair.ReviewEvery)
 		s.expectCopy(2, partition.OffsetRange{Start: 1, End: 2}, "lost first") // an outage is no loss
 		s.acceptLosses(3)
-		s.h.Clock.Sleep(4 * reviewEvery)
+		s.h.Clock.Sleep(4 * repair.ReviewEvery)
 		s.expectCopy(2, partition.OffsetRange{End: 2}, "shared")
 	})
 }

@@ -151,9 +151,9 @@ func (h handler) Serve(from int32, kind uint8, request []byte) ([]host.Part, fun
 func (h handler) serveRecovery(kind uint8, request []byte) ([]byte, error) {
 	switch kind {
 	case peercall.LiveLog:
-		return h.serveLiveLog(request)
+		return h.set.keeper.ServeLiveLog(request)
 	case peercall.Surplus:
-		return h.serveSurplus(request)
+		return h.set.keeper.ServeSurplus(request)
 	case peercall.Intact:
 		return h.set.rescue.ServeIntact(request)
 	}

@@ -50,7 +50,6 @@ func Open(h host.Host, o Options) (*Set, error) {
 	s.space, s.membership = s.newSpaceMonitor(), &membership{set: s}
 	s.replacements = newReplacements(s)
 	s.clock = newAgreedClock(h)
-	s.keeper = newKeeper(s)
 	if err := s.open(); err != nil {
 		s.shutDown()
 		return nil, err
@@ -82,10 +81,10 @@ func (s *Set) open() error {
 		return err
 	}
 	s.createStateBudget()
-	s.checkpointer = newCheckpointer(s)
 	s.moves = newMoves(s)
 	s.rescue = newRescue(s)
-	s.filler, s.scrubber = newRepair(s)
+	s.filler, s.scrubber, s.keeper = newRepair(s)
+	s.checkpointer = newCheckpointer(s)
 	s.partitions = partition.NewShared(s.host, s.partitionOptions(recovered))
 	s.space.Attach(s.wal, s.partitions)
 	s.policies, s.retention, s.cleaner = newCleaning(s)
@@ -93,7 +92,7 @@ func (s *Set) open() error {
 		return err
 	}
 	s.tasks.Start("write-error-monitor", s.watchWriters)
-	if err := s.removeLeftovers(recovered); err != nil {
+	if err := s.keeper.RemoveLeftovers(s.partitions, recovered); err != nil {
 		return err
 	}
 	own, recovered, err := datadir.SplitRecovered(&s.identity, recovered)
@@ -143,7 +142,7 @@ func (s *Set) serve() error {
 			return err
 		}
 	}
-	s.tasks.StartWith("copy-review", s.keeper.waiter, s.keeper.review)
+	s.keeper.Start()
 	s.tasks.Start("feature-level", s.followLevel) // from here on, only this task writes the meta file
 	return nil
 }

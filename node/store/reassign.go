@@ -23,7 +23,7 @@ func (n reassignNode) CountFetched(id partition.ID, from int32, bytes int) {
 }
 
 func (n reassignNode) AskLiveLog(node int32, owner uint64, moved catalog.Numbered) (*partition.Manifest, error) {
-	return n.askLiveLog(node, owner, moved)
+	return n.keeper.AskLiveLog(node, owner, moved)
 }
 
 func newMoves(s *Set) *reassign.Manager {

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/node/aside"
+	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/ordered"
 	"millrace/node/store/internal/peercall"
@@ -22,7 +24,7 @@ func (s repairNode) CountFetched(id partition.ID, from int32, bytes int) {
 	s.countFetched(id, from, bytes)
 }
 
-func newRepair(s *Set) (*repair.Filler, *repair.Scrubber) {
+func newRepair(s *Set) (*repair.Filler, *repair.Scrubber, *repair.Keeper) {
 	o := &repair.Options{
 		Node: repairNode{s}, Self: s.o.Node, Host: s.host, Tasks: s.tasks, Peers: s.peers, Limited: s.limited,
 		Metrics: s.numbers, Shards: s.shards, Space: s.space, Moves: s.moves,
@@ -31,7 +33,10 @@ func newRepair(s *Set) (*repair.Filler, *repair.Scrubber) {
 		ScrubRate: s.o.ScrubRate, ScrubEvery: s.o.ScrubEvery, PastDamage: s.o.PastDamage,
 	}
 	scrubber := repair.NewScrubber(o)
-	return repair.NewFiller(o, scrubber), scrubber
+	return repair.NewFiller(o, scrubber), scrubber, repair.NewKeeper(o, func(id catalog.ID) (string, bool) {
+		t := s.metadata.formerTopic(id)
+		return t.name, t.purged
+	})
 }
 
 // serveFill serves a peer's repair or compaction call, unless the local replica's records may not be its shard's.
@@ -80,3 +85,17 @@ func (s *Set) Throttle(id partition.ID, sources []int32) int64 { return s.filler
 
 // ScrubAge returns the time since the last complete scrub ended, or -1 s if none is known.
 func (s *Set) ScrubAge() time.Duration { return s.scrubber.Age() }
+
+// ErrNoCopy means that this broker has no copy with the given id.
+var ErrNoCopy = repair.ErrNoCopy
+
+// AsideCopies returns the copies that this broker has set aside. The caller must not modify them.
+func (s *Set) AsideCopies() []*aside.Copy { return s.keeper.AsideCopies() }
+
+// DiscardAside deletes a copy that is set aside, or returns ErrNoCopy.
+func (s *Set) DiscardAside(id string) error { return s.keeper.Discard(id) }
+
+// CheckNewPartitions is repair.Keeper.CheckNewPartitions.
+func (s *Set) CheckNewPartitions(topic string) catalog.Result {
+	return s.keeper.CheckNewPartitions(topic)
+}

@@ -276,7 +276,7 @@ type Set struct {
 	// membership and replacements are never nil.
 	membership   *membership
 	replacements *replacements
-	keeper       *keeper
+	keeper       *repair.Keeper
 
 	policies  *cleaning.Policies
 	retention *cleaning.Retention

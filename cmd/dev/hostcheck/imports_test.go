@@ -84,7 +84,7 @@ var importRules = map[string][]string{
 	"node/store/internal/repair": {
 		"node/store/internal/background", "node/store/internal/peercall", "node/store/internal/reassign",
 		"node/host", "node/tasks", "node/diskspace", "node/holes", "node/scrub", "node/ordered", "node/shard", "node/catalog",
-		"partition...", "net/wire", "internal/storage/iosched",
+		"node/aside", "node/recovery", "wal", "partition...", "net/wire", "internal/storage/iosched",
 	},
 
 	"node/store": {"node/store/internal/...", "node/statememory", "node/internal/batchorder", "internal/storage/iosched", "node/scrub", "node/holes", "node/datadir", "node/diskspace", "node/recovery", "node/voters", "node/aside", "internal/api/adminapi", "node/zones", "node/relay", "internal/storage/volume", "node/host", "node/tasks", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},

@@ -1,4 +1,5 @@
-// Package repair finds corrupt segments ([Scrubber]), and restores the records that a replica lacks ([Filler]).
+// Package repair finds corrupt segments ([Scrubber]), restores the records that a replica lacks ([Filler]), and sets
+// aside the replicas that may have the last copy of some ([Keeper]).
 //
 // A filler asks a shard which offsets a partition lacks. It salvages the valid batches of corrupt files and fetches the
 // rest from any member that has it. The shard accepts the finished files, which count as present from the next
@@ -11,6 +12,12 @@
 // readers, salvaged and repaired. Bad batches that no replica has stay missing: reads of them fail, a log line
 // names the remedy, and nothing is deleted. With Options.PastDamage, missing records of coordinators are discarded: a
 // file without records closes the hole.
+//
+// # Orphaned copies
+//
+// After a recovery or an accepted loss, a replica that its shard drops may have the last copy of some records.
+// [recovery.Dispose] is the only place that decides whether its files are deleted. The keeper sets the others aside
+// (package aside) in the checkpoint that drops them. docs/decisions/0066 gives the reasons.
 //
 // # Formats
 //

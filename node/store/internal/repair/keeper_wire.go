@@ -1,23 +1,25 @@
-package store
+package repair
 
 import (
 	"fmt"
+	"strings"
 
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/node/recovery"
+	"millrace/node/shard"
 	"millrace/node/store/internal/peercall"
 	"millrace/node/store/internal/reassign"
 	"millrace/partition"
 )
 
-// askLiveLog asks a shard's leader for the offsets, epochs and history of a partition. It returns nil if that node does
+// AskLiveLog asks a shard's leader for the offsets, epochs and history of a partition. It returns nil if that node does
 // not serve the complete log that the reassignment has brought.
-func (s *Set) askLiveLog(node int32, owner uint64, n catalog.Numbered) (*partition.Manifest, error) {
+func (k *Keeper) AskLiveLog(node int32, owner uint64, n catalog.Numbered) (*partition.Manifest, error) {
 	request := reassign.EncodeQuery(owner, n)
-	response, err := s.peers.Call(node, peercall.LiveLog, request, s.peers.Deadline(reassign.CallTimeout))
+	response, err := k.o.Peers.Call(node, peercall.LiveLog, request, k.o.Peers.Deadline(reassign.CallTimeout))
 	if err != nil {
 		return nil, err
 	}
@@ -34,13 +36,14 @@ func (s *Set) askLiveLog(node int32, owner uint64, n catalog.Numbered) (*partiti
 	return &live, nil
 }
 
-func (h handler) serveLiveLog(request []byte) ([]byte, error) {
+// ServeLiveLog responds to AskLiveLog.
+func (k *Keeper) ServeLiveLog(request []byte) ([]byte, error) {
 	owner, n, err := reassign.DecodeQuery(request)
 	if err != nil {
 		return nil, err
 	}
-	id, response := partitionOf(n.ID), []byte{peercall.Version}
-	local, runs := h.set.shards.Load().Get(ordered.Int(owner))
+	id, response := partition.ID{Topic: n.ID.Topic, Index: n.ID.Index}, []byte{peercall.Version}
+	local, runs := k.o.Shards.Load().Get(ordered.Int(owner))
 	if !runs || !local.Status().Serving {
 		return response, nil
 	}
@@ -61,8 +64,8 @@ func (h handler) serveLiveLog(request []byte) ([]byte, error) {
 
 // CheckNewPartitions refuses to add partitions to a topic while a broker may have replicas of the same partitions that a
 // recovery has made the metadata forget. The new ones would overwrite their directories.
-func (s *Set) CheckNewPartitions(topic string) catalog.Result {
-	image := s.metadata.published.Peek()
+func (k *Keeper) CheckNewPartitions(topic string) catalog.Result {
+	image := k.o.Node.PeekCatalog()
 	t, exists := image.Topic(topic)
 	// A recovery leaves no partition with Moved 0, so such a topic is newer.
 	if !exists || !recovery.MayBeElsewhere(image, t.Partitions[0]) {
@@ -78,7 +81,7 @@ func (s *Set) CheckNewPartitions(topic string) catalog.Result {
 			return refuse("Broker %d has not returned since the metadata was recovered, and may have further "+
 				"partitions of this topic: start it, or declare it lost with `millrace recover partitions`.", node)
 		}
-		if s.Alive(node) && s.hasSurplus(node, request) {
+		if k.o.Node.Alive(node) && k.hasSurplus(node, request) {
 			return refuse("Broker %d has yet to set aside partitions of this topic that the recovered metadata "+
 				"lacks: retry when `millrace cluster health` reports them.", node)
 		}
@@ -86,22 +89,22 @@ func (s *Set) CheckNewPartitions(topic string) catalog.Result {
 	return catalog.Result{}
 }
 
-func (s *Set) hasSurplus(node int32, request []byte) bool {
-	response, err := s.peers.Call(node, peercall.Surplus, request, s.peers.Deadline(reassign.CallTimeout))
+func (k *Keeper) hasSurplus(node int32, request []byte) bool {
+	response, err := k.o.Peers.Call(node, peercall.Surplus, request, k.o.Peers.Deadline(reassign.CallTimeout))
 	if err != nil {
-		return s.Catalog().Level() >= level.Ten // below it, the broker may run a release without this call
+		return k.o.Node.Catalog().Level() >= level.Ten // below it, the broker may run a release without this call
 	}
 	defer response.Release()
 	return len(response.Bytes()) != 1 || response.Bytes()[0] != 0
 }
 
-// serveSurplus responds whether this node has a directory of the given partition, or of a later one of its topic.
-func (h handler) serveSurplus(request []byte) ([]byte, error) {
+// ServeSurplus responds whether this node has a directory of the given partition, or of a later one of its topic.
+func (k *Keeper) ServeSurplus(request []byte) ([]byte, error) {
 	_, n, err := reassign.DecodeQuery(request)
 	if err != nil {
 		return nil, err
 	}
-	found, err := h.set.findReplicas(func(id partition.ID, _ uint64) bool {
+	found, err := k.FindReplicas(func(id partition.ID, _ uint64) bool {
 		return id.Topic == n.ID.Topic && id.Index >= n.ID.Index
 	})
 	if err != nil {
@@ -110,6 +113,21 @@ func (h handler) serveSurplus(request []byte) ([]byte, error) {
 	if len(found) == 0 {
 		return []byte{0}, nil
 	}
-	h.set.checkpointer.requestDeferred() // the directory of a dropped partition stays until then
+	k.o.Node.RequestDeferredCheckpoint() // the directory of a dropped partition stays until then
 	return []byte{1}, nil
+}
+
+// FindReplicas returns the partitions of the replica directories that match.
+func (k *Keeper) FindReplicas(match func(id partition.ID, home uint64) bool) (ids []partition.ID, _ error) {
+	names, err := k.o.Host.Disk.List(shard.PartitionsDir)
+	for _, name := range names {
+		dir := strings.TrimSuffix(name, "/")
+		if shard.PartitionsDir+"/"+dir == shard.SparesDir {
+			continue // it is named like a replica
+		}
+		if id, home, isReplica := shard.ParseDirectory(dir); isReplica && match(id, home) {
+			ids = append(ids, id)
+		}
+	}
+	return ids, err
 }

@@ -1,4 +1,4 @@
-package store
+package repair
 
 import (
 	"encoding/hex"
@@ -25,9 +25,11 @@ const reportAfter = 5 * time.Second
 // ErrNoCopy means that this broker has no copy with the given id.
 var ErrNoCopy = errors.New("no copy with that id is set aside on this broker")
 
-// keeper sets aside the dropped replicas that recovery.Dispose keeps. It implements shard.Keeper.
-type keeper struct {
-	set *Set
+// Keeper sets aside the dropped replicas that recovery.Dispose keeps. It implements shard.Keeper.
+type Keeper struct {
+	o *Options
+	// formerTopic describes a topic that the metadata no longer has.
+	formerTopic func(catalog.ID) (name string, purged bool)
 	// waiter belongs to the task that reviews the copies (keeper_review.go).
 	waiter host.Waiter
 	// lock orders the changes to copies and their directories.
@@ -42,25 +44,32 @@ type keptCopy struct {
 	reportFrom host.Instant
 }
 
-func newKeeper(s *Set) *keeper {
-	t := s.host.Tasks
-	return &keeper{set: s, waiter: t.NewWaiter(), lock: locks.NewLock(t), copies: host.NewSnapshot(t, new([]keptCopy))}
+// NewKeeper returns a keeper without copies.
+func NewKeeper(o *Options, formerTopic func(catalog.ID) (name string, purged bool)) *Keeper {
+	t := o.Host.Tasks
+	return &Keeper{
+		o: o, formerTopic: formerTopic, waiter: t.NewWaiter(), lock: locks.NewLock(t),
+		copies: host.NewSnapshot(t, new([]keptCopy)),
+	}
 }
 
-// removeLeftovers deletes, at startup, the partition directories that no checkpoint names. The checkpoint that dropped
+// Start starts the review of the copies.
+func (k *Keeper) Start() { k.o.Tasks.StartWith("copy-review", k.waiter, k.review) }
+
+// RemoveLeftovers deletes, at startup, the partition directories that no checkpoint names. The checkpoint that dropped
 // such a partition has first described the copy to keep, if any. A partition that was created after the last checkpoint
 // is created again when its Raft entries are replayed.
-func (s *Set) removeLeftovers(recovered []wal.RecoveredShard) error {
+func (k *Keeper) RemoveLeftovers(partitions *partition.Shared, recovered []wal.RecoveredShard) error {
 	hosted := map[string]bool{}
 	for _, r := range recovered {
 		for name := range shard.Directories(r) {
 			hosted[shard.PartitionsDir+"/"+name] = true
 		}
 	}
-	if err := s.keeper.load(hosted); err != nil {
+	if err := k.load(hosted); err != nil {
 		return err
 	}
-	names, err := s.host.Disk.List(shard.PartitionsDir)
+	names, err := k.o.Host.Disk.List(shard.PartitionsDir)
 	if err != nil {
 		return fmt.Errorf("list the partitions: %w", err)
 	}
@@ -71,7 +80,7 @@ func (s *Set) removeLeftovers(recovered []wal.RecoveredShard) error {
 			// Keep what is not a partition directory, such as lost+found if the partitions have their own file system.
 			continue
 		}
-		if err := s.partitions.RemoveDir(path); err != nil {
+		if err := partitions.RemoveDir(path); err != nil {
 			return fmt.Errorf("remove an orphaned partition directory: %w", err)
 		}
 	}
@@ -79,8 +88,8 @@ func (s *Set) removeLeftovers(recovered []wal.RecoveredShard) error {
 }
 
 // load reads the copies at startup. hosted has the paths of the partition directories that checkpoints name.
-func (k *keeper) load(hosted map[string]bool) error {
-	found, err := aside.Recover(k.set.host.Disk, func(dir string) bool { return hosted[dir] })
+func (k *Keeper) load(hosted map[string]bool) error {
+	found, err := aside.Recover(k.o.Host.Disk, func(dir string) bool { return hosted[dir] })
 	if err != nil {
 		return err
 	}
@@ -93,32 +102,34 @@ func (k *keeper) load(hosted map[string]bool) error {
 }
 
 // Doubts implements shard.Keeper.
-func (k *keeper) Doubts() bool {
-	return recovery.MayHaveOrphans(k.set.metadata.published.Peek())
+func (k *Keeper) Doubts() bool {
+	return recovery.MayHaveOrphans(k.o.Node.PeekCatalog())
 }
 
 // MayKeep implements shard.Keeper.
-func (k *keeper) MayKeep(id partition.ID, from aside.Origin) bool {
-	d := k.dispose(k.set.metadata.published.Peek(), &aside.Copy{Origin: from, Log: partition.Checkpoint{ID: id}})
+func (k *Keeper) MayKeep(id partition.ID, from aside.Origin) bool {
+	d := k.Dispose(k.o.Node.PeekCatalog(), &aside.Copy{Origin: from, Log: partition.Checkpoint{ID: id}})
 	if d == recovery.DeleteIfCovered || d == recovery.KeepUnlisted {
-		k.set.checkpointer.requestDeferred() // an operator can see the copy only after a checkpoint
+		k.o.Node.RequestDeferredCheckpoint() // an operator can see the copy only after a checkpoint
 	}
 	return d != recovery.DeleteNow
 }
 
-func (k *keeper) dispose(image *catalog.Image, c *aside.Copy) recovery.Disposal {
-	return recovery.Dispose(image, c, k.set.metadata.formerTopic(c.Log.ID.Topic).purged)
+// Dispose decides whether a copy is kept.
+func (k *Keeper) Dispose(image *catalog.Image, c *aside.Copy) recovery.Disposal {
+	_, purged := k.formerTopic(c.Log.ID.Topic)
+	return recovery.Dispose(image, c, purged)
 }
 
-// prepare records durably which orphans of a checkpoint are set aside. It runs between the checkpoint's sync and its
+// Prepare records durably which orphans of a checkpoint are set aside. It runs between the checkpoint's sync and its
 // installation.
-func (k *keeper) prepare(all []*shard.Captured) error {
+func (k *Keeper) Prepare(all []*shard.Captured) error {
 	prepared := false
 	for _, captured := range all {
 		for _, o := range captured.Orphans() {
-			image := k.set.Catalog()
+			image := k.o.Node.Catalog()
 			c := k.describe(image, o)
-			if len(c.Missing) == 0 || k.dispose(image, c) == recovery.DeleteNow {
+			if len(c.Missing) == 0 || k.Dispose(image, c) == recovery.DeleteNow {
 				continue
 			}
 			if err := k.write(c); err != nil {
@@ -131,13 +142,14 @@ func (k *keeper) prepare(all []*shard.Captured) error {
 	if !prepared {
 		return nil
 	}
-	return k.set.host.Disk.SyncAll()
+	return k.o.Host.Disk.SyncAll()
 }
 
-func (k *keeper) describe(image *catalog.Image, o *shard.Orphan) *aside.Copy {
+func (k *Keeper) describe(image *catalog.Image, o *shard.Orphan) *aside.Copy {
+	name, _ := k.formerTopic(o.Log.ID.Topic)
 	c := &aside.Copy{
-		Cluster: image.ClusterID, Broker: k.set.o.Node, Topic: k.set.metadata.formerTopic(o.Log.ID.Topic).name,
-		At: k.set.host.Clock.Wall().UnixMilli(), Generation: image.Generation, Origin: o.Origin, Log: o.Log,
+		Cluster: image.ClusterID, Broker: k.o.Self, Topic: name,
+		At: k.o.Host.Clock.Wall().UnixMilli(), Generation: image.Generation, Origin: o.Origin, Log: o.Log,
 	}
 	if t, stored := image.StoredTopic(o.Log.ID.Topic); stored {
 		c.Topic = t.Name
@@ -147,34 +159,34 @@ func (k *keeper) describe(image *catalog.Image, o *shard.Orphan) *aside.Copy {
 }
 
 // write gives a copy its id and its directory. On a full disk that takes the space of the reserve file.
-func (k *keeper) write(c *aside.Copy) error {
+func (k *Keeper) write(c *aside.Copy) error {
 	var id [6]byte
-	if !k.set.tasks.NewToken(id[:]) {
-		return k.set.tasks.Reason()
+	if !k.o.Tasks.NewToken(id[:]) {
+		return k.o.Tasks.Reason()
 	}
 	c.ID = hex.EncodeToString(id[:])
-	err := aside.Prepare(k.set.host.Disk, c)
+	err := aside.Prepare(k.o.Host.Disk, c)
 	full := errors.Is(err, host.ErrNoSpace) || errors.Is(err, host.ErrNoInodes)
-	if full && k.set.space.ReleaseReserve() {
-		return aside.Prepare(k.set.host.Disk, c)
+	if full && k.o.Space.ReleaseReserve() {
+		return aside.Prepare(k.o.Host.Disk, c)
 	}
 	return err
 }
 
 // complete moves the files of a prepared copy, and hands it to the review.
-func (k *keeper) complete(c *aside.Copy) error {
-	if err := aside.Complete(k.set.host.Disk, c); err != nil {
-		k.set.tasks.Fail(fmt.Errorf("set %s aside: %w", c.Origin.Directory, err)) // the next start repeats it
+func (k *Keeper) complete(c *aside.Copy) error {
+	if err := aside.Complete(k.o.Host.Disk, c); err != nil {
+		k.o.Tasks.Fail(fmt.Errorf("set %s aside: %w", c.Origin.Directory, err)) // the next start repeats it
 		return err
 	}
-	added := keptCopy{c, k.set.host.Clock.Now().Add(reportAfter)}
+	added := keptCopy{c, k.o.Host.Clock.Now().Add(reportAfter)}
 	k.lock.Do(func() { k.copies.Store(new(append(slices.Clip(*k.copies.Load()), added))) })
 	k.waiter.Wake()
 	return nil
 }
 
 // replace stores a new description of a copy, or deletes the copy if updated is nil.
-func (k *keeper) replace(id string, updated *aside.Copy) (err error) {
+func (k *Keeper) replace(id string, updated *aside.Copy) (err error) {
 	k.lock.Do(func() {
 		copies := slices.Clone(*k.copies.Load())
 		i := slices.IndexFunc(copies, func(c keptCopy) bool { return c.ID == id })
@@ -186,10 +198,10 @@ func (k *keeper) replace(id string, updated *aside.Copy) (err error) {
 			// The result is valid even if a full disk cannot store it.
 			copies[i].Copy = updated
 			k.copies.Store(&copies)
-			err = aside.Update(k.set.host.Disk, updated)
+			err = aside.Update(k.o.Host.Disk, updated)
 			return
 		}
-		if err = aside.Remove(k.set.host.Disk, id); err == nil {
+		if err = aside.Remove(k.o.Host.Disk, id); err == nil {
 			k.copies.Store(new(slices.Delete(copies, i, i+1)))
 		}
 	})
@@ -197,15 +209,23 @@ func (k *keeper) replace(id string, updated *aside.Copy) (err error) {
 }
 
 // AsideCopies returns the copies that this broker has set aside. The caller must not modify them.
-func (s *Set) AsideCopies() (all []*aside.Copy) {
-	for _, c := range *s.keeper.copies.Peek() {
-		if c.Orphaned || s.host.Clock.Now() >= c.reportFrom {
+func (k *Keeper) AsideCopies() (all []*aside.Copy) {
+	for _, c := range *k.copies.Peek() {
+		if c.Orphaned || k.o.Host.Clock.Now() >= c.reportFrom {
 			// A restore may follow a loss before the next review.
-			all = append(all, recovery.WithoutStaleComparison(s.metadata.published.Peek(), c.Copy))
+			all = append(all, recovery.WithoutStaleComparison(k.o.Node.PeekCatalog(), c.Copy))
 		}
 	}
 	return all
 }
 
-// DiscardAside deletes a copy that is set aside, or returns ErrNoCopy.
-func (s *Set) DiscardAside(id string) error { return s.keeper.replace(id, nil) }
+// Copies is AsideCopies with those that are too new to be reported.
+func (k *Keeper) Copies() (all []*aside.Copy) {
+	for _, c := range *k.copies.Peek() {
+		all = append(all, c.Copy)
+	}
+	return all
+}
+
+// Discard deletes a copy, or returns ErrNoCopy.
+func (k *Keeper) Discard(id string) error { return k.replace(id, nil) }
