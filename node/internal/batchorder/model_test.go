@@ -75,7 +75,7 @@ func (w *world) next(event string) *world {
 	c := *w
 	c.parent, c.lastEvent, c.log = w, event, slices.Clone(w.log)
 	for i := range 2 {
-		c.tables[i].recent = maps.Clone(w.tables[i].recent)
+		c.tables[i].entries = maps.Clone(w.tables[i].entries)
 		c.requests[i], c.responses[i] = slices.Clone(w.requests[i]), slices.Clone(w.responses[i])
 	}
 	return &c
@@ -108,7 +108,7 @@ func (w *world) fingerprint() fingerprint {
 	}
 	return fingerprint{
 		times:    [4]host.Instant{w.now, w.electedAt, w.startedAt[0], w.startedAt[1]},
-		tables:   [2]rejections{w.tables[0].recent[Key{}], w.tables[1].recent[Key{}]},
+		tables:   [2]rejections{w.tables[0].entries[Key{}], w.tables[1].entries[Key{}]},
 		counters: [3]int{w.leader, w.faults, w.pauses}, cut: w.cut, client: w.client, lists: string(lists),
 	}
 }
@@ -252,7 +252,7 @@ func (w *world) disturbances() (list []*world) {
 		x.tables[other], x.startedAt[other], x.requests[other] = table{}, x.now, nil
 	})
 	// A gap is reported as true after a Window, which is the limit that the manual states.
-	if w.pauses > 0 && w.tables[w.leader].recent[Key{}].gapAt == 0 {
+	if w.pauses > 0 && w.tables[w.leader].entries[Key{}].gapAt == 0 {
 		x := w.next("a Window passes")
 		x.pauses--
 		x.now = x.now.Add(Window)

@@ -17,8 +17,10 @@ const (
 	Window = 10 * time.Second
 	// maxMemory is the longest time for which a rejection counts. It exceeds the request timeouts of all clients.
 	maxMemory = 10 * time.Minute
-	// generationSize limits each of the two maps of a table.
-	generationSize = 8192
+	// maxEntries limits a table to a few megabytes.
+	maxEntries = 32768
+	// sweepEvery limits how often a full table is searched for old entries.
+	sweepEvery = time.Second
 )
 
 // Key identifies one epoch of a producer in a partition.
@@ -67,10 +69,8 @@ type rejections struct {
 
 // table is the pure state of a [Table].
 type table struct {
-	// A key is in at most one map. When recent is full, it replaces older.
-	recent, older map[Key]rejections
-	// rotatedAt is when that last happened, so older has no later rejection.
-	rotatedAt host.Instant
+	entries map[Key]rejections
+	sweptAt host.Instant
 	// forgottenAt is the time of the latest rejection that may have been dropped for lack of space, or 0.
 	forgottenAt host.Instant
 }
@@ -84,51 +84,39 @@ type moment struct {
 // remembers reports whether an event at the given time, or 0 for none, still counts.
 func (m moment) remembers(at host.Instant) bool { return at != 0 && m.now.Sub(at) < m.memory() }
 
-func (t *table) get(key Key) (rejections, bool) {
-	r, ok := t.recent[key]
-	if !ok {
-		r, ok = t.older[key]
-	}
-	return r, ok
-}
-
 // put stores an entry. A full table keeps the entries of the last Window instead of making space: if it evicted them, a
 // burst of retries could evict each other's entries without end.
 func (t *table) put(key Key, r rejections, now host.Instant) {
-	if _, ok := t.recent[key]; ok {
-		t.recent[key] = r
+	if t.entries == nil {
+		t.entries = map[Key]rejections{}
+	}
+	if _, ok := t.entries[key]; ok || t.makeSpace(now) {
+		t.entries[key] = r
 		return
 	}
-	if t.recent == nil {
-		t.recent = map[Key]rejections{}
-	}
-	if len(t.recent) >= generationSize && !t.rotate(now) {
-		if _, ok := t.older[key]; ok {
-			t.older[key] = r
-		}
-		t.forgottenAt = now
-		return
-	}
-	delete(t.older, key)
-	t.recent[key] = r
+	t.forgottenAt = now
 }
 
-// rotate drops the older generation, unless it may be younger than a Window.
-func (t *table) rotate(now host.Instant) bool {
-	if len(t.older) > 0 {
-		if now.Sub(t.rotatedAt) < Window {
-			return false
-		}
-		t.forgottenAt = max(t.forgottenAt, t.rotatedAt)
+// makeSpace drops the old entries of a full table, and reports whether another entry fits.
+func (t *table) makeSpace(now host.Instant) bool {
+	if len(t.entries) < maxEntries || now.Sub(t.sweptAt) < sweepEvery {
+		return len(t.entries) < maxEntries
 	}
-	t.older, t.recent, t.rotatedAt = t.recent, map[Key]rejections{}, now
-	return true
+	t.sweptAt = now
+	//host:ordered each deletion depends only on its entry
+	for key, r := range t.entries {
+		if now.Sub(r.lastAt) >= Window {
+			t.forgottenAt = max(t.forgottenAt, r.lastAt)
+			delete(t.entries, key)
+		}
+	}
+	return len(t.entries) < maxEntries
 }
 
 // withRejection returns the entry of a batch's producer, with that batch added. A lower batch that has not been
 // retried for a Window counts as abandoned.
 func (t *table) withRejection(b Batch, m moment) rejections {
-	r, ok := t.get(b.Key)
+	r, ok := t.entries[b.Key]
 	if !t.precedes(b, m) {
 		r.lowest = b.Sequence
 	}
@@ -147,7 +135,7 @@ func (t *table) note(b Batch, m moment) { t.put(b.Key, t.withRejection(b, m), m.
 
 // precedes reports whether a rejection of an earlier batch is remembered.
 func (t *table) precedes(b Batch, m moment) bool {
-	r, _ := t.get(b.Key)
+	r := t.entries[b.Key]
 	return m.remembers(r.lastAt) && batch.SequenceBefore(r.lowest, b.Sequence)
 }
 
@@ -158,7 +146,7 @@ func (t *table) clears(b Batch, m moment) bool {
 
 // retries reports whether a producer has gone back to the awaited batch, or further.
 func (t *table) retries(b Batch, now host.Instant) bool {
-	r, ok := t.get(b.Key)
+	r, ok := t.entries[b.Key]
 	if !ok || batch.SequenceBefore(r.awaited, b.Sequence) {
 		return false
 	}
@@ -171,7 +159,12 @@ func (t *table) retries(b Batch, now host.Instant) bool {
 
 func (t *table) start(b Batch, unsure bool, m moment) Verdict {
 	switch {
-	case t.retries(b, m.now), b.Sequence == 0:
+	case t.retries(b, m.now):
+		if m.remembers(t.forgottenAt) { // the table clears no batch anyway, and other producers may wait for its space
+			delete(t.entries, b.Key)
+		}
+		return Accept
+	case b.Sequence == 0:
 		return Accept
 	case unsure, !t.clears(b, m):
 		t.note(b, m)
@@ -181,7 +174,7 @@ func (t *table) start(b Batch, unsure bool, m moment) Verdict {
 }
 
 func (t *table) gapMayClose(b Batch, missing int32, unsure bool, m moment) bool {
-	r, _ := t.get(b.Key)
+	r := t.entries[b.Key]
 	if r.gapAt != 0 && r.missing == missing {
 		return m.now.Sub(r.gapAt) < Window
 	}
@@ -197,8 +190,7 @@ func (t *table) gapMayClose(b Batch, missing int32, unsure bool, m moment) bool 
 // follows reports whether a batch follows a rejected one that has not been retried. A retry removes the entry.
 func (t *table) follows(b Batch, m moment) bool {
 	if t.retries(b, m.now) {
-		delete(t.recent, b.Key)
-		delete(t.older, b.Key)
+		delete(t.entries, b.Key)
 	}
 	return t.precedes(b, m)
 }

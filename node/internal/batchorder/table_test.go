@@ -65,26 +65,40 @@ func TestTrueGapIsReportedAfterOneWindow(t *testing.T) {
 
 // TestFullTableLetsEveryProducerStart has more producers retry at once than the table can remember.
 func TestFullTableLetsEveryProducerStart(t *testing.T) {
-	const producers = 3 * generationSize
+	const producers, rounds = 3 * maxEntries, 4
 	var x table
 	started := map[int64]bool{}
-	for after := time.Duration(0); after <= 2*Window; after += Window / 2 {
+	for round := range time.Duration(rounds) {
 		for p := range int64(producers) {
-			if !started[p] && x.start(of(p, 7), true, at(after)) == Accept {
+			if !started[p] && x.start(of(p, 7), true, at(round*time.Second)) == Accept {
 				started[p] = true
 			}
 		}
-		if got := len(x.recent) + len(x.older); got > 2*generationSize {
-			t.Fatalf("got %d entries, want at most %d", got, 2*generationSize)
+		if got := len(x.entries); got > maxEntries {
+			t.Fatalf("got %d entries, want at most %d", got, maxEntries)
 		}
 	}
 	if len(started) != producers {
-		t.Errorf("got %d started producers, want %d", len(started), producers)
+		t.Errorf("got %d started producers after %d rounds, want %d", len(started), rounds, producers)
 	}
 	if x.clears(of(producers, 7), at(2*Window)) {
 		t.Error("got a cleared batch from a table that has dropped rejections, want none")
 	}
 	if !x.clears(of(producers, 7), at(2*Window+maxMemory)) {
 		t.Error("got no cleared batch long after the table was full, want one")
+	}
+}
+
+func TestFullTableDropsOldEntries(t *testing.T) {
+	var x table
+	for p := range int64(maxEntries) {
+		x.note(of(p, 7), at(0))
+	}
+	x.note(of(maxEntries, 7), at(maxMemory))
+	if got := len(x.entries); got != 1 {
+		t.Errorf("got %d entries, want only the new one", got)
+	}
+	if !x.clears(of(0, 8), at(maxMemory)) {
+		t.Error("got no cleared batch, want the dropped entries not to count")
 	}
 }
