@@ -57,6 +57,23 @@ func (p *Producers) Among(ids []int64) (list []ProducerState) {
 // Of returns a producer's state. Epoch is -1 if the producer is unknown.
 func (p *Producers) Of(id int64) ProducerState { return stateOf(id, p.find(id)) }
 
+// Idle returns the states of up to limit producers that Evict(cutoff) would delete.
+func (p *Producers) Idle(cutoff int64, limit int) (idle []ProducerState) {
+	var e producer
+	for _, page := range p.Image().pages {
+		if page.oldest > cutoff || len(idle) >= limit {
+			continue
+		}
+		page.each(&e, func(id int64) bool {
+			if e.idleSince(cutoff) {
+				idle = append(idle, stateOf(id, &e))
+			}
+			return len(idle) < limit
+		})
+	}
+	return idle
+}
+
 func stateOf(id int64, e *producer) ProducerState {
 	s := ProducerState{ID: id, Epoch: -1, LastSequence: batch.NoSequence, LastTimestamp: -1, CoordinatorEpoch: -1,
 		TransactionStart: -1, LastBatch: -1}

@@ -17,6 +17,9 @@ var overtakingBatch = Result{
 	Message: "the producer is unknown, and an earlier batch of it may await its retry",
 }
 
+// maxNotedExpired keeps one partition with a flood of producers from displacing all others in the broker's table.
+const maxNotedExpired = 4096
+
 // inquiryState is what the other brokers have said about a request.
 type inquiryState uint8
 
@@ -35,6 +38,20 @@ func (q *request) orderedBatch() (batchorder.Batch, bool) {
 func (a *admitter) noteRejection(q *request) {
 	if b, ok := q.orderedBatch(); ok {
 		a.o.Rejections.Note(b)
+	}
+}
+
+// noteExpired remembers where the producers continue that have been idle since cutoff, before they are discarded.
+func (r *replica) noteExpired(p *hostedPartition, cutoff int64) {
+	var next []batchorder.Batch
+	for _, s := range p.log.Producers().Idle(cutoff, maxNotedExpired) {
+		if s.LastSequence != batch.NoSequence {
+			key := batchorder.Key{Partition: p.id, Producer: s.ID, Epoch: s.Epoch}
+			next = append(next, batchorder.Batch{Key: key, Sequence: batch.AddSequence(s.LastSequence, 1)})
+		}
+	}
+	if len(next) > 0 {
+		r.o.Rejections.NoteExpired(next)
 	}
 }
 
@@ -88,7 +105,6 @@ func (a *admitter) releaseHeld() {
 		return
 	}
 	var keys []batchorder.Key
-	//host:ordered the keys are sorted below
 	for key := range a.held {
 		keys = append(keys, key)
 	}

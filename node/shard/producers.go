@@ -137,12 +137,14 @@ func (r *replica) forgetProducers(rec *record, wall int64) {
 		}
 		switch rec.kind {
 		case kindExpire:
+			r.noteExpired(p, wall-rec.value)
 			table.Expire(wall, rec.value)
 			r.partitions.touch(p)
 		case kindEvictFuture:
 			table.EvictAfter(int64(rec.number))
 			r.partitions.touch(p)
 		case kindEvict:
+			r.noteExpired(p, int64(rec.number))
 			if n := table.Evict(int64(rec.number)); n > 0 {
 				r.o.Metrics.Evicted.Add(int64(n))
 				r.partitions.touch(p)

@@ -11,21 +11,12 @@ type exception struct{ client, area, name, says, reason string }
 var exceptions = []exception{
 	{"kafkajs", "records", "write lz4", "failed the validation", "lz4js does not mark its blocks as independent, so Java clients cannot read them; " +
 		"Kafka rejects them too"},
-	{differencesName, "idempotent", "expired producer after a reassignment, kafkajs without keys",
-		"want none", noEvidence},
-	{differencesName, "idempotent", "expired producer after an election, kafkajs without keys",
-		"want none", noEvidence},
-	{differencesName, "idempotent", "expired producer without a replica, kafkajs without keys",
-		"want none", noEvidence},
 	{differencesName, "idempotent", "limit on one partition's producers, kafkajs", "want none",
 		"KafkaJS rewinds the sequences of a whole request if one partition is refused, and so " + losesRecords +
 			". The limit keeps the broker from running out of memory"},
 }
 
-const (
-	losesRecords = "[loses records](known-defects.md#producers)"
-	noEvidence   = "KafkaJS " + losesRecords + " when it retries. Accepting the batch could lose one of another client"
-)
+const losesRecords = "[loses records](known-defects.md#producers)"
 
 func hasException(client, area, name string) bool {
 	return slices.ContainsFunc(exceptions, func(e exception) bool {

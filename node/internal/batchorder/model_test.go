@@ -49,6 +49,8 @@ type history int8
 const (
 	newProducer history = iota
 	expiredProducer
+	// rememberedProducer has expired, and both brokers still know its next sequence.
+	rememberedProducer
 	knownProducer
 )
 
@@ -282,6 +284,10 @@ func explore(r rules, library library, h history) string {
 		rules: r, history: h, now: host.Instant(time.Hour), faults: modelFaults, pauses: modelPauses,
 		client: client{library: library},
 	}
+	if h == rememberedProducer {
+		start.tables[0].expired.add(start.batch(0))
+		start.tables[1].expired.add(start.batch(0))
+	}
 	seen := map[fingerprint]bool{}
 	for queue := []*world{start}; len(queue) > 0; queue = queue[1:] {
 		w := queue[0]
@@ -304,7 +310,7 @@ func explore(r rules, library library, h history) string {
 
 func TestRulesPassTheModel(t *testing.T) {
 	for _, l := range []library{java, librdkafka, kafkaJS} {
-		for _, h := range []history{newProducer, expiredProducer, knownProducer} {
+		for _, h := range []history{newProducer, expiredProducer, rememberedProducer, knownProducer} {
 			if testing.Short() && h != expiredProducer {
 				continue
 			}

@@ -57,6 +57,15 @@ func (t *Table) at(do func(moment)) {
 // connection. Repeating it is harmless.
 func (t *Table) Note(b Batch) { t.at(func(m moment) { t.state.note(b, m) }) }
 
+// NoteExpired remembers the next batches of producers that a replica discards.
+func (t *Table) NoteExpired(next []Batch) {
+	t.lock.Do(func() {
+		for _, b := range next {
+			t.state.expired.add(b)
+		}
+	})
+}
+
 // Start judges the batch of a producer that its partition does not know. unsure is set if an earlier batch may have
 // gone where no broker can tell.
 func (t *Table) Start(b Batch, unsure bool) (v Verdict) {

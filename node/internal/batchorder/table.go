@@ -73,6 +73,7 @@ type table struct {
 	sweptAt host.Instant
 	// forgottenAt is the time of the latest rejection that may have been dropped for lack of space, or 0.
 	forgottenAt host.Instant
+	expired     expired
 }
 
 // moment is the time of an operation, and how long ago a rejection may have been to count.
@@ -164,7 +165,7 @@ func (t *table) start(b Batch, unsure bool, m moment) Verdict {
 			delete(t.entries, b.Key)
 		}
 		return Accept
-	case b.Sequence == 0:
+	case b.Sequence == 0, t.expired.continuedBy(b):
 		return Accept
 	case unsure, !t.clears(b, m):
 		t.note(b, m)

@@ -102,3 +102,22 @@ func TestFullTableDropsOldEntries(t *testing.T) {
 		t.Error("got no cleared batch, want the dropped entries not to count")
 	}
 }
+
+func TestExpiredProducerContinuesWithoutInquiry(t *testing.T) {
+	var x table
+	m := moment{host.Instant(time.Hour), longestMemory}
+	x.expired.add(Batch{Sequence: 70})
+	if got := x.start(Batch{Sequence: 71}, true, m); got != Reject {
+		t.Errorf("a later batch: got verdict %d, want Reject", got)
+	}
+	other := table{expired: x.expired}
+	if got := other.start(Batch{Sequence: 70}, true, m); got != Accept {
+		t.Errorf("the next batch: got verdict %d, want Accept", got)
+	}
+	for id := range int64(2 * expiredPerGeneration) {
+		x.expired.add(Batch{Key: Key{Producer: id + 1}})
+	}
+	if got := len(x.expired.newer) + len(x.expired.older); got > 2*expiredPerGeneration {
+		t.Errorf("got %d entries, want at most %d", got, 2*expiredPerGeneration)
+	}
+}
