@@ -129,7 +129,7 @@ func TestCleaningChangesAtRuntime(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for ctx := testContext(t); partsOf(b).core.Store.CompactionCounters().Removed.Load() < 2; time.Sleep(time.Millisecond) {
+	for ctx := testContext(t); partsOf(b).core.Store.Cleaner.Counters().Removed.Load() < 2; time.Sleep(time.Millisecond) {
 		if ctx.Err() != nil {
 			t.Fatal("nothing was compacted")
 		}

@@ -100,7 +100,7 @@ func (c *clusterWorld) loseMove(h host.Host, from, to []int32, seen bool) error 
 		return fmt.Errorf("node 3: %w", err)
 	}
 	h.Clock.Sleep(15 * time.Second)
-	_, end := c.sets[2].InspectRecovered(catalog.PartitionID{Topic: r.Topic.ID})
+	_, end := c.sets[2].Moves.InspectRecovered(catalog.PartitionID{Topic: r.Topic.ID})
 	adopted := newest(c.sets[2], r.Topic).Partitions[0].Moved > catalog.Recovered
 	reported := adopted || (end != nil && *end == 2)
 	if err := c.checkLostIsReported(r.Topic); err != nil {

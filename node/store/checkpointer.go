@@ -56,7 +56,7 @@ func newCheckpointer(s *Set) *checkpointer {
 	w := s.host.Tasks.NewWaiter()
 	return &checkpointer{
 		host: s.host, tasks: s.tasks, o: &s.o, wal: s.wal, pair: s.pair, shards: s.shards, space: s.space, numbers: s.numbers,
-		requests: host.NewQueue[*host.Future[error]](s.host.Tasks, 1, w), waiter: w, keeper: s.keeper,
+		requests: host.NewQueue[*host.Future[error]](s.host.Tasks, 1, w), waiter: w, keeper: s.Keeper,
 		written: host.NewCounter(s.host.Tasks), blockedShards: host.NewCounter(s.host.Tasks),
 		deferredRequests: host.NewCounter(s.host.Tasks), firstWrites: host.NewCounter(s.host.Tasks),
 	}

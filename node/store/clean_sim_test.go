@@ -134,8 +134,8 @@ func (w *cleanWorld) round(h host.Host) error {
 func (w *cleanWorld) collectCounters(i int) {
 	if s := w.sets[i]; s != nil {
 		_ = w.on(w.driver, i, func(_ host.Host, s *Set) error {
-			w.runs += s.CompactionCounters().Runs.Load()
-			w.removed += s.CompactionCounters().Removed.Load()
+			w.runs += s.Cleaner.Counters().Runs.Load()
+			w.removed += s.Cleaner.Counters().Removed.Load()
 			return nil
 		})
 	}
@@ -175,17 +175,7 @@ func (w *cleanWorld) agreeOnKeys(h host.Host) error {
 	if err != nil {
 		return fmt.Errorf("%w: %s", err, w.describe())
 	}
-	for p := range w.acked {
-		err := w.compareKeys(h, p)
-		for n := 0; n < 5 && (errors.Is(err, partition.ErrCorrupt) || errors.Is(err, partition.ErrMissing)); n++ {
-			h.Clock.Sleep(3 * time.Second) // the read hit corruption: wait for the repair
-			err = w.compareKeys(h, p)
-		}
-		if err != nil {
-			return fmt.Errorf("partition %d: %w", p, err)
-		}
-	}
-	return nil
+	return w.compareAll(h, w.compareKeys)
 }
 
 func (w *cleanWorld) compareKeys(h host.Host, p int) error {

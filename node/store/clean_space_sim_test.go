@@ -100,7 +100,7 @@ func (d *tightDisk) startWithFree(bytes int64) {
 	d.paused = false
 }
 
-func (d *tightDisk) compacted() bool { return d.set.CompactionCounters().Runs.Load() > 0 }
+func (d *tightDisk) compacted() bool { return d.set.Cleaner.Counters().Runs.Load() > 0 }
 
 func (d *tightDisk) segmentFiles() (n int) {
 	for _, name := range d.node.Files() {
@@ -121,11 +121,11 @@ func compactInFewSegments(seed uint64) error {
 				return fmt.Errorf("got %d segment files, want at most 8 more than the %d before", got, before)
 			}
 			if d.h.Clock.Now() > limit {
-				return fmt.Errorf("the compaction does not finish: %+v", d.set.CompactionStatus())
+				return fmt.Errorf("the compaction does not finish: %+v", d.set.Cleaner.Status())
 			}
 		}
 		d.h.Clock.Sleep(time.Second)
-		if got := d.set.CompactionStatus(); got.Temporary() != 0 || got.Due != 0 {
+		if got := d.set.Cleaner.Status(); got.Temporary() != 0 || got.Due != 0 {
 			return fmt.Errorf("got %+v, want no temporary files and nothing due", got)
 		}
 		return nil
@@ -151,7 +151,7 @@ func compactBesideAProducer(seed uint64) error {
 				return err
 			}
 			if d.h.Clock.Now() > limit {
-				return fmt.Errorf("the compaction does not finish: %+v", d.set.StuckCompactions())
+				return fmt.Errorf("the compaction does not finish: %+v", d.set.Cleaner.Stuck())
 			}
 		}
 		return nil
@@ -170,19 +170,19 @@ func compactWithoutSpace(seed uint64) error {
 	return onTightDisk(seed, 1500<<10, func(d *tightDisk) error {
 		d.startWithFree(tightLow + 300<<10)
 		d.h.Clock.Sleep(10 * time.Second)
-		first := d.set.CompactionStatus()
+		first := d.set.Cleaner.Status()
 		d.h.Clock.Sleep(10 * time.Minute)
-		if got := d.set.CompactionStatus(); got.Written != 0 || got.Read != first.Read || got.Due == 0 {
+		if got := d.set.Cleaner.Status(); got.Written != 0 || got.Read != first.Read || got.Due == 0 {
 			return fmt.Errorf("got %+v, and ten minutes earlier %+v; want a backlog, no writes and no more reads", got, first)
 		}
-		stuck := d.set.StuckCompactions()
+		stuck := d.set.Cleaner.Stuck()
 		if len(stuck) != 1 || stuck[0].Err != nil || stuck[0].Needed < 400<<10 || stuck[0].Needed > 500<<10 {
 			return fmt.Errorf("got the stuck partitions %+v, want one that lacks half a segment less the 300 KiB", stuck)
 		}
 		d.startWithFree(tightLow + 800<<10)
 		d.h.Clock.Sleep(10 * time.Second)
-		if stuck := d.set.StuckCompactions(); !d.compacted() || len(stuck) > 0 {
-			return fmt.Errorf("with enough space: got %+v and the stuck partitions %+v, want a finished run", d.set.CompactionStatus(), stuck)
+		if stuck := d.set.Cleaner.Stuck(); !d.compacted() || len(stuck) > 0 {
+			return fmt.Errorf("with enough space: got %+v and the stuck partitions %+v, want a finished run", d.set.Cleaner.Status(), stuck)
 		}
 		return nil
 	})
@@ -200,13 +200,13 @@ func TestCompactionStopsWithItsPolicy(t *testing.T) {
 		at, _ := d.set.Lookup(d.topic.ID, 0)
 		before := at.Log.View().Bytes
 		d.paused = false
-		for d.set.CompactionStatus().Read == 0 {
+		for d.set.Cleaner.Status().Read == 0 {
 			d.h.Clock.Sleep(time.Millisecond)
 		}
 		d.policyChanged = true
 		at.Shard.Configure(at.ID, d.set.o.Settings(d.set.Catalog(), d.topic))
 		d.h.Clock.Sleep(10 * time.Second)
-		if got, status := at.Log.View().Bytes, d.set.CompactionStatus(); got != before || status.Temporary() != 0 {
+		if got, status := at.Log.View().Bytes, d.set.Cleaner.Status(); got != before || status.Temporary() != 0 {
 			return fmt.Errorf("got a log of %d bytes and %+v, want the %d bytes from before and no temporary files", got, status, before)
 		}
 		return nil
@@ -221,7 +221,7 @@ func TestCorruptSegmentIsReportedAsStuck(t *testing.T) {
 		d.node.Rot(func(name string) bool { return strings.HasSuffix(name, "00000000000000000000.log") })
 		d.paused = false
 		d.h.Clock.Sleep(10 * time.Minute)
-		if stuck := d.set.StuckCompactions(); len(stuck) != 1 || !errors.Is(stuck[0].Err, cleaning.ErrCorruptRange) {
+		if stuck := d.set.Cleaner.Stuck(); len(stuck) != 1 || !errors.Is(stuck[0].Err, cleaning.ErrCorruptRange) {
 			return fmt.Errorf("got the stuck partitions %+v, want one with a corrupt segment", stuck)
 		}
 		return nil

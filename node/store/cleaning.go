@@ -1,11 +1,8 @@
 package store
 
 import (
-	"time"
-
 	"millrace/node/host"
 	"millrace/node/store/internal/cleaning"
-	"millrace/partition"
 )
 
 // Package cleaning describes these types.
@@ -51,38 +48,9 @@ func newCleaning(s *Set) (*cleaning.Policies, *cleaning.Retention, *cleaning.Cle
 	return policies, cleaning.NewRetention(o, policies), cleaning.NewCleaner(o, policies)
 }
 
-// CompactionCounters returns the compaction counters.
-func (s *Set) CompactionCounters() CompactionCounters { return s.cleaner.Counters() }
-
-// StuckCompactions returns the stuck partitions as of the start of the cleaner's last round.
-func (s *Set) StuckCompactions() []StuckCompaction { return s.cleaner.Stuck() }
-
-// CompactionStatus is cleaning.Cleaner.Status.
-func (s *Set) CompactionStatus() CompactionStatus { return s.cleaner.Status() }
-
-// CompactionBacklog is cleaning.Cleaner.Backlog.
-func (s *Set) CompactionBacklog(id partition.ID) (partition.CompactionBacklog, bool) {
-	return s.cleaner.Backlog(id)
-}
-
-// EnforceLocalRetention deletes the segments that are in the object store and past their local retention.
-func (s *Set) EnforceLocalRetention() { s.retention.EnforceLocal() }
-
-// SpaceLow reports whether the data volume is too full to keep expired records for tables.
-func (s *Set) SpaceLow() bool { return s.retention.SpaceLow() }
-
-// LocalPolicy returns the policy of the local metadata. It may be outdated, so it only serves to choose records.
-func (s *Set) LocalPolicy() DeletionPolicy { return s.policies.Local() }
-
-// ConfirmPolicy is cleaning.Policies.Confirm.
-func (s *Set) ConfirmPolicy() (DeletionPolicy, error) { return s.policies.Confirm() }
-
-// DeletionsDelay returns for how long deletions have been waiting for a controller, or 0 if none waits.
-func (s *Set) DeletionsDelay() time.Duration { return s.policies.Delay() }
-
 // ConfirmClusterConfigs reports whether the local metadata is now confirmed to have every change that was acknowledged
 // before the call, and its broker configs may delete data.
 func (s *Set) ConfirmClusterConfigs() bool {
-	policy, err := s.ConfirmPolicy()
+	policy, err := s.Policies.Confirm()
 	return err == nil && policy.CoversCluster()
 }

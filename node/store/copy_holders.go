@@ -9,7 +9,7 @@ import (
 // UnlistedReplicas returns the partitions of which the disk has another replica than the one that an image lists. Such
 // a replica may yet be set aside. Its directory outlasts that step, so aside.List finds it if an earlier call has not.
 func (s *Set) UnlistedReplicas(image *catalog.Image) ([]partition.ID, error) {
-	return s.keeper.FindReplicas(func(id partition.ID, home uint64) bool { return !s.isListed(image, id, home) })
+	return s.Keeper.FindReplicas(func(id partition.ID, home uint64) bool { return !s.isListed(image, id, home) })
 }
 
 func (s *Set) isListed(image *catalog.Image, id partition.ID, home uint64) bool {

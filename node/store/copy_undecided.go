@@ -23,7 +23,7 @@ func (s *Set) UndecidedReplicas(image *catalog.Image) (ids []partition.ID, _ err
 			}
 		}
 	}
-	dropped, err := s.keeper.FindReplicas(func(id partition.ID, home uint64) bool {
+	dropped, err := s.Keeper.FindReplicas(func(id partition.ID, home uint64) bool {
 		return !held[catalog.Numbered{ID: catalogID(id), Number: home}] && s.mayKeep(image, id, home)
 	})
 	if err != nil {
@@ -41,16 +41,16 @@ func (s *Set) UndecidedReplicas(image *catalog.Image) (ids []partition.ID, _ err
 // mayKeep reports whether the keeper may set a replica aside once its shard drops it.
 func (s *Set) mayKeep(image *catalog.Image, id partition.ID, home uint64) bool {
 	old := &aside.Copy{Origin: aside.Origin{Home: home}, Log: partition.Checkpoint{ID: id}}
-	return s.keeper.Dispose(image, old) != recovery.DeleteNow
+	return s.Keeper.Dispose(image, old) != recovery.DeleteNow
 }
 
 // unreportedCopies returns the partitions of the copies on the disk that are too new for AsideCopies.
 func (s *Set) unreportedCopies(image *catalog.Image) (ids []partition.ID, _ error) {
 	copies, err := aside.List(s.host.Disk)
-	reported := s.AsideCopies()
+	reported := s.Keeper.AsideCopies()
 	for _, c := range copies {
 		same := func(r *aside.Copy) bool { return r.ID == c.ID }
-		if c.Unreadable == nil && !slices.ContainsFunc(reported, same) && s.keeper.Dispose(image, c) != recovery.DeleteNow {
+		if c.Unreadable == nil && !slices.ContainsFunc(reported, same) && s.Keeper.Dispose(image, c) != recovery.DeleteNow {
 			ids = append(ids, c.Log.ID)
 		}
 	}

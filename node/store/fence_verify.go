@@ -73,7 +73,7 @@ func (h handler) serveVerify(request []byte) ([]byte, error) {
 	}
 	deadline := h.set.host.Clock.Now().Add(time.Duration(millis) * time.Millisecond)
 	finished := byte(0)
-	if h.set.filler.Verify(local, deadline) {
+	if h.set.Filler.Verify(local, deadline) {
 		finished = 1
 	}
 	return []byte{peercall.Version, finished}, nil

@@ -201,17 +201,25 @@ func (f *fillWorld) agree(h host.Host) error {
 	if err != nil {
 		return fmt.Errorf("%w: %s", err, f.describe())
 	}
+	if err := f.compareAll(h, f.compare); err != nil {
+		return err
+	}
+	return f.awaitNoLeftovers(h)
+}
+
+// compareAll applies a comparison of the replicas to each partition.
+func (f *fillWorld) compareAll(h host.Host, compare func(host.Host, int) error) error {
 	for p := range f.acked {
-		err := f.compare(h, p)
+		err := compare(h, p)
 		for n := 0; n < 5 && (errors.Is(err, partition.ErrCorrupt) || errors.Is(err, partition.ErrMissing)); n++ {
 			h.Clock.Sleep(3 * time.Second) // the read hit corruption: wait for the repair
-			err = f.compare(h, p)
+			err = compare(h, p)
 		}
 		if err != nil {
 			return fmt.Errorf("partition %d: %w", p, err)
 		}
 	}
-	return f.awaitNoLeftovers(h)
+	return nil
 }
 
 func segments(path string) bool {

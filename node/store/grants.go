@@ -67,7 +67,7 @@ func (s *Set) pairOf(image *catalog.Image, id uint64) (pairView, bool) {
 	if !ok || !image.UsesGrant(listed) || s.cluster == nil {
 		return pairView{}, false
 	}
-	p := pairView{grant: listed.Grant, own: s.moves.OwnReplica(listed)}
+	p := pairView{grant: listed.Grant, own: s.Moves.OwnReplica(listed)}
 	peer := listed.Members[0]
 	if peer.Replica == p.own {
 		peer = listed.Members[1]

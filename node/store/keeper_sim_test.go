@@ -174,7 +174,7 @@ func (s *story) expectCopy(broker int, missing partition.OffsetRange, value stri
 	})
 }
 
-func (s *story) copiesOf(broker int) []*aside.Copy { return s.sets[broker-1].keeper.Copies() }
+func (s *story) copiesOf(broker int) []*aside.Copy { return s.sets[broker-1].Keeper.Copies() }
 
 // expectUndecidedUntilListed checks that a broker reports its old replica without a gap: as undecided, then as a copy.
 func (s *story) expectUndecidedUntilListed(broker int) {
@@ -186,7 +186,7 @@ func (s *story) expectUndecidedUntilListed(broker int) {
 				case err != nil:
 					return err
 				case len(undecided) > 0:
-				case len(set.AsideCopies()) > 0:
+				case len(set.Keeper.AsideCopies()) > 0:
 					return nil
 				default:
 					return fmt.Errorf("broker %d: got neither an undecided replica nor a copy, want one", broker)
@@ -261,20 +261,26 @@ func runFormerReplica(seed uint64) error {
 	})
 }
 
+// loseRecord creates a topic, and accepts the loss of a record that only the brokers 1 and 2 have.
+func (s *story) loseRecord(value string) *catalog.Topic {
+	t := s.create(1, 1, 2, 3)
+	s.write(t, "shared")
+	s.h.Clock.Sleep(time.Second)
+	s.cut(3)
+	s.write(t, value)
+	s.cut(1, 2)
+	s.start(3)
+	s.awaitFenced(1, 2)
+	s.acceptLosses()
+	s.write(t, "after the loss")
+	return t
+}
+
 // runUncleanReturn returns a follower that has the last acknowledged record only in its WAL, and cuts its power while it
 // sets the copy aside.
 func runUncleanReturn(seed uint64) error {
 	return runStory(seed, levelOf(seed), func(s *story) {
-		t := s.create(1, 1, 2, 3)
-		s.write(t, "shared")
-		s.h.Clock.Sleep(time.Second)
-		s.cut(3)
-		s.write(t, "only in the WAL")
-		s.cut(1, 2)
-		s.start(3)
-		s.awaitFenced(1, 2)
-		s.acceptLosses()
-		s.write(t, "after the loss")
+		t := s.loseRecord("only in the WAL")
 		s.start(2)
 		s.h.Clock.Sleep(abandonAfter - time.Second)
 		s.nodes[1].Arm(sim.CrashPoint{Point: sim.PointName, Count: 1 + seed, How: sim.Power})
@@ -292,16 +298,7 @@ func runUncleanReturn(seed uint64) error {
 // runSecondLoss loses the only replica that had the first record of a copy, after they were compared.
 func runSecondLoss(seed uint64) error {
 	return runStory(seed, levelOf(seed), func(s *story) {
-		t := s.create(1, 1, 2, 3)
-		s.write(t, "shared")
-		s.h.Clock.Sleep(time.Second)
-		s.cut(3)
-		s.write(t, "lost first")
-		s.cut(1, 2)
-		s.start(3)
-		s.awaitFenced(1, 2)
-		s.acceptLosses()
-		s.write(t, "after the loss")
+		s.loseRecord("lost first")
 		s.start(1, 2)
 		s.expectCopy(2, partition.OffsetRange{Start: 1, End: 2}, "lost first")
 		s.cut(3)
@@ -370,7 +367,7 @@ func runForgottenPartition(seed uint64) error {
 		s.h.Tasks.Go("broker 3 returns", func() { _ = s.up(s.h, 2) })
 		s.await("partitions may be added", func() (allowed bool) {
 			_ = s.on(s.h, 0, func(_ host.Host, set *Set) error {
-				allowed = succeeded(set.CheckNewPartitions(t.Name))
+				allowed = succeeded(set.Keeper.CheckNewPartitions(t.Name))
 				return nil
 			})
 			return allowed

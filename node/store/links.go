@@ -113,7 +113,7 @@ func (h handler) Serve(from int32, kind uint8, request []byte) ([]host.Part, fun
 		response, err := h.serveQuorum()
 		return []host.Part{{Bytes: response}}, nil, err
 	case kind >= peercall.Capture && kind <= peercall.Moving:
-		return h.set.moves.Serve(from, kind, request)
+		return h.set.Moves.Serve(from, kind, request)
 	case kind >= peercall.Survivor && kind <= peercall.Surplus:
 		response, err := h.serveRecovery(kind, request)
 		return []host.Part{{Bytes: response}}, nil, err
@@ -151,9 +151,9 @@ func (h handler) Serve(from int32, kind uint8, request []byte) ([]host.Part, fun
 func (h handler) serveRecovery(kind uint8, request []byte) ([]byte, error) {
 	switch kind {
 	case peercall.LiveLog:
-		return h.set.keeper.ServeLiveLog(request)
+		return h.set.Keeper.ServeLiveLog(request)
 	case peercall.Surplus:
-		return h.set.keeper.ServeSurplus(request)
+		return h.set.Keeper.ServeSurplus(request)
 	case peercall.Intact:
 		return h.set.rescue.ServeIntact(request)
 	}

@@ -22,7 +22,7 @@ func TestMoversDoNotSpin(t *testing.T) {
 	}{
 		{"the node has failed", func(s *Set, _ uint64) { s.tasks.Fail(errors.New("a disk that fails")) }},
 		{"the shard is led in a term that is not compared yet", func(s *Set, shard uint64) {
-			s.moves.PublishTerm(ordered.Int(shard), s.moves.Term(ordered.Int(shard))-1)
+			s.Moves.PublishTerm(ordered.Int(shard), s.Moves.Term(ordered.Int(shard))-1)
 		}},
 	} {
 		w := newClusterWorld(1, 3, clusterLimit)
@@ -61,7 +61,7 @@ func (c *clusterWorld) checkMoversIdle(h host.Host, stop func(s *Set, shard uint
 		if m, ok := set.Catalog().Moves.Get(id); ok {
 			to = m.To
 		}
-		return to != 0 && set.moves.Term(ordered.Int(to)) != 0
+		return to != 0 && set.Moves.Term(ordered.Int(to)) != 0
 	}); err != nil {
 		return err
 	}

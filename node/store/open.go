@@ -81,18 +81,18 @@ func (s *Set) open() error {
 		return err
 	}
 	s.createStateBudget()
-	s.moves = newMoves(s)
+	s.Moves = newMoves(s)
 	s.rescue = newRescue(s)
-	s.filler, s.scrubber, s.keeper = newRepair(s)
+	s.Filler, s.Scrubber, s.Keeper = newRepair(s)
 	s.checkpointer = newCheckpointer(s)
 	s.partitions = partition.NewShared(s.host, s.partitionOptions(recovered))
 	s.space.Attach(s.wal, s.partitions)
-	s.policies, s.retention, s.cleaner = newCleaning(s)
+	s.Policies, s.Retention, s.Cleaner = newCleaning(s)
 	if _, err := s.space.MeasureData(); err != nil { // recovery must not spend the last inodes on empty partitions
 		return err
 	}
 	s.tasks.Start("write-error-monitor", s.watchWriters)
-	if err := s.keeper.RemoveLeftovers(s.partitions, recovered); err != nil {
+	if err := s.Keeper.RemoveLeftovers(s.partitions, recovered); err != nil {
 		return err
 	}
 	own, recovered, err := datadir.SplitRecovered(&s.identity, recovered)
@@ -142,14 +142,14 @@ func (s *Set) serve() error {
 			return err
 		}
 	}
-	s.keeper.Start()
+	s.Keeper.Start()
 	s.tasks.Start("feature-level", s.followLevel) // from here on, only this task writes the meta file
 	return nil
 }
 
 func (s *Set) partitionOptions(recovered []wal.RecoveredShard) partition.Options {
 	o := s.o.Partitions
-	o.OnCorrupt, o.ReferencedByWAL, o.SpareDir = s.scrubber.Suspect, wal.ExternalFiles(recovered), shard.SparesDir
+	o.OnCorrupt, o.ReferencedByWAL, o.SpareDir = s.Scrubber.Suspect, wal.ExternalFiles(recovered), shard.SparesDir
 	o.Saturated, o.WALFilling, o.DiskFilling = s.wal.Saturated, s.walFilling, s.diskFilling
 	o.InodesLow = s.space.Allowance.Waiter().Wake
 	if datadir.WALOnOwnVolume(s.host) {
@@ -205,7 +205,7 @@ func (s *Set) awaitReady() error {
 	creatorWaiter := s.host.Tasks.NewWaiter()
 	s.creator = &creator{s, host.NewQueue[newPartition](s.host.Tasks, 1, creatorWaiter)}
 	s.tasks.StartWith("partition-creator", creatorWaiter, s.creator.run)
-	s.tasks.Start("reassignments", s.moves.Run)
+	s.tasks.Start("reassignments", s.Moves.Run)
 	s.tasks.Start("metadata-reconciler", func(w host.Waiter) { newReconciler(s, w, ready).run() })
 	return s.awaitCatalog(ready)
 }
@@ -222,13 +222,13 @@ func (s *Set) startTasks() {
 	if s.host.WAL != nil {
 		s.tasks.Every("wal.position", datadir.RecordWALEvery, func() { s.tasks.Fail(s.pair.RecordWAL()) })
 	}
-	s.tasks.Spawn("deletion-policy", func() { s.policies.Run(s.catalog) })
-	s.retention.Start()
+	s.tasks.Spawn("deletion-policy", func() { s.Policies.Run(s.catalog) })
+	s.Retention.Start()
 	s.tasks.Every("producer-expiration", s.o.ProducerExpirationEvery, s.expireProducers)
 	s.tasks.Every("producer-limit", limitProducersEvery, s.limitState())
-	s.filler.Start()
-	s.scrubber.Start()
-	s.cleaner.Start(s.metadata.changes)
+	s.Filler.Start()
+	s.Scrubber.Start()
+	s.Cleaner.Start(s.metadata.changes)
 	if s.cluster == nil {
 		s.clock.compared.Set(struct{}{})
 		return
@@ -240,7 +240,7 @@ func (s *Set) startTasks() {
 	s.tasks.Start("broker-replacement", s.replacements.follow)
 	s.tasks.Start("shard-recovery", s.rescue.RescueShards)
 	s.tasks.Start("replica-takeover", s.followGrants)
-	s.tasks.Start("stray-adoption", s.moves.AdoptStrays)
+	s.tasks.Start("stray-adoption", s.Moves.AdoptStrays)
 	s.tasks.Start("leftover-replicas", s.rescue.DropLeftovers)
 	s.tasks.Start("fenced-failover", s.relieveFenced)
 	s.tasks.Start("raft-ticker", (&ticker{s.host, s.tasks, s.shards, s.changes, s.resumed}).run)
@@ -328,11 +328,11 @@ func (s *Set) shardOptions(id, replica uint64, members []shard.Member) shard.Opt
 		ID: id, Replica: replica, Members: members, Level: s.level, Knows: s.o.Knows,
 		Partitions: s.partitions, Peers: peers, Space: s.space.Current, Allowance: s.space.Allowance, Changes: s.changes,
 		Wrote: s.checkpointer.wrote, Full: s.checkpointer.reportFull, Checkpoint: s.checkpointer.request, Resumed: s.resumed,
-		Fill: s.filler.Fill, Fail: s.tasks.Fail, Scheduler: s.writes, PeersSlow: func() bool { return s.Disk().PeersSlow },
+		Fill: s.Filler.Fill, Fail: s.tasks.Fail, Scheduler: s.writes, PeersSlow: func() bool { return s.Disk().PeersSlow },
 		Metrics: s.numbers, EntryBytes: s.o.EntryBytes, LargeBatch: s.o.LargeBatch, SnapshotChunk: s.o.SnapshotChunk,
 		Limits: s.o.ShardLimits, Archiving: s.o.Archiving, NoStaging: datadir.WALOnOwnVolume(s.host),
-		QueueTrimmed: s.o.QueueTrimmed, RetentionHold: s.retentionHold, TableHold: s.retention.TableHold, Relay: s.o.Relay, Route: s.routeOf,
-		Rolls: s.space.Rolls(), Keeper: s.keeper, Pair: s.pairOptions(id, members), State: s.state,
+		QueueTrimmed: s.o.QueueTrimmed, RetentionHold: s.retentionHold, TableHold: s.Retention.TableHold, Relay: s.o.Relay, Route: s.routeOf,
+		Rolls: s.space.Rolls(), Keeper: s.Keeper, Pair: s.pairOptions(id, members), State: s.state,
 		ClockLead: s.ClockLead, WALShare: s.walShare, Rejections: s.o.Rejections,
 	}
 }

@@ -60,7 +60,7 @@ func (r *reconciler) purgeExpired() host.Instant {
 		wait = min(wait, max(d.Until-wall, 0))
 		due := d.Until
 		if due <= wall {
-			due = r.set.retention.PurgeTime(image, d)
+			due = r.set.Retention.PurgeTime(image, d)
 		}
 		if due <= wall && proposed < purgeAtOnce {
 			proposed++

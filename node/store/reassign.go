@@ -15,7 +15,7 @@ import (
 type reassignNode struct{ *Set }
 
 func (n reassignNode) Urgency(image *catalog.Image, id catalog.PartitionID) int {
-	return int(n.filler.UrgencyOf(image, id))
+	return int(n.Filler.UrgencyOf(image, id))
 }
 
 func (n reassignNode) CountFetched(id partition.ID, from int32, bytes int) {
@@ -23,7 +23,7 @@ func (n reassignNode) CountFetched(id partition.ID, from int32, bytes int) {
 }
 
 func (n reassignNode) AskLiveLog(node int32, owner uint64, moved catalog.Numbered) (*partition.Manifest, error) {
-	return n.keeper.AskLiveLog(node, owner, moved)
+	return n.Keeper.AskLiveLog(node, owner, moved)
 }
 
 func newMoves(s *Set) *reassign.Manager {
@@ -32,26 +32,6 @@ func newMoves(s *Set) *reassign.Manager {
 		Peers: s.peers, Limited: s.limited, Shards: s.shards, Changes: s.changes, Metrics: s.numbers,
 		Settings: s.o.Settings, LinkBytes: s.o.LinkBytes,
 	})
-}
-
-// ProducerLimit returns the rate to which this node slows the producers of a moving partition, or 0.
-func (s *Set) ProducerLimit(shard uint64, id partition.ID) int64 {
-	return s.moves.ProducerLimit(shard, id)
-}
-
-// EpochExhausted reports whether a partition's leader epoch is too high for another reassignment.
-func (s *Set) EpochExhausted(image *catalog.Image, id catalog.PartitionID) bool {
-	return s.moves.EpochExhausted(image, id)
-}
-
-// Movable returns the reassignments that can be decided, and warns of the others.
-func (s *Set) Movable(image *catalog.Image, all []catalog.Reassignment) []catalog.Reassignment {
-	return s.moves.Movable(image, all)
-}
-
-// InspectRecovered examines a partition after a metadata recovery; see reassign.Manager.InspectRecovered.
-func (s *Set) InspectRecovered(id catalog.PartitionID) (missing bool, end *int64) {
-	return s.moves.InspectRecovered(id)
 }
 
 // LostPartitions names the partitions that this node should lead according to a recovered catalog, but cannot serve,

@@ -235,7 +235,7 @@ func (r *reconciler) observeLeadership() {
 		case !status.Serving:
 			delete(r.led, id)
 			delete(r.newlyLed, id)
-			r.set.moves.PublishTerm(id, 0)
+			r.set.Moves.PublishTerm(id, 0)
 		case r.led[id] != status.Term && r.newlyLed[id] != status.Term:
 			// Discard a read index in flight: it may predate this leadership.
 			r.newlyLed[id], r.proof = status.Term, nil
@@ -252,7 +252,7 @@ func (r *reconciler) takeOver(image *catalog.Image) {
 	for id, s := range r.set.shards.Load().All {
 		if term, fresh := r.newlyLed[id]; fresh && s.Status().Term == term {
 			r.led[id] = term
-			r.set.moves.PublishTerm(id, term)
+			r.set.Moves.PublishTerm(id, term)
 			for id, place := range s.Places() {
 				// The image is proven to be newer than this leadership, so it has every topic for which an earlier
 				// leader created a partition. One that it lacks was deleted. A partition that takes part in a move is

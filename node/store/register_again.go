@@ -9,7 +9,7 @@ import (
 // knowsLostChanges reports whether this node knows of changes that a recovered catalog lacks, and has yet to repeat them.
 // It must not register until then, because the controller takes a registration to mean that there are none.
 func (s *Set) knowsLostChanges(image *catalog.Image) bool {
-	return len(s.rescue.LostFences(image)) > 0 || len(s.moves.UnreportedStrays(image)) > 0
+	return len(s.rescue.LostFences(image)) > 0 || len(s.Moves.UnreportedStrays(image)) > 0
 }
 
 // registration repeats the registration of a process that has kept running through a recovery of the catalog. The recovered

@@ -122,17 +122,17 @@ func (r *reconciler) remove(image *catalog.Image, x *removal) bool {
 // awaitsReclaim reports whether a removed shard has strays that may still become their partitions again. They cannot if
 // it has no leader although all brokers are present, and no replica can report them.
 func (r *reconciler) awaitsReclaim(image *catalog.Image, x *removal) bool {
-	if !r.set.moves.HasStrays(image, x.shard) {
+	if !r.set.Moves.HasStrays(image, x.shard) {
 		return false
 	}
-	stuck := !r.set.moves.HasLeader(x.shard.Status()) && r.set.moves.AllBrokersPresent(image)
-	return !x.strayWait.Over(r.set.host.Clock.Now(), stuck && len(r.set.moves.UnreportedStrays(image)) == 0)
+	stuck := !r.set.Moves.HasLeader(x.shard.Status()) && r.set.Moves.AllBrokersPresent(image)
+	return !x.strayWait.Over(r.set.host.Clock.Now(), stuck && len(r.set.Moves.UnreportedStrays(image)) == 0)
 }
 
 // hasTailToKeep reports whether a removed shard has unapplied entries, which may be the last copy of acknowledged
 // records: a follower learns late that an entry is committed.
 func (r *reconciler) hasTailToKeep(s *shard.Shard) bool {
-	if !r.set.keeper.Doubts() || r.set.Catalog().Level() < level.Five {
+	if !r.set.Keeper.Doubts() || r.set.Catalog().Level() < level.Five {
 		return false
 	}
 	status := s.Status()

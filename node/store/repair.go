@@ -1,10 +1,7 @@
 package store
 
 import (
-	"time"
-
 	"millrace/internal/api/adminapi"
-	"millrace/node/aside"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/ordered"
@@ -27,7 +24,7 @@ func (s repairNode) CountFetched(id partition.ID, from int32, bytes int) {
 func newRepair(s *Set) (*repair.Filler, *repair.Scrubber, *repair.Keeper) {
 	o := &repair.Options{
 		Node: repairNode{s}, Self: s.o.Node, Host: s.host, Tasks: s.tasks, Peers: s.peers, Limited: s.limited,
-		Metrics: s.numbers, Shards: s.shards, Space: s.space, Moves: s.moves,
+		Metrics: s.numbers, Shards: s.shards, Space: s.space, Moves: s.Moves,
 		CoalesceInterval: coalesceInterval, ProposalTimeout: proposalTimeout,
 		Settings: s.o.Settings, FillRate: s.o.FillRate, CopyBytes: s.o.CopyBytes, LinkBytes: s.o.LinkBytes,
 		ScrubRate: s.o.ScrubRate, ScrubEvery: s.o.ScrubEvery, PastDamage: s.o.PastDamage,
@@ -55,9 +52,9 @@ func (h handler) serveFill(kind uint8, request []byte) ([]host.Part, func(), err
 		return peercall.FillResponse(peercall.FillNotHere), nil, nil
 	}
 	if kind == peercall.Settled {
-		return s.cleaner.ServeSettled(place.Log), nil, nil
+		return s.Cleaner.ServeSettled(place.Log), nil, nil
 	}
-	return s.filler.Serve(kind, &w, local, place.Log)
+	return s.Filler.Serve(kind, &w, local, place.Log)
 }
 
 // Copy describes this node's replica of a partition in one shard. During a reassignment there may be two.
@@ -65,37 +62,20 @@ type Copy = adminapi.ReplicaCopy
 
 // ReplicaIn returns this node's replica of a partition in a shard.
 func (s *Set) ReplicaIn(shard uint64, id partition.ID) (Copy, bool) {
-	place, ok := s.moves.HeldIn(shard, id)
+	place, ok := s.Moves.HeldIn(shard, id)
 	if !ok {
 		return Copy{}, false
 	}
 	v := place.Log.View()
-	received, _ := s.filler.Progress(shard, id)
+	received, _ := s.Filler.Progress(shard, id)
 	return Copy{Bytes: v.Bytes + received, Whole: v.Whole}, true
 }
 
 // CatchesUp reports whether a replica is copying records that were written during its move, which no throttle limits.
 func (s *Set) CatchesUp(shard uint64, id partition.ID) bool {
-	_, newRecords := s.filler.Progress(shard, id)
+	_, newRecords := s.Filler.Progress(shard, id)
 	return newRecords
 }
 
-// Throttle is repair.Filler.Throttle.
-func (s *Set) Throttle(id partition.ID, sources []int32) int64 { return s.filler.Throttle(id, sources) }
-
-// ScrubAge returns the time since the last complete scrub ended, or -1 s if none is known.
-func (s *Set) ScrubAge() time.Duration { return s.scrubber.Age() }
-
 // ErrNoCopy means that this broker has no copy with the given id.
 var ErrNoCopy = repair.ErrNoCopy
-
-// AsideCopies returns the copies that this broker has set aside. The caller must not modify them.
-func (s *Set) AsideCopies() []*aside.Copy { return s.keeper.AsideCopies() }
-
-// DiscardAside deletes a copy that is set aside, or returns ErrNoCopy.
-func (s *Set) DiscardAside(id string) error { return s.keeper.Discard(id) }
-
-// CheckNewPartitions is repair.Keeper.CheckNewPartitions.
-func (s *Set) CheckNewPartitions(topic string) catalog.Result {
-	return s.keeper.CheckNewPartitions(topic)
-}

@@ -26,7 +26,7 @@ func (n rescueNode) AskLacking(node int32, deadline host.Instant) ([]catalog.Num
 func newRescue(s *Set) *rescue.Manager {
 	return &rescue.Manager{
 		Node: rescueNode{s}, Self: s.o.Node, Host: s.host, Tasks: s.tasks, Peers: s.peers, Limited: s.limited,
-		Shards: s.shards, Changes: s.changes, Moves: s.moves, Settings: s.o.Settings, SessionTimeout: s.o.SessionTimeout,
+		Shards: s.shards, Changes: s.changes, Moves: s.Moves, Settings: s.o.Settings, SessionTimeout: s.o.SessionTimeout,
 	}
 }
 
@@ -42,7 +42,7 @@ func (s *Set) IntactOffsets(at *Judged, deadline host.Instant) []Intact {
 // diverged reports whether the local replica of a fenced shard may differ from the authoritative one.
 func (s *Set) diverged(id uint64) bool {
 	listed, ok := s.Catalog().Shard(id)
-	return ok && listed.Fence != nil && !listed.Fence.Serves(s.moves.OwnReplica(listed))
+	return ok && listed.Fence != nil && !listed.Fence.Serves(s.Moves.OwnReplica(listed))
 }
 
 // succeeded reports whether the catalog accepted a command.

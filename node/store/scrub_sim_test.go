@@ -82,7 +82,7 @@ func continueScrub(seed uint64) error {
 		var known []bool
 		for life := 0; life < 4 && err == nil; life++ {
 			h.Clock.Sleep(200 * time.Second)
-			known = append(known, c.sets[0].ScrubAge() >= 0)
+			known = append(known, c.sets[0].Scrubber.Age() >= 0)
 			c.crash(0, sim.Kill)
 			err = c.up(h, 0)
 		}

@@ -125,7 +125,7 @@ type Options struct {
 	// LinkBytes is the minimum segment size for which a move rolls the segment and waits for a checkpoint, so that
 	// brokers in both assignments can hard-link it; 128 KiB when 0. A smaller segment is cheaper to copy.
 	LinkBytes int64
-	// RetentionEvery is log.retention.check.interval.ms; 5 minutes when 0.
+	// RetentionEvery is log.Retention.check.interval.ms; 5 minutes when 0.
 	RetentionEvery time.Duration
 	// ProducerExpiration resolves producer.id.expiration.ms. Nil means a day.
 	ProducerExpiration func(*catalog.Image) time.Duration
@@ -276,17 +276,18 @@ type Set struct {
 	// membership and replacements are never nil.
 	membership   *membership
 	replacements *replacements
-	keeper       *repair.Keeper
+	creator      *creator
+	rescue       *rescue.Manager
 
-	policies  *cleaning.Policies
-	retention *cleaning.Retention
-	cleaner   *cleaning.Cleaner
+	// The parts below internal that features use. Open sets them, and they never change.
+	Policies  *cleaning.Policies
+	Retention *cleaning.Retention
+	Cleaner   *cleaning.Cleaner
+	Filler    *repair.Filler
+	Scrubber  *repair.Scrubber
+	Keeper    *repair.Keeper
+	Moves     *reassign.Manager
 
-	filler    *repair.Filler
-	creator   *creator
-	moves     *reassign.Manager
-	rescue    *rescue.Manager
-	scrubber  *repair.Scrubber
 	numbers   *shard.Metrics
 	distances *distances
 	writes    *shard.WriteScheduler

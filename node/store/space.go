@@ -21,7 +21,7 @@ func (s *Set) monitorSpace(w host.Waiter) {
 	for !s.tasks.StoppedOrFailed() {
 		s.space.KeepReserve()
 		s.space.Check()
-		s.retention.ReleaseHolds()
+		s.Retention.ReleaseHolds()
 		if s.leadership != nil && !s.Space().Produce {
 			s.leadership.transferOffFullDisk()
 		}

@@ -38,7 +38,7 @@ func (s *Set) brokersToAsk(image *catalog.Image, a recovery.Assumptions) (broker
 		return nil
 	}
 	for _, b := range image.Brokers.All {
-		usable := !s.moves.Absent(image, b) && !image.DeclaredLost(b.Directory)
+		usable := !s.Moves.Absent(image, b) && !image.DeclaredLost(b.Directory)
 		if usable && !slices.Contains(a.Lost, b.Node) {
 			brokers = append(brokers, b.Node)
 		}
@@ -186,7 +186,7 @@ func (s *Set) lackingPartitions(image *catalog.Image) (all []catalog.Numbered) {
 // cannotRescue reports whether the local replica is authoritative for a fenced shard, but lacks one of its partitions.
 func (s *Set) cannotRescue(image *catalog.Image, id catalog.PartitionID, owner *shard.Shard) bool {
 	listed, ok := image.Shard(owner.ID())
-	if !ok || listed.Fence == nil || listed.Fence.Source != s.moves.OwnReplica(listed) {
+	if !ok || listed.Fence == nil || listed.Fence.Source != s.Moves.OwnReplica(listed) {
 		return false
 	}
 	status := owner.Status()

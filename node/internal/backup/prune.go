@@ -34,7 +34,7 @@ func (s *Service) maintain() {
 			image.Document(catalog.CompactionPause, &paused)
 			s.resumeCompaction(paused)
 		}
-		if s.bucket.Status().Err == nil && len(s.expired(s.broker.Store.LocalPolicy(), &state)) > 0 {
+		if s.bucket.Status().Err == nil && len(s.expired(s.broker.Store.Policies.Local(), &state)) > 0 {
 			// UpdateBackups confirms the image by a read index, again for each attempt.
 			s.buckets.Warn(s.bucket.UpdateBackups(func(confirmed *catalog.Image, state *buckets.Backups) error {
 				state.Drop(s.expired(store.DeletionPolicy{Image: confirmed}, state)...)

@@ -85,7 +85,7 @@ func (c *collector) pass(scope string) error {
 	if err := c.Beat(); !mayCollect(err) {
 		return err
 	}
-	policy, err := c.broker.Store.ConfirmPolicy()
+	policy, err := c.broker.Store.Policies.Confirm()
 	if err != nil {
 		return err
 	}

@@ -45,7 +45,7 @@ func (s *Service) createPartitions(c *core.Request, q *wire.CreatePartitionsRequ
 			}
 			result := checkGrowth(image, command, t.Assignments != nil)
 			if result.Error == wire.ErrNone {
-				result = b.Store.CheckNewPartitions(t.Name)
+				result = b.Store.Keeper.CheckNewPartitions(t.Name)
 			}
 			if result.Error == wire.ErrNone && !b.Quotas.AdmitMutation(c, int(command.Count)-partitionsOf(image, t.Name), 3) {
 				result = catalog.Result{Error: wire.ErrThrottlingQuotaExceeded, Message: core.QuotaExceededMessage}

@@ -72,11 +72,11 @@ func (s *Service) explainOffset(c *core.Request, q *wire.DescribeLogDirsRequest)
 		b.Host.Log.Warn("failed to explain an offset", "partition", at.ID, "offset", offset, "reason", err)
 		return nil
 	}
-	stuck := slices.ContainsFunc(b.Store.StuckCompactions(), func(x store.StuckCompaction) bool { return x.ID == at.ID })
+	stuck := slices.ContainsFunc(b.Store.Cleaner.Stuck(), func(x store.StuckCompaction) bool { return x.ID == at.ID })
 	if stuck && e.Compaction != nil {
 		e.Compaction.To, e.Compaction.Held = e.Cleaned, "compaction is stuck; see `millrace cluster health`"
 	}
-	if e.Compaction != nil && b.Store.DeletionsDelay() >= deletionsWarnAfter {
+	if e.Compaction != nil && b.Store.Policies.Delay() >= deletionsWarnAfter {
 		e.Compaction.To, e.Compaction.Held = e.Cleaned, "compaction waits for a controller"
 	}
 	if e.Compaction != nil && image.AwaitsReview(topic.ID) {

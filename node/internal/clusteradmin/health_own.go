@@ -54,7 +54,7 @@ const deletionsWarnAfter = 5 * time.Second
 
 // waitingDeletions reports deletions by config that wait for a controller.
 func (s *Service) waitingDeletions() []Problem {
-	if s.broker.Store.DeletionsDelay() < deletionsWarnAfter {
+	if s.broker.Store.Policies.Delay() < deletionsWarnAfter {
 		return nil
 	}
 	id := s.broker.Config.NodeID

@@ -12,7 +12,7 @@ import (
 // StuckCompactions summarizes the local partitions whose compaction cannot finish, or returns nil. It names a topic, which DESCRIBE
 // on the cluster allows.
 func (b *Broker) StuckCompactions() *adminapi.StuckCompactions {
-	stuck := b.Store.StuckCompactions()
+	stuck := b.Store.Cleaner.Stuck()
 	if len(stuck) == 0 {
 		return nil
 	}

@@ -4,9 +4,9 @@ import "millrace/node/store"
 
 // compactionMetrics cover the backlog, progress and failures of log compaction.
 func compactionMetrics(set *store.Set) []Metric {
-	status, counters := set.CompactionStatus(), set.CompactionCounters()
+	status, counters := set.Cleaner.Status(), set.Cleaner.Counters()
 	var failing, blocked float64
-	for _, stuck := range set.StuckCompactions() {
+	for _, stuck := range set.Cleaner.Stuck() {
 		if stuck.Err != nil {
 			failing++
 		} else {

@@ -52,7 +52,7 @@ func storageMetrics(set *store.Set, o *store.Overview) []Metric {
 		CounterMetric("millrace_scrubbed_bytes_total", "Bytes of segments that were read to be checked.", MetricCounter, n.Scrubbed),
 		GaugeMetric("millrace_scrub_age_seconds",
 			"Time since the end of the last scrub that checked every segment, or -1 if none is known.",
-			set.ScrubAge().Seconds()),
+			set.Scrubber.Age().Seconds()),
 		CounterMetric("millrace_damaged_segments_total", "Segments found to be corrupt.", MetricCounter, n.Damaged),
 	}
 	return list

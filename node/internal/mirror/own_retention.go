@@ -140,7 +140,7 @@ func (f *fetcher) retain(c *cursor, step *shard.Import) error {
 	if v.End == v.LogStart || !mayDelete {
 		return nil
 	}
-	rule := f.ruleUnder(f.broker.Store.LocalPolicy(), link, r.protected, c)
+	rule := f.ruleUnder(f.broker.Store.Policies.Local(), link, r.protected, c)
 	start := f.startByRule(c, rule, step.LogStart)
 	step.LogStart = v.LogStart
 	if start <= v.LogStart {
@@ -164,7 +164,7 @@ func (f *fetcher) retain(c *cursor, step *shard.Import) error {
 func (f *fetcher) confirmLink() *confirmedLink {
 	if f.confirmed == nil {
 		c := new(confirmedLink)
-		c.policy, c.err = f.broker.Store.ConfirmPolicy()
+		c.policy, c.err = f.broker.Store.Policies.Confirm()
 		if c.err == nil {
 			c.link, c.err = linkOf(c.policy.Image, f.name)
 		}

@@ -116,7 +116,7 @@ func (s *syncer) copyTopic(there source.Topic, configs source.Configs) error {
 		}
 	}
 	if len(there.Partitions) > len(t.Partitions) {
-		if err := core.ResultError(s.broker.Store.CheckNewPartitions(t.Name)); err != nil {
+		if err := core.ResultError(s.broker.Store.Keeper.CheckNewPartitions(t.Name)); err != nil {
 			return err
 		}
 		if err := s.change(catalog.CreatePartitions{Name: t.Name, Count: int32(len(there.Partitions))}); err != nil {

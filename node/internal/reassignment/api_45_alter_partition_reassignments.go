@@ -181,7 +181,7 @@ func (r *reassigning) check(topic string, p *wire.AlterPartitionReassignmentsReq
 	if result := r.image.CheckReplicas(p.Replicas); result.Error != wire.ErrNone {
 		return id, result
 	}
-	if r.set != nil && r.set.EpochExhausted(r.image, id) {
+	if r.set != nil && r.set.Moves.EpochExhausted(r.image, id) {
 		return refuse(wire.ErrInvalidReplicaAssignment,
 			"The leader epoch of %s:%d is exhausted, so it cannot be reassigned. Copy its records to a new topic.",
 			topic, p.PartitionIndex)

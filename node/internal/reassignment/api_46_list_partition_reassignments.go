@@ -79,12 +79,12 @@ func (l *listing) add(m *catalog.Move) {
 		id := partition.ID{Topic: m.ID.Topic, Index: m.ID.Index}
 		if c, ok := l.set.ReplicaIn(m.From, id); ok {
 			told.Old = &c
-			told.ProducerLimit = l.set.ProducerLimit(m.From, id)
+			told.ProducerLimit = l.set.Moves.ProducerLimit(m.From, id)
 		}
 		if c, ok := l.set.ReplicaIn(m.To, id); ok {
 			told.New = &c
 			if !c.Whole && !l.set.CatchesUp(m.To, id) {
-				told.Throttle = l.set.Throttle(id, m.Was)
+				told.Throttle = l.set.Filler.Throttle(id, m.Was)
 			}
 		}
 	}

@@ -34,7 +34,7 @@ func (s *Service) Explain(topics []wire.DescribeLogDirsRequestDescribableLogDirT
 	if topic, ok := image.Topic(topics[0].Topic); ok {
 		id := catalog.PartitionID{Topic: topic.ID, Index: topics[0].Partitions[0]}
 		told.Reasons = listReasons(image, &id)
-		told.Missing, told.Left = b.Store.InspectRecovered(id)
+		told.Missing, told.Left = b.Store.Moves.InspectRecovered(id)
 	}
 	return told
 }

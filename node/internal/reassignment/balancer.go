@@ -274,7 +274,7 @@ func (s *Service) plan() {
 		if s.stopped() {
 			return
 		}
-		c.Moves = b.Store.Movable(image, c.Moves)
+		c.Moves = b.Store.Moves.Movable(image, c.Moves)
 		if len(c.Moves) == 0 {
 			continue
 		}

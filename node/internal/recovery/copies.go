@@ -46,7 +46,7 @@ func (s *Service) listCopies(c *core.Request, _ *struct{}) (*adminapi.BrokerCopi
 	if r.Undecided, err = s.undecidedTopics(c, image); err != nil {
 		return nil, err
 	}
-	for _, kept := range s.broker.Store.AsideCopies() {
+	for _, kept := range s.broker.Store.Keeper.AsideCopies() {
 		if d := s.describe(kept); c.Allowed(permission(access.Describe, d.Topic)) {
 			r.Copies = append(r.Copies, d)
 		}
@@ -74,7 +74,7 @@ func (s *Service) undecidedTopics(c *core.Request, image *catalog.Image) (topics
 
 // authorized returns the copy with an id, if the client may apply an operation to it.
 func (s *Service) authorized(c *core.Request, to access.Operation, id string) (*aside.Copy, error) {
-	all := s.broker.Store.AsideCopies()
+	all := s.broker.Store.Keeper.AsideCopies()
 	i := slices.IndexFunc(all, func(kept *aside.Copy) bool { return kept.ID == id })
 	if i < 0 {
 		return nil, adminapi.Errorf(wire.ErrResourceNotFound, "broker %d has no copy %.40q", s.broker.Config.NodeID, id)
@@ -111,7 +111,7 @@ func (s *Service) discardCopy(c *core.Request, q *adminapi.CopyRequest) (*struct
 	defer c.EndWait(c.BeginWait())
 	d := s.describe(kept)
 	c.AuditChange(permission(access.Delete, d.Topic), fmt.Sprintf("discard the copy %s of %s", d.ID, d.Name()))
-	if err := s.broker.Store.DiscardAside(d.ID); err != nil && !errors.Is(err, store.ErrNoCopy) {
+	if err := s.broker.Store.Keeper.Discard(d.ID); err != nil && !errors.Is(err, store.ErrNoCopy) {
 		return nil, err
 	}
 	s.broker.Host.Log.Info("discarded a copy on request", "copy", d.ID, "partition", d.Name())

@@ -18,7 +18,7 @@ const namedCopies = 5
 
 func (s *Service) ownProblems(*catalog.Image) (all []health.Problem) {
 	var copies []adminapi.Copy
-	for _, kept := range s.broker.Store.AsideCopies() {
+	for _, kept := range s.broker.Store.Keeper.AsideCopies() {
 		copies = append(copies, s.describe(kept))
 	}
 	slices.SortStableFunc(copies, func(a, b adminapi.Copy) int {
@@ -49,7 +49,7 @@ func rank(topic string) int {
 }
 
 func (s *Service) metrics(*store.Overview) []core.Metric {
-	copies := s.broker.Store.AsideCopies()
+	copies := s.broker.Store.Keeper.AsideCopies()
 	var bytes int64
 	for _, c := range copies {
 		bytes += c.Bytes()

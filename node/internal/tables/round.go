@@ -308,7 +308,7 @@ func (r *round) logGaps(batches []commit.Batch) {
 
 // confirmRetention reports whether the retentions with which the round began are still those of the table.
 func (r *round) confirmRetention() bool {
-	policy, err := r.broker.Store.ConfirmPolicy()
+	policy, err := r.broker.Store.Policies.Confirm()
 	if err != nil {
 		return false
 	}
@@ -327,7 +327,7 @@ func (r *round) maintain() (finished bool) {
 		jobs.RowRetention = &r.settings.RowRetention
 	}
 	jobs.Confirm = r.confirmRetention
-	if _, allowed := r.broker.Store.LocalPolicy().Topic(r.topic.ID); !allowed {
+	if _, allowed := r.broker.Store.Policies.Local().Topic(r.topic.ID); !allowed {
 		jobs.Retention, jobs.RowRetention = -1, nil
 	}
 	until := r.now().Add(r.workTime())

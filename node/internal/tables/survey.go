@@ -107,7 +107,7 @@ func (s *Service) serveSurvey(q *[]topicCursors) [][]partitionSurvey {
 			continue
 		}
 		settings, hold := s.broker.TopicConfig(image, t), config.TableOf(t.Configs).HoldBytes
-		if image.Level() < level.Eight || s.broker.Store.SpaceLow() {
+		if image.Level() < level.Eight || s.broker.Store.Retention.SpaceLow() {
 			hold = 0
 		}
 		for _, at := range asked.Cursors {

@@ -79,7 +79,7 @@ func (w *worker) next(at led) func() error {
 		unsettled:  at.recordsUploads() && (v.Ledger == nil || v.Ledger.Pending != nil),
 		hasExtents: v.Remote != nil,
 		frozen:     v.Remote != nil && v.Remote.Frozen,
-		turningOff: !configs.Enabled && w.deletesRemoteRecords(w.broker.Store.LocalPolicy()),
+		turningOff: !configs.Enabled && w.deletesRemoteRecords(w.broker.Store.Policies.Local()),
 		published:  w.published == listVersionOf(at),
 		uploadDue:  b.next.end > 0,
 		mergeDue:   merged.end > 0 && !mayBeTruncated(v),

@@ -32,7 +32,7 @@ func (w *worker) deletesRemoteRecords(p store.DeletionPolicy) bool {
 // turnOff takes a step toward clearing the remote list of a partition whose topic is no longer tiered. The log will then start
 // where the leader and a majority of the replicas have their local records. The list is frozen first, so that this stays true.
 func (w *worker) turnOff(at led) error {
-	confirmed, err := w.broker.Store.ConfirmPolicy()
+	confirmed, err := w.broker.Store.Policies.Confirm()
 	if err != nil || !w.deletesRemoteRecords(confirmed) {
 		return err
 	}

@@ -128,7 +128,7 @@ func (s *Service) schedule() {
 		if s.bucket.Status().Err != nil {
 			continue
 		}
-		b.Store.EnforceLocalRetention()
+		b.Store.Retention.EnforceLocal()
 		leads := map[partition.ID]bool{}
 		s.eachLed(image, func(at led) {
 			leads[at.ID] = true
