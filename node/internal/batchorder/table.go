@@ -39,6 +39,9 @@ func (k Key) Compare(other Key) int {
 		cmp.Compare(k.Epoch, other.Epoch))
 }
 
+// class puts the producers into a bounded number of classes. Their ids are mostly consecutive.
+func (k Key) class() int64 { return k.Producer % maxEntries }
+
 // Batch identifies a batch of an idempotent producer by its first sequence.
 type Batch struct {
 	Key
@@ -70,9 +73,11 @@ type rejections struct {
 // table is the pure state of a [Table].
 type table struct {
 	entries map[Key]rejections
-	sweptAt host.Instant
-	// forgottenAt is the time of the latest rejection that may have been dropped for lack of space, or 0.
-	forgottenAt host.Instant
+	// fullAt is when an entry last found no space, or 0.
+	sweptAt, fullAt host.Instant
+	// forgottenAt is the time of the latest rejection that was dropped for lack of space, by Key.class. So a flood of
+	// rejections leaves the evidence about most other producers intact.
+	forgottenAt map[int64]host.Instant
 	expired     expired
 }
 
@@ -95,7 +100,16 @@ func (t *table) put(key Key, r rejections, now host.Instant) {
 		t.entries[key] = r
 		return
 	}
-	t.forgottenAt = now
+	t.fullAt = now
+	t.forget(key, now)
+}
+
+// forget notes that a rejection at the given time is no longer in the table.
+func (t *table) forget(key Key, at host.Instant) {
+	if t.forgottenAt == nil {
+		t.forgottenAt = map[int64]host.Instant{}
+	}
+	t.forgottenAt[key.class()] = max(t.forgottenAt[key.class()], at)
 }
 
 // makeSpace drops the old entries of a full table, and reports whether another entry fits.
@@ -107,7 +121,7 @@ func (t *table) makeSpace(now host.Instant) bool {
 	//host:ordered each deletion depends only on its entry
 	for key, r := range t.entries {
 		if now.Sub(r.lastAt) >= Window {
-			t.forgottenAt = max(t.forgottenAt, r.lastAt)
+			t.forget(key, r.lastAt)
 			delete(t.entries, key)
 		}
 	}
@@ -142,7 +156,7 @@ func (t *table) precedes(b Batch, m moment) bool {
 
 // clears reports whether it is certain that no earlier batch was rejected.
 func (t *table) clears(b Batch, m moment) bool {
-	return !t.precedes(b, m) && !m.remembers(t.forgottenAt)
+	return !t.precedes(b, m) && !m.remembers(t.forgottenAt[b.class()])
 }
 
 // retries reports whether a producer has gone back to the awaited batch, or further.
@@ -161,7 +175,8 @@ func (t *table) retries(b Batch, now host.Instant) bool {
 func (t *table) start(b Batch, unsure bool, m moment) Verdict {
 	switch {
 	case t.retries(b, m.now):
-		if m.remembers(t.forgottenAt) { // the table clears no batch anyway, and other producers may wait for its space
+		if t.fullAt != 0 && m.now.Sub(t.fullAt) < Window { // other producers may wait for its space
+			t.forget(b.Key, t.entries[b.Key].lastAt)
 			delete(t.entries, b.Key)
 		}
 		return Accept

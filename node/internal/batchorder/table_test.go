@@ -121,3 +121,20 @@ func TestExpiredProducerContinuesWithoutInquiry(t *testing.T) {
 		t.Errorf("got %d entries, want at most %d", got, 2*expiredPerGeneration)
 	}
 }
+
+func TestOverflowLeavesOtherProducersCleared(t *testing.T) {
+	var x table
+	m := moment{host.Instant(time.Hour), longestMemory}
+	flooder := Batch{Key: Key{Producer: 1}}
+	for range maxEntries + 1 {
+		flooder.Partition.Index++
+		x.note(flooder, m)
+	}
+	flooder.Sequence++
+	if x.clears(flooder, m) {
+		t.Error("got a producer cleared whose rejection was dropped, want it in doubt")
+	}
+	if !x.clears(Batch{Key{Producer: 2}, 70}, m) {
+		t.Error("got another producer in doubt, want it cleared")
+	}
+}
