@@ -99,7 +99,7 @@ func (a *pendingSnapshot) provesCommitted(r *replica, index uint64) bool {
 func (s *partitions) applyUnlisted(rec *record, term uint64, wall int64, bytes *payloadCursor) (err error) {
 	var b []byte
 	if rec.hasPayload() {
-		if b, err = bytes.take(rec.bytes); err != nil {
+		if b, err = bytes.takeUnlessLost(rec.bytes); err != nil {
 			return err
 		}
 	}
@@ -111,6 +111,8 @@ func (s *partitions) applyUnlisted(rec *record, term uint64, wall int64, bytes *
 	case p == nil:
 	case rec.kind == kindHistory:
 		return s.applyHistory(rec)
+	case rec.kind == kindBatch && rec.baseOffset == p.log.End() && bytes.lost:
+		return s.skip(rec, term, wall)
 	case rec.kind == kindBatch && rec.baseOffset == p.log.End():
 		s.touch(p)
 		return p.log.Append(partition.Batch{Bytes: b, Wall: wall, Roll: rec.roll})

@@ -140,12 +140,9 @@ func (a *pendingSnapshot) applyEntry(hosted *partitions, s *slot, saveUnlisted b
 		return err
 	}
 	bytes, err := hosted.loaded.payload(s)
-	if err != nil && payloadLost(s, err) {
-		// This replica has no copy to preserve. The offsets become part of the hole that the snapshot leaves, and the
-		// partition is incomplete until they are fetched.
-		return a.applyStateOnly(hosted, entry)
-	}
-	if err != nil {
+	// Lost batches leave holes, so that those of later entries still continue the log.
+	bytes.lost = err != nil && payloadLost(s, err)
+	if err != nil && !bytes.lost {
 		return err
 	}
 	var rec record
@@ -172,29 +169,9 @@ func (a *pendingSnapshot) applyEntry(hosted *partitions, s *slot, saveUnlisted b
 		case kindImport:
 			err = a.applyImport(hosted, &rec, &bytes, entry.wall)
 		case kindBatch:
-			var b []byte
-			if b, err = bytes.take(rec.bytes); err == nil {
-				err = a.append(hosted, &rec, s.entry.GetTerm(), b, entry.wall)
-			}
+			err = a.append(hosted, &rec, s.entry.GetTerm(), &bytes, entry.wall)
 		}
 		if err != nil {
-			return err
-		}
-	}
-}
-
-// applyStateOnly applies the prepare and state records of an entry whose payload is lost. Later ones build on them.
-func (a *pendingSnapshot) applyStateOnly(hosted *partitions, entry entryReader) error {
-	var rec record
-	for {
-		more, err := entry.next(&rec)
-		if err != nil || !more {
-			return err
-		}
-		if rec.kind != kindPrepare && rec.kind != kindState {
-			continue
-		}
-		if err := a.applyMigration(hosted, &rec, nil, entry.wall); err != nil {
 			return err
 		}
 	}
@@ -239,14 +216,22 @@ func epochOfBatch(b []byte) int32 {
 	return h.LeaderEpoch
 }
 
-func (a *pendingSnapshot) append(hosted *partitions, rec *record, term uint64, b []byte, wall int64) error {
+// append appends a batch that the manifest proves committed, or leaves a hole if its bytes are lost.
+func (a *pendingSnapshot) append(hosted *partitions, rec *record, term uint64, bytes *payloadCursor, wall int64) error {
+	b, err := bytes.takeUnlessLost(rec.bytes)
+	if err != nil {
+		return err
+	}
 	p, m := hosted.byID[rec.partition], a.manifests[rec.partition]
 	if p == nil || m == nil || rec.baseOffset != p.log.End() || rec.baseOffset+int64(rec.count) > m.End {
 		return nil
 	}
 	same, epoch := m.base == p.base, leaderEpoch(p.base, term)
 	if m.Import.Number > 0 { // an import may have raised the epoch base, so use the epoch stamped in the batch
-		same, epoch = m.home == p.home, epochOfBatch(b)
+		same = m.home == p.home
+		if !bytes.lost {
+			epoch = epochOfBatch(b)
+		}
 	}
 	if !same || m.EpochOf(rec.baseOffset) != epoch {
 		// The manifest does not prove this batch committed: another leader wrote that offset, or it belongs to another
@@ -255,6 +240,9 @@ func (a *pendingSnapshot) append(hosted *partitions, rec *record, term uint64, b
 	}
 	hosted.touch(p)
 	followHistory(p, m.History(), rec.baseOffset+int64(rec.count))
+	if bytes.lost {
+		return hosted.skip(rec, term, wall)
+	}
 	return p.log.Append(partition.Batch{Bytes: b, Wall: wall, Roll: rec.roll})
 }
 

@@ -27,6 +27,14 @@ func payloadLost(s *slot, err error) bool {
 	return s.location.HasExternalParts() && (errors.Is(err, wal.ErrCorrupt) || errors.Is(err, wal.ErrGone))
 }
 
+// takeUnlessLost is take, but returns no bytes of a payload that is lost.
+func (c *payloadCursor) takeUnlessLost(n int) ([]byte, error) {
+	if c.lost {
+		return nil, nil
+	}
+	return c.take(n)
+}
+
 // skip applies a batch whose staged bytes are lost, by leaving a hole at its offsets. The hole can be repaired from
 // another replica.
 func (s *partitions) skip(rec *record, term uint64, wall int64) error {
