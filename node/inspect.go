@@ -61,7 +61,7 @@ func Stage(b *Broker, in uint64, id partition.ID) (place *shard.Place, leads boo
 // PeerAbsent reports whether the broker considers the other replica of a shard of two absent, for external observers.
 func PeerAbsent(b *Broker, in uint64) bool { return partsOf(b).core.Store.PeekPair(in).PeerAbsent }
 
-// DroppedTail reports whether the broker's replica of a shard of two may lack its last writes, for external observers.
+// DroppedTail reports whether the broker's replica of a shard may lack its last writes, for external observers.
 func DroppedTail(b *Broker, in uint64) bool { return partsOf(b).core.Store.PeekPair(in).DroppedTail }
 
 // Transfer transfers the leadership of a partition, and of all others in its shard, to another broker; -1 selects the most

@@ -109,7 +109,9 @@
 // leave any subset of them.
 //
 // After recovery the log continues in another file with a new generation, so a torn write can never become valid.
-// Its first group marks the shards that asked to know of a dropped write ([DroppedTailKey]).
+// Its first group marks the shards that asked to know of a dropped write ([DroppedTailKey]). If the headers of the
+// dropped groups and of all their records verify, only the shards that had entries, a vote or a snapshot in them are
+// marked, with the end that their logs may have had. Otherwise all are. A later dropped write never lowers a mark.
 //
 // # Size
 //

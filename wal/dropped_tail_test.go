@@ -1,6 +1,8 @@
 package wal_test
 
 import (
+	"bytes"
+	"maps"
 	"os"
 	"slices"
 	"testing"
@@ -93,4 +95,96 @@ func TestFileOfDroppedGroupOutlastsOpen(t *testing.T) {
 		t.Errorf("got %v for the file and %v from Close, want no errors", found, err)
 	}
 	w.expectMarked(1, 2, 3)
+}
+
+// expectEnds opens the log twice with narrow marks, and checks the end in each shard's mark.
+func (w *fixture) expectEnds(want map[uint64]wal.LogEnd) {
+	w.t.Helper()
+	for start := range 2 {
+		log, got := w.openNarrow()
+		if err := log.Close(); err != nil || !maps.Equal(got, want) {
+			w.t.Errorf("start %d: got the marks %v and %v, want %v", start, got, err, want)
+		}
+	}
+}
+
+func (w *fixture) openNarrow() (*wal.Log, map[uint64]wal.LogEnd) {
+	w.o.MarksDroppedTail, w.o.NarrowsDroppedTail = func(wal.RecoveredShard) bool { return true }, true
+	log, shards := w.open()
+	ends := map[uint64]wal.LogEnd{}
+	for _, s := range shards {
+		for _, state := range s.State {
+			if state.Key == wal.DroppedTailKey {
+				ends[s.ID] = wal.ParseDroppedTail(state.Value)
+			}
+		}
+	}
+	return log, ends
+}
+
+// corruptText is in the payload or the value that dropLast corrupts.
+const corruptText = "to be corrupted"
+
+// dropLast makes an append the last write, and corrupts corruptText in it.
+func (w *fixture) dropLast(log *wal.Log, a wal.Append) {
+	w.append(log, a)
+	w.kill(log)
+	for _, name := range w.logFiles() {
+		w.edit(name, func(b []byte) []byte {
+			return bytes.ReplaceAll(b, []byte(corruptText), bytes.ToUpper([]byte(corruptText)))
+		})
+	}
+}
+
+func TestVerifiedHeadersNarrowTheMarks(t *testing.T) {
+	value := []wal.State{{Key: "key", Value: []byte(corruptText)}}
+	vote := wal.Append{Shard: 2, HardState: &wal.HardState{Term: 7, Vote: 1}, State: value}
+	snapshot := wal.Append{Shard: 2, Compact: 9, Cut: true, State: value}
+	for name, c := range map[string]struct {
+		last wal.Append
+		want map[uint64]wal.LogEnd
+	}{
+		"entry":    {entry(2, 2, 1, []byte(corruptText)), map[uint64]wal.LogEnd{2: {Term: 1, Index: 2}}},
+		"vote":     {vote, map[uint64]wal.LogEnd{2: {Term: 7}}},
+		"snapshot": {snapshot, map[uint64]wal.LogEnd{2: {Term: 1, Index: 9}}},
+		"value":    {wal.Append{Shard: 2, State: value}, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newFixture(t)
+			log := w.openWithThreeShards()
+			w.append(log, wal.Append{Shard: 2, HardState: &wal.HardState{Term: 1}})
+			w.dropLast(log, c.last)
+			w.expectEnds(c.want)
+		})
+	}
+}
+
+func TestCorruptHeaderMarksAllShards(t *testing.T) {
+	for _, position := range []int{0, 8, 60, 70, 90, 113} {
+		w := newFixture(t)
+		w.kill(w.openWithThreeShards())
+		w.flipInLastGroup(position)
+		w.expectEnds(map[uint64]wal.LogEnd{1: wal.UnknownEnd, 2: wal.UnknownEnd})
+	}
+}
+
+func TestDroppedPayloadMarksItsLastEntry(t *testing.T) {
+	w := newFixture(t)
+	log, a := w.openWithThreeShards(), entry(2, 2, 1, []byte("abc"))
+	a.Entries[0].Payload.Refer(0, 3, "missing", 0)
+	w.append(log, a)
+	w.append(log, entry(2, 3, 1))
+	w.kill(log)
+	w.expectEnds(map[uint64]wal.LogEnd{2: {Term: 1, Index: 3}})
+}
+
+func TestSecondDroppedWriteNeverLowersAMark(t *testing.T) {
+	for _, terms := range [][]uint64{{1, 2}, {2, 1}} {
+		w := newFixture(t)
+		w.dropLast(w.openWithThreeShards(), entry(2, 2, terms[0], []byte(corruptText)))
+		log, _ := w.openNarrow()
+		w.append(log, entry(1, 2, 1)) // the marks are durable
+		w.dropLast(log, entry(2, 2, terms[1], []byte(corruptText)))
+		w.expectEnds(map[uint64]wal.LogEnd{2: {Term: 2, Index: 2}})
+	}
 }

@@ -265,6 +265,10 @@ func (r *logScan) truncateIncomplete() error {
 			if !complete {
 				// The later entries go too. A shard completes its appends in order, so it has acknowledged none of
 				// them.
+				last := s.entries[len(s.entries)-1]
+				r.dropped.note(id, LogEnd{last.Term, last.Index})
+				r.w.host.Log.Warn("dropped the last entries of a shard, whose batches are torn or corrupt in a segment",
+					"shard", id, "first", e.Index, "last", last.Index)
 				clear(s.entries[i:])
 				s.entries = s.entries[:i]
 				s.record.hard.Commit = min(s.record.hard.Commit, s.lastIndex())

@@ -46,6 +46,9 @@ type Options struct {
 	// MarksDroppedTail, if not nil, selects the shards that get the record DroppedTailKey if Open drops a write that
 	// may have been theirs.
 	MarksDroppedTail func(RecoveredShard) bool
+	// NarrowsDroppedTail limits those marks to the shards and entries of the dropped groups, if all their headers
+	// verify. It needs feature level 12.
+	NarrowsDroppedTail bool
 	// FileSize is the size of a log file, a multiple of host.Align. Default 64 MiB. A group that exceeds it gets a
 	// larger file.
 	FileSize int64

@@ -28,8 +28,8 @@ type logScan struct {
 	tails    []unreadTail // one for lastFile and for each later file
 	gapErr   error        // describes a gap in the group sequence; returned if files before the gap are needed
 
-	truncated    []uint64 // IDs of the shards that lost entries in truncateIncomplete
-	droppedGroup bool     // see findDroppedGroup
+	truncated []uint64 // IDs of the shards that lost entries in truncateIncomplete
+	dropped   droppedWrites
 }
 
 // unreadTail is the part of a file after its last valid group, from offset to the end.
@@ -126,7 +126,7 @@ func (r *logScan) scanGroup(offset int64) (int64, error) {
 	}
 	// An invalid group ends the scan of this file without an error. If it is a torn write, it was never acknowledged
 	// and may be dropped. If it was durable, checkTails or the gap before the next file shows that.
-	valid, err := r.scanner.read(g, false)
+	valid, err := r.scanner.read(g, verifyValues)
 	if err != nil || !valid {
 		return offset, err
 	}
@@ -137,7 +137,7 @@ func (r *logScan) scanGroup(offset int64) (int64, error) {
 		return 0, err
 	}
 	if !proven {
-		if valid, err = r.scanner.read(g, true); err != nil || !valid {
+		if valid, err = r.scanner.read(g, verifyPayloads); err != nil || !valid {
 			return offset, err
 		}
 	}

@@ -140,9 +140,18 @@ type scanner struct {
 	header  fileHeader
 	records []scannedRecord // the records decoded by the last call to read
 	arena   []byte          // the memory block from which clone allocates small copies
-	// passedGroup is set once findProof has seen the header of a group that proves nothing.
-	passedGroup bool
+	// passedGroup is the offset of the last group header that proved nothing to the last call of findProof, or 0.
+	passedGroup int64
 }
+
+// verification is how much of a record a scan verifies. Each includes the previous.
+type verification uint8
+
+const (
+	verifyHeaders  verification = iota // the header and the data
+	verifyValues                       // the value of a keyed record
+	verifyPayloads                     // the payload of an entry
+)
 
 // clone returns a copy of b that stays valid after further reads. Small copies share an allocation.
 func (s *scanner) clone(b []byte) []byte {
@@ -172,8 +181,7 @@ func (s *scanner) groupAt(offset int64) (groupHeader, bool, error) {
 }
 
 // read verifies the records of a group and stores them in s.records. It returns false if the group is torn or corrupt.
-// The payloads of entries are verified only if payloads is true.
-func (s *scanner) read(g groupHeader, payloads bool) (bool, error) {
+func (s *scanner) read(g groupHeader, verify verification) (bool, error) {
 	s.records = s.records[:0]
 	seed := g.seed()
 	at, end := g.offset+groupHeaderBytes, g.offset+g.length
@@ -181,7 +189,7 @@ func (s *scanner) read(g groupHeader, payloads bool) (bool, error) {
 		if end-at < recordHeaderBytes {
 			return false, nil
 		}
-		r, ok, err := s.record(seed, at, end, payloads)
+		r, ok, err := s.record(seed, at, end, verify)
 		if err != nil || !ok {
 			return false, err
 		}
@@ -191,9 +199,8 @@ func (s *scanner) read(g groupHeader, payloads bool) (bool, error) {
 	return at == end, nil
 }
 
-// record decodes the record at offset at. It returns false if the record is invalid or extends past end. The value of a
-// keyed record is always verified, the payload of an entry only if payloads is true.
-func (s *scanner) record(seed uint32, at, end int64, payloads bool) (scannedRecord, bool, error) {
+// record decodes the record at offset at. It returns false if the record is invalid or extends past end.
+func (s *scanner) record(seed uint32, at, end int64, verify verification) (scannedRecord, bool, error) {
 	b, err := s.readRange(at, recordHeaderBytes)
 	if err != nil {
 		return scannedRecord{}, false, err
@@ -219,13 +226,13 @@ func (s *scanner) record(seed uint32, at, end int64, payloads bool) (scannedReco
 	}
 	payload := at + recordHeaderBytes + int64(h.data) + int64(h.pad)
 	switch {
-	case h.kind == kindState && h.payload > 0:
+	case h.kind == kindState && h.payload > 0 && verify >= verifyValues:
 		if b, err = s.readRange(payload, int64(h.payload)); err != nil {
 			return scannedRecord{}, false, err
 		}
 		sum = crc.Update(seed, b)
 		r.value = s.clone(b)
-	case payloads:
+	case verify == verifyPayloads:
 		if sum, err = s.sum(seed, payload, int64(h.payload)); err != nil {
 			return scannedRecord{}, false, err
 		}
@@ -238,6 +245,7 @@ func (s *scanner) record(seed uint32, at, end int64, payloads bool) (scannedReco
 // findProof searches each block from offset to the end of the file for a group header which shows that the group with
 // the given sequence number was durable. It returns the offset of that header.
 func (s *scanner) findProof(offset int64, sequence uint64) (int64, bool, error) {
+	s.passedGroup = 0
 	for ; offset < s.header.size; offset += host.Align {
 		g, ok, err := s.groupAt(offset)
 		if err != nil {
@@ -247,7 +255,9 @@ func (s *scanner) findProof(offset int64, sequence uint64) (int64, bool, error) 
 		if ok && g.durableThrough() >= sequence {
 			return offset, true, nil
 		}
-		s.passedGroup = s.passedGroup || ok
+		if ok {
+			s.passedGroup = offset
+		}
 	}
 	return 0, false, nil
 }

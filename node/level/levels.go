@@ -115,6 +115,7 @@ var brings = [Newest + 1][]string{
 	},
 	Twelve: {
 		"changing offsets.retention.minutes and transactional.id.expiration.ms without a restart",
+		"elections that wait for an intact replica after a torn or corrupt last write",
 	},
 }
 

@@ -49,11 +49,20 @@ func bestSurvivor(members int, fence uint64, survivors []Survivor) (best Survivo
 	best = slices.MaxFunc(promised, func(a, b Survivor) int {
 		return cmp.Or(compareLogs(a, b), cmp.Compare(len(b.Gaps), len(a.Gaps)), cmp.Compare(b.Node, a.Node))
 	})
-	few, provable := QuorumLost(members, len(promised))
-	if few && members > 2 && slices.ContainsFunc(promised, func(r Survivor) bool { return r.DroppedTail }) {
-		provable = false // half of the members may share only that replica with a majority; BestOfShard judges pairs
-	}
+	_, provable := QuorumLost(members, len(promised)-countDroppedTails(promised))
+	// No other log can have what all members lack. BestOfShard judges pairs.
+	provable = provable || len(promised) == members || members == 2
 	return best, provable && len(best.Gaps) == 0 // a replica with gaps must first be repaired from the others
+}
+
+// countDroppedTails counts the survivors that are no evidence that an entry was never acknowledged.
+func countDroppedTails(survivors []Survivor) (n int) {
+	for _, r := range survivors {
+		if r.DroppedTail {
+			n++
+		}
+	}
+	return n
 }
 
 // BestOfShard is bestSurvivor for a listed shard. One replica of two proves nothing if the other may have committed alone.

@@ -27,6 +27,7 @@ func checkBestSurvivor() error {
 	silent := func(r *Survivor) { r.Fence = 0 }
 	holed := func(r *Survivor) { r.Gaps = []Gap{{catalog.PartitionID{}, 3}} }
 	lost := func(r *Survivor) { r.Fence, r.Lost = 0, true }
+	dropped := func(r *Survivor) { r.DroppedTail = true }
 	var failed []error
 	for _, c := range []struct {
 		what    string
@@ -46,6 +47,13 @@ func checkBestSurvivor() error {
 		{"both of two, one of them without its log", 2, []Survivor{with(at(1, 4, 9), lost), at(2, 3, 9)}, 12, true},
 		{"one of three", 3, []Survivor{at(1, 3, 9)}, 11, false},
 		{"two of three", 3, []Survivor{at(1, 3, 9), at(3, 3, 10)}, 13, true},
+		{"two of three, one with a dropped tail", 3, []Survivor{at(1, 3, 9), with(at(3, 3, 10), dropped)}, 13, false},
+		{"all three, two with dropped tails", 3, []Survivor{
+			at(1, 3, 9), with(at(2, 3, 9), dropped), with(at(3, 3, 10), dropped),
+		}, 13, true},
+		{"three of four, one with a dropped tail", 4, []Survivor{
+			at(1, 3, 9), at(2, 3, 9), with(at(3, 3, 9), dropped),
+		}, 11, true},
 		{"one of four", 4, []Survivor{at(1, 3, 9)}, 11, false},
 		{"two of four, the later term wins", 4, []Survivor{at(1, 3, 90), at(2, 4, 20)}, 12, true},
 		{"two of four, one of them silent", 4, []Survivor{at(1, 3, 9), with(at(2, 3, 10), silent)}, 11, false},

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"millrace/node/catalog"
+	"millrace/node/level"
 )
 
 // State is whether a partition is served, and otherwise what would end its outage.
@@ -63,7 +64,33 @@ func (e Evidence) NeedsSurvivors(image *catalog.Image, listed *catalog.Shard) bo
 		return true
 	}
 	stopped := listed.Fence != nil || !e.Led
-	return image.WasRecovered() && stopped
+	return stopped && (image.WasRecovered() || marksVotes(image, listed))
+}
+
+// marksVotes reports whether dropped tails can keep a majority of a shard's replicas from continuing.
+func marksVotes(image *catalog.Image, listed *catalog.Shard) bool {
+	return len(listed.Members) > 2 && (image.Level() >= level.Twelve || listed.Fence != nil)
+}
+
+// awaitsIntactReplica reports whether so many present members have dropped their tails that the shard needs another.
+func awaitsIntactReplica(image *catalog.Image, listed *catalog.Shard, present []catalog.Member, e Evidence) bool {
+	dropped := countDroppedTails(e.Survivors)
+	continues := e.Led
+	if listed.Fence != nil {
+		continues = listed.Fence.Clean
+	}
+	if dropped == 0 || continues || !marksVotes(image, listed) {
+		return false
+	}
+	voters := slices.DeleteFunc(slices.Clone(present), func(m catalog.Member) bool {
+		return slices.ContainsFunc(e.Survivors, func(r Survivor) bool { return r.Replica == m.Replica && r.Lost })
+	})
+	awaited := slices.ContainsFunc(listed.Members, func(m catalog.Member) bool {
+		excused := listed.Fence == nil && image.DeclaredLost(m.Directory) // an election does not wait for it
+		return !slices.Contains(voters, m) && !excused
+	})
+	_, provable := QuorumLost(len(listed.Members), len(voters)-dropped)
+	return awaited && !provable
 }
 
 // Verdict is the state of a partition with its reasons. The rescuer, the health check, `move explain`, the commands
@@ -177,7 +204,7 @@ func isCleanWithoutGaps(listed *catalog.Shard, best Survivor, survivors []Surviv
 // lacksQuorum reports whether the present members are too few to elect a leader, or to prove that nothing is missing.
 func lacksQuorum(image *catalog.Image, listed *catalog.Shard, present []catalog.Member, e Evidence) bool {
 	switch {
-	case !listed.IsMajority(present):
+	case !listed.IsMajority(present), awaitsIntactReplica(image, listed, present, e):
 		return true
 	case !image.WasRecovered():
 		return false

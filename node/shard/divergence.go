@@ -106,6 +106,9 @@ type leaderTerm struct{ replica, term uint64 }
 type divergence struct {
 	// check confirms the leadership after the peer has reported committed entries that this leader lacks.
 	check *Pending
+	// confirming confirms the leadership for a peer with a dropped tail, which has asked with the number askedWith.
+	confirming *Pending
+	askedWith  uint64
 	// proven is set if the peer is from another history. fork is the index from which this leader's leaderships are not the peer's.
 	proven bool
 	fork   uint64
@@ -177,7 +180,7 @@ func (r *replica) compareWithLeader(m *raftpb.Message) *raftpb.Message {
 	case m.GetTerm() < r.term: // Raft only tells the sender that it is deposed
 	case sender == r.accepted || (len(r.lineage) == 0 && !r.pair.DroppedTail):
 		r.accepted = sender
-	case !hasSummary:
+	case !hasSummary || (r.confirmation() != 0 && m.GetIndex() != r.confirmation()):
 		r.sendSummary(m, signalCompare, compareEvery)
 		return nil
 	default:
@@ -209,7 +212,7 @@ func (r *replica) sendSummary(m *raftpb.Message, signal byte, interval time.Dura
 	r.summarySent = now
 	r.send(&raftpb.Message{
 		Type: raftpb.MsgHeartbeatResp.Enum(), To: m.From, From: m.To, Term: m.Term, Context: []byte{signal},
-		Entries: r.summary().entries(),
+		Index: new(r.confirmation()), Entries: r.summary().entries(),
 	})
 }
 
@@ -230,11 +233,12 @@ func (r *replica) compareWithFollower(from *peerState, m *raftpb.Message) {
 	case hasSignal(m, signalRetired):
 		d.proven = true
 		return
+	case m.GetIndex() != 0 && !r.confirmedFor(d, m.GetIndex()):
+		return
 	case own.canLead(theirs):
 		d.check, d.proven = nil, false
 	case d.check == nil:
-		d.check = host.NewFuture[Result](r.host.Tasks)
-		(&request{kind: kindReadIndex, pending: d.check}).handle(r)
+		d.check = r.confirmLeadership()
 	default:
 		result, done := d.check.Try()
 		d.proven = done && result.Error == wire.ErrNone
@@ -244,8 +248,29 @@ func (r *replica) compareWithFollower(from *peerState, m *raftpb.Message) {
 		signal = signalDiverged
 	}
 	r.send(&raftpb.Message{
-		Type: raftpb.MsgHeartbeat.Enum(), To: m.From, From: m.To, Term: m.Term, Context: []byte{signal}, Entries: own.entries(),
+		Type: raftpb.MsgHeartbeat.Enum(), To: m.From, From: m.To, Term: m.Term, Context: []byte{signal},
+		Index: m.Index, Entries: own.entries(),
 	})
+}
+
+// confirmLeadership starts a read index.
+func (r *replica) confirmLeadership() *Pending {
+	check := host.NewFuture[Result](r.host.Tasks)
+	(&request{kind: kindReadIndex, pending: check}).handle(r)
+	return check
+}
+
+// confirmedFor reports whether a majority has confirmed this leadership since a follower with a dropped tail first
+// asked with a number. That follower responds to no heartbeat meanwhile, so it is no part of the majority.
+func (r *replica) confirmedFor(d *divergence, number uint64) bool {
+	if d.askedWith != number {
+		d.askedWith, d.confirming = number, r.confirmLeadership()
+	}
+	result, done := d.confirming.Try()
+	if done && result.Error != wire.ErrNone {
+		d.askedWith = 0
+	}
+	return done && result.Error == wire.ErrNone
 }
 
 // DivergedPeer is a member from another history than its leader's.

@@ -156,8 +156,14 @@
 //	catch up   the other returns as a follower, by entries or a snapshot
 //	release    the holder restores both voters, and gives up the grant once the other has a later entry and no holes
 //
-// A peer without progress is absent too (takeover_absence.go). A replica whose WAL has dropped its last writes claims
-// nothing until it has caught up (takeover_tail.go).
+// A peer without progress is absent too (takeover_absence.go).
+//
+// # Dropped writes
+//
+// A replica whose WAL has dropped its last writes may have acknowledged them, and is marked until it has caught up
+// (takeover_tail.go, decision 100). It claims no grant. From feature level 12 on, its vote counts only for a candidate
+// whose log reaches the mark, or together with all other votes (takeover_votes.go), and it follows a leader that it has
+// not voted for only once a majority has confirmed that leader.
 //
 // # Other histories
 //
@@ -326,7 +332,7 @@
 //	"queue/<id>/<h>"   since level 6: version u8 (0) | queue.Queue; h is the first 16 bytes of the SHA-256 of its group, in hex
 //	"leaderships"      since level 9: the lineage up to the checkpoint, which is
 //	                   { id u64 | term u | first index u | 1 if it has committed batches u8 } ...
-//	"dropped-tail"     since level 11: empty; see wal.DroppedTailKey
+//	"dropped-tail"     since level 11: empty, or since level 12 term u64 | index u64; see wal.DroppedTailKey
 //	"unrepairable"     since level 11: { topic id 16 | index z | home u | holes.Set } ...
 //	"catalog/<key>"    a catalog.Record
 //
@@ -344,6 +350,9 @@
 // Since level 9, vote requests and the signals 7 to 10 have one entry, whose data is a summary:
 //
 //	last index u | commit index u | lineage
+//
+// Since level 12, a marked replica puts its mark into LogTerm and Index of its responses to vote requests. Its signal 7
+// has a number in Index, which the leader repeats in its response once it has confirmed its leadership.
 //
 // The data of a Raft snapshot:
 //

@@ -26,6 +26,9 @@ type stashedPayload struct {
 }
 
 func (e *messageEvent) handle(r *replica) {
+	if r.creation.holds(e) {
+		return
+	}
 	if e.m.GetType() != raftpb.MsgApp || !r.queueAppend(e) {
 		r.receive(e)
 	}
@@ -80,7 +83,11 @@ func (r *replica) receive(e *messageEvent) {
 	if m.GetType() == raftpb.MsgAppResp {
 		r.setIncomplete(from, len(m.GetContext()) > 0)
 	}
-	if r.handleQuiesce(m) || r.holdVote(m) {
+	if r.handleQuiesce(m) {
+		return
+	}
+	if isVoteResponse(m) {
+		r.receiveVote(from, m)
 		return
 	}
 	if m.GetType() == raftpb.MsgSnap {

@@ -40,6 +40,9 @@ type replica struct {
 	round         roundState
 	throttle      throttle
 	pair          pair
+	tail          droppedTail
+	ballots       ballots
+	creation      creation
 	routing       routing
 	downloads     downloadQueue
 	stash         stash
@@ -283,6 +286,7 @@ func (r *replica) shutdown() {
 	r.refuseAll("the node is stopping")
 	r.stash.clear()
 	r.dropDownloads()
+	r.creation.release()
 	r.loader.wait()
 	r.releaseUnwritten(len(r.pipeline.storing))
 	for _, c := range r.captures {
@@ -325,7 +329,7 @@ func (r *replica) publishProgress() {
 		Applied: r.applied, Commit: max(r.window.hard.Commit, r.applied), Last: r.window.last(), Pair: r.pair.PairStatus,
 	}
 	s.LastTerm, _ = r.window.Term(s.Last)
-	s.Uncompared = r.uncompared
+	s.Uncompared, s.Doubted = r.uncompared, r.doubtedVoters()
 	r.fillRetirement(s)
 	if r.leading {
 		r.tracker.fillStatus(s, r.window.first, r.pipeline.durable, r.host.Clock.Now())

@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 
 	"millrace/node/host"
+	"millrace/wal"
 )
 
 const (
@@ -63,6 +64,8 @@ type peerState struct {
 	snapshotTick int
 
 	divergence divergence
+	// doubt is the mark in the peer's last response to a vote request (takeover_votes.go).
+	doubt wal.LogEnd
 }
 
 // awaitsSnapshot reports whether Raft is waiting for the peer to acknowledge a snapshot.

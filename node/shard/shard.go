@@ -84,6 +84,8 @@ type Options struct {
 	Partitions *partition.Shared
 	// Pair is nil unless the shard has partitions and two replicas.
 	Pair *PairOptions
+	// DeclaredLost, if not nil, reports whether a member's data directory was declared lost. It must not block.
+	DeclaredLost func(Member) bool
 	// Keeper, if not nil, may keep the files of dropped partitions.
 	Keeper Keeper
 	// Peers carries messages to other replicas; nil when there are none.
@@ -242,6 +244,8 @@ type Status struct {
 	Fence uint64
 	// Pair is zero without Options.Pair, except for DroppedTail.
 	Pair PairStatus
+	// Doubted lists, while there is no leader, the nodes whose votes are known to be marked by a dropped tail.
+	Doubted []int32
 	// Stopped is set if the shard's task has ended.
 	Stopped bool
 	// Applied, Commit and Last are the local applied, commit and last indexes of the Raft log. Like Matches, they are

@@ -204,14 +204,13 @@ func (r *replica) recover(recovered wal.RecoveredShard) (bool, error) {
 	if err := r.partitions.openUnrepairable(recovered.State); err != nil {
 		return false, err
 	}
-	r.pair.DroppedTail = findState(recovered.State, wal.DroppedTailKey) != nil
+	r.recoverDroppedTail(recovered.State)
 	r.publishQueues()
 	r.publishPlaces()
 	return false, nil
 }
 
-// create initializes a new shard and submits its first state record. It need not wait: the WAL makes appends durable in
-// order.
+// create initializes a new shard and submits its first state record. Only the messages of peers wait for that write.
 func (r *replica) create() error {
 	r.startFrom(firstState(&r.o))
 	index, term := r.record.index, r.record.term
@@ -221,15 +220,49 @@ func (r *replica) create() error {
 	r.term = firstTerm
 	r.applied, r.appliedTerm, r.captured, r.compacted = index, term, index, index
 	r.pipeline.durable = index
+	r.creation.pending = true
 	first.Done = func(err error) {
 		if err != nil {
 			r.o.Fail(fmt.Errorf("create shard %d: %w", r.id, err))
+			return
 		}
+		r.inbox.Post(createdEvent{})
 	}
 	if !r.wal.Submit(first) {
 		return wal.ErrClosed
 	}
 	return nil
+}
+
+// creation holds the messages that arrive before a new replica's first write is durable. If that write also had a vote
+// or entries and were dropped, the WAL would have no shard to mark (takeover_tail.go).
+type creation struct {
+	pending bool
+	held    []*messageEvent
+}
+
+func (c *creation) holds(e *messageEvent) bool {
+	if c.pending {
+		c.held = append(c.held, e)
+	}
+	return c.pending
+}
+
+func (c *creation) release() {
+	for _, e := range c.held {
+		release(e.payloads)
+	}
+}
+
+// createdEvent reports that the first write is durable.
+type createdEvent struct{}
+
+func (createdEvent) handle(r *replica) {
+	held := r.creation.held
+	r.creation = creation{}
+	for _, e := range held {
+		e.handle(r)
+	}
 }
 
 // firstState returns the state record of a new replica.

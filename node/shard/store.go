@@ -87,6 +87,7 @@ func (r *replica) updateRole(rd *raft.Ready) {
 		}
 		if r.leader != raft.None {
 			r.fastElection, r.uncompared = fastElection{}, false
+			r.forgetDoubts()
 			r.retryReads(0)
 		}
 	}
@@ -310,6 +311,7 @@ func (r *replica) transmitWith(m *raftpb.Message, payload []byte) (bytes int, ok
 			m.Entries = r.summary().entries()
 		}
 	case raftpb.MsgPreVoteResp, raftpb.MsgVoteResp:
+		r.markResponse(m)
 		if !m.GetReject() {
 			r.postponeCampaign()
 		}

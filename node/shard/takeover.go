@@ -67,8 +67,6 @@ type pair struct {
 	silence int
 	stall   stall
 	peerLog peerLog
-	// clearingTail is set once the deletion of the mark of a dropped tail is submitted.
-	clearingTail bool
 	// inSyncSince is since when a release has waited for the peer's lag, or 0.
 	inSyncSince host.Instant
 	releasedAt  host.Instant

@@ -1,16 +1,64 @@
 package shard
 
-import "millrace/wal"
+import (
+	"millrace/node/level"
+	"millrace/wal"
+)
 
-// The catalog takes both replicas of a pair to have every committed entry. One whose WAL has dropped its last writes
-// may not, and would make the intact one truncate them. So it claims no grant until it has caught up (decision 91).
-// Likewise, it is no proof for the rescue of a larger shard from half of its replicas.
+// A replica whose WAL has dropped its last writes may lack entries that it has acknowledged, and would make an intact
+// replica truncate them. Until it has caught up, it is therefore no evidence that an entry does not exist (decision
+// 100): it claims no grant, proves nothing for a rescue, and its vote is marked (takeover_votes.go).
 
-// HalfMayContinue reports whether a recovered replica participates in a shard of partitions with an even number of
-// replicas. It is for wal.Options.MarksDroppedTail.
-func HalfMayContinue(s wal.RecoveredShard) bool {
-	state := stateOf(s)
-	return s.ID != 0 && len(state.members)%2 == 0 && state.cause() == NotRetired
+// MarkDroppedTails sets the options with which a WAL marks such replicas at a feature level.
+func MarkDroppedTails(o *wal.Options, at level.Level) {
+	if at < level.Eleven {
+		return
+	}
+	o.NarrowsDroppedTail = at >= level.Twelve
+	o.MarksDroppedTail = func(s wal.RecoveredShard) bool {
+		state := stateOf(s)
+		if state.cause() != NotRetired {
+			return false
+		}
+		if at < level.Twelve {
+			return s.ID != 0 && len(state.members)%2 == 0
+		}
+		return len(state.members) > 1
+	}
+}
+
+// droppedTail is the state of a replica with the mark, besides PairStatus.DroppedTail.
+type droppedTail struct {
+	// end is the latest end that the log may have had.
+	end wal.LogEnd
+	// clearing is set once the deletion of the mark is submitted.
+	clearing bool
+}
+
+// recoverDroppedTail reads the mark, if the replica has one.
+func (r *replica) recoverDroppedTail(state []wal.State) {
+	if value := findState(state, wal.DroppedTailKey); value != nil {
+		r.pair.DroppedTail, r.tail.end = true, wal.ParseDroppedTail(value)
+	}
+}
+
+// doubt returns the end that a candidate's log must reach for this replica's vote to count fully. It is zero for a
+// replica without the mark.
+func (r *replica) doubt() wal.LogEnd {
+	if !r.pair.DroppedTail || r.o.level() < level.Twelve {
+		return wal.LogEnd{}
+	}
+	return r.tail.end
+}
+
+// confirmation returns the number with which this replica asks a leader to confirm its leadership before it follows, or
+// 0 if it need not. The dropped write may have been a vote or an acknowledgement for a later leader. Of two replicas,
+// the other would know of that.
+func (r *replica) confirmation() uint64 {
+	if r.doubt() == (wal.LogEnd{}) || r.o.Pair != nil {
+		return 0
+	}
+	return r.reads.nonce | 1
 }
 
 // peerLog is the end of the log that the accepted leader, or the other replica of two, has described to this process.
@@ -26,7 +74,7 @@ func (p *pair) notePeerLog(s *logSummary) { p.peerLog = peerLog{true, s.last, s.
 // commit index, because an acknowledgement of the previous process may yet commit the rest.
 func (r *replica) clearDroppedTail() {
 	p := &r.pair
-	if !p.DroppedTail || p.clearingTail || !r.participates() {
+	if !p.DroppedTail || r.tail.clearing || !r.participates() {
 		return
 	}
 	// Among more than two replicas, a candidate's log counts only once it has won.
@@ -35,7 +83,7 @@ func (r *replica) clearDroppedTail() {
 	if !caughtUp && !r.serving {
 		return
 	}
-	p.clearingTail = true
+	r.tail.clearing = true
 	if !r.wal.Submit(wal.Append{
 		Shard: r.id, State: []wal.State{{Key: wal.DroppedTailKey}},
 		Done: func(err error) { r.inbox.Post(tailClearedEvent{err}) },

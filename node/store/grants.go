@@ -51,9 +51,8 @@ func (s *Set) pairDisks(node int32) shard.PairDisks {
 
 // pairView is what the catalog and the peer's announcements say about a local shard with two replicas.
 type pairView struct {
-	grant    catalog.Grant
-	own      uint64
-	peerNode int32
+	grant catalog.Grant
+	own   uint64
 	// peerYields is set if the other replica's broker is reachable, but is shutting down or has less disk space than
 	// produce requests need. peerFit is set if it is reachable, registered and neither.
 	peerYields, peerFit bool
@@ -78,7 +77,6 @@ func (s *Set) pairOf(image *catalog.Image, id uint64) (pairView, bool) {
 	// A broker that has not registered since a recovery might still receive a grant that the recovery has lost.
 	p.peerFit = reachable && !p.peerYields && !recovery.AbsentSinceRecovery(image, peer.Node)
 	p.peerLost = image.DeclaredLost(peer.Directory)
-	p.peerNode = peer.Node
 	return p, p.own != 0
 }
 
@@ -112,17 +110,6 @@ func wantsClaim(p pairView, status *shard.Status) bool {
 // the other's directory lost gives up what only that one had.
 func awaitsPeer(p pairView, status *shard.Status) bool {
 	return status.Pair.DroppedTail && p.grant.Holder == 0 && !p.peerLost
-}
-
-// AwaitedPeers maps the local shards that have no leader because of a dropped tail to the broker that they wait for.
-func (s *Set) AwaitedPeers(image *catalog.Image) map[uint64]int32 {
-	awaited := map[uint64]int32{}
-	s.eachPair(image, func(local *shard.Shard, p pairView) {
-		if status := local.Status(); awaitsPeer(p, status) && status.Leader == 0 && !status.Retired() {
-			awaited[local.ID()] = p.peerNode
-		}
-	})
-	return awaited
 }
 
 // followGrants is the task that tells the local shards of two replicas about their grants, and claims and releases them.

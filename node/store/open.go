@@ -11,7 +11,6 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/datadir"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
@@ -186,9 +185,6 @@ func (s *Set) openWAL() ([]wal.RecoveredShard, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.identity.Level >= level.Eleven {
-		o.MarksDroppedTail = shard.HalfMayContinue
-	}
 	o.MaxInFlight = s.o.walMaxInFlight(s.identity.Level)
 	recovered, err := s.pair.OpenLog(&s.identity, o)
 	s.wal = s.pair.Log
@@ -333,7 +329,7 @@ func (s *Set) shardOptions(id, replica uint64, members []shard.Member) shard.Opt
 		Limits: s.o.ShardLimits, Archiving: s.o.Archiving, NoStaging: datadir.WALOnOwnVolume(s.host),
 		QueueTrimmed: s.o.QueueTrimmed, RetentionHold: s.retentionHold, TableHold: s.Retention.TableHold, Relay: s.o.Relay, Route: s.routeOf,
 		Rolls: s.space.Rolls(), Keeper: s.Keeper, Pair: s.pairOptions(id, members), State: s.state,
-		ClockLead: s.ClockLead, WALShare: s.walShare, Rejections: s.o.Rejections,
+		ClockLead: s.ClockLead, WALShare: s.walShare, Rejections: s.o.Rejections, DeclaredLost: s.declaredLost,
 	}
 }
 

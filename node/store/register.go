@@ -89,6 +89,7 @@ func (s *Set) awaitCatalog(response *host.Future[error]) error {
 			case status.Retired():
 				s.host.Log.Error("this node lost part of the cluster metadata log and cannot serve clients; "+
 					"its partition replicas keep running: see `millrace broker replace`", "reason", status.Reason)
+			case s.reportQuorumWait():
 			case s.majorityConnected():
 				s.host.Log.Warn("still waiting for the cluster metadata, although a majority of the voters is running; "+
 					"they may be unable to reach this node", "controller", s.Controller(), "address", s.PeerAddress())

@@ -37,6 +37,7 @@ type broker struct {
 	// marks a broker that is being or has been decommissioned. operatorManaged means that the membership workload
 	// decides when it restarts while it is lost.
 	joins, hasNodeID, leaves, operatorManaged bool
+	tail                                      tailWaits
 	// diskReturns is set if its emptied disk will come back, and declared once declareIfAwaited has acted.
 	diskReturns, declared bool
 	// onLostStart, if not nil, lets a lost broker start, and is called when it has.
@@ -59,7 +60,9 @@ func (b *broker) boot() {
 	b.running = nil
 	b.node.Boot(func(h host.Host) {
 		b.booting = h
-		running, err := node.Start(h, b.workloadConfig())
+		c := b.workloadConfig()
+		b.acceptDroppedMetadata(h, &c)
+		running, err := node.Start(h, c)
 		if err != nil {
 			b.exit(fmt.Errorf("start: %w", err))
 			return
@@ -72,6 +75,7 @@ func (b *broker) boot() {
 			return
 		}
 		b.running, b.h, b.started = running, h, true
+		b.tail.upSince = b.trial.world.Now()
 		h.Tasks.Go(watchTask, func() {
 			if err := running.Failed().Get(); err != nil {
 				b.exit(fmt.Errorf("failed: %w", err))
@@ -203,6 +207,7 @@ func (b *broker) state() string {
 func (t *trial) keepRunning(except *broker) {
 	for _, b := range t.brokers {
 		t.declareIfAwaited(b)
+		t.endQuorumWait(b)
 		if b == except || b.node.Running() || (b.lost != "" && !b.awaitsRefusal()) {
 			continue
 		}

@@ -96,7 +96,7 @@ func (x *outages) inCluster(name string, nodes int, configure func(*broker, *nod
 		x.brokers[int32(b.id)] = &outageBroker{broker: b}
 	}
 	x.c = x.connect(2 * time.Second)
-	defer x.c.Close()
+	defer func() { x.c.Close() }()
 	script()
 	if x.failed() {
 		return errors.New("a partition has not outlasted an outage")
@@ -241,6 +241,9 @@ func (x *outages) within(limit time.Duration, check *checks.Check, attempt func(
 		err := attempt()
 		if err == nil {
 			return
+		}
+		if x.returnAwaitedVoters() {
+			deadline = x.t.world.Now() + limit
 		}
 		if x.t.world.Now() > deadline {
 			x.violate(check, "after %v: %v", limit, err)

@@ -40,6 +40,7 @@ func TestMutantsOfBadDisksAreFound(t *testing.T) {
 	}{
 		{"slow-peer-counts-as-present", checks.P7},
 		{"takeover-after-dropped-tail", checks.P8},
+		{"marked-vote-counts", checks.P4},
 		{"shared-hole-blocks-shard", checks.P9},
 	} {
 		mutanttest.Search(t, m.name, 200, func(seed uint64) error {

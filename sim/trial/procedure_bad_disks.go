@@ -21,6 +21,8 @@ type badDisks struct {
 	pair []int32
 	// lenient and strict share a shard, and have min.insync.replicas 1 and 2. reversed prefers the other leader.
 	lenient, strict, reversed *outagePartition
+	// triple has a replica on each of the three brokers.
+	triple *outagePartition
 }
 
 // badDisksWALFile is small, so that a few records take an absent replica beyond the WAL.
@@ -40,10 +42,11 @@ func (x *badDisks) run() {
 	x.pair = pickSome(x.d, x.ids, 2)
 	x.lenient, x.strict = x.createPartitionOn(x.pair, 1), x.createPartitionOn(x.pair, 2)
 	x.reversed = x.createPartitionOn([]int32{x.pair[1], x.pair[0]}, 1)
+	x.triple = x.createPartitionOn(pickSome(x.d, x.ids, 3), 2)
 	x.startLoad()
 	x.settle()
 	steps := []func(bad, other int32){x.slowOne, x.slowBriefly, x.slowBoth, x.corruptTail, x.corruptAllCopies}
-	for _, step := range pickSome(x.d, steps, 3) {
+	for _, step := range append(pickSome(x.d, steps, 3), x.corruptTailOfThree) {
 		order := pickSome(x.d, x.pair, 2)
 		if !x.failed() {
 			step(order[0], order[1])
@@ -117,26 +120,43 @@ func (x *badDisks) writeUnique(p *outagePartition) (value []byte, offset int64) 
 	return value, offset
 }
 
-// corruptTail cuts the power of both replicas just after a write, corrupts it on one, and starts that one first.
-func (x *badDisks) corruptTail(bad, other int32) {
+// corruptLastWrite cuts the power of two brokers just after a write, and corrupts it on the first: in the record, or
+// else in the header of its group. It reports whether that was possible.
+func (x *badDisks) corruptLastWrite(p *outagePartition, bad, other int32, inHeader bool) bool {
 	x.idleUntil = x.t.world.Now() + 3*time.Second
 	x.sleep(2 * time.Second)
 	n := x.brokers[bad].node
 	oldest := filter(n.Files(), isWALFile)[0]
-	value, _ := x.writeUnique(x.strict)
+	value, _ := x.writeUnique(p)
 	x.takeAway(bad, outagePower)
 	x.takeAway(other, outagePower)
 	// A write that has freed a file is provably durable. Its corruption drops no tail, but prevents the start.
-	flipped := slices.Contains(n.Files(), oldest) && n.FlipLastWrite(value)
+	if !slices.Contains(n.Files(), oldest) || !n.FlipLastWrite(value) {
+		return false
+	}
+	return !inHeader || n.FlipLastWrite([]byte(walGroupMagic))
+}
+
+// walGroupMagic begins each write of a WAL.
+const walGroupMagic = "MRWG"
+
+// outlastSession waits until a replica would have continued without its peer, and may restart its broker meanwhile.
+func (x *badDisks) outlastSession(id int32) {
+	if x.d.Chance(0.5) {
+		x.sleep(time.Duration(x.d.Skewed(1, 3000)) * time.Millisecond)
+		x.takeAway(id, sim.Pick(x.d, outageStop, outageKill, outagePower))
+		x.bringBack(id)
+	}
+	x.sleep(x.session + 3*time.Second)
+}
+
+// corruptTail corrupts the last write of one of two replicas, and starts that one first.
+func (x *badDisks) corruptTail(bad, other int32) {
+	flipped := x.corruptLastWrite(x.strict, bad, other, false)
 	x.bringBack(bad)
 	if flipped {
 		x.log("corrupt end of a WAL", "broker", bad)
-		if x.d.Chance(0.5) {
-			x.sleep(time.Duration(x.d.Skewed(1, 3000)) * time.Millisecond)
-			x.takeAway(bad, sim.Pick(x.d, outageStop, outageKill, outagePower))
-			x.bringBack(bad)
-		}
-		x.sleep(x.session + 3*time.Second)
+		x.outlastSession(bad)
 		x.awaitProblem(checks.P8, true, func(p health.Problem) bool {
 			return health.Offline.Is(p) && health.IsAbout(p, bad)
 		})
@@ -145,6 +165,51 @@ func (x *badDisks) corruptTail(bad, other int32) {
 	x.settle()
 	x.await(checks.P8, func() error { return x.readBack(x.strict, checks.P8) })
 	x.continueWithout(other, checks.P8) // having caught up, the replica is eligible again
+}
+
+// corruptTailOfThree corrupts the last write of one of three replicas, and starts it with the one that has missed that
+// write. A corrupt header does not show whose write it was, so the controller quorum then waits too.
+func (x *badDisks) corruptTailOfThree(bad, other int32) {
+	stale := filter(x.ids, func(id int32) bool { return !slices.Contains(x.pair, id) })[0]
+	x.takeAway(stale, outageStop)
+	x.settle()
+	inHeader := x.d.Chance(0.3)
+	flipped := x.corruptLastWrite(x.triple, bad, other, inHeader)
+	x.bringBack(bad)
+	x.bringBack(stale)
+	var unreported error
+	if flipped {
+		x.log("corrupt end of a WAL with three replicas", "broker", bad, "header", inHeader)
+		x.outlastSession(bad)
+		unreported = x.checkWaitReported(bad, other, inHeader)
+	}
+	x.bringBack(other)
+	x.settle()
+	x.await(checks.P8, func() error { return x.readBack(x.triple, checks.P8) })
+	if unreported != nil { // only now, since lost records are the more useful report
+		x.violate(checks.P8, "while broker %d waited for broker %d: %v", bad, other, unreported)
+	}
+	x.takeAway(other, outageStop) // having caught up, the replica's vote counts again
+	x.settle()
+	x.bringBack(other)
+}
+
+// checkWaitReported returns an error unless a broker has explained its wait: in its log if it cannot start.
+func (x *badDisks) checkWaitReported(id, awaited int32, forMetadata bool) error {
+	if forMetadata {
+		x.sleep(10 * time.Second)
+		explained := x.brokers[id].reportsQuorumWait()
+		for _, b := range x.ids {
+			x.brokers[b].reportsQuorumWait() // this wait needs no further action
+		}
+		return differs("its log explains the wait", explained, true)
+	}
+	x.c.Close()
+	x.c = x.connect(2 * time.Second) // the crashes have broken its connections
+	return x.compareHealth(true, func(p health.Problem) bool {
+		namesCommand := strings.Contains(p.Action, fmt.Sprint("recover partitions --lost ", awaited))
+		return health.IsAbout(p, id) && namesCommand && slices.Contains(p.Examples, x.triple.topic+"-0")
+	})
 }
 
 // continueWithout checks that the survivor takes over from a broker, also if it has to start first.

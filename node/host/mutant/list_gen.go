@@ -421,6 +421,7 @@ var declared = []Mutant{
 	{Name: "takeover-at-once", Package: "node/shard", UnitTest: true, Alters: "shard: one of two replicas takes over as soon as it suspects the other"},
 	{Name: "slow-peer-counts-as-present", Package: "node/shard", Alters: "shard: one of two replicas waits for a peer that responds, but makes no progress"},
 	{Name: "takeover-after-dropped-tail", Package: "node/shard", Alters: "shard: one of two replicas takes over although it has dropped the end of its WAL"},
+	{Name: "marked-vote-counts", Package: "node/shard", Alters: "shard: the vote of a replica that has dropped the end of its WAL counts like any other"},
 	{Name: "shared-hole-blocks-shard", Package: "node/shard", Alters: "shard: replicas wait for the repair of records that none of them has"},
 	{Name: "grant-released-early", Package: "node/shard", UnitTest: true, Alters: "shard: the grant of two replicas is released as soon as the other broker is back"},
 	{Name: "takeover-without-grant", Package: "node/shard", UnitTest: true, Alters: "shard: one of two replicas continues alone before it has the grant"},

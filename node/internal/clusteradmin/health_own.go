@@ -38,6 +38,7 @@ func (s *Service) ownProblems(image *catalog.Image) (all []Problem) {
 	all = append(all, s.lostPartitions(image)...)
 	all = append(all, s.incompletePartitions(image)...)
 	all = append(all, s.droppedTails(image)...)
+	all = append(all, s.waitingQuorum()...)
 	all = append(all, s.divergedReplicas()...)
 	all = append(all, s.refusedRecoveries()...)
 	all = append(all, s.corruptRecords(image)...)

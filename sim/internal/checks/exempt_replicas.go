@@ -37,8 +37,8 @@ var (
 		"The loss of a disk waits while its broker is the survivor of a partition with two replicas.",
 		limit("two-replicas.md#limits", "If the survivor fails too, the partition waits for it"))
 	ExemptDroppedTail = forgive("dropped-tail", P1,
-		"One of two replicas whose crash has torn a write waits for the other. If that is lost, the operator declares so.",
-		limit("two-replicas.md#a-torn-or-corrupt-last-write", "does not take over until it has caught up"))
+		"After a torn write, too few intact replicas wait for an absent one. It is started, or its loss is accepted.",
+		limit("recovering.md#a-torn-or-corrupt-last-write", "wait for the third"))
 	ExemptLossBeforeUpgrade = forgive("loss-before-upgrade", D17Progress,
 		"The loss of a broker waits for an upgrade that the run must finish.",
 		precondition)

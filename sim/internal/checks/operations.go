@@ -33,7 +33,7 @@ var (
 		"of two replicas, the healthy one continues without a slow disk; short or equal slowness causes no takeover",
 		"one slow disk stops its partitions, or records have one copy without need")
 	P8 = define("P8", Records,
-		"one of two replicas that has dropped the end of its WAL waits for the other, and health says so",
+		"a replica that has dropped the end of its WAL waits for an intact one, and health says so",
 		"the intact replica truncates acknowledged records")
 	P9 = define("P9", Replicas,
 		"a record that no replica has intact is reported, can be deleted, and blocks no write",

@@ -150,6 +150,10 @@ func (s *Session) explainUnreachable(c *cobra.Command, err error) *Failure {
 		f.Hint = "a broker with a stalled disk resets connections: check its /readyz, " +
 			"or specify another address with --brokers HOST:PORT"
 	}
+	if c.Name() == "health" && oserror.Is(err, syscall.ECONNREFUSED) {
+		f.Hint = "a broker that is running may still wait for the controller quorum: its log and its /readyz " +
+			"name the brokers to start; otherwise " + f.Hint
+	}
 	switch {
 	case c.Flags().Changed("brokers"):
 	case s.profile != "":
