@@ -33,6 +33,8 @@ type cluster struct {
 	http    []string
 	random  *rand.Rand
 	started bool
+	binary  string
+	waits   waitCounts
 	// replicas is the topic's replication factor, and assigned has the broker ids of each partition, which must not change.
 	replicas int16
 	assigned [partitions][]int32
@@ -42,6 +44,7 @@ func (c *cluster) open(ctx context.Context, binary, dir string) (err error) {
 	if c.Cluster, err = broker.ChooseCluster(ctx, broker.MillraceClusterLine(binary), dir, nodes, nil); err != nil {
 		return err
 	}
+	c.binary = binary
 	if c.http, err = ports.Addresses(nodes); err != nil {
 		return err
 	}

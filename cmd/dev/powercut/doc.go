@@ -9,6 +9,9 @@
 // and offset commits. A round waits until each kind has been acknowledged, stalls the disk of a partition's leader for 100 to
 // 1,000 ms, and cuts the power as its scenario says (scenarios.go). The clients keep retrying through the cut.
 //
+// Where the third broker restarts late, the other two may have to wait for it after a torn write. They must report
+// that, and the run counts how often it happens (waits.go). --late plays only those scenarios.
+//
 // With --two-replicas the topic has two replicas, and some rounds cut the power during a takeover or a return instead.
 //
 // After each round, the check (check.go) reads every replica from its first offset, and compares it with all acknowledgements of

@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 
@@ -24,6 +25,7 @@ const roundLimit = 5 * time.Minute
 func main() {
 	binary := flag.String("broker", "build/millrace", "the broker's binary")
 	rounds := flag.Int("rounds", 2*len(scenarios), "rounds before the control; they take the scenarios in turn")
+	late := flag.Bool("late", false, "play only the scenarios in which the third broker restarts late")
 	seed := flag.Uint64("seed", 1, "selects the stalls, the victims and the surviving sectors")
 	two := flag.Bool("two-replicas", false, "use two replicas, and also cut the power during takeovers and returns")
 	flag.Parse()
@@ -32,7 +34,7 @@ func main() {
 		os.Exit(2)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	err := run(ctx, *binary, *rounds, *seed, *two)
+	err := run(ctx, *binary, *rounds, *seed, *two, *late)
 	stop()
 	switch {
 	case errors.Is(err, loopdisk.ErrUnavailable):
@@ -46,13 +48,16 @@ func main() {
 	}
 }
 
-func run(ctx context.Context, binary string, rounds int, seed uint64, twoReplicas bool) (err error) {
+func run(ctx context.Context, binary string, rounds int, seed uint64, twoReplicas, late bool) (err error) {
 	dir, err := os.MkdirTemp("", "millrace-powercut-")
 	if err != nil {
 		return err
 	}
 	c := &cluster{random: rand.New(rand.NewPCG(seed, 0)), replicas: nodes}
 	played := scenarios
+	if late {
+		played = slices.DeleteFunc(slices.Clone(played), func(s scenario) bool { return !s.lastLate })
+	}
 	if twoReplicas {
 		c.replicas, played = 2, twoReplicaScenarios
 	}
@@ -75,6 +80,7 @@ func run(ctx context.Context, binary string, rounds int, seed uint64, twoReplica
 			return err
 		}
 	}
+	fmt.Println(c.waits)
 	fmt.Print("control: ")
 	found, err := c.round(ctx, h, control)
 	if err != nil {

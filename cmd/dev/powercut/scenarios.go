@@ -19,8 +19,8 @@ type scenario struct {
 	stalled, victims int
 	// again cuts the power a second time, while the victims recover.
 	again bool
-	// lastLate restarts the third broker only when the other two lead all partitions. An entry that was acknowledged with only one
-	// durable copy is lost then.
+	// lastLate restarts the third broker only when the other two lead all partitions, or report that they must wait
+	// for it. An entry that was acknowledged with only one durable copy is lost then.
 	lastLate      bool
 	ignoreFlushes bool
 	// before, if not nil, takes the place of the stall. It gets the first broker, and must leave it running or starting.
@@ -144,10 +144,7 @@ func (c *cluster) restart(ctx context.Context, s scenario, order []int) error {
 		if err := c.start(victims[:2]); err != nil {
 			return err
 		}
-		if err := c.awaitReady(ctx, victims[:2]); err != nil {
-			return err
-		}
-		if _, err := c.leaders(ctx, victims[:2]); err != nil {
+		if err := c.awaitTwo(ctx, victims[:2], victims[2]); err != nil {
 			return err
 		}
 		victims = victims[2:]
