@@ -30,9 +30,14 @@ func Drainable(image *catalog.Image, loads []Load, node int32) error {
 	}
 	for t := range image.StoredTopics {
 		for i := range t.Partitions {
-			if p := t.Partitions[i]; len(p.Replicas) > len(others) && slices.Contains(p.Replicas, node) {
+			replicas := t.Partitions[i].Replicas
+			m, moving := image.Moves.Get(catalog.PartitionID{Topic: t.ID, Index: int32(i)})
+			if moving && len(m.Replicas) > len(replicas) {
+				replicas = m.Replicas
+			}
+			if len(replicas) > len(others) && slices.Contains(replicas, node) {
 				return fmt.Errorf("topic %s has %s, and without broker %d there %s for them",
-					image.Label(t), counted(len(p.Replicas), "replica"), node, are(len(others)))
+					image.Label(t), counted(len(replicas), "replica"), node, are(len(others)))
 			}
 		}
 	}

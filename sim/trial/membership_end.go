@@ -29,6 +29,11 @@ func (o *shardTracker) canSpare(id int) bool {
 			}
 		}
 	}
+	for _, m := range image.Moves.All {
+		if len(m.Replicas) > others {
+			return false
+		}
+	}
 	return true
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"millrace/net/wire"
+	"millrace/node/balance"
 	"millrace/node/catalog"
 )
 
@@ -92,5 +93,19 @@ func TestReassignmentsAreListed(t *testing.T) {
 		`{"topic":"b","partition":1,"from":[0,1,2],"to":[1,0,2],"begun":5,"reason":"why","decided":true}]`
 	if got != want {
 		t.Errorf("%s", got)
+	}
+}
+
+// TestDrainCountsGrowingPartitions refuses to drain one of four brokers while a partition is moving to all of them.
+func TestDrainCountsGrowingPartitions(t *testing.T) {
+	image := reassignWorld(t)
+	if err := balance.Drainable(image, nil, 3); err != nil {
+		t.Fatalf("before the reassignment: got %v, want no error", err)
+	}
+	all := catalog.Reassignment{ID: catalog.PartitionID{Topic: catalog.ID{1}, Index: 1}, Replicas: []int32{0, 1, 2, 3}}
+	grow := catalog.MovePartitions{Token: catalog.ID{2}, Moves: []catalog.Reassignment{all}}
+	image, _ = catalog.Apply(image, image.Index+1, grow)
+	if err := balance.Drainable(image, nil, 3); err == nil || !strings.Contains(err.Error(), "4 replicas") {
+		t.Errorf("got %v, want a refusal for 4 replicas", err)
 	}
 }
