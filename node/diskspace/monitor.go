@@ -18,6 +18,8 @@ const (
 	CheckEvery  = time.Second
 	defaultHigh = 1 << 30
 	defaultLow  = 512 << 20
+	// maxMoveHeadroom stays below the 10 GiB that the balancer leaves free, so that its plans can finish.
+	maxMoveHeadroom = 4 << 30
 )
 
 // spareShare limits the files of deleted segments that are kept for reuse to (free - 2*HighMark) / spareShare bytes.
@@ -45,6 +47,8 @@ type Monitor struct {
 	// Current is which kinds of writes are allowed. Allowance is how many bytes may be appended before the next check.
 	Current   *host.Snapshot[shard.Space]
 	Allowance *shard.Allowance
+	// Moves is the part of Allowance that the copies of reassignments may take; see MoveHeadroom.
+	Moves *shard.Allowance
 	// Usage is the last measurement.
 	Usage *host.Snapshot[host.Usage]
 	// Data is which kinds of writes the data volume alone allows.
@@ -64,6 +68,7 @@ func NewMonitor(h host.Host, o Options, numbers *shard.Metrics) *Monitor {
 		Current:   host.NewSnapshot(h.Tasks, &shard.Space{Produce: true, Coordinate: true, Grow: true}),
 		Allowance: shard.NewAllowance(h.Tasks), reserve: reserveFile{h.Disk, datadir.ReserveName, host.NewCounter(h.Tasks)},
 	}
+	s.Moves = shard.NewAllowance(h.Tasks)
 	s.Data = host.NewSnapshot(h.Tasks, s.Current.Peek())
 	s.inodes = newInodeMonitor(h.Tasks)
 	if datadir.WALOnOwnVolume(h) {
@@ -83,7 +88,7 @@ func (s *Monitor) Attach(log *wal.Log, partitions *partition.Shared) {
 // Check measures the free space and updates which writes are allowed. Applying a committed entry must never hit a full
 // disk, so the space that accepted but unwritten data will need counts as used.
 func (s *Monitor) Check() {
-	left, before := s.Allowance.Left(), s.reservedSpace()
+	left, leftForMoves, before := s.Allowance.Left(), s.Moves.Left(), s.reservedSpace()
 	temporary := s.Partitions.CompactionUsage().Temporary()
 	usage, err := s.MeasureData()
 	if err != nil {
@@ -113,6 +118,7 @@ func (s *Monitor) Check() {
 		admissible = -1 // this also stops the copies from other replicas
 	}
 	s.Allowance.Set(min(maxAdmissible(free, produceMark), admissible), left)
+	s.Moves.Set(free(0)-high-MoveHeadroom(usage.Total), leftForMoves)
 	current := allowedByBoth(allowedByBoth(data, log), inodes)
 	current.WALFull, current.InodesFull = !log.Produce, !inodes.Produce
 	s.publish(current)
@@ -250,3 +256,6 @@ func HighMark(total, high int64) int64 {
 	}
 	return high
 }
+
+// MoveHeadroom returns the free space above the high mark that reassignments leave to producers.
+func MoveHeadroom(total int64) int64 { return min(maxMoveHeadroom, total/20) }

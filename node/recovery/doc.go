@@ -11,6 +11,7 @@
 //	history.go      whether a local shard is the one that the catalog lists
 //	strays.go       which copies a lost reassignment may have outdated
 //	move_action.go  the next step of a reassignment, including one that a recovery has lost
+//	move_switch.go  whether a reassignment may switch without some of its new replicas
 //	leftovers.go    which replicas a shard without a leader drops
 //	copies.go       whether a dropped replica is deleted or set aside
 package recovery

@@ -263,6 +263,7 @@ func (r *replica) applyMigration(e *raftpb.Entry, wall int64, rec *record, bytes
 			current.sealedAt = 0
 		} else if current.sealedAt == 0 {
 			current.sealedAt = r.host.Clock.Now()
+			r.partitions.updatePlace(current)
 		}
 		r.noteHoles(current)
 	}

@@ -181,7 +181,7 @@ func (s *partitions) updatePlace(p *hostedPartition) {
 	previous, _ := s.directory.Get(p.id)
 	current := &Place{
 		Log: p.log, Traffic: previous.Traffic, Passage: p.migration, Home: p.home, base: p.base, sealing: p.sealing,
-		Unrepairable: p.onlyUnrepairable,
+		Unrepairable: p.onlyUnrepairable, SealedAt: p.sealedAt,
 	}
 	s.directory = s.directory.Set(p.id, current)
 	if p.migration.Stage == Open && !p.sealing {

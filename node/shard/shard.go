@@ -290,6 +290,8 @@ type Place struct {
 	Home uint64
 	// Unrepairable is set if the log has holes, and every other replica has reported all of them too.
 	Unrepairable bool
+	// SealedAt is when this replica applied the seal. It is zero if the seal came with a checkpoint or a snapshot.
+	SealedAt host.Instant
 	// base is the epoch base: leader epoch = base + term.
 	base int32
 	// sealing is set if this replica leads and has proposed the seal.

@@ -558,15 +558,15 @@ func runOrphanedBySnapshot(seed uint64) error {
 // runLostDestination loses all new replicas of a reassignment between its switch and its end.
 func runLostDestination(seed uint64) error {
 	return runStory(seed, level.Ten, func(s *story) {
-		t := s.create(1, 1)
+		t := s.create(1, 1, 2)
 		s.write(t, "old")
-		s.cut(5)
-		s.awaitFenced(5)
+		s.cut(2, 5) // it switches without broker 5, because the source lacks a replica too
+		s.awaitFenced(2, 5)
 		moves := []catalog.Reassignment{{ID: catalog.PartitionID{Topic: t.ID}, Replicas: []int32{3, 4, 5}}}
 		s.must(catalog.MovePartitions{Token: catalog.ID{1}, Moves: moves})
 		s.await("the switch", func() bool { return newest(s.any(), t).Partitions[0].Moved != 0 })
 		s.h.Clock.Sleep(time.Second)
-		s.cut(1, 2, 3, 4)
+		s.cut(1, 3, 4)
 		s.recoverOn(1)
 		s.acceptLosses(2, 3, 4, 5)
 		s.await("broker 1 reports its copy", func() bool { return len(s.copiesOf(1)) == 1 })

@@ -3,6 +3,7 @@ package store
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"millrace/node/catalog"
 	"millrace/node/ordered"
@@ -32,6 +33,27 @@ func newMoves(s *Set) *reassign.Manager {
 		Peers: s.peers, Limited: s.limited, Shards: s.shards, Changes: s.changes, Metrics: s.numbers,
 		Settings: s.o.Settings, LinkBytes: s.o.LinkBytes,
 	})
+}
+
+// MoveWait is what this node knows of the obstacles to a reassignment.
+type MoveWait struct {
+	// Replicas are the new replicas that are out of sync, and without which the partition does not switch.
+	Replicas []int32
+	// Space is set if this node's copy is paused, because its disk is nearly full.
+	Space bool
+	// Sealed is set if this node leads the partition, and has refused writes for SealedFor in order to switch.
+	Sealed    bool
+	SealedFor time.Duration
+}
+
+// MoveWait returns what a reassignment waits for.
+func (s *Set) MoveWait(image *catalog.Image, m *catalog.Move) (w MoveWait) {
+	w.Space = s.Filler.LacksSpace(m.To, partitionOf(m.ID))
+	w.SealedFor, w.Sealed = s.Moves.SealedFor(m)
+	if !w.Sealed {
+		w.Replicas = s.Moves.Awaited(image, m)
+	}
+	return w
 }
 
 // LostPartitions names the partitions that this node should lead according to a recovered catalog, but cannot serve,

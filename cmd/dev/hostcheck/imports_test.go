@@ -70,7 +70,7 @@ var importRules = map[string][]string{
 	// The parts of the store know nothing of it.
 	"node/store/internal/background": {"node/host"},
 	"node/store/internal/peercall":   {"node/store/internal/background", "node/host", "net/peer", "partition"},
-	"node/store/internal/reassign":   {"node/store/internal/background", "node/store/internal/peercall", "node/host", "node/tasks", "node/ordered", "node/catalog", "node/recovery", "node/shard", "partition...", "net/wire"},
+	"node/store/internal/reassign":   {"node/store/internal/readindex", "node/store/internal/background", "node/store/internal/peercall", "node/host", "node/tasks", "node/ordered", "node/catalog", "node/recovery", "node/shard", "partition...", "net/wire"},
 	"node/store/internal/rescue":     {"node/store/internal/background", "node/store/internal/peercall", "node/store/internal/reassign", "node/host", "node/ordered", "node/catalog", "node/recovery", "node/shard", "partition", "net/wire"},
 	"node/store/internal/readindex":  {"node/store/internal/background", "node/host", "node/shard", "net/wire"},
 	"node/store/internal/diskhealth": {

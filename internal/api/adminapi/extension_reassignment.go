@@ -19,6 +19,14 @@ type MoveProgress struct {
 	Down []int32 `json:"down,omitempty"`
 	// Missed are the unreachable old replicas, if the partition has no quorum without them and therefore cannot move.
 	Missed []int32 `json:"missed,omitempty"`
+	// Behind are the new replicas that are reachable but out of sync, and without which the partition does not switch.
+	Behind []int32 `json:"behind,omitempty"`
+	// Full are the new replicas whose copy is paused, because their disk is nearly full. A broker reports only itself.
+	Full []int32 `json:"full,omitempty"`
+	// NoController is set if no controller has responded to this broker. No reassignment switches or ends without one.
+	NoController bool `json:"noController,omitempty"`
+	// Sealed is set while the partition refuses writes in order to switch. Only its leader reports that.
+	Sealed bool `json:"sealed,omitempty"`
 	// Throttle is the rate in bytes per second to which configs limit the copying, or 0.
 	Throttle int64 `json:"throttle,omitempty"`
 	// ProducerLimit is the rate in bytes per second to which the producers are slowed so that the copy gains, or 0.

@@ -170,5 +170,8 @@ func describeReassignment(m *Reassignment) []string {
 	if len(m.Down) > 0 {
 		text = append(text, fmt.Sprintf("waiting for unreachable %s: start what is down, or reassign the partition elsewhere", human.Brokers(m.Down)))
 	}
+	if m.Sealed || m.NoController || len(m.Full)+len(m.Behind) > 0 {
+		text = append(text, ReassignmentState(m))
+	}
 	return text
 }

@@ -32,6 +32,8 @@ type Plan struct {
 	Partitions []PlannedReassignment `json:"partitions"`
 	// Infeasible names a broker without enough disk space for the plan, or is empty.
 	Infeasible string `json:"-"`
+	// Warnings name the brokers whose copies may pause, because too little space would be left for producers.
+	Warnings []string `json:"-"`
 }
 
 // PlanOptions constrain a generated plan: the target brokers, the replication factor (0 keeps it), and whether To is the exact
@@ -115,6 +117,7 @@ type assignments struct {
 	replicas map[TopicPartition][]int32
 	bytes    map[TopicPartition]int64
 	free     map[int32]int64 // free disk space per broker
+	total    map[int32]int64 // disk size per broker
 	brokers  []planBroker
 }
 
@@ -133,6 +136,7 @@ func (k Client) currentAssignments(ctx context.Context, partitions map[string][]
 		return nil, err
 	}
 	a := &assignments{replicas: map[TopicPartition][]int32{}, bytes: map[TopicPartition]int64{}, free: map[int32]int64{}}
+	a.total = map[int32]int64{}
 	for _, b := range d.Brokers {
 		a.brokers = append(a.brokers, planBroker{id: b.ID, rack: b.Rack, down: b.Down()})
 	}
@@ -154,6 +158,7 @@ func (k Client) currentAssignments(ctx context.Context, partitions map[string][]
 		dirs.Each(func(dir kadm.DescribedLogDir) {
 			if dir.UsableBytes >= 0 {
 				a.free[dir.Broker] += dir.UsableBytes
+				a.total[dir.Broker] += dir.TotalBytes
 			}
 			dir.Topics.Each(func(p kadm.DescribedLogDirPartition) {
 				at := TopicPartition{p.Topic, p.Partition}
@@ -185,6 +190,21 @@ func (a *assignments) changes(then map[TopicPartition][]int32) *Plan {
 		if free, known := a.free[b.id]; known && gets[b.id] > free && plan.Infeasible == "" {
 			plan.Infeasible = fmt.Sprintf("broker %d would receive %s but has %s free", b.id, human.Bytes(gets[b.id]), human.Bytes(free))
 		}
+		if warning := a.spaceWarning(b.id, gets[b.id]); warning != "" {
+			plan.Warnings = append(plan.Warnings, warning)
+		}
 	}
 	return plan
+}
+
+// spaceWarning describes a copy that fits on a broker's disk, but may pause before its end. Otherwise it returns "".
+func (a *assignments) spaceWarning(broker int32, bytes int64) string {
+	free, total := a.free[broker], a.total[broker]
+	// This estimates the default reserve, the headroom for producers and the growth of the WAL; see package diskspace.
+	kept := min(10<<30, total/4)
+	if bytes == 0 || bytes > free || free-bytes >= kept {
+		return ""
+	}
+	return fmt.Sprintf("broker %d would receive %s and has %s free, so its copies may pause for lack of space: "+
+		"free disk space, or choose other brokers", broker, human.Bytes(bytes), human.Bytes(free))
 }

@@ -19,6 +19,8 @@ type Reassignment struct {
 	adminapi.MoveProgress
 	// Size is the partition's size, as far as brokers report it. MeasureProgress sets it, and Total and Left.
 	Size int64 `json:"size"`
+	// WaitsFor is the main thing that the reassignment waits for; see waitsFor. MeasureProgress sets it.
+	WaitsFor string `json:"waitsFor,omitempty"`
 	Transfer
 }
 
@@ -106,8 +108,9 @@ func (k Client) MeasureProgress(ctx context.Context, moves []Reassignment) {
 
 // measure sets Size, Total and Left from the reports of the brokers.
 func (m *Reassignment) measure(reports map[int32]adminapi.MoveProgress) {
-	m.Size, m.Total, m.Left = 0, 0, 0
+	m.Size, m.Total, m.Left, m.Full, m.Sealed = 0, 0, 0, nil, false
 	for _, r := range reports {
+		m.Full, m.Sealed = append(m.Full, r.Full...), m.Sealed || r.Sealed
 		if r.Throttle > 0 && (m.Throttle == 0 || r.Throttle < m.Throttle) {
 			m.Throttle = r.Throttle
 		}
@@ -133,24 +136,74 @@ func (m *Reassignment) measure(reports map[int32]adminapi.MoveProgress) {
 			m.Left += m.Size - min(r.New.Bytes, m.Size)
 		}
 	}
+	slices.Sort(m.Full)
+	m.WaitsFor = m.waitsFor()
 }
 
-// ReassignmentState summarizes the progress of a reassignment.
-func ReassignmentState(m *Reassignment) string {
+// The values of Reassignment.WaitsFor.
+const (
+	waitsForController = "controller"
+	waitsForBrokers    = "brokers"
+	waitsForSpace      = "space"
+	waitsForCopy       = "copy"
+	waitsForSwitch     = "switch"
+)
+
+// waitsFor returns the obstacle that an operator should remove first, or else the step that is in progress.
+func (m *Reassignment) waitsFor() string {
 	switch {
+	case m.NoController:
+		return waitsForController
 	case len(m.Missed)+len(m.Down) > 0:
-		missed := slices.Concat(m.Missed, m.Down)
-		slices.Sort(missed)
-		return "waiting for " + human.Brokers(slices.Compact(missed))
-	case m.ProducerLimit > 0:
-		return human.Bytes(m.Left) + " left; producers outrun the copy, and are slowed to " +
-			human.Bytes(m.ProducerLimit) + "/s"
-	case m.Throttle > 0:
-		return human.Bytes(m.Left) + " left, throttled to " + human.Bytes(m.Throttle) + "/s"
-	case m.Decided:
-		return "switched; " + human.Bytes(m.Left) + " left"
-	case m.Left > 0:
-		return human.Bytes(m.Left) + " left"
+		return waitsForBrokers
+	case len(m.Full) > 0:
+		return waitsForSpace
+	case len(m.Behind) > 0:
+		return waitsForBrokers
+	case m.Sealed:
+		return waitsForSwitch
+	case m.Decided || m.Left > 0 || m.ProducerLimit > 0 || m.Throttle > 0:
+		return waitsForCopy
 	}
-	return "in progress"
+	return waitsForSwitch
+}
+
+// ReassignmentState summarizes the progress of a reassignment, and what it waits for.
+func ReassignmentState(m *Reassignment) string {
+	if m.Sealed {
+		return "writes paused; " + m.describeWait()
+	}
+	return m.describeWait()
+}
+
+func (m *Reassignment) describeWait() string {
+	switch m.waitsFor() {
+	case waitsForController:
+		return "waiting for a controller"
+	case waitsForBrokers:
+		return m.describeAwaitedBrokers()
+	case waitsForSpace:
+		return "waiting for disk space on " + human.Brokers(m.Full)
+	case waitsForSwitch:
+		return "waiting for the switch"
+	}
+	left := human.Bytes(m.Left) + " left"
+	switch {
+	case m.ProducerLimit > 0:
+		return left + "; producers outrun the copy, and are slowed to " + human.Bytes(m.ProducerLimit) + "/s"
+	case m.Throttle > 0:
+		return left + ", throttled to " + human.Bytes(m.Throttle) + "/s"
+	case m.Decided:
+		return "switched; " + left
+	}
+	return left
+}
+
+func (m *Reassignment) describeAwaitedBrokers() string {
+	down := slices.Concat(m.Missed, m.Down)
+	if len(down) == 0 {
+		return "waiting for " + human.Brokers(m.Behind) + " to be in sync"
+	}
+	slices.Sort(down)
+	return "waiting for " + human.Brokers(slices.Compact(down))
 }

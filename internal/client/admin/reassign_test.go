@@ -79,6 +79,45 @@ func TestPlanNeedsDiskSpace(t *testing.T) {
 	}
 }
 
+func TestPlanWarnsOfLittleSpace(t *testing.T) {
+	p := TopicPartition{"t", 0}
+	a := &assignments{
+		replicas: map[TopicPartition][]int32{p: {1}}, bytes: map[TopicPartition]int64{p: 600},
+		free: map[int32]int64{1: 0, 2: 690, 3: 800}, total: map[int32]int64{1: 700, 2: 700, 3: 800},
+		brokers: []planBroker{{id: 1}, {id: 2}, {id: 3}},
+	}
+	for to, want := range map[int32]int{2: 1, 3: 0} {
+		if got := a.changes(map[TopicPartition][]int32{p: {to}}).Warnings; len(got) != want {
+			t.Errorf("to %d: got the warnings %q, want %d", to, got, want)
+		}
+	}
+}
+
+func TestMovesSayWhatTheyWaitFor(t *testing.T) {
+	type progress = adminapi.MoveProgress
+	for _, c := range []struct {
+		listed, source, destination progress
+		waitsFor, state             string
+	}{
+		{waitsFor: "switch", state: "waiting for the switch"},
+		{source: progress{Old: &adminapi.ReplicaCopy{Bytes: 2e6}}, waitsFor: "copy", state: "2.0 MB left"},
+		{listed: progress{Down: []int32{2}}, waitsFor: "brokers", state: "waiting for broker 2"},
+		{listed: progress{Behind: []int32{2}}, waitsFor: "brokers", state: "waiting for broker 2 to be in sync"},
+		{destination: progress{Full: []int32{2}}, waitsFor: "space", state: "waiting for disk space on broker 2"},
+		{
+			listed: progress{NoController: true}, source: progress{Sealed: true},
+			waitsFor: "controller", state: "writes paused; waiting for a controller",
+		},
+	} {
+		m := &Reassignment{MoveProgress: c.listed}
+		m.From, m.To = []int32{1}, []int32{2}
+		m.measure(map[int32]progress{1: c.source, 2: c.destination})
+		if state := ReassignmentState(m); m.WaitsFor != c.waitsFor || state != c.state {
+			t.Errorf("got %q and %q, want %q and %q", m.WaitsFor, state, c.waitsFor, c.state)
+		}
+	}
+}
+
 // TestExplainedMoves describes reassignments in several states.
 func TestExplainedMoves(t *testing.T) {
 	for _, c := range []struct {

@@ -21,9 +21,9 @@ func (s *Service) ownProblems(image *catalog.Image) (all []Problem) {
 		case onlyWAL:
 			all = append(all, health.OfUsage(health.WALFilling, id, v.Total, v.Free)...)
 		case v.Full:
-			all = append(all, fullDisk(image, id))
+			all = append(all, adviseOnMoves(image, id, fullDisk(image, id))...)
 		default:
-			all = append(all, health.OfUsage(health.DiskFilling, id, v.Total, v.Free)...)
+			all = append(all, adviseOnMoves(image, id, health.OfUsage(health.DiskFilling, id, v.Total, v.Free)...)...)
 		}
 		inodes := health.Inodes{Dir: v.Dir, Total: v.Inodes, Free: v.FreeInodes, Pending: v.PendingFiles, Full: v.InodesFull}
 		all = append(all, health.OfInodes(id, inodes)...)
@@ -115,6 +115,22 @@ func fullDisk(image *catalog.Image, id int32) Problem {
 		message += "; deleted topics take space until they are purged: see `millrace topic list-deleted`"
 	}
 	return health.DiskFull.Problem(health.OnBroker(id), message)
+}
+
+// adviseOnMoves puts a remedy that deletes no records first, if reassignments are filling a broker's disk.
+func adviseOnMoves(image *catalog.Image, id int32, problems ...Problem) []Problem {
+	for _, m := range image.Moves.All {
+		adds := slices.Contains(m.Replicas, id) && !slices.Contains(m.Was, id)
+		if !adds || !catalog.Cancellable(image, m) {
+			continue
+		}
+		for i := range problems {
+			problems[i].Action = "cancel the reassignments to this broker, which `millrace move list` shows; or " +
+				problems[i].Action
+		}
+		break
+	}
+	return problems
 }
 
 // corruptRecords returns a problem for each topic whose leaders here lack records that no other replica has. The only

@@ -19,8 +19,12 @@ func (s *Service) listPartitionReassignments(c *core.Request, q *wire.ListPartit
 	if a.ErrorCode, a.ErrorMessage = c.AuthorizeCluster(access.Describe); a.ErrorCode != wire.ErrNone {
 		return a
 	}
-	image := c.LatestCatalog()
+	image, read := c.LinearizableCatalog(c.Now().Add(s.broker.ReadIndexTimeout()))
+	if read.Error != wire.ErrNone {
+		image = s.broker.Store.Catalog()
+	}
 	l := listing{set: s.broker.Store, image: image, present: s.broker.Cluster.LiveBrokers(image), response: a, brief: !q.MillraceTell, progress: []adminapi.MoveProgress{}}
+	l.self, l.noController = s.broker.Config.NodeID, read.Error != wire.ErrNone
 	if q.Topics == nil {
 		for _, m := range image.Moves.All {
 			l.add(m)
@@ -53,6 +57,9 @@ type listing struct {
 	response *wire.ListPartitionReassignmentsResponse
 	brief    bool // progress was not requested
 	progress []adminapi.MoveProgress
+	self     int32
+	// noController is set if image is not confirmed.
+	noController bool
 }
 
 // add appends a reassignment. Those of one topic must be consecutive.
@@ -75,7 +82,13 @@ func (l *listing) add(m *catalog.Move) {
 	told := adminapi.MoveProgress{Topic: t.Name, Partition: m.ID.Index, From: m.Was, To: m.Replicas, Begun: m.Begun, Reason: m.Reason, Decided: m.Decided}
 	told.Down = without(m.Replicas, l.present)
 	told.Missed = missedSources(l.image, m, l.present)
+	told.NoController = l.noController
 	if l.set != nil {
+		wait := l.set.MoveWait(l.image, m)
+		told.Behind, told.Sealed = without(wait.Replicas, told.Down), wait.Sealed
+		if wait.Space {
+			told.Full = []int32{l.self}
+		}
 		id := partition.ID{Topic: m.ID.Topic, Index: m.ID.Index}
 		if c, ok := l.set.ReplicaIn(m.From, id); ok {
 			told.Old = &c

@@ -9,11 +9,15 @@ import (
 	"millrace/internal/base/human"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/store"
 	"millrace/partition"
 )
 
 // stalledAfter is for how long a broker must have copied nothing until its reassignments count as stalled.
 const stalledAfter = time.Minute
+
+// sealedTooLong is the pause of writes from which a switch counts as stuck. It normally takes under half a second.
+const sealedTooLong = 3 * time.Second
 
 // copying is a sample of this broker's work for reassignments.
 type copying struct {
@@ -38,10 +42,11 @@ func missedSources(image *catalog.Image, m *catalog.Move, present []int32) []int
 }
 
 // awaitedBrokers returns the brokers that are down, and without which a reassignment cannot finish.
-func awaitedBrokers(image *catalog.Image, m *catalog.Move, present []int32) []int32 {
+func (s *Service) awaitedBrokers(image *catalog.Image, m *catalog.Move, present []int32) []int32 {
 	down := without(m.Replicas, present)
 	if m.Decided || 2*len(down) < len(m.Replicas) {
-		down = without(down, m.Was) // a majority decides it, and it then waits only for the replicas that it adds
+		// It ends only with the replicas that it adds, but may be able to switch without one that it keeps.
+		down = slices.Concat(without(down, m.Was), without(s.broker.Store.MoveWait(image, m).Replicas, present))
 	}
 	down = slices.Concat(down, missedSources(image, m, present))
 	slices.Sort(down)
@@ -55,15 +60,48 @@ func (s *Service) problems(image *catalog.Image) (all []health.Problem) {
 	}
 	present := s.broker.Cluster.LiveBrokers(image)
 	for _, m := range image.Moves.All {
-		if down := awaitedBrokers(image, m, present); len(down) > 0 {
+		if down := s.awaitedBrokers(image, m, present); len(down) > 0 {
 			addStalled(&all, image, m, health.Subject{}, "reassignments wait for "+human.Brokers(down))
 		}
 	}
 	return all
 }
 
-// ownProblems reports the other reassignments for which this broker makes no progress.
+// ownProblems reports the other reassignments that are stuck on this broker.
 func (s *Service) ownProblems(image *catalog.Image) (all []health.Problem) {
+	for _, m := range image.Moves.All {
+		if problem, stuck := waitProblem(image, m, s.broker.Config.NodeID, s.broker.Store.MoveWait(image, m)); stuck {
+			addProblem(&all, image, m, problem)
+		}
+	}
+	return append(all, s.idleCopies(image)...)
+}
+
+// waitProblem returns the problem of a reassignment that has stopped writes, or lacks space on this broker.
+func waitProblem(image *catalog.Image, m *catalog.Move, self int32, wait store.MoveWait) (health.Problem, bool) {
+	var p health.Problem
+	switch {
+	case wait.Sealed && wait.SealedFor >= sealedTooLong:
+		p = health.ReassignmentStalled.Because(health.OnBroker(self),
+			fmt.Sprintf("partitions on broker %d take no writes, because their reassignments cannot switch", self),
+			"the controller quorum or the new replicas failed during the switch")
+		p.Action = "start the voters and brokers that are down, which `millrace move list` names; writes then resume"
+	case wait.Space:
+		p = health.ReassignmentStalled.Because(health.OnBroker(self),
+			fmt.Sprintf("reassignments wait for disk space on broker %d", self),
+			"their copies pause before the disk is too full for producers")
+		p.Action = "enlarge its disk, or choose other brokers with `millrace move start`"
+		if catalog.Cancellable(image, m) {
+			p.Action += "; `millrace move cancel TOPIC` deletes the partial copies"
+		}
+	default:
+		return p, false
+	}
+	return p, true
+}
+
+// idleCopies reports the reassignments for which this broker copies nothing, without a known reason.
+func (s *Service) idleCopies(image *catalog.Image) (all []health.Problem) {
 	now, self := s.sampleCopying(image), s.broker.Config.NodeID
 	if len(now.lacking) == 0 || s.broker.Host.Clock.Now().Sub(now.since) < stalledAfter {
 		return nil
@@ -71,7 +109,8 @@ func (s *Service) ownProblems(image *catalog.Image) (all []health.Problem) {
 	message := fmt.Sprintf("broker %d has copied nothing for its reassignments for over a minute", self)
 	present := s.broker.Cluster.LiveBrokers(image)
 	for _, n := range now.lacking {
-		if m, _ := image.Moves.Get(n.ID); len(awaitedBrokers(image, m, present)) == 0 {
+		m, _ := image.Moves.Get(n.ID)
+		if len(s.awaitedBrokers(image, m, present)) == 0 && !s.broker.Store.MoveWait(image, m).Space {
 			addStalled(&all, image, m, health.OnBroker(self), message)
 		}
 	}
@@ -79,15 +118,18 @@ func (s *Service) ownProblems(image *catalog.Image) (all []health.Problem) {
 }
 
 func addStalled(all *[]health.Problem, image *catalog.Image, m *catalog.Move, about health.Subject, message string) {
+	problem := health.ReassignmentStalled.Problem(about, message)
+	if !catalog.Cancellable(image, m) {
+		problem.Message += "; they cannot be cancelled"
+		problem.Action = "see `millrace move list`; start the brokers that they wait for, raise the throttle, " +
+			"or choose other brokers with `millrace move start`"
+	}
+	addProblem(all, image, m, problem)
+}
+
+func addProblem(all *[]health.Problem, image *catalog.Image, m *catalog.Move, problem health.Problem) {
 	if t, visible := image.TopicByID(m.ID.Topic); visible {
-		name := health.TopicPartition{Topic: t.Name, Index: int(m.ID.Index)}
-		problem := health.ReassignmentStalled.Problem(about, message)
-		if !catalog.Cancellable(image, m) {
-			problem.Message += "; they cannot be cancelled"
-			problem.Action = "see `millrace move list`; start the brokers that they wait for, raise the throttle, " +
-				"or choose other brokers with `millrace move start`"
-		}
-		name.AddTo(all, problem)
+		health.TopicPartition{Topic: t.Name, Index: int(m.ID.Index)}.AddTo(all, problem)
 	}
 }
 

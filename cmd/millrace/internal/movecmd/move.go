@@ -3,6 +3,7 @@ package movecmd
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -47,14 +48,25 @@ func listCommand(s *cli.Session) *cobra.Command {
 					return err
 				}
 				all := k.MeasureRates(ctx, moves)
-				if err := moveList.Print(s, moves); err != nil || s.JSON || all.Total == 0 {
+				if err := moveList.Print(s, moves); err != nil || s.JSON {
 					return err
 				}
-				cli.Printf(s.Out, "%s: %s\n", human.Count(len(moves), "reassignment"), all.Summary())
+				if all.Total > 0 {
+					cli.Printf(s.Out, "%s: %s\n", human.Count(len(moves), "reassignment"), all.Summary())
+				}
+				if slices.ContainsFunc(moves, awaitsNewReplica) {
+					cli.Printf(s.Out, "%s\n", cancelHint)
+				}
 				return nil
 			})
 		},
 	}
+}
+
+const cancelHint = "if a new replica will not return, or has no space, run `millrace move cancel TOPIC`"
+
+func awaitsNewReplica(m admin.Reassignment) bool {
+	return !m.Decided && !m.NoController && len(m.Down)+len(m.Full) > 0
 }
 
 // moveList is the output of the list command.

@@ -106,6 +106,9 @@ func printPlan(s *cli.Session, plan *admin.Plan) error {
 		return err
 	}
 	cli.Printf(s.Out, "%s to reassign, %d with data to copy, %s in total\n", human.Count(len(plan.Partitions), "partition"), copied, human.Bytes(total))
+	for _, warning := range plan.Warnings {
+		cli.Printf(s.Err, "warning: %s\n", warning)
+	}
 	return nil
 }
 

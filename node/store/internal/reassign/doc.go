@@ -10,6 +10,9 @@
 // differences (source.go, decision 78). The seal waits until little is left (mover_seal.go), and the source slows
 // producers that prevent that (source_gain.go).
 //
+// The seal also waits for a confirmed controller quorum, and for all new replicas while the source is healthy
+// (mover_wait.go, decision 99).
+//
 // A node that has a replica in both shards hard-links the segments. An empty shard stops once the catalog has removed
 // it.
 //

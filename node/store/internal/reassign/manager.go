@@ -60,6 +60,7 @@ type Manager struct {
 	led *host.Snapshot[leaderTerms]
 	// turnHolders counts the movers that hold a tailTurn.
 	turnHolders *host.Counter
+	started     host.Instant
 	outgoing    outgoingMoves
 	fencedWait  fencedWait
 	// overtaken are the strays, by partition and home, whose partitions have resumed from an older copy.
@@ -70,7 +71,8 @@ type Manager struct {
 func New(o Options) *Manager {
 	t := o.Host.Tasks
 	return &Manager{
-		Options: o, led: host.NewSnapshot(t, &leaderTerms{}), turnHolders: host.NewCounter(t),
+		Options: o, started: o.Host.Clock.Now(),
+		led: host.NewSnapshot(t, &leaderTerms{}), turnHolders: host.NewCounter(t),
 		outgoing: newOutgoingMoves(t), fencedWait: fencedWait{lock: host.NewMutex(t)},
 		overtaken: host.NewSnapshot(t, &map[catalog.Numbered]bool{}),
 	}

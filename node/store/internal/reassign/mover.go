@@ -38,6 +38,7 @@ type mover struct {
 	// copies has the progress of the inbound moves. It is read by key only.
 	copies map[catalog.Numbered]*incomingCopy
 	turn   tailTurn
+	quorum quorumCheck
 	// chunks limits the chunks of state in flight.
 	chunks *locks.Semaphore
 	// lastReclaim is when strays were last reported to the catalog.

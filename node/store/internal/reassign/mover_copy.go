@@ -64,7 +64,8 @@ func (m *mover) attachCopies(image *catalog.Image, all []moveStep) {
 //  1. The source marks the partition as Expected and returns its manifest. Each destination replica copies or links the
 //     segments. From level 11 on, that is repeated for the new records while it shortens the lag.
 //  2. The newest records (the tail) are replicated through the destination's Raft log.
-//  3. When little is left, the source seals the partition. The last records and the final manifest follow.
+//  3. When little is left and nothing else is awaited (mover_wait.go), the source seals the partition. The last records
+//     and the final manifest follow.
 //  4. The catalog makes the destination the owner.
 func (m *mover) bringIn(image *catalog.Image, all []moveStep) (progressed bool) {
 	incoming := map[int]int{} // counted apart, so that routine moves do not keep urgent ones from starting
@@ -141,6 +142,7 @@ func (m *mover) follow(all []moveStep) bool {
 	for i, have := range m.askProgress(all, false) {
 		// A broker that is fenced may still respond, but the source would restart the move as soon as it is sealed.
 		if have.enough(false) && !recovery.CannotBeDecided(m.Node.Catalog(), all[i].move) {
+			all[i].complete = have.completeNodes()
 			ready = append(ready, all[i])
 		} else {
 			filling = append(filling, all[i])
@@ -150,6 +152,8 @@ func (m *mover) follow(all []moveStep) bool {
 		switch {
 		case e.source.Stage == shard.Sealed:
 			sealed = append(sealed, e)
+		case m.awaitsReplicas(e):
+			filling = append(filling, e)
 		case m.needsSegments(e):
 			e.copy.countRound(e.source.lag)
 			far = append(far, e)

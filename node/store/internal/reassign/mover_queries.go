@@ -37,6 +37,15 @@ func (c replicaProgress) addedComplete(move *catalog.Move) bool {
 	return true
 }
 
+func (c replicaProgress) completeNodes() (nodes []int32) {
+	for i, m := range c.members {
+		if c.complete[i] {
+			nodes = append(nodes, m.Node)
+		}
+	}
+	return nodes
+}
+
 // enough reports whether a move can take its next step. With arrived, the partition must have arrived on a majority.
 // Without, a majority and every member that responded must be complete.
 func (c replicaProgress) enough(arrived bool) bool {

@@ -71,7 +71,7 @@ func (m *mover) drain(all []moveStep) (progressed bool) {
 	}
 	deadline := m.Host.Clock.Now().Add(tailSlice)
 	for len(all) > 0 {
-		near, rest := m.nearEnd(all)
+		near, rest := m.sealable(all)
 		progressed = m.handOver(near) || progressed
 		if len(rest) == 0 || !m.turn.held {
 			break

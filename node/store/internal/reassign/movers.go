@@ -117,6 +117,8 @@ type moveStep struct {
 	// copy is set for recovery.ActionCopy and recovery.ActionOpen, and source by askSource.
 	copy   *incomingCopy
 	source *sourceView
+	// complete are the brokers of the destination that have reported a log without holes. It is set by follow.
+	complete []int32
 }
 
 // numbered identifies the move that brings the partition into the shard.
@@ -160,7 +162,10 @@ func (m *mover) steps(image *catalog.Image) []moveStep {
 		if d != recovery.ActionNone {
 			e := moveStep{id: id, action: d, place: place}
 			e.move, _ = image.Moves.Get(id)
-			if d == recovery.ActionCopy {
+			arrived := place != nil && place.Stage == shard.Arrived
+			if d == recovery.ActionCopy && !arrived && recovery.NeedsNewDestination(image, e.move) {
+				e.action = recovery.ActionRestart
+			} else if d == recovery.ActionCopy {
 				e.from = m.Origin(image, e.move)
 			}
 			all = append(all, e)

@@ -119,10 +119,16 @@ func (f *Filler) attempt(j *fillJob) fillOutcome {
 	}
 	defer l.Release()
 	if !f.o.Space.Current.Load().Produce {
+		j.lacksSpace = true
+		j.publish()
 		j.pool, j.due = poolPrepare, f.o.Host.Clock.Now().Add(fillSpacePoll)
 		return fillUnfinished
 	}
 	err := f.repair(j, l)
+	if j.lacksSpace && !errors.Is(err, errNearlyFull) && !errors.Is(err, errSuspended) {
+		j.lacksSpace = false
+		j.publish()
+	}
 	if errors.Is(err, errSuspended) || f.o.Tasks.Stopped() {
 		return fillUnfinished
 	}
@@ -211,6 +217,11 @@ func (f *Filler) logStalled(j *fillJob, l shard.Lack, err error) {
 	repairable := len(j.shard.Members()) > 1
 	if errors.Is(err, errUnrepairable) {
 		repairable, l.Wanted = false, l.Unrepairable
+	}
+	if !owned && errors.Is(err, errNearlyFull) {
+		f.o.Limited.Warn("a reassignment waits for disk space: cancel it, choose other brokers, or enlarge the disk",
+			"partition", j.id)
+		return
 	}
 	if !owned || repairable || errors.Is(err, errNearlyFull) {
 		f.o.Host.Log.Warn("partition is missing records and cannot be repaired yet; retrying",
@@ -345,8 +356,9 @@ func (f *Filler) pullFrom(j *fillJob, log *partition.Log, hole partition.OffsetR
 			return hole.Start, err
 		}
 		next, err := f.pullFile(j, log, hole, from, file)
-		if !fresh && errors.Is(err, partition.ErrChanged) {
+		if errors.Is(err, partition.ErrChanged) && (!fresh || next > hole.Start) {
 			files.invalidate()
+			hole.Start = next
 			continue
 		}
 		if next == hole.Start && err == nil {

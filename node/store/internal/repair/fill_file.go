@@ -72,8 +72,8 @@ func (f *Filler) writtenDuringMove(j *fillJob, offset int64, file *partition.Seg
 }
 
 // continueCopy runs the job's fileCopy until it ends or is suspended, and returns the first offset that is still
-// missing. If the connection breaks, the received batches are kept. If the source file changes, they are discarded, so
-// that a local file never mixes two versions.
+// missing. If the connection breaks or compaction replaces the source file, the received batches are kept as a file of
+// their own. Any mix of compacted and uncompacted files is valid while the hole holds back tombstones (decision 6).
 func (f *Filler) continueCopy(j *fillJob) (int64, error) {
 	c := j.copying
 	failed := f.pullPieces(j, c)
@@ -89,7 +89,7 @@ func (f *Filler) continueCopy(j *fillJob) (int64, error) {
 	if failed == nil && c.file.Sparse {
 		failed = c.fill.Reach(c.file.End)
 	}
-	if errors.Is(failed, partition.ErrChanged) || f.o.Tasks.Stopped() {
+	if f.o.Tasks.Stopped() {
 		c.fill.Abandon()
 		return c.start, failed
 	}

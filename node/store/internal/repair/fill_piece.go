@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 
+	"millrace/node/shard"
 	"millrace/node/store/internal/peercall"
 	"millrace/partition"
 	"millrace/partition/batch"
@@ -36,7 +37,9 @@ func (f *Filler) pullPiece(j *fillJob, c *fileCopy) (bool, error) {
 		return false, errors.New("malformed response")
 	}
 	batches := response[n:]
-	if !f.o.Space.Allowance.Take(len(batches)) {
+	j.lacksSpace = !f.takeSpace(j, from, len(batches))
+	if j.lacksSpace {
+		j.publish()
 		return false, errNearlyFull
 	}
 	pipelined := j.pool == poolCopy && int64(len(batches)) <= f.responseBudget()
@@ -61,6 +64,26 @@ func (f *Filler) pullPiece(j *fillJob, c *fileCopy) (bool, error) {
 			return more, nil
 		}
 	}
+}
+
+// takeSpace deducts bytes from the free space, and reports whether they may be written.
+func (f *Filler) takeSpace(j *fillJob, from fillSource, bytes int) bool {
+	if f.yieldsToProducers(j, from) && !f.o.Space.Moves.Take(bytes) {
+		return false
+	}
+	return f.o.Space.Allowance.Take(bytes)
+}
+
+// yieldsToProducers reports whether a copy is for a partition that still takes writes elsewhere. A broker that keeps
+// its replica is exempt: it links nearly everything, and must not hold up a move that relieves another disk.
+func (f *Filler) yieldsToProducers(j *fillJob, from fillSource) bool {
+	place, held := j.shard.Held(j.id)
+	if !held || place.Stage != shard.Incoming || f.isLocal(j, from) {
+		return false
+	}
+	image := f.o.Node.Catalog()
+	m, moving := image.Moves.Get(catalogID(j.id))
+	return moving && image.Fence(m.From) == nil && !m.Reclaims
 }
 
 // reportCorrupt informs another node that one of its files returned corrupt data.

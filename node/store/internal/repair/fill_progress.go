@@ -21,6 +21,12 @@ func (f *Filler) Progress(shard uint64, id partition.ID) (bytes int64, newRecord
 	return p.bytes, p.newRecords
 }
 
+// LacksSpace reports whether the copy of a replica is paused, because the disk is nearly full.
+func (f *Filler) LacksSpace(shard uint64, id partition.ID) bool {
+	j, ok := f.known.Load().Get(fillKey{shard, id})
+	return ok && j.progress.Load().lacksSpace
+}
+
 // Throttle returns the lowest rate, in bytes per second, to which configs limit this node's copying of a partition from
 // the given brokers, or 0 if none does.
 func (f *Filler) Throttle(id partition.ID, sources []int32) (limit int64) {
@@ -40,6 +46,8 @@ type fillProgress struct {
 	bytes, missing int64
 	// newRecords is that of the latest fileCopy.
 	newRecords bool
+	// lacksSpace is set while the job is paused by a nearly full disk.
+	lacksSpace bool
 }
 
 func (j *fillJob) publish() {
