@@ -154,7 +154,7 @@ var exclusions = []exclusion{
 	{procedureQuorum, []string{Mirroring}, "it ends the run, and a mirror is compared with its source only after that point"},
 	{MajorityLoss, []string{featureDegraded, featureLasting, Mirroring, Tiering, Tables, Rest,
 		procedureInvalid, procedureHealth, procedureExpiry, procedureResume, procedureOverload, procedureSnapshots,
-		procedureMistakes, procedureOutages, procedureBadDisks, procedureRelaxed, procedureQuorum},
+		procedureMistakes, procedureOutages, procedureBadDisks, procedureMaintain, procedureRelaxed, procedureQuorum},
 		"these are checked in a recovered cluster, and the run ends without one"},
 	{MajorityLoss, []string{featureDiskErrors, featureBitFlips, featureSectors, featureBrokerLoss},
 		"its check must know which copies are intact"},

@@ -30,6 +30,8 @@ type outages struct {
 	brokers    map[int32]*outageBroker
 	voters     []int32
 	partitions []*outagePartition
+	// apart are the brokers that still reach each other while they are isolated.
+	apart []int32
 	// returned are the brokers that have come back since the cluster last settled.
 	returned []int32
 	// idleUntil is the end of a pause of the producers.
@@ -43,6 +45,8 @@ type outages struct {
 type outageBroker struct {
 	*broker
 	absent bool
+	// unregistered is set while it runs, but has had no controller since its start. It then serves no client.
+	unregistered bool
 	// since is when it became absent.
 	since time.Duration
 	// crashedAt is when its process last ended, and settledAt when the cluster last settled with it.
@@ -205,7 +209,7 @@ func (x *outages) connect(timeout time.Duration) *client.Client {
 
 // anyAddr returns the address of a random broker, which is present if any is.
 func (x *outages) anyAddr() string {
-	ids := filter(x.ids, x.present)
+	ids := filter(x.ids, func(id int32) bool { return x.present(id) && !x.brokers[id].unregistered })
 	if len(ids) == 0 {
 		ids = x.ids
 	}

@@ -99,7 +99,8 @@ func (x *outages) setLinks() {
 	for _, from := range x.ids {
 		for _, to := range x.ids {
 			a, b := x.brokers[from].node, x.brokers[to].node
-			if from != to && (isolated(from) || isolated(to)) {
+			together := slices.Contains(x.apart, from) && slices.Contains(x.apart, to)
+			if from != to && !together && (isolated(from) || isolated(to)) {
 				x.t.world.Cut(a, b)
 			} else {
 				x.t.world.Heal(a, b)

@@ -43,6 +43,7 @@ const (
 	procedureInvalid   = "invalid requests"
 	procedureOutages   = "replica outages"
 	procedureBadDisks  = "bad disks of two replicas"
+	procedureMaintain  = "maintenance"
 	procedureRelaxed   = "relaxed configs"
 	procedureHealth    = "health checks"
 	procedureExpiry    = "producer expiry"
@@ -72,6 +73,7 @@ func procedureKinds() []procedureKind {
 		{name: procedureResume, check: checks.O16, chance: 0.25, level: level.Six, atEnd: true, run: resumeProducers},
 		{name: procedureOutages, check: checks.P1, atEnd: true, run: outlastOutages},
 		{name: procedureBadDisks, check: checks.P7, atEnd: true, run: outlastBadDisks},
+		{name: procedureMaintain, check: checks.P10, atEnd: true, run: maintainCluster},
 		{name: procedureRelaxed, check: checks.P6, atEnd: true, run: relaxConfigs},
 		{name: procedureOverload, check: checks.O15, atEnd: true, run: overloadBrokers},
 		{name: procedureSnapshots, check: checks.H3, atEnd: true, run: returnToSnapshots,

@@ -43,6 +43,8 @@ func TestReplicaOutages(t *testing.T) { testAlone(t, procedureOutages) }
 
 func TestBadDisksOfTwoReplicas(t *testing.T) { testAlone(t, procedureBadDisks) }
 
+func TestMaintenance(t *testing.T) { testAlone(t, procedureMaintain) }
+
 func TestRecoveryMistakes(t *testing.T) { testAlone(t, procedureMistakes) }
 
 func TestRelaxedConfigs(t *testing.T) { testAlone(t, procedureRelaxed) }

@@ -38,6 +38,9 @@ var (
 	P9 = define("P9", Replicas,
 		"a record that no replica has intact is reported, can be deleted, and blocks no write",
 		"one corrupt record stops all partitions of its shard")
+	P10 = define("P10", Replicas,
+		"a partition with healthy replicas takes writes, whatever happens to the controller, a destination or others",
+		"a restart or a reassignment stops a partition that was working")
 )
 
 // WAL volumes.
