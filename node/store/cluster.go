@@ -59,6 +59,8 @@ type cluster struct {
 	full         bool
 	// impaired is set while this node is stalled or withdrawn.
 	impaired bool
+	// unregistered is set while this node waits for the catalog at its start, and so serves no client.
+	unregistered bool
 	// oneWay counts the rounds for which a peer has not dialled back. previousAddress is set if this node's address has
 	// changed.
 	oneWay          map[int32]int
@@ -91,6 +93,8 @@ type peerState struct {
 	leaving bool
 	full    bool
 	disk    DiskCondition
+	// unregistered is set while the peer says that it cannot serve clients yet. Only linked peers tell.
+	unregistered bool
 }
 
 // announcement is the newest known announcement of a shard's leader. Node is -1 if that leader was this node and has
@@ -165,9 +169,9 @@ func (c *cluster) run(w host.Waiter) {
 		c.unmarkIfRegistered()
 		changed := c.scanLocalShards()
 		now := c.set.host.Clock.Now()
-		// A peer ignores the flags of a message that arrives before it has seen this node connect. So a full or
-		// stalled disk is announced in every round, even by a node that leads nothing.
-		repeatFlags := now >= next && (c.full || c.impaired)
+		// A peer ignores the flags of a message that arrives before it has seen this node connect. So these flags are
+		// announced in every round, even by a node that leads nothing.
+		repeatFlags := now >= next && (c.full || c.impaired || c.unregistered)
 		round := now >= next
 		if round {
 			changed = c.localAnnouncements()
@@ -282,9 +286,23 @@ func (c *cluster) setOffline(a *announcement, offline bool) {
 	}
 }
 
+// flags returns what this node announces about itself.
+func (c *cluster) flags() (flags nodeFlags) {
+	if c.leaving || c.impaired {
+		flags |= flagLeaving
+	}
+	if c.full {
+		flags |= flagFull
+	}
+	if c.unregistered {
+		flags |= flagUnregistered
+	}
+	return flags
+}
+
 // announce sends leader announcements to all linked nodes.
 func (c *cluster) announce(what []*announcement) {
-	message := encodeLeaders(c.leaving || c.impaired, c.full, what)
+	message := encodeLeaders(c.flags(), what)
 	for node, p := range c.current.alive.All {
 		if p.linked {
 			c.set.links.Tell(int32(node), messageLeaders, message)
@@ -295,20 +313,21 @@ func (c *cluster) announce(what []*announcement) {
 // leaderReport is another node's announcement of the shards that it leads.
 type leaderReport struct {
 	from    int32
-	leaving bool
-	full    bool
+	flags   nodeFlags
 	leaders []*announcement
 }
 
 func (t leaderReport) handle(c *cluster) {
-	if p, alive := c.current.alive.Get(ordered.Int(t.from)); alive && (p.leaving != t.leaving || p.full != t.full) {
-		if p.full != t.full {
-			c.setPeerFull(t.from, t.full)
+	was, alive := c.current.alive.Get(ordered.Int(t.from))
+	p := was
+	p.leaving, p.full, p.unregistered = t.flags&flagLeaving != 0, t.flags&flagFull != 0, t.flags&flagUnregistered != 0
+	if alive && p != was {
+		if p.full != was.full {
+			c.setPeerFull(t.from, p.full)
 		}
-		if t.leaving && !p.leaving {
-			c.wakeShards(t.from, p) // below feature level 7 this is the only sign of a stalled disk
+		if p.leaving && !was.leaving {
+			c.wakeShards(t.from, was) // below feature level 7 this is the only sign of a stalled disk
 		}
-		p.leaving, p.full = t.leaving, t.full
 		c.current.alive = c.current.alive.Set(ordered.Int(t.from), p)
 	}
 	for _, current := range t.leaders {
@@ -344,5 +363,13 @@ type shutdownEvent struct{}
 
 func (shutdownEvent) handle(c *cluster) {
 	c.leaving = true
+	c.announce(c.localAnnouncements())
+}
+
+// unregisteredEvent announces whether this node waits for the catalog, so that it gets no partitions to lead meanwhile.
+type unregisteredEvent bool
+
+func (e unregisteredEvent) handle(c *cluster) {
+	c.unregistered = bool(e)
 	c.announce(c.localAnnouncements())
 }

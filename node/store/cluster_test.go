@@ -154,14 +154,13 @@ func TestMessageRoundTrip(t *testing.T) {
 				sequence: rapid.Uint64().Draw(t, "sequence"),
 			})
 		}
-		leaving := rapid.Bool().Draw(t, "leaving")
-		full := rapid.Bool().Draw(t, "full")
-		b := encodeLeaders(leaving, full, leaders)
-		gotLeaving, gotFull, got, err := decodeLeaders(b)
-		if err != nil || gotLeaving != leaving || gotFull != full || !reflect.DeepEqual(got, leaders) {
+		flags := nodeFlags(rapid.Byte().Draw(t, "flags"))
+		b := encodeLeaders(flags, leaders)
+		gotFlags, got, err := decodeLeaders(b)
+		if err != nil || gotFlags != flags || !reflect.DeepEqual(got, leaders) {
 			t.Fatalf("got %v, %v; want %v", got, err, leaders)
 		}
-		if _, _, _, err := decodeLeaders(b[:rapid.IntRange(0, len(b)-1).Draw(t, "cut")]); err == nil {
+		if _, _, err := decodeLeaders(b[:rapid.IntRange(0, len(b)-1).Draw(t, "cut")]); err == nil {
 			t.Fatal("truncated message: got no error, want one")
 		}
 		garbage := rapid.SliceOf(rapid.Byte()).Draw(t, "garbage")
@@ -181,7 +180,7 @@ func TestMessageRoundTrip(t *testing.T) {
 		got.epoch != 7 || got.incarnation != (catalog.ID{3}) {
 		t.Errorf("got heartbeat %+v, %v; want epoch 7 and incarnation 3", got, err)
 	}
-	if _, _, _, err := decodeLeaders([]byte{peercall.Version, 0, 0xff, 0xff, 0xff, 0xff, 0x0f}); err == nil {
+	if _, _, err := decodeLeaders([]byte{peercall.Version, 0, 0xff, 0xff, 0xff, 0xff, 0x0f}); err == nil {
 		t.Error("count larger than the message: got no error, want one")
 	}
 }

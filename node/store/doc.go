@@ -208,7 +208,7 @@
 // varint, b a length-prefixed byte string:
 //
 //	message 1, leaders    version u8 (0) | flags u8: 1 the node is shutting down, stalled or withdrawn, 2 its disk is
-//	                      nearly full | count u, shard u | term u | sequence u | in sync: count u, node z ...
+//	                      nearly full, 4 it has not registered | count u, shard u | term u | sequence u | in sync: count u, node z ...
 //	message 2, heartbeat  version u8 (0) | broker epoch z | incarnation 16
 //	message 3, address    since level 6: version u8 (0) | peer address b | the address before this start, if it differs b
 //	message 4, disk       see package diskhealth

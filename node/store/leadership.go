@@ -20,7 +20,7 @@ const (
 	minReachableTime = 3 * time.Second
 	// handOverEvery is how often StepDown retries leadership transfers.
 	handOverEvery = 100 * time.Millisecond
-	// startupPoll is how often a starting node checks whether its catalog replica is retired.
+	// startupPoll is how long a starting node waits for the catalog before it gives up its leaderships, and again.
 	startupPoll = 500 * time.Millisecond
 	// transferRetry is how often a request for a leadership transfer is repeated, and its timeout.
 	transferRetry = time.Second
@@ -90,14 +90,20 @@ func (l *leadership) full(node int32) bool {
 }
 
 // canTransfer reports whether this node leads a shard and node can take it over: it is in sync, is not shutting down,
-// and has been reachable for minReachable.
+// can serve its clients, and has been reachable for minReachable.
 func (l *leadership) canTransfer(shard *shard.Shard, node int32, minReachable time.Duration) bool {
 	status := shard.Status()
-	if !status.Serving || !slices.Contains(status.InSync, node) {
+	if !status.Serving || !slices.Contains(status.InSync, node) || l.cannotServe(shard, node) {
 		return false
 	}
 	p, alive := l.others.Load().alive.Get(ordered.Int(node))
 	return alive && !p.leaving && l.host.Clock.Now().Sub(p.since) >= minReachable
+}
+
+// cannotServe reports whether a peer would lead a shard without serving its clients. The catalog has none.
+func (l *leadership) cannotServe(shard *shard.Shard, node int32) bool {
+	p, _ := l.others.Load().alive.Get(ordered.Int(node))
+	return p.unregistered && shard.ID() != 0
 }
 
 // StepDown prepares a graceful shutdown. It transfers every leadership that another replica can take, and has the
@@ -120,13 +126,24 @@ func (s *Set) StepDown(deadline host.Instant) {
 	}
 }
 
-// resignAll starts to transfer each leadership that a peer can take over. If there is any, it also tells the peers not
-// to transfer leadership to this node. It is for a node that cannot serve clients because its catalog replica is
-// retired.
-func (l *leadership) resignAll() {
-	if l.handOver(true) > 0 {
-		l.leave()
+// resign starts to transfer the leadership of each shard with partitions that a peer can take over. It is for a node
+// that serves no clients.
+func (l *leadership) resign() {
+	for id, shard := range l.shards.Load().All {
+		if able := l.successors(shard); id != 0 && len(able) > 0 {
+			l.transfer(shard, able[int(id)%len(able)])
+		}
 	}
+}
+
+// successors returns the peers that can take over a shard from this node.
+func (l *leadership) successors(shard *shard.Shard) (able []int32) {
+	for _, node := range shard.Status().InSync {
+		if node != l.self && l.canTransfer(shard, node, 0) {
+			able = append(able, node)
+		}
+	}
+	return able
 }
 
 // handOverAll transfers leaderships until none is left that a peer could take, or until the deadline.
@@ -155,12 +172,7 @@ func (l *leadership) handOverAll(deadline host.Instant) {
 func (l *leadership) handOver(ask bool) int {
 	left := 0
 	for id, shard := range l.shards.Load().All {
-		var able []int32
-		for _, node := range shard.Status().InSync {
-			if node != l.self && l.canTransfer(shard, node, 0) {
-				able = append(able, node)
-			}
-		}
+		able := l.successors(shard)
 		if len(able) == 0 {
 			continue
 		}
@@ -209,9 +221,10 @@ func (s *Set) ElectPreferred(t *catalog.Topic, index int, deadline host.Instant)
 	}
 }
 
-// Transfer starts to transfer the leadership of a shard from this node to another.
+// Transfer starts to transfer the leadership of a shard from this node to another, unless that cannot serve clients.
 func (s *Set) Transfer(id uint64, to int32) {
-	if shard, hosted := s.shards.Load().Get(ordered.Int(id)); hosted {
+	shard, hosted := s.shards.Load().Get(ordered.Int(id))
+	if hosted && (s.leadership == nil || !s.leadership.cannotServe(shard, to)) {
 		s.o.Transfer(shard, to)
 	}
 }

@@ -169,7 +169,7 @@ func (h handler) Told(from int32, kind uint8, message []byte) {
 	switch kind {
 	case messageLeaders:
 		var t leaderReport
-		if t.leaving, t.full, t.leaders, err = decodeLeaders(message); err == nil {
+		if t.flags, t.leaders, err = decodeLeaders(message); err == nil {
 			t.from = from
 			h.set.cluster.inbox.Post(t)
 		}

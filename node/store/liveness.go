@@ -48,7 +48,7 @@ func (u peerUp) handle(c *cluster) {
 	delete(c.refusals, u.node)
 	delete(c.addressRepeats, u.node)
 	c.removeConflicts(func(o RecoveryConflict) bool { return o.Node == u.node && o.directory == u.directory })
-	c.set.links.Tell(u.node, messageLeaders, encodeLeaders(c.leaving || c.impaired, c.full, c.localAnnouncements()))
+	c.set.links.Tell(u.node, messageLeaders, encodeLeaders(c.flags(), c.localAnnouncements()))
 }
 
 // peerDown reports that the link with a node has failed, or was closed because neither side needs it.

@@ -6,21 +6,19 @@ import (
 	"millrace/node/store/internal/peercall"
 )
 
+// nodeFlags is what a node announces about itself. Every release ignores the flags that it does not know.
+type nodeFlags byte
+
 const (
-	flagLeaving = 1
-	flagFull    = 2
+	flagLeaving nodeFlags = 1 << iota
+	flagFull
+	flagUnregistered
 )
 
 // encodeLeaders encodes the message in which a node announces the shards that it leads.
-func encodeLeaders(leaving, full bool, leaders []*announcement) []byte {
+func encodeLeaders(flags nodeFlags, leaders []*announcement) []byte {
 	b := make([]byte, 2, 16+16*len(leaders))
-	b[0] = peercall.Version
-	if leaving {
-		b[1] = flagLeaving
-	}
-	if full {
-		b[1] |= flagFull
-	}
+	b[0], b[1] = peercall.Version, byte(flags)
 	b = binary.AppendUvarint(b, uint64(len(leaders)))
 	for _, a := range leaders {
 		b = appendAnnouncement(b, a)
@@ -48,13 +46,12 @@ func readAnnouncement(f *peercall.Fields) *announcement {
 	return a
 }
 
-func decodeLeaders(b []byte) (leaving, full bool, leaders []*announcement, err error) {
+func decodeLeaders(b []byte) (flags nodeFlags, leaders []*announcement, err error) {
 	f := peercall.FieldsOf(b)
 	if f.Byte() != peercall.Version {
-		return false, false, nil, peercall.ErrMalformed
+		return 0, nil, peercall.ErrMalformed
 	}
-	flags := f.Byte()
-	leaving, full = flags&flagLeaving != 0, flags&flagFull != 0
+	flags = nodeFlags(f.Byte())
 	for n := f.Count(4); n > 0; n-- {
 		a := readAnnouncement(&f)
 		if f.Bad {
@@ -62,7 +59,7 @@ func decodeLeaders(b []byte) (leaving, full bool, leaders []*announcement, err e
 		}
 		leaders = append(leaders, a)
 	}
-	return leaving, full, leaders, f.Done()
+	return flags, leaders, f.Done()
 }
 
 func encodeHeartbeat(b heartbeat) []byte {

@@ -58,7 +58,8 @@ func (s *Set) reportBlocked(status *shard.Status) {
 }
 
 // awaitCatalog waits for the result of a startup step that needs the catalog, and logs periodically why it is blocked.
-// It returns early only if the node fails or the startup is cancelled.
+// It returns early only if the node fails or the startup is cancelled. A node serves no client before it has
+// registered, so one that has to wait leaves its partitions to their other replicas.
 func (s *Set) awaitCatalog(response *host.Future[error]) error {
 	w := s.host.Tasks.NewWaiter()
 	response.Watch(w)
@@ -68,7 +69,13 @@ func (s *Set) awaitCatalog(response *host.Future[error]) error {
 		s.o.Cancel.Watch(w)
 		defer s.o.Cancel.Unwatch(w)
 	}
-	remind := s.host.Clock.Now().Add(remindEvery)
+	began, announced := s.host.Clock.Now(), false
+	remind := began.Add(remindEvery)
+	defer func() {
+		if announced {
+			s.cluster.inbox.Post(unregisteredEvent(false))
+		}
+	}()
 	for {
 		if err, ok := response.Try(); ok {
 			return err
@@ -77,8 +84,12 @@ func (s *Set) awaitCatalog(response *host.Future[error]) error {
 			return s.tasks.Reason()
 		}
 		now, status := s.host.Clock.Now(), s.catalog.Status()
+		if s.cluster != nil && now.Sub(began) >= startupPoll {
+			announced = true
+			s.cluster.inbox.Post(unregisteredEvent(true))
+			s.leadership.resign()
+		}
 		if status.Retired() {
-			s.leadership.resignAll()
 			s.reportBlocked(status)
 		}
 		if now >= remind {
