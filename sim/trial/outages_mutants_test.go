@@ -32,6 +32,15 @@ func TestMutantsOfOutagesAreFound(t *testing.T) {
 	}
 }
 
+func TestMutantsOfMaintenanceAreFound(t *testing.T) {
+	mutanttest.Search(t, "unregistered-broker-leads", 20, func(seed uint64) error {
+		if r := runAlone(procedureMaintain, seed, Options{}); r.Check == checks.P10 {
+			return r.Err
+		}
+		return nil
+	})
+}
+
 // TestMutantsOfBadDisksAreFound uses whole default seeds, of those that draw the procedure.
 func TestMutantsOfBadDisksAreFound(t *testing.T) {
 	for _, m := range []struct {

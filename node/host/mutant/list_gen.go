@@ -560,6 +560,7 @@ var declared = []Mutant{
 	{Name: "rival-recoveries-link", Package: "node/store", UnitTest: true, Alters: "store: two brokers that were both recovered replicate to each other"},
 	{Name: "recovery-declares-quorum-lost", Package: "node/store", UnitTest: true, Alters: "store: a recovered broker stops a working quorum by declaring its disks lost"},
 	{Name: "survivor-stays-fenced", Package: "node/store", UnitTest: true, Alters: "store: a broker that kept running through a metadata recovery does not register again"},
+	{Name: "unregistered-broker-leads", Package: "node/store", Alters: "store: a broker that serves no client keeps and accepts leaderships"},
 	{Name: "txn-prepared-not-resumed", Package: "node/txn", UnitTest: true, Alters: "txn: a new coordinator sends no markers for decided transactions"},
 	{Name: "txn-timeout-follows-wall-clock", Package: "node/txn", UnitTest: true, Alters: "txn: each added partition restarts the timeout of a transaction whose start time is in the future"},
 	{Name: "txn-expires-open", Package: "node/txn", UnitTest: true, Alters: "txn: a transactional ID expires while its transaction is open"},
