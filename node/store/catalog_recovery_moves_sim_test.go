@@ -161,7 +161,7 @@ func TestReassignmentAfterCatalogRecovery(t *testing.T) {
 // Seeds of runIntervention with rare cases. The search for a planted bug starts at the second.
 const (
 	seedMoveIntoStray = 386
-	seedLostDecision  = 129
+	seedLostDecision  = 610
 )
 
 func runIntervention(seed uint64) error { return runLostMoment(seed, lostMoment{intervenes: true}) }
