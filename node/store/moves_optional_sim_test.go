@@ -259,3 +259,22 @@ func TestCopyLeavesSpaceForProducers(t *testing.T) {
 		s.awaitMoved(large, 3)
 	})
 }
+
+// TestRefillUsesTheSpaceOfProducers replaces a disk by one that has less free space than reassignments leave.
+func TestRefillUsesTheSpaceOfProducers(t *testing.T) {
+	const capacity = 4000 << 20
+	runStoryWith(t, func(_ int, o *Options) { o.ReserveHigh, o.ReserveLow = capacity-190<<20, 1<<20 }, func(s *story) {
+		topic := s.create(1, 1, 2, 3)
+		s.write(topic, strings.Repeat("x", 100<<10))
+		s.cut(3)
+		s.nodes[2].ReplaceDisk()
+		s.nodes[2].SetCapacity(capacity)
+		s.acceptLosses(3)
+		s.start(3)
+		s.h.Clock.Sleep(15 * time.Second)
+		s.expect("whether the partition is in a new shard", func() any {
+			return newest(s.sets[0], topic).Partitions[0].Shard != topic.Partitions[0].Shard
+		}, true)
+		s.awaitMoved(topic, 1, 2, 3)
+	})
+}

@@ -3,6 +3,7 @@ package repair
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 
 	"millrace/node/shard"
 	"millrace/node/store/internal/peercall"
@@ -75,7 +76,8 @@ func (f *Filler) takeSpace(j *fillJob, from fillSource, bytes int) bool {
 }
 
 // yieldsToProducers reports whether a copy is for a partition that still takes writes elsewhere. A broker that keeps
-// its replica is exempt: it links nearly everything, and must not hold up a move that relieves another disk.
+// its replica is exempt: it links nearly everything, and must not hold up a move that relieves another disk. So is one
+// that refills a replaced disk, since the records had fitted and nothing else restores their redundancy.
 func (f *Filler) yieldsToProducers(j *fillJob, from fillSource) bool {
 	place, held := j.shard.Held(j.id)
 	if !held || place.Stage != shard.Incoming || f.isLocal(j, from) {
@@ -83,7 +85,10 @@ func (f *Filler) yieldsToProducers(j *fillJob, from fillSource) bool {
 	}
 	image := f.o.Node.Catalog()
 	m, moving := image.Moves.Get(catalogID(j.id))
-	return moving && image.Fence(m.From) == nil && !m.Reclaims
+	if !moving || slices.Contains(m.Was, f.o.Self) {
+		return false
+	}
+	return image.Fence(m.From) == nil && !m.Reclaims
 }
 
 // reportCorrupt informs another node that one of its files returned corrupt data.
