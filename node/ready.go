@@ -144,6 +144,9 @@ func (r *readiness) conditions() []Condition {
 	if standing.Controller < 0 {
 		list[2].fail(health.MetadataQuorum, id, "no controller is reachable: a majority of the nodes must be running"+r.silentPeers())
 	}
+	if wait := r.set.FollowWait(); wait != "" && standing.Controller < 0 {
+		list[2].Message = wait
+	}
 	if standing.Fenced {
 		list[3].Message = "the node is fenced"
 	}

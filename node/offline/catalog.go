@@ -3,6 +3,7 @@ package offline
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"millrace/node/catalog"
 	"millrace/node/datadir"
@@ -25,6 +26,9 @@ type Catalog struct {
 	Voters []int32 `json:"voters"`
 	// Retired is the reason, if any, why the replica is known to have lost changes that it had acknowledged.
 	Retired string `json:"retired,omitempty"`
+	// DroppedWrite is set if the directory has dropped a torn or corrupt write that may have had metadata, and has not
+	// caught up since. Of two directories with the same Term and Entry, one without it is the better choice.
+	DroppedWrite bool `json:"droppedWrite,omitempty"`
 }
 
 // RecoverCatalog describes the cluster metadata in the data directory of a stopped node. With alone it also makes that
@@ -45,6 +49,7 @@ func RecoverCatalog(h host.Host, o wal.Options, alone bool) (left Catalog, err e
 		return left, err
 	}
 	left = Catalog{ClusterID: identity.ClusterID, Node: identity.Node, Term: s.Term, Entry: s.Index, Retired: s.Retired}
+	left.DroppedWrite = slices.ContainsFunc(d.Catalog.State, func(s wal.State) bool { return s.Key == wal.DroppedTailKey })
 	for _, m := range s.Members {
 		if !m.Learner {
 			left.Voters = append(left.Voters, m.Node)

@@ -200,6 +200,9 @@
 // A refused node whose catalog has a single voter creates the file "refused-recovery" and exits. If that catalog has several
 // voters again, or both sides have a single recovered one, both continue and report the conflict (recovery_conflict.go).
 //
+// A broker that keeps a recovery out is fenced there, but its rejections show that it runs. While they last, its
+// directory cannot be declared lost (recovery_waits.go).
+//
 // # Formats
 //
 // Package shard describes the formats of a shard, and package datadir those of the data directory.

@@ -43,6 +43,9 @@ func (s *Set) TailWaits(image *catalog.Image) map[uint64]TailWait {
 
 // QuorumWait returns the wait of the controller quorum, or false if no dropped tail is known to delay its election.
 func (s *Set) QuorumWait() (TailWait, bool) {
+	if s.FollowWait() != "" { // the loss is accepted already, and a second recovery would split the cluster
+		return TailWait{}, false
+	}
 	w := TailWait{Dropped: slices.Sorted(slices.Values(s.catalog.Status().Doubted))}
 	if len(w.Dropped) > 0 {
 		w.Awaited = s.awaitedVoters(s.catalog)

@@ -153,6 +153,15 @@ func TestDroppedTailOfMetadata(t *testing.T) {
 		"accepted loss": func(s *story) {
 			s.dropLastMetadata()
 			s.cut(1, 4, 5)
+			for i, want := range []bool{true, false, false} {
+				s.expect(fmt.Sprint("the dry run on broker ", i+1, " reports a dropped write"), func() any {
+					left, err := s.recoverCatalog(s.h, i, false)
+					if err != nil {
+						return err
+					}
+					return left.DroppedWrite
+				}, want)
+			}
 			s.recoverOn(1)
 			s.start(4, 5)
 			s.expectLed(s.create(2, 1, 4, 5))

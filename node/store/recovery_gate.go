@@ -73,6 +73,9 @@ type pendingRecovery struct {
 type recoveryGate struct {
 	policy    *host.Snapshot[recoveryPolicy]
 	conflicts *host.Snapshot[[]RecoveryConflict]
+	// peers are those whose own gate is closed to this node, and wait is the result of Set.FollowWait.
+	peers     *host.Snapshot[[]gatedPeer]
+	wait      *host.Snapshot[string]
 	undecided []*pendingRecovery
 	// followed is the recovery whose catalog this node is waiting for, or nil.
 	followed *pendingRecovery
@@ -85,6 +88,8 @@ func newRecoveryGate(s *Set, hasEntries bool) recoveryGate {
 	return recoveryGate{
 		policy:    host.NewSnapshot(s.host.Tasks, policy),
 		conflicts: host.NewSnapshot(s.host.Tasks, new([]RecoveryConflict)),
+		peers:     host.NewSnapshot(s.host.Tasks, new([]gatedPeer)),
+		wait:      host.NewSnapshot(s.host.Tasks, new(string)),
 	}
 }
 
@@ -148,6 +153,7 @@ func (c *cluster) updateRecoveries(round bool) {
 	}
 	c.stateRecovery()
 	g.undecided = slices.DeleteFunc(g.undecided, func(p *pendingRecovery) bool { return c.decideRecovery(p, round) })
+	c.publishFollowWait()
 }
 
 // decideRecovery refuses or follows a recovery if that is due, and reports whether it needs no further attention.
@@ -210,7 +216,7 @@ func (c *cluster) followAfter(p *pendingRecovery) time.Duration {
 			reachable++
 		}
 	}
-	session, majority := max(c.set.o.SessionTimeout, minFollowSession), len(voters)/2+1
+	session, majority := c.set.followSession(), len(voters)/2+1
 	needless := recovered+reachable >= majority
 	canReturn := len(voters)-recovered >= majority
 	if needless && canReturn { // the missing voters may only be restarting

@@ -70,6 +70,7 @@ var staleScenarios = map[string]staleScenario{
 	}},
 	"two recoveries": {nodes: 3, steps: []step{
 		crashes(2, 3), recovers(2), starts(1, 2), passes(90 * time.Second), keepGeneration(2, 1, 2), conflict(1, 2),
+		rivalCountsUntilStopped,
 	}},
 	"running survivor":   {nodes: 5, steps: []step{crashes(2), starts(2), crashes(3, 4, 5), starts(1), follow(2)}},
 	"restarted survivor": {nodes: 5, steps: []step{crashes(2, 3, 4, 5), starts(1, 2), follow(2)}},
@@ -300,6 +301,20 @@ func conflictEndsWithLink(w *staleWorld) error {
 	}
 	if got := s.RecoveryConflicts(); len(got) > 0 {
 		return fmt.Errorf("got the conflicts %+v, want none", got)
+	}
+	return nil
+}
+
+// rivalCountsUntilStopped checks that node 1 knows that node 2 runs and will never follow, but only while it does run.
+func rivalCountsUntilStopped(w *staleWorld) error {
+	s := w.sets[0]
+	if got, ok := s.Unjoined(s.Catalog(), 2); !ok || !got.Refuses {
+		return fmt.Errorf("got %+v, %t; want node 2 running and refusing", got, ok)
+	}
+	w.crash(1, sim.Power)
+	w.h.Clock.Sleep(10 * time.Second)
+	if got, ok := s.Unjoined(s.Catalog(), 2); ok {
+		return fmt.Errorf("got %+v for a stopped node, want nothing", got)
 	}
 	return nil
 }

@@ -70,7 +70,7 @@ func (s *Set) awaitCatalog(response *host.Future[error]) error {
 		defer s.o.Cancel.Unwatch(w)
 	}
 	began, announced := s.host.Clock.Now(), false
-	remind := began.Add(remindEvery)
+	remind, followWait := began.Add(remindEvery), ""
 	defer func() {
 		if announced {
 			s.cluster.inbox.Post(unregisteredEvent(false))
@@ -91,6 +91,9 @@ func (s *Set) awaitCatalog(response *host.Future[error]) error {
 		}
 		if status.Retired() {
 			s.reportBlocked(status)
+		} else if wait := s.FollowWait(); wait != followWait && s.o.Blocked != nil {
+			followWait = wait
+			s.o.Blocked(wait)
 		}
 		if now >= remind {
 			switch {
@@ -100,6 +103,8 @@ func (s *Set) awaitCatalog(response *host.Future[error]) error {
 			case status.Retired():
 				s.host.Log.Error("this node lost part of the cluster metadata log and cannot serve clients; "+
 					"its partition replicas keep running: see `millrace broker replace`", "reason", status.Reason)
+			case s.FollowWait() != "":
+				s.host.Log.Warn("still waiting to follow recovered metadata", "state", s.FollowWait())
 			case s.reportQuorumWait():
 			case s.majorityConnected():
 				s.host.Log.Warn("still waiting for the cluster metadata, although a majority of the voters is running; "+

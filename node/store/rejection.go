@@ -55,6 +55,7 @@ func otherCluster(hello peer.Hello, wanted string) bool {
 type peerRejected peer.Refusal
 
 func (r peerRejected) handle(c *cluster) {
+	c.noteGatedPeer(r)
 	if guest(r.By.Node) || r.Code == peer.RefusedForNow {
 		// Package peer logs a warning if a temporary rejection persists.
 		return

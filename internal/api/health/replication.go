@@ -28,6 +28,8 @@ type BrokerState struct {
 	// These are the broker's verdict on its own disk and metadata, as in store.DiskCondition.
 	Stalled, Slow, Demoted, Withdrawn bool
 	DiskDetail                        string
+	// Unjoined, if not nil, is why the broker is not up although it runs.
+	Unjoined *Unjoined
 }
 
 // Check derives the problems of replication, and which brokers can stop. Add the brokers first.
@@ -79,6 +81,8 @@ func (h *Check) AddBroker(node int32, state BrokerState) {
 		add(DiskStalled, "the disk of broker %d is stalled: %s", node, state.DiskDetail)
 	case state.Withdrawn:
 		add(MetadataStale, "broker %d refuses clients until its metadata is current", node)
+	case state.Unjoined != nil:
+		h.Problems = append(h.Problems, state.Unjoined.Problem())
 	case !state.Up:
 		add(BrokerDown, "broker %d is down or fenced", node)
 	case state.Stopping:

@@ -69,6 +69,9 @@ func loseDirectory(c *core.Request, image *catalog.Image, broker *catalog.Broker
 	if _, result := catalog.Apply(image, image.Index+1, command); result.Error != wire.ErrNone {
 		return result
 	}
+	if u, unjoined := c.Broker.Store.Unjoined(image, broker.Node); unjoined {
+		return catalog.Result{Error: wire.ErrInvalidRequest, Message: u.Refusal()}
+	}
 	if !gone {
 		if why := c.Broker.Store.AwaitQuorumWithout(broker.Node, deadline); why != "" {
 			return catalog.Result{Error: wire.ErrRequestTimedOut, Message: fmt.Sprintf("broker %d is not given up yet: %s", broker.Node, why)}

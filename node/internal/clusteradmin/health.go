@@ -104,7 +104,11 @@ func (s *Service) checkReplication(image *catalog.Image, current bool) *health.C
 	b := s.broker
 	h := &health.Check{Report: Health{Controller: b.Store.Controller(), Moving: image.Moves.Len(), Problems: []Problem{}}}
 	for _, r := range image.Brokers.All {
-		h.AddBroker(r.Node, stateForCheck(b.Store.BrokerState(r)))
+		state := stateForCheck(b.Store.BrokerState(r))
+		if u, ok := b.Store.Unjoined(image, r.Node); ok {
+			state.Unjoined = &u
+		}
+		h.AddBroker(r.Node, state)
 		if image.HasDocument(store.DemotionKey(r)) {
 			h.Brokers[len(h.Brokers)-1].Demoted = "operator"
 		}

@@ -177,6 +177,9 @@ func (r *partitionRecovery) refusal(image *catalog.Image) string {
 			return fmt.Sprintf("broker %d is alive: stop it first, and retry after the session timeout; "+
 				"if it already has a new disk, use an unclean election instead (docs/recovering.md)", node)
 		}
+		if u, unjoined := r.broker.Store.Unjoined(image, node); unjoined && r.Do {
+			return u.Refusal()
+		}
 	}
 	return ""
 }

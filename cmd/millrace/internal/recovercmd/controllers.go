@@ -30,7 +30,8 @@ func controllersCommand(s *cli.Session) *cobra.Command {
 			"automatically when they join, with empty or existing data directories. If a majority of the voters is still working, " +
 			"it refuses this broker, which must then be replaced.\n\n" +
 			"Metadata changes that only the lost brokers had are lost. If several directories survive, choose the one with the " +
-			"highest term, and within that term the highest entry: --dry-run shows both. See docs/recovering.md.",
+			"highest term, and within that term the highest entry: --dry-run shows both. On a tie, choose one that has " +
+			"not dropped a write. See docs/recovering.md.",
 		Example: "  millrace recover controllers --data d1 --dry-run\n  millrace recover controllers --data d1",
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -87,6 +88,10 @@ func recoverControllers(ctx context.Context, s *cli.Session, dir, walDir string,
 	if left.Retired != "" {
 		fmt.Fprintf(s.Out, "  it lost metadata earlier: %s\n", left.Retired)
 	}
+	if left.DroppedWrite {
+		fmt.Fprintln(s.Out, "  it has dropped a torn or corrupt write, so another survivor may have newer metadata: "+
+			"prefer one with a higher term or entry, or with the same and no dropped write")
+	}
 	others := slices.DeleteFunc(slices.Clone(left.Voters), func(n int32) bool { return n == left.Node })
 	if len(others) > 0 {
 		fmt.Fprintf(s.Out, "  other voters: %s; changes that only they had are lost\n", human.Brokers(others))
@@ -96,6 +101,7 @@ func recoverControllers(ctx context.Context, s *cli.Session, dir, walDir string,
 		return nil
 	}
 	fmt.Fprintf(s.Out, "broker %d is now the only voter: start it as usual, then run `millrace recover partitions --lost BROKER,...`\n", left.Node)
+	fmt.Fprintln(s.Out, "first start all other survivors, and wait until they have joined, by default up to three minutes")
 	fmt.Fprintln(s.Out, "from feature level 6 on, retention and compaction are paused until `millrace recover retention`")
 	return nil
 }
