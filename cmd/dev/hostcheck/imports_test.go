@@ -87,7 +87,7 @@ var importRules = map[string][]string{
 		"node/aside", "node/recovery", "wal", "partition...", "net/wire", "internal/storage/iosched",
 	},
 
-	"node/store": {"node/store/internal/...", "node/statememory", "node/internal/batchorder", "internal/storage/iosched", "node/scrub", "node/holes", "node/datadir", "node/diskspace", "node/recovery", "node/voters", "node/aside", "internal/api/adminapi", "internal/api/health", "node/zones", "node/relay", "internal/storage/volume", "node/host", "node/tasks", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},
+	"node/store": {"node/store/internal/...", "internal/base/human", "node/statememory", "node/internal/batchorder", "internal/storage/iosched", "node/scrub", "node/holes", "node/datadir", "node/diskspace", "node/recovery", "node/voters", "node/aside", "internal/api/adminapi", "internal/api/health", "node/zones", "node/relay", "internal/storage/volume", "node/host", "node/tasks", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},
 	// What runs the machines of coordinators knows none of them.
 	"node/coordinator": {"node/statememory", "node/host", "node/catalog", "node/shard", "node/store", "partition...", "net/wire"},
 
