@@ -75,7 +75,7 @@ type disk struct {
 	layout     WALLayout
 
 	// These are used only on limited hardware.
-	dataVolume, walVolume resource
+	dataVolume, walVolume volume
 	cache                 pageCache
 
 	faults   DiskFaults

@@ -131,6 +131,7 @@ func TestHardwareSync(t *testing.T) {
 			s.takes("buffered writes", 0, s.write(f, 0, mib), s.write(f, 0, mib), s.write(g, 0, 3*mib))
 			s.takes("a sync of pages that were written twice", 112, f.Sync)
 			s.takes("a sync of a clean file", 12, f.Sync)
+			s.takes("four syncs, of which three share the second commit", 22, f.Sync, f.Sync, f.Sync, f.Sync)
 			must(g.Truncate(2 * mib))
 			s.takes("a sync of the volume", 212, s.Disk.SyncAll)
 		})

@@ -31,6 +31,13 @@ type VolumeRequest struct {
 	Start, End time.Duration
 }
 
+// volume is the queue of a volume.
+type volume struct {
+	resource
+	// The last commit of its file system's journal occupies it from commitStart to commitEnd.
+	commitStart, commitEnd int64
+}
+
 // dirtyPages are the pages of a file that its next sync must write.
 type dirtyPages struct {
 	task, path string
@@ -39,18 +46,21 @@ type dirtyPages struct {
 
 func (h diskHandle) limited() bool { return h.d.node.hardware != nil }
 
+func (h diskHandle) volume() *volume {
+	if h.wal {
+		return &h.d.walVolume
+	}
+	return &h.d.dataVolume
+}
+
 // occupy waits until the handle's volume has served a request for contiguous bytes.
 func (h diskHandle) occupy(r VolumeRequest) {
 	w, limits := h.inc.world, h.d.node.hardware
-	volume := &h.d.dataVolume
-	if h.wal {
-		volume = &h.d.walVolume
-	}
 	for left := r.Bytes; left > 0 && !h.inc.dead; left -= r.Bytes {
 		r.Bytes = min(left, maxQueuedBytes)
 		r.Operations = (r.Bytes + maxOperationBytes - 1) / maxOperationBytes
 		ns := max(timeFor(r.Bytes, limits.Bandwidth), timeFor(r.Operations, limits.IOPS))
-		end := volume.reserve(w.now, ns)
+		end := h.volume().reserve(w.now, ns)
 		if report := w.options.VolumeRequests; report != nil {
 			r.Start, r.End = time.Duration(end-ns), time.Duration(end)
 			report(h.d.node, r)
@@ -161,6 +171,19 @@ func (h diskHandle) chargeSync(files []*inode) [2]int64 {
 			h.occupy(VolumeRequest{Task: dirty.task, Path: dirty.path, Bytes: run.bytes()})
 		}
 	}
-	h.occupy(VolumeRequest{Task: h.inc.world.Task(), Bytes: pageBytes})
+	h.commitJournal()
 	return h.latency(true)
+}
+
+// commitJournal waits for a commit that begins after the call. As in ext4 and XFS, all syncs that arrive until then
+// share it.
+func (h diskHandle) commitJournal() {
+	w, v, limits := h.inc.world, h.volume(), h.d.node.hardware
+	if w.now < v.commitStart {
+		w.sleep(v.commitEnd-w.now, "waits for the volume")
+		return
+	}
+	v.commitStart = max(v.busyUntil, w.now)
+	v.commitEnd = v.commitStart + max(timeFor(pageBytes, limits.Bandwidth), timeFor(1, limits.IOPS))
+	h.occupy(VolumeRequest{Task: w.Task(), Bytes: pageBytes})
 }
