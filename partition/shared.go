@@ -1,7 +1,6 @@
 package partition
 
 import (
-	"cmp"
 	"encoding/binary"
 	"hash/fnv"
 
@@ -65,8 +64,6 @@ type Options struct {
 	// OwnVolume is set if the WAL is on another volume. The writers then judge the disk themselves, instead of asking
 	// Saturated, and are its foreground work.
 	OwnVolume bool
-	// Written, if not nil, counts the bytes written to segments.
-	Written *host.Counter
 	// BeforeWrites, if not nil, is called by a writer before it changes segments. It may block. An error is fatal.
 	BeforeWrites func() error
 	// InodesLow, if not nil, is called when the logs claim more inodes than AllowInodes has granted. It must not block.
@@ -115,6 +112,8 @@ type Shared struct {
 	queued, tails *host.Counter
 	// firstWrites is the result of FirstWrites.
 	firstWrites *host.Counter
+	// writerProgress is woken when a writer has passed a sync to its syncer, or begins to wait for one.
+	writerProgress *host.Watchers
 	// saturatedUntil is when the last saturation that a writer observed expires.
 	saturatedUntil *host.Snapshot[host.Instant]
 	// hurryUntil is until when the writers count as behind.
@@ -160,17 +159,19 @@ func NewShared(h host.Host, o Options) *Shared {
 	s.saturatedUntil = host.NewSnapshot(h.Tasks, new(host.Instant))
 	s.hurryUntil, s.pacedRead = host.NewSnapshot(h.Tasks, new(host.Instant)), host.NewSnapshot(h.Tasks, &pacedRead{})
 	s.prefetches = host.NewCounter(h.Tasks)
-	s.written = cmp.Or(o.Written, host.NewCounter(h.Tasks))
+	s.writerProgress = host.NewWatchers(h.Tasks)
+	s.written = host.NewCounter(h.Tasks)
 	s.compactionOutput, s.compactionReplaced = host.NewCounter(h.Tasks), host.NewCounter(h.Tasks)
 	s.compactionRead, s.compactionWritten = host.NewCounter(h.Tasks), host.NewCounter(h.Tasks)
 	s.spareBytes = host.NewCounter(h.Tasks)
 	s.spareSequence = host.NewCounter(h.Tasks)
 	s.start("segment removal", s.runRemovals)
 	for range o.Writers {
-		waiter := host.NewGatheringWaiter(h.Tasks)
+		waiter, syncWaiter := host.NewGatheringWaiter(h.Tasks), host.NewGatheringWaiter(h.Tasks)
 		w := &writer{shared: s, cache: cache{shared: s}, spares: spares{shared: s},
 			queue: host.NewQueue[writeOp](h.Tasks, 1024, waiter), waiter: waiter, queuedSyncs: host.NewCounter(h.Tasks),
-			syncer: &syncer{shared: s, queue: host.NewQueue[syncRequest](h.Tasks, 1024, host.NewGatheringWaiter(h.Tasks))}}
+			executedSyncs: host.NewCounter(h.Tasks), awaitsSyncer: host.NewCounter(h.Tasks),
+			syncer: &syncer{shared: s, queue: host.NewQueue[syncRequest](h.Tasks, 1024, syncWaiter), waiter: syncWaiter}}
 		s.writers = append(s.writers, w)
 		s.start("segment writer", w.run)
 		s.start("segment syncer", w.syncer.run)

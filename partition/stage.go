@@ -170,6 +170,9 @@ func (l *Log) SyncStaged(done func(error)) int64 {
 		l.writer.post(op)
 	}
 	if !l.writer.queue.Post(writeOp{kind: syncSegment, seg: l.active, onSynced: done}) {
+		l.writer.queuedSyncs.Add(-1)
+		l.writer.executedSyncs.Add(1)
+		l.shared.writerProgress.Wake()
 		done(ErrDropped)
 	}
 	l.assertInvariants()

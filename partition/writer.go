@@ -78,8 +78,10 @@ type writer struct {
 	queue  *host.Queue[writeOp]
 	waiter host.Waiter // woken by queue
 	syncer *syncer
-	// queuedSyncs counts the syncSegment requests that have not been executed.
-	queuedSyncs *host.Counter
+	// queuedSyncs counts the syncSegment requests that have not been executed, and executedSyncs the others.
+	queuedSyncs, executedSyncs *host.Counter
+	// awaitsSyncer is 1 while the writer waits for a sync.
+	awaitsSyncer *host.Counter
 	// open lists the segments open for writing, least recently used first.
 	open   []openWrite
 	cache  cache
@@ -95,16 +97,19 @@ type openWrite struct {
 }
 
 // close waits for outstanding syncs and closes the file.
-func (o *openWrite) close() error {
-	err := o.awaitSync()
+func (w *writer) close(o *openWrite) error {
+	err := w.awaitSync(o)
 	return errors.Join(err, o.file.Close())
 }
 
 // awaitSync waits for the file's outstanding syncs.
-func (o *openWrite) awaitSync() error {
+func (w *writer) awaitSync(o *openWrite) error {
 	if o.synced == nil {
 		return nil
 	}
+	w.awaitsSyncer.Add(1)
+	defer w.awaitsSyncer.Add(-1)
+	w.shared.writerProgress.Wake()
 	return o.synced.Get()
 }
 
@@ -139,7 +144,7 @@ func (w *writer) run() {
 	}
 	w.releaseSpares()
 	for i := range w.open {
-		w.open[i].close()
+		w.close(&w.open[i])
 	}
 	w.syncer.queue.Close()
 	w.cache.clear()
@@ -202,6 +207,8 @@ func (w *writer) execute(ops []writeOp) {
 		}
 		if op.kind == syncSegment {
 			w.queuedSyncs.Add(-1)
+			w.executedSyncs.Add(1)
+			w.shared.writerProgress.Wake()
 		}
 		if op.done != nil {
 			op.done.Set(w.err)
@@ -308,7 +315,7 @@ func (w *writer) file(g *segment) (*openWrite, error) {
 		}
 	}
 	if len(w.open) >= w.shared.o.OpenWriters {
-		if err := w.open[0].close(); err != nil {
+		if err := w.close(&w.open[0]); err != nil {
 			return nil, err
 		}
 		w.open = append(w.open[:0], w.open[1:]...)
@@ -333,7 +340,7 @@ func (w *writer) closeFile(g *segment) error {
 	for i, o := range w.open {
 		if o.seg == g {
 			w.open = append(w.open[:i], w.open[i+1:]...)
-			return o.close()
+			return w.close(&o)
 		}
 	}
 	return nil
@@ -356,7 +363,7 @@ func (w *writer) sync(op *writeOp) error {
 // own SyncAll could still succeed, and declare lost data durable.
 func (w *writer) awaitSyncs() error {
 	for i := range w.open {
-		if err := w.open[i].awaitSync(); err != nil {
+		if err := w.awaitSync(&w.open[i]); err != nil {
 			return err
 		}
 	}
@@ -378,7 +385,7 @@ func (w *writer) finish(op *writeOp) error {
 func (w *writer) truncate(g *segment, size int64) error {
 	o, err := w.file(g)
 	if err == nil {
-		err = o.awaitSync()
+		err = w.awaitSync(o)
 	}
 	if err == nil {
 		err = o.file.Truncate(size)

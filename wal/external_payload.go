@@ -71,8 +71,8 @@ func (p *Payload) tableSize() int {
 	return n
 }
 
-// inlineSize returns the length of the payload without its external parts.
-func (p *Payload) inlineSize() int {
+// InlineSize returns the length of the payload without its external parts.
+func (p *Payload) InlineSize() int {
 	n := p.Size()
 	for i := range p.Places {
 		n -= p.Places[i].To - p.Places[i].From

@@ -12,7 +12,6 @@ import (
 func (w *writer) write() error {
 	g := w.nextWrite()
 	w.staging = &g.staging
-	g.payloadBytes = payloadBytes(w.group)
 	header := groupHeader{
 		inFlight:   uint32(len(w.pending)),
 		generation: w.tail.header.generation,

@@ -34,8 +34,6 @@ type groupWrite struct {
 	staging staging
 	slices  [][]byte
 	group   []Append
-	// payloadBytes is the size of the payloads in group, including external parts.
-	payloadBytes int64
 
 	file      *logFile
 	offset    int64
@@ -43,8 +41,6 @@ type groupWrite struct {
 
 	hasCopies bool // the group contains relocated entries or keyed records
 	needsMark bool // false for a group with only deferred work, such as a mark
-
-	backgroundDelay time.Duration // see iosched.Grant
 
 	began, ended host.Instant
 	done         bool // the disk write has returned, with the result in err
@@ -88,7 +84,7 @@ func (w *writer) nextWrite() *groupWrite {
 func (g *groupWrite) write(l *Log) {
 	grant := l.o.Scheduler.Foreground(g.staging.size)
 	defer grant.Done()
-	g.began, g.backgroundDelay = l.host.Clock.Now(), grant.BackgroundDelay
+	g.began = l.host.Clock.Now()
 	if err := g.file.handle.WriteAt(g.offset, g.slices...); err != nil {
 		g.err = fmt.Errorf("wal: writing %s at offset %d: %w", g.file.name, g.offset, err)
 	}
@@ -173,7 +169,7 @@ func (w *writer) onDurable(g *groupWrite) {
 	w.appendsPerGroup.Observe(int64(len(g.group)))
 	w.writtenBytes.Add(g.staging.size)
 	w.durable.Add(1)
-	w.observeWrite(g)
+	w.observeGroup(g)
 	w.deadline = g.ended.Add(w.o.MarkAfter)
 	// Recovery now reaches at least this group, so it no longer needs the files before g.firstFile.
 	w.retireFreed(g.firstFile)

@@ -77,8 +77,6 @@ type Options struct {
 	SaturationCycle time.Duration
 	// IgnoreSaturation turns the detection of a saturated disk off.
 	IgnoreSaturation bool
-	// SegmentBytes, if not nil, counts the bytes that were written to segments on the same disk.
-	SegmentBytes *host.Counter
 	// Scheduler is that of the log's volume. If nil, the log creates its own.
 	Scheduler *iosched.Scheduler
 }
@@ -138,7 +136,6 @@ type Log struct {
 	fileRequests    *host.Queue[fileRequest]
 	view            *host.Snapshot[view]
 	pressure        *host.Snapshot[Pressure]
-	saturation      *host.Snapshot[publishedSaturation]
 	maxInFlight     *host.Snapshot[int]
 	writtenBytes    *host.Counter // see Pressure.Written
 	usableBytes     *host.Counter // see Pressure.Usable
@@ -167,7 +164,6 @@ func newLog(h host.Host, o Options) *Log {
 	l.view = host.NewSnapshot(h.Tasks, &view{})
 	l.pressure = host.NewSnapshot(h.Tasks, &Pressure{Limit: o.MaxBytes})
 	l.maxInFlight = host.NewSnapshot(h.Tasks, &o.MaxInFlight)
-	l.saturation = host.NewSnapshot(h.Tasks, &publishedSaturation{})
 	l.writtenBytes = host.NewCounter(h.Tasks)
 	l.usableBytes = host.NewCounter(h.Tasks)
 	l.waitingForFile = host.NewCounter(h.Tasks)

@@ -44,9 +44,8 @@ type writer struct {
 	failed        error
 	pressureStale bool // the published Pressure is out of date
 
-	detector     saturationDetector
-	segmentBytes int64        // Options.SegmentBytes when the last group became durable
-	lastGroup    host.Instant // when the last group started under a Saturation.GroupInterval
+	loneGroups   int          // the groups since the last one with several appends
+	lastGroup    host.Instant // when the last group started under a Shortage.GroupInterval
 	delayedUntil host.Instant // when the backlog that groupDue has just delayed is due; otherwise 0
 
 	checksInvariants bool // cached result of host.ChecksInvariants
@@ -158,7 +157,7 @@ func appendSize(a *Append) int {
 	for i := range a.Entries {
 		e := &a.Entries[i]
 		data := len(e.Data) + e.Payload.tableSize()
-		n += int(recordHeader{data: uint32(data), payload: uint32(e.Payload.inlineSize())}.size())
+		n += int(recordHeader{data: uint32(data), payload: uint32(e.Payload.InlineSize())}.size())
 	}
 	for i := range a.State {
 		s := &a.State[i]

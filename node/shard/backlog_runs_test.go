@@ -14,13 +14,12 @@ func TestArrangeRuns(t *testing.T) {
 }
 
 // In these backlogs a lower-case letter is a batch of partition 0, an upper-case one of partition 1, and ! is a marker.
-// The requests after | wait for the next round.
 func arrangeBacklogs() error {
-	for _, c := range []struct{ backlog, first, second string }{
-		{"AaBb", "abAB|", "abAB|"},
-		{"Aa!Bb", "aA!bB|", "aA!bB|"},
-		{"aABbCD", "ABCD|ab", "abABCD|"},
-		{"aABCD!b", "aABCD!b|", "aABCD!b|"},
+	for _, c := range []struct{ backlog, want string }{
+		{"AaBb", "abAB"},
+		{"Aa!Bb", "aA!bB"},
+		{"aABbCD", "abABCD"},
+		{"aABCD!b", "aABCD!b"},
 	} {
 		a := admitter{o: &Options{LargeBatch: 4}, inflight: &inflightBytes{limit: 100}}
 		for _, letter := range []byte(c.backlog) {
@@ -32,15 +31,13 @@ func arrangeBacklogs() error {
 			}
 			a.backlog = append(a.backlog, q)
 		}
-		for _, want := range []string{c.first, c.second} {
-			n := a.arrangeRuns()
-			var order []byte
-			for _, q := range a.backlog {
-				order = append(order, q.batch.Bytes...)
-			}
-			if got := fmt.Sprintf("%s|%s", order[:n], order[n:]); got != want {
-				return fmt.Errorf("backlog %s: got %s, want %s", c.backlog, got, want)
-			}
+		a.sortRuns()
+		var order []byte
+		for _, q := range a.backlog {
+			order = append(order, q.batch.Bytes...)
+		}
+		if string(order) != c.want {
+			return fmt.Errorf("backlog %s: got %s, want %s", c.backlog, order, c.want)
 		}
 	}
 	return nil

@@ -92,15 +92,21 @@ type Metrics struct {
 	Evicted *host.Counter
 	// Scrubbed counts the bytes verified by the background scrubber. Damaged counts the segments found corrupt.
 	Scrubbed, Damaged *host.Counter
+	// WrittenTwice counts the bytes of batches in the WAL, by their TwiceCause.
+	WrittenTwice [twiceCauses]*host.Counter
 }
 
 // NewMetrics returns zeroed metrics.
 func NewMetrics(tasks host.Tasks) *Metrics {
 	counter := func() *host.Counter { return host.NewCounter(tasks) }
-	return &Metrics{
+	m := &Metrics{
 		Won: counter(), Lost: counter(), Campaigns: counter(), Retired: counter(), LogFull: counter(), InflightBytes: counter(),
 		Checkpoints: host.NewHistogram(tasks), Syncs: host.NewHistogram(tasks), MovePauses: host.NewHistogram(tasks),
 		Snapshots: counter(), Filled: counter(), Linked: counter(), Evicted: counter(), Scrubbed: counter(),
 		Damaged: counter(), UnwrittenBytes: counter(), Throttled: counter(),
 	}
+	for cause := range m.WrittenTwice {
+		m.WrittenTwice[cause] = counter()
+	}
+	return m
 }

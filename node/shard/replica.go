@@ -130,7 +130,6 @@ type request struct {
 	hold      *host.Buffer
 	acks      int16
 	next      bool // see ClientBatch.FollowsRejected
-	postponed bool // see postponeShortRuns
 	// inquire is ClientBatch.Inquire, and inquiry its result.
 	inquiry inquiryState
 	inquire func(batchorder.Inquiry)
@@ -255,7 +254,6 @@ func (r *replica) turn() {
 			break
 		}
 	}
-	r.advanceRound()
 	r.stash.clear()
 	clear(r.routing.offers)
 	r.routing.offers = r.routing.offers[:0]

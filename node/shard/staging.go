@@ -27,8 +27,9 @@ const (
 	// the five in-flight requests of one Java producer, for which syncing the segment costs more than writing twice
 	// (decision 11).
 	largeRunFactor = 2
-	// While the disk's bandwidth is saturated, runs are staged and synced from LargeBatch/saturatedDivisor bytes.
-	saturatedDivisor = 2
+	// That size falls once spareUse of a volume's bandwidth is in use, to LargeBatch/saturatedDivisor at fullUse.
+	saturatedDivisor  = 2
+	spareUse, fullUse = 0.7, 0.9
 	// The WAL can refer only to segments that a checkpoint lists. A partition requests a checkpoint once it has written
 	// unlistedFactor*minSyncedBytes twice for that reason.
 	unlistedFactor = 16
@@ -38,8 +39,10 @@ const (
 type shardStaging struct {
 	// large is the number of partitions that recently received large batches.
 	large int
-	// saturated is wal.Saturation.Bandwidth as of the current call of stage.
-	saturated bool
+	// use is iosched.Shortage.Bytes as of the current call of stage.
+	use float64
+	// twice has what that call writes twice.
+	twice writtenTwice
 	// stalled lists the partitions whose staging is suspended until some entry is applied.
 	stalled []*hostedPartition
 	// superseded lists the entries that a new leader's entries replaced in this turn.
@@ -85,10 +88,15 @@ func (r *replica) stage(s *pendingAppend) {
 		return
 	}
 	a.replace(r.partitions, s.entries[0].Index)
-	if r.o.level() < level.Five || r.machine != nil || r.o.NoStaging {
+	if r.machine != nil {
 		return
 	}
-	a.saturated = r.wal.Saturation().Bandwidth
+	a.twice = writtenTwice{}
+	if r.o.level() < level.Five || r.o.NoStaging {
+		a.twice.report(&r.o.Metrics.WrittenTwice, s, TwiceNoStaging)
+		return
+	}
+	a.use = r.wal.Shortage().Bytes
 	minBytes := r.partitions.minSyncedBytes()
 	var runs []stagedRun
 	for i := range s.entries {
@@ -104,8 +112,9 @@ func (r *replica) stage(s *pendingAppend) {
 		r.syncStaged(s, runs[i].partition)
 	}
 	for i := range runs {
-		runs[i].refer(int64(r.o.LargeBatch / minExternalDivisor))
+		a.twice[TwicePartialBlock] += runs[i].refer(int64(r.o.LargeBatch / minExternalDivisor))
 	}
+	a.twice.report(&r.o.Metrics.WrittenTwice, s, TwiceSmallBatch)
 	for i := range runs {
 		runs[i].partition.staging.synced = 0
 	}
@@ -187,6 +196,9 @@ func (s *partitions) stageEntry(runs []stagedRun, e *wal.Entry) []stagedRun {
 		}
 		pos, ok := s.stageBatch(p, &rec, b, e.Index)
 		if !ok {
+			if p.staging.large {
+				s.staging.twice[TwiceNewSegment] += int64(rec.bytes)
+			}
 			continue
 		}
 		if n := len(runs); n > firstRun {
@@ -200,6 +212,9 @@ func (s *partitions) stageEntry(runs []stagedRun, e *wal.Entry) []stagedRun {
 		runs = append(runs, stagedRun{e, p, from, at, pos})
 	}
 	if inline {
+		for _, run := range runs[firstRun:] {
+			s.staging.twice[TwiceMarker] += int64(run.to - run.from)
+		}
 		return runs[:firstRun]
 	}
 	return runs
@@ -235,6 +250,7 @@ func (r *replica) syncStaged(s *pendingAppend, p *hostedPartition) {
 	switch {
 	case bytes < large:
 	case !p.log.SegmentListed():
+		r.partitions.staging.twice[TwiceNewSegment] += bytes
 		x.writtenTwice += bytes
 		if x.writtenTwice >= unlistedFactor*large && r.o.Checkpoint != nil {
 			x.writtenTwice = 0
@@ -250,14 +266,15 @@ func (r *replica) syncStaged(s *pendingAppend, p *hostedPartition) {
 }
 
 // refer replaces the run's complete, synced blocks in the WAL entry by a reference to the segment, unless they are
-// shorter than minBytes.
-func (x *stagedRun) refer(minBytes int64) {
+// shorter than minBytes. It returns the bytes that remain beside such a reference.
+func (x *stagedRun) refer(minBytes int64) (remaining int64) {
 	from := (x.position + host.Align - 1) &^ (host.Align - 1)
 	to := min(x.position+int64(x.to-x.from), x.partition.staging.synced)
 	if to-from < max(minBytes, host.Align) {
-		return
+		return 0
 	}
 	x.entry.Payload.Refer(x.from+int(from-x.position), x.from+int(to-x.position), x.partition.log.SegmentFile(), from)
+	return int64(x.to-x.from) - (to - from)
 }
 
 // resumeStaging stages the pending batches of partitions that are no longer stalled.

@@ -20,18 +20,19 @@ func (r *batchRun) add(p *hostedPartition, rec *record) int {
 	return r.bytes
 }
 
-// minRunBytes returns the size of a batchRun from which its partition uses staging.
+// minRunBytes returns the size from which a run is written once. It falls as a volume's bandwidth fills up.
+// Each such run saves bytes and costs operations. If those run out, less bandwidth is used, and only longer runs
+// qualify.
 func (s *partitions) minRunBytes() int {
-	if s.staging.saturated {
-		return s.minSyncedBytes()
-	}
-	return largeRunFactor * s.o.LargeBatch
+	most, least := float64(largeRunFactor*s.o.LargeBatch), float64(s.o.LargeBatch/saturatedDivisor)
+	short := min(max((s.staging.use-spareUse)/(fullUse-spareUse), 0), 1)
+	return max(int(most-short*(most-least)), 1)
 }
 
 // minSyncedBytes returns how much an append must stage in a segment for a sync to cost less than a copy in the WAL.
 func (s *partitions) minSyncedBytes() int {
-	if s.staging.saturated {
-		return max(s.o.LargeBatch/saturatedDivisor, 1)
+	if s.staging.use > 0 {
+		return s.minRunBytes()
 	}
 	return s.o.LargeBatch
 }

@@ -6,17 +6,15 @@ import (
 	"millrace/node/host"
 )
 
-// While the disk's bandwidth is saturated, requests wait in their shard's backlog instead of in the disk's queue. There
+// While a volume is short of bytes, small batches wait in their shard's backlog instead of in the volume's queue. There
 // they form runs of one partition that are long enough to be staged (decision 26). The shards of a node then propose
 // together, in rounds: a connection's responses are ordered, so a producer sends more only when all shards have answered.
 
 const (
-	// A round starts when no request has arrived for gatherStep, or after maxGatherSteps of them.
-	gatherStep     = time.Millisecond
-	maxGatherSteps = 5
-	// A round ends when its entries are applied, or after maxRound, so that a shard with slow or unreachable followers
-	// does not stop the others.
-	maxRound = 25 * time.Millisecond
+	// minRound is the time that the writes of a round get to reach the volume, and the least pause of the scheduler.
+	minRound = 500 * time.Microsecond
+	// maxRound limits the wait for a round, so that a stalled volume holds no request back.
+	maxRound = 150 * time.Millisecond
 )
 
 // WriteScheduler starts the rounds of a node's shards. Its task runs only while shards wait for one.
@@ -25,112 +23,73 @@ type WriteScheduler struct {
 	waiting *host.Queue[*Shard]
 	// unserved counts the shards that wait or are in the current round. The one that raises it from 0 starts the task.
 	unserved *host.Counter
-	// arrivals changes whenever the backlog of a waiting shard grows.
-	arrivals *host.Counter
 }
 
 // NewWriteScheduler returns a scheduler for the shards that share a disk.
 func NewWriteScheduler(h host.Host) *WriteScheduler {
-	return &WriteScheduler{
-		host: h, waiting: host.NewQueue[*Shard](h.Tasks, 1, nil),
-		unserved: host.NewCounter(h.Tasks), arrivals: host.NewCounter(h.Tasks),
-	}
+	return &WriteScheduler{host: h, waiting: host.NewQueue[*Shard](h.Tasks, 1, nil), unserved: host.NewCounter(h.Tasks)}
 }
 
-// join adds a shard to the next round, which arrives as a roundEvent.
-func (w *WriteScheduler) join(s *Shard) {
+// join adds a shard to the next round, which arrives as a roundEvent. busyFor is wal.Log.BusyFor.
+func (w *WriteScheduler) join(s *Shard, busyFor func() time.Duration) {
 	first := w.unserved.Add(1) == 1 // before Post, so that the count never falls below the queue's length
 	w.waiting.Post(s)
 	if first {
-		w.host.Tasks.Go("write scheduler", w.run)
+		w.host.Tasks.Go("write scheduler", func() { w.run(busyFor) })
 	}
 }
 
-func (w *WriteScheduler) run() {
+// run starts a round whenever the volume is about to become idle.
+func (w *WriteScheduler) run(busyFor func() time.Duration) {
+	clock := w.host.Clock
 	var shards []*Shard
-	var applied []*host.Future[struct{}]
 	for {
-		w.gather()
+		deadline := clock.Now().Add(maxRound)
+		for busy := busyFor(); busy > 0 && clock.Now() < deadline; busy = busyFor() {
+			clock.Sleep(max(min(busy, deadline.Sub(clock.Now())), minRound))
+		}
 		shards, _ = w.waiting.Drain(shards[:0])
-		applied = applied[:0]
 		for _, s := range shards {
-			if done := host.NewFuture[struct{}](w.host.Tasks); s.inbox.Post(roundEvent{done}) {
-				applied = append(applied, done)
-			}
+			s.inbox.Post(roundEvent{})
 		}
-		deadline := w.host.Clock.Now().Add(maxRound)
-		for _, done := range applied {
-			done.GetUntil(deadline)
-		}
+		clock.Sleep(minRound)
 		if w.unserved.Add(-int64(len(shards))) == 0 {
 			return
 		}
 	}
 }
 
-// gather waits for the requests that producers send after the responses of the previous round.
-func (w *WriteScheduler) gather() {
-	for range maxGatherSteps {
-		before := w.arrivals.Load()
-		w.host.Clock.Sleep(gatherStep)
-		if w.arrivals.Load() == before {
-			return
-		}
-	}
-}
-
 // roundState is a replica's part in the rounds.
-type roundState struct {
-	// joined is set while the replica waits for a round, and started from the roundEvent until it has proposed.
-	joined, started bool
-	// backlog is the length of the backlog at the last call of awaitsRound.
-	backlog int
-	// done, if not nil, must be set when the entries up to last are applied. last is 0 during the round's first turn.
-	done *host.Future[struct{}]
-	last uint64
-}
+type roundState uint8
+
+const (
+	outsideRound roundState = iota
+	awaitingRound
+	// inRound lasts from the roundEvent until the replica has proposed.
+	inRound
+)
 
 // roundEvent lets a replica propose its backlog.
-type roundEvent struct{ done *host.Future[struct{}] }
+type roundEvent struct{}
 
-func (e roundEvent) handle(r *replica) {
-	late := r.round.done != nil
-	r.round = roundState{started: true, done: e.done}
-	if late { // the previous round timed out on this shard, so do not let the others wait for it again
-		e.done.Set(struct{}{})
+func (roundEvent) handle(r *replica) {
+	r.round = outsideRound
+	if len(r.admitter.backlog) > 0 {
+		r.round = inRound
 	}
 }
 
-// awaitsRound reports whether the backlog must wait for the next round, and joins that if necessary. A backlog that
-// gains nothing from growing does not wait.
+// awaitsRound reports whether the backlog must wait for the next round, and joins that if necessary.
 func (r *replica) awaitsRound() bool {
-	x := &r.round
-	if x.started || r.admitter.backlogLarge() {
-		x.started = false
+	switch {
+	case r.round == inRound:
+		r.round = outsideRound
 		return false
-	}
-	if n := len(r.admitter.backlog); n != x.backlog {
-		x.backlog = n
-		r.o.Scheduler.arrivals.Add(1)
-	}
-	if !x.joined {
-		x.joined = true
-		r.o.Scheduler.join(r.Shard)
+	case !r.admitter.backlogCanGrow():
+		return false
+	case r.round == outsideRound:
+		r.round = awaitingRound
+		r.o.Scheduler.join(r.Shard, r.wal.BusyFor)
 	}
 	return true
-}
-
-// advanceRound runs at the end of a turn, and tells the scheduler when the round's entries are applied.
-func (r *replica) advanceRound() {
-	x := &r.round
-	if x.done == nil {
-		return
-	}
-	if x.last == 0 {
-		x.last = r.window.last()
-	}
-	if r.applied >= x.last || !r.serving {
-		x.done.Set(struct{}{})
-		x.done, x.started = nil, false
-	}
 }

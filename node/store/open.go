@@ -72,8 +72,6 @@ func (s *Set) open() error {
 	s.o.Partitions.Scheduler = iosched.New(s.host)
 	if !datadir.WALOnOwnVolume(s.host) {
 		s.o.WAL.Scheduler = s.o.Partitions.Scheduler
-		written := host.NewCounter(s.host.Tasks)
-		s.o.WAL.SegmentBytes, s.o.Partitions.Written = written, written
 	}
 	recovered, err := s.openWAL()
 	if err != nil {

@@ -11,6 +11,9 @@
 // The classes of background work share what is left by weight (class.go). The scheduler affects only when an operation
 // starts, never whether its result is durable.
 //
+// The scheduler also finds out whether the writes of records have reached a limit of bytes or of operations
+// (shortage.go). The WAL and the shards adapt their writes to that [Shortage] (decision 26).
+//
 // A scheduler from [NewLink] applies the same window to the requests that copy from one peer. It is judged by probes,
 // which wait in the same network queues as replication and heartbeats.
 package iosched

@@ -30,11 +30,15 @@ type Scheduler struct {
 	// piece is the smallest result of PieceBytes.
 	piece int64
 
+	// published is the result of the last slice of shortage.
+	published *host.Snapshot[publishedShortage]
+
 	// lock guards the remaining fields.
 	lock     host.Mutex
 	window   window
 	throttle throttle
 	speed    speed
+	shortage shortage
 	// inFlight is the cost of the operations in progress.
 	inFlight [priorities]int64
 	// segmentWrites counts the operations of the class Segments in progress.
@@ -64,19 +68,21 @@ type Grant struct {
 	scheduler *Scheduler
 	priority  priority
 	class     Class
-	cost      int64
-	began     host.Instant
+	// cost is bytes, but at least operationBytes.
+	bytes, cost int64
+	began       host.Instant
 	// queued is the cost that was in flight at its beginning, including its own.
 	queued int64
-	// BackgroundDelay is how much of its latency background work may have caused, which is no sign of saturation.
-	BackgroundDelay time.Duration
+	// backgroundDelay is how much of its latency background work may have caused, which is no sign of saturation.
+	backgroundDelay time.Duration
 }
 
 // New returns the scheduler of a volume. It needs no shutdown, because it has a task only while requests wait.
 func New(h host.Host) *Scheduler {
 	return &Scheduler{
 		clock: h.Clock, tasks: h.Tasks, lock: host.NewMutex(h.Tasks), piece: minPiece,
-		window: window{bytes: 2 * minPiece, minBytes: minPiece, delay: volumeDelay},
+		published: host.NewSnapshot(h.Tasks, new(publishedShortage)),
+		window:    window{bytes: 2 * minPiece, minBytes: minPiece, delay: volumeDelay},
 	}
 }
 
@@ -107,7 +113,7 @@ func (s *Scheduler) Unmetered(do func() error) error {
 func (s *Scheduler) Urgent(c Class, bytes int64) Grant { return s.bypass(urgent, c, bytes) }
 
 func (s *Scheduler) bypass(p priority, c Class, bytes int64) Grant {
-	g := Grant{scheduler: s, priority: p, class: c, cost: max(bytes, operationBytes)}
+	g := Grant{scheduler: s, priority: p, class: c, bytes: bytes, cost: max(bytes, operationBytes)}
 	s.lock.Do(func() {
 		if c == Segments {
 			s.chargeClass(g)
@@ -127,7 +133,7 @@ func (s *Scheduler) Acquire(c Class, bytes int64) Grant {
 // is woken.
 func (s *Scheduler) AcquireUnless(c Class, bytes int64, w host.Waiter, cancel func() bool) (Grant, bool) {
 	q := &s.queues[c]
-	r := &request{grant: Grant{scheduler: s, class: c, cost: max(bytes, operationBytes)}}
+	r := &request{grant: Grant{scheduler: s, class: c, bytes: bytes, cost: max(bytes, operationBytes)}}
 	var granted, cancelled bool
 	s.lock.Do(func() {
 		r.arrived = s.clock.Now()
@@ -161,6 +167,9 @@ func (g Grant) Done() {
 		s.window.advance(now, true)
 		s.count(g, -1)
 		s.throttle.completed(g, now)
+		if g.writesRecords() && s.shortage.end(&g, now) {
+			s.published.Store(s.shortage.publish(now))
+		}
 		if g.priority == foreground {
 			s.activeUntil = max(s.activeUntil, now.Add(min(max(activeFactor*took, minActive), maxActive)))
 			s.throttle.observeForeground(g, now, s.window.target())
@@ -179,6 +188,9 @@ func (g Grant) Failed() {
 	s := g.scheduler
 	s.lock.Do(func() {
 		s.count(g, -1)
+		if g.writesRecords() {
+			s.shortage.inFlight -= g.bytes
+		}
 		s.window.bytes = max(s.window.bytes/2, s.window.minBytes)
 		s.dispatch(s.clock.Now())
 	})
@@ -224,7 +236,10 @@ func (s *Scheduler) begin(g *Grant, now host.Instant) {
 	s.count(*g, 1)
 	g.queued = s.inFlight[background] + s.inFlight[urgent] + s.inFlight[foreground]
 	if s.inFlight[background] > 0 {
-		g.BackgroundDelay = 3 * s.window.target()
+		g.backgroundDelay = 3 * s.window.target()
+	}
+	if g.writesRecords() {
+		s.shortage.begin(g, now)
 	}
 	if s.rateLimited(g.class) {
 		s.throttle.charge(*g)

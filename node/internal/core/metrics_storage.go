@@ -5,6 +5,7 @@ import (
 
 	"millrace/net/server"
 	"millrace/node/host"
+	"millrace/node/shard"
 	"millrace/node/store"
 )
 
@@ -55,7 +56,18 @@ func storageMetrics(set *store.Set, o *store.Overview) []Metric {
 			set.Scrubber.Age().Seconds()),
 		CounterMetric("millrace_damaged_segments_total", "Segments found to be corrupt.", MetricCounter, n.Damaged),
 	}
-	return list
+	return append(list, writtenTwiceMetric(n))
+}
+
+func writtenTwiceMetric(n *shard.Metrics) Metric {
+	m := Metric{
+		Name: "millrace_written_twice_bytes_total", Kind: MetricCounter,
+		Help: "Bytes of batches that were written to the write-ahead log as well as to their segments, by cause.",
+	}
+	for cause, bytes := range n.WrittenTwice {
+		m.Append([][2]string{{"cause", shard.TwiceCause(cause).String()}}, float64(bytes.Load()))
+	}
+	return m
 }
 
 // diskMetrics cover the space and the health of the disk.

@@ -1,0 +1,46 @@
+package shard
+
+import "millrace/node/host"
+
+// TwiceCause is why bytes of batches are written to the WAL as well as to their segment.
+type TwiceCause uint8
+
+// The causes.
+const (
+	// TwiceSmallBatch is a batch or a run that is too short to pay for the sync of its segment.
+	TwiceSmallBatch TwiceCause = iota
+	// TwicePartialBlock is the part of a staged run that shares a block with other batches.
+	TwicePartialBlock
+	// TwiceNewSegment is a run whose segment no checkpoint lists yet, or whose partition is stalled.
+	TwiceNewSegment
+	// TwiceMarker is a run in an entry with a transaction marker.
+	TwiceMarker
+	// TwiceNoStaging is anything with Options.NoStaging, or below feature level 5.
+	TwiceNoStaging
+	twiceCauses
+)
+
+// String returns the cause's label in metrics.
+func (c TwiceCause) String() string {
+	return [...]string{"small_batch", "partial_block", "new_segment", "transaction_marker", "wal_only"}[c]
+}
+
+// writtenTwice has the bytes of one append, by their cause.
+type writtenTwice [twiceCauses]int64
+
+// report adds an append to the counters. Its inline bytes that have no cause yet get the cause rest.
+func (w *writtenTwice) report(counters *[twiceCauses]*host.Counter, s *pendingAppend, rest TwiceCause) {
+	var inline int64
+	for i := range s.entries {
+		inline += int64(s.entries[i].Payload.InlineSize())
+	}
+	for _, bytes := range w {
+		inline -= bytes
+	}
+	w[rest] += inline
+	for cause, bytes := range w {
+		if bytes > 0 {
+			counters[cause].Add(bytes)
+		}
+	}
+}
