@@ -18,17 +18,23 @@ type cgroup struct {
 	unified bool
 }
 
+// unifiedCgroups reports whether the machine has cgroup v2.
+func unifiedCgroups() bool {
+	_, err := os.Stat(filepath.Join(cgroupRoot, "cgroup.controllers"))
+	return err == nil
+}
+
 // newCgroup creates a group without limits. controller is its name in v1: cpu or blkio.
 func newCgroup(controller string) (*cgroup, error) {
 	if os.Geteuid() != 0 {
 		return nil, errors.New("this load limits the brokers with a cgroup, which needs root")
 	}
-	_, err := os.Stat(filepath.Join(cgroupRoot, "cgroup.controllers"))
-	g := &cgroup{unified: err == nil}
+	g := &cgroup{unified: unifiedCgroups()}
 	parent := filepath.Join(cgroupRoot, controller)
 	if g.unified {
 		parent = cgroupRoot
 	}
+	var err error
 	if g.dir, err = os.MkdirTemp(parent, "millrace-bench-"); err != nil {
 		return nil, fmt.Errorf("this load needs a writable cgroup file system with the %s controller: %w", controller, err)
 	}
@@ -62,7 +68,7 @@ func (g *cgroup) unlimitCPU() error {
 	return g.write("cpu.cfs_quota_us", "-1")
 }
 
-// limitWrites limits the writes to the device MAJOR:MINOR.
+// limitWrites limits the writes to the device MAJOR:MINOR. In v1, zeros remove the limits.
 func (g *cgroup) limitWrites(device string, bytesPerSecond, writesPerSecond int) error {
 	if g.unified {
 		return g.write("io.max", fmt.Sprintf("%s wbps=%d wiops=%d", device, bytesPerSecond, writesPerSecond))

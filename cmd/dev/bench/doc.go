@@ -35,6 +35,7 @@
 //	bench overload                         goodput and redundancy at five times the capacity, with three client libraries (root)
 //	bench fairness                         a light topic beside greedy producers, and beside consumers that catch up (root, FUSE)
 //	bench volumes                          small batches on one limited volume, and with the WAL on a second one (root)
+//	bench volumes --against kafka          the same beside Apache Kafka; --loads has real clients' requests
 //	bench tasks [-- BROKER FLAGS]          the CPU time of each kind of task per request and per byte, from profiles
 //	bench connect                          new TLS connections to a running broker
 //
@@ -96,6 +97,22 @@
 //
 // stalls, overload, fairness and volumes run on a testbed (testbed.go): Millrace on loop devices or in cgroups,
 // which are removed afterwards. Each measures its own baseline in the same run. docs/performance.md has the methods.
+//
+// # Limited volumes
+//
+// volumes gives each broker a loop device with a limit of bytes and writes, and starts new brokers for every run. Its
+// --loads are raw producers whose requests look like those of a client with a backlog (requests_shapes.go):
+//
+//	bench volumes --against kafka --loads java:3:12,librdkafka-keyed:3:12 --nodes 3 --rounds 3
+//
+// The shape java-perf measures with kafka-producer-perf-test instead, which writes as much as a volume takes in
+// --duration. Kafka's row is valid only if its volume was the limit. Otherwise, raise --warm-up for its compiler.
+//
+// Kafka acknowledges from the page cache, so a limit on its process would not slow it down. --writeback, which
+// --against kafka implies for all brokers, therefore limits the kernel's writeback too, allows one second's worth of
+// dirty pages, and counts the final sync as part of the run (volumes_limits.go). It needs Linux 6.2. The limits name
+// only the run's own loop devices, and are removed afterwards. The kernel delays writes in steps of up to 100 ms, so
+// compare latencies, including that of --probe, only between the rows of one table.
 //
 // This command and the broker share the machine's cores, as they do in the benchmarks that others compare
 // with.

@@ -41,6 +41,10 @@ type load struct {
 
 	roundRobin bool // each record goes to the next partition
 
+	// Of raw producers: the most batches in a request (0 means 1), and whether the records have keys.
+	batches int
+	keyed   bool
+
 	topicConfig map[string]*string
 	operation   newOperation // of serviceLoads
 

@@ -71,3 +71,30 @@ func sampleOf(page, name string) (float64, error) {
 	}
 	return 0, fmt.Errorf("a broker does not report %s", name)
 }
+
+// writtenTwice returns the bytes that all brokers have written twice, by cause. It is empty for Kafka, and for releases
+// up to 0.6.0.
+func (t *testbed) writtenTwice(ctx context.Context) (map[string]float64, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	sums := map[string]float64{}
+	for _, url := range t.metricsURLs {
+		page, err := getText(ctx, url)
+		if err != nil {
+			return nil, err
+		}
+		for line := range strings.Lines(page) {
+			sample, found := strings.CutPrefix(line, `millrace_written_twice_bytes_total{cause="`)
+			if !found {
+				continue
+			}
+			cause, value, _ := strings.Cut(sample, `"} `)
+			bytes, err := strconv.ParseFloat(strings.TrimSpace(value), 64)
+			if err != nil {
+				return nil, fmt.Errorf("the bytes written twice: %w", err)
+			}
+			sums[cause] += bytes
+		}
+	}
+	return sums, nil
+}

@@ -45,6 +45,7 @@ var regressionLoads = []regressionLoad{
 	{"three-replicas", megabytesPerSecond, 3, requestLoad{records: 15, producers: 48, partitions: 12}.throughput, false},
 	{"cloud-volume", megabytesPerSecond, 1, requestLoad{records: 15, producers: 12, partitions: 12}.inCloud, true},
 	{"cloud-1000", megabytesPerSecond, 1, requestLoad{records: 4, producers: 50, partitions: 1000}.inCloud, true},
+	{"cloud-java", megabytesPerSecond, 1, clientShapes["java"].times(3, 12).inCloud, true},
 	{"late-consumers", megabytesPerSecond, 1, catchUpBesideWrites, false},
 	{"light-load", milliseconds, 3, lightLatency, false},
 	serviceRegression("sync-1", operationsPerSecond, 1),
@@ -108,6 +109,7 @@ func (rl requestLoad) throughputOfRunning(ctx context.Context, t *testbed, durat
 func (rl requestLoad) prepare(ctx context.Context, t *testbed) (load, error) {
 	l := t.load("requests", "requests"+rl.name, rl.partitions)
 	l.each, l.clients, l.rate = rl.records, rl.producers, 0
+	l.batches, l.keyed = rl.batches, rl.keyed
 	if err := l.createTopic(ctx, l.topic); err != nil {
 		return l, err
 	}
@@ -119,19 +121,11 @@ func (rl requestLoad) prepare(ctx context.Context, t *testbed) (load, error) {
 
 // inCloud is throughput on a volume with the limits of a baseline cloud volume.
 func (rl requestLoad) inCloud(ctx context.Context, t *testbed, duration time.Duration) (float64, error) {
-	group, err := newCgroup("blkio")
+	volumes, err := t.startOnVolumes(ctx, false)
 	if err != nil {
 		return 0, err
 	}
-	t.onClose(group.remove)
-	volumes, err := startOnVolumes(ctx, t, false)
-	if err != nil {
-		return 0, err
-	}
-	if err := group.limitWrites(volumes[0].Device, volumeBytesPerSecond, volumeWritesPerSecond); err != nil {
-		return 0, err
-	}
-	if err := group.add(t.Nodes[0].Pid()); err != nil {
+	if err := t.limitBrokers(volumes, volumeLimits{volumeBytesPerSecond, volumeWritesPerSecond}); err != nil {
 		return 0, err
 	}
 	return rl.throughputOfRunning(ctx, t, duration)

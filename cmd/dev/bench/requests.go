@@ -21,14 +21,19 @@ type requestLoad struct {
 	// records is the number in a batch; 0 runs the Java producer at its defaults.
 	records, producers, partitions int
 	limited                        bool
+	// batches and keyed are those of load.
+	batches int
+	keyed   bool
+	// perfTest makes `bench volumes` measure with the real Java producer, after raw producers have warmed up.
+	perfTest bool
 }
 
 var requestLoads = []requestLoad{
-	{"A", 15, 12, 12, false},
-	{"B", 1, 200, 100, false},
-	{"java", 0, 1, 12, false},
-	{"C", 15, 12, 12, true},
-	{"D", 4, 50, 1000, true},
+	{name: "A", records: 15, producers: 12, partitions: 12},
+	{name: "B", records: 1, producers: 200, partitions: 100},
+	{name: "java", producers: 1, partitions: 12},
+	{name: "C", records: 15, producers: 12, partitions: 12, limited: true},
+	{name: "D", records: 4, producers: 50, partitions: 1000, limited: true},
 }
 
 // frequentRetention and shortRetention make segments roll and expire during a load.

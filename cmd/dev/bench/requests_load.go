@@ -33,16 +33,23 @@ const (
 	requestsInFlight  = 5
 )
 
-// rawProducer sends produce requests shaped like the Java client's: idempotent, acks=all, one batch each, five in flight.
+const (
+	// A batch in a request follows its partition and its length. partitionResponseBytes is the size of its result.
+	partitionHeaderBytes   = 8
+	partitionResponseBytes = 30
+)
+
+// rawProducer sends produce requests to one broker: idempotent, acks=all, five in flight.
 // It patches one encoded request and allocates nothing, so that the broker is the limit.
 type rawProducer struct {
 	conn       net.Conn
 	topic      string
 	partitions []int32
-	// batch is the end of frame.
-	frame, batch []byte
-	records      int
-	sent         int
+	frame      []byte
+	// parts are the end of frame. Each has a partition's header and its batch.
+	parts [][]byte
+	// records is the number in a batch, and sent counts the batches.
+	records, sent int
 }
 
 // rawProducers connects l.clients producers of l.each records a batch, spread over the topic's leaders.
@@ -104,6 +111,9 @@ func (l load) newRawProducer(id int64, partitions []int32) *rawProducer {
 	var records []byte
 	for i, value := range values(l.each, l.size) {
 		record := kmsg.Record{OffsetDelta: int32(i), Value: value}
+		if l.keyed {
+			record.Key = fmt.Appendf(nil, "key-%08d", i)
+		}
 		record.Length = int32(len(record.AppendTo(nil)) - 1)
 		records = record.AppendTo(records)
 	}
@@ -113,40 +123,54 @@ func (l load) newRawProducer(id int64, partitions []int32) *rawProducer {
 		Length: int32(headerAfterLength + len(records)), Magic: 2, LastOffsetDelta: int32(l.each - 1), FirstTimestamp: now,
 		MaxTimestamp: now, ProducerID: id, NumRecords: int32(l.each), Records: records,
 	}).AppendTo(nil)
+	batches := min(max(l.batches, 1), len(partitions))
+	topic := kmsg.ProduceRequestTopic{Topic: l.topic}
+	topic.Partitions = slices.Repeat([]kmsg.ProduceRequestTopicPartition{{Records: batch}}, batches)
 	frame := kmsg.NewRequestFormatter(kmsg.FormatterClientID("bench")).AppendRequest(nil, &kmsg.ProduceRequest{
-		Version: 7, Acks: -1, TimeoutMillis: 30_000,
-		Topics: []kmsg.ProduceRequestTopic{{Topic: l.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}},
+		Version: 7, Acks: -1, TimeoutMillis: 30_000, Topics: []kmsg.ProduceRequestTopic{topic},
 	}, 1)
-	first := rand.IntN(len(partitions))
+	first, partBytes := rand.IntN(len(partitions)), partitionHeaderBytes+len(batch)
 	return &rawProducer{
-		topic: l.topic, partitions: slices.Concat(partitions[first:], partitions[:first]),
-		frame: frame, batch: frame[len(frame)-len(batch):], records: l.each,
+		topic: l.topic, partitions: slices.Concat(partitions[first:], partitions[:first]), records: l.each,
+		frame: frame, parts: slices.Collect(slices.Chunk(frame[len(frame)-batches*partBytes:], partBytes)),
 	}
 }
 
-// send writes a batch to the next partition.
+// send writes a request with a batch for each of the next partitions.
 func (p *rawProducer) send() error {
-	partitionAt := len(p.frame) - len(p.batch) - 8
-	binary.BigEndian.PutUint32(p.frame[partitionAt:], uint32(p.partitions[p.sent%len(p.partitions)]))
-	binary.BigEndian.PutUint32(p.batch[batchSequenceAt:], uint32(p.sent/len(p.partitions)*p.records))
-	binary.BigEndian.PutUint32(p.batch[batchCRCAt:], crc.Checksum(p.batch[batchAttributesAt:]))
-	p.sent++
+	for _, part := range p.parts {
+		batch := part[partitionHeaderBytes:]
+		binary.BigEndian.PutUint32(part, uint32(p.partitions[p.sent%len(p.partitions)]))
+		binary.BigEndian.PutUint32(batch[batchSequenceAt:], uint32(p.sent/len(p.partitions)*p.records))
+		binary.BigEndian.PutUint32(batch[batchCRCAt:], crc.Checksum(batch[batchAttributesAt:]))
+		p.sent++
+	}
 	_, err := p.conn.Write(p.frame)
 	return err
 }
 
-// receive reads one response, and returns its error.
+// receive reads one response, and returns its first error.
 func (p *rawProducer) receive(in *bufio.Reader) error {
-	errorAt := 22 + len(p.topic)
-	head, err := in.Peek(errorAt + 2)
+	firstErrorAt := 22 + len(p.topic)
+	head, err := in.Peek(firstErrorAt + (len(p.parts)-1)*partitionResponseBytes + 2)
 	if err != nil {
 		return err
 	}
-	if code := int16(binary.BigEndian.Uint16(head[errorAt:])); code != 0 {
-		return kerr.ErrorForCode(code)
+	for at := firstErrorAt; at < len(head); at += partitionResponseBytes {
+		if code := int16(binary.BigEndian.Uint16(head[at:])); code != 0 {
+			return kerr.ErrorForCode(code)
+		}
 	}
 	_, err = in.Discard(4 + int(binary.BigEndian.Uint32(head)))
 	return err
+}
+
+// recordsSent returns how many records the producers have sent. They must not be running.
+func recordsSent(producers []*rawProducer) (n int64) {
+	for _, p := range producers {
+		n += int64(p.sent) * int64(p.records)
+	}
+	return n
 }
 
 // run sends a request every interval, or without a pause if that is 0, while more returns true. It reports the latency of
@@ -184,9 +208,13 @@ func (p *rawProducer) run(interval time.Duration, more func() bool, acknowledged
 func (l load) sendRequests(producers []*rawProducer, more func() bool) (r result, err error) {
 	var interval time.Duration
 	if l.rate > 0 {
-		interval = time.Duration(float64(len(producers)*l.each) / l.rate * float64(time.Second))
+		records := 0
+		for _, p := range producers {
+			records += len(p.parts) * p.records
+		}
+		interval = time.Duration(float64(records) / l.rate * float64(time.Second))
 	}
-	took := newTimings()
+	took, before := newTimings(), recordsSent(producers)
 	err = l.measured(&r, func() (int64, error) {
 		errs := make([]error, len(producers))
 		var all sync.WaitGroup
@@ -194,7 +222,7 @@ func (l load) sendRequests(producers []*rawProducer, more func() bool) (r result
 			all.Go(func() { errs[i] = p.run(interval, more, took.add) })
 		}
 		all.Wait()
-		r.Records = took.h.TotalCount() * int64(l.each)
+		r.Records = recordsSent(producers) - before
 		return r.Records * int64(l.size), cmp.Or(errs...)
 	})
 	r.acks(took)

@@ -27,17 +27,24 @@ func (o *testbedOptions) register(flags *flag.FlagSet) {
 	flags.StringVar(&o.parent, "dir", "", "directory for the brokers' data (default the temporary directory)")
 }
 
-// testbed is a Millrace cluster with the mounts and cgroups that it runs in.
+// testbed is a cluster with the mounts and cgroups that it runs in.
 type testbed struct {
 	*broker.Cluster
 	dir string
-	// metricsURLs has one entry for each broker.
+	// metricsURLs has one entry for each broker of Millrace.
 	metricsURLs []string
 	cleanups    []func() error
 }
 
 // with calls measure with brokers that are not started yet, and then removes everything.
-func (o testbedOptions) with(ctx context.Context, nodes int, measure func(*testbed) error) (err error) {
+func (o testbedOptions) with(ctx context.Context, nodes int, measure func(*testbed) error) error {
+	return o.withBrokers(ctx, broker.MillraceClusterLine(o.binary), nodes, measure)
+}
+
+// withBrokers is with for any brokers that broker.ChooseCluster accepts.
+func (o testbedOptions) withBrokers(
+	ctx context.Context, what string, nodes int, measure func(*testbed) error, kafkaConfig ...string,
+) (err error) {
 	t := &testbed{}
 	if t.dir, err = os.MkdirTemp(o.parent, "millrace-bench-"); err != nil {
 		return err
@@ -48,7 +55,7 @@ func (o testbedOptions) with(ctx context.Context, nodes int, measure func(*testb
 			err = errors.Join(err, cleanup())
 		}
 	}()
-	if t.Cluster, err = broker.ChooseCluster(ctx, broker.MillraceClusterLine(o.binary), t.dir, nodes, nil); err != nil {
+	if t.Cluster, err = broker.ChooseCluster(ctx, what, t.dir, nodes, nil, kafkaConfig...); err != nil {
 		return err
 	}
 	defer t.Kill()
@@ -72,7 +79,7 @@ func (t *testbed) mountPoint(b *broker.Broker) string {
 	return path
 }
 
-// start starts the brokers with further flags, and waits until all are ready.
+// start starts the brokers of Millrace with further flags, and waits until all are ready.
 func (t *testbed) start(ctx context.Context, flags ...string) error {
 	addresses, err := ports.Addresses(len(t.Nodes))
 	if err != nil {
