@@ -50,6 +50,7 @@ var actionCases = map[*health.Kind]actionCase{
 	health.InodesFull:      {probed: true, cause: useInodes(95)},
 	health.InodesFilling:   {cause: useInodes(85)},
 	health.CompactionStuck: {cause: starveCompaction},
+	health.WritingTwice:    {cause: saturateWithSmallBatches},
 
 	health.ReplicationRoute:       {nodes: 3, tiered: true, cause: hangRoute},
 	health.RemoteDeletionsFailing: {tiered: true, cause: refuseDeletions},

@@ -1,7 +1,9 @@
 package simtest_test
 
 import (
+	"cmp"
 	"fmt"
+	"log/slog"
 	"testing"
 	"time"
 
@@ -22,6 +24,8 @@ type simBrokers struct {
 	h       host.Host   // the client's
 	c       *client.Client
 	racks   bool // from its next start on, each broker is in a rack of its own
+	// log, if not nil, takes the log of the brokers that start afterwards.
+	log *slog.Logger
 }
 
 // newSimBrokers makes a world with so many brokers, which begin as they are configured. It may last so long.
@@ -87,6 +91,7 @@ func (x *simBrokers) configOf(i int) node.Config {
 func (x *simBrokers) boot(i int) {
 	c := x.configOf(i)
 	x.brokers[i].Boot(func(h host.Host) {
+		h.Log = cmp.Or(x.log, h.Log)
 		b, err := node.Start(h, c)
 		if err != nil {
 			x.world.Fail(fmt.Errorf("start: %w", err))

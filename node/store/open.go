@@ -49,6 +49,7 @@ func Open(h host.Host, o Options) (*Set, error) {
 	s.space, s.membership = s.newSpaceMonitor(), &membership{set: s}
 	s.replacements = newReplacements(s)
 	s.clock = newAgreedClock(h)
+	s.writingTwice = host.NewSnapshot(h.Tasks, &WritingTwice{})
 	if err := s.open(); err != nil {
 		s.shutDown()
 		return nil, err

@@ -259,6 +259,8 @@ type Set struct {
 	state       *shard.StateBudget
 	stateMemory *statememory.Pool
 	clock       *agreedClock
+	// writingTwice is zero unless the volume is saturated by writing twice.
+	writingTwice *host.Snapshot[WritingTwice]
 	// leaving counts the calls of StepDown.
 	leaving *host.Counter
 	// kept are the shards whose leadership does not return to the preferred leader.

@@ -16,12 +16,14 @@ func (s *Set) newSpaceMonitor() *diskspace.Monitor {
 }
 
 // monitorSpace is the task that checks the free space: every diskspace.CheckEvery, and when the allowance for appends
-// is used up.
+// is used up. It also samples whether the volume is saturated by writing twice.
 func (s *Set) monitorSpace(w host.Waiter) {
+	twice := newTwiceWatch(s)
 	for !s.tasks.StoppedOrFailed() {
 		s.space.KeepReserve()
 		s.space.Check()
 		s.Retention.ReleaseHolds()
+		twice.sample()
 		if s.leadership != nil && !s.Space().Produce {
 			s.leadership.transferOffFullDisk()
 		}

@@ -43,6 +43,14 @@ var (
 		Cause:  "the device or the file system does not respond; the broker refuses clients if others can serve them",
 		Action: "check the device and the kernel log; the broker returns by itself when the disk responds",
 	})
+	WritingTwice = define(Kind{
+		Name: "writing-twice", Severity: Warning,
+		Meaning: "A broker's only volume has been at its bandwidth limit for minutes, and at least a fifth of its " +
+			"writes are the WAL's copies of small batches.",
+		Cause: "small batches are written to the WAL and to their segments, which limits the producers' throughput",
+		Action: "give the WAL a volume of its own (docs/wal-volume.md), " +
+			"or raise the producers' batch.size and linger.ms",
+	})
 	RecordsCorrupt = define(Kind{
 		Name: "records-corrupt", Severity: Error, Meaning: "Records are corrupt or missing on every replica of a partition.",
 		Cause: "reads of these records fail, and no other replica can repair them; the broker's log names the files and offsets",

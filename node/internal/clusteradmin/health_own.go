@@ -44,10 +44,24 @@ func (s *Service) ownProblems(image *catalog.Image) (all []Problem) {
 	all = append(all, s.corruptRecords(image)...)
 	all = append(all, s.relayedLinks()...)
 	all = append(all, s.waitingDeletions()...)
+	all = append(all, s.writingTwice()...)
 	all = append(all, s.broker.StateProblems(image)...)
 	all = append(all, s.broker.ClockProblems()...)
 	all = append(all, s.applyProblems()...)
 	return append(all, health.OfCompactions(id, s.broker.StuckCompactions())...)
+}
+
+// writingTwice reports a volume that is saturated by writing twice.
+func (s *Service) writingTwice() []Problem {
+	found, id := s.broker.Store.WritingTwice(), s.broker.Config.NodeID
+	if found == nil {
+		return nil
+	}
+	message := fmt.Sprintf("the disk of broker %d is saturated, and %.0f%% of its writes are second copies of batches",
+		id, 100*found.Share)
+	p := health.WritingTwice.Problem(health.OnBroker(id), message)
+	p.Since = found.Since
+	return []Problem{p}
 }
 
 // deletionsWarnAfter is longer than the failover of a controller takes.

@@ -35,6 +35,8 @@ type State struct {
 	UsageHangs, PeersSlow bool
 	// Latency is what the peers compare their disks with.
 	Latency time.Duration
+	// Written counts the bytes written since the start. Of two volumes, each sample counts the busier one.
+	Written int64
 	// Data and WAL describe each volume.
 	Data, WAL VolumeActivity
 }
@@ -184,6 +186,7 @@ func (m *Monitor) check(now host.Instant, interval, late time.Duration) {
 	}
 	m.rate = (3*m.rate + sample.Written*int64(time.Second/interval)) / 4
 	state := m.judge(&sample, peers, interval)
+	state.Written = previous.Written + sample.Written
 	if m.tasks.Stopped() {
 		state.Withdrawn = previous.Withdrawn
 		m.state.Store(state)
