@@ -147,6 +147,31 @@ def check_production():
         want(f"{setting} is refused because of {cause} ({result.stderr})", result.returncode != 0 and cause in result.stderr, True)
 
 
+def claims(*flags: str, chart: str | Path = CHART) -> list[dict]:
+    return by_kind(template(*flags, chart=chart).stdout)["StatefulSet"][0]["spec"]["volumeClaimTemplates"]
+
+
+def claim(name: str, size: str) -> dict:
+    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": size}}}
+    return {"metadata": {"name": name}, "spec": spec}
+
+
+def check_wal_volume() -> None:
+    """Claims cannot change, so those of released charts are fixed here. The manual's installation has both."""
+    want("the default claims", claims(), [claim("data", "100Gi")])
+    page = Path("docs/deploy/kubernetes-production.md").read_text().replace("\\\n", "")
+    (command,) = re.findall(rf"(?m)^helm install millrace {CHART} (.*)$", page)
+    flags = command.split()
+    want("the claims of the production example", claims(*flags), [claim("data", "100Gi"), claim("wal", "4Gi")])
+    pod = pod_template(*flags)["spec"]
+    # A mount inside /data would hide the WAL of an existing release, which the init container must move.
+    for container in (pod["initContainers"][0], pod["containers"][0]):
+        mounts = {m["name"]: m["mountPath"] for m in container["volumeMounts"] if m["name"] in ("data", "wal")}
+        want(f"the volumes of {container['name']}", mounts, {"data": "/data", "wal": "/wal"})
+        directories = [a for a in container["args"] if a.startswith(("--data=", "--wal-dir="))]
+        want(f"the directories of {container['name']}", directories, ["--data=/data/broker", "--wal-dir=/wal/broker"])
+
+
 def check_auto_replace() -> None:
     def configs(*flags: str) -> list[str]:
         arguments = pod_template(*flags)["spec"]["containers"][0]["args"]
@@ -227,6 +252,7 @@ def check_reused_values():
     with tempfile.TemporaryDirectory() as directory:
         chart = shutil.copytree(CHART, Path(directory) / "millrace")
         (chart / "values.yaml").write_text(run("git", "show", f"{OLD_CHART}:{CHART}/values.yaml"))
+        want("the claims with the old values", claims(chart=chart), [claim("data", "100Gi")])
         for values in ({}, PRODUCTION):
             want("the objects with the old values", template(values=values, chart=chart).stdout,
                  template("--set=security.adminInBroker=true", values=values).stdout)
@@ -235,6 +261,7 @@ def check_reused_values():
 check_rendering()
 check_store_access()
 check_production()
+check_wal_volume()
 check_auto_replace()
 check_kafka_rules()
 check_apply()

@@ -188,7 +188,7 @@ def production(operator, _):
     operator.follow("Monitoring and network policy")
     check_monitoring()
     check_own_keys()
-    operator.follow("Replacing a volume", lambda script: script.replace("pvc data-millrace-1", "pvc data-millrace-1 wal-millrace-1"))
+    operator.follow("Replacing a volume")
     await_ready(3)
     load.finish()
     outside.finish()
@@ -203,7 +203,7 @@ def production(operator, _):
 
 
 def cert_manager(operator, controllers):
-    flags = "--set serviceAccount.create=true,external.type=LoadBalancer,storage.wal.size=4Gi,http.apis=true --set-json 'external.host=\"kafka-{id}.example.com\"'"
+    flags = "--set serviceAccount.create=true,external.type=LoadBalancer,http.apis=true --set-json 'external.host=\"kafka-{id}.example.com\"'"
     flags += " " + prepare_apply(operator)
     operator.follow("Installing with cert-manager", lambda script: script.replace("helm install", f"helm install {flags}"))
     load = Load("orders", {
@@ -276,7 +276,7 @@ def replacement(operator: Operator, _: Controllers) -> None:
         (volume / ".millrace-volume").touch()
     settled(operator, load)
 
-    operator.follow("Replacing volumes automatically", lambda script: script.replace("pvc data-millrace-1", "pvc data-millrace-1 wal-millrace-1"))
+    operator.follow("Replacing volumes automatically")
     settled(operator, load)
     want("the brokers with their first directory", [now == before for now, before in zip(directories(), first, strict=True)], [True, False, False])
 

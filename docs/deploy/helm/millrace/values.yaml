@@ -82,9 +82,11 @@ apply:
 storage:
   size: 100Gi
   className: "" # the default StorageClass
+  # A second volume for the write-ahead log. Use it in a cloud; the node's own bandwidth limit covers both volumes.
+  # docs/deploy/kubernetes-production.md shows how to add it to an existing release. It cannot be removed.
   wal:
-    size: "" # such as 4Gi, for a second volume with the write-ahead log
-    className: ""
+    size: "" # 4Gi in a cloud
+    className: "" # one that gives this size the data volume's bandwidth; by default the default StorageClass
 
 resources:
   requests: {cpu: "1", memory: 1Gi}
