@@ -149,6 +149,9 @@ func (l *leader) store(q *ledQueue, w *share.Write, done func(wire.ErrorCode, []
 			l.service.counters.countWrite(w)
 			l.noteFailures(q, w)
 		}
+		if len(acquired) > 0 {
+			q.lockLimitSince = 0
+		}
 		if done != nil {
 			done(code, acquired)
 		}
@@ -205,6 +208,7 @@ func (l *leader) sweep() {
 		if !slices.Contains(shards, q.at.Shard) {
 			shards = append(shards, q.at.Shard)
 		}
+		l.watchLockLimit(q)
 		if w := l.waitState(q); w != (waitState{key: q.key}) {
 			states = append(states, w)
 		}

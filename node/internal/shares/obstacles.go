@@ -40,6 +40,8 @@ type obstacles struct {
 	// Fetches have waited for downloads in vain from loadingSince to loadingLast.
 	loadingSince, loadingLast host.Instant
 	warnAt                    host.Instant
+	// lockLimitSince is from when the queue has been at its lock limit without a delivery, or 0.
+	lockLimitSince host.Instant
 }
 
 // noteDownload records what a turn got from the object store.
@@ -95,6 +97,9 @@ func (q *ledQueue) nextAttempt(now host.Instant) host.Instant {
 // blocked says why records of a queue are held up, or returns "".
 func (q *ledQueue) blocked(now host.Instant) string {
 	if reason := q.keysHeld(now); reason != "" {
+		return reason
+	}
+	if reason := q.locksHeld(now); reason != "" {
 		return reason
 	}
 	const stopped = "no new records are delivered: "

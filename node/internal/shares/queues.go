@@ -180,7 +180,7 @@ func queueConfig(b *core.Broker, image *catalog.Image, key share.Key) share.Conf
 	c := share.Config{
 		LockDuration:  g.Duration(lockDurationConfig),
 		DeliveryLimit: int16(g.Int("share.delivery.count.limit")),
-		MaxLocks:      g.Int("share.partition.max.record.locks"),
+		MaxLocks:      g.Int(maxLocksConfig),
 		Backoff:       g.Duration("millrace.share.backoff.ms"),
 		MaxBackoff:    g.Duration(maxBackoffConfig),
 		Renew:         g.Bool("share.renew.acknowledge.enable"),
