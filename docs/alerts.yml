@@ -318,6 +318,13 @@ groups:
           summary: "{{ $value }} dead letters of share groups cannot be written on {{ $labels.instance }}"
           kind: waiting-letters
           action: "Create or correct the dead letter topic, and the letters follow by themselves; see `millrace queue describe GROUP`. `millrace cluster health` names the cause."
+      - alert: MillraceNewDeadLetters # depends on the clients
+        expr: sum by (group, topic) (millrace_queue_recent_dead_letters) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Share group {{ $labels.group }} has given up {{ $value }} records of topic {{ $labels.topic }} as dead letters"
+          action: "`millrace queue describe {{ $labels.group }}` names the dead letter topic. Fix the cause, and run `millrace queue replay`. The alert ends 15 minutes after the last letter."
       - alert: MillraceQueueBlocked
         expr: millrace_queue_blocked_partitions > 0
         for: 2m

@@ -48,6 +48,18 @@ func (w *Write) GivenUp() (records int64) {
 	return records
 }
 
+// Letters counts the records that the write gives up for the dead letter topic.
+func (w *Write) Letters() (records int64) {
+	for _, a := range w.Actions {
+		for _, s := range a.Spans {
+			if s.State == queue.Archiving {
+				records += s.End - s.First
+			}
+		}
+	}
+	return records
+}
+
 func (q *Queue) newWrite() *Write { return &Write{generation: q.generation} }
 
 // add appends a span to the write's action of a kind and owner.

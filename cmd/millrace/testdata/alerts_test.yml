@@ -36,6 +36,15 @@ tests:
         eval_time: 60m
         exp_samples: [{labels: '{}', value: 2}]
       - {expr: 'ALERTS{alertname="MillraceGroupStuck"}', eval_time: 64m, exp_samples: []}
+  - name: new dead letters alert until they are no longer recent
+    interval: 1m
+    input_series:
+      - {series: 'millrace_queue_recent_dead_letters{group="q",topic="t"}', values: 37+0x14 0+0x5}
+    promql_expr_test:
+      - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{labels: '{alertname="MillraceNewDeadLetters",group="q"}', value: 1}]
+      - {expr: 'ALERTS', eval_time: 18m, exp_samples: []}
   - name: retention alerts spare an abandoned group
     interval: 1m
     input_series:

@@ -16,6 +16,8 @@ const (
 	manyExpired = 10
 	// givenUpReported is how long the cluster's health mentions records that were given up without a dead letter.
 	givenUpReported = time.Hour
+	// lettersReported is how long dead letters count as recent.
+	lettersReported = 15 * time.Minute
 )
 
 // streak counts the records of failures that follow each other. It ends at until, unless another one extends it.
@@ -54,15 +56,17 @@ type jobFailures struct {
 	group            string
 	topic            [16]byte
 	expired, givenUp streak
+	// letters counts the records that were given up for the dead letter topic.
+	letters streak
 	// skipped counts the offsets that the queues of the epoch skippedIn have started after.
 	skipped   streak
 	skippedIn queue.Epoch
 }
 
-// noteFailures counts the expired locks and the skipped records of an applied write, for health and the log.
+// noteFailures counts the expired locks and the failed records of an applied write, for health, metrics and the log.
 func (l *leader) noteFailures(q *ledQueue, w *share.Write) {
-	givenUp := w.GivenUp()
-	if w.Overdue == 0 && givenUp == 0 {
+	givenUp, letters := w.GivenUp(), w.Letters()
+	if w.Overdue+givenUp+letters == 0 {
 		return
 	}
 	f, log := l.failuresOf(q.key), l.broker.Host.Log
@@ -85,6 +89,9 @@ func (l *leader) noteFailures(q *ledQueue, w *share.Write) {
 				"group", q.key.Group, "partition", q.at.ID, "records", f.givenUp.records)
 		}
 	}
+	if letters > 0 {
+		f.letters.add(letters, lettersReported, l.now)
+	}
 	l.failuresChanged = true
 }
 
@@ -96,7 +103,7 @@ func (l *leader) failuresOf(key share.Key) *jobFailures {
 		}
 	}
 	l.failures = slices.DeleteFunc(l.failures, func(f jobFailures) bool {
-		return l.now >= max(f.expired.until, f.givenUp.until, f.skipped.until)
+		return l.now >= max(f.expired.until, f.givenUp.until, f.letters.until, f.skipped.until)
 	})
 	l.failures = append(l.failures, jobFailures{group: key.Group, topic: key.Topic})
 	l.failures = l.failures[max(len(l.failures)-shownQueues, 0):]
@@ -123,6 +130,9 @@ func (s *Service) addFailures(of func(group, topic string) *Totals) {
 		t, known := image.TopicByID(f.topic)
 		if skipped := s.stillSkipped(image, &f); known && skipped > 0 {
 			of(f.group, t.Name).Skipped = skipped
+		}
+		if known && now < f.letters.until {
+			of(f.group, t.Name).RecentLetters = f.letters.records
 		}
 		if known && expired+givenUp > 0 && s.hostsQueue(f.group, f.topic, func(*queue.Queue) bool { return true }) {
 			sum := of(f.group, t.Name)

@@ -77,6 +77,9 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 		"Bytes that retention.ms cannot remove, since the first record that a share group has not finished has a timestamp in the future.")
 	used := gauge("millrace_queue_retention_used_ratio",
 		"How close retention is to a record that a share group has not finished; from 1 on it may be removed.")
+	letters := gauge("millrace_queue_recent_dead_letters",
+		"Records that a share group has given up for its dead letter topic. "+
+			"It returns to 0 after 15 minutes without one.")
 	removed := core.Metric{Name: "millrace_queue_removed_records_total", Kind: core.MetricCounter,
 		Help: "Records that retention or DeleteRecords removed before a share group had finished them."}
 	totals := s.Totals()
@@ -95,10 +98,11 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 		add(&age, t.Oldest.Seconds())
 		add(&used, t.RetentionUsed)
 		add(&retained, float64(t.DelayRetained))
+		add(&letters, float64(t.RecentLetters))
 		add(&removed, float64(t.Removed))
 	}
 	return []core.Metric{
-		acks, lag, locked, delayed, behindKey, keyBytes, blocked, age, used, retained, removed,
+		acks, lag, locked, delayed, behindKey, keyBytes, blocked, age, used, retained, removed, letters,
 		core.GaugeMetric("millrace_queue_hidden", "Pairs of share group and topic that are not shown, since there are too many.", float64(len(totals)-len(shown))),
 		core.CounterMetric("millrace_queue_deliveries_total", "Records delivered to share consumers, including redeliveries.", core.MetricCounter, c.deliveries),
 		core.CounterMetric("millrace_queue_redeliveries_total", "Records delivered to share consumers after their first delivery.", core.MetricCounter, c.redeliveries),

@@ -50,6 +50,8 @@ type Totals struct {
 	KeyBytes int64
 	// Expiring, GivenUp and Skipped are those of adminapi.Counts.
 	Expiring, GivenUp, Skipped int64
+	// RecentLetters counts the records given up for the dead letter topic, until none has been for lettersReported.
+	RecentLetters int64
 }
 
 func (t *Totals) addWaits(w waitState) {
