@@ -110,7 +110,7 @@ func (l Layers) CheckGroup(overrides Values) error {
 // refuseGroupValue returns, in Kafka's words, why a group cannot have a canonical value, or "".
 func (l Layers) refuseGroupValue(k *Key, value string) string {
 	switch {
-	case k.Name == deadLetterTopic && strings.HasPrefix(value, "__"):
+	case k.Name == DeadLetterTopic && strings.HasPrefix(value, "__"):
 		return k.Name + ": DLQ topic name must not start with '__'"
 	case k.Name == streamsAssignor && value != "sticky":
 		return fmt.Sprintf("%s '%s' is not a registered task assignor. Registered assignors are: [sticky].", k.Name, value)

@@ -12,8 +12,16 @@ const (
 	shareBackoff        = "millrace.share.backoff.ms"
 	shareBackoffMax     = "millrace.share.backoff.max.ms"
 	shareOffsetReset    = "share.auto.offset.reset"
-	deadLetterTopic     = "errors.deadletterqueue.topic.name"
 )
+
+// The group configs that name a dead letter topic, and have records copied into it.
+const (
+	DeadLetterTopic  = "errors.deadletterqueue.topic.name"
+	DeadLetterCopies = "errors.deadletterqueue.copy.record.enable"
+)
+
+// ShareMaxHold is the topic config that permits and limits the retention holds of share groups.
+const ShareMaxHold = "millrace.share.retention.hold.max.bytes"
 
 // The configs of a share group that need feature level 7.
 const (
@@ -67,10 +75,11 @@ var shareBrokerKeys = []Key{
 
 // shareGroupKeys are the configs of a share group.
 var shareGroupKeys = []Key{
-	{Name: "errors.deadletterqueue.copy.record.enable", Kind: Boolean, Removes: Never, Since: level.Six, Default: "false",
+	{Name: DeadLetterCopies, Kind: Boolean, Removes: Never, Since: level.Six, Default: "false",
 		Doc: "Whether a dead letter has the key, value and headers of the original record, rather than only the headers that locate it."},
-	{Name: deadLetterTopic, Kind: String, Removes: Never, Since: level.Six, Default: "",
-		Doc: "Dead letter topic of the share group, for records that are rejected or reach the delivery limit. Empty means none."},
+	{Name: DeadLetterTopic, Kind: String, Removes: Never, Since: level.Six, Default: "",
+		Doc: "Dead letter topic of the share group, for records that are rejected or reach the delivery limit. " +
+			"Empty means none. Setting it needs WRITE on that topic."},
 	{Name: shareBackoffMax, Kind: Int, Removes: Never, Since: level.Six, Default: "300000", check: atLeast(0), unlisted: true,
 		Doc: "Maximum delay before a record is redelivered. " +
 			"If set, it also limits the delays that HTTP workers choose." + schemaConfig},
@@ -84,7 +93,7 @@ var shareGroupKeys = []Key{
 			"Without " + ShareOrder + "=key, adjacent records with the same due time count as one." + schemaConfig},
 	{Name: ShareRetentionHold, Kind: Long, Removes: IfLowered, Since: level.Seven, Default: "0", check: atLeast(0), unlisted: true,
 		Doc: "Size of a partition up to which retention keeps the records that the share group has not finished; " +
-			"0 keeps none." + schemaConfig},
+			"0 keeps none. It needs ALTER_CONFIGS on each topic that lacks " + ShareMaxHold + "." + schemaConfig},
 	{Name: "share.assignment.interval.ms", Kind: Int, Removes: Never, Since: level.Six, Default: "1000", Brokers: from("group.share.assignment.interval.ms"), check: atLeast(0),
 		Doc: "Minimum time between two computations of the share group's target assignment. A joining member does not wait for it."},
 	{Name: "share.assignor.offload.enable", Kind: Boolean, Removes: Never, Since: level.Six, Default: "true", unlisted: true, Doc: offloadDoc},

@@ -38,6 +38,8 @@ type Topic struct {
 	Tiering            Tiering
 	// RetentionPaused suspends RetentionMs and RetentionBytes.
 	RetentionPaused bool
+	// MaxHoldBytes permits and limits the retention holds of share groups, unless it is -1.
+	MaxHoldBytes int64
 }
 
 // Topic computes the effective configuration of a topic with the given overrides.
@@ -71,6 +73,7 @@ func (l Layers) Topic(overrides Values) Topic {
 		MinLagMs:          number("min.compaction.lag.ms"),
 		MaxLagMs:          number("max.compaction.lag.ms"),
 		DeleteRetentionMs: number("delete.retention.ms"),
+		MaxHoldBytes:      number(ShareMaxHold),
 	}
 	t.MinDirtyRatio, _ = strconv.ParseFloat(text("min.cleanable.dirty.ratio"), 64)
 	t.KeySchema, t.ValueSchema = keySchemaConfigs.effective(overrides), valueSchemaConfigs.effective(overrides)

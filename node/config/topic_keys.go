@@ -101,6 +101,10 @@ var generalTopicKeys = []Key{
 		Doc: "Whether retention.ms and retention.bytes delete nothing. A restore sets it where they would delete restored records. Not a Kafka config; described only if set."},
 	{Name: shareDeliverAt, Kind: String, Removes: Never, Since: level.Six, unlisted: true, Default: "once", check: oneOf("once", "timestamp"), anyCase: true,
 		Doc: "When share groups get a record: at once (once), or not before the record's timestamp (timestamp). Other consumers are not affected." + schemaConfig},
+	{Name: ShareMaxHold, Kind: Long, Removes: IfChanged, Since: level.Twelve, unlisted: true, Default: "-1",
+		check: atLeast(-1),
+		Doc: "Partition size up to which any share group's " + ShareRetentionHold + " applies; 0 ends all holds. " +
+			"With -1 a hold has no limit, but needs ALTER_CONFIGS on the topic." + schemaConfig},
 	{Name: undeleteWindow, Kind: Long, Removes: IfLowered, Since: level.Six, unlisted: true, NotMirrored: ownDeletion, Default: "0", Brokers: from(brokerUndeleteWindow), check: atLeast(0),
 		Doc: "Time for which the topic can be restored after its deletion, and keeps its disk space; 0 deletes it at once. Not a Kafka config; described only if set."},
 	{Name: valueSchemaCheck, Kind: String, Removes: Never, Since: level.Six, unlisted: true, Default: "none", check: oneOf("none", "id", "full"), anyCase: true,

@@ -166,7 +166,7 @@ func (r *replica) retentionStart(p *hostedPartition, limits partition.RetentionC
 		return start, ok
 	}
 	for group, q := range r.partitions.queues.of(p.id).All {
-		if hold := r.o.RetentionHold(group); hold > 0 && q.Start < start {
+		if hold := r.o.RetentionHold(p.id, group); hold > 0 && q.Start < start {
 			bySize, _ := p.log.RetentionStart(partition.RetentionConfig{RetentionMs: -1, RetentionBytes: hold}, wall)
 			start = min(start, max(q.Start, bySize))
 			ok = start > p.log.View().LogStart

@@ -148,7 +148,7 @@ type Options struct {
 	QueueTrimmed func(id partition.ID, group string, records int64)
 	// RetentionHold, if not nil, returns the size of a partition up to which retention keeps the unfinished records of
 	// a share group; 0 if it does not. It must not block.
-	RetentionHold func(group string) int64
+	RetentionHold func(id partition.ID, group string) int64
 	// TableHold, if not nil, returns the first offset that a partition's table may lack, and whether the local disk is too
 	// full to keep records for it. It must not block.
 	TableHold func(partition.ID) (needed int64, spaceLow bool)

@@ -132,6 +132,7 @@ var dynamicCases = map[string]dynamicCase{
 	"errors.deadletterqueue.group.enable":       {run: obeysDeadLetterEnable},
 	"errors.deadletterqueue.topic.name":         {run: obeysDeadLetterTopic},
 	config.ShareMaxWaiting:                      {run: obeysMaxWaiting},
+	config.ShareMaxHold:                         {run: obeysMaxHold},
 	config.ShareOrder:                           {run: obeysShareOrder},
 	config.ShareRetentionHold:                   {run: obeysRetentionHold},
 	"millrace.share.backoff.max.ms":             {run: obeysMaxBackoff},

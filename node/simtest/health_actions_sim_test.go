@@ -73,6 +73,7 @@ var actionCases = map[*health.Kind]actionCase{
 	health.QueueLocksExpiring:  {cause: outlastLocks},
 	health.QueueRecordsGivenUp: {cause: rejectWithoutLetter},
 	health.QueueRecordsSkipped: {cause: receiveWithoutQueue},
+	health.QueueHoldIgnored:    {cause: endHold},
 	health.QueueNearRetention:  {cause: approachQueueRetention},
 	health.QueueRecordsRemoved: {cause: removeUnfinishedRecords},
 }

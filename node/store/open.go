@@ -375,9 +375,9 @@ func (s *Set) shutDown() error {
 	return err
 }
 
-func (s *Set) retentionHold(group string) int64 {
+func (s *Set) retentionHold(id partition.ID, group string) int64 {
 	if s.o.RetentionHold == nil {
 		return 0
 	}
-	return s.o.RetentionHold(s.Catalog(), group)
+	return s.o.RetentionHold(s.Catalog(), group, id.Topic)
 }

@@ -99,7 +99,7 @@ type Options struct {
 	Archiving func(*shard.Shard)
 	// QueueTrimmed and RetentionHold are those of shard.Options. They may be nil.
 	QueueTrimmed  func(id partition.ID, group string, records int64)
-	RetentionHold func(image *catalog.Image, group string) int64
+	RetentionHold func(image *catalog.Image, group string, topic catalog.ID) int64
 	// SourceCompaction confirms the compaction of mirrored topics. It is nil on a node without mirrors.
 	SourceCompaction SourceCompaction
 	// Reconciled is called with the current image whenever that or a local shard may have changed. It must not block,

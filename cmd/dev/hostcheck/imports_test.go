@@ -92,8 +92,9 @@ var importRules = map[string][]string{
 	"node/coordinator": {"node/statememory", "node/host", "node/catalog", "node/shard", "node/store", "partition...", "net/wire"},
 
 	// The broker: core imports no feature, and a feature only the features that its constructor takes.
-	"node/internal/core":         feature("node/statememory", "node/internal/batchorder", "node/datadir", "node/retrying", "node/coordinator", "node/login", "node/balance", "node/quota", "wal", "net..."),
-	"node/internal/groups":       feature("node/statememory", "node/coordinator", "node/group...", "node/share", "node/topology"),
+	"node/internal/holdgrant":    {"node/access", "node/catalog", "node/ordered"},
+	"node/internal/core":         feature("node/internal/holdgrant", "node/statememory", "node/internal/batchorder", "node/datadir", "node/retrying", "node/coordinator", "node/login", "node/balance", "node/quota", "wal", "net..."),
+	"node/internal/groups":       feature("node/internal/holdgrant", "node/statememory", "node/coordinator", "node/group...", "node/share", "node/topology"),
 	"node/internal/transactions": feature("node/statememory", "node/internal/groups", "node/coordinator", "node/group", "node/txn"),
 	"node/internal/admission":    feature(),
 	"node/internal/records":      feature("node/internal/admission", "node/internal/batchorder", "node/internal/routelimit", "node/internal/transactions", "node/internal/schemalog", "node/schemas", "node/txn", "net/server"),

@@ -131,6 +131,8 @@ type QueueTotals struct {
 	Topic string `json:"topic"`
 	Lag   int64  `json:"lag"`
 	Counts
+	// Hold is set if the group has a retention hold.
+	Hold *QueueHold `json:"hold,omitempty"`
 }
 
 // QueueStatus is the state of a share group in one partition.
@@ -160,6 +162,8 @@ type QueueStatus struct {
 	MoreRanges  int           `json:"moreRanges,omitempty"`
 	// Order is set if the queue is open and keeps the order of each key.
 	Order *QueueOrder `json:"order,omitempty"`
+	// Hold is set if the group has a retention hold.
+	Hold *QueueHold `json:"hold,omitempty"`
 }
 
 // QueueOrder is what the leader of an ordered queue knows of its keys.

@@ -193,6 +193,13 @@ var (
 			"`millrace group reset-offsets {group} --topic {topic} --to-earliest --execute`, which also " +
 			"repeats finished jobs; to leave them, set the group's share.auto.offset.reset=latest",
 	})
+	QueueHoldIgnored = define(Kind{
+		Name: "queue-hold-ignored", Severity: Warning,
+		Meaning: "A share group's retention hold lacks permission in a topic, or the topic has ended it.",
+		Cause:   "the hold needs ALTER_CONFIGS on the topic, or a maximum there; retention can remove jobs",
+		Action: "permit it with `millrace config alter topic {topic} --set " +
+			"millrace.share.retention.hold.max.bytes=SIZE`, or delete the group's millrace.share.retention.hold.bytes",
+	})
 	QueueNearRetention = define(Kind{
 		Name: "queue-near-retention", Severity: Warning, Meaning: "An unfinished record of a share group has used 80% of its retention.",
 		Cause: "the group is behind", Action: keepQueue + seeQueue,

@@ -131,6 +131,10 @@ func OfQueue(broker int32, t adminapi.QueueTotals) (found []Problem) {
 		message := name + " has skipped " + human.Count(int(t.Skipped), "record") + " from before its first receive"
 		found = append(found, QueueRecordsSkipped.Problem(s, message+where))
 	}
+	if lacksHold(t.Hold) {
+		message := "the retention hold of " + name + " does not apply as it is set"
+		found = append(found, QueueHoldIgnored.Because(s, message+where, t.Hold.Limit()))
+	}
 	if t.RetentionUsed >= nearRetention {
 		cause := fmt.Sprintf("the first of them is at %.0f%% of its retention limit", 100*t.RetentionUsed)
 		found = append(found, QueueNearRetention.Because(s, "retention is about to remove unfinished records of "+name+where, cause))
@@ -139,6 +143,15 @@ func OfQueue(broker int32, t adminapi.QueueTotals) (found []Problem) {
 		found = append(found, QueueRecordsRemoved.Problem(s, name+" has lost "+human.Count(int(t.Removed), "unfinished record")+where))
 	}
 	return found
+}
+
+// lacksHold reports whether a hold, which may be nil, is ignored or lacks permission. A maximum that only lowers it is
+// no problem, since a group has one hold for all of its topics.
+func lacksHold(h *adminapi.QueueHold) bool {
+	if h == nil || h.Effective == h.Bytes {
+		return false
+	}
+	return h.Effective == 0 || !h.Capped
 }
 
 // OfLongTransaction returns the warning for a transaction that has been open for LongTransactionAge or longer.

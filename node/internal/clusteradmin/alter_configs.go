@@ -46,7 +46,11 @@ func (s *Service) alterAll(c *core.Request, list []resourceChanges, full, valida
 			r.message = core.AuthorizationMessage(r.code)
 			continue
 		}
+		deadline := c.ChangeDeadline(0)
 		code, why := s.alter(c, r.kind, r.name, full, r.changes, validate)
+		for code == catalog.Conflict && c.Now() < deadline { // a group's retention hold has changed meanwhile
+			code, why = s.alter(c, r.kind, r.name, full, r.changes, validate)
+		}
 		r.code, r.message = code, core.NullString(why)
 	}
 }
@@ -86,6 +90,10 @@ func (s *Service) alter(c *core.Request, kind int8, name string, full bool, chan
 	}
 	if err := s.checkTogether(image, after, command.Type, name); err != nil {
 		return wire.ErrInvalidConfig, err.Error()
+	}
+	if command.Type == catalog.ResourceGroup {
+		result := s.commitGroupConfigs(c, image, after, command, validate)
+		return result.Error, result.Message
 	}
 	if command.Type == catalog.ResourceTopic {
 		if refused := admitTable(c, name, was, after.Configs(command.Type, name)); refused.Error != wire.ErrNone {

@@ -16,7 +16,7 @@ func (c *Request) AuditCommand(before *catalog.Image, command catalog.Command, r
 	if c.Broker.auditor == nil || c.internal || result.Error != 0 {
 		return
 	}
-	n, change := describeChange(before, command, result)
+	n, change := describeChange(before, requestedPart(command), result)
 	if len(any) == 0 {
 		any = []Permission{n}
 	}
@@ -34,6 +34,18 @@ func (c *Request) auditChange(n Permission, change, group string) {
 	l := c.Broker.auditor.line(c, "changed", n)
 	l.Change, l.Group = change, group
 	c.Broker.auditor.lines.Put(l)
+}
+
+// requestedPart returns a change of configs without the record of a retention hold that goes with it.
+func requestedPart(command catalog.Command) catalog.Command {
+	all, ok := command.(catalog.Atomic)
+	if !ok || len(all.Commands) == 0 {
+		return command
+	}
+	if set, ok := all.Commands[0].(catalog.SetConfigs); ok {
+		return set
+	}
+	return command
 }
 
 // describeChange returns the permission that a command required and a description without secrets.

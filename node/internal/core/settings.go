@@ -91,9 +91,7 @@ func (s *Settings) StoreOptions() store.Options {
 		CheckpointEvery: c.CheckpointInterval,
 		LinkBytes:       c.LinkBytes,
 		RetentionEvery:  c.RetentionInterval,
-		RetentionHold: func(image *catalog.Image, group string) int64 {
-			return s.Layers(image).Group(image.Configs(catalog.ResourceGroup, group)).Int(config.ShareRetentionHold)
-		},
+		RetentionHold:   s.effectiveHold,
 		ProducerExpiration: func(image *catalog.Image) time.Duration {
 			return s.Layers(image).Duration("producer.id.expiration.ms")
 		},

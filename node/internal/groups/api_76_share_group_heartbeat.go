@@ -20,6 +20,12 @@ func (s *Service) shareGroupHeartbeat(c *core.Request, q *wire.ShareGroupHeartbe
 		s.ensureTopicForJoin(c, q.GroupId)
 	}
 	catalogWith(c, q.SubscribedTopicNames) // so that the response assigns a new topic
+	if q.MemberEpoch >= 0 {
+		subscription := holdSubscription{group: q.GroupId, topics: q.SubscribedTopicNames}
+		if r := s.admitHold(c, s.broker.Store.Catalog(), subscription); r.Error != wire.ErrNone {
+			return &wire.ShareGroupHeartbeatResponse{ErrorCode: r.Error, ErrorMessage: core.NullString(r.Message)}
+		}
+	}
 	r := s.writeKind(c, q.GroupId,
 		&sharegroup.Heartbeat{ShareGroupHeartbeatRequest: q, ClientID: c.ClientID, ClientHost: clientHost(c.Connection.RemoteAddr)})
 	if r.Error != wire.ErrNone {

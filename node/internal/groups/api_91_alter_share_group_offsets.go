@@ -21,6 +21,7 @@ func (s *Service) alterShareGroupOffsets(c *core.Request, q *wire.AlterShareGrou
 	image := c.LatestCatalog()
 	a, alter := wire.NewAlterShareGroupOffsetsResponse(), &sharegroup.AlterOffsets{}
 	var audited []string
+	subscription := holdSubscription{group: q.GroupId}
 	altered := map[share.Key]bool{}
 	for _, t := range q.Topics {
 		result := wire.AlterShareGroupOffsetsResponseTopic{TopicName: t.TopicName}
@@ -30,6 +31,7 @@ func (s *Service) alterShareGroupOffsets(c *core.Request, q *wire.AlterShareGrou
 		if denied == wire.ErrNone {
 			result.TopicId = topic.ID
 		}
+		earlier := len(alter.Offsets)
 		for _, p := range t.Partitions {
 			r := wire.AlterShareGroupOffsetsResponsePartition{PartitionIndex: p.PartitionIndex}
 			switch {
@@ -46,10 +48,16 @@ func (s *Service) alterShareGroupOffsets(c *core.Request, q *wire.AlterShareGrou
 			}
 			result.Partitions = append(result.Partitions, r)
 		}
+		if len(alter.Offsets) > earlier {
+			subscription.topics = append(subscription.topics, t.TopicName)
+		}
 		a.Responses = append(a.Responses, result)
 	}
 	if code, why := s.checkLocks(c, q.GroupId, func(key share.Key) bool { return altered[key] }); code != wire.ErrNone {
 		return &wire.AlterShareGroupOffsetsResponse{ErrorCode: code, ErrorMessage: core.NullString(why)}
+	}
+	if r := s.admitHold(c, image, subscription); r.Error != wire.ErrNone {
+		return &wire.AlterShareGroupOffsetsResponse{ErrorCode: r.Error, ErrorMessage: core.NullString(r.Message)}
 	}
 	if r := s.writeKind(c, q.GroupId, alter); r.Error != wire.ErrNone {
 		return &wire.AlterShareGroupOffsetsResponse{ErrorCode: r.Error, ErrorMessage: core.NullString(r.ErrorMessage)}

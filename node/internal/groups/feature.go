@@ -42,6 +42,9 @@ const KeyType int8 = 0
 // callSubscription is the peer call that sends a subscriptionCall to a share group's coordinator.
 const callSubscription = store.FirstCall + 32
 
+// callTopics, from feature level 12, sends it a topicsCall.
+const callTopics = store.FirstCall + 33
+
 // groupTypes are the types of groups, as ListGroups and the metrics name them.
 var groupTypes = [...]string{"classic", "consumer", "share", "streams"}
 
@@ -80,7 +83,10 @@ func New(b *core.Broker) *Service {
 			core.AdminPerResource(adminapi.CallQueueUnlock, read.And(access.Topic, access.Read), s.unlockQueues).
 				Since(level.Eleven),
 		},
-		PeerCalls: []core.PeerCall{core.JSONCall(callSubscription, s.serveSubscription)},
+		PeerCalls: []core.PeerCall{
+			core.JSONCall(callSubscription, s.serveSubscription),
+			core.JSONCall(callTopics, s.serveTopics),
+		},
 		Coordinators: []core.CoordinatorType{{
 			KeyType: KeyType, Resource: access.Group, Topic: core.OffsetsTopic,
 			Prepare: s.prepareCoordinators, Partitions: s.Partitions, PartitionOf: group.PartitionOf,

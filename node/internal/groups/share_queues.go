@@ -49,32 +49,52 @@ func (s *Service) Subscription(key share.Key, deadline host.Instant) (share.Subs
 
 // findSubscription makes one attempt to ask the group's coordinator.
 func (s *Service) findSubscription(q *subscriptionCall, deadline host.Instant) subscriptionResult {
+	leader, code := s.coordinatorOf(string(q.Group), deadline)
+	switch {
+	case code != wire.ErrNone:
+		return subscriptionResult{Error: code}
+	case leader == s.broker.Config.NodeID:
+		return s.localSubscription(q, deadline)
+	}
+	r, ok := core.CallPeer[subscriptionResult](s.broker, leader, callSubscription, q, deadline)
+	if !ok {
+		return subscriptionResult{Error: wire.ErrCoordinatorNotAvailable}
+	}
+	return r
+}
+
+// coordinatorOf returns the broker that coordinates a group. GROUP_ID_NOT_FOUND means that no group exists yet.
+func (s *Service) coordinatorOf(groupID string, deadline host.Instant) (int32, wire.ErrorCode) {
 	b := s.broker
-	unavailable := subscriptionResult{Error: wire.ErrCoordinatorNotAvailable}
 	topic, ok := b.Store.Catalog().Topic(core.OffsetsTopic)
 	if !ok {
 		image, code := b.Cluster.ReadCatalog(deadline)
 		if code != wire.ErrNone {
-			return unavailable
+			return -1, wire.ErrCoordinatorNotAvailable
 		}
 		if topic, ok = image.Topic(core.OffsetsTopic); !ok {
-			return subscriptionResult{Error: wire.ErrGroupIdNotFound}
+			return -1, wire.ErrGroupIdNotFound
 		}
 	}
 	partitions := s.Partitions() // the topic may have more
 	if partitions == 0 || partitions > len(topic.Partitions) {
-		return unavailable
+		return -1, wire.ErrCoordinatorNotAvailable
 	}
-	switch leader, _, _, ok := b.Cluster.PartitionLeader(topic, int(group.PartitionOf(string(q.Group), int32(partitions)))); {
-	case !ok:
-	case leader == b.Config.NodeID:
-		return s.localSubscription(q, deadline)
-	default:
-		if r, ok := core.CallPeer[subscriptionResult](b, leader, callSubscription, q, deadline); ok {
-			return r
-		}
+	leader, _, _, ok := b.Cluster.PartitionLeader(topic, int(group.PartitionOf(groupID, int32(partitions))))
+	if !ok {
+		return -1, wire.ErrCoordinatorNotAvailable
 	}
-	return unavailable
+	return leader, wire.ErrNone
+}
+
+// coordinates confirms that this broker is a group's coordinator.
+func (s *Service) coordinates(groupID string, deadline host.Instant) bool {
+	shard := s.shard(groupID)
+	if shard == nil {
+		return false
+	}
+	read, ok := shard.ReadIndex().GetUntil(deadline)
+	return ok && read.Error == wire.ErrNone
 }
 
 func (s *Service) serveSubscription(received host.Instant, q *subscriptionCall) subscriptionResult {
@@ -83,11 +103,7 @@ func (s *Service) serveSubscription(received host.Instant, q *subscriptionCall) 
 
 // localSubscription confirms the leadership first: a deposed coordinator could name the start of a queue that was deleted since.
 func (s *Service) localSubscription(q *subscriptionCall, deadline host.Instant) subscriptionResult {
-	shard := s.shard(string(q.Group))
-	if shard == nil {
-		return subscriptionResult{Error: wire.ErrNotCoordinator}
-	}
-	if read, ok := shard.ReadIndex().GetUntil(deadline); !ok || read.Error != wire.ErrNone {
+	if !s.coordinates(string(q.Group), deadline) {
 		return subscriptionResult{Error: wire.ErrNotCoordinator}
 	}
 	r := s.askKind(string(q.Group), &sharegroup.Subscription{Topic: q.Topic, Partition: q.Partition}, deadline)

@@ -22,9 +22,14 @@ func (s *Service) subscribeQueue(c *core.Request, q *adminapi.QueueSubscribeRequ
 		return nil, wire.ErrInvalidGroupId
 	}
 	s.ensureTopicForJoin(c, id)
-	topic, exists := c.LatestCatalog().Topic(q.Topic)
+	image := c.LatestCatalog()
+	topic, exists := image.Topic(q.Topic)
 	if !exists {
 		return nil, wire.ErrUnknownTopicOrPartition
+	}
+	subscription := holdSubscription{group: id, topics: []string{q.Topic}, creates: true}
+	if err := core.ResultError(s.admitHold(c, image, subscription)); err != nil {
+		return nil, err
 	}
 	r := s.writeKind(c, id, &sharegroup.Subscribe{Topic: groupTopic(topic), Earliest: q.Earliest})
 	if r.Error != wire.ErrNone {

@@ -64,6 +64,21 @@ func (s *syncer) adapt(there []source.Config) []source.Config {
 	return there
 }
 
+// adaptMaxHold makes a topic follow the source's maximum for retention holds, if the feature level has it. The source
+// omits it once it is deleted there, and a maximum that stayed could end a hold after a failover.
+func (s *syncer) adaptMaxHold(image *catalog.Image, there []source.Config) []source.Config {
+	key := config.TopicKey(config.ShareMaxHold)
+	i := slices.IndexFunc(there, func(c source.Config) bool { return c.Name == key.Name })
+	switch {
+	case i >= 0 && image.Level() < key.Since:
+		s.notef("%s is not copied: it needs feature level %d", key.Name, key.Since)
+		return slices.Delete(there, i, i+1)
+	case i < 0 && s.millrace:
+		return append(there, source.Config{Name: key.Name, Value: key.Default})
+	}
+	return there
+}
+
 // CheckConfigChange refuses a change of a topic's configs that its mirror would undo.
 func CheckConfigChange(before, after *catalog.Image, topic string) error {
 	t, ok := before.Topic(topic)
@@ -96,7 +111,7 @@ func (s *syncer) copyTopic(there source.Topic, configs source.Configs) error {
 	if err := cmp.Or(there.Err, configs.Err); err != nil {
 		return err
 	}
-	configs.Values = s.adapt(configs.Values)
+	configs.Values = s.adaptMaxHold(image, s.adapt(configs.Values))
 	t := s.mirrored(image, there.Name)
 	if t != nil && s.link.protects(t.ID) {
 		own := s.link.options().RetentionMs != 0

@@ -53,6 +53,7 @@ func (s *Service) adminCalls() []core.AdminCall {
 		core.AdminPerResource(adminapi.CallQueueExplain, describe, withReport(s.explain)),
 		core.AdminPerResource(adminapi.CallQueueReplay, read, withReport(s.replay)),
 		core.AdminPerResource(adminapi.CallQueueOpen, read, s.open),
+		core.AdminPerResource(adminapi.CallQueueHolds, core.Needs(access.Topic, access.Describe), s.holds),
 	}
 }
 
@@ -121,7 +122,11 @@ func (s *Service) totals() (list []Totals) {
 		if s.broker.Host.Clock.Wall().Sub(t.RemovedAt) < shares.RemovalReported {
 			counts.Removed = t.Removed
 		}
-		list = append(list, Totals{Group: t.Group, Topic: t.Topic, Lag: t.Lag, Counts: counts})
+		sum := Totals{Group: t.Group, Topic: t.Topic, Lag: t.Lag, Counts: counts}
+		if topic, exists := s.broker.Store.Catalog().Topic(t.Topic); exists {
+			sum.Hold = s.holdOf(t.Group, topic)
+		}
+		list = append(list, sum)
 	}
 	return list
 }

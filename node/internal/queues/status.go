@@ -74,6 +74,7 @@ func (s *Service) status(c *core.Request, group string, t *catalog.Topic, index 
 		Committed: led.Config.Committed, Full: led.Full, Paused: led.Paused, MaxLocks: led.Config.MaxLocks, DeliveryLimit: led.Config.DeliveryLimit,
 		Counts: Counts{Delayed: led.Delayed, BehindKey: led.BehindKey, Letters: led.Archiving, Blocked: led.Blocked}, MoreRanges: led.MoreRanges,
 	}
+	out.Hold = s.holdOf(group, t)
 	if led.Open && led.Config.Ordered {
 		out.Order = &adminapi.QueueOrder{KeysKnown: led.KeysKnown}
 		for _, k := range led.Keys {

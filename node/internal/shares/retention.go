@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"millrace/node/catalog"
-	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/partition"
 	"millrace/partition/batch"
@@ -67,7 +66,7 @@ func (s *Service) exposure(image *catalog.Image, t *catalog.Topic, log *partitio
 	if limits.RetentionBytes >= 0 {
 		e.used = max(e.used, bytes/float64(max(limits.RetentionBytes, 1)))
 	}
-	if hold := groupConfig(b, image, q.Group).Int(config.ShareRetentionHold); hold > 0 {
+	if hold := b.RetentionHold(image, q.Group, t).Effective; hold > 0 {
 		e.used = min(e.used, bytes/float64(hold))
 	}
 	return e

@@ -1,0 +1,16 @@
+// Package holdgrant records in which topics a share group's retention hold is permitted (decision 101).
+//
+// The hold is a config of the group, but it suspends the retention of topics. With an authorizer, package groups
+// therefore checks ALTER_CONFIGS on a topic when the hold is raised and when the group subscribes, and stores the
+// outcome here. Retention reads only this record, so a later change of ACLs deletes no job.
+//
+// # Documents
+//
+// They are in the cluster metadata from feature level 12. HASH is the SHA-256 of the group's ID, in hex.
+//
+//	hold/HASH          {"Bytes": the hold that was checked, "Setter": a principal, if the group had no topic}
+//	hold/HASH/TOPIC    the size that is permitted in that topic
+//
+// A hold without a record, or with another value than Bytes, was not set under this check: it is older, mirrored or
+// restored. It applies in all of the group's topics.
+package holdgrant

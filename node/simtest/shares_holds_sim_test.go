@@ -1,0 +1,175 @@
+package simtest_test
+
+import (
+	"testing"
+	"time"
+
+	"millrace/internal/api/adminapi"
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/catalog"
+	"millrace/node/config"
+	"millrace/node/level"
+)
+
+func obeysMaxHold(x *configWorld) {
+	x.leaveRecordUnfinished()
+	x.holdRetention()
+	x.set("5000")
+	x.wantHeld(true)
+	x.set("0")
+	x.wantHeld(false)
+}
+
+func endHold(x *configWorld) func() {
+	x.holdFirstRecord()
+	x.holdRetention()
+	x.configureTopic(config.ShareMaxHold, "0")
+	return func() { x.configureTopic(config.ShareMaxHold, "1000") }
+}
+
+// wantHeld checks whether the record of leaveRecordUnfinished outlasts its retention.
+func (x *configWorld) wantHeld(want bool) {
+	x.h.Clock.Sleep(time.Minute)
+	got := x.holds(0, 1)
+	x.want(got == want, "the unfinished record is kept: got %v, want %v", got, want)
+}
+
+// permit gives every user an operation on a topic. The topic's first ACL takes away all other operations.
+func (x *configWorld) permit(topic string, to access.Operation) {
+	const literal, allow = 3, 3
+	q := wire.NewCreateAclsRequest()
+	q.Creations = []wire.CreateAclsRequestAclCreation{{
+		ResourceType: int8(access.Topic), ResourceName: topic, ResourcePatternType: literal,
+		Principal: "User:*", Host: "*", Operation: int8(to), PermissionType: allow,
+	}}
+	x.must(x.ask(x.c.Any(), q).(*wire.CreateAclsResponse).Results[0].ErrorCode.Err())
+}
+
+// becomeReader takes away the permission to alter a topic's configs.
+func (x *configWorld) becomeReader(topic string) {
+	x.permit(topic, access.Read)
+	x.permit(topic, access.Write)
+}
+
+// wantHold checks how much of the hold of g applies in partition 0 of t.
+func (x *configWorld) wantHold(want int64) {
+	x.h.Clock.Sleep(time.Second)
+	x.must(x.c.Refresh("t"))
+	leader := func(payload []byte) ([]byte, error) {
+		q := wire.NewDescribeLogDirsRequest()
+		q.Topics, q.MillraceExplain = []wire.DescribeLogDirsRequestDescribableLogDirTopic{}, payload
+		return x.ask(x.c.Leader("t", 0), q).(*wire.DescribeLogDirsResponse).MillraceExplained, nil
+	}
+	got, err := adminapi.CallQueueHolds.Invoke(leader, &adminapi.QueueHoldsRequest{Topic: "t"})
+	x.must(err)
+	x.want(len(got.Holds) == 1 && got.Holds[0].Effective == want, "got %+v, want a hold of %d bytes", got.Holds, want)
+}
+
+func (x *configWorld) subscribeTo(topic string) {
+	q := wire.NewAlterShareGroupOffsetsRequest()
+	q.GroupId = "g"
+	q.Topics = []wire.AlterShareGroupOffsetsRequestTopic{
+		{TopicName: topic, Partitions: []wire.AlterShareGroupOffsetsRequestPartition{{}}},
+	}
+	askCoordinator(x, q, func(a *wire.AlterShareGroupOffsetsResponse) wire.ErrorCode { return a.ErrorCode })
+}
+
+func (x *configWorld) finishUpgrade() {
+	x.config.Level = level.Newest
+	x.blackout()
+	x.must(x.eventually("finish the upgrade", func() error {
+		return x.c.UpdateFeature(level.Feature, int16(level.Newest))
+	}))
+	x.h.Clock.Sleep(time.Second)
+}
+
+func (x *configWorld) tryHold(bytes string) error {
+	return x.tryAlter(catalog.ResourceGroup, "g", config.ShareRetentionHold, bytes)
+}
+
+func TestHoldsNeedPermission(t *testing.T) {
+	const denied = wire.ErrTopicAuthorizationFailed
+	for _, c := range []struct {
+		name string
+		at   level.Level
+		run  func(*configWorld)
+	}{
+		{"a reader is refused", level.Newest, func(x *configWorld) {
+			x.leaveRecordUnfinished()
+			x.becomeReader("t")
+			x.wantCode("a reader's hold", x.tryHold("1000000"), denied)
+			x.wantHeld(false)
+		}},
+		{"a reader's hold is ignored in a later topic", level.Newest, func(x *configWorld) {
+			x.configureTopic("segment.ms", "1000", "retention.ms", "30000")
+			x.becomeReader("t")
+			x.holdRetention()
+			x.acknowledge(x.holdFirstRecord(), 0, ackAccept)
+			x.produce(x.record("job", 1))
+			x.wantHold(0)
+			x.wantHeld(false)
+		}},
+		{"a permitted hold outlasts the permission", level.Newest, func(x *configWorld) {
+			x.leaveRecordUnfinished()
+			x.holdRetention()
+			x.becomeReader("t")
+			x.must(x.tryHold("1000000"))
+			x.wantCode("raising it", x.tryHold("1000001"), denied)
+			x.must(x.tryHold("5000"))
+			x.wantHold(5000)
+			x.wantHeld(true)
+		}},
+		{"the topic's maximum permits a hold", level.Newest, func(x *configWorld) {
+			x.leaveRecordUnfinished()
+			x.configureTopic(config.ShareMaxHold, "5000")
+			x.becomeReader("t")
+			x.holdRetention()
+			x.wantHold(5000)
+			x.wantHeld(true)
+		}},
+		{"a permission on one topic does not cover the next", level.Newest, func(x *configWorld) {
+			x.must(x.createTopic("own", 1))
+			x.holdRetention()
+			x.subscribeTo("own")
+			x.becomeReader("t")
+			x.holdFirstRecord()
+			x.wantHold(0)
+		}},
+		{"an older hold keeps working", level.Eleven, func(x *configWorld) {
+			x.leaveRecordUnfinished()
+			x.holdRetention()
+			x.becomeReader("t")
+			err := x.tryAlter(catalog.ResourceTopic, "u", config.ShareMaxHold, "1")
+			x.wantCode("a maximum", err, wire.ErrInvalidConfig)
+			x.finishUpgrade()
+			x.wantHeld(true)
+			x.must(x.tryHold("5000"))
+			x.wantHeld(true)
+		}},
+		{"an older hold does not cover a later topic", level.Eleven, func(x *configWorld) {
+			x.holdRetention()
+			x.subscribeTo("u")
+			x.becomeReader("t")
+			x.finishUpgrade()
+			x.holdFirstRecord()
+			x.wantHold(0)
+		}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			properties := map[string]string{
+				"authorizer.class.name": config.StandardAuthorizer, "allow.everyone.if.no.acl.found": "true",
+			}
+			err := runConfigWorldAt(c.at, 3, properties, func(x *configWorld) {
+				x.c.SetReplicas(3)
+				x.must(x.createTopic("t", 1))
+				x.must(x.createTopic("u", 1))
+				x.produce(x.record("first", 1))
+				c.run(x)
+			})
+			if err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
