@@ -55,6 +55,23 @@ func (q *Queue) AcknowledgeSessionless(member string, acks []Ack, t Times, now h
 	return q.begin(w), wire.ErrNone
 }
 
+// FirstReturning returns the first offset that valid acknowledgements release for another delivery. A record at the
+// delivery limit is given up instead.
+func (q *Queue) FirstReturning(member string, acks []Ack, now host.Instant) (offset int64, found bool) {
+	invalid := func(a Ack) bool { return q.checkAck(member, a, false, now) != wire.ErrNone }
+	if q.applied == nil || slices.ContainsFunc(acks, invalid) {
+		return 0, false
+	}
+	for _, a := range acks {
+		for part, r := range q.ranges(a.Span) {
+			if a.Type == Release && r.State == queue.Locked && r.Count < q.config.DeliveryLimit {
+				return part.First, true
+			}
+		}
+	}
+	return 0, false
+}
+
 // renewFor returns the write that renews a member's locks for a chosen time.
 func (q *Queue) renewFor(member string, acks []Ack, d time.Duration) (*Write, wire.ErrorCode) {
 	w := q.newWrite()

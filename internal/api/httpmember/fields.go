@@ -22,7 +22,7 @@ const (
 	TagReady = 19794
 	// TagSkipped, in a partition of a ShareFetch response, counts the offsets that a new queue has started after.
 	TagSkipped = 19795
-	// TagState, in a partition of a ShareAcknowledge response, is the JobState that goes with INVALID_RECORD_STATE.
+	// TagState, in a partition of a ShareAcknowledge response, is the JobState of a stale receipt or a renewal.
 	TagState = 19795
 )
 
@@ -34,4 +34,6 @@ const (
 	JobUnknown JobState = iota
 	JobUnfinished
 	JobFinished
+	// JobExpiring goes with a successful renewal: retention may delete the job before its lock ends.
+	JobExpiring
 )

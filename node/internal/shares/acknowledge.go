@@ -48,13 +48,17 @@ func (l *leader) acknowledge(call *acknowledgeCall) (result *host.Future[ackResu
 		return result, false
 	}
 	w, lock, code := l.decide(q, call)
+	var state httpmember.JobState
+	if code == wire.ErrNone && l.renewsBeyondRetention(q, call.Acks, lock) {
+		state = httpmember.JobExpiring
+	}
 	done := func(code wire.ErrorCode) {
 		if code == wire.ErrNone {
 			l.service.counters.countAcks(call.Acks)
 		} else if code == wire.ErrUnknownTopicOrPartition { // it may have left the shard
 			code = wire.ErrNotLeaderOrFollower
 		}
-		result.Set(ackResult{Code: code, Lock: lock})
+		result.Set(ackResult{Code: code, Lock: lock, State: state})
 	}
 	switch {
 	case code == wire.ErrInvalidRecordState && httpmember.Is(string(call.Member)):

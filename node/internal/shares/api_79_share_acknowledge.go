@@ -25,6 +25,9 @@ func (s *Service) shareAcknowledge(c *core.Request, q *wire.ShareAcknowledgeRequ
 		if len(p.batches) == 0 && p.ackCode == wire.ErrNone {
 			continue
 		}
+		if p.ackCode == wire.ErrPolicyViolation && r.times.Delay != nil {
+			p.refusal = r.delayRefusal()
+		}
 		d := wire.ShareAcknowledgeResponsePartitionData{PartitionIndex: p.Index, ErrorCode: p.ackCode, ErrorMessage: p.ackMessage()}
 		d.MillraceLockMs, d.MillraceState = p.lock.Milliseconds(), int64(p.state)
 		if p.ackCode == wire.ErrNotLeaderOrFollower {

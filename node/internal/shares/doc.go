@@ -21,7 +21,7 @@
 // A member's pace limits what a fetch gets, and how long it waits (pacing.go, ready_keys.go).
 //
 // The HTTP server fetches and acknowledges without a session (sessionless.go), and with times that its workers choose
-// (chosen.go).
+// (chosen.go). Those are compared with the retention (expiry.go).
 //
 // # Coordinators
 //

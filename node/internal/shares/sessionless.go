@@ -45,6 +45,9 @@ func (l *leader) decide(q *ledQueue, call *acknowledgeCall) (w *share.Write, loc
 		w, code = q.state.Acknowledge(member, call.Acks, call.Repeated, l.now)
 		return w, 0, code
 	}
+	if l.losesJob(q, call) {
+		return nil, 0, wire.ErrPolicyViolation
+	}
 	l.setWall(q)
 	w, code = q.state.AcknowledgeSessionless(member, call.Acks, call.Times, l.now)
 	return w, q.state.RenewalLock(call.Acks, call.Times), code

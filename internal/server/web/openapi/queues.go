@@ -10,7 +10,10 @@ func withQueues(a api) api {
 		summary:    "Lock jobs of a share group, with a long poll. The response is empty if there are none",
 		parameters: "queue.group queue.max queue.wait lock accept raw key_format format array",
 		response:   content(node{jsonType: list(ref("Job")), lines: ref("Job")}),
-		headers:    node{"Skipped-Records": responseHeader("How many existing offsets a new queue has started after.")},
+		headers: node{
+			"Skipped-Records":   responseHeader("How many existing offsets a new queue has started after."),
+			"Retention-Warning": responseHeader("Present if retention may delete a job before its chosen lock ends."),
+		},
 	})
 	for _, action := range []struct{ name, parameter, summary string }{
 		{"accept", "", "Finish a job"},

@@ -196,6 +196,8 @@ type failure struct {
 	Results    []any `json:"results,omitempty"`
 	retryAfter int
 	stale      bool
+	// expires is set for a release whose delay outlasts the retention.
+	expires bool
 }
 
 func (f *failure) Error() string { return f.Message }

@@ -43,6 +43,8 @@ type receiver struct {
 	jobs map[delivery][]int64
 	// groupLockMillis is the group's lock duration, once there are jobs.
 	groupLockMillis int32
+	// retentionMillis is Gateway.QueueRetentionMs, once a job has needed it.
+	retentionMillis *int64
 	// unreadable has the partitions whose next batch cannot be decoded. readErr is reported if no other has jobs.
 	unreadable []int32
 	readErr    error
@@ -282,6 +284,7 @@ func (r *receiver) addJob(record *kgo.Record, id receipt, count int16, lockMilli
 	if r.lock != nil {
 		lockMillis = int32(r.lock.Milliseconds())
 	}
+	r.checkExpiry(record)
 	unclosed := body[:len(body)-1]
 	p.body = fmt.Appendf(unclosed, `,"delivery_count":%d,"lock_ms":%d,"receipt":"%v"}`+"\n", count, lockMillis, id)
 	p.room--

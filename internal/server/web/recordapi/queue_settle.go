@@ -61,6 +61,12 @@ func isStale(err error) bool {
 	return ok && f.stale
 }
 
+// concernsOneJob reports whether a leader may have refused a list of receipts because of only one of them.
+func concernsOneJob(err error) bool {
+	f, ok := errors.AsType[*failure](err)
+	return ok && (f.stale || f.expires)
+}
+
 func unconfirmed(partition int32, cause error) error {
 	return refuse(http.StatusServiceUnavailable,
 		"the leader of partition %d did not confirm the request, which may have taken effect; send it again: %v",
@@ -78,7 +84,9 @@ type acknowledged struct {
 type settlement struct {
 	receipt
 	lockMillis int32
-	err        error
+	// expiring is set if retention may delete the job during its renewed lock.
+	expiring bool
+	err      error
 }
 
 // settled is the response for a receipt that has succeeded.
@@ -115,6 +123,9 @@ func (c *queueCall) settle(how ackType) error {
 		})
 	}
 	_ = running.Wait() // each settlement has its own error
+	if slices.ContainsFunc(all, func(s settlement) bool { return s.expiring }) {
+		c.warnOfExpiry()
+	}
 	if !c.query.Has("receipt") {
 		c.sendSettlements(all, array)
 		return nil
@@ -183,7 +194,7 @@ func (c *queueCall) sendSettlements(all []settlement, array bool) {
 }
 
 // settleTogether sets the outcomes of receipts of one delivery. A leader refuses all offsets of a request if one is
-// stale, so the halves of a refused list are sent again.
+// stale or expires during its delay, so the halves of a refused list are sent again.
 func (c *queueCall) settleTogether(ctx context.Context, list []*settlement, how ackType) {
 	slices.SortStableFunc(list, func(a, b *settlement) int { return cmp.Compare(a.offset, b.offset) })
 	offsets := make([]int64, len(list))
@@ -196,7 +207,7 @@ func (c *queueCall) settleTogether(ctx context.Context, list []*settlement, how 
 		got, err = c.acknowledge(list[0].delivery, offsets, how)
 		c.acks.Release(1)
 	}
-	if isStale(err) && len(list) > 1 {
+	if concernsOneJob(err) && len(list) > 1 {
 		c.settleTogether(ctx, list[:len(list)/2], how)
 		c.settleTogether(ctx, list[len(list)/2:], how)
 		return
@@ -208,6 +219,7 @@ func (c *queueCall) settleTogether(ctx context.Context, list []*settlement, how 
 		s.err = err
 		if how == ackRenew {
 			s.lockMillis = cmp.Or(got.chosenLockMillis, got.groupLockMillis)
+			s.expiring = err == nil && got.state == httpmember.JobExpiring
 		}
 	}
 }
@@ -291,6 +303,9 @@ func sendAcknowledge(to *kgo.Broker, q *kmsg.ShareAcknowledgeRequest) (got ackno
 		return got, errors.New("the response has no result for the partition")
 	}
 	p := &a.Topics[0].Partitions[0]
+	if p.ErrorCode == kerr.PolicyViolation.Code && p.ErrorMessage != nil {
+		return got, &failure{Status: http.StatusBadRequest, Message: *p.ErrorMessage, expires: true}
+	}
 	return acknowledged{
 		groupLockMillis:  a.AcquisitionLockTimeoutMillis,
 		chosenLockMillis: int32(tagValue(&p.UnknownTags, httpmember.TagLock)),
