@@ -49,6 +49,51 @@ the queue of share group @ in topic @.more is ready: 1 partition, lag 1 record
 	do("queue create @.late @ --from latest --no-dead-letters").wantOutput(t, "lag 0 records")
 }
 
+func TestQueueCreateForDelayedJobs(t *testing.T) {
+	t.Parallel()
+	b := startBroker(t)
+	b.must(t, "queue create workers jobs -p 1", "topic create stamped -c message.timestamp.type=LogAppendTime")
+	b.ask("produce jobs a --delay 30m").wantError(t, cli.ExitOK, "has no effect", "deliver.at", "--max-delay")
+	b.ask("produce stamped a --delay 30m").wantError(t, cli.ExitOK, "has no effect", "LogAppendTime")
+	b.ask("queue create workers stamped --max-delay 1d").wantError(t, cli.ExitRefused, "cannot delay jobs")
+	b.ask("queue create workers jobs --max-delay 0s").wantError(t, cli.ExitUsage, "positive duration")
+	b.ask("queue create workers jobs --max-delay 1d").wantOutput(t, "deliver.at=timestamp for topic jobs")
+	b.must(t, "queue create workers later --max-delay 1d")
+	for _, topic := range []string{"jobs", "later"} {
+		if got := b.ask("produce " + topic + " a --delay 24h"); got.code != cli.ExitOK || got.err != "" {
+			t.Errorf("the longest delay in %s: got %+v, want success without a warning", topic, got)
+		}
+	}
+	if got := b.ask("produce jobs a --delay 25h"); got.code == cli.ExitOK || !strings.Contains(got.err, "too long") {
+		t.Errorf("a longer delay: got %+v, want a warning, and the broker's refusal", got)
+	}
+}
+
+func TestCommandsShowRetentionHolds(t *testing.T) {
+	t.Parallel()
+	b := startBroker(t)
+	b.must(t, "topic create jobs -p 1 -c millrace.share.retention.hold.max.bytes=1000000", "produce jobs a")
+	const capped = "hold of share group workers keeps only 1.0 MB of 1.0 GB"
+	b.ask("queue create workers jobs --retention-hold 1GB").wantError(t, cli.ExitOK, capped)
+	b.ask("topic explain jobs:0 0").wantOutput(t, capped)
+	b.ask("queue describe workers").wantOutput(t, capped)
+	b.ask("config alter group workers --json --set millrace.share.retention.hold.bytes=1GB").wantOutput(t, capped)
+}
+
+func TestMirrorFollowsTheMaximumHold(t *testing.T) {
+	t.Parallel()
+	const maximum = "millrace.share.retention.hold.max.bytes"
+	from, to := startBroker(t), startBroker(t)
+	from.must(t, "topic create jobs -c "+maximum+"=0")
+	to.must(t, "mirror create m --source "+from.Listen, "mirror status --wait")
+	to.await(t, "config describe topic jobs", maximum)
+	from.must(t, "config alter topic jobs --yes --delete "+maximum+" --set max.message.bytes=54321")
+	to.await(t, "config describe topic jobs", "54321")
+	if got := to.ask("config describe topic jobs").out; strings.Contains(got, maximum) {
+		t.Errorf("got %s, want no %s", got, maximum)
+	}
+}
+
 func TestRefusalSaysHowLongHTTPMembersStay(t *testing.T) {
 	t.Parallel()
 	b := startBroker(t, "--override=group.share.max.record.lock.duration.ms=3600000")

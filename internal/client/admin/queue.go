@@ -110,8 +110,20 @@ type Queue struct {
 	// Counts is nil unless the brokers are Millrace's.
 	Counts      *adminapi.Counts `json:"counts,omitempty"`
 	LetterTopic string           `json:"deadLetterTopic,omitempty"`
-	Members     []QueueMember    `json:"members"`
-	Partitions  []QueuePartition `json:"partitions"`
+	// DeadLetters counts the records in LetterTopic. It is nil without one, and -1 if unknown.
+	DeadLetters *int64 `json:"deadLetters,omitempty"`
+	// Holds has the group's retention hold in each of its topics.
+	Holds      []Hold           `json:"holds,omitempty"`
+	Members    []QueueMember    `json:"members"`
+	Partitions []QueuePartition `json:"partitions"`
+}
+
+// LetterCount returns DeadLetters, or 0 if the group has no dead letter topic.
+func (q *Queue) LetterCount() int64 {
+	if q.DeadLetters == nil {
+		return 0
+	}
+	return *q.DeadLetters
 }
 
 // QueueMember is a member of a share group.
@@ -171,11 +183,18 @@ func (k Client) DescribeQueue(ctx context.Context, g *Group) *Queue {
 		if s, ok := statuses[TopicPartition{p.Topic, p.Partition}]; ok {
 			out.Counts, out.Holders, q.LetterTopic = &s.Counts, s.Holders, s.LetterTopic
 			q.Counts.Add(s.Counts)
+			if s.Hold != nil {
+				q.Holds = append(q.Holds, Hold{*s.Hold})
+			}
 			for _, h := range s.Holders {
 				held[h.Member] += h.Records
 			}
 		}
 		q.Partitions = append(q.Partitions, out)
+	}
+	q.Holds = distinctHolds(q.Holds)
+	if q.LetterTopic != "" {
+		q.DeadLetters = new(k.countLetters(ctx, q.LetterTopic))
 	}
 	for _, m := range g.Members {
 		if q.Counts == nil {

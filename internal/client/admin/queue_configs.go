@@ -171,7 +171,7 @@ func (k Client) ensureLetterTopic(ctx context.Context, r *CreatedQueue) error {
 	return nil
 }
 
-// HoldWarning returns a warning if changes set a retention hold for a group that lacks queues, or "".
+// HoldWarning returns a warning if changes set a retention hold that does not apply in full, or "".
 func (k Client) HoldWarning(ctx context.Context, r ConfigResource, changes []ConfigChange) string {
 	holds := func(c ConfigChange) bool {
 		return c.Name == config.ShareRetentionHold && c.Value != nil && configNumber(*c.Value) > 0
@@ -191,5 +191,9 @@ func (k Client) HoldWarning(ctx context.Context, r ConfigResource, changes []Con
 	case lag.incomplete():
 		return "the retention hold applies only where the group has a queue, and some partitions report none" + advice
 	}
-	return ""
+	var limits []string
+	for _, h := range k.limitedHolds(ctx, r.Name) {
+		limits = append(limits, h.String())
+	}
+	return strings.Join(limits, "; ")
 }

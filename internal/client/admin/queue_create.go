@@ -21,6 +21,8 @@ type QueueRequest struct {
 	Partitions int32
 	// Configs are the group configs that the user has given. Only a new group gets others.
 	Configs map[string]string
+	// MaxDelay, unless it is 0, is how far ahead the topic must let producers schedule jobs.
+	MaxDelay time.Duration
 }
 
 // CreatedQueue is the result of CreateQueue.
@@ -34,6 +36,8 @@ type CreatedQueue struct {
 	LetterTopic   string                 `json:"deadLetterTopic,omitempty"`
 	Partitions    []adminapi.QueueOpened `json:"partitions"`
 	Warnings      []string               `json:"warnings"`
+	// TopicChanges are what it has done to the configs of the queue's topic.
+	TopicChanges []ConfigChange `json:"topicChanges,omitempty"`
 }
 
 // CreateQueue creates what is missing of a queue: its topics, the group, and its state in each partition. The group is
@@ -63,18 +67,27 @@ func (k Client) CreateQueue(ctx context.Context, q QueueRequest) (*CreatedQueue,
 	if err := k.subscribeQueue(ctx, q); err != nil {
 		return r, err
 	}
-	return r, k.openQueues(ctx, r, partitions)
+	if err := k.openQueues(ctx, r, partitions); err != nil {
+		return r, err
+	}
+	for _, h := range k.limitedHolds(ctx, q.Group) {
+		r.Warnings = append(r.Warnings, h.String())
+	}
+	return r, nil
 }
 
 // prepareQueue creates the topics, sets the configs, and returns the number of partitions.
 func (k Client) prepareQueue(ctx context.Context, q QueueRequest, r *CreatedQueue) (int32, error) {
-	partitions, err := k.ensureQueueTopic(ctx, r, q.Topic, q.Partitions, nil)
+	partitions, err := k.ensureQueueTopic(ctx, r, q.Topic, q.Partitions, newTopicDelayConfigs(q.MaxDelay))
 	if err != nil {
 		return 0, err
 	}
 	if q.Partitions > 0 && partitions != q.Partitions {
 		return 0, &Error{Kind: Rejected, Hint: "leave out --partitions",
 			Message: fmt.Sprintf("topic %s exists, and has %s", q.Topic, human.Count(int(partitions), "partition"))}
+	}
+	if err := k.allowDelays(ctx, r, q.MaxDelay); err != nil {
+		return 0, err
 	}
 	if err := k.ensureLetterTopic(ctx, r); err != nil {
 		return 0, err
@@ -127,7 +140,8 @@ func retryQueueStep(ctx context.Context, step func() error) error {
 	for began := time.Now(); ; {
 		err := step()
 		if refusal, ok := errors.AsType[*adminapi.Error](err); ok {
-			if int16(refusal.Code) == kerr.UnsupportedVersion.Code {
+			switch int16(refusal.Code) {
+			case kerr.UnsupportedVersion.Code, kerr.PolicyViolation.Code: // their messages have the remedy
 				return callError(err)
 			}
 			err = kerr.ErrorForCode(int16(refusal.Code))

@@ -67,6 +67,26 @@ func (l *deadLetter) copy() *kgo.Record {
 	return r
 }
 
+// countLetters returns the number of offsets in a dead letter topic, or -1 if that of a partition is unknown.
+func (k Client) countLetters(ctx context.Context, topic string) (letters int64) {
+	t, err := k.topicMetadata(ctx, topic)
+	if err != nil {
+		return -1
+	}
+	var partitions []Partition
+	for _, p := range t.Partitions {
+		partitions = append(partitions, Partition{Partition: p.Partition, Leader: p.Leader, LogStart: -1, LogEnd: -1})
+	}
+	k.AddLogOffsets(ctx, topic, partitions)
+	for _, p := range partitions {
+		if p.LogStart < 0 || p.LogEnd < 0 {
+			return -1
+		}
+		letters = AddOffsets(letters, p.LogEnd-p.LogStart)
+	}
+	return letters
+}
+
 // fetchOnce returns some records of a partition from an offset on, and the offset after them.
 func (k Client) fetchOnce(ctx context.Context, t kadm.TopicDetail, index int32, offset int64) ([]*kgo.Record, int64, error) {
 	if leaderless(t.Partitions[index]) {

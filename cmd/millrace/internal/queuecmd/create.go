@@ -28,6 +28,7 @@ type createFlags struct {
 	partitions         int32
 	ordered, noLetters bool
 	configs            []string
+	maxDelay           string
 }
 
 func createCommand(s *cli.Session) *cobra.Command {
@@ -41,6 +42,7 @@ func createCommand(s *cli.Session) *cobra.Command {
 			"The command can be repeated while workers run. Partitions in which the group has state keep it, " +
 			"and the configs of an existing group change only by flags. They apply to all of the group's topics.",
 		Example: "  millrace queue create workers jobs\n" +
+			"  millrace queue create mailer reminders --max-delay 7d\n" +
 			"  millrace queue create billing orders --ordered --retention-hold 10GB",
 		Args:        cobra.ExactArgs(2),
 		Annotations: cli.Changes(),
@@ -68,6 +70,7 @@ func createCommand(s *cli.Session) *cobra.Command {
 	}
 	f.BoolVar(&o.ordered, "ordered", false, "deliver the jobs of each key one at a time, in order")
 	f.BoolVar(&o.noLetters, "no-dead-letters", false, "skip jobs that are given up, without a dead letter")
+	f.StringVar(&o.maxDelay, "max-delay", "", "have the topic deliver jobs at their timestamps, up to this `time` ahead")
 	f.Int32VarP(&o.partitions, "partitions", "p", -1, "number of partitions of a new topic; -1 is the broker's default")
 	f.StringArrayVarP(&o.configs, "config", "c", nil, "further group config as `NAME=VALUE`; may be repeated")
 	return c
@@ -81,6 +84,12 @@ func (o *createFlags) request(c *cobra.Command, group, topic string) (q admin.Qu
 	}
 	if o.partitions < 1 && o.partitions != -1 {
 		return q, fmt.Errorf("--partitions must be at least 1, not %d", o.partitions)
+	}
+	if c.Flags().Changed("max-delay") {
+		q.MaxDelay, err = human.ParseDuration(o.maxDelay)
+		if err != nil || q.MaxDelay <= 0 {
+			return q, fmt.Errorf("--max-delay must be a positive duration such as 30m or 7d, not %q", o.maxDelay)
+		}
 	}
 	settings := o.configs
 	for _, flag := range configFlags {
@@ -113,7 +122,7 @@ func (o *createFlags) request(c *cobra.Command, group, topic string) (q admin.Qu
 
 // printUnfinished lists what a failed command has changed, if anything. r may be nil.
 func printUnfinished(s *cli.Session, r *admin.CreatedQueue) {
-	if r == nil || len(r.CreatedTopics)+len(r.Changes) == 0 {
+	if r == nil || len(r.CreatedTopics)+len(r.TopicChanges)+len(r.Changes) == 0 {
 		return
 	}
 	_ = s.Print(r, func() error { // the command's own error matters more
@@ -126,6 +135,9 @@ func printUnfinished(s *cli.Session, r *admin.CreatedQueue) {
 func printChanges(s *cli.Session, r *admin.CreatedQueue) {
 	for _, name := range r.CreatedTopics {
 		cli.Printf(s.Out, "created topic %s\n", name)
+	}
+	for _, change := range r.TopicChanges {
+		cli.Printf(s.Out, "set %s=%s for topic %s\n", change.Name, *change.Value, r.Topic)
 	}
 	for _, change := range r.Changes {
 		cli.Printf(s.Out, "set %s=%s\n", change.Name, *change.Value)

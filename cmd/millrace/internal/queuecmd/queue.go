@@ -101,6 +101,16 @@ func describeCommand(s *cli.Session) *cobra.Command {
 	}
 }
 
+func printLetters(s *cli.Session, q *admin.Queue) {
+	switch letters := q.LetterCount(); {
+	case letters < 0:
+		cli.Printf(s.Out, "the number of dead letters in %s is unknown\n", q.LetterTopic)
+	case letters > 0:
+		cli.Printf(s.Out, "%s has %s; `millrace queue replay %[1]s --dry-run` shows those not replayed yet\n",
+			q.LetterTopic, human.Count(int(letters), "dead letter"))
+	}
+}
+
 func printQueue(s *cli.Session, q *admin.Queue) error {
 	cli.Printf(s.Out, "share group %s, %s, %s, coordinator %d, lag %s", q.Group, q.State, human.Count(len(q.Members), "member"), q.Coordinator,
 		admin.LagText(q.Lag, q.LagIncomplete))
@@ -108,6 +118,7 @@ func printQueue(s *cli.Session, q *admin.Queue) error {
 		cli.Printf(s.Out, ", dead letters in %s", q.LetterTopic)
 	}
 	fmt.Fprintln(s.Out)
+	printLetters(s, q)
 	if q.Counts != nil && q.Counts.Blocked != "" {
 		cli.Printf(s.Out, "%s\n", q.Counts.Blocked)
 	}
@@ -116,6 +127,9 @@ func printQueue(s *cli.Session, q *admin.Queue) error {
 	}
 	if q.Counts != nil && q.Counts.LetterReason != "" {
 		cli.Printf(s.Out, "%s cannot be written: %s\n", human.Count(int(q.Counts.Letters), "dead letter"), q.Counts.LetterReason)
+	}
+	for _, h := range q.Holds {
+		cli.Printf(s.Out, "%s\n", h.String())
 	}
 	if len(q.Partitions) == 0 {
 		fmt.Fprintln(s.Out, "  no partitions")

@@ -227,13 +227,16 @@ func (o *produceOptions) parse(line []byte) (*kgo.Record, error) {
 	return &kgo.Record{Key: key, Value: value}, err
 }
 
-// loadLimits prepares the warning about the topic's retention, and returns its largest batch size.
+// loadLimits handles the warnings about the topic's retention and --delay, and returns its largest batch size.
 func (o *produceOptions) loadLimits(ctx context.Context, s *cli.Session) (int32, error) {
 	topic, err := describeTopic(ctx, s, o.topic)
 	if err != nil {
 		return 0, err
 	}
 	o.expiry = newExpiryWarning(s, topic)
+	if warning := delayWarning(topic, o.delay); warning != "" {
+		cli.Printf(s.Err, "warning: %s\n", warning)
+	}
 	return maxBatchBytes(topic), nil
 }
 

@@ -19,7 +19,7 @@ func explainCommand(s *cli.Session) *cobra.Command {
 		Long: "Explain the state of an offset: its record and batch, whether a later record has the same key and why compaction has " +
 			"not removed it yet, or whether retention, DeleteRecords or compaction removed it. Replicas compact independently, so " +
 			"each is queried. Up to 256 MiB of the log after the offset are searched for a later record. Requires DESCRIBE on the " +
-			"cluster and READ on the topic.",
+			"cluster and READ on the topic. The retention holds of share groups on the topic are listed first.",
 		Example:     "  millrace topic explain customers:0 4711",
 		Args:        cobra.RangeArgs(2, 3),
 		Annotations: cli.Reads(),
@@ -45,10 +45,20 @@ func explainOffset(ctx context.Context, s *cli.Session, k admin.Client, topic st
 	if err != nil {
 		return err
 	}
+	held := k.TopicHolds(ctx, topic)
 	if s.JSON {
-		return s.PrintJSON(map[string]any{"topic": topic, "partition": index, "offset": offset, "replicas": replicas})
+		return s.PrintJSON(map[string]any{
+			"topic": topic, "partition": index, "offset": offset, "replicas": replicas,
+			"holds": held.Holds, "holdsIncomplete": held.Incomplete,
+		})
 	}
 	fmt.Fprintf(s.Out, "offset %d of %s-%d\n", offset, topic, index)
+	for _, h := range held.Holds {
+		cli.Printf(s.Out, "%s\n", h.String())
+	}
+	if held.Incomplete {
+		s.Note("retention holds may be missing: the leader of a partition has not reported them")
+	}
 	for _, r := range replicas {
 		role := ""
 		if r.Leader {

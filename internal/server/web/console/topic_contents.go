@@ -17,8 +17,9 @@ type topicContents struct {
 	MaxRecords int64 `json:"maxRecords"`
 	admin.PartitionSize
 	// Subjects are those of the topic's keys and values that exist and that the user may see.
-	Subjects []string `json:"subjects"`
-	HasTable bool     `json:"hasTable"`
+	Subjects  []string         `json:"subjects"`
+	HasTable  bool             `json:"hasTable"`
+	Retention admin.TopicHolds `json:"retention"`
 
 	// Tiered means that some partition is known to have remote bytes.
 	Tiered bool `json:"-"`
@@ -45,6 +46,7 @@ func (q *request) describeContents(k admin.Client, t *admin.Topic) (topicContent
 	var running sync.WaitGroup
 	running.Go(func() { k.AddLogOffsets(q.ctx, t.Name, withOffsets) })
 	running.Go(func() { c.HasTable = q.hasTable(k, t.Name) })
+	running.Go(func() { c.Retention = k.TopicHolds(q.ctx, t.Name) })
 	if c.SeesSizes { // a denied request would be audited at each refresh
 		running.Go(func() { sizes = k.MeasurePartitions(q.ctx, t) })
 	}
