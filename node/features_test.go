@@ -89,6 +89,7 @@ func TestAdminCalls(t *testing.T) {
 		"partition.verdicts CLUSTER:DESCRIBE",
 		"queue.describe GROUP:DESCRIBE, TOPIC:DESCRIBE",
 		"queue.explain GROUP:DESCRIBE, TOPIC:DESCRIBE",
+		"queue.holds TOPIC:DESCRIBE",
 		"queue.open GROUP:READ, TOPIC:READ",
 		"queue.replay GROUP:READ, TOPIC:READ",
 		"queue.subscribe GROUP:READ, TOPIC:READ",
