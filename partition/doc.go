@@ -78,16 +78,16 @@
 //
 // Until then the Raft entries after the previous checkpoint are retained, and reapplied after a crash.
 //
-// Open truncates the last segment to the checkpoint's position, unless the WAL refers to the bytes after it, and
-// deletes later segments, which may be partly written. This needs no fsync, because recovery repeats it after another
-// crash. A file that is missing or too short counts as corrupt (see Holes).
+// Open truncates the last segment to the checkpoint's position, or to the end of the later bytes that the WAL refers
+// to, and deletes later segments, which may be partly written. This needs no fsync, because recovery repeats it after
+// another crash. A file that is missing or too short counts as corrupt (see Holes).
 //
 // Only Checkpointed deletes files: when no durable checkpoint needs them, and after their last reader. Large files are
 // deleted in pieces, because a file system that discards freed blocks would stall the WAL's synchronous writes.
 //
 // The file of a large deleted segment may be recycled for a new one (Options.SpareDir), since overwriting changes no
 // file system metadata. All offsets in it are below the new segment's base offset, so no reader mistakes them for
-// records.
+// records. What is not overwritten 15 minutes after the deletion is truncated.
 //
 // The first write to a segment creates its file and directory entry. It precedes the SyncAll of the first checkpoint
 // that names the segment. Until then the segment's files count as pending ([Shared.PendingFiles]). While inodes are

@@ -334,6 +334,9 @@ func (l *Log) finishDeletions() {
 	segments := l.awaitingDurable
 	l.awaitingDurable = nil
 	for _, g := range segments {
+		if l.shared.mayBecomeSpare(g) {
+			g.stale.since = l.shared.host.Clock.Now()
+		}
 		g.deleteOnRelease = true
 		g.ref.Release()
 	}

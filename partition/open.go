@@ -46,8 +46,8 @@ func (l *Log) onDirReleased() {
 }
 
 // Open recovers a log from a durable checkpoint. It deletes the files that the checkpoint does not list, and truncates
-// the active segment to its checkpointed size unless Options.ReferencedByWAL names it. The caller then reapplies the
-// later entries. Nothing is synced, because recovery repeats these steps after another crash. A missing file, or an
+// the active segment to its checkpointed size, or to its position in Options.ReferencedByWAL. The caller then reapplies
+// the later entries. Nothing is synced, because recovery repeats these steps after another crash. A missing file, or an
 // active segment that is too short, is marked as corrupt and becomes a hole.
 func Open(s *Shared, dir string, c Checkpoint) (*Log, error) {
 	l, err := open(s, dir, c)
@@ -124,9 +124,9 @@ func (l *Log) markLost(r *rolledSegment, why string) {
 		"file", r.seg.name+logSuffix, "from", r.info.Base, "to", r.info.End, "reason", why)
 }
 
-// openActive restores the active segment. It truncates the bytes after the checkpointed size, which may be partly
-// written, unless the WAL refers to them. If the file is missing or too short, it marks the segment as corrupt and
-// starts a new one at the log end.
+// openActive restores the active segment. It truncates the bytes after the checkpointed size and after those that the
+// WAL refers to: they may be partly written, or the deleted records of a recycled file. If the file is missing or too
+// short, it marks the segment as corrupt and starts a new one at the log end.
 func (l *Log) openActive(exists bool) error {
 	size := int64(0)
 	var err error
@@ -141,9 +141,9 @@ func (l *Log) openActive(exists bool) error {
 		l.newActive()
 		return nil
 	}
-	replays := exists && l.neededForReplay(&l.info)
-	if !replays && exists {
-		if err := l.truncate(size, &l.info); err != nil {
+	referenced := l.referencedEnd(&l.info)
+	if keep := max(l.info.Bytes, referenced); size > keep {
+		if err := l.truncate(&l.info, keep); err != nil {
 			return err
 		}
 	}
@@ -156,15 +156,16 @@ func (l *Log) openActive(exists bool) error {
 		l.active.expectFiles(pendingFiles{index: 1})
 	}
 	l.active.requireVerification(l.info)
-	l.active.neededForReplay = replays
+	l.active.neededForReplay = exists && referenced > 0
 	if l.info.Bytes > 0 {
 		l.tail.stage.listed = l.active
 	}
 	return nil
 }
 
-// neededForReplay reports whether recovered WAL entries refer to staged bytes in the segment's file.
-func (l *Log) neededForReplay(i *SegmentInfo) bool {
+// referencedEnd returns the position after the staged bytes in the segment's file that recovered WAL entries refer to,
+// or 0 if there are none.
+func (l *Log) referencedEnd(i *SegmentInfo) int64 {
 	return l.shared.o.ReferencedByWAL[segmentName(l.dir, i.Base, i.Generation)+logSuffix]
 }
 
@@ -180,10 +181,10 @@ func (l *Log) truncateRolled() error {
 			return err
 		}
 		r.seg.overlong = true
-		if l.neededForReplay(&r.info) {
+		if l.referencedEnd(&r.info) > 0 {
 			r.seg.neededForReplay = true
 			l.tail.stage.truncations = append(l.tail.stage.truncations, &pendingTruncation{seg: r.seg, size: r.info.Bytes})
-		} else if err := l.truncate(size, &r.info); err != nil {
+		} else if err := l.truncate(&r.info, r.info.Bytes); err != nil {
 			return err
 		}
 	}
@@ -274,14 +275,11 @@ func (s *Shared) fileSize(name string) (int64, error) {
 	return size, errors.Join(err, file.Close())
 }
 
-// truncate shortens a segment's file from size to i.Bytes.
-func (l *Log) truncate(size int64, i *SegmentInfo) error {
-	if size == i.Bytes {
-		return nil
-	}
+// truncate shortens a segment's file to size.
+func (l *Log) truncate(i *SegmentInfo, size int64) error {
 	file, err := l.shared.host.Disk.Open(segmentName(l.dir, i.Base, i.Generation)+logSuffix, host.Mode{})
 	if err != nil {
 		return err
 	}
-	return errors.Join(file.Truncate(i.Bytes), file.Close())
+	return errors.Join(file.Truncate(size), file.Close())
 }

@@ -40,9 +40,9 @@ type Options struct {
 	OpenFiles, OpenWriters int
 	// Writers is the number of tasks that write segments; the default is 4.
 	Writers int
-	// ReferencedByWAL holds the paths of segment files with staged bytes that recovered WAL entries refer to. Open does
-	// not truncate them.
-	ReferencedByWAL map[string]bool
+	// ReferencedByWAL has, by the path of a segment file, the position after the staged bytes that recovered WAL entries
+	// refer to. Open keeps those bytes.
+	ReferencedByWAL map[string]int64
 	// SpareDir is where files of deleted segments are kept for reuse, because overwriting is cheaper than allocating.
 	// "" disables reuse. The caller must clear the directory at startup.
 	SpareDir string

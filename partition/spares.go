@@ -5,17 +5,21 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/limits"
 	"millrace/node/host"
 )
 
-// maxSpareIdle is how long an unused spare is kept, and how long a recycled file keeps its stale bytes without a write.
-const maxSpareIdle = 15 * time.Minute
+// maxStaleAge returns how long the bytes of a deleted segment may stay in a spare, or in the segment that overwrites
+// it: 15 minutes.
+func maxStaleAge(h host.Host) time.Duration { return limits.ErasureTime(h) * 15 / 20 }
 
 // staleContents describes the old batches in the file of a deleted segment. It determines which segments may reuse the
 // file.
 type staleContents struct {
 	// end is the offset after the last batch, and bytes the size of the file.
 	end, bytes int64
+	// since is when the deletion became durable. A slow reader may keep the file from becoming a spare for much longer.
+	since host.Instant
 }
 
 // markRecyclable makes the file of a segment about to be deleted eligible as a spare, and returns the segment.
@@ -24,11 +28,15 @@ func (r *rolledSegment) markRecyclable() *segment {
 	return r.seg
 }
 
+// mayBecomeSpare reports whether the file of a deleted segment is worth keeping.
+func (s *Shared) mayBecomeSpare(g *segment) bool {
+	return g.stale.bytes >= s.o.SpareBytes && s.o.SpareDir != ""
+}
+
 // spare is the file of a deleted segment, kept in Options.SpareDir for reuse.
 type spare struct {
 	staleContents
-	name  string
-	since host.Instant
+	name string
 }
 
 // spares tracks one writer's spare files, and its recycled segments that still have stale bytes. Only that writer uses
@@ -43,11 +51,11 @@ type spares struct {
 type recycledSegment struct {
 	seg       *segment
 	pos, size int64
-	since     host.Instant
+	since     host.Instant // see staleContents
 }
 
 // AllowSpares sets the disk space that spares may occupy, which is initially 0. Call it every few seconds with a limit
-// derived from the free space: each call also frees the spares that exceed the limit or maxSpareIdle.
+// derived from the free space: each call also frees the spares that exceed the limit or maxStaleAge.
 func (s *Shared) AllowSpares(bytes int64) {
 	s.spareLimit.Store(&bytes)
 	if s.spareBytes.Load() == 0 {
@@ -61,12 +69,11 @@ func (s *Shared) AllowSpares(bytes int64) {
 // keepAsSpare moves the file of a deleted segment to Options.SpareDir and passes it to the segment's writer. If it
 // returns false, the caller must delete the file.
 func (s *Shared) keepAsSpare(g *segment) bool {
-	eligible := g.stale.bytes >= s.o.SpareBytes && g.stale.bytes != 0 && s.o.SpareDir != ""
+	eligible := s.mayBecomeSpare(g)
 	if !eligible || s.closing.Load() != 0 || s.spareBytes.Load()+g.stale.bytes > *s.spareLimit.Load() || !s.reusable(g) {
 		return false
 	}
-	file := spare{staleContents: g.stale, name: fmt.Sprintf("%s/%d.spare", s.o.SpareDir, s.spareSequence.Add(1)),
-		since: s.host.Clock.Now()}
+	file := spare{staleContents: g.stale, name: fmt.Sprintf("%s/%d.spare", s.o.SpareDir, s.spareSequence.Add(1))}
 	err := s.host.Disk.Mkdir(s.o.SpareDir)
 	if err == nil {
 		err = s.host.Disk.Rename(g.name+logSuffix, file.name)
@@ -135,7 +142,7 @@ func (p *spares) take(g *segment) bool {
 		p.shared.deleteSpare(&file)
 		return false
 	}
-	p.inUse = append(p.inUse, recycledSegment{seg: g, size: file.bytes, since: p.shared.host.Clock.Now()})
+	p.inUse = append(p.inUse, recycledSegment{seg: g, size: file.bytes, since: file.since})
 	return true
 }
 
@@ -151,7 +158,7 @@ func (p *spares) wrote(g *segment, pos int64) {
 	}
 	r := &p.inUse[i]
 	p.shared.spareBytes.Add(r.pos - min(pos, r.size))
-	r.pos, r.since = pos, p.shared.host.Clock.Now()
+	r.pos = pos
 	if pos >= r.size {
 		p.inUse = slices.Delete(p.inUse, i, i+1)
 	}
@@ -166,18 +173,21 @@ func (p *spares) untrack(g *segment) {
 }
 
 // expireSpares deletes spares and truncates the stale bytes of recycled segments, if they exceed the space limit or
-// have been idle for maxSpareIdle.
+// maxStaleAge.
 func (w *writer) expireSpares() error {
 	s, now := w.shared, w.shared.host.Clock.Now()
-	idle := func(since host.Instant) bool {
-		return s.spareBytes.Load() > *s.spareLimit.Load() || now.Sub(since) > maxSpareIdle
+	expired := func(since host.Instant) bool {
+		return s.spareBytes.Load() > *s.spareLimit.Load() || now.Sub(since) > maxStaleAge(s.host)
 	}
-	for len(w.spares.files) > 0 && idle(w.spares.files[0].since) {
-		s.deleteSpare(&w.spares.files[0])
-		w.spares.files = w.spares.files[1:]
-	}
+	w.spares.files = slices.DeleteFunc(w.spares.files, func(file spare) bool {
+		if !expired(file.since) {
+			return false
+		}
+		s.deleteSpare(&file)
+		return true
+	})
 	for _, r := range slices.Clone(w.spares.inUse) {
-		if idle(r.since) {
+		if expired(r.since) {
 			if err := w.trimSpare(r.seg); err != nil {
 				return err
 			}

@@ -237,3 +237,37 @@ func shareSpare(x *spareLog) error {
 	}
 	return err
 }
+
+// Writes to a recycled file do not extend the time for which it keeps deleted records.
+func TestStaleBytesExpireDespiteWrites(t *testing.T) {
+	onSpares(t, func(x *spareLog) error {
+		err := x.retired()
+		for i := 0; i < 2 && err == nil; i++ {
+			x.Clock.Sleep(8 * time.Minute)
+			if err = x.extend(5, i == 0); err == nil {
+				_, err = x.settle()
+			}
+		}
+		x.shared.AllowSpares(1 << 20)
+		x.Clock.Sleep(time.Second)
+		const want = "p/00000000000000000020.log:20000 p/00000000000000000040.log:12288"
+		return errors.Join(err, x.want("16 minutes after the deletion", ".log", want))
+	})
+}
+
+// Recovery keeps only those bytes of a recycled file that the checkpoint or the WAL refers to.
+func TestStaleBytesDoNotOutlastRecovery(t *testing.T) {
+	onSpares(t, func(x *spareLog) error {
+		if err := errors.Join(x.retired(), x.fill(5)); err != nil {
+			return err
+		}
+		c, err := x.settle()
+		if err != nil {
+			return err
+		}
+		o := partition.Options{ReferencedByWAL: map[string]int64{x.SegmentFile(): 8192}}
+		_, err = partition.Open(partition.NewShared(x.Host, o), "p", c)
+		const want = "p/00000000000000000020.log:20000 p/00000000000000000040.log:8192"
+		return errors.Join(err, x.want("after recovery", ".log", want))
+	})
+}

@@ -83,7 +83,11 @@ func (x *stagedFixture) stage(h host.Host, l *partition.Log) error {
 
 // open recovers the log. needed is whether the WAL refers to the staged batches.
 func (x *stagedFixture) open(h host.Host, needed bool) (*partition.Log, error) {
-	return partition.Open(partition.NewShared(h, partition.Options{ReferencedByWAL: map[string]bool{x.file: needed}}), "p", x.disk)
+	referenced := map[string]int64{}
+	if needed {
+		referenced[x.file] = (x.end + int64(len(x.staged[0])+len(x.staged[1]))) &^ (host.Align - 1)
+	}
+	return partition.Open(partition.NewShared(h, partition.Options{ReferencedByWAL: referenced}), "p", x.disk)
 }
 
 // save makes a checkpoint durable.

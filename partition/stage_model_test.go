@@ -109,9 +109,9 @@ func (m *model) settle(end int64) {
 
 // checkSynced verifies after a crash that the synced ranges are intact, and lists their files in Options.ReferencedByWAL.
 func (m *model) checkSynced(h host.Host) error {
-	m.options.ReferencedByWAL = map[string]bool{} // m.staged survives the crash, as WAL entries would
+	m.options.ReferencedByWAL = map[string]int64{} // m.staged survives the crash, as WAL entries would
 	for _, f := range m.synced {
-		m.options.ReferencedByWAL[f.file] = true
+		m.options.ReferencedByWAL[f.file] = max(m.options.ReferencedByWAL[f.file], f.at+int64(len(f.bytes)))
 		file, err := h.Disk.Open(f.file, host.Mode{ReadOnly: true})
 		if err != nil {
 			return err

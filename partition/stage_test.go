@@ -67,7 +67,7 @@ func stageAndStart() error {
 			return fmt.Errorf("the staged batch is not in %s from %d to %d: %v", file, first, end, err)
 		}
 		f.Close()
-		_, err = partition.Open(partition.NewShared(h, partition.Options{ReferencedByWAL: map[string]bool{file: true}}), "p", c)
+		_, err = partition.Open(partition.NewShared(h, partition.Options{ReferencedByWAL: map[string]int64{file: end}}), "p", c)
 		if err == nil {
 			err = h.Disk.SyncAll()
 		}

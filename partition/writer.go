@@ -33,7 +33,7 @@ const (
 	trimCache
 	// keepSpare adds a file to the writer's spares.
 	keepSpare
-	// expireSpares frees the spares that exceed the space limit or have been idle for too long.
+	// expireSpares frees the spares that exceed the space limit or are too old.
 	expireSpares
 	// trimSpare truncates the stale bytes at the end of a recycled file.
 	trimSpare

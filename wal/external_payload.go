@@ -214,13 +214,13 @@ func (p *Place) readOnce(disk host.Disk, b []byte) error {
 	return fmt.Errorf("%w: reading %s at offset %d: %w", errUnreadable, p.File, p.At, err)
 }
 
-// ExternalFiles returns the names of the files that contain external parts of the recovered entries.
-func ExternalFiles(recovered []RecoveredShard) map[string]bool {
-	files := map[string]bool{}
+// ExternalFiles returns, for each file with external parts of the recovered entries, the offset after the last of them.
+func ExternalFiles(recovered []RecoveredShard) map[string]int64 {
+	files := map[string]int64{}
 	for _, s := range recovered {
 		for i := range s.Entries {
 			for _, p := range s.Entries[i].Payload.Places {
-				files[p.File] = true
+				files[p.File] = max(files[p.File], p.At+int64(p.To-p.From))
 			}
 		}
 	}

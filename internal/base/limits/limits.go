@@ -5,6 +5,8 @@
 package limits
 
 import (
+	"time"
+
 	"millrace/node/host"
 	"millrace/partition/history"
 )
@@ -45,13 +47,15 @@ var (
 	ExportedGroups = Limit{"ExportedGroups", 1, 2_000}
 	// ExportedOffsets limits the partitions and topics of groups in those metrics.
 	ExportedOffsets = Limit{"ExportedOffsets", 1, 5_000}
+	// ErasureMillis is the time in which deleted data leaves a broker's files. The steps take fixed fractions of it.
+	ErasureMillis = Limit{"ErasureMillis", 1_000, 20 * 60_000}
 )
 
 // All returns every limit.
 func All() []Limit {
 	return []Limit{
 		TailReads, TailBytes, StateBytes, RepairBytes, VerifiedBytes, FrameBytes, Leaderships, HistorySpans,
-		ExportedGroups, ExportedOffsets, WholeCheckpointBytes, MinStateBytes, CatchUpBytes,
+		ExportedGroups, ExportedOffsets, WholeCheckpointBytes, MinStateBytes, CatchUpBytes, ErasureMillis,
 	}
 }
 
@@ -69,6 +73,11 @@ func (l Limit) On(h host.Host) int {
 		}
 	}
 	return l.Production
+}
+
+// ErasureTime returns ErasureMillis on a host.
+func ErasureTime(h host.Host) time.Duration {
+	return time.Duration(ErasureMillis.On(h)) * time.Millisecond
 }
 
 // Reach reports to a simulated host that the limit has taken effect.
