@@ -118,7 +118,7 @@
 // A file is freed when it has no live records. Entries are live until their shard compacts them (Append.Compact) after
 // a checkpoint; Pressure lists the shards that pin the oldest file. Shard records and keyed records are live until they
 // are replaced, and are copied to the end of the log when nothing else in the oldest file is live. Entries are copied
-// only when the log approaches MaxBytes, and from a mostly live file only when it has reached that.
+// only for the erasure, or when the log approaches MaxBytes; from a mostly live file only when it has reached that.
 //
 // The log is full at MaxBytes, or at twice its live keyed records plus half of MaxBytes if that is more. Keyed records
 // therefore never keep it full; callers must limit them.
@@ -127,4 +127,10 @@
 // since the next file is created ahead of time and there are spares. An oversized file replaces a spare.
 // Pressure.Growth predicts how much more disk space the log may need. If there is no space for the next file, the log
 // stalls until there is.
+//
+// # Erasure
+//
+// Records that are no longer live stay in a file until it is overwritten or deleted. [Log.Erase] limits that time: it
+// deletes old spares, closes an old tail, has the shards compact the entries of old files ([Pressure.Expired]), and
+// relocates what is then still live. Decision 102 has the ages and the reasons.
 package wal

@@ -26,7 +26,8 @@ type fileManager struct {
 	spares         []spareFile
 	lastNumber     uint64 // the highest file number used so far
 	reader         cursor
-	failed         bool // an operation has failed; no more files are prepared, retired or read
+	now            time.Duration // the last argument of Log.Erase
+	failed         bool          // an operation has failed; no more files are prepared, retired or read
 }
 
 // spareFile is a file kept for reuse. Recovery ignores its contents.
@@ -34,25 +35,29 @@ type spareFile struct {
 	name      string
 	size      int64
 	handle    host.File
+	contents  contents
 	needsSync bool // found by Open: the process that created it may have crashed before syncing it
 }
 
-// fileRequest is a request to the file manager. At most one of prepare, retire, unreferenced and copy is set.
+// fileRequest is a request to the file manager. At most one of prepare, retire, unreferenced, copy and now is set.
 type fileRequest struct {
-	prepare      int64        // prepare the next log file with this size in bytes
-	minSize      int64        // with prepare: the smallest acceptable size if the disk is nearly full
-	retire       *logFile     // rename this file to a spare
-	unreferenced *logFile     // this retired file has no readers left, and can be reused or deleted
-	copy         []liveRecord // read these records for relocation
-	from         *logFile     // with copy: the file that contains the records
+	prepare      int64         // prepare the next log file with this size in bytes
+	minSize      int64         // with prepare: the smallest acceptable size if the disk is nearly full
+	unused       bool          // with prepare: create the file even if there is a spare
+	retire       *logFile      // rename this file to a spare
+	unreferenced *logFile      // this retired file has no readers left, and can be reused or deleted
+	copy         []liveRecord  // read these records for relocation
+	from         *logFile      // with copy: the file that contains the records
+	now          time.Duration // see Log.Erase
 }
 
-// event is a message to the writer: a result of the file manager, or a finished group write.
+// event is a message to the writer: a result of the file manager, a finished group write, or a call of Log.Erase.
 type event struct {
 	ready    *logFile
 	written  *groupWrite
-	copied   []recordCopy // the records read for a fileRequest.copy
-	diskFull bool         // there is no space for the next file
+	copied   []recordCopy  // the records read for a fileRequest.copy
+	diskFull bool          // there is no space for the next file
+	now      time.Duration // see Log.Erase
 	err      error
 }
 
@@ -82,6 +87,7 @@ func (o *Options) spareLimit() int { return int(max(2, o.MaxBytes/2/o.FileSize))
 func (fm *fileManager) run() {
 	var requests []fileRequest
 	wanted, minSize, deadline := int64(0), int64(0), host.Instant(0)
+	unused := false
 	for {
 		var more bool
 		requests, more = fm.requests.Drain(requests[:0])
@@ -90,6 +96,7 @@ func (fm *fileManager) run() {
 		}
 		for _, request := range requests {
 			wanted, minSize = max(wanted, request.prepare), max(minSize, request.minSize)
+			unused = unused || request.unused
 			fm.serve(request)
 		}
 		if fm.failed {
@@ -107,18 +114,19 @@ func (fm *fileManager) run() {
 			fm.waiter.WaitUntil(deadline)
 			continue
 		}
-		f, err := fm.prepare(wanted, minSize)
+		f, err := fm.prepare(wanted, minSize, unused)
 		if errors.Is(err, host.ErrNoSpace) {
 			// A full disk is not fatal: checkpoints and retention may free space.
 			fm.host.Log.Error("no space for the next WAL file; retrying",
 				slog.Int64("bytes", wanted), slog.Any("error", err))
 			fm.events.Post(event{diskFull: true})
+			unused = false // a spare needs no space, and the writer may come to wait for this file
 			deadline = fm.host.Clock.Now().Add(retryAfter)
 			continue
 		}
 		fm.failed = err != nil
 		fm.events.Post(event{ready: f, err: err})
-		wanted, minSize = 0, 0
+		wanted, minSize, unused = 0, 0, false
 	}
 	fm.close()
 	fm.ended.Set(nil)
@@ -140,7 +148,10 @@ func (fm *fileManager) serve(request fileRequest) {
 	case request.unreferenced != nil:
 		f := request.unreferenced
 		name := fileName(fm.o.Dir, f.header.number, spareSuffix)
-		fm.keepSpare(spareFile{name: name, size: f.header.size, handle: f.handle})
+		fm.keepSpare(spareFile{name: name, size: f.header.size, handle: f.handle, contents: f.contents})
+	case request.now > 0:
+		fm.now = request.now
+		fm.removeOldSpares()
 	case request.copy != nil:
 		records, err := fm.readRecords(request.from, request.copy)
 		fm.failed = err != nil
@@ -158,9 +169,13 @@ func (fm *fileManager) close() {
 }
 
 // prepare turns a spare or a newly created file into the next log file, with a durable header and name. The file has at
-// least size bytes, or at least minSize if the disk is nearly full.
-func (fm *fileManager) prepare(size, minSize int64) (*logFile, error) {
-	s, err := fm.takeSpare(size, minSize)
+// least size bytes, or at least minSize if the disk is nearly full. If unused is set, it is never a spare.
+func (fm *fileManager) prepare(size, minSize int64, unused bool) (*logFile, error) {
+	s, err := fm.takeSpare(size, minSize, unused)
+	if err != nil {
+		return nil, err
+	}
+	contents, err := fm.reuse(s)
 	if err != nil {
 		return nil, err
 	}
@@ -188,7 +203,9 @@ func (fm *fileManager) prepare(size, minSize int64) (*logFile, error) {
 		return nil, fmt.Errorf("wal: syncing the directory of %s: %w", name, err)
 	}
 	fm.lastNumber++
-	return fm.newLogFile(header, name, s.handle), nil
+	f := fm.newLogFile(header, name, s.handle)
+	f.contents = contents
+	return f, nil
 }
 
 // newLogFile returns a logFile with one reference. Releasing the last reference hands the file back to the file
@@ -227,11 +244,11 @@ func (fm *fileManager) fitToDisk(size, minSize int64) int64 {
 	return max(min(size, usage.Free/freeSpaceDivisor&^(host.Align-1)), min(size, max(minSize, minFileSize)))
 }
 
-// takeSpare removes a spare of at least size bytes from the list and returns it. If there is none, it creates one,
-// which on a nearly full disk may be as small as minSize.
-func (fm *fileManager) takeSpare(size, minSize int64) (spareFile, error) {
+// takeSpare removes a spare of at least size bytes from the list and returns it. If there is none, or unused is
+// set, it creates one, which on a nearly full disk may be as small as minSize.
+func (fm *fileManager) takeSpare(size, minSize int64, unused bool) (spareFile, error) {
 	for i, s := range fm.spares {
-		if s.size < size {
+		if s.size < size || unused {
 			continue
 		}
 		if s.needsSync {
@@ -243,7 +260,7 @@ func (fm *fileManager) takeSpare(size, minSize int64) (spareFile, error) {
 		return s, nil
 	}
 	if n := len(fm.spares); n > 0 {
-		// Delete an undersized spare first: on a full disk its blocks may be the only free space.
+		// Delete an unsuitable spare first: on a full disk its blocks may be the only free space.
 		fm.usableBytes.Add(-fm.spares[n-1].size)
 		fm.remove(fm.spares[n-1])
 		fm.spares = fm.spares[:n-1]
@@ -251,6 +268,7 @@ func (fm *fileManager) takeSpare(size, minSize int64) (spareFile, error) {
 	// The new name cannot collide with a file in use, because all of those have numbers <= lastNumber.
 	size = fm.fitToDisk(size, minSize)
 	s := spareFile{name: fileName(fm.o.Dir, fm.lastNumber+1, spareSuffix), size: size}
+	s.contents = contents{changed: never, stale: never}
 	if err := fm.create(&s); err != nil {
 		return s, fmt.Errorf("wal: creating %s of %d bytes: %w", s.name, size, err)
 	}
@@ -329,10 +347,11 @@ func (fm *fileManager) retire(f *logFile) error {
 	return nil
 }
 
-// keepSpare adds a file to the spares. It deletes the file instead if there are enough spares or its size is not
-// Options.FileSize.
+// keepSpare adds a file to the spares. It deletes the file instead if there are enough spares, its size is not
+// Options.FileSize, or it has reached closeAge.
 func (fm *fileManager) keepSpare(s spareFile) {
-	if len(fm.spares) < fm.o.spareLimit() && s.size == fm.o.FileSize {
+	reusable := s.size == fm.o.FileSize && s.contents.age(fm.now) < closeAge(fm.host)
+	if reusable && len(fm.spares) < fm.o.spareLimit() {
 		fm.spares = append(fm.spares, s)
 		fm.usableBytes.Add(s.size)
 		return

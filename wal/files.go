@@ -8,15 +8,16 @@ import (
 	"millrace/node/host"
 )
 
-// logFile is an open log file in one generation. It is immutable once readers can see it; reusing the file on disk
-// creates a new logFile.
+// logFile is an open log file in one generation. What readers use of it is immutable; reusing the file on disk creates
+// a new logFile.
 type logFile struct {
 	header fileHeader
 	name   string
 	handle host.File
 	// ref counts one reference for the log, until the file is retired, and one for each read in progress. The file is
 	// not reused before the count reaches zero.
-	ref *host.Ref
+	ref      *host.Ref
+	contents contents
 }
 
 // logFileMode bypasses the page cache and makes each write durable before it returns.

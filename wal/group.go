@@ -106,6 +106,7 @@ func (b *groupBuilder) putCopy(c *recordCopy) {
 	if c.kind != kindState {
 		to := b.put(header, c.body, b.w.parts, nil)
 		to.size = c.at.size
+		b.w.inheritAge()
 		if c.index > 0 { // index 0 only records a truncation, and is never live
 			b.w.ledger.movedEntry(s, c.index, to)
 		}

@@ -173,6 +173,7 @@ func (w *writer) onDurable(g *groupWrite) {
 	w.deadline = g.ended.Add(w.o.MarkAfter)
 	// Recovery now reaches at least this group, so it no longer needs the files before g.firstFile.
 	w.retireFreed(g.firstFile)
+	w.noteChanges(g)
 	g.group = notifyDone(g.group, nil)
 	w.releaseWorker(g)
 	w.reclaim()

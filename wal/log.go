@@ -225,6 +225,8 @@ type Pressure struct {
 	// Oldest lists, in ascending order, the shards with live entries in the oldest file. They should checkpoint first.
 	// It is empty if the oldest file is the tail.
 	Oldest []uint64
+	// expiredBelow is erasure.expiredBelow while the log has such a file, and otherwise 0.
+	expiredBelow uint64
 }
 
 // Pressure returns the size of the log and the shards that pin its oldest file.

@@ -27,7 +27,7 @@ func Open(h host.Host, o Options) (*Log, []RecoveredShard, error) {
 	l.fileRequests = fm.requests
 	scan, shards, err := w.load(fm)
 	if err == nil {
-		w.nextFile, err = fm.prepare(o.FirstFileSize, 0)
+		w.nextFile, err = fm.prepare(o.FirstFileSize, 0, false)
 	}
 	// If no file has a group, retire the empty files only now that a new log file exists. Otherwise a crash in between
 	// would leave no log file, and the next Open would report the log as lost (Options.Existing).

@@ -48,7 +48,12 @@ func (w *writer) reclaim() {
 //
 // A full log also relocates a mostly live file, if at most half of the whole log is live. No checkpoint discards an
 // uncommitted entry, so a shard without a quorum would otherwise keep the log full, and stop all other shards.
+//
+// An expired file is always relocated, so that its obsolete records are erased.
 func (w *writer) shouldRelocate(oldest *fileUsage) bool {
+	if oldest.number < w.relocateBelow {
+		return true
+	}
 	if w.totalBytes >= w.limit() && w.ledger.liveBytes() <= w.totalBytes/2 {
 		return true
 	}
@@ -108,6 +113,7 @@ func (w *writer) continueRelocation() {
 // durable group still names it as needed, so after a crash Open would report it as missing.
 func (w *writer) freeOldest() {
 	f := w.files[0]
+	f.contents.changed = min(f.contents.changed, w.now) // noteChanges no longer reaches it
 	w.files = append(w.files[:0], w.files[1:]...)
 	w.ledger.files = append(w.ledger.files[:0], w.ledger.files[1:]...)
 	w.totalBytes -= f.header.size
@@ -140,6 +146,9 @@ func (w *writer) publishPressure() {
 	p := Pressure{Bytes: w.totalBytes, Limit: limit, Full: w.totalBytes >= limit}
 	if len(w.files) > 1 {
 		p.Oldest = w.ledger.pinningShards(w.ledger.files[0].number)
+	}
+	if len(w.files) > 0 && w.files[0].header.number < w.expiredBelow {
+		p.expiredBelow = w.expiredBelow
 	}
 	w.pressure.Store(&p)
 }

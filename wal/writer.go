@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -14,6 +15,7 @@ type writer struct {
 	ledger  *ledger
 	staging *staging // buffer of the group being assembled
 	inFlight
+	erasure
 
 	backlog       []Append // appends taken from the queue but not yet assigned to a group
 	indivisible   int      // number of appends at the front of the backlog that must share a group
@@ -104,6 +106,8 @@ func (w *writer) handleEvents() {
 			w.complete(e.written)
 		case e.diskFull:
 			w.diskFull = true
+		case e.now > 0:
+			w.erase(e.now)
 		default:
 			w.copied = append(w.copied, e.copied...)
 			w.relocation.readDone = true
@@ -213,7 +217,7 @@ func (w *writer) groupSize() int64 {
 // ensureSpace switches to the next file if the next group does not fit into the tail. It blocks until a large enough
 // file is ready, which on a full disk can take indefinitely.
 func (w *writer) ensureSpace() error {
-	if w.tail != nil && w.tailOffset+w.groupSize() <= w.tail.header.size {
+	if w.tail != nil && !w.closesTail && w.tailOffset+w.groupSize() <= w.tail.header.size {
 		return nil
 	}
 	w.waitingForFile.Add(1)
@@ -235,9 +239,7 @@ func (w *writer) ensureSpace() error {
 			return nil
 		}
 		if w.nextFile != nil { // the prepared file is too small for this group
-			w.usableBytes.Add(-w.nextFile.header.size)
-			w.fileRequests.Post(fileRequest{retire: w.nextFile})
-			w.nextFile = nil
+			w.discardNextFile()
 		}
 		if w.requestedSize == 0 {
 			w.requestFile(need)
@@ -253,14 +255,22 @@ func (w *writer) ensureSpace() error {
 	}
 }
 
+// discardNextFile returns the prepared file to the file manager.
+func (w *writer) discardNextFile() {
+	w.usableBytes.Add(-w.nextFile.header.size)
+	w.fileRequests.Post(fileRequest{retire: w.nextFile})
+	w.nextFile, w.closesTail = nil, false
+}
+
 // requestFile asks the file manager to prepare the next file, with at least size bytes and normally Options.FileSize.
 func (w *writer) requestFile(size int64) {
-	w.requestedSize = roundUp(max(size, w.o.FileSize))
+	w.requestedSize = roundUp(max(size, cmp.Or(w.smallFileSize, w.o.FileSize)))
 	w.fileRequests.Post(fileRequest{prepare: w.requestedSize, minSize: roundUp(size)})
 }
 
 // rotate makes the prepared next file the tail.
 func (w *writer) rotate() {
+	w.endTail()
 	w.tail, w.nextFile = w.nextFile, nil
 	w.tailOffset = headerBlock
 	w.ledger.addFile(w.tail.header.number, w.tail.header.size)

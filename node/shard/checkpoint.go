@@ -204,7 +204,8 @@ func (c *Captured) Collect() error {
 
 // compactable returns the index up to which the WAL may discard entries; it is <= applied. Entries that a follower may
 // lack are retained within the WAL size limits that the package comment lists. The leader knows each follower's match
-// index. A follower, which may lead next, knows only what all replicas had when the shard last quiesced.
+// index. A follower, which may lead next, knows only what all replicas had when the shard last quiesced. No
+// entry is retained once the WAL has declared it expired, because its records may have been deleted.
 func (r *replica) compactable() uint64 {
 	if r.alone() {
 		return r.applied
@@ -226,7 +227,16 @@ func (r *replica) compactable() uint64 {
 	case p.Bytes > 2*share || (p.Bytes > share && !r.leading):
 		keep = max(keep, r.window.tail(r.applied, uint64(p.Limit/16)))
 	}
-	return min(r.applied, max(keep, r.window.first-1))
+	keep = min(r.applied, max(keep, r.window.first-1))
+	if !p.HasExpired() {
+		return keep
+	}
+	for index := r.applied; index > keep; index-- {
+		if p.Expired(r.window.slot(index).location) {
+			return index
+		}
+	}
+	return keep
 }
 
 // Install writes the checkpoint to the WAL. The future completes when it is durable.

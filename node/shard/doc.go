@@ -101,6 +101,7 @@
 //     when the shard quiesced, they retain only later entries.
 //   - Above these limits only a short tail is retained, and nothing if the WAL is full or this shard pins its oldest
 //     file.
+//   - Entries are not retained once their WAL file is 15 minutes old, so that deleted records leave it (decision 102).
 //   - Descriptors take at most 8 MiB, or four times that during a snapshot transfer.
 //
 // Before a healthy follower gets near these limits, the leader slows its producers to that follower's rate

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"millrace/internal/base/limits"
 	"millrace/node/datadir"
 	"millrace/node/diskspace"
 	"millrace/node/host"
@@ -22,6 +23,8 @@ const (
 	pollFull = 20 * time.Millisecond
 	// coalesceInterval is the minimum time between a checkpoint and a deferred one (see requestDeferred).
 	coalesceInterval = 400 * time.Millisecond
+	// erasureSteps limits the calls of wal.Log.Erase in limits.ErasureTime. They are half a minute apart.
+	erasureSteps = 40
 	// A checkpoint costs about three disk operations per changed partition. On a saturated disk, the distance between
 	// checkpoints grows by CheckpointBytes for every partitionsPerStep of them, up to a quarter of the WAL's limit.
 	partitionsPerStep = 250
@@ -124,10 +127,10 @@ func (c *checkpointer) take(deadline host.Instant) error {
 }
 
 // run takes checkpoints until the node stops: after CheckpointBytes or CheckpointEvery, when the WAL is full, and on
-// request.
+// request. Those that include all shards also pace the erasure of the WAL's obsolete records.
 func (c *checkpointer) run() {
 	last := c.host.Clock.Now()
-	lastOfAll := last
+	began, lastOfAll, erased := last, last, last
 	var asked []*host.Future[error]
 	for {
 		next := c.host.Clock.Now().Add(pollPressure)
@@ -166,6 +169,10 @@ func (c *checkpointer) run() {
 			}
 			if err != nil {
 				return
+			}
+			if all && last.Sub(erased) >= limits.ErasureTime(c.host)/erasureSteps {
+				erased = last
+				c.wal.Erase(last.Sub(began))
 			}
 		}
 		if stuck > 0 {

@@ -36,7 +36,7 @@
 //
 // These tasks run beside those of the shards:
 //
-//	checkpointer         checkpoints all shards
+//	checkpointer         checkpoints all shards, and paces the erasure of the WAL's obsolete records
 //	metadata-reconciler  applies the catalog to the shards: starts them on every member, configures their partitions,
 //	                     and creates and drops partitions in the shards that this node leads; on the active controller,
 //	                     purges expired deleted topics (purge.go)

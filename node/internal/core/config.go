@@ -119,7 +119,8 @@ type Config struct {
 	// WALFileBytes is the size of a WAL file, and WALMaxBytes the limit for all of them. WALFirstBytes is the size of the first
 	// file. It should be small, since the broker fills it with zeros before it starts.
 	WALFileBytes, WALFirstBytes, WALMaxBytes int64
-	// A checkpoint is taken after CheckpointBytes of WAL, or after CheckpointInterval if anything was written.
+	// A checkpoint is taken after CheckpointBytes of WAL, or after CheckpointInterval if anything was written. An
+	// interval above the default of 30 s also delays the erasure of deleted records.
 	CheckpointBytes    int64
 	CheckpointInterval time.Duration
 	// CacheBytes limits the cache of recently written records that are already in segments. The default is 64 MiB, growing into
