@@ -41,6 +41,17 @@ func TestMutantsOfMaintenanceAreFound(t *testing.T) {
 	})
 }
 
+func TestMutantsOfErasureAreFound(t *testing.T) {
+	for _, name := range []string{"wal-never-erased", "expired-entries-retained", "recycled-segment-never-truncated"} {
+		mutanttest.Search(t, name, 40, func(seed uint64) error {
+			if r := runAlone(procedureErasure, seed, Options{}); r.Check == checks.R4 {
+				return r.Err
+			}
+			return nil
+		})
+	}
+}
+
 // TestMutantsOfBadDisksAreFound uses whole default seeds, of those that draw the procedure.
 func TestMutantsOfBadDisksAreFound(t *testing.T) {
 	for _, m := range []struct {

@@ -25,6 +25,9 @@ func drawLoweredLimits(d *sim.Draws, p *Plan) {
 	}
 	p.Limits[limits.WholeCheckpointBytes.Name] = int(d.Skewed(16, 512))
 	p.Limits[limits.VerifiedBytes.Name] = int(d.Skewed(1<<10, 16<<10))
+	if d.Chance(0.6) {
+		p.Limits[limits.ErasureMillis.Name] = int(d.Skewed(1_000, 20_000))
+	}
 }
 
 func validateLimits(p *Plan) error {

@@ -45,6 +45,7 @@ const (
 	procedureBadDisks  = "bad disks of two replicas"
 	procedureMaintain  = "maintenance"
 	procedureRelaxed   = "relaxed configs"
+	procedureErasure   = "erasure"
 	procedureHealth    = "health checks"
 	procedureExpiry    = "producer expiry"
 	procedureResume    = "expired producers"
@@ -75,6 +76,7 @@ func procedureKinds() []procedureKind {
 		{name: procedureBadDisks, check: checks.P7, atEnd: true, run: outlastBadDisks},
 		{name: procedureMaintain, check: checks.P10, atEnd: true, run: maintainCluster},
 		{name: procedureRelaxed, check: checks.P6, atEnd: true, run: relaxConfigs},
+		{name: procedureErasure, check: checks.R4, chance: 0.1, atEnd: true, run: eraseData},
 		{name: procedureOverload, check: checks.O15, atEnd: true, run: overloadBrokers},
 		{name: procedureSnapshots, check: checks.H3, atEnd: true, run: returnToSnapshots,
 			avoided: []*checks.Exemption{checks.AvoidMovesBetweenSnapshots, checks.AvoidRestartBetweenSnapshots}},

@@ -48,3 +48,5 @@ func TestMaintenance(t *testing.T) { testAlone(t, procedureMaintain) }
 func TestRecoveryMistakes(t *testing.T) { testAlone(t, procedureMistakes) }
 
 func TestRelaxedConfigs(t *testing.T) { testAlone(t, procedureRelaxed) }
+
+func TestErasure(t *testing.T) { testAlone(t, procedureErasure) }

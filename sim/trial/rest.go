@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"millrace/internal/base/limits"
 	"millrace/node/catalog"
 	"millrace/sim"
 	"millrace/sim/client"
@@ -41,6 +42,10 @@ func addRest(d *sim.Draws, p *Plan) {
 	p.Rest = &RestPlan{Keys: int(d.Between(8, 60)), Raised: d.Chance(0.4), NearlyFull: d.Chance(0.4)}
 	if d.Chance(0.3) {
 		p.Rest.ClockAhead = time.Duration(d.Between(10, 60)) * time.Minute
+	}
+	if p.Tiering != nil || p.Tables != nil {
+		// The heartbeat in a bucket writes the WAL, and the floors assume that its files are replaced at the real rate.
+		delete(p.Limits, limits.ErasureMillis.Name)
 	}
 	for _, b := range p.brokers() {
 		if b.CleanInterval == 0 {

@@ -349,6 +349,7 @@ var declared = []Mutant{
 	{Name: "shard-transaction-not-joined", Package: "node/shard", UnitTest: true, Alters: "shard: a first batch opens a transaction without verification by the coordinator"},
 	{Name: "new-producers-never-refused", Package: "node/shard", Alters: "shard: producer state grows beyond its budget"},
 	{Name: "shard-deposed-judges-sequences", Package: "node/shard", UnitTest: true, Alters: "shard: a leader rejects a sequence number without confirming its leadership"},
+	{Name: "expired-entries-retained", Package: "node/shard", Alters: "shard: entries with deleted records are retained for a follower that stays down"},
 	{Name: "shard-capture-before-disk", Package: "node/shard", UnitTest: true, Alters: "shard: a checkpoint proceeds although its entries are not durable locally"},
 	{Name: "queue-not-in-checkpoint", Package: "node/shard", Queues: true, Alters: "shard: a checkpoint omits changed queues"},
 	{Name: "shard-checkpoint-without-producers", Package: "node/shard", Alters: "shard: a checkpoint omits the state of idempotent producers"},
@@ -633,6 +634,7 @@ var declared = []Mutant{
 	{Name: "cache-kept-at-rest", Package: "partition", UnitTest: true, Alters: "partition: idle caches release no memory under memory pressure"},
 	{Name: "deletion-at-fixed-rate", Package: "partition", UnitTest: true, Alters: "partition: segments are deleted more slowly than they are written"},
 	{Name: "sent-file-truncated", Package: "partition", UnitTest: true, Alters: "partition: a deleted segment is truncated while a socket refers to its pages"},
+	{Name: "recycled-segment-never-truncated", Package: "partition", Alters: "partition: a recycled file keeps deleted records until they are overwritten"},
 	{Name: "sent-file-recycled", Package: "partition", UnitTest: true, Alters: "partition: a deleted segment is overwritten through the page cache while a socket refers to its pages"},
 	{Name: "spare-with-two-names", Package: "partition", UnitTest: true, Alters: "partition: a new segment overwrites a file that is also linked in another directory"},
 	{Name: "spare-with-later-offsets", Package: "partition", UnitTest: true, Alters: "partition: a new segment reuses a file whose old batches could pass for its own"},
@@ -673,4 +675,5 @@ var declared = []Mutant{
 	{Name: "wal-elsewhere-believed", Package: "wal", UnitTest: true, Alters: "wal: recovery assumes that payloads stored in other files are complete"},
 	{Name: "wal-truncation-not-persisted", Package: "wal", UnitTest: true, Alters: "wal: recovery drops entries with incomplete payloads only in memory"},
 	{Name: "volume-wal-move-oldest-first", Package: "wal", UnitTest: true, Alters: "wal: an incomplete copy looks like an older or empty WAL"},
+	{Name: "wal-never-erased", Package: "wal", Alters: "wal: obsolete records stay in the files until they happen to be overwritten"},
 }

@@ -7,6 +7,9 @@ var (
 		"an idle cluster uses disk bandwidth, network or bucket requests, or fills its log")
 	R2 = define("R2", Rest,
 		"disk usage falls to what the configs imply, also on a nearly full disk", "the disks fill up")
+	R4 = define("R4", Rest,
+		"deleted records and old passwords leave every file of a running broker in the time that the manual states",
+		"data that had to be erased can be read from a disk")
 )
 
 // Outages of replicas.
