@@ -27,8 +27,8 @@ const (
 	// A segment has several blocks, so that a few new records do not overwrite all of a recycled file.
 	erasureSegmentBytes = 16 << 10
 	erasureRecordBytes  = 3 << 10
-	// erasureRecords closes one segment.
-	erasureRecords = erasureSegmentBytes/erasureRecordBytes + 1
+	// erasureRecords fills two segments. Only the successor of a full segment gets a large recycled file.
+	erasureRecords = 2 * (erasureSegmentBytes / erasureRecordBytes)
 )
 
 // erasure is the state of that procedure.
@@ -110,9 +110,9 @@ func (x *erasure) writeSecrets() {
 	for i, what := range []string{"a purged topic", "deleted records", "expired records", "a compacted key"} {
 		p := x.partitions[i]
 		x.secrets = append(x.secrets, secret{what, p.marker})
-		x.writeSegment(p, p.marker)
+		x.fillSegments(p, p.marker)
 	}
-	x.writeSegment(x.kept, x.kept.marker)
+	x.fillSegments(x.kept, x.kept.marker)
 	x.secrets = append(x.secrets, secret{"an old password", x.changePassword()})
 	x.sleep(2 * time.Second)
 	for _, s := range x.secrets {
@@ -122,7 +122,7 @@ func (x *erasure) writeSecrets() {
 	}
 }
 
-func (x *erasure) writeSegment(p *outagePartition, value []byte) {
+func (x *erasure) fillSegments(p *outagePartition, value []byte) {
 	for range erasureRecords {
 		x.await(checks.P1, func() error { return x.write(x.c, p, fmt.Sprintf("%*s", erasureRecordBytes, value)) })
 	}
@@ -149,7 +149,7 @@ func (x *erasure) changePassword() []byte {
 func (x *erasure) deleteSecrets() {
 	x.alter(x.expired, "retention.ms", "1000")
 	x.alter(x.compacted, "cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0")
-	x.writeSegment(x.compacted, []byte("another value"))
+	x.fillSegments(x.compacted, []byte("another value"))
 	x.await(checks.P1, func() error {
 		if err := x.c.DeleteTopic(x.purged.topic); !client.IsCode(err, wire.ErrUnknownTopicOrPartition) {
 			return err
