@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/limits"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -168,6 +169,8 @@ func TestCompactionStopsNoProducer(t *testing.T) {
 // it fits.
 func compactWithoutSpace(seed uint64) error {
 	return onTightDisk(seed, 1500<<10, func(d *tightDisk) error {
+		// The erasure of old WAL files would free space during the wait.
+		d.node.SetLimits(map[string]int{limits.ErasureMillis.Name: int(time.Hour.Milliseconds())})
 		d.startWithFree(tightLow + 300<<10)
 		d.h.Clock.Sleep(10 * time.Second)
 		first := d.set.Cleaner.Status()
