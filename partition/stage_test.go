@@ -67,7 +67,8 @@ func stageAndStart() error {
 			return fmt.Errorf("the staged batch is not in %s from %d to %d: %v", file, first, end, err)
 		}
 		f.Close()
-		_, err = partition.Open(partition.NewShared(h, partition.Options{ReferencedByWAL: map[string]int64{file: end}}), "p", c)
+		o := partition.Options{ReferencedByWAL: map[string]int64{file: end}}
+		_, err = partition.Open(partition.NewShared(h, o), "p", c)
 		if err == nil {
 			err = h.Disk.SyncAll()
 		}

@@ -21,7 +21,9 @@ const (
 
 var (
 	secret         = []byte("a value that must be erased")
-	erasureOptions = wal.Options{FileSize: erasedFile, FirstFileSize: 32 << 10, MaxBytes: 16 * erasedFile, MaxInFlight: 2}
+	erasureOptions = wal.Options{
+		FileSize: erasedFile, FirstFileSize: 32 << 10, MaxBytes: 16 * erasedFile, MaxInFlight: 2,
+	}
 )
 
 // erasingLog is a log whose user calls Erase as a broker does.

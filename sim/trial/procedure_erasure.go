@@ -197,7 +197,8 @@ func (x *erasure) trickle(d time.Duration) {
 // expectErasure waits for erasureTime, from when all present brokers run, and then searches their files.
 func (x *erasure) expectErasure() {
 	for _, id := range filter(x.ids, x.present) {
-		x.await(checks.P1, func() error { return differs(fmt.Sprint("broker ", id, " is up"), x.brokers[id].up(), true) })
+		b := x.brokers[id]
+		x.await(checks.P1, func() error { return differs(fmt.Sprint("broker ", id, " is up"), b.up(), true) })
 	}
 	x.trickle(erasureTime)
 	for _, s := range x.secrets {
