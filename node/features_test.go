@@ -24,7 +24,7 @@ func TestRegisteredNumbers(t *testing.T) {
 	}
 	want := []string{
 		"records: call +6",
-		"groups: call +32", "groups: key type 0",
+		"groups: call +32", "groups: call +33", "groups: key type 0",
 		"transactions: call +0", "transactions: call +1", "transactions: call +2",
 		"transactions: call +110", "transactions: call +111", "transactions: call +112", "transactions: key type 1",
 		"reassignment: call +4", "reassignment: call +5", // +3 belongs to core
