@@ -80,6 +80,9 @@ const (
 	TopicRestore = "backup/restore/"
 	// TopicCutover, followed by a topic's ID, has the offsets at which the topic last failed over to this cluster.
 	TopicCutover = "cutover/"
+	// HoldGrants and CopyGrants begin the documents of package holdgrant, which exist from level 12. Backups have them,
+	// since the configs of a share group apply in all topics without them.
+	HoldGrants, CopyGrants = "hold/", "copies/"
 	// backupClaim is RemoteClaim for a bucket that has only backups.
 	backupClaim = "backup/claim"
 )
@@ -114,7 +117,8 @@ func (i *Image) notePurged(t *Topic) {
 	}
 }
 
-// RestoreRecords adds users, ACLs, quotas, delegation tokens and configs from PortableRecords. What exists is kept.
+// RestoreRecords adds users, ACLs, quotas, delegation tokens, configs and grants from PortableRecords. What exists is
+// kept.
 type RestoreRecords struct{ Records []Record }
 
 // PortableRecords returns the checkpoint records that do not depend on brokers or partitions.
@@ -125,7 +129,28 @@ func (i *Image) PortableRecords() []Record {
 			to.Resources = to.Resources.Set(key, r)
 		}
 	}
+	for key, d := range i.Documents.All {
+		if isGrant(key) {
+			to.Documents = to.Documents.Set(key, d)
+		}
+	}
 	return Records(&from, &to)
+}
+
+func isGrant(key ordered.String) bool {
+	return strings.HasPrefix(string(key), HoldGrants) || strings.HasPrefix(string(key), CopyGrants)
+}
+
+// restoreGrants adds the missing grants. Below level 12 another broker may run a release that would ignore them.
+func (i *Image) restoreGrants(from *Image) {
+	if i.Level() < level.Twelve {
+		return
+	}
+	for key, d := range from.Documents.All {
+		if isGrant(key) && !i.HasDocument(string(key)) {
+			i.Documents = i.Documents.Set(key, &Document{i.Index, d.Value})
+		}
+	}
 }
 
 func (c RestoreRecords) apply(i *Image) Result {
@@ -142,6 +167,7 @@ func (c RestoreRecords) apply(i *Image) Result {
 		}
 		i.setConfigs(set)
 	}
+	i.restoreGrants(from)
 	var acls SetACLs
 	for _, a := range from.ACLs.All {
 		acls.Add = append(acls.Add, *a)
