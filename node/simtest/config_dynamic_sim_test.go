@@ -27,6 +27,7 @@ type dynamicCase struct {
 	replicas int16
 	level    level.Level // 0 means the newest
 	tiered   bool        // the broker has an object store
+	secured  bool        // it has an authorizer, which allows what no ACL covers
 	run      func(*configWorld)
 }
 
@@ -204,6 +205,10 @@ func (c dynamicCase) runFor(kind catalog.ResourceType, resource, name string) er
 	properties := map[string]string{"offsets.topic.replication.factor": "1"}
 	if c.tiered {
 		properties[config.RemoteURL], properties["remote.log.manager.task.interval.ms"] = "s3://simulated", "500"
+	}
+	if c.secured {
+		properties["authorizer.class.name"] = config.StandardAuthorizer
+		properties["allow.everyone.if.no.acl.found"] = "true"
 	}
 	return runConfigWorldAt(c.level, max(c.nodes, 1), properties, func(x *configWorld) {
 		x.set = func(value string) { x.alter(kind, resource, name, value) }

@@ -16,6 +16,8 @@ import (
 type actionCase struct {
 	nodes  int
 	tiered bool
+	// secured is set if the brokers have an authorizer.
+	secured bool
 	// probed is set if /readyz of some broker must name the problem too.
 	probed bool
 	cause  func(*configWorld) (follow func())
@@ -74,6 +76,7 @@ var actionCases = map[*health.Kind]actionCase{
 	health.QueueRecordsGivenUp: {cause: rejectWithoutLetter},
 	health.QueueRecordsSkipped: {cause: receiveWithoutQueue},
 	health.QueueHoldIgnored:    {cause: endHold},
+	health.QueueCopiesDenied:   {secured: true, cause: denyCopies},
 	health.QueueNearRetention:  {cause: approachQueueRetention},
 	health.QueueRecordsRemoved: {cause: removeUnfinishedRecords},
 }
@@ -82,6 +85,7 @@ var actionCases = map[*health.Kind]actionCase{
 func TestActions(t *testing.T) {
 	healthtest.Run(t, healthtest.Simulator, actionCases, func(t *testing.T, k *health.Kind, c actionCase) {
 		world := dynamicCase{nodes: c.nodes, replicas: int16(c.nodes), tiered: c.tiered, run: func(x *configWorld) { x.followAction(k, c) }}
+		world.secured = c.secured
 		if err := world.runFor(catalog.ResourceTopic, "t", config.Route); err != nil {
 			t.Error(err)
 		}

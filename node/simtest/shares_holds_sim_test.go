@@ -10,6 +10,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/level"
+	"millrace/sim"
 )
 
 func obeysMaxHold(x *configWorld) {
@@ -37,11 +38,16 @@ func (x *configWorld) wantHeld(want bool) {
 
 // permit gives every user an operation on a topic. The topic's first ACL takes away all other operations.
 func (x *configWorld) permit(topic string, to access.Operation) {
-	const literal, allow = 3, 3
+	const allow = 3
+	x.createTopicACL(topic, to, allow)
+}
+
+func (x *configWorld) createTopicACL(topic string, to access.Operation, permission int8) {
+	const literal = 3
 	q := wire.NewCreateAclsRequest()
 	q.Creations = []wire.CreateAclsRequestAclCreation{{
 		ResourceType: int8(access.Topic), ResourceName: topic, ResourcePatternType: literal,
-		Principal: "User:*", Host: "*", Operation: int8(to), PermissionType: allow,
+		Principal: "User:*", Host: "*", Operation: int8(to), PermissionType: permission,
 	}}
 	x.must(x.ask(x.c.Any(), q).(*wire.CreateAclsResponse).Results[0].ErrorCode.Err())
 }
@@ -171,5 +177,57 @@ func TestHoldsNeedPermission(t *testing.T) {
 				t.Error(err)
 			}
 		})
+	}
+}
+
+// denyCopies leaves the group with a topic that the setter of its copies could not read at the subscription, nor now.
+func denyCopies(x *configWorld) func() {
+	const deny = 2
+	x.createDeadLetterTopic("dlq.t")
+	x.configureGroup(config.DeadLetterTopic, "dlq.t", config.DeadLetterCopies, "true")
+	x.configureGroup("share.auto.offset.reset", "earliest")
+	x.permit("t", access.Write)
+	m := x.newShareMember("a")
+	x.must(m.heartbeat(0))
+	x.permit("t", access.Read)
+	x.must(m.gets(1, time.Second, "0-0:1"))
+	x.acknowledge(m, 0, ackAccept)
+	x.createTopicACL("t", access.Read, deny)
+	return func() { x.configureGroup(config.DeadLetterCopies, "false") }
+}
+
+func TestARestoreKeepsThePermissionsOfHolds(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		at      level.Level
+		prepare func(*configWorld)
+		want    int64
+	}{
+		{"ignored", level.Newest, func(x *configWorld) { x.becomeReader("t") }, 0},
+		{"permitted", level.Newest, func(*configWorld) {}, 1000000},
+		{"from an older backup", level.Eleven, func(x *configWorld) { x.becomeReader("t") }, 1000000},
+	} {
+		properties := map[string]string{
+			"authorizer.class.name": config.StandardAuthorizer, "allow.everyone.if.no.acl.found": "true",
+			config.RemoteURL: "s3://simulated",
+		}
+		err := runConfigWorldAt(c.at, 1, properties, func(x *configWorld) {
+			x.must(x.createTopic("t", 1))
+			x.produce(x.record("first", 1))
+			c.prepare(x)
+			x.holdRetention()
+			x.holdFirstRecord()
+			x.wantHold(c.want)
+			x.backUp()
+			x.brokers[0].Crash(sim.Power)
+			x.brokers[0].ReplaceDisk()
+			x.config.Level = level.Newest
+			x.boot(0)
+			x.must(awaitBackupJob(x, adminapi.CallBackupRestore, &adminapi.RestoreRequest{Job: x.newJob()}))
+			x.wantHold(c.want)
+		})
+		if err != nil {
+			t.Errorf("%s: %v", c.name, err)
+		}
 	}
 }

@@ -120,7 +120,7 @@ var importRules = map[string][]string{
 	"node/internal/recovery":     feature("node/internal/buckets", "node/aside", "node/aside/copyread", "internal/base/human"),
 	"node/internal/telemetry":    feature(),
 	"node/internal/deadletters":  feature("node/internal/records"),
-	"node/internal/clusteradmin": feature("node/internal/groups", "node/internal/reassignment", "internal/base/human", "internal/base/release"),
+	"node/internal/clusteradmin": feature("node/internal/holdgrant", "node/internal/groups", "node/internal/reassignment", "internal/base/human", "internal/base/release"),
 	"node":                       feature("node/internal/...", "node/balance", "node/group", "node/schemas", "net/peer"),
 
 	"node/simtest": {},

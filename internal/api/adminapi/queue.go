@@ -133,6 +133,8 @@ type QueueTotals struct {
 	Counts
 	// Hold is set if the group has a retention hold.
 	Hold *QueueHold `json:"hold,omitempty"`
+	// CopiesDenied is set if the group's dead letters lack the permission for copies of the topic's records.
+	CopiesDenied bool `json:"copiesDenied,omitempty"`
 }
 
 // QueueStatus is the state of a share group in one partition.

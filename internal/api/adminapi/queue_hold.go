@@ -29,6 +29,8 @@ type QueueHold struct {
 func (h QueueHold) Limit() string {
 	const maximum = "millrace.share.retention.hold.max.bytes"
 	switch {
+	case h.Capped && h.Effective == 0:
+		return "the topic allows no holds, since its " + maximum + " is 0"
 	case h.Capped:
 		return "the topic's " + maximum + " is lower"
 	case h.Effective < h.Bytes:

@@ -197,8 +197,15 @@ var (
 		Name: "queue-hold-ignored", Severity: Warning,
 		Meaning: "A share group's retention hold lacks permission in a topic, or the topic has ended it.",
 		Cause:   "the hold needs ALTER_CONFIGS on the topic, or a maximum there; retention can remove jobs",
-		Action: "permit it with `millrace config alter topic {topic} --set " +
-			"millrace.share.retention.hold.max.bytes=SIZE`, or delete the group's millrace.share.retention.hold.bytes",
+		Action: "if the topic is not to be held, delete the group's millrace.share.retention.hold.bytes; otherwise " +
+			"its owner runs `millrace config alter topic {topic} --set millrace.share.retention.hold.max.bytes=SIZE`",
+	})
+	QueueCopiesDenied = define(Kind{
+		Name: "queue-copies-denied", Severity: Warning,
+		Meaning: "A share group's dead letters only locate a topic's records, since nobody has permitted copies.",
+		Cause:   "the principal that turned on the copies may not read the topic",
+		Action: "run `millrace queue create {group} {topic}` with READ on the topic and WRITE on the dead letter " +
+			"topic, or set the group's errors.deadletterqueue.copy.record.enable=false",
 	})
 	QueueNearRetention = define(Kind{
 		Name: "queue-near-retention", Severity: Warning, Meaning: "An unfinished record of a share group has used 80% of its retention.",

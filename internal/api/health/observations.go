@@ -135,6 +135,9 @@ func OfQueue(broker int32, t adminapi.QueueTotals) (found []Problem) {
 		message := "the retention hold of " + name + " does not apply as it is set"
 		found = append(found, QueueHoldIgnored.Because(s, message+where, t.Hold.Limit()))
 	}
+	if t.CopiesDenied {
+		found = append(found, QueueCopiesDenied.Problem(s, "dead letters of "+name+" get no copies of records"+where))
+	}
 	if t.RetentionUsed >= nearRetention {
 		cause := fmt.Sprintf("the first of them is at %.0f%% of its retention limit", 100*t.RetentionUsed)
 		found = append(found, QueueNearRetention.Because(s, "retention is about to remove unfinished records of "+name+where, cause))

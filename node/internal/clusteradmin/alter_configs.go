@@ -48,7 +48,7 @@ func (s *Service) alterAll(c *core.Request, list []resourceChanges, full, valida
 		}
 		deadline := c.ChangeDeadline(0)
 		code, why := s.alter(c, r.kind, r.name, full, r.changes, validate)
-		for code == catalog.Conflict && c.Now() < deadline { // a group's retention hold has changed meanwhile
+		for code == catalog.Conflict && c.Now() < deadline { // a group's permissions have changed meanwhile
 			code, why = s.alter(c, r.kind, r.name, full, r.changes, validate)
 		}
 		r.code, r.message = code, core.NullString(why)

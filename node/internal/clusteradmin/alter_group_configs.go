@@ -9,6 +9,7 @@ import (
 	"millrace/node/config"
 	"millrace/node/internal/core"
 	"millrace/node/internal/groups"
+	"millrace/node/internal/holdgrant"
 	"millrace/node/level"
 )
 
@@ -17,48 +18,86 @@ import (
 func (s *Service) commitGroupConfigs(
 	c *core.Request, before, after *catalog.Image, set catalog.SetConfigs, validate bool,
 ) catalog.Result {
-	if refused := s.admitDeadLetters(c, before, after, set.Name); refused.Error != wire.ErrNone {
+	copied, refused := s.admitDeadLetters(c, before, after, set.Name)
+	if refused.Error != wire.ErrNone {
 		return refused
 	}
 	command, refused := s.groups.AuthorizeHold(c, before, after, set)
 	if refused.Error != wire.ErrNone || validate {
 		return refused
 	}
+	if record := s.recordCopies(c, before, after, set.Name, copied); len(record) > 0 {
+		all, atomic := command.(catalog.Atomic)
+		if !atomic {
+			all.Commands = []catalog.Command{command}
+		}
+		all.Commands = append(all.Commands, record...)
+		command = all
+	}
 	return c.ChangeCatalog(command, c.ChangeDeadline(0), core.OnGroup(access.AlterConfigs, set.Name))
 }
 
+// letterConfigs are the configs of a group that act on its dead letter topic.
+type letterConfigs struct {
+	topic  string
+	copies bool
+}
+
+func (s *Service) letterConfigs(image *catalog.Image, group string) letterConfigs {
+	values := s.broker.Layers(image).Group(image.Configs(catalog.ResourceGroup, group))
+	return letterConfigs{values.String(config.DeadLetterTopic), values.Bool(config.DeadLetterCopies)}
+}
+
 // admitDeadLetters checks a change that has more written to a dead letter topic: letters, or copies of records in them.
-// It needs WRITE, since the broker writes letters without ACLs.
-func (s *Service) admitDeadLetters(c *core.Request, before, after *catalog.Image, group string) catalog.Result {
-	was := s.broker.Layers(before).Group(before.Configs(catalog.ResourceGroup, group))
-	is := s.broker.Layers(after).Group(after.Configs(catalog.ResourceGroup, group))
-	topic, changed := is.String(config.DeadLetterTopic), config.DeadLetterTopic
-	if topic == was.String(config.DeadLetterTopic) {
-		if was.Bool(config.DeadLetterCopies) || !is.Bool(config.DeadLetterCopies) {
-			return catalog.Result{}
+// It needs WRITE, since the broker writes letters without ACLs. copied are the topics whose copies it has checked.
+func (s *Service) admitDeadLetters(
+	c *core.Request, before, after *catalog.Image, group string,
+) (copied []string, _ catalog.Result) {
+	was, is := s.letterConfigs(before, group), s.letterConfigs(after, group)
+	changed := config.DeadLetterTopic
+	if is.topic == was.topic {
+		if was.copies || !is.copies {
+			return nil, catalog.Result{}
 		}
 		changed = config.DeadLetterCopies
 	}
 	switch {
-	case topic == "" || c.Unrestricted():
-	case !c.Authorized(core.OnTopic(access.Write, topic)):
-		message := fmt.Sprintf("%s needs WRITE on the dead letter topic %.300q", changed, topic)
-		return catalog.Result{Error: wire.ErrTopicAuthorizationFailed, Message: message}
-	case is.Bool(config.DeadLetterCopies) && before.Level() >= level.Twelve:
+	case is.topic == "" || c.Unrestricted():
+	case !c.Authorized(core.OnTopic(access.Write, is.topic)):
+		message := fmt.Sprintf("%s needs WRITE on the dead letter topic %.300q", changed, is.topic)
+		return nil, catalog.Result{Error: wire.ErrTopicAuthorizationFailed, Message: message}
+	case is.copies && before.Level() >= level.Twelve:
 		return s.admitCopies(c, before, group)
 	}
-	return catalog.Result{}
+	return nil, catalog.Result{}
 }
 
-// admitCopies checks that the client may read the records that it has copied into a dead letter topic. A topic that
-// the group gains later is the choice of one who may read it.
-func (s *Service) admitCopies(c *core.Request, image *catalog.Image, group string) catalog.Result {
+// admitCopies checks that the client may read the records that it has copied into a dead letter topic, and returns the
+// group's topics. Package groups checks those that it gains later.
+func (s *Service) admitCopies(c *core.Request, image *catalog.Image, group string) ([]string, catalog.Result) {
 	topics, failed := s.groups.QueueTopics(c, image, group)
 	for _, topic := range topics {
 		if !c.Allowed(core.OnTopic(access.Read, topic)) {
 			message := "dead letters with copies of records need READ on " + groups.RefusedTopic(c, access.Read, topic)
-			return catalog.Result{Error: wire.ErrTopicAuthorizationFailed, Message: message}
+			return nil, catalog.Result{Error: wire.ErrTopicAuthorizationFailed, Message: message}
 		}
 	}
-	return failed
+	return topics, failed
+}
+
+// recordCopies returns the commands that record who has changed a group's dead letters. Either config alone gets a
+// record, so that concurrent changes of the two conflict, and are checked together.
+func (s *Service) recordCopies(
+	c *core.Request, before, after *catalog.Image, group string, copied []string,
+) []catalog.Command {
+	is := s.letterConfigs(after, group)
+	switch {
+	case c.Unrestricted() || before.Level() < level.Twelve:
+		return nil
+	case is == s.letterConfigs(before, group):
+		return nil
+	case is == letterConfigs{}:
+		return holdgrant.ResetCopies(before, group, nil, nil)
+	}
+	return holdgrant.ResetCopies(before, group, c.Principal, copied)
 }

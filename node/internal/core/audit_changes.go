@@ -36,7 +36,7 @@ func (c *Request) auditChange(n Permission, change, group string) {
 	c.Broker.auditor.lines.Put(l)
 }
 
-// requestedPart returns a change of configs without the record of a retention hold that goes with it.
+// requestedPart returns a change of configs without the records of permissions that go with it.
 func requestedPart(command catalog.Command) catalog.Command {
 	all, ok := command.(catalog.Atomic)
 	if !ok || len(all.Commands) == 0 {

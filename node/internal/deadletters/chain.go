@@ -37,6 +37,9 @@ func (t *target) chain(letters []letter) (write, looping []letter) {
 		if !t.copies {
 			l.record, l.omitted = nil, ""
 		}
+		if t.denied {
+			l.omitted = omittedDenied
+		}
 		write = append(write, l)
 	}
 	return write, looping

@@ -26,6 +26,7 @@ const (
 	omittedRemoved    = "removed"
 	omittedUnreadable = "unreadable"
 	omittedTooLarge   = "too large"
+	omittedDenied     = "not permitted"
 )
 
 // letter is the dead letter of one offset.

@@ -28,6 +28,8 @@ type target struct {
 	// source is the name of the queue's topic; copies says that letters have a copy of their record.
 	source string
 	copies bool
+	// denied is set instead if the group asks for copies that nobody has permitted.
+	denied bool
 	// chained is set if the source is a dead letter topic too.
 	chained bool
 }
@@ -66,6 +68,9 @@ func (a *attempt) target() (*target, error) {
 	t := &target{
 		topic: topic, index: a.id.Index % int32(len(topic.Partitions)), config: a.broker.TopicConfig(image, topic),
 		source: source.Name, copies: group.Bool(configCopy), chained: a.broker.TopicConfig(image, source).DeadLetters,
+	}
+	if a.broker.CopiesDenied(image, a.group, source.Name) {
+		t.copies, t.denied = false, true
 	}
 	if a.limit > 0 {
 		t.config.MaxMessageBytes = min(t.config.MaxMessageBytes, a.limit)

@@ -22,7 +22,7 @@ func (s *Service) shareGroupHeartbeat(c *core.Request, q *wire.ShareGroupHeartbe
 	catalogWith(c, q.SubscribedTopicNames) // so that the response assigns a new topic
 	if q.MemberEpoch >= 0 {
 		subscription := holdSubscription{group: q.GroupId, topics: q.SubscribedTopicNames}
-		if r := s.admitHold(c, s.broker.Store.Catalog(), subscription); r.Error != wire.ErrNone {
+		if r := s.admitSubscription(c, s.broker.Store.Catalog(), subscription); r.Error != wire.ErrNone {
 			return &wire.ShareGroupHeartbeatResponse{ErrorCode: r.Error, ErrorMessage: core.NullString(r.Message)}
 		}
 	}

@@ -56,7 +56,7 @@ func (s *Service) alterShareGroupOffsets(c *core.Request, q *wire.AlterShareGrou
 	if code, why := s.checkLocks(c, q.GroupId, func(key share.Key) bool { return altered[key] }); code != wire.ErrNone {
 		return &wire.AlterShareGroupOffsetsResponse{ErrorCode: code, ErrorMessage: core.NullString(why)}
 	}
-	if r := s.admitHold(c, image, subscription); r.Error != wire.ErrNone {
+	if r := s.admitSubscription(c, image, subscription); r.Error != wire.ErrNone {
 		return &wire.AlterShareGroupOffsetsResponse{ErrorCode: r.Error, ErrorMessage: core.NullString(r.Message)}
 	}
 	if r := s.writeKind(c, q.GroupId, alter); r.Error != wire.ErrNone {

@@ -28,7 +28,7 @@ func (s *Service) subscribeQueue(c *core.Request, q *adminapi.QueueSubscribeRequ
 		return nil, wire.ErrUnknownTopicOrPartition
 	}
 	subscription := holdSubscription{group: id, topics: []string{q.Topic}, creates: true}
-	if err := core.ResultError(s.admitHold(c, image, subscription)); err != nil {
+	if err := core.ResultError(s.admitSubscription(c, image, subscription)); err != nil {
 		return nil, err
 	}
 	r := s.writeKind(c, id, &sharegroup.Subscribe{Topic: groupTopic(topic), Earliest: q.Earliest})

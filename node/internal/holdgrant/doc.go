@@ -1,4 +1,5 @@
-// Package holdgrant records in which topics a share group's retention hold is permitted (decision 101).
+// Package holdgrant records in which topics a share group's retention hold is permitted, and from which its dead
+// letters may have copies of records (decision 101).
 //
 // The hold is a config of the group, but it suspends the retention of topics. With an authorizer, package groups
 // therefore checks ALTER_CONFIGS on a topic when the hold is raised and when the group subscribes, and stores the
@@ -10,7 +11,10 @@
 //
 //	hold/HASH          {"Bytes": the hold that was checked, "Setter": a principal, if the group had no topic}
 //	hold/HASH/TOPIC    the size that is permitted in that topic
+//	copies/HASH        {"Setter": the principal that last changed the dead letter topic or the copies}
+//	copies/HASH/TOPIC  true: copies of that topic's records are permitted
 //
 // A hold without a record, or with another value than Bytes, was not set under this check: it is older, mirrored or
-// restored. It applies in all of the group's topics.
+// from an older backup. It applies in all of the group's topics, and so do copies without a record. Backups have all
+// these documents.
 package holdgrant

@@ -22,7 +22,9 @@ type Record struct {
 	Topics map[string]int64 `json:"-"`
 }
 
-func keyOf(group string) string { return fmt.Sprintf("hold/%x", sha256.Sum256([]byte(group))) }
+func keyOf(group string) string {
+	return fmt.Sprintf("%s%x", catalog.HoldGrants, sha256.Sum256([]byte(group)))
+}
 
 // Permitted returns how much of a group's hold is permitted in a topic.
 func Permitted(image *catalog.Image, group string, hold int64, topic string) int64 {
@@ -41,7 +43,7 @@ func Permitted(image *catalog.Image, group string, hold int64, topic string) int
 func Load(image *catalog.Image, group string, hold int64, current []string) (r Record, recorded bool) {
 	image.Document(keyOf(group), &r)
 	if hold > 0 && r.Bytes == hold {
-		r.Topics = storedTopics(image, group)
+		r.Topics = documentsBelow[int64](image, keyOf(group))
 		return r, true
 	}
 	r = Record{Bytes: hold, Topics: map[string]int64{}}
@@ -51,18 +53,28 @@ func Load(image *catalog.Image, group string, hold int64, current []string) (r R
 	return r, false
 }
 
-func storedTopics(image *catalog.Image, group string) map[string]int64 {
-	sizes, prefix := map[string]int64{}, keyOf(group)+"/"
+// documentsBelow returns the values of a record's topics.
+func documentsBelow[V any](image *catalog.Image, record string) map[string]V {
+	values, prefix := map[string]V{}, record+"/"
 	image.Documents.From(ordered.String(prefix), func(key ordered.String, _ *catalog.Document) bool {
 		topic, ours := strings.CutPrefix(string(key), prefix)
 		if ours {
-			var size int64
-			image.Document(string(key), &size)
-			sizes[topic] = size
+			var value V
+			image.Document(string(key), &value)
+			values[topic] = value
 		}
 		return ours
 	})
-	return sizes
+	return values
+}
+
+// putDocument returns the command that stores a document, or without keep deletes it.
+func putDocument(image *catalog.Image, key string, value any, keep bool) catalog.SetDocument {
+	c := catalog.NewDocument(key, image.Document(key, new(any)), value)
+	if !keep {
+		c.Value = nil
+	}
+	return c
 }
 
 // Guard returns a change that fails with catalog.Conflict if a group's record has changed since an image.
@@ -75,14 +87,10 @@ func Guard(image *catalog.Image, group string, commands ...catalog.Command) cata
 func Store(image *catalog.Image, group string, r Record, commands ...catalog.Command) catalog.Atomic {
 	change := Guard(image, group, commands...)
 	put := func(key string, value any, keep bool) {
-		c := catalog.NewDocument(key, image.Document(key, new(any)), value)
-		if !keep {
-			c.Value = nil
-		}
-		change.Commands = append(change.Commands, c)
+		change.Commands = append(change.Commands, putDocument(image, key, value, keep))
 	}
 	put(change.Document, r, r.Bytes > 0)
-	stored := storedTopics(image, group)
+	stored := documentsBelow[int64](image, keyOf(group))
 	all := maps.Clone(stored)
 	maps.Copy(all, r.Topics)
 	for _, topic := range slices.Sorted(maps.Keys(all)) {

@@ -125,6 +125,7 @@ func (s *Service) totals() (list []Totals) {
 		sum := Totals{Group: t.Group, Topic: t.Topic, Lag: t.Lag, Counts: counts}
 		if topic, exists := s.broker.Store.Catalog().Topic(t.Topic); exists {
 			sum.Hold = s.holdOf(t.Group, topic)
+			sum.CopiesDenied = s.broker.CopiesDenied(s.broker.Store.Catalog(), t.Group, t.Topic)
 		}
 		list = append(list, sum)
 	}

@@ -1,0 +1,26 @@
+package core
+
+import (
+	"millrace/node/access"
+	"millrace/node/catalog"
+	"millrace/node/config"
+	"millrace/node/internal/holdgrant"
+)
+
+// CopiesTopic returns a share group's dead letter topic if the group asks for copies of records in it, or "".
+func (s *Settings) CopiesTopic(image *catalog.Image, group string) string {
+	values := s.Layers(image).Group(image.Configs(catalog.ResourceGroup, group))
+	if !values.Bool(config.DeadLetterCopies) {
+		return ""
+	}
+	return values.String(config.DeadLetterTopic)
+}
+
+// CopiesDenied reports whether a share group asks for copies of a topic's records that nobody has permitted.
+func (b *Broker) CopiesDenied(image *catalog.Image, group, topic string) bool {
+	setter := holdgrant.CopiesSetter(image, group, topic)
+	if setter == nil || b.CopiesTopic(image, group) == "" {
+		return false
+	}
+	return !b.Allows(setter, OnTopic(access.Read, topic))
+}
