@@ -60,12 +60,27 @@ func TestQueueCreateForDelayedJobs(t *testing.T) {
 	b.ask("queue create workers jobs --max-delay 1d").wantOutput(t, "deliver.at=timestamp for topic jobs")
 	b.must(t, "queue create workers later --max-delay 1d")
 	for _, topic := range []string{"jobs", "later"} {
-		if got := b.ask("produce " + topic + " a --delay 24h"); got.code != cli.ExitOK || got.err != "" {
+		if got := b.ask("produce " + topic + " a --delay 1d"); got.code != cli.ExitOK || got.err != "" {
 			t.Errorf("the longest delay in %s: got %+v, want success without a warning", topic, got)
 		}
 	}
 	if got := b.ask("produce jobs a --delay 25h"); got.code == cli.ExitOK || !strings.Contains(got.err, "too long") {
 		t.Errorf("a longer delay: got %+v, want a warning, and the broker's refusal", got)
+	}
+}
+
+func TestQueueCreateWarnsOfABackoffBeyondTheRetention(t *testing.T) {
+	t.Parallel()
+	b := startBroker(t)
+	b.must(t, "topic create jobs -p 1 -c retention.ms=60000")
+	for _, c := range []struct {
+		flags string
+		want  bool
+	}{{"--backoff 30s", false}, {"--backoff 2m", true}, {"--retention-hold 1GB", false}} {
+		got := b.ask("queue create workers jobs " + c.flags)
+		if got.code != cli.ExitOK || strings.Contains(got.err, "during its back-off") != c.want {
+			t.Errorf("%s: got %+v, want success, and a warning: %v", c.flags, got, c.want)
+		}
 	}
 }
 

@@ -41,8 +41,9 @@ type CreatedQueue struct {
 }
 
 // CreateQueue creates what is missing of a queue: its topics, the group, and its state in each partition. The group is
-// created after its configs are set, so a repetition completes an interrupted call. With an error, the result has
-// what was done before it, or is nil.
+// created after its configs are set, so a repetition completes an interrupted call. Only a retention hold follows the
+// subscription, so that the broker checks it for the topic before it is set. With an error, the result has what was
+// done before it, or is nil.
 func (k Client) CreateQueue(ctx context.Context, q QueueRequest) (*CreatedQueue, error) {
 	kind, err := k.GroupType(ctx, q.Group)
 	if err != nil {
@@ -59,6 +60,7 @@ func (k Client) CreateQueue(ctx context.Context, q QueueRequest) (*CreatedQueue,
 	if err := k.alterQueueConfigs(ctx, r, true); err != nil {
 		return nil, err
 	}
+	hold := takeHoldChange(r)
 	partitions, err := k.prepareQueue(ctx, q, r)
 	if err != nil {
 		r.Changes = []ConfigChange{} // they were only planned
@@ -67,8 +69,14 @@ func (k Client) CreateQueue(ctx context.Context, q QueueRequest) (*CreatedQueue,
 	if err := k.subscribeQueue(ctx, q); err != nil {
 		return r, err
 	}
+	if err := k.setQueueHold(ctx, r, hold); err != nil {
+		return r, err
+	}
 	if err := k.openQueues(ctx, r, partitions); err != nil {
 		return r, err
+	}
+	if warning := k.backoffWarning(ctx, q); warning != "" {
+		r.Warnings = append(r.Warnings, warning)
 	}
 	for _, h := range k.limitedHolds(ctx, q.Group) {
 		r.Warnings = append(r.Warnings, h.String())

@@ -5,9 +5,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/base/human"
+	"millrace/node/config"
 )
 
 // Hold is the retention hold of a share group in a topic.
@@ -90,4 +92,43 @@ func (k Client) limitedHolds(ctx context.Context, group string) (holds []Hold) {
 		}
 	}
 	return distinctHolds(holds)
+}
+
+// takeHoldChange removes the change of the retention hold from the planned ones, and returns it if there is one.
+func takeHoldChange(r *CreatedQueue) (hold []ConfigChange) {
+	i := slices.IndexFunc(r.Changes, func(c ConfigChange) bool { return c.Name == config.ShareRetentionHold })
+	if i >= 0 {
+		hold = append(hold, r.Changes[i])
+		r.Changes = slices.Delete(r.Changes, i, i+1)
+	}
+	return hold
+}
+
+// setQueueHold makes the change that takeHoldChange has returned.
+func (k Client) setQueueHold(ctx context.Context, r *CreatedQueue, hold []ConfigChange) error {
+	if err := k.alterQueueConfigs(ctx, &CreatedQueue{Group: r.Group, Changes: hold}, false); err != nil {
+		return err
+	}
+	r.Changes = append(r.Changes, hold...)
+	slices.SortFunc(r.Changes, func(a, b ConfigChange) int { return cmp.Compare(a.Name, b.Name) })
+	return nil
+}
+
+// backoffWarning returns a warning if retention may delete a job during its first back-off, or "". A hold that does not
+// apply has its own warning.
+func (k Client) backoffWarning(ctx context.Context, q QueueRequest) string {
+	group, err := k.configValues(ctx, "group", q.Group, true)
+	if err != nil || configNumber(group[config.ShareRetentionHold]) > 0 {
+		return ""
+	}
+	topic, err := k.configValues(ctx, "topic", q.Topic, false)
+	if err != nil || !strings.Contains(topic["cleanup.policy"], "delete") {
+		return ""
+	}
+	backoff, retention := configNumber(group[QueueBackoffConfig]), configNumber(topic["retention.ms"])
+	if retention < 0 || backoff <= retention {
+		return ""
+	}
+	return fmt.Sprintf("retention may delete a job during its back-off of %d ms, since the topic's retention.ms is %d; "+
+		"raise that, or choose a shorter --backoff", backoff, retention)
 }

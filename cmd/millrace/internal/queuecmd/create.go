@@ -129,7 +129,7 @@ func printUnfinished(s *cli.Session, r *admin.CreatedQueue) {
 		printChanges(s, r)
 		return nil
 	})
-	s.Note("the queue is not ready; these changes stay, and repeating the command completes it")
+	s.Note("the queue is not ready; these changes stay, so resolve the error and run the command again")
 }
 
 func printChanges(s *cli.Session, r *admin.CreatedQueue) {
