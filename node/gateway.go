@@ -101,18 +101,6 @@ func (g Gateway) RequireQueues() error { return g.requireLevel(level.Ten) }
 // RequireQueueTimes returns an error until the feature level lets HTTP workers choose locks and delays.
 func (g Gateway) RequireQueueTimes() error { return g.requireLevel(level.Eleven) }
 
-// QueueRetentionMs returns the age at which retention may delete a share group's unfinished records in a topic. It is
-// -1 if there is no such age, or if the group has a retention hold there.
-func (g Gateway) QueueRetentionMs(group, topic string) int64 {
-	b := partsOf(g.b).core
-	image := b.Store.Catalog()
-	t, exists := image.Topic(topic)
-	if !exists || b.RetentionHold(image, group, t).Effective > 0 {
-		return -1
-	}
-	return b.ConfiguredSettings(image, t).Retention.RetentionMs
-}
-
 func (g Gateway) requireLevel(needed level.Level) error {
 	if at := partsOf(g.b).core.Store.Catalog().Level(); at < needed {
 		return errors.New(level.Refusal(needed, at))

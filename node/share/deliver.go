@@ -63,8 +63,8 @@ func (q *Queue) TooManyWaiting() bool {
 	return q.order == nil && q.config.MaxWaiting > 0 && q.waits.entries > q.config.MaxWaiting // one entry is the unread end of the log
 }
 
-// unread returns the offset from which no record was delivered or found to be delayed.
-func (q *Queue) unread() int64 { return max(q.applied.Next, q.delayedEnd) }
+// Unread returns the offset from which no record was delivered or found to be delayed.
+func (q *Queue) Unread() int64 { return max(q.applied.Next, q.delayedEnd) }
 
 // due yields what may be delivered now, in ascending order.
 func (q *Queue) due(log Span, now host.Instant) iter.Seq[candidate] {
@@ -72,7 +72,7 @@ func (q *Queue) due(log Span, now host.Instant) iter.Seq[candidate] {
 		if q.TooManyRanges() {
 			log.End = min(log.End, q.applied.Next)
 		} else if q.TooManyWaiting() {
-			log.End = min(log.End, q.unread())
+			log.End = min(log.End, q.Unread())
 		}
 		for span := range q.readableDue(log, now) {
 			for part, r := range q.idle(span) {
@@ -271,7 +271,7 @@ func (q *Queue) Take(member string, p *Plan, r *Read) *Write {
 func (q *Queue) advance(p *Plan, r *Read) {
 	q.cursor = 0
 	if n := len(p.Deliveries); n > 0 && len(q.waits.buckets) > 1 {
-		if end := min(p.Deliveries[n-1].End, r.End); end <= q.unread() {
+		if end := min(p.Deliveries[n-1].End, r.End); end <= q.Unread() {
 			q.cursor = end
 		}
 	}
@@ -279,7 +279,7 @@ func (q *Queue) advance(p *Plan, r *Read) {
 
 // delay makes the available records of a span wait for their timestamp, unless they wait longer for their back-off.
 func (q *Queue) delay(s Span, due host.Instant) {
-	if s.First >= q.unread() && q.TooManyWaiting() {
+	if s.First >= q.Unread() && q.TooManyWaiting() {
 		return
 	}
 	for _, e := range q.waits.slice(s) {

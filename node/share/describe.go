@@ -29,7 +29,7 @@ func (q *Queue) Ranges(within Span, now host.Instant) iter.Seq[RangeStatus] {
 		if q.applied == nil {
 			return
 		}
-		end := q.unread()
+		end := q.Unread()
 		if q.order != nil {
 			end = max(end, q.order.known)
 		}

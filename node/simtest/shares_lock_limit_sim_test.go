@@ -40,3 +40,29 @@ func TestALockLimitThatStopsDeliveriesIsReported(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestALockLimitIsNotReportedForJobsThatAreNotDue(t *testing.T) {
+	const limit = "share.partition.max.record.locks"
+	properties := map[string]string{"group.share.max.record.lock.duration.ms": "3600000"}
+	err := runConfigWorld(1, properties, func(x *configWorld) {
+		x.must(x.createTopic("t", 1))
+		x.configureTopic("millrace.share.deliver.at", "timestamp")
+		x.configureGroup(limit, "100", "share.record.lock.duration.ms", "3600000")
+		x.produce(x.record("first", 1))
+		m := x.holdFirstRecord()
+		for range 99 {
+			x.produce(x.record("k", 1))
+		}
+		x.must(m.gets(99, time.Second, "1-99:1"))
+		later := x.record("later", 1)
+		later.Timestamp += (2 * time.Minute).Milliseconds()
+		x.produce(later)
+		x.h.Clock.Sleep(110 * time.Second)
+		x.wantBlocked("")
+		x.h.Clock.Sleep(45 * time.Second)
+		x.wantBlocked(limit + " is 100")
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}

@@ -20,6 +20,8 @@ const (
 	TagHolder = 19795
 	// TagReady, in a partition of the response to a fetch of no records, is how many could be delivered.
 	TagReady = 19794
+	// TagAcquired takes the place of TagReady in a partition with acquired records. It is JobExpiring, or absent.
+	TagAcquired = TagReady
 	// TagSkipped, in a partition of a ShareFetch response, counts the offsets that a new queue has started after.
 	TagSkipped = 19795
 	// TagState, in a partition of a ShareAcknowledge response, is the JobState of a stale receipt or a renewal.
@@ -34,6 +36,6 @@ const (
 	JobUnknown JobState = iota
 	JobUnfinished
 	JobFinished
-	// JobExpiring goes with a successful renewal: retention may delete the job before its lock ends.
+	// JobExpiring goes with a delivery or a renewal: retention may delete the job before its lock ends.
 	JobExpiring
 )

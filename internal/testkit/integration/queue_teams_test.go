@@ -123,7 +123,7 @@ func TestADelayMustNotOutlastTheRetention(t *testing.T) {
 	job = receiveOne(t, k, "")
 	c.ConfigureGroup("workers", config.ShareRetentionHold+"=1000000")
 	configure(config.ShareMaxHold, "0")
-	settleWith(k, "release", job, "&delay=2h").Want(400)
+	settleWith(k, "release", job, "&delay=2h").Want(400, config.ShareMaxHold)
 	configure(config.ShareMaxHold, "-1")
 	settleWith(k, "release", job, "&delay=2h").Want(200)
 }
@@ -147,6 +147,8 @@ func TestALockThatOutlastsTheRetentionWarns(t *testing.T) {
 	check("2h", true)
 	c.ConfigureGroup("workers", config.ShareRetentionHold+"=1000000")
 	check("2h", false)
+	c.ConfigureGroup("workers", config.ShareRetentionHold+"=1")
+	check("2h", true)
 }
 
 func TestDeadLettersAreCounted(t *testing.T) {
@@ -163,4 +165,57 @@ func TestDeadLettersAreCounted(t *testing.T) {
 	} {
 		webtest.Eventually(t, path+" with "+text, func() bool { return strings.Contains(k.Get(path).Body, text) })
 	}
+}
+
+func TestARefusedQueueLeavesNoHold(t *testing.T) {
+	c := startJobs(t, webtest.Options{Secured: true}, 1)
+	shop := queueOwner(t, c, "jobs")
+	q := admin.QueueRequest{Group: "workers", Topic: "jobs", Partitions: -1}
+	q.Configs = map[string]string{config.DeadLetterTopic: "", config.ShareRetentionHold: "1000000"}
+	_, err := shop.CreateQueue(t.Context(), q)
+	wantOutcome(t, "with a hold", err, "needs ALTER_CONFIGS on topic jobs")
+	delete(q.Configs, config.ShareRetentionHold)
+	_, err = shop.CreateQueue(t.Context(), q)
+	wantOutcome(t, "without a hold", err, "")
+	if got := shop.TopicHolds(t.Context(), "jobs").Holds; len(got) > 0 {
+		t.Errorf("got the holds %v, want none", got)
+	}
+}
+
+func TestCopiesOfALaterTopicNeedPermission(t *testing.T) {
+	c := startJobs(t, webtest.Options{Secured: true}, 1)
+	c.Topic("dlq.shop", 1, "errors.deadletterqueue.group.enable", "true")
+	c.Topic("secret", 1)
+	shop, worker := queueOwner(t, c, "jobs"), c.User("worker")
+	c.Allow("shop", kmsg.ACLOperationWrite, kmsg.ACLResourceTypeTopic, "dlq.shop")
+	c.Allow("worker", kmsg.ACLOperationRead, kmsg.ACLResourceTypeGroup, "workers")
+	c.Allow("worker", kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, "jobs")
+	c.Allow("worker", kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, "secret")
+	wantOutcome(t, "the topic", setConfig(t, shop, "group", "workers", config.DeadLetterTopic, "dlq.shop"), "")
+	wantOutcome(t, "copies", setConfig(t, shop, "group", "workers", config.DeadLetterCopies, "true"), "")
+
+	letters := 0
+	reject := func(topic, value string, wantCopy bool) {
+		t.Helper()
+		c.Admin().Do("POST", "/t/"+topic, value).Want(200)
+		job := jobsOf(t, worker.Do("POST", "/t/"+topic+"/receive?group=workers&wait=60s", "").Want(200).Body)[0]
+		worker.Do("POST", "/t/"+topic+"/reject?group=workers&receipt="+job.Receipt, "").Want(200)
+		letters++
+		var got string
+		webtest.Eventually(t, "the letter of "+value, func() bool {
+			got = c.Admin().Get("/t/dlq.shop").Body
+			return strings.Count(got, "__dlq.errors.offset") == letters
+		})
+		if strings.Contains(got, value) != wantCopy {
+			t.Errorf("got the letters %s, want a copy of %s: %v", got, value, wantCopy)
+		}
+	}
+	reject("jobs", "readable", true)
+	reject("secret", "confidential", false)
+	c.Admin().Get("/t/dlq.shop").Want(200, "not permitted")
+
+	q := admin.QueueRequest{Group: "workers", Topic: "secret", Partitions: -1}
+	_, err := admin.NewClient(c.Kafka(), time.Minute).CreateQueue(t.Context(), q)
+	wantOutcome(t, "the operator's command", err, "")
+	reject("secret", "chosen", true)
 }

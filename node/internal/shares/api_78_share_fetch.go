@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/api/httpmember"
 	"millrace/net/wire"
 	"millrace/node/internal/core"
 	"millrace/node/share"
@@ -175,6 +176,9 @@ func (f *fetch) describe(item *fetchItem, d *wire.ShareFetchResponsePartitionDat
 	f.Broker.CountError(item.code)
 	if item.take == nil {
 		return
+	}
+	if item.expiring {
+		d.MillraceReady = int64(httpmember.JobExpiring) // see httpmember.TagAcquired
 	}
 	f.takes = append(f.takes, item.take)
 	d.Records.Parts = item.parts

@@ -23,6 +23,11 @@ func (l *leader) renewsBeyondRetention(q *ledQueue, acks []share.Ack, lock time.
 	return lock > 0 && l.expiresWithin(q, acks[0].First, lock)
 }
 
+// locksBeyondRetention is renewsBeyondRetention for the records of a plan.
+func (l *leader) locksBeyondRetention(q *ledQueue, plan share.Plan, lock time.Duration) bool {
+	return lock > 0 && len(plan.Deliveries) > 0 && l.expiresWithin(q, plan.Deliveries[0].First, lock)
+}
+
 // expiresWithin reports whether retention by time may delete an unfinished record within some time from now.
 func (l *leader) expiresWithin(q *ledQueue, offset int64, d time.Duration) bool {
 	b, view := l.broker, q.at.Log.View()
@@ -56,6 +61,6 @@ func retentionTime(view *partition.View, offset int64) int64 {
 // delayRefusal returns the message for a release that losesJob has refused.
 func (r *request) delayRefusal() string {
 	return fmt.Sprintf("the topic's retention may delete the job before a delay of %v ends, so it stays locked: "+
-		"choose a shorter delay, raise the topic's retention.ms, or set or raise the group's %s",
-		*r.times.Delay, config.ShareRetentionHold)
+		"choose a shorter delay, or raise the topic's retention.ms; the group's %s helps only up to the topic's %s",
+		*r.times.Delay, config.ShareRetentionHold, config.ShareMaxHold)
 }

@@ -71,6 +71,8 @@ type fetchItem struct {
 	unreadable bool
 	// ready counts the records that awaitWork has found, and skipped those that a new queue has started after.
 	ready, skipped int64
+	// expiring is set if retention may delete a record of the last plan during the chosen lock.
+	expiring bool
 
 	turn
 	// parts are the batches of the response, and ranges what they refer to.
@@ -278,6 +280,7 @@ func (f *fetch) pick(l *leader) {
 			return
 		}
 		f.atAllowance = plan.Records >= records
+		item.expiring = l.locksBeyondRetention(q, plan, f.times.Lock)
 		item.turn, q.reading = turn{plan: plan, applied: q.state.Applied(), config: q.state.Config(), clock: q.clock}, true
 		f.turns++
 		f.planned += plan.Records

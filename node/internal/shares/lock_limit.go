@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"millrace/node/host"
+	"millrace/node/share"
 )
 
 // lockPatience is how long a queue may be at its lock limit without a delivery before it counts as blocked. Busy queues
@@ -30,9 +31,26 @@ func (l *leader) watchLockLimit(q *ledQueue) {
 	}
 	next := q.lockLimitSince.Add(lockPatience)
 	if next <= l.now {
-		next = l.now.Add(reportFor)
+		l.lookAtUnread(q)
+		next = q.lookAt
 	}
 	l.timer = min(l.timer, next)
+}
+
+// lookAtUnread finds out whether the next records wait for their timestamps. No fetch reads them at the lock limit.
+// The read is small and rare, since it holds up the leader task.
+func (l *leader) lookAtUnread(q *ledQueue) {
+	if l.now < q.lookAt {
+		return
+	}
+	q.lookAt, q.unreadEarly = l.now.Add(reportFor), false
+	if !q.state.Config().ByTimestamp {
+		return
+	}
+	unread := share.Span{First: max(q.state.Unread(), q.at.Log.View().LocalStart), End: q.deliverable(l.now).End}
+	oldest := ageSearch{timestamp: noTimestamp}
+	l.service.scanAges(&oldest, q.at.Log, q.state.Applied(), unread, ageTailBytes)
+	q.unreadEarly = oldest.timestamp > l.broker.Host.Clock.Wall().UnixMilli()
 }
 
 // locksHeld says that the lock limit has stopped the delivery of available records, or returns "".
@@ -42,7 +60,11 @@ func (q *ledQueue) locksHeld(now host.Instant) string {
 	}
 	applied := q.state.Applied()
 	waiting := applied.Locked() + applied.Archiving() + q.state.Delayed(now) + q.state.BehindKey(now)
-	if applied.Lag(q.deliverable(now).End) <= waiting {
+	end := q.deliverable(now).End
+	if q.unreadEarly {
+		end = min(end, q.state.Unread())
+	}
+	if applied.Lag(end) <= waiting {
 		return ""
 	}
 	return fmt.Sprintf("no records are delivered: %d are locked, and %s is %d; "+

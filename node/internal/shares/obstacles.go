@@ -42,6 +42,9 @@ type obstacles struct {
 	warnAt                    host.Instant
 	// lockLimitSince is from when the queue has been at its lock limit without a delivery, or 0.
 	lockLimitSince host.Instant
+	// unreadEarly is set if the records that no fetch has read were not due at the last look. lookAt is the next one.
+	unreadEarly bool
+	lookAt      host.Instant
 }
 
 // noteDownload records what a turn got from the object store.

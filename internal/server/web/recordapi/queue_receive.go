@@ -43,8 +43,6 @@ type receiver struct {
 	jobs map[delivery][]int64
 	// groupLockMillis is the group's lock duration, once there are jobs.
 	groupLockMillis int32
-	// retentionMillis is Gateway.QueueRetentionMs, once a job has needed it.
-	retentionMillis *int64
 	// unreadable has the partitions whose next batch cannot be decoded. readErr is reported if no other has jobs.
 	unreadable []int32
 	readErr    error
@@ -245,6 +243,9 @@ func (r *receiver) addJobs(
 	if len(p.AcquiredRecords) == 0 {
 		return nil
 	}
+	if httpmember.JobState(tagValue(&p.UnknownTags, httpmember.TagAcquired)) == httpmember.JobExpiring {
+		r.warnOfExpiry()
+	}
 	o := kgo.ProcessFetchPartitionOpts{Partition: p.Partition, Offset: p.AcquiredRecords[0].FirstOffset}
 	batches := &kmsg.FetchResponseTopicPartition{Partition: p.Partition, RecordBatches: p.Records}
 	decoded, end := kgo.ProcessFetchPartition(o, batches, decompressor, nil)
@@ -284,7 +285,6 @@ func (r *receiver) addJob(record *kgo.Record, id receipt, count int16, lockMilli
 	if r.lock != nil {
 		lockMillis = int32(r.lock.Milliseconds())
 	}
-	r.checkExpiry(record)
 	unclosed := body[:len(body)-1]
 	p.body = fmt.Appendf(unclosed, `,"delivery_count":%d,"lock_ms":%d,"receipt":"%v"}`+"\n", count, lockMillis, id)
 	p.room--
