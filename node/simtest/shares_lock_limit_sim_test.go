@@ -55,11 +55,11 @@ func TestALockLimitIsNotReportedForJobsThatAreNotDue(t *testing.T) {
 		}
 		x.must(m.gets(99, time.Second, "1-99:1"))
 		later := x.record("later", 1)
-		later.Timestamp += (2 * time.Minute).Milliseconds()
+		later.Timestamp += (8 * time.Minute).Milliseconds()
 		x.produce(later)
-		x.h.Clock.Sleep(110 * time.Second)
+		x.h.Clock.Sleep(7 * time.Minute)
 		x.wantBlocked("")
-		x.h.Clock.Sleep(45 * time.Second)
+		x.h.Clock.Sleep(2 * time.Minute) // after ten minutes, the idle connection and its locks would end
 		x.wantBlocked(limit + " is 100")
 	})
 	if err != nil {
