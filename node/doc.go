@@ -19,8 +19,7 @@
 //   - deadletters writes the dead letters of share groups (KIP-1191).
 //   - groups serves the APIs of groups and committed offsets: classic groups, consumer groups (KIP-848), the membership and
 //     offsets of share groups (KIP-932), and streams groups (KIP-1071).
-//   - holdgrant records in which topics a share group's retention hold is permitted, and from which its dead letters may have
-//     copies of records (decision 101).
+//   - holdgrant records in which topics a share group's hold and record copies are permitted (decision 101).
 //   - imports is what mirrors and restores share: partitions that take batches as they are, instead of from producers.
 //   - mirror copies topics from another Kafka cluster with the same offsets, and fails over to them.
 //   - queues serves the operator's view of share groups at the leaders of partitions: who holds which records, why a record

@@ -1,5 +1,4 @@
-// Package holdgrant records in which topics a share group's retention hold is permitted, and from which its dead
-// letters may have copies of records (decision 101).
+// Package holdgrant records in which topics a share group's hold and record copies are permitted (decision 101).
 //
 // The hold is a config of the group, but it suspends the retention of topics. With an authorizer, package groups
 // therefore checks ALTER_CONFIGS on a topic when the hold is raised and when the group subscribes, and stores the
