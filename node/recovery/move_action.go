@@ -78,6 +78,9 @@ func NextAction(image *catalog.Image, id catalog.PartitionID, own uint64, place 
 			return ActionNone
 		case sameMove && m.To != own && image.WasRecovered():
 			// The partition is a stray that is being copied out of this shard, although the move names another source.
+			if !m.Reclaims && !m.Decided {
+				return ActionReclaim // the next leader of that move's destination may not have this shard
+			}
 			return ActionNone
 		case p.Shard == own && moving && m.Reclaims && !m.Decided:
 			// The partition is being reclaimed from another shard, which has newer records.

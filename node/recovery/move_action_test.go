@@ -108,3 +108,21 @@ func checkNextAction(t testing.TB) {
 		}
 	}
 }
+
+// An operator's move finds a stray only while its destination is led by a broker that has the stray's shard.
+func TestStrayIsReclaimedFromAnotherMove(t *testing.T) {
+	id := catalog.PartitionID{Topic: catalog.ID{1}}
+	const own, owner, destination, number = 1, 2, 3, 7
+	for reclaims, want := range map[bool]MoveAction{false: ActionReclaim, true: ActionNone} {
+		image, _ := catalog.Apply(catalog.Empty(), 1, catalog.RegisterBroker{Node: 1, Lanes: 1})
+		image, _ = catalog.Apply(image, 10, catalog.CreateTopic{ID: id.Topic, Name: "t", Partitions: 1, Replication: 1})
+		_, p, _ := image.Partition(id)
+		p.Shard, image.Generation = owner, 2
+		move := &catalog.Move{ID: id, Number: number, From: owner, To: destination, Reclaims: reclaims}
+		image.Moves = image.Moves.Set(id, move)
+		place := &shard.Place{Passage: shard.Passage{Stage: shard.Expected, Number: number}}
+		if got := NextAction(image, id, own, place); got != want {
+			t.Errorf("move reclaims: %v: got action %d, want %d", reclaims, got, want)
+		}
+	}
+}
