@@ -3,6 +3,7 @@ package wal_test
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -202,6 +203,28 @@ func TestEntriesExpire(t *testing.T) {
 		if p := x.Pressure(); !p.Expired(old[0].At) || p.Expired(recent[0].At) {
 			t.Errorf("got expired = %v for the old entry and %v for the recent one, want true and false",
 				p.Expired(old[0].At), p.Expired(recent[0].At))
+		}
+	})
+}
+
+func TestLinkedFilesAreNotReused(t *testing.T) {
+	onErasingLog(t, 1, func(x *erasingLog) {
+		x.pass(erasureStep, 16, erasedFile/4)
+		x.Close()
+		copies := map[string][]byte{}
+		for i, name := range x.node.Files() {
+			link := fmt.Sprint("copy-", i)
+			if err := x.h.Disk.(host.Linker).Link(name, link); err != nil {
+				t.Errorf("linking %s: got %v, want no error", name, err)
+			}
+			copies[link] = slices.Clone(x.node.Contents(name))
+		}
+		x.open()
+		x.pass(erasureLimit, 4, erasedFile/4)
+		for _, link := range slices.Sorted(maps.Keys(copies)) {
+			if !bytes.Equal(x.node.Contents(link), copies[link]) {
+				t.Errorf("got changes in %s, want it as it was linked", link)
+			}
 		}
 	})
 }

@@ -248,7 +248,7 @@ func (fm *fileManager) fitToDisk(size, minSize int64) int64 {
 // set, it creates one, which on a nearly full disk may be as small as minSize.
 func (fm *fileManager) takeSpare(size, minSize int64, unused bool) (spareFile, error) {
 	for i, s := range fm.spares {
-		if s.size < size || unused {
+		if s.size < size || unused || fm.isLinked(s) {
 			continue
 		}
 		if s.needsSync {
@@ -273,6 +273,16 @@ func (fm *fileManager) takeSpare(size, minSize int64, unused bool) (spareFile, e
 		return s, fmt.Errorf("wal: creating %s of %d bytes: %w", s.name, size, err)
 	}
 	return s, nil
+}
+
+// isLinked reports whether a spare is known to have another hard link, whose contents a reuse would change.
+func (fm *fileManager) isLinked(s spareFile) bool {
+	linker, ok := fm.host.Disk.(host.Linker)
+	if !ok {
+		return false
+	}
+	names, err := linker.Names(s.name)
+	return err == nil && names > 1
 }
 
 // create creates the file s.name, fills it with zeros and sets s.handle. Zeroing speeds up later group writes, because
