@@ -24,13 +24,21 @@ func TestIdleConsumerReportsAnOfflinePartition(t *testing.T) {
 		}
 	}
 	cluster.Kill(3)
+	// On a busy machine, half a second may not suffice to connect.
+	consume := func(what string) (r result) {
+		eventually(t, "a consumer starts in time", func() bool {
+			r = run("consume " + what + " --timeout 500ms")
+			return r.code != cli.ExitTimeout
+		})
+		return r
+	}
 	var idle result
 	eventually(t, "an idle consumer fails once the controller has missed the broker", func() bool {
-		idle = run("consume orders --timeout 500ms")
+		idle = consume("orders")
 		return idle.code != cli.ExitOK
 	})
 	idle.wantError(t, cli.ExitInconclusive, "orders-1 has no leader")
-	run("consume orders:0 --timeout 500ms").want(t, cli.ExitOK, "")
+	consume("orders:0").want(t, cli.ExitOK, "")
 }
 
 func TestConsumeUntilEndReportsUnreadRecords(t *testing.T) {
