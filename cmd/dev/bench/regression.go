@@ -105,7 +105,7 @@ func (r *regressionRun) compareAll(ctx context.Context, loads []regressionLoad) 
 		for i, name := range r.against {
 			here, there := figures[0], figures[i+1]
 			g := gainOf(here, there)
-			if l.unit == milliseconds || l.unit == cpuMicroseconds {
+			if l.unit == milliseconds || l.unit == tailMilliseconds || l.unit == cpuMicroseconds {
 				g = gainOf(there, here)
 			}
 			fmt.Printf("| %s | %s | %s | %.4g | %.4g | %.2f | %.2f to %.2f | %s |\n",

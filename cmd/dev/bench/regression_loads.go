@@ -17,8 +17,12 @@ import (
 const (
 	megabytesPerSecond  = "MB/s"
 	milliseconds        = "p50 ms"
+	tailMilliseconds    = "p99 ms"
 	operationsPerSecond = "operations/s"
 	cpuMicroseconds     = "CPU µs"
+
+	// The moderate load has moderateRate requests a second, each with moderateRecords of 1 KiB.
+	moderateRate, moderateRecords = 1500, 15
 
 	lateConsumers = 4
 	// lateRecords of 1 KiB in each consumer's topic are together many times what a broker caches.
@@ -48,6 +52,8 @@ var regressionLoads = []regressionLoad{
 	{"cloud-java", megabytesPerSecond, 1, clientShapes["java"].times(3, 12).inCloud, true},
 	{"late-consumers", megabytesPerSecond, 1, catchUpBesideWrites, false},
 	{"light-load", milliseconds, 3, lightLatency, false},
+	{"moderate-load", cpuMicroseconds, 3, moderateLoad(cpuPerRequest), false},
+	{"moderate-load-p99", tailMilliseconds, 3, moderateLoad(func(r result) float64 { return r.AckP99 }), false},
 	serviceRegression("sync-1", operationsPerSecond, 1),
 	serviceRegression("sync-50", operationsPerSecond, 1),
 	serviceRegression("sync-50", operationsPerSecond, 3),
@@ -130,6 +136,24 @@ func (rl requestLoad) inCloud(ctx context.Context, t *testbed, duration time.Dur
 	}
 	return rl.throughputOfRunning(ctx, t, duration)
 }
+
+// moderateLoad measures a rate at which few requests share a write or a message, as on most clusters.
+func moderateLoad(figure func(result) float64) measurement {
+	return func(ctx context.Context, t *testbed, duration time.Duration) (float64, error) {
+		if err := t.start(ctx); err != nil {
+			return 0, err
+		}
+		l, err := requestLoad{records: moderateRecords, producers: 12, partitions: 12}.prepare(ctx, t)
+		if err != nil {
+			return 0, err
+		}
+		l.rate, l.warmUp, l.duration = moderateRate*moderateRecords, duration, duration
+		r, err := l.requests(ctx)
+		return figure(r), err
+	}
+}
+
+func cpuPerRequest(r result) float64 { return r.CPUSec * 1e6 * moderateRecords / float64(r.Records) }
 
 func lightLatency(ctx context.Context, t *testbed, duration time.Duration) (float64, error) {
 	if err := t.start(ctx); err != nil {
