@@ -139,7 +139,7 @@
 //	heartbeat           1 quiesce, all replicas are caught up | 2 quiesce, a suspected replica or the receiver is behind
 //	heartbeat response  3 wake up | 4 this replica's partitions are complete | 5 some are incomplete |
 //	                    6 a download has failed
-//	append response     5 some of this replica's partitions are incomplete
+//	append response     5 some of this replica's partitions are incomplete | 11 nothing here waits for the commit index
 //
 // A replica retires when it learns that it has lost entries which it acknowledged. It never participates in its shard
 // again.

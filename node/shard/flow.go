@@ -33,6 +33,7 @@ type sendWindow struct {
 	held       []heldAppend
 	// routedThrough is the last index whose payload goes through the bucket, or 0 if all of those are acknowledged.
 	routedThrough uint64
+	notices       commitNotices
 }
 
 // heldAppend is a queued append. ticket is nil if its payload takes the link.
@@ -64,6 +65,9 @@ func (r *replica) sendAppend(m *raftpb.Message) {
 		*f = sendWindow{term: m.GetTerm()}
 	}
 	f.last = m.GetIndex() + uint64(len(m.GetEntries()))
+	if f.notices.omits(m) {
+		return
+	}
 	if len(m.GetEntries()) > 0 {
 		f.held = append(f.held, r.hold(to, m))
 		r.sendHeld(f)

@@ -41,6 +41,9 @@ const (
 	signalDiverged = 9
 	// signalRetired in a heartbeat response: the sender has retired for that reason.
 	signalRetired = 10
+
+	// signalNoReaders in an append response, since level 12: the sender needs no commit notices (commit_notices.go).
+	signalNoReaders = 11
 )
 
 // idle reports whether this replica leads and has nothing to do. A leader without a reachable quorum is not idle: it

@@ -81,7 +81,7 @@ func (r *replica) receive(e *messageEvent) {
 	}
 	from.contact, from.contactTick = r.host.Clock.Now(), r.ticks
 	if m.GetType() == raftpb.MsgAppResp {
-		r.setIncomplete(from, len(m.GetContext()) > 0)
+		r.setIncomplete(from, hasSignal(m, signalIncomplete))
 	}
 	if r.handleQuiesce(m) {
 		return
@@ -97,6 +97,9 @@ func (r *replica) receive(e *messageEvent) {
 	for i, entry := range m.GetEntries() {
 		if m.GetType() == raftpb.MsgApp {
 			r.stash = append(r.stash, stashedPayload{entry.GetIndex(), entry.GetTerm(), e.payloads[i]})
+			if e.payloads[i].Size() == 0 {
+				r.interest.operation = entry.GetIndex()
+			}
 		}
 	}
 	// Hiding the window makes Raft send a snapshot. An error from Step only means that Raft ignored the message.
@@ -107,6 +110,9 @@ func (r *replica) receive(e *messageEvent) {
 		r.progressChanged = true
 		if !m.GetReject() && m.GetTerm() == from.flow.term {
 			r.acknowledged(&from.flow, m.GetIndex())
+			if notice := from.flow.notices.acknowledge(hasSignal(m, signalNoReaders)); notice != nil {
+				r.sendAppend(notice)
+			}
 		}
 	}
 }

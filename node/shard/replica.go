@@ -57,6 +57,7 @@ type replica struct {
 	loader          loader
 	// lastAcknowledgement is the last message that Raft has sent, if that acknowledged entries.
 	lastAcknowledgement acknowledgement
+	interest            commitInterest
 	// applied is the index of the last applied entry, appliedTerm its term.
 	applied, appliedTerm uint64
 	// committedAt is when a leader began to apply the latest committed entries.

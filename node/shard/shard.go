@@ -335,7 +335,9 @@ type Shard struct {
 	unread *host.Counter
 	// commitUnsaved is 1 if the commit index has advanced without an append since the last SaveCommit.
 	commitUnsaved *host.Counter
-	limits        Limits
+	// followerFetches counts the calls of NoteFollowerFetch.
+	followerFetches *host.Counter
+	limits          Limits
 }
 
 // Members returns all replicas of the shard, including this one. Only the catalog's membership changes.

@@ -49,7 +49,7 @@ func Start(h host.Host, w *wal.Log, o Options, recovered wal.RecoveredShard, m M
 			ended:     host.NewFuture[struct{}](h.Tasks),
 			unread:    host.NewCounter(h.Tasks),
 
-			commitUnsaved: host.NewCounter(h.Tasks),
+			commitUnsaved: host.NewCounter(h.Tasks), followerFetches: host.NewCounter(h.Tasks),
 		},
 		o: o, wal: w, machine: m, tracker: newReplicaTracker(&o),
 		checksInvariants: host.ChecksInvariants(h),

@@ -318,6 +318,8 @@ func (r *replica) transmitWith(m *raftpb.Message, payload []byte) (bytes int, ok
 	case raftpb.MsgAppResp:
 		if r.partitions.incomplete > 0 {
 			m.Context = []byte{signalIncomplete}
+		} else if r.declinesNotices() {
+			m.Context = []byte{signalNoReaders}
 		}
 	case raftpb.MsgHeartbeat:
 		if c := m.GetContext(); len(c) == 8 {

@@ -191,7 +191,7 @@ func (r *replica) heardFromPeer(m *raftpb.Message) bool {
 	case raftpb.MsgAppResp:
 		if p.Releasing && !p.Releasable && m.GetTerm() == r.term && !m.GetReject() && m.GetIndex() >= p.barrier {
 			// One message proves both that the peer has every entry committed without it, and that it has no holes.
-			p.Releasable = len(m.GetContext()) == 0
+			p.Releasable = !hasSignal(m, signalIncomplete)
 			p.Releasing = p.Releasable
 			r.publishStatus()
 		}

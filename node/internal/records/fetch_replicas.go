@@ -74,6 +74,9 @@ func (f *fetchRun) find(item *fetchItem) {
 		return
 	}
 	item.at = at
+	if !item.leads {
+		at.Shard.NoteFollowerFetch()
+	}
 	if f.rack != "" && f.outsideISR(item) {
 		item.code = wire.ErrNotLeaderOrFollower
 		return
