@@ -17,6 +17,9 @@ func bundlePart[T any](name string, collect func(context.Context) (T, error)) Bu
 	return BundlePart{name + ".json", func(ctx context.Context) (any, error) { return collect(ctx) }}
 }
 
+// bundledClients limits the sample of clients.
+const bundledClients = 1000
+
 // BundleParts returns the queries that describe a cluster. None returns records, credentials or delegation tokens. If the brokers
 // cannot be listed, it returns the parts that do not need them, and the error.
 func (k Client) BundleParts(ctx context.Context) ([]BundlePart, error) {
@@ -28,6 +31,7 @@ func (k Client) BundleParts(ctx context.Context) ([]BundlePart, error) {
 		bundlePart("groups", k.describeAllGroups),
 		bundlePart("reassignments", k.Reassignments),
 		bundlePart("quotas", k.ListQuotas),
+		bundlePart("clients", func(ctx context.Context) (*Top, error) { return k.Top(ctx, TopQuery{Limit: bundledClients}) }),
 		bundlePart("acls", k.ExportACLs),
 		bundlePart("users", func(ctx context.Context) ([]User, error) { return k.Users(ctx) }),
 		bundlePart("transactions", func(ctx context.Context) ([]Transaction, error) { return k.ListTransactions(ctx, nil, nil) }),

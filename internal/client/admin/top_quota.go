@@ -1,0 +1,92 @@
+package admin
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"millrace/internal/api/adminapi"
+	"millrace/internal/base/human"
+	"millrace/node/access"
+)
+
+// half returns half of a rate with two significant digits, and at least minimum, as a flag's value.
+func half(rate, minimum float64) string {
+	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(max(rate/2, minimum), 'e', 1, 64), 64)
+	return strconv.FormatFloat(rounded, 'f', -1, 64)
+}
+
+// halfOfBytes is half for a byte rate, with a unit.
+func halfOfBytes(rate float64) string {
+	if rate >= 2e6 {
+		return half(rate/1e6, 1) + "MB"
+	}
+	return half(rate/1e3, 1) + "KB"
+}
+
+func produceQuota(c adminapi.ClientIdentity, parts usageParts) QuotaAdvice {
+	return clientQuota(c, "--produce "+halfOfBytes(parts.peak(func(p usagePart) int64 { return p.BytesIn })))
+}
+
+func consumeQuota(c adminapi.ClientIdentity, parts usageParts) QuotaAdvice {
+	return clientQuota(c, "--consume "+halfOfBytes(parts.peak(func(p usagePart) int64 { return p.FetchedBytes })))
+}
+
+func requestQuota(c adminapi.ClientIdentity, parts usageParts) QuotaAdvice {
+	const minPercent = 0.001
+	percent := 100 * parts.peak(func(p usagePart) int64 { return p.BusyNanos }) / float64(time.Second)
+	return clientQuota(c, "--requests "+half(percent, minPercent))
+}
+
+// byteQuota limits the busier direction, or the requests of a client that neither writes nor reads records.
+func byteQuota(c adminapi.ClientIdentity, parts usageParts) QuotaAdvice {
+	produced := parts.rate(func(p usagePart) int64 { return p.ProducedBytes })
+	fetched := parts.rate(func(p usagePart) int64 { return p.FetchedBytes })
+	switch {
+	case fetched > produced:
+		return consumeQuota(c, parts)
+	case produced > 0:
+		return produceQuota(c, parts)
+	}
+	return requestQuota(c, parts)
+}
+
+func connectionQuota(c adminapi.ClientIdentity, parts usageParts) QuotaAdvice {
+	if _, ok := access.Address(c.Address); !ok {
+		return QuotaAdvice{Scope: "no quota can select this client, since it has no IP address"}
+	}
+	limit := max(int64(parts.peak(func(p usagePart) int64 { return p.Connects })/2), 1)
+	return QuotaAdvice{
+		Command: fmt.Sprintf("millrace quota set --ip %s --connections %d", flagValue(c.Address), limit),
+		Scope:   "it limits the new connections of all clients at this address, your own included",
+	}
+}
+
+// clientQuota names both the user and the client ID if it can, because no other quota takes precedence over that one.
+func clientQuota(c adminapi.ClientIdentity, limit string) QuotaAdvice {
+	user, id := flagValue(c.User), flagValue(c.ClientID)
+	switch {
+	case user == "":
+		return QuotaAdvice{Scope: "no quota command can name this user"}
+	case id != "" && !c.Prefix:
+		return QuotaAdvice{
+			Command: fmt.Sprintf("millrace quota set --user %s --client-id %s %s", user, id, limit),
+			Scope:   "all clients with this user and client ID share it, at any address",
+		}
+	case "User:"+c.User == access.Anonymous: // a quota for that user would limit everybody
+		return QuotaAdvice{Scope: "no quota can select this client: it needs a user, or a fixed, printable client.id"}
+	}
+	return QuotaAdvice{
+		Command: fmt.Sprintf("millrace quota set --user %s %s", user, limit),
+		Scope:   "all clients of this user share it, since this one has no fixed, printable client.id",
+	}
+}
+
+// flagValue quotes the value of a flag for a shell. It returns "" if the text is empty or unprintable.
+func flagValue(text string) string {
+	if text == "" {
+		return ""
+	}
+	return strings.TrimPrefix(human.ShellArgument(text, ""), "-- ") // a flag's value may begin with a dash
+}
