@@ -64,6 +64,7 @@ func TestAdminCalls(t *testing.T) {
 		"backup.restore CLUSTER:ALTER",
 		"backup.verify CLUSTER:ALTER",
 		"broker.demote CLUSTER:ALTER",
+		"clients.report CLUSTER:DESCRIBE, TOPIC:DESCRIBE, GROUP:DESCRIBE",
 		"copy.discard TOPIC:DELETE or CLUSTER:ALTER",
 		"copy.list TOPIC:DESCRIBE or CLUSTER:DESCRIBE",
 		"copy.parts TOPIC:READ or CLUSTER:ALTER",

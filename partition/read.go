@@ -18,6 +18,8 @@ type Range struct {
 	Bytes int
 	// Next is the offset after the last batch of the range.
 	Next int64
+	// Timestamp is the greatest timestamp of the first batch. It is 0 if the range is empty.
+	Timestamp int64
 	// View is the view that was read. A fetch response takes its high watermark and log start from it.
 	View *View
 
@@ -179,7 +181,7 @@ func (r *Range) find(offset, stop int64, all bool, maxBytes int, atLeastOne bool
 	if err := x.checkSparse(r.View, scanned, end+1); err != nil {
 		return false, err
 	}
-	r.Bytes, r.Next = int(end-start), next
+	r.Bytes, r.Next, r.Timestamp = int(end-start), next, first.MaxTimestamp
 	if err := r.buildParts(start, end); err != nil {
 		return false, err
 	}

@@ -57,6 +57,8 @@ func (l *Log) readRemote(r *Range, offset, stop int64, maxBytes int, atLeastOne 
 			from += h.Size()
 		} else if to+h.Size()-from > maxBytes && (to > from || !atLeastOne) {
 			break
+		} else if to == from {
+			r.Timestamp = h.MaxTimestamp
 		}
 		to, r.Next = to+h.Size(), max(r.Next, h.LastOffset()+1)
 	}

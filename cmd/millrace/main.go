@@ -38,6 +38,7 @@ import (
 	"millrace/cmd/millrace/internal/startcmd"
 	"millrace/cmd/millrace/internal/starttime"
 	"millrace/cmd/millrace/internal/tablecmd"
+	"millrace/cmd/millrace/internal/topcmd"
 	"millrace/cmd/millrace/internal/topiccmd"
 	"millrace/cmd/millrace/internal/transactioncmd"
 	"millrace/cmd/millrace/internal/usercmd"
@@ -90,6 +91,7 @@ func rootCommand(s *cli.Session) *cobra.Command {
 		brokercmd.Command(s),
 		movecmd.Command(s),
 		zonescmd.Command(s),
+		topcmd.Command(s),
 		balancecmd.Command(s),
 		remotecmd.Command(s),
 		remotecmd.BackupCommand(s),

@@ -135,6 +135,9 @@ func (e *ResponseEncoder) Encode(version int16, correlationID int32, m Message) 
 	return e.writer.response(version, correlationID, m)
 }
 
+// FirstError returns the first error code at any level of the last response, or ErrNone.
+func (e *ResponseEncoder) FirstError() ErrorCode { return e.writer.firstError }
+
 // Release drops the references to the last response, which may be large.
 func (e *ResponseEncoder) Release() {
 	e.writer = Writer{}

@@ -24,6 +24,8 @@ type Writer struct {
 	whole    bool // nothing is spliced: tagged fields are shifted, records kept
 	tagged   int  // tagged fields that are under way: they are shifted, so nothing in them is spliced
 	err      error
+	// firstError is the first error code written that is not ErrNone.
+	firstError ErrorCode
 }
 
 // NewWriter returns a writer that appends to buf.
@@ -89,7 +91,12 @@ func (w *Writer) Int16(v int16) { w.buf = binary.BigEndian.AppendUint16(w.buf, u
 func (w *Writer) Uint16(v uint16) { w.buf = binary.BigEndian.AppendUint16(w.buf, v) }
 
 // ErrorCode appends two bytes.
-func (w *Writer) ErrorCode(v ErrorCode) { w.Int16(int16(v)) }
+func (w *Writer) ErrorCode(v ErrorCode) {
+	if w.firstError == ErrNone {
+		w.firstError = v
+	}
+	w.Int16(int16(v))
+}
 
 // Int32 appends four bytes.
 func (w *Writer) Int32(v int32) { w.buf = binary.BigEndian.AppendUint32(w.buf, uint32(v)) }

@@ -67,6 +67,7 @@ func procedureKinds() []procedureKind {
 		{name: "offset lookups", check: checks.O8, run: lookUpOffsets},
 		{name: "monitoring", check: checks.O9, level: level.Six, run: monitor},
 		{name: "topic batches", check: checks.O14, run: changeTopicsTogether},
+		{name: "client usage", check: checks.O17, run: countClients},
 		{name: procedureInvalid, check: checks.O13, atEnd: true, run: sendInvalidRequests,
 			avoided: []*checks.Exemption{checks.AvoidRandomBucketTest}},
 		{name: procedureHealth, check: checks.O10, atEnd: true, run: checkHealth},

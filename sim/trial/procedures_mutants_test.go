@@ -27,6 +27,7 @@ func TestMutantsOfProceduresAreFound(t *testing.T) {
 		{"time-lookup-skips-equal", "offset lookups", 1},
 		{"telemetry-exports-unsubscribed", "monitoring", 1},
 		{"batch-shares-first-result", "topic batches", 3},
+		{"usage-forgets-closed-connections", "client usage", 1},
 		{"health-ignores-down-broker", procedureHealth, 3},
 		{"producer-forgotten-in-transaction", procedureExpiry, 1},
 		{"expired-producer-rejected-once", procedureResume, 3},

@@ -93,11 +93,11 @@ var importRules = map[string][]string{
 
 	// The broker: core imports no feature, and a feature only the features that its constructor takes.
 	"node/internal/holdgrant":    {"node/access", "node/catalog", "node/ordered"},
-	"node/internal/core":         feature("node/internal/holdgrant", "node/statememory", "node/internal/batchorder", "node/datadir", "node/retrying", "node/coordinator", "node/login", "node/balance", "node/quota", "wal", "net..."),
+	"node/internal/core":         feature("node/internal/clientusage", "node/internal/holdgrant", "node/statememory", "node/internal/batchorder", "node/datadir", "node/retrying", "node/coordinator", "node/login", "node/balance", "node/quota", "wal", "net..."),
 	"node/internal/groups":       feature("node/internal/holdgrant", "node/statememory", "node/coordinator", "node/group...", "node/share", "node/topology"),
 	"node/internal/transactions": feature("node/statememory", "node/internal/groups", "node/coordinator", "node/group", "node/txn"),
 	"node/internal/admission":    feature(),
-	"node/internal/records":      feature("node/internal/admission", "node/internal/batchorder", "node/internal/routelimit", "node/internal/transactions", "node/internal/schemalog", "node/schemas", "node/txn", "net/server"),
+	"node/internal/records":      feature("node/internal/admission", "node/internal/clientusage", "node/internal/batchorder", "node/internal/routelimit", "node/internal/transactions", "node/internal/schemalog", "node/schemas", "node/txn", "net/server"),
 	"node/internal/shares":       feature("internal/api/httpmember", "node/share", "net/server"),
 	"node/internal/security":     feature("node/login", "node/quota", "net/server"),
 	"node/internal/schemalog":    feature("node/schemas", "node/internal/groups", "node/group"),
@@ -106,6 +106,7 @@ var importRules = map[string][]string{
 	"node/internal/activity":     feature("node/internal/groups", "node/internal/records", "node/internal/telemetry"),
 	"node/internal/batchorder":   {"node/host", "node/tasks", "partition..."},
 	"node/internal/catalogtest":  feature(),
+	"node/internal/clientusage":  {"internal/api/adminapi", "net/wire", "node/host"},
 	"node/internal/imports":      feature(),
 	"node/internal/buckets":      feature("internal/storage/bucketio", "node/aside", "node/internal/copyguard", "node/retrying"),
 	"node/internal/copyguard":    {},

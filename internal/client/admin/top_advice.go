@@ -11,9 +11,9 @@ import (
 // The rates per second, over all brokers, from which a symptom is worth advice. Brokers count a symptom only on a
 // connection that shows it by itself, so many quiet clients that share an identity do not add up to one.
 const (
-	minTinyBatches   = 20
+	minTinyBatches   = 50
 	minShortLived    = 0.5
-	minSingleCommits = 3
+	minSingleCommits = 5
 	minLoopErrors    = 1
 	minOldBytes      = 50_000
 )
@@ -69,7 +69,7 @@ func adviseOnBatches(c *TopClient, parts usageParts) *Advice {
 	a := &Advice{
 		Kind: AdviceTinyBatches, Evidence: s.Evidence, Quota: produceQuota(c.ClientIdentity, parts),
 		Problem: fmt.Sprintf("sends %.0f requests a second with tiny batches%s", s.rate, phrase("to topic", s.Topic)),
-		Action:  "set linger.ms to 20 or more, and do not flush or wait after each send",
+		Action:  "set linger.ms to 50 or more, and do not flush or wait after each send",
 	}
 	if c.ClientID == adminapi.HTTPClientID {
 		a.Action = "send many records in each HTTP request"

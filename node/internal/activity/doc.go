@@ -8,5 +8,6 @@
 // Traffic by topic is measured only on request: a query reads the counters of all local partitions, at most once a second, and
 // compares them with those of an earlier query. The first query therefore has sizes but no rates.
 //
-// It serves adminapi.CallActivity and adminapi.CallReaders. Package internal/client/admin merges the reports of all brokers.
+// It serves adminapi.CallActivity, adminapi.CallReaders and, from the counts of package clientusage, adminapi.CallClients.
+// Package internal/client/admin merges the reports of all brokers.
 package activity

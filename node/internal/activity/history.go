@@ -70,6 +70,7 @@ func New(b *core.Broker, r *records.Service, g *groups.Service, t *telemetry.Ser
 		AdminCalls: []core.AdminCall{
 			core.AdminPerResource(adminapi.CallActivity, describe, s.report),
 			core.AdminPerResource(adminapi.CallReaders, describe, s.readers),
+			core.AdminPerResource(adminapi.CallClients, describe, s.clients),
 		},
 	}
 	return s

@@ -11,6 +11,7 @@ import (
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/batchorder"
+	"millrace/node/internal/clientusage"
 	"millrace/node/relay"
 	"millrace/node/store"
 	"millrace/node/tasks"
@@ -18,7 +19,7 @@ import (
 )
 
 // Broker is the state that all features share. Its exported methods are safe to call from any task. Store, Cluster and Topics are
-// set before the features start, Quotas and Server before the first request.
+// set before the features start, Quotas, ClientUsage and Server before the first request.
 type Broker struct {
 	*Settings
 	Host      host.Host
@@ -30,6 +31,8 @@ type Broker struct {
 	KeyStores *ListenerStores
 	// Rejections remembers the retriable errors of idempotent batches, for the shards and the produce handler.
 	Rejections *batchorder.Table
+	// ClientUsage counts the requests of each client.
+	ClientUsage *clientusage.Table
 	// encryption runs the task that encrypts stored passwords; nil without a secret.
 	encryption *tasks.Group
 	// RemoteCache reads from the object store; nil without one. A feature sets it in Init.
@@ -143,6 +146,7 @@ func (b *Broker) serve() error {
 	eachRefresher(b.Config.Listeners, KeyRefresher.Start)
 	b.startPasswordEncryption()
 	b.auditor = startAuditor(b.Host, &b.Config)
+	b.ClientUsage = clientusage.NewTable(b.Host.Tasks, b.Host.Clock.Now(), b.topicName)
 	b.registry.start()
 	b.StartQuotas()
 	b.started.Set(struct{}{})

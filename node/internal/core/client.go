@@ -4,6 +4,7 @@ import (
 	"millrace/net/server"
 	"millrace/net/wire"
 	"millrace/node/access"
+	"millrace/node/internal/clientusage"
 	"millrace/node/zones"
 )
 
@@ -20,6 +21,7 @@ type Client struct {
 	// The following fields belong to the write task.
 	SoftwareName, SoftwareVersion string
 	Redirection                   Redirection
+	Usage                         clientusage.Connection
 	throttledFetches              int // consecutive fetches that the fetch quota rejected
 	encoder                       wire.ResponseEncoder
 
@@ -31,6 +33,7 @@ type Client struct {
 func (b *Broker) newClient(c *server.Connection) *Client {
 	k := &Client{Principal: access.Unknown(c.RemoteAddr), states: make([]any, len(b.registry.clientStates))}
 	k.path = b.pathToAddress(c.RemoteAddr)
+	k.Usage.Open(b.ClientUsage, c.RemoteAddr)
 	for i, create := range b.registry.clientStates {
 		k.states[i] = create()
 	}

@@ -34,6 +34,7 @@ func (b *Broker) handle(r server.Request) (server.Finisher, error) {
 		}
 	}
 	c := &Request{Request: r, Broker: b, route: route, Client: client, Principal: client.Principal}
+	c.size = uint32(wire.FrameSizeBytes + len(r.Frame.Bytes()))
 	if !b.Served().Has(r.Key, r.Version) {
 		if r.Key != wire.KeyApiVersions {
 			b.warnOfVersion(r, route)

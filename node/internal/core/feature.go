@@ -244,12 +244,13 @@ func (r *registry) metrics(o *store.Overview) []Metric {
 	return list
 }
 
-func (r *registry) clientClosed(c *server.Connection) {
+func (b *Broker) clientClosed(c *server.Connection) {
 	k, ok := c.State.(*Client)
 	if !ok {
 		return
 	}
-	for _, f := range r.features {
+	k.Usage.Close(b.Host.Clock.Now())
+	for _, f := range b.registry.features {
 		if f.ClientClosed != nil {
 			f.ClientClosed(k)
 		}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/api/adminapi"
 	"millrace/internal/base/address"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -31,7 +32,7 @@ const (
 	// HTTPListenerConfig names the listener whose SASL settings apply to HTTP clients.
 	HTTPListenerConfig = "millrace.http.listener.name"
 	// HTTPClientID is the client id under which HTTP clients appear in quotas and in the audit log.
-	HTTPClientID = "millrace-http"
+	HTTPClientID = adminapi.HTTPClientID
 
 	streamHeaderTimeout = 5 * time.Second
 	maxStreamHeader     = 256 << 10

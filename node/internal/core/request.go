@@ -21,6 +21,8 @@ type Request struct {
 	Principal *access.Who
 	// internal marks a request of the embedding program; see InternalRequest.
 	internal bool
+	// size is that of the frame with its prefix. A handler may release the frame.
+	size uint32
 	// ClientID is the client id of the request header, or "" for null.
 	ClientID string
 	// Waiter is the write task's waiter. It is woken when the request is closing, and may be woken spuriously.
@@ -152,6 +154,7 @@ func (c *Request) Finish(w host.Waiter) server.Response {
 	c.route.metrics.observe(c)
 	rest := c.Broker.Quotas.finishRequest(c, answer)
 	if c.CloseWithoutResponse || answer == nil {
+		c.countUsage(answer, nil)
 		return server.Response{Close: c.CloseWithoutResponse, Throttle: rest, Lifted: c.throttling.lifted}
 	}
 	parts, err := c.Client.encoder.Encode(c.Version, c.Correlation, answer)
@@ -161,6 +164,7 @@ func (c *Request) Finish(w host.Waiter) server.Response {
 	}
 	c.route.metrics.weigh(parts)
 	c.meterResponse(parts)
+	c.countUsage(answer, parts)
 	return server.Response{Parts: parts, Throttle: rest, Lifted: c.throttling.lifted, Close: c.CloseAfterResponse}
 }
 

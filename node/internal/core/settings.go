@@ -198,7 +198,7 @@ const defaultConnections = 100_000
 
 func (b *Broker) serverOptions() server.Options {
 	o, static := b.Config.Server, config.Layers{Static: b.Static}
-	o.Closed = b.registry.clientClosed
+	o.Closed = b.clientClosed
 	set := func(name string) bool {
 		_, ok := b.Static[name]
 		return ok

@@ -38,6 +38,7 @@ func (f *fetchRun) buildResponse(a *wire.FetchResponse, incremental bool) {
 			item.at.Traffic.BytesOut.Add(item.bytes)
 			item.at.Traffic.RecordsOut.Add(item.records)
 			f.broker.Store.Zones().Add(item.at.ID.Topic, zones.Consumers, path, item.bytes)
+			f.countUsage(item)
 		}
 	}
 	for _, e := range f.leaders {

@@ -81,6 +81,7 @@ func (p *produceRun) Finish() wire.Message {
 			p.noteFailed(part)
 			p.describe(part, a)
 			b.CountError(part.code)
+			p.req.Client.Usage.Failed(part.code)
 			p.req.CloseWithoutResponse = p.req.CloseWithoutResponse || p.acks == 0
 		} else {
 			p.service.traffic.produced.Add(int64(part.bytes))
@@ -88,6 +89,7 @@ func (p *produceRun) Finish() wire.Message {
 			part.traffic.BytesIn.Add(int64(part.bytes))
 			part.traffic.RecordsIn.Add(int64(part.count))
 			part.traffic.BatchesIn.Add(1)
+			p.req.Client.Usage.Produced(part.topic.Name, int64(part.bytes), int64(part.count))
 			b.Store.Zones().Add(part.topic.ID, zones.Producers, p.req.ClientPath(""), int64(part.bytes))
 		}
 	}

@@ -196,4 +196,7 @@ func (f *fetch) describe(item *fetchItem, d *wire.ShareFetchResponsePartitionDat
 	item.queue.at.Traffic.BytesOut.Add(item.bytes)
 	item.queue.at.Traffic.RecordsOut.Add(records)
 	f.Broker.Store.Zones().Add(item.queue.at.ID.Topic, zones.Consumers, f.ClientPath(""), item.bytes)
+	if topic, ok := f.Broker.Store.Catalog().TopicByID(item.Topic); ok {
+		f.Client.Usage.Fetched(topic.Name, item.bytes)
+	}
 }

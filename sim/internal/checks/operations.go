@@ -129,6 +129,9 @@ var (
 	O16 = define("O16", Procedures,
 		"an expired producer gets no error from a quiet cluster, and no batch overtakes an unknown producer's first one",
 		"KafkaJS or librdkafka loses acknowledged records")
+	O17 = define("O17", Procedures,
+		"a broker reports exactly the produce requests, errors and batches of each recent client",
+		"an operator throttles the wrong client")
 )
 
 // The checks of an operator's mistakes during a recovery.

@@ -18,3 +18,15 @@ func isTerminal(f *os.File) (terminal bool) {
 	}
 	return terminal
 }
+
+// windowSize returns zeros if the size is unknown.
+func windowSize(f *os.File) (columns, rows int) {
+	if raw, err := f.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) {
+			if size, err := unix.IoctlGetWinsize(int(fd), unix.TIOCGWINSZ); err == nil {
+				columns, rows = int(size.Col), int(size.Row)
+			}
+		})
+	}
+	return columns, rows
+}
