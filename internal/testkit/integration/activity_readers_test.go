@@ -2,6 +2,7 @@ package integration_test
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -108,4 +109,27 @@ func TestLagWithoutALeaderIsIncomplete(t *testing.T) {
 		known := k.Readers(t.Context(), admin.ReadersQuery{Topics: []string{"orders"}, Lag: true})["orders"].Known
 		return len(known) == 1 && known[0].Lag == 2 && known[0].LagIncomplete
 	})
+}
+
+func TestHistoryHasAPartlyKnownLag(t *testing.T) {
+	t.Parallel()
+	c := webtest.Start(t, webtest.Options{})
+	c.Topic("orders", 2)
+	client := c.Kafka(kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	for _, p := range []int32{0, 0, 0, 1} {
+		if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Partition: p}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	k := admin.NewClient(client, time.Minute)
+	// No group commits in the second partition, so a lag of 0 in the first says nothing.
+	for group, test := range map[string]struct{ committed, want int64 }{"slow": {1, 2}, "unknown": {3, -1}} {
+		offsets := kadm.Offsets{}
+		offsets.AddOffset("orders", 0, test.committed, -1)
+		webtest.Eventually(t, "a commit", func() bool { return c.Kadm().CommitAllOffsets(t.Context(), group, offsets) == nil })
+		webtest.Eventually(t, fmt.Sprintf("a lag of %d in the history of %s", test.want, group), func() bool {
+			lag := k.Activity(t.Context(), node.ActivityQuery{History: true, Group: &group}).History().LagRecords
+			return lag[len(lag)-1] == float64(test.want)
+		})
+	}
 }

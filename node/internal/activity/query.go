@@ -103,6 +103,7 @@ func consumers(c *core.Request, lag *groups.LagReport, topics []string) map[stri
 }
 
 // groupSamples returns the history of one group's lag. That is a sum over its topics, so the principal must see them all.
+// Like the broker's total, a sample counts the partitions whose lag is known, and is unknown only if those have none.
 func groupSamples(c *core.Request, h *history, lag *groups.LagReport, group string) (samples []Sample) {
 	hidden := func(l groups.PartitionLag) bool { return l.Group == group && !visible(c, &l) }
 	if !c.Allowed(core.OnGroup(access.Describe, group)) || slices.ContainsFunc(lag.Lags, hidden) {
@@ -112,7 +113,7 @@ func groupSamples(c *core.Request, h *history, lag *groups.LagReport, group stri
 		out := Sample{At: s.At}
 		if i := slices.IndexFunc(s.lagging, func(g groups.GroupLag) bool { return g.Group == group }); i >= 0 {
 			out.LagRecords, out.LagSeconds = s.lagging[i].Records, s.lagging[i].Seconds
-			if s.lagging[i].Incomplete {
+			if s.lagging[i].Incomplete && out.LagRecords == 0 {
 				out.LagRecords, out.LagSeconds = -1, -1
 			}
 		} else if s.omitted {

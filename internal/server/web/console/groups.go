@@ -154,8 +154,8 @@ func showLag(q *request, k admin.Client) (*page, error) {
 		List    *listing                 `json:"list"`
 		Charts  []chart                  `json:"-"`
 	}{g, behind, blocked[:min(len(blocked), 3)], h, l, []chart{
-		historyChart(h, "Lag in records", compact, series{"All partitions", h.LagRecords}),
-		historyChart(h, "Lag in seconds", duration, series{"Oldest unread record", h.LagSeconds}),
+		historyChart(h, "Lag in records", compact, series{"Records, where known", h.LagRecords}),
+		historyChart(h, "Lag in seconds", duration, series{"Oldest unread record, where known", h.LagSeconds}),
 	}}
 	return p, nil
 }
