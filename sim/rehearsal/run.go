@@ -60,7 +60,13 @@ func Run(p Plan, scenario string, o Options) (Report, error) {
 		return report, err
 	}
 	report.Warnings = report.warnings()
-	return report, report.checkKeptUp(p)
+	if err := report.checkKeptUp(p); err != nil {
+		return report, err
+	}
+	if warning := report.backlogWarning(); warning != "" {
+		report.Warnings = append(report.Warnings, warning)
+	}
+	return report, nil
 }
 
 // setupTimeout limits the preparation of a scenario, and its final read.

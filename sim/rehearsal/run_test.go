@@ -96,6 +96,41 @@ func TestOverloadCountsFromDueTime(t *testing.T) {
 	}
 }
 
+func TestSlightOverloadWarns(t *testing.T) {
+	p := smallPlan()
+	p.Stored, p.Partitions, p.Rate, p.Batch, p.Calm = 0, 1, 200_000, 10_000, 6*time.Second
+	p.Hardware.Network = 600_000 // the leader sends each byte three times, and the headers besides
+	got := mustRun(t, p, Calm).Warnings
+	if !strings.Contains(strings.Join(got, "\n"), "does not keep up") {
+		t.Errorf("got the warnings %q, want one about the growing latency", got)
+	}
+}
+
+func TestBacklogWarning(t *testing.T) {
+	for _, c := range []struct {
+		scenario string
+		millis   []time.Duration
+		want     string
+	}{
+		{Calm, []time.Duration{4}, ""},
+		{Calm, []time.Duration{4, 5, 6, 7}, ""},
+		{Calm, []time.Duration{4, 4, 4, 900}, ""},
+		{Calm, []time.Duration{3000, 2000, 1000, 4}, ""},
+		{Calm, []time.Duration{30, 60, 90, 120}, "from 30ms to 120ms"},
+		{Calm, []time.Duration{2000, 2000, 2000, 2000}, "backlog of 2s"},
+		{Greedy, []time.Duration{30, 60, 90, 120}, ""},
+		{Greedy, []time.Duration{4, 1500}, "backlog of 1.5s"},
+	} {
+		r := Report{Scenario: c.scenario}
+		for _, median := range c.millis {
+			r.Seconds = append(r.Seconds, Second{Latency: Latency{P50: median * time.Millisecond}})
+		}
+		if got := r.backlogWarning(); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("%s with medians of %d ms: got %q, want %q", c.scenario, c.millis, got, c.want)
+		}
+	}
+}
+
 func TestSaturatedVolumesAreBusy(t *testing.T) {
 	p := smallPlan()
 	p.Stored, p.Rate, p.Batch, p.Hardware.Bandwidth = 4e6, 2e6, 16_000, 1e6

@@ -5,18 +5,48 @@ import (
 	"time"
 )
 
+// maxBacklog is the median latency beyond which a second counts as having a backlog.
+const maxBacklog = time.Second
+
 // checkKeptUp returns an error if the scenario has ended with a backlog of the steady load. Its latencies then depend
 // on its length, and describe no steady state.
 func (r *Report) checkKeptUp(p Plan) error {
-	const maxBacklog = time.Second
 	last := r.Seconds[len(r.Seconds)-1].Latency
 	due := float64(p.Rate) * r.Duration.Seconds()
 	if last.P50 <= maxBacklog || float64(r.acknowledgedBytes()) >= 0.9*due {
 		return nil
 	}
-	return fmt.Errorf("the cluster is overloaded: it acknowledged %.0f%% of the bytes that were due; "+
-		"lower the rate, or raise the limits of the volumes or, if they are not busy, of the network",
-		100*float64(r.acknowledgedBytes())/due)
+	return fmt.Errorf("the cluster is overloaded: it acknowledged %.0f%% of the bytes that were due; %s",
+		100*float64(r.acknowledgedBytes())/due, overloadAdvice)
+}
+
+const overloadAdvice = "lower the rate, or raise the limits of the volumes or, if they are not busy, of the network"
+
+// backlogWarning reports an overload that is too slight for checkKeptUp, or returns "". That check compares the backlog
+// with the whole load, so a longer run can pass it with a larger backlog.
+func (r *Report) backlogWarning() string {
+	first, last := r.Seconds[0].Latency.P50, r.Seconds[len(r.Seconds)-1].Latency.P50
+	switch {
+	case r.Scenario == Calm && r.latencyGrows(): // in other scenarios, their own work explains a growth
+		return fmt.Sprintf("the cluster does not keep up: the median latency grew throughout, from %v to %v; %s",
+			first.Round(time.Millisecond), last.Round(time.Millisecond), overloadAdvice)
+	case last > maxBacklog:
+		return fmt.Sprintf("the producers ended with a backlog of %v, so the latencies describe no steady state; %s",
+			last.Round(time.Millisecond), overloadAdvice)
+	}
+	return ""
+}
+
+// latencyGrows reports whether the median latency has risen in each third of the scenario, by more than its jitter.
+func (r *Report) latencyGrows() bool {
+	const parts, minGrowth = 3, 20 * time.Millisecond
+	median := func(part int) time.Duration { return r.Seconds[part*(len(r.Seconds)-1)/parts].Latency.P50 }
+	for part := range parts {
+		if median(part+1)-median(part) < minGrowth {
+			return false
+		}
+	}
+	return true
 }
 
 // warnings returns the reasons for which a finished scenario may cost less than the real event.
