@@ -90,10 +90,7 @@ func readInput(name string, stdin io.Reader) ([]byte, error) {
 	if name != "-" {
 		return textfile.ReadFile(name)
 	}
-	text, err := io.ReadAll(io.LimitReader(stdin, textfile.MaxBytes+1))
-	if err == nil && len(text) > textfile.MaxBytes {
-		err = fmt.Errorf("it is larger than %d MiB", textfile.MaxBytes>>20)
-	}
+	text, err := textfile.ReadAll(stdin)
 	if err == nil {
 		text, err = textfile.Decode(text)
 	}

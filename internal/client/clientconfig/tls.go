@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -126,7 +125,7 @@ func store(p map[string]string, prefix string) (*keystore.Store, error) {
 
 // load reads a file, decoding PEM text but leaving PKCS12 and JKS stores as bytes.
 func load(file string) ([]byte, error) {
-	raw, err := os.ReadFile(file)
+	raw, err := textfile.ReadRaw(file)
 	if err != nil || len(raw) == 0 || raw[0] == 0x30 || bytes.HasPrefix(raw, []byte{0xfe, 0xed}) {
 		return raw, err
 	}

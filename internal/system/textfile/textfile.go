@@ -2,6 +2,7 @@ package textfile
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -26,23 +27,43 @@ func ReadFile(name string) ([]byte, error) {
 
 // Load is ReadFile for a caller that looks at the bytes itself: those that are not UTF-8 stay as they are.
 func Load(name string) ([]byte, error) {
-	f, err := os.Open(name)
+	raw, err := ReadRaw(name)
 	if err != nil {
 		return nil, err
-	}
-	defer f.Close()
-	raw, err := io.ReadAll(io.LimitReader(f, MaxBytes+1))
-	if err != nil {
-		return nil, err // it names the file
-	}
-	if len(raw) > MaxBytes {
-		return nil, fmt.Errorf("%s: it is larger than %d MiB", name, MaxBytes>>20)
 	}
 	text, err := Decode(raw)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return text, nil
+}
+
+// ReadRaw returns the bytes of a file that may be binary, and refuses more than MaxBytes.
+func ReadRaw(name string) ([]byte, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	raw, err := ReadAll(f)
+	if errors.Is(err, errTooLarge) { // other errors name the file
+		err = fmt.Errorf("%s: %w", name, err)
+	}
+	return raw, err
+}
+
+var errTooLarge = fmt.Errorf("it is larger than %d MiB", MaxBytes>>20)
+
+// ReadAll reads a stream such as standard input. More than MaxBytes is an error, since a truncated text may be valid.
+func ReadAll(r io.Reader) ([]byte, error) {
+	raw, err := io.ReadAll(io.LimitReader(r, MaxBytes+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(raw) > MaxBytes {
+		return nil, errTooLarge
+	}
+	return raw, nil
 }
 
 // Decode returns text as UTF-8 without a mark, with lines that end in \n. Bytes that are neither marked nor UTF-8 stay.

@@ -97,3 +97,13 @@ func TestCut(t *testing.T) {
 		t.Errorf("half a character at the end: %q", text)
 	}
 }
+
+type endless struct{}
+
+func (endless) Read(p []byte) (int, error) { return len(p), nil }
+
+func TestReadAllRefusesWhatItWouldTruncate(t *testing.T) {
+	if got, err := ReadAll(endless{}); err == nil || !strings.Contains(err.Error(), "larger than 64 MiB") {
+		t.Errorf("got %d bytes and %v, want an error that names the limit", len(got), err)
+	}
+}

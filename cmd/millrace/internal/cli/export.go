@@ -3,7 +3,6 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 
 	"millrace/internal/system/textfile"
 )
@@ -26,7 +25,9 @@ func ParseImport[T any](s *Session, name string, parse func([]byte) (T, error)) 
 	var text []byte
 	if name != "-" {
 		text, err = textfile.ReadFile(name)
-	} else if text, err = io.ReadAll(textfile.NewReader(s.In)); err == nil {
+	} else if text, err = textfile.ReadAll(textfile.NewReader(s.In)); err != nil {
+		err = fmt.Errorf("standard input: %w", err)
+	} else {
 		name, err = "standard input", textfile.Valid(text)
 	}
 	if err == nil {

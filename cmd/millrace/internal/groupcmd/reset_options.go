@@ -76,11 +76,8 @@ func offsetsFromFile(s *cli.Session, o *resetOptions) (map[string]map[int32]int6
 	return wanted, nil
 }
 
-// maxPlanBytes limits a plan from standard input.
-const maxPlanBytes = 64 << 20
-
 func readAll(r io.Reader) ([]byte, error) {
-	data, err := io.ReadAll(io.LimitReader(r, maxPlanBytes))
+	data, err := textfile.ReadAll(r)
 	if err != nil {
 		return nil, fmt.Errorf("reading standard input: %w", err)
 	}

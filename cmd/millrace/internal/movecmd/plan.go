@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -124,8 +123,10 @@ func readPlan(s *cli.Session, name string) (*admin.Plan, error) {
 	var text []byte
 	var err error
 	if name == "-" {
-		text, err = io.ReadAll(io.LimitReader(textfile.NewReader(s.In), textfile.MaxBytes))
 		name = "standard input"
+		if text, err = textfile.ReadAll(textfile.NewReader(s.In)); err != nil {
+			err = fmt.Errorf("%s: %w", name, err)
+		}
 	} else {
 		text, err = textfile.ReadFile(name)
 	}

@@ -3,7 +3,6 @@ package registryclient
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -30,7 +29,7 @@ func readText(s *cli.Session, name string) (_ string, err error) {
 	var text []byte
 	if name == "-" {
 		name = "standard input"
-		if text, err = io.ReadAll(io.LimitReader(s.In, textfile.MaxBytes)); err == nil {
+		if text, err = textfile.ReadAll(s.In); err == nil {
 			text, err = textfile.Decode(text)
 		}
 	} else if text, err = textfile.Load(name); err != nil {

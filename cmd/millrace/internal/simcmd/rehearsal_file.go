@@ -32,12 +32,17 @@ func isRehearsal(text []byte) bool {
 	if !bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")) {
 		return true
 	}
-	var fields map[string]any
-	if yaml.Unmarshal(text, &fields) != nil {
+	// Decoding into a map would build an error for each pair of equal keys.
+	var document yaml.Node
+	if yaml.Unmarshal(text, &document) != nil {
 		return false
 	}
-	_, ok := fields[scenariosField]
-	return ok
+	for pair := range slices.Chunk(document.Content[0].Content, 2) {
+		if pair[0].Value == scenariosField {
+			return true
+		}
+	}
+	return false
 }
 
 // readRehearsal parses and validates a rehearsal file.

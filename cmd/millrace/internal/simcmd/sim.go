@@ -18,7 +18,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/system/textfile"
 	"millrace/node/host/mutant"
 	"millrace/sim/trial"
 )
@@ -145,7 +144,7 @@ func (s *simulation) sim(c *cobra.Command) error {
 	var planText []byte
 	if s.plan != "" && !s.worker && !s.tell && !s.mutants {
 		var err error
-		if planText, err = textfile.ReadFile(s.plan); err != nil {
+		if planText, err = readPlanFile(s.plan); err != nil {
 			return err
 		}
 		if isRehearsal(planText) {

@@ -18,7 +18,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/system/textfile"
 	"millrace/sim/story"
 	"millrace/sim/trial"
 )
@@ -59,7 +58,7 @@ func whyCommand(s *cli.Session) *cobra.Command {
 
 // whyPlan is the plan that an argument names: a file, or a seed.
 func whyPlan(arg string, nodes int) (*trial.Plan, error) {
-	text, err := textfile.ReadFile(arg)
+	text, err := readPlanFile(arg)
 	if err == nil {
 		return trial.ReadPlan(text)
 	}

@@ -219,7 +219,7 @@ func (o options) secret(property string) ([]byte, error) {
 	if name == "" {
 		return nil, nil
 	}
-	text, err := os.ReadFile(name) // raw bytes, including any byte-order mark: the other brokers have the same file
+	text, err := textfile.ReadRaw(name) // including any byte-order mark: the other brokers have the same file
 	if err != nil {
 		return nil, fmt.Errorf("secret file: %w", err)
 	}
