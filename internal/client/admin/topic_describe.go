@@ -32,6 +32,8 @@ type Partition struct {
 	LogStart    int64   `json:"logStartOffset"`
 	LogEnd      int64   `json:"logEndOffset"`
 	Error       string  `json:"error,omitempty"`
+	// Reassignment is nil unless one is in progress and the caller has looked for it.
+	Reassignment *ReplicaChange `json:"reassignment,omitempty"`
 }
 
 // DescribeTopics describes the named topics, or without names all that are not internal.

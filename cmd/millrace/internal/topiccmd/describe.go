@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -16,7 +17,7 @@ import (
 func describeCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:         "describe [TOPIC[:PARTITION,...]...]",
-		Short:       "Describe topics: partitions, leaders, offsets, configuration and readers",
+		Short:       "Describe topics: partitions, leaders, offsets, reassignments, configuration and readers",
 		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			selected, err := admin.ParseTopics(args)
@@ -31,10 +32,21 @@ func describeCommand(s *cli.Session) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				addReaders(ctx, s, k, topics)
+				addActivity(ctx, s, k, topics)
 				return s.Print(map[string]any{"topics": topics}, func() error { return printDescribed(s, topics, selected) })
 			})
 		},
+	}
+}
+
+// addActivity looks up readers and reassignments at once, so that a broker that hangs delays the command only once.
+func addActivity(ctx context.Context, s *cli.Session, k admin.Client, topics []admin.Topic) {
+	changes := make(chan error)
+	own := slices.Clone(topics) // addReaders writes to the topics, and AddReassignments to their partitions
+	go func() { changes <- k.AddReassignments(ctx, own) }()
+	addReaders(ctx, s, k, topics)
+	if err := <-changes; err != nil {
+		s.Note("warning: %v", err)
 	}
 }
 
@@ -71,7 +83,7 @@ func printDescribed(s *cli.Session, topics []admin.Topic, selected map[string][]
 		}
 		w := s.Subtable("PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR", "START", "END", "")
 		for _, p := range t.Partitions {
-			w.Row(p.Partition, human.NumberOrDash(int64(p.Leader)), p.LeaderEpoch, p.Replicas, p.ISR, human.NumberOrDash(p.LogStart), human.NumberOrDash(p.LogEnd), p.Error)
+			w.Row(p.Partition, human.NumberOrDash(int64(p.Leader)), p.LeaderEpoch, p.Replicas, p.ISR, human.NumberOrDash(p.LogStart), human.NumberOrDash(p.LogEnd), remarks(p))
 		}
 		if err := w.Flush(); err != nil {
 			return err
@@ -79,4 +91,16 @@ func printDescribed(s *cli.Session, topics []admin.Topic, selected map[string][]
 		printReaders(s, t.Readers)
 	}
 	return nil
+}
+
+// remarks is the last column of a partition's row.
+func remarks(p admin.Partition) string {
+	var all []string
+	if p.Error != "" {
+		all = append(all, p.Error)
+	}
+	if p.Reassignment != nil {
+		all = append(all, p.Reassignment.String())
+	}
+	return strings.Join(all, "; ")
 }

@@ -7,6 +7,7 @@ import (
 	"millrace/internal/client/admin"
 	"millrace/node"
 	"millrace/node/access"
+	"millrace/node/catalog"
 )
 
 func topicRoutes() []route {
@@ -154,6 +155,9 @@ func topicPage(q *request, k admin.Client, tab string) (*page, *admin.Topic, err
 		return nil, nil, cmp.Or(err, error(errNoPage))
 	}
 	p := &page{Section: "Topics", Title: name, Crumbs: []anchor{{Label: "Topics", URL: link("topics")}}, Badges: []badge{partitionsState(t.Partitions...)}, Tab: tab}
+	if q.markReassignments(t) > 0 {
+		p.Badges = append(p.Badges, badge{"Reassigning", "info"})
+	}
 	p.Tabs = []anchor{
 		{Label: "Partitions", URL: link("topics", name)},
 		{Label: "Records", URL: link("topics", name, "records")},
@@ -167,6 +171,24 @@ func topicPage(q *request, k admin.Client, tab string) (*page, *admin.Topic, err
 		p.Actions = append(p.Actions, anchor{"Empty", link("topics", name, "empty"), "danger"}, anchor{"Delete", link("topics", name, "delete"), "danger"})
 	}
 	return p, t, nil
+}
+
+// markReassignments sets the reassignments of a topic's partitions, and counts them. It reads the broker's own metadata,
+// since listing them would wait for the controller.
+func (q *request) markReassignments(t *admin.Topic) (n int) {
+	image := node.Newest(q.server.Broker())
+	stored, exists := image.Topic(t.Name)
+	if !exists || !q.seesCluster() {
+		return 0
+	}
+	for i := range t.Partitions {
+		p := &t.Partitions[i]
+		if m, ok := image.Moves.Get(catalog.PartitionID{Topic: stored.ID, Index: p.Partition}); ok {
+			p.Reassignment = &admin.ReplicaChange{From: m.Was, To: m.Replicas}
+			n++
+		}
+	}
+	return n
 }
 
 func showPartitions(q *request, k admin.Client) (*page, error) {
