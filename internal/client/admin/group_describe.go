@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/api/adminapi"
 )
@@ -33,6 +34,10 @@ type Group struct {
 	Waiting       []adminapi.PendingMember `json:"waiting,omitempty"`
 	// Uncommitted are the partitions that may have records but are not in Partitions, although others of their topic are.
 	Uncommitted map[string][]int32 `json:"uncommitted,omitempty"`
+	// DeniedTopics are assigned to members, but left out of Partitions, since the user may not describe them.
+	DeniedTopics []string `json:"deniedTopics,omitempty"`
+	// MembersHidden is set if Members is empty because the group uses such a topic. Only DescribeVisibleGroup sets it.
+	MembersHidden bool `json:"membersHidden,omitempty"`
 }
 
 // GroupMember is a member of a group.
@@ -82,7 +87,7 @@ type GroupRebalance struct {
 func (k Client) DescribeGroups(ctx context.Context, names []string) ([]Group, error) {
 	groups := []Group{}
 	for _, name := range names {
-		g, err := k.DescribeGroup(ctx, name)
+		g, err := k.DescribeVisibleGroup(ctx, name)
 		if err != nil {
 			return nil, err
 		}
@@ -92,9 +97,20 @@ func (k Client) DescribeGroups(ctx context.Context, names []string) ([]Group, er
 }
 
 // DescribeGroup returns a group with its committed offsets and lag.
-func (k Client) DescribeGroup(ctx context.Context, name string) (g *Group, err error) {
+func (k Client) DescribeGroup(ctx context.Context, name string) (*Group, error) {
+	return k.describeGroup(ctx, name, k.findGroup)
+}
+
+// DescribeVisibleGroup is DescribeGroup, but sets MembersHidden instead of failing if the broker withholds the members.
+func (k Client) DescribeVisibleGroup(ctx context.Context, name string) (*Group, error) {
+	return k.describeGroup(ctx, name, k.findVisibleGroup)
+}
+
+func (k Client) describeGroup(
+	ctx context.Context, name string, find func(context.Context, string) (*Group, error),
+) (g *Group, err error) {
 	if err = retryCoordinator(ctx, func() error {
-		g, err = k.findGroup(ctx, name)
+		g, err = find(ctx, name)
 		return err
 	}); err != nil {
 		return nil, GroupError{name, err}
@@ -104,7 +120,7 @@ func (k Client) DescribeGroup(ctx context.Context, name string) (g *Group, err e
 	}
 	// Members that wait for their first assignment have partitions that are not listed yet.
 	unassigned := len(g.Partitions) == 0 && len(g.Members) > 0 && g.State != "Stable"
-	g.LagIncomplete = g.LagIncomplete || unassigned || len(g.Uncommitted) > 0 ||
+	g.LagIncomplete = g.LagIncomplete || unassigned || len(g.Uncommitted) > 0 || g.Omissions() != "" ||
 		slices.ContainsFunc(g.Partitions, func(p GroupPartition) bool { return p.lagUnknown() })
 	if t := g.Explanation; t != nil {
 		g.Epoch, g.Waiting = &t.Epoch, t.Waiting
@@ -188,16 +204,15 @@ func (k Client) addGroupPartitions(ctx context.Context, g *Group) error {
 			}
 		}
 	}
-	topics := sortedKeys(at)
-	if len(topics) == 0 {
-		return nil
-	}
-	ends, absent, err := k.reachableEnds(ctx, topics)
+	ends, absent, err := k.visibleEnds(ctx, g, sortedKeys(at))
 	if err != nil {
 		return err
 	}
-	for _, topic := range topics {
-		for _, p := range at[topic] {
+	for _, topic := range g.DeniedTopics {
+		delete(at, topic)
+	}
+	for topic, partitions := range at {
+		for _, p := range partitions {
 			end, ok := ends.Lookup(topic, p.Partition)
 			switch {
 			case !ok:
@@ -247,11 +262,28 @@ func (k Client) addUncommitted(ctx context.Context, g *Group, ends kadm.ListedOf
 	}
 }
 
+// visibleEnds is reachableEnds for the topics of a group. It sets g.DeniedTopics, because the assignments of a classic
+// group name all of its topics.
+func (k Client) visibleEnds(ctx context.Context, g *Group, topics []string) (kadm.ListedOffsets, string, error) {
+	ends, absent, err := k.reachableEnds(ctx, topics)
+	if !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return ends, absent, err
+	}
+	if g.DeniedTopics, err = k.deniedTopics(ctx, topics, kmsg.ACLOperationDescribe); err != nil {
+		return nil, "", err
+	}
+	denied := func(topic string) bool { return slices.Contains(g.DeniedTopics, topic) }
+	return k.reachableEnds(ctx, slices.DeleteFunc(topics, denied))
+}
+
 const leaderSilent = "the leader did not respond"
 
 // reachableEnds lists the end offsets of topics, without those whose leader does not respond. absent is the reason to give for a
 // partition that ends lacks.
 func (k Client) reachableEnds(ctx context.Context, topics []string) (ends kadm.ListedOffsets, absent string, err error) {
+	if len(topics) == 0 { // the client library would list all topics
+		return nil, "", nil
+	}
 	limited, cancel := optionalContext(ctx)
 	defer cancel()
 	ends, err = k.Admin.ListEndOffsets(limited, topics...)

@@ -18,7 +18,7 @@ import (
 func (k Client) GroupType(ctx context.Context, name string) (string, error) {
 	var g *Group
 	err := retryCoordinator(ctx, func() (err error) {
-		g, err = k.findGroup(ctx, name)
+		g, err = k.findVisibleGroup(ctx, name)
 		return err
 	})
 	switch {
@@ -204,7 +204,7 @@ func (k Client) currentOffsets(ctx context.Context, group string) (kadm.OffsetRe
 func (k Client) CommitShareReset(ctx context.Context, group string, plan []OffsetReset) error {
 	responses, err := k.Admin.AlterShareGroupOffsets(ctx, group, resetOffsets(plan))
 	if err != nil {
-		return k.discardError(ctx, group, err)
+		return k.discardError(ctx, group, k.nameDenied(ctx, err, planTopics(plan), kmsg.ACLOperationRead))
 	}
 	for _, r := range plan {
 		if err, ok := responses[r.Topic][r.Partition]; !ok {

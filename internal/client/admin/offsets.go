@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // ResetRequest selects partitions of a group, and the offsets to reset them to.
@@ -46,7 +47,7 @@ type OffsetReset struct {
 func (k Client) GroupActive(ctx context.Context, name string) (bool, error) {
 	var g *Group
 	err := retryCoordinator(ctx, func() (err error) {
-		g, err = k.findGroup(ctx, name)
+		g, err = k.findVisibleGroup(ctx, name)
 		return err
 	})
 	switch {
@@ -71,7 +72,7 @@ func (k Client) PlanReset(ctx context.Context, o *ResetRequest) ([]OffsetReset, 
 	topics := sortedKeys(chosen)
 	starts, err := k.Admin.ListStartOffsets(ctx, topics...)
 	if err != nil {
-		return nil, fmt.Errorf("listing start offsets: %w", err)
+		return nil, fmt.Errorf("listing start offsets: %w", k.nameDenied(ctx, err, topics, kmsg.ACLOperationDescribe))
 	}
 	ends, err := k.Admin.ListEndOffsets(ctx, topics...)
 	if err != nil {
@@ -173,6 +174,8 @@ func resetOffsets(plan []OffsetReset) kadm.Offsets {
 	return offsets
 }
 
+func planTopics(plan []OffsetReset) []string { return sortedKeys(resetOffsets(plan)) }
+
 // CommitReset commits the offsets of a plan, or makes them the start offsets if the group is a share group.
 func (k Client) CommitReset(ctx context.Context, group string, plan []OffsetReset) error {
 	if kind, err := k.GroupType(ctx, group); err != nil {
@@ -182,7 +185,7 @@ func (k Client) CommitReset(ctx context.Context, group string, plan []OffsetRese
 	}
 	responses, err := k.Admin.CommitOffsets(ctx, group, resetOffsets(plan))
 	if err != nil {
-		return GroupError{group, err}
+		return GroupError{group, k.nameDenied(ctx, err, planTopics(plan), kmsg.ACLOperationRead)}
 	}
 	for _, r := range plan {
 		a, ok := responses.Lookup(r.Topic, r.Partition)
@@ -190,7 +193,7 @@ func (k Client) CommitReset(ctx context.Context, group string, plan []OffsetRese
 			return GroupError{group, fmt.Errorf("the commit response omits %s-%d", r.Topic, r.Partition)}
 		}
 		if a.Err != nil {
-			return GroupError{group, a.Err}
+			return GroupError{group, k.nameDenied(ctx, a.Err, []string{r.Topic}, kmsg.ACLOperationRead)}
 		}
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // TopicPartition identifies a partition.
@@ -79,6 +80,7 @@ func (k Client) selectPartitions(ctx context.Context, args []string) (map[string
 	}
 	details, err := k.Admin.ListTopicsWithInternal(ctx, sortedKeys(asked)...)
 	if err != nil {
+		err = k.nameDenied(ctx, err, sortedKeys(asked), kmsg.ACLOperationDescribe)
 		return nil, fmt.Errorf("fetching topic metadata: %w", err)
 	}
 	for _, topic := range sortedKeys(asked) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/base/human"
 )
@@ -40,7 +41,7 @@ type Partition struct {
 func (k Client) DescribeTopics(ctx context.Context, names []string) ([]Topic, error) {
 	details, err := hedged(ctx, k.Admin.ListTopicsWithInternal, names...)
 	if err != nil {
-		return nil, fmt.Errorf("describing topics: %w", err)
+		return nil, fmt.Errorf("describing topics: %w", k.nameDenied(ctx, err, names, kmsg.ACLOperationDescribe))
 	}
 	if len(names) == 0 {
 		details.FilterInternal()

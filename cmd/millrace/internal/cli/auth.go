@@ -131,6 +131,8 @@ func (c *Connection) explainDenial(err error, code *kerr.Error) *Failure {
 	switch {
 	case errors.Is(code, kerr.TopicAuthorizationFailed) && errors.As(err, &topic):
 		on += " " + topic.Topic
+	case errors.Is(code, kerr.TopicAuthorizationFailed) && errors.As(err, &group): // the broker withholds its name
+		on = "one of the topics of group " + human.Printable(group.Group)
 	case errors.Is(code, kerr.GroupAuthorizationFailed) && errors.As(err, &group):
 		on += " " + human.Printable(group.Group)
 	case errors.Is(code, kerr.TransactionalIDAuthorizationFailed) && errors.As(err, &transaction):

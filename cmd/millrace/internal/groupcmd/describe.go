@@ -72,7 +72,11 @@ func printDescribedGroups(s *cli.Session, groups []admin.Group, members bool) er
 }
 
 func printGroupHead(s *cli.Session, g *admin.Group) {
-	cli.Printf(s.Out, "group %s, %s, %s, %s, coordinator %d", g.Group, g.Type, g.State, human.Count(len(g.Members), "member"), g.Coordinator)
+	members := human.Count(len(g.Members), "member")
+	if g.MembersHidden {
+		members = "members unknown"
+	}
+	cli.Printf(s.Out, "group %s, %s, %s, %s, coordinator %d", g.Group, g.Type, g.State, members, g.Coordinator)
 	if g.Assignor != "" {
 		cli.Printf(s.Out, ", assignor %s", g.Assignor)
 	}
@@ -84,6 +88,9 @@ func printGroupHead(s *cli.Session, g *admin.Group) {
 		cli.Printf(s.Out, ", %s %d", word, *g.Epoch)
 	}
 	cli.Printf(s.Out, ", lag %s\n", admin.LagText(g.Lag, g.LagIncomplete))
+	if omissions := g.Omissions(); omissions != "" {
+		cli.Printf(s.Out, "%s\n", omissions)
+	}
 	if len(g.Uncommitted) > 0 {
 		cli.Printf(s.Out, "no committed offset in %s\n", human.Partitions(g.Uncommitted))
 	}
@@ -94,6 +101,9 @@ func printGroupHead(s *cli.Session, g *admin.Group) {
 }
 
 func printGroupPartitions(s *cli.Session, g *admin.Group) error {
+	if len(g.Partitions) == 0 && g.Omissions() != "" {
+		return nil
+	}
 	if g.Type == "share" {
 		return printSharePartitions(s, g)
 	}

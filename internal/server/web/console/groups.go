@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"maps"
+	"net/http"
 	"slices"
 
 	"millrace/internal/base/human"
@@ -97,9 +98,13 @@ func groupPage(q *request, k admin.Client, tab string) (*page, *admin.Group, err
 	if err := q.require(access.Describe, access.Group, name); err != nil {
 		return nil, nil, err
 	}
-	g, err := k.DescribeGroup(q.ctx, name)
+	g, err := k.DescribeVisibleGroup(q.ctx, name)
 	if err != nil {
 		return nil, nil, err
+	}
+	needsMembers := g.Type == "share" || tab == "Members"
+	if g.MembersHidden && needsMembers {
+		return nil, nil, &problem{http.StatusForbidden, "this page needs DESCRIBE on every topic of the group", aclHint}
 	}
 	p := &page{Section: "Consumer groups", Title: typeable(name), Crumbs: []anchor{{Label: "Consumer groups", URL: link("groups")}},
 		Badges: []badge{groupState(g.State)}, Tab: tab, Refresh: refreshSeconds}
