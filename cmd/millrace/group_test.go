@@ -166,3 +166,18 @@ func TestGroupUsage(t *testing.T) {
 	millrace("", "group", "describe").wantError(t, cli.ExitUsage, "--all")
 	millrace("", "group", "reset-offsets").wantError(t, cli.ExitUsage)
 }
+
+func TestResetSaysThatItCreatesAGroup(t *testing.T) {
+	at, topic := testBroker(t), testTopic(t)
+	millrace("", "topic", "create", topic, "-b", at).wantOutput(t, "created")
+	args := []string{"group", "reset-offsets", topic, "--topic", topic, "--to-earliest", "-b", at}
+	reset := func(flags ...string) result {
+		return millrace("", append(args, flags...)...)
+	}
+	reset().wantError(t, cli.ExitOK, "does not exist, and --execute creates it")
+	reset("--json").wantOutput(t, `"groupExisted": false`)
+	reset("--execute").wantError(t, cli.ExitOK, "created group "+topic)
+	if got := reset("--execute"); got.code != cli.ExitOK || got.err != "" {
+		t.Errorf("with an existing group: got %+v, want success without a note", got)
+	}
+}

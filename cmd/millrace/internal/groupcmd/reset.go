@@ -71,11 +71,13 @@ func reset(ctx context.Context, s *cli.Session, k admin.Client, o *resetOptions)
 	if active && o.execute {
 		return k.ActiveGroupError(ctx, o.Group)
 	}
+	kind, err := k.GroupType(ctx, o.Group)
+	if err != nil {
+		return err
+	}
 	commit := k.CommitReset
 	if o.share {
-		if kind, err := k.GroupType(ctx, o.Group); err != nil {
-			return err
-		} else if kind != "" && kind != "share" {
+		if kind != "" && kind != "share" {
 			return admin.NotShareGroup(o.Group, kind)
 		}
 		commit = k.CommitShareReset
@@ -92,12 +94,12 @@ func reset(ctx context.Context, s *cli.Session, k admin.Client, o *resetOptions)
 			return err
 		}
 	}
-	return printReset(s, o, plan, active)
+	return printReset(s, o, plan, active, kind != "")
 }
 
-func printReset(s *cli.Session, o *resetOptions, plan []admin.OffsetReset, active bool) error {
+func printReset(s *cli.Session, o *resetOptions, plan []admin.OffsetReset, active, existed bool) error {
 	if s.JSON {
-		return s.PrintJSON(map[string]any{"group": o.Group, "executed": o.execute, "offsets": plan})
+		return s.PrintJSON(map[string]any{"group": o.Group, "groupExisted": existed, "executed": o.execute, "offsets": plan})
 	}
 	if o.export {
 		for _, r := range plan {
@@ -117,7 +119,12 @@ func printReset(s *cli.Session, o *resetOptions, plan []admin.OffsetReset, activ
 		}
 	}
 	switch {
+	case o.execute && existed:
 	case o.execute:
+		s.Note("created group %s, which did not exist; if the name is wrong, run `millrace group delete %s`",
+			human.Printable(o.Group), human.ShellArgument(o.Group, "GROUP"))
+	case !existed:
+		s.Note("dry run; group %s does not exist, and --execute creates it with these offsets", human.Printable(o.Group))
 	case active:
 		s.Note("dry run; group %s has active members, which must stop before --execute can succeed", o.Group)
 	default:
