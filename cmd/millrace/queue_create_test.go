@@ -49,6 +49,28 @@ the queue of share group @ in topic @.more is ready: 1 partition, lag 1 record
 	do("queue create @.late @ --from latest --no-dead-letters").wantOutput(t, "lag 0 records")
 }
 
+func TestQueueCreateExplainsMistakes(t *testing.T) {
+	at, name := testBroker(t), testTopic(t)
+	do := func(line string) result {
+		return millrace("", append(strings.Fields(strings.ReplaceAll(line, "@", name)), "-b", at)...)
+	}
+	warned := do("queue create @.20 @ --backoff 10")
+	warned.wantOutput(t, "backoff.ms=10\n")
+	warned.wantError(t, cli.ExitOK, "--backoff 10 is in milliseconds; give a unit, as in 10s")
+	for _, backoff := range []string{"0", "10ms", "5000"} {
+		if got := do("queue create @.20 @ --backoff " + backoff); got.code != cli.ExitOK || strings.Contains(got.err, "unit") {
+			t.Errorf("--backoff %s: got %+v, want success without a warning", backoff, got)
+		}
+	}
+	do("queue create @_20 @").wantError(t, cli.ExitRefused, "collides with", "--dead-letter-topic")
+	do("topic create dlq.@_20").wantError(t, cli.ExitRefused, "collides with", "more than . and _")
+	const maximum = "group.share.max.delivery.count.limit sets this limit"
+	do("queue create @.20 @ --delivery-limit 20").wantError(t, cli.ExitRefused, maximum+"\n")
+	do("queue create @.20 @ --delivery-limit 100").wantError(t, cli.ExitRefused, maximum, "cannot be 100", "25")
+	do("config alter group @.20 --set share.record.lock.duration.ms=2s").
+		wantError(t, cli.ExitRefused, "group.share.min.record.lock.duration.ms")
+}
+
 func TestQueueCreateForDelayedJobs(t *testing.T) {
 	t.Parallel()
 	b := startBroker(t)

@@ -1,6 +1,10 @@
 package foreigntext
 
-import "strings"
+import (
+	"regexp"
+	"strconv"
+	"strings"
+)
 
 func mentions(err error, phrase string) bool {
 	return err != nil && strings.Contains(err.Error(), phrase)
@@ -40,4 +44,18 @@ func UnknownConfig(message string) (name string, ok bool) {
 		return "", false
 	}
 	return message[strings.LastIndexByte(message, ' ')+1:], true
+}
+
+var outOfRange = regexp.MustCompile(
+	`^(\S+) must be (?:(?:in the range|greater than or equal to) (\d+)|less than or equal to \d)`)
+
+// GroupConfigOutOfRange returns the name in Kafka's message about a group config beyond the broker's bounds, and the lower
+// bound, or 0 if there is none. Millrace uses the same words.
+func GroupConfigOutOfRange(message string) (name string, minimum int64, ok bool) {
+	m := outOfRange.FindStringSubmatch(message)
+	if m == nil {
+		return "", 0, false
+	}
+	minimum, _ = strconv.ParseInt(m[2], 10, 64) // it is empty without a lower bound
+	return m[1], minimum, true
 }

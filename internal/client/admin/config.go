@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -160,7 +161,11 @@ func (k Client) AlterConfigs(ctx context.Context, r ConfigResource, changes []Co
 		return fmt.Errorf("altering the configs of %v: %w", r, err)
 	}
 	for i := range a.Resources {
-		if err := r.responseError(a.Resources[i].ErrorCode, a.Resources[i].ErrorMessage); err != nil {
+		err := r.responseError(a.Resources[i].ErrorCode, a.Resources[i].ErrorMessage)
+		if refusal, ok := errors.AsType[*Error](err); ok && refusal.Hint == "" {
+			refusal.Hint = groupBoundHint(a.Resources[i].ErrorMessage, changes)
+		}
+		if err != nil {
 			return err
 		}
 	}

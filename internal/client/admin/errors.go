@@ -144,6 +144,9 @@ func ExplainCoordinator(of string, code *kerr.Error) *Error {
 			"why a coordinator fails to load"}
 }
 
+// CollisionHint explains why a topic with a valid name can be refused with INVALID_TOPIC_EXCEPTION.
+const CollisionHint = "the names of topics must differ in more than . and _"
+
 // NoPartition returns the error for a partition that does not exist.
 func NoPartition(topic string, partition int32, partitions int) error {
 	return &Error{Kind: NotFound, Message: fmt.Sprintf("topic %s has no partition %d", topic, partition),

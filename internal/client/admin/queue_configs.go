@@ -154,7 +154,13 @@ func (k Client) ensureLetterTopic(ctx context.Context, r *CreatedQueue) error {
 		letterEnableConfig: new("true"),
 		messageBytesConfig: new(fmt.Sprint(min(largest+letterHeaderBytes, math.MaxInt32))),
 	}
-	if _, err := k.ensureQueueTopic(ctx, r, r.LetterTopic, 1, configs); err != nil {
+	_, err = k.ensureQueueTopic(ctx, r, r.LetterTopic, 1, configs)
+	if refusal, ok := errors.AsType[TopicError](err); ok && errors.Is(err, kerr.InvalidTopicException) {
+		return &Error{Kind: Rejected, Code: kerr.InvalidTopicException.Message,
+			Message: "the dead letter topic cannot be created: " + cmp.Or(refusal.Detail, refusal.Error()),
+			Hint:    CollisionHint + "; name another with --dead-letter-topic"}
+	}
+	if err != nil {
 		return err
 	}
 	letters, err := k.configValues(ctx, "topic", r.LetterTopic, false)

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/base/human"
+	"millrace/internal/base/topicname"
 	"millrace/internal/client/admin"
 	"millrace/internal/system/oserror"
 )
@@ -204,6 +205,11 @@ func explainCode(c *cobra.Command, err error, code *kerr.Error) *Failure {
 	case errors.Is(code, kerr.InvalidConfig) && on.Detail != "":
 		f.Message = "topic" + topic + ": " + on.Detail
 		f.Hint = admin.TopicConfigHint(on.Detail)
+	case errors.Is(code, kerr.InvalidTopicException) && topicname.Valid(on.Topic) && on.Detail != "":
+		f.Message = "topic" + topic + ": " + on.Detail
+		if c.Name() == "create" {
+			f.Hint = admin.CollisionHint
+		}
 	case errors.Is(code, kerr.InvalidTopicException):
 		f.Message = "topic" + topic + ": not a valid name"
 		f.Hint = "a name has 1 to 249 of the characters a-z A-Z 0-9 . _ - and is neither . nor .."

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -57,6 +58,7 @@ func createCommand(s *cli.Session) *cobra.Command {
 					printUnfinished(s, r)
 					return err
 				}
+				r.Warnings = append(r.Warnings, unitWarnings(c)...)
 				return s.Print(r, func() error {
 					printCreated(s, r)
 					return nil
@@ -118,6 +120,21 @@ func (o *createFlags) request(c *cobra.Command, group, topic string) (q admin.Qu
 		}
 	}
 	return q, nil
+}
+
+// unitWarnings returns a warning for each number without a unit that is so small that a larger unit was probably meant.
+func unitWarnings(c *cobra.Command) (warnings []string) {
+	const plausible = 1000
+	for _, flag := range []struct{ name, unit, likely string }{
+		{"backoff", "milliseconds", "s"}, {"retention-hold", "bytes", "GB"},
+	} {
+		n, err := strconv.ParseInt(strings.TrimSpace(c.Flags().Lookup(flag.name).Value.String()), 10, 64)
+		if err == nil && 0 < n && n < plausible {
+			warnings = append(warnings,
+				fmt.Sprintf("--%s %d is in %s; give a unit, as in %[2]d%[4]s", flag.name, n, flag.unit, flag.likely))
+		}
+	}
+	return warnings
 }
 
 // printUnfinished lists what a failed command has changed, if anything. r may be nil.
