@@ -50,6 +50,10 @@ func (u tour) reassignment() {
 	u.reloadUntil("archive-0 from brokers 1 to 2", "of 8.0 MB")
 	u.until("document.querySelector('progress').position < 1")
 	u.audit("reassignments")
+	u.open("topics/archive")
+	u.reloadUntil("Reassigning from broker 1 to broker 2")
+	u.audit("topic-reassigning")
+	u.follow("Reassigning from broker 1 to broker 2.")
 	u.millrace(u.t, "move throttle off")
 	u.reloadUntil("No partition is being reassigned")
 	eventually(u.t, func() error {
@@ -80,6 +84,9 @@ func (u tour) failure() {
 	u.reloadUntil("Not healthy", "Broker 3 is down or fenced. Since", "2 of 3 controller quorum voters are in sync. Since", "…). Since",
 		"Why", "What to do", "millrace broker replace 3")
 	u.audit("overview-problems")
+	u.follow("Clients")
+	u.reloadUntil("The clients of broker 3 are unknown")
+	u.audit("clients-missing")
 	u.follow("Brokers")
 	u.reloadUntil(u.brokers[2].kafka + " Down")
 	u.audit("brokers-down")

@@ -31,7 +31,7 @@ func tasks(secured bool) []task {
 		{"overview", tour.overview}, {"topics", tour.topics}, {"keyboard", tour.keyboard}, {"groups", tour.groups}, {"hostile group", tour.hostileGroup},
 		{"browse", tour.browse}, {"stop", tour.stop}, {"produce", tour.produce}, {"hostile record", tour.hostileRecord},
 		{"queues", tour.queues}, {"schemas", tour.schemas}, {"users", tour.users}, {"ACLs", tour.acls}, {"quotas", tour.quotas},
-		{"brokers", tour.brokerLoad}, {"reassignment", tour.reassignment}, {"transaction", tour.transaction}, {"read-only", tour.readOnly},
+		{"clients", tour.clients}, {"brokers", tour.brokerLoad}, {"reassignment", tour.reassignment}, {"transaction", tour.transaction}, {"read-only", tour.readOnly},
 		{"remote storage", tour.remoteStorage}, {"mirrors", tour.mirrors}, {"tables", tour.tables},
 	}
 	if secured {

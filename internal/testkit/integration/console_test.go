@@ -55,7 +55,7 @@ func TestPages(t *testing.T) {
 		"topics/orders/partitions": "New total", "topics/orders/delete": "Type orders", "new-topic": "Replication factor",
 		"groups?sort=-lag": `&lt;script&gt;\u202e\u0007`, "groups/billing": "3 <small>records", "groups/~..": "Lag in seconds", "groups/~%2F": "Lag in seconds",
 		"groups/billing/members": "No members", "groups/billing/rebalances": "ebalances", "groups/billing/reset": "Preview first", "groups/billing/delete": "Type billing",
-		"remote": "Remote storage is off", "mirrors": "No mirrored topics", "tables": "No tables",
+		"clients": "Rates cover the last", "remote": "Remote storage is off", "mirrors": "No mirrored topics", "tables": "No tables",
 		"brokers": "Leads <b>1</b> of 1", "brokers/1/configs": "Configs of broker 1", "brokers/reassignments": "No partition is being reassigned", "brokers/transactions": "No open transactions",
 	} {
 		lacks(t, k.Get("/ui/"+path).Want(200, text), "<script>", "\u202e", " style=", "ZgotmplZ")

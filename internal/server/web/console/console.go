@@ -57,6 +57,7 @@ func routes() []route {
 		schemaRoutes(), securityRoutes(),
 		[]route{
 			{pattern: "GET {$}", handler: withAdmin(showOverview)},
+			{pattern: "GET clients", handler: withAdmin(listClients)},
 			{pattern: "GET remote", handler: withAdmin(showRemote)},
 			{pattern: "GET mirrors", handler: withAdmin(showMirrors)},
 			{pattern: "GET tables", handler: withAdmin(showTables)},
@@ -78,6 +79,7 @@ func sections() []section {
 		{"Consumer groups", "groups", link("groups")},
 		{"Queues", "queues", link("queues")},
 		{"Tables", "tables", link("tables")},
+		{"Clients", "clients", link("clients")},
 		{"Brokers", "brokers", link("brokers")},
 		{"Remote storage", "remote", link("remote")},
 		{"Mirrors", "move", link("mirrors")},

@@ -28,7 +28,7 @@ func functions() template.FuncMap {
 		"percent":  func(part, whole any) string { return percent(100 * float(part) / max(float(whole), 1)) },
 		"count":    func(n any, noun string) string { return count(integer(n), noun) },
 		"lag":      lagText, "behind": behind, "readers": readerCounts,
-		"ids": ids, "ago": ago,
+		"ids": ids, "ago": ago, "clientLink": clientLink,
 		"badge": func(label, tone string) badge { return badge{label, tone} },
 	}
 }

@@ -196,6 +196,7 @@ func showPartitions(q *request, k admin.Client) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
+	producers := q.findProducers(k, t.Name)
 	a, summary := k.Activity(q.ctx, node.ActivityQuery{Load: true, Topics: []string{t.Name}}), topicRow{Name: t.Name, Partitions: len(t.Partitions)}
 	summary.describe(t, a)
 	summary.setReaders(k.Readers(q.ctx, admin.ReadersQuery{Topics: []string{t.Name}})[t.Name])
@@ -206,6 +207,7 @@ func showPartitions(q *request, k admin.Client) (*page, error) {
 		Partitions []partitionRow `json:"partitions"`
 		List       *listing       `json:"list"`
 		Contents   topicContents  `json:"contents"`
-	}{summary, rows, l, contents}
+		Producers  topicProducers `json:"producers"`
+	}{summary, rows, l, contents, producers()}
 	return p, nil
 }
