@@ -104,7 +104,7 @@ func TestDebugBundleHasNoSecrets(t *testing.T) {
 		"bundle.json": `"failed": {}`, "cluster.json": `"broker": 1`, "health.json": `"healthy"`, "topics.json": "orders", "groups.json": "billing",
 		"users.json": "alice", "brokers/1/configs.json": "hidden@127.0.0.1:1/keys?hidden", "brokers/1/log-dirs.json": "orders", "log-levels.json": "warn",
 		web + "/metrics.txt": "millrace_up 1", web + "/readyz.json": "ready", web + "/goroutines.txt": "goroutine profile",
-		"data/meta.json": "cluster.id", "data/files.json": ".wal",
+		"data/meta.json": "cluster.id", "data/files.json": ".wal", "clients.json": `"clientId"`,
 	} {
 		if !strings.Contains(files[name], want) {
 			t.Errorf("%s is %.600q, want it to have %q", name, files[name], want)

@@ -42,8 +42,8 @@ func bundleCommand(s *cli.Session) *cobra.Command {
 		Use:   "bundle",
 		Short: "Write the state of the cluster to a zip file, without secrets",
 		Long: "Write the state of the cluster to a zip file: brokers, health, configs, topics, groups, transactions, reassignments, " +
-			"ACLs, quotas and user names. It has no records, passwords, keys or tokens, and no logs. It does have names and " +
-			"addresses.\n\n" +
+			"ACLs, quotas, user names and the busiest clients. It has no records, passwords, keys or tokens, and no " +
+			"logs. It does have names and addresses.\n\n" +
 			"What cannot be collected is listed in bundle.json, so the command also works while the cluster is degraded.",
 		Example:     "  millrace debug bundle\n  millrace debug bundle --http broker1:9644 --data /var/lib/millrace",
 		Args:        cobra.NoArgs,
