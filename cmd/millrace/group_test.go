@@ -175,7 +175,7 @@ func TestResetSaysThatItCreatesAGroup(t *testing.T) {
 		return millrace("", append(args, flags...)...)
 	}
 	reset().wantError(t, cli.ExitOK, "does not exist, and --execute creates it")
-	reset("--json").wantOutput(t, `"groupExisted": false`)
+	reset("--json").wantOutput(t, `"groupExisted":false`)
 	reset("--execute").wantError(t, cli.ExitOK, "created group "+topic)
 	if got := reset("--execute"); got.code != cli.ExitOK || got.err != "" {
 		t.Errorf("with an existing group: got %+v, want success without a note", got)

@@ -18,6 +18,9 @@ const (
 	minOldBytes      = 50_000
 )
 
+// minSymptomSeconds keeps a few events at a broker that has just started from counting as a high rate.
+const minSymptomSeconds = 10
+
 // symptomRate is a symptom over all brokers, with the evidence of the entry that has most of it.
 type symptomRate struct {
 	rate float64
@@ -31,7 +34,7 @@ func (parts usageParts) symptom(kind adminapi.SymptomKind) (sum symptomRate) {
 			if s.Kind != kind {
 				continue
 			}
-			sum.rate += float64(s.Count) / p.seconds
+			sum.rate += float64(s.Count) / max(p.seconds, minSymptomSeconds)
 			if s.Count > highest {
 				highest, sum.Evidence = s.Count, s.Evidence
 			}
@@ -68,8 +71,9 @@ func adviseOnBatches(c *TopClient, parts usageParts) *Advice {
 	}
 	a := &Advice{
 		Kind: AdviceTinyBatches, Evidence: s.Evidence, Quota: produceQuota(c.ClientIdentity, parts),
-		Problem: fmt.Sprintf("sends %.0f requests a second with tiny batches%s", s.rate, phrase("to topic", s.Topic)),
-		Action:  "set linger.ms to 50 or more, and do not flush or wait after each send",
+		Problem: fmt.Sprintf("sends at least %.0f requests a second with tiny batches%s",
+			s.rate, phrase("to topic", s.Topic)),
+		Action: "set linger.ms to 50 or more, and do not flush or wait after each send",
 	}
 	if c.ClientID == adminapi.HTTPClientID {
 		a.Action = "send many records in each HTTP request"

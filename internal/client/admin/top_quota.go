@@ -46,7 +46,7 @@ func byteQuota(c adminapi.ClientIdentity, parts usageParts) QuotaAdvice {
 	switch {
 	case fetched > produced:
 		return consumeQuota(c, parts)
-	case produced > 0:
+	case parts.rate(func(p usagePart) int64 { return p.Produces }) > 0: // also if all of them fail
 		return produceQuota(c, parts)
 	}
 	return requestQuota(c, parts)

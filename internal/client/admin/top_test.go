@@ -99,6 +99,22 @@ func TestTopAdvice(t *testing.T) {
 	}
 }
 
+func TestTopGivesNoAdviceForFewEventsAfterARestart(t *testing.T) {
+	failed := usageOf("app", adminapi.ClientCounts{}, adminapi.Symptom{Kind: adminapi.SymptomErrorLoop, Count: 2})
+	reports := map[int32]*adminapi.ClientsReport{1: {Seconds: 1, Clients: []adminapi.ClientUsage{failed}}}
+	if got := newTop(TopQuery{}, reports, nil).Clients[0].Advice; len(got) != 0 {
+		t.Errorf("got %+v for two errors, want no advice", got)
+	}
+}
+
+func TestTopLimitsTheBytesOfAProducerThatOnlyFails(t *testing.T) {
+	failing := usageOf("app", adminapi.ClientCounts{Produces: 100, Errors: 100, BytesIn: 1e6})
+	const want = "--produce 50KB"
+	if got := topOf(TopQuery{}, []adminapi.ClientUsage{failing}).Clients[0].Quota.Command; !strings.HasSuffix(got, want) {
+		t.Errorf("got %q, want it to end in %q", got, want)
+	}
+}
+
 func TestTopQuotaNeverLimitsAllAnonymousClients(t *testing.T) {
 	for _, c := range []struct {
 		who  adminapi.ClientIdentity

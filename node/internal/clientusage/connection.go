@@ -127,8 +127,12 @@ func isHandshake(api int16) bool {
 
 // isExpected reports whether an error code is a regular step of the protocol.
 func isExpected(r *Request) bool {
-	negotiates := r.API == wire.KeyApiVersions && r.Error == wire.ErrUnsupportedVersion
-	return negotiates || r.Error == wire.ErrMemberIdRequired
+	if r.API != wire.KeyApiVersions {
+		return r.Error == wire.ErrMemberIdRequired
+	}
+	// Millrace's commands test an established connection with an empty request, and accept any response.
+	probes := r.Error == wire.ErrInvalidRequest && r.Identity.Library != ""
+	return probes || r.Error == wire.ErrUnsupportedVersion
 }
 
 // identify leaves the connection's row if the request is from another client.

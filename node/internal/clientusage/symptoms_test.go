@@ -28,6 +28,10 @@ func (p *peer) initProducer(transactionalID *string) {
 	p.send(Request{API: wire.KeyInitProducerId, Message: &wire.InitProducerIdRequest{TransactionalId: transactionalID}})
 }
 
+func (p *peer) sendEmptyVersions() {
+	p.send(Request{API: wire.KeyApiVersions, Error: wire.ErrInvalidRequest})
+}
+
 // briefly acts on a connection of its own.
 func briefly(act func(*peer)) func(*peer, int) {
 	return func(p *peer, _ int) {
@@ -72,6 +76,11 @@ func TestSymptoms(t *testing.T) {
 		{"errors on new connections", time.Second, briefly((*peer).askForMissingTopic), adminapi.SymptomErrorLoop, "missing", ""},
 		{"sends on new connections", time.Second, briefly(func(p *peer) { p.produce("t", 100, 1) }), adminapi.SymptomShortConnections, "t", ""},
 		{"bootstrap connections", time.Second, briefly(func(p *peer) { p.send(Request{API: wire.KeyMetadata}) }), none, "", ""},
+		{"probes", time.Second, briefly((*peer).sendEmptyVersions), none, "", ""},
+		{"invalid handshakes", time.Second, briefly(func(p *peer) {
+			p.who.Library = ""
+			p.sendEmptyVersions()
+		}), adminapi.SymptomErrorLoop, "", ""},
 		{"rare sends", 5 * time.Second, func(p *peer, _ int) { p.produce("t", 100, 1) }, none, "", ""},
 		{"producer IDs", 200 * ms, func(p *peer, _ int) { p.initProducer(nil) }, adminapi.SymptomNewProducerIDs, "", ""},
 		{"checkpoints", 200 * ms, func(p *peer, _ int) { p.initProducer(new("flink")) }, none, "", ""},

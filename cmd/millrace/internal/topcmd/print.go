@@ -3,6 +3,7 @@ package topcmd
 import (
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -24,7 +25,7 @@ const (
 // The functions of this file return lines in which all untrusted text is escaped.
 
 func printSample(s *cli.Session, top *admin.Top) error {
-	lines := slices.Concat(heading(top, len(top.Clients)), table(top.Clients), advice(top.Clients))
+	lines := slices.Concat(heading(top, len(top.Clients)), table(top.Clients, math.MaxInt), advice(top.Clients))
 	_, err := fmt.Fprintln(s.Out, strings.Join(lines, "\n"))
 	return err
 }
@@ -46,7 +47,7 @@ func fit(top *admin.Top, columns, rows int) []string {
 	advised := advice(top.Clients)
 	var lines []string
 	for n := min(len(top.Clients), max(rows, minRows)); ; n-- {
-		lines = slices.Concat(heading(top, n), table(top.Clients[:n]), advised)
+		lines = slices.Concat(heading(top, n), table(top.Clients[:n], columns), advised)
 		if height(lines...) <= rows {
 			return lines
 		}
@@ -83,18 +84,43 @@ func heading(top *admin.Top, shown int) []string {
 	return lines
 }
 
-func table(clients []admin.TopClient) []string {
+var (
+	headers = strings.Fields("CLIENT USER ADDRESS LIBRARY IN/S OUT/S REQ/S PRODUCE FETCH ERRORS THROTTLE BATCH CONNS TOPICS")
+	// dispensable are the columns that a narrow terminal lacks, in the order in which they are omitted.
+	dispensable = strings.Fields("PRODUCE FETCH LIBRARY CONNS THROTTLE ADDRESS USER BATCH")
+)
+
+// table returns an empty line and the rows, with the columns that fit a width.
+func table(clients []admin.TopClient, width int) []string {
 	if len(clients) == 0 {
 		return nil
 	}
+	rows := [][]string{slices.Clone(headers)}
+	for i := range clients {
+		rows = append(rows, cells(&clients[i]))
+	}
+	lines := align(rows)
+	for _, header := range dispensable {
+		if !slices.ContainsFunc(lines, func(line string) bool { return utf8.RuneCountInString(line) > width }) {
+			break
+		}
+		column := slices.Index(rows[0], header)
+		for i := range rows {
+			rows[i] = slices.Delete(rows[i], column, column+1)
+		}
+		lines = align(rows)
+	}
+	return append([]string{""}, lines...)
+}
+
+func align(rows [][]string) []string {
 	var text strings.Builder
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "CLIENT\tUSER\tADDRESS\tLIBRARY\tIN/S\tOUT/S\tREQ/S\tPRODUCE\tFETCH\tERRORS\tTHROTTLE\tBATCH\tCONNS\tTOPICS")
-	for i := range clients {
-		fmt.Fprintln(w, strings.Join(cells(&clients[i]), "\t"))
+	for _, row := range rows {
+		fmt.Fprintln(w, strings.Join(row, "\t"))
 	}
 	_ = w.Flush() // a Builder does not fail
-	return strings.Split("\n"+strings.TrimSuffix(text.String(), "\n"), "\n")
+	return strings.Split(strings.TrimSuffix(text.String(), "\n"), "\n")
 }
 
 func cells(c *admin.TopClient) []string {

@@ -34,3 +34,20 @@ func TestScreenKeepsAdviceAndEscapesNames(t *testing.T) {
 		}
 	}
 }
+
+func TestNarrowTableOmitsColumns(t *testing.T) {
+	clients := []admin.TopClient{{Requests: 42}}
+	for width, want := range map[int]string{
+		200: strings.Join(headers, " "),
+		85:  "CLIENT USER ADDRESS IN/S OUT/S REQ/S ERRORS THROTTLE BATCH CONNS TOPICS",
+		10:  "CLIENT IN/S OUT/S REQ/S ERRORS TOPICS",
+	} {
+		lines := table(clients, width)
+		if got := strings.Join(strings.Fields(lines[1]), " "); got != want {
+			t.Errorf("width %d: got the columns %q, want %q", width, got, want)
+		}
+		if got, want := strings.Index(lines[2], "42"), strings.Index(lines[1], "REQ/S"); got != want {
+			t.Errorf("width %d: got the requests at position %d, want %d", width, got, want)
+		}
+	}
+}
