@@ -33,7 +33,7 @@ func topNames(top *Top) (names []string) {
 func TestTopAddsRatesOfDifferentTimes(t *testing.T) {
 	records := adminapi.RecordCounts{Batches: 100, ProducedBytes: 60e6, ProducedRecords: 1000}
 	u := usageOf("app", adminapi.ClientCounts{BytesIn: 60e6, Throttled: 10, ThrottleNanos: 2e9, RecordCounts: records})
-	u.Topics = []adminapi.TopicUsage{{Topic: "t", RecordCounts: records}}
+	u.Produces, u.Topics = 100, []adminapi.TopicUsage{{Topic: "t", RecordCounts: records}}
 	top := newTop(TopQuery{}, map[int32]*adminapi.ClientsReport{
 		1: {Seconds: 10, Clients: []adminapi.ClientUsage{u}},
 		2: {Seconds: 15, Clients: []adminapi.ClientUsage{u}, Overflowed: true, Unattributed: adminapi.ClientCounts{Requests: 150}},
