@@ -62,10 +62,11 @@ func (k Client) deniedTopics(ctx context.Context, topics []string, operation kms
 	return sortedKeys(denied), nil
 }
 
-// nameDenied adds the topic to an authorization error, which the client library returns without it. Other errors are
-// unchanged.
+// nameDenied adds the topic to an authorization error, which the client library returns without it. In a commit, the
+// library also reports a denied topic as unknown. Other errors are unchanged.
 func (k Client) nameDenied(ctx context.Context, err error, topics []string, operation kmsg.ACLOperation) error {
-	if !errors.Is(err, kerr.TopicAuthorizationFailed) || len(topics) == 0 {
+	mayBeDenial := errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.UnknownTopicOrPartition)
+	if !mayBeDenial || len(topics) == 0 {
 		return err
 	}
 	denied, _ := k.deniedTopics(ctx, topics, operation) // the error is of use without a name
