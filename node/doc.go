@@ -11,6 +11,7 @@
 //   - backup copies a running cluster into a bucket, and restores a cluster or a topic from there.
 //   - batchorder keeps an idempotent producer's batch from overtaking an earlier one that got a retriable error (decision 93).
 //   - buckets decides which cluster may write to a bucket, and is the only code that deletes stored records from one.
+//   - clientusage counts what each client of a broker has done in the last seconds, in bounded memory (decision 103).
 //   - clusteradmin serves the APIs with which clients discover the cluster (ApiVersions, Metadata, FindCoordinator) and operators
 //     manage it: topics, configs, feature levels, log directories, leader elections, the controller quorum and broker removal.
 //   - copyguard has the decisions by which buckets and tables protect a cluster from a copy of its data directories.

@@ -129,6 +129,7 @@ var declared = []Mutant{
 	{Name: "unlisted-replica-unpinned", Package: "node/internal/buckets", UnitTest: true, Alters: "buckets: objects are deleted before a returning broker has set its replica aside"},
 	{Name: "copy-objects-unpinned", Package: "node/internal/buckets", UnitTest: true, Alters: "buckets: the objects of a set-aside copy are deleted"},
 	{Name: "absent-copy-unpinned", Package: "node/internal/buckets", UnitTest: true, Alters: "buckets: orphans are deleted while a broker that may need them is down"},
+	{Name: "usage-forgets-closed-connections", Package: "node/internal/clientusage", UnitTest: true, Alters: "clientusage: a client's counts end with its last connection"},
 	{Name: "config-increment-replaces", Package: "node/internal/clusteradmin", UnitTest: true, Alters: "node: IncrementalAlterConfigs drops the configs that it does not name"},
 	{Name: "metadata-not-filtered", Package: "node/internal/clusteradmin", UnitTest: true, Alters: "node: metadata for all topics includes those that the client is not authorized to describe"},
 	{Name: "needed-vote-given-up", Package: "node/internal/clusteradmin", UnitTest: true, Alters: "node: a broker's disk is declared lost although the controller quorum needs its vote"},
