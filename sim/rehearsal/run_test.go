@@ -99,7 +99,7 @@ func TestOverloadCountsFromDueTime(t *testing.T) {
 func TestSlightOverloadWarns(t *testing.T) {
 	p := smallPlan()
 	p.Stored, p.Partitions, p.Rate, p.Batch, p.Calm = 0, 1, 200_000, 10_000, 6*time.Second
-	p.Hardware.Network = 730_000 // a little less than the leader needs to replicate and serve the load
+	p.Hardware.Network = 680_000 // a little less than the leader needs to replicate and serve the load
 	got := mustRun(t, p, Calm).Warnings
 	if !strings.Contains(strings.Join(got, "\n"), "does not keep up") {
 		t.Errorf("got the warnings %q, want one about the growing latency", got)

@@ -26,7 +26,8 @@ func (s *Service) clients(c *core.Request, q *adminapi.ClientsRequest) (*adminap
 		return nil, wire.ErrTopicAuthorizationFailed
 	}
 	r := s.broker.ClientUsage.Report(c.Now(), user)
-	if r.OwnOnly = ownOnly; ownOnly {
+	r.OwnOnly = ownOnly
+	if ownOnly {
 		r.Unattributed = adminapi.ClientCounts{}
 	}
 	v := visibility{c, map[core.Permission]bool{}}

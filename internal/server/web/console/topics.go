@@ -7,7 +7,6 @@ import (
 	"millrace/internal/client/admin"
 	"millrace/node"
 	"millrace/node/access"
-	"millrace/node/catalog"
 )
 
 func topicRoutes() []route {
@@ -175,20 +174,22 @@ func topicPage(q *request, k admin.Client, tab string) (*page, *admin.Topic, err
 
 // markReassignments sets the reassignments of a topic's partitions, and counts them. It reads the broker's own metadata,
 // since listing them would wait for the controller.
-func (q *request) markReassignments(t *admin.Topic) (n int) {
+func (q *request) markReassignments(t *admin.Topic) int {
 	image := node.Newest(q.server.Broker())
 	stored, exists := image.Topic(t.Name)
 	if !exists || !q.seesCluster() {
 		return 0
 	}
-	for i := range t.Partitions {
-		p := &t.Partitions[i]
-		if m, ok := image.Moves.Get(catalog.PartitionID{Topic: stored.ID, Index: p.Partition}); ok {
-			p.Reassignment = &admin.ReplicaChange{From: m.Was, To: m.Replicas}
-			n++
+	changes := map[int32]*admin.ReplicaChange{}
+	for id, m := range image.Moves.All {
+		if id.Topic == stored.ID {
+			changes[id.Index] = &admin.ReplicaChange{From: m.Was, To: m.Replicas}
 		}
 	}
-	return n
+	for i := range t.Partitions {
+		t.Partitions[i].Reassignment = changes[t.Partitions[i].Partition]
+	}
+	return len(changes)
 }
 
 func showPartitions(q *request, k admin.Client) (*page, error) {
