@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/base/human"
 )
@@ -32,13 +33,15 @@ type Partition struct {
 	LogStart    int64   `json:"logStartOffset"`
 	LogEnd      int64   `json:"logEndOffset"`
 	Error       string  `json:"error,omitempty"`
+	// Reassignment is nil unless one is in progress and the caller has looked for it.
+	Reassignment *ReplicaChange `json:"reassignment,omitempty"`
 }
 
 // DescribeTopics describes the named topics, or without names all that are not internal.
 func (k Client) DescribeTopics(ctx context.Context, names []string) ([]Topic, error) {
 	details, err := hedged(ctx, k.Admin.ListTopicsWithInternal, names...)
 	if err != nil {
-		return nil, fmt.Errorf("describing topics: %w", err)
+		return nil, fmt.Errorf("describing topics: %w", k.nameDenied(ctx, err, names, kmsg.ACLOperationDescribe))
 	}
 	if len(names) == 0 {
 		details.FilterInternal()

@@ -154,6 +154,9 @@ func topicPage(q *request, k admin.Client, tab string) (*page, *admin.Topic, err
 		return nil, nil, cmp.Or(err, error(errNoPage))
 	}
 	p := &page{Section: "Topics", Title: name, Crumbs: []anchor{{Label: "Topics", URL: link("topics")}}, Badges: []badge{partitionsState(t.Partitions...)}, Tab: tab}
+	if q.markReassignments(t) > 0 {
+		p.Badges = append(p.Badges, badge{"Reassigning", "info"})
+	}
 	p.Tabs = []anchor{
 		{Label: "Partitions", URL: link("topics", name)},
 		{Label: "Records", URL: link("topics", name, "records")},
@@ -169,11 +172,32 @@ func topicPage(q *request, k admin.Client, tab string) (*page, *admin.Topic, err
 	return p, t, nil
 }
 
+// markReassignments sets the reassignments of a topic's partitions, and counts them. It reads the broker's own metadata,
+// since listing them would wait for the controller.
+func (q *request) markReassignments(t *admin.Topic) int {
+	image := node.Newest(q.server.Broker())
+	stored, exists := image.Topic(t.Name)
+	if !exists || !q.seesCluster() {
+		return 0
+	}
+	changes := map[int32]*admin.ReplicaChange{}
+	for id, m := range image.Moves.All {
+		if id.Topic == stored.ID {
+			changes[id.Index] = &admin.ReplicaChange{From: m.Was, To: m.Replicas}
+		}
+	}
+	for i := range t.Partitions {
+		t.Partitions[i].Reassignment = changes[t.Partitions[i].Partition]
+	}
+	return len(changes)
+}
+
 func showPartitions(q *request, k admin.Client) (*page, error) {
 	p, t, err := topicPage(q, k, "Partitions")
 	if err != nil {
 		return nil, err
 	}
+	producers := q.findProducers(k, t.Name)
 	a, summary := k.Activity(q.ctx, node.ActivityQuery{Load: true, Topics: []string{t.Name}}), topicRow{Name: t.Name, Partitions: len(t.Partitions)}
 	summary.describe(t, a)
 	summary.setReaders(k.Readers(q.ctx, admin.ReadersQuery{Topics: []string{t.Name}})[t.Name])
@@ -184,6 +208,7 @@ func showPartitions(q *request, k admin.Client) (*page, error) {
 		Partitions []partitionRow `json:"partitions"`
 		List       *listing       `json:"list"`
 		Contents   topicContents  `json:"contents"`
-	}{summary, rows, l, contents}
+		Producers  topicProducers `json:"producers"`
+	}{summary, rows, l, contents, producers()}
 	return p, nil
 }
