@@ -18,7 +18,7 @@ func TestParseTimes(t *testing.T) {
 		}
 	}
 	for _, text := range []string{"2026-11-22T08:00:00.000", "2026-11-22T08:00:00Z", "2026-11-22T09:00:00.000+01:00", "2026-11-22T08:00"} {
-		if at, err := ParseTime(text); err != nil || !at.Equal(time.Date(2026, 11, 22, 8, 0, 0, 0, time.UTC)) {
+		if at, err := ParseTime(text, time.Now()); err != nil || !at.Equal(time.Date(2026, 11, 22, 8, 0, 0, 0, time.UTC)) {
 			t.Errorf("%s is %v, %v", text, at, err)
 		}
 	}

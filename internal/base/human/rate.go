@@ -2,6 +2,7 @@ package human
 
 import (
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 )
@@ -9,15 +10,48 @@ import (
 // units are the size suffixes, in upper case.
 var units = map[string]float64{"": 1, "B": 1, "KB": 1e3, "MB": 1e6, "GB": 1e9, "TB": 1e12, "KIB": 1 << 10, "MIB": 1 << 20, "GIB": 1 << 30, "TIB": 1 << 40}
 
-// ParseRate parses a positive number. If bytes is true it may have a size suffix, such as MB or MiB.
-func ParseRate(text string, bytes bool) (float64, error) {
+// ParseSize parses a positive number of bytes, which may have a unit such as MB or MiB, in any case.
+func ParseSize(text string) (float64, error) {
 	digits := strings.TrimRight(text, "BKMGTIibkmgt")
-	factor, known := units[strings.ToUpper(text[len(digits):])]
-	value, err := strconv.ParseFloat(strings.TrimSpace(digits), 64)
-	if err != nil || !known || !(value > 0) || value*factor > 1e18 || (!bytes && digits != text) {
-		return 0, fmt.Errorf("%q is not a positive number%s", text, map[bool]string{true: ", such as 500KB or 10MB"}[bytes])
+	size, ok := scale(digits, units[strings.ToUpper(text[len(digits):])])
+	if !ok {
+		return 0, fmt.Errorf("%.100q is not a positive number, such as 500KB or 10MB", text)
 	}
-	return value * factor, nil
+	return size, nil
+}
+
+// scale multiplies a number by a factor, and reports whether the result is positive and fits an int64.
+func scale(number string, factor float64) (float64, bool) {
+	value, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
+	value *= factor
+	return value, err == nil && value > 0 && value <= 1e18
+}
+
+// bitUnit matches the end of a rate in bits. MBps and MBPS, which may mean bytes, do not match.
+var bitUnit = regexp.MustCompile(`((?i:bits?(/s)?)|bps)$`)
+
+// ParseRate parses a positive number per second, which may end in /s. If bytes is true the number is a size, as in
+// 10MB/s, or counts bits, as in 1Gbit/s and 1Gbps; the result is in bytes either way.
+func ParseRate(text string, bytes bool) (float64, error) {
+	amount, perSecond := strings.CutSuffix(text, "/s")
+	if !bytes {
+		if rate, ok := scale(amount, 1); ok {
+			return rate, nil
+		}
+		return 0, fmt.Errorf("%.100q is not a positive number", text)
+	}
+	if perSecond && strings.HasSuffix(amount, "b") {
+		return 0, fmt.Errorf("%.100q could mean bits or bytes; write a unit such as Gbit/s or GB/s", text)
+	}
+	perByte := 1.0
+	if unit := bitUnit.FindString(text); unit != "" {
+		amount, perByte = strings.TrimSuffix(text, unit)+"B", 8
+	}
+	size, err := ParseSize(amount)
+	if err != nil {
+		return 0, fmt.Errorf("%.100q is not a positive number, such as 500KB, 10MB/s or 1Gbit/s", text)
+	}
+	return size / perByte, nil
 }
 
 // ByteRate formats bytes per second, with a larger unit if that is exact.

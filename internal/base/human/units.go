@@ -19,11 +19,13 @@ var timeUnits = map[string]time.Duration{"ms": time.Millisecond, "seconds": time
 // have their unit in their name. Other values are returned unchanged.
 func ConfigValue(name, value string) (string, error) {
 	text := strings.TrimSpace(value)
-	if _, err := strconv.ParseFloat(text, 64); err == nil || !withUnit.MatchString(text) {
+	suffix := name[strings.LastIndexByte(name, '.')+1:]
+	unit, isTime := timeUnits[suffix]
+	hasUnit := withUnit.MatchString(text) || (isTime && isoDuration.MatchString(text))
+	if _, err := strconv.ParseFloat(text, 64); err == nil || !hasUnit {
 		return value, nil
 	}
-	suffix := name[strings.LastIndexByte(name, '.')+1:]
-	if unit, ok := timeUnits[suffix]; ok {
+	if isTime {
 		d, err := ParseDuration(strings.ReplaceAll(text, " ", ""))
 		if err != nil {
 			return "", fmt.Errorf("%s=%s: not a number, or a duration such as 500ms, 30s, 15m, 12h or 7d", name, value)
@@ -36,7 +38,10 @@ func ConfigValue(name, value string) (string, error) {
 	if !isSize(name) {
 		return value, nil
 	}
-	size, err := ParseRate(text, true)
+	size, err := ParseSize(text)
+	if isRate(name) {
+		size, err = ParseRate(text, true)
+	}
 	if err != nil {
 		return "", fmt.Errorf("%s=%s: not a number, or a positive size such as 500KB, 10GB or 1GiB", name, value)
 	}
@@ -47,4 +52,9 @@ func ConfigValue(name, value string) (string, error) {
 func isSize(name string) bool {
 	return strings.Contains(name, ".bytes") || strings.HasSuffix(name, ".throttled.rate") || strings.HasSuffix(name, ".buffer.size") ||
 		strings.HasSuffix(name, ".receive.size")
+}
+
+// isRate reports whether a config that counts bytes does so per second.
+func isRate(name string) bool {
+	return strings.HasSuffix(name, ".rate") || strings.Contains(name, ".per.sec")
 }

@@ -18,6 +18,10 @@ func TestConfigValue(t *testing.T) {
 		{"segment.bytes", "1GiB", "1073741824"},
 		{"log.cleaner.io.max.bytes.per.second", "1e6", "1e6"},
 		{"follower.replication.throttled.rate", "50mb", "50000000"},
+		{"follower.replication.throttled.rate", "1Gbit/s", "125000000"},
+		{"log.cleaner.io.max.bytes.per.second", "5MB/s", "5000000"},
+		{"retention.ms", "PT1H", "3600000"},
+		{"retention.bytes", "5MB/s", ""},
 		{"ssl.key.password", "7d", "7d"},
 		{"retention.ms", "10GB", ""},
 		{"retention.ms", "1M", ""}, // minutes or months

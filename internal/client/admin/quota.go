@@ -47,7 +47,12 @@ var QuotaKinds = []QuotaKind{
 func (k QuotaKind) inBytes() bool { return strings.HasSuffix(k.Key, "byte_rate") }
 
 // Parse reads a value as people write it.
-func (k QuotaKind) Parse(text string) (float64, error) { return human.ParseRate(text, k.inBytes()) }
+func (k QuotaKind) Parse(text string) (float64, error) {
+	if k.Unit == "%" && strings.HasSuffix(text, "/s") {
+		return 0, fmt.Errorf("%.100q is a rate, but this limit is the %s", text, k.Help)
+	}
+	return human.ParseRate(text, k.inBytes())
+}
 
 // Format returns a value with its unit.
 func (k QuotaKind) Format(v float64) string {

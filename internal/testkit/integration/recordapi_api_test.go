@@ -135,6 +135,7 @@ func testRefusals(t *testing.T, c *webtest.Cluster, k webtest.Client) {
 	c.Topic("small", 2, "max.message.bytes", "1000")
 	for path, status := range map[string]int{
 		"/t/missing": 404, "/t/small?partition=2": 404, "/t/small?from=2:0": 404, "/t/small?from=0:1": 409, "/t/small?form=latest": 400,
+		"/t/small?from=0": 400, "/t/small?from=17": 400, "/t/small?from=+1h": 400, "/t/small?wait=-1s": 400,
 		"/t/small?from=soon": 400, "/t/small?max=0": 400, "/t/small?wait=1": 400, "/t/small?group=g": 400, "/t/small?raw=maybe": 400,
 		"/t/small/x/0": 400, "/t/small/2/0": 404, "/t/small?isolation=none": 400,
 	} {
@@ -200,6 +201,8 @@ func testPages(t *testing.T, c *webtest.Cluster, k webtest.Client) {
 	for query, next := range map[string]string{
 		"from=earliest": "0:1", "from=0:1": "0:2", "from=2023-11-14T23:14:00+01:00": "0:2", "from=1700000000001": "0:2", "from=-1h": "0:3",
 		"from=2999-01-01": "0:3", "from=latest&wait=10ms": "0:3",
+		"from=-1d": "0:3", "from=1d": "0:3", "from=yesterday": "0:3", "from=2023-11-14%2023:14:00+01:00": "0:2",
+		"from=latest&wait=PT0.01S": "0:3",
 	} {
 		wantHeader(t, k.Get("/t/pages?max=1&"+query).Want(200), "Next", next)
 	}

@@ -40,7 +40,7 @@ func TestWorkersChooseLocksAndDelays(t *testing.T) {
 		settleWith(k, "renew", long, query).Want(400)
 	}
 	settleWith(k, "release", delayed, "&delay=-1s").Want(400)
-	settleWith(k, "release", delayed, "&delay=48h").Want(200)
+	settleWith(k, "release", delayed, "&delay=2d").Want(200)
 	c.Restart(0)
 	webtest.Eventually(t, "a renewal", func() bool { return settleJob(k, "renew", long).Status == 200 })
 	settleJob(k, "renew", long).Want(200, `"lock_ms":43200000`)

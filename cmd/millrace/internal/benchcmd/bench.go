@@ -98,6 +98,7 @@ func produceCommand(s *cli.Session) *cobra.Command {
 	commonFlags(s, c, &o, 1_000_000)
 	o.writeFlags(c)
 	c.Flags().Float64Var(&o.rate, "rate", 0, "records per second (0: no limit)")
+	cli.AcceptRate(c.Flags().Lookup("rate"), false)
 	return c
 }
 
@@ -128,6 +129,7 @@ func latencyCommand(s *cli.Session) *cobra.Command {
 	commonFlags(s, c, &o, 0)
 	o.writeFlags(c)
 	c.Flags().Float64Var(&o.rate, "rate", 1000, "records per second")
+	cli.AcceptRate(c.Flags().Lookup("rate"), false)
 	return c
 }
 

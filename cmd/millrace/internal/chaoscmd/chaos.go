@@ -94,6 +94,8 @@ func Command(s *cli.Session) *cobra.Command {
 	fl.StringVar(&f.dir, "dir", "", "parent of the directory for data, logs and history, which is removed after a clean run (default: the temporary directory)")
 	fl.Float64Var(&f.rate, "rate", 60, "small records per second from each of three producers")
 	fl.IntVar(&f.bulk, "bulk", 1_000_000, "bytes per second in large records; 0: none")
+	cli.AcceptRate(fl.Lookup("rate"), false)
+	cli.AcceptRate(fl.Lookup("bulk"), true)
 	fl.BoolVar(&f.calm, "calm", false, "inject no faults")
 	fl.StringVar(&f.lasting, "lasting", "", "inject one lasting fault on a leader instead of many short ones: "+strings.Join(chaos.LastingFaults, ", "))
 	fl.DurationVar(&f.roundTrip, "round-trip", 0, "round-trip latency between nodes")

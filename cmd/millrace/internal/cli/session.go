@@ -79,6 +79,7 @@ func (s *Session) ConfigureRoot(root *cobra.Command) {
 	root.PersistentFlags().BoolVar(&s.JSON, "json", false, "print JSON instead of human-readable text")
 	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error { return s.ApplyProfileFlag(c) }
 	wrapUsage(root)
+	acceptDurations(root)
 	shapeHelp(root)
 }
 

@@ -45,8 +45,10 @@ func (o *resetOptions) validate() error {
 		return errors.New("specify either --topic, which may be repeated, or --all-topics")
 	case o.Strategy == "to-offset" && o.Offset < 0:
 		return fmt.Errorf("--to-offset %d: must not be negative", o.Offset)
+	case o.Strategy == "to-datetime" && o.datetime == "0": // as an age it would skip every record
+		return errors.New("--to-datetime 0 is ambiguous; use --to-earliest or --to-latest")
 	case o.Strategy == "to-datetime":
-		o.At, err = human.ParseTime(o.datetime)
+		o.At, err = human.ParseTime(o.datetime, time.Now())
 	case o.Strategy == "by-duration":
 		var d time.Duration
 		d, err = human.ParseDuration(o.duration)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -29,7 +30,7 @@ func replayCommand(s *cli.Session) *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			o.Topic = args[0]
 			if c.Flags().Changed("since") {
-				if o.Since, err = human.ParseTimeOrAge(since); err != nil {
+				if o.Since, err = human.ParseTime(since, time.Now()); err != nil {
 					return cli.Usage(c, fmt.Errorf("--since: %w", err))
 				}
 			}

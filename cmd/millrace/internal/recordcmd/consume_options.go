@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
@@ -42,7 +43,7 @@ func (o *consumeOptions) validate() error {
 	}
 	if o.from != "" {
 		var err error
-		if o.fromTime, err = human.ParseTimeOrAge(o.from); err != nil {
+		if o.fromTime, err = human.ParseTime(o.from, time.Now()); err != nil {
 			return fmt.Errorf("--from: %w", err)
 		}
 	}

@@ -103,9 +103,11 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 	f.StringVar(&o.file, "file", "", "read lines from this file")
 	f.BoolVar(&o.emptyNull, "empty-as-null", false, "write empty values as null: tombstones in a compacted topic")
 	f.StringVarP(&o.format, "format", "f", "text", "text, hex or base64 (keys and values), or json as consume --json prints it")
-	f.Var((*delayFlag)(&o.delay), "delay", "set the timestamps this far ahead; "+
+	f.DurationVar(&o.delay, "delay", 0, "set the timestamps this far ahead; "+
 		"share groups wait for them if the topic has millrace.share.deliver.at=timestamp")
-	f.Int64Var(&o.timestamp, "timestamp", 0, "timestamp of every record, in Unix milliseconds (0: now, or the one in the JSON)")
+	f.Int64Var(&o.timestamp, "timestamp", 0, "timestamp of every record: Unix milliseconds, or another `time` "+
+		"(0: now, or the one in the JSON)")
+	cli.AcceptTime(f.Lookup("timestamp"))
 	f.Int64Var(&o.expect, "expect", 0, "write all records as one batch, and only if the partition's next offset is this `offset`")
 	f.BoolVar(&o.whole, "whole", false, "write the whole input as one record instead of one per line")
 	f.DurationVar(&o.timeout, "timeout", 30*time.Second, "how long a record may wait for its acknowledgement")
@@ -131,6 +133,9 @@ func (o *produceOptions) clientOptions(idempotentGiven bool) ([]kgo.Opt, error) 
 	}
 	if o.partition < -1 {
 		return nil, fmt.Errorf("--partition %d: partitions are numbered from 0", o.partition)
+	}
+	if o.delay < 0 {
+		return nil, errors.New("--delay must not be negative")
 	}
 	if o.delay > 0 && o.timestamp != 0 {
 		return nil, errors.New("--delay cannot be combined with --timestamp")

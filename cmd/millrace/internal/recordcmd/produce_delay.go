@@ -7,27 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
 )
-
-// delayFlag is a duration with the units of `queue create --max-delay`.
-type delayFlag time.Duration
-
-func (d *delayFlag) Type() string { return "duration" }
-
-func (d *delayFlag) String() string {
-	if *d == 0 {
-		return "" // the help then shows no default
-	}
-	return time.Duration(*d).String()
-}
-
-func (d *delayFlag) Set(text string) error {
-	parsed, err := human.ParseDuration(text)
-	*d = delayFlag(parsed)
-	return err
-}
 
 // delayWarning says why a topic will not delay records as --delay asks, or returns "".
 func delayWarning(topic kadm.ResourceConfig, delay time.Duration) string {

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"go.yaml.in/yaml/v3"
 
@@ -73,6 +72,9 @@ func readRehearsal(text []byte) (*rehearsalFile, error) {
 			return nil, err
 		}
 	}
+	if err := f.checkUnits(document.Content[0].Content); err != nil {
+		return nil, err
+	}
 	var err error
 	f.plan.Hardware, err = f.plan.Hardware.Resolve()
 	return f, err
@@ -108,10 +110,10 @@ func (f *rehearsalFile) fields() map[string]func(string) error {
 		"hardware":     into(&h.Profile, func(text string) (string, error) { return text, nil }),
 		"bandwidth":    into(&h.Bandwidth, nonZero(parseByteRate)),
 		"iops":         into(&h.IOPS, nonZero(parseCount[int64])),
-		"latency":      into(&h.Latency, nonZero(parseDuration)),
+		"latency":      into(&h.Latency, nonZero(human.ParseDuration)),
 		"page-cache":   into(&h.PageCache, nonZero(parseSize)),
 		"network":      into(&h.Network, nonZero(parseByteRate)),
-		"round-trip":   into(&p.RoundTrip, parseDuration),
+		"round-trip":   into(&p.RoundTrip, human.ParseDuration),
 		"brokers":      into(&p.Brokers, parseCount[int]),
 		"cores":        into(&p.Cores, parseCount[int]),
 		"partitions":   into(&p.Partitions, parseCount[int]),
@@ -122,9 +124,9 @@ func (f *rehearsalFile) fields() map[string]func(string) error {
 		"batch":        into(&p.Batch, parseSize),
 		"consumers":    into(&p.Consumers, parseCount[int]),
 		"throttle":     into(&p.Throttle, nonZero(parseByteRate)),
-		"calm":         into(&p.Calm, parseDuration),
-		"outage":       into(&p.Outage, parseDuration),
-		"timeout":      into(&p.Timeout, parseDuration),
+		"calm":         into(&p.Calm, human.ParseDuration),
+		"outage":       into(&p.Outage, human.ParseDuration),
+		"timeout":      into(&p.Timeout, human.ParseDuration),
 	}
 }
 
@@ -163,24 +165,36 @@ func parseCount[T int | int64](text string) (T, error) {
 	return T(n), nil
 }
 
-func parseSize(text string) (int64, error) {
+func parseSize(text string) (int64, error) { return parseBytes(text, human.ParseSize) }
+
+func parseByteRate(text string) (int64, error) {
+	return parseBytes(text, func(text string) (float64, error) { return human.ParseRate(text, true) })
+}
+
+func parseBytes(text string, parse func(string) (float64, error)) (int64, error) {
 	if text == "0" {
 		return 0, nil
 	}
-	// ParseRate ignores case, and would take a network's 10Gb for gigabytes.
+	// Sizes ignore case, so a network's 10Gb would be taken for gigabytes.
 	if strings.HasSuffix(text, "b") {
-		return 0, fmt.Errorf("%q could mean bits; give bytes, such as 10MB", text)
+		return 0, fmt.Errorf("%q could mean bits; give bytes, such as 10MB, or a rate such as 10Gbit/s", text)
 	}
-	size, err := human.ParseRate(text, true)
+	size, err := parse(text)
 	return int64(math.Round(size)), err
 }
 
-func parseByteRate(text string) (int64, error) { return parseSize(strings.TrimSuffix(text, "/s")) }
-
-func parseDuration(text string) (time.Duration, error) {
-	d, err := human.ParseDuration(text)
-	if err != nil {
-		return 0, fmt.Errorf("%q is not a duration, such as 500us, 2ms or 30s", text)
+// checkUnits refuses a limit without a unit that cannot carry a broker's share of the load. Cloud consoles show such
+// numbers in MB/s or Gbit/s, and here they are bytes. fields are the names and values of the file.
+func (f *rehearsalFile) checkUnits(fields []*yaml.Node) error {
+	examples := map[string]string{"bandwidth": "MB/s", "network": "Gbit/s"}
+	for pair := range slices.Chunk(fields, 2) {
+		unit, isLimit := examples[pair[0].Value]
+		limit, err := strconv.ParseFloat(pair[1].Value, 64)
+		if isLimit && err == nil && limit < float64(f.plan.Rate)/float64(f.plan.Brokers) {
+			return fmt.Errorf("line %d: %s: %s means bytes a second, which is too little for the rate of %s; "+
+				"add a unit, as in %[3]s%[5]s", pair[0].Line, pair[0].Value, pair[1].Value,
+				human.ByteRate(float64(f.plan.Rate)), unit)
+		}
 	}
-	return d, nil
+	return nil
 }

@@ -53,7 +53,7 @@ func TestRehearsalContinuesAfterFailure(t *testing.T) {
 
 func TestRehearsalFields(t *testing.T) {
 	got, err := readRehearsal([]byte(`{rehearse: all, hardware: nvme, bandwidth: 2MiB/s, iops: 3, latency: 4us,
-		page-cache: 5KB, network: 6GB, round-trip: 7ms, brokers: 8, cores: 9, partitions: 10, stored: 11MB,
+		page-cache: 5KB, network: 48Gbit/s, round-trip: 7ms, brokers: 8, cores: 9, partitions: 10, stored: 11MB,
 		retention: 12MB, rate: 13 MB/s, record: 140, batch: 15KB, consumers: 0, throttle: 17MB/s,
 		calm: 1s, outage: 1m, timeout: 1h}`))
 	want := rehearsal.Plan{
@@ -83,6 +83,9 @@ func TestRehearsalFilesRefused(t *testing.T) {
 		all + `hardware: "\e[2J"`:   `unknown hardware profile "\x1b[2J"`,
 		all + "iops: 0":             "iops: it must be more than 0",
 		all + "network: 10Gb/s":     "could mean bits",
+		all + "network: 10Gb":       "could mean bits",
+		all + "bandwidth: 250":      "line 2: bandwidth: 250 means bytes a second",
+		all + "network: 10":         "add a unit, as in 10Gbit/s",
 		all + "latency: 5":          "not a duration",
 		all + "brokers: 2":          "between 3 and 30",
 		all + "record: 0":           "record is 0",

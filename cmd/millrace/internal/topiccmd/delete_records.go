@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -26,7 +27,7 @@ func parseBefore(text string) (admin.Cutoff, error) {
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil && n >= 0 {
 		return admin.Cutoff{Offset: n}, nil
 	}
-	t, err := human.ParseTimeOrAge(text)
+	t, err := human.ParseTime(text, time.Now())
 	if err != nil {
 		return admin.Cutoff{}, fmt.Errorf("--before %s: must be an offset, end, a time such as 2006-01-02T15:04:05, or an age such as 36h", text)
 	}

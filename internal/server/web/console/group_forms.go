@@ -123,7 +123,7 @@ func resetRequest(f *form, group string) *admin.ResetRequest {
 		o.Shift = f.integer("value", -math.MaxInt64, math.MaxInt64, 0)
 	default:
 		var err error
-		if o.At, err = human.ParseTimeOrAge(given); err != nil {
+		if o.At, err = human.ParseTime(given, time.Now()); err != nil {
 			value.Error = err.Error()
 		} else if o.At.Before(time.Unix(0, 0)) { // negative timestamps have other meanings in ListOffsets
 			o.At = time.Unix(0, 0)

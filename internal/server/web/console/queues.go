@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
@@ -181,7 +182,7 @@ func replayRequest(f *form, group string, dryRun bool) admin.ReplayRequest {
 		FromBeginning: f.value("all") != "", CopyRemoved: f.value("copy") != ""}
 	if since := strings.TrimSpace(f.value("since")); since != "" {
 		var err error
-		if o.Since, err = human.ParseTimeOrAge(since); err != nil {
+		if o.Since, err = human.ParseTime(since, time.Now()); err != nil {
 			f.Field("since").Error = err.Error()
 		}
 	}

@@ -103,7 +103,7 @@ func (q *request) parseSearch(t *admin.Topic) recordSearch {
 	case browse.AtOffset:
 		s.Offset = f.integer("offset", 0, math.MaxInt64, 0)
 	case browse.AtTime:
-		s.Time, err = human.ParseTimeOrAge(strings.TrimSpace(f.value("time")))
+		s.Time, err = human.ParseTime(strings.TrimSpace(f.value("time")), time.Now())
 		check("time")
 	}
 	s.Key, err = parseKey(f.value("key"), f.value("hexkey") != "", s.Formats.Key)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/internal/base/human"
 	"millrace/internal/server/web/rest"
 )
 
@@ -58,8 +59,8 @@ func (c *call) maxRecords() (int, error) {
 }
 
 func (c *call) wait(byDefault string) (time.Duration, error) {
-	wait, err := time.ParseDuration(cmp.Or(c.query.Get("wait"), byDefault))
-	if err != nil || wait < 0 || wait > maxWait {
+	wait, err := human.ParseDuration(cmp.Or(c.query.Get("wait"), byDefault))
+	if err != nil || wait > maxWait {
 		return 0, invalid("wait must be a duration of at most 5m, such as 30s, not %.100q", c.query.Get("wait"))
 	}
 	return wait, nil

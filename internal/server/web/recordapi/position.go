@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/base/human"
 	"millrace/internal/server/web/rest"
 )
 
@@ -77,24 +78,27 @@ func parseStart(text string, now time.Time) (start, error) {
 	case "latest":
 		return start{time: rest.Latest}, nil
 	}
-	for _, layout := range [...]string{time.RFC3339, time.DateOnly} {
-		// The + of a time zone arrives as a space unless the client escapes it.
-		if t, err := time.Parse(layout, strings.ReplaceAll(text, " ", "+")); err == nil {
-			return start{time: max(t.UnixMilli(), 0)}, nil
-		}
-	}
-	if d, err := time.ParseDuration(text); err == nil && d < 0 {
-		return start{time: max(now.Add(d).UnixMilli(), 0)}, nil
-	}
-	// A shorter number is more likely an offset, or seconds.
-	if ms, err := strconv.ParseUint(text, 10, 63); err == nil && len(text) == 13 {
-		return start{time: int64(ms)}, nil
+	if t, ok := parseTime(text, now); ok {
+		return start{time: max(t.UnixMilli(), 0)}, nil
 	}
 	if strings.Contains(text, ":") && !strings.Contains(text, "-") {
 		p, err := parsePosition(text)
 		return start{p, rest.Earliest}, err
 	}
 	return start{}, invalid("from must be earliest, latest, a position such as 0:17,1:4, or a time such as 2026-01-31T12:00:00Z or -15m, not %.100q", text)
+}
+
+// parseTime parses a time in a query string.
+func parseTime(text string, now time.Time) (_ time.Time, ok bool) {
+	if text == "0" { // more likely an offset than an age
+		return time.Time{}, false
+	}
+	t, err := human.ParseTime(text, now)
+	// The + of a time zone arrives as a space unless the client escapes it.
+	if i := strings.LastIndexByte(text, ' '); err != nil && i > 0 {
+		t, err = human.ParseTime(text[:i]+"+"+text[i+1:], now)
+	}
+	return t, err == nil
 }
 
 // seek sets the reader's position, in one partition or in all. It returns the partitions' high watermarks.

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/api/httpmember"
+	"millrace/internal/base/human"
 )
 
 // parseTimes reads the parameters lock and delay. The leader compares them with an operator's maximums.
@@ -24,7 +25,7 @@ func (c *queueCall) chosenTime(name string, low, high time.Duration) (*time.Dura
 	if !c.query.Has(name) {
 		return nil, nil
 	}
-	d, err := time.ParseDuration(c.query.Get(name))
+	d, err := human.ParseDuration(c.query.Get(name))
 	if err != nil || d < low || d > high {
 		return nil, invalid("%s must be a duration from %v to %.0fh, such as 90s or 15m, not %.100q",
 			name, low, high.Hours(), c.query.Get(name))
