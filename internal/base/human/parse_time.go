@@ -15,7 +15,8 @@ var timeLayouts = []string{
 	"2006-01-02 15:04:05 UTC", "2006-01-02 15:04 UTC", // as TimestampUTC and Date print them
 }
 
-// millisecondDigits is the length of Unix milliseconds since 2001. A shorter number is more likely an offset, or seconds.
+// millisecondDigits is the length of Unix milliseconds since 2001. A shorter number is more likely an offset, or
+// seconds.
 const millisecondDigits = 13
 
 // ParseTime parses a point in time: a date with an optional time and zone, Unix milliseconds, an age such as 15m or

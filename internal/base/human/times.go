@@ -41,4 +41,3 @@ func TimestampUTC(ms int64) string {
 
 // Date formats a time in UTC, to the minute.
 func Date(t time.Time) string { return t.UTC().Format("2006-01-02 15:04") + " UTC" }
-

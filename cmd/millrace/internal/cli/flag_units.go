@@ -11,8 +11,8 @@ import (
 	"millrace/internal/base/human"
 )
 
-// unitFlag extends a flag of pflag with the syntax of package human. What pflag accepts keeps its meaning, such as 0 and
-// negative values, which the commands judge themselves.
+// unitFlag extends a flag of pflag with the syntax of package human. What pflag accepts keeps its meaning, such as 0
+// and negative values, which the commands judge themselves.
 type unitFlag struct {
 	pflag.Value
 	// convert rewrites a text in the form that Value accepts.

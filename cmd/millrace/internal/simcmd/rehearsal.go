@@ -56,6 +56,9 @@ func (s *simulation) rehearse(c *cobra.Command, text []byte) error {
 	if err := checkRehearsalFlags(c, true); err != nil {
 		return err
 	}
+	for _, warning := range file.warnings {
+		cli.Printf(s.Err, "warning: %s, %s\n", s.plan, warning)
+	}
 	file.plan.Seed = s.seed
 	maxMemory, err := parseSize(s.maxMemory)
 	if err != nil {

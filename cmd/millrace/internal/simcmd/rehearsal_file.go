@@ -24,6 +24,8 @@ const scenariosField = "rehearse"
 type rehearsalFile struct {
 	plan      rehearsal.Plan
 	scenarios []string
+	// warnings name the fields that are valid, but probably mistakes.
+	warnings []string
 }
 
 // isRehearsal tells the two formats of --plan apart. A plan of faults is a JSON object without scenariosField.
@@ -72,9 +74,7 @@ func readRehearsal(text []byte) (*rehearsalFile, error) {
 			return nil, err
 		}
 	}
-	if err := f.checkUnits(document.Content[0].Content); err != nil {
-		return nil, err
-	}
+	f.warnings = unitWarnings(document.Content[0].Content)
 	var err error
 	f.plan.Hardware, err = f.plan.Hardware.Resolve()
 	return f, err
@@ -183,18 +183,22 @@ func parseBytes(text string, parse func(string) (float64, error)) (int64, error)
 	return int64(math.Round(size)), err
 }
 
-// checkUnits refuses a limit without a unit that cannot carry a broker's share of the load. Cloud consoles show such
-// numbers in MB/s or Gbit/s, and here they are bytes. fields are the names and values of the file.
-func (f *rehearsalFile) checkUnits(fields []*yaml.Node) error {
-	examples := map[string]string{"bandwidth": "MB/s", "network": "Gbit/s"}
+// smallestPlainLimit is the limit in bytes a second below which a number probably lacks its unit. Cloud consoles show
+// such numbers in MB/s or Gbit/s.
+const smallestPlainLimit = 100_000
+
+// unitWarnings reports the limits that are small and have no unit. fields are the names and values of the file.
+func unitWarnings(fields []*yaml.Node) (warnings []string) {
+	likelyUnits := map[string]string{"bandwidth": "MB/s", "throttle": "MB/s", "network": "Gbit/s"}
 	for pair := range slices.Chunk(fields, 2) {
-		unit, isLimit := examples[pair[0].Value]
-		limit, err := strconv.ParseFloat(pair[1].Value, 64)
-		if isLimit && err == nil && limit < float64(f.plan.Rate)/float64(f.plan.Brokers) {
-			return fmt.Errorf("line %d: %s: %s means bytes a second, which is too little for the rate of %s; "+
-				"add a unit, as in %[3]s%[5]s", pair[0].Line, pair[0].Value, pair[1].Value,
-				human.ByteRate(float64(f.plan.Rate)), unit)
+		name, text := pair[0].Value, pair[1].Value
+		unit, isLimit := likelyUnits[name]
+		limit, err := strconv.ParseFloat(text, 64)
+		if !isLimit || err != nil || limit >= smallestPlainLimit {
+			continue
 		}
+		warnings = append(warnings, fmt.Sprintf("line %d: %s: %s means %[3]s bytes a second; add a unit, as in %[3]s%s",
+			pair[0].Line, name, text, unit))
 	}
-	return nil
+	return warnings
 }

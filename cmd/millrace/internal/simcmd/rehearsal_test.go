@@ -69,6 +69,16 @@ func TestRehearsalFields(t *testing.T) {
 	}
 }
 
+func TestRehearsalWarnsOfMissingUnits(t *testing.T) {
+	_, _, errs := execute(t, false, "--plan", save(t, "rehearse: calm\nbandwidth: 250\nnetwork: 10\n"+tinyLoad)[0])
+	wantTexts(t, errs, "line 2: bandwidth: 250 means 250 bytes a second", "add a unit, as in 10Gbit/s")
+
+	got, err := readRehearsal([]byte("rehearse: calm\nbandwidth: 2000000\nnetwork: 10KB"))
+	if err != nil || len(got.warnings) > 0 || got.plan.Hardware.Bandwidth != 2e6 {
+		t.Errorf("got %+v and %v, want a bandwidth of 2 MB/s and no warning", got, err)
+	}
+}
+
 func TestRehearsalFilesRefused(t *testing.T) {
 	const all = "rehearse: all\n"
 	for text, want := range map[string]string{
@@ -84,8 +94,6 @@ func TestRehearsalFilesRefused(t *testing.T) {
 		all + "iops: 0":             "iops: it must be more than 0",
 		all + "network: 10Gb/s":     "could mean bits",
 		all + "network: 10Gb":       "could mean bits",
-		all + "bandwidth: 250":      "line 2: bandwidth: 250 means bytes a second",
-		all + "network: 10":         "add a unit, as in 10Gbit/s",
 		all + "latency: 5":          "not a duration",
 		all + "brokers: 2":          "between 3 and 30",
 		all + "record: 0":           "record is 0",
