@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/cmd/millrace/internal/recordcmd"
 	"millrace/internal/base/release"
 	"millrace/internal/client/admin"
+	"millrace/internal/format/serde"
 	"millrace/net/ports"
 )
 
@@ -274,7 +274,7 @@ func TestProduceAndConsume(t *testing.T) {
 	millrace("no delimiter\n", "produce", topic, "--key-delimiter", ":", at).wantError(t, cli.ExitFailed, "no key delimiter")
 
 	r := millrace("", "consume", topic, "--partition", "1", "--offset", "0", "--count", "1", "--timeout", "5m", "--json", at)
-	var shown recordcmd.JSONRecord
+	var shown serde.JSONRecord
 	if err := json.Unmarshal([]byte(r.out), &shown); err != nil || *shown.Key != "a" || *shown.Value != "x\r" || shown.Headers[0].Name != "from" {
 		t.Fatalf("%+v: %v", r, err)
 	}

@@ -14,6 +14,9 @@
 // state between requests. [Search.Follow] repeats a search for the newest records on what was appended since the last one, so it
 // skips records instead of falling behind.
 //
+// [Search.Export] reads a search to its end, and fails where a page would warn. `millrace consume` reads with a
+// consumer, and shares only the [Matcher].
+//
 // # Limits
 //
 // A run ends when its [Budget] is spent. Searches with a key or filter also need one of the [Slots]. A [Filter] has a limit on its

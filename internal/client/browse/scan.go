@@ -1,7 +1,6 @@
 package browse
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -14,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/client/admin"
-	"millrace/internal/format/serde"
 	"millrace/internal/system/ctxtime"
 )
 
@@ -174,7 +172,7 @@ func (s *Search) prepareRetry(ctx context.Context, failed []*scan) error {
 
 // examine advances a window by one response, and keeps the matches that will be reported first.
 func (s *Search) examine(ctx context.Context, c *scan, f fetched, keep int) (o outcome) {
-	if f.data == nil || (f.data.ErrorCode == 0 && f.exhausted && f.data.HighWatermark < c.to) { // a new leader that is catching up
+	if f.stalled() {
 		return outcome{err: kerr.LeaderNotAvailable}
 	}
 	records, next, err := s.source.records(f.data, c.next)
@@ -185,13 +183,14 @@ func (s *Search) examine(ctx context.Context, c *scan, f fetched, keep int) (o o
 		o.bytes += int64(size(r))
 	}
 	o.records = int64(len(records))
-	vars := &variables{ctx: ctx, decoder: s.decoder, formats: s.Formats}
+	matcher := NewMatcher(ctx, s.decoder, &s.Query)
 	for _, r := range records {
 		if r.Offset >= c.to {
 			break
 		}
-		matched := s.matches(vars, r, &o)
-		if o.err != nil {
+		matched, err := matcher.Matches(r)
+		o.undecided, o.reason, o.err = matcher.Undecided, matcher.Reason, err
+		if err != nil {
 			return o
 		}
 		c.next, c.scanned = r.Offset+1, c.scanned+1
@@ -208,43 +207,7 @@ func (s *Search) examine(ctx context.Context, c *scan, f fetched, keep int) (o o
 		}
 	}
 	c.next = max(c.next, next)
-	if f.exhausted {
-		c.next = c.to
-	}
 	return o
-}
-
-func (s *Search) matches(vars *variables, r *kgo.Record, o *outcome) bool {
-	if s.Key != nil && !s.hasKey(r) {
-		return false
-	}
-	if s.Phrase != nil && !s.Phrase.test(vars, r) {
-		o.err = vars.ctx.Err() // a schema's lookup may have been interrupted, so the record must be read again
-		return false
-	}
-	if s.Filter == nil {
-		return true
-	}
-	matched, err := s.Filter.test(vars, r)
-	switch o.err = vars.ctx.Err(); {
-	case errors.Is(err, errTooCostly):
-		o.err = &admin.Error{Kind: admin.Invalid, Hint: "use fewer nested loops and regular expressions",
-			Message: fmt.Sprintf("the filter exceeds its cost limit at offset %d of partition %d", r.Offset, r.Partition)}
-	case err != nil && o.err == nil:
-		o.undecided, o.reason = o.undecided+1, err
-	}
-	return matched
-}
-
-func (s *Search) hasKey(r *kgo.Record) bool {
-	if r.Key != nil && bytes.Equal(r.Key, s.Key) {
-		return true
-	}
-	if s.Formats.Key != Format(serde.UUID) {
-		return false
-	}
-	decoded, err := serde.UUID.Decode(r, serde.Key)
-	return err == nil && bytes.Equal(decoded.Text(), s.Key)
 }
 
 func size(r *kgo.Record) int {

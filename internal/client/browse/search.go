@@ -98,6 +98,19 @@ var ErrBusy = errors.New("this broker is already running two searches")
 
 const slotWait = 2 * time.Second
 
+func (s Slots) take(ctx context.Context) error {
+	select {
+	case s <- struct{}{}:
+		return nil
+	case <-time.After(slotWait):
+		return ErrBusy
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (s Slots) release() { <-s }
+
 // Search is an open query. It is not safe for concurrent use.
 type Search struct {
 	Query
@@ -195,14 +208,10 @@ func (s *Search) bounds(ctx context.Context) (starts, ends map[int32]int64, err 
 // Run searches until the budget is spent or nothing is left. It reports after each round, the last time with a final State.
 func (s *Search) Run(ctx context.Context, b Budget, report func(Update) error) error {
 	if s.Selective() && s.Progress().Remaining > 0 {
-		select {
-		case s.slots <- struct{}{}:
-			defer func() { <-s.slots }()
-		case <-time.After(slotWait):
-			return ErrBusy
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := s.slots.take(ctx); err != nil {
+			return err
 		}
+		defer s.slots.release()
 	}
 	limited, cancel := context.WithTimeout(ctx, b.Time)
 	defer cancel()

@@ -115,6 +115,10 @@ type fetched struct {
 	exhausted bool
 }
 
+// stalled reports whether the fetch has to be repeated after a pause. An empty response is no evidence that the offsets
+// have no records: compaction keeps the last batch. The leader may be catching up, or still downloading tiered records.
+func (f fetched) stalled() bool { return f.data == nil || (f.data.ErrorCode == 0 && f.exhausted) }
+
 // fetch sends one request to each leader, for the windows of the scans.
 func (s *source) fetch(ctx context.Context, scans []*scan, recordBytes int64) map[int32]fetched {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -134,6 +138,7 @@ func (s *source) fetch(ctx context.Context, scans []*scan, recordBytes int64) ma
 	for leader, partitions := range asked {
 		requests.Go(func() {
 			q := kmsg.NewPtrFetchRequest()
+			q.MinBytes = 1 // so that the broker waits for a download of tiered records
 			q.MaxBytes, q.IsolationLevel = responseBytes, s.isolation()
 			q.Topics = []kmsg.FetchRequestTopic{{Topic: s.topic, TopicID: s.id, Partitions: partitions}}
 			a, err := q.RequestWith(ctx, s.client.Broker(int(leader)))

@@ -113,10 +113,11 @@ func TestRecordAccess(t *testing.T) {
 	reader, writer := c.User("reader"), c.User("writer")
 	c.Allow("reader", kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, "orders")
 	c.Allow("writer", kmsg.ACLOperationWrite, kmsg.ACLResourceTypeTopic, "orders")
-	for _, path := range []string{"records", "records/stream", "records/0/0", "records/0/0/value", "produce?copy=0-0", "explain?offset=0"} {
+	for _, path := range []string{"records", "records/stream", "records/export", "records/0/0", "records/0/0/value", "produce?copy=0-0", "explain?offset=0"} {
 		lacks(t, writer.Get(ordersPage+path).Want(403, "READ"), "secret")
 	}
 	lacks(t, reader.Get(ordersPage+"records").Want(200, "secret"), "/produce")
+	reader.Get(ordersPage+"records/export").Want(200, "secret")
 	produceForm(reader).Want(403, "WRITE")
 	uploadFile(reader, "x", "lines", "text", "").Want(403)
 	produceForm(writer).Want(303)

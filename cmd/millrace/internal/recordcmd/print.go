@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"time"
-	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -98,10 +96,7 @@ func (o *printOptions) record(w *bufio.Writer, r *kgo.Record) error {
 	case "base64":
 		w.WriteString(base64.StdEncoding.EncodeToString(r.Value))
 	case "json":
-		shown := newJSONRecord(r)
-		shown.JSONDecoded = JSONDecoded{key.Schema.ID, key.JSON, value.Schema.ID, value.JSON, key.Message, value.Message,
-			key.Schema.Guessed, value.Schema.Guessed, key.Format, value.Format}
-		data, err := json.Marshal(shown)
+		data, err := json.Marshal(serde.NewJSONRecord(r, key, value))
 		if err != nil {
 			return err
 		}
@@ -157,65 +152,4 @@ func lengthOf(b []byte) int {
 		return -1
 	}
 	return len(b)
-}
-
-// JSONRecord is a record in JSON. Bytes that are not UTF-8 go to the Base64 field instead; a null has neither.
-type JSONRecord struct {
-	Topic       string       `json:"topic"`
-	Partition   int32        `json:"partition"`
-	Offset      int64        `json:"offset"`
-	Timestamp   string       `json:"timestamp"`
-	Key         *string      `json:"key"`
-	KeyBase64   string       `json:"keyBase64,omitempty"`
-	Value       *string      `json:"value"`
-	ValueBase64 string       `json:"valueBase64,omitempty"`
-	Headers     []JSONHeader `json:"headers,omitempty"`
-	JSONDecoded
-}
-
-// JSONDecoded are the fields that a record has besides its bytes if its key or value was decoded.
-type JSONDecoded struct {
-	KeySchemaID   int32           `json:"keySchemaId,omitempty"`
-	KeyDecoded    json.RawMessage `json:"keyDecoded,omitempty"`
-	ValueSchemaID int32           `json:"valueSchemaId,omitempty"`
-	ValueDecoded  json.RawMessage `json:"valueDecoded,omitempty"`
-	// The Protobuf messages, unless they are the first of their schemas.
-	KeyMessage   string `json:"keyMessage,omitempty"`
-	ValueMessage string `json:"valueMessage,omitempty"`
-	// These are set if no subject ties the schema to the topic.
-	KeySchemaGuessed   bool `json:"keySchemaGuessed,omitempty"`
-	ValueSchemaGuessed bool `json:"valueSchemaGuessed,omitempty"`
-	// These are set if --key-format or --value-format has decoded the part.
-	KeyFormat   serde.Format `json:"keyFormat,omitempty"`
-	ValueFormat serde.Format `json:"valueFormat,omitempty"`
-}
-
-// JSONHeader is one header; their order and repetition are kept.
-type JSONHeader struct {
-	Name        string  `json:"name"`
-	Value       *string `json:"value"`
-	ValueBase64 string  `json:"valueBase64,omitempty"`
-}
-
-func newJSONRecord(r *kgo.Record) JSONRecord {
-	shown := JSONRecord{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp.UTC().Format(time.RFC3339Nano)}
-	shown.Key, shown.KeyBase64 = textOrBase64(r.Key)
-	shown.Value, shown.ValueBase64 = textOrBase64(r.Value)
-	for _, h := range r.Headers {
-		sh := JSONHeader{Name: h.Key}
-		sh.Value, sh.ValueBase64 = textOrBase64(h.Value)
-		shown.Headers = append(shown.Headers, sh)
-	}
-	return shown
-}
-
-func textOrBase64(b []byte) (*string, string) {
-	if b == nil {
-		return nil, ""
-	}
-	if !utf8.Valid(b) {
-		return nil, base64.StdEncoding.EncodeToString(b)
-	}
-	s := string(b)
-	return &s, ""
 }

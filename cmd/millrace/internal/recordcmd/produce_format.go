@@ -45,16 +45,16 @@ func (o *produceOptions) decode(what string, b []byte) ([]byte, error) {
 
 // jsonInput is a record as consume --json prints it. Topic and offset are ignored.
 type jsonInput struct {
-	Topic       *string      `json:"topic"`
-	Partition   *int32       `json:"partition"`
-	Offset      *int64       `json:"offset"`
-	Timestamp   *time.Time   `json:"timestamp"`
-	Key         *string      `json:"key"`
-	KeyBase64   *string      `json:"keyBase64"`
-	Value       *string      `json:"value"`
-	ValueBase64 *string      `json:"valueBase64"`
-	Headers     []JSONHeader `json:"headers"`
-	JSONDecoded
+	Topic       *string            `json:"topic"`
+	Partition   *int32             `json:"partition"`
+	Offset      *int64             `json:"offset"`
+	Timestamp   *time.Time         `json:"timestamp"`
+	Key         *string            `json:"key"`
+	KeyBase64   *string            `json:"keyBase64"`
+	Value       *string            `json:"value"`
+	ValueBase64 *string            `json:"valueBase64"`
+	Headers     []serde.JSONHeader `json:"headers"`
+	serde.JSONDecoded
 }
 
 // recordOfJSON parses one jsonInput. The partition is -1 if it names none.
@@ -63,6 +63,9 @@ func recordOfJSON(line []byte, schemas *encoders) (*kgo.Record, error) {
 	d := json.NewDecoder(bytes.NewReader(line))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&in); err != nil {
+		if cause, ok := exportFailure(line); ok {
+			return nil, fmt.Errorf("the export is incomplete: %.200q", cause)
+		}
 		return nil, fmt.Errorf("the record %.60q is not JSON as consume --json prints it: %w", line, err)
 	}
 	if _, err := d.Token(); err != io.EOF {
@@ -80,15 +83,11 @@ func recordOfJSON(line []byte, schemas *encoders) (*kgo.Record, error) {
 		return nil, err
 	}
 	for _, h := range in.Headers {
-		encoded := &h.ValueBase64
-		if h.ValueBase64 == "" {
-			encoded = nil
-		}
-		value, err := textOrDecoded("header "+h.Name, h.Value, encoded)
+		header, err := headerOfJSON(h)
 		if err != nil {
 			return nil, err
 		}
-		r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Name, Value: value})
+		r.Headers = append(r.Headers, header)
 	}
 	if in.Timestamp != nil {
 		r.Timestamp = *in.Timestamp
@@ -97,6 +96,29 @@ func recordOfJSON(line []byte, schemas *encoders) (*kgo.Record, error) {
 		return nil, err
 	}
 	return r, schemas.value.choose(r, in.ValueDecoded, in.ValueSchemaID, in.ValueMessage)
+}
+
+// exportFailure recognizes the last line of an export that has failed.
+func exportFailure(line []byte) (cause string, ok bool) {
+	var last serde.JSONIncomplete
+	err := json.Unmarshal(line, &last)
+	return last.Cause, err == nil && last.Cause != ""
+}
+
+func headerOfJSON(h serde.JSONHeader) (kgo.RecordHeader, error) {
+	if h.NameBase64 != "" {
+		name, err := textOrDecoded("nameBase64", nil, &h.NameBase64)
+		if err != nil {
+			return kgo.RecordHeader{}, err
+		}
+		h.Name = string(name)
+	}
+	encoded := &h.ValueBase64
+	if h.ValueBase64 == "" {
+		encoded = nil
+	}
+	value, err := textOrDecoded("header "+h.Name, h.Value, encoded)
+	return kgo.RecordHeader{Key: h.Name, Value: value}, err
 }
 
 // choose replaces the exact bytes of a key or value with its decoded form if that is to be encoded, and notes what the form lacks.
@@ -120,7 +142,7 @@ func (e *encoder) choose(r *kgo.Record, decoded []byte, id int32, message string
 	return nil
 }
 
-// textOrDecoded is the reverse of textOrBase64.
+// textOrDecoded returns the bytes of a field that is given as text or in Base64, or nil for neither.
 func textOrDecoded(what string, text, encoded *string) ([]byte, error) {
 	switch {
 	case text != nil && encoded != nil:

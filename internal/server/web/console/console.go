@@ -28,8 +28,8 @@ type console struct {
 	schemas *registry.Service
 	// origins has no trusted origins: those that may call the HTTP APIs may still not submit the console's forms.
 	origins http.CrossOriginProtection
-	// searches limits the searches for records that run at once.
-	searches browse.Slots
+	// These limit the searches for records that run at once. Exports take long, and must not keep pages waiting.
+	searches, exports browse.Slots
 }
 
 // handler returns the page to render, or nil if it has written the response itself.
@@ -88,7 +88,7 @@ func sections() []section {
 
 // New returns the console's routes.
 func New(s endpoint.Server, schemas *registry.Service, o Options) endpoint.Group {
-	c := &console{Options: o, server: s, schemas: schemas, searches: browse.NewSlots()}
+	c := &console{Options: o, server: s, schemas: schemas, searches: browse.NewSlots(), exports: browse.NewSlots()}
 	g := endpoint.Group{Name: "console", Refuse: c.refuse}
 	for _, r := range routes() {
 		method, path, _ := strings.Cut(r.pattern, " ")

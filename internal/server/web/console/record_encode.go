@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math"
 	"strconv"
@@ -48,7 +47,7 @@ func (q *request) encoderOf(f *form, topic, part string) encoder {
 			return compact.Bytes(), nil
 		}
 	case "hex":
-		return func(text []byte) ([]byte, error) { return parseHex(string(text)) }
+		return func(text []byte) ([]byte, error) { return browse.ParseHex(string(text)) }
 	case "null", "empty":
 		return func(text []byte) ([]byte, error) {
 			if len(text) > 0 {
@@ -97,14 +96,6 @@ func (q *request) findSchema(name, defaultSubject string) (int32, schema.Schema,
 	}
 	s, err := q.schemas.Parse(latest)
 	return latest.ID, s, err
-}
-
-func parseHex(text string) ([]byte, error) {
-	data, err := hex.AppendDecode([]byte{}, []byte(strings.TrimPrefix(strings.Join(strings.Fields(text), ""), "0x")))
-	if err != nil {
-		return nil, errors.New("enter pairs of hex digits, such as `00 ff 1a`")
-	}
-	return data, nil
 }
 
 // prefill sets a part's fields so that, unless edited, they encode to the same bytes. Hex is the last resort.

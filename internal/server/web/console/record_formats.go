@@ -59,15 +59,13 @@ func formatQuery(f browse.Formats) string {
 
 // parseKey converts the key that a user looks for to bytes. The result is nil for any key.
 func parseKey(key string, inHex bool, as browse.Format) ([]byte, error) {
-	switch format := serde.Format(as); {
+	switch {
 	case key == "":
 		return nil, nil
 	case inHex:
-		return parseHex(key)
-	case format == serde.ConsumerOffsets:
+		return browse.ParseHex(key)
+	case serde.Format(as) == serde.ConsumerOffsets:
 		return nil, &problem{Message: "look for a group’s name under “Contains”, or give the whole key in hex"}
-	case format.Known():
-		return format.Encode(strings.TrimSpace(key))
 	}
-	return []byte(key), nil
+	return browse.ParseKey(key, as)
 }

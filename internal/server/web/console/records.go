@@ -24,6 +24,7 @@ func recordRoutes() []route {
 		[]route{
 			{pattern: "GET topics/{topic}/records", handler: withAdmin(listRecords)},
 			{pattern: "GET topics/{topic}/records/stream", handler: withAdmin(streamRecords), stream: true},
+			{pattern: "GET topics/{topic}/records/export", handler: withAdmin(exportRecords), stream: true},
 			{pattern: "GET topics/{topic}/records/{partition}/{offset}", handler: withAdmin(showRecord)},
 			{pattern: "GET topics/{topic}/records/{partition}/{offset}/{part}", handler: withAdmin(downloadRecord)},
 			{pattern: "GET topics/{topic}/explain", handler: withAdmin(explainOffset)},
@@ -168,7 +169,9 @@ func (s *recordSearch) budget() browse.Budget {
 }
 
 // openSearch starts a search with a client of its own, since large responses would delay the user's other pages.
-func (q *request) openSearch(ctx context.Context, s recordSearch) (_ *browse.Search, end func(), _ error) {
+func (q *request) openSearch(
+	ctx context.Context, s recordSearch, slots browse.Slots,
+) (_ *browse.Search, end func(), _ error) {
 	if err := q.checkQuota(); err != nil {
 		return nil, nil, err
 	}
@@ -176,7 +179,7 @@ func (q *request) openSearch(ctx context.Context, s recordSearch) (_ *browse.Sea
 	if err != nil {
 		return nil, nil, err
 	}
-	search, err := browse.Open(ctx, client, q.schemas.Decoder(q.user), q.searches, s.Query)
+	search, err := browse.Open(ctx, client, q.schemas.Decoder(q.user), slots, s.Query)
 	if err != nil {
 		client.Close()
 		return nil, nil, err
@@ -255,6 +258,8 @@ type recordList struct {
 	Everywhere   string `json:"-"`
 	// Formats is the query string of the links to single records.
 	Formats string `json:"-"`
+	// Export is the query string of the download.
+	Export string `json:"-"`
 
 	Live, Selective, MayProduce bool `json:"-"`
 	// Continue makes the script go on with the search.
@@ -277,7 +282,7 @@ func listRecords(q *request, k admin.Client) (*page, error) {
 	}
 	s := q.parseSearch(t)
 	list := &recordList{Topic: t.Name, Records: []browse.Match{}, Form: s.form, Live: s.Start == browse.End, Selective: s.Selective(), MayProduce: q.mayProduce(t)}
-	list.Formats = formatQuery(s.Formats)
+	list.Formats, list.Export = formatQuery(s.Formats), s.address("from", string(s.Start))
 	if s.byKey && s.form.valid() {
 		list.KeyPartition, list.Everywhere = &s.Partitions[0], s.address("everywhere", "on")
 	}
@@ -291,7 +296,7 @@ func listRecords(q *request, k admin.Client) (*page, error) {
 }
 
 func (q *request) fillList(list *recordList, s recordSearch) error {
-	search, end, err := q.openSearch(q.ctx, s)
+	search, end, err := q.openSearch(q.ctx, s, q.searches)
 	if err != nil {
 		return err
 	}
@@ -324,26 +329,35 @@ func (q *request) fillList(list *recordList, s recordSearch) error {
 	return err
 }
 
+// beginSearchStream authorizes and parses the search of a long response, and counts that against the limits for
+// streams.
+func (q *request) beginSearchStream(k admin.Client) (s recordSearch, end func(), _ error) {
+	_, t, err := recordsPage(q, k)
+	if err != nil {
+		return s, nil, err
+	}
+	s = q.parseSearch(t)
+	if !s.form.valid() {
+		return s, nil, &problem{http.StatusBadRequest, "the search is not valid", "start it again"}
+	}
+	if end, err = q.server.BeginStream(q.user); err != nil {
+		return s, nil, &problem{Status: http.StatusTooManyRequests, Message: err.Error()}
+	}
+	return s, end, nil
+}
+
 // streamRecords continues a search for the script, as lines of JSON with rendered rows.
 func streamRecords(q *request, k admin.Client) (*page, error) {
 	stream := q.ctx
 	opening, cancel := context.WithTimeout(stream, pageTimeout)
 	defer cancel()
 	q.ctx = opening
-	_, t, err := recordsPage(q, k)
+	s, endStream, err := q.beginSearchStream(k)
 	if err != nil {
 		return nil, err
 	}
-	s := q.parseSearch(t)
-	if !s.form.valid() {
-		return nil, &problem{http.StatusBadRequest, "the search is not valid", "start it again"}
-	}
-	endStream, err := q.server.BeginStream(q.user)
-	if err != nil {
-		return nil, &problem{Status: http.StatusTooManyRequests, Message: err.Error()}
-	}
 	defer endStream()
-	search, end, err := q.openSearch(opening, s)
+	search, end, err := q.openSearch(opening, s, q.searches)
 	if err != nil {
 		return nil, err
 	}
@@ -356,7 +370,7 @@ func streamRecords(q *request, k admin.Client) (*page, error) {
 	}
 	err = run(stream, s.budget(), func(u browse.Update) error {
 		var rows strings.Builder
-		if err := execute(&rows, "records", "record-rows", recordList{Topic: t.Name, Records: u.Matches, Formats: formatQuery(s.Formats)}); err != nil {
+		if err := execute(&rows, "records", "record-rows", recordList{Topic: s.Topic, Records: u.Matches, Formats: formatQuery(s.Formats)}); err != nil {
 			return err
 		}
 		if err := out.Encode(struct {

@@ -1,0 +1,127 @@
+package browse
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/internal/client/admin"
+	"millrace/internal/format/serde"
+	"millrace/internal/system/ctxtime"
+)
+
+// exportPatience is how long an export may make no progress, which suffices for a failover or a slow object store.
+const exportPatience = time.Minute
+
+// Export passes every match to write, whole and in each partition's order. The query must read forward. There is no
+// Budget, so every export takes a slot. It holds one Fetch response of each broker at a time.
+//
+// Unlike Run, it skips nothing: it returns nil only if every offset of the search was read.
+func (s *Search) Export(ctx context.Context, write func(*kgo.Record) error) error {
+	if len(s.unlisted) > 0 {
+		return s.unreadable(s.unlisted[0])
+	}
+	if err := s.slots.take(ctx); err != nil {
+		return err
+	}
+	defer s.slots.release()
+	for _, c := range s.scans {
+		c.next, c.to = c.low, c.high
+	}
+	matcher, advanced := NewMatcher(ctx, s.decoder, &s.Query), time.Now()
+	for open := unfinished(s.scans); len(open) > 0; open = unfinished(open) {
+		responses, retry := s.source.fetch(ctx, open, partitionBytes), false
+		for _, c := range open {
+			before := c.next
+			err := s.exportResponse(c, responses[c.partition], matcher, write)
+			if err != nil && !kerr.IsRetriable(err) {
+				return err
+			}
+			retry = retry || err != nil
+			if c.next > before {
+				advanced = time.Now()
+			}
+		}
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if time.Since(advanced) > exportPatience {
+			return s.unreadable(open[0].partition)
+		}
+		if !retry {
+			continue
+		}
+		if err := s.relocate(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// unfinished returns the scans whose windows have not been read to their ends.
+func unfinished(scans []*scan) []*scan {
+	return slices.DeleteFunc(slices.Clone(scans), func(c *scan) bool { return c.next >= c.to })
+}
+
+// exportResponse writes the matches of one partition's part of a response.
+func (s *Search) exportResponse(c *scan, f fetched, matcher *Matcher, write func(*kgo.Record) error) error {
+	if f.stalled() {
+		return kerr.LeaderNotAvailable
+	}
+	records, next, err := s.source.records(f.data, c.next)
+	if errors.Is(err, kerr.OffsetOutOfRange) {
+		return &admin.Error{Kind: admin.Rejected, Hint: "export from a later offset or time",
+			Message: fmt.Sprintf("offset %d of partition %d was deleted during the export", c.next, c.partition)}
+	}
+	if err != nil {
+		return admin.TopicError{Topic: s.Topic, Err: err}
+	}
+	for _, r := range records {
+		if r.Offset >= c.to {
+			break
+		}
+		matched, err := matcher.Matches(r)
+		if matched {
+			err = write(r)
+		}
+		if err != nil {
+			return err
+		}
+		c.next = r.Offset + 1
+	}
+	c.next = max(c.next, next)
+	return nil
+}
+
+// relocate looks for new leaders after a pause.
+func (s *Search) relocate(ctx context.Context) error {
+	if err := ctxtime.Sleep(ctx, retryPause); err != nil {
+		return err
+	}
+	return s.source.locate(ctx)
+}
+
+func (s *Search) unreadable(partition int32) error {
+	return &admin.Error{Kind: admin.Timeout, Hint: "try again, or export the other partitions one by one",
+		Message: fmt.Sprintf("partition %d of %s is unavailable", partition, s.Topic)}
+}
+
+// maxExportedText keeps a line with its decoded forms below the longest that produce reads.
+const maxExportedText = 4 << 20
+
+// NewJSONRecord returns a record's exact bytes, with the decoded forms of the parts that have one.
+func NewJSONRecord(ctx context.Context, d *serde.Decoder, r *kgo.Record, as Formats) serde.JSONRecord {
+	view := func(part serde.Part) serde.Decoded {
+		decoded, err := decode(ctx, d, r, part, as.Of(part))
+		if err != nil || len(decoded.JSON) > maxExportedText {
+			return serde.Decoded{}
+		}
+		return decoded
+	}
+	return serde.NewJSONRecord(r, view(serde.Key), view(serde.Value))
+}

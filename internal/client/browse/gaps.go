@@ -1,0 +1,70 @@
+package browse
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/internal/client/admin"
+)
+
+// SkipGaps advances the positions of the partitions in ends past the offsets from which a consumer gets no record:
+// markers, deleted and compacted records, and with committed also aborted ones. A client skips those silently, so its
+// user cannot tell whether it has reached an end. The errors are by partition.
+func SkipGaps(
+	ctx context.Context, client *kgo.Client, topic string, committed bool, positions, ends map[int32]int64,
+) map[int32]error {
+	s, failed := &source{client: client, topic: topic, committed: committed}, map[int32]error{}
+	if err := s.locate(ctx); err != nil {
+		for p := range ends {
+			failed[p] = err
+		}
+		return failed
+	}
+	var open []*scan
+	for p, end := range ends {
+		open = append(open, &scan{partition: p, next: positions[p], to: end})
+	}
+	// The first fetch asks for one batch, since most partitions have a record there.
+	for recordBytes := int64(0); len(open) > 0; recordBytes = partitionBytes {
+		responses := s.fetch(ctx, open, recordBytes)
+		var inGap []*scan
+		for _, c := range open {
+			more, err := s.skipGap(ctx, c, responses[c.partition])
+			positions[c.partition] = c.next
+			if err != nil {
+				failed[c.partition] = admin.TopicError{Topic: topic, Err: err}
+			} else if more {
+				inGap = append(inGap, c)
+			}
+		}
+		open = unfinished(inGap)
+	}
+	return failed
+}
+
+// skipGap advances a scan up to its next record, and reports whether the gap may continue after the response.
+func (s *source) skipGap(ctx context.Context, c *scan, f fetched) (more bool, _ error) {
+	if f.data == nil {
+		return false, cmp.Or(ctx.Err(), error(kerr.LeaderNotAvailable))
+	}
+	records, next, err := s.records(f.data, c.next)
+	if errors.Is(err, kerr.OffsetOutOfRange) {
+		starts, _ := s.offsets(ctx, []int32{c.partition}, logStart) // without it, the fetch's error stands
+		if start := starts[c.partition]; start > c.next {
+			next, err = start, nil
+		}
+	}
+	if err != nil {
+		return false, err
+	}
+	if len(records) > 0 {
+		c.next = records[0].Offset
+		return false, nil
+	}
+	more, c.next = next > c.next, max(next, c.next)
+	return more, nil
+}
