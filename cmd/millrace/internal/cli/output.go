@@ -25,7 +25,7 @@ func (s *Session) PrintJSON(v any) error {
 // Note writes an informational line to standard error, except with --json.
 func (s *Session) Note(format string, args ...any) {
 	if s.progressVisible.Load() {
-		fmt.Fprint(Unescaped(s.Err), clearLine)
+		s.drawProgress("")
 	}
 	if !s.JSON {
 		fmt.Fprintf(s.Err, format+"\n", args...)

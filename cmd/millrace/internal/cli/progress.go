@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"bytes"
 	"fmt"
+	"io"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -16,6 +18,8 @@ type Progress struct {
 	Done *atomic.Int64
 	// Fraction returns the completed part from 0 to 1, or 0 if unknown. Another goroutine calls it.
 	Fraction func(passed time.Duration) float64
+	// Found, if not nil, counts the results of a search.
+	Found *atomic.Int64
 }
 
 // SetGoal sets Fraction for work that ends after a count or a number of seconds; 0 means no such limit.
@@ -37,6 +41,9 @@ func (s *Session) ShowProgress(w Progress) (stop func()) {
 	return s.showLine(func() string {
 		now, passed := w.Done.Load(), time.Since(began)
 		line := progressLine(passed, w.Noun, now, now-last, w.Fraction(passed))
+		if w.Found != nil {
+			line += fmt.Sprintf("; %d found", w.Found.Load())
+		}
 		last = now
 		return line
 	})
@@ -60,11 +67,11 @@ func (s *Session) showLine(line func() string) (stop func()) {
 			select {
 			case <-ended:
 				s.progressVisible.Store(false)
-				fmt.Fprint(Unescaped(s.Err), clearLine)
+				s.drawProgress("")
 				return
 			case <-tick.C:
 			}
-			fmt.Fprint(Unescaped(s.Err), clearLine+line())
+			s.drawProgress(line())
 		}
 	}()
 	var once sync.Once
@@ -74,6 +81,45 @@ func (s *Session) showLine(line func() string) (stop func()) {
 			<-gone
 		})
 	}
+}
+
+// sharedTerminal lets results and the progress line take turns on one terminal.
+type sharedTerminal struct {
+	mu sync.Mutex
+	// inLine is set while the results end in the middle of a line, which must not be erased.
+	inLine bool
+}
+
+func (s *Session) drawProgress(line string) {
+	s.terminal.mu.Lock()
+	defer s.terminal.mu.Unlock()
+	if !s.terminal.inLine {
+		fmt.Fprint(Unescaped(s.Err), clearLine+line)
+	}
+}
+
+// BesideProgress returns a writer for results, which erases the progress line first if they go to a terminal.
+func (s *Session) BesideProgress(w io.Writer) io.Writer {
+	if !IsTerminal(w) {
+		return w
+	}
+	return resultWriter{s, w}
+}
+
+type resultWriter struct {
+	s   *Session
+	out io.Writer
+}
+
+func (w resultWriter) Write(p []byte) (int, error) {
+	t := &w.s.terminal
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if w.s.progressVisible.Load() && !t.inLine {
+		fmt.Fprint(Unescaped(w.s.Err), clearLine)
+	}
+	t.inLine = !bytes.HasSuffix(p, []byte("\n"))
+	return w.out.Write(p)
 }
 
 // clearLine erases the progress line.

@@ -41,6 +41,7 @@ type Session struct {
 	warn func(context.Context, admin.Client)
 	// progressVisible is true while the terminal's last line shows progress.
 	progressVisible atomic.Bool
+	terminal        sharedTerminal
 }
 
 // NewSession returns a session whose outputs escape control characters.

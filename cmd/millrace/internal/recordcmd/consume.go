@@ -6,8 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -16,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
 	"millrace/internal/format/serde"
 )
@@ -38,6 +35,7 @@ type consumeOptions struct {
 	timeout       time.Duration
 	print         printOptions
 	decode        decodeOptions
+	search        searchOptions
 }
 
 // ConsumeCommand returns `millrace consume`.
@@ -59,12 +57,20 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 			"or before --until-end has read everything. " +
 			"If offsets must be looked up, as for --until-end, " +
 			"a partition without a leader at the start fails it with 6.\n\n" +
+			"--key, --contains, --filter and --until print only the records that meet all of them. " +
+			"With --until or --until-end, such a search starts at the beginning by default. " +
+			"It reads every partition, and exits with 0 also if nothing matches, " +
+			"but with 130 if it is interrupted before its end. " +
+			"--count counts matches, and --timeout the time without one, except while a backlog is read. " +
+			"A --group also commits the records that it skips.\n\n" +
 			"On a terminal, keys and values with a schema id are shown as JSON. A pipe or file gets their exact bytes, unless --decode, " +
 			"--registry or --avro-json is given. --format json has both: it adds the fields keyDecoded and valueDecoded. " +
 			"--key-format and --value-format decode numbers, UUIDs and the records of __consumer_offsets, which have no schema id.",
 		Example: "  millrace consume orders --from-beginning --count 10\n" +
 			"  millrace consume orders:0 --offset 1000 --format json\n" +
 			"  millrace consume orders --from 15m --until-end\n" +
+			"  millrace consume orders --key alice --until-end\n" +
+			"  millrace consume orders --from yesterday --until today --filter 'value.total > 100'\n" +
 			"  millrace consume orders --decode | jq .amount\n" +
 			"  millrace consume counts --key-format uuid --value-format int64 -f '%k %v'\n" +
 			"  millrace consume jobs --share-group workers --count 1\n" +
@@ -81,15 +87,20 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 			if s.JSON {
 				o.print.format = "json"
 			}
+			o.search.noteGiven(c)
 			if err := o.validateShare(); err != nil {
 				return cli.Usage(c, err)
 			}
 			if err := o.validate(); err != nil {
 				return cli.Usage(c, err)
 			}
-			if err := o.decode.resolve(s, c, o.print.format); err != nil {
+			if err := o.decode.resolve(s, c, o.print.format, o.search.reads); err != nil {
 				return cli.Usage(c, err)
 			}
+			if err := o.search.parseConditions(o.decode.formats); err != nil {
+				return cli.Usage(c, err)
+			}
+			o.warnOfTimes(s)
 			return consume(c.Context(), s, o)
 		},
 	}
@@ -97,8 +108,8 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 	f := c.Flags()
 	f.BoolVar(&o.fromBeginning, "from-beginning", false, "start at the earliest offset (with --group: where no offset is committed)")
 	f.StringVarP(&o.offset, "offset", "o", "", "start at this offset, at earliest or latest, or with -N at N records before the end")
-	f.StringVar(&o.from, "from", "", "start at the first record at or after this `time`: 2006-01-02T15:04:05 (UTC unless a zone such as +01:00 follows), or "+
-		"an age such as 15m (with --group: where no offset is committed)")
+	f.StringVar(&o.from, "from", "", "start at the first record at or after this `time`, such as "+
+		"2006-01-02T15:04:05 (UTC), yesterday or 15m (with --group: where no offset is committed)")
 	f.Int32SliceVarP(&o.partitions, "partition", "p", nil, "read only these partitions, comma separated")
 	f.StringVarP(&o.group, "group", "g", "", "read as a member of this consumer group")
 	f.StringVar(&o.shareGroup, "share-group", "", "read as a member of this share group")
@@ -109,25 +120,32 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 	f.StringVarP(&o.print.format, "format", "f", "text", "text (values), raw (no separator), hex, base64, json (one object per line), or a template with %t topic, %p partition, "+
 		"%o offset, %T timestamp, %k key, %v value, %K %S their lengths, %h headers")
 	o.decode.addFlags(s, c)
+	o.search.addFlags(c)
 	return c
 }
 
 // consumer is one invocation of consume while it runs.
 type consumer struct {
-	s       *cli.Session
-	o       consumeOptions
-	client  *kgo.Client
+	s      *cli.Session
+	o      consumeOptions
+	client *kgo.Client
+	// contact is for lookups. With --until-end it stays open, so that they do not disturb the fetches of client.
+	contact *kgo.Client
 	out     *bufio.Writer
 	decoder decoder
 	acks    ackFailure
-	printed int64
+	search  *search
 	// rejoin is nil unless the options allow it.
 	rejoin *rejoin
 	// timedOut is set when --timeout has passed without a record.
 	timedOut bool
-	// read counts the records read, of an estimated total; that is 0 if unknown.
-	read  atomic.Int64
-	total int64
+	// read and printed count records.
+	read, printed atomic.Int64
+	// covered counts the offsets that --until-end has passed, of total.
+	covered atomic.Int64
+	total   int64
+	// gapWait is the time without records after which --until-end checks whether any are left.
+	gapWait time.Duration
 	// begin is where each partition is read from, if that had to be looked up. With --until-end it advances.
 	begin map[string]map[int32]int64
 	// ends holds the end offsets for --until-end. A partition is removed when it reaches its end.
@@ -141,7 +159,9 @@ func consume(ctx context.Context, s *cli.Session, o consumeOptions) error {
 		return err
 	}
 	o.print.terminal = cli.IsTerminal(s.Out)
-	c := &consumer{s: s, o: o, out: bufio.NewWriterSize(cli.Unescaped(s.Out), 1<<16), decoder: decoder{decodeOptions: o.decode, s: s}}
+	c := &consumer{s: s, o: o, contact: contact, gapWait: firstGapWait, decoder: decoder{decodeOptions: o.decode, s: s}}
+	c.out = bufio.NewWriterSize(s.BesideProgress(cli.Unescaped(s.Out)), 1<<16)
+	c.search = newSearch(ctx, &c.o.search, &c.decoder)
 	defer c.decoder.close()
 	if o.decode.enabled || len(o.decode.formats) > 0 {
 		c.o.print.decode = func(r *kgo.Record, part serde.Part) (serde.Decoded, error) {
@@ -157,12 +177,16 @@ func consume(ctx context.Context, s *cli.Session, o consumeOptions) error {
 		err = checkShareGroup(lookupCtx, admin.NewClient(contact, s.ConnectLimit()), o.shareGroup)
 	}
 	cancel()
-	contact.Close()
+	if o.untilEnd {
+		defer contact.Close()
+	} else {
+		contact.Close()
+	}
 	if err != nil {
 		return err
 	}
 	if o.untilEnd && len(c.ends) == 0 {
-		return nil
+		return c.reportSearch(ctx)
 	}
 	opts, err := c.clientOptions(partitions)
 	if err != nil {
@@ -171,12 +195,7 @@ func consume(ctx context.Context, s *cli.Session, o consumeOptions) error {
 	if c.client, err = s.Connect(ctx, opts...); err != nil {
 		return err
 	}
-	stop := func() {}
-	if whole := cmp.Or(o.count, c.total); whole > 0 && !cli.IsTerminal(s.Out) { // on a terminal the records show the progress
-		progress := cli.Progress{Noun: "record", Done: &c.read}
-		progress.SetGoal(whole, 0)
-		stop = s.ShowProgress(progress)
-	}
+	stop := c.showProgress()
 	err = c.loop(ctx)
 	stop()
 	flushErr := c.out.Flush()
@@ -186,6 +205,9 @@ func consume(ctx context.Context, s *cli.Session, o consumeOptions) error {
 	}
 	if err == nil && c.timedOut {
 		err = c.checkEnds(ctx)
+	}
+	if err == nil {
+		err = c.reportSearch(ctx)
 	}
 	finishErr := c.finish(ctx) // the member leaves its group after an error too
 	return cmp.Or(err, finishErr)
@@ -251,140 +273,4 @@ func (c *consumer) clientOptions(partitions map[string][]int32) ([]kgo.Opt, erro
 		}
 	}
 	return append(opts, kgo.ConsumePartitions(assigned)), nil
-}
-
-// pollRecordsMax limits one poll, so that a group's commits stay close to what was printed.
-const pollRecordsMax = 10_000
-
-// quietTime is the idle time after which a terminal shows that the command is waiting.
-const quietTime = time.Second
-
-// noteWaiting shows once on a terminal that the command is waiting for records: immediately when reading from the end,
-// otherwise after quietTime.
-func (c *consumer) noteWaiting() *time.Timer {
-	quiet := quietTime
-	text := "waiting for more records; Ctrl-C exits"
-	if c.o.atEnd() && c.o.group == "" && c.o.shareGroup == "" {
-		quiet, text = 0, "waiting for new records; --from-beginning reads existing ones, Ctrl-C exits"
-	}
-	return time.AfterFunc(quiet, func() {
-		if cli.IsTerminal(c.s.Err) {
-			c.s.Note("%s", text)
-		}
-	})
-}
-
-func (c *consumer) loop(ctx context.Context) error {
-	last := time.Now()
-	waiting := c.noteWaiting()
-	defer waiting.Stop()
-	for {
-		limit := int64(pollRecordsMax)
-		if c.o.count > 0 {
-			limit = min(limit, c.o.count-c.printed)
-		}
-		fetches, err := c.poll(ctx, int(limit), last)
-		if err != nil || fetches == nil {
-			return err
-		}
-		n, err := c.printRecords(fetches)
-		if c.o.group != "" {
-			c.client.AllowRebalance()
-		}
-		if err != nil || c.done() {
-			return err
-		}
-		if n > 0 {
-			last = time.Now()
-			if waiting.Stop() { // not shown yet
-				waiting.Reset(quietTime)
-			}
-		}
-	}
-}
-
-// poll waits for records. It returns nil on an interrupt or an idle timeout.
-func (c *consumer) poll(ctx context.Context, limit int, last time.Time) (kgo.Fetches, error) {
-	pctx, cancel := ctx, context.CancelFunc(func() {})
-	if c.o.timeout > 0 {
-		pctx, cancel = context.WithDeadline(ctx, last.Add(c.o.timeout))
-	}
-	defer cancel()
-	fetches := c.client.PollRecords(pctx, limit)
-	if fetches.NumRecords() > 0 {
-		return fetches, nil
-	}
-	if ctx.Err() != nil {
-		return nil, nil
-	}
-	if c.timedOut = pctx.Err() != nil; c.timedOut {
-		if c.o.count == 0 {
-			return nil, nil
-		}
-		return nil, &cli.Failure{Exit: cli.ExitTimeout,
-			Message: fmt.Sprintf("%s of %d, then none for %v", human.Count(int(c.printed), "record"), c.o.count, c.o.timeout),
-			Hint:    "`millrace topic describe " + strings.Join(c.o.topics, " ") + "` shows the available offsets"}
-	}
-	return fetches, nil
-}
-
-// printRecords prints the records of one poll and returns how many there were.
-func (c *consumer) printRecords(fetches kgo.Fetches) (int, error) {
-	if errs := slices.DeleteFunc(fetches.Errors(), c.rejoin.tolerates); len(errs) > 0 {
-		e := errs[0]
-		if group := cmp.Or(c.o.group, c.o.shareGroup); e.Topic == "" && group != "" {
-			return 0, admin.GroupError{Group: group, Err: e.Err}
-		}
-		return 0, admin.TopicError{Topic: e.Topic, Err: e.Err}
-	}
-	c.decoder.beginPoll()
-	n := 0
-	var failed error
-	fetches.EachRecord(func(r *kgo.Record) {
-		if failed != nil || !c.wanted(r) {
-			return
-		}
-		n++
-		c.printed++
-		c.read.Add(1)
-		failed = c.o.print.record(c.out, r)
-	})
-	if failed != nil {
-		return n, fmt.Errorf("printing: %w", failed)
-	}
-	// Records count as consumed only once they are flushed to the output.
-	if err := c.out.Flush(); err != nil {
-		return n, fmt.Errorf("printing: %w", err)
-	}
-	if c.o.group != "" {
-		c.client.MarkCommitRecords(fetches.Records()...)
-	} else if c.o.shareGroup != "" {
-		c.accept(fetches.Records())
-	}
-	return n, nil
-}
-
-// wanted reports whether a record is to be printed, and notes how far its partition was read.
-func (c *consumer) wanted(r *kgo.Record) bool {
-	if c.o.untilEnd {
-		end, ok := c.ends[r.Topic][r.Partition]
-		if !ok {
-			return false
-		}
-		c.begin[r.Topic][r.Partition] = r.Offset + 1
-		if r.Offset+1 >= end {
-			delete(c.ends[r.Topic], r.Partition)
-			if len(c.ends[r.Topic]) == 0 {
-				delete(c.ends, r.Topic)
-			}
-		}
-		if r.Offset >= end {
-			return false
-		}
-	}
-	return !r.Attrs.IsControl()
-}
-
-func (c *consumer) done() bool {
-	return (c.o.count > 0 && c.printed >= c.o.count) || (c.o.untilEnd && len(c.ends) == 0)
 }

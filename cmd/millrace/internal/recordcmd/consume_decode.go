@@ -23,6 +23,8 @@ type decodeOptions struct {
 	// required means that the user has asked for decoding, so a value that cannot be decoded is an error.
 	enabled, required      bool
 	avroJSON, marksGuesses bool
+	// disabled means that the user has turned decoding off, also for a search.
+	disabled bool
 	// formats has the parts for which the user has chosen one.
 	formats map[serde.Part]serde.Format
 }
@@ -35,8 +37,8 @@ func (o *decodeOptions) addFlags(s *cli.Session, c *cobra.Command) {
 	s.RegistryFlag(c)
 }
 
-// resolveFormats refuses a format that would have no effect on the output.
-func (o *decodeOptions) resolveFormats(c *cobra.Command, output string) error {
+// resolveFormats refuses a format that would have no effect on the output, or on a search that reads the part.
+func (o *decodeOptions) resolveFormats(c *cobra.Command, output string, searched func(serde.Part) bool) error {
 	o.formats = map[serde.Part]serde.Format{}
 	for _, part := range []serde.Part{serde.Key, serde.Value} {
 		flag := c.Flags().Lookup(string(part) + "-format")
@@ -47,9 +49,9 @@ func (o *decodeOptions) resolveFormats(c *cobra.Command, output string) error {
 		switch {
 		case err != nil:
 			return fmt.Errorf("--%s: %w", flag.Name, err)
-		case c.Flags().Changed("decode") && !o.enabled:
+		case o.disabled:
 			return fmt.Errorf("--%s cannot be combined with --decode=false", flag.Name)
-		case !showsDecoded(output, part):
+		case !showsDecoded(output, part) && !searched(part):
 			return fmt.Errorf("--%s has no effect with --format %s: use --format json or --format '%%k %%v'", flag.Name, output)
 		}
 		o.formats[part] = format
@@ -58,7 +60,8 @@ func (o *decodeOptions) resolveFormats(c *cobra.Command, output string) error {
 }
 
 // resolve applies the default, which leaves the bytes that a script receives as they are.
-func (o *decodeOptions) resolve(s *cli.Session, c *cobra.Command, format string) error {
+func (o *decodeOptions) resolve(s *cli.Session, c *cobra.Command, format string, searched func(serde.Part) bool) error {
+	o.disabled = c.Flags().Changed("decode") && !o.enabled
 	if !c.Flags().Changed("decode") {
 		o.enabled = o.avroJSON || c.Flags().Changed("registry")
 	}
@@ -69,7 +72,7 @@ func (o *decodeOptions) resolve(s *cli.Session, c *cobra.Command, format string)
 	case !exact && !c.Flags().Changed("decode"):
 		o.enabled = o.required || format == "json" || cli.IsTerminal(s.Out)
 	}
-	return o.resolveFormats(c, format)
+	return o.resolveFormats(c, format, searched)
 }
 
 // schemaRef is how a record names its schema: by an id or by a GUID. The subject selects the context.

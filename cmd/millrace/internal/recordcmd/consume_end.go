@@ -41,30 +41,45 @@ func (c *consumer) checkLeaders(partitions map[string][]int32) error {
 	return nil
 }
 
-// checkEnds fails if --until-end has left records unread. A partition can also stay before its end because compaction
-// has removed its last records.
-func (c *consumer) checkEnds(ctx context.Context) error {
+// The wait before skipGaps doubles, so that a slow or throttled consumer causes few extra fetches.
+const (
+	firstGapWait = time.Second
+	maxGapWait   = 16 * time.Second
+)
+
+// skipGaps ends the partitions of --until-end that have no record left, because the last ones are compacted, deleted or
+// aborted. It returns the errors of those that it could not check.
+func (c *consumer) skipGaps(ctx context.Context) map[string]map[int32]error {
 	ctx, cancel := context.WithTimeout(ctx, c.s.ConnectLimit())
 	defer cancel()
-	for _, topic := range c.o.topics {
-		for _, p := range slices.Sorted(maps.Keys(c.ends[topic])) {
-			at, end := c.begin[topic][p], c.ends[topic][p]
-			next, err := browse.Get(ctx, c.client, topic, p, at)
-			if next == nil && err == nil {
-				continue
-			}
-			f := &cli.Failure{
-				Exit:    cli.ExitInconclusive,
-				Message: fmt.Sprintf("%s-%d was read only up to offset %d of %d", topic, p, at, end),
-				Hint:    "raise --timeout",
-			}
-			if err != nil {
-				f.Message, f.Hint = fmt.Sprintf("%s: %v", f.Message, err), "`millrace cluster health` shows the cause"
-			}
-			return f
+	failed := map[string]map[int32]error{}
+	for topic, ends := range c.ends {
+		positions := maps.Clone(c.begin[topic])
+		failed[topic] = browse.SkipGaps(ctx, c.contact, topic, c.o.committed, positions, ends)
+		for p := range ends {
+			c.moveTo(topic, p, positions[p])
 		}
 	}
-	return nil
+	return failed
+}
+
+// checkEnds fails if --until-end has left records unread.
+func (c *consumer) checkEnds(ctx context.Context) error {
+	failed := c.skipGaps(ctx)
+	if len(c.ends) == 0 {
+		return nil
+	}
+	topic := slices.Min(slices.Collect(maps.Keys(c.ends)))
+	p := slices.Min(slices.Collect(maps.Keys(c.ends[topic])))
+	f := &cli.Failure{
+		Exit:    cli.ExitInconclusive,
+		Message: fmt.Sprintf("%s-%d was read only up to offset %d of %d", topic, p, c.begin[topic][p], c.ends[topic][p]),
+		Hint:    "raise --timeout",
+	}
+	if err := failed[topic][p]; err != nil {
+		f.Message, f.Hint = fmt.Sprintf("%s: %v", f.Message, err), "`millrace cluster health` shows the cause"
+	}
+	return f
 }
 
 // finish leaves the group and closes the client. It waits only briefly after an interrupt, and after an idle timeout if a broker does

@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
+	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
 )
@@ -38,17 +40,58 @@ func (o *consumeOptions) validate() error {
 		return errors.New("--from cannot be combined with --from-beginning or --offset")
 	case o.group != "" && (len(o.partitions) > 0 || o.offset != "" || o.untilEnd):
 		return errors.New("--group cannot be combined with --partition, --offset or --until-end: the group assigns partitions and offsets")
+	case o.group != "" && o.search.given["until"]:
+		return errors.New("--group cannot be combined with --until, since it would commit the later records too")
 	case o.count < 0:
 		return errors.New("--count must not be negative")
 	}
-	if o.from != "" {
-		var err error
-		if o.fromTime, err = human.ParseTime(o.from, time.Now()); err != nil {
-			return fmt.Errorf("--from: %w", err)
-		}
+	if err := o.parseTimes(time.Now()); err != nil {
+		return err
+	}
+	// A search that starts and stops at the end would never find a record.
+	if o.selects() && o.untilEnd && o.from == "" && o.offset == "" {
+		o.fromBeginning = true
 	}
 	if _, err := o.start(); err != nil {
 		return err
 	}
 	return o.print.validate()
 }
+
+func (o *consumeOptions) parseTimes(now time.Time) (err error) {
+	if o.from != "" {
+		if o.fromTime, err = human.ParseTime(o.from, now); err != nil {
+			return fmt.Errorf("--from: %w", err)
+		}
+	}
+	s := &o.search
+	switch {
+	case !s.given["until"] && s.ordered:
+		return errors.New("--assume-ordered needs --until")
+	case !s.given["until"]:
+		return nil
+	case strings.HasPrefix(s.until, "+"):
+		return fmt.Errorf("--until %s: a duration is an age, which counts back from now", s.until)
+	}
+	if s.before, err = human.ParseTime(s.until, now); err != nil {
+		return fmt.Errorf("--until: %w", err)
+	}
+	s.notBefore, o.untilEnd = o.fromTime, true
+	if o.from != "" && !s.notBefore.Before(s.before) {
+		return fmt.Errorf("--until %s is not after --from %s", s.until, o.from)
+	}
+	return nil
+}
+
+// warnOfTimes reports times that are valid, but may not do what the user expects.
+func (o *consumeOptions) warnOfTimes(s *cli.Session) {
+	if o.from == "0" {
+		cli.Printf(s.Err, "warning: --from 0 is an age, and means now; --from-beginning reads all records\n")
+	}
+	if o.search.before.After(time.Now()) {
+		cli.Printf(s.Err, "warning: --until is in the future, but only the records that exist now are read\n")
+	}
+}
+
+// selects reports whether some records may be read without being printed.
+func (o *consumeOptions) selects() bool { return len(o.search.given) > 0 }

@@ -37,6 +37,9 @@ func (o *consumeOptions) validateShare() error {
 	case o.committed:
 		return errors.New("--share-group cannot be combined with --read-committed; that is a config of the group: " +
 			set("share.isolation.level=read_committed"))
+	case o.selects():
+		return errors.New("--share-group cannot be combined with --key, --contains, --filter or --until: " +
+			"it would take jobs that it does not print")
 	case o.untilEnd:
 		return errors.New("--share-group cannot be combined with --until-end, since other members may get the last records; use --timeout")
 	}

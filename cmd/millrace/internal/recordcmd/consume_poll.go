@@ -1,0 +1,230 @@
+package recordcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
+)
+
+// pollRecordsMax limits one poll, so that a group's commits stay close to what was printed.
+const pollRecordsMax = 10_000
+
+// quietTime is the idle time after which a terminal shows that the command is waiting.
+const quietTime = time.Second
+
+// noteWaiting shows once on a terminal that the command is waiting for records: immediately when reading from the end,
+// otherwise after quietTime.
+func (c *consumer) noteWaiting() *time.Timer {
+	quiet := quietTime
+	text := "waiting for more records; Ctrl-C exits"
+	if c.o.atEnd() && c.o.group == "" && c.o.shareGroup == "" {
+		quiet, text = 0, "waiting for new records; --from-beginning reads existing ones, Ctrl-C exits"
+	}
+	return time.AfterFunc(quiet, func() {
+		if cli.IsTerminal(c.s.Err) {
+			c.s.Note("%s", text)
+		}
+	})
+}
+
+func (c *consumer) loop(ctx context.Context) error {
+	last := time.Now()
+	waiting := c.noteWaiting()
+	defer waiting.Stop()
+	for {
+		limit := int64(pollRecordsMax)
+		if c.o.count > 0 && !c.o.selects() {
+			limit = min(limit, c.o.count-c.printed.Load())
+		}
+		fetches, err := c.poll(ctx, int(limit), last)
+		if err != nil || fetches == nil {
+			return err
+		}
+		before := c.printed.Load()
+		err = c.printRecords(fetches)
+		if c.o.group != "" {
+			c.client.AllowRebalance()
+		}
+		if err != nil || c.done() {
+			return err
+		}
+		if c.printed.Load() > before || c.searchesBacklog(fetches) {
+			last = time.Now()
+			if waiting.Stop() { // not shown yet
+				waiting.Reset(quietTime)
+			}
+		}
+	}
+}
+
+// searchesBacklog reports whether a search is still reading old records. That time does not count for --timeout,
+// whereas new records that do not match must not extend it forever.
+func (c *consumer) searchesBacklog(fetches kgo.Fetches) (behind bool) {
+	if !c.o.selects() {
+		return false
+	}
+	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
+		end := p.HighWatermark
+		if c.o.committed {
+			end = p.LastStableOffset
+		}
+		if n := len(p.Records); n > 0 {
+			behind = behind || c.o.untilEnd || p.Records[n-1].Offset+1 < end
+		}
+	})
+	return behind
+}
+
+// poll waits for records. It returns nil on an interrupt or an idle timeout.
+func (c *consumer) poll(ctx context.Context, limit int, last time.Time) (kgo.Fetches, error) {
+	idle, cancel := ctx, context.CancelFunc(func() {})
+	if c.o.timeout > 0 {
+		idle, cancel = context.WithDeadline(ctx, last.Add(c.o.timeout))
+	}
+	defer cancel()
+	waiting := idle
+	if c.o.untilEnd {
+		waiting, cancel = context.WithTimeout(idle, c.gapWait)
+		defer cancel()
+	}
+	var fetches kgo.Fetches
+	if idle.Err() == nil || !c.o.selects() {
+		fetches = c.client.PollRecords(waiting, limit)
+	}
+	switch {
+	case fetches.NumRecords() > 0:
+		return fetches, nil
+	case ctx.Err() != nil:
+		return nil, nil
+	case idle.Err() != nil:
+		c.timedOut = true
+		return nil, c.checkCount()
+	case waiting.Err() != nil:
+		c.gapWait = min(2*c.gapWait, maxGapWait)
+		c.skipGaps(idle) // the consumer itself waits for a partition that fails, or reports it
+		return kgo.Fetches{}, nil
+	case fetches == nil: // the client has discarded what it had buffered, as after a change of leader
+		return kgo.Fetches{}, nil
+	}
+	return fetches, nil
+}
+
+// checkCount fails if an idle timeout has come before --count was reached.
+func (c *consumer) checkCount() error {
+	if c.o.count == 0 {
+		return nil
+	}
+	printed := human.Count(int(c.printed.Load()), "record")
+	return &cli.Failure{Exit: cli.ExitTimeout,
+		Message: fmt.Sprintf("%s of %d, then none for %v", printed, c.o.count, c.o.timeout),
+		Hint:    "`millrace topic describe " + strings.Join(c.o.topics, " ") + "` shows the available offsets"}
+}
+
+// printRecords prints the wanted records of one poll.
+func (c *consumer) printRecords(fetches kgo.Fetches) error {
+	if errs := slices.DeleteFunc(fetches.Errors(), c.rejoin.tolerates); len(errs) > 0 {
+		e := errs[0]
+		if group := cmp.Or(c.o.group, c.o.shareGroup); e.Topic == "" && group != "" {
+			return admin.GroupError{Group: group, Err: e.Err}
+		}
+		return admin.TopicError{Topic: e.Topic, Err: e.Err}
+	}
+	c.decoder.beginPoll()
+	c.search.beginPoll()
+	records := fetches.Records()
+	for i, r := range records {
+		if c.reachedCount() { // a search polls more than it may print, and must not commit the rest
+			records = records[:i]
+			break
+		}
+		if err := c.printIfWanted(r); err != nil {
+			return err
+		}
+	}
+	// Records count as consumed only once they are flushed to the output.
+	if err := c.out.Flush(); err != nil {
+		return fmt.Errorf("printing: %w", err)
+	}
+	if c.o.group != "" {
+		c.client.MarkCommitRecords(records...)
+	} else if c.o.shareGroup != "" {
+		c.accept(records)
+	}
+	return nil
+}
+
+func (c *consumer) printIfWanted(r *kgo.Record) error {
+	if !c.advance(r) || r.Attrs.IsControl() {
+		return nil
+	}
+	c.read.Add(1)
+	if matched, err := c.search.matches(r); !matched {
+		return err
+	}
+	c.printed.Add(1)
+	if err := c.o.print.record(c.out, r); err != nil {
+		return fmt.Errorf("printing: %w", err)
+	}
+	return nil
+}
+
+// advance notes how far a record's partition was read, and reports whether the record is before its end.
+func (c *consumer) advance(r *kgo.Record) bool {
+	if !c.o.untilEnd {
+		return true
+	}
+	end, ok := c.ends[r.Topic][r.Partition]
+	if !ok {
+		return false
+	}
+	if c.o.search.endsPartition(r) {
+		c.moveTo(r.Topic, r.Partition, end)
+		return false
+	}
+	c.moveTo(r.Topic, r.Partition, r.Offset+1)
+	return r.Offset < end
+}
+
+// moveTo sets the position of a partition in ends, and stops reading it at its end.
+func (c *consumer) moveTo(topic string, partition int32, offset int64) {
+	end := c.ends[topic][partition]
+	c.covered.Add(min(offset, end) - c.begin[topic][partition])
+	c.begin[topic][partition] = offset
+	if offset < end {
+		return
+	}
+	c.client.PauseFetchPartitions(map[string][]int32{topic: {partition}})
+	delete(c.ends[topic], partition)
+	if len(c.ends[topic]) == 0 {
+		delete(c.ends, topic)
+	}
+}
+
+func (c *consumer) reachedCount() bool { return c.o.count > 0 && c.printed.Load() >= c.o.count }
+
+func (c *consumer) done() bool { return c.reachedCount() || (c.o.untilEnd && len(c.ends) == 0) }
+
+// showProgress shows how far the command is, unless the records on a terminal do.
+func (c *consumer) showProgress() (stop func()) {
+	progress := cli.Progress{Noun: "record", Done: &c.read}
+	whole := cmp.Or(c.o.count, c.total)
+	switch {
+	case c.o.selects():
+		progress.Found = &c.printed
+		progress.Fraction = func(time.Duration) float64 { return float64(c.covered.Load()) / float64(max(c.total, 1)) }
+	case whole > 0 && !cli.IsTerminal(c.s.Out):
+		progress.SetGoal(whole, 0)
+	default:
+		return func() {}
+	}
+	return c.s.ShowProgress(progress)
+}
