@@ -46,6 +46,7 @@ type produceOptions struct {
 	// read ended in a newline.
 	text, dropCR, lastEnds bool
 	expiry                 *expiryWarning
+	warnings               inputWarnings
 }
 
 // lineBytesMax limits an input line, far above any broker's default record size.
@@ -61,7 +62,7 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 		Long: "Write records to a topic: one per VALUE, or else one per line of standard input or --file. The command exits when all " +
 			"records are acknowledged, and fails if any is not.\n\n" +
 			"A file is validated before anything is written, and may be UTF-8 or UTF-16. Carriage returns are stripped if every line " +
-			"ends in CRLF; --whole keeps every byte.\n\n" +
+			"ends in CRLF. From a pipe they are kept, with a warning; --whole keeps every byte.\n\n" +
 			"With --format json, empty lines are skipped, and a record that names a partition goes to it. --partition overrides that; " +
 			"--partition -1 distributes the records anew.\n\n" +
 			"With --schema, each value is JSON, and is written in a schema's encoding with its id; empty lines are skipped. Alone, the flag " +
@@ -213,7 +214,11 @@ func (o *produceOptions) record(line []byte) (*kgo.Record, error) {
 // parse takes the key and the value from a line.
 func (o *produceOptions) parse(line []byte) (*kgo.Record, error) {
 	if o.format == "json" {
-		return recordOfJSON(line, &o.schemas)
+		r, err := recordOfJSON(line, &o.schemas)
+		if err == nil {
+			o.warnings.checkValue(line, r)
+		}
+		return r, err
 	}
 	var key []byte
 	if o.hasKey {
@@ -248,6 +253,7 @@ func (o *produceOptions) loadLimits(ctx context.Context, s *cli.Session) (int32,
 
 func produce(ctx context.Context, s *cli.Session, o produceOptions, values []string, opts []kgo.Opt) error {
 	s.Timeout = o.timeout
+	o.warnings.out = s.Err
 	largest, err := o.loadLimits(ctx, s)
 	if err != nil {
 		return err

@@ -61,7 +61,7 @@ func recordSource(ctx context.Context, s *cli.Session, o *produceOptions, values
 			// PowerShell, cmd and the console end every line with CRLF.
 			o.dropCR = runtime.GOOS == "windows"
 		}
-		input.next = o.reader(in)
+		input.next = o.warnOfLineEnds(o.reader(in))
 		return input, nil
 	}
 	start, err := file.Seek(0, io.SeekCurrent)
@@ -76,7 +76,7 @@ func recordSource(ctx context.Context, s *cli.Session, o *produceOptions, values
 		return nil, err
 	}
 	counted := &countedFile{File: file}
-	input.next, input.fraction = o.reader(counted), counted.fraction
+	input.next, input.fraction = o.warnOfLineEnds(o.reader(counted)), counted.fraction
 	return input, nil
 }
 
@@ -162,9 +162,14 @@ func (o *produceOptions) reader(in io.Reader) func() ([]byte, error) {
 	scanner := bufio.NewScanner(in)
 	scanner.Buffer(make([]byte, 1<<16), lineBytesMax)
 	scanner.Split(o.splitLines)
+	first := true
 	return func() ([]byte, error) {
 		if scanner.Scan() {
 			line := scanner.Bytes()
+			if first {
+				o.warnings.checkFirstLine(line)
+				first = false
+			}
 			if o.dropCR {
 				line = bytes.TrimSuffix(line, []byte("\r"))
 			}
