@@ -60,13 +60,15 @@ func exportRecords(q *request, k admin.Client) (*page, error) {
 	return nil, file.finish(err)
 }
 
-// exportFile writes a download that cannot be mistaken for a complete one unless it is.
+// exportChunkBytes is how much of an export is collected before it is sent.
+const exportChunkBytes = 32 << 10
+
+// exportFile writes a download whose failure shows in the response, and if possible in the file too.
 type exportFile struct {
 	w     http.ResponseWriter
 	topic string
-	// rest is the end of the last line, or "" before the first. It is sent with the next line, so that a connection
-	// that breaks between two writes leaves a malformed file.
-	rest string
+	// pending has what is not sent yet, and ends with a whole line. It is empty only before the first line.
+	pending []byte
 }
 
 func (f *exportFile) setHeaders() {
@@ -76,39 +78,47 @@ func (f *exportFile) setHeaders() {
 	f.w.Header().Set("X-Accel-Buffering", "no")
 }
 
-// add writes a line, which must be a JSON object.
+// add writes a line, which must be a JSON object. The first is sent at once, so that the browser shows the download.
 func (f *exportFile) add(line any) error {
 	data, err := json.Marshal(line)
 	if err != nil {
 		return err
 	}
-	first := f.rest == ""
+	const lineEnd = "}\n"
+	first := len(f.pending) == 0
+	f.pending = append(append(f.pending, data...), '\n')
 	if first {
 		f.setHeaders()
+	} else if len(f.pending) < exportChunkBytes {
+		return nil
 	}
-	_, err = f.w.Write(append([]byte(f.rest), data[:len(data)-1]...))
-	f.rest = "}\n"
-	if first && err == nil { // the browser shows the download
-		err = http.NewResponseController(f.w).Flush()
-	}
+	// The line's end is held back, so that a connection that breaks between two chunks leaves a malformed file.
+	err = f.send(f.pending[:len(f.pending)-len(lineEnd)])
+	f.pending = append(f.pending[:0], lineEnd...)
 	return err
+}
+
+func (f *exportFile) send(chunk []byte) error {
+	if _, err := f.w.Write(chunk); err != nil {
+		return err
+	}
+	return http.NewResponseController(f.w).Flush()
 }
 
 // finish completes the file. It returns a failure if a page can still show it. Otherwise it names the failure in the
 // last line, and aborts the response, so that browsers and curl report it too.
 func (f *exportFile) finish(failure error) error {
-	if failure != nil && f.rest == "" {
+	if failure != nil && len(f.pending) == 0 {
 		return failure
 	}
 	if failure == nil {
 		f.setHeaders()
-		f.w.Write([]byte(f.rest)) // if this fails, so does the end of the response
+		f.w.Write(f.pending) // if this fails, so does the end of the response
 		return nil
 	}
 	p := explain(failure)
 	// If these writes fail too, the client has gone.
 	f.add(serde.JSONIncomplete{Cause: strings.TrimSuffix(p.Message+"; "+p.Hint, "; ")})
-	f.w.Write([]byte(f.rest))
-	http.NewResponseController(f.w).Flush()
+	f.send(f.pending)
 	panic(http.ErrAbortHandler)
 }
