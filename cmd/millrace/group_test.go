@@ -89,7 +89,7 @@ func TestGroupReset(t *testing.T) {
 	reset("--to-earliest").wantError(t, cli.ExitUsage, "--all-topics")
 	reset("--topic", topic).wantError(t, cli.ExitUsage, "--to-earliest")
 	reset("--topic", topic, "--to-earliest", "--to-latest").wantError(t, cli.ExitUsage, "mutually exclusive")
-	reset("--topic", topic, "--to-datetime", "yesterday").wantError(t, cli.ExitUsage, "2006-01-02T15:04:05")
+	reset("--topic", topic, "--to-datetime", "soon").wantError(t, cli.ExitUsage, "2006-01-02T15:04:05")
 	reset("--from-file", filepath.Join(t.TempDir(), "none")).wantError(t, cli.ExitFailed, "none")
 
 	millrace("", "group", "delete-offsets", group, "--topic", topic+":1", at).want(t, 0, "deleted the offset of group "+group+" in "+topic+"-1\n")

@@ -70,7 +70,7 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 			"  millrace consume orders:0 --offset 1000 --format json\n" +
 			"  millrace consume orders --from 15m --until-end\n" +
 			"  millrace consume orders --key alice --until-end\n" +
-			"  millrace consume orders --from yesterday --until today --filter 'value.total > 100'\n" +
+			"  millrace consume orders --from 2h --until 1h --filter 'value.total > 100'\n" +
 			"  millrace consume orders --decode | jq .amount\n" +
 			"  millrace consume counts --key-format uuid --value-format int64 -f '%k %v'\n" +
 			"  millrace consume jobs --share-group workers --count 1\n" +

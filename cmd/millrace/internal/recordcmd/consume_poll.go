@@ -29,8 +29,9 @@ func (c *consumer) noteWaiting() *time.Timer {
 	if c.o.atEnd() && c.o.group == "" && c.o.shareGroup == "" {
 		quiet, text = 0, "waiting for new records; --from-beginning reads existing ones, Ctrl-C exits"
 	}
+	showsProgress := c.o.selects() && c.o.untilEnd
 	return time.AfterFunc(quiet, func() {
-		if cli.IsTerminal(c.s.Err) {
+		if cli.IsTerminal(c.s.Err) && !showsProgress {
 			c.s.Note("%s", text)
 		}
 	})

@@ -136,7 +136,7 @@ func TestRehearsalMemory(t *testing.T) {
 		}
 	}
 	s := &simulation{&cli.Session{JSON: true}, &simFlags{}}
-	file := &rehearsalFile{rehearsal.DefaultPlan(), []string{rehearsal.Calm}}
+	file := &rehearsalFile{plan: rehearsal.DefaultPlan(), scenarios: []string{rehearsal.Calm}}
 	got, err := s.runScenarios(t.Context(), file, memoryLimit{100e6, "the test"})
 	if err != nil {
 		t.Fatal(err)
