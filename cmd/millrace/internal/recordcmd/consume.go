@@ -38,6 +38,28 @@ type consumeOptions struct {
 	search        searchOptions
 }
 
+const consumeHelp = "Read records from topics and print them until interrupted, or until --count, --until-end or --timeout ends the command. " +
+	"Without --group it reads the partitions that exist at its start, by default from the end. " +
+	"With --group it joins a consumer group, shares the " +
+	"partitions with the other members, and resumes from the committed offsets. " +
+	"If brokers become unreachable, a member with --from-beginning and neither --count nor --timeout " +
+	"tries for 30 seconds to rejoin, and may then repeat records. " +
+	"With --share-group it reads the topics as a queue, " +
+	"and accepts each record after it was written to the output. " +
+	"Except with --share-group, the exit code is 8 if --timeout passes while a partition has no leader, " +
+	"or before --until-end has read everything. " +
+	"If offsets must be looked up, as for --until-end, " +
+	"a partition without a leader at the start fails it with 6.\n\n" +
+	"--key, --contains, --filter and --until print only the records that meet all of them. " +
+	"With --until or --until-end, such a search starts at the beginning by default. " +
+	"It reads every partition, and exits with 0 also if nothing matches, " +
+	"but with 130 if it is interrupted before its end. " +
+	"--count counts matches, and --timeout the time without one, except while a backlog is read. " +
+	"A --group also commits the records that it skips.\n\n" +
+	"On a terminal, keys and values with a schema id are shown as JSON. A pipe or file gets their exact bytes, unless --decode, " +
+	"--registry or --avro-json is given. --format json has both: it adds the fields keyDecoded and valueDecoded. " +
+	"--key-format and --value-format decode numbers, UUIDs and the records of __consumer_offsets, which have no schema id."
+
 // ConsumeCommand returns `millrace consume`.
 func ConsumeCommand(s *cli.Session) *cobra.Command {
 	var o consumeOptions
@@ -45,27 +67,7 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 		Use:        "consume TOPIC[:PARTITION,...]...",
 		SuggestFor: []string{"read", "subscribe", "tail", "consumer"},
 		Short:      "Read records and print them",
-		Long: "Read records from topics and print them until interrupted, or until --count, --until-end or --timeout ends the command. " +
-			"Without --group it reads the partitions that exist at its start, by default from the end. " +
-			"With --group it joins a consumer group, shares the " +
-			"partitions with the other members, and resumes from the committed offsets. " +
-			"If brokers become unreachable, a member with --from-beginning and neither --count nor --timeout " +
-			"tries for 30 seconds to rejoin, and may then repeat records. " +
-			"With --share-group it reads the topics as a queue, " +
-			"and accepts each record after it was written to the output. " +
-			"Except with --share-group, the exit code is 8 if --timeout passes while a partition has no leader, " +
-			"or before --until-end has read everything. " +
-			"If offsets must be looked up, as for --until-end, " +
-			"a partition without a leader at the start fails it with 6.\n\n" +
-			"--key, --contains, --filter and --until print only the records that meet all of them. " +
-			"With --until or --until-end, such a search starts at the beginning by default. " +
-			"It reads every partition, and exits with 0 also if nothing matches, " +
-			"but with 130 if it is interrupted before its end. " +
-			"--count counts matches, and --timeout the time without one, except while a backlog is read. " +
-			"A --group also commits the records that it skips.\n\n" +
-			"On a terminal, keys and values with a schema id are shown as JSON. A pipe or file gets their exact bytes, unless --decode, " +
-			"--registry or --avro-json is given. --format json has both: it adds the fields keyDecoded and valueDecoded. " +
-			"--key-format and --value-format decode numbers, UUIDs and the records of __consumer_offsets, which have no schema id.",
+		Long:       consumeHelp,
 		Example: "  millrace consume orders --from-beginning --count 10\n" +
 			"  millrace consume orders:0 --offset 1000 --format json\n" +
 			"  millrace consume orders --from 15m --until-end\n" +
