@@ -41,6 +41,7 @@ type Session struct {
 	warn func(context.Context, admin.Client)
 	// progressVisible is true while the terminal's last line shows progress.
 	progressVisible atomic.Bool
+	terminal        sharedTerminal
 }
 
 // NewSession returns a session whose outputs escape control characters.
@@ -79,6 +80,7 @@ func (s *Session) ConfigureRoot(root *cobra.Command) {
 	root.PersistentFlags().BoolVar(&s.JSON, "json", false, "print JSON instead of human-readable text")
 	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error { return s.ApplyProfileFlag(c) }
 	wrapUsage(root)
+	acceptDurations(root)
 	shapeHelp(root)
 }
 

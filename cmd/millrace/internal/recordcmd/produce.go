@@ -46,6 +46,7 @@ type produceOptions struct {
 	// read ended in a newline.
 	text, dropCR, lastEnds bool
 	expiry                 *expiryWarning
+	warnings               inputWarnings
 }
 
 // lineBytesMax limits an input line, far above any broker's default record size.
@@ -61,7 +62,7 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 		Long: "Write records to a topic: one per VALUE, or else one per line of standard input or --file. The command exits when all " +
 			"records are acknowledged, and fails if any is not.\n\n" +
 			"A file is validated before anything is written, and may be UTF-8 or UTF-16. Carriage returns are stripped if every line " +
-			"ends in CRLF; --whole keeps every byte.\n\n" +
+			"ends in CRLF. From a pipe they are kept, with a warning; --whole keeps every byte.\n\n" +
 			"With --format json, empty lines are skipped, and a record that names a partition goes to it. --partition overrides that; " +
 			"--partition -1 distributes the records anew.\n\n" +
 			"With --schema, each value is JSON, and is written in a schema's encoding with its id; empty lines are skipped. Alone, the flag " +
@@ -103,9 +104,11 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 	f.StringVar(&o.file, "file", "", "read lines from this file")
 	f.BoolVar(&o.emptyNull, "empty-as-null", false, "write empty values as null: tombstones in a compacted topic")
 	f.StringVarP(&o.format, "format", "f", "text", "text, hex or base64 (keys and values), or json as consume --json prints it")
-	f.Var((*delayFlag)(&o.delay), "delay", "set the timestamps this far ahead; "+
+	f.DurationVar(&o.delay, "delay", 0, "set the timestamps this far ahead; "+
 		"share groups wait for them if the topic has millrace.share.deliver.at=timestamp")
-	f.Int64Var(&o.timestamp, "timestamp", 0, "timestamp of every record, in Unix milliseconds (0: now, or the one in the JSON)")
+	f.Int64Var(&o.timestamp, "timestamp", 0, "timestamp of every record: Unix milliseconds, or another `time` "+
+		"(0: now, or the one in the JSON)")
+	cli.AcceptTime(f.Lookup("timestamp"))
 	f.Int64Var(&o.expect, "expect", 0, "write all records as one batch, and only if the partition's next offset is this `offset`")
 	f.BoolVar(&o.whole, "whole", false, "write the whole input as one record instead of one per line")
 	f.DurationVar(&o.timeout, "timeout", 30*time.Second, "how long a record may wait for its acknowledgement")
@@ -131,6 +134,9 @@ func (o *produceOptions) clientOptions(idempotentGiven bool) ([]kgo.Opt, error) 
 	}
 	if o.partition < -1 {
 		return nil, fmt.Errorf("--partition %d: partitions are numbered from 0", o.partition)
+	}
+	if o.delay < 0 {
+		return nil, errors.New("--delay must not be negative")
 	}
 	if o.delay > 0 && o.timestamp != 0 {
 		return nil, errors.New("--delay cannot be combined with --timestamp")
@@ -208,7 +214,11 @@ func (o *produceOptions) record(line []byte) (*kgo.Record, error) {
 // parse takes the key and the value from a line.
 func (o *produceOptions) parse(line []byte) (*kgo.Record, error) {
 	if o.format == "json" {
-		return recordOfJSON(line, &o.schemas)
+		r, err := recordOfJSON(line, &o.schemas)
+		if err == nil {
+			o.warnings.checkValue(line, r)
+		}
+		return r, err
 	}
 	var key []byte
 	if o.hasKey {
@@ -243,6 +253,7 @@ func (o *produceOptions) loadLimits(ctx context.Context, s *cli.Session) (int32,
 
 func produce(ctx context.Context, s *cli.Session, o produceOptions, values []string, opts []kgo.Opt) error {
 	s.Timeout = o.timeout
+	o.warnings.out = s.Err
 	largest, err := o.loadLimits(ctx, s)
 	if err != nil {
 		return err

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"go.yaml.in/yaml/v3"
 
@@ -25,6 +24,8 @@ const scenariosField = "rehearse"
 type rehearsalFile struct {
 	plan      rehearsal.Plan
 	scenarios []string
+	// warnings name the fields that are valid, but probably mistakes.
+	warnings []string
 }
 
 // isRehearsal tells the two formats of --plan apart. A plan of faults is a JSON object without scenariosField.
@@ -78,6 +79,7 @@ func readRehearsal(text []byte) (*rehearsalFile, error) {
 			return nil, err
 		}
 	}
+	f.warnings = unitWarnings(document.Content[0].Content)
 	var err error
 	f.plan.Hardware, err = f.plan.Hardware.Resolve()
 	return f, err
@@ -113,10 +115,10 @@ func (f *rehearsalFile) fields() map[string]func(string) error {
 		"hardware":     into(&h.Profile, func(text string) (string, error) { return text, nil }),
 		"bandwidth":    into(&h.Bandwidth, nonZero(parseByteRate)),
 		"iops":         into(&h.IOPS, nonZero(parseCount[int64])),
-		"latency":      into(&h.Latency, nonZero(parseDuration)),
+		"latency":      into(&h.Latency, nonZero(human.ParseDuration)),
 		"page-cache":   into(&h.PageCache, nonZero(parseSize)),
 		"network":      into(&h.Network, nonZero(parseByteRate)),
-		"round-trip":   into(&p.RoundTrip, parseDuration),
+		"round-trip":   into(&p.RoundTrip, human.ParseDuration),
 		"brokers":      into(&p.Brokers, parseCount[int]),
 		"cores":        into(&p.Cores, parseCount[int]),
 		"partitions":   into(&p.Partitions, parseCount[int]),
@@ -127,9 +129,9 @@ func (f *rehearsalFile) fields() map[string]func(string) error {
 		"batch":        into(&p.Batch, parseSize),
 		"consumers":    into(&p.Consumers, parseCount[int]),
 		"throttle":     into(&p.Throttle, nonZero(parseByteRate)),
-		"calm":         into(&p.Calm, parseDuration),
-		"outage":       into(&p.Outage, parseDuration),
-		"timeout":      into(&p.Timeout, parseDuration),
+		"calm":         into(&p.Calm, human.ParseDuration),
+		"outage":       into(&p.Outage, human.ParseDuration),
+		"timeout":      into(&p.Timeout, human.ParseDuration),
 	}
 }
 
@@ -168,24 +170,40 @@ func parseCount[T int | int64](text string) (T, error) {
 	return T(n), nil
 }
 
-func parseSize(text string) (int64, error) {
+func parseSize(text string) (int64, error) { return parseBytes(text, human.ParseSize) }
+
+func parseByteRate(text string) (int64, error) {
+	return parseBytes(text, func(text string) (float64, error) { return human.ParseRate(text, true) })
+}
+
+func parseBytes(text string, parse func(string) (float64, error)) (int64, error) {
 	if text == "0" {
 		return 0, nil
 	}
-	// ParseRate ignores case, and would take a network's 10Gb for gigabytes.
+	// Sizes ignore case, so a network's 10Gb would be taken for gigabytes.
 	if strings.HasSuffix(text, "b") {
-		return 0, fmt.Errorf("%q could mean bits; give bytes, such as 10MB", text)
+		return 0, fmt.Errorf("%q could mean bits; give bytes, such as 10MB, or a rate such as 10Gbit/s", text)
 	}
-	size, err := human.ParseRate(text, true)
+	size, err := parse(text)
 	return int64(math.Round(size)), err
 }
 
-func parseByteRate(text string) (int64, error) { return parseSize(strings.TrimSuffix(text, "/s")) }
+// smallestPlainLimit is the limit in bytes a second below which a number probably lacks its unit. Cloud consoles show
+// such numbers in MB/s or Gbit/s.
+const smallestPlainLimit = 100_000
 
-func parseDuration(text string) (time.Duration, error) {
-	d, err := human.ParseDuration(text)
-	if err != nil {
-		return 0, fmt.Errorf("%q is not a duration, such as 500us, 2ms or 30s", text)
+// unitWarnings reports the limits that are small and have no unit. fields are the names and values of the file.
+func unitWarnings(fields []*yaml.Node) (warnings []string) {
+	likelyUnits := map[string]string{"bandwidth": "MB/s", "throttle": "MB/s", "network": "Gbit/s"}
+	for pair := range slices.Chunk(fields, 2) {
+		name, text := pair[0].Value, pair[1].Value
+		unit, isLimit := likelyUnits[name]
+		limit, err := strconv.ParseFloat(text, 64)
+		if !isLimit || err != nil || limit >= smallestPlainLimit {
+			continue
+		}
+		warnings = append(warnings, fmt.Sprintf("line %d: %s: %s means %[3]s bytes a second; add a unit, as in %[3]s%s",
+			pair[0].Line, name, text, unit))
 	}
-	return d, nil
+	return warnings
 }

@@ -53,7 +53,7 @@ func TestRehearsalContinuesAfterFailure(t *testing.T) {
 
 func TestRehearsalFields(t *testing.T) {
 	got, err := readRehearsal([]byte(`{rehearse: all, hardware: nvme, bandwidth: 2MiB/s, iops: 3, latency: 4us,
-		page-cache: 5KB, network: 6GB, round-trip: 7ms, brokers: 8, cores: 9, partitions: 10, stored: 11MB,
+		page-cache: 5KB, network: 48Gbit/s, round-trip: 7ms, brokers: 8, cores: 9, partitions: 10, stored: 11MB,
 		retention: 12MB, rate: 13 MB/s, record: 140, batch: 15KB, consumers: 0, throttle: 17MB/s,
 		calm: 1s, outage: 1m, timeout: 1h}`))
 	want := rehearsal.Plan{
@@ -66,6 +66,16 @@ func TestRehearsalFields(t *testing.T) {
 	}
 	if err != nil || got.plan != want {
 		t.Errorf("got %+v and %v, want %+v", got, err, want)
+	}
+}
+
+func TestRehearsalWarnsOfMissingUnits(t *testing.T) {
+	_, _, errs := execute(t, false, "--plan", save(t, "rehearse: calm\nbandwidth: 250\nnetwork: 10\n"+tinyLoad)[0])
+	wantTexts(t, errs, "line 2: bandwidth: 250 means 250 bytes a second", "add a unit, as in 10Gbit/s")
+
+	got, err := readRehearsal([]byte("rehearse: calm\nbandwidth: 2000000\nnetwork: 10KB"))
+	if err != nil || len(got.warnings) > 0 || got.plan.Hardware.Bandwidth != 2e6 {
+		t.Errorf("got %+v and %v, want a bandwidth of 2 MB/s and no warning", got, err)
 	}
 }
 
@@ -83,6 +93,7 @@ func TestRehearsalFilesRefused(t *testing.T) {
 		all + `hardware: "\e[2J"`:   `unknown hardware profile "\x1b[2J"`,
 		all + "iops: 0":             "iops: it must be more than 0",
 		all + "network: 10Gb/s":     "could mean bits",
+		all + "network: 10Gb":       "could mean bits",
 		all + "latency: 5":          "not a duration",
 		all + "brokers: 2":          "between 3 and 30",
 		all + "record: 0":           "record is 0",
@@ -125,7 +136,7 @@ func TestRehearsalMemory(t *testing.T) {
 		}
 	}
 	s := &simulation{&cli.Session{JSON: true}, &simFlags{}}
-	file := &rehearsalFile{rehearsal.DefaultPlan(), []string{rehearsal.Calm}}
+	file := &rehearsalFile{plan: rehearsal.DefaultPlan(), scenarios: []string{rehearsal.Calm}}
 	got, err := s.runScenarios(t.Context(), file, memoryLimit{100e6, "the test"})
 	if err != nil {
 		t.Fatal(err)
