@@ -19,6 +19,8 @@ const (
 	// idleInterval replaces it below nearlyIdle cores, because sampling has a cost too.
 	idleInterval = time.Second
 	nearlyIdle   = 0.01
+	// From manyCores on there is no idleInterval: a sudden load would get too small a part of the machine for that long.
+	manyCores = 8
 	// alertSamples is the number of samples after a load that use sampleInterval regardless.
 	alertSamples = 600
 	// quietCPU is the most that a quiet broker uses, in cores.
@@ -53,6 +55,7 @@ func (l sample) delayed() bool { return l.slow*slowOneIn > l.woken }
 
 // processors decides whether one is enough.
 type processors struct {
+	cores   int // of the machine or container
 	one     bool
 	quiet   int // consecutive quiet samples
 	backoff int // quiet samples required after one processor proved too few
@@ -84,7 +87,8 @@ func (p *processors) next(l sample) bool {
 
 // interval returns the time until the next sample.
 func (p *processors) interval(l sample) time.Duration {
-	if p.one && p.alert == 0 && l.used < nearlyIdle {
+	idle := p.one && p.alert == 0 && l.used < nearlyIdle
+	if idle && p.cores < manyCores {
 		return idleInterval
 	}
 	return sampleInterval
@@ -96,7 +100,7 @@ func adaptProcessors(stop <-chan struct{}) {
 	if os.Getenv("GOMAXPROCS") != "" || all == 1 || rusage.CPUTime() == 0 {
 		return
 	}
-	var p processors
+	p := processors{cores: all}
 	waits := []metrics.Sample{{Name: "/sched/latencies:seconds"}}
 	began, used, written := time.Now(), rusage.CPUTime(), rusage.BytesWritten()
 	woken, slow, waited := countWaits(waits)

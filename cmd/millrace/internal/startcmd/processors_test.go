@@ -65,6 +65,25 @@ func TestBurstsAreSeenSoon(t *testing.T) {
 	idle(alertSamples/2, idleInterval)
 }
 
+func TestSuddenLoadOnALargeMachine(t *testing.T) {
+	for cores, want := range map[int]time.Duration{2: time.Second, 8: sampleInterval, 32: sampleInterval} {
+		p := processors{cores: cores}
+		for range 2 * alertSamples {
+			p.next(sample{})
+		}
+		if !p.one {
+			t.Fatalf("%d cores: got all processors at rest, want one", cores)
+		}
+		got, load := p.interval(sample{}), sample{used: 1}
+		for p.next(load) {
+			got += p.interval(load)
+		}
+		if got != want {
+			t.Errorf("%d cores: got a load on one processor for %v, want %v", cores, got, want)
+		}
+	}
+}
+
 // TestCountWaits checks that the runtime still provides the scheduling latency histogram.
 func TestCountWaits(t *testing.T) {
 	s := []metrics.Sample{{Name: "/sched/latencies:seconds"}}
