@@ -68,11 +68,19 @@ type Spares[T any] struct {
 	free  []T
 	bound int
 	fresh func() T
+	// surplus, if not nil, has the values beyond bound.
+	surplus *sync.Pool
 }
 
 // NewSpares returns an empty free list that retains up to bound values and creates new ones with fresh.
 func NewSpares[T any](tasks Tasks, bound int, fresh func() T) *Spares[T] {
 	return &Spares[T]{tasks: tasks, bound: bound, fresh: fresh}
+}
+
+// NewElasticSpares is like NewSpares, but also retains the values beyond bound, until the garbage collector finds them
+// unused. Their number thus follows the load, and returns to bound at rest.
+func NewElasticSpares[T any](tasks Tasks, bound int, fresh func() T) *Spares[T] {
+	return &Spares[T]{tasks: tasks, bound: bound, fresh: fresh, surplus: new(sync.Pool)}
 }
 
 // Get returns a spare value, or creates one.
@@ -88,6 +96,11 @@ func (s *Spares[T]) Get() T {
 		return v
 	}
 	s.mu.Unlock()
+	if s.surplus != nil {
+		if v, ok := s.surplus.Get().(T); ok {
+			return v
+		}
+	}
 	return s.fresh()
 }
 
@@ -97,11 +110,13 @@ func (s *Spares[T]) Put(v T) {
 	s.mu.Lock()
 	if len(s.free) < s.bound {
 		s.free = append(s.free, v)
+	} else if s.surplus != nil {
+		s.surplus.Put(v)
 	}
 	s.mu.Unlock()
 }
 
-// Trim releases all spare values to the garbage collector.
+// Trim releases the values within the bound to the garbage collector.
 func (s *Spares[T]) Trim() {
 	s.tasks.Yield()
 	s.mu.Lock()

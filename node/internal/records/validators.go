@@ -35,6 +35,8 @@ type validator struct {
 const (
 	smallBatch  = 4 << 20 // more than usual clients send
 	middleBatch = 16 << 20
+	// codersAtRest is how many coders the first validator keeps without a load. Under load it has one for each busy core.
+	codersAtRest = 8
 	// turnPatience is the polling interval of a batch that waits for a validator.
 	turnPatience = 2 * time.Millisecond
 )
@@ -45,7 +47,9 @@ func newValidators(h host.Host, b core.MemoryBudgets) *validators {
 		fresh := func() *batch.Coders { return batch.NewLargeCoders(bytes) }
 		return validator{bytes: bytes, most: most, taken: host.NewCounter(h.Tasks), coders: host.NewSpares(h.Tasks, int(most), fresh)}
 	}
-	first := validator{bytes: smallBatch, most: b.Validations, coders: batch.NewSpareCoders(h.Tasks, int(min(cmp.Or(b.Validations, 8), 8)))}
+	kept := int(min(cmp.Or(b.Validations, codersAtRest), codersAtRest))
+	first := validator{bytes: smallBatch, most: b.Validations}
+	first.coders = host.NewElasticSpares(h.Tasks, kept, batch.NewCoders)
 	if first.most > 0 {
 		first.taken = host.NewCounter(h.Tasks)
 	}

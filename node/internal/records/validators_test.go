@@ -2,6 +2,8 @@ package records
 
 import (
 	"errors"
+	"runtime"
+	"runtime/debug"
 	"testing"
 	"time"
 
@@ -152,6 +154,45 @@ func TestDecompressionFollowsTheLimit(t *testing.T) {
 		}
 		if err, ok := validate(exceeds).(*batch.Error); !ok || err.Code != batch.MessageTooLarge {
 			t.Errorf("17 MiB under a limit of 64: got %v, want MESSAGE_TOO_LARGE", err)
+		}
+	})
+	if err := w.Run(); err != nil {
+		t.Error(err)
+	}
+}
+
+// TestCodersFollowTheBusyCores takes coders as 32 cores do that validate bursts of batches.
+func TestCodersFollowTheBusyCores(t *testing.T) {
+	const cores, bursts = 32, 20
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	w := sim.New(1, sim.Options{})
+	defer w.Close()
+	w.AddNode("n").Boot(func(h host.Host) {
+		defer w.Stop()
+		coders, seen := newValidators(h, core.MemoryBudgets{}).list[0].coders, map[*batch.Coders]bool{}
+		burst := func() (created int) {
+			before := len(seen)
+			var taken [cores]*batch.Coders
+			for i := range taken {
+				taken[i] = coders.Get()
+				seen[taken[i]] = true
+			}
+			for _, c := range taken {
+				coders.Put(c)
+			}
+			return len(seen) - before
+		}
+		for range bursts {
+			burst()
+		}
+		// Under the race detector, a sync.Pool discards a quarter of its values.
+		if got, want := len(seen), bursts*(cores-codersAtRest)/2; got > want {
+			t.Errorf("got %d coders created under load, want at most %d", got, want)
+		}
+		runtime.GC()
+		runtime.GC()
+		if got := cores - burst(); got != codersAtRest {
+			t.Errorf("got %d coders kept at rest, want %d", got, codersAtRest)
 		}
 	})
 	if err := w.Run(); err != nil {
