@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -20,6 +21,13 @@ const (
 	// each time.
 	initialSendWindow = 64
 )
+
+// MaxUnacknowledgedBytes returns how much a leader may have sent to one follower, given Options.EntryBytes. The last
+// entry may exceed the send window, and one more entry's size is for the headers of the messages.
+func MaxUnacknowledgedBytes(entryBytes int) int64 {
+	entry := int64(cmp.Or(entryBytes, defaultEntryBytes))
+	return max(inflightEntries*entry, minInflightBytes) + 2*entry
+}
 
 // sendWindow is a leader's flow control for one follower. Appends that do not fit, or wait for an upload, are queued in
 // order; Raft regards them as sent.

@@ -153,9 +153,7 @@ func (s *Set) partitionOptions(recovered []wal.RecoveredShard) partition.Options
 	if datadir.WALOnOwnVolume(s.host) {
 		// A WAL that lacks the entries of any bytes in a segment is then rejected, before recovery truncates them.
 		o.OwnVolume, o.BeforeWrites = true, s.pair.RecordWAL
-		if o.QueueBytes == 0 || o.CacheLimit > 0 { // it is unset, or follows from a memory limit
-			o.QueueBytes = max(o.QueueBytes, deepQueueBytes(o.CacheLimit))
-		}
+		o.QueueBytes = max(o.QueueBytes, deepQueueBytes(o.CacheLimit))
 	}
 	return o
 }

@@ -21,6 +21,12 @@ func (t *tasks) Room(held int64) (int64, bool) {
 	return m.room(held), true
 }
 
+// TotalMemory returns the memory of the machine in bytes, or a lower cgroup limit. It is 0 if that is unknown.
+func TotalMemory() int64 {
+	m, _ := memoryOf(os.ReadFile)
+	return m.total
+}
+
 // memory is how much this process could have, and how much of that nobody needs.
 type memory struct{ total, free int64 }
 

@@ -113,6 +113,9 @@ type Config struct {
 	Files int
 	// Memory is the memory limit in bytes; 0 means none. The defaults of all memory budgets derive from it.
 	Memory int64
+	// MachineMemory is the broker's part of the machine's memory in bytes; 0 means unknown. It is no limit: if Memory is 0,
+	// the queues of segment writes and of peers grow with it.
+	MachineMemory int64
 	// Server limits connections and requests. Properties override it.
 	Server server.Options
 

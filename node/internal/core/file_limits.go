@@ -12,21 +12,27 @@ type fileShares struct {
 const (
 	// fixedFiles are reserved for the WAL, peer connections, HTTP and the runtime.
 	fixedFiles = 160
-	// segmentFiles is the most that segments and their indexes can use.
-	segmentFiles = 4000
-	// fetchFiles is the most that running fetches hold for segments that were evicted from the open set.
+	// segmentFiles is what segments and their indexes can use on a small machine. A large one has filesPerCore for each
+	// core, but takes at most 1/grownFileShare of the limit, so that the rest still covers defaultConnections.
+	segmentFiles   = 4000
+	filesPerCore   = 1000
+	grownFileShare = 32
+	// fetchFiles is the most that running fetches hold for segments that were evicted from the open set. It grows with that set.
 	fetchFiles = 4096
 )
 
+func (s *Settings) fileShares() fileShares { return shareFiles(s.Config.Files, s.usableCores()) }
+
 // shareFiles divides a limit of descriptors; 0 keeps all defaults. Segments get a quarter and fetches half of the rest, each up
 // to its maximum. Connections get the remainder.
-func shareFiles(files int) fileShares {
+func shareFiles(files, cores int) fileShares {
 	if files <= 0 {
 		return fileShares{}
 	}
-	segments := min(segmentFiles, files/4)
+	grown := min(cores*filesPerCore, files/grownFileShare)
+	segments := max(min(segmentFiles, files/4), grown)
 	rest := files - segments - fixedFiles
-	fetches := min(rest/2, fetchFiles)
+	fetches := min(rest/2, max(fetchFiles, segments))
 	return fileShares{
 		Connections: max(rest-fetches, 8),
 		Accepted:    max(fetches/4, 8),

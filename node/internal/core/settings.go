@@ -74,7 +74,7 @@ func (s *Settings) Reconfigured(before, after *catalog.Image) bool {
 // StoreOptions returns the options of the data directory, without the handler of peer calls.
 func (s *Settings) StoreOptions() store.Options {
 	c, static := s.Config, config.Layers{Static: s.Static}
-	files, tasks := shareFiles(c.Files), s.concurrency()
+	files, tasks := s.fileShares(), s.concurrency()
 	o := store.Options{
 		Node: c.NodeID, Rack: c.Rack, ClusterID: c.ClusterID, Pinned: c.Pinned, Users: c.Users, Knows: c.Level,
 		WAL: wal.Options{
@@ -113,6 +113,7 @@ func (s *Settings) StoreOptions() store.Options {
 	o.AdaptProducerLimit = !static.Set("millrace.producer.state.max.entries")
 	o.Memory = c.Memory
 	s.Budgets.limitStore(&o)
+	s.growQueues(&o, tasks.lanes)
 	tasks.configureStore(&o)
 	o.AppendStreams = s.appendStreams()
 	o.RefuseJoins, o.PeerTransition = c.peersBypassAuthentication(), c.PeerTransition
@@ -210,7 +211,7 @@ func (b *Broker) serverOptions() server.Options {
 		o.InFlightBytes = n
 	}
 	b.Budgets.limitServer(&o)
-	o.MaxAccepted = shareFiles(b.Config.Files).Accepted
+	o.MaxAccepted = b.fileShares().Accepted
 	o.Bounds = func() server.Bounds { return b.connectionLimits(b.Store.Catalog()) }
 	o.Hold = b.Quotas.hold
 	o.AcceptRate = func() int64 { return b.Layers(b.Store.Catalog()).Int("max.connection.creation.rate") }
@@ -232,7 +233,7 @@ func (s *Settings) connectionLimits(image *catalog.Image) server.Bounds {
 	if o.MaxPerAddress > 0 {
 		bounds.MaxPerAddress = o.MaxPerAddress
 	}
-	if n := shareFiles(s.Config.Files).Connections; n > 0 {
+	if n := s.fileShares().Connections; n > 0 {
 		bounds.MaxConnections = min(bounds.MaxConnections, n)
 	}
 	bounds.PerAddress, _ = config.AddressBounds(l.String("max.connections.per.ip.overrides")) // checked when it was set
