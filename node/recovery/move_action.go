@@ -95,6 +95,13 @@ func NextAction(image *catalog.Image, id catalog.PartitionID, own uint64, place 
 		}
 		return ActionLeave
 	}
+	return openAction(image, id, own, place)
+}
+
+// openAction is NextAction for a partition that is in the catalog, and open in this shard.
+func openAction(image *catalog.Image, id catalog.PartitionID, own uint64, place *shard.Place) MoveAction {
+	_, p, _ := image.Partition(id)
+	m, moving := image.Moves.Get(id)
 	reclaimedHere := moving && m.Reclaims && m.To == own
 	switch {
 	case reclaimedHere && IsStray(image, id, own, place):
