@@ -28,6 +28,8 @@ const (
 	// quietWrites is the most that it writes, in bytes per second. Large batches need little CPU, but their writes hold the
 	// processor.
 	quietWrites = 128 << 20
+	// That applies to a mean in which a sample has 1/writtenWeight, because checkpoints and new WAL files come in bursts.
+	writtenWeight = 10
 	// The runtime records one in sampledOneIn wakeups.
 	sampledOneIn = 8
 	// quietSamples is the number of consecutive quiet samples before switching to one processor.
@@ -36,6 +38,8 @@ const (
 	// slow disk does, until the runtime retakes it.
 	slowWait  = time.Millisecond
 	slowOneIn = 50
+	// That applies to a mean in which a sample has 1/slowWeight, so that one pause of some milliseconds does not count.
+	slowWeight = 4
 	// The next attempt then needs minBackoff quiet samples, doubling each time up to maxBackoff.
 	minBackoff = 50
 	maxBackoff = 3000
@@ -45,7 +49,7 @@ const (
 type sample struct {
 	used        float64 // cores
 	written     float64 // bytes per second
-	woken, slow uint64  // all wakeups, and the slow ones
+	woken, slow float64 // all wakeups, and the slow ones
 	// wakeups is their number per second, and queue the mean number of tasks that wait for a processor.
 	wakeups, queue float64
 }
@@ -60,12 +64,27 @@ type processors struct {
 	quiet   int // consecutive quiet samples
 	backoff int // quiet samples required after one processor proved too few
 	// alert counts down the samples after a load that use the short interval, since another burst is likely.
-	alert  int
-	serial serialLoad
+	alert int
+	// written, woken and slow are the means of those fields of the samples.
+	written, woken, slow float64
+	serial               serialLoad
+}
+
+// smooth replaces the figures that come in bursts by their means.
+func (p *processors) smooth(l sample) sample {
+	p.written += (l.written - p.written) / writtenWeight
+	p.woken += (l.woken - p.woken) / slowWeight
+	p.slow += (l.slow - p.slow) / slowWeight
+	if !p.one { // with all processors, a long wait has other reasons
+		p.slow = 0
+	}
+	l.written, l.woken, l.slow = p.written, p.woken, p.slow
+	return l
 }
 
 // next takes a sample, and reports whether to use one processor until the next.
 func (p *processors) next(l sample) bool {
+	l = p.smooth(l)
 	serial, quiet := p.serial.fits(l, p.one), l.quiet()
 	switch {
 	case serial && !quiet:
@@ -120,7 +139,7 @@ func adaptProcessors(stop <-chan struct{}) {
 		was, seconds := one, now.Sub(began).Seconds()
 		l := sample{
 			used: (usedNow - used).Seconds() / seconds, written: float64(writtenNow-written) / seconds,
-			woken: wokenNow - woken, slow: slowNow - slow,
+			woken: float64(wokenNow - woken), slow: float64(slowNow - slow),
 			wakeups: float64(wokenNow-woken) * sampledOneIn / seconds,
 			queue:   (waitedNow - waited) * sampledOneIn / seconds,
 		}

@@ -23,7 +23,7 @@ func TestProcessors(t *testing.T) {
 	looks(1, busy, false)
 	looks(quietSamples-1, quiet, false)
 	looks(1, quiet, true)
-	looks(100, sample{used: 0.2, written: 600e6, woken: 1000}, false) // the disk is the limit
+	looks(1, busy, false)
 	looks(quietSamples-1, quiet, false)
 	looks(1, busy, false) // the calm begins anew
 	looks(quietSamples-1, stuck, false)
@@ -44,6 +44,24 @@ func TestProcessors(t *testing.T) {
 		}
 		if !p.one {
 			t.Fatal("never tried again")
+		}
+	}
+}
+
+func TestOnlySustainedWritesAndDelaysNeedAllProcessors(t *testing.T) {
+	var p processors
+	for i := range 100 {
+		l := sample{used: 0.2, written: 45e6, woken: 200}
+		if i%25 == 20 { // a new WAL file
+			l.written, l.slow = l.written+640e6, 10
+		}
+		if !p.next(l) && i >= quietSamples {
+			t.Fatalf("sample %d of a moderate load: got all processors, want one", i)
+		}
+	}
+	for i := range 100 {
+		if p.next(sample{used: 0.2, written: 600e6}) && i >= 2 {
+			t.Fatalf("sample %d at the disk's limit: got one processor, want all", i)
 		}
 	}
 }
