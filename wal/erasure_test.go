@@ -34,6 +34,19 @@ type erasingLog struct {
 	node   *sim.Node
 	t      *testing.T
 	opened host.Instant
+	disk   *countingDisk
+}
+
+// countingDisk counts the files that are created. Unlike sim.Node.Created, it leaves out renames.
+type countingDisk struct {
+	host.Disk
+	host.Linker
+	created int
+}
+
+func (d *countingDisk) Create(name string, size int64, mode host.Mode) (host.File, error) {
+	d.created++
+	return d.Disk.Create(name, size, mode)
 }
 
 func onErasingLog(t *testing.T, seed uint64, steps func(x *erasingLog)) {
@@ -42,7 +55,9 @@ func onErasingLog(t *testing.T, seed uint64, steps func(x *erasingLog)) {
 	n := w.AddNode("n")
 	n.Boot(func(h host.Host) {
 		defer w.Stop()
-		x := &erasingLog{h: h, node: n, t: t}
+		disk := &countingDisk{Disk: h.Disk, Linker: h.Disk.(host.Linker)}
+		h.Disk = disk
+		x := &erasingLog{h: h, node: n, t: t, disk: disk}
 		if _, ok := x.open(); ok {
 			steps(x)
 		}
@@ -154,19 +169,11 @@ func TestBusyLogKeepsItsFiles(t *testing.T) {
 		}
 		x.put("password", nil)
 		x.pass(2*time.Minute, writes, size)
-		var names []string
-		for i, name := range x.node.Files() {
-			names = append(names, fmt.Sprint("link-", i))
-			if err := x.h.Disk.(host.Linker).Link(name, names[i]); err != nil {
-				t.Errorf("link %s: got %v, want no error", name, err)
-			}
-		}
+		before := x.disk.created
 		x.pass(erasureLimit-2*time.Minute, writes, size)
 		x.expectSecret("under load", false)
-		for _, name := range names {
-			if n, err := x.h.Disk.(host.Linker).Names(name); n != 2 {
-				t.Errorf("got %d names (%v) of the file %s, want it still in the log", n, err, name)
-			}
+		if got := x.disk.created - before; got != 0 {
+			t.Errorf("got %d new files, want the log to reuse those that it has", got)
 		}
 	})
 }
