@@ -34,7 +34,7 @@ func (w *writer) write() error {
 	}
 	g.file, g.offset, g.firstFile = w.tail, w.tailOffset, header.firstFile
 	g.hasCopies, g.needsMark = b.hasCopies, b.needsMark
-	g.group, w.group = w.group, g.group[:0]
+	g.group, w.group, w.holdsPayloads = w.group, g.group[:0], false
 	w.tailOffset += w.staging.size
 	w.lastSequence++
 	w.needsMark = b.needsMark
@@ -51,6 +51,8 @@ type groupBuilder struct {
 	// a group if the log goes idle.
 	needsMark bool
 	hasCopies bool // the group contains relocated entries or keyed records
+	// retained is set while put gets the payload of an appended entry, which the log retains until staging.fill.
+	retained bool
 }
 
 // put encodes one record, whose payload is parts, and returns its location. sums is optional; see Payload.Sums.
@@ -71,7 +73,11 @@ func (b *groupBuilder) put(h recordHeader, data []byte, parts [][]byte, sums []u
 	s.put(data)
 	s.zero(int64(h.pad))
 	for _, part := range parts {
-		s.put(part)
+		if b.retained {
+			s.reserve(part)
+		} else {
+			s.put(part)
+		}
 	}
 	s.zero(at + h.size() - s.size)
 	b.records++
@@ -144,7 +150,6 @@ func (b *groupBuilder) putAppends() error {
 		}
 		b.putAppend(&w.group[i])
 	}
-	w.releaseGroup()
 	return nil
 }
 
@@ -197,11 +202,13 @@ func (b *groupBuilder) putAppend(a *Append) {
 		at := b.put(recordHeader{kind: kindState, shard: a.Shard}, w.dataBuf, w.parts, nil)
 		w.ledger.wroteState(s, st.Key, at)
 	}
+	b.retained = true
 	for i := range a.Entries {
 		e := &a.Entries[i]
 		h := recordHeader{kind: kindEntry, entryType: e.Type, shard: a.Shard, index: e.Index, term: e.Term}
 		e.At = b.putEntry(h, e)
 		w.ledger.wroteEntry(s, e.Index, e.At)
 	}
+	b.retained = false
 	clear(w.parts)
 }

@@ -17,6 +17,9 @@ const (
 	quickWrite      = 400 * time.Microsecond
 )
 
+// smallMachineWrites is Options.MaxInFlight on up to five cores.
+const smallMachineWrites = 2
+
 // inFlight holds the groups that are being written, in log order, and their workers. The writer completes groups in
 // that order: recovery stops at the first torn group, so a crash would lose a group acknowledged before its
 // predecessors.
@@ -81,7 +84,12 @@ func (w *writer) nextWrite() *groupWrite {
 	return &worker.write
 }
 
+// write copies the payloads of the group's entries, releases them, and writes the group.
 func (g *groupWrite) write(l *Log) {
+	g.staging.fill()
+	for i := range g.group {
+		g.group[i].release()
+	}
 	grant := l.o.Scheduler.Foreground(g.staging.size)
 	defer grant.Done()
 	g.began = l.host.Clock.Now()
@@ -104,8 +112,12 @@ func (w *writer) startWrite(g *groupWrite) {
 }
 
 // writesQuickly reports whether g is a small group that has a fast disk to itself. Passing it to a worker and back
-// would cost two wake-ups, and the appends that arrive meanwhile lose little by sharing the next group.
+// would cost two wake-ups, and the appends that arrive meanwhile lose little by sharing the next group. On a
+// large machine, which allows more writes in flight, that holds only for a lone append: the writer is its first limit.
 func (w *writer) writesQuickly(g *groupWrite) bool {
+	if len(g.group) > 1 && w.MaxInFlight() > smallMachineWrites {
+		return false
+	}
 	return len(w.pending) == 1 && g.staging.size <= quickGroupBytes && w.lastWasQuick
 }
 

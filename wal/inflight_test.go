@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"bytes"
 	"testing"
 	"time"
 
@@ -42,5 +43,54 @@ func TestExtraWritesNeedABacklog(t *testing.T) {
 			t.Error(err)
 		}
 		w.Close()
+	}
+}
+
+func TestLargeMachinesWriteSharedGroupsInWorkers(t *testing.T) {
+	for _, c := range []struct {
+		maxInFlight, appends int
+		want                 bool
+	}{{2, 1, true}, {2, 5, true}, {8, 1, true}, {8, 5, false}} {
+		world := sim.New(1, sim.Options{})
+		world.AddNode("n").Boot(func(h host.Host) {
+			defer world.Stop()
+			l, _, err := Open(h, Options{FileSize: 4 << 20, MaxInFlight: c.maxInFlight})
+			if err != nil {
+				world.Fail(err)
+				return
+			}
+			g := &groupWrite{group: make([]Append, c.appends)}
+			w := writer{Log: l, inFlight: inFlight{pending: []*groupWrite{g}, lastWasQuick: true}}
+			if got := w.writesQuickly(g); got != c.want {
+				t.Errorf("%+v: got %v for a write by the writer itself, want %v", c, got, c.want)
+			}
+		})
+		if err := world.Run(); err != nil {
+			t.Error(err)
+		}
+		world.Close()
+	}
+}
+
+func TestReservedBytesAreCopiedByFill(t *testing.T) {
+	world := sim.New(1, sim.Options{})
+	defer world.Close()
+	world.AddNode("n").Boot(func(h host.Host) {
+		defer world.Stop()
+		s := staging{pool: h.Buffers, chunkSize: host.Align}
+		payload := make([]byte, 3*host.Align)
+		s.begin()
+		s.reserve(payload)
+		slices := s.finish(groupHeader{})
+		for i := range payload { // only a late copy sees this
+			payload[i] = byte(i % 251)
+		}
+		s.fill()
+		if got := bytes.Join(slices, nil)[groupHeaderBytes:][:len(payload)]; !bytes.Equal(got, payload) {
+			t.Errorf("got a group that begins with % x, want % x", got[:8], payload[:8])
+		}
+	})
+	if err := world.Run(); err != nil {
+		t.Error(err)
 	}
 }

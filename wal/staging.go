@@ -11,7 +11,15 @@ type staging struct {
 	slices    [][]byte // the result of finish, reused to avoid an allocation
 	size      int64    // bytes staged so far, including the group header
 	headerBuf [recordHeaderBytes]byte
+	// reserved lists the copies that fill has yet to make.
+	reserved []reservation
 }
+
+// reservation is space in a chunk, and the bytes that belong there.
+type reservation struct{ to, from []byte }
+
+// minReservedBytes is the size from which a copy costs more than its reservation.
+const minReservedBytes = 1 << 10
 
 // chunkBytes returns the size of a staging chunk: 256 KiB with the default GroupBytes.
 func (o *Options) chunkBytes() int {
@@ -36,6 +44,30 @@ func (s *staging) put(p []byte) {
 	}
 }
 
+// reserve is like put, but may leave the copy to fill. p must not change until then.
+func (s *staging) reserve(p []byte) {
+	if len(p) < minReservedBytes {
+		s.put(p)
+		return
+	}
+	for len(p) > 0 {
+		to := s.next()
+		n := min(len(to), len(p))
+		s.reserved = append(s.reserved, reservation{to[:n], p[:n]})
+		s.size += int64(n)
+		p = p[n:]
+	}
+}
+
+// fill completes the group. The task that writes it calls fill, because the single writer would limit the broker.
+func (s *staging) fill() {
+	for _, r := range s.reserved {
+		copy(r.to, r.from)
+	}
+	clear(s.reserved)
+	s.reserved = s.reserved[:0]
+}
+
 // zero appends n zero bytes to the group.
 func (s *staging) zero(n int64) {
 	for n > 0 {
@@ -57,7 +89,7 @@ func (s *staging) begin() {
 }
 
 // finish fills in the group header, pads the group to a multiple of host.Align and returns its bytes. They are valid
-// until the next call to begin or shrink.
+// from fill until the next call to begin or shrink.
 func (s *staging) finish(h groupHeader) [][]byte {
 	h.put(s.chunks[0].Bytes()[:groupHeaderBytes])
 	s.zero(roundUp(s.size) - s.size)

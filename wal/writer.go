@@ -306,8 +306,7 @@ func (w *writer) fail(err error) {
 	w.group = notifyDone(w.group, w.failed)
 }
 
-// releaseGroup releases the payload buffers of w.group, once they have been copied to the staging buffer or the group
-// has failed. It is idempotent.
+// releaseGroup releases the payload buffers of w.group, which has failed before its write. It is idempotent.
 func (w *writer) releaseGroup() {
 	if !w.holdsPayloads {
 		return
