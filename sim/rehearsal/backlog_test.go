@@ -207,6 +207,7 @@ func TestBacklogUsesTheVolume(t *testing.T) {
 		{"fast", java, 3, 12, 1, false, 0.45},
 		{"nvme", java, 3, 12, 1, false, 0.45},
 		{"fast", java, 24, 12, 1, false, 0.75},
+		{"nvme", java, 48, 12, 1, false, 0.75},
 	}
 	if os.Getenv("MILLRACE_TEST_CAPACITY") == "" {
 		cases = slices.Clip(cases[:1])

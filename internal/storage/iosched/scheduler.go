@@ -75,6 +75,8 @@ type Grant struct {
 	queued int64
 	// backgroundDelay is how much of its latency background work may have caused, which is no sign of saturation.
 	backgroundDelay time.Duration
+	// deep is set if it began as part of deepQueue bytes of awaited writes.
+	deep bool
 }
 
 // New returns the scheduler of a volume. It needs no shutdown, because it has a task only while requests wait.
@@ -189,7 +191,7 @@ func (g Grant) Failed() {
 	s.lock.Do(func() {
 		s.count(g, -1)
 		if g.writesRecords() {
-			s.shortage.inFlight -= g.bytes
+			s.shortage.count(&g, -1)
 		}
 		s.window.bytes = max(s.window.bytes/2, s.window.minBytes)
 		s.dispatch(s.clock.Now())

@@ -13,6 +13,9 @@ const (
 	// distinguishes a queue at the volume from a volume whose every write is slow.
 	minSlowWrite = 5 * time.Millisecond
 	slowFactor   = 4
+	// A write also counts as slow if deepQueue bytes of awaited writes are in progress. The WAL and the segment writers
+	// start little more at once, so on a fast volume the rest waits before them, where no latency shows it.
+	deepQueue = 4 << 20
 	// A slice of the history lasts at least sliceTime. The last recentSlices show the present, and all of them a rate
 	// that does not depend on the phase of a quota.
 	sliceTime     = 100 * time.Millisecond
@@ -85,8 +88,8 @@ type shortage struct {
 	fastest time.Duration
 	// slowUntil is when the last slow write ended.
 	slowUntil host.Instant
-	// inFlight is the size of the writes in progress.
-	inFlight int64
+	// inFlight is the size of the writes in progress, and awaitedInFlight that of those which acknowledgements wait for.
+	inFlight, awaitedInFlight int64
 
 	// bandwidth is the highest rate since measuredAt in bytes per second, or 0 without a shortage of bytes. measured
 	// counts the slices since then.
@@ -105,9 +108,18 @@ type shortage struct {
 // writesRecords reports whether an operation is the write of a WAL or a segment.
 func (g *Grant) writesRecords() bool { return g.class == awaited || g.class == Segments }
 
+// count adds a write to those in progress, or removes it if sign is -1.
+func (x *shortage) count(g *Grant, sign int64) {
+	x.inFlight += sign * g.bytes
+	if g.class == awaited {
+		x.awaitedInFlight += sign * g.bytes
+	}
+}
+
 // begin counts a write that starts.
 func (x *shortage) begin(g *Grant, now host.Instant) {
-	x.inFlight += g.bytes
+	x.count(g, 1)
+	g.deep = x.awaitedInFlight >= deepQueue
 	if x.bandwidth > 0 {
 		x.paidAt = min(max(x.paidAt, now).Add(x.timeFor(g.cost)), now.Add(maxDebt))
 	}
@@ -120,7 +132,7 @@ func (x *shortage) timeFor(bytes int64) time.Duration {
 
 // end counts a write that has returned, and reports whether that has completed a slice.
 func (x *shortage) end(g *Grant, now host.Instant) bool {
-	x.inFlight -= g.bytes
+	x.count(g, -1)
 	if g.began.Sub(x.began) > shortageTime { // the volume was idle
 		x.history, x.current, x.began = x.history[:0], slice{}, g.began
 	}
@@ -146,7 +158,7 @@ func (x *shortage) observeAwaited(g *Grant, now host.Instant) {
 	}
 	x.current.awaited++
 	x.current.awaitedBytes += g.bytes
-	if took >= max(minSlowWrite, slowFactor*x.fastest)+g.backgroundDelay {
+	if g.deep || took >= max(minSlowWrite, slowFactor*x.fastest)+g.backgroundDelay {
 		x.current.slow += now.Sub(max(g.began, x.slowUntil))
 		x.slowUntil = now
 	}

@@ -84,6 +84,24 @@ func TestShortageNamesTheLimit(t *testing.T) {
 	}
 }
 
+// No write to such a volume takes minSlowWrite.
+func TestDeepQueueOnAFastVolumeIsAShortage(t *testing.T) {
+	for bytes, want := range map[int64]bool{256 << 10: false, 4 << 20: true} {
+		err := simulate(1, func(v *volume) error {
+			v.rate = 4000 << 20
+			v.backlog(2, bytes, false)
+			v.Clock.Sleep(time.Second)
+			if short, _, _ := v.shares(3 * time.Second); (short > 0.9) != want {
+				return fmt.Errorf("got bytes short for %.2f of the time, want a shortage = %v", short, want)
+			}
+			return nil
+		})
+		if err != nil {
+			t.Errorf("writes of %d bytes: %.200v", bytes, err)
+		}
+	}
+}
+
 func TestOneStallIsNoShortage(t *testing.T) {
 	onBothVolumes(t, func(v *volume) error {
 		v.rate, v.busyUntil = 500<<20, v.Clock.Now().Add(900*time.Millisecond)
