@@ -44,3 +44,17 @@ func TestProduceWarnsOfDoubtfulInput(t *testing.T) {
 		check("--file="+saved(t, c.input), c.filed, c.fileWarning)
 	}
 }
+
+func TestProduceRefusesJSONThatWouldLoseCharacters(t *testing.T) {
+	at, topic := "--brokers="+testBroker(t), testTopic(t)
+	for key, want := range map[string]string{"M\xfcller": "is not UTF-8", `M\udcfcller`: "is no character"} {
+		file := saved(t, `{"key":"`+key+`","value":"1"}`)
+		millrace("", "produce", topic, "--format=json", "--file="+file, at).wantError(t, cli.ExitFailed, want)
+	}
+	valid := `{"key":"\ud83d\ude00 \\udcfc","value":"1"}`
+	millrace(valid, "produce", topic, "--format=json", at).wantError(t, cli.ExitOK, "")
+	stored := millrace("", "consume", topic, "--from-beginning", "--until-end", "--format", "%k", at)
+	if want := "\U0001F600 \\udcfc\n"; stored.out != want {
+		t.Errorf("got the keys %q, want %q", stored.out, want)
+	}
+}

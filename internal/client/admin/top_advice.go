@@ -73,7 +73,8 @@ func adviseOnBatches(c *TopClient, parts usageParts) *Advice {
 		Kind: AdviceTinyBatches, Evidence: s.Evidence, Quota: produceQuota(c.ClientIdentity, parts),
 		Problem: fmt.Sprintf("sends at least %.0f requests a second with tiny batches%s",
 			s.rate, phrase("to topic", s.Topic)),
-		Action: "set linger.ms to 50 or more, and do not flush or wait after each send",
+		Action: "raise linger.ms until several records gather for each partition, to at least 50; " +
+			"do not flush or wait after each send",
 	}
 	if c.ClientID == adminapi.HTTPClientID {
 		a.Action = "send many records in each HTTP request"

@@ -148,8 +148,8 @@ func (s *Session) explainUnreachable(c *cobra.Command, err error) *Failure {
 		Hint:    "start one with `millrace start`, or specify another address with --brokers HOST:PORT",
 	}
 	if oserror.Is(err, syscall.ECONNRESET) {
-		f.Hint = "a broker with a stalled disk resets connections: check its /readyz, " +
-			"or specify another address with --brokers HOST:PORT"
+		f.Hint = "a broker with a stalled disk resets connections, and so does a quota of connections for your address: " +
+			"try again, check its /readyz, or specify another address with --brokers HOST:PORT"
 	}
 	if c.Name() == "health" && oserror.Is(err, syscall.ECONNREFUSED) {
 		f.Hint = "a broker that is running may still wait for the controller quorum: its log and its /readyz " +

@@ -9,8 +9,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"regexp"
 	"strconv"
+	"sync"
 	"time"
+	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -71,6 +74,9 @@ func recordOfJSON(line []byte, schemas *encoders) (*kgo.Record, error) {
 	if _, err := d.Token(); err != io.EOF {
 		return nil, fmt.Errorf("there is more than one JSON value in the line %.60q", line)
 	}
+	if err := checkUnicode(line); err != nil {
+		return nil, err
+	}
 	r := &kgo.Record{Partition: -1}
 	if in.Partition != nil {
 		r.Partition = max(*in.Partition, -1)
@@ -96,6 +102,32 @@ func recordOfJSON(line []byte, schemas *encoders) (*kgo.Record, error) {
 		return nil, err
 	}
 	return r, schemas.value.choose(r, in.ValueDecoded, in.ValueSchemaID, in.ValueMessage)
+}
+
+// surrogateEscapes matches an escaped backslash, a surrogate pair, or, as its only group, half a pair.
+var surrogateEscapes = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?i)\\\\|\\ud[89ab]..\\ud[c-f]..|(\\ud[89a-f]..)`)
+})
+
+// checkUnicode rejects JSON in which decoding would replace characters by U+FFFD, and so make different keys equal.
+func checkUnicode(line []byte) error {
+	const remedy = "save the file as UTF-8, or give bytes in keyBase64 and valueBase64"
+	if !utf8.Valid(line) {
+		return fmt.Errorf("the record %.60q is not UTF-8: %s", line, remedy)
+	}
+	if !bytes.Contains(line, []byte(`\u`)) {
+		return nil
+	}
+	for {
+		at := surrogateEscapes().FindSubmatchIndex(line)
+		if at == nil {
+			return nil
+		}
+		if at[2] >= 0 {
+			return fmt.Errorf("the record has %s, which is no character: %s", line[at[2]:at[3]], remedy)
+		}
+		line = line[at[1]:]
+	}
 }
 
 // exportFailure recognizes the last line of an export that has failed.
