@@ -94,13 +94,8 @@ func (r *replica) receive(e *messageEvent) {
 		r.snapshotMessage(m)
 		return
 	}
-	for i, entry := range m.GetEntries() {
-		if m.GetType() == raftpb.MsgApp {
-			r.stash = append(r.stash, stashedPayload{entry.GetIndex(), entry.GetTerm(), e.payloads[i]})
-			if e.payloads[i].Size() == 0 {
-				r.interest.operation = entry.GetIndex()
-			}
-		}
+	if m.GetType() == raftpb.MsgApp {
+		r.stashPayloads(m.GetEntries(), e.payloads)
 	}
 	// Hiding the window makes Raft send a snapshot. An error from Step only means that Raft ignored the message.
 	r.window.hidden = r.fullDiskSnapshotDue(from, m) || r.returnsFarBehind(from, m)
@@ -113,6 +108,16 @@ func (r *replica) receive(e *messageEvent) {
 			if notice := from.flow.notices.acknowledge(hasSignal(m, signalNoReaders)); notice != nil {
 				r.sendAppend(notice)
 			}
+		}
+	}
+}
+
+// stashPayloads keeps the payloads of an append until Raft returns its entries for storage.
+func (r *replica) stashPayloads(entries []*raftpb.Entry, payloads []wal.Payload) {
+	for i, entry := range entries {
+		r.stash = append(r.stash, stashedPayload{entry.GetIndex(), entry.GetTerm(), payloads[i]})
+		if payloads[i].Size() == 0 {
+			r.interest.operation = entry.GetIndex()
 		}
 	}
 }
