@@ -2,6 +2,7 @@ package partition
 
 import (
 	"fmt"
+	"slices"
 
 	"millrace/node/host"
 )
@@ -130,27 +131,51 @@ func (s *SegmentInfo) valid() bool {
 // vacant reports whether the segment covers offsets but has no batches, and therefore no file.
 func (s *SegmentInfo) vacant() bool { return s.Bytes == 0 && s.End > s.Base }
 
+// CheckpointImage is a checkpoint in a form that costs nothing for the segments and producers that have not changed.
+// It is immutable.
+type CheckpointImage struct {
+	// rest has no Producers, and only the active one of the Segments.
+	rest Checkpoint
+	// rolled are the other segments. Successive images share the slice until one of them changes.
+	rolled    []SegmentInfo
+	producers ProducersImage
+}
+
+// ImageOf returns the image of c, with producers in place of c.Producers.
+func ImageOf(c Checkpoint, producers ProducersImage) CheckpointImage {
+	last := len(c.Segments) - 1
+	rolled := c.Segments[:last]
+	c.Segments, c.Producers = []SegmentInfo{c.Segments[last]}, nil
+	return CheckpointImage{rest: c, rolled: rolled, producers: producers}
+}
+
+// whole returns the checkpoint with all segments and the encoded producers.
+func (m *CheckpointImage) whole() Checkpoint {
+	c := m.rest
+	c.Segments, c.Producers = slices.Concat(m.rolled, c.Segments), m.producers.Encode(nil)
+	return c
+}
+
 // PendingCheckpoint is a checkpoint whose segment writes are in flight.
 type PendingCheckpoint struct {
-	checkpoint Checkpoint
-	producers  ProducersImage // encoded by Wait, outside the owner's task
-	written    *host.Future[error]
+	image   CheckpointImage
+	written *host.Future[error]
 }
 
 // Wait blocks until all data that the checkpoint describes is written. The caller must then make it durable with
 // Disk.SyncAll. Any task may call it.
 func (p *PendingCheckpoint) Wait() (Checkpoint, error) {
-	c, producers, err := p.WaitImage()
-	if err == nil {
-		c.Producers = producers.Encode(nil)
+	image, err := p.WaitImage()
+	if err != nil {
+		return Checkpoint{}, err
 	}
-	return c, err
+	return image.whole(), nil
 }
 
-// WaitImage is like Wait, but returns the producers separately instead of encoding them.
-func (p *PendingCheckpoint) WaitImage() (Checkpoint, ProducersImage, error) {
+// WaitImage is like Wait, but neither copies the segments nor encodes the producers.
+func (p *PendingCheckpoint) WaitImage() (CheckpointImage, error) {
 	if err := p.written.Get(); err != nil {
-		return Checkpoint{}, ProducersImage{}, fmt.Errorf("checkpoint %v: %w", p.checkpoint.ID, err)
+		return CheckpointImage{}, fmt.Errorf("checkpoint %v: %w", p.image.rest.ID, err)
 	}
-	return p.checkpoint, p.producers, nil
+	return p.image, nil
 }

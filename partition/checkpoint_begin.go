@@ -19,7 +19,7 @@ func (l *Log) BeginCheckpoint() *PendingCheckpoint {
 		l.compaction.begun = true
 	}
 	l.releaseCorrupt()
-	p.checkpoint, p.producers = l.describe(), l.producers.Image()
+	p.image = l.describe()
 	// The barrier follows all writes above. Without it SyncAll could overtake them, and a power failure would leave a
 	// checkpoint that describes bytes missing from the file.
 	l.writer.post(writeOp{kind: barrier, done: p.written})
@@ -32,17 +32,32 @@ func (l *Log) BeginCheckpoint() *PendingCheckpoint {
 	return p
 }
 
-// describe returns the log's state as a Checkpoint without Producers. It includes the pending fills that were taken
-// before the last BeginCheckpoint.
-func (l *Log) describe() Checkpoint {
+// describe returns the log's state. It includes the pending fills that were taken before the last BeginCheckpoint.
+func (l *Log) describe() CheckpointImage {
 	c := Checkpoint{ID: l.id, LogStart: l.logStart, End: l.end, LastStable: l.lastStable(), Epochs: slices.Clone(l.epochs),
-		Segments: l.plannedSegments(true), Generations: l.generations.Load(), Marks: l.checkpointMarks(),
+		Generations: l.generations.Load(), Marks: l.checkpointMarks(),
 		Aborted: l.plannedAborted(), External: l.external()}
 	for _, r := range l.damaged {
 		c.Damaged = append(c.Damaged, r.info)
 	}
-	c.Held = heldBy(c.Segments)
-	return c
+	if len(l.fills) > 0 {
+		c.Segments = l.plannedSegments(true)
+		c.Held = heldBy(c.Segments)
+		return ImageOf(c, l.producers.Image())
+	}
+	if len(l.described.rolled) != len(l.rolled) {
+		l.described.rolled = l.segments()[:len(l.rolled)]
+		l.described.held = heldBy(l.described.rolled)
+	}
+	c.Segments = []SegmentInfo{l.info}
+	c.Held = appendHeld(slices.Clone(l.described.held), c.Segments)
+	return CheckpointImage{rest: c, rolled: l.described.rolled, producers: l.producers.Image()}
+}
+
+// describedSegments is what a checkpoint says about the rolled segments. Its slices are immutable.
+type describedSegments struct {
+	rolled []SegmentInfo
+	held   []OffsetRange
 }
 
 // Checkpoint calls BeginCheckpoint and waits for the writes. The result is not durable yet.
@@ -93,13 +108,15 @@ func (l *Log) trimIndexEntries() {
 		l.entriesFrom = from
 	}
 	shared := true // with the published view
-	for i, r := range l.rolled {
-		if r.info.Base >= l.checkpointBase || r.entriesFrom >= r.info.Entries {
+	for i := 0; i < len(l.rolled) && l.rolledWithEntries > 0; i++ {
+		r := l.rolled[i]
+		if r.info.Base >= l.checkpointBase || !r.hasEntries() {
 			continue
 		}
 		if shared {
 			l.rolled, shared = slices.Clone(l.rolled), false
 		}
 		l.rolled[i] = &rolledSegment{seg: r.seg, info: r.info, entriesFrom: r.info.Entries, aborted: r.aborted}
+		l.rolledWithEntries--
 	}
 }

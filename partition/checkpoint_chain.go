@@ -26,10 +26,9 @@ const (
 // edits, and never change. The head holds the newest ones and all other fields, and is replaced by each checkpoint.
 // The zero value is a chain without stored parts. It is for one task at a time.
 type CheckpointChain struct {
-	// previous and producers are the result of all edits.
-	previous  Checkpoint
-	producers ProducersImage
-	parts     int
+	// previous is the result of all edits.
+	previous CheckpointImage
+	parts    int
 	// pending are the edits in the head.
 	pending []byte
 	// stored is the size of all edits, and live about the size that they would have after a rewrite.
@@ -47,21 +46,20 @@ type ChainUpdate struct {
 // Parts returns the number of stored parts.
 func (h *CheckpointChain) Parts() int { return h.parts }
 
-// Next encodes a checkpoint, with producers in place of c.Producers. The caller must store all updates in order. A
-// checkpoint of up to about wholeBytes, or below feature level 11, has no parts, and its head is that of Encode.
-func (h *CheckpointChain) Next(c Checkpoint, producers ProducersImage, at level.Level, wholeBytes int) ChainUpdate {
-	c.Producers = nil
+// Next encodes a checkpoint. The caller must store all updates in order. A checkpoint of up to about wholeBytes, or
+// below feature level 11, has no parts, and its head is that of Encode.
+func (h *CheckpointChain) Next(next CheckpointImage, at level.Level, wholeBytes int) ChainUpdate {
 	storedParts := h.parts
-	if at < level.Eleven || c.listBytes()+producers.Size() <= wholeBytes {
+	if at < level.Eleven || next.fits(wholeBytes) {
 		*h = CheckpointChain{}
-		c.Producers = producers.Encode(nil)
+		c := next.whole()
 		return ChainUpdate{Head: c.Encode(nil, at), Parts: make([][]byte, storedParts)}
 	}
-	h.edit(&c, producers)
+	h.edit(&next)
 	if h.stored > h.live+h.live/2 {
 		// The rewrite is at most twice as large as the obsolete edits, so its cost is proportional to the changes too.
 		*h = CheckpointChain{}
-		h.edit(&c, producers)
+		h.edit(&next)
 	}
 	u := ChainUpdate{First: h.parts}
 	if len(h.pending) > wholeBytes/2 {
@@ -74,34 +72,39 @@ func (h *CheckpointChain) Next(c Checkpoint, producers ProducersImage, at level.
 	return u
 }
 
-// listBytes estimates the encoded size of the lists that a chain stores as edits, without the producers.
-func (c *Checkpoint) listBytes() int {
+// fits estimates whether the lists that a chain stores as edits, and the producers, take at most limit bytes.
+func (m *CheckpointImage) fits(limit int) bool {
 	const epochBytes = 6
-	size := SegmentStateBytes*len(c.Segments) + ExtentStateBytes*len(c.Remote.All()) +
-		AbortedStateBytes*(len(c.Aborted)+len(c.Foreign)) + epochBytes*len(c.Epochs)
-	for i := range c.Segments {
-		size += len(c.Segments[i].pieces)
+	c := &m.rest
+	size := SegmentStateBytes*(len(m.rolled)+1) + ExtentStateBytes*len(c.Remote.All()) +
+		AbortedStateBytes*(len(c.Aborted)+len(c.Foreign)) + epochBytes*len(c.Epochs) +
+		len(c.Segments[0].pieces) + m.producers.Size()
+	for i := 0; i < len(m.rolled) && size <= limit; i++ {
+		size += len(m.rolled[i].pieces)
 	}
-	return size
+	return size <= limit
 }
 
-// edit appends the difference between the previous checkpoint and c to the pending edits.
-func (h *CheckpointChain) edit(c *Checkpoint, producers ProducersImage) {
+// edit appends the difference between the previous checkpoint and next to the pending edits.
+func (h *CheckpointChain) edit(next *CheckpointImage) {
 	w := editWriter{b: h.pending}
-	epochList.diff(&w, h.previous.Epochs, c.Epochs)
-	segmentList.diff(&w, h.previous.Segments, c.Segments)
-	abortedList.diff(&w, h.previous.Aborted, c.Aborted)
-	abortedList.diff(&w, h.previous.Foreign, c.Foreign)
-	extentList.diff(&w, h.previous.Remote.All(), c.Remote.All())
-	diffProducers(&w, h.producers, producers)
+	from, to := &h.previous.rest, &next.rest
+	epochList.diff(&w, from.Epochs, to.Epochs)
+	kept := segmentList.diffPart(&w, h.previous.rolled, next.rolled, 0)
+	segmentList.diffPart(&w, from.Segments, to.Segments, kept)
+	w.b = append(w.b, editEnd)
+	abortedList.diff(&w, from.Aborted, to.Aborted)
+	abortedList.diff(&w, from.Foreign, to.Foreign)
+	extentList.diff(&w, from.Remote.All(), to.Remote.All())
+	diffProducers(&w, h.previous.producers, next.producers)
 	h.stored += int64(len(w.b) - len(h.pending))
 	h.live += int64(w.growth)
 	h.pending = w.b
-	h.previous, h.producers = *c, producers
+	h.previous = *next
 }
 
 func (h *CheckpointChain) encodeHead(at level.Level) []byte {
-	rest := h.previous
+	rest := h.previous.rest
 	frozen := int64(0)
 	if rest.Remote != nil && rest.Remote.Frozen {
 		frozen = 1
@@ -109,7 +112,7 @@ func (h *CheckpointChain) encodeHead(at level.Level) []byte {
 	rest.Epochs, rest.Segments, rest.Aborted, rest.Foreign, rest.Remote = nil, nil, nil, nil, nil
 	return sections.AppendSized(rest.ID.append([]byte{checkpointVersionChained}), func(b []byte) []byte {
 		return sections.Append(rest.appendFields(b, at), sectionChain, func(b []byte) []byte {
-			b = appendSigned(b, int64(h.parts), h.stored, h.live, h.producers.lastExpiry, frozen)
+			b = appendSigned(b, int64(h.parts), h.stored, h.live, h.previous.producers.lastExpiry, frozen)
 			return append(b, h.pending...)
 		})
 	})
@@ -126,12 +129,13 @@ func DecodeChain(head []byte, part func(number int) []byte) (Checkpoint, *Checkp
 	}
 	c := Checkpoint{ID: f.id()}
 	var frozen bool
+	var producers ProducersImage
 	f.sections(f.Sized(), func(tag uint64, g *fields) bool {
 		if tag != sectionChain {
 			return c.section(tag, g)
 		}
 		h.parts, h.stored, h.live = int(g.Int32()), g.Signed(), g.Signed()
-		h.producers.lastExpiry = g.Signed()
+		producers.lastExpiry = g.Signed()
 		frozen = g.Signed() == 1
 		h.pending = slices.Clone(g.Bytes(len(g.Left)))
 		return true
@@ -143,11 +147,10 @@ func DecodeChain(head []byte, part func(number int) []byte) (Checkpoint, *Checkp
 	if err != nil {
 		return Checkpoint{}, nil, err
 	}
-	if err := c.applyEdits(edits, h.producers.lastExpiry, frozen); err != nil {
+	if err := c.applyEdits(edits, producers.lastExpiry, frozen); err != nil {
 		return Checkpoint{}, nil, err
 	}
-	h.previous = c
-	h.previous.Producers = nil
+	h.previous = ImageOf(c, producers)
 	return c, h, nil
 }
 
@@ -155,7 +158,7 @@ func DecodeChain(head []byte, part func(number int) []byte) (Checkpoint, *Checkp
 // memory of their producers.
 func (h *CheckpointChain) Resume(l *Log) {
 	if h.stored > 0 {
-		h.producers = l.producers.Image()
+		h.previous.producers = l.producers.Image()
 	}
 }
 

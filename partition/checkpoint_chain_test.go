@@ -22,7 +22,7 @@ type storedChain struct {
 
 // save stores a checkpoint, and returns the bytes that it has written.
 func (s *storedChain) save(c Checkpoint, producers *Producers, at level.Level, wholeBytes int) int {
-	u := s.chain.Next(c, producers.Image(), at, wholeBytes)
+	u := s.chain.Next(ImageOf(c, producers.Image()), at, wholeBytes)
 	s.head = u.Head
 	written := len(u.Head)
 	for i, part := range u.Parts {

@@ -59,15 +59,23 @@ var (
 
 // diff writes the edit that turns from into to.
 func (c *listCodec[T]) diff(w *editWriter, from, to []T) {
+	c.diffPart(w, from, to, 0)
+	w.b = append(w.b, editEnd)
+}
+
+// diffPart writes the operations for a part of the lists, which follows kept elements that have no operation yet. It
+// returns the number of such elements at its end.
+func (c *listCodec[T]) diffPart(w *editWriter, from, to []T, kept int) int {
 	for {
-		kept := commonPrefix(from, to)
-		from, to = from[kept:], to[kept:]
+		same := commonPrefix(from, to)
+		from, to = from[same:], to[same:]
+		kept += same
 		if len(from)+len(to) == 0 {
-			w.b = append(w.b, editEnd)
-			return
+			return kept
 		}
 		removed, inserted := c.nextMatch(from, to)
 		w.putCount(editKeep, kept)
+		kept = 0
 		w.putCount(editRemove, removed)
 		if removed > 0 {
 			w.growth -= len(c.encode(nil, from[:removed]))

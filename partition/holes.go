@@ -6,8 +6,10 @@ import (
 )
 
 // heldBy returns the offset ranges that sorted, disjoint segments cover. Adjacent ranges are merged.
-func heldBy(segments []SegmentInfo) []OffsetRange {
-	var out []OffsetRange
+func heldBy(segments []SegmentInfo) []OffsetRange { return appendHeld(nil, segments) }
+
+// appendHeld is heldBy for segments that follow the ranges of out. It may extend the last of those in place.
+func appendHeld(out []OffsetRange, segments []SegmentInfo) []OffsetRange {
 	for i := range segments {
 		s := &segments[i]
 		switch {

@@ -74,7 +74,7 @@ func (l *Log) checkOffsets() error {
 // checkSegments verifies the rolled and active segments, and recomputes the totals that setRolled caches.
 func (l *Log) checkSegments() error {
 	var bytes, previousEnd int64
-	maxTimestamp, hasHoles := int64(-1), false
+	maxTimestamp, hasHoles, withEntries := int64(-1), false, 0
 	for i, r := range l.rolled {
 		if err := r.checkInvariants(previousEnd); err != nil {
 			return err
@@ -83,6 +83,16 @@ func (l *Log) checkSegments() error {
 		maxTimestamp = max(maxTimestamp, r.info.MaxTimestamp)
 		hasHoles = hasHoles || (i > 0 && r.info.Base > previousEnd)
 		previousEnd = r.info.End
+		if r.hasEntries() {
+			withEntries++
+		}
+	}
+	if l.rolledWithEntries != withEntries {
+		return fmt.Errorf("got a count of %d segments with index entries, want %d", l.rolledWithEntries, withEntries)
+	}
+	describes := func(s SegmentInfo, r *rolledSegment) bool { return s == r.info }
+	if kept := l.described.rolled; len(kept) > 0 && !slices.EqualFunc(kept, l.rolled, describes) {
+		return fmt.Errorf("got the segments %+v for the next checkpoint, want %+v", kept, l.segments()[:len(l.rolled)])
 	}
 	if l.rolledBytes != bytes || l.rolledMaxTimestamp != maxTimestamp || l.hasHoles != hasHoles {
 		return fmt.Errorf("got cached totals of %d bytes, timestamp %d and holes %t, want %d, %d and %t",

@@ -95,6 +95,10 @@ type Log struct {
 	rolledBytes, rolledMaxTimestamp int64
 	// rolledAborted counts their aborted transactions, and rolledChecksums the bytes of their pieceLists.
 	rolledAborted, rolledChecksums int
+	// rolledWithEntries counts those that have index entries in memory.
+	rolledWithEntries int
+	// described is kept for the next checkpoint, which then need not read them. It is empty once they have changed.
+	described describedSegments
 
 	dirty   bool
 	dropped bool
@@ -116,6 +120,9 @@ type rolledSegment struct {
 	// aborted lists the aborted transactions whose markers are in this segment, sorted by marker offset.
 	aborted []AbortedTransaction
 }
+
+// hasEntries reports whether some of the segment's index entries are in memory.
+func (r *rolledSegment) hasEntries() bool { return r.entriesFrom < r.info.Entries }
 
 // ID returns the partition's id.
 func (l *Log) ID() ID { return l.id }
@@ -281,13 +288,17 @@ func (l *Log) deleteBelow(offset int64) {
 
 func (l *Log) setRolled(rolled []*rolledSegment) {
 	l.rolled, l.rolledBytes, l.rolledMaxTimestamp, l.hasHoles = rolled, 0, -1, false
-	l.rolledAborted, l.rolledChecksums = 0, 0
+	l.rolledAborted, l.rolledChecksums, l.rolledWithEntries = 0, 0, 0
+	l.described = describedSegments{}
 	for i, r := range rolled {
 		l.hasHoles = l.hasHoles || (i > 0 && rolled[i-1].info.End < r.info.Base)
 		l.rolledBytes += r.info.Bytes
 		l.rolledAborted += len(r.aborted)
 		l.rolledChecksums += len(r.info.pieces)
 		l.rolledMaxTimestamp = max(l.rolledMaxTimestamp, r.info.MaxTimestamp)
+		if r.hasEntries() {
+			l.rolledWithEntries++
+		}
 	}
 }
 

@@ -181,7 +181,6 @@ func (l *Log) adoptManifest(m Manifest) error {
 // Record returns a checkpoint of the log directly after Install. It refers to no unsynced appends, so the caller can
 // write it to the WAL without a SyncAll.
 func (l *Log) Record() Checkpoint {
-	c := l.describe()
-	c.Producers = l.producers.Encode(nil)
-	return c
+	image := l.describe()
+	return image.whole()
 }

@@ -108,6 +108,9 @@ func (v *View) undecidable(offset int64) bool {
 // plannedAborted returns the aborted transactions in the segments of plannedSegments(true), sorted by marker offset.
 func (l *Log) plannedAborted() (out []AbortedTransaction) {
 	out = slices.Grow(out, l.rolledAborted+len(l.aborted))
+	if l.rolledAborted == 0 && len(l.fills) == 0 {
+		return append(out, l.aborted...)
+	}
 	replaced := map[*segment]bool{}
 	for _, f := range l.fills {
 		if !f.begun {

@@ -191,11 +191,11 @@ func (r *replica) completeCaptures() {
 // and queues. It runs in the checkpointer's task.
 func (c *Captured) Collect() error {
 	for _, p := range c.partitions {
-		checkpoint, producers, err := p.pending.WaitImage()
+		image, err := p.pending.WaitImage()
 		if err != nil {
 			return fmt.Errorf("flush partition %s: %w", p.id, err)
 		}
-		update := p.chain.Next(checkpoint, producers, c.level, c.wholeBytes)
+		update := p.chain.Next(image, c.level, c.wholeBytes)
 		c.state = p.appendRecords(c.state, p.id, update)
 	}
 	c.state = c.queues.appendRecords(c.state)

@@ -325,7 +325,8 @@ func (s *partitions) install(m *manifest) ([]wal.State, error) {
 		}
 		s.touch(hosted)
 		s.queues.set(p.ID, p.Queues)
-		update := s.chainOf(p.ID).Next(hosted.log.Record(), hosted.log.Producers().Image(), s.o.level(), s.wholeBytes)
+		image := partition.ImageOf(hosted.log.Record(), hosted.log.Producers().Image())
+		update := s.chainOf(p.ID).Next(image, s.o.level(), s.wholeBytes)
 		state = p.appendRecords(state, p.ID, update)
 	}
 	for p := range s.all {
