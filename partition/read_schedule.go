@@ -14,6 +14,9 @@ const (
 	// maxPrefetches limits the tasks that load the range after one that was read, and maxPrefetchBytes that range.
 	maxPrefetches    = 16
 	maxPrefetchBytes = 4 << 20
+	// maxFastPrefetchBytes applies to a consumer of a fast volume. Its next fetch would otherwise wait for the rest,
+	// and the search for its last batch would make the kernel read small pages there, which take more CPU.
+	maxFastPrefetchBytes = 16 << 20
 	// pacedReadReport is how long PacedReadBytes reports a paced read.
 	pacedReadReport = 10 * time.Second
 )
@@ -41,14 +44,19 @@ func (x *segmentReader) load(h *handle, pos, end int64) {
 	if !ok || unpaced || end-pos <= readAhead {
 		return
 	}
-	if s.o.Scheduler.ReadBytes(x.class) == 0 {
+	piece := s.o.Scheduler.ReadBytes(x.class)
+	if piece == 0 {
 		return
 	}
 	if !file.Cached(pos, end-pos) {
 		h.loading.Do(func() { s.loadPieces(file, x.class, pos, end, x.size) })
 	}
+	limit := int64(maxPrefetchBytes)
+	if x.class == iosched.Read && piece == iosched.LargePage {
+		limit = maxFastPrefetchBytes
+	}
 	// The next read also needs the header after its range.
-	x.prefetch(h, file, end, min(end+min(end-pos, maxPrefetchBytes)+2*readAhead, x.written))
+	x.prefetch(h, file, end, min(end+min(end-pos, limit)+2*readAhead, x.written))
 }
 
 // prefetch loads a range in another task, while the reader works on the previous one.
