@@ -319,7 +319,8 @@ func (fm *fileManager) create(s *spareFile) error {
 const fillBytes = 256 << 10
 
 // zeroFill writes zeros to a new file. It stops early if the writer is waiting for the file or is writing faster than
-// the zeroing proceeds: at that rate, journal commits cost less than writing every block twice.
+// the zeroing proceeds: at that rate, journal commits cost less than writing every block twice. So they do on a
+// volume that is short of bytes.
 func (fm *fileManager) zeroFill(f host.File, size int64) error {
 	zeros := fm.host.Buffers.Get(int(min(fillBytes, size)))
 	defer zeros.Release()
@@ -327,6 +328,9 @@ func (fm *fileManager) zeroFill(f host.File, size int64) error {
 	before := fm.writtenBytes.Load()
 	awaited := func() bool { return fm.waitingForFile.Load() > 0 }
 	for at := int64(0); at < size && !awaited() && fm.writtenBytes.Load()-before <= at; at += fillBytes {
+		if !fm.o.IgnoreSaturation && fm.o.Scheduler.Shortage().Bytes > 0 {
+			break
+		}
 		n := min(fillBytes, size-at)
 		grant, ok := fm.o.Scheduler.AcquireUnless(iosched.Prepare, n, fm.waiter, awaited)
 		if !ok {
