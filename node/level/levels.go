@@ -116,7 +116,7 @@ var brings = [Newest + 1][]string{
 	Twelve: {
 		"changing offsets.retention.minutes and transactional.id.expiration.ms without a restart",
 		"elections that wait for an intact replica after a torn or corrupt last write",
-		"permissions for the retention holds of share groups, and a topic's maximum for them; " +
+		"permissions for the retention holds of share groups, and a topic's maximum for them",
 		"fewer messages to followers that have no consumers",
 	},
 }

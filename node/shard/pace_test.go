@@ -49,6 +49,9 @@ func TestLateAppendDoesNotDelayFailover(t *testing.T) {
 	err := inGroups(nil, func(s *scripted) error {
 		old, held := s.leader(), map[*groupNode]*raftpb.Message{}
 		s.slow = 50 * time.Microsecond
+		for _, n := range s.nodes { // only a follower with consumers gets commit notices
+			n.withShard("consumer", (*Shard).NoteFollowerFetch)
+		}
 		s.loses = func(to *groupNode, m *raftpb.Message, _ []OutgoingPayload) bool {
 			if m.GetType() == raftpb.MsgApp && len(m.GetEntries()) == 0 {
 				held[to] = m
