@@ -93,10 +93,11 @@
 // small partitions at once. Latency is measured from the scheduled send time.
 //
 // queue (queue.go, queue_restart.go) runs one broker after the other, since a consumer has to stay in its group
-// across the rounds: Kafka takes seconds to assign partitions to a new one. docs/performance.md has the method.
+// across the rounds: Kafka takes seconds to assign partitions to a new one. docs/queues.md has the method.
 //
 // stalls, overload, fairness and volumes run on a testbed (testbed.go): Millrace on loop devices or in cgroups,
-// which are removed afterwards. Each measures its own baseline in the same run. docs/performance.md has the methods.
+// which are removed afterwards. Each measures its own baseline in the same run. The methods are in
+// docs/disks.md, docs/overload.md and docs/performance.md.
 //
 // # Limited volumes
 //
