@@ -75,6 +75,9 @@ func (s *Set) awaitCatalog(response *host.Future[error]) error {
 		if announced {
 			s.cluster.inbox.Post(unregisteredEvent(false))
 		}
+		if followWait != "" {
+			s.o.Blocked("")
+		}
 	}()
 	for {
 		if err, ok := response.Try(); ok {
