@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -35,6 +36,8 @@ func suggestion(c *cobra.Command, typed string) string {
 			}
 		}
 	}
+	// The first of equally near names wins, and a missing letter is likelier than an extra one.
+	slices.SortStableFunc(names, func(a, b string) int { return len(b) - len(a) })
 	if nearest := config.Nearest(strings.ToLower(typed), names); nearest != "" && len(meant) == 0 {
 		meant = append(meant, c.CommandPath()+" "+nearest)
 	}
