@@ -84,7 +84,7 @@ var (
 		limit("ordered-queues.md#what-lets-a-key-go-on", "even if the removed record was locked"))
 	ExemptLetterOfDeletedJob = forgive("letter-of-deleted-job", Q8,
 		"The dead letter of a deleted record need not have a copy of it.",
-		limit("queues.md#dead-letters", "If the record was removed first or is too large"))
+		limit("queues.md#dead-letters", "If the record was removed first, is too large"))
 	ExemptStartBehindLetter = forgive("start-behind-letter", Q7,
 		"The start offset may be below the log start offset if its record can be waiting for a dead letter.",
 		limit("queues.md#dead-letters", "start offset stays at a record that waits for its letter"))
