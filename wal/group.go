@@ -34,7 +34,7 @@ func (w *writer) write() error {
 	}
 	g.file, g.offset, g.firstFile = w.tail, w.tailOffset, header.firstFile
 	g.hasCopies, g.needsMark = b.hasCopies, b.needsMark
-	g.group, w.group, w.holdsPayloads = w.group, g.group[:0], false
+	g.group, w.group = w.group, g.group[:0]
 	w.tailOffset += w.staging.size
 	w.lastSequence++
 	w.needsMark = b.needsMark

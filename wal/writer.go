@@ -21,7 +21,6 @@ type writer struct {
 	indivisible   int      // number of appends at the front of the backlog that must share a group
 	eventBuf      []event
 	group         []Append       // appends of the group being assembled
-	holdsPayloads bool           // the payload buffers of group have not been released yet
 	dirty         []*shardLedger // shards that need a shard record in the next group
 	nextFile      *logFile       // the prepared file that will become the tail, or nil
 	requestedSize int64          // size of the file requested from the file manager; 0 if no request is pending
@@ -188,7 +187,7 @@ func (w *writer) commit() {
 			break
 		}
 	}
-	w.group, w.holdsPayloads = append(w.group[:0], w.backlog[:n]...), true
+	w.group = append(w.group[:0], w.backlog[:n]...)
 	rest := copy(w.backlog, w.backlog[n:])
 	clear(w.backlog[rest:])
 	w.backlog, w.indivisible = w.backlog[:rest], 0
@@ -302,19 +301,10 @@ func (w *writer) fail(err error) {
 	if w.failed == nil {
 		w.failed = err
 	}
-	w.releaseGroup()
-	w.group = notifyDone(w.group, w.failed)
-}
-
-// releaseGroup releases the payload buffers of w.group, which has failed before its write. It is idempotent.
-func (w *writer) releaseGroup() {
-	if !w.holdsPayloads {
-		return
-	}
-	w.holdsPayloads = false
 	for i := range w.group {
 		w.group[i].release()
 	}
+	w.group = notifyDone(w.group, w.failed)
 }
 
 // finish shuts the log down: it fails all unacknowledged appends, stops the workers and the file manager, closes the

@@ -25,9 +25,12 @@ const (
 // MaxUnacknowledgedBytes returns how much a leader may have sent to one follower, given Options.EntryBytes. The last
 // entry may exceed the send window, and one more entry's size is for the headers of the messages.
 func MaxUnacknowledgedBytes(entryBytes int) int64 {
-	entry := int64(cmp.Or(entryBytes, defaultEntryBytes))
-	return max(inflightEntries*entry, minInflightBytes) + 2*entry
+	entry := cmp.Or(entryBytes, defaultEntryBytes)
+	return int64(sendWindowBytes(entry) + 2*entry)
 }
+
+// sendWindowBytes returns the size of a send window for entries of up to entryBytes.
+func sendWindowBytes(entryBytes int) int { return max(inflightEntries*entryBytes, minInflightBytes) }
 
 // sendWindow is a leader's flow control for one follower. Appends that do not fit, or wait for an upload, are queued in
 // order; Raft regards them as sent.
@@ -134,7 +137,7 @@ func (r *replica) sendHeld(f *sendWindow) {
 
 // hasSpace reports whether a send window allows another append.
 func (r *replica) hasSpace(f *sendWindow) bool {
-	return len(f.sent) < initialSendWindow+f.widened && f.bytes < max(inflightEntries*r.o.EntryBytes, minInflightBytes)
+	return len(f.sent) < initialSendWindow+f.widened && f.bytes < sendWindowBytes(r.o.EntryBytes)
 }
 
 // head returns the first queued append as it is to be sent, or false while its payload is being uploaded.

@@ -12,6 +12,7 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
+	"millrace/internal/system/ctxtime"
 )
 
 // refreshInterval is the pause between two samples on a terminal.
@@ -139,10 +140,8 @@ func refresh(ctx context.Context, s *cli.Session, top *admin.Top, sample func() 
 		if _, err := fmt.Fprint(cli.Unescaped(s.Out), clearScreen+text); err != nil {
 			return err
 		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(refreshInterval):
+		if ctxtime.Sleep(ctx, refreshInterval) != nil {
+			break
 		}
 		if next, err := sample(); err == nil {
 			text = screen(next, s.Out)
