@@ -66,7 +66,7 @@ func installClientMigration(ctx context.Context) (_ runner, err error) {
 		return []stage{
 			{"Kafka runs at a round trip of 20 ms", x.startDistant},
 			{"seven clients run on Kafka at their defaults, librdkafka with Avro", x.startOnKafka},
-			{"each is held for two minutes without an error", x.holdAll},
+			{"each waits for two minutes without an error", x.holdAll},
 			{"each group continues here", x.releaseAll},
 			{"sarama goes back alone, and moves again", x.returnOne},
 			{"the cutover restarts no client, and the registry takes new schemas", x.finish},

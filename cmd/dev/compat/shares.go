@@ -31,7 +31,7 @@ var shareChecks = []shareCheck{
 	{name: "delivery limit", detail: "with a limit of 3, records that are always released come three times", run: (*shareQueue).deliveryLimit},
 	{name: "member leaves", detail: "its records go to the next member without a wait for their locks", run: (*shareQueue).memberLeaves},
 	{name: "lock expiry", detail: "a record that is not acknowledged goes to another member, not before its lock ends", run: (*shareQueue).lockExpiry},
-	{name: "lock renewal", detail: "a record is held beyond the lock duration, and accepted", run: (*shareQueue).lockRenewal, version2: true},
+	{name: "lock renewal", detail: "a record stays locked beyond the lock duration, and is accepted", run: (*shareQueue).lockRenewal, version2: true},
 	{name: "record limit", detail: "a member gets 5 records of a batch of 20, and a second one others of that batch", run: (*shareQueue).recordLimit, version2: true},
 	{name: "several members", detail: "three members share one partition; each record once", run: (*shareQueue).severalMembers},
 	{name: "read committed", detail: "96 committed records; none that was aborted, is open, or lies behind that", run: (*shareQueue).readCommitted},

@@ -47,7 +47,7 @@ type MirrorDefineRequest struct {
 	// FollowRetention gives the topics of a failback the source's retention and deletions. It needs feature level 8.
 	FollowRetention bool `json:"followRetention,omitempty"`
 	// Rolling is the pattern of the topics whose writes are forwarded, and needs feature level 10. An empty one ends the
-	// forwarding and the holds of groups. Nil keeps the present one.
+	// forwarding and the waiting of groups. Nil keeps the present one.
 	Rolling *string `json:"rolling,omitempty"`
 }
 
@@ -143,7 +143,7 @@ type MirrorStatus struct {
 	GroupsAt    time.Time     `json:"groupsCopiedAt,omitzero"`
 	GroupsInUse []string      `json:"groupsInUse,omitempty"`
 	Topics      []MirrorTopic `json:"topics"`
-	// Rolling is set while the mirror forwards writes and holds groups.
+	// Rolling is set while the mirror forwards writes and makes groups wait.
 	Rolling *MirrorRolling `json:"rolling,omitempty"`
 }
 

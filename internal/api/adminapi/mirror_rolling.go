@@ -41,7 +41,7 @@ type MirrorMovingGroup struct {
 	Members []MirrorMember `json:"sourceMembers,omitempty"`
 	// Warnings say what it could skip or repeat, each with its remedy.
 	Warnings []string `json:"warnings,omitempty"`
-	// StalledSeconds is for how long it has been held without being seen to run at the source.
+	// StalledSeconds is for how long it has waited without being seen to run at the source.
 	StalledSeconds float64 `json:"stalledSeconds,omitempty"`
 }
 

@@ -91,7 +91,7 @@ type Counts struct {
 	Letters      int64     `json:"waitingLetters"`
 	LetterReason string    `json:"letterReason,omitempty"`
 	LetterSince  time.Time `json:"letterSince,omitzero"`
-	// Blocked says why a limit or the object store holds up records.
+	// Blocked says why a limit or the object store blocks records.
 	Blocked string `json:"blocked,omitempty"`
 	// BehindKey counts the records that wait for another record of their key. They do not count as Delayed.
 	BehindKey int64 `json:"behindKey,omitempty"`

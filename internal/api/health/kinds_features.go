@@ -40,7 +40,7 @@ var (
 	})
 	MirrorGroupStalled = define(Kind{
 		Name: "mirror-group-stalled", Severity: Error,
-		Meaning: "A rolling mirror has held a group for 30 seconds in which it was not seen to run at the source.",
+		Meaning: "A group has waited for a rolling mirror for 30 seconds, and was not seen to run at the source.",
 		Cause:   "the mirror cannot tell where the group continues",
 		Action: "remove the cause that `millrace mirror status {mirror}` shows, or move the group's members back to " +
 			"the source",
@@ -152,13 +152,14 @@ var (
 		Action: "create or correct the dead letter topic, and the letters follow by themselves" + seeQueue,
 	})
 	QueueBlocked = define(Kind{
-		Name: "queue-blocked", Severity: Warning, Meaning: "A limit or the bucket holds up records of a share group.",
+		Name: "queue-blocked", Severity: Warning, Meaning: "A limit or the bucket blocks records of a share group.",
 		Cause:  "a limit is reached, or the bucket does not respond",
 		Action: "raise the limit or repair the storage that the cause names, and deliveries continue by themselves" + seeQueue,
 	})
 	QueueKeyLimit = define(Kind{
-		Name: "queue-key-limit", Severity: Warning, Meaning: "So many records of an ordered share group wait that later ones are held up, whatever their keys.",
-		Cause: "a key is stuck, or gets records faster than one worker finishes them",
+		Name: "queue-key-limit", Severity: Warning,
+		Meaning: "So many records of an ordered share group wait that later ones wait too, whatever their keys.",
+		Cause:   "a key is stuck, or gets records faster than one worker finishes them",
 		Action: "run `millrace queue explain {group} {topic} PARTITION` to see the keys with the most waiting records, and let those finish, " +
 			"or raise the limit that the cause names: the group's millrace.share.partition.max.waiting, " +
 			"or the broker's millrace.share.key.index.bytes",

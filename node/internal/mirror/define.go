@@ -179,7 +179,7 @@ func (s *Service) serveProbe(q *probeRequest) probeResponse {
 func (s *Service) delete(image *catalog.Image, l *Link, force bool, r *Report) error {
 	for t := range image.StoredTopics {
 		if l.copies(image, t.ID) && l.rolls() {
-			return fmt.Errorf("mirror %s still copies topics, forwards writes and holds groups: "+
+			return fmt.Errorf("mirror %s still copies topics, forwards writes and makes groups wait: "+
 				"cut over with `millrace mirror failover %[1]s --planned` first", l.Name)
 		}
 		if l.copies(image, t.ID) {

@@ -118,7 +118,7 @@ func (s *Service) Admit(c *core.Request, e groups.Entry) (wire.ErrorCode, string
 			until = max(until, w.first.Add(firstHold))
 		}
 		if c.Now() >= until || c.Closing() {
-			const why = "Mirror %s holds the group until it has stopped at the source: see `millrace mirror status`."
+			const why = "Mirror %s makes the group wait until it stops at the source: see `millrace mirror status`."
 			return wire.ErrCoordinatorLoadInProgress, fmt.Sprintf(why, l.Name)
 		}
 		c.Blocked(func() { c.Waiter.WaitUntil(min(until, c.Now().Add(planEvery/2))) })

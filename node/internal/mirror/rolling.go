@@ -26,7 +26,7 @@ type rollingLinks struct {
 	all       []*rollingLink
 }
 
-// rolls reports whether the mirror forwards writes and holds groups.
+// rolls reports whether the mirror forwards writes and makes groups wait.
 func (l *Link) rolls() bool { return l.Rolling != "" && !l.Ended }
 
 // compile needs a mirror that validate has accepted.
@@ -147,7 +147,7 @@ func (s *syncer) switchRolling(image *catalog.Image) ([]catalog.Command, error) 
 func (s *syncer) forwardingNotes(at *source.Cluster) []string {
 	names := s.forwardedTopics(at)
 	if len(names) == 0 {
-		return []string{"--rolling matches none of the mirror's topics: groups are held, but no write is forwarded"}
+		return []string{"--rolling matches none of the mirror's topics: groups wait, but no write is forwarded"}
 	}
 	var notes []string
 	for _, f := range s.checkWritable(names) {

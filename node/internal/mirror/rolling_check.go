@@ -101,7 +101,7 @@ func (s *syncer) checkKinds(at *source.Cluster, all []source.Group) (found findi
 	for _, kind := range []string{adminapi.GroupStreams, adminapi.GroupConnect, adminapi.GroupShare} {
 		found.add(refusalText("NAME", kind), false, byKind[kind])
 	}
-	found.add("these groups commit without members, and a rolling deploy cannot hold a manual assignment: "+
+	found.add("these groups commit without members, and a rolling deploy cannot delay a manual assignment: "+
 		adminapi.StopAndMove("NAME", "--groups GROUP"), false, manual)
 	return append(found, s.checkPositions(at, described)...)
 }

@@ -124,7 +124,7 @@ func (b brokerStatus) migrationProblems(mirror string) (all []health.Problem) {
 	about := func(id string) health.Subject { return health.Subject{Mirror: mirror, Group: id} }
 	for _, g := range b.Held {
 		if g.StalledSeconds >= stalledAfter.Seconds() {
-			message := fmt.Sprintf("mirror %s holds group %q, which is not seen to run at the source", mirror, g.Group)
+			message := fmt.Sprintf("group %q waits for mirror %s, but is not seen to run at the source", g.Group, mirror)
 			all = append(all, health.MirrorGroupStalled.Because(about(g.Group), message, g.Reason))
 		}
 	}

@@ -64,13 +64,14 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 		return core.Metric{Name: name, Help: help, Kind: core.MetricGauge}
 	}
 	lag := gauge("millrace_queue_lag_records", "Records of a topic that a share group has not finished, in the partitions that this node leads.")
-	locked := gauge("millrace_queue_locked_records", "Records of a topic that members of a share group hold, in the partitions that this node leads.")
+	locked := gauge("millrace_queue_locked_records",
+		"Records of a topic that members of a share group have locked, in the partitions that this node leads.")
 	delayed := gauge("millrace_queue_delayed_records", "Records of a topic that wait for their back-off or timestamp before a share group gets them.")
 	behindKey := gauge("millrace_queue_behind_key_records", "Records of a topic that wait for another record of their key in an ordered share group.")
 	keyBytes := gauge("millrace_queue_key_index_bytes",
 		"Estimated memory of the key indexes of an ordered share group, in the partitions that this node leads.")
 	blocked := gauge("millrace_queue_blocked_partitions",
-		"Partitions in which a limit or the object store holds up records of a share group.")
+		"Partitions in which a limit or the object store blocks records of a share group.")
 	age := gauge("millrace_queue_oldest_unfinished_seconds",
 		"Age of the first record that a share group has not finished, or with delayed delivery of the longest due, in the partition where it is highest.")
 	retained := gauge("millrace_queue_delay_retained_bytes",

@@ -30,8 +30,9 @@ func (f *client) addRuleCommand() *cobra.Command {
 		Use:   "add",
 		Short: "Add a rule",
 		Long: "Add a rule. It selects the requests that match all of --api, --topic, --client-id and --broker.\n\n" +
-			"--error responds with an error code, and does not apply the request. --delay holds the response. --action drop-request " +
-			"closes the connection instead of applying the request, and --action drop-response after applying it. With --delay, a drop " +
+			"--error responds with an error code, and does not apply the request. --delay postpones the response. " +
+			"--action drop-request closes the connection instead of applying the request, " +
+			"and --action drop-response after applying it. With --delay, a drop " +
 			"leaves the connection silent for that long, so that the client times out.",
 		Example: "  millrace fault rule add --api Produce --topic orders \\\n      --error NOT_LEADER_OR_FOLLOWER --times 3\n" +
 			"  millrace fault rule add --api Fetch --delay 2s --chance 0.1\n" +
@@ -65,7 +66,7 @@ func (f *client) addRuleCommand() *cobra.Command {
 	flags.Float64Var(&r.Chance, "chance", 0, "hit a request with this `PROBABILITY`, such as 0.1 (default: always)")
 	flags.StringVar(&r.Action, "action", "", "error, delay, drop-request or drop-response (default: what --error or --delay implies)")
 	flags.StringVar(&r.Error, "error", "", "respond with the error of this `NAME`, such as NOT_LEADER_OR_FOLLOWER")
-	flags.DurationVar(&delay, "delay", 0, "hold the response, or the end of a dropped connection, for this long")
+	flags.DurationVar(&delay, "delay", 0, "delay the response, or the end of a dropped connection, for this long")
 	flags.BoolVar(&r.Force, "force", false, "allow an error that the API never returns")
 	return c
 }

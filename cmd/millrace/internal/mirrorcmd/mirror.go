@@ -52,7 +52,8 @@ func (f *linkFlags) addSource(c *cobra.Command) {
 	c.Flags().StringVar(&f.Topics, "topics", "", "copy only the topics that match `PATTERN`, and _schemas")
 	c.Flags().StringVar(&f.Exclude, "exclude", "", "leave out the topics that match `PATTERN`")
 	c.Flags().BoolVar(&f.SkipACLs, "skip-acls", false, "do not copy ACLs")
-	c.Flags().StringVar(&f.rolling, "rolling", "", "for a rolling deploy: forward writes to `PATTERN`, and hold groups")
+	c.Flags().StringVar(&f.rolling, "rolling", "",
+		"for a rolling deploy: forward writes to `PATTERN`, and make groups wait")
 	f.options.add(c)
 }
 
@@ -216,7 +217,8 @@ func alterCommand(s *cli.Session) *cobra.Command {
 		Use:   "alter NAME",
 		Short: "Change a mirror's rate, topics or address",
 		Long: "Change the given settings of a mirror. A topic that it already copies continues until it is failed over or deleted. " +
-			"A change of --retention lists the records that it deletes. --rolling '' ends forwarding and holds.",
+			"A change of --retention lists the records that it deletes. " +
+			"--rolling '' ends forwarding, and groups no longer wait.",
 		Example: "  millrace mirror alter kafka --rate 20MB",
 		Args:    cobra.ExactArgs(1),
 		RunE:    func(c *cobra.Command, args []string) error { return alter(c, s, args[0], &flags, dryRun) },

@@ -330,7 +330,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "A limit or the bucket holds up records of share group {{ $labels.group }} in topic {{ $labels.topic }}"
+          summary: "A limit or the bucket blocks records of share group {{ $labels.group }} in topic {{ $labels.topic }}"
           kind: queue-blocked
           action: "Raise the limit or repair the storage that the cause names, and deliveries continue by themselves; see `millrace queue describe {{ $labels.group }}`. `millrace cluster health` names the cause."
       - alert: MillraceQueueNearRetention
