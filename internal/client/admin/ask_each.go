@@ -94,12 +94,14 @@ func (k Client) responsive(ctx context.Context) requestor {
 	return k.Kafka
 }
 
-// fallback sends a request to second if first fails.
+// fallback sends a request to second if first fails before the context ends. Once that has ended, the client library
+// may still be encoding the request, and sending it again would modify it.
 type fallback struct{ first, second requestor }
 
 func (f fallback) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
-	if a, err := f.first.Request(ctx, q); err == nil {
-		return a, nil
+	a, err := f.first.Request(ctx, q)
+	if err == nil || ctx.Err() != nil {
+		return a, err
 	}
 	return f.second.Request(ctx, q)
 }
