@@ -71,9 +71,9 @@ func (k Client) deleteBrokerRates(ctx context.Context, names []string) error {
 		for _, name := range names {
 			r.Configs = append(r.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Op: kmsg.IncrementalAlterConfigOpDelete})
 		}
-		q := kmsg.NewPtrIncrementalAlterConfigsRequest()
-		q.Resources = append(q.Resources, r)
 		send := func(to int32) error {
+			q := kmsg.NewPtrIncrementalAlterConfigsRequest()
+			q.Resources = append(q.Resources, r)
 			a, err := q.RequestWith(ctx, k.Kafka.Broker(int(to)))
 			if err != nil || len(a.Resources) == 0 {
 				return err
