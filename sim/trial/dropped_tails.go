@@ -114,6 +114,13 @@ func (b *broker) awaitedPeers() (peers []catalog.Member) {
 	return peers
 }
 
+// declareAwaited calls declareIfAwaited for each broker.
+func (t *trial) declareAwaited() {
+	for _, b := range t.brokers {
+		t.declareIfAwaited(b)
+	}
+}
+
 // declareIfAwaited declares the disk of a lost broker lost if a replica waits for it, as the health report advises. All
 // checks of records still apply, since a torn write was never acknowledged.
 func (t *trial) declareIfAwaited(lost *broker) {

@@ -29,9 +29,7 @@ func (t *trial) liveness() bool {
 		stopBrokersWithoutMetadata(t)
 		t.host.Clock.Sleep(20 * time.Millisecond)
 	}
-	for _, b := range t.brokers {
-		t.declareIfAwaited(b)
-	}
+	t.declareAwaited()
 	if !t.produceToAll(c) {
 		return false
 	}
