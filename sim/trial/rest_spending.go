@@ -191,6 +191,7 @@ func (w *resting) awaitFloor() bool {
 		if err == nil {
 			continue
 		}
+		t.host.Log.Debug("not at rest", "excess", err)
 		if t.host.Clock.Now() > deadline {
 			// With a tiny key map, compaction needs many rounds. That is no failure while its backlog falls.
 			dirty := w.dirtyBytes()
