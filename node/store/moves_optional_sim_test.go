@@ -157,6 +157,28 @@ func TestMoveWaitsForDestination(t *testing.T) {
 	}
 }
 
+// TestWaitingMoveSendsLittle compares the messages of a move that waits for a broker with those after its cancellation.
+func TestWaitingMoveSendsLittle(t *testing.T) {
+	runStoryWith(t, minInSync(2), func(s *story) {
+		sendsPerSecond := func() int {
+			s.h.Clock.Sleep(15 * time.Second)
+			before := s.sends
+			s.h.Clock.Sleep(10 * time.Second)
+			return (s.sends - before) / 10
+		}
+		topic := s.beginSlowMove([]int32{4, 5, 1}, []int32{1, 2, 3})
+		s.cut(3)
+		s.slow = false
+		waiting := sendsPerSecond()
+		s.expect("the awaited replicas", func() any { return s.moveWait(4, topic).Replicas }, "[3]")
+		s.must(catalog.CancelMoves{Partitions: []catalog.PartitionID{{Topic: topic.ID}}})
+		const limit = 40
+		if extra := waiting - sendsPerSecond(); extra > limit {
+			t.Errorf("got %d messages a second for the waiting move, want at most %d", extra, limit)
+		}
+	})
+}
+
 // TestMoveOffLostDiskDoesNotWait lacks a new replica, but would otherwise keep a lost one from being rebuilt.
 func TestMoveOffLostDiskDoesNotWait(t *testing.T) {
 	runStoryWith(t, minInSync(2), func(s *story) {

@@ -32,6 +32,8 @@ type clusterWorld struct {
 	driver host.Host
 	// options changes what a node is started with, which includes its entry of hosts; it may be nil.
 	options func(node int, o *Options)
+	// sends counts the writes of all nodes to their connections.
+	sends int
 }
 
 var simLog = flag.Bool("sim.log", false, "write the logs of simulated brokers to standard error")
@@ -40,11 +42,12 @@ var simLog = flag.Bool("sim.log", false, "write the logs of simulated brokers to
 const clusterLimit = 10 * time.Minute
 
 func newClusterWorld(seed uint64, nodes int, limit time.Duration) *clusterWorld {
-	o := sim.Options{Limit: limit}
+	c := &clusterWorld{}
+	o := sim.Options{Limit: limit, Sends: func(*sim.Node, string, []host.Part) { c.sends++ }}
 	if *simLog {
 		o.Log = os.Stderr
 	}
-	c := &clusterWorld{world: sim.New(seed, o)}
+	c.world = sim.New(seed, o)
 	for i := range nodes {
 		c.nodes = append(c.nodes, c.world.AddNode("n"+strconv.Itoa(i+1)))
 	}

@@ -143,6 +143,7 @@ func (m *mover) follow(all []moveStep) bool {
 		// A broker that is fenced may still respond, but the source would restart the move as soon as it is sealed.
 		if have.enough(false) && !recovery.CannotBeDecided(m.Node.Catalog(), all[i].move) {
 			all[i].complete = have.completeNodes()
+			all[i].withoutLag = m.lacksReplicas(all[i])
 			ready = append(ready, all[i])
 		} else {
 			filling = append(filling, all[i])
@@ -152,7 +153,8 @@ func (m *mover) follow(all []moveStep) bool {
 		switch {
 		case e.source.Stage == shard.Sealed:
 			sealed = append(sealed, e)
-		case m.awaitsReplicas(e):
+		case e.withoutLag:
+			m.deferIfOutOfSync(e)
 			filling = append(filling, e)
 		case m.needsSegments(e):
 			e.copy.countRound(e.source.lag)
@@ -204,7 +206,8 @@ func (c *incomingCopy) countRound(lag int64) {
 func (m *mover) outdated(all []moveStep) (passed []moveStep) {
 	now := m.Host.Clock.Now()
 	all = slices.DeleteFunc(all, func(e moveStep) bool { return now < e.copy.nextRefresh })
-	for _, e := range all {
+	for i, e := range all {
+		all[i].withoutLag = true
 		e.copy.nextRefresh = now - now%host.Instant(catchUpEvery) + host.Instant(catchUpEvery) // all share one call
 	}
 	for _, e := range m.askSource(all, 0) {

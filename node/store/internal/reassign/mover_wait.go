@@ -59,9 +59,22 @@ func (m *mover) awaitsReplicas(e moveStep) bool {
 	if e.source.Stage == shard.Sealed {
 		return false // writes have stopped already, so a majority decides
 	}
+	return m.lacksReplicas(e)
+}
+
+// lacksReplicas reports whether replicas of the destination that a seal needs are incomplete or out of sync.
+func (m *mover) lacksReplicas(e moveStep) bool {
 	inSync := m.to.Status().InSync
 	ready := slices.DeleteFunc(slices.Clone(e.complete), func(node int32) bool { return !slices.Contains(inSync, node) })
 	return len(m.awaited(m.Node.Catalog(), e.move, ready)) > 0
+}
+
+// deferIfOutOfSync delays the next step of a move that waits for a broker, which may be down for days. The steps must
+// not stop altogether, because the request of an earlier mover can still seal the source.
+func (m *mover) deferIfOutOfSync(e moveStep) {
+	if len(m.Awaited(m.Node.Catalog(), e.move)) > 0 {
+		e.copy.notBefore = m.Host.Clock.Now().Add(catchUpEvery)
+	}
 }
 
 // Awaited returns the brokers that are out of sync in a move's destination shard, and without which it does not switch.
