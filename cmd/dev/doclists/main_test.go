@@ -54,7 +54,7 @@ func TestArchitectureHasARowForEveryRole(t *testing.T) {
 		t.Fatalf("got %d directories in internal and error %v, want some directories", len(dirs), err)
 	}
 	for _, dir := range dirs {
-		if !strings.Contains(page, "| [`"+path.Base(dir)+"`](../"+dir+") |") {
+		if !strings.Contains(page, "| `"+path.Base(dir)+"` |") {
 			t.Errorf("docs/architecture.md has no row for %s, want one in the table of directories", dir)
 		}
 	}
