@@ -138,24 +138,32 @@ func (m *mover) segmentRound(all []moveStep) bool {
 
 // follow advances partitions in stage Incoming.
 func (m *mover) follow(all []moveStep) bool {
-	var ready, filling, sealed, far, near []moveStep
+	var ready, waiting, filling, sealed, far, near []moveStep
 	for i, have := range m.askProgress(all, false) {
+		e := all[i]
+		e.complete = have.completeNodes()
+		switch {
 		// A broker that is fenced may still respond, but the source would restart the move as soon as it is sealed.
-		if have.enough(false) && !recovery.CannotBeDecided(m.Node.Catalog(), all[i].move) {
-			all[i].complete = have.completeNodes()
-			all[i].withoutLag = m.lacksReplicas(all[i])
-			ready = append(ready, all[i])
+		case !have.enough(false), recovery.CannotBeDecided(m.Node.Catalog(), e.move):
+			filling = append(filling, e)
+		case m.lacksReplicas(e):
+			waiting = append(waiting, e)
+		default:
+			ready = append(ready, e)
+		}
+	}
+	for _, e := range m.askSource(waiting, omitLag) {
+		if e.source.Stage == shard.Sealed {
+			sealed = append(sealed, e)
 		} else {
-			filling = append(filling, all[i])
+			m.deferIfOutOfSync(e)
+			filling = append(filling, e)
 		}
 	}
 	for _, e := range m.askSource(ready, 0) {
 		switch {
 		case e.source.Stage == shard.Sealed:
 			sealed = append(sealed, e)
-		case e.withoutLag:
-			m.deferIfOutOfSync(e)
-			filling = append(filling, e)
 		case m.needsSegments(e):
 			e.copy.countRound(e.source.lag)
 			far = append(far, e)
@@ -206,11 +214,10 @@ func (c *incomingCopy) countRound(lag int64) {
 func (m *mover) outdated(all []moveStep) (passed []moveStep) {
 	now := m.Host.Clock.Now()
 	all = slices.DeleteFunc(all, func(e moveStep) bool { return now < e.copy.nextRefresh })
-	for i, e := range all {
-		all[i].withoutLag = true
+	for _, e := range all {
 		e.copy.nextRefresh = now - now%host.Instant(catchUpEvery) + host.Instant(catchUpEvery) // all share one call
 	}
-	for _, e := range m.askSource(all, 0) {
+	for _, e := range m.askSource(all, omitLag) {
 		manifest, needed := &e.source.Manifest, e.place.Log.View().PendingFrom()
 		if manifest.Remote.End() > needed {
 			e.copy.refreshPause = min(e.copy.refreshPause+catchUpEvery, maxRefreshPause)

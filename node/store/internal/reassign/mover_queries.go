@@ -170,8 +170,8 @@ func (m *mover) fetchViews(all []moveStep, asks sourceRequests) []sourceView {
 	queries := make([]moveQuery, len(all))
 	for i, e := range all {
 		queries[i] = moveQuery{Numbered: e.numbered(), asks: asks, have: m.end(partitionOf(e.id)), version: e.copy.version}
-		if e.withoutLag {
-			queries[i].have = math.MaxInt64
+		if asks&omitLag != 0 {
+			queries[i].asks, queries[i].have = asks&^omitLag, math.MaxInt64
 		}
 		if e.move.Truncation != nil { // the source rewrites all producers
 			timeout = transferTimeout

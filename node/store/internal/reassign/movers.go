@@ -119,8 +119,6 @@ type moveStep struct {
 	source *sourceView
 	// complete are the brokers of the destination that have reported a log without holes. It is set by follow.
 	complete []int32
-	// withoutLag is set if the step cannot use the source's lag, whose calculation reads the source's disk.
-	withoutLag bool
 }
 
 // numbered identifies the move that brings the partition into the shard.

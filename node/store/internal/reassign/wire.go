@@ -45,6 +45,9 @@ const (
 	askSeal  sourceRequests = 1 << iota // stop accepting writes
 	askRoll                             // end the manifest at a new segment
 	askState                            // capture the producers and queues
+
+	// omitLag spares the source the disk read that the lag takes. It is not sent: the query names no position instead.
+	omitLag
 )
 
 // sourceView is what a source shard reports of a partition.
