@@ -158,7 +158,7 @@ func printQueue(s *cli.Session, q *admin.Queue) error {
 func explainCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "explain GROUP TOPIC PARTITION [OFFSET]",
-		Short: "Show who holds a record, or what it or its dead letter waits for",
+		Short: "Show who has acquired a record, or what it or its dead letter waits for",
 		Long: "Show the unfinished records of a share group in one partition, or the state of one record: who has locked it and for how long, " +
 			"how often it was delivered, when it is due, and why its dead letter waits. For a group that keeps the order of each key, " +
 			"it names the record that another waits for, and the keys with the most waiting records; keys are shown only with READ on the topic. " +

@@ -367,7 +367,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "More than 5% of the records that {{ $labels.instance }} delivers to share groups are not acknowledged in time"
-          action: "`millrace queue explain` shows who holds them. Fetch fewer records at once, renew locks, or raise share.record.lock.duration.ms."
+          action: "`millrace queue explain` shows who has acquired them. Fetch fewer records at once, renew locks, or raise share.record.lock.duration.ms."
   - name: millrace-remote-storage
     rules:
       - alert: MillraceRemoteStorageUnavailable
