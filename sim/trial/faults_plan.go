@@ -193,10 +193,15 @@ func (p *Plan) addDataLoss(d *sim.Draws, maxCount int64, kind, files string) {
 	}
 }
 
+// destroysData reports whether a fault or a replaced disk takes stored records from a broker.
+func (p *Plan) destroysData() bool {
+	replaces := slices.ContainsFunc(p.Builds, func(b MembershipChangePlan) bool { return b.Kind == changeReplace })
+	return replaces || slices.ContainsFunc(p.Faults, FaultPlan.lossy)
+}
+
 // addReplicasForDataLoss gives topics and reassignments the replicas that they need to survive the plan's faults.
 func addReplicasForDataLoss(d *sim.Draws, p *Plan) {
-	replaces := slices.ContainsFunc(p.Builds, func(b MembershipChangePlan) bool { return b.Kind == changeReplace })
-	if !p.avoids(checks.AvoidSecondVictim, replaces || slices.ContainsFunc(p.Faults, FaultPlan.lossy)) {
+	if !p.avoids(checks.AvoidSecondVictim, p.destroysData()) {
 		return
 	}
 	corrupts := slices.ContainsFunc(p.Faults, func(f FaultPlan) bool { return f.Files != "" })

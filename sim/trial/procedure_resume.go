@@ -43,7 +43,7 @@ func resumeProducers(r *round) {
 		"producer.id.expiration.check.interval.ms": "1000",
 	})
 	s := &resumption{round: r, partitions: int32(r.d.Between(1, 4))}
-	if r.d.Chance(0.3) {
+	if r.d.Chance(0.3) && !t.plan.destroysData() { // as for every topic: checks.AvoidLossOfOnlyReplica
 		r.c.SetReplicas(1)
 	}
 	r.createTopic(r.name, s.partitions)
