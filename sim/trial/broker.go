@@ -205,9 +205,8 @@ func (b *broker) state() string {
 // keepRunning restarts the brokers, other than except, whose downtime has passed. Lost brokers stay down unless
 // awaitsRefusal is true.
 func (t *trial) keepRunning(except *broker) {
+	t.endWaitsForLost()
 	for _, b := range t.brokers {
-		t.declareIfAwaited(b)
-		t.endQuorumWait(b)
 		if b == except || b.node.Running() || (b.lost != "" && !b.awaitsRefusal()) {
 			continue
 		}

@@ -54,6 +54,7 @@ func (t *trial) endQuorumWait(b *broker) {
 		t.world.Struck("controller quorum waits for a lost broker")
 		b.tail.accepted = true
 		b.node.Crash(sim.Kill)
+		b.boot()
 	}
 }
 
@@ -114,10 +115,11 @@ func (b *broker) awaitedPeers() (peers []catalog.Member) {
 	return peers
 }
 
-// declareAwaited calls declareIfAwaited for each broker.
-func (t *trial) declareAwaited() {
+// endWaitsForLost takes the manual's steps wherever a replica or the controller quorum waits for a lost broker.
+func (t *trial) endWaitsForLost() {
 	for _, b := range t.brokers {
 		t.declareIfAwaited(b)
+		t.endQuorumWait(b)
 	}
 }
 

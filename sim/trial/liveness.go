@@ -29,7 +29,7 @@ func (t *trial) liveness() bool {
 		stopBrokersWithoutMetadata(t)
 		t.host.Clock.Sleep(20 * time.Millisecond)
 	}
-	t.declareAwaited()
+	t.endWaitsForLost()
 	if !t.produceToAll(c) {
 		return false
 	}

@@ -136,7 +136,7 @@ func (t *trial) eventually(check *checks.Check, what string, attempt func() erro
 			t.violate(check, "%s (%v): %w", what, progressTimeout, err)
 			return false
 		}
-		t.declareAwaited() // a workload's own crashes can tear a write after the faults have ended
+		t.endWaitsForLost() // a workload's own crashes can tear a write after the faults have ended
 		clock.Sleep(pause)
 	}
 }
