@@ -148,14 +148,25 @@ func (c contract) conditions(t *testing.T) {
 	if winner < 0 || slices.Contains(results[winner+1:], nil) {
 		t.Fatalf("concurrent conditional Puts: got %v, want one success", results)
 	}
-	if err := c.Put(name, digits, true, deadline); !errors.Is(err, host.ErrExist) {
+	// MinIO closes the connection of a refused Put without announcing that, so the next request on it fails. Callers
+	// repeat such a request. Each of the writers can have left one of these connections.
+	put := func(data []byte, ifAbsent bool) (err error) {
+		for range len(results) + 1 {
+			err = c.Put(name, data, ifAbsent, deadline)
+			if err == nil || errors.Is(err, host.ErrExist) || *contractURL == "" {
+				break
+			}
+		}
+		return err
+	}
+	if err := put(digits, true); !errors.Is(err, host.ErrExist) {
 		t.Errorf("a later conditional Put: got %v, want ErrExist", err)
 	}
 	c.wantObject(t, name, fmt.Sprint("writer ", winner))
-	must(t, c.Put(name, []byte("short"), false, deadline))
+	must(t, put([]byte("short"), false))
 	c.wantObject(t, name, "short")
 	must(t, c.Delete(name, deadline))
-	must(t, c.Put(name, []byte("again"), true, deadline))
+	must(t, put([]byte("again"), true))
 	c.wantObject(t, name, "again")
 }
 
