@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"millrace/net/wire"
 	"millrace/partition/batch"
 	"millrace/sim"
 	"millrace/sim/internal/checks"
@@ -117,6 +118,10 @@ func remembered(producers []idleProducer, known map[int64]int32) []idleProducer 
 // await polls the partition's producers until reached succeeds, and checks each time that none was forgotten wrongly.
 func (s *producerStates) await(what string, reached func(known map[int64]int32) error) {
 	s.atLeader("wait for "+what, func(addr string) error {
+		// Without a majority, Metadata names a survivor as the read-only leader. It may not have applied the last writes.
+		if len(s.c.Topic(s.name).Partitions[0].InSync) == 0 {
+			return wire.ErrLeaderNotAvailable
+		}
 		known, err := s.describeProducers(addr)
 		if err != nil {
 			return err
