@@ -56,7 +56,8 @@ func TestClientsPage(t *testing.T) {
 	keepProducing(t, producerNamed(c, quoted), "small", 1)
 	keepProducing(t, producerNamed(c, hostile), "small", 100)
 	const escaped = `&lt;script&gt;\u202e\u0007`
-	awaitPage(t, k, "clients", ">bulk<", escaped, "it&#39;s")
+	// A client is listed from its first request, and gets a topic only with its first Produce.
+	awaitPage(t, k, "clients", ">bulk<", escaped, "it&#39;s", `href="/ui/topics/large"`)
 	shows(t, k, "clients", "ANONYMOUS at 127.0.0.1, kgo", `href="/ui/topics/large"`)
 	lacks(t, awaitPage(t, k, "clients?topic=small&broker=1&user=ANONYMOUS", escaped), ">bulk<")
 	shows(t, k, "clients?user=nobody", "No clients match")
@@ -71,7 +72,7 @@ func TestClientsPage(t *testing.T) {
 	})
 
 	// Each producer of a topic's page links to its quota command.
-	topic := awaitPage(t, k, "topics/small", escaped)
+	topic := awaitPage(t, k, "topics/small", escaped, "it&#39;s")
 	lacks(t, topic, ">bulk<", "<script>", "\u202e")
 	for id, want := range map[string]string{
 		"it": `millrace quota set --user ANONYMOUS --client-id 'it'\''s <script>\' --produce`, "%3C": "printable client.id",
