@@ -62,6 +62,9 @@ func saturateWithSmallBatches(x *configWorld) func() {
 
 // TestWritingTwiceNeedsAllItsCauses leaves out one cause at a time. TestActions has them all.
 func TestWritingTwiceNeedsAllItsCauses(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
 	for _, c := range []struct {
 		name   string
 		layout sim.WALLayout

@@ -84,6 +84,9 @@ func expireAfterMerge(x *configWorld, kept func() bool) {
 }
 
 func TestMergedObjectsWaitForReplicas(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
 	for name, ending := range map[string]func(*configWorld, func() bool){
 		"recovery": recoverFromStale, "return": catchUpWithMerge, "expiry": expireAfterMerge,
 		"reassignment": reassignAfterMerge,

@@ -72,6 +72,9 @@ func (x *configWorld) stateUsed() (used float64) {
 }
 
 func TestCopyOfAMoveDoesNotCountAgainstClients(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
 	err := runConfigWorld(3, nil, func(x *configWorld) {
 		x.placeOnFirst()
 		x.restartWithMemory(512 << 10)

@@ -206,6 +206,9 @@ func TestMoveToGoneBrokerCanBeCancelled(t *testing.T) {
 
 // TestCopySurvivesCompaction copies a segment that compaction replaces every second, and that takes 20 s to copy.
 func TestCopySurvivesCompaction(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
 	const keys, valueBytes, rate = 200, 20_000, 200_000
 	options := func(_ int, o *Options) {
 		o.CopyBytes = 1 << 20
@@ -260,6 +263,9 @@ func TestCopySurvivesCompaction(t *testing.T) {
 
 // TestCopyLeavesSpaceForProducers moves a partition to a disk that is too small for it.
 func TestCopyLeavesSpaceForProducers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
 	const capacity, valueBytes = 30 << 20, 100 << 10
 	runStoryWith(t, func(_ int, o *Options) {
 		o.ReserveHigh, o.ReserveLow = 2<<20, 1<<20

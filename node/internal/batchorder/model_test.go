@@ -309,11 +309,11 @@ func explore(r rules, library library, h history) string {
 }
 
 func TestRulesPassTheModel(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
 	for _, l := range []library{java, librdkafka, kafkaJS} {
 		for _, h := range []history{newProducer, expiredProducer, rememberedProducer, knownProducer} {
-			if testing.Short() && h != expiredProducer {
-				continue
-			}
 			if got := explore(rules{}, l, h); got != "" {
 				t.Errorf("%s, history %d: got %q, want no violation", l, h, got)
 			}

@@ -92,6 +92,9 @@ func TestShardRefused(t *testing.T) {
 
 // TestMergedShardsEqualOneRun runs two seeds as one campaign and as three shards, of which the last is empty.
 func TestMergedShardsEqualOneRun(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
 	t.Setenv("MILLRACE_TEST_MAIN", "1")
 	run := func(more ...string) string {
 		args := append([]string{"--seeds", "3-4", "--nodes", "1", "--jobs", "1", "--plans", t.TempDir()}, more...)

@@ -39,6 +39,9 @@ func TestCanRead(t *testing.T) {
 }
 
 func TestLargeComparisonsEnd(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
 	wide := "[" + repeat(5000, `{"type":"record","name":"R%[1]d","fields":[]}`) + "]"
 	for _, text := range []string{wide, doubling(90, "")} {
 		if got := mustParse(t, text).CanRead(mustParse(t, text)); len(got) > 0 {
