@@ -28,7 +28,9 @@ func (a *admitter) backlogCanGrow() bool {
 		return false
 	}
 	pending, small := a.inflight.bytes, false
-	enough := len(a.partitions.changed) * a.o.LargeBatch / minExternalDivisor
+	// A checkpoint empties changed, and its writes make the wait for a round longest.
+	active := max(len(a.partitions.changed), len(a.partitions.lastCaptured))
+	enough := active * a.o.LargeBatch / minExternalDivisor
 	for _, q := range a.backlog {
 		pending += len(q.batch.Bytes)
 		if q.kind == kindBatch && len(q.batch.Bytes) < a.o.LargeBatch {

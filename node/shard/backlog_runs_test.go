@@ -42,3 +42,23 @@ func arrangeBacklogs() error {
 	}
 	return nil
 }
+
+// TestShortRunsWaitForNoRound has ten bytes in flight, which is enough for the runs of ten partitions.
+func TestShortRunsWaitForNoRound(t *testing.T) {
+	for _, c := range []struct {
+		beforeCheckpoint, since int
+		want                    bool
+	}{{0, 10, true}, {10, 0, true}, {10, 10, true}, {0, 11, false}, {11, 0, false}, {11, 1, false}} {
+		a := admitter{
+			o: &Options{LargeBatch: minExternalDivisor}, inflight: &inflightBytes{bytes: 9},
+			backlog: []*request{{kind: kindBatch, batch: batch.Info{Bytes: []byte{0}}}},
+			partitions: &partitions{
+				lastCaptured: make([]*hostedPartition, c.beforeCheckpoint), changed: make([]*hostedPartition, c.since),
+			},
+		}
+		if got := a.backlogCanGrow(); got != c.want {
+			t.Errorf("%d partitions written before a checkpoint and %d since: got a wait: %t, want %t",
+				c.beforeCheckpoint, c.since, got, c.want)
+		}
+	}
+}
