@@ -58,6 +58,8 @@ type slice struct {
 	bytes int64
 	// awaited counts the writes that acknowledgements waited for, and awaitedBytes their bytes.
 	awaited, awaitedBytes int64
+	// deep is set if one of them began with a deep queue.
+	deep bool
 }
 
 func total(slices []slice) (sum slice) {
@@ -67,6 +69,7 @@ func total(slices []slice) (sum slice) {
 		sum.bytes += s.bytes
 		sum.awaited += s.awaited
 		sum.awaitedBytes += s.awaitedBytes
+		sum.deep = sum.deep || s.deep
 	}
 	return sum
 }
@@ -78,6 +81,10 @@ func (s slice) small() bool { return s.awaitedBytes < s.awaited*operationBytes }
 
 // congested reports whether slow writes took a quarter of the time.
 func (s slice) congested() bool { return s.slow >= s.length/4 && s.awaited >= minRecentWrites }
+
+// mayLackOnlyCPU reports whether busy cores can explain the slow writes, by waking their tasks late. The rate is then
+// not the volume's bandwidth, and keeping to it would leave the volume idle.
+func (s slice) mayLackOnlyCPU() bool { return s.slow < s.length/2 && !s.deep }
 
 // shortage measures the writes of records: those of the WAL and of segments.
 type shortage struct {
@@ -158,6 +165,7 @@ func (x *shortage) observeAwaited(g *Grant, now host.Instant) {
 	}
 	x.current.awaited++
 	x.current.awaitedBytes += g.bytes
+	x.current.deep = x.current.deep || g.deep
 	if g.deep || took >= max(minSlowWrite, slowFactor*x.fastest)+g.backgroundDelay {
 		x.current.slow += now.Sub(max(g.began, x.slowUntil))
 		x.slowUntil = now
@@ -181,6 +189,7 @@ func (x *shortage) judge(now host.Instant) (s Shortage) {
 	case !recent.congested():
 	case recent.small():
 		x.shortOfOperations(recent, now)
+	case recent.mayLackOnlyCPU():
 	case x.bandwidth == 0 && x.history[len(x.history)-recentSlices-1].slow > 0: // a quota has no allowance left
 		x.bandwidth, x.measuredAt, x.measured, x.excess = recent.rate(), now, 0, firstExcess
 	}

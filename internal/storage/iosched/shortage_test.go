@@ -112,6 +112,25 @@ func TestOneStallIsNoShortage(t *testing.T) {
 	})
 }
 
+// A broker that is short of CPU sees slow writes for a third of the time, on a volume with spare bandwidth.
+func TestBusyCoresAreNoShortageOfBytes(t *testing.T) {
+	for _, c := range []struct {
+		slow       time.Duration
+		deep, want bool
+	}{{sliceTime * 2 / 5, false, false}, {sliceTime * 3 / 5, false, true}, {sliceTime * 2 / 5, true, true}} {
+		var x shortage
+		for range historySlices {
+			x.history = append(x.history, slice{
+				length: sliceTime, slow: c.slow, deep: c.deep, bytes: 10 << 20, awaited: 40, awaitedBytes: 5 << 20,
+			})
+		}
+		if got := x.judge(1); (got.Bytes > 0) != c.want {
+			t.Errorf("slow for %v of %v, deep queue %v: got %+v, want a shortage of bytes = %v",
+				c.slow, sliceTime, c.deep, got, c.want)
+		}
+	}
+}
+
 // A pace that stayed at an old measurement would waste a volume that has become faster.
 func TestPaceKeepsTheVolumeBusy(t *testing.T) {
 	onBothVolumes(t, func(v *volume) error {
