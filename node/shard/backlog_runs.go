@@ -30,7 +30,7 @@ func (a *admitter) backlogCanGrow() bool {
 	pending, small := a.inflight.bytes, false
 	// A checkpoint empties changed, and its writes make the wait for a round longest.
 	active := max(len(a.partitions.changed), len(a.partitions.lastCaptured))
-	enough := active * a.o.LargeBatch / minExternalDivisor
+	enough := active * a.o.LargeBatch / saturatedDivisor
 	for _, q := range a.backlog {
 		pending += len(q.batch.Bytes)
 		if q.kind == kindBatch && len(q.batch.Bytes) < a.o.LargeBatch {

@@ -50,7 +50,7 @@ func TestShortRunsWaitForNoRound(t *testing.T) {
 		want                    bool
 	}{{0, 10, true}, {10, 0, true}, {10, 10, true}, {0, 11, false}, {11, 0, false}, {11, 1, false}} {
 		a := admitter{
-			o: &Options{LargeBatch: minExternalDivisor}, inflight: &inflightBytes{bytes: 9},
+			o: &Options{LargeBatch: saturatedDivisor}, inflight: &inflightBytes{bytes: 9},
 			backlog: []*request{{kind: kindBatch, batch: batch.Info{Bytes: []byte{0}}}},
 			partitions: &partitions{
 				lastCaptured: make([]*hostedPartition, c.beforeCheckpoint), changed: make([]*hostedPartition, c.since),
