@@ -13,7 +13,7 @@ import (
 const releasedFile = "testdata/released.txt"
 
 // releasedLevel is the newest feature level of that release. A release raises it, and adds its configs to the file.
-const releasedLevel = level.Eleven
+const releasedLevel = level.Twelve
 
 // TestNewConfigsDeclareTheirLevel keeps a cluster from accepting a config that some of its brokers would ignore.
 func TestNewConfigsDeclareTheirLevel(t *testing.T) {

@@ -7,20 +7,21 @@ type Level int16
 
 // The levels. Numbers are never reused; CONTRIBUTING.md names the first commit of each.
 const (
-	One    Level = 1
-	Two    Level = 2
-	Three  Level = 3
-	Four   Level = 4
-	Five   Level = 5
-	Six    Level = 6
-	Seven  Level = 7
-	Eight  Level = 8
-	Nine   Level = 9
-	Ten    Level = 10
-	Eleven Level = 11
-	Twelve Level = 12
+	One      Level = 1
+	Two      Level = 2
+	Three    Level = 3
+	Four     Level = 4
+	Five     Level = 5
+	Six      Level = 6
+	Seven    Level = 7
+	Eight    Level = 8
+	Nine     Level = 9
+	Ten      Level = 10
+	Eleven   Level = 11
+	Twelve   Level = 12
+	Thirteen Level = 13
 	// Newest is the highest level that this release can write.
-	Newest = Twelve
+	Newest = Thirteen
 )
 
 // Feature is the name under which Kafka clients see the feature level.

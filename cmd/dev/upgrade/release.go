@@ -31,6 +31,7 @@ var releases = []release{
 	{"fa809378", level.Nine},   // 0.4.0
 	{"99fe6e94", level.Ten},    // 0.5.0
 	{"5b81fa66", level.Eleven}, // 0.6.0
+	{"2da29d84", level.Twelve}, // 0.7.0
 }
 
 // dataOf names the data that a release has left with so many brokers.
