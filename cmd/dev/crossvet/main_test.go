@@ -18,7 +18,7 @@ func TestFindsWhatTheBuildSelects(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, text := range map[string]string{
-		"go.mod":          "module example\n\ngo 1.26\n",
+		"go.mod":          "module example\n\ngo 1.27\n",
 		"common.go":       "package example\n",
 		"only_windows.go": selfAssignment,
 		"tagged.go":       "//go:build special\n\npackage example\n\nvar _ = missing\n",

@@ -16,9 +16,6 @@ func IsBrokerTooOld(err error) bool { return mentions(err, "broker is too old") 
 // IsOtherProtocol reports whether franz-go has read the bytes of another protocol as the size of a response.
 func IsOtherProtocol(err error) bool { return mentions(err, "invalid large response size") }
 
-// IsTokenRejected reports whether a broker has rejected franz-go's OAuth token.
-func IsTokenRejected(err error) bool { return mentions(err, "unexpected data in oauth response") }
-
 // IsNoSuchPartition reports whether franz-go was given a record for a partition that its topic does not have.
 func IsNoSuchPartition(err error) bool { return mentions(err, "invalid record partitioning choice") }
 

@@ -12,7 +12,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 )
@@ -69,11 +68,6 @@ func TestLibraryErrors(t *testing.T) {
 	ctx, old := t.Context(), clientOf(t, oldBroker)
 	_, tooOld := old.SeedBrokers()[0].Request(ctx, kmsg.NewPtrDescribeACLsRequest())
 	ssh := clientOf(t, func([]byte) []byte { return []byte("SSH-2.0\r\n") })
-	session, _, err := oauth.Auth{Token: "token"}.AsMechanism().Authenticate(ctx, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, _, rejected := session.Challenge([]byte(`{"status":"invalid_token"}`))
 	cases := []struct {
 		name    string
 		matches func(error) bool
@@ -81,7 +75,6 @@ func TestLibraryErrors(t *testing.T) {
 	}{
 		{"IsBrokerTooOld", IsBrokerTooOld, tooOld},
 		{"IsOtherProtocol", IsOtherProtocol, ssh.Ping(ctx)},
-		{"IsTokenRejected", IsTokenRejected, rejected},
 		{"IsNoSuchPartition", IsNoSuchPartition, old.ProduceSync(ctx, &kgo.Record{Topic: "t", Partition: 1}).FirstErr()},
 		{"IsJSONTooDeep", IsJSONTooDeep, json.Unmarshal([]byte(strings.Repeat("[", 20_000)), new(any))},
 	}

@@ -96,9 +96,6 @@ func (c *Connection) explainAuth(err error) *Failure {
 	case errors.As(err, &first) || (c.Config != nil && c.Config.TLS != nil && closedEarly(err)):
 		f.Exit, f.Message = ExitNoBroker, "the broker at "+at+" closed the connection without a response"
 		f.Hint = c.protocolHint()
-	case foreigntext.IsTokenRejected(err):
-		f.Message = "the broker rejected the client's OAuth token"
-		f.Hint = "it may have expired, or have the wrong issuer or audience; see the broker's log"
 	case foreigntext.IsOtherProtocol(err):
 		f.Exit, f.Message = ExitNoBroker, "the server at "+at+" does not speak the Kafka protocol in plaintext"
 		f.Hint = c.protocolHint()
@@ -106,6 +103,9 @@ func (c *Connection) explainAuth(err error) *Failure {
 		return nil
 	case admin.DeniedResource(code.Code) != "":
 		return c.explainDenial(err, code)
+	case errors.Is(code, kerr.SaslAuthenticationFailed) && c.Config != nil && c.Config.Name == "OAUTHBEARER":
+		f.Message = "the broker rejected the client's OAuth token"
+		f.Hint = "it may have expired, or have the wrong issuer or audience; see the broker's log"
 	case errors.Is(code, kerr.SaslAuthenticationFailed):
 		f.Code = code.Message
 		f.Message = "authentication failed for " + c.PrincipalName() + ": " + strings.TrimPrefix(brokerMessage(err, code), "Authentication failed: ")

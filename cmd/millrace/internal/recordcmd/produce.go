@@ -161,9 +161,7 @@ func (o *produceOptions) clientOptions(idempotentGiven bool) ([]kgo.Opt, error) 
 		kgo.DefaultProduceTopic(o.topic), kgo.ProducerBatchCompression(codec), kgo.RequiredAcks(acks),
 		kgo.AllowAutoTopicCreation(),
 		kgo.BrokerMaxWriteBytes(100 << 20), kgo.UnknownTopicRetries(2),
-	}
-	if o.timestamp == 0 && o.delay == 0 && o.format != "json" { // the client would count the time from the record's own timestamp
-		opts = append(opts, kgo.RecordDeliveryTimeout(o.timeout))
+		kgo.RecordDeliveryTimeout(max(o.timeout, time.Second)), // the client's minimum; tally.await enforces less
 	}
 	if !o.idempotent || !all {
 		opts = append(opts, kgo.DisableIdempotentWrite())
