@@ -1,12 +1,10 @@
 package avro
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
-	"unicode/utf8"
 
 	"millrace/internal/base/foreigntext"
 	"millrace/internal/format/schema"
@@ -88,15 +86,9 @@ func (v *value) set(key string, item *value) {
 // blankComments overwrites // and /* */ comments with spaces, so that positions in errors stay correct.
 func blankComments(text []byte) error {
 	if at := schema.BlankComments(text); at >= 0 {
-		return fmt.Errorf("the comment at %s has no closing */", lineAndColumn(text, at))
+		return fmt.Errorf("the comment at %s has no closing */", schema.Position(text, at))
 	}
 	return nil
-}
-
-func lineAndColumn(text []byte, offset int) string {
-	before := text[:min(max(offset, 0), len(text))]
-	line := before[bytes.LastIndexByte(before, '\n')+1:]
-	return fmt.Sprintf("line %d, column %d", bytes.Count(before, []byte("\n"))+1, utf8.RuneCount(line)+1)
 }
 
 // parseJSON leaves the syntax, and a limit of 10,000 on nesting, to encoding/json.
@@ -117,7 +109,7 @@ func parseJSON(text []byte) (*value, error) {
 	case foreigntext.IsJSONTooDeep(err):
 		return nil, errors.New("the JSON is nested too deeply")
 	}
-	return nil, fmt.Errorf("invalid JSON at %s: %w", lineAndColumn(text, int(syntax.Offset)-1), err)
+	return nil, schema.InvalidJSON(text, syntax)
 }
 
 // maxJSONValues bounds the memory of a tree, in which two bytes of text can take a hundred.

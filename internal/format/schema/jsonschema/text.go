@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"millrace/internal/format/schema"
 	"millrace/internal/system/textfile"
@@ -53,7 +52,7 @@ func readDocument(text string) (document, error) {
 // blankComments overwrites // and /* */ comments with spaces, so that errors keep their line and column.
 func blankComments(data []byte) error {
 	if at := schema.BlankComments(data); at >= 0 {
-		return fmt.Errorf("%s: the comment is not closed", position(data, at))
+		return fmt.Errorf("%s: the comment is not closed", schema.Position(data, at))
 	}
 	return nil
 }
@@ -69,7 +68,7 @@ func checkJSON(data []byte, maxDepth int) (deepest int, err error) {
 			depth++
 			deepest = max(deepest, depth)
 			if depth > maxDepth {
-				return 0, fmt.Errorf("%s: the JSON is nested more than %d levels deep", position(data, i), maxDepth)
+				return 0, fmt.Errorf("%s: the JSON is nested more than %d levels deep", schema.Position(data, i), maxDepth)
 			}
 		case c == '}' || c == ']':
 			depth--
@@ -79,7 +78,7 @@ func checkJSON(data []byte, maxDepth int) (deepest int, err error) {
 				i++
 			}
 			if numberTooLarge(data[start : i+1]) {
-				return 0, fmt.Errorf("%s: the number's length or exponent is above %d", position(data, start), maxDigits)
+				return 0, fmt.Errorf("%s: the number's length or exponent is above %d", schema.Position(data, start), maxDigits)
 			}
 		}
 	}
@@ -88,7 +87,7 @@ func checkJSON(data []byte, maxDepth int) (deepest int, err error) {
 	}
 	err = json.Unmarshal(data, new(json.RawMessage))
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return 0, fmt.Errorf("invalid JSON at %s: %w", position(data, max(int(syntax.Offset)-1, 0)), err)
+		return 0, schema.InvalidJSON(data, syntax)
 	}
 	return 0, fmt.Errorf("invalid JSON: %w", err)
 }
@@ -101,12 +100,6 @@ func numberTooLarge(number []byte) bool {
 		}
 	}
 	return len(number) > maxDigits
-}
-
-func position(data []byte, offset int) string {
-	before := data[:offset]
-	column := utf8.RuneCount(before[bytes.LastIndexByte(before, '\n')+1:]) + 1
-	return fmt.Sprintf("line %d, column %d", bytes.Count(before, []byte("\n"))+1, column)
 }
 
 // readValue returns the next value and its compact text, with the keys in their order.
