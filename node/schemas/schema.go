@@ -3,10 +3,9 @@ package schemas
 import (
 	"crypto/sha256"
 	"encoding/binary"
-	"encoding/hex"
 	"fmt"
 	"slices"
-	"strings"
+	"uuid"
 )
 
 // Avro is the type of a schema whose record names none.
@@ -67,17 +66,12 @@ type Version struct {
 type GUID [16]byte
 
 // String returns the GUID in the form of a UUID.
-func (g GUID) String() string {
-	return fmt.Sprintf("%x-%x-%x-%x-%x", g[:4], g[4:6], g[6:8], g[8:10], g[10:])
-}
+func (g GUID) String() string { return uuid.UUID(g).String() }
 
 // ParseGUID is the inverse of GUID.String.
 func ParseGUID(text string) (g GUID, ok bool) {
-	raw, err := hex.DecodeString(strings.ReplaceAll(text, "-", ""))
-	if err != nil || len(raw) != len(g) {
-		return g, false
-	}
-	return GUID(raw), true
+	id, err := uuid.Parse(text)
+	return GUID(id), err == nil
 }
 
 func (c *Content) digest() [sha256.Size]byte {

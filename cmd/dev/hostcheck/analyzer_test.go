@@ -14,7 +14,7 @@ import (
 // beginning with "want" match, one pattern each.
 func TestAnalyzer(t *testing.T) {
 	std, err := goList(".", "-export", "-deps", "context", "crypto/rand", "fmt", "iter", "log/slog", "maps", "math/rand/v2",
-		"net/http", "os/signal", "reflect", "slices", "sort", "testing")
+		"net/http", "os/signal", "reflect", "slices", "sort", "testing", "uuid")
 	if err != nil {
 		t.Fatal(err)
 	}

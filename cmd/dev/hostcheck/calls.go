@@ -28,6 +28,11 @@ var forbiddenNames = map[string]map[string]string{
 		"WithDeadlineCause": "use host.Waiter.WaitUntil",
 		"AfterFunc":         "it starts a goroutine: use host.Tasks",
 	},
+	"uuid": {
+		"New":   "it reads the machine's randomness: fill a uuid.UUID from host.Host.Secure",
+		"NewV4": "it reads the machine's randomness: fill a uuid.UUID from host.Host.Secure",
+		"NewV7": "it reads the machine's clock and randomness: fill a uuid.UUID from host.Host.Secure",
+	},
 	"iter": {
 		"Pull":  "it starts a coroutine: use host.Tasks",
 		"Pull2": "it starts a coroutine: use host.Tasks",

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"uuid"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -116,7 +117,7 @@ const (
 
 func decodeUUID(data []byte) ([]byte, error) {
 	if len(data) == uuidBytes {
-		return fmt.Appendf(nil, `"%x-%x-%x-%x-%x"`, data[:4], data[4:6], data[6:8], data[8:10], data[10:]), nil
+		return strconv.AppendQuote(nil, uuid.UUID(data).String()), nil
 	}
 	if len(data) != uuidTextBytes {
 		return nil, fmt.Errorf("its length is %d instead of %d or %d bytes", len(data), uuidBytes, uuidTextBytes)

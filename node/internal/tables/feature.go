@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"time"
+	"uuid"
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/table/iceberg"
@@ -194,12 +195,12 @@ func (s *Service) compute(name string, cost int, work func()) {
 }
 
 func (s *Service) newUUID() (string, error) {
-	var b [16]byte
+	var b uuid.UUID
 	if _, err := io.ReadFull(s.broker.Host.Secure, b[:]); err != nil {
 		return "", err
 	}
 	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80 // version 4
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:]), nil
+	return b.String(), nil
 }
 
 func (s *Service) identifier(topic string) iceberg.Identifier {

@@ -4,8 +4,10 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math"
+	"strconv"
 	"strings"
 	"time"
+	"uuid"
 )
 
 // logicalType describes how a value is shown in plain JSON. It is zero for an unknown or invalid logical type, which the
@@ -69,7 +71,7 @@ func (l logicalType) format(v any) (string, bool) {
 		if l.precision > 0 {
 			return l.formatDecimal(v)
 		}
-		return fmt.Sprintf(`"%x-%x-%x-%x-%x"`, v[:4], v[4:6], v[6:8], v[8:10], v[10:]), true
+		return strconv.Quote(uuid.UUID(v).String()), true
 	}
 	return "", false
 }
