@@ -7,11 +7,10 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"fmt"
 	"io"
-	"regexp"
 	"strconv"
-	"sync"
 	"time"
 	"unicode/utf8"
 
@@ -104,30 +103,18 @@ func recordOfJSON(line []byte, schemas *encoders) (*kgo.Record, error) {
 	return r, schemas.value.choose(r, in.ValueDecoded, in.ValueSchemaID, in.ValueMessage)
 }
 
-// surrogateEscapes matches an escaped backslash, a surrogate pair, or, as its only group, half a pair.
-var surrogateEscapes = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`(?i)\\\\|\\ud[89ab]..\\ud[c-f]..|(\\ud[89a-f]..)`)
-})
-
-// checkUnicode rejects JSON in which decoding would replace characters by U+FFFD, and so make different keys equal.
+// checkUnicode rejects well-formed JSON in which decoding would replace characters by U+FFFD, and so make different
+// keys equal.
 func checkUnicode(line []byte) error {
 	const remedy = "save the file as UTF-8, or give bytes in keyBase64 and valueBase64"
 	if !utf8.Valid(line) {
 		return fmt.Errorf("the record %.60q is not UTF-8: %s", line, remedy)
 	}
-	if !bytes.Contains(line, []byte(`\u`)) {
-		return nil
+	// A decoded value keeps the names that its producer has repeated.
+	if bytes.Contains(line, []byte(`\u`)) && !jsontext.Value(line).IsValid(jsontext.AllowDuplicateNames(true)) {
+		return fmt.Errorf("the record %.60q has half a surrogate pair, which is no character: %s", line, remedy)
 	}
-	for {
-		at := surrogateEscapes().FindSubmatchIndex(line)
-		if at == nil {
-			return nil
-		}
-		if at[2] >= 0 {
-			return fmt.Errorf("the record has %s, which is no character: %s", line[at[2]:at[3]], remedy)
-		}
-		line = line[at[1]:]
-	}
+	return nil
 }
 
 // exportFailure recognizes the last line of an export that has failed.

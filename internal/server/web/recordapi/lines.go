@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
@@ -127,9 +128,11 @@ func parseData(data json.RawMessage) ([]byte, error) {
 		if bytes.IndexByte(data, '\\') < 0 {
 			return data[1 : len(data)-1], nil
 		}
-		var s string
-		err := json.Unmarshal(data, &s)
-		return []byte(s), err
+		text, err := jsontext.AppendUnquote(nil, data)
+		if err != nil {
+			return nil, malformed(`a string has half a surrogate pair; write binary data as {"base64":"…"}`)
+		}
+		return text, nil
 	}
 	if field := base64Field(data); field != nil {
 		decoded, err := rest.EncodeBinary(field)

@@ -5,8 +5,8 @@ import (
 	"unicode/utf8"
 )
 
-// ValidJSON reports whether data is one JSON value in UTF-8. json.Valid makes an indirect call for each byte, which was half the cost
-// of consuming, so it only decides what the faster scan does not accept: white space, deep nesting, and invalid text.
+// ValidJSON reports whether data is one JSON value in UTF-8. It runs for each consumed record, and json.Valid takes
+// twice the time, so that only decides what the faster scan does not accept: white space, deep nesting, and invalid text.
 func ValidJSON(data []byte) bool {
 	return (skipValue(data, 0, 64) == len(data) || json.Valid(data)) && utf8.Valid(data)
 }
