@@ -151,7 +151,7 @@ func TestPlan(t *testing.T) {
 
 // TestChanges has both spares join, and then every kind of change that is possible, of brokers that are there.
 func TestChanges(t *testing.T) {
-	g := &grower{Growth: Growth{Spares: make([]Spare, 2)}, seed: 7, fixed: 3, in: map[int]bool{1: true, 2: true, 3: true}}
+	g := &grower{Spares: make([]Spare, 2), seed: 7, fixed: 3, in: map[int]bool{1: true, 2: true, 3: true}}
 	kinds := map[string]int{}
 	for i := range uint64(200) {
 		kind, node, gap := g.choose(i)

@@ -3,6 +3,7 @@ package chaos
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -112,10 +113,8 @@ func (e *injector) inflict(ctx context.Context, f fault) error {
 }
 
 func takesAway(kind string) bool {
-	for _, k := range away {
-		if k == kind {
-			return true
-		}
+	if slices.Contains(away, kind) {
+		return true
 	}
 	return IsDiskFault(kind)
 }

@@ -29,7 +29,7 @@ func TestMetadataCreatesTopicsAndTellsTheAddressThatTheClientUsed(t *testing.T) 
 	r := kmsg.NewPtrMetadataRequest()
 	r.AllowAutoTopicCreation = true
 	topic := kmsg.NewMetadataRequestTopic()
-	topic.Topic = kmsg.StringPtr("made.on.the.way")
+	topic.Topic = new("made.on.the.way")
 	r.Topics = append(r.Topics, topic)
 	m, err := r.RequestWith(testContext(t), cl)
 	if err != nil {
@@ -43,7 +43,7 @@ func TestMetadataCreatesTopicsAndTellsTheAddressThatTheClientUsed(t *testing.T) 
 		t.Errorf("brokers: %+v, want %s:%d", m.Brokers, name, port)
 	}
 	r.AllowAutoTopicCreation = false
-	r.Topics[0].Topic = kmsg.StringPtr("not.there")
+	r.Topics[0].Topic = new("not.there")
 	if m, err = r.RequestWith(testContext(t), cl); err != nil || m.Topics[0].ErrorCode != kerr.UnknownTopicOrPartition.Code {
 		t.Errorf("unknown topic: %+v, %v", m, err)
 	}
@@ -257,7 +257,7 @@ func TestProducerIDsAreNotGivenTwice(t *testing.T) {
 			seen[a.ProducerID] = true
 		}
 		r := kmsg.NewPtrInitProducerIDRequest()
-		r.TransactionalID = kmsg.StringPtr("tx")
+		r.TransactionalID = new("tx")
 		r.TransactionTimeoutMillis, r.ProducerID, r.ProducerEpoch = 1000, -1, -1
 		if a, err := r.RequestWith(testContext(t), cl); err != nil || a.ErrorCode != 0 || (seen[a.ProducerID] && a.ProducerEpoch == 0) {
 			t.Errorf("with a transactional id: %+v, %v", a, err)

@@ -41,8 +41,8 @@ func guardedBroker(t testing.TB) *Broker {
 func allow(t testing.TB, b *Broker, from string, to access.Operation, on access.Resource, name string) catalog.ID {
 	t.Helper()
 	id := partsOf(b).core.Topics.NewID()
-	setACLs(t, b, catalog.SetACLs{Add: []catalog.ACL{{ID: id, Entry: access.Entry{
-		Resource: on, Pattern: access.Literal, Name: name, Principal: access.Anonymous, Host: from, Operation: to, Allow: true}}}})
+	setACLs(t, b, catalog.SetACLs{Add: []catalog.ACL{{ID: id,
+		Resource: on, Pattern: access.Literal, Name: name, Principal: access.Anonymous, Host: from, Operation: to, Allow: true}}})
 	return id
 }
 
@@ -88,8 +88,8 @@ func (q asking) fill(v reflect.Value) {
 	case reflect.String:
 		v.SetString(q.name)
 	case reflect.Struct:
-		for i := range v.NumField() {
-			if f := v.Field(i); f.CanSet() {
+		for _, f := range v.Fields() {
+			if f.CanSet() {
 				q.fill(f)
 			}
 		}
@@ -187,8 +187,8 @@ func (a *told) look(v reflect.Value, id wire.UUID) {
 	case reflect.String:
 		a.names = a.names || strings.Contains(v.String(), secret)
 	case reflect.Struct:
-		for i := range v.NumField() {
-			a.look(v.Field(i), id)
+		for _, field := range v.Fields() {
+			a.look(field, id)
 		}
 	case reflect.Slice:
 		if v.Type().Elem().Kind() == reflect.Uint8 {

@@ -177,8 +177,8 @@ func TestWhoSeesTokens(t *testing.T) {
 		t.Errorf("bob sees %d tokens, eve %d, kim %d and %d of bob's", a, b, c, d)
 	}
 	id := partsOf(b).core.Topics.NewID()
-	setACLs(t, b, catalog.SetACLs{Add: []catalog.ACL{{ID: id, Entry: access.Entry{Resource: access.User, Pattern: access.Literal,
-		Name: "User:bob", Principal: "User:eve", Host: access.Anything, Operation: access.DescribeTokens, Allow: true}}}})
+	setACLs(t, b, catalog.SetACLs{Add: []catalog.ACL{{ID: id, Resource: access.User, Pattern: access.Literal,
+		Name: "User:bob", Principal: "User:eve", Host: access.Anything, Operation: access.DescribeTokens, Allow: true}}})
 	if n := sees(eve); n != 1 {
 		t.Errorf("who may describe bob's tokens sees %d", n)
 	}

@@ -118,7 +118,7 @@ func TestTransactionsAreListed(t *testing.T) {
 		"by state":    {[]string{"open"}, func(q *kmsg.ListTransactionsRequest) { q.StateFilters = []string{"Ongoing"} }},
 		"by producer": {[]string{"open"}, func(q *kmsg.ListTransactionsRequest) { q.ProducerIDFilters = []int64{open.ProducerID} }},
 		"by time":     {nil, func(q *kmsg.ListTransactionsRequest) { q.DurationFilterMillis = 1 << 40 }},
-		"by name":     {[]string{"done"}, func(q *kmsg.ListTransactionsRequest) { q.TransactionalIDPattern = kmsg.StringPtr("d.*") }},
+		"by name":     {[]string{"done"}, func(q *kmsg.ListTransactionsRequest) { q.TransactionalIDPattern = new("d.*") }},
 	} {
 		if got, _, err := list(one.change); !slices.Equal(got, one.want) || err != nil {
 			t.Errorf("%s: %q, %v", name, got, err)
@@ -127,7 +127,7 @@ func TestTransactionsAreListed(t *testing.T) {
 	if _, unknown, err := list(func(q *kmsg.ListTransactionsRequest) { q.StateFilters = []string{"no"} }); !slices.Equal(unknown, []string{"no"}) || err != nil {
 		t.Errorf("a state that does not exist: %q, %v", unknown, err)
 	}
-	if _, _, err := list(func(q *kmsg.ListTransactionsRequest) { q.TransactionalIDPattern = kmsg.StringPtr("(") }); err == nil {
+	if _, _, err := list(func(q *kmsg.ListTransactionsRequest) { q.TransactionalIDPattern = new("(") }); err == nil {
 		t.Error("a pattern that is none was taken")
 	}
 }

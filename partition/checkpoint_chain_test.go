@@ -60,7 +60,7 @@ func (l *agingLog) grow(producer int64) {
 	l.Segments = append(l.Segments, SegmentInfo{Base: base, End: l.End, Bytes: 100})
 	l.Aborted = append(l.Aborted, AbortedTransaction{ProducerID: producer, First: base, Marker: base + 1})
 	l.Epochs = append(l.Epochs, EpochStart{int32(base), base})
-	e := remote.Extent{Upload: remote.Upload{Start: base}, End: l.End, Parts: 1, Bytes: 100, IndexBytes: 10}
+	e := remote.Extent{Start: base, End: l.End, Parts: 1, Bytes: 100, IndexBytes: 10}
 	l.Remote = remote.NewList(append(l.Remote.All(), e), producer%2 == 0)
 	l.table.Update(Sequence{ProducerID: producer}, base, base, base)
 }

@@ -41,7 +41,7 @@ type compactModel struct {
 func compactRun(seed uint64, steps int) (*compactModel, error) {
 	w := sim.New(seed, sim.Options{Priorities: seed%4 == 3, SkipInvariants: skipInvariants})
 	d := w.Draws("model")
-	m := &compactModel{model: model{w: w, node: w.AddNode("n"), d: d, steps: steps, seqs: map[int64]partition.Sequence{}}}
+	m := &compactModel{w: w, node: w.AddNode("n"), d: d, steps: steps, seqs: map[int64]partition.Sequence{}}
 	m.options = partition.Options{
 		CacheBytes: sim.Pick(d, int64(1), 16<<10, 1<<20), SmallestChunk: 4096, LargestChunk: sim.Pick(d, 4096, 16384),
 		IndexInterval: sim.Pick(d, 1, 300, 4096), OpenFiles: sim.Pick(d, 1, 2, 100), OpenWriters: sim.Pick(d, 1, 100),

@@ -9,7 +9,7 @@ import (
 
 // compactGroup rewrites a group of segments as one file. A single segment in which no batch changes is not rewritten.
 func (c *Compaction) compactGroup(g segmentGroup) error {
-	out := &compactionOutput{segmentBuilder: segmentBuilder{log: c.log, class: iosched.Compaction}, replaces: g}
+	out := &compactionOutput{log: c.log, class: iosched.Compaction, replaces: g}
 	first, last := &g[0].info, &g[len(g)-1].info
 	out.info.FirstWall, out.info.LastWall, out.info.Sparse = first.FirstWall, last.LastWall, true
 	w := groupWriter{Compaction: c, out: out, lazy: len(g) == 1}

@@ -18,4 +18,4 @@ type fields struct {
 	newer error
 }
 
-func fieldsOf(b []byte) fields { return fields{Fields: sections.Fields{Left: b}} }
+func fieldsOf(b []byte) fields { return fields{Left: b} }

@@ -62,7 +62,7 @@ func FuzzSegmentRecover(f *testing.F) {
 			return
 		}
 		defer l.Close()
-		for offset := int64(0); offset < 60; offset++ {
+		for offset := range int64(60) {
 			r, err := l.Read(offset, 1000, true)
 			if err != nil {
 				if !errors.Is(err, partition.ErrCorrupt) {

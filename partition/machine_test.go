@@ -128,7 +128,7 @@ func TestConcurrentReaders(t *testing.T) {
 			ended.Put(nil)
 		})
 	}
-	for i := int64(0); i < last; i++ {
+	for i := range int64(last) {
 		add(t, l, i, size, i%200 == 0)
 		if i%500 == 499 {
 			if err := l.SetLogStart(i - 300); err != nil {

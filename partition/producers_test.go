@@ -13,8 +13,7 @@ import (
 )
 
 func codeOf(err error) batch.Code {
-	var e *batch.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*batch.Error](err); ok {
 		return e.Code
 	}
 	return 0

@@ -305,8 +305,8 @@ func (w *writer) wrote(op *writeOp) {
 // file returns the segment's file, open for direct writes. For a new segment it reuses a spare or creates the file. The
 // directory entry becomes durable with the SyncAll of the first checkpoint that lists the segment.
 func (w *writer) file(g *segment) (*openWrite, error) {
-	for i := len(w.open) - 1; i >= 0; i-- {
-		if o := w.open[i]; o.seg == g {
+	for i, o := range slices.Backward(w.open) {
+		if o.seg == g {
 			if i < len(w.open)-1 {
 				copy(w.open[i:], w.open[i+1:])
 				w.open[len(w.open)-1] = o

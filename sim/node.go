@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"millrace/node/host"
@@ -350,15 +351,16 @@ func (l logHandler) Handle(_ context.Context, r slog.Record) error {
 	if w.options.Log == nil {
 		return nil
 	}
-	line := fmt.Sprintf("%12d %s#%d %s %s", w.now, l.inc.node.name, l.inc.number, r.Level, r.Message)
+	var line strings.Builder
+	fmt.Fprintf(&line, "%12d %s#%d %s %s", w.now, l.inc.node.name, l.inc.number, r.Level, r.Message)
 	for _, a := range l.attrs {
-		line += " " + a.String()
+		line.WriteString(" " + a.String())
 	}
 	r.Attrs(func(a slog.Attr) bool {
-		line += " " + a.String()
+		line.WriteString(" " + a.String())
 		return true
 	})
-	_, err := fmt.Fprintln(w.options.Log, line)
+	_, err := fmt.Fprintln(w.options.Log, line.String())
 	return err
 }
 

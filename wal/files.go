@@ -2,6 +2,7 @@ package wal
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -48,9 +49,9 @@ type fileList []*logFile
 
 // find returns the file with the given number, or nil.
 func (fs fileList) find(number uint64) *logFile {
-	for i := len(fs) - 1; i >= 0; i-- {
-		if fs[i].header.number == number {
-			return fs[i]
+	for _, f := range slices.Backward(fs) {
+		if f.header.number == number {
+			return f
 		}
 	}
 	return nil

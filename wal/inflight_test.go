@@ -60,7 +60,7 @@ func TestLargeMachinesWriteSharedGroupsInWorkers(t *testing.T) {
 				return
 			}
 			g := &groupWrite{group: make([]Append, c.appends)}
-			w := writer{Log: l, inFlight: inFlight{pending: []*groupWrite{g}, lastWasQuick: true}}
+			w := writer{Log: l, pending: []*groupWrite{g}, lastWasQuick: true}
 			if got := w.writesQuickly(g); got != c.want {
 				t.Errorf("%+v: got %v for a write by the writer itself, want %v", c, got, c.want)
 			}

@@ -20,7 +20,7 @@ func TestHelpFits(t *testing.T) {
 		if r.code != cli.ExitOK || !strings.Contains(r.out, "Usage:") {
 			t.Errorf("%s --help: %+v", c.CommandPath(), r)
 		}
-		for _, line := range strings.Split(r.out, "\n") {
+		for line := range strings.SplitSeq(r.out, "\n") {
 			if n := len([]rune(strings.ReplaceAll(line, "\t", "        "))); n > 80 {
 				t.Errorf("%s --help has a line of %d columns: %s", c.CommandPath(), n, line)
 			}

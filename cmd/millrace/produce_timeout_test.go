@@ -83,7 +83,7 @@ func TestProduceTimeout(t *testing.T) {
 
 // TestShortTimeoutLimitsConnections: the first request of a connection to a frozen broker ignores its context.
 func TestShortTimeoutLimitsConnections(t *testing.T) {
-	s := &cli.Session{Connection: cli.Connection{Brokers: []string{withoutProduces(t)}}, Timeout: 4 * time.Second}
+	s := &cli.Session{Brokers: []string{withoutProduces(t)}, Timeout: 4 * time.Second}
 	c, err := s.Connect(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -131,7 +131,7 @@ func TestDescribeStreamsGroup(t *testing.T) {
 	}
 	defer k.Close()
 	q := kmsg.NewPtrStreamsGroupHeartbeatRequest()
-	q.Group, q.MemberID, q.ProcessID, q.RebalanceTimeoutMillis = name, "m", kmsg.StringPtr("p"), 60_000
+	q.Group, q.MemberID, q.ProcessID, q.RebalanceTimeoutMillis = name, "m", new("p"), 60_000
 	q.ActiveTasks, q.StandbyTasks, q.WarmupTasks = []kmsg.TaskIDs{}, []kmsg.TaskIDs{}, []kmsg.TaskIDs{}
 	q.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{
 		Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: []string{name}}},

@@ -79,7 +79,7 @@ func TestSecureInit(t *testing.T) {
 		if file == securecmd.PeerFile {
 			own, other = other, own
 		}
-		for _, host := range strings.Fields(hosts) {
+		for host := range strings.FieldsSeq(hosts) {
 			if _, err := pair.Leaf.Verify(x509.VerifyOptions{Roots: own, DNSName: host}); err != nil {
 				t.Errorf("%s for %s: %v", file, host, err)
 			}

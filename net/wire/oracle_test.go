@@ -138,8 +138,7 @@ func same(t *testing.T, version int16, want, got []byte) {
 // paths yields every field of a message, nested ones by their path.
 func paths(typ reflect.Type, prefix string) map[string]bool {
 	all := make(map[string]bool)
-	for i := range typ.NumField() {
-		field := typ.Field(i)
+	for field := range typ.Fields() {
 		path := prefix + "." + field.Name
 		all[path] = true
 		inner := field.Type

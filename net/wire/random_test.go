@@ -133,8 +133,8 @@ func fillOne(v reflect.Value) {
 			v.Set(reflect.ValueOf(RecordBytes([]byte("a"))))
 			return
 		}
-		for i := range v.NumField() {
-			fillOne(v.Field(i))
+		for _, field := range v.Fields() {
+			fillOne(field)
 		}
 	}
 }

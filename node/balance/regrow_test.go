@@ -145,7 +145,7 @@ func TestRegrowPassesAnInterruptedCopy(t *testing.T) {
 		want := []int32{r.former[0], r.former[1], r.former[3]}
 		if decided {
 			m, _ := r.image.Moves.Get(r.id)
-			decision := catalog.Decision{Numbered: catalog.Numbered{ID: r.id, Number: m.Number}}
+			decision := catalog.Decision{ID: r.id, Number: m.Number}
 			r.must(catalog.DecideMoves{Decisions: []catalog.Decision{decision}})
 			want = r.former
 		}

@@ -29,7 +29,7 @@ func TestCreateTopicOnce(t *testing.T) {
 		{"a late retry", CreateTopicOnce{create(2), 0}, Conflict},
 		{"a late attempt of the rejected request", CreateTopicOnce{create(3), 0}, Conflict},
 		{"a new request", CreateTopicOnce{create(4), firstDeletion}, wire.ErrNone},
-		{"a soft deletion", SoftDeleteTopic{DeleteTopic: DeleteTopic{Name: "t"}}, wire.ErrNone},
+		{"a soft deletion", SoftDeleteTopic{Name: "t"}, wire.ErrNone},
 		{"a retry after it", CreateTopicOnce{create(4), firstDeletion}, Conflict},
 	} {
 		command, err := DecodeCommand(Encode(step.command, image.Level()), level.Newest)

@@ -204,7 +204,7 @@ func (c UndeleteTopic) put(w *writer) {
 // getDeletionCommand reads a SoftDeleteTopic, an UndeleteTopic or a PurgeTopic.
 func getDeletionCommand(kind byte, r *reader) Command {
 	if kind == kindSoftDeleteTopic {
-		return SoftDeleteTopic{DeleteTopic: DeleteTopic{ID: r.ID(), Name: r.string()}, At: r.Signed(), Until: r.Signed()}
+		return SoftDeleteTopic{ID: r.ID(), Name: r.string(), At: r.Signed(), Until: r.Signed()}
 	}
 	d := Deletion{ID: r.ID(), Number: r.Unsigned()}
 	if kind == kindUndeleteTopic {

@@ -59,7 +59,7 @@ func TestDeletedTopicIsStillPlaced(t *testing.T) {
 	s, do := deletionScript(t)
 	id := PartitionID{ID{1}, 0}
 	do(MovePartitions{Token: ID{1}, Moves: []Reassignment{{id, []int32{2}}}}, wire.ErrNone)
-	do(SoftDeleteTopic{DeleteTopic: DeleteTopic{Name: "t"}}, wire.ErrNone)
+	do(SoftDeleteTopic{Name: "t"}, wire.ErrNone)
 	if moves, holds := s.image.Moves.Len(), Holds(s.image, 1); moves != 0 || holds != 1 {
 		t.Errorf("after the deletion got %d reassignments and %d partitions on broker 1, want 0 and 1", moves, holds)
 	}
@@ -78,7 +78,7 @@ func TestProtectedTopicIsNotDeleted(t *testing.T) {
 	protect("true")
 	do(DeleteTopic{Name: "t"}, wire.ErrPolicyViolation)
 	do(DeleteTopic{ID: ID{1}}, wire.ErrPolicyViolation)
-	do(SoftDeleteTopic{DeleteTopic: DeleteTopic{Name: "t"}}, wire.ErrPolicyViolation)
+	do(SoftDeleteTopic{Name: "t"}, wire.ErrPolicyViolation)
 	protect("false")
 	do(DeleteTopic{Name: "t"}, wire.ErrNone)
 }

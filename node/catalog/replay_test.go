@@ -166,7 +166,7 @@ func TestLocalTopicsFollowAnyImage(t *testing.T) {
 	for n := range 500 {
 		h.step()
 		if n%20 == 0 {
-			h.image, _ = Apply(h.image, h.image.Index+1, SoftDeleteTopic{DeleteTopic: DeleteTopic{Name: fmt.Sprint("t", n/20)}})
+			h.image, _ = Apply(h.image, h.image.Index+1, SoftDeleteTopic{Name: fmt.Sprint("t", n/20)})
 		}
 		images = append(images, h.image)
 		image := images[h.IntN(len(images))]

@@ -111,10 +111,5 @@ func chosen(names []string, name string) bool {
 	if names == nil {
 		return true
 	}
-	for _, n := range names {
-		if n == name {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(names, name)
 }

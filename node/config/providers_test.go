@@ -49,16 +49,16 @@ func TestProvidersResolve(t *testing.T) {
 
 func TestProvidersRefuse(t *testing.T) {
 	for text, want := range map[string]string{
-		"broker.rack=${file:/s/none:rack}":                                            "does not exist",
-		"broker.rack=${file:/s/a.properties:none}":                                    "key not found",
-		"broker.rack=${file:/s/broken:a}":                                             "not a UTF-8 properties file",
-		"broker.rack=${file:rack}":                                                    "missing path",
-		"broker.rack=${dir:/s:../etc/x}":                                              "directly in the directory",
-		"broker.rack=${env:NONE}":                                                     "not set",
-		"broker.rack=${vault:a:b}":                                                    "a.Vault",
-		"log.dir=${env:NONE}":                                                         "not set",
-		"num.partitions=${env:PASSWORD}":                                              "Not a number",
-		"listeners=SSL://:1\nssl.key.password=${env:NONE}":                            "not set",
+		"broker.rack=${file:/s/none:rack}":                 "does not exist",
+		"broker.rack=${file:/s/a.properties:none}":         "key not found",
+		"broker.rack=${file:/s/broken:a}":                  "not a UTF-8 properties file",
+		"broker.rack=${file:rack}":                         "missing path",
+		"broker.rack=${dir:/s:../etc/x}":                   "directly in the directory",
+		"broker.rack=${env:NONE}":                          "not set",
+		"broker.rack=${vault:a:b}":                         "a.Vault",
+		"log.dir=${env:NONE}":                              "not set",
+		"num.partitions=${env:PASSWORD}":                   "Not a number",
+		"listeners=SSL://:1\nssl.key.password=${env:NONE}": "not set",
 		"broker.rack=${dir:/s/../etc:x}\nconfig.providers.dir.param.allowed.paths=/s": "allowed.paths",
 		"broker.rack=${env:RACK}\nconfig.providers.env.param.allowlist.pattern=RA":    "allowlist.pattern",
 	} {

@@ -33,8 +33,7 @@ func encode(records []batch.Record, of *Transaction, wall int64, maxBytes int) (
 	if err == nil {
 		return info, nil
 	}
-	var refused *batch.Error
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*batch.Error](err); ok {
 		return info, &batchError{wire.ErrorCode(refused.Code), err}
 	}
 	return info, &batchError{wire.ErrUnknownServerError, err}

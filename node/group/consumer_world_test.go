@@ -3,6 +3,7 @@ package group
 import (
 	"fmt"
 	"hash/fnv"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -50,12 +51,8 @@ func (c *testCluster) with(name string, count int32) *testCluster {
 	out := &testCluster{version: 1, topics: map[string]Topic{}, configs: map[string]int64{}}
 	if c != nil {
 		out.version = c.version + 1
-		for k, t := range c.topics {
-			out.topics[k] = t
-		}
-		for k, v := range c.configs {
-			out.configs[k] = v
-		}
+		maps.Copy(out.topics, c.topics)
+		maps.Copy(out.configs, c.configs)
 	}
 	if count == 0 {
 		delete(out.topics, name)

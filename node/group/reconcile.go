@@ -1,5 +1,7 @@
 package group
 
+import "slices"
+
 import "millrace/net/wire"
 
 // reconciliation moves a member from what it has towards its target: first it gives back, then it gets its new epoch,
@@ -51,12 +53,7 @@ func (r *reconciliation) has(h holdings) bool {
 	if !r.said {
 		return true
 	}
-	for _, p := range r.reported {
-		if h.has(p) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.reported, h.has)
 }
 
 // unsubscribe takes away, without a new epoch, what the member no longer subscribes to.

@@ -41,7 +41,7 @@ func TestMissingOffsets(t *testing.T) {
 			LogStart: 5, End: 30, Epochs: epochs{{Epoch: 3}}, External: partition.External{Spans: c.own},
 			Segments: []partition.SegmentInfo{{End: 10, Bytes: 1}, {Base: 20, End: 30, Bytes: 1}},
 		}}
-		live := &partition.Manifest{End: c.liveEnd, Epochs: c.liveEpochs, External: partition.External{Spans: c.live}}
+		live := &partition.Manifest{End: c.liveEnd, Epochs: c.liveEpochs, Spans: c.live}
 		if got := MissingFrom(catalog.Empty(), kept, live); !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %v, want %v", c.name, got, c.want)
 		}

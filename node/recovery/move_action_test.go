@@ -54,7 +54,7 @@ func checkNextAction(t testing.TB) {
 		places := []*shard.Place{nil}
 		for stage := shard.Open; stage <= shard.Arrived; stage++ {
 			for _, number := range []uint64{5, 7, index + 1} {
-				places = append(places, &shard.Place{Passage: shard.Passage{Stage: stage, Number: number}})
+				places = append(places, &shard.Place{Stage: stage, Number: number})
 			}
 		}
 		for _, place := range places {
@@ -120,7 +120,7 @@ func TestStrayIsReclaimedFromAnotherMove(t *testing.T) {
 		p.Shard, image.Generation = owner, 2
 		move := &catalog.Move{ID: id, Number: number, From: owner, To: destination, Reclaims: reclaims}
 		image.Moves = image.Moves.Set(id, move)
-		place := &shard.Place{Passage: shard.Passage{Stage: shard.Expected, Number: number}}
+		place := &shard.Place{Stage: shard.Expected, Number: number}
 		if got := NextAction(image, id, own, place); got != want {
 			t.Errorf("move reclaims: %v: got action %d, want %d", reclaims, got, want)
 		}

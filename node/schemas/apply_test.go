@@ -29,7 +29,7 @@ func TestLogOfOtherRegistries(t *testing.T) {
 	m := foreignImage()
 	unreadable, _ := m.Unreadable()
 	config, _ := m.SetConfig("", Config{Level: None})
-	_, added, _ := m.Register("new", Candidate{Content: Content{Type: Avro, Text: "<new>"}})
+	_, added, _ := m.Register("new", Candidate{Type: Avro, Text: "<new>"})
 	for _, c := range []struct{ what, got, want string }{
 		{"level", string(m.Config("a").Level), "FULL"},
 		{"id with two texts", m.Find("", 1).Text, "one"},

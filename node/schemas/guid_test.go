@@ -39,7 +39,7 @@ func TestRegistrationComparesFewSchemas(t *testing.T) {
 	m := &Image{}
 	for i := range 300 {
 		compared := 0
-		c := Candidate{Content: Content{Type: Avro, Text: fmt.Sprint("record", i)}, Same: func(*Schema) bool {
+		c := Candidate{Type: Avro, Text: fmt.Sprint("record", i), Same: func(*Schema) bool {
 			compared++
 			return false
 		}}

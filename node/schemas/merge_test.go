@@ -27,7 +27,7 @@ func (b *branch) write(records []Record, err error) {
 
 func (b *branch) register(subject, text string, references ...Reference) {
 	b.t.Helper()
-	_, records, err := b.image.Register(subject, Candidate{Content: Content{Type: Avro, Text: text, References: references}})
+	_, records, err := b.image.Register(subject, Candidate{Type: Avro, Text: text, References: references})
 	b.write(records, err)
 }
 
@@ -105,7 +105,7 @@ var mergeCases = map[string]struct {
 		lost.register("s", "lost")
 	}},
 	"a lost config is not repeated": {want: "s/1=1", leftOut: 1, run: func(_, lost *branch) {
-		lost.write([]Record{lost.image.put(recordKey{Kind: kindConfig}, configValue{Config: Config{Level: None}})}, nil)
+		lost.write([]Record{lost.image.put(recordKey{Kind: kindConfig}, configValue{Level: None})}, nil)
 	}},
 }
 

@@ -33,7 +33,7 @@ func (m *model) write(records []Record) {
 
 func (m *model) register(t *rapid.T) {
 	subject, text := rapid.SampledFrom(modelSubjects).Draw(t, "subject"), fmt.Sprint(rapid.IntRange(0, 5).Draw(t, "text"))
-	v, records, err := m.image.Register(subject, Candidate{Content: Content{Type: Avro, Text: text}})
+	v, records, err := m.image.Register(subject, Candidate{Type: Avro, Text: text})
 	if err != nil {
 		t.Fatalf("Register: %v, want success", err)
 	}

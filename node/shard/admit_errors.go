@@ -51,8 +51,7 @@ func (a *admitter) refuseAsLeader(q *request, result Result) {
 
 // refusal converts an error of the producer table to a Result.
 func refusal(err error) Result {
-	var e *batch.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*batch.Error](err); ok {
 		return Result{Error: wire.ErrorCode(e.Code), Message: e.Message}
 	}
 	return Result{Error: wire.ErrUnknownServerError, Message: err.Error()}

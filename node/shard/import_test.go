@@ -17,8 +17,8 @@ func TestImportStopsAfterFailedAdoption(t *testing.T) {
 	h, s, _ := startAlone(t)
 	id := partition.ID{Topic: [16]byte{1}}
 	done(t, h, s.Adopt(id, -1))
-	m := partition.Manifest{ID: id, LogStart: 20, End: 20, LastStable: 20}
-	m.Remote = remote.NewList([]remote.Extent{{End: 10, Parts: 1, IndexBytes: 1}}, false)
+	m := partition.Manifest{ID: id, LogStart: 20, End: 20, LastStable: 20,
+		Remote: remote.NewList([]remote.Extent{{End: 10, Parts: 1, IndexBytes: 1}}, false)}
 	m.Queues = m.Queues.With("a", queue.Apply(nil, openQueue("a", 20)))
 	step := Import{Manifest: &m, LogStart: 30}
 	rec := record{kind: kindImport, partition: id, value: 30, command: step.encode()}

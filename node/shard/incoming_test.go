@@ -27,7 +27,7 @@ func checkIncoming(t testing.TB) {
 		}
 		for stage := Open; stage <= Arrived; stage++ {
 			s, p := newPartitions(&Options{}, h.Tasks), &hostedPartition{
-				log: log, partitionMeta: partitionMeta{migration: Passage{stage, 5}},
+				log: log, migration: Passage{stage, 5},
 			}
 			s.updateIncomplete(p)
 			if want := stage != Incoming && stage != Arrived; p.incomplete != want {

@@ -170,7 +170,7 @@ func decodeManifest(b []byte, maxLevel level.Level) (*manifest, error) {
 
 func (m *manifest) takePartitions(f *sections.Fields) error {
 	for range f.Count(2) {
-		p := manifestPartition{partitionMeta: partitionMeta{base: int32(f.Signed())}}
+		p := manifestPartition{base: int32(f.Signed())}
 		encoded := f.Sized()
 		if f.Bad {
 			return nil // the caller reports f.Bad

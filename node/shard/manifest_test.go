@@ -20,7 +20,7 @@ func TestASnapshotIsWholeAtEveryLevel(t *testing.T) {
 			t.Errorf("level %d: got %+v, %v; want migration state %+v", at, m, err, moving)
 		}
 	}
-	plain := manifest{partitions: []manifestPartition{{partitionMeta: partitionMeta{base: 7}}}}
+	plain := manifest{partitions: []manifestPartition{{base: 7}}}
 	if _, err := decodeManifest(plain.encode(level.One), level.One); err != nil {
 		t.Errorf("decoding at level 1: got %v, want no error", err)
 	}

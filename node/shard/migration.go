@@ -173,8 +173,8 @@ func (s *Shard) Copy(p partition.ID, number uint64, start, end int64, batches []
 	if hold != nil {
 		hold.Retain()
 	}
-	b := batch.Info{Bytes: batches}
-	b.BaseOffset = start
+	b := batch.Info{Bytes: batches,
+		BaseOffset: start}
 	return s.request(&request{kind: kindCopy, partition: p, number: number, batch: b, value: end, hold: hold})
 }
 
@@ -328,7 +328,7 @@ func (s *partitions) prepare(rec *record, p *hostedPartition) error {
 		if err != nil {
 			return err
 		}
-		p = &hostedPartition{id: m.ID, log: log, partitionMeta: partitionMeta{home: rec.number, migration: to}}
+		p = &hostedPartition{id: m.ID, log: log, home: rec.number, migration: to}
 		s.add(p)
 		s.touch(p)
 		s.queues.set(p.id, m.Queues)

@@ -56,7 +56,7 @@ func (s *Shard) RollForMove(p partition.ID, number uint64) *Pending {
 func (r *replica) describe(p *hostedPartition) Outgoing {
 	m, producers := p.log.ManifestImage()
 	o := Outgoing{
-		Seal:  Seal{Passage: p.migration, Manifest: m, LeaderEpoch: leaderEpoch(p.base, r.term)},
+		Passage: p.migration, Manifest: m, LeaderEpoch: leaderEpoch(p.base, r.term),
 		State: partition.StateImage{Producers: producers, Queues: r.partitions.queues.of(p.id)},
 		Term:  r.term,
 	}

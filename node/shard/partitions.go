@@ -158,7 +158,7 @@ func (s *partitions) adopt(id partition.ID, base int32, term uint64) error {
 	if err != nil {
 		return err
 	}
-	p := &hostedPartition{id: id, log: log, partitionMeta: partitionMeta{base: base}}
+	p := &hostedPartition{id: id, log: log, base: base}
 	s.add(p)
 	s.touch(p)
 	s.staging.noteCreated(p, s.o)

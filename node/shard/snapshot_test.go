@@ -10,7 +10,7 @@ import (
 // TestSnapshotSkipsUncommittedPrepare passes no hosted partitions, so a record that is not skipped panics.
 func TestSnapshotSkipsUncommittedPrepare(t *testing.T) {
 	id := groupPartition(1)
-	committed := &manifestPartition{partitionMeta: partitionMeta{home: 7}, Manifest: partition.Manifest{ID: id, End: 2, LastStable: 2}}
+	committed := &manifestPartition{home: 7, ID: id, End: 2, LastStable: 2}
 	pending := &pendingSnapshot{manifests: map[partition.ID]*manifestPartition{id: committed}}
 	prepare := func(start, end int64) *record {
 		m := partition.Manifest{ID: id, LogStart: start, End: end, LastStable: end}

@@ -61,7 +61,7 @@ type notDue struct {
 }
 
 func newBucket(waits spanMap[wait]) bucket {
-	return bucket{waits: waits, notDue: notDue{next: noWait.due()}}
+	return bucket{waits: waits, next: noWait.due()}
 }
 
 func (b *bucket) refresh(now host.Instant) {

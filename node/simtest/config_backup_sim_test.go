@@ -22,7 +22,7 @@ func (x *configWorld) admin(payload []byte) ([]byte, error) {
 }
 
 func (x *configWorld) backUp() {
-	q := &adminapi.BackupRequest{Job: adminapi.Job{Token: fmt.Sprint(x.h.Clock.Now())}}
+	q := &adminapi.BackupRequest{Token: fmt.Sprint(x.h.Clock.Now())}
 	x.await("the backup ends", func() bool {
 		r, err := adminapi.CallBackupCreate.Invoke(x.admin, q)
 		x.must(err)

@@ -27,7 +27,7 @@ func obeysStrategy(part string) func(*configWorld) {
 	return func(x *configWorld) {
 		var v *schemas.Version
 		_, err := x.started[0].Schemas().Change(time.Minute, func(m *schemas.Image) (records []schemas.Record, err error) {
-			v, records, err = m.Register("t-"+part, schemas.Candidate{Content: schemas.Content{Type: schemas.Avro, Text: `"null"`}})
+			v, records, err = m.Register("t-"+part, schemas.Candidate{Type: schemas.Avro, Text: `"null"`})
 			return records, err
 		})
 		x.must(err)

@@ -152,7 +152,7 @@ func obeysTableInterval(x *configWorld) {
 func obeysTableColumns(x *configWorld) {
 	var v *schemas.Version
 	_, err := x.started[0].Schemas().Change(time.Minute, func(m *schemas.Image) (records []schemas.Record, err error) {
-		v, records, err = m.Register("t-value", schemas.Candidate{Content: schemas.Content{Type: schemas.Avro, Text: `"null"`}})
+		v, records, err = m.Register("t-value", schemas.Candidate{Type: schemas.Avro, Text: `"null"`})
 		return records, err
 	})
 	x.must(err)
@@ -168,7 +168,7 @@ func obeysTableColumns(x *configWorld) {
 	x.want(slices.Contains(s.Columns, size) && s.ErrorRows == 1, "got %+v, want the column size and one error row", s)
 	x.wantTableKeys("first", "order", "unframed", "order")
 	_, err = x.started[0].Schemas().Change(time.Minute, func(m *schemas.Image) (records []schemas.Record, err error) {
-		_, records, err = m.Register("t-value", schemas.Candidate{Content: schemas.Content{Type: "JSON", Text: `"null"`}})
+		_, records, err = m.Register("t-value", schemas.Candidate{Type: "JSON", Text: `"null"`})
 		return records, err
 	})
 	x.must(err)

@@ -194,7 +194,7 @@ func (x *configWorld) registerSchema(text string) int32 {
 	x.leaderEpoch() // waits for the broker's start
 	var v *schemas.Version
 	_, err := x.started[0].Schemas().Change(time.Minute, func(m *schemas.Image) (records []schemas.Record, err error) {
-		v, records, err = m.Register(text, schemas.Candidate{Content: schemas.Content{Type: schemas.Avro, Text: `"` + text + `"`}})
+		v, records, err = m.Register(text, schemas.Candidate{Type: schemas.Avro, Text: `"` + text + `"`})
 		return records, err
 	})
 	x.must(err)

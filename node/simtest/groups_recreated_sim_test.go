@@ -49,7 +49,7 @@ func (x *simBrokers) recreateTopic() error {
 	x.h.Clock.Sleep(5 * time.Second)
 	other := x.listens[(down+1)%3]
 	for _, q := range []wire.Message{
-		&wire.DeleteTopicsRequest{TimeoutMs: 10_000, Topics: []wire.DeleteTopicsRequestDeleteTopicState{{Name: named("replaced")}}},
+		&wire.DeleteTopicsRequest{TimeoutMs: 10_000, Topics: []wire.DeleteTopicsRequestDeleteTopicState{{Name: new("replaced")}}},
 		&wire.CreateTopicsRequest{TimeoutMs: 10_000, Topics: []wire.CreateTopicsRequestCreatableTopic{{Name: "replaced", NumPartitions: 1, ReplicationFactor: 1}}},
 	} {
 		if _, err := x.c.Do(other, q); err != nil {

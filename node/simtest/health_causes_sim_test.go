@@ -212,7 +212,7 @@ func refuseDeletions(x *configWorld) func() {
 func interruptRestore(x *configWorld) func() {
 	x.backUp()
 	restore := func(token string) (running bool) {
-		r, err := adminapi.CallBackupRestore.Invoke(x.admin, &adminapi.RestoreRequest{Job: adminapi.Job{Token: token}, Topic: "t", As: "restored"})
+		r, err := adminapi.CallBackupRestore.Invoke(x.admin, &adminapi.RestoreRequest{Token: token, Topic: "t", As: "restored"})
 		x.must(err)
 		return r.Running
 	}

@@ -34,7 +34,7 @@ func runQuotaChange(key string, corrected int64, use func(*simBrokers, *client.C
 			return err
 		}
 		own, other := &quotaRun{simBrokers: x, entity: quotaEntries[1].entity}, &quotaRun{simBrokers: x}
-		other.entity = []wire.AlterClientQuotasRequestEntityData{{EntityType: "client-id", EntityName: named("other")}}
+		other.entity = []wire.AlterClientQuotasRequestEntityData{{EntityType: "client-id", EntityName: new("other")}}
 		if err := own.setQuota(key, 10); err != nil {
 			return err
 		}

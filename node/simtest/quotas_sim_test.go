@@ -36,12 +36,10 @@ var quotaEntries = []struct {
 	shared bool
 }{
 	{entity: []wire.AlterClientQuotasRequestEntityData{{EntityType: "client-id"}}},
-	{entity: []wire.AlterClientQuotasRequestEntityData{{EntityType: "client-id", EntityName: named("greedy")}}},
-	{entity: []wire.AlterClientQuotasRequestEntityData{{EntityType: "user", EntityName: named("ANONYMOUS")}}, shared: true},
+	{entity: []wire.AlterClientQuotasRequestEntityData{{EntityType: "client-id", EntityName: new("greedy")}}},
+	{entity: []wire.AlterClientQuotasRequestEntityData{{EntityType: "user", EntityName: new("ANONYMOUS")}}, shared: true},
 	{entity: []wire.AlterClientQuotasRequestEntityData{{EntityType: "user"}, {EntityType: "client-id"}}},
 }
-
-func named(name string) *string { return &name }
 
 // quotaRun is one kind of load under an entry whose rate changes.
 type quotaRun struct {

@@ -54,8 +54,8 @@ func waitingRequests(topic wire.UUID) ([]wire.Message, error) {
 	return []wire.Message{
 		&wire.FindCoordinatorRequest{CoordinatorKeys: []string{"g"}},
 		&wire.FindCoordinatorRequest{CoordinatorKeys: []string{"tx"}, KeyType: 1},
-		&wire.InitProducerIdRequest{TransactionalId: named("tx"), TransactionTimeoutMs: 60_000, ProducerId: -1, ProducerEpoch: -1},
-		&wire.ProduceRequest{TransactionalId: named("tx"), Acks: -1, TimeoutMs: 5000, TopicData: []wire.ProduceRequestTopicProduceData{{
+		&wire.InitProducerIdRequest{TransactionalId: new("tx"), TransactionTimeoutMs: 60_000, ProducerId: -1, ProducerEpoch: -1},
+		&wire.ProduceRequest{TransactionalId: new("tx"), Acks: -1, TimeoutMs: 5000, TopicData: []wire.ProduceRequestTopicProduceData{{
 			Name: "t", TopicId: topic, PartitionData: []wire.ProduceRequestPartitionProduceData{{Records: records}}}}},
 		&wire.TxnOffsetCommitRequest{TransactionalId: "tx", GroupId: "g", GenerationIdOrMemberEpoch: -1, Topics: []wire.TxnOffsetCommitRequestTopic{{
 			Name: "t", TopicId: topic, Partitions: []wire.TxnOffsetCommitRequestPartition{{}}}}},
@@ -63,11 +63,11 @@ func waitingRequests(topic wire.UUID) ([]wire.Message, error) {
 		&wire.CreateTopicsRequest{TimeoutMs: 5000, Topics: []wire.CreateTopicsRequestCreatableTopic{{Name: "u", NumPartitions: 1, ReplicationFactor: 3}}},
 		&wire.CreatePartitionsRequest{TimeoutMs: 5000, Topics: []wire.CreatePartitionsRequestTopic{{Name: "u", Count: 2}}},
 		&wire.IncrementalAlterConfigsRequest{Resources: []wire.IncrementalAlterConfigsRequestAlterConfigsResource{{ResourceType: 2, ResourceName: "u",
-			Configs: []wire.IncrementalAlterConfigsRequestAlterableConfig{{Name: "retention.ms", Value: named("100000")}}}}},
+			Configs: []wire.IncrementalAlterConfigsRequestAlterableConfig{{Name: "retention.ms", Value: new("100000")}}}}},
 		&wire.DescribeLogDirsRequest{MillraceExplain: []byte{node.AskBalance}},
 		&wire.ListPartitionReassignmentsRequest{TimeoutMs: 5000},
 		&wire.ElectLeadersRequest{TimeoutMs: 5000},
-		&wire.MetadataRequest{AllowAutoTopicCreation: true, Topics: []wire.MetadataRequestTopic{{Name: named("auto")}}},
-		&wire.DeleteTopicsRequest{TimeoutMs: 5000, Topics: []wire.DeleteTopicsRequestDeleteTopicState{{Name: named("u")}}},
+		&wire.MetadataRequest{AllowAutoTopicCreation: true, Topics: []wire.MetadataRequestTopic{{Name: new("auto")}}},
+		&wire.DeleteTopicsRequest{TimeoutMs: 5000, Topics: []wire.DeleteTopicsRequestDeleteTopicState{{Name: new("u")}}},
 	}, err
 }

@@ -58,9 +58,9 @@ func (x *configWorld) claimAndRelease() {
 		x.must(err)
 		return !r.Running
 	}
-	claim := &adminapi.RemoteClaimRequest{Job: adminapi.Job{Token: "claim"}}
+	claim := &adminapi.RemoteClaimRequest{Token: "claim"}
 	x.await("the claim ends", func() bool { return ended(adminapi.CallRemoteClaim.Invoke(x.adminOf(0), claim)) })
-	release := &adminapi.RemoteReleaseRequest{Job: adminapi.Job{Token: "release"}}
+	release := &adminapi.RemoteReleaseRequest{Token: "release"}
 	x.await("the hold ends", func() bool { return ended(adminapi.CallRemoteRelease.Invoke(x.adminOf(0), release)) })
 	x.h.Clock.Sleep(30 * time.Second)
 }
@@ -107,7 +107,7 @@ var deletionsByConfig = map[string]func(*configWorld) func() bool{
 		controller := x.adminOf(0)
 		for _, token := range []string{"first", "second"} {
 			x.await("the backup ends", func() bool {
-				r, err := adminapi.CallBackupCreate.Invoke(controller, &adminapi.BackupRequest{Job: adminapi.Job{Token: token}})
+				r, err := adminapi.CallBackupCreate.Invoke(controller, &adminapi.BackupRequest{Token: token})
 				x.must(err)
 				return !r.Running
 			})

@@ -51,7 +51,7 @@ func (x *configWorld) loseUploadedRecord() {
 // orphans lists the orphans, and deletes them if they have a fingerprint.
 func (x *configWorld) orphans(fingerprint string) (found *adminapi.RemoteOrphans) {
 	x.h.Clock.Sleep(time.Second)
-	q := &adminapi.RemoteOrphansRequest{Job: adminapi.Job{Token: fmt.Sprint(x.h.Clock.Now())}, Delete: fingerprint}
+	q := &adminapi.RemoteOrphansRequest{Token: fmt.Sprint(x.h.Clock.Now()), Delete: fingerprint}
 	x.await("the orphans are listed", func() bool {
 		r, err := adminapi.CallRemoteOrphans.Invoke(x.adminOf(0), q)
 		x.must(err)

@@ -132,8 +132,8 @@ func TestShareOrderOfReplayedRecords(t *testing.T) {
 		x.acknowledge(m, 0, ackReject)
 		x.must(m.gets(10, time.Second, "1-1:1"))
 		_, err := adminapi.CallQueueReplay.Invoke(x.admin, &adminapi.QueueReplayRequest{
-			QueueID: adminapi.QueueID{Group: []byte("g"), Topic: "t"},
-			Replay:  adminapi.QueueReplay{From: "dlq.t", Letters: []adminapi.QueueLetter{{Offset: 0}}},
+			Group: []byte("g"), Topic: "t",
+			Replay: adminapi.QueueReplay{From: "dlq.t", Letters: []adminapi.QueueLetter{{Offset: 0}}},
 		})
 		x.must(err)
 		x.must(m.gets(10, time.Second, ""))

@@ -252,7 +252,7 @@ func isNone(iceberg.ManifestFile) bool   { return false }
 
 // keepManifests has another engine drop the other manifests of t's table in the external catalog.
 func (x *configWorld) keepManifests(keep func(iceberg.ManifestFile) bool) {
-	user := icebergtest.User{Reader: icebergtest.Reader{Bucket: &x.tables, URL: tableURL}, Table: iceberg.Identifier{Namespace: "millrace", Name: "t"},
+	user := icebergtest.User{Bucket: &x.tables, URL: tableURL, Table: iceberg.Identifier{Namespace: "millrace", Name: "t"},
 		Catalog: x.config.Tables.(*tablebackend.Backend).Catalog.(*icebergtest.Catalog)}
 	table, err := user.Catalog.Load(user.Table, 0)
 	x.must(err)

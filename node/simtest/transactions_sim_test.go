@@ -133,7 +133,7 @@ func (x *txnWorld) produce(i int) {
 	p := &txnProducer{txnWorld: x, id: fmt.Sprint("id-", i%3), second: second, producer: -1, epoch: -1}
 	p.c = client.New(x.h, client.Options{Name: fmt.Sprint("p", i), Brokers: x.listens, Timeout: 5 * time.Second, Version: version, Violated: x.world.Fail})
 	defer p.c.Close()
-	for n := 0; n < 12; n++ {
+	for range 12 {
 		if p.producer < 0 {
 			if err := p.init(); err != nil {
 				continue

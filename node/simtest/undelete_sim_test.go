@@ -118,7 +118,7 @@ func runDrainOfDeleted(seed uint64) error {
 		}
 		at := slices.Index(x.listens, x.c.Leader("t", 0))
 		drain := &wire.IncrementalAlterConfigsRequest{Resources: []wire.IncrementalAlterConfigsRequestAlterConfigsResource{{ResourceType: 4,
-			ResourceName: fmt.Sprint(at + 1), Configs: []wire.IncrementalAlterConfigsRequestAlterableConfig{{Name: catalog.DrainConfig, Value: named("true")}}}}}
+			ResourceName: fmt.Sprint(at + 1), Configs: []wire.IncrementalAlterConfigsRequestAlterableConfig{{Name: catalog.DrainConfig, Value: new("true")}}}}}
 		return steps(
 			func() error { return x.delete("t") },
 			func() error {
@@ -206,7 +206,7 @@ func (x *undeleteWorld) openTransaction(p *client.Transactor, commits bool) erro
 
 func (x *undeleteWorld) protect() error {
 	return errors.Join(x.createTopic("guarded", 1),
-		x.eventually("protect a topic", func() error { return x.c.AlterTopic("guarded", catalog.ProtectionConfig, named("true")) }))
+		x.eventually("protect a topic", func() error { return x.c.AlterTopic("guarded", catalog.ProtectionConfig, new("true")) }))
 }
 
 // persist repeats an operation, whatever its error, at one broker after the other.

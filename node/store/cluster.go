@@ -227,7 +227,7 @@ func (c *cluster) scanLocalShards() []*announcement {
 		case !status.Serving && known && previous.Node == self:
 			c.set.host.Log.Info("lost shard leadership", "shard", uint64(id), "term", previous.Term)
 			c.current.leaders = c.current.leaders.Set(id, &announcement{
-				Leader: Leader{Node: -1, Term: previous.Term}, sequence: previous.sequence,
+				Node: -1, Term: previous.Term, sequence: previous.sequence,
 			})
 		case !status.Serving || (known && previous.Term > status.Term):
 		case known && previous.Node == self && previous.Term == status.Term && slices.Equal(previous.InSync, status.InSync):
@@ -238,7 +238,7 @@ func (c *cluster) scanLocalShards() []*announcement {
 			}
 			c.sequence++
 			current := &announcement{
-				Leader: Leader{Shard: uint64(id), Node: self, Term: status.Term, InSync: status.InSync}, sequence: c.sequence,
+				Shard: uint64(id), Node: self, Term: status.Term, InSync: status.InSync, sequence: c.sequence,
 			}
 			c.current.leaders = c.current.leaders.Set(id, current)
 			changed = append(changed, current)

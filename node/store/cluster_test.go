@@ -147,10 +147,8 @@ func TestMessageRoundTrip(t *testing.T) {
 		var leaders []*announcement
 		for range rapid.IntRange(0, 5).Draw(t, "leaders") {
 			leaders = append(leaders, &announcement{
-				Leader: Leader{
-					Shard: rapid.Uint64().Draw(t, "shard"), Term: rapid.Uint64().Draw(t, "term"),
-					InSync: rapid.SliceOfN(rapid.Int32(), 1, 5).Draw(t, "in sync"),
-				},
+				Shard: rapid.Uint64().Draw(t, "shard"), Term: rapid.Uint64().Draw(t, "term"),
+				InSync:   rapid.SliceOfN(rapid.Int32(), 1, 5).Draw(t, "in sync"),
 				sequence: rapid.Uint64().Draw(t, "sequence"),
 			})
 		}
@@ -188,7 +186,7 @@ func TestMessageRoundTrip(t *testing.T) {
 // TestAnnouncementsHaveAnOrder checks that leader announcements are ordered by term, and then by sequence.
 func TestAnnouncementsHaveAnOrder(t *testing.T) {
 	a := func(term, sequence uint64, node int32) *announcement {
-		return &announcement{Leader: Leader{Term: term, Node: node}, sequence: sequence}
+		return &announcement{Term: term, Node: node, sequence: sequence}
 	}
 	inOrder := []*announcement{a(1, 9, 1), a(2, 3, 2), a(2, 4, 2), a(5, 1, 1)}
 	for i, older := range inOrder {

@@ -34,8 +34,8 @@ func TestCheckedCommandsOnANearlyFullDisk(t *testing.T) {
 	}{
 		{catalog.CreateTopic{Name: "events", ID: catalog.ID{1}, Partitions: 1, Replication: 1}, false},
 		{catalog.CreateTopic{Name: "__consumer_offsets", ID: catalog.ID{1}, Partitions: 1, Replication: 1}, true},
-		{catalog.CreateTopicOnce{CreateTopic: catalog.CreateTopic{Name: "events"}}, false},
-		{catalog.CreateTopicOnce{CreateTopic: catalog.CreateTopic{Name: "__consumer_offsets"}}, true},
+		{catalog.CreateTopicOnce{Name: "events"}, false},
+		{catalog.CreateTopicOnce{Name: "__consumer_offsets"}, true},
 		{catalog.CreatePartitions{}, false},
 		{catalog.DeleteTopic{}, true},
 	} {

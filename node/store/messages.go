@@ -39,7 +39,7 @@ func appendAnnouncement(b []byte, a *announcement) []byte {
 }
 
 func readAnnouncement(f *peercall.Fields) *announcement {
-	a := &announcement{Leader: Leader{Shard: f.Unsigned(), Term: f.Unsigned()}, sequence: f.Unsigned()}
+	a := &announcement{Shard: f.Unsigned(), Term: f.Unsigned(), sequence: f.Unsigned()}
 	for n := f.Count(1); n > 0; n-- {
 		a.InSync = append(a.InSync, f.Int32())
 	}

@@ -67,7 +67,7 @@ func (r *reconciler) purgeExpired() host.Instant {
 			r.set.host.Log.Info("purging a deleted topic whose undelete window has ended", "topic", d.Topic.Name, "id", id)
 			// The image may be stale. The command names the number of this deletion, so the catalog rejects it if the
 			// topic has been undeleted since, or deleted again.
-			purge := catalog.PurgeTopic{Deletion: catalog.Deletion{ID: id, Number: d.Number}}
+			purge := catalog.PurgeTopic{ID: id, Number: d.Number}
 			r.set.catalog.Propose(catalog.Encode(purge, image.Level()))
 		}
 	}

@@ -164,7 +164,7 @@ func (r *replacements) replace(image *catalog.Image, old *catalog.Broker, q *rep
 	if obstacle := r.checkUnreachable(old, delay); obstacle != "" {
 		return obstacle
 	}
-	command := catalog.ReplaceDirectory{LoseDirectory: catalog.LoseDirectory{Node: old.Node, Directory: old.Directory}, Checked: now.Index}
+	command := catalog.ReplaceDirectory{Node: old.Node, Directory: old.Directory, Checked: now.Index}
 	if result := s.Change(command, s.peers.Deadline(proposalTimeout)); !succeeded(result) {
 		return fmt.Sprintf("%v: %s", result.Error, result.Message)
 	}

@@ -59,14 +59,14 @@ func TestATearStaysUntilItsAcceptanceIsCommitted(t *testing.T) {
 	completed := completeWith(t, someReceipt)
 	s := electFrom(t, completed)
 	tear := Tear{Kind: PartitionBehind, Topic: "t", Offset: 10, FoundMillis: 5}
-	out := s.c.Compared(s.now, []Evidence{{Receipt: Receipt{Place: somePlace}, Topic: "t", Lost: true}})
+	out := s.c.Compared(s.now, []Evidence{{Place: somePlace, Topic: "t", Lost: true}})
 	if len(out.Tears) > 0 {
 		t.Errorf("got %+v for the log before the commit, want nothing: the leader may be deposed", out.Tears)
 	}
 	s.do(out)
 	s = electFrom(t, completed, out.Appends[0])
 	s.wantTears(t, "after an election", tear)
-	s.do(s.c.Compared(s.now, []Evidence{{Receipt: Receipt{Place: somePlace}, Deleted: true}}))
+	s.do(s.c.Compared(s.now, []Evidence{{Place: somePlace, Deleted: true}}))
 	s.do(s.c.Prune(s.now, func(Place) bool { return true }))
 	s.wantTears(t, "after the topic's deletion", tear)
 

@@ -65,8 +65,7 @@ func some(n, size int) []Record {
 func open() Options { return Options{Version: 13, Now: 1_700_000_000_000, Compression: Producer} }
 
 func code(err error) Code {
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Code
 	}
 	return 0

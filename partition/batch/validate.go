@@ -252,8 +252,7 @@ func (o *Options) stamp(i *Info, greatest int64) {
 }
 
 func asError(err error) *Error {
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return e
 	}
 	return refuse(CorruptMessage, "%v", err)

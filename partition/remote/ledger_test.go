@@ -10,7 +10,7 @@ import (
 
 func TestLedger(t *testing.T) {
 	extent := func(start, end int64, nonce uint64) Extent {
-		return Extent{Upload: Upload{Start: start, Nonce: nonce}, End: end}
+		return Extent{Start: start, Nonce: nonce, End: end}
 	}
 	first, second, late, merged := extent(0, 10, 1), extent(10, 20, 2), extent(20, 30, 3), extent(0, 20, 4)
 	var g *Ledger

@@ -9,7 +9,7 @@ import (
 )
 
 func extent(start, end int64) remote.Extent {
-	return remote.Extent{Upload: remote.Upload{Start: start, Epoch: 3, Nonce: math.MaxUint64}, End: end, Parts: 1, Bytes: 100, IndexAt: 100, IndexBytes: 10}
+	return remote.Extent{Start: start, Epoch: 3, Nonce: math.MaxUint64, End: end, Parts: 1, Bytes: 100, IndexAt: 100, IndexBytes: 10}
 }
 
 func TestListTakesOnlyExtentsThatFit(t *testing.T) {

@@ -103,8 +103,7 @@ func (s *script) run(idempotent bool, queue string) (sent, outcome string) {
 		w.Stop()
 	})
 	if err := w.Run(); err != nil {
-		var v *Violation
-		if errors.As(err, &v) {
+		if _, ok := errors.AsType[*Violation](err); ok {
 			return strings.Join(s.sent, " "), "violation"
 		}
 		return "", err.Error()

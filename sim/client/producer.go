@@ -333,8 +333,7 @@ func (p *Producer) refresh() bool {
 		for _, b := range p.queue {
 			b.Err = err
 		}
-		var code wire.ErrorCode
-		if !errors.As(err, &code) {
+		if _, ok := errors.AsType[wire.ErrorCode](err); !ok {
 			return false
 		}
 	}

@@ -2,6 +2,7 @@ package story
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"millrace/sim/internal/checks"
@@ -145,10 +146,10 @@ func (r *Replica) words() string {
 	if len(all) == 0 {
 		return "nothing"
 	}
-	text := ""
+	var text strings.Builder
 	for i, s := range all {
 		if i > 0 {
-			text += ", "
+			text.WriteString(", ")
 		}
 		where, synced := "write-ahead log", ""
 		if s.Segment {
@@ -157,9 +158,9 @@ func (r *Replica) words() string {
 		if !s.Synced {
 			synced = ", NOT SYNCED"
 		}
-		text += fmt.Sprintf("%s of epoch %d (%s%s)", offsets(s.From, s.To), s.Epoch, where, synced)
+		fmt.Fprintf(&text, "%s of epoch %d (%s%s)", offsets(s.From, s.To), s.Epoch, where, synced)
 	}
-	return text
+	return text.String()
 }
 
 func offsets(from, to int64) string {

@@ -383,10 +383,9 @@ func newPossibleOffsets() *possibleOffsets {
 
 // commit records the outcome of a commit.
 func (p *possibleOffsets) commit(offset int64, err error) {
-	var code wire.ErrorCode
 	if err == nil {
 		p.allowed = maps.Clone(p.inFlight)
-	} else if !errors.As(err, &code) {
+	} else if _, ok := errors.AsType[wire.ErrorCode](err); !ok {
 		p.inFlight[offset] = true
 	}
 	p.allowed[offset] = true

@@ -216,12 +216,13 @@ func (w WorldPlan) describeTiming() []string {
 func (p *Plan) describeSetup() []string {
 	var all []string
 	for _, t := range p.Topics {
-		s := fmt.Sprintf("topic %s: %s, %s",
-			t.Name, plural(int(t.Partitions), "partition"), plural(int(t.Replicas), "replica"))
+		var s strings.Builder
+		s.WriteString(fmt.Sprintf("topic %s: %s, %s",
+			t.Name, plural(int(t.Partitions), "partition"), plural(int(t.Replicas), "replica")))
 		for i := 0; i+1 < len(t.Configs); i += 2 {
-			s += ", " + t.Configs[i] + "=" + t.Configs[i+1]
+			s.WriteString(", " + t.Configs[i] + "=" + t.Configs[i+1])
 		}
-		all = append(all, s)
+		all = append(all, s.String())
 	}
 	for _, a := range p.Actors {
 		s := a.Kind

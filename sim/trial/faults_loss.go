@@ -113,13 +113,13 @@ func (w *faultInjector) dropSyncedWrites(b *broker, f FaultPlan, silent func(str
 func (w *faultInjector) restoreStaleDisk(b *broker, down time.Duration) {
 	t := w.t
 	steady := func() string {
-		s := ""
+		var s strings.Builder
 		for _, x := range t.brokers {
 			if x != b {
-				s += fmt.Sprint(x.node.Boots(), x.up() && !x.stopping, " ")
+				s.WriteString(fmt.Sprint(x.node.Boots(), x.up() && !x.stopping, " "))
 			}
 		}
-		return s
+		return s.String()
 	}
 	for b.node.Boots() < b.bootsAtCopy+2 {
 		boots := b.node.Boots()

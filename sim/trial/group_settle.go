@@ -46,19 +46,19 @@ func (g *groupState) checkSettled(x *memberState) bool {
 
 // states describes each member's assignment for a failure message.
 func (g *groupState) states() string {
-	var s string
+	var s strings.Builder
 	for _, x := range g.members {
-		s += fmt.Sprintf("\n%v", x)
+		fmt.Fprintf(&s, "\n%v", x)
 		switch {
 		case x.retired:
-			s += " is gone"
+			s.WriteString(" is gone")
 		case !x.m.Joined:
-			s += " has not joined"
+			s.WriteString(" has not joined")
 		default:
-			s += fmt.Sprintf(" has %v", x.m.Owned)
+			fmt.Fprintf(&s, " has %v", x.m.Owned)
 		}
 	}
-	return s
+	return s.String()
 }
 
 // live returns the members that have not stopped for good.

@@ -217,8 +217,7 @@ func (x *memberState) commit(list []*client.Commit) {
 func (g *groupState) recordCommit(clientName string, actor int, c *client.Commit, called host.Instant) {
 	g.t.world.Note("oracle: group %s: %s commits %d (%s) for %v: %v",
 		g.name, clientName, c.Offset, c.Metadata, c.TopicPartition, c.Err)
-	var unsent *client.NotSent
-	if errors.As(c.Err, &unsent) {
+	if _, ok := errors.AsType[*client.NotSent](c.Err); ok {
 		return
 	}
 	op := linearizability.Operation{

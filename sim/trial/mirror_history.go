@@ -240,8 +240,8 @@ func (o *returningOperator) resume() bool {
 	return o.operator("a resume", func(c *client.Client) error {
 		o.source.boot()
 		o.target.boot()
-		q := adminapi.MirrorResumeRequest{DryRun: true}
-		q.Name = o.name
+		q := adminapi.MirrorResumeRequest{DryRun: true,
+			Name: o.name}
 		r, err := runMirrorJob(o.t, c, adminapi.CallMirrorResume, &q, &q.Job)
 		if err != nil {
 			return err

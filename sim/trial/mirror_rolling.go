@@ -275,7 +275,7 @@ func (r *rollingDeploy) checkStrays() bool {
 		r.t.world.Reach("(mirror) a stray at the source")
 	}
 	return r.on(r.target, checks.X13, "mirror: rolling: the late writes", func(c *client.Client) error {
-		q := &adminapi.MirrorTopicsRequest{MirrorRequest: adminapi.MirrorRequest{Name: r.name}}
+		q := &adminapi.MirrorTopicsRequest{Name: r.name}
 		if _, err := runMirrorJob(r.t, c, adminapi.CallMirrorFetchLate, q, &q.Job); err != nil {
 			return err
 		}

@@ -139,8 +139,8 @@ func (r *rollingDeploy) truncateSource() bool {
 
 // cutOverWithFaults disturbs some attempts. After each, writes must resume without the operator.
 func (r *rollingDeploy) cutOverWithFaults() bool {
-	q := adminapi.MirrorFailoverRequest{Planned: true, NoFence: r.d.Chance(0.2)}
-	q.Name = r.name
+	q := adminapi.MirrorFailoverRequest{Planned: true, NoFence: r.d.Chance(0.2),
+		Name: r.name}
 	for range r.rolling.Faults {
 		disturbed := r.on(r.target, checks.X17, "mirror: rolling: a cutover begins", func(c *client.Client) error {
 			return r.disturbAttempt(c, q)

@@ -45,7 +45,7 @@ type secret struct {
 }
 
 func eraseData(r *round) {
-	x := &erasure{outages: outages{t: r.t, d: r.d, session: 3 * time.Second}}
+	x := &erasure{t: r.t, d: r.d, session: 3 * time.Second}
 	r.err = x.inCluster("erasure-", sim.Pick(r.d, 1, 3, 3), x.configure, x.run)
 }
 

@@ -26,7 +26,7 @@ type maintenance struct {
 }
 
 func maintainCluster(r *round) {
-	x := &maintenance{outages: outages{t: r.t, d: r.d, session: sim.Pick(r.d, defaultSession, 3*time.Second)}}
+	x := &maintenance{t: r.t, d: r.d, session: sim.Pick(r.d, defaultSession, 3*time.Second)}
 	r.err = x.inCluster("maintenance-", sim.Pick(r.d, 6, 7, 7), x.configure, x.run)
 }
 

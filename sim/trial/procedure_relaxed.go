@@ -38,7 +38,7 @@ type relaxedConfigs struct {
 }
 
 func relaxConfigs(r *round) {
-	x := &relaxedConfigs{outages: outages{t: r.t, d: r.d, session: sim.Pick(r.d, defaultSession, 3*time.Second)}}
+	x := &relaxedConfigs{t: r.t, d: r.d, session: sim.Pick(r.d, defaultSession, 3*time.Second)}
 	r.err = x.inCluster("relaxed-", 5, x.configure, x.run)
 }
 

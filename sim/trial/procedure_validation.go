@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
+	"strings"
 
 	"millrace/net/wire"
 	"millrace/node"
@@ -23,11 +24,11 @@ func (s literalSchema) Validate(payload []byte) error {
 
 func configureDecoder(_ *procedure, _ *broker, c *node.Config) {
 	c.SchemaDecoder = func(s node.SchemaSource) (node.ParsedSchema, error) {
-		text := ""
+		var text strings.Builder
 		for _, imported := range s.Imports {
-			text += imported.Text
+			text.WriteString(imported.Text)
 		}
-		return literalSchema(text + s.Text), nil
+		return literalSchema(text.String() + s.Text), nil
 	}
 }
 
@@ -110,7 +111,7 @@ func registerSchema(r *round, subject, text string, imports ...*schemas.Version)
 			return nil, violation("resolve the references: %v", err)
 		}
 		v, records, err := m.Register(subject, schemas.Candidate{
-			Content: schemas.Content{Type: schemas.Avro, Text: text, References: pinned},
+			Type: schemas.Avro, Text: text, References: pinned,
 		})
 		if err == nil {
 			registered = v

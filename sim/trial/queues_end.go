@@ -297,11 +297,12 @@ func (w *queueWorkload) replicaQueues(partition int32) (list []string) {
 		if code != wire.ErrNone {
 			continue
 		}
-		text := b.node.Name() + ":"
+		var text strings.Builder
+		text.WriteString(b.node.Name() + ":")
 		for _, g := range w.groups {
-			text += fmt.Sprintf(" %+v", set.Get(g.era.name))
+			fmt.Fprintf(&text, " %+v", set.Get(g.era.name))
 		}
-		list = append(list, text)
+		list = append(list, text.String())
 	}
 	return list
 }

@@ -63,12 +63,11 @@ func (w *queueWorkload) drawKey(d *sim.Draws) []byte {
 // addJob appends a new job to a batch.
 func (w *queueWorkload) addJob(b *client.Batch, key []byte, fate jobFate, times int16, delay time.Duration) {
 	clock, n := w.t.host.Clock, len(w.jobs)
-	j := &job{fate: fate, times: times, sent: clock.Now(), Record: client.Record{
+	j := &job{fate: fate, times: times, sent: clock.Now(),
 		Key:       key,
 		Value:     recordValue(recordID{count: uint32(n)}, int64(10+n%40)),
 		Timestamp: clock.Wall().Add(delay).UnixMilli(),
-		Headers:   []batch.RecordHeader{{Key: []byte("job"), Value: fmt.Append(nil, n)}},
-	}}
+		Headers:   []batch.RecordHeader{{Key: []byte("job"), Value: fmt.Append(nil, n)}}}
 	w.jobs, b.Records = append(w.jobs, j), append(b.Records, j.Record)
 }
 

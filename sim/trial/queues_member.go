@@ -168,9 +168,7 @@ func (m *shareMember) acknowledgeForeign() {
 		return
 	}
 	foreign := heldRecord{
-		ShareAck: client.ShareAck{
-			Addr: last.session.Addr, Partition: q.partition, Offset: last.offset, Type: client.AckAccept,
-		},
+		Addr: last.session.Addr, Partition: q.partition, Offset: last.offset, Type: client.AckAccept,
 	}
 	if last.member == m {
 		foreign.Offset++
@@ -191,9 +189,7 @@ func (m *shareMember) acknowledgeForeign() {
 func (m *shareMember) process(e *client.ShareExchange, a client.Acquired, j *job) {
 	lock, healed := m.era.plan.Lock, m.w.t.healed
 	h := heldRecord{
-		ShareAck: client.ShareAck{
-			Addr: e.Session.Addr, Partition: a.Partition, Offset: a.Offset, Type: client.AckAccept,
-		},
+		Addr: e.Session.Addr, Partition: a.Partition, Offset: a.Offset, Type: client.AckAccept,
 		due: e.Received,
 	}
 	m.held = slices.DeleteFunc(m.held, func(old heldRecord) bool { return h.same(old.ShareAck) })

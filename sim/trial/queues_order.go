@@ -190,8 +190,8 @@ func (u *updateQueue) replay(c *client.Client) {
 	wasInDoubt := u.log.replayed[offset] == host.Never
 	u.log.replayed[offset] = host.Never
 	report, err := adminapi.CallQueueReplay.Invoke(adminTransport(c, c.Leader(updatesTopic, 0)), &adminapi.QueueReplayRequest{
-		QueueID: adminapi.QueueID{Group: []byte(updatesGroup), Topic: updatesTopic},
-		Replay:  adminapi.QueueReplay{From: lettersTopic, Letters: []adminapi.QueueLetter{{Offset: offset}}},
+		Group: []byte(updatesGroup), Topic: updatesTopic,
+		Replay: adminapi.QueueReplay{From: lettersTopic, Letters: []adminapi.QueueLetter{{Offset: offset}}},
 	})
 	if err != nil || wire.ErrorCode(report.Error) != wire.ErrNone || wasInDoubt {
 		return
@@ -212,7 +212,7 @@ func (u *updateQueue) consume(group, name string, d *sim.Draws, done func() bool
 		MaxRecords: 10, MinBytes: 1, MaxBytes: 1 << 20, MaxWait: 150 * time.Millisecond, Opened: ignore, Ended: ignore,
 		Exchanged: func(e *client.ShareExchange) {
 			for _, a := range e.Acquired {
-				h := heldRecord{ShareAck: client.ShareAck{Addr: e.Session.Addr, Offset: a.Offset, Type: client.AckAccept}}
+				h := heldRecord{Addr: e.Session.Addr, Offset: a.Offset, Type: client.AckAccept}
 				if !t.stop {
 					h.Type = sim.Pick(d, client.AckAccept, client.AckAccept, client.AckRelease, client.AckReject)
 					h.due = e.Received.Add(sim.Pick(d, 0, 0, updatesLock/5, updatesLock*2/3))

@@ -81,9 +81,9 @@ func findErrorCode(v reflect.Value, e requestError) (requestError, bool) {
 			e.text = strings.TrimSuffix(code.Error()+": "+fieldOr(v, "", "ErrorMessage"), ": ")
 			return e, true
 		}
-		for i := range v.NumField() {
-			if v.Field(i).CanInterface() {
-				parts = append(parts, v.Field(i))
+		for _, field := range v.Fields() {
+			if field.CanInterface() {
+				parts = append(parts, field)
 			}
 		}
 	}

@@ -152,7 +152,7 @@ func (w *registryClients) register(d *sim.Draws, subject string) bool {
 	var v *schemas.Version
 	if !w.change(d, "registering "+subject, func(m *schemas.Image) (records []schemas.Record, err error) {
 		v, records, err = m.Register(subject, schemas.Candidate{
-			Content: schemas.Content{Type: schemas.Avro, Text: subject},
+			Type: schemas.Avro, Text: subject,
 		})
 		return records, err
 	}) {

@@ -105,7 +105,7 @@ func (w *registryClients) writeUnrepaired(s node.SchemaStore) error {
 	var v *schemas.Version
 	_, err := s.Change(registryTimeout, func(m *schemas.Image) (records []schemas.Record, err error) {
 		v, records, err = m.Register("unrepaired", schemas.Candidate{
-			Content: schemas.Content{Type: schemas.Avro, Text: "unrepaired"},
+			Type: schemas.Avro, Text: "unrepaired",
 		})
 		return records, err
 	})

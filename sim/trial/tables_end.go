@@ -150,7 +150,7 @@ func (w *icebergTables) checkLoad(c *client.Client, table *icebergTable) error {
 
 // verify checks that the brokers' own comparison finds no difference in a correct table.
 func (w *icebergTables) verify(c *client.Client, table *icebergTable) error {
-	q := &adminapi.TableVerifyRequest{Job: adminapi.Job{Token: w.t.token()}, Topic: table.id.Name}
+	q := &adminapi.TableVerifyRequest{Token: w.t.token(), Topic: table.id.Name}
 	plan, err := runJob(c, adminapi.CallTableVerifyPlan, q, func(r *adminapi.TableVerifyResponse) bool { return r.Running })
 	if err != nil {
 		return err

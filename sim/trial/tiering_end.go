@@ -167,7 +167,7 @@ func (w *tieredStorage) restore() bool {
 			trimmed := t.world.Reached()[limits.HistorySpans.Counter()] > 0
 			unproven := (trimmed || t.plan.startsBelow(level.Eight)) && says(err, "--accept-unknown-history")
 			if t.exempt(checks.ExemptUnprovenUploads, unproven) {
-				q := &adminapi.RestoreRequest{Job: adminapi.Job{Token: t.token()}, Key: backupKey, AcceptUnknownHistory: true}
+				q := &adminapi.RestoreRequest{Token: t.token(), Key: backupKey, AcceptUnknownHistory: true}
 				_, err = backupJob(c, adminapi.CallBackupRestore, q)
 			}
 			if err != nil && strings.Contains(err.Error(), "needs an empty cluster") { // the response to an earlier attempt was lost

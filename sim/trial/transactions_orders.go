@@ -282,7 +282,7 @@ func (k *orderConsumer) poll(d *sim.Draws) ([]*order, []*client.Commit) {
 			p.Offset = r.Offset + 1
 		}
 		offsets = append(offsets, &client.Commit{
-			TopicPartition: client.TopicPartition{Topic: p.Topic, Partition: p.Partition}, Offset: p.Offset,
+			Topic: p.Topic, Partition: p.Partition, Offset: p.Offset,
 		})
 	}
 	return taken, offsets

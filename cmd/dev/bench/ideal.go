@@ -214,7 +214,7 @@ func (b *idealBroker) administer(request kmsg.Request, response kmsg.Response) e
 			if requested != nil && !slices.ContainsFunc(requested, matches) {
 				continue
 			}
-			topic := kmsg.MetadataResponseTopic{Topic: kmsg.StringPtr(name.(string))}
+			topic := kmsg.MetadataResponseTopic{Topic: new(name.(string))}
 			for i := range partitions.(int32) {
 				p := kmsg.MetadataResponseTopicPartition{Partition: i, Leader: 1, Replicas: []int32{1}, ISR: []int32{1}}
 				topic.Partitions = append(topic.Partitions, p)

@@ -237,7 +237,7 @@ func (r *rackLoss) failRack(ctx context.Context) error {
 // metadata asks one broker, by its address, so that the client's own metadata plays no part.
 func (r *rackLoss) metadata(ctx context.Context, id int) (*kmsg.MetadataResponse, error) {
 	request := kmsg.NewPtrMetadataRequest()
-	request.Topics = []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr(rackTopic)}}
+	request.Topics = []kmsg.MetadataRequestTopic{{Topic: new(rackTopic)}}
 	return request.RequestWith(ctx, r.client.SeedBrokers()[id-1])
 }
 

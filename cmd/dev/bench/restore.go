@@ -73,7 +73,7 @@ func runRestore(ctx context.Context, args []string) (err error) {
 	line := broker.MillraceLine(r.binary) + " --override remote.storage.url=" + r.url
 	for _, phase := range []func(context.Context, *tieringRun) error{r.backUp, r.download, r.takeOver} {
 		if err := onCluster(ctx, line, r.dir, 1, func(c *broker.Cluster) error {
-			return phase(ctx, &tieringRun{moving: moving{cluster: c}, binary: r.binary})
+			return phase(ctx, &tieringRun{cluster: c, binary: r.binary})
 		}); err != nil {
 			return err
 		}

@@ -175,7 +175,7 @@ func (s *strike) awaitOther(ctx context.Context, leader int32) (time.Duration, e
 	}
 	defer c.Close()
 	asked := kmsg.NewPtrMetadataRequest()
-	asked.Topics = []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr(failoverTopic)}}
+	asked.Topics = []kmsg.MetadataRequestTopic{{Topic: new(failoverTopic)}}
 	for time.Since(s.struck) < giveUp {
 		answer, err := c.SeedBrokers()[0].Request(ctx, asked)
 		if err != nil {

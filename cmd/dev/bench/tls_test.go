@@ -70,7 +70,7 @@ func TestTableOverTLS(t *testing.T) {
 		return &side{name: name, results: map[string][]result{
 			"p1k": {{Kind: "produce", CPUSecPerGB: produce}},
 			"c1k": {{Kind: "consume", CPUSecPerGB: consume}},
-			"new": {{Kind: "connect", connectionFigures: connectionFigures{ConnectionsPerSecond: 100 * produce}}},
+			"new": {{Kind: "connect", ConnectionsPerSecond: 100 * produce}},
 		}}
 	}
 	p := &pair{sides: [2]*side{one("kafka", 4, 2), one("millrace", 2, 1.5)}, tls: &certificates{}, rounds: 1, nodes: 1}

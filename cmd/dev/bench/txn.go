@@ -170,8 +170,7 @@ func (l load) isolation(ctx context.Context) (result, error) {
 	}
 	speed := func(r result) float64 { return r.MBPerSecond }
 	cost := func(r result) float64 { return r.CPUSecPerGB }
-	return result{Kind: l.kind, Records: l.records, transactionFigures: transactionFigures{
+	return result{Kind: l.kind, Records: l.records,
 		UncommittedMBPerSecond: medianOf(read[0], speed), CommittedMBPerSecond: medianOf(read[1], speed),
-		UncommittedCPUSecPerGB: medianOf(read[0], cost), CommittedCPUSecPerGB: medianOf(read[1], cost),
-	}}, nil
+		UncommittedCPUSecPerGB: medianOf(read[0], cost), CommittedCPUSecPerGB: medianOf(read[1], cost)}, nil
 }

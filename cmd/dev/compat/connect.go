@@ -129,11 +129,12 @@ func (s *suite) killWorker(ctx context.Context, dir string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	want := string(before)
+	var want strings.Builder
+	want.WriteString(string(before))
 	for i := range 5000 {
-		want += fmt.Sprintln("third", i)
+		want.WriteString(fmt.Sprintln("third", i))
 	}
-	if err := os.WriteFile(in, []byte(want), 0o644); err != nil {
+	if err := os.WriteFile(in, []byte(want.String()), 0o644); err != nil {
 		return "", err
 	}
 	there := func() (string, error) {
@@ -163,8 +164,8 @@ func (s *suite) killWorker(ctx context.Context, dir string) (string, error) {
 	err = w.running(ctx, func() error {
 		return until(ctx, "every line is in the topic once", func() (bool, error) {
 			got, err := there()
-			if err == nil && got != want {
-				err = differs(got, want)
+			if err == nil && got != want.String() {
+				err = differs(got, want.String())
 			}
 			return err == nil, err
 		})

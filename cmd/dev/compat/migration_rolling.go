@@ -40,7 +40,7 @@ func installRollingMigration(ctx context.Context) (runner, error) {
 		return nil, err
 	}
 	return installProcedure(ctx, mirrorArea, *kafkaVersion, func(p *procedure) []stage {
-		x := &rollingMigration{migration: migration{procedure: p}, python: python}
+		x := &rollingMigration{procedure: p, python: python}
 		return []stage{
 			{"both clusters run with TLS, SCRAM and ACLs", x.startSecured},
 			{"Java, librdkafka and franz-go write and read on Kafka", x.startServices},

@@ -320,13 +320,14 @@ func (q *shareQueue) checkLetters(ctx context.Context, topic string) error {
 	}
 	var got, want []string
 	for _, r := range letters {
-		text := fmt.Sprintf("%s %s", r.Key, r.Value)
+		var text strings.Builder
+		fmt.Fprintf(&text, "%s %s", r.Key, r.Value)
 		for _, h := range r.Headers {
 			if h.Key != "__dlq.errors.timestamp" {
-				text += fmt.Sprintf(" %s=%s", strings.TrimPrefix(h.Key, "__dlq.errors."), h.Value)
+				fmt.Fprintf(&text, " %s=%s", strings.TrimPrefix(h.Key, "__dlq.errors."), h.Value)
 			}
 		}
-		got = append(got, text)
+		got = append(got, text.String())
 	}
 	for i, message := range []string{"Offset rejected by client.", "Offset delivery count exceeded the threshold."} {
 		text := fmt.Sprintf("key-%[1]d %[1]d topic=%[2]s partition=0 offset=%[1]d group=%[3]s delivery.count=%[1]d message=%[4]s", i+1, q.topic, q.group, message)

@@ -65,8 +65,8 @@ func (l *transactionLoad) produce(ctx context.Context, p *place, id string) erro
 	}
 	context.AfterFunc(ctx, c.Close) // a produce request in flight ignores its context
 	for n := 0; ; n++ {
-		t := loadTransaction{name: fmt.Sprint(id, "-", n), committed: n%4 != 1}
-		t.began = time.Now()
+		t := loadTransaction{name: fmt.Sprint(id, "-", n), committed: n%4 != 1,
+			began: time.Now()}
 		for i := range rulePartitions * len(loadTopics) {
 			t.records = append(t.records, &kgo.Record{Topic: loadTopics[i/rulePartitions],
 				Partition: int32(i % rulePartitions), Key: []byte(t.name), Value: fmt.Append(nil, t.name, "-", i)})

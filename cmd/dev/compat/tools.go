@@ -310,7 +310,7 @@ func (s *suite) verifiable(ctx context.Context) (string, error) {
 		Partition, Offset int64
 	}
 	want := map[told]bool{}
-	for _, l := range strings.Split(out, "\n") {
+	for l := range strings.SplitSeq(out, "\n") {
 		var r told
 		if json.Unmarshal([]byte(l), &r) == nil && r.Name == "producer_send_success" {
 			r.Name = ""
@@ -322,7 +322,7 @@ func (s *suite) verifiable(ctx context.Context) (string, error) {
 		return "", err
 	}
 	got := 0
-	for _, l := range strings.Split(out, "\n") {
+	for l := range strings.SplitSeq(out, "\n") {
 		var r told
 		if json.Unmarshal([]byte(l), &r) == nil && r.Name == "record_data" {
 			r.Name = ""

@@ -78,7 +78,7 @@ func run(ctx context.Context) error {
 	if err := d.cluster.Start(sctx); err != nil {
 		return err
 	}
-	for _, phase := range strings.Split(*phases, ",") {
+	for phase := range strings.SplitSeq(*phases, ",") {
 		if err := d.phase(ctx, phase); err != nil {
 			for _, b := range d.cluster.Nodes {
 				err = fmt.Errorf("%w\nlast output of %s:\n%s", err, b.Name, b.LogTail())

@@ -44,13 +44,14 @@ func (d *dist) wheelEntries(p platform) ([]entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	wheel := "Wheel-Version: 1.0\nGenerator: millrace-dist\nRoot-Is-Purelib: false\n"
+	var wheel strings.Builder
+	wheel.WriteString("Wheel-Version: 1.0\nGenerator: millrace-dist\nRoot-Is-Purelib: false\n")
 	for _, tag := range wheelTags[p] {
-		wheel += "Tag: py3-none-" + tag + "\n"
+		wheel.WriteString("Tag: py3-none-" + tag + "\n")
 	}
 	metadata := fmt.Sprintf("Metadata-Version: 2.1\nName: pytest-millrace\nVersion: %s\nSummary: %s\nRequires-Python: %s\nRequires-Dist: %s\n",
 		d.version, wheelSummary, wheelPython, wheelDependency)
-	entries = append(entries, textEntry(info+"WHEEL", wheel), textEntry(info+"METADATA", metadata),
+	entries = append(entries, textEntry(info+"WHEEL", wheel.String()), textEntry(info+"METADATA", metadata),
 		textEntry(info+"entry_points.txt", "[pytest11]\nmillrace = "+wheelPlugin+"\n"))
 	var record strings.Builder
 	for _, e := range entries {

@@ -133,7 +133,7 @@ func killChildren(strace int) error {
 	if err != nil {
 		return fmt.Errorf("finding the broker process under strace: %w", err)
 	}
-	for _, child := range bytes.Fields(data) {
+	for child := range bytes.FieldsSeq(data) {
 		pid, err := strconv.Atoi(string(child))
 		if err != nil {
 			return err

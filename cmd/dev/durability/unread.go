@@ -105,7 +105,7 @@ func (u unreadCase) prepare(ctx context.Context, b *broker.Broker, c *kgo.Client
 	if err := errors.Join(b.Start(ctx), b.WaitReady(ctx)); err != nil {
 		return err
 	}
-	configs := map[string]*string{"segment.bytes": kadm.StringPtr(strconv.Itoa(u.segmentBytes))}
+	configs := map[string]*string{"segment.bytes": new(strconv.Itoa(u.segmentBytes))}
 	if _, err := kadm.NewClient(c).CreateTopic(ctx, 1, 1, configs, u.topic); err != nil {
 		return err
 	}

@@ -46,7 +46,7 @@ func expand(lines []string) ([]string, error) {
 			}
 			all = append(all, asked...)
 		default:
-			for _, state := range strings.Fields(rest) {
+			for state := range strings.FieldsSeq(rest) {
 				tried, err := b.try(state, lines[first:i])
 				if err != nil {
 					return nil, err

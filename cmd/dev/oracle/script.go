@@ -168,7 +168,7 @@ func (s *step) parseAPI(text string) error {
 
 func (s *step) parseBody(text string) error {
 	text, keeps, _ := strings.Cut(text, "=>")
-	for _, k := range strings.Fields(keeps) {
+	for k := range strings.FieldsSeq(keeps) {
 		name, path, ok := strings.Cut(k, "=")
 		if !ok {
 			return fmt.Errorf("%q does not say what to keep", k)

@@ -218,8 +218,7 @@ func (s *subject) take(name string, c *connection) error {
 		e.fields = []field{{"answer", "none"}}
 	case err != nil:
 		e.fields = []field{{"answer", "the connection was closed"}}
-		var undecodable errUndecodable
-		if errors.As(err, &undecodable) {
+		if _, ok := errors.AsType[errUndecodable](err); ok {
 			e.fields = []field{{"answer", "cannot be decoded: " + err.Error()}}
 		}
 	default:

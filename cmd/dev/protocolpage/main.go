@@ -78,7 +78,7 @@ func page(served, all []wire.API) string {
 	left := slices.Clone(served)
 	for _, g := range groups {
 		var names []string
-		for _, name := range strings.Fields(g.apis) {
+		for name := range strings.FieldsSeq(g.apis) {
 			if i := slices.IndexFunc(left, func(a wire.API) bool { return a.Name == name }); i >= 0 {
 				names = append(names, versions(left[i]))
 				left = slices.Delete(left, i, i+1)

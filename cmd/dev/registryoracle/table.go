@@ -29,11 +29,12 @@ func explain(list []known, step string, d difference) *known {
 const tableHead = "| difference | reason |\n|---|---|\n"
 
 func table() string {
-	text := tableHead
+	var text strings.Builder
+	text.WriteString(tableHead)
 	for _, k := range knownDifferences() {
-		text += "| " + k.what + " | " + k.why + " |\n"
+		text.WriteString("| " + k.what + " | " + k.why + " |\n")
 	}
-	return text + "\n"
+	return text.String() + "\n"
 }
 
 func writeTable(file string) error {

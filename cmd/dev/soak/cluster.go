@@ -118,11 +118,12 @@ func (c *cluster) newAddress() string {
 
 // publishNames rewrites the file in place, since a bind mount does not follow a rename.
 func (c *cluster) publishNames() error {
-	text := "127.0.0.1 localhost\n"
+	var text strings.Builder
+	text.WriteString("127.0.0.1 localhost\n")
 	for _, n := range c.nodes {
-		text += n.ip + " " + hostName(n.id) + "\n"
+		text.WriteString(n.ip + " " + hostName(n.id) + "\n")
 	}
-	return os.WriteFile(filepath.Join(c.dir, "hosts"), []byte(text), 0o644)
+	return os.WriteFile(filepath.Join(c.dir, "hosts"), []byte(text.String()), 0o644)
 }
 
 func (c *cluster) startNode(n *node) error {

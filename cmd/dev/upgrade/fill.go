@@ -24,8 +24,6 @@ const hang = 5 * time.Minute
 // forever keeps records whose timestamps are from when the data was made.
 var forever = "-1"
 
-func value(s string) *string { return &s }
-
 // codecs are those that batches can have.
 var codecs = []kgo.CompressionCodec{
 	kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression(),
@@ -41,9 +39,9 @@ func fill(ctx context.Context, brokers []string, replicas int16) error {
 	defer client.Close()
 	admin := kadm.NewClient(client)
 	for name, configs := range map[string]map[string]*string{
-		"orders": {"retention.ms": &forever, "internal.segment.bytes": value("4096"), "max.message.bytes": value("100000")},
-		"accounts": {"cleanup.policy": value("compact"), "min.cleanable.dirty.ratio": value("0"), "segment.ms": value("100"),
-			"internal.segment.bytes": value("1400")},
+		"orders": {"retention.ms": &forever, "internal.segment.bytes": new("4096"), "max.message.bytes": new("100000")},
+		"accounts": {"cleanup.policy": new("compact"), "min.cleanable.dirty.ratio": new("0"), "segment.ms": new("100"),
+			"internal.segment.bytes": new("1400")},
 	} {
 		if r, err := admin.CreateTopic(ctx, 3, replicas, configs, name); err != nil {
 			return fmt.Errorf("create %s: %w %s", name, err, r.ErrMessage)

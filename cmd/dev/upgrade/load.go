@@ -35,7 +35,7 @@ func startLoad(ctx context.Context, brokers []string, topic string, partitions i
 	if err != nil {
 		return nil, err
 	}
-	configs := map[string]*string{"internal.segment.bytes": value("65536")}
+	configs := map[string]*string{"internal.segment.bytes": new("65536")}
 	if _, err := kadm.NewClient(client).CreateTopic(ctx, partitions, int16(replicas), configs, topic); err != nil {
 		return nil, err
 	}

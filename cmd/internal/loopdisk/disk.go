@@ -48,7 +48,7 @@ func NewDisk(path string, size int64) (*Disk, error) {
 	d.file = &deviceFile{device: d.device, size: size}
 	root := &fs.Inode{}
 	d.server, err = fs.Mount(path+".fuse", root, &fs.Options{
-		MountOptions: fuse.MountOptions{DirectMountStrict: true, MaxWrite: 1 << 20},
+		DirectMountStrict: true, MaxWrite: 1 << 20,
 		OnAdd: func(ctx context.Context) {
 			root.AddChild("device", root.NewPersistentInode(ctx, d.file, fs.StableAttr{}), false)
 		},

@@ -14,7 +14,7 @@ type ReplicaSet struct {
 // Derive applies a broker's health checks to what a client can learn from any release. up are the brokers that
 // respond and are not fenced.
 func Derive(brokers, up []int32, quorum ReplicaSet, partitions []ReplicaSet) Report {
-	h := Check{Report: Report{Controller: quorum.Leader, Problems: []Problem{}, Warnings: []Problem{}, Derived: true}}
+	h := Check{Controller: quorum.Leader, Problems: []Problem{}, Warnings: []Problem{}, Derived: true}
 	for _, id := range brokers {
 		h.AddBroker(id, BrokerState{Up: slices.Contains(up, id)})
 	}

@@ -45,7 +45,7 @@ func (k Client) Balance(ctx context.Context, topics ...kmsg.DescribeLogDirsReque
 func (k Client) PauseBalancer(ctx context.Context, paused, dry bool) error {
 	change := ConfigChange{Name: adminapi.BalanceConfig, Operation: "delete", Op: kmsg.IncrementalAlterConfigOpDelete}
 	if paused {
-		change = ConfigChange{Name: adminapi.BalanceConfig, Operation: "set", Value: kmsg.StringPtr("false"), Op: kmsg.IncrementalAlterConfigOpSet}
+		change = ConfigChange{Name: adminapi.BalanceConfig, Operation: "set", Value: new("false"), Op: kmsg.IncrementalAlterConfigOpSet}
 	}
 	all, err := ParseConfigResource([]string{"brokers"})
 	if err != nil {

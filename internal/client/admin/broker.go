@@ -70,7 +70,7 @@ func (k Client) DrainBroker(ctx context.Context, id int32, undo, dry bool) (*Dra
 	r := kmsg.NewIncrementalAlterConfigsRequestResource()
 	r.ResourceType, r.ResourceName = kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(id))
 	change := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
-	change.Name, change.Value = catalog.DrainConfig, kmsg.StringPtr("true")
+	change.Name, change.Value = catalog.DrainConfig, new("true")
 	if undo {
 		change.Op, change.Value = kmsg.IncrementalAlterConfigOpDelete, nil
 	}

@@ -3,12 +3,10 @@ package admin
 import (
 	"strings"
 	"testing"
-
-	"millrace/internal/api/adminapi"
 )
 
 func TestWarningsOfUnknownCopies(t *testing.T) {
-	undecided := UnknownCopies{Broker: 1, UndecidedTopic: adminapi.UndecidedTopic{Topic: "orders", TopicID: "id"}}
+	undecided := UnknownCopies{Broker: 1, Topic: "orders", TopicID: "id"}
 	ordinary := &Copies{Unknown: []UnknownCopies{undecided, {Broker: 2}}}
 	recovered := &Copies{Unknown: ordinary.Unknown, afterRecovery: true}
 	for _, c := range []struct{ name, got, want string }{

@@ -194,7 +194,7 @@ func (k Client) currentOffsets(ctx context.Context, group string) (kadm.OffsetRe
 	current := kadm.OffsetResponses{}
 	for topic, list := range offsets {
 		for index, o := range list {
-			current.Add(kadm.OffsetResponse{Offset: kadm.Offset{Topic: topic, Partition: index, At: o.StartOffset}, Err: o.Err})
+			current.Add(kadm.OffsetResponse{Topic: topic, Partition: index, At: o.StartOffset, Err: o.Err})
 		}
 	}
 	return current, err

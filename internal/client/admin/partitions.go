@@ -51,7 +51,7 @@ func ParseTopics(args []string) (map[string][]int32, error) {
 			whole[topic] = true
 		}
 		all[topic] = append(all[topic], nil...)
-		for _, text := range strings.Split(list, ",") {
+		for text := range strings.SplitSeq(list, ",") {
 			if !some {
 				break
 			}

@@ -43,8 +43,8 @@ func parseLetter(r *kgo.Record) (deadLetter, bool) {
 	}
 	partition, badPartition := strconv.ParseUint(headers["partition"], 10, 31)
 	offset, badOffset := strconv.ParseUint(headers["offset"], 10, 63)
-	l := deadLetter{record: r, queue: queueID{headers["group"], TopicPartition{headers["topic"], int32(partition)}}}
-	l.Offset = int64(offset)
+	l := deadLetter{record: r, queue: queueID{headers["group"], TopicPartition{headers["topic"], int32(partition)}},
+		Offset: int64(offset)}
 	if ms, err := strconv.ParseInt(headers["timestamp"], 10, 64); err == nil {
 		l.Timestamp = &ms
 	}

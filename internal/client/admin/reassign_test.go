@@ -125,13 +125,13 @@ func TestExplainedMoves(t *testing.T) {
 		want string
 	}{
 		{nil, "no reassignment in progress"},
-		{&Reassignment{MoveProgress: adminapi.MoveProgress{From: []int32{1, 2, 3}, To: []int32{1, 2, 4}, Reason: "drain"}, Size: 3_000_000, Transfer: Transfer{Total: 3_000_000, Left: 1_500_000}}, "broker 4 gets a replica|broker 3 deletes its replica on completion|1.5 MB of 3.0 MB are left to copy|move cancel"},
-		{&Reassignment{MoveProgress: adminapi.MoveProgress{From: []int32{1, 2}, To: []int32{2, 1}}}, "the replicas stay, and broker 2 becomes the preferred leader: no data is copied"},
-		{&Reassignment{MoveProgress: adminapi.MoveProgress{From: []int32{1}, To: []int32{1, 2, 3}, Decided: true, Down: []int32{2, 3}}}, "brokers 2 and 3 get replicas|already use the new replicas|waiting for unreachable brokers 2 and 3"},
-		{&Reassignment{MoveProgress: adminapi.MoveProgress{From: []int32{1, 2}, To: []int32{1}, Missed: []int32{2}}}, "requires a majority of brokers 1 and 2: start broker 2"},
+		{&Reassignment{From: []int32{1, 2, 3}, To: []int32{1, 2, 4}, Reason: "drain", Size: 3_000_000, Total: 3_000_000, Left: 1_500_000}, "broker 4 gets a replica|broker 3 deletes its replica on completion|1.5 MB of 3.0 MB are left to copy|move cancel"},
+		{&Reassignment{From: []int32{1, 2}, To: []int32{2, 1}}, "the replicas stay, and broker 2 becomes the preferred leader: no data is copied"},
+		{&Reassignment{From: []int32{1}, To: []int32{1, 2, 3}, Decided: true, Down: []int32{2, 3}}, "brokers 2 and 3 get replicas|already use the new replicas|waiting for unreachable brokers 2 and 3"},
+		{&Reassignment{From: []int32{1, 2}, To: []int32{1}, Missed: []int32{2}}, "requires a majority of brokers 1 and 2: start broker 2"},
 	} {
 		text := strings.Join(describeReassignment(c.move), "\n")
-		for _, part := range strings.Split(c.want, "|") {
+		for part := range strings.SplitSeq(c.want, "|") {
 			if !strings.Contains(text, part) {
 				t.Errorf("%q does not say %q", text, part)
 			}

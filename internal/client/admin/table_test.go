@@ -9,9 +9,9 @@ import (
 
 func TestTableReadersQuoteTheirSettings(t *testing.T) {
 	table := Table{
-		TableStatus: adminapi.TableStatus{Topic: "shop.orders"},
-		Catalog:     adminapi.TableCatalog{Namespace: "lake-1", URL: "https://catalog.example", Warehouse: `it's "$x"`, Auth: "bearer"},
-		Storage:     adminapi.TableStorage{URL: "s3://bucket", Endpoint: "http://store.example:9000"},
+		Topic:   "shop.orders",
+		Catalog: adminapi.TableCatalog{Namespace: "lake-1", URL: "https://catalog.example", Warehouse: `it's "$x"`, Auth: "bearer"},
+		Storage: adminapi.TableStorage{URL: "s3://bucket", Endpoint: "http://store.example:9000"},
 	}
 	want := map[string][]string{
 		"duckdb":    {`ATTACH 'it''s "$x"'`, `lake."lake-1"."shop.orders"`, `'store.example:9000', URL_STYLE 'path', USE_SSL false`, "TOKEN 'TOKEN'"},

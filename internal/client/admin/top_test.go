@@ -67,7 +67,7 @@ func TestTopJoinsOnlyClientsThatHaveGone(t *testing.T) {
 
 func TestTopAdvice(t *testing.T) {
 	const client = "millrace quota set --user ann --client-id app "
-	counts := adminapi.ClientCounts{BytesIn: 1e6, BusyNanos: 5e7, Connects: 200, RecordCounts: adminapi.RecordCounts{FetchedBytes: 5e8}}
+	counts := adminapi.ClientCounts{BytesIn: 1e6, BusyNanos: 5e7, Connects: 200, FetchedBytes: 5e8}
 	for _, c := range []struct {
 		symptom     adminapi.SymptomKind
 		few, many   int64
@@ -87,7 +87,7 @@ func TestTopAdvice(t *testing.T) {
 	} {
 		counts.ProducerIDs = c.producerIDs
 		adviceFor := func(count int64) []Advice {
-			s := adminapi.Symptom{Kind: c.symptom, Count: count, Evidence: adminapi.Evidence{API: c.api}}
+			s := adminapi.Symptom{Kind: c.symptom, Count: count, API: c.api}
 			return topOf(TopQuery{}, []adminapi.ClientUsage{usageOf("app", counts, s)}).Clients[0].Advice
 		}
 		if got := adviceFor(c.few); len(got) != 0 {
@@ -141,7 +141,7 @@ func TestTopSortsFiltersAndKeepsAdvice(t *testing.T) {
 	small := usageOf("small", adminapi.ClientCounts{BytesIn: 500, Requests: 5, RecordCounts: batches(5, 500)})
 	small.Topics = []adminapi.TopicUsage{{Topic: "t", RecordCounts: small.RecordCounts}}
 	failing := usageOf("failing", adminapi.ClientCounts{Requests: 99, Errors: 99},
-		adminapi.Symptom{Kind: adminapi.SymptomErrorLoop, Count: 99, Evidence: adminapi.Evidence{Topic: "missing"}})
+		adminapi.Symptom{Kind: adminapi.SymptomErrorLoop, Count: 99, Topic: "missing"})
 	for _, c := range []struct {
 		q    TopQuery
 		want []string

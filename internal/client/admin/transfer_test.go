@@ -18,7 +18,7 @@ func TestMeasureReassignment(t *testing.T) {
 		"a replaced disk":  {[]int32{1, 2}, []int32{1, 2}, map[int32]adminapi.MoveProgress{1: {Old: old}, 2: {New: &adminapi.ReplicaCopy{Bytes: 300}}}, Transfer{Total: 1000, Left: 700}},
 		"a new order":      {[]int32{1, 2, 3}, []int32{2, 1, 3}, map[int32]adminapi.MoveProgress{1: {Old: old}, 2: {Old: old}}, Transfer{}},
 	} {
-		m := Reassignment{MoveProgress: adminapi.MoveProgress{From: c.from, To: c.to}}
+		m := Reassignment{From: c.from, To: c.to}
 		m.measure(c.reports)
 		if m.Transfer != c.want {
 			t.Errorf("%s: got %+v, want %+v", name, m.Transfer, c.want)
@@ -28,7 +28,7 @@ func TestMeasureReassignment(t *testing.T) {
 
 func TestMeter(t *testing.T) {
 	move := func(partition int32, left int64) Reassignment {
-		return Reassignment{MoveProgress: adminapi.MoveProgress{Topic: "t", Partition: partition}, Transfer: Transfer{Total: 10e6, Left: left}}
+		return Reassignment{Topic: "t", Partition: partition, Total: 10e6, Left: left}
 	}
 	var m Meter
 	for second, c := range []struct {

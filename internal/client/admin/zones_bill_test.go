@@ -13,11 +13,10 @@ var testPrices = ZonePrices{GB: 0.02, ThousandPuts: 0.005, ThousandGets: 0.0004}
 
 // replicated returns a topic with three replicas in three zones.
 func replicated(name string, link, bucket int64) adminapi.ZoneTopic {
-	t := adminapi.ZoneTopic{
+	return adminapi.ZoneTopic{
 		ID: name, Name: name, Mixed: adminapi.RouteShare{Share: 0.5, Followers: 1}, Bucket: adminapi.RouteShare{Share: 1, Followers: 2},
+		Replication: adminapi.ZoneBytes{CrossZone: link, Bucket: bucket},
 	}
-	t.Replication = adminapi.ZoneBytes{CrossZone: link, Bucket: bucket}
-	return t
 }
 
 func zoneSampleOf(broker int32, seconds float64, topics ...adminapi.ZoneTopic) zoneSample {

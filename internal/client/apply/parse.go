@@ -83,7 +83,7 @@ func (r *reader) elements(what string, read func(*yaml.Node)) func(*yaml.Node) {
 }
 
 func (r *reader) topic(p pair) {
-	it := &item{ID: ID{Kind: kindTopic, Name: p.name}}
+	it := &item{Kind: kindTopic, Name: p.name}
 	switch {
 	case !topicname.Valid(p.name):
 		r.fail(p.key, "%q is not a topic name, which has 1 to 249 of the characters a-z A-Z 0-9 . _ -", shownKey(p.name))

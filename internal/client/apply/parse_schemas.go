@@ -60,7 +60,7 @@ func (r *reader) compatibility(subject string) func(*yaml.Node) {
 }
 
 func (r *reader) subject(p pair) {
-	it := &item{ID: ID{Kind: kindSchema, Name: p.name}}
+	it := &item{Kind: kindSchema, Name: p.name}
 	before := len(r.problems)
 	r.fields(p.value, "a subject", handlers{
 		compatibilityKey: r.compatibility(p.name),

@@ -86,7 +86,7 @@ func (r *reader) quota(n *yaml.Node) {
 			} else if leadingZero.MatchString(text) {
 				r.fail(n, "%s is %s, which may be meant as octal; remove the leading zero", kind.Key, text)
 			}
-			limits = append(limits, &item{ID: ID{Kind: kindQuota, Key: kind.Key}, value: formatLimit(v)})
+			limits = append(limits, &item{Kind: kindQuota, Key: kind.Key, value: formatLimit(v)})
 		}
 	}
 	before := len(r.problems)
@@ -122,7 +122,7 @@ func (r *reader) entityName(n *yaml.Node, what string) *string {
 var scramMechanisms = []string{config.ScramSHA256, config.ScramSHA512}
 
 func (r *reader) user(p pair) {
-	it := &item{ID: ID{Kind: kindUser, Name: p.name}, opaque: true, mechanisms: scramMechanisms}
+	it := &item{Kind: kindUser, Name: p.name, opaque: true, mechanisms: scramMechanisms}
 	before := len(r.problems)
 	r.fields(p.value, "a user", handlers{
 		"password": func(n *yaml.Node) { r.secret(it, n) },

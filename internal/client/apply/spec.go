@@ -130,14 +130,15 @@ type file struct {
 func (f *file) revision() string {
 	var lines []string
 	for _, it := range f.items {
-		line := fmt.Sprintf("%q %q %q %q %d %d %q", it.Kind, it.Name, it.Key, it.shown(), it.partitions, it.replicas, it.mechanisms)
+		var line strings.Builder
+		fmt.Fprintf(&line, "%q %q %q %q %d %d %q", it.Kind, it.Name, it.Key, it.shown(), it.partitions, it.replicas, it.mechanisms)
 		for _, v := range it.versions {
-			line += fmt.Sprintf(" %q %q %v", v.Type, v.Text, v.References)
+			fmt.Fprintf(&line, " %q %q %v", v.Type, v.Text, v.References)
 			if v.unchecked {
-				line += " unchecked"
+				line.WriteString(" unchecked")
 			}
 		}
-		lines = append(lines, line)
+		lines = append(lines, line.String())
 	}
 	slices.Sort(lines)
 	sum, separator := sha256.New(), ""

@@ -64,7 +64,7 @@ func Parse(given map[string]string) (*Config, error) {
 		return nil, err
 	}
 	c := &Config{Protocol: strings.ToUpper(p["security.protocol"]), properties: p}
-	for _, b := range strings.Split(p["bootstrap.servers"], ",") {
+	for b := range strings.SplitSeq(p["bootstrap.servers"], ",") {
 		if b = strings.TrimSpace(b); b != "" {
 			c.Brokers = append(c.Brokers, b)
 		}

@@ -67,7 +67,7 @@ func TestWrongSettings(t *testing.T) {
 		"security.protocol=SSL enable.ssl.certificate.verification=false":                                     "impersonate",
 	} {
 		p := map[string]string{}
-		for _, f := range strings.Fields(text) {
+		for f := range strings.FieldsSeq(text) {
 			name, value, _ := strings.Cut(f, "=")
 			p[name] = strings.ReplaceAll(value, "|", " ")
 		}

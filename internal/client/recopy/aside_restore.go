@@ -56,7 +56,7 @@ type asideRestore struct {
 // RestoreCopies appends the committed records of set-aside copies to the partitions with the same numbers, in the
 // order of the copies. It checks everything before it writes.
 func RestoreCopies(ctx context.Context, k admin.Client, copies []AsideCopy, o CopyOptions) (*Report, error) {
-	x := &asideRestore{restore: restore{Client: k, report: Report{Partitions: []Range{}}}, options: o}
+	x := &asideRestore{Client: k, report: Report{Partitions: []Range{}}, options: o}
 	if err := x.checkDestinations(ctx, copies); err != nil {
 		return nil, err
 	}

@@ -26,7 +26,7 @@ type groupMove struct {
 }
 
 func newGroupMove(group string, o kadm.OffsetResponse) *groupMove {
-	return &groupMove{MovedGroup: MovedGroup{Group: group, Topic: o.Topic, Partition: o.Partition, Here: o.At, Former: -1}, metadata: o.Metadata}
+	return &groupMove{Group: group, Topic: o.Topic, Partition: o.Partition, Here: o.At, Former: -1, metadata: o.Metadata}
 }
 
 func (m *groupMove) commit(ctx context.Context, to admin.Client, offset int64) error {

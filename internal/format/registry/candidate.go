@@ -34,9 +34,8 @@ type Registration struct {
 
 // verbatim returns the registration as a candidate that only its exact text matches.
 func (r Registration) verbatim() schemas.Candidate {
-	return schemas.Candidate{ID: r.ID, Version: r.Version, GUID: r.GUID, ReuseDeletedID: r.ReuseDeletedID, Content: schemas.Content{
-		Type: string(cmp.Or(r.Type, schema.Avro)), Text: r.Text, References: r.References, Metadata: r.Metadata, RuleSet: r.RuleSet,
-	}}
+	return schemas.Candidate{ID: r.ID, Version: r.Version, GUID: r.GUID, ReuseDeletedID: r.ReuseDeletedID,
+		Type: string(cmp.Or(r.Type, schema.Avro)), Text: r.Text, References: r.References, Metadata: r.Metadata, RuleSet: r.RuleSet}
 }
 
 // candidate parses a registration. A lenient one may be a schema that only an earlier registry would have accepted.

@@ -57,10 +57,10 @@ type JSONIncomplete struct {
 
 // NewJSONRecord takes the decoded forms of the key and the value, which may be zero.
 func NewJSONRecord(r *kgo.Record, key, value Decoded) JSONRecord {
-	shown := JSONRecord{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset}
-	shown.Timestamp = r.Timestamp.UTC().Format(time.RFC3339Nano)
-	shown.JSONDecoded = JSONDecoded{key.Schema.ID, key.JSON, value.Schema.ID, value.JSON, key.Message, value.Message,
-		key.Schema.Guessed, value.Schema.Guessed, key.Format, value.Format}
+	shown := JSONRecord{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset,
+		Timestamp: r.Timestamp.UTC().Format(time.RFC3339Nano),
+		JSONDecoded: JSONDecoded{key.Schema.ID, key.JSON, value.Schema.ID, value.JSON, key.Message, value.Message,
+			key.Schema.Guessed, value.Schema.Guessed, key.Format, value.Format}}
 	shown.Key, shown.KeyBase64 = textOrBase64(r.Key)
 	shown.Value, shown.ValueBase64 = textOrBase64(r.Value)
 	for _, h := range r.Headers {

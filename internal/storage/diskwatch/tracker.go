@@ -81,7 +81,7 @@ func (t *Tracker) Begin(op Operation) int {
 	} else {
 		t.slots = append(t.slots, slot{})
 	}
-	t.slots[i] = slot{Pending: Pending{Operation: op}, used: true, began: now}
+	t.slots[i] = slot{Operation: op, used: true, began: now}
 	return i
 }
 

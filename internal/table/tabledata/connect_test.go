@@ -182,7 +182,7 @@ func TestPlaceholderAfterChangeOfColumns(t *testing.T) {
 	} {
 		event := func(fields string) tabledata.Record {
 			var schemas, members []string
-			for _, f := range strings.Fields(fields) {
+			for f := range strings.FieldsSeq(fields) {
 				value := placeholder
 				if size, err := strconv.Atoi(f[1:]); err == nil {
 					value = strings.Repeat(f[:1], size)

@@ -90,7 +90,7 @@ func (p *postgresFields) describe(event Value, c *change) {
 	}
 	c.postgres = p
 	c.event = Event{
-		Stamp:       Stamp{Micros: source.Items[p.time].Int * p.microsPerUnit, LSN: source.Items[p.lsn].Int},
+		Micros: source.Items[p.time].Int * p.microsPerUnit, LSN: source.Items[p.lsn].Int,
 		Transaction: source.Items[p.transaction].Int, Inserts: c.op == opInsert, Deletes: c.op == opDelete, Reads: c.op == opSnapshot,
 	}
 	if p.row != nil {

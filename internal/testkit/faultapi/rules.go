@@ -107,8 +107,7 @@ func parseRule(r faultwire.Rule) (faultrule.Rule, error) {
 }
 
 func statusOf(s faultrule.Status) faultwire.RuleStatus {
-	return faultwire.RuleStatus{ID: s.ID, Matches: s.Matches, Hits: s.Hits, Rule: faultwire.Rule{
+	return faultwire.RuleStatus{ID: s.ID, Matches: s.Matches, Hits: s.Hits,
 		API: s.API, Topic: s.Topic, ClientID: s.ClientID, Broker: s.Broker, Nth: s.Nth, Times: s.Times, Chance: s.Chance,
-		Action: string(s.Action), Error: s.Error, DelayMs: float64(s.Delay) / float64(time.Millisecond), Force: s.Force,
-	}}
+		Action: string(s.Action), Error: s.Error, DelayMs: float64(s.Delay) / float64(time.Millisecond), Force: s.Force}
 }

@@ -100,7 +100,7 @@ func compile(r Rule) (*rule, error) {
 	if err := r.check(); err != nil {
 		return nil, err
 	}
-	c := &rule{Status: Status{Rule: r}, removed: make(chan struct{})}
+	c := &rule{Rule: r, removed: make(chan struct{})}
 	if r.API != "" {
 		var err error
 		if c.api, err = lookupAPI(r.API); err != nil {

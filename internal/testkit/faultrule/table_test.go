@@ -25,8 +25,8 @@ func populate(v reflect.Value, text string) {
 		populate(v.Index(0), "a")
 		populate(v.Index(1), "b")
 	case reflect.Struct:
-		for i := range v.NumField() {
-			populate(v.Field(i), text)
+		for _, field := range v.Fields() {
+			populate(field, text)
 		}
 	}
 }
@@ -40,8 +40,8 @@ func countCode(v reflect.Value, code wire.ErrorCode) (n int) {
 			n += countCode(element, code)
 		}
 	case v.Kind() == reflect.Struct:
-		for i := range v.NumField() {
-			n += countCode(v.Field(i), code)
+		for _, field := range v.Fields() {
+			n += countCode(field, code)
 		}
 	}
 	return n

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -20,9 +19,9 @@ func startQueue(t *testing.T, c *webtest.Cluster, order string) *kgo.Client {
 	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	q.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "workers",
 		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{
-			{Name: "share.auto.offset.reset", Value: kadm.StringPtr("earliest")},
+			{Name: "share.auto.offset.reset", Value: new("earliest")},
 			{Name: "millrace.share.order", Value: &order},
-			{Name: "errors.deadletterqueue.topic.name", Value: kadm.StringPtr("dlq.workers")},
+			{Name: "errors.deadletterqueue.topic.name", Value: new("dlq.workers")},
 		}}}
 	if a, err := q.RequestWith(t.Context(), c.Kafka()); err != nil || a.Resources[0].ErrorCode != 0 {
 		t.Fatalf("configuring the group: got %+v, %v, want no error", a, err)

@@ -52,7 +52,7 @@ func (f *registryFixture) must(err error) {
 
 func (f *registryFixture) register(subject, text string) (v *schemas.Version, err error) {
 	_, err = f.node.Schemas().Change(patience, func(m *schemas.Image) (records []schemas.Record, err error) {
-		v, records, err = m.Register(subject, schemas.Candidate{Content: schemas.Content{Type: schemas.Avro, Text: text}})
+		v, records, err = m.Register(subject, schemas.Candidate{Type: schemas.Avro, Text: text})
 		return records, err
 	})
 	return v, err

@@ -30,7 +30,7 @@ func (s *story) fault(text string) {
 // write appends records by an idempotent producer, and returns the last.
 func (s *story) write(topic string, state State, ids ...string) *Record {
 	for _, id := range ids {
-		r := Record{Partition: Partition{Topic: topic}, ID: id, Hash: crc64.Checksum([]byte(id), crc64.MakeTable(crc64.ISO)), State: state,
+		r := Record{Topic: topic, ID: id, Hash: crc64.Checksum([]byte(id), crc64.MakeTable(crc64.ISO)), State: state,
 			At: s.tick(), FirstSent: s.End, Timestamp: int64(s.End), Client: "app", Fed: topic == "in"}
 		for _, other := range s.Records {
 			if other.Topic == topic {

@@ -40,7 +40,7 @@ type fileScan struct {
 
 func (r Reader) readFile(s partition.SegmentInfo, at adminapi.CopyCursor, from int64) (*adminapi.CopyPage, error) {
 	if s.Bytes == 0 { // compaction has removed all its records
-		return &adminapi.CopyPage{Offsets: adminapi.Offsets{Start: s.Base, End: s.End}}, nil
+		return &adminapi.CopyPage{Start: s.Base, End: s.End}, nil
 	}
 	name := s.Path(aside.Dir(r.Copy.ID))
 	file, err := r.Copy.Open(r.Disk, s)
@@ -69,7 +69,7 @@ func (r Reader) readFile(s partition.SegmentInfo, at adminapi.CopyCursor, from i
 
 // page returns the next run of valid batches, without those below the offset from.
 func (s *fileScan) page(from int64) (*adminapi.CopyPage, error) {
-	page := &adminapi.CopyPage{Offsets: adminapi.Offsets{Start: s.at.Offset, End: s.at.Offset}, Next: &s.at}
+	page := &adminapi.CopyPage{Start: s.at.Offset, End: s.at.Offset, Next: &s.at}
 	for collected := 0; s.at.Position < s.size; {
 		if collected >= pageBytes || s.examined >= scanBytes {
 			return page, nil

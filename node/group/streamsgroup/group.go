@@ -139,7 +139,7 @@ func (m member) rebalanceTimeout() time.Duration {
 
 func newGroup(id string) kind.Group {
 	return &group{Epochs: kind.NewEpochs(), id: id, validated: -1, members: map[string]member{}, targets: map[string]tasks{},
-		transient: transient{offsets: map[string]taskOffsets{}}}
+		offsets: map[string]taskOffsets{}}
 }
 
 func (g *group) Clone() kind.Group {

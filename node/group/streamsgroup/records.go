@@ -93,7 +93,7 @@ func decodeHeld(memberEpoch int32, lists ...[]heldTasks) tasks {
 	for r, list := range lists {
 		for _, t := range list {
 			for i, p := range t.Partitions {
-				h := holding{Task: topology.Task{Subtopology: t.SubtopologyId, Partition: p}, role: role(r)}
+				h := holding{Subtopology: t.SubtopologyId, Partition: p, role: role(r)}
 				if len(t.AssignmentEpochs) == len(t.Partitions) {
 					h.epoch = t.AssignmentEpochs[i]
 				} else if h.role == active {

@@ -62,7 +62,7 @@ func byRole[T ~taskIDs](lists ...[]T) []holding {
 	for r, list := range lists {
 		for _, t := range list {
 			for _, p := range taskIDs(t).Partitions {
-				out = append(out, holding{Task: topology.Task{Subtopology: taskIDs(t).SubtopologyId, Partition: p}, role: role(r)})
+				out = append(out, holding{Subtopology: taskIDs(t).SubtopologyId, Partition: p, role: role(r)})
 			}
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/asn1"
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -27,9 +28,9 @@ func Name(subject []byte) string {
 		return ""
 	}
 	var names []string
-	for i := len(sets) - 1; i >= 0; i-- {
+	for _, set := range slices.Backward(sets) {
 		var joint []string
-		for rest := sets[i].Bytes; len(rest) > 0; {
+		for rest := set.Bytes; len(rest) > 0; {
 			var a attribute
 			var err error
 			if rest, err = asn1.Unmarshal(rest, &a); err != nil {

@@ -142,7 +142,7 @@ func thin(samples []*storedSample, now int64) []*storedSample {
 }
 
 func (s *Service) sample(now int64, lag *groups.LagReport) *storedSample {
-	out := &storedSample{Sample: Sample{At: now, Latency: make([]int64, lastBucket-adminapi.ActivityFirstBucket+1)}}
+	out := &storedSample{At: now, Latency: make([]int64, lastBucket-adminapi.ActivityFirstBucket+1)}
 	out.Produced, out.Fetched = s.records.Traffic()
 	for i, n := range s.broker.Latency(wire.KeyProduce).Buckets {
 		out.Latency[min(max(i, adminapi.ActivityFirstBucket), lastBucket)-adminapi.ActivityFirstBucket] += n

@@ -12,7 +12,7 @@ func TestThinBoundsTheHistory(t *testing.T) {
 	var samples []*storedSample
 	end := (2 * time.Hour).Milliseconds()
 	for now := int64(0); now <= end; now += finestInterval.Milliseconds() {
-		samples = append(thin(samples, now), &storedSample{Sample: Sample{At: now}})
+		samples = append(thin(samples, now), &storedSample{At: now})
 	}
 	if most := int(keepFor/adminapi.ActivityInterval+keepFinerFor/finestInterval) + 1; len(samples) > most || end-samples[0].At < time.Hour.Milliseconds() {
 		t.Errorf("got %d samples over %d ms, want at most %d over an hour", len(samples), end-samples[0].At, most)

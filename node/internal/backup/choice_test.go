@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"millrace/node/internal/buckets"
-	"millrace/node/internal/tiering"
 	"millrace/partition/history"
 	"millrace/partition/remote"
 )
@@ -35,10 +34,10 @@ var (
 
 // logOf returns a log with one extent for each leadership.
 func logOf(c buckets.Claim, leaders string, f fit) *tieredLog {
-	l := &tieredLog{PublishedList: tiering.PublishedList{Claim: c}, history: written(leaders), fit: f}
+	l := &tieredLog{Claim: c, history: written(leaders), fit: f}
 	for i, letter := range leaders {
 		u := remote.Upload{Start: int64(100 * i), Nonce: uint64(letter)}
-		l.extents = append(l.extents, &candidate{location: location{Extent: remote.Extent{Upload: u, End: u.Start + 100}}})
+		l.extents = append(l.extents, &candidate{Extent: remote.Extent{Upload: u, End: u.Start + 100}})
 	}
 	return l
 }
@@ -129,8 +128,8 @@ func TestFitOfExpired(t *testing.T) {
 		{"unrecorded, by the list's leader", "??", "???", "?", remote.Upload{Nonce: tag, Epoch: 5}, fitContinues},
 		{"unrecorded, by an earlier leader", "??", "???", "?", remote.Upload{Nonce: tag, Epoch: 4}, fitUnknown},
 	} {
-		l := &tieredLog{PublishedList: tiering.PublishedList{Claim: firstClaim, LeaderEpoch: 5}, history: written(c.log)}
-		e := &candidate{location: location{Extent: remote.Extent{Upload: c.upload, End: 200}}, index: &remote.Index{History: written(c.extent)}}
+		l := &tieredLog{Claim: firstClaim, LeaderEpoch: 5, history: written(c.log)}
+		e := &candidate{Extent: remote.Extent{Upload: c.upload, End: 200}, index: &remote.Index{History: written(c.extent)}}
 		if got := l.fitOfExpired(e, written(c.saved)); got != c.want {
 			t.Errorf("%s: got %d, want %d", c.name, got, c.want)
 		}

@@ -41,7 +41,7 @@ func TestSamples(t *testing.T) {
 }
 
 func TestSampleBefore(t *testing.T) {
-	e, x := &remote.Extent{Upload: remote.Upload{Start: 5}}, new(remote.Index)
+	e, x := &remote.Extent{Start: 5}, new(remote.Index)
 	for end := int64(10); end <= 100; end += 10 {
 		x.Blocks = append(x.Blocks, remote.Block{End: end})
 	}

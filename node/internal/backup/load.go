@@ -97,8 +97,8 @@ func (l *loader) adoptExtents() error {
 		}
 		extents = append(extents, p.Extent)
 	}
-	m := partition.Manifest{ID: l.id, LogStart: l.Start, Epochs: l.Epochs}
-	m.Remote = remote.NewList(extents, false)
+	m := partition.Manifest{ID: l.id, LogStart: l.Start, Epochs: l.Epochs,
+		Remote: remote.NewList(extents, false)}
 	m.End, m.LastStable = m.Remote.End(), m.Remote.End()
 	return l.copy(shard.Import{Manifest: &m}, l.Epoch, nil)
 }

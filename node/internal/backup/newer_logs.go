@@ -88,7 +88,7 @@ func (p *planner) readLists() (logs []*tieredLog, err error) {
 	listed := slices.ContainsFunc(logs, func(l *tieredLog) bool { return l.Claim == p.Claim })
 	mayHaveUploaded := p.Version == versionUnnamed || (p.Version == versionNamed && p.Claim.Number > 0)
 	if len(logs) == 0 || (mayHaveUploaded && !listed) {
-		logs = slices.Insert(logs, 0, &tieredLog{PublishedList: tiering.PublishedList{Claim: p.Claim}})
+		logs = slices.Insert(logs, 0, &tieredLog{Claim: p.Claim})
 	}
 	return logs, err
 }

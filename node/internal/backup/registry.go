@@ -11,7 +11,6 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/internal/buckets"
 	"millrace/node/internal/schemalog"
-	"millrace/node/internal/tiering"
 	"millrace/node/schemas"
 	"millrace/partition/batch"
 	"millrace/partition/remote"
@@ -24,8 +23,8 @@ const registryTimeout = 10 * time.Second
 // this topic, and keeps their ids from being assigned again. Its id is fixed, so that a restore can be continued.
 func emptySchemasTopic() *storedTopic {
 	sum := sha256.Sum256([]byte(catalog.SchemasTopic))
-	return &storedTopic{Topic: tiering.Topic{ID: catalog.ID(sum[:16]), Name: catalog.SchemasTopic, Partitions: 1, Replication: 3,
-		Configs: catalog.SchemasTopicConfigs()}}
+	return &storedTopic{ID: catalog.ID(sum[:16]), Name: catalog.SchemasTopic, Partitions: 1, Replication: 3,
+		Configs: catalog.SchemasTopicConfigs()}
 }
 
 // readRegistry returns the schemas of a backup in the restore's bucket. t is its topic of the registry.

@@ -115,7 +115,7 @@ func TestExpiredProducerContinuesWithoutInquiry(t *testing.T) {
 		t.Errorf("the next batch: got verdict %d, want Accept", got)
 	}
 	for id := range int64(2 * expiredPerGeneration) {
-		x.expired.add(Batch{Key: Key{Producer: id + 1}})
+		x.expired.add(Batch{Producer: id + 1})
 	}
 	if got := len(x.expired.newer) + len(x.expired.older); got > 2*expiredPerGeneration {
 		t.Errorf("got %d entries, want at most %d", got, 2*expiredPerGeneration)
@@ -125,7 +125,7 @@ func TestExpiredProducerContinuesWithoutInquiry(t *testing.T) {
 func TestOverflowLeavesOtherProducersCleared(t *testing.T) {
 	var x table
 	m := moment{host.Instant(time.Hour), longestMemory}
-	flooder := Batch{Key: Key{Producer: 1}}
+	flooder := Batch{Producer: 1}
 	for range maxEntries + 1 {
 		flooder.Partition.Index++
 		x.note(flooder, m)

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"millrace/node/internal/copyguard"
 )
 
 func TestOwnership(t *testing.T) {
@@ -53,8 +51,8 @@ func TestNextHeartbeat(t *testing.T) {
 		{"the store has refused to overwrite", 5, false, true, 1000},
 		{"a store that is known to refuse", 1000, true, false, 2000},
 	} {
-		last := heartbeat{Claim: Claim{Number: 1}, Beat: copyguard.Beat{Sequence: c.sequence}, WriteOnce: c.writeOnce}
-		want := heartbeat{Claim: last.Claim, Beat: copyguard.Beat{Sequence: c.want, Nonce: 42}, WriteOnce: c.writeOnce || c.locked}
+		last := heartbeat{Claim: Claim{Number: 1}, Sequence: c.sequence, WriteOnce: c.writeOnce}
+		want := heartbeat{Claim: last.Claim, Sequence: c.want, Nonce: 42, WriteOnce: c.writeOnce || c.locked}
 		if got := last.next(42, c.locked); got != want {
 			t.Errorf("%s: got %+v, want %+v", c.name, got, want)
 		}

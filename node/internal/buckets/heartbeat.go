@@ -45,7 +45,7 @@ func (h heartbeat) aheadOf(recorded heartbeat) bool {
 
 // next returns the heartbeat that follows h. With locked it changes to WriteOnce.
 func (h heartbeat) next(nonce uint64, locked bool) heartbeat {
-	next := heartbeat{Claim: h.Claim, Beat: copyguard.Beat{Sequence: h.Sequence + 1, Nonce: nonce}}
+	next := heartbeat{Claim: h.Claim, Sequence: h.Sequence + 1, Nonce: nonce}
 	if locked || h.WriteOnce {
 		next.Sequence, next.WriteOnce = (h.Sequence/beatsPerObject+1)*beatsPerObject, true
 	}

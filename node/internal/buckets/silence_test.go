@@ -3,13 +3,11 @@ package buckets
 import (
 	"testing"
 	"time"
-
-	"millrace/node/internal/copyguard"
 )
 
 func TestSilenceEnds(t *testing.T) {
 	beat := func(claim int, sequence int64) *heartbeat {
-		return &heartbeat{Claim: Claim{Number: claim}, Beat: copyguard.Beat{Sequence: sequence}}
+		return &heartbeat{Claim: Claim{Number: claim}, Sequence: sequence}
 	}
 	for _, c := range []struct {
 		name           string

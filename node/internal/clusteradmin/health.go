@@ -102,7 +102,7 @@ func (s *Service) upgradeProblems(image *catalog.Image) []Problem {
 // checkReplication checks all brokers and partitions. current is set if the controller quorum has confirmed the image.
 func (s *Service) checkReplication(image *catalog.Image, current bool) *health.Check {
 	b := s.broker
-	h := &health.Check{Report: Health{Controller: b.Store.Controller(), Moving: image.Moves.Len(), Problems: []Problem{}}}
+	h := &health.Check{Controller: b.Store.Controller(), Moving: image.Moves.Len(), Problems: []Problem{}}
 	for _, r := range image.Brokers.All {
 		state := stateForCheck(b.Store.BrokerState(r))
 		if u, ok := b.Store.Unjoined(image, r.Node); ok {

@@ -165,7 +165,7 @@ func (s *Service) incompletePartitions(image *catalog.Image) []Problem {
 // offlineProblem returns the one problem of the partitions in a state, or none.
 func offlineProblem(image *catalog.Image, verdicts []store.Judged, state recovery.State) (found []Problem) {
 	problem := health.Offline.Problem(health.Subject{}, "no leader")
-	merged := store.Judged{Verdict: recovery.Verdict{State: state}}
+	merged := store.Judged{State: state}
 	for _, j := range verdicts {
 		for _, id := range j.Partitions {
 			if t, visible := image.TopicByID(id.Topic); visible && j.State == state {

@@ -172,7 +172,7 @@ func (c *Request) AuthorizedOperations(of int32, on access.Resource, name string
 	if c.Unrestricted() {
 		return of
 	}
-	for to := access.Operation(0); to < 32; to++ {
+	for to := range access.Operation(32) {
 		if of&(1<<to) != 0 && !c.Allowed(Permission{to, on, name}) {
 			of &^= 1 << to
 		}

@@ -3,7 +3,6 @@ package core
 import (
 	"testing"
 
-	"millrace/net/server"
 	"millrace/node/host"
 	"millrace/node/host/machine"
 	"millrace/node/shard"
@@ -26,7 +25,7 @@ func TestPhasesAddUp(t *testing.T) {
 	} {
 		m := newCounters(h.Tasks)
 		n := m.api("Produce", true)
-		call := &Request{Request: server.Request{Arrived: 100}, ready: 200, Times: c.times}
+		call := &Request{Arrived: 100, ready: 200, Times: c.times}
 		n.observe(call)
 		var sum int64
 		for p, have := range n.phases {

@@ -42,7 +42,7 @@ func TestProgress(t *testing.T) {
 	} {
 		p := progress{committed: c.phases[0].committed, position: -1}
 		for _, at := range c.phases {
-			l := &PartitionLag{StoredOffset: group.StoredOffset{Topic: "t", Offset: at.committed}, start: at.start, end: at.end, waiting: at.waiting}
+			l := &PartitionLag{Topic: "t", Offset: at.committed, start: at.start, end: at.end, waiting: at.waiting}
 			for range at.rounds {
 				p = p.advance(l, at.group, time.Minute)
 			}

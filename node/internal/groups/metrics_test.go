@@ -32,7 +32,7 @@ func TestLagMetricsAreBounded(t *testing.T) {
 }
 
 func TestOffsetMetricsAreBounded(t *testing.T) {
-	r := &LagReport{omitted: 7, Lags: []PartitionLag{{StoredOffset: group.StoredOffset{Group: "a", Topic: "t", Offset: -1}}}}
+	r := &LagReport{omitted: 7, Lags: []PartitionLag{{Group: "a", Topic: "t", Offset: -1}}}
 	for p := range int32(shownPartitions + 10) {
 		r.Lags = append(r.Lags, PartitionLag{StoredOffset: storedAt("g", p)})
 	}

@@ -126,7 +126,7 @@ func (s *Service) runCreate(image *catalog.Image, q *adminapi.MirrorDefineReques
 	if _, err := linkOf(image, q.Link.Name); err == nil {
 		return fmt.Errorf("mirror %s already exists", q.Link.Name)
 	}
-	return s.define(image, &Link{MirrorLink: adminapi.MirrorLink{Name: q.Link.Name}}, q, r)
+	return s.define(image, &Link{Name: q.Link.Name}, q, r)
 }
 
 func (s *Service) runAlter(image *catalog.Image, q *adminapi.MirrorDefineRequest, r *Report) error {

@@ -13,7 +13,7 @@ import (
 
 // runCheck makes a dry run of a mirror's round, and reads each partition as a fetcher would.
 func (s *Service) runCheck(image *catalog.Image, q *adminapi.MirrorDefineRequest, r *Report) error {
-	l := &Link{MirrorLink: adminapi.MirrorLink{Name: fmt.Sprint("check-", s.wall())}}
+	l := &Link{Name: fmt.Sprint("check-", s.wall())}
 	if _, err := s.configure(image, l, q); err != nil {
 		return err
 	}

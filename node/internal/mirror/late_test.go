@@ -32,7 +32,7 @@ func TestSourceStateOf(t *testing.T) {
 		"recreated":                 {func(f *facts) { f.there.ID[0]++ }, sourceRecreated},
 	} {
 		f := facts{owner: catalog.Ownership{Failovers: 1}, there: source.Topic{ID: [16]byte{1}}}
-		f.cutover = cutover{MirrorCutover: adminapi.MirrorCutover{Source: catalog.ID{1}, Ends: []int64{5}}, version: 1}
+		f.cutover = cutover{Source: catalog.ID{1}, Ends: []int64{5}, version: 1}
 		test.change(&f)
 		if got := sourceStateOf(f.owner, &f.cutover, f.theirs, f.there); got != test.want {
 			t.Errorf("%s: got state %d, want %d", name, got, test.want)

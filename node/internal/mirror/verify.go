@@ -41,7 +41,7 @@ func (s *Service) verify(l *Link, topics string) (all []Verified, err error) {
 				all = append(all, Verified{Topic: t.Name, Partition: index, Start: -1, End: -1, Problem: "the partition has no leader here"})
 				continue
 			}
-			v := verifier{Verified: Verified{Topic: t.Name, Partition: index}, sourceLog: sourceLog{runner: r, client: client},
+			v := verifier{Topic: t.Name, Partition: index, runner: r, client: client,
 				log: at.Log, config: s.broker.TopicConfig(image, t)}
 			if v.from, err = locate(there, t, x, index); err == nil {
 				err = v.run(x.Active, cutoverOf(image, t.ID))

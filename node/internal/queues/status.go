@@ -72,7 +72,7 @@ func (s *Service) status(c *core.Request, group string, t *catalog.Topic, index 
 	out := Status{
 		Topic: t.Name, Partition: index, Open: led.Open, Start: led.Start, Next: led.Next, Lag: led.Lag, LogStart: led.LogStart, End: led.End,
 		Committed: led.Config.Committed, Full: led.Full, Paused: led.Paused, MaxLocks: led.Config.MaxLocks, DeliveryLimit: led.Config.DeliveryLimit,
-		Counts: Counts{Delayed: led.Delayed, BehindKey: led.BehindKey, Letters: led.Archiving, Blocked: led.Blocked}, MoreRanges: led.MoreRanges,
+		Delayed: led.Delayed, BehindKey: led.BehindKey, Letters: led.Archiving, Blocked: led.Blocked, MoreRanges: led.MoreRanges,
 	}
 	out.Hold = s.holdOf(group, t)
 	if led.Open && led.Config.Ordered {

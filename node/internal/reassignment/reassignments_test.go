@@ -39,7 +39,7 @@ func reassignWorld(t *testing.T) *catalog.Image {
 		{ID: catalog.PartitionID{Topic: catalog.ID{1}}, Replicas: []int32{3, 1}},
 		{ID: catalog.PartitionID{Topic: catalog.ID{2}, Index: 1}, Replicas: []int32{1, 0, 2}},
 	}})
-	apply(catalog.DecideMoves{Decisions: []catalog.Decision{{Numbered: catalog.Numbered{ID: catalog.PartitionID{Topic: catalog.ID{2}, Index: 1}, Number: image.Index}}}})
+	apply(catalog.DecideMoves{Decisions: []catalog.Decision{{ID: catalog.PartitionID{Topic: catalog.ID{2}, Index: 1}, Number: image.Index}}})
 	return image
 }
 

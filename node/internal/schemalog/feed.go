@@ -212,7 +212,7 @@ func (s *Service) confirmedCatalog(deadline host.Instant) (*catalog.Image, error
 // catchUp reads a broker's replica up to the end that it has now. A state that is rebuilt is published only when it is complete.
 func (f *feed) catchUp(node int32, h history, confirm bool) error {
 	at := f.current.Load()
-	fresh := &state{position: position{History: h}, image: &schemas.Image{}}
+	fresh := &state{History: h, image: &schemas.Image{}}
 	if at.History != h {
 		at = fresh
 	}

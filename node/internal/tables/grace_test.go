@@ -2,14 +2,12 @@ package tables
 
 import (
 	"testing"
-
-	"millrace/node/internal/copyguard"
 )
 
 func TestClusterStart(t *testing.T) {
 	const earlier, now = 100, 900
 	beat := func(sequence, since int64) *heartbeat {
-		return &heartbeat{Beat: copyguard.Beat{Sequence: sequence}, RunningSince: since}
+		return &heartbeat{Sequence: sequence, RunningSince: since}
 	}
 	for _, c := range []struct {
 		name               string

@@ -205,7 +205,7 @@ func (r *round) convert(partitions []partitionSurvey) []convertResponse {
 	responses, failures := make([]convertResponse, len(leaders)), make([]error, len(leaders))
 	stopped := r.tasks.Tasks().Each("tables.convert", len(leaders), parallelCalls, func(i int) error {
 		responses[i] = r.convertOn(leaders[i], &convertRequest{
-			topicCursors: topicCursors{Topic: r.topicID, Cursors: cursors[leaders[i]]}, Name: r.name,
+			Topic: r.topicID, Cursors: cursors[leaders[i]], Name: r.name,
 			URL: r.backend.URL, Owner: r.ownerID, Prefix: r.state.DataPrefix(),
 			Layout: r.layout(), Raw: r.settings.Raw, Plain: r.settings.Plain, Count: r.countsRows(),
 			Partitioning: r.partitioning(), Spec: r.tupleSpec(), Upsert: r.upsertRequest(cursors[leaders[i]]), Duration: r.workTime(),

@@ -49,7 +49,7 @@ type partitionSurvey struct {
 func (p partitionSurvey) lag() int64 { return max(p.StableEnd-max(p.Offset, p.LogStart), 0) }
 
 func unsurveyed(at cursor, reason string) partitionSurvey {
-	return partitionSurvey{TablePartition: adminapi.TablePartition{Partition: at.Partition, Offset: at.Next, LogStart: -1, StableEnd: -1, Error: reason}}
+	return partitionSurvey{Partition: at.Partition, Offset: at.Next, LogStart: -1, StableEnd: -1, Error: reason}
 }
 
 // tableSurvey is the input and the result of survey for one table.

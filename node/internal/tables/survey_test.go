@@ -14,7 +14,7 @@ func TestCheckCursor(t *testing.T) {
 		epoch int32
 		want  commit.Reason
 	}{{0, -1, ""}, {10, 1, ""}, {20, 2, ""}, {21, 5, ""}, {30, 5, ""}, {25, -1, ""}, {21, 2, logDiverged}, {31, 5, logDiverged}} {
-		if err := checkCursor(v, cursor{Offset: commit.Offset{Next: c.next, Epoch: c.epoch}}); pauseReason(err) != c.want {
+		if err := checkCursor(v, cursor{Next: c.next, Epoch: c.epoch}); pauseReason(err) != c.want {
 			t.Errorf("offset %d after epoch %d: got %v, want the pause %q", c.next, c.epoch, err, c.want)
 		}
 	}

@@ -187,7 +187,7 @@ func (g *ownerGuard) succeed(previous string) (owner string, _ error) {
 	if recorded.Owner == previous {
 		return previous, nil
 	}
-	return recorded.Owner, g.write(heartbeat{Owner: previous, Beat: copyguard.Beat{Sequence: retiredSequence}})
+	return recorded.Owner, g.write(heartbeat{Owner: previous, Sequence: retiredSequence})
 }
 
 // separateIfCopy makes a copied cluster an owner of its own. Each table then stays paused until it is taken over or rebuilt.

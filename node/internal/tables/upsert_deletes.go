@@ -75,7 +75,7 @@ func (w *deleteWatch) observe(key tabledata.KeyHash, offset int64, e tabledata.E
 	case e.Inserts && e.After(k.inserted):
 		// The rows of a COPY share their stamps, so within a set only those of the same key count.
 		if (k.hasRow || !seen) && w.isNew(e, offset, w.source.Stream.Inserted) {
-			k.overlap = &overlap{Insert: commit.Insert{Key: key, Transaction: e.Transaction, Stamp: e.Stamp}, certain: seen}
+			k.overlap = &overlap{Key: key, Transaction: e.Transaction, Stamp: e.Stamp, certain: seen}
 			w.addOpen(k.overlap)
 		}
 		k.inserted, w.stream.Inserted = e.Stamp, laterStamp(e.Stamp, w.stream.Inserted)

@@ -107,7 +107,7 @@ func TestMerge(t *testing.T) {
 		var extents []remote.Extent
 		for i, size := range c.sizes {
 			start := int64(10 * i)
-			extents = append(extents, remote.Extent{Upload: remote.Upload{Start: start}, End: start + 10, Bytes: size})
+			extents = append(extents, remote.Extent{Start: start, End: start + 10, Bytes: size})
 		}
 		got := tiered(nil).merge(&partition.View{Remote: remote.NewList(extents, false)})
 		if got.start != c.start || got.end != c.end {

@@ -103,7 +103,7 @@ func (c *comparer) reportDeleted(receipts []txn.Receipt) {
 	var deleted []txn.Evidence
 	for _, r := range receipts {
 		if storedTopic(image, r.Place) == nil {
-			deleted = append(deleted, txn.Evidence{Receipt: txn.Receipt{Place: r.Place}, Deleted: true})
+			deleted = append(deleted, txn.Evidence{Place: r.Place, Deleted: true})
 		}
 	}
 	c.report(deleted)

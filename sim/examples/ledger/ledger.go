@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"millrace/node/host"
@@ -169,9 +170,9 @@ func (s *Service) Follow() error {
 // String is the balances in a line.
 func (a *Accounts) String() string {
 	names := slices.Clone(accountNames)
-	text := ""
+	var text strings.Builder
 	for _, name := range names {
-		text += fmt.Sprintf("%s %d ", name, a.Balance[name])
+		fmt.Fprintf(&text, "%s %d ", name, a.Balance[name])
 	}
-	return fmt.Sprintf("%safter %d entries", text, a.Next)
+	return fmt.Sprintf("%safter %d entries", text.String(), a.Next)
 }

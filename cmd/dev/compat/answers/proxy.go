@@ -194,8 +194,7 @@ func set(v reflect.Value, at []int, depth int, code wire.ErrorCode) (found bool)
 		}
 	}
 	last := here && depth == at[len(at)-1]
-	for i := range v.NumField() {
-		f := v.Field(i)
+	for _, f := range v.Fields() {
 		switch {
 		case last && f.Type() == reflect.TypeFor[wire.Records]():
 			f.SetZero()

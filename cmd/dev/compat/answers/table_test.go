@@ -43,7 +43,7 @@ func TestTableIsWhole(t *testing.T) {
 // identifier is how a code is called in Go, without Err.
 func identifier(code wire.ErrorCode) string {
 	var name strings.Builder
-	for _, word := range strings.Split(code.String(), "_") {
+	for word := range strings.SplitSeq(code.String(), "_") {
 		name.WriteString(word[:1] + strings.ToLower(word[1:]))
 	}
 	return name.String()

@@ -89,15 +89,13 @@ func (s *Session) printFailure(f *Failure) {
 
 // explain converts any error of a command to a Failure.
 func (s *Session) explain(ctx context.Context, c *cobra.Command, err error) *Failure {
-	var ready *Failure
-	if errors.As(err, &ready) {
+	if ready, ok := errors.AsType[*Failure](err); ok {
 		return ready
 	}
 	if explained, ok := errors.AsType[*admin.Error](err); ok {
 		return failureOf(explained)
 	}
-	var usage UsageError
-	if errors.As(err, &usage) {
+	if usage, ok := errors.AsType[UsageError](err); ok {
 		return &Failure{Exit: ExitUsage, Message: err.Error(), Hint: "see `" + usage.Command + " --help`"}
 	}
 	if ctx.Err() != nil {
@@ -106,8 +104,7 @@ func (s *Session) explain(ctx context.Context, c *cobra.Command, err error) *Fai
 	if f := s.explainAuth(err); f != nil {
 		return f
 	}
-	var code *kerr.Error
-	if errors.As(err, &code) {
+	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		return explainCode(c, err, code)
 	}
 	if admin.LacksRequest(err) {

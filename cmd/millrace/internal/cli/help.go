@@ -36,12 +36,12 @@ func shapeHelp(root *cobra.Command) {
 func wrapText(text string, columns int) string {
 	var lines []string
 	open := false // the last line can be continued
-	for _, line := range strings.Split(text, "\n") {
+	for line := range strings.SplitSeq(text, "\n") {
 		if line == "" || line[0] == ' ' || line[0] == '\t' {
 			lines, open = append(lines, strings.Replace(line, "\t", "  ", 1)), false
 			continue
 		}
-		for _, word := range strings.Fields(line) {
+		for word := range strings.FieldsSeq(line) {
 			last := len(lines) - 1
 			if open && len(lines[last])+1+len(word) <= columns {
 				lines[last] += " " + word

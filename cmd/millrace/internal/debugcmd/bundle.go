@@ -80,7 +80,7 @@ func writeBundle(ctx context.Context, s *cli.Session, name string, local []admin
 	} else if err != nil {
 		return err
 	}
-	b := &bundle{zip: zip.NewWriter(f), manifest: manifest{Created: time.Now().UTC(), Client: release.ReadBuild(), Failed: map[string]string{}}}
+	b := &bundle{zip: zip.NewWriter(f), Created: time.Now().UTC(), Client: release.ReadBuild(), Failed: map[string]string{}}
 	if err = b.fill(ctx, s, local); err == nil {
 		b.add("bundle.json", b.manifest)
 		err = errors.Join(b.err, b.zip.Close())

@@ -29,13 +29,14 @@ func printClients(s *cli.Session, clients []adminapi.TelemetryClient) {
 		cli.Printf(s.Out, "metrics of client %s at %s (%s, instance %s), pushed %s:\n", human.OrDash(c.Client), c.Host, c.Software, c.Instance, human.Ago(c.At))
 		values := slices.SortedStableFunc(slices.Values(c.Metrics), func(a, b adminapi.TelemetryValue) int { return relevance(a) - relevance(b) })
 		for _, v := range values[:min(len(values), shownMetrics)] {
-			name := strings.TrimPrefix(v.Name, "org_apache_kafka_")
+			var name strings.Builder
+			name.WriteString(strings.TrimPrefix(v.Name, "org_apache_kafka_"))
 			for _, label := range slices.Sorted(maps.Keys(v.Labels)) {
 				if label != "group_id" {
-					name += " " + label + "=" + v.Labels[label]
+					name.WriteString(" " + label + "=" + v.Labels[label])
 				}
 			}
-			cli.Printf(s.Out, "  %s: %.10g\n", name, v.Value)
+			cli.Printf(s.Out, "  %s: %.10g\n", name.String(), v.Value)
 		}
 		if n := len(values) - shownMetrics; n > 0 {
 			cli.Printf(s.Out, "  and %d more; --json lists all\n", n)

@@ -15,7 +15,7 @@ import (
 )
 
 func topicsRequest(q adminapi.MirrorQuery) adminapi.MirrorTopicsRequest {
-	return adminapi.MirrorTopicsRequest{MirrorRequest: adminapi.MirrorRequest{Name: q.Link.Name}, Topics: q.Topics}
+	return adminapi.MirrorTopicsRequest{Name: q.Link.Name, Topics: q.Topics}
 }
 
 // topicsCommand completes a command whose call returns a number of topics.

@@ -85,11 +85,12 @@ func prepare(ctx context.Context, k keys, p placement) error {
 		return err
 	}
 	// The last value of a property counts.
-	text := string(files[securecmd.PropertiesFile]) + "\n"
+	var text strings.Builder
+	text.WriteString(string(files[securecmd.PropertiesFile]) + "\n")
 	for _, name := range slices.Sorted(maps.Keys(added)) {
-		text += name + "=" + strings.ReplaceAll(added[name], `\`, `\\`) + "\n"
+		text.WriteString(name + "=" + strings.ReplaceAll(added[name], `\`, `\\`) + "\n")
 	}
-	files[securecmd.PropertiesFile] = []byte(text)
+	files[securecmd.PropertiesFile] = []byte(text.String())
 	if k.issuedFor != "" {
 		if files[securecmd.UsersFile], err = k.initialUsers(); err != nil {
 			return err

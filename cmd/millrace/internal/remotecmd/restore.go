@@ -157,11 +157,11 @@ func restoreInto(
 	if err != nil || q.DryRun {
 		return err
 	}
-	overrides := ""
+	var overrides strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(configs)) {
-		overrides += " --override " + human.ShellArgument(name+"="+configs[name], name+"=URL")
+		overrides.WriteString(" --override " + human.ShellArgument(name+"="+configs[name], name+"=URL"))
 	}
-	s.Note("start it with: millrace start --data %s%s", human.ShellArgument(dir, "DIRECTORY"), overrides)
+	s.Note("start it with: millrace start --data %s%s", human.ShellArgument(dir, "DIRECTORY"), overrides.String())
 	return nil
 }
 

@@ -147,6 +147,6 @@ func (t *testSetup) announce(s *cli.Session, c *testcluster.Cluster, url string,
 		fmt.Fprintln(s.Err, "millrace: clients need", security)
 	}
 	if first != nil {
-		announceAPIs(s, &startedNode{broker: first, setup: setup{config: millrace.Options{APIs: t.apis}}}, ready.Registry)
+		announceAPIs(s, &startedNode{broker: first, config: millrace.Options{APIs: t.apis}}, ready.Registry)
 	}
 }

@@ -27,7 +27,7 @@ const joinTimeout = 10 * time.Second
 // peerFinder returns a function that discovers the peer addresses of the cluster to join, using DescribeQuorum.
 func peerFinder(ctx context.Context, s *cli.Session, at string, log *slog.Logger) func() ([]millrace.Peer, error) {
 	return func() ([]millrace.Peer, error) {
-		one := &cli.Session{Streams: s.Streams, Connection: cli.Connection{Brokers: []string{at}, ConfigFile: s.ConfigFile}, Timeout: joinTimeout, NoWait: true}
+		one := &cli.Session{Streams: s.Streams, Brokers: []string{at}, ConfigFile: s.ConfigFile, Timeout: joinTimeout, NoWait: true}
 		var peers []millrace.Peer
 		err := joinRetry{at: at, session: s, log: log, serves: serves}.run(ctx, func() error {
 			// An attempt looks up several names: that of --join, and those that its broker advertises.

@@ -71,11 +71,12 @@ func encodingOf(n *node) string {
 	case kindEnum:
 		return fmt.Sprint(n.kind, n.symbols)
 	case kindUnion:
-		text := " union"
+		var text strings.Builder
+		text.WriteString(" union")
 		for _, branch := range n.branches {
-			text += " " + encodingOf(branch)
+			text.WriteString(" " + encodingOf(branch))
 		}
-		return text
+		return text.String()
 	}
 	return string(n.kind)
 }

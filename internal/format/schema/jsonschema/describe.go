@@ -106,18 +106,19 @@ func decimal(r *big.Rat) string {
 
 // jsonPath formats the location of a value, such as $.items[0].price.
 func jsonPath(tokens []string) string {
-	path := "$"
+	var path strings.Builder
+	path.WriteString("$")
 	for _, token := range tokens {
 		special := func(r rune) bool {
 			return !(r == '_' || ('0' <= r && r <= '9') || ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z'))
 		}
 		if _, err := strconv.ParseUint(token, 10, 32); err == nil {
-			path += "[" + token + "]"
+			path.WriteString("[" + token + "]")
 		} else if token == "" || strings.ContainsFunc(token, special) {
-			path += "[" + show(token) + "]"
+			path.WriteString("[" + show(token) + "]")
 		} else {
-			path += "." + token
+			path.WriteString("." + token)
 		}
 	}
-	return path
+	return path.String()
 }

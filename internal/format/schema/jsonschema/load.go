@@ -194,11 +194,12 @@ func (l *loader) explain(err error) error {
 	case *lib.SchemaValidationError:
 		if invalid, ok := e.Err.(*lib.ValidationError); ok {
 			return errors.New("invalid JSON Schema: " + describe(invalid, func(tokens []string) string {
-				location := e.URL
+				var location strings.Builder
+				location.WriteString(e.URL)
 				for _, token := range tokens {
-					location += "/" + url.PathEscape(pointerToken(token))
+					location.WriteString("/" + url.PathEscape(pointerToken(token)))
 				}
-				return l.path(location)
+				return l.path(location.String())
 			}))
 		}
 	}

@@ -123,9 +123,10 @@ func googleType(name string) string {
 
 // enumText declares an enum whose values are numbered from 0.
 func enumText(name, values string) string {
-	text := "enum " + name + " {"
+	var text strings.Builder
+	text.WriteString("enum " + name + " {")
 	for i, value := range strings.Fields(values) {
-		text += fmt.Sprintf(" %s = %d;", value, i)
+		fmt.Fprintf(&text, " %s = %d;", value, i)
 	}
-	return text + " }"
+	return text.String() + " }"
 }

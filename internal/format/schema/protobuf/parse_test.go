@@ -225,11 +225,11 @@ func TestToleratedErrors(t *testing.T) {
 
 func TestBuiltInImports(t *testing.T) {
 	text := proto3
-	for _, name := range strings.Fields(`calendar_period color date datetime dayofweek decimal expr fraction interval latlng
+	for name := range strings.FieldsSeq(`calendar_period color date datetime dayofweek decimal expr fraction interval latlng
 		localized_text money month phone_number postal_address quaternion timeofday`) {
 		text += `import "google/type/` + name + `.proto";`
 	}
-	for _, name := range strings.Fields("any api descriptor duration empty field_mask source_context struct timestamp type wrappers") {
+	for name := range strings.FieldsSeq("any api descriptor duration empty field_mask source_context struct timestamp type wrappers") {
 		text += `import "google/protobuf/` + name + `.proto";`
 	}
 	text += `import "confluent/meta.proto"; import "confluent/type/decimal.proto"; import "confluent/type/variant.proto";`

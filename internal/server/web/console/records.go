@@ -91,9 +91,8 @@ type recordSearch struct {
 func (q *request) parseSearch(t *admin.Topic) recordSearch {
 	f := searchForm()
 	q.readQuery(f)
-	s := recordSearch{form: f, Query: browse.Query{
-		Topic: t.Name, Start: browse.Start(f.value("from")), Formats: q.readFormats(f, t.Name), Committed: f.value("committed") != "",
-	}}
+	s := recordSearch{form: f,
+		Topic: t.Name, Start: browse.Start(f.value("from")), Formats: q.readFormats(f, t.Name), Committed: f.value("committed") != ""}
 	var err error
 	check := func(name string) {
 		if err != nil {

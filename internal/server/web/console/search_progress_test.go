@@ -8,7 +8,7 @@ import (
 )
 
 func TestASearchReportsItsLimit(t *testing.T) {
-	s := recordSearch{form: searchForm(), Query: browse.Query{Phrase: &browse.Phrase{}}}
+	s := recordSearch{form: searchForm(), Phrase: &browse.Phrase{}}
 	for state, want := range map[browse.State]bool{browse.Spent: true, browse.Running: false, browse.Complete: false} {
 		got := s.progress(browse.Update{State: state}).Summary
 		if strings.Contains(got, "stopped at the limit") != want {

@@ -42,7 +42,7 @@ func TestEveryErrorIsOneThatItsAPIReturns(t *testing.T) {
 	o := &Options{Nodes: 3, Expect: verdict.Expectation{From: "in", To: "out"}}
 	steps := plan(o, 0, status{consuming: true, heartbeat: classicHeartbeat}, c)
 	for _, heartbeat := range []string{shareHeartbeat, "ConsumerGroupHeartbeat", "StreamsGroupHeartbeat"} {
-		steps = append(steps, plan(o, 1, status{heartbeat: heartbeat}, append(c, recurrence{request: request{api: txnOffsetCommit}}))...)
+		steps = append(steps, plan(o, 1, status{heartbeat: heartbeat}, append(c, recurrence{api: txnOffsetCommit}))...)
 	}
 	for _, s := range steps {
 		for _, code := range s.errorCodes() {

@@ -82,7 +82,7 @@ type recorder struct {
 
 func newRecorder(expect verdict.Expectation) *recorder {
 	return &recorder{start: time.Now(), expect: expect, positioned: map[verdict.Partition]bool{}, sessionLog: newSessionLog(),
-		traceLog: traceLog{unanswered: map[string]position{}, coders: batch.NewCoders()}, progressLog: newProgressLog(),
+		unanswered: map[string]position{}, coders: batch.NewCoders(), progressLog: newProgressLog(),
 		writeLog: newWriteLog(), offsetLog: newOffsetLog(),
 		clients: map[string]*verdict.Client{}, topicNames: map[wire.UUID]string{},
 		groups: map[string]bool{}, epochs: map[[2]string]int32{}, fetched: map[verdict.Partition]int64{},

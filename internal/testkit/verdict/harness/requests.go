@@ -103,7 +103,7 @@ func (r *run) aimAtEachGroup(ctx context.Context, f *verdict.Fault, rule faultru
 			hit[group] = true
 			return true
 		}
-		t := target{request: request{api: offsetCommit}, interval: max(rareInterval, r.seen.cycle().commit().interval), accept: another}
+		t := target{api: offsetCommit, interval: max(rareInterval, r.seen.cycle().commit().interval), accept: another}
 		if err := r.aimAt(ctx, f, t, rule); err != nil {
 			return err
 		}

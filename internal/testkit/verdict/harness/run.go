@@ -115,7 +115,7 @@ func Run(ctx context.Context, o Options) (*verdict.Report, error) {
 func newRun(o Options) *run {
 	o.Instances = max(1, o.Instances)
 	r := &run{Options: o, seen: newRecorder(o.Expect), own: ownConns{addrs: map[[2]string]bool{}}, evidence: map[string]evidence{},
-		abortedInput: o.Expect.Guarantee == verdict.ExactlyOnce && o.Input == nil, supervisor: supervisor{instances: make([]instance, o.Instances)},
+		abortedInput: o.Expect.Guarantee == verdict.ExactlyOnce && o.Input == nil, instances: make([]instance, o.Instances),
 		history: verdict.History{Expect: o.Expect, Calm: o.Rounds == 0, Nodes: o.Nodes, Instances: o.Instances, Repeat: o.Repeat,
 			Outage: verdict.Time(o.Outage)}}
 	r.injector = faultrule.NewInjector(o.Seed, r.seen.observe)

@@ -148,12 +148,12 @@ func TestPositionFollowsRollback(t *testing.T) {
 	after := func(n int64) Position {
 		end := Offset{Next: 10 * n, Epoch: 1, Writer: 9, Unread: Unread{Deleted: 10*n - 6}}
 		return Position{TopicID: "topic", Offsets: []Offset{{Epoch: -1}, {Epoch: -1}, end}, Gaps: []Gap{{2, 0, 4}, {2, 10, 14}}[:n], Missing: 4 * n,
-			RowCounts: RowCounts{ErrorRows: n}, KeyFormats: []tabledata.KeyFormat{{Shape: "a"}, {Shape: "b"}}[:n]}
+			ErrorRows: n, KeyFormats: []tabledata.KeyFormat{{Shape: "a"}, {Shape: "b"}}[:n]}
 	}
 	for n := range int64(2) {
 		from, want := 10*n, after(n+1)
 		r := Range{Partition: 2, From: from, To: want.Offsets[2], Gaps: []Gap{{From: from, To: from + 4}}}
-		f.must(f.table.Append(f.load(), Change{Batches: []Batch{{Ranges: []Range{r}}}, RowCounts: RowCounts{ErrorRows: 1}, KeyFormats: want.KeyFormats}))
+		f.must(f.table.Append(f.load(), Change{Batches: []Batch{{Ranges: []Range{r}}}, ErrorRows: 1, KeyFormats: want.KeyFormats}))
 	}
 	f.want("position", f.load().Position, after(2))
 	f.must(f.user.Rollback(1))

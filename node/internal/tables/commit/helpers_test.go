@@ -85,7 +85,7 @@ type fixture struct {
 func newFixture(t testing.TB) *fixture {
 	f := &fixture{TB: t, bucket: faultyBucket{&buckettest.Memory{}, func([]byte) error { return nil }}}
 	catalog := &icebergtest.Catalog{Wall: f.clock.Wall}
-	f.user = icebergtest.User{Reader: icebergtest.Reader{Bucket: f.bucket.Memory, URL: bucketURL}, Catalog: catalog, Table: tableID}
+	f.user = icebergtest.User{Bucket: f.bucket.Memory, URL: bucketURL, Catalog: catalog, Table: tableID}
 	client := icebergtest.Client{Catalog: catalog, Fault: func(write bool, _ time.Duration) (fault icebergtest.Fault) {
 		if write {
 			fault, f.fault = f.fault, icebergtest.None

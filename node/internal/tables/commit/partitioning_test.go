@@ -34,7 +34,7 @@ func TestLaterChoiceOfPartitioningWins(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := &State{Table: iceberg.Table{Metadata: m}}
+		s := &State{Metadata: m}
 		p, err := s.ChoosePartitioning(iceberg.Day, c.columns, !c.level7)
 		if got := describeFields(p.Spec.Fields); err != nil || got != c.want || p.makeDefault != c.makeDefault || (len(p.Warnings) > 0) != c.warns {
 			t.Errorf("%s: got %s in %+v (%v), want %s, as the default: %t, with a warning: %t", c.name, got, p, err, c.want, c.makeDefault, c.warns)

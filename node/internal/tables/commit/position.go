@@ -266,9 +266,9 @@ func decodePosition(text string) (storedPosition, error) {
 
 // position adds the value of GapsKey, without the gaps that a rollback has undone.
 func (s storedPosition) position(gaps string) Position {
-	p := Position{TopicID: s.TopicID, Missing: s.Missing, Mode: s.Mode, Truncated: s.Truncated, Identity: s.Identity, WrongDelete: s.WrongDelete}
-	p.RowCounts = RowCounts{ErrorRows: s.ErrorRows, IncompleteRows: s.IncompleteRows, UndeclaredRows: s.UndeclaredRows}
-	p.Schemas = s.Schemas
+	p := Position{TopicID: s.TopicID, Missing: s.Missing, Mode: s.Mode, Truncated: s.Truncated, Identity: s.Identity, WrongDelete: s.WrongDelete,
+		RowCounts: RowCounts{ErrorRows: s.ErrorRows, IncompleteRows: s.IncompleteRows, UndeclaredRows: s.UndeclaredRows},
+		Schemas:   s.Schemas}
 	for i, next := range s.Next {
 		o := Offset{Next: next, Epoch: s.Epochs[i], Unread: s.Unread[int32(i)], Stream: s.Streams[int32(i)]}
 		if len(s.Writers) > 0 {

@@ -25,7 +25,7 @@ func TestStalledOperation(t *testing.T) {
 	} {
 		var s diskwatch.Sample
 		s.Oldest[c.class] = diskwatch.Pending{
-			Operation: diskwatch.Operation{Class: c.class}, Age: c.age * time.Second, Blocked: c.blocked * time.Second,
+			Class: c.class, Age: c.age * time.Second, Blocked: c.blocked * time.Second,
 		}
 		if _, got := stalledOperation(&s, 10*time.Second, c.peersFast); got != c.want {
 			t.Errorf("%s: stalled is %v, want %v", c.name, got, c.want)

@@ -101,8 +101,8 @@ func (m *mover) pass(image *catalog.Image, all []moveStep) bool {
 		case recovery.ActionRedecide:
 			// Choose Epoch so that the catalog arrives at the epoch base that the partition already uses.
 			redecide.Decisions = append(redecide.Decisions, catalog.Decision{
-				Numbered: catalog.Numbered{ID: e.id, Number: e.move.Number},
-				Epoch:    e.place.LeaderEpoch(0) - catalog.EpochStride,
+				ID: e.id, Number: e.move.Number,
+				Epoch: e.place.LeaderEpoch(0) - catalog.EpochStride,
 			})
 		case recovery.ActionRestart:
 			restart.Moves = append(restart.Moves, catalog.Numbered{ID: e.id, Number: e.move.Number})

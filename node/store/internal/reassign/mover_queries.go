@@ -80,7 +80,7 @@ func (m *mover) askProgress(all []moveStep, untilArrived bool) []replicaProgress
 			// A stray that was reclaimed into its own shard still has the number of the lost move.
 			number = e.place.Number
 		}
-		sources[i] = moveQuery{Numbered: catalog.Numbered{ID: e.id, Number: number}}
+		sources[i] = moveQuery{ID: e.id, Number: number}
 		if e.copy != nil {
 			sources[i].have = e.copy.holeEnd
 		}

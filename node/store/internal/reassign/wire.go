@@ -114,7 +114,7 @@ func decodeQueriesOf(kind uint8, b []byte) (from uint64, all []moveQuery, err er
 	}
 	for range n {
 		s := moveQuery{
-			Numbered: catalog.Numbered{ID: catalog.PartitionID{Topic: f.ID(), Index: f.Int32()}, Number: f.Unsigned()},
+			ID: catalog.PartitionID{Topic: f.ID(), Index: f.Int32()}, Number: f.Unsigned(),
 		}
 		s.asks = sourceRequests(f.Byte())
 		if kind < peercall.Source {

@@ -14,7 +14,7 @@ func TestSealsFitOneResponse(t *testing.T) {
 		seals, producers := make([]shard.Seal, 5), make([]byte, c.bytes)
 		for i := range seals {
 			seals[i] = shard.Seal{
-				Passage: shard.Passage{Stage: shard.Expected}, Manifest: partition.Manifest{Producers: producers},
+				Stage: shard.Expected, Manifest: partition.Manifest{Producers: producers},
 			}
 		}
 		decoded, err := decodeSeals(encodeSeals(seals, 4), len(seals))

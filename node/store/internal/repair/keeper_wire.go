@@ -57,7 +57,7 @@ func (k *Keeper) ServeLiveLog(request []byte) ([]byte, error) {
 	}
 	live := partition.Manifest{
 		ID: id, LogStart: view.LogStart, End: view.End, LastStable: view.End, Epochs: view.Epochs,
-		Producers: partition.NewProducers().Encode(nil), External: partition.External{Spans: view.History().Spans},
+		Producers: partition.NewProducers().Encode(nil), Spans: view.History().Spans,
 	}
 	return live.Encode(response, level.Ten), nil
 }

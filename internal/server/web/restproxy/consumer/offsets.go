@@ -152,7 +152,7 @@ func (s *session) committed(ctx context.Context, partitions []rest.TopicPartitio
 		}
 		for _, t := range g.Topics {
 			for _, p := range t.Partitions {
-				o := Offset{TopicPartition: rest.TopicPartition{Topic: t.Topic, Partition: p.Partition}, Offset: p.Offset}
+				o := Offset{Topic: t.Topic, Partition: p.Partition, Offset: p.Offset}
 				if err := kerr.ErrorForCode(p.ErrorCode); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
 					return nil, fmt.Errorf("fetching the committed offset of %v: %w", o.TopicPartition, err)
 				}

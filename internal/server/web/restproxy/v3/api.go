@@ -172,26 +172,28 @@ func (c *call) excludes(wildcard string, value any) bool {
 
 // url returns the address of a path below the cluster.
 func (c *call) url(path ...any) string {
-	s := endpoint.BaseURL(c.Request) + "/v3/clusters/" + url.PathEscape(c.id)
+	var s strings.Builder
+	s.WriteString(endpoint.BaseURL(c.Request) + "/v3/clusters/" + url.PathEscape(c.id))
 	for _, segment := range path {
-		s += "/" + url.PathEscape(fmt.Sprint(segment))
+		s.WriteString("/" + url.PathEscape(fmt.Sprint(segment)))
 	}
-	return s
+	return s.String()
 }
 
 func (c *call) link(path ...any) object { return object{"related": c.url(path...)} }
 
 // resource adds the common fields. The path alternates between collections and names.
 func (c *call) resource(o object, path ...any) object {
-	crn := "crn:///kafka=" + c.id
+	var crn strings.Builder
+	crn.WriteString("crn:///kafka=" + c.id)
 	for i, segment := range path {
 		text := fmt.Sprint(segment)
 		if i%2 == 0 {
-			crn += "/" + strings.TrimSuffix(text, "s")
+			crn.WriteString("/" + strings.TrimSuffix(text, "s"))
 		} else {
-			crn += "=" + url.PathEscape(text)
+			crn.WriteString("=" + url.PathEscape(text))
 		}
 	}
-	o["cluster_id"], o["metadata"] = c.id, object{"self": c.url(path...), "resource_name": crn}
+	o["cluster_id"], o["metadata"] = c.id, object{"self": c.url(path...), "resource_name": crn.String()}
 	return o
 }
