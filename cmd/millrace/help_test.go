@@ -20,6 +20,9 @@ func TestHelpFits(t *testing.T) {
 		if r.code != cli.ExitOK || !strings.Contains(r.out, "Usage:") {
 			t.Errorf("%s --help: %+v", c.CommandPath(), r)
 		}
+		if strings.Contains(r.out, "[=true|false]") {
+			t.Errorf("%s --help: got %s, want switches without their values", c.CommandPath(), r.out)
+		}
 		for line := range strings.SplitSeq(r.out, "\n") {
 			if n := len([]rune(strings.ReplaceAll(line, "\t", "        "))); n > 80 {
 				t.Errorf("%s --help has a line of %d columns: %s", c.CommandPath(), n, line)

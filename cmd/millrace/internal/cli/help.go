@@ -13,7 +13,7 @@ const helpColumns = 80
 // Cobra's template functions are global and unsynchronized, so they are registered once.
 func init() {
 	cobra.AddTemplateFunc("wrapText", func(text string) string { return wrapText(text, helpColumns) })
-	cobra.AddTemplateFunc("wrapFlags", func(flags *pflag.FlagSet) string { return flags.FlagUsagesWrapped(helpColumns) })
+	cobra.AddTemplateFunc("wrapFlags", wrapFlags)
 	cobra.AddTemplateFunc("wrapBeside", wrapBeside)
 	cobra.AddTemplateFunc("describeEffect", DescribeEffect)
 }
@@ -31,6 +31,27 @@ func shapeHelp(root *cobra.Command) {
 		"{{rpad .Name .NamePadding }} {{.Short}}", "{{rpad .Name .NamePadding }} {{wrapBeside .NamePadding .Short}}",
 	).Replace(root.UsageTemplate()))
 }
+
+// wrapFlags describes flags. It keeps pflag from appending [=true|false] to each switch, which would take a quarter of
+// the width of every description.
+func wrapFlags(flags *pflag.FlagSet) string {
+	shown := pflag.NewFlagSet(flags.Name(), pflag.ContinueOnError)
+	shown.SortFlags = flags.SortFlags
+	flags.VisitAll(func(original *pflag.Flag) {
+		f := *original
+		if f.Value.Type() == "bool" {
+			f.Value = plainSwitch{f.Value}
+		}
+		shown.AddFlag(&f)
+	})
+	return shown.FlagUsagesWrapped(helpColumns)
+}
+
+// plainSwitch is a boolean flag that pflag shows without its values.
+type plainSwitch struct{ pflag.Value }
+
+func (plainSwitch) Type() string     { return "boolfunc" }
+func (plainSwitch) IsBoolFlag() bool { return true }
 
 // wrapText rewraps paragraphs. Indented lines, such as examples, are kept.
 func wrapText(text string, columns int) string {
