@@ -183,6 +183,7 @@ func testDuplex(t *testing.T, c *webtest.Cluster, k webtest.Client) {
 }
 
 func testConditions(t *testing.T, c *webtest.Cluster, k webtest.Client) {
+	postRecords(k, "/t/upload", `{"key":"M\udcfcller","value":"1"}`).Want(422, "half a surrogate pair")
 	c.Topic("account", 1)
 	c.Topic("accounts", 2)
 	wantHeader(t, k.Do("POST", "/t/account", "a", "If-Match", k.Get("/t/account").Header.Get("ETag")).Want(200), "ETag", `"1"`)
