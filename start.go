@@ -115,7 +115,7 @@ func (b *Broker) start(ctx context.Context, o Options) (err error) {
 	}
 	if err == nil {
 		w.MarkTableOrigin(&c, b.host)
-		w.RecordPartitionsVolume(log)
+		w.RecordPartitionsVolume(b.host.Disk, log)
 	}
 	return err
 }

@@ -5,6 +5,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -75,34 +76,72 @@ func TestProcedureAddingABroker(t *testing.T) {
 	w.verify()
 }
 
-// TestProcedureEmptyDisk starts the first broker of a grown cluster without its volume: unpinned, pinned, and for good.
+// TestProcedureEmptyDisk starts the first broker of a grown cluster without its volume: pinned by the unit, unpinned
+// while the others do not respond, pinned by hand, and for good.
 func TestProcedureEmptyDisk(t *testing.T) {
 	t.Parallel()
 	p := newProcedure(t)
-	p.growFromOne("") // on a random peer port, so that only its client address can reveal a second cluster
+	p.growFromOne("") // without a configured peer port
+	p.address("broker1:19092")
 	p.standIn("mount", `mv volume/* "$1"`)
 	const unmount = "ssh broker1 'systemctl stop millrace && rm -rf volume && mv /var/lib/millrace volume'"
 	w := p.produce("orders")
 	p.sh(unmount)
 	w.verify()
 
-	w = p.produce("orders", kgo.SeedBrokers(p.brokers[1:]...)) // one that knows broker1 could be led to the second cluster
 	p.sh("ssh broker1 systemctl start millrace")
+	p.awaitJournal("broker1", "for a new cluster, delete")
+	signalOthers := func(signal string) {
+		p.sh("for host in broker2 broker3; do ssh $host 'kill -" + signal + " $(cat pid)'; done")
+	}
+	signalOthers("STOP")
+	p.sh("ssh broker1 'systemctl stop millrace && rm /var/lib/millrace-pin/cluster-id && systemctl start millrace'")
 	p.sh("millrace topic create orders --brokers broker1:9092 && millrace produce orders stray --brokers broker1:9092")
-	p.awaitJournal("broker2", "another cluster answers at the address of a broker")
+	signalOthers("CONT")
+	p.awaitJournal("broker1", "has created a second cluster")
+	w = p.produce("orders", kgo.SeedBrokers(p.brokers[1:]...))
 	p.follow(identityPage, "Removing a second cluster")
 	if saved := p.sh("cat stray-orders.jsonl"); !strings.Contains(saved, `"stray"`) {
 		t.Errorf("got the saved records %q, want the stray one", saved)
 	}
-	p.awaitJournal("broker1", "would create a second cluster; pin it with --cluster-id")
 
 	p.follow(identityPage, "Pinning the cluster ID")
-	p.sh(unmount + " && ssh broker1 systemctl start millrace")
+	p.sh(unmount + " && ssh broker1 'rm journal && systemctl start millrace'")
 	p.awaitJournal("broker1", "a pinned broker never creates a cluster")
 	p.awaitJournal("broker1", "exit code 1")
 	w.advance(3)
 	p.follow(identityPage, "Replacing the first broker's disk")
 	w.verify()
+}
+
+// TestProcedureForeignPartitions gives a broker the partitions of another cluster, and then those of another member.
+func TestProcedureForeignPartitions(t *testing.T) {
+	t.Parallel()
+	p := newProcedure(t)
+	p.cluster(3, "")
+	p.address("other:9092")
+	p.sh(`echo 'MILLRACE_FLAGS=--listen other:9092' | ssh other 'cat >/etc/millrace/environment && systemctl start millrace'
+		millrace produce theirs their-only-copy --brokers other:9092
+		ssh other systemctl stop millrace && ssh broker1 systemctl stop millrace`)
+	partitionsOf := func(host string) string { return p.path(host, "var/lib/millrace/partitions") }
+	copyToFirst := func(path string) {
+		if out, err := exec.Command("cp", "-a", path, partitionsOf("broker1")).CombinedOutput(); err != nil {
+			t.Fatalf("copy %s: %v: %s", path, err, out)
+		}
+		p.sh("ssh broker1 systemctl start millrace")
+	}
+	copyToFirst(partitionsOf("other") + "/.")
+	warns := func() bool {
+		out, _ := p.try("millrace cluster health --json")
+		return strings.Contains(out, "unknown-partitions")
+	}
+	eventually(t, "health warns of the unknown partitions", warns)
+	p.sh(`ssh broker1 'segment=$(grep -rl their-only-copy /var/lib/millrace/partitions) && mv "$(dirname "$segment")" saved'`)
+	eventually(t, "the warning ends", func() bool { return !warns() })
+
+	p.sh("ssh broker1 systemctl stop millrace")
+	copyToFirst(partitionsOf("broker2") + "/.owner")
+	p.awaitJournal("broker1", "has the partitions of another broker of this cluster")
 }
 
 func TestProcedurePeerAddress(t *testing.T) {

@@ -242,6 +242,20 @@ func WriteMeta(d host.Disk, identity Identity) error {
 // ReplaceMeta durably replaces the bytes of the meta file.
 func ReplaceMeta(d host.Disk, b []byte) error { return ReplaceFile(d, MetaName, b) }
 
+// ReadFile reads a small file, as ReplaceFile writes it.
+func ReadFile(d host.Disk, name string) ([]byte, error) {
+	f, err := d.Open(name, host.Mode{ReadOnly: true})
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if err != nil {
+		return nil, err
+	}
+	return io.ReadAll(io.NewSectionReader(f, 0, size))
+}
+
 // ReplaceFile writes a small file durably: a crash leaves the old one or the new one.
 func ReplaceFile(d host.Disk, name string, b []byte) error {
 	temporary := name + temporarySuffix

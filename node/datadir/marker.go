@@ -76,3 +76,20 @@ func RefusedRecoveryError(node int32) error {
 		"only if that quorum is stopped for good, delete the file %q instead (see docs/recovering.md)",
 		ErrRefusedRecovery, ReplaceCommand, node, RefusedRecoveryName)
 }
+
+// FoundedAtName is the file with the peer address at which a single node has created its cluster. It exists until a
+// second broker joins.
+const FoundedAtName = "founded-at"
+
+// SecondClusterName is an empty file that marks a cluster at whose address another cluster has expected a member. It
+// prevents further starts, each of which would acknowledge records until that cluster dials again.
+const SecondClusterName = "second-cluster"
+
+// ErrSecondCluster means that a node must not run, because of the marker SecondClusterName.
+var ErrSecondCluster = errors.New("this broker has created a second cluster on an empty data directory")
+
+// SecondClusterError returns the error with which a marked node stops, or does not start.
+func SecondClusterError(cluster string) error {
+	return fmt.Errorf("%w: mount its volume; to save the records of this directory, or if the other cluster is "+
+		"mistaken, start it with --cluster-id %s (see docs/identity.md)", ErrSecondCluster, cluster)
+}

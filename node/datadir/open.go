@@ -21,7 +21,7 @@ type Options struct {
 	Pinned    bool
 	// Knows is the highest feature level that this release supports.
 	Knows level.Level
-	// Alone is set if no peer is configured, so that an empty directory creates a cluster at once.
+	// Alone is set if an empty directory creates a cluster at once, without asking or awaiting peers.
 	Alone bool
 	// CheckPeers returns an error if the configured peers contradict the identity.
 	CheckPeers func(*Identity) error
@@ -106,6 +106,8 @@ func identify(h host.Host, o Options, names []string, pair *Pair) (Identity, err
 		return Identity{}, errRefusedCopy(o.Node)
 	case slices.Contains(names, RefusedRecoveryName):
 		return Identity{}, RefusedRecoveryError(o.Node)
+	case slices.Contains(names, SecondClusterName) && !o.Pinned:
+		return Identity{}, SecondClusterError(identity.ClusterID)
 	}
 	if err := o.CheckPeers(&identity); err != nil {
 		return Identity{}, err

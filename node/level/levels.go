@@ -120,6 +120,9 @@ var brings = [Newest + 1][]string{
 		"permissions for the retention holds of share groups, and a topic's maximum for them",
 		"fewer messages to followers that have no consumers",
 	},
+	Thirteen: {
+		"brokers that keep the partitions of unknown topics",
+	},
 }
 
 // Waiting lists the features that a cluster at a level gains when its upgrade to this release is finished.

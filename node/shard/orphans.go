@@ -38,6 +38,14 @@ func (c *Captured) Orphans() (all []*Orphan) {
 	return all
 }
 
+// DroppedDirectories returns the names of the directories of all partitions that the checkpoint drops.
+func (c *Captured) DroppedDirectories() (names []string) {
+	for _, p := range c.dropped {
+		names = append(names, directoryName(p.id.String(), p.home))
+	}
+	return names
+}
+
 func (c *Captured) collectOrphans() (err error) {
 	for _, o := range c.Orphans() {
 		if o.Log, err = o.pending.Wait(); err != nil {

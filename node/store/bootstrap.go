@@ -47,7 +47,8 @@ func (o *Options) peerNodes() []int32 {
 // directory returns the options that the data directory must agree with.
 func (o *Options) directory() datadir.Options {
 	return datadir.Options{
-		DataDir: o.DataDir, Node: o.Node, ClusterID: o.ClusterID, Pinned: o.Pinned, Knows: o.Knows, Alone: o.alone(),
+		DataDir: o.DataDir, Node: o.Node, ClusterID: o.ClusterID, Pinned: o.Pinned, Knows: o.Knows,
+		Alone:      o.alone() && !o.awaitsClaims(),
 		CheckPeers: func(identity *datadir.Identity) error { return checkPeers(identity, *o) },
 	}
 }
@@ -232,7 +233,11 @@ func (s *Set) form() error {
 		defer s.o.Cancel.Unwatch(w)
 	}
 	s.cluster.refused.Watch(w)
-	s.host.Log.Info("waiting for all peers to form a new cluster", "peers", catalog.ListNodes(f.peers))
+	if !s.o.alone() {
+		s.host.Log.Info("waiting for all peers to form a new cluster", "peers", catalog.ListNodes(f.peers))
+	} else if err := s.pause(w, claimTime); err != nil {
+		return err
+	}
 	remind := s.host.Clock.Now().Add(remindEvery)
 	for {
 		f.ask(s)

@@ -230,6 +230,9 @@ func (c *checkpointer) takeOne(withCatalog bool) error {
 	if err := c.keeper.Prepare(all); err != nil {
 		return err
 	}
+	if err := c.keeper.RecordDrops(all); err != nil {
+		return err
+	}
 	if err := c.pair.RecordSync(); err != nil {
 		return err
 	}

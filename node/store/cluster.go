@@ -38,6 +38,9 @@ type cluster struct {
 	lastingRejection *host.Future[string]
 	// expectedBy names a member of an existing cluster that has dialled this empty node, and is not in its peer list.
 	expectedBy *host.Future[string]
+	// claimable is positive while a handshake from a cluster stops this node, and claimedBy names its sender (claims.go).
+	claimable *host.Counter
+	claimedBy *host.Future[string]
 	// gate keeps the peers of other recoveries out.
 	gate recoveryGate
 
@@ -115,6 +118,7 @@ func newCluster(s *Set, w host.Waiter, self *datadir.Identity) *cluster {
 		self: host.NewSnapshot(s.host.Tasks, self), view: host.NewSnapshot(s.host.Tasks, &clusterView{}),
 		refused: host.NewFuture[string](s.host.Tasks), lastingRejection: host.NewFuture[string](s.host.Tasks),
 		disks: host.NewSnapshot(s.host.Tasks, &diskhealth.Reports{}), expectedBy: host.NewFuture[string](s.host.Tasks),
+		claimable: host.NewCounter(s.host.Tasks), claimedBy: host.NewFuture[string](s.host.Tasks),
 		refusals: rejections{}, warnedUnreachable: map[int32]host.Instant{},
 		memberCounts: map[uint64]int{}, missedRounds: map[uint64]int{},
 		addressRepeats: map[int32]int{}, topology: newTopology(self), subscription: subscription{source: -1},

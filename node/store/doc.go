@@ -133,7 +133,9 @@
 //   - a peer proves that a working quorum refuses its recovery (see "Recovered brokers");
 //   - it has not registered since its start, and a majority of the voters reject it at the same time, for example for its
 //     secret. Each must claim this cluster, and the node id and data directory of that voter;
-//   - the catalog refuses its registration, or replicates to it another cluster id or a format that it does not support.
+//   - the catalog refuses its registration, or replicates to it another cluster id or a format that it does not support;
+//   - it is the only broker that its cluster has ever had, is not pinned, and a member of a cluster dials the address at
+//     which it has created its own (claims.go).
 //
 // An empty node has no cluster by which to tell strangers from peers, and no data to lose. Its start fails if:
 //

@@ -4,6 +4,8 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/level"
 	"millrace/node/ordered"
+	"millrace/node/shard"
+	"millrace/wal"
 )
 
 // formerTopic is what this node has seen, since its start, of a topic that its recovered catalog does not store.
@@ -50,4 +52,44 @@ func (m *metadata) noteFormerTopics(before, after *catalog.Image) {
 		}
 	})
 	m.former.Store(&former)
+}
+
+// loggedTopics returns a function that reports whether the recovered catalog has a topic, or a command after its
+// checkpoint creates it. The commands are replayed only if that is needed.
+func (m *metadata) loggedTopics(own wal.RecoveredShard) func(catalog.ID) bool {
+	var created map[catalog.ID]bool
+	return func(id catalog.ID) bool {
+		if _, stored := m.image.StoredTopic(id); stored {
+			return true
+		}
+		if created == nil {
+			created = m.createdTopics(own)
+		}
+		return created[id]
+	}
+}
+
+// createdTopics returns the topics that the commands after the catalog's checkpoint create. It ends at a command that
+// it cannot read, which the start of the shard reports.
+func (m *metadata) createdTopics(own wal.RecoveredShard) map[catalog.ID]bool {
+	created := map[catalog.ID]bool{}
+	log, err := shard.ReadSurvivor(own)
+	if err != nil {
+		return created
+	}
+	image := m.image
+	for _, logged := range log.Commands {
+		c, err := catalog.DecodeCommand(logged.Data, m.knows)
+		if err != nil {
+			break
+		}
+		next, _ := catalog.Apply(image, logged.Index, c)
+		ordered.Diff(image.Topics, next.Topics, func(_ ordered.String, _, t **catalog.Topic) {
+			if t != nil {
+				created[(*t).ID] = true
+			}
+		})
+		image = next
+	}
+	return created
 }

@@ -55,6 +55,9 @@ func (m *membership) admitBroker(q *joinRequest, directory catalog.ID, guest boo
 	if refusal := s.joinRefusal(s.Catalog(), q, directory); refusal != "" {
 		return &joinResponse{Refused: refusal}, nil
 	}
+	if err := s.ignoreClaims(); err != nil {
+		return nil, err
+	}
 	r := s.Change(catalog.AdmitBroker{Node: q.Node, Directory: directory, Peer: q.Peer},
 		s.peers.Deadline(proposalTimeout))
 	switch r.Error {

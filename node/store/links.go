@@ -47,9 +47,10 @@ func (h handler) Admit(hello peer.Hello) error {
 	self, peers := s.cluster.self.Load(), s.o.peerNodes()
 	if !self.Formed() && hello.Cluster != "" && !guest(hello.Node) && !slices.Contains(peers, hello.Node) {
 		// A broker that joined later dials the replacement of a founder. Final rejections would make it exit.
-		s.cluster.expectedBy.Set(fmt.Sprintf("broker %d of cluster %s", hello.Node, hello.Cluster))
+		s.cluster.expectedBy.Set(describeMember(hello))
 		return notYet(hello)
 	}
+	s.cluster.noteClaim(hello)
 	if err := s.membership.discovery.admit(hello, admit(self, peers, s.Catalog(), hello)); err != nil {
 		return err
 	}

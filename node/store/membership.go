@@ -82,6 +82,11 @@ func (m *membership) startLinks() error {
 			o.Listen = listen
 		}
 	}
+	if name, _, _ := cutPort(listen); s.links == nil && port == "0" && s.o.PeerPort != 0 {
+		preferred := o
+		preferred.Listen = fmt.Sprint(name, ":", s.o.PeerPort)
+		s.links, _ = peer.Start(s.host, preferred, handler{s}) // any other port does too
+	}
 	if s.links == nil {
 		if s.links, err = peer.Start(s.host, o, handler{s}); err != nil {
 			return err

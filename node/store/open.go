@@ -90,9 +90,6 @@ func (s *Set) open() error {
 		return err
 	}
 	s.tasks.Start("write-error-monitor", s.watchWriters)
-	if err := s.Keeper.RemoveLeftovers(s.partitions, recovered); err != nil {
-		return err
-	}
 	own, recovered, err := datadir.SplitRecovered(&s.identity, recovered)
 	if err != nil {
 		return err
@@ -100,9 +97,15 @@ func (s *Set) open() error {
 	if s.metadata, err = newMetadata(s.host.Tasks, own.State, s.o.Knows); err != nil {
 		return err
 	}
+	if err := s.Keeper.RemoveLeftovers(s.partitions, recovered, s.metadata.loggedTopics(own)); err != nil {
+		return err
+	}
 	if s.linked() {
 		if err := s.startCluster(len(own.Entries) > 0); err != nil {
 			return fmt.Errorf("listen for peers: %w", err)
+		}
+		if err := s.watchClaims(); err != nil {
+			return err
 		}
 		if !s.identity.Formed() {
 			if err := s.form(); err != nil {

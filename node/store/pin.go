@@ -47,6 +47,11 @@ func (f *bootstrap) checkNoSurvivor(c *cluster) error {
 	if survivor == "" {
 		return nil
 	}
+	if len(f.peers) == 1 {
+		return fmt.Errorf("refusing to create a second cluster: the data directory is empty, but %s expects a member at "+
+			"this broker's address; mount the volume, or replace the lost disk and start with --join (see docs/identity.md); "+
+			"for a new cluster, stop that cluster's brokers, or choose another --peer-listen", survivor)
+	}
 	return fmt.Errorf("refusing to create a second cluster: all peers are empty, but %s connects to them; "+
 		"restart each of them with --join and --node-id instead of --peers, "+
 		"or, for a new cluster, stop that broker and restart all peers", survivor)

@@ -43,7 +43,7 @@ func TestFirstBrokerOnAnEmptyDisk(t *testing.T) {
 		if err := g.refusal(h, 0); !errors.Is(err, datadir.ErrNoCluster) || slices.Contains(g.nodes[0].Files(), datadir.MetaName) {
 			return fmt.Errorf("pinned: got %v and the files %v, want ErrNoCluster and no identity", err, g.nodes[0].Files())
 		}
-		g.start(0, listenOn(7000))
+		g.start(0, func(o *Options) { o.PeerListen, o.Knows = "0.0.0.0:7000", level.Twelve }) // it heeds no claim
 		if err := until(h, time.Minute, "the old cluster warns of the new one", func() bool {
 			return g.nodes[1].Said(OtherClusterWarning) > 0 && g.nodes[2].Said(OtherClusterWarning) > 0
 		}); err != nil {

@@ -54,6 +54,8 @@ type Options struct {
 	// joins only if it is set. Port 0 chooses a free port. PeerHost is this machine's name, which is advertised in
 	// place of a wildcard address.
 	PeerListen, PeerHost string
+	// PeerPort, unless it is 0, is the port that a single node tries first if PeerListen leaves the choice.
+	PeerPort int
 	// PeerAdvertise is the address that peers dial, if it differs from PeerListen.
 	PeerAdvertise string
 	// Secret is the shared secret with which nodes authenticate each other. Without it or PeerTransport, all peer

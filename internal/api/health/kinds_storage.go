@@ -160,6 +160,12 @@ var (
 		Action: "see `millrace recover copies list`, save the records with `millrace recover copies restore COPY` " +
 			"(with `--to TOPIC --whole` if no replica has survived), then run `millrace recover copies discard COPY`",
 	})
+	UnknownPartitions = define(Kind{
+		Name: "unknown-partitions", Severity: Warning,
+		Meaning: "A broker's data directory has partitions of topics that the cluster does not know.",
+		Cause:   "they were copied or mounted there from another cluster; the broker neither serves nor deletes them",
+		Action:  "check the mounts of the data directory, and move those directories out of it",
+	})
 	RetentionPaused = define(Kind{
 		Name: "retention-paused", Severity: Warning, Meaning: "Retention of restored or recovered topics is paused.",
 		Cause:  "it could delete records that you need, and the topics grow meanwhile",

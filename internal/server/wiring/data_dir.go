@@ -49,9 +49,17 @@ func (o *Options) OpenHost(temporary bool, blocked func(reason string)) (h host.
 	if o.checkMounts, err = o.watchMounts(); err != nil {
 		return host.Host{}, nil, err
 	}
-	return machine.New(machine.Options{
+	h, wait, err = machine.New(machine.Options{
 		Dir: o.Dir, WALDir: walDir, Disk: o.Disk, Log: o.Log, FreeMemory: node.PoolBytes(o.Memory),
 	})
+	if err != nil || o.Disk != nil {
+		return h, wait, err
+	}
+	if err := checkPartitionsOwner(o.Dir, h.Disk); err != nil {
+		wait()
+		return host.Host{}, nil, err
+	}
+	return h, wait, nil
 }
 
 // slowOpen is the time after which opening the data directory counts as a stall.

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 
 	"millrace/internal/system/osfile"
+	"millrace/node/host"
 )
 
 const (
@@ -22,7 +23,7 @@ const (
 )
 
 // partitionsVolume ties a data directory to the volume at its partitionsDir. On another directory, recovery would take the
-// partitions for corrupt, and delete those that it finds there.
+// partitions for corrupt.
 type partitionsVolume struct {
 	dir     string
 	mountOf func(path string) (mount, error)
@@ -30,11 +31,11 @@ type partitionsVolume struct {
 
 // RecordPartitionsVolume must follow a successful start: a refused one may have had the wrong volume. It only logs a failure,
 // since a full disk must not prevent the start.
-func (o *Options) RecordPartitionsVolume(log *slog.Logger) {
+func (o *Options) RecordPartitionsVolume(d host.Disk, log *slog.Logger) {
 	if o.Disk != nil {
 		return
 	}
-	if err := (partitionsVolume{o.Dir, mountOf}).record(); err != nil {
+	if err := errors.Join(partitionsVolume{o.Dir, mountOf}.record(), recordPartitionsOwner(o.Dir, d)); err != nil {
 		log.Warn("failed to record the volume of the partitions: the next start does not notice if it is missing", "error", err)
 	}
 }
@@ -72,7 +73,7 @@ func (v partitionsVolume) check() error {
 		return nil
 	}
 	return fmt.Errorf("the volume that this broker had at %s is not mounted there: mount it, and start the broker; only if it is lost, "+
-		"or you have moved its files, delete %s, after which the broker deletes any partition there that is not its own (see docs/disks.md)",
+		"or you have moved its files, delete %s (see docs/disks.md)",
 		partitions, record)
 }
 
@@ -84,24 +85,8 @@ func (v partitionsVolume) record() error {
 	}
 	// The id must be durable first, or a power failure could make the volume look like another.
 	text := []byte(rand.Text() + "\n")
-	if err := replaceDurably(id, text); err != nil {
+	if err := osfile.ReplaceDurably(id, text); err != nil {
 		return err
 	}
-	return replaceDurably(record, text)
-}
-
-func replaceDurably(path string, text []byte) error {
-	temporary := path + ".new"
-	f, err := osfile.Open(temporary, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o644)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(text)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := osfile.Rename(temporary, path); err != nil {
-		return err
-	}
-	return osfile.SyncDir(filepath.Dir(path))
+	return osfile.ReplaceDurably(record, text)
 }

@@ -177,3 +177,19 @@ func (s *Settings) voters() []int32 {
 	}
 	return list
 }
+
+// preferredPeerPort derives a dynamic port from the client port of a standalone broker that others may join, or returns
+// 0. The same command then listens at the same peer address on an empty directory too, where its cluster claims it.
+func (c *Config) preferredPeerPort() int {
+	// The modulus is a prime, so that the usual 9092, 19092 and 29092 get different ports.
+	const firstDynamicPort, modulus = 49152, 16381
+	if !c.Joinable || len(c.Peers) > 0 || c.Join != nil || len(c.Listeners) == 0 {
+		return 0
+	}
+	_, text, _ := strings.CutLast(c.Listeners[0].Listen, ":")
+	port, err := strconv.Atoi(text)
+	if err != nil || port == 0 {
+		return 0
+	}
+	return firstDynamicPort + port%modulus
+}

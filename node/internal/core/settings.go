@@ -100,6 +100,7 @@ func (s *Settings) StoreOptions() store.Options {
 		ReserveHigh: c.ReserveHigh, ReserveLow: c.ReserveLow, EntryBytes: c.EntryBytes, LargeBatch: c.LargeBatchBytes,
 		FillRate: s.fillRate, ScrubEvery: c.ScrubInterval, ScrubRate: c.ScrubRate,
 		PeerListen: c.PeerListen, PeerHost: c.peerHost(), PeerAdvertise: c.PeerAdvertise, Secret: c.Secret, PeerTransport: c.PeerTransport, Cancel: c.Cancel,
+		PeerPort:       c.preferredPeerPort(),
 		Blocked:        c.Blocked,
 		SessionTimeout: static.Duration("broker.session.timeout.ms"),
 		StallTimeout:   static.Duration("disk.stall.timeout.ms"),

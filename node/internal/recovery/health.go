@@ -16,7 +16,21 @@ import (
 // namedCopies limits a broker's warnings about single copies. One more stands for the rest.
 const namedCopies = 5
 
-func (s *Service) ownProblems(*catalog.Image) (all []health.Problem) {
+func (s *Service) ownProblems(*catalog.Image) []health.Problem {
+	return append(s.copyProblems(), s.unknownPartitions()...)
+}
+
+func (s *Service) unknownPartitions() []health.Problem {
+	node, unknown := s.broker.Config.NodeID, s.broker.Store.Keeper.UnknownDirectories()
+	if len(unknown) == 0 {
+		return nil
+	}
+	text := fmt.Sprintf("broker %d has partitions of unknown topics, %d in all, such as partitions/%s",
+		node, len(unknown), unknown[0])
+	return []health.Problem{health.UnknownPartitions.Problem(health.OnBroker(node), text)}
+}
+
+func (s *Service) copyProblems() (all []health.Problem) {
 	var copies []adminapi.Copy
 	for _, kept := range s.broker.Store.Keeper.AsideCopies() {
 		copies = append(copies, s.describe(kept))

@@ -4,7 +4,7 @@ set -e
 getent group millrace >/dev/null || groupadd --system millrace
 getent passwd millrace >/dev/null || useradd --system --gid millrace --home-dir /var/lib/millrace --no-create-home \
 	--shell /usr/sbin/nologin --comment "Millrace broker" millrace
-install -d -o millrace -g millrace -m 0750 /var/lib/millrace /var/log/millrace
+install -d -o millrace -g millrace -m 0750 /var/lib/millrace /var/lib/millrace-pin /var/log/millrace
 
 if [ ! -d /run/systemd/system ]; then
 	echo "systemd does not run here. To start the broker by hand:"

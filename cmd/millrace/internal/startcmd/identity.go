@@ -19,11 +19,11 @@ import (
 	"millrace/node/store"
 )
 
-// pinnedCluster validates --cluster-id. An empty value is refused: it is what a failed shell substitution leaves.
+// pinnedCluster returns the cluster of --cluster-id or --pin-file. An empty ID is refused: it is what a failed shell substitution leaves.
 func (o options) pinnedCluster() (string, error) {
 	id := strings.TrimSpace(o.clusterID)
 	if !o.clusterIDGiven {
-		return "", nil
+		return o.pinFromFile()
 	}
 	if id == "" {
 		return "", errors.New("--cluster-id is empty: give the ID that `millrace cluster id` prints, or leave the flag out to create a cluster")
@@ -39,7 +39,7 @@ func (o options) pinnedCluster() (string, error) {
 func warnUnpinned(n *startedNode, log *slog.Logger) bool {
 	image, c := node.Newest(n.broker.Node()), &n.config
 	hasPeers := len(c.Peers) > 1 || len(config.SplitList(c.Properties["controller.quorum.voters"])) > 1
-	if image.Brokers.Len() <= 1 || c.ClusterID != "" || n.join != nil || hasPeers {
+	if image.Brokers.Len() <= 1 || c.ClusterID != "" || n.options.pinFile != "" || n.join != nil || hasPeers {
 		return false
 	}
 	log.Warn("on an empty data directory this broker would create a second cluster; pin it with --cluster-id", "cluster", image.ClusterID)

@@ -234,6 +234,9 @@ func explainStart(err error, p setup) error {
 		}
 	case errors.Is(err, datadir.ErrNoCluster):
 		f.Hint = "check that the volume of " + cli.AbsPath(p.data) + " is mounted; if its data is lost, see docs/identity.md"
+		if !p.options.clusterIDGiven && p.options.pinFile != "" {
+			f.Hint += "; for a new cluster, delete " + p.options.pinFile
+		}
 	case errors.Is(err, host.ErrLocked):
 		f.Hint = "another broker is using " + p.data + "; stop it, or choose another directory with --data"
 	case addressInUse(err):
@@ -246,7 +249,7 @@ func explainStart(err error, p setup) error {
 // explainStop adds a hint to the fatal error of a running broker, unless the error has its own remedy.
 func explainStop(err error) error {
 	f := &cli.Failure{Exit: cli.ExitFailed, Message: "the broker stopped: " + err.Error()}
-	if !errors.Is(err, datadir.ErrRefusedRecovery) {
+	if !errors.Is(err, datadir.ErrRefusedRecovery) && !errors.Is(err, datadir.ErrSecondCluster) {
 		f.Hint = "acknowledged records are safe unless the disk lost them; check the disk's health and free space, then restart"
 	}
 	return f

@@ -84,6 +84,8 @@ func (o options) setups() ([]setup, error) {
 		return fail("--join with --peer-certificate requires the --node-id that the certificate names")
 	case o.nodes == 1:
 		return []setup{one}, nil
+	case o.pinFile != "":
+		return fail("--nodes cannot be combined with --pin-file")
 	case o.nodes != 3 && o.nodes != 5:
 		return fail("--nodes %d: a cluster has one, three or five nodes", o.nodes)
 	case len(o.peers) > 0 || o.nodeID >= 0 || o.advertise != "" || o.peerListen != "" || o.certificates.Key != "":

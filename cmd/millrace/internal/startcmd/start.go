@@ -44,6 +44,7 @@ type options struct {
 	nodeID, nodes          int
 	peers                  []string
 	join, clusterID        string
+	pinFile                string
 	clusterIDGiven         bool
 	peerListen, secretFile string
 	peerAdvertise          string
@@ -70,7 +71,7 @@ func Command(s *cli.Session) *cobra.Command {
 			"cluster in this process, for evaluation.\n\n" +
 			"--join HOST:PORT adds a new broker to a running cluster or a single broker; HOST:PORT is the client address of any " +
 			"member. The cluster assigns the ID, and the same command restarts the broker later. It waits until that member responds.\n\n" +
-			"Once a cluster exists, give every broker --cluster-id. A broker whose volume is not mounted then refuses to start, instead " +
+			"Once a cluster exists, give every broker --cluster-id, or --pin-file from the start. A broker whose volume is not mounted then refuses to start, instead " +
 			"of creating a second cluster. See docs/identity.md.\n\n" +
 			"Broker configs use Kafka's names. In order of precedence they come from --override NAME=VALUE, the environment " +
 			"(MILLRACE_LOG_RETENTION_MS is log.retention.ms; MILLRACE_LISTEN is --listen), KAFKA_ variables with --kafka-env, and the properties " +
@@ -147,6 +148,7 @@ func (o *options) addFlags(f *pflag.FlagSet) {
 	f.StringSliceVar(&o.peers, "peers", nil, "all brokers of the cluster as `ID@HOST:PORT`, comma separated, by their peer addresses")
 	f.StringVar(&o.join, "join", "", "client HOST:PORT of any broker in the cluster to join")
 	f.StringVar(&o.clusterID, "cluster-id", "", "pin the broker to the existing cluster with this `ID`: it never creates a cluster, and joins no other")
+	f.StringVar(&o.pinFile, "pin-file", "", "keep the cluster's ID in this `FILE` outside the data volume, and pin an empty data directory to it")
 	f.StringVar(&o.peerListen, "peer-listen", "", "HOST:PORT to listen on for other brokers (default: this broker's entry in --peers, or a free port)")
 	f.StringVar(&o.peerAdvertise, "peer-advertise", "", "HOST:PORT at which the other brokers reach --peer-listen, behind a port mapping or NAT")
 	f.StringVar(&o.secretFile, "secret-file", "", "file with the secret that the brokers of the cluster share")
@@ -202,6 +204,7 @@ func start(ctx context.Context, s *cli.Session, o options) error {
 	defer stop()
 	for _, n := range started {
 		warnStaleUsers(node.Newest(n.broker.Node()), n.derived, log)
+		recordPin(n, log)
 		announce(s, n)
 		go watchIdentity(watching, n, log)
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"millrace/node/aside"
@@ -15,7 +14,6 @@ import (
 	"millrace/node/shard"
 	locks "millrace/node/tasks"
 	"millrace/partition"
-	"millrace/wal"
 )
 
 // reportAfter is for how long a new copy is left out of AsideCopies, unless it is known to be orphaned. Most are deleted
@@ -36,6 +34,10 @@ type Keeper struct {
 	lock locks.Lock
 	// copies are the complete ones. Neither the slice nor its elements are modified.
 	copies *host.Snapshot[[]keptCopy]
+	// dropped is the content of the file droppedName. After the start, only the checkpointer's task uses it.
+	dropped []string
+	// unknown are the sorted names of the directories that RemoveLeftovers has left.
+	unknown *host.Snapshot[[]string]
 }
 
 type keptCopy struct {
@@ -49,42 +51,16 @@ func NewKeeper(o *Options, formerTopic func(catalog.ID) (name string, purged boo
 	t := o.Host.Tasks
 	return &Keeper{
 		o: o, formerTopic: formerTopic, waiter: t.NewWaiter(), lock: locks.NewLock(t),
-		copies: host.NewSnapshot(t, new([]keptCopy)),
+		copies: host.NewSnapshot(t, new([]keptCopy)), unknown: host.NewSnapshot(t, new([]string)),
 	}
 }
 
-// Start starts the review of the copies.
-func (k *Keeper) Start() { k.o.Tasks.StartWith("copy-review", k.waiter, k.review) }
-
-// RemoveLeftovers deletes, at startup, the partition directories that no checkpoint names. The checkpoint that dropped
-// such a partition has first described the copy to keep, if any. A partition that was created after the last checkpoint
-// is created again when its Raft entries are replayed.
-func (k *Keeper) RemoveLeftovers(partitions *partition.Shared, recovered []wal.RecoveredShard) error {
-	hosted := map[string]bool{}
-	for _, r := range recovered {
-		for name := range shard.Directories(r) {
-			hosted[shard.PartitionsDir+"/"+name] = true
-		}
+// Start starts the reviews of the copies, and of unknown directories.
+func (k *Keeper) Start() {
+	k.o.Tasks.StartWith("copy-review", k.waiter, k.review)
+	if len(*k.unknown.Load()) > 0 {
+		k.o.Tasks.Start("unknown-partitions", k.watchUnknown)
 	}
-	if err := k.load(hosted); err != nil {
-		return err
-	}
-	names, err := k.o.Host.Disk.List(shard.PartitionsDir)
-	if err != nil {
-		return fmt.Errorf("list the partitions: %w", err)
-	}
-	for _, name := range names {
-		dir, ok := strings.CutSuffix(name, "/")
-		path := shard.PartitionsDir + "/" + dir
-		if !ok || !shard.IsDirectory(dir) || hosted[path] {
-			// Keep what is not a partition directory, such as lost+found if the partitions have their own file system.
-			continue
-		}
-		if err := partitions.RemoveDir(path); err != nil {
-			return fmt.Errorf("remove an orphaned partition directory: %w", err)
-		}
-	}
-	return nil
 }
 
 // load reads the copies at startup. hosted has the paths of the partition directories that checkpoints name.
@@ -165,12 +141,20 @@ func (k *Keeper) write(c *aside.Copy) error {
 		return k.o.Tasks.Reason()
 	}
 	c.ID = hex.EncodeToString(id[:])
-	err := aside.Prepare(k.o.Host.Disk, c)
-	full := errors.Is(err, host.ErrNoSpace) || errors.Is(err, host.ErrNoInodes)
-	if full && k.o.Space.ReleaseReserve() {
-		return aside.Prepare(k.o.Host.Disk, c)
+	return k.withReserve(func() error { return aside.Prepare(k.o.Host.Disk, c) })
+}
+
+// withReserve repeats a write that a full disk has failed, with the space of the reserve file.
+func (k *Keeper) withReserve(write func() error) error {
+	err := write()
+	if isFull(err) && k.o.Space.ReleaseReserve() {
+		return write()
 	}
 	return err
+}
+
+func isFull(err error) bool {
+	return errors.Is(err, host.ErrNoSpace) || errors.Is(err, host.ErrNoInodes)
 }
 
 // complete moves the files of a prepared copy, and hands it to the review.
