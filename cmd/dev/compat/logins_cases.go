@@ -47,7 +47,7 @@ var loginCases = []loginCase{
 	{name: "certificate", change: func(l *logins, f *loginFiles) error { return l.certificate(f, time.Now().Add(time.Hour)) }},
 	{name: "OAUTHBEARER", change: func(l *logins, f *loginFiles) error { return l.bearer(f, time.Now().Add(time.Hour)) }},
 	{name: "expired token", change: func(l *logins, f *loginFiles) error { return l.bearer(f, time.Now().Add(-time.Minute)) },
-		java: `SaslAuthenticationException: {"status":"invalid_token"}`, librdkafka: `SASL authentication error: {"status":"invalid_token"}`, franz: "unexpected data in oauth response"},
+		java: `SaslAuthenticationException: {"status":"invalid_token"}`, librdkafka: `SASL authentication error: {"status":"invalid_token"}`, franz: `{"status":"invalid_token"}`},
 	{name: "delegation token", older: true, change: func(l *logins, f *loginFiles) error { return l.delegated(f, time.Hour) }},
 	{name: "expired delegation token", older: true, change: func(l *logins, f *loginFiles) error { return l.delegated(f, time.Millisecond) },
 		java: "SaslAuthenticationException: " + wrongPassword, franz: "SASL_AUTHENTICATION_FAILED: SASL Authentication failed.: " + wrongPassword},

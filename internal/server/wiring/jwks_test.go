@@ -300,7 +300,7 @@ func TestClientsLogInByToken(t *testing.T) {
 	otherKey, _ := newKey(t, "k1")
 	for name, c := range map[string]struct{ token, wantError string }{
 		"good":                  {signToken(t, key, "k1", "bob"), ""},
-		"signed by another key": {signToken(t, otherKey, "k1", "bob"), "oauth"},
+		"signed by another key": {signToken(t, otherKey, "k1", "bob"), "invalid_token"},
 	} {
 		cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.RequestRetries(0), kgo.RetryTimeout(time.Second), kgo.SASL(oauth.Auth{Token: c.token}.AsMechanism()))
 		if err != nil {
