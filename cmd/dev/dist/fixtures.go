@@ -96,7 +96,7 @@ func (d *dist) compileJava() error {
 		}
 	}
 	if err := run(exec.Command("mvn", "--quiet", "--batch-mode", "--file", project, "compile")); err != nil {
-		return fmt.Errorf("compile the JUnit extension, which needs JDK 17 and Maven: %w", err)
+		return fmt.Errorf("compile the JUnit extension, which needs JDK 25 and Maven: %w", err)
 	}
 	return nil
 }

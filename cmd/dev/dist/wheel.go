@@ -19,8 +19,8 @@ var wheelTags = map[platform][]string{
 // These repeat fixtures/python/pyproject.toml, whose build backend cannot tag a wheel with a platform. A test compares them.
 const (
 	wheelSummary    = "Kafka-compatible brokers with fault injection for pytest, without Docker"
-	wheelPython     = ">=3.10"
-	wheelDependency = "pytest>=8"
+	wheelPython     = ">=3.15"
+	wheelDependency = "pytest>=9.2"
 	wheelPlugin     = "pytest_millrace.plugin"
 )
 
