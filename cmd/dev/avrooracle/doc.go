@@ -6,6 +6,6 @@
 //
 // The generator avoids the deliberate differences that the documentation of internal/format/schema/avro lists.
 //
-// Maven fetches the jars once into the user's cache directory. A JDK 17 must be installed. With --jars the program only prints the
+// Maven fetches the jars once into the user's cache directory. A JDK 25 must be installed. With --jars the program only prints the
 // directory of the jars.
 package main

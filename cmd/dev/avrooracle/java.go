@@ -51,7 +51,7 @@ func askJava(ctx context.Context, jars string, pairs []pair) ([]verdict, error) 
 	java := exec.CommandContext(ctx, "java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", filepath.Join(jars, "*"), source)
 	java.Stdin, java.Stdout, java.Stderr = &in, &out, &diagnostics
 	if err := java.Run(); err != nil {
-		return nil, fmt.Errorf("running Java (apt-get install openjdk-17-jdk-headless): %w\n%.4000s", err, &diagnostics)
+		return nil, fmt.Errorf("running Java (JDK 25 must be installed): %w\n%.4000s", err, &diagnostics)
 	}
 	verdicts, lines := make([]verdict, len(pairs)), json.NewDecoder(&out)
 	for i := range verdicts {

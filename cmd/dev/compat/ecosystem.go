@@ -13,7 +13,8 @@ import (
 // installSystems makes some of ecosystem/run.py ready: other people's systems, run against a broker that is killed halfway.
 func installSystems(names ...string) func(context.Context) (runner, error) {
 	return func(ctx context.Context) (runner, error) {
-		venv, err := installed("ecosystem", func(dir string) error { return install.Venv(ctx, dir) }, nil, "ecosystem/requirements.txt")
+		venv, err := installed("ecosystem", func(dir string) error { return install.Venv(ctx, dir) }, nil,
+			"ecosystem/requirements.txt", "ecosystem/.python-version")
 		if err != nil {
 			return nil, err
 		}

@@ -5,11 +5,13 @@ package main
 import (
 	"context"
 	"embed"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"millrace/cmd/internal/install"
 )
@@ -17,7 +19,7 @@ import (
 // What other software needs is beside this file: sources of the harnesses, and versions, pinned. It is installed by the
 // ordinary clients of the package registries into the user's cache directory, once for each content of those files.
 //
-//go:embed java python js ecosystem/requirements.txt registry
+//go:embed java python js ecosystem/requirements.txt ecosystem/.python-version registry
 var files embed.FS
 
 // installed returns the cached directory that build has made from some of the embedded files.
@@ -60,8 +62,27 @@ func javaClient(ctx context.Context, name, version string, folders ...string) (s
 		if err := install.Run(ctx, dir, "mvn", "--quiet", "--batch-mode", "dependency:copy-dependencies", "-DoutputDirectory=lib", "-DincludeScope=runtime", "-Dclients.version="+version); err != nil {
 			return err
 		}
+		if strings.HasPrefix(version, "2.") {
+			return buildForJava17(ctx, dir)
+		}
 		return javac(ctx, dir)
 	}, []string{version}, append(parts, "java/clients.xml")...)
+}
+
+// ownJava is the name of a link to the runtime, in a directory whose classes need another one than that in PATH.
+const ownJava = "java"
+
+// buildForJava17 is javac for the clients of Kafka 2. Their SASL calls Subject.getSubject, which always throws since Java 24.
+func buildForJava17(ctx context.Context, dir string) error {
+	const pattern = "/usr/lib/jvm/*-17-*/bin/java"
+	runtimes, _ := filepath.Glob(pattern)
+	if len(runtimes) == 0 {
+		return fmt.Errorf("found no %s: this client needs Java 17, which .ci/install installs", pattern)
+	}
+	if err := os.Symlink(runtimes[0], filepath.Join(dir, ownJava)); err != nil {
+		return err
+	}
+	return javac(ctx, dir, "--release", "17")
 }
 
 // installJars gets the jars that java/NAME.xml names, and builds java/NAME and further folders with them.
@@ -88,18 +109,23 @@ func versionOf(name, of string) string {
 }
 
 // javac builds the sources of a directory into it, with the jars in its lib.
-func javac(ctx context.Context, dir string) error {
+func javac(ctx context.Context, dir string, flags ...string) error {
 	sources, err := filepath.Glob(filepath.Join(dir, "*.java"))
 	if err != nil {
 		return err
 	}
-	return install.Run(ctx, dir, append([]string{"javac", "-nowarn", "-Xlint:none", "-encoding", "UTF-8", "-d", dir, "-cp", filepath.Join(dir, "lib", "*")}, sources...)...)
+	command := []string{"javac", "-nowarn", "-Xlint:none", "-encoding", "UTF-8", "-d", dir, "-cp", filepath.Join(dir, "lib", "*")}
+	return install.Run(ctx, dir, slices.Concat(command, flags, sources)...)
 }
 
 // java runs a class of a directory made by javac.
 func java(ctx context.Context, dir string, args ...string) *exec.Cmd {
 	all := append(slices.Clone(jvm), "-cp", dir+string(os.PathListSeparator)+filepath.Join(dir, "lib", "*"))
-	return exec.CommandContext(ctx, "java", append(all, args...)...)
+	program := filepath.Join(dir, ownJava)
+	if _, err := os.Lstat(program); err != nil {
+		program = "java"
+	}
+	return exec.CommandContext(ctx, program, append(all, args...)...)
 }
 
 // pythonHarness is a harness in python/.

@@ -2,7 +2,7 @@
 // each with and without its bugs. A correct service must pass. A bug must fail the run with the expected finding, whose fix must
 // name the setting of the service's client library.
 //
-// It runs in the root of the repository, and needs build/millrace, Python 3 with venv, JDK 17 and Maven. The runs mostly wait, so
+// It runs in the root of the repository, and needs build/millrace, Python 3.15 with venv, JDK 25 and Maven. The runs mostly wait, so
 // several overlap. Each leaves its JSON report, its timeline and the service's output in build/examples.
 //
 //	examples --seeds 20 --bug-seeds 3   full runs of each service and each bug

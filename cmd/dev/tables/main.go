@@ -20,7 +20,7 @@ import (
 	"millrace/net/ports"
 )
 
-//go:embed requirements.txt
+//go:embed requirements.txt .python-version
 var requirements embed.FS
 
 var (
@@ -43,7 +43,7 @@ func main() {
 }
 
 func run(ctx context.Context) error {
-	spec := install.Spec{Name: "tables-python", Files: requirements, Sources: []string{"requirements.txt"}}
+	spec := install.Spec{Name: "tables-python", Files: requirements, Sources: []string{"requirements.txt", ".python-version"}}
 	venv, err := spec.Dir(func(dir string) error { return install.Venv(ctx, dir) })
 	if err != nil {
 		return err

@@ -4,6 +4,7 @@ package install
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -97,9 +98,17 @@ func Run(ctx context.Context, dir string, args ...string) error {
 	return nil
 }
 
-// Venv makes a directory a Python virtual environment with the packages of its requirements.txt.
+// Venv makes a directory a Python virtual environment with the packages of its requirements.txt. If the directory has a
+// .python-version, that Python must be in PATH under its full name, such as python3.14.
 func Venv(ctx context.Context, dir string) error {
-	if err := Run(ctx, dir, "python3", "-m", "venv", "."); err != nil {
+	python := "python3"
+	version, err := os.ReadFile(filepath.Join(dir, ".python-version"))
+	if err == nil {
+		python = "python" + strings.TrimSpace(string(version))
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := Run(ctx, dir, python, "-m", "venv", "."); err != nil {
 		return err
 	}
 	return Run(ctx, dir, filepath.Join("bin", "pip"), "install", "--quiet", "-r", "requirements.txt")

@@ -35,18 +35,15 @@ func FetchVersion(ctx context.Context, version string) (*Jars, error) {
 	return fetch(ctx, "kafka-"+version, []byte(strings.Replace(string(pom), Version, version, 1)))
 }
 
-// mirrorMakerVersion is the newest release whose MirrorMaker 2 Maven can fetch.
-const mirrorMakerVersion = "4.3.1"
-
 // FetchMirrorMaker is Fetch for MirrorMaker 2 instead of the broker.
 func FetchMirrorMaker(ctx context.Context) (*Jars, error) {
-	project := strings.NewReplacer(Version, mirrorMakerVersion, "kafka_2.13", "connect-mirror").Replace(string(pom))
-	return fetch(ctx, "mirrormaker-"+mirrorMakerVersion, []byte(project))
+	project := strings.Replace(string(pom), "kafka_2.13", "connect-mirror", 1)
+	return fetch(ctx, "mirrormaker-"+Version, []byte(project))
 }
 
 func fetch(ctx context.Context, name string, pom []byte) (*Jars, error) {
 	if _, err := exec.LookPath("java"); err != nil {
-		return nil, errors.New("java is not installed; Kafka needs Java 17 (apt-get install openjdk-17-jre-headless)")
+		return nil, errors.New("java is not installed; install Java 25 to run Kafka")
 	}
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -58,7 +55,7 @@ func fetch(ctx context.Context, name string, pom []byte) (*Jars, error) {
 		return j, nil
 	}
 	if _, err := exec.LookPath("mvn"); err != nil {
-		return nil, errors.New("mvn is not installed; it fetches Kafka's jars (apt-get install maven)")
+		return nil, errors.New("mvn is not installed; install Maven 3.10 to fetch Kafka's jars")
 	}
 	if err := os.MkdirAll(j.dir, 0o755); err != nil {
 		return nil, err

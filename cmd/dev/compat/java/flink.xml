@@ -7,6 +7,7 @@
   <version>1</version>
   <packaging>pom</packaging>
   <properties>
+    <!-- The newest Flink that the connector is built for. -->
     <flink.version>2.2.1</flink.version>
     <connector.version>5.0.0-2.2</connector.version>
   </properties>
@@ -33,8 +34,13 @@
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-api</artifactId>
+      <version>2.0.20</version>
+    </dependency>
+    <dependency>
+      <groupId>org.slf4j</groupId>
       <artifactId>slf4j-simple</artifactId>
-      <version>1.7.36</version>
+      <version>2.0.20</version>
     </dependency>
   </dependencies>
 </project>

@@ -8,8 +8,8 @@
   <packaging>pom</packaging>
   <dependencyManagement>
     <dependencies>
-      <dependency><groupId>com.azure</groupId><artifactId>azure-sdk-bom</artifactId><version>1.3.8</version><type>pom</type><scope>import</scope></dependency>
-      <dependency><groupId>com.google.cloud</groupId><artifactId>libraries-bom</artifactId><version>26.76.0</version><type>pom</type><scope>import</scope></dependency>
+      <dependency><groupId>com.azure</groupId><artifactId>azure-sdk-bom</artifactId><version>1.3.10</version><type>pom</type><scope>import</scope></dependency>
+      <dependency><groupId>com.google.cloud</groupId><artifactId>libraries-bom</artifactId><version>26.97.0</version><type>pom</type><scope>import</scope></dependency>
     </dependencies>
   </dependencyManagement>
   <dependencies>

@@ -7,6 +7,7 @@
   <version>1</version>
   <packaging>pom</packaging>
   <properties>
+    <!-- The newest release of the Avro format. -->
     <flink.version>2.3.0</flink.version>
   </properties>
   <dependencies>
@@ -27,8 +28,13 @@
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-api</artifactId>
+      <version>2.0.20</version>
+    </dependency>
+    <dependency>
+      <groupId>org.slf4j</groupId>
       <artifactId>slf4j-nop</artifactId>
-      <version>1.7.36</version>
+      <version>2.0.20</version>
     </dependency>
   </dependencies>
 </project>
