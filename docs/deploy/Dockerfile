@@ -2,7 +2,7 @@
 #   docker build -f docs/deploy/Dockerfile -t millrace .
 # Port 9644 serves metrics and probes. For the console and the Schema Registry, set MILLRACE_HTTP_APIS=on, and publish the
 # port to this machine only: -p 127.0.0.1:9644:9644.
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

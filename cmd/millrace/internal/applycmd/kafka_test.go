@@ -13,7 +13,7 @@ import (
 	"millrace/node/config"
 )
 
-var withKafka = flag.Bool("kafka", false, "also run the tests against Apache Kafka (Java 17, Maven)")
+var withKafka = flag.Bool("kafka", false, "also run the tests against Apache Kafka (Java 25, Maven)")
 
 func startKafka(t *testing.T) (admin target, sasl string) {
 	if !*withKafka {

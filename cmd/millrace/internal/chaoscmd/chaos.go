@@ -52,7 +52,7 @@ func Command(s *cli.Session) *cobra.Command {
 			"all logs are read, and the client history is checked. Exit code 1 reports a violation; the history, fault diary and " +
 			"logs are then kept.\n\n" +
 			"  millrace chaos --nodes 3 --minutes 2 --seed 7\n" +
-			"  millrace chaos --against kafka   the same on Apache Kafka (Java 17, Maven)\n\n" + programHelp,
+			"  millrace chaos --against kafka   the same on Apache Kafka (Java 25, Maven)\n\n" + programHelp,
 		Args:        program.checkMode,
 		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, command []string) error {
