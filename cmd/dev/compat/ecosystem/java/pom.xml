@@ -9,8 +9,8 @@
   </properties>
   <dependencies>
     <dependency><groupId>org.springframework.kafka</groupId><artifactId>spring-kafka</artifactId><version>4.2.1</version></dependency>
-    <dependency><groupId>org.apache.camel</groupId><artifactId>camel-main</artifactId><version>4.24.0</version></dependency>
-    <dependency><groupId>org.apache.camel</groupId><artifactId>camel-kafka</artifactId><version>4.24.0</version></dependency>
+    <dependency><groupId>org.apache.camel</groupId><artifactId>camel-main</artifactId><version>4.22.3</version></dependency>
+    <dependency><groupId>org.apache.camel</groupId><artifactId>camel-kafka</artifactId><version>4.22.3</version></dependency>
   </dependencies>
   <build>
     <directory>../../../../../build/ecosystem</directory>
