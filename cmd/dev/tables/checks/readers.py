@@ -110,7 +110,9 @@ def start_spark(home: Path, work: Path) -> Any:
 
     return SparkSession.builder.master("local[2]").config(map={
         "spark.driver.extraClassPath": f"{home}/lib/*",
-        "spark.driver.extraJavaOptions": f"-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=256m -XX:+UseSerialGC -Djava.io.tmpdir={work}",
+        # Arrow needs Unsafe, which Netty uses on Java 25 only if it is allowed.
+        "spark.driver.extraJavaOptions": f"-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=256m -XX:+UseSerialGC -Djava.io.tmpdir={work} "
+        "--sun-misc-unsafe-memory-access=allow",
         "spark.log.level": "ERROR",
         "spark.sql.extensions": "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions",
         "spark.sql.session.timeZone": "UTC",
