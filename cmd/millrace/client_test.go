@@ -264,7 +264,7 @@ func TestProduceAndConsume(t *testing.T) {
 	untilTimeout("six", "consume", topic, "--partition", "0", "--offset", "-2", at).want(t, 0, "five\nsix\n")
 	millrace("", "consume", topic, "--partition", "0", "--offset", "4", "--count", "1", "--timeout", "5m", at).want(t, 0, "five\n")
 	millrace("", "consume", topic, "--partition", "1", "--offset", "earliest", "--until-end", "--format", `%p %o [%k] [%v] %h`, at).
-		want(t, 0, "1 0 [a] [x\r] from=test\n1 1 [b] [] from=test\n1 2 [] [z] from=test\n")
+		want(t, 0, "1 0 [a] [x] from=test\n1 1 [b] [] from=test\n1 2 [] [z] from=test\n")
 	untilTimeout("6 records", "consume", topic, "--partition", "0", "--from-beginning", "--count", "9", at).
 		wantError(t, cli.ExitTimeout, "6 records of 9")
 	millrace("", "consume", topic, "--partition", "7", at).wantError(t, cli.ExitNotFound, "no partition 7")
@@ -275,7 +275,7 @@ func TestProduceAndConsume(t *testing.T) {
 
 	r := millrace("", "consume", topic, "--partition", "1", "--offset", "0", "--count", "1", "--timeout", "5m", "--json", at)
 	var shown serde.JSONRecord
-	if err := json.Unmarshal([]byte(r.out), &shown); err != nil || *shown.Key != "a" || *shown.Value != "x\r" || shown.Headers[0].Name != "from" {
+	if err := json.Unmarshal([]byte(r.out), &shown); err != nil || *shown.Key != "a" || *shown.Value != "x" || shown.Headers[0].Name != "from" {
 		t.Fatalf("%+v: %v", r, err)
 	}
 }

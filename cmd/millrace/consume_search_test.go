@@ -134,7 +134,10 @@ func TestUntilEndPassesAbortedRecords(t *testing.T) {
 		stable, _ := c.Kadm().ListCommittedOffsets(t.Context(), "t")
 		return stable["t"][0].Offset == 2
 	})
-	b.ask("consume t --until-end --read-committed --contains first").want(t, cli.ExitOK, "first\n")
+	r := b.ask("consume t --until-end --read-committed --contains first")
+	if r.code != cli.ExitInconclusive || r.out != "first\n" || !strings.Contains(r.err, "t-0 from offset 2") {
+		t.Errorf("got %+v, want the first record, and a failure at the open transaction", r)
+	}
 	b.ask("consume t --until-end --contains committed").want(t, cli.ExitOK, "uncommitted\nuncommitted\n")
 }
 
@@ -151,7 +154,8 @@ func TestInterruptedSearchIsReported(t *testing.T) {
 	c.Topic("t", 1)
 	// These are more than one poll returns.
 	millrace("needle\n"+strings.Repeat("x\n", 30_000), "produce", "t", "--brokers", b.Listen).wantError(t, cli.ExitOK)
-	for flags, want := range map[string]int{"--until now": cli.ExitInterrupted, "-o earliest --until-end": cli.ExitOK} {
+	const want = cli.ExitInterrupted
+	for _, flags := range []string{"--until now", "-o earliest --until-end"} {
 		ctx, cancel := context.WithCancel(t.Context())
 		var errs strings.Builder
 		args := strings.Fields("consume t --brokers " + b.Listen + " " + flags)

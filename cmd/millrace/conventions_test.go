@@ -77,7 +77,7 @@ func TestProduceJSONKeepsPartitions(t *testing.T) {
 
 	// A record without a partition is placed by its key, as in the other formats.
 	_, want, _ := strings.Cut(do("", "produce T -k key v").out, ": ")
-	do(`{"key":"key"}`, "produce T -f json").wantOutput(t, want[:len("partition 0")])
+	do(`{"key":"key","value":null}`, "produce T -f json").wantOutput(t, want[:len("partition 0")])
 }
 
 func TestThrottleOfKafkasTool(t *testing.T) {

@@ -24,8 +24,8 @@ func TestProduceFiles(t *testing.T) {
 	}{
 		{"crlf", "one\r\ntwo\r\n", "one|two|", nil},
 		{"crlf without a last end", "one\r\ntwo", "one|two|", nil},
-		{"one line has CRLF", "one\r\ntwo\n", "one\r|two|", nil},
-		{"a CR at the end only", "one\ntwo\r", "one|two\r|", nil},
+		{"one line has CRLF", "one\r\ntwo\n", "one|two|", nil},
+		{"a CR at the end only", "one\ntwo\r", "one|two|", nil},
 		{"an empty line of CRLF", "one\r\n\r\n", "one||", nil},
 		{"a mark", "\xef\xbb\xbfk:one\n", "k=one|", []string{"--key-delimiter=:"}},
 		{"UTF-16", utf16, "k=ä|l=b|", []string{"--key-delimiter=:"}},

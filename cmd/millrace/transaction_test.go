@@ -60,7 +60,8 @@ func TestTransactionHoldsBack(t *testing.T) {
 	if len(held) != 1 || held[0].Stable != 1 || held[0].End != 3 || held[0].Transaction == nil || held[0].Transaction.ID != id || held[0].Hanging {
 		t.Fatalf("%+v", held)
 	}
-	millrace("", "consume", topic, "--partition", "0", "--from-beginning", "--until-end", "--read-committed", at).want(t, 0, "one\n")
+	millrace("", "consume", topic, "--partition", "0", "--from-beginning", "--until-end", "--read-committed", at).
+		wantError(t, cli.ExitInconclusive, "open transaction", "from offset 1")
 	r := millrace("", "group", "reset-offsets", "group-"+topic, "--topic", topic+":0", "--to-offset", "1", "--execute", at)
 	if r.code != 0 {
 		t.Fatal(r)

@@ -49,7 +49,7 @@ func (u tour) browse() {
 	u.open("topics/orders/records")
 	u.fill("Key", "order-1042")
 	u.follow("Search")
-	u.see("Only partition", "1 found", `"id":1042`)
+	u.see("1 found", `"id":1042`)
 	u.audit("records-key")
 	u.fill("Key", "", "Filter", "value.total >")
 	u.follow("Search")

@@ -156,6 +156,7 @@ var importRules = map[string][]string{
 	"internal/backend/...": slices.Concat(belowBroker, []string{"internal/system/...", "node/host"}),
 	"internal/format/...": {
 		"internal/format/...", "internal/system/...", "internal/table/...", "net/wire", "node/access", "node/schemas",
+		"internal/base/human",
 	},
 	"internal/client/...": {
 		"internal/api/...", "internal/auth/...", "internal/base/...", "internal/client/...", "internal/format/...",

@@ -34,16 +34,42 @@ func ParseTime(text string, now time.Time) (time.Time, error) {
 	if age, err := ParseDuration(strings.TrimPrefix(text, "-")); err == nil {
 		return now.Add(-age), nil
 	}
-	if ms, err := strconv.ParseUint(text, 10, 63); err == nil && len(text) == millisecondDigits {
-		return time.UnixMilli(int64(ms)).UTC(), nil
-	}
-	for _, layout := range timeLayouts {
-		if t, err := time.ParseInLocation(layout, text, time.UTC); err == nil {
-			return t, nil
-		}
+	if t, ok := ParseAbsoluteTime(text); ok {
+		return t, nil
 	}
 	return time.Time{}, fmt.Errorf("%.100q is not a time; use 2006-01-02T15:04:05 (UTC unless a zone such as +01:00 "+
 		"follows), an age such as 15m, yesterday, or Unix milliseconds with 13 digits", text)
+}
+
+// ParseAbsoluteTime parses those forms of ParseTime that do not depend on the present.
+func ParseAbsoluteTime(text string) (_ time.Time, ok bool) {
+	if ms, err := strconv.ParseUint(text, 10, 63); err == nil && len(text) == millisecondDigits {
+		return time.UnixMilli(int64(ms)).UTC(), true
+	}
+	text, years := shortenYear(text)
+	for _, layout := range timeLayouts {
+		if t, err := time.ParseInLocation(layout, text, time.UTC); err == nil {
+			t = t.UTC().AddDate(years, 0, 0)
+			fitsMilliseconds := time.UnixMilli(t.UnixMilli()).Unix() == t.Unix()
+			return t, fitsMilliseconds
+		}
+	}
+	return time.Time{}, false
+}
+
+// longYear matches a date whose year has more digits than Go parses.
+var longYear = regexp.MustCompile(`^([+-]?\d{5,9})(-.*)`)
+
+// shortenYear replaces a long year by one of four digits with the same calendar, and returns their difference.
+func shortenYear(date string) (_ string, years int) {
+	const calendarCycle = 400
+	m := longYear.FindStringSubmatch(date)
+	if m == nil {
+		return date, 0
+	}
+	year, _ := strconv.Atoi(m[1]) // the pattern admits only numbers
+	short := 2000 + year%calendarCycle
+	return strconv.Itoa(short) + m[2], year - short
 }
 
 var (

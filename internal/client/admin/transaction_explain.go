@@ -207,7 +207,8 @@ func (h *BlockedPartition) takeOldest(producers kadm.DescribedProducers) {
 	h.first = -1
 	for _, p := range producers.Sorted() {
 		if at := p.CurrentTxnStartOffset; at >= 0 && (h.first < 0 || at < h.first) {
-			wrote := time.UnixMilli(p.LastTimestamp).UTC()
+			// The producer chooses the timestamp, which may be in a year that JSON cannot express.
+			wrote := time.UnixMilli(min(p.LastTimestamp, time.Now().UnixMilli())).UTC()
 			h.first, h.ProducerID, h.Epoch, h.Wrote, h.coordinatorEpoch = at, p.ProducerID, p.ProducerEpoch, &wrote, p.CoordinatorEpoch
 		}
 	}

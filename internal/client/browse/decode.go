@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"time"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -68,12 +67,12 @@ type Content struct {
 
 // Match is a record in a list, with the beginnings of its key and value.
 type Match struct {
-	Partition int32     `json:"partition"`
-	Offset    int64     `json:"offset"`
-	Timestamp time.Time `json:"timestamp"`
-	Key       Content   `json:"key"`
-	Value     Content   `json:"value"`
-	Headers   int       `json:"headers"`
+	Partition int32           `json:"partition"`
+	Offset    int64           `json:"offset"`
+	Timestamp serde.Timestamp `json:"timestamp"`
+	Key       Content         `json:"key"`
+	Value     Content         `json:"value"`
+	Headers   int             `json:"headers"`
 
 	// after is the number of records that its window had before it, in the direction of the search.
 	after int64
@@ -194,6 +193,8 @@ func (c Content) Indented() string {
 }
 
 func newMatch(ctx context.Context, d *serde.Decoder, r *kgo.Record, as Formats) Match {
-	return Match{Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp.UTC(), Headers: len(r.Headers),
-		Key: Decode(ctx, d, r, serde.Key, as.Key, keyPreview), Value: Decode(ctx, d, r, serde.Value, as.Value, valuePreview)}
+	return Match{Partition: r.Partition, Offset: r.Offset, Headers: len(r.Headers),
+		Timestamp: serde.Timestamp{Time: r.Timestamp.UTC()},
+		Key:       Decode(ctx, d, r, serde.Key, as.Key, keyPreview),
+		Value:     Decode(ctx, d, r, serde.Value, as.Value, valuePreview)}
 }

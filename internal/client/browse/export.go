@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -21,11 +22,17 @@ const exportPatience = time.Minute
 // Export passes every match to write, whole and in each partition's order. The query must read forward. There is no
 // Budget, so every export takes a slot. It holds one Fetch response of each broker at a time.
 //
-// Unlike Run, it skips nothing: it returns nil only if every offset of the search was read.
+// Unlike Run, it skips nothing: it returns nil only if every offset of the search was read. It leaves out aborted
+// records, since a copy would commit them. The query must not be Committed, which would hide the offsets after an open
+// transaction.
 func (s *Search) Export(ctx context.Context, write func(*kgo.Record) error) error {
 	if len(s.unlisted) > 0 {
 		return s.unreadable(s.unlisted[0])
 	}
+	if err := s.requireStable(ctx); err != nil {
+		return err
+	}
+	s.source.committed = true
 	if err := s.slots.take(ctx); err != nil {
 		return err
 	}
@@ -61,6 +68,22 @@ func (s *Search) Export(ctx context.Context, write func(*kgo.Record) error) erro
 		}
 	}
 	return nil
+}
+
+// requireStable fails if a transaction stays open before the end of a scan.
+func (s *Search) requireStable(ctx context.Context) error {
+	ends := map[int32]int64{}
+	for _, c := range s.scans {
+		if c.low < c.high {
+			ends[c.partition] = c.high
+		}
+	}
+	open, err := AwaitTransactions(ctx, s.source.client, s.Topic, ends, time.Now().Add(TransactionWait))
+	if len(open) == 0 {
+		return err
+	}
+	first := slices.Min(slices.Collect(maps.Keys(open)))
+	return OpenTransaction(s.Topic, first, open[first])
 }
 
 // unfinished returns the scans whose windows have not been read to their ends.
@@ -115,13 +138,19 @@ func (s *Search) unreadable(partition int32) error {
 const maxExportedText = 4 << 20
 
 // NewJSONRecord returns a record's exact bytes, with the decoded forms of the parts that have one.
-func NewJSONRecord(ctx context.Context, d *serde.Decoder, r *kgo.Record, as Formats) serde.JSONRecord {
+// mayExist reports whether a schema may exist although its lookup has failed.
+func NewJSONRecord(
+	ctx context.Context, d *serde.Decoder, r *kgo.Record, as Formats, mayExist func(error) bool,
+) serde.JSONRecord {
 	view := func(part serde.Part) serde.Decoded {
 		decoded, err := decode(ctx, d, r, part, as.Of(part))
-		if err != nil || len(decoded.JSON) > maxExportedText {
-			return serde.Decoded{}
+		switch {
+		case err == nil && len(decoded.JSON) <= maxExportedText:
+			return decoded
+		case err == nil || mayExist(err):
+			return serde.Undecoded(decoded.Frame)
 		}
-		return decoded
+		return serde.Decoded{}
 	}
 	return serde.NewJSONRecord(r, view(serde.Key), view(serde.Value))
 }

@@ -133,10 +133,3 @@ func TestCursor(t *testing.T) {
 		}
 	}
 }
-
-func TestKeyPartition(t *testing.T) {
-	// Kafka's murmur2 of "foobar" is -790332482, or 1357151166 without the sign bit.
-	if got := KeyPartition([]byte("foobar"), 1000); got != 166 {
-		t.Errorf("got partition %d, want 166", got)
-	}
-}

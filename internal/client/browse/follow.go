@@ -51,7 +51,7 @@ func (s *Search) Follow(ctx context.Context, b Budget, report func(Update) error
 		for p, end := range ends {
 			positions[p] = max(positions[p], end)
 		}
-		slices.SortStableFunc(matches, func(a, b Match) int { return b.Timestamp.Compare(a.Timestamp) })
+		slices.SortStableFunc(matches, func(a, b Match) int { return b.Timestamp.Compare(a.Timestamp.Time) })
 		u.Matches, u.Remaining, u.Cursor = matches, 0, s.totals
 		u.Cursor.Positions = maps.Clone(positions)
 		if err := report(u); err != nil {

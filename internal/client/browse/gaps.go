@@ -11,9 +11,13 @@ import (
 	"millrace/internal/client/admin"
 )
 
+// ErrDeleted means that offsets were deleted before a reader reached them.
+var ErrDeleted = errors.New("the records were deleted before they were read")
+
 // SkipGaps advances the positions of the partitions in ends past the offsets from which a consumer gets no record:
 // markers, deleted and compacted records, and with committed also aborted ones. A client skips those silently, so its
-// user cannot tell whether it has reached an end. The errors are by partition.
+// user cannot tell whether it has reached an end. The errors are by partition. After ErrDeleted, the position is the
+// start of the log.
 func SkipGaps(
 	ctx context.Context, client *kgo.Client, topic string, committed bool, positions, ends map[int32]int64,
 ) map[int32]error {
@@ -55,7 +59,7 @@ func (s *source) skipGap(ctx context.Context, c *scan, f fetched) (more bool, _ 
 	if errors.Is(err, kerr.OffsetOutOfRange) {
 		starts, _ := s.offsets(ctx, []int32{c.partition}, logStart) // without it, the fetch's error stands
 		if start := starts[c.partition]; start > c.next {
-			next, err = start, nil
+			c.next, err = start, ErrDeleted
 		}
 	}
 	if err != nil {

@@ -248,8 +248,8 @@ func (s *Search) merge(n int) (matches []Match) {
 			case c.hungry() && !s.Selective(): // its next record may come first
 				return matches
 			case len(c.queue) == 0:
-			case best == nil, s.backward() && c.queue[0].Timestamp.After(best.queue[0].Timestamp),
-				!s.backward() && c.queue[0].Timestamp.Before(best.queue[0].Timestamp):
+			case best == nil, s.backward() && c.queue[0].Timestamp.After(best.queue[0].Timestamp.Time),
+				!s.backward() && c.queue[0].Timestamp.Before(best.queue[0].Timestamp.Time):
 				best = c
 			}
 		}

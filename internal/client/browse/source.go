@@ -195,8 +195,3 @@ func Get(ctx context.Context, client *kgo.Client, topic string, partition int32,
 	}
 	return records[0], nil
 }
-
-// KeyPartition returns the partition to which the Java client sends a key, by its murmur2 hash.
-func KeyPartition(key []byte, partitions int) int32 {
-	return int32(kgo.StickyKeyPartitioner(nil).ForTopic("").Partition(&kgo.Record{Key: key}, partitions))
-}

@@ -126,6 +126,7 @@ var librdkafkaNames = map[string]string{
 
 // supported are the supported settings, by Java's names.
 var supported = []string{
+	"isolation.level",
 	"bootstrap.servers", "security.protocol", "sasl.mechanism", "sasl.jaas.config", "sasl.oauthbearer.token.endpoint.url",
 	"sasl.oauthbearer.client.credentials.client.id", "sasl.oauthbearer.client.credentials.client.secret", "sasl.oauthbearer.scope",
 	"ssl.enabled.protocols", "ssl.endpoint.identification.algorithm", "ssl.truststore.certificates", "ssl.truststore.location",
@@ -157,4 +158,18 @@ func canonical(given map[string]string) (map[string]string, error) {
 		return nil, errors.New("enable.ssl.certificate.verification=false would let anyone impersonate the broker; set ssl.ca.location to its CA instead")
 	}
 	return p, nil
+}
+
+// ReadCommitted returns what isolation.level says, or else the default.
+func (c *Config) ReadCommitted(byDefault bool) (bool, error) {
+	switch level := c.properties["isolation.level"]; strings.ToLower(level) {
+	case "":
+		return byDefault, nil
+	case "read_committed":
+		return true, nil
+	case "read_uncommitted":
+		return false, nil
+	default:
+		return false, fmt.Errorf("isolation.level=%s: must be read_committed or read_uncommitted", level)
+	}
 }

@@ -22,6 +22,9 @@ type Decoded struct {
 	Format Format
 }
 
+// Undecoded stands for data whose schema may exist, but which has no decoded form. It has only the schema's id.
+func Undecoded(f schemas.Frame) Decoded { return Decoded{Schema: Schema{ID: f.Ref.ID}} }
+
 // Text returns the JSON, but a Format's string without its quotes.
 func (d Decoded) Text() []byte {
 	if d.Format != "" {
@@ -59,7 +62,15 @@ func (d Decoded) Reproduces() bool {
 
 // SameJSON reports whether two texts differ only as a JSON tool may rewrite them: in layout, escapes, the order of keys and the
 // notation of numbers.
-func SameJSON(a, b []byte) bool {
+func SameJSON(a, b []byte) bool { return comparison{}.sameJSON(a, b) }
+
+// SameRoundedJSON is SameJSON for a tool that also rounds large integers to doubles, as JavaScript does.
+func SameRoundedJSON(a, b []byte) bool { return comparison{rounded: true}.sameJSON(a, b) }
+
+// comparison compares JSON values. If rounded is set, integers are equal if their doubles are.
+type comparison struct{ rounded bool }
+
+func (c comparison) sameJSON(a, b []byte) bool {
 	if bytes.Equal(a, b) {
 		return true
 	}
@@ -76,22 +87,23 @@ func SameJSON(a, b []byte) bool {
 			return false
 		}
 	}
-	return sameValue(values[0], values[1])
+	return c.sameValue(values[0], values[1])
 }
 
-func sameValue(a, b any) bool {
+func (c comparison) sameValue(a, b any) bool {
 	switch a := a.(type) {
 	case map[string]any:
 		b, ok := b.(map[string]any)
-		return ok && maps.EqualFunc(a, b, sameValue)
+		return ok && maps.EqualFunc(a, b, c.sameValue)
 	case []any:
 		b, ok := b.([]any)
-		return ok && slices.EqualFunc(a, b, sameValue)
+		return ok && slices.EqualFunc(a, b, c.sameValue)
 	case json.Number:
 		b, _ := b.(json.Number)
 		x, errA := a.Float64()
 		y, errB := b.Float64()
-		return a == b || (strings.ContainsAny(string(a+b), ".eE") && errA == nil && errB == nil && x == y)
+		asDoubles := c.rounded || strings.ContainsAny(string(a+b), ".eE")
+		return a == b || (asDoubles && errA == nil && errB == nil && x == y)
 	}
 	return a == b
 }

@@ -3,7 +3,6 @@ package serde
 import (
 	"encoding/base64"
 	"encoding/json"
-	"time"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -15,7 +14,7 @@ type JSONRecord struct {
 	Topic       string       `json:"topic"`
 	Partition   int32        `json:"partition"`
 	Offset      int64        `json:"offset"`
-	Timestamp   string       `json:"timestamp"`
+	Timestamp   Timestamp    `json:"timestamp"`
 	Key         *string      `json:"key"`
 	KeyBase64   string       `json:"keyBase64,omitempty"`
 	Value       *string      `json:"value"`
@@ -24,7 +23,8 @@ type JSONRecord struct {
 	JSONDecoded
 }
 
-// JSONDecoded are the fields that a record has besides its bytes if its key or value was decoded.
+// JSONDecoded are the fields that a record has besides its bytes if its key or value was decoded. An id without a
+// decoded form means that the bytes begin with it, but the reader could not use its schema.
 type JSONDecoded struct {
 	KeySchemaID   int32           `json:"keySchemaId,omitempty"`
 	KeyDecoded    json.RawMessage `json:"keyDecoded,omitempty"`
@@ -58,7 +58,7 @@ type JSONIncomplete struct {
 // NewJSONRecord takes the decoded forms of the key and the value, which may be zero.
 func NewJSONRecord(r *kgo.Record, key, value Decoded) JSONRecord {
 	shown := JSONRecord{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset,
-		Timestamp: r.Timestamp.UTC().Format(time.RFC3339Nano),
+		Timestamp: Timestamp{r.Timestamp},
 		JSONDecoded: JSONDecoded{key.Schema.ID, key.JSON, value.Schema.ID, value.JSON, key.Message, value.Message,
 			key.Schema.Guessed, value.Schema.Guessed, key.Format, value.Format}}
 	shown.Key, shown.KeyBase64 = textOrBase64(r.Key)

@@ -28,7 +28,7 @@ func TestExportOfASearch(t *testing.T) {
 	produceForSearch(t, c.Kafka(kgo.RecordPartitioner(kgo.ManualPartitioner())), time.Now(), 0, 300)
 	for query, want := range map[string]int{
 		"": 300, "from=newest&cursor=AAAAAAAB": 300, "partition=1": 100, "from=offset&offset=90": 30,
-		"key=7&everywhere=on": 3, "filter=value.n<70": 70, "contains=lovelace": 300, "contains=babbage": 0,
+		"key=7": 3, "filter=value.n<70": 70, "contains=lovelace": 300, "contains=babbage": 0,
 	} {
 		if got := strings.Count(k.Get(export+"?"+query).Want(200).Body, "}\n"); got != want {
 			t.Errorf("%s: got %d lines, want %d", query, got, want)
@@ -57,8 +57,8 @@ func TestExportFailsIfRecordsAreDeleted(t *testing.T) {
 
 	positions, ends := map[int32]int64{0: 1, 1: 0}, map[int32]int64{0: 3, 1: 3}
 	failed := browse.SkipGaps(t.Context(), k, "t", false, positions, ends)
-	if len(failed) > 0 || positions[0] != 1 || positions[1] != 2 {
-		t.Errorf("got the positions %v and the errors %v, want 1 and 2, where the next records are", positions, failed)
+	if len(failed) != 1 || !errors.Is(failed[1], browse.ErrDeleted) || positions[0] != 1 || positions[1] != 2 {
+		t.Errorf("got the positions %v and the errors %v, want 1, and 2 after a deletion", positions, failed)
 	}
 }
 

@@ -58,10 +58,10 @@ func TestRecordPages(t *testing.T) {
 	k.Get(ordersPage + "records/9/0").Want(404)
 
 	produceForm(k, "key", "foobar", "partition", "").Want(303)
-	k.Get(ordersPage+"records?key=foobar").Want(200, "Only partition 0", "murmur2")
+	k.Get(ordersPage+"records?key=foobar").Want(200, "1 found")
 	produceForm(k, "key", "foobar", "partition", "2").Want(303)
-	k.Get(ordersPage+"records?json&key=666f6f626172&hexkey=on").Want(200, "1 found")
-	k.Get(ordersPage+"records?json&key=foobar&everywhere=on").Want(200, "2 found in 3 records")
+	k.Get(ordersPage+"records?json&key=666f6f626172&hexkey=on").Want(200, "2 found in 3 records")
+	k.Get(ordersPage+"records?json&key=foobar&partition=2").Want(200, "1 found")
 	k.Get(ordersPage+"records?json&filter=value.a>1").Want(200, "The filter failed on 3 records")
 	for _, query := range []string{"filter=value.", "from=time&time=soon", "from=offset&offset=-1", "partition=3", "from=x", "key=z&hexkey=on"} {
 		k.Get(ordersPage+"records?"+query).Want(422, `class="error"`)
@@ -101,6 +101,8 @@ func TestProduceForms(t *testing.T) {
 
 	uploadFile(k, "a:{}\nb:{", "lines", "json", ":").Want(422, "2: this is not JSON")
 	uploadFile(k, "\xff\x00\x01", "whole", "text", "").Want(422, "Bytes, unchanged")
+	uploadFile(k, "one\rtwo\r", "lines", "text", "").Want(422, "CR alone")
+	uploadFile(k, `"Smith, Anna",1`, "lines", "text", ",").Want(422, "quoted key")
 	uploadFile(k, "\ufeffa\tone\r\n\r\nb\ttwo", "lines", "text", `\t`).Want(303)
 	uploadFile(k, "\xff\x00\n", "whole", "bytes", "").Want(303)
 	k.Get(ordersPage+"records?json&partition=1").Want(200, "3 records", `"text":"a"`, `"text":"one"`, `"text":"two"`, `"text":"ff 00 0a"`)

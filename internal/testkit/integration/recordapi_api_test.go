@@ -177,8 +177,8 @@ func testDuplex(t *testing.T, c *webtest.Cluster, k webtest.Client) {
 		io.WriteString(more, step[1])
 	}
 	more.Close()
-	if rest, err := io.ReadAll(in); len(rest) > 0 || err != nil || response.Trailer.Get("Failed-Records") != "1" {
-		t.Errorf("got %q (%v) and the trailer %v, want the end and 1 failed record", rest, err, response.Trailer)
+	if rest, err := io.ReadAll(in); len(rest) > 0 || err == nil {
+		t.Errorf("got %q and the error %v, want an aborted response, since its status hides a failure", rest, err)
 	}
 }
 

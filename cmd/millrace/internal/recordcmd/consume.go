@@ -20,22 +20,23 @@ import (
 
 // consumeOptions are the flags of consume.
 type consumeOptions struct {
-	topics        []string
-	fromBeginning bool
-	offset        string
-	from          string
-	fromTime      time.Time // parsed from --from; zero without it
-	partitions    []int32
-	selected      map[string][]int32 // the partitions named in the arguments
-	group         string
-	shareGroup    string
-	count         int64
-	untilEnd      bool
-	committed     bool
-	timeout       time.Duration
-	print         printOptions
-	decode        decodeOptions
-	search        searchOptions
+	topics         []string
+	fromBeginning  bool
+	offset         string
+	from           string
+	fromTime       time.Time // parsed from --from; zero without it
+	partitions     []int32
+	selected       map[string][]int32 // the partitions named in the arguments
+	group          string
+	shareGroup     string
+	count          int64
+	untilEnd       bool
+	committed      bool
+	committedGiven bool // --read-committed was given, as true or false
+	timeout        time.Duration
+	print          printOptions
+	decode         decodeOptions
+	search         searchOptions
 }
 
 const consumeHelp = "Read records from topics and print them until interrupted, or until --count, --until-end or --timeout ends the command. " +
@@ -46,14 +47,16 @@ const consumeHelp = "Read records from topics and print them until interrupted, 
 	"tries for 30 seconds to rejoin, and may then repeat records. " +
 	"With --share-group it reads the topics as a queue, " +
 	"and accepts each record after it was written to the output. " +
-	"Except with --share-group, the exit code is 8 if --timeout passes while a partition has no leader, " +
-	"or before --until-end has read everything. " +
+	"Except with --share-group, the exit code is 8 if the output is incomplete: " +
+	"if --timeout passes while a partition has no leader or before --until-end has read everything, " +
+	"if records are deleted before they are read, or if an open transaction holds records back. " +
+	"--until-end waits 3 seconds for open transactions, or longer with --timeout. " +
+	"It exits with 130 if it is interrupted before its end. " +
 	"If offsets must be looked up, as for --until-end, " +
 	"a partition without a leader at the start fails it with 6.\n\n" +
 	"--key, --contains, --filter and --until print only the records that meet all of them. " +
 	"With --until or --until-end, such a search starts at the beginning by default. " +
-	"It reads every partition, and exits with 0 also if nothing matches, " +
-	"but with 130 if it is interrupted before its end. " +
+	"It reads every partition, and exits with 0 also if nothing matches. " +
 	"--count counts matches, and --timeout the time without one, except while a backlog is read. " +
 	"A --group also commits the records that it skips.\n\n" +
 	"On a terminal, keys and values with a schema id are shown as JSON. A pipe or file gets their exact bytes, unless --decode, " +
@@ -102,6 +105,10 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 			if err := o.search.parseConditions(o.decode.formats); err != nil {
 				return cli.Usage(c, err)
 			}
+			o.committedGiven = c.Flags().Changed("read-committed")
+			if err := o.resolveIsolation(s); err != nil {
+				return err
+			}
 			o.warnOfTimes(s)
 			return consume(c.Context(), s, o)
 		},
@@ -118,7 +125,8 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 	f.Int64VarP(&o.count, "count", "n", 0, "exit after this many records")
 	f.BoolVar(&o.untilEnd, "until-end", false, "exit at the end offsets found at startup; not with --group")
 	f.DurationVar(&o.timeout, "timeout", 0, "exit if no record arrives for this long; an error if --count has not been reached")
-	f.BoolVar(&o.committed, "read-committed", false, "skip records of open and aborted transactions")
+	f.BoolVar(&o.committed, "read-committed", false, "skip records of open and aborted transactions "+
+		"(default: isolation.level of the client config, or else true for the formats json, hex and base64)")
 	f.StringVarP(&o.print.format, "format", "f", "text", "text (values), raw (no separator), hex, base64, json (one object per line), or a template with %t topic, %p partition, "+
 		"%o offset, %T timestamp, %k key, %v value, %K %S their lengths, %h headers")
 	o.decode.addFlags(s, c)
@@ -152,6 +160,9 @@ type consumer struct {
 	begin map[string]map[int32]int64
 	// ends holds the end offsets for --until-end. A partition is removed when it reaches its end.
 	ends map[string]map[int32]int64
+	// heldBack has the offsets at which open transactions have stopped the command.
+	heldBack  map[topicPartition]int64
+	deletions deletions
 }
 
 func consume(ctx context.Context, s *cli.Session, o consumeOptions) error {
@@ -162,6 +173,8 @@ func consume(ctx context.Context, s *cli.Session, o consumeOptions) error {
 	}
 	o.print.terminal = cli.IsTerminal(s.Out)
 	c := &consumer{s: s, o: o, contact: contact, gapWait: firstGapWait, decoder: decoder{decodeOptions: o.decode, s: s}}
+	c.heldBack = map[topicPartition]int64{}
+	c.deletions = deletions{s: s, positions: map[topicPartition]position{}}
 	c.out = bufio.NewWriterSize(s.BesideProgress(cli.Unescaped(s.Out)), 1<<16)
 	c.search = newSearch(ctx, &c.o.search, &c.decoder)
 	defer c.decoder.close()
@@ -179,6 +192,9 @@ func consume(ctx context.Context, s *cli.Session, o consumeOptions) error {
 		err = checkShareGroup(lookupCtx, admin.NewClient(contact, s.ConnectLimit()), o.shareGroup)
 	}
 	cancel()
+	if err == nil && o.untilEnd && o.committed {
+		err = c.awaitTransactions(ctx)
+	}
 	if o.untilEnd {
 		defer contact.Close()
 	} else {
@@ -188,7 +204,7 @@ func consume(ctx context.Context, s *cli.Session, o consumeOptions) error {
 		return err
 	}
 	if o.untilEnd && len(c.ends) == 0 {
-		return c.reportSearch(ctx)
+		return c.checkResult(ctx, partitions)
 	}
 	opts, err := c.clientOptions(partitions)
 	if err != nil {
@@ -202,14 +218,8 @@ func consume(ctx context.Context, s *cli.Session, o consumeOptions) error {
 	stop()
 	flushErr := c.out.Flush()
 	err = cmp.Or(err, flushErr, c.rejoin.unfinished())
-	if err == nil && c.timedOut {
-		err = c.checkLeaders(partitions)
-	}
-	if err == nil && c.timedOut {
-		err = c.checkEnds(ctx)
-	}
 	if err == nil {
-		err = c.reportSearch(ctx)
+		err = c.checkResult(ctx, partitions)
 	}
 	finishErr := c.finish(ctx) // the member leaves its group after an error too
 	return cmp.Or(err, finishErr)
@@ -261,7 +271,8 @@ func (c *consumer) clientOptions(partitions map[string][]int32) ([]kgo.Opt, erro
 		opts = append(opts, c.rejoin.options()...)
 	}
 	if c.o.group != "" {
-		return append(opts, kgo.ConsumerGroup(c.o.group), kgo.ConsumeTopics(c.o.topics...), kgo.ConsumeResetOffset(start),
+		return append(opts, kgo.ConsumerGroup(c.o.group), kgo.ConsumeTopics(c.o.topics...),
+			kgo.ConsumeStartOffset(start), kgo.OnOffsetsFetched(c.deletions.inherit),
 			kgo.AutoCommitMarks(), kgo.AutoCommitInterval(c.o.commitInterval()), kgo.BlockRebalanceOnPoll()), nil
 	}
 	assigned := map[string]map[int32]kgo.Offset{}
@@ -271,6 +282,7 @@ func (c *consumer) clientOptions(partitions map[string][]int32) ([]kgo.Opt, erro
 			assigned[topic][p] = start
 			if at, ok := c.begin[topic][p]; ok {
 				assigned[topic][p] = kgo.NewOffset().At(at)
+				c.deletions.expect(topic, p, at)
 			}
 		}
 	}

@@ -96,6 +96,9 @@ const (
 	maxMissesPerPoll = 20
 )
 
+// errNotLookedUp is the result of a look-up beyond maxMissesPerPoll.
+var errNotLookedUp = schemas.NoSchema()
+
 // decoder converts keys and values to JSON. It contacts no registry until a record names a schema.
 type decoder struct {
 	decodeOptions
@@ -104,14 +107,15 @@ type decoder struct {
 	// broken is why the registry cannot be used.
 	broken error
 	found  map[schemaRef]foundSchema
-	// poll counts the polls, and misses the unknown schemas in the present one.
-	poll, misses int
+	// poll counts the polls, and misses each subject's unknown schemas in the present one.
+	poll   int
+	misses map[string]int
 	// refreshed means that registry has all schemas of the present poll: they were registered before its records were written.
 	refreshed          bool
 	warned, notedGuess bool
 }
 
-func (d *decoder) beginPoll() { d.poll, d.misses, d.refreshed = d.poll+1, 0, false }
+func (d *decoder) beginPoll() { d.poll, d.misses, d.refreshed = d.poll+1, map[string]int{}, false }
 
 func (d *decoder) close() {
 	if d.registry != nil {
@@ -119,7 +123,7 @@ func (d *decoder) close() {
 	}
 }
 
-// decode converts a key or value. The result is zero for one that is to be printed as it is.
+// decode converts a key or value. The result has no JSON for one that is to be printed as it is.
 func (d *decoder) decode(ctx context.Context, r *kgo.Record, part serde.Part) (serde.Decoded, error) {
 	format, chosen := d.formats[part]
 	if !chosen {
@@ -152,10 +156,14 @@ func (d *decoder) decodeWithSchema(ctx context.Context, r *kgo.Record, part serd
 	if ctx.Err() != nil {
 		return serde.Decoded{}, ctx.Err()
 	}
+	var plain serde.Decoded
+	if found.err != nil && found.err != errNotLookedUp && !registryclient.NotFound(found.err) {
+		plain = serde.Undecoded(frame)
+	}
 	// Any binary value may begin with the byte 1, like a GUID.
 	likelyBinary := part == serde.Key || (ref.ByGUID && !frame.InHeader && found.err != nil)
 	if (likelyBinary && d.broken == nil) || (!d.required && d.warned) {
-		return serde.Decoded{}, nil
+		return plain, nil
 	}
 	f := &cli.Failure{Exit: cli.ExitFailed, Hint: "--decode=false prints the bytes as they are",
 		Message: human.OneLine(fmt.Sprintf("the %s at offset %d of %s-%d cannot be decoded with schema %v: %v", part, r.Offset, r.Topic, r.Partition, ref, err))}
@@ -172,7 +180,7 @@ func (d *decoder) decodeWithSchema(ctx context.Context, r *kgo.Record, part serd
 	if cli.IsTerminal(d.s.Err) {
 		d.s.Note("%s; such records are printed as they are", f.Message)
 	}
-	return serde.Decoded{}, nil
+	return plain, nil
 }
 
 // noteGuess reports the first guess. Only JSON output can mark each one.
@@ -193,8 +201,8 @@ func (d *decoder) find(ctx context.Context, ref schemaRef) foundSchema {
 		return found
 	case d.broken != nil:
 		return foundSchema{err: d.broken}
-	case d.misses >= maxMissesPerPoll && !d.required:
-		return foundSchema{err: schemas.NoSchema()}
+	case d.misses[ref.subject] >= maxMissesPerPoll && !d.required:
+		return foundSchema{err: errNotLookedUp}
 	}
 	v, err := d.fetch(ctx, ref)
 	found = foundSchema{schema: serde.Schema{ID: v.ID, MixedIndexes: v.MixedIndexes}, err: err, poll: d.poll}
@@ -204,7 +212,7 @@ func (d *decoder) find(ctx context.Context, ref schemaRef) foundSchema {
 		tied, _ := d.registry.Ties(ctx, ref.subject, v) // a tie that cannot be confirmed is a guess
 		found.schema.Guessed = !tied
 	case registryclient.NotFound(err):
-		d.misses++
+		d.misses[ref.subject]++
 	case registryclient.Status(err) != http.StatusForbidden: // other schemas may be allowed
 		d.broken = err
 	}

@@ -1,6 +1,7 @@
 package recordcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,33 @@ func (o *consumeOptions) commitInterval() time.Duration {
 		return most
 	}
 	return min(max(o.timeout/4, least), most)
+}
+
+// checkResult fails if the output lacks records that the command was to print.
+func (c *consumer) checkResult(ctx context.Context, partitions map[string][]int32) error {
+	if c.timedOut {
+		if err := c.checkIdle(ctx, partitions); err != nil {
+			return err
+		}
+	}
+	if err := c.reportSearch(ctx); err != nil {
+		return err
+	}
+	return cmp.Or(c.deletions.check(), c.checkTransactions())
+}
+
+// checkIdle looks for other reasons for an idle timeout than that all records were read.
+func (c *consumer) checkIdle(ctx context.Context, partitions map[string][]int32) error {
+	if err := c.checkLeaders(partitions); err != nil {
+		return err
+	}
+	if c.o.untilEnd {
+		return c.checkEnds(ctx)
+	}
+	if err := c.findDeletions(ctx); err != nil || !c.o.committed {
+		return err
+	}
+	return c.findOpenTransactions(ctx, partitions)
 }
 
 // checkLeaders fails if the client's last metadata has no leader for a partition, because an idle timeout then does not
@@ -57,6 +85,10 @@ func (c *consumer) skipGaps(ctx context.Context) map[string]map[int32]error {
 		positions := maps.Clone(c.begin[topic])
 		failed[topic] = browse.SkipGaps(ctx, c.contact, topic, c.o.committed, positions, ends)
 		for p := range ends {
+			if errors.Is(failed[topic][p], browse.ErrDeleted) {
+				c.deletions.resume(topic, p, min(positions[p], ends[p]))
+			}
+			c.deletions.expect(topic, p, positions[p])
 			c.moveTo(topic, p, positions[p])
 		}
 	}

@@ -139,6 +139,7 @@ func (c *consumer) printRecords(fetches kgo.Fetches) error {
 		}
 		return admin.TopicError{Topic: e.Topic, Err: e.Err}
 	}
+	c.observeDeletions(fetches)
 	c.decoder.beginPoll()
 	c.search.beginPoll()
 	records := fetches.Records()
@@ -188,6 +189,7 @@ func (c *consumer) advance(r *kgo.Record) bool {
 		return false
 	}
 	if c.o.search.endsPartition(r) {
+		delete(c.heldBack, topicPartition{r.Topic, r.Partition})
 		c.moveTo(r.Topic, r.Partition, end)
 		return false
 	}
@@ -204,6 +206,11 @@ func (c *consumer) moveTo(topic string, partition int32, offset int64) {
 		return
 	}
 	c.client.PauseFetchPartitions(map[string][]int32{topic: {partition}})
+	c.endPartition(topic, partition)
+}
+
+// endPartition removes a partition from ends.
+func (c *consumer) endPartition(topic string, partition int32) {
 	delete(c.ends[topic], partition)
 	if len(c.ends[topic]) == 0 {
 		delete(c.ends, topic)

@@ -166,13 +166,12 @@ func (s *search) matches(r *kgo.Record) (bool, error) {
 	}
 }
 
-// reportSearch explains an empty result, and fails for a search that was interrupted before its end. Without a search,
-// that is only a warning, since scripts rely on the exit code.
+// reportSearch explains an empty result, and fails if --until-end was interrupted before its end.
 func (c *consumer) reportSearch(ctx context.Context) error {
 	cutShort := ctx.Err() != nil && c.o.untilEnd && !c.done()
 	if !c.o.selects() {
 		if cutShort {
-			cli.Printf(c.s.Err, "warning: interrupted before the end, so the output is incomplete\n")
+			return &cli.Failure{Exit: cli.ExitInterrupted, Message: "interrupted before the end: the output is incomplete"}
 		}
 		return nil
 	}

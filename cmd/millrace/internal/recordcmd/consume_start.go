@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -44,8 +45,8 @@ func (c *consumer) resolveOffsets(ctx context.Context, a *kadm.Client, partition
 		return fmt.Errorf("listing start offsets: %w", err)
 	}
 	end := a.ListEndOffsets
-	if c.o.committed {
-		end = a.ListCommittedOffsets // stop at the last stable offset
+	if c.o.committed && !c.o.untilEnd && strings.HasPrefix(c.o.offset, "-") {
+		end = a.ListCommittedOffsets // count back from the last record that can be read
 	}
 	ends, err := end(ctx, c.o.topics...)
 	if lacksOffsets(ends, err, partitions) {

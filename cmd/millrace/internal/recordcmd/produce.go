@@ -1,7 +1,6 @@
 package recordcmd
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -16,6 +15,7 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/base/human"
+	"millrace/internal/format/serde"
 )
 
 // produceOptions are the flags of produce.
@@ -42,11 +42,10 @@ type produceOptions struct {
 	// keepPartition makes JSON records go to their own partition. partitions is then the topic's count, or 0 if unknown.
 	keepPartition bool
 	partitions    int
-	// text and dropCR are set for a validated file: it is text, and its lines end in CRLF. lastEnds reports whether the last line
-	// read ended in a newline.
-	text, dropCR, lastEnds bool
-	expiry                 *expiryWarning
-	warnings               inputWarnings
+	// text is set for a validated file, whose encoding is detected.
+	text     bool
+	lineEnds lineEnds
+	expiry   *expiryWarning
 }
 
 // lineBytesMax limits an input line, far above any broker's default record size.
@@ -61,10 +60,17 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 		Short:      "Write records from the arguments, or one per input line",
 		Long: "Write records to a topic: one per VALUE, or else one per line of standard input or --file. The command exits when all " +
 			"records are acknowledged, and fails if any is not.\n\n" +
-			"A file is validated before anything is written, and may be UTF-8 or UTF-16. Carriage returns are stripped if every line " +
-			"ends in CRLF. From a pipe they are kept, with a warning; --whole keeps every byte.\n\n" +
+			"A file is validated before anything is written, and may be UTF-8 or UTF-16. " +
+			"Lines end in LF or CRLF. Input whose lines end in CR alone is refused, and so is binary data that ends " +
+			"in CR, unless all lines of a file do. --keep-cr makes every CR a part of its record, " +
+			"and --whole keeps every byte.\n\n" +
+			"With --key-delimiter, empty lines are skipped. A key that is a JSON object or array may contain the " +
+			"delimiter; one in quotes that contains it is refused, unless --key-schema is given.\n\n" +
 			"With --format json, empty lines are skipped, and a record that names a partition goes to it. --partition overrides that; " +
-			"--partition -1 distributes the records anew.\n\n" +
+			"--partition -1 distributes the records anew. " +
+			"Each line needs a value, which is null for a tombstone. " +
+			"A timestamp is a date with a time, or Unix milliseconds. A record is refused if the destination's " +
+			"schema does not decode it to its keyDecoded and valueDecoded.\n\n" +
 			"With --schema, each value is JSON, and is written in a schema's encoding with its id; empty lines are skipped. Alone, the flag " +
 			"means the latest version of the subject TOPIC-value. It can name a SUBJECT[:VERSION], an id, or a file, which is registered " +
 			"under TOPIC-value.",
@@ -111,6 +117,7 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 	cli.AcceptTime(f.Lookup("timestamp"))
 	f.Int64Var(&o.expect, "expect", 0, "write all records as one batch, and only if the partition's next offset is this `offset`")
 	f.BoolVar(&o.whole, "whole", false, "write the whole input as one record instead of one per line")
+	f.BoolVar(&o.lineEnds.keepCR, "keep-cr", false, "end lines only at LF, and keep carriage returns in the records")
 	f.DurationVar(&o.timeout, "timeout", 30*time.Second, "how long a record may wait for its acknowledgement")
 	o.schemas.addFlags(s, c)
 	return c
@@ -214,7 +221,7 @@ func (o *produceOptions) parse(line []byte) (*kgo.Record, error) {
 	if o.format == "json" {
 		r, err := recordOfJSON(line, &o.schemas)
 		if err == nil {
-			o.warnings.checkValue(line, r)
+			err = requireValue(line, r)
 		}
 		return r, err
 	}
@@ -222,10 +229,10 @@ func (o *produceOptions) parse(line []byte) (*kgo.Record, error) {
 	if o.hasKey {
 		key = []byte(o.key)
 	}
-	if d := strings.ReplaceAll(o.delimiter, `\t`, "\t"); d != "" {
-		var ok bool
-		if key, line, ok = bytes.Cut(line, []byte(d)); !ok {
-			return nil, fmt.Errorf("no key delimiter %q in the record %.60q", d, key)
+	if o.delimiter != "" {
+		var err error
+		if key, line, err = serde.CutKey(line, o.keyDelimiter(), o.schemas.key.parsed != nil); err != nil {
+			return nil, err
 		}
 	}
 	key, err := o.decode("key", key)
@@ -251,7 +258,6 @@ func (o *produceOptions) loadLimits(ctx context.Context, s *cli.Session) (int32,
 
 func produce(ctx context.Context, s *cli.Session, o produceOptions, values []string, opts []kgo.Opt) error {
 	s.Timeout = o.timeout
-	o.warnings.out = s.Err
 	largest, err := o.loadLimits(ctx, s)
 	if err != nil {
 		return err
@@ -259,6 +265,10 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 	defer o.expiry.finish(ctx, o.topic)
 	if err := o.schemas.load(ctx, s, o.topic); err != nil {
 		return err
+	}
+	if !o.schemas.allowMismatch {
+		o.schemas.check = newSchemaCheck(ctx, s, o.topic)
+		defer o.schemas.check.decoder.close()
 	}
 	if o.keepPartition {
 		o.partitions = countPartitions(ctx, s, o.topic)

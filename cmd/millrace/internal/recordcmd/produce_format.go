@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"io"
 	"strconv"
-	"time"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -50,7 +49,7 @@ type jsonInput struct {
 	Topic       *string            `json:"topic"`
 	Partition   *int32             `json:"partition"`
 	Offset      *int64             `json:"offset"`
-	Timestamp   *time.Time         `json:"timestamp"`
+	Timestamp   serde.Timestamp    `json:"timestamp"`
 	Key         *string            `json:"key"`
 	KeyBase64   *string            `json:"keyBase64"`
 	Value       *string            `json:"value"`
@@ -94,13 +93,22 @@ func recordOfJSON(line []byte, schemas *encoders) (*kgo.Record, error) {
 		}
 		r.Headers = append(r.Headers, header)
 	}
-	if in.Timestamp != nil {
-		r.Timestamp = *in.Timestamp
-	}
-	if err := schemas.key.choose(r, in.KeyDecoded, in.KeySchemaID, in.KeyMessage); err != nil {
+	r.Timestamp = in.Timestamp.Time
+	key := sourceView{in.KeySchemaID, in.KeyDecoded, in.KeyMessage, in.KeySchemaGuessed, in.KeyFormat}
+	if err := schemas.key.choose(r, key, schemas.check); err != nil {
 		return nil, err
 	}
-	return r, schemas.value.choose(r, in.ValueDecoded, in.ValueSchemaID, in.ValueMessage)
+	value := sourceView{in.ValueSchemaID, in.ValueDecoded, in.ValueMessage, in.ValueSchemaGuessed, in.ValueFormat}
+	return r, schemas.value.choose(r, value, schemas.check)
+}
+
+// requireValue refuses a JSON record that is null only because its line has no value, since null deletes the key.
+func requireValue(line []byte, r *kgo.Record) error {
+	var fields struct{ Value json.RawMessage }
+	if r.Value != nil || (json.Unmarshal(line, &fields) == nil && fields.Value != nil) {
+		return nil
+	}
+	return fmt.Errorf(`the record %.60q has no "value"; write "value":null for a tombstone, which deletes its key`, line)
 }
 
 // checkUnicode rejects well-formed JSON in which decoding would replace characters by U+FFFD, and so make different
@@ -141,17 +149,21 @@ func headerOfJSON(h serde.JSONHeader) (kgo.RecordHeader, error) {
 }
 
 // choose replaces the exact bytes of a key or value with its decoded form if that is to be encoded, and notes what the form lacks.
-func (e *encoder) choose(r *kgo.Record, decoded []byte, id int32, message string) error {
+// Bytes that stay must pass the check.
+func (e *encoder) choose(r *kgo.Record, source sourceView, check *schemaCheck) error {
 	e.line = lineSource{}
-	exact := e.part.Of(r)
+	exact, decoded, message := e.part.Of(r), source.decoded, source.message
 	if decoded != nil && e.parsed == nil && exact == nil {
 		return fmt.Errorf("the record has only %sDecoded, which needs a schema to encode it: see --schema and --key-schema", e.part)
 	}
-	if decoded == nil || e.parsed == nil {
+	if e.parsed == nil {
+		return check.verify(r, e.part, source)
+	}
+	if decoded == nil {
 		return nil
 	}
 	e.line = lineSource{decoded: true, message: message}
-	if frame, ok := e.part.Frame(r); ok && id == e.id {
+	if frame, ok := e.part.Frame(r); ok && source.id == e.id {
 		d, err := serde.Schema{Schema: e.parsed}.DecodeFrame(frame, e.options)
 		if err == nil && e.options.Message == "" && (message == "" || message == d.Message) && serde.SameJSON(d.JSON, decoded) {
 			e.line.unchanged = schema.Frame(e.id, frame.Payload())

@@ -54,14 +54,15 @@ func recordSource(ctx context.Context, s *cli.Session, o *produceOptions, values
 		s.Note("one record per line; end with %s", endOfInput())
 	}
 	input.lines = !o.whole
+	o.lineEnds.json = o.format == "json" || o.schemas.value.parsed != nil
 	if file == nil || !isRegular(file) {
 		in := s.In
 		if file != nil {
 			in = file
 			// PowerShell, cmd and the console end every line with CRLF.
-			o.dropCR = runtime.GOOS == "windows"
+			o.lineEnds.crlf = runtime.GOOS == "windows"
 		}
-		input.next = o.warnOfLineEnds(o.reader(in))
+		input.next = o.trimmed(o.reader(in))
 		return input, nil
 	}
 	start, err := file.Seek(0, io.SeekCurrent)
@@ -76,7 +77,7 @@ func recordSource(ctx context.Context, s *cli.Session, o *produceOptions, values
 		return nil, err
 	}
 	counted := &countedFile{File: file}
-	input.next, input.fraction = o.warnOfLineEnds(o.reader(counted)), counted.fraction
+	input.next, input.fraction = o.trimmed(o.reader(counted)), counted.fraction
 	return input, nil
 }
 
@@ -93,34 +94,32 @@ func isRegular(f *os.File) bool {
 	return err == nil && st.Mode().IsRegular()
 }
 
-// checkFile reads every line as it will be written, and finds out whether all of them end in CRLF.
+// checkFile reads every line as it will be written.
 func (o *produceOptions) checkFile(ctx context.Context, file *os.File, largest int32) error {
 	o.text = true
 	next := o.reader(file)
-	ends := 0 // lines that end in CR
-	for number := 1; ; number++ {
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
+	refuse := func(number int, cause error) error {
+		return &cli.Failure{Exit: cli.ExitFailed, Hint: "nothing was written",
+			Message: fmt.Sprintf("line %d of %s: %v", number, cmp.Or(o.file, "the input"), cause)}
+	}
+	var survey crlfSurvey
+	for number := 1; ctx.Err() == nil; number++ {
 		line, err := next()
 		if errors.Is(err, io.EOF) {
-			// A last line without a newline has no CR.
-			last := number - 1
-			o.dropCR = ends > 0 && (ends == last || (ends == last-1 && !o.lastEnds))
+			if !survey.settled(o.lineEnds.lastHasLF) {
+				return refuse(survey.doubtful, errBinaryCR)
+			}
+			o.lineEnds.crlf = true
 			return nil
 		}
 		if err == nil {
-			if bytes.HasSuffix(line, []byte("\r")) && o.lastEnds {
-				ends++
-				line = line[:len(line)-1]
-			}
-			err = o.checkLine(line, largest)
+			err = o.checkLine(survey.add(&o.lineEnds, line), largest)
 		}
 		if err != nil {
-			return &cli.Failure{Exit: cli.ExitFailed, Message: fmt.Sprintf("line %d of %s: %v", number, cmp.Or(o.file, "the input"), err),
-				Hint: "nothing was written"}
+			return refuse(number, err)
 		}
 	}
+	return ctx.Err()
 }
 
 // checkLine checks that a line parses, and fits the topic's size limit.
@@ -161,19 +160,10 @@ func (o *produceOptions) reader(in io.Reader) func() ([]byte, error) {
 	}
 	scanner := bufio.NewScanner(in)
 	scanner.Buffer(make([]byte, 1<<16), lineBytesMax)
-	scanner.Split(o.splitLines)
-	first := true
+	scanner.Split(o.lineEnds.split())
 	return func() ([]byte, error) {
 		if scanner.Scan() {
-			line := scanner.Bytes()
-			if first {
-				o.warnings.checkFirstLine(line)
-				first = false
-			}
-			if o.dropCR {
-				line = bytes.TrimSuffix(line, []byte("\r"))
-			}
-			return bytes.Clone(line), nil
+			return bytes.Clone(scanner.Bytes()), nil
 		}
 		if err := scanner.Err(); err != nil {
 			if errors.Is(err, bufio.ErrTooLong) {
@@ -183,19 +173,6 @@ func (o *produceOptions) reader(in io.Reader) func() ([]byte, error) {
 		}
 		return nil, io.EOF
 	}
-}
-
-// splitLines is bufio.ScanLines, except that it keeps carriage returns.
-func (o *produceOptions) splitLines(data []byte, atEOF bool) (int, []byte, error) {
-	if i := bytes.IndexByte(data, '\n'); i >= 0 {
-		o.lastEnds = true
-		return i + 1, data[:i], nil
-	}
-	if atEOF && len(data) > 0 {
-		o.lastEnds = false
-		return len(data), data, nil
-	}
-	return 0, nil, nil
 }
 
 // bomReader decodes text only if it begins with a byte-order mark. A pipe may carry arbitrary bytes, so zeros are no evidence

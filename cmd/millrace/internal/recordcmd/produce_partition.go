@@ -1,7 +1,6 @@
 package recordcmd
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -58,11 +57,6 @@ func countPartitions(ctx context.Context, s *cli.Session, topic string) int {
 	defer c.Close()
 	topics, _ := kadm.NewClient(c).ListTopicsWithInternal(ctx, topic) // producing reports the error
 	return len(topics[topic].Partitions)
-}
-
-// skips reports whether a line holds no record. Unless it must be JSON, an empty line is an empty value.
-func (o *produceOptions) skips(line []byte) bool {
-	return (o.format == "json" || (o.schemas.value.parsed != nil && !o.emptyNull)) && len(bytes.TrimSpace(line)) == 0
 }
 
 // keepingPartitioner keeps the partition of records that have one, and is the client's default partitioner for the others.

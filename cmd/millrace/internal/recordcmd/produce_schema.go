@@ -64,6 +64,9 @@ func (e *encoder) bare() string { return e.part.Subject("TOPIC") }
 type encoders struct {
 	key, value encoder
 	avroJSON   bool
+	// check is nil with allowMismatch.
+	check         *schemaCheck
+	allowMismatch bool
 }
 
 func (o *encoders) addFlags(s *cli.Session, c *cobra.Command) {
@@ -74,6 +77,8 @@ func (o *encoders) addFlags(s *cli.Session, c *cobra.Command) {
 	f.StringVar(&o.value.options.Message, "message", "", "full `name` of the values' Protobuf message (default: the schema's first)")
 	f.StringVar(&o.key.options.Message, "key-message", "", "the same `name` for the keys")
 	f.BoolVar(&o.avroJSON, "avro-json", false, `read Avro's JSON encoding, in which a union is {"int":3}`)
+	f.BoolVar(&o.allowMismatch, allowMismatchFlag, false,
+		"write the bytes of JSON records even if their schema ids mean another schema here, or none")
 	s.RegistryFlag(c)
 }
 

@@ -7,7 +7,6 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -65,18 +64,18 @@ type recordHeader struct {
 
 // recordDetail is the data of record.html.
 type recordDetail struct {
-	Topic         string         `json:"topic"`
-	Partition     int32          `json:"partition"`
-	Offset        int64          `json:"offset"`
-	Timestamp     time.Time      `json:"timestamp"`
-	LogAppendTime bool           `json:"logAppendTime"`
-	ProducerID    int64          `json:"producerId"`
-	Transactional bool           `json:"transactional"`
-	Compression   string         `json:"compression"`
-	Key           browse.Content `json:"key"`
-	Value         browse.Content `json:"value"`
-	Headers       []recordHeader `json:"headers"`
-	HeaderCount   int            `json:"headerCount"`
+	Topic         string          `json:"topic"`
+	Partition     int32           `json:"partition"`
+	Offset        int64           `json:"offset"`
+	Timestamp     serde.Timestamp `json:"timestamp"`
+	LogAppendTime bool            `json:"logAppendTime"`
+	ProducerID    int64           `json:"producerId"`
+	Transactional bool            `json:"transactional"`
+	Compression   string          `json:"compression"`
+	Key           browse.Content  `json:"key"`
+	Value         browse.Content  `json:"value"`
+	Headers       []recordHeader  `json:"headers"`
+	HeaderCount   int             `json:"headerCount"`
 
 	Format  string   `json:"-"`
 	Formats []option `json:"-"`
@@ -117,7 +116,8 @@ func (q *request) describeRecord(r *kgo.Record, f *form) recordDetail {
 	as, formats := browse.Format(f.value("format")), q.readFormats(f, r.Topic)
 	decoder, codecs := q.schemas.Decoder(q.user), map[uint8]string{0: "none", 1: "gzip", 2: "snappy", 3: "lz4", 4: "zstd"}
 	d := recordDetail{
-		Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp.UTC(), LogAppendTime: r.Attrs.TimestampType() == 1,
+		Topic: r.Topic, Partition: r.Partition, Offset: r.Offset,
+		Timestamp: serde.Timestamp{Time: r.Timestamp.UTC()}, LogAppendTime: r.Attrs.TimestampType() == 1,
 		ProducerID: r.ProducerID, Transactional: r.Attrs.IsTransactional(), Compression: codecs[r.Attrs.CompressionType()],
 		Key:     browse.Decode(q.ctx, decoder, r, serde.Key, formats.Key, shownBytes),
 		Value:   browse.Decode(q.ctx, decoder, r, serde.Value, formats.Value, shownBytes),
@@ -128,7 +128,7 @@ func (q *request) describeRecord(r *kgo.Record, f *form) recordDetail {
 	}
 	if len(r.Key) > 0 && len(r.Key) <= 1024 {
 		search := formatValues(formats)
-		search["key"], search["partition"] = []string{string(r.Key)}, []string{fmt.Sprint(r.Partition)}
+		search["key"] = []string{string(r.Key)}
 		if text(string(r.Key)) != string(r.Key) || d.Key.Chosen != "" {
 			search["key"], search["hexkey"] = []string{fmt.Sprintf("%x", r.Key)}, []string{"on"}
 		}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -31,7 +32,7 @@ func exportRecords(q *request, k admin.Client) (*page, error) {
 		return nil, err
 	}
 	defer endStream()
-	s.Cursor = nil
+	s.Cursor, s.Committed = nil, false // Export itself leaves out what is not committed
 	switch s.Start {
 	case browse.End:
 		return nil, &problem{http.StatusBadRequest, "a live search has no end to export", "choose another start"}
@@ -48,8 +49,14 @@ func exportRecords(q *request, k admin.Client) (*page, error) {
 		matching = registry.OnStale(stream, func() { end(errStaleSchemas) })
 	}
 	file, decoder := &exportFile{w: q.w, topic: s.Topic}, q.schemas.Decoder(q.user)
+	var stale atomic.Bool
+	decoding := registry.OnStale(stream, func() { stale.Store(true) })
+	mayExist := func(err error) bool {
+		e, ok := errors.AsType[*registry.Error](err)
+		return ok && (e.Status != http.StatusNotFound || stale.Load())
+	}
 	err = search.Export(matching, func(r *kgo.Record) error {
-		return file.add(browse.NewJSONRecord(stream, decoder, r, s.Formats))
+		return file.add(browse.NewJSONRecord(decoding, decoder, r, s.Formats, mayExist))
 	})
 	if err != nil && stream.Err() != nil {
 		err = context.Cause(stream)

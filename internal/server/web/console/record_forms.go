@@ -205,6 +205,9 @@ func (q *request) uploadedRecords(f *form, t *admin.Topic) ([]*kgo.Record, error
 		value, err := encode(data)
 		return []*kgo.Record{{Topic: t.Name, Partition: partition, Value: value}}, err
 	}
+	if serde.HasCRLines(bytes.TrimSuffix(data, []byte("\n"))) {
+		return nil, errors.New("the lines end in CR alone; save the file with LF or CRLF")
+	}
 	if err := q.lease.Await(q.ctx, rest.RecordCost*min(bytes.Count(data, []byte("\n")), maxFileRecords)); err != nil {
 		return nil, err
 	}
@@ -217,10 +220,10 @@ func (q *request) uploadedRecords(f *form, t *admin.Topic) ([]*kgo.Record, error
 		if len(records) == maxFileRecords {
 			return nil, fmt.Errorf("the file has more than %s; use `millrace produce`", count(maxFileRecords, "record"))
 		}
-		r, found := &kgo.Record{Topic: t.Name, Partition: partition}, true
+		r := &kgo.Record{Topic: t.Name, Partition: partition}
 		if len(separator) > 0 {
-			if r.Key, line, found = bytes.Cut(line, separator); !found {
-				return nil, fmt.Errorf("line %d has no key separator", n)
+			if r.Key, line, err = serde.CutKey(line, separator, false); err != nil {
+				return nil, fmt.Errorf("line %d: %w", n, err)
 			}
 		}
 		if r.Value, err = encode(line); cmp.Or(err, q.ctx.Err()) != nil {

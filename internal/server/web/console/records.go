@@ -15,7 +15,6 @@ import (
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
 	"millrace/internal/client/browse"
-	"millrace/internal/format/serde"
 	"millrace/node/access"
 )
 
@@ -70,7 +69,6 @@ func searchForm() *form {
 		{Name: "filter", Label: "Filter", Placeholder: `value.total > 100 && key.startsWith("eu-")`},
 		formats[0],
 		{Name: "hexkey", Label: "The key is given in hex", Type: "checkbox"},
-		{Name: "everywhere", Label: "Look for the key in all partitions", Type: "checkbox"},
 		{Name: "committed", Label: "Hide aborted and open transactions", Type: "checkbox"},
 		{Name: "contains", Label: "Contains", Placeholder: "A word or phrase"},
 		formats[1], formats[2],
@@ -81,8 +79,6 @@ func searchForm() *form {
 type recordSearch struct {
 	browse.Query
 	form *form
-	// byKey means that the key has chosen the partition.
-	byKey bool
 	// wordInFilter means that the filter is no expression, and is searched for as text.
 	wordInFilter bool
 }
@@ -108,12 +104,8 @@ func (q *request) parseSearch(t *admin.Topic) recordSearch {
 	}
 	s.Key, err = parseKey(f.value("key"), f.value("hexkey") != "", s.Formats.Key)
 	check("key")
-	// The two forms of a UUID hash to different partitions.
-	everywhere := f.value("everywhere") != "" || s.Formats.Key == browse.Format(serde.UUID)
 	if p := f.integer("partition", 0, int64(len(t.Partitions)-1), -1); p >= 0 {
 		s.Partitions = []int32{int32(p)}
-	} else if s.byKey = s.Key != nil && !everywhere && len(t.Partitions) > 1; s.byKey {
-		s.Partitions = []int32{browse.KeyPartition(s.Key, len(t.Partitions))}
 	}
 	s.parseConditions()
 	if q.query.Has("cursor") {
@@ -252,9 +244,6 @@ type recordList struct {
 	Records []browse.Match `json:"records"`
 	searchProgress
 	Form *form `json:"form"`
-	// KeyPartition is the only partition that was searched for the key, and Everywhere the search in all.
-	KeyPartition *int32 `json:"keyPartition,omitempty"`
-	Everywhere   string `json:"-"`
 	// Formats is the query string of the links to single records.
 	Formats string `json:"-"`
 	// Export is the query string of the download.
@@ -282,9 +271,6 @@ func listRecords(q *request, k admin.Client) (*page, error) {
 	s := q.parseSearch(t)
 	list := &recordList{Topic: t.Name, Records: []browse.Match{}, Form: s.form, Live: s.Start == browse.End, Selective: s.Selective(), MayProduce: q.mayProduce(t)}
 	list.Formats, list.Export = formatQuery(s.Formats), s.address("from", string(s.Start))
-	if s.byKey && s.form.valid() {
-		list.KeyPartition, list.Everywhere = &s.Partitions[0], s.address("everywhere", "on")
-	}
 	if s.form.valid() {
 		if err := q.fillList(list, s); err != nil {
 			s.form.fail(searchProblem(err))

@@ -20,7 +20,9 @@ func records() api {
 				parameters: "key partition tombstone schema key_schema message If-Match", optionalBody: true,
 				body:     content(node{bytes: binary, lines: ref("Record")}),
 				response: content(node{jsonType: ref("Written"), lines: node{"oneOf": []node{ref("Written"), ref("Error")}}}),
-				headers:  node{"ETag": etag, "Failed-Records": responseHeader("For NDJSON. It is a trailer if the response began before the body ended.")}},
+				headers: node{"ETag": etag, "Failed-Records": responseHeader("For NDJSON. It is a trailer if the response " +
+					"began before the body ended. " +
+					"If a record fails after the status 200, the response is aborted after its last line.")}},
 			{pattern: "GET /t/{topic}", id: "consume", summary: "Read a page, or server-sent events",
 				parameters: "from partition max wait raw key_format format array isolation group Last-Event-ID",
 				response: content(node{jsonType: list(ref("Record")), lines: ref("Record"),

@@ -61,13 +61,18 @@ func (w *writer) readItem(in *lineReader) *item {
 	return it
 }
 
+// endsUpload reports whether the item's error is one after which no further line is read.
+func (it *item) endsUpload() bool {
+	return it.err != nil && explain(it.err).Status == http.StatusServiceUnavailable
+}
+
 // readAhead sends the body's items until that ends or fails, or stop is closed. After batchBytes it sends nil, and waits until the
 // receiver has taken that and sends on resume.
 func (w *writer) readAhead(items chan<- *item, resume, stop <-chan struct{}) {
 	defer close(items)
 	in, size := w.newLineReader(), 0
 	for it := w.readItem(in); it != nil; it = w.readItem(in) {
-		last := it.err != nil && explain(it.err).Status == http.StatusServiceUnavailable
+		last := it.endsUpload()
 		size += it.size()
 		items <- it
 		if last {
@@ -109,7 +114,7 @@ func (w *writer) upload() error {
 	if !complete {
 		out.add(&item{number: out.last + 1, err: refuse(http.StatusServiceUnavailable, "the upload ends after a failure; nothing from this line on was written")})
 	}
-	out.finish()
+	out.finish(complete && !out.cutOff)
 	return nil
 }
 
@@ -162,13 +167,17 @@ type outcomes struct {
 	buffer  []byte
 	// streaming ends the holding back. begun is set once the status has been sent.
 	streaming, begun bool
+	// refused means that the status reports a failure.
+	refused bool
+	// cutOff means that the last record has failed in a way that ends the reading of the body.
+	cutOff bool
 	// last is the number of the last record.
 	last, failed int
 	firstFailure *failure
 }
 
 func (o *outcomes) add(it *item) {
-	o.buffer, o.last = it.appendOutcome(o.buffer), it.number
+	o.buffer, o.last, o.cutOff = it.appendOutcome(o.buffer), it.number, it.endsUpload()
 	if it.err != nil {
 		o.failed++
 		o.firstFailure = cmp.Or(o.firstFailure, explain(it.err))
@@ -181,6 +190,7 @@ func (o *outcomes) write() error {
 		o.begun = true
 		h.Set("Content-Type", linesType)
 		if o.firstFailure != nil {
+			o.refused = true
 			o.firstFailure.setRetryAfter(h)
 			o.w.WriteHeader(o.firstFailure.Status)
 		}
@@ -202,8 +212,12 @@ func (o *outcomes) flush() error {
 	return o.control.Flush()
 }
 
-// finish sends the number of failures as a header, or as a trailer if the response has begun.
-func (o *outcomes) finish() {
+// finish sends the number of failures as a header, or as a trailer if the response has begun. It aborts a response
+// whose status has missed them.
+func (o *outcomes) finish(bodyRead bool) {
 	o.w.Header().Set(failedField, strconv.Itoa(o.failed))
 	_ = o.write() // it fails only if the client has left
+	if o.failed > 0 && !o.refused {
+		rest.AbortUpload(o.w, bodyRead)
+	}
 }

@@ -183,9 +183,8 @@ func (q *produceRequest) record(topic string) (*kgo.Record, error) {
 			return nil, rest.Errorf(400, "partition_id must not be negative")
 		}
 	}
-	// The client counts in nanoseconds.
-	if !r.Timestamp.IsZero() && (r.Timestamp.Unix() < 0 || r.Timestamp.Year() > 2261) {
-		return nil, rest.Errorf(400, "timestamp must be between 1970 and 2261")
+	if !r.Timestamp.IsZero() && r.Timestamp.Unix() < 0 {
+		return nil, rest.Errorf(400, "timestamp must not be before 1970")
 	}
 	for _, h := range q.Headers {
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Name, Value: h.Value})

@@ -47,6 +47,8 @@ type item struct {
 	record     *kgo.Record
 	key, value *responseData
 	err        error
+	// last means that the rest of the body cannot be read after err.
+	last bool
 	// drained is closed once the item is answered; the reader waits for it after batchBytes.
 	drained chan struct{}
 }
@@ -94,23 +96,41 @@ func (p producer) produce(c *call) (any, error) {
 	}()
 	c.w.Header().Set("Content-Type", contentType)
 	c.w.Header().Set("X-Accel-Buffering", "no")
-	out, answered := bufio.NewWriter(c.w), false
+	out := bufio.NewWriter(c.w)
+	var tally streamTally
 	for first := range items {
 		batch := []item{first}
 		for n := len(items); n > 0; n-- {
 			batch = append(batch, <-items)
 		}
-		answered = true
-		if c.write(batch, json.NewEncoder(out)) != nil || out.Flush() != nil || control.Flush() != nil {
+		failure := c.write(batch, json.NewEncoder(out), &tally)
+		if out.Flush() != nil || control.Flush() != nil || failure != nil {
+			tally.cutOff = true
 			_ = control.SetReadDeadline(time.Now()) // ends the reader
 			break
 		}
 	}
-	if !answered && c.ContentLength >= 0 {
+	if tally.objects == 0 && c.ContentLength >= 0 {
 		return nil, rest.Errorf(400, "the body has no record")
+	}
+	if tally.incomplete(c.ContentLength < 0) {
+		rest.AbortUpload(c.w, !tally.cutOff)
 	}
 	c.status = 0
 	return nil, nil
+}
+
+// streamTally counts the objects of a body that were answered.
+type streamTally struct {
+	objects, failed int
+	// cutOff means that the rest of the body was not read.
+	cutOff bool
+}
+
+// incomplete reports whether the response must not end as a success. Confluent's clients expect 200 and an error_code
+// for a single object, and for each object of a body of known length.
+func (t streamTally) incomplete(chunked bool) bool {
+	return t.objects > 1 && t.failed > 0 && (chunked || t.cutOff)
 }
 
 func (p producer) read(ctx context.Context, c *call, topic *rest.Topic, items chan<- item) {
@@ -132,6 +152,7 @@ func (p producer) read(ctx context.Context, c *call, topic *rest.Topic, items ch
 			// After a syntax or read error, the start of the next object is unknown.
 			_, syntax := errors.AsType[*json.SyntaxError](err)
 			it.err, more = rest.BadJSON(err, 400), !syntax && d.InputOffset() > start
+			it.last = !more
 		} else if it.record, it.err = q.record(*topic.Topic); it.err == nil {
 			var errs [3]error
 			errs[0] = c.checkPartition(topic, it.record.Partition)
@@ -166,7 +187,7 @@ func (c *call) checkPartition(t *rest.Topic, partition int32) error {
 }
 
 // write produces a batch and reports each item.
-func (c *call) write(batch []item, out *json.Encoder) error {
+func (c *call) write(batch []item, out *json.Encoder, tally *streamTally) error {
 	var records []*kgo.Record
 	for _, it := range batch {
 		if it.err == nil {
@@ -187,7 +208,10 @@ func (c *call) write(batch []item, out *json.Encoder) error {
 			answer = report{200, c.id, r.Topic, r.Partition, r.Offset, r.Timestamp.UTC().Format("2006-01-02T15:04:05.999Z"), it.key, it.value}
 		} else {
 			answer = rest.Explain(it.err)
+			tally.failed++
 		}
+		tally.objects++
+		tally.cutOff = it.last
 		if err := out.Encode(answer); err != nil {
 			return err
 		}
