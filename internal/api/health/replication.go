@@ -39,6 +39,8 @@ type Check struct {
 	Full []int32
 	// Usable are the brokers that are up, and neither stopping nor withdrawn.
 	Usable []int32
+	// leaderless are the partitions that AddPartition has found offline.
+	leaderless []TopicPartition
 }
 
 // TopicPartition names a partition.
@@ -144,6 +146,7 @@ func (h *Check) AddPartition(name TopicPartition, r Redundancy, replicas, minInS
 	switch {
 	case !r.Led:
 		name.AddTo(&h.Problems, offline)
+		h.leaderless = append(h.leaderless, name)
 	case len(r.InSync) < minInSync:
 		name.AddTo(&h.Problems, underMinISR)
 	case len(r.InSync) < replicas:
@@ -196,6 +199,8 @@ func (name TopicPartition) AddTo(list *[]Problem, p Problem) {
 	at := &(*list)[i]
 	at.Partitions++
 	if len(at.Examples) < MaxExamples {
-		at.Examples = append(at.Examples, fmt.Sprintf("%s-%d", name.Topic, name.Index))
+		at.Examples = append(at.Examples, name.label())
 	}
 }
+
+func (name TopicPartition) label() string { return fmt.Sprintf("%s-%d", name.Topic, name.Index) }

@@ -37,6 +37,10 @@ func (s *Service) describeHealth(c *core.Request, a *wire.DescribeClusterRespons
 	if failed.Error == wire.ErrNone { // a stale image may lack a takeover or a declared loss
 		c.Blocked(func() { s.explainOffline(h, image) })
 	}
+	h.ListOfflineOnce(func(p health.TopicPartition) []int32 {
+		t, _ := image.Topic(p.Topic)
+		return t.Partitions[p.Index].Replicas
+	})
 	h.Warnings = health.Shorten(slices.DeleteFunc(h.Warnings, func(p Problem) bool { return !visible(c, p.Subject) }))
 	for i, p := range h.Warnings {
 		if topic := p.Subject.Topic; topic != "" && !c.Allowed(core.OnTopic(access.Describe, topic)) {
