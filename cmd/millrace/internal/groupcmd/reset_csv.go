@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -12,7 +13,8 @@ import (
 )
 
 // parsePlan reads CSV rows of topic,partition,offset, or with a group in front; those of other groups are left out. It accepts
-// what spreadsheets save: quotes, semicolons or tabs, a header row and empty rows.
+// what spreadsheets save: quotes, semicolons or tabs, trailing separators, empty rows, and a header row, which
+// may name the columns in any order.
 func parsePlan(text, group string) (map[string]map[int32]int64, error) {
 	if first, rest, _ := strings.Cut(text, "\n"); len(strings.TrimSpace(first)) == len("sep=;") && strings.HasPrefix(first, "sep=") {
 		text = "\n" + rest // Excel's declaration of the separator
@@ -20,6 +22,7 @@ func parsePlan(text, group string) (map[string]map[int32]int64, error) {
 	r := newCSVReader(text, separatorOf(text))
 	wanted := map[string]map[int32]int64{}
 	rows := 0
+	var order []int
 	for {
 		f, err := nextRow(r)
 		if errors.Is(err, io.EOF) {
@@ -33,8 +36,16 @@ func parsePlan(text, group string) (map[string]map[int32]int64, error) {
 		if len(f) != 3 && len(f) != 4 {
 			return nil, fmt.Errorf("line %d has %s", line, human.Count(len(f), "field"))
 		}
-		header := rows == 1 && strings.EqualFold(f[len(f)-2], "partition")
-		if header || (len(f) == 4 && f[0] != strings.TrimSpace(group)) {
+		if rows == 1 && isHeader(f) {
+			if order, err = columnOrder(f); err != nil {
+				return nil, fmt.Errorf("line %d: %w", line, err)
+			}
+			continue
+		}
+		if f, err = reorder(f, order); err != nil {
+			return nil, fmt.Errorf("line %d %w", line, err)
+		}
+		if len(f) == 4 && f[0] != strings.TrimSpace(group) {
 			continue
 		}
 		if err := addOffset(wanted, f[len(f)-3:]); err != nil {
@@ -45,6 +56,53 @@ func parsePlan(text, group string) (map[string]map[int32]int64, error) {
 		return nil, fmt.Errorf("no offsets for group %s in %s", group, human.Count(rows, "line"))
 	}
 	return wanted, nil
+}
+
+// isHeader reports whether a row names columns. A row of data has a number, even if its topic is named "partition".
+func isHeader(row []string) bool {
+	isNumber := func(field string) bool {
+		_, err := strconv.ParseInt(field, 10, 64)
+		return err == nil
+	}
+	return columnOf(row, "partition") >= 0 && !slices.ContainsFunc(row, isNumber)
+}
+
+// columnOf returns the position of the first column whose name has a word, or -1.
+func columnOf(header []string, word string) int {
+	return slices.IndexFunc(header, func(name string) bool { return strings.Contains(strings.ToLower(name), word) })
+}
+
+// columnOrder returns the positions of the group, if there are four columns, and of topic, partition and offset. A
+// column without a known name must be in its usual position, since any other would be a guess.
+func columnOrder(header []string) ([]int, error) {
+	words := []string{"group", "topic", "partition", "offset"}
+	var order []int
+	for usual, word := range words[len(words)-len(header):] {
+		at := columnOf(header, word)
+		if at < 0 {
+			at = usual
+		}
+		if slices.Contains(order, at) {
+			return nil, errors.New("the columns must be topic, partition, offset and optionally group")
+		}
+		order = append(order, at)
+	}
+	return order, nil
+}
+
+// reorder puts the fields of a row into the usual order. A file without a header has that order already.
+func reorder(row []string, order []int) ([]string, error) {
+	if order == nil {
+		return row, nil
+	}
+	if len(row) != len(order) {
+		return nil, fmt.Errorf("has %d fields, but the header has %d", len(row), len(order))
+	}
+	var ordered []string
+	for _, at := range order {
+		ordered = append(ordered, row[at])
+	}
+	return ordered, nil
 }
 
 // addOffset adds a row of topic, partition and offset.
@@ -85,14 +143,17 @@ func newCSVReader(text string, separator rune) *csv.Reader {
 	return r
 }
 
-// nextRow returns the trimmed fields of the next row that is not empty.
+// nextRow returns the trimmed fields of the next row that is not empty, without the empty ones at its end.
 func nextRow(r *csv.Reader) ([]string, error) {
 	for {
 		fields, err := r.Read()
 		for i := range fields {
 			fields[i] = strings.TrimSpace(fields[i])
 		}
-		if err != nil || strings.Join(fields, "") != "" {
+		for len(fields) > 0 && fields[len(fields)-1] == "" {
+			fields = fields[:len(fields)-1]
+		}
+		if err != nil || len(fields) > 0 {
 			return fields, err
 		}
 	}
