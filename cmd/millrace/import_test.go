@@ -54,6 +54,9 @@ func TestACLsExportAndImport(t *testing.T) {
 	}
 	impossible := strings.Replace(exported, `"logs-"`, `"logs\n"`, 1)
 	millrace(impossible, "acl", "import", "-", at).wantError(t, cli.ExitUsage, `"logs\n"`, "never match")
+	millrace("", "acl", "deny", "User: eve", "read", "orders", at).wantError(t, cli.ExitUsage, "never match")
+	spaced := strings.ReplaceAll(exported, "User:", "User: ")
+	millrace(spaced, "acl", "import", "-", "--dry-run", at).wantOutput(t, "would add 4 ACLs")
 	millrace("", "acl", "deny", "eve", "read", "orders,bills", at).wantError(t, cli.ExitUsage, "never match")
 	if r := millrace("", "acl", "import", file, "--replace", "--dry-run", at); !strings.HasSuffix(r.out, "would remove: eve may READ topic orders\nwould add 4 ACLs, would remove 1, 0 unchanged\n") {
 		t.Errorf("got %+v, want four ACLs to add and one to remove", r)

@@ -94,3 +94,20 @@ func TestExplainACLs(t *testing.T) {
 		}
 	}
 }
+
+func TestPrincipalsThatMatchNobody(t *testing.T) {
+	for user, valid := range map[string]bool{
+		"bob": true, "User:bob": true, "*": true, "Group:data engineers": true, "CN=*.example.com,O=A B": true,
+		"spiffe://example.com/a": true, "system:serviceaccount:a:b": true, "Jos\u00e9": true,
+		"User: bob": false, "bob ": false, "User :bob": false, "user:bob": false, "User:User:bob": false, "User:": false,
+		"Group: eng": false, "bob\u200b": false, "team-*": false, "Group:*": false,
+	} {
+		entries, err := (&ACLRequest{Host: access.Anywhere}).Entries(user, "read", "orders", false)
+		if err != nil {
+			t.Fatalf("%q: got %v, want entries that can be removed", user, err)
+		}
+		if err := CheckNewACLs(entries); (err == nil) != valid {
+			t.Errorf("%q: got %v, want valid=%t", user, err, valid)
+		}
+	}
+}

@@ -231,6 +231,10 @@ func (p *Plan) compareItem(it *item, secretUnchanged bool) {
 	case it.Kind == kindTopic && p.state.items[it.resource()] == nil:
 		return // part of the topic's creation
 	case f == nil && it.Kind == kindACL:
+		if err := admin.CheckPrincipal(it.acl.Principal); err != nil {
+			p.fail(it, "%v", err)
+			return
+		}
 		if admin.CheckTopicNames([]access.Entry{it.acl}) != nil { // not an error, since an export may have it
 			ch.Note = "warning: it never matches, because no topic can have this name; see " + it.position()
 		}

@@ -53,7 +53,7 @@ func changeCommand(s *cli.Session, allow bool) *cobra.Command {
 			if err != nil {
 				return cli.Usage(c, err)
 			}
-			if err := admin.CheckTopicNames(entries); err != nil {
+			if err := admin.CheckNewACLs(entries); err != nil {
 				return err
 			}
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {

@@ -207,6 +207,7 @@ func checkLockout(admin target, sasl string) {
 	} {
 		admin.apply("limits", text, "--dry-run").want(cli.ExitDrift, verdict)
 	}
+	admin.apply("typo", "acls: [{principal: 'User: bob', deny: read, resource: a}]").want(refused, "never match")
 	admin.apply("ops", user+acls+"topics: {hidden: }", "--allow-lockout").want(ok)
 	c := admin.as(sasl, "ops", "one")
 	c.apply("ops", user+acls+"topics: {hidden: }", "--dry-run").want(refused, "topic hidden: its state is unknown")

@@ -166,7 +166,7 @@ func createACLs(q *request, k admin.Client) (*page, error) {
 		o, user, operation, resource := accessRequest(f)
 		if f.valid() {
 			entries, err := o.Entries(user, operation, resource, f.value("permission") == "allow")
-			if f.accepts(err) && f.accepts(admin.CheckTopicNames(entries)) && f.succeeded(k.CreateACLs(q.ctx, entries)) {
+			if f.accepts(err) && f.accepts(admin.CheckNewACLs(entries)) && f.succeeded(k.CreateACLs(q.ctx, entries)) {
 				return q.done(withQuery(link("acls"), "user", user), "Created %s for %s.", count(int64(len(entries)), "ACL"), user)
 			}
 		}
