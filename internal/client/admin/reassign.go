@@ -57,11 +57,16 @@ func (k Client) CancelReassignments(ctx context.Context, args []string, dry bool
 	return cancelled, FirstRejection(refused)
 }
 
-// ExecutePlan starts the reassignments of a plan, and returns the partitions that were rejected.
+// ExecutePlan starts the reassignments of a plan that are not in progress, and returns the rejected partitions.
 func (k Client) ExecutePlan(ctx context.Context, plan *Plan, reason string) (map[TopicPartition]error, error) {
 	wanted := map[TopicPartition][]int32{}
 	for _, m := range plan.Partitions {
-		wanted[m.TopicPartition()] = m.Replicas
+		if !m.InProgress {
+			wanted[m.TopicPartition()] = m.Replicas
+		}
+	}
+	if len(wanted) == 0 {
+		return nil, nil
 	}
 	return k.reassign(ctx, wanted, reason)
 }
@@ -188,4 +193,15 @@ func TopicsOf(moves []PlannedReassignment) []string {
 	}
 	slices.Sort(topics)
 	return slices.Compact(topics)
+}
+
+// WithoutReassignments returns those of the topics that have no reassignment in progress.
+func (k Client) WithoutReassignments(ctx context.Context, topics []string) ([]string, error) {
+	moves, err := k.Reassignments(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(slices.Clone(topics), func(topic string) bool {
+		return slices.ContainsFunc(moves, func(m Reassignment) bool { return m.Topic == topic })
+	}), nil
 }

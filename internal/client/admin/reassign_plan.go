@@ -19,6 +19,8 @@ type PlannedReassignment struct {
 	// From are the current replicas, and Bytes is the data to copy. Kafka's tool ignores both.
 	From  []int32 `json:"from,omitempty"`
 	Bytes int64   `json:"bytes,omitempty"`
+	// InProgress reports that a reassignment to these replicas has begun already.
+	InProgress bool `json:"-"`
 }
 
 // TopicPartition returns the partition to reassign.
@@ -34,6 +36,8 @@ type Plan struct {
 	Infeasible string `json:"-"`
 	// Warnings name the brokers whose copies may pause, because too little space would be left for producers.
 	Warnings []string `json:"-"`
+	// Topics are all that were asked for, including those that need no change.
+	Topics []string `json:"-"`
 }
 
 // PlanOptions constrain a generated plan: the target brokers, the replication factor (0 keeps it), and whether To is the exact
@@ -119,6 +123,8 @@ type assignments struct {
 	free     map[int32]int64 // free disk space per broker
 	total    map[int32]int64 // disk size per broker
 	brokers  []planBroker
+	// sources has the replicas from which each reassignment in progress has started.
+	sources map[TopicPartition][]int32
 }
 
 // currentAssignments fetches the replicas of partitions, and their sizes where brokers report them.
@@ -136,7 +142,7 @@ func (k Client) currentAssignments(ctx context.Context, partitions map[string][]
 		return nil, err
 	}
 	a := &assignments{replicas: map[TopicPartition][]int32{}, bytes: map[TopicPartition]int64{}, free: map[int32]int64{}}
-	a.total = map[int32]int64{}
+	a.total, a.sources = map[int32]int64{}, map[TopicPartition][]int32{}
 	for _, b := range d.Brokers {
 		a.brokers = append(a.brokers, planBroker{id: b.ID, rack: b.Rack, down: b.Down()})
 	}
@@ -149,7 +155,7 @@ func (k Client) currentAssignments(ctx context.Context, partitions map[string][]
 	}
 	for _, m := range moves {
 		if _, ok := a.replicas[TopicPartition{m.Topic, m.Partition}]; ok {
-			a.replicas[TopicPartition{m.Topic, m.Partition}] = m.To
+			a.replicas[m.TopicPartition()], a.sources[m.TopicPartition()] = m.To, m.From
 		}
 	}
 	optionalCtx, cancel := optionalContext(ctx)
@@ -169,15 +175,19 @@ func (k Client) currentAssignments(ctx context.Context, partitions map[string][]
 	return a, nil
 }
 
-// changes lists the partitions whose replicas change.
+// changes lists the partitions whose replicas change, and those that have not reached the same target yet.
 func (a *assignments) changes(then map[TopicPartition][]int32) *Plan {
 	plan, gets := &Plan{Version: 1, Partitions: []PlannedReassignment{}}, map[int32]int64{}
 	for _, p := range sortedTopicPartitions(then) {
 		was := a.replicas[p]
+		plan.Topics = append(plan.Topics, p.Topic)
+		m := PlannedReassignment{Topic: p.Topic, Partition: p.Partition, Replicas: then[p], From: was}
 		if slices.Equal(was, then[p]) {
+			if m.From, m.InProgress = a.sources[p]; m.InProgress {
+				plan.Partitions = append(plan.Partitions, m)
+			}
 			continue
 		}
-		m := PlannedReassignment{Topic: p.Topic, Partition: p.Partition, Replicas: then[p], From: was}
 		for _, b := range then[p] {
 			if !slices.Contains(was, b) {
 				m.Bytes += a.bytes[p]
@@ -186,6 +196,7 @@ func (a *assignments) changes(then map[TopicPartition][]int32) *Plan {
 		}
 		plan.Partitions = append(plan.Partitions, m)
 	}
+	plan.Topics = slices.Compact(plan.Topics)
 	for _, b := range a.brokers {
 		if free, known := a.free[b.id]; known && gets[b.id] > free && plan.Infeasible == "" {
 			plan.Infeasible = fmt.Sprintf("broker %d would receive %s but has %s free", b.id, human.Bytes(gets[b.id]), human.Bytes(free))

@@ -111,6 +111,7 @@ func (m *Reassignment) measure(reports map[int32]adminapi.MoveProgress) {
 	m.Size, m.Total, m.Left, m.Full, m.Sealed = 0, 0, 0, nil, false
 	for _, r := range reports {
 		m.Full, m.Sealed = append(m.Full, r.Full...), m.Sealed || r.Sealed
+		m.Decided = m.Decided || (r.Decided && r.Begun == m.Begun) // the broker that has listed it may lag
 		if r.Throttle > 0 && (m.Throttle == 0 || r.Throttle < m.Throttle) {
 			m.Throttle = r.Throttle
 		}
@@ -148,6 +149,11 @@ const (
 	waitsForCopy       = "copy"
 	waitsForSwitch     = "switch"
 )
+
+// blocked reports whether the reassignment waits for more than its copy, so that its end cannot be estimated.
+func (m *Reassignment) blocked() bool {
+	return slices.Contains([]string{waitsForController, waitsForBrokers, waitsForSpace}, m.WaitsFor)
+}
 
 // waitsFor returns the obstacle that an operator should remove first, or else the step that is in progress.
 func (m *Reassignment) waitsFor() string {

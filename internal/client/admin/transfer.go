@@ -81,7 +81,9 @@ func (m *Meter) Add(now time.Time, moves []Reassignment) Transfer {
 	}
 	m.last, m.samples = current, append(m.samples[max(len(m.samples)-meterWindow, 0):], sample{now, m.copied})
 	all.Total += m.finished
-	all.setRate(m.copied-m.samples[0].copied, now.Sub(m.samples[0].at))
+	if !anyBlocked(moves) {
+		all.setRate(m.copied-m.samples[0].copied, now.Sub(m.samples[0].at))
+	}
 	return all
 }
 
@@ -109,12 +111,28 @@ func (k Client) MeasureRates(ctx context.Context, moves []Reassignment) (all Tra
 		case <-time.After(sampleInterval):
 		}
 		k.MeasureProgress(ctx, later)
-		copied = 0
-		for i := range moves {
-			moves[i].setRate(moves[i].Left-later[i].Left, time.Since(began))
-			copied += max(moves[i].Left-later[i].Left, 0)
+		copied = compareSamples(moves, later, time.Since(began))
+		if !anyBlocked(moves) {
+			all.setRate(copied, time.Since(began))
 		}
-		all.setRate(copied, time.Since(began))
 	}
 	return all
+}
+
+// compareSamples updates reassignments from a later measurement of them, and returns the bytes copied in between. One
+// that waits for a broker gets no rate, although its other new replicas may be copying.
+func compareSamples(moves, later []Reassignment, period time.Duration) (copied int64) {
+	for i := range moves {
+		m := &moves[i]
+		m.Decided = m.Decided || later[i].Decided
+		if !m.blocked() {
+			m.setRate(m.Left-later[i].Left, period)
+		}
+		copied += max(m.Left-later[i].Left, 0)
+	}
+	return copied
+}
+
+func anyBlocked(moves []Reassignment) bool {
+	return slices.ContainsFunc(moves, func(m Reassignment) bool { return m.blocked() })
 }

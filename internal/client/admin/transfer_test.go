@@ -55,3 +55,12 @@ func TestDeadVoterIsNotHeardNow(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestBlockedReassignmentHasNoRate(t *testing.T) {
+	moves := []Reassignment{{WaitsFor: waitsForCopy, Left: 30}, {WaitsFor: waitsForBrokers, Left: 30}}
+	later := []Reassignment{{Left: 20}, {Left: 20, Decided: true}}
+	compareSamples(moves, later, time.Second)
+	if moves[0].SecondsLeft != 3 || moves[1].Transfer != (Transfer{Left: 30}) || !moves[1].Decided {
+		t.Errorf("got %+v, want 3 s for the first, and the second switched and without a rate", moves)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -47,19 +48,22 @@ func nowCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&dry, "dry-run", false, "show the first reassignments without starting them")
-	c.Flags().BoolVar(&wait, "wait", false, "wait until all reassignments complete; unlimited unless --timeout is set")
+	c.Flags().BoolVar(&wait, "wait", false,
+		"wait until all reassignments complete, and fail if some are blocked; unlimited unless --timeout is set")
 	return c
 }
 
-// awaitBalanced waits until no reassignment is running or planned.
+// awaitBalanced waits until no reassignment is running or planned. It fails if needed ones are impossible.
 func awaitBalanced(s *cli.Session, c *cobra.Command) error {
 	done := false
+	var blocked []string
 	err := s.Poll(c, true, func(ctx context.Context, k admin.Client) (bool, error) {
 		report, _, err := k.Balance(ctx)
 		if err != nil {
 			return false, err
 		}
 		done = report.Leader >= 0 && report.Moving+report.Later+len(report.Next) == 0
+		blocked = report.Stuck
 		if !done && report.Off != "" {
 			return false, admin.BalancingOff(report)
 		}
@@ -70,6 +74,9 @@ func awaitBalanced(s *cli.Session, c *cobra.Command) error {
 		return err
 	case !done:
 		return cli.CheckFailed(true, "reassignments are still in progress", "they continue; see `millrace move list`")
+	case len(blocked) > 0:
+		message := "reassignments are blocked: " + strings.Join(blocked, "; ")
+		return cli.CheckFailed(false, message, "see `millrace balance status`")
 	case !s.JSON:
 		fmt.Fprintln(s.Out, "no reassignments remain")
 	}

@@ -100,6 +100,9 @@ func cancelCommand(s *cli.Session) *cobra.Command {
 			}
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				cancelled, err := k.CancelReassignments(ctx, args, dry)
+				if !dry {
+					defer noteThrottle(ctx, s, k, topicsOf(cancelled))
+				}
 				return cli.PrintResults(s, map[string]any{"cancelled": cancelled, "dryRun": dry}, cancelled, err, func(m admin.Reassignment) {
 					cli.Printf(s.Out, "%s stays on %s%s\n", m.TopicPartition(), human.Brokers(m.From), map[bool]string{true: " (not cancelled yet: --dry-run)"}[dry])
 				})
@@ -109,6 +112,13 @@ func cancelCommand(s *cli.Session) *cobra.Command {
 	c.Flags().BoolVar(&all, "all", false, "cancel all reassignments in progress")
 	c.Flags().BoolVar(&dry, "dry-run", false, "only show which reassignments would be cancelled")
 	return c
+}
+
+func topicsOf(moves []admin.Reassignment) (topics []string) {
+	for _, m := range moves {
+		topics = append(topics, m.Topic)
+	}
+	return topics
 }
 
 func explainCommand(s *cli.Session) *cobra.Command {

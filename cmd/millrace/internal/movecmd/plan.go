@@ -90,11 +90,14 @@ func printPlan(s *cli.Session, plan *admin.Plan) error {
 		return nil
 	}
 	w := s.Table("TOPIC", "PARTITION", "FROM", "TO", "COPIED")
-	copied, total := 0, int64(0)
+	copied, begun, total := 0, 0, int64(0)
 	for i := range plan.Partitions {
 		m := &plan.Partitions[i]
 		what := "nothing"
-		if slices.ContainsFunc(m.Replicas, func(b int32) bool { return !slices.Contains(m.From, b) }) {
+		if m.InProgress {
+			what = "in progress"
+			begun++
+		} else if slices.ContainsFunc(m.Replicas, func(b int32) bool { return !slices.Contains(m.From, b) }) {
 			copied++
 			total += m.Bytes
 			what = human.Bytes(m.Bytes)
@@ -104,7 +107,13 @@ func printPlan(s *cli.Session, plan *admin.Plan) error {
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	cli.Printf(s.Out, "%s to reassign, %d with data to copy, %s in total\n", human.Count(len(plan.Partitions), "partition"), copied, human.Bytes(total))
+	if begun > 0 {
+		cli.Printf(s.Out, "%s already being reassigned\n", human.Count(begun, "partition"))
+	}
+	if more := len(plan.Partitions) - begun; more > 0 {
+		cli.Printf(s.Out, "%s to reassign, %d with data to copy, %s in total\n",
+			human.Count(more, "partition"), copied, human.Bytes(total))
+	}
 	for _, warning := range plan.Warnings {
 		cli.Printf(s.Err, "warning: %s\n", warning)
 	}

@@ -31,7 +31,9 @@ func startCommand(s *cli.Session) *cobra.Command {
 		SuggestFor: []string{"run"},
 		Short:      "Start reassignments, from a generated plan or a plan file",
 		Long: "Start the reassignments that `millrace move plan` shows for the same arguments, or those in a plan file. They continue " +
-			"after the command exits; --wait waits for them to complete. A partition that is already being reassigned gets the new target.",
+			"after the command exits; --wait waits for them to complete. A partition that is already being " +
+			"reassigned gets the new target; if that is the same, --wait and --throttle apply to the reassignment " +
+			"in progress.",
 		Example:     "  millrace move start orders --wait\n  millrace move start orders:0 --to 3,1,2 --exactly\n  millrace move start --file plan.json --throttle 50MB",
 		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -73,6 +75,8 @@ type startedMoves struct {
 	DryRun bool                        `json:"dryRun"`
 	// Done is true if the command waited for completion.
 	Done bool `json:"done"`
+	// topics are all that were asked for.
+	topics []string
 }
 
 func startMoves(ctx context.Context, s *cli.Session, o *moveOptions, args []string) error {
@@ -86,19 +90,15 @@ func startMoves(ctx context.Context, s *cli.Session, o *moveOptions, args []stri
 	if err != nil {
 		return err
 	}
-	if o.wait && !o.dry && len(started.Moves) > 0 {
-		if err := awaitMoves(ctx, s, k, started.Moves); err != nil {
+	if o.wait && !o.dry {
+		err := completeMoves(ctx, s, k, started, o.throttle != "")
+		if err != nil || o.throttle == "" {
+			noteThrottle(ctx, s, k, admin.TopicsOf(started.Moves))
+		}
+		if err != nil {
 			return err
 		}
-		started.Done = true
-		if o.throttle != "" {
-			if err := withTimeout(ctx, s, func(ctx context.Context) error {
-				_, err := k.Unthrottle(ctx, admin.TopicsOf(started.Moves))
-				return err
-			}); err != nil {
-				return err
-			}
-		}
+		started.Done = len(refused) == 0
 	}
 	if s.JSON {
 		err = s.PrintJSON(started)
@@ -106,6 +106,30 @@ func startMoves(ctx context.Context, s *cli.Session, o *moveOptions, args []stri
 		printStarted(s, started, o)
 	}
 	return cmp.Or(err, admin.FirstRejection(refused))
+}
+
+// completeMoves waits for the reassignments, and then removes the command's throttle if it has one.
+func completeMoves(ctx context.Context, s *cli.Session, k admin.Client, started *startedMoves, throttled bool) error {
+	if len(started.Moves) > 0 {
+		if err := awaitMoves(ctx, s, k, started.Moves); err != nil {
+			return err
+		}
+	}
+	if !throttled {
+		return nil
+	}
+	return withTimeout(ctx, s, func(ctx context.Context) error {
+		// An interrupted run of the same command has also throttled the topics that need no change any more.
+		topics, err := k.WithoutReassignments(ctx, started.topics)
+		if err != nil {
+			return err
+		}
+		topics = slices.Compact(slices.Sorted(slices.Values(append(topics, admin.TopicsOf(started.Moves)...))))
+		if len(topics) > 0 {
+			_, err = k.Unthrottle(ctx, topics)
+		}
+		return err
+	})
 }
 
 // withTimeout calls do with a context limited by --timeout.
@@ -132,7 +156,7 @@ func beginMoves(ctx context.Context, s *cli.Session, k admin.Client, o *moveOpti
 				return err
 			}
 		}
-		started = &startedMoves{Moves: plan.Partitions, DryRun: o.dry}
+		started = &startedMoves{Moves: plan.Partitions, DryRun: o.dry, topics: plan.Topics}
 		if plan.Infeasible != "" {
 			return &cli.Failure{Exit: cli.ExitRefused, Message: plan.Infeasible, Hint: "choose other brokers with --to, or free disk space first; nothing was reassigned"}
 		}
@@ -166,7 +190,7 @@ func printStarted(s *cli.Session, started *startedMoves, o *moveOptions) {
 	case len(started.Moves) == 0:
 	case o.dry:
 		fmt.Fprintln(s.Out, "dry run; nothing was reassigned")
-	case started.Done:
+	case o.wait:
 		fmt.Fprintf(s.Out, "%s reassigned\n", n)
 	default:
 		fmt.Fprintf(s.Out, "reassigning %s; `millrace move list` shows the progress\n", n)

@@ -3,7 +3,9 @@ package movecmd
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -54,10 +56,7 @@ func setThrottle(ctx context.Context, s *cli.Session, k admin.Client, rate int64
 			if err != nil {
 				return err
 			}
-			for _, m := range moves {
-				topics = append(topics, m.Topic)
-			}
-			if len(topics) == 0 {
+			if topics = topicsOf(moves); len(topics) == 0 {
 				return &cli.Failure{Exit: cli.ExitRefused, Message: "no reassignments in progress", Hint: "specify the topics, or use `millrace move start --throttle`"}
 			}
 		}
@@ -72,4 +71,24 @@ func setThrottle(ctx context.Context, s *cli.Session, k admin.Client, rate int64
 	}
 	fmt.Fprintln(s.Out, done)
 	return nil
+}
+
+// noteTimeout limits noteThrottle, which also runs after an interruption or a timeout.
+const noteTimeout = 5 * time.Second
+
+// noteThrottle reports which of the topics keep a throttle, since that also slows their later reassignments.
+func noteThrottle(ctx context.Context, s *cli.Session, k admin.Client, topics []string) {
+	if len(topics) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), noteTimeout)
+	defer cancel()
+	throttled, err := k.ThrottledTopics(ctx)
+	throttled = slices.DeleteFunc(throttled, func(topic string) bool { return !slices.Contains(topics, topic) })
+	switch {
+	case err != nil:
+		s.Note("whether a throttle remains is unknown; `millrace move throttle off` removes any")
+	case len(throttled) > 0:
+		s.Note("the throttle remains; `millrace move throttle off %s` removes it", strings.Join(throttled, " "))
+	}
 }
