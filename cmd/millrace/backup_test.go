@@ -93,7 +93,8 @@ func TestRestorePausesRetention(t *testing.T) {
 	drill := startDrill(t, bucket, "--override=log.retention.check.interval.ms=20")
 	drill.ask("group describe billing") // creates __consumer_offsets
 	drill.await(t, "recover bucket --read-only --dry-run", "millrace topic delete __consumer_offsets")
-	drill.must(t, "topic delete __consumer_offsets")
+	drill.must(t, "config alter topic __consumer_offsets --set millrace.deletion.protection=false",
+		"topic delete __consumer_offsets")
 	drill.ask("recover bucket").wantOutput(t, "retention would delete restored records")
 	drill.must(t, "topic create witness -c retention.ms=1", "produce witness x")
 	drill.await(t, "consume witness --from-beginning --until-end", "^$")

@@ -96,7 +96,7 @@ var generalTopicKeys = []Key{
 		check: oneOf("CreateTime", "LogAppendTime"),
 		Doc:   "Whether a record keeps the producer's timestamp (CreateTime) or gets the broker's time of append (LogAppendTime)."},
 	{Name: deletionProtection, Kind: Boolean, Removes: Never, Since: level.Six, unlisted: true, NotMirrored: ownDeletion, Default: "false",
-		Doc: "Whether requests to delete the topic are rejected, with POLICY_VIOLATION. Not a Kafka config; described only if set."},
+		Doc: "Whether requests to delete the topic are rejected, with POLICY_VIOLATION. Millrace's own topics, such as _schemas, are protected unless it is set to false. Not a Kafka config; described only if set."},
 	{Name: RetentionPaused, Kind: Boolean, Removes: IfDisabled, Since: level.Seven, unlisted: true, NotMirrored: ownDeletion, Default: "false",
 		Doc: "Whether retention.ms and retention.bytes delete nothing. A restore sets it where they would delete restored records. Not a Kafka config; described only if set."},
 	{Name: shareDeliverAt, Kind: String, Removes: Never, Since: level.Six, unlisted: true, Default: "once", check: oneOf("once", "timestamp"), anyCase: true,

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -79,15 +80,14 @@ func TestConcurrentChangesAndRecreatedTopic(t *testing.T) {
 	if m := f.node.Schemas().Local(); m.Len() != 20 || m.HighestID(".") != 20 {
 		t.Errorf("got %d schemas up to id %d, want 20 of 20", m.Len(), m.HighestID("."))
 	}
-	_, err := f.client.Admin.DeleteTopic(t.Context(), schemas.Topic)
+	unprotect := []kadm.AlterConfig{{Name: "millrace.deletion.protection", Value: new("false")}}
+	_, err := f.client.Admin.AlterTopicConfigs(t.Context(), unprotect, schemas.Topic)
+	f.must(err)
+	_, err = f.client.Admin.DeleteTopic(t.Context(), schemas.Topic)
 	f.must(err)
 	if m, err := f.node.Schemas().Latest(patience); err != nil || m.Len() != 0 {
 		t.Errorf("after deleting the topic: got %d schemas and %v, want none", m.Len(), err)
 	}
-	f.must(f.node.CreateTopic(schemas.Topic, 1, 1, nil))
-	f.wantReadOnly("cleanup.policy=compact")
-	_, err = f.client.Admin.DeleteTopic(t.Context(), schemas.Topic)
-	f.must(err)
 	if v, err := f.register("s", `"int"`); err != nil || v.ID != 1 {
 		t.Errorf("in a new topic: got %+v and %v, want id 1", v, err)
 	}

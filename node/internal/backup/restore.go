@@ -187,7 +187,8 @@ func checkEmpty(image *catalog.Image) error {
 	}
 	if len(internal) > 0 {
 		return fmt.Errorf("a restore needs an empty cluster, but a client has used this one: keep clients away, and if it is "+
-			"the new cluster, run `millrace topic delete %s`", strings.Join(internal, " "))
+			"the new cluster, set %s=false on these topics and run `millrace topic delete %s`",
+			catalog.ProtectionConfig, strings.Join(internal, " "))
 	}
 	return nil
 }

@@ -96,6 +96,9 @@ func (s *Service) alter(c *core.Request, kind int8, name string, full bool, chan
 		return result.Error, result.Message
 	}
 	if command.Type == catalog.ResourceTopic {
+		if refused := checkOwnConfigs(name, was, after.Configs(command.Type, name)); refused.Error != wire.ErrNone {
+			return refused.Error, refused.Message
+		}
 		if refused := admitTable(c, name, was, after.Configs(command.Type, name)); refused.Error != wire.ErrNone {
 			return refused.Error, refused.Message
 		}

@@ -157,7 +157,7 @@ func (d *metadataRun) namedTopics(image *catalog.Image, q *wire.MetadataRequest,
 		case create && name == core.OffsetsTopic:
 			code = d.service.groups.EnsureOffsetsTopic(c)
 			t, ok = b.Store.Catalog().Topic(name)
-		case catalog.IsInternal(name): // created by its own coordinator only
+		case catalog.IsInternal(name), !mayAutoCreate(name): // created by its own coordinator, or by apply
 		case create && d.service.CheckNewTopic(c, image, name, nil).Error == wire.ErrNone:
 			absent = append(absent, len(list))
 		}

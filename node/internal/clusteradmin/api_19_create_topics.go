@@ -188,7 +188,7 @@ func (s *Service) checkCreate(image *catalog.Image, t *wire.CreateTopicsRequestC
 		return fail(code, why)
 	}
 	c.Configs = configs
-	return c, catalog.Result{}
+	return c, s.checkOwnCreation(image, c)
 }
 
 // assignments puts a manual assignment in the order of partitions.

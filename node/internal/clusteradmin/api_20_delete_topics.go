@@ -147,6 +147,9 @@ func (s *Service) admitDelete(c *core.Request, image *catalog.Image, t *wire.Del
 	if t.Name == nil && topic == nil { // there is no name to authorize
 		return core.CatalogChange{}, catalog.Result{Error: wire.ErrUnknownTopicId}
 	}
+	if refused := checkOwnDeletion(image, topic); refused.Error != wire.ErrNone {
+		return core.CatalogChange{}, refused
+	}
 	if current := wantedTopic(s.broker.Store.Catalog(), t); current != nil && !s.broker.Quotas.AdmitMutation(c, len(current.Partitions), 5) {
 		return core.CatalogChange{}, catalog.Result{Error: wire.ErrThrottlingQuotaExceeded, Message: core.QuotaExceededMessage}
 	}

@@ -81,6 +81,9 @@ func checkGrowth(image *catalog.Image, command catalog.CreatePartitions, assigne
 	if !ok {
 		return catalog.Result{Error: wire.ErrUnknownTopicOrPartition}
 	}
+	if refused := checkOwnGrowth(topic, command.Count); refused.Error != wire.ErrNone {
+		return refused
+	}
 	if why := image.ReadOnly(topic); why != "" {
 		return catalog.Result{Error: wire.ErrPolicyViolation, Message: why}
 	}

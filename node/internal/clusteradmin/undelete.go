@@ -97,6 +97,10 @@ func (s *Service) changeDeleted(c *core.Request, asked adminapi.DeletedTopicsReq
 	if catalog.IsInternal(name) || name == metadataTopic {
 		return catalog.Result{Error: wire.ErrInvalidRequest, Message: "Creation of internal topic " + name + " is prohibited."}
 	}
+	restored := catalog.CreateTopic{Name: name, Partitions: int32(len(d.Topic.Partitions)), Configs: d.Topic.Configs}
+	if refused := s.checkOwnCreation(image, restored); name != was && refused.Error != wire.ErrNone {
+		return refused
+	}
 	if image.Importing(id) == nil && c.Allowed(core.ToCreateTopic(name)...) {
 		if refused := s.CheckNewTopic(c, image, name, d.Topic.Configs); refused.Error != wire.ErrNone {
 			return refused

@@ -136,6 +136,9 @@ func (m *Topics) AutoCreate(c *Request, image *catalog.Image, names []string, de
 	}}, len(names))
 	for i, name := range names {
 		topics[i].Name = name
+		if name == catalog.SchemasTopic { // with the defaults, retention would delete the schemas
+			topics[i].Partitions, topics[i].Configs = 1, catalog.SchemasTopicConfigs()
+		}
 	}
 	results := m.commit(c, topics, deadline)
 	for i, name := range names {

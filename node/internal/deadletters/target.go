@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"millrace/internal/api/adminapi"
 	"millrace/internal/base/topicname"
 	"millrace/net/wire"
 	"millrace/node/catalog"
@@ -50,7 +51,7 @@ func (a *attempt) target() (*target, error) {
 	switch {
 	case name == "":
 		return nil, fmt.Errorf("the group no longer has %s", configTopic)
-	case !topicname.Valid(name) || strings.HasPrefix(name, "__"):
+	case !topicname.Valid(name) || strings.HasPrefix(name, "__") || adminapi.OwnTopicHolds(name) != "":
 		return nil, fmt.Errorf("%q is not a valid name for a dead letter topic", name)
 	case !strings.HasPrefix(name, prefix):
 		return nil, fmt.Errorf("the name of topic %s does not begin with %q, as %s requires", name, prefix, configPrefix)

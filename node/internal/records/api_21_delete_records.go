@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -34,6 +35,8 @@ func (s *Service) deleteRecords(c *core.Request, q *wire.DeleteRecordsRequest) w
 			case catalog.IsInternal(t.Name) && ok:
 				r.ErrorCode = wire.ErrInvalidTopicException
 			case ok && !s.broker.TopicConfig(image, topic).Delete:
+				r.ErrorCode = wire.ErrPolicyViolation
+			case ok && adminapi.OwnTopicHolds(t.Name) != "": // an earlier release may have let it get another policy
 				r.ErrorCode = wire.ErrPolicyViolation
 			}
 			pending = append(pending, s.deleteBelow(c, t.Name, p, r))

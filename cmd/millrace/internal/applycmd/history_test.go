@@ -283,7 +283,8 @@ func TestHistoriesFollowTheModel(t *testing.T) {
 			h.set(name, false)
 		}
 		must(client.DeleteTopics(t.Context(), apply.LedgerTopic))
-		must(client.CreateTopic(t.Context(), 1, 1, nil, apply.LedgerTopic))
+		deletable := map[string]*string{"cleanup.policy": new("compact"), "millrace.deletion.protection": new("false")}
+		must(client.CreateTopic(t.Context(), 1, 1, deletable, apply.LedgerTopic))
 		// With few things in a history, its steps meet on the same ones.
 		names := rapid.SliceOfNDistinct(rapid.SampledFrom(slices.Sorted(maps.Keys(things))), 2, 3, rapid.ID).Draw(t, "things")
 		for range 10 {

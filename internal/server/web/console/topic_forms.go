@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"millrace/internal/api/adminapi"
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
 	"millrace/node/access"
@@ -106,7 +107,7 @@ func deleteTopic(q *request, k admin.Client) (*page, error) {
 	}
 	f := &form{Submit: "Delete topic", Danger: true, Cancel: link("topics", t.Name), Fields: []*field{confirmation(t.Name)}, Text: []string{
 		"This deletes " + count(int64(len(t.Partitions)), "partition") + " with all records. Producers and consumers of the topic will fail.",
-		readersText(q, k, t.Name),
+		dependantsText(q, k, t.Name),
 		"If the cluster has an undelete window, `millrace topic undelete` restores the topic until that ends.",
 	}}
 	if warning := k.CopyWarnings(q.ctx, []string{t.Name})[t.Name]; warning != "" {
@@ -118,4 +119,12 @@ func deleteTopic(q *request, k admin.Client) (*page, error) {
 		}
 	}
 	return f.show(p)
+}
+
+// dependantsText says what a topic's deletion affects. Millrace reads its own topics without being listed as a reader.
+func dependantsText(q *request, k admin.Client, topic string) string {
+	if holds := adminapi.OwnTopicHolds(topic); holds != "" {
+		return "It holds " + holds + ", and is protected unless it has `millrace.deletion.protection=false`."
+	}
+	return readersText(q, k, topic)
 }
