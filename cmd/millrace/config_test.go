@@ -66,3 +66,20 @@ func TestStartSuggestsNames(t *testing.T) {
 	}
 	millrace("", "start", "--config", file).wantError(t, cli.ExitUsage, "did you mean log.retention.ms?") // a unit does not start it again
 }
+
+func TestUnknownBrokerConfigsAreRefused(t *testing.T) {
+	t.Parallel()
+	b := startBroker(t)
+	for change, want := range map[string]string{
+		"brokers --set retention.ms=-1":                 "did you mean log.retention.ms?",
+		"broker 1 --set log.retention.mss=-1 --dry-run": "did you mean log.retention.ms?",
+		"brokers --append cleanup.policy=compact":       "did you mean log.cleanup.policy?",
+		"brokers --delete retention.ms":                 "did you mean log.retention.ms?",
+		"brokers --set group.share.anything=1":          "--allow-unknown",
+		"brokers --set my.plugin=1":                     "--allow-unknown",
+	} {
+		b.ask("config alter "+change).wantError(t, cli.ExitUsage, "unknown broker config", want)
+	}
+	b.must(t, "config alter brokers --set min.insync.replicas=1 --set num.io.threads=4",
+		"config alter brokers --set retention.ms=-1 --allow-unknown", "config alter brokers --delete retention.ms")
+}

@@ -1,9 +1,7 @@
 package config
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -141,16 +139,14 @@ func unescape(s string) (string, error) {
 
 // CheckProperties returns the known properties in canonical form, and the sorted names that Millrace does not
 // use: Kafka's (see ForeignKey) and unknown ones, which may belong to a plugin. It is an error if a known
-// name has an invalid value, or if a name is a typo or a spelling variant of a known one.
+// name has an invalid value, or if CheckMisnamed refuses a name.
 func CheckProperties(values map[string]string) (known map[string]string, unknown []string, err error) {
 	known = make(map[string]string)
 	for _, name := range sortedNames(values) {
 		k := BrokerKey(name)
 		if k == nil {
-			if ForeignKey(name) == nil && !slices.Contains(unlistedNames, name) {
-				if meant := cmp.Or(Spelled(name), mistyped(name, brokerKeys)); meant != "" {
-					return nil, nil, fmt.Errorf("unknown config %q; did you mean %s?", name, meant)
-				}
+			if err := CheckMisnamed(name); err != nil {
+				return nil, nil, err
 			}
 			unknown = append(unknown, name)
 			continue

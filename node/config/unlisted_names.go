@@ -8,14 +8,27 @@ import (
 // KafkaName reports whether a name is a broker config in Millrace or Kafka. That includes names missing from
 // the Kafka 4.4.0 documentation: internal configs, those of earlier releases, and the settings of providers
 // and plugins.
-func KafkaName(name string) bool {
-	return BrokerKey(name) != nil || ForeignKey(name) != nil || Security(name) || slices.Contains(unlistedNames, name) ||
-		slices.ContainsFunc(unlistedPrefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+func KafkaName(name string) bool { return DocumentedName(name) || hasAnyPrefix(name, unlistedPrefixes) }
+
+// DocumentedName is KafkaName without the families of which any member passes, except those that belong to plugins.
+func DocumentedName(name string) bool {
+	return listed(name) || Security(name) || hasAnyPrefix(name, pluginPrefixes)
 }
 
+// listed reports whether one of the tables of broker configs has exactly this name.
+func listed(name string) bool {
+	return BrokerKey(name) != nil || ForeignKey(name) != nil || slices.Contains(unlistedNames, name)
+}
+
+func hasAnyPrefix(name string, prefixes []string) bool {
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+}
+
+var pluginPrefixes = []string{"config.providers.", "metrics.context.", "metrics.jmx.", "rlmm.config.", "rsm.config."}
+
 var unlistedPrefixes = []string{
-	"config.providers.", "group.share.", "group.streams.", "internal.", "kafka.", "metrics.context.", "metrics.jmx.", "password.encoder.",
-	"remote.log.", "rlmm.config.", "rsm.config.", "share.", "unstable.", "zookeeper.",
+	"group.share.", "group.streams.", "internal.", "kafka.", "password.encoder.", "remote.log.", "share.", "unstable.",
+	"zookeeper.",
 }
 
 var unlistedNames = []string{

@@ -129,7 +129,7 @@ func TestZooKeeperAndOneBroker(t *testing.T) {
 	client.wantTopic(topic, 4, 1)
 	wantText(t, p.client("topic describe prices -b kafka:9092"), "cleanup.policy=compact")
 	p.wantDurable(client)
-	wantText(t, p.running["kafka"].log(), "ZooKeeper is not used")
+	wantText(t, p.running["kafka"].log(), "overridden by MILLRACE_ZOOKEEPER_CONNECT")
 }
 
 func TestMountedProperties(t *testing.T) {

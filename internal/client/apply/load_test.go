@@ -76,6 +76,7 @@ func TestInvalidFiles(t *testing.T) {
 		bomb + "topics: {t: *m11}":                                    "too large",
 		"owner: a\ntopics: {a.b: , a_b: }":                            "topic a_b collides with topic a.b",
 		"owner: a\nanchors: [" + strings.Repeat("a,", maxMarks) + "]": "the file is too large",
+		"owner: a\nbrokers: {default: {retention.ms: {env: PATH}}}":   "did you mean log.retention.ms?",
 		"owner: a\ntopics: {_schemas: }":                              "is internal",
 		"owner: a\nbrokers: {default: {log.retension.ms: 1}}":         "stdin:2: unknown broker config",
 		"owner: a\nacls: [{principal: b, allow: read, resource: t}]":  "must begin with User:",

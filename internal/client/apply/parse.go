@@ -2,6 +2,7 @@ package apply
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"regexp"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"millrace/internal/base/human"
 	"millrace/internal/base/topicname"
+	"millrace/internal/client/admin"
 	"millrace/node/config"
 	"millrace/node/schemas"
 )
@@ -139,10 +141,8 @@ func (r *reader) configs(of ID, n *yaml.Node) (list []*item) {
 			r.fail(p.key, "%q is not the name of a config; %s", shown, strayKeyHint)
 			continue
 		}
-		// Brokers reject the unknown configs of other resources, but store any of their own, for plugins, and treat it as sensitive.
-		unknown := key == nil && of.Kind == kindBroker && !config.KafkaName(p.name) && !strings.HasPrefix(p.name, "listener.name.")
-		if unknown && target(p.value).Kind != yaml.MappingNode {
-			r.fail(p.key, "unknown broker config %q; see `millrace config names broker`, or give a plugin's config by reference", p.name)
+		if problem := brokerNameProblem(it.ID, p.value); problem != "" {
+			r.fail(p.key, "%s", problem)
 			continue
 		}
 		r.configValue(it, key, p.value)
@@ -150,6 +150,22 @@ func (r *reader) configs(of ID, n *yaml.Node) (list []*item) {
 		list = append(list, it)
 	}
 	return list
+}
+
+// brokerNameProblem returns why a file cannot set a broker config, or "". A plugin's config is given by reference,
+// because brokers treat an unknown config as sensitive.
+func brokerNameProblem(id ID, value *yaml.Node) string {
+	if id.Kind != kindBroker || admin.CheckBrokerConfigName(id.Key) == nil {
+		return ""
+	}
+	if err := config.CheckMisnamed(id.Key); err != nil {
+		return err.Error()
+	}
+	if target(value).Kind == yaml.MappingNode {
+		return ""
+	}
+	const advice = "see `millrace config names broker`, or give a plugin's config by reference"
+	return fmt.Sprintf("unknown broker config %q; %s", id.Key, advice)
 }
 
 func (r *reader) configValue(it *item, key *config.Key, n *yaml.Node) {

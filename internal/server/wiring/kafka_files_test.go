@@ -51,7 +51,7 @@ func TestSingleNodeFilesStart(t *testing.T) {
 	for _, lines := range []string{
 		"",
 		"advertised.listeners=PLAINTEXT://kafka:9092\ncontroller.quorum.bootstrap.servers=kafka:9093",
-		"process.roles=\ncontroller.quorum.bootstrap.servers=\nzookeeper.connect=localhost:2181",
+		"process.roles=\ncontroller.quorum.bootstrap.servers=\nzookeeper.connect=",
 		"remote.log.storage.system.enable=FALSE\nlog.dirs=/a\nmetadata.log.dir=/a/\nsecurity.inter.broker.protocol=SSL\ninter.broker.listener.name=",
 	} {
 		if _, err := startFromFile(t, t.TempDir(), lines, nil); err != nil {
@@ -71,7 +71,7 @@ func TestFirstStartRefusals(t *testing.T) {
 		"controller.quorum.bootstrap.servers=localhost:9093,localhost:9094,localhost:9095",
 		"controller.quorum.bootstrap.servers=other.invalid:9093",
 		"controller.quorum.bootstrap.servers=localhost:9094",
-		"zookeeper.connect=a.invalid:2181,b.invalid:2181/kafka",
+		"zookeeper.connect=a.invalid:2181,b.invalid:2181/kafka", "zookeeper.connect=localhost:2181",
 		"process.roles=controller", "process.roles=broker", "process.roles=broker,observer", "broker.id=2",
 		"create.topic.policy.class.name=a.B", "alter.config.policy.class.name=a.B", "client.quota.callback.class=a.B", "principal.builder.class=a.B",
 		"remote.log.storage.system.enable=true", "cordoned.log.dirs=*",

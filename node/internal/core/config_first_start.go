@@ -89,12 +89,11 @@ func (c *Config) quorumProblems() []string {
 			"Write controller.quorum.voters=ID@%s on all of these nodes, with the node.id of each; or %s. For a single node, remove the setting",
 			strings.Join(servers, ","), strings.Join(servers, ",ID@"), howToJoin))
 	}
+	// No setting tells a single broker from the first of several, whose records a later cluster could not keep.
 	if connect := c.property("zookeeper.connect"); connect != "" {
-		// Kafka's sample file has one local ZooKeeper, and the first broker id.
-		if server, _, _ := strings.Cut(connect, "/"); strings.Contains(server, ",") || !isLoopback(server) || c.NodeID > 1 {
-			problems = append(problems, fmt.Sprintf("zookeeper.connect=%s: ZooKeeper is not used, so this broker would form a cluster of its own. "+
-				"List one, three or five brokers in controller.quorum.voters as ID@HOST:PORT; or %s. For a single node, remove the setting", connect, howToJoin))
-		}
+		problems = append(problems, fmt.Sprintf("zookeeper.connect=%s: ZooKeeper is not used, so this broker would "+
+			"form a cluster of its own. List one, three or five brokers in controller.quorum.voters as ID@HOST:PORT; "+
+			"or %s. For a single node, remove the setting or make it empty", connect, howToJoin))
 	}
 	return problems
 }

@@ -16,7 +16,7 @@ import (
 
 func alterCommand(s *cli.Session) *cobra.Command {
 	var set, remove, add, subtract []string
-	var dry bool
+	var dry, allowUnknown bool
 	parse := func(args []string) (admin.ConfigResource, []admin.ConfigChange, error) {
 		r, err := admin.ParseConfigResource(args)
 		if err != nil {
@@ -25,6 +25,9 @@ func alterCommand(s *cli.Session) *cobra.Command {
 		changes, err := configChanges(set, remove, add, subtract)
 		if err != nil {
 			return r, nil, cli.UsageError{Err: err, Command: "millrace config alter"}
+		}
+		for i := range changes {
+			changes[i].AllowUnknown = allowUnknown
 		}
 		return r, changes, resolveUnits(changes)
 	}
@@ -58,6 +61,7 @@ func alterCommand(s *cli.Session) *cobra.Command {
 	f.StringArrayVar(&add, "append", nil, "`NAME=VALUE` to add to a list; may be repeated")
 	f.StringArrayVar(&subtract, "subtract", nil, "`NAME=VALUE` to remove from a list; may be repeated")
 	f.BoolVar(&dry, "dry-run", false, "validate the changes without applying them")
+	f.BoolVar(&allowUnknown, "allow-unknown", false, "accept unknown broker configs, as for a plugin of Kafka")
 	s.DestroysIf(c, cli.Changes(), "if the change can remove records, as a shorter retention does", func(c *cobra.Command, args []string) string {
 		r, changes, err := parse(args)
 		if err != nil {

@@ -42,7 +42,7 @@ type completion struct {
 func (e Environment) Complete(s *settings.Set, given Given) (Derived, error) {
 	c := &completion{Environment: e, Given: given, set: s}
 	if len(e.Configs()) > 0 || given.File != "" {
-		for _, step := range []func() error{c.initialControllers, c.listeners, c.zooKeeper, c.tls, c.sasl, c.peerSecret, c.controllerListener} {
+		for _, step := range []func() error{c.initialControllers, c.listeners, c.tls, c.sasl, c.peerSecret, c.controllerListener} {
 			if err := step(); err != nil {
 				return Derived{}, err
 			}
@@ -63,7 +63,8 @@ func (g Given) Owns(s *settings.Set, name string) bool {
 
 // clusterID takes the ID that the images format a new directory with.
 func (c *completion) clusterID() {
-	for _, variable := range []string{"KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID", "CLUSTER_ID"} {
+	variables := []string{"KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID", "KAFKA_CFG_CLUSTER_ID", "CLUSTER_ID"}
+	for _, variable := range variables {
 		id := c.take(variable)
 		if id == "" {
 			continue

@@ -21,7 +21,7 @@ const (
 
 var (
 	// scriptVariable matches the variables that the images' start scripts interpret themselves.
-	scriptVariable = regexp.MustCompile(`^CLUSTER_ID$|^KAFKA_(OPTS|(KRAFT_)?CLUSTER_ID|INITIAL_CONTROLLERS|MOUNTED_CONF_DIR|LOG4J_ROOT_LOGLEVEL|` +
+	scriptVariable = regexp.MustCompile(`^CLUSTER_ID$|^KAFKA_(OPTS|(KRAFT_|CFG_)?CLUSTER_ID|INITIAL_CONTROLLERS|MOUNTED_CONF_DIR|LOG4J_ROOT_LOGLEVEL|` +
 		`CREATE_TOPICS(_SEPARATOR)?|SSL_(KEYSTORE|TRUSTSTORE)_FILENAME|SSL_(KEY|KEYSTORE|TRUSTSTORE)_CREDENTIALS|TLS_.+|` +
 		`(CLIENT_(USERS|PASSWORDS)|(INTER_BROKER|CONTROLLER)_(USER|PASSWORD)|CERTIFICATE_PASSWORD)(_FILE)?)$`)
 	// runtimeVariable matches those for the JVM, Log4j and the layout of the images.
@@ -86,11 +86,7 @@ func (e Environment) Check() error {
 		if plain, ok := strings.CutSuffix(variable, "_COMMAND"); ok {
 			return fmt.Errorf("%s: commands are not run, because there is no shell; remove it, and give the value in %s", variable, plain)
 		}
-		name := configName(variable)
-		if name == "" || config.KafkaName(name) {
-			continue
-		}
-		if _, _, err := config.CheckProperties(map[string]string{name: e.variables[variable]}); err != nil {
+		if err := config.CheckMisnamed(configName(variable)); err != nil {
 			return fmt.Errorf("%s: %w", variable, err)
 		}
 	}

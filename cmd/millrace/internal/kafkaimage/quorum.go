@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"millrace/cmd/millrace/internal/settings"
@@ -34,28 +33,6 @@ func (c *completion) initialControllers() error {
 	}
 	if len(voters) > 0 {
 		c.set.Default(votersConfig, strings.Join(voters, ","), variable)
-	}
-	return nil
-}
-
-// zooKeeper drops zookeeper.connect if the other configs are those of a single broker. Otherwise the broker refuses its first
-// start, because each broker of the file would form a cluster of its own.
-func (c *completion) zooKeeper() error {
-	const name = "zookeeper.connect"
-	connect := c.owned(name)
-	if connect == "" || c.Cluster || c.set.Get(votersConfig) != "" {
-		return nil
-	}
-	id := cmp.Or(c.set.Get("node.id"), c.set.Get("broker.id"))
-	single := id == "0" || id == "1" || (id == "" && c.set.Get("offsets.topic.replication.factor") == "1")
-	for _, factor := range []string{"default", "offsets.topic", "transaction.state.log"} {
-		if n, _ := strconv.Atoi(c.set.Get(factor + ".replication.factor")); n > 1 {
-			single = false
-		}
-	}
-	if single && !strings.Contains(connect, ",") {
-		c.set.Drop(name, "ZooKeeper is not used, and this broker runs alone: another broker with this ZooKeeper is a separate cluster with other records; "+
-			"for one cluster, set KAFKA_CONTROLLER_QUORUM_VOTERS on all and start with empty volumes")
 	}
 	return nil
 }

@@ -158,10 +158,10 @@ func (o options) containerHint(err error, firstStart bool) string {
 		return fmt.Sprintf("user %d cannot write %s: mount a volume there that belongs to it (chown -R %[1]d DIRECTORY), "+
 			"or run the container as the volume's owner", os.Getuid(), o.data)
 	case kafka && firstStart && namesConfig(err, "zookeeper.connect"):
-		return "replace KAFKA_ZOOKEEPER_CONNECT with KAFKA_CONTROLLER_QUORUM_VOTERS on all brokers. A broker with ID 0 or 1 may have started alone: " +
-			"remove its volume too, which deletes its records; see docs/deploy/containers.md"
+		return "if this is the only broker, remove KAFKA_ZOOKEEPER_CONNECT; otherwise replace it with " +
+			"KAFKA_CONTROLLER_QUORUM_VOTERS on all brokers; see docs/deploy/containers.md"
 	case kafka && errors.Is(err, datadir.ErrSingleNode):
-		return "this broker has run alone, as it does with KAFKA_ZOOKEEPER_CONNECT and ID 0 or 1: to form a new cluster, remove the volume of " + o.data +
+		return "this broker has run alone: to form a new cluster, remove the volume of " + o.data +
 			", which deletes its records. If version 0.2.0 wrote it, MILLRACE_KAFKA_ENV=false starts the broker as before"
 	case kafka && firstStart:
 		return "a config such as controller.quorum.voters is the variable KAFKA_CONTROLLER_QUORUM_VOTERS, and --join is MILLRACE_JOIN; see docs/deploy/containers.md"

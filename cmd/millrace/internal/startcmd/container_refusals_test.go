@@ -84,7 +84,7 @@ func TestPrintConfigNamesRefusals(t *testing.T) {
 		"listen":     inContainer("KAFKA_LISTENERS=SASL_PLAINTEXT://:1 KAFKA_SASL_ENABLED_MECHANISMS=PLAIN MILLRACE_LISTEN=a:1", "", "", "", "refused: MILLRACE_LISTEN"),
 		"policy":     inContainer("KAFKA_CREATE_TOPICS=a:1:1:compct", "", "", "", "refused: the topic a"),
 		"controller": inContainer("KAFKA_PROCESS_ROLES=controller", "", "", "", "refused: process.roles"),
-		"valid":      {args: "--container", variables: "KAFKA_ZOOKEEPER_CONNECT=zk:2181 KAFKA_BROKER_ID=1 KAFKA_CREATE_TOPICS=a:1:1:compact,delete", wantNot: []string{"refused", "error:"}},
+		"valid":      {args: "--container", variables: "KAFKA_BROKER_ID=1 KAFKA_CREATE_TOPICS=a:1:1:compact,delete", wantNot: []string{"refused", "error:"}},
 	})
 }
 
@@ -120,7 +120,7 @@ func TestStaleUsersAreNamed(t *testing.T) {
 func TestLeavingZooKeeperNamesTheVolume(t *testing.T) {
 	_, one := invocation{args: "--container", variables: "KAFKA_BROKER_ID=1"}.outcome(t)
 	for want, err := range map[string]error{
-		"remove its volume":                        fmt.Errorf("%w: zookeeper.connect=zk:2181: ZooKeeper is not used", node.ErrFirstStart),
+		"remove KAFKA_ZOOKEEPER_CONNECT":           fmt.Errorf("%w: zookeeper.connect=zk:2181: ZooKeeper is not used", node.ErrFirstStart),
 		"remove the volume of " + one.options.data: fmt.Errorf("%w (node 1)", datadir.ErrSingleNode),
 	} {
 		if got := one.options.containerHint(err, errors.Is(err, node.ErrFirstStart)); !strings.Contains(got, want) {

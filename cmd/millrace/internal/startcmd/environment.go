@@ -1,7 +1,9 @@
 package startcmd
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -98,15 +100,40 @@ func (o *options) readOwnVariables(flags *pflag.FlagSet, variables []string) err
 		case key != "port" && config.KafkaName(key):
 			o.env.configs = append(o.env.configs, settings.Setting{Name: key, Value: value, Source: name})
 		default:
-			if _, _, err := config.CheckProperties(map[string]string{key: value}); err != nil {
-				return fmt.Errorf("%s: %w", name, err)
-			}
 			unknown = append(unknown, name)
 		}
 	}
 	for _, name := range unknown {
+		if err := checkUnknownVariable(name, flagOf, flags); err != nil {
+			return err
+		}
 		// Outside a container, scripts and unit files have variables of their own with this prefix.
 		o.env.unused = append(o.env.unused, settings.Unused{Setting: name, Reason: "it is neither a flag nor a broker config", Expected: !o.container})
+	}
+	return nil
+}
+
+// variableSynonyms are names that other programs have for a variable, and that are no typos of it.
+var variableSynonyms = map[string]string{
+	environmentPrefix + "DATA_DIR":       environmentPrefix + "DATA",
+	environmentPrefix + "DATA_DIRECTORY": environmentPrefix + "DATA",
+	environmentPrefix + "DATA_PATH":      environmentPrefix + "DATA",
+	environmentPrefix + "CONFIG_FILE":    environmentPrefix + "CONFIG",
+}
+
+// checkUnknownVariable refuses a variable that misspells a broker config, or a flag that has no value otherwise. If the
+// flag has one, the variable may be a script's own, as in --data $MILLRACE_DATA_DIR. flagOf has each variable's flag.
+func checkUnknownVariable(name string, flagOf map[string]string, flags *pflag.FlagSet) error {
+	rest := strings.TrimPrefix(name, environmentPrefix)
+	spellings := slices.Concat(slices.Sorted(maps.Keys(flagOf)), slices.Sorted(maps.Keys(variableSynonyms)))
+	for _, spelling := range append(spellings, peerSecretVariable) {
+		meant := cmp.Or(variableSynonyms[spelling], spelling)
+		if config.Resembles(rest, strings.TrimPrefix(spelling, environmentPrefix)) && !flags.Changed(flagOf[meant]) {
+			return fmt.Errorf("%s: unknown variable; did you mean %s?", name, meant)
+		}
+	}
+	if err := config.CheckMisnamed(settings.ConfigName(rest)); err != nil {
+		return fmt.Errorf("%s: %w", name, err)
 	}
 	return nil
 }

@@ -143,3 +143,31 @@ func TestEnvironment(t *testing.T) {
 		"invalid topics": {args: "--kafka-env", variables: "KAFKA_CREATE_TOPICS=a:0", want: []string{`error: KAFKA_CREATE_TOPICS: "a:0" is not`}},
 	})
 }
+
+func TestMisspelledSettingsStopTheStart(t *testing.T) {
+	cases := map[string]invocation{
+		"file":     {args: "--config ROOT/f", files: map[string]string{"f": "log.retention.days=30"}, want: []string{"error:"}},
+		"override": {args: "--override remote.log.retention.ms=-1", want: []string{"error:", "log.retention.ms"}},
+		"variables of scripts": {
+			args: "--data ROOT/d", wantNot: []string{"error:"},
+			variables: "MILLRACE_DATA_DIR=d MILLRACE_FLAGS=x MILLRACE_BINARY=x MILLRACE_FAULT_URL=x MILLRACE_STATE_DIR=x " +
+				"MILLRACE_TEST=1 MILLRACE_VERSION=1 MILLRACE_HOME=x MILLRACE_HOST=x MILLRACE_PORT=1 MILLRACE_SERVICE_PORT=1",
+		},
+		"both a topic and a broker config": {variables: "MILLRACE_MIN_INSYNC_REPLICAS=1", want: []string{"replicas=1"}},
+		"Bitnami's prefix": {
+			args: "--container", variables: "KAFKA_CFG_NODE_ID=1 KAFKA_CFG_CLUSTER_ID=bmV3LWNsdXN0ZXItaWQtMQ",
+			want: []string{"ID of a new cluster"},
+		},
+	}
+	for variable, meant := range map[string]string{
+		"MILLRACE_RETENTION_MS": "log.retention.ms", "MILLRACE_LOG_RETENTION_DAYS": "log.retention.ms",
+		"MILLRACE_CLUSTERID": "MILLRACE_CLUSTER_ID", "MILLRACE_CLUSTR_ID": "MILLRACE_CLUSTER_ID",
+		"MILLRACE_NODEID": "MILLRACE_NODE_ID", "MILLRACE_JION": "MILLRACE_JOIN", "MILLRACE_PEER": "MILLRACE_PEERS",
+		"MILLRACE_DATADIR": "MILLRACE_DATA?", "MILLRACE_PEERSECRET": "MILLRACE_PEER_SECRET",
+		"KAFKA_RETENTION_MS": "log.retention.ms", "KAFKA_CFG_LOG_RETENTION_DAYS": "log.retention.ms",
+		"KAFKA_CLUSTERID": "MILLRACE_CLUSTER_ID",
+	} {
+		cases[variable] = invocation{args: "--kafka-env", variables: variable + "=1", want: []string{"error: " + variable, meant}}
+	}
+	checkInvocations(t, cases)
+}

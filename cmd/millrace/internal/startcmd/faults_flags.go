@@ -89,7 +89,7 @@ func (o options) testSetup() (*testSetup, error) {
 		return nil, cmp.Or(err, t.resolved.Unused)
 	}
 	for _, name := range []string{
-		"listeners", "advertised.listeners", "node.id", "broker.id", "cluster.id", "controller.quorum.voters",
+		"listeners", "advertised.listeners", "node.id", "broker.id", "controller.quorum.voters",
 		"controller.quorum.bootstrap.servers", "millrace.secret.file",
 	} {
 		if t.resolved.Properties[name] != "" {

@@ -76,8 +76,8 @@ func (o options) applyOverrides(set *settings.Set) error {
 			return fmt.Errorf("--override %s: not NAME=VALUE", override)
 		}
 		if _, inFile := set.Values[name]; !inFile && !config.KafkaName(name) {
-			if _, _, err := config.CheckProperties(map[string]string{name: value}); err != nil {
-				return fmt.Errorf("--override %s: %w", name, err) // the value may be a password
+			if err := config.CheckMisnamed(name); err != nil {
+				return fmt.Errorf("--override %s: %w", name, err)
 			}
 			if meant := config.Nearest(name, config.Names(config.BrokerKeys())); meant != "" {
 				return fmt.Errorf("--override %s: unknown broker config; did you mean %s?", name, meant)

@@ -1,14 +1,11 @@
 package startcmd
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
 
 	"millrace/node/config"
 )
@@ -54,15 +51,9 @@ func (p setup) firstStartRefusal() error {
 	if roles == "controller" || (roles == "broker" && !byFlags) {
 		return fmt.Errorf("%s: there are no dedicated controllers; %s", p.set.Label("process.roles"), remedy)
 	}
-	connect := p.set.Get("zookeeper.connect")
-	if connect == "" || byFlags || p.set.Get("controller.quorum.voters") != "" {
+	if p.set.Get("zookeeper.connect") == "" || byFlags || p.set.Get("controller.quorum.voters") != "" {
 		return nil
 	}
-	id, _ := strconv.Atoi(cmp.Or(p.config.Properties["node.id"], p.config.Properties["broker.id"]))
-	server, _, _ := strings.Cut(connect, "/")
-	host := strings.Trim(server[:max(strings.LastIndexByte(server, ':'), 0)], "[]")
-	if id > 1 || !isLocal(host) {
-		return fmt.Errorf("%s: ZooKeeper is not used, so this broker would form a cluster of its own; %s", p.set.Label("zookeeper.connect"), remedy)
-	}
-	return nil
+	return fmt.Errorf("%s: ZooKeeper is not used, so this broker would form a cluster of its own; for a single broker, "+
+		"remove the setting; otherwise %s", p.set.Label("zookeeper.connect"), remedy)
 }

@@ -1,0 +1,52 @@
+package config
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestMisnamedSettingsAreRefused(t *testing.T) {
+	for name, want := range map[string]string{
+		"retention.ms":                    "did you mean log.retention.ms?",
+		"retention.byte":                  "did you mean log.retention.bytes?",
+		"cleanup.policy":                  "did you mean log.cleanup.policy?",
+		"log.cleanup.policies":            "did you mean log.cleanup.policy?",
+		"max.message.bytes":               "did you mean message.max.bytes?",
+		"remote.log.copy.disable":         "is set for each topic",
+		"share.auto.offset.reset":         "is set for each group",
+		"log.retention.days":              "log.retention.ms",
+		"log.retension.days":              "log.retention.ms",
+		"retention":                       "log.retention.ms",
+		"Log.Retention.Days":              "log.retention.ms",
+		"kafka.log.retention.hours":       "log.retention.ms",
+		"remote.log.retention.ms":         "log.retention.ms",
+		"offsets.retention.days":          "offsets.retention.minutes",
+		"topic.undelete.window.ms":        "did you mean millrace.topic.undelete.window.ms?",
+		"security":                        "did you mean millrace.security?",
+		"millrace.node.id":                "did you mean node.id?",
+		"ControllerQuorumVoters":          "did you mean controller.quorum.voters?",
+		"cluster.id":                      "--cluster-id",
+		"clusterid":                       "--cluster-id",
+		"group.share.max.sise":            "did you mean group.share.max.size?",
+		"millrace.deletion.protection":    "is set for each topic",
+		"log.cleaner.delete.retention.hr": "log.cleaner.delete.retention.ms",
+	} {
+		_, _, err := CheckProperties(map[string]string{name: "1"})
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want an error with %q", name, err, want)
+		}
+	}
+}
+
+func TestOtherNamesAreNotMisnamed(t *testing.T) {
+	for _, name := range slices.Concat(Names(brokerKeys), Names(foreignKeys), unlistedNames, []string{
+		"", "my.plugin", "confluent.metrics.reporter.topic.retention.ms", "cruise.control.metrics.topic.retention.ms",
+		"rlmm.config.remote.log.metadata.topic.retention.ms", "remote.log.metadata.topic.retention.ms",
+		"zookeeper.connect", "metrics.context.kafka.cluster.id", "listener.name.a.max.connections", "flags", "binary",
+	}) {
+		if err := CheckMisnamed(name); err != nil {
+			t.Errorf("%q: got %v, want no error", name, err)
+		}
+	}
+}
