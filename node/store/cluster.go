@@ -106,6 +106,8 @@ type announcement struct {
 	Leader
 	// sequence orders the announcements of one leader in one term.
 	sequence uint64
+	// former is derived locally, and not sent.
+	former formerISR
 }
 
 // clusterEvent is an input of the cluster task, in which handle runs.
@@ -230,9 +232,7 @@ func (c *cluster) scanLocalShards() []*announcement {
 		switch {
 		case !status.Serving && known && previous.Node == self:
 			c.set.host.Log.Info("lost shard leadership", "shard", uint64(id), "term", previous.Term)
-			c.current.leaders = c.current.leaders.Set(id, &announcement{
-				Node: -1, Term: previous.Term, sequence: previous.sequence,
-			})
+			c.setLeader(id, announcement{Node: -1, Term: previous.Term, sequence: previous.sequence})
 		case !status.Serving || (known && previous.Term > status.Term):
 		case known && previous.Node == self && previous.Term == status.Term && slices.Equal(previous.InSync, status.InSync):
 		default:
@@ -244,7 +244,7 @@ func (c *cluster) scanLocalShards() []*announcement {
 			current := &announcement{
 				Shard: uint64(id), Node: self, Term: status.Term, InSync: status.InSync, sequence: c.sequence,
 			}
-			c.current.leaders = c.current.leaders.Set(id, current)
+			c.setLeader(id, *current)
 			changed = append(changed, current)
 		}
 	}
@@ -350,7 +350,7 @@ func (c *cluster) recordLeader(current *announcement) {
 		delete(c.missedRounds, current.Shard)
 	}
 	if fresh || (repeated && previous.Offline) {
-		c.current.leaders = c.current.leaders.Set(ordered.Int(current.Shard), current)
+		c.setLeader(ordered.Int(current.Shard), *current)
 	}
 }
 

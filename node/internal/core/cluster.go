@@ -15,6 +15,9 @@ type ClusterState interface {
 	// PartitionLeader returns the last known leader of a partition, with its epoch and ISR. It returns false if none is known or
 	// the leader is unreachable.
 	PartitionLeader(t *catalog.Topic, index int) (node, epoch int32, inSync []int32, ok bool)
+	// FormerISR returns the replicas that were in sync just before a leadership transfer, until the new leader has had
+	// time to confirm them.
+	FormerISR(t *catalog.Topic, index int) []int32
 	// IntendedReplicas returns the replicas of a partition that has lost some in a rescue, including those.
 	IntendedReplicas(t *catalog.Topic, index int) []int32
 	// EligibleReplicas returns the replicas that could lead a partition without an accepted loss.
@@ -68,6 +71,10 @@ func (v *View) Leadership(present []int32, t *catalog.Topic, index int) Leadersh
 	}
 	if ok && isPresent(node) {
 		l.Leader, l.Epoch, l.Error = node, epoch, wire.ErrNone
+		if len(inSync) < len(replicas) {
+			former := slices.Clone(v.FormerISR(t, index))
+			inSync = slices.Concat(inSync, slices.DeleteFunc(former, func(node int32) bool { return !isPresent(node) }))
+		}
 	} else {
 		// There is no ISR without a leader: report the replicas that could lead.
 		inSync = slices.DeleteFunc(slices.Clone(v.EligibleReplicas(t, index)), func(node int32) bool { return !isPresent(node) })
