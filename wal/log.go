@@ -75,7 +75,7 @@ type Options struct {
 	// SaturationCycle, if positive, makes the log report a saturated disk for three quarters of each such interval. It
 	// lets light loads in tests reach the code for heavy ones.
 	SaturationCycle time.Duration
-	// IgnoreSaturation turns the detection of a saturated disk off.
+	// IgnoreSaturation turns the reactions to a saturated disk off.
 	IgnoreSaturation bool
 	// Scheduler is that of the log's volume. If nil, the log creates its own.
 	Scheduler *iosched.Scheduler

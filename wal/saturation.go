@@ -32,12 +32,14 @@ func (l *Log) Shortage() iosched.Shortage {
 // BusyFor is iosched.Scheduler.BusyFor of the log's volume.
 func (l *Log) BusyFor() time.Duration { return l.o.Scheduler.BusyFor() }
 
-// Saturated reports whether the volume has recently reached any of its limits.
+// Saturated reports whether writes are to be combined because the volume is AtLimit.
 func (l *Log) Saturated() bool {
-	if l.inSaturationCycle() {
-		return true
-	}
-	return !l.o.IgnoreSaturation && (l.o.Scheduler.Limited() || l.o.Scheduler.Throttled())
+	return l.inSaturationCycle() || (!l.o.IgnoreSaturation && l.AtLimit())
+}
+
+// AtLimit reports whether the volume has recently reached any of its limits, regardless of Options.IgnoreSaturation.
+func (l *Log) AtLimit() bool {
+	return l.inSaturationCycle() || l.o.Scheduler.Limited() || l.o.Scheduler.Throttled()
 }
 
 func (l *Log) inSaturationCycle() bool {

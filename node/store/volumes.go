@@ -19,8 +19,9 @@ type Volume struct {
 	Full, InodesFull bool
 	// PendingFiles is how many of the free inodes are needed for files that the node has yet to create.
 	PendingFiles int64
-	// Saturated is set if it has recently been at its limit of bytes or operations.
-	Saturated bool
+	// Saturated is set if it has recently been at its limit of bytes or operations. Combining is set if the node
+	// combines writes for that reason.
+	Saturated, Combining bool
 	VolumeActivity
 }
 
@@ -29,13 +30,14 @@ func (s *Set) Volumes() []Volume {
 	state, inodes := s.Disk(), s.space.DataInodes()
 	all := []Volume{{
 		Name: DataVolume, Dir: s.o.DataDir, Usage: *s.space.Usage.Load(), Full: !s.space.Data.Load().Produce,
-		Saturated: s.partitions.Saturated(), VolumeActivity: state.Data,
+		Saturated: s.partitions.Saturated() || (s.space.WALVolume == nil && s.wal.AtLimit()),
+		Combining: s.partitions.Saturated(), VolumeActivity: state.Data,
 		InodesFull: !inodes.Allowed.Produce, PendingFiles: inodes.Pending,
 	}}
 	if v := s.space.WALVolume; v != nil {
 		all = append(all, Volume{
 			Name: WALVolume, Dir: s.pair.Place(), Usage: *v.Usage.Load(), Full: *v.Full.Load(),
-			Saturated: s.wal.Saturated(), VolumeActivity: state.WAL,
+			Saturated: s.wal.AtLimit(), Combining: s.wal.Saturated(), VolumeActivity: state.WAL,
 			InodesFull: !s.space.WALInodes().Allowed.Produce,
 		})
 	}

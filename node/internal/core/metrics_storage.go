@@ -14,7 +14,7 @@ func storageMetrics(set *store.Set, o *store.Overview) []Metric {
 	wal := set.WAL()
 	pressure, space, n := wal.Pressure(), set.Space(), set.Metrics()
 	saturated := 0.0
-	if slices.ContainsFunc(set.Volumes(), func(v store.Volume) bool { return v.Saturated }) {
+	if slices.ContainsFunc(set.Volumes(), func(v store.Volume) bool { return v.Combining }) {
 		saturated = 1
 	}
 	list := []Metric{
