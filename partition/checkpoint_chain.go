@@ -1,7 +1,6 @@
 package partition
 
 import (
-	"encoding/binary"
 	"fmt"
 	"slices"
 
@@ -96,6 +95,7 @@ func (h *CheckpointChain) edit(next *CheckpointImage) {
 	abortedList.diff(&w, from.Aborted, to.Aborted)
 	abortedList.diff(&w, from.Foreign, to.Foreign)
 	extentList.diff(&w, from.Remote.All(), to.Remote.All())
+	diffExpired(&w, h.previous.producers.expired, next.producers.expired)
 	diffProducers(&w, h.previous.producers, next.producers)
 	h.stored += int64(len(w.b) - len(h.pending))
 	h.live += int64(w.growth)
@@ -197,6 +197,7 @@ func (c *Checkpoint) applyEdits(edits []byte, lastExpiry int64, frozen bool) err
 		return f.failure("partition checkpoint")
 	}
 	c.Remote = remote.NewList(extents, frozen)
-	c.Producers = producers.appendTable(binary.AppendVarint([]byte{producersVersion}, lastExpiry))
+	head := ProducersImage{lastExpiry: lastExpiry, expired: producers.expired}.appendHead(nil)
+	c.Producers = producers.appendTable(head)
 	return nil
 }

@@ -77,7 +77,11 @@ func (l *agingLog) change(random *rand.Rand) {
 		l.grow(random.Int64N(300))
 		l.trim()
 	case 2:
+		before := l.table.Image()
 		l.table.Expire(l.End, random.Int64N(2000))
+		if random.IntN(4) > 0 {
+			l.table.RememberDiscarded(before, 1+random.IntN(60))
+		}
 	case 3:
 		l.Segments = slices.Clone(l.Segments)
 		s := &l.Segments[random.IntN(len(l.Segments))]
@@ -118,6 +122,22 @@ func TestChainRestoresEveryCheckpoint(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestChainStoresOnlyTheChangesOfExpiredProducers(t *testing.T) {
+	const limit = 2000
+	l, s := newAgingLog(1), storedChain{parts: map[int][]byte{}}
+	for id := range int64(2 * limit) {
+		l.table.Update(Sequence{ProducerID: id}, 0, 0, id)
+	}
+	expireAndRemember(l.table, limit, limit)
+	s.save(l.Checkpoint, l.table, level.Thirteen, 2<<10)
+	for cutoff := range int64(10) {
+		expireAndRemember(l.table, limit+cutoff, limit)
+		if got := s.save(l.Checkpoint, l.table, level.Thirteen, 2<<10); got > 1<<10 {
+			t.Errorf("got a checkpoint of %d bytes for one expiry, want at most 1 KiB", got)
+		}
+	}
 }
 
 func TestChainCostsFollowTheChanges(t *testing.T) {

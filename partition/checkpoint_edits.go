@@ -16,6 +16,8 @@ const (
 	editKeep
 	editRemove
 	editInsert
+	// editExpired is an operation on producers, since feature level 13. An edit of the expired ones follows it.
+	editExpired
 )
 
 // editWriter collects the edits of one checkpoint.
@@ -171,6 +173,14 @@ func (c *producerCursor) take() []byte {
 	return taken
 }
 
+// diffExpired begins an edit of producers with the changes of the expired ones, if there are any.
+func diffExpired(w *editWriter, from, to []expiredProducer) {
+	if len(from) != len(to) || commonPrefix(from, to) < len(to) {
+		w.b = append(w.b, editExpired)
+		expiredList.diff(w, from, to)
+	}
+}
+
 // diffProducers writes the edit that turns from into to. It does not read the pages that the two share.
 func diffProducers(w *editWriter, from, to ProducersImage) {
 	a, b := producerCursor{pages: from.pages}, producerCursor{pages: to.pages}
@@ -205,6 +215,8 @@ func diffProducers(w *editWriter, from, to ProducersImage) {
 type producerEdits struct {
 	edits      []byte
 	operations []producerOperation
+	// expired is the result of the operations on expired producers.
+	expired []expiredProducer
 }
 
 // producerOperation is the position of an operation in producerEdits.edits.
@@ -225,6 +237,8 @@ func (p *producerEdits) read(f *fields) {
 			p.operations = append(p.operations, producerOperation{f.producer(&e), position})
 		case editRemove:
 			p.operations = append(p.operations, producerOperation{f.Signed(), position})
+		case editExpired:
+			p.expired = expiredList.apply(f, p.expired)
 		default:
 			f.Fail()
 		}

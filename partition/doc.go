@@ -239,7 +239,8 @@
 //	29 chain       parts z | bytes of all edits z | live bytes z | time of the last expiry z | list is frozen z | edits
 //	edit           operations on the epochs, segments, aborted, foreign, extents and producers, each ended by 0
 //	on a list      1 keep u | 2 remove u | 3 insert a list in the format of its section
-//	on producers   2 remove the id z | 3 insert or replace one producer
+//	on producers   2 remove the id z | 3 insert or replace one producer | since level 13: 4 operations on the list of
+//	               expired producers, ended by 0
 //
 // At level 1 the fields have no tags, and a segment is only its fields:
 //
@@ -255,8 +256,13 @@
 //	u × { id z, epoch z, coordinator epoch z, first offset of the open transaction z (-1), entry time z,
 //	      u × { first sequence z, last sequence z, base offset z, max timestamp z } }
 //
+// Since level 13, a table that has expired producers has version 1. Their list, oldest first, follows the time:
+//
+//	u × { id z, epoch z, next sequence z }
+//
 // A chunk of a StateDiff, since level 11: log end z, then { kind u8 | u bytes } ... Kind 2 is a queue.Patch, and 3
-// removes all queues. Kind 1 replaces the producers of a range:
+// removes all queues and expired producers. Kind 4, since level 13, is the list of expired producers. Kind 1 replaces
+// the producers of a range:
 //
 //	first id z | last id z | { 0, unchanged id z or 1, producer } ...
 //

@@ -100,6 +100,8 @@ type Producers struct {
 	shrinkAt int
 	// lastExpiry is the entry time of the last search for expired producers.
 	lastExpiry int64
+	// expired are the producers that were discarded last, oldest first. Images share the list, so it is copy-on-write.
+	expired []expiredProducer
 }
 
 // NewProducers returns an empty table.

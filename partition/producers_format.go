@@ -6,24 +6,37 @@ import (
 	"slices"
 )
 
-// producersVersion is the format version of an encoded producer table. The package comment describes the format.
-const producersVersion = 0
+// The format versions of an encoded producer table. The package comment describes them.
+const (
+	producersVersion = 0
+	// producersVersionExpired is used only for a table with expired producers, which needs feature level 13.
+	producersVersionExpired = 1
+)
 
 // Encode appends the table to b. It panics on a fork, which holds only the differences from its parent.
 func (p *Producers) Encode(b []byte) []byte { return p.Image().Encode(b) }
 
 // Size returns a tight upper limit on the number of bytes that Encode appends.
-func (m ProducersImage) Size() int { return 1 + 2*binary.MaxVarintLen64 + dataBytes(m.pages) }
+func (m ProducersImage) Size() int {
+	return 1 + 2*binary.MaxVarintLen64 + dataBytes(m.pages) + maxExpiredEncoding*len(m.expired)
+}
 
 // Encode appends the table with its format version to b.
 func (m ProducersImage) Encode(b []byte) []byte {
-	b = append(slices.Grow(b, m.Size()), producersVersion)
-	b = binary.AppendVarint(b, m.lastExpiry)
+	b = m.appendHead(slices.Grow(b, m.Size()))
 	b = binary.AppendUvarint(b, uint64(m.count))
 	for i := range m.pages {
 		b = append(b, m.pages[i].data...)
 	}
 	return b
+}
+
+// appendHead appends the fields of an encoded table that precede its producers.
+func (m ProducersImage) appendHead(b []byte) []byte {
+	if len(m.expired) == 0 {
+		return binary.AppendVarint(append(b, producersVersion), m.lastExpiry)
+	}
+	return appendExpired(binary.AppendVarint(append(b, producersVersionExpired), m.lastExpiry), m.expired)
 }
 
 func appendProducer(b []byte, id int64, e *producer) []byte {
@@ -54,11 +67,16 @@ func (f *fields) producer(e *producer) int64 {
 // DecodeProducers reads what Encode wrote. The result does not refer to b.
 func DecodeProducers(b []byte) (*Producers, error) {
 	f := fieldsOf(b)
-	if v := f.Byte(); v != producersVersion || f.Bad {
-		return nil, fmt.Errorf("decode producers: unknown format version %d", v)
+	version := f.Byte()
+	if version > producersVersionExpired || f.Bad {
+		return nil, fmt.Errorf("decode producers: unknown format version %d", version)
 	}
 	p := NewProducers()
-	p.lastExpiry, p.count = f.Signed(), f.Count(6)
+	p.lastExpiry = f.Signed()
+	if version == producersVersionExpired {
+		p.expired = f.expired()
+	}
+	p.count = f.Count(6)
 	var w pageWriter
 	var e producer
 	var last int64

@@ -293,13 +293,14 @@ type ProducersImage struct {
 	pages      []producerPage
 	count      int
 	lastExpiry int64
+	expired    []expiredProducer
 }
 
 // Image returns an immutable snapshot of the table. It re-encodes only the pages of recently updated producers. It
 // panics on a fork, which holds only the differences from its parent.
 func (p *Producers) Image() ProducersImage {
 	p.pack()
-	return ProducersImage{p.pages, p.count, p.lastExpiry}
+	return ProducersImage{p.pages, p.count, p.lastExpiry, p.expired}
 }
 
 // Len returns the number of producers.

@@ -3,6 +3,7 @@ package partition
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"millrace/node/sections"
 	"millrace/partition/queue"
@@ -21,7 +22,8 @@ func (s *StateImage) Size() int { return s.Producers.Size() + s.Queues.Size() }
 const (
 	itemProducers = 1
 	itemQueue     = 2
-	itemNoQueues  = 3
+	itemReset     = 3
+	itemExpired   = 4 // since feature level 13
 )
 
 // StateDiff is the difference between two images, in chunks that are encoded on demand. Any task may read it.
@@ -33,16 +35,19 @@ type StateDiff struct {
 }
 
 type stateChunk struct {
-	clearsQueues bool
-	producers    []producersPatch
-	queues       []queue.Patch
-	bytes        int
+	// resets removes all queues and expired producers.
+	resets bool
+	// expired, if not nil, replaces the expired producers.
+	expired   *[]expiredProducer
+	producers []producersPatch
+	queues    []queue.Patch
+	bytes     int
 }
 
 // DiffState returns the difference that turns previous into current. If previous is nil, it turns any state into
 // current. It has at least one chunk.
 func DiffState(previous, current *StateImage, chunkBytes int) *StateDiff {
-	d := &StateDiff{chunks: []stateChunk{{clearsQueues: previous == nil}}}
+	d := &StateDiff{chunks: []stateChunk{{resets: previous == nil}}}
 	if previous == nil {
 		previous = &StateImage{}
 	}
@@ -55,6 +60,9 @@ func DiffState(previous, current *StateImage, chunkBytes int) *StateDiff {
 		c.bytes += bytes
 		d.Bytes += bytes
 		return c
+	}
+	if expired := current.Producers.expired; !slices.Equal(previous.Producers.expired, expired) {
+		reserve(maxExpiredEncoding * len(expired)).expired = &expired
 	}
 	for _, p := range producerPatches(previous.Producers, current.Producers, chunkBytes) {
 		c := reserve(p.size())
@@ -74,8 +82,11 @@ func (d *StateDiff) Chunks() int { return len(d.chunks) }
 func (d *StateDiff) Chunk(i int, end int64) []byte {
 	c := &d.chunks[i]
 	b := binary.AppendVarint(nil, end)
-	if c.clearsQueues {
-		b = append(b, itemNoQueues, 0)
+	if c.resets {
+		b = append(b, itemReset, 0)
+	}
+	if c.expired != nil {
+		b = sections.AppendSized(append(b, itemExpired), func(b []byte) []byte { return appendExpired(b, *c.expired) })
 	}
 	for _, p := range c.producers {
 		b = sections.AppendSized(append(b, itemProducers), func(b []byte) []byte { return p.encode(b, d.previous) })
@@ -94,14 +105,19 @@ func (l *Log) ApplyState(chunk []byte, queues *queue.Set) (patched *queue.Set, a
 		return queues, false, nil
 	}
 	var producers [][]byte
+	expired := l.producers.expired
 	for len(f.Left) > 0 && err == nil {
 		switch kind, body := f.Byte(), f.Sized(); kind {
 		case itemProducers:
 			producers = append(producers, body)
 		case itemQueue:
 			queues, err = queues.Patched(body)
-		case itemNoQueues:
-			queues = nil
+		case itemReset:
+			queues, expired = nil, nil
+		case itemExpired:
+			g := fieldsOf(body)
+			expired = g.expired()
+			f.Bad = f.Bad || !g.Whole()
 		default:
 			f.Fail()
 		}
@@ -115,6 +131,7 @@ func (l *Log) ApplyState(chunk []byte, queues *queue.Set) (patched *queue.Set, a
 	if err != nil {
 		return nil, false, fmt.Errorf("apply the state of %v: %w", l.id, err)
 	}
+	l.producers.expired = expired
 	l.dirty = true
 	l.assertInvariants()
 	return queues, true, nil

@@ -14,6 +14,7 @@ func TestStateDiffReproducesProducers(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		source, copied := NewProducers(), &Log{producers: NewProducers(), shared: &Shared{}}
 		copied.producers.Update(Sequence{ProducerID: 1 << 40}, 0, 0, 0) // left by an earlier mover
+		copied.producers.expired = []expiredProducer{{id: 1 << 41}}
 		var previous *StateImage
 		for round := range 20 {
 			for range []int{0, 1, 5, 600}[r.IntN(4)] {
@@ -29,7 +30,7 @@ func TestStateDiffReproducesProducers(t *testing.T) {
 			case 0:
 				source = NewProducers()
 			case 1, 2:
-				source.Evict(copied.end - r.Int64N(3)*300)
+				expireAndRemember(source, copied.end-r.Int64N(3)*300, 100)
 			}
 			current := &StateImage{Producers: source.Image()}
 			diff := DiffState(previous, current, chunkBytes)

@@ -21,6 +21,8 @@ type StateSize struct {
 	Producers, Segments, Aborted, Extents int64
 	// FullProducers is the size of the producers once each has five batches. Producers is at most that.
 	FullProducers int64
+	// Expired is the size of the expired producers' sequences.
+	Expired int64
 	// Checksums are those of the pieces of sparse segments.
 	Checksums int64
 }
@@ -33,6 +35,7 @@ func (l *Log) StateSize() StateSize {
 		// The pages lack the newest producers until the table is packed.
 		Producers:     min(int64(table.pageBytes+ProducerStateBytes*table.inactive), full),
 		FullProducers: full,
+		Expired:       ExpiredProducerBytes * int64(len(table.expired)),
 		Segments:      SegmentStateBytes * int64(len(l.rolled)+1),
 		Aborted:       AbortedStateBytes * int64(l.rolledAborted+len(l.aborted)+len(l.foreign)),
 		Extents:       ExtentStateBytes * int64(len(l.remote.All())),

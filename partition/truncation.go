@@ -81,6 +81,7 @@ func (m *Manifest) Truncate(t Truncation) error {
 	m.End = min(m.End, t.End)
 	m.LogStart = min(m.LogStart, m.End)
 	kept := NewProducers()
+	kept.expired = previous.expired
 	var w pageWriter
 	for id, e := range previous.Image().all {
 		p := *e

@@ -122,6 +122,7 @@ var brings = [Newest + 1][]string{
 	},
 	Thirteen: {
 		"brokers that keep the partitions of unknown topics",
+		"expired producers that continue without an error after a restart, an election or a reassignment",
 	},
 }
 

@@ -224,7 +224,7 @@ func (a *admitter) admit(q *request, p *proposal) {
 	}
 	rec := record{
 		kind: q.kind, partition: q.partition, value: q.value, command: q.command, epoch: int32(q.value),
-		isEpochBase: q.isEpochBase, number: q.number, last: q.last,
+		isEpochBase: q.isEpochBase, number: q.number, last: q.last, keepExpired: a.keepExpired(q.kind),
 	}
 	p.data = rec.put(p.data)
 	if q.pending != nil {

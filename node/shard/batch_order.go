@@ -3,6 +3,7 @@ package shard
 import (
 	"slices"
 
+	"millrace/internal/base/limits"
 	"millrace/net/wire"
 	"millrace/node/internal/batchorder"
 	"millrace/partition"
@@ -16,9 +17,6 @@ var overtakingBatch = Result{
 	Error:   wire.ErrNotLeaderOrFollower,
 	Message: "the producer is unknown, and an earlier batch of it may await its retry",
 }
-
-// maxNotedExpired keeps one partition with a flood of producers from displacing all others in the broker's table.
-const maxNotedExpired = 4096
 
 // inquiryState is what the other brokers have said about a request.
 type inquiryState uint8
@@ -41,10 +39,12 @@ func (a *admitter) noteRejection(q *request) {
 	}
 }
 
-// noteExpired remembers where the producers continue that have been idle since cutoff, before they are discarded.
+// noteExpired tells the broker's table where the producers continue that have been idle since cutoff, before they are
+// discarded. That serves below level 13, and beyond the list of a partition. The limit keeps one partition with a flood
+// of producers from displacing all others.
 func (r *replica) noteExpired(p *hostedPartition, cutoff int64) {
 	var next []batchorder.Batch
-	for _, s := range p.log.Producers().Idle(cutoff, maxNotedExpired) {
+	for _, s := range p.log.Producers().Idle(cutoff, limits.ExpiredProducers.On(r.host)) {
 		if s.LastSequence != batch.NoSequence {
 			key := batchorder.Key{Partition: p.id, Producer: s.ID, Epoch: s.Epoch}
 			next = append(next, batchorder.Batch{Key: key, Sequence: batch.AddSequence(s.LastSequence, 1)})
@@ -63,6 +63,10 @@ func (a *admitter) admitsFirstBatch(q *request, p *hostedPartition) bool {
 		a.noteRejection(q)
 		q.answer(overtakingBatch)
 		return false
+	}
+	if b.Sequence != 0 && p.log.Producers().ExpiredAt(b.Producer, b.Epoch, b.Sequence) {
+		a.o.Rejections.Resume(b)
+		return true
 	}
 	verdict := a.o.Rejections.Start(b, a.recentlyAcquired(p))
 	switch {

@@ -95,6 +95,9 @@ type record struct {
 	// the partition's home in queue, remote, import and history records. last is flagLast.
 	number uint64
 	last   bool
+	// keepExpired is how many expired producers each partition remembers after an expire or evict record. It is 0 below
+	// level 13, which leaves them as they are.
+	keepExpired uint16
 }
 
 // base returns the epoch base of the partition that an adopt record creates, given the term of its entry. A negative
@@ -123,9 +126,9 @@ func (r *record) put(b []byte) []byte {
 	if r.kind >= firstHeadedKind {
 		return r.putHeaded(b)
 	}
-	flags, epoch := byte(0), uint16(0)
+	flags, short := byte(0), r.keepExpired
 	if r.kind == kindBatch {
-		epoch = uint16(r.producerEpoch)
+		short = uint16(r.producerEpoch)
 		if r.roll {
 			flags = flagRoll
 		}
@@ -137,7 +140,7 @@ func (r *record) put(b []byte) []byte {
 		flags = flagBase
 	}
 	b = append(b, r.kind, flags)
-	b = le.AppendUint16(b, epoch)
+	b = le.AppendUint16(b, short)
 	switch r.kind {
 	case kindCommand:
 		b = le.AppendUint32(b, uint32(len(r.command)))
@@ -273,7 +276,7 @@ func (r *record) get(b []byte) {
 		r.command = b[commandHeader:]
 		return
 	case kindExpire:
-		r.value = int64(le.Uint64(b[4:]))
+		r.keepExpired, r.value = le.Uint16(b[2:]), int64(le.Uint64(b[4:]))
 		return
 	}
 	r.partition.Index = int32(le.Uint32(b[4:]))

@@ -20,7 +20,7 @@ func (r *record) putHeaded(b []byte) []byte {
 	if r.last {
 		flags = flagLast
 	}
-	b = append(b, r.kind, flags, 0, 0)
+	b = le.AppendUint16(append(b, r.kind, flags), r.keepExpired)
 	b = le.AppendUint32(b, uint32(minRecordSize(r.kind)+len(r.command)))
 	b = le.AppendUint32(b, uint32(r.partition.Index))
 	b = le.AppendUint32(b, 0)
@@ -52,6 +52,8 @@ func (r *record) getHeaded(b []byte) {
 		r.last, r.command = b[1]&flagLast != 0, b[headSize:]
 	case kindQueue, kindRemote, kindHistory, kindState:
 		r.command = b[headSize:]
+	case kindEvict, kindEvictFuture:
+		r.keepExpired = le.Uint16(b[2:])
 	case kindImport:
 		r.command = b[copySize:]
 		fallthrough

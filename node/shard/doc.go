@@ -288,7 +288,9 @@
 //	drop (kind 3, 24 bytes)        3 | 0 | 0 u16 | partition i32 | topic id 16
 //	log start (kind 4, 32 bytes)   4 | 0 | 0 u16 | partition i32 | topic id 16 | offset i64
 //	roll (kind 5, 24 bytes)        5 | 0 | 0 u16 | partition i32 | topic id 16
-//	expire (kind 6, 12 bytes)      6 | 0 | 0 u16 | producers idle for longer than i64 ms are removed, in all partitions
+//	expire (kind 6, 12 bytes)      6 | 0 | keep u16 | producers idle for over i64 ms are removed, in all partitions
+//	                               keep, since level 13: each partition remembers the next sequences of that many
+//	                               removed producers; 0 leaves its list unchanged
 //	command (kind 7, 8 + n bytes)  7 | 0 | 0 u16 | n u32 | n bytes for the Machine
 //
 // Kinds from 16 on begin with a common head of 40 bytes. Migration records are written from feature level 4 on.
@@ -301,7 +303,7 @@
 //	copy (18)      base offset i64 | end offset i64 | bytes u32 | 0 u32; the batches follow in the payload
 //	settle (20)    epoch base i32 | 0 u32
 //	evict (23)     since level 6, for all partitions. In place of a move's number: the entry time i64 up to which idle
-//	               producers without an open transaction are removed
+//	               producers without an open transaction are removed. The head's u16 is keep, as in expire
 //	queue (24)     since level 6: actions as package queue encodes them. The move's number is the partition's home
 //	remote (25)    since level 6, with the home as well: a remote.Change
 //	import (26)    since level 6, with the home as well: as copy, and then flags u8 | number of the import u |

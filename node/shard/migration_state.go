@@ -122,10 +122,13 @@ func (s *partitions) applyState(rec *record, result *Result) error {
 	return nil
 }
 
-// ownProducers returns the number of producers that this shard may expire or evict. Until a partition has arrived, only
-// its source does that, since the next difference assumes an unchanged table.
+// ownsProducers reports whether this shard may expire or evict a partition's producers. Until the partition has
+// arrived, only its source does that, since the next difference assumes an unchanged table.
+func (p *hostedPartition) ownsProducers() bool { return !p.dropped && p.migration.Stage != Incoming }
+
+// ownProducers returns the number of producers that this shard may expire or evict.
 func (p *hostedPartition) ownProducers() int {
-	if p.dropped || p.migration.Stage == Incoming {
+	if !p.ownsProducers() {
 		return 0
 	}
 	return p.log.Producers().Len()

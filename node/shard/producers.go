@@ -3,6 +3,7 @@ package shard
 import (
 	"time"
 
+	"millrace/internal/base/limits"
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/partition"
@@ -125,30 +126,58 @@ func (r *replica) expireFutureProducers(wall, expiration int64) {
 	}
 }
 
+// minKeptExpired is how many expired producers each partition remembers even if the broker has too many of them.
+const minKeptExpired = 64
+
+// keepExpired returns record.keepExpired for a new record. The leader decides, so that all replicas keep the same ones.
+func (a *admitter) keepExpired(kind uint8) uint16 {
+	discards := kind == kindExpire || kind == kindEvict || kind == kindEvictFuture
+	if !discards || a.o.level() < level.Thirteen {
+		return 0
+	}
+	limit := limits.ExpiredProducers.On(a.host)
+	if a.o.State.tooManyExpired() {
+		limit = min(limit, minKeptExpired)
+	}
+	return uint16(limit)
+}
+
 // forgetProducers applies an expiry or an eviction to all partitions.
 func (r *replica) forgetProducers(rec *record, wall int64) {
 	for p := range r.partitions.all {
-		table := p.log.Producers()
-		if p.ownProducers() == 0 {
+		if !p.ownsProducers() {
 			continue
 		}
-		if fork := p.admission.producers; fork != nil {
-			fork.Shrink() // otherwise the leader's fork would keep the producers removed below
+		table := p.log.Producers()
+		before := table.Image()
+		if table.Len() > 0 {
+			r.discardProducers(p, rec, wall)
 		}
-		switch rec.kind {
-		case kindExpire:
-			r.noteExpired(p, wall-rec.value)
-			table.Expire(wall, rec.value)
+		if rec.keepExpired > 0 && table.RememberDiscarded(before, int(rec.keepExpired)) {
 			r.partitions.touch(p)
-		case kindEvictFuture:
-			table.EvictAfter(int64(rec.number))
+		}
+	}
+}
+
+// discardProducers removes the producers of a partition that are due under an expire or evict record.
+func (r *replica) discardProducers(p *hostedPartition, rec *record, wall int64) {
+	table := p.log.Producers()
+	if fork := p.admission.producers; fork != nil {
+		fork.Shrink() // otherwise the leader's fork would keep the producers removed below
+	}
+	switch rec.kind {
+	case kindExpire:
+		r.noteExpired(p, wall-rec.value)
+		table.Expire(wall, rec.value)
+		r.partitions.touch(p)
+	case kindEvictFuture:
+		table.EvictAfter(int64(rec.number))
+		r.partitions.touch(p)
+	case kindEvict:
+		r.noteExpired(p, int64(rec.number))
+		if n := table.Evict(int64(rec.number)); n > 0 {
+			r.o.Metrics.Evicted.Add(int64(n))
 			r.partitions.touch(p)
-		case kindEvict:
-			r.noteExpired(p, int64(rec.number))
-			if n := table.Evict(int64(rec.number)); n > 0 {
-				r.o.Metrics.Evicted.Add(int64(n))
-				r.partitions.touch(p)
-			}
 		}
 	}
 }

@@ -78,6 +78,8 @@ type stateCharge struct {
 	bytes [stateResources]stateBytes
 	// large is set for the kinds that have reached their guaranteed size.
 	large [StateKinds]bool
+	// expired is the part of ProducerState that expired producers take, in each resource.
+	expired int64
 }
 
 // chargeFor returns the charge for the state of a log and the encoded size of its queues.
@@ -97,6 +99,9 @@ func chargeFor(size partition.StateSize, queues int64) (c stateCharge) {
 	// copy with the current size. The WAL needs no such space, because its limit can rise.
 	c.bytes[inMemory][ProducerState] = size.FullProducers + size.Producers
 	c.large[ProducerState] = size.FullProducers >= stateKinds[ProducerState].guaranteed
+	c.expired = size.Expired
+	c.bytes[inWAL][ProducerState] += c.expired
+	c.bytes[inMemory][ProducerState] += c.expired
 	return c
 }
 
@@ -110,6 +115,8 @@ type StateBudget struct {
 	used [][StateKinds]*host.Counter
 	// decoded counts the producers that are kept in decoded form.
 	decoded *host.Counter
+	// expired is the sum of stateCharge.expired.
+	expired *host.Counter
 	// Refused counts the requests that were refused.
 	Refused *host.Counter
 }
@@ -117,6 +124,7 @@ type StateBudget struct {
 // NewStateBudget returns a budget for walBytes of checkpoints and, unless it is nil, an account of memory.
 func NewStateBudget(t host.Tasks, walBytes int64, memory *statememory.Account) *StateBudget {
 	b := &StateBudget{walBytes: walBytes, memory: memory, decoded: host.NewCounter(t), Refused: host.NewCounter(t)}
+	b.expired = host.NewCounter(t)
 	b.used = make([][StateKinds]*host.Counter, stateResources)
 	if memory == nil {
 		b.used = b.used[:inMemory]
@@ -190,6 +198,21 @@ func (b *StateBudget) ProducerUsages() (all []ProducerUsage) {
 	return all
 }
 
+// Expired producers may take 1/expiredDivisor of the budget. That is half of what eviction leaves to all producers.
+const expiredDivisor = 16
+
+// tooManyExpired reports whether the expired producers exceed their part of the WAL or of the partitions' own memory.
+func (b *StateBudget) tooManyExpired() bool {
+	if b == nil {
+		return false
+	}
+	limit := b.walBytes
+	if b.memory != nil {
+		limit = min(limit, b.memory.Share())
+	}
+	return b.expired.Peek() > limit/expiredDivisor
+}
+
 // exceededBy reports whether a partition's state of one kind must stop growing.
 func (b *StateBudget) exceededBy(p *hostedPartition, k StateKind) bool {
 	// The coordinators limit their own state, and must be able to end transactions and to delete groups.
@@ -216,6 +239,9 @@ func (b *StateBudget) charge(p *hostedPartition, next stateCharge) {
 	change := next.bytes[inMemory].total() - p.charged.bytes[inMemory].total()
 	if b.memory != nil && change != 0 {
 		b.memory.Add(change)
+	}
+	if next.expired != p.charged.expired {
+		b.expired.Add(next.expired - p.charged.expired)
 	}
 	p.charged = next
 }

@@ -23,7 +23,8 @@ func (x *configWorld) newProducer() int64 {
 func (x *configWorld) knownProducers() (ids []int64) {
 	q := wire.NewDescribeProducersRequest()
 	q.Topics = []wire.DescribeProducersRequestTopicRequest{{Name: "t", PartitionIndexes: []int32{0}}}
-	for _, p := range x.ask(x.listens[0], q).(*wire.DescribeProducersResponse).Topics[0].Partitions[0].ActiveProducers {
+	leader := x.listens[x.leaderIndex()]
+	for _, p := range x.ask(leader, q).(*wire.DescribeProducersResponse).Topics[0].Partitions[0].ActiveProducers {
 		ids = append(ids, p.ProducerId)
 	}
 	return ids

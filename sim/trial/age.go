@@ -24,21 +24,23 @@ const (
 	oldBatchBytes   = 8 << 10
 	oldCopyRate     = 128 << 10 // bytes per second
 	oldSeries       = 3
+	oldExpired      = 16
 )
 
 var oldLimits = map[string]int{
-	limits.TailReads.Name:       2,
-	limits.TailBytes.Name:       1 << 10,
-	limits.StateBytes.Name:      8 << 10,
-	limits.RepairBytes.Name:     16 << 10,
-	limits.CatchUpBytes.Name:    8 << 10,
-	limits.VerifiedBytes.Name:   8 << 10,
-	limits.FrameBytes.Name:      oldFrameBytes,
-	limits.Leaderships.Name:     4,
-	limits.HistorySpans.Name:    4,
-	limits.ExportedGroups.Name:  oldSeries,
-	limits.ExportedOffsets.Name: oldSeries,
-	limits.MinStateBytes.Name:   oldWALBytes / 2,
+	limits.TailReads.Name:        2,
+	limits.TailBytes.Name:        1 << 10,
+	limits.StateBytes.Name:       8 << 10,
+	limits.RepairBytes.Name:      16 << 10,
+	limits.CatchUpBytes.Name:     8 << 10,
+	limits.VerifiedBytes.Name:    8 << 10,
+	limits.FrameBytes.Name:       oldFrameBytes,
+	limits.Leaderships.Name:      4,
+	limits.HistorySpans.Name:     4,
+	limits.ExportedGroups.Name:   oldSeries,
+	limits.ExportedOffsets.Name:  oldSeries,
+	limits.MinStateBytes.Name:    oldWALBytes / 2,
+	limits.ExpiredProducers.Name: oldExpired,
 }
 
 // oldCluster is the workload of Plan.Age: a sequential script on a cluster of its own. It runs after all other nodes

@@ -22,8 +22,16 @@ const (
 	censusCycles = 4
 )
 
-// runCycles creates, uses and deletes state, and waits for its expiry, several times without a restart (R3). Queues
-// and caches vary with the timing, so only what grows in every cycle after the first counts as a leak.
+// censusBounds are the collections that a broker limits by their size and not by age, with the most that all brokers
+// may hold (decision 93). They grow in every cycle until they are full.
+var censusBounds = map[string]int{
+	"batchorder.expired.newer":     oldBrokers * 8 * oldExpired,
+	"batchorder.expired.older":     oldBrokers * 8 * oldExpired,
+	"batchorder.table.entries":     oldBrokers * 32_768,
+	"batchorder.table.forgottenAt": oldBrokers * 32_768,
+}
+
+// runCycles creates, uses and deletes state, and waits for its expiry, several times without a restart (R3).
 func (x *oldCluster) runCycles() {
 	if !x.plan.Cycles {
 		return
@@ -33,20 +41,25 @@ func (x *oldCluster) runCycles() {
 		x.runCycle(cycle)
 		counts = append(counts, x.takeCensus())
 	}
-	var leaks []string
+	if leaks := findLeaks(counts, censusBounds); len(leaks) > 0 {
+		x.violate(checks.R3, "got growth in each cycle, want none: %s", strings.Join(leaks, "; "))
+	}
+}
+
+// findLeaks describes what has grown in every cycle after the first, and beyond its bound if it has one. Queues and
+// caches vary with the timing, so a single increase is no leak.
+func findLeaks(counts []map[string]int, bounds map[string]int) (leaks []string) {
 	for _, name := range slices.Sorted(maps.Keys(counts[censusCycles-1])) {
 		sizes, grows := []int{counts[0][name]}, true
 		for i, c := range counts[1:] {
 			sizes = append(sizes, c[name])
 			grows = grows && c[name] >= sizes[i]+cycleItems
 		}
-		if grows {
+		if grows && slices.Max(sizes) > bounds[name] {
 			leaks = append(leaks, fmt.Sprint(name, " ", sizes))
 		}
 	}
-	if len(leaks) > 0 {
-		x.violate(checks.R3, "got growth in each cycle, want none: %s", strings.Join(leaks, "; "))
-	}
+	return leaks
 }
 
 func (x *oldCluster) runCycle(cycle int) {
@@ -65,6 +78,16 @@ func (x *oldCluster) runCycle(cycle int) {
 		topics = append(topics, p)
 	}
 	x.skip(time.Minute) // for a checkpoint, and for uploads
+	x.deleteTopics(topics[:cycleItems/2])
+	x.skip(day + time.Hour) // the producers of the other topics expire first
+	x.deleteTopics(topics[cycleItems/2:])
+	// Expiry, the grace period of the bucket and that of tombstones follow one another.
+	for _, d := range []time.Duration{8 * day, 2 * day, 2 * day} {
+		x.skip(d)
+	}
+}
+
+func (x *oldCluster) deleteTopics(topics []*oldPartition) {
 	for _, p := range topics {
 		x.ask("delete "+p.topic, func() error {
 			if err := x.c.DeleteTopic(p.topic); !client.IsCode(err, wire.ErrUnknownTopicOrPartition) {
@@ -72,10 +95,6 @@ func (x *oldCluster) runCycle(cycle int) {
 			}
 			return nil
 		})
-	}
-	// Expiry, the grace period of the bucket and that of tombstones follow one another.
-	for _, d := range []time.Duration{8 * day, 2 * day, 2 * day} {
-		x.skip(d)
 	}
 }
 

@@ -23,6 +23,7 @@ func TestMutantsOfOldStateAreFound(t *testing.T) {
 		{"new-producers-never-refused", checks.A8, many},
 		{"deletes-by-own-clock", checks.A9, few},
 		{"expired-group-stays", checks.R3, AgePlan{Ballast: ballastProducers, Cycles: true}},
+		{"expired-producers-unbounded", checks.R3, AgePlan{Ballast: ballastProducers, Cycles: true}},
 	} {
 		mutanttest.Search(t, m.name, 4, func(seed uint64) error {
 			if r := runOld(seed, m.age); r.Check == m.check {

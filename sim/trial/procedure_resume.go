@@ -8,6 +8,7 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node/catalog"
+	"millrace/node/level"
 	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
@@ -25,12 +26,15 @@ const (
 type resumption struct {
 	*round
 	partitions int32
+	// stored is set if the cluster's feature level stores the next sequences of expired producers.
+	stored bool
 	// acknowledged are the values that producers have reported as delivered.
 	acknowledged []string
 }
 
-// resumeProducers lets idempotent producers expire and continue: KafkaJS on a quiet cluster, and librdkafka over a slow
-// link after a reassignment. It also lets a batch overtake one that another broker has rejected (O16).
+// resumeProducers lets idempotent producers expire and continue: KafkaJS on a quiet cluster, librdkafka over a slow
+// link after a reassignment, and KafkaJS again after a restart. It also lets a batch overtake one that another broker
+// has rejected (O16).
 func resumeProducers(r *round) {
 	t := r.t
 	for _, b := range t.brokers {
@@ -38,11 +42,12 @@ func resumeProducers(r *round) {
 			b.node.WallOffset = 0
 		}
 	}
+	stored := t.oracle.shards.newest().Level() >= level.Thirteen // each broker knows that after the restart
 	restartWith(r, map[string]string{
 		"producer.id.expiration.ms":                fmt.Sprint((maxLinkDelay + 2*time.Second).Milliseconds()),
 		"producer.id.expiration.check.interval.ms": "1000",
 	})
-	s := &resumption{round: r, partitions: int32(r.d.Between(1, 4))}
+	s := &resumption{round: r, partitions: int32(r.d.Between(1, 4)), stored: stored}
 	if r.d.Chance(0.3) && !t.plan.destroysData() { // as for every topic: checks.AvoidLossOfOnlyReplica
 		r.c.SetReplicas(1)
 	}
@@ -62,6 +67,7 @@ func resumeProducers(r *round) {
 	}
 	s.reassignAndReturn()
 	s.pipeline(librdkafka, time.Duration(r.d.Below(int64(maxLinkDelay))))
+	s.resumeAfterRestart(kafkaJS, c)
 	s.checkContents()
 	s.overtakeFirstBatch()
 	restartWith(r, nil)
@@ -110,7 +116,7 @@ func sameLeaders(before, after []client.Partition) bool {
 // sendWhileQuiet waits for stable leaders, and has KafkaJS write to every partition. Kafka would give it no error. Any
 // error can lose its records, so one that an election or a failed broker explains abandons the round.
 func (s *resumption) sendWhileQuiet(p *client.KafkaJS, resumed bool) {
-	if resumed && s.t.exempt(checks.ExemptUnreachableReplica, s.t.hasFailedBroker()) {
+	if resumed && s.t.exempt(checks.ExemptUnreachableReplica, !s.stored && s.t.hasFailedBroker()) {
 		return
 	}
 	var before []client.Partition
@@ -135,6 +141,27 @@ func (s *resumption) sendWhileQuiet(p *client.KafkaJS, resumed bool) {
 		}
 		return errors.Join(errInDoubt, p.Errors[0])
 	})
+}
+
+// resumeAfterRestart has the expired KafkaJS producer write when only the partitions' stored state can vouch for it:
+// all brokers have restarted, and a replica is down. c is the producer's client.
+func (s *resumption) resumeAfterRestart(p *client.KafkaJS, c *client.Client) {
+	if s.err != nil || s.t.exempt(checks.ExemptUnreachableReplica, !s.stored) {
+		return
+	}
+	restartWith(s.round, s.properties)
+	c.Close()
+	health := awaitHealth(s.round, nil)
+	replicas := s.assigned()
+	if s.err != nil || len(replicas) == 0 {
+		return
+	}
+	victim := s.t.brokers[sim.Pick(s.d, replicas...)-1]
+	if !s.t.hasFailedBroker() && healthOf(health, victim).CanStop {
+		victim.node.Crash(sim.Kill)
+		defer victim.boot()
+	}
+	s.sendWhileQuiet(p, true)
 }
 
 // pipeline has librdkafka send two batches to partition 0. The second is in flight before the first has its response,

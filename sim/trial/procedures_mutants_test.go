@@ -31,6 +31,7 @@ func TestMutantsOfProceduresAreFound(t *testing.T) {
 		{"health-ignores-down-broker", procedureHealth, 3},
 		{"producer-forgotten-in-transaction", procedureExpiry, 1},
 		{"expired-producer-rejected-once", procedureResume, 3},
+		{"expired-producers-not-restored", procedureResume, 3},
 		{"first-batch-rejection-ends-by-timer", procedureResume, 3},
 		{"second-batch-overtakes-first", procedureResume, 3},
 		{"overload-later-batch-written", procedureOverload, 1},

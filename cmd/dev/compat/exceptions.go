@@ -16,7 +16,7 @@ var exceptions = []exception{
 			". The limit keeps the broker from running out of memory"},
 }
 
-const losesRecords = "[loses records](known-defects.md#producers)"
+const losesRecords = "[loses records](state-limits.md#kafkajs-at-a-limit)"
 
 func hasException(client, area, name string) bool {
 	return slices.ContainsFunc(exceptions, func(e exception) bool {

@@ -39,6 +39,8 @@ var (
 	Leaderships = Limit{"Leaderships", 2, 128}
 	// HistorySpans limits the history of a partition.
 	HistorySpans = Limit{"HistorySpans", 3, history.MaxSpans}
+	// ExpiredProducers limits the expired producers whose next sequences a partition keeps.
+	ExpiredProducers = Limit{"ExpiredProducers", 16, 4096}
 	// WholeCheckpointBytes is the size of a partition's state up to which every checkpoint stores all of it.
 	WholeCheckpointBytes = Limit{"WholeCheckpointBytes", 16, 2 << 10}
 	// MinStateBytes is the budget for the partitions' state that a broker has however small its WAL is.
@@ -56,6 +58,7 @@ func All() []Limit {
 	return []Limit{
 		TailReads, TailBytes, StateBytes, RepairBytes, VerifiedBytes, FrameBytes, Leaderships, HistorySpans,
 		ExportedGroups, ExportedOffsets, WholeCheckpointBytes, MinStateBytes, CatchUpBytes, ErasureMillis,
+		ExpiredProducers,
 	}
 }
 

@@ -15,10 +15,10 @@
 //
 // Each broker notes every retriable error of such a batch in one [Table]. A leader applies two rules:
 //
-//  1. An unknown producer may start at sequence 0, or where this broker saw it expire. It may start elsewhere if every
-//     broker confirms that it has rejected no earlier batch. Without that evidence it gets a retriable error, until it
-//     goes back to the lowest batch that was rejected here. Clients retry from their oldest unacknowledged batch, so no
-//     earlier one is then missing. See [Table.Start].
+//  1. An unknown producer may start at sequence 0, or where this broker or its partition ([Table.Resume]) remembers
+//     that it expired. It may start elsewhere if every broker confirms that it has rejected no earlier batch. Without
+//     that evidence it gets a retriable error, until it goes back to the lowest batch that was rejected here. Clients
+//     retry from their oldest unacknowledged batch, so no earlier one is then missing. See [Table.Start].
 //  2. A gap in a known producer's sequence gets a retriable error for its first [Window], unless this broker is sure
 //     that none was given for the missing batch. See [Table.GapMayClose].
 //

@@ -1,7 +1,8 @@
 package batchorder
 
-// expiredPerGeneration limits the record of expired producers to a few megabytes.
-const expiredPerGeneration = 32768
+// partitionsPerGeneration is the size of a generation, as a multiple of limits.ExpiredProducers. That limits the record
+// of expired producers to a few megabytes.
+const partitionsPerGeneration = 8
 
 // expired holds the next batch of each of the producers that a broker's replicas have discarded last. All earlier
 // batches of such a producer are stored, so that batch overtakes none.
@@ -10,8 +11,9 @@ type expired struct {
 	newer, older map[Batch]struct{}
 }
 
-func (e *expired) add(next Batch) {
-	if e.newer == nil || len(e.newer) >= expiredPerGeneration {
+// add notes a batch. It keeps two generations of the given size at most.
+func (e *expired) add(next Batch, generation int) {
+	if e.newer == nil || len(e.newer) >= generation {
 		e.newer, e.older = map[Batch]struct{}{}, e.newer
 	}
 	e.newer[next] = struct{}{}

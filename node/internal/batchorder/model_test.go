@@ -285,8 +285,8 @@ func explore(r rules, library library, h history) string {
 		client: client{library: library},
 	}
 	if h == rememberedProducer {
-		start.tables[0].expired.add(start.batch(0))
-		start.tables[1].expired.add(start.batch(0))
+		start.tables[0].expired.add(start.batch(0), 1)
+		start.tables[1].expired.add(start.batch(0), 1)
 	}
 	seen := map[fingerprint]bool{}
 	for queue := []*world{start}; len(queue) > 0; queue = queue[1:] {

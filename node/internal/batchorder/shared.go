@@ -3,6 +3,7 @@ package batchorder
 import (
 	"time"
 
+	"millrace/internal/base/limits"
 	"millrace/node/host"
 	"millrace/node/tasks"
 )
@@ -32,13 +33,16 @@ type Table struct {
 	clock host.Clock
 	// memory returns for how long a rejection counts.
 	memory func() time.Duration
-	lock   tasks.Lock
-	state  table
+	// generation is the size of a generation of expired producers.
+	generation int
+	lock       tasks.Lock
+	state      table
 }
 
 // NewTable returns an empty table. expiration returns producer.id.expiration.ms, and may be nil.
 func NewTable(h host.Host, expiration func() time.Duration) *Table {
 	t := &Table{clock: h.Clock, memory: longestMemory, lock: tasks.NewLock(h.Tasks)}
+	t.generation = partitionsPerGeneration * limits.ExpiredProducers.On(h)
 	if expiration != nil {
 		// An older rejection proves nothing: its batch may have been stored elsewhere, before the producer expired.
 		t.memory = func() time.Duration { return min(max(expiration(), Window), maxMemory) }
@@ -61,7 +65,7 @@ func (t *Table) Note(b Batch) { t.at(func(m moment) { t.state.note(b, m) }) }
 func (t *Table) NoteExpired(next []Batch) {
 	t.lock.Do(func() {
 		for _, b := range next {
-			t.state.expired.add(b)
+			t.state.expired.add(b, t.generation)
 		}
 	})
 }
@@ -72,6 +76,10 @@ func (t *Table) Start(b Batch, unsure bool) (v Verdict) {
 	t.at(func(m moment) { v = t.state.start(b, unsure, m) })
 	return v
 }
+
+// Resume takes the place of Start if the partition itself remembers that the producer expired just before this batch,
+// which is therefore accepted.
+func (t *Table) Resume(b Batch) { t.at(func(m moment) { t.state.acceptsRetry(b, m.now) }) }
 
 // Clears is this broker's response to an [Inquiry]: it is certain to have rejected no earlier batch.
 func (t *Table) Clears(b Batch) (cleared bool) {

@@ -172,15 +172,21 @@ func (t *table) retries(b Batch, now host.Instant) bool {
 	return true
 }
 
+// acceptsRetry is retries for the batch of an unknown producer, which is then accepted.
+func (t *table) acceptsRetry(b Batch, now host.Instant) bool {
+	if !t.retries(b, now) {
+		return false
+	}
+	if t.fullAt != 0 && now.Sub(t.fullAt) < Window { // other producers may wait for its space
+		t.forget(b.Key, t.entries[b.Key].lastAt)
+		delete(t.entries, b.Key)
+	}
+	return true
+}
+
 func (t *table) start(b Batch, unsure bool, m moment) Verdict {
 	switch {
-	case t.retries(b, m.now):
-		if t.fullAt != 0 && m.now.Sub(t.fullAt) < Window { // other producers may wait for its space
-			t.forget(b.Key, t.entries[b.Key].lastAt)
-			delete(t.entries, b.Key)
-		}
-		return Accept
-	case b.Sequence == 0, t.expired.continuedBy(b):
+	case t.acceptsRetry(b, m.now), b.Sequence == 0, t.expired.continuedBy(b):
 		return Accept
 	case unsure, !t.clears(b, m):
 		t.note(b, m)

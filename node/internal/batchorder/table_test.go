@@ -106,7 +106,8 @@ func TestFullTableDropsOldEntries(t *testing.T) {
 func TestExpiredProducerContinuesWithoutInquiry(t *testing.T) {
 	var x table
 	m := moment{host.Instant(time.Hour), longestMemory}
-	x.expired.add(Batch{Sequence: 70})
+	const expiredPerGeneration = 100
+	x.expired.add(Batch{Sequence: 70}, expiredPerGeneration)
 	if got := x.start(Batch{Sequence: 71}, true, m); got != Reject {
 		t.Errorf("a later batch: got verdict %d, want Reject", got)
 	}
@@ -115,7 +116,7 @@ func TestExpiredProducerContinuesWithoutInquiry(t *testing.T) {
 		t.Errorf("the next batch: got verdict %d, want Accept", got)
 	}
 	for id := range int64(2 * expiredPerGeneration) {
-		x.expired.add(Batch{Producer: id + 1})
+		x.expired.add(Batch{Producer: id + 1}, expiredPerGeneration)
 	}
 	if got := len(x.expired.newer) + len(x.expired.older); got > 2*expiredPerGeneration {
 		t.Errorf("got %d entries, want at most %d", got, 2*expiredPerGeneration)
