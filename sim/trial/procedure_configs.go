@@ -80,6 +80,9 @@ func changeCoordinatorLimit(r *round, id wire.UUID) {
 	r.atCoordinator(groupKey, "commit within max.message.bytes", func(addr string) error {
 		return r.commit(addr, id, 2, large)
 	})
+	r.step("add partitions to "+topic, func() error { // groups would get other coordinators, and lose their offsets
+		return mustRefuse(r.c.CreatePartitions(topic, 1000), wire.ErrPolicyViolation)
+	})
 }
 
 // expectConfig checks one entry in the description of all configs of a resource. For the cluster's defaults it
