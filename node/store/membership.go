@@ -82,7 +82,8 @@ func (m *membership) startLinks() error {
 			o.Listen = listen
 		}
 	}
-	if name, _, _ := cutPort(listen); s.links == nil && port == "0" && s.o.PeerPort != 0 {
+	if s.links == nil && port == "0" && s.o.PeerPort != 0 {
+		name, _, _ := cutPort(listen)
 		preferred := o
 		preferred.Listen = fmt.Sprint(name, ":", s.o.PeerPort)
 		s.links, _ = peer.Start(s.host, preferred, handler{s}) // any other port does too

@@ -84,7 +84,7 @@ var importRules = map[string][]string{
 	"node/store/internal/repair": {
 		"node/store/internal/background", "node/store/internal/peercall", "node/store/internal/reassign",
 		"node/host", "node/tasks", "node/diskspace", "node/holes", "node/scrub", "node/ordered", "node/shard", "node/catalog",
-		"node/aside", "node/recovery", "wal", "partition...", "net/wire", "internal/storage/iosched",
+		"node/aside", "node/datadir", "node/recovery", "wal", "partition...", "net/wire", "internal/storage/iosched",
 	},
 
 	"node/store": {"node/store/internal/...", "internal/base/human", "node/statememory", "node/internal/batchorder", "internal/storage/iosched", "node/scrub", "node/holes", "node/datadir", "node/diskspace", "node/recovery", "node/voters", "node/aside", "internal/api/adminapi", "internal/api/health", "node/zones", "node/relay", "internal/storage/volume", "node/host", "node/tasks", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},
@@ -175,6 +175,7 @@ var importRules = map[string][]string{
 	"internal/backend/parquetfile": {"internal/table/iceberg", "internal/table/tabledata"},
 	"internal/testkit/buckettest":  {"node/host", "node/ordered"},
 	// It alone opens a data directory without a broker.
+	"internal/server/wiring":   aboveBroker("internal/server/...", "net/resolve", "node/access", "node/datadir", "node/schemas"),
 	"internal/server/walplace": {"node/datadir", "node/host", "node/host/machine"},
 	// Only tests import it.
 	"internal/server/web/webtest": {"millrace", "net/ports", "node", "node/catalog", "node/host", "node/login"},
