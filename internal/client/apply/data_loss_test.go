@@ -19,8 +19,12 @@ func TestConsentsOfReleasedConfigs(t *testing.T) {
 			"min.compaction.lag.ms", "log.cleaner.min.compaction.lag.ms", "max.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms",
 			"millrace.undelete.window.ms", "millrace.topic.undelete.window.ms", "millrace.share.retention.hold.bytes", "remote.delete.grace.ms",
 			"table.deletion.wait.ms", "table.retention.ms", "table.retention.hold.bytes", "table.snapshot.retention.ms",
+			"offsets.retention.minutes", "transactional.id.expiration.ms",
 		},
-		config.IfChanged:  {"cleanup.policy", "log.cleanup.policy", "backup.keep.ms", "backup.keep.count"},
+		config.IfChanged: {
+			"cleanup.policy", "log.cleanup.policy", "backup.keep.ms", "backup.keep.count",
+			"millrace.share.retention.hold.max.bytes",
+		},
 		config.IfDisabled: {"remote.storage.enable", "millrace.retention.paused"},
 	}
 	released, err := os.ReadFile("../../../node/config/testdata/released.txt")
