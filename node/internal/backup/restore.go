@@ -85,6 +85,9 @@ func (run *run) restore(q *adminapi.RestoreRequest) error {
 	if err := r.readSource(); err != nil {
 		return err
 	}
+	if err := r.checkQueues(); err != nil {
+		return err
+	}
 	owners, err := r.checkOwners()
 	if err != nil {
 		return err

@@ -73,7 +73,8 @@ func RestoreCommand(s *cli.Session, withBroker BrokerRunner) *cobra.Command {
 	f.StringVar(&q.As, "as", "", "the `NAME` under which --topic is restored")
 	f.BoolVar(&q.ReadOnly, "read-only", false, "download all records and leave the bucket to its owner, as for a drill")
 	f.BoolVar(&q.DryRun, "dry-run", false, "read and verify what would be restored, and change nothing")
-	f.BoolVar(&q.AcceptLoss, "accept-loss", false, "restore what is readable although records are missing")
+	f.BoolVar(&q.AcceptLoss, "accept-loss", false,
+		"restore what is readable although records are missing, or a queue's configs")
 	f.BoolVar(&q.PartialTransactions, "partial-transactions", false, "keep the commits after the backup, although other partitions may lack them")
 	f.BoolVar(&q.Quick, "quick", false, "check only that the tiered objects of the backup exist, without reading them")
 	s.ClientFlags(c)
