@@ -77,6 +77,7 @@ func TestAdminCalls(t *testing.T) {
 		"mirror.failover CLUSTER:ALTER",
 		"mirror.fence CLUSTER:ALTER",
 		"mirror.fetch-late CLUSTER:ALTER",
+		"mirror.grants GROUP:DESCRIBE_CONFIGS",
 		"mirror.history CLUSTER:DESCRIBE",
 		"mirror.logs TOPIC:READ",
 		"mirror.owners CLUSTER:ALTER",

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"strings"
 	"testing"
 
 	"millrace/cmd/millrace/internal/cli"
@@ -49,19 +48,6 @@ func TestStandbyHasSettingsQueuesAndItsOwnRetention(t *testing.T) {
 	to.ask("config describe group workers").wantOutput(t, `share.delivery.count.limit +7`)
 	to.ask("consume orders --share-group workers -n 1").wantOutput(t, "^second")
 	to.ask(readOrders).want(t, cli.ExitOK, "first\nsecond\n")
-}
-
-func TestMirrorNamesAnOrderThatItDoesNotCopy(t *testing.T) {
-	t.Parallel()
-	from, to := startBroker(t), startBroker(t)
-	const order, lost = "config alter group workers --set millrace.share.order=key", `share group "workers" keeps the order of each key at the source, but not here`
-	from.must(t, "topic create orders", "produce orders first", order, "group reset-offsets workers --share --topic orders --to-earliest --execute")
-	to.must(t, "mirror create m --topics orders --source "+from.Listen, "mirror status --wait")
-	to.ask("mirror failover m --planned --dry-run").wantOutput(t, "incomplete: "+lost)
-	to.must(t, order)
-	if r := to.ask("mirror failover m --planned"); r.code != cli.ExitOK || strings.Contains(r.out, lost) {
-		t.Errorf("with the config in both clusters: got %+v, want a failover that does not mention it", r)
-	}
 }
 
 func TestFailbackKeepsRecordsBelowTheSourcesLogStart(t *testing.T) {

@@ -140,7 +140,8 @@ func TestMovedGroupsAreJudgedByWhatTheyDidHere(t *testing.T) {
 	to.ask("mirror copy-back m --groups billing").wantError(t, cli.ExitFailed, "no offset in refunds:0")
 
 	to.must(t, "mirror failover m --planned --topics quiet")
-	to.ask("mirror copy-back m --groups billing --dry-run").wantOutput(t, "left out: .*failed over.*: quiet")
+	to.ask("mirror copy-back m --groups billing --dry-run").
+		wantOutput(t, "left out: .*failed over.*: dlq.workers, quiet")
 	member = to.newClient(t, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("quiet"), kgo.DisableAutoCommit())
 	to.awaitSubscription(t, "billing", "quiet")
 	member.Close()

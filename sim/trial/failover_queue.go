@@ -14,6 +14,7 @@ import (
 
 const (
 	failoverJobs, failoverWorkers = "failover-jobs", "failover-workers"
+	failoverLetters               = "dlq.failover"
 	anyRepeats                    = math.MaxInt
 )
 
@@ -53,6 +54,9 @@ func (k *stateKeeper) consume(s *site, repeats int) bool {
 	c := s.client("worker")
 	defer c.Close()
 	k.written++
+	if !k.checkLetterTopic(s) {
+		return false
+	}
 	held := map[int64]client.ShareAck{}
 	worker := client.NewShareConsumer(c, client.ShareOptions{
 		Group: failoverWorkers, Topic: failoverJobs, ID: fmt.Sprint("worker-", k.written), Library: client.ShareJava,
@@ -86,6 +90,16 @@ func (k *stateKeeper) consume(s *site, repeats int) bool {
 	worker.Acknowledge(acks)
 	worker.Leave(nil)
 	return true
+}
+
+// checkLetterTopic checks that the dead letter topic takes writes in the cluster where the workers run (X10).
+func (k *stateKeeper) checkLetterTopic(s *site) bool {
+	return k.on(s, checks.X10, "mirror: the dead letter topic has not followed its queue", func(*client.Client) error {
+		if k.send(s, failoverLetters, "", []byte("letter")).Outcome != client.Acked {
+			return errors.New("a write was not acknowledged")
+		}
+		return nil
+	})
 }
 
 // chooseAcks accepts some of the acquired jobs, and all that had been finished. The first one usually goes on waiting.

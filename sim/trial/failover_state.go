@@ -53,7 +53,12 @@ func (k *stateKeeper) setUpState() bool {
 		if err := c.CreateTopic(failoverJobs, 1, "retention.ms", "-1", "retention.bytes", "-1"); !errors.Is(err, wire.ErrTopicAlreadyExists) && err != nil {
 			return err
 		}
-		return c.AlterGroup(failoverWorkers, "share.auto.offset.reset", "earliest")
+		err := c.CreateTopic(failoverLetters, 1, "errors.deadletterqueue.group.enable", "true")
+		if err != nil && !errors.Is(err, wire.ErrTopicAlreadyExists) {
+			return err
+		}
+		return c.AlterGroup(failoverWorkers, "share.auto.offset.reset", "earliest",
+			"errors.deadletterqueue.topic.name", failoverLetters)
 	})
 	return created && k.configureOrder() && k.register(k.source, sharedSubject) && k.work(k.source, 0) && k.follow(false)
 }
@@ -64,7 +69,13 @@ func (k *stateKeeper) follow(failback bool) bool {
 		k.source, k.target = k.target, k.source
 		k.name += "-back"
 	}
-	created := k.operator("creating a mirror", func(c *client.Client) error { return k.define(c, k.name, "", failback) })
+	topics := ""
+	if k.plan.Named {
+		topics = failoverJobs
+	}
+	created := k.operator("creating a mirror", func(c *client.Client) error {
+		return k.define(c, k.name, topics, failback)
+	})
 	return created && k.on(k.target, checks.D17, "liveness: the first copy of a registry and a queue", func(c *client.Client) error {
 		r, err := k.ask(c, node.MirrorQuery{})
 		if err != nil {

@@ -29,6 +29,8 @@ type MirrorPlan struct {
 	State bool `json:",omitempty"`
 	// Ordered adds a group that keeps the order of each key to that queue; see failover_order.go.
 	Ordered bool `json:",omitempty"`
+	// Named has the mirrors select that queue's topic by its name, so that they must find the rest of the queue.
+	Named bool `json:",omitempty"`
 	// Rolling moves running applications between two more clusters; see mirror_rolling.go.
 	Rolling *RollingPlan `json:",omitempty"`
 }
@@ -64,6 +66,7 @@ func addMirror(d *sim.Draws, p *Plan) {
 		Returns:   sim.Pick(d, 0, 1, 1, 2),
 		State:     d.Chance(0.5),
 		Ordered:   sim.NewDraws(p.Seed, "mirror/order").Chance(0.5),
+		Named:     sim.NewDraws(p.Seed, "mirror/named").Chance(0.5),
 		Rolling:   drawRolling(sim.NewDraws(p.Seed, "mirror/rolling")),
 	}
 }
@@ -93,6 +96,7 @@ func lessMirror(p *Plan) []*Plan {
 		func(c *Plan) { c.Mirror.Returns /= 2 },
 		func(c *Plan) { c.Mirror.State = false },
 		func(c *Plan) { c.Mirror.Ordered = false },
+		func(c *Plan) { c.Mirror.Named = false },
 		func(c *Plan) { c.Mirror.Rolling = nil },
 	})
 }

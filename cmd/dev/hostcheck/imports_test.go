@@ -113,7 +113,7 @@ var importRules = map[string][]string{
 	"node/internal/routing":      feature("node/internal/buckets"),
 	"node/internal/tiering":      feature("node/internal/buckets"),
 	"node/internal/backup":       feature("internal/storage/bucketio", "node/internal/buckets", "node/internal/imports", "node/internal/tiering", "node/internal/transactions", "node/internal/schemalog", "node/schemas", "node/group"),
-	"node/internal/mirror...":    feature("node/internal/imports", "node/internal/groups", "node/group", "node/group/sharegroup", "node/share", "node/quota", "node/schemas", "node/internal/mirror/source"),
+	"node/internal/mirror...":    feature("node/internal/imports", "node/internal/groups", "node/group", "node/group/sharegroup", "node/share", "node/quota", "node/schemas", "node/internal/mirror/source", "node/internal/holdgrant", "internal/base/human"),
 	"node/internal/tables":       feature("node/retrying", "node/internal/copyguard", "node/internal/tables/commit", "node/schemas", "net/peer", "internal/table/iceberg", "internal/table/tabledata", "internal/table/tablebackend"),
 	"node/internal/zonetraffic":  feature("node/internal/routelimit"),
 	"node/internal/routelimit":   feature(),

@@ -90,6 +90,8 @@ type MirrorFailoverRequest struct {
 	NoFence bool `json:"noFence,omitempty"`
 	// Groups is a pattern of groups that move instead of topics.
 	Groups string `json:"groups,omitempty"`
+	// AcceptLoss lets a planned failover proceed although share groups lose their configs, dead letters or jobs.
+	AcceptLoss bool `json:"acceptLoss,omitempty"`
 }
 
 // MirrorReport is the response to the calls for mirrors.

@@ -58,3 +58,20 @@ func PermitCopies(image *catalog.Image, group string, topics []string) catalog.A
 	}
 	return change
 }
+
+// LoadCopies returns a group's record with its sorted topics. setter is nil if there is none.
+func LoadCopies(image *catalog.Image, group string) (setter *access.Who, topics []string) {
+	var r Copies
+	key := copiesKey(group)
+	image.Document(key, &r)
+	return r.Setter, slices.Sorted(maps.Keys(documentsBelow[bool](image, key)))
+}
+
+// ReplaceCopies is ResetCopies, but returns no command if the group has that record already.
+func ReplaceCopies(image *catalog.Image, group string, setter *access.Who, topics []string) []catalog.Command {
+	was, permitted := LoadCopies(image, group)
+	if sameWho(was, setter) && slices.Equal(permitted, slices.Compact(slices.Sorted(slices.Values(topics)))) {
+		return nil
+	}
+	return ResetCopies(image, group, setter, topics)
+}

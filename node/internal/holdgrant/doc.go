@@ -13,7 +13,7 @@
 //	copies/HASH        {"Setter": the principal that last changed the dead letter topic or the copies}
 //	copies/HASH/TOPIC  true: copies of that topic's records are permitted
 //
-// A hold without a record, or with another value than Bytes, was not set under this check: it is older, mirrored or
-// from an older backup. It applies in all of the group's topics, and so do copies without a record. Backups have all
-// these documents.
+// A hold without a record, or with another value than Bytes, was not set under this check: it is older, or from an
+// older backup. It applies in all of the group's topics, and so do copies without a record. Backups have all these
+// documents, and a mirror copies them with the configs.
 package holdgrant

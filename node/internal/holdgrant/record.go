@@ -100,3 +100,21 @@ func Store(image *catalog.Image, group string, r Record, commands ...catalog.Com
 	}
 	return change
 }
+
+// Replace returns the commands of Store, or none if the group has that record already.
+func Replace(image *catalog.Image, group string, r Record) []catalog.Command {
+	var was Record
+	image.Document(keyOf(group), &was)
+	sameTopics := maps.Equal(documentsBelow[int64](image, keyOf(group)), r.Topics)
+	if was.Bytes == r.Bytes && sameWho(was.Setter, r.Setter) && sameTopics {
+		return nil
+	}
+	return Store(image, group, r).Commands
+}
+
+func sameWho(a, b *access.Who) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return a.Host == b.Host && slices.Equal(a.Principals, b.Principals)
+}

@@ -42,6 +42,8 @@ func (s *Service) adminCalls() []core.AdminCall {
 		core.AdminAudited(adminapi.CallMirrorFence, core.OnCluster(access.Alter), s.serveFence, auditFence).Since(level.Seven),
 		core.AdminPerResource(adminapi.CallMirrorSettings, core.Needs(access.Cluster, access.All), s.serveSettings),
 		core.AdminPerResource(adminapi.CallMirrorQueue, core.Needs(access.Group, access.Describe).And(access.Topic, access.Describe), s.serveQueue),
+		core.AdminPerResource(adminapi.CallMirrorGrants,
+			core.Needs(access.Group, access.DescribeConfigs), s.serveGrants),
 		core.AdminPerResource(adminapi.CallMirrorLogs, core.Needs(access.Topic, access.Read), s.serveLogs),
 	}
 }

@@ -24,6 +24,7 @@ func (s *Service) runCheck(image *catalog.Image, q *adminapi.MirrorDefineRequest
 	if err != nil {
 		return err
 	}
+	d.noteQueueLosses(at)
 	groups, err := d.sourceGroups(at, true)
 	d.problem("group offsets: ", err)
 	hidden, err := d.hiddenTopics(at)

@@ -189,7 +189,7 @@ func (f *failover) awaitFenceACLs() error {
 			if err != nil {
 				return err
 			}
-			if slices.ContainsFunc(names, func(name string) bool { return !hasFenceACL(entries, name) }) {
+			if slices.ContainsFunc(names, func(name string) bool { return f.lacksFenceACL(entries, name) }) {
 				return fmt.Errorf("the fence has not reached the source's broker at %s", broker)
 			}
 		}
@@ -270,7 +270,7 @@ func (s *syncer) liftVoidedFences() error {
 	if s.millrace {
 		return s.askFence(fenced, true)
 	}
-	return s.client.AllowWrites(fenced)
+	return s.allowWrites(fenced)
 }
 
 // presentFences returns those of the Link's fences that the source has.

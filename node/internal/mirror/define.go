@@ -65,6 +65,7 @@ func (s *Service) define(image *catalog.Image, l *Link, q *adminapi.MirrorDefine
 	}
 	d := s.newSyncer(l)
 	defer d.client.Close()
+	d.readShareGroups(at)
 	d.dryRun, r.Topics = q.DryRun, len(d.wanted(at))
 	var commands []catalog.Command
 	switch {

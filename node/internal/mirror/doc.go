@@ -29,6 +29,12 @@
 //	survey      names what is left to move (survey.go), and records positions that no commit has (starts.go)
 //	cutover     parks the batches, and promotes or is voided (cutover.go); strays.go has those that were in flight
 //
+// # Queues
+//
+// A share group of a mirrored topic brings its configs and its dead letter topic (sync_queues.go), and the
+// permissions of its hold and copies (sync_grants.go). A planned failover is refused while one would lose any of them
+// (failover_queues.go).
+//
 // # Ownership
 //
 // From level 7 on, everything that is copied has a recorded owner (docs/decisions/0027):
@@ -36,6 +42,7 @@
 //	topics           catalog.Ownership, and a cutover document with the ends at the failover
 //	group offsets    a field of the offset's own record (package group); a document for share groups
 //	ACLs             the ACL's ID (sync_acls.go)
+//	fence ACLs       a document for each source (fence_record.go)
 //	users, quotas    a digest of the last copy (sync_settings.go)
 //
 // A failover moves them in one metadata change (promote.go), and adds them to the takeover document (owners.go), by which the

@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"millrace/internal/api/adminapi"
@@ -17,7 +18,7 @@ type failback struct{ *preview }
 
 // plan adds the topics to the link, previews what they will lose, and returns the commands that hand the rest to the source.
 func (f *failback) plan(q *adminapi.MirrorDefineRequest) ([]catalog.Command, error) {
-	selects, _ := f.link.Selector()
+	selects := f.selector()
 	if err := refuseCycle(f.client, f.image.ClusterID, selects); err != nil {
 		return nil, err
 	}
@@ -211,5 +212,9 @@ func (f *failback) forgetTakeover(returned []catalog.ACL) catalog.Command {
 	}
 	t.Topics = slices.DeleteFunc(t.Topics, func(t takenTopic) bool { return slices.Contains(f.link.Failback, t.ID) })
 	t.ACLs = slices.DeleteFunc(t.ACLs, func(a datedACL) bool { return gone[a.Entry] })
+	maps.DeleteFunc(t.Settings, func(key string, _ int64) bool {
+		id, _, ofGroup := parseGroupSettingKey(key)
+		return ofGroup && f.shares.mirrored[id] != nil
+	})
 	return t.command()
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"time"
@@ -37,6 +38,9 @@ type failover struct {
 	groups []source.Group
 	// carried counts, by shareKey, the finished offsets of the queues that have got them from the source.
 	carried map[string]int64
+	// losses describe what the moving share groups lose, and refusal is set if the request does not accept that.
+	losses  []string
+	refusal error
 	// lift removes this attempt's fence; nil without one.
 	lift func(topics []string) error
 	// stillForwarded selects the topics whose ends may grow, because their forwarding is not paused. It may be nil.
@@ -139,19 +143,27 @@ func (s *Service) runFailover(_ *catalog.Image, q *adminapi.MirrorFailoverReques
 		f.preview()
 	case q.Groups != "":
 		err = f.moveGroups()
-	case q.Planned && l.rolls():
-		err = f.cutOver()
 	case q.Planned:
-		err = f.planned()
+		err = f.asPlanned()
 	default:
+		f.selectLetterTopics()
 		f.tryLastContact()
 		err = f.promote()
 	}
 	f.result.Notes = append(f.result.Notes, f.Notes...)
 	if len(f.result.Waiting) > 0 && !q.DryRun {
 		r.Failover = &Failover{Waiting: f.result.Waiting}
+		err = cmp.Or(err, f.refusal)
 	}
 	return err
+}
+
+// asPlanned is one attempt at a planned failover of topics.
+func (f *failover) asPlanned() error {
+	if f.link.rolls() {
+		return f.cutOver()
+	}
+	return f.planned()
 }
 
 // sample reads the source's ends of the selected topics.
@@ -244,7 +256,7 @@ func (f *failover) tryLastContact() {
 	t, g := f.broker.Host.Tasks, f.tasks.Tasks()
 	last, _ := f.newFailover(f.link, f.request) // f has the same request
 	reached, done := host.NewFuture[bool](t), host.NewFuture[struct{}](t)
-	last.client.Timeout = 2 * time.Second
+	last.client.Timeout, last.pattern = 2*time.Second, f.pattern
 	g.Go("mirror.last-contact", func() {
 		var err error
 		last.at, err = last.client.Metadata(nil)
@@ -259,6 +271,7 @@ func (f *failover) tryLastContact() {
 		reached.Set(false)
 	} else if _, ok := tasks.Await(g, done, 4*lastContact); ok {
 		f.result, f.at, f.ends, f.groups, f.syncStatus = last.result, last.at, last.ends, last.groups, last.syncStatus
+		f.losses = last.losses
 		f.reportUnconfirmed(last.syncer)
 	}
 }
@@ -294,4 +307,8 @@ func (f *failover) readLast() {
 	if f.result.Confirmed {
 		f.compareStarts(here)
 	}
+	f.readShareGroups(f.at)
+	// The last round has reported the groups whose configs it could not read.
+	maps.DeleteFunc(f.shares.mirrored, func(_ string, g *shareGroup) bool { return g.unread != nil })
+	f.losses = f.movingLosses()
 }

@@ -77,6 +77,7 @@ func (f *failover) draftReport(image *catalog.Image, here gathered, schemas sche
 	draft.syncer = new(*f.syncer)
 	draft.Notes = slices.Clone(f.Notes)
 	draft.result.Missing, draft.result.Groups = slices.Clone(f.result.Missing), slices.Clone(f.result.Groups)
+	draft.result.Notes = slices.Clone(f.result.Notes)
 	draft.describePromoted(f.selected(image), here)
 	r := draft.stored()
 	r.Unfinished, r.Schemas = true, schemas

@@ -118,7 +118,21 @@ func (s *Service) runUnfence(image *catalog.Image, q *adminapi.MirrorTopicsReque
 	if err := d.askFence(names, true); !source.Unavailable(err) {
 		return err
 	}
-	return d.client.AllowWrites(names)
+	// An operator's ACL has the form of a fence. It is known by its copy, because older fences have no record.
+	recorded, _ := l.recordedFences(image)
+	taken := l.takeover(image).ACLs
+	names = slices.DeleteFunc(names, func(name string) bool {
+		e := source.Fence(name)
+		wasCopied := slices.ContainsFunc(taken, func(a datedACL) bool { return a.Entry == e })
+		_, isCopied := image.ACLs.Get(aclOf(l.Name, e).ID)
+		foreign := recorded[name] == 0 && (wasCopied || isCopied)
+		if foreign {
+			r.Notes = append(r.Notes, fmt.Sprintf("the source's ACL that %v stays, because no failover has made it", e))
+		}
+		return foreign
+	})
+	r.Topics = len(names)
+	return d.allowWrites(names)
 }
 
 func (s *syncer) askFence(topics []string, lift bool) error {
@@ -151,10 +165,16 @@ func (f *failover) fenceSource(names []string) error {
 	if err != nil {
 		return err
 	}
+	if err := f.recordFenceACLs(own); err != nil {
+		return err
+	}
 	fenced := func(name string) bool { return !slices.Contains(own, name) }
-	f.lift = func(names []string) error { return f.client.AllowWrites(slices.DeleteFunc(names, fenced)) }
+	f.lift = func(names []string) error { return f.allowWrites(slices.DeleteFunc(names, fenced)) }
 	f.result.Notes = append(f.result.Notes, "the source now denies WRITE on these topics, which does not stop its super users")
-	return f.client.DenyWrites(names)
+	if len(own) == 0 {
+		return nil
+	}
+	return f.client.DenyWrites(own)
 }
 
 // withoutFenceACL returns those of some topics that no ACL of the source fences yet. It fails if one cannot be fenced.
@@ -164,14 +184,22 @@ func (f *failover) withoutFenceACL(names []string) (open []string, _ error) {
 		return nil, err
 	}
 	for _, name := range names {
+		if !f.lacksFenceACL(entries, name) {
+			continue
+		}
 		if !hasACL(entries, name) {
 			return nil, fmt.Errorf("topic %s has no ACLs there, so that a first one could lock out its readers", name)
 		}
-		if !hasFenceACL(entries, name) {
-			open = append(open, name)
-		}
+		open = append(open, name)
 	}
 	return open, nil
+}
+
+// lacksFenceACL reports whether a topic has yet to be fenced. A dead letter topic without ACLs is left as it is: the
+// brokers write to it whatever its ACLs say, and only while its queue's workers run.
+func (f *failover) lacksFenceACL(entries []access.Entry, topic string) bool {
+	onlyLetters := f.shares.letters[topic] && !hasACL(entries, topic)
+	return !onlyLetters && !hasFenceACL(entries, topic)
 }
 
 func hasACL(entries []access.Entry, topic string) bool {
@@ -179,9 +207,7 @@ func hasACL(entries []access.Entry, topic string) bool {
 }
 
 func hasFenceACL(entries []access.Entry, topic string) bool {
-	return slices.ContainsFunc(entries, func(e access.Entry) bool {
-		return source.IsFence(e) && covers(e, []string{topic})
-	})
+	return slices.Contains(entries, source.Fence(topic))
 }
 
 // renewLink gives the mirror a new version. That makes every round and failover fail that has begun before.

@@ -65,9 +65,10 @@ func (f *failover) checkSource() (err error) {
 	if f.at, err = f.definitions(f.pattern); err != nil {
 		return err
 	}
+	f.selectLetterTopics()
 	f.result.Waiting = slices.Clone(f.Problems)
 	for _, name := range slices.Sorted(maps.Keys(f.Topics)) {
-		if f.pattern.MatchString(name) {
+		if f.pattern.MatchString(name) && f.TopicCodes[name] != codeQueueUnknown { // checkQueues decides on those
 			f.waitf("topic %s: %s", name, f.Topics[name])
 		}
 	}
@@ -99,6 +100,7 @@ func (f *failover) checkSource() (err error) {
 
 // checkGroups copies the offsets and ACLs of the selected groups once they have stopped at the source.
 func (f *failover) checkGroups(here gathered) error {
+	f.checkQueues(here)
 	for _, g := range f.groups {
 		if g.Active || slices.ContainsFunc(g.Offsets, func(o source.Offset) bool { return o.Unstable }) {
 			f.waitf("group %q is still active at the source: stop its consumers", g.ID)
@@ -236,6 +238,9 @@ func (f *failover) moveGroups() error {
 	}
 	if len(f.groups) == 0 {
 		return fmt.Errorf("no group that matches %s has offsets in the topics of mirror %s", f.request.Groups, f.link.Name)
+	}
+	if err := f.moveLetterTopics(); err != nil || len(f.result.Waiting) > 0 {
+		return err
 	}
 	f.handOver = true
 	if !f.passes(f.renewLink) || !f.passes(f.checkMovers) {

@@ -298,7 +298,10 @@ func (p *preview) simulate(part func(*syncer) error) error {
 
 // addSettings lists the users, quotas and group configs that a round would remove from an image, or replace.
 func (p *preview) addSettings(image *catalog.Image) error {
-	return p.simulate(func(s *syncer) error { return s.copySettings(image, p.at) })
+	return p.simulate(func(s *syncer) error {
+		s.readShareGroups(p.at)
+		return s.copySettings(image, p.at)
+	})
 }
 
 // approve refuses an operation with risks, unless its request shows that the operator has seen this preview.

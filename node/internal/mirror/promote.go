@@ -149,7 +149,8 @@ func (f *failover) takeOver(image *catalog.Image, topics []*catalog.Topic) []cat
 	for _, t := range topics {
 		record.Topics = append(record.Topics, takenTopic{t.Name, t.ID, image.Importing(t.ID).Source})
 	}
-	if f.request.Topics != "" || f.request.Groups != "" {
+	partial := f.request.Topics != "" || f.request.Groups != ""
+	if partial {
 		acls = movingACLs(acls, slices.Sorted(slices.Values(namesOf(topics))), source.SortedIDs(f.groups))
 	}
 	var c catalog.SetACLs
@@ -158,7 +159,12 @@ func (f *failover) takeOver(image *catalog.Image, topics []*catalog.Topic) []cat
 		record.ACLs = append(record.ACLs, datedACL{e, f.wall()})
 	}
 	copied, _ := copiedSettings(image, f.link.Name)
+	moves := f.queueGroups(image)
 	for _, key := range slices.Sorted(maps.Keys(copied)) {
+		id, _, _ := parseGroupSettingKey(key)
+		if moved, isQueue := moves[id]; isQueue && !moved && partial {
+			continue // its configs follow the source until it moves too
+		}
 		record.Settings[key] = cmp.Or(record.Settings[key], f.wall())
 	}
 	return []catalog.Command{c, record.command()}
@@ -247,8 +253,15 @@ func (f *failover) describeRest(topics []*catalog.Topic, here gathered) {
 			f.missingf("the offsets of group %q are not copied below feature level 7", g.ID)
 		}
 	}
-	for _, a := range f.broker.Store.Catalog().ACLs.All {
-		if !a.Allow && covers(a.Entry, names) {
+	image := f.broker.Store.Catalog()
+	copied := f.link.copiedWriteDenials(image)
+	for _, e := range copied {
+		if f.request.Topics == "" || covers(e, names) {
+			f.result.Notes = append(f.result.Notes, writeDenialText(e))
+		}
+	}
+	for _, a := range image.ACLs.All {
+		if !a.Allow && covers(a.Entry, names) && !slices.Contains(copied, a.Entry) {
 			f.notef("a deny ACL applies here: %v", a.Entry)
 		}
 	}

@@ -37,7 +37,8 @@ func (r repeatedJobs) text(group string) string {
 	return ""
 }
 
-// describeQueues reports the finished jobs that run again and the orders that are lost, and takes the jobs that were carried out of the groups' backlogs.
+// describeQueues reports the finished jobs that run again and the losses, and takes the jobs that were carried
+// out of the groups' backlogs.
 func (f *failover) describeQueues(here gathered) {
 	image := f.broker.Store.Catalog()
 	repeats := map[string]repeatedJobs{}
@@ -86,7 +87,7 @@ func (f *failover) describeQueues(here gathered) {
 			f.missingf("%s", text)
 		}
 	}
-	for _, text := range f.lostOrders(f.groups) {
+	for _, text := range f.losses {
 		f.missingf("%s", text)
 	}
 }

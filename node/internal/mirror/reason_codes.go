@@ -8,14 +8,15 @@ import (
 
 // The codes of the reasons in a mirror's status. Brokers exchange them, and `mirror status --json` shows those of partitions.
 const (
-	codeOther       = "other"
-	codeTruncated   = "source-truncated"
-	codeOutdated    = "tombstones-missed"
-	codeComparing   = "comparing"
-	codeUncompared  = "uncompared"
-	codeUnconfirmed = "unconfirmed"
-	codeRecreated   = "source-recreated"
-	codeRewritten   = "source-restored"
+	codeOther        = "other"
+	codeTruncated    = "source-truncated"
+	codeOutdated     = "tombstones-missed"
+	codeComparing    = "comparing"
+	codeUncompared   = "uncompared"
+	codeUnconfirmed  = "unconfirmed"
+	codeRecreated    = "source-recreated"
+	codeQueueUnknown = "group-configs-unknown"
+	codeRewritten    = "source-restored"
 )
 
 var (

@@ -222,6 +222,9 @@ func (s *Service) statusOf(image *catalog.Image, l *Link) Status {
 		GroupsInUse: slices.Clone(g.synced.InUse), Options: l.Options, Topics: []TopicStatus{}}
 	status.Mirror.Failback, status.Mirror.FailedOver = nil, nil
 	status.Notes = slices.Concat(g.synced.Notes, l.protectionNotes(image))
+	for _, e := range l.copiedWriteDenials(image) {
+		status.Notes = append(status.Notes, writeDenialText(e))
+	}
 	status.Rolling = s.rollingStatus(image, l, g)
 	absent := maps.Clone(g.synced.Topics)
 	for t, x := range topicsOf(image, l.Name) {

@@ -61,6 +61,10 @@ type syncer struct {
 	handOver bool
 	// settings are the source's as it has last sent them.
 	settings adminapi.MirrorSettings
+	// settingsFailure is why the last round could not copy them. previewed is the metadata that a dry run would leave.
+	settingsFailure error
+	previewed       *catalog.Image
+	shares          shareGroups
 	// history is the source's, if millrace is set.
 	history                  adminapi.MirrorHistory
 	millrace, copiesSettings bool
@@ -163,9 +167,7 @@ func (s *syncer) round() {
 	groups, err := s.sourceGroups(at, false)
 	err = cmp.Or(s.copyOffsets(at, groups, s.gatherConfirmed(), everything), err)
 	s.problem("group offsets: ", err)
-	for _, text := range s.lostOrders(groups) {
-		s.notef("%s", text)
-	}
+	s.noteQueueLosses(at)
 	if err == nil && !s.skipped {
 		s.GroupsAt = s.broker.Host.Clock.Wall()
 	}
@@ -176,8 +178,7 @@ func (s *syncer) round() {
 
 // wanted returns the sorted names of the source's topics that the mirror copies or should copy.
 func (s *syncer) wanted(at *source.Cluster) (names []string) {
-	selects, _ := s.link.Selector()
-	image := s.broker.Store.Catalog()
+	image, selects := s.broker.Store.Catalog(), s.selector()
 	for _, t := range at.Topics {
 		selected := !t.Internal && selects(t.Name)
 		if selected || s.mirrored(image, t.Name) != nil {
@@ -199,6 +200,7 @@ func (s *syncer) definitions(urgent *regexp.Regexp) (*source.Cluster, error) {
 		s.noteRestoredSource(err)
 		return nil, err
 	}
+	s.readShareGroups(at)
 	image, names := s.broker.Store.Catalog(), s.wanted(at)
 	s.rounds++
 	var due []string
@@ -230,7 +232,9 @@ func (s *syncer) definitions(urgent *regexp.Regexp) (*source.Cluster, error) {
 			}
 		}
 	}
-	s.problem("users, quotas and group configs: ", s.copySettings(s.broker.Store.Catalog(), at))
+	s.settingsFailure = s.copySettings(s.broker.Store.Catalog(), at)
+	s.problem(settingsProblem, s.settingsFailure)
+	s.reportUnreadGroups(names)
 	if at.Topic(catalog.SchemasTopic).Err == nil && !slices.Contains(slices.Concat(names, s.link.FailedOver), catalog.SchemasTopic) {
 		s.notef("the source's schemas are not copied: records decode wrongly here if this registry has other schemas under their ids")
 	}

@@ -83,7 +83,12 @@ func (s *syncer) selectACLs(entries []access.Entry) (all []access.Entry) {
 
 // sourceACLs returns the selected ACLs that the source owns. ok is false if it has no authorizer.
 func (s *syncer) sourceACLs() (all []access.Entry, ok bool, err error) {
+	image := s.broker.Store.Catalog() // before the source is read, since a fence is forgotten after it is lifted
 	all, ok, err = s.client.ACLs()
+	if err == nil && ok {
+		err = s.forgetLiftedFences(all)
+	}
+	all = s.withoutOwnFences(image, all)
 	all = slices.DeleteFunc(all, access.Of(s.history.Copies...).Has)
 	selected := s.selectACLs(all)
 	if len(selected) == 0 && len(all) > 0 {
@@ -161,11 +166,10 @@ func (s *syncer) wantedACLs(image *catalog.Image, scope *aclScope, entries []acc
 		switch invalid := e.Check(); {
 		case image.Entries.Has(e):
 			all = append(all, e)
-		case partial && unrelated, scope.taken[e], source.IsFence(e) && unrelated:
+		case partial && unrelated, scope.taken[e]:
 		case invalid != nil:
 			s.notef("ACL %v with host %s is not copied: %v", e, e.Host, invalid)
-		case source.IsFence(e):
-			s.notef("ACL %v is not copied: to deny all writes is to fence the source", e)
+		case e == source.Fence(e.Name) && !isWildcard(e) && scope.isLocal(e): // it names no mirrored topic
 		case scope.isLocal(e), partial && isWildcard(e):
 			all = append(all, scope.narrow(e)...)
 			s.notef("ACL %v would apply to what this cluster owns: it is copied only for mirrored topics and their groups", e)

@@ -6,6 +6,9 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/node/access"
+	"millrace/node/catalog"
+	"millrace/node/internal/mirror/source"
+	"millrace/node/level"
 )
 
 // TestFiltersKeepDeniesOfGroups: a selected user may be in any group, so a filter must not drop a group's deny.
@@ -18,5 +21,24 @@ func TestFiltersKeepDeniesOfGroups(t *testing.T) {
 	got := s.selectACLs(append(slices.Clone(want), read("Group:eng", true), read("User:eve", false)))
 	if !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestOnlyRecordedFencesAreLeftOut(t *testing.T) {
+	prefixed := source.Fence("own")
+	prefixed.Pattern = access.Prefixed
+	all := []access.Entry{source.Fence("own"), source.Fence("frozen"), prefixed}
+	for _, c := range []struct {
+		level    level.Level
+		millrace bool
+		want     []access.Entry
+	}{{level.Thirteen, false, all[1:]}, {level.Twelve, false, all[2:]}, {level.Twelve, true, all}} {
+		s := &syncer{link: &Link{}, millrace: c.millrace}
+		image := new(catalog.Image)
+		image.Features = image.Features.Set(level.Feature, int16(c.level))
+		image, _ = catalog.Apply(image, 1, catalog.NewDocument(fencesPrefix, 0, map[string]int64{"own": 1}))
+		if got := s.withoutOwnFences(image, slices.Clone(all)); !slices.Equal(got, c.want) {
+			t.Errorf("level %d, Millrace %t: got %v, want %v", c.level, c.millrace, got, c.want)
+		}
 	}
 }

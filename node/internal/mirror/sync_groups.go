@@ -75,8 +75,7 @@ func (s *syncer) listGroups(at *source.Cluster, stable bool) (all []source.Group
 		failure = cmp.Or(failure, err)
 	}
 	// No broker lists the groups of a coordinator that is down.
-	offsets := at.Topic(core.OffsetsTopic)
-	if slices.ContainsFunc(offsets.Partitions, func(p source.Partition) bool { return p.Leader == "" }) {
+	if lacksCoordinator(at) {
 		failure = cmp.Or(failure, errors.New("a group coordinator of the source is unavailable"))
 	}
 	if !stable || failure != nil {
@@ -87,7 +86,7 @@ func (s *syncer) listGroups(at *source.Cluster, stable bool) (all []source.Group
 	if err != nil {
 		return all, err
 	}
-	if !slices.Equal(now.Topic(core.OffsetsTopic).Partitions, offsets.Partitions) {
+	if !slices.Equal(now.Topic(core.OffsetsTopic).Partitions, at.Topic(core.OffsetsTopic).Partitions) {
 		return all, errors.New("a group coordinator of the source has moved")
 	}
 	return all, nil

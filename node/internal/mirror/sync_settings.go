@@ -22,6 +22,9 @@ import (
 // settingsPrefix, followed by a mirror's name, is the document with a copiedSetting for each key.
 const settingsPrefix = "mirror-settings/"
 
+// settingsProblem begins the problem of a round that has failed to copy settings.
+const settingsProblem = "users, quotas and group configs: "
+
 // copiedSetting records that the source owns a setting, for as long as it has this digest here.
 type copiedSetting struct {
 	Digest string
@@ -39,7 +42,8 @@ type setting struct {
 	set, remove catalog.Command
 	// principal is set for a user.
 	principal string
-	// since is the feature level that a group's config needs.
+	// value is that of a group's config, and since the feature level that it needs.
+	value string
 	since level.Level
 }
 
@@ -82,15 +86,32 @@ func settingsOf(image *catalog.Image, l *Link) map[string]setting {
 	}
 	for _, r := range image.Resources.All {
 		for i := 0; r.Type == catalog.ResourceGroup && groups(r.Name) && i < len(r.Configs); i++ {
-			c := r.Configs[i]
-			all[fmt.Sprintf("config %s of group %q", c.Name, r.Name)] = setting{
-				set:    catalog.SetConfigs{Type: r.Type, Name: r.Name, Changes: []catalog.ConfigChange{{Name: c.Name, Value: c.Value}}},
-				remove: catalog.SetConfigs{Type: r.Type, Name: r.Name, Changes: []catalog.ConfigChange{{Name: c.Name, Op: catalog.ConfigDelete}}},
-				since:  config.Since(c.Name, &c.Value),
-			}
+			all[groupSettingKey(r.Name, r.Configs[i].Name)] = groupSetting(r.Name, r.Configs[i])
 		}
 	}
 	return all
+}
+
+func groupSetting(id string, c catalog.Config) setting {
+	change := func(c catalog.ConfigChange) catalog.Command {
+		return catalog.SetConfigs{Type: catalog.ResourceGroup, Name: id, Changes: []catalog.ConfigChange{c}}
+	}
+	return setting{
+		set:    change(catalog.ConfigChange{Name: c.Name, Value: c.Value}),
+		remove: change(catalog.ConfigChange{Name: c.Name, Op: catalog.ConfigDelete}),
+		value:  c.Value,
+		since:  config.Since(c.Name, &c.Value),
+	}
+}
+
+const groupSettingForm = "config %s of group %q"
+
+func groupSettingKey(id, name string) string { return fmt.Sprintf(groupSettingForm, name, id) }
+
+// parseGroupSettingKey is the inverse of groupSettingKey. ok is false for the key of a user or a quota.
+func parseGroupSettingKey(key string) (id, name string, ok bool) {
+	_, err := fmt.Sscanf(key, groupSettingForm, &name, &id)
+	return id, name, err == nil
 }
 
 // serveSettings includes the users' stored credentials. They permit guessing passwords offline, so it needs ALL, and
@@ -125,49 +146,92 @@ func (s *Service) serveSettings(c *core.Request, q *adminapi.MirrorSettingsReque
 	return r, nil
 }
 
-// copySettings follows the settings of a Millrace source that is mirrored as a whole. One that was made or changed here stays,
-// and after the first failover all do.
-func (s *syncer) copySettings(image *catalog.Image, at *source.Cluster) error {
-	if !s.millrace || !s.recordsOwners() || s.link.Topics != "" || s.link.options().SkipSettings {
-		return nil
+// exportedSettings returns all settings of a Millrace source that is mirrored as a whole, or nil.
+func (s *syncer) exportedSettings() (*catalog.Image, error) {
+	if !s.millrace || s.link.Topics != "" {
+		return nil, nil
 	}
 	r, err := adminapi.CallMirrorSettings.Invoke(s.client.SendAdmin, &adminapi.MirrorSettingsRequest{Known: s.settings.Digest})
 	if source.Unavailable(err) {
-		s.notef("users, quotas and group configs are not copied: that needs ALL on the source cluster")
-		return nil
+		s.notef("users, quotas and the configs of consumer groups are not copied: that needs ALL on the source cluster")
+		return nil, nil
 	} else if err != nil {
-		return err
+		return nil, err
 	}
 	if r.Digest != s.settings.Digest {
 		s.settings = *r
 	}
-	from, err := catalog.Restore(s.settings.Records, level.Newest)
+	s.copiesSettings = true
+	return catalog.Restore(s.settings.Records, level.Newest)
+}
+
+// copySettings follows the configs of the mirrored share groups, and the exportedSettings. One that was made or
+// changed here stays, and so does one that a failover has taken over.
+func (s *syncer) copySettings(image *catalog.Image, at *source.Cluster) error {
+	s.previewed = nil
+	if !s.recordsOwners() || s.link.options().SkipSettings {
+		return nil
+	}
+	exported, err := s.exportedSettings()
 	if err != nil {
 		return err
 	}
-	s.copiesSettings = true
-	here, there, taken := settingsOf(image, &Link{}), settingsOf(from, s.link), s.link.takeover(image).Settings
-	copied, version := copiedSettings(image, s.link.Name)
-	privileged, trusted := s.localPrincipals(image), true
+	there := map[string]setting{}
+	if exported != nil {
+		there = settingsOf(exported, s.link)
+	}
+	s.addGroupSettings(there, exported)
+	grants, unread := s.readGrants(at, there)
+	if unread == nil && !s.enforcesGrants(image) {
+		s.dropIgnored(image, there, grants)
+	}
+	copied, _ := copiedSettings(image, s.link.Name)
 	keys := slices.Concat(slices.Sorted(maps.Keys(there)), slices.Sorted(maps.Keys(copied)))
 	slices.Sort(keys)
+	keys = slices.DeleteFunc(slices.Compact(keys), func(key string) bool {
+		_, name, _ := parseGroupSettingKey(key)
+		return !s.knowsSetting(key, exported != nil) || (unread != nil && needsGrant(name))
+	})
+	if len(keys) == 0 {
+		return unread
+	}
+	commands, err := s.settingCommands(image, at, keys, there, grants)
+	if err != nil {
+		return err
+	}
+	if s.dryRun {
+		s.previewed, _ = catalog.Apply(image, image.Index+1, catalog.Atomic{Commands: commands})
+	}
+	return cmp.Or(s.change(commands...), unread)
+}
+
+// settledImage returns the metadata after the last copySettings, also if that was a dry run.
+func (s *syncer) settledImage() *catalog.Image { return cmp.Or(s.previewed, s.broker.Store.Catalog()) }
+
+// settingCommands returns the change after which the settings of some keys follow the source's.
+func (s *syncer) settingCommands(
+	image *catalog.Image, at *source.Cluster, keys []string, there map[string]setting, grants map[string]*groupGrants,
+) (commands []catalog.Command, err error) {
+	here, taken := settingsOf(image, &Link{}), s.link.takeover(image).Settings
+	copied, version := copiedSettings(image, s.link.Name)
+	privileged, trusted := s.localPrincipals(image), true
 	if slices.ContainsFunc(keys, func(key string) bool {
 		ours := here[key].digest()
 		return ours != "" && ours == copied[key].Digest && ours != there[key].digest() && taken[key] == 0
 	}) {
 		if trusted, err = s.sourceIntact(at); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	var commands []catalog.Command
-	for _, key := range slices.Compact(keys) {
+	for _, key := range keys {
 		ours, theirs := here[key], there[key]
 		state := settingState{
 			here: ours.digest(), there: theirs.digest(), copied: copied[key].Digest,
 			takenOver: taken[key] > 0, sourceIntact: trusted, privileged: privileged[theirs.principal],
 			tooNew: theirs.since > image.Level(),
 		}
-		switch state.decide() {
+		action := state.decide()
+		switch action {
 		case settingOwnedHere:
 			s.notef("%s differs from the source's, and is owned here", key)
 		case settingKept:
@@ -181,13 +245,18 @@ func (s *syncer) copySettings(image *catalog.Image, at *source.Cluster) error {
 			commands = append(commands, ours.remove, theirs.set)
 			copied[key] = copiedSetting{theirs.digest(), cmp.Or(copied[key].Since, s.wall())}
 		}
+		stillCopied := action == settingEqual && state.here == state.copied && !state.takenOver
+		id, name, _ := parseGroupSettingKey(key)
+		if needsGrant(name) && s.enforcesGrants(image) && (action == settingCopied || stillCopied) {
+			commands = append(commands, s.grantCommands(image, id, name, grants[id])...)
+		}
 	}
 	if len(commands) == 0 {
-		return nil
+		return nil, nil
 	}
 	maps.DeleteFunc(copied, func(_ string, c copiedSetting) bool { return c.Digest == "" })
 	commands = slices.DeleteFunc(commands, func(c catalog.Command) bool { return c == nil })
-	return s.change(append(commands, catalog.NewDocument(settingsPrefix+s.link.Name, version, copied))...)
+	return append(commands, catalog.NewDocument(settingsPrefix+s.link.Name, version, copied)), nil
 }
 
 // settingState is what a round knows of one setting. An empty digest stands for an absent setting.

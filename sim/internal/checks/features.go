@@ -136,7 +136,8 @@ var (
 		"every schema id keeps its schema through failovers and restores",
 		"records are unreadable, or decoded wrongly")
 	X10 = define("X10", Mirror,
-		"a failover repeats no more finished jobs than it has reported", "finished work is done twice")
+		"a failover repeats no more finished jobs than it has reported, and moves the dead letter topic",
+		"finished work is done twice, or rejected jobs block their keys")
 	X11 = define("X11", Mirror,
 		"a write that a rolling mirror acknowledges is readable there, also after any failover",
 		"an acknowledged record is lost")

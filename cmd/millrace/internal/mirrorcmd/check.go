@@ -89,7 +89,7 @@ func printCheck(s *cli.Session, c *admin.MirrorCheck) {
 			cli.Printf(s.Out, "  %s\n", strings.Join(names, ", "))
 		}
 	}
-	which := "broker and group"
+	which := "broker and consumer group"
 	if c.CopiesSettings {
 		which = "broker"
 	}

@@ -24,6 +24,7 @@ func failoverCommand(s *cli.Session) *cobra.Command {
 		Short: "Stop copying, and make the topics writable here",
 		Long: "Stop copying, and make the topics writable here. With --planned it first waits until the source's producers and consumer " +
 			"groups have stopped and nothing is missing, and fences a Millrace source. " +
+			"A queue's dead letter topic fails over with it. " +
 			"The clients that a rolling mirror has moved here keep running. " +
 			"Without --planned, it fails over at once, aborts open transactions, and reports what " +
 			"is missing. " + patternHelp,
@@ -49,7 +50,10 @@ func failoverCommand(s *cli.Session) *cobra.Command {
 	c.Flags().BoolVar(&q.Planned, "planned", false, "wait until nothing is missing, or for an explicit --timeout")
 	c.Flags().BoolVar(&request.DryRun, "dry-run", false, "only list last writes, groups, and what is not copied")
 	c.Flags().BoolVar(&fence, "fence", false, "require a fence, on Kafka by deny ACLs; --fence=false leaves the source writable")
-	c.Flags().StringVar(&request.Groups, "groups", "", "move only the groups that match `PATTERN`; their topics stay mirrors")
+	c.Flags().StringVar(&request.Groups, "groups", "",
+		"move only the groups that match `PATTERN`; the topics that they read stay mirrors")
+	c.Flags().BoolVar(&request.AcceptLoss, "accept-loss", false,
+		"with --planned: go on although a share group loses configs, dead letters or jobs")
 	c.PreRunE = func(c *cobra.Command, _ []string) error {
 		request.Fence, request.NoFence = fence, !fence && c.Flags().Changed("fence")
 		if request.Groups == "" && c.Flags().Changed("groups") {

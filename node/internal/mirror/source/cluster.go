@@ -119,24 +119,45 @@ func clusterOf(a *wire.MetadataResponse) *Cluster {
 	return c
 }
 
-// Configs are the effective configs of a topic.
+// Configs are the effective configs of a topic or a group.
 type Configs struct {
 	Err    error
 	Values []Config
 }
 
-// Config is a config of a topic. Override means that it is set on the topic itself.
+// Config is a config of a topic or a group. Override means that it is set on that resource itself.
 type Config struct {
 	Name, Value string
 	Override    bool
 }
 
+// configKind is a type of resource that has configs.
+type configKind struct {
+	// resource and override are the protocol's numbers for the type, and for the source of a resource's own value.
+	resource, override int8
+	needs              string
+}
+
+var (
+	topicConfigs = configKind{2, 1, "DESCRIBE_CONFIGS on the topic"}
+	groupConfigs = configKind{32, 8, "DESCRIBE_CONFIGS on the group"}
+)
+
+// unknown reports whether an error code means that the source has no configs of this kind.
+func (k configKind) unknown(code wire.ErrorCode) bool {
+	return k == groupConfigs && (code == wire.ErrInvalidRequest || code == wire.ErrUnsupportedVersion)
+}
+
 // Configs returns the configs of topics, by name.
 func (c *Client) Configs(names []string) (map[string]Configs, error) {
-	const topicResource, topicSource = 2, 1
+	return c.describeConfigs(topicConfigs, names)
+}
+
+func (c *Client) describeConfigs(kind configKind, names []string) (map[string]Configs, error) {
 	q, all := wire.NewDescribeConfigsRequest(), map[string]Configs{}
 	for _, name := range names {
-		q.Resources = append(q.Resources, wire.DescribeConfigsRequestResource{ResourceType: topicResource, ResourceName: name})
+		resource := wire.DescribeConfigsRequestResource{ResourceType: kind.resource, ResourceName: name}
+		q.Resources = append(q.Resources, resource)
 		all[name] = Configs{Err: errOmitted}
 	}
 	a, err := ask[*wire.DescribeConfigsResponse](c, c.known[0], q)
@@ -144,10 +165,13 @@ func (c *Client) Configs(names []string) (map[string]Configs, error) {
 		return nil, err
 	}
 	for _, r := range a.Results {
-		of := Configs{Err: Check(r.ErrorCode, "DESCRIBE_CONFIGS on the topic")}
+		of := Configs{Err: Check(r.ErrorCode, kind.needs)}
+		if kind.unknown(r.ErrorCode) {
+			of.Err = nil
+		}
 		for _, v := range r.Configs {
 			if v.Value != nil {
-				of.Values = append(of.Values, Config{v.Name, *v.Value, v.ConfigSource == topicSource})
+				of.Values = append(of.Values, Config{v.Name, *v.Value, v.ConfigSource == kind.override})
 			}
 		}
 		all[r.ResourceName] = of

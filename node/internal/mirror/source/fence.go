@@ -11,9 +11,12 @@ const (
 	alterCluster = "ALTER on the cluster to fence it"
 )
 
-// IsFence reports whether an ACL denies all writes to its topics.
-func IsFence(e access.Entry) bool {
-	return e.Resource == access.Topic && e.Operation == access.Write && !e.Allow && e.Principal == everyone && e.Host == access.Anything
+// Fence returns the ACL that DenyWrites creates for a topic.
+func Fence(topic string) access.Entry {
+	return access.Entry{
+		Resource: access.Topic, Pattern: access.Literal, Name: topic,
+		Principal: everyone, Host: access.Anything, Operation: access.Write,
+	}
 }
 
 // DenyWrites creates an ACL for each topic that denies writes to everyone.

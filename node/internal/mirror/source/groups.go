@@ -19,9 +19,10 @@ type Group struct {
 	// ProtocolType is empty for a group that has only ever committed offsets.
 	ProtocolType string
 	Coordinator  string
-	// Share groups have their start offsets in Offsets.
+	// Share groups have their start offsets in Offsets. Their sorted Topics include those without a start offset.
 	Share   bool
 	Offsets []Offset
+	Topics  []string
 }
 
 // Offset is a committed offset.
@@ -47,24 +48,11 @@ func (c *Client) Groups(broker string, selects func(string) bool, stable bool) (
 	if err != nil {
 		return nil, err
 	}
-	failure = Check(listed.ErrorCode, describeGroups)
-	var groups []wire.ListGroupsResponseListedGroup
-	for _, g := range listed.Groups {
-		switch {
-		case !selects(g.GroupId):
-		case g.ProtocolType == "share":
-			offsets, err := c.startOffsets(broker, g.GroupId)
-			if err != nil {
-				failure = cmp.Or(failure, fmt.Errorf("share group %q: %w", g.GroupId, err))
-			}
-			all = append(all, Group{
-				ID: g.GroupId, Active: hasMembers(g.GroupState), State: g.GroupState,
-				ProtocolType: g.ProtocolType, Coordinator: broker, Share: true, Offsets: offsets,
-			})
-		default:
-			groups = append(groups, g)
-		}
-	}
+	all, err = c.shareGroups(broker, listed.Groups, selects)
+	failure = cmp.Or(Check(listed.ErrorCode, describeGroups), err)
+	groups := slices.DeleteFunc(listed.Groups, func(g wire.ListGroupsResponseListedGroup) bool {
+		return g.ProtocolType == shareProtocol || !selects(g.GroupId)
+	})
 	perRequest := 1
 	if c.speaks(broker, wire.KeyOffsetFetch, 8) {
 		perRequest = 200
@@ -141,24 +129,6 @@ func groupOf(g wire.OffsetFetchResponseGroup, state string) (Group, error) {
 
 func hasMembers(state string) bool { return state != "Empty" && state != "Dead" }
 
-func (c *Client) startOffsets(broker, id string) (all []Offset, err error) {
-	q := &wire.DescribeShareGroupOffsetsRequest{Groups: []wire.DescribeShareGroupOffsetsRequestGroup{{GroupId: id}}}
-	a, err := ask[*wire.DescribeShareGroupOffsetsResponse](c, broker, q)
-	if err != nil || len(a.Groups) == 0 {
-		return nil, cmp.Or(err, errOmitted)
-	}
-	code := a.Groups[0].ErrorCode
-	for _, t := range a.Groups[0].Topics {
-		for _, p := range t.Partitions {
-			code = cmp.Or(code, p.ErrorCode)
-			if p.ErrorCode == wire.ErrNone && p.StartOffset >= 0 {
-				all = append(all, Offset{Topic: t.TopicName, Partition: p.PartitionIndex, Offset: p.StartOffset, Lag: p.Lag})
-			}
-		}
-	}
-	return all, Check(code, describeGroups)
-}
-
 // Finished asks a Millrace source which offsets a share group has finished above the start offset that Groups has returned.
 func (c *Client) Finished(at *Cluster, id string, start Offset) (all []adminapi.OffsetRange, _ error) {
 	partitions := at.Topic(start.Topic).Partitions
@@ -198,27 +168,4 @@ func (c *Client) OffsetsOf(at *Cluster, id string) (_ []Offset, failure error) {
 		failure = err
 	}
 	return nil, failure
-}
-
-// GroupConfig returns the value of a config for those of some groups that have one. After an error it returns those that it could read.
-func (c *Client) GroupConfig(ids []string, name string) (values map[string]string, failure error) {
-	const groupResource = 32
-	q := wire.NewDescribeConfigsRequest()
-	for _, id := range ids {
-		q.Resources = append(q.Resources, wire.DescribeConfigsRequestResource{ResourceType: groupResource, ResourceName: id})
-	}
-	a, err := ask[*wire.DescribeConfigsResponse](c, c.known[0], q)
-	if err != nil {
-		return nil, err
-	}
-	values = map[string]string{}
-	for _, r := range a.Results {
-		failure = cmp.Or(failure, Check(r.ErrorCode, "DESCRIBE_CONFIGS on the share groups"))
-		for _, v := range r.Configs {
-			if v.Name == name && v.Value != nil {
-				values[r.ResourceName] = *v.Value
-			}
-		}
-	}
-	return values, failure
 }
