@@ -110,8 +110,8 @@
 // A follower behind the window gets a snapshot (snapshot.go) and then fetches the missing records. So does one that
 // returns far behind (catch_up.go).
 //
-// A replica is in sync if it was caught up within Options.MaxLag, has responded recently, is not suspected, and all of
-// its partitions are complete (replica_tracker.go). With too few in-sync replicas, admission fails with
+// A replica is in sync if it was caught up within Options.MaxLag, has responded recently and since it was last
+// suspected, and has only complete partitions (replica_tracker.go). With too few in-sync replicas, admission fails with
 // NOT_ENOUGH_REPLICAS, and a committed batch that waits for more copies with NOT_ENOUGH_REPLICAS_AFTER_APPEND.
 //
 // A read index is confirmed by a round of heartbeats (reads.go), and completes when the index is applied locally. A

@@ -152,7 +152,7 @@ func (s suspectEvent) handle(r *replica) {
 	if r.dead || m == nil {
 		return
 	}
-	m.suspected = true
+	m.suspected, m.unverified = true, true
 	if r.accepted.replica == m.Replica {
 		r.accepted = leaderTerm{} // the node may return from a snapshot, and win the same term again
 	}

@@ -64,7 +64,7 @@ func (r *replica) idle() bool {
 		if m.suspected {
 			continue
 		}
-		if m.match != last || r.ticks-m.contactTick > quiesceAfter {
+		if m.match != last || m.unverified || r.ticks-m.contactTick > quiesceAfter {
 			return false
 		}
 		if !m.Learner {

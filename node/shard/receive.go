@@ -101,6 +101,9 @@ func (r *replica) receive(e *messageEvent) {
 	r.window.hidden = r.fullDiskSnapshotDue(from, m) || r.returnsFarBehind(from, m)
 	_ = r.node.Step(m)
 	r.window.hidden = false
+	if from.unverified && !from.suspected && r.acceptsLog(m) {
+		from.unverified, r.progressChanged = false, true
+	}
 	if m.GetType() == raftpb.MsgAppResp && r.leading {
 		r.progressChanged = true
 		if !m.GetReject() && m.GetTerm() == from.flow.term {
@@ -110,6 +113,12 @@ func (r *replica) receive(e *messageEvent) {
 			}
 		}
 	}
+}
+
+// acceptsLog reports whether a message is a follower's acceptance of this leader's append or heartbeat.
+func (r *replica) acceptsLog(m *raftpb.Message) bool {
+	isResponse := m.GetType() == raftpb.MsgAppResp || m.GetType() == raftpb.MsgHeartbeatResp
+	return isResponse && r.leading && m.GetTerm() == r.term && !m.GetReject()
 }
 
 // stashPayloads keeps the payloads of an append until Raft returns its entries for storage.

@@ -29,6 +29,9 @@ type peerState struct {
 	Member
 	// suspected is set while the failure detector considers the peer's node down.
 	suspected bool
+	// unverified is set from a suspicion until the peer accepts an append or a heartbeat. It may have restarted without
+	// entries that it had acknowledged, and then retires instead, so its match proves nothing until then.
+	unverified bool
 	// contact and contactTick are the time and tick of the last valid message from the peer.
 	contact     host.Instant
 	contactTick int
@@ -211,7 +214,7 @@ func (r *replica) neededInSync() int {
 
 func (k *replicaTracker) decideInSync(m *peerState, first uint64, now host.Instant, tick int) bool {
 	behind := now.Sub(m.caughtUp)
-	responsive := !m.suspected && tick-m.contactTick <= silentTicks
+	responsive := !m.suspected && !m.unverified && tick-m.contactTick <= silentTicks
 	complete := !m.incomplete && !m.withheld
 	caughtUp := m.caughtUp != 0 && behind <= k.maxLag && m.match+1 >= first
 	replicating := m.state == tracker.StateReplicate || behind <= maxProbingLag
