@@ -151,9 +151,8 @@ func TestCopiesInADirectory(t *testing.T) {
 	copies("discard").wantError(t, cli.ExitUsage, "--topic")
 	copies("discard c1 c3").wantError(t, cli.ExitNotFound, "c3")
 	copies("discard c1 --dry-run").wantOutput(t, "copy c1 has offsets .* not compared")
-	discarded := copies("discard c1 c2")
-	discarded.wantError(t, cli.ExitOK, "warning: copy c1 has offsets")
-	discarded.wantOutput(t, "copy c2 .*\n.*copy c1 ")
+	accepted := b.consentTo(t, "recover copies discard c1 c2 --yes --data "+d.path, "copy c1 has offsets")
+	b.ask(accepted).wantOutput(t, "copy c2 .*\n.*copy c1 ")
 	copies("list").wantError(t, cli.ExitInconclusive, "no copies")
 }
 
@@ -175,6 +174,19 @@ func TestCopiesInADirectoryAreNotCompared(t *testing.T) {
 	copies("restore c2 --to saved").wantOutput(t, `saved-0 +2 +0 +0`)
 	copies("restore c2 --to saved").wantOutput(t, `saved-0 +0 +2 +0`)
 	copies("restore c1").wantError(t, cli.ExitRefused, "1 record below the start offset")
+}
+
+func TestCopiesNeedConsentToLoseOrMisreadRecords(t *testing.T) {
+	t.Parallel()
+	d := newCopiesDir(t)
+	d.add("c1", "orders", "lost")
+	other := newCopiesDir(t)
+	other.add("c2", "orders", "\x00\x00\x00\x00\x01framed")
+	b := d.start()
+	b.consentTo(t, "recover copies restore c2 --to orders --data "+other.path, "its schema ids may mean other schemas")
+	accepted := b.consentTo(t, "recover copies discard c1 --yes", "has 1 record that orders-0 lacks")
+	b.ask("recover copies list").wantOutput(t, "c1")
+	b.ask(accepted).wantOutput(t, "discarded copy c1")
 }
 
 func TestCopiesInADirectoryAwaitAnOpenTransaction(t *testing.T) {
@@ -207,11 +219,12 @@ func TestCopiesOfATopicMayIncludeAnUnreadableOne(t *testing.T) {
 	b := live.start()
 	copies := func(line string) result { return b.ask("recover copies " + line + " --data " + stopped.path) }
 
-	for _, command := range []string{"list", "restore", "discard", "restore"} {
+	consent := namedConsent.FindString(copies("discard --topic orders --dry-run").out)
+	for _, command := range []string{"list", "restore", "discard " + consent, "restore"} {
 		copies(command+" --topic orders").wantError(t, cli.ExitFailed, "copy c2 may be of this topic")
 	}
 	b.ask(readOrders).want(t, cli.ExitOK, "restored\n")
-	copies("discard c2").wantOutput(t, "discarded copy c2")
+	b.ask(b.consentTo(t, "recover copies discard c2 --data "+stopped.path)).wantOutput(t, "discarded copy c2")
 	copies("restore --topic orders").wantError(t, cli.ExitNotFound, "no copy")
 }
 

@@ -182,10 +182,13 @@ func TestRestoreRevivesKeysOnlyWithConsent(t *testing.T) {
 	if risks := to.dryRun(t, "mirror restore m").Risks; len(risks) > 0 {
 		t.Errorf("before the deletion: got the risks %q, want none", risks)
 	}
-	to.produceKey(t, "gone", nil)
+	to.must(t, "produce orders -k gone --empty-as-null --whole --timestamp 1000")
 	to.ask("mirror restore m").wantError(t, cli.ExitRefused, "revive 1 key", `"gone"`)
 	to.removeTombstones(t)
 	to.ask("mirror restore m").wantError(t, cli.ExitRefused, "revive 1 key", `"gone"`)
+	to.must(t, "config alter topic orders --yes --set cleanup.policy=delete --set retention.ms=-1 "+
+		"--set delete.retention.ms=1d")
+	to.ask("mirror restore m").wantError(t, cli.ExitRefused, "revive 1 key", `"gone"`, "gaps")
 	to.wantKeys(t, "stays")
 	to.must(t, "mirror restore m --accept-unknown-history "+to.dryRun(t, "mirror restore m").Code)
 	to.wantKeys(t, "gone", "stays")

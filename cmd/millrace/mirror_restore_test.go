@@ -81,7 +81,7 @@ func TestRestoreNamesPossibleCopiesWithoutAHeader(t *testing.T) {
 func TestRestoreWithoutTheLostSchemas(t *testing.T) {
 	t.Parallel()
 	from, to := startBroker(t), startBroker(t)
-	from.must(t, "topic create orders")
+	from.must(t, "topic create orders -c retention.ms=-1")
 	from.produceWithField(t, "both")
 	to.must(t, "mirror create m --source "+from.Listen, "mirror status --wait", "mirror failover m --planned", "mirror unfence m")
 

@@ -197,8 +197,9 @@ func TestCopyBackRefusesASourceWithAnotherHistory(t *testing.T) {
 func TestRestorePreviewsReplacedValuesAndRefusesAnotherTopic(t *testing.T) {
 	t.Parallel()
 	from, to := failedOver(t, "-c cleanup.policy=compact")
+	to.must(t, "produce orders -k key here")
 	from.must(t, "produce orders -k key late")
-	to.must(t, "produce orders -k key newer", "mirror fetch-late m")
+	to.must(t, "mirror fetch-late m")
 	to.ask("mirror restore m --dry-run").wantOutput(t, "replace the destination's own values of 1 key")
 	to.must(t, "topic delete orders --yes", "topic create orders")
 	to.ask("mirror restore m").wantError(t, cli.ExitRefused, "another history")

@@ -17,7 +17,7 @@ func TestFormatsGoBothWays(t *testing.T) {
 		}
 	}
 	ok("6b:00ff\n", "--format", "hex", "--key-delimiter", ":")
-	ok("AP8=\n", "--format", "base64", "--timestamp", "1700000000000")
+	ok("AP8=\n", "--format", "base64", "--timestamp", "1700000000000", "--accept-expired")
 	ok("one\ntwo\n", "--whole")
 	read := func(args ...string) string {
 		t.Helper()
@@ -41,7 +41,7 @@ func TestFormatsGoBothWays(t *testing.T) {
 	}
 	// What consume prints is what produce reads.
 	lines := read("--json")
-	ok(lines, "--format", "json")
+	ok(lines, "--format", "json", "--accept-expired")
 	again := strings.Split(strings.TrimSpace(read("--json")), "\n")
 	if len(again) != 6 {
 		t.Fatalf("%d records", len(again))

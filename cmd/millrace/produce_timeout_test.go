@@ -72,7 +72,8 @@ func TestProduceTimeout(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			var out, errs bytes.Buffer
-			code := run(ctx, []string{"produce", "t", "--timeout=3s", flag, at}, cli.Streams{In: io.MultiReader(strings.NewReader("first\n"), open), Out: &out, Err: &errs})
+			args := []string{"produce", "t", "--timeout=3s", "--accept-expired", flag, at}
+			code := run(ctx, args, cli.Streams{In: io.MultiReader(strings.NewReader("first\n"), open), Out: &out, Err: &errs})
 			result{code, out.String(), errs.String()}.wantError(t, cli.ExitTimeout, "1 record not acknowledged", "may still be written", "--timeout")
 			if ctx.Err() != nil {
 				t.Error("the command ended with its context, want it ended by --timeout")

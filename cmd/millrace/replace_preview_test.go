@@ -41,7 +41,13 @@ func TestReplaceNamesWhatItGivesUp(t *testing.T) {
 	for _, report := range []string{"millrace cluster health", "millrace move explain payments 0"} {
 		await(report, "broker 3 may have acknowledged records")
 	}
-	p.prints("millrace broker replace 3 2>&1", "warning: "+named, "declared the data directory of broker 3 lost")
+	refusal, err := p.try("millrace broker replace 3 --yes 2>&1")
+	if err == nil || !strings.Contains(refusal, named) {
+		t.Fatalf("without the code: got %q and %v, want a refusal that names payments-0", refusal, err)
+	}
+	const declared = "declared the data directory of broker 3 lost"
+	p.prints("millrace broker replace 3 "+namedConsent.FindString(refusal), declared)
+	p.prints("millrace broker replace 3", declared)
 	for _, report := range []string{"millrace cluster health", "millrace move explain payments 0"} {
 		await(report, "elect-leaders --unclean")
 	}

@@ -26,7 +26,7 @@ func (u tour) sendSingly(id, topic string, pause time.Duration) (stop func()) {
 }
 
 func (u tour) clients() {
-	u.createTopic(u.t, "clicks", 1, 1)
+	u.createTopic(u.t, "clicks", 1, 3)
 	defer u.sendSingly("tracker", "clicks", 5*time.Millisecond)()
 	defer u.sendSingly(hostile, "clicks", 500*time.Millisecond)()
 	u.follow("Clients")

@@ -16,6 +16,8 @@ type Verdicts struct {
 	Verdicts []Verdict `json:"verdicts"`
 	// AfterRecovery means that any disk may have records without which their partitions have already continued.
 	AfterRecovery bool `json:"afterRecovery,omitempty"`
+	// Declared means that the disks of all brokers in VerdictRequest.Lost are already declared lost.
+	Declared bool `json:"declared,omitempty"`
 }
 
 // Verdict is the state of some partitions that are not served.

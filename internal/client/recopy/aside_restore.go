@@ -204,7 +204,7 @@ func (x *asideRestore) planCopy(ctx context.Context, i int) error {
 	if err := x.findPresent(ctx, i, here); err != nil {
 		return err
 	}
-	used, gone, belowStart := usedIDs{}, 0, 0
+	used, gone, belowStart, keyed := usedIDs{}, 0, 0, false
 	err = r.source.each(ctx, r.Start, r.End, func(record *kgo.Record) error {
 		if r.present.has(record.Offset) {
 			r.Present++
@@ -219,6 +219,7 @@ func (x *asideRestore) planCopy(ctx context.Context, i int) error {
 		}
 		r.Records++
 		used.add(record)
+		keyed = keyed || record.Key != nil
 		r.into.checkAge(record.Timestamp, &x.report)
 		return checkRecord(r.newRecord(record), record.Offset, r.into, nil)
 	})
@@ -233,11 +234,13 @@ func (x *asideRestore) planCopy(ctx context.Context, i int) error {
 		addOnce(&x.report.Risks, "copy %s has %s below the start offset of %s:%d, which the topic may have deleted",
 			r.Copy, human.Count(belowStart, "record"), r.Topic, r.Partition)
 	}
-	switch {
-	case !r.into.described:
-		addOnce(&x.report.LeftOut, "a part of the checks of topic %s, which need DESCRIBE_CONFIGS on it", r.Topic)
-	case r.into.compacted && b.end > 0:
-		addOnce(&x.report.Risks, "topic %s is compacted, so restored records replace newer values of their keys", r.Topic)
+	if keyed {
+		if err := x.checkKeys(ctx, r, here); err != nil {
+			return err
+		}
+	}
+	if err := x.checkCluster(ctx, r, used); err != nil {
+		return err
 	}
 	here.end = min(r.Start, b.end)
 	return x.checkIDs(ctx, used, here)

@@ -20,6 +20,8 @@ type AsideCopy struct {
 	Reader admin.CopyReader
 	// Uncompared is set if the missing offsets may include records that the partition has had, and deleted.
 	Uncompared bool
+	// Cluster is the id of the cluster that the copy is from, or "" for the destination's.
+	Cluster string
 }
 
 // offsetSet is a list of ascending, disjoint ranges.

@@ -29,6 +29,9 @@ type rangeCopy struct {
 	progress  copyProgress
 	// copyOf returns the record to produce, or nil if the destination already has it.
 	copyOf func(*kgo.Record) *kgo.Record
+	// superseded has the keys whose records are left out. beforeWrite, if not nil, can add some before each transaction.
+	superseded  map[digest]bool
+	beforeWrite func(context.Context) error
 	// beforeCommit, if not nil, gets the produced records of a transaction with their former offsets.
 	beforeCommit func(records []*kgo.Record, former []int64) error
 }
@@ -112,7 +115,7 @@ func (c *rangeCopy) run(ctx context.Context, begin func(writer *kgo.Client) erro
 			return err
 		}
 	}
-	c.Records = 0 // the plan's count
+	c.Records, c.Superseded = 0, 0 // the plan's counts
 	err = c.pending().scanCommitted(ctx, func(committed, _ []*kgo.Record) error { return c.write(ctx, writer, committed) })
 	if err != nil {
 		return err
@@ -126,12 +129,25 @@ func (c *rangeCopy) noteProducer(id int64) {
 	}
 }
 
+func (c *rangeCopy) isSuperseded(r *kgo.Record) bool {
+	return len(c.superseded) > 0 && r.Key != nil && c.superseded[digestOf(r.Key)]
+}
+
 // write produces records in one transaction.
 func (c *rangeCopy) write(ctx context.Context, writer *kgo.Client, records []*kgo.Record) error {
+	if c.beforeWrite != nil {
+		if err := c.beforeWrite(ctx); err != nil {
+			return err
+		}
+	}
 	var copies []*kgo.Record
 	var former []int64
 	for _, r := range records {
-		if produced := c.copyOf(r); produced != nil {
+		switch produced := c.copyOf(r); {
+		case produced == nil:
+		case c.isSuperseded(r):
+			c.Superseded++
+		default:
 			copies = append(copies, produced)
 			former = append(former, r.Offset)
 		}

@@ -32,6 +32,8 @@ type copyBack struct {
 	report     Report
 	registry   []*schemaCopy
 	partitions []*returningPartition
+	// used is nil unless the registry here is no copy of the source's.
+	used usedRefs
 	// listing is what is left of the limits on the listed keys.
 	listing keyBudget
 	// movers are the groups that have moved here in topics that are still mirrors.
@@ -128,7 +130,7 @@ func (b *copyBack) plan(ctx context.Context, o Options) error {
 	}
 	b.state, b.report = state, Report{Partitions: []Range{}}
 	b.listing = keyBudget{maxListedKeys, maxListedBytes}
-	b.registry, b.partitions, b.movers, b.returning = nil, nil, nil, nil
+	b.registry, b.partitions, b.movers, b.returning, b.used = nil, nil, nil, nil, nil
 	if err := b.planRegistry(ctx); err != nil {
 		return err
 	}
@@ -137,6 +139,7 @@ func (b *copyBack) plan(ctx context.Context, o Options) error {
 			return err
 		}
 	}
+	b.compareRegistries(ctx)
 	if !b.selects(catalog.SchemasTopic) {
 		if slices.ContainsFunc(b.registry, func(c *schemaCopy) bool { return c.needed }) {
 			return refusef("add "+catalog.SchemasTopic+" to --topics: the registry here is then read-only",
@@ -172,16 +175,13 @@ func (b *copyBack) planRegistry(ctx context.Context) error {
 	}
 	i := slices.IndexFunc(b.mirror.Topics, func(t adminapi.MirrorTopic) bool { return t.Topic == name })
 	if i < 0 {
-		if topics, err := b.here.Admin.ListTopics(ctx, name); err == nil && topics.Has(name) {
-			addOnce(&b.report.LeftOut, "the Schema Registry here, which is no copy of the source's: "+
-				"records keep its schema ids, which `millrace schema import` can copy")
-		}
+		b.used = usedRefs{}
 		return nil
 	}
 	if b.mirror.Topics[i].State != adminapi.MirrorFailedOver {
 		return nil
 	}
-	c, err := b.readRegistry(ctx)
+	c, err := b.readNewSchemas(ctx)
 	switch {
 	case err == nil:
 		b.registry = append(b.registry, c)
@@ -193,7 +193,7 @@ func (b *copyBack) planRegistry(ctx context.Context) error {
 	return nil
 }
 
-func (b *copyBack) readRegistry(ctx context.Context) (*schemaCopy, error) {
+func (b *copyBack) readNewSchemas(ctx context.Context) (*schemaCopy, error) {
 	const name = catalog.SchemasTopic
 	controller, err := b.here.ControllerID(ctx)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
 	"millrace/node/catalog"
 )
@@ -97,7 +98,7 @@ func (b *copyBack) planPartition(ctx context.Context, id admin.TopicPartition, s
 		addOnce(&b.report.LeftOut, "%s:%d: offsets %d to %d, which were deleted here", id.Topic, id.Partition, deleted, f.here.start-1)
 	}
 	p.into = describeDestination(ctx, b.source, id.Topic)
-	p.late = newLateWrites(cut, p.into.compacted)
+	p.late = newLateWrites(cut, p.into.mayReplaceKeys())
 	p.copyOf = func(r *kgo.Record) *kgo.Record {
 		if p.late.present[r.Offset] {
 			return nil
@@ -115,13 +116,11 @@ func (b *copyBack) planPartition(ctx context.Context, id admin.TopicPartition, s
 	if !p.into.described {
 		addOnce(&b.report.LeftOut, "a part of the checks of topic %s, which need DESCRIBE_CONFIGS on it", id.Topic)
 	}
-	return p.survey(ctx, f, b.registry, &b.report)
+	return p.survey(ctx, f, b)
 }
 
 // survey finds the source's late writes, and checks and counts what will be produced.
-func (p *returningPartition) survey(
-	ctx context.Context, f returnFacts, registry []*schemaCopy, report *Report,
-) (err error) {
+func (p *returningPartition) survey(ctx context.Context, f returnFacts, b *copyBack) (err error) {
 	// A transaction that the failover has aborted here may have been committed there, so late writes begin before the cut.
 	first := max(min(f.cutover.stable, p.cut), 0)
 	theirs := logRange{p.to, p.Topic, p.Partition, max(first, p.there.start), p.there.end}
@@ -155,14 +154,21 @@ func (p *returningPartition) survey(
 		case r.Offset < pending.start:
 		case needed:
 			p.Records++
-			p.into.checkAge(r.Timestamp, report)
-			refusal = cmp.Or(refusal, checkRecord(p.newRecord(r), r.Offset, p.into, registry))
+			p.late.noteCopy(r)
+			b.used.add(r)
+			p.into.checkAge(r.Timestamp, &b.report)
+			refusal = cmp.Or(refusal, checkRecord(p.newRecord(r), r.Offset, p.into, b.registry))
 			p.countProcessed(r.Offset)
 		default:
 			p.Present++
 		}
 	})
 	p.Late, p.ReplacedKeys = p.late.counts()
+	if n := p.late.countUndone(); n > 0 {
+		addOnce(&b.report.Risks, "%s:%d: the copies replace late writes of %s at the source that may be newer%s: "+
+			"`millrace mirror restore` brings those here",
+			p.Topic, p.Partition, human.Count(n, "key"), p.into.policyDoubt())
+	}
 	return cmp.Or(err, refusal)
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/client/admin"
@@ -25,8 +26,10 @@ type destination struct {
 	// described is false if the user may not read the topic's configs.
 	described bool
 	compacted bool
-	limit     int
-	expiry    Expiry
+	// upserts is set if its table has a row for each key.
+	upserts bool
+	limit   int
+	expiry  Expiry
 	// tombstoneMillis is its delete.retention.ms.
 	tombstoneMillis int64
 	// codecs are ordered from the fastest to the strongest.
@@ -45,6 +48,7 @@ func newDestination() *destination {
 
 func describeDestination(ctx context.Context, k admin.Client, topic string) *destination {
 	d := newDestination()
+	d.expiry = ExpiryOf(kadm.ResourceConfig{Name: topic}, time.Now())
 	described, err := k.Admin.DescribeTopicConfigs(ctx, topic)
 	if err != nil || len(described) == 0 || described[0].Err != nil {
 		return d
@@ -55,6 +59,8 @@ func describeDestination(ctx context.Context, k admin.Client, topic string) *des
 		switch c.Key {
 		case "cleanup.policy":
 			d.compacted = strings.Contains(c.MaybeValue(), "compact")
+		case "table.mode":
+			d.upserts = c.MaybeValue() == "upsert"
 		case "delete.retention.ms":
 			d.tombstoneMillis, _ = strconv.ParseInt(c.MaybeValue(), 10, 64) // 0 is the cautious value
 		case "max.message.bytes":
@@ -64,6 +70,22 @@ func describeDestination(ctx context.Context, k admin.Client, topic string) *des
 		}
 	}
 	return d
+}
+
+// mayReplaceKeys reports whether a record replaces the earlier ones of its key, or whether that is unknown.
+func (d *destination) mayReplaceKeys() bool { return d.compacted || d.upserts || !d.described }
+
+// policyDoubt ends a risk that concerns keys. It says why the risk applies to a topic that may not be compacted.
+func (d *destination) policyDoubt() string {
+	switch {
+	case d.compacted:
+		return ""
+	case d.upserts:
+		return " (the topic has an upsert table)"
+	case d.described:
+		return " (the topic's offsets have gaps, as after compaction)"
+	}
+	return " (whether the topic is compacted is unknown without DESCRIBE_CONFIGS on it)"
 }
 
 // Compress uses the fastest codec with which a batch fits. A record may be within the limit only as its producer has compressed it.

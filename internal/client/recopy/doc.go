@@ -14,7 +14,8 @@
 // the header millrace.origin.offset, by which a later run recognizes a record that has already been copied.
 //
 // A compacted log loses its tombstones, so its records do not show every deletion. Where offsets are gone, the plan
-// compares keys (missing_keys.go, restore_revivals.go). A missing key proves no deletion, so the operator decides.
+// compares keys (missing_keys.go, restore_keys.go). A missing key proves no deletion, so the operator decides.
+// So does the operator where a copy would replace a value that may be newer.
 //
 // The JSON form of a Report is the commands' --json output, so its fields must not be renamed or removed. The package
 // prints nothing. Its refusals are of the type [admin.Error].

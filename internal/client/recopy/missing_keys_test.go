@@ -106,23 +106,3 @@ func TestUnlistedKeysAreAProblem(t *testing.T) {
 		}
 	}
 }
-
-func TestMayBeRevived(t *testing.T) {
-	compacted := removals{byCompaction: true}
-	for name, c := range map[string]struct {
-		key  keyHistory
-		gone removals
-		want bool
-	}{
-		"its tombstone is left":            {keyHistory{seen: true, deleted: true}, removals{}, true},
-		"it has a value":                   {keyHistory{seen: true, old: true}, compacted, false},
-		"new, and nothing is gone":         {keyHistory{old: true}, removals{}, false},
-		"newer than any removed tombstone": {keyHistory{}, compacted, false},
-		"a tombstone can be gone":          {keyHistory{old: true}, compacted, true},
-		"retention can have removed one":   {keyHistory{}, removals{true, true}, true},
-	} {
-		if got := c.key.mayBeRevived(c.gone); got != c.want {
-			t.Errorf("%s: got %v, want %v", name, got, c.want)
-		}
-	}
-}

@@ -67,6 +67,15 @@ const notHere = math.MaxInt64
 // lateWrite is a record that the source has got, or committed, after the failover.
 type lateWrite struct{ there, here int64 }
 
+// lateValue is the latest late write of a key.
+type lateValue struct {
+	// index is its place in lateWrites.list.
+	index  int
+	millis int64
+	// undone is set if the key's last copy has no later timestamp.
+	undone bool
+}
+
 // lateWrites are those of one partition, in the source's order. Once all are added, the records here are passed to needsCopy in
 // their order.
 type lateWrites struct {
@@ -79,6 +88,7 @@ type lateWrites struct {
 	byTime   map[recordID][]int
 	// replaced has the keys of the late writes in a compacted topic, and whether a copy replaces their values.
 	replaced map[digest]bool
+	values   map[digest]*lateValue
 	// present are the offsets here whose records the source already has.
 	present map[int64]bool
 	// retriable has the indexes of the late writes of idempotent producers by their offsets there, and retries by the
@@ -88,6 +98,7 @@ type lateWrites struct {
 
 func newLateWrites(cut int64, compacted bool) *lateWrites {
 	return &lateWrites{cut: cut, compacted: compacted, retriable: map[int64]int{}, retries: map[int64]int{},
+		values:   map[digest]*lateValue{},
 		byOrigin: map[recordID]int{}, byTime: map[recordID][]int{}, replaced: map[digest]bool{}, present: map[int64]bool{}}
 }
 
@@ -101,6 +112,30 @@ func (l *lateWrites) add(r *kgo.Record) {
 	if l.compacted && r.Offset >= l.cut {
 		l.replaced[digestOf(r.Key)] = false
 	}
+	if l.compacted && r.Offset >= l.cut && r.Key != nil {
+		l.values[digestOf(r.Key)] = &lateValue{index: len(l.list) - 1, millis: r.Timestamp.UnixMilli()}
+	}
+}
+
+// noteCopy takes a record that will be produced to the source.
+func (l *lateWrites) noteCopy(r *kgo.Record) {
+	if len(l.values) == 0 || r.Key == nil {
+		return
+	}
+	if v := l.values[digestOf(r.Key)]; v != nil {
+		v.undone = r.Timestamp.UnixMilli() <= v.millis
+	}
+}
+
+// countUndone counts the keys whose late write a copy replaces although it may be older. A late write that was restored
+// does not count, because its place here has settled the order.
+func (l *lateWrites) countUndone() (keys int) {
+	for _, v := range l.values {
+		if v.undone && l.list[v.index].here == notHere {
+			keys++
+		}
+	}
+	return keys
 }
 
 // addRetry records that the record at an offset here is the retry of one there.

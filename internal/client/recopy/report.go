@@ -3,7 +3,6 @@ package recopy
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/client/admin"
@@ -55,7 +54,9 @@ type Range struct {
 	Undecided int64 `json:"undecided"`
 	// Present counts the records that the destination already had.
 	Present int64 `json:"present,omitempty"`
-	// ReplacedKeys counts the keys of a compacted topic that had got a value at the destination since the histories diverged.
+	// Superseded counts the records that were left out, because the compacted destination has a newer one of their key.
+	Superseded int64 `json:"superseded,omitempty"`
+	// ReplacedKeys counts the keys whose values from after the histories diverged the copies replace.
 	ReplacedKeys int64 `json:"replacedKeys,omitempty"`
 	// Late counts the records that other producers have written to the source since the failover, and that are not here.
 	Late int64 `json:"late,omitempty"`
@@ -114,23 +115,15 @@ func addOnce(list *[]string, format string, args ...any) {
 func (r *Report) approve(o Options) error { return r.approveWith("--accept-unknown-history", o) }
 
 // approveWith is approve for a command that takes the code in another flag.
-func (r *Report) approveWith(flag string, o Options) error {
+func (r *Report) approveWith(flag string, o Options) (err error) {
 	r.DryRun = o.DryRun
 	if o.Warn != nil {
 		for _, text := range r.Warnings {
 			o.Warn(text)
 		}
 	}
-	if len(r.Risks) == 0 {
-		return nil
-	}
-	risks := strings.Join(r.Risks, "; ")
-	var approved bool
-	r.Code, approved = adminapi.ApproveRisks([]byte(risks), o.Accept, o.DryRun)
-	if approved {
-		return nil
-	}
-	return refusef("nothing was changed: --dry-run shows what would be, and the code for "+flag, "%s", risks)
+	r.Code, err = admin.RequireConsent(r.Risks, flag, o.Accept, o.DryRun)
+	return err
 }
 
 func refusef(hint, format string, args ...any) error {

@@ -174,9 +174,9 @@ func (x *restore) planRange(ctx context.Context, r admin.LostRange) error {
 	before := logRange{x.Client, r.Topic, r.Partition, b.start, min(r.Start, b.end)}
 	search := newCopySearch()
 	err = search.run(ctx, c.pending(), whole)
-	if errors.Is(err, kerr.TopicAuthorizationFailed) || (err == nil && !c.into.described) {
-		addOnce(&x.report.LeftOut, "a part of the checks of topic %s, which need READ and DESCRIBE_CONFIGS on it", r.Topic)
-		c.into.compacted = false
+	readable := !errors.Is(err, kerr.TopicAuthorizationFailed)
+	if !readable {
+		addOnce(&x.report.LeftOut, "the search for records that topic %s already has, which needs READ on it", r.Topic)
 		before.end = before.start
 	} else if err != nil {
 		return err
@@ -195,11 +195,11 @@ func (x *restore) planRange(ctx context.Context, r admin.LostRange) error {
 		}
 		return c.newRecord(r)
 	}
-	used := usedIDs{}
-	if err := x.survey(ctx, c, whole.from(max(r.Start, b.start)), used); err != nil {
+	if err := x.guardKeys(ctx, c, whole, readable); err != nil {
 		return err
 	}
-	if err := x.checkRevivals(ctx, c, whole); err != nil {
+	used := usedIDs{}
+	if err := x.survey(ctx, c, used); err != nil {
 		return err
 	}
 	return x.checkIDs(ctx, used, before)
@@ -219,33 +219,21 @@ func (x *restore) searchPlanned(ctx context.Context, search *copySearch, c *rang
 	return nil
 }
 
-// survey checks and counts what a copy will produce, and adds its schema ids to used. newer is what its destination has got
-// since the histories diverged.
-func (x *restore) survey(ctx context.Context, c *rangeCopy, newer logRange, used usedIDs) (err error) {
+// survey checks and counts what a copy will produce, and adds its schema ids to used.
+func (x *restore) survey(ctx context.Context, c *rangeCopy, used usedIDs) (err error) {
 	var refusal error
-	keys := map[digest]bool{}
 	c.Undecided, err = c.pending().eachCommitted(ctx, func(r *kgo.Record) {
-		produced := c.copyOf(r)
-		if produced == nil {
+		switch produced := c.copyOf(r); {
+		case produced == nil:
 			c.Present++
-			return
-		}
-		c.Records++
-		used.add(r)
-		c.into.checkAge(r.Timestamp, &x.report)
-		refusal = cmp.Or(refusal, checkRecord(produced, r.Offset, c.into, x.registry))
-		if c.into.compacted {
-			keys[digestOf(r.Key)] = true
-		}
-	})
-	if err != nil || refusal != nil || len(keys) == 0 {
-		return cmp.Or(err, refusal)
-	}
-	_, err = newer.eachCommitted(ctx, func(r *kgo.Record) {
-		if key := digestOf(r.Key); keys[key] {
-			c.ReplacedKeys++
-			delete(keys, key)
+		case c.isSuperseded(r):
+			c.Superseded++
+		default:
+			c.Records++
+			used.add(r)
+			c.into.checkAge(r.Timestamp, &x.report)
+			refusal = cmp.Or(refusal, checkRecord(produced, r.Offset, c.into, x.registry))
 		}
 	})
-	return err
+	return cmp.Or(err, refusal)
 }

@@ -105,7 +105,7 @@ func (x *restore) checkIDs(ctx context.Context, used usedIDs, before logRange) (
 	case errors.Is(err, kerr.UnknownTopicOrPartition): // there is no registry
 		return nil
 	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.ClusterAuthorizationFailed):
-		addOnce(&x.report.LeftOut, "the search for reused schema ids (%v)", err)
+		addOnce(&x.report.Risks, "the schema ids of the lost records cannot be checked (%v)", err)
 		return nil
 	case err != nil:
 		return err

@@ -97,6 +97,12 @@ func (x logRange) count(ctx context.Context) (n int64, err error) {
 	return n, err
 }
 
+// hasGaps reports whether compaction has removed records of the range, whatever the topic's policy is by now.
+func (x logRange) hasGaps(ctx context.Context) (bool, error) {
+	remaining, err := x.count(ctx)
+	return remaining < x.end-x.start, err
+}
+
 // outcomes has, by producer id, whether each of the markers ahead of a reader commits.
 type outcomes map[int64][]bool
 

@@ -4,7 +4,7 @@ package mutant
 
 var declared = []Mutant{
 	{Name: "health-ignores-down-broker", Package: "internal/api/health", UnitTest: true, Alters: "health: the health check reports no problem for a broker that is down"},
-	{Name: "restore-ignores-retention", Package: "internal/client/recopy", UnitTest: true, Alters: "recopy: records that exceed the destination's retention are restored without a warning"},
+	{Name: "restore-ignores-retention", Package: "internal/client/recopy", UnitTest: true, Alters: "recopy: records that exceed the destination's retention are restored without consent"},
 	{Name: "disk-ages-during-suspension", Package: "internal/storage/diskwatch", UnitTest: true, Alters: "diskwatch: an operation that was pending while the machine slept counts as hung"},
 	{Name: "io-window-never-shrinks", Package: "internal/storage/iosched", UnitTest: true, Alters: "iosched: the window does not follow a volume that becomes slower"},
 	{Name: "io-quota-ignored", Package: "internal/storage/iosched", UnitTest: true, Alters: "iosched: background work uses up the quota of a throttled volume"},

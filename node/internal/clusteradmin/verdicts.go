@@ -74,10 +74,13 @@ func partitionVerdicts(c *core.Request, q *adminapi.VerdictRequest) (*adminapi.V
 		return nil, adminapi.Errorf(failed.Error, "%s", failed.Message)
 	}
 	lost := union(q.Lost, nil)
+	declared := len(lost) > 0
 	for _, node := range lost {
-		if _, ok := image.Broker(node); !ok {
+		b, ok := image.Broker(node)
+		if !ok {
 			return nil, adminapi.Errorf(wire.ErrResourceNotFound, "broker %d does not exist", node)
 		}
+		declared = declared && image.DeclaredLost(b.Directory)
 	}
 	defer c.EndWait(c.BeginWait())
 	all := []adminapi.Verdict{}
@@ -92,7 +95,7 @@ func partitionVerdicts(c *core.Request, q *adminapi.VerdictRequest) (*adminapi.V
 		}
 		all = addVerdict(all, v)
 	}
-	return &adminapi.Verdicts{Verdicts: all, AfterRecovery: recovery.MayHaveOrphans(image)}, nil
+	return &adminapi.Verdicts{Verdicts: all, AfterRecovery: recovery.MayHaveOrphans(image), Declared: declared}, nil
 }
 
 // addVerdict appends a verdict, or adds its partitions to an equal one.

@@ -89,6 +89,7 @@ func recopyCommand(s *cli.Session, c *cobra.Command, question string,
 			return perform(ctx, k, recopy.Options{DryRun: true})
 		},
 	}.addTo(s, c)
+	c.Flags().Lookup("accept-unknown-history").Usage = cli.AcceptUsage
 	return c
 }
 
@@ -97,8 +98,9 @@ func restoreCommand(s *cli.Session) *cobra.Command {
 		Use:   "restore NAME",
 		Short: "Append lost records to their topics",
 		Long: "Append the committed records that `millrace mirror lost` lists to their partitions, which must be writable. They " +
-			"get new offsets, and in a compacted topic replace newer values. " +
-			"To revive keys that may have been deleted since, it needs the code of a dry run. " +
+			"get new offsets. In a compacted topic, keys that have a newer record are left out. " +
+			"It needs a code to replace values that may be newer, to revive keys that may have been deleted, " +
+			"or to append records that retention would delete at once. " +
 			"Lost schemas are added to the registry with their ids. " +
 			"A repeated run continues the last one.",
 	}, "Append the lost records after the newer ones", recopy.RestoreLost)

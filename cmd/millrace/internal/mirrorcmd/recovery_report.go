@@ -29,6 +29,7 @@ func printRecopied(s *cli.Session, r *recopy.Report) (err error) {
 			}
 		}
 		count(p.Present, "the destination already has %s", "record")
+		count(p.Superseded, "left out for a newer record of the same key: %s", "record")
 		count(p.ReplacedKeys, "the copies replace the destination's own values of %s", "key")
 		count(p.Late, "only the source has %s", "late write")
 		count(p.Missing, "only the source has %s, which may have been deleted here", "key")
@@ -49,19 +50,16 @@ func printRecopied(s *cli.Session, r *recopy.Report) (err error) {
 			human.NumberOrDash(g.Former), choose(g.Moved < 0, "the end of the copies that it has processed", fmt.Sprint(g.Moved)))
 	}
 	printLines(s, "left out: ", r.LeftOut)
-	printLines(s, "unknown: ", r.Risks)
+	printLines(s, "risk: ", r.Risks)
 	if !r.DryRun {
 		return err
 	}
 	printLines(s, "problem: ", r.Problems)
-	if r.Code != "" {
-		cli.Printf(s.Out, "to go on nevertheless, add --accept-unknown-history %s\n", r.Code)
-	}
 	if r.KeysCode != "" {
 		cli.Printf(s.Out, "to delete the listed keys at the source, add --delete-keys %s\n", r.KeysCode)
 		cli.Printf(s.Out, "to leave them there, add --keep-keys %s\n", r.KeysCode)
 	}
-	fmt.Fprintln(s.Out, "dry run: nothing was changed")
+	s.PrintDryRun("--accept-unknown-history", r.Code)
 	return err
 }
 

@@ -43,9 +43,10 @@ type produceOptions struct {
 	keepPartition bool
 	partitions    int
 	// text is set for a validated file, whose encoding is detected.
-	text     bool
-	lineEnds lineEnds
-	expiry   *expiryWarning
+	text          bool
+	lineEnds      lineEnds
+	expiry        *expiryCheck
+	acceptExpired bool
 }
 
 // lineBytesMax limits an input line, far above any broker's default record size.
@@ -115,6 +116,7 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 	f.Int64Var(&o.timestamp, "timestamp", 0, "timestamp of every record: Unix milliseconds, or another `time` "+
 		"(0: now, or the one in the JSON)")
 	cli.AcceptTime(f.Lookup("timestamp"))
+	f.BoolVar(&o.acceptExpired, "accept-expired", false, "also write records that are older than the topic's retention")
 	f.Int64Var(&o.expect, "expect", 0, "write all records as one batch, and only if the partition's next offset is this `offset`")
 	f.BoolVar(&o.whole, "whole", false, "write the whole input as one record instead of one per line")
 	f.BoolVar(&o.lineEnds.keepCR, "keep-cr", false, "end lines only at LF, and keep carriage returns in the records")
@@ -202,7 +204,9 @@ func (o *produceOptions) record(line []byte) (*kgo.Record, error) {
 	} else if o.delay > 0 {
 		r.Timestamp = time.Now().Add(o.delay)
 	}
-	o.expiry.observe(r.Timestamp)
+	if err := o.expiry.check(r.Timestamp); err != nil {
+		return nil, err
+	}
 	if o.emptyNull && len(r.Value) == 0 {
 		r.Value = nil
 	}
@@ -249,7 +253,7 @@ func (o *produceOptions) loadLimits(ctx context.Context, s *cli.Session) (int32,
 	if err != nil {
 		return 0, err
 	}
-	o.expiry = newExpiryWarning(s, topic)
+	o.expiry = newExpiryCheck(ctx, s, o, topic)
 	if warning := delayWarning(topic, o.delay); warning != "" {
 		cli.Printf(s.Err, "warning: %s\n", warning)
 	}
@@ -262,7 +266,6 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 	if err != nil {
 		return err
 	}
-	defer o.expiry.finish(ctx, o.topic)
 	if err := o.schemas.load(ctx, s, o.topic); err != nil {
 		return err
 	}

@@ -2,63 +2,64 @@ package recordcmd
 
 import (
 	"context"
+	"errors"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/client/admin"
 	"millrace/internal/client/recopy"
 )
 
-// expiryWarning warns once of records that the topic's retention may soon delete.
-type expiryWarning struct {
+// expiryCheck refuses records that the topic's retention would delete at once. It warns once of those that
+// expire soon.
+type expiryCheck struct {
 	session *cli.Session
-	began   time.Time
-
-	mu     sync.Mutex
-	expiry recopy.Expiry
-	// oldest is the earliest timestamp so far, or began.
-	oldest            time.Time
-	described, warned bool
+	// expiry is a function because a missing topic costs another request, which only records with timestamps need.
+	expiry           func() recopy.Expiry
+	accepted, warned bool
 }
 
-func newExpiryWarning(s *cli.Session, topic kadm.ResourceConfig) *expiryWarning {
-	now := time.Now()
-	return &expiryWarning{
-		session: s, began: now, oldest: now, expiry: recopy.ExpiryOf(topic, now), described: len(topic.Configs) > 0,
-	}
+func newExpiryCheck(ctx context.Context, s *cli.Session, o *produceOptions, topic kadm.ResourceConfig) *expiryCheck {
+	topic.Name = o.topic
+	return &expiryCheck{session: s, accepted: o.acceptExpired, expiry: sync.OnceValue(func() recopy.Expiry {
+		if errors.Is(topic.Err, kerr.UnknownTopicOrPartition) {
+			topic.Configs = newTopicConfigs(ctx, s, topic.Name)
+		}
+		return recopy.ExpiryOf(topic, time.Now())
+	})}
 }
 
-// observe takes the timestamp of a record before it is sent.
-func (w *expiryWarning) observe(timestamp time.Time) {
-	if timestamp.UnixMilli() < 0 {
-		return // the record has none of its own
+// newTopicConfigs returns the configs that a topic gets if the records create it, or nil if they are unknown.
+func newTopicConfigs(ctx context.Context, s *cli.Session, name string) []kadm.Config {
+	ctx, cancel := context.WithTimeout(ctx, s.OptionalTimeout())
+	defer cancel()
+	c, err := s.Connect(ctx)
+	if err != nil {
+		return nil
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if timestamp.Before(w.oldest) {
-		w.oldest = timestamp
-		w.warn()
-	}
+	defer c.Close()
+	validated, _ := kadm.NewClient(c).ValidateCreateTopics(ctx, -1, -1, nil, name) // a failure has no configs
+	return slices.Collect(maps.Values(validated[name].Configs))
 }
 
-// finish covers a topic that the records have created, whose retention was unknown before.
-func (w *expiryWarning) finish(ctx context.Context, name string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.described || !w.oldest.Before(w.began) {
-		return
+// check takes the timestamp of a record before it is sent.
+func (e *expiryCheck) check(timestamp time.Time) error {
+	if e.accepted || timestamp.UnixMilli() < 0 {
+		return nil
 	}
-	if topic, err := describeTopic(ctx, w.session, name); err == nil {
-		w.expiry = recopy.ExpiryOf(topic, time.Now())
-		w.warn()
+	expiry := e.expiry()
+	if expiry.Affects(timestamp) {
+		return &admin.Error{Kind: admin.Rejected, Message: expiry.Risk() + ", or add --accept-expired"}
 	}
-}
-
-func (w *expiryWarning) warn() {
-	if !w.warned && w.expiry.Affects(w.oldest) {
-		w.warned = true
-		cli.Printf(w.session.Err, "warning: %s\n", w.expiry.Risk())
+	if expiry.IsNear(timestamp) && !e.warned {
+		e.warned = true
+		cli.Printf(e.session.Err, "warning: %s\n", expiry.Warning())
 	}
+	return nil
 }

@@ -115,7 +115,7 @@ func restoreCopiesCommand(s *cli.Session) *cobra.Command {
 	c.Flags().StringVar(&o.To, "to", "", "produce into this existing `TOPIC` instead, with the same partition numbers")
 	c.Flags().BoolVar(&o.Whole, "whole", false, "restore all records of the copies, not only the missing offsets")
 	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "count the records, and change nothing")
-	c.Flags().StringVar(&o.Accept, "accept", "", "go on despite the risks for which --dry-run has printed this `CODE`")
+	cli.AcceptFlag(c, &o.Accept)
 	s.DestroysWith(c, cli.Changes(), "accept", cli.Ask("Restore the records despite the risks"))
 	return c
 }
@@ -123,7 +123,9 @@ func restoreCopiesCommand(s *cli.Session) *cobra.Command {
 func restoreCopies(ctx context.Context, s *cli.Session, k admin.Client, from copySource, o recopy.CopyOptions) error {
 	var copies []recopy.AsideCopy
 	for _, c := range from.list.Copies {
-		copies = append(copies, recopy.AsideCopy{Copy: c, Reader: from.read(c), Uncompared: from.stopped})
+		copies = append(copies, recopy.AsideCopy{
+			Copy: c, Reader: from.read(c), Uncompared: from.stopped, Cluster: from.clusters[c.ID],
+		})
 	}
 	o.Warn = func(text string) { cli.Printf(s.Err, "warning: %s\n", text) }
 	report, err := recopy.RestoreCopies(ctx, k, copies, o)
@@ -145,11 +147,8 @@ func printRestored(s *cli.Session, r *recopy.Report) error {
 	for _, text := range r.Risks {
 		cli.Printf(s.Out, "risk: %s\n", text)
 	}
-	if r.DryRun && r.Code != "" {
-		cli.Printf(s.Out, "to go on nevertheless, add --accept %s\n", r.Code)
-	}
 	if r.DryRun {
-		fmt.Fprintln(s.Out, "dry run: nothing was changed")
+		s.PrintDryRun("--accept", r.Code)
 	}
 	return err
 }

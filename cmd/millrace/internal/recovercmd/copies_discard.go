@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -19,8 +18,7 @@ type discard struct {
 	copySelection
 	session *cli.Session
 	dryRun  bool
-	// losses has an entry for each copy that was examined.
-	losses []recopy.CopyLoss
+	accept  string
 }
 
 func discardCopiesCommand(s *cli.Session) *cobra.Command {
@@ -28,44 +26,49 @@ func discardCopiesCommand(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "discard [COPY...]",
 		Short: "Delete copies for good",
-		Long: "Delete copies, and release their objects in the bucket. The command first counts their records that the " +
-			"partitions lack. Without a terminal it then proceeds, also if it cannot count them, so run it with " +
-			"--dry-run first. See docs/set-aside-copies.md.",
+		Long: "Delete copies, and release their objects in the bucket. If they have records that the partitions lack, " +
+			"or cannot be compared with them, the command refuses, and prints the code for --accept. " +
+			"See docs/set-aside-copies.md.",
 		Example: "  millrace recover copies discard --topic orders --dry-run\n" +
 			"  millrace recover copies discard 3fa81c09d2e4",
 		RunE: func(c *cobra.Command, ids []string) error {
 			if err := d.parse(c, ids, true); err != nil {
 				return err
 			}
-			if !d.dryRun {
-				// A preview ignores errors, because the run itself reports them.
-				s.Preview(func(ctx context.Context, k admin.Client) { _ = d.inCluster(ctx, k, d.examine) })
-			}
+			// A preview ignores errors, because the run itself reports them.
+			s.WarnBeforeQuestion(func(ctx context.Context, k admin.Client) { _ = d.inCluster(ctx, k, d.preview) })
 			return withCopies(c, s, &d.copySelection, d.dryRun, d.run)
 		},
 	}
 	d.flags(c)
 	c.Flags().BoolVar(&d.dryRun, "dry-run", false, "only count the records that would be lost")
+	cli.AcceptFlag(c, &d.accept)
 	s.Destroys(c, func(c *cobra.Command, ids []string) string {
 		if d.dir != "" && d.parse(c, ids, true) == nil {
-			_ = d.inDirectory(c.Context(), s, true, d.examine)
+			_ = d.inDirectory(c.Context(), s, true, d.preview)
 		}
 		return cli.Ask("Delete the copies %s, with the records that only they have", "topic")(c, ids)
 	})
 	return c
 }
 
-// examine determines the loss of each copy that it has not seen yet. Except in a dry run, it warns of it.
-func (d *discard) examine(from copySource) error {
+// examine returns the loss of each copy, and describes those that are not proven to be empty.
+func examine(from copySource) (losses []recopy.CopyLoss, risks []string) {
 	for _, c := range from.list.Copies {
-		if slices.ContainsFunc(d.losses, func(l recopy.CopyLoss) bool { return l.Copy == c.ID }) {
-			continue
-		}
 		loss := from.loss(c)
-		d.losses = append(d.losses, loss)
-		if !d.dryRun && !loss.IsEmpty() {
-			d.session.WarnOfLoss("%s", loss.String())
+		losses = append(losses, loss)
+		if !loss.IsEmpty() {
+			risks = append(risks, loss.String())
 		}
+	}
+	return losses, risks
+}
+
+// preview names the risks before the question.
+func (d *discard) preview(from copySource) error {
+	_, risks := examine(from)
+	for _, risk := range risks {
+		d.session.WarnOfLoss("%s", risk)
 	}
 	return nil
 }
@@ -75,28 +78,29 @@ func (d *discard) run(from copySource) error {
 	if len(from.list.Copies) == 0 {
 		return noCopy(from.list, "of topic "+d.topic)
 	}
-	if !d.dryRun && d.dir == "" {
-		// A comparison now would use up the --timeout of the deletion.
-		from.loss = func(c adminapi.Copy) recopy.CopyLoss { return recopy.UnknownLoss(c, "it was listed too late") }
-	}
-	if err := d.examine(from); err != nil {
+	losses, risks := examine(from)
+	code, err := admin.RequireConsent(risks, "--accept", d.accept, d.dryRun)
+	if err != nil {
 		return err
 	}
 	if d.dryRun {
-		result := map[string]any{"discarded": []adminapi.Copy{}, "losses": d.losses, "dryRun": true}
-		return cmp.Or(s.Print(result, d.printLosses), incomplete(from.list))
+		result := map[string]any{"discarded": []adminapi.Copy{}, "losses": losses, "dryRun": true}
+		if code != "" {
+			result["code"] = code
+		}
+		return cmp.Or(s.Print(result, func() error { return printCopyLosses(s, losses, code) }), incomplete(from.list))
 	}
 	done, err := discardCopies(from)
-	return cli.PrintResults(s, map[string]any{"discarded": done, "losses": d.losses}, done, err, func(c adminapi.Copy) {
+	return cli.PrintResults(s, map[string]any{"discarded": done, "losses": losses}, done, err, func(c adminapi.Copy) {
 		cli.Printf(s.Out, "discarded copy %s of %s on broker %d\n", c.ID, c.Name(), c.Broker)
 	})
 }
 
-func (d *discard) printLosses() error {
-	for _, loss := range d.losses {
-		cli.Printf(d.session.Out, "%s\n", loss.String())
+func printCopyLosses(s *cli.Session, losses []recopy.CopyLoss, code string) error {
+	for _, loss := range losses {
+		cli.Printf(s.Out, "%s\n", loss.String())
 	}
-	fmt.Fprintln(d.session.Out, "dry run: nothing was changed")
+	s.PrintDryRun("--accept", code)
 	return nil
 }
 

@@ -59,6 +59,8 @@ type copySource struct {
 	discard func(adminapi.Copy) error
 	// stopped is set for a data directory.
 	stopped bool
+	// clusters has, for a data directory, the cluster id of each copy.
+	clusters map[string]string
 }
 
 // inCluster calls use with the selected copies of the running brokers.
@@ -105,16 +107,16 @@ func directorySource(disk host.Disk, node int32, copies []*aside.Copy) copySourc
 	list := &admin.Copies{Copies: []adminapi.Copy{}, Unknown: []admin.UnknownCopies{}}
 	list.Note = fmt.Sprintf("--data shows only what broker %d had set aside before it stopped; its other replicas may "+
 		"also have records that the cluster lacks, so keep the directory, and start the broker if you can", node)
-	byID := map[string]*aside.Copy{}
+	byID, clusters := map[string]*aside.Copy{}, map[string]string{}
 	for _, c := range copies {
 		d := copyread.Describe(c)
 		d.Broker = node
 		list.Copies = append(list.Copies, d)
-		byID[c.ID] = c
+		byID[c.ID], clusters[c.ID] = c, c.Cluster
 	}
 	list.Sort()
 	return copySource{
-		list: list, stopped: true,
+		list: list, stopped: true, clusters: clusters,
 		read: func(c adminapi.Copy) admin.CopyReader { return copyread.Reader{Copy: byID[c.ID], Disk: disk} },
 		loss: func(c adminapi.Copy) recopy.CopyLoss { return recopy.UnknownLoss(c, "its broker is stopped") },
 		discard: func(c adminapi.Copy) error {
