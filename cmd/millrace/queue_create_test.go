@@ -49,6 +49,41 @@ the queue of share group @ in topic @.more is ready: 1 partition, lag 1 record
 	do("queue create @.late @ --from latest --no-dead-letters").wantOutput(t, "lag 0 records")
 }
 
+func TestQueueCreateSetsAHold(t *testing.T) {
+	t.Parallel()
+	b := startBroker(t)
+	const hold, maximum = "set millrace.share.retention.hold.bytes=", "millrace.share.retention.hold.max.bytes"
+	b.must(t, "topic create capped -c "+maximum+"=1000000", "topic create unheld -c "+maximum+"=0",
+		"topic create jobs", "group reset-offsets older --share --topic jobs --to-earliest --execute")
+	for _, c := range []struct{ arguments, hold, warning string }{
+		{"workers jobs", "10737418240", ""},
+		{"workers jobs", "", ""},
+		{"older jobs", "10737418240", ""},
+		{"without jobs --retention-hold 0", "0", ""},
+		{"without jobs", "", ""},
+		{"limited capped", "10737418240", "keeps only 1.0 MB"},
+		{"refused unheld", "", "allows no holds"},
+	} {
+		got := b.ask("queue create " + c.arguments)
+		got.wantError(t, cli.ExitOK, c.warning)
+		_, rest, _ := strings.Cut(got.out, hold)
+		if set, _, _ := strings.Cut(rest, "\n"); set != c.hold {
+			t.Errorf("%s: got the hold %q in %q, want %q", c.arguments, set, got.out, c.hold)
+		}
+	}
+	b.ask("cluster health").wantError(t, cli.ExitOK)
+}
+
+func TestConsumeRefusesAShareGroupThatWouldSkipJobs(t *testing.T) {
+	t.Parallel()
+	b := startBroker(t)
+	b.must(t, "topic create jobs idle -p 1", "produce jobs a", "consume idle --share-group tail --timeout 100ms")
+	const consume = "consume jobs --share-group workers -n 1 --timeout 1m"
+	b.ask(consume).wantError(t, cli.ExitNotFound, "millrace queue create workers jobs")
+	b.must(t, "queue create workers jobs")
+	b.ask(consume).want(t, cli.ExitOK, "a\n")
+}
+
 func TestQueueCreateExplainsMistakes(t *testing.T) {
 	at, name := testBroker(t), testTopic(t)
 	do := func(line string) result {
@@ -75,8 +110,10 @@ func TestQueueCreateForDelayedJobs(t *testing.T) {
 	t.Parallel()
 	b := startBroker(t)
 	b.must(t, "queue create workers jobs -p 1", "topic create stamped -c message.timestamp.type=LogAppendTime")
-	b.ask("produce jobs a --delay 30m").wantError(t, cli.ExitOK, "has no effect", "deliver.at", "--max-delay")
-	b.ask("produce stamped a --delay 30m").wantError(t, cli.ExitOK, "has no effect", "LogAppendTime")
+	b.ask("produce jobs a --delay 30m").wantError(t, cli.ExitRefused, "run at once", "deliver.at", "--max-delay")
+	b.ask("produce stamped a --delay 30m").wantError(t, cli.ExitRefused, "run at once", "LogAppendTime")
+	b.ask("produce missing a --delay 30m").wantError(t, cli.ExitRefused, "run at once", "--max-delay")
+	b.ask("queue describe workers").wantOutput(t, "lag 0 records")
 	b.ask("queue create workers stamped --max-delay 1d").wantError(t, cli.ExitRefused, "cannot delay jobs")
 	b.ask("queue create workers jobs --max-delay 0s").wantError(t, cli.ExitUsage, "positive duration")
 	b.ask("queue create workers jobs --max-delay 1d").wantOutput(t, "deliver.at=timestamp for topic jobs")
@@ -86,9 +123,7 @@ func TestQueueCreateForDelayedJobs(t *testing.T) {
 			t.Errorf("the longest delay in %s: got %+v, want success without a warning", topic, got)
 		}
 	}
-	if got := b.ask("produce jobs a --delay 25h"); got.code == cli.ExitOK || !strings.Contains(got.err, "too long") {
-		t.Errorf("a longer delay: got %+v, want a warning, and the broker's refusal", got)
-	}
+	b.ask("produce jobs a --delay 25h").wantError(t, cli.ExitRefused, "too long")
 }
 
 func TestQueueCreateWarnsOfABackoffBeyondTheRetention(t *testing.T) {
@@ -98,7 +133,7 @@ func TestQueueCreateWarnsOfABackoffBeyondTheRetention(t *testing.T) {
 	for _, c := range []struct {
 		flags string
 		want  bool
-	}{{"--backoff 30s", false}, {"--backoff 2m", true}, {"--retention-hold 1GB", false}} {
+	}{{"--backoff 30s --retention-hold 0", false}, {"--backoff 2m", true}, {"--retention-hold 1GB", false}} {
 		got := b.ask("queue create workers jobs " + c.flags)
 		if got.code != cli.ExitOK || strings.Contains(got.err, "during its back-off") != c.want {
 			t.Errorf("%s: got %+v, want success, and a warning: %v", c.flags, got, c.want)

@@ -108,11 +108,12 @@ func TestOrderedQueue(t *testing.T) {
 	do("queue explain @ @ 0 2").wantOutput(t, `offset 2: waits for offset 1, the record before it with key "ann\\x1b"; the key is at offset 0\n`)
 	do("queue describe @").wantOutput(t, "waiting for their key: 2 records")
 
-	warning := "ordered share group " + name + " has 3 unfinished records"
-	run("{owner: ledger, topics: {"+name+": {partitions: 2}}}", "apply -").wantOutput(t, warning)
-	do("topic alter @ --partitions 3 --json").wantOutput(t, `"warnings":\["`+warning)
-	do("config alter group @ --set millrace.share.order=none").wantOutput(t, "changed")
-	do("topic alter @ --partitions 4 --json").wantOutput(t, `"partitions":4}\]}`)
+	refusal := "ordered share group " + name + " has 3 unfinished records"
+	const consent = "millrace.share.reordering.enable=true"
+	run("{owner: ledger, topics: {"+name+": {partitions: 2}}}", "apply -").wantError(t, cli.ExitRefused, refusal)
+	do("topic alter @ --partitions 2 --yes").wantError(t, cli.ExitRefused, refusal, consent)
+	do("config alter topic @ --set "+consent).wantOutput(t, "changed")
+	do("topic alter @ --partitions 2 --json").wantOutput(t, `"partitions":2}\]}`)
 }
 
 func TestShareGroupRefusesFlags(t *testing.T) {

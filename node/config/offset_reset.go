@@ -16,7 +16,7 @@ type OffsetReset struct {
 
 // OffsetReset returns where the share group starts in a partition that it has not read.
 func (g GroupValues) OffsetReset() OffsetReset {
-	reset, _ := parseOffsetReset(g.String(shareOffsetReset))
+	reset, _ := parseOffsetReset(g.String(ShareOffsetReset))
 	return reset
 }
 

@@ -11,7 +11,6 @@ const (
 	shareDeliverAt      = "millrace.share.deliver.at"
 	shareBackoff        = "millrace.share.backoff.ms"
 	shareBackoffMax     = "millrace.share.backoff.max.ms"
-	shareOffsetReset    = "share.auto.offset.reset"
 )
 
 // The group configs that name a dead letter topic, and have records copied into it.
@@ -31,6 +30,12 @@ const (
 
 // ShareOrder is the config of a share group that makes it keep the order of each key. It needs feature level 9.
 const ShareOrder = "millrace.share.order"
+
+// ShareReordering is the topic config that permits new partitions although an ordered share group has a backlog.
+const ShareReordering = "millrace.share.reordering.enable"
+
+// ShareOffsetReset is the config of a share group that says where its new queues start.
+const ShareOffsetReset = "share.auto.offset.reset"
 
 // ShareKeyIndexBytes is the broker config that limits the memory of the key indexes of all ordered share groups.
 const ShareKeyIndexBytes = "millrace.share.key.index.bytes"
@@ -92,12 +97,13 @@ var shareGroupKeys = []Key{
 		Doc: "Number of records in one partition that are delayed, back off or wait for their key, at which the share group reads no new ones. " +
 			"Without " + ShareOrder + "=key, adjacent records with the same due time count as one." + schemaConfig},
 	{Name: ShareRetentionHold, Kind: Long, Removes: IfLowered, Since: level.Seven, Default: "0", check: atLeast(0), unlisted: true,
-		Doc: "Size of a partition up to which retention keeps the records that the share group has not finished; " +
-			"0 keeps none. It needs ALTER_CONFIGS on each topic that lacks " + ShareMaxHold + "." + schemaConfig},
+		Doc: "Size of a partition up to which retention and compaction keep the records that the share group has " +
+			"not finished; 0 keeps none. It needs ALTER_CONFIGS on each topic that lacks " +
+			ShareMaxHold + "." + schemaConfig},
 	{Name: "share.assignment.interval.ms", Kind: Int, Removes: Never, Since: level.Six, Default: "1000", Brokers: from("group.share.assignment.interval.ms"), check: atLeast(0),
 		Doc: "Minimum time between two computations of the share group's target assignment. A joining member does not wait for it."},
 	{Name: "share.assignor.offload.enable", Kind: Boolean, Removes: Never, Since: level.Six, Default: "true", unlisted: true, Doc: offloadDoc},
-	{Name: shareOffsetReset, Kind: String, Removes: Never, Since: level.Six, Default: "latest", check: offsetReset,
+	{Name: ShareOffsetReset, Kind: String, Removes: Never, Since: level.Six, Default: "latest", check: offsetReset,
 		Doc: "Where the share group starts in a partition that it has not read: latest, earliest, or by_duration: followed by an ISO 8601 duration such as PT1H."},
 	{Name: "share.delivery.count.limit", Kind: Int, Removes: Never, Since: level.Six, Default: "5", Brokers: from("group.share.delivery.count.limit"), check: atLeast(2),
 		Doc: "Maximum number of deliveries of a record, after which it is archived."},

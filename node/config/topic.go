@@ -35,7 +35,9 @@ type Topic struct {
 	DeadLetters bool
 	// DeliverAtTimestamp says that share groups get a record no earlier than its timestamp.
 	DeliverAtTimestamp bool
-	Tiering            Tiering
+	// Reordering permits new partitions while an ordered share group has unfinished records.
+	Reordering bool
+	Tiering    Tiering
 	// RetentionPaused suspends RetentionMs and RetentionBytes.
 	RetentionPaused bool
 	// MaxHoldBytes permits and limits the retention holds of share groups, unless it is -1.
@@ -74,6 +76,7 @@ func (l Layers) Topic(overrides Values) Topic {
 		MaxLagMs:          number("max.compaction.lag.ms"),
 		DeleteRetentionMs: number("delete.retention.ms"),
 		MaxHoldBytes:      number(ShareMaxHold),
+		Reordering:        text(ShareReordering) == "true",
 	}
 	t.MinDirtyRatio, _ = strconv.ParseFloat(text("min.cleanable.dirty.ratio"), 64)
 	t.KeySchema, t.ValueSchema = keySchemaConfigs.effective(overrides), valueSchemaConfigs.effective(overrides)

@@ -105,6 +105,10 @@ var generalTopicKeys = []Key{
 		check: atLeast(-1),
 		Doc: "Partition size up to which any share group's " + ShareRetentionHold + " applies; 0 ends all holds. " +
 			"With -1 a hold has no limit, but needs ALTER_CONFIGS on the topic." + schemaConfig},
+	{Name: ShareReordering, Kind: Boolean, Removes: Never, Since: level.Thirteen, unlisted: true, Default: "false",
+		NotMirrored: "each cluster permits its own new partitions",
+		Doc: "Whether partitions can be added while an ordered share group has unfinished records, " +
+			"which new records of their keys can then overtake." + schemaConfig},
 	{Name: undeleteWindow, Kind: Long, Removes: IfLowered, Since: level.Six, unlisted: true, NotMirrored: ownDeletion, Default: "0", Brokers: from(brokerUndeleteWindow), check: atLeast(0),
 		Doc: "Time for which the topic can be restored after its deletion, and keeps its disk space; 0 deletes it at once. Not a Kafka config; described only if set."},
 	{Name: valueSchemaCheck, Kind: String, Removes: Never, Since: level.Six, unlisted: true, Default: "none", check: oneOf("none", "id", "full"), anyCase: true,

@@ -124,6 +124,7 @@ var brings = [Newest + 1][]string{
 		"brokers that keep the partitions of unknown topics",
 		"expired producers that continue without an error after a restart, an election or a reassignment",
 		"mirrors that tell their own fences from the deny ACLs of a Kafka source",
+		"a topic config that permits new partitions under the backlog of an ordered queue",
 	},
 }
 

@@ -135,6 +135,7 @@ var dynamicCases = map[string]dynamicCase{
 	config.ShareMaxWaiting:                      {run: obeysMaxWaiting},
 	config.ShareMaxHold:                         {run: obeysMaxHold},
 	config.ShareOrder:                           {run: obeysShareOrder},
+	config.ShareReordering:                      {run: obeysReordering},
 	config.ShareRetentionHold:                   {run: obeysRetentionHold},
 	"millrace.share.backoff.max.ms":             {run: obeysMaxBackoff},
 	"millrace.share.backoff.ms":                 {run: obeysBackoff},

@@ -181,6 +181,7 @@ func addPartitionsUnderBacklog(x *configWorld) func() {
 	x.h.Clock.Sleep(2 * time.Second)
 	x.want(!x.reports(health.QueueKeysMoved), "got %s without a backlog, want no warning", x.healthAt(0))
 	x.produceKeys("k")
+	x.configureTopic(config.ShareReordering, "true")
 	x.must(x.c.CreatePartitions("t", count+2))
 	return func() {
 		x.configureGroup(config.ShareOrder, "none")

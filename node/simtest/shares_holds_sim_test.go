@@ -94,6 +94,13 @@ func (x *configWorld) tryHold(bytes string) error {
 	return x.tryAlter(catalog.ResourceGroup, "g", config.ShareRetentionHold, bytes)
 }
 
+// wantCopy rejects the first record of t, and checks whether its letter in dlq.t has a copy.
+func (x *configWorld) wantCopy(want bool) {
+	x.acknowledge(x.holdFirstRecord(), 0, ackReject)
+	letters := x.recordsOf("dlq.t", time.Minute)
+	x.want(len(letters) == 1 && (letters[0].Key != nil) == want, "got the letters %+v, want a copy: %v", letters, want)
+}
+
 func TestHoldsNeedPermission(t *testing.T) {
 	const denied = wire.ErrTopicAuthorizationFailed
 	for _, c := range []struct {
@@ -152,6 +159,22 @@ func TestHoldsNeedPermission(t *testing.T) {
 			x.wantHeld(true)
 			x.must(x.tryHold("5000"))
 			x.wantHeld(true)
+		}},
+		{"older copies do not cover a later topic", level.Eleven, func(x *configWorld) {
+			x.createDeadLetterTopic("dlq.t")
+			x.configureGroup(config.DeadLetterTopic, "dlq.t", config.DeadLetterCopies, "true")
+			x.subscribeTo("u")
+			x.permit("dlq.t", access.Read)
+			x.finishUpgrade()
+			x.wantCopy(false)
+		}},
+		{"older copies keep working", level.Eleven, func(x *configWorld) {
+			x.createDeadLetterTopic("dlq.t")
+			x.configureGroup(config.DeadLetterTopic, "dlq.t", config.DeadLetterCopies, "true")
+			x.subscribeTo("t")
+			x.permit("dlq.t", access.Read)
+			x.finishUpgrade()
+			x.wantCopy(true)
 		}},
 		{"an older hold does not cover a later topic", level.Eleven, func(x *configWorld) {
 			x.holdRetention()

@@ -113,6 +113,8 @@ type updateQueue struct {
 	end int64
 	// rejected are the offsets that wait for the operator's replay.
 	rejected []int64
+	// grownAt is end at the last call of checkGrowth.
+	grownAt int64
 }
 
 // prepareUpdates creates the topic and configures the group.
@@ -168,6 +170,9 @@ func (u *updateQueue) operate(d *sim.Draws) {
 		case transfers > 0 && d.Chance(0.1):
 			transfers--
 			t.transferLeadership(u.topic)
+		case u.end > u.grownAt+growthEvery:
+			u.grownAt = u.end
+			u.checkGrowth(c)
 		case u.end < u.w.plan.Jobs:
 			b := &client.Batch{Topic: updatesTopic, Codec: batch.Codec(u.w.plan.Codec)}
 			for range d.Between(1, 4) {

@@ -24,3 +24,18 @@ type QueueOpened struct {
 	Start   int64 `json:"start"`
 	Lag     int64 `json:"lag"`
 }
+
+// CallQueueFind tells a worker whether its group is set up for a topic. Any broker serves it.
+const CallQueueFind Call[QueueFindRequest, QueueFound] = "queue.find"
+
+// QueueFindRequest names a share group and a topic.
+type QueueFindRequest struct {
+	Group []byte `json:"group"`
+	Topic string `json:"topic"`
+}
+
+// QueueFound is the result of CallQueueFind.
+type QueueFound struct {
+	// Missing is set if the group neither subscribes to the topic nor has a share.auto.offset.reset of its own.
+	Missing bool `json:"missing"`
+}

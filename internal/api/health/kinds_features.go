@@ -209,7 +209,9 @@ var (
 			"topic, or set the group's errors.deadletterqueue.copy.record.enable=false",
 	})
 	QueueNearRetention = define(Kind{
-		Name: "queue-near-retention", Severity: Warning, Meaning: "An unfinished record of a share group has used 80% of its retention.",
+		Name: "queue-near-retention", Severity: Warning,
+		Meaning: "An unfinished record of a share group has used 80% of its retention, and of its hold if it has one. " +
+			"In a compacted topic, 80% of the hold suffices.",
 		Cause: "the group is behind", Action: keepQueue + seeQueue,
 	})
 	QueueRecordsRemoved = define(Kind{
@@ -219,6 +221,6 @@ var (
 )
 
 const (
-	keepQueue = "add consumers, raise the topic's retention, or set the group's millrace.share.retention.hold.bytes"
+	keepQueue = "add consumers, raise the topic's retention, or raise the group's millrace.share.retention.hold.bytes"
 	seeQueue  = "; see `millrace queue describe {group}`"
 )

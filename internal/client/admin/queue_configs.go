@@ -21,7 +21,7 @@ import (
 
 // The group configs for which a new queue has its own defaults.
 const (
-	QueueStartConfig     = "share.auto.offset.reset"
+	QueueStartConfig     = config.ShareOffsetReset
 	QueueIsolationConfig = "share.isolation.level"
 	QueueBackoffConfig   = "millrace.share.backoff.ms"
 	QueueLettersConfig   = "errors.deadletterqueue.topic.name"
@@ -86,6 +86,9 @@ func (k Client) planQueueConfigs(ctx context.Context, q QueueRequest, r *Created
 			"and also limits the delays that HTTP workers choose; set a higher one with --config")
 	}
 	maps.Copy(wanted, given)
+	if err := k.planDefaultHold(ctx, r, wanted); err != nil {
+		return err
+	}
 	for _, name := range sortedKeys(wanted) {
 		if was, set := current[name]; !set || was != wanted[name] {
 			change := ConfigChange{Name: name, Operation: "set", Op: kmsg.IncrementalAlterConfigOpSet}
@@ -136,7 +139,11 @@ func (k Client) alterQueueConfigs(ctx context.Context, r *CreatedQueue, dry bool
 	if err != nil || len(r.Changes) == 0 {
 		return err
 	}
-	return k.AlterConfigs(ctx, resource, r.Changes, dry)
+	err = k.AlterConfigs(ctx, resource, r.Changes, dry)
+	if refusal := topicDenial(err); refusal != nil && slices.ContainsFunc(r.Changes, setsHold) {
+		refusal.Hint = "if the hold lacks the permission: " + withoutHoldHint
+	}
+	return err
 }
 
 // ensureLetterTopic creates a dead letter topic that fits the largest job, or checks an existing one. It does not open
@@ -177,12 +184,13 @@ func (k Client) ensureLetterTopic(ctx context.Context, r *CreatedQueue) error {
 	return nil
 }
 
+func setsHold(c ConfigChange) bool {
+	return c.Name == config.ShareRetentionHold && c.Value != nil && configNumber(*c.Value) > 0
+}
+
 // HoldWarning returns a warning if changes set a retention hold that does not apply in full, or "".
 func (k Client) HoldWarning(ctx context.Context, r ConfigResource, changes []ConfigChange) string {
-	holds := func(c ConfigChange) bool {
-		return c.Name == config.ShareRetentionHold && c.Value != nil && configNumber(*c.Value) > 0
-	}
-	if r.ConfigKind.Name != "group" || !slices.ContainsFunc(changes, holds) {
+	if r.ConfigKind.Name != "group" || !slices.ContainsFunc(changes, setsHold) {
 		return ""
 	}
 	ctx, cancel := optionalContext(ctx)

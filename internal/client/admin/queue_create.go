@@ -19,7 +19,7 @@ type QueueRequest struct {
 	Group, Topic string
 	// Partitions is the number that the topic must have, or -1 for any.
 	Partitions int32
-	// Configs are the group configs that the user has given. Only a new group gets others.
+	// Configs are the group configs that the user has given. Only a new group gets others, except for a hold.
 	Configs map[string]string
 	// MaxDelay, unless it is 0, is how far ahead the topic must let producers schedule jobs.
 	MaxDelay time.Duration

@@ -3,10 +3,12 @@ package admin
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"millrace/internal/api/adminapi"
 	"millrace/node/config"
 )
 
@@ -72,4 +74,45 @@ func (k Client) allowDelays(ctx context.Context, r *CreatedQueue, maxDelay time.
 	}
 	r.TopicChanges = changes
 	return nil
+}
+
+// CheckDelay fails unless a topic makes share groups wait for records whose timestamps are so far ahead.
+func (k Client) CheckDelay(ctx context.Context, topic string, delay time.Duration) error {
+	d, err := k.topicDelays(ctx, topic)
+	if err != nil {
+		return fmt.Errorf("checking that topic %s delays jobs: %w", topic, err)
+	}
+	refusal := &Error{Kind: Rejected, Hint: "`millrace queue create GROUP " + topic + " --max-delay TIME` sets that"}
+	switch {
+	case d.LogAppendTime:
+		refusal.Message = "the jobs would run at once: topic " + topic + " has " + TimestampTypeConfig + "=LogAppendTime"
+		refusal.Hint = "set it to CreateTime"
+	case !d.AtTimestamp:
+		refusal.Message = "the jobs would run at once: topic " + topic + " lacks " + DeliverAtConfig + "=timestamp"
+		refusal.Hint += "; for a future timestamp without a delay, use --timestamp"
+	case delay.Milliseconds() > d.MaxAheadMs:
+		refusal.Message = fmt.Sprintf("the delay is too long: the %s of topic %s allows %v",
+			TimestampAheadConfig, topic, time.Duration(d.MaxAheadMs)*time.Millisecond)
+	default:
+		return nil
+	}
+	return refusal
+}
+
+// topicDelays describes the topic's configs only at a broker without the call, since producers often may not.
+func (k Client) topicDelays(ctx context.Context, topic string) (*adminapi.QueueDelays, error) {
+	broker, err := k.ControllerID(ctx)
+	if err != nil {
+		return nil, err
+	}
+	d, err := adminapi.CallQueueDelays.Invoke(k.transport(ctx, broker), &adminapi.QueueDelaysRequest{Topic: topic})
+	if !adminapi.IsUnknown(err) {
+		return d, callError(err)
+	}
+	configs, err := k.configValues(ctx, "topic", topic, false)
+	return &adminapi.QueueDelays{
+		AtTimestamp:   strings.EqualFold(configs[DeliverAtConfig], "timestamp"),
+		LogAppendTime: configs[TimestampTypeConfig] == "LogAppendTime",
+		MaxAheadMs:    configNumber(configs[TimestampAheadConfig]),
+	}, err
 }

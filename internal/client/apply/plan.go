@@ -130,7 +130,6 @@ func (c *Cluster) Plan(ctx context.Context, spec *Spec, o Options) (*Plan, error
 		return nil, err
 	}
 	c.markLimits(p)
-	c.markReordering(ctx, p)
 	if err := c.markLockouts(ctx, p); err != nil {
 		return nil, err
 	}

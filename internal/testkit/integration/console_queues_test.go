@@ -125,7 +125,10 @@ func TestOrderedQueueShowsKeysOnlyToReaders(t *testing.T) {
 		user.Get(path+"&json").Want(200, `"key":null`)
 	}
 	user.Get("/ui/queues/workers").Want(200, "Waiting for their key")
-	c.Admin().Get("/ui/topics/orders/partitions").Want(200, "ordered share group workers has 3 unfinished records")
+	const grow, backlog = "/ui/topics/orders/partitions", "has 3 unfinished records"
+	post(c.Admin(), grow, "partitions=2").Want(422, "share group workers "+backlog)
+	c.Allow("owner", kmsg.ACLOperationAll, kmsg.ACLResourceTypeTopic, "orders")
+	lacks(t, post(c.User("owner"), grow, "partitions=2").Want(422, backlog), "workers")
 	c.Allow("ann", kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, "orders")
 	for path, text := range pages {
 		lacks(t, user.Get(path).Want(200, text, "&lt;b&gt;secret"), "<b>secret")

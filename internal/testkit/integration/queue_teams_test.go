@@ -1,6 +1,7 @@
 package integration_test
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -176,9 +177,40 @@ func TestARefusedQueueLeavesNoHold(t *testing.T) {
 	wantOutcome(t, "with a hold", err, "needs ALTER_CONFIGS on topic jobs")
 	delete(q.Configs, config.ShareRetentionHold)
 	_, err = shop.CreateQueue(t.Context(), q)
+	wantOutcome(t, "a repetition with the default", err, "needs ALTER_CONFIGS on topic jobs")
+	q.Configs[config.ShareRetentionHold] = "0"
+	_, err = shop.CreateQueue(t.Context(), q)
 	wantOutcome(t, "without a hold", err, "")
 	if got := shop.TopicHolds(t.Context(), "jobs").Holds; len(got) > 0 {
 		t.Errorf("got the holds %v, want none", got)
+	}
+}
+
+func TestTheDefaultHoldNeedsPermissionOrAMaximum(t *testing.T) {
+	c := startJobs(t, webtest.Options{Secured: true}, 1)
+	shop, operator := queueOwner(t, c, "jobs"), admin.NewClient(c.Kafka(), time.Minute)
+	q := admin.QueueRequest{Group: "workers", Topic: "jobs", Partitions: -1}
+	q.Configs = map[string]string{config.DeadLetterTopic: ""}
+	done, err := shop.CreateQueue(t.Context(), q)
+	refusal, _ := errors.AsType[*admin.Error](err)
+	if done != nil || refusal == nil || !strings.Contains(refusal.Hint, "--retention-hold 0") {
+		t.Fatalf("got %+v and the error %#v, want no change, and a refusal that names the flag", done, err)
+	}
+	wantOutcome(t, "a maximum", setConfig(t, operator, "topic", "jobs", config.ShareMaxHold, "5000"), "")
+	_, err = shop.CreateQueue(t.Context(), q)
+	wantOutcome(t, "with a maximum", err, "")
+	if got := shop.TopicHolds(t.Context(), "jobs").Holds; len(got) != 1 || got[0].Effective != 5000 {
+		t.Errorf("got the holds %v, want one of 5000 bytes", got)
+	}
+}
+
+func TestAProducerLearnsOfDelaysWithoutDescribingConfigs(t *testing.T) {
+	c := startJobs(t, webtest.Options{Secured: true}, 1)
+	c.Topic("later", 1, admin.DeliverAtConfig, "timestamp")
+	shop := queueOwner(t, c)
+	for topic, want := range map[string]string{"jobs": "would run at once", "later": ""} {
+		c.Allow("shop", kmsg.ACLOperationWrite, kmsg.ACLResourceTypeTopic, topic)
+		wantOutcome(t, topic, shop.CheckDelay(t.Context(), topic, time.Minute), want)
 	}
 }
 

@@ -280,8 +280,10 @@ func TestQueuesOfAUserAreLimited(t *testing.T) {
 		t.Skip("creates many groups")
 	}
 	fullLimits := func(o *millrace.Options) { o.Files = 16384 }
-	k := startJobs(t, webtest.Options{Secured: true, Change: fullLimits}, 1).Admin()
+	c := startJobs(t, webtest.Options{Secured: true, Change: fullLimits}, 1)
+	k := c.Admin()
 	for i := range 128 {
+		c.ConfigureGroup(fmt.Sprint("group-", i), "share.auto.offset.reset=earliest")
 		startPoll(t.Context(), k, fmt.Sprint("group-", i))
 	}
 	awaitPolls(t, k, 128)
@@ -336,6 +338,7 @@ func TestAnHTTPMemberStaysAsLongAsItsLocks(t *testing.T) {
 	}
 	c := startJobs(t, webtest.Options{}, 1, "share.record.lock.duration.ms=60000")
 	k := c.Admin()
+	c.ConfigureGroup("idle", "share.auto.offset.reset=latest")
 	// A member that began later and holds nothing shows when an idle one would have left.
 	wantProtected := func() {
 		t.Helper()

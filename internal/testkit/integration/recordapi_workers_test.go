@@ -9,10 +9,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace"
+	"millrace/internal/client/admin"
 	"millrace/internal/server/web/webtest"
 )
 
@@ -57,6 +60,7 @@ func TestAnOperatorsMaximumLimitsLocks(t *testing.T) {
 	const limit = "group.share.max.record.lock.duration.ms"
 	c := webtest.Start(t, webtest.Options{Properties: map[string]string{limit: "60000"}})
 	c.Topic("jobs", 1)
+	c.ConfigureGroup("workers", "share.auto.offset.reset=earliest")
 	c.Admin().Do("POST", receivePath+"&lock=61s", "").Want(400, limit)
 	c.Admin().Do("POST", receivePath+"&lock=60s&wait=0s", "").Want(200)
 }
@@ -81,8 +85,31 @@ func TestAReceiveAcceptsTheJobBefore(t *testing.T) {
 	k.Do("POST", "/t/other/accept?group=workers&receipt="+first.Receipt, "").Want(409, `not in this topic"}`)
 }
 
+func TestAReceiveNeedsAQueueOrAChosenStart(t *testing.T) {
+	c := startJobs(t, webtest.Options{}, 1)
+	c.Topic("other", 1)
+	k, operator := c.Admin(), admin.NewClient(c.Kafka(), time.Minute)
+	postJobs(k, "a")
+	k.Do("POST", "/t/jobs/receive?group=new", "").Want(404, "millrace queue create new jobs")
+	if kind, err := operator.GroupType(t.Context(), "new"); kind != "" || err != nil {
+		t.Fatalf("got a group of the type %q and the error %v, want none", kind, err)
+	}
+	request := kmsg.NewPtrAlterShareGroupOffsetsRequest()
+	request.GroupID = "new"
+	request.Topics = []kmsg.AlterShareGroupOffsetsRequestTopic{
+		{Topic: "jobs", Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{}}},
+	}
+	if _, err := request.RequestWith(t.Context(), c.Kafka()); err != nil {
+		t.Fatal(err)
+	}
+	k.Do("POST", "/t/jobs/receive?group=new", "").Want(200, `"offset":0`)
+	k.Do("POST", "/t/other/receive?group=new", "").Want(404, "millrace queue create new other")
+}
+
 func TestAFirstReceiveReportsSkippedRecords(t *testing.T) {
-	k := startJobs(t, webtest.Options{}, 3).Admin()
+	c := startJobs(t, webtest.Options{}, 3)
+	c.ConfigureGroup("new", "share.auto.offset.reset=latest")
+	k := c.Admin()
 	postJobs(k, "abcde")
 	for _, want := range []string{"5", ""} {
 		r := k.Do("POST", "/t/jobs/receive?group=new&wait=0s", "").Want(200)

@@ -20,6 +20,7 @@ func (s *Service) createPartitions(c *core.Request, q *wire.CreatePartitionsRequ
 	}
 	deadline := c.ChangeDeadline(q.TimeoutMs)
 	_, failed := c.LinearizableCatalog(deadline)
+	order := s.groups.NewOrderGuard(c)
 	var changes []core.CatalogChange
 	var positions []int // of the changes in the response
 	for i := range q.Topics {
@@ -46,6 +47,9 @@ func (s *Service) createPartitions(c *core.Request, q *wire.CreatePartitionsRequ
 			result := checkGrowth(image, command, t.Assignments != nil)
 			if result.Error == wire.ErrNone {
 				result = b.Store.Keeper.CheckNewPartitions(t.Name)
+			}
+			if result.Error == wire.ErrNone {
+				result = order.Check(image, t.Name)
 			}
 			if result.Error == wire.ErrNone && !b.Quotas.AdmitMutation(c, int(command.Count)-partitionsOf(image, t.Name), 3) {
 				result = catalog.Result{Error: wire.ErrThrottlingQuotaExceeded, Message: core.QuotaExceededMessage}

@@ -22,5 +22,13 @@ func (b *Broker) CopiesDenied(image *catalog.Image, group, topic string) bool {
 	if setter == nil || b.CopiesTopic(image, group) == "" {
 		return false
 	}
-	return !b.Allows(setter, OnTopic(access.Read, topic))
+	return !b.SetterMayCopy(setter, topic)
+}
+
+// SetterMayCopy reports whether the principal that has turned on copies in dead letters permits those of a topic.
+func (b *Broker) SetterMayCopy(setter *access.Who, topic string) bool {
+	if holdgrant.IsUnknown(setter) {
+		return b.Rules == nil
+	}
+	return b.Allows(setter, OnTopic(access.Read, topic))
 }

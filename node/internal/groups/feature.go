@@ -80,6 +80,7 @@ func New(b *core.Broker) *Service {
 		AdminCalls: []core.AdminCall{
 			core.AdminPerResource(adminapi.CallQueueSubscribe, read.And(access.Topic, access.Read), s.subscribeQueue).
 				Since(level.Six),
+			core.AdminPerResource(adminapi.CallQueueFind, read.And(access.Topic, access.Read), s.findQueue),
 			core.AdminPerResource(adminapi.CallQueueUnlock, read.And(access.Topic, access.Read), s.unlockQueues).
 				Since(level.Eleven),
 		},

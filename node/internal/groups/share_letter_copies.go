@@ -18,18 +18,29 @@ func (s *Service) admitSubscription(c *core.Request, image *catalog.Image, q hol
 
 // admitCopies records from which topics of a subscription records may be copied into dead letters (decision 101).
 func (s *Service) admitCopies(c *core.Request, image *catalog.Image, q holdSubscription) catalog.Result {
-	for {
-		topics := s.newlyCopied(c, image, q)
-		if len(topics) == 0 {
-			return catalog.Result{}
+	for len(q.topics) > 0 && s.checksHolds(image) && s.broker.CopiesTopic(image, q.group) != "" {
+		var change catalog.Atomic
+		recorded := holdgrant.HasCopies(image, q.group)
+		if recorded {
+			topics := s.newlyCopied(c, image, q)
+			if len(topics) == 0 {
+				break
+			}
+			change = holdgrant.PermitCopies(image, q.group, topics)
+		} else { // such copies apply in all topics, so they get a record before the group gains one
+			var listed topicsResult
+			c.Blocked(func() { listed = s.localTopics(q.group, Deadline(c)) })
+			if listed.Error != wire.ErrNone {
+				return catalog.Result{Error: listed.Error}
+			}
+			change = holdgrant.AdoptCopies(image, q.group, listed.names(image))
 		}
 		var result catalog.Result
-		change := holdgrant.PermitCopies(image, q.group, topics)
 		c.Blocked(func() { result = s.broker.Store.Change(change, Deadline(c)) })
-		if result.Error == wire.ErrNone {
-			return result
+		if result.Error == wire.ErrNone && recorded {
+			break
 		}
-		if result.Error == catalog.Conflict {
+		if result.Error == wire.ErrNone || result.Error == catalog.Conflict {
 			image, result = c.LinearizableCatalog(Deadline(c))
 		}
 		if result.Error != wire.ErrNone {
@@ -37,17 +48,12 @@ func (s *Service) admitCopies(c *core.Request, image *catalog.Image, q holdSubsc
 				Message: "the permissions of the group's dead letters cannot be stored: " + result.Message}
 		}
 	}
+	return catalog.Result{}
 }
 
 // newlyCopied returns the topics for which a subscription permits copies that are not recorded yet.
 func (s *Service) newlyCopied(c *core.Request, image *catalog.Image, q holdSubscription) (topics []string) {
-	if len(q.topics) == 0 || !s.checksHolds(image) {
-		return nil
-	}
 	letters := s.broker.CopiesTopic(image, q.group)
-	if letters == "" {
-		return nil
-	}
 	for _, topic := range q.topics {
 		setter := holdgrant.CopiesSetter(image, q.group, topic)
 		if setter == nil {
@@ -56,7 +62,7 @@ func (s *Service) newlyCopied(c *core.Request, image *catalog.Image, q holdSubsc
 		// Subscribing alone does not prove READ.
 		read := core.OnTopic(access.Read, topic)
 		bySubscriber := c.Allowed(read) && c.Allowed(core.OnTopic(access.Write, letters))
-		if bySubscriber || s.broker.Allows(setter, read) {
+		if bySubscriber || s.broker.SetterMayCopy(setter, topic) {
 			topics = append(topics, topic)
 		}
 	}

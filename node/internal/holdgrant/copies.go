@@ -16,6 +16,21 @@ type Copies struct {
 	Setter *access.Who
 }
 
+// anyUser is the principal of an unknown setter. Release 0.7.0 gives it what an ACL grants to every user.
+const anyUser = "User:*"
+
+// IsUnknown reports whether a setter is that of AdoptCopies, which permits nothing.
+func IsUnknown(setter *access.Who) bool { return setter.User() == anyUser }
+
+// HasCopies reports whether a group's copies have a record.
+func HasCopies(image *catalog.Image, group string) bool { return image.HasDocument(copiesKey(group)) }
+
+// AdoptCopies returns the change that gives copies without a record one, which permits the group's current topics. It
+// fails like ResetCopies.
+func AdoptCopies(image *catalog.Image, group string, current []string) catalog.Atomic {
+	return catalog.Atomic{Commands: ResetCopies(image, group, &access.Who{Principals: []string{anyUser}}, current)}
+}
+
 func copiesKey(group string) string {
 	return fmt.Sprintf("%s%x", catalog.CopyGrants, sha256.Sum256([]byte(group)))
 }

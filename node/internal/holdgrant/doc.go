@@ -14,6 +14,6 @@
 //	copies/HASH/TOPIC  true: copies of that topic's records are permitted
 //
 // A hold without a record, or with another value than Bytes, was not set under this check: it is older, or from an
-// older backup. It applies in all of the group's topics, and so do copies without a record. Backups have all these
-// documents, and a mirror copies them with the configs.
+// older backup. It applies in all of the group's topics. So do copies without a record, until the next subscription
+// gives them one with an unknown setter. Backups have all these documents, and a mirror copies them with the configs.
 package holdgrant

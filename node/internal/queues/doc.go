@@ -14,5 +14,5 @@
 //
 // Totals and statuses need DESCRIBE on the group and the topic, and the keys in a status READ on the topic. A replay, also as a dry
 // run, needs READ on the group, the topic and the dead letter topic. Opening a queue needs READ on the first two.
-// The retention holds on a topic need DESCRIBE on it.
+// The retention holds on a topic, and whether it delays jobs, need DESCRIBE on it.
 package queues

@@ -54,6 +54,7 @@ func (s *Service) adminCalls() []core.AdminCall {
 		core.AdminPerResource(adminapi.CallQueueReplay, read, withReport(s.replay)),
 		core.AdminPerResource(adminapi.CallQueueOpen, read, s.open),
 		core.AdminPerResource(adminapi.CallQueueHolds, core.Needs(access.Topic, access.Describe), s.holds),
+		core.AdminPerResource(adminapi.CallQueueDelays, core.Needs(access.Topic, access.Describe), s.delays),
 	}
 }
 

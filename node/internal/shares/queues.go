@@ -171,7 +171,6 @@ const (
 	lockDurationConfig = "share.record.lock.duration.ms"
 	maxLockConfig      = "group.share.max.record.lock.duration.ms"
 	maxBackoffConfig   = "millrace.share.backoff.max.ms"
-	offsetResetConfig  = "share.auto.offset.reset"
 	deadLetterConfig   = "errors.deadletterqueue.topic.name"
 )
 

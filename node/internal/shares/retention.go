@@ -68,6 +68,9 @@ func (s *Service) exposure(image *catalog.Image, t *catalog.Topic, log *partitio
 	}
 	if hold := b.RetentionHold(image, q.Group, t).Effective; hold > 0 {
 		e.used = min(e.used, bytes/float64(hold))
+		if b.TopicConfig(image, t).Compact { // compaction has no limit of its own, so only the hold keeps the record
+			e.used = bytes / float64(hold)
+		}
 	}
 	return e
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"millrace/node/catalog"
+	"millrace/node/config"
 	"millrace/partition/queue"
 )
 
@@ -52,7 +53,7 @@ func (l *leader) noteSkipped(q *ledQueue) {
 // skipsOnPurpose reports whether an operator has configured a group to start after the first record.
 func (s *Service) skipsOnPurpose(image *catalog.Image, group string) bool {
 	g := groupConfig(s.broker, image, group)
-	return g.Overrides(offsetResetConfig) && !g.OffsetReset().Earliest
+	return g.Overrides(config.ShareOffsetReset) && !g.OffsetReset().Earliest
 }
 
 // stillSkipped returns the skipped offsets that health should mention. A reset ends that, since it begins a new epoch.

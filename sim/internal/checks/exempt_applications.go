@@ -109,7 +109,7 @@ var (
 		limit("http-queues.md#failures", "A new leader continues them by its wall clock"))
 	AvoidGrowingOrderedQueue = avoid("growing-ordered-queue",
 		"The topic of an ordered group gets no further partitions.",
-		limit("ordered-queues.md#adding-partitions", "Adding partitions to a topic moves keys."))
+		limit("ordered-queues.md#adding-partitions", "Adding partitions to a topic moves keys"))
 	ExemptFirstOverload = forgive("first-overload", Q14,
 		"A member of an unordered group may repeat the jobs of its first fetch that outlasts the lock.",
 		limit("queues.md#acknowledgements-and-locks", "The first fetch of a slow worker can therefore run twice"))

@@ -12,9 +12,6 @@ import (
 // WarnBeforeQuestion makes [Session.Do] call warn if it is about to ask for a confirmation.
 func (s *Session) WarnBeforeQuestion(warn func(context.Context, admin.Client)) { s.warn = warn }
 
-// SkipQuestion withdraws the pending question, for a function of [Session.WarnBeforeQuestion] that finds no risk.
-func (s *Session) SkipQuestion() { s.question = "" }
-
 // confirm asks the pending question, once.
 func (s *Session) confirm(ctx context.Context) error {
 	cluster := strings.Join(s.Brokers, ",")

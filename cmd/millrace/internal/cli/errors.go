@@ -221,6 +221,9 @@ func explainCode(c *cobra.Command, err error, code *kerr.Error) *Failure {
 	case errors.Is(code, kerr.RequestTimedOut):
 		f.Exit = ExitTimeout
 		f.Message = "the request timed out on the broker"
+		if on.Detail != "" {
+			f.Message += ": " + on.Detail
+		}
 		f.Hint = "try again" + timeoutHint(c)
 	default:
 		f.Message = fmt.Sprintf("the broker rejected the request: %s (%s)", code.Message, strings.TrimSuffix(code.Description, "."))

@@ -22,7 +22,8 @@ var configFlags = []struct{ name, config, usage string }{
 	{"backoff", admin.QueueBackoffConfig, "`time` before the first retry, which then doubles; 10s by default"},
 	{"delivery-limit", "share.delivery.count.limit", "`number` of deliveries after which a job is given up"},
 	{"dead-letter-topic", admin.QueueLettersConfig, "`topic` for jobs that are given up; dlq.GROUP by default"},
-	{"retention-hold", config.ShareRetentionHold, "partition `size` up to which retention keeps unfinished jobs"},
+	{"retention-hold", config.ShareRetentionHold,
+		"partition `size` up to which retention and compaction keep unfinished jobs; 10GiB by default, 0 for no hold"},
 }
 
 type createFlags struct {
@@ -39,12 +40,14 @@ func createCommand(s *cli.Session) *cobra.Command {
 		Short: "Create a queue that is ready before its first worker",
 		Long: "Create a share group's queue in a topic. It starts at the earliest job, reads committed records, " +
 			"and has a back-off and a dead letter topic that keeps the payloads. Missing topics are created. " +
-			"Lag, alerts and a retention hold work at once. No ACL is granted.\n\n" +
+			"Its retention hold keeps unfinished jobs, and needs ALTER_CONFIGS on the topic. " +
+			"Lag and alerts work at once. No ACL is granted.\n\n" +
 			"The command can be repeated while workers run. Partitions in which the group has state keep it, " +
-			"and the configs of an existing group change only by flags. They apply to all of the group's topics.",
+			"and the configs of an existing group change only by flags, except that one without a hold gets the " +
+			"default. They apply to all of the group's topics.",
 		Example: "  millrace queue create workers jobs\n" +
 			"  millrace queue create mailer reminders --max-delay 7d\n" +
-			"  millrace queue create billing orders --ordered --retention-hold 10GB",
+			"  millrace queue create billing orders --ordered --retention-hold 50GB",
 		Args:        cobra.ExactArgs(2),
 		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -189,7 +189,7 @@ func consume(ctx context.Context, s *cli.Session, o consumeOptions) error {
 	}
 	partitions, err := c.resolvePartitions(lookupCtx, kadm.NewClient(contact))
 	if err == nil && o.shareGroup != "" {
-		err = checkShareGroup(lookupCtx, admin.NewClient(contact, s.ConnectLimit()), o.shareGroup)
+		err = checkShareGroup(lookupCtx, admin.NewClient(contact, s.ConnectLimit()), o.shareGroup, o.topics)
 	}
 	cancel()
 	if err == nil && o.untilEnd && o.committed {

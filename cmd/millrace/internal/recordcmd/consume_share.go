@@ -1,6 +1,7 @@
 package recordcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,13 +47,45 @@ func (o *consumeOptions) validateShare() error {
 	return nil
 }
 
-// checkShareGroup fails if the group has another type. The client library would retry its heartbeat silently.
-func checkShareGroup(ctx context.Context, k admin.Client, name string) error {
+// checkShareGroup fails if the group has another type, for which the client library would retry its heartbeat silently.
+// It also fails if the group would skip the records of a topic.
+func checkShareGroup(ctx context.Context, k admin.Client, name string, topics []string) error {
 	kind, err := k.GroupType(ctx, name)
-	if err == nil && kind != "" && kind != "share" {
+	if err != nil {
+		return err
+	}
+	if kind != "" && kind != "share" {
 		return admin.NotShareGroup(name, kind)
 	}
-	return err
+	broker, err := k.ControllerID(ctx)
+	if err != nil {
+		return err
+	}
+	for _, topic := range topics {
+		missing, err := k.LacksQueue(ctx, broker, name, topic)
+		if err != nil {
+			return err
+		}
+		if missing && !isEmpty(ctx, k, topic) {
+			return admin.NoQueue(name, topic)
+		}
+	}
+	return nil
+}
+
+// isEmpty reports whether a topic is known to have no records.
+func isEmpty(ctx context.Context, k admin.Client, topic string) bool {
+	starts, startErr := k.Admin.ListStartOffsets(ctx, topic)
+	ends, endErr := k.Admin.ListEndOffsets(ctx, topic)
+	if cmp.Or(startErr, endErr, starts.Error(), ends.Error()) != nil {
+		return false
+	}
+	for partition, end := range ends[topic] {
+		if end.Offset > starts[topic][partition].Offset {
+			return false
+		}
+	}
+	return true
 }
 
 // shareFetchRecords limits a fetch, so that its records are printed before their locks expire.

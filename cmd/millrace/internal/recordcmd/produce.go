@@ -111,8 +111,8 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 	f.StringVar(&o.file, "file", "", "read lines from this file")
 	f.BoolVar(&o.emptyNull, "empty-as-null", false, "write empty values as null: tombstones in a compacted topic")
 	f.StringVarP(&o.format, "format", "f", "text", "text, hex or base64 (keys and values), or json as consume --json prints it")
-	f.DurationVar(&o.delay, "delay", 0, "set the timestamps this far ahead; "+
-		"share groups wait for them if the topic has millrace.share.deliver.at=timestamp")
+	f.DurationVar(&o.delay, "delay", 0, "have share groups wait this long, by the records' timestamps; "+
+		"the topic needs millrace.share.deliver.at=timestamp")
 	f.Int64Var(&o.timestamp, "timestamp", 0, "timestamp of every record: Unix milliseconds, or another `time` "+
 		"(0: now, or the one in the JSON)")
 	cli.AcceptTime(f.Lookup("timestamp"))
@@ -247,21 +247,21 @@ func (o *produceOptions) parse(line []byte) (*kgo.Record, error) {
 	return &kgo.Record{Key: key, Value: value}, err
 }
 
-// loadLimits handles the warnings about the topic's retention and --delay, and returns its largest batch size.
+// loadLimits handles the warning about the topic's retention, and returns its largest batch size.
 func (o *produceOptions) loadLimits(ctx context.Context, s *cli.Session) (int32, error) {
 	topic, err := describeTopic(ctx, s, o.topic)
 	if err != nil {
 		return 0, err
 	}
 	o.expiry = newExpiryCheck(ctx, s, o, topic)
-	if warning := delayWarning(topic, o.delay); warning != "" {
-		cli.Printf(s.Err, "warning: %s\n", warning)
-	}
 	return maxBatchBytes(topic), nil
 }
 
 func produce(ctx context.Context, s *cli.Session, o produceOptions, values []string, opts []kgo.Opt) error {
 	s.Timeout = o.timeout
+	if err := o.checkDelay(ctx, s); err != nil {
+		return err
+	}
 	largest, err := o.loadLimits(ctx, s)
 	if err != nil {
 		return err

@@ -1,35 +1,23 @@
 package recordcmd
 
 import (
-	"fmt"
-	"strconv"
-	"time"
+	"context"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
+	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/client/admin"
 )
 
-// delayWarning says why a topic will not delay records as --delay asks, or returns "".
-func delayWarning(topic kadm.ResourceConfig, delay time.Duration) string {
-	const remedy = "; `millrace queue create GROUP TOPIC --max-delay TIME` sets that"
-	configs := map[string]string{}
-	for _, c := range topic.Configs {
-		configs[c.Key] = c.MaybeValue()
+// checkDelay fails unless share groups will wait for --delay, since a job that runs early cannot be taken back.
+func (o *produceOptions) checkDelay(ctx context.Context, s *cli.Session) error {
+	if o.delay == 0 {
+		return nil
 	}
-	ahead, err := strconv.ParseInt(configs[admin.TimestampAheadConfig], 10, 64)
-	switch {
-	case delay == 0:
-	case len(configs) == 0:
-		return "--delay has no effect unless the topic has " + admin.DeliverAtConfig + "=timestamp, " +
-			"which could not be checked"
-	case configs[admin.TimestampTypeConfig] == "LogAppendTime":
-		return "--delay has no effect: the topic has " + admin.TimestampTypeConfig + "=LogAppendTime"
-	case configs[admin.DeliverAtConfig] != "timestamp":
-		return "--delay has no effect: the topic lacks " + admin.DeliverAtConfig + "=timestamp" + remedy
-	case err == nil && delay.Milliseconds() > ahead:
-		return fmt.Sprintf("--delay is too long: the topic's %s allows %v%s",
-			admin.TimestampAheadConfig, time.Duration(ahead)*time.Millisecond, remedy)
+	c, err := s.Connect(ctx)
+	if err != nil {
+		return err
 	}
-	return ""
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
+	defer cancel()
+	return admin.NewClient(c, s.ConnectLimit()).CheckDelay(ctx, o.topic, o.delay)
 }

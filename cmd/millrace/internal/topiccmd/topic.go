@@ -132,7 +132,8 @@ func alterCommand(s *cli.Session) *cobra.Command {
 		Short:   "Add partitions to topics",
 		Long: "Add partitions to topics. Existing records stay in place, so new records may go to a different partition than earlier " +
 			"ones with the same key. The partition count cannot be reduced.\n\n" +
-			"If an ordered share group has unfinished records in a topic, the command warns, and asks on a terminal.\n\n" +
+			"A topic in which an ordered share group has unfinished records is refused, unless it has " +
+			"millrace.share.reordering.enable=true.\n\n" +
 			"To change configs, use `millrace config alter topic NAME`.",
 		Example:     "  millrace topic alter orders --partitions 12",
 		Args:        cobra.MinimumNArgs(1),
@@ -145,44 +146,15 @@ func alterCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	c.Flags().Int32VarP(&partitions, "partitions", "p", 0, "new total number of partitions")
-	s.Asks(c, cli.Ask("Add partitions to topic %s"))
+	c.Flags().BoolP("yes", "y", false, "accepted for older scripts; the command does not ask")
+	c.Flags().Lookup("yes").Hidden = true
 	return c
 }
 
-// addPartitions names the ordered share groups with a backlog in the topics, and asks only if there are any.
 func addPartitions(ctx context.Context, s *cli.Session, names []string, partitions int32) error {
-	var warnings []string
-	checked := false
-	check := func(ctx context.Context, k admin.Client) {
-		ctx, cancel := context.WithTimeout(ctx, s.Timeout/2)
-		defer cancel()
-		byTopic := k.ReorderWarnings(ctx, names)
-		for _, name := range names {
-			warnings = append(warnings, byTopic[name]...)
-		}
-		checked = true
-	}
-	s.WarnBeforeQuestion(func(ctx context.Context, k admin.Client) {
-		check(ctx, k)
-		for _, warning := range warnings {
-			cli.Printf(s.Err, "warning: %s\n", warning)
-		}
-		if len(warnings) == 0 {
-			s.SkipQuestion()
-		}
-	})
 	return s.Do(ctx, func(ctx context.Context, k admin.Client) error {
-		if !checked {
-			check(ctx, k)
-			for _, warning := range warnings {
-				s.Note("warning: %s", warning)
-			}
-		}
 		done, err := k.AddPartitions(ctx, names, partitions)
 		result := map[string]any{"topics": done}
-		if len(warnings) > 0 {
-			result["warnings"] = warnings
-		}
 		return cli.PrintResults(s, result, done, err, func(t admin.AlteredTopic) {
 			fmt.Fprintf(s.Out, "topic %s has %s\n", t.Name, human.Count(int(t.Partitions), "partition"))
 		})

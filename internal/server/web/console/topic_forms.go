@@ -85,10 +85,6 @@ func addPartitions(q *request, k admin.Client) (*page, error) {
 		Text:   []string{"The topic has " + count(has, "partition") + ". Partitions cannot be removed, and with more of them a key's new records may go to another partition than its old ones."},
 		Fields: []*field{{Name: "partitions", Label: "New total", Type: "number", Value: strconv.FormatInt(has+1, 10), Required: true, Focus: true}},
 	}
-	for _, warning := range k.ReorderWarnings(q.ctx, []string{t.Name})[t.Name] {
-		f.Text = append(f.Text, "Warning: "+warning+".")
-		f.Danger = true
-	}
 	if q.submitted(f) {
 		total := f.integer("partitions", has+1, math.MaxInt32, 0)
 		if f.valid() {

@@ -18,6 +18,7 @@
 // Queues keep their state in the job's receipt and at the partition's leader (decision 70):
 //
 //	queue.go            receipts, and what the routes share
+//	queue_find.go       the refusal of a queue that was not set up
 //	queue_times.go      locks and delays that a worker chooses
 //	queue_receive.go    locks jobs for one request
 //	queue_accept.go     accepts a job within a receive

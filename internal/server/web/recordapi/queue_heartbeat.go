@@ -56,7 +56,7 @@ func (m *queueMember) sendHeartbeats() error {
 				pause = time.Duration(a.HeartbeatIntervalMillis) * time.Millisecond
 			}
 		case errors.Is(err, kerr.GroupIDNotFound) && epoch == joinEpoch:
-			return refuse(http.StatusConflict, "group %.100q exists, and is not a share group", m.group)
+			return notShareGroup(m.group)
 		case errors.Is(err, kerr.GroupMaxSizeReached):
 			return refuse(http.StatusTooManyRequests, "group %.100q is full (group.share.max.size)", m.group)
 		case errors.Is(err, kerr.GroupIDNotFound), errors.Is(err, kerr.UnknownMemberID),

@@ -137,14 +137,28 @@ func (all *queueMembers) use(c *queueCall) (*subscription, error) {
 	return s, nil
 }
 
-// memberFor finds or starts the member for a request. The caller holds mu.
-func (all *queueMembers) memberFor(c *queueCall) (*queueMember, error) {
+// subscribes reports whether use would find a subscription for a request.
+func (all *queueMembers) subscribes(c *queueCall) bool {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	m := all.byKey[all.keyFor(c)]
+	return m != nil && m.topics[c.topicID] != nil
+}
+
+// keyFor returns the key of the member for a request. The caller holds mu.
+func (all *queueMembers) keyFor(c *queueCall) memberKey {
 	who := c.user.Who()
 	anyHost := access.Who{Principals: who.Principals, Token: who.Token}
 	key := memberKey{anyHost.Key(), who.User(), c.group}
 	if m := all.byKey[key]; m != nil && !m.mayRead(c.topic) { // an ACL names the host of this client
 		key.identity = who.Key()
 	}
+	return key
+}
+
+// memberFor finds or starts the member for a request. The caller holds mu.
+func (all *queueMembers) memberFor(c *queueCall) (*queueMember, error) {
+	key := all.keyFor(c)
 	if m := all.byKey[key]; m != nil {
 		return m, nil
 	}
@@ -152,7 +166,7 @@ func (all *queueMembers) memberFor(c *queueCall) (*queueMember, error) {
 		return nil, err
 	}
 	m := &queueMember{
-		memberKey: key, all: all, id: c.newMemberID(), who: who, gateway: c.gateway,
+		memberKey: key, all: all, id: c.newMemberID(), who: c.user.Who(), gateway: c.gateway,
 		subscribed: make(chan struct{}, 1), adopted: make(chan struct{}, 1), topics: map[[16]byte]*subscription{},
 	}
 	for lane := range m.kafka {

@@ -69,7 +69,7 @@ func (c *queueCall) receive() error {
 	}
 	r := &receiver{queueCall: c, page: page{render: render, room: max(limit, 1)}, jobs: map[delivery][]int64{}}
 	var err error
-	if r.subscription, err = c.members.use(c); err == nil {
+	if r.subscription, err = c.subscribe(); err == nil {
 		defer func() { c.members.release(r.subscription, r.groupLockMillis) }()
 	}
 	if c.query.Has("accept") { // also after an error, since the limits of receives must not make a job run again
