@@ -1,6 +1,9 @@
 package partition
 
-import "math"
+import (
+	"cmp"
+	"math"
+)
 
 // CompactionConfig are the topic's settings for compaction.
 type CompactionConfig struct {
@@ -12,6 +15,8 @@ type CompactionConfig struct {
 	SegmentBytes int64
 	// clockLeadMs is set by WithClocks.
 	clockLeadMs int64
+	// hold is set by WithHolds, to the one that protects the lowest offset.
+	hold *Hold
 }
 
 // WithClocks returns the settings of a compaction that deletes by the time wall, while the local clock shows own.
@@ -59,8 +64,9 @@ func (d *CompactionBacklog) Ratio() float64 {
 }
 
 // CompactionBacklog computes the compaction backlog. The range ends at the first segment that is active, extends beyond
-// the last stable offset, is not covered by a durable checkpoint, or has a record younger than min.compaction.lag.ms.
-// It is empty if the log is dropped, or has holes, remote extents or a compaction that waits for a checkpoint.
+// the last stable offset, has a held record, is not covered by a durable checkpoint, or has a record younger than
+// min.compaction.lag.ms. It is empty if the log is dropped, or has holes, remote extents or a compaction that waits for
+// a checkpoint.
 func (v *View) CompactionBacklog(c CompactionConfig, wall int64) CompactionBacklog {
 	from := v.Cleaned()
 	d := CompactionBacklog{From: from, To: from}
@@ -131,6 +137,8 @@ func (v *View) blockedReason(s *SegmentInfo, c CompactionConfig, wall int64) str
 	switch {
 	case s.End > v.LastStable:
 		return "a transaction is open"
+	case s.End > c.heldFrom():
+		return cmp.Or(c.hold.Reason, "a reader has not finished its records")
 	case s.Generation == 0 && s.End > v.durableEnd.base:
 		return blockedByCheckpoint
 	case c.MinLagMs > 0 && newest > wall-c.MinLagMs:

@@ -43,7 +43,7 @@ const dayMs = 86_400_000
 var tableTopicKeys = []Key{
 	{Name: TableEnable, Kind: Boolean, Removes: IfDisabled, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "false",
 		Doc: "Whether the topic's committed records are also written to an Iceberg table. Enabling it needs READ on the topic. " +
-			"Once it is disabled, retention no longer waits for the table."},
+			"Once it is disabled, retention and compaction do not wait for the table."},
 	{Name: tableColumns, Kind: String, Removes: Never, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "auto", check: oneOf("auto", "latest", "raw"),
 		valueSince: map[string]level.Level{"latest": level.Eight},
 		Doc: "With auto, the fields of values that have a registered schema become columns of the table. " +
@@ -53,8 +53,8 @@ var tableTopicKeys = []Key{
 	{Name: tableDeletionWait, Kind: Long, Removes: IfLowered, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "600000", check: between(0, 365*dayMs),
 		Doc: "Maximum time after the topic's deletion for which its records stay, until its table has them all."},
 	{Name: tableHoldBytes, Kind: Long, Removes: IfLowered, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "10737418240", check: atLeast(0),
-		Doc: "Maximum size of the segments that a partition keeps beyond its retention because the table lacks their records. " +
-			"With 0, neither retention nor the removal of tombstones waits for the table."},
+		Doc: "Maximum size of the segments that a partition keeps beyond its retention because the table lacks their records, " +
+			"and of the records that it leaves uncompacted for the table. With 0, neither retention nor compaction waits."},
 	{Name: tableKey, Kind: String, Removes: Never, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "auto", check: oneOf("auto", "bytes", "payload"),
 		valueSince: map[string]level.Level{"auto": level.Nine},
 		Doc: "What identifies a row of an upsert table. With auto, it is the key's value, and the table pauses if a new key schema could repeat rows; " +
@@ -118,7 +118,7 @@ type Table struct {
 	SnapshotRetention time.Duration
 	// RowRetention is negative if rows never expire.
 	RowRetention time.Duration
-	// HoldBytes and DeletionWait limit how far retention and the topic's purge wait for the table.
+	// HoldBytes and DeletionWait limit how far retention, compaction and the topic's purge wait for the table.
 	HoldBytes    int64
 	DeletionWait time.Duration
 }

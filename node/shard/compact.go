@@ -7,8 +7,8 @@ import (
 
 // BeginCompaction plans a log compaction of a partition, which the caller runs outside the shard's task. The future
 // yields nil if there is nothing to compact, or the partition is not hosted, has compaction disabled or is migrating
-// into the shard. false means that the shard has stopped.
-func (s *Shard) BeginCompaction(id partition.ID) (*host.Future[*partition.Compaction], bool) {
+// into the shard. The run leaves the records of the holds alone. false means that the shard has stopped.
+func (s *Shard) BeginCompaction(id partition.ID, holds ...partition.Hold) (*host.Future[*partition.Compaction], bool) {
 	return ask(s, func(r *replica) *partition.Compaction {
 		p := r.partitions.byID[id]
 		if r.dead || p == nil || p.settings.Compaction == nil || p.migration.incoming() {
@@ -16,7 +16,7 @@ func (s *Shard) BeginCompaction(id partition.ID) (*host.Future[*partition.Compac
 		}
 		own := r.host.Clock.Wall().UnixMilli()
 		wall := r.o.deletionTime(own)
-		return p.log.BeginCompaction(p.settings.Compaction.WithClocks(own, wall), wall)
+		return p.log.BeginCompaction(p.settings.Compaction.WithClocks(own, wall).WithHolds(p.log.View(), holds), wall)
 	})
 }
 

@@ -181,8 +181,8 @@ type Settings struct {
 	Retention partition.RetentionConfig
 	// LocalRetention is the retention of local segments whose records are also in the object store; nil keeps them.
 	LocalRetention *partition.RetentionConfig
-	// TableHoldBytes is how much a partition keeps beyond Retention for the topic's table. With 0 it keeps no tombstones for
-	// it either.
+	// TableHoldBytes is how much a partition keeps beyond Retention, or uncompacted, for the topic's table. With 0 it
+	// keeps no tombstones for it either.
 	TableHoldBytes int64
 	// TableWaitMs is for how long after the topic's deletion its purge waits for its table.
 	TableWaitMs int64

@@ -145,8 +145,9 @@ func (s *sourceTable) startAgain(partitions int32) {
 	s.awaitRows(0)
 }
 
-// compactAway waits until compaction has removed the record at an offset.
+// compactAway waits until compaction has removed the record at an offset, whether or not the table has it.
 func (s *sourceTable) compactAway(offset int64) {
+	s.configureTopic("table.retention.hold.bytes", "1")
 	s.configureTopic("cleanup.policy", "compact", "segment.ms", "1000", "min.cleanable.dirty.ratio", "0")
 	s.h.Clock.Sleep(2 * time.Second)
 	s.produce(s.event("c", 9, "roll"))

@@ -135,8 +135,9 @@ func tableYieldsToLowDisk(x *configWorld) {
 	x.produce(x.record("accepted", 1))
 }
 
+// tableHoldsTombstones exceeds the hold, beyond which only tombstones wait.
 func tableHoldsTombstones(x *configWorld) {
-	x.stallTable()
+	x.stallTable("table.retention.hold.bytes", "1")
 	x.configureTopic("cleanup.policy", "compact", "segment.ms", "1000", "min.cleanable.dirty.ratio", "0", "delete.retention.ms", "1000")
 	tombstone := x.produce(x.record("first", -1))
 	x.roll(0)

@@ -114,10 +114,10 @@ func rolledBackUpsertsPause(x *configWorld) {
 	x.want(got == want, "verify: got %s, want %s", got, want)
 }
 
-// stalledUpsertsContinue has the table fall behind for longer than delete.retention.ms, while compaction waits for it.
+// stalledUpsertsContinue has the table fall behind for longer than delete.retention.ms, while its tombstone waits for it.
 func stalledUpsertsContinue(x *configWorld) {
 	x.compactUpserts()
-	x.stallTable()
+	x.stallTable("table.retention.hold.bytes", "1")
 	x.produce(x.tombstone("first"))
 	x.roll(0)
 	x.await("the log is compacted", func() bool { return !x.holds(0, 0) })

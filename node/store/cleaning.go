@@ -43,6 +43,7 @@ func newCleaning(s *Set) (*cleaning.Policies, *cleaning.Retention, *cleaning.Cle
 		Node: cleaningNode{s}, Self: s.o.Node, Host: s.host, Tasks: s.tasks, Peers: s.peers, Shards: s.shards,
 		Partitions: s.partitions, Space: s.space, Settings: s.o.Settings, Cleaning: s.o.Cleaning,
 		SourceCompaction: s.o.SourceCompaction, RetentionEvery: s.o.RetentionEvery, ReserveHigh: s.o.ReserveHigh,
+		RetentionHold: s.o.RetentionHold,
 	}
 	policies := cleaning.NewPolicies(o)
 	return policies, cleaning.NewRetention(o, policies), cleaning.NewCleaner(o, policies)

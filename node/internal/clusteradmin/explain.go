@@ -67,7 +67,11 @@ func (s *Service) explainOffset(c *core.Request, q *wire.DescribeLogDirsRequest)
 		return nil
 	}
 	offset := int64(binary.BigEndian.Uint64(q.MillraceExplain))
-	e, err := at.Log.Explain(offset, b.ConfiguredSettings(image, topic).Compaction, b.Host.Clock.Wall().UnixMilli())
+	compaction := b.ConfiguredSettings(image, topic).Compaction
+	if compaction != nil {
+		compaction = new(compaction.WithHolds(at.Log.View(), b.Store.Cleaner.Holds(at.Shard, at.ID)))
+	}
+	e, err := at.Log.Explain(offset, compaction, b.Host.Clock.Wall().UnixMilli())
 	if err != nil {
 		b.Host.Log.Warn("failed to explain an offset", "partition", at.ID, "offset", offset, "reason", err)
 		return nil

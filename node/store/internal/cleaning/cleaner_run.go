@@ -41,7 +41,7 @@ func (c *Cleaner) clean(r *cleanRun, sharing int) {
 	if !c.o.Node.AwaitClock() {
 		return
 	}
-	begun, ok := r.shard.BeginCompaction(id)
+	begun, ok := r.shard.BeginCompaction(id, c.Holds(r.shard, id)...)
 	if !ok {
 		return
 	}
@@ -57,7 +57,7 @@ func (c *Cleaner) clean(r *cleanRun, sharing int) {
 	}
 	place, held := r.shard.Held(id)
 	if run.Expired() && held && place.Stage == shard.Open {
-		o.Safe = c.o.keepTombstones(id, c.safeOffset(r.shard, id))
+		o.Safe = min(c.o.keepTombstones(id, c.safeOffset(r.shard, id)), run.HeldFrom())
 	}
 	if run.Futile(o) {
 		run.Abandon()
@@ -113,8 +113,8 @@ func (c *Cleaner) sourcePermits(topic catalog.ID, run *partition.Compaction) boo
 	return stored && run.PermittedBy(c.o.SourceCompaction(image, t))
 }
 
-// confirm returns an error unless the current configs allow what a run has removed. It waits for a controller, so that
-// an outage does not waste the work.
+// confirm returns an error unless the current configs and holds allow what a run has removed. It waits for a
+// controller, so that an outage does not waste the work.
 func (c *Cleaner) confirm(r *cleanRun, run *partition.Compaction) error {
 	policy, err := c.policies.await()
 	if err != nil {
@@ -122,7 +122,8 @@ func (c *Cleaner) confirm(r *cleanRun, run *partition.Compaction) error {
 	}
 	settings, _ := c.o.settingsUnder(policy, r.log.ID().Topic)
 	tableNeedsTombstones := c.o.keepTombstones(r.log.ID(), r.safe) < r.safe
-	if tableNeedsTombstones || !run.PermittedBy(settings.Compaction) {
+	holds := c.o.compactionHolds(policy.Image, r.shard, r.log.ID(), &settings)
+	if tableNeedsTombstones || !run.Honors(holds) || !run.PermittedBy(settings.Compaction) {
 		return errLogChanged
 	}
 	return nil

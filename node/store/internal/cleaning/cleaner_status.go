@@ -76,7 +76,9 @@ func (c *Cleaner) compactedPartitions(cache *settingsCache) iter.Seq[compactedPa
 				}
 				p := compactedPartition{shard: shard, log: place.Log, internal: settings.Internal, wall: wall}
 				p.view = p.log.View()
-				p.backlog = p.view.CompactionBacklog(settings.Compaction.WithClocks(own, wall), wall)
+				holds := c.o.compactionHolds(image, shard, p.log.ID(), &settings)
+				config := settings.Compaction.WithClocks(own, wall).WithHolds(p.view, holds)
+				p.backlog = p.view.CompactionBacklog(config, wall)
 				if !yield(p) {
 					return
 				}
@@ -101,7 +103,8 @@ func (c *Cleaner) Backlog(id partition.ID) (partition.CompactionBacklog, bool) {
 		return partition.CompactionBacklog{}, false
 	}
 	own, wall := c.compactionTime()
-	return place.Log.View().CompactionBacklog(config.WithClocks(own, wall), wall), true
+	view := place.Log.View()
+	return view.CompactionBacklog(config.WithClocks(own, wall).WithHolds(view, c.Holds(shard, id)), wall), true
 }
 
 // compactionTime returns the local time and AgreedWall in milliseconds, as a run would get them.

@@ -11,6 +11,8 @@
 // the condition must hold for all of them at one instant. A member that is asked compacts soon. docs/decisions/0006
 // gives the reasons.
 //
+// Compaction stops before the records that a table or a queue with a hold has not finished (compaction_holds.go).
+//
 // A run installs a few segments at a time, each step with a checkpoint (cleaner_run.go). It may use the free space down
 // to the low mark, and what it holds between the two marks does not count against produce requests. A run
 // that lacks space is not repeated until there is enough, or the partition has new records.

@@ -44,6 +44,7 @@ type Options struct {
 	Settings         func(*catalog.Image, *catalog.Topic) shard.Settings
 	Cleaning         func(*catalog.Image) CompactionOptions
 	SourceCompaction SourceCompaction
+	RetentionHold    func(image *catalog.Image, group string, topic catalog.ID) int64
 	RetentionEvery   time.Duration
 	ReserveHigh      int64
 }

@@ -29,11 +29,13 @@ func (r *Retention) TableHold(id partition.ID) (needed int64, spaceLow bool) {
 	return tableOffset(r.o.Node.Catalog(), id), r.SpaceLow()
 }
 
-// SpaceLow reports whether the data volume is too full to keep expired records for tables.
-func (r *Retention) SpaceLow() bool {
-	usage := r.o.Space.Usage.Peek()
-	full := !r.o.Space.Data.Peek().Produce || !r.o.Space.DataInodes().Allowed.Produce
-	return full || usage.Free < holdMarks*diskspace.HighMark(usage.Total, r.o.ReserveHigh)
+// SpaceLow reports whether the data volume is too full to keep expired or superseded records for tables.
+func (r *Retention) SpaceLow() bool { return r.o.spaceLow() }
+
+func (o *Options) spaceLow() bool {
+	usage := o.Space.Usage.Peek()
+	full := !o.Space.Data.Peek().Produce || !o.Space.DataInodes().Allowed.Produce
+	return full || usage.Free < holdMarks*diskspace.HighMark(usage.Total, o.ReserveHigh)
 }
 
 // anyDiskLow is SpaceLow, or that another broker has announced a full disk.
