@@ -95,6 +95,9 @@ func (g Gateway) Denied(who *access.Who, to access.Operation, on access.Resource
 // RequireLevelSeven returns an error while the cluster's feature level is below 7.
 func (g Gateway) RequireLevelSeven() error { return g.requireLevel(level.Seven) }
 
+// RequireLevelThirteen returns an error while the cluster's feature level is below 13.
+func (g Gateway) RequireLevelThirteen() error { return g.requireLevel(level.Thirteen) }
+
 // RequireQueues returns an error until the feature level ensures that all brokers serve queues over HTTP.
 func (g Gateway) RequireQueues() error { return g.requireLevel(level.Ten) }
 

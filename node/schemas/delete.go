@@ -73,7 +73,7 @@ func (m *Image) purge(versions []*Version) []Record {
 	var tombstones []Record
 	for _, v := range versions {
 		deleted = slices.DeleteFunc(deleted, func(d deletedID) bool { return d.Context == v.Context && d.ID == v.ID })
-		deleted = append(deleted, deletedID{v.Context, v.ID, m.Schema(v.Context, v.ID).Digest[:]})
+		deleted = append(deleted, deletedID{Context: v.Context, ID: v.ID, Digest: m.Schema(v.Context, v.ID).Digest[:]})
 		deleted = deleted[max(len(deleted)-maxDeletedIDs, 0):]
 		tombstones = append(tombstones, m.tombstones(schemaKey(v.Subject, v.Number).logical())...)
 	}

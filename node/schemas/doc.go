@@ -15,7 +15,7 @@
 //	{"keytype":"DELETE_SUBJECT","subject":"s","magic":0}              {"subject":"s","version":3}
 //	{"keytype":"CONTEXT","tenant":"default","context":".x","magic":0} {"tenant":"default","context":".x"}
 //	{"keytype":"NOOP","magic":0}                                      {"ids":{".":501},"deleted":[…]}
-//	{"keytype":"NOOP","subject":"retired-id-7","magic":0}             {"retired":{"context":".","id":7,"sha256":"…"}}
+//	{"keytype":"NOOP","subject":"retired-id-7","magic":0}             {"retired":{"context":".","id":7,"sha256":"…",…}}
 //
 // Other registries write variations, all of which are read:
 //

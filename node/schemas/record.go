@@ -114,6 +114,10 @@ type deletedID struct {
 	Context string `json:"context"`
 	ID      int32  `json:"id"`
 	Digest  []byte `json:"sha256"`
+	// Subject had that version, and Aliases is its Schema.HasAliases. Only a record of RetireIDs has them, from feature
+	// level 13 on.
+	Subject string `json:"subject,omitempty"`
+	Aliases bool   `json:"aliases,omitempty"`
 }
 
 // encode returns compact JSON without the HTML escapes that other registries do not write.

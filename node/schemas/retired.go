@@ -7,8 +7,9 @@ import (
 )
 
 // RetireIDs adds to the records of a subject's permanent deletion one for each id that loses its last version. Each has a key of
-// its own, so compaction keeps it. They need feature level 7.
-func (m *Image) RetireIDs(subject string, deletion []Record) []Record {
+// its own, so compaction keeps it. They need feature level 7, and withOrigin needs level 13: it keeps the evidence
+// for MayHaveDeletedAliases.
+func (m *Image) RetireIDs(subject string, deletion []Record, withOrigin bool) []Record {
 	after := m
 	for _, r := range deletion {
 		after = after.Apply(0, r)
@@ -17,8 +18,11 @@ func (m *Image) RetireIDs(subject string, deletion []Record) []Record {
 	for _, v := range m.Versions(subject, true) {
 		if after.Schema(v.Context, v.ID) == nil {
 			k := recordKey{Kind: kindNoop, Subject: Qualify(v.Context, fmt.Sprint("retired-id-", v.ID))}
-			value := noopValue{Retired: &deletedID{v.Context, v.ID, m.Schema(v.Context, v.ID).Digest[:]}}
-			records = append(records, Record{encode(k), encode(value)})
+			retired := &deletedID{Context: v.Context, ID: v.ID, Digest: m.Schema(v.Context, v.ID).Digest[:]}
+			if withOrigin {
+				retired.Subject, retired.Aliases = v.Subject, v.HasAliases()
+			}
+			records = append(records, Record{encode(k), encode(noopValue{Retired: retired})})
 		}
 	}
 	return append(records, deletion...)

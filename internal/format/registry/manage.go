@@ -34,7 +34,8 @@ func (s *Service) retireIDs(m *schemas.Image, subject string, records []schemas.
 	if s.options.RequireLevelSeven() != nil {
 		return records
 	}
-	return m.RetireIDs(subject, records)
+	withOrigin := s.options.RequireLevelThirteen != nil && s.options.RequireLevelThirteen() == nil
+	return m.RetireIDs(subject, records, withOrigin)
 }
 
 // DeleteSubject deletes all versions of a subject, and returns their numbers.

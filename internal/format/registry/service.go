@@ -38,6 +38,8 @@ type Options struct {
 	AuthorizeIDs bool
 	// RequireLevelSeven returns an error while the cluster may have brokers of feature level 6.
 	RequireLevelSeven func() error
+	// RequireLevelThirteen is the same for level 12. If it is nil, the formats of level 13 are not written.
+	RequireLevelThirteen func() error
 	// Memory, if not nil, returns the broker's memory limit, which is not positive if there is none.
 	Memory func() int64
 }

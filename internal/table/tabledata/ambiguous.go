@@ -37,7 +37,8 @@ func (m *assignment) recordAmbiguities() {
 		if s.position < 0 || slices.Contains(t.Ambiguous, s.field.Name) {
 			continue
 		}
-		if m.dependsOnUnknownOrder(s) || m.repeatsSwap(s) || m.mayMissRename(s) || m.contradictsSubject(s, trace) {
+		assumed := m.dependsOnUnknownOrder(s) || m.repeatsSwap(s) || m.mayMissRename(s)
+		if assumed || m.contradictsSubject(s, trace) || m.mayMissAlias(s) {
 			t.Ambiguous = append(t.Ambiguous, s.field.Name)
 		}
 	}

@@ -10,7 +10,8 @@
 // alias (claim.go, claim_reused.go), if that can hold its values and keep its meaning, and otherwise gets a new one
 // (assign.go). The table property [FieldsProperty] records the result (history.go). So an adopted type keeps its
 // columns whatever is adopted later, and converting a record again gives the same row. A column is named after its
-// field in the newest schema. A field that may be in the column of another causes a warning (ambiguous.go).
+// field in the newest schema. A field that may be in the column of another is recorded as such, and pauses the table
+// (ambiguous.go, ambiguous_unseen.go).
 //
 // A table without that property follows the legacy rules of feature level 7, which record only names and numbers, in
 // [ColumnsProperty]. There are no metadata columns, and a field that does not fit its column fails the whole value.

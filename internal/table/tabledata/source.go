@@ -134,6 +134,11 @@ type Registered struct {
 	Versions func() []int32
 	// Version returns the Source of one of those ids, or nil if it cannot be parsed. It is nil if Versions is.
 	Version func(id int32) Source
+	// AliasedElsewhere returns the ids of the schemas with aliases that the subject lacks, which Version takes too.
+	// DeletedAliases reports whether a permanently deleted version between this one and another may have had aliases.
+	// Both are nil unless the schema is Avro.
+	AliasedElsewhere func() []int32
+	DeletedAliases   func(other int32) bool
 }
 
 // ErrNotRegistered means that an up-to-date registry does not have a schema.

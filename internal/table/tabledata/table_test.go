@@ -37,6 +37,9 @@ type table struct {
 	jsonVersions []int32
 	// versions has the ids in the order of the subject, or is nil if there is none.
 	versions []int32
+	// elsewhere has the ids of other subjects, and deletedWithAliases is that of a permanently deleted version, or 0.
+	elsewhere          []int32
+	deletedWithAliases int32
 	// row is the last one that was added.
 	row tabledata.Row
 }
@@ -71,6 +74,10 @@ func (tb *table) lookup(ref schemas.Ref) (tabledata.Registered, error) {
 	s := tabledata.Registered{ID: ref.ID, Guessed: slices.Contains(tb.guessed, ref.ID)}
 	s.Source, s.Versions = tb.schemas[ref.ID-1].(tabledata.Source), func() []int32 { return tb.versions }
 	s.Version = func(id int32) tabledata.Source { return tb.schemas[id-1].(tabledata.Source) }
+	s.AliasedElsewhere = func() []int32 { return tb.elsewhere }
+	s.DeletedAliases = func(other int32) bool {
+		return min(other, ref.ID) < tb.deletedWithAliases && tb.deletedWithAliases < max(other, ref.ID)
+	}
 	return s, nil
 }
 

@@ -6,7 +6,7 @@ import (
 )
 
 // A table places a field by the versions that it has read. This file follows the field through all versions of the
-// subject instead, so that a rename in a version without records is noticed. It only decides warnings.
+// subject instead, so that a rename in a version without records is noticed. It only decides what is ambiguous.
 
 // recordTrace follows the fields of one record through the versions of a subject, by their positions.
 type recordTrace struct {

@@ -14,15 +14,18 @@ type versionOrder struct {
 	sorted    []int32
 	// ids are in the order of the subject. records has the result of recordsAt for each position that was asked for.
 	ids     []int32
-	version func(id int32) Source
 	records map[int][]versionRecord
+	// schema is the one that is being adopted, and foreign points to the result of recordsElsewhere.
+	schema  Registered
+	foreign *[]foreignRecord
 }
 
 func (s Registered) versionOrder() versionOrder {
 	if s.Versions == nil {
 		return versionOrder{}
 	}
-	o := versionOrder{positions: map[int32]int{}, version: s.Version, records: map[int][]versionRecord{}}
+	o := versionOrder{positions: map[int32]int{}, records: map[int][]versionRecord{}, schema: s}
+	o.foreign = new([]foreignRecord)
 	for _, id := range s.Versions() {
 		if !o.has(id) { // a deleted version can be registered again
 			o.positions[id] = len(o.ids)
@@ -61,13 +64,21 @@ func (o versionOrder) recordsAt(position int) []versionRecord {
 	if parsed {
 		return records
 	}
-	if source := o.version(o.ids[position]); source != nil {
-		if decoder, err := source.RowDecoder(""); err == nil {
-			records = appendRecords(nil, decoder.Type, "")
-		}
-	}
+	records = recordsOf(o.schema.Version(o.ids[position]))
 	o.records[position] = records
 	return records
+}
+
+// recordsOf takes nil for a schema that cannot be parsed.
+func recordsOf(source Source) []versionRecord {
+	if source == nil {
+		return nil
+	}
+	decoder, err := source.RowDecoder("")
+	if err != nil {
+		return nil
+	}
+	return appendRecords(nil, decoder.Type, "")
 }
 
 func appendRecords(records []versionRecord, t SourceType, path string) []versionRecord {

@@ -124,8 +124,8 @@ func (l schemaLookup) jsonVersions() (ids []int32) {
 	return ids
 }
 
-// versions returns the ids in the subject under which the topic has a schema, including the soft-deleted ones.
-func (l schemaLookup) versions(s *schemas.Schema) (ids []int32) {
+// subjectOf returns the subject under which the topic has a schema, or "".
+func (l schemaLookup) subjectOf(s *schemas.Schema) string {
 	uses := slices.Collect(l.image.Uses(s))
 	// These are the subjects of TopicNameStrategy, TopicRecordNameStrategy and RecordNameStrategy.
 	for _, matches := range []func(*schemas.Version) bool{
@@ -134,10 +134,28 @@ func (l schemaLookup) versions(s *schemas.Schema) (ids []int32) {
 		func(v *schemas.Version) bool { return !strings.Contains(v.Subject, "-") },
 	} {
 		if at := slices.IndexFunc(uses, matches); at >= 0 {
-			for _, v := range l.image.Versions(uses[at].Subject, true) {
-				ids = append(ids, v.ID)
-			}
-			break
+			return uses[at].Subject
+		}
+	}
+	return ""
+}
+
+// versions returns the ids in the subject under which the topic has a schema, including the soft-deleted ones.
+func (l schemaLookup) versions(s *schemas.Schema) (ids []int32) {
+	if subject := l.subjectOf(s); subject != "" {
+		for _, v := range l.image.Versions(subject, true) {
+			ids = append(ids, v.ID)
+		}
+	}
+	return ids
+}
+
+// aliasedElsewhere returns the ids of the schemas with aliases in a schema's context that its subject lacks.
+func (l schemaLookup) aliasedElsewhere(s *schemas.Schema) (ids []int32) {
+	own := append(l.versions(s), s.ID)
+	for other := range l.image.Schemas {
+		if other.Context == s.Context && other.HasAliases() && !slices.Contains(own, other.ID) {
+			ids = append(ids, other.ID)
 		}
 	}
 	return ids
@@ -161,6 +179,13 @@ func (l schemaLookup) find(ref schemas.Ref) (tabledata.Registered, error) {
 	r.Version = func(id int32) tabledata.Source {
 		source, _ := l.parse(l.image.Schema(stored.Context, id)) // the error shows once a record has that version
 		return source
+	}
+	if stored.Type == schemas.Avro {
+		r.AliasedElsewhere = func() []int32 { return l.aliasedElsewhere(stored) }
+		r.DeletedAliases = func(other int32) bool {
+			subject := l.subjectOf(stored)
+			return subject != "" && l.image.MayHaveDeletedAliases(subject, stored.ID, other)
+		}
 	}
 	r.Source, r.Invalid = l.parse(stored)
 	return r, nil

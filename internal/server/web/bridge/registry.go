@@ -9,8 +9,9 @@ import (
 // broker has started.
 func NewRegistry(broker func() *node.Broker, authorizeIDs bool) *registry.Service {
 	return registry.OnStore(func() registry.Store { return broker().Schemas() }, registry.Options{
-		AuthorizeIDs:      authorizeIDs,
-		Memory:            func() int64 { return broker().Gateway().MemoryLimit() },
-		RequireLevelSeven: func() error { return broker().Gateway().RequireLevelSeven() },
+		AuthorizeIDs:         authorizeIDs,
+		Memory:               func() int64 { return broker().Gateway().MemoryLimit() },
+		RequireLevelSeven:    func() error { return broker().Gateway().RequireLevelSeven() },
+		RequireLevelThirteen: func() error { return broker().Gateway().RequireLevelThirteen() },
 	})
 }
