@@ -62,6 +62,8 @@ func TestTableCommands(t *testing.T) {
 	b.ask("table verify orders").want(t, cli.ExitOK, "1 of 1 row matched the log of orders\n")
 
 	checkTableWarnings(t, b)
+	checkStalledTable(t, b)
+	checkDeletedAliases(t, b)
 }
 
 // checkTableWarnings has a database add a column with a default.
@@ -79,11 +81,49 @@ func checkTableWarnings(t *testing.T, b *ownBroker) {
 		}
 	}
 	b.ask(awaitTable+"changes").wantOutput(t, `warning: .* null in "tax".*\n  not checked: unrepeated rows`)
-	b.ask("table verify changes").wantOutput(t, `warning: .* null in "tax"`)
+	wantVerdict(t, b, "changes", cli.ExitFailed, `"result":"warnings"`, `null in \"tax\"`)
 	if r := b.ask("table verify changes --fail-on-warnings"); r.code != cli.ExitFailed {
 		t.Errorf("verify with a warning: got %+v, want exit code %d", r, cli.ExitFailed)
 	}
-	b.must(t, "table accept-warnings changes", "table verify changes --fail-on-warnings")
+	b.must(t, "table accept-warnings changes", "table verify changes", "table verify changes --fail-on-warnings")
+}
+
+// checkStalledTable disables a table, which is complete until its topic gets another record.
+func checkStalledTable(t *testing.T, b *ownBroker) {
+	b.must(t, "topic create stalled"+withTable, "produce stalled first", awaitTable+"stalled")
+	b.must(t, "config alter topic stalled --set table.enable=false --set table.commit.interval.ms=3600000")
+	b.must(t, "table verify stalled", "produce stalled second")
+	wantVerdict(t, b, "stalled", cli.ExitInconclusive, `"result":"stalled"`, `"pending":1`)
+}
+
+// checkDeletedAliases permanently deletes the second of three versions. Only one with aliases can have swapped fields.
+func checkDeletedAliases(t *testing.T, b *ownBroker) {
+	for topic, second := range map[string]string{
+		"swapped":  `{"name":"b","type":"int","aliases":["a"]},{"name":"a","type":"int","aliases":["b"]}`,
+		"extended": `{"name":"a","type":"int"},{"name":"b","type":"int"},{"name":"x","type":"int","default":0}`,
+	} {
+		register := func(fields string) {
+			file := filepath.Join(t.TempDir(), "r.avsc")
+			text := `{"type":"record","name":"` + topic + `","fields":[` + fields + `]}`
+			if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			b.must(t, "schema register --compatibility NONE "+topic+"-value "+file)
+		}
+		b.must(t, "topic create --partitions 1 "+topic+withTable)
+		register(`{"name":"a","type":"int"},{"name":"b","type":"int"}`)
+		b.must(t, "produce "+topic+` --schema {"a":1,"b":2}`, awaitTable+topic)
+		register(second)
+		b.must(t, "schema delete "+topic+"-value --version 2 --permanent")
+		register(`{"name":"b","type":"int"},{"name":"a","type":"int"}`)
+		b.must(t, "produce "+topic+` --schema {"b":1,"a":2}`)
+	}
+	b.must(t, awaitTable+"extended", "table verify extended")
+	b.ask(awaitTable+"swapped").wantError(t, cli.ExitFailed, "paused", "table accept-warnings swapped")
+	wantVerdict(t, b, "swapped", cli.ExitFailed, `"rows":1`, `"pending":1`)
+	b.must(t, "table accept-warnings swapped")
+	b.await(t, "table list", `swapped +active +2 `)
+	b.must(t, "table verify swapped")
 }
 
 // wantVerdict expects a verification that completes and fails.

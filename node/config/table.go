@@ -53,8 +53,9 @@ var tableTopicKeys = []Key{
 	{Name: tableDeletionWait, Kind: Long, Removes: IfLowered, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "600000", check: between(0, 365*dayMs),
 		Doc: "Maximum time after the topic's deletion for which its records stay, until its table has them all."},
 	{Name: tableHoldBytes, Kind: Long, Removes: IfLowered, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "10737418240", check: atLeast(0),
-		Doc: "Maximum size of the segments that a partition keeps beyond its retention because the table lacks their records, " +
-			"and of the records that it leaves uncompacted for the table. With 0, neither retention nor compaction waits."},
+		Doc: "Maximum size of the segments that a partition keeps beyond its retention because the table lacks " +
+			"their records, and of the records that it leaves uncompacted for the table. " +
+			"With 0, neither retention nor compaction waits."},
 	{Name: tableKey, Kind: String, Removes: Never, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "auto", check: oneOf("auto", "bytes", "payload"),
 		valueSince: map[string]level.Level{"auto": level.Nine},
 		Doc: "What identifies a row of an upsert table. With auto, it is the key's value, and the table pauses if a new key schema could repeat rows; " +

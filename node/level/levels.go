@@ -125,6 +125,8 @@ var brings = [Newest + 1][]string{
 		"expired producers that continue without an error after a restart, an election or a reassignment",
 		"mirrors that tell their own fences from the deny ACLs of a Kafka source",
 		"a topic config that permits new partitions under the backlog of an ordered queue",
+		"in tables: gaps from compaction, and the acknowledgement of rows that lack large values",
+		"a record of whether a permanently deleted schema had aliases",
 	},
 }
 

@@ -190,6 +190,21 @@ func carriesNothingPastGap(x *configWorld) {
 	s.awaitTable("a gap", func(status adminapi.TableStatus) bool { return len(status.Gaps) == 1 })
 	s.produce(s.event("u", 1, unchanged))
 	s.awaitBodies("1 marked")
+
+	wantWarnings := func(want int) {
+		plan, err := s.verifyStep(adminapi.CallTableVerifyPlan, adminapi.TableVerifyRequest{})
+		s.must(err)
+		s.want(len(plan.Warnings) == want, "verify: got the warnings %q, want %d", plan.Warnings, want)
+	}
+	wantWarnings(1)
+	_, err = adminapi.CallTableAcceptWarnings.Invoke(s.admin, &adminapi.TableRequest{Topic: "t"})
+	s.must(err)
+	wantWarnings(0)
+	s.produce(s.event("u", 1, "repaired"))
+	s.awaitBodies("1=repaired")
+	s.produce(s.event("u", 2, unchanged))
+	s.awaitBodies("1=repaired", "2 marked")
+	wantWarnings(1)
 }
 
 func carriesValuesInSteps(x *configWorld) {

@@ -15,6 +15,7 @@ func TestMutantsOfTablesAreFound(t *testing.T) {
 	search("table-hold-of-first-partition", "retention waits")
 	search("table-hold-fills-disk", "a low disk ends the hold")
 	search("table-tombstone-not-kept", "tombstones wait")
+	search("table-compaction-does-not-wait", "compaction waits")
 	search("table-rollback-loses-columns", "rollback of a rebuild")
 	search("table-resumes-past-tombstone", "rollback past a tombstone")
 	search("table-young-rows-expire", "rows expire")

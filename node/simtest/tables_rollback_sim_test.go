@@ -114,7 +114,7 @@ func rolledBackUpsertsPause(x *configWorld) {
 	x.want(got == want, "verify: got %s, want %s", got, want)
 }
 
-// stalledUpsertsContinue has the table fall behind for longer than delete.retention.ms, while its tombstone waits for it.
+// stalledUpsertsContinue has the table fall behind for longer than delete.retention.ms, while a tombstone waits.
 func stalledUpsertsContinue(x *configWorld) {
 	x.compactUpserts()
 	x.stallTable("table.retention.hold.bytes", "1")

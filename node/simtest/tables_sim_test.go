@@ -116,7 +116,7 @@ func tableAnnouncesGap(x *configWorld) {
 	s := x.awaitTableState(adminapi.TableRetrying, "the bucket is down")
 	x.want(s.Lag == 1 && len(s.Warnings) == 0, "got %+v, want a lag of 1 and no warning yet", s)
 	x.await("the gap is announced", func() bool {
-		return x.brokers[0].Said("retention may delete records before they reach their table") == 1
+		return x.brokers[0].Said("retention or compaction may remove records before they reach their table") == 1
 	})
 	x.awaitTable("a warning", func(s adminapi.TableStatus) bool { return len(s.Warnings) == 1 && s.Partitions[0].AtRisk })
 	x.want(x.holds(0, 1), "got the warning after the deletion, want it before")

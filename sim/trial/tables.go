@@ -114,9 +114,7 @@ func (w *icebergTables) createTopics(c *client.Client) bool {
 		add(sim.Pick(w.d, others...).topicState, false)
 	}
 	if w.plan.Backfill {
-		topic, err := t.createTopic(c, TopicPlan{
-			Name: backfillTopic, Partitions: backfillPartitions, Replicas: t.topics[0].plan.Replicas, Configs: []string{"retention.ms", "-1"},
-		})
+		topic, err := t.createTopic(c, w.backfillTopicPlan())
 		if err != nil {
 			t.violate(checks.D18, "create topic %s: %w", backfillTopic, err)
 			return false

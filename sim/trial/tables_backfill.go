@@ -14,15 +14,29 @@ import (
 const (
 	backfillTopic      = "table-backfill"
 	backfillPartitions = 2
+
+	dirtyRatio = "min.cleanable.dirty.ratio"
 )
 
 // backfill is a topic whose records have expired when they are written, so that only the hold of its table keeps them (I7).
-// No operator changes its table.
+// If it is compacted, each record also supersedes the one before. No operator changes its table.
 type backfill struct {
 	*icebergTables
 	table *icebergTable
 	// expiring is set once the topic has its short retention.
 	expiring bool
+	// timestamp is that of the last record, if the topic is compacted.
+	timestamp int64
+}
+
+// backfillTopicPlan removes no record until shortenRetention: no dirty ratio exceeds 1.
+func (w *icebergTables) backfillTopicPlan() TopicPlan {
+	p := TopicPlan{Name: backfillTopic, Partitions: backfillPartitions, Replicas: w.t.topics[0].plan.Replicas}
+	p.Configs = []string{"retention.ms", "-1"}
+	if w.plan.CompactBackfill && !w.t.plan.startsBelow(level.Thirteen) {
+		p.Configs = append(p.Configs, "cleanup.policy", "compact,delete", "segment.ms", "200", dirtyRatio, "1")
+	}
+	return p
 }
 
 func (b *backfill) run() {
@@ -37,10 +51,15 @@ func (b *backfill) run() {
 	}
 }
 
-// shortenRetention lets the topic's records expire, once it has a table that holds them.
+// shortenRetention lets the topic's records expire and be compacted, once it has a table that holds them.
 func (b *backfill) shortenRetention(c *client.Client) error {
 	if err := b.enable(c, b.table); err != nil {
 		return err
+	}
+	if b.table.topic.plan.compacts() {
+		if err := c.AlterTopic(backfillTopic, dirtyRatio, new("0")); err != nil {
+			return err
+		}
 	}
 	return c.AlterTopic(backfillTopic, "retention.ms", new("1000"))
 }
@@ -49,6 +68,12 @@ func (b *backfill) produce(c *client.Client) {
 	p := client.NewProducer(c, client.ProducerOptions{Idempotent: true, Acks: -1, Delivery: 5 * time.Second, Done: func(*client.Batch) {}})
 	for partition := range int32(backfillPartitions) {
 		records := []client.Record{{Value: fmt.Append(nil, b.d.Uint64()), Timestamp: 1}}
+		if b.table.topic.plan.compacts() {
+			// A segment rolls by the difference between its timestamps.
+			b.timestamp += 100
+			records[0].Key, records[0].Timestamp = []byte("key"), b.timestamp
+			records = append(records, records[0])
+		}
 		p.Send(&client.Batch{Topic: backfillTopic, Partition: partition, Records: records})
 	}
 	for p.Pump() {
@@ -59,7 +84,7 @@ func (b *backfill) produce(c *client.Client) {
 func (b *backfill) checkHeld(head *tableSnapshot) error {
 	hasGaps := len(head.gaps) > 0
 	if !b.t.exempt(checks.ExemptGapOnLowDisk, hasGaps && b.t.diskLimited) && hasGaps {
-		return checks.I7.Errorf("retention did not wait: got the gaps %v, want none", head.gaps)
+		return checks.I7.Errorf("retention or compaction did not wait: got the gaps %v, want none", head.gaps)
 	}
 	return nil
 }

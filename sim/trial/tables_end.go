@@ -10,6 +10,7 @@ import (
 	"millrace/internal/api/adminapi"
 	"millrace/internal/table/iceberg"
 	"millrace/net/wire"
+	"millrace/node/level"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
 )
@@ -171,11 +172,19 @@ func (w *icebergTables) verify(c *client.Client, table *icebergTable) error {
 			}
 		}
 	}
+	if plan.Missing > 0 && lacksCompactionGaps(w.t, table.topic) && table != w.upserts {
+		plan.Missing = 0 // comparePartition has checked the rows of the latest records
+	}
 	complete := q.Topic == eventsTopic || table == w.upserts
 	if plan.Differences() > 0 || (complete && plan.Matched != plan.Rows) {
 		return violation("verify reports %+v, want only matches", plan.TableComparison)
 	}
 	return nil
+}
+
+// lacksCompactionGaps reports whether a topic's table may lack superseded records without a recorded gap.
+func lacksCompactionGaps(t *trial, topic *topicState) bool {
+	return t.exempt(checks.ExemptUnrecordedCompaction, topic.plan.compacts() && t.plan.startsBelow(level.Thirteen))
 }
 
 // comparePartition checks that each snapshot has the committed records below its offset (I1), and that the last has all.
@@ -212,6 +221,7 @@ func (w *icebergTables) comparePartition(c *client.Client, l *partitionLog, head
 // expectedRows is what a partition's log says about its rows.
 type expectedRows struct {
 	t         *trial
+	topic     *topicState
 	partition int64
 	log       *contents
 	// compacted permits rows whose records are gone.
@@ -225,7 +235,7 @@ type expectedRows struct {
 
 func newExpectedRows(t *trial, l *partitionLog, log *contents) *expectedRows {
 	x := &expectedRows{
-		t: t, partition: int64(l.index), log: log, compacted: l.topic.plan.compacts(),
+		t: t, topic: l.topic, partition: int64(l.index), log: log, compacted: l.topic.plan.compacts(),
 		rows: map[int64]*tableRow{}, required: log.committed,
 	}
 	if x.compacted {
@@ -252,6 +262,13 @@ func (x *expectedRows) check(s *tableSnapshot) error {
 	for _, r := range x.required {
 		if r.Offset < end && len(s.between(x.partition, r.Offset, r.Offset+1)) == 0 {
 			return fmt.Errorf("the committed record at offset %d has no row", r.Offset)
+		}
+	}
+	// The leader that wrote the rows may have compacted further than the one that was read, but not unnoticed.
+	for _, r := range x.log.committed {
+		lacksRow := r.Offset < end && len(s.between(x.partition, r.Offset, r.Offset+1)) == 0
+		if lacksRow && !s.inGap(x.partition, r.Offset) && !lacksCompactionGaps(x.t, x.topic) {
+			return checks.I7.Errorf("the superseded record at offset %d has neither a row nor a recorded gap", r.Offset)
 		}
 	}
 	return nil

@@ -51,6 +51,12 @@ func (s *tableSnapshot) between(partition, from, to int64) []*tableRow {
 	return s.rows[first:max(first, end)]
 }
 
+// inGap reports whether an offset is in the range of a recorded gap.
+func (s *tableSnapshot) inGap(partition, offset int64) bool {
+	covers := func(g tableGap) bool { return g.Partition == partition && g.From <= offset && offset < g.To }
+	return slices.ContainsFunc(s.gaps, covers)
+}
+
 // observe checks the tables that have changed. It does not yield, and runs before every change of the bucket or the
 // external catalog.
 func (w *icebergTables) observe() {
@@ -242,7 +248,7 @@ func (s *tableSnapshot) checkOffsets(dense bool) error {
 			return fmt.Errorf("partition %d has two rows for offset %d", row.partition, row.offset)
 		}
 		for offset := row.offset + 1; dense && offset < end; offset++ {
-			if !slices.ContainsFunc(s.gaps, func(g tableGap) bool { return g.Partition == row.partition && g.From <= offset && offset < g.To }) {
+			if !s.inGap(row.partition, offset) {
 				return checks.I2.Errorf("partition %d has neither a row nor a recorded gap at offset %d", row.partition, offset)
 			}
 		}

@@ -40,6 +40,8 @@ type TablesPlan struct {
 	Plain bool `json:",omitempty"`
 	// Backfill adds a topic whose records are older than its retention, and deletes it after the load.
 	Backfill bool `json:",omitempty"`
+	// CompactBackfill also compacts that topic, if the cluster starts at feature level 13.
+	CompactBackfill bool `json:",omitempty"`
 }
 
 func addTables(d *sim.Draws, p *Plan) {
@@ -61,8 +63,10 @@ func addTables(d *sim.Draws, p *Plan) {
 	p.Tables.CompactUpserts = p.Tables.UpsertKeys > 0 && d.Chance(0.3)
 	p.Tables.Placeholders = p.Tables.UpsertKeys > 0 && d.Chance(0.7)
 	p.Tables.Warnings = p.Tables.UpsertKeys > 0
+	p.Tables.CompactBackfill = p.Tables.Backfill && d.Chance(0.5)
+	compacts := p.Tables.CompactUpserts || p.Tables.CompactBackfill
 	for _, b := range p.brokers() {
-		if p.Tables.CompactUpserts && b.CleanInterval == 0 {
+		if compacts && b.CleanInterval == 0 {
 			b.CleanInterval = 300 * time.Millisecond
 		}
 	}
@@ -89,7 +93,8 @@ func fewerTables(p *Plan) []*Plan {
 	return variants(p, []func(*Plan){
 		func(c *Plan) { c.Tables = nil },
 		func(c *Plan) { c.Tables.Recreate = false },
-		func(c *Plan) { c.Tables.Backfill = false },
+		func(c *Plan) { c.Tables.Backfill, c.Tables.CompactBackfill = false, false },
+		func(c *Plan) { c.Tables.CompactBackfill = false },
 		func(c *Plan) { c.Tables.Changes = 0 },
 		func(c *Plan) { c.Tables.UpsertKeys, c.Tables.CompactUpserts = 0, false },
 		func(c *Plan) { c.Tables.Placeholders = false },

@@ -12,6 +12,7 @@ func TestTables(t *testing.T) {
 			p := planWith(2, 3, Tables)
 			p.Tables = &TablesPlan{Interval: 100 * time.Millisecond, Writes: 30, External: external, Faults: 0.01, Recreate: true, Backfill: true}
 			p.Tables.UpsertKeys, p.Tables.CompactUpserts = 20, external
+			p.Tables.CompactBackfill = !external
 			p.Tables.Plain, p.Tables.Placeholders, p.Tables.Warnings = true, true, true
 			r := Run(p.Seed, Options{Plan: p})
 			if r.Err != nil {

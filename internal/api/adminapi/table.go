@@ -15,7 +15,7 @@ const (
 	CallTableRebuild Call[TableRebuildRequest, struct{}] = "table.rebuild"
 	// CallTableAcceptGaps acknowledges the gaps that a table has now. It needs ALTER_CONFIGS on the topic.
 	CallTableAcceptGaps Call[TableRequest, TableAcceptedGaps] = "table.accept-gaps"
-	// CallTableAcceptWarnings acknowledges and returns the present warnings about missing columns and unrepeated rows.
+	// CallTableAcceptWarnings acknowledges and returns the present warnings that make a verification fail.
 	// It needs ALTER_CONFIGS on the topic.
 	CallTableAcceptWarnings Call[TableRequest, TableWarnings] = "table.accept-warnings"
 	// CallTableDrop removes a stopped table from the built-in catalog. It needs DELETE on the topic.
@@ -189,7 +189,7 @@ type TablePartition struct {
 	StableEnd int64 `json:"stableEnd"`
 	// OpenTransaction means that the log has records after StableEnd.
 	OpenTransaction bool `json:"openTransaction,omitempty"`
-	// AtRisk means that the record at Offset has used up half of its retention, or is deleted.
+	// AtRisk means that the record at Offset is near its removal by retention or compaction, or is gone.
 	AtRisk bool   `json:"atRisk,omitempty"`
 	Error  string `json:"error,omitempty"`
 }
@@ -199,4 +199,6 @@ type TableGap struct {
 	Partition int32 `json:"partition"`
 	First     int64 `json:"first"`
 	End       int64 `json:"end"`
+	// Removed, unless it is 0, counts the offsets of the range that compaction had removed. The table has the others.
+	Removed int64 `json:"removed,omitempty"`
 }

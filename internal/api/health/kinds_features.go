@@ -87,13 +87,15 @@ var (
 		Action: "remove the cause, and the table continues by itself; `millrace table explain {topic}` shows it too",
 	})
 	TableNearRetention = define(Kind{
-		Name: "table-near-retention", Severity: Warning, Meaning: "Records that a table lacks have used up half of their retention.",
-		Cause:  "the table gets a gap if they are deleted",
-		Action: "raise the topic's retention.ms, retention.bytes or table.retention.hold.bytes, or free disk space, until the table has caught up",
+		Name: "table-near-retention", Severity: Warning,
+		Meaning: "Retention or compaction is about to remove records that a table lacks.",
+		Cause:   "the table gets a gap if they are deleted",
+		Action: "raise the topic's table.retention.hold.bytes or retention, or free disk space, " +
+			"until the table has caught up",
 	})
 	TableGap = define(Kind{
 		Name: "table-gap", Severity: Warning, Meaning: "Records were deleted before they reached a table, and no operator has acknowledged that.",
-		Cause:  "retention or DeleteRecords has passed the table, or ran before it was enabled",
+		Cause:  "retention, compaction or DeleteRecords has passed the table, or ran before it was enabled",
 		Action: "`millrace table explain {topic}` lists the offsets, and `millrace table accept-gaps {topic}` acknowledges them",
 	})
 	TableIncompleteRows = define(Kind{

@@ -56,7 +56,7 @@ func (k Client) AcceptTableGaps(ctx context.Context, topic string) (*adminapi.Ta
 	return tableCall(ctx, k, adminapi.CallTableAcceptGaps, &adminapi.TableRequest{Topic: topic})
 }
 
-// AcceptTableWarnings acknowledges a table's warnings about missing columns and unrepeated rows, and returns them.
+// AcceptTableWarnings acknowledges the warnings that make a table's verification fail, and returns them.
 func (k Client) AcceptTableWarnings(ctx context.Context, topic string) (*adminapi.TableWarnings, error) {
 	return tableCall(ctx, k, adminapi.CallTableAcceptWarnings, &adminapi.TableRequest{Topic: topic})
 }
@@ -139,10 +139,14 @@ func (t *Table) Explain() []TableFinding {
 	}
 	for _, g := range t.Gaps {
 		offsets := fmt.Sprintf("offsets %d to %d of partition %d", g.First, g.End-1, g.Partition)
-		if t.Rebuilt && g.First == 0 {
+		switch {
+		case g.Removed > 0:
+			removed := fmt.Sprintf("compaction removed %d of the %s", g.Removed, offsets)
+			add("gap", removed+" before they reached the table", "")
+		case t.Rebuilt && g.First == 0:
 			add("gap", offsets+" were no longer in the log when the table was rebuilt",
 				"rows from before the rebuild are under a tag: "+t.command("table describe")+" shows it")
-		} else {
+		default:
 			add("gap", offsets+" were deleted before they reached the table", "")
 		}
 	}
@@ -204,7 +208,7 @@ func TablePartitionRemark(p adminapi.TablePartition) string {
 	case p.Error != "":
 		return p.Error
 	case p.AtRisk:
-		return "retention is near"
+		return "near retention or compaction"
 	case p.OpenTransaction:
 		return "open transaction"
 	}

@@ -22,6 +22,10 @@ const (
 	TableHasGaps = "gaps"
 	// TableInconclusive means that there are rows or records, but none that could be compared.
 	TableInconclusive = "inconclusive"
+	// TableStalled means that the rows match, but that the table lacks later records and is not taking them.
+	TableStalled = "stalled"
+	// TableHasWarnings means that the rows match, but that the table has warnings which no operator has acknowledged.
+	TableHasWarnings = "warnings"
 )
 
 // A step of a verification is repeated for long enough to outlast a leader election.
@@ -34,8 +38,10 @@ type TableVerification struct {
 	adminapi.TableComparison
 	// Unchecked counts the rows whose records retention or compaction has removed.
 	Unchecked int64 `json:"unchecked"`
-	// Warnings say how the table may differ from its source database. They do not change the result.
+	// Warnings say how the table may differ from its source although it matches the log.
 	Warnings []string `json:"warnings,omitempty"`
+	// Stalled is why a table that lacks records is not taking them.
+	Stalled string `json:"stalled,omitempty"`
 }
 
 // VerifyTable has the leaders compare a table's rows with their logs. progress gets the rows read, and an upper limit.
@@ -61,17 +67,38 @@ func (k Client) VerifyTable(ctx context.Context, topic string, progress func(don
 		return nil, tableError(err)
 	}
 	v.Unchecked = max(v.Rows-v.Matched-v.Different-v.Duplicates-v.Unexpected, 0)
+	if v.Pending > 0 {
+		if v.Stalled, err = k.tableStall(ctx, topic); err != nil {
+			return nil, err
+		}
+	}
+	v.Result = v.result()
+	return v, nil
+}
+
+// tableStall returns why a table takes no records, or "" if its lag is only that of its commit interval.
+func (k Client) tableStall(ctx context.Context, topic string) (string, error) {
+	t, err := k.DescribeTable(ctx, topic)
+	if err != nil || t.State == adminapi.TableActive || t.State == adminapi.TableStarting {
+		return "", err
+	}
+	return fmt.Sprintf("%s: %s", t.State, t.Reason), nil
+}
+
+func (v *TableVerification) result() string {
 	switch {
 	case v.Differences() > 0:
-		v.Result = TableDiffers
+		return TableDiffers
 	case v.UnacceptedOffsets > 0:
-		v.Result = TableHasGaps
+		return TableHasGaps
 	case v.Matched == 0 && v.Unchecked+v.Pending+v.GapOffsets+v.Expired > 0:
-		v.Result = TableInconclusive
-	default:
-		v.Result = TableMatches
+		return TableInconclusive
+	case v.Stalled != "":
+		return TableStalled
+	case len(v.Warnings) > 0:
+		return TableHasWarnings
 	}
-	return v, nil
+	return TableMatches
 }
 
 // verifyPages adds the results of all pages to v.

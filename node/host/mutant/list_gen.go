@@ -466,6 +466,7 @@ var declared = []Mutant{
 	{Name: "compaction-ignores-reserve", Package: "node/store/internal/cleaning", UnitTest: true, Alters: "store: a compaction writes without checking the free space"},
 	{Name: "move-tombstones-go", Package: "node/store/internal/cleaning", UnitTest: true, Moves: true, Alters: "store: compaction drops tombstones of a partition that another shard is copying"},
 	{Name: "compaction-does-not-ask", Package: "node/store/internal/cleaning", Alters: "shard: tombstones are dropped without checking whether other replicas still have the deleted records"},
+	{Name: "table-compaction-does-not-wait", Package: "node/store/internal/cleaning", UnitTest: true, Tables: true, Alters: "tables: compaction removes records that the table lacks"},
 	{Name: "retention-not-rechecked", Package: "node/store/internal/cleaning", Alters: "store: retention waits for a controller, and then deletes by the outdated configs"},
 	{Name: "table-hold-of-first-partition", Package: "node/store/internal/cleaning", UnitTest: true, Tables: true, Alters: "tables: retention waits in every partition for the table's offset in the first"},
 	{Name: "table-hold-fills-disk", Package: "node/store/internal/cleaning", UnitTest: true, Tables: true, Alters: "tables: retention waits for a table although the disk is nearly full"},

@@ -19,7 +19,8 @@
 // values of the replaced row (upsert_previous.go). upsert_stale.go pauses a table that cannot follow its source, as
 // after a delete whose key does not identify its row (upsert_deletes.go). source_watch.go finds the columns that events
 // no longer carry and the rows that a snapshot has not repeated, and source_warnings.go reports them.
-// upsert_tombstones.go pauses a table that resumes where compaction may have removed tombstones.
+// upsert_tombstones.go pauses a table that resumes where compaction may have removed tombstones, and ambiguous.go one
+// whose Avro aliases could put two fields into one column.
 //
 // Package copyguard explains how a copy of the cluster is kept from harming the tables, and takeover.go takes them back.
 //

@@ -25,7 +25,8 @@ func (s *Service) ownProblems(image *catalog.Image) (all []health.Problem) {
 			continue
 		}
 		if n := c.lag.Peek().atRisk; n > 0 {
-			message := fmt.Sprintf("retention is about to delete records that %s lacks, in %d of its partitions", table, n)
+			message := fmt.Sprintf("retention or compaction is about to remove records that %s lacks, "+
+				"in %d of its partitions", table, n)
 			all = append(all, health.TableNearRetention.Problem(subject, message))
 		}
 		if n := p.position.IncompleteRows; n > 0 {

@@ -24,8 +24,8 @@ type logVisitor struct {
 	record func(*batch.Record) bool
 	// more runs outside Tasks.Compute after each read, and returns false to stop.
 	more func() bool
-	// compacted gets the end of each run of offsets that the log lacks, before any later record is visited.
-	compacted func(end int64)
+	// compacted gets each run of offsets that the log lacks, before any later record is visited.
+	compacted func(from, end int64)
 }
 
 // readLog is readCommitted with further callbacks.
@@ -63,7 +63,7 @@ type recordReader struct {
 // skipTo reports the offsets before one as removed, unless it is the next.
 func (r *recordReader) skipTo(offset int64) {
 	if offset = min(offset, r.end); offset > r.next && r.compacted != nil {
-		r.compacted(offset)
+		r.compacted(r.next, offset)
 	}
 }
 

@@ -14,7 +14,7 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 		paused      = m.Add("millrace_table_paused", core.MetricGauge, on+"1 while an Iceberg table waits for an operator.")
 		lag         = m.Add("millrace_table_lag_records", core.MetricGauge, on+"stable offsets that the table lacks.")
 		seconds     = m.Add("millrace_table_lag_seconds", core.MetricGauge, on+"time since the table was last complete. Up to the commit interval is normal.")
-		atRisk      = m.Add("millrace_table_partitions_at_risk", core.MetricGauge, on+"partitions in which records that the table lacks have used up half of their retention.")
+		atRisk      = m.Add("millrace_table_partitions_at_risk", core.MetricGauge, on+"partitions in which retention or compaction is about to remove records that the table lacks.")
 		missing     = m.Add("millrace_table_missing_records", core.MetricGauge, on+"offsets that were deleted before they reached the table.")
 		rows        = m.Add("millrace_table_rows", core.MetricGauge, on+"rows of the table.")
 		errorRows   = m.Add("millrace_table_error_rows", core.MetricGauge, on+"rows with a kafka_error.")

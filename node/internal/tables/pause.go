@@ -19,6 +19,8 @@ const (
 	staleRows     commit.Reason = "stale-rows"
 	// tombstonesMissed ends with a rebuild, or when an operator accepts the gaps.
 	tombstonesMissed commit.Reason = "tombstones-missed"
+	// aliasesAmbiguous ends when an operator accepts the warnings, or the table takes only bytes.
+	aliasesAmbiguous commit.Reason = "aliases-ambiguous"
 )
 
 func pausef(reason commit.Reason, format string, args ...any) error {
@@ -48,6 +50,9 @@ func (s *Service) explain(topic string, err error) string {
 			"cleanup.policy=compact,delete for that), `millrace table rebuild %[2]s`, "+
 			"`millrace table describe %[2]s --wait` and `millrace table accept-gaps %[2]s`, "+
 			"and then have the connector take a snapshot", err, topic)
+	case reason == aliasesAmbiguous:
+		return fmt.Sprintf("%v; if each is the same field as before, `millrace table accept-warnings %s` continues; "+
+			"otherwise table.columns=raw continues with only the bytes (docs/tables.md#schema-changes)", err, topic)
 	case reason == commit.ForeignTable:
 		return fmt.Sprintf("%v; rename that table in the catalog, or change %s or %s", err, config.TableNamespace, config.TableURL)
 	case reason == copiedCluster || reason == commit.OtherOwner:

@@ -81,6 +81,9 @@ func (r *round) run() error {
 	if err := r.checkDivergence(surveyed.partitions); err != nil {
 		return err
 	}
+	if err := r.checkAliases(); err != nil {
+		return err
+	}
 	if err := r.prepareUpserts(); err != nil {
 		return err
 	}
@@ -209,6 +212,7 @@ func (r *round) convert(partitions []partitionSurvey) []convertResponse {
 			URL: r.backend.URL, Owner: r.ownerID, Prefix: r.state.DataPrefix(),
 			Layout: r.layout(), Raw: r.settings.Raw, Plain: r.settings.Plain, Count: r.countsRows(),
 			Partitioning: r.partitioning(), Spec: r.tupleSpec(), Upsert: r.upsertRequest(cursors[leaders[i]]), Duration: r.workTime(),
+			CompactionGaps: !r.settings.Upsert && r.broker.Store.Level() >= level.Thirteen,
 		})
 		failures[i] = responses[i].Err()
 		return nil
@@ -297,7 +301,7 @@ func (r *round) logGaps(batches []commit.Batch) {
 	for _, b := range batches {
 		for _, covered := range b.Ranges {
 			for _, gap := range covered.Gaps {
-				missing += gap.To - gap.From
+				missing += gap.Offsets()
 			}
 		}
 	}

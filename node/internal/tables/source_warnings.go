@@ -13,6 +13,8 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
 	"millrace/node/internal/tables/commit"
+	"millrace/node/level"
+	"millrace/node/ordered"
 )
 
 const warningDocuments = "tables/warnings/"
@@ -36,6 +38,9 @@ type sourceWarnings struct {
 	// Ambiguous and AcceptedAmbiguous are the same for tabledata.Layout.AmbiguousFields, in any mode of table.
 	Ambiguous         []string `json:"ambiguous,omitempty"`
 	AcceptedAmbiguous []string `json:"acceptedAmbiguous,omitempty"`
+	// AcceptedIncomplete counts the rows without a large value that an operator has acknowledged. It is recorded
+	// from feature level 13 on.
+	AcceptedIncomplete int64 `json:"acceptedIncomplete,omitempty"`
 	// Snapshot is the beginning of the last full snapshot that was checked. Unrepeated counts the older rows, until
 	// they are acknowledged. Partitions counts those of the topic.
 	Snapshot   commit.SourceRow `json:"snapshot,omitzero"`
@@ -128,15 +133,43 @@ func (w sourceWarnings) texts(topic string) (all []string) {
 		all = append(all, p.Message+"; "+p.Action)
 	}
 	if len(w.Ambiguous) > 0 {
-		all = append(all, w.ambiguity(topic)+"; check their rows (docs/tables.md#schema-changes), "+
+		all = append(all, w.ambiguity(topic)+"; check their history (docs/tables.md#schema-changes), "+
 			"and run `millrace table accept-warnings "+topic+"`")
 	}
 	return all
 }
 
 func (w sourceWarnings) ambiguity(topic string) string {
-	return fmt.Sprintf("the table of %s may have put fields in the column of another, because aliases are ambiguous: %s",
+	return fmt.Sprintf("the table of %s may put fields in the column of another, because aliases are ambiguous: %s",
 		topic, quoteColumns(w.Ambiguous))
+}
+
+// incompleteRows describes the rows that lack large values, or returns "" if all are acknowledged. Below level 13 none
+// can be, so it describes none.
+func (s *Service) incompleteRows(topic string, w sourceWarnings, state *commit.State) string {
+	rows := state.Position.IncompleteRows
+	if w.Identity == identityOf(state) {
+		rows -= w.AcceptedIncomplete
+	}
+	if rows <= 0 || s.broker.Store.Level() < level.Thirteen {
+		return ""
+	}
+	return fmt.Sprintf("the table of %s has rows that lack large values: %d", topic, rows)
+}
+
+// acceptIncompleteRows acknowledges the rows that lack large values, and returns their warning if there was one.
+func (s *Service) acceptIncompleteRows(topic string, w *sourceWarnings) (warnings []string) {
+	s.loads.Acquire()
+	_, state, err := s.loadTable(topic)
+	s.loads.Release()
+	// The other warnings need no bucket. A verification keeps failing for the rows that are not acknowledged here.
+	if err != nil || w.Identity != identityOf(state) {
+		return nil
+	}
+	if text := s.incompleteRows(topic, *w, state); text != "" {
+		w.AcceptedIncomplete, warnings = state.Position.IncompleteRows, []string{text}
+	}
+	return warnings
 }
 
 func (s *Service) serveAcceptWarnings(c *core.Request, q *adminapi.TableRequest) (*adminapi.TableWarnings, error) {
@@ -162,6 +195,7 @@ func (s *Service) serveAcceptWarnings(c *core.Request, q *adminapi.TableRequest)
 	if len(w.Ambiguous) > 0 {
 		accepted.Warnings = append(accepted.Warnings, w.ambiguity(q.Topic))
 	}
+	accepted.Warnings = append(accepted.Warnings, s.acceptIncompleteRows(q.Topic, &w)...)
 	if len(accepted.Warnings) == 0 {
 		return accepted, nil
 	}
@@ -169,5 +203,11 @@ func (s *Service) serveAcceptWarnings(c *core.Request, q *adminapi.TableRequest)
 	w.AcceptedAdded = append(w.AcceptedAdded, w.Added...)
 	w.AcceptedAmbiguous = append(w.AcceptedAmbiguous, w.Ambiguous...)
 	w.Missing, w.Added, w.Ambiguous, w.Unrepeated = nil, nil, nil, 0
-	return accepted, s.broker.Change(catalog.NewDocument(key, version, w))
+	if err := s.broker.Change(catalog.NewDocument(key, version, w)); err != nil {
+		return nil, err
+	}
+	if running, found := s.committers.Load().Get(ordered.String(q.Topic)); found {
+		running.waiter.Wake() // it may have paused for aliases
+	}
+	return accepted, nil
 }

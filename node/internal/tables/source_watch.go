@@ -8,6 +8,7 @@ import (
 	"millrace/internal/table/tabledata"
 	"millrace/node/catalog"
 	"millrace/node/internal/tables/commit"
+	"millrace/node/level"
 )
 
 // sourceWatch collects the evidence for sourceWarnings from the records of one upsertSet.
@@ -45,7 +46,8 @@ func (r *round) checkSource() error {
 	if err != nil {
 		return err
 	}
-	if len(position.Schemas) == 0 && len(ambiguous) == 0 && version == 0 {
+	countsIncomplete := position.IncompleteRows > 0 && r.broker.Store.Level() >= level.Thirteen
+	if len(position.Schemas) == 0 && len(ambiguous) == 0 && !countsIncomplete && version == 0 {
 		r.checkedWarnings = &stored
 		return nil
 	}
@@ -54,6 +56,7 @@ func (r *round) checkSource() error {
 		old = sourceWarnings{Identity: identityOf(r.state)}
 	}
 	w := old
+	w.AcceptedIncomplete = min(w.AcceptedIncomplete, position.IncompleteRows) // a repaired row excuses no later one
 	decided, countErr := r.checkSnapshot(&w)
 	// A full snapshot replaces the rows that lacked a column.
 	missing, err := layoutOf(r.state.Metadata).MissingColumns(position.Schemas, w.Snapshot.Micros)

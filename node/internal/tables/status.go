@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/api/health"
 	"millrace/internal/table/iceberg"
 	"millrace/net/wire"
 	"millrace/node/catalog"
@@ -146,7 +147,9 @@ func (s *Service) surveyedStatus(committers []*committer, timeout time.Duration)
 	s.survey(timeout, surveys...)
 	for i, status := range surveyed {
 		for _, gap := range surveys[i].position.Gaps {
-			status.Gaps = append(status.Gaps, adminapi.TableGap{Partition: gap.Partition, First: gap.From, End: gap.To})
+			status.Gaps = append(status.Gaps, adminapi.TableGap{
+				Partition: gap.Partition, First: gap.From, End: gap.To, Removed: gap.Removed,
+			})
 		}
 		status.UnacceptedOffsets = unacceptedOffsets(image, status.Topic, identities[i], surveys[i].position)
 		for _, p := range surveys[i].partitions {
@@ -157,8 +160,9 @@ func (s *Service) surveyedStatus(committers []*committer, timeout time.Duration)
 			}
 		}
 		if n := measureLag(*status).atRisk; n > 0 {
-			status.Warnings = append(status.Warnings, fmt.Sprintf("in %d of %d partitions, records that the table lacks have used up half of their retention: "+
-				"raise retention.ms, retention.bytes or table.retention.hold.bytes, or free disk space, to avoid a gap", n, len(status.Partitions)))
+			warning := fmt.Sprintf("in %d of %d partitions, retention or compaction is about to remove records that "+
+				"the table lacks: %s", n, len(status.Partitions), health.TableNearRetention.Action)
+			status.Warnings = append(status.Warnings, warning)
 		}
 	}
 	return all

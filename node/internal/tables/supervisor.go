@@ -117,9 +117,10 @@ func (s *Service) monitor() {
 			c, now := all[i], measureLag(status)
 			if now.atRisk > 0 {
 				if c.lag.Load().atRisk == 0 {
-					s.broker.Host.Log.Warn("retention may delete records before they reach their table", "topic", c.name, "partitions", now.atRisk)
+					s.broker.Host.Log.Warn("retention or compaction may remove records before they reach their table",
+						"topic", c.name, "partitions", now.atRisk)
 				}
-				if status.State == adminapi.TableActive { // the commit interval is too long for the retention
+				if status.State == adminapi.TableActive { // the commit interval is too long for these limits
 					c.waiter.Wake()
 				}
 			}

@@ -117,6 +117,7 @@ func (s *Service) serveSurvey(q *[]topicCursors) [][]partitionSurvey {
 			} else {
 				p.Leader, p.LogStart, p.StableEnd = s.broker.Config.NodeID, v.LogStart, v.LastStable
 				p.OpenTransaction, p.AtRisk = v.End > v.LastStable, atRisk(v, at.Next, &settings, hold, s.wall())
+				p.AtRisk = p.AtRisk || (settings.Compact && nearCompaction(v, at.Next, hold))
 				if asked.WithHistory {
 					p.History = v.History()
 				}
@@ -169,6 +170,21 @@ func checkCursor(v *partition.View, at cursor) error {
 		return pausef(logDiverged, "the log was truncated: offset %d has leader epoch %d, and had %d when the table got it", at.Next-1, epoch, at.Epoch)
 	}
 	return nil
+}
+
+// nearCompaction reports whether compaction has passed a table's offset, or the records from there on have used up half
+// of the bytes that are held for the table. Without a hold, any closed segment can be compacted.
+func nearCompaction(v *partition.View, offset, hold int64) bool {
+	switch {
+	case max(offset, v.LogStart) >= v.End:
+		return false
+	case offset > 0 && offset < v.Cleaned():
+		return true
+	case hold == 0:
+		rolled, _ := v.SegmentsFrom(max(offset, v.LocalStart))
+		return len(rolled) > 0
+	}
+	return v.BytesFrom(offset) >= hold/2
 }
 
 // atRisk reports whether the segment with an offset is gone, or has used up half of its retention and half of the bytes

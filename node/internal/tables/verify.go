@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/api/health"
 	"millrace/internal/table/iceberg"
 	"millrace/net/wire"
 	"millrace/node/access"
@@ -120,7 +121,11 @@ func (s *verifyStep) plan() (*adminapi.TableVerifyResponse, error) {
 		return nil, err
 	}
 	r := &adminapi.TableVerifyResponse{Identity: s.identity()}
-	r.Warnings = warningsOf(s.broker.Store.Catalog(), t.Name).texts(t.Name)
+	warnings := warningsOf(s.broker.Store.Catalog(), t.Name)
+	r.Warnings = warnings.texts(t.Name)
+	if text := s.incompleteRows(t.Name, warnings, s.state); text != "" {
+		r.Warnings = append(r.Warnings, text+"; "+health.TableIncompleteRows.Action)
+	}
 	r.GapOffsets = s.state.Position.Missing
 	r.UnacceptedOffsets = unacceptedOffsets(s.broker.Store.Catalog(), t.Name, r.Identity, s.state.Position)
 	for p := range int32(len(t.Partitions)) {

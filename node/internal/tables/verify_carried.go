@@ -84,7 +84,8 @@ func (s *verifyStep) checkCarried(c *rowComparison, w *verifyWindow, log *partit
 		}
 		return true
 	}
-	_, err := s.readLog(log, min(max(w.first, log.View().LogStart), w.end), w.end, logVisitor{record: visit, compacted: func(end int64) { compacted = end }})
+	v := logVisitor{record: visit, compacted: func(_, end int64) { compacted = end }}
+	_, err := s.readLog(log, min(max(w.first, log.View().LogStart), w.end), w.end, v)
 	return err
 }
 

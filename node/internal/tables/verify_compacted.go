@@ -4,23 +4,52 @@ import (
 	"crypto/sha256"
 	"slices"
 
+	"millrace/node/internal/tables/commit"
 	"millrace/partition"
 	"millrace/partition/batch"
 )
 
-// skipCompactable keeps a window from reporting superseded records and tombstones as missing. Replicas compact
-// independently, so the leader that wrote the rows may have dropped records that this one still has.
+// skipCompactable keeps a window from reporting the superseded records and tombstones in a recorded gap as missing.
+// Replicas compact independently, so the leader that wrote the rows may have dropped records that this one still has.
 func (s *verifyStep) skipCompactable(w *verifyWindow, log *partition.Log) error {
-	first := slices.IndexFunc(w.records, func(r expectedRow) bool { return !r.seen })
-	if first < 0 {
+	var candidates []expectedRow
+	gaps := compactionGaps(s.state.Position, int32(w.partition))
+	for _, r := range w.records {
+		for len(gaps) > 0 && gaps[0].To <= r.offset {
+			gaps = gaps[1:]
+		}
+		if !r.seen && len(gaps) > 0 && gaps[0].From <= r.offset {
+			candidates = append(candidates, r)
+		}
+	}
+	if len(candidates) == 0 {
 		return nil
 	}
-	view, f := log.View(), newCompactionFilter(w.records[first:])
-	if _, err := s.readCommitted(log, max(w.records[first].offset, view.LogStart), view.LastStable, f.visit); err != nil {
+	view, f := log.View(), newCompactionFilter(candidates)
+	if _, err := s.readCommitted(log, max(candidates[0].offset, view.LogStart), view.LastStable, f.visit); err != nil {
 		return err
 	}
 	f.skipBefore(w.end)
+	for i := range w.records {
+		if len(candidates) > 0 && candidates[0].offset == w.records[i].offset {
+			w.records[i].seen, candidates = candidates[0].seen, candidates[1:]
+		}
+	}
 	return nil
+}
+
+// compactionGaps returns the ranges of a partition in which a table has recorded removals by compaction, in order.
+// Gaps that it counts but no longer lists can be anywhere.
+func compactionGaps(p commit.Position, partition int32) []commit.Gap {
+	var listed int64
+	for _, g := range p.Gaps {
+		listed += g.Offsets()
+	}
+	if listed != p.Missing {
+		return []commit.Gap{{Partition: partition, To: p.Of(partition).Next}}
+	}
+	isOther := func(g commit.Gap) bool { return g.Partition != partition || g.Removed == 0 }
+	return slices.DeleteFunc(slices.Clone(p.Gaps), isOther)
 }
 
 // compactionFilter marks the records that compaction may remove as seen, from a second read of the log.

@@ -12,8 +12,6 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"
-	"millrace/node/internal/tables/commit"
-	"millrace/node/level"
 	"millrace/partition"
 	"millrace/partition/batch"
 )
@@ -72,7 +70,7 @@ func (s *verifyStep) page() (*adminapi.TableVerifyResponse, error) {
 
 	r := &adminapi.TableVerifyResponse{}
 	c := &rowComparison{schema: layout.Schema, converter: converter, upserts: upserts, partitions: int64(len(t.Partitions))}
-	var logStarts []cursor
+	var gaps []unrecordedGap
 	for i, from := range sources {
 		// Equal fractions of the partitions tend to be in the same files.
 		w, err := s.readWindow(from, c, float64(from.End-from.First)/max(offsets, 1))
@@ -89,8 +87,8 @@ func (s *verifyStep) page() (*adminapi.TableVerifyResponse, error) {
 		}
 		if w.last {
 			c.result.Pending += max(view.LastStable-from.End, 0)
-			if start := min(view.LogStart, view.LastStable); start > w.tableEnd {
-				logStarts = append(logStarts, cursor{from.Partition, commit.Offset{Next: start}})
+			if gaps, err = s.findUnrecordedGaps(gaps, from); err != nil {
+				return nil, adminapi.Errorf(wire.ErrKafkaStorageError, "%v", err)
 			}
 		} else {
 			r.Ranges = append(r.Ranges, adminapi.TableRange{Partition: from.Partition, First: w.end, End: from.End})
@@ -114,7 +112,7 @@ func (s *verifyStep) page() (*adminapi.TableVerifyResponse, error) {
 	}
 	c.reportMissing()
 	r.TableComparison = c.result
-	return r, s.countUnrecordedGaps(&r.TableComparison, logStarts)
+	return r, s.countUnrecordedGaps(&r.TableComparison, gaps)
 }
 
 // plannedTopic fails unless the table is still that of the plan.
@@ -127,27 +125,6 @@ func (s *verifyStep) plannedTopic() (_ *catalog.Topic, compacted bool, _ error) 
 	return t, s.broker.TopicConfig(image, t).Compact, nil
 }
 
-// countUnrecordedGaps counts the pending offsets before the starts of some logs as gaps. A table records those only
-// when it continues.
-func (s *verifyStep) countUnrecordedGaps(result *adminapi.TableComparison, logStarts []cursor) error {
-	if len(logStarts) == 0 {
-		return nil
-	}
-	// The table may have got the records since the page began, and retention may then have deleted them.
-	now, err := s.table.Load()
-	if err != nil {
-		return err
-	}
-	for _, start := range logStarts {
-		result.GapOffsets += max(start.Next-now.Position.Of(start.Partition).Next, 0)
-	}
-	result.Pending = max(result.Pending-result.GapOffsets, 0)
-	if s.broker.Store.Level() >= level.Eight {
-		result.UnacceptedOffsets = result.GapOffsets
-	}
-	return nil
-}
-
 // finishWindow reads the log again, after the last file.
 func (s *verifyStep) finishWindow(c *rowComparison, w *verifyWindow, log *partition.Log, compacted bool) error {
 	switch err := s.recheckDoubtful(c, w, log); {
@@ -158,10 +135,8 @@ func (s *verifyStep) finishWindow(c *rowComparison, w *verifyWindow, log *partit
 			return err
 		}
 		return s.checkLatest(c, w, log, compacted)
-	case compacted:
-		return s.skipCompactable(w, log)
 	}
-	return nil
+	return s.skipCompactable(w, log)
 }
 
 var errTableChanged = errors.New("the table was rebuilt, replaced or rolled back during the verification: run it again")

@@ -39,6 +39,8 @@ type convertRequest struct {
 	Upsert             *upsertRequest `json:",omitempty"`
 	// Count asks for all of commit.RowCounts, from feature level 9 on. Otherwise only new error rows are counted.
 	Count bool `json:",omitempty"`
+	// CompactionGaps asks for a gap where the log lacks offsets, in an appending table from feature level 13 on.
+	CompactionGaps bool `json:",omitempty"`
 	// Spec, if not nil, takes the place of Partitioning.
 	Spec *iceberg.PartitionSpec `json:",omitempty"`
 	// Duration is the time after which the worker returns what it has.
@@ -215,7 +217,14 @@ func (c *conversion) read(from *source, set recordSet) (commit.Range, error) {
 		taken, refused = set.add(&record)
 		return taken
 	}}
+	var removed removedOffsets
+	if c.request.CompactionGaps {
+		v.compacted = removed.add
+	}
 	next, err := c.readNotingUnread(from, start, v)
+	if gap := removed.gap(next); gap.Removed > 0 {
+		r.Gaps = append(r.Gaps, gap)
+	}
 	r.To = commit.Offset{Next: next, Epoch: from.view.EpochOf(next - 1), Writer: from.view.History().At(next - 1), Unread: from.Unread, Stream: from.Stream}
 	return r, cmp.Or(err, refused)
 }
@@ -230,7 +239,7 @@ func (c *conversion) readNotingUnread(from *source, start int64, v logVisitor) (
 		unread.Deleted = start
 	}
 	// The log's end counts only if it is taken after the read, since compaction may have run during it.
-	v.compacted = func(end int64) { unread.Compacted, unread.Until = max(unread.Compacted, end), math.MaxInt64 }
+	v.compacted = func(_, end int64) { unread.Compacted, unread.Until = max(unread.Compacted, end), math.MaxInt64 }
 	next, err = c.readLog(from.log, start, from.view.LastStable, v)
 	if unread.Until != until && !c.imported {
 		unread.Until = max(until, from.log.View().End)

@@ -129,6 +129,9 @@ var (
 	ExemptHoldBelowLevelEight = forgive("hold-below-level-eight", I7,
 		"Retention and purges need not wait for a table below feature level 8.",
 		limit("table-lifecycle.md", "All of this needs [feature level](upgrading.md#feature-levels) 8."))
+	ExemptUnrecordedCompaction = forgive("unrecorded-compaction", I7,
+		"After an upgrade from below feature level 13, a table may lack superseded records without a recorded gap.",
+		limit("table-lifecycle.md#gaps", "Below feature level 13, compaction leaves no recorded gap"))
 	ExemptPurgeByClock = forgive("purge-by-clock", I7,
 		"After a jump of a wall clock, a topic's purge need not wait for its table.",
 		limit("table-lifecycle.md#what-waits-for-a-table",

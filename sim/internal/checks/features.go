@@ -99,7 +99,7 @@ var (
 	I6 = define("I6", Tables,
 		"only its own cluster and topic change a table", "a table mixes the records of two logs")
 	I7 = define("I7", Tables,
-		"retention and the purge of a topic wait for its table", "a table lacks records that were deleted")
+		"retention, compaction and the purge of a topic wait for its table", "a table lacks records that were deleted")
 	I8 = define("I8", Tables,
 		"an upsert table has the latest row of each key, and no other",
 		"queries return old or deleted rows, or miss some")

@@ -83,12 +83,12 @@ class Cluster:
             process.kill()
             process.wait()
 
-    def cli(self, line: str) -> Any:
-        """Runs a millrace command, which must succeed, and returns its JSON."""
+    def cli(self, line: str, status: int = 0) -> Any:
+        """Runs a millrace command, which must exit with the status, and returns its JSON."""
         brokers = ",".join(self.listen[node - 1] for node in self.processes)
         args = [self.binary, *line.split(), "--json", f"--brokers={brokers}", f"--client-config={self.work}/client.properties"]
         done = subprocess.run(args, capture_output=True, text=True, check=False, stdin=subprocess.DEVNULL)
-        assert done.returncode == 0, f"millrace {line}: got status {done.returncode}, want 0\n{done.stdout}{done.stderr}"
+        assert done.returncode == status, f"millrace {line}: got status {done.returncode}, want {status}\n{done.stdout}{done.stderr}"
         return json.loads(done.stdout)
 
     def status(self, topic: str) -> Any:

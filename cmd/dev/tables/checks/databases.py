@@ -220,11 +220,13 @@ def truncation(lake: Lake, _: Connect) -> None:
 def verification_and_rebuild(lake: Lake, _: Connect) -> None:
     topics = [(source, topic) for source in lake.sources for topic in source.topics]
     for source, topic in topics:
-        result = lake.cluster.cli(f"table verify {topic}")
+        dropped = [] if source is lake.emptied else ['"note"']
+        marked = lake.cluster.status(topic).get("incompleteRows", 0)
+        result = lake.cluster.cli(f"table verify {topic}", status=1 if dropped or marked else 0)
         assert result["matched"] == len(source.ids), f"{topic}: got {result}, want {len(source.ids)} matching rows"
         warned = [warning.split(";")[0].split(" null in ")[-1] for warning in result.get("warnings", [])]
-        dropped = [] if source is lake.emptied else ['"note"']
-        assert warned == dropped, f"{topic}: got {result}, want only warnings of the columns {dropped}"
+        want = dropped + ([f"the table of {topic} has rows that lack large values: {marked}"] if marked else [])
+        assert warned == want, f"{topic}: got {result}, want only the warnings {want}"
         lake.cluster.cli(f"table rebuild {topic}")
     for _source, topic in topics:
         lake.cluster.cli(f"table describe {topic} --wait --timeout 5m")

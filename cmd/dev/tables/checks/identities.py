@@ -53,7 +53,7 @@ class Tables:
                 assert (status["state"], status["lag"], status["rows"]) == ("active", 0, len(want)), f"got {status}, want {len(want)} rows"
                 got = self.db.execute(f'SELECT {columns} FROM lake.millrace."{topic}" ORDER BY id').fetchall()
                 assert got == want, f"{topic}: got {got}, want {want}"
-                self.cluster.cli(f"table verify {topic}")
+                self.cluster.cli(f"table verify {topic}", status=1 if status.get("incompleteRows") else 0)
 
         eventually(equal)
 

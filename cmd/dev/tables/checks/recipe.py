@@ -76,7 +76,7 @@ def await_warning(shell: Shell, kind: str, text: str) -> str:
     def warned() -> None:
         got = warnings()
         assert len(got) == 1 and text in got[0], f"got the warnings {got}, want one with {text}"
-        for command, want in (("table verify shop.public.lines", text), ("cluster health --json", kind)):
+        for command, want in (("table verify shop.public.lines && exit 1; test $? = 1", text), ("cluster health --json", kind)):
             output = shell.run(f"millrace {command}")
             assert want in output, f"{command}: got {output}, want {want}"
 

@@ -139,7 +139,11 @@ func (d description) print(s *cli.Session) error {
 		cli.Printf(s.Out, "  partitioned by: %s\n", strings.Join(d.PartitionedBy, ", "))
 	}
 	for _, g := range d.Gaps {
-		cli.Printf(s.Out, "  gap: partition %d lacks offsets %d to %d\n", g.Partition, g.First, g.End-1)
+		offsets := "offsets"
+		if g.Removed > 0 {
+			offsets = fmt.Sprint(g.Removed, " of the offsets")
+		}
+		cli.Printf(s.Out, "  gap: partition %d lacks %s %d to %d\n", g.Partition, offsets, g.First, g.End-1)
 	}
 	for _, tag := range d.Tags {
 		cli.Printf(s.Out, "  tag: %s, snapshot %d\n", tag.Name, tag.SnapshotID)

@@ -18,7 +18,8 @@ func verifyCommand(s *cli.Session) *cobra.Command {
 		Use:   "verify TOPIC",
 		Short: "Compare a table's rows with the log",
 		Long: "Compare the content of a table's rows with the committed records that the log still has. The brokers read both, " +
-			"including tiered records. The exit code is 1 if they differ or a gap is not acknowledged, and 8 if nothing could be compared.",
+			"including tiered records. The exit code is 1 if they differ, or a gap or warning is not acknowledged. " +
+			"It is 8 if nothing could be compared, or if the table lacks records and is paused, stopped or retrying.",
 		Args:        cobra.ExactArgs(1),
 		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -27,8 +28,8 @@ func verifyCommand(s *cli.Session) *cobra.Command {
 			})
 		},
 	}
-	c.Flags().BoolVar(&failOnWarnings, "fail-on-warnings", false,
-		"exit with 1 also for an unacknowledged warning that the table differs from its source")
+	c.Flags().BoolVar(&failOnWarnings, "fail-on-warnings", true, "exit with 1 for an unacknowledged warning")
+	c.Flags().Lookup("fail-on-warnings").Hidden = true
 	return c
 }
 
@@ -60,6 +61,10 @@ func verify(ctx context.Context, s *cli.Session, k admin.Client, topic string, f
 			"repair the table, or acknowledge with `millrace table accept-warnings "+argument+"`")
 	case v.Result == admin.TableInconclusive:
 		return &cli.Failure{Exit: cli.ExitInconclusive, Message: "nothing was compared: no record is in both the table and the log",
+			Hint: "see `millrace table explain " + argument + "`"}
+	case v.Result == admin.TableStalled:
+		message := "the table lacks " + human.Count(int(v.Pending), "offset") + ", and is " + v.Stalled
+		return &cli.Failure{Exit: cli.ExitInconclusive, Message: message,
 			Hint: "see `millrace table explain " + argument + "`"}
 	}
 	return nil
@@ -123,8 +128,10 @@ func acceptWarningsCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "accept-warnings TOPIC",
 		Short: "Acknowledge a table's warnings",
-		Long: "Acknowledge missing columns, rows that a snapshot did not repeat, and ambiguous aliases. " +
-			"No row changes. Another column, snapshot or schema causes a new warning.",
+		Long: "Acknowledge missing columns and large values, rows that a snapshot did not repeat, and " +
+			"ambiguous aliases, so that `table verify` no longer fails for them. No row changes, but a table " +
+			"that has paused for aliases continues, and may put two fields in one column. " +
+			"Another column, row, snapshot or schema causes a new warning.",
 		Args:        cobra.ExactArgs(1),
 		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {

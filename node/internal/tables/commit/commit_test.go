@@ -147,7 +147,7 @@ func TestPositionFollowsRollback(t *testing.T) {
 	f := newFixture(t)
 	after := func(n int64) Position {
 		end := Offset{Next: 10 * n, Epoch: 1, Writer: 9, Unread: Unread{Deleted: 10*n - 6}}
-		return Position{TopicID: "topic", Offsets: []Offset{{Epoch: -1}, {Epoch: -1}, end}, Gaps: []Gap{{2, 0, 4}, {2, 10, 14}}[:n], Missing: 4 * n,
+		return Position{TopicID: "topic", Offsets: []Offset{{Epoch: -1}, {Epoch: -1}, end}, Gaps: []Gap{{2, 0, 4, 0}, {2, 10, 14, 0}}[:n], Missing: 4 * n,
 			ErrorRows: n, KeyFormats: []tabledata.KeyFormat{{Shape: "a"}, {Shape: "b"}}[:n]}
 	}
 	for n := range int64(2) {

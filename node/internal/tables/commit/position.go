@@ -88,7 +88,13 @@ type Gap struct {
 	Partition int32 `json:"partition"`
 	From      int64 `json:"from"`
 	To        int64 `json:"to"`
+	// Removed, unless it is 0, counts the offsets of the range that compaction had removed. The table has the others.
+	// It exists from feature level 13 on.
+	Removed int64 `json:"removed,omitempty"`
 }
+
+// Offsets counts the offsets that the table lacks.
+func (g Gap) Offsets() int64 { return cmp.Or(g.Removed, g.To-g.From) }
 
 // Position is the prefix of a topic that a snapshot holds.
 type Position struct {
@@ -177,7 +183,7 @@ func (p *Position) add(r Range) error {
 		}
 		g.Partition, next = r.Partition, g.To
 		p.Gaps = append(p.Gaps, g)
-		p.Missing += g.To - g.From
+		p.Missing += g.Offsets()
 	}
 	p.Truncated = cmp.Or(r.Truncated, p.Truncated)
 	p.Identity, p.WrongDelete = cmp.Or(r.Identity, p.Identity), cmp.Or(p.WrongDelete, r.WrongDelete)

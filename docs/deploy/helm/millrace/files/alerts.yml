@@ -465,9 +465,9 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Retention is about to delete records that the table of {{ $labels.topic }} lacks"
+          summary: "Retention or compaction is about to remove records that the table of {{ $labels.topic }} lacks"
           kind: table-near-retention
-          action: "Raise the topic's retention.ms, retention.bytes or table.retention.hold.bytes, or free disk space, until the table has caught up."
+          action: "Raise the topic's table.retention.hold.bytes or retention, or free disk space, until the table has caught up."
       - alert: MillraceTableGap
         expr: delta(millrace_table_missing_records[15m]) > 0
         labels: {severity: warning}
