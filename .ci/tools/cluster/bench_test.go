@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"runtime"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -72,8 +73,8 @@ type scoped struct {
 func (s *scoped) Cleanup(f func()) { s.cleanups = append(s.cleanups, f) }
 
 func (s *scoped) end() {
-	for i := len(s.cleanups) - 1; i >= 0; i-- {
-		s.cleanups[i]()
+	for _, v := range slices.Backward(s.cleanups) {
+		v()
 	}
 }
 

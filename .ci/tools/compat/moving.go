@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 )
 
@@ -117,9 +118,7 @@ func (v *mover) next() (done bool, err error) {
 		return false, nil
 	}
 	sum := int64(0)
-	for p, end := range ends {
-		v.at[p] = end
-	}
+	maps.Copy(v.at, ends)
 	for _, at := range v.at {
 		sum += at
 	}
