@@ -35,9 +35,12 @@ func (l *lister) typeString(t types.Type) string {
 		return "map[" + l.typeString(t.Key()) + "]" + l.typeString(t.Elem())
 	case *types.Signature:
 		return "func" + l.signature(t)
-	default:
-		return types.TypeString(t, types.RelativeTo(l.pkg))
+	case *types.Interface:
+		if t.Empty() {
+			return "any"
+		}
 	}
+	return types.TypeString(types.Unalias(t), types.RelativeTo(l.pkg))
 }
 
 func (l *lister) signature(s *types.Signature) string {
