@@ -41,6 +41,7 @@ var actionCases = map[*health.Kind]func(*operator){
 	health.MirrorForwarding:    grantWriteAtSource,
 	health.TablePaused:         rebuildPausedTable,
 	health.ApplyFailed:         applyCorrectedFile,
+	health.UnknownPartitions:   moveUnknownPartition,
 	health.TableGap:            acceptTableGap,
 
 	health.MirrorForwardingSlow:   grantWriteAtSource,
