@@ -94,7 +94,7 @@ var importRules = map[string][]string{
 	// The broker: core imports no feature, and a feature only the features that its constructor takes.
 	"node/internal/holdgrant":    {"node/access", "node/catalog", "node/ordered"},
 	"node/internal/core":         feature("node/internal/clientusage", "node/internal/holdgrant", "node/statememory", "node/internal/batchorder", "node/datadir", "node/retrying", "node/coordinator", "node/login", "node/balance", "node/quota", "wal", "net..."),
-	"node/internal/groups":       feature("node/internal/holdgrant", "node/statememory", "node/coordinator", "node/group...", "node/share", "node/topology"),
+	"node/internal/groups":       feature("node/internal/holdgrant", "node/statememory", "node/coordinator", "node/group...", "node/share", "node/topology", "internal/base/human"),
 	"node/internal/transactions": feature("node/statememory", "node/internal/groups", "node/coordinator", "node/group", "node/txn"),
 	"node/internal/admission":    feature(),
 	"node/internal/records":      feature("node/internal/admission", "node/internal/clientusage", "node/internal/batchorder", "node/internal/routelimit", "node/internal/transactions", "node/internal/schemalog", "node/schemas", "node/txn", "net/server"),

@@ -52,6 +52,23 @@ type produceOptions struct {
 // lineBytesMax limits an input line, far above any broker's default record size.
 const lineBytesMax = 64 << 20
 
+const produceHelp = "Write records to a topic: one per VALUE, or else one per line of standard input or --file. The command exits when all " +
+	"records are acknowledged, and fails if any is not.\n\n" +
+	"A file is validated before anything is written, and may be UTF-8 or UTF-16. " +
+	"Lines end in LF or CRLF. Input whose lines end in CR alone is refused, and so is binary data that ends " +
+	"in CR, unless all lines of a file do. --keep-cr makes every CR a part of its record, " +
+	"and --whole keeps every byte.\n\n" +
+	"With --key-delimiter, empty lines are skipped. A key that is a JSON object or array may contain the " +
+	"delimiter; one in quotes that contains it is refused, unless --key-schema is given.\n\n" +
+	"With --format json, empty lines are skipped, and a record that names a partition goes to it. --partition overrides that; " +
+	"--partition -1 distributes the records anew. " +
+	"Each line needs a value, which is null for a tombstone. " +
+	"A timestamp is a date with a time, or Unix milliseconds. A record is refused if the destination's " +
+	"schema does not decode it to its keyDecoded and valueDecoded.\n\n" +
+	"With --schema, each value is JSON, and is written in a schema's encoding with its id; empty lines are skipped. Alone, the flag " +
+	"means the latest version of the subject TOPIC-value. It can name a SUBJECT[:VERSION], an id, or a file, which is registered " +
+	"under TOPIC-value."
+
 // ProduceCommand returns `millrace produce`.
 func ProduceCommand(s *cli.Session) *cobra.Command {
 	var o produceOptions
@@ -59,22 +76,7 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 		Use:        "produce TOPIC[:PARTITION] [VALUE...]",
 		SuggestFor: []string{"write", "send", "publish", "producer"},
 		Short:      "Write records from the arguments, or one per input line",
-		Long: "Write records to a topic: one per VALUE, or else one per line of standard input or --file. The command exits when all " +
-			"records are acknowledged, and fails if any is not.\n\n" +
-			"A file is validated before anything is written, and may be UTF-8 or UTF-16. " +
-			"Lines end in LF or CRLF. Input whose lines end in CR alone is refused, and so is binary data that ends " +
-			"in CR, unless all lines of a file do. --keep-cr makes every CR a part of its record, " +
-			"and --whole keeps every byte.\n\n" +
-			"With --key-delimiter, empty lines are skipped. A key that is a JSON object or array may contain the " +
-			"delimiter; one in quotes that contains it is refused, unless --key-schema is given.\n\n" +
-			"With --format json, empty lines are skipped, and a record that names a partition goes to it. --partition overrides that; " +
-			"--partition -1 distributes the records anew. " +
-			"Each line needs a value, which is null for a tombstone. " +
-			"A timestamp is a date with a time, or Unix milliseconds. A record is refused if the destination's " +
-			"schema does not decode it to its keyDecoded and valueDecoded.\n\n" +
-			"With --schema, each value is JSON, and is written in a schema's encoding with its id; empty lines are skipped. Alone, the flag " +
-			"means the latest version of the subject TOPIC-value. It can name a SUBJECT[:VERSION], an id, or a file, which is registered " +
-			"under TOPIC-value.",
+		Long:       produceHelp,
 		Example: "  millrace produce orders 'first record'\n" +
 			"  millrace produce orders --schema '{\"id\": 7}'\n" +
 			"  millrace produce orders --key-delimiter : < lines\n" +
