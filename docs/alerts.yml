@@ -340,7 +340,7 @@ groups:
         annotations:
           summary: "Retention is about to remove unfinished records of share group {{ $labels.group }} in topic {{ $labels.topic }}"
           kind: queue-near-retention
-          action: "Add consumers, raise the topic's retention, or set the group's millrace.share.retention.hold.bytes; see `millrace queue describe {{ $labels.group }}`."
+          action: "Add consumers, raise the topic's retention, or raise the group's millrace.share.retention.hold.bytes; see `millrace queue describe {{ $labels.group }}`."
       - alert: MillraceQueueRecordsRemoved
         expr: increase(millrace_queue_removed_records_total[1h]) > 0
         for: 1m
@@ -348,7 +348,7 @@ groups:
         annotations:
           summary: "Retention or DeleteRecords has removed unfinished records of share group {{ $labels.group }} in topic {{ $labels.topic }}"
           kind: queue-records-removed
-          action: "Add consumers, raise the topic's retention, or set the group's millrace.share.retention.hold.bytes; the warning ends an hour after the last removal; see `millrace queue describe {{ $labels.group }}`."
+          action: "Add consumers, raise the topic's retention, or raise the group's millrace.share.retention.hold.bytes; the warning ends an hour after the last removal; see `millrace queue describe {{ $labels.group }}`."
       - alert: MillraceQueueLagGrowing # depends on the load
         # The medians ignore the moments at which a partition is reported by no leader, or by two.
         expr: >-

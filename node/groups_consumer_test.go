@@ -106,7 +106,7 @@ func TestConsumerGroupOfClients(t *testing.T) {
 	is("a static member has all", "Stable range [8]")
 	again()
 	members.Wait()
-	is("it keeps its place", "Stable range [8]")
+	is("it keeps its place", "Reconciling range [8]") // its epoch is -2 until it returns
 	for v, n := range got.values {
 		if n != 1 && v < "v30" {
 			t.Errorf("%s was consumed %d times", v, n)

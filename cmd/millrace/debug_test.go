@@ -92,7 +92,7 @@ func TestDebugBundleHasNoSecrets(t *testing.T) {
 		"--override", "ssl.keystore.password="+secret, "--override", "sasl.oauthbearer.jwks.endpoint.url=https://me:"+secret+"@127.0.0.1:1/keys?key="+secret)
 	at := "--brokers=" + b.Listen
 	millrace(secret, "user", "add", "alice", "--password-file", "-", at).wantError(t, 0)
-	millrace("", "config", "alter", "brokers", "--set", "my.plugin.key="+secret, at).wantError(t, 0)
+	millrace("", "config", "alter", "brokers", "--set", "my.plugin.key="+secret, "--allow-unknown", at).wantError(t, 0)
 	millrace("", "topic", "create", "orders", at).wantError(t, 0)
 	millrace("", "produce", "orders", "--key", secret, secret, at).wantError(t, 0)
 	millrace("", "group", "reset-offsets", "billing", "--topic", "orders", "--to-earliest", "--execute", at).wantError(t, 0)

@@ -81,14 +81,16 @@ func (l *lostWorld) load(h host.Host, what string, records int) error {
 	return nil
 }
 
-// lose crashes nodes 1 and 2, and waits until the catalog has fenced them.
+// lose crashes nodes 1 and 2, and waits until nodes 4 and 5, which the tests ask, know that they are fenced.
 func (l *lostWorld) lose(h host.Host) error {
 	l.crash(0, sim.Power)
 	l.crash(1, sim.Power)
 	return until(h, 20*time.Second, "two brokers are fenced", func() bool {
 		for _, n := range []int32{1, 2} {
-			if b, ok := l.sets[3].Catalog().Broker(n); !ok || !b.Fenced {
-				return false
+			for _, s := range l.sets[3:] {
+				if b, ok := s.Catalog().Broker(n); !ok || !b.Fenced {
+					return false
+				}
 			}
 		}
 		return true

@@ -113,8 +113,8 @@ func (d *deletions) check() error {
 	if d.first == "" {
 		return nil
 	}
-	return &cli.Failure{Exit: cli.ExitInconclusive, Message: "the output is incomplete: " + d.first,
-		Hint: "read faster, start at a later offset, or raise the topic's retention"}
+	return incomplete("the output is incomplete: "+d.first,
+		"read faster, start at a later offset, or raise the topic's retention")
 }
 
 // observeDeletions passes on those parts of a poll that the command is to print.

@@ -38,6 +38,11 @@ func (c *consumer) checkResult(ctx context.Context, partitions map[string][]int3
 	return cmp.Or(c.deletions.check(), c.checkTransactions())
 }
 
+// incomplete is the failure of a run whose output lacks records.
+func incomplete(message, hint string) error {
+	return &cli.Failure{Exit: cli.ExitInconclusive, Message: message, Hint: hint}
+}
+
 // checkIdle looks for other reasons for an idle timeout than that all records were read.
 func (c *consumer) checkIdle(ctx context.Context, partitions map[string][]int32) error {
 	if err := c.checkLeaders(partitions); err != nil {

@@ -84,6 +84,5 @@ func (c *consumer) checkTransactions() error {
 	}
 	first := slices.MinFunc(slices.Collect(maps.Keys(c.heldBack)), topicPartition.compare)
 	cause := browse.OpenTransaction(first.topic, first.partition, c.heldBack[first])
-	return &cli.Failure{Exit: cli.ExitInconclusive, Message: cause.Message,
-		Hint: cause.Hint + ", and --read-committed=false prints open and aborted records too"}
+	return incomplete(cause.Message, cause.Hint+", and --read-committed=false prints open and aborted records too")
 }

@@ -19,7 +19,7 @@ func verifyCommand(s *cli.Session) *cobra.Command {
 		Short: "Compare a table's rows with the log",
 		Long: "Compare the content of a table's rows with the committed records that the log still has. The brokers read both, " +
 			"including tiered records. The exit code is 1 if they differ, or a gap or warning is not acknowledged. " +
-			"It is 8 if nothing could be compared, or if the table lacks records and is paused, stopped or retrying.",
+			"The exit code is 8 if nothing could be compared, or if the table lacks records and is paused, stopped or retrying.",
 		Args:        cobra.ExactArgs(1),
 		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
