@@ -114,7 +114,8 @@ func TestProcedureEmptyDisk(t *testing.T) {
 	w.verify()
 }
 
-// TestProcedureForeignPartitions gives a broker the partitions of another cluster, and then those of another member.
+// TestProcedureForeignPartitions adds the partitions of another cluster to a broker's, then those of another member,
+// and then replaces them all.
 func TestProcedureForeignPartitions(t *testing.T) {
 	t.Parallel()
 	p := newProcedure(t)
@@ -138,10 +139,15 @@ func TestProcedureForeignPartitions(t *testing.T) {
 	eventually(t, "health warns of the unknown partitions", warns)
 	p.sh(`ssh broker1 'segment=$(grep -rl their-only-copy /var/lib/millrace/partitions) && mv "$(dirname "$segment")" saved'`)
 	eventually(t, "the warning ends", func() bool { return !warns() })
+	p.sh("millrace cluster health --wait --timeout 5m")
 
-	p.sh("ssh broker1 systemctl stop millrace")
-	copyToFirst(partitionsOf("broker2") + "/.owner")
-	p.awaitJournal("broker1", "has the partitions of another broker of this cluster")
+	p.sh("ssh broker1 systemctl stop millrace && ssh broker2 systemctl stop millrace")
+	copyToFirst(partitionsOf("broker2") + "/.")
+	p.awaitJournal("broker1", "has the partitions of another broker")
+
+	p.sh("ssh broker1 'systemctl stop millrace && rm -r journal /var/lib/millrace/partitions'")
+	copyToFirst(partitionsOf("other"))
+	p.awaitJournal("broker1", "has the partitions of another broker")
 }
 
 func TestProcedurePeerAddress(t *testing.T) {

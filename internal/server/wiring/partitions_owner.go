@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"millrace/internal/system/osfile"
@@ -11,27 +12,35 @@ import (
 	"millrace/node/host"
 )
 
-// ownerName is the file in partitionsDir that names its cluster and data directory. The brokers of one cluster give
-// their partition directories the same names, so recovery would truncate or delete those of another broker.
-const ownerName = ".owner"
+// ownerPrefix begins the name of an empty file in partitionsDir, which continues with the ids of the cluster and of the
+// data directory that the partitions belong to. Partitions that are copied in bring their own such file.
+const ownerPrefix = ".owner."
 
-func ownerText(of datadir.Identity) string { return fmt.Sprintln(of.ClusterID, of.Directory) }
+func clusterOwners(of datadir.Identity) string { return ownerPrefix + of.ClusterID + "." }
 
-// checkPartitionsOwner refuses a start on the partitions of another broker of the same cluster. Those of another
-// cluster have unknown topics, which the broker leaves alone.
+func ownerName(of datadir.Identity) string { return clusterOwners(of) + of.Directory.String() }
+
+// checkPartitionsOwner refuses a start on another broker's partitions, where this one would miss its own records and
+// leave new ones. Those of another cluster may lie beside its own, since it leaves unknown topics alone. Those of the
+// same cluster have known names, so recovery would truncate or delete them.
 func checkPartitionsOwner(dir string, d host.Disk) error {
-	path := filepath.Join(dir, partitionsDir, ownerName)
-	owner, readErr := os.ReadFile(path)
+	partitions := filepath.Join(dir, partitionsDir)
+	entries, listErr := os.ReadDir(partitions)
 	identity, metaErr := datadir.ReadMeta(d)
-	if readErr != nil || metaErr != nil { // there is nothing to compare, or the start reports the error
+	if listErr != nil || metaErr != nil { // there is nothing to compare, or the start reports the error
 		return nil
 	}
-	if !strings.HasPrefix(string(owner), identity.ClusterID+" ") || string(owner) == ownerText(identity) {
-		return nil
+	own := ownerName(identity)
+	hasOwn := slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Name() == own })
+	for _, e := range entries {
+		isOther := strings.HasPrefix(e.Name(), ownerPrefix) && e.Name() != own
+		if isOther && (!hasOwn || strings.HasPrefix(e.Name(), clusterOwners(identity))) {
+			return fmt.Errorf("%s has the partitions of another broker: mount the right volume; only if they are not "+
+				"needed, delete %s, after which this broker may delete or overwrite them (see docs/disks.md)",
+				partitions, filepath.Join(partitions, e.Name()))
+		}
 	}
-	return fmt.Errorf("%s has the partitions of another broker of this cluster: mount the right volume; only if they "+
-		"are not needed, delete %s, after which this broker deletes or overwrites them (see docs/disks.md)",
-		filepath.Dir(path), path)
+	return nil
 }
 
 // recordPartitionsOwner writes what checkPartitionsOwner expects, unless that exists.
@@ -40,9 +49,12 @@ func recordPartitionsOwner(dir string, d host.Disk) error {
 	if err != nil {
 		return err
 	}
-	path := filepath.Join(dir, partitionsDir, ownerName)
-	if owner, _ := os.ReadFile(path); string(owner) == ownerText(identity) { // an unreadable file is replaced
+	path := filepath.Join(dir, partitionsDir, ownerName(identity))
+	if exists(path) {
 		return nil
 	}
-	return osfile.ReplaceDurably(path, []byte(ownerText(identity)))
+	if err := os.WriteFile(path, nil, 0o644); err != nil {
+		return err
+	}
+	return osfile.SyncDir(filepath.Dir(path))
 }

@@ -58,8 +58,11 @@ func (k *Keeper) RemoveLeftovers(
 			continue
 		}
 		own := !k.recordsDrops() || path == shard.SparesDir || dropped[dir] || knows(topicOf(dir))
-		if !own && !k.isEmpty(path) {
-			unknown = append(unknown, dir)
+		if !own {
+			// This removes only an empty directory. Listing it would make the disk watch it, and fail once it is moved.
+			if k.o.Host.Disk.Remove(path) != nil {
+				unknown = append(unknown, dir)
+			}
 			continue
 		}
 		if err := partitions.RemoveDir(path); err != nil {
@@ -93,11 +96,6 @@ func (k *Keeper) partitionDirectories() (dirs []string, _ error) {
 func topicOf(dir string) catalog.ID {
 	id, _, _ := shard.ParseDirectory(dir)
 	return id.Topic
-}
-
-func (k *Keeper) isEmpty(path string) bool {
-	names, err := k.o.Host.Disk.List(path)
-	return err == nil && len(names) == 0
 }
 
 // readDropped returns the directories that the file droppedName lists.
