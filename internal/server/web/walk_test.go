@@ -94,6 +94,9 @@ func walkBody(pattern string) (body, contentType string, valid bool) {
 // request returns a function that sends a route's request, and whether its body is valid.
 func (w walk) request(pattern string) (send func(webtest.Client) webtest.Response, valid bool) {
 	method, path, _ := strings.Cut(pattern, " ")
+	if strings.Contains(path, "/broker") {
+		path = strings.Replace(path, "{name}", "log.retention.ms", 1)
+	}
 	path = regexp.MustCompile(`\{[^}]*\}`).ReplaceAllStringFunc(path, func(wildcard string) string {
 		if value, ok := w.values[wildcard]; ok {
 			return value

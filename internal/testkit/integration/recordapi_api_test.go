@@ -148,6 +148,7 @@ func testRefusals(t *testing.T, c *webtest.Cluster, k webtest.Client) {
 	k.Do("POST", "/t/small", "x", "Content-Encoding", "gzip").Want(415)
 	k.Do("POST", "/t/small/done?id=0:1", "").Want(400, "?group=")
 	postRecords(k, "/t/small", "\n").Want(400, "no record")
+	postRecords(k, "/t/small", `{"key":"M\udcfcller","value":"1"}`).Want(422, "half a surrogate pair")
 	wantHeader(t, k.Get("/t/small?from=latest").Want(200), "Next", "0:0,1:0")
 }
 
@@ -183,7 +184,6 @@ func testDuplex(t *testing.T, c *webtest.Cluster, k webtest.Client) {
 }
 
 func testConditions(t *testing.T, c *webtest.Cluster, k webtest.Client) {
-	postRecords(k, "/t/upload", `{"key":"M\udcfcller","value":"1"}`).Want(422, "half a surrogate pair")
 	c.Topic("account", 1)
 	c.Topic("accounts", 2)
 	wantHeader(t, k.Do("POST", "/t/account", "a", "If-Match", k.Get("/t/account").Header.Get("ETag")).Want(200), "ETag", `"1"`)

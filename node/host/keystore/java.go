@@ -3,18 +3,20 @@ package keystore
 import (
 	"bytes"
 	"cmp"
+	"crypto/sha1"
 	"crypto/x509"
 	"fmt"
+	"slices"
 
 	jks "github.com/pavlo-v-chernykh/keystore-go/v4"
 )
 
 func (s Source) readJKS(content []byte) (Store, error) {
 	store := jks.New(jks.WithOrderedAliases(), jks.WithCaseExactAliases())
-	// The password only protects the digest at the end, which Java does not check without one. The library has read all entries
-	// when it reports the mismatch.
-	err := store.Load(bytes.NewReader(content), jksPassword(s.Password))
-	if err != nil && (s.Password != "" || err.Error() != "got invalid digest") {
+	if s.Password == "" {
+		content = withEmptyPasswordDigest(content)
+	}
+	if err := store.Load(bytes.NewReader(content), jksPassword(s.Password)); err != nil {
 		return Store{}, errWrongPassword
 	}
 	var out Store
@@ -24,6 +26,15 @@ func (s Source) readJKS(content []byte) (Store, error) {
 		}
 	}
 	return out, nil
+}
+
+// withEmptyPasswordDigest replaces the digest at the end of a store with that of the empty password. The password
+// protects only that digest, which Java does not check without one, whereas the library always does.
+func withEmptyPasswordDigest(content []byte) []byte {
+	const salt = "Mighty Aphrodite" // a constant of the format
+	entries := content[:max(len(content)-sha1.Size, 0)]
+	digest := sha1.Sum(slices.Concat([]byte(salt), entries))
+	return slices.Concat(entries, digest[:])
 }
 
 func (s Source) readJKSEntry(store jks.KeyStore, alias string, out *Store) error {
