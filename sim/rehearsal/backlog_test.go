@@ -168,8 +168,22 @@ func (b *backlog) drive(warmUp, length time.Duration) (err error) {
 	return nil
 }
 
+// check judges the median of five seeds, because single ones differ by up to 0.06.
 func (c backlogCase) check(t *testing.T) {
+	var shares []float64
+	for seed := range uint64(5) {
+		shares = append(shares, c.share(t, seed+1))
+	}
+	slices.Sort(shares)
+	if median := shares[len(shares)/2]; median < c.minShare {
+		t.Errorf("got a median of %.3f of the volume's bandwidth, want at least %.2f", median, c.minShare)
+	}
+}
+
+// share returns the share of the volume's bandwidth that the records get.
+func (c backlogCase) share(t *testing.T, seed uint64) float64 {
 	p := DefaultPlan()
+	p.Seed = seed
 	p.Hardware, p.RoundTrip, p.Consumers = sim.Hardware{Profile: c.profile}, 200*time.Microsecond, 0
 	p.Batch, p.Rate = p.Record, 100*p.Record
 	limits, _ := p.Hardware.Resolve()
@@ -185,9 +199,7 @@ func (c backlogCase) check(t *testing.T) {
 	busy := func(w Work) float64 { return use[w].Busy.Seconds() / length.Seconds() }
 	t.Logf("%.2f of the bandwidth; the WAL has %.2f of the time, segments %.2f; the light client's p99 is %v",
 		share, busy(WorkWAL), busy(WorkSegments), report.Latency.P99)
-	if share < c.minShare {
-		t.Errorf("got %.2f of the volume's bandwidth, want at least %.2f", share, c.minShare)
-	}
+	return share
 }
 
 // TestBacklogUsesTheVolume runs the first case. With MILLRACE_TEST_CAPACITY=1 it runs all.

@@ -37,7 +37,6 @@ var textMatchers = map[string]string{
 	"internal/client/apply/load.go explainSyntax":          ownLibrary,
 	"internal/format/schema/protobuf/compile.go tolerated": ownLibrary,
 	"internal/format/schema/protobuf/compile.go explain":   ownLibrary,
-	"node/host/keystore/java.go readJKS":                   ownLibrary,
 	"node/host/keystore/pkcs12.go readPKCS12":              ownLibrary,
 	"node/host/keystore/pkcs12.go readLegacy":              ownLibrary,
 }
