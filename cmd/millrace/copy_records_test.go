@@ -179,9 +179,25 @@ func TestGroupResumesAfterDeletedRecords(t *testing.T) {
 	b.must(t, "produce t a b c", "consume t --group g --from-beginning --count 1",
 		"topic delete-records t:0 --yes --before 2")
 	r := b.ask("consume t --group g --count 1 --timeout 5m")
-	if r.code != cli.ExitOK || r.out != "c\n" || !strings.Contains(r.err, "offsets 1 to 1 of t-0 were deleted") {
-		t.Errorf("got %+v, want the record that is left, and a warning", r)
+	if r.code != cli.ExitInconclusive || r.out != "c\n" || !strings.Contains(r.err, "offsets 1 to 1 of t-0 were deleted") {
+		t.Errorf("got %+v, want the record that is left, and a failure", r)
 	}
+	for _, flags := range []string{"-o 1 --until-end", "-o 0 --count 1"} {
+		if r := b.ask("consume t " + flags); r.code != cli.ExitInconclusive || r.out != "c\n" {
+			t.Errorf("%s: got %+v, want the record that is left, and a failure", flags, r)
+		}
+	}
+	for _, start := range []string{"-o 2", "-o -3", "--from-beginning"} {
+		b.ask("consume t --until-end "+start).want(t, cli.ExitOK, "c\n")
+	}
+
+	b.must(t, "produce t d", "topic delete-records t:0 --yes --before 4")
+	b.ask("consume t -o 3 --until-end").wantError(t, cli.ExitInconclusive, "offsets 3 to 3")
+	eventually(t, "the group has joined within its timeout, and reports the deletion", func() bool {
+		return b.ask("consume t --group g --timeout 1s").code == cli.ExitInconclusive
+	})
+	b.must(t, "produce t e")
+	b.ask("consume t --group g --count 1 --timeout 5m").want(t, cli.ExitOK, "e\n")
 }
 
 func TestTimestampsInMicrosecondsAreKept(t *testing.T) {

@@ -55,7 +55,12 @@ func describeDestination(ctx context.Context, k admin.Client, topic string) *des
 	}
 	d.described = true
 	d.expiry = ExpiryOf(described[0], time.Now())
-	for _, c := range described[0].Configs {
+	d.setConfigs(described[0].Configs)
+	return d
+}
+
+func (d *destination) setConfigs(configs []kadm.Config) {
+	for _, c := range configs {
 		switch c.Key {
 		case "cleanup.policy":
 			d.compacted = strings.Contains(c.MaybeValue(), "compact")
@@ -69,7 +74,6 @@ func describeDestination(ctx context.Context, k admin.Client, topic string) *des
 			}
 		}
 	}
-	return d
 }
 
 // mayReplaceKeys reports whether a record replaces the earlier ones of its key, or whether that is unknown.

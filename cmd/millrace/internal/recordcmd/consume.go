@@ -37,6 +37,8 @@ type consumeOptions struct {
 	print          printOptions
 	decode         decodeOptions
 	search         searchOptions
+	// needsCommittedGroup means that the client config asks for committed records, which the share group decides.
+	needsCommittedGroup bool
 }
 
 const consumeHelp = "Read records from topics and print them until interrupted, or until --count, --until-end or --timeout ends the command. " +
@@ -49,7 +51,8 @@ const consumeHelp = "Read records from topics and print them until interrupted, 
 	"and accepts each record after it was written to the output. " +
 	"Except with --share-group, the exit code is 8 if the output is incomplete: " +
 	"if --timeout passes while a partition has no leader or before --until-end has read everything, " +
-	"if records are deleted before they are read, or if an open transaction holds records back. " +
+	"if records are deleted before they are read, also those at --offset or at a group's committed offset, " +
+	"or if an open transaction holds records back. " +
 	"--until-end waits 3 seconds for open transactions, or longer with --timeout. " +
 	"It exits with 130 if it is interrupted before its end. " +
 	"If offsets must be looked up, as for --until-end, " +
@@ -190,6 +193,9 @@ func consume(ctx context.Context, s *cli.Session, o consumeOptions) error {
 	partitions, err := c.resolvePartitions(lookupCtx, kadm.NewClient(contact))
 	if err == nil && o.shareGroup != "" {
 		err = checkShareGroup(lookupCtx, admin.NewClient(contact, s.ConnectLimit()), o.shareGroup, o.topics)
+	}
+	if err == nil && o.needsCommittedGroup {
+		err = checkShareIsolation(lookupCtx, admin.NewClient(contact, s.ConnectLimit()), o.shareGroup)
 	}
 	cancel()
 	if err == nil && o.untilEnd && o.committed {

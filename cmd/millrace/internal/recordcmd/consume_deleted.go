@@ -37,10 +37,8 @@ type deletions struct {
 // position is how far a partition was read.
 type position struct {
 	next int64
-	// end is the partition's end offset as of the last fetch.
+	// end is the partition's end offset as of the last fetch with records, or 0 before that.
 	end int64
-	// inherited means that next is a group's committed offset. A deletion may then have preceded this run.
-	inherited bool
 }
 
 // expect sets the next offset of a partition.
@@ -59,7 +57,7 @@ func (d *deletions) inherit(_ context.Context, _ *kgo.Client, committed *kmsg.Of
 			at := topicPartition{t.Topic, p.Partition}
 			delete(d.positions, at)
 			if p.Offset >= 0 {
-				d.positions[at] = position{next: p.Offset, inherited: true}
+				d.positions[at] = position{next: p.Offset}
 			}
 		}
 	}
@@ -89,17 +87,15 @@ func (d *deletions) resume(topic string, partition int32, logStart int64) {
 	text := fmt.Sprintf("offsets %d to %d of %s-%d were deleted before they were read",
 		at.next, logStart-1, topic, partition)
 	cli.Printf(d.s.Err, "warning: %s\n", text)
-	if !at.inherited {
-		d.first = cmp.Or(d.first, text)
-	}
+	d.first = cmp.Or(d.first, text)
 }
 
-// behind returns the partitions that had more records at their last fetch.
+// behind returns the partitions that had more records at their last fetch, or have returned none.
 func (d *deletions) behind() (list []topicPartition) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for partition, at := range d.positions {
-		if at.next < at.end {
+		if at.next < at.end || at.end == 0 {
 			list = append(list, partition)
 		}
 	}
@@ -146,6 +142,11 @@ func (c *consumer) findDeletions(ctx context.Context) error {
 			return fmt.Errorf("listing start offsets: %w", cmp.Or(listErr, err))
 		}
 		c.deletions.resume(at.topic, at.partition, start)
+		if committed := assigned[at.topic][at.partition]; c.o.group != "" && committed.Offset < start {
+			// The group moves on, so that its next run does not fail for the same records.
+			next := kgo.EpochOffset{Epoch: committed.Epoch, Offset: start}
+			c.client.MarkCommitOffsets(map[string]map[int32]kgo.EpochOffset{at.topic: {at.partition: next}})
+		}
 	}
 	return nil
 }

@@ -73,6 +73,29 @@ func checkShareGroup(ctx context.Context, k admin.Client, name string, topics []
 	return nil
 }
 
+// checkShareIsolation fails unless the group is known to deliver only committed records.
+func checkShareIsolation(ctx context.Context, k admin.Client, name string) error {
+	group, err := admin.ParseConfigResource([]string{"group", name})
+	if err != nil {
+		return err
+	}
+	configs, err := k.DescribeConfigs(ctx, group, []string{admin.QueueIsolationConfig})
+	const asked = "the client config has isolation.level=read_committed, but "
+	const ignore = "--read-committed=false leaves the choice to the group"
+	if err != nil {
+		return fmt.Errorf(asked+"the share group's own level cannot be read (%s): %w", ignore, err)
+	}
+	if len(configs) == 1 && configs[0].Value != nil && *configs[0].Value == "read_committed" {
+		return nil
+	}
+	return &cli.Failure{
+		Exit:    cli.ExitUsage,
+		Message: asked + "share group " + human.OneLine(name) + " also delivers aborted records",
+		Hint: "run `millrace config alter group " + human.ShellArgument(name, "GROUP") +
+			" --set share.isolation.level=read_committed`; " + ignore,
+	}
+}
+
 // isEmpty reports whether a topic is known to have no records.
 func isEmpty(ctx context.Context, k admin.Client, topic string) bool {
 	starts, startErr := k.Admin.ListStartOffsets(ctx, topic)

@@ -71,6 +71,10 @@ func (c *consumer) resolveOffsets(ctx context.Context, a *kadm.Client, partition
 			}
 			from := c.o.beginAt(at[0], at[1], at[2])
 			c.begin[topic][p] = from
+			if asked, err := strconv.ParseInt(c.o.offset, 10, 64); err == nil && asked >= 0 && asked < at[0] {
+				c.deletions.expect(topic, p, asked)
+				c.deletions.resume(topic, p, at[0])
+			}
 			if c.o.untilEnd && at[1] > from {
 				if c.ends[topic] == nil {
 					c.ends[topic] = map[int32]int64{}

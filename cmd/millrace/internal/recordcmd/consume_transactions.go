@@ -16,17 +16,22 @@ import (
 // resolveIsolation decides whether only committed records are read, unless --read-committed has. The formats made for
 // copies default to that, because produce would commit an aborted record. A share group has a config for it.
 func (o *consumeOptions) resolveIsolation(s *cli.Session) error {
-	if o.committedGiven || o.shareGroup != "" {
+	if o.committedGiven {
 		return nil
 	}
 	if err := s.Resolve(); err != nil {
 		return err
 	}
-	committed, err := s.Config.ReadCommitted(slices.Contains([]string{"json", "hex", "base64"}, o.print.format))
+	forCopies := slices.Contains([]string{"json", "hex", "base64"}, o.print.format)
+	committed, err := s.Config.ReadCommitted(forCopies && o.shareGroup == "")
 	if err != nil {
 		return &cli.Failure{Exit: cli.ExitUsage, Message: s.ConfigFile + ": " + err.Error()}
 	}
-	o.committed = committed
+	if o.shareGroup != "" {
+		o.needsCommittedGroup = committed
+	} else {
+		o.committed = committed
+	}
 	return nil
 }
 

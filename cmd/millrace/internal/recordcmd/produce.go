@@ -15,6 +15,7 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/base/human"
+	"millrace/internal/client/recopy"
 	"millrace/internal/format/serde"
 )
 
@@ -47,6 +48,9 @@ type produceOptions struct {
 	lineEnds      lineEnds
 	expiry        *expiryCheck
 	acceptExpired bool
+	// newer is nil unless the records can replace newer values.
+	newer        *recopy.NewerValues
+	replaceNewer bool
 }
 
 // lineBytesMax limits an input line, far above any broker's default record size.
@@ -64,7 +68,9 @@ const produceHelp = "Write records to a topic: one per VALUE, or else one per li
 	"--partition -1 distributes the records anew. " +
 	"Each line needs a value, which is null for a tombstone. " +
 	"A timestamp is a date with a time, or Unix milliseconds. A record is refused if the destination's " +
-	"schema does not decode it to its keyDecoded and valueDecoded.\n\n" +
+	"schema does not decode it to its keyDecoded and valueDecoded. " +
+	"In a compacted topic or one with an upsert table, lines with timestamps are refused if they would replace " +
+	"a newer value or tombstone of their key.\n\n" +
 	"With --schema, each value is JSON, and is written in a schema's encoding with its id; empty lines are skipped. Alone, the flag " +
 	"means the latest version of the subject TOPIC-value. It can name a SUBJECT[:VERSION], an id, or a file, which is registered " +
 	"under TOPIC-value."
@@ -119,6 +125,7 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 		"(0: now, or the one in the JSON)")
 	cli.AcceptTime(f.Lookup("timestamp"))
 	f.BoolVar(&o.acceptExpired, "accept-expired", false, "also write records that are older than the topic's retention")
+	f.BoolVar(&o.replaceNewer, replaceNewerFlag, false, "let JSON records replace newer values of their keys")
 	f.Int64Var(&o.expect, "expect", 0, "write all records as one batch, and only if the partition's next offset is this `offset`")
 	f.BoolVar(&o.whole, "whole", false, "write the whole input as one record instead of one per line")
 	f.BoolVar(&o.lineEnds.keepCR, "keep-cr", false, "end lines only at LF, and keep carriage returns in the records")
@@ -198,8 +205,13 @@ func (o *produceOptions) record(line []byte) (*kgo.Record, error) {
 	if err != nil {
 		return nil, err
 	}
+	return r, o.complete(r)
+}
+
+// complete applies the flags to a parsed record.
+func (o *produceOptions) complete(r *kgo.Record) error {
 	if err := o.place(r); err != nil {
-		return nil, err
+		return err
 	}
 	if o.timestamp != 0 {
 		r.Timestamp = time.UnixMilli(o.timestamp)
@@ -207,19 +219,19 @@ func (o *produceOptions) record(line []byte) (*kgo.Record, error) {
 		r.Timestamp = time.Now().Add(o.delay)
 	}
 	if err := o.expiry.check(r.Timestamp); err != nil {
-		return nil, err
+		return err
 	}
 	if o.emptyNull && len(r.Value) == 0 {
 		r.Value = nil
 	}
 	if err := o.schemas.encode(r); err != nil {
-		return nil, err
+		return err
 	}
 	pairs, err := cli.ParsePairs("--header", o.headers)
 	for _, p := range pairs {
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: p.Name, Value: []byte(p.Value)})
 	}
-	return r, err
+	return err
 }
 
 // parse takes the key and the value from a line.
@@ -249,13 +261,14 @@ func (o *produceOptions) parse(line []byte) (*kgo.Record, error) {
 	return &kgo.Record{Key: key, Value: value}, err
 }
 
-// loadLimits handles the warning about the topic's retention, and returns its largest batch size.
+// loadLimits prepares the checks that depend on the topic's configs, and returns its largest batch size.
 func (o *produceOptions) loadLimits(ctx context.Context, s *cli.Session) (int32, error) {
 	topic, err := describeTopic(ctx, s, o.topic)
 	if err != nil {
 		return 0, err
 	}
 	o.expiry = newExpiryCheck(ctx, s, o, topic)
+	o.newer = newNewerValues(s, o, topic)
 	return maxBatchBytes(topic), nil
 }
 
@@ -282,7 +295,8 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 	if err != nil {
 		return err
 	}
-	defer input.close() //nolint:errcheck // it was only read
+	defer input.close()            //nolint:errcheck // it was only read
+	o.holdOlder(ctx, s, input)
 	c, err := s.Connect(ctx, append(opts, kgo.ProducerBatchMaxBytes(largest))...)
 	if err != nil {
 		return err

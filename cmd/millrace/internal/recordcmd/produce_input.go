@@ -110,10 +110,13 @@ func (o *produceOptions) checkFile(ctx context.Context, file *os.File, largest i
 				return refuse(survey.doubtful, errBinaryCR)
 			}
 			o.lineEnds.crlf = true
+			if err := o.checkNewer(); err != nil {
+				return &cli.Failure{Exit: cli.ExitFailed, Message: err.Error(), Hint: "nothing was written"}
+			}
 			return nil
 		}
 		if err == nil {
-			err = o.checkLine(survey.add(&o.lineEnds, line), largest)
+			err = o.checkLine(ctx, survey.add(&o.lineEnds, line), largest)
 		}
 		if err != nil {
 			return refuse(number, err)
@@ -123,11 +126,11 @@ func (o *produceOptions) checkFile(ctx context.Context, file *os.File, largest i
 }
 
 // checkLine checks that a line parses, and fits the topic's size limit.
-func (o *produceOptions) checkLine(line []byte, largest int32) error {
+func (o *produceOptions) checkLine(ctx context.Context, line []byte, largest int32) error {
 	if o.skips(line) {
 		return nil
 	}
-	r, err := o.record(line)
+	r, err := o.comparedRecord(ctx, line)
 	if err != nil {
 		return err
 	}

@@ -71,6 +71,12 @@ func (c *schemaCheck) verify(r *kgo.Record, part serde.Part, source sourceView) 
 			"save the records with access to their registry", part)
 	case source.matches(here):
 		return nil
+	case source.matchesAvroJSON(here):
+		if !hidesLogicalType(here) {
+			return nil
+		}
+		problem = fmt.Sprintf("with which the destination reads %.200s, but %.200s does not show that logical type: "+
+			"save the records without --avro-json, or %s", here.JSON, source.decoded, importFirst)
 	default:
 		problem = fmt.Sprintf("with which the destination reads %.200s instead of %.200s: %s",
 			here.JSON, source.decoded, importFirst)
@@ -82,14 +88,19 @@ func (c *schemaCheck) verify(r *kgo.Record, part serde.Part, source sourceView) 
 
 const allowMismatchFlag = "allow-schema-mismatch"
 
-// matches reports whether the destination's view is the source's, which may be in Avro's JSON encoding.
+// matches reports whether the destination's view is the source's.
 func (v sourceView) matches(here serde.Decoded) bool {
-	if here.Message != v.message {
-		return false
-	}
-	if serde.SameRoundedJSON(here.JSON, v.decoded) {
-		return true
-	}
+	return here.Message == v.message && serde.SameRoundedJSON(here.JSON, v.decoded)
+}
+
+// matchesAvroJSON is matches for a source's view in Avro's JSON encoding.
+func (v sourceView) matchesAvroJSON(here serde.Decoded) bool {
 	tagged, err := here.Schema.DecodeFrame(here.Frame, schema.Options{AvroJSON: true})
-	return err == nil && serde.SameRoundedJSON(tagged.JSON, v.decoded)
+	return err == nil && v.matches(tagged)
+}
+
+// hidesLogicalType reports whether other meanings of the bytes would be equal in Avro's JSON encoding.
+func hidesLogicalType(here serde.Decoded) bool {
+	tagged, err := here.Schema.DecodeFrame(here.Frame, schema.Options{AvroJSON: true})
+	return err != nil || serde.HidesLogicalType(tagged.JSON, here.JSON)
 }

@@ -96,7 +96,7 @@ func (w *writer) readAhead(items chan<- *item, resume, stop <-chan struct{}) {
 
 // upload writes the lines of the body, and responds with a line for each, in order.
 func (w *writer) upload() error {
-	out := &outcomes{w: w.w, control: http.NewResponseController(w.w)}
+	out := &outcomes{w: w.w, control: http.NewResponseController(w.w), whole: !w.ProtoAtLeast(1, 1)}
 	_ = out.control.EnableFullDuplex() // HTTP/2 needs none
 	items, resume, stop := make(chan *item, batchRecords), make(chan struct{}, 1), make(chan struct{})
 	go w.readAhead(items, resume, stop)
@@ -112,7 +112,11 @@ func (w *writer) upload() error {
 		return invalid("the body has no record")
 	}
 	if !complete {
-		out.add(&item{number: out.last + 1, err: refuse(http.StatusServiceUnavailable, "the upload ends after a failure; nothing from this line on was written")})
+		status, cause := http.StatusServiceUnavailable, "the upload ends after a failure"
+		if out.packed.isFull() {
+			status, cause = http.StatusRequestEntityTooLarge, "an upload of more records needs HTTP/1.1"
+		}
+		out.add(&item{number: out.last + 1, err: refuse(status, "%s; nothing from this line on was written", cause)})
 	}
 	out.finish(complete && !out.cutOff)
 	return nil
@@ -147,6 +151,14 @@ func (w *writer) writeItems(items <-chan *item, resume chan<- struct{}, out *out
 		switch {
 		case !healthy:
 			return false
+		case out.whole:
+			if len(out.buffer) >= heldBytes {
+				out.packed.add(out.buffer)
+				out.buffer = out.buffer[:0]
+			}
+			if out.packed.isFull() {
+				return false
+			}
 		case out.streaming || len(out.buffer) >= heldBytes:
 			impatient = nil
 			if out.flush() != nil {
@@ -165,6 +177,9 @@ type outcomes struct {
 	w       http.ResponseWriter
 	control *http.ResponseController
 	buffer  []byte
+	// whole holds the response back to its end, for HTTP/1.0. packed then has the lines before those of buffer.
+	whole  bool
+	packed packedLines
 	// streaming ends the holding back. begun is set once the status has been sent.
 	streaming, begun bool
 	// refused means that the status reports a failure.
@@ -194,6 +209,9 @@ func (o *outcomes) write() error {
 			o.firstFailure.setRetryAfter(h)
 			o.w.WriteHeader(o.firstFailure.Status)
 		}
+	}
+	if err := o.packed.writeTo(o.w); err != nil {
+		return err
 	}
 	_, err := o.w.Write(o.buffer)
 	o.buffer = nil

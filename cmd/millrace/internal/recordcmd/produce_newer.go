@@ -1,0 +1,127 @@
+package recordcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/client/admin"
+	"millrace/internal/client/recopy"
+)
+
+const (
+	replaceNewerFlag = "replace-newer"
+	// heldBytesMax limits the lines of a pipe that wait for a later line of their key.
+	heldBytesMax = 256 << 20
+	// heldNoteDelay is how long lines wait before the user is told, since a pipe may never end.
+	heldNoteDelay = 5 * time.Second
+)
+
+// newNewerValues returns the check that keeps a copy from undoing later writes, or nil if none is needed.
+func newNewerValues(s *cli.Session, o *produceOptions, topic kadm.ResourceConfig) *recopy.NewerValues {
+	if o.format != "json" || o.replaceNewer {
+		return nil
+	}
+	return recopy.NewNewerValues(topic, func(ctx context.Context) (admin.Client, error) {
+		c, err := s.Connect(ctx)
+		if err != nil {
+			return admin.Client{}, err
+		}
+		return admin.NewClient(c, o.timeout), nil
+	})
+}
+
+// comparedRecord builds a record from one line, and passes it to the check for newer values.
+func (o *produceOptions) comparedRecord(ctx context.Context, line []byte) (*kgo.Record, error) {
+	r, err := o.parse(line)
+	if err != nil {
+		return nil, err
+	}
+	written := r.Timestamp // --timestamp does not make a copied value newer
+	if err := o.complete(r); err != nil || o.newer == nil {
+		return r, err
+	}
+	if err := o.newer.Add(ctx, r, written); err != nil {
+		return nil, uncomparedError{err}
+	}
+	return r, nil
+}
+
+// uncomparedError means that a valid record could not be compared with the topic.
+type uncomparedError struct{ error }
+
+func (e uncomparedError) Error() string {
+	return e.error.Error() + "; --" + replaceNewerFlag + " writes the records unchecked"
+}
+
+// checkNewer fails if the input would replace a newer value by ending here.
+func (o *produceOptions) checkNewer() error {
+	if o.newer == nil || !o.newer.Replaces() {
+		return nil
+	}
+	return fmt.Errorf("%s; --%s accepts that", o.newer.Risk(), replaceNewerFlag)
+}
+
+// holdOlder guards an input that cannot be read twice. From a line that is older than its key's value in the topic, it
+// holds the lines back until later ones have made up for that, as they do when a copy is repeated.
+func (o *produceOptions) holdOlder(ctx context.Context, s *cli.Session, input *recordInput) {
+	if o.newer == nil || o.text { // checkFile has compared a file
+		return
+	}
+	next := input.next
+	var held [][]byte
+	input.next = func() (line []byte, err error) {
+		if len(held) == 0 {
+			if o.newer.IsTopicEmpty() {
+				return next()
+			}
+			if held, err = o.readUntilHarmless(ctx, s, next); err != nil {
+				return nil, err
+			}
+		}
+		line, held[0] = held[0], nil
+		held = held[1:]
+		return line, nil
+	}
+}
+
+// readUntilHarmless returns the fewest lines after which no newer value is replaced.
+func (o *produceOptions) readUntilHarmless(
+	ctx context.Context, s *cli.Session, next func() ([]byte, error),
+) (lines [][]byte, _ error) {
+	for size := 0; size < heldBytesMax; {
+		line, err := next()
+		if errors.Is(err, io.EOF) && len(lines) > 0 {
+			return nil, o.checkNewer()
+		}
+		if err != nil {
+			return nil, err
+		}
+		if !o.skips(line) {
+			_, err = o.comparedRecord(ctx, line)
+		}
+		if _, uncompared := errors.AsType[uncomparedError](err); uncompared {
+			return nil, err
+		}
+		if err != nil && len(lines) > 0 {
+			return nil, fmt.Errorf("%w; a later line is invalid: %w", o.checkNewer(), err)
+		}
+		lines = append(lines, line)
+		size += len(line) + 32 // with its entry in lines
+		if !o.newer.Replaces() {
+			return lines, nil // the caller reports an invalid line, with its number
+		}
+		if len(lines) == 1 {
+			risk := o.checkNewer()
+			note := time.AfterFunc(heldNoteDelay, func() { s.Note("waiting for the rest of the input: %v", risk) })
+			defer note.Stop()
+		}
+	}
+	return nil, fmt.Errorf("%w, and --file checks an input of this size to its end", o.checkNewer())
+}
