@@ -80,6 +80,49 @@ func TestValuesOfUncertainOrderAreReplacedOnlyWithConsent(t *testing.T) {
 	}
 }
 
+func TestKeysInOtherPartitionsNeedConsent(t *testing.T) {
+	t.Parallel()
+	from, to := failedOver(t, "-p 1 -c cleanup.policy=compact")
+	from.must(t, "produce orders -k other lost")
+	to.must(t, "topic alter orders -p 3 --yes", "produce orders --partition 1 -k key newer",
+		"mirror fetch-late m", "mirror restore m")
+	from.produceAt(t, 30, "key", "late")
+	to.must(t, "mirror fetch-late m")
+	accepted := to.consentTo(t, "mirror restore m --yes", "1 key in other partitions", `"key"`)
+	to.ask(readCommitted+" --partition 0").want(t, cli.ExitOK, "first\nlost\n")
+	from.must(t, "topic alter orders -p 3 --yes")
+	to.consentTo(t, "mirror copy-back m --yes", "orders:1", "1 key in other partitions")
+	to.must(t, accepted)
+	to.ask(readCommitted+" --partition 0").want(t, cli.ExitOK, "first\nlost\nlate\n")
+}
+
+func TestRestoreStopsAtAKeyThatMovesAfterItsPlan(t *testing.T) {
+	t.Parallel()
+	from, to := failedOver(t, "-p 1 -c cleanup.policy=compact,delete")
+	from.must(t, fmt.Sprint("produce orders -k new stale --timestamp ", almostExpired()))
+	to.must(t, "topic alter orders -p 2 --yes", "mirror fetch-late m")
+	o := recopy.Options{Selects: func(string) bool { return true }}
+	o.Warn = func(string) { to.must(t, "produce orders --partition 1 -k new newer") }
+	if _, err := recopy.RestoreLost(t.Context(), admin.NewClient(to.newClient(t), hang), "m", o); err == nil {
+		t.Error("got no error, want a refusal")
+	}
+	to.consentTo(t, "mirror restore m --yes", "1 key in other partitions")
+	to.ask(readCommitted+" --partition 0").want(t, cli.ExitOK, "first\n")
+}
+
+func TestCopiesNeedConsentForAKeyInAnotherPartition(t *testing.T) {
+	t.Parallel()
+	b, d := startBroker(t), newCopiesDir(t)
+	d.add("c1", "orders", "stale")
+	b.must(t, "topic create orders -p 2 -c cleanup.policy=compact", "produce orders --partition 1 -k other kept")
+	restore := "recover copies restore c1 --to orders --data " + d.path
+	if risks := b.dryRun(t, restore).Risks; len(risks) > 0 {
+		t.Errorf("with only other keys: got the risks %q, want none", risks)
+	}
+	b.must(t, "produce orders --partition 1 -k key newer")
+	b.consentTo(t, restore+" --yes", "replace newer values")
+}
+
 func TestRestoreAppendsEveryKeyToAPlainTopic(t *testing.T) {
 	t.Parallel()
 	from, to := failedOver(t, "")

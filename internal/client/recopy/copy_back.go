@@ -139,6 +139,11 @@ func (b *copyBack) plan(ctx context.Context, o Options) error {
 			return err
 		}
 	}
+	for _, topic := range b.topics {
+		if err := b.checkMovedKeys(ctx, topic); err != nil {
+			return err
+		}
+	}
 	b.compareRegistries(ctx)
 	if !b.selects(catalog.SchemasTopic) {
 		if slices.ContainsFunc(b.registry, func(c *schemaCopy) bool { return c.needed }) {

@@ -62,6 +62,8 @@ type restore struct {
 	report   Report
 	registry []*schemaCopy
 	copies   []*rangeCopy
+	// guards are those of the copies whose records may replace others of their keys.
+	guards []*keyGuard
 	// evidence is read for the first record that has a schema id.
 	evidence *idEvidence
 }
@@ -147,7 +149,7 @@ func (x *restore) plan(ctx context.Context, ranges []admin.LostRange, selects fu
 		}
 		return unused
 	})
-	return nil
+	return x.guardMovedKeys(ctx)
 }
 
 func (x *restore) lostRange(r admin.LostRange) logRange {

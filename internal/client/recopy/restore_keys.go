@@ -15,6 +15,9 @@ import (
 // maxNamedKey is how many bytes of a key a risk shows.
 const maxNamedKey = 64
 
+// repeatHint is the advice for a restore that a client's write has stopped.
+const repeatHint = "repeat the command, which continues; stop the topic's producers if this recurs"
+
 // keyOutcome is what appending the lost records of a key would do.
 type keyOutcome uint8
 
@@ -84,6 +87,8 @@ type keyGuard struct {
 	keys map[digest]keyHistory
 	// checked is the part of the destination that has been compared.
 	checked logRange
+	// moved covers the other partitions.
+	moved *movedKeys
 }
 
 // guardKeys leaves out the superseded keys of a range, and adds a risk for those whose order is uncertain.
@@ -120,6 +125,7 @@ func (x *restore) guardKeys(ctx context.Context, c *rangeCopy, partition logRang
 	}
 	c.superseded = map[digest]bool{}
 	c.beforeWrite = g.recheck
+	x.guards = append(x.guards, g)
 	return g.applyRules(ctx, rules)
 }
 
@@ -207,6 +213,9 @@ func (g *keyGuard) applyRules(ctx context.Context, rules keyRules) error {
 
 // recheck covers what clients have written to the destination since the plan.
 func (g *keyGuard) recheck(ctx context.Context) error {
+	if err := g.moved.recheck(ctx); err != nil {
+		return err
+	}
 	c := g.copy
 	bounds, err := boundsOf(ctx, g.Client, c.Topic)
 	if err != nil {
@@ -224,7 +233,7 @@ func (g *keyGuard) recheck(ctx context.Context) error {
 			case c.into.compacted && i < len(committed):
 				c.superseded[key] = true
 			default:
-				return refusef("repeat the command, which continues; stop the topic's producers if this recurs",
+				return refusef(repeatHint,
 					"%s:%d: a client has written one of the restored keys meanwhile", c.Topic, c.Partition)
 			}
 		}

@@ -56,6 +56,16 @@ type logRange struct {
 	start, end int64
 }
 
+// partitionsOf returns all of each partition of a topic, in their order.
+func partitionsOf(ctx context.Context, k admin.Client, topic string) (partitions []logRange, _ error) {
+	bounds, err := boundsOf(ctx, k, topic)
+	for id, b := range bounds {
+		partitions = append(partitions, logRange{k, topic, id.Partition, b.start, b.end})
+	}
+	slices.SortFunc(partitions, func(a, b logRange) int { return cmp.Compare(a.partition, b.partition) })
+	return partitions, err
+}
+
 func (x logRange) from(start int64) logRange {
 	x.start = start
 	return x
@@ -159,4 +169,16 @@ func (x logRange) eachCommitted(ctx context.Context, visit func(*kgo.Record)) (u
 		return nil
 	})
 	return undecided, err
+}
+
+// eachKeyed visits the records that have a key, and are committed or undecided.
+func (x logRange) eachKeyed(ctx context.Context, visit func(*kgo.Record)) error {
+	return x.scanCommitted(ctx, func(committed, undecided []*kgo.Record) error {
+		for _, r := range slices.Concat(committed, undecided) {
+			if r.Key != nil {
+				visit(r)
+			}
+		}
+		return nil
+	})
 }
