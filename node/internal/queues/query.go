@@ -66,7 +66,7 @@ func (s *Service) ownProblems(*catalog.Image) (all []health.Problem) {
 	for _, t := range s.totals() {
 		all = append(all, health.OfQueue(s.broker.Config.NodeID, t)...)
 	}
-	return all
+	return s.addCompacted(all)
 }
 
 func (s *Service) serveDescribe(c *core.Request, q *adminapi.QueueDescribeRequest) (*Report, error) {
