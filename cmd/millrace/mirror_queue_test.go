@@ -116,6 +116,20 @@ func TestFailoverIsRefusedIfAQueueLosesSomething(t *testing.T) {
 	}
 }
 
+func TestAdviceForAMissingDeadLetterTopicWorks(t *testing.T) {
+	t.Parallel()
+	for _, before := range []string{"topic list", "topic create dlq.workers"} {
+		from, to := startBroker(t), startBroker(t)
+		from.addJobs(t)
+		to.must(t, before, "mirror create m --exclude dlq.* --source "+from.Listen, "mirror status --wait")
+		refused := to.ask("mirror failover m --planned")
+		refused.wantError(t, cli.ExitRefused, "`millrace ")
+		_, advice, _ := strings.Cut(refused.err, "`millrace ")
+		advice, _, _ = strings.Cut(advice, "`")
+		to.must(t, advice, "mirror failover m --planned")
+	}
+}
+
 // startReadOnlySource returns a source whose mirror lacks ALL, and the flags of that mirror.
 func startReadOnlySource(t *testing.T) (from securedBroker, flags string) {
 	t.Helper()

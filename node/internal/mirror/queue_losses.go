@@ -83,6 +83,7 @@ func (s *syncer) queueLosses(g *shareGroup, mirrored func(topic string) bool) (t
 // whyNoLetters returns why a topic would take no dead letters after a failover, or "".
 func (s *syncer) whyNoLetters(image *catalog.Image, name string, mirrored bool) string {
 	const prefixConfig = "errors.deadletterqueue.topic.name.prefix"
+	const acceptLetters = "errors.deadletterqueue.group.enable=true"
 	layers := s.broker.Layers(image)
 	t, exists := image.Topic(name)
 	switch prefix := layers.String(prefixConfig); {
@@ -91,11 +92,12 @@ func (s *syncer) whyNoLetters(image *catalog.Image, name string, mirrored bool) 
 	case mirrored, !exists && layers.Bool("errors.deadletterqueue.auto.create.topics.enable"):
 		return ""
 	case !exists:
-		return "it is excluded, or the source lacks or hides it; mirror it, or create it here"
+		return "it is excluded, or the source lacks or hides it; mirror it, or create it here with " +
+			fmt.Sprintf("`millrace topic create %s --config %s`", name, acceptLetters)
 	case image.Importing(t.ID) != nil || image.ImportOf(t.ID).Owner.Fenced:
 		return "it is read-only; fail it over first"
 	case !s.broker.TopicConfig(image, t).DeadLetters:
-		return "it lacks errors.deadletterqueue.group.enable=true"
+		return fmt.Sprintf("it lacks %[2]s; run `millrace config alter topic %[1]s --set %[2]s`", name, acceptLetters)
 	}
 	return ""
 }
