@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -152,7 +153,11 @@ func TestRollingMirrorRemembersWhatNoCommitShows(t *testing.T) {
 	to.must(t, "produce orders second", "mirror failover m --planned --groups billing")
 	to.wantBillingAt(t, 1)
 	to.await(t, "mirror status", `has subscribed to topics that are not mirrored \(other\)`)
-	to.ask("mirror failover m --planned").wantOutput(t, `incomplete: group "audit" .*: orders,0,1`)
+	cutover, want := to.ask("mirror failover m --planned"), `incomplete: group "audit" .*: orders,0,1`
+	if cutover.code != cli.ExitInconclusive || !regexp.MustCompile(want).MatchString(cutover.out) {
+		t.Errorf("got %+v, want exit code %d and %s", cutover, cli.ExitInconclusive, want)
+	}
+	to.must(t, "produce orders third")
 }
 
 // moveBilling returns a rolling mirror whose group billing has read one record at the source, and two more here.

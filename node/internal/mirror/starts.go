@@ -312,12 +312,15 @@ func (f *failover) undecidedGroups(image *catalog.Image) (all []source.Group) {
 }
 
 // reportUndecided gives the positions of the groups that a promotion leaves without an offset. Idle groups must not
-// delay it, so the report is the last place that has them.
+// delay it, so the report is the last place that has them. Its Offsets have -1 for both clusters there.
 func (f *failover) reportUndecided(image *catalog.Image) {
 	for _, g := range f.undecidedGroups(image) {
 		var positions []string
 		for _, o := range g.Offsets {
 			positions = append(positions, fmt.Sprintf("%s,%d,%d", o.Topic, o.Partition, o.Offset))
+			f.result.Offsets = append(f.result.Offsets, adminapi.MirrorOffset{
+				Group: g.ID, Topic: o.Topic, Partition: o.Partition, Source: -1, Here: -1, Kept: true,
+			})
 		}
 		f.missingf("group %q has no offset in %s, where auto.offset.reset=latest skips what has arrived since it "+
 			"stopped: before it starts here, give these lines to `millrace group reset-offsets GROUP --from-file - "+

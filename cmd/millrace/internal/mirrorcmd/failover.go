@@ -27,7 +27,9 @@ func failoverCommand(s *cli.Session) *cobra.Command {
 			"A queue's dead letter topic fails over with it. " +
 			"The clients that a rolling mirror has moved here keep running. " +
 			"Without --planned, it fails over at once, aborts open transactions, and reports what " +
-			"is missing. " + patternHelp,
+			"is missing. " +
+			"The exit code is 8 if a planned failover has taken place, but a group needs its offsets set. " +
+			patternHelp,
 		Example: "  millrace mirror failover kafka --planned\n  millrace mirror failover kafka --topics orders,payments",
 	}, &q, func(ctx context.Context, k admin.Client) error {
 		request.MirrorTopicsRequest, request.Planned = topicsRequest(q), q.Planned
@@ -44,6 +46,12 @@ func failoverCommand(s *cli.Session) *cobra.Command {
 		lacking := slices.ContainsFunc(f.Topics, func(t adminapi.MirrorTopic) bool { return t.Lag > 0 })
 		if q.Planned && lacking && !f.Repeated {
 			return cli.CheckFailed(false, "a producer has written to the source during the failover", "stop it, and run `millrace mirror fetch-late`")
+		}
+		if err == nil && q.Planned && slices.ContainsFunc(f.Offsets, isUnsettled) && !f.Repeated {
+			return &cli.Failure{
+				Exit: cli.ExitInconclusive, Message: "the failover has taken place, but a group is unsettled",
+				Hint: "set the offsets that the report names before you start that group here",
+			}
 		}
 		return err
 	})
@@ -113,6 +121,9 @@ func printGroups(s *cli.Session, f *adminapi.MirrorFailover) (err error) {
 		err = w.Flush()
 	}
 	for _, o := range f.Offsets {
+		if isUnsettled(o) {
+			continue // Missing has its position
+		}
 		cli.Printf(s.Out, "group %s, %s:%d: offset %s at the source and %d here; it continues at %s\n", o.Group, o.Topic, o.Partition,
 			human.NumberOrDash(o.Source), o.Here, choose(o.Kept, "its own", "the source's"))
 	}
@@ -120,6 +131,9 @@ func printGroups(s *cli.Session, f *adminapi.MirrorFailover) (err error) {
 	printLines(s, "note: ", f.Notes)
 	return err
 }
+
+// isUnsettled reports whether a group has an offset in neither cluster, in a partition that was assigned to it.
+func isUnsettled(o adminapi.MirrorOffset) bool { return o.Source < 0 && o.Here < 0 }
 
 func choose(condition bool, yes, no string) string {
 	if condition {
