@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"millrace/internal/api/health"
-	"millrace/internal/base/human"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/partition"
@@ -23,8 +22,8 @@ func (s *Service) addCompacted(problems []health.Problem) []health.Problem {
 			return
 		}
 		p := health.QueueRecordsRemoved.Because(health.Subject{Broker: &broker, Group: group, Topic: t.Name},
-			fmt.Sprintf("compaction has passed unfinished records of share group %s (topic %s on broker %d)",
-				human.Printable(group), t.Name, broker),
+			fmt.Sprintf("compaction has passed unfinished records of share group %q (topic %s on broker %d)",
+				group, t.Name, broker),
 			"they were beyond the group's retention hold, or older than it, so only the last of each key may be left")
 		p.Action = "add consumers, or raise the group's millrace.share.retention.hold.bytes; " +
 			"the warning ends when the group has finished the compacted records"
