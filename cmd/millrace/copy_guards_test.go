@@ -116,18 +116,3 @@ func TestUploadWithHTTP10ReportsALateFailure(t *testing.T) {
 		t.Errorf("got status %d and %d lines, want a refusal and %d", response.StatusCode, lines, good+1)
 	}
 }
-
-func TestUploadRefusesExpiredRecords(t *testing.T) {
-	c, b := searchedBroker(t)
-	c.Topic("t", 1)
-	c.Topic("kept", 1, "retention.ms", "-1")
-	post := func(path, lines string, headers ...string) webtest.Response {
-		return c.Admin().Do("POST", path, lines, append(headers, "Content-Type", "application/x-ndjson")...)
-	}
-	const old = `{"value":"old","timestamp":1000}` + "\n"
-	post("/t/t", old, "If-Match", `"0"`).Want(422, "retention.ms")
-	post("/t/t", old+`{"value":"new"}`).Want(422, "accept_expired")
-	b.ask("consume t"+wholeTopic).want(t, cli.ExitOK, "new\n")
-	post("/t/t?accept_expired", old).Want(200)
-	post("/t/kept", old).Want(200)
-}

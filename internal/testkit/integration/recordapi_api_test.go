@@ -197,7 +197,7 @@ func testConditions(t *testing.T, c *webtest.Cluster, k webtest.Client) {
 }
 
 func testPages(t *testing.T, c *webtest.Cluster, k webtest.Client) {
-	c.Topic("pages", 1, "retention.ms", "-1")
+	c.Topic("pages", 1)
 	postRecords(k, "/t/pages", `{"value":"a","timestamp":1700000000000}`+"\n"+`{"value":"b","timestamp":1700000060000}`+"\n"+`{"value":"c"}`).Want(200)
 	for query, next := range map[string]string{
 		"from=earliest": "0:1", "from=0:1": "0:2", "from=2023-11-14T23:14:00+01:00": "0:2", "from=1700000000001": "0:2", "from=-1h": "0:3",

@@ -67,8 +67,7 @@ func New(s endpoint.Server, r *registry.Service) endpoint.Group {
 		Name: "records",
 		Routes: []endpoint.Route{
 			{Pattern: "POST /t/{topic}", Stream: true,
-				Handler: a.serve((*call).produce, access.Write, "key", "partition", "tombstone", "schema", "key_schema", "message",
-					"accept_expired")},
+				Handler: a.serve((*call).produce, access.Write, "key", "partition", "tombstone", "schema", "key_schema", "message")},
 			{Pattern: "GET /t/{topic}", Stream: true,
 				Handler: a.serve((*call).consume, access.Read,
 					"from", "partition", "max", "wait", "raw", "isolation", "group", "key_format", "format", "array")},

@@ -37,9 +37,6 @@ func (c *call) produce() error {
 	if err != nil {
 		return err
 	}
-	if w.acceptExpired, err = c.flag("accept_expired"); err != nil {
-		return err
-	}
 	mediaType, _, _ := strings.Cut(strings.ToLower(c.Header.Get("Content-Type")), ";")
 	lines := slices.Contains([]string{linesType, "application/ndjson", "application/jsonl"}, strings.TrimSpace(mediaType))
 	// The server accounts for the memory of a body of known length.

@@ -45,9 +45,6 @@ func (w *writer) readItem(in *lineReader) *item {
 	}
 	r := it.record
 	if it.err == nil {
-		it.err = w.checkAge(r.Timestamp)
-	}
-	if it.err == nil {
 		if r.Partition == anyPartition {
 			r.Partition = w.partition
 		}

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/client/admin"
-	"millrace/internal/client/recopy"
 	"millrace/internal/format/serde"
 	"millrace/internal/server/web/rest"
 )
@@ -41,9 +40,6 @@ type writer struct {
 	partition int32
 	key       []byte
 	headers   []kgo.RecordHeader
-	// expiry is nil until a line has a timestamp.
-	expiry        *recopy.Expiry
-	acceptExpired bool
 }
 
 // item is a record of the request. Its outcome is err, or else the record's partition and offset.
