@@ -182,7 +182,7 @@ func TestGroupResumesAfterDeletedRecords(t *testing.T) {
 	if r.code != cli.ExitInconclusive || r.out != "c\n" || !strings.Contains(r.err, "offsets 1 to 1 of t-0 were deleted") {
 		t.Errorf("got %+v, want the record that is left, and a failure", r)
 	}
-	for _, flags := range []string{"-o 1 --until-end", "-o 0 --count 1"} {
+	for _, flags := range []string{"-o 1 --until-end", "-o 1 --count 1"} {
 		if r := b.ask("consume t " + flags); r.code != cli.ExitInconclusive || r.out != "c\n" {
 			t.Errorf("%s: got %+v, want the record that is left, and a failure", flags, r)
 		}
@@ -190,6 +190,8 @@ func TestGroupResumesAfterDeletedRecords(t *testing.T) {
 	for _, start := range []string{"-o 2", "-o -3", "--from-beginning"} {
 		b.ask("consume t --until-end "+start).want(t, cli.ExitOK, "c\n")
 	}
+
+	b.ask("consume t -o 0 --until-end").want(t, cli.ExitOK, "c\n")
 
 	b.must(t, "produce t d", "topic delete-records t:0 --yes --before 4")
 	b.ask("consume t -o 3 --until-end").wantError(t, cli.ExitInconclusive, "offsets 3 to 3")

@@ -71,7 +71,8 @@ func (c *consumer) resolveOffsets(ctx context.Context, a *kadm.Client, partition
 			}
 			from := c.o.beginAt(at[0], at[1], at[2])
 			c.begin[topic][p] = from
-			if asked, err := strconv.ParseInt(c.o.offset, 10, 64); err == nil && asked >= 0 && asked < at[0] {
+			// Scripts give 0 for the beginning, wherever that is.
+			if asked, err := strconv.ParseInt(c.o.offset, 10, 64); err == nil && asked > 0 && asked < at[0] {
 				c.deletions.expect(topic, p, asked)
 				c.deletions.resume(topic, p, at[0])
 			}
