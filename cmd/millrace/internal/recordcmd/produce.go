@@ -295,7 +295,7 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 	if err != nil {
 		return err
 	}
-	defer input.close()            //nolint:errcheck // it was only read
+	defer input.close() //nolint:errcheck // it was only read
 	o.holdOlder(ctx, s, input)
 	c, err := s.Connect(ctx, append(opts, kgo.ProducerBatchMaxBytes(largest))...)
 	if err != nil {
