@@ -11,13 +11,13 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/core"
-	"millrace/node/level"
-	"millrace/node/ordered"
 )
 
 // Clients of these tests are told apart by their addresses, all of which are this machine.

@@ -9,18 +9,24 @@
 //     traffic and consumers of topics.
 //   - admission decides when a broker starts work on a produce request (decision 37).
 //   - backup copies a running cluster into a bucket, and restores a cluster or a topic from there.
+//   - balance plans partition reassignments (decision 78).
 //   - batchorder keeps an idempotent producer's batch from overtaking an earlier one that got a retriable error (decision 93).
 //   - buckets decides which cluster may write to a bucket, and is the only code that deletes stored records from one.
 //   - clientusage counts what each client of a broker has done in the last seconds, in bounded memory (decision 103).
 //   - clusteradmin serves the APIs with which clients discover the cluster (ApiVersions, Metadata, FindCoordinator) and operators
 //     manage it: topics, configs, feature levels, log directories, leader elections, the controller quorum and broker removal.
+//   - coordinator runs the coordinators of an internal topic: groups in __consumer_offsets, and transactions in
+//     __transaction_state.
 //   - copyguard has the decisions by which buckets and tables protect a cluster from a copy of its data directories.
 //   - core is the part of the broker that every feature uses: startup and shutdown, request dispatch, authorization, quotas,
 //     settings, the view of the cluster, the audit log and metrics.
 //   - deadletters writes the dead letters of share groups (KIP-1191).
+//   - diskspace measures the free bytes and inodes of a broker's volumes, and decides which writes they allow.
 //   - groups serves the APIs of groups and committed offsets: classic groups, consumer groups (KIP-848), the membership and
 //     offsets of share groups (KIP-932), and streams groups (KIP-1071).
 //   - holdgrant records in which topics a share group's hold and record copies are permitted (decision 101).
+//   - holes compares the offset ranges that the replicas of a partition lack, to find those that no repair can fill (decision
+//     92).
 //   - imports is what mirrors and restores share: partitions that take batches as they are, instead of from producers.
 //   - mirror copies topics from another Kafka cluster with the same offsets, and fails over to them.
 //   - queues serves the operator's view of share groups at the leaders of partitions: who holds which records, why a record
@@ -28,18 +34,25 @@
 //   - reassignment serves the partition reassignment APIs (KIP-455) and runs the balancer.
 //   - records serves the APIs that write and read partitions: Produce, Fetch, ListOffsets, OffsetForLeaderEpoch, DeleteRecords
 //     and DescribeProducers.
-//   - recovery serves the operator's steps after a recovery; docs/recovering.md has the procedures.
+//   - recovery decides what happens to partitions after replicas or cluster metadata were lost (decisions 89 and 90).
+//   - recoveryadmin serves the operator's steps after a recovery; docs/recovering.md has the procedures.
 //   - routelimit takes topics off replication.route=bucket while the bucket's latency limits their producers.
 //   - routing gives a broker its relay.Relay, through which topics with replication.route=mixed or bucket are replicated.
 //   - schemalog keeps a broker's image of the Schema Registry, writes to its topic, and validates produced records against it.
+//   - scrub schedules the passes in which a broker verifies its segments.
 //   - security authenticates clients with SASL, and serves the APIs that manage ACLs, SCRAM users, delegation tokens and client
 //     quotas.
+//   - share is what the leader of a partition knows of share groups (KIP-932) beyond the replicated state in package queue: share
+//     sessions, lock deadlines, redelivery back-off and the writes in flight (decisions 30, 58 and 69).
 //   - shares serves share groups (KIP-932) at the leaders of partitions: ShareFetch, ShareAcknowledge, and the orders of the
 //     group coordinators ([share.Leaders]).
+//   - statememory divides a broker's memory for state among partitions, groups and transactional ids (decision 96).
 //   - tables keeps an Iceberg table for each topic with table.enable=true.
 //   - telemetry collects the metrics that clients push (KIP-714), and exports them with the broker's own.
 //   - tiering moves the segments of tiered topics to the object store.
 //   - transactions serves InitProducerId and the transaction APIs.
+//   - txn is the transaction coordinator.
+//   - zones counts the bytes that a broker exchanges with other availability zones, by topic and cause.
 //   - zonetraffic publishes the counts of package zones: as metrics, and as the report that `millrace zones` gets from each
 //     broker (adminapi.CallZones).
 //

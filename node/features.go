@@ -14,7 +14,7 @@ import (
 	"millrace/node/internal/queues"
 	"millrace/node/internal/reassignment"
 	"millrace/node/internal/records"
-	"millrace/node/internal/recovery"
+	"millrace/node/internal/recoveryadmin"
 	"millrace/node/internal/routelimit"
 	"millrace/node/internal/routing"
 	"millrace/node/internal/schemalog"
@@ -91,7 +91,7 @@ func (f *features) create(b *core.Broker) []core.Feature {
 		routing.New(b, stores).Feature,
 		zonetraffic.New(b, routeLimit).Feature,
 		routeLimit.Feature,
-		recovery.New(b, stores).Feature,
+		recoveryadmin.New(b, stores).Feature,
 	}
 }
 

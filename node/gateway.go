@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/node/access"
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/internal/security"
-	"millrace/node/level"
 )
 
 // Gateway lets the HTTP server authenticate its clients and act on their behalf, under the broker's ACLs, quotas, connection limits

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"millrace/net/wire"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 )
 
 // whenLoaded repeats a request while the group's coordinator is not ready.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
-	"millrace/node/level"
 )
 
 // finish asks a broker to raise the cluster's level, and returns why it refuses.

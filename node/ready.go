@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"millrace/internal/api/health"
-	"millrace/node/balance"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/internal/balance"
 	"millrace/node/internal/core"
 	"millrace/node/internal/reassignment"
 	"millrace/node/internal/security"

@@ -13,8 +13,8 @@ import (
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
+	"millrace/node/internal/share"
 	"millrace/node/shard"
-	"millrace/node/share"
 	"millrace/partition"
 	"millrace/partition/batch"
 )

@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/internal/transactions"
-	"millrace/node/level"
 )
 
 // committedValues reads everything in topics with read_committed, up to the last stable offsets.

@@ -8,10 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/config"
-	"millrace/node/level"
 )
 
 func askDeleted(t *testing.T, r *rawConn, q DeletedTopicsRequest) (result DeletedTopicsResult) {

@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
-	"millrace/node/level"
 	"millrace/node/login"
 )
 

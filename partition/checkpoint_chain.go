@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/node/level"
-	"millrace/node/sections"
+	"millrace/internal/base/level"
+	"millrace/internal/base/sections"
 	"millrace/partition/remote"
 )
 

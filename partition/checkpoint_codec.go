@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"millrace/node/level"
-	"millrace/node/sections"
+	"millrace/internal/base/level"
+	"millrace/internal/base/sections"
 )
 
 // Section tags of checkpoints and manifests.

@@ -6,7 +6,7 @@ import (
 	"runtime"
 	"testing"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 	"millrace/partition"
 )
 

@@ -6,7 +6,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 	"millrace/partition/remote"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // drawSegment generates a valid SegmentInfo with the given base offset.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 	"millrace/partition"
 	"millrace/partition/batch"
 )

@@ -3,7 +3,7 @@ package partition
 import (
 	"slices"
 
-	"millrace/node/sections"
+	"millrace/internal/base/sections"
 	"millrace/partition/history"
 	"millrace/partition/remote"
 )

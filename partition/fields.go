@@ -3,7 +3,7 @@ package partition
 import (
 	"fmt"
 
-	"millrace/node/sections"
+	"millrace/internal/base/sections"
 	"millrace/partition/batch"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"millrace/internal/base/tasks"
 	"millrace/node/host"
-	"millrace/node/tasks"
 )
 
 // handle is a segment file and its index, open for buffered reads. The file cache and each reader hold a reference; the

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"testing"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 	"millrace/partition"
 	"millrace/partition/batch"
 )

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"millrace/node/ordered"
+	"millrace/internal/base/ordered"
 )
 
 // ID identifies a partition. It is unique over time, because topic ids are never reused.

@@ -7,7 +7,7 @@ import (
 	"io"
 	"sort"
 
-	"millrace/node/crc"
+	"millrace/internal/base/crc"
 	"millrace/node/host"
 )
 

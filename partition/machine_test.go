@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node/host"
 	"millrace/node/host/machine"
-	"millrace/node/level"
 	"millrace/partition"
 	"millrace/partition/batch"
 )

@@ -9,7 +9,7 @@ import (
 
 	"millrace/partition/batch"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 func codeOf(err error) batch.Code {

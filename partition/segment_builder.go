@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
+	"millrace/internal/base/crc"
 	"millrace/internal/storage/iosched"
-	"millrace/node/crc"
 	"millrace/node/host"
 	"millrace/partition/batch"
 )

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"millrace/node/crc"
+	"millrace/internal/base/crc"
 	"millrace/node/host"
 	"millrace/partition"
 	"millrace/partition/partitiontest"

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"millrace/internal/base/level"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/partition"
 	"millrace/partition/batch"
 	"millrace/sim"

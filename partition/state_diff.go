@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/node/sections"
+	"millrace/internal/base/sections"
 	"millrace/partition/queue"
 )
 

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/partition"
 	"millrace/partition/batch"
 	"millrace/sim"

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"sort"
 
+	"millrace/internal/base/tasks"
 	"millrace/node/host"
-	"millrace/node/tasks"
 )
 
 // pieceList divides a sparse segment into pieces that can be verified separately. It lists the start of each piece but

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 	"millrace/partition"
 	"millrace/partition/batch"
 )

@@ -7,7 +7,7 @@ import (
 	"io"
 	"math"
 
-	"millrace/node/crc"
+	"millrace/internal/base/crc"
 	"millrace/node/host"
 	"millrace/partition/batch"
 )

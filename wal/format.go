@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"millrace/node/crc"
+	"millrace/internal/base/crc"
 	"millrace/node/host"
 )
 

@@ -3,7 +3,7 @@ package wal
 import (
 	"fmt"
 
-	"millrace/node/crc"
+	"millrace/internal/base/crc"
 	"millrace/partition/batch"
 )
 

@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"millrace/node/crc"
+	"millrace/internal/base/crc"
 	"millrace/node/host"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/base/level"
 	"millrace/internal/client/admin"
-	"millrace/node/level"
 )
 
 // TestDescribeCluster describes the broker of the tests, for people and for programs.

@@ -14,12 +14,12 @@ import (
 	embedded "millrace"
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/auth/authority"
+	"millrace/internal/base/level"
 	"millrace/internal/server/web/webtest"
 	"millrace/internal/testkit/testcluster"
 	"millrace/net/ports"
 	"millrace/node"
 	"millrace/node/host"
-	"millrace/node/level"
 )
 
 // startCluster starts brokers in this process.

@@ -9,10 +9,10 @@ import (
 
 	broker "millrace"
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/base/level"
 	"millrace/net/ports"
 	"millrace/node"
 	"millrace/node/host"
-	"millrace/node/level"
 )
 
 // startAtLevel runs a broker in this process at a feature level.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // The source may compact the older versions at any time before they are copied again.

@@ -12,10 +12,10 @@ import (
 	broker "millrace"
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/auth/authority"
+	"millrace/internal/base/level"
 	"millrace/node"
 	"millrace/node/config"
 	"millrace/node/host"
-	"millrace/node/level"
 )
 
 func TestSecureRenewAddsHosts(t *testing.T) {

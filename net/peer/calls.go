@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	"millrace/node/crc"
+	"millrace/internal/base/crc"
 	"millrace/node/host"
 )
 

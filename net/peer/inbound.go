@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/base/crc"
 	"millrace/internal/base/limits"
 	"millrace/internal/storage/diskwatch"
-	"millrace/node/crc"
 	"millrace/node/host"
 )
 

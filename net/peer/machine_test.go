@@ -9,8 +9,8 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"millrace/internal/base/crc"
 	"millrace/net/ports"
-	"millrace/node/crc"
 	"millrace/node/host"
 	"millrace/node/host/machine"
 )

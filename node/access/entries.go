@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"strings"
 
-	"millrace/node/ordered"
+	"millrace/internal/base/ordered"
 )
 
 // Entries is an immutable set of ACLs, indexed by resource. It shares unchanged data with the set that it was

@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"strings"
 
-	"millrace/node/ordered"
+	"millrace/internal/base/ordered"
 )
 
 // Pattern is an ACL's resource pattern type, numbered like Kafka's PatternType.

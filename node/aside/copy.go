@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 
-	"millrace/node/crc"
-	"millrace/node/level"
+	"millrace/internal/base/crc"
+	"millrace/internal/base/level"
 	"millrace/partition"
 )
 

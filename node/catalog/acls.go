@@ -1,9 +1,9 @@
 package catalog
 
 import (
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
-	"millrace/node/level"
 )
 
 // SetACLs removes and adds ACLs. Removing a missing ACL or adding an existing one is not an error.

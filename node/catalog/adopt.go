@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strconv"
 
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
-	"millrace/node/ordered"
 )
 
 // AdoptPartitions repeats decisions that a recovery has lost: it makes a shard the owner of partitions that were opened

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
-	"millrace/node/level"
-	"millrace/node/ordered"
 )
 
 // Apply applies a command and returns the next image and the proposer's result. It is a pure function; index

@@ -1,8 +1,8 @@
 package catalog
 
 import (
+	"millrace/internal/base/level"
 	"millrace/net/wire"
-	"millrace/node/level"
 )
 
 // Atomic applies all of its commands in order, or none. It needs feature level 7.

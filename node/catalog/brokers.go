@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"slices"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/legacytext"
-	"millrace/node/level"
-	"millrace/node/ordered"
 )
 
 // AdmitBroker admits a broker with an empty data directory to the cluster, before it registers, and assigns

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // decide applies a command through its encoding, and wants a refusal with a text, or none.

@@ -8,8 +8,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"millrace/internal/base/level"
 	"millrace/node/access"
-	"millrace/node/level"
 	"millrace/node/quota"
 )
 

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"millrace/node/level"
-	"millrace/node/sections"
+	"millrace/internal/base/level"
+	"millrace/internal/base/sections"
 )
 
 // errMalformed is what every decoder returns for bytes that no encoder writes. Committed bytes are never malformed, so it

@@ -3,8 +3,8 @@ package catalog
 import (
 	"crypto/sha256"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
-	"millrace/node/level"
 )
 
 // Command is a change to the metadata. Any task may propose one. The catalog's Raft group orders commands,

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // The encoded command kinds. Numbers are never reused.

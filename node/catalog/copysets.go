@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"millrace/node/level"
-	"millrace/node/ordered"
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 )
 
 // layout caches what placement derives from the brokers. It is valid while its inputs equal those of the image, and it

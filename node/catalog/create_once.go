@@ -4,7 +4,7 @@ import (
 	"hash/crc32"
 	"strconv"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // From level 11 on, the deletion of a topic changes one of deletionSlots documents, which a hash of its name selects.

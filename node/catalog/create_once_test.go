@@ -3,8 +3,8 @@ package catalog
 import (
 	"testing"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
-	"millrace/node/level"
 )
 
 // TestCreateTopicOnce passes each command through its encoding, and each image through a checkpoint.

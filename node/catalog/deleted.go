@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
-	"millrace/node/level"
-	"millrace/node/ordered"
 )
 
 // ProtectionConfig is the topic config that, if true, makes the catalog reject the topic's deletion.

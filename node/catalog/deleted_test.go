@@ -4,8 +4,8 @@ import (
 	"reflect"
 	"testing"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
-	"millrace/node/level"
 )
 
 // deletionScript returns a cluster with topic t, and a function that applies a command and then restores the image from a checkpoint.

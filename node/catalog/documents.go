@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
-	"millrace/node/level"
-	"millrace/node/ordered"
 )
 
 // Document is a small piece of a feature's state, as JSON that the catalog does not interpret.

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
-	"millrace/node/level"
 )
 
 // Grant records which replica of a shard of two may commit without the other (decision 67). It is zero below level 10.

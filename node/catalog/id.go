@@ -6,7 +6,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"millrace/node/ordered"
+	"millrace/internal/base/ordered"
 )
 
 // ID identifies a topic, a data directory or a broker incarnation: 16 random bytes, like Kafka's Uuid.

@@ -3,9 +3,9 @@ package catalog
 import (
 	"slices"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/node/access"
-	"millrace/node/level"
-	"millrace/node/ordered"
 	"millrace/node/quota"
 )
 

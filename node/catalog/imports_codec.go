@@ -1,7 +1,7 @@
 package catalog
 
 import (
-	"millrace/node/ordered"
+	"millrace/internal/base/ordered"
 )
 
 func (SetDocument) kind() byte       { return kindSetDocument }

@@ -3,8 +3,8 @@ package catalog
 import (
 	"testing"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
-	"millrace/node/level"
 )
 
 func TestStaleSpreadHasNoEffect(t *testing.T) { checkStaleSpread(t) }

@@ -3,7 +3,7 @@ package catalog
 import (
 	"slices"
 
-	"millrace/node/ordered"
+	"millrace/internal/base/ordered"
 )
 
 // LocalTopics are the stored topics of an image that have a replica on one broker. The value is immutable, and its zero

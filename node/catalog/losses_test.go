@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"testing"
 
+	"millrace/internal/base/level"
 	"millrace/node/legacytext"
-	"millrace/node/level"
 )
 
 func TestPurgesOnRecordAreLimited(t *testing.T) {

@@ -3,7 +3,7 @@ package catalog
 import (
 	"testing"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // TestMoveOriginFormats checks that the text decides below level 10, and only the code from then on.

@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
-	"millrace/node/ordered"
 )
 
 // PartitionID identifies a partition permanently.

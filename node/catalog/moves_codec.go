@@ -1,8 +1,8 @@
 package catalog
 
 import (
+	"millrace/internal/base/level"
 	"millrace/node/legacytext"
-	"millrace/node/level"
 )
 
 func (MovePartitions) kind() byte { return kindMovePartitions }

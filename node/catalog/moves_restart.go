@@ -3,9 +3,9 @@ package catalog
 import (
 	"slices"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
-	"millrace/node/level"
-	"millrace/node/ordered"
 )
 
 // From level 10 on, no failure cancels a reassignment. One whose destination fails starts again, and one whose source is

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"millrace/node/ordered"
+	"millrace/internal/base/ordered"
 )
 
 // MaxNeighbours is the number of neighbours that placement and the balancer try not to exceed for any broker, because

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strconv"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
-	"millrace/node/level"
-	"millrace/node/ordered"
 )
 
 // DrainConfig is the broker config that marks a broker as draining.

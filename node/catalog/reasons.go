@@ -1,6 +1,6 @@
 package catalog
 
-import "millrace/node/ordered"
+import "millrace/internal/base/ordered"
 
 // Limits on the retained reassignment reasons, in commands and in partitions.
 const (

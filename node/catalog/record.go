@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/node/level"
-	"millrace/node/ordered"
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/node/quota"
 )
 

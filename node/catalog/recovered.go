@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // Recovered is the value of Partition.Moved for partitions that were never reassigned according to a catalog

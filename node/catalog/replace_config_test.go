@@ -3,7 +3,7 @@ package catalog
 import (
 	"testing"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 func TestReplaceConfig(t *testing.T) {

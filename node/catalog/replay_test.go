@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // history generates commands that place partitions, or change what placement depends on.

@@ -3,7 +3,7 @@ package catalog
 import (
 	"slices"
 
-	"millrace/node/ordered"
+	"millrace/internal/base/ordered"
 )
 
 // Rescues finds the assignments that partitions had before a rescue left them with fewer replicas. It is immutable.

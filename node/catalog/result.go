@@ -3,8 +3,8 @@ package catalog
 import (
 	"fmt"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
-	"millrace/node/level"
 )
 
 // resultVersion is that of a result as a cluster of some level has it: the version of the topic's record in it.

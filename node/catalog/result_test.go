@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // TestResultsTravel sends the result of a command with its topic to another node, at every level.

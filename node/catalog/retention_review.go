@@ -3,8 +3,8 @@ package catalog
 import (
 	"strings"
 
-	"millrace/node/level"
-	"millrace/node/ordered"
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 )
 
 // retentionReview, followed by a topic's ID, is a document that exists from a recovery of the metadata until an

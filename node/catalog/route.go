@@ -1,8 +1,8 @@
 package catalog
 
 import (
+	"millrace/internal/base/level"
 	"millrace/node/legacytext"
-	"millrace/node/level"
 )
 
 // RouteConfig is the topic config that chooses a Route.

@@ -4,9 +4,9 @@ import (
 	"runtime"
 	"testing"
 
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/internal/catalogtest"
-	"millrace/node/level"
 )
 
 type namedCommand struct {

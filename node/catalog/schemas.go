@@ -3,7 +3,7 @@ package catalog
 import (
 	"strconv"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // SchemasTopic is the topic that stores the Schema Registry.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"millrace/internal/base/level"
 	"millrace/node/access"
-	"millrace/node/level"
 	"millrace/node/quota"
 )
 

@@ -3,7 +3,7 @@ package catalog
 import (
 	"slices"
 
-	"millrace/node/ordered"
+	"millrace/internal/base/ordered"
 )
 
 // shardIndex lets placement work without scanning Image.Shards. Invariant: it is a function of Image.Shards alone, so a

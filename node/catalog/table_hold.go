@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"millrace/node/ordered"
+	"millrace/internal/base/ordered"
 )
 
 // The documents by which a topic's Iceberg table delays deletions, from feature level 8 on. The topic's ID follows.

@@ -3,8 +3,8 @@ package catalog
 import (
 	"crypto/hmac"
 
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
-	"millrace/node/ordered"
 )
 
 // Token is a delegation token (KIP-48), whose holder authenticates as its owner. Principals have the form

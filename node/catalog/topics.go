@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
-	"millrace/node/level"
-	"millrace/node/ordered"
 )
 
 // MaxPartitions limits the partitions of one topic, so that a command stays small.

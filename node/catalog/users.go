@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
-	"millrace/node/ordered"
 )
 
 // Mechanism is Kafka's number of a SCRAM mechanism.

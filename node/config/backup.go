@@ -1,6 +1,6 @@
 package config
 
-import "millrace/node/level"
+import "millrace/internal/base/level"
 
 // Broker configs of backups.
 const (

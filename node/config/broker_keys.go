@@ -3,7 +3,7 @@ package config
 import (
 	"math"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // BrokerKey returns the named broker config, or nil if Millrace does not use it.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // Kind is the type of a config's value, with the numbers that DescribeConfigs uses.

@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"strings"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // Broker configs of the object stores.

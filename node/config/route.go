@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // Route is the topic config that chooses how replicas are fed. The others are broker configs of the route through the bucket.

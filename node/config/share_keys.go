@@ -1,6 +1,6 @@
 package config
 
-import "millrace/node/level"
+import "millrace/internal/base/level"
 
 const (
 	minimumOf = "Minimum value of the group config "

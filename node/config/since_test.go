@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // releasedFile has the configs that the last release can set at runtime, as "resource name since".

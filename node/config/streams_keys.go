@@ -1,6 +1,6 @@
 package config
 
-import "millrace/node/level"
+import "millrace/internal/base/level"
 
 const (
 	stickyAssignorClass = "org.apache.kafka.coordinator.group.streams.assignor.StickyTaskAssignor"

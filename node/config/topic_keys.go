@@ -3,7 +3,7 @@ package config
 import (
 	"math"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // TopicKey returns the topic config of that name, nil if there is none.

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"strings"
 
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
-	"millrace/node/level"
 	"millrace/node/shard"
 	"millrace/wal"
 )

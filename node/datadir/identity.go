@@ -9,10 +9,10 @@ import (
 	"path"
 	"slices"
 
+	"millrace/internal/base/level"
 	"millrace/net/peer"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/level"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"io"
 	"slices"
 
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/level"
 )
 
 // Options is the configuration that a data directory must agree with.

@@ -7,9 +7,9 @@ import (
 	"io"
 	"time"
 
+	locks "millrace/internal/base/tasks"
 	"millrace/node/host"
 	"millrace/node/shard"
-	locks "millrace/node/tasks"
 	"millrace/wal"
 )
 

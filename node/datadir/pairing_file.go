@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 
-	"millrace/node/crc"
+	"millrace/internal/base/crc"
 	"millrace/node/host"
 )
 

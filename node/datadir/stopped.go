@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"io"
 
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/node/shard"
 	"millrace/wal"
 )

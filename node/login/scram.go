@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
-	"millrace/node/ordered"
 )
 
 // scram is SCRAM without channel binding (RFC 5802).

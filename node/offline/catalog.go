@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"slices"
 
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/datadir"
 	"millrace/node/host"
-	"millrace/node/level"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 	"millrace/node/shard"
 	"millrace/wal"
 )

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"millrace/node/ordered"
+	"millrace/internal/base/ordered"
 )
 
 // Entity is the subject of a quota entry: a user, a client ID, both, or an IP address.

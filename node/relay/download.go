@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
+	"millrace/internal/base/tasks"
 	"millrace/node/host"
-	"millrace/node/tasks"
 	"millrace/wal"
 )
 

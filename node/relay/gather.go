@@ -5,8 +5,8 @@ import (
 	"cmp"
 	"slices"
 
+	"millrace/internal/base/tasks"
 	"millrace/node/host"
-	"millrace/node/tasks"
 	"millrace/wal"
 )
 

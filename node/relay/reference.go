@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"millrace/node/sections"
+	"millrace/internal/base/sections"
 )
 
 // Prefix begins the names of all objects of this package.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"millrace/internal/base/loglimit"
+	"millrace/internal/base/tasks"
 	"millrace/node/host"
-	"millrace/node/tasks"
 )
 
 // Options configure a Relay. A zero value means the default.

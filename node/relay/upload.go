@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"io"
 
+	"millrace/internal/base/tasks"
 	"millrace/node/host"
-	"millrace/node/tasks"
 )
 
 // encrypt gives sections their keys and ranges, and returns the object that they make. Its bytes do not come from the

@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"millrace/node/ordered"
+	"millrace/internal/base/ordered"
 )
 
 // Apply returns the image after one more record. A record that cannot be read is counted and skipped.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"millrace/node/ordered"
+	"millrace/internal/base/ordered"
 )
 
 // fingerprint hashes the set of words in a text. Spellings of one schema that differ in layout, order or the qualification of

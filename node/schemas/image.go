@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/node/ordered"
+	"millrace/internal/base/ordered"
 )
 
 // Image is the registry's state after a prefix of the log. It is immutable, and its zero value is the empty registry.

@@ -3,7 +3,7 @@ package schemas
 import (
 	"slices"
 
-	"millrace/node/ordered"
+	"millrace/internal/base/ordered"
 )
 
 func (m *Image) importVersion(subject string, c Candidate) (*Version, []Record, error) {

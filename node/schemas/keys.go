@@ -7,7 +7,7 @@ import (
 	"math"
 	"strings"
 
-	"millrace/node/ordered"
+	"millrace/internal/base/ordered"
 )
 
 // key is the key of most of an image's maps, each of which says what the fields mean.

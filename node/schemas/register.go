@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/node/ordered"
+	"millrace/internal/base/ordered"
 )
 
 // Candidate is a schema to register or look up. Its references come from [Image.Pin].

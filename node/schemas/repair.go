@@ -3,7 +3,7 @@ package schemas
 import (
 	"math"
 
-	"millrace/node/ordered"
+	"millrace/internal/base/ordered"
 )
 
 func (m *Image) highestIDs() map[string]int32 {

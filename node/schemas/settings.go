@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/node/ordered"
+	"millrace/internal/base/ordered"
 )
 
 // Level is a compatibility level.

@@ -1,11 +1,11 @@
 package shard
 
 import (
+	"millrace/internal/base/crc"
+	"millrace/internal/base/level"
 	"millrace/net/wire"
-	"millrace/node/crc"
 	"millrace/node/host"
 	"millrace/node/internal/batchorder"
-	"millrace/node/level"
 	"millrace/partition"
 	"millrace/partition/batch"
 	"millrace/wal"

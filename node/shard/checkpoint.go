@@ -10,9 +10,9 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/sections"
 	"millrace/node/host"
-	"millrace/node/level"
-	"millrace/node/sections"
 	"millrace/partition"
 	"millrace/wal"
 )

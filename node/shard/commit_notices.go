@@ -5,7 +5,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // Raft announces each new commit index with an empty append, a commit notice. At a moderate load these are a quarter

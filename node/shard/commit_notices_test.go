@@ -7,7 +7,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // countNotices appends batches one by one, and returns how many empty appends each node was sent.

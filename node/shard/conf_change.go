@@ -10,8 +10,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"millrace/internal/base/sections"
 	"millrace/node/host"
-	"millrace/node/sections"
 )
 
 // The membership of the catalog's shard changes by Raft configuration changes, which take effect on a replica when it

@@ -7,11 +7,11 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/sections"
 	"millrace/net/wire"
 	"millrace/node/host"
 	"millrace/node/legacytext"
-	"millrace/node/level"
-	"millrace/node/sections"
 )
 
 // divergedCode is Status.Reason for a replica from another history. State records have it from level 10 on.

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/sections"
 	"millrace/net/wire"
-	"millrace/node/level"
-	"millrace/node/sections"
 	"millrace/sim"
 )
 

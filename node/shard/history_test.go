@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
-	"millrace/node/level"
 	"millrace/partition"
 	"millrace/partition/history"
 )

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/sections"
 	"millrace/net/wire"
 	"millrace/node/host"
-	"millrace/node/level"
-	"millrace/node/sections"
 	"millrace/partition"
 	"millrace/partition/batch"
 	"millrace/partition/history"

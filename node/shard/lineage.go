@@ -8,10 +8,10 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"millrace/internal/base/level"
 	"millrace/internal/base/limits"
+	"millrace/internal/base/sections"
 	"millrace/node/host"
-	"millrace/node/level"
-	"millrace/node/sections"
 	"millrace/wal"
 )
 

@@ -3,7 +3,7 @@ package shard
 import (
 	"testing"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // TestASnapshotIsWholeAtEveryLevel checks that a manifest keeps membership and migration state even if the leader's

@@ -7,8 +7,8 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"millrace/internal/base/sections"
 	"millrace/node/host"
-	"millrace/node/sections"
 	"millrace/partition"
 	"millrace/partition/batch"
 )

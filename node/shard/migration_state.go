@@ -3,9 +3,9 @@ package shard
 import (
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/partition"
 )
 

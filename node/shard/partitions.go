@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"millrace/internal/base/limits"
-	"millrace/node/holes"
 	"millrace/node/host"
+	"millrace/node/internal/holes"
 	"millrace/partition"
 	"millrace/wal"
 )

@@ -3,9 +3,9 @@ package shard
 import (
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/internal/base/limits"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/partition"
 )
 

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/host"
 	"millrace/node/host/machine"
-	"millrace/node/level"
 	"millrace/partition"
 )
 

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"iter"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/host"
-	"millrace/node/level"
-	"millrace/node/ordered"
 	"millrace/partition"
 	"millrace/partition/queue"
 )

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"millrace/node/ordered"
+	"millrace/internal/base/ordered"
 	"millrace/partition"
 	"millrace/partition/queue"
 	"millrace/wal"

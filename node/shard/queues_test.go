@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/partition"
 	"millrace/partition/partitiontest"
 	"millrace/partition/queue"

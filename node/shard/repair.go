@@ -1,8 +1,8 @@
 package shard
 
 import (
-	"millrace/node/holes"
 	"millrace/node/host"
+	"millrace/node/internal/holes"
 	"millrace/partition"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/partition"
 	"millrace/partition/batch"
 	"millrace/partition/history"

@@ -5,7 +5,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 	"millrace/partition"
 	"millrace/partition/batch"
 	"millrace/wal"

@@ -10,8 +10,8 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
-	"millrace/node/level"
 	"millrace/partition"
 	"millrace/partition/partitiontest"
 	"millrace/sim"

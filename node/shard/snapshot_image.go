@@ -6,8 +6,8 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"millrace/internal/base/level"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/wal"
 )
 

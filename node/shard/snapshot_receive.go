@@ -6,7 +6,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // Sizes and tag of the message contexts of a snapshot chunk and its acknowledgement. The package comment has the

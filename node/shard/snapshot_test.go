@@ -3,7 +3,7 @@ package shard
 import (
 	"testing"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 	"millrace/partition"
 )
 

@@ -3,8 +3,8 @@ package shard
 import (
 	"go.etcd.io/raft/v3/raftpb"
 
+	"millrace/internal/base/level"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/wal"
 )
 

@@ -3,7 +3,7 @@ package shard
 import (
 	"errors"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 	"millrace/partition"
 	"millrace/partition/batch"
 )

@@ -3,8 +3,8 @@ package shard
 import (
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node/host"
-	"millrace/node/level"
 )
 
 // Large batches are written twice until a checkpoint lists their segment, and under load those writes delay the

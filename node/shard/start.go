@@ -12,9 +12,9 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"millrace/internal/base/level"
 	"millrace/node/host"
 	"millrace/node/internal/batchorder"
-	"millrace/node/level"
 	"millrace/wal"
 )
 

@@ -2,7 +2,7 @@ package shard
 
 import (
 	"millrace/node/host"
-	"millrace/node/statememory"
+	"millrace/node/internal/statememory"
 	"millrace/partition"
 )
 

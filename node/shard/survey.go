@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 	"millrace/partition"
 	"millrace/wal"
 )

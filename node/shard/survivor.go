@@ -6,7 +6,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"millrace/node/sections"
+	"millrace/internal/base/sections"
 	"millrace/wal"
 )
 

@@ -1,7 +1,7 @@
 package shard
 
 import (
-	"millrace/node/level"
+	"millrace/internal/base/level"
 	"millrace/wal"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 	"millrace/sim"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/node/holes"
-	"millrace/node/sections"
+	"millrace/internal/base/sections"
+	"millrace/node/internal/holes"
 	"millrace/partition"
 	"millrace/wal"
 )

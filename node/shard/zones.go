@@ -4,7 +4,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"millrace/node/catalog"
-	"millrace/node/zones"
+	"millrace/node/internal/zones"
 )
 
 // CountSent counts a message that the link to a node has accepted, with its payloads.

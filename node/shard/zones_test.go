@@ -7,7 +7,7 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/host/machine"
-	"millrace/node/zones"
+	"millrace/node/internal/zones"
 	"millrace/partition"
 )
 

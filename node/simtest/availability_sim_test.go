@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node"
-	"millrace/node/level"
 	"millrace/sim"
 	"millrace/sim/client"
 )

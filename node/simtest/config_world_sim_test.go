@@ -8,12 +8,12 @@ import (
 	"maps"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/internal/testkit/buckettest"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/node/config"
-	"millrace/node/level"
 	"millrace/partition/batch"
 	"millrace/partition/explain"
 )

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
-	"millrace/node/level"
 	"millrace/sim"
 )
 

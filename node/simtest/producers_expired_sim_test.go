@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
-	"millrace/node/level"
 	"millrace/partition/batch"
 	"millrace/sim"
 	"millrace/sim/client"

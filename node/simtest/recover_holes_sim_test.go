@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/net/wire"
-	"millrace/node/level"
 	"millrace/sim"
 )
 

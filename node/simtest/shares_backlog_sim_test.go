@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/node/config"
-	"millrace/node/level"
 	"millrace/partition/batch"
 	"millrace/sim"
 )

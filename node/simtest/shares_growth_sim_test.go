@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/config"
-	"millrace/node/level"
 	"millrace/sim"
 )
 

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/catalog"
-	"millrace/node/level"
 	"millrace/sim/client"
 )
 

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/internal/table/iceberg/icebergtest"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/config"
-	"millrace/node/level"
 	"millrace/partition/batch"
 	"millrace/sim"
 	"millrace/sim/client"

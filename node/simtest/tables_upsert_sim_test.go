@@ -7,6 +7,7 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/backend/parquetfile"
+	"millrace/internal/base/level"
 	"millrace/internal/table/iceberg"
 	"millrace/internal/table/iceberg/icebergtest"
 	"millrace/internal/table/tablebackend"
@@ -14,7 +15,6 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"
-	"millrace/node/level"
 	"millrace/partition/batch"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/api/health"
+	"millrace/internal/base/level"
 	"millrace/net/wire"
-	"millrace/node/level"
 	"millrace/partition/batch"
 	"millrace/sim"
 	"millrace/sim/client"

@@ -4,9 +4,9 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"millrace/internal/base/level"
 	"millrace/net/peer"
 	"millrace/node/catalog"
-	"millrace/node/level"
 	"millrace/node/store/internal/peercall"
 )
 

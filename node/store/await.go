@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/level"
-	"millrace/node/ordered"
 	"millrace/node/store/internal/peercall"
 	"millrace/partition"
 )

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/peer"
 	"millrace/node/catalog"
 	"millrace/node/datadir"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/node/store/internal/background"
 	"millrace/node/store/internal/peercall"
 )

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/sim"
 )

@@ -8,8 +8,8 @@ import (
 
 	"millrace/internal/base/limits"
 	"millrace/node/datadir"
-	"millrace/node/diskspace"
 	"millrace/node/host"
+	"millrace/node/internal/diskspace"
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
 	"millrace/node/store/internal/repair"

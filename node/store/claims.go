@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/peer"
 	"millrace/node/datadir"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/node/store/internal/background"
 )
 

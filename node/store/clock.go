@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/node/store/internal/background"
 	"millrace/node/store/internal/peercall"
 )

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/datadir"
 	"millrace/node/host"
-	"millrace/node/ordered"
 	"millrace/node/store/internal/diskhealth"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"millrace/node/aside"
 	"millrace/node/catalog"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 	"millrace/node/shard"
 	"millrace/partition"
 )

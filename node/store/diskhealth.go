@@ -1,9 +1,9 @@
 package store
 
 import (
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/ordered"
 	"millrace/node/store/internal/diskhealth"
 )
 

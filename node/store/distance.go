@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
+	locks "millrace/internal/base/tasks"
 	"millrace/node/host"
-	locks "millrace/node/tasks"
 )
 
 // distanceMemory is for how long the shortest round trip to a peer counts. A longer one is due to load, unless it lasts.

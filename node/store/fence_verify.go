@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
+	locks "millrace/internal/base/tasks"
 	"millrace/node/host"
-	"millrace/node/level"
-	"millrace/node/ordered"
 	"millrace/node/store/internal/peercall"
-	locks "millrace/node/tasks"
 )
 
 const (

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/ordered"
 )
 
 // This file carries the ISR that clients see across a leadership transfer. A new leader serves once a majority has its

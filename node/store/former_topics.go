@@ -1,9 +1,9 @@
 package store
 
 import (
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
-	"millrace/node/level"
-	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/wal"
 )

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"slices"
 
+	"millrace/internal/base/level"
 	"millrace/net/peer"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
 	"millrace/node/store/internal/peercall"

@@ -6,11 +6,11 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/catalogtest"
-	"millrace/node/level"
 	"millrace/sim"
 	"millrace/wal"
 )

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/level"
 )
 
 func TestCreationSucceedsDespiteALostResponse(t *testing.T) {

@@ -3,8 +3,8 @@ package store
 import (
 	"testing"
 
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
-	"millrace/node/level"
 )
 
 // TestFirstGroupOnANearlyFullDisk checks that __consumer_offsets, which is created on first use, can still be created

@@ -3,10 +3,10 @@ package store
 import (
 	"time"
 
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/ordered"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 	"millrace/node/shard"
 	"millrace/node/store/internal/diskhealth"
 )

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/node/store/internal/repair"
 	"millrace/sim"
 )

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/node/shard"
 	"millrace/partition/partitiontest"
 	"millrace/sim"

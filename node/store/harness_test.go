@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/host/machine"
-	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/partition"
 	"millrace/partition/batch"

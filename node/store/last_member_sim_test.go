@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 func TestLastMemberRestarts(t *testing.T) {

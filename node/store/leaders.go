@@ -3,9 +3,9 @@ package store
 import (
 	"slices"
 
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/catalog"
-	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/partition"
 )

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/level"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 	"millrace/partition"
 )
 

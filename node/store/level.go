@@ -7,12 +7,12 @@ import (
 	"io"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/peer"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/datadir"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/node/store/internal/peercall"
 )
 

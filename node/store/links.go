@@ -7,11 +7,11 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/net/peer"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/level"
-	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/node/store/internal/diskhealth"
 	"millrace/node/store/internal/peercall"

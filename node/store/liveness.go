@@ -2,9 +2,9 @@ package store
 
 import (
 	"millrace/internal/base/loglimit"
+	"millrace/internal/base/ordered"
 	"millrace/net/peer"
 	"millrace/node/catalog"
-	"millrace/node/ordered"
 )
 
 // A peer is reachable while its link is up. Without a link, it is reachable if this node needs none and a voter's view

@@ -1,9 +1,9 @@
 package store
 
 import (
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
-	"millrace/node/level"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 )
 
 // A recovered catalog may list a shard as running that was fenced or removed by a lost change. Its partitions have continued

@@ -8,13 +8,13 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/peer"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/datadir"
 	"millrace/node/host"
-	"millrace/node/level"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 	"millrace/node/shard"
 )
 

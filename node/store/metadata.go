@@ -1,10 +1,10 @@
 package store
 
 import (
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/datadir"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/wal"
 )
 

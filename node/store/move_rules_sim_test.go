@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/node/store/internal/reassign"
 	"millrace/partition"

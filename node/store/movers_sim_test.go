@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/ordered"
 	"millrace/sim"
 )
 

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
-	"millrace/node/level"
-	"millrace/node/ordered"
 	"millrace/node/shard"
 )
 

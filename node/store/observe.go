@@ -1,8 +1,8 @@
 package store
 
 import (
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
-	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/partition"
 )

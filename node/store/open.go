@@ -7,16 +7,16 @@ import (
 	"time"
 
 	"millrace/internal/base/loglimit"
+	"millrace/internal/base/ordered"
 	"millrace/internal/storage/iosched"
 	"millrace/node/catalog"
 	"millrace/node/datadir"
 	"millrace/node/host"
-	"millrace/node/ordered"
+	"millrace/node/internal/zones"
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
 	"millrace/node/store/internal/diskhealth"
 	"millrace/node/store/internal/peercall"
-	"millrace/node/zones"
 	"millrace/partition"
 	"millrace/wal"
 )

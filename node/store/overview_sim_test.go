@@ -3,8 +3,8 @@ package store
 import (
 	"testing"
 
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
-	"millrace/node/level"
 )
 
 func TestOverviewCountsTheCopyOfAWaitingReassignment(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node/datadir"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/sim"
 )
 

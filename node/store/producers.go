@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
 	"millrace/partition"

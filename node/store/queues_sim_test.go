@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/node/shard"
 	"millrace/partition"
 	"millrace/partition/queue"

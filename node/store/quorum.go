@@ -4,10 +4,10 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/node/store/internal/peercall"
 )

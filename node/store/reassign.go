@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
-	"millrace/node/ordered"
 	"millrace/node/store/internal/reassign"
 	"millrace/node/store/internal/rescue"
 	"millrace/partition"

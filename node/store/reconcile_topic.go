@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strconv"
 
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
-	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/partition"
 )

@@ -10,7 +10,7 @@ import (
 	"millrace/net/peer"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 )
 
 // This file explains both sides of a closed recovery gate. A broker behind it is fenced and has no link, like a lost

@@ -3,9 +3,9 @@ package store
 import (
 	"slices"
 
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
-	"millrace/node/ordered"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 	"millrace/node/shard"
 	"millrace/node/voters"
 	"millrace/partition"

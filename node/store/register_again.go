@@ -3,7 +3,7 @@ package store
 import (
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 )
 
 // knowsLostChanges reports whether this node knows of changes that a recovered catalog lacks, and has yet to repeat them.

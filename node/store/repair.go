@@ -2,9 +2,9 @@ package store
 
 import (
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/ordered"
 	"millrace/node/store/internal/peercall"
 	"millrace/node/store/internal/repair"
 	"millrace/partition"

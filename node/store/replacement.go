@@ -6,15 +6,15 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
+	locks "millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/level"
-	"millrace/node/ordered"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 	"millrace/node/store/internal/peercall"
 	"millrace/node/store/internal/rescue"
-	locks "millrace/node/tasks"
 )
 
 // This file is the cluster's side of an automatic replacement. The active controller decides whether the old directory

@@ -6,14 +6,14 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/ordered"
+	locks "millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/catalog"
-	"millrace/node/ordered"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
 	"millrace/node/store/internal/peercall"
-	locks "millrace/node/tasks"
 	"millrace/partition"
 )
 

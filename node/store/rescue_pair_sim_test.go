@@ -3,7 +3,7 @@ package store
 import (
 	"testing"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 func TestLeaderOfTwoIsRescued(t *testing.T) {

@@ -3,7 +3,7 @@ package store
 import (
 	"time"
 
-	"millrace/node/ordered"
+	"millrace/internal/base/ordered"
 	"millrace/node/shard"
 )
 

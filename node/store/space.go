@@ -3,8 +3,8 @@ package store
 import (
 	"time"
 
-	"millrace/node/diskspace"
 	"millrace/node/host"
+	"millrace/node/internal/diskspace"
 )
 
 // minSpaceInterval is the minimum time between two checks of the free space.

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"millrace/internal/base/limits"
+	"millrace/node/internal/statememory"
 	"millrace/node/shard"
-	"millrace/node/statememory"
 	"millrace/node/store/internal/background"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node/host"
-	"millrace/node/level"
 )
 
 func TestStrandedBeforeItsFence(t *testing.T) {

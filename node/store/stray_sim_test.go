@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
-	"millrace/node/level"
 )
 
 func TestRepeatedLostMove(t *testing.T) {

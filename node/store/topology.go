@@ -4,10 +4,10 @@ import (
 	"maps"
 	"slices"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/net/peer"
 	"millrace/node/datadir"
-	"millrace/node/level"
-	"millrace/node/ordered"
 )
 
 // MaxFullMesh is the largest cluster in which every broker keeps a fast link with every other.

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
+	locks "millrace/internal/base/tasks"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 	"millrace/node/store/internal/rescue"
-	locks "millrace/node/tasks"
 )
 
 // verdictsAtOnce limits the shards whose members are being asked at the same time.

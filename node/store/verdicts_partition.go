@@ -5,16 +5,16 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
+	locks "millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/level"
-	"millrace/node/ordered"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 	"millrace/node/shard"
 	"millrace/node/store/internal/peercall"
 	"millrace/node/store/internal/reassign"
-	locks "millrace/node/tasks"
 )
 
 // replicaQuery is the question of peercall.Replicas. The response lists partitions with their last moves.

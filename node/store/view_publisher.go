@@ -3,8 +3,8 @@ package store
 import (
 	"time"
 
+	"millrace/internal/base/ordered"
 	"millrace/node/host"
-	"millrace/node/ordered"
 )
 
 // minUpdateInterval batches the changes of a burst, such as the elections after the loss of a rack.

@@ -1,7 +1,7 @@
 package store
 
 import (
-	"millrace/node/ordered"
+	"millrace/internal/base/ordered"
 )
 
 // viewLostAfter is the number of rounds without a view after which a node opens links with all brokers. A joining node

@@ -3,7 +3,7 @@ package store
 import (
 	"encoding/binary"
 
-	"millrace/node/ordered"
+	"millrace/internal/base/ordered"
 	"millrace/node/store/internal/peercall"
 )
 

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"millrace/node/ordered"
+	"millrace/internal/base/ordered"
 )
 
 func TestViewUpdateCarriesOnlyChanges(t *testing.T) {

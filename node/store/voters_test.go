@@ -3,8 +3,8 @@ package store
 import (
 	"testing"
 
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
-	"millrace/node/ordered"
 )
 
 // TestVotesAreCounted checks countVotes for three voters and a learner, before and after the disk of broker 3 is

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"fmt"
 
+	"millrace/internal/base/level"
 	"millrace/node/datadir"
 	"millrace/node/host"
-	"millrace/node/level"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"millrace/internal/base/level"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/wal"
 )
 

@@ -1,7 +1,7 @@
 package store
 
 import (
-	"millrace/node/zones"
+	"millrace/node/internal/zones"
 	"millrace/partition"
 )
 

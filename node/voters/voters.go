@@ -3,8 +3,8 @@ package voters
 import (
 	"slices"
 
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
-	"millrace/node/ordered"
 	"millrace/node/shard"
 )
 

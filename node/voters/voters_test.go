@@ -5,8 +5,8 @@ import (
 	"testing"
 	"unicode"
 
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
-	"millrace/node/ordered"
 	"millrace/node/shard"
 )
 

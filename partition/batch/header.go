@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
-	"millrace/node/crc"
+	"millrace/internal/base/crc"
 )
 
 const (

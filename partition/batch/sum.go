@@ -3,7 +3,7 @@ package batch
 import (
 	"encoding/binary"
 
-	"millrace/node/crc"
+	"millrace/internal/base/crc"
 )
 
 // MinJoinBytes is the length from which JoinSums is cheaper than reading bytes that are not in the processor's cache.

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"math"
 
-	"millrace/node/sections"
+	"millrace/internal/base/sections"
 )
 
 const idBytes = 8

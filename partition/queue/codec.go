@@ -5,7 +5,7 @@ import (
 	"errors"
 	"math"
 
-	"millrace/node/sections"
+	"millrace/internal/base/sections"
 )
 
 // The byte that has the state of a range or span.

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"millrace/node/sections"
+	"millrace/internal/base/sections"
 )
 
 // Patch is a part of the difference between two versions of a queue. A reassignment sends large queues as patches.

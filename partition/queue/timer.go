@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
-	"millrace/node/sections"
+	"millrace/internal/base/sections"
 )
 
 // withTimer returns the range with the timer of a span, or with none if its state cannot have one.

@@ -7,8 +7,8 @@ import (
 	"math/bits"
 	"time"
 
+	"millrace/internal/base/tasks"
 	"millrace/node/host"
-	"millrace/node/tasks"
 )
 
 const (

@@ -8,11 +8,11 @@ import (
 	"fmt"
 	"path"
 
+	"millrace/internal/base/crc"
+	"millrace/internal/base/tasks"
 	"millrace/internal/storage/bucketio"
-	"millrace/node/crc"
+	"millrace/internal/storage/retrying"
 	"millrace/node/host"
-	"millrace/node/retrying"
-	"millrace/node/tasks"
 )
 
 // Options configure a Client.

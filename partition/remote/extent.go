@@ -7,9 +7,9 @@ import (
 	"path"
 	"strconv"
 
-	"millrace/node/crc"
-	"millrace/node/retrying"
-	"millrace/node/sections"
+	"millrace/internal/base/crc"
+	"millrace/internal/base/sections"
+	"millrace/internal/storage/retrying"
 )
 
 // ErrCorrupt means that bytes from the object store, or the description of an extent, are not what was written.

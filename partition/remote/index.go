@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sort"
 
-	"millrace/node/sections"
+	"millrace/internal/base/sections"
 	"millrace/partition/history"
 )
 

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"millrace/node/sections"
+	"millrace/internal/base/sections"
 )
 
 // Ledger records the uploads of a partition that are not in its List, so that no object has to be judged by its absence

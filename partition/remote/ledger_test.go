@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"millrace/node/sections"
+	"millrace/internal/base/sections"
 )
 
 func TestLedger(t *testing.T) {

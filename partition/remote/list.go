@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sort"
 
-	"millrace/node/sections"
+	"millrace/internal/base/sections"
 )
 
 // List is what a partition has in the object store. It is immutable, and nil if there is nothing.

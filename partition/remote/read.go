@@ -3,8 +3,8 @@ package remote
 import (
 	"errors"
 
+	"millrace/internal/base/tasks"
 	"millrace/node/host"
-	"millrace/node/tasks"
 )
 
 // maxAhead is the number of blocks up to which the read-ahead of a sequential reader grows.

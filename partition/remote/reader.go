@@ -4,10 +4,10 @@ import (
 	"errors"
 	"time"
 
+	"millrace/internal/base/crc"
+	"millrace/internal/base/tasks"
 	"millrace/internal/storage/bucketio"
-	"millrace/node/crc"
 	"millrace/node/host"
-	"millrace/node/tasks"
 )
 
 // Reader is the part of a Client that cannot change the bucket. Restores, dry runs and checks get nothing more.

@@ -3,9 +3,9 @@ package remote
 import (
 	"time"
 
+	"millrace/internal/base/tasks"
+	"millrace/internal/storage/retrying"
 	"millrace/node/host"
-	"millrace/node/retrying"
-	"millrace/node/tasks"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/tasks"
 	"millrace/internal/testkit/buckettest"
 	"millrace/node/host"
-	"millrace/node/tasks"
 	"millrace/partition/batch"
 	"millrace/partition/remote"
 	"millrace/sim"

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"millrace/node/crc"
+	"millrace/internal/base/crc"
 	"millrace/node/host"
 	"millrace/partition/batch"
 	"millrace/partition/history"

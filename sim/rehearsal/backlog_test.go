@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node"
-	"millrace/node/tasks"
 	"millrace/partition/batch"
 	"millrace/sim"
 	"millrace/sim/client"

@@ -3,7 +3,7 @@ package rehearsal
 import (
 	"time"
 
-	"millrace/node/tasks"
+	"millrace/internal/base/tasks"
 )
 
 // fill writes Plan.Stored bytes to an empty topic, as fast as the cluster accepts them.

@@ -6,9 +6,9 @@ import (
 	"math"
 	"time"
 
+	"millrace/internal/base/tasks"
 	"millrace/node"
 	"millrace/node/host"
-	"millrace/node/tasks"
 	"millrace/sim"
 	"millrace/sim/client"
 )

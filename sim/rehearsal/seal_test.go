@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/node/config"
-	"millrace/node/level"
 	"millrace/partition"
 	"millrace/sim"
 	"millrace/sim/client"

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
+	"millrace/internal/base/tasks"
 	"millrace/internal/testkit/buckettest"
 	"millrace/node"
 	"millrace/node/host"
-	"millrace/node/tasks"
 	"millrace/partition"
 	"millrace/sim"
 	"millrace/sim/client"

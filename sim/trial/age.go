@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/internal/base/limits"
 	"millrace/node"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/sim"
 	"millrace/sim/internal/checks"
 )

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/internal/storage/bucketio"
 	"millrace/node/host"
-	"millrace/node/level"
-	"millrace/node/ordered"
 	"millrace/partition/remote"
 	"millrace/sim"
 	"millrace/sim/internal/checks"

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/base/crc"
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
+	"millrace/internal/base/sections"
 	"millrace/node/catalog"
-	"millrace/node/crc"
-	"millrace/node/level"
-	"millrace/node/ordered"
-	"millrace/node/sections"
 	"millrace/partition/remote"
 	"millrace/sim/internal/checks"
 )

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/node"
-	"millrace/node/level"
-	"millrace/node/ordered"
 	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"

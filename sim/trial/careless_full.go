@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/node/ordered"
+	"millrace/internal/base/ordered"
 	"millrace/partition/remote"
 	"millrace/sim/internal/checks"
 )

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
-	"millrace/node/ordered"
 	"millrace/partition/remote"
 	"millrace/sim"
 	"millrace/sim/client"

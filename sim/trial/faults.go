@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 	"millrace/sim"
 	"millrace/sim/internal/checks"
 )

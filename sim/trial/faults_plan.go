@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 	"millrace/sim"
 	"millrace/sim/internal/checks"
 )

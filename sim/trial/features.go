@@ -1,7 +1,7 @@
 package trial
 
 import (
-	"millrace/node/level"
+	"millrace/internal/base/level"
 	"millrace/sim"
 )
 

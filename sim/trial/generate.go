@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 	"millrace/sim"
 	"millrace/sim/internal/checks"
 )

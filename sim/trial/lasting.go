@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node"
 	"millrace/node/catalog"
-	"millrace/node/level"
 	"millrace/sim"
 	"millrace/sim/internal/checks"
 )

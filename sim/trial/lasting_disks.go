@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node"
 	"millrace/node/config"
-	"millrace/node/level"
 	"millrace/partition"
 	"millrace/sim"
 	"millrace/sim/internal/checks"

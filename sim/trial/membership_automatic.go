@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/sim"
 	"millrace/sim/internal/checks"
 )

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/ordered"
 	"millrace/node"
 	"millrace/node/catalog"
-	"millrace/node/ordered"
 	"millrace/node/voters"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"

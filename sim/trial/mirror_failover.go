@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/node"
-	"millrace/node/level"
 	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
-	"millrace/node/level"
 	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"

@@ -11,11 +11,11 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/node/config"
-	"millrace/node/level"
 	"millrace/node/login"
 	"millrace/sim"
 	"millrace/sim/client"

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node"
-	"millrace/node/level"
 	"millrace/sim/internal/checks"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node"
-	"millrace/node/level"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
 )

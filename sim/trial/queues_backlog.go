@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node"
-	"millrace/node/level"
 	"millrace/partition/batch"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"

@@ -6,10 +6,10 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/api/httpmember"
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
-	"millrace/node/level"
 	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"

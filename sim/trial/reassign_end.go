@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
 )

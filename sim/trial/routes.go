@@ -8,10 +8,10 @@ import (
 	"math"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/node/config"
-	"millrace/node/level"
 	"millrace/sim"
 	"millrace/sim/internal/checks"
 )

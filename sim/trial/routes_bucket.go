@@ -5,8 +5,8 @@ import (
 	"hash/crc32"
 	"time"
 
+	"millrace/internal/base/ordered"
 	"millrace/node/host"
-	"millrace/node/ordered"
 	"millrace/node/relay"
 	"millrace/sim/internal/checks"
 )

@@ -3,10 +3,10 @@ package trial
 import (
 	"slices"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/catalog"
-	"millrace/node/level"
 	"millrace/sim/internal/checks"
 )
 

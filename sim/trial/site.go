@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"

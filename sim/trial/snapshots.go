@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node"
-	"millrace/node/level"
 	"millrace/node/schemas"
 	"millrace/sim"
 	"millrace/sim/client"

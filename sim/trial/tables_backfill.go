@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
-	"millrace/node/level"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
 )

@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/internal/table/iceberg"
 	"millrace/net/wire"
-	"millrace/node/level"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
 )

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"millrace/internal/backend/parquetfile"
+	"millrace/internal/base/level"
 	"millrace/internal/table/iceberg"
 	"millrace/internal/table/tabledata"
-	"millrace/node/level"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
 )

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/base/ordered"
 	"millrace/internal/table/iceberg"
 	"millrace/internal/table/iceberg/icebergtest"
 	"millrace/node/host"
-	"millrace/node/ordered"
 	"millrace/sim/internal/checks"
 )
 

@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"millrace/internal/backend/parquetfile"
+	"millrace/internal/base/level"
 	"millrace/internal/table/iceberg"
 	"millrace/internal/table/iceberg/icebergtest"
 	"millrace/internal/table/tabledata"
 	"millrace/net/wire"
 	"millrace/node"
-	"millrace/node/level"
 	"millrace/node/schemas"
 	"millrace/sim"
 	"millrace/sim/client"

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/ordered"
 	"millrace/node"
-	"millrace/node/ordered"
 	"millrace/partition"
 	"millrace/partition/remote"
 	"millrace/sim"

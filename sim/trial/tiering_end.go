@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/internal/base/limits"
 	"millrace/net/wire"
 	"millrace/node"
-	"millrace/node/level"
 	"millrace/partition/remote"
 	"millrace/sim"
 	"millrace/sim/client"

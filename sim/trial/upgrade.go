@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node"
-	"millrace/node/level"
 	"millrace/sim"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"millrace/node/crc"
+	"millrace/internal/base/crc"
 )
 
 // The floor: what it costs at least to take bytes from a connection and keep them, step by step. A child process sends

@@ -21,8 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"millrace/internal/base/crc"
 	"millrace/internal/system/ctxtime"
-	"millrace/node/crc"
 )
 
 // Positions in a record batch, and the number of requests that the Java producer has in flight.

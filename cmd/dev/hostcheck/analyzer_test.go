@@ -94,7 +94,7 @@ func TestLevelOf(t *testing.T) {
 		"millrace/wal":                          simulated,
 		"millrace/wal [millrace/wal.test]":      simulated,
 		"millrace/wal_test [millrace/wal.test]": simulated,
-		"millrace/node/coordinator":             simulated,
+		"millrace/node/internal/coordinator":    simulated,
 		"millrace/node/internal/new":            simulated,
 		"millrace/internal/base/new":            simulated,
 		"millrace/internal/client/new":          free,

@@ -35,7 +35,7 @@ var exceptions = map[string]level{
 	"node/host/keystore":          free,
 	"node/host/machine":           free,
 	"node/host/mutant/mutanttest": free,
-	"node/crc":                    repeatable, // it asks what the processor can do, which changes no result
+	"internal/base/crc":           repeatable, // it asks what the processor can do, which changes no result
 	"sim":                         repeatable,
 	"sim/examples/":               free,
 	"sim/rehearsal":               repeatable,

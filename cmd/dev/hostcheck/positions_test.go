@@ -15,7 +15,7 @@ var (
 	}
 	// brokerCode is what client code must not depend on, however indirectly. A change to it then recompiles no client.
 	brokerCode = []string{
-		"millrace", "node", "node/internal...", "node/coordinator", "node/store", "node/shard", "partition", "wal",
+		"millrace", "node", "node/internal...", "node/internal/coordinator", "node/store", "node/shard", "partition", "wal",
 		"net/peer", "net/server",
 	}
 	// clientCode reaches a cluster over the network only, if at all.

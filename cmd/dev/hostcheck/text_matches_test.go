@@ -24,7 +24,7 @@ const (
 // textMatchers are the other functions that may inspect the text of an error or a reason, and why.
 var textMatchers = map[string]string{
 	"cmd/millrace/internal/cli/errors.go explainCode": "does not print a text twice",
-	"node/coordinator/task.go run":                    "does not log a text twice",
+	"node/internal/coordinator/task.go run":           "does not log a text twice",
 	"node/config/providers.go Hide":                   "removes secrets from a text",
 
 	"cmd/millrace/internal/recordcmd/produce_refusal.go explain":   "adds a hint; Kafka's protocol has no finer code",

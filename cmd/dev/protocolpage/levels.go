@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // levelTable lists what each feature level enables, in the words of `millrace cluster upgrade`.

@@ -1,5 +1,5 @@
 // Command protocolpage writes docs/protocol.md from the broker's routes, and the feature levels in docs/upgrading.md from
-// node/level. A test fails if one of them is stale.
+// internal/base/level. A test fails if one of them is stale.
 package main
 
 import (

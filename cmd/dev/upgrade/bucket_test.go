@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"millrace/cmd/internal/children"
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // oldBucket is a copy of a release's bucket and of the data directory that owns it.

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"millrace/cmd/internal/broker"
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // clusters are those whose data is kept, by the number of brokers.

@@ -19,10 +19,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/internal/children"
+	"millrace/internal/base/level"
 	"millrace/net/ports"
 	"millrace/node"
 	"millrace/node/host/machine"
-	"millrace/node/level"
 )
 
 func TestMain(m *testing.M) {

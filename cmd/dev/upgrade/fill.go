@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"millrace/internal/base/level"
 	"millrace/internal/system/ctxtime"
-	"millrace/node/level"
 )
 
 // hang is how long a check waits before it concludes that something never happens.

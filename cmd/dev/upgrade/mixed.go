@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"millrace/cmd/internal/broker"
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // mixed is a cluster whose brokers run one of two releases.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // release is a commit whose data directories and programs count as released.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"testing"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // continueTables checks that this build reads the tables of a release, and appends to them.

@@ -1,6 +1,6 @@
 package health
 
-import "millrace/node/level"
+import "millrace/internal/base/level"
 
 // Brokers and replication.
 var (

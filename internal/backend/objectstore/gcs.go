@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/base/crc"
 	"millrace/internal/storage/bucketio"
-	"millrace/node/crc"
 	"millrace/node/host"
 )
 

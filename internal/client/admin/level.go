@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/base/foreigntext"
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // levelError is the error of a request that a cluster serves only from a feature level on.

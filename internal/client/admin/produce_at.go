@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"millrace/internal/api/adminapi"
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // OffsetConflict is the error of a conditional produce that wrote nothing, because the partition's next offset is another one.

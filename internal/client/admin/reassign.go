@@ -14,8 +14,8 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/base/human"
+	"millrace/internal/base/level"
 	"millrace/internal/system/ctxtime"
-	"millrace/node/level"
 )
 
 // ListReassignments returns the reassignments in progress that match the selectors, or all without selectors.

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 )
 
 // FeatureLevel is the cluster's feature level, and the levels that its brokers support.

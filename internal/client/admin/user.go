@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/base/human"
+	"millrace/internal/base/level"
 	"millrace/node/access"
-	"millrace/node/level"
 )
 
 // mechanismNames are the names of SCRAM mechanisms by Kafka's numbers.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/internal/base/crc"
 	"millrace/node/aside"
 	"millrace/node/aside/copyread"
-	"millrace/node/crc"
 	"millrace/node/host"
 	"millrace/partition"
 	"millrace/partition/batch"

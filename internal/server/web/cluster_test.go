@@ -10,11 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace"
+	"millrace/internal/base/level"
 	"millrace/internal/server/web"
 	"millrace/internal/server/web/webtest"
 	"millrace/node"
 	"millrace/node/host"
-	"millrace/node/level"
 )
 
 func TestSecuredClusterActsAsTheUser(t *testing.T) {

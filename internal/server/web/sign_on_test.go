@@ -16,11 +16,11 @@ import (
 
 	"millrace"
 	"millrace/internal/auth/openid/openidtest"
+	"millrace/internal/base/level"
 	"millrace/internal/server/web/webtest"
 	"millrace/node"
 	"millrace/node/config"
 	"millrace/node/host"
-	"millrace/node/level"
 )
 
 type (

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"strings"
 
+	"millrace/internal/base/ordered"
 	"millrace/node/host"
-	"millrace/node/ordered"
 )
 
 // Memory is a bucket that fails only on request. The zero value is empty. It has no lock: the simulator runs one task at a time.

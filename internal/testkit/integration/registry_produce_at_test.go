@@ -14,11 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace"
+	"millrace/internal/base/level"
 	"millrace/internal/client/admin"
 	"millrace/internal/server/web/webtest"
 	"millrace/node"
 	"millrace/node/host"
-	"millrace/node/level"
 )
 
 // lossyConn breaks when the response to a Produce request arrives, if lose says so.

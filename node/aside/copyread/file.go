@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/crc"
 	"millrace/node/aside"
-	"millrace/node/crc"
 	"millrace/node/host"
 	"millrace/partition"
 	"millrace/partition/batch"

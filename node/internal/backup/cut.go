@@ -4,13 +4,13 @@ import (
 	"reflect"
 	"time"
 
+	"millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
 	"millrace/node/internal/transactions"
 	"millrace/node/shard"
 	"millrace/node/store"
-	"millrace/node/tasks"
 	"millrace/partition"
 	"millrace/partition/history"
 )

@@ -2,6 +2,8 @@ package backup
 
 import (
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
+	"millrace/internal/base/tasks"
 	"millrace/node/access"
 	"millrace/node/internal/buckets"
 	"millrace/node/internal/core"
@@ -9,9 +11,7 @@ import (
 	"millrace/node/internal/schemalog"
 	"millrace/node/internal/tiering"
 	"millrace/node/internal/transactions"
-	"millrace/node/level"
 	"millrace/node/store"
-	"millrace/node/tasks"
 )
 
 // Peer call numbers.

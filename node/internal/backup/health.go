@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"millrace/internal/api/health"
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/buckets"
 	"millrace/node/internal/core"
-	"millrace/node/level"
 	"millrace/node/store"
 )
 

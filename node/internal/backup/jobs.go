@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/base/tasks"
 	"millrace/node/host"
 	"millrace/node/internal/buckets"
 	"millrace/node/internal/core"
-	"millrace/node/tasks"
 	"millrace/partition"
 )
 

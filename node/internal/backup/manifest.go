@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/sections"
 	"millrace/node/catalog"
 	"millrace/node/internal/buckets"
 	"millrace/node/internal/tiering"
-	"millrace/node/sections"
 	"millrace/partition"
 	"millrace/partition/history"
 	"millrace/partition/remote"

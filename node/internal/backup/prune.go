@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/internal/storage/bucketio"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/buckets"
-	"millrace/node/level"
 	"millrace/node/store"
 	"millrace/partition/remote"
 )

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/internal/buckets"
-	"millrace/node/level"
 )
 
 // retryAfter is the longest pause between a scheduled backup that has failed and the next attempt.

@@ -8,9 +8,9 @@ import (
 	"io"
 	"slices"
 
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/config"
-	"millrace/node/level"
 	"millrace/partition/remote"
 )
 

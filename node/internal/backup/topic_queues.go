@@ -5,9 +5,9 @@ import (
 	"maps"
 	"slices"
 
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/config"
-	"millrace/node/level"
 	"millrace/partition/queue"
 )
 

@@ -4,10 +4,10 @@ import (
 	"slices"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/internal/buckets"
-	"millrace/node/level"
 	"millrace/partition"
 )
 

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"millrace/internal/base/limits"
+	"millrace/internal/base/tasks"
 	"millrace/node/host"
-	"millrace/node/tasks"
 )
 
 // Verdict is the decision about the batch of an unknown producer.

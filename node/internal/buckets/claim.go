@@ -10,11 +10,11 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/base/crc"
+	"millrace/internal/base/level"
+	"millrace/internal/base/tasks"
 	"millrace/node/catalog"
-	"millrace/node/crc"
 	"millrace/node/host"
-	"millrace/node/level"
-	"millrace/node/tasks"
 	"millrace/partition/remote"
 )
 

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/internal/storage/bucketio"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/copyguard"
-	"millrace/node/level"
 	"millrace/partition/remote"
 )
 

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/internal/storage/bucketio"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/partition/remote"
 )
 

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"time"
 
+	"millrace/internal/base/tasks"
+	"millrace/internal/storage/retrying"
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/retrying"
-	"millrace/node/tasks"
 	"millrace/partition/remote"
 )
 

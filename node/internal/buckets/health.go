@@ -6,11 +6,11 @@ import (
 	"slices"
 
 	"millrace/internal/api/health"
+	"millrace/internal/base/level"
 	"millrace/internal/storage/bucketio"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/core"
-	"millrace/node/level"
 	"millrace/node/store"
 	"millrace/partition/remote"
 )

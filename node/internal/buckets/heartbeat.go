@@ -7,12 +7,12 @@ import (
 	"strconv"
 	"time"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/tasks"
 	"millrace/internal/storage/bucketio"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/copyguard"
-	"millrace/node/level"
-	"millrace/node/tasks"
 	"millrace/partition/remote"
 )
 

@@ -7,9 +7,9 @@ import (
 	"path"
 	"slices"
 
+	"millrace/internal/base/tasks"
 	"millrace/internal/storage/bucketio"
 	"millrace/node/host"
-	"millrace/node/tasks"
 )
 
 // ErrIncompleteListing means that an object can be read, but is not listed.

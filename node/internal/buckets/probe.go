@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/tasks"
 	"millrace/internal/storage/bucketio"
 	"millrace/node/host"
-	"millrace/node/tasks"
 )
 
 const probes = "test/"

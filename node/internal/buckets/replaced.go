@@ -7,7 +7,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 	"millrace/node/store"
 	"millrace/partition/remote"
 )

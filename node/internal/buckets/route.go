@@ -11,10 +11,10 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/storage/bucketio"
+	"millrace/internal/storage/retrying"
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/relay"
-	"millrace/node/retrying"
 )
 
 const policyTimeout = 10 * time.Second

@@ -9,7 +9,7 @@ import (
 	"millrace/node/aside"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 	"millrace/node/store"
 	"millrace/partition/remote"
 )

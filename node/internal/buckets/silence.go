@@ -3,8 +3,8 @@ package buckets
 import (
 	"time"
 
+	"millrace/internal/base/tasks"
 	"millrace/node/internal/copyguard"
-	"millrace/node/tasks"
 )
 
 // silencePoll is how often a broker that has just started looks for a heartbeat of its own cluster.

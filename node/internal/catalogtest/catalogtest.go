@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"testing"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
-	"millrace/node/level"
 )
 
 // TopicPartitions is the number of partitions of every topic.

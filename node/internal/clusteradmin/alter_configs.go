@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strconv"
 
+	"millrace/internal/base/level"
 	"millrace/internal/base/topicname"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/core"
-	"millrace/node/level"
 )
 
 // alteration is one requested config change.

@@ -3,6 +3,7 @@ package clusteradmin
 import (
 	"fmt"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -10,7 +11,6 @@ import (
 	"millrace/node/internal/core"
 	"millrace/node/internal/groups"
 	"millrace/node/internal/holdgrant"
-	"millrace/node/level"
 )
 
 // commitGroupConfigs stores a validated change of a group's configs, or only checks it. Some of them act on topics, and

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"millrace/internal/base/ordered"
 	"millrace/internal/base/topicname"
 	"millrace/net/wire"
 	"millrace/node/access"
@@ -13,7 +14,6 @@ import (
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/ordered"
 )
 
 // createTopics creates topics, or only validates them. It responds when the partitions are usable, or at the deadline.

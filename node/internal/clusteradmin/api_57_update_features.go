@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"strings"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/level"
 	"millrace/node/store"
 )
 

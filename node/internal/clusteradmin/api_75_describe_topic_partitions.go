@@ -3,12 +3,12 @@ package clusteradmin
 import (
 	"slices"
 
+	"millrace/internal/base/ordered"
 	"millrace/internal/base/topicname"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
-	"millrace/node/ordered"
 )
 
 // describeTopicPartitions lists topics and their partitions in pages (KIP-966), sorted by name. A page is limited by the request

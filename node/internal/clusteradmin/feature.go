@@ -2,13 +2,13 @@ package clusteradmin
 
 import (
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/internal/groups"
 	"millrace/node/internal/reassignment"
-	"millrace/node/level"
 	"millrace/node/store"
 )
 

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/catalog"
-	"millrace/node/level"
-	"millrace/node/ordered"
 )
 
 // featureRange is a cluster-wide feature (KIP-584) with the levels that this release supports. A catalog command finalizes a

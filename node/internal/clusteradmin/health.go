@@ -5,13 +5,13 @@ import (
 	"slices"
 
 	"millrace/internal/api/health"
+	"millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 	"millrace/node/store"
-	"millrace/node/tasks"
 )
 
 // Short names for the types of package health. DescribeCluster returns a Health as JSON when the request has TellTag.

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
-	"millrace/node/level"
 )
 
 // refuseOwn returns the refusal of a change to an own topic.

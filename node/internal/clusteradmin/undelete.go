@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/internal/base/topicname"
 	"millrace/net/wire"
 	"millrace/node/access"
@@ -14,7 +15,6 @@ import (
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/level"
 	"millrace/node/store"
 )
 

@@ -10,7 +10,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 	"millrace/node/store"
 )
 

@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
-	"millrace/node/level"
 )
 
 // AdminCall binds one of the operations of package adminapi to its handler and the permission that it requires.

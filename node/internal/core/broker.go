@@ -6,6 +6,7 @@ import (
 
 	"millrace/internal/base/address"
 	"millrace/internal/base/loglimit"
+	"millrace/internal/base/tasks"
 	"millrace/net/server"
 	"millrace/node/catalog"
 	"millrace/node/config"
@@ -14,7 +15,6 @@ import (
 	"millrace/node/internal/clientusage"
 	"millrace/node/relay"
 	"millrace/node/store"
-	"millrace/node/tasks"
 	"millrace/partition/remote"
 )
 

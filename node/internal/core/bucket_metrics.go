@@ -1,6 +1,6 @@
 package core
 
-import "millrace/node/retrying"
+import "millrace/internal/storage/retrying"
 
 // AddBucketRequests adds the families PREFIX_requests_total, PREFIX_bytes_total and PREFIX_request_seconds, with the samples
 // of stats, which may be nil. store names the object store in their help texts.

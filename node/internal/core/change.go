@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/shard"
-	"millrace/node/tasks"
 )
 
 // ResultError returns the error of a metadata change, or nil.

@@ -5,7 +5,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/internal/clientusage"
-	"millrace/node/zones"
+	"millrace/node/internal/zones"
 )
 
 // Client is the broker's state of a client connection.

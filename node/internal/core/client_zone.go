@@ -7,7 +7,7 @@ import (
 	"millrace/node/access"
 	"millrace/node/config"
 	"millrace/node/host"
-	"millrace/node/zones"
+	"millrace/node/internal/zones"
 )
 
 // rackNetworks returns the networks of client.rack.networks.

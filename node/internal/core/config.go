@@ -4,10 +4,10 @@ import (
 	"time"
 
 	"millrace/internal/base/address"
+	"millrace/internal/base/level"
 	"millrace/net/server"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/level"
 )
 
 // Config configures a broker. The zero value is a standalone broker with id 1 on 127.0.0.1:9092, with its data at the root of the

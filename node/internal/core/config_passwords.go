@@ -5,11 +5,11 @@ import (
 	"strconv"
 	"time"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"
-	"millrace/node/level"
-	"millrace/node/tasks"
 )
 
 // Encryption of the passwords in dynamic broker configs. Only the broker that a config belongs to accepts and reads its passwords, so

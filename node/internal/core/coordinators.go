@@ -6,8 +6,8 @@ import (
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
-	"millrace/node/coordinator"
 	"millrace/node/host"
+	"millrace/node/internal/coordinator"
 	"millrace/node/shard"
 )
 

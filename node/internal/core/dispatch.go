@@ -3,9 +3,9 @@ package core
 import (
 	"fmt"
 
+	"millrace/internal/base/level"
 	"millrace/net/server"
 	"millrace/net/wire"
-	"millrace/node/level"
 )
 
 // handle is the server's Handler. It runs in the connection's read task, in the order of arrival. As in Kafka, an unsupported API

@@ -6,11 +6,11 @@ import (
 	"slices"
 
 	"millrace/internal/api/health"
+	"millrace/internal/base/level"
 	"millrace/net/server"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/node/shard"
 	"millrace/node/store"
 	"millrace/partition"

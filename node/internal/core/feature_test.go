@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
-	"millrace/node/level"
 	"millrace/node/store"
 )
 

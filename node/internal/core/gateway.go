@@ -13,11 +13,11 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/base/address"
+	"millrace/internal/base/level"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
-	"millrace/node/level"
 )
 
 // Delegated connections.

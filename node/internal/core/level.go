@@ -4,7 +4,7 @@ import (
 	"log/slog"
 	"strings"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 	"millrace/node/store"
 )
 

@@ -3,8 +3,8 @@ package core
 import (
 	"math"
 
+	"millrace/internal/base/tasks"
 	"millrace/node/host"
-	"millrace/node/tasks"
 )
 
 // OnDemand holds the tasks of a feature that most clusters never use. Until it is used, it runs nothing.

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
-	"millrace/node/level"
 )
 
 // Route binds a Kafka API to its handler, its supported versions and the permissions that it requires.

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"millrace/internal/base/ordered"
 	"millrace/net/peer"
 	"millrace/net/server"
 	"millrace/net/wire"
@@ -13,7 +14,6 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
-	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/node/store"
 	"millrace/partition"

@@ -6,8 +6,8 @@ import (
 
 	"millrace/internal/api/health"
 	"millrace/node/catalog"
+	"millrace/node/internal/statememory"
 	"millrace/node/shard"
-	"millrace/node/statememory"
 )
 
 // stateWarning is the usage of a state's budget from which health warns.

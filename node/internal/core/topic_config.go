@@ -4,9 +4,9 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/config"
-	"millrace/node/ordered"
 )
 
 // topicConfigCache has an entry for each topic with overrides, by a part of its ID, and one for all other topics. Any

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"testing"
 
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/ordered"
 )
 
 // oneTask is enough of host.Tasks for a Snapshot.

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"millrace/net/wire"
-	"millrace/node/balance"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
+	"millrace/node/internal/balance"
 	"millrace/node/store"
 )
 

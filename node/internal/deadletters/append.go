@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"time"
 
+	"millrace/internal/base/sections"
 	"millrace/net/wire"
 	"millrace/node/host"
-	"millrace/node/sections"
 	"millrace/partition/batch"
 )
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/host"
-	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/node/store"
 )

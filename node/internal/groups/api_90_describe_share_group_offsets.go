@@ -10,7 +10,7 @@ import (
 	"millrace/node/group/sharegroup"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 )
 
 // describeShareGroupOffsets returns the start offsets of share groups. The coordinator knows which queues a group has, and the

@@ -8,7 +8,7 @@ import (
 	"millrace/node/access"
 	"millrace/node/group/sharegroup"
 	"millrace/node/internal/core"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 )
 
 // alterShareGroupOffsets sets the start offsets of a share group without members. It succeeds once the coordinator has stored them.

@@ -7,7 +7,7 @@ import (
 	"millrace/node/access"
 	"millrace/node/group/sharegroup"
 	"millrace/node/internal/core"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 )
 
 // deleteShareGroupOffsets deletes the queues that a share group without members has in some topics.

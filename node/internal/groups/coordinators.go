@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"millrace/net/wire"
-	"millrace/node/coordinator"
 	"millrace/node/group"
 	"millrace/node/host"
+	"millrace/node/internal/coordinator"
 	"millrace/node/internal/core"
 	"millrace/node/shard"
 )

@@ -1,7 +1,7 @@
 // Package groups serves the APIs of groups and committed offsets: classic groups, consumer groups (KIP-848), the membership and
 // offsets of share groups (KIP-932), and streams groups (KIP-1071).
 //
-// Handlers translate requests for the state machine in node/group, which node/coordinator runs for each partition of
+// Handlers translate requests for the state machine in node/group, which node/internal/coordinator runs for each partition of
 // __consumer_offsets (machine.go). A commit is acknowledged once it is applied. Offset fetches, lists and descriptions wait for
 // a ReadIndex first, so a deposed coordinator never returns stale state.
 //

@@ -3,15 +3,15 @@ package groups
 import (
 	"millrace/internal/api/adminapi"
 	"millrace/internal/api/health"
+	"millrace/internal/base/level"
 	"millrace/node/access"
 	"millrace/node/catalog"
-	"millrace/node/coordinator"
 	"millrace/node/group"
 	"millrace/node/host"
+	"millrace/node/internal/coordinator"
 	"millrace/node/internal/core"
-	"millrace/node/level"
-	"millrace/node/share"
-	"millrace/node/statememory"
+	"millrace/node/internal/share"
+	"millrace/node/internal/statememory"
 	"millrace/node/store"
 )
 

@@ -4,11 +4,11 @@ import (
 	"strconv"
 	"strings"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/group"
 	"millrace/node/internal/core"
-	"millrace/node/level"
-	"millrace/node/ordered"
 )
 
 // groupCluster adapts a catalog image to the coordinator's view of the cluster.

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"millrace/net/wire"
-	"millrace/node/coordinator"
 	"millrace/node/group"
 	"millrace/node/host"
+	"millrace/node/internal/coordinator"
 )
 
 const (

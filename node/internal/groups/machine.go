@@ -3,14 +3,14 @@ package groups
 import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
-	"millrace/node/coordinator"
 	"millrace/node/group"
 	"millrace/node/host"
+	"millrace/node/internal/coordinator"
 	"millrace/node/shard"
 	"millrace/partition/batch"
 )
 
-// groupMachine is the group coordinator of one partition, as node/coordinator runs it.
+// groupMachine is the group coordinator of one partition, as node/internal/coordinator runs it.
 type groupMachine struct {
 	service *Service
 	*group.Coordinator

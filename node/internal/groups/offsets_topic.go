@@ -1,11 +1,11 @@
 package groups
 
 import (
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
-	"millrace/node/ordered"
 )
 
 // EnsureOffsetsTopic creates the offsets topic if necessary and waits until it is usable. It returns the error code for

@@ -10,7 +10,7 @@ import (
 	"millrace/node/group/sharegroup"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 )
 
 // The lock of an HTTP worker can outlast its member, so a share group without members may still have running jobs.

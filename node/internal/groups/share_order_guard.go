@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"millrace/internal/base/human"
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/core"
-	"millrace/node/level"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 )
 
 // orderTimeout limits each step of an OrderGuard, so that its refusal arrives before the client gives up.

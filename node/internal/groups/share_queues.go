@@ -9,7 +9,7 @@ import (
 	"millrace/node/group/sharegroup"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 	"millrace/partition/queue"
 )
 

@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"slices"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/core"
 	"millrace/node/internal/holdgrant"
-	"millrace/node/level"
 )
 
 // A retention hold needs permission in each topic (decision 101). That is checked when the hold changes, and when the

@@ -10,7 +10,7 @@ import (
 	"millrace/node/config"
 	"millrace/node/group/sharegroup"
 	"millrace/node/internal/core"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 )
 
 // subscribeQueue serves adminapi.CallQueueSubscribe. It needs the permissions of a consumer, which could do the same.

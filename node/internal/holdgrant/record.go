@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"millrace/internal/base/ordered"
 	"millrace/node/access"
 	"millrace/node/catalog"
-	"millrace/node/ordered"
 )
 
 // Record has the permissions of one group's hold.

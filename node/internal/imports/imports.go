@@ -5,11 +5,11 @@ import (
 	"math"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/level"
 	"millrace/node/shard"
 	"millrace/node/store"
 	"millrace/partition"

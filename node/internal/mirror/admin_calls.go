@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
-	"millrace/node/level"
 )
 
 // Short names for the types of package adminapi.

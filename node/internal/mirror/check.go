@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/internal/mirror/source"
-	"millrace/node/level"
 )
 
 // runCheck makes a dry run of a mirror's round, and reads each partition as a fetcher would.

@@ -3,11 +3,11 @@ package mirror
 import (
 	"time"
 
+	"millrace/internal/base/ordered"
+	"millrace/internal/base/tasks"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/mirror/source"
-	"millrace/node/ordered"
-	"millrace/node/tasks"
 	"millrace/partition"
 )
 

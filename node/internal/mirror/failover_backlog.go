@@ -8,7 +8,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/internal/mirror/source"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 	"millrace/partition"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
-	"millrace/node/level"
 )
 
 const (

@@ -5,6 +5,9 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
+	"millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -12,11 +15,8 @@ import (
 	"millrace/node/internal/groups"
 	"millrace/node/internal/imports"
 	"millrace/node/internal/mirror/source"
-	"millrace/node/level"
-	"millrace/node/ordered"
 	"millrace/node/schemas"
 	"millrace/node/store"
-	"millrace/node/tasks"
 	"millrace/partition/batch"
 )
 

@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"millrace/internal/base/human"
+	"millrace/internal/base/level"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/mirror/source"
-	"millrace/node/level"
 )
 
 // fencesPrefix, followed by a cluster's ID, is the document with the topics that failovers have fenced there by an

@@ -7,12 +7,12 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/mirror/source"
 	"millrace/node/shard"
-	"millrace/node/tasks"
 	"millrace/partition/batch"
 	"millrace/partition/history"
 )

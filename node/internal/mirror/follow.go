@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/group"
@@ -15,7 +16,6 @@ import (
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/internal/groups"
-	"millrace/node/level"
 	"millrace/partition"
 )
 

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/shard"
 	"millrace/node/store"
-	"millrace/node/tasks"
 	"millrace/partition"
 	"millrace/partition/batch"
 )

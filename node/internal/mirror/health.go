@@ -8,9 +8,9 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/api/health"
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
-	"millrace/node/ordered"
 )
 
 // lostRecords returns a problem for each topic with records that were set aside.

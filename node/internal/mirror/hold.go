@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/internal/groups"
-	"millrace/node/ordered"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
-	"millrace/node/ordered"
 	"millrace/partition"
 	"millrace/partition/batch"
 )

@@ -10,11 +10,11 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/base/address"
+	"millrace/internal/base/ordered"
 	"millrace/internal/base/topicname"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/internal/mirror/source"
-	"millrace/node/ordered"
 )
 
 // Link is the definition of a mirror, with the version of its document in the cluster metadata.

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/group"
 	"millrace/node/internal/core"
-	"millrace/node/level"
 	"millrace/node/store"
 	"millrace/partition"
 	"millrace/partition/history"

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/mirror/source"
-	"millrace/node/level"
 	"millrace/node/shard"
 	"millrace/node/store"
 	"millrace/partition"

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/tasks"
 	"millrace/node/catalog"
 	"millrace/node/internal/mirror/source"
-	"millrace/node/tasks"
 	"millrace/partition"
 )
 

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/internal/mirror/source"
-	"millrace/node/level"
 	"millrace/partition"
 )
 

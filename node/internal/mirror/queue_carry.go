@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/group"
 	"millrace/node/internal/mirror/source"
-	"millrace/node/level"
 	"millrace/partition"
 )
 

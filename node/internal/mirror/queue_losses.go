@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/mirror/source"
-	"millrace/node/level"
 )
 
 // strictValues are the values of group configs that no other value here may replace unnoticed.

@@ -8,7 +8,7 @@ import (
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 	"millrace/node/store"
 	"millrace/partition"
 	"millrace/partition/queue"

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
-	"millrace/node/level"
 )
 
 // relation is what is known about a topic and its namesake at the source.

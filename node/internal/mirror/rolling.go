@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/internal/mirror/source"
-	"millrace/node/level"
-	"millrace/node/ordered"
 )
 
 // rollingLink is a rolling mirror with its compiled patterns, for the paths of client requests. It is immutable.

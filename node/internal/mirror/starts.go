@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/mirror/source"
-	"millrace/node/level"
 	"millrace/partition"
 )
 

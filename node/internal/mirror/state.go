@@ -9,8 +9,8 @@ import (
 	"maps"
 	"slices"
 
+	"millrace/internal/base/tasks"
 	"millrace/node/internal/mirror/source"
-	"millrace/node/tasks"
 	"millrace/partition"
 	"millrace/partition/batch"
 )

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
-	"millrace/node/level"
 )
 
 // subscriptionsPrefix, followed by a mirror's name, is the document with the topics to which each group has

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/mirror/source"
-	"millrace/node/level"
 )
 
 // syncStatus is the result of a round that copies everything but records.

@@ -5,10 +5,10 @@ import (
 	"testing"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/mirror/source"
-	"millrace/node/level"
 )
 
 // TestFiltersKeepDeniesOfGroups: a selected user may be in any group, so a filter must not drop a group's deny.

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -14,7 +15,6 @@ import (
 	"millrace/node/internal/core"
 	"millrace/node/internal/holdgrant"
 	"millrace/node/internal/mirror/source"
-	"millrace/node/level"
 )
 
 // A retention hold and copies in dead letters apply only where they are permitted (decision 101). Without a record

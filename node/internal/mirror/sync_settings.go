@@ -10,12 +10,12 @@ import (
 	"strings"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/core"
 	"millrace/node/internal/mirror/source"
-	"millrace/node/level"
 	"millrace/node/quota"
 )
 

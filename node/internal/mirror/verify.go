@@ -6,11 +6,11 @@ import (
 	"fmt"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/crc"
+	"millrace/internal/base/ordered"
 	"millrace/node/config"
-	"millrace/node/crc"
 	"millrace/node/internal/core"
 	"millrace/node/internal/mirror/source"
-	"millrace/node/ordered"
 	"millrace/partition"
 	"millrace/partition/batch"
 )

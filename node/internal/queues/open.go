@@ -7,7 +7,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/internal/core"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 )
 
 const openTimeout = 4 * time.Second

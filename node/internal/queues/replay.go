@@ -10,7 +10,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/internal/core"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 	"millrace/node/store"
 	"millrace/partition"
 	"millrace/partition/batch"

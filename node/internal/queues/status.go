@@ -8,8 +8,8 @@ import (
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
+	"millrace/node/internal/share"
 	"millrace/node/internal/shares"
-	"millrace/node/share"
 	"millrace/partition"
 	"millrace/partition/queue"
 )

@@ -5,13 +5,13 @@ import (
 	"strings"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
-	"millrace/node/balance"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/internal/balance"
 	"millrace/node/internal/core"
-	"millrace/node/level"
 )
 
 // LeaderRacksConfig is the broker config that lists the preferred racks for leaders.

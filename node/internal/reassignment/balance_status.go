@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/net/wire"
-	"millrace/node/balance"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/internal/balance"
 	"millrace/node/internal/core"
-	"millrace/node/level"
 )
 
 // balanceQuery is a query to the controller's balancer. Drain is a broker whose drain is to be checked, or -1.

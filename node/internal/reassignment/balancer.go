@@ -4,12 +4,12 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
+	"millrace/internal/base/tasks"
 	"millrace/net/wire"
-	"millrace/node/balance"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/level"
-	"millrace/node/tasks"
+	"millrace/node/internal/balance"
 )
 
 const (

@@ -2,15 +2,15 @@ package reassignment
 
 import (
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
+	"millrace/internal/base/tasks"
 	"millrace/node/access"
-	"millrace/node/balance"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/internal/balance"
 	"millrace/node/internal/core"
-	"millrace/node/level"
-	"millrace/node/ordered"
 	"millrace/node/store"
-	"millrace/node/tasks"
 )
 
 // Service serves the reassignment APIs and runs the balancer.

@@ -5,10 +5,10 @@ import (
 	"strings"
 
 	"millrace/internal/api/adminapi"
-	"millrace/node/balance"
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/ordered"
+	"millrace/node/internal/balance"
 )
 
 // spreadLanes proposes reassignments between lanes, unless balancing is paused. It reports whether any were needed.

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"millrace/net/wire"
-	"millrace/node/balance"
 	"millrace/node/catalog"
+	"millrace/node/internal/balance"
 )
 
 // reassignWorld is a catalog of four brokers with the topics a and b of two partitions on 0, 1 and 2.

@@ -4,10 +4,10 @@ import (
 	"testing"
 	"time"
 
-	"millrace/node/balance"
+	"millrace/internal/base/tasks"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/tasks"
+	"millrace/node/internal/balance"
 	"millrace/sim"
 )
 

@@ -10,9 +10,9 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/core"
+	"millrace/node/internal/zones"
 	"millrace/node/shard"
 	"millrace/node/store"
-	"millrace/node/zones"
 	"millrace/partition"
 	"millrace/partition/remote"
 )

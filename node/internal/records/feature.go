@@ -3,6 +3,7 @@ package records
 import (
 	"millrace/internal/api/adminapi"
 	"millrace/internal/base/loglimit"
+	"millrace/internal/base/tasks"
 	"millrace/node/access"
 	"millrace/node/config"
 	"millrace/node/host"
@@ -12,7 +13,6 @@ import (
 	"millrace/node/internal/routelimit"
 	"millrace/node/internal/schemalog"
 	"millrace/node/internal/transactions"
-	"millrace/node/tasks"
 )
 
 // Service serves the APIs that write and read partitions.

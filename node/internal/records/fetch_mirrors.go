@@ -4,11 +4,11 @@ import (
 	"maps"
 	"time"
 
+	"millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/tasks"
 )
 
 const (

@@ -3,7 +3,7 @@ package records
 import (
 	"millrace/net/wire"
 	"millrace/node/internal/core"
-	"millrace/node/zones"
+	"millrace/node/internal/zones"
 )
 
 // buildResponse fills in the response. An incremental one has only the partitions that changed.

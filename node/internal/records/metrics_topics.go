@@ -1,12 +1,12 @@
 package records
 
 import (
+	"millrace/internal/base/tasks"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/shard"
 	"millrace/node/store"
-	"millrace/node/tasks"
 )
 
 // topicTraffic adds up the traffic of the local partitions by topic, at each scrape.

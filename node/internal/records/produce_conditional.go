@@ -1,8 +1,8 @@
 package records
 
 import (
+	"millrace/internal/base/level"
 	"millrace/net/wire"
-	"millrace/node/level"
 )
 
 // expect makes the append of a partition conditional, or rejects it. tag is the expected offset plus one.

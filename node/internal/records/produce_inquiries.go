@@ -4,12 +4,12 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/tasks"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/batchorder"
 	"millrace/node/internal/core"
 	"millrace/node/store"
-	"millrace/node/tasks"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node/internal/core"
+	"millrace/node/internal/zones"
 	"millrace/node/shard"
-	"millrace/node/zones"
 )
 
 // deposedEvery is how often a pending produce checks whether its leader was deposed. On an overloaded broker, where all

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/tasks"
 	"millrace/node/catalog"
 	"millrace/node/internal/routelimit"
 	"millrace/node/shard"
-	"millrace/node/tasks"
 )
 
 // maxRecordAge keeps missing or historical timestamps from looking like a growing backlog.

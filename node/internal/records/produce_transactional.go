@@ -6,8 +6,8 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
 	"millrace/node/internal/transactions"
+	"millrace/node/internal/txn"
 	"millrace/node/shard"
-	"millrace/node/txn"
 	"millrace/partition"
 	"millrace/partition/batch"
 )

@@ -4,10 +4,10 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/ordered"
 )
 
 // A topic returns to the bucket after a hold time without reports. If it is limited again within maxHold, its next hold is

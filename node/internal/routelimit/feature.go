@@ -3,13 +3,13 @@ package routelimit
 import (
 	"time"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
+	"millrace/internal/base/tasks"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/level"
-	"millrace/node/ordered"
 	"millrace/node/store"
-	"millrace/node/tasks"
 )
 
 const (

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/buckets"
 	"millrace/node/internal/core"
-	"millrace/node/level"
 	"millrace/node/relay"
 	"millrace/node/store"
 )

@@ -7,10 +7,10 @@ import (
 	"math"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/node/schemas"
 )
 

@@ -2,10 +2,10 @@ package security
 
 import (
 	"millrace/internal/api/health"
+	"millrace/internal/base/level"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
-	"millrace/node/level"
 	"millrace/node/store"
 )
 

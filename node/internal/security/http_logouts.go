@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
-	"millrace/node/level"
-	"millrace/node/ordered"
 )
 
 const (

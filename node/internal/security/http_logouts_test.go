@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/login"
-	"millrace/node/ordered"
 )
 
 var noon = time.Unix(1_800_000_000, 0)

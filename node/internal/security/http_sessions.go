@@ -12,7 +12,7 @@ import (
 	"io"
 	"time"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 	"millrace/node/login"
 )
 

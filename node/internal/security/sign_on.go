@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"millrace/internal/base/level"
 	"millrace/node/access"
 	"millrace/node/config"
 	"millrace/node/internal/core"
-	"millrace/node/level"
 	"millrace/node/login"
 )
 

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"millrace/internal/api/httpmember"
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/level"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 )
 
 const (

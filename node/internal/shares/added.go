@@ -4,14 +4,14 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/level"
-	"millrace/node/ordered"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 )
 
 // A group's lag and its retention hold cover only the partitions in which it has a queue. The leader of a topic's

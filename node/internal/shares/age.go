@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"millrace/node/share"
+	"millrace/node/internal/share"
 	"millrace/partition"
 	"millrace/partition/batch"
 	"millrace/partition/queue"

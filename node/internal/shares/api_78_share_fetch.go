@@ -7,8 +7,8 @@ import (
 	"millrace/internal/api/httpmember"
 	"millrace/net/wire"
 	"millrace/node/internal/core"
-	"millrace/node/share"
-	"millrace/node/zones"
+	"millrace/node/internal/share"
+	"millrace/node/internal/zones"
 )
 
 // maxFetchWait limits the wait of a fetch, so that an abandoned connection is noticed.

@@ -3,7 +3,7 @@ package shares
 import (
 	"millrace/net/wire"
 	"millrace/node/internal/core"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 )
 
 // shareAcknowledge acknowledges records in a share session, and responds when that is durable. Version 2 can renew locks.

@@ -5,7 +5,7 @@ import (
 	"sort"
 	"time"
 
-	"millrace/node/share"
+	"millrace/node/internal/share"
 	"millrace/partition"
 	"millrace/partition/batch"
 )

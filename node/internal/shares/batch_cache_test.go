@@ -3,7 +3,7 @@ package shares
 import (
 	"testing"
 
-	"millrace/node/share"
+	"millrace/node/internal/share"
 	"millrace/partition/batch"
 )
 

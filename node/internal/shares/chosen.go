@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"millrace/internal/api/httpmember"
+	"millrace/internal/base/level"
 	"millrace/net/wire"
-	"millrace/node/level"
 )
 
 // choose validates and adopts the tagged fields of a request, which package httpmember describes.

@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"millrace/net/wire"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 	"millrace/partition/queue"
 )
 

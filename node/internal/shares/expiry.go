@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"millrace/node/config"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 	"millrace/partition"
 )
 

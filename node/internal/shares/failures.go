@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"millrace/node/host"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 	"millrace/partition/queue"
 )
 

@@ -1,14 +1,14 @@
 package shares
 
 import (
+	"millrace/internal/base/level"
+	"millrace/internal/base/tasks"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/level"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 	"millrace/node/store"
-	"millrace/node/tasks"
 	"millrace/partition/batch"
 )
 

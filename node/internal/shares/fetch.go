@@ -8,7 +8,7 @@ import (
 	"millrace/node/access"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 	"millrace/partition"
 	"millrace/partition/queue"
 	"millrace/partition/remote"

@@ -5,7 +5,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 )
 
 // locksCall counts or releases the locks of HTTP workers.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"millrace/node/share"
+	"millrace/node/internal/share"
 	"millrace/partition"
 	"millrace/partition/batch"
 	"millrace/partition/queue"

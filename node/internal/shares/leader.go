@@ -9,8 +9,8 @@ import (
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/core"
+	"millrace/node/internal/share"
 	"millrace/node/shard"
-	"millrace/node/share"
 	"millrace/partition"
 	"millrace/partition/queue"
 )

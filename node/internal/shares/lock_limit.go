@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"millrace/node/host"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 )
 
 // lockPatience is how long a queue may be at its lock limit without a delivery before it counts as blocked. Busy queues

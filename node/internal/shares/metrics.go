@@ -3,7 +3,7 @@ package shares
 import (
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 	"millrace/node/store"
 	"millrace/partition/queue"
 )

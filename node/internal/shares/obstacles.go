@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node/config"
 	"millrace/node/host"
-	"millrace/node/level"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 )
 
 const (

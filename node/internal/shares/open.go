@@ -5,7 +5,7 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node/host"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 	"millrace/partition/queue"
 )
 

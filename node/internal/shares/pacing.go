@@ -3,7 +3,7 @@ package shares
 import (
 	"slices"
 
-	"millrace/node/share"
+	"millrace/node/internal/share"
 )
 
 // allowance returns how many more records the round may plan in a queue, and whether that number is exact.

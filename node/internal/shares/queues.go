@@ -3,13 +3,13 @@ package shares
 import (
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/level"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 	"millrace/node/store"
 	"millrace/partition"
 	"millrace/partition/queue"

@@ -5,7 +5,7 @@ import (
 
 	"millrace/net/server"
 	"millrace/net/wire"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 	"millrace/partition"
 	"millrace/partition/remote"
 )

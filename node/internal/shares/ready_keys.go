@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/level"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 	"millrace/partition"
 )
 

@@ -3,7 +3,7 @@ package shares
 import (
 	"millrace/net/wire"
 	"millrace/node/host"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 	"millrace/partition/queue"
 )
 

@@ -7,7 +7,7 @@ import (
 	"millrace/internal/api/httpmember"
 	"millrace/net/wire"
 	"millrace/node/host"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 )
 
 // Requests without a share session serve queues over HTTP (decision 70). Their member ID is from package httpmember.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"millrace/net/wire"
-	"millrace/node/share"
+	"millrace/node/internal/share"
 )
 
 // waitState is what the leader task publishes of a queue that has waiting or blocked records.

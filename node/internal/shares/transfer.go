@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"millrace/node/host"
+	"millrace/node/internal/share"
 	"millrace/node/shard"
-	"millrace/node/share"
 )
 
 const (

@@ -6,13 +6,13 @@ import (
 	"slices"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/internal/table/iceberg"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/config"
 	"millrace/node/internal/core"
 	"millrace/node/internal/tables/commit"
-	"millrace/node/level"
 )
 
 func (s *Service) adminCalls() []core.AdminCall {

@@ -8,13 +8,13 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/base/crc"
+	"millrace/internal/base/ordered"
 	"millrace/internal/table/iceberg"
 	"millrace/node/catalog"
 	"millrace/node/config"
-	"millrace/node/crc"
 	"millrace/node/host"
 	"millrace/node/internal/tables/commit"
-	"millrace/node/ordered"
 )
 
 const (

@@ -4,12 +4,12 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/tasks"
 	"millrace/internal/table/iceberg"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/tables/commit"
-	"millrace/node/tasks"
 )
 
 const (

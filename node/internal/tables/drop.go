@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/ordered"
+	"millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -14,8 +16,6 @@ import (
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/internal/tables/commit"
-	"millrace/node/ordered"
-	"millrace/node/tasks"
 )
 
 const droppedDocuments = "tables/dropped/"

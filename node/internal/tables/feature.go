@@ -8,6 +8,9 @@ import (
 	"uuid"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/ordered"
+	"millrace/internal/base/tasks"
+	"millrace/internal/storage/retrying"
 	"millrace/internal/table/iceberg"
 	"millrace/internal/table/tablebackend"
 	"millrace/node/catalog"
@@ -16,11 +19,8 @@ import (
 	"millrace/node/internal/copyguard"
 	"millrace/node/internal/core"
 	"millrace/node/internal/tables/commit"
-	"millrace/node/ordered"
-	"millrace/node/retrying"
 	"millrace/node/schemas"
 	"millrace/node/store"
-	"millrace/node/tasks"
 )
 
 // The peer calls, since level 7.

@@ -4,11 +4,11 @@ import (
 	"errors"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
 	"millrace/node/internal/tables/commit"
-	"millrace/node/level"
 )
 
 const acceptedDocuments = "tables/accepted/"

@@ -3,9 +3,9 @@ package tables
 import (
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node/config"
 	"millrace/node/internal/copyguard"
-	"millrace/node/level"
 )
 
 // sinceEver is heartbeat.RunningSince in the run that has created the owner. Nothing in its tables is older.

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/config"
-	"millrace/node/level"
-	"millrace/node/ordered"
 )
 
 // recordOffsets tells all brokers what retention and compaction may delete. It records only offsets that were loaded

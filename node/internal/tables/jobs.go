@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
+	"millrace/internal/base/tasks"
 	"millrace/net/peer"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/tasks"
 )
 
 // A broker serves only a few bulk calls of each peer at a time, and replicas catch up through them. So a conversion,

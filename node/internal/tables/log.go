@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/node/tasks"
+	"millrace/internal/base/tasks"
 	"millrace/partition"
 	"millrace/partition/batch"
 )

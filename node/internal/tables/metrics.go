@@ -2,8 +2,8 @@ package tables
 
 import (
 	"millrace/internal/api/adminapi"
+	"millrace/internal/storage/retrying"
 	"millrace/node/internal/core"
-	"millrace/node/retrying"
 	"millrace/node/store"
 )
 

@@ -7,13 +7,13 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/base/crc"
+	"millrace/internal/base/level"
+	"millrace/internal/base/tasks"
 	"millrace/node/catalog"
 	"millrace/node/config"
-	"millrace/node/crc"
 	"millrace/node/host"
 	"millrace/node/internal/copyguard"
-	"millrace/node/level"
-	"millrace/node/tasks"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strconv"
 
+	"millrace/internal/storage/retrying"
 	"millrace/node/host"
-	"millrace/node/retrying"
 )
 
 const (

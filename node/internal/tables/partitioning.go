@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"millrace/internal/base/level"
 	"millrace/internal/table/iceberg"
 	"millrace/internal/table/tabledata"
 	"millrace/node/config"
 	"millrace/node/internal/tables/commit"
-	"millrace/node/level"
 )
 
 // maxPartitionBytes limits a partition value, because manifests hold it in full.

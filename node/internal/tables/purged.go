@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"strings"
 
+	"millrace/internal/base/level"
 	"millrace/internal/table/iceberg"
 	"millrace/node/catalog"
 	"millrace/node/internal/tables/commit"
-	"millrace/node/level"
 )
 
 // completeDocuments have the id of a deleted topic whose table in the built-in catalog has got all its records. A purge

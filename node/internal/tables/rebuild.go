@@ -6,13 +6,13 @@ import (
 	"slices"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/internal/table/iceberg"
 	"millrace/internal/table/tabledata"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/tables/commit"
-	"millrace/node/level"
 )
 
 const (

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/internal/table/iceberg"
 	"millrace/internal/table/tabledata"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/tables/commit"
-	"millrace/node/level"
 )
 
 const (

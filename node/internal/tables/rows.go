@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/internal/table/iceberg"
 	"millrace/internal/table/tabledata"
 	"millrace/node/config"
 	"millrace/node/internal/core"
-	"millrace/node/level"
 	"millrace/node/schemas"
 	"millrace/partition/batch"
 )

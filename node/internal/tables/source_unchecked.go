@@ -1,6 +1,6 @@
 package tables
 
-import "millrace/node/level"
+import "millrace/internal/base/level"
 
 // uncheckedWarnings lists the warnings that an upsert table cannot give, so that their absence is not taken as proof
 // that the table follows its database.

@@ -8,13 +8,13 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/api/health"
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/internal/table/tabledata"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
 	"millrace/node/internal/tables/commit"
-	"millrace/node/level"
-	"millrace/node/ordered"
 )
 
 const warningDocuments = "tables/warnings/"

@@ -5,10 +5,10 @@ import (
 	"reflect"
 	"slices"
 
+	"millrace/internal/base/level"
 	"millrace/internal/table/tabledata"
 	"millrace/node/catalog"
 	"millrace/node/internal/tables/commit"
-	"millrace/node/level"
 )
 
 // sourceWatch collects the evidence for sourceWarnings from the records of one upsertSet.

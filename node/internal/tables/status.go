@@ -9,13 +9,13 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/api/health"
+	"millrace/internal/base/ordered"
 	"millrace/internal/table/iceberg"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/core"
 	"millrace/node/internal/tables/commit"
-	"millrace/node/ordered"
 )
 
 const (

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/tables/commit"
-	"millrace/node/level"
 	"millrace/partition"
 	"millrace/partition/history"
 )

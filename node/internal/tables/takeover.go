@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"time"
 
+	"millrace/internal/base/tasks"
 	"millrace/internal/table/iceberg"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/copyguard"
 	"millrace/node/internal/tables/commit"
-	"millrace/node/tasks"
 )
 
 // retiredSequence is the heartbeat of an owner from which a table was taken. No cluster reaches it, so that owner's

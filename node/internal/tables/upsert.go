@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
+	"millrace/internal/base/level"
 	"millrace/internal/table/iceberg"
 	"millrace/internal/table/tabledata"
 	"millrace/node/internal/tables/commit"
-	"millrace/node/level"
 )
 
 // targetSizeProperty is the size at which other engines end a file. A worker reads such a file whole, to index its keys.

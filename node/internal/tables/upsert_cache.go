@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/tasks"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/tables/commit"
-	"millrace/node/tasks"
 )
 
 // minCacheIdle is how long a partition's cache is unused before another may have its memory. Rounds visit partitions in

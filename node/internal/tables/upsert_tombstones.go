@@ -3,10 +3,10 @@ package tables
 import (
 	"fmt"
 
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/tables/commit"
-	"millrace/node/level"
 	"millrace/partition"
 )
 

@@ -6,13 +6,13 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/api/health"
+	"millrace/internal/base/level"
+	"millrace/internal/base/tasks"
 	"millrace/internal/table/iceberg"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/internal/core"
 	"millrace/node/internal/tables/commit"
-	"millrace/node/level"
-	"millrace/node/tasks"
 )
 
 // maxVerifySteps limits the steps that run or wait on a broker.

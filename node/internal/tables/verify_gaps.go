@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/node/internal/tables/commit"
-	"millrace/node/level"
 )
 
 // unrecordedGap has the offsets after a table's that the log has dropped. A table records them only when it continues.

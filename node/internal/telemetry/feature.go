@@ -3,9 +3,9 @@ package telemetry
 import (
 	"strings"
 
+	"millrace/internal/base/level"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/level"
 	"millrace/partition/batch"
 )
 

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/core"
-	"millrace/node/ordered"
 )
 
 const (

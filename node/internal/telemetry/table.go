@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/host"
-	"millrace/node/ordered"
 )
 
 // The limits of one broker.

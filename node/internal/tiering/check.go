@@ -3,8 +3,8 @@ package tiering
 import (
 	"slices"
 
+	"millrace/internal/base/level"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/partition"
 	"millrace/partition/remote"
 )

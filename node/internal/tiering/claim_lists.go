@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
+	"millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/internal/buckets"
 	"millrace/node/internal/core"
-	"millrace/node/level"
-	"millrace/node/tasks"
 	"millrace/partition"
 )
 

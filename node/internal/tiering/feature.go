@@ -4,14 +4,14 @@ import (
 	"cmp"
 
 	"millrace/internal/api/health"
+	"millrace/internal/base/ordered"
+	"millrace/internal/base/tasks"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/buckets"
 	"millrace/node/internal/core"
-	"millrace/node/ordered"
 	"millrace/node/store"
-	"millrace/node/tasks"
 	"millrace/partition"
 	"millrace/partition/remote"
 )

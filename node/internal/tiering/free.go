@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/internal/buckets"
 	"millrace/node/internal/core"
-	"millrace/node/ordered"
 )
 
 // maxFreed is about how many uploads one broker reports for `remote free`.

@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
+	"millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/internal/buckets"
 	"millrace/node/internal/core"
-	"millrace/node/level"
 	"millrace/node/store"
-	"millrace/node/tasks"
 	"millrace/partition"
 	"millrace/partition/remote"
 )

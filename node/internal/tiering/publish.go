@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"strings"
 
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/buckets"
-	"millrace/node/level"
 	"millrace/partition/remote"
 )
 

@@ -8,13 +8,13 @@ import (
 	"strings"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
+	"millrace/internal/base/tasks"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/buckets"
 	"millrace/node/internal/core"
-	"millrace/node/level"
-	"millrace/node/tasks"
 	"millrace/partition/remote"
 )
 

@@ -3,10 +3,10 @@ package tiering
 import (
 	"strings"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/internal/buckets"
-	"millrace/node/level"
-	"millrace/node/ordered"
 	"millrace/partition/remote"
 )
 

@@ -5,14 +5,14 @@ import (
 	"errors"
 	"time"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/buckets"
-	"millrace/node/level"
 	"millrace/node/store"
-	"millrace/node/tasks"
 	"millrace/partition"
 )
 

@@ -6,7 +6,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/internal/core"
-	"millrace/node/txn"
+	"millrace/node/internal/txn"
 )
 
 // initProducerID gives an idempotent producer a unique id with epoch 0, and forwards transactional ids to their coordinator.

@@ -5,7 +5,7 @@ import (
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
-	"millrace/node/txn"
+	"millrace/node/internal/txn"
 )
 
 // addPartitionsToTxn adds partitions to a transaction, all or none. Clients of transaction version 2 do not send it: a partition

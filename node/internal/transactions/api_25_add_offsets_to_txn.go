@@ -5,7 +5,7 @@ import (
 	"millrace/node/access"
 	"millrace/node/group"
 	"millrace/node/internal/core"
-	"millrace/node/txn"
+	"millrace/node/internal/txn"
 )
 
 // addOffsetsToTxn adds a group's offsets to a transaction.

@@ -4,7 +4,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/internal/core"
-	"millrace/node/txn"
+	"millrace/node/internal/txn"
 )
 
 // endTxn commits or aborts a transaction, and responds once the decision is durable. Its records become visible shortly after,

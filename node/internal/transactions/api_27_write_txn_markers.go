@@ -8,7 +8,7 @@ import (
 	"millrace/node/access"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/txn"
+	"millrace/node/internal/txn"
 )
 
 // writeTxnMarkers ends transactions for administrators; brokers use peer calls instead. `kafka-transactions.sh abort` names one

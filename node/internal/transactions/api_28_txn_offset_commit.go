@@ -10,8 +10,8 @@ import (
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/internal/groups"
+	"millrace/node/internal/txn"
 	"millrace/node/shard"
-	"millrace/node/txn"
 	"millrace/partition"
 )
 

@@ -7,7 +7,7 @@ import (
 	"millrace/node/access"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/txn"
+	"millrace/node/internal/txn"
 )
 
 // describeTransactions describes transactional ids. All partitions of a transaction are listed until every one has its marker.

@@ -9,7 +9,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/internal/core"
-	"millrace/node/txn"
+	"millrace/node/internal/txn"
 )
 
 // transactionStates are Kafka's state names. Dead and PrepareEpochFence never occur here.

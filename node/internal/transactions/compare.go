@@ -7,7 +7,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/txn"
+	"millrace/node/internal/txn"
 )
 
 // comparedAtOnce limits the partitions of one evidenceCall.

@@ -5,13 +5,13 @@ import (
 	"strconv"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/group"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/level"
-	"millrace/node/txn"
+	"millrace/node/internal/txn"
 )
 
 // Enabled reports whether the cluster's feature level supports transactions.

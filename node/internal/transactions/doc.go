@@ -1,6 +1,6 @@
 // Package transactions serves InitProducerId and the transaction APIs.
 //
-// Handlers translate requests for the state machine in node/txn, which node/coordinator runs for each partition of
+// Handlers translate requests for the state machine in node/internal/txn, which node/internal/coordinator runs for each partition of
 // __transaction_state (machine.go). An error that is fatal to a producer is returned only after a ReadIndex.
 //
 // Each process generates producer IDs by itself (producer_ids.go).

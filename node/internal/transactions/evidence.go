@@ -7,7 +7,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/txn"
+	"millrace/node/internal/txn"
 	"millrace/partition"
 	"millrace/partition/batch"
 	"millrace/partition/history"

@@ -4,17 +4,17 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
-	"millrace/node/coordinator"
 	"millrace/node/group"
 	"millrace/node/host"
+	"millrace/node/internal/coordinator"
 	"millrace/node/internal/core"
 	"millrace/node/internal/groups"
-	"millrace/node/level"
-	"millrace/node/statememory"
+	"millrace/node/internal/statememory"
+	"millrace/node/internal/txn"
 	"millrace/node/store"
-	"millrace/node/txn"
 )
 
 // Service runs the transaction coordinators of a broker and serves the transaction APIs.

@@ -6,8 +6,8 @@ import (
 	"millrace/net/wire"
 	"millrace/node/host"
 	"millrace/node/internal/core"
+	"millrace/node/internal/txn"
 	"millrace/node/shard"
-	"millrace/node/txn"
 )
 
 // CommitState describes the transaction coordinators of a broker. If two states of one broker are equal, each commit of

@@ -5,13 +5,13 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node/catalog"
-	"millrace/node/coordinator"
 	"millrace/node/host"
-	"millrace/node/txn"
+	"millrace/node/internal/coordinator"
+	"millrace/node/internal/txn"
 	"millrace/partition/batch"
 )
 
-// txnMachine is the transaction coordinator of one partition, as node/coordinator runs it.
+// txnMachine is the transaction coordinator of one partition, as node/internal/coordinator runs it.
 type txnMachine struct {
 	*txn.Coordinator
 	service *Service

@@ -1,14 +1,14 @@
 package transactions
 
 import (
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/group"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/level"
+	"millrace/node/internal/txn"
 	"millrace/node/shard"
-	"millrace/node/txn"
 )
 
 // markCall is the peer call that writes a marker to a partition.

@@ -9,7 +9,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/txn"
+	"millrace/node/internal/txn"
 	"millrace/sim"
 )
 

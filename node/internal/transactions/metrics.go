@@ -5,8 +5,8 @@ import (
 
 	"millrace/node/host"
 	"millrace/node/internal/core"
+	"millrace/node/internal/txn"
 	"millrace/node/store"
-	"millrace/node/txn"
 )
 
 const (

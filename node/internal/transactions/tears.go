@@ -9,7 +9,7 @@ import (
 	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node/internal/core"
-	"millrace/node/txn"
+	"millrace/node/internal/txn"
 	"millrace/partition"
 )
 

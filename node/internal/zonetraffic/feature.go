@@ -6,8 +6,8 @@ import (
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/internal/routelimit"
+	"millrace/node/internal/zones"
 	"millrace/node/store"
-	"millrace/node/zones"
 )
 
 // Service reports a broker's traffic between zones.

@@ -6,7 +6,7 @@ import (
 	"millrace/internal/api/adminapi"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
-	"millrace/node/zones"
+	"millrace/node/internal/zones"
 )
 
 // report names topics, which DESCRIBE on the cluster allows.

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/base/level"
 	"millrace/internal/client/admin"
-	"millrace/node/level"
 )
 
 func upgradeCommand(s *cli.Session) *cobra.Command {

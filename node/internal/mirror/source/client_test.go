@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/host"
-	"millrace/node/tasks"
 	"millrace/sim"
 )
 

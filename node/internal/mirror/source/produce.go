@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/host"
-	"millrace/node/tasks"
 )
 
 const (

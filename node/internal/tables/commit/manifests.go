@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"millrace/internal/base/crc"
 	"millrace/internal/table/iceberg"
-	"millrace/node/crc"
 )
 
 // fanIn is how many manifests or data files of similar size start a merge.

@@ -3,8 +3,8 @@ package cleaning
 import (
 	"iter"
 
+	"millrace/internal/base/ordered"
 	"millrace/node/host"
-	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/partition"
 )

@@ -3,10 +3,10 @@ package cleaning
 import (
 	"time"
 
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
-	"millrace/node/diskspace"
 	"millrace/node/host"
-	"millrace/node/ordered"
+	"millrace/node/internal/diskspace"
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
 	"millrace/node/store/internal/peercall"

@@ -3,9 +3,9 @@ package cleaning
 import (
 	"math"
 
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
-	"millrace/node/diskspace"
-	"millrace/node/level"
+	"millrace/node/internal/diskspace"
 	"millrace/partition"
 )
 

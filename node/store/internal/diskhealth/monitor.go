@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/internal/storage/diskwatch"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/node/store/internal/background"
 )
 

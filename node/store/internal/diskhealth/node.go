@@ -3,11 +3,11 @@ package diskhealth
 import (
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/internal/storage/diskwatch"
 	"millrace/node/catalog"
 	"millrace/node/datadir"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
 	"millrace/partition"

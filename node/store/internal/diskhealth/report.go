@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/ordered"
 	"millrace/node/host"
-	"millrace/node/ordered"
 	"millrace/node/store/internal/peercall"
 )
 

@@ -3,7 +3,7 @@ package peercall
 import (
 	"errors"
 
-	"millrace/node/sections"
+	"millrace/internal/base/sections"
 )
 
 // Version is the first byte of every peer message, and of most requests and responses.

@@ -1,11 +1,11 @@
 package reassign
 
 import (
+	"millrace/internal/base/level"
 	"millrace/internal/base/loglimit"
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/level"
-	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
 	"millrace/node/store/internal/peercall"

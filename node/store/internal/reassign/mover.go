@@ -4,14 +4,14 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/ordered"
+	locks "millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/ordered"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
-	locks "millrace/node/tasks"
 )
 
 const (

@@ -4,11 +4,11 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/internal/base/limits"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/level"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 	"millrace/node/shard"
 )
 

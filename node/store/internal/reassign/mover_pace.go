@@ -4,8 +4,8 @@ import (
 	"iter"
 	"time"
 
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
-	"millrace/node/ordered"
 )
 
 // Moving a partition costs a directory, files and syncs, however small it is. Thousands of moves at once would starve

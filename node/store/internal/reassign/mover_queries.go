@@ -6,10 +6,10 @@ import (
 	"math"
 	"slices"
 
+	"millrace/internal/base/level"
 	"millrace/internal/base/limits"
 	"millrace/node/catalog"
-	"millrace/node/level"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 	"millrace/node/shard"
 	"millrace/node/store/internal/peercall"
 	"millrace/partition"

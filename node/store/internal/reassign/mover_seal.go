@@ -7,7 +7,7 @@ import (
 	"millrace/internal/base/limits"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 	"millrace/node/shard"
 )
 

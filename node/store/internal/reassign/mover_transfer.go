@@ -4,14 +4,14 @@ import (
 	"bytes"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/internal/base/limits"
+	locks "millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
 	"millrace/node/store/internal/peercall"
-	locks "millrace/node/tasks"
 	"millrace/partition"
 	"millrace/partition/batch"
 )

@@ -6,7 +6,7 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 	"millrace/node/shard"
 	"millrace/node/store/internal/readindex"
 )

@@ -5,7 +5,7 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 	"millrace/node/shard"
 	"millrace/partition"
 	"millrace/partition/queue"

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
+	"millrace/node/internal/recovery"
 	"millrace/node/legacytext"
-	"millrace/node/level"
-	"millrace/node/ordered"
-	"millrace/node/recovery"
 	"millrace/node/shard"
 	"millrace/node/store/internal/peercall"
 )

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"time"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/level"
-	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/node/store/internal/peercall"
 	"millrace/partition"

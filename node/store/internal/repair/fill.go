@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"millrace/node/holes"
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/node/host"
-	"millrace/node/level"
-	"millrace/node/ordered"
+	"millrace/node/internal/holes"
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
 	"millrace/node/store/internal/peercall"

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/node/store/internal/peercall"
 	"millrace/node/store/internal/reassign"
 	"millrace/partition"

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"millrace/node/level"
+	"millrace/internal/base/level"
 	"millrace/node/shard"
 	"millrace/partition"
 )

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
-	"millrace/node/holes"
-	"millrace/node/level"
+	"millrace/node/internal/holes"
 	"millrace/node/shard"
 	"millrace/partition"
 )

@@ -5,8 +5,8 @@ import (
 	"math"
 	"time"
 
+	locks "millrace/internal/base/tasks"
 	"millrace/node/host"
-	locks "millrace/node/tasks"
 	"millrace/partition"
 )
 

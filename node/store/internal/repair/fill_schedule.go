@@ -5,12 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"millrace/node/holes"
+	"millrace/internal/base/ordered"
+	locks "millrace/internal/base/tasks"
 	"millrace/node/host"
-	"millrace/node/ordered"
+	"millrace/node/internal/holes"
 	"millrace/node/shard"
 	"millrace/node/store/internal/reassign"
-	locks "millrace/node/tasks"
 	"millrace/partition"
 )
 

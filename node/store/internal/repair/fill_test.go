@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
-	"millrace/node/diskspace"
 	"millrace/node/host"
-	"millrace/node/level"
+	"millrace/node/internal/diskspace"
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
 	"millrace/node/store/internal/peercall"

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"slices"
 
-	"millrace/node/holes"
+	"millrace/internal/base/level"
 	"millrace/node/host"
-	"millrace/node/level"
+	"millrace/node/internal/holes"
 	"millrace/node/shard"
 	"millrace/node/store/internal/peercall"
 	"millrace/partition"

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"millrace/node/holes"
 	"millrace/node/host"
+	"millrace/node/internal/holes"
 	"millrace/node/shard"
 	"millrace/partition"
 )

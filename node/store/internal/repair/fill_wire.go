@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	"millrace/internal/base/level"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/node/shard"
 	"millrace/node/store/internal/peercall"
 	"millrace/partition"

@@ -7,12 +7,12 @@ import (
 	"slices"
 	"time"
 
+	locks "millrace/internal/base/tasks"
 	"millrace/node/aside"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 	"millrace/node/shard"
-	locks "millrace/node/tasks"
 	"millrace/partition"
 )
 

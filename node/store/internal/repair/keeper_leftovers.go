@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/datadir"
 	"millrace/node/host"
-	"millrace/node/level"
 	"millrace/node/shard"
 	"millrace/partition"
 	"millrace/wal"

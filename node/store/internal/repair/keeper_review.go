@@ -8,7 +8,7 @@ import (
 	"millrace/node/aside"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 	"millrace/partition"
 )
 

@@ -3,12 +3,12 @@ package repair
 import (
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/internal/base/loglimit"
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
-	"millrace/node/diskspace"
 	"millrace/node/host"
-	"millrace/node/level"
-	"millrace/node/ordered"
+	"millrace/node/internal/diskspace"
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
 	"millrace/node/store/internal/peercall"

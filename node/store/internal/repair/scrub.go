@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node/host"
-	"millrace/node/level"
-	"millrace/node/scrub"
+	"millrace/node/internal/scrub"
 	"millrace/node/shard"
 	"millrace/partition"
 )

@@ -3,10 +3,10 @@ package rescue
 import (
 	"encoding/binary"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/level"
-	"millrace/node/ordered"
 	"millrace/node/store/internal/peercall"
 	"millrace/partition"
 )

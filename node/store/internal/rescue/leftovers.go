@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/level"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
 	"millrace/node/store/internal/reassign"

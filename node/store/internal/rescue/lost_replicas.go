@@ -7,7 +7,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 )
 
 // A broker that rejoins with an empty directory has none of its replicas, and the members of a data shard never change.

@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"millrace/internal/base/loglimit"
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
 	"millrace/node/store/internal/peercall"

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/base/level"
+	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/internal/recovery"
 	"millrace/node/legacytext"
-	"millrace/node/level"
-	"millrace/node/ordered"
-	"millrace/node/recovery"
 	"millrace/node/store/internal/reassign"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/internal/catalogtest"
-	"millrace/node/recovery"
+	"millrace/node/internal/recovery"
 )
 
 // TestSurvivorRoundTrip encodes and decodes the response of peercall.Survivor.
