@@ -72,10 +72,13 @@ func (b *Broker) PartitionMetrics() []Metric {
 }
 
 // Risks returns the security warnings for the broker's configuration.
-func (b *Broker) Risks() []Risk { return partsOf(b).core.Risks() }
+func (b *Broker) Risks() []core.Risk { return partsOf(b).core.Risks() }
 
 // CreateTopic creates a topic on behalf of the embedding program, as a CreateTopics request does. Zero partitions or
 // replicas select the defaults.
 func (b *Broker) CreateTopic(name string, partitions int32, replicas int16, configs map[string]string) error {
 	return partsOf(b).features.admin.CreateTopic(name, partitions, replicas, configs)
 }
+
+// KeepHistory makes the broker sample its totals, and keep them for an hour. Call it at most once, right after Start.
+func (b *Broker) KeepHistory() { partsOf(b).features.activity.KeepHistory() }

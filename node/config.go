@@ -1,10 +1,8 @@
 package node
 
 import (
-	"millrace/internal/api/adminapi"
 	"millrace/internal/base/address"
 	"millrace/node/internal/core"
-	"millrace/node/internal/reassignment"
 )
 
 type (
@@ -17,20 +15,12 @@ type (
 	PeerTransition = core.PeerTransition
 	// Listener is a client listener.
 	Listener = core.Listener
-	// KeyRefresher is implemented by login.Keys that refresh themselves in the background while the broker runs.
-	KeyRefresher = core.KeyRefresher
 	// StoreLoader loads the key store and the trust store of a TLS listener.
 	StoreLoader = core.StoreLoader
-	// Risk is a security warning about the configuration.
-	Risk = core.Risk
 	// AuditLine is one event of the audit log.
 	AuditLine = core.AuditLine
-	// SchemaDecoder parses a registered schema for validation on produce.
-	SchemaDecoder = core.SchemaDecoder
 	// SchemaSource is a registered schema with its resolved references.
 	SchemaSource = core.SchemaSource
-	// SchemaImport is a resolved reference of a schema.
-	SchemaImport = core.SchemaImport
 	// ParsedSchema is the result of a SchemaDecoder.
 	ParsedSchema = core.ParsedSchema
 )
@@ -43,10 +33,6 @@ var (
 )
 
 const (
-	// BalanceConfig is the broker config that enables automatic reassignments.
-	BalanceConfig = adminapi.BalanceConfig
-	// LeaderRacksConfig is the broker config that lists the preferred racks for leaders.
-	LeaderRacksConfig = reassignment.LeaderRacksConfig
 	// RecommendedMemory is the smallest memory limit under which a broker is known to run under load.
 	RecommendedMemory = core.RecommendedMemory
 )

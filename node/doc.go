@@ -61,7 +61,7 @@
 // function field or a Set method, such as tiering.Service.CheckBackups or groups.Service.SetLeaders. The callee's constructor or
 // features.go sets it before any feature starts.
 //
-// This package adds readiness (ready.go) and aliases for the types that callers need.
+// This package adds readiness (ready.go), and names the types of core that the caller of Start needs.
 //
 // # Adding an API
 //

@@ -25,11 +25,8 @@ const HTTPClientID = core.HTTPClientID
 // Gateway returns the broker's interface for the HTTP server.
 func (b *Broker) Gateway() Gateway { return Gateway{b} }
 
-// InstanceHeader is the header of a 401 response that holds RegistryAddress.Instance.
-const InstanceHeader = adminapi.InstanceHeader
-
 // AnnounceRegistry makes the broker tell Kafka clients where it serves the Schema Registry.
-func (g Gateway) AnnounceRegistry(at RegistryAddress) {
+func (g Gateway) AnnounceRegistry(at adminapi.RegistryAddress) {
 	partsOf(g.b).features.admin.AnnounceRegistry(at)
 }
 

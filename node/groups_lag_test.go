@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 )
 
@@ -47,14 +48,14 @@ func TestLagIsToldAndMeasured(t *testing.T) {
 
 	q := kmsg.NewPtrDescribeGroupsRequest()
 	q.Groups = []string{"g"}
-	q.UnknownTags.Set(TellTag, []byte{1})
+	q.UnknownTags.Set(adminapi.TellTag, []byte{1})
 	answer, err := cl.Broker(int(coordinator)).Request(ctx, q)
 	if err != nil {
 		t.Fatal(err)
 	}
-	told := ToldGroup{}
+	told := adminapi.GroupInfo{}
 	answer.(*kmsg.DescribeGroupsResponse).Groups[0].UnknownTags.Each(func(tag uint32, v []byte) {
-		if tag == TellTag {
+		if tag == adminapi.TellTag {
 			if err := json.Unmarshal(v[bytesLength(v):], &told); err != nil {
 				t.Fatal(err)
 			}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/api/adminapi"
 	"millrace/internal/api/health"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -209,7 +210,7 @@ func (r *readiness) awaitedReplicas(image *catalog.Image) int {
 	if !reassignment.Balances(image) {
 		return 0
 	}
-	n := balance.Awaited(image, r.settings.Config.NodeID, r.settings.Layers(image).Bool(BalanceConfig))
+	n := balance.Awaited(image, r.settings.Config.NodeID, r.settings.Layers(image).Bool(adminapi.BalanceConfig))
 	if n == 0 {
 		return 0
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node/internal/reassignment"
 )
@@ -26,7 +27,7 @@ func reassign(t *testing.T, b *Broker, topic string, index int32, replicas []int
 }
 
 // moving lists the moves that are under way.
-func moving(t *testing.T, b *Broker) (told []ToldMove) {
+func moving(t *testing.T, b *Broker) (told []adminapi.MoveProgress) {
 	t.Helper()
 	q := wire.NewListPartitionReassignmentsRequest()
 	q.Topics, q.MillraceTell = nil, true

@@ -3,7 +3,6 @@ package node
 import (
 	"time"
 
-	"millrace/node/internal/schemalog"
 	"millrace/node/schemas"
 )
 
@@ -15,9 +14,9 @@ type SchemaStore interface {
 	Latest(timeout time.Duration) (*schemas.Image, error)
 	// Change decides on the latest image and appends the records as one batch, deciding again after a lost race. It creates the
 	// topic if necessary. An error of decide is returned as it is, and no records mean no write. The returned image includes the
-	// write. After ErrSchemasTimeout the change may or may not have been made.
+	// write. After schemas.ErrTimeout the change may or may not have been made.
 	Change(timeout time.Duration, decide func(*schemas.Image) ([]schemas.Record, error)) (*schemas.Image, error)
-	// Writable returns nil if the registry accepts changes, and ErrSchemasReadOnly with the reason if it does not.
+	// Writable returns nil if the registry accepts changes, and schemas.ErrReadOnly with the reason if it does not.
 	Writable(timeout time.Duration) error
 	// NeedsRepair reports whether the registry is read-only because of an accepted loss, as far as this broker knows.
 	NeedsRepair() bool
@@ -25,20 +24,6 @@ type SchemaStore interface {
 	// and at least atLeast. Without a loss to repair it only reserves the ids up to atLeast, and returns 0 if that is 0.
 	Repair(timeout time.Duration, atLeast int32) (highest int32, err error)
 }
-
-// The errors of a SchemaStore, which are wrapped with the cause.
-var (
-	// ErrSchemasTimeout means that the controller or the partition's leader did not respond in time.
-	ErrSchemasTimeout = schemas.ErrTimeout
-	// ErrSchemasUnavailable means that storage has refused a read or a write, or that the broker is stopping.
-	ErrSchemasUnavailable = schemas.ErrUnavailable
-	// ErrSchemasReadOnly means that another registry is running, a loss was accepted, the topic is misconfigured, or the feature
-	// level is too low.
-	ErrSchemasReadOnly = schemas.ErrReadOnly
-)
-
-// SchemaRepairMargin is how many ids a repair skips, for those that were assigned in the lost records.
-const SchemaRepairMargin = schemalog.RepairMargin
 
 // Schemas returns the state of the Schema Registry.
 //

@@ -1,10 +1,12 @@
 package node
 
+import "millrace/internal/api/health"
+
 // StopBlockers returns the downtime that stopping the broker now would cause, and that waiting can prevent. known is false if
 // there is no controller quorum, without which the broker's view is unreliable. The call blocks for up to two seconds.
 //
 //go:noinline
-func StopBlockers(b *Broker) (blockers []Problem, known bool) {
+func StopBlockers(b *Broker) (blockers []health.Problem, known bool) {
 	parts := partsOf(b)
 	brokers, current := parts.features.admin.CheckStops()
 	for _, broker := range brokers {

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -144,12 +145,12 @@ func TestTelemetryOfAGroupNeedsPermissions(t *testing.T) {
 	pushMetrics(r, getSubscription(r, wire.UUID{}), 0, lagOfGroup("g", "open", "secret"))
 	visible := func() string {
 		q := wire.NewDescribeLogDirsRequest()
-		q.MillraceExplain, _ = json.Marshal(ActivityQuery{Clients: &TelemetryQuery{Group: "g"}})
-		var report ActivityReport
+		q.MillraceExplain, _ = json.Marshal(adminapi.ActivityQuery{Clients: &adminapi.TelemetryQuery{Group: "g"}})
+		var report adminapi.ActivityReport
 		if err := json.Unmarshal(ask[*wire.DescribeLogDirsResponse](r, q, 4).MillraceExplained, &report); err != nil {
 			t.Fatal(err)
 		}
-		var values []TelemetryValue
+		var values []adminapi.TelemetryValue
 		for _, c := range report.Clients {
 			values = append(values, c.Metrics...)
 		}

@@ -8,13 +8,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"millrace/internal/api/adminapi"
 	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/config"
 )
 
-func askDeleted(t *testing.T, r *rawConn, q DeletedTopicsRequest) (result DeletedTopicsResult) {
+func askDeleted(t *testing.T, r *rawConn, q adminapi.DeletedTopicsRequest) (result adminapi.DeletedTopicsResult) {
 	t.Helper()
 	m := &wire.DeleteTopicsRequest{}
 	m.MillraceDeleted, _ = json.Marshal(q)
@@ -43,38 +44,38 @@ func TestDeletedTopicsAreAuthorizedAndAudited(t *testing.T) {
 	makeTopic(t, newClient(t, b), "orders", 1)
 	admin, other := dialFrom(t, b, adminHost), dialFrom(t, b, strangerHost)
 	deleteByName(admin, "orders")
-	list := askDeleted(t, admin, DeletedTopicsRequest{Action: ListDeleted}).Topics
+	list := askDeleted(t, admin, adminapi.DeletedTopicsRequest{Action: adminapi.ListDeleted}).Topics
 	if len(list) != 1 || list[0].PurgeAt != -1 {
 		t.Fatalf("got the deleted topics %+v, want one that does not expire", list)
 	}
-	if got := askDeleted(t, other, DeletedTopicsRequest{Action: ListDeleted}).Topics; len(got) > 0 {
+	if got := askDeleted(t, other, adminapi.DeletedTopicsRequest{Action: adminapi.ListDeleted}).Topics; len(got) > 0 {
 		t.Errorf("a client without ACLs got the deleted topics %+v, want none", got)
 	}
 	id := list[0].ID
 	want := func(action, name string, code wire.ErrorCode) {
 		t.Helper()
-		if got := askDeleted(t, other, DeletedTopicsRequest{Action: action, ID: id, Name: name}); got.Code != int16(code) {
+		if got := askDeleted(t, other, adminapi.DeletedTopicsRequest{Action: action, ID: id, Name: name}); got.Code != int16(code) {
 			t.Fatalf("%s as %q: got %+v, want %v", action, name, got, code)
 		}
 	}
-	want(PurgeDeleted, "", wire.ErrTopicAuthorizationFailed)
-	want(UndeleteDeleted, "", wire.ErrTopicAuthorizationFailed)
-	want(UndeleteDeleted, "__consumer_offsets", wire.ErrInvalidRequest)
-	want(UndeleteDeleted, "a/b", wire.ErrInvalidTopicException)
+	want(adminapi.PurgeDeleted, "", wire.ErrTopicAuthorizationFailed)
+	want(adminapi.UndeleteDeleted, "", wire.ErrTopicAuthorizationFailed)
+	want(adminapi.UndeleteDeleted, "__consumer_offsets", wire.ErrInvalidRequest)
+	want(adminapi.UndeleteDeleted, "a/b", wire.ErrInvalidTopicException)
 	want("other", "", wire.ErrInvalidRequest)
 	for _, grant := range []struct {
 		to access.Operation
 		on string
 	}{{access.Create, "mine"}, {access.Delete, "orders"}, {access.Read, "orders"}} {
-		want(UndeleteDeleted, "mine", wire.ErrTopicAuthorizationFailed)
+		want(adminapi.UndeleteDeleted, "mine", wire.ErrTopicAuthorizationFailed)
 		allow(t, b, strangerHost, grant.to, access.Topic, grant.on)
 	}
-	want(UndeleteDeleted, "mine", wire.ErrNone)
-	want(PurgeDeleted, "", wire.ErrUnknownTopicId)
+	want(adminapi.UndeleteDeleted, "mine", wire.ErrNone)
+	want(adminapi.PurgeDeleted, "", wire.ErrUnknownTopicId)
 	deleteByName(admin, "mine")
-	want(PurgeDeleted, "", wire.ErrTopicAuthorizationFailed)
+	want(adminapi.PurgeDeleted, "", wire.ErrTopicAuthorizationFailed)
 	allow(t, b, strangerHost, access.Delete, access.Topic, "mine")
-	want(PurgeDeleted, "", wire.ErrNone)
+	want(adminapi.PurgeDeleted, "", wire.ErrNone)
 	stop()
 	if want := []string{
 		"CREATE orders created with 1 partitions", "DELETE orders deleted; can be restored with id " + id,

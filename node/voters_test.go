@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 )
@@ -93,7 +94,7 @@ func giveNeededVote(t *testing.T) error {
 			return r.Message
 		}
 		q := wire.NewUnregisterBrokerRequest()
-		q.BrokerId, q.MillraceGone = 2, GoneForReplace
+		q.BrokerId, q.MillraceGone = 2, adminapi.GoneForReplace
 		a := ask[*wire.UnregisterBrokerResponse](dialRaw(t, b), q, 0)
 		if said = fmt.Sprintf("%v: %s", a.ErrorCode, *a.ErrorMessage); strings.Contains(said, "is alive") { // it was heard again
 			return said

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/node"
+	"millrace/internal/api/adminapi"
 )
 
 // TestBalance asks a broker that is alone in its cluster, which has nothing to balance and cannot be drained.
@@ -16,7 +16,7 @@ func TestBalance(t *testing.T) {
 		t.Fatalf("create: %+v", r)
 	}
 	r := millrace("", "balance", "status", "--brokers", addr, "--json")
-	var told node.ToldBalance
+	var told adminapi.BalanceStatus
 	if err := json.Unmarshal([]byte(r.out), &told); err != nil || r.code != cli.ExitOK {
 		t.Fatalf("exit %d, %v: %q, errors %q", r.code, err, r.out, r.err)
 	}

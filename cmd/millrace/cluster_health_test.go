@@ -15,10 +15,11 @@ import (
 	"testing"
 
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/api/adminapi"
+	"millrace/internal/api/health"
 	"millrace/internal/base/release"
 	"millrace/internal/client/admin"
 	"millrace/net/ports"
-	"millrace/node"
 )
 
 // processCluster is three brokers as processes, with addresses for a fourth.
@@ -131,7 +132,7 @@ func TestReplacedBrokerIsNotReady(t *testing.T) {
 		if text := readyz(t, c.http[2]); text != "" && !strings.Contains(text, "NO ") {
 			t.Fatalf("got\n%swant a broker that is not ready", text)
 		}
-		var h node.Health
+		var h health.Report
 		r := millrace("", c.args("cluster health --json")...)
 		return json.Unmarshal([]byte(r.out), &h) == nil && len(h.Problems) == 1 && h.Problems[0].Partitions == 3 &&
 			strings.Contains(readyz(t, c.http[2]), "3 partitions are still being replicated")
@@ -164,7 +165,7 @@ func TestFourthBrokerAndBalanceNow(t *testing.T) {
 	c.want("balance now --dry-run", cli.ExitOK, "of topic orders were uneven")
 	c.want("balance plan", cli.ExitOK, "0 reassignments ready to start")
 	c.want("balance now --wait --timeout 2m", cli.ExitOK, "no reassignments remain")
-	var told node.ToldBalance
+	var told adminapi.BalanceStatus
 	if err := json.Unmarshal([]byte(c.must("balance status --json")), &told); err != nil || len(told.Brokers) != 4 {
 		t.Fatalf("got %+v and %v, want four brokers", told, err)
 	}

@@ -35,11 +35,6 @@ const (
 	MaxIterations   = 16384
 )
 
-// MostIterations is the former name of MaxIterations.
-//
-// Deprecated: Use MaxIterations.
-const MostIterations = MaxIterations
-
 // hashOf is the hash function of a mechanism; the caller has seen that there is one of that number.
 func hashOf(m catalog.Mechanism) func() hash.Hash {
 	if m == catalog.SCRAMSHA512 {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node"
 )
@@ -75,7 +76,7 @@ func (x *simBrokers) isDrained(broker int32, records int64) error {
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(told.Brokers, func(b node.ToldBroker) bool { return b.Node == broker })
+	i := slices.IndexFunc(told.Brokers, func(b adminapi.BrokerLoad) bool { return b.Node == broker })
 	if i < 0 || !told.Brokers[i].Draining || told.Brokers[i].Partitions > 0 || told.Moving > 0 {
 		return wire.ErrNotLeaderOrFollower // again
 	}
@@ -110,9 +111,9 @@ func (x *simBrokers) setDrain(broker int32, value string) (*string, error) {
 }
 
 // balance asks any broker what the cluster says of its balance.
-func (x *simBrokers) balance() (told node.ToldBalance, err error) {
+func (x *simBrokers) balance() (told adminapi.BalanceStatus, err error) {
 	q := wire.NewDescribeLogDirsRequest()
-	q.Topics, q.MillraceExplain = []wire.DescribeLogDirsRequestDescribableLogDirTopic{}, []byte{node.AskBalance}
+	q.Topics, q.MillraceExplain = []wire.DescribeLogDirsRequestDescribableLogDirTopic{}, []byte{adminapi.AskBalance}
 	a, err := x.c.Do(x.listens[0], q)
 	if err != nil {
 		return told, err

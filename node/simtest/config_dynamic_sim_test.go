@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/api/adminapi"
 	"millrace/internal/base/level"
 	"millrace/net/wire"
-	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/partition/batch"
@@ -424,7 +424,7 @@ func (x *configWorld) drain() (drained func() bool) {
 	x.alter(catalog.ResourceBroker, fmt.Sprint(id), "broker.drain", "true")
 	return func() bool {
 		b, err := x.balance()
-		return err == nil && slices.ContainsFunc(b.Brokers, func(b node.ToldBroker) bool { return b.Node == id && b.Partitions == 0 })
+		return err == nil && slices.ContainsFunc(b.Brokers, func(b adminapi.BrokerLoad) bool { return b.Node == id && b.Partitions == 0 })
 	}
 }
 

@@ -111,20 +111,20 @@ func (x *configWorld) followAction(k *health.Kind, c actionCase) {
 }
 
 // problems returns the errors and warnings that the first broker reports.
-func (x *configWorld) problems() []node.Problem {
+func (x *configWorld) problems() []health.Problem {
 	r, err := health.Decode([]byte(x.healthAt(0)))
 	x.must(err)
 	x.want(r.Healthy == (len(r.Problems) == 0), "got %+v, want it healthy exactly if it has no problems", r)
-	misplaced := slices.ContainsFunc(r.Problems, func(p node.Problem) bool { return p.Severity != health.Error }) ||
-		slices.ContainsFunc(r.Warnings, func(p node.Problem) bool { return p.Severity != health.Warning })
+	misplaced := slices.ContainsFunc(r.Problems, func(p health.Problem) bool { return p.Severity != health.Error }) ||
+		slices.ContainsFunc(r.Warnings, func(p health.Problem) bool { return p.Severity != health.Warning })
 	x.want(!misplaced, "got %+v, want only errors among the problems, and only warnings among the warnings", r)
 	return slices.Concat(r.Problems, r.Warnings)
 }
 
 func (x *configWorld) reports(k *health.Kind) bool { return slices.ContainsFunc(x.problems(), k.Is) }
 
-func (x *configWorld) awaitProblem(k *health.Kind) node.Problem {
-	var all []node.Problem
+func (x *configWorld) awaitProblem(k *health.Kind) health.Problem {
+	var all []health.Problem
 	x.await("the health has "+k.Name, func() bool {
 		all = x.problems()
 		return slices.ContainsFunc(all, k.Is)
@@ -156,7 +156,7 @@ func (x *configWorld) countedProblems(k *health.Kind) (sum float64) {
 }
 
 // probesName reports whether a readiness condition of some broker has the kind and the action of a problem.
-func (x *configWorld) probesName(p node.Problem) (found bool) {
+func (x *configWorld) probesName(p health.Problem) (found bool) {
 	x.onEachBroker(func(b *node.Broker) {
 		for _, c := range b.Conditions() {
 			if !c.Met && c.Kind == p.Kind && c.Action == p.Action {

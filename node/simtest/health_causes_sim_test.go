@@ -89,7 +89,7 @@ func loseAcknowledgedWrites(x *configWorld) func() {
 	return func() {
 		n.Crash(sim.Kill)
 		x.await("the broker is fenced", func() bool { return x.refuses(i) })
-		q := &wire.UnregisterBrokerRequest{BrokerId: int32(i + 1), MillraceGone: int8(node.GoneForReplace)}
+		q := &wire.UnregisterBrokerRequest{BrokerId: int32(i + 1), MillraceGone: int8(adminapi.GoneForReplace)}
 		x.must(x.eventually("replace the broker", func() error { return x.ask(x.listens[0], q).(*wire.UnregisterBrokerResponse).ErrorCode.Err() }))
 		n.ReplaceDisk()
 		x.boot(i)

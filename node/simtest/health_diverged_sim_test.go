@@ -3,8 +3,8 @@ package simtest_test
 import (
 	"time"
 
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
-	"millrace/node"
 	"millrace/node/host"
 	"millrace/node/offline"
 	"millrace/sim"
@@ -67,7 +67,7 @@ func recoverBesideQuorum(x *configWorld) func() {
 	return func() {
 		n.Crash(sim.Kill)
 		x.await("the broker is fenced", func() bool { return x.refuses(i) })
-		q := &wire.UnregisterBrokerRequest{BrokerId: int32(i + 1), MillraceGone: int8(node.GoneForReplace)}
+		q := &wire.UnregisterBrokerRequest{BrokerId: int32(i + 1), MillraceGone: int8(adminapi.GoneForReplace)}
 		x.must(x.eventually("replace the broker", func() error {
 			return x.ask(x.listens[0], q).(*wire.UnregisterBrokerResponse).ErrorCode.Err()
 		}))

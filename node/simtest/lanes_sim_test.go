@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/api/adminapi"
 	"millrace/node"
 )
 
@@ -53,7 +54,7 @@ func runLargerMachine(seed uint64) error {
 		if err := produceAndRead(1); err != nil {
 			return err
 		}
-		x.config.Cores, x.config.Properties = 16, map[string]string{node.BalanceConfig: "false"}
+		x.config.Cores, x.config.Properties = 16, map[string]string{adminapi.BalanceConfig: "false"}
 		x.blackout()
 		x.h.Clock.Sleep(40 * time.Second)
 		if err := usesLanes(4); err != nil {

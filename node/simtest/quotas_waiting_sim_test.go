@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/partition/batch"
@@ -64,7 +65,7 @@ func waitingRequests(topic wire.UUID) ([]wire.Message, error) {
 		&wire.CreatePartitionsRequest{TimeoutMs: 5000, Topics: []wire.CreatePartitionsRequestTopic{{Name: "u", Count: 2}}},
 		&wire.IncrementalAlterConfigsRequest{Resources: []wire.IncrementalAlterConfigsRequestAlterConfigsResource{{ResourceType: 2, ResourceName: "u",
 			Configs: []wire.IncrementalAlterConfigsRequestAlterableConfig{{Name: "retention.ms", Value: new("100000")}}}}},
-		&wire.DescribeLogDirsRequest{MillraceExplain: []byte{node.AskBalance}},
+		&wire.DescribeLogDirsRequest{MillraceExplain: []byte{adminapi.AskBalance}},
 		&wire.ListPartitionReassignmentsRequest{TimeoutMs: 5000},
 		&wire.ElectLeadersRequest{TimeoutMs: 5000},
 		&wire.MetadataRequest{AllowAutoTopicCreation: true, Topics: []wire.MetadataRequestTopic{{Name: new("auto")}}},

@@ -62,7 +62,7 @@ func TestBrokerThatWaitsToFollowIsNotGivenUp(t *testing.T) {
 			x.want(!image.DeclaredLost(third.Directory), "got broker 3 declared lost, want no change")
 		},
 		"broker replace": func(x *configWorld, _ *string) {
-			q := &wire.UnregisterBrokerRequest{BrokerId: 2, MillraceGone: int8(node.GoneForReplace)}
+			q := &wire.UnregisterBrokerRequest{BrokerId: 2, MillraceGone: int8(adminapi.GoneForReplace)}
 			a := x.ask(x.listens[0], q).(*wire.UnregisterBrokerResponse)
 			x.want(a.ErrorCode == wire.ErrInvalidRequest, "got %v, want a refusal", a.ErrorCode)
 			contains(x, *a.ErrorMessage, waits)

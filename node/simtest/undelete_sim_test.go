@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/catalog"
@@ -229,7 +230,7 @@ func (x *undeleteWorld) wantProtected() error {
 	})
 }
 
-func (x *undeleteWorld) ask(q node.DeletedTopicsRequest) (result node.DeletedTopicsResult, err error) {
+func (x *undeleteWorld) ask(q adminapi.DeletedTopicsRequest) (result adminapi.DeletedTopicsResult, err error) {
 	m := &wire.DeleteTopicsRequest{TimeoutMs: 5000}
 	m.MillraceDeleted, _ = json.Marshal(q)
 	a, err := x.c.Do(x.c.Any(), m)
@@ -242,7 +243,7 @@ func (x *undeleteWorld) ask(q node.DeletedTopicsRequest) (result node.DeletedTop
 // wantRestorable checks that the topic is the only deleted one, and that clients do not see it.
 func (x *undeleteWorld) wantRestorable(name string) error {
 	return x.persist("list deleted topics", func() error {
-		list, err := x.ask(node.DeletedTopicsRequest{Action: node.ListDeleted})
+		list, err := x.ask(adminapi.DeletedTopicsRequest{Action: adminapi.ListDeleted})
 		if len(list.Topics) != 1 || list.Topics[0].ID != catalog.ID(x.id).String() || list.Topics[0].Name != name {
 			return fmt.Errorf("got %+v (%v), want only %s", list.Topics, err, name)
 		}
@@ -265,7 +266,7 @@ func (x *undeleteWorld) delete(name string) error {
 
 func (x *undeleteWorld) undelete(name string) error {
 	return x.persist("undelete", func() error {
-		_, err := x.ask(node.DeletedTopicsRequest{Action: node.UndeleteDeleted, ID: catalog.ID(x.id).String(), Name: name})
+		_, err := x.ask(adminapi.DeletedTopicsRequest{Action: adminapi.UndeleteDeleted, ID: catalog.ID(x.id).String(), Name: name})
 		if id, _ := x.c.TopicID(x.c.Any(), name); id != x.id {
 			return fmt.Errorf("topic %s has ID %v (%v), want %v", name, id, err, x.id)
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/api/adminapi"
 	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/node/datadir"
@@ -149,7 +150,7 @@ func (t *trial) declareIfAwaited(lost *broker) {
 		mayWait := func(b *broker) bool { return !b.up() || t.world.Now()-b.tail.upSince < catchUpGrace || waits(b) }
 		for lost.lost != "" && !t.majorityLost && slices.ContainsFunc(t.liveBrokers(), mayWait) {
 			if waiting := filter(t.liveBrokers(), waits); len(waiting) > 0 {
-				err := client.Unregister(c, waiting[0].addr(), int32(lost.id), node.GoneForReplace)
+				err := client.Unregister(c, waiting[0].addr(), int32(lost.id), adminapi.GoneForReplace)
 				t.world.Note("declaring the disk of %s lost: %v", lost.node.Name(), err)
 			}
 			t.host.Clock.Sleep(500 * time.Millisecond)

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"millrace/internal/api/adminapi"
 	"millrace/node"
 	"millrace/node/schemas"
 	"millrace/sim"
@@ -60,7 +61,7 @@ func (k *stateKeeper) registerSome(s *site) bool {
 }
 
 // repairRegistry is `schema check --repair`, if the report of a failover asks for it.
-func (k *stateKeeper) repairRegistry(s *site, report *node.MirrorFailover) bool {
+func (k *stateKeeper) repairRegistry(s *site, report *adminapi.MirrorFailover) bool {
 	if !report.RepairRegistry {
 		return true
 	}
@@ -74,7 +75,7 @@ func (k *stateKeeper) repairRegistry(s *site, report *node.MirrorFailover) bool 
 func (k *stateKeeper) restoreSchemas() bool {
 	var lost []schemas.Record
 	ok := k.on(k.target, checks.D17, "liveness: reading the lost schemas", func(c *client.Client) error {
-		r, err := k.ask(c, node.MirrorQuery{})
+		r, err := k.ask(c, adminapi.MirrorQuery{})
 		if err != nil {
 			return err
 		}

@@ -77,12 +77,12 @@ func (k *stateKeeper) follow(failback bool) bool {
 		return k.define(c, k.name, topics, failback)
 	})
 	return created && k.on(k.target, checks.D17, "liveness: the first copy of a registry and a queue", func(c *client.Client) error {
-		r, err := k.ask(c, node.MirrorQuery{})
+		r, err := k.ask(c, adminapi.MirrorQuery{})
 		if err != nil {
 			return err
 		}
 		status := r.Mirrors[0]
-		behind := slices.ContainsFunc(status.Topics, func(t node.MirrorTopic) bool { return t.Lag != 0 })
+		behind := slices.ContainsFunc(status.Topics, func(t adminapi.MirrorTopic) bool { return t.Lag != 0 })
 		if behind || len(status.Topics) < 2 || status.Groups == 0 || status.GroupsAt.IsZero() {
 			return fmt.Errorf("got %+v", status)
 		}
@@ -108,11 +108,11 @@ func (k *stateKeeper) disaster() bool {
 	if !k.registerSome(k.source) {
 		return false
 	}
-	var report *node.MirrorFailover
+	var report *adminapi.MirrorFailover
 	ok := k.operator("a failover", func(c *client.Client) error {
-		r, err := k.ask(c, node.MirrorQuery{Operation: node.MirrorFailOver})
+		r, err := k.ask(c, adminapi.MirrorQuery{Operation: adminapi.MirrorFailOver})
 		if err == nil && k.d.Chance(0.3) { // the response was lost
-			r, err = k.ask(c, node.MirrorQuery{Operation: node.MirrorFailOver})
+			r, err = k.ask(c, adminapi.MirrorQuery{Operation: adminapi.MirrorFailOver})
 		}
 		if err == nil {
 			report = r.Failover
@@ -126,7 +126,7 @@ func (k *stateKeeper) disaster() bool {
 }
 
 // announcedRepeats returns how many jobs a failover has said may run again.
-func (k *stateKeeper) announcedRepeats(f *node.MirrorFailover) (jobs int) {
+func (k *stateKeeper) announcedRepeats(f *adminapi.MirrorFailover) (jobs int) {
 	for _, text := range f.Missing {
 		if strings.Contains(text, "every finished job") && !strings.Contains(text, orderedWorkers) {
 			return anyRepeats

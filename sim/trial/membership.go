@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/api/adminapi"
 	"millrace/internal/base/level"
 	"millrace/net/wire"
-	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/sim"
@@ -198,7 +198,7 @@ func (x *membershipChanges) remove(b *broker, p *MembershipChangePlan) bool {
 		}
 		b.lost = "it is to be removed"
 		b.node.Crash(p.How)
-		decision, ok := x.unregister(b, p.First, node.GoneForGood)
+		decision, ok := x.unregister(b, p.First, adminapi.GoneForGood)
 		if !ok {
 			return false
 		}
@@ -250,13 +250,13 @@ func (x *membershipChanges) drain(b *broker, first int) (drained, ok bool) {
 		t.host.Clock.Sleep(drainPollInterval)
 		list := t.liveBrokers()
 		first++
-		text, err := client.Explained(x.client, list[first%len(list)].addr(), node.AskBalance)
-		var report node.ToldBalance
+		text, err := client.Explained(x.client, list[first%len(list)].addr(), adminapi.AskBalance)
+		var report adminapi.BalanceStatus
 		if err != nil || json.Unmarshal(text, &report) != nil || report.Leader < 0 {
 			return false
 		}
 		x.obstacle = strings.Join(report.Stuck, ", ")
-		i := slices.IndexFunc(report.Brokers, func(broker node.ToldBroker) bool { return int(broker.Node) == b.id })
+		i := slices.IndexFunc(report.Brokers, func(broker adminapi.BrokerLoad) bool { return int(broker.Node) == b.id })
 		return i >= 0 && report.Brokers[i].Draining && report.Brokers[i].Partitions == 0
 	})
 	if ok {
@@ -299,7 +299,7 @@ func (x *membershipChanges) replace(b *broker, p *MembershipChangePlan) bool {
 	}
 	b.lost = "its disk is about to be declared lost"
 	b.node.Crash(sim.Kill)
-	if decision, ok := x.unregister(b, p.First, node.GoneForReplace); !ok || decision != nil {
+	if decision, ok := x.unregister(b, p.First, adminapi.GoneForReplace); !ok || decision != nil {
 		if ok {
 			t.violate(checks.D17Membership, "the disk of a lost broker cannot be declared lost: %w", decision)
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/api/adminapi"
 	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/sim"
@@ -101,9 +102,9 @@ func (w *mirroring) start() {
 }
 
 // ask runs an operation on the current mirror.
-func (w *mirroring) ask(c *client.Client, q node.MirrorQuery) (*node.MirrorReport, error) {
+func (w *mirroring) ask(c *client.Client, q adminapi.MirrorQuery) (*adminapi.MirrorReport, error) {
 	q.Link.Name, q.Token = w.name, w.t.token()
-	r, err := operate(c, node.ActivityQuery{Mirror: &q})
+	r, err := operate(c, adminapi.ActivityQuery{Mirror: &q})
 	return r.Mirror, err
 }
 
@@ -113,13 +114,13 @@ func (w *mirroring) create(c *client.Client, logs []*partitionLog, failback bool
 	for _, l := range logs {
 		names = append(names, l.topic.plan.Name)
 	}
-	q := node.MirrorQuery{Operation: node.MirrorCreate, Failback: failback}
+	q := adminapi.MirrorQuery{Operation: adminapi.MirrorCreate, Failback: failback}
 	q.Link.Source.Brokers = w.source.addresses()
 	q.Link.Topics = strings.Join(slices.Compact(names), ",")
 	q.Link.Exclude = catalog.SchemasTopic // failover_schemas.go mirrors it (X9)
 	_, err := w.ask(c, q)
 	if err != nil && strings.Contains(err.Error(), "already exists") {
-		q.Operation, q.Failback = node.MirrorAlter, false
+		q.Operation, q.Failback = adminapi.MirrorAlter, false
 		_, err = w.ask(c, q)
 	}
 	return err

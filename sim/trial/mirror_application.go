@@ -85,12 +85,12 @@ func (a *movingApplication) setUp() bool {
 }
 
 func (a *movingApplication) define(c *client.Client, name, topics string, failback bool) error {
-	q := node.MirrorQuery{Operation: node.MirrorCreate, Token: a.t.token(), Failback: failback}
+	q := adminapi.MirrorQuery{Operation: adminapi.MirrorCreate, Token: a.t.token(), Failback: failback}
 	q.Link.Name, q.Link.Topics, q.Link.Source.Brokers = name, topics, a.source.addresses()
 	if failback && a.d.Chance(0.5) {
 		q.Link.Rate = 30 // a batch in about two seconds, so that the failover begins with a lag
 	}
-	_, err := operate(c, node.ActivityQuery{Mirror: &q})
+	_, err := operate(c, adminapi.ActivityQuery{Mirror: &q})
 	if err != nil && strings.Contains(err.Error(), "already exists") {
 		return nil
 	}
@@ -153,11 +153,11 @@ func (a *movingApplication) longOutage() bool {
 		a.send(a.source, stayingTopic, "kept", fmt.Append(nil, n))
 	}
 	return a.on(a.target, checks.X1, "mirror: a table differs from its source after an outage", func(c *client.Client) error {
-		r, err := a.ask(c, node.MirrorQuery{})
-		missed := func(t node.MirrorTopic) bool { return strings.Contains(t.Reason, "tombstones") }
+		r, err := a.ask(c, adminapi.MirrorQuery{})
+		missed := func(t adminapi.MirrorTopic) bool { return strings.Contains(t.Reason, "tombstones") }
 		if err == nil && a.t.exempt(checks.ExemptResumeAfterOutage, slices.ContainsFunc(r.Mirrors[0].Topics, missed)) {
 			a.t.world.Reach("(mirror) a missed tombstone")
-			_, err = a.ask(c, node.MirrorQuery{Operation: node.MirrorResume, Topics: stayingTopic})
+			_, err = a.ask(c, adminapi.MirrorQuery{Operation: adminapi.MirrorResume, Topics: stayingTopic})
 		}
 		return cmp.Or(err, equal(c))
 	})
@@ -277,7 +277,7 @@ func (a *movingApplication) reverse(move int) bool {
 		return cmp.Or(err, errors.New("it was accepted"))
 	})
 	deleted := move == 1 || a.operator("deleting a mirror", func(c *client.Client) error { // the first one still copies stayingTopic
-		if _, err := a.ask(c, node.MirrorQuery{Operation: node.MirrorDelete}); !errors.Is(err, wire.ErrResourceNotFound) {
+		if _, err := a.ask(c, adminapi.MirrorQuery{Operation: adminapi.MirrorDelete}); !errors.Is(err, wire.ErrResourceNotFound) {
 			return err
 		}
 		return nil

@@ -11,7 +11,6 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/base/level"
-	"millrace/node"
 	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
@@ -65,7 +64,7 @@ func (w *mirroring) verify() bool {
 	// Each attempt asks the next broker, which compares the partitions that it leads.
 	unverified := w.logs()
 	return w.t.eventually(checks.X1, "mirror: a batch differs from its source", func() error {
-		r, err := w.ask(c, node.MirrorQuery{Operation: node.MirrorVerify})
+		r, err := w.ask(c, adminapi.MirrorQuery{Operation: adminapi.MirrorVerify})
 		if err != nil {
 			return err
 		}
@@ -144,7 +143,7 @@ func (w *mirroring) failOver() bool {
 	}
 	w.write(w.source)
 	if _, ok := w.commit(0); !ok || !w.operator("a failover", func(c *client.Client) error {
-		_, err := w.ask(c, node.MirrorQuery{Operation: node.MirrorFailOver})
+		_, err := w.ask(c, adminapi.MirrorQuery{Operation: adminapi.MirrorFailOver})
 		return err
 	}) {
 		return false
@@ -225,7 +224,7 @@ func (w *mirroring) failBack() bool {
 				return w.checkSaved(c, l, lacking(ours[l].final(), theirs[l].all))
 			}
 			var kept contents
-			r, err := w.ask(c, node.MirrorQuery{})
+			r, err := w.ask(c, adminapi.MirrorQuery{})
 			for i := 0; err == nil && i < len(r.Lost); i++ {
 				if r.Lost[i].Topic == l.topic.plan.Name && !r.Lost[i].Replaced {
 					kept, err = readContents(c, client.TopicPartition{Topic: r.Lost[i].KeptIn, Partition: l.index})
@@ -242,7 +241,7 @@ func (w *mirroring) failBack() bool {
 
 // checkSaved returns an error unless each of a partition's removed records is in one of its lost topics.
 func (w *mirroring) checkSaved(c *client.Client, l *partitionLog, removed []client.Fetched) error {
-	r, err := w.ask(c, node.MirrorQuery{})
+	r, err := w.ask(c, adminapi.MirrorQuery{})
 	if err != nil {
 		return err
 	}
@@ -266,7 +265,7 @@ func (w *mirroring) failOverAsPlanned() bool {
 	offset, ok := w.commit(0)
 	w.link(w.t.world.Heal)
 	return ok && w.operator("a planned failover", func(c *client.Client) error {
-		r, err := w.ask(c, node.MirrorQuery{Operation: node.MirrorFailOver, Planned: true})
+		r, err := w.ask(c, adminapi.MirrorQuery{Operation: adminapi.MirrorFailOver, Planned: true})
 		if err == nil && len(r.Failover.Waiting) > 0 {
 			err = errors.New(strings.Join(r.Failover.Waiting, "; "))
 		}

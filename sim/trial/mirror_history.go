@@ -119,7 +119,7 @@ func (o *returningOperator) awaitCopy() bool {
 }
 
 // runMirrorJob polls an operation until it has finished.
-func runMirrorJob[Q any](t *trial, c *client.Client, call adminapi.Call[Q, node.MirrorReport], q *Q, job *adminapi.Job) (*node.MirrorReport, error) {
+func runMirrorJob[Q any](t *trial, c *client.Client, call adminapi.Call[Q, adminapi.MirrorReport], q *Q, job *adminapi.Job) (*adminapi.MirrorReport, error) {
 	defer c.Turn()
 	job.Token = t.token()
 	for send := adminTransport(c, c.Any()); ; {
@@ -130,7 +130,7 @@ func runMirrorJob[Q any](t *trial, c *client.Client, call adminapi.Call[Q, node.
 }
 
 // note records a dry run's ranges, and returns the code that accepts its risks.
-func (o *returningOperator) note(r *node.MirrorReport) (code string) {
+func (o *returningOperator) note(r *adminapi.MirrorReport) (code string) {
 	o.previewed = append(o.previewed, r.Cuts...)
 	if r.Preview == nil {
 		return ""
@@ -140,7 +140,7 @@ func (o *returningOperator) note(r *node.MirrorReport) (code string) {
 }
 
 // define creates or alters the mirror after a dry run. It accepts no risk.
-func (o *returningOperator) define(call adminapi.Call[adminapi.MirrorDefineRequest, node.MirrorReport], q adminapi.MirrorDefineRequest) bool {
+func (o *returningOperator) define(call adminapi.Call[adminapi.MirrorDefineRequest, adminapi.MirrorReport], q adminapi.MirrorDefineRequest) bool {
 	q.Link.Name, q.Link.Source.Brokers = o.name, o.source.addresses()
 	return o.operator(string(call), func(c *client.Client) error {
 		o.source.boot()
@@ -216,11 +216,11 @@ func (o *returningOperator) checkNoSuccess() bool {
 	failedOver := false
 	ok := o.on(o.target, checks.X7, "mirror: history: different records are not reported", func(c *client.Client) error {
 		o.source.boot()
-		r, err := o.ask(c, node.MirrorQuery{Operation: node.MirrorFailOver, Planned: true})
+		r, err := o.ask(c, adminapi.MirrorQuery{Operation: adminapi.MirrorFailOver, Planned: true})
 		if failedOver = err == nil && len(r.Failover.Waiting) == 0; failedOver {
 			return nil
 		}
-		if r, err = o.ask(c, node.MirrorQuery{}); err != nil {
+		if r, err = o.ask(c, adminapi.MirrorQuery{}); err != nil {
 			return err
 		}
 		topics := r.Mirrors[0].Topics
@@ -269,7 +269,7 @@ func (o *returningOperator) checkKept(before contents, saved bool) bool {
 		return false
 	}
 	return ok && (!saved || o.on(o.target, checks.X8, "mirror: preview: a listed record was not saved", func(c *client.Client) error {
-		r, err := o.ask(c, node.MirrorQuery{})
+		r, err := o.ask(c, adminapi.MirrorQuery{})
 		for i := 0; err == nil && i < len(r.Lost); i++ {
 			var kept contents
 			kept, err = readContents(c, client.TopicPartition{Topic: r.Lost[i].KeptIn})
@@ -308,7 +308,7 @@ func (o *returningOperator) failOverNow(planned bool) bool {
 	return o.operator("a failover", func(c *client.Client) error {
 		o.source.boot()
 		o.target.boot()
-		r, err := o.ask(c, node.MirrorQuery{Operation: node.MirrorFailOver, Planned: planned})
+		r, err := o.ask(c, adminapi.MirrorQuery{Operation: adminapi.MirrorFailOver, Planned: planned})
 		if err == nil && len(r.Failover.Waiting) > 0 {
 			err = errors.New(strings.Join(r.Failover.Waiting, "; "))
 		}
@@ -342,7 +342,7 @@ func (o *returningOperator) emptySource() bool {
 	ok = ok && o.createTopic(o.source) && o.append(o.source, sim.Pick[int64](o.d, 0, 1, 20))
 	return ok && o.expectRefusal(o.target, func(c *client.Client) error {
 		o.source.boot()
-		_, err := o.ask(c, node.MirrorQuery{Operation: node.MirrorResume})
+		_, err := o.ask(c, adminapi.MirrorQuery{Operation: adminapi.MirrorResume})
 		return err
 	}) && o.checkKept(before, false)
 }

@@ -96,7 +96,7 @@ func (r *rollingDeploy) mirror(from, to *site, topics string) bool {
 		if errors.Is(err, wire.ErrResourceNotFound) {
 			_, err = runMirrorJob(r.t, c, adminapi.CallMirrorCreate, q, &q.Job)
 		}
-		behind := func(t node.MirrorTopic) bool { return t.State != node.MirrorMirroring }
+		behind := func(t adminapi.MirrorTopic) bool { return t.State != adminapi.MirrorMirroring }
 		if status.GroupsAt.IsZero() || len(status.Topics) == 0 || slices.ContainsFunc(status.Topics, behind) {
 			return cmp.Or(err, fmt.Errorf("it is still copying: %+v", status))
 		}
@@ -104,10 +104,10 @@ func (r *rollingDeploy) mirror(from, to *site, topics string) bool {
 	})
 }
 
-func (r *rollingDeploy) status(c *client.Client) (node.MirrorStatus, error) {
-	report, err := r.ask(c, node.MirrorQuery{})
+func (r *rollingDeploy) status(c *client.Client) (adminapi.MirrorStatus, error) {
+	report, err := r.ask(c, adminapi.MirrorQuery{})
 	if err != nil {
-		return node.MirrorStatus{}, err
+		return adminapi.MirrorStatus{}, err
 	}
 	return report.Mirrors[0], nil
 }
@@ -279,7 +279,7 @@ func (r *rollingDeploy) checkStrays() bool {
 		if _, err := runMirrorJob(r.t, c, adminapi.CallMirrorFetchLate, q, &q.Job); err != nil {
 			return err
 		}
-		report, err := r.ask(c, node.MirrorQuery{})
+		report, err := r.ask(c, adminapi.MirrorQuery{})
 		if err == nil && len(report.Lost) > 0 {
 			err = fmt.Errorf("got %+v, want none, because all were retried here", report.Lost)
 		}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/node"
 	"millrace/node/host"
 	"millrace/sim"
 	"millrace/sim/client"
@@ -100,7 +99,7 @@ func (r *rollingDeploy) end() bool {
 	}
 	r.t.host.Clock.Sleep(time.Duration(r.d.Between(100, 3000)) * time.Millisecond)
 	return r.operator("a failover", func(c *client.Client) error {
-		_, err := r.ask(c, node.MirrorQuery{Operation: node.MirrorFailOver})
+		_, err := r.ask(c, adminapi.MirrorQuery{Operation: adminapi.MirrorFailOver})
 		return err
 	}) && r.awaitWrites()
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"millrace/node"
+	"millrace/internal/api/adminapi"
 	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
@@ -258,7 +258,7 @@ func (x *outages) replaceDisk(id int32) {
 	b.node.Crash(sim.Power)
 	b.node.ReplaceDisk()
 	b.joins = true
-	x.await(checks.P2, func() error { return client.Unregister(x.c, x.anyAddr(), id, node.GoneForReplace) })
+	x.await(checks.P2, func() error { return client.Unregister(x.c, x.anyAddr(), id, adminapi.GoneForReplace) })
 	x.sleep(time.Second) // a peer that has not learned of this would refuse the new disk
 	for _, p := range x.partitions {
 		p.rebuilt = p.rebuilt || p.on(id)

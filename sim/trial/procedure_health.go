@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"millrace/internal/api/health"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/sim"
@@ -17,13 +18,13 @@ import (
 // until it returns, and then elect preferred leaders on request (O10).
 func checkHealth(r *round) {
 	r.createTopic(r.name, 1)
-	health := awaitHealth(r, nil)
+	report := awaitHealth(r, nil)
 	var victim *broker
 	r.atLeader("find the leader", func(addr string) error {
 		victim = r.brokerAt(addr)
 		return nil
 	})
-	if r.err == nil && !r.t.exempt(checks.ExemptNeededBroker, !healthOf(health, victim).CanStop) {
+	if r.err == nil && !r.t.exempt(checks.ExemptNeededBroker, !healthOf(report, victim).CanStop) {
 		victim.node.Crash(sim.Kill)
 		r.write("without a broker that can stop", r.records(1)...)
 		awaitHealth(r, victim)
@@ -47,42 +48,42 @@ func checkHealth(r *round) {
 	})
 }
 
-func describeHealth(r *round, addr string) (*node.Health, error) {
-	health, q := new(node.Health), wire.NewDescribeClusterRequest()
+func describeHealth(r *round, addr string) (*health.Report, error) {
+	report, q := new(health.Report), wire.NewDescribeClusterRequest()
 	q.MillraceIncludeHealth, q.MillraceIncludeDetails, q.IncludeClusterAuthorizedOperations = true, true, true
-	return health, request(r.c, addr, q, func(a *wire.DescribeClusterResponse) error {
-		return json.Unmarshal(a.MillraceHealth, health)
+	return report, request(r.c, addr, q, func(a *wire.DescribeClusterResponse) error {
+		return json.Unmarshal(a.MillraceHealth, report)
 	})
 }
 
-func healthOf(health *node.Health, b *broker) node.BrokerHealth {
-	if i := slices.IndexFunc(health.Brokers, func(h node.BrokerHealth) bool { return int(h.Broker) == b.id }); i >= 0 {
-		return health.Brokers[i]
+func healthOf(report *health.Report, b *broker) health.Broker {
+	if i := slices.IndexFunc(report.Brokers, func(h health.Broker) bool { return int(h.Broker) == b.id }); i >= 0 {
+		return report.Brokers[i]
 	}
-	return node.BrokerHealth{}
+	return health.Broker{}
 }
 
 // awaitHealth waits until the health check shows exactly the lost brokers and stopped, which may be nil, as down. With
 // all brokers up, replication must have no problem, and the responding broker must be ready.
-func awaitHealth(r *round, stopped *broker) (health *node.Health) {
+func awaitHealth(r *round, stopped *broker) (report *health.Report) {
 	r.step("check the health", func() (err error) {
 		asked := r.brokerAt(r.c.Any())
-		if health, err = describeHealth(r, asked.addr()); err != nil {
+		if report, err = describeHealth(r, asked.addr()); err != nil {
 			return err
 		}
 		for _, b := range r.t.liveBrokers() {
-			if !b.leaves && int(healthOf(health, b).Broker) != b.id {
-				return fmt.Errorf("got the brokers %+v, want %s among them", health.Brokers, b.node.Name())
+			if !b.leaves && int(healthOf(report, b).Broker) != b.id {
+				return fmt.Errorf("got the brokers %+v, want %s among them", report.Brokers, b.node.Name())
 			}
 		}
 		intact := true
-		for _, h := range health.Brokers {
+		for _, h := range report.Brokers {
 			b := r.t.brokers[h.Broker-1]
-			reported := slices.ContainsFunc(health.Problems, func(p node.Problem) bool {
+			reported := slices.ContainsFunc(report.Problems, func(p health.Problem) bool {
 				return p.Partitions == 0 && strings.Contains(p.Message, fmt.Sprint("broker ", b.id))
 			})
-			if !h.Up && (health.Healthy || !reported) {
-				return violation("%s is down, but the health check reports %+v", b.node.Name(), health)
+			if !h.Up && (report.Healthy || !reported) {
+				return violation("%s is down, but the health check reports %+v", b.node.Name(), report)
 			}
 			err = cmp.Or(err, differs(b.node.Name()+" is up", h.Up, b != stopped && b.lost == ""))
 			intact = intact && h.Up
@@ -90,7 +91,7 @@ func awaitHealth(r *round, stopped *broker) (health *node.Health) {
 		if err != nil || !intact {
 			return err
 		}
-		for _, p := range health.Problems {
+		for _, p := range report.Problems {
 			if p.Partitions > 0 || p.Kind == "metadata-quorum" {
 				return fmt.Errorf("all brokers are up, but there is the problem %+v", p)
 			}
@@ -100,5 +101,5 @@ func awaitHealth(r *round, stopped *broker) (health *node.Health) {
 			return differs(fmt.Sprint("ready with ", conditions), node.ReadyBy(conditions), true)
 		})
 	})
-	return health
+	return report
 }

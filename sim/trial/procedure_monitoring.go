@@ -114,7 +114,7 @@ func monitorGroups(r *round) {
 	})
 	r.atCoordinator(groupKey, "describe groups", func(addr string) error {
 		return request(r.c, addr, describe, func(a *wire.DescribeGroupsResponse) error {
-			var info node.ToldGroup
+			var info adminapi.GroupInfo
 			if err := json.Unmarshal(a.Groups[slices.Index(describe.Groups, r.name)].MillraceTold, &info); err != nil {
 				return err
 			}

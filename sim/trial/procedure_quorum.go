@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/api/health"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/catalog"
@@ -155,13 +156,13 @@ func chooseSurvivor(r *round, id wire.UUID, end int64) (survivor *broker, before
 			return err
 		}
 		running := survivor.running
-		health, err := describeHealth(r, survivor.addr())
+		report, err := describeHealth(r, survivor.addr())
 		if err != nil {
 			return err
 		}
 		degraded := len(r.t.liveBrokers()) < len(r.t.brokers)
-		needed := func(p node.Problem) bool { return p.Kind == "metadata-quorum" && (p.Unavoidable || degraded) }
-		blocked := slices.ContainsFunc(healthOf(health, survivor).Blockers, needed)
+		needed := func(p health.Problem) bool { return p.Kind == "metadata-quorum" && (p.Unavoidable || degraded) }
+		blocked := slices.ContainsFunc(healthOf(report, survivor).Blockers, needed)
 		if r.t.exempt(checks.ExemptNoSpareBroker, blocked) {
 			return errUnsuitable
 		}
@@ -170,8 +171,8 @@ func chooseSurvivor(r *round, id wire.UUID, end int64) (survivor *broker, before
 		}
 		// This procedure must know which replicas the survivor has. "recovery mistakes" loses brokers during reassignments.
 		// A reassignment to a lost broker never ends, and so changes nothing.
-		if health.Moving > 0 && !degraded {
-			return fmt.Errorf("%d reassignments are in progress", health.Moving)
+		if report.Moving > 0 && !degraded {
+			return fmt.Errorf("%d reassignments are in progress", report.Moving)
 		}
 		return differs("the end", running.HeldTo(id, 0), end)
 	})
@@ -244,11 +245,11 @@ func acceptLostPartitions(r *round, survivor *broker, intact []batch.Record) {
 			}
 		}
 		q := wire.NewElectLeadersRequest()
-		if q.MillraceRecover, err = json.Marshal(node.AskRecovery{Lost: lost, Offsets: true}); err != nil {
+		if q.MillraceRecover, err = json.Marshal(adminapi.RecoveryRequest{Lost: lost, Offsets: true}); err != nil {
 			return err
 		}
 		return request(r.c, survivor.addr(), q, func(a *wire.ElectLeadersResponse) error {
-			var result node.ToldRecovery
+			var result adminapi.RecoveryResult
 			if err := json.Unmarshal(a.MillraceTold, &result); err != nil {
 				return err
 			}

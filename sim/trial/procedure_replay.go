@@ -44,10 +44,10 @@ func replayLetters(r *round) {
 	}
 	replay.Letters = append(replay.Letters, adminapi.QueueLetter{Offset: replayedTopicEnd})
 
-	requestReplay(r, replay, node.QueueReplayed)
+	requestReplay(r, replay, adminapi.QueueReplayed)
 	replay.DryRun = false
-	requestReplay(r, replay, node.QueueReplayed)
-	requestReplay(r, replay, node.QueueUnfinished)
+	requestReplay(r, replay, adminapi.QueueReplayed)
+	requestReplay(r, replay, adminapi.QueueUnfinished)
 	expectQueueLag(r, int64(len(rejected)))
 	faulty := r.t.injectsFaults()
 	delivered := drainQueue(r, "second", nil)
@@ -80,7 +80,7 @@ func requestReplay(r *round, replay adminapi.QueueReplay, want adminapi.QueueOut
 		case report.Refusal != "":
 			return fmt.Errorf("refused: %s", report.Refusal)
 		}
-		return mustEqual("the outcomes", report.Outcomes, []adminapi.QueueOutcome{want, want, node.QueueRemoved})
+		return mustEqual("the outcomes", report.Outcomes, []adminapi.QueueOutcome{want, want, adminapi.QueueRemoved})
 	})
 }
 

@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"slices"
 
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
-	"millrace/node"
 	"millrace/node/catalog"
 )
 
@@ -25,26 +25,26 @@ func undeleteTopic(r *round) {
 	expectRestorable(r, id, true)
 
 	act := func(action, name string) error {
-		_, err := requestDeleted(r, node.DeletedTopicsRequest{Action: action, ID: id.String(), Name: name})
+		_, err := requestDeleted(r, adminapi.DeletedTopicsRequest{Action: action, ID: id.String(), Name: name})
 		return err
 	}
 	restored := r.name
 	switch r.d.Below(4) {
 	case 0:
-		r.change("purge", func() error { return act(node.PurgeDeleted, "") })
+		r.change("purge", func() error { return act(adminapi.PurgeDeleted, "") })
 		r.step("restore a purged topic", func() error {
-			return mustRefuse(act(node.UndeleteDeleted, ""), wire.ErrUnknownTopicId)
+			return mustRefuse(act(adminapi.UndeleteDeleted, ""), wire.ErrUnknownTopicId)
 		})
 		r.checkNowAndLater(func() { expectRestorable(r, id, false) })
 		return
 	case 1:
 		r.createTopic(r.name, 1)
 		r.step("restore under a name in use", func() error {
-			return mustRefuse(act(node.UndeleteDeleted, ""), wire.ErrTopicAlreadyExists)
+			return mustRefuse(act(adminapi.UndeleteDeleted, ""), wire.ErrTopicAlreadyExists)
 		})
 		restored += "-restored"
 	}
-	r.change("restore", func() error { return act(node.UndeleteDeleted, restored) })
+	r.change("restore", func() error { return act(adminapi.UndeleteDeleted, restored) })
 	if restored == r.name {
 		written = append(written, r.write("after the restore", r.records(1)...)...)
 		r.step("fetch the committed offset", func() error {
@@ -71,18 +71,18 @@ func expectTopicID(r *round, name string, want wire.UUID) {
 
 func expectRestorable(r *round, id wire.UUID, want bool) {
 	r.step("list deleted topics", func() error {
-		topics, err := requestDeleted(r, node.DeletedTopicsRequest{Action: node.ListDeleted})
-		listed := slices.ContainsFunc(topics, func(t node.DeletedTopic) bool { return t.ID == id.String() })
+		topics, err := requestDeleted(r, adminapi.DeletedTopicsRequest{Action: adminapi.ListDeleted})
+		listed := slices.ContainsFunc(topics, func(t adminapi.DeletedTopic) bool { return t.ID == id.String() })
 		return cmp.Or(err, mustEqual("listed", listed, want))
 	})
 }
 
-func requestDeleted(r *round, asked node.DeletedTopicsRequest) (_ []node.DeletedTopic, err error) {
+func requestDeleted(r *round, asked adminapi.DeletedTopicsRequest) (_ []adminapi.DeletedTopic, err error) {
 	q := &wire.DeleteTopicsRequest{TimeoutMs: 4000}
 	if q.MillraceDeleted, err = json.Marshal(asked); err != nil {
 		return nil, err
 	}
-	var result node.DeletedTopicsResult
+	var result adminapi.DeletedTopicsResult
 	err = request(r.c, r.c.Any(), q, func(a *wire.DeleteTopicsResponse) error {
 		return json.Unmarshal(a.MillraceDeleted, &result)
 	})

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/schemas"
@@ -113,7 +114,7 @@ func (w *registryClients) writeUnrepaired(s node.SchemaStore) error {
 	case err == nil:
 		w.t.violate(checks.D21, "schema registry: id %d was given after a loss and before its repair; it was that of %q",
 			v.ID, w.owners[v.ID])
-	case !errors.Is(err, node.ErrSchemasReadOnly):
+	case !errors.Is(err, schemas.ErrReadOnly):
 		return err
 	}
 	return nil
@@ -129,14 +130,14 @@ func (w *registryClients) acceptLoss(lost []int32) bool {
 func requestRecovery(t *trial, c *client.Client, lost []int32) (err error) {
 	t.host.Clock.Sleep(time.Second)
 	q := wire.NewElectLeadersRequest()
-	if q.MillraceRecover, err = json.Marshal(node.AskRecovery{Lost: lost, Do: true}); err != nil {
+	if q.MillraceRecover, err = json.Marshal(adminapi.RecoveryRequest{Lost: lost, Do: true}); err != nil {
 		return err
 	}
 	response, err := c.Do(c.Any(), q)
 	if err != nil {
 		return err
 	}
-	var result node.ToldRecovery
+	var result adminapi.RecoveryResult
 	if err := json.Unmarshal(response.(*wire.ElectLeadersResponse).MillraceTold, &result); err != nil ||
 		result.Refusal == "" {
 		return err

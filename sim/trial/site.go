@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"millrace/internal/api/adminapi"
 	"millrace/internal/base/level"
 	"millrace/node"
 	"millrace/node/host"
@@ -145,11 +146,11 @@ func (t *trial) eventually(check *checks.Check, what string, attempt func() erro
 func (t *trial) token() string { return fmt.Sprint(t.world.Steps()) }
 
 // operate sends a backup or mirror request to any broker, and polls until the operation has finished.
-func operate(c *client.Client, q node.ActivityQuery) (node.ActivityReport, error) {
+func operate(c *client.Client, q adminapi.ActivityQuery) (adminapi.ActivityReport, error) {
 	payload, _ := json.Marshal(q)
 	defer c.Turn()
 	for addr := c.Any(); ; {
-		var r node.ActivityReport
+		var r adminapi.ActivityReport
 		response, err := adminTransport(c, addr)(payload)
 		if err == nil {
 			err = json.Unmarshal(response, &r)

@@ -50,7 +50,7 @@ func (w *tieredStorage) backUp(c *client.Client) error {
 	for _, l := range w.t.trackedPartitions(true) {
 		point.ends[l] = max(l.ackedEnd, l.high)
 	}
-	_, err := operate(c, node.ActivityQuery{Backup: &node.BackupQuery{Token: w.t.token(), Key: backupKey}})
+	_, err := operate(c, adminapi.ActivityQuery{Backup: &adminapi.BackupQuery{Token: w.t.token(), Key: backupKey}})
 	w.backupFailed = err != nil
 	if err == nil {
 		w.backedUp = point
@@ -162,7 +162,7 @@ func (w *tieredStorage) restore() bool {
 	defer c.Close()
 	if !w.faultily(s, func() bool {
 		return t.eventually(checks.D17, "liveness: the restore", func() error {
-			_, err := operate(c, node.ActivityQuery{Backup: &node.BackupQuery{Token: t.token(), Restore: true, Key: backupKey}})
+			_, err := operate(c, adminapi.ActivityQuery{Backup: &adminapi.BackupQuery{Token: t.token(), Restore: true, Key: backupKey}})
 			// Records from before an upgrade have no history, and retention may have deleted all that the uploads share with the backup.
 			trimmed := t.world.Reached()[limits.HistorySpans.Counter()] > 0
 			unproven := (trimmed || t.plan.startsBelow(level.Eight)) && says(err, "--accept-unknown-history")

@@ -11,7 +11,7 @@ import (
 var (
 	// quickPackages have only tests that compare pages, lists and imports with the code.
 	quickPackages = []string{
-		"./cmd/dev/apicheck", "./cmd/dev/ci", "./cmd/dev/configpage", "./cmd/dev/dashboards", "./cmd/dev/doclists",
+		"./cmd/dev/ci", "./cmd/dev/configpage", "./cmd/dev/dashboards", "./cmd/dev/doclists",
 		"./cmd/dev/hostcheck", "./cmd/dev/protocolpage", "./cmd/dev/suite", "./cmd/internal/plant",
 	}
 	// quickTests are such tests in packages that also have slow ones, by the beginnings of their names.

@@ -133,7 +133,7 @@ var importRules = map[string][]string{
 	// The simulated world knows nothing of what runs in it but the host interface; what drives a node through it lies below.
 	"sim":        {"node/host"},
 	"sim/client": {"node/host", "net/wire", "partition/batch"},
-	"sim/...":    {"internal/storage/bucketio", "internal/api/httpmember", "internal/api/adminapi", "internal/api/health", "internal/table/iceberg", "internal/table/iceberg/icebergtest", "internal/table/tablebackend", "internal/table/tabledata", "internal/backend/parquetfile", "node...", "net...", "partition...", "wal", "sim...", "linearizability"},
+	"sim/...":    {"internal/base/ordered", "internal/base/tasks", "internal/storage/bucketio", "internal/api/httpmember", "internal/api/adminapi", "internal/api/health", "internal/table/iceberg", "internal/table/iceberg/icebergtest", "internal/table/tablebackend", "internal/table/tabledata", "internal/backend/parquetfile", "node...", "net...", "partition...", "wal", "sim...", "linearizability"},
 	// Chaos knows brokers as processes only.
 	"chaos...": {"linearizability", "internal/system/ctxtime"},
 

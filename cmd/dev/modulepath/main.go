@@ -2,7 +2,7 @@
 //
 //	make module-path TO=example.com/owner/millrace
 //
-// It rewrites the files that git tracks: go.mod files, imports, planted bugs, build flags, API lists and pages. The
+// It rewrites the files that git tracks: go.mod files, imports, planted bugs, build flags and pages. The
 // binary, its directories and the names in its output stay "millrace". It needs a clean working tree, so that
 // `git diff` shows the change and `git checkout .` undoes it.
 package main

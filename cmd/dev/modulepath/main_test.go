@@ -16,7 +16,7 @@ func TestOnlyImportPathsChange(t *testing.T) {
 	for _, line := range []string{
 		`	"§"`, `import "§"`, `	broker "§"`, `	return "%"`, `+	"§/wal"`, `module §`, `module §/tools`, `	§ v0.0.0`, `replace § => ../..`,
 		`go mod edit -require=§@v0.0.0 -replace=§=../%`, `const module = "§/"`, `"§/wal_test [§/wal.test]"`,
-		`pkg §, func F(§.A, []§.B, *§/node.C)`, `-gcflags=§/cmd/%/internal/...cmd=-l`,
+		`-gcflags=§/cmd/%/internal/...cmd=-l`,
 		`	Use: "%",`, `	"%",`, `filepath.Join(cache, "%")`, `/etc/%/node-1.pem`, `%/profiles.json`, `% start`,
 		`b, err := %.Start(ctx, %.Options{})`, `%/docs`, `%@PROJECT.iam.gserviceaccount.com`,
 	} {

@@ -33,8 +33,6 @@ func newRewriter(from, to string, files []string) *rewriter {
 		{`^\t|^require |^replace `, ` (?:v0\.0\.0|=>)`},     // a nested module's go.mod
 		{` -require=| "?-replace=`, `[@=]`},                 // go mod edit
 		{`^const module = "`, `/?"$`},                       // tools
-		{`^pkg `, `,`},                                      // api/: a declaration of the root
-		{`^pkg .*[ *(\]]`, `\.[A-Z]`},                       // api/: a type of the root
 	} {
 		pattern := "(" + context[0] + ")" + regexp.QuoteMeta(from) + "(" + context[1] + ")"
 		r.contexts = append(r.contexts, regexp.MustCompile(pattern))

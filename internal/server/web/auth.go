@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"millrace/internal/api/adminapi"
 	"millrace/node"
 	"millrace/node/access"
 )
@@ -38,7 +39,7 @@ func (f *front) authenticate(x *exchange) bool {
 	login, err := s.loginOf(r)
 	if err != nil {
 		x.response.Header().Set("WWW-Authenticate", `Basic realm="millrace cluster", charset="UTF-8"`)
-		x.response.Header().Set(node.InstanceHeader, s.instance)
+		x.response.Header().Set(adminapi.InstanceHeader, s.instance)
 		return x.refuse(http.StatusUnauthorized, err.Error())
 	}
 	x.login, x.who.Principals, x.who.Token = login, login.Principals(), login.Token()

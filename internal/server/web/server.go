@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"millrace/internal/api/adminapi"
 	"millrace/internal/server/web/bridge"
 	"millrace/node"
 	"millrace/node/schemas"
@@ -245,7 +246,7 @@ func (s *Server) announceRegistry(b *node.Broker) {
 		urls = append(urls, s.URL())
 	}
 	if urls = slices.DeleteFunc(urls, func(url string) bool { return url == "" }); len(urls) > 0 {
-		b.Gateway().AnnounceRegistry(node.RegistryAddress{URLs: urls, Instance: s.instance})
+		b.Gateway().AnnounceRegistry(adminapi.RegistryAddress{URLs: urls, Instance: s.instance})
 	}
 }
 

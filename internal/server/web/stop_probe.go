@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"millrace/internal/api/health"
 	"millrace/node"
 )
 
@@ -13,7 +14,7 @@ import (
 type stopCheck struct {
 	mu       sync.Mutex
 	began    time.Time
-	blockers []node.Problem
+	blockers []health.Problem
 	known    bool
 }
 
@@ -21,7 +22,7 @@ type stopCheck struct {
 const stopCheckSpacing = 250 * time.Millisecond
 
 // run returns the result of a check that began after the call.
-func (c *stopCheck) run(b *node.Broker) (blockers []node.Problem, known bool) {
+func (c *stopCheck) run(b *node.Broker) (blockers []health.Problem, known bool) {
 	asked := time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()

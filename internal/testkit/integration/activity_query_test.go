@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"millrace/internal/api/adminapi"
 	"millrace/internal/client/admin"
 	"millrace/internal/server/web/webtest"
-	"millrace/node"
 )
 
 // startActivity returns a secured broker on which the group billing lags in the topic orders, behind the open transaction payments.
@@ -45,8 +45,8 @@ func activityClient(t *testing.T, c *webtest.Cluster, user string) admin.Client 
 
 func TestReportShowsOnlyWhatTheUserMayDescribe(t *testing.T) {
 	c, _ := startActivity(t, new(webtest.WallClock))
-	everything := node.ActivityQuery{History: true, Load: true, Topics: []string{"orders", "missing"}, AllTopics: true, Consumers: true, Lag: true}
-	ofGroup := node.ActivityQuery{History: true, Group: new("billing")}
+	everything := adminapi.ActivityQuery{History: true, Load: true, Topics: []string{"orders", "missing"}, AllTopics: true, Consumers: true, Lag: true}
+	ofGroup := adminapi.ActivityQuery{History: true, Group: new("billing")}
 	for _, test := range []struct {
 		user string
 		on   []kmsg.ACLResourceType
@@ -73,7 +73,7 @@ func TestReportShowsOnlyWhatTheUserMayDescribe(t *testing.T) {
 	}
 }
 
-func report(t *testing.T, k admin.Client, q node.ActivityQuery) (r *node.ActivityReport) {
+func report(t *testing.T, k admin.Client, q adminapi.ActivityQuery) (r *adminapi.ActivityReport) {
 	webtest.Eventually(t, "a report", func() bool {
 		r = k.Activity(t.Context(), q)[1]
 		return r != nil
@@ -82,7 +82,7 @@ func report(t *testing.T, k admin.Client, q node.ActivityQuery) (r *node.Activit
 }
 
 // parts lists the fields of a report, except the two that depend on timing and need the same permission as total.
-func parts(t *testing.T, r *node.ActivityReport) string {
+func parts(t *testing.T, r *adminapi.ActivityReport) string {
 	var fields map[string]any
 	text, err := json.Marshal(r)
 	if err = errors.Join(err, json.Unmarshal(text, &fields)); err != nil {

@@ -14,7 +14,6 @@ import (
 	"millrace/internal/api/adminapi"
 	"millrace/internal/client/admin"
 	"millrace/internal/server/web/webtest"
-	"millrace/node"
 )
 
 func TestReadersBeforeTheirFirstCommit(t *testing.T) {
@@ -91,7 +90,7 @@ func TestLagWithoutALeaderIsIncomplete(t *testing.T) {
 		if g, err := k.DescribeGroup(t.Context(), name); err != nil || !g.LagIncomplete {
 			t.Errorf("%s: got %+v, %v, want an incomplete lag", name, g, err)
 		}
-		if got := k.Activity(t.Context(), node.ActivityQuery{Lag: true}).Lag()[name]; !got.Incomplete {
+		if got := k.Activity(t.Context(), adminapi.ActivityQuery{Lag: true}).Lag()[name]; !got.Incomplete {
 			t.Errorf("%s: got %+v from the coordinator, want an incomplete lag", name, got)
 		}
 		if _, err := c.Kadm().DeleteGroup(t.Context(), name); err != nil {
@@ -128,7 +127,7 @@ func TestHistoryHasAPartlyKnownLag(t *testing.T) {
 		offsets.AddOffset("orders", 0, test.committed, -1)
 		webtest.Eventually(t, "a commit", func() bool { return c.Kadm().CommitAllOffsets(t.Context(), group, offsets) == nil })
 		webtest.Eventually(t, fmt.Sprintf("a lag of %d in the history of %s", test.want, group), func() bool {
-			lag := k.Activity(t.Context(), node.ActivityQuery{History: true, Group: &group}).History().LagRecords
+			lag := k.Activity(t.Context(), adminapi.ActivityQuery{History: true, Group: &group}).History().LagRecords
 			return lag[len(lag)-1] == float64(test.want)
 		})
 	}

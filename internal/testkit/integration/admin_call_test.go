@@ -99,7 +99,7 @@ func TestInvalidCallsAreRejected(t *testing.T) {
 	}
 	const truncated = `{"call":"mirror.status"`
 	q := kmsg.NewPtrDescribeLogDirsRequest()
-	q.UnknownTags.Set(node.TellTag, append([]byte{byte(len(truncated) + 1)}, truncated...))
+	q.UnknownTags.Set(adminapi.TellTag, append([]byte{byte(len(truncated) + 1)}, truncated...))
 	if r, err := q.RequestWith(t.Context(), k.Kafka.Broker(1)); err != nil || r.ErrorCode != kerr.InvalidRequest.Code {
 		t.Errorf("truncated JSON: got %+v and error %v, want INVALID_REQUEST", r, err)
 	}

@@ -61,8 +61,8 @@ func (f *registryFixture) register(subject, text string) (v *schemas.Version, er
 
 func (f *registryFixture) wantReadOnly(reason string) {
 	f.Helper()
-	if _, err := f.register("refused", `"long"`); !errors.Is(err, node.ErrSchemasReadOnly) || !strings.Contains(err.Error(), reason) {
-		f.Errorf("registering: got %v, want ErrSchemasReadOnly with %q", err, reason)
+	if _, err := f.register("refused", `"long"`); !errors.Is(err, schemas.ErrReadOnly) || !strings.Contains(err.Error(), reason) {
+		f.Errorf("registering: got %v, want schemas.ErrReadOnly with %q", err, reason)
 	}
 }
 

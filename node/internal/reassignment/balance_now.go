@@ -31,7 +31,7 @@ func (s *Service) options(image *catalog.Image) balance.Options {
 	return o
 }
 
-// balanceNow forwards a request with node.BalanceTag to the controller.
+// balanceNow forwards a request with adminapi.BalanceTag to the controller.
 func (s *Service) balanceNow(c *core.Request, q *wire.AlterPartitionReassignmentsRequest, a *wire.AlterPartitionReassignmentsResponse, deadline host.Instant) {
 	if len(q.Topics) > 0 || (q.MillraceBalance != adminapi.BalanceNow && q.MillraceBalance != adminapi.BalanceDryRun) {
 		refuseReassignments(a, wire.ErrInvalidRequest, core.NullString("A request to balance has the mode 1 or 2, and names no topics."))

@@ -12,10 +12,10 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/remotecmd"
 	"millrace/internal/api/adminapi"
+	"millrace/internal/api/health"
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
 	"millrace/internal/system/ctxtime"
-	"millrace/node"
 )
 
 // recoveryTimeout is the default of --timeout for recovering partitions.
@@ -36,7 +36,7 @@ func Command(s *cli.Session) *cobra.Command {
 }
 
 func partitionsCommand(s *cli.Session) *cobra.Command {
-	var asked node.AskRecovery
+	var asked adminapi.RecoveryRequest
 	var dry bool
 	c := &cobra.Command{
 		Use:   "partitions --lost BROKER,...",
@@ -69,7 +69,7 @@ func partitionsCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-func recoverPartitions(ctx context.Context, s *cli.Session, k admin.Client, asked node.AskRecovery) error {
+func recoverPartitions(ctx context.Context, s *cli.Session, k admin.Client, asked adminapi.RecoveryRequest) error {
 	for _, id := range asked.Lost {
 		if !asked.Do {
 			break
@@ -98,7 +98,7 @@ func recoverPartitions(ctx context.Context, s *cli.Session, k admin.Client, aske
 			hint = "start the brokers that they wait for; add one to --lost only if its disk is gone for good"
 		}
 	}
-	result.ToldRecovery = report
+	result.RecoveryResult = report
 	var failure error
 	if asked.Do && waiting > 0 {
 		failure = &cli.Failure{Exit: cli.ExitTimeout, Message: fmt.Sprintf("%d partitions have no leader yet", waiting), Hint: hint}
@@ -122,11 +122,11 @@ func recoverPartitions(ctx context.Context, s *cli.Session, k admin.Client, aske
 }
 
 // offlineBefore returns the partitions that may be waiting for the lost brokers, although they have a quorum.
-func offlineBefore(ctx context.Context, k admin.Client, asked node.AskRecovery) ([]node.Problem, error) {
+func offlineBefore(ctx context.Context, k admin.Client, asked adminapi.RecoveryRequest) ([]health.Problem, error) {
 	if len(asked.Lost) == 0 {
 		return nil, nil
 	}
-	preview, err := k.Recover(ctx, node.AskRecovery{Lost: asked.Lost})
+	preview, err := k.Recover(ctx, adminapi.RecoveryRequest{Lost: asked.Lost})
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +137,7 @@ func offlineBefore(ctx context.Context, k admin.Client, asked node.AskRecovery) 
 }
 
 // otherOffline returns the partitions that lack a leader and are not in the report. With wait, they get until the timeout to resume.
-func otherOffline(ctx context.Context, k admin.Client, report *node.ToldRecovery, wait bool) ([]node.Problem, error) {
+func otherOffline(ctx context.Context, k admin.Client, report *adminapi.RecoveryResult, wait bool) ([]health.Problem, error) {
 	offline, err := k.OtherOffline(ctx, report)
 	for wait && len(offline) > 0 && ctxtime.Sleep(ctx, offlinePoll) == nil {
 		if current, err := k.OtherOffline(ctx, report); err == nil {
@@ -149,12 +149,12 @@ func otherOffline(ctx context.Context, k admin.Client, report *node.ToldRecovery
 
 // recoveryReport is the output of `recover partitions`.
 type recoveryReport struct {
-	*node.ToldRecovery
+	*adminapi.RecoveryResult
 	// Offline are the partitions that lack a leader although they have a quorum. They are unknown unless checked is set.
-	Offline []node.Problem `json:"offline,omitempty"`
+	Offline []health.Problem `json:"offline,omitempty"`
 	checked bool
 	// AtRisk were offline in that way before the disks were declared lost, which lets them resume from an older copy.
-	AtRisk []node.Problem `json:"atRisk,omitempty"`
+	AtRisk []health.Problem `json:"atRisk,omitempty"`
 	// Unproven keep their quorum without the lost disks, but may lose records with them.
 	Unproven []adminapi.Verdict `json:"unproven,omitempty"`
 }
@@ -175,7 +175,7 @@ func (r *recoveryReport) addVerdicts(ctx context.Context, k admin.Client, lost [
 	}
 }
 
-func printRecovery(s *cli.Session, report recoveryReport, asked node.AskRecovery) {
+func printRecovery(s *cli.Session, report recoveryReport, asked adminapi.RecoveryRequest) {
 	if report.checked && len(report.Shards)+len(report.Offline)+len(report.AtRisk)+len(report.Unproven) == 0 {
 		fmt.Fprintln(s.Out, "every partition has enough replicas")
 	}

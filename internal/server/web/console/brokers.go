@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 
+	"millrace/internal/api/adminapi"
+	"millrace/internal/api/health"
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
 	"millrace/node"
@@ -71,7 +73,7 @@ func listBrokers(q *request, k admin.Client) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := k.Activity(q.ctx, node.ActivityQuery{History: true, Load: true, Topics: namesOf(topics)})
+	a := k.Activity(q.ctx, adminapi.ActivityQuery{History: true, Load: true, Topics: namesOf(topics)})
 	brokers := make([]brokerRow, len(h.Brokers))
 	for i, b := range h.Brokers {
 		brokers[i] = q.brokerRow(b, a[b.Broker])
@@ -86,7 +88,7 @@ func listBrokers(q *request, k admin.Client) (*page, error) {
 	return p, nil
 }
 
-func (q *request) brokerRow(b node.BrokerHealth, r *node.ActivityReport) brokerRow {
+func (q *request) brokerRow(b health.Broker, r *adminapi.ActivityReport) brokerRow {
 	row := brokerRow{ID: b.Broker, Up: b.Up, Leads: -1, Bytes: -1, Produced: -1, Fetched: -1, DiskPercent: -1}
 	// The user's client knows brokers by internal names, so the addresses come from the metadata.
 	if known, ok := node.Newest(q.server.Broker()).Broker(b.Broker); ok {
@@ -193,7 +195,7 @@ func showTransactions(q *request, k admin.Client) (*page, error) {
 		rows[i] = transactionRow{t, human.Partitions(t.Partitions), t.Outlook()}
 	}
 	blocked := []admin.BlockedPartition{}
-	for _, topic := range k.Activity(q.ctx, node.ActivityQuery{Load: true}).BlockedTopics() {
+	for _, topic := range k.Activity(q.ctx, adminapi.ActivityQuery{Load: true}).BlockedTopics() {
 		if len(blocked) < pageRows && q.user.Allowed(access.Read, access.Topic, topic) {
 			some, err := k.BlockedPartitions(q.ctx, topic, nil)
 			if err != nil {

@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"slices"
 
+	"millrace/internal/api/adminapi"
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
-	"millrace/node"
 	"millrace/node/access"
 )
 
@@ -53,7 +53,7 @@ func listGroups(q *request, k admin.Client) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := k.Activity(q.ctx, node.ActivityQuery{Lag: true, Queues: &node.QueueQuery{Totals: true}})
+	a := k.Activity(q.ctx, adminapi.ActivityQuery{Lag: true, Queues: &adminapi.QueueQuery{Totals: true}})
 	lag := a.Lag()
 	queues, _ := a.QueueTotals()
 	for _, g := range groups {
@@ -136,7 +136,7 @@ func showLag(q *request, k admin.Client) (*page, error) {
 	if g.Type == "share" {
 		return queueDetails(q, k, p, g), nil
 	}
-	a, behind := k.Activity(q.ctx, node.ActivityQuery{History: true, Group: &g.Group}), 0.0
+	a, behind := k.Activity(q.ctx, adminapi.ActivityQuery{History: true, Group: &g.Group}), 0.0
 	for _, at := range g.Partitions {
 		behind = max(behind, float(at.Behind))
 	}
@@ -196,8 +196,8 @@ func showRebalances(q *request, k admin.Client) (*page, error) {
 		return nil, err
 	}
 	p.Template, p.Data = "group-rebalances", struct {
-		Rebalances []admin.GroupRebalance `json:"rebalances"`
-		Waiting    []node.ToldWaiter      `json:"waiting"`
+		Rebalances []admin.GroupRebalance   `json:"rebalances"`
+		Waiting    []adminapi.PendingMember `json:"waiting"`
 	}{g.Rebalances, g.Waiting}
 	return p, nil
 }

@@ -3,24 +3,24 @@ package console
 import (
 	"cmp"
 
+	"millrace/internal/api/adminapi"
 	"millrace/internal/client/admin"
-	"millrace/node"
 )
 
 // mirroredTopic is a row of the page of mirrors.
 type mirroredTopic struct {
 	Mirror string `json:"mirror"`
-	node.MirrorTopic
+	adminapi.MirrorTopic
 	Badge        badge  `json:"-"`
 	Copied, Left string `json:"-"`
 }
 
 var mirrorBadges = map[string]badge{
-	node.MirrorCopying: {"Copying", "info"}, node.MirrorMirroring: {"Mirroring", "good"}, node.MirrorPaused: {"Paused", "bad"}, node.MirrorFailedOver: {"Failed over", ""},
+	adminapi.MirrorCopying: {"Copying", "info"}, adminapi.MirrorMirroring: {"Mirroring", "good"}, adminapi.MirrorPaused: {"Paused", "bad"}, adminapi.MirrorFailedOver: {"Failed over", ""},
 }
 
 func showMirrors(q *request, k admin.Client) (*page, error) {
-	r, err := k.Mirror(q.ctx, node.MirrorQuery{})
+	r, err := k.Mirror(q.ctx, adminapi.MirrorQuery{})
 	if err != nil {
 		return nil, err
 	}
@@ -29,7 +29,7 @@ func showMirrors(q *request, k admin.Client) (*page, error) {
 		for _, t := range m.Topics {
 			row := mirroredTopic{Mirror: m.Mirror.Name, MirrorTopic: t, Badge: mirrorBadges[t.State]}
 			row.Copied, row.Left = admin.MirrorProgress(&t)
-			if t.State == node.MirrorPaused {
+			if t.State == adminapi.MirrorPaused {
 				paused = append(paused, row)
 			} else {
 				others = append(others, row)
@@ -42,7 +42,7 @@ func showMirrors(q *request, k admin.Client) (*page, error) {
 		"lag":   func(a, b mirroredTopic) int { return cmp.Compare(a.Lag, b.Lag) },
 	})
 	return &page{Template: "mirrors", Section: "Mirrors", Title: "Mirrors", Refresh: refreshSeconds, Data: struct {
-		*node.MirrorReport
+		*adminapi.MirrorReport
 		Topics []mirroredTopic `json:"topics"`
 		List   *listing        `json:"list"`
 	}{r, rows, l}}, nil

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/api/health"
 	"millrace/internal/client/admin"
-	"millrace/node"
 )
 
 type overview struct {
 	// Health is nil for a user without DESCRIBE on the cluster, who sees only the topics and groups.
-	Health   *node.Health     `json:"health"`
+	Health   *health.Report   `json:"health"`
 	Findings []admin.Finding  `json:"findings"`
 	Topics   int              `json:"topics"`
 	Up       int              `json:"brokersUp"`

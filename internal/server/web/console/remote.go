@@ -3,8 +3,8 @@ package console
 import (
 	"cmp"
 
+	"millrace/internal/api/adminapi"
 	"millrace/internal/client/admin"
-	"millrace/node"
 )
 
 func showRemote(q *request, k admin.Client) (*page, error) {
@@ -12,7 +12,7 @@ func showRemote(q *request, k admin.Client) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	type usage = node.RemoteUsage
+	type usage = adminapi.Usage
 	var l *listing
 	status.Topics, l = paginate(q, "topics", status.Topics, func(u usage) string { return u.Topic }, orders[usage]{
 		"name":    func(a, b usage) int { return cmp.Compare(a.Topic, b.Topic) },

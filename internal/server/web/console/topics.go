@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"millrace/internal/api/adminapi"
 	"millrace/internal/client/admin"
 	"millrace/node"
 	"millrace/node/access"
@@ -56,7 +57,7 @@ func (q *request) topicNames(internal bool) []topicRow {
 func (q *request) pageOfTopics(k admin.Client) (rows []topicRow, l *listing, placed map[string]*admin.Topic, err error) {
 	rows = q.topicNames(q.query.Has("internal"))
 	if slices.Contains([]string{"size", "produced", "consumed"}, q.sortKey()) {
-		a := k.Activity(q.ctx, node.ActivityQuery{Load: true, AllTopics: true})
+		a := k.Activity(q.ctx, adminapi.ActivityQuery{Load: true, AllTopics: true})
 		for i := range rows {
 			rows[i].measure(a)
 		}
@@ -124,7 +125,7 @@ func listTopics(q *request, k admin.Client) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := k.Activity(q.ctx, node.ActivityQuery{Load: true, Topics: namesOf(rows)})
+	a := k.Activity(q.ctx, adminapi.ActivityQuery{Load: true, Topics: namesOf(rows)})
 	readers := k.Readers(q.ctx, admin.ReadersQuery{Topics: namesOf(rows)})
 	for i := range rows {
 		rows[i].describe(placed[rows[i].Name], a)
@@ -198,7 +199,7 @@ func showPartitions(q *request, k admin.Client) (*page, error) {
 		return nil, err
 	}
 	producers := q.findProducers(k, t.Name)
-	a, summary := k.Activity(q.ctx, node.ActivityQuery{Load: true, Topics: []string{t.Name}}), topicRow{Name: t.Name, Partitions: len(t.Partitions)}
+	a, summary := k.Activity(q.ctx, adminapi.ActivityQuery{Load: true, Topics: []string{t.Name}}), topicRow{Name: t.Name, Partitions: len(t.Partitions)}
 	summary.describe(t, a)
 	summary.setReaders(k.Readers(q.ctx, admin.ReadersQuery{Topics: []string{t.Name}})[t.Name])
 	contents, rows := q.describeContents(k, t)
