@@ -22,7 +22,12 @@ const (
 	Thirteen Level = 13
 	// Newest is the highest level that this release can write.
 	Newest = Thirteen
+	// Oldest is the lowest level at which this release runs. The data of a lower one is migrated at the start.
+	Oldest = Twelve
 )
+
+// OldestRelease is the release whose highest level is Oldest. It is the last that runs at every lower level.
+const OldestRelease = "0.7.0"
 
 // Feature is the name under which Kafka clients see the feature level.
 const Feature = "millrace.version"
