@@ -16,5 +16,8 @@ const (
 // ParsedBytesPerByte estimates the memory of a parsed schema for each byte of its text.
 const ParsedBytesPerByte = 40
 
+// ParsedCost estimates the memory for parsing a text of any length. One above MaxBytes is refused before that.
+func ParsedCost(textBytes int) int { return ParsedBytesPerByte * min(textBytes, MaxBytes) }
+
 // ErrTooLarge is wrapped by the error for a schema above MaxBytes.
 var ErrTooLarge = errors.New("schema too large")

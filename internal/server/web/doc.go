@@ -12,7 +12,8 @@
 //	listener.go   limits connections, and closes idle ones to make room
 //	router.go     finds the route, without cleaning the path
 //	front.go      runs the checks in order: broker started, client allowed (browser.go), capacity, authentication (auth.go)
-//	exchange.go   bounds the body's size and memory, and the time of reads and writes
+//	exchange.go   bounds the time of reads and writes
+//	body.go       bounds the body's size, and charges it to the request's memory (package memory)
 //	user.go       is what the handler gets: authorization, auditing and Kafka clients (package bridge)
 //	streams.go    ends long responses when credentials lapse or the server stops
 //	relay.go      passes a request to another broker through its peer listener

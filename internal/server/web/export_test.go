@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"testing"
 
+	"millrace/internal/server/web/memory"
 	"millrace/node"
 )
 
@@ -22,12 +23,8 @@ func Unbound(t testing.TB, c Config, b *node.Broker) (s *Server, main, registry 
 	return s, s.mainHandler(s.newFront(onMain)), s.newFront(onRegistry)
 }
 
-// BodyBytes returns how much of the memory for bodies is taken, and whether a request waits for more.
-func (s *Server) BodyBytes() (used int64, awaited bool) {
-	s.bodies.mu.Lock()
-	defer s.bodies.mu.Unlock()
-	return s.bodies.used, s.bodies.freed != nil
-}
+// Bodies returns the budget for what requests hold.
+func (s *Server) Bodies() *memory.Budget { return s.bodies }
 
 // ActiveRequests returns the number of API requests that are being served.
 func (s *Server) ActiveRequests() int { return int(s.usage.active.Load()) }

@@ -51,7 +51,8 @@ func (f *front) serve(w http.ResponseWriter, r *http.Request) bool {
 	}
 	x := &exchange{s: s, group: m.group, request: r}
 	x.consumes = r.Method == http.MethodGet || (m.target != nil && m.target.Consumes)
-	x.response.ResponseWriter = w
+	x.memory = s.bodies.Open(r.Context(), x.interrupt)
+	x.response.ResponseWriter, x.response.memory = w, x.memory
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	active := s.usage.active.Add(1) // before the look at draining, so that Drain cannot miss the request
 	defer func() {
@@ -127,7 +128,7 @@ func (x *exchange) dispatch(m match) {
 	case m.target.Stream:
 		x.runStream(m.target)
 	default:
-		if body, ok := x.readBody(m.target.Anonymous); ok {
+		if body, ok := x.readBody(m.target); ok {
 			ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 			defer cancel()
 			r = r.WithContext(ctx)

@@ -15,6 +15,7 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/server/web/bridge"
+	"millrace/internal/server/web/memory"
 	"millrace/node"
 	"millrace/node/schemas"
 )
@@ -62,7 +63,7 @@ type Server struct {
 
 	limits   limits
 	draining atomic.Bool
-	bodies   budget
+	bodies   *memory.Budget
 	streams  streams
 	logins   loginCache
 	relay    relay
@@ -133,7 +134,7 @@ func Start(c Config) (*Server, error) {
 }
 
 func newServer(g guard, c Config) *Server {
-	s := &Server{config: c, guard: g, peers: c.Peers, limits: limitsFor(c.Files)}
+	s := &Server{config: c, guard: g, peers: c.Peers, limits: limitsFor(c.Files), bodies: memory.NewBudget(bodyMemory)}
 	s.base, s.cancel = context.WithCancel(context.Background())
 	s.connections = newConnections(s.limits.connections, &s.usage)
 	s.apis = sync.OnceValue(func() []api {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"millrace/internal/server/web/endpoint"
+	"millrace/internal/server/web/memory"
 	"millrace/node/access"
 )
 
@@ -52,9 +53,6 @@ type stream struct {
 
 func (x *exchange) runStream(t *target) {
 	r := x.request
-	if r.ContentLength > freeBodyBytes && !x.charge(min(r.ContentLength, maxBodyBytes)) {
-		return
-	}
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
 	st := &stream{x: x, cancel: cancel}
@@ -151,8 +149,8 @@ func (st *stream) control() *http.ResponseController {
 	return http.NewResponseController(st.x.response.ResponseWriter)
 }
 
-// Read reads the body. It may pause for any time once the request counts against the limits for streams, unless it holds a part of
-// the memory for bodies, which other requests wait for.
+// Read reads the body. It may pause for any time once the request counts against the limits for streams, unless it
+// holds memory that other requests wait for.
 func (st *stream) Read(p []byte) (int, error) {
 	st.mu.Lock()
 	if st.bodyErr != nil || st.done {
@@ -160,7 +158,7 @@ func (st *stream) Read(p []byte) (int, error) {
 		return 0, cmp.Or(st.bodyErr, http.ErrBodyReadAfterClose)
 	}
 	deadline := time.Now().Add(stallTimeout)
-	if st.begun && st.x.charged == 0 {
+	if st.begun {
 		deadline = time.Time{}
 	}
 	st.control().SetReadDeadline(deadline)
@@ -168,6 +166,9 @@ func (st *stream) Read(p []byte) (int, error) {
 	n, err := st.x.request.Body.Read(p)
 	if err == nil {
 		return n, nil
+	}
+	if err != io.EOF && st.x.memory.Interrupted() {
+		err = memory.ErrSlowClient
 	}
 	st.mu.Lock()
 	defer st.mu.Unlock()

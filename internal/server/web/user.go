@@ -6,12 +6,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/server/web/bridge"
+	"millrace/internal/server/web/memory"
 	"millrace/node/access"
 )
 
 // The methods of endpoint.User.
 
 func (x *exchange) Who() *access.Who { return x.who }
+
+func (x *exchange) Memory() *memory.Account { return x.memory }
 
 func (x *exchange) Kafka() (_ *kgo.Client, err error) {
 	x.mu.Lock()

@@ -97,6 +97,7 @@ func New(s endpoint.Server, schemas *registry.Service, o Options) endpoint.Group
 		changes := r.form || (method != http.MethodGet && !r.safe)
 		g.Routes = append(g.Routes, endpoint.Route{
 			Pattern: method + " " + Root + path, Handler: c.serve(r, changes), Stream: r.stream, Anonymous: r.anonymous,
+			ChargesValues: true, // see request.chargeFields
 		})
 	}
 	return g

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 )
 
 // form is a form with its values and errors. A handler builds it, calls request.submitted, and shows it again if that or the
@@ -63,6 +64,9 @@ func (q *request) submitted(f *form) bool {
 	} else if err != nil && !errors.Is(err, http.ErrNotMultipart) {
 		return f.fail(&problem{Status: http.StatusBadRequest, Message: "the form could not be read: " + err.Error()})
 	}
+	if err := q.chargeFields(f); err != nil {
+		return f.fail(err)
+	}
 	for _, in := range f.Fields {
 		in.Value = q.r.PostForm.Get(in.Name)
 		switch {
@@ -74,6 +78,30 @@ func (q *request) submitted(f *form) bool {
 		}
 	}
 	return f.valid()
+}
+
+// chargeFields charges the lists that handlers parse from a form's fields, and the page that shows them again.
+func (q *request) chargeFields(f *form) error {
+	if q.user == nil { // the server allows only a small body
+		return nil
+	}
+	const pageBytesPerByte = 12 // an HTML escape has up to six, and the page is copied once
+	isSeparator := func(r rune) bool { return r == ',' || r == ';' || unicode.IsSpace(r) }
+	size, words := 0, 0
+	for _, in := range f.Fields {
+		value := q.r.PostForm.Get(in.Name)
+		size += len(value)
+		if in.Name == "value" { // a record's, which is no list
+			continue
+		}
+		for range strings.FieldsFuncSeq(value, isSeparator) {
+			words++
+		}
+	}
+	if err := q.user.Memory().GrowValues(words); err != nil {
+		return err
+	}
+	return q.user.Memory().Grow(pageBytesPerByte * size)
 }
 
 // Field returns a field by name, for templates that lay out a form themselves. It must exist.

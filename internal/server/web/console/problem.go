@@ -10,6 +10,7 @@ import (
 
 	"millrace/internal/client/admin"
 	"millrace/internal/format/registry"
+	"millrace/internal/server/web/memory"
 )
 
 // problem is an error as the user sees it. Message and Hint are worded like Go errors, and may have `code` in backquotes.
@@ -42,7 +43,7 @@ func explain(err error) *problem {
 	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		return explainCode(err, code)
 	}
-	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
+	if _, ok := errors.AsType[*http.MaxBytesError](err); ok || errors.Is(err, memory.ErrTooManyValues) {
 		return &problem{Status: http.StatusRequestEntityTooLarge, Message: "the form is too large"}
 	}
 	if errors.Is(err, context.DeadlineExceeded) {

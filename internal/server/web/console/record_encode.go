@@ -78,7 +78,7 @@ func (q *request) encoderOf(f *form, topic, part string) encoder {
 		if added > maxAddedBytes {
 			return nil, fmt.Errorf("the defaults of the schema add more than %d MiB; use `millrace produce`", maxAddedBytes>>20)
 		}
-		return schema.Frame(id, payload), q.lease.Grow(added)
+		return schema.Frame(id, payload), q.user.Memory().Adopt(len(payload) - len(text))
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"millrace/internal/client/admin"
 	"millrace/internal/format/serde"
+	"millrace/internal/server/web/memory"
 	"millrace/internal/server/web/rest"
 	"millrace/internal/system/textfile"
 	"millrace/node/access"
@@ -208,7 +209,8 @@ func (q *request) uploadedRecords(f *form, t *admin.Topic) ([]*kgo.Record, error
 	if serde.HasCRLines(bytes.TrimSuffix(data, []byte("\n"))) {
 		return nil, errors.New("the lines end in CR alone; save the file with LF or CRLF")
 	}
-	if err := q.lease.Await(q.ctx, rest.RecordCost*min(bytes.Count(data, []byte("\n")), maxFileRecords)); err != nil {
+	lineCount := min(bytes.Count(data, []byte("\n")), maxFileRecords)
+	if err := q.user.Memory().Grow(memory.RecordBytes*lineCount + len(data)); err != nil {
 		return nil, err
 	}
 	var records []*kgo.Record

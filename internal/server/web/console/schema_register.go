@@ -155,6 +155,9 @@ func uploadedSchema(q *request) (string, error) {
 	if header.Size > 2*schema.MaxBytes { // UTF-16 takes two bytes for a character
 		return "", fmt.Errorf("the file is too large: a schema has at most %s", byteSize(schema.MaxBytes))
 	}
+	if err := q.user.Memory().Grow(schema.ParsedCost(int(header.Size))); err != nil {
+		return "", err
+	}
 	content, err := io.ReadAll(file)
 	if err == nil {
 		content, err = textfile.Decode(content)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/internal/server/web/memory"
 	"millrace/node"
 	"millrace/node/access"
 )
@@ -31,9 +32,12 @@ type Route struct {
 	Pattern string
 	Handler Handler
 	// Stream exempts the route from the limits on the body's size (10 MiB, read before the handler runs) and the request's duration
-	// (one minute). The handler limits its own memory, calls Server.BeginStream if it does stream, and ends with the request's
-	// context. The server sets the deadlines of reads and writes.
+	// (one minute). The handler charges User.Memory for what it reads, calls Server.BeginStream if it does stream, and
+	// ends with the request's context. The server sets the deadlines of reads and writes.
 	Stream bool
+	// ChargesValues marks a route whose handler charges User.Memory for the entries that it parses from the body,
+	// because most of that is the data of records. For other routes the server takes each comma for an entry.
+	ChargesValues bool
 	// Consumes marks a route that reads records although its method is not GET. Like a GET, it is subject to the quota
 	// for consumers, and as a Stream it ends as soon as the server stops.
 	Consumes bool
@@ -48,6 +52,9 @@ type Handler func(w http.ResponseWriter, r *http.Request, u User)
 // User is the authenticated client of a request. On a cluster without authentication it is User:ANONYMOUS.
 type User interface {
 	Who() *access.Who
+	// Memory is charged before the request holds anything whose size its client chooses. Outside streams it covers the
+	// body.
+	Memory() *memory.Account
 	// Kafka returns an idempotent client with acks=all that acts as the user. It is shared with the user's other requests, valid until
 	// the handler returns, and must not be closed or made to consume. A record with a Partition of -1 is partitioned as by the Java
 	// client. Produce with context.WithoutCancel: a cancelled record fails those of other requests in its partition. Delivery times

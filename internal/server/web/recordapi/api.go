@@ -54,7 +54,7 @@ type call struct {
 	topic   string
 	query   url.Values
 	decoder *serde.Decoder
-	// lease covers the largest key or value that the request has converted.
+	// lease covers the largest key or value that the request has decoded.
 	lease schema.Lease
 }
 

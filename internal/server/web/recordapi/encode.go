@@ -124,10 +124,10 @@ func setFormatted(r *kgo.Record, p linePart) error {
 }
 
 // encode converts JSON to the wire format with an id prefix.
-func (c *call) encode(s *serde.Schema, p linePart) ([]byte, error) {
+func (w *writer) encode(s *serde.Schema, p linePart) ([]byte, error) {
 	o := schema.Options{Message: p.message, Unambiguous: p.original != nil}
 	if p.Part == serde.Value {
-		o.Message = cmp.Or(p.message, c.query.Get("message"))
+		o.Message = cmp.Or(p.message, w.query.Get("message"))
 	}
 	if o.Message != "" && s.Type() != schema.Protobuf {
 		return nil, malformed("only Protobuf has messages, but schema %d is %s", s.ID, s.Type())
@@ -136,8 +136,8 @@ func (c *call) encode(s *serde.Schema, p linePart) ([]byte, error) {
 	if err != nil {
 		return nil, malformed("the %s does not match schema %d: %v", p.Part, s.ID, err)
 	}
-	// The server has accounted for the JSON, but not for the defaults.
-	if err := c.lease.Grow(len(payload) - len(p.json)); err != nil {
+	// The hold covers the JSON, but not the defaults.
+	if err := w.hold.Adopt(len(payload) - len(p.json)); err != nil {
 		return nil, err
 	}
 	return schema.Frame(s.ID, payload), nil

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/format/serde"
+	"millrace/internal/server/web/memory"
 	"millrace/node/schemas"
 )
 
@@ -38,12 +39,14 @@ func FuzzPosition(f *testing.F) {
 	})
 }
 
+func newHold() *memory.Hold { return &memory.NewBudget(1<<30).Open(context.Background(), nil).Hold }
+
 // unregistered returns a writer whose registry is empty.
 func unregistered() *writer {
 	lookup := func(context.Context, string, schemas.Ref, bool) (serde.Schema, error) {
 		return serde.Schema{}, refuse(404, "not found")
 	}
-	return &writer{call: &call{Request: &http.Request{}, decoder: &serde.Decoder{Lookup: lookup}}}
+	return &writer{call: &call{Request: &http.Request{}, decoder: &serde.Decoder{Lookup: lookup}}, hold: newHold()}
 }
 
 // FuzzLines checks that any body is read to its end, and that a bad line is the client's error.
@@ -52,7 +55,7 @@ func FuzzLines(f *testing.F) {
 	f.Add(append(bytes.Repeat([]byte("x"), 300), "\n{\"value\":\"\\ud800\",\"headers\":[]}\n\xff"...))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		in := lineReader{in: bufio.NewReaderSize(bytes.NewReader(body), 16), limit: 256}
-		for text, err := in.next(); err != io.EOF; text, err = in.next() {
+		for text, err := in.next(newHold()); err != io.EOF; text, err = in.next(newHold()) {
 			if most := bytes.Count(body, []byte("\n")) + 1; in.number > most || len(text) > in.limit {
 				t.Fatalf("got line %d with %d bytes, want at most %d lines of %d", in.number, len(text), most, in.limit)
 			}

@@ -16,7 +16,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/internal/format/schema"
 	"millrace/internal/format/serde"
+	"millrace/internal/server/web/memory"
 	"millrace/internal/server/web/rest"
 	"millrace/node/schemas"
 )
@@ -106,6 +108,11 @@ func (w *writer) parseLine(text []byte) (*kgo.Record, error) {
 	if l.Timestamp != nil {
 		r.Timestamp = time.UnixMilli(*l.Timestamp)
 	}
+	if count := schema.CountValues(l.Headers) + len(w.headers); count > 0 {
+		if err := w.hold.GrowValues(count); err != nil {
+			return nil, fmt.Errorf("headers: %w", err)
+		}
+	}
 	headers, err := parseHeaders(l.Headers)
 	if err != nil {
 		return nil, err
@@ -193,18 +200,17 @@ type lineReader struct {
 
 var errLongLine = errors.New("the line is too long")
 
-// next returns the next line that is not blank. It can be called again after errLongLine. A line that an error cuts off is dropped.
-func (l *lineReader) next() ([]byte, error) {
+// next returns the next line that is not blank, which is valid until the next call, and charges the hold for its
+// record. It can be called again after errLongLine. A line that an error cuts off is dropped.
+func (l *lineReader) next(hold *memory.Hold) ([]byte, error) {
+	var long []byte
 	for {
 		l.number++
-		var text []byte
-		size, err := 0, bufio.ErrBufferFull
-		for err == bufio.ErrBufferFull {
-			var piece []byte
-			piece, err = l.in.ReadSlice('\n')
-			if size += len(piece); size <= l.limit {
-				text = append(text, piece...)
-			}
+		text, err := l.in.ReadSlice('\n')
+		size := len(text)
+		if err == bufio.ErrBufferFull {
+			long, size, err = l.readLong(long[:0], text, hold)
+			text = long
 		}
 		switch text = bytes.TrimSpace(text); {
 		case err != nil && err != io.EOF:
@@ -212,9 +218,24 @@ func (l *lineReader) next() ([]byte, error) {
 		case size > l.limit:
 			return nil, errLongLine
 		case len(text) > 0:
-			return text, nil
+			return text, hold.Grow(memory.RecordBytes + max(memory.Copies*len(text)-cap(long), 0))
 		case err != nil:
 			return nil, err
+		}
+	}
+}
+
+// readLong collects a line that exceeds the reader's buffer, up to the limit, and returns its whole size.
+func (l *lineReader) readLong(text, piece []byte, hold *memory.Hold) (_ []byte, size int, err error) {
+	for err = bufio.ErrBufferFull; ; piece, err = l.in.ReadSlice('\n') {
+		if size += len(piece); size <= l.limit {
+			var busy error
+			if text, busy = hold.Append(text, piece); busy != nil {
+				return nil, 0, busy
+			}
+		}
+		if err != bufio.ErrBufferFull {
+			return text, size, err
 		}
 	}
 }

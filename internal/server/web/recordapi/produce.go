@@ -1,7 +1,6 @@
 package recordapi
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -19,10 +18,15 @@ import (
 	"millrace/internal/format/schema"
 	"millrace/internal/format/serde"
 	"millrace/internal/server/web/endpoint"
+	"millrace/internal/server/web/memory"
 	"millrace/internal/server/web/rest"
 )
 
-const headerPrefix = "Kafka-Header-"
+const (
+	headerPrefix = "Kafka-Header-"
+	// outcomeBytes is the longest response line of a record that was written.
+	outcomeBytes = 64
+)
 
 // produce serves POST /t/TOPIC.
 func (c *call) produce() error {
@@ -39,7 +43,6 @@ func (c *call) produce() error {
 	}
 	mediaType, _, _ := strings.Cut(strings.ToLower(c.Header.Get("Content-Type")), ";")
 	lines := slices.Contains([]string{linesType, "application/ndjson", "application/jsonl"}, strings.TrimSpace(mediaType))
-	// The server accounts for the memory of a body of known length.
 	if c.ContentLength < 0 || (lines && c.ContentLength > batchBytes) {
 		end, err := c.beginStream()
 		if err != nil {
@@ -114,20 +117,22 @@ func (w *writer) readValue() ([]byte, error) {
 	if w.ContentLength > int64(limit) {
 		return nil, w.tooLarge(limit)
 	}
-	value := bytes.NewBuffer(make([]byte, 0, max(w.ContentLength, 0)+bytes.MinRead))
-	switch _, err := value.ReadFrom(io.LimitReader(body, int64(limit)+1)); {
+	value, err := w.hold.ReadAll(body, w.ContentLength, limit)
+	switch {
+	case errors.Is(err, memory.ErrBusy), errors.Is(err, memory.ErrSlowClient):
+		return nil, err
 	case err != nil:
 		return nil, invalid("cannot read the request body: %v", err)
-	case value.Len() > limit:
+	case len(value) > limit:
 		return nil, w.tooLarge(limit)
-	case tombstone && value.Len() > 0:
+	case tombstone && len(value) > 0:
 		return nil, invalid("a tombstone has no body")
 	case tombstone:
 		return nil, nil
 	case s != nil:
-		return w.encode(s, linePart{Part: serde.Value, json: value.Bytes()})
+		return w.encode(s, linePart{Part: serde.Value, json: value})
 	}
-	return value.Bytes(), nil
+	return value, nil
 }
 
 func (w *writer) produceValue(expect int64) error {
@@ -170,7 +175,7 @@ func (w *writer) produceValue(expect int64) error {
 func (w *writer) produceLinesAt(expect int64) error {
 	var items []*item
 	in, size := w.newLineReader(), 0
-	for it := w.readItem(in); it != nil; it = w.readItem(in) {
+	for it := w.readItem(in, w.hold); it != nil; it = w.readItem(in, w.hold) {
 		if it.err == nil && it.record.Partition != w.partition {
 			it.err = malformed("it names partition %d, but If-Match is for partition %d", it.record.Partition, w.partition)
 		}
@@ -180,9 +185,15 @@ func (w *writer) produceLinesAt(expect int64) error {
 		if items, size = append(items, it), size+it.size(); size > w.maxRecord {
 			return refuse(http.StatusRequestEntityTooLarge, "with If-Match the records are one batch, which is limited to %d bytes", w.maxRecord)
 		}
+		if err := w.hold.GrowAndReceive(0); err != nil { // the batch is kept while the next line arrives
+			return err
+		}
 	}
 	if len(items) == 0 {
 		return invalid("the body has no record")
+	}
+	if err := w.hold.Grow(outcomeBytes * len(items)); err != nil {
+		return err
 	}
 	if err := w.appendAt(expect, items); err != nil {
 		return err
@@ -221,7 +232,7 @@ func (w *writer) tooLarge(limit int) error {
 func (w *writer) maxText() int { return min(2*w.maxRecord+64<<10, rest.MaxBody) }
 
 func (c *call) newWriter() (*writer, error) {
-	w := &writer{call: c, headers: requestHeaders(c.Header), maxRecord: rest.MaxBody}
+	w := &writer{call: c, headers: requestHeaders(c.Header), maxRecord: rest.MaxBody, hold: &c.user.Memory().Hold}
 	k, err1 := c.user.Kafka()
 	partition, err2 := c.partition()
 	err := cmp.Or(err1, err2, rest.CheckQuota(c.user))

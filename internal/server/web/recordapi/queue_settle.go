@@ -147,7 +147,11 @@ func (c *queueCall) receiptTexts() (texts []string, array bool, _ error) {
 	if array {
 		err = json.Unmarshal(body, &texts)
 	} else {
-		texts = strings.Fields(string(body))
+		for text := range strings.FieldsSeq(string(body)) {
+			if texts = append(texts, text); len(texts) > maxJobs {
+				break
+			}
+		}
 	}
 	switch {
 	case len(body) > maxBytes || len(texts) > maxJobs:

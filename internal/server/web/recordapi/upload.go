@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"millrace/internal/server/web/memory"
 	"millrace/internal/server/web/rest"
 )
 
@@ -29,10 +30,13 @@ func (w *writer) newLineReader() *lineReader {
 	return &lineReader{in: bufio.NewReaderSize(rest.Text(w.Body), 16<<10), limit: w.maxText()}
 }
 
-// readItem returns the next line's record or error, or nil at the end of the body.
-func (w *writer) readItem(in *lineReader) *item {
-	text, err := in.next()
-	it := &item{number: in.number}
+// readItem returns the next line's record or error, or nil at the end of the body. It charges the shared hold, or if
+// that is nil, the item's own.
+func (w *writer) readItem(in *lineReader, shared *memory.Hold) *item {
+	it := &item{hold: w.user.Memory().NewHold()}
+	w.hold = cmp.Or(shared, &it.hold)
+	text, err := in.next(w.hold)
+	it.number = in.number
 	switch {
 	case err == io.EOF:
 		return nil
@@ -53,6 +57,8 @@ func (w *writer) readItem(in *lineReader) *item {
 		}
 		if it.size() > w.maxRecord {
 			it.err = w.tooLarge(w.maxRecord)
+		} else { // a batch repeats the request's key and headers for each record
+			it.err = w.hold.Adopt(it.size() - memory.RecordBytes - (memory.Copies-1)*len(text))
 		}
 	}
 	if it.err != nil {
@@ -71,7 +77,7 @@ func (it *item) endsUpload() bool {
 func (w *writer) readAhead(items chan<- *item, resume, stop <-chan struct{}) {
 	defer close(items)
 	in, size := w.newLineReader(), 0
-	for it := w.readItem(in); it != nil; it = w.readItem(in) {
+	for it := w.readItem(in, nil); it != nil; it = w.readItem(in, nil) {
 		last := it.endsUpload()
 		size += it.size()
 		items <- it
@@ -97,6 +103,7 @@ func (w *writer) readAhead(items chan<- *item, resume, stop <-chan struct{}) {
 // upload writes the lines of the body, and responds with a line for each, in order.
 func (w *writer) upload() error {
 	out := &outcomes{w: w.w, control: http.NewResponseController(w.w), whole: !w.ProtoAtLeast(1, 1)}
+	out.hold = w.user.Memory().NewHold()
 	_ = out.control.EnableFullDuplex() // HTTP/2 needs none
 	items, resume, stop := make(chan *item, batchRecords), make(chan struct{}, 1), make(chan struct{})
 	go w.readAhead(items, resume, stop)
@@ -106,7 +113,10 @@ func (w *writer) upload() error {
 		w.w.Header().Set("Connection", "close")
 		_ = out.control.SetReadDeadline(time.Now()) // wakes readAhead
 	}
-	for range items {
+	for it := range items {
+		if it != nil {
+			it.hold.Release()
+		}
 	}
 	if complete && out.last == 0 {
 		return invalid("the body has no record")
@@ -147,6 +157,7 @@ func (w *writer) writeItems(items <-chan *item, resume chan<- struct{}, out *out
 		healthy := len(batch) == 0 || w.write(batch)
 		for _, it := range batch {
 			out.add(it)
+			it.hold.Release()
 		}
 		switch {
 		case !healthy:
@@ -156,10 +167,10 @@ func (w *writer) writeItems(items <-chan *item, resume chan<- struct{}, out *out
 				out.packed.add(out.buffer)
 				out.buffer = out.buffer[:0]
 			}
-			if out.packed.isFull() {
+			if out.packed.isFull() || !out.keep() {
 				return false
 			}
-		case out.streaming || len(out.buffer) >= heldBytes:
+		case out.streaming || len(out.buffer) >= heldBytes || !out.keep():
 			impatient = nil
 			if out.flush() != nil {
 				return false
@@ -177,6 +188,8 @@ type outcomes struct {
 	w       http.ResponseWriter
 	control *http.ResponseController
 	buffer  []byte
+	// hold covers the lines that are held back.
+	hold memory.Hold
 	// whole holds the response back to its end, for HTTP/1.0. packed then has the lines before those of buffer.
 	whole  bool
 	packed packedLines
@@ -199,6 +212,13 @@ func (o *outcomes) add(it *item) {
 	}
 }
 
+// keep reports whether there is memory to hold the lines back.
+func (o *outcomes) keep() bool {
+	const uncharged = 16 << 10
+	size := cap(o.buffer) + o.packed.size()
+	return size <= uncharged || o.hold.Keep(size)
+}
+
 func (o *outcomes) write() error {
 	h := o.w.Header()
 	if !o.begun {
@@ -215,6 +235,7 @@ func (o *outcomes) write() error {
 	}
 	_, err := o.w.Write(o.buffer)
 	o.buffer = nil
+	o.hold.Release()
 	return err
 }
 

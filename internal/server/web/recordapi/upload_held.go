@@ -23,6 +23,15 @@ func (p *packedLines) add(lines []byte) {
 	_, _ = p.writer.Write(lines) // a bytes.Buffer does not fail
 }
 
+// size estimates the memory.
+func (p *packedLines) size() int {
+	const writerBytes = 1 << 20
+	if p.writer == nil {
+		return 0
+	}
+	return writerBytes + p.packed.Cap()
+}
+
 func (p *packedLines) isFull() bool { return p.packed.Len() >= packedBytesMax }
 
 // writeTo writes the lines, and ends the use of p.

@@ -15,6 +15,7 @@ import (
 
 	"millrace/internal/client/admin"
 	"millrace/internal/format/serde"
+	"millrace/internal/server/web/memory"
 	"millrace/internal/server/web/rest"
 )
 
@@ -40,6 +41,8 @@ type writer struct {
 	partition int32
 	key       []byte
 	headers   []kgo.RecordHeader
+	// hold is charged for the record that is being read.
+	hold *memory.Hold
 }
 
 // item is a record of the request. Its outcome is err, or else the record's partition and offset.
@@ -47,6 +50,8 @@ type item struct {
 	number int
 	record *kgo.Record // may be nil with an error
 	err    error
+	// hold covers a line of an upload until its outcome is known.
+	hold memory.Hold
 }
 
 func (it *item) size() int {

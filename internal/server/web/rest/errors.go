@@ -14,6 +14,7 @@ import (
 	"millrace/internal/format/registry"
 	"millrace/internal/format/schema"
 	"millrace/internal/server/web/endpoint"
+	"millrace/internal/server/web/memory"
 	"millrace/node/access"
 )
 
@@ -62,8 +63,11 @@ func Explain(err error) *Error {
 	if k, ok := errors.AsType[*kerr.Error](err); ok {
 		return &Error{Code: codeOf(k), Message: err.Error()}
 	}
-	if errors.Is(err, schema.ErrBusy) {
+	if errors.Is(err, schema.ErrBusy) || errors.Is(err, memory.ErrBusy) || errors.Is(err, memory.ErrSlowClient) {
 		return Errorf(http.StatusServiceUnavailable, "%v", err)
+	}
+	if errors.Is(err, memory.ErrTooManyValues) {
+		return Errorf(http.StatusRequestEntityTooLarge, "%v", err)
 	}
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) || errors.Is(err, kgo.ErrRecordTimeout) {
 		return Errorf(50301, "the cluster did not respond in time: %v", err)

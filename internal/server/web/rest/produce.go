@@ -18,9 +18,6 @@ import (
 	"millrace/internal/format/schema"
 )
 
-// RecordCost is the memory of a record and its outcome, besides its data.
-const RecordCost = 320
-
 // Encoder converts the JSON form of a key or value, which is not null, to its bytes.
 type Encoder func(data json.RawMessage) ([]byte, error)
 
@@ -108,6 +105,7 @@ func TopicForProduce(ctx context.Context, k *kgo.Client, name string, partition 
 }
 
 // Produce writes records of one topic, and returns the error of each. If ctx ends first, their outcome is unknown.
+// After a cancellation it still waits until the client has released them, because the request's memory must cover them.
 func Produce(ctx context.Context, k *kgo.Client, records []*kgo.Record) ([]error, error) {
 	errs, err := produceOnce(ctx, k, records)
 	if err != nil {
@@ -140,21 +138,39 @@ func produceOnce(ctx context.Context, k *kgo.Client, records []*kgo.Record) ([]e
 	var left atomic.Int64
 	left.Store(int64(len(records)))
 	detached := context.WithoutCancel(ctx) // a cancelled record would fail those of other requests
+	finish := func(n int) {
+		if left.Add(int64(-n)) == 0 {
+			close(done)
+		}
+	}
+	unknown := func() error { return fmt.Errorf("the records may or may not have been written: %w", ctx.Err()) }
 	for i, r := range records {
 		if ctx.Err() != nil {
-			break
+			finish(len(records) - i)
+			awaitDelivery(ctx, done)
+			return nil, unknown()
 		}
 		k.Produce(detached, r, func(_ *kgo.Record, err error) {
 			errs[i] = err
-			if left.Add(-1) == 0 {
-				close(done)
-			}
+			finish(1)
 		})
 	}
+	if !awaitDelivery(ctx, done) {
+		return nil, unknown()
+	}
+	return errs, nil
+}
+
+// awaitDelivery waits for done, which the client's delivery timeout bounds. It returns false if ctx times out first.
+func awaitDelivery(ctx context.Context, done <-chan struct{}) bool {
 	select {
 	case <-done:
-		return errs, nil
+		return true
 	case <-ctx.Done():
-		return nil, fmt.Errorf("the records may or may not have been written: %w", ctx.Err())
 	}
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return false
+	}
+	<-done
+	return true
 }

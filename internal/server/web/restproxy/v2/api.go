@@ -48,8 +48,9 @@ func New(s endpoint.Server, r *registry.Service, protoNames bool) endpoint.Group
 	add("GET /topics/{topic}/partitions", listPartitions)
 	add("GET /topics/{topic}/partitions/{partition}", getPartition)
 	add("GET /topics/{topic}/partitions/{partition}/offsets", getOffsets)
-	add("POST /topics/{topic}", a.produce)
-	add("POST /topics/{topic}/partitions/{partition}", a.produce)
+	for _, pattern := range []string{"POST /topics/{topic}", "POST /topics/{topic}/partitions/{partition}"} {
+		g.Routes = append(g.Routes, endpoint.Route{Pattern: pattern, Handler: serve(a.produce), ChargesValues: true})
+	}
 	add("POST /consumers/{group}", a.create)
 	add("DELETE"+instance, a.onInstance(a.destroy))
 	add("POST"+instance+"/subscription", a.onInstance(subscribe))

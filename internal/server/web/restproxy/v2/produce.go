@@ -17,6 +17,7 @@ import (
 
 	"millrace/internal/format/registry"
 	"millrace/internal/format/schema"
+	"millrace/internal/server/web/memory"
 	"millrace/internal/server/web/rest"
 	"millrace/node/access"
 )
@@ -114,10 +115,8 @@ func (a *api) produce(c call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	var lease schema.Lease
-	defer lease.Release()
-	listCost := rest.RecordCost * min(1+bytes.Count(body, []byte(",")), maxRecords)
-	if err := lease.Await(c.Context(), listCost+len(body)); err != nil {
+	held := c.user.Memory()
+	if err := held.Grow(memory.RecordBytes*min(1+bytes.Count(body, []byte(",")), maxRecords) + len(body)); err != nil {
 		return nil, err
 	}
 	q, err := readProduce(bytes.NewReader(body))
@@ -140,7 +139,7 @@ func (a *api) produce(c call) (any, error) {
 			return nil, err
 		}
 	}
-	if err := q.Records.encode(records, keys, values, &lease); err != nil {
+	if err := q.Records.encode(records, keys, values, held); err != nil {
 		return nil, err
 	}
 	errs, err := rest.Produce(c.Context(), k, records)
@@ -206,6 +205,9 @@ func (a *api) encoder(c call, part, text string, id *number, missing int) (rest.
 	case id == nil && text == "":
 		return nil, nil, rest.Errorf(missing, "the format %s needs %s_schema or %[2]s_schema_id for records with a %[2]s", format, part)
 	case id == nil:
+		if err := c.user.Memory().Grow(schema.ParsedCost(len(text))); err != nil {
+			return nil, nil, err
+		}
 		r, err := a.registry.Register(c.Context(), c.user, subject, registry.Registration{Type: t, Text: text})
 		if err != nil {
 			return nil, nil, rest.SchemaError(fmt.Sprintf("Error when registering schema. format = %s, subject = %s", t, subject), err)
@@ -220,7 +222,7 @@ func (a *api) encoder(c call, part, text string, id *number, missing int) (rest.
 }
 
 // encode fills in the keys and values of the records.
-func (l recordList) encode(records []*kgo.Record, keys, values rest.Encoder, lease *schema.Lease) (err error) {
+func (l recordList) encode(records []*kgo.Record, keys, values rest.Encoder, held *memory.Account) (err error) {
 	size := 0
 	for i, r := range records {
 		if r.Key, err = encode(keys, l[i].Key, "key", i); err != nil {
@@ -233,7 +235,8 @@ func (l recordList) encode(records []*kgo.Record, keys, values rest.Encoder, lea
 		if size > maxEncodedBytes {
 			return rest.Errorf(413, "the encoded records exceed %d bytes", maxEncodedBytes)
 		}
-		if err := lease.Grow(rest.RecordCost*len(l) + size); err != nil {
+		// The hold covers the JSON, but not the defaults.
+		if err := held.Adopt(len(r.Key) + len(r.Value) - len(l[i].Key) - len(l[i].Value)); err != nil {
 			return err
 		}
 	}

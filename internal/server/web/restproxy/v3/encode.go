@@ -1,9 +1,12 @@
 package v3
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
+	"fmt"
 	"strings"
 	"time"
 
@@ -14,18 +17,22 @@ import (
 	"millrace/internal/format/schema/formats"
 	"millrace/internal/format/serde"
 	"millrace/internal/server/web/endpoint"
+	"millrace/internal/server/web/memory"
 	"millrace/internal/server/web/rest"
 )
 
 type produceRequest struct {
 	Partition *int32 `json:"partition_id"`
-	Headers   []struct {
-		Name  string `json:"name"`
-		Value []byte `json:"value"`
-	} `json:"headers"`
-	Key       *requestData `json:"key"`
-	Value     *requestData `json:"value"`
-	Timestamp time.Time    `json:"timestamp"`
+	// Headers are parsed once their memory is charged.
+	Headers   json.RawMessage `json:"headers"`
+	Key       *requestData    `json:"key"`
+	Value     *requestData    `json:"value"`
+	Timestamp time.Time       `json:"timestamp"`
+}
+
+type requestHeader struct {
+	Name  string `json:"name"`
+	Value []byte `json:"value"`
 }
 
 type requestData struct {
@@ -41,6 +48,15 @@ type dataFormat struct {
 	ID       int32  `json:"schema_id"`
 	Version  int32  `json:"schema_version"`
 	Schema   string `json:"schema"`
+}
+
+// digested replaces the schema's text by its hash, so that an idle stream does not keep it.
+func (f dataFormat) digested() dataFormat {
+	if f.Schema != "" {
+		sum := sha256.Sum256([]byte(f.Schema))
+		f.Schema = string(sum[:])
+	}
+	return f
 }
 
 type responseData struct {
@@ -63,16 +79,19 @@ type partEncoder struct {
 	report   responseData
 }
 
-func (e *partEncoder) apply(ctx context.Context, d *requestData) ([]byte, *responseData, error) {
+func (e *partEncoder) apply(ctx context.Context, d *requestData, hold *memory.Hold) ([]byte, *responseData, error) {
 	if d == nil || (d.dataFormat == (dataFormat{}) && rest.IsNull(d.Data)) {
 		return nil, nil, nil
 	}
-	if d.dataFormat != e.format || time.Since(e.resolved) > time.Second {
+	if format := d.digested(); format != e.format || time.Since(e.resolved) > time.Second {
 		e.resolved = time.Time{}
+		if err := hold.Grow(schema.ParsedCost(len(d.Schema))); err != nil {
+			return nil, nil, err
+		}
 		if err := e.resolve(ctx, d.dataFormat); err != nil {
 			return nil, nil, err
 		}
-		e.format, e.resolved = d.dataFormat, time.Now()
+		e.format, e.resolved = format, time.Now()
 	}
 	report := e.report
 	if rest.IsNull(d.Data) {
@@ -84,7 +103,7 @@ func (e *partEncoder) apply(ctx context.Context, d *requestData) ([]byte, *respo
 		return nil, nil, rest.Errorf(400, "%s: %s", e.part, cmp.Or(f.Detail, f.Message))
 	}
 	report.Size = len(out)
-	return out, &report, nil
+	return out, &report, hold.Adopt(len(out) - len(d.Data)) // for the defaults
 }
 
 // dropSchemaHeader removes the header that would override the id with which a part was encoded. d may be nil.
@@ -176,7 +195,7 @@ func (e *partEncoder) subject(ctx context.Context, f dataFormat) (string, error)
 }
 
 // record returns the record without its key and value.
-func (q *produceRequest) record(topic string) (*kgo.Record, error) {
+func (q *produceRequest) record(topic string, hold *memory.Hold) (*kgo.Record, error) {
 	r := &kgo.Record{Topic: topic, Partition: -1, Timestamp: q.Timestamp}
 	if q.Partition != nil {
 		if r.Partition = *q.Partition; r.Partition < 0 {
@@ -186,8 +205,19 @@ func (q *produceRequest) record(topic string) (*kgo.Record, error) {
 	if !r.Timestamp.IsZero() && r.Timestamp.Unix() < 0 {
 		return nil, rest.Errorf(400, "timestamp must not be before 1970")
 	}
-	for _, h := range q.Headers {
-		r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Name, Value: h.Value})
+	if rest.IsNull(q.Headers) {
+		return r, nil
+	}
+	if err := hold.GrowValues(schema.CountValues(q.Headers)); err != nil {
+		return nil, fmt.Errorf("headers: %w", err)
+	}
+	var headers []requestHeader
+	if err := rest.Read(bytes.NewReader(q.Headers), &headers, 400); err != nil {
+		return nil, rest.Errorf(400, "headers: %v", err)
+	}
+	r.Headers = make([]kgo.RecordHeader, len(headers))
+	for i, h := range headers {
+		r.Headers[i] = kgo.RecordHeader{Key: h.Name, Value: h.Value}
 	}
 	return r, nil
 }

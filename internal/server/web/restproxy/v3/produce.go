@@ -16,6 +16,7 @@ import (
 	"millrace/internal/format/registry"
 	"millrace/internal/format/serde"
 	"millrace/internal/server/web/endpoint"
+	"millrace/internal/server/web/memory"
 	"millrace/internal/server/web/rest"
 	"millrace/node/access"
 )
@@ -47,25 +48,16 @@ type item struct {
 	record     *kgo.Record
 	key, value *responseData
 	err        error
+	hold       *memory.Hold
 	// last means that the rest of the body cannot be read after err.
 	last bool
 	// drained is closed once the item is answered; the reader waits for it after batchBytes.
 	drained chan struct{}
 }
 
-// recordLimit fails a JSON value that needs more than rest.MaxBody bytes.
-type recordLimit struct {
-	io.Reader
-	left int
-}
-
-func (l *recordLimit) Read(p []byte) (int, error) {
-	if l.left <= 0 {
-		return 0, rest.Errorf(413, "a record's JSON exceeds %d bytes", rest.MaxBody)
-	}
-	n, err := l.Reader.Read(p)
-	l.left -= n
-	return n, err
+// refusedForMemory reports whether the body ends at an object that the client should send again.
+func (it item) refusedForMemory() bool {
+	return it.last && rest.Explain(it.err).Code == http.StatusServiceUnavailable
 }
 
 // produce answers each object of the body in order, while the body still arrives.
@@ -91,7 +83,8 @@ func (p producer) produce(c *call) (any, error) {
 	go p.read(ctx, c, topic, items)
 	defer func() {
 		cancel()
-		for range items {
+		for it := range items {
+			it.hold.Release()
 		}
 	}()
 	c.w.Header().Set("Content-Type", contentType)
@@ -99,6 +92,10 @@ func (p producer) produce(c *call) (any, error) {
 	out := bufio.NewWriter(c.w)
 	var tally streamTally
 	for first := range items {
+		if tally.objects == 0 && first.refusedForMemory() {
+			c.w.Header().Set("Connection", "close")
+			return nil, first.err
+		}
 		batch := []item{first}
 		for n := len(items); n > 0; n-- {
 			batch = append(batch, <-items)
@@ -135,34 +132,31 @@ func (t streamTally) incomplete(chunked bool) bool {
 
 func (p producer) read(ctx context.Context, c *call, topic *rest.Topic, items chan<- item) {
 	defer close(items)
-	body := &recordLimit{Reader: rest.Text(c.Body)}
-	d, size := json.NewDecoder(body), 0
-	d.DisallowUnknownFields()
+	objects, size := objectReader{body: rest.Text(c.Body)}, 0
 	keys := partEncoder{registry: p.registry, user: c.user, topic: *topic.Topic, part: "key"}
 	values := partEncoder{registry: p.registry, user: c.user, topic: *topic.Topic, part: "value"}
 	for more := true; more && ctx.Err() == nil; {
 		var q produceRequest
-		var it item
-		body.left = rest.MaxBody
-		start := d.InputOffset()
-		err := d.Decode(&q)
-		if err == io.EOF {
+		it := item{hold: new(c.user.Memory().NewHold())}
+		var read int
+		if read, more, it.err = objects.next(&q, it.hold); it.err == io.EOF {
 			return
-		} else if err != nil {
-			// After a syntax or read error, the start of the next object is unknown.
-			_, syntax := errors.AsType[*json.SyntaxError](err)
-			it.err, more = rest.BadJSON(err, 400), !syntax && d.InputOffset() > start
-			it.last = !more
-		} else if it.record, it.err = q.record(*topic.Topic); it.err == nil {
+		}
+		if it.err == nil {
+			it.record, it.err = q.record(*topic.Topic, it.hold)
+		}
+		if it.err == nil {
 			var errs [3]error
 			errs[0] = c.checkPartition(topic, it.record.Partition)
-			it.record.Key, it.key, errs[1] = keys.apply(ctx, q.Key)
-			it.record.Value, it.value, errs[2] = values.apply(ctx, q.Value)
+			it.record.Key, it.key, errs[1] = keys.apply(ctx, q.Key, it.hold)
+			it.record.Value, it.value, errs[2] = values.apply(ctx, q.Value, it.hold)
 			it.key.dropSchemaHeader(it.record, serde.Key)
 			it.value.dropSchemaHeader(it.record, serde.Value)
 			it.err, size = cmp.Or(errs[:]...), size+len(it.record.Key)+len(it.record.Value)
 		}
-		if size += int(d.InputOffset() - start); size >= batchBytes {
+		more = more && !errors.Is(it.err, memory.ErrBusy) // later records would overtake this one
+		it.last = !more
+		if size += read; size >= batchBytes {
 			it.drained, size = make(chan struct{}), 0
 		}
 		items <- it
@@ -215,6 +209,7 @@ func (c *call) write(batch []item, out *json.Encoder, tally *streamTally) error 
 		if err := out.Encode(answer); err != nil {
 			return err
 		}
+		it.hold.Release()
 		if it.drained != nil {
 			close(it.drained)
 		}
