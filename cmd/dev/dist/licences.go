@@ -16,7 +16,7 @@ import (
 //go:generate go run . -licences ../../millrace/licences.txt
 
 // licenceFile matches the files of a module that say on what terms it may be given on.
-var licenceFile = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice|patents)(\.|$)`)
+var licenceFile = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice|patents)([.-]|$)`)
 
 func writeLicences(name string) error {
 	text, err := collectLicences()

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -132,13 +131,4 @@ func progressLine(passed time.Duration, what string, done, lately int64, share f
 		line += fmt.Sprintf(", %.0f s to go", max(passed.Seconds()*(1-share)/share, 0))
 	}
 	return line
-}
-
-// IsTerminal reports whether an input or output stream is a terminal.
-func IsTerminal(end any) bool {
-	if w, ok := end.(textWriter); ok {
-		end = w.raw
-	}
-	f, ok := end.(*os.File)
-	return ok && isTerminal(f)
 }

@@ -5,9 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
+	"github.com/aymanbagabas/go-udiff"
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
@@ -128,7 +128,7 @@ type difference struct {
 
 func compare(before, after side, level schemas.Level) difference {
 	d := difference{
-		Old: before.label, New: after.label, Level: level, Diff: unified(schematext.Diff(before.lines(), after.lines())),
+		Old: before.label, New: after.label, Level: level, Diff: unified(before, after),
 		Backward: obstacles(after.parsed, before.parsed), Forward: obstacles(before.parsed, after.parsed),
 	}
 	d.Compatible = (!level.Backward() || len(d.Backward) == 0) && (!level.Forward() || len(d.Forward) == 0)
@@ -160,29 +160,7 @@ func (d difference) text() string {
 }
 
 // unified formats the changes as the hunks of a unified diff. It returns "" if there are none.
-func unified(lines []schematext.Line) string {
-	const context = 3
-	near := func(i int) bool {
-		return i < len(lines) && slices.ContainsFunc(lines[max(i-context, 0):min(i+context+1, len(lines))], func(l schematext.Line) bool { return l.Op != schematext.Same })
-	}
-	var out, hunk strings.Builder
-	var before, after, beforeStart, afterStart int
-	for i, l := range lines {
-		if l.Op != schematext.Added {
-			before++
-		}
-		if l.Op != schematext.Removed {
-			after++
-		}
-		if !near(i) {
-			beforeStart, afterStart = before, after
-			continue
-		}
-		fmt.Fprintf(&hunk, "%c%s\n", l.Op, l.Text)
-		if !near(i + 1) {
-			fmt.Fprintf(&out, "@@ -%d,%d +%d,%d @@\n%s", beforeStart+1, before-beforeStart, afterStart+1, after-afterStart, hunk.String())
-			hunk.Reset()
-		}
-	}
-	return out.String()
+func unified(before, after side) string {
+	diff := udiff.Unified("", "", strings.Join(before.lines(), "\n")+"\n", strings.Join(after.lines(), "\n")+"\n")
+	return strings.TrimPrefix(diff, "--- \n+++ \n")
 }
