@@ -13,6 +13,7 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/api/health"
+	"millrace/internal/system/ctxtime"
 	"millrace/node/catalog"
 )
 
@@ -175,10 +176,8 @@ func (k Client) AwaitFenced(ctx context.Context, id int32, note Notify) error {
 			noted = true
 			note("broker %d is unreachable; waiting until the cluster fences it", id)
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(300 * time.Millisecond):
+		if err := ctxtime.Sleep(ctx, 300*time.Millisecond); err != nil {
+			return err
 		}
 	}
 	return nil

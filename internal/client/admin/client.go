@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/system/ctxtime"
 )
 
 // Client sends administrative requests to a cluster.
@@ -52,17 +53,11 @@ type Notify func(format string, args ...any)
 
 // retryCoordinator repeats do while the coordinator is unavailable, loading or moving, until ctx ends.
 func retryCoordinator(ctx context.Context, do func() error) error {
-	for {
+	return ctxtime.Retry{Pause: 200 * time.Millisecond}.Do(ctx, func() (bool, error) {
 		err := do()
-		if !errors.Is(err, kerr.CoordinatorNotAvailable) && !errors.Is(err, kerr.CoordinatorLoadInProgress) && !errors.Is(err, kerr.NotCoordinator) {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(200 * time.Millisecond):
-		}
-	}
+		moving := errors.Is(err, kerr.CoordinatorLoadInProgress) || errors.Is(err, kerr.NotCoordinator)
+		return !moving && !errors.Is(err, kerr.CoordinatorNotAvailable), err
+	})
 }
 
 // taggedJSON decodes Millrace's tagged field of a response, and reports whether there is a valid one.

@@ -15,6 +15,7 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/base/human"
+	"millrace/internal/system/ctxtime"
 )
 
 // askMirror sends a query about mirrors to one broker, and waits for the end of its operation.
@@ -109,10 +110,7 @@ func (k Client) FailOver(ctx context.Context, q adminapi.MirrorFailoverRequest, 
 			last = now
 			notify("waiting: %s", now)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(500 * time.Millisecond):
-		}
+		_ = ctxtime.Sleep(ctx, 500*time.Millisecond) // the next attempt notices that the context has ended
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/base/human"
+	"millrace/internal/system/ctxtime"
 )
 
 // QueueSummary is a share group as it is listed.
@@ -220,22 +221,16 @@ func (k Client) askQueue(ctx context.Context, q *adminapi.QueueQuery) (*adminapi
 // askQueueFor is askQueue with a time for which errors are retried.
 func (k Client) askQueueFor(
 	ctx context.Context, q *adminapi.QueueQuery, patience time.Duration,
-) (*adminapi.QueueReport, error) {
-	for began := time.Now(); ; {
-		r, retry, err := k.askQueueOnce(ctx, q)
+) (r *adminapi.QueueReport, err error) {
+	began := time.Now()
+	err = ctxtime.Retry{Pause: 100 * time.Millisecond}.Do(ctx, func() (retry bool, err error) {
 		limit := patience
-		if err == nil {
+		if r, retry, err = k.askQueueOnce(ctx, q); err == nil {
 			limit = leaderPatience
 		}
-		if !retry || time.Since(began) > limit {
-			return r, err
-		}
-		select {
-		case <-ctx.Done():
-			return r, err
-		case <-time.After(100 * time.Millisecond):
-		}
-	}
+		return !retry || time.Since(began) > limit, err
+	})
+	return r, err
 }
 
 func (k Client) askQueueOnce(ctx context.Context, q *adminapi.QueueQuery) (_ *adminapi.QueueReport, retry bool, _ error) {

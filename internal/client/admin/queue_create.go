@@ -145,24 +145,18 @@ func (k Client) ensureQueueTopic(
 
 // retryQueueStep repeats a step after the errors that a new topic or a change of leader causes.
 func retryQueueStep(ctx context.Context, step func() error) error {
-	for began := time.Now(); ; {
+	return ctxtime.Retry{Pause: 100 * time.Millisecond, For: changePatience}.Do(ctx, func() (bool, error) {
 		err := step()
 		if refusal, ok := errors.AsType[*adminapi.Error](err); ok {
 			switch int16(refusal.Code) {
 			case kerr.UnsupportedVersion.Code, kerr.PolicyViolation.Code: // their messages have the remedy
-				return callError(err)
+				return true, callError(err)
 			}
 			err = kerr.ErrorForCode(int16(refusal.Code))
 		}
 		code, known := errors.AsType[*kerr.Error](err)
-		permanent := known && !code.Retriable
-		if err == nil || permanent || time.Since(began) > changePatience {
-			return err
-		}
-		if ctxtime.Sleep(ctx, 100*time.Millisecond) != nil {
-			return err
-		}
-	}
+		return err == nil || (known && !code.Retriable), err
+	})
 }
 
 func (k Client) subscribeQueue(ctx context.Context, q QueueRequest) error {

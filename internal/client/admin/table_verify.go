@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/system/ctxtime"
 )
 
 // The results of VerifyTable.
@@ -192,21 +193,14 @@ func (k Client) verifyStep(ctx context.Context, broker int32, call verifyCall, q
 	}
 }
 
-func retryVerifyStep(ctx context.Context, step func() (*adminapi.TableVerifyResponse, error)) (*adminapi.TableVerifyResponse, error) {
-	for attempt := 1; ; attempt++ {
-		r, err := step()
-		if err == nil || attempt == verifyAttempts {
-			return r, err
-		}
+func retryVerifyStep[R any](ctx context.Context, step func() (R, error)) (r R, err error) {
+	err = ctxtime.Retry{Pause: verifyPause, Attempts: verifyAttempts}.Do(ctx, func() (_ bool, err error) {
+		r, err = step()
 		if e, decided := errors.AsType[*adminapi.Error](err); decided {
-			if code := kerr.TypedErrorForCode(int16(e.Code)); !code.Retriable || code == kerr.UnknownTopicOrPartition {
-				return nil, err
-			}
+			code := kerr.TypedErrorForCode(int16(e.Code))
+			return !code.Retriable || code == kerr.UnknownTopicOrPartition, err
 		}
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-time.After(verifyPause):
-		}
-	}
+		return err == nil, err
+	})
+	return r, err
 }

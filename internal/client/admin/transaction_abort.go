@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/base/human"
+	"millrace/internal/system/ctxtime"
 )
 
 // AbortTransaction aborts the open transaction of a transactional ID, and returns its state before the abort.
@@ -38,24 +39,21 @@ func (k Client) AbortTransaction(ctx context.Context, id string) (*Transaction, 
 func (k Client) fence(ctx context.Context, t *Transaction) error {
 	q := kmsg.NewPtrInitProducerIDRequest()
 	q.TransactionalID, q.TransactionTimeoutMillis = &t.ID, t.TimeoutMs
-	for {
+	late := &Error{Kind: Timeout, Message: fmt.Sprintf("the transaction of %s is aborted, but not all markers were written in time", human.Printable(t.ID)),
+		Hint: "the coordinator keeps retrying; `millrace transaction describe " + human.ShellArgument(t.ID, "ID") + "` lists the partitions"}
+	return ctxtime.Retry{Pause: 50 * time.Millisecond}.Do(ctx, func() (bool, error) {
 		a, err := q.RequestWith(ctx, k.Kafka)
 		if err != nil {
-			return fmt.Errorf("aborting the transaction: %w", err)
+			return true, fmt.Errorf("aborting the transaction: %w", err)
 		}
 		switch err := kerr.ErrorForCode(a.ErrorCode); {
-		case err == nil:
-			return nil
-		case !errors.Is(err, kerr.ConcurrentTransactions):
-			return TransactionError{t.ID, err}
+		case errors.Is(err, kerr.ConcurrentTransactions):
+			return false, late
+		case err != nil:
+			return true, TransactionError{t.ID, err}
 		}
-		select {
-		case <-ctx.Done():
-			return &Error{Kind: Timeout, Message: fmt.Sprintf("the transaction of %s is aborted, but not all markers were written in time", human.Printable(t.ID)),
-				Hint: "the coordinator keeps retrying; `millrace transaction describe " + human.ShellArgument(t.ID, "ID") + "` lists the partitions"}
-		case <-time.After(50 * time.Millisecond):
-		}
-	}
+		return true, nil
+	})
 }
 
 // BlockingTransaction returns the transaction that blocks a partition. It fails if there is none, or if it cannot be identified safely.

@@ -1,6 +1,7 @@
 package clientconfig
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -14,6 +15,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"millrace/internal/auth/openid"
+	"millrace/internal/system/ctxtime"
 	"millrace/internal/system/osfile"
 	"millrace/node/config"
 )
@@ -97,23 +99,18 @@ func (s tokenStore) lock(ctx context.Context) (unlock func(), err error) {
 		return nil, err
 	}
 	name := s.file + ".lock"
-	for {
+	err = ctxtime.Retry{Pause: 20 * time.Millisecond}.Do(ctx, func() (bool, error) {
 		f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL, 0o600)
-		if err == nil {
-			f.Close()
-			return func() { os.Remove(name) }, nil
-		}
 		if !errors.Is(err, fs.ErrExist) {
-			return nil, err
+			return true, cmp.Or(err, f.Close())
 		}
-		info, err := os.Stat(name)
-		if err == nil && time.Since(info.ModTime()).Abs() > staleLock {
+		if info, err := os.Stat(name); err == nil && time.Since(info.ModTime()).Abs() > staleLock {
 			os.Remove(name)
 		}
-		select {
-		case <-ctx.Done():
-			return nil, &LoginError{Reason: "another command is refreshing the tokens, and holds " + name}
-		case <-time.After(20 * time.Millisecond):
-		}
+		return false, &LoginError{Reason: "another command is refreshing the tokens, and holds " + name}
+	})
+	if err != nil {
+		return nil, err
 	}
+	return func() { os.Remove(name) }, nil
 }

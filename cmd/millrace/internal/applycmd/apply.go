@@ -17,6 +17,7 @@ import (
 	"millrace/internal/client/admin"
 	"millrace/internal/client/apply"
 	"millrace/internal/client/clientconfig"
+	"millrace/internal/system/ctxtime"
 	"millrace/node/access"
 )
 
@@ -116,10 +117,8 @@ func awaitBrokers(ctx context.Context, s *cli.Session, wanted int) error {
 			last = err.Error()
 			s.Note("waiting for %s: %s", human.Count(wanted, "broker"), last)
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(time.Second):
+		if err := ctxtime.Sleep(ctx, time.Second); err != nil {
+			return err
 		}
 	}
 }

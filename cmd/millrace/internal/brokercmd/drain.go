@@ -15,6 +15,7 @@ import (
 	"millrace/internal/api/adminapi"
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
+	"millrace/internal/system/ctxtime"
 )
 
 func drainCommand(s *cli.Session) *cobra.Command {
@@ -120,10 +121,7 @@ func awaitDrained(ctx context.Context, s *cli.Session, id int32) error {
 			reported = why
 			s.Note("blocked: %s", why)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(500 * time.Millisecond):
-		}
+		_ = ctxtime.Sleep(ctx, 500*time.Millisecond) // the next attempt notices that the context has ended
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
+	"millrace/internal/system/ctxtime"
 )
 
 // ShowReassignments shows on a terminal the bytes, rate and remaining time of the given reassignments, or of all if only is nil,
@@ -29,10 +30,7 @@ func (s *Session) ShowReassignments(ctx context.Context, only map[admin.TopicPar
 		var meter admin.Meter
 		for ctx.Err() == nil {
 			line.Store(reassignmentsLine(ctx, k, &meter, only))
-			select {
-			case <-ctx.Done():
-			case <-time.After(time.Second):
-			}
+			_ = ctxtime.Sleep(ctx, time.Second) // the next attempt notices that the context has ended
 		}
 	}()
 	hide := s.showLine(func() string { return line.Load().(string) })

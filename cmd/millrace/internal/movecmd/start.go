@@ -14,6 +14,7 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
+	"millrace/internal/system/ctxtime"
 )
 
 // moveOptions are the flags of move start.
@@ -222,9 +223,6 @@ func awaitMoves(ctx context.Context, s *cli.Session, k admin.Client, moves []adm
 		case !slices.ContainsFunc(under, func(u admin.Reassignment) bool { return started[u.TopicPartition()] }):
 			return withTimeout(ctx, s, func(ctx context.Context) error { return k.VerifyReassigned(ctx, moves) })
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(300 * time.Millisecond):
-		}
+		_ = ctxtime.Sleep(ctx, 300*time.Millisecond) // the next attempt notices that the context has ended
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/base/human"
+	"millrace/internal/system/ctxtime"
 )
 
 const (
@@ -39,15 +40,15 @@ type joinRetry struct {
 func (r joinRetry) run(ctx context.Context, attempt func() error) error {
 	var noted time.Time
 	served := false
-	for pause := firstJoinPause; ; pause = min(2*pause, longestJoinPause) {
+	return ctxtime.Retry{Pause: firstJoinPause, MaxPause: longestJoinPause}.Do(ctx, func() (bool, error) {
 		err := attempt()
 		// A load balancer without a backend closes the connection, but so does a broker that wants TLS or SASL.
 		rejected := served && closedByPeer(err)
 		switch {
 		case err == nil:
-			return nil
+			return true, nil
 		case rejected || !temporary(err) || ctx.Err() != nil:
-			return fmt.Errorf("--join %s: %w", r.at, err)
+			return true, fmt.Errorf("--join %s: %w", r.at, err)
 		}
 		switch served = closedByPeer(err) && r.serves(r.at); {
 		case served:
@@ -58,11 +59,8 @@ func (r joinRetry) run(ctx context.Context, attempt func() error) error {
 			noted = time.Now()
 			r.log.Warn("still waiting for the broker of --join", "address", r.at, "reason", human.RootCause(err))
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
-	}
+		return false, fmt.Errorf("--join %s: %w", r.at, err)
+	})
 }
 
 // temporary reports whether an attempt to join may succeed later without a change to this broker's configuration.

@@ -16,6 +16,7 @@ import (
 
 	"millrace/internal/format/serde"
 	"millrace/internal/server/web/rest"
+	"millrace/internal/system/ctxtime"
 )
 
 const (
@@ -219,10 +220,7 @@ func fetch(ctx context.Context, k *kgo.Client, leader int32, q *kmsg.FetchReques
 		}
 	}
 	if f.err != nil || slices.ContainsFunc(f.partitions, func(p kmsg.FetchResponseTopicPartition) bool { return p.ErrorCode != 0 }) {
-		select {
-		case <-time.After(retryPause):
-		case <-ctx.Done():
-		}
+		_ = ctxtime.Sleep(ctx, retryPause) // the caller checks the context
 	}
 	return f
 }

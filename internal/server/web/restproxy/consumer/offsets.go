@@ -11,6 +11,7 @@ import (
 
 	"millrace/internal/server/web/endpoint"
 	"millrace/internal/server/web/rest"
+	"millrace/internal/system/ctxtime"
 )
 
 // Offset is a committed offset: that of the next record to read.
@@ -33,19 +34,14 @@ func (c *Consumer) Commit(ctx context.Context, u endpoint.User, offsets []Offset
 	if err != nil {
 		return err
 	}
-	for start := time.Now(); ; {
-		if err = s.commit(ctx, offsets, false); !rebalancing(err) {
-			return err
+	return ctxtime.Retry{Pause: retryDelay, For: rebalanceWait}.Do(ctx, func() (bool, error) {
+		err := s.commit(ctx, offsets, false)
+		if !rebalancing(err) {
+			return true, err
 		}
-		if !s.subscribed() || time.Since(start) > rebalanceWait {
-			return rest.Errorf(40903, "Illegal state: the instance is not a current member of the active group: %v", err)
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(retryDelay):
-		}
-	}
+		err = rest.Errorf(40903, "Illegal state: the instance is not a current member of the active group: %v", err)
+		return !s.subscribed(), err
+	})
 }
 
 // autoCommit commits the positions that have moved. After a failure they remain due.
