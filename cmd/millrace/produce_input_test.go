@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -50,6 +51,19 @@ func TestProduceFiles(t *testing.T) {
 				t.Errorf("%q, want %q", got, c.want)
 			}
 		})
+	}
+}
+
+func TestProducePipeKeepsItsBytes(t *testing.T) {
+	at := "--brokers=" + testBroker(t)
+	for i, line := range []string{"\xff\xfea\x00b", "\xef\xbb\xbfa", "a\x00b\x00c\x00"} {
+		topic := testTopic(t) + strconv.Itoa(i)
+		if r := millrace(line+"\n", "produce", topic, at); r.code != cli.ExitOK {
+			t.Fatalf("%q: got %+v, want success", line, r)
+		}
+		if r := millrace("", "consume", topic, "--from-beginning", "--until-end", at); r.out != line+"\n" {
+			t.Errorf("got %q, want %q", r.out, line+"\n")
+		}
 	}
 }
 

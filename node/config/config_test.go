@@ -121,28 +121,34 @@ func TestProperties(t *testing.T) {
 // TestPropertiesAsJava reads what Java's Properties read otherwise than one would think.
 func TestPropertiesAsJava(t *testing.T) {
 	for text, want := range map[string]map[string]string{
-		"a=b\\\n\nc=d":            {"a": "b", "c": "d"},
-		"a=b\\\r\n\r\nc=d":        {"a": "b", "c": "d"},
-		"a=b\\\n  # c=d\r\re=f":   {"a": "b# c=d", "e": "f"},
-		"a=\\uD83D\\uDE00\\u0041": {"a": "😀A"},
-		"\\\n#a=b\nc=d":           {"c": "d"},
-		"a=\\uD83D\\u0041":        {"a": "\uFFFDA"},
-		"a\t= :b \nc\\ d e\nf\\":  {"a": ":b ", "c d": "e", "f": ""},
-		"# c\\\na=b\\\\\nc=d":     {"a": `b\`, "c": "d"},
-		"# K\xf6ln\na=b":          {"a": "b"},
+		"a=b\\\n\nc=d":              {"a": "b", "c": "d"},
+		"a=b\\\r\n\r\nc=d":          {"a": "b", "c": "d"},
+		"a=b\\\n  # c=d\r\re=f":     {"a": "b# c=d", "e": "f"},
+		"a=\\uD83D\\uDE00\\u0041":   {"a": "😀A"},
+		"\\\n#a=b\nc=d":             {"c": "d"},
+		"a.\\\n  b=${c}\\":          {"a.b": "${c}"},
+		"a=\\\\uD83D\\u005c\\u0020": {"a": `\uD83D\ `},
+		"# \\users\na=Köln":         {"a": "Köln"},
+		"a\t= :b \nc\\ d e\nf\\":    {"a": ":b ", "c d": "e", "f": ""},
+		"# c\\\na=b\\\\\nc=d":       {"a": `b\`, "c": "d"},
+		"# K\xf6ln\na=b":            {"a": "b"},
 	} {
 		if got, err := ParseProperties([]byte(text)); err != nil || !maps.Equal(got, want) {
 			t.Errorf("%q: %q, %v", text, got, err)
 		}
 	}
-	if _, err := ParseProperties([]byte("a=b\nbroker.rack=K\xf6ln")); err == nil || !strings.Contains(err.Error(), "line 2") {
-		t.Errorf("a value in a code page: %v", err)
+	for text, want := range map[string]string{
+		"a=b\nc=\\uD83D\\u0041": "line 2", "a=b\n\nlog.dirs=C:\\users": "line 3", "a=b\n=secret": "no name",
+	} {
+		if _, err := ParseProperties([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want an error with %q", text, err, want)
+		}
 	}
 }
 
-func TestBrokerPropertiesInLatin1(t *testing.T) {
-	got, err := ParseBrokerProperties([]byte("a=K\xf6ln\nb=Köln"))
-	if want := map[string]string{"a": "Köln", "b": "Köln"}; err != nil || !maps.Equal(got, want) {
+func TestPropertiesHaveOneEncoding(t *testing.T) {
+	got, err := ParseProperties([]byte("a=K\xf6ln\nb=K\xc3\xb6ln"))
+	if want := map[string]string{"a": "Köln", "b": "KÃ¶ln"}; err != nil || !maps.Equal(got, want) {
 		t.Errorf("got %q, %v, want %q", got, err, want)
 	}
 }

@@ -140,8 +140,8 @@ func provide(properties map[string]string, provider, location, key string, from 
 		return string(text), err
 	}
 	values, err := ParseProperties(text)
-	if err != nil { // which may quote a secret
-		return "", errors.New("the file is not a UTF-8 properties file")
+	if err != nil {
+		return "", err
 	}
 	value, ok := values[key]
 	if !ok {

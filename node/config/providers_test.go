@@ -51,7 +51,7 @@ func TestProvidersRefuse(t *testing.T) {
 	for text, want := range map[string]string{
 		"broker.rack=${file:/s/none:rack}":                 "does not exist",
 		"broker.rack=${file:/s/a.properties:none}":         "key not found",
-		"broker.rack=${file:/s/broken:a}":                  "not a UTF-8 properties file",
+		"broker.rack=${file:/s/broken:a}":                  "line 1",
 		"broker.rack=${file:rack}":                         "missing path",
 		"broker.rack=${dir:/s:../etc/x}":                   "directly in the directory",
 		"broker.rack=${env:NONE}":                          "not set",

@@ -2,10 +2,13 @@
 package backupkey
 
 import (
+	"bytes"
 	"crypto/hkdf"
 	"crypto/sha256"
 	"fmt"
+	"io"
 	"strings"
+	"unicode/utf8"
 
 	"millrace/internal/system/textfile"
 )
@@ -18,9 +21,17 @@ func Read(file string) ([]byte, error) {
 	if file == "" {
 		return nil, nil
 	}
-	text, err := textfile.Load(file)
+	raw, err := textfile.ReadRaw(file)
 	if err != nil {
 		return nil, err
+	}
+	// A key may be binary. One that is text apart from NUL bytes would silently differ from the same key in UTF-8.
+	text, err := io.ReadAll(textfile.NewReader(bytes.NewReader(raw)))
+	if err == nil && utf8.Valid(text) && bytes.Contains(text, []byte{0}) {
+		err = fmt.Errorf("the key %w", textfile.ErrNUL)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	secret := strings.Join(strings.Fields(string(text)), "")
 	if len(secret) < minLength {

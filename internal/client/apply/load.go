@@ -86,30 +86,13 @@ func countMarks(text []byte) int {
 	return n
 }
 
-func readInput(name string, stdin io.Reader) ([]byte, error) {
-	if name != "-" {
-		return textfile.ReadFile(name)
-	}
-	text, err := textfile.ReadAll(stdin)
-	if err == nil {
-		text, err = textfile.Decode(text)
-	}
-	if err == nil {
-		err = textfile.Valid(text)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", stdinName, err)
-	}
-	return text, nil
-}
-
 // load parses a file into r.file.
 func (r *reader) load(name string, stdin io.Reader) {
 	r.file = &file{path: name}
 	if name == "-" {
 		r.file.path = stdinName
 	}
-	text, err := readInput(name, stdin)
+	text, err := textfile.ReadInput(name, stdin)
 	if err != nil {
 		r.problems = append(r.problems, err.Error())
 		return

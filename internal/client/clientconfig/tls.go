@@ -129,7 +129,7 @@ func load(file string) ([]byte, error) {
 	if err != nil || len(raw) == 0 || raw[0] == 0x30 || bytes.HasPrefix(raw, []byte{0xfe, 0xed}) {
 		return raw, err
 	}
-	return textfile.Decode(raw)
+	return textfile.Load(file)
 }
 
 // dialer returns a TLS dialer, which takes the server name from the address.

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/text/encoding/unicode/utf32"
 )
 
-const sample = "größe=1\nname=€ und 漢字\n"
+const sample = "größe=1\nname=€ und 漢字 \ufffd\n"
 
 // encodings are the ways in which editors save a text.
 var encodings = map[string]encoding.Encoding{
@@ -22,10 +22,6 @@ var encodings = map[string]encoding.Encoding{
 	"utf-8 with a mark":    unicode.UTF8BOM,
 	"utf-16le with a mark": unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
 	"utf-16be with a mark": unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
-	"utf-16le without one": unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM),
-	"utf-16be without one": unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM),
-	"utf-32le with a mark": utf32.UTF32(utf32.LittleEndian, utf32.UseBOM),
-	"utf-32be with a mark": utf32.UTF32(utf32.BigEndian, utf32.UseBOM),
 }
 
 func TestEncodings(t *testing.T) {
@@ -43,9 +39,6 @@ func TestEncodings(t *testing.T) {
 			if got, err := ReadFile(file); err != nil || string(got) != sample {
 				t.Errorf("%s, lines that end in %q: %q, %v", name, ends, got, err)
 			}
-			if Marked(raw) != (e != encoding.Nop) {
-				t.Errorf("%s: marked is %v", name, Marked(raw))
-			}
 			for _, r := range []io.Reader{strings.NewReader(string(raw)), iotest.OneByteReader(strings.NewReader(string(raw)))} {
 				if got, err := io.ReadAll(NewReader(r)); err != nil || string(got) != text {
 					t.Errorf("%s, read in pieces: %q, %v", name, got, err)
@@ -55,13 +48,31 @@ func TestEncodings(t *testing.T) {
 	}
 }
 
-func TestShortAndBinary(t *testing.T) {
-	for _, text := range []string{"", "a", "ab", "\r", "a\x00b", "a\x00\x00\x00\x01\x00\x02", strings.Repeat("\x00", 600)} {
-		if got, err := Decode([]byte(text)); err != nil || string(got) != text {
-			t.Errorf("%q: %q, %v", text, got, err)
-		}
+func TestReaderKeepsUnmarkedBytes(t *testing.T) {
+	for _, text := range []string{"", "a", "ab", "\r", "a\x00b\x00\n\x00", "\xff", "\xef\xbf\xbd", strings.Repeat("\x00", 600)} {
 		if got, err := io.ReadAll(NewReader(strings.NewReader(text))); err != nil || string(got) != text {
-			t.Errorf("%q: read %q, %v", text, got, err)
+			t.Errorf("got %q, %v, want %q", got, err, text)
+		}
+	}
+}
+
+func TestInputThatIsNotText(t *testing.T) {
+	encoded := func(e encoding.Encoding) string {
+		text, _ := e.NewEncoder().String(sample)
+		return text
+	}
+	for raw, want := range map[string]string{
+		encoded(unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)): "UTF-16 without a byte-order mark",
+		encoded(unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)):    "UTF-16 without a byte-order mark",
+		encoded(utf32.UTF32(utf32.LittleEndian, utf32.UseBOM)):          "UTF-32",
+		encoded(utf32.UTF32(utf32.BigEndian, utf32.UseBOM)):             "UTF-32",
+		"a\nb\x00":              "standard input: line 2 has a NUL byte",
+		"\xff\xfea\x00b":        "half of a character",
+		"\xff\xfe\x3d\xd8a\x00": "half of a character",
+		"\xef\xbb\xbfK\xf6ln":   "line 1 is not UTF-8",
+	} {
+		if got, err := ReadInput("-", strings.NewReader(raw)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %q, %v, want an error with %q", raw, got, err, want)
 		}
 	}
 }
@@ -92,18 +103,12 @@ func TestTyped(t *testing.T) {
 	}
 }
 
-func TestCut(t *testing.T) {
-	if text, err := Decode([]byte("\xff\xfea\x00b")); err == nil {
-		t.Errorf("half a character at the end: %q", text)
-	}
-}
-
 type endless struct{}
 
 func (endless) Read(p []byte) (int, error) { return len(p), nil }
 
-func TestReadAllRefusesWhatItWouldTruncate(t *testing.T) {
-	if got, err := ReadAll(endless{}); err == nil || !strings.Contains(err.Error(), "larger than 64 MiB") {
+func TestReadInputRefusesWhatItWouldTruncate(t *testing.T) {
+	if got, err := ReadInput("-", endless{}); err == nil || !strings.Contains(err.Error(), "larger than 64 MiB") {
 		t.Errorf("got %d bytes and %v, want an error that names the limit", len(got), err)
 	}
 }

@@ -22,17 +22,10 @@ func (s *Session) Export(v any) error {
 
 // ParseImport parses the text file that an import command names, or standard input for "-".
 func ParseImport[T any](s *Session, name string, parse func([]byte) (T, error)) (parsed T, err error) {
-	var text []byte
-	if name != "-" {
-		text, err = textfile.ReadFile(name)
-	} else if text, err = textfile.ReadAll(textfile.NewReader(s.In)); err != nil {
-		err = fmt.Errorf("standard input: %w", err)
-	} else {
-		name, err = "standard input", textfile.Valid(text)
-	}
+	text, err := textfile.ReadInput(name, s.In)
 	if err == nil {
 		if parsed, err = parse(text); err != nil {
-			err = fmt.Errorf("%s: %w", name, err)
+			err = fmt.Errorf("%s: %w", textfile.InputName(name), err)
 		}
 	}
 	if err != nil {

@@ -3,7 +3,6 @@ package groupcmd
 import (
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 	"time"
 
@@ -78,20 +77,9 @@ func offsetsFromFile(s *cli.Session, o *resetOptions) (map[string]map[int32]int6
 	return wanted, nil
 }
 
-func readAll(r io.Reader) ([]byte, error) {
-	data, err := textfile.ReadAll(r)
-	if err != nil {
-		return nil, fmt.Errorf("reading standard input: %w", err)
-	}
-	return data, nil
-}
-
 // readPlan reads a file of --from-file.
 func readPlan(s *cli.Session, name string) ([]byte, error) {
-	if name == "-" {
-		return readAll(textfile.NewReader(s.In))
-	}
-	data, err := textfile.ReadFile(name)
+	data, err := textfile.ReadInput(name, s.In)
 	if err != nil {
 		return nil, &cli.Failure{Exit: cli.ExitFailed, Message: "--from-file: " + err.Error()}
 	}

@@ -129,16 +129,8 @@ func readPlan(s *cli.Session, name string) (*admin.Plan, error) {
 		return &cli.Failure{Exit: cli.ExitUsage, Message: name + ": " + fmt.Sprintf(format, args...),
 			Hint: `a plan looks like {"version":1,"partitions":[{"topic":"orders","partition":0,"replicas":[1,2,3]}]}; ` + "`millrace move plan --json` writes one"}
 	}
-	var text []byte
-	var err error
-	if name == "-" {
-		name = "standard input"
-		if text, err = textfile.ReadAll(textfile.NewReader(s.In)); err != nil {
-			err = fmt.Errorf("%s: %w", name, err)
-		}
-	} else {
-		text, err = textfile.ReadFile(name)
-	}
+	text, err := textfile.ReadInput(name, s.In)
+	name = textfile.InputName(name)
 	if err != nil {
 		return nil, &cli.Failure{Exit: cli.ExitUsage, Message: err.Error()}
 	}

@@ -53,7 +53,7 @@ func recordSource(ctx context.Context, s *cli.Session, o *produceOptions, values
 	} else if input.interactive = cli.IsTerminal(s.In); input.interactive {
 		s.Note("one record per line; end with %s", endOfInput())
 	}
-	input.lines = !o.whole
+	input.lines, o.schemas.value.whole = !o.whole, o.whole
 	o.lineEnds.json = o.format == "json" || o.schemas.value.parsed != nil
 	if file == nil || !isRegular(file) {
 		in := s.In
@@ -156,10 +156,8 @@ func (o *produceOptions) reader(in io.Reader) func() ([]byte, error) {
 			return text, nil
 		}
 	}
-	if o.text || o.format != "text" {
-		in = textfile.NewReader(in)
-	} else {
-		in = &bomReader{raw: bufio.NewReaderSize(in, 1<<16)}
+	if o.text || o.lineEnds.json { // a pipe of other records keeps its bytes
+		in = textfile.NewReader(bufio.NewReaderSize(in, 1<<16))
 	}
 	scanner := bufio.NewScanner(in)
 	scanner.Buffer(make([]byte, 1<<16), lineBytesMax)
@@ -176,29 +174,6 @@ func (o *produceOptions) reader(in io.Reader) func() ([]byte, error) {
 		}
 		return nil, io.EOF
 	}
-}
-
-// bomReader decodes text only if it begins with a byte-order mark. A pipe may carry arbitrary bytes, so zeros are no evidence
-// of UTF-16.
-type bomReader struct {
-	raw  *bufio.Reader
-	text io.Reader // nil before the first read
-}
-
-func (r *bomReader) Read(p []byte) (int, error) {
-	if r.text == nil {
-		r.text = r.raw
-		head, _ := r.raw.Peek(1)
-		if len(head) > 0 && head[0] >= 0xef { // the first byte of any mark; no line in UTF-8 that begins so is shorter than 3
-			head, _ = r.raw.Peek(3)
-		}
-		for _, mark := range []string{"\xef\xbb\xbf", "\xff\xfe", "\xfe\xff"} {
-			if bytes.HasPrefix(head, []byte(mark)) {
-				r.text = textfile.NewReader(r.raw)
-			}
-		}
-	}
-	return r.text.Read(p)
 }
 
 // countedFile counts the bytes read from a file.

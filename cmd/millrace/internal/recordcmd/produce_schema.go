@@ -35,6 +35,7 @@ type encoder struct {
 	id      int32
 	parsed  schema.Schema
 	line    lineSource
+	whole   bool
 }
 
 // lineSource is what the current line of --format json says about the record that it was printed from.
@@ -219,7 +220,7 @@ func (e *encoder) encode(text []byte) (_ []byte, err error) {
 	}
 	o := e.options
 	o.Message, o.Unambiguous = cmp.Or(o.Message, e.line.message), e.line.decoded
-	if textfile.Marked(text) { // --whole keeps every byte
+	if e.whole { // lines are decoded when they are read
 		text, err = textfile.Decode(text)
 	}
 	if err == nil {

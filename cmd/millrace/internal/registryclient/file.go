@@ -25,22 +25,11 @@ func ReadFile(s *cli.Session, name string, t schema.Type) (Schema, error) {
 	return Schema{Type: t, Text: text}, nil
 }
 
-func readText(s *cli.Session, name string) (_ string, err error) {
-	var text []byte
-	if name == "-" {
-		name = "standard input"
-		if text, err = textfile.ReadAll(s.In); err == nil {
-			text, err = textfile.Decode(text)
-		}
-	} else if text, err = textfile.Load(name); err != nil {
-		return "", err
-	}
-	if err == nil {
-		err = textfile.Valid(text)
-	}
-	switch {
+func readText(s *cli.Session, name string) (string, error) {
+	text, err := textfile.ReadInput(name, s.In)
+	switch name = textfile.InputName(name); {
 	case err != nil:
-		return "", fmt.Errorf("%s: %w", name, err)
+		return "", err
 	case len(text) > schema.MaxBytes:
 		return "", fmt.Errorf("%s is too large: a schema has at most %d bytes", name, schema.MaxBytes)
 	case strings.TrimSpace(string(text)) == "":

@@ -59,7 +59,7 @@ func (o options) legacyDirectory() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	properties, err := config.ParseBrokerProperties(text)
+	properties, err := config.ParseProperties(text)
 	if err != nil {
 		properties = map[string]string{} // it read nothing from UTF-16
 	}

@@ -1,10 +1,12 @@
 package startcmd
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"strings"
@@ -92,8 +94,8 @@ func startNode(ctx context.Context, p setup, log *slog.Logger) (*startedNode, er
 	if p.several {
 		log = log.With("node", p.config.NodeID)
 	}
-	if textfile.Marked(p.config.Secret) {
-		log.Warn("secret file is UTF-16 or has a byte-order mark; the other brokers need a byte-identical file")
+	if text, _ := io.ReadAll(textfile.NewReader(bytes.NewReader(p.config.Secret))); !bytes.Equal(text, p.config.Secret) {
+		log.Warn("secret file has a byte-order mark; the other brokers need a byte-identical file")
 	}
 	n := &startedNode{}
 	p.config.Log, p.config.Files = log, machine.FileLimit()/max(p.nodes, 1)

@@ -27,7 +27,7 @@ func (o options) properties() (*settings.Set, error) {
 		if err != nil {
 			return nil, fmt.Errorf("--config: %w", err)
 		}
-		if file, err = config.ParseBrokerProperties(text); err != nil {
+		if file, err = config.ParseProperties(text); err != nil {
 			return nil, fmt.Errorf("--config %s: %w", o.config, err)
 		}
 	}

@@ -45,17 +45,10 @@ func (o *passwordOptions) flags(c *cobra.Command) {
 
 // secret reads the password, or generates one.
 func (o *passwordOptions) secret(in io.Reader) (password string, generated bool, err error) {
-	var text []byte
-	switch o.file {
-	case "":
+	if o.file == "" {
 		return rand.Text(), true, nil
-	case "-":
-		if text, err = io.ReadAll(io.LimitReader(in, 1<<16)); err == nil {
-			text, err = textfile.Decode(text)
-		}
-	default:
-		text, err = textfile.ReadFile(o.file)
 	}
+	text, err := textfile.ReadInput(o.file, in)
 	if err != nil {
 		return "", false, &cli.Failure{Exit: cli.ExitUsage, Message: "--password-file: " + err.Error()}
 	}

@@ -51,10 +51,7 @@ func parseText(text string, types map[name]*node, stored bool) (*node, error) {
 }
 
 func readDocument(raw string) (*value, error) {
-	text, err := textfile.Decode([]byte(raw))
-	if err != nil {
-		return nil, err
-	}
+	text := []byte(textfile.Normalize(raw))
 	if err := blankComments(text); err != nil {
 		return nil, err
 	}

@@ -12,7 +12,6 @@ import (
 var canonicalTexts = []struct{ text, want string }{
 	{`{"type":"string"}`, `"string"`},
 	{"\ufeff// a\r\n{ /* b */ \"type\": \"int\", \"x\": \"//\" }\r\n// c", `{"type":"int","x":"//"}`},
-	{"\xff\xfe\"\x00i\x00n\x00t\x00\"\x00", `"int"`},
 	{`{"aliases":["a.O","b.O"],"z":1e3,"fields":[],"doc":"é\u001f","name":"a.R","type":"record"}`,
 		`{"type":"record","name":"R","namespace":"a","doc":"é\u001F","fields":[],"z":1000.0,"aliases":["O","b.O"]}`},
 	{record(`{"order":"IGNORE","default":"1e7","type":"double","name":"f"}`), record(`{"name":"f","type":"double","default":1.0E7,"order":"ignore"}`)},

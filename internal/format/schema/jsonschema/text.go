@@ -30,10 +30,8 @@ func readDocument(text string) (document, error) {
 	if len(text) > schema.MaxBytes {
 		return document{}, fmt.Errorf("%w: it has %d bytes, and the limit is %d", schema.ErrTooLarge, len(text), schema.MaxBytes)
 	}
-	data, err := textfile.Decode([]byte(text))
-	if err == nil {
-		err = textfile.Valid(data)
-	}
+	data := []byte(textfile.Normalize(text))
+	err := textfile.Valid(data)
 	if err == nil {
 		err = blankComments(data)
 	}

@@ -34,11 +34,7 @@ func (c *compiler) compile(name, text string, earlier int) (*unit, error) {
 	if err := checkSize(text); err != nil {
 		return nil, err
 	}
-	decoded, err := textfile.Decode([]byte(text))
-	if err != nil {
-		return nil, err
-	}
-	text = strings.ReplaceAll(string(decoded), "\r", "\n") // a lone CR must end a // comment too
+	text = strings.ReplaceAll(textfile.Normalize(text), "\r", "\n") // a lone CR must end a // comment too
 	if isBase64(text) {
 		return c.compileDescriptor(name, text, earlier)
 	}

@@ -192,10 +192,7 @@ func (q *request) uploadedRecords(f *form, t *admin.Topic) ([]*kgo.Record, error
 	encode := encoder(func(data []byte) ([]byte, error) { return data, nil })
 	if err == nil && f.value("value-format") != "bytes" {
 		encode = q.encoderOf(f, t.Name, "value")
-		if data, err = textfile.Decode(data); err == nil {
-			err = textfile.Valid(data)
-		}
-		if err != nil {
+		if data, err = textfile.Decode(data); err != nil {
 			err = fmt.Errorf("%w; for a binary file, choose the format “Bytes, unchanged”", err)
 		}
 	}

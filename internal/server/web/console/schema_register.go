@@ -162,9 +162,6 @@ func uploadedSchema(q *request) (string, error) {
 	if err == nil {
 		content, err = textfile.Decode(content)
 	}
-	if err == nil {
-		err = textfile.Valid(content)
-	}
 	return string(content), err
 }
 

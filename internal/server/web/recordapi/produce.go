@@ -20,6 +20,7 @@ import (
 	"millrace/internal/server/web/endpoint"
 	"millrace/internal/server/web/memory"
 	"millrace/internal/server/web/rest"
+	"millrace/internal/system/textfile"
 )
 
 const (
@@ -112,7 +113,7 @@ func (w *writer) readValue() ([]byte, error) {
 	}
 	body, limit, s := io.Reader(w.Body), w.maxRecord, w.requested[serde.Value]
 	if s != nil {
-		body, limit = rest.Text(body), w.maxText()
+		body, limit = textfile.NewReader(body), w.maxText()
 	}
 	if w.ContentLength > int64(limit) {
 		return nil, w.tooLarge(limit)

@@ -20,6 +20,7 @@ import (
 	"millrace/internal/api/httpmember"
 	"millrace/internal/server/web/endpoint"
 	"millrace/internal/server/web/rest"
+	"millrace/internal/system/textfile"
 )
 
 // ackType is the protocol's acknowledgement type.
@@ -139,7 +140,7 @@ func (c *queueCall) settle(how ackType) error {
 // receiptTexts returns the receipt in the query, or those in the body, and whether that is a JSON array.
 func (c *queueCall) receiptTexts() (texts []string, array bool, _ error) {
 	const maxBytes = maxJobs * 128
-	body, err := io.ReadAll(io.LimitReader(rest.Text(c.Body), maxBytes+1))
+	body, err := io.ReadAll(io.LimitReader(textfile.NewReader(c.Body), maxBytes+1))
 	if err != nil {
 		return nil, false, invalid("cannot read the body: %v", err)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"millrace/internal/server/web/memory"
 	"millrace/internal/server/web/rest"
+	"millrace/internal/system/textfile"
 )
 
 const (
@@ -27,7 +28,7 @@ const (
 )
 
 func (w *writer) newLineReader() *lineReader {
-	return &lineReader{in: bufio.NewReaderSize(rest.Text(w.Body), 16<<10), limit: w.maxText()}
+	return &lineReader{in: bufio.NewReaderSize(textfile.NewReader(w.Body), 16<<10), limit: w.maxText()}
 }
 
 // readItem returns the next line's record or error, or nil at the end of the body. It charges the shared hold, or if

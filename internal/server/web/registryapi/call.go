@@ -112,7 +112,7 @@ func (c *call) readBody(into any) error {
 	if err := c.lease.Await(c.ctx, schema.ParsedBytesPerByte*len(body)); err != nil {
 		return err
 	}
-	if err == nil && textfile.Marked(body) {
+	if err == nil {
 		body, err = textfile.Decode(body)
 	}
 	if err == nil {

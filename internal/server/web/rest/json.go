@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
 	"errors"
@@ -22,18 +21,9 @@ func Write(w http.ResponseWriter, contentType string, status int, v any) {
 	_ = json.NewEncoder(w).Encode(v) // it fails only if the client has left
 }
 
-// Text converts a body that has a byte-order mark or is UTF-16. Other bodies do not pay for the converter's buffer.
-func Text(body io.Reader) io.Reader {
-	b := bufio.NewReaderSize(body, 16)
-	if head, _ := b.Peek(2); len(head) == 2 && (head[0] == 0 || head[1] == 0 || head[0] >= 0xef) {
-		return textfile.NewReader(b)
-	}
-	return b
-}
-
 // Read decodes a body of one JSON value, and leaves v as it is if the body is empty. Unknown fields and wrong types get the code invalid.
 func Read(body io.Reader, v any, invalid int) error {
-	d := json.NewDecoder(Text(body))
+	d := json.NewDecoder(textfile.NewReader(body))
 	d.DisallowUnknownFields()
 	if err := d.Decode(v); err != nil && err != io.EOF {
 		return BadJSON(err, invalid)

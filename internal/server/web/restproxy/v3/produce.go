@@ -18,6 +18,7 @@ import (
 	"millrace/internal/server/web/endpoint"
 	"millrace/internal/server/web/memory"
 	"millrace/internal/server/web/rest"
+	"millrace/internal/system/textfile"
 	"millrace/node/access"
 )
 
@@ -132,7 +133,7 @@ func (t streamTally) incomplete(chunked bool) bool {
 
 func (p producer) read(ctx context.Context, c *call, topic *rest.Topic, items chan<- item) {
 	defer close(items)
-	objects, size := objectReader{body: rest.Text(c.Body)}, 0
+	objects, size := objectReader{body: textfile.NewReader(c.Body)}, 0
 	keys := partEncoder{registry: p.registry, user: c.user, topic: *topic.Topic, part: "key"}
 	values := partEncoder{registry: p.registry, user: c.user, topic: *topic.Topic, part: "value"}
 	for more := true; more && ctx.Err() == nil; {
