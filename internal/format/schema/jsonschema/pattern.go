@@ -55,7 +55,7 @@ func (ps *patterns) compile(source string) (lib.Regexp, error) {
 		return nil, tooLarge
 	}
 	if err == nil {
-		p.linear, err = regexp.Compile(source)
+		p.linear, err = regexp.Compile(withUnicodeSpaces(source))
 	} else {
 		p.backtracking, err = compileBacktracking(source)
 	}
