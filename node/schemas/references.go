@@ -1,6 +1,9 @@
 package schemas
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // Limits on references.
 const (
@@ -14,6 +17,9 @@ const (
 type Imported struct {
 	Name string
 	*Version
+	// Fallback marks a second list of imports, which follows the first if a name has two texts. In it, direct references
+	// take precedence. A stored schema may have been accepted with that list, and parse with no other.
+	Fallback bool
 }
 
 // Pin returns the references of a new schema, with Latest replaced by a number. They must exist and not be deleted, unless the
@@ -40,56 +46,97 @@ func missingReference(r Reference) error {
 	return refuse(InvalidSchema, "The reference %q is to version %d of subject '%s', which is not registered.", r.Name, r.Version, r.Subject)
 }
 
-// Imports resolves references, direct and indirect. Each import comes after those that it depends on. Of two versions under one
-// name, the one that is reached first is used, and a direct reference takes precedence over an indirect one.
+// Finder returns a version of a subject, which has its context. The version is nil if it does not exist.
+type Finder func(subject string, version int32) (*Version, error)
+
+func (m *Image) find(subject string, version int32) (*Version, error) {
+	return m.version(subject, version), nil
+}
+
+// Imports resolves references, direct and indirect. Each import comes after those that it depends on. Of two versions
+// under one name, the one that is reached first is used, as in Confluent's clients.
 func (m *Image) Imports(context string, references []Reference) ([]Imported, error) {
+	return Finder(m.find).Imports(context, references)
+}
+
+// ConflictingReferences returns an error if references, direct or indirect, give one name two texts. Records of such a
+// schema would be read differently by different clients.
+func (m *Image) ConflictingReferences(context string, references []Reference) error {
+	r, _ := Finder(m.find).resolve(context, references, nil)
+	return r.conflict
+}
+
+// Imports is Image.Imports for any registry.
+func (f Finder) Imports(context string, references []Reference) ([]Imported, error) {
 	if len(references) == 0 {
 		return nil, nil
 	}
-	r := resolver{image: m, direct: map[string]*Version{}, heights: map[string]int{}}
-	for _, ref := range slices.Backward(references) {
-		r.direct[ref.Name] = m.version(Within(context, ref.Subject), ref.Version)
-	}
-	if _, err := r.visit(context, references, 1); err != nil {
+	first, err := f.resolve(context, references, nil)
+	if err != nil {
 		return nil, err
 	}
-	return r.imports, nil
+	if first.conflict == nil {
+		return first.imports, nil
+	}
+	direct := map[string]Reference{}
+	for _, ref := range slices.Backward(references) {
+		ref.Subject = Within(context, ref.Subject)
+		direct[ref.Name] = ref
+	}
+	second, err := f.resolve(context, references, direct)
+	if err != nil {
+		return first.imports, nil
+	}
+	return append(first.imports, second.imports...), nil
+}
+
+func (f Finder) resolve(context string, references []Reference, direct map[string]Reference) (*resolver, error) {
+	r := &resolver{
+		find: f, direct: direct,
+		chosen: map[string]*Version{}, heights: map[string]int{}, compared: map[Reference]bool{},
+	}
+	_, err := r.visit(context, references, 1)
+	return r, err
 }
 
 type resolver struct {
-	image   *Image
-	direct  map[string]*Version
-	heights map[string]int // the longest chain from each name visited; 0 while it is in progress
-	imports []Imported
-	bytes   int
+	find Finder
+	// direct has the references that take precedence, or is nil.
+	direct map[string]Reference
+	chosen map[string]*Version
+	// heights has the longest chain from each name visited; 0 while it is in progress.
+	heights  map[string]int
+	compared map[Reference]bool
+	imports  []Imported
+	bytes    int
+	conflict error
 }
 
 // visit returns the length of the longest chain of references.
 func (r *resolver) visit(context string, references []Reference, depth int) (longest int, err error) {
 	for _, ref := range references {
+		ref.Subject = Within(context, ref.Subject)
+		ref = cmp.Or(r.direct[ref.Name], ref)
 		height, seen := r.heights[ref.Name]
 		if depth+max(height-1, 0) > MaxReferenceDepth {
 			return 0, refuse(InvalidSchema, "References are nested more than %d deep at %q.", MaxReferenceDepth, ref.Name)
 		}
-		if !seen {
-			if height, err = r.add(context, ref, depth); err != nil {
-				return 0, err
-			}
+		if seen {
+			r.compare(ref)
+		} else if height, err = r.add(ref, depth); err != nil {
+			return 0, err
 		}
 		longest = max(longest, height)
 	}
 	return longest, nil
 }
 
-func (r *resolver) add(context string, ref Reference, depth int) (height int, err error) {
-	v := r.direct[ref.Name]
+func (r *resolver) add(ref Reference, depth int) (height int, err error) {
+	v, err := r.find(ref.Subject, ref.Version)
 	if v == nil {
-		v = r.image.version(Within(context, ref.Subject), ref.Version)
+		return 0, cmp.Or(err, missingReference(ref))
 	}
-	if v == nil {
-		return 0, missingReference(ref)
-	}
-	r.heights[ref.Name] = 0
+	r.heights[ref.Name], r.chosen[ref.Name], r.compared[ref] = 0, v, true
 	if r.bytes += len(v.Text); len(r.heights) > MaxImports || r.bytes > MaxImportBytes {
 		return 0, refuse(InvalidSchema, "The direct and indirect references exceed the limit of %d schemas or %d MiB.", MaxImports, MaxImportBytes>>20)
 	}
@@ -97,6 +144,28 @@ func (r *resolver) add(context string, ref Reference, depth int) (height int, er
 		return 0, err
 	}
 	r.heights[ref.Name] = height + 1
-	r.imports = append(r.imports, Imported{ref.Name, v})
+	r.imports = append(r.imports, Imported{ref.Name, v, r.direct != nil})
 	return height + 1, nil
+}
+
+// compare notes a conflict if a reference differs from the version that was chosen for its name, also in what it refers to.
+func (r *resolver) compare(ref Reference) {
+	chosen := r.chosen[ref.Name]
+	if chosen == nil || r.compared[ref] || r.conflict != nil || len(r.compared) > 2*MaxImports {
+		return
+	}
+	r.compared[ref] = true
+	other, _ := r.find(ref.Subject, ref.Version) // the version is not used, so the schema parses without it
+	if other == nil {
+		return
+	}
+	if other.Text != chosen.Text {
+		r.conflict = refuse(InvalidSchema, "The references give %q two texts: version %d of subject '%s', and version %d of "+
+			"subject '%s'. Clients would read records differently: refer to one of them throughout, or use two names.",
+			ref.Name, chosen.Number, chosen.Subject, other.Number, other.Subject)
+	}
+	for _, inner := range other.References {
+		inner.Subject = Within(other.Context, inner.Subject)
+		r.compare(inner)
+	}
 }

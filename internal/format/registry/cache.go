@@ -43,7 +43,7 @@ func source(m *schemas.Image, context string, c schemas.Content, stored bool) (s
 	imports, err := m.Imports(context, c.References)
 	src, bytes = schema.Source{Text: c.Text, Stored: stored}, len(c.Text)
 	for _, i := range imports {
-		src.Imports = append(src.Imports, schema.Import{Name: i.Name, Text: i.Text})
+		src.Imports = append(src.Imports, schema.Import{Name: i.Name, Text: i.Text, Fallback: i.Fallback})
 		bytes += len(i.Text)
 	}
 	return src, bytes, err

@@ -53,6 +53,9 @@ func (s *Service) candidate(m *schemas.Image, subject string, r Registration, le
 	if c.References, err = m.Pin(schemas.ContextOf(subject), c.References, lenient); err != nil {
 		return c, nil, err
 	}
+	if conflict := m.ConflictingReferences(schemas.ContextOf(subject), c.References); conflict != nil && !lenient {
+		return c, nil, conflict
+	}
 	if parsed, err = s.parseNew(m, subject, c.Content, lenient); err != nil {
 		return c, nil, err
 	}
@@ -71,7 +74,7 @@ func (s *Service) candidate(m *schemas.Image, subject string, r Registration, le
 	case r.ID <= 0 || !storable(c.Content): // an import keeps its text
 		c.Text = parsed.Canonical()
 	}
-	c.Same, c.Inlines = s.same(m, subject, parsed, normalize), s.inlines(m, parsed, normalize)
+	c.Same, c.Inlines = s.same(m, subject, parsed, normalize), s.inlines(m, parsed)
 	if normalize {
 		c.Reorders = s.reorders(m, parsed)
 	}
@@ -176,7 +179,7 @@ func (s *Service) reorders(m *schemas.Image, next schema.Schema) func(*schemas.S
 }
 
 // inlines implements Candidate.Inlines. A class that was generated from an Avro schema has the referenced types written out.
-func (s *Service) inlines(m *schemas.Image, next schema.Schema, normalized bool) func(*schemas.Schema) bool {
+func (s *Service) inlines(m *schemas.Image, next schema.Schema) func(*schemas.Schema) bool {
 	if next.Type() != schema.Avro {
 		return nil
 	}
@@ -186,10 +189,10 @@ func (s *Service) inlines(m *schemas.Image, next schema.Schema, normalized bool)
 			return false
 		}
 		resolved, _ := parsed.Format("resolved")
-		if !normalized {
-			return resolved == next.Canonical()
+		if len(resolved) != len(next.Canonical()) { // another order of attributes has the same length
+			return false
 		}
 		parsed, err = formats.Parse(schema.Avro, schema.Source{Text: resolved, Stored: true})
-		return err == nil && parsed.Normalized() == next.Normalized()
+		return err == nil && parsed.Identity() == next.Identity()
 	}
 }

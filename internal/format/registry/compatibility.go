@@ -128,3 +128,25 @@ func asRefusal(direction string, version int32, i schema.Incompatibility) string
 	}
 	return asDetail(direction, version, i)
 }
+
+// Reinterpreted says where a schema gives the records of a subject's latest version another meaning. It is empty if either
+// cannot be read, which Check reports.
+func (s *Service) Reinterpreted(ctx context.Context, a Authorizer, subject string, r Registration) (warnings []string) {
+	m, subject, err := s.describe(ctx, a, subject)
+	if err != nil || requireReferences(a, m, subject, r.References) != nil {
+		return nil
+	}
+	latest, err := m.Version(subject, Latest, false)
+	if err != nil {
+		return nil
+	}
+	writer, writerErr := s.cache.parse(m, latest.Schema)
+	_, reader, readerErr := s.candidate(m, subject, r, true)
+	if writerErr != nil || readerErr != nil {
+		return nil
+	}
+	for _, place := range schema.Reinterpreted(reader, writer) {
+		warnings = append(warnings, place.Message)
+	}
+	return warnings
+}

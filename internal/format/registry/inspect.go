@@ -16,7 +16,8 @@ type Report struct {
 
 // Problem is one finding of Inspect.
 type Problem struct {
-	// Kind is RECORDS_LOST, UNPARSABLE_SCHEMA, ID_CONFLICT, ID_OVERWRITTEN, MISSING_TOMBSTONES or UNREADABLE_RECORDS.
+	// Kind is RECORDS_LOST, UNPARSABLE_SCHEMA, CONFLICTING_REFERENCES, ID_CONFLICT, ID_OVERWRITTEN,
+	// MISSING_TOMBSTONES or UNREADABLE_RECORDS.
 	Kind    string `json:"kind"`
 	Message string `json:"message"`
 	// Repairable problems are fixed by EndLoss, RestoreOverwritten and WriteTombstones.
@@ -43,6 +44,9 @@ func (s *Service) Inspect(ctx context.Context, a Authorizer) (Report, error) {
 		}
 		if _, err := s.cache.parse(m, stored); err != nil {
 			add("UNPARSABLE_SCHEMA", "context %s: %s", stored.Context, unparsable(stored, err))
+		}
+		if err := m.ConflictingReferences(stored.Context, stored.References); err != nil {
+			add("CONFLICTING_REFERENCES", "context %s, schema id %d: %v", stored.Context, stored.ID, err)
 		}
 		for v := range m.Uses(stored) {
 			if v.Digest != stored.Digest {

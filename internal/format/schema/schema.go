@@ -26,6 +26,8 @@ type Import struct {
 	// Name is an Avro type name, a Protobuf file name, or the target of a JSON Schema $ref.
 	Name string
 	Text string
+	// Fallback marks the imports that package formats tries if a stored schema does not parse with the others.
+	Fallback bool
 }
 
 // Schema is a parsed schema. It is immutable and safe for concurrent use.
@@ -103,6 +105,17 @@ func CanReadLeniently(reader, writer Schema) []Incompatibility {
 		return r.CanReadLeniently(writer)
 	}
 	return reader.CanRead(writer)
+}
+
+// Reinterpreted lists the places where reader gives the values of writer another meaning, such as a decimal with another
+// scale. The compatibility rules allow that.
+func Reinterpreted(reader, writer Schema) []Incompatibility {
+	if r, ok := reader.(interface {
+		Reinterprets(Schema) []Incompatibility
+	}); ok {
+		return r.Reinterprets(writer)
+	}
+	return nil
 }
 
 // Incompatibility is one reason why a schema cannot read another's data.

@@ -14,7 +14,11 @@ type SchemaSource struct {
 }
 
 // SchemaImport is a resolved reference.
-type SchemaImport struct{ Name, Text string }
+type SchemaImport struct {
+	Name, Text string
+	// Fallback is as in schemas.Imported.
+	Fallback bool
+}
 
 // ParsedSchema decodes payloads: keys or values without their schema id. It is safe for concurrent use.
 type ParsedSchema interface {

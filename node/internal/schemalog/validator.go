@@ -228,7 +228,7 @@ func (v *Validator) parse(s *schemas.Schema) parsed {
 	}
 	source := core.SchemaSource{Type: s.Type, Text: s.Text}
 	for _, i := range imports {
-		source.Imports = append(source.Imports, core.SchemaImport{Name: i.Name, Text: i.Text})
+		source.Imports = append(source.Imports, core.SchemaImport{Name: i.Name, Text: i.Text, Fallback: i.Fallback})
 	}
 	if v.parsed == nil || len(v.parsed) >= maxParsed {
 		v.parsed = map[*schemas.Schema]parsed{}

@@ -203,7 +203,7 @@ func (l schemaLookup) parse(stored *schemas.Schema) (tabledata.Source, error) {
 	}
 	text := core.SchemaSource{Type: stored.Type, Text: stored.Text}
 	for _, i := range imports {
-		text.Imports = append(text.Imports, core.SchemaImport{Name: i.Name, Text: i.Text})
+		text.Imports = append(text.Imports, core.SchemaImport{Name: i.Name, Text: i.Text, Fallback: i.Fallback})
 	}
 	parsed, err := l.decoder(text)
 	if err != nil {

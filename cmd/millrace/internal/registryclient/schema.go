@@ -144,36 +144,20 @@ func (c *Client) isNamesake(found, wanted string) bool {
 // Parse parses a schema with its references. Those without a context are in that of s.Subject.
 func Parse(ctx context.Context, from Versions, s Schema) (schema.Schema, error) {
 	source := schema.Source{Text: s.Text, Stored: s.ID != 0 || s.GUID != ""}
-	seen, direct := map[string]bool{}, map[string]schemas.Reference{}
-	for _, r := range s.References {
-		r.Subject = schemas.Within(schemas.ContextOf(s.Subject), r.Subject)
-		direct[r.Name] = r
-	}
-	var visit func(Schema) error
-	visit = func(s Schema) error {
-		for _, r := range s.References {
-			if seen[r.Name] {
-				continue
-			}
-			seen[r.Name] = true
-			if len(seen) > schema.MaxImports {
-				return fmt.Errorf("the schema has more than %d direct and indirect references", schema.MaxImports)
-			}
-			r.Subject = schemas.Within(schemas.ContextOf(s.Subject), r.Subject)
-			r = cmp.Or(direct[r.Name], r) // as in the registry, a direct reference takes precedence
-			imported, err := from.Version(ctx, r.Subject, r.Version)
-			if err == nil {
-				err = visit(imported)
-			}
-			if err != nil {
-				return err
-			}
-			source.Imports = append(source.Imports, schema.Import{Name: r.Name, Text: imported.Text})
+	find := schemas.Finder(func(subject string, number int32) (*schemas.Version, error) {
+		v, err := from.Version(ctx, subject, number)
+		if err != nil {
+			return nil, err
 		}
-		return nil
-	}
-	if err := visit(s); err != nil {
+		found := &schemas.Schema{Context: schemas.ContextOf(subject), Text: v.Text, References: v.References}
+		return &schemas.Version{Subject: subject, Number: number, Schema: found}, nil
+	})
+	imports, err := find.Imports(schemas.ContextOf(s.Subject), s.References)
+	if err != nil {
 		return nil, err
+	}
+	for _, i := range imports {
+		source.Imports = append(source.Imports, schema.Import{Name: i.Name, Text: i.Text, Fallback: i.Fallback})
 	}
 	return formats.Parse(s.Format(), source)
 }

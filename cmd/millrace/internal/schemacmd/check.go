@@ -16,6 +16,7 @@ import (
 	"millrace/cmd/millrace/internal/registryclient"
 	"millrace/internal/base/human"
 	"millrace/internal/format/registry"
+	"millrace/internal/format/schema"
 	"millrace/node/schemas"
 )
 
@@ -69,6 +70,8 @@ type compatibility struct {
 	Level      schemas.Level `json:"compatibilityLevel"`
 	Compatible bool          `json:"compatible"`
 	Reasons    []string      `json:"reasons"`
+	// Warnings are the changes of meaning that the level allows.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 func (v compatibility) failure() *cli.Failure {
@@ -93,8 +96,36 @@ func checkCompatibility(ctx context.Context, r *registryclient.Client, subject s
 		return v, err
 	}
 	v = compatibility{Subject: subject, Compatible: said.Compatible, Reasons: append([]string{}, said.Messages...)}
+	v.Warnings = reinterpretations(ctx, r, subject, cmp.Or(version, schemas.Latest), file)
 	v.Level, err = levelOf(ctx, r, subject)
 	return v, err
+}
+
+// reinterpretations says where a schema changes the meaning of a version's records. It is empty if either cannot be read,
+// because the registry's verdict covers that.
+func reinterpretations(
+	ctx context.Context, r *registryclient.Client, subject string, version int32, file registryclient.Schema,
+) (warnings []string) {
+	stored, err := r.Version(ctx, subject, version)
+	if err != nil {
+		return nil
+	}
+	file.Subject = subject
+	writer, writerErr := registryclient.Parse(ctx, r, stored)
+	reader, readerErr := registryclient.Parse(ctx, r, file)
+	if writerErr != nil || readerErr != nil {
+		return nil
+	}
+	for _, place := range schema.Reinterpreted(reader, writer) {
+		warnings = append(warnings, place.Message)
+	}
+	return warnings
+}
+
+func warn(s *cli.Session, warnings []string) {
+	for _, warning := range warnings {
+		s.Note("warning: %s", human.OneLine(warning))
+	}
 }
 
 // levelOf returns the compatibility level in effect for a subject.
@@ -125,6 +156,7 @@ func checkFile(ctx context.Context, s *cli.Session, r *registryclient.Client, su
 	if _, err := r.Version(ctx, subject, schemas.Latest); registryclient.NotFound(err) {
 		s.Note("subject %s has no versions, so it accepts any valid schema", human.OneLine(subject))
 	}
+	warn(s, v.Warnings)
 	err = s.Print(v, func() (err error) {
 		if v.Compatible {
 			_, err = cli.Printf(s.Out, "compatible with subject %s, whose level is %s\n", subject, v.Level)

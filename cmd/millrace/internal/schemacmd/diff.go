@@ -124,12 +124,15 @@ type difference struct {
 	Forward    []schema.Incompatibility `json:"forward"`
 	Level      schemas.Level            `json:"compatibilityLevel"`
 	Compatible bool                     `json:"compatible"`
+	// Warnings are the changes of meaning that the level allows.
+	Warnings []schema.Incompatibility `json:"warnings,omitempty"`
 }
 
 func compare(before, after side, level schemas.Level) difference {
 	d := difference{
 		Old: before.label, New: after.label, Level: level, Diff: unified(before, after),
 		Backward: obstacles(after.parsed, before.parsed), Forward: obstacles(before.parsed, after.parsed),
+		Warnings: schema.Reinterpreted(after.parsed, before.parsed),
 	}
 	d.Compatible = (!level.Backward() || len(d.Backward) == 0) && (!level.Forward() || len(d.Forward) == 0)
 	return d
@@ -156,6 +159,9 @@ func (d difference) text() string {
 	direction("backward compatible (the new schema reads old data)", d.Backward)
 	direction("forward compatible (the old schema reads new data)", d.Forward)
 	fmt.Fprintf(&out, "allowed by the subject's level %s: %s\n", d.Level, answer[d.Compatible])
+	for _, w := range d.Warnings {
+		cli.Printf(&out, "warning: %s\n", w.Message)
+	}
 	return out.String()
 }
 

@@ -120,6 +120,7 @@ func registerCommand(s *cli.Session) *cobra.Command {
 }
 
 func register(ctx context.Context, s *cli.Session, r *registryclient.Client, subject string, file registryclient.Schema, normalize bool) error {
+	warnings := reinterpretations(ctx, r, subject, schemas.Latest, file)
 	v, added, err := r.Register(ctx, subject, file, normalize)
 	if registryclient.Status(err) == http.StatusConflict {
 		if found, checkErr := checkCompatibility(ctx, r, subject, 0, file); checkErr == nil && !found.Compatible {
@@ -131,6 +132,9 @@ func register(ctx context.Context, s *cli.Session, r *registryclient.Client, sub
 	}
 	if err != nil {
 		return err
+	}
+	if added {
+		warn(s, warnings)
 	}
 	printed := map[string]any{"subject": v.Subject, "version": v.Version, "id": v.ID, "schemaType": v.Format(), "added": added}
 	return s.Print(printed, func() error {

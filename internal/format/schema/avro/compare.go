@@ -17,6 +17,7 @@ const (
 	missingUnionBranch = "MISSING_UNION_BRANCH"
 	ambiguousAlias     = "AMBIGUOUS_FIELD_ALIAS"
 	tooComplex         = "TOO_COMPLEX"
+	logicalTypeChanged = "LOGICAL_TYPE_CHANGED"
 	otherSchemaType    = "SCHEMA_TYPE_CHANGED"
 )
 
@@ -54,6 +55,8 @@ type comparer struct {
 	unions       map[*node]map[name][]int
 	steps, depth int
 	fatal        *finding // ends the comparison
+	// reinterpreted has the places whose logical types differ, which Java's rules ignore.
+	reinterpreted []*finding
 }
 
 func (s *parsed) CanRead(writer schema.Schema) []schema.Incompatibility {
@@ -95,6 +98,7 @@ func (c *comparer) compare(r, w *node, at *location) []*finding {
 	if !c.spend(1) {
 		return nil
 	}
+	c.noteLogicalTypes(r, w, at)
 	if r.kind != kindUnion && w.kind != kindUnion && (r.kind != w.kind || r.kind.primitive()) {
 		if r.kind == w.kind || promotes(w.kind, r.kind) {
 			return nil
@@ -194,10 +198,12 @@ func (c *comparer) compareField(f *field, w *node, at *location) []*finding {
 func (c *comparer) findBranch(union, w *node, at *location) []*finding {
 	missing := &finding{kind: missingUnionBranch, at: at, reader: union, writer: w}
 	for _, branch := range c.candidates(union, w) {
+		noted := len(c.reinterpreted)
 		findings := c.compare(branch, w, at)
 		if len(findings) == 0 {
 			return nil
 		}
+		c.reinterpreted = c.reinterpreted[:noted]
 		if branch.kind == w.kind && findings[0].kind != nameMismatch {
 			missing.cause = findings[0]
 		}

@@ -52,6 +52,9 @@ func (f *finding) reason() string {
 	switch {
 	case f.kind == tooComplex:
 		return "the schemas are too complex to compare: simplify them, or set the subject's compatibility level to NONE"
+	case f.kind == logicalTypeChanged:
+		return fmt.Sprintf("what was written as %s is read as %s, which changes its meaning: add a new field instead",
+			logicalName(w), logicalName(r))
 	case f.kind == ambiguousAlias:
 		return fmt.Sprintf("its name and aliases match more than one field of the writer's %s: remove the alias that is not needed", w)
 	case f.field != nil:

@@ -70,7 +70,7 @@ func parseImports(imports []schema.Import) (map[name]*node, error) {
 
 func (s *parsed) Type() schema.Type  { return schema.Avro }
 func (s *parsed) Canonical() string  { return s.canonical }
-func (s *parsed) Identity() string   { return s.canonical }
+func (s *parsed) Identity() string   { return s.Normalized() }
 func (s *parsed) Normalized() string { return printer{sorted: true}.print(s.root) }
 
 // Format supports "resolved", which includes the definitions of referenced types.

@@ -2,6 +2,7 @@ package formats
 
 import (
 	"fmt"
+	"slices"
 
 	"millrace/internal/format/schema"
 	"millrace/internal/format/schema/avro"
@@ -14,6 +15,20 @@ var running = make(chan struct{}, 2)
 
 // Parse parses a schema. An empty type means Avro, as in the registry's API.
 func Parse(t schema.Type, source schema.Source) (schema.Schema, error) {
+	first := slices.IndexFunc(source.Imports, func(i schema.Import) bool { return i.Fallback })
+	if first < 0 {
+		return parseAs(t, source)
+	}
+	fallback := source
+	source.Imports, fallback.Imports = source.Imports[:first], source.Imports[first:]
+	parsed, err := parseAs(t, source)
+	if err != nil && source.Stored {
+		return parseAs(t, fallback)
+	}
+	return parsed, err
+}
+
+func parseAs(t schema.Type, source schema.Source) (schema.Schema, error) {
 	switch t {
 	case schema.Avro, "":
 		return guarded(avro.Parse, source)

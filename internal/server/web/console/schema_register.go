@@ -29,6 +29,8 @@ type verdict struct {
 	// Reasons are the first of them, and MoreReasons counts the rest.
 	Reasons     []string `json:"reasons,omitempty"`
 	MoreReasons int      `json:"moreReasons,omitempty"`
+	// Warnings are the changes of meaning that the level allows.
+	Warnings []string `json:"warnings,omitempty"`
 	// Existing is the version that has this schema already, or 0.
 	Existing int32 `json:"existingVersion,omitempty"`
 	// Diff compares the schema with the latest version, if there is one.
@@ -115,6 +117,7 @@ func checkSchema(q *request, subject string, r registry.Registration) (*verdict,
 	} else if err != nil {
 		return nil, err
 	}
+	v.Warnings = q.schemas.Reinterpreted(q.ctx, q.user, subject, r)
 	v.Diff = compare(sideOf(latest), side{"New schema", r.Type, r.Text, r.References})
 	return v, nil
 }
