@@ -19,7 +19,8 @@ type Options struct {
 	// Topics, with their numbers of partitions, Groups and TransactionalIDs are those whose leaders and coordinators may move.
 	Topics                   map[string]int32
 	Groups, TransactionalIDs []string
-	// Rules are the protocol faults to choose from. The default drops one response to Produce, or to OffsetCommit.
+	// Rules are the protocol faults to choose from. The default drops the response to one write or commit, which clients
+	// absorb, or fails one with an error that they do not retry.
 	Rules []millracetest.Rule
 	// Kinds are the kinds of faults, mildest first. The default is all that the other options allow.
 	Kinds []Kind
@@ -45,7 +46,11 @@ func FaultGenerator(o Options) *rapid.Generator[Fault] {
 	if len(o.Rules) == 0 {
 		o.Rules = []millracetest.Rule{
 			{API: "Produce", Action: millracetest.DropResponse, Times: 1},
+			{API: "Produce", Error: "POLICY_VIOLATION", Times: 1},
 			{API: "OffsetCommit", Action: millracetest.DropResponse, Times: 1},
+			{API: "OffsetCommit", Error: "ILLEGAL_GENERATION", Times: 1},
+			{API: "Produce", Error: "TOPIC_AUTHORIZATION_FAILED", Times: 1},
+			{API: "TxnOffsetCommit", Error: "ILLEGAL_GENERATION", Times: 1},
 		}
 	}
 	for _, k := range o.Kinds {

@@ -1,6 +1,7 @@
 package schedule_test
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"log/slog"
@@ -11,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"pgregory.net/rapid"
 
@@ -21,8 +23,12 @@ import (
 
 func quiet(o *millrace.Options) { o.Log = slog.New(slog.DiscardHandler) }
 
+func rejected(err error) bool {
+	return errors.Is(err, kerr.PolicyViolation) || errors.Is(err, kerr.TopicAuthorizationFailed)
+}
+
 // writesOnce runs a program that writes numbers during the faults, and reports whether the topic has each exactly once, in order.
-func writesOnce(t millracetest.TB, faults schedule.Schedule, options ...kgo.Opt) bool {
+func writesOnce(t millracetest.TB, faults schedule.Schedule, ignoresErrors bool, options ...kgo.Opt) bool {
 	cluster := millracetest.NewCluster(t, 3, quiet)
 	cluster.Topic("numbers", 1)
 	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(cluster.Addrs()...), kgo.Dialer(cluster.Dial), kgo.DefaultProduceTopic("numbers"))...)
@@ -40,7 +46,11 @@ func writesOnce(t millracetest.TB, faults schedule.Schedule, options ...kgo.Opt)
 				value, last = "end", true
 			case <-time.After(200 * time.Millisecond):
 			}
-			if err := client.ProduceSync(t.Context(), kgo.StringRecord(value)).FirstErr(); err != nil {
+			err := client.ProduceSync(t.Context(), kgo.StringRecord(value)).FirstErr()
+			if rejected(err) && !ignoresErrors { // a rule hits one request
+				err = client.ProduceSync(t.Context(), kgo.StringRecord(value)).FirstErr()
+			}
+			if err != nil && !rejected(err) {
 				t.Errorf("produce: %v", err)
 			}
 			values = append(values, value)
@@ -69,10 +79,32 @@ func TestIdempotentProducerSurvivesEveryKind(t *testing.T) {
 		}
 	}
 	synctest.Test(t, func(t *testing.T) {
-		if !writesOnce(t, all) {
+		if !writesOnce(t, all, false) {
 			t.Errorf("records were lost or duplicated by:\n%v", all)
 		}
 	})
+}
+
+func TestDefaultRulesExposeAnIgnoredWriteError(t *testing.T) {
+	faults := schedule.FaultGenerator(schedule.Options{Brokers: 3, Kinds: []schedule.Kind{schedule.Inject}})
+	byError := map[string]schedule.Fault{}
+	for seed := range 100 {
+		if f := faults.Example(seed); f.Rule.API == "Produce" && f.Rule.Error != "" && f.For >= time.Second {
+			byError[f.Rule.Error] = f
+		}
+	}
+	if len(byError) == 0 {
+		t.Fatal("got no failed write in 100 faults, want some")
+	}
+	for _, f := range byError {
+		for _, ignores := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				if complete := writesOnce(t, schedule.Schedule{f}, ignores); complete == ignores {
+					t.Errorf("%v, ignoring errors %t: got complete output %t, want %t", f, ignores, complete, !ignores)
+				}
+			})
+		}
+	}
 }
 
 // failing lets rapid.Check fail without failing the test.
@@ -106,7 +138,9 @@ func TestBuggyProducerShrinks(t *testing.T) {
 				return // the first failure must leave something to shrink
 			}
 			if _, known := results[faults.String()]; !known {
-				synctest.Test(t, func(t *testing.T) { results[faults.String()] = writesOnce(t, faults, kgo.DisableIdempotentWrite()) })
+				synctest.Test(t, func(t *testing.T) {
+					results[faults.String()] = writesOnce(t, faults, false, kgo.DisableIdempotentWrite())
+				})
 			}
 			if !results[faults.String()] {
 				failed = append(failed, faults)
