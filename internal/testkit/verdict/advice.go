@@ -18,12 +18,16 @@ func (f *Fault) revokes() bool {
 	return slices.Contains([]string{"rebalance", "expire-session", "pause-instance"}, f.Kind)
 }
 
+const committedBeforeExit = "The offsets were committed before the output was acknowledged. " +
+	"The program then exited on an error, and began after these records when it was restarted."
+
 // explainLoss gives a finding of lost output the cause that the requests show. in is the input record, or nil if it is not known.
 func (h *History) explainLoss(f *Finding, in *Record) {
-	var killed, carried bool
+	var killed, carried, exited bool
 	if in != nil {
 		_, killed = h.lostInKill(in)
 		carried = f.Fault != nil && f.Fault.Carried[in.ID]
+		exited = f.Fault != nil && f.Fault.Outcome == ExitedAndResumed
 	}
 	switch weak := h.weakAcks(); {
 	case in != nil && f.Fault == nil:
@@ -34,7 +38,9 @@ func (h *History) explainLoss(f *Finding, in *Record) {
 	case f.Fault == nil:
 		f.Cause = "The output is missing, and the requests do not show when it was lost."
 	case h.Habits.OffsetsInTransaction && !h.Habits.PlainCommit && (carried || f.Fault.Refuses) && !killed:
-		f.Cause, f.Fix = "The program went on after a failed transaction without reading its input again.", "After an abort, seek back to the committed offsets, or exit."
+		h.explainLossInTransaction(f, in)
+	case exited && h.committedAt(in) < f.Fault.CarriedAt: // no handling of the error could have saved the record
+		f.Cause, f.Fix = committedBeforeExit, h.earlyCommitFix()
 	case f.Fault.refusedWrite() && (carried || !killed):
 		f.Cause = "A write failed with " + f.Fault.Error + ", which clients do not retry. The program committed its input, and never wrote the output."
 		f.Fix = h.failedWriteFix()
@@ -52,8 +58,33 @@ func (h *History) explainLoss(f *Finding, in *Record) {
 	case f.Fault.revokes():
 		f.Cause = "The program lost its partitions, and committed past records whose output it never wrote."
 		f.Fix = "Check what happens to buffered records, and to their offsets, when partitions are revoked or lost."
+	case exited:
+		f.Cause, f.Fix = committedBeforeExit, h.earlyCommitFix()
 	default:
 		f.Cause = "The program committed its input, and the output is not in the topic. The requests do not show why."
+	}
+}
+
+// explainLossInTransaction tells a transaction that was committed despite a failed write from one whose input was not read
+// again after its abort.
+func (h *History) explainLossInTransaction(f *Finding, in *Record) {
+	until := f.At
+	if in != nil {
+		until = h.committedAt(in)
+	}
+	between := func(at Time) bool { return f.Fault.At <= at && at <= until }
+	aborted := slices.ContainsFunc(h.Aborts, between) || slices.ContainsFunc(h.Inits, func(i Init) bool { return between(i.At) })
+	failedWrite := f.Fault.Error != "" && len(f.Fault.Carried) > 0
+	if aborted || !failedWrite {
+		f.Cause = "The program went on after a failed transaction without reading its input again."
+		f.Fix = "After an abort, seek back to the committed offsets, or exit."
+		return
+	}
+	f.Cause = "A write failed with " + f.Fault.Error + ", and no abort followed. " +
+		"The program committed the transaction with the input offsets, but without this output."
+	f.Fix = h.library("").abortFix()
+	if h.streams() {
+		f.Fix = h.failedWriteFix()
 	}
 }
 

@@ -37,6 +37,68 @@ func TestIgnoredWriteErrorIsNotBlamedOnALaterFault(t *testing.T) {
 	}
 }
 
+func TestExitAfterAnEarlyCommitIsNoIgnoredError(t *testing.T) {
+	for want, commitFirst := range map[string]bool{"committed before the output|Java: commit after": true, "Act on the result": false} {
+		s := newStory(AtLeastOnce)
+		s.write("in", Plain, "a", "b")
+		s.write("out", Plain, "b")
+		s.refuse("a")
+		f := &s.Faults[len(s.Faults)-1]
+		f.CarriedAt, f.Outcome = s.tick(), ExitedAndResumed
+		s.advance(Partition{Topic: "in"}, 2)
+		if commitFirst {
+			f.CarriedAt = s.tick()
+		}
+		s.want(t, "FAIL lost-records|reject:out|"+want)
+	}
+}
+
+func TestExitAfterALostCommitResponseShowsAnEarlyCommit(t *testing.T) {
+	s := newStory(AtLeastOnce)
+	s.write("in", Plain, "a", "b")
+	s.write("out", Plain, "a")
+	s.fault("lose-commit-response")
+	s.Faults[len(s.Faults)-1].Outcome = ExitedAndResumed
+	s.advance(Partition{Topic: "in"}, 2)
+	s.want(t, "FAIL lost-records|lose-commit-response|then exited on an error|Java: commit after")
+}
+
+func TestEarlierLossDoesNotHideACommitBeforeAKill(t *testing.T) {
+	s := newStory(AtLeastOnce)
+	s.write("in", Plain, "a", "b")
+	s.refuse("a")
+	s.write("out", Plain, "b")
+	s.advance(Partition{Topic: "in"}, 2)
+	s.End += second
+	s.write("in", Plain, "c", "d")
+	s.fault("kill-before-output:out")
+	s.advance(Partition{Topic: "in"}, 4)
+	s.end(Killed)
+	s.Processes = append(s.Processes, Process{Start: s.tick()})
+	f := &s.Faults[len(s.Faults)-1]
+	f.Kind, f.End = "kill-before-output", s.End
+	s.want(t, "FAIL lost-records 1 input|reject:out|Act on the result", "FAIL lost-records 2 input|kill-before-output|Java: commit after")
+}
+
+func TestAdviceAfterAFailedWriteInATransaction(t *testing.T) {
+	for want, between := range map[string]func(*story){
+		"no abort followed|Java: |abort the transaction": func(*story) {},
+		"without reading its input again|After an abort": func(s *story) { s.Aborts = append(s.Aborts, s.tick()) },
+		"went on after a failed transaction":             func(s *story) { s.register("t", 0) },
+	} {
+		s := newStory(ExactlyOnce)
+		s.Habits.OffsetsInTransaction = true
+		s.Aborts = append(s.Aborts, s.tick()) // of an earlier transaction
+		s.write("in", Plain, "a", "b")
+		s.refuse("a")
+		between(s)
+		s.write("out", Committed, "b")
+		s.advance(Partition{Topic: "in"}, 2)
+		s.Aborts = append(s.Aborts, s.tick())
+		s.want(t, "FAIL lost-records|reject:out|"+want)
+	}
+}
+
 func TestAdviceAfterAnEarlyCommitFitsTheRequests(t *testing.T) {
 	for name, test := range map[string]struct {
 		habits       Habits

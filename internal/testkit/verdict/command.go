@@ -23,6 +23,9 @@ func (h *History) command() []Finding {
 	output := strings.ReplaceAll(strings.TrimSpace(h.Checked.Output), "\n", " | ")
 	f := Finding{Check: CheckCommand, Fails: true, Count: 1, At: h.End, Title: "the check command failed: " + h.Checked.Error,
 		Example: output[max(0, len(output)-maxExample):]}
+	if output == h.Checked.Error { // the title has a function's short error
+		f.Example = ""
+	}
 	h.traceIDs(&f, output)
 	return []Finding{f}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"millrace/internal/base/human"
 )
@@ -83,7 +84,7 @@ func (h *History) lost(ids map[string]*copies) (all []Finding, doubts []Skip) {
 	if f := h.unmatched(ids); f != nil {
 		return []Finding{*f}, nil
 	}
-	var skipped, committed, waiting, delayed tally
+	var skipped, committed, inKill, otherwise, waiting, delayed tally
 	forwarded := h.forwarded()
 	h.missing(ids, func(r *Record, c bool) {
 		last := cmp.Or(forwarded[r.ID], r)
@@ -92,41 +93,76 @@ func (h *History) lost(ids map[string]*copies) (all []Finding, doubts []Skip) {
 			skipped.add(r, r)
 		case c && last.Offset < h.Committed[last.Partition]:
 			committed.add(r, last)
+			if h.committedDuringKill(last) {
+				inKill.add(r, last)
+			} else {
+				otherwise.add(r, last)
+			}
 		case slices.Contains(h.Unjudged, last.Topic):
 			delayed.add(r, last)
 		default:
 			waiting.add(r, last)
 		}
 	})
-	add := func(t tally, title string) *Finding {
-		f, last := h.finding(CheckLoss, true, t), t.other
-		f.Title = human.Count(t.count, "input record") + " " + title
-		f.Example = fmt.Sprintf("%s (%s) has no output in %s", h.name(t.example), t.example.place(), h.Expect.To)
-		if last != t.example {
-			f.Example += "; it was forwarded to " + last.place()
-		}
-		if offset, ok := h.Committed[last.Partition]; ok {
-			f.Example += fmt.Sprintf("; the group's committed offset is %d", offset)
-		}
-		h.blame(&f, last)
-		all = append(all, f)
-		return &all[len(all)-1]
-	}
 	if skipped.count > 0 {
-		f := add(skipped, "skipped")
+		f := h.loss(skipped, "skipped")
 		f.Cause, f.Fix = "The consumer had no committed offset, and started at the end of the partition.", h.library("").fix(fromStart)
+		all = append(all, f)
 	}
 	if committed.count > 0 {
-		h.explainLoss(add(committed, "lost: offsets were committed with no output"), committed.other)
+		all = append(all, h.committedLosses(committed, otherwise, inKill)...)
 	}
 	if waiting.count > 0 {
-		h.explainUnprocessed(add(waiting, "never processed"))
+		f := h.loss(waiting, "never processed")
+		h.explainUnprocessed(&f)
+		all = append(all, f)
 	}
 	if delayed.count > 0 {
 		reason := fmt.Sprintf("the run ended with %s waiting in %s", human.Count(delayed.count, "input record"), delayed.other.Topic)
 		doubts = []Skip{{CheckLoss, true, reason, delayAdvice}}
 	}
 	return all, doubts
+}
+
+// loss describes input records without output. The tally's other record is the last copy of its example.
+func (h *History) loss(t tally, title string) Finding {
+	f, last := h.finding(CheckLoss, true, t), t.other
+	f.Title = human.Count(t.count, "input record") + " " + title
+	f.Example = fmt.Sprintf("%s (%s) has no output in %s", h.name(t.example), t.example.place(), h.Expect.To)
+	if last != t.example {
+		f.Example += "; it was forwarded to " + last.place()
+	}
+	if offset, ok := h.Committed[last.Partition]; ok {
+		f.Example += fmt.Sprintf("; the group's committed offset is %d", offset)
+	}
+	h.blame(&f, last)
+	return f
+}
+
+// committedLosses explains the lost records whose offsets were committed, by the earliest. A commit before processing also
+// loses records in other faults, where it looks like an ignored error. So a kill that proves it gets a finding of its own.
+func (h *History) committedLosses(all, otherwise, inKill tally) []Finding {
+	explain := func(t tally) Finding {
+		f := h.loss(t, "lost: offsets were committed with no output")
+		h.explainLoss(&f, t.other)
+		return f
+	}
+	first := explain(all)
+	if inKill.count == 0 || otherwise.count == 0 || first.Fault == nil || first.Fix == h.earlyCommitFix() {
+		return []Finding{first}
+	}
+	if early := explain(inKill); early.Fix == h.earlyCommitFix() {
+		return []Finding{explain(otherwise), early}
+	}
+	return []Finding{first}
+}
+
+// committedDuringKill reports whether the offset of an input record was committed during a fault that ended with a kill, and
+// that refused no write for good.
+func (h *History) committedDuringKill(in *Record) bool {
+	at := h.committedAt(in)
+	f := h.faultBefore(at)
+	return f != nil && at <= f.End && strings.HasPrefix(f.Kind, "kill-") && f.Kind != "kill-broker"
 }
 
 // forwarded returns the last copy of each id in the topics between the program's stages.

@@ -1,5 +1,5 @@
 // Package verdict judges a client program by what the brokers saw while faults were injected. It is the analysis behind
-// `millrace chaos -- COMMAND`.
+// `millrace chaos -- COMMAND` and millracetest.Chaos.
 //
 // [Analyze] is a pure function from a [History] to a [Report]. A history has the contents of the topics, including aborted
 // records, and a summary of the program's requests. It holds keys and values only if they are compared or exported, and

@@ -53,7 +53,7 @@ type Expectation struct {
 	Compare Comparison `json:"compare,omitempty"`
 	// Ignore names the fields that a comparison leaves out.
 	Ignore []string `json:"ignore,omitempty"`
-	// Check is a shell command that judges the result.
+	// Check is the shell command, or the name of the function, that judges the result.
 	Check string `json:"check,omitempty"`
 	// Field names the field of a JSON value that holds a record's id, and Header the header. Without either, the id is the key.
 	Field  string `json:"field,omitempty"`
@@ -123,6 +123,8 @@ type Record struct {
 	// Key and Value are kept only for a comparison or a check command. Null marks a null value in any case.
 	Key, Value []byte
 	Null       bool
+	// Headers are kept only for a check.
+	Headers map[string][]byte
 	// Hash covers key, value and headers.
 	Hash      uint64
 	Timestamp int64
@@ -172,6 +174,8 @@ type Fault struct {
 	Outcome Outcome `json:"outcome,omitempty"`
 	// Carried has the keys, and the words of the keys and values, of the writes that the fault hit.
 	Carried map[string]bool `json:"-"`
+	// CarriedAt is when the first of them arrived.
+	CarriedAt Time `json:"-"`
 }
 
 // Outcome is what the program did after a fault.
@@ -275,6 +279,8 @@ type History struct {
 	PendingOffsets []PendingOffsets
 	// Commits are the times of applied offset commits and of ends of transactions.
 	Commits []Time
+	// Aborts are the times at which the program aborted a transaction.
+	Aborts []Time
 	// Progress are the times at which the program wrote, or, if it never wrote, read or committed something new.
 	Progress []Time
 	// Stuck is true if the harness gave up waiting for progress. Overflow is true if the program wrote too much to be checked.

@@ -59,6 +59,12 @@ func (l *library) fix(r remedy) string {
 	return advice[r] + " (" + l.name + ": " + l.settings[r] + ")."
 }
 
+// abortFix is the advice for a failed write in a transaction, which must not be written again.
+func (l *library) abortFix() string {
+	return "Check the result of each write before the commit (" + l.name + ": " + l.settings[checkWrites] + "). " +
+		"If one has failed, abort the transaction, and go back to the committed offsets."
+}
+
 // library returns the library of a client id, or else that of the first known consumer or client. An unknown library gets
 // Kafka's names.
 func (h *History) library(id string) *library {

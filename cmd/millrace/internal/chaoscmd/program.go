@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -65,13 +64,13 @@ func (p *programFlags) register(c *cobra.Command) {
 	fl.IntVar(&p.repeat, "repeat", 0, "replay: inject each of --faults until it was reached `N` times, and pass without the other faults")
 	fl.BoolVar(&p.quick, "quick", false, "inject only the faults that a guarantee requires")
 	fl.BoolVar(&p.minimize, "minimize", false, "after a failure, run again with fewer faults to find those that cause it")
-	fl.DurationVar(&p.outage, "outage", 15*time.Second, "length of the outage, which should exceed the program's timeouts")
+	fl.DurationVar(&p.outage, "outage", harness.DefaultOutage, "length of the outage, which should exceed the program's timeouts")
 	fl.StringVar(&p.input, "input", "generate", "records for --from: generate, none (the program writes them), or a `FILE` as consume --json prints it")
 	fl.StringSliceVar(&p.topics, "topic", nil, "another `TOPIC` to create; repeatable")
-	fl.Int32Var(&p.partitions, "partitions", 3, "partitions of each created topic")
+	fl.Int32Var(&p.partitions, "partitions", harness.DefaultPartitions, "partitions of each created topic")
 	fl.BoolVar(&p.restart, "restart", false, "also kill the program, and restart it after any exit (default with a guarantee or --check)")
 	fl.IntVar(&p.rounds, "rounds", 1, "how often each class of fault is injected")
-	fl.DurationVar(&p.patience, "patience", 40*time.Second, "how long the program may make no progress, beyond its session and transaction timeouts")
+	fl.DurationVar(&p.patience, "patience", harness.DefaultPatience, "how long the program may make no progress, beyond its session and transaction timeouts")
 	fl.StringArrayVar(&p.overrides, "override", nil, "broker config as `NAME=VALUE`; repeatable")
 	fl.StringVar(&p.junit, "junit", "", "write the report as JUnit XML to this `FILE`")
 	fl.StringVar(&p.html, "html", "", "write the report with a timeline as HTML to this `FILE`")
@@ -103,52 +102,26 @@ func (p *programFlags) checkMode(c *cobra.Command, args []string) (err error) {
 
 // expectation checks and returns what the user has declared.
 func (p *programFlags) expectation() (verdict.Expectation, error) {
-	e := verdict.Expectation{From: p.from, Ordered: p.ordered, Compare: verdict.Comparison(p.compare), Ignore: p.ignore, Check: p.check}
-	for _, topic := range p.to {
-		if e.To == "" {
-			e.To = topic
-		} else if topic != "" && !e.IsOutput(topic) {
-			e.AlsoTo = append(e.AlsoTo, topic)
-		}
-	}
-	if p.atLeastOnce {
-		e.Guarantee = verdict.AtLeastOnce
-	} else if p.exactlyOnce {
-		e.Guarantee = verdict.ExactlyOnce
-	}
-	if name, ok := strings.CutPrefix(p.id, "header:"); ok {
-		e.Header = name
-	} else if name, ok := strings.CutPrefix(p.id, "value:"); ok {
-		e.Field = name
-	}
-	if e.ByID() && (len(e.AlsoTo) > 0 || len(e.Ignore) > 0 || (p.keys > 0 && p.id == "key")) {
-		e.Compare = verdict.CompareRecords
-	}
+	d := harness.Declaration{From: p.from, To: p.to, ID: p.id, Compare: verdict.Comparison(p.compare), Ignore: p.ignore,
+		Check: p.check, Ordered: p.ordered, Keys: p.keys}
 	switch {
 	case p.atLeastOnce && p.exactlyOnce:
-		return e, errors.New("--at-least-once and --exactly-once exclude each other")
-	case e.Guarantee != "" && !e.Pipeline() && e.Check == "":
-		return e, fmt.Errorf("--%s requires --from and --to, or --check", e.Guarantee)
-	case e.From != "" && slices.Contains(p.to, e.From):
-		return e, errors.New("--from and --to must be different topics")
-	case p.ordered && !e.Pipeline():
-		return e, errors.New("--ordered requires --at-least-once or --exactly-once, with --from and --to")
-	case p.id != "key" && e.Header == "" && e.Field == "":
-		return e, fmt.Errorf("--id %q: must be key, header:NAME or value:FIELD", p.id)
-	case e.Compare != "" && e.Compare != verdict.CompareRecords && e.Compare != verdict.CompareLast:
-		return e, fmt.Errorf("--compare %q: must be records or last", p.compare)
-	case (e.Compare != "" || len(e.Ignore) > 0) && (!e.Pipeline() || p.input == "none"):
-		return e, errors.New("a comparison requires --at-least-once or --exactly-once, --from, --to, and an --input other than none")
-	case e.Compare == verdict.CompareLast && (p.ordered || slices.Contains(e.Ignore, "key")):
-		return e, errors.New("--compare last excludes --ordered and --ignore key")
-	case p.keys < 0 || (p.keys > 0 && (e.From == "" || p.input != "generate")):
-		return e, errors.New("--keys must be positive, and requires --from with generated input")
-	case e.Field != "" && e.Field != "id" && e.Field != "n" && e.ByID() && p.input == "generate":
-		return e, fmt.Errorf("--id %q: generated input has only the fields id and n; see --input", p.id)
-	case p.set.Changed("input") && e.From == "":
-		return e, errors.New("--input requires --from")
+		return verdict.Expectation{}, errors.New("--at-least-once and --exactly-once exclude each other")
+	case p.atLeastOnce:
+		d.Guarantee = verdict.AtLeastOnce
+	case p.exactlyOnce:
+		d.Guarantee = verdict.ExactlyOnce
 	}
-	return e, nil
+	if p.input == "none" {
+		d.Source = harness.FromProgram
+	} else if p.input != "generate" {
+		d.Source = harness.FromUser
+	}
+	e, err := d.Expectation()
+	if err == nil && p.set.Changed("input") && e.From == "" { // also if it names the default
+		err = errors.New("--input requires --from")
+	}
+	return e, err
 }
 
 // properties checks and returns the broker configs of --override.
@@ -176,23 +149,14 @@ func (p *programFlags) options(f *chaosFlags, command []string) (o harness.Optio
 	o = harness.Options{Command: command, Seed: f.seed, Nodes: f.nodes, Rounds: p.rounds, Restart: p.restart, Topics: p.topics,
 		Partitions: p.partitions, Patience: p.patience, Feed: p.from != "" && p.input != "none",
 		Faults: p.faults, Repeat: p.repeat, Quick: p.quick, Outage: p.outage, Instances: p.instances, Setup: p.setup, Keys: p.keys}
+	if err := o.CheckLimits(); err != nil {
+		return o, err
+	}
 	switch {
-	case f.nodes != 1 && f.nodes != 3 && f.nodes != 5:
-		return o, fmt.Errorf("--nodes %d: must be 1, 3 or 5", f.nodes)
-	case p.rounds < 1 || p.rounds > 100:
-		return o, fmt.Errorf("--rounds %d: must be 1 to 100", p.rounds)
 	case p.set.Changed("repeat") && (p.repeat < 1 || p.repeat > 1000):
 		return o, fmt.Errorf("--repeat %d: must be 1 to 1000", p.repeat)
 	case p.repeat > 0 && (len(p.faults) == 0 || p.set.Changed("rounds")):
 		return o, errors.New("--repeat requires --faults, and excludes --rounds")
-	case p.partitions < 1 || p.partitions > 100:
-		return o, fmt.Errorf("--partitions %d: must be 1 to 100", p.partitions)
-	case p.patience <= 0:
-		return o, fmt.Errorf("--patience %v: must be positive", p.patience)
-	case p.outage <= 0 || p.outage > 30*time.Minute:
-		return o, fmt.Errorf("--outage %v: must be positive, and at most 30m", p.outage)
-	case p.instances < 1 || p.instances > min(5, int(p.partitions)):
-		return o, fmt.Errorf("--instances %d: must be 1 to 5, and at most --partitions", p.instances)
 	case f.calm && (p.restart || slices.ContainsFunc([]string{"rounds", "faults", "outage", "quick", "minimize"}, p.set.Changed)):
 		return o, errors.New("--calm excludes --restart and --rounds, and --faults, --outage, --quick and --minimize")
 	case f.calm:
@@ -206,11 +170,6 @@ func (p *programFlags) options(f *chaosFlags, command []string) (o harness.Optio
 	}
 	if !p.set.Changed("restart") {
 		o.Restart = o.Expect.Declared() && !f.calm
-	}
-	for _, name := range p.faults {
-		if err := harness.CheckFault(name); err != nil {
-			return o, fmt.Errorf("--faults: %w", err)
-		}
 	}
 	if _, err := exec.LookPath(command[0]); err != nil {
 		return o, fmt.Errorf("cannot run %q: %w", command[0], human.RootCause(err))

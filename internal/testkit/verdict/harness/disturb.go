@@ -1,5 +1,3 @@
-//go:build unix
-
 package harness
 
 import (
@@ -131,7 +129,8 @@ func (r *run) attempt(ctx context.Context, s step) (verdict.Outcome, error) {
 		r.countCommitters()
 		f, err := r.inject(ctx, s)
 		r.injector.Clear()
-		r.faulting, f.End, f.Carried = false, r.seen.now(), r.seen.takeCarried()
+		r.faulting, f.End = false, r.seen.now()
+		f.Carried, f.CarriedAt = r.seen.takeCarried()
 		if err != nil {
 			return "", err
 		}

@@ -1,5 +1,3 @@
-//go:build unix
-
 package harness
 
 import (
@@ -29,6 +27,8 @@ const (
 	stepTime = 3 * time.Second
 	// usualSteps estimates a round before the program's cycle is known.
 	usualSteps = 30
+	// abortedRecords is the size of the transaction that feedAborted writes.
+	abortedRecords = 2
 )
 
 // feeder writes the input topic while faults are injected.
@@ -149,7 +149,7 @@ func (f *feeder) send(count int) {
 		kept := record
 		f.sent = append(f.sent, &kept)
 		id := string(ID(f.r.Expect, &record))
-		if f.r.Input == nil {
+		if f.r.Input == nil && f.r.Generate == nil {
 			id = fmt.Sprint("record-", len(f.sent))
 		}
 		f.r.seen.expectOutput(id)
@@ -164,6 +164,10 @@ func (f *feeder) record(i int) (record kgo.Record) {
 		return *r.Input[i]
 	case r.Input != nil:
 		record = kgo.Record{Key: r.Input[i].Key, Value: r.Input[i].Value, Headers: r.Input[i].Headers}
+	case r.Generate != nil && r.abortedInput:
+		record = *r.Generate(abortedRecords + i + 1)
+	case r.Generate != nil:
+		record = *r.Generate(i + 1)
 	default:
 		record = *generated(r.Expect, "record", i+1)
 		if r.Keys > 0 {
@@ -239,8 +243,15 @@ func (r *run) feedAborted(ctx context.Context) error {
 		return err
 	}
 	defer client.Close()
+	records := make([]*kgo.Record, abortedRecords)
+	for i := range records {
+		records[i] = generated(r.Expect, "aborted", i+1)
+		if r.Generate != nil {
+			records[i] = r.Generate(i + 1)
+		}
+	}
 	if err = client.BeginTransaction(); err == nil {
-		err = client.ProduceSync(ctx, generated(r.Expect, "aborted", 1), generated(r.Expect, "aborted", 2)).FirstErr()
+		err = client.ProduceSync(ctx, records...).FirstErr()
 		err = errors.Join(err, client.EndTransaction(ctx, kgo.TryAbort))
 	}
 	if err != nil {

@@ -1,12 +1,9 @@
-//go:build unix
-
 package harness
 
 import (
 	"context"
 	"fmt"
 	"sync"
-	"syscall"
 	"time"
 
 	"millrace/internal/testkit/faultrule"
@@ -71,11 +68,11 @@ func (r *run) pauseOne(ctx context.Context, f *verdict.Fault, s step) error {
 	if err := r.holdAllInstances(ctx, f); err != nil || f.Missed {
 		return err
 	}
-	p := r.instances[n].process
+	p := r.instances[n].execution
 	if f.Missed = p == nil; f.Missed {
 		return nil
 	}
-	p.signal(syscall.SIGSTOP)
+	p.pause()
 	r.pause(ctx, surgeTime) // its last requests are still on their way
 	pausedAt := r.seen.now()
 	r.injector.Clear()
@@ -88,7 +85,7 @@ func (r *run) pauseOne(ctx context.Context, f *verdict.Fault, s step) error {
 		f.Missed = !r.await(ctx, r.Patience, func() bool { return r.seen.status().rebalances > rebalances })
 		r.pause(ctx, idleTime)
 	}
-	p.signal(syscall.SIGCONT)
+	p.resume()
 	r.awaitMembers(ctx, r.seen.now(), r.Instances)
 	return nil
 }

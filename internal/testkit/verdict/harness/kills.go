@@ -1,11 +1,8 @@
-//go:build unix
-
 package harness
 
 import (
 	"context"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"millrace/internal/system/ctxtime"
@@ -101,7 +98,7 @@ func (r *run) killAtRequest(ctx context.Context, f *verdict.Fault, s step) error
 		}
 		frozen.Store(true)
 		for _, p := range processes {
-			p.signal(syscall.SIGSTOP)
+			p.pause()
 		}
 		return true
 	})

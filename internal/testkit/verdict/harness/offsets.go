@@ -1,5 +1,3 @@
-//go:build unix
-
 package harness
 
 import (
@@ -87,6 +85,8 @@ func (r *recorder) endTxn(e faultrule.Exchange, q *wire.EndTxnRequest) {
 			r.arrive(p, end)
 		}
 		r.repeat(e, request{api: endTxn})
+	} else {
+		add(&r.aborts, r.began(e))
 	}
 	r.endTransaction(e, q.TransactionalId)
 }

@@ -1,5 +1,3 @@
-//go:build unix
-
 package harness
 
 import (
@@ -18,7 +16,7 @@ type ownConns struct {
 	// connection without the broker's help.
 	mu    sync.Mutex
 	addrs map[[2]string]bool // client's and broker's address
-	// all is set while a command of the user runs instead of the program.
+	// all is set while the setup or the check of the user runs instead of the program.
 	all atomic.Bool
 }
 

@@ -1,5 +1,3 @@
-//go:build unix
-
 package harness
 
 import (
@@ -60,13 +58,6 @@ func TestOnlyRequestsWithWorkAreAimedAt(t *testing.T) {
 		if idle, busy := r.hasWork(request{api: api}, pair[0], true), r.hasWork(request{api: api}, pair[1], true); idle || !busy {
 			t.Errorf("%s: got work %t and %t, want false and true", api, idle, busy)
 		}
-	}
-}
-
-func TestBisectFindsTheFaultAfterAWrongSuspect(t *testing.T) {
-	got, err := bisect([]string{"a", "b", "c", "d", "e"}, []string{"a"}, func(faults []string) (bool, error) { return slices.Contains(faults, "d"), nil })
-	if err != nil || !slices.Equal(got, []string{"d"}) {
-		t.Errorf("got %v and %v, want d", got, err)
 	}
 }
 

@@ -20,10 +20,10 @@ const watchdogScript = `trap '' TERM INT HUP; echo; read _; kill -s KILL 0`
 // the group's id cannot be reused while it may be signalled.
 type process struct {
 	cmd, watchdog *exec.Cmd
-	// exited is closed when the program has ended, and drained when all descendants have closed its output too.
-	exited, drained chan struct{}
-	output          *os.File
-	lifeline        io.Closer // the watchdog's standard input
+	// done is closed when the program has ended, and drained when all descendants have closed its output too.
+	done, drained chan struct{}
+	output        *os.File
+	lifeline      io.Closer // the watchdog's standard input
 	// mu orders signals from other goroutines before the end of the group.
 	mu     sync.Mutex
 	killed bool
@@ -54,7 +54,7 @@ func startProcess(args, env []string, output io.Writer) (*process, error) {
 		return nil, err
 	}
 	defer write.Close()
-	p := &process{cmd: exec.Command(args[0], args[1:]...), exited: make(chan struct{}), drained: make(chan struct{}), output: read}
+	p := &process{cmd: exec.Command(args[0], args[1:]...), done: make(chan struct{}), drained: make(chan struct{}), output: read}
 	if err := p.startWatchdog(); err != nil {
 		return nil, errors.Join(err, read.Close())
 	}
@@ -66,7 +66,7 @@ func startProcess(args, env []string, output io.Writer) (*process, error) {
 		return nil, errors.Join(err, read.Close())
 	}
 	go func() {
-		defer close(p.exited)
+		defer close(p.done)
 		_ = p.cmd.Wait() // failure reads the status
 	}()
 	go func() {
@@ -89,20 +89,20 @@ func (p *process) signal(s syscall.Signal) {
 	}
 }
 
-func closed(c chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
-}
+func (p *process) pause()       { p.signal(syscall.SIGSTOP) }
+func (p *process) resume()      { p.signal(syscall.SIGCONT) }
+func (p *process) terminate()   { p.signal(syscall.SIGTERM) }
+func (p *process) crash()       { p.signal(syscall.SIGKILL) }
+func (p *process) exited() bool { return closed(p.done) }
+
+// gone waits for the output too: a shell that wraps the program ends at once, and its children later.
+func (p *process) gone() bool { return p.exited() && closed(p.drained) }
 
 // kill ends the whole group and waits for it.
 func (p *process) kill() {
 	p.signal(syscall.SIGKILL)
 	_ = p.cmd.Process.Kill() // in case it has left the group
-	<-p.exited
+	<-p.done
 	_ = p.watchdog.Wait() // it was killed
 	// A descendant that has left the group may keep the pipe open.
 	select {
@@ -113,9 +113,13 @@ func (p *process) kill() {
 	<-p.drained
 }
 
-// failure describes the exit status of a program that has ended, unless that is 0 or the result of one of the signals. Shells
-// and the JVM report a signal as 128 plus its number.
-func (p *process) failure(signals ...syscall.Signal) string {
+// failure describes the exit status of a program that has ended, unless that is 0 or the result of the harness's signals.
+// Shells and the JVM report a signal as 128 plus its number.
+func (p *process) failure(terminated bool) string {
+	var signals []syscall.Signal
+	if terminated {
+		signals = []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL}
+	}
 	state := p.cmd.ProcessState
 	status, _ := state.Sys().(syscall.WaitStatus)
 	for _, s := range signals {
@@ -127,27 +131,4 @@ func (p *process) failure(signals ...syscall.Signal) string {
 		return ""
 	}
 	return state.String()
-}
-
-// tailSize is how much of the program's output a report keeps.
-const tailSize = 16 << 10
-
-// tail keeps the end of what is written to it.
-type tail struct {
-	mu   sync.Mutex
-	data []byte
-}
-
-func (t *tail) Write(p []byte) (int, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.data = append(t.data, p...)
-	t.data = t.data[max(0, len(t.data)-tailSize):]
-	return len(p), nil
-}
-
-func (t *tail) String() string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return string(t.data)
 }

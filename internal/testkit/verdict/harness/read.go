@@ -1,5 +1,3 @@
-//go:build unix
-
 package harness
 
 import (
@@ -151,6 +149,13 @@ func (r *reader) add(k *kgo.Record) {
 	if r.expect.Check != "" || (r.expect.Compare != "" && r.expect.IsOutput(k.Topic)) {
 		record.Key, record.Value = bytes.Clone(k.Key), bytes.Clone(k.Value)
 		r.kept += len(k.Key) + len(k.Value)
+	}
+	if r.expect.Check != "" && len(k.Headers) > 0 {
+		record.Headers = map[string][]byte{}
+		for _, h := range k.Headers {
+			record.Headers[h.Key] = bytes.Clone(h.Value)
+			r.kept += len(h.Key) + len(h.Value)
+		}
 	}
 	if len(record.ID) > maxID {
 		record.ID = fmt.Sprintf("%s...%016x", record.ID[:maxID], maphash.String(r.seed, record.ID))

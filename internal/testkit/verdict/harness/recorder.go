@@ -1,5 +1,3 @@
-//go:build unix
-
 package harness
 
 import (
@@ -78,6 +76,7 @@ type recorder struct {
 	rebalances             []verdict.Rebalance
 	inits                  []verdict.Init
 	commits, reads, writes []verdict.Time
+	aborts                 []verdict.Time
 }
 
 func newRecorder(expect verdict.Expectation) *recorder {
@@ -272,7 +271,7 @@ func (r *recorder) complete(h *verdict.History) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	h.Rebalances, h.Inits, h.Commits = slices.Clone(r.rebalances), slices.Clone(r.inits), slices.Clone(r.commits)
-	h.Progress = slices.Clone(r.writes)
+	h.Progress, h.Aborts = slices.Clone(r.writes), slices.Clone(r.aborts)
 	if !r.s.writes {
 		h.Progress = slices.Clone(r.reads)
 	}

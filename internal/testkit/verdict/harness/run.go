@@ -1,5 +1,3 @@
-//go:build unix
-
 package harness
 
 import (
@@ -8,7 +6,6 @@ import (
 	"io"
 	"log/slog"
 	"maps"
-	"os"
 	"slices"
 	"sync"
 	"time"
@@ -26,9 +23,11 @@ import (
 type Options struct {
 	// Command is the program and its arguments, in which {brokers}, {registry}, {dir} and {instance} are replaced.
 	Command []string
-	Expect  verdict.Expectation
-	Seed    uint64
-	Nodes   int
+	// Function, if not nil, is the program instead. Its Setup and Check replace the shell commands.
+	Function *Function
+	Expect   verdict.Expectation
+	Seed     uint64
+	Nodes    int
 	// Rounds is how often each class of fault is injected. With 0 none is.
 	Rounds int
 	// Faults, if not empty, limits the plan to these kinds or names.
@@ -39,7 +38,7 @@ type Options struct {
 	Quick bool
 	// Outage is how long the longest faults last.
 	Outage time.Duration
-	// Instances is how many processes of the program run. 0 means one.
+	// Instances is how many instances of the program run. 0 means one.
 	Instances int
 	// Setup is a shell command that runs before the program.
 	Setup string
@@ -50,6 +49,8 @@ type Options struct {
 	// Feed makes the harness write Expect.From: the records of Input, or generated ones if that is nil.
 	Feed  bool
 	Input []*kgo.Record
+	// Generate, if not nil, returns the nth generated record, counted from 1.
+	Generate func(n int) *kgo.Record
 	// Topics are created besides those of Expect, all with Partitions partitions.
 	Topics     []string
 	Partitions int32
@@ -72,7 +73,7 @@ type run struct {
 	own      ownConns
 	feeder   *feeder // nil without Feed
 	supervisor
-	dir string // removed after the run
+	program program
 	// reference counts the runs without faults from 1, and is 0 in the run that is judged.
 	reference int
 	// abortedInput makes the input begin with an aborted transaction.
@@ -119,6 +120,7 @@ func newRun(o Options) *run {
 		history: verdict.History{Expect: o.Expect, Calm: o.Rounds == 0, Nodes: o.Nodes, Instances: o.Instances, Repeat: o.Repeat,
 			Outage: verdict.Time(o.Outage)}}
 	r.injector = faultrule.NewInjector(o.Seed, r.seen.observe)
+	r.program = r.newProgram()
 	return r
 }
 
@@ -151,7 +153,7 @@ func (r *run) close() {
 	if r.cluster != nil {
 		_ = r.cluster.Close() // its data is discarded
 	}
-	_ = os.RemoveAll(r.dir) // it is a temporary directory
+	r.program.close()
 }
 
 func (r *run) startCluster(ctx context.Context) error {

@@ -1,21 +1,17 @@
-//go:build unix
-
 package harness
 
 import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"slices"
-	"syscall"
 	"time"
 
 	"millrace/internal/testkit/verdict"
 )
 
 const (
-	// stopTimeout is the time between SIGTERM and SIGKILL.
+	// stopTimeout is the time between terminate and kill.
 	stopTimeout = 10 * time.Second
 	// maxExits in a row, with neither a fault nor a recovery in between, are a crash loop.
 	maxExits = 8
@@ -25,11 +21,11 @@ const (
 	drainTime = time.Second
 )
 
-// instance is a place for one process of the program.
+// instance is a place for one start of the program.
 type instance struct {
-	*process     // nil while it is down
-	entry    int // in History.Processes
-	// restartAt is set while a restart is due. stopping is set from SIGTERM on.
+	execution     // nil while it is down
+	entry     int // in History.Processes
+	// restartAt is set while a restart is due. stopping is set from terminate on.
 	restartAt time.Time
 	stopping  bool
 }
@@ -45,35 +41,30 @@ type supervisor struct {
 	startError error
 }
 
-func (s *supervisor) running() (all []*process) {
+func (s *supervisor) running() (all []execution) {
 	for _, in := range s.instances {
-		if in.process != nil {
-			all = append(all, in.process)
+		if in.execution != nil {
+			all = append(all, in.execution)
 		}
 	}
 	return all
 }
 
 func (r *run) start(n int) {
-	env, placeholders := r.environment(n + 1)
-	args := slices.Clone(r.Command)
-	for i := range args {
-		args[i] = placeholders.Replace(args[i])
-	}
 	began := r.seen.now()
-	p, err := startProcess(args, env, io.MultiWriter(&r.output, r.Output))
+	p, err := r.program.start(n + 1)
 	if err != nil {
 		r.startError, r.ended = err, true
 		return
 	}
-	r.instances[n] = instance{process: p, entry: len(r.history.Processes)}
+	r.instances[n] = instance{execution: p, entry: len(r.history.Processes)}
 	r.history.Processes = append(r.history.Processes, verdict.Process{Start: began, Instance: n + 1})
 }
 
 // startAll starts the instances that are down.
 func (r *run) startAll() {
 	for n := range r.instances {
-		if r.instances[n].process == nil && !r.ended {
+		if r.instances[n].execution == nil && !r.ended {
 			r.start(n)
 		}
 	}
@@ -86,11 +77,8 @@ func (r *run) end(n int, how verdict.Ending) *verdict.Process {
 	r.instances[n] = instance{}
 	p := &r.history.Processes[in.entry]
 	p.End, p.Ending = r.seen.now(), how
-	switch how {
-	case verdict.Exited:
-		p.Error = in.failure()
-	case verdict.Stopped, verdict.Terminated:
-		p.Error = in.failure(syscall.SIGTERM, syscall.SIGKILL)
+	if how != verdict.Killed {
+		p.Error = in.failure(how != verdict.Exited)
 	}
 	// The rules must stay in force for the requests that it has sent.
 	for began := time.Now(); len(r.running()) == 0 && !r.injector.Idle() && time.Since(began) < drainTime; {
@@ -107,11 +95,11 @@ func (r *run) supervise() {
 	for n, in := range r.instances {
 		switch {
 		case r.ended:
-		case in.process == nil:
+		case in.execution == nil:
 			if !in.restartAt.IsZero() && time.Now().After(in.restartAt) {
 				r.start(n)
 			}
-		case closed(in.exited) && !in.stopping:
+		case in.exited() && !in.stopping:
 			p := r.end(n, verdict.Exited)
 			r.exits++
 			// A program that keeps exiting with status 0, and is not fed, has finished its work.
@@ -129,12 +117,12 @@ func (r *run) supervise() {
 // killAndRestart kills the first count instances, removes the rules, and starts them again.
 func (r *run) killAndRestart(count int) {
 	for _, in := range r.instances[:count] {
-		if in.process != nil {
-			in.signal(syscall.SIGKILL)
+		if in.execution != nil {
+			in.crash()
 		}
 	}
 	for n, in := range r.instances[:count] {
-		if in.process != nil {
+		if in.execution != nil {
 			r.end(n, verdict.Killed)
 		}
 	}
@@ -142,25 +130,24 @@ func (r *run) killAndRestart(count int) {
 	r.startAll()
 }
 
-// terminate sends SIGTERM to all instances, removes the rules after hold, and waits until they have ended.
+// terminate asks all instances to shut down, removes the rules after hold, and waits until they have ended.
 func (r *run) terminate(ctx context.Context, how verdict.Ending, hold time.Duration) {
 	r.supervise()
 	for n := range r.instances {
-		if in := &r.instances[n]; in.process != nil {
-			in.signal(syscall.SIGTERM)
+		if in := &r.instances[n]; in.execution != nil {
+			in.terminate()
 		}
 		r.instances[n].stopping, r.instances[n].restartAt = true, time.Time{}
 	}
-	// A shell that wraps the program ends at once. Its children have ended when the output is closed.
-	lingers := func(p *process) bool { return !closed(p.exited) || !closed(p.drained) }
+	lingers := func(p execution) bool { return !p.gone() }
 	gone := func() bool { return !slices.ContainsFunc(r.running(), lingers) }
 	if !r.await(ctx, hold, gone) {
 		r.injector.Clear()
 		r.await(ctx, stopTimeout, gone)
 	}
 	for n, in := range r.instances {
-		if in.process != nil {
-			lingered := lingers(in.process) && !r.over(ctx)
+		if in.execution != nil {
+			lingered := lingers(in.execution) && !r.over(ctx)
 			r.end(n, how).Lingered = lingered
 		}
 	}

@@ -1,5 +1,3 @@
-//go:build unix
-
 package harness
 
 import (
@@ -24,7 +22,8 @@ type traceLog struct {
 	unanswered map[string]position
 	coders     *batch.Coders
 	// carried has the possible ids in the writes that the current fault has hit.
-	carried map[string]bool
+	carried   map[string]bool
+	carriedAt verdict.Time
 }
 
 // expectOutput is called before an input record is sent.
@@ -78,7 +77,7 @@ func (r *recorder) noteCarried(m wire.Message, topic string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.carried == nil {
-		r.carried = map[string]bool{}
+		r.carried, r.carriedAt = map[string]bool{}, r.now()
 	}
 	for _, t := range q.TopicData {
 		if r.partition(t.Name, t.TopicId, 0).Topic != topic {
@@ -97,12 +96,12 @@ func (r *recorder) noteCarried(m wire.Message, topic string) {
 	}
 }
 
-func (r *recorder) takeCarried() map[string]bool {
+func (r *recorder) takeCarried() (map[string]bool, verdict.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	carried := r.carried
-	r.carried = nil
-	return carried
+	carried, at := r.carried, r.carriedAt
+	r.carried, r.carriedAt = nil, 0
+	return carried, at
 }
 
 // isEarly reports whether a request commits input that has no output yet.
