@@ -18,6 +18,11 @@
 // failure. A consumer group assigns partitions as soon as its first member joins. Committed offsets are
 // stored in a single partition.
 //
+// # Testing a whole program
+//
+// [Chaos] takes a guarantee, topics, and a function that runs one instance of a program. It supplies the input, injects faults,
+// crashes and restarts the instances, and checks the output. Under `millrace sim test` a seed repeats all of that exactly.
+//
 // # Clusters
 //
 // [NewCluster] starts several brokers. The test can kill, pause and isolate them, cut their power, fill their disks, move leaders

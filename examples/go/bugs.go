@@ -8,17 +8,17 @@ import (
 )
 
 // commitBeforeProcessing loses the orders that it holds when it crashes.
-func commitBeforeProcessing(ctx context.Context) error {
-	return consume(ctx, nil, func(client *kgo.Client, orders []*kgo.Record) error {
+func (s service) commitBeforeProcessing(ctx context.Context) error {
+	return s.consume(ctx, nil, func(client *kgo.Client, orders []*kgo.Record) error {
 		commit(ctx, client, orders) // BUG: this belongs after the write
 		return bill(ctx, client, orders)
 	})
 }
 
 // noIdempotence writes an invoice twice when the response to its write is lost.
-func noIdempotence(ctx context.Context) error {
+func (s service) noIdempotence(ctx context.Context) error {
 	options := []kgo.Opt{kgo.DisableIdempotentWrite()} // BUG: the broker cannot recognize a retry
-	return consume(ctx, options, func(client *kgo.Client, orders []*kgo.Record) error {
+	return s.consume(ctx, options, func(client *kgo.Client, orders []*kgo.Record) error {
 		if err := bill(ctx, client, orders); err != nil {
 			return err
 		}
@@ -28,13 +28,13 @@ func noIdempotence(ctx context.Context) error {
 }
 
 // abortedSideEffects notifies customers of invoices that an abort takes back, and then notifies them again.
-func abortedSideEffects(ctx context.Context) error {
-	notifier, err := kgo.NewClient(connection()...) // BUG: its writes are outside the transaction
+func (s service) abortedSideEffects(ctx context.Context) error {
+	notifier, err := kgo.NewClient(s.connection()...) // BUG: its writes are outside the transaction
 	if err != nil {
 		return err
 	}
 	defer notifier.Close()
-	return transact(ctx, func(orders []*kgo.Record) (invoices []*kgo.Record, err error) {
+	return s.transact(ctx, func(orders []*kgo.Record) (invoices []*kgo.Record, err error) {
 		var notifications []*kgo.Record
 		for _, order := range orders {
 			invoices, notifications = append(invoices, invoice(order)), append(notifications, notification(order))
@@ -44,8 +44,8 @@ func abortedSideEffects(ctx context.Context) error {
 }
 
 // consume processes the orders without transactions.
-func consume(ctx context.Context, options []kgo.Opt, process func(*kgo.Client, []*kgo.Record) error) error {
-	client, err := kgo.NewClient(consumer(append(options, kgo.DisableAutoCommit())...)...)
+func (s service) consume(ctx context.Context, options []kgo.Opt, process func(*kgo.Client, []*kgo.Record) error) error {
+	client, err := kgo.NewClient(s.consumer(append(options, kgo.DisableAutoCommit())...)...)
 	if err != nil {
 		return err
 	}

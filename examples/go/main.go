@@ -18,41 +18,56 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+// service bills the orders of a cluster.
+type service struct{ brokers []string }
+
+// variants are the values of --bug.
+var variants = map[string]func(service, context.Context) error{
+	"none":                     service.exactlyOnce,
+	"commit-before-processing": service.commitBeforeProcessing,
+	"no-idempotence":           service.noIdempotence,
+	"aborted-side-effects":     service.abortedSideEffects,
+}
+
 func main() {
 	bug := flag.String("bug", "none", "none, commit-before-processing, no-idempotence or aborted-side-effects")
 	flag.Parse()
-	serve := map[string]func(context.Context) error{
-		"none":                     exactlyOnce,
-		"commit-before-processing": commitBeforeProcessing,
-		"no-idempotence":           noIdempotence,
-		"aborted-side-effects":     abortedSideEffects,
-	}[*bug]
-	if serve == nil {
-		log.Fatalf("unknown bug %q", *bug)
-	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
+	brokers := strings.Split(cmp.Or(os.Getenv("MILLRACE_BROKERS"), "127.0.0.1:9092"), ",")
+	if err := (service{brokers}).run(ctx, *bug); err != nil {
+		log.Fatal(err)
+	}
+}
+
+// run serves until the context ends.
+func (s service) run(ctx context.Context, bug string) error {
+	serve := variants[bug]
+	if serve == nil {
+		return fmt.Errorf("unknown bug %q", bug)
+	}
 	// The client may give up on a transaction while no broker is reachable. A new client resumes at the committed offsets.
-	for err := serve(ctx); err != nil && ctx.Err() == nil; err = serve(ctx) {
+	for err := serve(s, ctx); err != nil && ctx.Err() == nil; err = serve(s, ctx) {
 		if network := new(*net.OpError); !errors.As(err, network) {
-			log.Fatal(err)
+			return err
 		}
 		log.Printf("reconnecting: %v", err)
 		time.Sleep(250 * time.Millisecond)
 	}
+	return nil
 }
 
 // connection returns the options of every client, and more.
-func connection(more ...kgo.Opt) []kgo.Opt {
+func (s service) connection(more ...kgo.Opt) []kgo.Opt {
 	return append(more,
-		kgo.SeedBrokers(strings.Split(cmp.Or(os.Getenv("MILLRACE_BROKERS"), "127.0.0.1:9092"), ",")...),
+		kgo.SeedBrokers(s.brokers...),
 		kgo.MetadataMinAge(250*time.Millisecond), // find a new leader quickly
 	)
 }
 
 // consumer returns the options of a client that consumes the orders, and more.
-func consumer(more ...kgo.Opt) []kgo.Opt {
-	return connection(append(more,
+func (s service) consumer(more ...kgo.Opt) []kgo.Opt {
+	return s.connection(append(more,
 		kgo.ConsumeTopics("orders"),
 		kgo.ConsumerGroup("billing"),
 		kgo.InstanceID(instance), // a restart does not wait for the session timeout
@@ -73,8 +88,8 @@ func notification(order *kgo.Record) *kgo.Record {
 }
 
 // exactlyOnce writes all effects of an order in the transaction that commits its offset.
-func exactlyOnce(ctx context.Context) error {
-	return transact(ctx, func(orders []*kgo.Record) (output []*kgo.Record, err error) {
+func (s service) exactlyOnce(ctx context.Context) error {
+	return s.transact(ctx, func(orders []*kgo.Record) (output []*kgo.Record, err error) {
 		for _, order := range orders {
 			output = append(output, invoice(order), notification(order))
 		}
@@ -83,8 +98,8 @@ func exactlyOnce(ctx context.Context) error {
 }
 
 // transact commits the output of process together with the offsets of its input.
-func transact(ctx context.Context, process func(orders []*kgo.Record) ([]*kgo.Record, error)) error {
-	session, err := kgo.NewGroupTransactSession(consumer(kgo.TransactionalID(instance))...)
+func (s service) transact(ctx context.Context, process func(orders []*kgo.Record) ([]*kgo.Record, error)) error {
+	session, err := kgo.NewGroupTransactSession(s.consumer(kgo.TransactionalID(instance))...)
 	if err != nil {
 		return err
 	}

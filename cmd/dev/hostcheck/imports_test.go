@@ -138,8 +138,9 @@ var importRules = map[string][]string{
 	"chaos...": {"linearizability", "internal/system/ctxtime"},
 
 	// The root package is named by the module.
-	"millrace":     {"internal/system/osfile", "internal/server/web", "internal/server/wiring", "net/wire", "node", "node/host", "node/host/machine"},
-	"millracetest": {"millrace", "node", "node/host", "internal/testkit/faultrule", "internal/testkit/testcluster..."},
+	"millrace": {"internal/system/osfile", "internal/server/web", "internal/server/wiring", "net/wire", "node", "node/host", "node/host/machine"},
+	"millracetest": {"millrace", "node", "node/host", "internal/testkit/faultrule", "internal/testkit/testcluster...",
+		"internal/testkit/relay", "internal/testkit/verdict...", "internal/base/human"},
 
 	// Fault testing for users runs whole brokers, so it lies above the root package.
 	"millracetest/schedule": {"millracetest"},
