@@ -29,29 +29,7 @@ func (s *Service) deleteACLs(c *core.Request, q *wire.DeleteAclsRequest) wire.Me
 	if failed.Error != wire.ErrNone {
 		return refuse(failed.Error, core.NullString(failed.Message))
 	}
-	var command catalog.SetACLs
-	removed := map[catalog.ID]bool{}
-	for i := range q.Filters {
-		f, r := &q.Filters[i], &a.FilterResults[i]
-		filter, why := aclFilter(f.ResourceTypeFilter, f.PatternTypeFilter, f.Operation, f.PermissionType)
-		if why != "" {
-			r.ErrorCode, r.ErrorMessage = wire.ErrInvalidRequest, &why
-			continue
-		}
-		filter.Name, filter.Principal, filter.Host = f.ResourceNameFilter, f.PrincipalFilter, f.HostFilter
-		for id, e := range image.ACLs.All {
-			if !filter.Matches(&e.Entry) {
-				continue
-			}
-			if !removed[id] {
-				removed[id], command.Remove = true, append(command.Remove, id)
-			}
-			r.MatchingAcls = append(r.MatchingAcls, wire.DeleteAclsResponseMatchingAcl{
-				ResourceType: int8(e.Resource), ResourceName: e.Name, PatternType: int8(e.Pattern),
-				Principal: e.Principal, Host: e.Host, Operation: int8(e.Operation), PermissionType: permission(e.Allow),
-			})
-		}
-	}
+	command := catalog.SetACLs{Remove: matchACLs(image, q.Filters, a.FilterResults)}
 	if len(command.Remove) == 0 {
 		return a
 	}
@@ -59,4 +37,35 @@ func (s *Service) deleteACLs(c *core.Request, q *wire.DeleteAclsRequest) wire.Me
 		return refuse(result.Error, core.NullString(result.Message))
 	}
 	return a
+}
+
+// matchACLs fills in the result of each filter, and returns the ACLs that any of them matches. It reads the ACLs once,
+// because a tool may send a filter for each.
+func matchACLs(
+	image *catalog.Image, filters []wire.DeleteAclsRequestFilter, results []wire.DeleteAclsResponseFilterResult,
+) (matched []catalog.ID) {
+	var index filterIndex
+	for i := range filters {
+		f := &filters[i]
+		filter, why := aclFilter(f.ResourceTypeFilter, f.PatternTypeFilter, f.Operation, f.PermissionType)
+		if why != "" {
+			results[i].ErrorCode, results[i].ErrorMessage = wire.ErrInvalidRequest, &why
+			continue
+		}
+		filter.Name, filter.Principal, filter.Host = f.ResourceNameFilter, f.PrincipalFilter, f.HostFilter
+		index.add(filter, i)
+	}
+	var positions []int
+	for id, e := range image.ACLs.All {
+		if positions = index.matching(positions[:0], &e.Entry); len(positions) > 0 {
+			matched = append(matched, id)
+		}
+		for _, i := range positions {
+			results[i].MatchingAcls = append(results[i].MatchingAcls, wire.DeleteAclsResponseMatchingAcl{
+				ResourceType: int8(e.Resource), ResourceName: e.Name, PatternType: int8(e.Pattern),
+				Principal: e.Principal, Host: e.Host, Operation: int8(e.Operation), PermissionType: permission(e.Allow),
+			})
+		}
+	}
+	return matched
 }
