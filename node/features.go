@@ -53,7 +53,7 @@ func (f *features) create(b *core.Broker) []core.Feature {
 	f.records = records.New(b, f.transactions, f.registry, routeLimit)
 	f.reassignment = reassignment.New(b)
 	f.telemetry = telemetry.New(b)
-	f.security = security.New(b)
+	f.security = security.New(b, f.registry.HasSubject)
 	f.shares = shares.New(b, f.groups)
 	f.groups.SetLeaders(f.shares)
 	f.deadLetters = deadletters.New(b, f.records)

@@ -55,6 +55,7 @@ func TestAdminCalls(t *testing.T) {
 	}
 	slices.Sort(got)
 	want := []string{
+		"access.info CLUSTER:DESCRIBE",
 		"activity.report CLUSTER:DESCRIBE, TOPIC:DESCRIBE, GROUP:DESCRIBE",
 		"backup.cancel CLUSTER:ALTER",
 		"backup.create CLUSTER:ALTER",

@@ -79,6 +79,17 @@ func (g Gateway) SignOnFailed(remote, reason string) {
 	partsOf(g.b).features.security.SignOnFailed(remote, reason)
 }
 
+// ChangeOwnPassword replaces a user's stored password, given the current one. api names the route in the audit log.
+func (g Gateway) ChangeOwnPassword(who *access.Who, remote, api, name, current, next string) error {
+	return partsOf(g.b).features.security.ChangeOwnPassword(who, remote, api, name, current, next)
+}
+
+// The errors of ChangeOwnPassword that are the client's.
+var (
+	ErrWrongPassword    = security.ErrAuthentication
+	ErrNoStoredPassword = security.ErrNoStoredPassword
+)
+
 // Allowed evaluates the ACLs without auditing.
 func (g Gateway) Allowed(who *access.Who, to access.Operation, on access.Resource, name string) bool {
 	return partsOf(g.b).core.Allows(who, core.On(on, to, name))

@@ -227,19 +227,20 @@ func TestConfigAlterAsksIfItCanRemoveRecords(t *testing.T) {
 	b := startBroker(t)
 	b.must(t, "topic create t -c retention.ms=1000000 -c cleanup.policy=compact -c table.retention.ms=5000",
 		"config alter group g --set millrace.share.retention.hold.bytes=100")
-	b.must(t, "topic create clicks"+withTable)
+	b.must(t, "topic create clicks"+withTable, "topic create long -c retention.ms=30d")
 	for change, want := range map[string]string{
 		"topic clicks --set table.enable=false":                "table.enable from true to false",
 		"topic t --set retention.ms=1s":                        "retention.ms from 1000000 to 1000 for topic t",
 		"topic t --set retention.bytes=1KB":                    "retention.bytes from -1 to 1000",
-		"topic t --delete retention.ms":                        "retention.ms from 1000000 to an unknown value",
+		"topic long --delete retention.ms":                     "retention.ms from 2592000000 to 604800000",
 		"topic t --append cleanup.policy=delete":               "cleanup.policy from compact to compact,delete",
 		"topic t --set table.snapshot.retention.ms=0":          "table.snapshot.retention.ms from 86400000 to 0",
 		"group g --delete millrace.share.retention.hold.bytes": "from 100 to 0 for group g",
-		"brokers --set log.retention.ms=1h":                    "log.retention.ms from an unknown value to 3600000",
+		"brokers --set log.retention.ms=1h":                    "log.retention.ms from 604800000 to 3600000",
 		"broker 1 --set log.retention.ms=1h":                   "to 3600000 for broker 1",
 
 		"topic t --set retention.ms=1s --dry-run":      "",
+		"topic t --delete retention.ms":                "",
 		"topic t --set table.enable=false":             "",
 		"topic t --set max.message.bytes=1000":         "",
 		"topic t --set delete.retention.ms=30d":        "",

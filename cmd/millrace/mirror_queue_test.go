@@ -195,7 +195,7 @@ func TestMirrorCopiesAndNamesADenialOfAllWrites(t *testing.T) {
 	from.must(t, "acl deny * write orders", "acl deny * write elsewhere", "acl allow mirror alter cluster")
 	to := startWithUsers(t)
 	to.must(t, "mirror create m --topics orders"+flags, "mirror status --wait")
-	const removal = `millrace acl remove '\*' write topic:orders`
+	const removal = `millrace acl remove '\*' write topic:orders --deny --host '\*'`
 	to.ask("mirror status").wantOutput(t, removal)
 	to.ask("mirror failover m --planned").wantOutput(t, removal)
 	if got := to.ask("acl list").out; strings.Contains(got, "elsewhere") {
@@ -203,7 +203,7 @@ func TestMirrorCopiesAndNamesADenialOfAllWrites(t *testing.T) {
 	}
 	produce := "produce orders a --client-config " + scramLogin(t, "shop")
 	to.secure.ask(produce).wantError(t, cli.ExitRefused)
-	to.must(t, "acl remove * write topic:orders --yes")
+	to.must(t, "acl remove * write topic:orders --deny --host * --yes")
 	to.secure.must(t, produce)
 }
 

@@ -28,7 +28,7 @@ func TestOnlyAdministratorIsWarned(t *testing.T) {
 	}
 	admin("user", "add", "admin", "--password-file", "-")
 	admin("user", "add", "shop")
-	admin("user", "delete", "admin").wantError(t, cli.ExitRefused, "only administrator", "--force")
+	admin("user", "delete", "admin").wantError(t, cli.ExitRefused, "only administrator", "--allow-lockout")
 	admin("user", "delete", "admin", "--force").want(t, cli.ExitOK, "deleted user admin\n")
 	admin("user", "add", "admin", "--password-file", "-")
 	admin("acl", "allow", "shop", "all", "cluster")

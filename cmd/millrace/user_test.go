@@ -37,7 +37,9 @@ func TestRights(t *testing.T) {
 	millrace("", "acl", "allow", name, "consume", "orders", "--group", "app", at).
 		want(t, 0, "added: "+name+" may READ topic orders\nadded: "+name+" may DESCRIBE topic orders\nadded: "+name+" may READ group app\n")
 	if r := millrace("", "acl", "explain", name, "consume", "orders", "--group", "apple", at); r.code != cli.ExitOK ||
-		!strings.Contains(r.out, name+" may READ topic orders\n") || !strings.Contains(r.out, name+" may not READ group apple, unless the user is in super.users, which the brokers do not disclose\n  no ACL allows it; closest ACL, with a different name") {
+		!strings.Contains(r.out, name+" may READ topic orders\n") ||
+		!strings.Contains(r.out, name+" may not READ group apple\n  no ACL allows it; closest ACL, "+
+			"with a different name") {
 		t.Fatalf("%+v", r)
 	}
 	if r := millrace("", "acl", "list", name, "--on", "group:app", "--json", at); !strings.Contains(r.out, `"operation":"READ","resource":"GROUP","pattern":"LITERAL","name":"app"`) || strings.Contains(r.out, "TOPIC") {

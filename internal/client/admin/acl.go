@@ -74,6 +74,11 @@ func ACLFilter(user []string, resource string) (*kmsg.DescribeACLsRequest, error
 	return q, nil
 }
 
+// AllACLs returns all ACLs, sorted by principal.
+func (k Client) AllACLs(ctx context.Context) ([]access.Entry, error) {
+	return k.ListACLs(ctx, allACLs())
+}
+
 // ListACLs returns the ACLs that match a filter, sorted by principal.
 func (k Client) ListACLs(ctx context.Context, filter *kmsg.DescribeACLsRequest) ([]access.Entry, error) {
 	a, err := filter.RequestWith(ctx, k)
@@ -97,30 +102,44 @@ func (k Client) ListACLs(ctx context.Context, filter *kmsg.DescribeACLsRequest) 
 	return all, nil
 }
 
-// DeleteFilters returns the filters for the arguments USER OPERATION RESOURCE, or with all for USER alone.
-func (o *ACLRequest) DeleteFilters(args []string, all bool) ([]kmsg.DeleteACLsRequestFilter, error) {
-	filter := func() kmsg.DeleteACLsRequestFilter {
-		f, principal := kmsg.NewDeleteACLsRequestFilter(), principalOf(args[0])
-		f.ResourceType, f.ResourcePatternType, f.Principal = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny, &principal
-		f.Operation, f.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
-		return f
+// RemovalFilters returns the filters for the arguments USER OPERATION RESOURCE, or with all for USER alone. They match
+// either grants or DENYs, never both, so that revoking access cannot lift a DENY. An empty Host matches all hosts.
+func (o *ACLRequest) RemovalFilters(args []string, all, deny bool) ([]access.Filter, error) {
+	filter := access.Filter{
+		Resource: access.AnyResource, Pattern: access.AnyPattern, Operation: access.AnyOperation,
+		Principal: new(principalOf(args[0])), Allow: new(!deny),
+	}
+	if o.Host != "" {
+		filter.Host = &o.Host
 	}
 	switch {
-	case all && len(args) == 1:
-		return []kmsg.DeleteACLsRequestFilter{filter()}, nil
+	case all && len(args) == 1 && o.Group+o.TransactionalID == "" && !o.Create:
+		return []access.Filter{filter}, nil
 	case all || len(args) != 3:
 		return nil, errors.New("specify either an operation and a resource, or --all")
 	}
-	o.Host = access.Anywhere
-	entries, err := o.Entries(args[0], args[1], args[2], true)
-	var filters []kmsg.DeleteACLsRequestFilter
-	for i := range entries {
-		e, f := &entries[i], filter()
-		f.ResourceType, f.ResourceName, f.ResourcePatternType = kmsg.ACLResourceType(e.Resource), &e.Name, kmsg.ACLResourcePatternType(e.Pattern)
-		f.Operation = kmsg.ACLOperation(e.Operation)
-		filters = append(filters, f)
+	anywhere := *o
+	anywhere.Host = access.Anywhere
+	entries, err := anywhere.Entries(args[0], args[1], args[2], !deny)
+	var filters []access.Filter
+	for _, e := range entries {
+		filter.Resource, filter.Pattern, filter.Name, filter.Operation = e.Resource, e.Pattern, &e.Name, e.Operation
+		filters = append(filters, filter)
 	}
 	return filters, err
+}
+
+// DeleteFilters converts the result of RemovalFilters for DeleteACLs.
+func DeleteFilters(filters []access.Filter) (all []kmsg.DeleteACLsRequestFilter) {
+	for _, from := range filters {
+		f := kmsg.NewDeleteACLsRequestFilter()
+		f.ResourceType = kmsg.ACLResourceType(from.Resource)
+		f.ResourcePatternType = kmsg.ACLResourcePatternType(from.Pattern)
+		f.ResourceName, f.Principal, f.Host = from.Name, from.Principal, from.Host
+		f.Operation, f.PermissionType = kmsg.ACLOperation(from.Operation), permissionType(*from.Allow)
+		all = append(all, f)
+	}
+	return all
 }
 
 // ExactACLFilter returns the filter that matches one ACL and no other.

@@ -85,9 +85,8 @@ type ACLImport struct {
 	Unchanged      int
 }
 
-// ImportACLs adds the entries that the cluster lacks, in one change. With replace, a second change then removes all others. With
-// dry it only compares.
-func (k Client) ImportACLs(ctx context.Context, entries []access.Entry, replace, dry bool) (*ACLImport, error) {
+// PlanACLImport finds the entries that the cluster lacks, and with replace all others that it has.
+func (k Client) PlanACLImport(ctx context.Context, entries []access.Entry, replace bool) (*ACLImport, error) {
 	have, err := k.ListACLs(ctx, allACLs())
 	if err != nil {
 		return nil, err
@@ -106,34 +105,30 @@ func (k Client) ImportACLs(ctx context.Context, entries []access.Entry, replace,
 		}
 		wanted[e] = true
 	}
-	if err := CheckTopicNames(done.Added); err != nil {
-		return nil, err
-	}
 	if replace {
 		done.Removed = slices.DeleteFunc(have, func(e access.Entry) bool { return wanted[e] })
-	}
-	if !dry && len(done.Added) > 0 {
-		if err := k.CreateACLs(ctx, done.Added); err != nil {
-			return nil, err
-		}
-	}
-	if !dry && len(done.Removed) > 0 {
-		if _, err := k.DeleteACLs(ctx, exactFilters(done.Removed)); err != nil {
-			return nil, &Error{Kind: Rejected, Message: fmt.Sprintf("the file's ACLs exist now, but removing the others failed: %v", err),
-				Hint: "repeat the import, as a principal that may ALTER the cluster"}
-		}
 	}
 	return done, nil
 }
 
-// exactFilters returns filters that match the entries and nothing else.
-func exactFilters(entries []access.Entry) []kmsg.DeleteACLsRequestFilter {
-	filters := make([]kmsg.DeleteACLsRequestFilter, len(entries))
-	for i := range entries {
-		e, f := &entries[i], kmsg.NewDeleteACLsRequestFilter()
-		f.ResourceType, f.ResourceName, f.ResourcePatternType = kmsg.ACLResourceType(e.Resource), &e.Name, kmsg.ACLResourcePatternType(e.Pattern)
-		f.Principal, f.Host, f.Operation, f.PermissionType = &e.Principal, &e.Host, kmsg.ACLOperation(e.Operation), permissionType(e.Allow)
-		filters[i] = f
+// ImportACLs makes the additions of a plan in one change, and its removals in a second.
+func (k Client) ImportACLs(ctx context.Context, plan *ACLImport) error {
+	if len(plan.Added) > 0 {
+		if err := k.CreateACLs(ctx, plan.Added); err != nil {
+			return err
+		}
 	}
-	return filters
+	if len(plan.Removed) == 0 {
+		return nil
+	}
+	filters := make([]kmsg.DeleteACLsRequestFilter, len(plan.Removed))
+	for i := range plan.Removed {
+		filters[i] = ExactACLFilter(&plan.Removed[i])
+	}
+	if _, err := k.DeleteACLs(ctx, filters); err != nil {
+		return &Error{Kind: Rejected,
+			Message: fmt.Sprintf("the file's ACLs exist now, but removing the others failed: %v", err),
+			Hint:    "repeat the import, as a principal that may ALTER the cluster"}
+	}
+	return nil
 }

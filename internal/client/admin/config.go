@@ -142,15 +142,12 @@ type ConfigChange struct {
 	Operation string  `json:"operation"`
 	Value     *string `json:"value,omitempty"`
 	Op        kmsg.IncrementalAlterConfigOp
-	// AllowUnknown admits a broker config that CheckBrokerConfigName refuses.
+	// AllowUnknown admits a broker config that package changecheck refuses as unknown.
 	AllowUnknown bool `json:"-"`
 }
 
 // AlterConfigs applies changes to a resource atomically. With dry it only validates them.
 func (k Client) AlterConfigs(ctx context.Context, r ConfigResource, changes []ConfigChange, dry bool) error {
-	if err := k.checkConfigNames(ctx, r, changes); err != nil {
-		return err
-	}
 	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	q.ValidateOnly = dry
 	resource := kmsg.NewIncrementalAlterConfigsRequestResource()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -60,21 +61,30 @@ func (k Client) DescribeConfigs(ctx context.Context, r ConfigResource, names []s
 	return describeConfigs(ctx, k.Kafka, r, names)
 }
 
-// DescribeConfigsOnEachBroker returns a resource's configs as each broker sees them: a topic inherits that broker's own. The
-// list of a broker that does not respond is nil.
-func (k Client) DescribeConfigsOnEachBroker(ctx context.Context, r ConfigResource) ([][]Config, error) {
-	ids, err := k.brokerIDs(ctx)
-	if err != nil {
-		return nil, err
+// ReadableConfigs returns the configs of resources with their synonyms, by the resources' indexes. It leaves out a
+// resource that the client may not describe, or whose broker does not respond in time.
+func (k Client) ReadableConfigs(
+	ctx context.Context, resources []ConfigResource,
+) map[int][]kmsg.DescribeConfigsResponseResourceConfig {
+	var indexes []int32
+	for i := range resources {
+		indexes = append(indexes, int32(i))
 	}
-	replies := askEach(ctx, ids, func(ctx context.Context, id int32) ([]Config, error) {
-		return describeConfigs(ctx, k.Kafka.Broker(int(id)), r, nil)
+	replies := askEach(ctx, indexes, func(ctx context.Context, i int32) (*kmsg.DescribeConfigsResponse, error) {
+		q := kmsg.NewPtrDescribeConfigsRequest()
+		q.IncludeSynonyms = true
+		q.Resources = []kmsg.DescribeConfigsRequestResource{
+			{ResourceType: resources[i].resourceType, ResourceName: resources[i].Name},
+		}
+		return q.RequestWith(ctx, k.Kafka)
 	})
-	var all [][]Config
-	for _, id := range ids {
-		all = append(all, replies[id].value)
+	readable := map[int][]kmsg.DescribeConfigsResponseResourceConfig{}
+	for i, r := range replies {
+		if r.err == nil && len(r.value.Resources) == 1 && r.value.Resources[0].ErrorCode == 0 {
+			readable[int(i)] = r.value.Resources[0].Configs
+		}
 	}
-	return all, nil
+	return readable
 }
 
 func describeConfigs(ctx context.Context, to kmsg.Requestor, r ConfigResource, names []string) ([]Config, error) {
@@ -137,4 +147,30 @@ func DescribeSource(d *Config) string {
 		text += ", as " + d.Synonyms[0].Name
 	}
 	return text
+}
+
+// anyBrokerConfigs returns those of some configs that the first broker to respond discloses.
+func (k Client) anyBrokerConfigs(ctx context.Context, names ...string) map[string]string {
+	brokers, err := k.Admin.ListBrokers(ctx)
+	if err != nil {
+		return nil
+	}
+	for _, b := range brokers {
+		q := kmsg.NewPtrDescribeConfigsRequest()
+		resource := kmsg.NewDescribeConfigsRequestResource()
+		resource.ResourceType, resource.ResourceName, resource.ConfigNames = kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(b.NodeID)), names
+		q.Resources = append(q.Resources, resource)
+		a, err := q.RequestWith(ctx, k.Kafka)
+		if err != nil || len(a.Resources) != 1 || a.Resources[0].ErrorCode != 0 {
+			continue
+		}
+		values := map[string]string{}
+		for _, c := range a.Resources[0].Configs {
+			if c.Value != nil {
+				values[c.Name] = *c.Value
+			}
+		}
+		return values
+	}
+	return nil
 }

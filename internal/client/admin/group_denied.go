@@ -34,6 +34,8 @@ func (g *Group) Omissions() string {
 	switch {
 	case g.MembersHidden:
 		return "the group uses a topic that you may not describe, so that topic and the members are left out"
+	case g.TopicsHidden:
+		return "the group uses topics that you may not describe, which are left out"
 	case len(g.DeniedTopics) > 0:
 		return "offsets are left out for topics that you may not describe: " + strings.Join(g.DeniedTopics, ", ")
 	}

@@ -36,6 +36,8 @@ type Group struct {
 	Uncommitted map[string][]int32 `json:"uncommitted,omitempty"`
 	// DeniedTopics are assigned to members, but left out of Partitions, since the user may not describe them.
 	DeniedTopics []string `json:"deniedTopics,omitempty"`
+	// TopicsHidden takes the place of DeniedTopics in a front end that withholds their names.
+	TopicsHidden bool `json:"topicsHidden,omitempty"`
 	// MembersHidden is set if Members is empty because the group uses such a topic. Only DescribeVisibleGroup sets it.
 	MembersHidden bool `json:"membersHidden,omitempty"`
 }

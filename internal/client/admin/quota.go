@@ -51,6 +51,9 @@ func (k QuotaKind) Parse(text string) (float64, error) {
 	if k.Unit == "%" && strings.HasSuffix(text, "/s") {
 		return 0, fmt.Errorf("%.100q is a rate, but this limit is the %s", text, k.Help)
 	}
+	if k.Unit == "%" {
+		text = strings.TrimSuffix(text, k.Unit)
+	}
 	return human.ParseRate(text, k.inBytes())
 }
 
@@ -71,6 +74,11 @@ func newQuota(entity kadm.ClientQuotaEntity, values kadm.ClientQuotaValues) Quot
 		q.Quotas[v.Key] = v.Value
 	}
 	return q
+}
+
+// QuotaEntityName returns an entity's display name.
+func QuotaEntityName(entity []QuotaEntity) string {
+	return entityName((&Quota{Entity: entity}).entity())
 }
 
 // entityName returns an entity's display name.

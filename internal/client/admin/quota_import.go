@@ -102,8 +102,8 @@ type QuotaImport struct {
 	Unchanged int     `json:"unchanged"`
 }
 
-// ImportQuotas sets quotas, and with replace removes all others, in one change. With dry it only compares and validates.
-func (k Client) ImportQuotas(ctx context.Context, quotas []Quota, replace, dry bool) (*QuotaImport, error) {
+// PlanQuotaImport finds the quotas to set, and with replace all others to remove.
+func (k Client) PlanQuotaImport(ctx context.Context, quotas []Quota, replace bool) (*QuotaImport, error) {
 	have, err := k.ListQuotas(ctx)
 	if err != nil {
 		return nil, err
@@ -113,6 +113,11 @@ func (k Client) ImportQuotas(ctx context.Context, quotas []Quota, replace, dry b
 	if replace {
 		done.Removed, _ = quotasMissingFrom(quotas, have, false)
 	}
+	return done, nil
+}
+
+// ImportQuotas carries out a plan in one change. With dry it only has it validated.
+func (k Client) ImportQuotas(ctx context.Context, done *QuotaImport, dry bool) error {
 	var entries []kadm.AlterClientQuotaEntry
 	at := map[string]int{}
 	for i, q := range slices.Concat(done.Set, done.Removed) {
@@ -125,13 +130,13 @@ func (k Client) ImportQuotas(ctx context.Context, quotas []Quota, replace, dry b
 		}
 	}
 	if len(entries) == 0 {
-		return done, nil
+		return nil
 	}
 	// Brokers apply the valid entries of a request that has invalid ones.
 	if err := firstQuotaError(k.Admin.ValidateAlterClientQuotas(ctx, entries)); err != nil || dry {
-		return done, err
+		return err
 	}
-	return done, firstQuotaError(k.Admin.AlterClientQuotas(ctx, entries))
+	return firstQuotaError(k.Admin.AlterClientQuotas(ctx, entries))
 }
 
 // quotasMissingFrom returns the values of quotas that others lacks, or with byValue has differently, and counts the rest.

@@ -13,7 +13,6 @@ import (
 
 	"millrace/internal/base/human"
 	"millrace/internal/base/level"
-	"millrace/node/access"
 )
 
 // mechanismNames are the names of SCRAM mechanisms by Kafka's numbers.
@@ -25,6 +24,8 @@ type User struct {
 	Mechanisms []string `json:"mechanisms"`
 	// Password is set only by a caller that has generated it.
 	Password string `json:"password,omitempty"`
+	// Warnings are those of the change that has set the password.
+	Warnings []string `json:"warnings,omitempty"`
 
 	credentials []kadm.CredInfo
 }
@@ -73,7 +74,7 @@ func (k Client) SetPassword(ctx context.Context, name, password string, mechanis
 		}
 	}
 	if len(set) != len(mechanisms) || len(set) == 0 {
-		return u, &Error{Kind: Invalid, Message: fmt.Sprintf("--mechanism %s: must be SCRAM-SHA-256 or SCRAM-SHA-512", strings.Join(mechanisms, ",")), Hint: "see `millrace user add --help`"}
+		return u, &Error{Kind: Invalid, Message: fmt.Sprintf("%q are not distinct SCRAM mechanisms", mechanisms)}
 	}
 	slices.Sort(u.Mechanisms)
 	return u, k.alterUser(ctx, name, nil, set)
@@ -118,20 +119,4 @@ func (k Client) DeleteUsers(ctx context.Context, all []User) error {
 		}
 	}
 	return nil
-}
-
-// HasOtherAdministrator reports whether another user with a password may ALTER the cluster, which managing users and ACLs needs.
-func (k Client) HasOtherAdministrator(ctx context.Context, name string) bool {
-	all, err := k.Users(ctx)
-	if err != nil {
-		return false
-	}
-	entries, err := k.ListACLs(ctx, allACLs())
-	noAuthorizer := AuthorizerDisabled(err)
-	rules, _ := k.authorizerRules(ctx)
-	acls := access.Of(entries...)
-	return slices.ContainsFunc(all, func(u User) bool {
-		who := access.Who{Principals: []string{"User:" + u.User}, Host: access.Anywhere}
-		return u.User != name && (noAuthorizer || access.Decide(&rules, acls, &who, access.Alter, access.Cluster, access.ClusterName).Allowed)
-	})
 }

@@ -47,6 +47,10 @@ func (c *Cluster) steps() []step {
 	}
 }
 
+func (c *Cluster) isCaller(id ID) bool {
+	return id.Kind == kindUser && "User:"+id.Name == c.Caller.Principal
+}
+
 // maxBatchWeight limits the partitions and configs of a request, each of which is a metadata record in Kafka.
 const maxBatchWeight = 5000
 
@@ -57,13 +61,16 @@ func (c *Cluster) batches(p *Plan, s step) (all [][]*Change) {
 		return slices.Collect(slices.Chunk(changes, 1))
 	}
 	slices.SortStableFunc(changes, func(a, b *Change) int { return c.aclRank(a) - c.aclRank(b) })
-	weight := 0
+	weight, size := 0, batchSize
+	if len(changes) > 0 && changes[0].Kind == kindACL { // brokers read all ACLs for each request that deletes some
+		size = maxBatchWeight
+	}
 	for _, group := range byResource(changes) {
 		w := len(group)
 		if it := group[0].item; it != nil {
 			w += int(it.partitions) + len(it.configs)
 		}
-		if len(all) == 0 || len(all[len(all)-1]) >= batchSize || weight+w > maxBatchWeight {
+		if len(all) == 0 || len(all[len(all)-1]) >= size || weight+w > maxBatchWeight {
 			all, weight = append(all, nil), 0
 		}
 		all[len(all)-1] = append(all[len(all)-1], group...)

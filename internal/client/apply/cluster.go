@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/client/admin"
+	"millrace/internal/client/changecheck"
 	"millrace/internal/system/ctxtime"
 )
 
@@ -46,14 +47,7 @@ func (c *Cluster) currentOn(broker int32) admin.Client {
 }
 
 // Caller is the client's own identity.
-type Caller struct {
-	// Principal is empty if the client cannot know it, as with a certificate or a token.
-	Principal string
-	// SuperUser is set by a caller that knows that ACLs do not apply to it.
-	SuperUser bool
-	// HasPassword reports whether the client authenticates with a password. It may be nil.
-	HasPassword func(password string) bool
-}
+type Caller = changecheck.Caller
 
 const (
 	firstPause = 20 * time.Millisecond

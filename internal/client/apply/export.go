@@ -186,7 +186,9 @@ func (c *Cluster) readAll(ctx context.Context) (*state, error) {
 	if err := c.readSecurity(ctx, s, map[string]bool{kindACL: true, kindQuota: true, kindUser: true}); err != nil {
 		return nil, err
 	}
-	return s, c.inferAccess(ctx, s)
+	var err error
+	s.seesAll, err = c.seesAllTopics(ctx, s)
+	return s, err
 }
 
 // lacksConfigs reports whether the brokers are known to have no configs of a kind that they failed to list.

@@ -1,7 +1,6 @@
 package apply
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"regexp"
@@ -12,7 +11,7 @@ import (
 
 	"millrace/internal/base/human"
 	"millrace/internal/base/topicname"
-	"millrace/internal/client/admin"
+	"millrace/internal/client/changecheck"
 	"millrace/node/config"
 	"millrace/node/schemas"
 )
@@ -113,26 +112,13 @@ func (r *reader) broker(p pair) {
 	r.configs(ID{Kind: kindBroker, Name: p.name}, p.value)
 }
 
-// definition returns what this release knows of a config, or nil.
-func definition(id ID) *config.Key {
-	switch id.Kind {
-	case kindTopic:
-		return config.TopicKey(id.Key)
-	case kindGroup:
-		return config.GroupKey(id.Key)
-	case kindMetrics:
-		return config.MetricsKey(id.Key)
-	}
-	return cmp.Or(config.BrokerKey(id.Key), config.ForeignKey(id.Key))
-}
-
 func (r *reader) configs(of ID, n *yaml.Node) (list []*item) {
 	for _, p := range r.pairs(n, "the configs of "+of.String()) {
 		if r.budget < 0 {
 			break
 		}
 		it := &item{ID: ID{of.Kind, of.Name, p.name}}
-		key := definition(it.ID)
+		key := it.ID.config().Definition()
 		if key == nil && isNull(p.value) {
 			r.fail(p.key, "unknown config without a value in %v; %s", of, strayKeyHint)
 			continue
@@ -155,17 +141,14 @@ func (r *reader) configs(of ID, n *yaml.Node) (list []*item) {
 // brokerNameProblem returns why a file cannot set a broker config, or "". A plugin's config is given by reference,
 // because brokers treat an unknown config as sensitive.
 func brokerNameProblem(id ID, value *yaml.Node) string {
-	if id.Kind != kindBroker || admin.CheckBrokerConfigName(id.Key) == nil {
+	isPlugins := target(value).Kind == yaml.MappingNode && config.CheckMisnamed(id.Key) == nil
+	if id.Kind != kindBroker || isPlugins {
 		return ""
 	}
-	if err := config.CheckMisnamed(id.Key); err != nil {
-		return err.Error()
+	if err := changecheck.CheckBrokerConfigName(id.Key); err != nil {
+		return fmt.Sprintf("%v; see `millrace config names broker`, or give a plugin's config by reference", err)
 	}
-	if target(value).Kind == yaml.MappingNode {
-		return ""
-	}
-	const advice = "see `millrace config names broker`, or give a plugin's config by reference"
-	return fmt.Sprintf("unknown broker config %q; %s", id.Key, advice)
+	return ""
 }
 
 func (r *reader) configValue(it *item, key *config.Key, n *yaml.Node) {

@@ -8,8 +8,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"millrace/internal/client/admin"
+	"millrace/internal/client/changecheck"
 	"millrace/node/access"
-	"millrace/node/config"
 )
 
 func (r *reader) acl(n *yaml.Node) {
@@ -57,7 +57,7 @@ func (r *reader) acl(n *yaml.Node) {
 			return
 		}
 		for _, e := range entries {
-			r.declare(n, &item{ID: aclID(e), acl: e})
+			r.declare(n, &item{ID: aclID(e), acl: e, byRole: changecheck.ByRole(entries, e)})
 		}
 	}
 	if unused.Group != "" || unused.TransactionalID != "" {
@@ -119,7 +119,7 @@ func (r *reader) entityName(n *yaml.Node, what string) *string {
 	return nil
 }
 
-var scramMechanisms = []string{config.ScramSHA256, config.ScramSHA512}
+var scramMechanisms = changecheck.Mechanisms
 
 func (r *reader) user(p pair) {
 	it := &item{Kind: kindUser, Name: p.name, opaque: true, mechanisms: scramMechanisms}
@@ -132,8 +132,8 @@ func (r *reader) user(p pair) {
 				it.mechanisms = append(it.mechanisms, strings.ToUpper(r.scalar(element, "a mechanism")))
 			}
 			it.mechanisms = slices.Compact(slices.Sorted(slices.Values(it.mechanisms)))
-			if len(it.mechanisms) == 0 || !containsAll(scramMechanisms, it.mechanisms) {
-				r.fail(n, "mechanisms must be %s, or both", strings.Join(scramMechanisms, " or "))
+			if err := changecheck.CheckMechanisms(it.mechanisms); err != nil {
+				r.fail(n, "%v", err)
 			}
 		},
 	})
@@ -141,8 +141,10 @@ func (r *reader) user(p pair) {
 	case len(r.problems) > before:
 	case !it.secret:
 		r.fail(p.key, "user %s needs a password: {env: VARIABLE} or {file: PATH}", shownKey(it.Name))
-	case strings.ContainsAny(it.value, "\r\n"):
-		r.fail(p.key, "the password of %v must be a single line", it.ID)
+	default:
+		if err := changecheck.CheckPassword(it.value); err != nil {
+			r.fail(p.key, "%v: %v", it.ID, err)
+		}
 	}
 	r.declare(p.key, it)
 }

@@ -12,7 +12,6 @@ import (
 
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
-	"millrace/node/access"
 	"millrace/node/config"
 )
 
@@ -33,6 +32,8 @@ type Options struct {
 	// AllowDataLoss has path.Match patterns for the resources whose records may be removed.
 	AllowDataLoss []string
 	AllowLockout  bool
+	// AllowWidening accepts removals of ACLs after which clients may do more.
+	AllowWidening bool
 }
 
 // The actions of changes.
@@ -50,9 +51,11 @@ type Change struct {
 	From  string `json:"from,omitempty"`
 	To    string `json:"to,omitempty"`
 	Note  string `json:"note,omitempty"`
-	// DataLoss and Lockout are the reasons for which the change needs consent.
-	DataLoss string `json:"dataLoss,omitempty"`
-	Lockout  string `json:"lockout,omitempty"`
+	// DataLoss, Lockout and Widening are the reasons for which the change needs consent.
+	DataLoss string   `json:"dataLoss,omitempty"`
+	Lockout  string   `json:"lockout,omitempty"`
+	Widening string   `json:"widening,omitempty"`
+	Warnings []string `json:"warnings,omitempty"`
 	// Sent means that the cluster has accepted the change.
 	Sent bool `json:"sent"`
 
@@ -126,13 +129,10 @@ func (c *Cluster) Plan(ctx context.Context, spec *Spec, o Options) (*Plan, error
 	if err != nil {
 		return nil, err
 	}
-	if err := c.markDataLoss(ctx, p); err != nil {
+	if err := c.check(ctx, p); err != nil {
 		return nil, err
 	}
-	c.markLimits(p)
-	if err := c.markLockouts(ctx, p); err != nil {
-		return nil, err
-	}
+	c.markDeletedTopics(ctx, p)
 	if err := c.validate(ctx, p); err != nil {
 		return nil, err
 	}
@@ -229,14 +229,6 @@ func (p *Plan) compareItem(it *item, secretUnchanged bool) {
 		}
 	case it.Kind == kindTopic && p.state.items[it.resource()] == nil:
 		return // part of the topic's creation
-	case f == nil && it.Kind == kindACL:
-		if err := admin.CheckPrincipal(it.acl.Principal); err != nil {
-			p.fail(it, "%v", err)
-			return
-		}
-		if admin.CheckTopicNames([]access.Entry{it.acl}) != nil { // not an error, since an export may have it
-			ch.Note = "warning: it never matches, because no topic can have this name; see " + it.position()
-		}
 	case f == nil:
 		if inherited := p.state.configs[it.ID]; inherited != nil && inherited.Value != nil && *inherited.Value != "" && !it.secret {
 			ch.Note = inheritedNote + *inherited.Value

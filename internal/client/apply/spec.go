@@ -11,15 +11,16 @@ import (
 
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
+	"millrace/internal/client/changecheck"
 	"millrace/node/access"
 )
 
 // The kinds of items. They are part of the ledger's keys and of the JSON output.
 const (
-	kindTopic   = "topic"
-	kindBroker  = "broker"
-	kindGroup   = "group"
-	kindMetrics = "client-metrics"
+	kindTopic   = changecheck.KindTopic
+	kindBroker  = changecheck.KindBroker
+	kindGroup   = changecheck.KindGroup
+	kindMetrics = changecheck.KindMetrics
 	kindACL     = "acl"
 	kindQuota   = "quota"
 	kindUser    = "user"
@@ -33,7 +34,7 @@ var configTypes = map[string]kmsg.ConfigResourceType{
 }
 
 // allBrokers is the name of the cluster-wide broker configs.
-const allBrokers = "default"
+const allBrokers = changecheck.AllBrokers
 
 // ID identifies an item. Key is the name of a config or a limit, and empty for the resource itself.
 type ID struct {
@@ -43,6 +44,8 @@ type ID struct {
 }
 
 func (id ID) resource() ID { return ID{Kind: id.Kind, Name: id.Name} }
+
+func (id ID) config() changecheck.ConfigID { return changecheck.ConfigID(id) }
 
 func (id ID) isConfig() bool { return id.Key != "" && configTypes[id.Kind] != 0 }
 
@@ -101,6 +104,8 @@ type item struct {
 	entity               []admin.QuotaEntity
 	mechanisms           []string
 	versions             []*version
+	// byRole is changecheck.ACL.ByRole.
+	byRole bool
 }
 
 func (it *item) position() string { return fmt.Sprintf("%s:%d", it.file.path, it.line) }

@@ -46,8 +46,8 @@ type state struct {
 	hasRecords bool
 	// replicaDown means that a broker with a replica of any topic is down. It is set only if broker configs are declared.
 	replicaDown bool
-	// superUser and seesAll are true if the caller is known to be free of ACLs, and to be able to describe every topic.
-	superUser, seesAll bool
+	// seesAll is set for an export if the caller is known to be able to describe every topic.
+	seesAll bool
 }
 
 func newState() *state {
@@ -132,10 +132,11 @@ func (c *Cluster) observe(ctx context.Context, ids []ID) (*state, error) {
 		return nil, err
 	}
 	if kinds[kindBroker] && len(all.items)+len(all.unknown) == 0 {
-		if err := c.inferAccess(ctx, s); err != nil {
+		seesAll, err := c.seesAllTopics(ctx, s)
+		if err != nil {
 			return nil, err
 		}
-		s.hasRecords = !s.seesAll
+		s.hasRecords = !seesAll
 	}
 	return s, nil
 }
@@ -196,11 +197,7 @@ func (c *Cluster) readSecurity(ctx context.Context, s *state, kinds map[string]b
 }
 
 func (c *Cluster) readACLs(ctx context.Context, s *state) error {
-	filter, err := admin.ACLFilter(nil, "")
-	if err != nil {
-		return err
-	}
-	entries, err := c.current().ListACLs(ctx, filter)
+	entries, err := c.current().AllACLs(ctx)
 	for _, e := range entries {
 		s.items[aclID(e)] = &found{acl: e}
 	}

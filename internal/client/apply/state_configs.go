@@ -34,21 +34,6 @@ func resourceID(t kmsg.ConfigResourceType, name string) (id ID) {
 	return id
 }
 
-// overrideSource returns the source of the configs that are set on a resource itself.
-func overrideSource(id ID) kmsg.ConfigSource {
-	switch {
-	case id.Kind == kindTopic:
-		return kmsg.ConfigSourceDynamicTopicConfig
-	case id.Kind == kindGroup:
-		return kmsg.ConfigSourceGroupConfig
-	case id.Kind == kindMetrics:
-		return kmsg.ConfigSourceClientMetricsConfig
-	case id.Name == allBrokers:
-		return kmsg.ConfigSourceDynamicDefaultBrokerConfig
-	}
-	return kmsg.ConfigSourceDynamicBrokerConfig
-}
-
 // readConfigs reads the named configs of each resource, or all for nil. It removes topics that are found to be deleted.
 func (c *Cluster) readConfigs(ctx context.Context, s *state, wanted map[ID][]string) error {
 	for id := range wanted { // first, so that an error leaves the rest unknown
@@ -166,7 +151,7 @@ func (s *state) addConfigs(a *kmsg.DescribeConfigsResponse) (transient error) {
 			id := ID{resource.Kind, resource.Name, config.Name}
 			s.configs[id] = &r.Configs[i]
 			switch {
-			case config.Source != overrideSource(id):
+			case config.Source != id.config().OverrideSource():
 			case config.Value == nil || config.IsSensitive:
 				s.items[id] = &found{hidden: true}
 			default:

@@ -72,6 +72,12 @@ func onNewSubject(a Authorizer, subject string) (p permission, ok bool) {
 	return topic, byRecord && topic.name != "" && schemas.ContextOf(subject) == schemas.DefaultContext && !denied && topic.allowed(a)
 }
 
+// CreatesAsProducer reports whether the user may create a subject because of WRITE on its topic, and names that.
+func CreatesAsProducer(a Authorizer, subject string) (topic string, ok bool) {
+	p, ok := onNewSubject(a, schemas.Canonical(subject))
+	return p.name, ok
+}
+
 // onMode returns the permission to change a mode. IMPORT lets its users choose ids, which all subjects of a context share.
 func onMode(a Authorizer, scope string, mode schemas.Mode) permission {
 	if mode == schemas.Import {

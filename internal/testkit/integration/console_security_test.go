@@ -58,7 +58,8 @@ func TestManageACLs(t *testing.T) {
 	shows(t, k, "acls?resource=orders-eu&q=read", "1–2 of 2")
 	shows(t, k, "acls?user=eve", "No ACLs match")
 	k.Get("/ui/acls?resource=queue:a").Want(422, "unknown resource type")
-	shows(t, k, "acls/explain?user=bob&operation=consume&resource=orders-eu", "Allowed.", "bob may READ topics with prefix orders-")
+	shows(t, k, "acls/explain?user=bob&operation=consume&resource=orders-eu", "Allowed without a consumer group.",
+		"bob may READ topics with prefix orders-")
 	lacks(t, k.Get("/ui/acls/explain?user=bob&operation=read&resource=orders-eu&host=10.0.0.7").Want(200, "Denied."), "Create the missing")
 	shows(t, k, "acls/explain?user=eve&operation=read&resource=a&member-of=eng", `name="member-of"`, "no user has groups")
 	shows(t, k, "acls/explain?user=Group:*&operation=read&resource=a", "is no wildcard")
@@ -77,7 +78,8 @@ func TestQuotas(t *testing.T) {
 	k := webtest.Start(t, webtest.Options{}).Admin()
 	for form, text := range map[string]string{
 		"produce=1MB": "Choose a user", "user=a": "at least one limit", "user=a&produce=fast": "not a positive number",
-		"user=a&each-user=on&produce=1MB": "not both", "user=a&each-ip=on&connections=1": "cannot be combined", "each-ip=on&produce=1MB": "producer_byte_rate",
+		"user=a&each-user=on&produce=1MB": "not both", "user=a&each-ip=on&connections=10": "cannot be combined",
+		"each-ip=on&produce=1MB": "producer_byte_rate",
 	} {
 		post(k, "/ui/new-quota", form).Want(422, text)
 	}
@@ -112,4 +114,99 @@ func TestSecurityPermissions(t *testing.T) {
 	for _, path := range []string{"new-user", "users/admin/password", "users/admin/delete", "new-acl", "acls/delete", "new-quota", "quotas/edit", "quotas/remove"} {
 		post(alice, "/ui/"+path, "confirm=admin&password=a&repeat=a").Want(403, "lacks ALTER")
 	}
+}
+
+// notice returns the page to which a change has redirected, with its message.
+func notice(k webtest.Client, r webtest.Response) webtest.Response {
+	var cookies []string
+	for _, line := range r.Want(303).Header.Values("Set-Cookie") {
+		cookie, _, _ := strings.Cut(line, ";")
+		cookies = append(cookies, cookie)
+	}
+	return k.Get(r.Header.Get("Location"), "Cookie", strings.Join(cookies, "; "))
+}
+
+func TestCreatedACLsAreCountedAndWarnedOf(t *testing.T) {
+	k := webtest.Start(t, webtest.Options{Secured: true}).Admin()
+	create := func(fields string) webtest.Response {
+		return notice(k, post(k, "/ui/new-acl", "permission=allow&resource=orders&"+fields))
+	}
+	lacks(t, create("user=bob&operation=read").Want(200, "Created 1 ACL for bob."), "Warning")
+	create("user=bob&operation=consume&group=app").Want(200, "Created 2 ACLs for bob; 1 already existed.")
+	create("user=bob&operation=consume").Want(200, "Nothing was created")
+	create("user=Group:eng&operation=read").Want(200, "Created 1 ACL", "Warning: ", "no user has groups")
+}
+
+func TestExplainFollowsTheBroker(t *testing.T) {
+	c := webtest.Start(t, webtest.Options{Secured: true})
+	c.Allow("bob", kmsg.ACLOperationCreate, kmsg.ACLResourceTypeCluster, "kafka-cluster")
+	c.Allow("bob", kmsg.ACLOperationAll, kmsg.ACLResourceTypeTopic, "orders")
+	explain := func(query string) webtest.Response { return c.Admin().Get("/ui/acls/explain?" + query) }
+	explain("user=bob&operation=create&resource=new").Want(200, "Allowed.", "CREATE on the cluster covers all topics")
+	explain("user=bob&operation=write&resource=subject:orders-value").Want(200, "Allowed.", "WRITE on topic:orders")
+	explain("user=admin&operation=delete&resource=orders").Want(200, "Allowed.", "super.users")
+	lacks(t, explain("user=bob&operation=consume&resource=orders").Want(200, "No consumer group was checked",
+		"on no group"), "Allowed.")
+	explain("user=bob&operation=consume&resource=orders&group=app").Want(200, "Denied.")
+	explain("user=bob&operation=read&resource=orders&host=10.0.0.0/8").Want(422, "not one IP address")
+}
+
+func TestConcurrentEditsOfAQuota(t *testing.T) {
+	k := webtest.Start(t, webtest.Options{}).Admin()
+	post(k, "/ui/new-quota", "user=bob&produce=1MB&consume=1MB").Want(303)
+	const edit = "/ui/quotas/edit?user=bob"
+	k.Get(edit).Want(200, `name="shown-produce" value="1 MB/s"`)
+	save := func(produce, consume string) webtest.Response {
+		return post(k, edit, values("produce", produce, "consume", consume, "shown-produce", "1 MB/s", "shown-consume",
+			"1 MB/s"))
+	}
+	save("2MB", "1 MB/s").Want(303)
+	save("1 MB/s", "3MB").Want(303)
+	save("4MB", "1 MB/s").Want(409, "has changed the limit “Produce” to 2 MB/s", `name="shown-produce" value="2 MB/s"`,
+		`value="3 MB/s"`)
+	save("100Mb/s", "1 MB/s").Want(422, "bits or bytes")
+	k.Get("/ui/quotas?json").Want(200, `{"consumer_byte_rate":3000000,"producer_byte_rate":2000000}`)
+}
+
+func TestPagesNameOnlyEnabledMechanisms(t *testing.T) {
+	for enabled, want := range map[string]string{"SCRAM-SHA-256": "by SCRAM-SHA-256.",
+		"SCRAM-SHA-256,PLAIN": "by PLAIN or SCRAM-SHA-256."} {
+		k := webtest.Start(t, webtest.Options{Secured: true,
+			Properties: map[string]string{"sasl.enabled.mechanisms": enabled}}).Admin()
+		for _, path := range []string{"/ui/users", "/ui/new-user"} {
+			page := k.Get(path).Want(200, want)
+			if !strings.Contains(enabled, "PLAIN") {
+				lacks(t, page, "PLAIN")
+			}
+		}
+	}
+}
+
+func TestChangingOwnPassword(t *testing.T) {
+	c := webtest.Start(t, webtest.Options{Secured: true})
+	alice := c.User("alice")
+	alice.Get("/ui/account").Want(200, `href="/ui/account/password"`)
+	change := func(current, password, repeat string) webtest.Response {
+		return post(alice, "/ui/account/password", values("current", current, "password", password, "repeat", repeat))
+	}
+	change("wrong", "new", "new").Want(422, "not your current password")
+	change(webtest.Password("alice"), "new", "other").Want(422, "do not match")
+	change(webtest.Password("alice"), "a\nb", "a\nb").Want(422, "single non-empty line")
+	c.As("alice", "new").Get("/ui/account?json").Want(401)
+
+	notice(c.Stranger(), change(webtest.Password("alice"), "new", "new")).Want(200, "Changed your password.")
+	alice.Get("/ui/account?json").Want(401)
+	c.As("alice", "new").Get("/ui/account?json").Want(200)
+	c.AwaitAudit("changed", "User:alice", "alice")
+}
+
+// Kafka's tools can create a user whose principal is that of everybody.
+func TestUserNamedLikeTheWildcard(t *testing.T) {
+	c := webtest.Start(t, webtest.Options{Secured: true})
+	c.User("*")
+	c.Allow("*", kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, "orders")
+	lacks(t, c.Admin().Get("/ui/users").Want(200, "No ACL can name only this user"), "ACLs of *")
+	post(c.Admin(), "/ui/users/%2A/delete", "confirm=*").Want(303)
+	c.Admin().Get("/ui/users?json").Want(200, `"total":1`)
+	c.Admin().Get("/ui/acls?json").Want(200, `"total":1`)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"millrace/internal/base/human"
 	"millrace/internal/base/level"
@@ -106,11 +107,14 @@ func (l *Link) copiedWriteDenials(image *catalog.Image) []access.Entry {
 	return slices.DeleteFunc(all, func(e access.Entry) bool { return !deniesAllWriters(e) })
 }
 
+// writeDenialText names a copied DENY, with the command that removes it and no other ACL.
 func writeDenialText(e access.Entry) string {
-	resource := "topic:" + e.Name
+	resource, flags := "topic:"+e.Name, "--deny --host "+human.ShellArgument(e.Host, "HOST")
 	if e.Pattern == access.Prefixed {
 		resource += "*"
+	} else if e.Name != access.Anything && strings.HasSuffix(e.Name, "*") {
+		flags += " --literal"
 	}
 	return fmt.Sprintf("a deny ACL was copied: %v; if it only fences the source, remove it here after the failover "+
-		"with `millrace acl remove '*' write %s`", e, human.ShellArgument(resource, "RESOURCE"))
+		"with `millrace acl remove '*' write %s %s`", e, human.ShellArgument(resource, "RESOURCE"), flags)
 }

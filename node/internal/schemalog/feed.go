@@ -53,6 +53,12 @@ func (s *Service) Latest(timeout time.Duration) (*schemas.Image, error) {
 	return at.image, err
 }
 
+// HasSubject reports whether the image of Latest has a version of a subject, even a soft-deleted one.
+func (s *Service) HasSubject(subject string, timeout time.Duration) (bool, error) {
+	m, err := s.Latest(timeout)
+	return err == nil && len(m.Versions(subject, true)) > 0, err
+}
+
 func (s *Service) latest(deadline host.Instant) (*state, error) {
 	s.use()
 	tasks := s.broker.Host.Tasks

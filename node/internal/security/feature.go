@@ -1,6 +1,7 @@
 package security
 
 import (
+	"millrace/internal/api/adminapi"
 	"millrace/internal/api/health"
 	"millrace/internal/base/level"
 	"millrace/node/access"
@@ -14,14 +15,15 @@ type Service struct {
 	// Feature registers the service with the broker.
 	Feature core.Feature
 
-	broker    *core.Broker
-	passwords *passwordCache
-	http      httpLogins
+	broker     *core.Broker
+	passwords  *passwordCache
+	http       httpLogins
+	hasSubject SubjectLookup
 }
 
 // New returns the feature for a broker.
-func New(b *core.Broker) *Service {
-	s := &Service{broker: b}
+func New(b *core.Broker, hasSubject SubjectLookup) *Service {
+	s := &Service{broker: b, hasSubject: hasSubject}
 	describe, alter := core.Needs(access.Cluster, access.Describe), core.Needs(access.Cluster, access.Alter)
 	s.Feature = core.Feature{
 		Name: "security",
@@ -40,6 +42,7 @@ func New(b *core.Broker) *Service {
 			core.NewRoute(describe, s.describeUserScramCredentials, 0, 0).Since(level.Three),
 			core.NewRoute(alter, s.alterUserScramCredentials, 0, 0).Since(level.Three),
 		},
+		AdminCalls: []core.AdminCall{core.AdminPerResource(adminapi.CallAccessInfo, describe, s.accessInfo)},
 		Init: func() (err error) {
 			if err = s.initHTTPLogins(&b.Config); err != nil {
 				return err

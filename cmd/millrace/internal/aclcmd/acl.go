@@ -8,6 +8,7 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
+	"millrace/internal/client/changecheck"
 	"millrace/node/access"
 )
 
@@ -41,6 +42,7 @@ func requestFlags(c *cobra.Command, o *admin.ACLRequest) {
 // changeCommand is `acl allow` and `acl deny`.
 func changeCommand(s *cli.Session, allow bool) *cobra.Command {
 	var o admin.ACLRequest
+	var consent changecheck.Consent
 	c := &cobra.Command{
 		Use:   "allow USER OPERATION RESOURCE",
 		Short: "Add ACLs that allow produce, consume, or a single Kafka operation",
@@ -53,17 +55,8 @@ func changeCommand(s *cli.Session, allow bool) *cobra.Command {
 			if err != nil {
 				return cli.Usage(c, err)
 			}
-			if err := admin.CheckNewACLs(entries); err != nil {
-				return err
-			}
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
-				if err := k.CreateACLs(ctx, entries); err != nil {
-					return err
-				}
-				if warning := k.GroupWarning(ctx, entries[0].Principal); warning != "" {
-					s.Note("warning: %s", warning)
-				}
-				return printEntries(s, "added", entries)
+				return addACLs(ctx, s, k, entries, consent)
 			})
 		},
 	}
@@ -72,15 +65,34 @@ func changeCommand(s *cli.Session, allow bool) *cobra.Command {
 		c.Example = "  millrace acl deny bob consume salaries"
 	}
 	requestFlags(c, &o)
+	cli.LockoutFlag(c, &consent.Lockout)
 	c.Flags().StringVar(&o.Host, "host", access.Anywhere, "client address that the ACL applies to; Millrace also accepts CIDR ranges such as 10.0.0.0/8")
 	return c
 }
 
-// printEntries prints the ACLs that were added or removed.
-func printEntries(s *cli.Session, done string, entries []access.Entry) error {
-	if s.JSON {
-		return s.PrintJSON(map[string]any{done: admin.ACLs(entries)})
+func addACLs(
+	ctx context.Context, s *cli.Session, k admin.Client, entries []access.Entry, consent changecheck.Consent,
+) error {
+	changes := changecheck.Additions(entries)
+	warnings, err := s.Checker(ctx, k).Approve(ctx, consent, changes...)
+	if err != nil {
+		return err
 	}
+	if err := k.CreateACLs(ctx, entries); err != nil {
+		return err
+	}
+	added, existing := changecheck.Partition(changes)
+	result := map[string]any{"added": admin.ACLs(added), "existing": admin.ACLs(existing)}
+	return s.PrintWarned(result, warnings, func() error {
+		if err := printEntries(s, "added", added); err != nil {
+			return err
+		}
+		return printEntries(s, "exists", existing)
+	})
+}
+
+// printEntries prints ACLs after what has happened to them.
+func printEntries(s *cli.Session, done string, entries []access.Entry) error {
 	for i := range entries {
 		if _, err := cli.Printf(s.Out, "%s: %s\n", done, admin.DescribeACL(&entries[i])); err != nil {
 			return err
@@ -124,83 +136,4 @@ var aclList = cli.List[admin.ACL]{
 	Row: func(e *admin.ACL) []any {
 		return []any{human.Printable(e.Principal), e.Permission, e.Operation, human.Printable(e.Argument), e.Host}
 	},
-}
-
-func removeCommand(s *cli.Session) *cobra.Command {
-	var o admin.ACLRequest
-	var all bool
-	c := &cobra.Command{
-		Use:        "remove USER OPERATION RESOURCE | remove USER --all",
-		Aliases:    []string{"delete"},
-		SuggestFor: []string{"rm", "revoke"},
-		Short:      "Remove ACLs added by `acl allow` or `acl deny`",
-		Long:       "Remove ACLs, given the arguments that added them. Both allow and deny ACLs are removed, for all hosts.",
-		Example:    "  millrace acl remove bob consume orders --group app\n  millrace acl remove bob --all",
-		Args:       cobra.RangeArgs(1, 3),
-		RunE: func(c *cobra.Command, args []string) error {
-			filters, err := o.DeleteFilters(args, all)
-			if err != nil {
-				return cli.Usage(c, err)
-			}
-			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
-				removed, err := k.DeleteACLs(ctx, filters)
-				if err != nil {
-					return err
-				}
-				if len(removed) == 0 {
-					return &cli.Failure{Exit: cli.ExitNotFound, Message: "no matching ACL", Hint: "see `millrace acl list " + human.ShellArgument(args[0], "USER") + "`"}
-				}
-				return printEntries(s, "removed", removed)
-			})
-		},
-	}
-	requestFlags(c, &o)
-	c.Flags().BoolVar(&all, "all", false, "remove all ACLs of the user")
-	s.Destroys(c, cli.Ask("Remove the ACLs of %s", "all"))
-	return c
-}
-
-func explainCommand(s *cli.Session) *cobra.Command {
-	var o admin.ACLRequest
-	var groups []string
-	c := &cobra.Command{
-		Use:        "explain USER OPERATION RESOURCE",
-		SuggestFor: []string{"why", "check", "can"},
-		Short:      "Show whether an operation is authorized, and by which ACL",
-		Long: "Show whether a user is authorized for an operation, and which ACL decides. The command fetches the ACLs and evaluates " +
-			"them with the brokers' rules. If no ACL matches, it shows the closest one.",
-		Example:     "  millrace acl explain bob consume orders --group app\n  millrace acl explain bob describe-configs topic:orders --host 10.0.0.7",
-		Args:        cobra.ExactArgs(3),
-		Annotations: cli.Reads(),
-		RunE: func(c *cobra.Command, args []string) error {
-			asked, err := o.Question(args[0], args[1], args[2])
-			if err != nil {
-				return cli.Usage(c, err)
-			}
-			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
-				e, err := k.ExplainACLs(ctx, args[0], o.Host, asked, groups...)
-				if err != nil {
-					return err
-				}
-				return s.Print(e, func() error { return printACLExplanation(s, e) })
-			})
-		},
-	}
-	requestFlags(c, &o)
-	c.Flags().StringVar(&o.Host, "host", access.Anywhere, "client address; ACLs for specific hosts apply only if this is set")
-	c.Flags().StringArrayVar(&groups, "member-of", nil, "a `GROUP` that the user's token names; repeat it for each group")
-	return c
-}
-
-func printACLExplanation(s *cli.Session, e *admin.ACLExplanation) error {
-	for _, a := range e.Rights {
-		cli.Printf(s.Out, "%s\n  %s\n", a.Sentence, a.Reason)
-	}
-	if e.GroupWarning != "" {
-		cli.Printf(s.Out, "warning: %s\n", e.GroupWarning)
-	}
-	for _, w := range e.Warnings {
-		cli.Printf(s.Out, "this ACL can never match: %s\n  %s\n", w[0], w[1])
-	}
-	return nil
 }

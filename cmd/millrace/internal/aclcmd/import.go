@@ -8,6 +8,7 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
+	"millrace/internal/client/changecheck"
 )
 
 func exportCommand(s *cli.Session) *cobra.Command {
@@ -31,6 +32,7 @@ func exportCommand(s *cli.Session) *cobra.Command {
 
 func importCommand(s *cli.Session) *cobra.Command {
 	var replace, dry bool
+	var consent changecheck.Consent
 	c := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Add the ACLs of a file that `acl export` wrote",
@@ -44,24 +46,47 @@ func importCommand(s *cli.Session) *cobra.Command {
 				return err
 			}
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
-				done, err := k.ImportACLs(ctx, entries, replace, dry)
+				plan, err := k.PlanACLImport(ctx, entries, replace)
 				if err != nil {
 					return err
 				}
-				return printImport(s, done, dry)
+				return runImport(ctx, s, k, plan, consent, dry)
 			})
 		},
 	}
 	c.Flags().BoolVar(&replace, "replace", false, "also remove the ACLs that the file does not have")
 	c.Flags().BoolVar(&dry, "dry-run", false, "only show what would change")
+	cli.LockoutFlag(c, &consent.Lockout)
+	cli.WideningFlag(c, &consent.Widening)
 	s.DestroysWith(c, cli.Changes(), "replace", cli.Ask("Remove all ACLs that %s does not have"))
 	return c
 }
 
-func printImport(s *cli.Session, done *admin.ACLImport, dry bool) error {
-	if s.JSON {
-		return s.PrintJSON(map[string]any{"added": admin.ACLs(done.Added), "removed": admin.ACLs(done.Removed), "unchanged": done.Unchanged, "dryRun": dry})
+func runImport(
+	ctx context.Context, s *cli.Session, k admin.Client, plan *admin.ACLImport, consent changecheck.Consent, dry bool,
+) error {
+	var changes []changecheck.Change
+	for _, e := range plan.Added {
+		changes = append(changes, &changecheck.ACL{Entry: e, Imported: true})
 	}
+	for _, e := range plan.Removed {
+		changes = append(changes, &changecheck.ACL{Entry: e, Remove: true})
+	}
+	warnings, err := s.Checker(ctx, k).Approve(ctx, consent.OrDryRun(dry), changes...)
+	if err == nil && !dry {
+		err = k.ImportACLs(ctx, plan)
+	}
+	if err != nil {
+		return err
+	}
+	result := map[string]any{
+		"added": admin.ACLs(plan.Added), "removed": admin.ACLs(plan.Removed), "unchanged": plan.Unchanged,
+		"dryRun": dry,
+	}
+	return s.PrintWarned(result, warnings, func() error { return printImport(s, plan, dry) })
+}
+
+func printImport(s *cli.Session, done *admin.ACLImport, dry bool) error {
 	added, removed := "added", "removed"
 	if dry {
 		added, removed = "would add", "would remove"

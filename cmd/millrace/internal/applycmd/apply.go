@@ -16,9 +16,7 @@ import (
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
 	"millrace/internal/client/apply"
-	"millrace/internal/client/clientconfig"
 	"millrace/internal/system/ctxtime"
-	"millrace/node/access"
 )
 
 // options are the flags of `millrace apply`.
@@ -37,8 +35,9 @@ func Command(s *cli.Session) *cobra.Command {
 		Long: "Make the cluster match YAML files with topics, configs, ACLs, quotas, users and schemas. FILE may be a directory, or - for " +
 			"standard input. The command prints the differences, changes them, and reads the result back. It is safe to repeat.\n\n" +
 			"Nothing is deleted without --prune. What a file no longer declares is listed until it is gone or released. " +
-			"A change that removes records or can lock you out needs its own flag, which --yes does " +
-			"not replace. With --dry-run the exit code is 9 if the cluster differs. See docs/apply.md.",
+			"A change that removes records, can lock you out, or widens access by removing ACLs needs its own flag, " +
+			"which --yes does not replace. With --dry-run the exit code is 9 if the cluster differs. " +
+			"See docs/apply.md.",
 		Example: "  millrace apply cluster.yaml --dry-run\n  millrace apply cluster.yaml\n  millrace apply teams/ --prune --allow-data-loss old-orders",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -60,7 +59,8 @@ func Command(s *cli.Session) *cobra.Command {
 		"with --prune, also of all that it no longer declares")
 	f.BoolVar(&o.Release, "release", false, "leave what a file no longer declares in the cluster, and stop owning and listing it")
 	f.StringSliceVar(&o.AllowDataLoss, "allow-data-loss", nil, "allow changes that remove records of these `TOPICS`; * is a wildcard, and broker:default means the cluster's defaults")
-	f.BoolVar(&o.AllowLockout, "allow-lockout", false, "allow changes that can take away your own access")
+	cli.LockoutFlag(c, &o.AllowLockout)
+	cli.WideningFlag(c, &o.AllowWidening)
 	f.BoolVar(&o.ResetSecrets, "reset-secrets", false, "set passwords and sensitive configs even if they are those that were last applied")
 	f.IntVar(&o.brokers, "wait-for-brokers", 0, "first wait, without a time limit, until `N` brokers are up")
 	s.ClientFlags(c)
@@ -79,20 +79,7 @@ func connect(ctx context.Context, s *cli.Session) (*apply.Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &apply.Cluster{Admin: admin.NewClient(client, s.Timeout), Caller: callerOf(ctx, s.Config), Timeout: s.Timeout}, nil
-}
-
-func callerOf(ctx context.Context, c *clientconfig.Config) apply.Caller {
-	switch {
-	case c.User != "":
-		return apply.Caller{Principal: "User:" + c.User, HasPassword: func(password string) bool {
-			header, err := c.Authorization(ctx)
-			return err == nil && header == clientconfig.Basic(c.User, password)
-		}}
-	case c.Mechanism == nil && (c.TLS == nil || c.TLS.GetClientCertificate == nil):
-		return apply.Caller{Principal: access.Anonymous}
-	}
-	return apply.Caller{}
+	return &apply.Cluster{Admin: admin.NewClient(client, s.Timeout), Caller: s.Caller(ctx), Timeout: s.Timeout}, nil
 }
 
 // awaitBrokers waits through all errors, since the brokers' names and users may not exist yet. It prints each new one.

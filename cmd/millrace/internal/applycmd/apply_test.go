@@ -203,7 +203,6 @@ func checkLockout(admin target, sasl string) {
 		"quotas: [{ip: {default: true}, connection_creation_rate: 1}]":                             "LOCKOUT",
 		"quotas: [{user: {default: true}, consumer_byte_rate: 1}]":                                 "LOCKOUT",
 		"quotas: [{user: other, consumer_byte_rate: 1}, {clientId: other, producer_byte_rate: 1}]": "!LOCKOUT",
-		"acls: [{principal: 'User:a', allow: read, resource: 'a b'}]":                              "never matches",
 	} {
 		admin.apply("limits", text, "--dry-run").want(cli.ExitDrift, verdict)
 	}

@@ -19,6 +19,12 @@ func printPlan(s *cli.Session, plan *apply.Plan) {
 		if ch.Lockout != "" {
 			fmt.Fprintln(s.Out, "    LOCKOUT: "+ch.Lockout)
 		}
+		if ch.Widening != "" {
+			fmt.Fprintln(s.Out, "    WIDENS ACCESS: "+ch.Widening)
+		}
+		for _, warning := range ch.Warnings {
+			fmt.Fprintln(s.Out, "    warning: "+warning)
+		}
 	}
 	for _, kept := range plan.Kept {
 		fmt.Fprintf(s.Out, "  %v is no longer declared by %s, and is kept: %s\n", kept.ID, kept.Owner, kept.Reason)

@@ -12,11 +12,13 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
+	"millrace/internal/client/changecheck"
 )
 
 func alterCommand(s *cli.Session) *cobra.Command {
 	var set, remove, add, subtract []string
 	var dry, allowUnknown bool
+	var consent changecheck.Consent
 	parse := func(args []string) (admin.ConfigResource, []admin.ConfigChange, error) {
 		r, err := admin.ParseConfigResource(args)
 		if err != nil {
@@ -48,10 +50,7 @@ func alterCommand(s *cli.Session) *cobra.Command {
 				return err
 			}
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
-				if err := k.AlterConfigs(ctx, r, changes, dry); err != nil {
-					return err
-				}
-				return printAltered(s, r, changes, dry, k.HoldWarning(ctx, r, changes))
+				return alter(ctx, s, k, r, changes, consent, dry)
 			})
 		},
 	}
@@ -62,6 +61,7 @@ func alterCommand(s *cli.Session) *cobra.Command {
 	f.StringArrayVar(&subtract, "subtract", nil, "`NAME=VALUE` to remove from a list; may be repeated")
 	f.BoolVar(&dry, "dry-run", false, "validate the changes without applying them")
 	f.BoolVar(&allowUnknown, "allow-unknown", false, "accept unknown broker configs, as for a plugin of Kafka")
+	cli.LockoutFlag(c, &consent.Lockout)
 	s.DestroysIf(c, cli.Changes(), "if the change can remove records, as a shorter retention does", func(c *cobra.Command, args []string) string {
 		r, changes, err := parse(args)
 		if err != nil {
@@ -114,23 +114,48 @@ func configChanges(set, remove, add, subtract []string) ([]admin.ConfigChange, e
 	return changes, nil
 }
 
-func printAltered(
-	s *cli.Session, r admin.ConfigResource, changes []admin.ConfigChange, dry bool, warning string,
+func alter(
+	ctx context.Context, s *cli.Session, k admin.Client, r admin.ConfigResource, changes []admin.ConfigChange,
+	consent changecheck.Consent, dry bool,
 ) error {
-	if s.JSON {
-		result := map[string]any{"kind": r.ConfigKind.Name, "name": r.Name, "changes": changes, "dryRun": dry}
-		if warning != "" {
-			result["warning"] = warning
-		}
-		return s.PrintJSON(result)
+	warnings, err := s.Checker(ctx, k).Approve(ctx, consent.OrDryRun(dry), changecheck.ConfigChanges(r, changes)...)
+	if err != nil {
+		return err
+	}
+	if err := k.AlterConfigs(ctx, r, changes, dry); err != nil {
+		return err
+	}
+	result := map[string]any{"kind": r.ConfigKind.Name, "name": r.Name, "changes": changes, "dryRun": dry}
+	if hold := k.HoldWarning(ctx, r, changes); hold != "" {
+		result["warning"], warnings = hold, append(warnings, hold)
 	}
 	done := "changed"
 	if dry {
 		done = "would change"
 	}
-	fmt.Fprintf(s.Out, "%s %s of %v\n", done, human.Count(len(changes), "config"), r)
-	if warning != "" {
-		s.Note("warning: %s", warning)
+	return s.PrintWarned(result, warnings, func() error {
+		_, err := fmt.Fprintf(s.Out, "%s %s of %v\n", done, human.Count(len(changes), "config"), r)
+		return err
+	})
+}
+
+// removalQuestion returns the question about the changes that can remove records, or "" if there are none.
+func removalQuestion(ctx context.Context, s *cli.Session, r admin.ConfigResource, changes []admin.ConfigChange) string {
+	checked := changecheck.ConfigChanges(r, changes)
+	err := s.Do(ctx, func(ctx context.Context, k admin.Client) error {
+		return s.Checker(ctx, k).Check(ctx, checked...)
+	})
+	var removals []string
+	for _, ch := range checked {
+		ch := ch.(*changecheck.Config)
+		if ch.Loss != nil {
+			removals = append(removals, fmt.Sprintf("%s from %s to %s", ch.ID.Key, ch.Loss.Before, ch.Loss.After))
+		} else if err != nil && ch.ID.Removal().Possible() { // the command itself may still reach the cluster
+			removals = append(removals, ch.ID.Key)
+		}
 	}
-	return nil
+	if len(removals) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("Change %s for %v, which can remove records", strings.Join(removals, ", and "), r)
 }

@@ -2,12 +2,15 @@ package quotacmd
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
+	"millrace/internal/client/changecheck"
 )
 
 func exportCommand(s *cli.Session) *cobra.Command {
@@ -31,6 +34,7 @@ func exportCommand(s *cli.Session) *cobra.Command {
 
 func importCommand(s *cli.Session) *cobra.Command {
 	var replace, dry bool
+	var consent changecheck.Consent
 	c := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Set the quotas of a file that `quota export` wrote",
@@ -44,24 +48,44 @@ func importCommand(s *cli.Session) *cobra.Command {
 				return err
 			}
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
-				done, err := k.ImportQuotas(ctx, quotas, replace, dry)
+				plan, err := k.PlanQuotaImport(ctx, quotas, replace)
 				if err != nil {
 					return err
 				}
-				return printImport(s, done, dry)
+				return runImport(ctx, s, k, plan, consent, dry)
 			})
 		},
 	}
 	c.Flags().BoolVar(&replace, "replace", false, "also remove the quotas that the file does not have")
 	c.Flags().BoolVar(&dry, "dry-run", false, "only show what would change")
+	cli.LockoutFlag(c, &consent.Lockout)
 	s.DestroysWith(c, cli.Changes(), "replace", cli.Ask("Remove all quotas that %s does not have"))
 	return c
 }
 
-func printImport(s *cli.Session, done *admin.QuotaImport, dry bool) error {
-	if s.JSON {
-		return s.PrintJSON(map[string]any{"set": done.Set, "removed": done.Removed, "unchanged": done.Unchanged, "dryRun": dry})
+func runImport(
+	ctx context.Context, s *cli.Session, k admin.Client, plan *admin.QuotaImport, consent changecheck.Consent, dry bool,
+) error {
+	var changes []changecheck.Change
+	for i, q := range slices.Concat(plan.Set, plan.Removed) {
+		for _, key := range slices.Sorted(maps.Keys(q.Quotas)) {
+			changes = append(changes, &changecheck.Quota{
+				Entity: q.Entity, Key: key, Value: q.Quotas[key], Remove: i >= len(plan.Set), Imported: true,
+			})
+		}
 	}
+	warnings, err := s.Checker(ctx, k).Approve(ctx, consent.OrDryRun(dry), changes...)
+	if err != nil {
+		return err
+	}
+	if err := k.ImportQuotas(ctx, plan, dry); err != nil {
+		return err
+	}
+	result := map[string]any{"set": plan.Set, "removed": plan.Removed, "unchanged": plan.Unchanged, "dryRun": dry}
+	return s.PrintWarned(result, warnings, func() error { return printImport(s, plan, dry) })
+}
+
+func printImport(s *cli.Session, done *admin.QuotaImport, dry bool) error {
 	set, removed := "set", "removed"
 	if dry {
 		set, removed = "would set", "would remove"

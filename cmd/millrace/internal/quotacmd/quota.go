@@ -12,6 +12,7 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
+	"millrace/internal/client/changecheck"
 )
 
 // Command returns `millrace quota`.
@@ -61,17 +62,15 @@ func (o *entityFlags) entity() (kadm.ClientQuotaEntity, error) {
 			entity = append(entity, kadm.ClientQuotaEntityComponent{Type: part.kind})
 		}
 	}
-	switch {
-	case len(entity) == 0:
+	if len(entity) == 0 {
 		return nil, errors.New("specify an entity: --user, --client-id, --ip, --each-user, --each-client-id or --each-ip")
-	case len(entity) > 1 && entity[len(entity)-1].Type == "ip":
-		return nil, errors.New("an IP quota cannot be combined with a user or client ID")
 	}
 	return entity, nil
 }
 
 func setCommand(s *cli.Session) *cobra.Command {
 	var of entityFlags
+	var consent changecheck.Consent
 	values := make([]string, len(admin.QuotaKinds))
 	c := &cobra.Command{
 		Use:         "set",
@@ -98,10 +97,11 @@ func setCommand(s *cli.Session) *cobra.Command {
 			if err != nil {
 				return cli.Usage(c, err)
 			}
-			return alter(c.Context(), s, entity, ops, "set")
+			return alter(c.Context(), s, entity, ops, consent, "set")
 		},
 	}
 	of.flags(c)
+	cli.LockoutFlag(c, &consent.Lockout)
 	for i, kind := range admin.QuotaKinds {
 		c.Flags().StringVar(&values[i], kind.Name, "", kind.Help)
 	}
@@ -109,18 +109,25 @@ func setCommand(s *cli.Session) *cobra.Command {
 }
 
 // alter sets the quotas of one entity, or with nil ops removes all of them.
-func alter(ctx context.Context, s *cli.Session, entity kadm.ClientQuotaEntity, ops []kadm.AlterClientQuotaOp, done string) error {
+func alter(
+	ctx context.Context, s *cli.Session, entity kadm.ClientQuotaEntity, ops []kadm.AlterClientQuotaOp,
+	consent changecheck.Consent, done string,
+) error {
 	return s.Do(ctx, func(ctx context.Context, k admin.Client) (err error) {
 		if ops == nil {
 			if ops, err = k.QuotaRemovals(ctx, entity); err != nil {
 				return err
 			}
 		}
+		warnings, err := s.Checker(ctx, k).Approve(ctx, consent, changecheck.QuotaChanges(entity, ops)...)
+		if err != nil {
+			return err
+		}
 		q, err := k.AlterQuotas(ctx, entity, ops)
 		if err != nil {
 			return err
 		}
-		return s.Print(map[string]any{done: []admin.Quota{q}}, func() error {
+		return s.PrintWarned(map[string]any{done: []admin.Quota{q}}, warnings, func() error {
 			_, err := cli.Printf(s.Out, "%s %s of %s\n", done, human.Count(len(ops), "quota"), q.Name)
 			return err
 		})
@@ -129,6 +136,7 @@ func alter(ctx context.Context, s *cli.Session, entity kadm.ClientQuotaEntity, o
 
 func removeCommand(s *cli.Session) *cobra.Command {
 	var of entityFlags
+	var consent changecheck.Consent
 	c := &cobra.Command{
 		Use:        "remove",
 		Aliases:    []string{"delete"},
@@ -141,10 +149,11 @@ func removeCommand(s *cli.Session) *cobra.Command {
 			if err != nil {
 				return cli.Usage(c, err)
 			}
-			return alter(c.Context(), s, entity, nil, "removed")
+			return alter(c.Context(), s, entity, nil, consent, "removed")
 		},
 	}
 	of.flags(c)
+	cli.LockoutFlag(c, &consent.Lockout)
 	s.Destroys(c, cli.Ask("Remove all quotas of %s", "user", "client-id", "ip", "each-user", "each-client-id", "each-ip"))
 	return c
 }

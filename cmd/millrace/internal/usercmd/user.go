@@ -1,12 +1,12 @@
 package usercmd
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -15,6 +15,7 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
+	"millrace/internal/client/changecheck"
 	"millrace/internal/system/textfile"
 )
 
@@ -40,7 +41,8 @@ type passwordOptions struct {
 
 func (o *passwordOptions) flags(c *cobra.Command) {
 	c.Flags().StringVar(&o.file, "password-file", "", "`FILE` with the password, - for standard input (default: generate one and print it)")
-	c.Flags().StringSliceVar(&o.mechanisms, "mechanism", []string{"SCRAM-SHA-256", "SCRAM-SHA-512"}, "SCRAM mechanisms to store credentials for; either one also enables PLAIN")
+	c.Flags().StringSliceVar(&o.mechanisms, "mechanism", slices.Clone(changecheck.Mechanisms),
+		"SCRAM mechanisms to store credentials for; either one also serves a listener with PLAIN")
 }
 
 // secret reads the password, or generates one.
@@ -52,11 +54,7 @@ func (o *passwordOptions) secret(in io.Reader) (password string, generated bool,
 	if err != nil {
 		return "", false, &cli.Failure{Exit: cli.ExitUsage, Message: "--password-file: " + err.Error()}
 	}
-	text = bytes.TrimRight(text, "\r\n")
-	if len(text) == 0 || bytes.ContainsAny(text, "\r\n") {
-		return "", false, &cli.Failure{Exit: cli.ExitUsage, Message: "--password-file: the password must be a single non-empty line"}
-	}
-	return string(text), false, nil
+	return strings.TrimRight(string(text), "\r\n"), false, nil
 }
 
 func addCommand(s *cli.Session) *cobra.Command {
@@ -105,10 +103,16 @@ func setPassword(ctx context.Context, s *cli.Session, name string, o *passwordOp
 		case err != nil && !errors.Is(err, kerr.ResourceNotFound):
 			return err
 		}
+		change := &changecheck.User{Name: name, New: !there, Password: password, Mechanisms: o.mechanisms}
+		warnings, err := s.Checker(ctx, k).Approve(ctx, changecheck.Consent{}, change)
+		if err != nil {
+			return err
+		}
 		u, err := k.SetPassword(ctx, name, password, o.mechanisms)
 		if err != nil {
 			return err
 		}
+		u.Warnings = warnings
 		if generated {
 			u.Password = password
 		}
@@ -119,6 +123,9 @@ func setPassword(ctx context.Context, s *cli.Session, name string, o *passwordOp
 func printUser(s *cli.Session, u admin.User, done string) error {
 	if s.JSON {
 		return s.PrintJSON(u)
+	}
+	for _, warning := range u.Warnings {
+		s.Note("warning: %s", warning)
 	}
 	if u.Password == "" {
 		_, err := fmt.Fprintf(s.Out, "%s user %s\n", done, human.Printable(u.User))
@@ -158,46 +165,40 @@ var userList = cli.List[admin.User]{
 }
 
 func deleteCommand(s *cli.Session) *cobra.Command {
-	var force bool
+	var consent changecheck.Consent
 	c := &cobra.Command{
 		Use:        "delete NAME",
 		SuggestFor: []string{"remove", "rm"},
 		Short:      "Delete a user's credentials",
-		Long:       "Delete a user's credentials. The user's ACLs remain: remove them with `millrace acl remove NAME --all`.",
-		Args:       cobra.ExactArgs(1),
+		Long: "Delete a user's credentials. The user's ACLs remain: remove its grants with " +
+			"`millrace acl remove NAME --all`.",
+		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
-
-				all, err := k.Users(ctx, args[0])
-				if err == nil && !force {
-					err = checkLockout(ctx, s, k, args[0])
-				}
-				if err != nil {
-					return err
-				}
-				if err := k.DeleteUsers(ctx, all); err != nil {
-					return err
-				}
-				if s.JSON {
-					return s.PrintJSON(map[string]any{"deleted": args[0]})
-				}
-				fmt.Fprintf(s.Out, "deleted user %s\n", human.Printable(args[0]))
-				return nil
+				return deleteUser(ctx, s, k, args[0], consent)
 			})
 		},
 	}
-	c.Flags().BoolVar(&force, "force", false, "delete the authenticated user even if no other administrator is known")
+	cli.LockoutFlag(c, &consent.Lockout)
+	c.Flags().BoolVar(&consent.Lockout, "force", false, "the same as --allow-lockout")
 	s.Destroys(c, cli.Ask("Delete user %s"))
 	return c
 }
 
-// checkLockout returns a failure when the command is about to delete the user that it is authenticated as, and no other user is
-// known who could add users afterwards. Administrators that authenticate by certificate or token cannot be seen from here.
-func checkLockout(ctx context.Context, s *cli.Session, k admin.Client, name string) error {
-	if s.Config.User != name || k.HasOtherAdministrator(ctx, name) {
-		return nil
+func deleteUser(ctx context.Context, s *cli.Session, k admin.Client, name string, consent changecheck.Consent) error {
+	all, err := k.Users(ctx, name)
+	if err != nil {
+		return err
 	}
-	return &cli.Failure{Exit: cli.ExitRefused,
-		Message: "warning: " + human.Printable(name) + " is the authenticated user and the only administrator known; deleting it would lock you out",
-		Hint:    "nothing was deleted; add another user and `millrace acl allow NAME all cluster` first, or repeat with --force"}
+	warnings, err := s.Checker(ctx, k).Approve(ctx, consent, &changecheck.User{Name: name, Delete: true})
+	if err != nil {
+		return err
+	}
+	if err := k.DeleteUsers(ctx, all); err != nil {
+		return err
+	}
+	return s.PrintWarned(map[string]any{"deleted": name}, warnings, func() error {
+		_, err := fmt.Fprintf(s.Out, "deleted user %s\n", human.Printable(name))
+		return err
+	})
 }

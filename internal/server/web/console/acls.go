@@ -11,7 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"millrace/internal/client/aclexplain"
 	"millrace/internal/client/admin"
+	"millrace/internal/client/changecheck"
 	"millrace/node/access"
 )
 
@@ -120,7 +122,8 @@ func accessFields() []*field {
 	return []*field{
 		{Name: "user", Label: "User", Required: true, Hint: "A user, or `Group:NAME`."},
 		{Name: "operation", Label: "Operation", Type: "select", Value: "consume", Options: operations},
-		{Name: "resource", Label: "Resource", Required: true, Hint: "A topic, `group:NAME`, `transactional-id:NAME`, `user:NAME` or `cluster`."},
+		{Name: "resource", Label: "Resource", Required: true,
+			Hint: "A topic, `group:NAME`, `transactional-id:NAME`, `subject:NAME`, `user:NAME` or `cluster`."},
 		{Name: "group", Label: "Consumer group", Placeholder: "Optional", Hint: "With Consume."},
 		{Name: "transactional-id", Label: "Transactional ID", Placeholder: "Optional", Hint: "With Produce."},
 		{Name: "host", Label: "Client address", Placeholder: "Any"},
@@ -158,6 +161,8 @@ func createACLs(q *request, k admin.Client) (*page, error) {
 	f := &form{Submit: "Create ACLs", Cancel: link("acls"), Fields: slices.Insert(accessFields(), 1,
 		&field{Name: "permission", Label: "Permission", Type: "select", Value: "allow", Options: []option{{"allow", "Allow"}, {"deny", "Deny"}},
 			Hint: "Deny overrides allow."})}
+	f.Field("group").Hint = "With Allow and Consume."
+	f.Field("transactional-id").Hint = "With Allow and Produce."
 	f.Field("user").Hint, f.Field("user").Focus = "`*` is everybody.", true
 	f.Field("resource").Hint += " `orders-*` is a prefix, and `*` matches all names."
 	f.Field("host").Hint = "An IP address, or a range such as `10.0.0.0/8`."
@@ -166,13 +171,27 @@ func createACLs(q *request, k admin.Client) (*page, error) {
 		o, user, operation, resource := accessRequest(f)
 		if f.valid() {
 			entries, err := o.Entries(user, operation, resource, f.value("permission") == "allow")
-			if f.accepts(err) && f.accepts(admin.CheckNewACLs(entries)) && f.succeeded(k.CreateACLs(q.ctx, entries)) {
-				return q.done(withQuery(link("acls"), "user", user), "Created %s for %s.", count(int64(len(entries)), "ACL"), user)
+			changes := changecheck.Additions(entries)
+			if f.accepts(err) && q.approved(k, f, changes...) && f.succeeded(k.CreateACLs(q.ctx, entries)) {
+				return q.done(withQuery(link("acls"), "user", user), "%s", createdText(changes, user))
 			}
 		}
 	}
 	p.Template, p.Data, p.Status = "acl-form", f, f.status()
 	return p, nil
+}
+
+// createdText counts only the ACLs that are new.
+func createdText(additions []changecheck.Change, user string) string {
+	added, existing := changecheck.Partition(additions)
+	switch {
+	case len(added) == 0:
+		return fmt.Sprintf("Nothing was created: %s already had these ACLs.", user)
+	case len(existing) > 0:
+		return fmt.Sprintf("Created %s for %s; %d already existed.", count(int64(len(added)), "ACL"), user,
+			len(existing))
+	}
+	return fmt.Sprintf("Created %s for %s.", count(int64(len(added)), "ACL"), user)
 }
 
 func deleteACL(q *request, k admin.Client) (*page, error) {
@@ -196,7 +215,7 @@ func deleteACL(q *request, k admin.Client) (*page, error) {
 	}
 	f := &form{Submit: "Delete ACL", Danger: true, Cancel: link("acls"), Fields: []*field{confirmation(name)},
 		Text: []string{"This deletes the ACL “" + admin.DescribeACL(e) + "”.", effect}}
-	if q.confirmed(f, name) {
+	if q.confirmed(f, name) && q.approved(k, f, &changecheck.ACL{Entry: *e, Remove: true, Named: !e.Allow}) {
 		if _, err := k.DeleteACLs(q.ctx, []kmsg.DeleteACLsRequestFilter{admin.ExactACLFilter(e)}); f.succeeded(err) {
 			return q.done(f.Cancel, "Deleted the ACL “%s”.", admin.DescribeACL(e))
 		}
@@ -215,8 +234,8 @@ func memberships(list string) (groups []string) {
 }
 
 type accessAnswer struct {
-	Form        *form                 `json:"form"`
-	Explanation *admin.ACLExplanation `json:"explanation,omitempty"`
+	Form        *form                   `json:"form"`
+	Explanation *aclexplain.Explanation `json:"explanation,omitempty"`
 	// Grant is the address of the form that would allow what was asked.
 	Grant string `json:"-"`
 }
@@ -239,16 +258,14 @@ func explainAccess(q *request, k admin.Client) (*page, error) {
 	d := &accessAnswer{Form: f}
 	if q.query.Has("resource") {
 		o, user, operation, resource := accessRequest(f)
-		if _, ok := access.Address(o.Host); !ok && o.Host != access.Anywhere {
-			f.Field("host").Error = "Enter one IP address."
-		}
-		if asked, err := o.Question(user, operation, resource); f.valid() && f.accepts(err) {
-			d.Explanation, err = k.ExplainACLs(q.ctx, user, o.Host, asked, memberships(f.value("member-of"))...)
+		question, err := aclexplain.NewQuestion(o, user, operation, resource, memberships(f.value("member-of")))
+		if f.valid() && f.accepts(err) {
+			d.Explanation, err = aclexplain.Explain(q.ctx, k, question)
 			f.succeeded(err)
 		}
 	}
 	// A further ACL does not help against one that denies.
-	denies := func(r admin.ACLDecision) bool { return !r.Allowed && r.Entry != nil }
+	denies := func(r aclexplain.Decision) bool { return !r.Allowed && r.Entry != nil }
 	if e := d.Explanation; e != nil && !e.Allowed && !slices.ContainsFunc(e.Rights, denies) && q.mayOnCluster(access.Alter) {
 		d.Grant = link("new-acl") + "?" + q.query.Encode()
 	}

@@ -164,7 +164,9 @@ func showReassignments(q *request, k admin.Client) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
+	moves = slices.DeleteFunc(moves, func(m admin.Reassignment) bool { return !q.sees(access.Topic, m.Topic) })
 	moves, l := paginate(q, "reassignments", moves, nil, nil)
+	l.Partial = !q.seesAll(access.Topic)
 	k.MeasureProgress(q.ctx, moves)
 	rows := make([]reassignmentRow, len(moves))
 	for i, m := range moves {
@@ -190,6 +192,7 @@ func showTransactions(q *request, k admin.Client) (*page, error) {
 	open = slices.DeleteFunc(open, func(t admin.Transaction) bool { return t.OpenSeconds == nil })
 	slices.SortFunc(open, func(a, b admin.Transaction) int { return cmp.Compare(*b.OpenSeconds, *a.OpenSeconds) })
 	open, l := paginate(q, "transactions", open, nil, nil)
+	l.Partial = !q.seesAll(access.TransactionalID)
 	rows := make([]transactionRow, len(open))
 	for i, t := range open {
 		rows[i] = transactionRow{t, human.Partitions(t.Partitions), t.Outlook()}

@@ -11,6 +11,7 @@ import (
 
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
+	"millrace/internal/client/changecheck"
 	"millrace/node/access"
 	"millrace/node/config"
 )
@@ -115,12 +116,17 @@ func editTopicConfig(q *request, k admin.Client) (*page, error) {
 		then = newConfigRow(admin.Config{Name: name, Value: &value}).words()
 	}
 	apply := f.value("previewed") == "="+value
-	if f.succeeded(k.AlterConfigs(q.ctx, r, []admin.ConfigChange{change}, !apply)) {
+	changes := []admin.ConfigChange{change}
+	if q.approved(k, f, changecheck.ConfigChanges(r, changes)...) &&
+		f.succeeded(k.AlterConfigs(q.ctx, r, changes, !apply)) {
 		if apply {
 			return q.done(f.Cancel, "Changed %s.", name)
 		}
 		f.Submit, f.Field("previewed").Value = "Apply", "="+value
 		f.Text = append(f.Text, "It will be "+then+". The change takes effect at once.")
+		for _, warning := range q.warnings {
+			f.Danger, f.Text = true, append(f.Text, "Warning: "+warning+".")
+		}
 	}
 	return f.show(p)
 }

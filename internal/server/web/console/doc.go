@@ -29,6 +29,12 @@
 // from the broker directly must be checked with the user's Allowed or Authorize. Queries and diagnoses belong in package admin,
 // which the command line shares.
 //
+// Visibility. A page names no resource that the user may not describe, and sets Partial on a list that the user's ACLs
+// may have shortened; see visibility.go.
+//
+// Changes. A change of ACLs, users, quotas or configs passes [request.approved], which shows the refusals and warnings
+// of package changecheck.
+//
 // Read-only mode. Every route that is not GET is refused with --console=read, unless it is marked safe. So is a GET that is marked
 // as a form for a change. [request.may] decides whether to offer an action.
 //

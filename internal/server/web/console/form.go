@@ -24,6 +24,8 @@ type form struct {
 	// Cancel is the address of the page to go back to, if any.
 	Cancel  string   `json:"-"`
 	Problem *problem `json:"problem,omitempty"`
+	// Consents are the checkboxes for the risks that Problem names.
+	Consents []*field `json:"consents,omitempty"`
 }
 
 // field is one input.
@@ -107,6 +109,10 @@ func (q *request) chargeFields(f *form) error {
 // Field returns a field by name, for templates that lay out a form themselves. It must exist.
 func (f *form) Field(name string) *field {
 	return f.Fields[slices.IndexFunc(f.Fields, func(in *field) bool { return in.Name == name })]
+}
+
+func (f *form) has(name string) bool {
+	return slices.ContainsFunc(f.Fields, func(in *field) bool { return in.Name == name })
 }
 
 // Multipart reports whether the form uploads a file.

@@ -62,12 +62,14 @@ func listGroups(q *request, k admin.Client) (*page, error) {
 		}
 	}
 	type summary = admin.GroupSummary
+	groups = q.visibleGroups(groups)
 	groups, l := paginate(q, "groups", groups, func(g summary) string { return g.Group }, orders[summary]{
 		"name":   func(a, b summary) int { return cmp.Compare(a.Group, b.Group) },
 		"state":  func(a, b summary) int { return cmp.Compare(a.State, b.State) },
 		"lag":    func(a, b summary) int { return cmp.Compare(lag[a.Group].Records, lag[b.Group].Records) },
 		"behind": func(a, b summary) int { return cmp.Compare(lag[a.Group].Seconds, lag[b.Group].Seconds) },
 	})
+	l.Partial = !q.seesAll(access.Group)
 	members, rows := k.CountMembers(q.ctx, groups), make([]groupRow, len(groups))
 	var shares []string
 	for _, g := range groups {
@@ -102,6 +104,7 @@ func groupPage(q *request, k admin.Client, tab string) (*page, *admin.Group, err
 	if err != nil {
 		return nil, nil, err
 	}
+	q.hideTopics(g)
 	needsMembers := g.Type == "share" || tab == "Members"
 	if g.MembersHidden && needsMembers {
 		return nil, nil, &problem{http.StatusForbidden, "this page needs DESCRIBE on every topic of the group", aclHint}
@@ -151,6 +154,7 @@ func showLag(q *request, k admin.Client) (*page, error) {
 		"lag":    func(a, b partition) int { return cmp.Compare(a.Lag, b.Lag) },
 		"behind": func(a, b partition) int { return cmp.Compare(float(a.Behind), float(b.Behind)) },
 	})
+	l.Partial = !q.seesAll(access.Topic)
 	p.Template, p.Data = "group", struct {
 		*admin.Group
 		Behind  float64                  `json:"behindSeconds"`
@@ -184,9 +188,10 @@ func showMembers(q *request, k admin.Client) (*page, error) {
 		rows[i] = memberRow{m, human.Partitions(m.Assigned)}
 	}
 	p.Template, p.Data = "group-members", struct {
-		Members []memberRow `json:"members"`
-		List    *listing    `json:"list"`
-	}{rows, l}
+		Members   []memberRow `json:"members"`
+		List      *listing    `json:"list"`
+		Omissions string      `json:"omissions,omitempty"`
+	}{rows, l, g.Omissions()}
 	return p, nil
 }
 

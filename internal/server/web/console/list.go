@@ -22,6 +22,8 @@ type listing struct {
 	// Total counts all rows, Matches those that match the search.
 	Total   int `json:"total"`
 	Matches int `json:"matches"`
+	// Partial is set if the user's ACLs may hide further rows.
+	Partial bool `json:"partial,omitempty"`
 
 	path  string
 	query url.Values

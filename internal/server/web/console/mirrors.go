@@ -5,6 +5,7 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/client/admin"
+	"millrace/node/access"
 )
 
 // mirroredTopic is a row of the page of mirrors.
@@ -26,6 +27,8 @@ func showMirrors(q *request, k admin.Client) (*page, error) {
 	}
 	var paused, others []mirroredTopic
 	for i, m := range r.Mirrors {
+		q.hideTopicsInEach(m.Problems)
+		q.hideTopicsInEach(m.Notes)
 		for _, t := range m.Topics {
 			row := mirroredTopic{Mirror: m.Mirror.Name, MirrorTopic: t, Badge: mirrorBadges[t.State]}
 			row.Copied, row.Left = admin.MirrorProgress(&t)
@@ -41,6 +44,7 @@ func showMirrors(q *request, k admin.Client) (*page, error) {
 		"topic": func(a, b mirroredTopic) int { return cmp.Compare(a.Topic, b.Topic) },
 		"lag":   func(a, b mirroredTopic) int { return cmp.Compare(a.Lag, b.Lag) },
 	})
+	l.Partial = !q.seesAll(access.Topic)
 	return &page{Template: "mirrors", Section: "Mirrors", Title: "Mirrors", Refresh: refreshSeconds, Data: struct {
 		*adminapi.MirrorReport
 		Topics []mirroredTopic `json:"topics"`

@@ -9,17 +9,20 @@ import (
 
 	"millrace/internal/api/health"
 	"millrace/internal/client/admin"
+	"millrace/node/access"
 )
 
 type overview struct {
 	// Health is nil for a user without DESCRIBE on the cluster, who sees only the topics and groups.
-	Health   *health.Report   `json:"health"`
-	Findings []admin.Finding  `json:"findings"`
-	Topics   int              `json:"topics"`
-	Up       int              `json:"brokersUp"`
-	Bytes    int64            `json:"bytes"`
-	History  *admin.History   `json:"history,omitempty"`
-	Lagging  []admin.GroupLag `json:"laggingGroups"`
+	Health   *health.Report  `json:"health"`
+	Findings []admin.Finding `json:"findings"`
+	Topics   int             `json:"topics"`
+	// Partial is set if the user's ACLs may hide topics.
+	Partial bool             `json:"partial,omitempty"`
+	Up      int              `json:"brokersUp"`
+	Bytes   int64            `json:"bytes"`
+	History *admin.History   `json:"history,omitempty"`
+	Lagging []admin.GroupLag `json:"laggingGroups"`
 
 	Produced, Fetched float64 `json:"-"`
 	Charts            []chart `json:"-"`
@@ -32,7 +35,7 @@ func showOverview(q *request, k admin.Client) (*page, error) {
 	query := admin.DiagnosisQuery()
 	query.Lag = true
 	a := k.Activity(q.ctx, query)
-	d := &overview{Topics: len(q.topicNames(false))}
+	d := &overview{Topics: len(q.topicNames(false)), Partial: !q.seesAll(access.Topic)}
 	lag := a.Lag()
 	maps.Copy(lag, laggingQueues(q, k, a))
 	d.Lagging = slices.SortedFunc(maps.Values(lag), func(x, y admin.GroupLag) int {
@@ -47,6 +50,7 @@ func showOverview(q *request, k admin.Client) (*page, error) {
 	if d.Health, err = k.Health(q.ctx); err != nil {
 		return nil, err
 	}
+	q.hideTopicsOfHealth(d.Health)
 	d.Findings, d.History = k.Diagnose(q.ctx, d.Health, a), a.History()
 	switch {
 	case !d.Health.Healthy:

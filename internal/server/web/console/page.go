@@ -60,7 +60,8 @@ type frame struct {
 	Broker   int32
 	Version  string
 	ReadOnly bool
-	Notice   string
+	// Notice and Warning are about the change that has led to the page.
+	Notice, Warning string
 }
 
 func (q *request) render(p *page) {
@@ -88,7 +89,8 @@ func (q *request) frame(p *page) frame {
 	if q.user == nil {
 		return f
 	}
-	f.Sections, f.Broker, f.Version, f.Notice = sections(), q.server.Broker().NodeID(), release.Version, q.takeNotice()
+	f.Sections, f.Broker, f.Version = sections(), q.server.Broker().NodeID(), release.Version
+	f.Notice, f.Warning, _ = strings.Cut(q.takeNotice(), "\n")
 	if q.server.Secured() {
 		f.User = strings.TrimPrefix(q.user.Who().User(), "User:")
 	}

@@ -29,9 +29,11 @@ func listQueues(q *request, k admin.Client) (*page, error) {
 		return nil, err
 	}
 	type summary = admin.GroupSummary
+	groups = q.visibleGroups(groups)
 	groups, l := paginate(q, "queues", groups, func(g summary) string { return g.Group }, orders[summary]{
 		"name": func(a, b summary) int { return cmp.Compare(a.Group, b.Group) },
 	})
+	l.Partial = !q.seesAll(access.Group)
 	return &page{Template: "queues", Section: "Queues", Title: "Queues", Refresh: refreshSeconds, Data: struct {
 		Queues []admin.QueueSummary `json:"queues"`
 		List   *listing             `json:"list"`
@@ -83,6 +85,7 @@ func queueDetails(q *request, k admin.Client, p *page, g *admin.Group) *page {
 	d.Partitions, l = paginate(q, "partitions", d.Partitions, nil, orders[admin.QueuePartition]{
 		"lag": func(a, b admin.QueuePartition) int { return cmp.Compare(a.Lag, b.Lag) },
 	})
+	l.Partial = !q.seesAll(access.Topic)
 	p.Template, p.Tab, p.Data = "queue", "Partitions", struct {
 		*admin.Queue
 		List *listing         `json:"list"`

@@ -1,6 +1,8 @@
 package console
 
 import (
+	"cmp"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -9,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"millrace/internal/client/admin"
+	"millrace/internal/client/changecheck"
 	"millrace/node/access"
 )
 
@@ -87,22 +90,41 @@ func limitField(kind admin.QuotaKind, value string) *field {
 	return &field{Name: kind.Name, Label: quotaLabel(kind), Value: value, Hint: strings.ToUpper(kind.Help[:1]) + kind.Help[1:] + "."}
 }
 
-// quotaChanges returns the operations for the fields that differ from an entity's limits.
-func quotaChanges(f *form, old admin.Quota) (ops []kadm.AlterClientQuotaOp) {
-	shown := quotaValues(old)
-	for _, in := range f.Fields {
-		i := slices.IndexFunc(admin.QuotaKinds, func(kind admin.QuotaKind) bool { return kind.Name == in.Name })
-		value := strings.TrimSpace(in.Value)
-		if i < 0 || value == shown[i] {
+// shownPrefix begins the name of the hidden field with the value that a limit had when its form was opened.
+const shownPrefix = "shown-"
+
+// quotaChanges returns the operations for the fields that the user has edited, so that another user's change of a
+// different limit stays. current has the entity's limits.
+func quotaChanges(q *request, f *form, current admin.Quota) (ops []kadm.AlterClientQuotaOp) {
+	for i, now := range quotaValues(current) {
+		kind := admin.QuotaKinds[i]
+		if !f.has(kind.Name) {
 			continue
 		}
-		kind := admin.QuotaKinds[i]
-		op := kadm.AlterClientQuotaOp{Key: kind.Key, Remove: value == ""}
-		if !op.Remove {
-			var err error
-			if op.Value, err = kind.Parse(strings.TrimSuffix(value, kind.Unit)); err != nil {
-				in.Error = err.Error()
+		in, shown := f.Field(kind.Name), now
+		if f.has(shownPrefix + kind.Name) {
+			if q.r.PostForm.Has(shownPrefix + kind.Name) {
+				shown = f.value(shownPrefix + kind.Name)
 			}
+			f.Field(shownPrefix + kind.Name).Value = now
+		}
+		value := strings.TrimSpace(in.Value)
+		op := kadm.AlterClientQuotaOp{Key: kind.Key, Remove: value == ""}
+		var err error
+		if !op.Remove {
+			op.Value, err = kind.Parse(value)
+		}
+		switch {
+		case value == shown || value == now:
+			in.Value = now
+			continue
+		case err != nil:
+			in.Error = err.Error()
+		case shown != now:
+			f.fail(&problem{http.StatusConflict,
+				fmt.Sprintf("another user has changed the limit “%s” to %s since you opened this form", in.Label,
+					cmp.Or(now, "none")),
+				"nothing was changed; save again to replace that value"})
 		}
 		ops = append(ops, op)
 	}
@@ -126,11 +148,8 @@ func chosenEntity(f *form) (entity kadm.ClientQuotaEntity) {
 			entity = append(entity, kadm.ClientQuotaEntityComponent{Type: t.name})
 		}
 	}
-	switch {
-	case len(entity) == 0 && f.valid():
+	if len(entity) == 0 && f.valid() {
 		f.Field("user").Error = "Choose a user, a client ID or an IP address."
-	case len(entity) > 1 && entity[len(entity)-1].Type == "ip":
-		f.Field("ip").Error = "An IP quota cannot be combined with a user or client ID."
 	}
 	return entity
 }
@@ -148,11 +167,11 @@ func createQuota(q *request, k admin.Client) (*page, error) {
 		f.Fields = append(f.Fields, limitField(kind, ""))
 	}
 	if q.submitted(f) {
-		entity, ops := chosenEntity(f), quotaChanges(f, admin.Quota{})
+		entity, ops := chosenEntity(f), quotaChanges(q, f, admin.Quota{})
 		if len(ops) == 0 {
 			f.Field(admin.QuotaKinds[0].Name).Error = "Enter at least one limit."
 		}
-		if f.valid() {
+		if f.valid() && q.approved(k, f, changecheck.QuotaChanges(entity, ops)...) {
 			if set, err := k.AlterQuotas(q.ctx, entity, ops); f.succeeded(err) {
 				return q.done(f.Cancel, "Set %s of %s.", count(int64(len(ops)), "quota"), set.Name)
 			}
@@ -193,19 +212,22 @@ func editQuota(q *request, k admin.Client) (*page, error) {
 	for i, value := range quotaValues(of) {
 		// Only IP addresses have a connection rate, and they have nothing else.
 		if kind := admin.QuotaKinds[i]; (kind.Name == "connections") == (entity[0].Type == "ip") {
-			f.Fields = append(f.Fields, limitField(kind, value))
+			f.Fields = append(f.Fields, limitField(kind, value),
+				&field{Name: shownPrefix + kind.Name, Type: "hidden", Value: value})
 		}
 	}
 	if !q.submitted(f) {
 		return f.show(p)
 	}
-	switch ops := quotaChanges(f, of); {
-	case !slices.ContainsFunc(f.Fields, func(in *field) bool { return strings.TrimSpace(in.Value) != "" }):
+	hasLimit := func(in *field) bool { return in.Type != "hidden" && strings.TrimSpace(in.Value) != "" }
+	switch ops := quotaChanges(q, f, of); {
+	case !f.valid():
+	case !slices.ContainsFunc(f.Fields, hasLimit):
 		q.redirect(link("quotas", "remove") + "?" + entityQuery(of))
 		return nil, nil
 	case len(ops) == 0:
 		return q.done(f.Cancel, "The quotas of %s are unchanged.", of.Name)
-	case f.valid():
+	case q.approved(k, f, changecheck.QuotaChanges(entity, ops)...):
 		if _, err := k.AlterQuotas(q.ctx, entity, ops); f.succeeded(err) {
 			return q.done(f.Cancel, "Changed %s of %s.", count(int64(len(ops)), "quota"), of.Name)
 		}
@@ -226,11 +248,10 @@ func removeQuota(q *request, k admin.Client) (*page, error) {
 		"This removes " + count(int64(len(of.Quotas)), "limit") + ". The next most specific quotas then apply, or none."}}
 	if q.confirmed(f, name) {
 		ops, err := k.QuotaRemovals(q.ctx, entity)
-		if err == nil {
-			_, err = k.AlterQuotas(q.ctx, entity, ops)
-		}
-		if f.succeeded(err) {
-			return q.done(f.Cancel, "Removed the quotas of %s.", of.Name)
+		if f.succeeded(err) && q.approved(k, f, changecheck.QuotaChanges(entity, ops)...) {
+			if _, err := k.AlterQuotas(q.ctx, entity, ops); f.succeeded(err) {
+				return q.done(f.Cancel, "Removed the quotas of %s.", of.Name)
+			}
 		}
 	}
 	return f.show(p)

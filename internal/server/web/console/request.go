@@ -25,6 +25,8 @@ type request struct {
 	// user is nil on anonymous routes.
 	user  endpoint.User
 	lease schema.Lease
+	// warnings are those of the change that the request makes.
+	warnings []string
 }
 
 func (c *console) newRequest(w http.ResponseWriter, r *http.Request, u endpoint.User) *request {
@@ -104,13 +106,17 @@ func (q *request) redirect(to string) {
 
 // The message after a change travels in a cookie: in the URL, anybody could put words on a page by sending a link.
 const (
-	noticeCookie   = "millrace_notice"
-	maxNoticeRunes = 400
+	noticeCookie    = "millrace_notice"
+	maxNoticeRunes  = 300
+	maxWarningRunes = 400
 )
 
-// done ends a change: it redirects to a page, which shows the message once.
+// done ends a change: it redirects to a page, which shows the message and the warnings once.
 func (q *request) done(to, format string, args ...any) (*page, error) {
 	message := shorten(text(fmt.Sprintf(format, args...)), maxNoticeRunes)
+	if len(q.warnings) > 0 {
+		message += "\n" + shorten(text(strings.Join(q.warnings, "; ")), maxWarningRunes)
+	}
 	q.setNotice(base64.RawURLEncoding.EncodeToString([]byte(message)), 30)
 	q.redirect(to)
 	return nil, nil

@@ -94,6 +94,7 @@ func listSubjects(q *request) (*page, error) {
 		"versions": func(a, b registry.Summary) int { return cmp.Compare(a.Versions, b.Versions) },
 		"id":       func(a, b registry.Summary) int { return cmp.Compare(a.ID, b.ID) },
 	})
+	d.List.Partial = !q.seesAllSubjects()
 	for _, s := range all {
 		d.Subjects = append(d.Subjects, subjectRow{s, formatName(s.Type)})
 	}

@@ -19,14 +19,14 @@ const (
 )
 
 func sessionRoutes() []route {
-	return []route{
+	return append(formRoutes("account/password", changeOwnPassword), []route{
 		{pattern: "GET login", handler: logIn, anonymous: true},
 		{pattern: "POST login", handler: logIn, anonymous: true, safe: true},
 		{pattern: "POST logout", handler: logOut, anonymous: true, safe: true},
 		{pattern: "GET sso/login", handler: beginSignOn, anonymous: true},
 		{pattern: "GET sso/callback", handler: finishSignOn, anonymous: true},
 		{pattern: "GET account", handler: showAccount},
-	}
+	}...)
 }
 
 // loginView is the data of login.html. SignOn is the link that begins single sign-on, or "".
@@ -139,8 +139,13 @@ func logOut(q *request) (*page, error) {
 
 // showAccount lists the principals that ACLs match for the user.
 func showAccount(q *request) (*page, error) {
-	return &page{Template: "account", Title: "Your account", Summary: "An ACL applies to you if it names one of these principals.",
-		Data: q.user.Who().Principals}, nil
+	p := &page{Template: "account", Title: "Your account",
+		Summary: "An ACL applies to you if it names one of these principals.",
+		Data:    q.user.Who().Principals}
+	if q.hasStoredPassword() && !q.ReadOnly {
+		p.Actions = []anchor{{"Change password", link("account", "password"), ""}}
+	}
+	return p, nil
 }
 
 // localPage returns the address if it is a page of the console, and the first page otherwise.

@@ -7,6 +7,7 @@ import (
 	"millrace/internal/api/adminapi"
 	"millrace/internal/client/admin"
 	"millrace/internal/server/web/endpoint"
+	"millrace/node/access"
 )
 
 // tableRow is a row of the page of Iceberg tables.
@@ -45,6 +46,7 @@ func showTables(q *request, k admin.Client) (*page, error) {
 		"rows":  func(a, b tableRow) int { return cmp.Compare(a.Rows, b.Rows) },
 		"size":  func(a, b tableRow) int { return cmp.Compare(a.Bytes, b.Bytes) },
 	})
+	l.Partial = !q.seesAll(access.Topic)
 	return &page{Template: "tables", Section: "Tables", Title: "Iceberg tables", Refresh: refreshSeconds, Data: struct {
 		Tables []tableRow `json:"tables"`
 		List   *listing   `json:"list"`
@@ -56,9 +58,9 @@ func showTable(q *request, k admin.Client) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	access := admin.CatalogAccess{BaseURL: endpoint.BaseURL(q.r)}
+	catalog := admin.CatalogAccess{BaseURL: endpoint.BaseURL(q.r)}
 	if q.server.Secured() {
-		access.Auth = "basic"
+		catalog.Auth = "basic"
 	}
 	var partitions []tablePartitionRow
 	for _, p := range t.Partitions {
@@ -72,7 +74,7 @@ func showTable(q *request, k admin.Client) (*page, error) {
 		Readers    []admin.TableReader  `json:"readers"`
 		Partitions []tablePartitionRow  `json:"partitions"`
 		List       *listing             `json:"list"`
-	}{t, tableBadges[t.State], t.Explain(), t.Readers(access), partitions, l}
+	}{t, tableBadges[t.State], t.Explain(), t.Readers(catalog), partitions, l}
 	return &page{Template: "table", Section: "Tables", Title: t.Name, Refresh: refreshSeconds, Data: data,
 		Crumbs: []anchor{{Label: "Tables", URL: link("tables")}}}, nil
 }

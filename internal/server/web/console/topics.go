@@ -69,6 +69,7 @@ func (q *request) pageOfTopics(k admin.Client) (rows []topicRow, l *listing, pla
 		"produced":   func(a, b topicRow) int { return cmp.Compare(a.Produced, b.Produced) },
 		"consumed":   func(a, b topicRow) int { return cmp.Compare(a.Fetched, b.Fetched) },
 	})
+	l.Partial = !q.seesAll(access.Topic)
 	if placed, err = k.Placements(q.ctx, namesOf(rows)...); placed == nil {
 		return nil, nil, nil, err
 	}

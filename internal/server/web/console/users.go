@@ -7,7 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"millrace/internal/api/adminapi"
 	"millrace/internal/client/admin"
+	"millrace/internal/client/changecheck"
 	"millrace/node/access"
 )
 
@@ -18,6 +20,8 @@ type userList struct {
 	Open      bool   `json:"-"`
 	MayChange bool   `json:"-"`
 	Self      string `json:"-"`
+	// Connects says by which mechanisms users can connect.
+	Connects string `json:"-"`
 }
 
 func listUsers(q *request, k admin.Client) (*page, error) {
@@ -29,6 +33,7 @@ func listUsers(q *request, k admin.Client) (*page, error) {
 		return nil, k.ExplainLevel(q.ctx, err)
 	}
 	d := &userList{Open: !q.server.Secured(), MayChange: q.mayOnCluster(access.Alter), Self: q.userName()}
+	d.Connects = connectsText(q, k)
 	d.Users, d.List = paginate(q, "users", all, func(u admin.User) string { return u.User }, nil)
 	p := securityPage("Users", "users", d)
 	p.Refresh = refreshSeconds
@@ -54,19 +59,36 @@ func passwordFields() []*field {
 	}
 }
 
-// storePassword stores the password of a form with passwordFields, and reports whether it did.
-func storePassword(q *request, k admin.Client, f *form, user string) bool {
-	password := f.value("password")
-	switch {
-	case strings.ContainsAny(password, "\r\n"):
-		f.Field("password").Error = "The password must be a single line."
-	case password != f.value("repeat"):
-		f.Field("repeat").Error = "The passwords do not match."
-	default:
-		_, err := k.SetPassword(q.ctx, user, password, []string{"SCRAM-SHA-256", "SCRAM-SHA-512"})
-		return f.succeeded(err)
+// connectsText says by which mechanisms a user with a password can connect, or is "" if the brokers do not disclose it.
+func connectsText(q *request, k admin.Client) string {
+	info, err := k.AccessInfo(q.ctx, adminapi.AccessQuery{})
+	if err != nil || info.Settings == nil {
+		return ""
 	}
-	return false
+	usable := changecheck.UsableMechanisms(info.Settings, changecheck.Mechanisms)
+	if len(usable) == 0 {
+		return "No Kafka listener accepts passwords."
+	}
+	return "The Kafka listeners accept passwords by " + strings.Join(usable, " or ") + "."
+}
+
+// passwordsMatch compares the passwordFields, and sets their error.
+func passwordsMatch(f *form) bool {
+	if f.value("password") != f.value("repeat") {
+		f.Field("repeat").Error = "The passwords do not match."
+	}
+	return f.valid()
+}
+
+// storePassword stores the password of a form with passwordFields, and reports whether it did.
+func storePassword(q *request, k admin.Client, f *form, user string, isNew bool) bool {
+	change := &changecheck.User{Name: user, New: isNew, Password: f.value("password"),
+		Mechanisms: changecheck.Mechanisms}
+	if !passwordsMatch(f) || !q.approved(k, f, change) {
+		return false
+	}
+	_, err := k.SetPassword(q.ctx, user, change.Password, change.Mechanisms)
+	return f.succeeded(err)
 }
 
 func createUser(q *request, k admin.Client) (*page, error) {
@@ -75,7 +97,7 @@ func createUser(q *request, k admin.Client) (*page, error) {
 		return nil, err
 	}
 	f := &form{Submit: "Create user", Cancel: link("users"),
-		Text:   []string{"The user can log in here, and connect with SCRAM-SHA-256, SCRAM-SHA-512 or PLAIN. Permissions come from ACLs."},
+		Text:   []string{strings.TrimSpace(connectsText(q, k) + " Permissions come from ACLs.")},
 		Fields: append([]*field{{Name: "name", Label: "Name", Required: true, Focus: true}}, passwordFields()...)}
 	if !q.submitted(f) {
 		return f.show(p)
@@ -90,7 +112,7 @@ func createUser(q *request, k admin.Client) (*page, error) {
 		f.fail(&problem{http.StatusConflict, "user " + name + " already exists", "set its password from the list of users"})
 	case !errors.Is(err, kerr.ResourceNotFound):
 		f.fail(k.ExplainLevel(q.ctx, err))
-	case storePassword(q, k, f, name):
+	case storePassword(q, k, f, name, true):
 		return q.done(f.Cancel, "Created user %s.", name)
 	}
 	return f.show(p)
@@ -118,7 +140,7 @@ func setPassword(q *request, k admin.Client) (*page, error) {
 	if name == q.userName() {
 		f.Text = append(f.Text, "This is your own user, so you will have to log in again.")
 	}
-	if q.submitted(f) && storePassword(q, k, f, name) {
+	if q.submitted(f) && storePassword(q, k, f, name, false) {
 		return q.done(f.Cancel, "Changed the password of %s.", name)
 	}
 	return f.show(p)
@@ -133,13 +155,10 @@ func deleteUser(q *request, k admin.Client) (*page, error) {
 	f := &form{Submit: "Delete user", Danger: true, Cancel: link("users"), Fields: []*field{confirmation(name)}, Text: []string{
 		"This deletes the user's credentials. Its ACLs and quotas remain, and would apply to a new user of the same name."}}
 	if name == q.userName() {
-		if !k.HasOtherAdministrator(q.ctx, name) {
-			return nil, &problem{http.StatusConflict, "you are the only administrator known, so deleting your user would lock you out",
-				"create another user and allow it ALL on the cluster first, or use `millrace user delete --force`"}
-		}
 		f.Text = append(f.Text, "This is your own user, so you will be logged out.")
 	}
-	if q.confirmed(f, name) && f.succeeded(k.DeleteUsers(q.ctx, found)) {
+	change := &changecheck.User{Name: name, Delete: true}
+	if q.confirmed(f, name) && q.approved(k, f, change) && f.succeeded(k.DeleteUsers(q.ctx, found)) {
 		return q.done(f.Cancel, "Deleted user %s.", name)
 	}
 	return f.show(p)

@@ -126,6 +126,17 @@
   document.addEventListener("pointerover", readChart);
   document.addEventListener("pointerout", readChart);
 
+  // A double click would repeat the change, or report that its object exists or is gone. The block ends by itself, since the
+  // user may have stopped the navigation.
+  const resubmitMillis = 20000;
+  let submitted = -Infinity;
+  document.addEventListener("submit", (event) => {
+    if (!(event.target instanceof HTMLFormElement) || event.target.method !== "post") return;
+    if (event.timeStamp - submitted < resubmitMillis) event.preventDefault();
+    else submitted = event.timeStamp;
+  });
+  addEventListener("pageshow", () => (submitted = -Infinity));
+
   document.addEventListener("click", ({ target }) => {
     if (!(target instanceof Element)) return;
     if (target.closest("[data-theme-switch]")) switchTheme();

@@ -53,6 +53,17 @@ function setText(element, text) {
 }
 
 /**
+ * Replaces the records with the login page if a stream has ended because its session has.
+ * @returns {Promise<void>}
+ */
+async function leaveIfLoggedOut() {
+  const account = document.querySelector(".account a");
+  if (!(account instanceof HTMLAnchorElement)) return;
+  const response = await fetch(`${account.href}?json`).catch(() => null);
+  if (response?.status === 401) location.reload();
+}
+
+/**
  * @param {HTMLElement} list
  * @param {HTMLTableSectionElement} body
  * @returns {void}
@@ -102,7 +113,8 @@ function connectList(list, body) {
         if (signal.aborted) return;
         if (line.error) {
           warn(`${line.error}${line.hint ? "; " + line.hint : ""}.`);
-          return setState("paused");
+          setState("paused");
+          return leaveIfLoggedOut();
         }
         show(line);
         state = line.state;
@@ -113,6 +125,7 @@ function connectList(list, body) {
     if (signal.aborted) return;
     if (state === "running") warn("The connection to the broker has ended. You can continue from here.");
     setState(state === "running" ? "paused" : state);
+    if (live || state === "running") leaveIfLoggedOut();
   }
 
   /** @returns {void} */

@@ -1,0 +1,60 @@
+package aclcmd
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/client/aclexplain"
+	"millrace/internal/client/admin"
+	"millrace/node/access"
+)
+
+func explainCommand(s *cli.Session) *cobra.Command {
+	var o admin.ACLRequest
+	var groups []string
+	c := &cobra.Command{
+		Use:        "explain USER OPERATION RESOURCE",
+		SuggestFor: []string{"why", "check", "can"},
+		Short:      "Show whether an operation is authorized, and by which ACL",
+		Long: "Show whether a user is authorized for an operation, and which ACL decides. The command fetches the ACLs and evaluates " +
+			"them with the brokers' rules. If no ACL matches, it shows the closest one.",
+		Example:     "  millrace acl explain bob consume orders --group app\n  millrace acl explain bob describe-configs topic:orders --host 10.0.0.7",
+		Args:        cobra.ExactArgs(3),
+		Annotations: cli.Reads(),
+		RunE: func(c *cobra.Command, args []string) error {
+			question, err := aclexplain.NewQuestion(&o, args[0], args[1], args[2], groups)
+			if err != nil {
+				return cli.Usage(c, err)
+			}
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				e, err := aclexplain.Explain(ctx, k, question)
+				if err != nil {
+					return err
+				}
+				return s.Print(e, func() error { return printExplanation(s, e) })
+			})
+		},
+	}
+	requestFlags(c, &o)
+	c.Flags().StringVar(&o.Host, "host", access.Anywhere, "client address; ACLs for specific hosts apply only if this is set")
+	c.Flags().StringArrayVar(&groups, "member-of", nil, "a `GROUP` that the user's token names; repeat it for each group")
+	return c
+}
+
+func printExplanation(s *cli.Session, e *aclexplain.Explanation) error {
+	for _, a := range e.Rights {
+		cli.Printf(s.Out, "%s\n  %s\n", a.Sentence, a.Reason)
+	}
+	if e.WithoutGroup != "" {
+		cli.Printf(s.Out, "warning: %s; give it with --group\n", e.WithoutGroup)
+	}
+	if e.GroupWarning != "" {
+		cli.Printf(s.Out, "warning: %s\n", e.GroupWarning)
+	}
+	for _, w := range e.Warnings {
+		cli.Printf(s.Out, "this ACL can never match: %s\n  %s\n", w[0], w[1])
+	}
+	return nil
+}

@@ -1,0 +1,207 @@
+package aclexplain
+
+import (
+	"fmt"
+	"strings"
+
+	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
+	"millrace/internal/format/registry"
+	"millrace/node/access"
+)
+
+// evaluator evaluates a cluster's ACLs for one client. It is the registry.Authorizer of that client, and audits
+// nothing.
+type evaluator struct {
+	entries []access.Entry
+	acls    access.Entries
+	rules   *access.Rules
+	who     access.Who
+	// subjectExists is nil if it is unknown whether the subject of the question exists.
+	subjectExists *bool
+}
+
+func newEvaluator(entries []access.Entry, rules *access.Rules, who access.Who) *evaluator {
+	return &evaluator{entries: entries, acls: access.Of(entries...), rules: rules, who: who}
+}
+
+func (j *evaluator) Allowed(to access.Operation, on access.Resource, name string) bool {
+	return access.Decide(j.rules, j.acls, &j.who, to, on, name).Allowed
+}
+
+func (j *evaluator) Denied(to access.Operation, on access.Resource, name string) bool {
+	d := access.Decide(j.rules, j.acls, &j.who, to, on, name)
+	return !d.Allowed && d.Reason == access.EntryDecides
+}
+
+func (j *evaluator) Authorize(to access.Operation, on access.Resource, name string) bool {
+	return j.Allowed(to, on, name)
+}
+
+func (j *evaluator) AuditChange(access.Operation, access.Resource, string, string) {}
+
+// subjectOperations are the Schema Registry's names for the operations that it does not tell apart.
+var subjectOperations = map[access.Operation]access.Operation{
+	access.Read: access.Describe, access.DescribeConfigs: access.Describe, access.Create: access.Write,
+}
+
+// deciding returns the permission by which the brokers decide the asked one. remark says why, if it is another.
+func (j *evaluator) deciding(asked access.Entry) (need access.Entry, remark string) {
+	if access.IsSubject(asked.Resource, asked.Name) {
+		return j.decidingSubject(asked)
+	}
+	need = asked
+	hasClusterForm := asked.Resource == access.Topic &&
+		(asked.Operation == access.Create || asked.Operation == access.Delete)
+	switch {
+	case j.Allowed(asked.Operation, asked.Resource, asked.Name):
+	case hasClusterForm && j.Allowed(asked.Operation, access.Cluster, access.ClusterName):
+		need.Resource, need.Name = access.Cluster, access.ClusterName
+		remark = fmt.Sprintf("%v on the cluster covers all topics", asked.Operation)
+	}
+	return need, remark
+}
+
+func (j *evaluator) decidingSubject(asked access.Entry) (need access.Entry, remark string) {
+	subject, to := strings.TrimPrefix(asked.Name, access.SubjectPrefix), asked.Operation
+	if same, ok := subjectOperations[to]; ok {
+		to = same
+	}
+	need = asked
+	need.Operation, need.Resource, need.Name = registry.Permission(j, to, subject)
+	allowed := j.Allowed(need.Operation, need.Resource, need.Name)
+	if topic, creates := registry.CreatesAsProducer(j, subject); creates && to == access.Write && !allowed {
+		const rule = "WRITE on its topic lets a producer create this subject, and register that schema again"
+		if j.subjectExists != nil && *j.subjectExists {
+			return need, rule + ", but add no version to it"
+		}
+		need.Operation, need.Resource, need.Name = access.Write, access.Topic, topic
+		return need, rule + "; later versions need WRITE on the subject"
+	}
+	if need.Name != asked.Name {
+		remark = fmt.Sprintf("no ACL of the subject decides, so %v on %s does", need.Operation, external(need).Argument)
+	}
+	return need, human.OneLine(remark)
+}
+
+// decide evaluates the operation and resource of asked.
+func (j *evaluator) decide(asked access.Entry) Decision {
+	need, remark := j.deciding(asked)
+	d := j.decideFor(&j.who, need)
+	if need.Resource == access.Cluster && need.Operation == access.IdempotentWrite && !d.Allowed {
+		if writes := access.DecideAny(j.rules, j.acls, &j.who, access.Write, access.Topic); writes.Allowed {
+			d, remark = writes, "WRITE on any topic covers it"
+		}
+	}
+	a := Decision{
+		Operation: asked.Operation.String(), Resource: external(asked).Argument, Allowed: d.Allowed, Group: d.Group(),
+	}
+	asked.Allow, asked.Host = d.Allowed, j.who.Host
+	a.Sentence = admin.DescribeACL(&asked)
+	j.giveReason(&a, d, need)
+	if remark != "" {
+		a.Reason = remark + "; " + a.Reason
+	}
+	if e := j.hostException(asked); e != nil {
+		a.Reason += "; a host-specific ACL differs: " + admin.DescribeACL(e)
+	}
+	if e := j.groupException(asked); e != nil {
+		a.Reason += "; for a member of a group, an ACL differs: " + admin.DescribeACL(e)
+	}
+	return a
+}
+
+func (j *evaluator) decideFor(who *access.Who, need access.Entry) access.Decision {
+	return access.Decide(j.rules, j.acls, who, need.Operation, need.Resource, need.Name)
+}
+
+func (j *evaluator) giveReason(a *Decision, d access.Decision, need access.Entry) {
+	switch d.Reason {
+	case access.SuperUser:
+		a.Reason = "the user is listed in super.users"
+		if a.Group != "" {
+			a.Reason = human.Printable(a.Group) + " is listed in super.users"
+		}
+	case access.NoEntryTouches:
+		a.Reason = "the resource has no ACL, and allow.everyone.if.no.acl.found is true"
+	case access.EntryDecides:
+		a.Entry, a.Reason = external(d.Entry), "matching ACL: "+admin.DescribeACL(&d.Entry)
+	default:
+		a.Reason = "no ACL allows it"
+		if near, but := j.closest(need); near != nil {
+			a.Nearest = external(*near)
+			a.Reason += "; closest ACL, with a different " + but + ": " + admin.DescribeACL(near)
+		}
+	}
+}
+
+// reverses reports whether an ACL gives another client the opposite of a decision, which is decided.Allow.
+func (j *evaluator) reverses(e *access.Entry, decided access.Entry, who access.Who) bool {
+	other := *j
+	other.who = who
+	need, _ := other.deciding(decided)
+	d := other.decideFor(&who, need)
+	return d.Allowed != decided.Allow && d.Entry == *e
+}
+
+// groupException finds the ACL of a group that reverses a decision for its members, if no groups were given.
+func (j *evaluator) groupException(decided access.Entry) *access.Entry {
+	if len(j.who.Groups()) > 0 {
+		return nil
+	}
+	for i := range j.entries {
+		e, member := &j.entries[i], j.who
+		member.Principals = []string{j.who.User(), e.Principal}
+		if strings.HasPrefix(e.Principal, access.GroupPrefix) && e.Allow != decided.Allow &&
+			j.reverses(e, decided, member) {
+			return e
+		}
+	}
+	return nil
+}
+
+// hostException finds a host-specific ACL that reverses a decision for its host, if no client address was given.
+func (j *evaluator) hostException(decided access.Entry) *access.Entry {
+	if j.who.Host != access.Anywhere {
+		return nil
+	}
+	for i := range j.entries {
+		e, there := &j.entries[i], j.who
+		there.Host, _, _ = strings.Cut(e.Host, "/")
+		if e.Host != access.Anywhere && e.Allow != decided.Allow && j.reverses(e, decided, there) {
+			return e
+		}
+	}
+	return nil
+}
+
+// closest finds an ACL that would allow the request if one attribute were different, and names that attribute.
+func (j *evaluator) closest(asked access.Entry) (near *access.Entry, but string) {
+	for _, change := range []struct {
+		but string
+		to  func(*access.Entry)
+	}{
+		{"address", func(e *access.Entry) { e.Host = access.Anywhere }},
+		{"operation", func(e *access.Entry) { e.Operation = asked.Operation }},
+		{"name", func(e *access.Entry) { e.Name, e.Pattern = asked.Name, access.Literal }},
+		{"user", func(e *access.Entry) { e.Principal = j.who.User() }},
+	} {
+		for i, e := range j.entries {
+			if !e.Allow || (change.but == "name" && !similar(e.Name, asked.Name)) {
+				continue
+			}
+			change.to(&e)
+			d := access.Decide(&access.Rules{}, access.Of(e), &j.who, asked.Operation, asked.Resource, asked.Name)
+			if d.Allowed {
+				return &j.entries[i], change.but
+			}
+		}
+	}
+	return nil, ""
+}
+
+// similar reports whether two names are easily confused: one is a prefix of the other, ignoring case.
+func similar(a, b string) bool {
+	a, b = strings.ToLower(a), strings.ToLower(b)
+	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
+}

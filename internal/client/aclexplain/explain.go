@@ -1,0 +1,128 @@
+package aclexplain
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"millrace/internal/api/adminapi"
+	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
+	"millrace/internal/client/changecheck"
+	"millrace/node/access"
+	"millrace/node/schemas"
+)
+
+// Explanation reports whether a principal is authorized for a set of operations, and why.
+type Explanation struct {
+	Allowed bool `json:"allowed"`
+	// NeverMatching are the principal's ACLs that no request can match.
+	NeverMatching []admin.ACL `json:"neverMatching"`
+	Rights        []Decision  `json:"rights"`
+	// SuperUsersKnown is false if the brokers do not disclose super.users, so that a denial may be wrong.
+	SuperUsersKnown bool `json:"superUsersKnown"`
+	// GroupWarning says why the groups may not apply as assumed.
+	GroupWarning string `json:"groupWarning,omitempty"`
+	// WithoutGroup is set if consuming is allowed, but no consumer group was checked. It says what joining one needs.
+	WithoutGroup string `json:"withoutGroup,omitempty"`
+	// Warnings describe NeverMatching, each with the ACL and the reason.
+	Warnings [][2]string `json:"-"`
+}
+
+// Decision is the authorization decision for one operation on one resource.
+type Decision struct {
+	Operation string `json:"operation"`
+	Resource  string `json:"resource"`
+	Allowed   bool   `json:"allowed"`
+	// Reason explains the decision, and Entry is the deciding ACL, if any.
+	Reason string     `json:"reason"`
+	Entry  *admin.ACL `json:"entry,omitempty"`
+	// Group is the user's group that decided, if one did.
+	Group string `json:"group,omitempty"`
+	// Nearest is an ACL that would allow the operation if one attribute were different.
+	Nearest *admin.ACL `json:"nearest,omitempty"`
+
+	// Sentence states the decision.
+	Sentence string `json:"-"`
+}
+
+// Explain answers a question.
+func Explain(ctx context.Context, k admin.Client, q *Question) (*Explanation, error) {
+	entries, err := k.AllACLs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	info, err := k.AccessInfo(ctx, adminapi.AccessQuery{Subject: q.creatableSubject()})
+	if err != nil {
+		return nil, err
+	}
+	j := newEvaluator(entries, info.Settings.Rules(), q.Who)
+	j.subjectExists = info.SubjectExists
+	e := j.explain(q)
+	e.SuperUsersKnown, e.GroupWarning = info.Settings != nil, groupWarning(info.Settings, q.Who.Principals)
+	for i := range e.Rights {
+		if d := &e.Rights[i]; !d.Allowed && !e.SuperUsersKnown {
+			d.Sentence += ", unless the user is in super.users, which the brokers do not disclose"
+		}
+	}
+	return e, nil
+}
+
+// creatableSubject returns the subject of the question if the answer can depend on whether it exists, or "".
+func (q *Question) creatableSubject() string {
+	e := q.asked[0]
+	subject := schemas.Canonical(strings.TrimPrefix(e.Name, access.SubjectPrefix))
+	if _, byRecord := schemas.TopicOf(subject); byRecord && access.IsSubject(e.Resource, e.Name) {
+		return subject
+	}
+	return ""
+}
+
+func (j *evaluator) explain(q *Question) *Explanation {
+	e := &Explanation{Allowed: true, NeverMatching: []admin.ACL{}}
+	for _, asked := range q.asked {
+		d := j.decide(asked)
+		e.Allowed, e.Rights = e.Allowed && d.Allowed, append(e.Rights, d)
+	}
+	for _, implied := range q.implied {
+		// It needs a line only if granting what was asked would not help.
+		if d := j.decide(implied); !d.Allowed && (e.Allowed || d.Entry != nil) {
+			e.Allowed, e.Rights = false, append(e.Rights, d)
+		}
+	}
+	if e.Allowed && q.groupless {
+		e.WithoutGroup = "no consumer group was checked: a consumer that joins one also needs READ on it"
+		if !access.DecideAny(j.rules, j.acls, &j.who, access.Read, access.Group).Allowed {
+			e.WithoutGroup += ", and the user has that on no group"
+		}
+	}
+	for _, entry := range j.entries {
+		if err := entry.Check(); err != nil && slices.Contains(j.who.Principals, entry.Principal) {
+			e.NeverMatching = append(e.NeverMatching, *external(entry))
+			e.Warnings = append(e.Warnings, [2]string{admin.DescribeACL(&entry), err.Error()})
+		}
+	}
+	return e
+}
+
+// groupWarning returns why one of the principals may not match the users of the group that it seems to name, or "".
+func groupWarning(settings *adminapi.AccessSettings, principals []string) string {
+	warning := ""
+	for _, principal := range principals {
+		user, isUser := strings.CutPrefix(principal, "User:")
+		switch {
+		case isUser && strings.HasPrefix(strings.ToLower(user), "group:"):
+			meant := access.GroupPrefix + user[len("group:"):]
+			return fmt.Sprintf("%s is a user; a group is written %s", human.Printable(principal),
+				human.Printable(meant))
+		case principal == access.GroupPrefix+access.Anything:
+			return "Group:* is no wildcard, and matches only a group with that name; for all users, write '*'"
+		case strings.HasPrefix(principal, access.GroupPrefix):
+			warning = changecheck.NoGroupsWarning(settings)
+		}
+	}
+	return warning
+}
+
+func external(e access.Entry) *admin.ACL { return &admin.ACLs([]access.Entry{e})[0] }
