@@ -20,7 +20,6 @@ import (
 	"millrace/node/internal/schemalog"
 	"millrace/node/internal/security"
 	"millrace/node/internal/shares"
-	"millrace/node/internal/tables"
 	"millrace/node/internal/telemetry"
 	"millrace/node/internal/tiering"
 	"millrace/node/internal/transactions"
@@ -87,7 +86,7 @@ func (f *features) create(b *core.Broker) []core.Feature {
 		backups.Feature,
 		mirrors.Feature,
 		queues.New(b, f.shares, f.deadLetters).Feature,
-		tables.New(b, f.registry).Feature,
+		f.tables(b),
 		routing.New(b, stores).Feature,
 		zonetraffic.New(b, routeLimit).Feature,
 		routeLimit.Feature,

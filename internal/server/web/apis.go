@@ -6,7 +6,6 @@ import (
 	"net/http"
 
 	"millrace/internal/server/web/bridge"
-	"millrace/internal/server/web/console"
 	"millrace/internal/server/web/endpoint"
 	"millrace/internal/server/web/icebergapi"
 	"millrace/internal/server/web/openapi"
@@ -24,9 +23,6 @@ type api struct {
 	index string
 }
 
-// consolePath is the console's first page.
-const consolePath = console.Root
-
 // buildAPIs lists the APIs. Where two have routes below one first segment, the earlier one formats the 404.
 // The console is added unless s.config.Console is ConsoleOff.
 func (s *Server) buildAPIs() []api {
@@ -41,7 +37,7 @@ func (s *Server) buildAPIs() []api {
 		{Group: openapi.New(), also: onREST, index: openapi.Path},
 	}
 	if s.config.Console != ConsoleOff {
-		list = append(list, api{Group: console.New(s, schemas, console.Options{ReadOnly: s.config.Console == ConsoleRead}), index: consolePath})
+		list = append(list, api{Group: s.consoleGroup(schemas), index: consolePath})
 	}
 	for _, build := range s.config.More {
 		list = append(list, api{Group: build(s), also: onREST})

@@ -90,6 +90,9 @@ func (c *Config) normalize() error {
 	if !slices.Contains([]string{"", ConsoleOn, ConsoleRead, ConsoleOff}, c.Console) {
 		return invalid("--console", c.Console, "not one of on, read, off")
 	}
+	if err := checkConsoleBuilt(); err != nil && c.Console != "" && c.Console != ConsoleOff {
+		return &SettingError{"--console", c.Console, err, ErrConfig}
+	}
 	for kind, addr := range c.addresses() {
 		if _, _, err := net.SplitHostPort(addr); err != nil && addr != "" && addressKind(kind) != onMain {
 			return invalid(addressFlags[kind], addr, "not HOST:PORT")

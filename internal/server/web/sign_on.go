@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"time"
 
-	"millrace/internal/server/web/console"
 	"millrace/internal/server/web/endpoint"
 	"millrace/internal/server/web/sso"
 	"millrace/node"
@@ -17,7 +16,7 @@ import (
 )
 
 // hintCookie keeps the ID token for the provider's logout. It is encrypted, because a listener may accept it as a bearer token.
-var hintCookie = splitCookie{"millrace_logout_hint", console.LogoutPath}
+var hintCookie = splitCookie{"millrace_logout_hint", logoutPath}
 
 // maxHintBytes limits the session and the hint together, so that the hint does not take a request beyond the 8 KiB of common proxies.
 const maxHintBytes = 2 * cookieBytes
@@ -34,7 +33,7 @@ func newSignOn(c *Config) (*signOn, error) {
 	if settings == nil {
 		return nil, err
 	}
-	flow, err := sso.New(settings.OpenIDClient, console.CallbackPath)
+	flow, err := sso.New(settings.OpenIDClient, callbackPath)
 	if err != nil {
 		return nil, err
 	}
@@ -143,7 +142,7 @@ func (s *Server) idTokenOf(r *http.Request, session *node.Login) string {
 // leaveProvider returns the page that ends the user's session at the provider, or why there is none.
 func (s *Server) leaveProvider(w http.ResponseWriter, r *http.Request, session *node.Login) (string, error) {
 	hintCookie.clear(w, r)
-	to, err := s.signOn.LogoutURL(r.Context(), s.idTokenOf(r, session), endpoint.BaseURL(r)+console.LoginPath)
+	to, err := s.signOn.LogoutURL(r.Context(), s.idTokenOf(r, session), endpoint.BaseURL(r)+loginPath)
 	switch {
 	case err != nil:
 		return "", s.signOnFailure(r, fmt.Errorf("logout: %w", err))

@@ -215,7 +215,7 @@ func (c *Cluster) Close() error {
 
 // shareTables gives all brokers the same directory for Iceberg tables. The first table creates it.
 func (c *Cluster) shareTables() {
-	if c.options.InMemory || c.options.Properties[config.TableURL] != "" {
+	if c.options.InMemory || c.options.Properties[config.TableURL] != "" || config.CheckTablesBuilt() != nil {
 		return
 	}
 	dir := filepath.Join(c.options.Dir, "tables")
