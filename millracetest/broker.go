@@ -30,7 +30,7 @@ type Broker struct {
 // broker's warnings go to the test log.
 func New(t testing.TB, options ...func(*millrace.Options)) *Broker {
 	t.Helper()
-	b := &Broker{t: t, rules: faultrule.NewInjector(1, nil), options: withOptions(t, options)}
+	b := &Broker{t: t, rules: faultrule.NewInjector(defaultSeed(), nil), options: withOptions(t, options)}
 	o := &b.options
 	if o.Dir == "" {
 		o.Dir = t.TempDir()

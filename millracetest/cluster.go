@@ -11,6 +11,7 @@ import (
 
 	"millrace"
 	"millrace/internal/testkit/faultrule"
+	"millrace/internal/testkit/simguest"
 	"millrace/internal/testkit/testcluster"
 )
 
@@ -66,14 +67,14 @@ type ClusterConfig struct {
 	// SASL makes clients authenticate by "PLAIN", "SCRAM-SHA-256" or "SCRAM-SHA-512". See Cluster.Credentials.
 	SASL string
 	// Seed determines which requests the rules hit by chance and, in memory, the brokers' election timeouts, backoffs and ids.
-	// The default is 1.
+	// The default is 1, or the seed of `millrace sim test`.
 	Seed uint64
 }
 
 // StartCluster is NewCluster with TLS, SASL or another seed.
 func StartCluster(t TB, config ClusterConfig, options ...func(*millrace.Options)) *Cluster {
 	t.Helper()
-	config.InMemory, config.Seed = config.InMemory || inBubble(), cmp.Or(config.Seed, 1)
+	config.InMemory, config.Seed = config.InMemory || inBubble(), cmp.Or(config.Seed, defaultSeed())
 	c := &Cluster{t: t, config: config, injector: faultrule.NewInjector(config.Seed, nil)}
 	common := withOptions(t, options)
 	registry := common.APIs.Registry
@@ -97,6 +98,12 @@ func StartCluster(t TB, config ClusterConfig, options ...func(*millrace.Options)
 		c.registries = append(c.registries, c.cluster.Broker(id).RegistryURL())
 	}
 	return c
+}
+
+// defaultSeed is the seed of what a test leaves to chance.
+func defaultSeed() uint64 {
+	seed, _ := simguest.Seed()
+	return cmp.Or(seed, 1)
 }
 
 // merge completes the test's options with the cluster's for one broker. An id or address of the test's is kept, to be refused.

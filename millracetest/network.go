@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"millrace/internal/testkit/simguest"
 	"millrace/internal/testkit/testcluster/process"
 	"millrace/node/host"
 )
@@ -172,7 +173,7 @@ func (l *listener) Close() error {
 }
 
 func (f *faults) connected(c host.Conn) host.Conn {
-	wrapped := &conn{Conn: c, faults: f, closed: make(chan struct{})}
+	wrapped := &conn{Conn: c, faults: f, latency: simguest.NewLatency(), closed: make(chan struct{})}
 	f.mu.Lock()
 	killed := f.listener == nil
 	f.open = append(f.open, wrapped)
@@ -186,12 +187,22 @@ func (f *faults) connected(c host.Conn) host.Conn {
 // conn is a client's connection.
 type conn struct {
 	host.Conn
-	faults *faults
-	once   sync.Once
-	closed chan struct{}
+	faults  *faults
+	latency simguest.Latency
+	once    sync.Once
+	closed  chan struct{}
+}
+
+func (c *conn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if n > 0 {
+		c.latency.Wait()
+	}
+	return n, err
 }
 
 func (c *conn) Send(parts ...host.Part) (int64, error) {
+	c.latency.Wait()
 	if delay := c.faults.slowness(); delay > 0 {
 		select {
 		case <-time.After(delay):

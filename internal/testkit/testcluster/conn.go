@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"millrace/internal/testkit/simguest"
 	"millrace/internal/testkit/testcluster/memnet"
 	"millrace/internal/testkit/testcluster/process"
 	"millrace/node/host"
@@ -16,6 +17,8 @@ type conn struct {
 	host.Conn
 	transport     *transport
 	local, remote int32
+	// latency delays what the broker receives, and what it sends to a client.
+	latency simguest.Latency
 
 	closing sync.Once
 	closed  chan struct{}
@@ -66,6 +69,9 @@ func (c *conn) Read(p []byte) (int, error) {
 		return n, nil
 	}
 	n, err := c.Conn.Read(p)
+	if n > 0 {
+		c.latency.Wait()
+	}
 	if err != nil && c.remote != clients { // all peers learn of a kill at the same instant
 		c.transport.process.AwaitTurn(process.Turn(1+c.remote), true)
 	}
@@ -83,6 +89,7 @@ func (c *conn) Send(parts ...host.Part) (int64, error) {
 	if c.remote != clients { // the other broker's end holds the bytes back
 		return c.Conn.Send(parts...)
 	}
+	c.latency.Wait()
 	if err := c.await(&c.writes); err != nil {
 		return 0, err
 	}

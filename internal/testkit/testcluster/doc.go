@@ -10,6 +10,8 @@
 //	              or sockets. tls.go adds TLS to both
 //	randomness    random.go: seeded, if the cluster is in memory
 //
+// Under `millrace sim test`, each connection and disk also has a latency that the seed chooses (package simguest).
+//
 // # Partitions
 //
 // A link that is cut delivers nothing, not even the end of a connection, and a dial over it times out. What was sent arrives when

@@ -116,6 +116,7 @@ func (t *transport) awaitLink(remote int32, d *deadline, closed <-chan struct{})
 
 func (t *transport) track(below host.Conn, remote int32) *conn {
 	c := &conn{Conn: below, transport: t, local: t.id, remote: remote, closed: make(chan struct{})}
+	c.latency = t.process.NewLatency()
 	c.reads.init()
 	c.writes.init()
 	t.links.add(c)

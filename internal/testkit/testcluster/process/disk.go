@@ -1,12 +1,23 @@
 package process
 
-import "millrace/node/host"
+import (
+	"millrace/internal/testkit/simguest"
+	"millrace/node/host"
+)
 
 // Disk returns d as the process sees it: changes wait during a pause, and fail after Kill.
-func (p *Process) Disk(d host.Disk) host.Disk { return &disk{d, p, true} }
+func (p *Process) Disk(d host.Disk) host.Disk { return &disk{d, p, true, p.NewLatency()} }
 
 // UnsyncedDisk is Disk without syncs and direct I/O. What was written survives Kill without them.
-func (p *Process) UnsyncedDisk(d host.Disk) host.Disk { return &disk{d, p, false} }
+func (p *Process) UnsyncedDisk(d host.Disk) host.Disk { return &disk{d, p, false, p.NewLatency()} }
+
+// NewLatency draws the latency of a disk or a connection. It is zero inside testing/synctest, where turns fix the order.
+func (p *Process) NewLatency() simguest.Latency {
+	if p.turns.position != 0 {
+		return 0
+	}
+	return simguest.NewLatency()
+}
 
 // Unwrap returns the underlying file of one that was opened through a process, and any other file as it is.
 func Unwrap(f host.File) host.File {
@@ -20,6 +31,8 @@ type disk struct {
 	host.Disk
 	process *Process
 	syncs   bool
+	// latency delays syncs and durable writes.
+	latency simguest.Latency
 }
 
 func (d *disk) change(do func() error) error {
@@ -34,6 +47,7 @@ func (d *disk) change(do func() error) error {
 }
 
 func (d *disk) sync(do func() error) error {
+	d.latency.Wait()
 	if !d.syncs {
 		return d.process.Proceed()
 	}
@@ -52,18 +66,19 @@ func (d *disk) Create(name string, size int64, mode host.Mode) (f host.File, err
 		f, err = d.Disk.Create(name, size, d.mode(mode))
 		return err
 	})
-	return d.wrap(f, err)
+	return d.wrap(f, mode, err)
 }
 
 func (d *disk) Open(name string, mode host.Mode) (host.File, error) {
-	return d.wrap(d.Disk.Open(name, d.mode(mode)))
+	f, err := d.Disk.Open(name, d.mode(mode))
+	return d.wrap(f, mode, err)
 }
 
-func (d *disk) wrap(f host.File, err error) (host.File, error) {
+func (d *disk) wrap(f host.File, mode host.Mode, err error) (host.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &file{f, d}, nil
+	return &file{f, d, mode.Durable}, nil
 }
 
 func (d *disk) Rename(from, to string) error {
@@ -86,10 +101,14 @@ func (d *disk) SyncAll() error { return d.sync(d.Disk.SyncAll) }
 
 type file struct {
 	host.File
-	disk *disk
+	disk    *disk
+	durable bool
 }
 
 func (f *file) WriteAt(off int64, slices ...[]byte) error {
+	if f.durable {
+		f.disk.latency.Wait()
+	}
 	return f.disk.change(func() error { return f.File.WriteAt(off, slices...) })
 }
 
