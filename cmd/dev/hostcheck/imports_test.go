@@ -140,7 +140,7 @@ var importRules = map[string][]string{
 	// The root package is named by the module.
 	"millrace": {"internal/system/osfile", "internal/server/web", "internal/server/wiring", "net/wire", "node", "node/host", "node/host/machine"},
 	"millracetest": {"millrace", "node", "node/host", "internal/testkit/faultrule", "internal/testkit/testcluster...",
-		"internal/testkit/relay", "internal/testkit/verdict...", "internal/base/human"},
+		"internal/testkit/relay", "internal/testkit/simguest", "internal/testkit/verdict...", "internal/base/human"},
 
 	// Fault testing for users runs whole brokers, so it lies above the root package.
 	"millracetest/schedule": {"millracetest"},
@@ -231,7 +231,7 @@ var modules = map[string][]string{
 	"golang.org/x/oauth2":                        {"internal/auth/openid", "internal/server/web/sso", "internal/client/clientconfig", "internal/backend/objectstore"},
 	"cloud.google.com/go/compute/metadata":       {"internal/backend/objectstore"},
 	"golang.org/x/crypto/x509roots/fallback":     {"cmd/dev/dist"},
-	"golang.org/x/sys":                           {"node/host/machine", "internal/base/crc", "internal/system/dirorigin", "internal/system/oserror", "internal/system/osfile", "cmd..."},
+	"golang.org/x/sys":                           {"node/host/machine", "internal/base/crc", "internal/system/dirorigin", "internal/system/oserror", "internal/system/osfile", "internal/testkit/wasmtest", "cmd..."},
 	"golang.org/x/text":                          {"internal/system/textfile", "node/config"},
 	"golang.org/x/term":                          {"cmd/millrace/internal/cli"},
 	"github.com/magiconair/properties":           {"node/config"},
@@ -257,6 +257,7 @@ var modules = map[string][]string{
 	"github.com/twmb/franz-go/pkg/sr":          {"cmd/dev/compat", "cmd/dev/bench"},
 	"go.yaml.in/yaml/v3":                       {"internal/client/apply", "cmd/dev/dashboards", "cmd/millrace/internal/simcmd"},
 	"cel.dev/cel-go":                           {"internal/client/browse"},
+	"github.com/tetratelabs/wazero":            {"internal/testkit/wasmtest..."},
 	"github.com/parquet-go/parquet-go":         {"internal/backend/parquetfile"},
 
 	"github.com/aws/aws-sdk-go-v2":            {"internal/backend/objectstore", "internal/backend/icebergrest"},

@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/cmd/millrace/internal/simtestcmd"
 	"millrace/node/host/mutant"
 	"millrace/sim/trial"
 )
@@ -75,7 +75,8 @@ func Command(s *cli.Session) *cobra.Command {
 			"  millrace sim --plan FILE              replay the plan of a failure\n" +
 			"  millrace sim --plan FILE --shrink     minimize a failing plan\n" +
 			"  millrace sim --plan FILE --html PAGE  rehearse maintenance\n" +
-			"  millrace sim why FILE                 explain the failure",
+			"  millrace sim why FILE                 explain the failure\n" +
+			"  millrace sim test --seeds 1-200       run your own Go tests under seeds",
 		Args:        cobra.NoArgs,
 		Annotations: cli.Reads(),
 		RunE:        func(c *cobra.Command, _ []string) error { return (&simulation{s, f}).sim(c) },
@@ -124,7 +125,7 @@ func Command(s *cli.Session) *cobra.Command {
 			panic(err)
 		}
 	}
-	c.AddCommand(whyCommand(s), mergeCommand(s))
+	c.AddCommand(whyCommand(s), mergeCommand(s), simtestcmd.Command(s))
 	return c
 }
 
@@ -174,7 +175,7 @@ func (s *simulation) sim(c *cobra.Command) error {
 	from, to := s.seed, s.seed
 	if s.seeds != "" {
 		var err error
-		if from, to, err = parseSeeds(s.seeds); err != nil {
+		if from, to, err = simtestcmd.ParseSeeds(s.seeds); err != nil {
 			return cli.Usage(c, err)
 		}
 	}
@@ -234,19 +235,6 @@ func (s *simulation) printPlans(ctx context.Context, from, to uint64) error {
 		}
 	}
 	return ctx.Err()
-}
-
-func parseSeeds(text string) (from, to uint64, err error) {
-	a, b, ok := strings.Cut(text, "-")
-	if !ok {
-		b = a
-	}
-	from, err1 := strconv.ParseUint(a, 10, 64)
-	to, err2 := strconv.ParseUint(b, 10, 64)
-	if err1 != nil || err2 != nil || to < from {
-		return 0, 0, fmt.Errorf("--seeds %q: expected FIRST-LAST, such as 1-1000", text)
-	}
-	return from, to, nil
 }
 
 // enableMutant plants a bug, if this build has it.

@@ -1,0 +1,111 @@
+package wasmtest
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+
+	"millrace/internal/base/human"
+)
+
+// The notes on dials, each with a place for the address.
+const (
+	outsideNote = "the test has dialled the outside host %s, which fails: a simulated test reaches only servers that " +
+		"it starts itself. Replace that server by a fake, or by httptest"
+	refusedNote = "the test has dialled %s, where it runs no server: a simulated test does not reach the servers of " +
+		"this machine"
+	maxNotes = 5
+)
+
+type dialNote struct{ format, address string }
+
+// noteDial records a failed dial, whose address is in the guest's memory.
+func (in *instance) noteDial(format string, at, size uint32) {
+	address, _ := in.module.Memory().Read(at, size)
+	if note := (dialNote{format, string(address)}); len(in.dials) < maxNotes && !slices.Contains(in.dials, note) {
+		in.dials = append(in.dials, note)
+	}
+}
+
+// result judges a test by how its guest has ended, and by the lines of package testing.
+func (in *instance) result(test string, ended error) Result {
+	r := Result{
+		Status: Failed, Output: in.output.bytes(), Virtual: in.elapsed, Files: in.files.Results(),
+		Hash: fmt.Sprintf("%.8x", in.trace.Sum(nil)),
+	}
+	reported := func(outcome string) bool { return bytes.Contains(r.Output, []byte("--- "+outcome+": "+test+" (")) }
+	switch code, exited := exitCode(ended); {
+	case in.exceeded != "":
+		r.Cause, r.Diagnosis = in.exceeded, in.explainLimit()
+	case !exited:
+		r.Cause, r.Diagnosis = Exit, "the test has crashed: "+ended.Error()
+	case code <= 1 && reported("FAIL"): // a TestMain may drop the exit code
+		r.Cause = TestFailure
+	case code != 0:
+		r.Cause, r.Diagnosis = Exit, fmt.Sprintf("the test has exited with status %d", code)
+	case reported("PASS") && !bytes.Contains(r.Output, []byte("testing: warning: no tests to run\n")):
+		r.Status = Passed
+	case reported("PASS"), reported("SKIP"), !bytes.Contains(r.Output, []byte("=== RUN   "+test+"\n")):
+		r.Status = Skipped
+	default:
+		r.Cause, r.Diagnosis = Exit, "the test has exited with status 0 before its end"
+	}
+	for _, d := range in.dials {
+		// A refusal is ordinary in a test that stops its own server.
+		if d.format == outsideNote || r.Status != Passed {
+			r.Notes = append(r.Notes, fmt.Sprintf(d.format, d.address))
+		}
+	}
+	return r
+}
+
+// explainLimit says which limit the guest has exceeded, and where its goroutines were.
+func (in *instance) explainLimit() string {
+	all := parseGoroutines(string(in.dump), in.pkg)
+	switch in.exceeded {
+	case TimeLimit:
+		text := fmt.Sprintf("the test has not ended within %v of virtual time (--time-limit)", in.limits.Time)
+		return text + describeGoroutines("Its own goroutines:", slices.DeleteFunc(all, goroutine.isForeign))
+	case StepLimit:
+		active := activeGoroutines(all)
+		text := fmt.Sprintf("a loop never blocks%s, so virtual time cannot advance: the test has taken %d steps "+
+			"without a wait (--step-limit). Let the loop wait for a channel, a lock or time.Sleep",
+			placeOf(active), in.limits.Steps)
+		return text + describeGoroutines("These goroutines can run:", active)
+	default:
+		running := slices.DeleteFunc(all, func(g goroutine) bool { return g.state != "running" })
+		text := fmt.Sprintf("the test is out of memory: it may use %s (--max-memory, up to %s), which includes the "+
+			"disks of its brokers, and as much for files", human.Bytes(in.limits.Memory), human.Bytes(MaxMemory))
+		return text + describeGoroutines("The allocation that failed:", running)
+	}
+}
+
+// activeGoroutines returns the running goroutine, and then the user's that wait for their turn. A loop may be spread
+// over several, which wake each other.
+func activeGoroutines(all []goroutine) []goroutine {
+	var running, runnable []goroutine
+	for _, g := range all {
+		switch {
+		case g.state == "running":
+			running = append(running, g)
+		case strings.HasPrefix(g.state, "runnable") && !g.isForeign():
+			runnable = append(runnable, g)
+		}
+	}
+	return append(running, runnable...)
+}
+
+// placeOf names the innermost frame of the user's code in the first goroutine that has one, or else any innermost
+// frame.
+func placeOf(goroutines []goroutine) string {
+	var frames []frame
+	for _, g := range goroutines {
+		frames = append(frames, g.frames...)
+	}
+	if len(frames) == 0 {
+		return ""
+	}
+	f := frames[max(slices.IndexFunc(frames, func(f frame) bool { return f.own }), 0)]
+	return fmt.Sprintf(", in %s at %s", f.function, f.place)
+}
