@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"io"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -109,6 +111,42 @@ func TestConsumeSearchDecodesSchemas(t *testing.T) {
 	b.must(t, "produce t --format hex 000000006302")
 	b.ask(search).wantError(t, cli.ExitOK, "searched as bytes, without schema 99")
 	b.ask(search+" --decode").wantError(t, cli.ExitFailed, "offset 2 of t-0 cannot be decoded")
+}
+
+// Each front end says how many records it could not judge, also if others match.
+func TestSearchesReportWhatTheyCannotJudge(t *testing.T) {
+	c, b := searchedBroker(t)
+	c.Topic("t", 1)
+	b.must(t, `produce t {"total":7,"qty":1.5} {"total":"7","qty":2} {"total":7.5,"qty":2} {"other":1} {"total":`)
+	const filter, warning = "value.total*value.qty>10", "2 records could not be judged"
+	r := b.ask("consume t --until-end --format %o --filter " + filter)
+	r.wantError(t, cli.ExitOK, warning, "offset 1 of t-0", "1 without a field")
+	if r.out != "0\n2\n" {
+		t.Errorf("got the offsets %q, want 0 and 2", r.out)
+	}
+	query := "?filter=" + url.QueryEscape(filter)
+	c.Admin().Get("/ui/topics/t/records"+query+"&json").Want(200, "2 found", warning, `"unjudged":2`, "1 without a field")
+	body, err := io.ReadAll(c.Admin().Open("GET", "/ui/topics/t/records/export"+query, nil).Body)
+	if text := string(body); err == nil || strings.Count(text, `"offset"`) != 2 || !strings.Contains(text, warning) {
+		t.Errorf("got %q and %v, want both matches, the count and a broken response", body, err)
+	}
+	c.Admin().Get("/ui/topics/t/records/export"+query+url.QueryEscape("&&offset!=1&&offset!=4")).Want(200, `"offset":2`)
+}
+
+func TestTimesBefore1970AreTheStartOfTheLog(t *testing.T) {
+	c, b := searchedBroker(t)
+	c.Topic("t", 1, "retention.ms", "-1")
+	b.produceJSON(t, "t", `{"timestamp":-1,"value":"a"}`+"\n"+`{"value":"b"}`)
+	for _, at := range []string{"1969-12-31T23:59:59.999Z", "1970-01-01T00:00:00+01:00", "0001-01-01"} {
+		b.must(t, "topic delete-records t --yes --before "+at)
+		b.ask("consume t --until-end --from "+at).want(t, cli.ExitOK, "a\nb\n")
+		b.ask("consume t --count 2 --from "+at).want(t, cli.ExitOK, "a\nb\n")
+		b.ask("group reset-offsets g --topic t --export --to-datetime "+at).want(t, cli.ExitOK, "t,0,0\n")
+		c.Admin().Get("/t/t?from="+url.QueryEscape(at)).Want(200, `"value":"a"`)
+	}
+	b.ask("produce t c --timestamp +1h").wantError(t, cli.ExitUsage, "counts back")
+	b.ask("produce t c --timestamp 1970-01-01").wantError(t, cli.ExitUsage, "stands for the default")
+	b.ask("group reset-offsets g --topic t --by-duration +1h").wantError(t, cli.ExitUsage, "counts back")
 }
 
 // The last stable offset follows an aborted record, so the client delivers nothing at the end.

@@ -256,7 +256,7 @@ var modules = map[string][]string{
 	"github.com/dlclark/regexp2/v2":            {"internal/format/schema/jsonschema"},
 	"github.com/twmb/franz-go/pkg/sr":          {"cmd/dev/compat", "cmd/dev/bench"},
 	"go.yaml.in/yaml/v3":                       {"internal/client/apply", "cmd/dev/dashboards", "cmd/millrace/internal/simcmd"},
-	"cel.dev/cel-go":                           {"internal/client/browse"},
+	"cel.dev/cel-go":                           {"internal/client/filter"},
 	"github.com/tetratelabs/wazero":            {"internal/testkit/wasmtest..."},
 	"github.com/parquet-go/parquet-go":         {"internal/backend/parquetfile"},
 

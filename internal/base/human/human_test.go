@@ -69,3 +69,13 @@ func TestQuoting(t *testing.T) {
 		}
 	}
 }
+
+func TestParseTimeRefusesAPlusBeforeAnAge(t *testing.T) {
+	for text, valid := range map[string]bool{
+		"+1h": false, "-+1h": false, "+2d": false, "-1h": true, "+058054-01-02": true, "2026-01-02T03:04+01:00": true,
+	} {
+		if got, err := ParseTime(text, time.Now()); (err == nil) != valid {
+			t.Errorf("%s: got %v, %v, want it to be valid: %v", text, got, err, valid)
+		}
+	}
+}

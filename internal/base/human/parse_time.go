@@ -20,7 +20,7 @@ var timeLayouts = []string{
 const millisecondDigits = 13
 
 // ParseTime parses a point in time: a date with an optional time and zone, Unix milliseconds, an age such as 15m or
-// -15m, now, today or yesterday. Days begin at midnight in UTC.
+// -15m, now, today or yesterday. Days begin at midnight in UTC. It refuses +15m, which suggests the future.
 func ParseTime(text string, now time.Time) (time.Time, error) {
 	const day = 24 * time.Hour
 	switch strings.ToLower(text) {
@@ -32,6 +32,10 @@ func ParseTime(text string, now time.Time) (time.Time, error) {
 		return now.UTC().Truncate(day).Add(-day), nil
 	}
 	if age, err := ParseDuration(strings.TrimPrefix(text, "-")); err == nil {
+		if strings.Contains(text, "+") {
+			return time.Time{}, fmt.Errorf("%.100q: a duration is an age, which counts back from now; "+
+				"give a future time as 2006-01-02T15:04:05", text)
+		}
 		return now.Add(-age), nil
 	}
 	if t, ok := ParseAbsoluteTime(text); ok {

@@ -59,6 +59,17 @@ func (k Client) GroupActive(ctx context.Context, name string) (bool, error) {
 	return len(g.Members) > 0 || g.State != "Empty", nil
 }
 
+// ListOffsetsTime returns the timestamp by which ListOffsets finds the first record at or after a time. Negative ones
+// have other meanings, such as the end for -1. A time before 1970 is therefore taken as the start of the log, which
+// also has the records without a timestamp.
+func ListOffsetsTime(t time.Time) int64 {
+	const earliest = -2
+	if t.UnixMilli() < 0 {
+		return earliest
+	}
+	return t.UnixMilli()
+}
+
 // PlanReset computes the new offsets without committing them.
 func (k Client) PlanReset(ctx context.Context, o *ResetRequest) ([]OffsetReset, error) {
 	committed, err := k.currentOffsets(ctx, o.Group)
@@ -80,7 +91,7 @@ func (k Client) PlanReset(ctx context.Context, o *ResetRequest) ([]OffsetReset, 
 	}
 	var timed kadm.ListedOffsets
 	if at, ok := o.timestamp(); ok {
-		if timed, err = k.Admin.ListOffsetsAfterMilli(ctx, at.UnixMilli(), topics...); err != nil {
+		if timed, err = k.Admin.ListOffsetsAfterMilli(ctx, ListOffsetsTime(at), topics...); err != nil {
 			return nil, fmt.Errorf("listing offsets by timestamp: %w", err)
 		}
 	}

@@ -128,7 +128,7 @@ func (k Client) cutoffOffsets(ctx context.Context, chosen map[string][]int32, be
 	}
 	timed := ends
 	if !before.Time.IsZero() {
-		if timed, err = k.Admin.ListOffsetsAfterMilli(ctx, before.Time.UnixMilli(), topics...); err != nil {
+		if timed, err = k.Admin.ListOffsetsAfterMilli(ctx, ListOffsetsTime(before.Time), topics...); err != nil {
 			return nil, fmt.Errorf("listing offsets by timestamp: %w", err)
 		}
 	}

@@ -6,14 +6,16 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 
 	"millrace/internal/client/admin"
 )
 
 // Cursor is where a search continues.
 type Cursor struct {
-	// Scanned and Matched count records since the search began.
-	Scanned, Matched int64
+	// Counts and Matched count records since the search began.
+	Counts
+	Matched int64
 	// Covered counts the offsets that have been searched, and Skipped those that Follow has left out.
 	Covered, Skipped int64
 	// Positions has for each partition the next offset to read, or when reading backward the one after it.
@@ -26,6 +28,13 @@ func (c Cursor) String() string {
 	for _, p := range slices.Sorted(maps.Keys(c.Positions)) {
 		numbers, last = append(numbers, int64(p-last), c.Positions[p]), p
 	}
+	if c.Unjudged > 0 || c.Absent > 0 {
+		return encodeNumbers(numbers) + "." + encodeNumbers([]int64{c.Unjudged, c.Absent})
+	}
+	return encodeNumbers(numbers)
+}
+
+func encodeNumbers(numbers []int64) string {
 	var data []byte
 	for _, n := range numbers {
 		data = binary.AppendUvarint(data, uint64(n))
@@ -33,22 +42,32 @@ func (c Cursor) String() string {
 	return base64.RawURLEncoding.EncodeToString(data)
 }
 
-// ParseCursor is the inverse of Cursor.String.
-func ParseCursor(text string) (*Cursor, error) {
-	damaged := &admin.Error{Kind: admin.Invalid, Message: "the position in the address is damaged", Hint: "start the search again"}
+// decodeNumbers returns nil for other text than that of encodeNumbers.
+func decodeNumbers(text string) (numbers []int64) {
 	data, err := base64.RawURLEncoding.DecodeString(text)
-	var numbers []int64
 	for err == nil && len(data) > 0 {
 		n, size := binary.Uvarint(data)
 		if size <= 0 || n > math.MaxInt64 {
-			return nil, damaged
+			return nil
 		}
 		numbers, data = append(numbers, int64(n)), data[size:]
 	}
-	if len(numbers) < 4 || len(numbers)%2 != 0 {
+	return numbers
+}
+
+// ParseCursor is the inverse of Cursor.String.
+func ParseCursor(text string) (*Cursor, error) {
+	damaged := &admin.Error{Kind: admin.Invalid, Message: "the position in the address is damaged", Hint: "start the search again"}
+	text, suffix, hasFailures := strings.Cut(text, ".")
+	numbers, failures := decodeNumbers(text), []int64{0, 0}
+	if hasFailures {
+		failures = decodeNumbers(suffix)
+	}
+	if len(numbers) < 4 || len(numbers)%2 != 0 || len(failures) != 2 {
 		return nil, damaged
 	}
-	c, partition := &Cursor{numbers[0], numbers[1], numbers[2], numbers[3], map[int32]int64{}}, int64(0)
+	counts := Counts{Scanned: numbers[0], Unjudged: failures[0], Absent: failures[1]}
+	c, partition := &Cursor{counts, numbers[1], numbers[2], numbers[3], map[int32]int64{}}, int64(0)
 	for pair := range slices.Chunk(numbers[4:], 2) {
 		if partition = admin.AddOffsets(partition, pair[0]); partition > math.MaxInt32 {
 			return nil, damaged

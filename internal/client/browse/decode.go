@@ -37,14 +37,6 @@ func (f Formats) Of(part serde.Part) Format {
 	return f.Value
 }
 
-// decode converts a part to JSON with a serde.Format, and for any other format with its schema.
-func decode(ctx context.Context, d *serde.Decoder, r *kgo.Record, part serde.Part, as Format) (serde.Decoded, error) {
-	if chosen := serde.Format(as); chosen.Known() {
-		return chosen.Decode(r, part)
-	}
-	return d.Decode(ctx, r, part, schema.Options{})
-}
-
 // Content is a decoded key or value. Text is untrusted, and may have control characters.
 type Content struct {
 	Format Format `json:"format"`
@@ -74,8 +66,8 @@ type Match struct {
 	Value     Content         `json:"value"`
 	Headers   int             `json:"headers"`
 
-	// after is the number of records that its window had before it, in the direction of the search.
-	after int64
+	// after counts the records that its window had before it, in the direction of the search.
+	after Counts
 }
 
 const (
@@ -133,7 +125,7 @@ func Plain(data []byte, as Format, limit int) Content {
 	case data == nil:
 		c.Format = Null
 	case as != Auto:
-	case structured(data) && utf8.Valid(data) && json.Valid(data):
+	case serde.Structured(data) && utf8.Valid(data) && json.Valid(data):
 		var compact bytes.Buffer
 		json.Compact(&compact, data) // it is valid
 		c.Format, data = JSON, compact.Bytes()
@@ -157,12 +149,6 @@ func Plain(data []byte, as Format, limit int) Content {
 	return c
 }
 
-// structured reports whether data begins like a JSON object or array. Other JSON is taken as text: the key 42 is "42".
-func structured(data []byte) bool {
-	data = skipSpace(data)
-	return len(data) > 0 && (data[0] == '{' || data[0] == '[')
-}
-
 // readable tells text from binary data. Binary integers are often valid UTF-8, but begin with 0 or are mostly control characters.
 func readable(data []byte) bool {
 	controls := 0
@@ -182,7 +168,7 @@ func (c Content) Indented() string {
 	if c.Format != JSON && c.Format != Format(serde.ConsumerOffsets) && c.SchemaID == 0 {
 		return c.Text
 	}
-	if _, depth := skipValue([]byte(c.Text)); depth > maxIndentDepth {
+	if nesting([]byte(c.Text)) > maxIndentDepth {
 		return c.Text
 	}
 	var out bytes.Buffer
@@ -190,6 +176,23 @@ func (c Content) Indented() string {
 		return c.Text
 	}
 	return out.String()
+}
+
+// nesting returns how deeply the arrays and objects of a JSON text are nested.
+func nesting(text []byte) (deepest int) {
+	depth := 0
+	for i := 0; i < len(text); i++ {
+		switch text[i] {
+		case '"':
+			i = schema.EndOfString(text, i)
+		case '{', '[':
+			depth++
+			deepest = max(deepest, depth)
+		case '}', ']':
+			depth--
+		}
+	}
+	return deepest
 }
 
 func newMatch(ctx context.Context, d *serde.Decoder, r *kgo.Record, as Formats) Match {

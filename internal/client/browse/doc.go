@@ -15,16 +15,19 @@
 // skips records instead of falling behind.
 //
 // [Search.Export] reads a search to its end, and fails where a page would warn. `millrace consume` reads with a
-// consumer, and shares only the [Matcher].
+// consumer. Both give their records to a [Printer], which tests and renders them on all cores.
+//
+// Every search has a [Tally] of the records that it could not judge, because they could not be decoded or the filter
+// failed.
 //
 // # Limits
 //
-// A run ends when its [Budget] is spent. Searches with a key or filter also need one of the [Slots]. A [Filter] has a limit on its
-// length, and on its cost for each record.
+// A run ends when its [Budget] is spent. Searches with a key or filter also need one of the [Slots]. Package filter
+// limits the cost for each record.
 //
 // # Decoding
 //
 // [Decode] uses the format that the user has chosen. Otherwise it tries the schema registry, JSON and text, and falls back to hex with
-// a guess. A phrase finds a guess, but a filter never sees one. A filter decodes only the variables that it uses, and of a JSON object
-// only the members that it names.
+// a guess. A phrase finds a guess, but a filter never sees one. A key or value is decoded only if a condition uses it,
+// and then once for all conditions and for the output.
 package browse

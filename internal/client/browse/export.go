@@ -19,13 +19,14 @@ import (
 // exportPatience is how long an export may make no progress, which suffices for a failover or a slow object store.
 const exportPatience = time.Minute
 
-// Export passes every match to write, whole and in each partition's order. The query must read forward. There is no
-// Budget, so every export takes a slot. It holds one Fetch response of each broker at a time.
+// Export writes every match as a line of serde.JSONRecord, in each partition's order. The query must read forward.
+// There is no Budget, so every export takes a slot. It holds one Fetch response of each broker at a time. mayExist
+// reports whether a schema may exist although its lookup has failed.
 //
-// Unlike Run, it skips nothing: it returns nil only if every offset of the search was read. It leaves out aborted
-// records, since a copy would commit them. The query must not be Committed, which would hide the offsets after an open
-// transaction.
-func (s *Search) Export(ctx context.Context, write func(*kgo.Record) error) error {
+// Unlike Run, it skips nothing: it returns nil only if every offset of the search was read, and every record judged. It
+// leaves out aborted records, since a copy would commit them. The query must not be Committed, which would hide the
+// offsets after an open transaction.
+func (s *Search) Export(ctx context.Context, mayExist func(error) bool, write func(lines []byte) error) error {
 	if len(s.unlisted) > 0 {
 		return s.unreadable(s.unlisted[0])
 	}
@@ -40,12 +41,17 @@ func (s *Search) Export(ctx context.Context, write func(*kgo.Record) error) erro
 	for _, c := range s.scans {
 		c.next, c.to = c.low, c.high
 	}
-	matcher, advanced := NewMatcher(ctx, s.decoder, &s.Query), time.Now()
+	printer := &Printer{Query: &s.Query, Decoder: s.decoder, Write: write, Workers: maxWorkers}
+	printer.Render = func(b []byte, r *kgo.Record, reader *serde.Reader) ([]byte, func(), error) {
+		key, value := s.exported(ctx, reader, r, serde.Key, mayExist), s.exported(ctx, reader, r, serde.Value, mayExist)
+		return append(serde.AppendJSONRecord(b, r, &key, &value), '\n'), nil, nil
+	}
+	advanced := time.Now()
 	for open := unfinished(s.scans); len(open) > 0; open = unfinished(open) {
 		responses, retry := s.source.fetch(ctx, open, partitionBytes), false
 		for _, c := range open {
 			before := c.next
-			err := s.exportResponse(c, responses[c.partition], matcher, write)
+			err := s.exportResponse(ctx, c, responses[c.partition], printer)
 			if err != nil && !kerr.IsRetriable(err) {
 				return err
 			}
@@ -66,6 +72,10 @@ func (s *Search) Export(ctx context.Context, write func(*kgo.Record) error) erro
 		if err := s.relocate(ctx); err != nil {
 			return err
 		}
+	}
+	if printer.Unjudged > 0 {
+		return &admin.Error{Kind: admin.Rejected, Message: printer.Warning(printer.Matched),
+			Hint: "change the search so that it can judge them, or export without conditions"}
 	}
 	return nil
 }
@@ -92,7 +102,7 @@ func unfinished(scans []*scan) []*scan {
 }
 
 // exportResponse writes the matches of one partition's part of a response.
-func (s *Search) exportResponse(c *scan, f fetched, matcher *Matcher, write func(*kgo.Record) error) error {
+func (s *Search) exportResponse(ctx context.Context, c *scan, f fetched, printer *Printer) error {
 	if f.stalled() {
 		return kerr.LeaderNotAvailable
 	}
@@ -104,18 +114,9 @@ func (s *Search) exportResponse(c *scan, f fetched, matcher *Matcher, write func
 	if err != nil {
 		return admin.TopicError{Topic: s.Topic, Err: err}
 	}
-	for _, r := range records {
-		if r.Offset >= c.to {
-			break
-		}
-		matched, err := matcher.Matches(r)
-		if matched {
-			err = write(r)
-		}
-		if err != nil {
-			return err
-		}
-		c.next = r.Offset + 1
+	records = slices.DeleteFunc(records, func(r *kgo.Record) bool { return r.Offset >= c.to })
+	if _, err := printer.Print(ctx, records); err != nil {
+		return err
 	}
 	c.next = max(c.next, next)
 	return nil
@@ -137,20 +138,21 @@ func (s *Search) unreadable(partition int32) error {
 // maxExportedText keeps a line with its decoded forms below the longest that produce reads.
 const maxExportedText = 4 << 20
 
-// NewJSONRecord returns a record's exact bytes, with the decoded forms of the parts that have one.
-// mayExist reports whether a schema may exist although its lookup has failed.
-func NewJSONRecord(
-	ctx context.Context, d *serde.Decoder, r *kgo.Record, as Formats, mayExist func(error) bool,
-) serde.JSONRecord {
-	view := func(part serde.Part) serde.Decoded {
-		decoded, err := decode(ctx, d, r, part, as.Of(part))
-		switch {
-		case err == nil && len(decoded.JSON) <= maxExportedText:
+// exported returns the decoded form of a part, if it has one.
+func (s *Search) exported(
+	ctx context.Context, reader *serde.Reader, r *kgo.Record, part serde.Part, mayExist func(error) bool,
+) serde.Decoded {
+	if chosen := serde.Format(s.Formats.Of(part)); chosen.Known() {
+		if decoded, err := chosen.Decode(r, part); err == nil && len(decoded.JSON) <= maxExportedText {
 			return decoded
-		case err == nil || mayExist(err):
-			return serde.Undecoded(decoded.Frame)
 		}
 		return serde.Decoded{}
 	}
-	return serde.NewJSONRecord(r, view(serde.Key), view(serde.Value))
+	switch read := reader.Read(ctx, r, part); {
+	case read.Err == nil && len(read.JSON) <= maxExportedText:
+		return read.Decoded
+	case read.Err == nil || (read.Err != serde.ErrNoSchema && mayExist(read.Err)):
+		return serde.Undecoded(read.Frame)
+	}
+	return serde.Decoded{}
 }

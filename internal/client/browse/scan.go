@@ -30,7 +30,7 @@ type scan struct {
 	from, next, to, width int64
 	// found and scanned are the window's matches and its number of records. ahead counts those that precede "from".
 	found          []Match
-	scanned, ahead int64
+	scanned, ahead Counts
 }
 
 const (
@@ -64,7 +64,7 @@ func (s *Search) round(ctx context.Context, wanted int, byteLimit int64) error {
 		if s.backward() {
 			c.from = c.high - width
 		}
-		c.next, c.to, c.found, c.scanned, c.ahead = c.from, c.from+width, nil, 0, 0
+		c.next, c.to, c.found, c.scanned, c.ahead = c.from, c.from+width, nil, Counts{}, Counts{}
 	}
 	var err error
 	// A round may exceed the limit by its own size, so that even a small budget completes a window.
@@ -88,21 +88,22 @@ func (s *Search) closeWindow(c *scan) {
 		c.high = c.from
 		slices.Reverse(c.found)
 		for i := range c.found {
-			c.found[i].after = c.scanned - c.found[i].after - 1
+			c.found[i].after = c.scanned.minus(c.found[i].after.plus(oneRecord))
 		}
-		c.scanned -= c.ahead
+		c.scanned = c.scanned.minus(c.ahead)
 	default:
 		return
 	}
 	c.queue = c.found
-	s.totals.Scanned += c.scanned
+	s.totals.Counts = s.totals.plus(c.scanned)
 	s.totals.Covered += before - (c.high - c.low)
 }
 
 // outcome is the result of examining one partition's part of a response.
 type outcome struct {
-	bytes, records, undecided int64
-	reason, err               error
+	bytes, records int64
+	reasons        Reasons
+	err            error
 }
 
 // step fetches once for each scan, and examines the partitions in parallel.
@@ -128,10 +129,8 @@ func (s *Search) step(ctx context.Context, scans []*scan, keep int) error {
 	running.Wait()
 	var failed []*scan
 	for i, o := range outcomes {
-		s.bytes, s.records, s.undecided = s.bytes+o.bytes, s.records+o.records, s.undecided+o.undecided
-		if o.reason != nil && s.reason == "" {
-			s.reason = o.reason.Error()
-		}
+		s.bytes, s.records = s.bytes+o.bytes, s.records+o.records
+		s.reasons.add(o.reasons)
 		switch {
 		case o.err == nil:
 			scans[i].failures = 0
@@ -183,27 +182,27 @@ func (s *Search) examine(ctx context.Context, c *scan, f fetched, keep int) (o o
 		o.bytes += int64(size(r))
 	}
 	o.records = int64(len(records))
-	matcher := NewMatcher(ctx, s.decoder, &s.Query)
+	matcher, before := newMatcher(ctx, s.decoder, &s.Query), c.scanned
 	for _, r := range records {
 		if r.Offset >= c.to {
 			break
 		}
-		matched, err := matcher.Matches(r)
-		o.undecided, o.reason, o.err = matcher.Undecided, matcher.Reason, err
+		matched, err := matcher.matches(r)
+		o.reasons, o.err = matcher.tally.Reasons, err
 		if err != nil {
 			return o
 		}
-		c.next, c.scanned = r.Offset+1, c.scanned+1
+		c.next, c.scanned = r.Offset+1, before.plus(matcher.tally.Counts)
 		if !matched {
 			continue
 		}
 		m := newMatch(ctx, s.decoder, r, s.Formats)
-		m.after = c.scanned - 1
+		m.after = c.scanned.minus(oneRecord)
 		switch c.found = append(c.found, m); {
 		case !s.backward() && len(c.found) == keep:
 			c.to = c.next
 		case len(c.found) > keep:
-			c.from, c.ahead, c.found = c.found[0].Offset+1, c.found[0].after+1, c.found[1:]
+			c.from, c.ahead, c.found = c.found[0].Offset+1, c.found[0].after.plus(oneRecord), c.found[1:]
 		}
 	}
 	c.next = max(c.next, next)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/client/admin"
+	"millrace/internal/client/filter"
 	"millrace/internal/format/serde"
 )
 
@@ -38,11 +39,12 @@ type Query struct {
 	// Committed leaves out aborted and open transactions.
 	Committed bool
 
-	// Key, if not nil, must equal a record's key. As a serde.UUID, either form of it does.
-	Key []byte
+	// Key, if not nil, must equal a record's key, or unless ExactKey is set the value that is shown for that.
+	Key      []byte
+	ExactKey bool
 	// Phrase and Filter must both match, unless they are nil.
 	Phrase *Phrase
-	Filter *Filter
+	Filter *filter.Filter
 	// Formats decode keys and values for the matches, the phrase and the filter.
 	Formats Formats
 }
@@ -82,9 +84,8 @@ type Update struct {
 	Remaining int64
 	// Unavailable lists the partitions that could not be read.
 	Unavailable []int32
-	// Undecided counts the records of this run for which the filter had no result, and Reason is one of its errors.
-	Undecided int64
-	Reason    string
+	// Reasons are those of this run, for the records that the Cursor counts.
+	Reasons Reasons
 }
 
 // Slots limits how many selective searches run at once.
@@ -121,9 +122,8 @@ type Search struct {
 	// unlisted are the partitions whose offsets are unknown.
 	unlisted []int32
 
-	totals    Cursor
-	undecided int64
-	reason    string
+	totals  Cursor
+	reasons Reasons
 	// bytes and records measure what has been read, including what lay outside the windows.
 	bytes, records int64
 }
@@ -141,7 +141,7 @@ func Open(ctx context.Context, client *kgo.Client, d *serde.Decoder, slots Slots
 	}
 	var atTime map[int32]int64
 	if q.Start == AtTime && q.Cursor == nil {
-		if atTime, err = s.source.offsets(ctx, s.partitions(), max(q.Time.UnixMilli(), 0)); err != nil {
+		if atTime, err = s.source.offsets(ctx, s.partitions(), admin.ListOffsetsTime(q.Time)); err != nil {
 			return nil, err
 		}
 	}
@@ -266,7 +266,7 @@ func (s *Search) backward() bool { return s.Start == Newest || s.Start == End }
 
 // Progress returns the current position, without matches.
 func (s *Search) Progress() Update {
-	u := Update{State: Running, Cursor: s.totals, Unavailable: slices.Clone(s.unlisted), Undecided: s.undecided, Reason: s.reason}
+	u := Update{State: Running, Cursor: s.totals, Unavailable: slices.Clone(s.unlisted), Reasons: s.reasons}
 	u.Cursor.Positions = map[int32]int64{}
 	for _, p := range s.unlisted {
 		if at, ok := s.totals.Positions[p]; ok {
@@ -283,7 +283,7 @@ func (s *Search) Progress() Update {
 		// What is read again after the cursor is counted then.
 		u.Cursor.Covered -= unreported
 		if len(c.queue) > 0 {
-			u.Cursor.Scanned -= c.scanned - c.queue[0].after
+			u.Cursor.Counts = u.Cursor.minus(c.scanned.minus(c.queue[0].after))
 		}
 		u.Remaining += high - low
 		u.Cursor.Positions[c.partition] = low

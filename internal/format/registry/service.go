@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"millrace/internal/format/serde"
 	"millrace/node/schemas"
 )
 
@@ -56,6 +57,11 @@ type Error struct {
 }
 
 func (e *Error) Error() string { return e.Message }
+
+// Is reports whether the target is serde.ErrUnknownSchema, and the error means that.
+func (e *Error) Is(target error) bool {
+	return target == serde.ErrUnknownSchema && e.Code == int(schemas.SchemaNotFound)
+}
 
 // The error codes that are not decisions of node/schemas.
 const (

@@ -1,5 +1,7 @@
 package schema
 
+import "millrace/internal/format/document"
+
 // Type is a schema format, named as in the schemaType field of the registry's API.
 type Type string
 
@@ -75,6 +77,17 @@ type Options struct {
 	Unambiguous bool
 	// MixedIndexes refuses to decode a Protobuf payload that is another message if its writer counted map entries differently.
 	MixedIndexes bool
+	// Into, if not nil, receives a decoded value with its types. The JSON is then valid until the document is reset.
+	Into *document.Document
+}
+
+// Document returns the empty document into which a payload is to be decoded.
+func (o Options) Document(payload []byte) *document.Document {
+	if o.Into == nil {
+		return &document.Document{Text: make([]byte, 0, 3*len(payload)+64)}
+	}
+	o.Into.Reset()
+	return o.Into
 }
 
 // CountsMapEntries reports whether a Protobuf schema declares a map entry as a message before another message. Its normalized

@@ -42,7 +42,8 @@ func (s Schema) DecodeFrame(f schemas.Frame, o schema.Options) (Decoded, error) 
 		return Decoded{Frame: f}, err
 	}
 	d := Decoded{Frame: f, Schema: s, JSON: text}
-	if s.Type() == schema.Protobuf && s.RecordName(payload) != s.RecordName(nil) {
+	first := len(payload) > 0 && payload[0] == 0 // the short form of the first message's indexes
+	if !first && s.Type() == schema.Protobuf && s.RecordName(payload) != s.RecordName(nil) {
 		d.Message = s.RecordName(payload)
 	}
 	return d, nil

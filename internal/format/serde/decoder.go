@@ -23,6 +23,10 @@ const (
 // ErrNoSchema is the error for data that names no schema.
 var ErrNoSchema = errors.New("no magic byte and schema id")
 
+// ErrUnknownSchema matches the error of a lookup if the registry has no such schema. The data may then be binary data
+// that only looks like the wire format.
+var ErrUnknownSchema = errors.New("the registry has no such schema")
+
 // Schema is a parsed schema with its place in the registry.
 type Schema struct {
 	schema.Schema

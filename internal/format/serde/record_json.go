@@ -1,11 +1,15 @@
 package serde
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/json"
+	"strconv"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/internal/format/document"
 )
 
 // JSONRecord is a line that consume --json prints, the console exports, and produce reads back. Bytes that are not
@@ -55,30 +59,86 @@ type JSONIncomplete struct {
 	Cause string `json:"exportIncomplete"`
 }
 
-// NewJSONRecord takes the decoded forms of the key and the value, which may be zero.
-func NewJSONRecord(r *kgo.Record, key, value Decoded) JSONRecord {
-	shown := JSONRecord{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset,
-		Timestamp: Timestamp{r.Timestamp},
-		JSONDecoded: JSONDecoded{key.Schema.ID, key.JSON, value.Schema.ID, value.JSON, key.Message, value.Message,
-			key.Schema.Guessed, value.Schema.Guessed, key.Format, value.Format}}
-	shown.Key, shown.KeyBase64 = textOrBase64(r.Key)
-	shown.Value, shown.ValueBase64 = textOrBase64(r.Value)
+// AppendJSONRecord appends what encoding/json makes of a record's JSONRecord. The decoded forms may be zero.
+func AppendJSONRecord(b []byte, r *kgo.Record, key, value *Decoded) []byte {
+	b, _ = document.AppendQuoted(append(b, `{"topic":`...), r.Topic, document.HTMLSafe)
+	b = strconv.AppendInt(append(b, `,"partition":`...), int64(r.Partition), 10)
+	b = strconv.AppendInt(append(b, `,"offset":`...), r.Offset, 10)
+	b = Timestamp{r.Timestamp}.appendJSON(append(b, `,"timestamp":`...))
+	b = appendTextOrBase64(b, "key", r.Key)
+	b = appendTextOrBase64(b, "value", r.Value)
+	separator := `,"headers":[`
 	for _, h := range r.Headers {
-		sh := JSONHeader{Name: h.Key}
-		_, sh.NameBase64 = textOrBase64([]byte(h.Key))
-		sh.Value, sh.ValueBase64 = textOrBase64(h.Value)
-		shown.Headers = append(shown.Headers, sh)
+		var valid bool
+		b, valid = document.AppendQuoted(append(append(b, separator...), `{"name":`...), h.Key, document.HTMLSafe)
+		if !valid {
+			b = appendBase64(b, "name", []byte(h.Key))
+		}
+		b, separator = append(appendTextOrBase64(b, "value", h.Value), '}'), ","
 	}
-	return shown
+	if len(r.Headers) > 0 {
+		b = append(b, ']')
+	}
+	return append(appendDecoded(b, key, value), '}')
 }
 
-func textOrBase64(b []byte) (*string, string) {
-	if b == nil {
-		return nil, ""
+func appendName(b []byte, name, suffix string) []byte {
+	return append(append(append(append(b, ',', '"'), name...), suffix...), '"', ':')
+}
+
+func appendBase64(b []byte, name string, data []byte) []byte {
+	return append(base64.StdEncoding.AppendEncode(append(appendName(b, name, "Base64"), '"'), data), '"')
+}
+
+func appendTextOrBase64(b []byte, name string, data []byte) []byte {
+	b = appendName(b, name, "")
+	switch {
+	case data == nil:
+		return append(b, "null"...)
+	case !utf8.Valid(data):
+		return appendBase64(append(b, "null"...), name, data)
 	}
-	if !utf8.Valid(b) {
-		return nil, base64.StdEncoding.EncodeToString(b)
+	b, _ = document.AppendQuoted(b, data, document.HTMLSafe)
+	return b
+}
+
+// appendDecoded appends the fields of JSONDecoded.
+func appendDecoded(b []byte, key, value *Decoded) []byte {
+	parts, names := [2]*Decoded{key, value}, [2]string{"key", "value"}
+	for i, d := range parts {
+		if d.Schema.ID != 0 {
+			b = strconv.AppendInt(appendName(b, names[i], "SchemaId"), int64(d.Schema.ID), 10)
+		}
+		if len(d.JSON) > 0 {
+			b = appendHTMLSafe(appendName(b, names[i], "Decoded"), d.JSON)
+		}
 	}
-	s := string(b)
-	return &s, ""
+	for i, d := range parts {
+		if d.Message != "" {
+			b, _ = document.AppendQuoted(appendName(b, names[i], "Message"), d.Message, document.HTMLSafe)
+		}
+	}
+	for i, d := range parts {
+		if d.Schema.Guessed {
+			b = append(appendName(b, names[i], "SchemaGuessed"), "true"...)
+		}
+	}
+	for i, d := range parts {
+		if d.Format != "" {
+			b, _ = document.AppendQuoted(appendName(b, names[i], "Format"), d.Format, document.HTMLSafe)
+		}
+	}
+	return b
+}
+
+// appendHTMLSafe appends JSON with the further escapes of encoding/json.
+func appendHTMLSafe(b, text []byte) []byte {
+	for _, c := range []byte("<>&\xe2") { // the last begins U+2028 and U+2029
+		if bytes.IndexByte(text, c) >= 0 {
+			out := bytes.NewBuffer(b)
+			json.HTMLEscape(out, text)
+			return out.Bytes()
+		}
+	}
+	return append(b, text...)
 }

@@ -14,13 +14,14 @@ import (
 type Timestamp struct{ time.Time }
 
 // MarshalJSON writes RFC 3339 in UTC. A year outside its range has the expanded form of ISO 8601, such as +058054.
-func (t Timestamp) MarshalJSON() ([]byte, error) {
+func (t Timestamp) MarshalJSON() ([]byte, error) { return t.appendJSON(nil), nil }
+
+func (t Timestamp) appendJSON(b []byte) []byte {
 	utc := t.UTC()
-	layout := `"%04d%s"`
-	if utc.Year() < 0 || utc.Year() > 9999 {
-		layout = `"%+07d%s"`
+	if year := utc.Year(); year < 0 || year > 9999 {
+		return fmt.Appendf(b, `"%+07d%s"`, year, utc.Format("-01-02T15:04:05.999999999Z"))
 	}
-	return fmt.Appendf(nil, layout, utc.Year(), utc.Format("-01-02T15:04:05.999999999Z")), nil
+	return append(utc.AppendFormat(append(b, '"'), time.RFC3339Nano), '"')
 }
 
 // UnmarshalJSON reads a number of Unix milliseconds, or a string for human.ParseAbsoluteTime. Null leaves t as it is.

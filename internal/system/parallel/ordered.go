@@ -19,6 +19,11 @@ type Ordered struct {
 // NewOrdered returns an Ordered with one step more than there are cores, so that they stay busy while a step finishes.
 func NewOrdered() *Ordered { return &Ordered{slots: make(chan struct{}, runtime.GOMAXPROCS(0)+1)} }
 
+// NewLimited is NewOrdered for at most so many cores, as for one of a broker's requests.
+func NewLimited(cores int) *Ordered {
+	return &Ordered{slots: make(chan struct{}, min(cores, runtime.GOMAXPROCS(0))+1)}
+}
+
 // Go starts a step once there is a slot for it. The function that the step returns is called after those of all earlier
 // steps, unless one of them has failed. Go then returns that error, and starts nothing. A panic counts as an error,
 // because it would otherwise stop a broker.

@@ -50,7 +50,7 @@ func TestExportFailsIfRecordsAreDeleted(t *testing.T) {
 	before := kadm.Offsets{}
 	before.AddOffset("t", 1, 2, -1)
 	must(c.Kadm().DeleteRecords(t.Context(), before))
-	err := s.Export(t.Context(), func(*kgo.Record) error { return nil })
+	err := s.Export(t.Context(), func(error) bool { return false }, func([]byte) error { return nil })
 	if e, ok := errors.AsType[*admin.Error](err); !ok || !strings.Contains(e.Message, "partition 1 was deleted") {
 		t.Errorf("got %v, want an error that names the deleted offset", err)
 	}

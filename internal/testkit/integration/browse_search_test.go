@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/client/browse"
+	"millrace/internal/client/filter"
 	"millrace/internal/format/serde"
 	"millrace/internal/server/web/webtest"
 )
@@ -93,11 +94,20 @@ func TestSearch(t *testing.T) {
 	}
 	for _, start := range []browse.Start{browse.Newest, browse.Oldest} {
 		for _, b := range []browse.Budget{{Matches: 7, Time: time.Minute, Bytes: 1 << 30}, {Matches: 1000, Time: time.Minute, Bytes: 20_000}} {
-			got, last, runs := pages(t, k, browse.Query{Start: start, Filter: must(browse.ParseFilter("value.n % 5 == 0"))}, b)
+			got, last, runs := pages(t, k, browse.Query{Start: start, Filter: must(filter.Compile("value.n % 5 == 0"))}, b)
 			slices.Sort(got)
 			if !slices.Equal(got, series(0, 600, 5)) || last.Cursor.Scanned != 600 || last.Cursor.Covered != 600 || runs < 2 {
 				t.Errorf("%s, %+v: got %v and %+v in %d runs, want every fifth of 600 records in several runs", start, b, got, last.Cursor, runs)
 			}
+		}
+	}
+
+	for _, start := range []browse.Start{browse.Newest, browse.Oldest} {
+		failing := must(filter.Compile("value.n % 5 == 0 || (value.n % 5 == 1 ? value.note : value.missing) > 1"))
+		b := browse.Budget{Matches: 7, Time: time.Minute, Bytes: 1 << 30}
+		_, last, _ := pages(t, k, browse.Query{Start: start, Filter: failing}, b)
+		if want := (browse.Counts{Scanned: 600, Unjudged: 120, Absent: 360}); last.Cursor.Counts != want {
+			t.Errorf("%s: got %+v over all pages, want %+v", start, last.Cursor.Counts, want)
 		}
 	}
 
@@ -183,7 +193,7 @@ func BenchmarkSearch(b *testing.B) {
 	})
 	measure("key", func() { pages(b, k, browse.Query{Start: browse.Newest, Key: []byte("none")}, browse.DefaultBudget()) })
 	for _, test := range [][2]string{{"field", "value.n < 0"}, {"text", `valueText.contains("refund")`}, {"metered", `valueText.matches("ref.nd")`}} {
-		q := browse.Query{Start: browse.Newest, Filter: must(browse.ParseFilter(test[1]))}
+		q := browse.Query{Start: browse.Newest, Filter: must(filter.Compile(test[1]))}
 		measure(test[0], func() { pages(b, k, q, browse.DefaultBudget()) })
 	}
 	b.Run("first page", func(b *testing.B) {

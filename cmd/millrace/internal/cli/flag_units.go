@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -77,6 +78,9 @@ func AcceptRate(f *pflag.Flag, bytes bool) {
 func AcceptTime(f *pflag.Flag) {
 	acceptUnits(f, func(text string) (string, error) {
 		t, err := human.ParseTime(text, time.Now())
+		if err == nil && t.UnixMilli() == 0 {
+			return "", fmt.Errorf("%.100q is the timestamp 0, which stands for the default; add a millisecond", text)
+		}
 		return strconv.FormatInt(t.UnixMilli(), 10), err
 	})
 }

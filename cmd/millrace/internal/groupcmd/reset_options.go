@@ -48,6 +48,8 @@ func (o *resetOptions) validate() error {
 		return errors.New("--to-datetime 0 is ambiguous; use --to-earliest or --to-latest")
 	case o.Strategy == "to-datetime":
 		o.At, err = human.ParseTime(o.datetime, time.Now())
+	case o.Strategy == "by-duration" && strings.HasPrefix(o.duration, "+"):
+		return errors.New("--by-duration counts back from now, so it takes no plus sign")
 	case o.Strategy == "by-duration":
 		var d time.Duration
 		d, err = human.ParseDuration(o.duration)

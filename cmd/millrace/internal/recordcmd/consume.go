@@ -15,7 +15,7 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/client/admin"
-	"millrace/internal/format/serde"
+	"millrace/internal/client/browse"
 )
 
 // consumeOptions are the flags of consume.
@@ -24,7 +24,7 @@ type consumeOptions struct {
 	fromBeginning  bool
 	offset         string
 	from           string
-	fromTime       time.Time // parsed from --from; zero without it
+	fromTime       time.Time // parsed from --from
 	partitions     []int32
 	selected       map[string][]int32 // the partitions named in the arguments
 	group          string
@@ -60,6 +60,8 @@ const consumeHelp = "Read records from topics and print them until interrupted, 
 	"--key, --contains, --filter and --until print only the records that meet all of them. " +
 	"With --until or --until-end, such a search starts at the beginning by default. " +
 	"It reads every partition, and exits with 0 also if nothing matches. " +
+	"A warning counts the records that it could not judge, because they could not be decoded or the filter failed; " +
+	"with --decode, one that cannot be decoded is an error. " +
 	"--count counts matches, and --timeout the time without one, except while a backlog is read. " +
 	"A --group also commits the records that it skips.\n\n" +
 	"On a terminal, keys and values with a schema id are shown as JSON. A pipe or file gets their exact bytes, unless --decode, " +
@@ -147,7 +149,7 @@ type consumer struct {
 	out     *bufio.Writer
 	decoder decoder
 	acks    ackFailure
-	search  *search
+	printer *browse.Printer
 	// rejoin is nil unless the options allow it.
 	rejoin *rejoin
 	// timedOut is set when --timeout has passed without a record.
@@ -179,13 +181,8 @@ func consume(ctx context.Context, s *cli.Session, o consumeOptions) error {
 	c.heldBack = map[topicPartition]int64{}
 	c.deletions = deletions{s: s, positions: map[topicPartition]position{}}
 	c.out = bufio.NewWriterSize(s.BesideProgress(cli.Unescaped(s.Out)), 1<<16)
-	c.search = newSearch(ctx, &c.o.search, &c.decoder)
+	c.printer = c.newPrinter(ctx)
 	defer c.decoder.close()
-	if o.decode.enabled || len(o.decode.formats) > 0 {
-		c.o.print.decode = func(r *kgo.Record, part serde.Part) (serde.Decoded, error) {
-			return c.decoder.decode(ctx, r, part)
-		}
-	}
 	lookupCtx, cancel := ctx, context.CancelFunc(func() {})
 	if o.timeout > 0 {
 		lookupCtx, cancel = context.WithTimeout(ctx, max(o.timeout, s.ConnectLimit()))
@@ -223,6 +220,7 @@ func consume(ctx context.Context, s *cli.Session, o consumeOptions) error {
 	err = c.loop(ctx)
 	stop()
 	flushErr := c.out.Flush()
+	c.warnOfUnjudged()
 	err = cmp.Or(err, flushErr, c.rejoin.unfinished())
 	if err == nil {
 		err = c.checkResult(ctx, partitions)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -13,7 +14,6 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/registryclient"
 	"millrace/internal/base/human"
-	"millrace/internal/format/schema"
 	"millrace/internal/format/serde"
 	"millrace/node/schemas"
 )
@@ -111,8 +111,9 @@ type decoder struct {
 	poll   int
 	misses map[string]int
 	// refreshed means that registry has all schemas of the present poll: they were registered before its records were written.
-	refreshed          bool
-	warned, notedGuess bool
+	refreshed bool
+	// warned and notedGuess are set once their notes were shown.
+	warned, notedGuess atomic.Bool
 }
 
 func (d *decoder) beginPoll() { d.poll, d.misses, d.refreshed = d.poll+1, map[string]int{}, false }
@@ -123,74 +124,108 @@ func (d *decoder) close() {
 	}
 }
 
-// decode converts a key or value. The result has no JSON for one that is to be printed as it is.
-func (d *decoder) decode(ctx context.Context, r *kgo.Record, part serde.Part) (serde.Decoded, error) {
-	format, chosen := d.formats[part]
-	if !chosen {
-		return d.decodeWithSchema(ctx, r, part)
+// registryFailure is the error of a lookup for which the registry could not be used.
+type registryFailure struct{ error }
+
+func (f registryFailure) Unwrap() error { return f.error }
+
+// unknownSchema is the error of a lookup that the registry has answered with 404.
+type unknownSchema struct{ error }
+
+func (u unknownSchema) Unwrap() []error { return []error{u.error, serde.ErrUnknownSchema} }
+
+// lookUp is the Lookup of a serde.Decoder, which makes one call at a time.
+func (d *decoder) lookUp(ctx context.Context, subject string, ref schemas.Ref, _ bool) (serde.Schema, error) {
+	if d.disabled {
+		return serde.Schema{}, serde.ErrNoSchema
 	}
-	decoded, err := format.Decode(r, part)
-	if err != nil {
-		return decoded, &cli.Failure{Exit: cli.ExitFailed, Hint: fmt.Sprintf("without --%s-format, --format json prints the bytes", part),
-			Message: human.OneLine(fmt.Sprintf("at offset %d of %s-%d, %v", r.Offset, r.Topic, r.Partition, err))}
+	switch found := d.find(ctx, schemaRef{subject, ref}); {
+	case found.err == nil:
+		return found.schema, nil
+	case found.err == errNotLookedUp, registryclient.NotFound(found.err):
+		return serde.Schema{}, unknownSchema{found.err}
+	case d.broken != nil:
+		return serde.Schema{}, registryFailure{found.err}
+	default:
+		return serde.Schema{}, found.err
 	}
-	return decoded, nil
 }
 
-// decodeWithSchema never fails for a key, since a number such as a big-endian int64 looks like a schema id.
-func (d *decoder) decodeWithSchema(ctx context.Context, r *kgo.Record, part serde.Part) (serde.Decoded, error) {
-	frame, ok := part.Frame(r)
-	if !ok || !d.enabled {
-		return serde.Decoded{}, nil
-	}
-	ref := schemaRef{part.Subject(r.Topic), frame.Ref}
-	found := d.find(ctx, ref)
-	err := found.err
-	if err == nil {
-		var decoded serde.Decoded
-		if decoded, err = found.schema.DecodeFrame(frame, schema.Options{AvroJSON: d.avroJSON}); err == nil {
-			d.noteGuess(r, part, decoded)
-			return decoded, nil
+// undecoded is a key or value that is printed as it is.
+var undecoded = &serde.Decoded{}
+
+// decode converts a key or value for the output. It runs concurrently, so the note that it may return is to be shown in
+// the order of the records.
+func (d *decoder) decode(
+	ctx context.Context, reader *serde.Reader, r *kgo.Record, part serde.Part,
+) (_ *serde.Decoded, note func(), _ error) {
+	if format, chosen := d.formats[part]; chosen {
+		decoded, err := format.Decode(r, part)
+		if err != nil {
+			return nil, nil, &cli.Failure{Exit: cli.ExitFailed,
+				Hint:    fmt.Sprintf("without --%s-format, --format json prints the bytes", part),
+				Message: human.OneLine(fmt.Sprintf("at offset %d of %s-%d, %v", r.Offset, r.Topic, r.Partition, err))}
 		}
+		return &decoded, nil, nil
 	}
-	if ctx.Err() != nil {
-		return serde.Decoded{}, ctx.Err()
+	if !d.enabled {
+		return undecoded, nil, nil
 	}
-	var plain serde.Decoded
-	if found.err != nil && found.err != errNotLookedUp && !registryclient.NotFound(found.err) {
-		plain = serde.Undecoded(frame)
+	switch read := reader.Read(ctx, r, part); {
+	case read.Err == nil:
+		return &read.Decoded, d.noteOfGuess(r, part, &read.Schema), nil
+	case read.Err == serde.ErrNoSchema:
+		return undecoded, nil, nil
+	case ctx.Err() != nil:
+		return nil, nil, ctx.Err()
+	default:
+		return d.undecodable(r, part, read)
 	}
+}
+
+// undecodable never fails for a key, since a number such as a big-endian int64 looks like a schema id.
+func (d *decoder) undecodable(r *kgo.Record, part serde.Part, read *serde.Reading) (*serde.Decoded, func(), error) {
+	plain, frame := undecoded, read.Frame
+	if read.Found == nil && !errors.Is(read.Err, serde.ErrUnknownSchema) {
+		plain = new(serde.Undecoded(frame))
+	}
+	_, unavailable := errors.AsType[registryFailure](read.Err)
 	// Any binary value may begin with the byte 1, like a GUID.
-	likelyBinary := part == serde.Key || (ref.ByGUID && !frame.InHeader && found.err != nil)
-	if (likelyBinary && d.broken == nil) || (!d.required && d.warned) {
-		return plain, nil
+	likelyBinary := part == serde.Key || (frame.Ref.ByGUID && !frame.InHeader && read.Found == nil)
+	if (likelyBinary && !unavailable) || (!d.required && d.warned.Load()) {
+		return plain, nil, nil
 	}
 	f := &cli.Failure{Exit: cli.ExitFailed, Hint: "--decode=false prints the bytes as they are",
-		Message: human.OneLine(fmt.Sprintf("the %s at offset %d of %s-%d cannot be decoded with schema %v: %v", part, r.Offset, r.Topic, r.Partition, ref, err))}
-	if cause, ok := errors.AsType[*cli.Failure](err); ok {
+		Message: human.OneLine(fmt.Sprintf("the %s at offset %d of %s-%d cannot be decoded with schema %v: %v",
+			part, r.Offset, r.Topic, r.Partition, frame.Ref, read.Err))}
+	if cause, ok := errors.AsType[*cli.Failure](read.Err); ok {
 		f.Exit = cause.Exit
-		if d.broken != nil {
+		if unavailable {
 			f.Hint = cause.Hint
 		}
 	}
 	if d.required {
-		return serde.Decoded{}, f
+		return nil, nil, f
 	}
-	d.warned = true
-	if cli.IsTerminal(d.s.Err) {
-		d.s.Note("%s; such records are printed as they are", f.Message)
-	}
-	return plain, nil
+	return plain, func() {
+		if !d.warned.Swap(true) && cli.IsTerminal(d.s.Err) {
+			d.s.Note("%s; such records are printed as they are", f.Message)
+		}
+	}, nil
 }
 
-// noteGuess reports the first guess. Only JSON output can mark each one.
-func (d *decoder) noteGuess(r *kgo.Record, part serde.Part, decoded serde.Decoded) {
-	if !decoded.Schema.Guessed || d.notedGuess || d.marksGuesses {
-		return
+// noteOfGuess reports the first guess. Only JSON output can mark each one.
+func (d *decoder) noteOfGuess(r *kgo.Record, part serde.Part, s *serde.Schema) func() {
+	if !s.Guessed || d.marksGuesses || d.notedGuess.Load() {
+		return nil
 	}
-	d.notedGuess = true
-	d.s.Note("schema %d is a guess for the %s at offset %d of %s-%d, since no subject ties it to the topic; --decode=false prints the bytes",
-		decoded.Schema.ID, part, r.Offset, r.Topic, r.Partition)
+	id := s.ID
+	return func() {
+		if !d.notedGuess.Swap(true) {
+			d.s.Note("schema %d is a guess for the %s at offset %d of %s-%d, since no subject ties it to the topic; "+
+				"--decode=false prints the bytes", id, part, r.Offset, r.Topic, r.Partition)
+		}
+	}
 }
 
 // find returns a schema. An unknown one is looked up again in a later poll, because a mirror may deliver it after its records.

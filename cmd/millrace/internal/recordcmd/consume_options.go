@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"millrace/cmd/millrace/internal/cli"
@@ -70,8 +69,6 @@ func (o *consumeOptions) parseTimes(now time.Time) (err error) {
 		return errors.New("--assume-ordered needs --until")
 	case !s.given["until"]:
 		return nil
-	case strings.HasPrefix(s.until, "+"):
-		return fmt.Errorf("--until %s: a duration is an age, which counts back from now", s.until)
 	}
 	if s.before, err = human.ParseTime(s.until, now); err != nil {
 		return fmt.Errorf("--until: %w", err)

@@ -51,7 +51,7 @@ func (c *consumer) loop(ctx context.Context) error {
 			return err
 		}
 		before := c.printed.Load()
-		err = c.printRecords(fetches)
+		err = c.printRecords(ctx, fetches)
 		if c.o.group != "" {
 			c.client.AllowRebalance()
 		}
@@ -131,7 +131,7 @@ func (c *consumer) checkCount() error {
 }
 
 // printRecords prints the wanted records of one poll.
-func (c *consumer) printRecords(fetches kgo.Fetches) error {
+func (c *consumer) printRecords(ctx context.Context, fetches kgo.Fetches) error {
 	if errs := slices.DeleteFunc(fetches.Errors(), c.rejoin.tolerates); len(errs) > 0 {
 		e := errs[0]
 		if group := cmp.Or(c.o.group, c.o.shareGroup); e.Topic == "" && group != "" {
@@ -141,16 +141,17 @@ func (c *consumer) printRecords(fetches kgo.Fetches) error {
 	}
 	c.observeDeletions(fetches)
 	c.decoder.beginPoll()
-	c.search.beginPoll()
+	c.printer.Decoder.Reset() // so that unknown schemas are looked up again
 	records := fetches.Records()
-	for i, r := range records {
-		if c.reachedCount() { // a search polls more than it may print, and must not commit the rest
-			records = records[:i]
-			break
-		}
-		if err := c.printIfWanted(r); err != nil {
-			return err
-		}
+	wanted := c.wanted(records)
+	done, err := c.printer.Print(ctx, wanted)
+	c.read.Add(int64(done))
+	c.printed.Store(c.printer.Matched)
+	if err != nil {
+		return err
+	}
+	if c.reachedCount() { // a search polls more than it may print, and must not commit the rest
+		records = records[:slices.Index(records, wanted[done-1])+1]
 	}
 	// Records count as consumed only once they are flushed to the output.
 	if err := c.out.Flush(); err != nil {
@@ -164,37 +165,54 @@ func (c *consumer) printRecords(fetches kgo.Fetches) error {
 	return nil
 }
 
-func (c *consumer) printIfWanted(r *kgo.Record) error {
-	if !c.advance(r) || r.Attrs.IsControl() {
-		return nil
+// wanted returns the records that the conditions are to test, and notes how far their partitions were read.
+func (c *consumer) wanted(records []*kgo.Record) []*kgo.Record {
+	wanted := make([]*kgo.Record, 0, len(records))
+	for len(records) > 0 {
+		first, n := records[0], 1
+		for n < len(records) && records[n].Partition == first.Partition && records[n].Topic == first.Topic {
+			n++
+		}
+		for _, r := range c.advance(records[:n]) {
+			switch {
+			case r.Attrs.IsControl():
+			case c.o.search.inPeriod(r.Timestamp):
+				wanted = append(wanted, r)
+			default:
+				c.read.Add(1)
+			}
+		}
+		records = records[n:]
 	}
-	c.read.Add(1)
-	if matched, err := c.search.matches(r); !matched {
-		return err
-	}
-	c.printed.Add(1)
-	if err := c.o.print.record(c.out, r); err != nil {
-		return fmt.Errorf("printing: %w", err)
-	}
-	return nil
+	return wanted
 }
 
-// advance notes how far a record's partition was read, and reports whether the record is before its end.
-func (c *consumer) advance(r *kgo.Record) bool {
+// advance notes how far a partition was read, and returns those of its records that are before its end.
+func (c *consumer) advance(records []*kgo.Record) []*kgo.Record {
 	if !c.o.untilEnd {
-		return true
+		return records
 	}
-	end, ok := c.ends[r.Topic][r.Partition]
+	topic, partition := records[0].Topic, records[0].Partition
+	end, ok := c.ends[topic][partition]
 	if !ok {
-		return false
+		return nil
 	}
-	if c.o.search.endsPartition(r) {
-		delete(c.heldBack, topicPartition{r.Topic, r.Partition})
-		c.moveTo(r.Topic, r.Partition, end)
-		return false
+	for i, r := range records {
+		switch {
+		case c.o.search.endsPartition(r):
+			delete(c.heldBack, topicPartition{topic, partition})
+			c.moveTo(topic, partition, end)
+			return records[:i]
+		case r.Offset >= end:
+			c.moveTo(topic, partition, r.Offset+1)
+			return records[:i]
+		case r.Offset == end-1:
+			c.moveTo(topic, partition, end)
+			return records[:i+1]
+		}
 	}
-	c.moveTo(r.Topic, r.Partition, r.Offset+1)
-	return r.Offset < end
+	c.moveTo(topic, partition, records[len(records)-1].Offset+1)
+	return records
 }
 
 // moveTo sets the position of a partition in ends, and stops reading it at its end.

@@ -13,8 +13,8 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/base/human"
 	"millrace/internal/client/browse"
+	"millrace/internal/client/filter"
 	"millrace/internal/format/serde"
-	"millrace/node/schemas"
 )
 
 // searchOptions are the flags of consume that select records.
@@ -31,8 +31,8 @@ type searchOptions struct {
 
 func (o *searchOptions) addFlags(c *cobra.Command) {
 	f := c.Flags()
-	f.StringVarP(&o.key, "key", "k", "", "print only records with this key, given as text or in --key-format; "+
-		"for a key with a schema, use --filter")
+	f.StringVarP(&o.key, "key", "k", "", "print only records with this key, given as text, in --key-format, "+
+		"or as the JSON that its schema decodes")
 	f.StringVar(&o.keyHex, "key-hex", "", "the same, with the key's bytes in `hex`")
 	f.StringVar(&o.contains, "contains", "",
 		"print only records with this `text` in the key, the value or a header, in any case")
@@ -79,6 +79,7 @@ func (o *searchOptions) parseConditions(formats map[serde.Part]serde.Format) (er
 		}
 	}
 	if o.given["key-hex"] {
+		q.ExactKey = true
 		if q.Key, err = browse.ParseHex(o.keyHex); err != nil {
 			return fmt.Errorf("--key-hex: %w", err)
 		}
@@ -89,7 +90,7 @@ func (o *searchOptions) parseConditions(formats map[serde.Part]serde.Format) (er
 		}
 	}
 	if o.given["filter"] {
-		if q.Filter, err = browse.ParseFilter(o.filter); err != nil {
+		if q.Filter, err = filter.Compile(o.filter); err != nil {
 			return fmt.Errorf("--filter: %w; to find text, use --contains", err)
 		}
 	}
@@ -107,62 +108,26 @@ func (o *searchOptions) inPeriod(t time.Time) bool {
 	return !o.given["until"] || (!t.Before(o.notBefore) && t.Before(o.before))
 }
 
-// search applies searchOptions to records.
-type search struct {
-	*searchOptions
-	matcher *browse.Matcher
-	// schemas asks decoder, which has the registry.
-	schemas serde.Decoder
-	decoder *decoder
-	// undecoded is the first failure to find a value's schema, and unavailable that of the registry itself.
-	undecoded, unavailable error
+// refuseUndecodable fails a search for a record that it could not decode, if the user has asked for decoding, or if the
+// registry has failed. A search by key alone does not need the registry for other keys than those with a schema.
+func (c *consumer) refuseUndecodable(r *kgo.Record, cause error) error {
+	q := &c.o.search.query
+	_, unavailable := errors.AsType[registryFailure](cause)
+	if needed := unavailable && (q.Phrase != nil || q.Filter != nil); !needed && !c.o.decode.required {
+		return nil
+	}
+	return &cli.Failure{
+		Exit: cli.ExitFailed,
+		Message: human.OneLine(fmt.Sprintf("offset %d of %s-%d cannot be decoded: %v",
+			r.Offset, r.Topic, r.Partition, cause)),
+		Hint: "--registry names the registry, and --decode=false searches the bytes",
+	}
 }
 
-func newSearch(ctx context.Context, o *searchOptions, d *decoder) *search {
-	s := &search{searchOptions: o, decoder: d}
-	s.schemas.Lookup = s.lookUp
-	s.matcher = browse.NewMatcher(ctx, &s.schemas, &o.query)
-	return s
-}
-
-// beginPoll lets unknown schemas be looked up again.
-func (s *search) beginPoll() { s.schemas.Reset() }
-
-// lookUp finds a schema for the conditions, which see decoded records whatever the output's format.
-func (s *search) lookUp(ctx context.Context, subject string, ref schemas.Ref, _ bool) (serde.Schema, error) {
-	if s.decoder.disabled {
-		return serde.Schema{}, serde.ErrNoSchema
-	}
-	found := s.decoder.find(ctx, schemaRef{subject, ref})
-	// Numbers in keys look like schema ids, and binary values like GUIDs.
-	likelyBinary := ref.ByGUID || strings.HasSuffix(subject, serde.Key.Subject(""))
-	switch {
-	case found.err == nil:
-	case s.decoder.broken != nil:
-		s.unavailable = s.decoder.broken
-	case s.undecoded == nil && !likelyBinary:
-		s.undecoded = fmt.Errorf("schema %v: %w", ref, found.err)
-	}
-	return found.schema, found.err
-}
-
-// matches fails if the registry does, since the search would then miss records.
-func (s *search) matches(r *kgo.Record) (bool, error) {
-	if !s.inPeriod(r.Timestamp) {
-		return false, nil
-	}
-	matched, err := s.matcher.Matches(r)
-	cause := s.unavailable
-	if cause == nil && s.decoder.required {
-		cause = s.undecoded
-	}
-	if err != nil || cause == nil {
-		return matched, err
-	}
-	return false, &cli.Failure{
-		Exit:    cli.ExitFailed,
-		Message: fmt.Sprintf("offset %d of %s-%d cannot be decoded: %v", r.Offset, r.Topic, r.Partition, cause),
-		Hint:    "--registry names the registry, and --decode=false searches the bytes",
+// warnOfUnjudged says how many records the search could not judge, however the command ends.
+func (c *consumer) warnOfUnjudged() {
+	if warning := c.printer.Warning(c.printer.Matched); warning != "" {
+		cli.Printf(c.s.Err, "warning: %s\n", human.OneLine(warning))
 	}
 }
 
@@ -175,20 +140,15 @@ func (c *consumer) reportSearch(ctx context.Context) error {
 		}
 		return nil
 	}
-	found, m := c.printed.Load(), c.search.matcher
+	found, tally := c.printed.Load(), c.printer.Tally
 	summary := fmt.Sprintf("%d found in %s", found, human.Count(int(c.read.Load()), "record"))
-	if c.search.undecoded != nil {
-		cli.Printf(c.s.Err, "warning: some values were searched as bytes, without %v\n", c.search.undecoded)
-	}
-	// Records of other shapes are normal. The error only matters when it may be why nothing matches.
-	if found == 0 && m.Undecided > 0 {
-		cli.Printf(c.s.Err, "warning: the filter failed on %s: %.200s\n",
-			human.Count(int(m.Undecided), "record"), m.Reason)
+	if tally.Absent > 0 && found > 0 {
+		summary += fmt.Sprintf(" (%d without a field of the filter)", tally.Absent)
 	}
 	if cutShort {
 		return &cli.Failure{Exit: cli.ExitInterrupted, Message: "interrupted before the end: " + summary}
 	}
-	if found == 0 || cli.IsTerminal(c.s.Err) {
+	if found == 0 || tally.Absent > 0 || cli.IsTerminal(c.s.Err) {
 		c.s.Note("%s", summary)
 	}
 	return nil

@@ -16,9 +16,9 @@ import (
 // start returns the start offset in the client library's form.
 func (o *consumeOptions) start() (kgo.Offset, error) {
 	switch {
-	case !o.fromTime.IsZero():
+	case o.from != "" && admin.ListOffsetsTime(o.fromTime) >= 0:
 		return kgo.NewOffset().AfterMilli(o.fromTime.UnixMilli()), nil
-	case o.fromBeginning, o.offset == "earliest":
+	case o.from != "", o.fromBeginning, o.offset == "earliest":
 		return kgo.NewOffset().AtStart(), nil
 	case o.atEnd():
 		return kgo.NewOffset().AtEnd(), nil
@@ -35,7 +35,7 @@ func (o *consumeOptions) start() (kgo.Offset, error) {
 
 // atEnd reports whether only new records are read.
 func (o *consumeOptions) atEnd() bool {
-	return o.fromTime.IsZero() && !o.fromBeginning && (o.offset == "" || o.offset == "latest")
+	return o.from == "" && !o.fromBeginning && (o.offset == "" || o.offset == "latest")
 }
 
 // resolveOffsets finds the offset range to read in each partition.
@@ -53,8 +53,8 @@ func (c *consumer) resolveOffsets(ctx context.Context, a *kadm.Client, partition
 		return fmt.Errorf("listing end offsets: %w", err)
 	}
 	timed := ends
-	if !c.o.fromTime.IsZero() {
-		timed, err = a.ListOffsetsAfterMilli(ctx, c.o.fromTime.UnixMilli(), c.o.topics...)
+	if c.o.from != "" {
+		timed, err = a.ListOffsetsAfterMilli(ctx, admin.ListOffsetsTime(c.o.fromTime), c.o.topics...)
 		if lacksOffsets(timed, err, partitions) {
 			return fmt.Errorf("listing offsets by timestamp: %w", err)
 		}
@@ -108,7 +108,7 @@ func lacksOffsets(listed kadm.ListedOffsets, err error, partitions map[string][]
 func (o *consumeOptions) beginAt(start, end, timed int64) int64 {
 	n, err := strconv.ParseInt(o.offset, 10, 64)
 	switch {
-	case !o.fromTime.IsZero() && timed >= 0:
+	case o.from != "" && timed >= 0:
 		return timed
 	case o.fromBeginning, o.offset == "earliest":
 		return start

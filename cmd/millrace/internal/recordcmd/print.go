@@ -1,10 +1,9 @@
 package recordcmd
 
 import (
-	"bufio"
+	"context"
 	"encoding/base64"
 	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"strconv"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/base/human"
+	"millrace/internal/client/browse"
 	"millrace/internal/format/serde"
 )
 
@@ -20,8 +20,6 @@ type printOptions struct {
 	format string // "text", "json", or a line with verbs
 	// terminal enables escaping. Pipes and files get the exact bytes.
 	terminal bool
-	// decode converts a key or value. It is nil if nothing is to be decoded.
-	decode func(r *kgo.Record, part serde.Part) (serde.Decoded, error)
 }
 
 func (o *printOptions) validate() error {
@@ -44,12 +42,12 @@ func (o *printOptions) validate() error {
 	return nil
 }
 
-// display escapes control characters if the output is a terminal.
-func (o *printOptions) display(data []byte) []byte {
+// display appends data, and escapes control characters if the output is a terminal.
+func (o *printOptions) display(b, data []byte) []byte {
 	if !o.terminal {
-		return data
+		return append(b, data...)
 	}
-	return []byte(human.Escape(string(data), "\n\t"))
+	return append(b, human.Escape(string(data), "\n\t")...)
 }
 
 // showsDecoded reports whether an output format prints the decoded form of a part.
@@ -60,96 +58,122 @@ func showsDecoded(format string, part serde.Part) bool {
 	return format == "json" || format == "text" || strings.Contains(format, "%v") || strings.Contains(format, "%s")
 }
 
-// decodeShown decodes a part if the format shows it.
-func (o *printOptions) decodeShown(r *kgo.Record, part serde.Part) (serde.Decoded, error) {
-	if o.decode == nil || !showsDecoded(o.format, part) {
-		return serde.Decoded{}, nil
+// newPrinter returns what tests, decodes and prints the records of each poll.
+func (c *consumer) newPrinter(ctx context.Context) *browse.Printer {
+	o, d := &c.o.print, &c.decoder
+	o.format = strings.NewReplacer(`\n`, "\n", `\t`, "\t").Replace(o.format)
+	showsKey, showsValue := showsDecoded(o.format, serde.Key), showsDecoded(o.format, serde.Value)
+	return &browse.Printer{
+		Query: &c.o.search.query, Decoder: &serde.Decoder{Lookup: d.lookUp}, AvroJSON: d.avroJSON, Limit: c.o.count,
+		Undecodable: c.refuseUndecodable,
+		Render: func(b []byte, r *kgo.Record, reader *serde.Reader) (_ []byte, note func(), err error) {
+			key, value := undecoded, undecoded
+			var valueNote func()
+			if showsKey {
+				key, note, err = d.decode(ctx, reader, r, serde.Key)
+			}
+			if showsValue && err == nil {
+				value, valueNote, err = d.decode(ctx, reader, r, serde.Value)
+			}
+			if err != nil {
+				return b, nil, fmt.Errorf("printing: %w", err)
+			}
+			return o.appendRecord(b, r, key, value), both(note, valueNote), nil
+		},
+		Write: func(text []byte) error {
+			if _, err := c.out.Write(text); err != nil {
+				return fmt.Errorf("printing: %w", err)
+			}
+			return nil
+		},
 	}
-	return o.decode(r, part)
+}
+
+// both joins two functions, of which either may be nil.
+func both(first, second func()) func() {
+	switch {
+	case first == nil:
+		return second
+	case second == nil:
+		return first
+	}
+	return func() {
+		first()
+		second()
+	}
 }
 
 // decodedOr returns the text of a key or value if it was decoded, and otherwise its bytes.
-func decodedOr(d serde.Decoded, exact []byte) []byte {
+func decodedOr(d *serde.Decoded, exact []byte) []byte {
 	if d.JSON != nil {
 		return d.Text()
 	}
 	return exact
 }
 
-func (o *printOptions) record(w *bufio.Writer, r *kgo.Record) error {
-	key, err := o.decodeShown(r, serde.Key)
-	if err != nil {
-		return err
-	}
-	value, err := o.decodeShown(r, serde.Value)
-	if err != nil {
-		return err
-	}
-	switch o.format {
-	case "text":
-		w.Write(o.display(decodedOr(value, r.Value)))
-	case "raw":
-		_, err := w.Write(r.Value)
-		return err
-	case "hex":
-		w.WriteString(hex.EncodeToString(r.Value))
-	case "base64":
-		w.WriteString(base64.StdEncoding.EncodeToString(r.Value))
-	case "json":
-		data, err := json.Marshal(serde.NewJSONRecord(r, key, value))
-		if err != nil {
-			return err
-		}
-		w.Write(o.display(data))
+func (o *printOptions) appendRecord(b []byte, r *kgo.Record, key, value *serde.Decoded) []byte {
+	switch {
+	case o.format == "text":
+		b = o.display(b, decodedOr(value, r.Value))
+	case o.format == "raw":
+		return append(b, r.Value...)
+	case o.format == "hex":
+		b = hex.AppendEncode(b, r.Value)
+	case o.format == "base64":
+		b = base64.StdEncoding.AppendEncode(b, r.Value)
+	case o.format == "json" && o.terminal:
+		b = o.display(b, serde.AppendJSONRecord(nil, r, key, value))
+	case o.format == "json":
+		b = serde.AppendJSONRecord(b, r, key, value)
 	default:
-		o.verbs(w, r, key, value)
+		b = o.appendVerbs(b, r, key, value)
 	}
-	return w.WriteByte('\n')
+	return append(b, '\n')
 }
 
-// verbs expands the format template, in which \n and \t are a newline and a tab.
-func (o *printOptions) verbs(w *bufio.Writer, r *kgo.Record, key, value serde.Decoded) {
-	format := strings.NewReplacer(`\n`, "\n", `\t`, "\t").Replace(o.format)
-	for i := 0; i < len(format); i++ {
-		if format[i] != '%' {
-			w.WriteByte(format[i])
+// appendVerbs expands the format template.
+func (o *printOptions) appendVerbs(b []byte, r *kgo.Record, key, value *serde.Decoded) []byte {
+	for i := 0; i < len(o.format); i++ {
+		if o.format[i] != '%' {
+			b = append(b, o.format[i])
 			continue
 		}
 		i++
-		switch format[i] {
+		switch o.format[i] {
 		case 't':
-			w.WriteString(r.Topic)
+			b = append(b, r.Topic...)
 		case 'p':
-			w.WriteString(strconv.Itoa(int(r.Partition)))
+			b = strconv.AppendInt(b, int64(r.Partition), 10)
 		case 'o':
-			w.WriteString(strconv.FormatInt(r.Offset, 10))
+			b = strconv.AppendInt(b, r.Offset, 10)
 		case 'T':
-			w.WriteString(strconv.FormatInt(r.Timestamp.UnixMilli(), 10))
+			b = strconv.AppendInt(b, r.Timestamp.UnixMilli(), 10)
 		case 'k':
-			w.Write(o.display(decodedOr(key, r.Key)))
+			b = o.display(b, decodedOr(key, r.Key))
 		case 'v', 's':
-			w.Write(o.display(decodedOr(value, r.Value)))
+			b = o.display(b, decodedOr(value, r.Value))
 		case 'K':
-			w.WriteString(strconv.Itoa(lengthOf(r.Key)))
+			b = strconv.AppendInt(b, lengthOf(r.Key), 10)
 		case 'S':
-			w.WriteString(strconv.Itoa(lengthOf(r.Value)))
+			b = strconv.AppendInt(b, lengthOf(r.Value), 10)
 		case 'h':
 			for j, h := range r.Headers {
 				if j > 0 {
-					w.WriteByte(',')
+					b = append(b, ',')
 				}
-				w.Write(o.display(append([]byte(h.Key+"="), h.Value...)))
+				b = o.display(b, append([]byte(h.Key+"="), h.Value...))
 			}
 		case '%':
-			w.WriteByte('%')
+			b = append(b, '%')
 		}
 	}
+	return b
 }
 
 // lengthOf is -1 for null, as in kcat.
-func lengthOf(b []byte) int {
+func lengthOf(b []byte) int64 {
 	if b == nil {
 		return -1
 	}
-	return len(b)
+	return int64(len(b))
 }

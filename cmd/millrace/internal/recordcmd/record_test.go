@@ -1,9 +1,6 @@
 package recordcmd
 
 import (
-	"bufio"
-	"errors"
-	"strings"
 	"testing"
 	"time"
 
@@ -13,10 +10,9 @@ import (
 func TestRecordsOnATerminal(t *testing.T) {
 	record := &kgo.Record{Key: []byte("\a"), Value: []byte("a\x1b\nb"), Headers: []kgo.RecordHeader{{Key: "\r", Value: []byte("\b")}}}
 	for format, want := range map[string]string{"text": `a\u001b` + "\nb\n", "%k %h": `\u0007 \u000d=\u0008` + "\n", "raw": "a\x1b\nb"} {
-		var got strings.Builder
-		w := bufio.NewWriter(&got)
-		if err := errors.Join((&printOptions{format: format, terminal: true}).record(w, record), w.Flush()); err != nil || got.String() != want {
-			t.Errorf("--format %s prints %q (%v), want %q", format, got.String(), err, want)
+		o := &printOptions{format: format, terminal: true}
+		if got := o.appendRecord(nil, record, undecoded, undecoded); string(got) != want {
+			t.Errorf("--format %s prints %q, want %q", format, got, want)
 		}
 	}
 }

@@ -22,25 +22,6 @@ func decimalTypeOf(n *node) logicalType {
 	return logicalType{name: "decimal", precision: int(precision), scale: int(scale)}
 }
 
-// formatDecimal reads the unscaled value in big-endian two's complement.
-func (l logicalType) formatDecimal(data []byte) (string, bool) {
-	if len(data) > maxDecimalBytes {
-		return "", false
-	}
-	unscaled, sign := new(big.Int).SetBytes(data), ""
-	if len(data) > 0 && data[0] >= 0x80 {
-		unscaled.Sub(modulus(len(data)), unscaled)
-		sign = "-"
-	}
-	digits := unscaled.String()
-	if l.scale == 0 {
-		return sign + digits, true
-	}
-	digits = strings.Repeat("0", max(l.scale+1-len(digits), 0)) + digits
-	point := len(digits) - l.scale
-	return sign + digits[:point] + "." + digits[point:], true
-}
-
 func modulus(bytes int) *big.Int { return new(big.Int).Lsh(big.NewInt(1), uint(8*bytes)) }
 
 // parseDecimal never rounds.

@@ -1,132 +1,247 @@
 package avro
 
 import (
+	"encoding/binary"
 	"fmt"
-	"maps"
 	"math"
-	"slices"
 	"strconv"
 
-	library "github.com/twmb/avro"
-
+	"millrace/internal/format/document"
 	"millrace/internal/format/schema"
 )
 
-func (s *parsed) Validate(payload []byte) error {
-	return s.read(payload, func(any) {})
+// decoder writes a payload's JSON while it reads the payload, with fields in the schema's order and map keys sorted.
+type decoder struct {
+	measurer
+	out      *document.Document
+	memory   schema.Allowance
+	avroJSON bool
+	// members is a stack of the entries of the maps that are open.
+	members []document.Member
 }
 
-func (s *parsed) Decode(payload []byte, o schema.Options) (text []byte, err error) {
-	err = s.read(payload, func(v any) { text = appendJSON(make([]byte, 0, 2*len(payload)+64), s.root, v, o.AvroJSON) })
-	return text, err
+// memberBytes is the memory of a document.Member.
+const memberBytes = 56
+
+func (s *parsed) Decode(payload []byte, o schema.Options) ([]byte, error) {
+	d := decoder{rest: payload, budget: budgetFor(payload), out: o.Document(payload), avroJSON: o.AvroJSON}
+	d.memory.Begin(payload)
+	defer d.memory.Release()
+	if err := d.decode(s.root, 0); err != nil {
+		return nil, err
+	}
+	if err := d.end(); err != nil {
+		return nil, err
+	}
+	return d.out.Text, nil
 }
 
-// read calls use with the library's Go value, while the memory for that is reserved.
-func (s *parsed) read(payload []byte, use func(v any)) error {
-	cost, err := measure(s.root, payload)
-	if err != nil {
-		return err
+// decode charges what the measurer does, so that a payload that passes validation is also shown.
+func (d *decoder) decode(n *node, depth int) error {
+	if d.budget -= valueCost + n.logical.scale; d.budget < 0 {
+		return errExpansion
 	}
-	codec, err := s.codec()
-	if err != nil {
-		return err
+	if depth >= maxValueDepth {
+		return errDepth
 	}
-	defer schema.Reserve(cost)()
-	var v any
-	if _, err := codec.Decode(payload, &v, library.TaggedUnions(), library.AliasInput()); err != nil {
+	d.memory.Cover(d.out.Size() + memberBytes*len(d.members))
+	switch n.kind {
+	case kindNull:
+		d.out.AddNull()
+		return nil
+	case kindInt, kindLong:
+		return d.integer(n)
+	case kindString, kindBytes, kindFixed:
+		return d.text(n)
+	case kindBoolean, kindFloat, kindDouble:
+		return d.fixedWidth(n.kind)
+	case kindEnum:
+		i, err := d.index(n, len(n.symbols))
+		if err == nil {
+			d.budget -= len(n.symbols[i])
+			addString(d.out, n.symbols[i])
+		}
 		return err
+	case kindUnion:
+		return d.union(n, depth)
+	case kindArray:
+		return d.array(n, depth)
+	case kindMap:
+		return d.entries(n, depth)
 	}
-	use(v)
+	d.budget -= containerCost
+	opened := d.out.Open(document.Object)
+	for _, f := range n.fields {
+		d.budget -= valueCost + len(f.name)
+		d.out.Separate()
+		addName(d.out, f.name)
+		if err := d.decode(f.typ, depth+1); err != nil {
+			return within(f.name, err)
+		}
+	}
+	d.out.Close(document.Object, opened)
 	return nil
 }
 
-// appendJSON writes the library's Go value of type n, with fields in the schema's order and map keys sorted.
-func appendJSON(b []byte, n *node, v any, avroJSON bool) []byte {
-	if !avroJSON {
-		if text, ok := n.logical.format(v); ok {
-			return append(b, text...)
-		}
-	}
-	switch v := v.(type) {
-	case bool:
-		return strconv.AppendBool(b, v)
-	case int32:
-		return strconv.AppendInt(b, int64(v), 10)
-	case int64:
-		return strconv.AppendInt(b, v, 10)
-	case float32:
-		return appendFloat(b, float64(v), 32)
-	case float64:
-		return appendFloat(b, v, 64)
-	case []byte:
-		return appendBytes(b, v)
-	case string:
-		if n.kind == kindEnum {
-			i, _ := strconv.Atoi(v[1:]) // the library's symbols are s0, s1, ...
-			v = n.symbols[i]
-		}
-		return appendString(b, v)
-	case []any:
-		b = append(b, '[')
-		for _, item := range v {
-			b = appendJSON(comma(b), n.element, item, avroJSON)
-		}
-		return append(b, ']')
-	case map[string]any:
-		return appendObject(b, n, v, avroJSON)
-	}
-	return append(b, "null"...)
+func addString[T string | []byte](out *document.Document, s T) {
+	text, _ := document.AppendQuoted(out.Text, s, document.Jackson) // as in Java, invalid UTF-8 becomes U+FFFD
+	out.Add(document.String, text)
 }
 
-// appendObject writes a record, a map, or a union's tagged value.
-func appendObject(b []byte, n *node, v map[string]any, avroJSON bool) []byte {
-	if n.kind == kindUnion && !avroJSON {
-		for tag, item := range v {
-			return appendJSON(b, n.branchByKey[tag], item, false)
-		}
+func addName[T string | []byte](out *document.Document, name T) {
+	addString(out, name)
+	out.Text = append(out.Text, ':')
+}
+
+func (d *decoder) integer(n *node) error {
+	i, err := d.long()
+	switch {
+	case err != nil:
+		return err
+	case n.kind == kindInt && i != int64(int32(i)):
+		return fmt.Errorf("%d is out of range for an int", i)
+	case d.avroJSON || n.logical.layout == "" || !n.logical.addTime(d.out, i):
+		d.out.Add(document.Number, strconv.AppendInt(d.out.Text, i, 10))
 	}
-	b = append(b, '{')
-	switch n.kind {
-	case kindUnion:
-		for tag, item := range v {
-			branch := n.branchByKey[tag]
-			b = appendJSON(appendKey(b, branch.label()), branch, item, avroJSON)
-		}
-	case kindRecord:
-		for _, f := range n.fields {
-			b = appendJSON(appendKey(b, f.name), f.typ, v[f.key], avroJSON)
-		}
+	return nil
+}
+
+// take returns the next bytes.
+func (d *decoder) take(length int64) ([]byte, error) {
+	data := d.rest
+	if err := d.skip(length); err != nil {
+		return nil, err
+	}
+	return data[:length], nil
+}
+
+// prefixed returns the bytes after a length.
+func (d *decoder) prefixed() ([]byte, error) {
+	length, err := d.long()
+	if err != nil {
+		return nil, err
+	}
+	return d.take(length)
+}
+
+func (d *decoder) text(n *node) (err error) {
+	var data []byte
+	if n.kind == kindFixed {
+		data, err = d.take(int64(n.size))
+	} else {
+		data, err = d.prefixed()
+	}
+	switch {
+	case err != nil:
+	case n.kind == kindString:
+		addString(d.out, data)
+	case d.avroJSON || !n.logical.addBinary(d.out, data):
+		d.out.Add(document.String, appendBytes(d.out.Text, data))
+	}
+	return err
+}
+
+func (d *decoder) fixedWidth(k kind) error {
+	size := k.bits() / 8
+	if k == kindBoolean {
+		size = 1
+	}
+	data, err := d.take(int64(size))
+	switch {
+	case err != nil:
+	case k == kindDouble:
+		addFloat(d.out, math.Float64frombits(binary.LittleEndian.Uint64(data)), 64)
+	case k == kindFloat:
+		addFloat(d.out, float64(math.Float32frombits(binary.LittleEndian.Uint32(data))), 32)
+	case data[0] > 1:
+		return fmt.Errorf("%d is not a boolean", data[0])
 	default:
-		for _, key := range slices.Sorted(maps.Keys(v)) {
-			b = appendJSON(appendKey(b, key), n.element, v[key], avroJSON)
-		}
+		d.out.AddBool(data[0] == 1)
 	}
-	return append(b, '}')
+	return err
 }
 
-func appendFloat(b []byte, f float64, bits int) []byte {
+func (d *decoder) union(n *node, depth int) error {
+	i, err := d.index(n, len(n.branches))
+	if err != nil {
+		return err
+	}
+	branch := n.branches[i]
+	if branch.kind != kindNull {
+		d.budget -= containerCost + len(branch.fullName)
+	}
+	if branch.kind == kindNull || !d.avroJSON {
+		return d.decode(branch, depth+1)
+	}
+	opened := d.out.Open(document.Object)
+	addName(d.out, branch.label())
+	err = d.decode(branch, depth+1)
+	d.out.Close(document.Object, opened)
+	return err
+}
+
+func (d *decoder) array(n *node, depth int) error {
+	opened := d.out.Open(document.Array)
+	err := d.eachItem(func() error {
+		d.out.Separate()
+		return d.decode(n.element, depth+1)
+	})
+	d.out.Close(document.Array, opened)
+	return err
+}
+
+func (d *decoder) entries(n *node, depth int) error {
+	d.budget -= containerCost
+	opened, first := d.out.Open(document.Object), len(d.members)
+	err := d.eachItem(func() error {
+		key, err := d.prefixed()
+		if err != nil {
+			return err
+		}
+		d.out.Separate()
+		from := d.out.Position()
+		addName(d.out, key)
+		err = d.decode(n.element, depth+1)
+		d.members = append(d.members, document.Member{Key: key, From: from, To: d.out.Position()})
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	// Each enclosing map may move the text again.
+	const movesPerUnit = 4
+	d.budget -= d.out.SortMembers(d.members[first:]) / movesPerUnit
+	d.members = d.members[:first]
+	d.out.Close(document.Object, opened)
+	return nil
+}
+
+func addFloat(out *document.Document, f float64, bits int) {
 	if name := nonFinite(f); name != "" {
-		return appendString(b, name)
+		out.Add(document.NonFinite, appendString(out.Text, name))
+		return
 	}
 	if size := math.Abs(f); size != 0 && (size < 1e-6 || size >= 1e21) {
-		return strconv.AppendFloat(b, f, 'e', -1, bits)
+		out.Add(document.Double, strconv.AppendFloat(out.Text, f, 'e', -1, bits))
+		return
 	}
-	b = strconv.AppendFloat(b, f, 'f', -1, bits)
+	b := strconv.AppendFloat(out.Text, f, 'f', -1, bits)
 	if f == math.Trunc(f) {
 		b = append(b, ".0"...) // so that a union of long and double reads it back as a double
 	}
-	return b
+	out.Add(document.Double, b)
 }
 
 // appendBytes writes each byte as the character with its number, as the Avro specification says.
 func appendBytes(b, data []byte) []byte {
+	const digits = "0123456789abcdef"
 	b = append(b, '"')
 	for _, c := range data {
 		switch {
 		case c == '"' || c == '\\':
 			b = append(b, '\\', c)
 		case c < ' ' || c > '~':
-			b = fmt.Appendf(b, `\u%04x`, c)
+			b = append(b, '\\', 'u', '0', '0', digits[c>>4], digits[c&15])
 		default:
 			b = append(b, c)
 		}

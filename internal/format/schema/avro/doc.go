@@ -16,7 +16,7 @@
 // equivalent one with generated names and without defaults, aliases and logical types (library.go). A few bytes can stand for
 // millions of values, so a payload's decoded size is computed before the library sees it (measure.go).
 //
-// decode.go and encode.go convert between those Go values and JSON:
+// decode.go writes JSON straight from a payload, and encode.go reads it:
 //
 //	                       plain JSON                   Avro's JSON
 //	union                  3                            {"int":3}

@@ -4,10 +4,8 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math"
-	"strconv"
 	"strings"
 	"time"
-	"uuid"
 )
 
 // logicalType describes how a value is shown in plain JSON. It is zero for an unknown or invalid logical type, which the
@@ -57,41 +55,7 @@ func logicalTypeOf(n *node) logicalType {
 	return l
 }
 
-// format returns the plain JSON for the library's Go value. It returns false if the value is to be shown as its underlying type.
-func (l logicalType) format(v any) (string, bool) {
-	if l.name == "" {
-		return "", false
-	}
-	switch v := v.(type) {
-	case int32:
-		return l.formatTime(int64(v))
-	case int64:
-		return l.formatTime(v)
-	case []byte:
-		if l.precision > 0 {
-			return l.formatDecimal(v)
-		}
-		return strconv.Quote(uuid.UUID(v).String()), true
-	}
-	return "", false
-}
-
-func (l logicalType) formatTime(units int64) (string, bool) {
-	var t time.Time
-	if l.unit == day {
-		t = time.Unix(units*int64(day/time.Second), 0)
-	} else {
-		perSecond := int64(time.Second / l.unit)
-		t = time.Unix(units/perSecond, units%perSecond*int64(l.unit))
-	}
-	t = t.UTC()
-	if t.Year() < 0 || t.Year() > 9999 || (l.layout == timeLayout && (units < 0 || units >= int64(day/l.unit))) {
-		return "", false
-	}
-	return `"` + t.Format(l.layout) + `"`, true
-}
-
-// parse is the inverse of format. It returns false if v is to be read as the underlying type.
+// parse reads the plain JSON of a logical type. It returns false if v is to be read as the underlying type.
 func (l logicalType) parse(n *node, v *value, how notation) (converted any, ok bool, err error) {
 	plainString := v.is(jsonString) && how == plainNotation
 	switch {

@@ -325,13 +325,12 @@ func bytesColumn(n *node) column {
 		if v.Bytes, err = r.content(n); err != nil || !asText {
 			return err
 		}
-		text, ok := n.logical.formatDecimal(v.Bytes)
-		if !ok {
+		if len(v.Bytes) > maxDecimalBytes {
 			r.arena.Reject(v, errors.New("the decimal has more digits than its precision"))
 			return nil
 		}
-		v.Bytes = []byte(text)
-		return r.arena.Charge(len(text))
+		v.Bytes = appendDecimal(nil, v.Bytes, n.logical.scale)
+		return r.arena.Charge(len(v.Bytes))
 	}}
 }
 

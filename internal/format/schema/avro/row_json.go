@@ -5,12 +5,13 @@ import (
 	"math"
 	"unicode/utf8"
 
+	"millrace/internal/format/document"
 	"millrace/internal/table/tabledata"
 )
 
 var errNotUTF8 = errors.New("the string is not valid UTF-8")
 
-// jsonColumn holds a record that occurs within itself, as plain JSON. The library decodes only entire payloads.
+// jsonColumn holds a record that occurs within itself, as plain JSON.
 func jsonColumn(n *node) column {
 	return column{tabledata.JSONText(), func(r *rowReader, v *tabledata.Value) error {
 		m := measurer{r.rest, r.arena.Remaining()}
@@ -77,11 +78,14 @@ func (r *rowReader) appendJSON(b []byte, n *node) (_ []byte, err error) {
 		})
 		return append(b, '}'), err
 	}
-	v, err := r.scalar(n)
-	if err != nil {
-		return nil, err
+	if n.kind == kindString {
+		text, err := r.text(n)
+		return appendString(b, text), err
 	}
-	return appendJSON(b, n, v, false), nil
+	d := decoder{rest: r.rest, budget: math.MaxInt, out: &document.Document{Text: b}}
+	err = d.decode(n, 0)
+	r.rest = d.rest
+	return d.out.Text, err
 }
 
 func (r *rowReader) text(n *node) (string, error) {
@@ -90,27 +94,4 @@ func (r *rowReader) text(n *node) (string, error) {
 		return "", errNotUTF8
 	}
 	return string(data), err
-}
-
-// scalar returns a Go value as the library would.
-func (r *rowReader) scalar(n *node) (any, error) {
-	var v tabledata.Value
-	switch n.kind {
-	case kindInt, kindLong:
-		return r.long()
-	case kindString:
-		return r.text(n)
-	case kindBytes, kindFixed:
-		return r.content(n)
-	case kindBoolean:
-		err := r.boolean(&v)
-		return v.Int == 1, err
-	case kindFloat:
-		err := r.float(&v)
-		return float32(math.Float64frombits(uint64(v.Int))), err
-	case kindDouble:
-		err := r.double(&v)
-		return math.Float64frombits(uint64(v.Int)), err
-	}
-	return nil, nil
 }

@@ -2,7 +2,6 @@ package jsonschema
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 
 	lib "github.com/santhosh-tekuri/jsonschema/v6"
@@ -59,16 +58,6 @@ func (s *parsed) Normalized() string           { return s.normalized }
 func (s *parsed) Identity() string             { return s.normalized }
 func (s *parsed) Format(string) (string, bool) { return "", false }
 func (s *parsed) RecordName([]byte) string     { return s.title }
-
-// Decode returns a valid payload as JSON on one line.
-func (s *parsed) Decode(payload []byte, _ schema.Options) ([]byte, error) {
-	if err := s.Validate(payload); err != nil {
-		return nil, err
-	}
-	var out bytes.Buffer
-	err := json.Compact(&out, payload)
-	return out.Bytes(), err
-}
 
 // Encode is the same as Decode, since the payload is JSON.
 func (s *parsed) Encode(text []byte, o schema.Options) ([]byte, error) {

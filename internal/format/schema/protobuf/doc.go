@@ -29,7 +29,7 @@
 //
 // # Payloads
 //
-// wire.go checks a payload without building a message, and estimates what decoding would cost before the library allocates
-// anything. JSON follows Protobuf's JSON mapping, with the field names of the schema and with default values written out.
-// For Iceberg tables, row_types.go maps messages to column types, and row.go decodes them.
+// wire.go checks a payload without building a message. decode.go writes its JSON straight from the bytes, exactly as
+// protojson would. JSON follows Protobuf's JSON mapping, with the field names of the schema and with default values
+// written out. For Iceberg tables, row_types.go maps messages to column types, and row.go decodes them.
 package protobuf

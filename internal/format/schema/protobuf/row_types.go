@@ -156,7 +156,7 @@ func (s *parsed) jsonColumn(m protoreflect.MessageDescriptor) tabledata.Decoder 
 		if err := a.Charge(w.cost); err != nil {
 			return tabledata.Value{}, err
 		}
-		text, err := s.toJSON(w, m, data, schema.Options{})
+		text, err := s.toJSON(m, data, schema.Options{})
 		if err != nil {
 			var null tabledata.Value
 			a.Reject(&null, err)

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"sync"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
@@ -19,6 +20,8 @@ type parsed struct {
 	serialized []byte
 	file       protoreflect.FileDescriptor
 	types      *dynamicpb.Types // of the file and its imports, for extensions and google.protobuf.Any
+	// views has a *messageView for each descriptor, and a *fieldView for the name of each extension, that was decoded.
+	views sync.Map
 
 	// otherIndexes has the index of a message for clients that count map entries where the text does not, or the reverse.
 	otherIndexes     map[protoreflect.FullName]int

@@ -30,7 +30,6 @@ type walker struct {
 	estimate   bool // whether to apply maxDecodeCost
 	cost       int
 	messages   int
-	sawAny     bool
 	sawUnknown bool
 }
 
@@ -45,6 +44,11 @@ func (w *walker) check(m protoreflect.MessageDescriptor, data []byte) error {
 	if e == nil {
 		return nil
 	}
+	return e.within(m)
+}
+
+// within completes the path with the outermost message.
+func (e *fieldError) within(m protoreflect.MessageDescriptor) error {
 	e.path = append(e.path, string(m.FullName()))
 	slices.Reverse(e.path)
 	if len(e.path) > 12 {
@@ -108,7 +112,6 @@ func (w *walker) enter(m protoreflect.MessageDescriptor) {
 	if !w.estimate {
 		return
 	}
-	w.sawAny = w.sawAny || m.FullName() == anyName
 	w.cost += messageCost
 	for fields, i := m.Fields(), 0; i < fields.Len(); i++ {
 		w.cost += len(fields.Get(i).Name()) + 8

@@ -125,8 +125,6 @@ func resetRequest(f *form, group string) *admin.ResetRequest {
 		var err error
 		if o.At, err = human.ParseTime(given, time.Now()); err != nil {
 			value.Error = err.Error()
-		} else if o.At.Before(time.Unix(0, 0)) { // negative timestamps have other meanings in ListOffsets
-			o.At = time.Unix(0, 0)
 		}
 	}
 	return o

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"millrace/internal/client/admin"
 	"millrace/internal/client/browse"
 	"millrace/internal/format/registry"
@@ -44,20 +42,19 @@ func exportRecords(q *request, k admin.Client) (*page, error) {
 		return nil, err
 	}
 	defer endSearch()
-	matching := stream
-	if s.Phrase != nil || s.Filter != nil {
-		matching = registry.OnStale(stream, func() { end(errStaleSchemas) })
-	}
-	file, decoder := &exportFile{w: q.w, topic: s.Topic}, q.schemas.Decoder(q.user)
 	var stale atomic.Bool
-	decoding := registry.OnStale(stream, func() { stale.Store(true) })
+	decoding := registry.OnStale(stream, func() {
+		stale.Store(true)
+		if s.Phrase != nil || s.Filter != nil {
+			end(errStaleSchemas)
+		}
+	})
 	mayExist := func(err error) bool {
 		e, ok := errors.AsType[*registry.Error](err)
 		return ok && (e.Status != http.StatusNotFound || stale.Load())
 	}
-	err = search.Export(matching, func(r *kgo.Record) error {
-		return file.add(browse.NewJSONRecord(decoding, decoder, r, s.Formats, mayExist))
-	})
+	file := &exportFile{w: q.w, topic: s.Topic}
+	err = search.Export(decoding, mayExist, file.add)
 	if err != nil && stream.Err() != nil {
 		err = context.Cause(stream)
 	}
@@ -85,22 +82,18 @@ func (f *exportFile) setHeaders() {
 	f.w.Header().Set("X-Accel-Buffering", "no")
 }
 
-// add writes a line, which must be a JSON object. The first is sent at once, so that the browser shows the download.
-func (f *exportFile) add(line any) error {
-	data, err := json.Marshal(line)
-	if err != nil {
-		return err
-	}
+// add writes lines, which must be JSON objects. The first are sent at once, so that the browser shows the download.
+func (f *exportFile) add(lines []byte) error {
 	const lineEnd = "}\n"
 	first := len(f.pending) == 0
-	f.pending = append(append(f.pending, data...), '\n')
+	f.pending = append(f.pending, lines...)
 	if first {
 		f.setHeaders()
 	} else if len(f.pending) < exportChunkBytes {
 		return nil
 	}
 	// The line's end is held back, so that a connection that breaks between two chunks leaves a malformed file.
-	err = f.send(f.pending[:len(f.pending)-len(lineEnd)])
+	err := f.send(f.pending[:len(f.pending)-len(lineEnd)])
 	f.pending = append(f.pending[:0], lineEnd...)
 	return err
 }
@@ -124,8 +117,9 @@ func (f *exportFile) finish(failure error) error {
 		return nil
 	}
 	p := explain(failure)
-	// If these writes fail too, the client has gone.
-	f.add(serde.JSONIncomplete{Cause: strings.TrimSuffix(p.Message+"; "+p.Hint, "; ")})
+	// A string always marshals. If these writes fail too, the client has gone.
+	last, _ := json.Marshal(serde.JSONIncomplete{Cause: strings.TrimSuffix(p.Message+"; "+p.Hint, "; ")})
+	f.add(append(last, '\n'))
 	f.send(f.pending)
 	panic(http.ErrAbortHandler)
 }

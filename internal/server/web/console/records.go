@@ -15,6 +15,7 @@ import (
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
 	"millrace/internal/client/browse"
+	"millrace/internal/client/filter"
 	"millrace/node/access"
 )
 
@@ -102,7 +103,8 @@ func (q *request) parseSearch(t *admin.Topic) recordSearch {
 		s.Time, err = human.ParseTime(strings.TrimSpace(f.value("time")), time.Now())
 		check("time")
 	}
-	s.Key, err = parseKey(f.value("key"), f.value("hexkey") != "", s.Formats.Key)
+	s.ExactKey = f.value("hexkey") != ""
+	s.Key, err = parseKey(f.value("key"), s.ExactKey, s.Formats.Key)
 	check("key")
 	if p := f.integer("partition", 0, int64(len(t.Partitions)-1), -1); p >= 0 {
 		s.Partitions = []int32{int32(p)}
@@ -117,19 +119,19 @@ func (q *request) parseSearch(t *admin.Topic) recordSearch {
 
 // parseConditions reads the phrase and the filter. Plain words in the filter's field are a phrase, and the page says so.
 func (s *recordSearch) parseConditions() {
-	phrase, filter := s.form.Field("contains"), s.form.Field("filter")
+	phrase, expression := s.form.Field("contains"), s.form.Field("filter")
 	var err error
-	if strings.TrimSpace(filter.Value) != "" {
-		s.Filter, err = browse.ParseFilter(filter.Value)
+	if strings.TrimSpace(expression.Value) != "" {
+		s.Filter, err = filter.Compile(expression.Value)
 	}
 	switch {
 	case err == nil:
-	case browse.LooksLikeFilter(filter.Value):
-		filter.Error = err.Error() + ". To find this as text, use “Contains”."
+	case browse.LooksLikeFilter(expression.Value):
+		expression.Error = err.Error() + ". To find this as text, use “Contains”."
 	case strings.TrimSpace(phrase.Value) != "":
-		filter.Error = "This is not an expression. Words belong under “Contains”, which takes one phrase."
+		expression.Error = "This is not an expression. Words belong under “Contains”, which takes one phrase."
 	default:
-		phrase, s.wordInFilter = filter, true
+		phrase, s.wordInFilter = expression, true
 	}
 	if words := strings.TrimSpace(phrase.Value); words != "" {
 		s.Phrase, err = browse.ParsePhrase(words)
@@ -202,6 +204,8 @@ type searchProgress struct {
 	// Searched and Total count offsets.
 	Searched int64 `json:"searched"`
 	Total    int64 `json:"total"`
+	// Unjudged counts the records that may match although they are not listed.
+	Unjudged int64 `json:"unjudged,omitempty"`
 	// Next is the query string that continues the search.
 	Next string `json:"next"`
 }
@@ -209,9 +213,12 @@ type searchProgress struct {
 func (s *recordSearch) progress(u browse.Update) searchProgress {
 	c := u.Cursor
 	p := searchProgress{State: u.State, Searched: c.Covered, Total: c.Covered + u.Remaining, Next: s.address("cursor", c.String())}
-	p.Summary = count(c.Matched, "record")
+	p.Summary, p.Unjudged = count(c.Matched, "record"), c.Unjudged
 	if s.Selective() {
 		p.Summary = fmt.Sprintf("%s found in %s searched", number(c.Matched), count(c.Scanned, "record"))
+	}
+	if c.Absent > 0 {
+		p.Summary += fmt.Sprintf(" (%s without a field of the filter)", number(c.Absent))
 	}
 	switch {
 	case c.Skipped > 0:
@@ -231,9 +238,9 @@ func (s *recordSearch) progress(u browse.Update) searchProgress {
 	case c.Matched == 0 && browse.LooksLikeFilter(s.form.value("contains")):
 		p.Warning += "“Contains” looks for this text as it is. An expression belongs under “Filter”. "
 	}
-	// Records of other shapes are normal. The error only matters when it may be why nothing matches.
-	if u.Undecided > 0 && c.Matched == 0 {
-		p.Warning += fmt.Sprintf("The filter failed on %s: %s.", count(u.Undecided, "record"), shorten(text(u.Reason), 200))
+	tally := browse.Tally{Counts: c.Counts, Reasons: u.Reasons}
+	if warning := tally.Warning(c.Matched); warning != "" {
+		p.Warning += strings.ToUpper(warning[:1]) + text(warning[1:]) + "."
 	}
 	return p
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
 	"millrace/internal/server/web/rest"
 )
 
@@ -79,7 +80,7 @@ func parseStart(text string, now time.Time) (start, error) {
 		return start{time: rest.Latest}, nil
 	}
 	if t, ok := parseTime(text, now); ok {
-		return start{time: max(t.UnixMilli(), 0)}, nil
+		return start{time: admin.ListOffsetsTime(t)}, nil
 	}
 	if strings.Contains(text, ":") && !strings.Contains(text, "-") {
 		p, err := parsePosition(text)

@@ -1,0 +1,214 @@
+package document
+
+import (
+	"bytes"
+	"encoding/json/jsontext"
+	"slices"
+)
+
+// Kind is the type of a value.
+type Kind uint8
+
+// The kinds of JSON, and then those that only a schema gives.
+const (
+	Null Kind = iota
+	False
+	True
+	Number
+	Array
+	Object
+	// Double is a floating-point number even if it is whole, and Decimal one whose digits are exact.
+	Double
+	Decimal
+	// String and all later kinds are in quotes.
+	String
+	Integer
+	// NonFinite is NaN, Infinity or -Infinity.
+	NonFinite
+	// Timestamp is in RFC 3339, and LocalTimestamp the same without a zone.
+	Timestamp
+	LocalTimestamp
+	Date
+	TimeOfDay
+	// Duration is a number of seconds, followed by s.
+	Duration
+)
+
+// node is a value, or the name of the member whose value follows it.
+type node struct {
+	start, end uint32
+	// inside counts the nodes that follow and belong to this one.
+	inside uint32
+	kind   Kind
+}
+
+const (
+	nodeBytes = 16
+	// keptBytes limits the memory that Reset keeps for the next record.
+	keptBytes = 1 << 20
+)
+
+// Document is one JSON value. A decoder appends to Text, and reports each value with Add, or with Open and Close.
+type Document struct {
+	Text []byte
+	// Indexed must be set for a document whose values are read. Without it only the text is written.
+	Indexed bool
+
+	nodes []node
+	// own is the document's buffer while Text belongs to the caller of Parse.
+	own      []byte
+	borrowed bool
+}
+
+// Reset empties the document. Its text and values become invalid.
+func (d *Document) Reset() {
+	if d.borrowed {
+		d.Text, d.own, d.borrowed = d.own, nil, false
+	}
+	if cap(d.Text)+nodeBytes*cap(d.nodes) > keptBytes {
+		d.Text, d.nodes = nil, nil
+	}
+	d.Text, d.nodes = d.Text[:0], d.nodes[:0]
+}
+
+// Size returns the bytes that the text and the index take.
+func (d *Document) Size() int { return len(d.Text) + nodeBytes*len(d.nodes) }
+
+// Add appends to the document a scalar or a member's name. The text is Text with that appended.
+func (d *Document) Add(k Kind, text []byte) {
+	if d.Indexed {
+		d.nodes = append(d.nodes, node{start: uint32(len(d.Text)), end: uint32(len(text)), kind: k})
+	}
+	d.Text = text
+}
+
+// Retype changes the kind of the scalar that was added last.
+func (d *Document) Retype(k Kind) {
+	if d.Indexed {
+		d.nodes[len(d.nodes)-1].kind = k
+	}
+}
+
+// AddBool appends true or false.
+func (d *Document) AddBool(b bool) {
+	if b {
+		d.Add(True, append(d.Text, "true"...))
+	} else {
+		d.Add(False, append(d.Text, "false"...))
+	}
+}
+
+// AddNull appends null.
+func (d *Document) AddNull() { d.Add(Null, append(d.Text, "null"...)) }
+
+// AddName appends the name of a member, which has its quotes and escapes, between a comma if needed and a colon.
+func (d *Document) AddName(quoted string) {
+	d.Separate()
+	d.Add(String, append(d.Text, quoted...))
+	d.Text = append(d.Text, ':')
+}
+
+// Separate appends a comma, unless an array or object has just been opened.
+func (d *Document) Separate() {
+	if last := d.Text[len(d.Text)-1]; last != '[' && last != '{' {
+		d.Text = append(d.Text, ',')
+	}
+}
+
+// Open begins an Array or an Object, and returns the argument for Close.
+func (d *Document) Open(k Kind) (opened int) {
+	bracket := byte('{')
+	if k == Array {
+		bracket = '['
+	}
+	d.Add(k, append(d.Text, bracket))
+	return len(d.nodes) - 1
+}
+
+// Close ends an Array or an Object.
+func (d *Document) Close(k Kind, opened int) {
+	bracket := byte('}')
+	if k == Array {
+		bracket = ']'
+	}
+	d.Text = append(d.Text, bracket)
+	if d.Indexed {
+		d.nodes[opened].end = uint32(len(d.Text))
+		d.nodes[opened].inside = uint32(len(d.nodes) - opened - 1)
+	}
+}
+
+// Position is a place in a document that is being written.
+type Position struct{ text, node int }
+
+// Position returns the place at which the next value begins.
+func (d *Document) Position() Position { return Position{len(d.Text), len(d.nodes)} }
+
+// Member is where a member of the open object was written, without a comma. Key is its name before escaping.
+type Member struct {
+	Key      []byte
+	From, To Position
+}
+
+// SortMembers sorts all members of the open object by their keys, and keeps the last of those with one key. It
+// returns the bytes that it has moved.
+func (d *Document) SortMembers(members []Member) (moved int) {
+	sorted := true
+	for i := 1; i < len(members) && sorted; i++ {
+		sorted = bytes.Compare(members[i-1].Key, members[i].Key) < 0
+	}
+	if sorted {
+		return 0
+	}
+	first := members[0].From
+	text, nodes := slices.Clone(d.Text[first.text:]), slices.Clone(d.nodes[first.node:])
+	d.Text, d.nodes = d.Text[:first.text], d.nodes[:first.node]
+	slices.SortStableFunc(members, func(a, b Member) int { return bytes.Compare(a.Key, b.Key) })
+	for i, m := range members {
+		if i+1 < len(members) && bytes.Equal(m.Key, members[i+1].Key) {
+			continue
+		}
+		d.Separate()
+		shift := uint32(len(d.Text) - m.From.text) // wraps around for a member that moves to the front
+		d.Text = append(d.Text, text[m.From.text-first.text:m.To.text-first.text]...)
+		for _, n := range nodes[m.From.node-first.node : m.To.node-first.node] {
+			d.nodes = append(d.nodes, node{n.start + shift, n.end + shift, n.inside, n.kind})
+		}
+	}
+	return len(text)
+}
+
+// Value is a value or a member's name in an indexed document.
+type Value struct {
+	d  *Document
+	at int
+}
+
+// Root returns the outermost value.
+func (d *Document) Root() Value { return Value{d, 0} }
+
+// Kind returns the value's type.
+func (v Value) Kind() Kind { return v.d.nodes[v.at].kind }
+
+// Raw returns the value's JSON.
+func (v Value) Raw() []byte {
+	n := &v.d.nodes[v.at]
+	return v.d.Text[n.start:n.end]
+}
+
+// Unquoted returns the text of a value in quotes. It allocates only if there are escapes.
+func (v Value) Unquoted() []byte {
+	raw := v.Raw()
+	if bytes.IndexByte(raw, '\\') < 0 {
+		return raw[1 : len(raw)-1]
+	}
+	text, _ := jsontext.AppendUnquote(make([]byte, 0, len(raw)), raw) // invalid Unicode becomes U+FFFD
+	return text
+}
+
+// First returns an array's first element, or an object's first name. If there is none, it is equal to Next.
+func (v Value) First() Value { return Value{v.d, v.at + 1} }
+
+// Next returns what follows the value: the next element or name, or a name's value. After the last one it is equal to
+// the Next of the array or object, and must only be compared.
+func (v Value) Next() Value { return Value{v.d, v.at + 1 + int(v.d.nodes[v.at].inside)} }
