@@ -118,7 +118,7 @@ func TestSearchesReportWhatTheyCannotJudge(t *testing.T) {
 	c, b := searchedBroker(t)
 	c.Topic("t", 1)
 	b.must(t, `produce t {"total":7,"qty":1.5} {"total":"7","qty":2} {"total":7.5,"qty":2} {"other":1} {"total":`)
-	const filter, warning = "value.total*value.qty>10", "2 records could not be judged"
+	const filter, warning = "value.total*value.qty>10", "failed on 2 records that it could not judge"
 	r := b.ask("consume t --until-end --format %o --filter " + filter)
 	r.wantError(t, cli.ExitOK, warning, "offset 1 of t-0", "1 without a field")
 	if r.out != "0\n2\n" {

@@ -74,7 +74,7 @@ func (s *Search) Export(ctx context.Context, mayExist func(error) bool, write fu
 		}
 	}
 	if printer.Unjudged > 0 {
-		return &admin.Error{Kind: admin.Rejected, Message: printer.Warning(printer.Matched),
+		return &admin.Error{Kind: admin.Rejected, Message: printer.Warning(&s.Query, printer.Matched),
 			Hint: "change the search so that it can judge them, or export without conditions"}
 	}
 	return nil

@@ -100,7 +100,7 @@ func (m *matcher) count(r *kgo.Record, doubt error) error {
 		if t.WhyUnjudged != "" {
 			break
 		}
-		format := "the filter failed at offset %d of %s-%d: %v"
+		format := "at offset %d of %s-%d, %v"
 		if isUndecoded {
 			format = "offset %d of %s-%d was searched as bytes, without %v"
 		}

@@ -149,7 +149,7 @@ func TestRecordsThatCannotBeJudgedAreCounted(t *testing.T) {
 		if want := (Counts{5, c.unjudged, c.absent}); !slices.Equal(found, c.found) || tally.Counts != want {
 			t.Errorf("case %d: got %v and %+v, want %v and %+v", i, found, tally, c.found, want)
 		}
-		if warning := tally.Warning(1); strings.Contains(warning, "could not be judged") != (c.unjudged > 0) {
+		if warning := tally.Warning(&c.query, 1); strings.Contains(warning, "not judge") != (c.unjudged > 0) {
 			t.Errorf("case %d: got the warning %q, want one for %d records", i, warning, c.unjudged)
 		}
 	}

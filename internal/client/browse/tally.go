@@ -41,12 +41,16 @@ type Tally struct {
 
 // Warning says why matches may be missing, or is empty. Records of other shapes are normal, so absent fields matter
 // only if nothing has matched, as after a misspelled name.
-func (t *Tally) Warning(matched int64) string {
+func (t *Tally) Warning(q *Query, matched int64) string {
 	var text, reason string
 	switch {
 	case t.Unjudged > 0:
-		text = human.Count(int(t.Unjudged), "record") + " could not be judged, so matches may be missing"
-		reason = t.WhyUnjudged
+		subject := "search"
+		if q.Filter != nil {
+			subject = "filter"
+		}
+		const format = "the %s failed on %s that it could not judge, so matches may be missing"
+		text, reason = fmt.Sprintf(format, subject, human.Count(int(t.Unjudged), "record")), t.WhyUnjudged
 	case t.Absent > 0 && matched == 0:
 		text, reason = "the filter failed on "+human.Count(int(t.Absent), "record"), t.WhyAbsent
 	}

@@ -126,7 +126,7 @@ func (c *consumer) refuseUndecodable(r *kgo.Record, cause error) error {
 
 // warnOfUnjudged says how many records the search could not judge, however the command ends.
 func (c *consumer) warnOfUnjudged() {
-	if warning := c.printer.Warning(c.printer.Matched); warning != "" {
+	if warning := c.printer.Warning(c.printer.Query, c.printer.Matched); warning != "" {
 		cli.Printf(c.s.Err, "warning: %s\n", human.OneLine(warning))
 	}
 }

@@ -54,7 +54,7 @@ func exportRecords(q *request, k admin.Client) (*page, error) {
 		return ok && (e.Status != http.StatusNotFound || stale.Load())
 	}
 	file := &exportFile{w: q.w, topic: s.Topic}
-	err = search.Export(decoding, mayExist, file.add)
+	err = search.Export(decoding, mayExist, file.addLines)
 	if err != nil && stream.Err() != nil {
 		err = context.Cause(stream)
 	}
@@ -82,8 +82,17 @@ func (f *exportFile) setHeaders() {
 	f.w.Header().Set("X-Accel-Buffering", "no")
 }
 
-// add writes lines, which must be JSON objects. The first are sent at once, so that the browser shows the download.
-func (f *exportFile) add(lines []byte) error {
+// add writes a line, which must be a JSON object.
+func (f *exportFile) add(line any) error {
+	data, err := json.Marshal(line)
+	if err != nil {
+		return err
+	}
+	return f.addLines(append(data, '\n'))
+}
+
+// addLines sends the first lines at once, so that the browser shows the download.
+func (f *exportFile) addLines(lines []byte) error {
 	const lineEnd = "}\n"
 	first := len(f.pending) == 0
 	f.pending = append(f.pending, lines...)
@@ -117,9 +126,8 @@ func (f *exportFile) finish(failure error) error {
 		return nil
 	}
 	p := explain(failure)
-	// A string always marshals. If these writes fail too, the client has gone.
-	last, _ := json.Marshal(serde.JSONIncomplete{Cause: strings.TrimSuffix(p.Message+"; "+p.Hint, "; ")})
-	f.add(append(last, '\n'))
+	// If these writes fail too, the client has gone.
+	f.add(serde.JSONIncomplete{Cause: strings.TrimSuffix(p.Message+"; "+p.Hint, "; ")})
 	f.send(f.pending)
 	panic(http.ErrAbortHandler)
 }

@@ -239,7 +239,7 @@ func (s *recordSearch) progress(u browse.Update) searchProgress {
 		p.Warning += "“Contains” looks for this text as it is. An expression belongs under “Filter”. "
 	}
 	tally := browse.Tally{Counts: c.Counts, Reasons: u.Reasons}
-	if warning := tally.Warning(c.Matched); warning != "" {
+	if warning := tally.Warning(&s.Query, c.Matched); warning != "" {
 		p.Warning += strings.ToUpper(warning[:1]) + text(warning[1:]) + "."
 	}
 	return p
