@@ -34,6 +34,8 @@ type Decision struct {
 	Entry Entry
 	// SuperUser is the client's principal that is a super user, if that is the reason.
 	SuperUser string
+	// GroupsUnknown means that Entry denies a group, and applies because the client may be in it.
+	GroupsUnknown bool
 }
 
 // Group returns the principal of the group that decided, or "" if no group did.
@@ -65,6 +67,12 @@ func Decide(r *Rules, entries Entries, who *Who, to Operation, on Resource, name
 		})
 		return d.Reason != EntryDecides || d.Allowed
 	})
+	denied := d.Reason == EntryDecides && !d.Allowed
+	if !denied && who.GroupsUnknown() {
+		if denial, found := entries.groupDenial(from, to, on, name); found {
+			return Decision{Reason: EntryDecides, Entry: denial, GroupsUnknown: true}
+		}
+	}
 	if d.Reason == NoEntrySpeaks && r.Lenient && !subject && !entries.touch(on, name) {
 		return Decision{Allowed: true, Reason: NoEntryTouches}
 	}
@@ -150,8 +158,12 @@ func DecideAny(r *Rules, entries Entries, who *Who, to Operation, on Resource) D
 		})
 		return true
 	})
+	own := len(denying)
+	if who.GroupsUnknown() {
+		denying = append(denying, entries.allGroupDenials(from, to, on)...)
+	}
 	if i := slices.IndexFunc(denying, func(d Entry) bool { return d.Pattern == Literal && d.Name == Anything }); i >= 0 {
-		return Decision{Reason: EntryDecides, Entry: denying[i]}
+		return Decision{Reason: EntryDecides, Entry: denying[i], GroupsUnknown: i >= own}
 	}
 	for _, a := range allowing {
 		if !slices.ContainsFunc(denying, func(d Entry) bool { return d.covers(&a) }) {

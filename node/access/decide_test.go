@@ -28,7 +28,8 @@ func model(r *Rules, list []Entry, who *Who, to Operation, on Resource, name str
 		if p, err := netip.ParsePrefix(e.Host); err == nil {
 			host = p.Contains(netip.MustParseAddr(who.Host))
 		}
-		if !host || (e.Principal != "User:*" && !slices.Contains(who.Principals, e.Principal)) {
+		possibleMember := !e.Allow && strings.HasPrefix(e.Principal, "Group:") && slices.Contains(who.Principals, UnknownGroups)
+		if !host || (e.Principal != "User:*" && !slices.Contains(who.Principals, e.Principal) && !possibleMember) {
 			continue
 		}
 		operations := []Operation{e.Operation}
@@ -86,6 +87,9 @@ func decideAsModel(t *rapid.T) {
 	for range 10 {
 		who := &Who{Principals: []string{rapid.SampledFrom([]string{"User:bob", "User:eve", "User:root"}).Draw(t, "who")}}
 		who.Principals = append(who.Principals, rapid.SliceOfN(rapid.StringMatching(`Group:[a-f]`), 0, 4).Draw(t, "groups")...)
+		if rapid.Bool().Draw(t, "unknown groups") {
+			who.Principals = append(who.Principals, UnknownGroups)
+		}
 		who.Host = rapid.SampledFrom([]string{"10.0.0.1", "10.0.0.9", "2001:db8::1"}).Draw(t, "from")
 		to := rapid.SampledFrom([]Operation{Read, Write, Describe, DescribeConfigs, Create}).Draw(t, "to")
 		name := rapid.StringMatching(`[ab]{1,5}|\*`).Draw(t, "asked")

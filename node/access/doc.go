@@ -16,5 +16,6 @@
 // DESCRIBE_CONFIGS. Denying implies nothing.
 //
 // Unlike in Kafka, a client has several principals: its user and its groups. The ACLs of all of them apply together.
+// If its groups are unknown ([UnknownGroups]), the deny ACLs of every group apply as well.
 // A host can be a CIDR range, and an ACL whose host can never match is rejected.
 package access

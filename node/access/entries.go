@@ -14,6 +14,8 @@ type Entries struct {
 	all ordered.Map[Entry, netip.Prefix]
 	// patterns counts the entries of each pattern, which is an entry of nobody.
 	patterns ordered.Map[Entry, int]
+	// groupDenials has the deny ACLs of all groups by pattern, for clients whose groups are unknown.
+	groupDenials ordered.Map[Entry, ordered.Map[Entry, netip.Prefix]]
 }
 
 // Of returns the set of the given ACLs.
@@ -35,7 +37,12 @@ func (e Entries) With(one Entry) Entries {
 		from = nowhere
 	}
 	n, _ := e.patterns.Get(one.pattern())
-	return Entries{e.all.Set(one, from), e.patterns.Set(one.pattern(), n+1)}
+	next := Entries{e.all.Set(one, from), e.patterns.Set(one.pattern(), n+1), e.groupDenials}
+	if one.deniesGroup() {
+		denials, _ := e.groupDenials.Get(one.pattern())
+		next.groupDenials = e.groupDenials.Set(one.pattern(), denials.Set(one, from))
+	}
+	return next
 }
 
 // nowhere is a network that no client is in.
@@ -46,9 +53,15 @@ func (e Entries) Without(one Entry) Entries {
 	if !e.Has(one) {
 		return e
 	}
-	next := Entries{e.all.Delete(one), e.patterns.Delete(one.pattern())}
+	next := Entries{e.all.Delete(one), e.patterns.Delete(one.pattern()), e.groupDenials}
 	if n, _ := e.patterns.Get(one.pattern()); n > 1 {
 		next.patterns = e.patterns.Set(one.pattern(), n-1)
+	}
+	if denials, _ := e.groupDenials.Get(one.pattern()); one.deniesGroup() {
+		next.groupDenials = e.groupDenials.Delete(one.pattern())
+		if denials.Len() > 1 {
+			next.groupDenials = e.groupDenials.Set(one.pattern(), denials.Delete(one))
+		}
 	}
 	return next
 }

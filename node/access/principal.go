@@ -11,7 +11,8 @@ const Anonymous = "User:ANONYMOUS"
 
 // Who identifies the client of a request. It is immutable; authentication creates a new one.
 type Who struct {
-	// Principals are the names that ACLs can match: the user ("User:bob") first, then its groups.
+	// Principals are the names that ACLs can match: the user ("User:bob") first, then its groups, and last
+	// UnknownGroups if it may have others.
 	Principals []string
 	// Host is the client's address without the port. IPv4-mapped IPv6 addresses are written as IPv4.
 	Host string
@@ -22,6 +23,10 @@ type Who struct {
 // GroupPrefix begins the principal of a group of users, as opposed to a consumer group.
 const GroupPrefix = "Group:"
 
+// UnknownGroups ends the principals of a token that does not state all groups of its user. It is an element of that
+// list so that it reaches every broker and record that the list reaches. It has no colon, so no ACL can name it.
+const UnknownGroups = "(unknown groups)"
+
 // Principals returns Who.Principals for a user and its groups, which are given without their prefixes.
 func Principals(user string, groups []string) []string {
 	all := append(make([]string, 0, 1+len(groups)), "User:"+user)
@@ -31,8 +36,13 @@ func Principals(user string, groups []string) []string {
 	return all
 }
 
-// Groups returns the principals of the user's groups.
+// Groups returns the principals of the user's groups, including UnknownGroups.
 func (w *Who) Groups() []string { return w.Principals[1:] }
+
+// GroupsUnknown reports whether the user may be in groups that its principals do not name.
+func (w *Who) GroupsUnknown() bool {
+	return len(w.Principals) > 1 && w.Principals[len(w.Principals)-1] == UnknownGroups
+}
 
 // Key returns a text that is equal for two clients only if ACLs, quotas and the audit log treat them alike.
 func (w *Who) Key() string {

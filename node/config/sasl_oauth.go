@@ -32,6 +32,8 @@ type OAuthTokens struct {
 	GroupClaims    []string
 	GroupDelimiter string
 	GroupsRequired bool
+	// GroupsExempt selects the tokens in which a missing groups claim means no groups.
+	GroupsExempt claimrule.Rule
 	// Backoff is the wait after a failed fetch, which doubles up to MaxBackoff.
 	Backoff, MaxBackoff time.Duration
 	// Client configures TLS for fetching an https:// URL, from the ssl options in sasl.jaas.config.
@@ -40,6 +42,9 @@ type OAuthTokens struct {
 
 // GroupsClaim is the config that gives users groups.
 const GroupsClaim = "sasl.oauthbearer.groups.claim.name"
+
+// GroupsExempt is the config that admits tokens without the groups claim where a group is denied.
+const GroupsExempt = "sasl.oauthbearer.groups.claim.exempt"
 
 // TokenSharedUsers is the config that lets bearer tokens have names which single sign-on reserves.
 const TokenSharedUsers = "sasl.oauthbearer.shared.users"
@@ -82,6 +87,9 @@ func (l Listener) TokenSettings(properties map[string]string) (*OAuthTokens, err
 	var err error
 	if t.Required, err = claimrule.Parse(get("required.claims")); err != nil {
 		return nil, fmt.Errorf("%s: %w", tokenRequiredClaims, err)
+	}
+	if t.GroupsExempt, err = claimrule.Parse(get("groups.claim.exempt")); err != nil {
+		return nil, fmt.Errorf("%s: %w", GroupsExempt, err)
 	}
 	return t, nil
 }
@@ -128,6 +136,8 @@ func (l Listener) checkInherited(properties map[string]string, t *OAuthTokens) e
 		return fmt.Errorf(refusal, TokenSharedUsers)
 	case t.Required.String() != "" && l.inherits(properties, tokenRequiredClaims):
 		return fmt.Errorf(refusal, tokenRequiredClaims)
+	case t.GroupsExempt.String() != "" && l.inherits(properties, GroupsExempt):
+		return fmt.Errorf(refusal, GroupsExempt)
 	}
 	return nil
 }

@@ -79,6 +79,7 @@ func TestOAuthSettingsWithPrefixes(t *testing.T) {
 		"jwks.endpoint.url": "https://own/keys", "expected.issuer": "own", "expected.audience": "a, b", "sub.claim.name": "email",
 		"clock.skew.seconds": "1", "jwks.endpoint.refresh.ms": "2", "jwks.endpoint.retry.backoff.ms": "3", "jwks.endpoint.retry.backoff.max.ms": "4",
 		"groups.claim.name": "groups, a.roles", "groups.claim.delimiter": "space", "groups.claim.required": "TRUE",
+		"groups.claim.exempt": "sub=a",
 		"audience.claim.name": "azp", "shared.users": "root", "required.claims": "hd=a",
 	}
 	for _, name := range honoured {
@@ -103,6 +104,7 @@ func TestOAuthSettingsWithPrefixes(t *testing.T) {
 			Client: TLS{Authorities: Certificates{Location: "/ca.pem"}, Protocols: []string{"TLSv1.2", "TLSv1.3"}},
 		}
 		want.Required, _ = claimrule.Parse("hd=a")
+		want.GroupsExempt, _ = claimrule.Parse("sub=a")
 		if !reflect.DeepEqual(*s.OAuth, want) {
 			t.Errorf("with %s: got %+v, want %+v", prefix, *s.OAuth, want)
 		}

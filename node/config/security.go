@@ -12,7 +12,7 @@ var (
 	honoured = []string{
 		"connection.failed.authentication.delay.ms", "connections.max.reauth.ms",
 		"delegation.token.expiry.time.ms", "delegation.token.max.lifetime.ms", "delegation.token.secret.key", "listener.security.protocol.map",
-		"sasl.enabled.mechanisms", "sasl.jaas.config", audienceClaim, TokenSharedUsers, tokenRequiredClaims,
+		"sasl.enabled.mechanisms", "sasl.jaas.config", audienceClaim, GroupsExempt, TokenSharedUsers, tokenRequiredClaims,
 		"sasl.oauthbearer.clock.skew.seconds", "sasl.oauthbearer.expected.audience", "sasl.oauthbearer.expected.issuer",
 		"sasl.oauthbearer.groups.claim.delimiter", "sasl.oauthbearer.groups.claim.name", "sasl.oauthbearer.groups.claim.required",
 		"sasl.oauthbearer.jwks.endpoint.refresh.ms", "sasl.oauthbearer.jwks.endpoint.url", "sasl.oauthbearer.sub.claim.name",

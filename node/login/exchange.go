@@ -18,6 +18,8 @@ type Identity struct {
 	User string
 	// Groups are the groups that a bearer token names, without "Group:". Other credentials have none.
 	Groups []string
+	// GroupsUnknown means that the user of a token may be in further groups.
+	GroupsUnknown bool
 	// Expires is the wall-clock expiry of the credential; zero means never.
 	Expires time.Time
 	// Token is the ID of the delegation token that the user authenticated with, or "".
@@ -27,7 +29,13 @@ type Identity struct {
 }
 
 // Principals returns the names that ACLs can match: the user, then its groups.
-func (i *Identity) Principals() []string { return access.Principals(i.User, i.Groups) }
+func (i *Identity) Principals() []string {
+	all := access.Principals(i.User, i.Groups)
+	if i.GroupsUnknown {
+		all = append(all, access.UnknownGroups)
+	}
+	return all
+}
 
 // Refuse returns an exchange that rejects every client with the given message.
 func Refuse(told string) Exchange { return refusing(told) }

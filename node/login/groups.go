@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"millrace/internal/base/claimrule"
 )
 
 // The limits of a user's groups. Entra ID puts at most 200 groups into a token, and Okta 100.
@@ -20,6 +22,30 @@ type GroupClaims struct {
 	Delimiter string
 	// Required rejects a token that has none of the claims. Providers commonly omit the claim for a user without groups.
 	Required bool
+	// Exempt selects the tokens in which a missing claim means no groups, such as those of a service account.
+	Exempt claimrule.Rule
+}
+
+// Unknown reports whether the user of a token may be in groups that Read does not return: a claim is missing, or none
+// is configured. A client can often have a claim left out by its choice of scopes.
+func (g *GroupClaims) Unknown(sources ...map[string]any) bool {
+	missing := func(name string) bool { return claimOf(sources, name) == nil }
+	incomplete := len(g.Names) == 0 || slices.ContainsFunc(g.Names, missing)
+	return incomplete && !g.exempts(sources)
+}
+
+func (g *GroupClaims) exempts(sources []map[string]any) bool {
+	return g.Exempt.String() != "" && g.Exempt.Check(func(name string) any { return claimOf(sources, name) }) == nil
+}
+
+// claimOf returns a claim's value in the first source that has it, or nil.
+func claimOf(sources []map[string]any, name string) any {
+	for _, claims := range sources {
+		if value := findClaim(claims, name); value != nil {
+			return value
+		}
+	}
+	return nil
 }
 
 // Complete reports whether a token has all of the claims.
@@ -44,7 +70,7 @@ func (g *GroupClaims) Read(sources ...map[string]any) ([]string, error) {
 		}
 		groups = append(groups, found...)
 	}
-	if g.Required && !present {
+	if g.Required && !present && !g.exempts(sources) {
 		return nil, fmt.Errorf("the token lacks the required groups claim %s", strings.Join(g.Names, " or "))
 	}
 	groups = slices.DeleteFunc(groups, func(name string) bool { return name == "" })

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"millrace/internal/base/claimrule"
 )
 
 func TestReadGroups(t *testing.T) {
@@ -57,6 +59,32 @@ func TestReadGroups(t *testing.T) {
 		}
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: got groups %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestUnknownGroups(t *testing.T) {
+	exempt, err := claimrule.Parse("client_id=billing")
+	if err != nil {
+		t.Fatal(err)
+	}
+	one, two := GroupClaims{Names: []string{"groups"}, Exempt: exempt}, GroupClaims{Names: []string{"groups", "roles"}}
+	for _, c := range []struct {
+		from    GroupClaims
+		claims  string
+		unknown bool
+	}{
+		{one, `{"groups":[]}`, false}, {one, `{"groups":""}`, false}, {one, `{}`, true}, {one, `{"groups":null}`, true},
+		{one, `{"client_id":"billing"}`, false}, {one, `{"client_id":"cli"}`, true},
+		{two, `{"roles":["a"]}`, true}, {two, `{"roles":["a"],"groups":[]}`, false},
+		{GroupClaims{}, `{"groups":["a"]}`, true}, {GroupClaims{Exempt: exempt}, `{"client_id":"billing"}`, false},
+	} {
+		var claims map[string]any
+		if err := json.Unmarshal([]byte(c.claims), &claims); err != nil {
+			t.Fatal(err)
+		}
+		if got := c.from.Unknown(claims); got != c.unknown {
+			t.Errorf("%s with the claims %v: got unknown=%t, want %t", c.claims, c.from.Names, got, c.unknown)
 		}
 	}
 }

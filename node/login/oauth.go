@@ -159,7 +159,8 @@ func (t *Tokens) check(token string, now time.Time) (*Identity, error) {
 		return nil, fmt.Errorf("user %.100q: %w", user, err)
 	}
 	// The skew is added, or a token that is taken by it would end before its first request.
-	return &Identity{User: user, Groups: groups, Expires: known.Expiry.Time().Add(t.Skew), SigningKey: keys[signer].thumbprint}, nil
+	return &Identity{User: user, Groups: groups, GroupsUnknown: t.Groups.Unknown(all),
+		Expires: known.Expiry.Time().Add(t.Skew), SigningKey: keys[signer].thumbprint}, nil
 }
 
 // RequireClaims returns an error unless the verified claims of a user's token meet a rule.

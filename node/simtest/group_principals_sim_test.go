@@ -20,7 +20,8 @@ import (
 	"millrace/sim/client"
 )
 
-// TestGroupPrincipals has a user re-authenticate on open connections, each time with other groups. What it may write, and the group
+// TestGroupPrincipals has a user re-authenticate on open connections, each time with other groups or
+// without the claim. What it may write, and the group
 // in the audit log, must follow from its latest token.
 func TestGroupPrincipals(t *testing.T) {
 	for seed := range seedsOf(3) {
@@ -97,14 +98,25 @@ func (x *groupsRun) run() error {
 		return access.Entry{Resource: access.Topic, Pattern: access.Literal, Name: topic, Principal: "Group:" + group, Host: access.Anywhere,
 			Operation: access.Write, Allow: allow}
 	}
-	acls := []access.Entry{write("eng", "code", true), write("finance", "pay", true), write("guests", "pay", false)}
-	if err := errors.Join(x.createTopic("code", 1), x.createTopic("pay", 1), x.send(acls, nil)); err != nil {
+	acls := []access.Entry{write("eng", "code", true), write("finance", "pay", true), write("guests", "pay", false),
+		write("guests", "news", false)}
+	for _, topic := range []string{"news", "chat"} {
+		forAll := write("", topic, true)
+		forAll.Principal = access.Everybody
+		acls = append(acls, forAll)
+	}
+	err := errors.Join(x.createTopic("code", 1), x.createTopic("pay", 1), x.createTopic("news", 1), x.createTopic("chat", 1),
+		x.send(acls, nil))
+	if err != nil {
 		return err
 	}
 	bob := x.client("bob", x.issuer.login(x.h.Clock.Wall(), "bob"))
 	defer bob.Close()
 	for range 40 {
 		groups := slices.DeleteFunc([]string{"a", "eng", "f", "finance", "guests", "z"}, func(string) bool { return x.below(2) == 0 })
+		if x.below(4) == 0 {
+			groups = nil // the claim is null
+		}
 		x.h.Clock.Sleep(2 * time.Second)
 		if err := client.LogIn(bob, x.listens[0], x.issuer.login(x.h.Clock.Wall(), "bob", groups...)); err != nil {
 			return err
@@ -119,8 +131,8 @@ func (x *groupsRun) run() error {
 
 func (x *groupsRun) checkMember(bob *client.Client, groups []string) error {
 	in := func(group string) bool { return slices.Contains(groups, group) }
-	for i, allowed := range []bool{in("eng"), in("finance") && !in("guests")} {
-		topic, want := []string{"code", "pay"}[i], wire.ErrTopicAuthorizationFailed
+	for i, allowed := range []bool{in("eng"), in("finance") && !in("guests"), groups != nil && !in("guests"), true} {
+		topic, want := []string{"code", "pay", "news", "chat"}[i], wire.ErrTopicAuthorizationFailed
 		if allowed {
 			want = wire.ErrNone
 		}
@@ -132,8 +144,8 @@ func (x *groupsRun) checkMember(bob *client.Client, groups []string) error {
 	if err != nil {
 		return err
 	}
-	if got := response.(*wire.CreateDelegationTokenResponse).ErrorCode; (got == wire.ErrNone) != (len(groups) == 0) {
-		return fmt.Errorf("create a delegation token: got %v, want one only without groups", got)
+	if got := response.(*wire.CreateDelegationTokenResponse).ErrorCode; (got == wire.ErrNone) != (groups != nil && len(groups) == 0) {
+		return fmt.Errorf("create a delegation token: got %v, want one only with an empty claim", got)
 	}
 	return nil
 }

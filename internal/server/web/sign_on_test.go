@@ -19,6 +19,7 @@ import (
 	"millrace/internal/base/level"
 	"millrace/internal/server/web/webtest"
 	"millrace/node"
+	"millrace/node/access"
 	"millrace/node/config"
 	"millrace/node/host"
 )
@@ -94,7 +95,7 @@ func TestSignOn(t *testing.T) {
 	v := newVisitor(t, p)
 	v.signOn(c.URL(0)).want(200)
 	clock.Shift(5 * time.Minute)
-	v.wantPrincipals(c.URL(0), "User:ada")
+	v.wantPrincipals(c.URL(0), "User:ada", access.UnknownGroups)
 	clock.Shift(11 * time.Minute)
 	v.wantNoSession(c.URL(0))
 }
@@ -207,6 +208,12 @@ func carriesGroups(t *testing.T, c *webtest.Cluster, p *openidtest.Provider) {
 	p.Set(behaviour{Claims: claims{"groups": "pasted"}})
 	v.post(base+"/ui/login", url.Values{"password": {p.AccessToken()}}).want(303)
 	v.wantPrincipals(base, "User:ada", "Group:pasted")
+	p.Set(behaviour{})
+	v.post(base+"/ui/login", url.Values{"password": {p.AccessToken()}}).want(303)
+	v.wantPrincipals(base, "User:ada", access.UnknownGroups)
+	p.Set(behaviour{UserInfo: claims{"groups": []string{}}})
+	v.signOn(base).want(200)
+	v.wantPrincipals(base, "User:ada")
 }
 
 func refusesLocalNames(t *testing.T, c *webtest.Cluster, p *openidtest.Provider) {
@@ -220,7 +227,7 @@ func refusesLocalNames(t *testing.T, c *webtest.Cluster, p *openidtest.Provider)
 	for _, name := range []string{"shared", "later"} {
 		p.Set(behaviour{Claims: claims{"sub": name}})
 		v.signOn(base).want(200)
-		v.wantPrincipals(base, "User:"+name)
+		v.wantPrincipals(base, "User:"+name, access.UnknownGroups)
 		c.Stranger().Get("/subjects", bearer(p.AccessToken())...).Want(200)
 	}
 	c.User("later")

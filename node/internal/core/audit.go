@@ -175,6 +175,9 @@ func (b *Broker) auditDenial(l AuditLine, who *access.Who, n Permission) {
 	l.Resource, l.ClientID = Truncate(l.Resource), Truncate(l.ClientID)
 	if d := b.decide(b.Store.Catalog(), who, n); d.Reason == access.EntryDecides {
 		l.Entry, l.Group = d.Entry.String(), d.Group()
+		if d.GroupsUnknown {
+			l.Entry += "; it applies because the token's groups are unknown"
+		}
 	}
 	b.auditor.lines.TryPut(l)
 }

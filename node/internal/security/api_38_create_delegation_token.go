@@ -3,6 +3,7 @@ package security
 import (
 	"encoding/base64"
 	"io"
+	"slices"
 	"strings"
 
 	"millrace/net/wire"
@@ -28,8 +29,7 @@ func (s *Service) createDelegationToken(c *core.Request, q *wire.CreateDelegatio
 	}
 	now := s.broker.Host.Clock.Wall().UnixMilli()
 	t := catalog.Token{Owner: a.PrincipalType + ":" + a.PrincipalName, Requester: c.Principal.User(), Issued: now}
-	if t.Owner == t.Requester && len(c.Principal.Groups()) > 0 {
-		// A token has no groups, so its holder would escape their deny ACLs.
+	if t.Owner == t.Requester && s.escapesGroups(c.Principal) {
 		a.ErrorCode = wire.ErrDelegationTokenRequestNotAllowed
 		return a
 	}
@@ -62,6 +62,16 @@ func (s *Service) createDelegationToken(c *core.Request, q *wire.CreateDelegatio
 		a.IssueTimestampMs, a.ExpiryTimestampMs, a.MaxTimestampMs, a.TokenId, a.Hmac = t.Issued, t.Expires, t.Greatest, t.ID, t.Secret
 	}
 	return a
+}
+
+// escapesGroups reports whether a delegation token, which has no groups, could free its owner of a group's deny ACL.
+func (s *Service) escapesGroups(owner *access.Who) bool {
+	if owner.GroupsUnknown() && len(owner.Groups()) == 1 {
+		rules := s.broker.Rules
+		subjectToACLs := rules != nil && !slices.Contains(rules.SuperUsers, owner.User())
+		return subjectToACLs && s.broker.Store.Catalog().Entries.DeniesGroups()
+	}
+	return len(owner.Groups()) > 0
 }
 
 // renewers returns the principals that may renew a token. Only users authenticate, so owners and renewers must be users. Kafka

@@ -130,7 +130,7 @@ func (s *Service) lacksSigningKey(l *Login) bool {
 func (s *Service) stamp(w *login.World, l *Login) string {
 	switch {
 	case l.source == login.NoPassword && w.Tokens != nil: // a session does not keep its token's claims
-		return w.Tokens.Required.String()
+		return w.Tokens.Required.String() + w.Tokens.Groups.Exempt.String()
 	case !l.SignedOn():
 		return w.Stamp(&l.identity, l.source)
 	case s.http.signOn == nil || s.refusesProviderUser(l.identity.User):

@@ -30,6 +30,18 @@ type session struct {
 	Nonce []byte `json:"n"`
 	// SigningKey is that of a pasted bearer token. Release 0.3.0 ignores it.
 	SigningKey string `json:"k,omitempty"`
+	// GroupsUnknown is nil in a session of release 0.7.0, which ignores it.
+	GroupsUnknown *bool `json:"g,omitempty"`
+}
+
+// groupsUnknown reports whether a session's user may be in other groups than the given ones. Release 0.7.0 sealed a
+// missing claim like an empty one.
+func (c *session) groupsUnknown(groups []string) bool {
+	if c.GroupsUnknown != nil {
+		return *c.GroupsUnknown
+	}
+	fromToken := c.Source == login.NoPassword || c.Source == login.SignedOn
+	return fromToken && len(groups) == 0
 }
 
 // Seal returns a text from which every broker of the cluster restores the login, for at most lifetime.
@@ -42,7 +54,8 @@ func (s *Service) Seal(l *Login, lifetime time.Duration) (string, error) {
 	if own := l.identity.Expires; !own.IsZero() && own.Before(expires) {
 		expires = own
 	}
-	c := session{[]byte(l.identity.User), l.identity.Token, l.source, expires.UnixMilli(), w.Now.UnixMilli(), make([]byte, 9), l.identity.SigningKey}
+	c := session{[]byte(l.identity.User), l.identity.Token, l.source, expires.UnixMilli(), w.Now.UnixMilli(), make([]byte, 9),
+		l.identity.SigningKey, &l.identity.GroupsUnknown}
 	if _, err := io.ReadFull(s.broker.Host.Secure, c.Nonce); err != nil {
 		return "", err
 	}
@@ -92,6 +105,7 @@ func (s *Service) Unseal(text string) (*Login, bool) {
 			return nil, false
 		}
 	}
+	l.identity.GroupsUnknown = c.groupsUnknown(l.identity.Groups)
 	id := sha256.Sum256(mac)
 	l.session = base64.RawURLEncoding.EncodeToString(id[:12])
 	if s.lacksSigningKey(l) {

@@ -142,5 +142,6 @@ func (s *Service) bearerTokens(l *core.Listener) *login.Tokens {
 }
 
 func groupClaims(o *config.OAuthTokens) login.GroupClaims {
-	return login.GroupClaims{Names: o.GroupClaims, Delimiter: o.GroupDelimiter, Required: o.GroupsRequired}
+	return login.GroupClaims{Names: o.GroupClaims, Delimiter: o.GroupDelimiter, Required: o.GroupsRequired,
+		Exempt: o.GroupsExempt}
 }

@@ -36,7 +36,7 @@ func newSignOn(c *core.Config, httpListener *core.Listener) (*signOn, error) {
 	}
 	o := &signOn{SSO: settings, groups: groupClaims(tokens)}
 	o.stamp = fmt.Sprintf("%q %q %q %q %q %t", o.Issuer, o.ClientID, o.UserClaim, o.groups.Names, o.groups.Delimiter, o.groups.Required)
-	o.stamp += o.Required.String() // without a rule, the sessions of older releases stay valid
+	o.stamp += o.Required.String() + o.groups.Exempt.String() // without a rule, the sessions of older releases stay valid
 	return o, nil
 }
 
@@ -87,7 +87,8 @@ func (s *Service) SignOn(idToken map[string]any, userInfo func() (map[string]any
 	if err != nil {
 		return nil, fmt.Errorf("user %.100q: %w", user, err)
 	}
-	return &Login{identity: login.Identity{User: user, Groups: groups}, source: login.SignedOn, stamp: o.stamp}, nil
+	who := login.Identity{User: user, Groups: groups, GroupsUnknown: o.groups.Unknown(idToken, more)}
+	return &Login{identity: who, source: login.SignedOn, stamp: o.stamp}, nil
 }
 
 func (o *signOn) hasUser(claims map[string]any) bool {

@@ -142,6 +142,9 @@ func showAccount(q *request) (*page, error) {
 	p := &page{Template: "account", Title: "Your account",
 		Summary: "An ACL applies to you if it names one of these principals.",
 		Data:    q.user.Who().Principals}
+	if q.user.Who().GroupsUnknown() {
+		p.Summary += " Your token does not state all your groups, so the deny ACLs of every group apply to you too."
+	}
 	if q.hasStoredPassword() && !q.ReadOnly {
 		p.Actions = []anchor{{"Change password", link("account", "password"), ""}}
 	}
