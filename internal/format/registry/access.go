@@ -45,14 +45,43 @@ func onSubject(a Authorizer, to access.Operation, scope string) permission {
 	if a.Denied(own.to, own.on, own.name) {
 		return own
 	}
-	inherited := cluster
-	if topic, byRecord := onTopic(to, scope); topic.name != "" && !byRecord && (to == access.Describe || to == access.Write) {
-		inherited = topic
+	topic, byRecord := onTopic(to, scope)
+	byKeyOrValue := topic.name != "" && !byRecord
+	switch {
+	case byKeyOrValue && (to == access.Describe || to == access.Write):
+		return firstAllowed(a, topic, own)
+	case to != access.Describe:
+		return firstAllowed(a, cluster, own)
+	case topic.name != "":
+		return firstAllowed(a, topic, own, cluster)
 	}
-	if !inherited.allowed(a) && own.allowed(a) {
-		return own
+	return firstAllowed(a, own, cluster)
+}
+
+// firstAllowed returns the first permission that the user has, or else the first, which a denial names as missing.
+func firstAllowed(a Authorizer, choices ...permission) permission {
+	for _, p := range choices {
+		if p.allowed(a) {
+			return p
+		}
 	}
-	return inherited
+	return choices[0]
+}
+
+// toRead returns the permission that decides reading a subject. Unlike onSubject, it also knows the subjects of
+// TopicRecordNameStrategy that only their schemas tell from other names.
+func toRead(a Authorizer, m *schemas.Image, subject string) permission {
+	p := onSubject(a, access.Describe, subject)
+	if p.allowed(a) || a.Denied(access.Describe, access.Topic, access.SubjectPrefix+subject) {
+		return p
+	}
+	for topic, record := range recordSplits(subject) {
+		// The ACL comes first, so that users without it cause no look at the schemas.
+		if its := (permission{access.Describe, access.Topic, topic}); its.allowed(a) && hasRecord(m, subject, record) {
+			return its
+		}
+	}
+	return p
 }
 
 // onTopic returns a permission without a name for a subject that belongs to no topic.
@@ -99,8 +128,8 @@ func (p permission) audit(a Authorizer, format string, args ...any) {
 	a.AuditChange(p.to, p.on, p.name, fmt.Sprintf(format, args...))
 }
 
-func visible(a Authorizer, subject string) bool {
-	return onSubject(a, access.Describe, subject).allowed(a)
+func visible(a Authorizer, m *schemas.Image, subject string) bool {
+	return toRead(a, m, subject).allowed(a)
 }
 
 // readable reports whether the user may describe the subject of a version, or of one that refers to it directly or indirectly.
@@ -111,7 +140,7 @@ func readable(a Authorizer, m *schemas.Image, v *schemas.Version) bool {
 	}
 	seen := map[*schemas.Version]bool{}
 	for queue := []*schemas.Version{v}; len(queue) > 0; queue = queue[1:] {
-		if visible(a, queue[0].Subject) {
+		if visible(a, m, queue[0].Subject) {
 			return true
 		}
 		for referrer := range m.Referrers(queue[0]) {
@@ -128,7 +157,7 @@ func requireVersion(a Authorizer, m *schemas.Image, subject string, number int32
 	if v, err := m.Version(subject, number, true); err == nil && number != Latest && readable(a, m, v) {
 		return nil
 	}
-	return onSubject(a, access.Describe, subject).require(a)
+	return toRead(a, m, subject).require(a)
 }
 
 // requireReferences checks that the user may read what a schema refers to: a reference opens a version, and prevents its deletion.
@@ -141,17 +170,29 @@ func requireReferences(a Authorizer, m *schemas.Image, subject string, reference
 	return nil
 }
 
-// requireSchema implements Options.AuthorizeIDs. Its error names no subject.
-func (s *Service) requireSchema(a Authorizer, m *schemas.Image, found *schemas.Schema) error {
-	if !s.options.AuthorizeIDs || anyUseReadable(a, m, found) {
+// requireSchema checks that the user may read a schema by its id or GUID. The audit log gets the missing permission,
+// but the error names no subject. asked is the subject of the request, or "".
+func (s *Service) requireSchema(a Authorizer, m *schemas.Image, found *schemas.Schema, asked string) error {
+	if s.options.OpenIDs || anyUseReadable(a, m, found) {
 		return nil
 	}
-	for v := range m.Uses(found) {
-		if onSubject(a, access.Describe, v.Subject).require(a) != nil { // audits the denial
-			break
+	_ = toRead(a, m, likelySubject(m, found, asked)).require(a) // only for the audit log
+	return refuse(codeForbidden, "User is denied operation DESCRIBE on the subjects of schema %d", found.ID)
+}
+
+// likelySubject returns the subject through which a user most likely expects to read a schema: the one that it has
+// asked for, or else one of no topic.
+func likelySubject(m *schemas.Image, s *schemas.Schema, asked string) (subject string) {
+	for v := range m.Uses(s) {
+		topic, _ := schemas.TopicOf(v.Subject)
+		switch {
+		case v.Subject == asked:
+			return asked
+		case subject == "" || topic == "":
+			subject = v.Subject
 		}
 	}
-	return refuse(codeForbidden, "User is denied operation DESCRIBE on the subjects of schema %d", found.ID)
+	return subject
 }
 
 func anyUseReadable(a Authorizer, m *schemas.Image, s *schemas.Schema) bool {

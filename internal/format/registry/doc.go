@@ -6,7 +6,8 @@
 // second, the read uses what is here and reports it through [OnStale].
 //
 // An ACL on a subject is one on the TOPIC resource "subject:NAME". Without one, a topic's subjects take its permissions for reading,
-// registering and soft-deleting, and everything else needs DESCRIBE or ALTER on the cluster (access.go).
+// registering and soft-deleting, and everything else needs DESCRIBE or ALTER on the cluster (access.go). An id or a GUID
+// is readable through any subject that has it or refers to it.
 //
 // Refusals are of type [*Error].
 package registry

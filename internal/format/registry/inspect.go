@@ -12,6 +12,37 @@ import (
 type Report struct {
 	Schemas  int       `json:"schemas"`
 	Problems []Problem `json:"problems"`
+	// WithoutTopic lists the subjects that belong to no topic, so that READ on a topic does not cover them.
+	WithoutTopic []UngrantedSubject `json:"subjectsWithoutTopic,omitempty"`
+}
+
+// UngrantedSubject is a subject whose readers need an ACL on it.
+type UngrantedSubject struct {
+	Subject string `json:"subject"`
+	// Referenced means that other schemas refer to it. Their readers need no ACL for the versions that they refer to.
+	Referenced bool `json:"referenced"`
+}
+
+// withoutTopic returns the subjects of no topic that the user may describe. Soft-deleted ones count, because records
+// may still have their ids.
+func withoutTopic(a Authorizer, m *schemas.Image) (list []UngrantedSubject) {
+	previous, listed := "", false
+	for v := range m.WithPrefix("") {
+		if v.Subject != previous {
+			previous, listed = v.Subject, !hasTopic(m, v.Subject) && visible(a, m, v.Subject)
+			if listed {
+				list = append(list, UngrantedSubject{Subject: v.Subject})
+			}
+		}
+		if !listed {
+			continue
+		}
+		for range m.Referrers(v) {
+			list[len(list)-1].Referenced = true
+			break
+		}
+	}
+	return list
 }
 
 // Problem is one finding of Inspect.
@@ -30,7 +61,7 @@ func (s *Service) Inspect(ctx context.Context, a Authorizer) (Report, error) {
 		return Report{}, err
 	}
 	m := s.latest(ctx)
-	report := Report{Schemas: m.Len(), Problems: []Problem{}}
+	report := Report{Schemas: m.Len(), Problems: []Problem{}, WithoutTopic: withoutTopic(a, m)}
 	add := func(kind, format string, args ...any) {
 		repairable := kind == "MISSING_TOMBSTONES" || kind == "RECORDS_LOST" || kind == "ID_OVERWRITTEN"
 		report.Problems = append(report.Problems, Problem{kind, fmt.Sprintf(format, args...), repairable})

@@ -78,10 +78,10 @@ func (s *Service) DeleteContext(ctx context.Context, a Authorizer, name string) 
 // or context must have its own.
 func (s *Service) Config(ctx context.Context, a Authorizer, scope string, inherit bool) (schemas.Config, error) {
 	scope = schemas.Canonical(scope)
-	if err := onSubject(a, access.Describe, scope).require(a); err != nil {
+	m := s.latest(ctx)
+	if err := toRead(a, m, scope).require(a); err != nil {
 		return schemas.Config{}, err
 	}
-	m := s.latest(ctx)
 	if inherit || scope == "" {
 		return m.Config(scope), nil
 	}
@@ -142,10 +142,10 @@ func (s *Service) DeleteConfig(ctx context.Context, a Authorizer, scope string) 
 // Mode returns the mode of a scope. Unless inherit is set, a subject or context must have its own.
 func (s *Service) Mode(ctx context.Context, a Authorizer, scope string, inherit bool) (schemas.Mode, error) {
 	scope = schemas.Canonical(scope)
-	if err := onSubject(a, access.Describe, scope).require(a); err != nil {
+	m := s.latest(ctx)
+	if err := toRead(a, m, scope).require(a); err != nil {
 		return "", err
 	}
-	m := s.latest(ctx)
 	if _, ok := m.OwnMode(scope); ok || inherit || scope == "" {
 		return m.Mode(scope), nil
 	}

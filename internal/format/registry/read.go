@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"millrace/internal/format/schema"
-	"millrace/node/access"
 	"millrace/node/schemas"
 )
 
@@ -107,7 +106,7 @@ func (s *Service) List(ctx context.Context, a Authorizer, f Filter) (list []Regi
 		}
 	}
 	for v := range m.WithPrefix(prefix) {
-		if (!f.matches(v.Subject) && aliases[v.Subject] == nil) || (v.Deleted && !f.Deleted) || !visible(a, v.Subject) {
+		if (!f.matches(v.Subject) && aliases[v.Subject] == nil) || (v.Deleted && !f.Deleted) || !visible(a, m, v.Subject) {
 			continue
 		}
 		if f.LatestOnly && len(list) > 0 && list[len(list)-1].Subject == v.Subject {
@@ -125,11 +124,11 @@ func (s *Service) Contexts(ctx context.Context, a Authorizer) []string {
 	m := s.latest(ctx)
 	return slices.DeleteFunc(m.Contexts(), func(name string) bool {
 		scope := schemas.Qualify(name, "")
-		if scope == "" || visible(a, scope) {
+		if scope == "" || visible(a, m, scope) {
 			return false
 		}
 		for v := range m.WithPrefix(scope) {
-			if visible(a, v.Subject) {
+			if visible(a, m, v.Subject) {
 				return false
 			}
 		}
@@ -152,7 +151,7 @@ func (s *Service) Namesakes(subject string) []string {
 func (s *Service) describe(ctx context.Context, a Authorizer, name string) (*schemas.Image, string, error) {
 	m := s.latest(ctx)
 	subject := m.Target(schemas.Canonical(name))
-	return m, subject, onSubject(a, access.Describe, subject).require(a)
+	return m, subject, toRead(a, m, subject).require(a)
 }
 
 // Versions returns a subject's versions in ascending order: at least one.

@@ -23,7 +23,7 @@ func (s *Service) Resolve(ctx context.Context, a Authorizer, subject string, ref
 	}
 	r := s.ofSchema(found)
 	r.Timestamp, r.Deleted = version.Timestamp, version.Deleted
-	if subject != "" && visible(a, version.Subject) {
+	if subject != "" && visible(a, m, version.Subject) {
 		r.Subject, r.Version = version.Subject, version.Number
 	}
 	return r, nil
@@ -47,20 +47,20 @@ func (s *Service) resolve(ctx context.Context, a Authorizer, subject string, ref
 	found := m.Resolve(m.Target(subject), ref)
 	exact := found != nil && found.Context == schemas.ContextOf(subject) &&
 		(subject == "" || found.Context != schemas.DefaultContext || m.VersionByID(subject, found.ID) != nil)
-	if confirm && (!exact || (s.options.AuthorizeIDs && !anyUseReadable(a, m, found))) {
+	if confirm && (!exact || (!s.options.OpenIDs && !anyUseReadable(a, m, found))) {
 		m = s.latest(ctx)
 		found = m.Resolve(m.Target(subject), ref)
 	}
 	if found == nil {
 		return nil, nil, public(schemas.NoSchema())
 	}
-	if ref.ByGUID && s.options.AuthorizeIDs && !anyUseReadable(a, m, found) { // another context may have a copy
+	if ref.ByGUID && !s.options.OpenIDs && !anyUseReadable(a, m, found) { // another context may have a copy
 		copies := m.WithGUID(ref.GUID)
 		if i := slices.IndexFunc(copies, func(c *schemas.Schema) bool { return anyUseReadable(a, m, c) }); i >= 0 {
 			found = copies[i]
 		}
 	}
-	return m, found, s.requireSchema(a, m, found)
+	return m, found, s.requireSchema(a, m, found, m.Target(subject))
 }
 
 // Decoder returns a decoder of records that reads schemas as the user.
@@ -87,7 +87,7 @@ func (s *Service) WithGUID(ctx context.Context, a Authorizer, guid schemas.GUID)
 	m := s.latest(ctx)
 	err = public(schemas.NoSchema())
 	for _, found := range m.WithGUID(guid) {
-		if err = s.requireSchema(a, m, found); err == nil {
+		if err = s.requireSchema(a, m, found, ""); err == nil {
 			list = append(list, s.ofSchema(found))
 		}
 	}
@@ -105,7 +105,7 @@ func (s *Service) Uses(ctx context.Context, a Authorizer, id int32, subject stri
 		return nil, public(schemas.NoSchema())
 	}
 	for v := range m.Uses(found) {
-		if (deleted || !v.Deleted) && visible(a, v.Subject) {
+		if (deleted || !v.Deleted) && visible(a, m, v.Subject) {
 			list = append(list, s.ofVersion(v))
 		}
 	}

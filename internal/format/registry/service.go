@@ -35,8 +35,8 @@ type Service struct {
 
 // Options configure a Service.
 type Options struct {
-	// AuthorizeIDs serves a schema by its id or GUID only to users who may read one of its versions.
-	AuthorizeIDs bool
+	// OpenIDs serves a schema by its id or GUID to every user, not only to those who may read one of its versions.
+	OpenIDs bool
 	// RequireLevelSeven returns an error while the cluster may have brokers of feature level 6.
 	RequireLevelSeven func() error
 	// RequireLevelThirteen is the same for level 12. If it is nil, the formats of level 13 are not written.

@@ -23,7 +23,7 @@ func (s *Service) Summaries(ctx context.Context, a Authorizer) (list []Summary) 
 	m := s.latest(ctx)
 	for v := range m.WithPrefix("") {
 		if len(list) == 0 || list[len(list)-1].Subject != v.Subject {
-			if !visible(a, v.Subject) {
+			if !visible(a, m, v.Subject) {
 				continue
 			}
 			list = append(list, Summary{Subject: v.Subject, Level: m.Config(v.Subject).Level, Deleted: true})
@@ -52,7 +52,7 @@ func (s *Service) Referrers(ctx context.Context, a Authorizer, subject string, v
 	for referrer := range m.Referrers(v) {
 		switch {
 		case referrer.Deleted:
-		case visible(a, referrer.Subject):
+		case visible(a, m, referrer.Subject):
 			list = append(list, s.ofVersion(referrer))
 		default:
 			hidden++

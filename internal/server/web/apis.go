@@ -26,7 +26,7 @@ type api struct {
 // buildAPIs lists the APIs. Where two have routes below one first segment, the earlier one formats the 404.
 // The console is added unless s.config.Console is ConsoleOff.
 func (s *Server) buildAPIs() []api {
-	schemas := bridge.NewRegistry(s.Broker, s.config.enabled("millrace.http.registry.restrict.ids"))
+	schemas := bridge.NewRegistry(s.Broker, s.config.disabled("millrace.http.registry.restrict.ids"))
 	protoNames := s.config.enabled("millrace.http.rest.protobuf.preserve.field.names")
 	list := []api{
 		{Group: registryapi.New(s, schemas), also: onRegistry, index: "/subjects"},

@@ -133,3 +133,8 @@ func (c *Config) addresses() [addressKinds]string {
 func (c *Config) enabled(name string) bool {
 	return strings.EqualFold(strings.TrimSpace(c.Properties[name]), "true")
 }
+
+// disabled reports whether a config that is true by default is set to false.
+func (c *Config) disabled(name string) bool {
+	return strings.EqualFold(strings.TrimSpace(c.Properties[name]), "false")
+}

@@ -178,7 +178,8 @@ func TestRegistryPermissions(t *testing.T) {
 	f.run(t, `
 		POST /subjects/orders-value/versions {$long} => 200
 		GET /subjects => 200 ["orders-value"]
-		GET /schemas/ids/1 => 200 $int
+		GET /schemas/ids/1 => 403 40301
+		GET /schemas/ids/2 => 200 $long
 		GET /schemas/ids/1/subjects => 200 []
 		GET /subjects/secret-value/versions/1 => 403 40301
 		POST /subjects/com.example.Order/versions {$long} => 403 40301

@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"millrace/internal/format/registry"
 	"millrace/internal/server/web/webtest"
 )
 
@@ -114,7 +113,7 @@ func TestBelowLevelSeven(t *testing.T) {
 }
 
 func TestSubjectPermissions(t *testing.T) {
-	f := newFixtureWith(registry.Options{AuthorizeIDs: true})
+	f := newFixture()
 	f.runAsConfluent(t, `
 		POST /subjects/price/versions {"schema":"$price"} => 200
 		POST /subjects/:.secret:a/versions {$int} => 200
@@ -134,7 +133,7 @@ func TestSubjectPermissions(t *testing.T) {
 }
 
 func TestSubjectACLsOnABroker(t *testing.T) {
-	c := webtest.Start(t, webtest.Options{Secured: true, Properties: map[string]string{"millrace.http.registry.restrict.ids": "true"}})
+	c := webtest.Start(t, webtest.Options{Secured: true})
 	shop := c.User("shop")
 	denial := kadm.NewACLs().Deny("User:shop").Topics("subject:secret").ResourcePatternType(kadm.ACLPatternPrefixed).Operations(kadm.OpAll)
 	if _, err := c.Kadm().CreateACLs(t.Context(), denial); err != nil {
@@ -157,7 +156,7 @@ func TestTopicACLsKeepTheirMeaning(t *testing.T) {
 	f.run(t, `
 		POST /contexts/.x/subjects/orders-value/versions {$int} => 200
 		DELETE /contexts/.x/subjects/orders-value => 200
-		GET /subjects/orders-shop.Theirs/versions/1 => 403
+		GET /subjects/orders-shop.Theirs/versions/1 => 200
 		POST /subjects/orders-shop.Theirs/versions {$long} => 403 subject:orders-shop.Theirs
 		POST /subjects/orders-shop.Theirs/versions {$string} => 403
 		POST /subjects/orders-shop.Theirs/versions {"version":-1} => 403

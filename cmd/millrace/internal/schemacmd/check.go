@@ -30,7 +30,8 @@ func checkCommand(s *cli.Session) *cobra.Command {
 		SuggestFor: []string{"check-compatibility", "compatibility", "test", "validate", "repair"},
 		Short:      "Check that a schema is compatible, or check the registry itself",
 		Long: "With SUBJECT and FILE, check whether the subject would accept the schema, without registering it. The exit code is 6 if not.\n\n" +
-			"Without arguments, check what the registry has stored. The exit code is 1 if there are problems. --repair writes missing " +
+			"Without arguments, check what the registry has stored, and list the subjects of no topic, whose readers need " +
+			"an ACL on the subject. The exit code is 1 if there are problems. --repair writes missing " +
 			"tombstones, restores overwritten schemas, and makes the registry writable after an accepted loss of records.",
 		Example:     "  millrace schema check orders-value order.avsc\n  millrace schema check\n  millrace schema check --repair",
 		Args:        subjectArgs(0, 2),
@@ -180,6 +181,20 @@ type repaired struct {
 	Restored int `json:"restored,omitempty"`
 }
 
+// printWithoutTopic lists the subjects that need an ACL of their own. They are no problem of the registry.
+func printWithoutTopic(text *strings.Builder, subjects []registry.UngrantedSubject) {
+	if len(subjects) > 0 {
+		text.WriteString("subjects of no topic; with ACLs, their readers need `millrace acl allow USER describe subject:NAME`:\n")
+	}
+	for _, s := range subjects {
+		note := ""
+		if s.Referenced {
+			note = " (not needed to read the schemas that refer to it)"
+		}
+		cli.Printf(text, "  %s%s\n", s.Subject, note)
+	}
+}
+
 func checkRegistry(ctx context.Context, s *cli.Session, r *registryclient.Client, repair bool, highestID uint32) (err error) {
 	var report struct {
 		registry.Report
@@ -213,6 +228,7 @@ func checkRegistry(ctx context.Context, s *cli.Session, r *registryclient.Client
 	for _, p := range report.Problems {
 		cli.Printf(&text, "%s: %s\n", p.Kind, p.Message)
 	}
+	printWithoutTopic(&text, report.WithoutTopic)
 	fmt.Fprintf(&text, "checked %s: %s\n", human.Count(report.Schemas, "schema"), human.Count(len(report.Problems), "problem"))
 	err = s.Print(report, func() error {
 		_, err := fmt.Fprint(s.Out, text.String())

@@ -7,9 +7,9 @@ import (
 
 // NewRegistry returns the Schema Registry of a broker. It calls broker at each use, since HTTP is served before the
 // broker has started.
-func NewRegistry(broker func() *node.Broker, authorizeIDs bool) *registry.Service {
+func NewRegistry(broker func() *node.Broker, openIDs bool) *registry.Service {
 	return registry.OnStore(func() registry.Store { return broker().Schemas() }, registry.Options{
-		AuthorizeIDs:         authorizeIDs,
+		OpenIDs:              openIDs,
 		Memory:               func() int64 { return broker().Gateway().MemoryLimit() },
 		RequireLevelSeven:    func() error { return broker().Gateway().RequireLevelSeven() },
 		RequireLevelThirteen: func() error { return broker().Gateway().RequireLevelThirteen() },
