@@ -11,6 +11,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/mirror/source"
+	"millrace/node/schemas"
 )
 
 // aclsPrefix, followed by a mirror's name, is the document with the times at which it has added its ACLs, by their IDs.
@@ -95,7 +96,7 @@ func (s *syncer) sourceACLs() (all []access.Entry, ok bool, err error) {
 		s.notef("the filters select none of the source's ACLs; a principal has the form User:NAME")
 	}
 	if slices.ContainsFunc(selected, deniesGroup) && !config.ReadsGroups(s.broker.Config.Properties) {
-		s.notef("the source's deny ACLs for groups match nobody here: set %s on these brokers too", config.GroupsClaim)
+		s.notef("the source's deny ACLs for groups apply to every token here: set %s on these brokers too", config.GroupsClaim)
 	}
 	return selected, ok, err
 }
@@ -146,6 +147,15 @@ func (x *aclScope) isLocal(e access.Entry) bool {
 	return len(matching(e, x.local[e.Resource])) > 0 || slices.ContainsFunc(x.patterns, func(p access.Entry) bool { return overlap(e, p) })
 }
 
+// isOtherTopic reports whether an ACL concerns only topics that are not mirrored. One on subjects belongs to the
+// registry's topic, which has all subjects: consumers need it to decode, and a deny ACL must keep hiding its schemas.
+func (x *aclScope) isOtherTopic(e access.Entry) bool {
+	if access.IsSubject(e.Resource, e.Name) {
+		return !slices.Contains(x.mirrored[access.Topic], schemas.Topic)
+	}
+	return e.Resource == access.Topic && !covers(e, x.mirrored[access.Topic])
+}
+
 // narrow returns an ACL for each resource of the source that an ACL matches.
 func (x *aclScope) narrow(e access.Entry) (all []access.Entry) {
 	for _, name := range matching(e, x.mirrored[e.Resource]) {
@@ -161,8 +171,7 @@ func (x *aclScope) narrow(e access.Entry) (all []access.Entry) {
 func (s *syncer) wantedACLs(image *catalog.Image, scope *aclScope, entries []access.Entry) (all []access.Entry) {
 	partial := s.link.Topics != ""
 	for _, e := range entries {
-		otherTopic := e.Resource == access.Topic && !covers(e, scope.mirrored[access.Topic])
-		unrelated := e.Resource == access.Cluster || otherTopic
+		unrelated := e.Resource == access.Cluster || scope.isOtherTopic(e)
 		switch invalid := e.Check(); {
 		case image.Entries.Has(e):
 			all = append(all, e)

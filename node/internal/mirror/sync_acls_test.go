@@ -42,3 +42,13 @@ func TestOnlyRecordedFencesAreLeftOut(t *testing.T) {
 		}
 	}
 }
+
+func TestSubjectACLsFollowTheRegistry(t *testing.T) {
+	acl := access.Entry{Resource: access.Topic, Pattern: access.Prefixed, Name: "subject:com.shop."}
+	for topic, want := range map[string]bool{"_schemas": false, "orders": true} {
+		scope := aclScope{mirrored: map[access.Resource][]string{access.Topic: {topic}}}
+		if got := scope.isOtherTopic(acl); got != want {
+			t.Errorf("a mirror of %s: got left out=%t for %v, want %t", topic, got, acl, want)
+		}
+	}
+}
