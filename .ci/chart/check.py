@@ -133,6 +133,8 @@ def check_production():
         rules = by_kind(template(*flags, values=PRODUCTION).stdout)["NetworkPolicy"][0]["spec"]["ingress"]
         want(f"ports that are open to everyone with {flags}", [p["port"] for rule in rules if not rule.get("from") for p in rule["ports"]], wanted)
     want("a hook with waitSeconds=0", "lifecycle" in pod_template("--set=rollout.waitSeconds=0")["spec"]["containers"][0], False)
+    references = {"ssl.key.password": "${env:KEY}", "sasl.jaas.config": 'M required user_a="${env:A}";'}
+    want("errors for references to secrets", template(values={"config": references}).stderr, "")
     want("a spread without a key", "topologySpreadConstraints" in pod_template("--set=topologySpread.key=")["spec"], False)
     for setting, cause in (
         ("serviceAccount.create=false", "serviceAccount.name"), ("external.host=", "needs external.host"), ("external.host=k.example", "{id}"),
@@ -141,6 +143,9 @@ def check_production():
         ("security.certManager.peerIssuer.name=clients,security.certManager.peerIssuer.kind=Issuer", "different issuers"),
         (r"config.broker\.rack=a", "broker.rack"), ("config.listeners=a", "listeners"), (r"config.wal\.dir=a", "wal.dir"),
         (r"config.millrace\.sso\.client\.secret=a", "MILLRACE_MILLRACE_SSO_CLIENT_SECRET"),
+        (r"config.table\.catalog\.token=a", "MILLRACE_TABLE_CATALOG_TOKEN"), (r"config.delegation\.token\.secret\.key=1", "SECRET_KEY"),
+        (r"config.listener\.name\.a_b\.plain\.sasl\.jaas\.config=M required user_a=b;", "MILLRACE_LISTENER_NAME_A__B_PLAIN"),
+        (r"config.ssl\.key\.password=${env:A}b", "MILLRACE_SSL_KEY_PASSWORD"), (r"config.table\.catalog\.url=https://a:b@c", "CATALOG_URL"),
         ("metrics.serviceMonitor.enabled=false", "needs metrics.serviceMonitor"), ("image.tag=0.1.0", "image.tag"),
     ):
         result = template(f"--set={setting}", values=PRODUCTION)

@@ -67,7 +67,8 @@ http:
   # With security.enabled that port then has HTTPS, also for metrics. Without, every pod has full access.
   apis: false
 
-# Broker configs under Kafka's names, such as `log.retention.hours: 72`. They appear in the pod's arguments.
+# Broker configs under Kafka's names, such as `log.retention.hours: 72`. They appear in the pod's arguments, so the
+# chart refuses every config of the type password: set its MILLRACE_ variable from a Secret in extraEnv.
 config: {}
 
 logLevel: warn

@@ -55,9 +55,7 @@
 {{- fail "the annotation azure.workload.identity/client-id needs podLabels: {azure.workload.identity/use: \"true\"}" }}
 {{- end }}
 {{- range $name, $_ := $v.config }}
-{{- if and (eq $name "millrace.sso.client.secret") (not (hasPrefix "${" (toString (get $v.config $name)))) }}
-{{- fail "config would show millrace.sso.client.secret in the pod's arguments: set MILLRACE_MILLRACE_SSO_CLIENT_SECRET from a Secret in extraEnv" }}
-{{- end }}
+{{- include "millrace.checkSecret" (dict "name" $name "value" (get $v.config $name)) }}
 {{- if and $v.rack.nodeLabel (eq $name "broker.rack") }}
 {{- fail "config sets broker.rack, which rack.nodeLabel sets too" }}
 {{- end }}
@@ -86,5 +84,25 @@
 {{- end }}
 {{- if and $v.metrics.kafkaRules.enabled (not $v.metrics.serviceMonitor.enabled) }}
 {{- fail "metrics.kafkaRules needs metrics.serviceMonitor, whose labels the rules select" }}
+{{- end }}
+{{- end }}
+
+{{/* The names of all password-typed configs, with any prefix. A test of node/config compares it with their types. */}}
+{{- define "millrace.secretNames" -}}
+\.(password|passphrase|secret|secret\.key|token|jaas\.config|keystore\.key|certificate\.chain|truststore\.certificates)$
+{{- end }}
+
+{{/* Refuses a secret in config, which becomes the pod's arguments. A reference to a config provider is no secret. */}}
+{{- define "millrace.checkSecret" -}}
+{{- $name := .name | trim | lower }}
+{{- $value := kindIs "invalid" .value | ternary "" (toString .value) | trim }}
+{{- $literal := regexReplaceAll `^\$\{[^}]+:[^}]+\}$` $value "" }}
+{{- if hasSuffix ".jaas.config" $name }}
+{{- $literal = regexReplaceAll `=\s*"\$\{[^}"]+:[^}"]+\}"` $literal "" | regexFind "=" }}
+{{- end }}
+{{- $urlWithPassword := regexMatch `://[^/@\s]*:[^/@\s]+@` $value }}
+{{- if or $urlWithPassword (and $literal (regexMatch (include "millrace.secretNames" .) $name)) }}
+{{- $variable := $name | replace "_" "__" | replace "-" "___" | replace "." "_" | upper }}
+{{- fail (printf "config would show %s in the pod's arguments: set MILLRACE_%s from a Secret in extraEnv" .name $variable) }}
 {{- end }}
 {{- end }}
