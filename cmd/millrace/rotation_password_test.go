@@ -1,0 +1,50 @@
+//go:build unix
+
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+// rotatePassword follows the manual from the user shop to shop-2, while an instance of each produces to orders.
+func (p *procedure) rotatePassword(old *producer) {
+	p.t.Helper()
+	p.sh("millrace acl deny shop read orders; millrace quota set --user shop --produce 10MB")
+	steps := p.blocks(rotationPage, "Rotating a client's password", 2)
+	p.run(steps[0])
+	replacement := p.produce("orders", p.as("shop-2")...)
+	old.advance(10)
+	old.stop()
+	p.run(steps[1])
+	replacement.advance(10)
+	replacement.stop()
+	for _, instance := range []*producer{old, replacement} {
+		lost := instance.missing(p.as("admin")...)
+		if _, err := instance.acknowledged(); err != nil || len(lost) > 0 {
+			p.t.Errorf("an instance has lost %d records and failed with %v, want neither", len(lost), err)
+		}
+	}
+	if got := p.sh("millrace acl list shop-2 --json"); !strings.Contains(got, `"DENY"`) {
+		p.t.Errorf("got the ACLs %s for the new user, want the deny ACL among them", got)
+	}
+	if out, err := p.try("millrace topic list --client-config secure/clients/shop.java.properties"); err == nil {
+		p.t.Errorf("the old password got %q, want a refusal", out)
+	}
+}
+
+func TestProcedureClientPassword(t *testing.T) {
+	t.Parallel()
+	p := newProcedure(t)
+	p.sh(`millrace secure init --nodes 1@broker1:9093,2@broker2:9093,3@broker3:9093 --peers 1@broker1:9192,2@broker2:9192,3@broker3:9192
+		for id in 1 2 3; do
+			scp -r secure/node-$id broker$id:/etc/millrace/secure
+			ssh broker$id 'echo MILLRACE_SECURE=/etc/millrace/secure >>/etc/millrace/environment; systemctl start millrace'
+		done
+		export MILLRACE_CLIENT_CONFIG=secure/clients/admin.java.properties
+		millrace cluster health --wait --timeout 5m
+		millrace topic create orders --partitions 3
+		millrace secure client shop
+		millrace acl allow shop produce orders`)
+	p.rotatePassword(p.produce("orders", p.as("shop")...))
+}
