@@ -124,6 +124,7 @@ func TestAdminCalls(t *testing.T) {
 		"topic.recent-ends TOPIC:DESCRIBE",
 		"transaction.accept CLUSTER:ALTER",
 		"transaction.check CLUSTER:DESCRIBE",
+		"users.compare CLUSTER:ALTER",
 		"zones.report CLUSTER:DESCRIBE",
 	}
 	if !slices.Equal(got, want) {

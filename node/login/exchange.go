@@ -1,6 +1,7 @@
 package login
 
 import (
+	"slices"
 	"time"
 
 	"millrace/node/access"
@@ -60,6 +61,8 @@ type World struct {
 	Image *catalog.Image
 	// Static maps the users in sasl.jaas.config to their passwords.
 	Static map[string]string
+	// Excluded names the stored users that this listener does not accept.
+	Excluded []string
 	// Tokens configures the validation of bearer tokens; nil if OAUTHBEARER is not enabled.
 	Tokens *Tokens
 	// TokenKey is the secret key for delegation tokens. If it is empty, none is accepted.
@@ -70,6 +73,14 @@ type World struct {
 	Nonce func() string
 	// Verify does the work of Matches, and may cache successful results.
 	Verify func(user string, c *catalog.Credential, password string) bool
+}
+
+// stored finds a user of the catalog that the listener accepts.
+func (w *World) stored(name string) (*catalog.User, bool) {
+	if slices.Contains(w.Excluded, name) {
+		return nil, false
+	}
+	return w.Image.User(name)
 }
 
 // New starts an exchange, or returns nil if the mechanism is unknown.

@@ -41,7 +41,7 @@ func (w *World) CheckPassword(mechanisms []string, name, password string) (*Iden
 		return &Identity{User: strings.TrimPrefix(t.Owner, "User:"), Token: t.ID}, TokenAsLogin, nil
 	}
 	var credentials []catalog.Credential
-	if u, ok := w.Image.User(name); ok {
+	if u, ok := w.stored(name); ok {
 		credentials = latest(u)
 		if !plain && len(scram) == 1 {
 			credentials = nil
@@ -63,7 +63,7 @@ func (w *World) Stamp(who *Identity, source Source) string {
 		return w.Static[who.User]
 	case StoredUser:
 		var stamp []byte
-		if u, ok := w.Image.User(who.User); ok {
+		if u, ok := w.stored(who.User); ok {
 			for i := range u.Credentials {
 				stamp = append(stamp, u.Credentials[i].StoredKey...)
 			}

@@ -42,7 +42,7 @@ func (w *World) passes(user, password string) bool {
 		return true
 	}
 	var credentials []catalog.Credential
-	if u, ok := w.Image.User(user); ok {
+	if u, ok := w.stored(user); ok {
 		credentials = latest(u)
 	}
 	return w.matchesAll(user, credentials, password)

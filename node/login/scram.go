@@ -91,7 +91,7 @@ func (s *scram) first(w *World, message string) ([]byte, *Refusal) {
 	s.credential = w.madeUp(name, s.mechanism)
 	if slices.ContainsFunc(fields[2:], func(a attribute) bool { return a.name == "tokenauth" && strings.EqualFold(a.value, "true") }) {
 		s.byToken(w, name)
-	} else if u, ok := w.Image.User(name); ok {
+	} else if u, ok := w.stored(name); ok {
 		if c, ok := u.Credential(s.mechanism); ok {
 			s.credential, s.who = *c, &Identity{User: u.Name}
 		}

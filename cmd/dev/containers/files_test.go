@@ -88,7 +88,8 @@ func TestBitnamiWithSASL(t *testing.T) {
 	p.Services["kafka"].Environment["KAFKA_CLIENT_PASSWORDS"] = "changed-secret,billing-secret"
 	p.up()
 	connect(t, "localhost:9094", byPlain("shop", "changed-secret")).wantBrokers("0@localhost:9094")
-	wantText(t, p.running["kafka"].log(), "differs from its variable, and remains valid")
+	connect(t, "localhost:9094", byPlain("shop", "shop-secret")).wantRefused()
+	connect(t, "localhost:9094", byScram("shop", "shop-secret")).wantRefused()
 }
 
 func TestTLS(t *testing.T) {

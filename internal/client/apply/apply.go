@@ -190,6 +190,11 @@ func (c *Cluster) Apply(ctx context.Context, p *Plan) error {
 			return err
 		}
 	}
+	if !p.options.DeferSecrets {
+		if err := c.recordSets(ctx, p); err != nil {
+			return err
+		}
+	}
 	return c.recordRevisions(ctx, p, p.spec.files)
 }
 

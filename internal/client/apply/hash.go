@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"runtime"
 	"slices"
 	"strings"
@@ -80,7 +81,36 @@ func (c *Cluster) unchangedSecrets(ctx context.Context, p *Plan, items []*item) 
 		i := hashed[n]
 		unchanged[i] = items[i].matches(p.ledger.secret(items[i].ID).Hash)
 	})
+	for _, i := range hashed {
+		it := items[i]
+		former := p.ledger.secret(it.ID).Hash
+		if !unchanged[i] && former != "" && p.ledger.predatesSets(it.file.owner) {
+			p.replaced = append(p.replaced, entry{recordKey{Type: recordReplaced, ID: it.ID}, &record{Hash: former}})
+		}
+	}
 	return unchanged, err
+}
+
+// comparePasswords asks the cluster about the passwords that the ledger has as unchanged, since another client may have
+// set them. If it cannot tell, they stay uncompared, and the plan says so.
+func (c *Cluster) comparePasswords(ctx context.Context, p *Plan, items []*item, unchanged []bool) {
+	var users []*item
+	for i, it := range items {
+		if it.Kind == kindUser && unchanged[i] && !it.missing && !p.options.DeferSecrets {
+			users = append(users, it)
+		}
+	}
+	p.havePassword = map[string]bool{}
+	for batch := range slices.Chunk(users, batchSize) {
+		passwords := map[string]string{}
+		for _, it := range batch {
+			passwords[it.Name] = it.value
+		}
+		limited, cancel := context.WithTimeout(ctx, c.Timeout)
+		have, _ := c.Admin.HavePasswords(limited, passwords) // Kafka cannot, and a dry run may lack the permission
+		cancel()
+		maps.Copy(p.havePassword, have)
+	}
 }
 
 // hashes reports whether the ledger gets a secret record for one of a change's items.

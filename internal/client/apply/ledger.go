@@ -29,6 +29,8 @@ const (
 	recordSecret   = "secret"
 	recordLocation = "location"
 	recordRevision = "revision"
+	recordSet      = "secrets"
+	recordReplaced = "replaced"
 )
 
 // claimTypes are the types of the records that relate an owner to an item.
@@ -53,8 +55,10 @@ type record struct {
 	Hash    string `json:"hash,omitempty"`
 	// Secret means that the hashed value was given by reference.
 	Secret bool `json:"secret,omitempty"`
-	// Pending means that a revision was applied with Options.DeferSecrets, and that Cluster.ApplySecrets has not finished.
+	// Pending means that a start has recorded a revision or a set of secrets, and that Cluster.ApplySecrets has not finished.
 	Pending bool `json:"pending,omitempty"`
+	// HasSet means that a revision's set of secrets has a record. Release 0.7.0 wrote none.
+	HasSet bool `json:"hasSet,omitempty"`
 	// Directories has the digests of the directories above a location.
 	Directories []string `json:"directories,omitempty"`
 	// Since is the first offset of a named record that was rewritten, so that it keeps its rank among rivals.
@@ -75,6 +79,8 @@ type ledger struct {
 	records map[recordKey]*record
 	// claims has the keys of the named, own and dropped records of each item.
 	claims map[ID][]recordKey
+	// sets has the keys of the records of each owner's sets of secrets.
+	sets map[string][]recordKey
 	// respelled has the entries that store what respell has changed.
 	respelled []entry
 }
@@ -88,7 +94,7 @@ func revisionKey(f *file) recordKey {
 // readLedger reads the ledger up to its present end.
 func (c *Cluster) readLedger(ctx context.Context) (l *ledger, err error) {
 	err = c.retry(ctx, func(ctx context.Context) error {
-		l = &ledger{records: map[recordKey]*record{}, claims: map[ID][]recordKey{}}
+		l = &ledger{records: map[recordKey]*record{}, claims: map[ID][]recordKey{}, sets: map[string][]recordKey{}}
 		return c.fetchLedger(ctx, l)
 	})
 	if err != nil {
@@ -98,6 +104,8 @@ func (c *Cluster) readLedger(ctx context.Context) (l *ledger, err error) {
 	for key := range l.records {
 		if slices.Contains(claimTypes, key.Type) {
 			l.claims[key.ID] = append(l.claims[key.ID], key)
+		} else if key.Type == recordSet {
+			l.sets[key.Owner] = append(l.sets[key.Owner], key)
 		}
 	}
 	return l, nil

@@ -117,7 +117,7 @@ func (p *Plan) entriesAfter(changes []*Change) (entries []entry) {
 
 // entriesBefore returns the records to write before the first change. They include the removal of hashes that will be outdated.
 func (p *Plan) entriesBefore() []entry {
-	entries := slices.Concat(p.ledger.respelled, p.entries)
+	entries := slices.Concat(p.ledger.respelled, p.entries, p.replaced)
 	for _, ch := range p.Changes {
 		for _, it := range ch.items() {
 			if r := p.ledger.secret(it.ID); r != nil {

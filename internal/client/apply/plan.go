@@ -87,7 +87,7 @@ type Plan struct {
 	// Options.Adopt takes over.
 	Unowned int `json:"unowned"`
 	Adopted int `json:"adopted"`
-	// Unverified lists the values that cannot be read back, and that equal those which were last applied.
+	// Unverified lists the secrets that equal those which were last applied, but could not be compared with the cluster's.
 	Unverified []ID `json:"unverified"`
 	// MissingSecrets lists the values that a dry run could neither compare nor validate.
 	MissingSecrets []ID `json:"missingSecrets,omitempty"`
@@ -105,8 +105,12 @@ type Plan struct {
 	// origins has the origin of each file; see identifyFiles.
 	origins map[*file]string
 	// entries are written to the ledger before the first change.
-	entries  []entry
-	problems []string
+	entries []entry
+	// replaced has the records of type recordReplaced that the changes need.
+	replaced []entry
+	// havePassword has the result for each user whose password the cluster has compared.
+	havePassword map[string]bool
+	problems     []string
 }
 
 // Size counts the changes and the records that the plan keeps in memory.
@@ -167,6 +171,7 @@ func (c *Cluster) compare(ctx context.Context, spec *Spec, o Options) (_ *Plan, 
 	if err != nil {
 		return nil, err
 	}
+	c.comparePasswords(ctx, p, items, unchanged)
 	planned := map[ID]string{}
 	for i, it := range items {
 		if err := p.state.whyUnknown(it.ID); err != nil {
@@ -236,7 +241,13 @@ func (p *Plan) compareItem(it *item, secretUnchanged bool) {
 	case it.Kind == kindACL:
 		return
 	case f.hidden && secretUnchanged && containsAll(f.mechanisms, it.mechanisms):
-		if !it.missing {
+		same, compared := p.havePassword[it.Name]
+		compared = compared && it.Kind == kindUser
+		if compared && !same {
+			ch.From, ch.Note = hiddenValue, "the password was changed by other means"
+			break
+		}
+		if !compared && !it.missing && !p.options.DeferSecrets {
 			p.Unverified = append(p.Unverified, it.ID)
 		}
 		return

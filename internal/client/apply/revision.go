@@ -30,7 +30,7 @@ func (c *Cluster) AppliedCompletely(ctx context.Context, spec *Spec) (bool, erro
 	}
 	return !slices.ContainsFunc(spec.files, func(f *file) bool {
 		r := l.records[revisionKey(f)]
-		return r == nil || r.Pending
+		return r == nil || r.Pending || l.hasPendingSet(f.owner)
 	}), nil
 }
 
@@ -49,34 +49,44 @@ func (c *Cluster) recordRevisions(ctx context.Context, p *Plan, files []*file) e
 		key := revisionKey(f)
 		current[f.owner] = key
 		pending := p.options.DeferSecrets && len(f.secretsOnly(p.ledger).items) > 0
-		if r := p.ledger.records[key]; r == nil || (r.Pending && !pending) {
-			revisions = append(revisions, entry{key, &record{Pending: pending}})
+		if r := p.ledger.records[key]; r == nil || !r.HasSet || (r.Pending && !pending) {
+			revisions = append(revisions, entry{key, &record{Pending: pending, HasSet: true}})
 		}
 	}
 	for key, r := range p.ledger.records { // a start with an earlier file must not bring back its passwords
-		if now, applied := current[key.Owner]; applied && r.Pending && key != now {
-			revisions = append(revisions, entry{key, &record{}})
+		if now, applied := current[key.Owner]; applied && key.Type == recordRevision && r.Pending && key != now {
+			revisions = append(revisions, entry{key, &record{HasSet: r.HasSet, Since: &r.offset}})
 		}
 	}
 	return c.writeLedger(ctx, p.Cluster, revisions)
 }
 
-// ApplySecrets completes the files that were applied with Options.DeferSecrets, in this process or an earlier one. It only updates
-// secrets, so it brings back no user or ACL that was deleted in the meantime.
+// ApplySecrets sets the secrets of the sets that Cluster.AdmitSecrets has admitted, and completes the files that were
+// applied with Options.DeferSecrets, in this process or an earlier one. It only updates secrets, so it brings back no
+// user or ACL that was deleted in the meantime.
 func (c *Cluster) ApplySecrets(ctx context.Context, spec *Spec) error {
 	l, err := c.readLedger(ctx)
 	if err != nil {
 		return err
 	}
 	var pending []*file
+	var admitted []recordKey
 	secrets := &Spec{}
 	for _, f := range spec.files {
-		if r := l.records[revisionKey(f)]; r != nil && r.Pending {
-			pending = append(pending, f)
-			secrets.files = append(secrets.files, f.secretsOnly(l))
+		part, due := f.secretsOnly(l), false
+		if f.setHash != "" && l.records[f.setKey()].isPending() {
+			admitted, due = append(admitted, f.setKey()), true
+		} else {
+			part.items = slices.DeleteFunc(part.items, (*item).inSet)
+		}
+		if l.records[revisionKey(f)].isPending() {
+			pending, due = append(pending, f), true
+		}
+		if due {
+			secrets.files = append(secrets.files, part)
 		}
 	}
-	if len(pending) == 0 {
+	if len(secrets.files) == 0 {
 		return nil
 	}
 	p, err := c.Plan(ctx, secrets, Options{})
@@ -86,6 +96,13 @@ func (c *Cluster) ApplySecrets(ctx context.Context, spec *Spec) error {
 	p.entries = nil // they would record the files' other items as dropped
 	p.Changes = slices.DeleteFunc(p.Changes, func(ch *Change) bool { return ch.found == nil || !ch.found.hidden })
 	if err := c.sendChanges(ctx, p); err != nil {
+		return err
+	}
+	var completed []entry
+	for _, key := range admitted {
+		completed = append(completed, entry{key, &record{Since: &l.records[key].offset}})
+	}
+	if err := c.writeLedger(ctx, p.Cluster, completed); err != nil {
 		return err
 	}
 	return c.recordRevisions(ctx, p, pending)

@@ -129,6 +129,8 @@ type file struct {
 	// name and location are the results of locate.
 	name, location string
 	items          []*item
+	// setHash caches the hash of the file's set of secrets.
+	setHash string
 }
 
 // revision is a digest of what the file declares, apart from its secrets.

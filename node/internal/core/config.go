@@ -7,6 +7,7 @@ import (
 	"millrace/internal/base/level"
 	"millrace/net/server"
 	"millrace/node/catalog"
+	"millrace/node/config"
 	"millrace/node/host"
 )
 
@@ -30,6 +31,8 @@ type Config struct {
 	Pinned bool
 	// Users are the initial users of a new cluster. An existing cluster ignores them.
 	Users []catalog.User
+	// DeclaredUsers are stored in the cluster before the broker accepts clients, unless it has seen them before.
+	DeclaredUsers []config.DeclaredUsers
 	// Rack is advertised to clients, and the replicas of a partition are spread over racks. Empty means none.
 	Rack string
 	// Machine is a failure domain within a rack. Brokers on one machine share a partition only if there is no alternative.

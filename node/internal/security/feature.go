@@ -42,7 +42,10 @@ func New(b *core.Broker, hasSubject SubjectLookup) *Service {
 			core.NewRoute(describe, s.describeUserScramCredentials, 0, 0).Since(level.Three),
 			core.NewRoute(alter, s.alterUserScramCredentials, 0, 0).Since(level.Three),
 		},
-		AdminCalls: []core.AdminCall{core.AdminPerResource(adminapi.CallAccessInfo, describe, s.accessInfo)},
+		AdminCalls: []core.AdminCall{
+			core.AdminPerResource(adminapi.CallAccessInfo, describe, s.accessInfo), comparePasswordsCall(),
+		},
+		Start: s.applyDeclaredUsers,
 		Init: func() (err error) {
 			if err = s.initHTTPLogins(&b.Config); err != nil {
 				return err

@@ -16,6 +16,8 @@ import (
 type httpLogins struct {
 	sasl   config.SASL
 	tokens *login.Tokens
+	// excluded is login.World.Excluded.
+	excluded []string
 	// signOn is nil without single sign-on.
 	signOn *signOn
 }
@@ -37,7 +39,7 @@ func (s *Service) initHTTPLogins(c *core.Config) (err error) {
 	if s.http.signOn, err = newSignOn(c, l); err != nil {
 		return fmt.Errorf("%w: %w", core.ErrConfig, err)
 	}
-	s.http.sasl, s.http.tokens = l.SASL, s.bearerTokens(l)
+	s.http.sasl, s.http.tokens, s.http.excluded = l.SASL, s.bearerTokens(l), s.excludedUsers(l)
 	return nil
 }
 
@@ -72,7 +74,7 @@ var ErrAuthentication = errors.New("authentication failed: invalid user name, pa
 
 func (s *Service) httpWorld() login.World {
 	return login.World{Image: s.broker.Store.Catalog(), Static: s.http.sasl.Users, Tokens: s.http.tokens, TokenKey: s.tokenSetting("secret.key"),
-		Now: s.broker.Host.Clock.Wall()}
+		Excluded: s.http.excluded, Now: s.broker.Host.Clock.Wall()}
 }
 
 // Authenticate verifies a password, or a bearer token if name is empty. A failure is counted, audited and delayed as over SASL.

@@ -18,6 +18,8 @@ type saslSession struct {
 	service *Service
 	sasl    *config.SASL
 	tokens  *login.Tokens
+	// excluded is login.World.Excluded.
+	excluded []string
 	// exchange is the authentication in progress, or nil. mechanism is that of the last one.
 	exchange  login.Exchange
 	mechanism string
@@ -30,7 +32,7 @@ type saslSession struct {
 }
 
 func (s *Service) newSession(l *core.Listener) core.SASLSession {
-	return &saslSession{service: s, sasl: &l.SASL, tokens: s.bearerTokens(l)}
+	return &saslSession{service: s, sasl: &l.SASL, tokens: s.bearerTokens(l), excluded: s.excludedUsers(l)}
 }
 
 // sessionOf returns the client's session, or nil on a listener without SASL.
@@ -77,7 +79,7 @@ func (s *Service) saslStep(c *server.Connection, k *core.Client, token []byte) s
 	b := s.broker
 	a := sessionOf(k)
 	world := &login.World{Image: b.Store.Catalog(), Static: a.sasl.Users, Tokens: a.tokens, TokenKey: s.tokenSetting("secret.key"),
-		Now: b.Host.Clock.Wall(), Nonce: s.passwords.nonce, Verify: s.passwords.verify}
+		Excluded: a.excluded, Now: b.Host.Clock.Wall(), Nonce: s.passwords.nonce, Verify: s.passwords.verify}
 	answer, who, refusal := a.exchange.Step(world, token)
 	if refusal == nil && who != nil && a.authenticated && k.Principal.User() != userPrincipal(who.User) {
 		told := fmt.Sprintf("Cannot change principals during re-authentication from User.%s: User.%s", k.Principal.User()[len("User:"):], who.User)

@@ -68,7 +68,8 @@ func printResult(s *cli.Session, plan *apply.Plan, dry bool, failure error) erro
 		return nil
 	}
 	if len(plan.Unverified) > 0 {
-		s.Note("cannot be read back, and compared with what was last applied: %s", human.Count(len(plan.Unverified), "secret"))
+		s.Note("cannot be read back, and compared only with what was last applied: %s; --reset-secrets sets all again",
+			human.Count(len(plan.Unverified), "secret"))
 	}
 	done := "no changes"
 	if len(plan.Changes) > 0 {
@@ -91,7 +92,7 @@ func reservations(plan *apply.Plan) (limits []string) {
 	if n := len(plan.Superseded); n > 0 {
 		limits = append(limits, "the latest version differs in "+human.Count(n, "subject"))
 	}
-	if n := len(plan.MissingSecrets); n > 0 {
+	if n := len(plan.MissingSecrets) + len(plan.Unverified); n > 0 {
 		limits = append(limits, human.Count(n, "secret")+" could not be compared")
 	}
 	for _, skipped := range plan.Skipped {

@@ -3,12 +3,16 @@ package applycmd
 import (
 	"bytes"
 	"context"
+	"errors"
 	"log/slog"
 	"strings"
 	"sync"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"millrace"
+	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/startapply"
 	"millrace/internal/client/apply"
 	"millrace/net/ports"
@@ -97,6 +101,9 @@ func TestSecretsFollowTheStart(t *testing.T) {
 	start := func(password, text string) *apply.Spec {
 		c.write("password", password)
 		spec := must(apply.Load([]string{c.write("a.yaml", "owner: a\n"+user+text)}, nil))
+		if err := startapply.AdmitSecrets(t.Context(), slog.New(slog.DiscardHandler), cluster, spec); err != nil {
+			t.Fatal(err)
+		}
 		if err := startapply.ApplyFresh(t.Context(), slog.New(slog.DiscardHandler), cluster, spec); err != nil {
 			t.Fatal(err)
 		}
@@ -116,4 +123,49 @@ func TestSecretsFollowTheStart(t *testing.T) {
 	finish(second, "two")
 	finish(first, "two")
 	c.apply("a", user, "--dry-run").want(ok, same, matches)
+}
+
+func TestStartAppliesEachSetOfSecretsOnce(t *testing.T) {
+	t.Parallel()
+	c, sasl := guarded(t)
+	cluster := c.direct()
+	const user = "users: {bob: {password: {file: password}}}\n"
+	start := func(password, text, wantPassword string) {
+		t.Helper()
+		c.write("password", password)
+		spec := must(apply.Load([]string{c.write("a.yaml", "owner: a\n"+user+text)}, nil))
+		var log bytes.Buffer
+		logger := slog.New(slog.NewTextHandler(&log, nil))
+		admitted := startapply.AdmitSecrets(t.Context(), logger, cluster, spec)
+		fresh, _, err := cluster.SplitApplied(t.Context(), spec)
+		if err = errors.Join(admitted, err); err == nil {
+			err = errors.Join(startapply.ApplyFresh(t.Context(), logger, cluster, fresh), cluster.ApplySecrets(t.Context(), spec))
+		}
+		warned := strings.Contains(log.String(), "were applied before")
+		if err != nil || warned != (password != wantPassword) {
+			t.Fatalf("%s: got %v and the log %q, want a warning only for an old password", password, err, log.String())
+		}
+		c.as(sasl, "bob", wantPassword).run("topic list").want(ok)
+	}
+	start("one", "", "one")
+	start("two", "", "two")
+	start("one", "", "two")
+	start("one", readers("new"), "two")
+	c.run("acl list").want(ok, "new")
+	start("three", readers("newer"), "three")
+}
+
+func TestPasswordChangedByOtherMeans(t *testing.T) {
+	t.Parallel()
+	c, sasl := guarded(t)
+	const user = "users: {bob: {password: {file: password}}}\n"
+	c.write("password", "declared")
+	c.apply("a", user).want(ok, matches)
+	byHand := kadm.UpsertSCRAM{User: "bob", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: "by hand"}
+	if err := must(c.direct().Admin.Admin.AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{byHand})).Error(); err != nil {
+		t.Fatal(err)
+	}
+	c.apply("a", user, "--dry-run").want(cli.ExitDrift, "changed by other means")
+	c.apply("a", user).want(ok, matches)
+	c.as(sasl, "bob", "declared").run("topic list").want(ok)
 }

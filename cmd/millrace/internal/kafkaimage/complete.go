@@ -5,6 +5,7 @@ import (
 
 	"millrace/cmd/millrace/internal/settings"
 	"millrace/node/catalog"
+	"millrace/node/config"
 )
 
 // Given is what the command line and the MILLRACE_ variables have decided.
@@ -23,10 +24,9 @@ type Derived struct {
 	ClusterID settings.Setting
 	// Secret authenticates the brokers to each other. Its value is "" if it is not needed.
 	Secret settings.Setting
-	// Users need SCRAM credentials.
-	Users []User
-	// Listed are the users of the variables under any mechanism. ListsUsers means that the operator may take them for all users.
-	Listed     []User
+	// Users has a set for each pair of variables that lists users.
+	Users []config.DeclaredUsers
+	// ListsUsers means that the operator may take those for all users.
 	ListsUsers bool
 }
 

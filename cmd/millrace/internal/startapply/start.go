@@ -21,8 +21,8 @@ import (
 const (
 	// startLimit is the longest time for which files delay a broker's readiness.
 	startLimit = time.Minute
-	// secretsWait is how long readiness waits for the secrets of a changed file, which is enough for a few.
-	secretsWait         = 2 * time.Second
+	// secretsWait is how long readiness waits for changed secrets, which is enough for those of a few users.
+	secretsWait         = 10 * time.Second
 	startRequestTimeout = 20 * time.Second
 	// startAttempts covers a refusal that is due to another broker, which is starting or is applying the same files.
 	startAttempts = 4
@@ -79,8 +79,8 @@ func (b *Background) Stop() {
 // Wait returns when the files have been applied and compared, or that has failed.
 func (b *Background) Wait() { b.done.Wait() }
 
-// Run applies each file unless the same content was applied before: a broker that restarts with an old file must not bring back
-// a revoked ACL or password. A failure is logged and shown in the cluster's health, because a file must not keep a
+// Run applies each file, and each file's set of secrets, unless it was applied before: a broker that restarts with an old file
+// must not bring back a revoked ACL or password. A failure is logged and shown in the cluster's health, because a file must not keep a
 // cluster from serving its clients.
 // Hashing secrets and comparing the other files continue after it returns.
 func (st *Startup) Run(ctx context.Context, b *node.Broker, log *slog.Logger) *Background {
@@ -96,13 +96,16 @@ func (st *Startup) Run(ctx context.Context, b *node.Broker, log *slog.Logger) *B
 	}
 	limited, cancel := context.WithTimeout(ctx, startLimit)
 	defer cancel()
-	fresh, applied := &apply.Spec{}, &apply.Spec{}
+	applied := &apply.Spec{}
 	failed := st.reportFailure(ctx, b, log, retryAtStart(limited, func() error {
-		f, a, err := cluster.SplitApplied(limited, st.spec)
+		if err := AdmitSecrets(limited, log, cluster, st.spec); err != nil {
+			return err
+		}
+		fresh, others, err := cluster.SplitApplied(limited, st.spec)
 		if err != nil {
 			return err
 		}
-		fresh, applied = f, a
+		applied = others
 		return ApplyFresh(limited, log, cluster, fresh)
 	}))
 
@@ -122,9 +125,7 @@ func (st *Startup) Run(ctx context.Context, b *node.Broker, log *slog.Logger) *B
 			}
 		})
 	})
-	if len(fresh.Files()) > 0 {
-		<-waiting.Done()
-	}
+	<-waiting.Done()
 	return background
 }
 
@@ -138,8 +139,10 @@ func (st *Startup) connect(b *node.Broker, pool *bridge.Pool) (*apply.Cluster, e
 	audit := func(to access.Operation, on access.Resource, name, change string) {
 		b.Gateway().AuditChange(who, startClientID, to, on, name, change)
 	}
+	// The caller uses no password, so a new one for the super user cannot lock it out.
+	caller := apply.Caller{Principal: st.principal, SuperUser: true, HasPassword: func(string) bool { return true }}
 	return &apply.Cluster{
-		Admin: admin.NewClient(client, startRequestTimeout), Caller: apply.Caller{Principal: st.principal, SuperUser: true}, Timeout: startRequestTimeout,
+		Admin: admin.NewClient(client, startRequestTimeout), Caller: caller, Timeout: startRequestTimeout,
 		Registry:    localRegistry{bridge.NewRegistry(func() *node.Broker { return b }, false), audit},
 		HashWorkers: 1, // the other processors serve clients
 	}, nil
@@ -181,6 +184,16 @@ func retryAtStart(ctx context.Context, do func() error) error {
 			return err
 		}
 	}
+}
+
+// AdmitSecrets lets Cluster.ApplySecrets set the secrets that were not applied before, and warns of outdated ones.
+func AdmitSecrets(ctx context.Context, log *slog.Logger, cluster *apply.Cluster, spec *apply.Spec) error {
+	outdated, err := cluster.AdmitSecrets(ctx, spec)
+	if len(outdated) > 0 {
+		log.Warn("these credentials were applied before, and are not applied again; the cluster's stay in force",
+			"files", outdated, "hint", "update the secrets, or go back with `millrace user password` or `millrace apply`")
+	}
+	return err
 }
 
 // ApplyFresh applies files that were not applied before, without their secrets.

@@ -1,12 +1,8 @@
 package startcmd
 
 import (
-	"cmp"
-	"crypto/rand"
 	"errors"
-	"fmt"
 	"log/slog"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -14,7 +10,6 @@ import (
 	"millrace/cmd/millrace/internal/settings"
 	"millrace/node/catalog"
 	"millrace/node/config"
-	"millrace/node/login"
 )
 
 // The defaults of --container. They were the command line of the image of 0.2.0.
@@ -100,39 +95,18 @@ func (o options) chooseSecret(fromFile []byte, derived settings.Setting) (secret
 	return fromFile, "", nil
 }
 
-// initialUsers returns SCRAM credentials for the users of a new cluster.
-func initialUsers(list []kafkaimage.User) ([]catalog.User, error) {
-	var users []catalog.User
-	for _, u := range list {
-		user := catalog.User{Name: u.Name}
-		for _, m := range []catalog.Mechanism{catalog.SCRAMSHA256, catalog.SCRAMSHA512} {
-			c, err := login.NewCredential(m, u.Password, []byte(rand.Text()), login.LeastIterations)
-			if err != nil {
-				return nil, fmt.Errorf("user %s: %w", u.Name, err)
-			}
-			user.Credentials = append(user.Credentials, c)
-		}
-		users = append(users, user)
-	}
-	slices.SortFunc(users, func(a, b catalog.User) int { return cmp.Compare(a.Name, b.Name) })
-	return users, nil
-}
-
-// warnStaleUsers reports the users of variables that were added, changed or removed after the cluster was created. It deletes
-// none, because a stored user may have been added by other means.
-func warnStaleUsers(image *catalog.Image, d kafkaimage.Derived, log *slog.Logger) {
-	for _, u := range d.Listed {
-		stored, exists := image.User(u.Name)
-		switch {
-		case !exists && slices.Contains(d.Users, u):
-			log.Warn("SCRAM users of variables are created in a new cluster only: run `millrace user add`", "user", u.Name)
-		case exists && !slices.ContainsFunc(stored.Credentials, func(c catalog.Credential) bool { return login.Matches(&c, u.Password) }):
-			log.Warn("the stored password of a user differs from its variable, and remains valid, also with PLAIN: run `millrace user password`", "user", u.Name)
+// warnUnlistedUsers reports the stored users that the variables lack. The variables have not made them, as far as the
+// cluster knows, so they are not deleted.
+func warnUnlistedUsers(image *catalog.Image, d kafkaimage.Derived, log *slog.Logger) {
+	listed := map[string]bool{}
+	for _, set := range d.Users {
+		for _, u := range set.Users {
+			listed[u.Name] = true
 		}
 	}
 	var unlisted []string
 	for _, stored := range image.Users.All {
-		if !slices.ContainsFunc(d.Listed, func(u kafkaimage.User) bool { return u.Name == stored.Name }) {
+		if !listed[stored.Name] {
 			unlisted = append(unlisted, stored.Name)
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"syscall"
 	"testing"
 
-	"millrace/cmd/millrace/internal/kafkaimage"
 	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/node/datadir"
@@ -95,22 +94,17 @@ func TestCleanupPolicyWithComma(t *testing.T) {
 	}
 }
 
-func TestStaleUsersAreNamed(t *testing.T) {
-	stored, err := initialUsers([]kafkaimage.User{{Name: "app", Password: "hush1"}, {Name: "leaver", Password: "hush2"}})
-	if err != nil {
-		t.Fatal(err)
-	}
+func TestUnlistedUsersAreNamed(t *testing.T) {
 	image := &catalog.Image{}
-	image.Users = image.Users.Set("app", &stored[0]).Set("leaver", &stored[1])
+	image.Users = image.Users.Set("app", &catalog.User{Name: "app"}).Set("leaver", &catalog.User{Name: "leaver"})
 	const sasl = "KAFKA_CFG_LISTENERS=SASL_PLAINTEXT://:1 "
 	for variables, want := range map[string]string{
 		"KAFKA_CLIENT_USERS=app KAFKA_CLIENT_PASSWORDS=hush1": "users=leaver",
 		"": `users="app, leaver"`,
-		"KAFKA_CLIENT_USERS=app KAFKA_CLIENT_PASSWORDS=hush3 KAFKA_CFG_SASL_ENABLED_MECHANISMS=PLAIN": "remains valid, also with PLAIN",
 	} {
 		_, one := invocation{args: "--container", variables: sasl + variables}.outcome(t)
 		var got strings.Builder
-		warnStaleUsers(image, one.derived, slog.New(slog.NewTextHandler(&got, nil)))
+		warnUnlistedUsers(image, one.derived, slog.New(slog.NewTextHandler(&got, nil)))
 		if !strings.Contains(got.String(), want) || strings.Contains(got.String(), "hush") {
 			t.Errorf("%s: got %q, want %q and no password", variables, got.String(), want)
 		}

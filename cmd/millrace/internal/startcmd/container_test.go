@@ -2,6 +2,7 @@ package startcmd
 
 import (
 	"maps"
+	"slices"
 	"testing"
 
 	"millrace/node/config"
@@ -111,9 +112,13 @@ func TestUsersOfEachListener(t *testing.T) {
 			}},
 			map[string]string{"b": "y"}, map[string]string{"a": `x"}//`},
 		},
+		"one name with two passwords": {
+			invocation{variables: listeners + "KAFKA_CLIENT_PASSWORDS=x KAFKA_INTER_BROKER_PASSWORD=y"},
+			map[string]string{"user": "y"}, map[string]string{"user": "x"},
+		},
 		"variables": {
 			invocation{
-				variables: listeners + "KAFKA_CLIENT_USERS=a;b KAFKA_CLIENT_PASSWORDS_FILE=/passwords KAFKA_INTER_BROKER_USER=admin KAFKA_INTER_BROKER_PASSWORD=z,z",
+				variables: listeners + "KAFKA_CFG_SASL_ENABLED_MECHANISMS=PLAIN KAFKA_CLIENT_USERS=a;b KAFKA_CLIENT_PASSWORDS_FILE=/passwords KAFKA_INTER_BROKER_USER=admin KAFKA_INTER_BROKER_PASSWORD=z,z",
 				files:     map[string]string{"passwords": "x\" y\n"},
 			},
 			map[string]string{"a": `x"`, "b": "y", "admin": "z,z"}, map[string]string{"a": `x"`, "b": "y"},
@@ -123,8 +128,17 @@ func TestUsersOfEachListener(t *testing.T) {
 		report, one := c.outcome(t)
 		for listener, want := range map[string]map[string]string{"IN": c.in, "OUT": c.out} {
 			got, err := config.Listener{Name: listener}.SASL(one.config.Properties)
-			if err != nil || !maps.Equal(got.Users, want) {
-				t.Errorf("%s, %s: got the users %q and error %v, want %q\n%s", name, listener, got.Users, err, want, report)
+			users := map[string]string{}
+			for _, set := range one.derived.Users {
+				for _, u := range set.Users {
+					if len(u.Listeners) == 0 || slices.Contains(u.Listeners, listener) {
+						users[u.Name] = u.Password
+					}
+				}
+			}
+			maps.Copy(users, got.Users)
+			if err != nil || !maps.Equal(users, want) {
+				t.Errorf("%s, %s: got the users %q and error %v, want %q\n%s", name, listener, users, err, want, report)
 			}
 		}
 	}

@@ -101,6 +101,7 @@ func startNode(ctx context.Context, p setup, log *slog.Logger) (*startedNode, er
 	p.config.Log, p.config.Files = log, machine.FileLimit()/max(p.nodes, 1)
 	p.config.Tune = func(c *node.Config, h *host.Host) {
 		n.buffers, c.Users, c.Audit, c.Joinable, c.PastDamage = h.Buffers, p.users, p.audit, p.joinable, p.skipCorrupt
+		c.DeclaredUsers = p.derived.Users
 		c.MachineMemory = machine.TotalMemory() / int64(max(p.nodes, 1))
 		c.ClusterID = cmp.Or(c.ClusterID, p.derived.ClusterID.Value)
 		if p.diskDelay != "" {

@@ -165,12 +165,7 @@ func (o *options) configure() (c configured, err error) {
 	if err := refuseFaultData(o.data); err != nil || cli.HoldsData(o.data) {
 		return c, err
 	}
-	if r.Unused != nil {
-		return c, r.Unused
-	}
-	users, err := initialUsers(c.derived.Users)
-	c.users = append(c.users, users...)
-	return c, err
+	return c, r.Unused
 }
 
 // nameVariable adds to the error of an invalid value which variable has it.

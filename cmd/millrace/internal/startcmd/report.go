@@ -117,8 +117,10 @@ func (p setup) report(flags *pflag.FlagSet) configReport {
 	if p.secretSource != "" {
 		add("secret of the brokers", hidden, p.secretSource)
 	}
-	for _, u := range p.derived.Users {
-		add("SCRAM user of a new cluster", u.Name, "variables")
+	for _, set := range p.derived.Users {
+		for _, u := range set.Users {
+			add("user", u.Name, set.Source)
+		}
 	}
 	_, unknown, _ := config.CheckProperties(set.Values)
 	idle, overridden := config.Unheard(set.Values, unknown), o.overriddenByFlags(set)

@@ -203,7 +203,7 @@ func start(ctx context.Context, s *cli.Session, o options) error {
 	watching, stop := context.WithCancel(ctx)
 	defer stop()
 	for _, n := range started {
-		warnStaleUsers(node.Newest(n.broker.Node()), n.derived, log)
+		warnUnlistedUsers(node.Newest(n.broker.Node()), n.derived, log)
 		recordPin(n, log)
 		announce(s, n)
 		go watchIdentity(watching, n, log)

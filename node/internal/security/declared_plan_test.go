@@ -1,0 +1,102 @@
+package security
+
+import (
+	"crypto/rand"
+	"slices"
+	"strings"
+	"testing"
+
+	"millrace/internal/base/level"
+	"millrace/net/wire"
+	"millrace/node/catalog"
+	"millrace/node/config"
+	"millrace/node/login"
+)
+
+// declaredCluster is the metadata of a cluster at feature level 12. Users are written as NAME=PASSWORD.
+type declaredCluster struct {
+	t     *testing.T
+	image *catalog.Image
+}
+
+func newDeclaredCluster(t *testing.T) *declaredCluster {
+	c := &declaredCluster{t, &catalog.Image{}}
+	c.apply(catalog.Format{ClusterID: "cluster", Level: level.Twelve, LoginSecret: [32]byte{1}})
+	return c
+}
+
+func (c *declaredCluster) apply(command catalog.Command) {
+	c.t.Helper()
+	next, result := catalog.Apply(c.image, c.image.Index+1, command)
+	if result.Error != wire.ErrNone {
+		c.t.Fatalf("%T: got %+v, want no error", command, result)
+	}
+	c.image = next
+}
+
+func (c *declaredCluster) store(user, salt string) {
+	name, password, _ := strings.Cut(user, "=")
+	command := catalog.SetUser{Name: name}
+	for _, m := range scramMechanisms {
+		credential, _ := login.NewCredential(m, password, []byte(salt), login.LeastIterations)
+		command.Set = append(command.Set, credential)
+	}
+	c.apply(command)
+}
+
+func declare(source, users string) config.DeclaredUsers {
+	set := config.DeclaredUsers{Source: source, Complete: true}
+	for user := range strings.FieldsSeq(users) {
+		name, password, _ := strings.Cut(user, "=")
+		set.Users = append(set.Users, config.DeclaredUser{Name: name, Password: password})
+	}
+	return set
+}
+
+// start applies sets, and checks all users of the cluster, and whether the broker warns.
+func (c *declaredCluster) start(want string, warns bool, sets ...config.DeclaredUsers) {
+	c.t.Helper()
+	plan, err := planDeclared(c.image, sets, rand.Reader)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	if len(plan.commands) > 0 {
+		c.apply(catalog.Atomic{Commands: plan.commands})
+	}
+	wanted, now := declare("", want).Users, declaredPlan{image: c.image}
+	wrong := slices.ContainsFunc(wanted, func(u config.DeclaredUser) bool { return !now.hasPassword(u) })
+	if wrong || c.image.Users.Len() != len(wanted) || warns != (len(plan.outdated) > 0) {
+		c.t.Fatalf("%v: got %d users after %q, and the warnings %v; want %s, and warns=%t",
+			sets, c.image.Users.Len(), plan.changes, plan.outdated, want, warns)
+	}
+}
+
+func TestDeclaredUsers(t *testing.T) {
+	c := newDeclaredCluster(t)
+	first, second, broker := declare("clients", "shop=1 former=1"), declare("clients", "shop=2"), declare("broker", "admin=1")
+	c.start("admin=1 shop=1 former=1", false, first, broker)
+	c.store("manual=1", "by hand")
+	c.start("admin=1 shop=1 former=1 manual=1", false, declare("clients", "former=1 shop=1"))
+	c.start("admin=1 shop=2 manual=1", false, second, broker)
+	c.start("admin=1 shop=2 manual=1", true, first, broker)
+	c.start("admin=2 shop=2 manual=1", true, first, declare("broker", "admin=2"))
+	c.store("shop=1", "by hand")
+	c.start("admin=2 shop=1 manual=1", true, second)
+
+	c.start("admin=2 shop=2 manual=2", false, declare("clients", "shop=2 manual=2"))
+	c.start("admin=2 manual=2 new=1", false, declare("clients", "new=1"))
+	withoutNames := declare("clients", "user=1")
+	withoutNames.Complete = false
+	c.start("admin=2 manual=2 new=1 user=1", false, withoutNames)
+}
+
+func TestDeclaredUsersAfterAnUpgrade(t *testing.T) {
+	c := newDeclaredCluster(t)
+	for _, user := range []string{"shop=1", "kept=1", "unlisted=1"} {
+		c.store(user, rand.Text())
+	}
+	c.store("edited=2", "by hand")
+	c.start("shop=2 kept=1 edited=1 unlisted=1", false, declare("clients", "shop=2 kept=1 edited=1"))
+	c.start("shop=2 kept=1 edited=1 unlisted=1", true, declare("clients", "shop=1 kept=1 unlisted=1"))
+	c.start("shop=2 edited=2 unlisted=1", false, declare("clients", "shop=2 edited=2"))
+}

@@ -1,0 +1,107 @@
+package security
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/catalog"
+	"millrace/node/internal/core"
+	"millrace/node/login"
+)
+
+const (
+	declaredTimeout = 5 * time.Second
+	declaredPause   = 500 * time.Millisecond
+	// declaredClient is the user and the client ID of the changes in the audit log.
+	declaredClient = "millrace-variables"
+)
+
+// applyDeclaredUsers returns once the cluster has the broker's declared users, or the start has ended. Clients must
+// wait for that: a replaced password would work, and many clients do not retry a new one that has failed.
+func (s *Service) applyDeclaredUsers() {
+	b := s.broker
+	if len(b.Config.DeclaredUsers) == 0 {
+		return
+	}
+	for attempt := 1; !s.startEnded(); attempt++ {
+		err := s.tryDeclaredUsers()
+		if err == nil {
+			return
+		}
+		if attempt%10 == 0 {
+			b.Host.Log.Warn("still waiting to store the users of the variables", "error", err)
+		}
+		b.Host.Clock.Sleep(declaredPause)
+	}
+}
+
+func (s *Service) startEnded() bool {
+	_, ended := s.broker.Failed().Try()
+	if cancel := s.broker.Config.Cancel; cancel != nil && !ended {
+		_, ended = cancel.Try()
+	}
+	return ended
+}
+
+func (s *Service) tryDeclaredUsers() error {
+	b := s.broker
+	image, err := b.Latest()
+	if err != nil {
+		return err
+	}
+	var plan *declaredPlan
+	users := 0
+	for _, set := range b.Config.DeclaredUsers {
+		users += len(set.Users)
+	}
+	const hashesPerUser = 4
+	b.Host.Tasks.Compute("login", users*hashesPerUser*login.LeastIterations*computePerIteration, func() {
+		plan, err = planDeclared(image, b.Config.DeclaredUsers, b.Host.Secure)
+	})
+	if err != nil {
+		return err
+	}
+	if len(plan.commands) > 0 {
+		deadline := b.Host.Clock.Now().Add(declaredTimeout)
+		result := b.Store.Change(catalog.Atomic{Commands: plan.commands}, deadline)
+		if result.Error != wire.ErrNone {
+			return core.ResultError(result)
+		}
+		b.AwaitApplied(result.Index, deadline)
+	}
+	s.reportDeclared(plan)
+	return nil
+}
+
+func (s *Service) reportDeclared(plan *declaredPlan) {
+	b := s.broker
+	who := &access.Who{Principals: []string{userPrincipal(declaredClient)}, Host: "127.0.0.1"}
+	for _, change := range plan.changes {
+		b.Host.Log.Info("applied the users of the variables", "change", change)
+		b.AuditHTTPChange(who, declaredClient, core.OnCluster(access.Alter), change)
+	}
+	for _, old := range plan.outdated {
+		b.Host.Log.Warn("these credentials were applied before, and are not applied again; the cluster's stay in force",
+			"variable", old.source, "differing", strings.Join(old.differing, ", "),
+			"hint", "update the variables, or go back with `millrace user password` or `millrace user add`")
+	}
+}
+
+// excludedUsers returns the declared users that are meant for other listeners only.
+func (s *Service) excludedUsers(l *core.Listener) (names []string) {
+	isThis := func(name string) bool { return strings.EqualFold(name, l.Name) }
+	var accepted []string
+	for _, set := range s.broker.Config.DeclaredUsers {
+		for _, u := range set.Users {
+			if len(u.Listeners) == 0 || slices.ContainsFunc(u.Listeners, isThis) {
+				accepted = append(accepted, u.Name)
+			} else {
+				names = append(names, u.Name)
+			}
+		}
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return slices.Contains(accepted, name) })
+}
