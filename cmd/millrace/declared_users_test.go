@@ -12,6 +12,8 @@ import (
 func TestUsersOfVariables(t *testing.T) {
 	t.Parallel()
 	p := newProcedure(t)
+	p.address("broker1:9092")
+	p.address("broker1:9093")
 	start := func(users, passwords string) {
 		t.Helper()
 		p.sh(fmt.Sprintf(`ssh broker1 'cat >/etc/millrace/environment' <<EOT

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -36,6 +37,10 @@ func (p *procedure) rotatePassword(old *producer) {
 func TestProcedureClientPassword(t *testing.T) {
 	t.Parallel()
 	p := newProcedure(t)
+	for id := 1; id <= 3; id++ {
+		p.address(fmt.Sprintf("broker%d:9093", id))
+		p.address(fmt.Sprintf("broker%d:9192", id))
+	}
 	p.sh(`millrace secure init --nodes 1@broker1:9093,2@broker2:9093,3@broker3:9093 --peers 1@broker1:9192,2@broker2:9192,3@broker3:9192
 		for id in 1 2 3; do
 			scp -r secure/node-$id broker$id:/etc/millrace/secure
