@@ -21,7 +21,8 @@ func (p *procedure) rotatePassword(old *producer) {
 	replacement.advance(10)
 	replacement.stop()
 	for _, instance := range []*producer{old, replacement} {
-		lost := instance.missing(p.as("admin")...)
+		instance.options = p.as("admin") // a further mechanism would not replace the deleted user's
+		lost := instance.missing()
 		if _, err := instance.acknowledged(); err != nil || len(lost) > 0 {
 			p.t.Errorf("an instance has lost %d records and failed with %v, want neither", len(lost), err)
 		}

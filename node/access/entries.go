@@ -57,7 +57,8 @@ func (e Entries) Without(one Entry) Entries {
 	if n, _ := e.patterns.Get(one.pattern()); n > 1 {
 		next.patterns = e.patterns.Set(one.pattern(), n-1)
 	}
-	if denials, _ := e.groupDenials.Get(one.pattern()); one.deniesGroup() {
+	if one.deniesGroup() {
+		denials, _ := e.groupDenials.Get(one.pattern())
 		next.groupDenials = e.groupDenials.Delete(one.pattern())
 		if denials.Len() > 1 {
 			next.groupDenials = e.groupDenials.Set(one.pattern(), denials.Delete(one))
