@@ -173,6 +173,7 @@ func (b *browser) open(path string) {
 // click activates the control with a label, which stays on the page.
 func (b *browser) click(label string) {
 	b.t.Helper()
+	b.until("document.readyState === 'complete'") // a page shows its first text before its last control
 	b.script("probe.click(%s)", label)
 }
 

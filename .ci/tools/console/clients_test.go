@@ -27,7 +27,9 @@ func (u tour) sendSingly(id, topic string, pause time.Duration) (stop func()) {
 
 func (u tour) clients() {
 	u.createTopic(u.t, "clicks", 1, 3)
-	defer u.sendSingly("tracker", "clicks", 5*time.Millisecond)()
+	for range 4 { // on a busy machine, one producer stays below the rate that the advice needs
+		defer u.sendSingly("tracker", "clicks", 10*time.Millisecond)()
+	}
 	defer u.sendSingly(hostile, "clicks", 500*time.Millisecond)()
 	u.follow("Clients")
 	u.reloadUntil("billing-1", "page-views", escaped, "tiny-batches", "linger.ms", "--client-id tracker --produce")

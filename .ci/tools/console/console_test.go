@@ -33,9 +33,12 @@ func tasks(secured bool) []task {
 		{"queues", tour.queues}, {"schemas", tour.schemas}, {"users", tour.users}, {"ACLs", tour.acls}, {"quotas", tour.quotas},
 		{"clients", tour.clients}, {"brokers", tour.brokerLoad}, {"reassignment", tour.reassignment}, {"transaction", tour.transaction}, {"read-only", tour.readOnly},
 		{"remote storage", tour.remoteStorage}, {"mirrors", tour.mirrors}, {"tables", tour.tables},
+		{"double click", tour.doubleClick},
 	}
 	if secured {
-		all = append(all, task{"few ACLs", tour.fewACLs})
+		all = append(all, task{"few ACLs", tour.fewACLs}, task{"every page", tour.everyPage},
+			task{"own password", tour.ownPassword},
+			task{"other broker", tour.otherBroker}, task{"live after logout", tour.liveAfterLogout})
 	}
 	return append(all, task{"failure", tour.failure}) // it leaves the cluster degraded
 }

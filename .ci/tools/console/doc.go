@@ -12,4 +12,5 @@
 // host names but localhost, and visits only the servers of the test.
 //
 // TestSingleSignOn starts npm's oidc-provider, and logs in through a load balancer and by the command line's device flow.
+// TestExpiredSession does too, and takes over a minute.
 package console

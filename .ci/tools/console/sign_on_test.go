@@ -67,22 +67,29 @@ func balancer(c *cluster) http.Handler {
 	}}
 }
 
-func TestSingleSignOn(t *testing.T) {
-	t.Parallel()
+// startSignOn starts a provider, and a cluster behind a load balancer with a topic for each of two groups.
+func startSignOn(t *testing.T, moreConfigs ...string) (_ tour, issuer string) {
 	proxy := httptest.NewUnstartedServer(nil)
 	t.Cleanup(proxy.Close)
 	public := "http://" + proxy.Listener.Addr().String() + "/kafka"
 	issuer, keys := startProvider(t, public)
-	c := startCluster(t, true, "millrace.sso.issuer.url="+issuer, "millrace.sso.client.id=console", "millrace.sso.client.secret=the console's secret",
+	c := startCluster(t, true, append(moreConfigs, "millrace.sso.issuer.url="+issuer, "millrace.sso.client.id=console",
+		"millrace.sso.client.secret=the console's secret",
 		"millrace.sso.scopes=openid,groups", "sasl.oauthbearer.groups.claim.name=groups", "listener.name.users.sasl.enabled.mechanisms=SCRAM-SHA-256,OAUTHBEARER",
-		"sasl.oauthbearer.jwks.endpoint.url="+keys, "sasl.oauthbearer.expected.issuer="+issuer, "sasl.oauthbearer.expected.audience=millrace")
+		"sasl.oauthbearer.jwks.endpoint.url="+keys, "sasl.oauthbearer.expected.issuer="+issuer,
+		"sasl.oauthbearer.expected.audience=millrace")...)
 	proxy.Config.Handler = balancer(c)
 	proxy.Start()
 	for group, topic := range map[string]string{"sales": "leads", "engineering": "builds"} {
 		c.createTopic(t, topic, 1, 3)
 		c.millrace(t, "acl allow Group:"+group+" describe "+topic)
 	}
-	u := tour{startBrowser(t, public+"/ui/", "light"), c}
+	return tour{startBrowser(t, public+"/ui/", "light"), c}, issuer
+}
+
+func TestSingleSignOn(t *testing.T) {
+	t.Parallel()
+	u, issuer := startSignOn(t)
 	u.open("topics")
 	u.auditBoth("login-sso")
 	u.seeOwnTopics("sam", "sales", "leads", "builds")
