@@ -140,6 +140,9 @@ func (c *console) serve(r route, changes bool) endpoint.Handler {
 func (c *console) refuse(w http.ResponseWriter, r *http.Request, status int, message string) {
 	setHeaders(w.Header())
 	q := c.newRequest(w, r, nil)
+	if r.Header.Get("X-Requested-With") != "" { // the page's script shows the login page itself
+		w.Header().Del("WWW-Authenticate")
+	}
 	if status != http.StatusUnauthorized || q.wantsJSON() {
 		q.render(problemPage(&problem{Status: status, Message: message}))
 		return

@@ -18,6 +18,9 @@
 /** A live list drops its oldest rows beyond this number, and any other list continues on a new page. */
 const maxRows = 500;
 
+/** With these, a 401 has no challenge, for which the browser would ask for a password instead of returning the response. */
+const headers = { "X-Requested-With": "fetch" };
+
 /**
  * @param {ReadableStream<BufferSource>} body
  * @returns {AsyncGenerator<Line>}
@@ -59,7 +62,7 @@ function setText(element, text) {
 async function leaveIfLoggedOut() {
   const account = document.querySelector(".account a");
   if (!(account instanceof HTMLAnchorElement)) return;
-  const response = await fetch(`${account.href}?json`).catch(() => null);
+  const response = await fetch(`${account.href}?json`, { headers }).catch(() => null);
   if (response?.status === 401) location.reload();
 }
 
@@ -107,7 +110,7 @@ function connectList(list, body) {
     let state = "running";
     setState(state);
     try {
-      const response = await fetch(`${list.dataset.stream}${links[0]?.getAttribute("href")}&json`, { signal });
+      const response = await fetch(`${list.dataset.stream}${links[0]?.getAttribute("href")}&json`, { signal, headers });
       if (response.status === 401) return location.reload();
       for await (const line of response.body ? readLines(response.body) : []) {
         if (signal.aborted) return;
