@@ -78,6 +78,11 @@ func (j *evaluator) decidingSubject(asked access.Entry) (need access.Entry, rema
 		need.Operation, need.Resource, need.Name = access.Write, access.Topic, topic
 		return need, rule + "; later versions need WRITE on the subject"
 	}
+	// Only the schema tells such a subject of TopicRecordNameStrategy from other names.
+	if topic, record := registry.ReadsAsConsumer(j, subject); topic != "" && to == access.Describe && !allowed {
+		const rule = "it is allowed after all, by DESCRIBE on topic %s, if the subject's schema is the record %s"
+		return need, human.OneLine(fmt.Sprintf(rule, topic, record))
+	}
 	if need.Name != asked.Name {
 		remark = fmt.Sprintf("no ACL of the subject decides, so %v on %s does", need.Operation, external(need).Argument)
 	}
@@ -126,6 +131,9 @@ func (j *evaluator) giveReason(a *Decision, d access.Decision, need access.Entry
 		a.Reason = "the resource has no ACL, and allow.everyone.if.no.acl.found is true"
 	case access.EntryDecides:
 		a.Entry, a.Reason = external(d.Entry), "matching ACL: "+admin.DescribeACL(&d.Entry)
+		if d.GroupsUnknown {
+			a.Reason += ", which applies because the token's groups are unknown"
+		}
 	default:
 		a.Reason = "no ACL allows it"
 		if near, but := j.closest(need); near != nil {

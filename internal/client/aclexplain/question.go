@@ -52,6 +52,11 @@ func NewQuestion(o *admin.ACLRequest, user, action, on string, groups []string) 
 	return q, nil
 }
 
+// WithUnknownGroups makes the client a token that does not state all of its groups.
+func (q *Question) WithUnknownGroups() {
+	q.Who.Principals = append(q.Who.Principals, access.UnknownGroups)
+}
+
 // addRole adds the permissions that a consumer or a producer needs.
 func (q *Question) addRole(entries []access.Entry) {
 	transactional := false

@@ -107,6 +107,18 @@ func CreatesAsProducer(a Authorizer, subject string) (topic string, ok bool) {
 	return p.name, ok
 }
 
+// ReadsAsConsumer returns a topic through which the user may read a subject if its schema declares a record, or "".
+func ReadsAsConsumer(a Authorizer, subject string) (topic, record string) {
+	subject = schemas.Canonical(subject)
+	for topic, record := range recordSplits(subject) {
+		denied := a.Denied(access.Describe, access.Topic, access.SubjectPrefix+subject)
+		if !denied && a.Allowed(access.Describe, access.Topic, topic) {
+			return topic, record
+		}
+	}
+	return "", ""
+}
+
 // onMode returns the permission to change a mode. IMPORT lets its users choose ids, which all subjects of a context share.
 func onMode(a Authorizer, scope string, mode schemas.Mode) permission {
 	if mode == schemas.Import {

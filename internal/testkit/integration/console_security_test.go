@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/server/web/webtest"
@@ -148,6 +149,13 @@ func TestExplainFollowsTheBroker(t *testing.T) {
 	lacks(t, explain("user=bob&operation=consume&resource=orders").Want(200, "No consumer group was checked",
 		"on no group"), "Allowed.")
 	explain("user=bob&operation=consume&resource=orders&group=app").Want(200, "Denied.")
+	explain("user=bob&operation=describe&resource=subject:orders-Order").Want(200, "schema is the record Order")
+	denial := kadm.NewACLs().Deny("Group:eng").DenyHosts().Topics("orders").Operations(kadm.OpRead)
+	if _, err := c.Kadm().CreateACLs(t.Context(), denial.ResourcePatternType(kadm.ACLPatternLiteral)); err != nil {
+		t.Fatal(err)
+	}
+	explain("user=bob&operation=read&resource=orders").Want(200, "Allowed.")
+	explain("user=bob&operation=read&resource=orders&unknown-groups=on").Want(200, "Denied.", "groups are unknown")
 	explain("user=bob&operation=read&resource=orders&host=10.0.0.0/8").Want(422, "not one IP address")
 }
 

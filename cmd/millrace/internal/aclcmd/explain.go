@@ -14,6 +14,7 @@ import (
 func explainCommand(s *cli.Session) *cobra.Command {
 	var o admin.ACLRequest
 	var groups []string
+	var unknownGroups bool
 	c := &cobra.Command{
 		Use:        "explain USER OPERATION RESOURCE",
 		SuggestFor: []string{"why", "check", "can"},
@@ -28,6 +29,9 @@ func explainCommand(s *cli.Session) *cobra.Command {
 			if err != nil {
 				return cli.Usage(c, err)
 			}
+			if unknownGroups {
+				question.WithUnknownGroups()
+			}
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				e, err := aclexplain.Explain(ctx, k, question)
 				if err != nil {
@@ -40,6 +44,7 @@ func explainCommand(s *cli.Session) *cobra.Command {
 	requestFlags(c, &o)
 	c.Flags().StringVar(&o.Host, "host", access.Anywhere, "client address; ACLs for specific hosts apply only if this is set")
 	c.Flags().StringArrayVar(&groups, "member-of", nil, "a `GROUP` that the user's token names; repeat it for each group")
+	c.Flags().BoolVar(&unknownGroups, "unknown-groups", false, "the user has a token that lacks a groups claim")
 	return c
 }
 

@@ -252,7 +252,8 @@ func explainAccess(q *request, k admin.Client) (*page, error) {
 	f := &form{Fields: accessFields()}
 	f.Field("host").Hint = "ACLs for specific hosts apply only if this is set."
 	f.Fields = append(f.Fields, &field{Name: "member-of", Label: "Member of", Placeholder: "Optional",
-		Hint: "The groups that the user's token names, separated by semicolons."})
+		Hint: "The groups that the user's token names, separated by semicolons."},
+		&field{Name: "unknown-groups", Label: "The user has a token that lacks a groups claim", Type: "checkbox"})
 	f.Field("operation").Options = slices.DeleteFunc(f.Field("operation").Options, func(o option) bool { return o.Value == "all" })
 	q.fromQuery(f)
 	d := &accessAnswer{Form: f}
@@ -260,6 +261,9 @@ func explainAccess(q *request, k admin.Client) (*page, error) {
 		o, user, operation, resource := accessRequest(f)
 		question, err := aclexplain.NewQuestion(o, user, operation, resource, memberships(f.value("member-of")))
 		if f.valid() && f.accepts(err) {
+			if f.value("unknown-groups") != "" {
+				question.WithUnknownGroups()
+			}
 			d.Explanation, err = aclexplain.Explain(q.ctx, k, question)
 			f.succeeded(err)
 		}
