@@ -79,8 +79,9 @@ func (u tour) everyPage() {
 				u.t.Errorf("%s, for %s: got %s in %s, want no resource that the user may not describe", path, user,
 					name, text)
 			}
-			if err := u.shows("!Not available right now", "!could not be rendered", "!No open transactions", "!No "+
-				"tables"); err != nil {
+			err := u.shows("!Not available right now", "!could not be rendered", "!No open transactions",
+				"!can also be an Iceberg table")
+			if err != nil {
 				u.t.Errorf("%s, for %s: %v", path, user, err)
 			}
 		})
