@@ -25,6 +25,10 @@ func TestFlagsAreHonouredOrRefused(t *testing.T) {
 		"--nodes 9 --scenario all,flood":     `no scenario "flood"`,
 		"--nodes 9 --scenario all --racks 2": "at least 3 racks",
 		"--nodes 9 --scenario idle --moves":  "cannot be combined",
+		"--seeds 4-5 --seed 1 --print-plan":  "--seed has no effect with --seeds",
+		"--moves --nodes 1":                  "--moves has no effect with --nodes 1",
+		"--beyond --nodes 1 --print-plan":    "--beyond has no effect with --nodes 1",
+		"--twice --print-plan":               "--twice has no effect with --print-plan",
 	} {
 		if code, _, got := execute(t, false, strings.Fields(args)...); code != cli.ExitUsage || !strings.Contains(got, want) {
 			t.Errorf("%s: got exit code %d and %q, want %d and %q", args, code, got, cli.ExitUsage, want)
@@ -47,7 +51,7 @@ func TestFlagsAreHonouredOrRefused(t *testing.T) {
 	}
 }
 
-func TestCombinationsOfTheFirstReleaseWork(t *testing.T) {
+func TestFlagsCombine(t *testing.T) {
 	t.Setenv("MILLRACE_TEST_MAIN", "1")
 	log := filepath.Join(t.TempDir(), "log")
 	for args, want := range map[string]string{
@@ -56,10 +60,6 @@ func TestCombinationsOfTheFirstReleaseWork(t *testing.T) {
 		storedPlan + " --seed 77 --print-plan":            `"Seed": 77,`,
 		storedPlan + " --seeds 4-5 --shrink --log " + log: "2 passed",
 		"--seeds 4-5 --print-plan":                        `"Seed": 5,`,
-		"--seeds 4-5 --seed 1 --print-plan":               "--seed has no effect with --seeds",
-		"--moves --nodes 1":                               "--moves has no effect with --nodes 1",
-		"--beyond --nodes 1 --print-plan":                 "--beyond has no effect with --nodes 1",
-		"--twice --print-plan":                            "--twice has no effect with --print-plan",
 	} {
 		if code, out, errs := execute(t, false, strings.Fields(args)...); code != 0 || !strings.Contains(out+errs, want) {
 			t.Errorf("%s: got exit code %d and %s%s, want 0 and %q", args, code, out, errs, want)

@@ -155,7 +155,9 @@ func (s *simulation) sim(c *cobra.Command) error {
 	if err := checkRehearsalFlags(c, false); err != nil {
 		return err
 	}
-	s.warnOfUnusedFlags(c.Flags().Changed)
+	if err := s.checkUnusedFlags(c.Flags().Changed); err != nil && !s.worker {
+		return cli.Usage(c, err)
+	}
 	switch {
 	case s.worker:
 		return simWorker(s.In, cli.Unescaped(s.Out), s.generator)
@@ -191,41 +193,31 @@ func (s *simulation) sim(c *cobra.Command) error {
 	}
 }
 
-// warnOfUnusedFlags names the flags that have no meaning in the mode that the others select. They are no error, because
-// release 0.1.0 accepts them. Unlike notes, the warnings also appear with --json.
-func (s *simulation) warnOfUnusedFlags(given func(name string) bool) {
-	mode, unused := "", []string{"twice", "counters", "trace", "trace-from", "log", "history"}
-	switch {
-	case s.mutants:
-		mode, unused = "with --mutants", append(unused, "seeds", "plan", "print-plan", "shrink")
-	case s.printPlan:
-		mode, unused = "with --print-plan", append(unused, "shrink")
-	case s.seeds != "":
-		unused = nil
-	case s.shrink:
-		mode = "with --shrink"
-	default:
-		mode, unused = "without --seeds", []string{"counters"}
-	}
-	warn := func(mode string, names ...string) {
-		for _, name := range names {
-			if given(name) {
-				fmt.Fprintf(s.Err, "warning: --%s has no effect %s\n", name, mode)
+// checkUnusedFlags rejects a flag that has no meaning in the mode that the others select.
+func (s *simulation) checkUnusedFlags(given func(name string) bool) error {
+	const ofRuns = " twice counters trace trace-from log history"
+	for _, mode := range []struct {
+		applies      bool
+		name, unused string
+	}{
+		{s.mutants, "with --mutants", "seeds plan print-plan shrink" + ofRuns},
+		{!s.mutants, "without --mutants", "starts limit some markdown"},
+		{s.printPlan, "with --print-plan", "shrink" + ofRuns},
+		{s.seeds != "", "with --seeds", "seed"},
+		{s.seeds == "" && s.shrink, "with --shrink", ofRuns},
+		{s.seeds == "", "without --seeds", "counters"},
+		{s.nodes == 1, "with --nodes 1", "beyond moves"},
+	} {
+		for name := range strings.FieldsSeq(mode.unused) {
+			if mode.applies && given(name) {
+				return fmt.Errorf("--%s has no effect %s", name, mode.name)
 			}
 		}
 	}
-	warn(mode, unused...)
-	if !s.mutants {
-		warn("without --mutants", "starts", "limit", "some", "markdown")
-	}
-	if !s.mutants && s.seeds != "" {
-		warn("with --seeds", "seed")
-	}
-	if s.nodes == 1 {
-		warn("with --nodes 1", "beyond", "moves")
-	} else if s.beyond && s.moves {
+	if s.beyond && s.moves && !s.worker {
 		fmt.Fprintln(s.Err, "warning: with --beyond, --moves adds reassignments but no membership changes")
 	}
+	return nil
 }
 
 func (s *simulation) printPlans(ctx context.Context, from, to uint64) error {
