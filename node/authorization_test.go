@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/access"
@@ -305,19 +304,6 @@ func TestRightsOfOneEntry(t *testing.T) {
 	setACLs(t, b, catalog.SetACLs{Remove: []catalog.ID{written, read}})
 	if got := topics(); produce("open") != wire.ErrTopicAuthorizationFailed || fetch("open") != wire.ErrTopicAuthorizationFailed || len(got) != 0 {
 		t.Errorf("revoked rights hold, and %v are seen", got)
-	}
-}
-
-// TestEntriesNeedTheirLevel asks for an entry in a cluster whose upgrade is not finished.
-func TestEntriesNeedTheirLevel(t *testing.T) {
-	c := testConfig()
-	c.Level = level.Two
-	c.Properties = map[string]string{"authorizer.class.name": config.AclAuthorizer, "allow.everyone.if.no.acl.found": "TRUE"}
-	b, _ := startBroker(t, t.TempDir(), c)
-	r := dialFrom(t, b, adminHost)
-	a := ask[*wire.CreateAclsResponse](r, asking{name: secret}.request(routeOf(wire.KeyCreateAcls)), 3)
-	if code, why := a.Results[0].ErrorCode, core.StringValue(a.Results[0].ErrorMessage); code != wire.ErrUnsupportedVersion || !strings.Contains(why, level.Finish) {
-		t.Errorf("%v: %s", code, why)
 	}
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -209,26 +208,19 @@ func TestAnotherKeyEndsTokens(t *testing.T) {
 	}
 }
 
-// TestNoDelegationTokens: a cluster without a secret key has none, and one below their level says so.
+// TestNoDelegationTokens: a cluster without a secret key has none.
 func TestNoDelegationTokens(t *testing.T) {
-	old := tokenLogins(t)
-	old.Users, old.Level = nil, level.Two
-	for _, c := range []struct {
-		config Config
-		want   wire.ErrorCode
-	}{{loginConfig(t, "listener.name.sasl_plaintext.plain.sasl.jaas.config="+`org.apache.kafka.common.security.plain.PlainLoginModule required user_bob="bob";`),
-		wire.ErrDelegationTokenAuthDisabled}, {old, wire.ErrUnsupportedVersion}} {
-		b, _ := startBroker(t, t.TempDir(), c.config)
-		r := loggedIn(t, b, "bob")
-		for name, code := range map[string]wire.ErrorCode{
-			"create":   r.makeToken("", "", 0).ErrorCode,
-			"renew":    ask[*wire.RenewDelegationTokenResponse](r, &wire.RenewDelegationTokenRequest{}, 2).ErrorCode,
-			"expire":   ask[*wire.ExpireDelegationTokenResponse](r, &wire.ExpireDelegationTokenRequest{}, 2).ErrorCode,
-			"describe": ask[*wire.DescribeDelegationTokenResponse](r, &wire.DescribeDelegationTokenRequest{}, 3).ErrorCode,
-		} {
-			if code != c.want {
-				t.Errorf("%s: %v, want %v", name, code, c.want)
-			}
+	const jaas = `org.apache.kafka.common.security.plain.PlainLoginModule required user_bob="bob";`
+	b, _ := startBroker(t, t.TempDir(), loginConfig(t, "listener.name.sasl_plaintext.plain.sasl.jaas.config="+jaas))
+	r := loggedIn(t, b, "bob")
+	for name, code := range map[string]wire.ErrorCode{
+		"create":   r.makeToken("", "", 0).ErrorCode,
+		"renew":    ask[*wire.RenewDelegationTokenResponse](r, &wire.RenewDelegationTokenRequest{}, 2).ErrorCode,
+		"expire":   ask[*wire.ExpireDelegationTokenResponse](r, &wire.ExpireDelegationTokenRequest{}, 2).ErrorCode,
+		"describe": ask[*wire.DescribeDelegationTokenResponse](r, &wire.DescribeDelegationTokenRequest{}, 3).ErrorCode,
+	} {
+		if code != wire.ErrDelegationTokenAuthDisabled {
+			t.Errorf("%s: got %v, want DELEGATION_TOKEN_AUTH_DISABLED", name, code)
 		}
 	}
 }

@@ -100,21 +100,10 @@ func (g Gateway) Denied(who *access.Who, to access.Operation, on access.Resource
 	return partsOf(g.b).core.Denies(who, core.On(on, to, name))
 }
 
-// RequireLevelSeven returns an error while the cluster's feature level is below 7.
-func (g Gateway) RequireLevelSeven() error { return g.requireLevel(level.Seven) }
-
 // RequireLevelThirteen returns an error while the cluster's feature level is below 13.
-func (g Gateway) RequireLevelThirteen() error { return g.requireLevel(level.Thirteen) }
-
-// RequireQueues returns an error until the feature level ensures that all brokers serve queues over HTTP.
-func (g Gateway) RequireQueues() error { return g.requireLevel(level.Ten) }
-
-// RequireQueueTimes returns an error until the feature level lets HTTP workers choose locks and delays.
-func (g Gateway) RequireQueueTimes() error { return g.requireLevel(level.Eleven) }
-
-func (g Gateway) requireLevel(needed level.Level) error {
-	if at := partsOf(g.b).core.Store.Catalog().Level(); at < needed {
-		return errors.New(level.Refusal(needed, at))
+func (g Gateway) RequireLevelThirteen() error {
+	if at := partsOf(g.b).core.Store.Catalog().Level(); at < level.Thirteen {
+		return errors.New(level.Refusal(level.Thirteen, at))
 	}
 	return nil
 }
@@ -132,9 +121,6 @@ func (g Gateway) AuditChange(who *access.Who, api string, to access.Operation, o
 // Serve serves the Kafka protocol on a connection for an authenticated client. It takes over the connection, also when a limit
 // rejects it.
 func (g Gateway) Serve(c host.Conn, who *access.Who) error { return partsOf(g.b).core.ServeAs(c, who) }
-
-// CanDial returns an error if the cluster has other brokers, and its feature level is too low for Dial and DialHTTP.
-func (g Gateway) CanDial() error { return partsOf(g.b).core.CanDelegate() }
 
 // Dial is Serve on another broker, which is reached through its peer listener.
 func (g Gateway) Dial(node int32, who *access.Who) (host.Conn, error) {

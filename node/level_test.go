@@ -1,12 +1,9 @@
 package node
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/base/level"
 	"millrace/net/wire"
@@ -48,14 +45,14 @@ func finalizedLevel(t *testing.T, b *Broker) level.Level {
 func TestAnUpgradeIsFinishedOnce(t *testing.T) {
 	nodes := startCluster(t, 3, nil, func(c *Config) {
 		if c.NodeID == 3 {
-			c.Level = level.One
+			c.Level = level.Oldest
 		}
 	})
 	first := nodes[0].Broker
-	if at := finalizedLevel(t, first); at != level.One {
+	if at := finalizedLevel(t, first); at != level.Oldest {
 		t.Fatalf("a cluster with an older program begins at level %d", at)
 	}
-	if why := finish(t, first, level.Newest); !strings.Contains(why, "Broker 3 only supports versions 1-1") {
+	if why := finish(t, first, level.Newest); !strings.Contains(why, "Broker 3 only supports versions 1-12") {
 		t.Errorf("with an older program: %q", why)
 	}
 	if why := finish(t, first, level.Newest+1); !strings.Contains(why, "only supports versions 1-") {
@@ -76,18 +73,7 @@ func TestAnUpgradeIsFinishedOnce(t *testing.T) {
 			return "a node does not see the finish"
 		})
 	}
-	if why := finish(t, nodes[2].Broker, level.One); !strings.Contains(why, "never falls") {
-		t.Errorf("back to level 1: %q", why)
-	}
-	// Transactions come with the finish, at all nodes.
-	makeTopic(t, newClient(t, first), "x", 2)
-	for i, n := range nodes {
-		cl, _ := openTransaction(t, n.Broker, fmt.Sprint("id-", i))
-		if err := cl.EndTransaction(testContext(t), kgo.TryCommit); err != nil {
-			t.Errorf("a transaction through node %d: %v", i+1, err)
-		}
-	}
-	if got := committedValues(t, first, 6, "x"); len(got) != 6 {
-		t.Errorf("committed are %q", got)
+	if why := finish(t, nodes[2].Broker, level.Oldest); !strings.Contains(why, "never falls") {
+		t.Errorf("back to the older level: %q", why)
 	}
 }

@@ -3,7 +3,6 @@ package node
 import (
 	"bytes"
 	"compress/gzip"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -144,10 +143,14 @@ func TestTelemetryOfAGroupNeedsPermissions(t *testing.T) {
 	r := dialFrom(t, b, strangerHost)
 	pushMetrics(r, getSubscription(r, wire.UUID{}), 0, lagOfGroup("g", "open", "secret"))
 	visible := func() string {
-		q := wire.NewDescribeLogDirsRequest()
-		q.MillraceExplain, _ = json.Marshal(adminapi.ActivityQuery{Clients: &adminapi.TelemetryQuery{Group: "g"}})
-		var report adminapi.ActivityReport
-		if err := json.Unmarshal(ask[*wire.DescribeLogDirsResponse](r, q, 4).MillraceExplained, &report); err != nil {
+		send := func(payload []byte) ([]byte, error) {
+			q := wire.NewDescribeLogDirsRequest()
+			q.MillraceExplain = payload
+			return ask[*wire.DescribeLogDirsResponse](r, q, 4).MillraceExplained, nil
+		}
+		q := &adminapi.ActivityRequest{Clients: &adminapi.TelemetryQuery{Group: "g"}}
+		report, err := adminapi.CallActivity.Invoke(send, q)
+		if err != nil {
 			t.Fatal(err)
 		}
 		var values []adminapi.TelemetryValue

@@ -3,14 +3,11 @@ package node
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
-	"millrace/node/internal/transactions"
 )
 
 // committedValues reads everything in topics with read_committed, up to the last stable offsets.
@@ -134,31 +131,5 @@ func TestOffsetsInTransactions(t *testing.T) {
 				t.Errorf("committed are %q, want %q", got, want)
 			}
 		})
-	}
-}
-
-// TestNoTransactionsBelowTheirLevel: a cluster whose upgrade is not finished answers as the release before, and names the finish.
-func TestNoTransactionsBelowTheirLevel(t *testing.T) {
-	c := testConfig()
-	c.Level = level.One
-	b, _ := startBroker(t, t.TempDir(), c)
-	r := dialRaw(t, b)
-	defer r.conn.Close()
-	versions := ask[*wire.ApiVersionsResponse](r, wire.NewApiVersionsRequest(), 2)
-	for _, api := range versions.ApiKeys {
-		if api.ApiKey == wire.KeyEndTxn || api.ApiKey == wire.KeyAddPartitionsToTxn {
-			t.Errorf("API %d is advertised", api.ApiKey)
-		}
-	}
-	id := "id"
-	find := wire.NewFindCoordinatorRequest()
-	find.KeyType, find.CoordinatorKeys = transactions.KeyType, []string{id}
-	if a := ask[*wire.FindCoordinatorResponse](r, find, 4).Coordinators[0]; a.ErrorCode != wire.ErrUnsupportedVersion || !strings.Contains(*a.ErrorMessage, level.Finish) {
-		t.Errorf("the coordinator: %v, %s", a.ErrorCode, *a.ErrorMessage)
-	}
-	begin := wire.NewInitProducerIdRequest()
-	begin.TransactionalId, begin.TransactionTimeoutMs = &id, 1000
-	if a := ask[*wire.InitProducerIdResponse](r, begin, 4); a.ErrorCode != wire.ErrUnsupportedVersion {
-		t.Errorf("a producer id: %v", a.ErrorCode)
 	}
 }

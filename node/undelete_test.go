@@ -3,13 +3,9 @@ package node
 import (
 	"encoding/json"
 	"slices"
-	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/config"
@@ -83,27 +79,5 @@ func TestDeletedTopicsAreAuthorizedAndAudited(t *testing.T) {
 		"DELETE mine purged the deleted topic with id " + id,
 	}; !slices.Equal(changes, want) {
 		t.Errorf("got the audit log %q, want %q", changes, want)
-	}
-}
-
-// TestDeletionConfigsNeedTheirLevel also checks that a topic that was meant to be restorable is not deleted for good.
-func TestDeletionConfigsNeedTheirLevel(t *testing.T) {
-	c := testConfig()
-	c.Level, c.Properties = level.Five, map[string]string{"millrace.topic.undelete.window.ms": "60000"}
-	b, _ := startBroker(t, t.TempDir(), c)
-	cl := newClient(t, b)
-	makeTopic(t, cl, "orders", 1)
-	if got := deleteByName(dialRaw(t, b), "orders"); got.ErrorCode != wire.ErrUnsupportedVersion {
-		t.Errorf("deleting: got %v, want UNSUPPORTED_VERSION", got.ErrorCode)
-	}
-	created, _ := kadm.NewClient(cl).CreateTopic(testContext(t), 1, 1, map[string]*string{"millrace.deletion.protection": new("true")}, "guarded")
-	altered, err := kadm.NewClient(cl).AlterTopicConfigs(testContext(t), []kadm.AlterConfig{{Name: "millrace.deletion.protection", Value: new("true")}}, "orders")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, got := range []string{created.ErrMessage, altered[0].ErrMessage} {
-		if !strings.Contains(got, "feature level 6") {
-			t.Errorf("protecting: got the message %q, want one about feature level 6", got)
-		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/login"
@@ -54,18 +53,6 @@ func TestUsersAreThereFromTheStartAndStay(t *testing.T) {
 	salt := kept.Credentials[0].Salt
 	if again, _ := login.NewCredential(catalog.SCRAMSHA256, "secret", salt, 8192); !slices.Equal(again.StoredKey, kept.Credentials[0].StoredKey) {
 		t.Error("the stored key is not that of the password")
-	}
-}
-
-// TestUsersNeedTheirLevel: a cluster that older programs may read does not offer them, and does not begin with them.
-func TestUsersNeedTheirLevel(t *testing.T) {
-	c := testConfig()
-	c.Level = level.Two
-	b, _ := startBroker(t, t.TempDir(), c)
-	r := dialRaw(t, b)
-	r.send(wire.NewAlterUserScramCredentialsRequest(), 0)
-	if !r.closed() {
-		t.Error("users are served below their level")
 	}
 }
 

@@ -45,11 +45,11 @@ type ChainUpdate struct {
 // Parts returns the number of stored parts.
 func (h *CheckpointChain) Parts() int { return h.parts }
 
-// Next encodes a checkpoint. The caller must store all updates in order. A checkpoint of up to about wholeBytes, or
-// below feature level 11, has no parts, and its head is that of Encode.
+// Next encodes a checkpoint. The caller must store all updates in order. A checkpoint of up to about wholeBytes
+// has no parts, and its head is that of Encode.
 func (h *CheckpointChain) Next(next CheckpointImage, at level.Level, wholeBytes int) ChainUpdate {
 	storedParts := h.parts
-	if at < level.Eleven || next.fits(wholeBytes) {
+	if next.fits(wholeBytes) {
 		*h = CheckpointChain{}
 		c := next.whole()
 		return ChainUpdate{Head: c.Encode(nil, at), Parts: make([][]byte, storedParts)}

@@ -158,17 +158,6 @@ func TestChainCostsFollowTheChanges(t *testing.T) {
 	}
 }
 
-func TestChainKeepsTheFormatOfLevelTen(t *testing.T) {
-	l, s := newAgingLog(100), storedChain{parts: map[int][]byte{}}
-	l.Producers = l.table.Encode(nil)
-	want := l.Encode(nil, level.Ten)
-	l.Segments[0].pieces = pieceList("").with(pieceStart{50, 1}, 1)
-	s.save(l.Checkpoint, l.table, level.Ten, 16)
-	if !bytes.Equal(s.head, want) || len(s.parts) > 0 {
-		t.Errorf("got %d bytes and %d parts, want the %d bytes of Encode alone", len(s.head), len(s.parts), len(want))
-	}
-}
-
 func TestChainRejectsMissingAndTruncatedParts(t *testing.T) {
 	l, s := newAgingLog(100), storedChain{parts: map[int][]byte{}}
 	s.save(l.Checkpoint, l.table, level.Eleven, 16)

@@ -27,24 +27,10 @@ const (
 	sectionPieces = 2
 )
 
-// Encode appends the checkpoint to b in the format of the given feature level. A checkpoint with aborted transactions
-// or External state always uses tagged sections, even at feature level 1.
+// Encode appends the checkpoint to b in the format of the given feature level.
 func (c *Checkpoint) Encode(b []byte, at level.Level) []byte {
-	if at >= level.Two || len(c.Aborted) > 0 || c.used() { // the level 1 format cannot hold these fields
-		b = c.ID.append(append(b, checkpointVersion))
-		return sections.AppendSized(b, func(b []byte) []byte { return c.appendFields(b, max(at, level.Two)) })
-	}
-	b = append(b, checkpointVersionLevelOne)
-	b = c.ID.append(b)
-	b = appendSigned(b, c.LogStart, c.End, c.LastStable)
-	b = c.appendHeld(b)
-	b = appendEpochs(b, c.Epochs)
-	b = appendSegments(b, c.Segments, at)
-	b = appendSegments(b, c.Damaged, at)
-	b = binary.AppendVarint(b, c.Generations)
-	b = c.appendMarks(b)
-	b = binary.AppendUvarint(b, uint64(len(c.Producers)))
-	return append(b, c.Producers...)
+	b = c.ID.append(append(b, checkpointVersion))
+	return sections.AppendSized(b, func(b []byte) []byte { return c.appendFields(b, at) })
 }
 
 // appendFields appends the tagged sections.
@@ -155,10 +141,6 @@ func (f *fields) aborted() (list []AbortedTransaction) {
 func appendSegments(b []byte, segments []SegmentInfo, at level.Level) []byte {
 	b = binary.AppendUvarint(b, uint64(len(segments)))
 	for i := range segments {
-		if at < level.Two {
-			b = segments[i].append(b)
-			continue
-		}
 		b = sections.AppendSized(b, func(b []byte) []byte {
 			b = sections.Append(b, sectionFile, segments[i].append)
 			if at < level.Eleven || segments[i].pieces == "" {
@@ -242,17 +224,6 @@ func (f *fields) failure(what string) error {
 	return fmt.Errorf("decode %s: %w", what, ErrCorrupt)
 }
 
-// LevelOf returns the lowest feature level that uses the format version of the encoded checkpoint b.
-func LevelOf(b []byte) level.Level {
-	if len(b) > 0 && b[0] == checkpointVersionChained {
-		return level.Eleven
-	}
-	if len(b) > 0 && b[0] > checkpointVersionLevelOne {
-		return level.Two
-	}
-	return level.One
-}
-
 // DecodeCheckpoint reads what Encode wrote. A newer format is refused.
 func DecodeCheckpoint(b []byte) (Checkpoint, error) {
 	f := fieldsOf(b)
@@ -310,19 +281,15 @@ func (c *Checkpoint) decodeOlder(f *fields, version byte) {
 	c.Producers = f.Sized()
 }
 
-// EncodeSegments appends a segment list to b, in the format that brokers exchange at the given feature level.
-func EncodeSegments(b []byte, segments []SegmentInfo, at level.Level) []byte {
-	return appendSegments(b, segments, min(at, level.Ten)) // the receiver computes the pieces of its own files
+// EncodeSegments appends a segment list to b, in the format that brokers exchange.
+func EncodeSegments(b []byte, segments []SegmentInfo) []byte {
+	return appendSegments(b, segments, level.Ten) // the receiver computes the pieces of its own files
 }
 
-// DecodeSegments decodes the output of EncodeSegments for the same feature level.
-func DecodeSegments(b []byte, at level.Level) ([]SegmentInfo, error) {
+// DecodeSegments decodes the output of EncodeSegments.
+func DecodeSegments(b []byte) ([]SegmentInfo, error) {
 	f := fieldsOf(b)
-	version := byte(checkpointVersionLevelOne)
-	if at >= level.Two {
-		version = checkpointVersion
-	}
-	segments := f.segments(version)
+	segments := f.segments(checkpointVersion)
 	for i := range segments {
 		f.Bad = f.Bad || !segments[i].valid()
 	}

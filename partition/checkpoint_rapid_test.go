@@ -1,7 +1,6 @@
 package partition
 
 import (
-	"bytes"
 	"encoding/binary"
 	"reflect"
 	"slices"
@@ -123,7 +122,7 @@ func encodeAs(c *Checkpoint, version byte) []byte {
 func TestCheckpointModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := drawCheckpoint(t)
-		b := c.Encode(nil, rapid.SampledFrom([]level.Level{level.One, level.Newest}).Draw(t, "level"))
+		b := c.Encode(nil, level.Newest)
 		if got, err := DecodeCheckpoint(b); err != nil || !reflect.DeepEqual(got, c) {
 			t.Fatalf("decoded %+v, %v, want %+v", got, err, c)
 		}
@@ -141,18 +140,7 @@ func TestCheckpointModel(t *testing.T) {
 	})
 }
 
-// At feature level 1, Encode produces exactly the bytes of format version 2.
-func TestLevelOneCheckpointModel(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		c := drawCheckpoint(t)
-		c.Aborted = nil
-		if !bytes.Equal(c.Encode(nil, level.One), encodeAs(&c, 2)) {
-			t.Fatalf("%+v: got %x, want %x", c, c.Encode(nil, level.One), encodeAs(&c, 2))
-		}
-	})
-}
-
-// TestManifestModel: a manifest is read back as it was written, at each level.
+// TestManifestModel: a manifest is read back as it was written, also in the format of level 1.
 func TestManifestModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := drawCheckpoint(t)
@@ -160,12 +148,27 @@ func TestManifestModel(t *testing.T) {
 		if rapid.Bool().Draw(t, "epochs") {
 			m.Epochs = []EpochStart{{Epoch: 3, Start: 0}, {Epoch: 7, Start: c.End}}
 		}
-		b := m.Encode(nil, rapid.SampledFrom([]level.Level{level.One, level.Newest}).Draw(t, "level"))
+		b := m.Encode(nil)
+		if rapid.Bool().Draw(t, "level 1") {
+			b = appendSigned(m.ID.append([]byte{manifestVersionLevelOne}), m.LogStart, m.End, m.LastStable)
+			b = binary.AppendUvarint(appendEpochs(b, m.Epochs), uint64(len(m.Producers)))
+			b = append(b, m.Producers...)
+		}
 		if got, err := DecodeManifest(b); err != nil || !reflect.DeepEqual(got, m) {
 			t.Fatalf("decoded %+v, %v, want %+v", got, err, m)
 		}
 		if _, err := DecodeManifest(b[:rapid.IntRange(0, len(b)-1).Draw(t, "cut")]); err == nil {
 			t.Fatal("decoded a truncated manifest, want an error")
+		}
+	})
+}
+
+func TestLevelOneCheckpointModel(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		c := drawCheckpoint(t)
+		c.Aborted = nil
+		if got, err := DecodeCheckpoint(encodeAs(&c, 2)); err != nil || !reflect.DeepEqual(got, c) {
+			t.Fatalf("decoded %+v, %v, want %+v", got, err, c)
 		}
 	})
 }

@@ -88,7 +88,7 @@ func TestInterruptedCompactionKeepsItsProgress(t *testing.T) {
 			return err
 		}
 		x.l.Close()
-		if c, err = partition.DecodeCheckpoint(c.Encode(nil, level.One)); err != nil {
+		if c, err = partition.DecodeCheckpoint(c.Encode(nil, level.Newest)); err != nil {
 			return err
 		}
 		if x.l, err = partition.Open(partition.NewShared(x.h, partition.Options{}), "p", c); err != nil {

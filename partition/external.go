@@ -39,12 +39,6 @@ func (l *Log) setExternal(x External) {
 	l.ledger, l.spans = x.Ledger, x.Spans
 }
 
-// used reports whether x has remote state, import state or a history. If so, the cluster is at feature level 6 or higher, even if this
-// node's metadata does not show that yet.
-func (x *External) used() bool {
-	return x.Remote != nil || x.Import.Number > 0 || x.Ledger != nil || len(x.Spans) > 0
-}
-
 func (x *External) appendSections(b []byte) []byte {
 	if x.Remote != nil {
 		b = sections.Append(b, sectionRemote, x.Remote.Encode)

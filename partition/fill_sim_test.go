@@ -224,7 +224,7 @@ func (p *pair) install(first, second *pairReplica) error {
 		return nil
 	}
 	m := first.log.Manifest()
-	m, err := partition.DecodeManifest(m.Encode(nil, level.Newest))
+	m, err := partition.DecodeManifest(m.Encode(nil))
 	if err != nil {
 		return err
 	}

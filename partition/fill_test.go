@@ -151,7 +151,7 @@ func TestInstallAndFill(t *testing.T) {
 		t.Fatal(err)
 	}
 	m := from.Manifest()
-	m, err := partition.DecodeManifest(m.Encode(nil, level.Newest))
+	m, err := partition.DecodeManifest(m.Encode(nil))
 	if err != nil {
 		t.Fatal(err)
 	}

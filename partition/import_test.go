@@ -6,7 +6,6 @@ import (
 	"slices"
 	"testing"
 
-	"millrace/internal/base/level"
 	"millrace/partition"
 	"millrace/partition/batch"
 )
@@ -76,7 +75,7 @@ func TestImportKeepsKafkasMarkersEpochsAndGaps(t *testing.T) {
 	wantImported(t, "after a restart", l)
 
 	sent := l.Manifest()
-	m, err := partition.DecodeManifest(sent.Encode(nil, level.Newest))
+	m, err := partition.DecodeManifest(sent.Encode(nil))
 	if err != nil {
 		t.Fatal(err)
 	}

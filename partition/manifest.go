@@ -1,11 +1,9 @@
 package partition
 
 import (
-	"encoding/binary"
 	"fmt"
 	"slices"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/sections"
 	"millrace/partition/queue"
 )
@@ -42,31 +40,22 @@ func (l *Log) ManifestImage() (Manifest, ProducersImage) {
 		External: l.external()}, l.producers.Image()
 }
 
-// Encode appends the manifest to b in the format of the given feature level. A manifest with Queues or External state
-// always uses tagged sections, even at feature level 1.
-func (m *Manifest) Encode(b []byte, at level.Level) []byte {
-	// External state and queues imply feature level 6, even if this node's metadata does not show it yet.
-	if at >= level.Two || m.used() || m.Queues != nil {
-		b = m.ID.append(append(b, manifestVersion))
-		return sections.AppendSized(b, func(b []byte) []byte {
-			b = sections.Append(b, sectionBounds, func(b []byte) []byte {
-				return appendSigned(b, m.LogStart, m.End, m.LastStable)
-			})
-			if len(m.Epochs) > 0 {
-				b = sections.Append(b, sectionEpochs, func(b []byte) []byte { return appendEpochs(b, m.Epochs) })
-			}
-			b = sections.Append(b, sectionProducers, func(b []byte) []byte { return append(b, m.Producers...) })
-			if m.Queues != nil {
-				b = sections.Append(b, sectionQueues, m.Queues.Encode)
-			}
-			return m.appendSections(b)
+// Encode appends the manifest to b.
+func (m *Manifest) Encode(b []byte) []byte {
+	b = m.ID.append(append(b, manifestVersion))
+	return sections.AppendSized(b, func(b []byte) []byte {
+		b = sections.Append(b, sectionBounds, func(b []byte) []byte {
+			return appendSigned(b, m.LogStart, m.End, m.LastStable)
 		})
-	}
-	b = m.ID.append(append(b, manifestVersionLevelOne))
-	b = appendSigned(b, m.LogStart, m.End, m.LastStable)
-	b = appendEpochs(b, m.Epochs)
-	b = binary.AppendUvarint(b, uint64(len(m.Producers)))
-	return append(b, m.Producers...)
+		if len(m.Epochs) > 0 {
+			b = sections.Append(b, sectionEpochs, func(b []byte) []byte { return appendEpochs(b, m.Epochs) })
+		}
+		b = sections.Append(b, sectionProducers, func(b []byte) []byte { return append(b, m.Producers...) })
+		if m.Queues != nil {
+			b = sections.Append(b, sectionQueues, m.Queues.Encode)
+		}
+		return m.appendSections(b)
+	})
 }
 
 // DecodeManifest reads what Encode wrote, which must be all of b.

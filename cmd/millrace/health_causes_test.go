@@ -1,12 +1,10 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"os"
 	"path/filepath"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -69,15 +67,20 @@ func spreadLeaders(o *operator) {
 	})
 }
 
-func addReplicasTo(brokers string) func(*operator) {
-	return func(o *operator) {
-		_, b := o.startCluster(testcluster.Options{Nodes: 3, Configure: func(_ int32, options *embedded.Options) {
-			options.Tune = func(c *node.Config, _ *host.Host) { c.Level = level.Nine } // later, one of two replicas may stop
-		}})
-		b.must(o.t, "topic create orders", "move start orders --exactly --wait --to "+brokers, "cluster health --wait")
-		o.await(b)
-		o.run("move start", "TOPIC", "orders")
-	}
+func addReplicas(o *operator) {
+	_, b := o.startCluster(testcluster.Options{Nodes: 3})
+	b.must(o.t, "topic create orders", "move start orders --exactly --wait --to 1", "cluster health --wait")
+	o.await(b)
+	o.run("move start", "TOPIC", "orders")
+}
+
+// awaitThirdReplica brings back the broker without which no other may stop.
+func awaitThirdReplica(o *operator) {
+	c, b := o.startCluster(testcluster.Options{Nodes: 3})
+	b.must(o.t, "topic create orders", "cluster health --wait")
+	noError(o.t, c.Stop(3))
+	o.await(b)
+	noError(o.t, c.Restart(3))
 }
 
 func cancelStalledReassignment(o *operator) {
@@ -98,7 +101,7 @@ func lowerMinISR(o *operator) {
 }
 
 func finishUpgrade(o *operator) {
-	supported := level.Seven
+	supported := level.Oldest
 	c, b := o.startCluster(testcluster.Options{Nodes: 1, Configure: func(_ int32, options *embedded.Options) {
 		at := supported
 		options.Tune = func(c *node.Config, _ *host.Host) { c.Level = at }
@@ -107,31 +110,6 @@ func finishUpgrade(o *operator) {
 	noError(o.t, c.Restart(1))
 	o.await(b)
 	o.run("cluster upgrade")
-}
-
-// oldReleaseConn hides the list of warnings in a health report, by whose absence a client knows a release before 0.4.0.
-type oldReleaseConn struct {
-	host.Conn
-	upgraded *atomic.Bool
-}
-
-func (c oldReleaseConn) Send(parts ...host.Part) (int64, error) {
-	parts = slices.Clone(parts)
-	for i := range parts {
-		if parts[i].File == nil && !c.upgraded.Load() {
-			parts[i].Bytes = bytes.ReplaceAll(parts[i].Bytes, []byte(`"warnings":`), []byte(`"________":`))
-		}
-	}
-	return c.Conn.Send(parts...)
-}
-
-func upgradeBroker(o *operator) {
-	var upgraded atomic.Bool
-	_, b := o.startCluster(testcluster.Options{Nodes: 1, WrapConn: func(_ int32, c host.Conn) host.Conn { return oldReleaseConn{c, &upgraded} }})
-	o.await(b)
-	o.run("mirror status")
-	o.run("table list")
-	upgraded.Store(true)
 }
 
 func renewCertificate(o *operator) {

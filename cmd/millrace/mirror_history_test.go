@@ -1,24 +1,34 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	broker "millrace"
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/base/level"
 	"millrace/net/ports"
 	"millrace/node"
 	"millrace/node/host"
 )
 
-// startAtLevel runs a broker in this process at a feature level.
-func startAtLevel(t *testing.T, dir string, l level.Level) (_ *ownBroker, stop func()) {
+// startMirror runs a broker in this process. Without histories, its sources seem to record none, as Kafka and 0.2.0.
+func startMirror(t *testing.T, dir string, histories bool) (_ *ownBroker, stop func()) {
 	t.Helper()
-	b, err := broker.Start(t.Context(), broker.Options{Dir: dir, Tune: func(c *node.Config, _ *host.Host) { c.Level = l }})
+	b, err := broker.Start(t.Context(), broker.Options{Dir: dir, Tune: func(c *node.Config, _ *host.Host) {
+		dial := c.DialSource
+		c.DialSource = func(file, addr string, deadline host.Instant) (host.Conn, error) {
+			conn, err := dial(file, addr, deadline)
+			if err != nil || histories {
+				return conn, err
+			}
+			return historyHider{conn}, nil
+		}
+	}})
 	noError(t, err)
 	stop = func() { b.Close() }
 	t.Cleanup(stop)
@@ -51,15 +61,15 @@ func registerAvro(t *testing.T, b *ownBroker, subject, schema string) result {
 	return b.ask("schema register --json --type avro " + subject + " " + writeProperties(t, schema) + " --registry http://" + b.HTTP)
 }
 
-// The source reuses its leader epoch and reaches its old end. At level 7 only the records show the difference.
+// The source reuses its leader epoch and reaches its old end. Without histories only the records differ.
 func TestSourceReturnsToASnapshotWhileTheMirrorIsStopped(t *testing.T) {
 	t.Parallel()
-	for _, l := range []level.Level{level.Seven, level.Eight} {
-		t.Run(fmt.Sprint("level ", l), func(t *testing.T) {
+	for _, histories := range []bool{false, true} {
+		t.Run(fmt.Sprint("histories ", histories), func(t *testing.T) {
 			t.Parallel()
 			data, standby := t.TempDir(), t.TempDir()
 			from := startReplaceable(t, data)
-			to, stop := startAtLevel(t, standby, l)
+			to, stop := startMirror(t, standby, histories)
 			from.must(t, "topic create orders", "produce orders first", "produce orders second")
 			from, snapshot := snapshotBroker(t, from, data)
 			from.must(t, "produce orders a1", "produce orders a2", "consume orders -g app --from-beginning -n 4", "user add bob")
@@ -67,7 +77,7 @@ func TestSourceReturnsToASnapshotWhileTheMirrorIsStopped(t *testing.T) {
 			stop()
 			from = replaceBroker(t, from, snapshot)
 			from.must(t, "produce orders b1", "produce orders b2", "consume orders -g app --from-beginning -n 1")
-			to, _ = startAtLevel(t, standby, l)
+			to, _ = startMirror(t, standby, histories)
 
 			to.await(t, "mirror status", `(?s)user "bob" is kept.*orders +paused +- .*lacks offsets 2 to 3`)
 			to.ask("mirror failover m --planned --dry-run").wantOutput(t, "would wait: topic orders: the source was truncated")
@@ -127,8 +137,8 @@ func TestResumeWithoutCommonRecordsNeedsThePreviewsCode(t *testing.T) {
 
 func TestFailbackRefusesAnUnrelatedCluster(t *testing.T) {
 	t.Parallel()
-	for _, l := range []level.Level{level.Seven, level.Eight} {
-		live, _ := startAtLevel(t, t.TempDir(), l)
+	for _, histories := range []bool{false, true} {
+		live, _ := startMirror(t, t.TempDir(), histories)
 		staging := startBroker(t)
 		live.must(t, "topic create orders", "produce orders real")
 		for _, step := range []string{"topic create orders", "produce orders test"} {
@@ -229,4 +239,15 @@ func TestDeleteRefusesToForgetLateWrites(t *testing.T) {
 	from.destroy()
 	to.ask("mirror delete m").wantError(t, cli.ExitRefused, "only the source has 1 offsets")
 	to.ask("mirror delete m --force").wantOutput(t, "only the source has 1 offsets")
+}
+
+// historyHider renames the admin call for histories, which the peer then rejects as unknown.
+type historyHider struct{ host.Conn }
+
+func (c historyHider) Send(parts ...host.Part) (int64, error) {
+	parts = slices.Clone(parts)
+	for i := range parts {
+		parts[i].Bytes = bytes.ReplaceAll(parts[i].Bytes, []byte(`"mirror.logs"`), []byte(`"mirror.none"`))
+	}
+	return c.Conn.Send(parts...)
 }

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/base/level"
 )
 
 // The source may compact the older versions at any time before they are copied again.
@@ -27,12 +26,12 @@ func TestFailbackSavesACompactedPartitionThatIsCopiedAgain(t *testing.T) {
 
 func TestLateWritesBelowTheFailoverRaiseTheAlarm(t *testing.T) {
 	t.Parallel()
-	for _, l := range []level.Level{level.Seven, level.Eight} {
-		t.Run(fmt.Sprint("level ", l), func(t *testing.T) {
+	for _, histories := range []bool{false, true} {
+		t.Run(fmt.Sprint("histories ", histories), func(t *testing.T) {
 			t.Parallel()
 			data := t.TempDir()
 			from := startReplaceable(t, data)
-			to, _ := startAtLevel(t, t.TempDir(), l)
+			to, _ := startMirror(t, t.TempDir(), histories)
 			from.must(t, "topic create orders other", "produce orders first")
 			from, snapshot := snapshotBroker(t, from, data)
 			from.must(t, "produce orders a1", "produce orders a2", "produce other a1")
@@ -60,12 +59,12 @@ func TestFetchLateIgnoresTopicsThatAreNotSelected(t *testing.T) {
 func TestStatusNamesAPartitionThatCannotBeCompared(t *testing.T) {
 	t.Parallel()
 	from, standby := startBroker(t), t.TempDir()
-	to, stop := startAtLevel(t, standby, level.Seven)
+	to, stop := startMirror(t, standby, false)
 	from.must(t, "topic create orders", "produce orders first second")
 	to.must(t, "mirror create m --source "+from.Listen, "mirror status --wait")
 	stop()
 	from.must(t, "produce orders third", "topic delete-records orders --before 2 --yes")
-	to, _ = startAtLevel(t, standby, level.Seven)
+	to, _ = startMirror(t, standby, false)
 	to.await(t, "mirror status", "orders +mirroring +0 .*not compared with the source below offset 2")
 	to.ask("mirror failover m --planned").wantOutput(t, "nothing is missing")
 }

@@ -9,13 +9,9 @@ import (
 	"testing"
 	"time"
 
-	broker "millrace"
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/auth/authority"
-	"millrace/internal/base/level"
-	"millrace/node"
 	"millrace/node/config"
-	"millrace/node/host"
 )
 
 func TestSecureRenewAddsHosts(t *testing.T) {
@@ -108,16 +104,4 @@ func TestRotateCAOrder(t *testing.T) {
 		t.Errorf("got %q and %v, want a line for each certificate", got, err)
 	}
 	want(step("finish"), 1, 1)
-}
-
-func TestOldFeatureLevelIsNamed(t *testing.T) {
-	b, err := broker.Start(t.Context(), broker.Options{Dir: t.TempDir(), Tune: func(c *node.Config, _ *host.Host) { c.Level = level.One }})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer b.Close()
-	at := "--brokers=" + b.Addr()
-	millrace("", "secure", "client", "admin", "--client-config", os.DevNull, "--dir", madeSecure(t), at).
-		wantError(t, cli.ExitRefused, "requires feature level 3, but the cluster is at level 1", level.Finish)
-	millrace("", "quota", "list", at).wantError(t, cli.ExitRefused, "feature level", level.Finish)
 }

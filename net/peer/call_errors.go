@@ -1,32 +1,25 @@
 package peer
 
-import (
-	"errors"
-
-	"millrace/node/legacytext"
-)
+import "errors"
 
 // Errors of Handler.Serve that the caller can detect with errors.Is. Of all others only the text arrives.
 var (
 	// ErrUnknownCall means that a release does not support a kind of call.
-	ErrUnknownCall = errors.New(legacytext.UnknownCall + " this kind")
+	ErrUnknownCall = errors.New("this release does not know calls of this kind")
 	// ErrGuestCall means that only members of the cluster may make a kind of call.
-	ErrGuestCall = errors.New(legacytext.GuestCall)
+	ErrGuestCall = errors.New("a node outside the cluster may send only join requests")
 )
 
-// The codes of a failed response. Releases up to 0.4.0 send failureUncoded, and ignore the field.
+// The codes of a failed response.
 const (
-	failureUncoded     = 0
 	failureOther       = 1
 	failureUnknownCall = 2
 	failureGuestCall   = 3
 )
 
 // failureCode returns the code that is sent with an error of Handler.Serve.
-func (o *Options) failureCode(err error) uint8 {
+func failureCode(err error) uint8 {
 	switch {
-	case o.Legacy:
-		return failureUncoded
 	case errors.Is(err, ErrUnknownCall):
 		return failureUnknownCall
 	case errors.Is(err, ErrGuestCall):
@@ -44,12 +37,11 @@ type servedError struct {
 func (e servedError) Error() string { return ErrServed.Error() + ": " + e.text }
 
 func (e servedError) Is(target error) bool {
-	uncoded := e.code == failureUncoded
 	switch target {
 	case ErrUnknownCall:
-		return e.code == failureUnknownCall || (uncoded && legacytext.IsUnknownCall(e.text))
+		return e.code == failureUnknownCall
 	case ErrGuestCall:
-		return e.code == failureGuestCall || (uncoded && legacytext.IsGuestCall(e.text))
+		return e.code == failureGuestCall
 	}
 	return target == ErrServed
 }

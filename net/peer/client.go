@@ -20,7 +20,7 @@ func (c *clientStream) Close() error {
 	return err
 }
 
-// Open dials a connection to a peer, whose Options.Opened receives the other end. Brokers below feature level 6 reject it. The
+// Open dials a connection to a peer, whose Options.Opened receives the other end. The
 // caller closes it; it also breaks when the links give up on the peer. To detect that, it keeps at least a Slow link open.
 func (l *Links) Open(node int32) (host.Conn, error) {
 	p := l.peer(node)

@@ -15,7 +15,7 @@
 // the control connection is established. A closed connection is redialled after 20 ms, with exponential back-off up to
 // 500 ms; immediately when the other node dials in; and no sooner than 500 ms after either side rejected the other.
 //
-// Since level 9 a node may dial up to eight append connections to a peer (append_streams.go).
+// A node may dial up to eight append connections to a peer (append_streams.go).
 //
 // # Addresses
 //
@@ -30,7 +30,7 @@
 //
 // # Interests
 //
-// By default a node keeps a link with every peer. Since level 7, [Links.SetInterests] can make a link Slow, or do without
+// By default a node keeps a link with every peer. [Links.SetInterests] can make a link Slow, or do without
 // it (interest.go). A node states its [Interest] on the control connection that it dials, unless that is Fast. The peer
 // pings at that pace, and dials back even if it needs no link itself. A link that neither end needs is closed, which the
 // Handler sees as Down.
@@ -81,7 +81,7 @@
 //
 // # Client streams
 //
-// Since level 6, [Links.Open] dials a further connection to a peer for the bytes of one client (client.go). It has the usual
+// [Links.Open] dials a further connection to a peer for the bytes of one client (client.go). It has the usual
 // route and handshake, and no frames: what follows belongs to the caller and to Options.Opened.
 //
 // # Authentication
@@ -125,7 +125,7 @@
 //	                                     rejection that stops its recipient, and must therefore be authenticated
 //	     8  tunnel   dialler → listener  after begin on stream 3, since level 6: the nodes at the two ends, 4 bytes each
 //	     9  open     listener → dialler  nothing; the handshake of the two ends follows
-//	    10  coded    either side         replaces kind 5 in version 2: HMAC(secret, "millrace peer refusal\0" + code + opening +
+//	    10  coded    either side         replaces kind 5 after a reply: HMAC(secret, "millrace peer refusal\0" + code + opening +
 //	                                     reply), 32 bytes, or zeros for a wrong secret; a [RefusalCode], 1 byte; text
 //
 // The HMACs cover whole messages, from the magic on. A greeting:
@@ -143,11 +143,10 @@
 //	    24    16  directory
 //	    40    16  incarnation
 //	    56    32  nonce
-//	    88     4  the count and the id of the [Recovery], 2 bytes each; 0 in version 1
+//	    88     4  the count and the id of the [Recovery], 2 bytes each
 //	    92        the cluster id
 //
-// This is version 2. Releases up to 0.4.0 speak version 1, and the code of their rejections is derived from the text
-// (package legacytext). The version does not depend on the feature level.
+// This is version 2, the only one that a node accepts. The version does not depend on the feature level.
 //
 // # Frames
 //

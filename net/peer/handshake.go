@@ -65,7 +65,7 @@ func (l *Links) dialHandshake(c host.Conn, id uint64, p *peer, s stream, deadlin
 	node, chosen := p.node, l.secretFor(p)
 	secret := l.secrets[chosen]
 	l.deadlines(c, deadline)
-	mine, err := l.newGreeting(s, node, l.options.newestVersion())
+	mine, err := l.newGreeting(s, node, version)
 	if err != nil {
 		return err
 	}
@@ -90,10 +90,10 @@ func (l *Links) dialHandshake(c host.Conn, id uint64, p *peer, s stream, deadlin
 	if _, err := writeHandshake(c, noteProof, proof(secret, roleDialer, opening, reply)); err != nil {
 		return err
 	}
-	x := &exchange{theirs.version, secret, opening, reply}
+	x := &exchange{secret, opening, reply}
 	verdict, err := readHandshake(c, noteVerdict)
 	if err != nil {
-		err = x.received(err, mine.hello)
+		err = x.verified(err)
 		if secretRefused(err) {
 			l.tryNextSecret(p, chosen)
 		}
@@ -128,7 +128,7 @@ func (l *Links) acceptHandshake(c host.Conn, id uint64) (Hello, stream, *vitals,
 	v, err := l.examine(c, id, &theirs, x)
 	if err == nil {
 		_, err = readHandshake(c, noteBegin)
-		err = refusedBy(theirs.hello, x.received(err, *l.self.Peek()))
+		err = refusedBy(theirs.hello, x.verified(err))
 	}
 	l.deadlines(c, host.Never)
 	return theirs.hello, theirs.stream, v, err
@@ -141,11 +141,7 @@ func (l *Links) examine(c host.Conn, id uint64, theirs *greeting, x *exchange) (
 		refuseWithText(c, err)
 		return nil, err
 	}
-	x.version = min(chosen, l.options.newestVersion())
-	if x.version < versionCodes {
-		theirs.hello.Recovery = Recovery{}
-	}
-	mine, err := l.newGreeting(theirs.stream, theirs.hello.Node, x.version)
+	mine, err := l.newGreeting(theirs.stream, theirs.hello.Node, chosen)
 	if err != nil {
 		return nil, err
 	}
@@ -163,7 +159,7 @@ func (l *Links) examine(c host.Conn, id uint64, theirs *greeting, x *exchange) (
 	}
 	x.secret = secret
 	if self := mine.hello.Node; theirs.target != self {
-		// Only diallers up to release 0.2.0 get here. They would count a final rejection as a reason to exit.
+		// A dialler checks this too. The rejection is temporary, because it says nothing about the dialler.
 		err := NotYet(fmt.Sprintf("this is node %d, and a node %d at this address", self, theirs.target))
 		x.refuse(c, err)
 		return nil, err

@@ -6,25 +6,13 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-
-	"millrace/node/legacytext"
 )
 
 // version is the newest version of the protocol between nodes that this node speaks, oldest the oldest one.
 const (
 	version = 2
-	oldest  = 1
-	// versionCodes adds Hello.Recovery and the codes of rejections.
-	versionCodes = 2
+	oldest  = 2
 )
-
-// newestVersion returns the newest version of the protocol that the node offers.
-func (o *Options) newestVersion() uint16 {
-	if o.Legacy {
-		return oldest
-	}
-	return version
-}
 
 // The kinds of messages before frames begin.
 const (
@@ -97,12 +85,8 @@ func (g *greeting) encode() []byte {
 	b = append(b, g.hello.Directory[:]...)
 	b = append(b, g.hello.Incarnation[:]...)
 	b = append(b, g.nonce[:]...)
-	var recovery Recovery
-	if g.version >= versionCodes {
-		recovery = g.hello.Recovery
-	}
-	b = le.AppendUint16(b, recovery.Count)
-	b = le.AppendUint16(b, recovery.ID)
+	b = le.AppendUint16(b, g.hello.Recovery.Count)
+	b = le.AppendUint16(b, g.hello.Recovery.ID)
 	return append(b, g.hello.Cluster...)
 }
 
@@ -117,9 +101,7 @@ func decodeGreeting(b []byte) (g greeting, err error) {
 		Node: int32(le.Uint32(b[8:])), Boots: le.Uint64(b[16:]),
 		Directory: [16]byte(b[24:]), Incarnation: [16]byte(b[40:]), Cluster: string(b[helloSize:]),
 	}
-	if g.version >= versionCodes {
-		g.hello.Recovery = Recovery{Count: le.Uint16(b[88:]), ID: le.Uint16(b[90:])}
-	}
+	g.hello.Recovery = Recovery{Count: le.Uint16(b[88:]), ID: le.Uint16(b[90:])}
 	g.target = int32(le.Uint32(b[12:]))
 	g.nonce = [nonceSize]byte(b[56:])
 	if g.stream > lastStream {
@@ -161,7 +143,7 @@ func proven(secret []byte, role string, opening, reply, got []byte) bool {
 }
 
 // AdviceOnOldCopy is the remedy for a copy that was made one start ago. Its next start would pass the check of the
-// boot count, and is prevented only by the "refused-copy" marker, which release 0.1.0 neither writes nor reads.
+// boot count, and is prevented only by the "refused-copy" marker.
 const AdviceOnOldCopy = "do not start it again, because it may lack acknowledged records: use the current directory, or see `millrace broker replace`"
 
 // known is what the links remember of a node.
@@ -183,11 +165,11 @@ func (k *known) refusal(h Hello) error {
 		return OldCopyError(fmt.Sprintf("node %d has boot count %d on data directory %x, but %d was seen before: this is an old copy of the directory, "+
 			"or a copy of it was started since; %s", h.Node, h.Boots, h.Directory, was.Boots, AdviceOnCopies))
 	case h.Boots == was.Boots && h.Incarnation != was.Incarnation && !k.connected:
-		return RefusedCopy.Errorf("data directory %x of node %d %s, or a clone: another process had boot count %d before; %s",
-			h.Directory, h.Node, legacytext.OldCopy, h.Boots, AdviceOnOldCopy)
+		return RefusedCopy.Errorf("data directory %x of node %d is an old copy, or a clone: "+
+			"another process had boot count %d before; %s", h.Directory, h.Node, h.Boots, AdviceOnOldCopy)
 	case h.Boots == was.Boots && h.Incarnation != was.Incarnation:
-		return RefusedCopy.Errorf("node %d %s of data directory %x (boot count %d): stop one of the two and delete its directory",
-			h.Node, legacytext.RunsTwice, h.Directory, h.Boots)
+		return RefusedCopy.Errorf("node %d runs twice on copies of data directory %x (boot count %d): "+
+			"stop one of the two and delete its directory", h.Node, h.Directory, h.Boots)
 	}
 	return nil
 }

@@ -242,7 +242,7 @@ func (in *inbound) serve(kind uint8, request []byte, q answered) {
 	}
 	if err != nil {
 		q.status, q.text, q.parts = answerFail, err.Error(), nil
-		q.code = in.l.options.failureCode(err)
+		q.code = failureCode(err)
 		q.text = q.text[:min(len(q.text), maxErrorText)]
 	}
 	if !in.out.Post(q) {

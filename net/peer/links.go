@@ -68,9 +68,6 @@ func (o Options) withDefaults(h host.Host) Options {
 	or(&o.MaxFrameBytes, limits.FrameBytes.On(h))
 	or(&o.Calls, 64)
 	or(&o.BulkCalls, 16)
-	if o.Relay == nil {
-		o.Relay = func() bool { return false }
-	}
 	if o.AppendStreams == nil {
 		o.AppendStreams = func(int) int { return 1 }
 	}

@@ -18,7 +18,7 @@ type Hello struct {
 	// that were started on the directory.
 	Directory, Incarnation [16]byte
 	Boots                  uint64
-	// Recovery is zero if the node's metadata was never recovered, or one of the two nodes runs release 0.4.0 or older.
+	// Recovery is zero if the node's metadata was never recovered.
 	Recovery Recovery
 }
 
@@ -112,24 +112,22 @@ type Options struct {
 	// Transport is used instead of the host's. Certified says that it identifies peers by certificates.
 	Transport host.Transport
 	Certified bool
-	// Legacy limits the node to the protocol of release 0.4.0, so that simulations can model older releases.
-	Legacy bool
 
 	// Ping is the time after which a link without traffic says that it lives. Silence is how long a peer may say
 	// nothing before it is Down.
 	Ping    time.Duration // 100 ms
 	Silence time.Duration // 400 ms
 
-	// Relay reports whether a peer whose link is broken may be dialled through a third node; nil means never. Measured, if not nil, is
+	// Relay permits dialling a peer whose link is broken through a third node. Measured, if not nil, is
 	// told the round trip to a peer about once a second. Twice that is added to Silence.
-	Relay    func() bool
+	Relay    bool
 	Measured func(node int32, roundTrip time.Duration)
 
 	// Carried, if not nil, is told the bytes in both directions of the connections that this node has dialled. It must not block.
 	Carried func(node int32, bytes int64)
 
 	// AppendStreams returns how many connections should carry the appends to each of so many peers; nil means one. It
-	// must return one below feature level 9, and must not block.
+	// must not block.
 	AppendStreams func(peers int) int
 
 	// Interests apply until the first SetInterests.

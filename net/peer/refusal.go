@@ -1,12 +1,10 @@
 package peer
 
 import (
-	"encoding/base64"
 	"errors"
 	"fmt"
 
 	"millrace/node/host"
-	"millrace/node/legacytext"
 )
 
 // RefusalCode is the kind of a handshake's rejection. The numbers are sent to peers, and never reused.
@@ -37,10 +35,9 @@ func (c RefusalCode) Errorf(format string, args ...any) error {
 	return &codedError{error: fmt.Errorf(format, args...), code: c}
 }
 
-// NotYet returns the temporary rejection of a node that this one has not heard of. Older releases recognize its text.
-func NotYet(who string) error { return RefusedForNow.Errorf("%s %s", who, legacytext.NotYet) }
+// NotYet returns the temporary rejection of a node that this one has not heard of.
+func NotYet(who string) error { return RefusedForNow.Errorf("%s is not known here yet", who) }
 
-// errSecret contains legacytext.ClusterSecret, for older releases.
 var errSecret = RefusedSecret.Errorf("the cluster secrets of the two nodes differ")
 
 // codedError is a rejection with a code, by this node or by a peer. Only the latter has a proof.
@@ -129,8 +126,6 @@ func reason(why error) []byte {
 
 // exchange is what a rejection needs to know of its handshake.
 type exchange struct {
-	// version is the agreed version of the protocol.
-	version                uint16
 	secret, opening, reply []byte
 }
 
@@ -145,9 +140,6 @@ func (x *exchange) encodeRefusal(why error) (kind uint8, rest []byte) {
 	if _, old := errors.AsType[OldCopyError](why); old {
 		return noteOldCopy, append(proof(x.secret, roleOldCopy, x.opening, x.reply), text...)
 	}
-	if x.version < versionCodes {
-		return noteRefusal, text
-	}
 	code := CodeOf(why)
 	rest = make([]byte, proofSize)
 	if code != RefusedSecret { // a peer without the secret gets no material for guessing it
@@ -159,38 +151,13 @@ func (x *exchange) encodeRefusal(why error) (kind uint8, rest []byte) {
 // role is the role in the proof of a rejection, which thereby covers the code.
 func (c RefusalCode) role() string { return roleRefusal + string([]byte{byte(c)}) }
 
-// received interprets an error of readHandshake for the node self. A rejection by an older release gets its code from
-// the text.
-func (x *exchange) received(err error, self Hello) error {
-	err = verified(err, x.secret, x.opening, x.reply)
-	reason, refused := errors.AsType[refusedError](err)
-	if !refused || x.version >= versionCodes {
-		return err
-	}
-	return &codedError{error: err, code: legacyCode(string(reason), self)}
-}
-
-func legacyCode(reason string, self Hello) RefusalCode {
-	switch {
-	case legacytext.IsNotYet(reason):
-		return RefusedForNow
-	case legacytext.IsWrongSecret(reason):
-		return RefusedSecret
-	case legacytext.IsCopy(reason):
-		return RefusedCopy
-	case legacytext.IsDeclaredLost(reason, base64.RawURLEncoding.EncodeToString(self.Directory[:])):
-		return RefusedLost
-	}
-	return RefusedOther
-}
-
 // verified reduces a rejection with an invalid proof to its text. It returns other errors unchanged.
-func verified(err error, secret, opening, reply []byte) error {
-	if old, ok := errors.AsType[*oldCopyRefusal](err); ok && !proven(secret, roleOldCopy, opening, reply, old.proof) {
+func (x *exchange) verified(err error) error {
+	if old, ok := errors.AsType[*oldCopyRefusal](err); ok && !proven(x.secret, roleOldCopy, x.opening, x.reply, old.proof) {
 		return old.refusedError
 	}
 	coded, ok := errors.AsType[*codedError](err)
-	if ok && coded.code != RefusedSecret && !proven(secret, coded.code.role(), opening, reply, coded.proof) {
+	if ok && coded.code != RefusedSecret && !proven(x.secret, coded.code.role(), x.opening, x.reply, coded.proof) {
 		return coded.error
 	}
 	return err

@@ -5,35 +5,28 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-
-	"millrace/node/legacytext"
 )
 
-func exchangeWith(version uint16, secret string) *exchange {
-	return &exchange{version, []byte(secret), []byte("opening"), []byte("reply")}
+func exchangeWith(secret string) *exchange {
+	return &exchange{[]byte(secret), []byte("opening"), []byte("reply")}
 }
 
 func TestRefusalCodes(t *testing.T) {
-	lost := errors.New("data directory AQAAAAAAAAAAAAAAAAAAAA of node 1" + legacytext.DeclaredLost)
 	for _, c := range []struct {
-		name    string
-		version uint16
-		secret  string
-		why     error
-		want    RefusalCode
+		name   string
+		secret string
+		why    error
+		want   RefusalCode
 	}{
-		{"reworded", 2, "ours", RefusedLost.Errorf("any text"), RefusedLost},
-		{"misleading text", 2, "ours", lost, RefusedOther},
-		{"unproven", 2, "theirs", RefusedRecovery.Errorf("stop"), RefusedOther},
-		{"wrong secret", 2, "theirs", errSecret, RefusedSecret},
-		{"old wrong secret", 1, "theirs", errSecret, RefusedSecret},
-		{"old temporary", 1, "ours", NotYet("node 1"), RefusedForNow},
-		{"old lost", 1, "ours", lost, RefusedLost},
-		{"old lost of another directory", 1, "ours", errors.New("directory X" + legacytext.DeclaredLost), RefusedOther},
-		{"old clone", 1, "ours", (&known{seen: true}).refusal(Hello{Incarnation: [16]byte{1}}), RefusedCopy},
+		{"reworded", "ours", RefusedLost.Errorf("any text"), RefusedLost},
+		{"misleading text", "ours", errors.New(errSecret.Error()), RefusedOther},
+		{"unproven", "theirs", RefusedRecovery.Errorf("stop"), RefusedOther},
+		{"wrong secret", "theirs", errSecret, RefusedSecret},
+		{"temporary", "ours", NotYet("node 1"), RefusedForNow},
+		{"clone", "ours", (&known{seen: true}).refusal(Hello{Incarnation: [16]byte{1}}), RefusedCopy},
 	} {
-		sent := decodeRefusal(exchangeWith(c.version, c.secret).encodeRefusal(c.why))
-		err := exchangeWith(c.version, "ours").received(sent, Hello{Directory: [16]byte{1}})
+		sent := decodeRefusal(exchangeWith(c.secret).encodeRefusal(c.why))
+		err := exchangeWith("ours").verified(sent)
 		if reason, _ := errors.AsType[refusedError](err); CodeOf(err) != c.want || string(reason) != c.why.Error() {
 			t.Errorf("%s: got code %d and %q, want %d and %q", c.name, CodeOf(err), reason, c.want, c.why)
 		}
@@ -41,13 +34,13 @@ func TestRefusalCodes(t *testing.T) {
 }
 
 func TestRefusalProofs(t *testing.T) {
-	x := exchangeWith(version, "ours")
+	x := exchangeWith("ours")
 	if _, rest := x.encodeRefusal(errSecret); !bytes.Equal(rest[:proofSize], make([]byte, proofSize)) {
 		t.Errorf("got the proof %x for a peer without the secret, want zeros", rest[:proofSize])
 	}
 	kind, rest := x.encodeRefusal(NotYet("node 1"))
 	rest[proofSize] = byte(RefusedRecovery)
-	if got := CodeOf(x.received(decodeRefusal(kind, rest), Hello{})); got != RefusedOther {
+	if got := CodeOf(x.verified(decodeRefusal(kind, rest))); got != RefusedOther {
 		t.Errorf("got code %d after it was altered, want none", got)
 	}
 	if err := decodeRefusal(kind, rest[:proofSize]); !errors.Is(err, errMalformed) {
@@ -57,16 +50,21 @@ func TestRefusalProofs(t *testing.T) {
 
 func TestCallErrorCodes(t *testing.T) {
 	for _, kind := range []error{ErrUnknownCall, ErrGuestCall} {
-		for _, legacy := range []bool{false, true} {
-			o := &Options{Legacy: legacy}
-			err := servedError{o.failureCode(fmt.Errorf("%w: 12", kind)), kind.Error()}
-			if !errors.Is(err, kind) || !errors.Is(err, ErrServed) {
-				t.Errorf("legacy %t: got %#v, want %q", legacy, err, kind)
-			}
-			quoted := servedError{o.failureCode(errors.New(kind.Error())), kind.Error()}
-			if got := errors.Is(quoted, kind); got != legacy {
-				t.Errorf("another error with the text %q: got a match %t, want %t", kind, got, legacy)
-			}
+		err := servedError{failureCode(fmt.Errorf("%w: 12", kind)), kind.Error()}
+		if !errors.Is(err, kind) || !errors.Is(err, ErrServed) {
+			t.Errorf("got %#v, want %q", err, kind)
 		}
+		if quoted := (servedError{failureCode(errors.New(kind.Error())), kind.Error()}); errors.Is(quoted, kind) {
+			t.Errorf("another error with the text %q: got a match, want none", kind)
+		}
+	}
+}
+
+func TestFirstVersionIsRejected(t *testing.T) {
+	if v, err := agree(&greeting{version: 1, oldest: 1}); err == nil {
+		t.Errorf("got version %d with a peer of version 1, want an error", v)
+	}
+	if v, err := agree(&greeting{version: 2, oldest: 1}); v != 2 || err != nil {
+		t.Errorf("got version %d and %v with release 0.7.0, want 2", v, err)
 	}
 }

@@ -57,7 +57,7 @@ func (r *router) run() {
 			continue
 		}
 		pause = min(2*pause, searchEvery)
-		if !p.dismissed() && p.link.Peek().open && r.l.options.Relay() {
+		if !p.dismissed() && p.link.Peek().open && r.l.options.Relay {
 			r.choose()
 		}
 	}

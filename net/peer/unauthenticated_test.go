@@ -98,7 +98,8 @@ func TestStrangers(t *testing.T) {
 func TestOldCopyNeedsProof(t *testing.T) {
 	opening, reply := []byte("opening"), []byte("reply")
 	for _, secret := range []string{"ours", "theirs"} {
-		err := verified(&oldCopyRefusal{"an old copy", proof([]byte(secret), roleOldCopy, opening, reply)}, []byte("ours"), opening, reply)
+		x := &exchange{[]byte("ours"), opening, reply}
+		err := x.verified(&oldCopyRefusal{"an old copy", proof([]byte(secret), roleOldCopy, opening, reply)})
 		if _, old := errors.AsType[*oldCopyRefusal](err); old != (secret == "ours") {
 			t.Errorf("with the secret %q it is believed: %v", secret, old)
 		}

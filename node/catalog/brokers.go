@@ -7,7 +7,6 @@ import (
 	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/net/wire"
-	"millrace/node/legacytext"
 )
 
 // AdmitBroker admits a broker with an empty data directory to the cluster, before it registers, and assigns
@@ -106,7 +105,8 @@ func givenUp(i *Image, directory ID) Result {
 
 // GivenUp is the format of the error for a lost directory and its node. Older peers recognize its text, so it must
 // not change.
-const GivenUp = "data directory %s of node %d" + legacytext.DeclaredLost
+const GivenUp = "data directory %s of node %d was given up and never belongs to the cluster again: " +
+	"start with an empty one"
 
 // unusedNode is a node id that no broker has ever had.
 func unusedNode(i *Image) int32 {

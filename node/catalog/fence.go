@@ -3,9 +3,9 @@ package catalog
 import (
 	"slices"
 
+	"millrace/internal/base/legacytext"
 	"millrace/internal/base/level"
 	"millrace/net/wire"
-	"millrace/node/legacytext"
 )
 
 // FenceShard retires a shard that has lost its quorum. Its members promise never to participate in it again,

@@ -1,6 +1,6 @@
 package catalog
 
-import "millrace/node/legacytext"
+import "millrace/internal/base/legacytext"
 
 // SpreadReason is the recorded reason of the reassignments that SpreadPartitions starts.
 const SpreadReason = legacytext.SpreadReason

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
+	"millrace/internal/base/legacytext"
 	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
-	"millrace/node/legacytext"
 )
 
 // These documents are the evidence by which brokers tell an obsolete copy of a partition from an orphaned one.

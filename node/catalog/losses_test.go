@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"testing"
 
+	"millrace/internal/base/legacytext"
 	"millrace/internal/base/level"
-	"millrace/node/legacytext"
 )
 
 func TestPurgesOnRecordAreLimited(t *testing.T) {

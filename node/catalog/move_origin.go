@@ -1,8 +1,8 @@
 package catalog
 
 import (
+	"millrace/internal/base/legacytext"
 	"millrace/internal/base/level"
-	"millrace/node/legacytext"
 )
 
 // MoveOrigin says who began a reassignment. Below level 10, only the text of its reason expresses that.

@@ -1,8 +1,8 @@
 package catalog
 
 import (
+	"millrace/internal/base/legacytext"
 	"millrace/internal/base/level"
-	"millrace/node/legacytext"
 )
 
 func (MovePartitions) kind() byte { return kindMovePartitions }

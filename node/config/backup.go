@@ -1,7 +1,5 @@
 package config
 
-import "millrace/internal/base/level"
-
 // Broker configs of backups.
 const (
 	BackupURL       = "backup.storage.url"
@@ -21,14 +19,14 @@ var backupKeys = []Key{
 		Doc: "Object store for backups alone, written like remote.storage.url. Backups there copy the tiered records too, so they need no other bucket."},
 	{Name: BackupKeyFile, Kind: String, Removes: Never, Null: true, Fixed: true, unlisted: true,
 		Doc: "File with the key for scheduled backups, and for commands without --key-file. It is read at the start."},
-	{Name: BackupInterval, Kind: Long, Removes: Never, Since: level.Seven, Default: "0", unlisted: true, check: atLeast(0),
+	{Name: BackupInterval, Kind: Long, Removes: Never, Default: "0", unlisted: true, check: atLeast(0),
 		Doc: "Interval at which the controller makes a backup; 0 means never."},
-	{Name: BackupMaxAge, Kind: Long, Removes: Never, Since: level.Seven, Default: "0", unlisted: true, check: atLeast(0),
+	{Name: BackupMaxAge, Kind: Long, Removes: Never, Default: "0", unlisted: true, check: atLeast(0),
 		Doc: "Age of the last complete backup at which the cluster counts as unhealthy. 0 means twice backup.interval.ms, or no limit without a schedule."},
-	{Name: BackupKeepCount, Kind: Int, Removes: IfChanged, Since: level.Seven, Default: "7", unlisted: true, check: atLeast(1),
+	{Name: BackupKeepCount, Kind: Int, Removes: IfChanged, Default: "7", unlisted: true, check: atLeast(1),
 		Doc: "Number of complete backups that are kept, whatever their age."},
-	{Name: BackupKeepAge, Kind: Long, Removes: IfChanged, Since: level.Seven, Default: "86400000", unlisted: true, check: atLeast(0),
+	{Name: BackupKeepAge, Kind: Long, Removes: IfChanged, Default: "86400000", unlisted: true, check: atLeast(0),
 		Doc: "Age up to which all backups are kept, whatever their number."},
-	{Name: BackupVerify, Kind: Boolean, Removes: Never, Since: level.Seven, Default: "true", unlisted: true,
+	{Name: BackupVerify, Kind: Boolean, Removes: Never, Default: "true", unlisted: true,
 		Doc: "Whether a backup downloads and verifies the objects that it reuses. Otherwise it only checks that they exist."},
 }

@@ -1,10 +1,6 @@
 package config
 
-import (
-	"math"
-
-	"millrace/internal/base/level"
-)
+import "math"
 
 // BrokerKey returns the named broker config, or nil if Millrace does not use it.
 func BrokerKey(name string) *Key { return find(brokerKeys, name) }
@@ -201,14 +197,14 @@ var generalKeys = []Key{
 		Doc: "If strict, the broker refuses to start with an insecure configuration: plaintext or unauthenticated listeners reachable from other machines, no authorizer, or exposed passwords. Otherwise it logs a warning at each start."},
 	{Name: "millrace.secret.file", Kind: String, Removes: Never, Null: true, Fixed: true,
 		Doc: "File with the shared secret that authenticates the nodes of the cluster to each other."},
-	{Name: brokerUndeleteWindow, Kind: Long, Since: level.Six, Default: "0", check: atLeast(0), Doc: forTopics + undeleteWindow + "."},
+	{Name: brokerUndeleteWindow, Kind: Long, Default: "0", check: atLeast(0), Doc: forTopics + undeleteWindow + "."},
 	{Name: "min.insync.replicas", Kind: Int, Default: "1", check: atLeast(1), Doc: forTopics + "min.insync.replicas."},
 	{Name: "node.id", Kind: Int, Removes: Never, Null: true, Fixed: true, check: atLeast(0), Doc: "ID of this node in its cluster."},
 	{Name: "num.partitions", Kind: Int, Removes: Never, Default: "1", Fixed: true, check: atLeast(1), Doc: "Number of partitions of topics created without a partition count."},
 	{Name: "offset.metadata.max.bytes", Kind: Int, Removes: Never, Default: "4096", Fixed: true, Doc: "Maximum size of the metadata in an offset commit."},
 	{Name: "offsets.commit.timeout.ms", Kind: Int, Removes: Never, Default: "5000", Fixed: true, check: atLeast(1), Doc: "Time that an offset commit waits to become durable."},
 	{Name: "offsets.retention.check.interval.ms", Kind: Long, Removes: Never, Default: "600000", Fixed: true, check: atLeast(1), Doc: "Interval between checks for expired committed offsets."},
-	{Name: "offsets.retention.minutes", Kind: Int, Removes: IfLowered, Since: level.Twelve, Default: "10080",
+	{Name: "offsets.retention.minutes", Kind: Int, Removes: IfLowered, Default: "10080",
 		check: atLeast(1), Doc: "Retention time of the committed offsets of a group without members."},
 	{Name: "offsets.topic.num.partitions", Kind: Int, Removes: Never, Default: "50", Fixed: true, check: atLeast(1), Doc: "Number of partitions with which __consumer_offsets is created."},
 	{Name: "offsets.topic.replication.factor", Kind: Short, Removes: Never, Default: "3", Fixed: true, check: atLeast(1),
@@ -249,7 +245,7 @@ var generalKeys = []Key{
 		Doc: "Replication factor with which __transaction_state is created, capped at the number of brokers."},
 	{Name: "transaction.state.log.segment.bytes", Kind: Int, Removes: Never, Default: "104857600", Fixed: true, check: atLeast(1),
 		Doc: "Segment size of __transaction_state."},
-	{Name: "transactional.id.expiration.ms", Kind: Int, Removes: IfLowered, Since: level.Twelve, Default: "604800000",
+	{Name: "transactional.id.expiration.ms", Kind: Int, Removes: IfLowered, Default: "604800000",
 		check: atLeast(1),
 		Doc:   "Time after which an unused transactional ID expires. A producer that returns later must initialize again."},
 	{Name: "unclean.leader.election.enable", Kind: Boolean, Default: "false", Doc: forTopics + "unclean.leader.election.enable."},

@@ -16,5 +16,5 @@ var concurrencyKeys = []Key{
 	{Name: WALWritesInFlight, Kind: Int, Removes: Never, Null: true, Fixed: true, check: between(1, 8),
 		Doc: "Maximum number of concurrent writes to the write-ahead log. Default: two, and up to half the cores, at most 8, while 256 KiB wait for the disk."},
 	{Name: PeerConnections, Kind: Int, Removes: Never, Null: true, Fixed: true, check: between(1, 8),
-		Doc: "Number of TCP connections over which this broker replicates to each other broker, from feature level 9 on. Default: half the cores divided by the other brokers, from 1 to 8."},
+		Doc: "Number of TCP connections over which this broker replicates to each other broker. Default: half the cores divided by the other brokers, from 1 to 8."},
 }

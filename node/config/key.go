@@ -53,8 +53,6 @@ type Key struct {
 	// Since is the feature level from which the config may be set at runtime, because a broker of an older release
 	// would ignore it. Zero means any level.
 	Since level.Level
-	// valueSince has the feature levels of values that are newer than the config.
-	valueSince map[string]level.Level
 	// NotMirrored is the reason for which a mirror does not copy this topic config, or "".
 	NotMirrored string
 	// Doc describes the config in one or two sentences.
@@ -68,17 +66,12 @@ type Key struct {
 	unlisted bool
 }
 
-// Since returns the feature level that setting the named topic, group or broker config to a value needs, or zero.
-// For a nil value it returns the level of the config itself.
-func Since(name string, value *string) level.Level {
+// Since returns the feature level that setting the named topic, group or broker config needs, or zero.
+func Since(name string) level.Level {
 	var since level.Level
 	for _, k := range []*Key{TopicKey(name), GroupKey(name), BrokerKey(name), MetricsKey(name)} {
-		if k == nil {
-			continue
-		}
-		since = max(since, k.Since)
-		if value != nil {
-			since = max(since, k.valueSince[trim(*value)])
+		if k != nil {
+			since = max(since, k.Since)
 		}
 	}
 	return since

@@ -6,8 +6,6 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
-
-	"millrace/internal/base/level"
 )
 
 // Broker configs of the object stores.
@@ -25,7 +23,7 @@ var remoteKeys = []Key{
 			"gs://BUCKET/PREFIX, az://CONTAINER/PREFIX?account=ACCOUNT or file:///DIRECTORY. All brokers must name the same one."},
 	{Name: RemoteReadOnly, Kind: Boolean, Removes: Never, Default: "false", Fixed: true, unlisted: true,
 		Doc: "Whether the broker never writes to its object stores, as in a restore drill. Records of tiered topics then stay on local disks."},
-	{Name: RemoteGrace, Kind: Long, Removes: IfLowered, Since: level.Seven, Default: "86400000", unlisted: true, check: atLeast(0),
+	{Name: RemoteGrace, Kind: Long, Removes: IfLowered, Default: "86400000", unlisted: true, check: atLeast(0),
 		Doc: "Time for which objects stay in the bucket after they have expired, or after their topic or backup was deleted. For this time after a start, nothing older is deleted from the bucket or from tables."},
 	{Name: remoteSystem, Kind: Boolean, Removes: Never, Null: true, Fixed: true, unlisted: true,
 		Doc: "Not needed: remote.storage.url turns tiered storage on. If it is set, it must agree with that."},

@@ -3,8 +3,6 @@ package config
 import (
 	"errors"
 	"fmt"
-
-	"millrace/internal/base/level"
 )
 
 // Route is the topic config that chooses how replicas are fed. The others are broker configs of the route through the bucket.
@@ -19,14 +17,14 @@ const (
 )
 
 var routeTopicKeys = []Key{
-	{Name: Route, Kind: String, Removes: Never, Since: level.Eight, unlisted: true, Default: "link", check: oneOf("link", "mixed", "bucket"),
+	{Name: Route, Kind: String, Removes: Never, unlisted: true, Default: "link", check: oneOf("link", "mixed", "bucket"),
 		Brokers: from(DefaultRoute), NotMirrored: "each cluster has its own zones and buckets",
 		Doc: "How followers in other zones get the topic's records: link is directly from the leader; mixed is through the bucket for " +
 			"those that acknowledgements do not wait for; bucket is through the bucket for all, unless that would limit the producers."},
 }
 
 var routeBrokerKeys = []Key{
-	{Name: DefaultRoute, Kind: String, Since: level.Nine, unlisted: true, Default: "link", check: oneOf("link", "mixed", "bucket"),
+	{Name: DefaultRoute, Kind: String, unlisted: true, Default: "link", check: oneOf("link", "mixed", "bucket"),
 		Doc: forTopics + "replication.route. It can be set only at runtime, and for the whole cluster. Internal topics and _schemas ignore it."},
 	{Name: RouteURL, Kind: String, Removes: Never, Null: true, Fixed: true, unlisted: true,
 		Doc: "Object store for topics whose replication.route is mixed or bucket, written like remote.storage.url. " +

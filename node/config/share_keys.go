@@ -1,7 +1,5 @@
 package config
 
-import "millrace/internal/base/level"
-
 const (
 	minimumOf = "Minimum value of the group config "
 	maximumOf = "Maximum value of the group config "
@@ -80,42 +78,42 @@ var shareBrokerKeys = []Key{
 
 // shareGroupKeys are the configs of a share group.
 var shareGroupKeys = []Key{
-	{Name: DeadLetterCopies, Kind: Boolean, Removes: Never, Since: level.Six, Default: "false",
+	{Name: DeadLetterCopies, Kind: Boolean, Removes: Never, Default: "false",
 		Doc: "Whether a dead letter has the key, value and headers of the original record, rather than only the headers that locate it."},
-	{Name: DeadLetterTopic, Kind: String, Removes: Never, Since: level.Six, Default: "",
+	{Name: DeadLetterTopic, Kind: String, Removes: Never, Default: "",
 		Doc: "Dead letter topic of the share group, for records that are rejected or reach the delivery limit. " +
 			"Empty means none. Setting it needs WRITE on that topic."},
-	{Name: shareBackoffMax, Kind: Int, Removes: Never, Since: level.Six, Default: "300000", check: atLeast(0), unlisted: true,
+	{Name: shareBackoffMax, Kind: Int, Removes: Never, Default: "300000", check: atLeast(0), unlisted: true,
 		Doc: "Maximum delay before a record is redelivered. " +
 			"If set, it also limits the delays that HTTP workers choose." + schemaConfig},
-	{Name: shareBackoff, Kind: Int, Removes: Never, Since: level.Six, Default: "0", check: atLeast(0), unlisted: true,
+	{Name: shareBackoff, Kind: Int, Removes: Never, Default: "0", check: atLeast(0), unlisted: true,
 		Doc: "Delay before the first redelivery of a released or expired record. It doubles with each further delivery; 0 redelivers at once." + schemaConfig},
-	{Name: ShareOrder, Kind: String, Removes: Never, Since: level.Nine, Default: "none", check: oneOf("key", "none"), unlisted: true,
+	{Name: ShareOrder, Kind: String, Removes: Never, Default: "none", check: oneOf("key", "none"), unlisted: true,
 		Doc: "With key, a record is delivered only when every earlier record of its key in the partition is finished. " +
 			"With none, records are delivered in any order." + schemaConfig},
-	{Name: ShareMaxWaiting, Kind: Int, Removes: Never, Since: level.Seven, Default: "2000000", check: between(10, 4_000_000), unlisted: true,
+	{Name: ShareMaxWaiting, Kind: Int, Removes: Never, Default: "2000000", check: between(10, 4_000_000), unlisted: true,
 		Doc: "Number of records in one partition that are delayed, back off or wait for their key, at which the share group reads no new ones. " +
 			"Without " + ShareOrder + "=key, adjacent records with the same due time count as one." + schemaConfig},
-	{Name: ShareRetentionHold, Kind: Long, Removes: IfLowered, Since: level.Seven, Default: "0", check: atLeast(0), unlisted: true,
+	{Name: ShareRetentionHold, Kind: Long, Removes: IfLowered, Default: "0", check: atLeast(0), unlisted: true,
 		Doc: "Size of a partition up to which retention and compaction keep the records that the share group has " +
 			"not finished; 0 keeps none. It needs ALTER_CONFIGS on each topic that lacks " +
 			ShareMaxHold + "." + schemaConfig},
-	{Name: "share.assignment.interval.ms", Kind: Int, Removes: Never, Since: level.Six, Default: "1000", Brokers: from("group.share.assignment.interval.ms"), check: atLeast(0),
+	{Name: "share.assignment.interval.ms", Kind: Int, Removes: Never, Default: "1000", Brokers: from("group.share.assignment.interval.ms"), check: atLeast(0),
 		Doc: "Minimum time between two computations of the share group's target assignment. A joining member does not wait for it."},
-	{Name: "share.assignor.offload.enable", Kind: Boolean, Removes: Never, Since: level.Six, Default: "true", unlisted: true, Doc: offloadDoc},
-	{Name: ShareOffsetReset, Kind: String, Removes: Never, Since: level.Six, Default: "latest", check: offsetReset,
+	{Name: "share.assignor.offload.enable", Kind: Boolean, Removes: Never, Default: "true", unlisted: true, Doc: offloadDoc},
+	{Name: ShareOffsetReset, Kind: String, Removes: Never, Default: "latest", check: offsetReset,
 		Doc: "Where the share group starts in a partition that it has not read: latest, earliest, or by_duration: followed by an ISO 8601 duration such as PT1H."},
-	{Name: "share.delivery.count.limit", Kind: Int, Removes: Never, Since: level.Six, Default: "5", Brokers: from("group.share.delivery.count.limit"), check: atLeast(2),
+	{Name: "share.delivery.count.limit", Kind: Int, Removes: Never, Default: "5", Brokers: from("group.share.delivery.count.limit"), check: atLeast(2),
 		Doc: "Maximum number of deliveries of a record, after which it is archived."},
-	{Name: "share.heartbeat.interval.ms", Kind: Int, Removes: Never, Since: level.Six, Default: "5000", Brokers: from("group.share.heartbeat.interval.ms"), check: atLeast(1),
+	{Name: "share.heartbeat.interval.ms", Kind: Int, Removes: Never, Default: "5000", Brokers: from("group.share.heartbeat.interval.ms"), check: atLeast(1),
 		Doc: "Heartbeat interval given to the members of the share group."},
-	{Name: "share.isolation.level", Kind: String, Removes: Never, Since: level.Six, Default: "read_uncommitted", check: oneOf("read_committed", "read_uncommitted"),
+	{Name: "share.isolation.level", Kind: String, Removes: Never, Default: "read_uncommitted", check: oneOf("read_committed", "read_uncommitted"),
 		Doc: "Whether the share group gets all records (read_uncommitted), or none of open and aborted transactions (read_committed)."},
-	{Name: "share.partition.max.record.locks", Kind: Int, Removes: Never, Since: level.Six, Default: "2000", Brokers: from("group.share.partition.max.record.locks"), check: atLeast(100),
+	{Name: "share.partition.max.record.locks", Kind: Int, Removes: Never, Default: "2000", Brokers: from("group.share.partition.max.record.locks"), check: atLeast(100),
 		Doc: "Maximum number of records that the share group has locked in one partition."},
-	{Name: "share.record.lock.duration.ms", Kind: Int, Removes: Never, Since: level.Six, Default: "30000", Brokers: from("group.share.record.lock.duration.ms"), check: atLeast(1000),
+	{Name: "share.record.lock.duration.ms", Kind: Int, Removes: Never, Default: "30000", Brokers: from("group.share.record.lock.duration.ms"), check: atLeast(1000),
 		Doc: "Time for which a delivered record is locked. Without an acknowledgement it is then delivered again."},
-	{Name: "share.renew.acknowledge.enable", Kind: Boolean, Removes: Never, Since: level.Six, Default: "true", Doc: "Whether members can renew the lock of a record."},
-	{Name: "share.session.timeout.ms", Kind: Int, Removes: Never, Since: level.Six, Default: "45000", Brokers: from("group.share.session.timeout.ms"), check: atLeast(1),
+	{Name: "share.renew.acknowledge.enable", Kind: Boolean, Removes: Never, Default: "true", Doc: "Whether members can renew the lock of a record."},
+	{Name: "share.session.timeout.ms", Kind: Int, Removes: Never, Default: "45000", Brokers: from("group.share.session.timeout.ms"), check: atLeast(1),
 		Doc: "Time without a heartbeat after which a member of the share group is removed."},
 }

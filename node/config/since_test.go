@@ -9,11 +9,8 @@ import (
 	"millrace/internal/base/level"
 )
 
-// releasedFile has the configs that the last release can set at runtime, as "resource name since".
+// releasedFile has the configs that the last release can set at runtime, as "resource name".
 const releasedFile = "testdata/released.txt"
-
-// releasedLevel is the newest feature level of that release. A release raises it, and adds its configs to the file.
-const releasedLevel = level.Twelve
 
 // TestNewConfigsDeclareTheirLevel keeps a cluster from accepting a config that some of its brokers would ignore.
 func TestNewConfigsDeclareTheirLevel(t *testing.T) {
@@ -21,14 +18,13 @@ func TestNewConfigsDeclareTheirLevel(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	released := map[string]level.Level{}
+	released := map[string]bool{}
 	for line := range strings.Lines(string(text)) {
 		var resource, name string
-		var since level.Level
-		if _, err := fmt.Sscan(line, &resource, &name, &since); err != nil {
+		if _, err := fmt.Sscan(line, &resource, &name); err != nil {
 			t.Fatalf("%s: %q: %v", releasedFile, line, err)
 		}
-		released[resource+" "+name] = since
+		released[resource+" "+name] = true
 	}
 	for resource, keys := range map[string][]Key{"topic": topicKeys, "broker": brokerKeys, "group": groupKeys, "metrics": metricsKeys} {
 		for _, k := range keys {
@@ -36,26 +32,18 @@ func TestNewConfigsDeclareTheirLevel(t *testing.T) {
 				continue
 			}
 			id := resource + " " + k.Name
-			want, isReleased := released[id]
+			isReleased := released[id]
 			delete(released, id)
-			switch got := Since(k.Name, nil); {
-			case isReleased && got != want:
-				t.Errorf("%s: got Since %d, want %d as in the last release", id, got, want)
-			case !isReleased && k.Since <= releasedLevel:
-				t.Errorf("%s is not in the last release: got Since %d, want a feature level above %d", id, k.Since, releasedLevel)
+			switch got := Since(k.Name); {
+			case isReleased && got != 0:
+				t.Errorf("%s is in the last release: got Since %d, want none", id, got)
+			case !isReleased && k.Since <= level.Oldest:
+				t.Errorf("%s is not in the last release: got Since %d, want a feature level above %d", id, k.Since, level.Oldest)
 			}
 		}
 	}
 	for id := range released {
 		t.Errorf("%s can no longer be set at runtime, want it as in the last release", id)
-	}
-}
-
-func TestAValueCanBeNewerThanItsConfig(t *testing.T) {
-	for value, want := range map[string]level.Level{"raw": level.Seven, "latest": level.Eight, " latest\x01": level.Eight} {
-		if got := Since(tableColumns, &value); got != want {
-			t.Errorf("%s=%q: got level %d, want %d", tableColumns, value, got, want)
-		}
 	}
 }
 

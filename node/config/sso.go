@@ -29,7 +29,7 @@ var ssoKeys = []Key{
 	{Name: SSOClientID, Kind: String, Removes: Never, Null: true, Fixed: true, Doc: "Client ID of the console at the OpenID Connect provider."},
 	{Name: SSOClientSecret, Kind: Password, Removes: Never, Null: true, Fixed: true, Doc: "Client secret of the console. If unset, the console is a public client."},
 	{Name: SSOIssuer, Kind: String, Removes: Never, Null: true, Fixed: true,
-		Doc: "Issuer URL of an OpenID Connect provider. Setting it enables single sign-on for the console, which needs an authorizer and feature level 8."},
+		Doc: "Issuer URL of an OpenID Connect provider. Setting it enables single sign-on for the console, which needs an authorizer."},
 	{Name: ssoRequired, Kind: String, Removes: Never, Null: true, Fixed: true,
 		Doc: "Claims that the ID token of a console login must have, such as `hd=example.com`. " +
 			"For bearer tokens, see sasl.oauthbearer.required.claims."},

@@ -1,7 +1,5 @@
 package config
 
-import "millrace/internal/base/level"
-
 const (
 	stickyAssignorClass = "org.apache.kafka.coordinator.group.streams.assignor.StickyTaskAssignor"
 	streamsAssignor     = "streams.assignor.name"
@@ -39,24 +37,24 @@ var streamsBrokerKeys = []Key{
 
 // streamsGroupKeys are the configs of a streams group.
 var streamsGroupKeys = []Key{
-	{Name: "streams.acceptable.recovery.lag", Kind: Long, Removes: Never, Since: level.Six, Default: "10000", Brokers: from("group.streams.acceptable.recovery.lag"), check: atLeast(0), unlisted: true,
+	{Name: "streams.acceptable.recovery.lag", Kind: Long, Removes: Never, Default: "10000", Brokers: from("group.streams.acceptable.recovery.lag"), check: atLeast(0), unlisted: true,
 		Doc: "Changelog lag, in offsets, up to which members consider a task caught up."},
-	{Name: "streams.assignment.interval.ms", Kind: Int, Removes: Never, Since: level.Six, Default: "1000", Brokers: from("group.streams.assignment.interval.ms"), check: atLeast(0),
+	{Name: "streams.assignment.interval.ms", Kind: Int, Removes: Never, Default: "1000", Brokers: from("group.streams.assignment.interval.ms"), check: atLeast(0),
 		Doc: "Minimum time between two computations of the streams group's target assignment."},
-	{Name: streamsAssignor, Kind: String, Removes: Never, Since: level.Six, Null: true, Doc: "Task assignor of the streams group. Only sticky is supported."},
-	{Name: "streams.assignor.offload.enable", Kind: Boolean, Removes: Never, Since: level.Six, Default: "true", unlisted: true, Doc: offloadDoc},
-	{Name: "streams.heartbeat.interval.ms", Kind: Int, Removes: Never, Since: level.Six, Default: "5000", Brokers: from("group.streams.heartbeat.interval.ms"), check: atLeast(1),
+	{Name: streamsAssignor, Kind: String, Removes: Never, Null: true, Doc: "Task assignor of the streams group. Only sticky is supported."},
+	{Name: "streams.assignor.offload.enable", Kind: Boolean, Removes: Never, Default: "true", unlisted: true, Doc: offloadDoc},
+	{Name: "streams.heartbeat.interval.ms", Kind: Int, Removes: Never, Default: "5000", Brokers: from("group.streams.heartbeat.interval.ms"), check: atLeast(1),
 		Doc: "Heartbeat interval given to the members of the streams group."},
-	{Name: "streams.initial.rebalance.delay.ms", Kind: Int, Removes: Never, Since: level.Six, Default: "3000", Brokers: from("group.streams.initial.rebalance.delay.ms"), check: atLeast(0),
+	{Name: "streams.initial.rebalance.delay.ms", Kind: Int, Removes: Never, Default: "3000", Brokers: from("group.streams.initial.rebalance.delay.ms"), check: atLeast(0),
 		Doc: "Time that an empty streams group waits for more members before its first assignment."},
-	{Name: "streams.num.standby.replicas", Kind: Int, Removes: Never, Since: level.Six, Default: "0", Brokers: from("group.streams.num.standby.replicas"), check: atLeast(0),
+	{Name: "streams.num.standby.replicas", Kind: Int, Removes: Never, Default: "0", Brokers: from("group.streams.num.standby.replicas"), check: atLeast(0),
 		Doc: "Number of standby replicas of each stateful task."},
-	{Name: "streams.num.warmup.replicas", Kind: Int, Removes: Never, Since: level.Six, Default: "2", Brokers: from("group.streams.num.warmup.replicas"), check: atLeast(0), unlisted: true,
+	{Name: "streams.num.warmup.replicas", Kind: Int, Removes: Never, Default: "2", Brokers: from("group.streams.num.warmup.replicas"), check: atLeast(0), unlisted: true,
 		Doc: "Maximum number of warm-up tasks." + noEffect},
-	{Name: "streams.rack.aware.assignment.tags", Kind: List, Removes: Never, Since: level.Six, Default: "", Brokers: from("group.streams.rack.aware.assignment.tags"), distinct: true,
+	{Name: "streams.rack.aware.assignment.tags", Kind: List, Removes: Never, Default: "", Brokers: from("group.streams.rack.aware.assignment.tags"), distinct: true,
 		Doc: "Client tags over whose values the copies of a task are spread."},
-	{Name: "streams.session.timeout.ms", Kind: Int, Removes: Never, Since: level.Six, Default: "45000", Brokers: from("group.streams.session.timeout.ms"), check: atLeast(1),
+	{Name: "streams.session.timeout.ms", Kind: Int, Removes: Never, Default: "45000", Brokers: from("group.streams.session.timeout.ms"), check: atLeast(1),
 		Doc: "Time without a heartbeat after which a member of the streams group is removed."},
-	{Name: "streams.task.offset.interval.ms", Kind: Int, Removes: Never, Since: level.Six, Default: "60000", Brokers: from("group.streams.task.offset.interval.ms"), check: atLeast(1), unlisted: true,
+	{Name: "streams.task.offset.interval.ms", Kind: Int, Removes: Never, Default: "60000", Brokers: from("group.streams.task.offset.interval.ms"), check: atLeast(1), unlisted: true,
 		Doc: "Interval at which members report the changelog offsets of their tasks."},
 }

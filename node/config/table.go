@@ -5,8 +5,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"millrace/internal/base/level"
 )
 
 // Topic configs of Iceberg tables.
@@ -41,39 +39,37 @@ const (
 const dayMs = 86_400_000
 
 var tableTopicKeys = []Key{
-	{Name: TableEnable, Kind: Boolean, Removes: IfDisabled, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "false",
+	{Name: TableEnable, Kind: Boolean, Removes: IfDisabled, unlisted: true, NotMirrored: ownTables, Default: "false",
 		Doc: "Whether the topic's committed records are also written to an Iceberg table. Enabling it needs READ on the topic. " +
 			"Once it is disabled, retention and compaction do not wait for the table."},
-	{Name: tableColumns, Kind: String, Removes: Never, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "auto", check: oneOf("auto", "latest", "raw"),
-		valueSince: map[string]level.Level{"latest": level.Eight},
+	{Name: tableColumns, Kind: String, Removes: Never, unlisted: true, NotMirrored: ownTables, Default: "auto", check: oneOf("auto", "latest", "raw"),
 		Doc: "With auto, the fields of values that have a registered schema become columns of the table. " +
 			"With latest, so do those of JSON without a schema id, by the subject's latest version. With raw, values stay bytes."},
-	{Name: tableCommitInterval, Kind: Long, Removes: Never, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "60000", check: between(100, dayMs),
+	{Name: tableCommitInterval, Kind: Long, Removes: Never, unlisted: true, NotMirrored: ownTables, Default: "60000", check: between(100, dayMs),
 		Doc: "Interval at which new records are committed to the table."},
-	{Name: tableDeletionWait, Kind: Long, Removes: IfLowered, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "600000", check: between(0, 365*dayMs),
+	{Name: tableDeletionWait, Kind: Long, Removes: IfLowered, unlisted: true, NotMirrored: ownTables, Default: "600000", check: between(0, 365*dayMs),
 		Doc: "Maximum time after the topic's deletion for which its records stay, until its table has them all."},
-	{Name: tableHoldBytes, Kind: Long, Removes: IfLowered, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "10737418240", check: atLeast(0),
+	{Name: tableHoldBytes, Kind: Long, Removes: IfLowered, unlisted: true, NotMirrored: ownTables, Default: "10737418240", check: atLeast(0),
 		Doc: "Maximum size of the segments that a partition keeps beyond its retention because the table lacks " +
 			"their records, and of the records that it leaves uncompacted for the table. " +
 			"With 0, neither retention nor compaction waits."},
-	{Name: tableKey, Kind: String, Removes: Never, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "auto", check: oneOf("auto", "bytes", "payload"),
-		valueSince: map[string]level.Level{"auto": level.Nine},
+	{Name: tableKey, Kind: String, Removes: Never, unlisted: true, NotMirrored: ownTables, Default: "auto", check: oneOf("auto", "bytes", "payload"),
 		Doc: "What identifies a row of an upsert table. With auto, it is the key's value, and the table pauses if a new key schema could repeat rows; " +
 			"in a table from before feature level 9, auto means bytes. With payload, any schema id is ignored: use it only if every key has one. It is refused in a compacted topic."},
-	{Name: TableEnvelope, Kind: String, Removes: Never, Since: level.Nine, unlisted: true, NotMirrored: ownTables, Default: "auto", check: oneOf("auto", "debezium", "none"),
+	{Name: TableEnvelope, Kind: String, Removes: Never, unlisted: true, NotMirrored: ownTables, Default: "auto", check: oneOf("auto", "debezium", "none"),
 		Doc: "Whether the values of an upsert table are Debezium's change events. With auto, their schema decides; debezium unwraps every value, and none unwraps no value. " +
 			"Setting debezium or none also gives a table from before feature level 9 the present types and keys, after a rebuild."},
-	{Name: TableMode, Kind: String, Removes: Never, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "append", check: oneOf("append", "upsert"),
+	{Name: TableMode, Kind: String, Removes: Never, unlisted: true, NotMirrored: ownTables, Default: "append", check: oneOf("append", "upsert"),
 		Doc: "With append, the table has a row for each record. With upsert, it has the latest row of each key; tombstones and Debezium's delete events delete it."},
-	{Name: tableRowRetention, Kind: Long, Removes: IfLowered, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "-1", check: between(-1, 36500*dayMs),
+	{Name: tableRowRetention, Kind: Long, Removes: IfLowered, unlisted: true, NotMirrored: ownTables, Default: "-1", check: between(-1, 36500*dayMs),
 		Doc: "Age, by kafka_timestamp, at which rows leave the table; -1 means never. A data file is removed once all its rows are that old."},
-	{Name: TablePartitionColumns, Kind: String, Removes: Never, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "", check: partitionColumns,
+	{Name: TablePartitionColumns, Kind: String, Removes: Never, unlisted: true, NotMirrored: ownTables, Default: "", check: partitionColumns,
 		Doc: "Columns that partition the table's files besides the records' timestamps, such as `region,user_id:bucket:16,created:month`."},
-	{Name: tableMerge, Kind: Boolean, Removes: Never, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "true",
+	{Name: tableMerge, Kind: Boolean, Removes: Never, unlisted: true, NotMirrored: ownTables, Default: "true",
 		Doc: "Whether the table's small files are merged. Turn it off if the catalog does that."},
-	{Name: tablePartitioning, Kind: String, Removes: Never, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "day", check: oneOf("day", "hour"),
+	{Name: tablePartitioning, Kind: String, Removes: Never, unlisted: true, NotMirrored: ownTables, Default: "day", check: oneOf("day", "hour"),
 		Doc: "Whether the table's files are partitioned by the day or the hour of the records' timestamps."},
-	{Name: tableSnapshotRetention, Kind: Long, Removes: IfLowered, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "86400000", check: between(-1, 36500*dayMs),
+	{Name: tableSnapshotRetention, Kind: Long, Removes: IfLowered, unlisted: true, NotMirrored: ownTables, Default: "86400000", check: between(-1, 36500*dayMs),
 		Doc: "Age at which the table's old snapshots expire; -1 means never. A table with thousands of snapshots expires the oldest ones sooner, unless it is -1."},
 }
 

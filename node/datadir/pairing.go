@@ -111,7 +111,7 @@ func (p *Pair) OpenLog(identity *Identity, o wal.Options) (recovered []wal.Recov
 		}
 	}
 	o.Directory, o.Existing, o.MinSequence = identity.Directory, identity.Used, p.data.Sequence
-	shard.MarkDroppedTails(&o, identity.Level) // also for an offline command, whose writes would hide a dropped one
+	shard.MarkDroppedTails(&o) // also for an offline command, whose writes would hide a dropped one
 	p.Log, recovered, err = wal.Open(p.host, o)
 	if errors.Is(err, wal.ErrOutdated) {
 		return nil, p.errOlder(fmt.Sprintf("lacks writes that were durable (%v)", err))

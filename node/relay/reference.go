@@ -30,13 +30,9 @@ var (
 	namePattern     = regexp.MustCompile(`^` + Prefix + `(?:[0-9a-f]{24}-(\d{16})-\d+|(\d{16})-\d+-[0-9a-f]{24})$`)
 )
 
-// objectName begins with the random part if spread is set. Stores partition their load by the start of a name.
-func objectName(voidAt time.Time, node int32, random [12]byte, spread bool) string {
-	origin := fmt.Sprintf("%016d-%d", max(voidAt.UnixMilli(), 0), node)
-	if spread {
-		return fmt.Sprintf("%s%x-%s", Prefix, random, origin)
-	}
-	return fmt.Sprintf("%s%s-%x", Prefix, origin, random)
+// objectName begins with the random part. Stores partition their load by the start of a name.
+func objectName(voidAt time.Time, node int32, random [12]byte) string {
+	return fmt.Sprintf("%s%x-%016d-%d", Prefix, random, max(voidAt.UnixMilli(), 0), node)
 }
 
 // VoidAt returns when an object becomes void, or false if its name is not one of this package.

@@ -18,8 +18,6 @@ type Options struct {
 	Allowed func() error
 	// Ask has another broker call its Relay.Verify, and returns the result.
 	Ask func(node int32, reference []byte, deadline host.Instant) error
-	// SpreadNames reports whether all brokers know the names of feature level 9. It must not block.
-	SpreadNames func() bool
 	// Linger is how long an object collects payloads; 300 ms by default.
 	Linger time.Duration
 	// Timeout limits an upload, and then the download and its acknowledgement; 1.5 s by default.

@@ -72,8 +72,7 @@ func withPair(t *testing.T, run func(*pair) error) {
 		p := &pair{h: h, bucket: &slowBucket{clock: h.Clock}}
 		o := Options{
 			Bucket: p.bucket, Allowed: func() error { return nil }, PutCost: 120, MemoryBytes: testMemory,
-			SpreadNames: func() bool { return true },
-			Ask:         func(_ int32, reference []byte, _ host.Instant) error { return p.follower.Verify(reference) },
+			Ask: func(_ int32, reference []byte, _ host.Instant) error { return p.follower.Verify(reference) },
 		}
 		p.leader, p.follower = New(h, o), New(h, o)
 		for range 2 {

@@ -18,7 +18,7 @@ func (r *Relay) encrypt(sections []*section) (name string, data []byte, err erro
 	if _, err := io.ReadFull(r.host.Secure, random[:]); err != nil {
 		return "", nil, fmt.Errorf("draw a name: %w", err)
 	}
-	name = objectName(r.host.Clock.Wall().Add(r.lifetime()), r.o.Node, random, r.o.SpreadNames())
+	name = objectName(r.host.Clock.Wall().Add(r.lifetime()), r.o.Node, random)
 	size := 0
 	for _, s := range sections {
 		s.id = sectionID{name: name, position: size, size: s.bytes + tagSize}

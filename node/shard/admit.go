@@ -2,7 +2,6 @@ package shard
 
 import (
 	"millrace/internal/base/crc"
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/host"
 	"millrace/node/internal/batchorder"
@@ -376,8 +375,8 @@ func (a *admitter) addPayload(q *request, into *proposal, b []byte) {
 func (a *admitter) addBatch(q *request, into *proposal, p *hostedPartition, d admissionDecision) {
 	b, base := &q.batch, d.next
 	if !p.admission.hasSpan {
-		d.beginsSpan = a.beginSpan(p, base, into)
-		p.admission.hasSpan = d.beginsSpan
+		a.beginSpan(p, base, into)
+		d.beginsSpan, p.admission.hasSpan = true, true
 	}
 	a.roundBatches = append(a.roundBatches, admittedBatch{p, d})
 	epoch := leaderEpoch(p.base, a.term)
@@ -386,7 +385,7 @@ func (a *admitter) addBatch(q *request, into *proposal, p *hostedPartition, d ad
 		kind: kindBatch, partition: q.partition, roll: d.roll, baseOffset: base, count: b.LastOffsetDelta + 1,
 		bytes: len(b.Bytes),
 		crc:   b.CRC, producerID: b.ProducerID, producerEpoch: b.ProducerEpoch, baseSequence: b.BaseSequence,
-		maxTimestamp: b.MaxTimestamp, transactional: b.Transactional() && a.o.level() >= level.Five,
+		maxTimestamp: b.MaxTimestamp, transactional: b.Transactional(),
 	}
 	into.data = rec.put(into.data)
 	sum := uint32(0)

@@ -316,16 +316,14 @@ func (o *Options) level() level.Level {
 	return *o.Level.Load()
 }
 
-// decodePartition decodes a "partition/..." state record, with its parts from all records of the shard. It rejects
-// formats above the given feature level.
-func decodePartition(s wal.State, all []wal.State, maxLevel level.Level) (r partitionRecord, err error) {
+// decodePartition decodes a "partition/..." state record, with its parts from all records of the shard.
+func decodePartition(s wal.State, all []wal.State) (r partitionRecord, err error) {
 	fail := func(err error) (partitionRecord, error) {
 		return r, fmt.Errorf("read the checkpoint record %q: %w", s.Key, err)
 	}
 	f := sections.Fields{Left: s.Value}
 	version := f.Byte()
-	supported := version < movedVersion || (version == movedVersion && maxLevel >= level.Four)
-	if f.Bad || !supported {
+	if f.Bad || version > movedVersion {
 		return fail(fmt.Errorf("corrupt, or written by a newer release"))
 	}
 	r.base = f.Int32()
@@ -334,9 +332,6 @@ func decodePartition(s wal.State, all []wal.State, maxLevel level.Level) (r part
 	}
 	if f.Bad {
 		return fail(fmt.Errorf("corrupt record"))
-	}
-	if required := partition.LevelOf(f.Left); required > maxLevel {
-		return fail(fmt.Errorf("it has feature level %d, but this release supports levels up to %d only", required, maxLevel))
 	}
 	name := strings.TrimPrefix(s.Key, statePartition)
 	part := func(number int) []byte { return findState(all, partKey(name, number)) }

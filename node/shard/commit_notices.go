@@ -4,12 +4,10 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
-
-	"millrace/internal/base/level"
 )
 
 // Raft announces each new commit index with an empty append, a commit notice. At a moderate load these are a quarter
-// of all messages, and each wakes a broker. From feature level 12 on, a follower on which nothing waits for them says so
+// of all messages, and each wakes a broker. A follower on which nothing waits for them says so
 // in its acknowledgements. It then learns the index from the next append or heartbeat (decision 105).
 
 // consumerTicks is how long a follower expects further fetches after one. An idle shard has no ticks.
@@ -44,7 +42,7 @@ func (r *replica) declinesNotices() bool {
 		i.fetches, i.consumersUntil = fetches, r.ticks+consumerTicks
 	}
 	awaited := r.ticks < i.consumersUntil || i.operation > r.applied || r.reads.pending()
-	return !awaited && r.machine == nil && r.o.level() >= level.Twelve
+	return !awaited && r.machine == nil
 }
 
 // omits records an append, and reports whether it is a notice that the follower has declined. An empty append that

@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
-
-	"millrace/internal/base/level"
 )
 
 // countNotices appends batches one by one, and returns how many empty appends each node was sent.
@@ -55,22 +53,6 @@ func TestCommitNoticesGoOnlyToFollowersWithConsumers(t *testing.T) {
 		})
 	}
 	if err := inGroups(noCheckpoints, script); err != nil {
-		t.Error(err)
-	}
-}
-
-// An older leader would take signalNoReaders for signalIncomplete.
-func TestCommitNoticesAreNotDeclinedBelowLevelTwelve(t *testing.T) {
-	const batches = 10
-	older := func(o *groupOptions) { o.level = level.Eleven }
-	script := func(s *scripted) error {
-		notices, err := s.countNotices(batches)
-		if got := notices[s.follower(nil)]; err == nil && got < batches {
-			return fmt.Errorf("got %d notices, want at least %d", got, batches)
-		}
-		return err
-	}
-	if err := inGroups(older, script); err != nil {
 		t.Error(err)
 	}
 }

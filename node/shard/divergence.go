@@ -7,11 +7,10 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"millrace/internal/base/level"
+	"millrace/internal/base/legacytext"
 	"millrace/internal/base/sections"
 	"millrace/net/wire"
 	"millrace/node/host"
-	"millrace/node/legacytext"
 )
 
 // divergedCode is Status.Reason for a replica from another history. State records have it from level 10 on.
@@ -315,9 +314,5 @@ func (r *replica) retireDiverged() {
 	r.host.Log.Error("replica is from another history and stops participating in its shard; its files are kept", "shard", r.id,
 		"remedy", "see `millrace cluster health`")
 	r.pendingSnapshot = nil
-	reason := divergedCode
-	if r.o.level() < level.Ten {
-		reason = legacytext.Diverged
-	}
-	r.withdraw(reason, 0)
+	r.withdraw(divergedCode, 0)
 }

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/sections"
 	"millrace/net/wire"
 	"millrace/sim"
@@ -213,25 +212,5 @@ func TestNewestSnapshotStartsFirst(t *testing.T) {
 		err := s.appendAll(1)
 		s.nodes[0].boot()
 		return errors.Join(err, s.await("agreement", 20*time.Second, s.settled))
-	})
-}
-
-// TestLeadershipGetsIDAfterUpgrade raises the level within a term, and then returns to snapshots.
-func TestLeadershipGetsIDAfterUpgrade(t *testing.T) {
-	inGroup(t, func(o *groupOptions) { o.level = level.Eight }, func(s *scripted) error {
-		if err := s.appendAll(5); err != nil {
-			return err
-		}
-		var ids int
-		s.leader().withShard("count", func(shard *Shard) {
-			counted, _ := ask(shard, func(r *replica) int { return len(r.lineage) })
-			ids = counted.Get() + 1
-		})
-		s.h.Clock.Sleep(time.Second)
-		if ids != 1 {
-			return fmt.Errorf("got %d ids at level 8, want none", ids-1)
-		}
-		s.o.level = level.Nine
-		return returnCase{replicas: 3, written: 40}.run(s)
 	})
 }

@@ -120,7 +120,7 @@
 //
 // By default a leader stops sending entries to a follower once 32 MiB are in flight to it (flow.go).
 //
-// From feature level 8 on, a follower in another zone may get its payloads through the bucket (route.go, package relay).
+// A follower in another zone may get its payloads through the bucket (route.go, package relay).
 // Its append then has a reference as Context, and waits in the follower's download queue (route_download.go) with all
 // later ones. Raft sees the same messages in the same order, only later.
 //
@@ -149,7 +149,7 @@
 //
 // # Two replicas
 //
-// From feature level 10 on, one replica of two continues without the other on a grant in the catalog (takeover.go,
+// One replica of two continues without the other on a grant in the catalog (takeover.go,
 // decision 67). Package store proposes the changes that [PairStatus] calls for:
 //
 //	claim      the other replica is absent; allowed unless that one holds the grant
@@ -162,7 +162,7 @@
 // # Dropped writes
 //
 // A replica whose WAL has dropped its last writes may have acknowledged them, and is marked until it has caught up
-// (takeover_tail.go, decision 100). It claims no grant. From feature level 12 on, its vote counts only for a candidate
+// (takeover_tail.go, decision 100). It claims no grant. Its vote counts only for a candidate
 // whose log reaches the mark, or together with all other votes (takeover_votes.go), and it follows a leader that it has
 // not voted for only once a majority has confirmed that leader.
 //
@@ -213,7 +213,7 @@
 // leader sends the data in chunks, at most eight of them unacknowledged (snapshot_send.go), and the follower
 // reassembles them in memory (snapshot_receive.go). A stalled transfer resumes at the last acknowledged byte. A
 // transfer that stays stalled, or ends behind the window, is abandoned, and Raft may request another after a back-off
-// of up to 200 ticks. Below feature level 6 the data is a single message, with the same back-off.
+// of up to 200 ticks.
 //
 // A snapshot discards the follower's earlier WAL entries, and a replica with holes still counts toward Raft's majority.
 // Three replicas could thus, one after the other, discard the last copy of records that existed only in their WALs. To
@@ -247,7 +247,7 @@
 //
 // # Queues
 //
-// The state of a share group in a partition (package queue) is replicated with the partition, from feature level 6 on
+// The state of a share group in a partition (package queue) is replicated with the partition
 // (queues.go). It changes only by entries: queue actions, a new log start, a drop. A checkpoint has a record for each
 // queue that changed, so an acknowledgement does not rewrite the partition's producers. Snapshots and the last prepare
 // of a migration carry the queues in the partition's manifest, unless state records have carried them. Actions are
@@ -265,7 +265,7 @@
 //
 // # History
 //
-// From feature level 8 on, a leader's first batch in a partition follows a record with a random ID (history.go, package
+// A leader's first batch in a partition follows a record with a random ID (history.go, package
 // history). An import step follows one with its source's IDs, unless the partition's last ID goes on.
 //
 // # Formats

@@ -4,25 +4,14 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/sections"
 	"millrace/partition/history"
 )
 
-// recordsHistory reports whether writes to a partition get history records. A partition that has a history proves that
-// the cluster is at feature level 8, even if this node's metadata does not show it yet.
-func (a *admitter) recordsHistory(p *hostedPartition) bool {
-	return a.o.level() >= level.Eight || len(p.log.History().Spans) > 0
-}
-
-// beginSpan adds a record with a new ID for the offsets from start on. It reports whether it did.
-func (a *admitter) beginSpan(p *hostedPartition, start int64, into *proposal) bool {
-	if !a.recordsHistory(p) {
-		return false
-	}
+// beginSpan adds a record with a new ID for the offsets from start on.
+func (a *admitter) beginSpan(p *hostedPartition, start int64, into *proposal) {
 	id := history.ID(max(a.host.Random.Uint64("shard.history"), 1))
 	addHistory(p, []history.Span{{ID: id, Start: start}}, into)
-	return true
 }
 
 func addHistory(p *hostedPartition, spans []history.Span, into *proposal) {
@@ -64,8 +53,7 @@ func (a *admitter) addImportHistory(p *hostedPartition, x *Import, local bool, i
 		}
 		return
 	}
-	added := x.addedSpans(p.log.History())
-	if added != nil && a.recordsHistory(p) {
+	if added := x.addedSpans(p.log.History()); added != nil {
 		addHistory(p, added, into)
 	}
 }

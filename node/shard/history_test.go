@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/partition"
 	"millrace/partition/history"
@@ -64,16 +63,6 @@ func TestEachLeadershipHasASpan(t *testing.T) {
 			return fmt.Errorf("got the history %v, want two leaderships, from offsets 0 and 2", h)
 		}
 		return nil
-	})
-}
-
-func TestNoHistoryBelowLevelEight(t *testing.T) {
-	inGroup(t, func(o *groupOptions) { o.level = level.Seven }, func(s *scripted) error {
-		h, err := s.writeInTwoTerms()
-		if err == nil && len(h.Spans) > 0 {
-			return fmt.Errorf("got the history %v, want none", h)
-		}
-		return err
 	})
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/sections"
 	"millrace/net/wire"
 	"millrace/node/host"
@@ -79,7 +78,7 @@ func (x *Import) encode() []byte {
 	b = binary.AppendVarint(b, int64(x.Base))
 	b = binary.AppendVarint(b, x.LogStart)
 	if x.Manifest != nil {
-		b = x.Manifest.Encode(b, level.Six)
+		b = x.Manifest.Encode(b)
 	}
 	return append(b, x.outline...)
 }
@@ -114,7 +113,7 @@ func (x *Import) checkManifest() error {
 	if x.Manifest == nil {
 		return nil
 	}
-	m, err := partition.DecodeManifest(x.Manifest.Encode(nil, level.Six))
+	m, err := partition.DecodeManifest(x.Manifest.Encode(nil))
 	if err != nil {
 		return err
 	}

@@ -8,7 +8,6 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/limits"
 	"millrace/internal/base/sections"
 	"millrace/node/host"
@@ -140,15 +139,9 @@ func beginsLeadership(e *raftpb.Entry) bool {
 	return len(data) == leadershipEntrySize && data[entryHeaderSize] == kindLeadership && e.GetType() == raftpb.EntryNormal
 }
 
-// identifiesLeaderships reports whether this replica's leaderships get ids. A log that has one proves that the cluster is at
-// feature level 9, even if this node's metadata does not show it yet. So every term after the first id has one too.
-// A shard of partitions with one replica never gets a second.
-func (r *replica) identifiesLeaderships() bool {
-	if r.alone() && r.id != 0 {
-		return false
-	}
-	return len(r.lineage) > 0 || r.o.level() >= level.Nine
-}
+// identifiesLeaderships reports whether this replica's leaderships get ids. A shard of partitions with one
+// replica never gets a second.
+func (r *replica) identifiesLeaderships() bool { return !r.alone() || r.id == 0 }
 
 // extendLineage brings the lineage up to date with entries that are about to replace the log from their first index on.
 //
@@ -171,7 +164,7 @@ func (r *replica) extendLineage(entries []*raftpb.Entry) {
 	}
 }
 
-// identifyLate proposes an entry for the id of a leadership that began below feature level 9, and reports whether it did.
+// identifyLate proposes an entry for the id of a leadership that has none, and reports whether it did.
 func (r *replica) identifyLate() bool {
 	if r.lineage.endsIn(r.term) || !r.identifiesLeaderships() {
 		return false

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/sections"
 	"millrace/partition"
 	"millrace/wal"
@@ -60,16 +59,11 @@ const (
 	sectionLineage    = 9 // since level 9
 )
 
-// encode returns the manifest in the format of a feature level. Membership changes, migrations and a lineage force the newer
-// format: they prove that the cluster supports it, even if this node has not recorded the new level yet.
-func (m *manifest) encode(at level.Level) []byte {
-	partitions := func(b []byte) []byte { return m.appendPartitions(b, at) }
+// encode returns the manifest as the data of a snapshot.
+func (m *manifest) encode() []byte {
 	moves := slices.ContainsFunc(m.partitions, func(p manifestPartition) bool { return p.hasMigration() })
 	b := make([]byte, 0, m.size())
-	if at < level.Two && len(m.members) == 0 && !moves && len(m.lineage) == 0 {
-		return m.appendRecords(partitions(append(b, snapshotVersionLevelOne)))
-	}
-	b = sections.Append(append(b, snapshotVersion), sectionPartitions, partitions)
+	b = sections.Append(append(b, snapshotVersion), sectionPartitions, m.appendPartitions)
 	b = sections.Append(b, sectionRecords, m.appendRecords)
 	if len(m.members) > 0 {
 		b = sections.Append(b, sectionMembers, func(b []byte) []byte { return appendMembers(b, m.members) })
@@ -102,7 +96,7 @@ func (m *manifest) takeMoving(f *sections.Fields) {
 	}
 }
 
-func (m *manifest) appendPartitions(b []byte, at level.Level) []byte {
+func (m *manifest) appendPartitions(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(len(m.partitions)))
 	var scratch []byte
 	for _, p := range m.partitions {
@@ -111,7 +105,7 @@ func (m *manifest) appendPartitions(b []byte, at level.Level) []byte {
 			p.Producers = scratch
 		}
 		b = binary.AppendVarint(b, int64(p.base))
-		b = sections.AppendSized(b, func(b []byte) []byte { return p.Encode(b, at) })
+		b = sections.AppendSized(b, p.Encode)
 	}
 	return b
 }
@@ -129,12 +123,8 @@ func (m *manifest) appendRecords(b []byte) []byte {
 
 // decodeManifest is the inverse of encode. Counts are checked against the input's length, so corrupt data cannot cause
 // large allocations.
-func decodeManifest(b []byte, maxLevel level.Level) (*manifest, error) {
-	newest := byte(snapshotVersion)
-	if maxLevel < level.Two {
-		newest = snapshotVersionLevelOne
-	}
-	if len(b) == 0 || b[0] > newest {
+func decodeManifest(b []byte) (*manifest, error) {
+	if len(b) == 0 || b[0] > snapshotVersion {
 		return nil, fmt.Errorf("snapshot is corrupt, or was written by a newer release")
 	}
 	m := &manifest{}

@@ -3,7 +3,6 @@ package shard
 import (
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/host"
 	"millrace/partition"
@@ -91,7 +90,7 @@ func CountState(s *partition.StateImage) StateCounts {
 	return c
 }
 
-// PatchState applies a chunk of a partition.StateDiff to an incoming partition, from feature level 11 on. The result's
+// PatchState applies a chunk of a partition.StateDiff to an incoming partition. The result's
 // Value is the StateCounts afterwards. It fails in any other term, because another leader may have changed the state
 // that the difference is based on.
 func (s *Shard) PatchState(p partition.ID, number, term uint64, chunk []byte) *Pending {
@@ -101,7 +100,7 @@ func (s *Shard) PatchState(p partition.ID, number, term uint64, chunk []byte) *P
 // PrepareInTerm is Prepare, but fails in any other term. A manifest without state keeps the partition's.
 func (s *Shard) PrepareInTerm(m *partition.Manifest, number, term uint64, last bool) *Pending {
 	return s.request(&request{
-		kind: kindPrepare, partition: m.ID, number: number, term: term, last: last, command: m.Encode(nil, level.Four),
+		kind: kindPrepare, partition: m.ID, number: number, term: term, last: last, command: m.Encode(nil),
 	})
 }
 

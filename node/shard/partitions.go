@@ -130,7 +130,7 @@ func (s *partitions) open(state []wal.State) error {
 		if !strings.HasPrefix(record.Key, statePartition) {
 			continue
 		}
-		r, err := decodePartition(record, state, s.o.Knows)
+		r, err := decodePartition(record, state)
 		if err != nil {
 			return err
 		}

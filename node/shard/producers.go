@@ -115,7 +115,7 @@ func (r *replica) expireFutureProducers(wall, expiration int64) {
 	for p := range r.partitions.all {
 		since = max(since, p.settledAt)
 	}
-	if now.Sub(since).Milliseconds() < expiration || r.o.level() < level.Eleven {
+	if now.Sub(since).Milliseconds() < expiration {
 		return
 	}
 	f.latestWall = max(f.latestWall, wall)

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"iter"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/host"
@@ -75,7 +74,6 @@ func (r *replica) trimQueues(id partition.ID, logStart int64) {
 //	KAFKA_STORAGE_ERROR         the disk is full, or the queues are at their size limit; never for
 //	                            Resolve, Renew, Archive or Close alone
 //	OFFSET_OUT_OF_RANGE         a span of Take or Resolve ends beyond the log
-//	UNSUPPORTED_VERSION         the cluster is below feature level 6
 //	INVALID_REQUEST             an action is not valid, or they take more than a mebibyte
 func (s *Shard) Queue(id partition.ID, actions ...queue.Action) *Pending {
 	q := &request{kind: kindQueue, partition: id, command: queue.EncodeActions(make([]byte, 0, 128), actions)}
@@ -131,10 +129,6 @@ func (r *replica) reportArchiving() {
 // admitQueue adds queue actions to an entry, or rejects them. Offsets are checked against the log end now and not in
 // apply, where the end may differ between replicas: a pending snapshot can advance it past the applied entry.
 func (a *admitter) admitQueue(q *request, into *proposal) {
-	if at := a.o.level(); at < level.Six {
-		q.answer(Result{Error: wire.ErrUnsupportedVersion, Message: level.Refusal(level.Six, at)})
-		return
-	}
 	actions, err := queue.DecodeActions(q.command)
 	if err != nil || len(q.command) > queue.MaxPartitionBytes {
 		q.answer(Result{Error: wire.ErrInvalidRequest, Message: "the queue actions are invalid or too large"})
@@ -170,7 +164,7 @@ func (a *admitter) refuseAction(p *hostedPartition, action *queue.Action) Result
 	case kind == queue.Resolve || kind == queue.Archive || kind == queue.Close || kind == queue.Renew:
 	case !a.space.Coordinate:
 		return a.space.refusal()
-	case a.partitions.queues.tooLarge(p.id, action, end, a.o.level()):
+	case a.partitions.queues.tooLarge(p.id, action, end):
 		return Result{Error: wire.ErrKafkaStorageError, Message: queuesTooLarge}
 	case a.partitions.queues.grows(p.id, action, end):
 		refusal, _ := a.stateRefusal(p, QueueState)
@@ -182,7 +176,7 @@ func (a *admitter) refuseAction(p *hostedPartition, action *queue.Action) Result
 const queuesTooLarge = "the state of the share groups is at its size limit: " +
 	"finish open records, or delete unused share groups"
 
-// The limits on the size of all queues from feature level 7 on. Below level 11, a partition's must fit one frame.
+// The limits on the size of all queues.
 const (
 	maxPartitionQueueBytes = 64 << 20
 	maxShardQueueBytes     = 128 << 20
@@ -191,26 +185,22 @@ const (
 // tooLarge reports whether the size limits forbid an action whose spans reach up to end. Large queues stop growing
 // first, which leaves space for new and small ones. In an existing queue only queue.Again and queue.Take are limited. A
 // Take is exempt if it only redelivers or the queue has no open records, so that the state can always shrink again.
-func (s *queues) tooLarge(id partition.ID, action *queue.Action, end int64, at level.Level) bool {
+func (s *queues) tooLarge(id partition.ID, action *queue.Action, end int64) bool {
 	set := s.of(id)
 	q := set.Get(action.Group)
-	partitionLimit, shardLimit, eighths := maxPartitionQueueBytes, maxShardQueueBytes, 8
+	eighths := 8
 	switch {
-	case at < level.Seven && q == nil:
-		partitionLimit, shardLimit = queue.MaxPartitionBytes/2, queue.MaxShardBytes/2
-	case at < level.Seven:
-		partitionLimit, shardLimit = queue.MaxPartitionBytes, queue.MaxShardBytes
 	case q == nil:
 		eighths = 7
 	case q.Full():
 		eighths = 6
 	}
-	exceeds := set.Size() >= partitionLimit/8*eighths || s.bytes >= shardLimit/8*eighths
+	exceeds := set.Size() >= maxPartitionQueueBytes/8*eighths || s.bytes >= maxShardQueueBytes/8*eighths
 	switch {
 	case q == nil:
 		return exceeds
 	case action.Kind == queue.Again:
-		return exceeds || (at < level.Seven && q.Len()+2*len(action.Spans) > queue.MaxRanges)
+		return exceeds
 	case action.Kind == queue.Take:
 		return exceeds && end > q.Next && q.Len() > 0
 	}

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/host"
 	"millrace/partition"
@@ -116,30 +115,27 @@ func TestQueueSizeLimits(t *testing.T) {
 	large := queue.Apply(queue.Apply(nil, openQueue("large", 0)), scatter)
 	filler := strings.Repeat("x", maxPartitionQueueBytes)
 	for _, c := range []struct {
-		at      level.Level
 		others  int
 		refused string
 	}{
-		{level.Six, queue.MaxPartitionBytes / 2, "new"},
-		{level.Six, queue.MaxPartitionBytes, "large new small"},
-		{level.Seven, 47 << 20, ""},
-		{level.Seven, 48 << 20, "large"},
-		{level.Seven, 56 << 20, "large new"},
-		{level.Seven, 64 << 20, "large new small"},
+		{47 << 20, ""},
+		{48 << 20, "large"},
+		{56 << 20, "large new"},
+		{64 << 20, "large new small"},
 	} {
 		var s queues
 		s.set(id, queue.NewSet([]*queue.Queue{small, large, {Group: filler[:c.others]}}))
 		var refused []string
 		for _, a := range []queue.Action{takeRecords("large", 0, 1e6), openQueue("new", 0), takeRecords("small", 0, 1e6)} {
-			if s.tooLarge(id, &a, 1e6, c.at) {
+			if s.tooLarge(id, &a, 1e6) {
 				refused = append(refused, a.Group)
 			}
 		}
-		if again := takeRecords("large", 1, 2); s.tooLarge(id, &again, 2, c.at) {
+		if again := takeRecords("large", 1, 2); s.tooLarge(id, &again, 2) {
 			refused = append(refused, "redelivery")
 		}
 		if got := strings.Join(refused, " "); got != c.refused {
-			t.Errorf("level %v with %d bytes: refused %q, want %q", c.at, c.others, got, c.refused)
+			t.Errorf("with %d bytes: refused %q, want %q", c.others, got, c.refused)
 		}
 	}
 }
@@ -174,17 +170,6 @@ func TestCheckpointsHaveOnlyChangedQueues(t *testing.T) {
 	check("the partition left", [3]int{0, 2, 1})
 	done(t, q.h, q.s.Prepare(&m, 2, true))
 	check("the partition returned", [3]int{2, 0, 1})
-}
-
-func TestQueuesNeedLevelSix(t *testing.T) {
-	inGroup(t, func(o *groupOptions) { o.level = level.Five }, func(s *scripted) error {
-		if err := s.await("a partition", time.Second, func() error {
-			return s.want("a produce", s.append(s.leader(), -1, time.Second), wire.ErrNone)
-		}); err != nil {
-			return err
-		}
-		return s.want("an open", s.queue(openQueue("a", 0)), wire.ErrUnsupportedVersion)
-	})
 }
 
 func (s *scripted) queue(actions ...queue.Action) wire.ErrorCode {

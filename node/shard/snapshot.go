@@ -5,7 +5,6 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"millrace/internal/base/level"
 	"millrace/partition"
 	"millrace/partition/batch"
 	"millrace/wal"
@@ -24,12 +23,12 @@ type pendingSnapshot struct {
 }
 
 // checkSnapshot validates a complete MsgSnap and decodes its manifest.
-func checkSnapshot(m *raftpb.Message, maxLevel level.Level) (*manifest, error) {
+func checkSnapshot(m *raftpb.Message) (*manifest, error) {
 	meta := m.GetSnapshot().GetMetadata()
 	if meta.GetIndex() == 0 || meta.GetTerm() == 0 || meta.GetTerm() > m.GetTerm() {
 		return nil, fmt.Errorf("a snapshot of entry %d, term %d, in term %d", meta.GetIndex(), meta.GetTerm(), m.GetTerm())
 	}
-	return decodeManifest(m.GetSnapshot().GetData(), maxLevel)
+	return decodeManifest(m.GetSnapshot().GetData())
 }
 
 // snapshotObsolete reports whether Raft would skip installing a MsgSnap: its term is stale, or its entry is already
@@ -49,7 +48,7 @@ func (r *replica) snapshotArrived(m *raftpb.Message) {
 		_ = r.node.Step(m) // Raft only responds, and does not use the data
 		return
 	}
-	manifest, err := checkSnapshot(m, r.o.Knows)
+	manifest, err := checkSnapshot(m)
 	if err != nil {
 		r.host.Log.Warn("dropped an invalid snapshot", "shard", r.id, "reason", err)
 		return
@@ -254,7 +253,7 @@ func (r *replica) installSnapshot(s *raftpb.Snapshot) ([]wal.State, error) {
 	if r.capturing > 0 || r.unsaved() {
 		return nil, fmt.Errorf("snapshot arrived before the local state was checkpointed")
 	}
-	m, err := decodeManifest(s.GetData(), r.o.Knows)
+	m, err := decodeManifest(s.GetData())
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,6 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/partition"
 	"millrace/partition/partitiontest"
@@ -81,33 +80,9 @@ func returnToChunks(s *scripted, disturb func(*scripted, *groupNode)) error {
 	return s.awaitProducers(testProducers)
 }
 
-// TestSnapshotBelowLevelSixIsOneMessage checks compatibility with releases that cannot receive chunks.
-func TestSnapshotBelowLevelSixIsOneMessage(t *testing.T) {
-	inGroup(t, func(o *groupOptions) {
-		smallLog(o)
-		o.snapshotChunk, o.level = testChunk, level.Five
-	},
-		func(s *scripted) error {
-			if err := s.leaveBehind(s.follower(nil)); err != nil {
-				return err
-			}
-			s.heal()
-			if err := s.awaitProducers(testProducers); err != nil {
-				return err
-			}
-			if n := s.sent[raftpb.MsgSnap]; n > 2 {
-				return fmt.Errorf("got %d messages with a snapshot, want 1, or 2 when one crossed the reconnection", n)
-			}
-			return nil
-		})
-}
-
 // TestSnapshotsBackOff has a follower that responds to heartbeats and never gets its snapshot.
 func TestSnapshotsBackOff(t *testing.T) {
-	inGroup(t, func(o *groupOptions) {
-		smallLog(o)
-		o.level = level.Five
-	}, func(s *scripted) error {
+	inGroup(t, smallLog, func(s *scripted) error {
 		if err := s.leaveBehind(s.follower(nil)); err != nil {
 			return err
 		}

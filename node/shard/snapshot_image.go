@@ -6,13 +6,9 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"millrace/internal/base/level"
 	"millrace/node/host"
 	"millrace/wal"
 )
-
-// maxUnchunkedSnapshot limits a snapshot's data below level 6, where it travels as one message.
-const maxUnchunkedSnapshot = 64 << 20
 
 // Imager is optionally implemented by a Machine whose records can be encoded outside the shard's task.
 type Imager interface {
@@ -23,8 +19,7 @@ type Imager interface {
 
 // snapshotImage is the state of a shard as of one applied entry.
 type snapshotImage struct {
-	index   uint64
-	chunked bool
+	index uint64
 	// encode produces data in a background task, and is set to nil when that task starts. size estimates the data's
 	// length.
 	encode func() []byte
@@ -36,7 +31,7 @@ type snapshotImage struct {
 // snapshot captures the applied state for a follower that lags behind the window. It takes only immutable images and
 // returns only metadata to Raft; sendSnapshot has the data encoded and sends it.
 func (r *replica) snapshot() (*raftpb.Snapshot, error) {
-	m, at := manifest{partitions: r.partitions.manifests()}, r.o.level()
+	m := manifest{partitions: r.partitions.manifests()}
 	m.lineage = slices.Clone(r.lineage.through(r.applied))
 	if r.tracker.conf != nil {
 		m.members = slices.Clone(r.tracker.members)
@@ -48,11 +43,11 @@ func (r *replica) snapshot() (*raftpb.Snapshot, error) {
 		m.records = r.machine.Records()
 	}
 	index, term := r.applied, r.appliedTerm
-	r.sends.latest = &snapshotImage{index: index, chunked: at >= level.Six, size: m.size(), encode: func() []byte {
+	r.sends.latest = &snapshotImage{index: index, size: m.size(), encode: func() []byte {
 		if records != nil {
 			m.records = records()
 		}
-		return m.encode(at)
+		return m.encode()
 	}}
 	return &raftpb.Snapshot{
 		Metadata: &raftpb.SnapshotMetadata{Index: &index, Term: &term, ConfState: r.tracker.confState()},
@@ -92,13 +87,7 @@ func (e snapshotEncoded) handle(r *replica) {
 	}
 	e.image.data = e.data
 	for _, s := range r.sends.senders {
-		switch {
-		case s != r.senderTo(s.replica) || s.transfer == nil || s.transfer.image != e.image:
-		case !e.image.chunked && len(e.data) > maxUnchunkedSnapshot:
-			r.host.Log.Error("replica cannot catch up: the snapshot is too large for one message", "shard", r.id,
-				"bytes", len(e.data), "reason", level.Refusal(level.Six, r.o.level()))
-			s.transfer, s.due = nil, r.ticks+maxSnapshotBackoff
-		default:
+		if s == r.senderTo(s.replica) && s.transfer != nil && s.transfer.image == e.image {
 			r.host.Log.Info("replica is too far behind; sending a snapshot", "shard", r.id,
 				"node", r.tracker.node(s.replica), "entry", e.image.index, "bytes", len(e.data))
 			s.resume(r)

@@ -5,8 +5,6 @@ import (
 	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
-
-	"millrace/internal/base/level"
 )
 
 // Sizes and tag of the message contexts of a snapshot chunk and its acknowledgement. The package comment has the
@@ -70,7 +68,7 @@ func (r *replica) snapshotMessage(m *raftpb.Message) {
 		return
 	}
 	h, ok := chunkHeadOf(m)
-	if !ok || r.o.Knows < level.Six {
+	if !ok {
 		r.host.Log.Warn("dropped an invalid snapshot", "shard", r.id, "reason",
 			"the chunk is corrupt, or from a newer release")
 		return

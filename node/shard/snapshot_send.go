@@ -104,22 +104,16 @@ func (s *snapshotSender) abandon(r *replica) {
 }
 
 // resume resends from the last acknowledged byte. If all bytes are acknowledged, it sends an empty chunk to poll the
-// follower. Below feature level 6 it resends all data as one message.
+// follower.
 func (s *snapshotSender) resume(r *replica) {
 	t := s.transfer
 	if t.image.data == nil {
 		return // still encoding; snapshotEncoded calls resume again
 	}
 	s.due, t.sent = r.ticks+backoff(snapshotTimeout, t.resends), t.acked
-	switch {
-	case !t.image.chunked:
-		s.due = r.ticks + backoff(snapshotTimeout*(1+len(t.image.data)>>20), t.resends)
-		if !t.send(r, nil, t.image.data) {
-			s.resendSoon(r)
-		}
-	case t.acked == len(t.image.data):
+	if t.acked == len(t.image.data) {
 		t.sendChunk(r, t.acked)
-	default:
+	} else {
 		s.pump(r)
 	}
 }

@@ -3,7 +3,6 @@ package shard
 import (
 	"testing"
 
-	"millrace/internal/base/level"
 	"millrace/partition"
 )
 
@@ -14,7 +13,7 @@ func TestSnapshotSkipsUncommittedPrepare(t *testing.T) {
 	pending := &pendingSnapshot{manifests: map[partition.ID]*manifestPartition{id: committed}}
 	prepare := func(start, end int64) *record {
 		m := partition.Manifest{ID: id, LogStart: start, End: end, LastStable: end}
-		return &record{kind: kindPrepare, partition: id, number: 7, command: m.Encode(nil, level.Four)}
+		return &record{kind: kindPrepare, partition: id, number: 7, command: m.Encode(nil)}
 	}
 	for name, rec := range map[string]*record{"a later end": prepare(0, 107), "a later start": prepare(1, 2)} {
 		if err := pending.applyMigration(nil, rec, nil, 0); err != nil {

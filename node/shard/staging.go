@@ -3,7 +3,6 @@ package shard
 import (
 	"go.etcd.io/raft/v3/raftpb"
 
-	"millrace/internal/base/level"
 	"millrace/node/host"
 	"millrace/wal"
 )
@@ -81,7 +80,7 @@ type stagedRun struct {
 }
 
 // stage writes the large batches of an append to their segments, and replaces them by references in the WAL entries. It
-// stages nothing below feature level 5 or in the catalog's shard.
+// stages nothing in the catalog's shard.
 func (r *replica) stage(s *pendingAppend) {
 	a := &r.partitions.staging
 	if len(s.entries) == 0 {
@@ -92,7 +91,7 @@ func (r *replica) stage(s *pendingAppend) {
 		return
 	}
 	a.twice = writtenTwice{}
-	if r.o.level() < level.Five || r.o.NoStaging {
+	if r.o.NoStaging {
 		a.twice.report(&r.o.Metrics.WrittenTwice, s, TwiceNoStaging)
 		return
 	}

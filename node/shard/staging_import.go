@@ -3,7 +3,6 @@ package shard
 import (
 	"errors"
 
-	"millrace/internal/base/level"
 	"millrace/partition"
 	"millrace/partition/batch"
 )
@@ -11,11 +10,11 @@ import (
 // An outline is at most 1/maxOutlineDivisor of its batches, because it stays in the window with the entry's data.
 const maxOutlineDivisor = 16
 
-// outline returns the partition.Outline that lets replicas stage the batches of an import step. It returns nil below
-// feature level 7, for a small step, and for one that does more than extend the active segment.
+// outline returns the partition.Outline that lets replicas stage the batches of an import step. It returns nil for
+// a small step, and for one that does more than extend the active segment.
 func (a *admitter) outline(x *Import, log *partition.Log) []byte {
 	extends := !x.roll && x.Manifest == nil && x.LogStart <= log.End()
-	if !extends || len(x.Batches) < a.o.LargeBatch || a.o.level() < level.Seven {
+	if !extends || len(x.Batches) < a.o.LargeBatch {
 		return nil
 	}
 	outline := partition.Outline(x.Batches, log.End())

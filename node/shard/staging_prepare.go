@@ -3,7 +3,6 @@ package shard
 import (
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/node/host"
 )
 
@@ -27,9 +26,9 @@ type createdPartitions struct {
 }
 
 // noteCreated queues a new partition for prepareSegments if large batches are likely: the shard has used staging, or
-// LargeBatch is below its default and the feature level is at least 5.
+// LargeBatch is below its default.
 func (a *shardStaging) noteCreated(p *hostedPartition, o *Options) {
-	if a.used || (o.LargeBatch < defaultLargeBatch && o.level() >= level.Five) {
+	if a.used || o.LargeBatch < defaultLargeBatch {
 		a.created.list = append(a.created.list, p)
 	}
 }

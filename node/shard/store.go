@@ -7,7 +7,6 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"millrace/internal/base/level"
 	"millrace/node/host"
 	"millrace/wal"
 )
@@ -154,7 +153,7 @@ func (r *replica) store(m *raftpb.Message, entries []wal.Entry, state []wal.Stat
 	if !r.wal.Submit(wal.Append{
 		Shard: r.id, HardState: r.hardState(hard), Entries: s.entries, State: state,
 		Compact: m.GetSnapshot().GetMetadata().GetIndex(),
-		Cut:     !raft.IsEmptySnap(m.GetSnapshot()) && r.o.level() >= level.Five, Done: done,
+		Cut:     !raft.IsEmptySnap(m.GetSnapshot()), Done: done,
 	}) {
 		r.fail(wal.ErrClosed)
 		return

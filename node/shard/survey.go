@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/internal/base/level"
 	"millrace/partition"
 	"millrace/wal"
 )
@@ -113,7 +112,7 @@ func surveyStates(s wal.RecoveredShard) *shardSurvey {
 		if !strings.HasPrefix(state.Key, statePartition) {
 			continue
 		}
-		if r, err := decodePartition(state, s.State, level.Newest); err == nil {
+		if r, err := decodePartition(state, s.State); err == nil {
 			k.surveys = append(k.surveys, &Survey{
 				Shard: s.ID, Partition: r.ID, Start: r.LogStart, End: r.End, Applied: s.Compact, EpochBase: r.base,
 				Passage:   r.migration,

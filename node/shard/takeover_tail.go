@@ -1,29 +1,17 @@
 package shard
 
-import (
-	"millrace/internal/base/level"
-	"millrace/wal"
-)
+import "millrace/wal"
 
 // A replica whose WAL has dropped its last writes may lack entries that it has acknowledged, and would make an intact
 // replica truncate them. Until it has caught up, it is therefore no evidence that an entry does not exist (decision
 // 100): it claims no grant, proves nothing for a rescue, and its vote is marked (takeover_votes.go).
 
-// MarkDroppedTails sets the options with which a WAL marks such replicas at a feature level.
-func MarkDroppedTails(o *wal.Options, at level.Level) {
-	if at < level.Eleven {
-		return
-	}
-	o.NarrowsDroppedTail = at >= level.Twelve
+// MarkDroppedTails sets the options with which a WAL marks such replicas.
+func MarkDroppedTails(o *wal.Options) {
+	o.NarrowsDroppedTail = true
 	o.MarksDroppedTail = func(s wal.RecoveredShard) bool {
 		state := stateOf(s)
-		if state.cause() != NotRetired {
-			return false
-		}
-		if at < level.Twelve {
-			return s.ID != 0 && len(state.members)%2 == 0
-		}
-		return len(state.members) > 1
+		return state.cause() == NotRetired && len(state.members) > 1
 	}
 }
 
@@ -45,7 +33,7 @@ func (r *replica) recoverDroppedTail(state []wal.State) {
 // doubt returns the end that a candidate's log must reach for this replica's vote to count fully. It is zero for a
 // replica without the mark.
 func (r *replica) doubt() wal.LogEnd {
-	if !r.pair.DroppedTail || r.o.level() < level.Twelve {
+	if !r.pair.DroppedTail {
 		return wal.LogEnd{}
 	}
 	return r.tail.end

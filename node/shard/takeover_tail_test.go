@@ -8,7 +8,6 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"millrace/internal/base/level"
 	"millrace/sim"
 )
 
@@ -16,7 +15,7 @@ import (
 // not end the mark.
 func TestMarkedReplicaFollowsOnlyConfirmedLeader(t *testing.T) {
 	inGroup(t, func(o *groupOptions) {
-		MarkDroppedTails(&o.wal, level.Twelve)
+		MarkDroppedTails(&o.wal)
 		o.checkpointEvery = 0
 	}, func(s *scripted) error {
 		s.h.Clock.Sleep(time.Second) // until the partitions exist

@@ -15,7 +15,7 @@ const (
 	TwiceNewSegment
 	// TwiceMarker is a run in an entry with a transaction marker.
 	TwiceMarker
-	// TwiceNoStaging is anything with Options.NoStaging, or below feature level 5.
+	// TwiceNoStaging is anything with Options.NoStaging.
 	TwiceNoStaging
 	twiceCauses
 )

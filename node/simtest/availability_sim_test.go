@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/sim"
@@ -86,29 +85,6 @@ func TestAnyBrokerMayDie(t *testing.T) {
 			}
 		}
 	}
-}
-
-// TestFencedBrokerHandsOver cuts each link of a cluster whose level has no relays. The broker that loses the controller is fenced.
-func TestFencedBrokerHandsOver(t *testing.T) {
-	for link := range uint64(3) {
-		if err := cutWithoutRelay(link); err != nil {
-			t.Errorf("link %d: %v", link, err)
-		}
-	}
-}
-
-func cutWithoutRelay(link uint64) error {
-	x := newSimBrokers(link, 10*time.Minute, 3, node.Config{Lanes: 1, Level: level.Five})
-	return x.drive(time.Second, func() error {
-		if err := x.prepare(3); err != nil {
-			return err
-		}
-		x.cut(int(link), int(link+1)%3)
-		x.h.Clock.Sleep(15 * time.Second)
-		x.c.Close()
-		x.c = client.New(x.h, client.Options{Name: "c", Brokers: []string{x.listens[(link+2)%3]}, Timeout: time.Second})
-		return x.writesEverywhere(time.Second)
-	})
 }
 
 // TestIsolatedBrokerSendsClientsAway has clients that would keep asking the broker that is cut off.

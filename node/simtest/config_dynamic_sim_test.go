@@ -61,7 +61,7 @@ var dynamicCases = map[string]dynamicCase{
 	"segment.index.bytes":                     {run: rollsAfter("4", 1, 0)},
 	"segment.jitter.ms":                       {run: rollsAfter("100000", 1, 45*time.Second, "segment.ms", "100000")},
 	"segment.ms":                              {run: rollsAfter("1000", 1, time.Second)},
-	"unclean.leader.election.enable":          {nodes: 3, level: level.Five, run: obeysUncleanElection},
+	"unclean.leader.election.enable":          {nodes: 3, run: obeysUncleanElection},
 
 	"confluent.key.schema.validation":       {run: rejectsUnframed("true")},
 	"confluent.key.subject.name.strategy":   {run: obeysStrategy("key")},

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/catalog"
@@ -82,26 +81,6 @@ func (x *passwordsRun) checkWrongSecret(secret, password string) error {
 		}
 	}
 	return nil
-}
-
-// TestPasswordsStayReadableBelowLevelEight keeps the way back to the previous release open.
-func TestPasswordsStayReadableBelowLevelEight(t *testing.T) {
-	x := &passwordsRun{simBrokers: newSimBrokers(1, 10*time.Minute, 1, node.Config{Level: level.Seven})}
-	err := x.drive(5*time.Second, func() error {
-		if err := x.awaitBrokers(); err != nil {
-			return err
-		}
-		x.restart("secret", "")
-		err := x.set("password")
-		x.h.Clock.Sleep(30 * time.Second)
-		if got := x.stored(); got != "password" {
-			return fmt.Errorf("got the stored value %q (%v), want the password itself", got, err)
-		}
-		return err
-	})
-	if err != nil {
-		t.Error(err)
-	}
 }
 
 // restart cuts the first broker's power, and starts it with these secrets.

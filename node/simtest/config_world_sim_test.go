@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"millrace/internal/base/level"
+	"millrace/internal/table/iceberg"
 	"millrace/internal/testkit/buckettest"
 	"millrace/net/wire"
 	"millrace/node"
@@ -25,6 +26,8 @@ type configWorld struct {
 	tables tableBucket
 	// set changes the config under test.
 	set func(value string)
+	// externalCatalog has t's table, unless it is nil.
+	externalCatalog iceberg.Catalog
 }
 
 // abort is the panic with which a step of a test in a configWorld fails.

@@ -24,9 +24,9 @@ var counterCases = map[string]func(*configWorld){
 	"transactions survive a mere restart": transactionsSurviveRestart,
 }
 
-// runCounterCase runs at the level of release 0.3.0, since no safeguard needs a newer one.
+// runCounterCase runs at the oldest level, since no safeguard needs a newer one.
 func runCounterCase(name string) error {
-	return runConfigWorldAt(level.Eight, 1, nil, func(x *configWorld) {
+	return runConfigWorldAt(level.Oldest, 1, nil, func(x *configWorld) {
 		x.must(x.createTopic("t", 1))
 		x.produce(x.record("first", 1))
 		counterCases[name](x)

@@ -55,18 +55,17 @@ func (x *configWorld) refuses(i int) bool {
 
 // TestIdleBrokerWithAHungDiskWithdraws hangs each disk in turn, and so that of the controller and of the leader.
 func TestIdleBrokerWithAHungDiskWithdraws(t *testing.T) {
-	for at, limit := range []time.Duration{level.Six: 27 * time.Second, level.Seven: 17 * time.Second} {
-		for i := 0; i < 3 && limit > 0; i++ {
-			runDiskWorld(t, level.Level(at), 3, func(x *configWorld) {
-				x.brokers[i].HangDisk(sim.DiskWrites | sim.DiskSyncs)
-				x.h.Clock.Sleep(limit)
-				x.want(x.refuses(i), "broker %d is not fenced or serves clients after %v, want it withdrawn", i+1, limit)
-				x.must(x.createTopic("new", 3))
-				x.produce(x.record("k", 1))
-				x.brokers[i].HangDisk(0)
-				x.awaitHealthy()
-			})
-		}
+	const limit = 17 * time.Second
+	for i := range 3 {
+		runDiskWorld(t, level.Newest, 3, func(x *configWorld) {
+			x.brokers[i].HangDisk(sim.DiskWrites | sim.DiskSyncs)
+			x.h.Clock.Sleep(limit)
+			x.want(x.refuses(i), "broker %d is not fenced or serves clients after %v, want it withdrawn", i+1, limit)
+			x.must(x.createTopic("new", 3))
+			x.produce(x.record("k", 1))
+			x.brokers[i].HangDisk(0)
+			x.awaitHealthy()
+		})
 	}
 }
 

@@ -30,7 +30,6 @@ func TestFetchMutantsAreFound(t *testing.T) {
 	}
 	mutanttest.Search(t, "isolated-broker-keeps-clients", 1, askIsolated)
 	mutanttest.Search(t, "isolated-broker-holds-find-coordinator", 1, findOnIsolatedBroker)
-	mutanttest.Search(t, "fenced-broker-keeps-leading", 3, cutWithoutRelay)
 	mutanttest.Search(t, "move-sealed-end-believed", 100, runSealedEnd)
 	mutanttest.Search(t, "fetch-session-keeps-lookup", 1, runSessionAcrossMoves)
 }

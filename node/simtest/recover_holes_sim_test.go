@@ -63,21 +63,19 @@ func (x *configWorld) previewRecovery(lost ...int32) (entries []string) {
 func TestRecoveryReportsOnlyWhatTheSurvivorLacks(t *testing.T) {
 	const hole = `"holes":[{"startOffset":1,"endOffset":2}]`
 	for _, c := range []struct {
-		at       level.Level
 		replicas []int32
 		want     string
 	}{
-		{level.Eleven, []int32{1, 4}, `[t-0] clean=false [1] [{` + hole + `}]; [t-1] clean=true [] null`},
-		{level.Eleven, []int32{1, 4, 5}, `[t-0 t-1] clean=false [1 1] [{` + hole + `,"from":4},{"from":1}]`},
-		{level.Ten, []int32{1, 4}, `[t-0] clean=false [1] null; [t-1] clean=true [] null`},
+		{[]int32{1, 4}, `[t-0] clean=false [1] [{` + hole + `}]; [t-1] clean=true [] null`},
+		{[]int32{1, 4, 5}, `[t-0 t-1] clean=false [1 1] [{` + hole + `,"from":4},{"from":1}]`},
 	} {
-		err := runConfigWorldAt(c.at, 5, map[string]string{"balance.enable": "false"}, func(x *configWorld) {
+		err := runConfigWorldAt(level.Newest, 5, map[string]string{"balance.enable": "false"}, func(x *configWorld) {
 			x.corruptSurvivor(c.replicas...)
 			got := strings.Join(x.previewRecovery(c.replicas[1:]...), "; ")
 			x.want(got == c.want, "got %s, want %s", got, c.want)
 		})
 		if err != nil {
-			t.Errorf("level %d, replicas %v: %v", c.at, c.replicas, err)
+			t.Errorf("replicas %v: %v", c.replicas, err)
 		}
 	}
 }

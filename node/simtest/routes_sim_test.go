@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/catalog"
@@ -37,10 +36,6 @@ func TestReplicationRoutes(t *testing.T) {
 		"failing bucket":               {run: routeFallsBackAndReturns},
 		"objects are deleted":          {run: routeCleansUp},
 		"limited producer":             {run: limitedTopicLeavesAndReturns},
-		"limited producer at level 8":  {level: level.Eight, run: limitedProducerGetsLinks},
-		"level 7": {level: level.Seven, run: func(x *configWorld) {
-			x.wantCode("set the route", x.tryAlter(catalog.ResourceTopic, "t", config.Route, "mixed"), wire.ErrInvalidConfig)
-		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.nodes, c.replicas, c.tiered = 3, 3, true

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/catalog"
@@ -209,17 +208,6 @@ func TestShareBacklogSurvivesAFailoverAReassignmentAndARestart(t *testing.T) {
 			got += x.acceptFetch(m)
 		}
 		x.want(got == 10_000, "got %d delayed records, want 10000", got)
-	}})
-}
-
-func TestShareBacklogKeepsTheLimitOfLevelSix(t *testing.T) {
-	runShareCase(t, dynamicCase{level: level.Six, run: func(x *configWorld) {
-		m := x.holdFirstRecord()
-		x.acknowledge(m, 0, ackAccept)
-		got := x.scatter(m, 6)
-		x.want(got == 5000, "got %d ready records, want 5000", got)
-		x.wantBlocked("feature level 7")
-		x.wantCode("a hold", x.tryAlter(catalog.ResourceGroup, "g", config.ShareRetentionHold, "1"), wire.ErrInvalidConfig)
 	}})
 }
 

@@ -25,7 +25,7 @@ func obeysReordering(x *configWorld) {
 }
 
 func TestAnOrderedBacklogPreventsNewPartitions(t *testing.T) {
-	for _, at := range []level.Level{level.Eleven, level.Newest} {
+	for _, at := range []level.Level{level.Oldest, level.Newest} {
 		err := runConfigWorldAt(at, 3, nil, func(x *configWorld) {
 			x.c.SetReplicas(3)
 			x.must(x.createTopic("t", 1))

@@ -81,13 +81,16 @@ func (x *configWorld) subscribeTo(topic string) {
 	askCoordinator(x, q, func(a *wire.AlterShareGroupOffsetsResponse) wire.ErrorCode { return a.ErrorCode })
 }
 
-func (x *configWorld) finishUpgrade() {
-	x.config.Level = level.Newest
+// withoutAuthorizer makes changes that record no permissions, as those of releases up to 0.6.0.
+func (x *configWorld) withoutAuthorizer(change func()) {
+	const name = "authorizer.class.name"
+	delete(x.config.Properties, name)
 	x.blackout()
-	x.must(x.eventually("finish the upgrade", func() error {
-		return x.c.UpdateFeature(level.Feature, int16(level.Newest))
-	}))
-	x.h.Clock.Sleep(time.Second)
+	x.c.Close()
+	change()
+	x.config.Properties[name] = config.StandardAuthorizer
+	x.blackout()
+	x.c.Close()
 }
 
 func (x *configWorld) tryHold(bytes string) error {
@@ -105,16 +108,15 @@ func TestHoldsNeedPermission(t *testing.T) {
 	const denied = wire.ErrTopicAuthorizationFailed
 	for _, c := range []struct {
 		name string
-		at   level.Level
 		run  func(*configWorld)
 	}{
-		{"a reader is refused", level.Newest, func(x *configWorld) {
+		{"a reader is refused", func(x *configWorld) {
 			x.leaveRecordUnfinished()
 			x.becomeReader("t")
 			x.wantCode("a reader's hold", x.tryHold("1000000"), denied)
 			x.wantHeld(false)
 		}},
-		{"a reader's hold is ignored in a later topic", level.Newest, func(x *configWorld) {
+		{"a reader's hold is ignored in a later topic", func(x *configWorld) {
 			x.configureTopic("segment.ms", "1000", "retention.ms", "30000")
 			x.becomeReader("t")
 			x.holdRetention()
@@ -123,7 +125,7 @@ func TestHoldsNeedPermission(t *testing.T) {
 			x.wantHold(0)
 			x.wantHeld(false)
 		}},
-		{"a permitted hold outlasts the permission", level.Newest, func(x *configWorld) {
+		{"a permitted hold outlasts the permission", func(x *configWorld) {
 			x.leaveRecordUnfinished()
 			x.holdRetention()
 			x.becomeReader("t")
@@ -133,7 +135,7 @@ func TestHoldsNeedPermission(t *testing.T) {
 			x.wantHold(5000)
 			x.wantHeld(true)
 		}},
-		{"the topic's maximum permits a hold", level.Newest, func(x *configWorld) {
+		{"the topic's maximum permits a hold", func(x *configWorld) {
 			x.leaveRecordUnfinished()
 			x.configureTopic(config.ShareMaxHold, "5000")
 			x.becomeReader("t")
@@ -141,7 +143,7 @@ func TestHoldsNeedPermission(t *testing.T) {
 			x.wantHold(5000)
 			x.wantHeld(true)
 		}},
-		{"a permission on one topic does not cover the next", level.Newest, func(x *configWorld) {
+		{"a permission on one topic does not cover the next", func(x *configWorld) {
 			x.must(x.createTopic("own", 1))
 			x.holdRetention()
 			x.subscribeTo("own")
@@ -149,38 +151,38 @@ func TestHoldsNeedPermission(t *testing.T) {
 			x.holdFirstRecord()
 			x.wantHold(0)
 		}},
-		{"an older hold keeps working", level.Eleven, func(x *configWorld) {
+		{"an older hold keeps working", func(x *configWorld) {
 			x.leaveRecordUnfinished()
-			x.holdRetention()
+			x.withoutAuthorizer(x.holdRetention)
 			x.becomeReader("t")
-			err := x.tryAlter(catalog.ResourceTopic, "u", config.ShareMaxHold, "1")
-			x.wantCode("a maximum", err, wire.ErrInvalidConfig)
-			x.finishUpgrade()
 			x.wantHeld(true)
 			x.must(x.tryHold("5000"))
 			x.wantHeld(true)
 		}},
-		{"older copies do not cover a later topic", level.Eleven, func(x *configWorld) {
+		{"older copies do not cover a later topic", func(x *configWorld) {
 			x.createDeadLetterTopic("dlq.t")
-			x.configureGroup(config.DeadLetterTopic, "dlq.t", config.DeadLetterCopies, "true")
-			x.subscribeTo("u")
+			x.withoutAuthorizer(func() {
+				x.configureGroup(config.DeadLetterTopic, "dlq.t", config.DeadLetterCopies, "true")
+				x.subscribeTo("u")
+			})
 			x.permit("dlq.t", access.Read)
-			x.finishUpgrade()
 			x.wantCopy(false)
 		}},
-		{"older copies keep working", level.Eleven, func(x *configWorld) {
+		{"older copies keep working", func(x *configWorld) {
 			x.createDeadLetterTopic("dlq.t")
-			x.configureGroup(config.DeadLetterTopic, "dlq.t", config.DeadLetterCopies, "true")
-			x.subscribeTo("t")
+			x.withoutAuthorizer(func() {
+				x.configureGroup(config.DeadLetterTopic, "dlq.t", config.DeadLetterCopies, "true")
+				x.subscribeTo("t")
+			})
 			x.permit("dlq.t", access.Read)
-			x.finishUpgrade()
 			x.wantCopy(true)
 		}},
-		{"an older hold does not cover a later topic", level.Eleven, func(x *configWorld) {
-			x.holdRetention()
-			x.subscribeTo("u")
+		{"an older hold does not cover a later topic", func(x *configWorld) {
+			x.withoutAuthorizer(func() {
+				x.holdRetention()
+				x.subscribeTo("u")
+			})
 			x.becomeReader("t")
-			x.finishUpgrade()
 			x.holdFirstRecord()
 			x.wantHold(0)
 		}},
@@ -189,7 +191,7 @@ func TestHoldsNeedPermission(t *testing.T) {
 			properties := map[string]string{
 				"authorizer.class.name": config.StandardAuthorizer, "allow.everyone.if.no.acl.found": "true",
 			}
-			err := runConfigWorldAt(c.at, 3, properties, func(x *configWorld) {
+			err := runConfigWorldAt(level.Newest, 3, properties, func(x *configWorld) {
 				x.c.SetReplicas(3)
 				x.must(x.createTopic("t", 1))
 				x.must(x.createTopic("u", 1))
@@ -222,19 +224,24 @@ func denyCopies(x *configWorld) func() {
 func TestARestoreKeepsThePermissionsOfHolds(t *testing.T) {
 	for _, c := range []struct {
 		name    string
-		at      level.Level
 		prepare func(*configWorld)
 		want    int64
 	}{
-		{"ignored", level.Newest, func(x *configWorld) { x.becomeReader("t") }, 0},
-		{"permitted", level.Newest, func(*configWorld) {}, 1000000},
-		{"from an older backup", level.Eleven, func(x *configWorld) { x.becomeReader("t") }, 1000000},
+		{"ignored", func(x *configWorld) { x.becomeReader("t") }, 0},
+		{"permitted", func(*configWorld) {}, 1000000},
+		{"from an older backup", func(x *configWorld) {
+			x.withoutAuthorizer(func() {
+				x.holdRetention()
+				x.subscribeTo("t")
+			})
+			x.becomeReader("t")
+		}, 1000000},
 	} {
 		properties := map[string]string{
 			"authorizer.class.name": config.StandardAuthorizer, "allow.everyone.if.no.acl.found": "true",
 			config.RemoteURL: "s3://simulated",
 		}
-		err := runConfigWorldAt(c.at, 1, properties, func(x *configWorld) {
+		err := runConfigWorldAt(level.Newest, 1, properties, func(x *configWorld) {
 			x.must(x.createTopic("t", 1))
 			x.produce(x.record("first", 1))
 			c.prepare(x)
@@ -244,7 +251,6 @@ func TestARestoreKeepsThePermissionsOfHolds(t *testing.T) {
 			x.backUp()
 			x.brokers[0].Crash(sim.Power)
 			x.brokers[0].ReplaceDisk()
-			x.config.Level = level.Newest
 			x.boot(0)
 			x.must(awaitBackupJob(x, adminapi.CallBackupRestore, &adminapi.RestoreRequest{Job: x.newJob()}))
 			x.wantHold(c.want)

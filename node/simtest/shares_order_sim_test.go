@@ -7,9 +7,6 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
-	"millrace/net/wire"
-	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/partition/batch"
 	"millrace/sim"
@@ -46,12 +43,6 @@ func obeysShareOrder(x *configWorld) {
 	x.must(m.gets(10, time.Second, "1-1:1"))
 	x.set("none")
 	x.must(m.gets(10, time.Second, "3-3:1"))
-}
-
-func TestShareOrderNeedsLevelNine(t *testing.T) {
-	runShareCase(t, dynamicCase{level: level.Eight, run: func(x *configWorld) {
-		x.wantCode("an order", x.tryAlter(catalog.ResourceGroup, "g", config.ShareOrder, "key"), wire.ErrInvalidConfig)
-	}})
 }
 
 func TestShareOrderSurvivesAFailoverAndAReassignment(t *testing.T) {

@@ -1,13 +1,11 @@
 package simtest_test
 
 import (
-	"errors"
 	"fmt"
 	"strconv"
 	"testing"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/catalog"
@@ -176,17 +174,5 @@ func TestOutdatedConfigsExpireNothing(t *testing.T) {
 		if err != nil {
 			t.Errorf("%s: %v", e.config, err)
 		}
-	}
-}
-
-func TestExpiryIsStaticBelowLevelTwelve(t *testing.T) {
-	err := runConfigWorldAt(level.Eleven, 1, map[string]string{offsetsRetention: "5"}, func(x *configWorld) {
-		for _, name := range []string{offsetsRetention, idExpiration} {
-			err := x.tryAlter(catalog.ResourceBroker, "", name, "1")
-			x.want(errors.Is(err, wire.ErrInvalidConfig), "%s: got %v, want a refusal", name, err)
-		}
-	})
-	if err != nil {
-		t.Error(err)
 	}
 }

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
+	"millrace/internal/table/iceberg"
+	"millrace/internal/table/iceberg/icebergtest"
 	"millrace/internal/table/tabledata"
-	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/partition/batch"
@@ -29,7 +29,7 @@ var debeziumCases = map[string]dynamicCase{
 	"new keys that are all compacted":  {run: remembersKeyChange},
 	"a truncation":                     {run: appliesTruncation},
 	"a truncation, two partitions":     {run: pausesForTruncation},
-	"an older table":                   {level: level.Eight, run: keepsOldRules},
+	"an older table":                   {run: keepsOldRules},
 	"a shared key":                     {run: pausesForSharedKey(0)},
 	"a shared key, stored":             {run: pausesForSharedKey(2)},
 	"a shared key, across commits":     {run: pausesForSharedKey(4)},
@@ -41,8 +41,7 @@ var debeziumCases = map[string]dynamicCase{
 	"a delete with another row's key":  {run: pausesForMissingKey(0)},
 	"the placeholder as a value":       {run: keepsPlaceholderText},
 	"an array without a placeholder":   {run: marksDoubtfulNulls},
-	"an older table that is lost":      {level: level.Eight, run: keepsRulesOfLostTable("0")},
-	"a table that is lost":             {run: keepsRulesOfLostTable("1=a")},
+	"a table that is lost":             {run: rebuildsLostTable},
 	"a missing column":                 {run: warnsOfMissingColumn},
 	"columns that are not missing":     {run: acceptsNewColumns},
 	"a new default":                    {run: warnsOfNewDefault(defaultOfZero, (*watchedTable).snapshotAll)},
@@ -51,7 +50,6 @@ var debeziumCases = map[string]dynamicCase{
 	"unrepeated rows":                  {run: warnsOfUnrepeatedRows(1)},
 	"unrepeated rows, partitions":      {run: warnsOfUnrepeatedRows(3)},
 	"snapshots that prove nothing":     {run: acceptsPartialSnapshots},
-	"no warnings at level 9":           {level: level.Nine, run: recordsNoSourceMarks},
 }
 
 func runDebeziumCase(name string) error {
@@ -320,15 +318,27 @@ func pausesForTruncation(x *configWorld) {
 	s.startAgain(2)
 }
 
-// keepsOldRules has a table of level 8 take the events as bytes, since that level reads no schema in a record.
+// oldRulesCatalog creates tables as release 0.3.0 has done, without the property that selects the newer rules.
+type oldRulesCatalog struct{ iceberg.Catalog }
+
+func (c oldRulesCatalog) Create(
+	id iceberg.Identifier, def iceberg.Definition, timeout time.Duration,
+) (iceberg.Table, error) {
+	delete(def.Properties, "millrace.rules")
+	return c.Catalog.Create(id, def, timeout)
+}
+
+// keepsOldRules has a table of 0.3.0 take the events as bytes, since its rules read no schema in a record.
 func keepsOldRules(x *configWorld) {
+	backend := x.tables.backend()
+	backend.Catalog = oldRulesCatalog{&icebergtest.Catalog{Wall: func() time.Time { return time.Unix(1e9, 0) }}}
+	x.config.Tables, x.externalCatalog = backend, backend.Catalog
+	x.blackout()
+	x.must(x.awaitBrokers())
+	x.c.Close()
 	s := x.newSourceTable(1)
 	s.produce(s.event("c", 1, "a"))
 	s.awaitOffsets(0)
-	s.wantCode("the config at level 8", s.tryAlter(catalog.ResourceTopic, "t", config.TableEnvelope, "debezium"), wire.ErrInvalidConfig)
-	s.config.Level = level.Nine
-	s.blackout()
-	s.must(s.eventually("finish the upgrade", func() error { return s.c.UpdateFeature(level.Feature, int16(level.Nine)) }))
 	s.keyType = "int64"
 	s.produce(s.event("u", 1, "b"))
 	s.awaitBodies("0", "0")
@@ -340,19 +350,16 @@ func keepsOldRules(x *configWorld) {
 	s.awaitBodies("1=b")
 }
 
-func keepsRulesOfLostTable(row string) func(*configWorld) {
-	return func(x *configWorld) {
-		s := x.newSourceTable(1)
-		s.produce(s.event("c", 1, "a"))
-		s.awaitBodies(row)
-		s.must(s.tables.Delete(strings.TrimPrefix(s.awaitRows(1).MetadataLocation, tableURL+"/"), s.h.Clock.Now().Add(time.Minute)))
-		s.config.Level = level.Newest
-		s.blackout()
-		s.must(s.eventually("finish the upgrade", func() error { return s.c.UpdateFeature(level.Feature, int16(level.Newest)) }))
-		s.awaitTableState(adminapi.TablePaused, "missing or corrupt")
-		s.must(s.rebuildTable(false))
-		s.awaitBodies(row)
-	}
+func rebuildsLostTable(x *configWorld) {
+	s := x.newSourceTable(1)
+	s.produce(s.event("c", 1, "a"))
+	s.awaitBodies("1=a")
+	name := strings.TrimPrefix(s.awaitRows(1).MetadataLocation, tableURL+"/")
+	s.must(s.tables.Delete(name, s.h.Clock.Now().Add(time.Minute)))
+	s.blackout()
+	s.awaitTableState(adminapi.TablePaused, "missing or corrupt")
+	s.must(s.rebuildTable(false))
+	s.awaitBodies("1=a")
 }
 
 func obeysTableEnvelope(x *configWorld) {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"
@@ -42,7 +41,6 @@ var tableLifecycleCases = map[string]dynamicCase{
 	"disabled past a tombstone":      {run: disabledUpsertsPause},
 	"rollback past a tombstone":      {run: rolledBackUpsertsPause},
 	"stalled before a tombstone":     {run: stalledUpsertsContinue},
-	"nothing is recorded at level 7": {level: level.Seven, run: tableHoldsNothingAtSeven},
 }
 
 func runTableLifecycle(name string) error {
@@ -195,16 +193,6 @@ func obeysTableDeletionWait(x *configWorld) {
 	warnings := x.awaitTableState(adminapi.TableStopped, "deleted").Warnings
 	const gap = "may lack partition 0 from offset 1"
 	x.want(len(warnings) == 1 && strings.Contains(warnings[0], gap), "got the warnings %q, want %q", warnings, gap)
-}
-
-func tableHoldsNothingAtSeven(x *configWorld) {
-	x.enableTable("retention.ms", "60000")
-	x.awaitRows(1)
-	x.await("the record is deleted", func() bool { return !x.holds(0, 0) })
-	x.wantCode("the hold", x.tryAlter(catalog.ResourceTopic, "t", "table.retention.hold.bytes", "1"), wire.ErrInvalidConfig)
-	x.want(len(x.tableHolds()) == 0, "got the documents %q, want none", x.tableHolds())
-	x.must(x.c.DeleteTopic("t"))
-	x.want(x.deletedTopics() == 0, "got a delayed purge, want none")
 }
 
 func tableGapsNeedAcceptance(x *configWorld) {

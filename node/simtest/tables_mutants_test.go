@@ -21,14 +21,13 @@ func TestMutantsOfTablesAreFound(t *testing.T) {
 	search("table-young-rows-expire", "rows expire")
 	search("table-merge-mixes-partitions", "partitioning by columns")
 	for name, script := range map[string]string{
-		"table-carry-past-compaction":    "not past compaction",
-		"table-carry-past-gap":           "not past a gap",
-		"table-key-schema-compared":      "a widened key",
-		"table-compacted-keys-continue":  "a widened key, compacted",
-		"table-truncation-keeps-files":   "a truncation",
-		"table-upgrade-changes-rules":    "an older table",
-		"table-wrong-delete-ignored":     "a shared key",
-		"table-lost-table-changes-rules": "an older table that is lost",
+		"table-carry-past-compaction":   "not past compaction",
+		"table-carry-past-gap":          "not past a gap",
+		"table-key-schema-compared":     "a widened key",
+		"table-compacted-keys-continue": "a widened key, compacted",
+		"table-truncation-keeps-files":  "a truncation",
+		"table-upgrade-changes-rules":   "an older table",
+		"table-wrong-delete-ignored":    "a shared key",
 	} {
 		mutanttest.Search(t, name, 1, func(uint64) error { return runDebeziumCase(script) })
 	}

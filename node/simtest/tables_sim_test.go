@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/internal/table/iceberg/icebergtest"
 	"millrace/net/wire"
 	"millrace/node/access"
@@ -35,9 +34,6 @@ func TestTables(t *testing.T) {
 		"storage that is not shared":         {nodes: 3, run: tableNeedsSharedStorage},
 		"many tables and a failover":         {nodes: 3, replicas: 3, run: tablesSurviveFailover},
 		"authorization":                      {run: tableNeedsRead},
-		"level 6": {level: level.Six, run: func(x *configWorld) {
-			x.wantCode("enable", x.tryAlter(catalog.ResourceTopic, "t", config.TableEnable, "true"), wire.ErrInvalidConfig)
-		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if err := c.runFor(catalog.ResourceTopic, "t", config.TableEnable); err != nil {

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/backend/parquetfile"
-	"millrace/internal/base/level"
 	"millrace/internal/table/iceberg"
 	"millrace/internal/table/iceberg/icebergtest"
 	"millrace/internal/table/tablebackend"
@@ -26,9 +26,6 @@ func TestUpsertTables(t *testing.T) {
 		"verify in pages":                  {run: verifyJoinsPages},
 		"partitions added in another mode": {run: upsertsPauseForPartitions},
 		"compaction by default":            {run: upsertsPauseForCompaction},
-		"level 7": {level: level.Seven, run: func(x *configWorld) {
-			x.wantCode("upsert", x.tryAlter(catalog.ResourceTopic, "t", config.TableMode, "upsert"), wire.ErrInvalidConfig)
-		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if err := c.runFor(catalog.ResourceTopic, "t", config.TableMode); err != nil {
@@ -44,12 +41,23 @@ func (x *configWorld) tombstone(key string) batch.Record {
 	return r
 }
 
-// readTable visits the live rows of t's table in the built-in catalog. A column that it lacks is null.
-func (x *configWorld) readTable(visit func(column func(name string) tabledata.Value)) {
+// tableMetadata loads t's table from its catalog.
+func (x *configWorld) tableMetadata() *iceberg.Metadata {
+	if x.externalCatalog != nil {
+		table, err := x.externalCatalog.Load(iceberg.Identifier{Namespace: "millrace", Name: "t"}, time.Minute)
+		x.must(err)
+		return table.Metadata
+	}
 	loaded, err := adminapi.CallTableLoad.Invoke(x.admin, &adminapi.TableRequest{Topic: "t"})
 	x.must(err)
 	m, err := iceberg.ParseMetadata(loaded.Metadata)
 	x.must(err)
+	return m
+}
+
+// readTable visits the live rows of t's table. A column that it lacks is null.
+func (x *configWorld) readTable(visit func(column func(name string) tabledata.Value)) {
+	m := x.tableMetadata()
 	reader := icebergtest.Reader{Bucket: &x.tables, URL: tableURL, Files: parquetfile.Files{}}
 	x.must(reader.Rows(m, func(row tabledata.Row) {
 		visit(func(name string) (v tabledata.Value) {

@@ -221,14 +221,6 @@ func acceptsPartialSnapshots(x *configWorld) {
 	w.wantWarnings(7)
 }
 
-func recordsNoSourceMarks(x *configWorld) {
-	w := x.newWatchedTable(1)
-	w.snapshot(0, 1, 2)
-	w.amountType = ""
-	w.snapshot(0, 1)
-	w.wantWarnings(3)
-}
-
 func omitColumn(x *configWorld) func() {
 	w := x.newWatchedTable(1)
 	w.snapshot(0, 1)

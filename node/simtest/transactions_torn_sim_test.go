@@ -9,7 +9,6 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/api/health"
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/partition/batch"
 	"millrace/sim"
@@ -260,25 +259,4 @@ func runGrownPartition() error {
 		w.boot(coordinator)
 		w.wantTears("after the return", partitionBehind)
 	})
-}
-
-// TestNoReceiptsBelowLevelNine checks that __transaction_state has only Kafka's records while a downgrade is possible.
-func TestNoReceiptsBelowLevelNine(t *testing.T) {
-	ends := map[level.Level]int64{}
-	for _, at := range []level.Level{level.Eight, level.Nine} {
-		err := runConfigWorldAt(at, 3, oneReplica, func(x *configWorld) {
-			newTornWorld(x, client.JavaSecond)
-			x.must(x.c.Refresh("__transaction_state"))
-			end, _, err := x.c.ListOffset("__transaction_state", 0, -1)
-			x.must(err)
-			ends[at] = end
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	// The first record is the producer's. Each of two transactions adds three partitions, is prepared and is completed.
-	if ends[level.Eight] != 11 || ends[level.Nine] != 17 {
-		t.Errorf("got %v records by level, want 11 at level 8, and six receipts more at level 9", ends)
-	}
 }

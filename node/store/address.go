@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"millrace/internal/base/level"
 	"millrace/net/peer"
 	"millrace/node/catalog"
 	"millrace/node/store/internal/peercall"
@@ -127,11 +126,10 @@ func (c *cluster) announceAddress() {
 	before := c.oneWay
 	c.oneWay = nil
 	for _, node := range s.links.Dialled() {
-		rounds, mayAnnounce := before[node]+1, *s.level.Peek() >= level.Six
-		up := c.linked(node)
+		rounds, up := before[node]+1, c.linked(node)
 		changed := c.previousAddress != "" && (!up || c.addressRepeats[node] < repeatAddress)
 		unreachable := !up && rounds >= announceAddressAfter
-		if mayAnnounce && (changed || unreachable) {
+		if changed || unreachable {
 			c.addressRepeats[node]++
 			s.links.Tell(node, messageAddress, addressMessage{address: m.address, previous: c.previousAddress}.encode())
 		}
@@ -144,9 +142,6 @@ func (c *cluster) announceAddress() {
 		c.oneWay[node] = rounds
 		switch {
 		case rounds%logOneWayEvery != logOneWayAfter:
-		case !mayAnnounce && c.previousAddress != "":
-			s.host.Log.Warn("the peer address cannot change below feature level 6; restart with the previous one, and finish the upgrade",
-				"address", m.address, "previous", c.previousAddress)
 		case rounds < warnOneWayAfter:
 			s.host.Log.Info(oneWayWarning, "peer", node, "address", m.address)
 		default:

@@ -148,33 +148,24 @@ func TestListedBrokerChangesItsPeerAddress(t *testing.T) {
 }
 
 func TestBrokerThatCannotBeDialledSaysWhy(t *testing.T) {
-	for warning, how := range map[string]struct {
-		at     level.Level
-		change func(*Options)
-	}{
-		oneWayWarning: {level.Newest, func(o *Options) { o.PeerListen, o.PeerAdvertise = "0.0.0.0:7001", "n3:7002" }},
-		"the peer address cannot change below feature level 6; restart with the previous one, and finish the upgrade": {level.Five,
-			listenOn(7001)},
-	} {
-		g := newGrowing(1, 3)
-		err := g.drive(func(h host.Host) error {
-			if err := g.grow(h, how.at); err != nil {
-				return err
-			}
-			g.crash(2, sim.Kill)
-			g.start(2, how.change)
-			h.Clock.Sleep(25 * time.Second)
-			wrong := g.nodes[2].Said("still waiting for the controller quorum; a majority of the voters must be running")
-			if right := g.nodes[2].Said(warning); right == 0 || wrong > 0 {
-				return fmt.Errorf("got the warning %d times and %d about a missing majority, want only the first",
-					right, wrong)
-			}
-			g.crash(2, sim.Kill)
-			return g.restart(h, 2, listenOn(7000))
-		})
-		if err != nil {
-			t.Errorf("%s: %v", warning, err)
+	g := newGrowing(1, 3)
+	err := g.drive(func(h host.Host) error {
+		if err := g.grow(h, level.Newest); err != nil {
+			return err
 		}
+		g.crash(2, sim.Kill)
+		g.start(2, func(o *Options) { o.PeerListen, o.PeerAdvertise = "0.0.0.0:7001", "n3:7002" })
+		h.Clock.Sleep(25 * time.Second)
+		wrong := g.nodes[2].Said("still waiting for the controller quorum; a majority of the voters must be running")
+		if right := g.nodes[2].Said(oneWayWarning); right == 0 || wrong > 0 {
+			return fmt.Errorf("got the warning %d times and %d about a missing majority, want only the first",
+				right, wrong)
+		}
+		g.crash(2, sim.Kill)
+		return g.restart(h, 2, listenOn(7000))
+	})
+	if err != nil {
+		t.Error(err)
 	}
 }
 

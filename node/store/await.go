@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -28,13 +27,13 @@ func (s *Set) AwaitTopic(topic *catalog.Topic, deadline host.Instant) bool {
 
 // AwaitTopics is AwaitTopic for many topics, and asks each leader about many at once. It reports whether all are ready.
 func (s *Set) AwaitTopics(topics []*catalog.Topic, deadline host.Instant) bool {
-	ready, batched := true, len(topics) > 1 && s.Catalog().Level() >= level.Seven
+	ready := true
 	awaitEach := func(topics []*catalog.Topic) {
 		for _, t := range topics {
 			ready = s.AwaitTopic(t, deadline) && ready
 		}
 	}
-	if !batched {
+	if len(topics) <= 1 {
 		awaitEach(topics)
 		return ready
 	}

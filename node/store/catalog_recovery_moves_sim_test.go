@@ -39,17 +39,9 @@ func TestLostDecisions(t *testing.T) {
 func runLostMove(seed uint64) error     { return runMoveAndLoss(seed, false) }
 func runLostDecision(seed uint64) error { return runMoveAndLoss(seed, true) }
 
-// eitherLevel returns short timeouts, for half of the seeds at level 9, where only a leader can reclaim a stray.
-func eitherLevel(seed uint64) func(int, *Options) {
-	return func(i int, o *Options) {
-		shortTimeouts(i, o)
-		o.Knows = levelOf(seed/2 + seed/4)
-	}
-}
-
 func runMoveAndLoss(seed uint64, seen bool) error {
 	c := newClusterWorld(seed, 3, clusterLimit)
-	c.options = eitherLevel(seed)
+	c.options = shortTimeouts
 	return c.drive(func(h host.Host) error {
 		from, to := []int32{2}, []int32{3}
 		if seed%2 == 1 {
@@ -269,7 +261,7 @@ type lostMoment struct {
 
 func runLostMoment(seed uint64, variant lostMoment) error {
 	c := newClusterWorld(seed, 3, clusterLimit)
-	c.options = eitherLevel(seed)
+	c.options = shortTimeouts
 	d := c.world.Draws("moments")
 	within := func(limit time.Duration) time.Duration { return time.Duration(d.Uint64() % uint64(limit)) }
 	lists := [][]int32{{2}, {3}, {1}, {2, 3}, {3, 2}, {1, 2, 3}, {2, 3, 1}, {3, 1, 2}}

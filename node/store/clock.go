@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/node/host"
 	"millrace/node/store/internal/background"
 	"millrace/node/store/internal/peercall"
@@ -102,10 +101,8 @@ func (s *Set) compareClocks(w host.Waiter) {
 	var readings map[int32]clockReading
 	began := s.host.Clock.Now()
 	for !s.tasks.StoppedOrFailed() {
-		conclusive := true
-		if s.Catalog().Level() >= level.Eleven {
-			readings, conclusive = s.compareClocksOnce(readings, s.host.Clock.Now().Sub(began) < clockStartGrace)
-		}
+		var conclusive bool
+		readings, conclusive = s.compareClocksOnce(readings, s.host.Clock.Now().Sub(began) < clockStartGrace)
 		if conclusive {
 			s.clock.compared.Set(struct{}{})
 		}

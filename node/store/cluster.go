@@ -330,7 +330,7 @@ func (t leaderReport) handle(c *cluster) {
 			c.setPeerFull(t.from, p.full)
 		}
 		if p.leaving && !was.leaving {
-			c.wakeShards(t.from, was) // below feature level 7 this is the only sign of a stalled disk
+			c.wakeShards(t.from, was)
 		}
 		c.current.alive = c.current.alive.Set(ordered.Int(t.from), p)
 	}

@@ -12,7 +12,6 @@ import (
 	"millrace/net/peer"
 	"millrace/node/catalog"
 	"millrace/node/datadir"
-	"millrace/node/legacytext"
 	"millrace/node/store/internal/peercall"
 )
 
@@ -129,7 +128,7 @@ func TestAdmission(t *testing.T) {
 			"is a copy"},
 		{"no member", self, peer.Hello{Node: 4, Directory: [16]byte{4}, Boots: 1}, "is not a member"},
 		{"unknown to a node that is still catching up",
-			joined, peer.Hello{Node: 4, Directory: [16]byte{4}, Boots: 1}, legacytext.NotYet},
+			joined, peer.Hello{Node: 4, Directory: [16]byte{4}, Boots: 1}, "is not known here yet"},
 		{"a stranger", self, peer.Hello{Node: 5, Directory: [16]byte{5}, Boots: 1}, "is not in the peer list"},
 		{"anybody, before there is a cluster",
 			&datadir.Identity{Node: 1}, peer.Hello{Cluster: "c", Node: 2, Directory: [16]byte{2}, Boots: 6}, ""},

@@ -150,7 +150,7 @@
 //
 // # Links
 //
-// Up to six brokers, and below level 7, every node has a link with every other. In a larger cluster a node keeps links with
+// Up to six brokers, every node has a link with every other. In a larger cluster a node keeps links with
 // the members of its shards and with the voters (topology.go). It learns the state and the leaderships of all others from
 // one voter, normally the active controller (view_subscription.go, view_publisher.go). [Set.Alive], [Set.Leader] and calls
 // work for every broker, but one-way messages reach only linked ones. A node that gets no view links with all brokers.
@@ -237,7 +237,7 @@
 //	call 9, votes         version u8 (0) | replicas that get a vote: count u, number u ... | those that lose it, likewise;
 //	                      response: the reason for a rejection, as text, or nothing
 //	call 10, replace      since level 9, JSON both ways: the request of call 8, cluster, delayMs, obstacle; next (start, join, wait or
-//	                      ask-another), reason. A guest cannot know the level; an older release rejects the call.
+//	                      ask-another), reason.
 //	call 11, confirm      since level 9, JSON both ways: node; directory, reachable, complete (shard ids)
 //	call 22, live log     as call 16, for one partition, with its owner and its last move; response: version u8 (0) | a
 //	                      partition.Manifest without producers, or nothing unless the node leads a complete log

@@ -105,20 +105,6 @@ func TestDroppedTailOfThreeReplicas(t *testing.T) {
 	}
 }
 
-// Brokers of 0.6.0 would count a marked vote, and know no narrow marks.
-func TestOddShardsAreNotMarkedBelowLevel12(t *testing.T) {
-	err := runStory(1, level.Eleven, func(s *story) {
-		t := s.dropLastOfThree(2)
-		s.expect("the ISR", func() any { return len(s.inSync(t)) }, 2)
-		s.expect("the log lines", func() any {
-			return s.nodes[1].Said("dropped a torn or corrupt write at the end of the WAL")
-		}, 1)
-	})
-	if err != nil {
-		t.Error(err)
-	}
-}
-
 // dropLastMetadata lets two of five voters miss a change, corrupts it on broker 1, and boots those three.
 func (s *story) dropLastMetadata() {
 	s.await("five voters", func() bool { return s.any().ShardRedundancy(s.any().Catalog(), 0).Members == 5 })

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	locks "millrace/internal/base/tasks"
 	"millrace/node/host"
@@ -41,9 +40,6 @@ func (s *Set) VerifySurvivors(stranded []Judged, deadline host.Instant) map[uint
 func (s *Set) askVerify(at *Judged, deadline host.Instant) bool {
 	node, left := at.BestNode(), deadline.Sub(s.host.Clock.Now())
 	if node < 0 || left <= 0 {
-		return false
-	}
-	if node != s.o.Node && s.Catalog().Level() < level.Eleven {
 		return false
 	}
 	request := binary.AppendUvarint([]byte{peercall.Version}, at.Shard)

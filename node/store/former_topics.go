@@ -1,35 +1,26 @@
 package store
 
 import (
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/shard"
 	"millrace/wal"
 )
 
-// formerTopic is what this node has seen, since its start, of a topic that its recovered catalog does not store.
-type formerTopic struct {
-	// name is set if the topic disappeared with the recovery.
-	name string
-	// purged is set if it was purged below level 10, where the catalog keeps no record of that.
-	purged bool
-}
-
-type formerTopics = ordered.Map[catalog.ID, formerTopic]
+// formerTopics has the names of the topics that this node has seen disappear with a recovery, since its start.
+type formerTopics = ordered.Map[catalog.ID, string]
 
 // maxFormerTopics limits the memory for them. Forgetting one can only keep a copy that could have been deleted.
 const maxFormerTopics = 100_000
 
-func (m *metadata) formerTopic(id catalog.ID) formerTopic {
-	t, _ := m.former.Peek().Get(id)
-	return t
+func (s *Set) formerTopic(id catalog.ID) string {
+	name, _ := s.metadata.former.Peek().Get(id)
+	return name
 }
 
 // noteFormerTopics records the topics that the next image no longer stores. It must precede the image's publication.
 func (m *metadata) noteFormerTopics(before, after *catalog.Image) {
-	sameGeneration := before.Generation == after.Generation
-	if !after.WasRecovered() || (sameGeneration && before.Level() >= level.Ten) {
+	if !after.WasRecovered() || before.Generation == after.Generation {
 		return
 	}
 	former := *m.former.Peek()
@@ -38,7 +29,7 @@ func (m *metadata) noteFormerTopics(before, after *catalog.Image) {
 	}
 	note := func(t *catalog.Topic) {
 		if _, stored := after.StoredTopic(t.ID); !stored {
-			former = former.Set(t.ID, formerTopic{name: t.Name, purged: sameGeneration})
+			former = former.Set(t.ID, t.Name)
 		}
 	}
 	ordered.Diff(before.Topics, after.Topics, func(_ ordered.String, previous, _ **catalog.Topic) {

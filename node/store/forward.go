@@ -146,7 +146,7 @@ type change struct {
 	// repeated is set if an earlier attempt had an unknown outcome. deleted is the topic that a DeleteTopic names.
 	repeated bool
 	deleted  *catalog.Topic
-	// creation is the form in which a CreateTopic is proposed from level 11 on.
+	// creation is the form in which a CreateTopic is proposed.
 	creation *catalog.CreateTopicOnce
 }
 
@@ -163,9 +163,7 @@ func (c *change) encode() bool {
 			c.result = catalog.Result{Error: catalog.AccessChanged}
 			return false
 		}
-		if image.Level() >= level.Three { // lower levels have no ACLs
-			next = catalog.Checked{Access: image.Access, Command: next}
-		}
+		next = catalog.Checked{Access: image.Access, Command: next}
 	}
 	c.bytes = catalog.Encode(next, c.set.Catalog().Level())
 	return true
@@ -174,18 +172,12 @@ func (c *change) encode() bool {
 // nextCreation returns the command for the next attempt to create a topic. An attempt with an unknown outcome may have
 // created a topic that a client has since deleted, so its retry must not create the topic again.
 func (c *change) nextCreation(create catalog.CreateTopic) catalog.Command {
-	image := c.set.Catalog()
-	if !c.repeated && image.Level() >= level.Eleven {
-		c.creation = &catalog.CreateTopicOnce{CreateTopic: create, LastDeletion: image.LastDeletion(create.Name)}
+	if !c.repeated {
+		c.creation = &catalog.CreateTopicOnce{
+			CreateTopic: create, LastDeletion: c.set.Catalog().LastDeletion(create.Name),
+		}
 	}
-	switch {
-	case c.creation != nil:
-		return *c.creation
-	case c.repeated:
-		// Lower levels record no deletions. Without partitions, the command succeeds only if its topic exists.
-		return catalog.CreateTopic{ID: create.ID, Name: create.Name}
-	}
-	return create
+	return *c.creation
 }
 
 // idempotent reports whether a command that may already have been applied can safely be proposed again.
@@ -278,7 +270,7 @@ func (c *change) finish(result catalog.Result) catalog.Result {
 func (c *change) resolveRetry(result catalog.Result, image *catalog.Image) catalog.Result {
 	switch command := c.command.(type) {
 	case catalog.CreateTopic:
-		if c.creation == nil || result.Error == catalog.Conflict {
+		if result.Error == catalog.Conflict {
 			return controllerLost // an earlier attempt may have created a topic that is deleted by now
 		}
 	case catalog.DeleteTopic:

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 
-	"millrace/internal/base/level"
 	"millrace/net/peer"
 	"millrace/net/wire"
 	"millrace/node/catalog"
@@ -53,9 +52,6 @@ func (s *Set) nextBatch(proposals []Proposal) []Proposal {
 		return proposals
 	}
 	image := s.Catalog()
-	if image.Level() < level.Seven && !s.Alone() { // the controller may not know peercall.ProposeBatch
-		return proposals[:1]
-	}
 	n, partitions, bytes := 0, 0, 0
 	for ; n < min(len(proposals), maxBatchCommands) && partitions < maxBatchPartitions && bytes < maxBatchBytes; n++ {
 		partitions += affectedPartitions(image, proposals[n].Command)

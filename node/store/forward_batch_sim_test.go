@@ -134,14 +134,13 @@ func runBatchThroughFailover(seed uint64) error {
 
 func TestEachCommandOfABatchHasItsOwnResult(t *testing.T) {
 	for seed := range uint64(4) {
-		knows := []level.Level{level.Newest, level.Six}[seed/2]
-		err := onThreeNodes(seed, func(_ int, o *Options) { o.Knows = knows }, func(_ *clusterWorld, s *Set) error {
+		err := onThreeNodes(seed, nil, func(_ *clusterWorld, s *Set) error {
 			batch := creations(4, 1)
 			batch[1].Allowed = func(*catalog.Image) bool { return false }
 			batch[2].Command = catalog.DeleteTopic{Name: "absent"}
 			batch[3].Allowed = func(*catalog.Image) bool { return true }
-			if got, want := len(s.nextBatch(batch)) > 1, knows >= level.Seven; got != want {
-				return fmt.Errorf("level %d: got batching %v, want %v", knows, got, want)
+			if got := len(s.nextBatch(batch)); got != len(batch) {
+				return fmt.Errorf("got a batch of %d commands, want %d", got, len(batch))
 			}
 			want := []wire.ErrorCode{wire.ErrNone, catalog.AccessChanged, wire.ErrUnknownTopicOrPartition, wire.ErrNone}
 			for i, r := range s.ChangeAll(batch, deadline(s.host)) {

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -44,10 +43,9 @@ func TestCreationSucceedsAfterAnUnseenDeletion(t *testing.T) {
 }
 
 // loseCreationResponse forwards a CreateTopic, and drops the controller's response. With deleted, another client
-// deletes the topic before the forwarding node reaches the controller again. Odd seeds run at level 10.
+// deletes the topic before the forwarding node reaches the controller again.
 func loseCreationResponse(seed uint64, deleted bool) error {
 	c := newClusterWorld(seed, 3, clusterLimit)
-	c.options = func(_ int, o *Options) { o.Knows = []level.Level{level.Newest, level.Ten}[seed%2] }
 	return c.drive(func(h host.Host) error {
 		if err := c.up(h, 0, 1, 2); err != nil {
 			return err

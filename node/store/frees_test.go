@@ -10,7 +10,7 @@ import (
 // TestFirstGroupOnANearlyFullDisk checks that __consumer_offsets, which is created on first use, can still be created
 // on a nearly full disk.
 func TestFirstGroupOnANearlyFullDisk(t *testing.T) {
-	m := &metadata{knows: level.One}
+	m := &metadata{knows: level.Newest}
 	for _, c := range []struct {
 		name           string
 		internal, want bool
@@ -18,7 +18,7 @@ func TestFirstGroupOnANearlyFullDisk(t *testing.T) {
 		{"__consumer_offsets", true, true}, {"__consumer_offsets", false, false}, {"events", true, false},
 	} {
 		command := catalog.Encode(catalog.CreateTopic{Name: c.name, ID: catalog.ID{1}, Partitions: 1, Replication: 1},
-			level.One)
+			level.Newest)
 		if got := m.Frees(command, c.internal); got != c.want {
 			t.Errorf("%+v: got %v, want %v", c, got, c.want)
 		}

@@ -37,7 +37,7 @@ func TestDroppedTailOfTwoReplicas(t *testing.T) {
 			s.cut(3)
 		},
 	} {
-		err := runStory(1, level.Eleven, func(s *story) {
+		err := runStory(1, level.Newest, func(s *story) {
 			topic := s.create(1, 2, 3)
 			s.write(topic, "before")
 			script(s, topic)
@@ -52,7 +52,7 @@ func TestDroppedTailOfTwoReplicas(t *testing.T) {
 
 // Two of four replicas are not rescued if the only one of them that had a record has dropped it.
 func TestDroppedTailPreventsRescue(t *testing.T) {
-	err := runStory(1, level.Eleven, func(s *story) {
+	err := runStory(1, level.Newest, func(s *story) {
 		topic := s.create(1, 2, 3, 4, 5)
 		s.write(topic, "before")
 		s.cut(4)
@@ -87,7 +87,7 @@ func (s *story) corruptLastWrite(t *catalog.Topic, brokers ...int) {
 
 // Options.PastDamage may discard a coordinator's record only once all three replicas have reported it as missing.
 func TestPastDamageNeedsEveryReplica(t *testing.T) {
-	err := runStory(1, level.Eleven, func(s *story) {
+	err := runStory(1, level.Newest, func(s *story) {
 		c := catalog.CreateTopic{ID: catalog.ID{1}, Name: "__consumer_offsets", Assignments: [][]int32{{3, 4, 5}}}
 		topic := s.must(c).Topic
 		for _, value := range []string{"before", "corrupt", "after"} {

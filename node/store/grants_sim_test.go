@@ -71,7 +71,7 @@ func TestOneOfTwoReplicas(t *testing.T) {
 
 // runPairOutages cuts the power of one replica and then stops the other gracefully, while an unrelated broker is down.
 func runPairOutages(seed uint64) error {
-	return runStory(seed, level.Ten, func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		t := s.create(1, [][]int32{{2, 3}, {3, 2}}[seed%2]...)
 		s.write(t, "both")
 		s.cut(5, 2)
@@ -104,7 +104,7 @@ func (s *story) expectOffline(t *catalog.Topic, lost ...int32) {
 
 // runStaleOfTwo leaves only the replica that has missed a write.
 func runStaleOfTwo(seed uint64) error {
-	return runStory(seed, level.Ten, func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		t := s.create(1, 2, 3)
 		s.write(t, "both")
 		s.cut(2)
@@ -119,7 +119,7 @@ func runStaleOfTwo(seed uint64) error {
 
 // runPairHoles returns a replica that needs a snapshot, and cannot fetch the records.
 func runPairHoles(seed uint64) error {
-	return runStory(seed, level.Ten, func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		t := s.create(1, 2, 3)
 		s.topics = append(s.topics, t)
 		s.write(t, "both")
@@ -136,7 +136,7 @@ func runPairHoles(seed uint64) error {
 
 // runPairRecovered recovers the catalog from the replica that has missed a takeover.
 func runPairRecovered(seed uint64) error {
-	return runStory(seed, level.Ten, func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		t := s.create(1, 1, 2)
 		s.write(t, "both")
 		s.h.Clock.Sleep(time.Second)
@@ -157,7 +157,7 @@ func runPairRecovered(seed uint64) error {
 }
 
 func runPairStall(seed uint64) error {
-	return runStory(seed, level.Ten, func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		t := s.create(1, 2, 3)
 		for i := range 6 {
 			s.write(t, "before a stall")

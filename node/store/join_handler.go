@@ -39,8 +39,8 @@ func (v *joinHandler) verdict(contacts []peer.Address, connected bool, now host.
 	return reason, rejecting > len(contacts)/2 || (lasting && !connected)
 }
 
-// Admit implements peer.Handler. It keeps the request from reaching another cluster. The rejection is temporary, because
-// a final one would stop a single broker of release 0.2.0.
+// Admit implements peer.Handler. It keeps the request from reaching another cluster. The rejection is temporary, so
+// that it stops no broker there.
 func (v *joinHandler) Admit(hello peer.Hello) error {
 	if !otherCluster(hello, v.wanted) {
 		return nil

@@ -239,13 +239,10 @@ func TestCopiesAfterRecoveries(t *testing.T) {
 	}
 }
 
-// levelOf lets every second seed run before the upgrade from 0.4.0 is finished.
-func levelOf(seed uint64) level.Level { return level.Ten - level.Level(seed%2) }
-
 // runFormerReplica loses the only replica of a partition, which has left a broker while that was down. No loss can be
 // accepted for such a partition, but the broker must still report its old records.
 func runFormerReplica(seed uint64) error {
-	return runStory(seed, level.Ten, func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		t := s.create(1, 4, 5)
 		s.write(t, "old")
 		s.cut(4)
@@ -279,7 +276,7 @@ func (s *story) loseRecord(value string) *catalog.Topic {
 // runUncleanReturn returns a follower that has the last acknowledged record only in its WAL, and cuts its power while it
 // sets the copy aside.
 func runUncleanReturn(seed uint64) error {
-	return runStory(seed, levelOf(seed), func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		t := s.loseRecord("only in the WAL")
 		s.start(2)
 		s.h.Clock.Sleep(abandonAfter - time.Second)
@@ -297,7 +294,7 @@ func runUncleanReturn(seed uint64) error {
 
 // runSecondLoss loses the only replica that had the first record of a copy, after they were compared.
 func runSecondLoss(seed uint64) error {
-	return runStory(seed, levelOf(seed), func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		s.loseRecord("lost first")
 		s.start(1, 2)
 		s.expectCopy(2, partition.OffsetRange{Start: 1, End: 2}, "lost first")
@@ -313,7 +310,7 @@ func runSecondLoss(seed uint64) error {
 
 // runForgottenTopic recovers the catalog from a broker that has missed a topic, whose shard may still have a quorum.
 func runForgottenTopic(seed uint64) error {
-	return runStory(seed, levelOf(seed), func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		s.cut(1)
 		t := s.create(1, 2, 3)
 		s.write(t, "forgotten")
@@ -329,7 +326,7 @@ func runForgottenTopic(seed uint64) error {
 
 // runSlowCheckpoint lists the copies of a broker that cannot finish the checkpoint which decides on a dropped replica.
 func runSlowCheckpoint(seed uint64) error {
-	return runStory(seed, level.Ten, func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		s.cut(1, 2, 3, 4, 5)
 		s.recoverOn(1) // from now on, a replica of an unknown topic may become a copy
 		dropped := partition.ID{Topic: [16]byte{9}}
@@ -352,7 +349,7 @@ func runSlowCheckpoint(seed uint64) error {
 
 // runForgottenPartition adds a partition again that the recovered catalog lacks, as soon as that is allowed.
 func runForgottenPartition(seed uint64) error {
-	return runStory(seed, level.Ten, func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		t := s.create(1, 2)
 		s.write(t, "first")
 		s.h.Clock.Sleep(time.Second)
@@ -380,7 +377,7 @@ func runForgottenPartition(seed uint64) error {
 
 // runLostRoundTrip loses the reassignments that took the only replica of a partition to another broker and back.
 func runLostRoundTrip(seed uint64) error {
-	return runStory(seed, level.Ten, func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		t := s.create(1, 3)
 		s.write(t, "first")
 		s.move(t, 4)
@@ -404,7 +401,7 @@ func runLostRoundTrip(seed uint64) error {
 
 // runNewestMinority loses a reassignment, and all of its new replicas but that of broker 4.
 func runNewestMinority(seed uint64) error {
-	return runStory(seed, levelOf(seed), func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		t := s.create(1, 2, 3, 1)
 		s.write(t, "old")
 		s.h.Clock.Sleep(time.Second)
@@ -417,10 +414,6 @@ func runNewestMinority(seed uint64) error {
 		s.start(4)
 		preview := s.acceptLosses(2, 3, 5)
 		s.write(t, "last")
-		if levelOf(seed) < level.Ten {
-			s.expectCopy(4, partition.OffsetRange{Start: 1, End: 2}, "newer")
-			return
-		}
 		s.do(func() error {
 			node, _, _, _ := s.any().PartitionLeader(newest(s.any(), t), 0)
 			got, err := values(s.sets[node-1], t, 0)
@@ -449,7 +442,7 @@ func runGivenUpHoles(seed uint64) error {
 
 // runOrdinaryAfterRecovery deletes and reassigns topics after a recovery, while one of their brokers is away.
 func runOrdinaryAfterRecovery(seed uint64) error {
-	return runStory(seed, levelOf(seed), func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		moved, deleted := s.create(1, 1, 2, 3), s.create(2, 1, 2, 3)
 		s.write(moved, "moved")
 		s.write(deleted, "deleted")
@@ -474,7 +467,7 @@ func runOrdinaryAfterRecovery(seed uint64) error {
 // runLostSource loses the authoritative replica of a fenced shard before its partition has left. Another replica has
 // returned by then.
 func runLostSource(seed uint64) error {
-	return runStory(seed, level.Ten, func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		t := s.create(1, 3, 4, 5)
 		s.write(t, "before")
 		s.h.Clock.Sleep(time.Second)
@@ -490,7 +483,7 @@ func runLostSource(seed uint64) error {
 
 // runNewerReplicaReturns returns a better replica after a source was selected, but too few to prove that nothing is lost.
 func runNewerReplicaReturns(seed uint64) error {
-	return runStory(seed, levelOf(seed), func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		t := s.create(1, 1, 2, 3, 4, 5)
 		s.write(t, "shared")
 		s.h.Clock.Sleep(time.Second)
@@ -514,7 +507,7 @@ func runNewerReplicaReturns(seed uint64) error {
 
 // runNewTopicWithoutHolder creates a topic after the holder of its shard's grant has failed, and before it is fenced.
 func runNewTopicWithoutHolder(seed uint64) error {
-	return runStory(seed, level.Ten, func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		old := s.create(1, 4, 5)
 		s.write(old, "both")
 		s.cut(5)
@@ -531,7 +524,7 @@ func runNewTopicWithoutHolder(seed uint64) error {
 // runOrphanedBySnapshot returns a replica of a forgotten topic so late that it gets a snapshot without that topic, and cuts
 // its power just after the installation.
 func runOrphanedBySnapshot(seed uint64) error {
-	return runStory(seed, level.Ten, func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		inEveryLane := slices.Repeat([][]int32{{4, 1, 3}}, 2)
 		s.topics = append(s.topics, s.must(catalog.CreateTopic{ID: catalog.ID{9}, Name: "kept", Assignments: inEveryLane}).Topic)
 		s.h.Clock.Sleep(time.Second)
@@ -557,7 +550,7 @@ func runOrphanedBySnapshot(seed uint64) error {
 
 // runLostDestination loses all new replicas of a reassignment between its switch and its end.
 func runLostDestination(seed uint64) error {
-	return runStory(seed, level.Ten, func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		t := s.create(1, 1, 2)
 		s.write(t, "old")
 		s.cut(2, 5) // it switches without broker 5, because the source lacks a replica too

@@ -17,7 +17,7 @@ func TestLastMemberRestarts(t *testing.T) {
 
 // runLastMemberRestart cuts a broker's power before a checkpoint covers the removal of the catalog's last other member.
 func runLastMemberRestart(seed uint64) error {
-	return runStory(seed, level.Ten, func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		s.write(s.create(1, 1, 2, 3), "before")
 		s.h.Clock.Sleep(time.Second)
 		s.cut(1, 2, 3, 4, 5)

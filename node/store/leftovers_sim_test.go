@@ -64,7 +64,7 @@ func (s *story) createBeside(t *catalog.Topic) *catalog.Topic {
 // runEndlessRescue leaves a fenced shard with a partition that no survivor has. The brokers that return must still set
 // aside their records of its other partition, although only one of them becomes authoritative.
 func runEndlessRescue(seed uint64) error {
-	return runStory(seed, level.Eleven, func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		t := s.create(1, 2, 3, 4)
 		gone := s.createBeside(t)
 		s.write(t, "shared")
@@ -96,7 +96,7 @@ func runEndlessRescue(seed uint64) error {
 // runDeadDestination resumes a partition from an older replica, while a broker has newer records from a reassignment
 // whose other brokers are lost.
 func runDeadDestination(seed uint64) error {
-	return runStory(seed, level.Eleven, func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		t := s.create(1, 2, 1)
 		s.write(t, "shared")
 		s.h.Clock.Sleep(time.Second)
@@ -121,7 +121,7 @@ func runDeadDestination(seed uint64) error {
 
 // runVanishedPartition loses the reassignment of a partition's only replica, and then its new disk.
 func runVanishedPartition(seed uint64) error {
-	return runStory(seed, level.Eleven, func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		t := s.create(1, 2)
 		s.write(t, "gone")
 		s.h.Clock.Sleep(time.Second)
@@ -142,7 +142,7 @@ func runVanishedPartition(seed uint64) error {
 
 // runExcludedHolder elects the stale one of two replicas, while the other is only cut off and keeps acknowledging.
 func runExcludedHolder(seed uint64) error {
-	return runStory(seed, level.Eleven, func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		t := s.create(1, 5, 4)
 		s.write(t, "shared")
 		s.h.Clock.Sleep(time.Second)
@@ -172,7 +172,7 @@ func runExcludedHolder(seed uint64) error {
 
 // runCorruptSurvivor corrupts a record on the one of two replicas that is up. Only that partition needs the other.
 func runCorruptSurvivor(seed uint64) error {
-	return runStory(seed, level.Eleven, func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		t := s.create(1, 2, 3)
 		intact := s.createBeside(t)
 		s.write(t, "corrupt")

@@ -51,7 +51,6 @@ func (s *Set) followLevel(w host.Waiter) {
 // useLevel enables the formats of a feature level, which the meta file must have recorded durably.
 func (s *Set) useLevel(at level.Level) {
 	s.level.Store(&at)
-	s.wal.SetMaxInFlight(s.o.walMaxInFlight(at))
 }
 
 // refuseLevel returns UNSUPPORTED_VERSION for a command that needs a higher feature level than the cluster has, and

@@ -50,7 +50,7 @@ func (c *clusterWorld) expectLevel(h host.Host, want level.Level) error {
 }
 
 func (c *clusterWorld) upgrade(h host.Host) error {
-	knows := []level.Level{level.Newest, level.Newest, level.One}
+	knows := []level.Level{level.Newest, level.Newest, level.Oldest}
 	c.options = func(i int, o *Options) { o.Knows = knows[i] }
 	restart := func(i int, with level.Level) error {
 		c.crash(i, sim.Kill)
@@ -60,20 +60,20 @@ func (c *clusterWorld) upgrade(h host.Host) error {
 	if err := c.up(h, 0, 1, 2); err != nil {
 		return err
 	}
-	if err := c.expectLevel(h, level.One); err != nil {
+	if err := c.expectLevel(h, level.Oldest); err != nil {
 		return fmt.Errorf("a cluster that an older program helped to form: %w", err)
 	}
-	if got := c.sets[0].SupportedLevel(3, deadline(c.hosts[0])); got != level.One {
-		return fmt.Errorf("node 3: got supported level %d, want 1", got)
+	if got := c.sets[0].SupportedLevel(3, deadline(c.hosts[0])); got != level.Oldest {
+		return fmt.Errorf("node 3: got supported level %d, want the oldest", got)
 	}
 	for _, step := range []struct {
 		node int
 		with level.Level
-	}{{0, level.One}, {2, level.Newest}, {0, level.Newest}} {
+	}{{0, level.Oldest}, {2, level.Newest}, {0, level.Newest}} {
 		if err := restart(step.node, step.with); err != nil {
 			return fmt.Errorf("node %d with a program that knows level %d: %w", step.node+1, step.with, err)
 		}
-		if err := c.expectLevel(h, level.One); err != nil {
+		if err := c.expectLevel(h, level.Oldest); err != nil {
 			return fmt.Errorf("a restart has changed the level: %w", err)
 		}
 	}
@@ -91,13 +91,13 @@ func (c *clusterWorld) upgrade(h host.Host) error {
 	if id := c.sets[0].Catalog().NextProducerID; id < 1<<36 {
 		return fmt.Errorf("got next producer id %d, want at least 1<<36", id)
 	}
-	if r := c.sets[2].RaiseLevel(level.One, deadline(c.hosts[2])); r.Error != wire.ErrInvalidUpdateVersion {
+	if r := c.sets[2].RaiseLevel(level.Oldest, deadline(c.hosts[2])); r.Error != wire.ErrInvalidUpdateVersion {
 		return fmt.Errorf("lowering the level: got %+v, want INVALID_UPDATE_VERSION", r)
 	}
 	if err := restart(1, level.Newest); err != nil {
 		return err
 	}
 	c.crash(2, sim.Kill)
-	knows[2] = level.One
+	knows[2] = level.Oldest
 	return c.refusedStart(h, 2, fmt.Sprintf("is at feature level %d", level.Newest))
 }

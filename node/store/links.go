@@ -7,7 +7,6 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/net/peer"
 	"millrace/node/catalog"
@@ -90,7 +89,7 @@ func (h handler) Serve(from int32, kind uint8, request []byte) ([]host.Part, fun
 	case kind == peercall.Admit:
 		response, err := h.serveAdmit(from, request)
 		return []host.Part{{Bytes: response}}, nil, err
-	case kind == peercall.Replace && h.set.o.Knows >= level.Nine:
+	case kind == peercall.Replace:
 		response, err := h.serveReplace(from, request)
 		return []host.Part{{Bytes: response}}, nil, err
 	case guest(from):
@@ -261,7 +260,7 @@ func (s *Set) routeOf(id uint64, follower int32) catalog.Route {
 
 // appendStreams is peer.Options.AppendStreams.
 func (s *Set) appendStreams(peers int) int {
-	if s.o.AppendStreams == nil || *s.level.Peek() < level.Nine {
+	if s.o.AppendStreams == nil {
 		return 1
 	}
 	return s.o.AppendStreams(peers)

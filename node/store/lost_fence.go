@@ -1,7 +1,6 @@
 package store
 
 import (
-	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/internal/recovery"
 )
@@ -34,7 +33,7 @@ func (r *reconciler) firstFence(image *catalog.Image, id uint64) uint64 {
 	if image.Relisted(id) {
 		return fenceOfRemovedShard
 	}
-	if image.Level() >= level.Five && r.mayHaveRemoved(image, id) {
+	if r.mayHaveRemoved(image, id) {
 		return fenceOfRemovedShard
 	}
 	return 0

@@ -3,12 +3,12 @@ package store
 import (
 	"cmp"
 	"fmt"
+	"millrace/internal/base/level"
 	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/peer"
 	"millrace/net/wire"
 	"millrace/node/catalog"
@@ -64,9 +64,9 @@ func (m *membership) startLinks() error {
 	o := peer.Options{
 		Self: s.cluster.hello(), Listen: listen, Peers: m.peerList(), Secret: s.o.Secret, QueueBytes: s.o.PeerQueueBytes,
 		Transport: s.o.PeerTransport, Certified: s.o.PeerTransport != nil, Transition: s.o.PeerTransition,
-		Opened: s.o.Opened, Carried: s.countCarried, Legacy: s.o.legacyLinks(),
+		Opened: s.o.Opened, Carried: s.countCarried,
 		Interests: s.cluster.topology.interests, Reachable: s.cluster.dialsOnDemand, AppendStreams: s.appendStreams,
-		Relay:    func() bool { return s.Level() >= level.Six },
+		Relay:    true,
 		Measured: func(node int32, roundTrip time.Duration) { s.cluster.measured(node, roundTrip) },
 	}
 	var err error
@@ -241,7 +241,7 @@ func (m *membership) followPeers(w host.Waiter) {
 func (m *membership) registerAddress() {
 	s := m.set
 	own, ok := s.Catalog().Broker(s.o.Node)
-	lacksAddress := ok && !own.Fenced && own.Peer == "" && s.Catalog().Level() >= level.Four
+	lacksAddress := ok && !own.Fenced && own.Peer == "" && s.Catalog().Level() >= level.Oldest
 	if !lacksAddress || own.Incarnation != s.identity.Incarnation || m.address == "" {
 		return
 	}

@@ -26,7 +26,7 @@ func TestReassignmentsOutlastOutages(t *testing.T) {
 		{name: "a destination at the seal", from: []int32{4}, to: []int32{1, 3}, down: []int{3}, atSeal: true},
 	} {
 		for seed := range seedCount(4, 1) {
-			err := runStory(seed, level.Ten, func(s *story) {
+			err := runStory(seed, level.Newest, func(s *story) {
 				t := s.create(1, c.from...)
 				for id := range byte(2) { // so that the destination's shard has partitions of its own to rescue
 					s.write(s.create(2+id, c.to...), "beside")

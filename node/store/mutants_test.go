@@ -72,7 +72,6 @@ func TestClusterMutantsAreFound(t *testing.T) {
 		{"view-lost-without-fallback", onLargeCluster((*largeCluster).losesAllVoters), 0},
 		{"address-announced-for-ever", onLargeCluster((*largeCluster).movesAddress), 0},
 		{"on-demand-call-not-relayed", onLargeCluster((*largeCluster).relaysCall), 0},
-		{"partial-mesh-below-level", runFullMeshAtLevelSix, 0},
 		{"founders-ignore-survivor", runEmptiedFounders, 0},
 		{"pinned-peers-create-cluster", runAllPinnedAndEmpty, 0},
 		{"unclean-election-takes-shard", runElectOnePartition, 0},
@@ -101,7 +100,6 @@ func TestScenarioMutantsAreFound(t *testing.T) {
 		"lookup-within-dial-timeout":       func(seed uint64) error { return runRollingRestart(seed, 5*time.Second) },
 		"lookup-failure-forgets-addresses": runWithoutNameServer,
 		"other-cluster-is-a-rejection":     func(seed uint64) error { return runOtherCluster(seed, "secret") },
-		"rescue-on-any-fence":              runShortAbsencesWithoutGrants,
 		"fence-outlives-its-reason":        runLateFence,
 		"sessions-expire-during-own-pause": runSharedPause,
 		"disk-shared-stall-withdraws":      runSharedStall,
@@ -138,7 +136,6 @@ func TestScenarioMutantsAreFound(t *testing.T) {
 		"shard-marker-of-before-ends", "shard-join-survives-marker"} {
 		mutanttest.Search(t, name, 1, runTransactionSteps)
 	}
-	mutanttest.Search(t, "founder-keeps-one-wal-write", 1, runFoundersWALWrites)
 	mutanttest.Search(t, "volume-wal-snapshot-accepted", 1, startWithMismatchedVolumes)
 	mutanttest.Search(t, "data-snapshot-accepted", 1, startWithMismatchedVolumes)
 	mutanttest.Search(t, "volume-wal-token-ignored", 1, startWithMismatchedVolumes)

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -185,7 +186,7 @@ func (s *Set) openWAL() ([]wal.RecoveredShard, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.MaxInFlight = s.o.walMaxInFlight(s.identity.Level)
+	o.MaxInFlight = cmp.Or(o.MaxInFlight, 2)
 	recovered, err := s.pair.OpenLog(&s.identity, o)
 	s.wal = s.pair.Log
 	if err != nil {

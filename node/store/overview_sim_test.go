@@ -8,7 +8,7 @@ import (
 )
 
 func TestOverviewCountsTheCopyOfAWaitingReassignment(t *testing.T) {
-	err := runStory(1, level.Ten, func(s *story) {
+	err := runStory(1, level.Newest, func(s *story) {
 		topic := s.create(1, 4)
 		s.write(topic, "record")
 		bytesOn := func(broker int) int64 {

@@ -14,7 +14,7 @@ import (
 const OtherClusterWarning = "another cluster answers at the address of a broker, " +
 	"which may have started on an empty data directory; stop it, and see docs/identity.md"
 
-// otherClusterAdvice is the suffix by which release 0.2.0 identifies the rejection of a node of a different cluster.
+// otherClusterAdvice ends the rejection of a node of a different cluster.
 const otherClusterAdvice = "check the peer list and the data directories"
 
 // checkClusterID fails if a peer belongs to a cluster other than the configured one, or if this node is pinned and all

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
 	"millrace/partition"
@@ -66,7 +65,7 @@ func (s *Set) producerLimit() int64 {
 // that eviction is not needed again at once.
 func (s *Set) limitProducers() {
 	limit := s.producerLimit()
-	if limit <= 0 || s.ProducerEntries() <= limit || s.Level() < level.Six || !s.awaitClock() {
+	if limit <= 0 || s.ProducerEntries() <= limit || !s.awaitClock() {
 		return
 	}
 	shards := s.shards.Load()

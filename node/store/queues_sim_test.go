@@ -210,7 +210,7 @@ func TestQueueGoesBackWithItsLog(t *testing.T) {
 
 // A request may wait between its lookup and reading the queue.
 func TestQueueOfAReassignedPartitionIsUnknown(t *testing.T) {
-	err := runStory(1, level.Ten, func(s *story) {
+	err := runStory(1, level.Newest, func(s *story) {
 		topic := s.create(1, 4)
 		s.write(topic, "record")
 		var at Partition

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/peer"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -92,9 +91,6 @@ func newRecoveryGate(s *Set, hasEntries bool) recoveryGate {
 		wait:      host.NewSnapshot(s.host.Tasks, new(string)),
 	}
 }
-
-// legacyLinks reports whether this node models a release whose handshakes have neither recoveries nor codes.
-func (o *Options) legacyLinks() bool { return o.Knows < level.Ten }
 
 // hello returns what this node states in the handshakes of its links.
 func (c *cluster) hello() peer.Hello {
@@ -278,8 +274,7 @@ func (c *cluster) stateRecovery() {
 	}
 	previous := g.policy.Peek()
 	blank := previous.blank && image.ClusterID == ""
-	unchanged := own == previous.own && blank == previous.blank
-	if unchanged || c.set.o.legacyLinks() {
+	if own == previous.own && blank == previous.blank {
 		return
 	}
 	g.policy.Store(&recoveryPolicy{own: own, blank: blank, refused: previous.refused})

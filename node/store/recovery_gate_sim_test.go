@@ -36,7 +36,7 @@ type staleScenario struct {
 // The steps name nodes by their ids.
 var staleScenarios = map[string]staleScenario{
 	"running quorum":     {nodes: 3, steps: []step{boots(1), areRefused(1), quorumServes(2, 3), staysMarked}},
-	"unfinished upgrade": {nodes: 3, foundedAt: level.Nine, steps: []step{boots(1), areRefused(1), quorumServes(2, 3)}},
+	"unfinished upgrade": {nodes: 3, foundedAt: level.Oldest, steps: []step{boots(1), areRefused(1), quorumServes(2, 3)}},
 	"election":           {nodes: 5, steps: []step{controllerCrashes, boots(1), areRefused(1), quorumServes()}},
 	"rolling restart": {nodes: 3, steps: []step{
 		crashes(3), boots(1), passes(45 * time.Second), starts(3), areRefused(1), quorumServes(2, 3),

@@ -29,8 +29,7 @@ type BrokerState struct {
 	// Up means that the broker is reachable and not fenced, Stopping that it is shutting down, and Full that it rejects
 	// produce requests for lack of disk space.
 	Up, Stopping, Full bool
-	// Disk is known of other brokers from feature level 7 on. Below that, one with a stalled disk seems to be Stopping.
-	Disk DiskCondition
+	Disk               DiskCondition
 }
 
 // BrokerState returns this node's view of a broker.

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"slices"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -132,7 +131,7 @@ func (r *reconciler) awaitsReclaim(image *catalog.Image, x *removal) bool {
 // hasTailToKeep reports whether a removed shard has unapplied entries, which may be the last copy of acknowledged
 // records: a follower learns late that an entry is committed.
 func (r *reconciler) hasTailToKeep(s *shard.Shard) bool {
-	if !r.set.Keeper.Doubts() || r.set.Catalog().Level() < level.Five {
+	if !r.set.Keeper.Doubts() {
 		return false
 	}
 	status := s.Status()
@@ -157,7 +156,7 @@ func (r *reconciler) abandon(x *removal) {
 // restartIfListed starts an empty replica, which never votes, of a shard that was listed again during its removal.
 func (r *reconciler) restartIfListed(image *catalog.Image, id uint64) {
 	listed, ok := image.Shard(id)
-	if !ok || image.Level() < level.Five {
+	if !ok {
 		return
 	}
 	if own, member := listed.Member(r.set.o.Node, r.set.identity.Directory); member {

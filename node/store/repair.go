@@ -3,7 +3,6 @@ package store
 import (
 	"millrace/internal/api/adminapi"
 	"millrace/internal/base/ordered"
-	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/store/internal/peercall"
 	"millrace/node/store/internal/repair"
@@ -30,10 +29,7 @@ func newRepair(s *Set) (*repair.Filler, *repair.Scrubber, *repair.Keeper) {
 		ScrubRate: s.o.ScrubRate, ScrubEvery: s.o.ScrubEvery, PastDamage: s.o.PastDamage,
 	}
 	scrubber := repair.NewScrubber(o)
-	return repair.NewFiller(o, scrubber), scrubber, repair.NewKeeper(o, func(id catalog.ID) (string, bool) {
-		t := s.metadata.formerTopic(id)
-		return t.name, t.purged
-	})
+	return repair.NewFiller(o, scrubber), scrubber, repair.NewKeeper(o, s.formerTopic)
 }
 
 // serveFill serves a peer's repair or compaction call, unless the local replica's records may not be its shard's.

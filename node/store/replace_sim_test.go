@@ -10,7 +10,6 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/legacytext"
 	"millrace/sim"
 )
 
@@ -144,7 +143,7 @@ func loseConnectedDirectory(seed uint64) error {
 		defer c.crash(2, sim.Kill)
 		return until(h, 10*time.Second, "the broker is rejected", func() bool {
 			err, failed := lost.Failed().Try()
-			return failed && strings.HasSuffix(err.Error(), legacytext.DeclaredLost)
+			return failed && strings.HasSuffix(err.Error(), "start with an empty one")
 		})
 	})
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	locks "millrace/internal/base/tasks"
 	"millrace/net/wire"
@@ -85,7 +84,7 @@ func (h handler) serveReplace(from int32, request []byte) ([]byte, error) {
 		a.Next = stepStart // it has yet to finish the bootstrap, and there may be no quorum without it
 	case !started:
 		a = replacementResponse{stepAskAnother, fmt.Sprintf("broker %d is still starting", self.Node)}
-	case guest(from) && controller >= 0 && controller != self.Node && s.Catalog().Level() >= level.Nine:
+	case guest(from) && controller >= 0 && controller != self.Node:
 		if a, err = callJSON[replacementResponse](s.peers, controller, peercall.Replace, request, s.peers.Deadline(replacementTimeout)); err != nil {
 			a = replacementResponse{stepAskAnother, fmt.Sprintf("the active controller does not respond: %v", err)}
 		}

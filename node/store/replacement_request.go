@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"millrace/net/peer"
 	"millrace/node/catalog"
 	"millrace/node/datadir"
 	"millrace/node/host"
@@ -179,9 +178,6 @@ func (x *emptyBroker) ask(directory catalog.ID, obstacle string) (replacementRes
 		}
 		a, err := callJSON[replacementResponse](x.guest.links, p.Node, peercall.Replace, request, x.host.Clock.Now().Add(replacementTimeout))
 		switch {
-		case errors.Is(err, peer.ErrGuestCall):
-			x.host.Log.Warn("automatic replacement is unavailable: a broker runs an older release", "broker", p.Node)
-			return replacementResponse{Next: stepStart}, nil
 		case err != nil:
 		case a.Next == stepAskAnother:
 			undecided = a.Reason

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/peer"
 	"millrace/node/catalog"
 	"millrace/node/datadir"
@@ -27,7 +26,6 @@ type replacingCluster struct {
 	// old are the first directories, reasons the last ones given to Blocked, and unmounted the results of CheckMounts.
 	old                []catalog.ID
 	reasons, unmounted []string
-	knows              level.Level
 	fillRate           int64
 }
 
@@ -36,7 +34,6 @@ type replacementCase struct {
 	nodes      int
 	assignment [][]int32
 	script     func(*replacingCluster) error
-	knows      level.Level
 }
 
 var (
@@ -53,7 +50,6 @@ var (
 		"a replica with holes":      {nodes: 3, assignment: [][]int32{{1, 2, 3}}, script: (*replacingCluster).waitsForRepair},
 		"new controller":            {nodes: 5, assignment: onThree, script: (*replacingCluster).restartsDelay},
 		"original is running":       {nodes: 3, assignment: onThree, script: (*replacingCluster).sparesRunningBroker},
-		"older release":             {nodes: 3, assignment: onThree, script: (*replacingCluster).fallsBack, knows: level.Eight},
 	}
 )
 
@@ -70,11 +66,11 @@ func TestAutomaticReplacement(t *testing.T) {
 }
 
 func (rc replacementCase) run(seed uint64) error {
-	c := &replacingCluster{clusterWorld: newClusterWorld(seed, rc.nodes, clusterLimit), knows: rc.knows}
+	c := &replacingCluster{clusterWorld: newClusterWorld(seed, rc.nodes, clusterLimit)}
 	c.reasons, c.unmounted = make([]string, rc.nodes+1), make([]string, rc.nodes+1)
 	c.options = func(i int, o *Options) {
 		shortTimeouts(i, o)
-		o.Peers, o.Knows, o.WAL.MaxBytes = o.Peers[:rc.nodes], c.knows, 1<<20
+		o.Peers, o.WAL.MaxBytes = o.Peers[:rc.nodes], 1<<20
 		o.FillRate = func(*catalog.Image, partition.ID, int32) int64 { return c.fillRate }
 	}
 	c.nodes[0].SetWALLayout(sim.WALLayout{OwnVolume: true})
@@ -361,25 +357,4 @@ func (c *replacingCluster) sparesRunningBroker() error {
 	c.sets, c.hosts, c.errs = append(c.sets, nil), append(c.hosts, host.Host{}), append(c.errs, nil)
 	c.start(3, 3)
 	return c.waits("another process runs as broker 3", 3)
-}
-
-// fallsBack starts the empty broker beside an older release, and then in a cluster whose upgrade is unfinished.
-func (c *replacingCluster) fallsBack() error {
-	c.knows = level.Newest
-	c.crash(2, sim.Power)
-	c.h.Clock.Sleep(3 * time.Second) // let the peers notice that the old process is gone
-	c.empty(2)
-	if err := until(c.h, time.Minute, "the start fails", func() bool { return c.errs[2] != nil }); err != nil {
-		return err
-	}
-	if !strings.Contains(c.errs[2].Error(), datadir.ReplaceCommand) {
-		return fmt.Errorf("got %w, want the advice %q", c.errs[2], datadir.ReplaceCommand)
-	}
-	c.crash(0, sim.Kill)
-	c.crash(1, sim.Kill)
-	if err := c.up(c.h, 0, 1); err != nil {
-		return err
-	}
-	c.empty(2)
-	return c.waits("requires feature level 9", 2)
 }

@@ -165,7 +165,7 @@ type Options struct {
 	// ShardLimits limit the memory of each shard, and PeerQueueBytes the send queue of each peer; the defaults when 0.
 	ShardLimits    shard.Limits
 	PeerQueueBytes int
-	// AppendStreams returns how many connections replicate to each of so many peers, from level 9 on; one when nil.
+	// AppendStreams returns how many connections replicate to each of so many peers; one when nil.
 	AppendStreams func(peers int) int
 	// WantedWALBytes raises the defaults of WAL.MaxBytes and CheckpointBytes, as far as the size of the disk allows.
 	WantedWALBytes int64

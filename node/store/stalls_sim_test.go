@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/storage/diskwatch"
 	"millrace/node/host"
 	"millrace/sim"
@@ -68,17 +67,7 @@ func TestShortAbsenceDiscardsNoReplica(t *testing.T) {
 		if err := withPairs(seed, 3, (*fencedWorld).shortAndLongAbsences); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
-		if err := runShortAbsencesWithoutGrants(seed); err != nil {
-			t.Errorf("level 9, seed %d: %v", seed, err)
-		}
 	}
-}
-
-// runShortAbsencesWithoutGrants runs below level 10, where a longer absence leads to a rescue.
-func runShortAbsencesWithoutGrants(seed uint64) error {
-	f := newFencedWorld(seed, 3)
-	f.options = func(_ int, o *Options) { o.Knows = level.Nine }
-	return f.onPairs((*fencedWorld).shortAbsences)
 }
 
 // shortAbsences has a broker fenced by a disk stall and by a restart, which must not cost its replicas.

@@ -21,7 +21,7 @@ func TestStrandedBeforeItsFence(t *testing.T) {
 // runUnrepeatedFence adopts a shard of which one member is lost, and another has never had its replica. It must count
 // as stranded from the moment that it is listed, although a majority of its brokers is present.
 func runUnrepeatedFence(seed uint64) error {
-	return runStory(seed, level.Ten, func(s *story) {
+	return runStory(seed, level.Newest, func(s *story) {
 		t := s.create(1, 2, 3, 1)
 		s.create(2, 1, 2, 3, 5) // its rescue waits for absent brokers
 		s.write(t, "old")

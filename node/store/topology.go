@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/net/peer"
 	"millrace/node/datadir"
@@ -30,13 +29,13 @@ type topology struct {
 // answers the peers that need it.
 func newTopology(self *datadir.Identity) topology {
 	t := topology{controller: -1}
-	if self.Formed() && !fullMesh(self.Level, max(len(self.Controllers), len(self.Peers))) {
+	if self.Formed() && !fullMesh(max(len(self.Controllers), len(self.Peers))) {
 		t.interests.Default = peer.OnDemand
 	}
 	return t
 }
 
-func fullMesh(at level.Level, brokers int) bool { return at < level.Seven || brokers <= MaxFullMesh }
+func fullMesh(brokers int) bool { return brokers <= MaxFullMesh }
 
 // updateTopology chooses the links and the source of the view: in each round, and when an input has changed.
 func (c *cluster) updateTopology(round bool) {
@@ -47,8 +46,7 @@ func (c *cluster) updateTopology(round bool) {
 	}
 	t.outdated, t.controller = false, controller
 	var next peer.Interests
-	at := *c.set.level.Peek()
-	c.current.partialMesh = !fullMesh(at, c.brokerCount())
+	c.current.partialMesh = !fullMesh(c.brokerCount())
 	if !c.current.partialMesh {
 		t.voter, c.subscription = false, subscription{source: -1}
 	} else {

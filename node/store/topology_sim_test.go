@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/peer"
 	"millrace/net/wire"
 	"millrace/node/catalog"
@@ -292,31 +291,4 @@ func (c *largeCluster) joinAtOnce(h host.Host) error {
 	}
 	h.Clock.Sleep(10 * time.Second)
 	return c.checkNoWarnings()
-}
-
-func TestFullMeshBelowLevelSeven(t *testing.T) {
-	if err := runFullMeshAtLevelSix(0); err != nil {
-		t.Fatal(err)
-	}
-}
-
-func runFullMeshAtLevelSix(seed uint64) error {
-	c := &largeCluster{growingCluster: newGrowing(seed, MaxFullMesh+2)}
-	return c.drive(func(h host.Host) error {
-		for i := range c.nodes {
-			c.start(i, func(o *Options) { o.Knows = level.Six })
-			if err := c.started(h, i); err != nil {
-				return err
-			}
-		}
-		h.Clock.Sleep(8 * time.Second)
-		for i, s := range c.sets {
-			for _, got := range s.links.Numbers() {
-				if !got.Up || !got.Fast {
-					return fmt.Errorf("broker %d: got %+v, want a fast link", i+1, got)
-				}
-			}
-		}
-		return nil
-	})
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	locks "millrace/internal/base/tasks"
 	"millrace/net/wire"
@@ -32,11 +31,8 @@ const (
 	queryHeld
 )
 
-// brokersToAsk returns the brokers that are up with their disks, or none below level 11, which added peercall.Replicas.
+// brokersToAsk returns the brokers that are up with their disks.
 func (s *Set) brokersToAsk(image *catalog.Image, a recovery.Assumptions) (brokers []int32) {
-	if image.Level() < level.Eleven {
-		return nil
-	}
 	for _, b := range image.Brokers.All {
 		usable := !s.Moves.Absent(image, b) && !image.DeclaredLost(b.Directory)
 		if usable && !slices.Contains(a.Lost, b.Node) {

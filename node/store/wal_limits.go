@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 
-	"millrace/internal/base/level"
 	"millrace/node/datadir"
 	"millrace/node/host"
 )
@@ -30,13 +29,4 @@ func (o *Options) growLog(disk host.Disk, share int64) error {
 		o.WAL.MaxBytes, o.CheckpointBytes = limit, cmp.Or(o.CheckpointBytes, limit/checkpointsPerLog)
 	}
 	return nil
-}
-
-// walMaxInFlight returns how many WAL groups may be written concurrently. Releases below level 5 would mistake what a
-// crash leaves of concurrent writes for corruption.
-func (o *Options) walMaxInFlight(at level.Level) int {
-	if at < level.Five {
-		return 1
-	}
-	return cmp.Or(o.WAL.MaxInFlight, 2)
 }

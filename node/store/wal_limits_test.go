@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"testing"
 
-	"millrace/internal/base/level"
 	"millrace/node/host"
 	"millrace/wal"
 )
@@ -16,19 +15,16 @@ func TestFoundersWriteConcurrently(t *testing.T) {
 }
 
 func runFoundersWALWrites(seed uint64) error {
-	for _, x := range []struct {
-		knows            level.Level
-		configured, want int
-	}{{level.Newest, 0, 2}, {level.Newest, 8, 8}, {level.Four, 8, 1}} {
+	for _, x := range []struct{ configured, want int }{{0, 2}, {8, 8}} {
 		c := newClusterWorld(seed, 3, clusterLimit)
-		c.options = func(_ int, o *Options) { o.Knows, o.WAL.MaxInFlight = x.knows, x.configured }
+		c.options = func(_ int, o *Options) { o.WAL.MaxInFlight = x.configured }
 		err := c.drive(func(h host.Host) error {
 			if err := c.up(h, 0, 1, 2); err != nil {
 				return err
 			}
 			for i, s := range c.sets {
 				if got := s.wal.MaxInFlight(); got != x.want {
-					return fmt.Errorf("node %d at level %d allows %d WAL writes in flight, want %d", i+1, x.knows, got, x.want)
+					return fmt.Errorf("node %d allows %d WAL writes in flight, want %d", i+1, got, x.want)
 				}
 			}
 			return nil

@@ -5,13 +5,12 @@ import (
 	"slices"
 )
 
-// Limits of the state below feature level 7. The leader enforces them by handing out no new records; Apply never refuses.
+// Sizes of the state. The leader limits it by handing out no new records; Apply never refuses.
 const (
 	// MaxRanges is the number of ranges at which a queue is Full. A queue with more keeps them in pages.
 	MaxRanges = 10_000
-	// MaxPartitionBytes and MaxShardBytes limit the Size of all queues of a partition, and of a shard.
+	// MaxPartitionBytes limits the encoded actions of one record.
 	MaxPartitionBytes = 1 << 20
-	MaxShardBytes     = 16 << 20
 )
 
 // State is the delivery state of a record.
@@ -92,7 +91,7 @@ type Queue struct {
 // Len is the number of ranges.
 func (q *Queue) Len() int { return int(q.paged.ranges) + len(q.Ranges) }
 
-// Full reports that the queue has too many ranges to hand out records from Next on below feature level 7.
+// Full reports that the queue has MaxRanges ranges or more.
 func (q *Queue) Full() bool { return q.Len() >= MaxRanges }
 
 func (q *Queue) tally() tally {

@@ -16,16 +16,6 @@ func (r Range) withTimer(s Span) Range {
 	return r
 }
 
-// WithoutTimers returns a queue that a cluster below feature level 11 can store.
-func WithoutTimers(q *Queue) *Queue {
-	e := newEditor(q, 0)
-	for e.at < q.Next {
-		r := e.next(q.Next)
-		e.replace(r, r.withTimer(Span{}))
-	}
-	return e.finish()
-}
-
 // appendState appends the state byte of a range or span, and its timer if it has one.
 func appendState(b []byte, state byte, millis uint32, until int64) []byte {
 	if until <= 0 {

@@ -1,9 +1,6 @@
 package queue
 
-import (
-	"bytes"
-	"testing"
-)
+import "testing"
 
 func TestTimersSurvivePagesAndEncodings(t *testing.T) {
 	for _, n := range []int64{3, MaxRanges + 500} {
@@ -24,9 +21,6 @@ func TestTimersSurvivePagesAndEncodings(t *testing.T) {
 			if r.Until != 1e12+r.First || int64(r.Millis) != r.First || r.Owner != "a" || r.Count != 1 {
 				t.Fatalf("got %+v, want the first lock of a with the timer of %+v", r, renew.Spans[r.First])
 			}
-		}
-		if got, want := WithoutTimers(q).Encode(nil), plain.Encode(nil); !bytes.Equal(got, want) {
-			t.Errorf("without timers: got %.100x, want %x", got, want)
 		}
 		renew.Owner = "b"
 		if got := Apply(plain, renew); got != plain {

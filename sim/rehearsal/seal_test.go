@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/node/config"
@@ -158,7 +157,7 @@ func (w *sealWatch) begin(scenario string, last *broker) error {
 }
 
 // runSealCase runs a case, and checks its records and its pauses.
-func runSealCase(t *testing.T, c sealCase, p Plan, at level.Level) *sealWatch {
+func runSealCase(t *testing.T, c sealCase, p Plan) *sealWatch {
 	t.Helper()
 	var o Options
 	if os.Getenv("MILLRACE_TEST_LOG") != "" {
@@ -167,7 +166,6 @@ func runSealCase(t *testing.T, c sealCase, p Plan, at level.Level) *sealWatch {
 	w := &sealWatch{run: newRun(p, c.scenario, o), seen: map[catalog.Numbered]bool{}}
 	workload := configureWorkload(c.with)
 	w.configure = func(n *node.Config) {
-		n.Level = at
 		if c.profile == "small" {
 			n.LargestChunkBytes = 256 << 10
 			w.brokers[n.NodeID-1].machine.SetLimits(map[string]int{"TailBytes": 256 << 10, "RepairBytes": 256 << 10})
@@ -211,7 +209,7 @@ func TestSealsAreShort(t *testing.T) {
 		cases = slices.Concat(casesOf("baseline", 1), casesOf("fast", 0.2), casesOf("nvme", 0.1))
 	}
 	for _, c := range cases {
-		t.Run(c.String(), func(t *testing.T) { runSealCase(t, c, c.plan(), level.Newest) })
+		t.Run(c.String(), func(t *testing.T) { runSealCase(t, c, c.plan()) })
 	}
 }
 
@@ -237,7 +235,7 @@ func TestKeptReplicasLinkNewRecords(t *testing.T) {
 	c := sealCase{"baseline", ReplaceDisk, 1, 250e3, "", 6}
 	p := c.plan()
 	p.Rate = 6e6
-	w := runSealCase(t, c, p, level.Newest)
+	w := runSealCase(t, c, p)
 	produced := w.topics[0].records()*p.Record - p.Stored
 	for i, v := range w.meter.volumes[:2] {
 		written := v.use[WorkWAL].Written + v.use[WorkSegments].Written + v.use[WorkCopies].Written
@@ -253,15 +251,12 @@ func TestKeptReplicasLinkNewRecords(t *testing.T) {
 // TestReplacementEndsBesideGreedyProducer gives the replaced broker a volume that is slower than the producer.
 func TestReplacementEndsBesideGreedyProducer(t *testing.T) {
 	if testing.Short() {
-		t.Skip("each level takes seconds")
+		t.Skip("takes seconds")
 	}
-	for _, at := range []level.Level{level.Ten, level.Newest} {
-		c := sealCase{"small", ReplaceDisk, 1, 200e3, withGreed, 0}
-		p := c.plan()
-		p.Rate, p.Stored = 1e6, 5e6
-		// Below level 11, the tail needs only the two fast brokers.
-		if w := runSealCase(t, c, p, at); at == level.Newest && !w.slowed {
-			t.Errorf("level %d: got no limit for the greedy producer, want one", at)
-		}
+	c := sealCase{"small", ReplaceDisk, 1, 200e3, withGreed, 0}
+	p := c.plan()
+	p.Rate, p.Stored = 1e6, 5e6
+	if w := runSealCase(t, c, p); !w.slowed {
+		t.Error("got no limit for the greedy producer, want one")
 	}
 }

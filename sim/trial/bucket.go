@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/internal/storage/bucketio"
 	"millrace/node/host"
@@ -67,9 +66,6 @@ type object struct {
 	data []byte
 	// listed is the time from which listings show it.
 	listed time.Duration
-	// belowLevelSeven is set if its request was sent before the upgrade to that feature level had finished. A delayed
-	// request may take effect after that.
-	belowLevelSeven bool
 	// batches caches the parsed data; nil until objectStore.holds needs it.
 	batches *segmentBatches
 }
@@ -194,9 +190,8 @@ func (c *bucketClient) Put(name string, data []byte, ifAbsent bool, deadline hos
 		c.sums[name] = sum
 	}
 	c.noteDecision(name, data)
-	belowLevelSeven := !upgradedTo(c.t, level.Seven)
 	return c.request(name, deadline, true, func(corrupt bool) error {
-		o := &object{data: data, listed: c.t.world.Now() + c.plan.ListLag, belowLevelSeven: belowLevelSeven}
+		o := &object{data: data, listed: c.t.world.Now() + c.plan.ListLag}
 		if previous, exists := c.objects.Get(ordered.String(name)); exists {
 			o.listed = previous.listed
 			if ifAbsent && !c.plan.NoConditions {

@@ -4,13 +4,10 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 	"time"
 
-	"millrace/internal/base/crc"
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/internal/base/sections"
 	"millrace/node/catalog"
@@ -97,28 +94,11 @@ func (t *trial) graceDistorted() bool {
 	return setAhead || t.wallClockJumped()
 }
 
-// startsBelow reports whether the main cluster begins the run below a feature level.
-func (p *Plan) startsBelow(l level.Level) bool { return p.Upgrade != nil && p.Upgrade.From < l }
-
 // appearedLate reports whether listings showed an object only after the decision to delete it. The deletion may then have
 // missed it, and it stays as an orphan.
 func (s *objectStore) appearedLate(name string, o *object) bool {
 	at, ok := s.decided(name)
 	return ok && o.listed > at
-}
-
-// predatesUpgrade reports whether an upload began below feature level 7. Nothing records such an upload or its removal,
-// so it may stay as an orphan. Only later uploads carry the tag of the cluster's claim.
-func (s *objectStore) predatesUpgrade(image *catalog.Image, u remote.Upload) bool {
-	if !s.t.plan.startsBelow(level.Seven) {
-		return false
-	}
-	var claim struct {
-		Number int
-		Token  string
-	}
-	image.Document(catalog.RemoteClaim, &claim)
-	return !u.HasTag(crc.Checksum(fmt.Appendf(nil, "%d-%s", claim.Number, claim.Token)))
 }
 
 // pinned returns what the backup manifests in the bucket protect from deletion: the name prefixes of the tiered parts
@@ -192,15 +172,12 @@ func (w *tieredStorage) orphanExemption(image *catalog.Image, name string) *chec
 	s, fired := w.store, w.t.world.Fired()
 	o, _ := s.objects.Get(ordered.String(name))
 	_, inherited := w.inherited.Get(ordered.String(name))
-	_, u, _, isPart := remote.ParseObject(name)
 	_, decided := s.decided(name)
 	switch {
 	case inherited:
 		return checks.ExemptOrphanAfterRestore
 	case awaitsPurge(image, name):
 		return checks.ExemptObjectsBeforePurge
-	case isPart && s.predatesUpgrade(image, u), o.belowLevelSeven && path.Base(name) == "topic":
-		return checks.ExemptOrphanBeforeUpgrade
 	case s.appearedLate(name, o):
 		return checks.ExemptOrphanListedLate
 	case decided && w.t.graceDistorted():

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/node"
 	"millrace/sim"
@@ -37,8 +36,6 @@ type carelessOperator struct {
 	unknown []string
 	// oldDisk is a copy of a single broker's data directory from before the load.
 	oldDisk *sim.Image
-	// level limits the feature level of the clusters, unless it is 0.
-	level level.Level
 }
 
 // keptBackups is backup.keep.count in the clusters of carelessOperator.
@@ -105,7 +102,6 @@ func (o *carelessOperator) newSiteOn(name string, nodes int, tier, vault *object
 			"transaction.state.log.num.partitions": "2", "broker.session.timeout.ms": "3000",
 		}
 		o.w.configure(b, c)
-		c.Level = cmp.Or(o.level, c.Level)
 		c.Bucket, c.CleanInterval = tier.clientFor(b), 300*time.Millisecond
 		c.Properties["backup.keep.count"], c.Properties["remote.sweep.interval.ms"] = fmt.Sprint(keptBackups), "600000"
 		c.Properties["remote.log.manager.task.interval.ms"] = "200"

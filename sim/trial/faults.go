@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/sim"
 	"millrace/sim/internal/checks"
 )
@@ -67,9 +66,9 @@ func (w *faultInjector) inject(i int, f FaultPlan) {
 	if !t.waitDuringLoad(f.Within, func() bool { return t.oracle.acked >= f.After }) {
 		return
 	}
-	upgrading := t.plan.mustFinishUpgrade() && !upgradedTo(t, level.Newest)
+	upgrading := t.plan.mustFinishUpgrade() && !t.atNewestLevel()
 	if f.mayLoseBroker() && t.exempt(checks.ExemptLossBeforeUpgrade, upgrading) {
-		if !t.waitDuringLoad(time.Hour, func() bool { return upgradedTo(t, level.Newest) }) {
+		if !t.waitDuringLoad(time.Hour, t.atNewestLevel) {
 			return
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/sim"
 	"millrace/sim/internal/checks"
 )
@@ -205,15 +204,11 @@ func addReplicasForDataLoss(d *sim.Draws, p *Plan) {
 		return
 	}
 	corrupts := slices.ContainsFunc(p.Faults, func(f FaultPlan) bool { return f.Files != "" })
-	noTakeover := p.Upgrade != nil && p.Upgrade.From < level.Five
 	needed := func(replicas int) int {
 		if p.avoids(checks.AvoidLossOfOnlyReplica, replicas == 1) {
 			replicas++
 		}
 		if p.avoids(checks.AvoidCorruptPair, replicas == 2 && corrupts) {
-			replicas++
-		}
-		if p.avoids(checks.AvoidPairAtOldLevel, replicas == 2 && noTakeover) {
 			replicas++
 		}
 		return replicas

@@ -1,9 +1,6 @@
 package trial
 
-import (
-	"millrace/internal/base/level"
-	"millrace/sim"
-)
+import "millrace/sim"
 
 // feature is a workload or a family of faults that each seed draws independently of all others.
 type feature struct {
@@ -12,9 +9,6 @@ type feature struct {
 	chance float64
 	// cluster restricts the feature to plans with three or more brokers.
 	cluster bool
-	// level is the feature level that the cluster needs from its start: an upgrade begins there or above. It must be
-	// below level.Newest. A workload that needs more waits for upgradedTo; see also Plan.mustFinishUpgrade.
-	level level.Level
 	// add puts the feature into a plan. It may adapt to earlier rows, but must not remove their features.
 	add func(*sim.Draws, *Plan)
 	// in reports whether a plan has the feature. Rows without it only vary settings, and are added to every plan.
@@ -108,21 +102,21 @@ var features = append([]feature{
 		in: func(p *Plan) bool { return len(p.Builds) > 0 }, evidence: []string{reachedMembershipChange}},
 	{name: featureUpgrade, chance: 0.25, add: addUpgrade, in: func(p *Plan) bool { return p.Upgrade != nil },
 		evidence: []string{upgraded}},
-	{name: featureACLs, chance: 0.15, level: level.Three, add: addACLs, in: withActor(kindACLs),
+	{name: featureACLs, chance: 0.15, add: addACLs, in: withActor(kindACLs),
 		evidence: []string{"(rights) a change answered"}},
-	{name: featureLasting, chance: 0.13, cluster: true, level: level.Six, add: drawLasting,
+	{name: featureLasting, chance: 0.13, cluster: true, add: drawLasting,
 		in: func(p *Plan) bool { return p.Lasting != nil }, evidence: lastingKinds},
 	{name: ShareGroups, chance: 0.2, add: addQueues, in: func(p *Plan) bool { return p.Queues != nil },
 		evidence: []string{"(queues) deliveries"}},
-	{name: featureSchemas, chance: 0.1, level: level.Six, add: addSchemas,
+	{name: featureSchemas, chance: 0.1, add: addSchemas,
 		in: func(p *Plan) bool { return p.Schemas != nil }, evidence: []string{"(schemas) registered"}},
-	{name: "streams groups", chance: 0.12, level: level.Six, add: addStreams,
+	{name: "streams groups", chance: 0.12, add: addStreams,
 		in: func(p *Plan) bool { return p.Streams != nil }, evidence: []string{"(streams) settled"}},
 	{name: Mirroring, chance: 0.09, add: addMirror, in: func(p *Plan) bool { return p.Mirror != nil },
 		evidence: []string{"(mirror) compared with its source"}},
-	{name: Tiering, chance: 0.12, level: level.Six, add: addTiering, in: func(p *Plan) bool { return p.Tiering != nil },
+	{name: Tiering, chance: 0.12, add: addTiering, in: func(p *Plan) bool { return p.Tiering != nil },
 		evidence: []string{"(tiering) objects written"}},
-	{name: Tables, chance: 0.12, level: level.Six, add: addTables, in: func(p *Plan) bool { return p.Tables != nil },
+	{name: Tables, chance: 0.12, add: addTables, in: func(p *Plan) bool { return p.Tables != nil },
 		evidence: []string{reachedTableRows}},
 	{name: Rest, chance: 0.2, add: addRest, in: func(p *Plan) bool { return p.Rest != nil }, evidence: []string{reachedRest}},
 	{name: featureWALVolumes, chance: 0.2, add: addWALVolumes, in: func(p *Plan) bool { return len(p.WALVolumes) > 0 },

@@ -94,9 +94,6 @@ func TestPageOfFeatures(t *testing.T) {
 		if f.cluster {
 			needs = append(needs, "3 brokers")
 		}
-		if f.level > 0 {
-			needs = append(needs, fmt.Sprintf("level %d", f.level))
-		}
 		if f.in != nil {
 			fmt.Fprintf(&drawn, "\n| %s | %.0f%% | %s |", f.name, 100*f.chance, strings.Join(needs, ", "))
 		}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/internal/base/level"
 	"millrace/sim"
 	"millrace/sim/internal/checks"
 )
@@ -113,14 +112,6 @@ func planWith(seed uint64, nodes int, names ...string) *Plan {
 	for _, f := range features {
 		if f.in == nil || slices.Contains(names, f.name) {
 			f.add(sim.NewDraws(seed, "plan/"+f.name), p)
-		}
-	}
-	if p.Upgrade != nil && nodes > founders(nodes) {
-		p.Upgrade.From = max(p.Upgrade.From, level.Four) // brokers cannot join below it
-	}
-	for _, f := range p.features() {
-		if p.Upgrade != nil {
-			p.Upgrade.From = max(p.Upgrade.From, f.level)
 		}
 	}
 	return p

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/sim"
@@ -165,10 +164,6 @@ func (x *lastingFault) at(now phase) bool {
 		x.other = x.witness()
 	}
 	p.Node, p.Other = x.victim.id, x.other.id
-	// Relaying around a broken link needs feature level 6, which an unfinished upgrade has not reached.
-	if t.exempt(checks.ExemptLastingLevel, !upgradedTo(t, level.Six)) {
-		return true
-	}
 	t.world.Note("plan: %s", p.describe())
 	mayFail := func(*broker) bool { return true }
 	if !t.allowTransactionsOnOneReplica(mayFail) || !x.startProbes() || !x.everyProbeCompletes() {
@@ -257,10 +252,6 @@ func (x *lastingFault) allowForReplicas(p *probe) {
 	p.exempt = x.t.exempt(checks.ExemptOnlyCoordinator, hits(1) && x.t.plan.reassigns(p.needs))
 	if x.t.exempt(checks.ExemptSurvivorDelay, hits(2)) {
 		p.grace = takeoverDelay(x.session())
-		if !upgradedTo(x.t, level.Ten) {
-			// The survivor continues alone once the other broker is fenced, and the partition is reassigned.
-			p.grace = x.session() + 2*(lastingTimeLimit+lastingRoundTrips*x.plan.RoundTrip)
-		}
 	}
 }
 

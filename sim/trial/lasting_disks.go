@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/node"
 	"millrace/node/config"
 	"millrace/partition"
@@ -113,9 +112,6 @@ func (x *lastingFault) outlastDiskFault() bool {
 
 func (x *lastingFault) outlastHungDisk() bool {
 	limit := stallDetectionLimit + lastingTimeLimit
-	if !x.reportsDisks() {
-		limit += x.session() + lastingTimeLimit // the controller only misses the heartbeats
-	}
 	x.t.world.Struck(x.plan.Kind)
 	x.timeLimit = limit + lastingTimeLimit
 	for _, p := range x.probes {
@@ -141,11 +137,6 @@ func (x *lastingFault) outlastHungDisk() bool {
 		x.deleteNewTopic()
 }
 
-// reportsDisks reports whether the feature level lets brokers compare their disks.
-func (x *lastingFault) reportsDisks() bool {
-	return !x.t.exempt(checks.ExemptLastingLevel, !upgradedTo(x.t, level.Seven))
-}
-
 // witness returns a broker other than the victim.
 func (x *lastingFault) witness() *broker {
 	live := x.t.liveBrokers()
@@ -160,9 +151,6 @@ func (x *lastingFault) victimFenced() bool {
 // checkDemotion checks that the victim gives up the probes' partitions, and does not get them back as their preferred
 // leader.
 func (x *lastingFault) checkDemotion() bool {
-	if !x.reportsDisks() {
-		return true
-	}
 	if !x.within(demotionLimit, "the broker is demoted", func() bool { return node.Disk(x.victim.running).Demoted }) {
 		return false
 	}

@@ -184,7 +184,7 @@ func (t *trial) outOfSync(b *broker) string {
 				return fmt.Sprintf("%s-%d has no leader", s.plan.Name, i)
 			}
 			p := info.Partitions[i]
-			if !t.oracle.hasValidFactor(s.logs[i], len(p.Replicas)) {
+			if !slices.Contains(t.oracle.requestedFactors(s.logs[i]), len(p.Replicas)) {
 				return fmt.Sprintf("%s-%d has the replicas %v, want a replication factor in %v",
 					s.plan.Name, i, p.Replicas, t.oracle.requestedFactors(s.logs[i]))
 			}
@@ -192,7 +192,7 @@ func (t *trial) outOfSync(b *broker) string {
 				if t.exempt(checks.ExemptLostBroker, t.brokers[id-1].lost != "") || slices.Contains(p.InSync, id) {
 					continue
 				}
-				if !t.exempt(checks.ExemptMissingReplica, t.oracle.awaitsLostBroker(s.logs[i], p.Replicas, id)) {
+				if !t.exempt(checks.ExemptMissingReplica, t.oracle.awaitsLostBroker(s.logs[i], id)) {
 					return fmt.Sprintf("%s-%d: replica %d is not in sync (replicas %v, in sync %v, leader %d)",
 						s.plan.Name, i, id, p.Replicas, p.InSync, p.Leader)
 				}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -81,12 +80,12 @@ func (x *membershipChanges) needsLoad() bool {
 	return x.t.host.Clock.Now().Sub(x.extendedSince) < maxLoadExtension
 }
 
-// run applies the plan's changes in order, each once it is due and the cluster is at feature level 4 or higher. It
+// run applies the plan's changes in order, each once it is due. It
 // starts none after the load has ended.
 func (x *membershipChanges) run() {
 	t := x.t
 	for _, p := range t.plan.Builds {
-		for t.oracle.acked < p.After || !upgradedTo(t, level.Four) {
+		for t.oracle.acked < p.After {
 			if t.stop {
 				return
 			}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/node/config"
@@ -109,12 +108,6 @@ func (a *automaticReplacement) delay() time.Duration {
 // replaceAutomatically empties the disks of a plan, and waits until their brokers run and all replicas are restored.
 func (x *membershipChanges) replaceAutomatically(b *broker, p *MembershipChangePlan) bool {
 	t := x.t
-	for !upgradedTo(t, level.Nine) {
-		if t.stop {
-			return true
-		}
-		t.host.Clock.Sleep(operatorPollInterval)
-	}
 	if !t.awaitOtherCopies(b) || b.lost != "" {
 		return true
 	}

@@ -59,11 +59,6 @@ func (x *membershipChanges) toggleVoter(b *broker, p *MembershipChangePlan) bool
 		list := t.liveBrokers()
 		err := client.Vote(x.client, list[p.First%len(list)].addr(), int32(b.id), replica.ReplicaDirectoryId, want)
 		t.world.Note("admin: vote of broker %d: %v: %v", b.id, want, err)
-		// The connection may have negotiated its API versions before the upgrade.
-		if t.plan.Upgrade != nil && client.IsCode(err, wire.ErrUnsupportedVersion) {
-			x.client.Close()
-			return false
-		}
 		// These two codes mean that an earlier attempt succeeded, or that the broker lags.
 		if !explainedByFaults(err) && !client.IsCode(err, wire.ErrDuplicateVoter) &&
 			!client.IsCode(err, wire.ErrVoterNotFound) {

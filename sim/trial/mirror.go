@@ -104,8 +104,7 @@ func (w *mirroring) start() {
 // ask runs an operation on the current mirror.
 func (w *mirroring) ask(c *client.Client, q adminapi.MirrorQuery) (*adminapi.MirrorReport, error) {
 	q.Link.Name, q.Token = w.name, w.t.token()
-	r, err := operate(c, adminapi.ActivityQuery{Mirror: &q})
-	return r.Mirror, err
+	return operate(c, &q)
 }
 
 // create creates the mirror. If it exists, its source addresses and topics are updated.

@@ -90,7 +90,7 @@ func (a *movingApplication) define(c *client.Client, name, topics string, failba
 	if failback && a.d.Chance(0.5) {
 		q.Link.Rate = 30 // a batch in about two seconds, so that the failover begins with a lag
 	}
-	_, err := operate(c, adminapi.ActivityQuery{Mirror: &q})
+	_, err := operate(c, &q)
 	if err != nil && strings.Contains(err.Error(), "already exists") {
 		return nil
 	}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
@@ -275,7 +274,7 @@ func (w *mirroring) failOverAsPlanned() bool {
 
 // unfence gives the main cluster's topics back to the other workloads after the planned failover.
 func (w *mirroring) unfence() bool {
-	if w.source.own != nil || !upgradedTo(w.t, level.Seven) {
+	if w.source.own != nil {
 		return true
 	}
 	c := w.source.client("operator")

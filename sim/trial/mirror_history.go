@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/sim"
@@ -34,16 +33,11 @@ func (w *mirroring) returnInTime() bool {
 	if w.plan.Returns == 0 {
 		return true
 	}
-	// Level 7 has no recorded history. Its previews are exact only on a single broker.
-	at, nodes := level.Newest, sim.Pick(w.d, 1, w.plan.Nodes)
-	if w.d.Chance(0.3) {
-		at = level.Seven
-	}
-	if w.t.exempt(checks.ExemptPreviewAtLevelSeven, at == level.Seven && nodes > 1) {
-		nodes = 1
-	}
-	o := &returningOperator{configure: func(_ *broker, c *node.Config) {
-		c.Level = at
+	nodes, withoutHistories := sim.Pick(w.d, 1, w.plan.Nodes), w.d.Chance(0.3)
+	o := &returningOperator{configure: func(b *broker, c *node.Config) {
+		if withoutHistories {
+			c.DialSource = dialWithoutHistories(b)
+		}
 		c.Properties["offsets.topic.num.partitions"] = "2"
 		c.Properties["log.retention.check.interval.ms"] = "500"
 	}}

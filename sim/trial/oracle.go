@@ -146,7 +146,6 @@ func newOracle(t *trial) *oracle {
 			trial:         t,
 			replicaCounts: make(map[uint64]int),
 			lostMajority:  make(map[partitionKey]bool),
-			createdShort:  make(map[partitionKey]int),
 			departures:    make(map[uint64][]departure),
 		},
 	}

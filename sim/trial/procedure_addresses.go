@@ -60,13 +60,7 @@ func changeAddresses(r *round) {
 	r.step("restart with new addresses", func() error {
 		b := r.brokerAt(r.c.Any())
 		// The others accept the announcement only if it names the previous address. The broker knows that from its
-		// registration, which after an upgrade follows the new feature level, and which a graceful shutdown makes durable.
-		image := node.Newest(b.running)
-		own, ok := image.Broker(int32(b.id))
-		registered := ok && (own.Peer != "" || r.t.plan.Nodes == 1)
-		if r.t.exempt(checks.ExemptProcedureLevel, !registered || image.Level() < r.kind.level) {
-			return fmt.Errorf("%s has not finished the upgrade", b.node.Name())
-		}
+		// registration, which a graceful shutdown makes durable.
 		if !r.t.restart(b, 100*time.Millisecond) {
 			return errBrokerDown
 		}

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/catalog"
@@ -36,8 +35,6 @@ var (
 	initialUser = client.Login{Mechanism: config.ScramSHA512, User: "initial", Password: passwordPrefix + "initial"}
 )
 
-func hasInitialUser(p *Plan) bool { return p.Upgrade == nil || p.Upgrade.From >= level.Three }
-
 func configureSASL(p *procedure, b *broker, c *node.Config) {
 	addListener(c, node.Listener{Name: "SASL_PLAINTEXT", Protocol: config.SASLPlaintext, Listen: b.node.Name() + saslPort})
 	maps.Copy(c.Properties, map[string]string{
@@ -47,19 +44,17 @@ func configureSASL(p *procedure, b *broker, c *node.Config) {
 		"listener.name.sasl_plaintext.plain.sasl.jaas.config": fmt.Sprintf(
 			"org.apache.kafka.common.security.plain.PlainLoginModule required user_%s=%q;", staticUser.User, staticUser.Password),
 	})
-	if hasInitialUser(p.t.plan) {
-		credential, err := login.NewCredential(catalog.SCRAMSHA512, initialUser.Password, []byte("salt"), 1)
-		if err != nil {
-			p.t.violate(checks.O4, "procedure sasl: create the initial user: %w", err)
-		}
-		c.Users = []catalog.User{{Name: initialUser.User, Credentials: []catalog.Credential{credential}}}
+	credential, err := login.NewCredential(catalog.SCRAMSHA512, initialUser.Password, []byte("salt"), 1)
+	if err != nil {
+		p.t.violate(checks.O4, "procedure sasl: create the initial user: %w", err)
 	}
+	c.Users = []catalog.User{{Name: initialUser.User, Credentials: []catalog.Credential{credential}}}
 }
 
 // authenticate checks that brokers serve exactly the clients with a current credential and session (O4).
 func authenticate(r *round) {
 	user := staticUser
-	if hasInitialUser(r.t.plan) && r.d.Chance(0.7) {
+	if r.d.Chance(0.7) {
 		user = initialUser
 	}
 	expectLogin(r, user, true)

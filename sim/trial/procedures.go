@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/node"
 	"millrace/sim/internal/checks"
 )
@@ -26,8 +25,6 @@ type procedureKind struct {
 	check *checks.Check
 	// chance is the probability that a seed draws it, if that is not the usual one.
 	chance float64
-	// level is the feature level that it waits for. It is skipped if the run's upgrade never finishes.
-	level level.Level
 	// atEnd procedures would break other workloads' guarantees. They run after the final restart, and inject their own
 	// faults. A destructive one needs a cluster, and ends the run in place of the later workloads' endings.
 	atEnd, destructive bool
@@ -58,21 +55,21 @@ const (
 func procedureKinds() []procedureKind {
 	return []procedureKind{
 		{name: "config changes", check: checks.O1, run: changeConfigs, configure: allowLargeCommits},
-		{name: "undelete", check: checks.O2, level: level.Six, run: undeleteTopic},
-		{name: "address change", check: checks.O3, level: level.Six, run: changeAddresses, configure: configureAddresses},
-		{name: "sasl", check: checks.O4, level: level.Three, run: authenticate, configure: configureSASL},
-		{name: "schema validation", check: checks.O5, level: level.Six, run: validateSchemas, configure: configureDecoder},
-		{name: "dead-letter replay", check: checks.O6, level: level.Six, run: replayLetters, configure: allowShortLocks},
-		{name: "transaction abort", check: checks.O7, level: level.Two, run: abortTransaction, configure: fewCoordinators},
+		{name: "undelete", check: checks.O2, run: undeleteTopic},
+		{name: "address change", check: checks.O3, run: changeAddresses, configure: configureAddresses},
+		{name: "sasl", check: checks.O4, run: authenticate, configure: configureSASL},
+		{name: "schema validation", check: checks.O5, run: validateSchemas, configure: configureDecoder},
+		{name: "dead-letter replay", check: checks.O6, run: replayLetters, configure: allowShortLocks},
+		{name: "transaction abort", check: checks.O7, run: abortTransaction, configure: fewCoordinators},
 		{name: "offset lookups", check: checks.O8, run: lookUpOffsets},
-		{name: "monitoring", check: checks.O9, level: level.Six, run: monitor},
+		{name: "monitoring", check: checks.O9, run: monitor},
 		{name: "topic batches", check: checks.O14, run: changeTopicsTogether},
 		{name: "client usage", check: checks.O17, run: countClients},
 		{name: procedureInvalid, check: checks.O13, atEnd: true, run: sendInvalidRequests,
 			avoided: []*checks.Exemption{checks.AvoidRandomBucketTest}},
 		{name: procedureHealth, check: checks.O10, atEnd: true, run: checkHealth},
-		{name: procedureExpiry, check: checks.O11, level: level.Six, atEnd: true, run: forgetProducers, configure: fewCoordinators},
-		{name: procedureResume, check: checks.O16, chance: 0.25, level: level.Six, atEnd: true, run: resumeProducers},
+		{name: procedureExpiry, check: checks.O11, atEnd: true, run: forgetProducers, configure: fewCoordinators},
+		{name: procedureResume, check: checks.O16, chance: 0.25, atEnd: true, run: resumeProducers},
 		{name: procedureOutages, check: checks.P1, atEnd: true, run: outlastOutages},
 		{name: procedureBadDisks, check: checks.P7, atEnd: true, run: outlastBadDisks},
 		{name: procedureMaintain, check: checks.P10, atEnd: true, run: maintainCluster},
@@ -82,7 +79,7 @@ func procedureKinds() []procedureKind {
 		{name: procedureSnapshots, check: checks.H3, atEnd: true, run: returnToSnapshots,
 			avoided: []*checks.Exemption{checks.AvoidMovesBetweenSnapshots, checks.AvoidRestartBetweenSnapshots}},
 		{name: procedureMistakes, check: checks.E4, chance: 0.3, atEnd: true, run: makeRecoveryMistakes},
-		{name: procedureQuorum, check: checks.O12, level: level.Six, atEnd: true, destructive: true, run: recoverQuorum,
+		{name: procedureQuorum, check: checks.O12, atEnd: true, destructive: true, run: recoverQuorum,
 			avoided: []*checks.Exemption{checks.AvoidCrashedSurvivor}},
 	}
 }
@@ -152,7 +149,7 @@ func (w *procedures) start() {
 			continue
 		}
 		t.spawn(p.kind.name, func() {
-			for !t.stop && (t.oracle.acked < p.plan.After || !upgradedTo(t, p.kind.level)) {
+			for !t.stop && t.oracle.acked < p.plan.After {
 				t.host.Clock.Sleep(20 * time.Millisecond)
 			}
 			p.execute()
@@ -175,10 +172,6 @@ const (
 // execute runs rounds until one completes. It returns false if the run has failed.
 func (p *procedure) execute() bool {
 	t := p.t
-	if t.exempt(checks.ExemptProcedureLevel, !upgradedTo(t, p.kind.level)) {
-		t.world.Reach("(procedures) skipped below its feature level")
-		return true
-	}
 	for n := 1; n <= maxRounds; n++ {
 		r := p.newRound(n)
 		p.latest = r

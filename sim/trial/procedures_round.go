@@ -111,11 +111,6 @@ func (r *round) step(what string, attempt func() error) {
 		if err == nil {
 			return
 		}
-		if t.plan.Upgrade != nil && client.IsCode(err, wire.ErrUnsupportedVersion) && !errors.Is(err, errInDoubt) {
-			// The broker, or this connection, may predate the new feature level.
-			r.c.Close()
-			err = errors.New(err.Error())
-		}
 		if t.injectsFaults() {
 			deadline = t.world.Now() + retryTimeout
 		}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/sim/client"
@@ -128,13 +127,8 @@ func (w *queueWorkload) configure(_ *broker, c *node.Config) {
 	}
 }
 
-// createTopics prepares the workload before the load, unless it has to wait for an upgrade.
+// createTopics creates the topics, and sets the configs, quotas and ACLs.
 func (w *queueWorkload) createTopics(c *client.Client) bool {
-	return !upgradedTo(w.t, level.Six) || w.prepare(c)
-}
-
-// prepare creates the topics, and sets the configs, quotas and ACLs.
-func (w *queueWorkload) prepare(c *client.Client) bool {
 	t, x := w.t, w.plan
 	jobs := TopicPlan{Name: jobsTopic, Partitions: x.Partitions, Replicas: t.plan.workloadReplicas()}
 	if x.Delay > 0 {
@@ -168,10 +162,7 @@ func (w *queueWorkload) prepare(c *client.Client) bool {
 			return false
 		}
 	}
-	for _, g := range w.groups {
-		g.plan.Ordered = g.plan.Ordered && !t.exempt(checks.ExemptWorkloadLevel, !upgradedTo(t, level.Nine))
-	}
-	if x.Keys > 0 && upgradedTo(t, level.Nine) && !w.prepareUpdates(c) {
+	if x.Keys > 0 && !w.prepareUpdates(c) {
 		return false
 	}
 	w.ready = w.allow(c, "") && all(w.groups, func(g *shareGroup) bool { return w.rename(c, g) })

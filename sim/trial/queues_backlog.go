@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/node"
 	"millrace/partition/batch"
 	"millrace/sim/client"
@@ -39,7 +38,7 @@ type backlogMember struct {
 // get every ready job. After a change of leader both must get the jobs that waited.
 func (w *queueWorkload) checkBacklog(c *client.Client) bool {
 	t := w.t
-	if w.plan.Backlog == 0 || t.exempt(checks.ExemptWorkloadLevel, !upgradedTo(t, level.Seven)) {
+	if w.plan.Backlog == 0 {
 		return true
 	}
 	if t.exempt(checks.ExemptBacklogClock, t.plan.wallClockJumps()) {

@@ -6,7 +6,6 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/api/httpmember"
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/host"
@@ -46,9 +45,6 @@ const chosenDeliveryLimit = 10
 func (w *queueWorkload) runChosen() {
 	t := w.t
 	if !t.waitDuringLoad(progressTimeout, func() bool { return w.ready }) || !w.ready {
-		return
-	}
-	if t.exempt(checks.ExemptWorkloadLevel, !upgradedTo(t, level.Eleven)) {
 		return
 	}
 	x := &chosenWorkers{w: w, c: t.newClient(chosenGroup, ActorPlan{}), d: t.world.Draws("actor/" + chosenGroup)}

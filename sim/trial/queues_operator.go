@@ -4,7 +4,6 @@ import (
 	"errors"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/sim"
@@ -17,13 +16,6 @@ func (w *queueWorkload) operate() {
 	t := w.t
 	c, d := t.newClient("queue-operator", ActorPlan{Timeout: 5 * time.Second}), t.world.Draws("actor/queue-operator")
 	defer c.Close()
-	if !w.ready {
-		supported := func() bool { return upgradedTo(t, level.Six) }
-		inTime := t.waitDuringLoad(progressTimeout, supported) && supported()
-		if t.exempt(checks.ExemptWorkloadLevel, !inTime) || !w.prepare(c) {
-			return
-		}
-	}
 	due := func(done, total int) bool { return done < total && t.oracle.acked*(total+1) >= t.plan.Target*(done+1) }
 	nextPause := func() time.Duration { return time.Duration(d.Skewed(100, 700)) * time.Millisecond }
 	deletes, resets, denials := 0, 0, 0

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/node/host"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
@@ -76,7 +75,7 @@ type workRun struct {
 // checkWork checks Q14 to Q16 in the healed cluster.
 func (w *queueWorkload) checkWork(c *client.Client) bool {
 	t := w.t
-	if w.plan.Work == "" || t.exempt(checks.ExemptWorkloadLevel, !upgradedTo(t, level.Ten)) {
+	if w.plan.Work == "" {
 		return true
 	}
 	r := &workRun{workLoad: workLoads[w.plan.Work], w: w}

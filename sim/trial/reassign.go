@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/sim/client"
 )
@@ -45,12 +44,12 @@ func (m *reassigner) start() {
 	})
 }
 
-// run requests each of the plan's reassignments once it is due and the cluster is at feature level 4 or higher. It
+// run requests each of the plan's reassignments once it is due. It
 // returns if the load ends while it waits.
 func (m *reassigner) run() {
 	t := m.t
 	for _, p := range t.plan.Moves {
-		for t.oracle.acked < p.After || !upgradedTo(t, level.Four) {
+		for t.oracle.acked < p.After {
 			if t.stop {
 				return
 			}
@@ -120,7 +119,6 @@ func (m *reassigner) request(history *assignmentHistory, first int, wanted []int
 			return false
 		case client.IsCode(err, wire.ErrInvalidReplicaAssignment) && !all(replicas, known):
 			// Retry: a target broker is not registered yet, or is leaving.
-		case m.reconnectIfUnsupported(err):
 		default:
 			t.check(history.topic, "reassign", err)
 		}
@@ -140,22 +138,10 @@ func all[T any](list []T, predicate func(T) bool) bool {
 func (m *reassigner) list(broker int) {
 	t := m.t
 	all, err := client.Reassignments(m.client, t.brokers[broker%len(t.brokers)].addr())
-	if !m.reconnectIfUnsupported(err) {
-		t.check("moves", "list reassignments", err)
-	}
+	t.check("moves", "list reassignments", err)
 	for _, r := range all {
 		m.assignments.observeListed(t, r)
 	}
-}
-
-// reconnectIfUnsupported reports whether err is an UNSUPPORTED_VERSION that a rolling upgrade explains. If so it closes
-// the client's connections, because API versions are negotiated per connection.
-func (m *reassigner) reconnectIfUnsupported(err error) bool {
-	if m.t.plan.Upgrade == nil || !client.IsCode(err, wire.ErrUnsupportedVersion) {
-		return false
-	}
-	m.client.Close()
-	return true
 }
 
 // assignmentTracker tracks which replica lists each partition may legitimately have (check M5).

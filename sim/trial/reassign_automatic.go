@@ -66,8 +66,7 @@ func (o *shardTracker) isValidResult(x *assignmentHistory, replicas []int32) boo
 	balanced := t.plan.balances() && o.mayEndBalanced(x, moves, replicas)
 	replaced := slices.ContainsFunc(t.brokers, func(b *broker) bool { return b.lost != "" || b.operatorManaged })
 	return t.exempt(checks.ExemptBalancer, other && balanced) ||
-		t.exempt(checks.ExemptOutageAssignment, other && replaced && o.mayHaveRecovered(x, replicas)) ||
-		t.exempt(checks.ExemptDroppedMove, other && o.mayHaveDropped(x, replicas)) || !other
+		t.exempt(checks.ExemptOutageAssignment, other && replaced && o.mayHaveRecovered(x, replicas)) || !other
 }
 
 // mayEndBalanced reports whether the balancer may have had the last word: it moved the partition after the last

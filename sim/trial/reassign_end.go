@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/host"
 	"millrace/sim/client"
@@ -21,9 +20,6 @@ func (m *reassigner) converge(catchUp time.Duration) bool {
 		t.violate(checks.M5, "%v: metadata shows the replicas %v, which neither a client nor the cluster has assigned: %v",
 			x, replicas, x.allowed)
 		return false
-	}
-	if t.exempt(checks.ExemptWorkloadLevel, !upgradedTo(t, level.Four)) {
-		return true
 	}
 	deadline := t.host.Clock.Now().Add(convergenceTimeout + catchUp)
 	for _, b := range t.liveBrokers() {

@@ -8,7 +8,6 @@ import (
 	"math"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/node/config"
@@ -106,7 +105,7 @@ func (w *replicationRoutes) configure(b *broker, c *node.Config) {
 
 // routeConfig returns the config that gives a new topic its route, or nothing.
 func (t *trial) routeConfig(topic string) []string {
-	if t.plan.Routes == nil || t.exempt(checks.ExemptRouteBelowLevelEight, t.plan.startsBelow(level.Eight)) {
+	if t.plan.Routes == nil {
 		return nil
 	}
 	routes := t.plan.Routes.Routes
@@ -135,7 +134,7 @@ func (w *replicationRoutes) changeRoutes() {
 	defer c.Close()
 	for i := range w.plan.Changes {
 		due := t.plan.Target * i / w.plan.Changes
-		if !t.waitDuringLoad(time.Hour, func() bool { return t.oracle.acked >= due && upgradedTo(t, level.Eight) }) {
+		if !t.waitDuringLoad(time.Hour, func() bool { return t.oracle.acked >= due }) {
 			return
 		}
 		topic, route := sim.Pick(d, t.topics...).plan.Name, sim.Pick(d, "link", "mixed", "bucket")
@@ -148,7 +147,7 @@ func (w *replicationRoutes) at(p phase) bool {
 	if p != phaseRestarted {
 		return true
 	}
-	kind := procedureKind{name: "replication routes", check: checks.Z3, level: level.Eight, run: w.checkRoute}
+	kind := procedureKind{name: "replication routes", check: checks.Z3, run: w.checkRoute}
 	return (&procedure{t: w.t, kind: kind, plan: &ProcedurePlan{}}).execute()
 }
 

@@ -25,11 +25,6 @@ type shardTracker struct {
 	replicaCounts map[uint64]int
 	// lostMajority marks the partitions whose shard has ever lost its majority; see shards_recovery.go.
 	lostMajority map[partitionKey]bool
-	// createdShort has the number of unfenced brokers for each partition that was rescued below level 10, before its
-	// creation, while they were fewer than its replicas.
-	createdShort map[partitionKey]int
-	// fenced lists the shards that have ever lost their majority.
-	fenced []*catalog.Shard
 	// departures lists, by shard, the partitions that were reassigned away from it; see shards_epochs.go.
 	departures map[uint64][]departure
 }

@@ -3,63 +3,31 @@ package trial
 import (
 	"slices"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/sim/internal/checks"
 )
 
-// When a partition loses two of four replicas, or one of two below level 10, the cluster rescues it: it fences its
-// shard and reassigns it to the survivors, until the brokers are back. From level 10 on, one of two continues on a grant.
-// This file has what the checks forgive for both.
+// When a partition loses two of four replicas, the cluster rescues it: it fences its
+// shard and reassigns it to the survivors, until the brokers are back.
+// This file has what the checks forgive for that.
 
-// noteLostMajorities notes the fenced shards, and the partitions that are in one or have left one.
+// noteLostMajorities notes the partitions that are in a fenced shard, or have left one.
 func (o *shardTracker) noteLostMajorities() {
-	for _, s := range o.image.Shards.All {
-		if s.Fence != nil && !slices.ContainsFunc(o.fenced, func(x *catalog.Shard) bool { return x.ID == s.ID }) {
-			o.fenced = append(o.fenced, s)
-		}
-	}
 	for _, t := range o.image.Topics.All {
 		for i := range t.Partitions {
 			if p := t.Partitions[i]; p.Wants > 0 || o.image.Fence(p.Shard) != nil {
 				key := partitionKey{wire.UUID(t.ID), int32(i)}
 				o.lostMajority[key] = true
-				o.noteCreatedShort(key, p)
 			}
 		}
 	}
 }
 
-// noteCreatedShort notes a partition that is being rescued if it belongs in createdShort.
-func (o *shardTracker) noteCreatedShort(key partitionKey, p *catalog.Partition) {
-	if !p.Unborn || o.image.Level() >= level.Ten {
-		return
-	}
-	unfenced := 0
-	for _, b := range o.image.Brokers.All {
-		if !b.Fenced {
-			unfenced++
-		}
-	}
-	if unfenced < len(p.Replicas) {
-		o.createdShort[key] = unfenced
-	}
-}
-
-// hasValidFactor reports whether a partition may come to rest with that many replicas.
-func (o *oracle) hasValidFactor(l *partitionLog, replicas int) bool {
-	if slices.Contains(o.requestedFactors(l), replicas) {
-		return true
-	}
-	short, noted := o.shards.createdShort[partitionKey{l.topic.id, l.index}]
-	return o.trial.exempt(checks.ExemptCreatedShort, noted && short == replicas)
-}
-
 // mayRescue reports whether an outage may lead to the rescue of a partition with that many replicas.
 func (p *Plan) mayRescue(replicas int) bool {
-	return replicas%2 == 0 && (replicas > 2 || p.startsBelow(level.Ten))
+	return replicas%2 == 0 && replicas > 2
 }
 
 // requestedFactors returns the replication factors that clients have asked for: at the partition's creation, and in
@@ -92,27 +60,11 @@ func (o *shardTracker) mayHaveRecovered(x *assignmentHistory, replicas []int32) 
 	})
 }
 
-// mayHaveDropped reports whether replicas is the list from before a requested reassignment whose target, an even number
-// of brokers, has lost its majority.
-func (o *shardTracker) mayHaveDropped(x *assignmentHistory, replicas []int32) bool {
-	o.newest()
-	p := o.trial.plan
-	return p.startsBelow(level.Ten) && x.allows(replicas) && slices.ContainsFunc(x.possible, func(s assignmentState) bool {
-		targeted := func(m catalog.Member) bool { return slices.Contains(s.target, m.Node) }
-		return p.mayRescue(len(s.target)) && slices.ContainsFunc(o.fenced, func(f *catalog.Shard) bool {
-			return len(f.Members) == len(s.target) && all(f.Members, targeted)
-		})
-	})
-}
-
 // awaitsLostBroker reports whether a rescued partition lacks its replica on one broker, and may wait for a lost one.
-func (o *oracle) awaitsLostBroker(l *partitionLog, intended []int32, missing int32) bool {
+func (o *oracle) awaitsLostBroker(l *partitionLog, missing int32) bool {
 	owner := o.shards.owners([]*partitionLog{l})[0]
 	if !o.lostHalf(l) || owner.has(int(missing)) {
 		return false
-	}
-	if o.shards.newest().Level() < level.Ten {
-		return slices.ContainsFunc(intended, o.trial.isLost)
 	}
 	down := filter(owner.nodes, func(id int) bool { return o.trial.isLost(int32(id)) })
 	return 2*len(down) >= owner.replicas

@@ -1,7 +1,7 @@
 package trial
 
 import (
-	"encoding/json"
+	"cmp"
 	"fmt"
 	"time"
 
@@ -145,23 +145,12 @@ func (t *trial) eventually(check *checks.Check, what string, attempt func() erro
 // token returns a unique id for a backup or mirror operation.
 func (t *trial) token() string { return fmt.Sprint(t.world.Steps()) }
 
-// operate sends a backup or mirror request to any broker, and polls until the operation has finished.
-func operate(c *client.Client, q adminapi.ActivityQuery) (adminapi.ActivityReport, error) {
-	payload, _ := json.Marshal(q)
+// operate sends a mirror's request to any broker, and polls until the operation has finished.
+func operate(c *client.Client, q *adminapi.MirrorQuery) (*adminapi.MirrorReport, error) {
 	defer c.Turn()
-	for addr := c.Any(); ; {
-		var r adminapi.ActivityReport
-		response, err := adminTransport(c, addr)(payload)
-		if err == nil {
-			err = json.Unmarshal(response, &r)
-		}
-		switch {
-		case err != nil:
-			return r, err
-		case q.Backup != nil && !r.Backup.Running:
-			return r, r.Backup.Err()
-		case q.Mirror != nil && !r.Mirror.Running:
-			return r, r.Mirror.Err()
+	for send := adminTransport(c, c.Any()); ; {
+		if r, err := adminapi.InvokeMirror(send, q); err != nil || !r.Running {
+			return cmp.Or(r, new(adminapi.MirrorReport)), err
 		}
 	}
 }

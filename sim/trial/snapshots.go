@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/schemas"
@@ -46,10 +45,6 @@ func (l *timeline) fork(name string) *timeline {
 
 func (w *tieredStorage) runSnapshotOperator() bool {
 	o := &snapshotOperator{carelessOperator: w.newOperator()}
-	if o.d.Chance(0.3) { // without recorded history, as in release 0.2.0
-		o.level = level.Seven
-		o.t.world.Reach("(snapshots) no recorded history")
-	}
 	o.production = o.newSite("production", sim.Pick(o.d, 1, 1, 3))
 	o.owner, o.c = o.production, o.production.client("operator")
 	defer o.c.Close()

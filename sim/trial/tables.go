@@ -7,7 +7,6 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/backend/parquetfile"
-	"millrace/internal/base/level"
 	"millrace/internal/table/iceberg"
 	"millrace/internal/table/iceberg/icebergtest"
 	"millrace/internal/table/tablebackend"
@@ -30,7 +29,7 @@ type icebergTables struct {
 	site    *site
 	storage *tableStorage
 	events  eventWriter
-	// plain is plan.Plain, unless the cluster has started below feature level 8.
+	// plain is plan.Plain.
 	plain bool
 	// backfill is nil unless the plan has one.
 	backfill *backfill
@@ -101,10 +100,7 @@ func (w *icebergTables) createTopics(c *client.Client) bool {
 		id := iceberg.Identifier{Namespace: "millrace", Name: topic.plan.Name}
 		w.tables = append(w.tables, &icebergTable{id: id, topic: topic, topicIDs: []wire.UUID{topic.id}, dense: dense})
 	}
-	w.events.planned = eventSchemas[:2]
-	if !t.plan.startsBelow(level.Eight) {
-		w.events.planned, w.plain = eventSchemas[:len(eventSchemas)-1], w.plan.Plain
-	}
+	w.events.planned, w.plain = eventSchemas[:len(eventSchemas)-1], w.plan.Plain
 	if w.plain {
 		w.events.planned = eventSchemas
 	}

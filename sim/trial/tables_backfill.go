@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
@@ -33,7 +32,7 @@ type backfill struct {
 func (w *icebergTables) backfillTopicPlan() TopicPlan {
 	p := TopicPlan{Name: backfillTopic, Partitions: backfillPartitions, Replicas: w.t.topics[0].plan.Replicas}
 	p.Configs = []string{"retention.ms", "-1"}
-	if w.plan.CompactBackfill && !w.t.plan.startsBelow(level.Thirteen) {
+	if w.plan.CompactBackfill && w.t.plan.Upgrade == nil {
 		p.Configs = append(p.Configs, "cleanup.policy", "compact,delete", "segment.ms", "200", dirtyRatio, "1")
 	}
 	return p
@@ -43,7 +42,7 @@ func (b *backfill) run() {
 	c := b.site.client("backfill")
 	defer c.Close()
 	for range b.plan.Writes {
-		if !b.expiring && upgradedTo(b.t, level.Eight) {
+		if !b.expiring {
 			b.expiring = b.shortenRetention(c) == nil
 		}
 		b.produce(c)
@@ -106,9 +105,6 @@ func (b *backfill) logOffsets(c *client.Client, which int64) (offsets []int64, _
 
 // finish checks that the hold ends once the table has the records, and that the purge of the topic waits for the last ones.
 func (b *backfill) finish(c *client.Client) bool {
-	if b.t.exempt(checks.ExemptHoldBelowLevelEight, !upgradedTo(b.t, level.Eight)) {
-		return true
-	}
 	var starts, ends []int64
 	readEnds := func() (err error) {
 		ends, err = b.logOffsets(c, client.Latest)

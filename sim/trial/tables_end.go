@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/internal/table/iceberg"
 	"millrace/net/wire"
 	"millrace/sim/client"
@@ -184,7 +183,7 @@ func (w *icebergTables) verify(c *client.Client, table *icebergTable) error {
 
 // lacksCompactionGaps reports whether a topic's table may lack superseded records without a recorded gap.
 func lacksCompactionGaps(t *trial, topic *topicState) bool {
-	return t.exempt(checks.ExemptUnrecordedCompaction, topic.plan.compacts() && t.plan.startsBelow(level.Thirteen))
+	return t.exempt(checks.ExemptUnrecordedCompaction, topic.plan.compacts() && t.plan.Upgrade != nil)
 }
 
 // comparePartition checks that each snapshot has the committed records below its offset (I1), and that the last has all.
@@ -255,7 +254,7 @@ func (x *expectedRows) check(s *tableSnapshot) error {
 		case x.t.exempt(checks.ExemptRowWithoutRecord, want == nil && removable):
 		case want == nil:
 			return fmt.Errorf("offset %d has the row %v, but no committed record", got.offset, got)
-		case !x.matches(*got, *want):
+		case *got != *want:
 			return fmt.Errorf("offset %d has the row %v, want %v", got.offset, got, want)
 		}
 	}

@@ -35,7 +35,7 @@ const (
 	eventKeySchema    eventSchema = "event-key:"
 )
 
-// eventSchemas are in the order of their registration. Only the first two work below feature level 8.
+// eventSchemas are in the order of their registration.
 var eventSchemas = []eventSchema{firstEventSchema, secondEventSchema, eventKeySchema, thirdEventSchema, plainEventSchema}
 
 // inexact reports whether the columns of an event cannot give it back.

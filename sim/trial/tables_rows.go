@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"millrace/internal/backend/parquetfile"
-	"millrace/internal/base/level"
 	"millrace/internal/table/iceberg"
 	"millrace/internal/table/tabledata"
 	"millrace/sim/client"
@@ -67,15 +66,6 @@ func (r *tableRow) addEvents(record client.Fetched) {
 		}
 	}
 	r.typed = strings.Join(typed, " ")
-}
-
-// matches compares a row with that of its record. One that was written below feature level 8 has no origin.
-func (x *expectedRows) matches(got, want tableRow) bool {
-	lacksOrigin := got.origin == "" && want.origin != ""
-	if x.t.exempt(checks.ExemptRowWithoutSchemaID, lacksOrigin && x.t.plan.startsBelow(level.Eight)) {
-		want.origin = ""
-	}
-	return got == want
 }
 
 func (r tableRow) String() string {

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"millrace/internal/backend/parquetfile"
-	"millrace/internal/base/level"
 	"millrace/internal/table/iceberg"
 	"millrace/internal/table/iceberg/icebergtest"
 	"millrace/internal/table/tabledata"
@@ -82,25 +81,22 @@ func (s changeSchema) RowDecoder(string) (tabledata.Decoder, error) {
 	return tabledata.Decoder{Type: tabledata.SourceType{Kind: iceberg.Struct, Name: "Envelope", Fields: fields}, Decode: decode}, nil
 }
 
-// createUpserts adds the upsert table, unless the cluster is below its feature level.
+// createUpserts adds the upsert table.
 func (w *icebergTables) createUpserts(c *client.Client) bool {
 	p := TopicPlan{Name: upsertsTopic, Partitions: upsertPartitions, Replicas: w.t.topics[0].plan.Replicas, Configs: []string{"table.mode", "upsert"}}
 	if w.plan.CompactUpserts {
 		p.Configs = append(p.Configs, "cleanup.policy", "compact", "delete.retention.ms", "0", "min.cleanable.dirty.ratio", "0", "segment.ms", "200")
 	}
-	if w.plan.Placeholders && !w.t.plan.startsBelow(level.Nine) {
+	if w.plan.Placeholders {
 		p.Configs, w.bodies = append(p.Configs, "table.envelope", "debezium"), &sourceBodies{known: map[bodyKey]int64{}}
 	}
 	topic, err := w.t.createTopic(c, p)
-	switch {
-	case w.t.plan.startsBelow(level.Eight) && client.IsCode(err, wire.ErrInvalidConfig) && says(err, "level"):
-	case err != nil:
+	if err != nil {
 		w.t.violate(checks.D18, "create topic %s: %w", upsertsTopic, err)
 		return false
-	default:
-		w.upserts = &icebergTable{id: iceberg.Identifier{Namespace: "millrace", Name: upsertsTopic}, topic: topic, topicIDs: []wire.UUID{topic.id}}
-		w.tables = append(w.tables, w.upserts)
 	}
+	w.upserts = &icebergTable{id: iceberg.Identifier{Namespace: "millrace", Name: upsertsTopic}, topic: topic, topicIDs: []wire.UUID{topic.id}}
+	w.tables = append(w.tables, w.upserts)
 	return true
 }
 
@@ -109,7 +105,7 @@ func (w *icebergTables) writeUpserts() {
 	c, d := w.site.client("upserter"), w.t.world.Draws("tables/upserts")
 	defer c.Close()
 	var v *schemas.Version
-	warns := w.plan.Warnings && !w.t.plan.startsBelow(level.Ten)
+	warns := w.plan.Warnings
 	for i := range w.plan.Writes {
 		w.t.host.Clock.Sleep(w.plan.Interval)
 		if v == nil {

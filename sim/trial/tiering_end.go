@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/internal/base/limits"
 	"millrace/net/wire"
 	"millrace/node"
@@ -50,7 +49,7 @@ func (w *tieredStorage) backUp(c *client.Client) error {
 	for _, l := range w.t.trackedPartitions(true) {
 		point.ends[l] = max(l.ackedEnd, l.high)
 	}
-	_, err := operate(c, adminapi.ActivityQuery{Backup: &adminapi.BackupQuery{Token: w.t.token(), Key: backupKey}})
+	_, err := backupJob(c, adminapi.CallBackupCreate, &adminapi.BackupRequest{Token: w.t.token(), Key: backupKey})
 	w.backupFailed = err != nil
 	if err == nil {
 		w.backedUp = point
@@ -162,12 +161,13 @@ func (w *tieredStorage) restore() bool {
 	defer c.Close()
 	if !w.faultily(s, func() bool {
 		return t.eventually(checks.D17, "liveness: the restore", func() error {
-			_, err := operate(c, adminapi.ActivityQuery{Backup: &adminapi.BackupQuery{Token: t.token(), Restore: true, Key: backupKey}})
-			// Records from before an upgrade have no history, and retention may have deleted all that the uploads share with the backup.
+			q := &adminapi.RestoreRequest{Token: t.token(), Key: backupKey}
+			_, err := backupJob(c, adminapi.CallBackupRestore, q)
+			// A full history loses spans, and retention may have deleted all that the uploads share with the backup.
 			trimmed := t.world.Reached()[limits.HistorySpans.Counter()] > 0
-			unproven := (trimmed || t.plan.startsBelow(level.Eight)) && says(err, "--accept-unknown-history")
+			unproven := trimmed && says(err, "--accept-unproven-uploads")
 			if t.exempt(checks.ExemptUnprovenUploads, unproven) {
-				q := &adminapi.RestoreRequest{Token: t.token(), Key: backupKey, AcceptUnknownHistory: true}
+				q.Token, q.AcceptUnknownHistory = t.token(), true
 				_, err = backupJob(c, adminapi.CallBackupRestore, q)
 			}
 			if err != nil && strings.Contains(err.Error(), "needs an empty cluster") { // the response to an earlier attempt was lost

@@ -140,7 +140,6 @@ func (g *txnWorkload) checkError(what string, err error) {
 	switch {
 	case errors.Is(err, client.ErrFenced), code == wire.ErrTransactionAbortable:
 	case slices.Contains(membershipErrors, code):
-	case code == wire.ErrUnsupportedVersion && g.t.plan.Upgrade != nil:
 	default:
 		g.t.check("transactions", what, err)
 	}

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -123,23 +122,12 @@ func (r *txnReader) readToEnd(when string, deadline host.Instant) bool {
 }
 
 // fenceAll initializes a new producer for each transactional id. That waits for all outstanding markers, even in
-// partitions without records of the transaction. It does nothing if an unfinished upgrade left the cluster without
-// transaction support.
+// partitions without records of the transaction.
 func (g *txnWorkload) fenceAll(when string) bool {
-	if g.t.exempt(checks.ExemptWorkloadLevel, !upgradedTo(g.t, level.Two) && g.reached[reachedProducerInit] == 0) {
-		return true
-	}
 	for _, p := range g.plan.Transactors {
 		p.ActorPlan = ActorPlan{}
 		x := g.newInstance("closer of "+p.ID, &p)
 		ok := x.begin()
-		// A broker may not know yet that the upgrade has finished. Reconnect, since API versions are negotiated per
-		// connection.
-		end := g.t.host.Clock.Now().Add(transactionPatience)
-		for ; !ok && g.t.plan.Upgrade != nil && g.t.host.Clock.Now() < end; ok = x.begin() {
-			x.client.Close()
-			g.t.host.Clock.Sleep(50 * time.Millisecond)
-		}
 		x.client.Close()
 		if !ok {
 			g.t.violate(checks.T11, "%s: transactional id %s got no epoch within %v", when, p.ID, transactionPatience)

@@ -10,21 +10,16 @@ import (
 	"millrace/sim"
 )
 
-// UpgradePlan describes a rolling upgrade. Before it, each broker start randomly runs an older release, simulated by a
+// UpgradePlan describes a rolling upgrade. Before it, each broker start randomly runs the last release, simulated by a
 // lower maximum feature level, or the current one. The upgrade restarts the old brokers and raises the cluster's
 // feature level under load.
 type UpgradePlan struct {
 	// After is the number of acknowledged records at which the upgrade begins.
 	After int
-	// From is the highest feature level that the older release supports; 0 means 1.
-	From level.Level `json:",omitempty"`
 }
 
 func addUpgrade(d *sim.Draws, p *Plan) {
-	p.Upgrade = &UpgradePlan{
-		After: int(d.Below(int64(p.Target * 3 / 4))),
-		From:  level.Level(d.Between(int64(level.One), int64(level.Newest-1))),
-	}
+	p.Upgrade = &UpgradePlan{After: int(d.Below(int64(p.Target * 3 / 4)))}
 }
 
 // mustFinishUpgrade reports whether checks after the load need the newest feature level. In other plans, an upgrade
@@ -55,7 +50,7 @@ func (w *upgrade) configure(b *broker, c *node.Config) {
 	formed := slices.ContainsFunc(t.brokers, func(b *broker) bool { return b.started })
 	if !w.begun &&
 		((b.id == 1 && !formed) || t.world.Draws(fmt.Sprintf("program/%d/%d", b.id, b.node.Boots())).Chance(0.5)) {
-		c.Level = max(t.plan.Upgrade.From, level.One)
+		c.Level = level.Oldest
 	}
 	w.levels[b.id] = c.Level
 	if c.Level < level.Newest {
@@ -65,10 +60,8 @@ func (w *upgrade) configure(b *broker, c *node.Config) {
 
 func (w *upgrade) start() { w.t.spawn("rolling upgrade", w.run) }
 
-// upgradedTo reports whether the cluster is known to be at feature level to or higher.
-func upgradedTo(t *trial, to level.Level) bool {
-	return t.plan.Upgrade == nil || t.plan.Upgrade.From >= to || t.world.Fired()[upgraded] > 0
-}
+// atNewestLevel reports whether the cluster is known to be at the newest feature level.
+func (t *trial) atNewestLevel() bool { return t.plan.Upgrade == nil || t.world.Fired()[upgraded] > 0 }
 
 const upgraded = "upgrade finished"
 

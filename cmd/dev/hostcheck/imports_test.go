@@ -19,7 +19,7 @@ var importRules = map[string][]string{
 	"internal/base/ordered":       {},
 	"node/access":                 {"internal/base/ordered"},
 	"internal/base/level":         {},
-	"node/legacytext":             {},
+	"internal/base/legacytext":    {},
 	"internal/base/sections":      {},
 	"internal/base/crc":           {},
 	"internal/base/tasks":         {"node/host", "internal/base/ordered"},
@@ -211,7 +211,7 @@ func feature(more ...string) []string {
 
 // everywhere lists packages without effects of their own: the names of planted bugs, the levels of a cluster, the sections of formats, checksums,
 // the observation of disks, fixed sizes, limits on logging, the rule for topic names, and the comparison of histories.
-var everywhere = []string{"node/host/mutant", "node/legacytext", "internal/base/foreigntext", "internal/base/level", "internal/base/sections", "internal/base/crc", "internal/storage/diskwatch", "internal/base/limits", "internal/base/loglimit", "internal/base/topicname", "partition/history"}
+var everywhere = []string{"node/host/mutant", "internal/base/legacytext", "internal/base/foreigntext", "internal/base/level", "internal/base/sections", "internal/base/crc", "internal/storage/diskwatch", "internal/base/limits", "internal/base/loglimit", "internal/base/topicname", "partition/history"}
 
 // free of the rule above: nothing may import both worlds but these.
 var bothWorlds = []string{"cmd/millrace"}

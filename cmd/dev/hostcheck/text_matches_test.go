@@ -13,7 +13,7 @@ import (
 
 // freeToMatch are the directories that exist to match texts, or that are not part of the product.
 var freeToMatch = []string{
-	"node/legacytext/", "internal/base/foreigntext/", ".ci/", "chaos/", "cmd/dev/", "cmd/internal/", "examples/", "sim/",
+	"internal/base/legacytext/", "internal/base/foreigntext/", ".ci/", "chaos/", "cmd/dev/", "cmd/internal/", "examples/", "sim/",
 }
 
 const (

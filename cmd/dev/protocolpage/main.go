@@ -64,8 +64,7 @@ const introduction = `# Kafka protocol support
 
 <!-- Written by cmd/dev/protocolpage from the routes in node/internal/*/feature.go: do not edit. ` + "`go generate ./node`" + ` writes it again. -->
 
-The Kafka APIs and versions that every broker supports. A client uses the newest version that both sides know. Some APIs need a finished
-[upgrade](upgrading.md#feature-levels).
+The Kafka APIs and versions that every broker supports. A client uses the newest version that both sides know.
 
 | APIs and versions | notes |
 |---|---|

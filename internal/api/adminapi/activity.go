@@ -33,21 +33,16 @@ type ActivityReport struct {
 	Topics   map[string]ActivityLoad `json:"topics,omitempty"`
 	// Unstable are the first topics in which a transaction is open.
 	Unstable []string `json:"unstable,omitempty"`
-	// Compaction describes the partitions whose compaction cannot finish on this broker; nil if there is none.
-	Compaction *StuckCompactions `json:"compaction,omitempty"`
 	// Consumers are by topic, with their lag in that topic.
 	Consumers map[string][]GroupLag `json:"consumers,omitempty"`
 	Lag       []GroupLag            `json:"lag,omitempty"`
-	// ListsUnknownLag is set with Lag. Release 0.2.0 lacks it, and omits groups and partitions whose lag is unknown.
+	// ListsUnknownLag is set with Lag. The command line of 0.7.0 needs it.
 	ListsUnknownLag bool `json:"listsUnknownLag,omitempty"`
 	// LagIncomplete is set if a group that Lag omits may have lag: there are too many, or a coordinator is loading.
 	LagIncomplete bool              `json:"lagIncomplete,omitempty"`
 	Clients       []TelemetryClient `json:"clients,omitempty"`
-	// The remaining parts are set only in the response to an ActivityQuery.
-	Queues *QueueReport  `json:"queues,omitempty"`
-	Remote *RemoteReport `json:"remote,omitempty"`
-	Backup *BackupReport `json:"backup,omitempty"`
-	Mirror *MirrorReport `json:"mirror,omitempty"`
+	// Queues is set only by InvokeActivity.
+	Queues *QueueReport `json:"queues,omitempty"`
 }
 
 // StuckCompactions summarizes the partitions of a broker whose compaction is due and cannot finish.

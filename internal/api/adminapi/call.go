@@ -39,7 +39,7 @@ type responseEnvelope struct {
 	Call string `json:"call"`
 	Outcome
 	Response json.RawMessage `json:"response,omitempty"`
-	// Unknown accompanies UNSUPPORTED_VERSION with the result of IsUnknown. Releases up to 0.4.0 omit it.
+	// Unknown accompanies UNSUPPORTED_VERSION with the result of IsUnknown. A mirror's source up to 0.4.0 omits it.
 	Unknown *bool `json:"unknown,omitempty"`
 }
 
@@ -81,7 +81,7 @@ func (c Call[Q, R]) Invoke(send Transport, q *Q) (*R, error) {
 }
 
 func exchange(send Transport, name string, q any) (e responseEnvelope, err error) {
-	if err := validate(q); err != nil { // release 0.1.0 would take a request without a token for another operation
+	if err := validate(q); err != nil {
 		return e, err
 	}
 	request, err := json.Marshal(q)
@@ -91,10 +91,10 @@ func exchange(send Transport, name string, q any) (e responseEnvelope, err error
 	if err := roundTrip(send, requestEnvelope{name, request}, &e); err != nil {
 		return e, err
 	}
-	if e.Call == "" { // release 0.1.0 has ignored both fields of the envelope, so nothing has run
-		e.Response, err = invokeReleased(send, name, request)
+	if e.Call == "" { // a mirror's source of release 0.1.0 ignores the envelope
+		return e, errIgnored
 	}
-	return e, err
+	return e, nil
 }
 
 func roundTrip(send Transport, request, response any) error {

@@ -15,7 +15,6 @@ func TestInvokeNeverReturnsAnEmptySuccess(t *testing.T) {
 		`{"call":"backup.create","response":null}`:                 "is empty",
 		`{"call":"backup.create","response":[]}`:                   "decode",
 		`{"call":"backup.create","errorCode":-1,"error":"failed"}`: "failed",
-		`{"backup":{"errorCode":-1,"error":"failed"}}`:             "failed",
 	} {
 		send := func([]byte) ([]byte, error) { return []byte(response), nil }
 		_, err := CallBackupCreate.Invoke(send, &BackupRequest{Job: Job{"t"}})

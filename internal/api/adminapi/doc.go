@@ -15,6 +15,4 @@
 //
 // A broker rejects a call or a request field that it does not know. A new request field must therefore be omitted when
 // it is zero, so that older brokers reject only the requests that use it. Clients ignore unknown response fields.
-//
-// Release 0.1.0 has no named calls. released.go translates to and from its encoding.
 package adminapi

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	"millrace/internal/base/legacytext"
 	"millrace/net/wire"
-	"millrace/node/legacytext"
 )
 
 // Error is a Kafka error code with a message.
@@ -55,7 +55,7 @@ func malformed(err error) error {
 	return Errorf(wire.ErrInvalidRequest, "malformed admin request: %.200s", err)
 }
 
-// unknownf returns an error for which IsUnknown holds. Older clients recognize its text.
+// unknownf returns an error for which IsUnknown holds.
 func unknownf(format string, args ...any) error {
 	message := legacytext.UnknownAdminCall + fmt.Sprintf(format, args...)
 	return &Error{Code: wire.ErrUnsupportedVersion, Message: message, unknown: true}

@@ -116,7 +116,8 @@ type MirrorReport struct {
 	// Problems would keep a migration from finishing. Notes would not.
 	Problems []string `json:"problems,omitempty"`
 	Notes    []string `json:"notes,omitempty"`
-	// TopicProblems repeats the last of the Problems, which concern one topic each, by topic. Release 0.4.0 lacks it.
+	// TopicProblems repeats the last of the Problems, which concern one topic each, by topic. The command line
+	// of 0.7.0 needs both.
 	TopicProblems map[string]string `json:"topicProblems,omitempty"`
 	// Rolling is what a check has found about a migration by rolling deploy.
 	Rolling []MirrorRollingFinding `json:"rolling,omitempty"`

@@ -20,7 +20,7 @@ func Serve(payload []byte, dispatch Dispatcher) ([]byte, error) {
 		return nil, malformed(err)
 	}
 	if e.Call == "" {
-		return serveReleased(payload, dispatch)
+		return nil, malformed(errors.New("it names no call"))
 	}
 	var response []byte
 	err := Decode(payload, &e)

@@ -54,7 +54,7 @@ type TableVerifyResponse struct {
 	After string `json:"after,omitempty"`
 	// Ranges remain to be compared.
 	Ranges []TableRange `json:"ranges,omitempty"`
-	// ListKeys is set in the plan of an upsert table, from feature level 9 on. The client may then ask for Keys.
+	// ListKeys is set in the plan of an upsert table. The client may then ask for Keys.
 	ListKeys bool        `json:"listKeys,omitempty"`
 	Keys     []TableKeys `json:"keys,omitempty"`
 	// Warnings, in a plan, say how the table may differ from its source database even if it matches the log.

@@ -2,7 +2,7 @@ package adminapi
 
 import "time"
 
-// The calls for torn transactions. Any broker serves them, from feature level 9 on.
+// The calls for torn transactions. Any broker serves them.
 const (
 	// CallTransactionCheck returns what the coordinators have found when they compared their logs with the partitions.
 	CallTransactionCheck Call[struct{}, TransactionCheck] = "transaction.check"

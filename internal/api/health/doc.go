@@ -8,10 +8,4 @@
 //
 // Define it in kinds_*.go, and return it from the feature's core.Feature.Problems or OwnProblems. Tests then fail until a test
 // follows its action (see package healthtest), and until `make update` has added it to the manual.
-//
-// # Other releases
-//
-// The command line of 0.3.0 explains every entry of a report's list "problems" itself, and waits until that list is empty. So
-// that list has only the errors that it knows; see [Encode]. Brokers of 0.3.0 send neither severities nor explanations, which
-// [Decode] adds for the kinds that they know.
 package health

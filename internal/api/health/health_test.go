@@ -1,7 +1,6 @@
 package health
 
 import (
-	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"
@@ -59,55 +58,13 @@ func TestOldClientSeesOnlyItsKinds(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var old struct {
-			Healthy  bool
-			Problems []Problem
-		}
-		if err := json.Unmarshal(text, &old); err != nil {
-			t.Fatal(err)
-		}
-		listed := k.Severity == Error && slices.Contains(releasedKinds, k)
-		healthy := k.Severity == Warning || k == CheckFailed
-		if (len(old.Problems) > 0) != listed || old.Healthy != healthy {
-			t.Errorf("%s: 0.3.0 reads %+v, want listed %v and healthy %v", k.Name, old, listed, healthy)
+		if !strings.Contains(string(text), `"warnings":[`) {
+			t.Errorf("%s: got %s, want a list of warnings, which 0.7.0 needs", k.Name, text)
 		}
 		got, err := Decode(text)
 		if err != nil || got.Healthy != (k.Severity == Warning) || !slices.Equal(kindsOf(slices.Concat(got.Problems, got.Warnings)), []string{k.Name}) {
 			t.Errorf("%s: this release reads %+v and %v, want that one problem, and healthy only with a warning", k.Name, got, err)
 		}
-	}
-}
-
-func TestOldReportIsExplained(t *testing.T) {
-	r, err := Decode([]byte(`{"healthy":false,"problems":[
-		{"kind":"broker-down","message":"broker 3 is down or fenced"},
-		{"kind":"under-replicated","message":"replicas are not in sync","partitions":2,"examples":["t-0","t-1"]},
-		{"kind":"unheard-of","message":"broker 1 has something else"}],
-		"brokers":[{"broker":1,"up":true,"demoted":"operator","blockers":[{"kind":"majority","message":"m"}]},{"broker":3}]}`))
-	if err != nil || r.Healthy || len(r.Problems) != 3 {
-		t.Fatalf("got %+v and %v, want three problems", r, err)
-	}
-	if p := r.Problems[0]; !strings.Contains(p.Action, "broker replace 3`") || !IsAbout(p, 3) {
-		t.Errorf("got %+v, want the subject and the action for broker 3", p)
-	}
-	if p := r.Problems[1]; !strings.Contains(p.Cause, "on broker 3 are unreachable") || p.Partitions != 2 {
-		t.Errorf("got %+v, want two partitions, with broker 3 as the cause", p)
-	}
-	if p := r.Problems[2]; p.Cause != "" || p.Action != "" {
-		t.Errorf("got %+v, want no explanation of an unknown kind", p)
-	}
-	if got, want := kindsOf(r.Warnings), []string{BrokerDemoted.Name, CheckUnsupported.Name}; !slices.Equal(got, want) {
-		t.Errorf("got the warnings %v, want %v", got, want)
-	}
-	if p := r.Brokers[0].Blockers[0]; p.Severity != Blocker || p.Action == "" {
-		t.Errorf("got %+v, want a blocker with an action", p)
-	}
-}
-
-func TestOldRouteProblemBlocksNoRestart(t *testing.T) {
-	r, err := Decode([]byte(`{"healthy":false,"problems":[{"kind":"replication-route","message":"broker 2 replicates over links"}]}`))
-	if err != nil || !r.Healthy || len(r.Problems) > 0 || !ReplicationRoute.Is(r.Warnings[0]) {
-		t.Errorf("got %+v and %v, want a healthy cluster with that warning", r, err)
 	}
 }
 

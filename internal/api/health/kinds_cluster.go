@@ -105,12 +105,6 @@ var (
 		Cause:  "it is starting, overloaded, or has just failed",
 		Action: "run `millrace cluster health --wait`; if it lasts, check that broker's log and load",
 	})
-	CheckUnsupported = define(Kind{
-		Name: "check-unsupported", Severity: Warning, OnRequest: true,
-		Meaning: "A broker runs a release before 0.4.0, so the state of its mirrors, tables, certificates and replicas' files is unknown.",
-		Cause:   "releases before 0.4.0 do not report these problems",
-		Action:  "upgrade the brokers; until then, check `millrace mirror status` and `millrace table list`",
-	})
 )
 
 // What stopping a broker would cause. DiskFull and MetadataQuorum can be blockers too.
@@ -118,7 +112,7 @@ var (
 	Majority = define(Kind{
 		Name: "majority", Severity: Blocker, Meaning: "Partitions would have no majority of their replicas in sync.",
 		Cause:  "a leader needs a majority of the replicas",
-		Action: "wait until the other replicas are in sync; below feature level 10, give a topic with two replicas a third with " + addReplicas,
+		Action: "wait until the other replicas are in sync",
 	})
 	MinISR = define(Kind{
 		Name: "min-isr", Severity: Blocker, Meaning: "Partitions would have fewer replicas in sync than `min.insync.replicas`.",

@@ -8,8 +8,6 @@ import (
 	"millrace/internal/base/human"
 )
 
-// The problems in this file are built by brokers, and also by clients from the other responses of a broker of 0.3.0.
-
 const (
 	// FillingPercent is the usage of a volume from which there is a warning.
 	FillingPercent = 90

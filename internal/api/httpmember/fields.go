@@ -9,8 +9,7 @@ const (
 	MaxDelay = 30 * 24 * time.Hour
 )
 
-// The tagged fields of share requests without a session. All but TagHolder are an int64 that is absent if 0. Those of
-// requests need feature level 11, since an older broker would ignore them.
+// The tagged fields of share requests without a session. All but TagHolder are an int64 that is absent if 0.
 const (
 	// TagLock is a chosen lock in milliseconds: in both requests, and in a partition of a ShareAcknowledge response.
 	TagLock = 19794

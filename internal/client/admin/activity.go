@@ -82,7 +82,6 @@ func (a Activity) Lag() map[string]GroupLag {
 	all := map[string]GroupLag{}
 	for _, r := range a {
 		for _, g := range r.Lag {
-			g.Incomplete = g.Incomplete || !r.ListsUnknownLag
 			all[g.Group] = GroupLag(g)
 		}
 	}
@@ -92,7 +91,7 @@ func (a Activity) Lag() map[string]GroupLag {
 // LagComplete reports whether the groups of a coordinator that Lag omits are known to have no lag.
 func (a Activity) LagComplete(coordinator int32) bool {
 	r := a[coordinator]
-	return r != nil && r.ListsUnknownLag && !r.LagIncomplete
+	return r != nil && !r.LagIncomplete
 }
 
 // BlockedTopics returns topics in which an open transaction holds read_committed consumers back.

@@ -34,7 +34,7 @@ func (k Client) Balance(ctx context.Context, topics ...kmsg.DescribeLogDirsReque
 		report := new(adminapi.BalanceStatus)
 		if json.Unmarshal(text, report) != nil || report.Brokers == nil {
 			return nil, -1, &Error{Kind: Rejected, Message: "the broker does not report the balancer status",
-				Hint: "it runs an older release, or the principal lacks DESCRIBE on the cluster"}
+				Hint: "it is not Millrace, or the principal lacks DESCRIBE on the cluster"}
 		}
 		return report, b.NodeID, nil
 	}
@@ -84,7 +84,7 @@ func (k Client) BalanceNow(ctx context.Context, dry bool) (*adminapi.BalanceStat
 	}
 	report := new(adminapi.BalanceStatus)
 	if !taggedJSON(&a.UnknownTags, report) {
-		return nil, &Error{Kind: Rejected, Message: "the broker does not support balancing on request", Hint: "it runs an older release"}
+		return nil, &Error{Kind: Rejected, Message: "the broker does not support balancing on request", Hint: "it is not Millrace"}
 	}
 	if !dry && len(report.Brokers) > 1 && report.Off != "" {
 		return nil, BalancingOff(report)

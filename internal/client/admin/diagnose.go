@@ -42,7 +42,7 @@ func (k Client) Diagnose(ctx context.Context, h *health.Report, a Activity) []Fi
 			a = k.activityOf(ctx, a.Brokers(), DiagnosisQuery())
 		}
 	}
-	warnings := slices.Concat(h.Warnings, a.leaderSkew(), health.Shorten(a.uncheckedWarnings(h)))
+	warnings := slices.Concat(h.Warnings, a.leaderSkew())
 	if len(a.BlockedTopics()) > 0 {
 		warnings = k.withOldestTransaction(ctx, warnings)
 	}
@@ -88,27 +88,6 @@ func (a Activity) fillingSince(id int32) (since time.Time) {
 		since = time.UnixMilli(s.At).UTC()
 	}
 	return since
-}
-
-// uncheckedWarnings derives warnings from the activity of the brokers that have not reported their own, such as those of 0.3.0.
-func (a Activity) uncheckedWarnings(h *health.Report) (found []health.Problem) {
-	for _, id := range a.Brokers() {
-		if slices.ContainsFunc(h.Brokers, func(b health.Broker) bool { return b.Broker == id && b.Checked }) {
-			continue
-		}
-		r := a[id]
-		full := r.Faults[health.FaultKey(health.DiskFull.Name, health.OnBroker(id))] > 0
-		if n := len(r.Samples); n > 0 && !full {
-			found = append(found, health.OfUsage(health.DiskFilling, id, r.Samples[n-1].DiskBytes, r.Samples[n-1].FreeBytes)...)
-		}
-		found = append(found, health.OfCompactions(id, r.Compaction)...)
-		if r.Queues != nil {
-			for _, t := range r.Queues.Totals {
-				found = append(found, health.OfQueue(id, t)...)
-			}
-		}
-	}
-	return found
 }
 
 // Leadership is skewed if one broker receives skewShare of at least skewRate bytes per second, in at least skewPartitions.

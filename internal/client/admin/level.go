@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -10,14 +9,6 @@ import (
 	"millrace/internal/base/foreigntext"
 	"millrace/internal/base/level"
 )
-
-// levelError is the error of a request that a cluster serves only from a feature level on.
-type levelError struct {
-	error
-	needs level.Level
-}
-
-func (e levelError) Unwrap() error { return e.error }
 
 // apiVersions asks a broker for its APIs and features.
 func apiVersions(ctx context.Context, broker kmsg.Requestor) (*kmsg.ApiVersionsResponse, error) {
@@ -54,9 +45,6 @@ func (k Client) ExplainLevel(ctx context.Context, err error) error {
 	at := level.Level(l.Current)
 	if at == 0 || at >= level.Newest {
 		return err
-	}
-	if known, ok := errors.AsType[levelError](err); ok && known.needs > at {
-		return &Error{Kind: Rejected, Message: level.Refusal(known.needs, at)}
 	}
 	return &Error{Kind: Rejected, Message: fmt.Sprintf("this requires a higher feature level than the cluster's, which is %d", at),
 		Hint: "once every broker runs this release, finish the upgrade with `" + level.Finish + "`"}

@@ -53,7 +53,7 @@ func invokeMirrorJob[Q any](ctx context.Context, k Client, call adminapi.Call[Q,
 	return awaitMirrorJob(func() (*adminapi.MirrorReport, error) { return call.Invoke(k.transport(ctx, id), q) })
 }
 
-// SettleCopiedBack records a group's return. There is nothing to record below feature level 11, or for a group that
+// SettleCopiedBack records a group's return. There is nothing to record for a group that
 // the mirror leaves out.
 func (k Client) SettleCopiedBack(ctx context.Context, q *adminapi.MirrorSettleRequest) error {
 	_, err := invokeMirrorJob(ctx, k, adminapi.CallMirrorSettle, q, &q.Job)

@@ -17,7 +17,6 @@ import (
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/config"
-	"millrace/node/legacytext"
 )
 
 // MirrorCheck says what a mirror of a source would copy, and what not.
@@ -141,11 +140,7 @@ func (c *MirrorCheck) addDryRun(r *adminapi.MirrorReport, err error) bool {
 	}
 	c.CopiesSettings = r.CopiesSettings
 	for _, text := range r.Problems[:max(len(r.Problems)-len(r.TopicProblems), 0)] {
-		if topic, why, ok := legacytext.TopicProblem(text); ok && r.TopicProblems == nil {
-			c.add("mirror", why, true, topic)
-		} else {
-			c.add("mirror", text, true)
-		}
+		c.add("mirror", text, true)
 	}
 	for _, topic := range slices.Sorted(maps.Keys(r.TopicProblems)) {
 		c.add("mirror", r.TopicProblems[topic], true, topic)

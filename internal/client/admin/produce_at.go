@@ -16,7 +16,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 )
 
 // OffsetConflict is the error of a conditional produce that wrote nothing, because the partition's next offset is another one.
@@ -229,11 +228,9 @@ func requireConditional(ctx context.Context, broker kmsg.Requestor) error {
 		return fmt.Errorf("asking the leader for its feature level: %w", err)
 	}
 	var l FeatureLevel
-	switch l.record(a); {
-	case l.Current == 0:
+	l.record(a)
+	if l.Current == 0 {
 		return &Error{Kind: Rejected, Message: "the broker does not support conditional produce, which is an extension of Millrace; nothing was written"}
-	case level.Level(l.Current) < level.Six:
-		return &Error{Kind: Rejected, Message: "conditional produce: " + level.Refusal(level.Six, level.Level(l.Current))}
 	}
 	return nil
 }

@@ -57,8 +57,6 @@ func (e *QueueExplanation) sentences() []string {
 	}
 	if e.Blocked != "" {
 		text = append(text, e.Blocked)
-	} else if e.Full { // an older broker gives no reason
-		text = append(text, "no new records are delivered: too many scattered records are unfinished")
 	}
 	if e.Paused {
 		text = append(text, "deliveries are paused while the partition's leadership moves")

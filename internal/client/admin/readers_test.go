@@ -32,13 +32,6 @@ func TestMissingReportsMakeReadersUnknown(t *testing.T) {
 	}
 }
 
-func TestLagOfAnOlderCoordinatorIsIncomplete(t *testing.T) {
-	a := Activity{1: {ListsUnknownLag: true}, 2: {Lag: []adminapi.GroupLag{{Group: "g", Records: 1}}}}
-	if !a.LagComplete(1) || a.LagComplete(2) || !a.Lag()["g"].Incomplete {
-		t.Errorf("got %v, %v and %+v, want a complete lag only from broker 1", a.LagComplete(1), a.LagComplete(2), a.Lag())
-	}
-}
-
 func TestPartitionsWithoutAnEndAreNotEmptied(t *testing.T) {
 	ends, err := LogEnds{{"t", 0}: {Offset: 7}}.known(map[string][]int32{"t": {0, 1}})
 	if len(ends) != 1 || ends[TopicPartition{"t", 0}].Offset != 7 || err == nil {

@@ -41,7 +41,7 @@ func (k Client) Recover(ctx context.Context, asked adminapi.RecoveryRequest) (*a
 		}
 	})
 	if report == nil || err != nil {
-		return nil, &Error{Kind: Rejected, Message: "the broker did not return a recovery report", Hint: "it runs an older release, or the principal lacks ALTER on the cluster"}
+		return nil, &Error{Kind: Rejected, Message: "the broker did not return a recovery report", Hint: "it is not Millrace, or the principal lacks ALTER on the cluster"}
 	}
 	return report, nil
 }

@@ -30,7 +30,7 @@ func (k Client) askDeleted(ctx context.Context, to kmsg.Requestor, asked adminap
 	}
 	result := new(adminapi.DeletedTopicsResult)
 	if !taggedJSON(&a.UnknownTags, result) {
-		return nil, &Error{Kind: Rejected, Message: "the broker does not keep deleted topics", Hint: "it runs an older release, or is not Millrace"}
+		return nil, &Error{Kind: Rejected, Message: "the broker does not keep deleted topics", Hint: "it is not Millrace"}
 	}
 	return result, nil
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/base/human"
-	"millrace/internal/base/level"
 )
 
 // mechanismNames are the names of SCRAM mechanisms by Kafka's numbers.
@@ -41,7 +40,7 @@ func (k Client) Users(ctx context.Context, names ...string) ([]User, error) {
 		err = kerr.ErrorForCode(a.ErrorCode)
 	}
 	if err != nil {
-		return nil, levelError{fmt.Errorf("describing users: %w", err), level.Three}
+		return nil, fmt.Errorf("describing users: %w", err)
 	}
 	slices.SortFunc(a.Results, func(x, y kmsg.DescribeUserSCRAMCredentialsResponseResult) int {
 		return strings.Compare(x.User, y.User)
@@ -85,7 +84,7 @@ func (k Client) alterUser(ctx context.Context, name string, remove []kadm.Delete
 	one := func(remove []kadm.DeleteSCRAM, set []kadm.UpsertSCRAM) error {
 		altered, err := k.Admin.AlterUserSCRAMs(ctx, remove, set)
 		if err != nil {
-			return levelError{fmt.Errorf("altering user %s: %w", human.Printable(name), err), level.Three}
+			return fmt.Errorf("altering user %s: %w", human.Printable(name), err)
 		}
 		for _, r := range altered {
 			if r.Err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 
 	"millrace/node/access"
@@ -31,9 +30,6 @@ func deletion(a Authorizer, subject string, permanent bool) (need permission, ve
 }
 
 func (s *Service) retireIDs(m *schemas.Image, subject string, records []schemas.Record) []schemas.Record {
-	if s.options.RequireLevelSeven() != nil {
-		return records
-	}
 	withOrigin := s.options.RequireLevelThirteen != nil && s.options.RequireLevelThirteen() == nil
 	return m.RetireIDs(subject, records, withOrigin)
 }
@@ -114,17 +110,6 @@ func (s *Service) OwnConfig(scope string) schemas.Config {
 }
 
 func (s *Service) updateConfig(m *schemas.Image, scope string, c schemas.Config, unset []string) ([]schemas.Record, error) {
-	if err := s.options.RequireLevelSeven(); err != nil {
-		// Brokers of level 6 would ignore these settings. They behave as the defaults say, so those need not be written.
-		skipsValidation := c.ValidateNewSchemas != nil && !*c.ValidateNewSchemas
-		if scope == schemas.GlobalScope || c.Policy == schemas.Lenient || isSet(c.ValidateFields) || skipsValidation {
-			return nil, refuse(schemas.NotPermitted, "%v", err)
-		}
-		if c.Policy == schemas.Strict || c.ValidateFields != nil || c.ValidateNewSchemas != nil {
-			c.Policy, c.ValidateFields, c.ValidateNewSchemas = strings.TrimPrefix(c.Policy, schemas.Strict), nil, nil
-			unset = slices.Concat(unset, []string{"compatibilityPolicy", "validateFields", "validateNewSchemas"})
-		}
-	}
 	return m.UpdateConfig(scope, c, unset)
 }
 
@@ -157,9 +142,6 @@ func (s *Service) SetMode(ctx context.Context, a Authorizer, scope string, mode 
 	scope = schemas.Canonical(scope)
 	what := fmt.Sprintf("set schema mode of %q to %s", scope, mode)
 	return s.manage(ctx, a, onMode(a, scope, mode), what, func(m *schemas.Image) ([]schemas.Record, error) {
-		if err := s.options.RequireLevelSeven(); err != nil && scope == schemas.GlobalScope {
-			return nil, refuse(schemas.NotPermitted, "%v", err)
-		}
 		return m.SetMode(scope, mode, force)
 	})
 }

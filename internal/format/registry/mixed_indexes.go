@@ -21,7 +21,7 @@ const (
 // NoteCounting records that a version was given to a producer whose message indexes differ from those of the text. Decoders then
 // refuse the records that can be either of two messages.
 func (s *Service) NoteCounting(a Authorizer, r Registered, counting Counting) {
-	if counting == AsDeclared || r.Type != schema.Protobuf || s.options.RequireLevelSeven() != nil {
+	if counting == AsDeclared || r.Type != schema.Protobuf {
 		return
 	}
 	parsed, err := s.Parse(r)

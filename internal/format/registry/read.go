@@ -35,9 +35,6 @@ type Registered struct {
 func (s *Service) ofSchema(stored *schemas.Schema) Registered {
 	r := Registered{ID: stored.ID, GUID: stored.GUID, Type: schema.Type(stored.Type), Text: stored.Text, References: stored.References,
 		Metadata: stored.Metadata, RuleSet: stored.RuleSet, stored: stored}
-	if former := stored.LevelSixGUID(); former != r.GUID && s.options.RequireLevelSeven() != nil {
-		r.GUID = former // every broker must resolve what a producer is told
-	}
 	return r
 }
 

@@ -68,9 +68,7 @@ func (s *Service) decide(a Authorizer, m *schemas.Image, subject string, r Regis
 		}
 		return nil, nil, err
 	}
-	if s.options.RequireLevelSeven() == nil {
-		c.Timestamp, c.MixedIndexes = time.Now().UnixMilli(), r.MixedIndexes
-	}
+	c.Timestamp, c.MixedIndexes = time.Now().UnixMilli(), r.MixedIndexes
 	v, records, err := m.Register(subject, c)
 	if len(records) > 0 && !importing {
 		if reasons := reservedFieldConflicts(m, subject, parsed, v.Metadata); len(reasons) > 0 {

@@ -37,9 +37,7 @@ type Service struct {
 type Options struct {
 	// OpenIDs serves a schema by its id or GUID to every user, not only to those who may read one of its versions.
 	OpenIDs bool
-	// RequireLevelSeven returns an error while the cluster may have brokers of feature level 6.
-	RequireLevelSeven func() error
-	// RequireLevelThirteen is the same for level 12. If it is nil, the formats of level 13 are not written.
+	// RequireLevelThirteen returns an error below feature level 13. If it is nil, that level's formats are not written.
 	RequireLevelThirteen func() error
 	// Memory, if not nil, returns the broker's memory limit, which is not positive if there is none.
 	Memory func() int64

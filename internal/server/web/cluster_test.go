@@ -10,11 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace"
-	"millrace/internal/base/level"
 	"millrace/internal/server/web"
 	"millrace/internal/server/web/webtest"
 	"millrace/node"
-	"millrace/node/host"
 )
 
 func TestSecuredClusterActsAsTheUser(t *testing.T) {
@@ -64,31 +62,6 @@ func TestBrokersWithUnreachableAddresses(t *testing.T) {
 		k.Do("POST", fmt.Sprint("/sample/produce/orders/", p), strings.Repeat("x", 300_000)).Want(200, "offset 0")
 	}
 	k.Get("/sample/consume/orders?count=3").Want(200, "[0:300000]", "[1:300000]", "[2:300000]")
-}
-
-func TestOlderFeatureLevelIsExplained(t *testing.T) {
-	c := webtest.Start(t, webtest.Options{Brokers: 3, Change: func(o *millrace.Options) {
-		o.Tune = func(c *node.Config, _ *host.Host) { c.Level = level.Five }
-	}})
-	k := c.Admin().At(serveSample(t, c, 0, web.Config{}).URL())
-	k.Do("POST", "/sample/produce/orders/0", "x").Want(503, "requires feature level 6", level.Finish)
-	k.Do("POST", "/sample/relay/2", "").Want(502, "requires feature level 6")
-	for _, path := range []string{"/topics", "/v3/clusters", "/ui/", "/ui/topics"} {
-		if got := k.Get(path); got.Status < 500 || !strings.Contains(got.Body, "requires feature level 6") {
-			t.Errorf("%s: got %d %s, want a server error that names the feature level", path, got.Status, got.Body)
-		}
-	}
-	k.Get("/subjects").Want(200, "[]")
-	k.Do("POST", "/subjects/s/versions", `{"schema":"\"int\""}`, "Content-Type", "application/json").Want(422, "requires feature level 6")
-}
-
-func TestSingleBrokerNeedsNoFeatureLevel(t *testing.T) {
-	c := webtest.Start(t, webtest.Options{Change: func(o *millrace.Options) {
-		o.Tune = func(c *node.Config, _ *host.Host) { c.Level = level.Five }
-	}})
-	c.Topic("orders", 1)
-	c.Admin().Do("POST", "/topics/orders", `{"records":[{"value":1}]}`, "Content-Type", "application/vnd.kafka.json.v2+json").Want(200, `"offset":0`)
-	c.Admin().Get("/ui/topics").Want(200, "orders")
 }
 
 // TestClientFollowsTopics uses a shared client across changes that franz-go would notice late or never.

@@ -16,12 +16,10 @@ import (
 
 	"millrace"
 	"millrace/internal/auth/openid/openidtest"
-	"millrace/internal/base/level"
 	"millrace/internal/server/web/webtest"
 	"millrace/node"
 	"millrace/node/access"
 	"millrace/node/config"
-	"millrace/node/host"
 )
 
 type (
@@ -352,19 +350,6 @@ func TestSignOnWithAHangingProvider(t *testing.T) {
 	p.Set(behaviour{Discovery: claims{"end_session_endpoint": nil}})
 	v.signOn(base).want(200)
 	v.post(base+"/ui/logout", nil).want(200, "still logged in at the identity provider", "no logout endpoint")
-}
-
-func TestSignOnAndLogoutBelowLevelEight(t *testing.T) {
-	t.Parallel()
-	p := openidtest.Start(t)
-	c := webtest.Start(t, webtest.Options{Secured: true, Properties: signOnProperties(p), Change: func(o *millrace.Options) {
-		o.Tune = func(c *node.Config, _ *host.Host) { c.Level = level.Seven }
-	}})
-	base, v := c.URL(0), newVisitor(t, p)
-	v.get(base+"/ui/sso/login").want(403, "requires feature level 8")
-	v.logIn(base, webtest.Admin)
-	v.post(base+"/ui/logout", nil).want(503, "could not be recorded", "requires feature level 8")
-	v.wantNoSession(base)
 }
 
 func TestSignOnSettingsAreRefused(t *testing.T) {

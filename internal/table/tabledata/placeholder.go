@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"millrace/internal/base/legacytext"
 	"millrace/internal/table/iceberg"
-	"millrace/node/legacytext"
 )
 
 // PostgreSQL leaves a large value out of an update that does not change it. Debezium then sends the default of its config

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"millrace/internal/base/legacytext"
 	"millrace/internal/table/iceberg"
-	"millrace/node/legacytext"
 )
 
 // PostgreSQL leaves a value out of an update only if it is stored outside its row. The functions here use that to tell

@@ -6,19 +6,14 @@ import (
 	"errors"
 	"io"
 	"net"
-	"strings"
 	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"millrace"
-	"millrace/internal/base/level"
 	"millrace/internal/client/admin"
 	"millrace/internal/server/web/webtest"
-	"millrace/node"
-	"millrace/node/host"
 )
 
 // lossyConn breaks when the response to a Produce request arrives, if lose says so.
@@ -95,16 +90,4 @@ func TestProduceAtAfterALostResponse(t *testing.T) {
 		t.Errorf("no time for another attempt: got %v, want ErrOutcomeUnknown", err)
 	}
 	wantEnd(t, c, "u", 2)
-}
-
-func TestProduceAtNeedsTheFeatureLevel(t *testing.T) {
-	c := webtest.Start(t, webtest.Options{Change: func(o *millrace.Options) {
-		o.Tune = func(c *node.Config, _ *host.Host) { c.Level = level.Five }
-	}})
-	c.Topic("t", 1)
-	_, err := admin.NewClient(c.Kafka(), patience).ProduceAt(t.Context(), "t", 0, 0, kgo.StringRecord("a"))
-	if refusal, ok := errors.AsType[*admin.Error](err); !ok || refusal.Kind != admin.Rejected || !strings.Contains(refusal.Message, level.Finish) {
-		t.Errorf("got %v, want a rejection that names %q", err, level.Finish)
-	}
-	wantEnd(t, c, "t", 0)
 }

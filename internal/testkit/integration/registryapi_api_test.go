@@ -23,26 +23,19 @@ import (
 type fixture struct {
 	endpoint.User
 	registry.Store
-	mux      http.ServeMux
-	image    *schemas.Image
-	log      []schemas.Record
-	down     error
-	granted  []string // nil grants everything
-	audit    []string
-	header   http.Header
-	levelSix bool
+	mux     http.ServeMux
+	image   *schemas.Image
+	log     []schemas.Record
+	down    error
+	granted []string // nil grants everything
+	audit   []string
+	header  http.Header
 }
 
 func newFixture() *fixture { return newFixtureWith(registry.Options{}) }
 
 func newFixtureWith(o registry.Options) *fixture {
 	f := &fixture{image: &schemas.Image{}}
-	o.RequireLevelSeven = func() error {
-		if f.levelSix {
-			return errors.New("needs feature level 7")
-		}
-		return nil
-	}
 	for _, route := range registryapi.New(nil, registry.OnStore(func() registry.Store { return f }, o)).Routes {
 		f.mux.HandleFunc(route.Pattern, func(w http.ResponseWriter, r *http.Request) { route.Handler(w, r, f) })
 	}

@@ -3,6 +3,7 @@ package integration_test
 import (
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -98,20 +99,6 @@ func TestSettingsAreHonouredOrRefused(t *testing.T) {
 		POST /subjects/:.x:a/versions {$int} => 200`)
 }
 
-func TestBelowLevelSeven(t *testing.T) {
-	const confluentGUID, levelSixGUID = "ff5a0c92-f0d9-1dff-2e29-bcce1f4f422a", "2330c970-3fa8-fd3e-754e-b9c2f5d52124"
-	f := newFixture()
-	f.levelSix = true
-	f.runAsConfluent(t, `
-		PUT /config {"compatibilityPolicy":"LENIENT"} => 422 level 7
-		PUT /mode/:.__GLOBAL: {"mode":"READONLY"} => 422 level 7
-		PUT /config {"compatibility":"FULL","validateFields":false} => 200
-		GET /config => 200 {"compatibilityLevel":"FULL"}
-		POST /subjects/a/versions {"schema":"$price","metadata":{"properties":{"owner":"shop"}}} => 200 `+levelSixGUID)
-	f.levelSix = false
-	f.runAsConfluent(t, "GET /schemas/ids/1 => 200 "+confluentGUID+"\nGET /schemas/guids/"+levelSixGUID+" => 200 Price")
-}
-
 func TestSubjectPermissions(t *testing.T) {
 	f := newFixture()
 	f.runAsConfluent(t, `
@@ -188,9 +175,11 @@ func TestImportDoesNotGiveADeletedIDToAnotherSchema(t *testing.T) {
 
 func TestLookupWithDeclaredMapEntries(t *testing.T) {
 	f := newFixture()
-	f.levelSix = true
 	f.runAsConfluent(t, `POST /subjects/old/versions {$proto message E {map<string,string> m=1; message A {}}"} => 200`)
-	f.levelSix = false
+	for i := range f.log { // release 0.1.0 has written no timestamps
+		f.log[i].Value = regexp.MustCompile(`,"ts":\d+`).ReplaceAll(f.log[i].Value, nil)
+	}
+	f.compact()
 	f.runAsConfluent(t, `
 		POST /subjects/old {$proto message E {$entry message A {}}"} => 200 "id":1
 		POST /subjects/old {$proto message E {$entry message B {}}"} => 404 40403

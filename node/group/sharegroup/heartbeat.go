@@ -139,7 +139,7 @@ func (g *group) updateEpoch(env *kind.Env, out *kind.Outcome, m member, why stri
 	}
 	members := g.membersWith(m)
 	topics := subscribedTopics(env.Cluster, members)
-	g.subscribe(env, out, topics, recordsHTTP(env, members))
+	g.subscribe(env, out, topics, recordsHTTP(members))
 	hash := g.hash(env, topics)
 	switch {
 	case why != "":

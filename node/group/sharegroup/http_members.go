@@ -4,21 +4,10 @@ import (
 	"slices"
 
 	"millrace/internal/api/httpmember"
-	"millrace/node/group/kind"
 )
 
-// HTTPLocks is an optional interface of a kind.Cluster.
-type HTTPLocks interface {
-	// ReportsHTTPLocks reports whether the feature level lets coordinators ask leaders for the locks of HTTP workers.
-	ReportsHTTPLocks() bool
-}
-
 // recordsHTTP reports whether a group with these members must record that it has HTTP workers.
-func recordsHTTP(env *kind.Env, members []member) bool {
-	cluster, ok := env.Cluster.(HTTPLocks)
-	if !ok || !cluster.ReportsHTTPLocks() {
-		return false
-	}
+func recordsHTTP(members []member) bool {
 	return slices.ContainsFunc(members, func(m member) bool { return httpmember.Is(m.id) })
 }
 

@@ -23,7 +23,6 @@ func (s *Service) report(c *core.Request, q *Query) (*Report, error) {
 	r, cluster := &Report{}, c.Allowed(core.OnCluster(access.Describe))
 	if q.Load && cluster {
 		s.addLoad(c, q, r)
-		r.Compaction = s.broker.StuckCompactions()
 	}
 	lag := s.groups.LastLag()
 	if q.History || q.Consumers || q.Lag {

@@ -22,7 +22,7 @@ const (
 )
 
 const unknownAdvice = "have no recorded history that links them to this backup " +
-	"(--accept-unproven-uploads restores them, or --accept-unknown-history before release 0.4.0)"
+	"(--accept-unproven-uploads restores them)"
 
 // reason returns why a restore leaves out offsets whose fit it does not accept.
 func (f fit) reason() string {

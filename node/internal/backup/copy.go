@@ -3,7 +3,6 @@ package backup
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"millrace/net/wire"
 	"millrace/node/internal/buckets"
@@ -14,8 +13,6 @@ import (
 )
 
 const (
-	// markerWait is how long a backup without a cut waits for a partition's open transactions to end.
-	markerWait = 5 * time.Second
 	// maxCopyParts limits the size of a copy, and so what an interruption wastes.
 	maxCopyParts = 32
 	// Of the previous backup's small last copies, more than maxSmallCopies are written again as one.
@@ -52,9 +49,6 @@ func (s *Service) copyPartition(j *partitionJob, r *partitionResult) error {
 		return wire.ErrNotLeaderOrFollower
 	}
 	c := &copier{Service: s, job: j, result: r, at: at, cut: j.Cut, dir: remote.Dir(remote.Copies, j.ID.Topic, j.ID.Index)}
-	if c.cut == nil {
-		c.cut = c.ownCut()
-	}
 	t, _ := image.StoredTopic(j.ID.Topic)
 	compacted, p := s.broker.TopicConfig(image, t).Compact, &r.Stored
 	*p = storedPartition{Start: c.cut.End, Tiered: c.cut.End, End: c.cut.End}
@@ -73,18 +67,6 @@ func (s *Service) copyPartition(j *partitionJob, r *partitionResult) error {
 	}
 	r.Report.Start, r.Report.End, r.Report.Open = p.Start, p.End, c.cut.Stable < c.cut.End
 	return nil
-}
-
-// ownCut waits for the open transactions first: one that was committed before the backup began may still lack its marker.
-func (c *copier) ownCut() *partitionCut {
-	clock := c.broker.Host.Clock
-	end, deadline := c.at.Log.View().End, clock.Now().Add(markerWait)
-	for c.at.Log.View().LastStable < end && clock.Now() < deadline {
-		if !c.tasks.Sleep(20 * time.Millisecond) {
-			break
-		}
-	}
-	return cutOf(c.at)
 }
 
 func (c *copier) copyRecords(compacted bool) error {
@@ -143,8 +125,7 @@ func (j *partitionJob) ended(state *buckets.Backups) bool {
 	if state.Begun != j.Backup {
 		return state.Begun > j.Backup // otherwise this broker's metadata lags
 	}
-	// The director of a job without a cut may run release 0.1.0, which does not set Running.
-	return state.Running == nil && j.Cut != nil
+	return state.Running == nil
 }
 
 // nameTiered begins the stored partition with the tiered extents whose transactions had all ended at the cut. It has an
@@ -160,9 +141,7 @@ func (c *copier) nameTiered() error {
 			return nil
 		}
 		p.Tiered, p.End = list.End(), list.End()
-		if c.job.Cut != nil {
-			p.Extents = list.Encode(nil)
-		}
+		p.Extents = list.Encode(nil)
 		if c.job.Quick && listed == nil {
 			var err error
 			if listed, err = listUploads(c.bucket.Readable(), dir); err != nil {

@@ -12,17 +12,15 @@ func TestJobEnded(t *testing.T) {
 	running := new(buckets.RunningBackup)
 	for _, c := range []struct {
 		name  string
-		cut   *partitionCut
 		state buckets.Backups
 		want  bool
 	}{
-		{"running", new(partitionCut), buckets.Backups{Begun: 5, Running: running}, false},
-		{"cancelled", new(partitionCut), buckets.Backups{Begun: 5}, true},
-		{"replaced", new(partitionCut), buckets.Backups{Begun: 6, Running: running}, true},
-		{"the metadata lags", new(partitionCut), buckets.Backups{Begun: 4}, false},
-		{"directed by release 0.1.0", nil, buckets.Backups{Begun: 5}, false},
+		{"running", buckets.Backups{Begun: 5, Running: running}, false},
+		{"cancelled", buckets.Backups{Begun: 5}, true},
+		{"replaced", buckets.Backups{Begun: 6, Running: running}, true},
+		{"the metadata lags", buckets.Backups{Begun: 4}, false},
 	} {
-		job := partitionJob{Backup: 5, Cut: c.cut}
+		job := partitionJob{Backup: 5}
 		if got := job.ended(&c.state); got != c.want {
 			t.Errorf("%s: got %t, want %t", c.name, got, c.want)
 		}

@@ -22,7 +22,7 @@ type creation struct {
 	quick bool
 
 	m *manifest
-	// began is the index of the cluster metadata before the backup began, or 0 below feature level 8.
+	// began is the index of the cluster metadata before the backup began.
 	began uint64
 	// base is the previous backup, or empty.
 	base       *manifest
@@ -90,11 +90,6 @@ func (c *creation) save() error {
 	if err != nil {
 		return err
 	}
-	// A level 6 manifest cannot mark a backup as partial, so fail instead of storing one.
-	failures := c.m.failures()
-	if c.m.Version == versionUnnamed && len(failures) > 0 {
-		return errors.New(summarize(failures))
-	}
 	if err := c.retry(func() error {
 		if err := c.stillRunning(); err != nil {
 			return err
@@ -106,19 +101,17 @@ func (c *creation) save() error {
 	return c.finish()
 }
 
-func (c *creation) copyAll() (err error) {
-	at := &cut{image: c.broker.Store.Catalog()}
-	if c.m.Version == versionNamed {
-		if err := c.retry(func() error { return c.pauseCompaction(c.m.Number) }); err != nil {
-			return err
-		}
-		if at, err = c.takeCut(); err != nil {
-			return err
-		}
-		c.m.Quick, c.m.Unsettled, c.m.OwnBucket = c.quick, !at.settled, c.bucket != c.buckets.Tier
-		if c.buckets.Tier != nil {
-			c.m.Claim = c.buckets.Tier.Claim(at.image)
-		}
+func (c *creation) copyAll() error {
+	if err := c.retry(func() error { return c.pauseCompaction(c.m.Number) }); err != nil {
+		return err
+	}
+	at, err := c.takeCut()
+	if err != nil {
+		return err
+	}
+	c.m.Quick, c.m.Unsettled, c.m.OwnBucket = c.quick, !at.settled, c.bucket != c.buckets.Tier
+	if c.buckets.Tier != nil {
+		c.m.Claim = c.buckets.Tier.Claim(at.image)
 	}
 	if err := c.m.seal(at.image, c.key, c.broker.Host.Secure); err != nil {
 		return err
@@ -156,7 +149,7 @@ func (c *creation) rounds(image *catalog.Image) (rounds [phases][]*storedTopic) 
 		switch {
 		case round < 0:
 			continue
-		case c.m.Version == versionNamed && settings.Compact:
+		case settings.Compact:
 			round = 0
 		}
 		n := len(t.Partitions)
@@ -180,7 +173,7 @@ func (c *creation) copyOne(t *storedTopic, index int32, previous storedPartition
 	}
 	var result partitionResult
 	err := errors.New("it has no leader")
-	if end != nil || c.m.Version == versionUnnamed {
+	if end != nil {
 		err = c.retryUpTo(attempts, func() (err error) {
 			result, err = c.await(job, c.toLeader)
 			if err != nil && c.wasDeleted(t) {

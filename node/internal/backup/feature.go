@@ -2,7 +2,6 @@ package backup
 
 import (
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/internal/base/tasks"
 	"millrace/node/access"
 	"millrace/node/internal/buckets"
@@ -83,13 +82,13 @@ func (s *Service) start() {
 
 func (s *Service) adminCalls() []core.AdminCall {
 	return []core.AdminCall{
-		jobCall(s, adminapi.CallBackupCreate, access.Alter, (*run).backUp).Since(level.Six),
-		jobCall(s, adminapi.CallBackupList, access.Describe, (*run).list).Since(level.Six),
-		jobCall(s, adminapi.CallBackupVerify, access.Alter, (*run).verify).Since(level.Six),
-		jobCall(s, adminapi.CallBackupCancel, access.Alter, (*run).cancel).Since(level.Seven),
-		jobCall(s, adminapi.CallBackupDelete, access.Alter, (*run).delete).Since(level.Seven),
-		jobCall(s, adminapi.CallBackupPreview, access.Describe, (*run).previewDeletion).Since(level.Seven),
-		jobCall(s, adminapi.CallBackupRestore, access.Alter, (*run).restore).Since(level.Seven),
+		jobCall(s, adminapi.CallBackupCreate, access.Alter, (*run).backUp),
+		jobCall(s, adminapi.CallBackupList, access.Describe, (*run).list),
+		jobCall(s, adminapi.CallBackupVerify, access.Alter, (*run).verify),
+		jobCall(s, adminapi.CallBackupCancel, access.Alter, (*run).cancel),
+		jobCall(s, adminapi.CallBackupDelete, access.Alter, (*run).delete),
+		jobCall(s, adminapi.CallBackupPreview, access.Describe, (*run).previewDeletion),
+		jobCall(s, adminapi.CallBackupRestore, access.Alter, (*run).restore),
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"millrace/internal/api/health"
-	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/buckets"
@@ -72,8 +71,6 @@ func (s *Service) overdue(image *catalog.Image) string {
 		return ""
 	case s.bucket == nil:
 		return "backups are configured, but neither remote.storage.url nor backup.storage.url is set"
-	case p.interval > 0 && image.Level() < level.Seven:
-		return "" // the rolling restart of an upgrade waits for a healthy cluster
 	}
 	state := s.bucket.Backups(image)
 	return p.overdue(&state, s.broker.Host.Clock.Wall())

@@ -81,7 +81,7 @@ func (r *run) warn(format string, args ...any) {
 	})
 }
 
-// partitionJob is the request of callPartition. Release 0.1.0 knows the first four fields.
+// partitionJob is the request of callPartition.
 type partitionJob struct {
 	Key string
 	ID  partition.ID
@@ -90,7 +90,7 @@ type partitionJob struct {
 	// Stored is what the previous backup has of the partition, or the backup to restore.
 	Stored storedPartition
 
-	// Cut is where the backup ends. Below feature level 7 it is nil, and the leader chooses the end.
+	// Cut is where the backup ends.
 	Cut *partitionCut `json:",omitempty"`
 	// Unfinished are the backups whose copies may be reused although no manifest names them.
 	Unfinished []int32 `json:",omitempty"`

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/catalog"
@@ -160,17 +159,12 @@ func (c *creation) begin() error {
 		case buckets.Restoring(image):
 			return buckets.ErrRestoring
 		case state.Running == nil:
-			c.recordBegin(image, state, v, highest)
+			c.recordBegin(state, v, highest)
 		case !state.DirectedBy(c.id): // otherwise an attempt whose response was lost has succeeded
 			return errBusy
 		}
 		c.m = &manifest{Version: versionNamed, Cluster: image.ClusterID, Number: state.Begun, Time: state.Attempt}
-		if image.Level() < level.Seven {
-			c.m.Version = versionUnnamed
-		}
-		if image.Level() >= level.Eight {
-			c.began = image.Index
-		}
+		c.began = image.Index
 		c.unfinished, kept = state.Unfinished, state.Kept
 		c.quick = c.quick && !mayBeDamaged(state)
 		return nil
@@ -202,7 +196,7 @@ func lastIsPartial(state *buckets.Backups) bool {
 	return n > 0 && state.Kept[n-1].Partial
 }
 
-func (c *creation) recordBegin(image *catalog.Image, state *buckets.Backups, v *inventory, highest int32) {
+func (c *creation) recordBegin(state *buckets.Backups, v *inventory, highest int32) {
 	if e, err := v.find(state.Complete); err == nil && len(state.Kept) == 0 && !e.deleted { // release 0.1.0 has made it
 		state.Kept = []buckets.KeptBackup{{Number: e.number, Time: state.Time, Size: e.size}}
 	}
@@ -212,15 +206,6 @@ func (c *creation) recordBegin(image *catalog.Image, state *buckets.Backups, v *
 	state.Unfinished = append(state.Unfinished, state.Begun)
 	if len(state.Unfinished) > maxUnfinished {
 		state.Drop(state.Unfinished[0])
-	}
-	if image.Level() >= level.Seven {
-		state.Topics = nil
-		return
-	}
-	for _, t := range image.Topics.All {
-		if c.broker.TopicConfig(image, t).Tiering.Enabled && !slices.Contains(state.Topics, t.ID) {
-			state.Topics = append(state.Topics, t.ID)
-		}
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/host"
@@ -54,9 +53,6 @@ func (s *Service) loadPartition(j *partitionJob, r *partitionResult) error {
 			return err
 		}
 		last.Queues = last.Queues.Map(func(q *queue.Queue) *queue.Queue { return queue.Rewind(q, j.Stored.End) })
-		if l.broker.Store.Catalog().Level() < level.Eleven {
-			last.Queues = last.Queues.Map(queue.WithoutTimers)
-		}
 	}
 	// Offsets that the backup has seen are never given again, even if their records are missing.
 	if err := l.copy(shard.Import{To: l.End, LogStart: l.Start, Manifest: &last}, l.Epoch, nil); err != nil {

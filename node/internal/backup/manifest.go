@@ -96,7 +96,7 @@ func (p *storedPartition) history() history.History {
 	return history.Unrecorded(p.End)
 }
 
-// recordedOnly returns the zero value for a history without IDs, so that JSON below feature level 8 omits it.
+// recordedOnly returns the zero value for a history without IDs, so that JSON omits it.
 func recordedOnly(h history.History) history.History {
 	if h.Recorded() {
 		return h

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/internal/storage/bucketio"
 	"millrace/net/wire"
 	"millrace/node/catalog"
@@ -22,7 +21,7 @@ import (
 func (s *Service) maintain() {
 	for s.tasks.Sleep(s.buckets.Interval()) {
 		image := s.broker.Store.Catalog()
-		if !s.broker.IsController() || image.Level() < level.Seven || buckets.Restoring(image) {
+		if !s.broker.IsController() || buckets.Restoring(image) {
 			continue
 		}
 		state := s.bucket.Backups(image)
@@ -52,7 +51,7 @@ func (s *Service) maintain() {
 // expired returns the backups to prune now.
 func (s *Service) expired(policy store.DeletionPolicy, state *buckets.Backups) []int32 {
 	image := policy.Image
-	if image.Level() < level.Seven || image.HasDocument(catalog.RemoteHold) {
+	if image.HasDocument(catalog.RemoteHold) {
 		return nil
 	}
 	if !policy.CoversCluster() {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/internal/buckets"
 )
@@ -19,7 +18,7 @@ func (s *Service) schedule() {
 	for notBefore := clock.Now(); s.tasks.Sleep(s.buckets.Interval()); {
 		image := s.broker.Store.Catalog()
 		policy := s.policy(image)
-		usable := image.Level() >= level.Seven && !buckets.Restoring(image) && s.bucket.Status().Err == nil
+		usable := !buckets.Restoring(image) && s.bucket.Status().Err == nil
 		if policy.interval == 0 || !usable || !s.broker.IsController() {
 			continue
 		}

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/internal/buckets"
@@ -83,7 +82,7 @@ func (v *verification) one(k *buckets.Bucket, backups *inventory, e entry) error
 	if damaged {
 		v.tiering.CountUnreadable()
 	}
-	if damaged == wasDamaged || v.broker.Store.Level() < level.Seven {
+	if damaged == wasDamaged {
 		return nil
 	}
 	return k.UpdateBackups(func(_ *catalog.Image, state *buckets.Backups) error {

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"millrace/internal/base/level"
 	"millrace/node/catalog"
 )
 
@@ -22,7 +21,7 @@ func (l Load) AcceptsLaneMoves() bool { return l.Silent == 0 && left(l.Total, l.
 // SpreadLanes returns the partitions that should move to another lane of their leader, for catalog.SpreadPartitions. ready
 // reports whether a broker can take part. Nothing is planned during other reassignments, whose partitions count in two shards.
 func SpreadLanes(image *catalog.Image, ready func(node int32) bool) []catalog.LaneMove {
-	if image.Level() < level.Seven || image.Moves.Len() > 0 {
+	if image.Moves.Len() > 0 {
 		return nil
 	}
 	unready := unreadyMember(image, ready)

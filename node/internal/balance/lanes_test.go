@@ -64,10 +64,6 @@ func TestLanesStayAsTheyAre(t *testing.T) {
 		"unreachable broker": func(w *world) { w.silent[2] = 1 },
 		"draining broker":    func(w *world) { w.drain(2) },
 		"reassignment":       func(w *world) { w.must(catalog.SpreadPartitions{Partitions: w.laneMoves()[:1]}) },
-		"level 6": func(w *world) {
-			*w = *laneWorld(t, level.Six, 24)
-			w.setLanes(8)
-		},
 	} {
 		w := laneWorld(t, level.Seven, 24)
 		w.setLanes(8)

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/node/catalog"
 )
 
@@ -181,7 +180,7 @@ func Regrow(image *catalog.Image, loads []Load, now int64) Planned {
 
 // plan takes the reasons to move something one after the other.
 func (o Options) plan(image *catalog.Image, loads []Load, now int64, reasons ...func(*planner)) Planned {
-	if image.Level() < level.Four || image.Brokers.Len() < 2 {
+	if image.Brokers.Len() < 2 {
 		return Planned{}
 	}
 	p := &planner{image: image, options: o}

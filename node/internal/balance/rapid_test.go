@@ -9,8 +9,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"millrace/internal/base/legacytext"
 	"millrace/node/catalog"
-	"millrace/node/legacytext"
 )
 
 // drawWorld makes a cluster with topics, and then changes its brokers.

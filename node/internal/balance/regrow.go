@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/internal/base/level"
 	"millrace/node/catalog"
 )
 
@@ -34,8 +33,7 @@ func (p *planner) regrow() {
 		case slices.Equal(slices.Sorted(slices.Values(replicas)), slices.Sorted(slices.Values(former))):
 			replicas = former
 		case slices.ContainsFunc(former, p.mayReturn):
-			// Below level 10, a partition that regains some replicas forgets that it lacks others.
-			if len(replicas) == len(current) || p.image.Level() < level.Ten {
+			if len(replicas) == len(current) {
 				p.cannot(reason + ", and waits for their brokers")
 				continue
 			}
@@ -57,19 +55,16 @@ func (p *planner) regrowFrom(q *part) ([]int32, bool) {
 		return q.replicas, true
 	}
 	m, running := p.image.Moves.Get(q.id)
-	if !running || q.redirected || m.Origin != catalog.OriginAutomatic || p.image.Level() < level.Ten {
+	if !running || q.redirected || m.Origin != catalog.OriginAutomatic {
 		return nil, false
 	}
 	failed := func(node int32) bool { return p.broker(node).Fenced && !slices.Contains(m.Was, node) }
 	return q.topic.Partitions[q.id.Index].Replicas, slices.ContainsFunc(m.Replicas, failed) && p.able(q.shard)
 }
 
-// canRegrow reports whether a reassignment that adds running brokers to these replicas can finish. From level 10 on,
-// it does not wait for a minority that is down.
+// canRegrow reports whether a reassignment that adds running brokers to these replicas can finish. It does
+// not wait for a minority that is down.
 func (p *planner) canRegrow(replicas []int32) bool {
-	if p.image.Level() < level.Ten {
-		return p.up(replicas)
-	}
 	remaining := slices.DeleteFunc(slices.Clone(replicas), p.mayReturn)
 	return 2*len(remaining) > len(replicas) && p.up(remaining)
 }

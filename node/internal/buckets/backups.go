@@ -36,9 +36,6 @@ type Backups struct {
 	Time     time.Time `json:"time,omitzero"`
 	// Index is that of the cluster metadata when the last complete backup began. It is 0 below feature level 8.
 	Index uint64 `json:"index,omitempty"`
-	// Topics are the tiered topics of these backups, whose objects brokers of release 0.1.0 must not delete. It is empty
-	// from feature level 7 on.
-	Topics []catalog.ID `json:"topics,omitempty"`
 
 	// Running is set while backup Begun is being made.
 	Running *RunningBackup `json:"running,omitempty"`

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"millrace/internal/base/crc"
-	"millrace/internal/base/level"
 	"millrace/internal/base/tasks"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -115,13 +114,6 @@ type observation struct {
 
 func (k *Bucket) observe() (o observation, err error) {
 	o.image = k.broker.Store.Catalog()
-	needs := level.Six
-	if k != k.service.Tier {
-		needs = level.Seven
-	}
-	if at := o.image.Level(); at < needs {
-		return o, Refusal(level.Refusal(needs, at))
-	}
 	if recorded, version := k.recorded(o.image); version > 0 {
 		o.claim, err = lastClaimFrom(k.Client, recorded.Number)
 	} else {

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/storage/bucketio"
 	"millrace/node/catalog"
 	"millrace/node/config"
@@ -42,7 +41,7 @@ func (k *Bucket) collectForever() {
 	for last := clock.Now(); s.Tasks.Sleep(s.Interval()); {
 		k.checkWritten()
 		image := k.broker.Store.Catalog()
-		if !s.broker.IsController() || !mayCollect(k.Status().Err) || image.Level() < level.Seven || Restoring(image) {
+		if !s.broker.IsController() || !mayCollect(k.Status().Err) || Restoring(image) {
 			k.stuck.Store(new(error))
 			continue
 		}

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/storage/bucketio"
 	"millrace/node/catalog"
 	"millrace/node/config"
@@ -63,9 +62,6 @@ func (k *Bucket) scope(image *catalog.Image) string {
 // Decide records a decision. since is metadata from before the caller found the objects unused: if the scope has changed
 // since then, the decision is refused.
 func (k *Bucket) Decide(since *catalog.Image, d Decision) error {
-	if at := since.Level(); at < level.Seven {
-		return Refusal(level.Refusal(level.Seven, at))
-	}
 	image, err := k.inScope(k.scope(since))
 	if err != nil {
 		return err

@@ -79,10 +79,10 @@ func New(b *core.Broker) *Service {
 	s := &Service{broker: b}
 	s.Feature = core.Feature{
 		Name: "buckets", PeerCalls: []core.PeerCall{
-			s.problemsCall().PeerCall(), s.asideCall().PeerCall(), s.mayListCall().PeerCall(),
+			s.asideCall().PeerCall(), s.mayListCall().PeerCall(),
 		},
 		Init: s.init, Start: s.start, Drain: s.drain, Stop: s.stop, Metrics: s.metrics,
-		Problems: s.problems, OwnProblems: s.ownProblems, OldProblems: s.oldProblems,
+		Problems: s.problems, OwnProblems: s.ownProblems,
 	}
 	return s
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"millrace/internal/api/health"
-	"millrace/internal/base/level"
 	"millrace/internal/storage/bucketio"
 	"millrace/node/catalog"
 	"millrace/node/config"
@@ -14,13 +13,6 @@ import (
 	"millrace/node/store"
 	"millrace/partition/remote"
 )
-
-// callProblems asks a broker why it cannot use its buckets. It is for clusters with brokers of 0.3.0.
-const callProblems = store.FirstCall + 46
-
-func (s *Service) problemsCall() core.LeaderCall[struct{}, []string] {
-	return core.NewLeaderCall(s.broker, callProblems, func(*struct{}) []string { return s.Unavailable() })
-}
 
 // IsTiered reports whether a topic's configs turn tiered storage on.
 func IsTiered(t *catalog.Topic) bool {
@@ -97,8 +89,7 @@ func (k *Bucket) awaitsFirstWrite(image *catalog.Image) bool {
 
 // usesBucket reports whether the cluster depends on a bucket.
 func (s *Service) usesBucket(image *catalog.Image) bool {
-	configured := s.Backup != nil || image.HasDocument(catalog.RemoteClaim)
-	return image.Level() >= level.Six && configured
+	return s.Backup != nil || image.HasDocument(catalog.RemoteClaim)
 }
 
 func (s *Service) problems(image *catalog.Image) []health.Problem {
@@ -133,17 +124,6 @@ func (s *Service) ownProblems(image *catalog.Image) []health.Problem {
 		}
 	}
 	return all
-}
-
-func (s *Service) oldProblems(image *catalog.Image, broker int32) []health.Problem {
-	if !s.usesBucket(image) || image.Level() < level.Seven {
-		return nil
-	}
-	reasons, err := s.problemsCall().To(broker, &struct{}{}, core.OldProblemsTimeout)
-	if err != nil {
-		reasons = []string{"its state is unknown: " + err.Error()}
-	}
-	return problemsOf(broker, reasons)
 }
 
 func problemsOf(broker int32, reasons []string) (all []health.Problem) {

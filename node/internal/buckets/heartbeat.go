@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/tasks"
 	"millrace/internal/storage/bucketio"
 	"millrace/node/catalog"
@@ -125,7 +124,7 @@ func (k *Bucket) beat() error {
 		}
 		o, err = k.observe()
 	}
-	if err != nil || o.image.Level() < level.Seven {
+	if err != nil {
 		return err
 	}
 	err = k.advance(o, false)

@@ -77,7 +77,7 @@ func (s *Service) alter(c *core.Request, kind int8, name string, full bool, chan
 		seen[change.name] = true
 		done, code, why := checkAlteration(command.Type, was, change)
 		if code == wire.ErrNone && change.op != config.Delete {
-			code, why = refuseNewerConfig(image, change.name, change.value)
+			code, why = refuseNewerConfig(image, change.name)
 		}
 		if code != wire.ErrNone {
 			return code, why
@@ -115,12 +115,12 @@ func (s *Service) alter(c *core.Request, kind int8, name string, full bool, chan
 	if validate {
 		return wire.ErrNone, ""
 	}
-	return s.commitConfigs(c, image, command)
+	return s.commitConfigs(c, command)
 }
 
 // commitConfigs stores a validated change, and waits until the listeners use it.
-func (s *Service) commitConfigs(c *core.Request, image *catalog.Image, command catalog.SetConfigs) (wire.ErrorCode, string) {
-	command, err := s.broker.EncryptPasswords(image, command)
+func (s *Service) commitConfigs(c *core.Request, command catalog.SetConfigs) (wire.ErrorCode, string) {
+	command, err := s.broker.EncryptPasswords(command)
 	if err != nil {
 		return wire.ErrUnknownServerError, "encrypt a password: " + err.Error()
 	}
@@ -173,12 +173,7 @@ func (s *Service) checkTogether(before, after *catalog.Image, kind catalog.Resou
 
 // checkTopic validates the configs of a topic after its creation or a change.
 func (s *Service) checkTopic(image *catalog.Image, before, after catalog.Configs) error {
-	layers := s.broker.Layers(image)
-	err := layers.CheckTopicChange(before, after)
-	if at := image.Level(); err == nil && at < level.Six && layers.Topic(after).Tiering.Enabled {
-		return errors.New("remote.storage.enable: " + level.Refusal(level.Six, at))
-	}
-	return err
+	return s.broker.Layers(image).CheckTopicChange(before, after)
 }
 
 // checkResource checks that the configs of a resource can be changed.
@@ -336,9 +331,9 @@ func throttlesMoves(image *catalog.Image, kind int8, name string, changes []alte
 	})
 }
 
-// refuseNewerConfig rejects a config or a value of a higher feature level, which a broker of an older release might ignore.
-func refuseNewerConfig(image *catalog.Image, name string, value *string) (wire.ErrorCode, string) {
-	if since := config.Since(name, value); since > image.Level() {
+// refuseNewerConfig rejects a config of a higher feature level, which a broker of an older release might ignore.
+func refuseNewerConfig(image *catalog.Image, name string) (wire.ErrorCode, string) {
+	if since := config.Since(name); since > image.Level() {
 		return wire.ErrInvalidConfig, name + ": " + level.Refusal(since, image.Level())
 	}
 	return wire.ErrNone, ""

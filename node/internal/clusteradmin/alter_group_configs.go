@@ -3,7 +3,6 @@ package clusteradmin
 import (
 	"fmt"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -66,7 +65,7 @@ func (s *Service) admitDeadLetters(
 	case !c.Authorized(core.OnTopic(access.Write, is.topic)):
 		message := fmt.Sprintf("%s needs WRITE on the dead letter topic %.300q", changed, is.topic)
 		return nil, catalog.Result{Error: wire.ErrTopicAuthorizationFailed, Message: message}
-	case is.copies && before.Level() >= level.Twelve:
+	case is.copies:
 		return s.admitCopies(c, before, group)
 	}
 	return nil, catalog.Result{}
@@ -92,7 +91,7 @@ func (s *Service) recordCopies(
 ) []catalog.Command {
 	is := s.letterConfigs(after, group)
 	switch {
-	case c.Unrestricted() || before.Level() < level.Twelve:
+	case c.Unrestricted():
 		return nil
 	case is == s.letterConfigs(before, group):
 		return nil

@@ -175,8 +175,7 @@ func (s *Service) checkCreate(image *catalog.Image, t *wire.CreateTopicsRequestC
 	configs, code, why := topicConfigs(t.Configs)
 	for _, name := range configs.Names() {
 		if code == wire.ErrNone {
-			value, _ := configs.Get(name)
-			code, why = refuseNewerConfig(image, name, &value)
+			code, why = refuseNewerConfig(image, name)
 		}
 	}
 	if code == wire.ErrNone {

@@ -147,7 +147,7 @@ func (s *Service) admitDelete(c *core.Request, image *catalog.Image, t *wire.Del
 	if t.Name == nil && topic == nil { // there is no name to authorize
 		return core.CatalogChange{}, catalog.Result{Error: wire.ErrUnknownTopicId}
 	}
-	if refused := checkOwnDeletion(image, topic); refused.Error != wire.ErrNone {
+	if refused := checkOwnDeletion(topic); refused.Error != wire.ErrNone {
 		return core.CatalogChange{}, refused
 	}
 	if current := wantedTopic(s.broker.Store.Catalog(), t); current != nil && !s.broker.Quotas.AdmitMutation(c, len(current.Partitions), 5) {

@@ -21,14 +21,13 @@ const (
 const (
 	electionNotNeeded    = "Leader election not needed for topic partition."
 	preferredUnavailable = "The preferred leader was not available."
-	noUncleanElection    = "No replica in sync is available, and the topic does not allow one to lead that may miss acknowledged records: bring the replicas back, set unclean.leader.election.enable, or finish the upgrade."
 )
 
 // electLeaders transfers partitions to their preferred leaders, the first of their replicas (KIP-460). The partitions of a shard
 // have the same preferred leader and move together.
 //
-// Versions: 1 adds unclean elections. A partition without a leader is then led by a surviving replica; below feature level 6
-// only if its topic has unclean.leader.election.enable. Version 2 has a tagged field for `millrace recover partitions`.
+// Versions: 1 adds unclean elections. A partition without a leader is then led by a surviving replica.
+// Version 2 has a tagged field for `millrace recover partitions`.
 func (s *Service) electLeaders(c *core.Request, q *wire.ElectLeadersRequest) wire.Message {
 	e := electing{broker: s.broker, req: c, named: q.TopicPartitions, image: c.LatestCatalog(), kind: preferredElection, deadline: c.ChangeDeadline(q.TimeoutMs)}
 	if c.Version >= 1 {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -15,7 +14,7 @@ import (
 func demoteCall() core.AdminCall {
 	return core.AdminAudited(adminapi.CallBrokerDemote, core.OnCluster(access.Alter), demote, func(q *adminapi.Demotion) string {
 		return fmt.Sprintf("set broker %d to demoted=%v", q.Broker, q.Demoted)
-	}).Since(level.Seven)
+	})
 }
 
 // demote records or removes a demotion. The broker itself transfers its leaderships.

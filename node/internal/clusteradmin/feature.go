@@ -2,7 +2,6 @@ package clusteradmin
 
 import (
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -59,9 +58,9 @@ func New(b *core.Broker, g *groups.Service, r *reassignment.Service) *Service {
 			core.NewRoute(alter, s.unregisterBroker, 0, 0),
 			core.NewRoute(core.Needs(access.Cluster, access.DescribeConfigs), s.listConfigResources, 0, 1),
 			core.NewRoute(core.Needs(access.Topic, access.Describe), s.describeTopicPartitions, 0, 0),
-			core.NewRoute(alter, s.addRaftVoter, 0, 1).Since(level.Four),
-			core.NewRoute(alter, s.removeRaftVoter, 0, 0).Since(level.Four),
-			core.NewRoute(alter, s.unregisterController, 0, 0).Since(level.Six),
+			core.NewRoute(alter, s.addRaftVoter, 0, 1),
+			core.NewRoute(alter, s.removeRaftVoter, 0, 0),
+			core.NewRoute(alter, s.unregisterController, 0, 0),
 		},
 	}
 	return s

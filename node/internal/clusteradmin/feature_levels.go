@@ -1,9 +1,7 @@
 package clusteradmin
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 
 	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
@@ -23,25 +21,18 @@ type featureRange struct {
 // metadataVersion is the metadata.version of the Kafka release that Millrace is compared with.
 const metadataVersion = 33
 
-// featuresAt returns the features of a cluster at a level.
-func featuresAt(at level.Level) []featureRange {
-	all := []featureRange{
-		{"group.version", 0, 1, 1, 1}, // consumer groups of KIP-848, which cannot be turned off
-		{level.Feature, int16(level.One), int16(level.Newest), int16(level.One), int16(level.One)},
-		{"metadata.version", 7, metadataVersion, metadataVersion, metadataVersion}, // tools look for it; nothing here depends on it
-		{transactionFeature, 0, 0, 0, 0}, // there are no transactions
-	}
-	if at >= level.Two {
-		all[3] = featureRange{transactionFeature, 0, 2, 2, 1}
-	}
-	if at >= level.Six {
-		all = append(all, featureRange{shareFeature, 0, 2, 2, 2}, featureRange{streamsFeature, 0, 1, 1, 1})
-		slices.SortFunc(all, func(a, b featureRange) int { return cmp.Compare(a.name, b.name) })
-	}
-	return all
+// features are sorted by name.
+var features = []featureRange{
+	{"group.version", 0, 1, 1, 1}, // consumer groups of KIP-848, which cannot be turned off
+	// Tools look for it; nothing here depends on it.
+	{"metadata.version", 7, metadataVersion, metadataVersion, metadataVersion},
+	{level.Feature, int16(level.One), int16(level.Newest), int16(level.One), int16(level.One)},
+	{shareFeature, 0, 2, 2, 2},
+	{streamsFeature, 0, 1, 1, 1},
+	{transactionFeature, 0, 2, 2, 1},
 }
 
-// The features of share groups (2: with dead letters) and streams groups. They follow from the cluster's level and are not stored.
+// The features of share groups (2: with dead letters) and streams groups. They are not stored.
 const (
 	shareFeature   = "share.version"
 	streamsFeature = "streams.version"
@@ -60,8 +51,8 @@ func (f featureRange) current(image *catalog.Image) int16 {
 	return f.level
 }
 
-func findFeature(name string, at level.Level) (featureRange, bool) {
-	for _, f := range featuresAt(at) {
+func findFeature(name string) (featureRange, bool) {
+	for _, f := range features {
 		if f.name == name {
 			return f, true
 		}
@@ -81,7 +72,7 @@ func checkFeature(image *catalog.Image, node int32, name string, to int16, kind 
 	fail := func(format string, args ...any) string {
 		return fmt.Sprintf("Invalid update version %d for feature %s. %s", to, name, fmt.Sprintf(format, args...))
 	}
-	f, known := findFeature(name, image.Level())
+	f, known := findFeature(name)
 	switch {
 	case kind < featureUpgrade || kind > featureUnsafeDowngrade:
 		return fail("The controller does not support the given upgrade type.")
@@ -89,8 +80,6 @@ func checkFeature(image *catalog.Image, node int32, name string, to int16, kind 
 		return fail("A feature version cannot be less than 0.")
 	case !known && to == 0:
 		return fail("Feature %s not found.", name)
-	case !known && derivedFeature(name):
-		return fail("This feature cannot be turned on: %s.", level.Refusal(level.Six, image.Level()))
 	case !known:
 		return fail("Local controller %d does not support this feature.", node)
 	case to < f.min || to > f.max:
@@ -113,7 +102,7 @@ func checkFeature(image *catalog.Image, node int32, name string, to int16, kind 
 // listed as supported.
 func (s *Service) describeFeatures(a *wire.ApiVersionsResponse, image *catalog.Image, version int16) {
 	b := s.broker
-	for _, f := range featuresAt(b.Store.Level()) {
+	for _, f := range features {
 		if f.name == level.Feature {
 			f.max = int16(b.Store.SupportedLevel(b.Config.NodeID, 0))
 		}

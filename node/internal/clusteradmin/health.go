@@ -66,7 +66,7 @@ func (s *Service) addOwnProblems(h *health.Check, image *catalog.Image) {
 	found := make([][]Problem, len(h.Brokers))
 	_ = tasks.NewGroup(s.broker.Host).Each("admin.problems", len(found), len(found), func(i int) error {
 		if b := &h.Brokers[i]; slices.Contains(h.Usable, b.Broker) {
-			found[i], b.Checked = s.broker.ProblemsOf(image, b.Broker)
+			found[i], b.Checked = s.broker.ProblemsOf(b.Broker)
 		}
 		return nil
 	})

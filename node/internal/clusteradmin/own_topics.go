@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
@@ -86,9 +85,8 @@ func checkOwnGrowth(t *catalog.Topic, count int32) catalog.Result {
 }
 
 // checkOwnDeletion makes deletion protection the default of own topics. The topic is nil if it does not exist.
-func checkOwnDeletion(image *catalog.Image, t *catalog.Topic) catalog.Result {
-	// Below level 6 the config cannot be set, so nobody could lift the protection.
-	if t == nil || adminapi.OwnTopicHolds(t.Name) == "" || image.Level() < level.Six {
+func checkOwnDeletion(t *catalog.Topic) catalog.Result {
+	if t == nil || adminapi.OwnTopicHolds(t.Name) == "" {
 		return catalog.Result{}
 	}
 	if protected, _ := t.Configs.Get(catalog.ProtectionConfig); protected == "false" {

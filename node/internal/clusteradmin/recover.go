@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -138,9 +137,6 @@ func (r *partitionRecovery) describe(at *store.Judged, offsets []store.Intact) [
 // addLoss adds the offsets that a partition may lose to its entry.
 func addLoss(entry *adminapi.StrandedShard, offsets store.Intact, onlyHoles bool) {
 	entry.LostFrom = append(entry.LostFrom, offsets.Below)
-	if !offsets.Exact {
-		return
-	}
 	var loss adminapi.PartitionLoss
 	for _, hole := range offsets.Holes {
 		loss.Holes = append(loss.Holes, adminapi.Offsets(hole))
@@ -166,9 +162,6 @@ func (r *partitionRecovery) findStranded(deadline host.Instant) (found []store.J
 
 // refusal returns why the brokers cannot be declared lost, or "".
 func (r *partitionRecovery) refusal(image *catalog.Image) string {
-	if image.Level() < level.Five {
-		return level.Refusal(level.Five, image.Level())
-	}
 	for _, node := range r.Lost {
 		switch broker, ok := image.Broker(node); {
 		case !ok:
@@ -240,12 +233,6 @@ func byPrincipal(c *core.Request) string {
 func (e *electing) electUnclean(t *catalog.Topic, index int) (wire.ErrorCode, string) {
 	defer e.req.EndWait(e.req.BeginWait())
 	b := e.broker
-	switch at := e.image.Level(); {
-	case at < level.Five:
-		return wire.ErrEligibleLeadersNotAvailable, level.Refusal(level.Five, at)
-	case at < level.Six && !b.TopicConfig(e.image, t).Unclean:
-		return wire.ErrEligibleLeadersNotAvailable, noUncleanElection
-	}
 	id := catalog.PartitionID{Topic: t.ID, Index: int32(index)}
 	asked := false
 	for {
@@ -265,9 +252,7 @@ func (e *electing) electUnclean(t *catalog.Topic, index int) (wire.ErrorCode, st
 					return wire.ErrEligibleLeadersNotAvailable, "No broker that is there has a replica."
 				}
 				command := b.Store.AcceptLoss(p.Shard, catalog.LoseWhereAllowed, "an unclean election was asked for"+byPrincipal(e.req))
-				if e.image.Level() >= level.Six {
-					command.Elected = e.requested(found[i].Partitions)
-				}
+				command.Elected = e.requested(found[i].Partitions)
 				if result := e.req.ChangeCatalog(command, e.deadline, core.OnCluster(access.Alter)); result.Error != wire.ErrNone {
 					return result.Error, result.Message
 				}

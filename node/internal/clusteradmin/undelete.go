@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/internal/base/topicname"
 	"millrace/net/wire"
 	"millrace/node/access"
@@ -25,7 +24,7 @@ func (s *Service) withUndeleteWindow(image *catalog.Image, t *catalog.Topic, com
 		t = &catalog.Topic{Name: command.Name}
 	}
 	window := s.broker.Layers(image).UndeleteWindowMs(t.Configs)
-	awaitsTable := image.Level() >= level.Eight && config.AwaitsTable(t.Configs)
+	awaitsTable := config.AwaitsTable(t.Configs)
 	if (window == 0 && !awaitsTable) || catalog.IsInternal(t.Name) {
 		return command
 	}

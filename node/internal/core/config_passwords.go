@@ -5,7 +5,6 @@ import (
 	"strconv"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/catalog"
@@ -18,12 +17,9 @@ import (
 const reencryptInterval = 5 * time.Second
 
 // whyUnencrypted returns the reason for which this broker cannot encrypt passwords, or "".
-func (b *Broker) whyUnencrypted(image *catalog.Image) string {
-	switch {
-	case config.PasswordEncoderOf(b.Config.Properties).Secret == "":
+func (b *Broker) whyUnencrypted() string {
+	if config.PasswordEncoderOf(b.Config.Properties).Secret == "" {
 		return "set " + config.EncoderSecret
-	case image.Level() < level.Eight:
-		return level.Refusal(level.Eight, image.Level())
 	}
 	return ""
 }
@@ -33,11 +29,11 @@ func (b *Broker) warnUnencrypted(name, why string) {
 }
 
 // EncryptPasswords returns the command with its passwords encrypted. If the broker cannot encrypt, it warns about each.
-func (b *Broker) EncryptPasswords(image *catalog.Image, command catalog.SetConfigs) (_ catalog.SetConfigs, err error) {
+func (b *Broker) EncryptPasswords(command catalog.SetConfigs) (_ catalog.SetConfigs, err error) {
 	if command.Type != catalog.ResourceBroker {
 		return command, nil
 	}
-	encoder, why := config.PasswordEncoderOf(b.Config.Properties), b.whyUnencrypted(image)
+	encoder, why := config.PasswordEncoderOf(b.Config.Properties), b.whyUnencrypted()
 	command.Changes = slices.Clone(command.Changes)
 	for i := range command.Changes {
 		c := &command.Changes[i]
@@ -59,7 +55,7 @@ func (b *Broker) configResources() []string { return []string{strconv.Itoa(int(b
 // startPasswordEncryption warns about stored passwords that stay unencrypted. With a secret, it starts the task that encrypts the others.
 func (b *Broker) startPasswordEncryption() {
 	image := b.Store.Catalog()
-	if why := b.whyUnencrypted(image); why != "" {
+	if why := b.whyUnencrypted(); why != "" {
 		for _, resource := range b.configResources() {
 			for _, c := range image.Configs(catalog.ResourceBroker, resource) {
 				if config.HoldsPassword(c.Name) && !config.Encrypted(c.Value) {
@@ -91,7 +87,7 @@ func (b *Broker) stopPasswordEncryption() {
 // reencrypt encrypts those passwords of a resource that are unencrypted or have the old secret. A value that changes meanwhile is kept.
 func (b *Broker) reencrypt(resource string) {
 	image := b.Store.Catalog()
-	if b.whyUnencrypted(image) != "" {
+	if b.whyUnencrypted() != "" {
 		return
 	}
 	encoder := config.PasswordEncoderOf(b.Config.Properties)

@@ -47,8 +47,6 @@ type Feature struct {
 	// Problems returns the problems that follow from the cluster metadata, so that any broker finds the same. OwnProblems returns
 	// those that only this broker knows. Both are called like Metrics, and make no request to another broker.
 	Problems, OwnProblems func(*catalog.Image) []health.Problem
-	// OldProblems asks a broker that has not reported its OwnProblems, with a peer call that 0.3.0 serves.
-	OldProblems func(image *catalog.Image, broker int32) []health.Problem
 
 	// NewSASLSession authenticates a connection of a SASL listener. At most one feature sets it.
 	NewSASLSession func(*Listener) SASLSession

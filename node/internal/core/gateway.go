@@ -13,7 +13,6 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/base/address"
-	"millrace/internal/base/level"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/config"
@@ -88,14 +87,6 @@ func (b *Broker) ServeAs(c host.Conn, who *access.Who) error {
 // OnRelayed sets the function that takes over the streams which other brokers open with DialHTTP.
 func (b *Broker) OnRelayed(serve func(host.Conn)) { b.gateway.relayed.Store(&serve) }
 
-// CanDelegate returns an error if the cluster has other brokers, and its feature level does not allow client streams to them.
-func (b *Broker) CanDelegate() error {
-	if at := b.Store.Level(); at < level.Six && b.Store.Catalog().Brokers.Len() > 1 {
-		return errors.New(level.Refusal(level.Six, at))
-	}
-	return nil
-}
-
 // DialAs returns a connection on which another broker serves the Kafka protocol for an authenticated client.
 func (b *Broker) DialAs(node int32, who *access.Who) (host.Conn, error) {
 	h := streamHeader{Host: who.Host, Token: who.Token}
@@ -111,9 +102,6 @@ func (b *Broker) DialHTTP(node int32) (host.Conn, error) {
 }
 
 func (b *Broker) openClientStream(node int32, h streamHeader) (host.Conn, error) {
-	if at := b.Store.Level(); at < level.Six {
-		return nil, errors.New(level.Refusal(level.Six, at))
-	}
 	links := b.Store.Links()
 	if links == nil {
 		return nil, fmt.Errorf("the cluster has no broker %d", node)

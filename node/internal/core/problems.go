@@ -12,17 +12,15 @@ import (
 )
 
 const (
-	// callProblems asks a broker for its own problems. Releases before 0.4.0 do not know it.
+	// callProblems asks a broker for its own problems.
 	callProblems = store.FirstCall + 92
 	// ownProblemsTimeout is how long a health check waits for one broker's problems.
 	ownProblemsTimeout = 2 * time.Second
-	// OldProblemsTimeout limits the call of a Feature.OldProblems.
-	OldProblemsTimeout = 700 * time.Millisecond
 )
 
 // ownProblems is the response to callProblems.
 type ownProblems struct {
-	// Starting is set while the features cannot be asked yet. Other calls are refused as unknown then, as by an older release.
+	// Starting is set while the features cannot be asked yet.
 	Starting bool
 	Problems []health.Problem
 }
@@ -53,8 +51,8 @@ func (b *Broker) OwnProblems() (all []health.Problem) {
 }
 
 // ProblemsOf returns the own problems of a broker. If it does not report them, checked is false, and the result has a problem
-// that says so, and what the features learn through the calls of older releases.
-func (b *Broker) ProblemsOf(image *catalog.Image, id int32) (all []health.Problem, checked bool) {
+// that says so.
+func (b *Broker) ProblemsOf(id int32) (all []health.Problem, checked bool) {
 	own, err := b.requestProblems(id)
 	subject, unknown := health.OnBroker(id), fmt.Sprintf("the state of broker %d is partly unknown: ", id)
 	switch {
@@ -62,15 +60,8 @@ func (b *Broker) ProblemsOf(image *catalog.Image, id int32) (all []health.Proble
 		all = append(all, health.CheckFailed.Problem(subject, unknown+"it is still starting"))
 	case err == nil:
 		return own.Problems, true
-	case store.IsUnknownCall(err):
-		all = append(all, health.CheckUnsupported.Problem(subject, unknown+"it runs an older release"))
 	default:
 		all = append(all, health.CheckFailed.Problem(subject, unknown+err.Error()))
-	}
-	for _, f := range b.registry.features {
-		if f.OldProblems != nil {
-			all = append(all, f.OldProblems(image, id)...)
-		}
 	}
 	return all, false
 }

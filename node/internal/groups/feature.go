@@ -3,7 +3,6 @@ package groups
 import (
 	"millrace/internal/api/adminapi"
 	"millrace/internal/api/health"
-	"millrace/internal/base/level"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/group"
@@ -67,22 +66,20 @@ func New(b *core.Broker) *Service {
 			core.NewRoute(remove.And(access.Topic, access.Read), s.offsetDelete, 0, 0),
 			core.NewRoute(read.And(access.Topic, access.Describe), s.consumerGroupHeartbeat, 0, 1),
 			core.NewRoute(describe.And(access.Topic, access.Describe), s.consumerGroupDescribe, 0, 1),
-			core.NewRoute(read.And(access.Topic, access.Describe), s.shareGroupHeartbeat, 1, 1).Since(level.Six),
-			core.NewRoute(describe.And(access.Topic, access.Describe), s.shareGroupDescribe, 1, 1).Since(level.Six),
+			core.NewRoute(read.And(access.Topic, access.Describe), s.shareGroupHeartbeat, 1, 1),
+			core.NewRoute(describe.And(access.Topic, access.Describe), s.shareGroupDescribe, 1, 1),
 			core.NewRoute(read.And(access.Topic, access.Describe).And(access.Topic, access.Create).Or(access.Cluster, access.Create),
-				s.streamsGroupHeartbeat, 0, 1).Since(level.Six),
-			core.NewRoute(describe.And(access.Topic, access.Describe), s.streamsGroupDescribe, 0, 1).Since(level.Six),
-			core.NewRoute(describe.And(access.Topic, access.Describe), s.describeShareGroupOffsets, 0, 1).Since(level.Six),
-			core.NewRoute(read.And(access.Topic, access.Read), s.alterShareGroupOffsets, 0, 0).Since(level.Six),
-			core.NewRoute(remove.And(access.Topic, access.Read), s.deleteShareGroupOffsets, 0, 0).Since(level.Six),
-			core.NewRoute(read, s.updateTopologyDescription, 0, 0).Since(level.Six),
+				s.streamsGroupHeartbeat, 0, 1),
+			core.NewRoute(describe.And(access.Topic, access.Describe), s.streamsGroupDescribe, 0, 1),
+			core.NewRoute(describe.And(access.Topic, access.Describe), s.describeShareGroupOffsets, 0, 1),
+			core.NewRoute(read.And(access.Topic, access.Read), s.alterShareGroupOffsets, 0, 0),
+			core.NewRoute(remove.And(access.Topic, access.Read), s.deleteShareGroupOffsets, 0, 0),
+			core.NewRoute(read, s.updateTopologyDescription, 0, 0),
 		},
 		AdminCalls: []core.AdminCall{
-			core.AdminPerResource(adminapi.CallQueueSubscribe, read.And(access.Topic, access.Read), s.subscribeQueue).
-				Since(level.Six),
+			core.AdminPerResource(adminapi.CallQueueSubscribe, read.And(access.Topic, access.Read), s.subscribeQueue),
 			core.AdminPerResource(adminapi.CallQueueFind, read.And(access.Topic, access.Read), s.findQueue),
-			core.AdminPerResource(adminapi.CallQueueUnlock, read.And(access.Topic, access.Read), s.unlockQueues).
-				Since(level.Eleven),
+			core.AdminPerResource(adminapi.CallQueueUnlock, read.And(access.Topic, access.Read), s.unlockQueues),
 		},
 		PeerCalls: []core.PeerCall{
 			core.JSONCall(callSubscription, s.serveSubscription),

@@ -4,7 +4,6 @@ import (
 	"strconv"
 	"strings"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/group"
@@ -33,13 +32,11 @@ func (c *groupCluster) Restorable(name string, id [16]byte) bool {
 
 func (c *groupCluster) Mirrored(topic [16]byte) (number uint64, since int64) {
 	x := c.image.ImportOf(topic)
-	if x.Active && x.Kind == catalog.Mirrored && c.image.Level() >= level.Seven {
+	if x.Active && x.Kind == catalog.Mirrored {
 		number = x.Number
 	}
 	return number, x.Owner.Since
 }
-
-func (c *groupCluster) ReportsHTTPLocks() bool { return c.image.Level() >= level.Eleven }
 
 func (c *groupCluster) RestoredMillis() (millis int64) {
 	c.image.Document(core.RestoreTimeDocument, &millis)

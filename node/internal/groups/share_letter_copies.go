@@ -18,7 +18,7 @@ func (s *Service) admitSubscription(c *core.Request, image *catalog.Image, q hol
 
 // admitCopies records from which topics of a subscription records may be copied into dead letters (decision 101).
 func (s *Service) admitCopies(c *core.Request, image *catalog.Image, q holdSubscription) catalog.Result {
-	for len(q.topics) > 0 && s.checksHolds(image) && s.broker.CopiesTopic(image, q.group) != "" {
+	for len(q.topics) > 0 && s.broker.Rules != nil && s.broker.CopiesTopic(image, q.group) != "" {
 		var change catalog.Atomic
 		recorded := holdgrant.HasCopies(image, q.group)
 		if recorded {

@@ -71,7 +71,7 @@ func (g *OrderGuard) listGroups(image *catalog.Image) (groups []orderedGroup) {
 			groups = append(groups, orderedGroup{r.Name, topicsResult{Error: wire.ErrCoordinatorNotAvailable}})
 		}
 	}
-	if len(groups) == 0 || image.Level() < level.Twelve {
+	if len(groups) == 0 {
 		return groups
 	}
 	defer g.request.EndWait(g.request.BeginWait())

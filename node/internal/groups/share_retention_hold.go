@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -15,10 +14,6 @@ import (
 
 // A retention hold needs permission in each topic (decision 101). That is checked when the hold changes, and when the
 // group gains a topic.
-
-func (s *Service) checksHolds(image *catalog.Image) bool {
-	return s.broker.Rules != nil && image.Level() >= level.Twelve
-}
 
 // hasHoldCap reports whether a topic's own config decides on holds, so that they need no permission.
 func (s *Service) hasHoldCap(image *catalog.Image, topic string) bool {
@@ -39,7 +34,7 @@ func (s *Service) AuthorizeHold(
 ) (catalog.Command, catalog.Result) {
 	was, is := s.broker.ConfiguredHold(before, set.Name), s.broker.ConfiguredHold(after, set.Name)
 	switch {
-	case !s.checksHolds(before) || max(was, is) == 0:
+	case s.broker.Rules == nil || max(was, is) == 0:
 		return set, catalog.Result{}
 	case is == was: // the guard keeps it from undoing a concurrent change, which would leave the hold without a record
 		return holdgrant.Guard(before, set.Name, set), catalog.Result{}
@@ -84,7 +79,7 @@ type holdSubscription struct {
 // admitHold records where the group's hold is permitted, before the local coordinator adds topics to the group.
 func (s *Service) admitHold(c *core.Request, image *catalog.Image, q holdSubscription) catalog.Result {
 	for {
-		if !s.checksHolds(image) || len(q.topics) == 0 || s.broker.ConfiguredHold(image, q.group) == 0 {
+		if s.broker.Rules == nil || len(q.topics) == 0 || s.broker.ConfiguredHold(image, q.group) == 0 {
 			return catalog.Result{}
 		}
 		var listed topicsResult

@@ -5,7 +5,6 @@ import (
 	"math"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -100,7 +99,7 @@ func (s *Service) propose(image *catalog.Image) (steps int) {
 				step := shard.Import{State: partition.ImportState{Number: x.Number, Active: x.Active}, Base: p.Base}
 				step.State.Fenced = x.Owner.Fenced
 				// The producers of restored records may still be running. Their next batch must not be taken for a duplicate.
-				step.ResetProducers = !x.Active && x.Kind == catalog.Restored && image.Level() >= level.Seven
+				step.ResetProducers = !x.Active && x.Kind == catalog.Restored
 				at.Shard.Import(at.ID, step, nil)
 				steps++
 			}

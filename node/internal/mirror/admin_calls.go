@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
@@ -34,12 +33,12 @@ func (s *Service) adminCalls() []core.AdminCall {
 		jobCall(s, adminapi.CallMirrorVerify, s.runVerify),
 		jobCall(s, adminapi.CallMirrorFailover, s.runFailover),
 		jobCall(s, adminapi.CallMirrorCheck, s.runCheck),
-		jobCall(s, adminapi.CallMirrorOwners, s.runOwners).Since(level.Seven),
-		jobCall(s, adminapi.CallMirrorFetchLate, s.runFetchLate).Since(level.Seven),
-		jobCall(s, adminapi.CallMirrorUnfence, s.runUnfence).Since(level.Seven),
-		jobCall(s, adminapi.CallMirrorSettle, s.runSettle).Since(level.Eleven),
+		jobCall(s, adminapi.CallMirrorOwners, s.runOwners),
+		jobCall(s, adminapi.CallMirrorFetchLate, s.runFetchLate),
+		jobCall(s, adminapi.CallMirrorUnfence, s.runUnfence),
+		jobCall(s, adminapi.CallMirrorSettle, s.runSettle),
 		core.Admin(adminapi.CallMirrorHistory, core.OnCluster(access.Describe), s.serveHistory),
-		core.AdminAudited(adminapi.CallMirrorFence, core.OnCluster(access.Alter), s.serveFence, auditFence).Since(level.Seven),
+		core.AdminAudited(adminapi.CallMirrorFence, core.OnCluster(access.Alter), s.serveFence, auditFence),
 		core.AdminPerResource(adminapi.CallMirrorSettings, core.Needs(access.Cluster, access.All), s.serveSettings),
 		core.AdminPerResource(adminapi.CallMirrorQueue, core.Needs(access.Group, access.Describe).And(access.Topic, access.Describe), s.serveQueue),
 		core.AdminPerResource(adminapi.CallMirrorGrants,
@@ -69,7 +68,7 @@ func jobCall[Q adminapi.JobRequest](s *Service, name adminapi.Call[Q, Report], r
 		}
 		return adminapi.MirrorAuditText(name, q)
 	}
-	return core.AdminAudited(name, core.OnCluster(access.Alter), poll, change).Since(level.Six)
+	return core.AdminAudited(name, core.OnCluster(access.Alter), poll, change)
 }
 
 func onlyReads(call string, q any) bool {

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/internal/mirror/source"
 )
@@ -44,9 +43,7 @@ func (s *Service) runCheck(image *catalog.Image, q *adminapi.MirrorDefineRequest
 	if r.Topics == 0 {
 		d.notef("no topic of the source is selected")
 	}
-	if image.Level() >= level.Ten {
-		r.Rolling = d.checkRolling(at, groups)
-	}
+	r.Rolling = d.checkRolling(at, groups)
 	r.Problems, r.Notes, r.CopiesSettings = d.Problems, d.Notes, d.copiesSettings
 	r.TopicProblems = d.Topics
 	return nil

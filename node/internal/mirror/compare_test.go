@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"millrace/node/host"
-	"millrace/node/legacytext"
 	"millrace/partition"
 	"millrace/partition/batch"
 	"millrace/partition/history"
@@ -100,7 +99,7 @@ func TestResumeIsAdvisedOnlyIfRecordsRemain(t *testing.T) {
 		want               bool
 	}{{0, 5, 9, true}, {0, 0, 9, false}, {5, 3, 9, false}, {9, 3, 9, true}} {
 		text := divergedError("m", c.start, c.common, c.end).Error()
-		if strings.Contains(text, "resume") != c.want || !strings.HasPrefix(text, legacytext.SourceTruncated) {
+		if strings.Contains(text, "resume") != c.want || !strings.HasPrefix(text, "the source was truncated") {
 			t.Errorf("%+v: got %q", c, text)
 		}
 	}

@@ -42,13 +42,3 @@ func (g gathered) unmatchBefore(since host.Instant) (count int) {
 	}
 	return count
 }
-
-// confirmationAge returns an upper limit for the age of the last fetch that has confirmed the matched partition i.
-func (t *ledTopic) confirmationAge(i int) (_ time.Duration, known bool) {
-	if i < len(t.Confirmed) {
-		return t.Confirmed[i], true
-	}
-	// Below level 8 only the lag shows it. That of a partition which is catching up says nothing, but no verdict relies on one.
-	p := &t.Partitions[i]
-	return idleAge + fetchWait, p.LagSeconds == 0 || p.End < p.SourceEnd
-}

@@ -17,7 +17,6 @@ import (
 
 // coordinatorCall is the work on a request at its coordinator. offsetsRequest is nil for a followRequest.
 type coordinatorCall struct {
-	*offsetsRequest
 	ask      func(group.Request) *host.Future[group.Response]
 	groups   *groups.Service
 	image    *catalog.Image
@@ -51,22 +50,21 @@ func (s *Service) atCoordinator(index int32) (*coordinatorCall, error) {
 
 func (s *Service) serveOffsets(q *offsetsRequest) (r offsetsResponse) {
 	c, err := s.atCoordinator(q.Index)
-	c.offsetsRequest = q
-	if err == nil && len(q.Limits) > 0 {
-		err = c.addLimited()
+	var beyond []groupOffsets
+	if err == nil {
+		beyond, err = c.findBeyond(q.Limits)
 	}
 	if err == nil {
-		r.InUse, err = c.commit()
+		r.InUse, err = c.commit(beyond)
 	}
 	r.Outcome = core.OutcomeOf(err)
 	return r
 }
 
-// addLimited adds the groups that are beyond a limit.
-func (c *coordinatorCall) addLimited() error {
+// findBeyond returns the groups that are beyond a limit.
+func (c *coordinatorCall) findBeyond(all []committed) (beyond []groupOffsets, _ error) {
 	limits := map[partition.ID]committed{}
-	for _, l := range c.Limits {
-		l.Lowers = lowersAny
+	for _, l := range all {
 		limits[partition.ID{Topic: l.Topic, Index: l.Partition}] = l
 	}
 	q := &group.ObserveRequest{Most: math.MaxInt32}
@@ -74,17 +72,17 @@ func (c *coordinatorCall) addLimited() error {
 	for _, o := range seen.Offsets {
 		if t, ok := c.image.Topic(o.Topic); ok {
 			if l, limited := limits[partition.ID{Topic: t.ID, Index: o.Partition}]; limited && o.Offset > l.Offset {
-				c.Groups = append(c.Groups, groupOffsets{o.Group, []committed{l}})
+				beyond = append(beyond, groupOffsets{o.Group, []committed{l}})
 			}
 		}
 	}
-	return seen.Error.Err()
+	return beyond, seen.Error.Err()
 }
 
-func (c *coordinatorCall) commit() (inUse []string, failure error) {
+func (c *coordinatorCall) commit(groups []groupOffsets) (inUse []string, failure error) {
 	var requests []*group.OffsetCommitRequest
 	var responses []*host.Future[group.Response]
-	for _, g := range c.Groups {
+	for _, g := range groups {
 		q, err := c.changes(g)
 		failure = cmp.Or(failure, err)
 		if err == nil && len(q.Topics) > 0 {
@@ -128,27 +126,15 @@ func (c *coordinatorCall) changes(g groupOffsets) (*group.OffsetCommitRequest, e
 			continue
 		}
 		was, has := own[partition.ID{Topic: o.Topic, Index: o.Partition}]
-		if has && !replacesOffset(o, was) {
+		if has && o.Offset == was.Offset && was.Metadata == "" {
 			continue
 		}
 		if n := len(q.Topics); n == 0 || q.Topics[n-1].Topic != t.Name {
 			q.Topics = append(q.Topics, group.CommitTopic{Topic: t.Name, TopicID: t.ID})
 		}
 		last := &q.Topics[len(q.Topics)-1]
-		last.Partitions = append(last.Partitions, group.CommitPartition{Partition: o.Partition, Offset: o.Offset, LeaderEpoch: -1, Metadata: o.Metadata})
+		last.Partitions = append(last.Partitions,
+			group.CommitPartition{Partition: o.Partition, Offset: o.Offset, LeaderEpoch: -1})
 	}
 	return q, a.Error.Err()
-}
-
-// replacesOffset reports whether a copied offset is committed over the one that the group has here.
-func replacesOffset(o committed, was group.FetchedPartition) bool {
-	switch {
-	case o.Offset > was.Offset:
-		return true
-	case o.Offset == was.Offset:
-		return o.Metadata != was.Metadata
-	case o.Lowers == lowersCopies:
-		return was.LeaderEpoch < 0 // a mirror commits without a leader epoch
-	}
-	return o.Lowers == lowersAny
 }

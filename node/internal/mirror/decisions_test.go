@@ -8,7 +8,6 @@ import (
 	"millrace/internal/api/adminapi"
 	"millrace/node/access"
 	"millrace/node/catalog"
-	"millrace/node/group"
 )
 
 func TestDirection(t *testing.T) {
@@ -76,27 +75,6 @@ func TestWhyUnfinished(t *testing.T) {
 		got := whyUnfinished(c.here, c.earlierEnd, c.sourceEnd)
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%+v: got %q, want %q", c, got, c.want)
-		}
-	}
-}
-
-func TestReplacesOffset(t *testing.T) {
-	ownCommit, copied := group.FetchedPartition{Offset: 5, LeaderEpoch: 3}, group.FetchedPartition{Offset: 5, LeaderEpoch: -1}
-	for _, c := range []struct {
-		offset committed
-		was    group.FetchedPartition
-		want   bool
-	}{
-		{committed{Offset: 6}, ownCommit, true},
-		{committed{Offset: 5, Lowers: lowersAny}, ownCommit, false},
-		{committed{Offset: 5, Metadata: "new"}, ownCommit, true},
-		{committed{Offset: 4}, copied, false},
-		{committed{Offset: 4, Lowers: lowersCopies}, copied, true},
-		{committed{Offset: 4, Lowers: lowersCopies}, ownCommit, false},
-		{committed{Offset: 4, Lowers: lowersAny}, ownCommit, true},
-	} {
-		if got := replacesOffset(c.offset, c.was); got != c.want {
-			t.Errorf("%+v over %+v: got %t, want %t", c.offset, c.was, got, c.want)
 		}
 	}
 }

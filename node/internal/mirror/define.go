@@ -33,9 +33,6 @@ func (s *Service) configure(image *catalog.Image, l *Link, request *adminapi.Mir
 	if err := s.configureRolling(image, l, request); err != nil {
 		return nil, err
 	}
-	if err := s.needsOwners(); err != nil && l.Options != nil {
-		return nil, err
-	}
 	client := s.client(s.tasks.Tasks(), l.Source)
 	defer client.Close()
 	client.Timeout = probeTimeout
@@ -59,9 +56,7 @@ func (s *Service) define(image *catalog.Image, l *Link, q *adminapi.MirrorDefine
 		return err
 	}
 	if q.FollowRetention {
-		if err := s.followRetention(l, q.Failback); err != nil {
-			return err
-		}
+		l.Follows = slices.Clone(l.Failback)
 	}
 	d := s.newSyncer(l)
 	defer d.client.Close()

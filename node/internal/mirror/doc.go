@@ -37,7 +37,7 @@
 //
 // # Ownership
 //
-// From level 7 on, everything that is copied has a recorded owner (docs/decisions/0027):
+// Everything that is copied has a recorded owner (docs/decisions/0027):
 //
 //	topics           catalog.Ownership, and a cutover document with the ends at the failover
 //	group offsets    a field of the offset's own record (package group); a document for share groups

@@ -72,7 +72,7 @@ func (f *failback) protectTopics(follow bool) error {
 			}
 			kept := shorterConfigs(here, there.Values, f.link.options().RetentionMs != 0)
 			needsProtection := len(kept) > 0 || there.Err != nil || t.mayHaveOlderRecords()
-			if (follow || !needsProtection) && f.recordsHistory() {
+			if follow || !needsProtection {
 				f.link.Follows = append(f.link.Follows, t.ID)
 				continue
 			}
@@ -104,9 +104,6 @@ func (f *failback) localOffsets(topics []string) (all []ownedOffset) {
 
 // returnOwnership returns the commands after which the source owns the ACLs, settings and topics that it has taken over.
 func (f *failback) returnOwnership(selects func(string) bool) ([]catalog.Command, error) {
-	if !f.recordsOwners() {
-		return nil, nil
-	}
 	f.link.FailbackAt = f.image.Index
 	acls, err := f.returnACLs()
 	if err != nil {

@@ -69,9 +69,6 @@ func (s *Service) newFailover(l *Link, q *adminapi.MirrorFailoverRequest) (*fail
 	if err := checkFailoverRequest(q); err != nil {
 		return nil, err
 	}
-	if q.Groups != "" && !s.recordsOwners() {
-		return nil, s.needsOwners()
-	}
 	pattern, err := adminapi.CompileTopicPattern(cmp.Or(q.Topics, "*"))
 	movers, invalid := adminapi.NameFilter(q.Groups, "")
 	return &failover{syncer: s.newSyncer(l), request: q, pattern: pattern, movers: movers}, cmp.Or(err, invalid)

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/node/catalog"
 )
 
@@ -32,11 +31,8 @@ func (f *failover) reportKey() string {
 	return fmt.Sprintf("%s%s/%020d", reportPrefix, f.link.Name, f.link.version)
 }
 
-// command returns the change that stores the report, or none below level 11.
+// command returns the change that stores the report.
 func (r storedReport) command(image *catalog.Image, key string) []catalog.Command {
-	if image.Level() < level.Eleven {
-		return nil
-	}
 	c := catalog.NewDocument(key, image.Document(key, new(struct{})), r)
 	if len(c.Value) > maxReportBytes {
 		r.Report = abridged(r.Report)

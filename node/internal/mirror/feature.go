@@ -4,11 +4,8 @@ import (
 	"reflect"
 	"time"
 
-	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/internal/base/tasks"
-	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/core"
@@ -122,7 +119,6 @@ func New(b *core.Broker, i *imports.Service, g *groups.Service, r Registry) *Ser
 		Metrics:      s.metrics,
 		Problems:     lostRecords,
 		OwnProblems:  s.ownProblems,
-		OldProblems:  s.oldProblems,
 
 		SourceCompaction: s.sourceCompaction,
 	}
@@ -132,17 +128,6 @@ func New(b *core.Broker, i *imports.Service, g *groups.Service, r Registry) *Ser
 func (s *Service) now() host.Instant { return s.broker.Host.Clock.Now() }
 
 func (s *Service) wall() int64 { return s.broker.Host.Clock.Wall().UnixMilli() }
-
-// recordsOwners reports whether the feature level permits records of ownership.
-func (s *Service) recordsOwners() bool { return s.broker.Store.Catalog().Level() >= level.Seven }
-
-// needsOwners refuses what needs these records.
-func (s *Service) needsOwners() error {
-	if s.recordsOwners() {
-		return nil
-	}
-	return adminapi.Errorf(wire.ErrUnsupportedVersion, "%s", level.Refusal(level.Seven, s.broker.Store.Catalog().Level()))
-}
 
 func (s *Service) client(g *tasks.Group, a source.Address) *source.Client {
 	return source.New(s.broker.Host, g, s.broker.Config.DialSource, a)

@@ -8,7 +8,6 @@ import (
 	"math"
 	"slices"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/group"
@@ -114,7 +113,7 @@ func (c *coordinatorCall) follow(q *followRequest, r *followResponse) error {
 	if c.image.Document(linkPrefix+q.Mirror, l) != q.Version {
 		return errors.New("the mirror was changed concurrently")
 	}
-	observe := &group.ObserveRequest{Most: math.MaxInt32, Readers: c.image.Level() >= level.Ten}
+	observe := &group.ObserveRequest{Most: math.MaxInt32, Readers: true}
 	seen := awaitGroup[*group.ObserveResponse](c, observe, c.ask(observe))
 	for _, o := range seen.Offsets {
 		t, exists := c.image.Topic(o.Topic)
@@ -161,9 +160,6 @@ func (c *coordinatorCall) follow(q *followRequest, r *followResponse) error {
 			failure = fmt.Errorf("group %q: %w", request.GroupID, a.Error)
 		}
 		for _, o := range a.Offsets {
-			if c.image.Level() < level.Eleven {
-				o.AtSource = 0
-			}
 			if t, ok := c.image.Topic(o.Topic); ok && l.copies(c.image, t.ID) {
 				r.Offsets = append(r.Offsets, ownedOffset{request.GroupID, o})
 			}
@@ -187,7 +183,7 @@ func (r *followResponse) addMembers(image *catalog.Image, l *Link, readers []gro
 			r.Reading = append(r.Reading, g.Group)
 		}
 		topics := slices.DeleteFunc(slices.Clone(g.Subscribed), func(topic string) bool { return !l.has(image, topic) })
-		if len(topics) > 0 && image.Level() >= level.Eleven {
+		if len(topics) > 0 {
 			r.Subscribed[g.Group] = topics
 		}
 	}

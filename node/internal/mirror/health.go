@@ -10,7 +10,6 @@ import (
 	"millrace/internal/api/health"
 	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
-	"millrace/node/internal/core"
 )
 
 // lostRecords returns a problem for each topic with records that were set aside.
@@ -39,18 +38,6 @@ func (s *Service) ownProblems(*catalog.Image) (all []health.Problem) {
 	}
 	for _, r := range s.runners.Load().All {
 		all = append(all, s.localStatus(&r.name).problems(r.name)...)
-	}
-	return all
-}
-
-// oldProblems derives a broker's problems from the status of each mirror, which every release serves.
-func (s *Service) oldProblems(image *catalog.Image, broker int32) (all []health.Problem) {
-	for _, name := range linkNames(image) {
-		status, err := s.status.To(broker, &name, core.OldProblemsTimeout)
-		if err != nil {
-			break // the caller reports that the broker's state is unknown
-		}
-		all = append(all, status.problems(name)...)
 	}
 	return all
 }

@@ -34,14 +34,11 @@ type inspected struct {
 // recentWrites is the number of writes by which a topic's traffic is judged. Those within a second count as one.
 const recentWrites = 16
 
-// inspect returns the partitions of some topics whose leaders respond. Below level 7 it asks no other broker.
+// inspect returns the partitions of some topics whose leaders respond.
 func (s *Service) inspect(topics []*catalog.Topic, mirror string) map[partition.ID]*inspected {
-	q, ids := &inspectRequest{Mirror: mirror}, []int32{s.broker.Config.NodeID}
+	q, ids := &inspectRequest{Mirror: mirror}, s.liveBrokers()
 	for _, t := range topics {
 		q.Topics = append(q.Topics, t.ID)
-	}
-	if s.recordsOwners() {
-		ids = s.liveBrokers()
 	}
 	reports, all := make([][]inspected, len(ids)), map[partition.ID]*inspected{}
 	_ = s.tasks.Tasks().Each("mirror.inspect", len(ids), len(ids), func(i int) error {

@@ -10,7 +10,6 @@ import (
 	"millrace/internal/api/adminapi"
 	"millrace/node/catalog"
 	"millrace/node/internal/mirror/source"
-	"millrace/node/legacytext"
 	"millrace/partition"
 )
 
@@ -129,7 +128,7 @@ func (w *watched) late() (offsets int64) {
 
 // watch looks for records at the source of the topics that have failed over.
 func (s *syncer) watch() {
-	if len(s.link.FailedOver) == 0 || !s.recordsOwners() {
+	if len(s.link.FailedOver) == 0 {
 		return
 	}
 	all, err := s.watchedTopics(s.link.FailedOver)
@@ -139,7 +138,7 @@ func (s *syncer) watch() {
 	late := map[string]int64{}
 	if err != nil {
 		s.Unwatched = err.Error()
-		s.notef("%s%v", legacytext.Unwatched, err)
+		s.notef("the source cannot be watched for late writes: %v", err)
 		maps.Copy(late, s.Late)
 		maps.DeleteFunc(late, func(_ string, offsets int64) bool { return offsets == 0 })
 	} else {

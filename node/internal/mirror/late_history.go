@@ -8,7 +8,6 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/mirror/source"
-	"millrace/node/legacytext"
 	"millrace/partition"
 	"millrace/partition/history"
 )
@@ -96,8 +95,8 @@ func (s *syncer) watchRewrites(w *watched) int64 {
 		s.rewrites[w.topic.ID] = c
 	}
 	if c.offsets > 0 {
-		reason := fmt.Sprintf("%s at %d offsets: stop its producers; a failback there sets those records aside",
-			legacytext.SourceRestored, c.offsets)
+		reason := fmt.Sprintf("the source was restored, and may have other records at %d offsets: "+
+			"stop its producers; a failback there sets those records aside", c.offsets)
 		s.setTopicProblem(name, codeRewritten, reason)
 	}
 	return c.offsets

@@ -1,13 +1,11 @@
 package mirror
 
 import (
-	"errors"
 	"math"
 	"slices"
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -106,19 +104,8 @@ type logAnswer struct {
 	Found   int `json:",omitempty"`
 }
 
-var errOtherLeader = errors.New("below feature level 8, a broker reads only the partitions that it leads")
-
-// recordsHistory reports whether the feature level permits histories, and the calls and fields that came with them.
-func (s *Service) recordsHistory() bool { return s.broker.Store.Catalog().Level() >= level.Eight }
-
-func (s *Service) queryLog(q logQuery) (a logAnswer, err error) {
-	if s.recordsHistory() {
-		a, err = s.query.ToLeader(q.ID, &q)
-	} else if _, _, err = s.imports.Leading(s.broker.Store.Catalog(), q.ID); err == nil {
-		a = s.serveQuery(&q)
-	} else {
-		err = errOtherLeader
-	}
+func (s *Service) queryLog(q logQuery) (logAnswer, error) {
+	a, err := s.query.ToLeader(q.ID, &q)
 	if err != nil {
 		return a, err
 	}

@@ -7,9 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
-	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
@@ -20,7 +17,7 @@ import (
 )
 
 // protects reports whether a topic keeps the retention that it had before its failback. It loses a record only when both the
-// source and that retention have expired it. Below level 8 no exception can be recorded, so every topic of a failback does.
+// source and that retention have expired it.
 func (l *Link) protects(topic catalog.ID) bool {
 	return slices.Contains(l.Failback, topic) && !slices.Contains(l.Follows, topic)
 }
@@ -35,17 +32,6 @@ func (l *Link) protectionNotes(image *catalog.Image) []string {
 	}
 	return []string{fmt.Sprintf("%d of the topics keep their retention from before the failback, whatever the source deletes: "+
 		"`millrace mirror alter %s --retention source` ends that", len(topics), l.Name)}
-}
-
-// followRetention makes all failback topics of the link take the source's retention instead of keeping their own.
-// failback is set if the same request also begins a failback, which adds topics to the link.
-func (s *Service) followRetention(l *Link, failback bool) error {
-	if !s.recordsHistory() && (failback || len(l.Failback) > 0) {
-		return adminapi.Errorf(wire.ErrUnsupportedVersion, "--retention source for a failback: %s",
-			level.Refusal(level.Eight, s.broker.Store.Catalog().Level()))
-	}
-	l.Follows = slices.Clone(l.Failback)
-	return nil
 }
 
 // shorterConfigs returns the source's configs under which a topic would lose records earlier than it does here.

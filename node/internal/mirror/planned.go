@@ -184,7 +184,7 @@ func (f *failover) writes() map[string][]time.Duration {
 		for index := range int32(len(t.Partitions)) {
 			if log := logs[partition.ID{Topic: t.ID, Index: index}]; log != nil {
 				all[t.Name] = append(all[t.Name], log.Writes...)
-			} else if f.recordsOwners() {
+			} else {
 				f.waitf("topic %s: partition %d has no leader here", t.Name, index)
 			}
 		}

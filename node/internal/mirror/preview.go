@@ -77,11 +77,7 @@ func (p *preview) comparePartition(t *catalog.Topic, index int32, log *inspected
 	}
 	x := comparison{client: p.client, from: from, topic: t.ID, log: log.outline, history: history.Unrecorded(log.End), written: true}
 	a, err := p.queryLog(logQuery{ID: log.ID, Kind: queryHistory})
-	switch {
-	case errors.Is(err, errOtherLeader):
-		p.notef("some partitions were compared only by leader epochs, and may lose more records: %v", err)
-		return x.run()
-	case err != nil:
+	if err != nil {
 		return divergence{}, err
 	}
 	x.history = a.History.Until(log.End)

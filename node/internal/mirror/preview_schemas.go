@@ -52,9 +52,7 @@ func (p *preview) addSchemas(force bool) error {
 	}
 	for _, s := range loss.removed {
 		p.result.Changes = append(p.result.Changes, describeSchema(here, s)+" is removed")
-		if p.recordsHistory() {
-			p.link.RemovedSchemaID = max(p.link.RemovedSchemaID, s.ID)
-		}
+		p.link.RemovedSchemaID = max(p.link.RemovedSchemaID, s.ID)
 	}
 	if len(loss.reusable) > 0 && !force {
 		p.result.Risks = append(p.result.Risks, fmt.Sprintf("the source can assign %s to another schema, under which the records "+

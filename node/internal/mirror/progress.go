@@ -7,17 +7,16 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/legacytext"
 	"millrace/partition"
 )
 
 // The notes of partitions that are not paused.
 const (
 	noteTruncating = "records that the source lacks are being removed"
-	noteComparing  = legacytext.Comparing
+	noteComparing  = "the source has compacted records that were not copied yet, and is being compared"
 	noteQuota      = "a quota of the source throttles the mirror"
 	noteRate       = "the mirror's rate limit applies"
-	noteUncompared = legacytext.Uncompared
+	noteUncompared = "not compared with the source"
 )
 
 // pauseAfter is for how long a partition must fail before it counts as paused. An election at the source is shorter.

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/internal/mirror/source"
 	"millrace/partition"
@@ -45,10 +44,7 @@ func (f *failover) promote() error {
 		c.Mirror = link.Name
 	}
 	c.Document = link.command()
-	commands := []catalog.Command{c}
-	if f.recordsOwners() {
-		commands = slices.Concat(commands, f.takeOver(image, topics), f.ownTopics(image, topics, here))
-	}
+	commands := slices.Concat([]catalog.Command{c}, f.takeOver(image, topics), f.ownTopics(image, topics, here))
 	inUse, err := f.limitOffsets(limits)
 	if err != nil {
 		return err
@@ -95,7 +91,7 @@ func (f *failover) ownTopics(image *catalog.Image, topics []*catalog.Topic, here
 	for _, t := range topics {
 		x, c := image.Importing(t.ID), cutoverOf(image, t.ID)
 		c.MirrorCutover = adminapi.MirrorCutover{Source: x.Source}
-		c.Planned = f.request.Planned && image.Level() >= level.Eleven
+		c.Planned = f.request.Planned
 		for _, p := range here.topic(t).Partitions {
 			if p.Leader < 0 {
 				p.End, p.LastStable = -1, -1
@@ -210,7 +206,7 @@ func (f *failover) ownSchemas(plan schemaTakeover) {
 	if err == nil && skips {
 		f.notef("the source may have schemas that were not copied, so new schema ids begin above %d", highest)
 	}
-	if err == nil && f.recordsOwners() {
+	if err == nil {
 		record := takeoverFrom(f.broker.Store.Catalog(), f.link.Source.ClusterID)
 		record.SourceIDs, record.SchemasSince = highest, f.wall()
 		err = f.broker.Change(record.command())
@@ -248,11 +244,6 @@ func (f *failover) describeRest(topics []*catalog.Topic, here gathered) {
 		}
 	}
 	f.describeQueues(here)
-	for _, g := range f.groups {
-		if !f.recordsOwners() && (g.Share || slices.Contains(f.result.GroupsInUse, g.ID)) {
-			f.missingf("the offsets of group %q are not copied below feature level 7", g.ID)
-		}
-	}
 	image := f.broker.Store.Catalog()
 	copied := f.link.copiedWriteDenials(image)
 	for _, e := range copied {

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/group"
 	"millrace/node/internal/mirror/source"
@@ -77,11 +76,11 @@ func carryStepOf(q *sourceQueue, starts map[string]int64) carryStep {
 }
 
 // carryQueues gives the share groups here what they have finished at the source above their start offsets, which copyGroups has
-// copied. It carries nothing below level 8, or from a source that does not report it; describeQueues then says so.
+// copied. It carries nothing from a source that does not report it; describeQueues then says so.
 func (f *failover) carryQueues(here gathered) error {
 	f.carried = nil
 	isShare := func(g source.Group) bool { return g.Share }
-	if !slices.ContainsFunc(f.groups, isShare) || f.broker.Store.Catalog().Level() < level.Eight {
+	if !slices.ContainsFunc(f.groups, isShare) {
 		return nil
 	}
 	queues, err := f.readQueues(here)

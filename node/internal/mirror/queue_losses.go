@@ -60,7 +60,7 @@ func (s *syncer) queueLosses(g *shareGroup, mirrored func(topic string) bool) (t
 		chosenHere := values.Overrides(name) && strictValues[name] != value
 		if !equal && !chosenHere && taken[groupSettingKey(g.ID, name)] == 0 {
 			lacking = append(lacking, name+"="+value)
-			needs = max(needs, config.Since(name, &value))
+			needs = max(needs, config.Since(name))
 		}
 	}
 	if len(lacking) > 0 {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/internal/base/level"
 	"millrace/node/catalog"
 )
 
@@ -51,9 +50,6 @@ func (e evidence) replaced() bool { return !e.empty && !e.failedOver && !e.share
 
 // recordReplaced returns the commands that record which of some compared topics become another topic.
 func (p *preview) recordReplaced(topics []*catalog.Topic) (commands []catalog.Command) {
-	if p.image.Level() < level.Nine {
-		return nil
-	}
 	for i := range p.topics {
 		t := &p.topics[i]
 		if p.evidenceOf(t).replaced() && slices.Contains(topics, t.Topic) {

@@ -102,10 +102,6 @@ func (r *resumption) addOutdated(here gathered) {
 
 // mirroredOffsets returns the groups' offsets in the resumed topics.
 func (r *resumption) mirroredOffsets() []ownedOffset {
-	if !r.recordsOwners() {
-		r.notef("below feature level 7, the groups whose offsets are replaced are not listed")
-		return nil
-	}
 	found, err := r.askCoordinators(followRequest{DryRun: true})
 	if err != nil {
 		r.notef("not every group whose offsets are replaced is listed: %v", err)

@@ -7,9 +7,7 @@ import (
 	"strings"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
-	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/internal/mirror/source"
 )
@@ -85,8 +83,6 @@ func (s *Service) configureRolling(image *catalog.Image, l *Link, q *adminapi.Mi
 		return fmt.Errorf("mirror %s is cutting over: try again in a few seconds", l.Name)
 	case l.Rolling == "":
 		return nil
-	case image.Level() < level.Ten:
-		return adminapi.Errorf(wire.ErrUnsupportedVersion, "--rolling: %s", level.Refusal(level.Ten, image.Level()))
 	case l.Rate > 0:
 		return errors.New("--rolling cannot be combined with --rate, because forwarded writes wait for the copy: " +
 			"finish the first copy without --rolling, and then set it with --rate 0")

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/mirror/source"
@@ -59,11 +58,6 @@ func (x *start) observe(b bounds) {
 	case x.FirstEnd < 0:
 		x.FirstEnd = b.end
 	}
-}
-
-// guardsOffsets reports whether the mirror records starts, and applies the rules for offsets that have moved.
-func (s *syncer) guardsOffsets() bool {
-	return s.link.rolls() && s.broker.Store.Catalog().Level() >= level.Eleven
 }
 
 func startsOf(image *catalog.Image, mirror, id string) *groupStarts {
@@ -213,7 +207,7 @@ func topicsIn(offsets []source.Offset) (names []string) {
 
 // recordStarts brings the documents of some groups up to date. moved are the offsets that this cluster owns.
 func (s *syncer) recordStarts(all []describedGroup, moved map[position]bool) (failure error) {
-	if !s.guardsOffsets() {
+	if !s.link.rolls() {
 		return nil
 	}
 	image := s.broker.Store.Catalog()

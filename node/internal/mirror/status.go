@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -21,7 +20,7 @@ const sourceDeletedText = "it does not exist at the source: delete it here, or f
 type brokerStatus struct {
 	Topics []ledTopic
 	Synced *syncStatus
-	// Coded is set by the releases whose reasons have codes.
+	// Coded is always set. Without it, release 0.7.0 would derive the codes from the reasons.
 	Coded bool
 	// Held are the groups that wait, from the active controller.
 	Held []adminapi.MirrorMovingGroup `json:",omitempty"`
@@ -33,7 +32,7 @@ type ledTopic struct {
 	ID         catalog.ID
 	Name       string
 	Partitions []PartitionStatus
-	// Confirmed has the age of progress.confirmed for each partition, from level 8 on.
+	// Confirmed has the age of progress.confirmed for each partition.
 	Confirmed []time.Duration `json:",omitempty"`
 	// Traffic has an entry for each partition that a rolling mirror copies.
 	Traffic []traffic `json:",omitempty"`
@@ -71,9 +70,7 @@ func (s *Service) localStatus(name *string) (status brokerStatus) {
 				p.Matched = p.Matched && v.Import.Number == x.Number
 			}
 			led.Partitions = append(led.Partitions, p)
-			if image.Level() >= level.Eight {
-				led.Confirmed = append(led.Confirmed, s.now().Sub(confirmed))
-			}
+			led.Confirmed = append(led.Confirmed, s.now().Sub(confirmed))
 		}
 		status.Topics = append(status.Topics, led)
 	}
@@ -134,7 +131,6 @@ func (s *Service) gather(name string) gathered {
 		return nil
 	})
 	for _, r := range reports {
-		r.addLegacyCodes()
 		all.refused = append(all.refused, r.Refused...)
 		if len(r.Held) > 0 {
 			all.held = r.Held
@@ -154,8 +150,8 @@ func (s *Service) gather(name string) gathered {
 					all.traffic[id] = t.Traffic[i]
 				}
 				delete(all.confirmed, id)
-				if age, known := t.confirmationAge(i); known {
-					all.confirmed[id] = began.Add(-age)
+				if i < len(t.Confirmed) {
+					all.confirmed[id] = began.Add(-t.Confirmed[i])
 				}
 			}
 		}

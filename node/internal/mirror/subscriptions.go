@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"millrace/internal/base/level"
 	"millrace/node/catalog"
 )
 
@@ -30,9 +29,6 @@ func (l *Link) has(image *catalog.Image, topic string) bool {
 // left out, since it cannot return alone. A topic stays when the subscription ends, because members stop one by one.
 func (s *syncer) recordSubscriptions() error {
 	image := s.broker.Store.Catalog()
-	if image.Level() < level.Eleven {
-		return nil
-	}
 	committed := map[string]map[string]bool{}
 	for _, o := range s.local.Offsets {
 		if committed[o.Group] == nil {

@@ -77,7 +77,7 @@ func (s *syncer) surveyGroups(before *catalog.Image, at *source.Cluster, all []s
 // surveyOffsets records which offsets this cluster owns, and which of them the source has changed or lost.
 func (s *syncer) surveyOffsets() {
 	s.moved, s.Contested, s.Vanished = map[position]bool{}, nil, nil
-	guarded := s.guardsOffsets()
+	guarded := s.link.rolls()
 	for _, o := range s.local.Offsets {
 		if o.Owner <= group.OwnerSource {
 			continue
@@ -135,8 +135,8 @@ func (x *groupSurvey) stateOf(g describedGroup) (state, reason string) {
 
 // idle reports whether a group without members at the source has committed there last, as a nightly job between runs.
 func (x *groupSurvey) idle(g source.Group) bool {
-	// Below level 11, and for a share group, a release does not make this cluster the owner of every offset.
-	onlyReleased := x.released(g.ID) && (g.Share || !x.guardsOffsets())
+	// Without --rolling, and for a share group, a release does not make this cluster the owner of every offset.
+	onlyReleased := x.released(g.ID) && (g.Share || !x.link.rolls())
 	if onlyReleased || slices.Contains(x.local.Occupied, g.ID) {
 		return false
 	}
@@ -148,7 +148,7 @@ func (x *groupSurvey) idle(g source.Group) bool {
 // recordUnmirrored keeps a group's subscriptions to unmirrored topics. Once its members begin to move, those at the
 // source no longer show all of them.
 func (x *groupSurvey) recordUnmirrored(g describedGroup) error {
-	if !x.guardsOffsets() || len(g.members.Subscribed) == 0 || !x.rolling.reads(x.before, g.members.Entry) {
+	if !x.link.rolls() || len(g.members.Subscribed) == 0 || !x.rolling.reads(x.before, g.members.Entry) {
 		return nil
 	}
 	image := x.broker.Store.Catalog()
@@ -175,10 +175,6 @@ func (x *groupSurvey) warnings(g describedGroup) (all []string) {
 	image := x.broker.Store.Catalog()
 	if _, undecided := x.openStarts(image, g.Group); len(undecided) > 0 && !x.released(g.ID) {
 		all = append(all, undecidedText(x.link.Name, g.ID, undecided))
-	}
-	if open := g.uncommitted(); len(open) > 0 && !x.guardsOffsets() {
-		all = append(all, fmt.Sprintf("it has no committed offset in %s: below feature level 11, "+
-			"auto.offset.reset=latest skips what arrives during its move", partitionList(open)))
 	}
 	recorded := startsOf(image, x.link.Name, g.ID).Unmirrored
 	if topics := x.rolling.unmirrored(image, x.at, g.members.Topics); len(topics) > 0 {

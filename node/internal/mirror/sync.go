@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/mirror/source"
@@ -49,8 +48,6 @@ type syncer struct {
 	link   *Link
 	client *source.Client
 	syncStatus
-	// copied are the source's offsets as of the last complete round, below level 7.
-	copied map[offsetKey]int64
 	// skipped is set when offsets are left out because their partition is about to follow its source.
 	skipped bool
 	dryRun  bool
@@ -105,14 +102,10 @@ func (s *syncer) notef(format string, args ...any) {
 	}
 }
 
-// change applies commands together, unless the mirror was changed or has failed over meanwhile. Below level 7 there must be
-// only one, which is unconditional.
+// change applies commands together, unless the mirror was changed or has failed over meanwhile.
 func (s *syncer) change(commands ...catalog.Command) error {
-	switch {
-	case s.dryRun || len(commands) == 0:
+	if s.dryRun || len(commands) == 0 {
 		return nil
-	case !s.recordsOwners():
-		return s.broker.Change(commands[0])
 	}
 	return s.broker.Change(catalog.Atomic{Document: s.link.key(), Version: s.link.version, Commands: commands})
 }
@@ -131,7 +124,7 @@ func (r *runner) sync() {
 		if !r.broker.IsController() {
 			r.synced.Store(nil)
 			s.client.Close()
-			s.copied, due = nil, began
+			due = began
 			continue
 		}
 		if began < due && link.version == s.link.version {
@@ -171,7 +164,7 @@ func (s *syncer) round() {
 	if err == nil && !s.skipped {
 		s.GroupsAt = s.broker.Host.Clock.Wall()
 	}
-	if err == nil && before.Level() >= level.Ten {
+	if err == nil {
 		s.problem("released groups: ", s.surveyGroups(before, at, groups))
 	}
 }

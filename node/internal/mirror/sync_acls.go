@@ -202,7 +202,7 @@ func (s *syncer) copyACLs(at *source.Cluster) error {
 	}
 	copies := copiedACLs(image, s.link.Name)
 	groups, unknown := followResponse{}, error(nil)
-	if s.recordsOwners() && slices.ContainsFunc(slices.Concat(entries, copies), func(e access.Entry) bool { return e.Resource == access.Group }) {
+	if slices.ContainsFunc(slices.Concat(entries, copies), func(e access.Entry) bool { return e.Resource == access.Group }) {
 		groups, unknown = s.askCoordinators(followRequest{Survey: true})
 	}
 	scope, wanted := s.newACLScope(image, at, groups), map[access.Entry]bool{}
@@ -254,9 +254,7 @@ func (s *syncer) changeACLs(image *catalog.Image, c catalog.SetACLs, more []cata
 	for _, id := range c.Remove {
 		delete(dates, id.String())
 	}
-	if s.recordsOwners() {
-		commands = append(commands, catalog.NewDocument(aclsPrefix+s.link.Name, version, dates))
-	}
+	commands = append(commands, catalog.NewDocument(aclsPrefix+s.link.Name, version, dates))
 	err := s.change(commands...)
 	if err == nil {
 		s.broker.Host.Log.Info("a mirror has changed ACLs", "mirror", s.link.Name, "added", len(c.Add), "removed", len(c.Remove))

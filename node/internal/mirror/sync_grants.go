@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -140,10 +139,6 @@ func observedGrants(id string, topics []string, hold int64, totals []adminapi.Qu
 		}
 	}
 	return r
-}
-
-func (s *Service) enforcesGrants(image *catalog.Image) bool {
-	return s.broker.Rules != nil && image.Level() >= level.Twelve
 }
 
 // dropIgnored removes the holds and copies that the source ignores in all of a group's topics from its settings. That

@@ -7,36 +7,17 @@ import (
 	"time"
 
 	"millrace/node/catalog"
-	"millrace/node/group"
 	"millrace/node/internal/core"
 	"millrace/node/internal/mirror/source"
 	"millrace/partition"
 )
 
-type offsetKey struct {
-	group string
-	id    partition.ID
-}
-
-// committed is an offset for a group. It replaces a lower one, and a higher one only as Lowers says: a group that already reads the
-// mirror must keep its progress.
+// committed is the limit for the offsets of all groups in a partition.
 type committed struct {
 	Topic     catalog.ID
 	Partition int32
 	Offset    int64
-	Metadata  string
-	Lowers    lowering
 }
-
-type lowering int8
-
-const (
-	lowersNone lowering = iota
-	// lowersCopies replaces an offset without a leader epoch, which a mirror has probably written.
-	lowersCopies
-	// lowersAny is for an offset that has gone back at the source.
-	lowersAny
-)
 
 type groupOffsets struct {
 	Group   string
@@ -45,8 +26,7 @@ type groupOffsets struct {
 
 // offsetsRequest is the request of callOffsets, for one partition of the offsets topic.
 type offsetsRequest struct {
-	Index  int32
-	Groups []groupOffsets
+	Index int32
 	// Limits lower the offsets of all groups that are beyond them.
 	Limits []committed
 }
@@ -92,83 +72,19 @@ func (s *syncer) listGroups(at *source.Cluster, stable bool) (all []source.Group
 	return all, nil
 }
 
-// loweringFor says which higher offsets an offset of the source replaces. previous is the one that was copied last, if known.
-func loweringFor(offset, previous int64, known bool) lowering {
-	switch {
-	case !known:
-		return lowersCopies
-	case offset < previous:
-		return lowersAny
-	}
-	return lowersNone
-}
-
-// commitUnowned is copyOffsets below level 7, where no owner is recorded.
-func (s *syncer) commitUnowned(groups []source.Group, here gathered) error {
-	image, copied := s.broker.Store.Catalog(), map[offsetKey]int64{}
-	var all []groupOffsets
-	for _, g := range groups {
-		var offsets []committed
-		for _, o := range g.Offsets {
-			t := s.mirrored(image, o.Topic)
-			if t == nil || g.Share || o.Unstable || s.TopicCodes[o.Topic] == codeRecreated {
-				continue
-			}
-			key := offsetKey{g.ID, partition.ID{Topic: t.ID, Index: o.Partition}}
-			was, known := s.copied[key]
-			p := here.partitions[key.id]
-			if p == nil || !p.Matched {
-				s.skipped = s.skipped || awaitsMatch(p)
-				if known {
-					copied[key] = was
-				}
-				continue
-			}
-			c := committed{Topic: t.ID, Partition: o.Partition, Offset: min(o.Offset, p.End), Metadata: o.Metadata}
-			c.Lowers = loweringFor(o.Offset, was, known)
-			copied[key] = o.Offset
-			offsets = append(offsets, c)
-		}
-		if len(offsets) > 0 {
-			all = append(all, groupOffsets{g.ID, offsets})
-		}
-	}
-	inUse, err := s.commit(all, nil)
-	if err == nil {
-		s.copied, s.Groups, s.InUse = copied, len(all), inUse
-	}
-	return err
-}
-
 // awaitsMatch reports whether a partition that does not follow its source is expected to do so soon. p is nil if no leader
 // has reported it.
 func awaitsMatch(p *PartitionStatus) bool { return p == nil || !p.Paused }
 
 // limitOffsets lowers the offsets of all groups to some limits. It returns the groups that stay beyond them, because they have members.
 func (s *Service) limitOffsets(limits []committed) (inUse []string, err error) {
-	inUse, err = s.commit(nil, limits)
-	slices.Sort(inUse)
-	return slices.Compact(inUse), err
-}
-
-// commit sends offsets and limits to the coordinators, and returns the groups that have members.
-func (s *Service) commit(groups []groupOffsets, limits []committed) (inUse []string, err error) {
-	t, err := s.offsetsTopic(len(groups) > 0)
-	if t == nil {
+	t, err := s.offsetsTopic(false)
+	if t == nil || len(limits) == 0 {
 		return nil, err
 	}
-	requests := make([]offsetsRequest, len(t.Partitions))
 	responses := make([]offsetsResponse, len(t.Partitions))
-	for _, g := range groups {
-		q := &requests[group.PartitionOf(g.Group, int32(len(requests)))]
-		q.Groups = append(q.Groups, g)
-	}
-	err = s.tasks.Tasks().Each("mirror.offsets", len(requests), 8, func(i int) (err error) {
-		q := &requests[i]
-		q.Index, q.Limits = int32(i), limits
-		if len(q.Groups)+len(limits) == 0 {
-			return nil
-		}
+	err = s.tasks.Tasks().Each("mirror.offsets", len(responses), 8, func(i int) (err error) {
+		q := &offsetsRequest{Index: int32(i), Limits: limits}
 		responses[i], err = s.offsets.ToLeader(partition.ID{Topic: t.ID, Index: q.Index}, q)
 		if err != nil {
 			responses[i].Outcome = core.OutcomeOf(err) // the other coordinators still get theirs
@@ -179,7 +95,8 @@ func (s *Service) commit(groups []groupOffsets, limits []committed) (inUse []str
 		inUse = append(inUse, r.InUse...)
 		err = cmp.Or(err, r.Err())
 	}
-	return inUse, err
+	slices.Sort(inUse)
+	return slices.Compact(inUse), err
 }
 
 // offsetsTopic returns the topic of the group coordinators, or nil.

@@ -54,12 +54,6 @@ type offsetCopy struct {
 // copyOffsets gives the groups here the offsets that the source owns. groups must have only offsets that the filter selects.
 func (s *syncer) copyOffsets(at *source.Cluster, groups []source.Group, here gathered, selects offsetFilter) error {
 	s.differing, s.contested = nil, nil
-	if !s.recordsOwners() {
-		if s.dryRun {
-			return nil
-		}
-		return s.commitUnowned(groups, here)
-	}
 	c := &offsetCopy{syncer: s, image: s.broker.Store.Catalog(), at: at, here: here}
 	starts, version := shareStarts(c.image, s.link.Name)
 	q := followRequest{DryRun: s.dryRun, Groups: c.translateAll(groups, starts)}
@@ -134,7 +128,7 @@ func (c *offsetCopy) translate(o source.Offset) (to group.SourceOffset, ok bool)
 		return to, false
 	}
 	to = group.SourceOffset{Topic: t.Name, TopicID: t.ID, Partition: o.Partition, Offset: o.Offset, Limit: p.End, Metadata: o.Metadata}
-	to.HandOver, to.Rolling, to.Assumed = c.handOver, c.guardsOffsets(), o.Assumed
+	to.HandOver, to.Rolling, to.Assumed = c.handOver, c.link.rolls(), o.Assumed
 	if slices.Contains(c.link.Failback, t.ID) {
 		to.Failback = c.link.FailbackAt
 	}
@@ -152,7 +146,7 @@ func (c *offsetCopy) compare(groups []source.Group, r followResponse) (absent ma
 	absent = map[string][]source.Offset{}
 	c.InUse = slices.Clone(r.InUse)
 	c.contested = r.InUse
-	guarded := c.guardsOffsets()
+	guarded := c.link.rolls()
 	for _, o := range r.Offsets {
 		offset, listed := there[position{o.Group, o.Topic, o.Partition}]
 		if !listed {

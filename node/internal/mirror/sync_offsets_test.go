@@ -27,20 +27,3 @@ func TestOffsetStateOf(t *testing.T) {
 		}
 	}
 }
-
-func TestLoweringFor(t *testing.T) {
-	for _, test := range []struct {
-		offset, previous int64
-		known            bool
-		want             lowering
-	}{
-		{5, 0, false, lowersCopies},
-		{5, 4, true, lowersNone},
-		{5, 5, true, lowersNone},
-		{5, 6, true, lowersAny},
-	} {
-		if got := loweringFor(test.offset, test.previous, test.known); got != test.want {
-			t.Errorf("%+v: got %d, want %d", test, got, test.want)
-		}
-	}
-}

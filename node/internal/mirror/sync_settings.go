@@ -100,7 +100,7 @@ func groupSetting(id string, c catalog.Config) setting {
 		set:    change(catalog.ConfigChange{Name: c.Name, Value: c.Value}),
 		remove: change(catalog.ConfigChange{Name: c.Name, Op: catalog.ConfigDelete}),
 		value:  c.Value,
-		since:  config.Since(c.Name, &c.Value),
+		since:  config.Since(c.Name),
 	}
 }
 
@@ -169,7 +169,7 @@ func (s *syncer) exportedSettings() (*catalog.Image, error) {
 // changed here stays, and so does one that a failover has taken over.
 func (s *syncer) copySettings(image *catalog.Image, at *source.Cluster) error {
 	s.previewed = nil
-	if !s.recordsOwners() || s.link.options().SkipSettings {
+	if s.link.options().SkipSettings {
 		return nil
 	}
 	exported, err := s.exportedSettings()
@@ -182,7 +182,7 @@ func (s *syncer) copySettings(image *catalog.Image, at *source.Cluster) error {
 	}
 	s.addGroupSettings(there, exported)
 	grants, unread := s.readGrants(at, there)
-	if unread == nil && !s.enforcesGrants(image) {
+	if unread == nil && s.broker.Rules == nil {
 		s.dropIgnored(image, there, grants)
 	}
 	copied, _ := copiedSettings(image, s.link.Name)
@@ -247,7 +247,7 @@ func (s *syncer) settingCommands(
 		}
 		stillCopied := action == settingEqual && state.here == state.copied && !state.takenOver
 		id, name, _ := parseGroupSettingKey(key)
-		if needsGrant(name) && s.enforcesGrants(image) && (action == settingCopied || stillCopied) {
+		if needsGrant(name) && s.broker.Rules != nil && (action == settingCopied || stillCopied) {
 			commands = append(commands, s.grantCommands(image, id, name, grants[id])...)
 		}
 	}

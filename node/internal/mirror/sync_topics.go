@@ -64,16 +64,12 @@ func (s *syncer) adapt(there []source.Config) []source.Config {
 	return there
 }
 
-// adaptMaxHold makes a topic follow the source's maximum for retention holds, if the feature level has it. The source
-// omits it once it is deleted there, and a maximum that stayed could end a hold after a failover.
-func (s *syncer) adaptMaxHold(image *catalog.Image, there []source.Config) []source.Config {
+// adaptMaxHold makes a topic follow the source's maximum for retention holds. The source omits it once it is
+// deleted there, and a maximum that stayed could end a hold after a failover.
+func (s *syncer) adaptMaxHold(there []source.Config) []source.Config {
 	key := config.TopicKey(config.ShareMaxHold)
 	i := slices.IndexFunc(there, func(c source.Config) bool { return c.Name == key.Name })
-	switch {
-	case i >= 0 && image.Level() < key.Since:
-		s.notef("%s is not copied: it needs feature level %d", key.Name, key.Since)
-		return slices.Delete(there, i, i+1)
-	case i < 0 && s.millrace:
+	if i < 0 && s.millrace {
 		return append(there, source.Config{Name: key.Name, Value: key.Default})
 	}
 	return there
@@ -111,7 +107,7 @@ func (s *syncer) copyTopic(there source.Topic, configs source.Configs) error {
 	if err := cmp.Or(there.Err, configs.Err); err != nil {
 		return err
 	}
-	configs.Values = s.adaptMaxHold(image, s.adapt(configs.Values))
+	configs.Values = s.adaptMaxHold(s.adapt(configs.Values))
 	t := s.mirrored(image, there.Name)
 	if t != nil && s.link.protects(t.ID) {
 		own := s.link.options().RetentionMs != 0
@@ -125,7 +121,7 @@ func (s *syncer) copyTopic(there source.Topic, configs source.Configs) error {
 	if recreated(image.Importing(t.ID), there) {
 		return errRecreated
 	}
-	if image.Importing(t.ID).Owner.Cluster != s.link.Source.ClusterID && s.recordsOwners() {
+	if image.Importing(t.ID).Owner.Cluster != s.link.Source.ClusterID {
 		if err := s.change(s.sourceOwns(t.ID, t.Name)); err != nil {
 			return err
 		}
@@ -190,10 +186,7 @@ func (s *syncer) beginTopic(image *catalog.Image, there source.Topic, configs ca
 	default:
 		return errors.New("a topic of this name exists here: delete it, or leave it out with --exclude; an old primary needs --failback")
 	}
-	commands := []catalog.Command{c}
-	if s.recordsOwners() {
-		commands = append(commands, s.sourceOwns(c.Topic.ID, there.Name))
-	}
+	commands := []catalog.Command{c, s.sourceOwns(c.Topic.ID, there.Name)}
 	if s.dryRun {
 		_, result := catalog.Apply(image, image.Index+1, c)
 		return core.ResultError(result)

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -35,10 +34,6 @@ func (s *Service) options(image *catalog.Image) balance.Options {
 func (s *Service) balanceNow(c *core.Request, q *wire.AlterPartitionReassignmentsRequest, a *wire.AlterPartitionReassignmentsResponse, deadline host.Instant) {
 	if len(q.Topics) > 0 || (q.MillraceBalance != adminapi.BalanceNow && q.MillraceBalance != adminapi.BalanceDryRun) {
 		refuseReassignments(a, wire.ErrInvalidRequest, core.NullString("A request to balance has the mode 1 or 2, and names no topics."))
-		return
-	}
-	if at := s.broker.Store.Catalog().Level(); at < level.Six {
-		refuseReassignments(a, wire.ErrUnsupportedVersion, core.NullString(level.Refusal(level.Six, at)))
 		return
 	}
 	told := s.queryController(balanceQuery{Drain: -1, Now: q.MillraceBalance}, min(deadline, s.broker.Host.Clock.Now().Add(QueryTimeout)))

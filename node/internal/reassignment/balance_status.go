@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -17,7 +16,7 @@ import (
 // balanceQuery is a query to the controller's balancer. Drain is a broker whose drain is to be checked, or -1.
 type balanceQuery struct {
 	Drain int32 `json:"drain"`
-	// Now is BalanceNow or BalanceDryRun, from level 6 on; otherwise 0.
+	// Now is BalanceNow or BalanceDryRun, or else 0.
 	Now int8 `json:"now,omitempty"`
 }
 
@@ -66,8 +65,6 @@ func (s *Service) status(q *balanceQuery) adminapi.BalanceStatus {
 		Leader: b.Config.NodeID, Brokers: []adminapi.BrokerLoad{}, Stuck: []string{}, Next: []adminapi.Relocation{}, Reasons: []adminapi.MoveReason{}, Moving: image.Moves.Len(),
 	}
 	switch {
-	case image.Level() < level.Four:
-		told.Off = level.Refusal(level.Four, image.Level())
 	case image.Brokers.Len() < 2:
 		told.Off = "there is only one broker"
 	case !b.Layers(image).Bool(adminapi.BalanceConfig):
@@ -181,8 +178,6 @@ func (s *Service) CheckDrain(image *catalog.Image, c catalog.SetConfigs, deadlin
 	switch {
 	case err != nil:
 		return wire.ErrInvalidRequest, catalog.DrainConfig + " is set for one broker"
-	case image.Level() < level.Four:
-		return wire.ErrUnsupportedVersion, level.Refusal(level.Four, image.Level())
 	case image.Brokers.Len() < 2:
 		return wire.ErrPolicyViolation, "there is no other broker"
 	case catalog.Draining(image, int32(id)):

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/catalog"
@@ -112,7 +111,7 @@ func (s *Service) run() {
 
 // Balances reports whether the cluster can be balanced.
 func Balances(image *catalog.Image) bool {
-	return image.Level() >= level.Four && image.Brokers.Len() > 1
+	return image.Brokers.Len() > 1
 }
 
 // reset discards the balancer's state when this broker is not the controller.

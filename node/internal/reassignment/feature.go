@@ -2,7 +2,6 @@ package reassignment
 
 import (
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/internal/base/tasks"
 	"millrace/node/access"
@@ -51,7 +50,7 @@ func New(b *core.Broker) *Service {
 		Name: "reassignment",
 		Routes: []core.Route{
 			core.NewRoute(core.Needs(access.Cluster, access.Alter), s.alterReplicaLogDirs, 1, 2),
-			core.NewRoute(core.Needs(access.Cluster, access.Alter), s.alterPartitionReassignments, 0, 1).Since(level.Four),
+			core.NewRoute(core.Needs(access.Cluster, access.Alter), s.alterPartitionReassignments, 0, 1),
 			core.NewRoute(core.Needs(access.Cluster, access.Describe), s.listPartitionReassignments, 0, 0),
 		},
 		PeerCalls: []core.PeerCall{

@@ -15,7 +15,6 @@ import (
 	"millrace/node/internal/batchorder"
 	"millrace/node/internal/core"
 	"millrace/node/internal/routelimit"
-	"millrace/node/internal/transactions"
 	"millrace/node/shard"
 	"millrace/partition"
 	"millrace/partition/batch"
@@ -53,7 +52,7 @@ func (s *Service) produce(c *core.Request, q *wire.ProduceRequest) core.SecondSt
 	if q.TransactionalId != nil && !c.Unrestricted() && hasTransactional(q) {
 		p.denied = c.Authorize(core.OnTransactionalID(access.Write, *q.TransactionalId))
 	}
-	if s.transactions.Enabled() && q.TransactionalId != nil && p.denied == wire.ErrNone && !p.abandoned {
+	if q.TransactionalId != nil && p.denied == wire.ErrNone && !p.abandoned {
 		p.joins = s.joinBatches(p)
 	}
 	q.TopicData = slices.DeleteFunc(q.TopicData, func(t wire.ProduceRequestTopicProduceData) bool { return len(t.PartitionData) == 0 })
@@ -257,16 +256,10 @@ func (p *produceRun) append(part *producedPartition, topic *catalog.Topic, setti
 
 // outside returns the error for a transactional batch that is in no transaction.
 func (p *produceRun) outside() error {
-	b := p.req.Broker
-	switch {
-	case p.request.TransactionalId == nil && p.service.transactions.Enabled():
+	if p.request.TransactionalId == nil {
 		return &batch.Error{Code: batch.TransactionalIDAuthorizationFailed, Message: "the request has no transactional id"}
-	case p.request.TransactionalId == nil:
-		return &batch.Error{Code: batch.TransactionalIDAuthorizationFailed, Message: transactions.UnsupportedMessage(b.Store.Level())}
-	case p.service.transactions.Enabled():
-		return &batch.Error{Code: batch.InvalidTxnState, Message: "the transaction could not be joined"}
 	}
-	return &batch.Error{Code: batch.InvalidTxnState, Message: transactions.UnsupportedMessage(b.Store.Level())}
+	return &batch.Error{Code: batch.InvalidTxnState, Message: "the transaction could not be joined"}
 }
 
 func (part *producedPartition) refuse(err error) {

@@ -28,8 +28,8 @@ const (
 )
 
 // Dispose decides about every replica that a shard drops, for whatever reason, and about every copy that is set aside.
-// purged is set if this node has seen the purge of the topic. The image may be stale.
-func Dispose(image *catalog.Image, c *aside.Copy, purged bool) Disposal {
+// The image may be stale.
+func Dispose(image *catalog.Image, c *aside.Copy) Disposal {
 	id, from := catalogID(c.Log.ID), c.Origin
 	if image.ClusterID == "" {
 		return AwaitMetadata
@@ -37,7 +37,7 @@ func Dispose(image *catalog.Image, c *aside.Copy, purged bool) Disposal {
 	if _, stored := image.StoredTopic(id.Topic); !stored {
 		// Absence proves a purge only in metadata that has never gone back.
 		neverRecovered := max(image.Generation, c.Generation) <= 1
-		if neverRecovered || purged || image.PurgedSinceRecovery(id.Topic) {
+		if neverRecovered || image.PurgedSinceRecovery(id.Topic) {
 			return DeleteNow
 		}
 		return KeepUnlisted

@@ -4,9 +4,9 @@ import (
 	"encoding/binary"
 	"math"
 
+	"millrace/internal/base/legacytext"
 	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
-	"millrace/node/legacytext"
 )
 
 // skippedIDs is how many shard ids, replica numbers and producer id blocks a recovery skips, because the lost

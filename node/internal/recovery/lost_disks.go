@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/internal/base/level"
 	"millrace/node/catalog"
 )
 
@@ -14,8 +13,7 @@ func SwitchedToLostDisks(image *catalog.Image) (all []catalog.Numbered) {
 	survives := func(m catalog.Member) bool { return !image.DeclaredLost(m.Directory) }
 	for _, m := range image.Moves.All {
 		to, listed := image.Shard(m.To)
-		// Below level 10, an old broker may run a release that would delete its copy.
-		if m.Decided && listed && image.Level() >= level.Ten && !slices.ContainsFunc(to.Members, survives) {
+		if m.Decided && listed && !slices.ContainsFunc(to.Members, survives) {
 			all = append(all, catalog.Numbered{ID: m.ID, Number: m.Number})
 		}
 	}

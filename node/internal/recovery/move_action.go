@@ -1,7 +1,6 @@
 package recovery
 
 import (
-	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/shard"
 )
@@ -125,7 +124,7 @@ func openAction(image *catalog.Image, id catalog.PartitionID, own uint64, place 
 // CannotBeDecided reports whether a move must wait for brokers of its destination. After a recovery, one whose decision
 // may have been lost does not count.
 func CannotBeDecided(image *catalog.Image, m *catalog.Move) bool {
-	if m.Decided || image.Level() < level.Ten || (image.WasRecovered() && !KnownMove(image, m.Number)) {
+	if m.Decided || (image.WasRecovered() && !KnownMove(image, m.Number)) {
 		return false
 	}
 	to, listed := image.Shard(m.To)

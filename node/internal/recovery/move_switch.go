@@ -17,7 +17,7 @@ type Switch struct {
 }
 
 // isOptional reports whether a partition can stay in its source shard for as long as its move takes. A move whose
-// decision a recovery may have lost is not. Nor is any below level 10, which cannot restart one for a replaced disk.
+// decision a recovery may have lost is not.
 func isOptional(image *catalog.Image, m *catalog.Move) bool {
 	known := !image.WasRecovered() || KnownMove(image, m.Number)
 	return known && catalog.Deferrable(image, m) && image.Fence(m.From) == nil

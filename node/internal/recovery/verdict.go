@@ -3,7 +3,6 @@ package recovery
 import (
 	"slices"
 
-	"millrace/internal/base/level"
 	"millrace/node/catalog"
 )
 
@@ -64,12 +63,8 @@ func (e Evidence) NeedsSurvivors(image *catalog.Image, listed *catalog.Shard) bo
 		return true
 	}
 	stopped := listed.Fence != nil || !e.Led
-	return stopped && (image.WasRecovered() || marksVotes(image, listed))
-}
-
-// marksVotes reports whether dropped tails can keep a majority of a shard's replicas from continuing.
-func marksVotes(image *catalog.Image, listed *catalog.Shard) bool {
-	return len(listed.Members) > 2 && (image.Level() >= level.Twelve || listed.Fence != nil)
+	// Dropped tails can keep a majority of more than two replicas from continuing.
+	return stopped && (image.WasRecovered() || len(listed.Members) > 2)
 }
 
 // awaitsIntactReplica reports whether so many present members have dropped their tails that the shard needs another.
@@ -79,7 +74,7 @@ func awaitsIntactReplica(image *catalog.Image, listed *catalog.Shard, present []
 	if listed.Fence != nil {
 		continues = listed.Fence.Clean
 	}
-	if dropped == 0 || continues || !marksVotes(image, listed) {
+	if dropped == 0 || continues || len(listed.Members) <= 2 {
 		return false
 	}
 	voters := slices.DeleteFunc(slices.Clone(present), func(m catalog.Member) bool {

@@ -5,5 +5,5 @@
 // cluster metadata, which moves their partitions to lanes with the route mixed, and removes the record when the reports
 // have ended (controller.go). Decision 62 has the reasons.
 //
-// The record is the document catalog.RouteLimited, from feature level 9 on. Below it, only the shards switch.
+// The record is the document catalog.RouteLimited.
 package routelimit

@@ -3,7 +3,6 @@ package routelimit
 import (
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/internal/base/tasks"
 	"millrace/node/catalog"
@@ -135,7 +134,7 @@ func (s *Service) run() {
 	c := controller{broker: b}
 	for !s.tasks.Stopped() {
 		own := s.recent(s.own)
-		if len(own) > 0 && b.Store.Level() >= level.Nine {
+		if len(own) > 0 {
 			_, _ = s.reportCall().To(b.Store.Controller(), &own, reportEvery) // the next round repeats it
 		}
 		c.step(s.recent(s.reported))

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
@@ -17,8 +16,7 @@ import (
 
 // Peer call numbers.
 const (
-	callVerify   = store.FirstCall + 90 // a reference to a probe object; the response is empty
-	callProblems = store.FirstCall + 91
+	callVerify = store.FirstCall + 90 // a reference to a probe object; the response is empty
 )
 
 var (
@@ -47,9 +45,9 @@ func New(b *core.Broker, stores *buckets.Service) *Service {
 	}
 	s.Feature = core.Feature{
 		Name:      "routing",
-		PeerCalls: []core.PeerCall{{Number: callVerify, Serve: s.serveVerify}, s.problemsCall().PeerCall()},
+		PeerCalls: []core.PeerCall{{Number: callVerify, Serve: s.serveVerify}},
 		Init:      s.init, Start: s.start, Drain: s.drain, Stop: s.stop, Metrics: s.metrics,
-		OwnProblems: s.ownProblems, OldProblems: s.oldProblems,
+		OwnProblems: s.ownProblems,
 	}
 	return s
 }
@@ -69,7 +67,6 @@ func (s *Service) init() error {
 	s.started = host.NewFuture[struct{}](b.Host.Tasks)
 	options := b.RelayOptions()
 	options.Bucket, options.Allowed, options.Ask = bucket, s.allowed(s.buckets.ReadOnly()), s.ask
-	options.SpreadNames = func() bool { return b.Store.Level() >= level.Nine }
 	h := b.Host
 	h.Clock = relayClock{h.Clock, b}
 	b.Relay = relay.New(h, options)

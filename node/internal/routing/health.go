@@ -9,11 +9,6 @@ import (
 	"millrace/node/store"
 )
 
-// problemsCall is for clusters with brokers of 0.3.0.
-func (s *Service) problemsCall() core.LeaderCall[struct{}, []string] {
-	return core.NewLeaderCall(s.broker, callProblems, func(*struct{}) []string { return s.failures() })
-}
-
 // failures returns why this broker sends records over links that should go through the bucket.
 func (s *Service) failures() (all []string) {
 	if s.broker.Relay == nil {
@@ -33,17 +28,6 @@ func (s *Service) ownProblems(image *catalog.Image) []health.Problem {
 		return nil
 	}
 	return problemsOf(s.broker.Config.NodeID, s.failures())
-}
-
-func (s *Service) oldProblems(image *catalog.Image, broker int32) []health.Problem {
-	if !hasRoutedShard(image) {
-		return nil
-	}
-	reasons, err := s.problemsCall().To(broker, &struct{}{}, core.OldProblemsTimeout)
-	if err != nil {
-		reasons = []string{"has not said whether it can use the bucket: " + err.Error()}
-	}
-	return problemsOf(broker, reasons)
 }
 
 func problemsOf(broker int32, reasons []string) (all []health.Problem) {

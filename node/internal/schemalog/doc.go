@@ -17,7 +17,7 @@
 // offset where the image ends. The loser of a race decides again. After an attempt with an unknown outcome the batch is sent again
 // unchanged, so at most one copy is appended, and the write id at that offset tells whose batch it is.
 //
-// Writes are refused below feature level 6, while another registry has members in the group schema-registry, and between an
+// Writes are refused while another registry has members in the group schema-registry, and between an
 // accepted loss and [Service.Repair].
 //
 // # Peer calls

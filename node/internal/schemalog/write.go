@@ -7,7 +7,6 @@ import (
 	"math"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -121,9 +120,6 @@ func (s *Service) Writable(timeout time.Duration) error {
 // writable is Writable after the catalog has been confirmed.
 func (s *Service) writable(repairs uint64, deadline host.Instant) error {
 	image := s.broker.Store.Catalog()
-	if at := image.Level(); at < level.Six {
-		return fmt.Errorf("%w: %s", schemas.ErrReadOnly, level.Refusal(level.Six, at))
-	}
 	if t, ok := image.Topic(schemas.Topic); ok {
 		settings, loss := s.broker.TopicConfig(image, t), image.SchemaLoss(t.ID)
 		switch {

@@ -26,13 +26,10 @@ func tokensAllowed(c *core.Request) wire.ErrorCode {
 	return wire.ErrNone
 }
 
-// tokensUnavailable returns an error if tokens are disabled: there is no secret key, or the feature level is too low.
+// tokensUnavailable returns an error if tokens are disabled, because there is no secret key.
 func (s *Service) tokensUnavailable() wire.ErrorCode {
-	switch {
-	case s.tokenSetting("secret.key") == "":
+	if s.tokenSetting("secret.key") == "" {
 		return wire.ErrDelegationTokenAuthDisabled
-	case s.broker.Store.Level() < catalog.LevelOf(catalog.SetToken{}):
-		return wire.ErrUnsupportedVersion
 	}
 	return wire.ErrNone
 }

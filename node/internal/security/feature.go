@@ -3,7 +3,6 @@ package security
 import (
 	"millrace/internal/api/adminapi"
 	"millrace/internal/api/health"
-	"millrace/internal/base/level"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
@@ -37,10 +36,10 @@ func New(b *core.Broker, hasSubject SubjectLookup) *Service {
 			core.NewRoute(core.NoRequirements, s.renewDelegationToken, 1, 2),
 			core.NewRoute(core.NoRequirements, s.expireDelegationToken, 1, 2),
 			core.NewRoute(core.Needs(access.DelegationToken, access.Describe).Or(access.User, access.DescribeTokens), s.describeDelegationToken, 1, 3),
-			core.NewRoute(core.Needs(access.Cluster, access.DescribeConfigs), s.describeClientQuotas, 0, 1).Since(level.Three),
-			core.NewRoute(core.Needs(access.Cluster, access.AlterConfigs), s.alterClientQuotas, 0, 1).Since(level.Three),
-			core.NewRoute(describe, s.describeUserScramCredentials, 0, 0).Since(level.Three),
-			core.NewRoute(alter, s.alterUserScramCredentials, 0, 0).Since(level.Three),
+			core.NewRoute(core.Needs(access.Cluster, access.DescribeConfigs), s.describeClientQuotas, 0, 1),
+			core.NewRoute(core.Needs(access.Cluster, access.AlterConfigs), s.alterClientQuotas, 0, 1),
+			core.NewRoute(describe, s.describeUserScramCredentials, 0, 0),
+			core.NewRoute(alter, s.alterUserScramCredentials, 0, 0),
 		},
 		AdminCalls: []core.AdminCall{
 			core.AdminPerResource(adminapi.CallAccessInfo, describe, s.accessInfo), comparePasswordsCall(),

@@ -2,13 +2,11 @@ package security
 
 import (
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/catalog"
@@ -99,9 +97,6 @@ func logoutCommand(image *catalog.Image, l *Login, now time.Time) (catalog.Comma
 // LogOut ends the session of an unsealed login on all brokers. After an error, the session may still be valid.
 func (s *Service) LogOut(l *Login) error {
 	b := s.broker
-	if at := b.Store.Level(); at < level.Eight {
-		return errors.New(level.Refusal(level.Eight, at))
-	}
 	for deadline := b.Host.Clock.Now().Add(logoutTimeout); ; {
 		image, err := b.Latest()
 		if err != nil {

@@ -12,7 +12,6 @@ import (
 	"io"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/node/login"
 )
 
@@ -47,9 +46,6 @@ func (c *session) groupsUnknown(groups []string) bool {
 // Seal returns a text from which every broker of the cluster restores the login, for at most lifetime.
 func (s *Service) Seal(l *Login, lifetime time.Duration) (string, error) {
 	w := s.httpWorld()
-	if w.Image.LoginSecret == [32]byte{} {
-		return "", errors.New(level.Refusal(level.Three, w.Image.Level()))
-	}
 	expires := w.Now.Add(lifetime)
 	if own := l.identity.Expires; !own.IsZero() && own.Before(expires) {
 		expires = own

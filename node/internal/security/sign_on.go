@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/internal/base/level"
 	"millrace/node/access"
 	"millrace/node/config"
 	"millrace/node/internal/core"
@@ -40,13 +39,10 @@ func newSignOn(c *core.Config, httpListener *core.Listener) (*signOn, error) {
 	return o, nil
 }
 
-// RequireSignOn returns an error unless single sign-on is configured, and the cluster can record the end of its sessions.
+// RequireSignOn returns an error unless single sign-on is configured.
 func (s *Service) RequireSignOn() error {
 	if s.http.signOn == nil {
 		return errors.New("single sign-on is not configured: set " + config.SSOIssuer)
-	}
-	if at := s.broker.Store.Level(); at < level.Eight {
-		return errors.New("single sign-on is not available: " + level.Refusal(level.Eight, at))
 	}
 	return nil
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"millrace/internal/api/httpmember"
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/host"
 	"millrace/node/internal/core"
@@ -96,7 +95,7 @@ func (r *request) acknowledgeAt(node int32, q *acknowledgeCall, deadline host.In
 	switch b := r.Broker; {
 	case node == b.Config.NodeID:
 		result = r.service.serveSettle(deadline.Add(-writeTimeout), q)
-	case r.sessionless() && r.image.Level() >= level.Eleven:
+	case r.sessionless():
 		result, ok = core.CallPeer[ackResult](b, node, callSettle, *q, deadline)
 	default:
 		result.Code, ok = core.CallPeer[wire.ErrorCode](b, node, callAcknowledge, *q, deadline)

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/catalog"
@@ -25,7 +24,7 @@ func (s *Service) reconciled(image *catalog.Image) {
 	grown := grownTopics(s.reconciledImage, image)
 	s.reconciledImage = image
 	s.noteReordering(image, grown)
-	if s.added.Used() || image.Level() < level.Eleven {
+	if s.added.Used() {
 		return
 	}
 	if len(grown) > 0 || hasHold(image) {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"millrace/internal/api/httpmember"
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 )
 
@@ -14,14 +13,9 @@ func (r *request) choose(lockMs, delayField int64, holder string) (code wire.Err
 	if lockMs == 0 && delayField == 0 && holder == "" {
 		return wire.ErrNone, ""
 	}
-	if r.image.Level() < level.Eleven {
-		r.image = r.LatestCatalog() // the HTTP server's broker may have learned of the upgrade first
-	}
 	switch {
 	case !r.sessionless():
 		return wire.ErrInvalidRequest, "a member with a share session cannot choose its times"
-	case r.image.Level() < level.Eleven:
-		return wire.ErrUnsupportedVersion, level.Refusal(level.Eleven, r.image.Level())
 	case holder != "" && !httpmember.BelongsTo(holder, r.Principal.User(), r.member.Group):
 		return wire.ErrGroupAuthorizationFailed, "the holder belongs to another user or group"
 	case lockMs != 0 && (lockMs < httpmember.MinLock.Milliseconds() || lockMs > httpmember.MaxLock.Milliseconds()):

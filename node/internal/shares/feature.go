@@ -1,7 +1,6 @@
 package shares
 
 import (
-	"millrace/internal/base/level"
 	"millrace/internal/base/tasks"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -70,8 +69,8 @@ func New(b *core.Broker, coordinators share.Coordinators) *Service {
 	s.Feature = core.Feature{
 		Name: "shares",
 		Routes: []core.Route{
-			core.NewRoute(needs, s.shareFetch, 1, 2).Since(level.Six),
-			core.NewRoute(needs, s.shareAcknowledge, 1, 2).Since(level.Six),
+			core.NewRoute(needs, s.shareFetch, 1, 2),
+			core.NewRoute(needs, s.shareAcknowledge, 1, 2),
 		},
 		PeerCalls: []core.PeerCall{
 			core.JSONCall(callAcknowledge, s.serveAcknowledge),

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/share"
@@ -107,8 +106,6 @@ func (q *ledQueue) blocked(now host.Instant) string {
 	}
 	const stopped = "no new records are delivered: "
 	switch {
-	case q.state.TooManyRanges() && q.image.Level() < level.Seven:
-		return stopped + "too many scattered records are unfinished; feature level 7 raises the limit"
 	case q.state.TooManyRanges() || q.state.TooManyWaiting():
 		return fmt.Sprintf(stopped+"too many records wait; %s is %d", config.ShareMaxWaiting, q.state.Config().MaxWaiting)
 	case q.refused.within(reportFor, now):

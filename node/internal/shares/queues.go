@@ -3,7 +3,6 @@ package shares
 import (
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"
@@ -188,10 +187,8 @@ func queueConfig(b *core.Broker, image *catalog.Image, key share.Key) share.Conf
 		Ordered:       g.String(config.ShareOrder) == "key",
 	}
 	// Each scattered waiting record takes two ranges. The rest is for records in flight.
-	c.MaxWaiting, c.MaxRanges = int(g.Int(config.ShareMaxWaiting)), queue.MaxRanges
-	if image.Level() >= level.Seven {
-		c.MaxRanges += 2 * c.MaxWaiting
-	}
+	c.MaxWaiting = int(g.Int(config.ShareMaxWaiting))
+	c.MaxRanges = queue.MaxRanges + 2*c.MaxWaiting
 	if t, ok := image.TopicByID(key.Topic); ok {
 		topic := b.TopicConfig(image, t)
 		c.ByTimestamp, c.Compacted = topic.DeliverAtTimestamp, topic.Compact

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/internal/share"
@@ -52,9 +51,6 @@ func (l *leader) announceReady() {
 		return
 	}
 	image := b.Store.Catalog()
-	if image.Level() < level.Ten {
-		return
-	}
 	deadline := l.now.Add(announcedFor)
 	for _, peer := range image.Brokers.All {
 		if peer.Node != b.Config.NodeID && !peer.Fenced {

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/internal/table/iceberg"
 	"millrace/net/wire"
 	"millrace/node/access"
@@ -18,18 +17,18 @@ import (
 func (s *Service) adminCalls() []core.AdminCall {
 	describe, read := core.Needs(access.Topic, access.Describe), core.Needs(access.Topic, access.Read)
 	return []core.AdminCall{
-		core.AdminPerResource(adminapi.CallTableStatus, describe, s.serveStatus).Since(level.Seven),
-		core.AdminPerResource(adminapi.CallTableNames, describe, s.serveNames).Since(level.Seven),
-		core.AdminPerResource(adminapi.CallTableLoad, read, s.serveLoad).Since(level.Seven),
-		core.AdminPerResource(adminapi.CallTableRebuild, read.And(access.Topic, access.AlterConfigs), s.serveRebuild).Since(level.Seven),
-		core.AdminPerResource(adminapi.CallTableAcceptGaps, core.Needs(access.Topic, access.AlterConfigs), s.serveAcceptGaps).Since(level.Eight),
+		core.AdminPerResource(adminapi.CallTableStatus, describe, s.serveStatus),
+		core.AdminPerResource(adminapi.CallTableNames, describe, s.serveNames),
+		core.AdminPerResource(adminapi.CallTableLoad, read, s.serveLoad),
+		core.AdminPerResource(adminapi.CallTableRebuild, read.And(access.Topic, access.AlterConfigs), s.serveRebuild),
+		core.AdminPerResource(adminapi.CallTableAcceptGaps, core.Needs(access.Topic, access.AlterConfigs), s.serveAcceptGaps),
 		core.AdminPerResource(adminapi.CallTableAcceptWarnings, core.Needs(access.Topic, access.AlterConfigs),
-			s.serveAcceptWarnings).Since(level.Ten),
-		core.AdminPerResource(adminapi.CallTableDrop, core.Needs(access.Topic, access.Delete), s.serveDrop).Since(level.Eight),
+			s.serveAcceptWarnings),
+		core.AdminPerResource(adminapi.CallTableDrop, core.Needs(access.Topic, access.Delete), s.serveDrop),
 		s.verifyCall(adminapi.CallTableVerifyPlan, (*verifyStep).plan),
 		s.verifyCall(adminapi.CallTableVerifyFiles, (*verifyStep).files),
 		s.verifyCall(adminapi.CallTableVerifyPage, (*verifyStep).page),
-		s.verifyCall(adminapi.CallTableVerifyKeys, (*verifyStep).laterKeys).Since(level.Nine),
+		s.verifyCall(adminapi.CallTableVerifyKeys, (*verifyStep).laterKeys),
 	}
 }
 

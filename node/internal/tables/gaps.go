@@ -4,7 +4,6 @@ import (
 	"errors"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
@@ -35,11 +34,8 @@ func identityOf(s *commit.State) string {
 	return s.Metadata.UUID + " " + s.Metadata.Properties[commit.RebuildKey]
 }
 
-// unacceptedOffsets counts the offsets in gaps that are not acknowledged. Below level 8 none can be, so it counts none.
+// unacceptedOffsets counts the offsets in gaps that are not acknowledged.
 func unacceptedOffsets(image *catalog.Image, topic, identity string, p commit.Position) int64 {
-	if image.Level() < level.Eight {
-		return 0
-	}
 	var accepted acceptedGaps
 	image.Document(acceptedDocuments+topic, &accepted)
 	if accepted.Identity != identity {

@@ -3,7 +3,6 @@ package tables
 import (
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/node/config"
 	"millrace/node/internal/copyguard"
 )
@@ -25,9 +24,6 @@ func (g *ownerGuard) noteStart() {
 
 // runningSince returns heartbeat.RunningSince for the heartbeat after last.
 func (g *ownerGuard) runningSince(last heartbeat) int64 {
-	if g.broker.Store.Level() < level.Eight {
-		return 0
-	}
 	return clusterStart(g.atStart.Load(), g.recorded.Load(), last, g.wall())
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/config"
@@ -15,9 +14,6 @@ import (
 // from the table, never those of a commit in flight.
 func (r *round) recordOffsets() error {
 	image := r.broker.Store.Catalog()
-	if image.Level() < level.Eight {
-		return nil
-	}
 	var offsets []int64
 	for _, o := range r.state.Position.Offsets {
 		offsets = append(offsets, o.Next)
@@ -37,7 +33,7 @@ func (r *round) recordOffsets() error {
 
 // unfinished reports whether the table of a deleted topic still takes its records.
 func unfinished(image *catalog.Image, d *catalog.DeletedTopic) bool {
-	return config.AwaitsTable(d.Topic.Configs) && image.Level() >= level.Eight && !image.TableHasFinished(d)
+	return config.AwaitsTable(d.Topic.Configs) && !image.TableHasFinished(d)
 }
 
 // withUnfinished adds the deleted topics whose tables are unfinished. Of the topics with one name, the oldest has the table.

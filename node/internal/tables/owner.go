@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"millrace/internal/base/crc"
-	"millrace/internal/base/level"
 	"millrace/internal/base/tasks"
 	"millrace/node/catalog"
 	"millrace/node/config"
@@ -105,10 +104,7 @@ func (g *ownerGuard) beat() (owner string, _ error) {
 			return "", err
 		}
 	}
-	next := heartbeat{Owner: last.Owner, RunningSince: g.runningSince(last)}
-	if g.broker.Store.Catalog().Level() >= level.Ten {
-		next.Writes = last.Writes + 1
-	}
+	next := heartbeat{Owner: last.Owner, RunningSince: g.runningSince(last), Writes: last.Writes + 1}
 	next.Beat = copyguard.Beat{Sequence: last.Sequence + 1, Nonce: g.broker.Host.Random.Uint64("tables.heartbeat")}
 	if err := g.broker.Change(catalog.NewDocument(ownerDocument, version, next)); err != nil {
 		return "", fmt.Errorf("record the heartbeat of the tables: %w", err)

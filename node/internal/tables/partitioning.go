@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/internal/base/level"
 	"millrace/internal/table/iceberg"
 	"millrace/internal/table/tabledata"
 	"millrace/node/config"
@@ -22,12 +21,11 @@ func (r *round) choosePartitioning() error {
 		r.warnOfForeignSpec()
 		return nil
 	}
-	tuples := r.broker.Store.Level() >= level.Eight
 	var columns []commit.PartitionColumn
 	for _, c := range config.PartitionColumnsOf(r.topic.Configs) {
 		columns = append(columns, commit.PartitionColumn(c))
 	}
-	p, err := r.state.ChoosePartitioning(r.partitioning(), columns, tuples)
+	p, err := r.state.ChoosePartitioning(r.partitioning(), columns)
 	r.chosen, r.progress.partitionWarnings = &p, p.Warnings
 	return err
 }

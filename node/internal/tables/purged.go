@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 
-	"millrace/internal/base/level"
 	"millrace/internal/table/iceberg"
 	"millrace/node/catalog"
 	"millrace/node/internal/tables/commit"
@@ -18,16 +17,12 @@ const completeDocuments = "tables/complete/"
 // maxOpenGaps limits the partitions in a warning.
 const maxOpenGaps = 10
 
-func (s *Service) recordsCompletion(image *catalog.Image) bool {
-	return s.backend.Catalog == nil && image.Level() >= level.Eleven
-}
-
 // recordCompletion notes that the table has all records of its deleted topic.
 func (r *round) recordCompletion() error {
 	var recorded string
 	image, key := r.broker.Store.Catalog(), completeDocuments+r.name
 	version := image.Document(key, &recorded)
-	if !r.recordsCompletion(image) || recorded == r.topicID.String() {
+	if r.backend.Catalog != nil || recorded == r.topicID.String() {
 		return nil
 	}
 	return r.broker.Change(catalog.NewDocument(key, version, r.topicID.String()))
@@ -49,7 +44,7 @@ func (s *Service) purgeWarnings(topic string, m *iceberg.Metadata) []string {
 	image := s.broker.Store.Catalog()
 	position, known := commit.LastPosition(m)
 	id, err := catalog.ParseID(position.TopicID)
-	if !known || err != nil || !s.recordsCompletion(image) {
+	if !known || err != nil || s.backend.Catalog != nil {
 		return nil
 	}
 	var complete string

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/internal/table/iceberg"
 	"millrace/internal/table/tabledata"
 	"millrace/net/wire"
@@ -90,7 +89,7 @@ func (s *Service) requestRebuild(q *adminapi.TableRebuildRequest) error {
 	if request.ID, err = s.newUUID(); err != nil {
 		return err
 	}
-	if s.backend.Catalog == nil && image.Level() >= level.Nine {
+	if s.backend.Catalog == nil {
 		p := pointerOf(image, q.Topic)
 		request.OldRules = p.version != 0 && !p.NewRules
 	}

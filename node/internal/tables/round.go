@@ -160,7 +160,7 @@ func (r *round) create(oldRules bool) error {
 		return err
 	}
 	properties := map[string]string{}
-	if !oldRules && r.broker.Store.Level() >= level.Nine {
+	if !oldRules {
 		properties[rulesProperty] = fmt.Sprint(int(level.Nine))
 	}
 	if err := r.table.Create(tabledata.BaseSchema(), r.partitioning(), properties); err != nil && !errors.Is(err, iceberg.ErrExists) {
@@ -168,9 +168,6 @@ func (r *round) create(oldRules bool) error {
 	}
 	return nil
 }
-
-// countsRows is convertRequest.Count.
-func (r *round) countsRows() bool { return r.broker.Store.Level() >= level.Nine }
 
 func (r *round) load() (err error) {
 	if r.state, err = r.table.Load(); err != nil {
@@ -210,7 +207,7 @@ func (r *round) convert(partitions []partitionSurvey) []convertResponse {
 		responses[i] = r.convertOn(leaders[i], &convertRequest{
 			Topic: r.topicID, Cursors: cursors[leaders[i]], Name: r.name,
 			URL: r.backend.URL, Owner: r.ownerID, Prefix: r.state.DataPrefix(),
-			Layout: r.layout(), Raw: r.settings.Raw, Plain: r.settings.Plain, Count: r.countsRows(),
+			Layout: r.layout(), Raw: r.settings.Raw, Plain: r.settings.Plain, Count: true,
 			Partitioning: r.partitioning(), Spec: r.tupleSpec(), Upsert: r.upsertRequest(cursors[leaders[i]]), Duration: r.workTime(),
 			CompactionGaps: !r.settings.Upsert && r.broker.Store.Level() >= level.Thirteen,
 		})

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/table/iceberg"
 	"millrace/internal/table/tabledata"
 	"millrace/node/config"
@@ -29,14 +28,12 @@ func layoutOf(m *iceberg.Metadata) tabledata.Layout {
 		Columns: m.Properties[tabledata.ColumnsProperty], Fields: m.Properties[tabledata.FieldsProperty]}
 }
 
-// layout is that for new rows. Only the committer reads the feature level, so it and its workers follow the same rules.
+// layout is that for new rows.
 func (r *round) layout() tabledata.Layout {
 	l := layoutOf(r.state.Metadata)
 	l.Upsert, l.Envelope = r.settings.Upsert, r.mode().Envelope()
-	l.RecordsWarnings = r.broker.Store.Level() >= level.Eleven
-	if l.Upsert || r.broker.Store.Level() >= level.Eight {
-		l.Fields = cmp.Or(l.Fields, tabledata.EmptyProperty)
-	}
+	l.RecordsWarnings = true
+	l.Fields = cmp.Or(l.Fields, tabledata.EmptyProperty)
 	specs := slices.Clone(r.state.Metadata.Specs)
 	if r.chosen != nil { // it may be committed together with new columns
 		specs = append(specs, r.chosen.Spec)

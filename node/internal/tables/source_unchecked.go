@@ -1,7 +1,5 @@
 package tables
 
-import "millrace/internal/base/level"
-
 // uncheckedWarnings lists the warnings that an upsert table cannot give, so that their absence is not taken as proof
 // that the table follows its database.
 func (r *round) uncheckedWarnings() (list []string) {
@@ -10,16 +8,12 @@ func (r *round) uncheckedWarnings() (list []string) {
 		return nil
 	}
 	const all = "missing columns, new defaults and unrepeated rows: "
-	switch featureLevel := r.broker.Store.Level(); {
-	case featureLevel < level.Ten:
-		return []string{all + "the cluster is below feature level 10"}
+	switch {
 	case len(position.Schemas) == 0:
 		return []string{all + "the table has recognized no change events, as when they are unwrapped or lack a schema"}
 	case r.settings.Plain:
 		list = append(list, "missing columns and new defaults: with table.columns=latest, "+
 			"events need no schema of their own (schemas.enable=false)")
-	case featureLevel < level.Eleven:
-		list = append(list, "new defaults: the cluster is below feature level 11")
 	}
 	if position.HasSeveralSources() {
 		return append(list, "unrepeated rows: the events are of several source tables, or of a renamed database")

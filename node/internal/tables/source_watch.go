@@ -13,14 +13,13 @@ import (
 
 // sourceWatch collects the evidence for sourceWarnings from the records of one upsertSet.
 type sourceWatch struct {
-	enabled bool
 	marks   commit.SourceMarks
 	schemas tabledata.SchemaUses
 }
 
 // observe takes the record that was just converted. A delete has no row, and shows nothing about columns.
 func (w *sourceWatch) observe(c *tabledata.Converter, r *tabledata.Record, row tabledata.Row) {
-	if !w.enabled || c.Provenance().Phase == tabledata.NoEvent {
+	if c.Provenance().Phase == tabledata.NoEvent {
 		return
 	}
 	micros := w.marks.Observe(r, c.Provenance())

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"
@@ -107,7 +106,7 @@ func (s *Service) serveSurvey(q *[]topicCursors) [][]partitionSurvey {
 			continue
 		}
 		settings, hold := s.broker.TopicConfig(image, t), config.TableOf(t.Configs).HoldBytes
-		if image.Level() < level.Eight || s.broker.Store.Retention.SpaceLow() {
+		if s.broker.Store.Retention.SpaceLow() {
 			hold = 0
 		}
 		for _, at := range asked.Cursors {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"millrace/internal/base/level"
 	"millrace/internal/table/iceberg"
 	"millrace/internal/table/tabledata"
 	"millrace/node/internal/tables/commit"
@@ -28,7 +27,7 @@ type upsertRequest struct {
 	KeyFormats []tabledata.KeyFormat `json:",omitempty"`
 	// Identity is that of the position. The worker updates it with each set.
 	Identity tabledata.Identity `json:",omitempty"`
-	// WatchSource asks for the evidence of sourceWarnings, from feature level 10 on.
+	// WatchSource asks for the evidence of sourceWarnings. It is always set, for release 0.7.0.
 	WatchSource bool `json:",omitempty"`
 }
 
@@ -90,13 +89,9 @@ func (r *round) upsertRequest(cursors []cursor) *upsertRequest {
 	}
 	q := &upsertRequest{Mode: r.mode(), Files: map[int32]commit.PartitionFiles{}, KeyFormats: r.state.Position.KeyFormats}
 	q.Identity = r.state.Position.Identity
-	q.WatchSource = r.broker.Store.Level() >= level.Ten
+	q.WatchSource = true
 	for _, at := range cursors {
-		files := r.files[at.Partition]
-		if !r.countsRows() {
-			files.WithErrors = nil
-		}
-		q.Files[at.Partition] = files
+		q.Files[at.Partition] = r.files[at.Partition]
 	}
 	return q
 }

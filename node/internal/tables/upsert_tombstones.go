@@ -3,7 +3,6 @@ package tables
 import (
 	"fmt"
 
-	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/tables/commit"
@@ -71,22 +70,18 @@ func (r *round) resume() error {
 	if count == 0 {
 		return r.recordOffsets()
 	}
-	message := fmt.Sprintf("the table may keep deleted rows: it was disabled or rolled back, and compaction may have "+
-		"removed tombstones at offsets %d to %d of partition %d", p.Offset, p.ExpiredEnd-1, p.Partition)
-	if r.broker.Store.Level() >= level.Eleven {
-		message += fmt.Sprintf("; `millrace table accept-gaps %s` continues with those rows", r.name)
-	}
-	return pausef(tombstonesMissed, "%s", message)
+	return pausef(tombstonesMissed, "the table may keep deleted rows: it was disabled or rolled back, and compaction may have "+
+		"removed tombstones at offsets %d to %d of partition %d; "+
+		"`millrace table accept-gaps %s` continues with those rows", p.Offset, p.ExpiredEnd-1, p.Partition, r.name)
 }
 
-// missedTombstones counts the offsets for which resume pauses a table, on any broker. It counts none below feature
-// level 11, where they cannot be acknowledged.
+// missedTombstones counts the offsets for which resume pauses a table, on any broker.
 func (s *Service) missedTombstones(image *catalog.Image, topic string, state *commit.State) (int64, error) {
 	t, exists := image.Topic(topic)
 	if !exists || !config.TableEnabled(t.Configs) {
 		return 0, nil // more tombstones can expire until it is enabled
 	}
-	if image.Level() < level.Eleven || !resumesUnheld(image, t, state) {
+	if !resumesUnheld(image, t, state) {
 		return 0, nil
 	}
 	surveyed := &tableSurvey{topic: t, position: state.Position, withExpired: true}

@@ -148,7 +148,6 @@ func (c *conversion) runUpserts() error {
 	for len(c.sources) > 0 && c.filesLeft > 0 && c.inTime() {
 		set := &upsertSet{keys: q.Upsert.keys(), recordsFormats: q.Upsert.Mode.RecordsKeyFormats(), first: len(c.response.Batches) == 0, previous: previous}
 		set.reading, set.identity = func() *source { return c.sources[0] }, q.Upsert.Identity
-		set.events.enabled = q.Upsert.WatchSource
 		// A purge holds such a file, its remaining rows and their copy in one slot.
 		set.fileSet = fileSet{encoder: c.backend.Files, schema: q.Layout.Schema, converter: c.converter,
 			maxMemory: c.slotBytes / 4, maxRecord: c.broker.Config.Memory / recordShare}
@@ -227,9 +226,7 @@ func (c *conversion) encodeUpserts(set *upsertSet) (rows, deletes commit.Upload,
 	if err := set.deletes.resolve(u); err != nil {
 		return rows, deletes, err
 	}
-	if q.Count {
-		u.Replaced = &set.file.counts
-	}
+	u.Replaced = &set.file.counts
 	err = u.Apply(&set.changes, &rows, &deletes)
 	q.Upsert.Files[set.partition] = u.Files
 	return rows, deletes, err

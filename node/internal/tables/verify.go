@@ -6,7 +6,6 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/api/health"
-	"millrace/internal/base/level"
 	"millrace/internal/base/tasks"
 	"millrace/internal/table/iceberg"
 	"millrace/net/wire"
@@ -68,7 +67,7 @@ func (s *Service) verifyCall(call adminapi.Call[adminapi.TableVerifyRequest, adm
 		}
 		return result.response, result.err
 	}
-	return core.AdminPerResource(call, core.Needs(access.Topic, access.Read), serve).Since(level.Seven)
+	return core.AdminPerResource(call, core.Needs(access.Topic, access.Read), serve)
 }
 
 func (v *verifier) run(q *adminapi.TableVerifyRequest, work verifyWork) (*adminapi.TableVerifyResponse, error) {
@@ -138,7 +137,7 @@ func (s *verifyStep) plan() (*adminapi.TableVerifyResponse, error) {
 		return nil, err
 	}
 	if s.state.Position.Mode != commit.Appends {
-		r.Rows, r.ListKeys = max(s.state.Totals().Rows, 0), s.broker.Store.Level() >= level.Nine
+		r.Rows, r.ListKeys = max(s.state.Totals().Rows, 0), true
 	}
 	return r, nil
 }

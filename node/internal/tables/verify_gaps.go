@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/node/internal/tables/commit"
 )
 
@@ -48,8 +47,6 @@ func (s *verifyStep) countUnrecordedGaps(result *adminapi.TableComparison, gaps 
 		}
 	}
 	result.Pending = max(result.Pending-result.GapOffsets, 0)
-	if s.broker.Store.Level() >= level.Eight {
-		result.UnacceptedOffsets = result.GapOffsets
-	}
+	result.UnacceptedOffsets = result.GapOffsets
 	return nil
 }

@@ -37,7 +37,7 @@ type convertRequest struct {
 	Plain              bool `json:",omitempty"`
 	Partitioning       string
 	Upsert             *upsertRequest `json:",omitempty"`
-	// Count asks for all of commit.RowCounts, from feature level 9 on. Otherwise only new error rows are counted.
+	// Count asks for all of commit.RowCounts. It is always set, for release 0.7.0.
 	Count bool `json:",omitempty"`
 	// CompactionGaps asks for a gap where the log lacks offsets, in an appending table from feature level 13 on.
 	CompactionGaps bool `json:",omitempty"`
@@ -106,9 +106,6 @@ func (s *Service) runConversion(q *convertRequest) convertResponse {
 			err = c.run()
 		}
 		s.slots.Release()
-	}
-	if !q.Count {
-		c.response.UndeclaredRows = 0
 	}
 	c.response.Outcome = core.OutcomeOf(cmp.Or(err, c.failure))
 	return c.response

@@ -3,7 +3,6 @@ package telemetry
 import (
 	"strings"
 
-	"millrace/internal/base/level"
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/partition/batch"
@@ -32,8 +31,8 @@ func New(b *core.Broker) *Service {
 	s.Feature = core.Feature{
 		Name: "telemetry", Init: s.init, Metrics: s.metrics, ClientClosed: s.clientClosed,
 		Routes: []core.Route{
-			core.NewRoute(core.NoRequirements, s.getTelemetrySubscriptions, 0, 0).Since(level.Six).AdvertisedTo(s.advertised),
-			core.NewRoute(core.NoRequirements, s.pushTelemetry, 0, 0).Since(level.Six).AdvertisedTo(s.advertised),
+			core.NewRoute(core.NoRequirements, s.getTelemetrySubscriptions, 0, 0).AdvertisedTo(s.advertised),
+			core.NewRoute(core.NoRequirements, s.pushTelemetry, 0, 0).AdvertisedTo(s.advertised),
 		},
 	}
 	return s

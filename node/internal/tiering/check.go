@@ -3,7 +3,6 @@ package tiering
 import (
 	"slices"
 
-	"millrace/internal/base/level"
 	"millrace/node/host"
 	"millrace/partition"
 	"millrace/partition/remote"
@@ -116,10 +115,8 @@ func (s *Service) check(q *Check) (total Findings, err error) {
 }
 
 func (s *Service) checkCluster(q *Check) (total Findings, err error) {
-	if s.broker.Store.Level() >= level.Seven { // older brokers do not serve callUploads
-		if _, total, err = s.findOrphans(); err != nil {
-			return total, err
-		}
+	if _, total, err = s.findOrphans(); err != nil {
+		return total, err
 	}
 	total.Damaged, err = s.CheckBackups(q.Read)
 	return total, err

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/catalog"
@@ -28,7 +27,7 @@ const (
 // restore cannot tell the partition's uploads from those of a copy of the cluster, and needs --accept-loss.
 func (s *Service) awaitLists() error {
 	image, err := s.broker.Latest()
-	if err != nil || s.bucket == nil || image.Level() < level.Seven {
+	if err != nil || s.bucket == nil {
 		return err
 	}
 	claim, patience := s.bucket.Claim(image), listPatience+3*s.buckets.Interval()

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/catalog"
@@ -129,7 +128,7 @@ func (s *Service) findOrphans() (all []*buckets.Orphans, total Findings, err err
 func (s *Service) watchOrphans() {
 	interval := s.buckets.SweepInterval()
 	for due := s.now(); s.buckets.Tasks.Sleep(min(interval, 10*time.Minute)); {
-		if !s.broker.IsController() || s.buckets.Backup.Status().Err != nil || s.broker.Store.Level() < level.Seven {
+		if !s.broker.IsController() || s.buckets.Backup.Status().Err != nil {
 			s.orphanBytes.Store(nil)
 			continue
 		}

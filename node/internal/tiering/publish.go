@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/buckets"
@@ -66,10 +65,8 @@ func ReadTopic(r remote.Reader, id catalog.ID) (t Topic, err error) {
 
 func (s *Service) descriptionOf(at led) *Topic {
 	t := TopicOf(at.topic, at.policy.Topic)
-	if at.recordsUploads() {
-		t.Claim = at.policy.claim
-		_, t.Schemas = at.image.Topic(catalog.SchemasTopic)
-	}
+	t.Claim = at.policy.claim
+	_, t.Schemas = at.image.Topic(catalog.SchemasTopic)
 	return t
 }
 
@@ -115,9 +112,6 @@ type listVersion struct {
 }
 
 func listVersionOf(at led) listVersion {
-	if !at.recordsUploads() {
-		return listVersion{}
-	}
 	if !at.policy.Tiering.Enabled && at.view.Remote == nil {
 		return listVersion{closed: true, claim: at.policy.claim}
 	}
@@ -130,12 +124,10 @@ func (w *worker) publish(at led) error {
 	if version.list != nil {
 		p.Extents = version.list.Encode(nil)
 	}
-	if at.image.Level() >= level.Ten {
-		if err := w.findPosition(at); err != nil {
-			return err
-		}
-		p.Writes = w.position.writes + 1
+	if err := w.findPosition(at); err != nil {
+		return err
 	}
+	p.Writes = w.position.writes + 1
 	err := w.client.PutJSON(buckets.ListGeneration(at.ID, p.Claim, p.Writes/writesPerList), p, false)
 	if err == nil {
 		w.published, w.position.writes = version, p.Writes

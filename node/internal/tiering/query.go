@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/internal/base/tasks"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -34,31 +33,31 @@ func (s *Service) adminCalls() []core.AdminCall {
 		core.Admin(adminapi.CallRemoteStatus, core.OnCluster(access.Describe), s.status),
 		core.AdminAudited(adminapi.CallRemoteTest, alter, s.serveTest, func(*adminapi.RemoteTestRequest) string {
 			return ""
-		}).Since(level.Six),
+		}),
 		core.AdminAudited(adminapi.CallRemoteCheck, alter, s.serveCheck, func(q *Check) string {
 			if !q.Repair {
 				return ""
 			}
 			return s.ifNew(q.Job, "repair remote storage")
-		}).Since(level.Six),
+		}),
 		core.AdminAudited(adminapi.CallRemoteClaim, alter, s.serveClaim, func(q *adminapi.RemoteClaimRequest) string {
 			return s.ifNew(q.Job, "claim the bucket of remote storage")
-		}).Since(level.Six),
+		}),
 		core.AdminAudited(adminapi.CallRemoteRelease, alter, s.serveRelease, func(q *adminapi.RemoteReleaseRequest) string {
 			return s.ifNew(q.Job, "repair remote storage")
-		}).Since(level.Six),
+		}),
 		core.AdminAudited(adminapi.CallRemoteOrphans, alter, s.serveOrphans, func(q *adminapi.RemoteOrphansRequest) string {
 			if q.Delete == "" {
 				return ""
 			}
 			return s.ifNew(q.Job, "delete the orphans of remote storage")
-		}).Since(level.Seven),
+		}),
 		core.AdminAudited(adminapi.CallRemoteFree, alter, s.serveFree, func(q *adminapi.RemoteFreeRequest) string {
 			if q.DryRun {
 				return ""
 			}
 			return s.ifNew(q.Job, "delete objects of remote storage without their grace period")
-		}).Since(level.Seven),
+		}),
 	}
 }
 
@@ -123,7 +122,7 @@ func (s *Service) testRoute(r *Report) error {
 			return fmt.Errorf("%s: %w", config.RouteURL, err)
 		}
 		r.RouteURL, r.RouteTest = s.buckets.RouteURL(), result
-		r.Test = cmp.Or(r.Test, result) // older clients expect it
+		r.Test = cmp.Or(r.Test, result) // the command line prints Test
 	} else if s.bucket != nil {
 		switch err := s.buckets.TestSharedRoute(); {
 		case err != nil && s.buckets.RouteInUse():

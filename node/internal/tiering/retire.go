@@ -3,7 +3,6 @@ package tiering
 import (
 	"strings"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/internal/buckets"
@@ -17,7 +16,7 @@ const maxRetired = 5000
 func (s *Service) retireForever() {
 	for last := s.now(); s.client.Tasks.Sleep(s.buckets.Interval()); {
 		image := s.broker.Store.Catalog()
-		if s.bucket.Status().Err != nil || image.Level() < level.Seven || buckets.Restoring(image) {
+		if s.bucket.Status().Err != nil || buckets.Restoring(image) {
 			continue
 		}
 		if s.broker.IsController() {
@@ -47,7 +46,7 @@ func (s *Service) retired(image *catalog.Image, limit int) (_ []buckets.Decision
 		count += len(g.Retired)
 		for _, r := range g.Retired {
 			switch prefix := r.Prefix(at.ID.RemoteDir()); {
-			case r.Listed && image.Level() >= level.Eleven && covers(at.view.Remote, r.Start):
+			case r.Listed && covers(at.view.Remote, r.Start):
 				replaced.Prefixes = append(replaced.Prefixes, prefix)
 			case r.Listed:
 				expired.Prefixes = append(expired.Prefixes, prefix)

@@ -76,7 +76,7 @@ func (w *worker) next(at led) func() error {
 	v, configs := at.view, at.policy.Tiering
 	b, merged := at.policy.backlog(v, w.broker.Host.Clock.Wall().UnixMilli()), at.policy.merge(v)
 	s := situation{
-		unsettled:  at.recordsUploads() && (v.Ledger == nil || v.Ledger.Pending != nil),
+		unsettled:  (v.Ledger == nil || v.Ledger.Pending != nil),
 		hasExtents: v.Remote != nil,
 		frozen:     v.Remote != nil && v.Remote.Frozen,
 		turningOff: !configs.Enabled && w.deletesRemoteRecords(w.broker.Store.Policies.Local()),
@@ -147,12 +147,10 @@ func (w *worker) upload(at led, s span) error {
 		}
 		return nil
 	}
-	if at.recordsUploads() {
-		writer.SetTag(at.policy.claim.Tag())
-		if err := w.change(at, remote.Change{Kind: remote.Begin, Extent: remote.Extent{Upload: writer.Upload()}}); err != nil {
-			writer.Abandon()
-			return err
-		}
+	writer.SetTag(at.policy.claim.Tag())
+	if err := w.change(at, remote.Change{Kind: remote.Begin, Extent: remote.Extent{Upload: writer.Upload()}}); err != nil {
+		writer.Abandon()
+		return err
 	}
 	e, err := at.Log.UploadTo(writer, s.end, s.wall, 0)
 	if err != nil {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/tasks"
 	"millrace/net/wire"
 	"millrace/node/catalog"
@@ -46,9 +45,6 @@ type led struct {
 	// view is loaded after the leader epoch, so it has every extent that an earlier epoch has listed.
 	view *partition.View
 }
-
-// recordsUploads reports whether the feature level allows the partition to have a ledger.
-func (at led) recordsUploads() bool { return at.view.Ledger != nil || at.image.Level() >= level.Seven }
 
 // sharedPolicy returns the part of a policy that all topics have in common.
 func (s *Service) sharedPolicy(image *catalog.Image) policy {

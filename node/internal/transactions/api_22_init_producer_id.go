@@ -26,7 +26,7 @@ func (s *Service) initProducerID(c *core.Request, q *wire.InitProducerIdRequest)
 	case q.TransactionalId == nil && !c.AllowedOnAny(access.Write, access.Topic) && !c.Authorized(core.OnCluster(access.IdempotentWrite)): // Authorized audits, so it is last
 		a.ErrorCode = wire.ErrClusterAuthorizationFailed
 		return a
-	case q.TransactionalId != nil && s.Enabled():
+	case q.TransactionalId != nil:
 		r := &txn.InitRequest{ID: *q.TransactionalId, Timeout: time.Duration(q.TransactionTimeoutMs) * time.Millisecond,
 			ProducerID: q.ProducerId, Epoch: q.ProducerEpoch, Connection: c.Connection.ID()}
 		answer := s.transact(c, r.ID, r)

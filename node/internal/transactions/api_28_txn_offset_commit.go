@@ -119,7 +119,7 @@ func (s *Service) joinOffsets(c *core.Request, q *wire.TxnOffsetCommitRequest) (
 	defer c.EndWait(c.BeginWait())
 	b := c.Broker
 	offsets := s.groups.Current()
-	if offsets.Len() == 0 || !s.Enabled() {
+	if offsets.Len() == 0 {
 		return shard.Transaction{}, wire.ErrNotCoordinator
 	}
 	index := group.PartitionOf(q.GroupId, int32(offsets.Len()))

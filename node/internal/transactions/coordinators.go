@@ -5,7 +5,6 @@ import (
 	"strconv"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/group"
@@ -13,14 +12,6 @@ import (
 	"millrace/node/internal/core"
 	"millrace/node/internal/txn"
 )
-
-// Enabled reports whether the cluster's feature level supports transactions.
-func (s *Service) Enabled() bool { return s.broker.Store.Level() >= level.Two }
-
-// UnsupportedMessage is the message for clients below that level.
-func UnsupportedMessage(at level.Level) string {
-	return "transactions are not supported by this broker: " + level.Refusal(level.Two, at)
-}
 
 // JoinTimeout limits how long a batch waits for its transaction's coordinator, markerTimeout how long a marker waits for its
 // partition.
@@ -48,7 +39,7 @@ func (s *Service) Join(r *txn.JoinRequest, deadline host.Instant) txn.Response {
 	b := s.broker
 	unreachable := txn.Refusal(r, wire.ErrCoordinatorNotAvailable)
 	topic, ok := b.Store.Catalog().Topic(core.TransactionsTopic)
-	if !ok || !s.Enabled() {
+	if !ok {
 		return unreachable
 	}
 	index := int(group.PartitionOf(r.ID, int32(len(topic.Partitions))))
@@ -84,9 +75,6 @@ func (s *Service) ask(id string, r txn.Request) *host.Future[txn.Response] {
 
 // transact sends a client's request to the local coordinator and waits for the response.
 func (s *Service) transact(c *core.Request, id string, r txn.Request) txn.Response {
-	if !s.Enabled() {
-		return txn.Refusal(r, wire.ErrCoordinatorNotAvailable)
-	}
 	a, ok := core.AwaitOutcome(c, s.ask(id, r), c.Now().Add(coordinatorTimeout))
 	if !ok {
 		return txn.Refusal(r, wire.ErrCoordinatorNotAvailable)
@@ -111,18 +99,12 @@ func (s *Service) partitions() int {
 
 // prepareCoordinators is ensureTransactionsTopic for FindCoordinator.
 func (s *Service) prepareCoordinators(c *core.Request) (wire.ErrorCode, string) {
-	if s.Enabled() {
-		return s.ensureTransactionsTopic(c), ""
-	}
-	return wire.ErrUnsupportedVersion, UnsupportedMessage(s.broker.Store.Level())
+	return s.ensureTransactionsTopic(c), ""
 }
 
 // ensureTransactionsTopic creates the transaction state topic if necessary and waits until it is usable.
 func (s *Service) ensureTransactionsTopic(c *core.Request) wire.ErrorCode {
 	b := s.broker
-	if !s.Enabled() {
-		return wire.ErrCoordinatorNotAvailable
-	}
 	image := b.Store.Catalog()
 	layers, replication := b.Layers(image), b.ReplicationFactor(image, "transaction.state.log.replication.factor", true)
 	return core.EnsureCoordinators(c, s.coordinators, catalog.CreateTopic{

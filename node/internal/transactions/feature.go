@@ -4,8 +4,6 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
-	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/group"
 	"millrace/node/host"
@@ -42,10 +40,8 @@ const KeyType int8 = 1
 // Peer call numbers.
 const (
 	callJoinTransaction = store.FirstCall     // joinCall to the coordinator; returns a txn.Response
-	callEndTransaction  = store.FirstCall + 1 // markCall to a partition's leader; returns an error code
 	callAbort           = store.FirstCall + 2 // abortCall to the coordinators of a broker; returns a txn.Response
 
-	// These need feature level 9.
 	callEndWithReceipt = store.FirstCall + 110 // markCall to a partition's leader; returns a markResponse
 	callEvidence       = store.FirstCall + 111 // evidenceCall to the leader of partitions; returns txn.Evidence for each
 	callTears          = store.FirstCall + 112 // tearsCall to a coordinator; returns a txn.Response
@@ -59,20 +55,17 @@ func New(b *core.Broker, g *groups.Service) *Service {
 		Name: "transactions",
 		Routes: []core.Route{
 			core.NewRoute(write.Or(access.Cluster, access.IdempotentWrite).Or(access.Topic, access.Write), s.initProducerID, 0, 5),
-			core.NewRoute(write.And(access.Topic, access.Write), s.addPartitionsToTxn, 0, 5).Since(level.Two),
-			core.NewRoute(write.And(access.Group, access.Read), s.addOffsetsToTxn, 0, 4).Since(level.Two),
-			core.NewRoute(write, s.endTxn, 0, 5).Since(level.Two),
-			core.NewRoute(core.Needs(access.Cluster, access.Alter).Or(access.Cluster, access.ClusterAction), s.writeTxnMarkers, 1, 2).Since(level.Two),
-			core.NewRoute(write.And(access.Group, access.Read), s.txnOffsetCommit, 0, 6).Since(level.Two),
-			core.NewRoute(describe.And(access.Topic, access.Describe), s.describeTransactions, 0, 0).Since(level.Two),
-			core.NewRoute(describe, s.listTransactions, 0, 2).Since(level.Two),
+			core.NewRoute(write.And(access.Topic, access.Write), s.addPartitionsToTxn, 0, 5),
+			core.NewRoute(write.And(access.Group, access.Read), s.addOffsetsToTxn, 0, 4),
+			core.NewRoute(write, s.endTxn, 0, 5),
+			core.NewRoute(core.Needs(access.Cluster, access.Alter).Or(access.Cluster, access.ClusterAction), s.writeTxnMarkers, 1, 2),
+			core.NewRoute(write.And(access.Group, access.Read), s.txnOffsetCommit, 0, 6),
+			core.NewRoute(describe.And(access.Topic, access.Describe), s.describeTransactions, 0, 0),
+			core.NewRoute(describe, s.listTransactions, 0, 2),
 		},
 		PeerCalls: []core.PeerCall{
 			core.JSONCall(callJoinTransaction, func(now host.Instant, q *joinCall) txn.Response {
 				return s.joinLocal(q.request(), now.Add(JoinTimeout))
-			}),
-			core.JSONCall(callEndTransaction, func(now host.Instant, q *markCall) wire.ErrorCode {
-				return s.writeMarkerLocal(q, now.Add(markerTimeout))
 			}),
 			core.JSONCall(callAbort, func(now host.Instant, q *abortCall) txn.Response { return s.abortLocal(q, now.Add(abortTimeout)) }),
 			core.JSONCall(callEndWithReceipt, func(now host.Instant, q *markCall) markResponse {
@@ -81,8 +74,8 @@ func New(b *core.Broker, g *groups.Service) *Service {
 			s.evidenceCall().PeerCall(), s.tearsCall().PeerCall(),
 		},
 		AdminCalls: []core.AdminCall{
-			core.Admin(adminapi.CallTransactionCheck, core.OnCluster(access.Describe), s.serveTears(false)).Since(level.Nine),
-			core.Admin(adminapi.CallTransactionAccept, core.OnCluster(access.Alter), s.serveTears(true)).Since(level.Nine),
+			core.Admin(adminapi.CallTransactionCheck, core.OnCluster(access.Describe), s.serveTears(false)),
+			core.Admin(adminapi.CallTransactionAccept, core.OnCluster(access.Alter), s.serveTears(true)),
 		},
 		Coordinators: []core.CoordinatorType{{
 			KeyType: KeyType, Resource: access.TransactionalID, Topic: core.TransactionsTopic,

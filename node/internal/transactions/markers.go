@@ -1,7 +1,6 @@
 package transactions
 
 import (
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/group"
@@ -80,26 +79,17 @@ func (d *delivery) markPartition(image *catalog.Image, topic *catalog.Topic, q m
 	if image.HasFormerNames(topic.ID) {
 		q.Name = topic.Name
 	}
-	// Receipts in the log prove the level even if this broker's metadata is stale. A marker without one would look unknown.
-	withReceipt := d.comparer != nil || b.Store.Level() >= level.Nine
 	deadline := b.Host.Clock.Now().Add(markerTimeout)
 	var r markResponse
-	switch local := leader == b.Config.NodeID; {
-	case local && withReceipt:
+	if leader == b.Config.NodeID {
 		r = d.writeMarkerWithReceipt(&q, deadline)
-	case local:
-		r.Error = d.writeMarkerLocal(&q, deadline)
-	case withReceipt:
+	} else {
 		r, ok = core.CallPeer[markResponse](b, leader, callEndWithReceipt, q, deadline)
-	default:
-		r.Error, ok = core.CallPeer[wire.ErrorCode](b, leader, callEndTransaction, q, deadline)
 	}
 	if !ok || !hasMarker(r.Error) {
 		return false
 	}
-	if withReceipt {
-		d.receipts = append(d.receipts, txn.Receipt{Place: place, Position: r.Position})
-	}
+	d.receipts = append(d.receipts, txn.Receipt{Place: place, Position: r.Position})
 	return true
 }
 

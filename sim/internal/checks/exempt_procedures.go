@@ -6,12 +6,6 @@ var (
 		"No procedure sends requests to a broker that has not applied its earlier metadata changes.",
 		limit("disks.md#stale-metadata",
 			"withdraws if it has not applied a change of topics, configs or ACLs 10 seconds after another"))
-	ExemptWorkloadLevel = forgive("workload-level", D17,
-		"Transactions, queues and reassignments are not checked while the cluster lacks their feature level.",
-		precondition)
-	ExemptProcedureLevel = forgive("procedure-level", O2,
-		"A procedure waits for the feature level that it needs, and is skipped if the upgrade never finishes.",
-		precondition)
 	ExemptCorruptLookup = forgive("corrupt-lookup", O1,
 		"While a disk is corrupt, a procedure repeats a read or a lookup that has a wrong result.",
 		limit("reliability.md#limits-of-the-guarantee",

@@ -24,9 +24,6 @@ var (
 	ExemptOnlyCoordinator = forgive("only-coordinator", D17,
 		"A lasting fault may stop commits and transactions if it hits the only replica of their coordinator.",
 		limit("operations.md#rolling-restart", "A partition with one replica is offline while its broker is down"))
-	ExemptLastingLevel = forgive("lasting-fault-level", D17,
-		"Below level 6 no fault lasts, and below level 7 a slow disk need not be demoted.",
-		limit("upgrading.md#until-an-upgrade-is-finished", "Brokers compare neither their disks nor their metadata"))
 	ExemptDemotedNewLeader = forgive("demoted-new-leader", D17Disk,
 		"A demoted broker may lead a partition whose reassignment has just completed.",
 		limit("reassignment.md#changing-a-partitions-leader", "the new first replica leads as soon as the reassignment"))
@@ -45,9 +42,6 @@ var (
 	AvoidLossOfOnlyReplica = avoid("loss-of-only-replica",
 		"A plan that destroys data has no partition with one replica.",
 		limit("concepts.md#acknowledgements-and-durability", "Nothing protects a single replica from the loss of its"))
-	AvoidPairAtOldLevel = avoid("two-replicas-below-level-5",
-		"A plan that destroys data, and begins below feature level 5, has no partition with two replicas.",
-		limit("upgrading.md#feature-levels", "partition recovery after a shard loses its quorum"))
 	AvoidCorruptPair = avoid("corruption-with-two-replicas",
 		"A plan that corrupts random bytes has no partition with two replicas. P8 and P9 corrupt chosen records of those.",
 		limit("two-replicas.md#limits", "During the outage, new records have one copy"))
@@ -55,9 +49,9 @@ var (
 		"After an outage of two of its four replicas, a partition may be copied in full.",
 		limit("two-replicas.md#rescued-partitions", "copies it again in full"))
 	ExemptMissingReplica = forgive("replica-not-restored", D17,
-		"A rescued partition may lack a replica while half of its current ones are away, or any below level 10.",
+		"A rescued partition may lack a replica while half of its current ones are away.",
 		limit("two-replicas.md#rescued-partitions",
-			"waits while at least half of the current replicas are down, and below level 10 until all have returned"))
+			"waits while at least half of the current replicas are down"))
 )
 
 // Reassignments and membership changes.
@@ -65,12 +59,6 @@ var (
 	ExemptOutageAssignment = forgive("outage-changes-assignment", M5,
 		"A rescued partition may have other replicas: for a time, or for good if a broker was lost or removed.",
 		limit("two-replicas.md#rescued-partitions", "Other brokers take their place"))
-	ExemptDroppedMove = forgive("outage-drops-reassignment", M5,
-		"Below level 10, a reassignment to two or four replicas may vanish if half of them were fenced.",
-		limit("two-replicas.md#rescued-partitions", "a rescue can cancel a reassignment"))
-	ExemptCreatedShort = forgive("created-during-outage", D17,
-		"Below level 10, a partition that is rescued before its creation keeps one replica for each unfenced broker.",
-		limit("two-replicas.md#rescued-partitions", "keeps too few replicas if too few brokers are up"))
 	ExemptBalancer = forgive("balancer", M5,
 		"With balancing on, a partition may have the replicas that the balancer has recorded.",
 		limit("reassignment.md#automatic-balancing", "The controller reassigns partitions in these cases"))

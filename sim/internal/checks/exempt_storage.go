@@ -13,10 +13,6 @@ var (
 		"An object may stay if listings showed it only after the decision to delete it.",
 		limit("tiered-storage.md#what-is-deleted",
 			"An object that the store lists only after its deletion was recorded can become one too."))
-	ExemptOrphanBeforeUpgrade = forgive("orphan-before-upgrade", B3,
-		"An object that was uploaded below feature level 7 may stay.",
-		limit("tiered-storage.md#what-is-deleted",
-			"Orphans are normal after a restore, a `remote claim`, a recovery with a loss, and an upgrade."))
 	ExemptOrphanAfterLoss = forgive("orphan-after-loss", B3,
 		"An object may stay after an operator has accepted a loss of records.",
 		limit("tiered-storage.md#what-is-deleted",
@@ -48,7 +44,7 @@ var (
 		"If the last backup has failed, another one precedes the restore.",
 		precondition)
 	ExemptUnprovenUploads = forgive("unproven-uploads", B6,
-		"After an upgrade from below level 8, or once a history is full, a restore may need --accept-unproven-uploads.",
+		"Once a history is full, a restore may need --accept-unproven-uploads.",
 		limit("restore.md#when-the-bucket-has-two-histories",
 			"uploads have no recorded history, and no records in common with the backup"))
 	ExemptPartitionAfterBackup = forgive("partition-after-backup", B6,
@@ -99,10 +95,6 @@ var (
 	ExemptExpiredLastRecord = forgive("expired-last-record", X7,
 		"Before a failback to a longer retention, the source gets a last record that does not expire.",
 		limit("mirroring-reference.md#limits", "If the source has deleted its last records before they were copied"))
-	ExemptPreviewAtLevelSeven = forgive("preview-at-level-seven", X8,
-		"At feature level 7, previews are checked only on a single broker.",
-		limit("mirroring-reference.md#limits",
-			"Below feature level 8, a preview reads only the partitions and groups that the controller leads"))
 )
 
 // Exemptions of Iceberg tables.
@@ -110,9 +102,6 @@ var (
 	ExemptRowWithoutRecord = forgive("row-without-record", I1,
 		"A row is not compared if retention or compaction can have removed its record.",
 		notModelled)
-	ExemptRowWithoutSchemaID = forgive("row-without-schema-id", I1,
-		"After an upgrade from below feature level 8, a row may lack its schema id and type name.",
-		limit("tables.md#older-tables", "the same table gains the columns, which are null in its older rows"))
 	ExemptTablesAfterComparison = forgive("tables-after-comparison", I3,
 		"Tables are not observed during other workloads' endings.",
 		notModelled)
@@ -126,9 +115,6 @@ var (
 		"A table may have gaps after a disk was short of space.",
 		limit("table-lifecycle.md#what-waits-for-a-table",
 			"they exceed `table.retention.hold.bytes` in a partition, or a disk is low"))
-	ExemptHoldBelowLevelEight = forgive("hold-below-level-eight", I7,
-		"Retention and purges need not wait for a table below feature level 8.",
-		limit("table-lifecycle.md", "All of this needs [feature level](upgrading.md#feature-levels) 8."))
 	ExemptUnrecordedCompaction = forgive("unrecorded-compaction", I7,
 		"After an upgrade from below feature level 13, a table may lack superseded records without a recorded gap.",
 		limit("table-lifecycle.md#gaps", "Below feature level 13, compaction leaves no recorded gap"))
@@ -147,9 +133,6 @@ var (
 
 // Exemptions of replication routes and WAL volumes.
 var (
-	ExemptRouteBelowLevelEight = forgive("route-below-level-eight", Z3,
-		"A topic has no route at its creation if the cluster started below feature level 8.",
-		limit("replication-routes.md#turn-it-on", "The cluster must be at feature level 8."))
 	ExemptLateCommits = forgive("late-commits", Z2,
 		"The route mixed may stay on links while commits are late.",
 		limit("replication-routes.md#what-stays-on-links", "On disks that stall every second, `mixed` saves little."))

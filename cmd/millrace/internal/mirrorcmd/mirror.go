@@ -17,7 +17,6 @@ import (
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
 	"millrace/internal/client/clientconfig"
-	"millrace/node/legacytext"
 )
 
 // Command returns `millrace mirror`.
@@ -185,23 +184,12 @@ func (p previewed) addTo(s *cli.Session, c *cobra.Command) {
 func create(c *cobra.Command, s *cli.Session, q adminapi.MirrorDefineRequest) error {
 	return s.DoLong(c, func(ctx context.Context, k admin.Client) error {
 		q.FollowRetention = q.FollowRetention && q.Failback
-		r, err := define(ctx, k, adminapi.CallMirrorCreate, q)
+		r, err := admin.MirrorJob(ctx, k, adminapi.CallMirrorCreate, &q, &q.Job)
 		if err != nil {
 			return err
 		}
 		return printChange(s, choose(q.DryRun, "would create", "created"), q.Link.Name, r, q.Failback, q.DryRun)
 	})
-}
-
-// define sends a mirror's settings. Older brokers do not know FollowRetention, and always follow the source's.
-func define(ctx context.Context, k admin.Client, call adminapi.Call[adminapi.MirrorDefineRequest, adminapi.MirrorReport],
-	q adminapi.MirrorDefineRequest) (*adminapi.MirrorReport, error) {
-	r, err := admin.MirrorJob(ctx, k, call, &q, &q.Job)
-	if err != nil && q.FollowRetention && legacytext.RejectsFollowRetention(err.Error()) {
-		q.FollowRetention = false
-		return admin.MirrorJob(ctx, k, call, &q, &q.Job)
-	}
-	return r, err
 }
 
 func printLines(s *cli.Session, prefix string, lines []string) {
@@ -245,7 +233,7 @@ func alter(c *cobra.Command, s *cli.Session, name string, flags *linkFlags, dryR
 		if err := flags.apply(c, &q); err != nil {
 			return err
 		}
-		r, err = define(ctx, k, adminapi.CallMirrorAlter, q)
+		r, err = admin.MirrorJob(ctx, k, adminapi.CallMirrorAlter, &q, &q.Job)
 		if err != nil {
 			return err
 		}

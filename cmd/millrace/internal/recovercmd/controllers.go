@@ -102,6 +102,6 @@ func recoverControllers(ctx context.Context, s *cli.Session, dir, walDir string,
 	}
 	fmt.Fprintf(s.Out, "broker %d is now the only voter: start it as usual, then run `millrace recover partitions --lost BROKER,...`\n", left.Node)
 	fmt.Fprintln(s.Out, "first start all other survivors, and wait until they have joined, by default up to three minutes")
-	fmt.Fprintln(s.Out, "from feature level 6 on, retention and compaction are paused until `millrace recover retention`")
+	fmt.Fprintln(s.Out, "retention and compaction are paused until `millrace recover retention`")
 	return nil
 }

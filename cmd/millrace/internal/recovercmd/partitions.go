@@ -239,11 +239,6 @@ func printUnverified(s *cli.Session, at adminapi.StrandedShard, recovered bool) 
 // printLosses prints the offsets that each partition of a shard may lose.
 func printLosses(s *cli.Session, at adminapi.StrandedShard) {
 	losses := at.Losses
-	if len(losses) == 0 { // below feature level 11, only the first offset is known
-		for _, offset := range at.LostFrom {
-			losses = append(losses, adminapi.PartitionLoss{From: &offset})
-		}
-	}
 	for i, loss := range losses[:min(len(losses), len(at.Partitions))] {
 		for _, hole := range loss.Holes {
 			fmt.Fprintf(s.Out, "  %s: offsets %d to %d are corrupt or missing on broker %d, and may be lost\n",

@@ -68,7 +68,8 @@ func RestoreCommand(s *cli.Session, withBroker BrokerRunner) *cobra.Command {
 	f.Int32Var(&q.Backup, "backup", 0, "restore exactly the backup with this `NUMBER`")
 	f.BoolVar(&q.Newer, "newer", false, "add to --backup what tiered storage has uploaded since")
 	f.BoolVar(&q.Expired, "expired", false, "also restore older tiered records that have expired, but are still in the bucket")
-	addUnprovenFlag(c, &q.AcceptUnknownHistory)
+	c.Flags().BoolVar(&q.AcceptUnknownHistory, "accept-unproven-uploads", false,
+		"add later uploads although nothing shows that they continue the backup")
 	f.StringVar(&q.Topic, "topic", "", "restore only this `TOPIC`, into a cluster that may be in use")
 	f.StringVar(&q.As, "as", "", "the `NAME` under which --topic is restored")
 	f.BoolVar(&q.ReadOnly, "read-only", false, "download all records and leave the bucket to its owner, as for a drill")
@@ -86,15 +87,6 @@ func RestoreCommand(s *cli.Session, withBroker BrokerRunner) *cobra.Command {
 		return "Take the bucket away from the cluster that wrote it"
 	})
 	return c
-}
-
-// addUnprovenFlag also adds the flag's name in 0.3.0. That is hidden, because the mirror commands have a flag of that name
-// which takes a code.
-func addUnprovenFlag(c *cobra.Command, accept *bool) {
-	const usage, formerName = "add later uploads although nothing shows that they continue the backup", "accept-unknown-history"
-	c.Flags().BoolVar(accept, "accept-unproven-uploads", false, usage)
-	c.Flags().BoolVar(accept, formerName, false, usage)
-	c.Flags().Lookup(formerName).Hidden = true
 }
 
 func onlyReads(q *adminapi.RestoreRequest) bool { return q.DryRun || q.ReadOnly || q.Topic != "" }
@@ -118,10 +110,6 @@ func restore(ctx context.Context, s *cli.Session, k admin.Client, q *adminapi.Re
 	r, err := run(ctx, s, k, adminapi.CallBackupRestore, q)
 	if err != nil && (r == nil || len(r.Topics) == 0) {
 		return err
-	}
-	hasNewOptions := q.Newer || q.Expired || q.AcceptUnknownHistory
-	if err == nil && hasNewOptions && !r.Newer {
-		err = errors.New("the broker runs an older release, and has ignored --newer, --expired and --accept-unproven-uploads")
 	}
 	verb := "restored"
 	if err != nil {

@@ -215,8 +215,6 @@ func checkRegistry(ctx context.Context, s *cli.Session, r *registryclient.Client
 	if done := report.Repaired; done != nil {
 		if done.HighestID > 0 {
 			fmt.Fprintf(&text, "the registry is writable; new schemas get ids above %d\n", done.HighestID)
-		} else if highestID > 0 {
-			return &cli.Failure{Exit: cli.ExitRefused, Message: "no ids were reserved: brokers of 0.3.0 honour --highest-id only after an accepted loss"}
 		}
 		if done.Restored > 0 {
 			fmt.Fprintf(&text, "restored %s\n", human.Count(done.Restored, "overwritten schema"))

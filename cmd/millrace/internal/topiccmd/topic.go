@@ -109,7 +109,7 @@ func deleteCommand(s *cli.Session) *cobra.Command {
 }
 
 func noteIncompleteTables(s *cli.Session, d *admin.Deletion) {
-	const waiting = "from feature level 8 on it has table.deletion.wait.ms to catch up"
+	const waiting = "it has table.deletion.wait.ms to catch up"
 	for _, name := range d.Deleted {
 		for _, r := range d.Readers[name].Known {
 			switch {

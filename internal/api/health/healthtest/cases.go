@@ -17,7 +17,7 @@ const (
 )
 
 var commandLineKinds = []*health.Kind{
-	health.BackupDamaged, health.BackupOverdue, health.BrokerDemoted, health.CertificateExpiring, health.CheckUnsupported, health.LeaderSkew,
+	health.BackupDamaged, health.BackupOverdue, health.BrokerDemoted, health.CertificateExpiring, health.LeaderSkew,
 	health.LongTransaction, health.Majority, health.MinISR, health.MirrorLateWrites, health.MirrorLostRecords, health.MirrorPaused,
 	health.MirrorUnwatched, health.PruningHeld, health.RecordsCorrupt, health.RemoteStorage, health.RemoteUnreadable, health.RetentionPaused, health.SingleReplica,
 	health.TableGap, health.TablePaused, health.UpgradeUnfinished, health.CopySetAside, health.ReassignmentStalled,

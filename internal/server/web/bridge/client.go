@@ -30,9 +30,6 @@ func (p *Pool) New(who *access.Who, options ...kgo.Opt) (*kgo.Client, error) {
 }
 
 func (p *Pool) newClient(who *access.Who, kind Kind, options []kgo.Opt) (*kgo.Client, error) {
-	if err := p.gateway.CanDial(); err != nil {
-		return nil, err
-	}
 	return kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(p.gateway.Seed()),
 		kgo.Dialer(func(ctx context.Context, _, addr string) (net.Conn, error) {

@@ -11,7 +11,6 @@ func NewRegistry(broker func() *node.Broker, openIDs bool) *registry.Service {
 	return registry.OnStore(func() registry.Store { return broker().Schemas() }, registry.Options{
 		OpenIDs:              openIDs,
 		Memory:               func() int64 { return broker().Gateway().MemoryLimit() },
-		RequireLevelSeven:    func() error { return broker().Gateway().RequireLevelSeven() },
 		RequireLevelThirteen: func() error { return broker().Gateway().RequireLevelThirteen() },
 	})
 }

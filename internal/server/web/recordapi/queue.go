@@ -50,9 +50,6 @@ func (a *api) serveQueue(handle func(*queueCall) error, parameters ...string) en
 		if err := rest.Require(c.user, access.Read, access.Group, q.group); err != nil {
 			return err
 		}
-		if err := q.gateway.RequireQueues(); err != nil {
-			return refuse(http.StatusNotImplemented, "queues over HTTP: %v", err)
-		}
 		var exists bool
 		if q.topicID, _, exists = q.gateway.Leader(c.topic, 0); !exists {
 			return refuse(http.StatusNotFound, "Topic %s not found.", c.topic)

@@ -49,7 +49,7 @@ func (r *receiver) acceptEarlier() error {
 
 // sourceOf returns the source that has a partition, if a fetch from it can carry an accept now.
 func (r *receiver) sourceOf(partition int32) (source, bool) {
-	if r.subscription == nil || r.gateway.RequireQueueTimes() != nil {
+	if r.subscription == nil {
 		return source{}, false
 	}
 	for leader, partitions := range r.subscription.partitionsByLeader() {

@@ -2,7 +2,6 @@ package recordapi
 
 import (
 	"encoding/binary"
-	"net/http"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -29,9 +28,6 @@ func (c *queueCall) chosenTime(name string, low, high time.Duration) (*time.Dura
 	if err != nil || d < low || d > high {
 		return nil, invalid("%s must be a duration from %v to %.0fh, such as 90s or 15m, not %.100q",
 			name, low, high.Hours(), c.query.Get(name))
-	}
-	if err := c.gateway.RequireQueueTimes(); err != nil {
-		return nil, refuse(http.StatusNotImplemented, "the parameter %s: %v", name, err)
 	}
 	return new((d + time.Millisecond - 1).Truncate(time.Millisecond)), nil
 }

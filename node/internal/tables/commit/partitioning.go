@@ -2,7 +2,6 @@ package commit
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -32,8 +31,8 @@ type Partitioning struct {
 }
 
 // ChoosePartitioning follows the configs, or another engine if that has changed the spec after them. period is
-// iceberg.Day or iceberg.Hour. Without tuples, as below feature level 8, files are partitioned only by time.
-func (s *State) ChoosePartitioning(period string, columns []PartitionColumn, tuples bool) (Partitioning, error) {
+// iceberg.Day or iceberg.Hour.
+func (s *State) ChoosePartitioning(period string, columns []PartitionColumn) (Partitioning, error) {
 	m := s.Metadata
 	timestamp, err := partitionColumn(m.CurrentSchema(), period)
 	if err != nil {
@@ -46,9 +45,7 @@ func (s *State) ChoosePartitioning(period string, columns []PartitionColumn, tup
 		p.Spec = m.SpecOf(slices.Concat(byTime.Fields, fields))
 	}
 	wanted := describeFields(p.Spec.Fields)
-	if tuples {
-		p.record = wanted
-	}
+	p.record = wanted
 	if describeFields(current.Fields) == wanted {
 		p.Spec = current
 		return p, nil
@@ -60,8 +57,6 @@ func (s *State) ChoosePartitioning(period string, columns []PartitionColumn, tup
 	_, err = current.Bind(m.CurrentSchema())
 	switch {
 	case err != nil:
-	case !tuples:
-		err = errors.New("it needs feature level 8")
 	case slices.ContainsFunc(current.Fields, s.isOfErrors):
 		err = fmt.Errorf("partitioning by %s is not supported", tabledata.ErrorColumn)
 	default:

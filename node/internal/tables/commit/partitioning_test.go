@@ -12,7 +12,6 @@ func TestLaterChoiceOfPartitioningWins(t *testing.T) {
 	for _, c := range []struct {
 		name, recorded, current string
 		columns                 []PartitionColumn
-		level7                  bool
 		want                    string
 		makeDefault, warns      bool
 	}{
@@ -21,7 +20,6 @@ func TestLaterChoiceOfPartitioningWins(t *testing.T) {
 		{name: "another engine after the config", recorded: byDay, current: "hour(3)", want: "hour(3)"},
 		{name: "the config after another engine", recorded: "hour(3)", current: foreign, want: byDay, makeDefault: true},
 		{name: "an unsupported spec", recorded: byDay, current: unsupported, want: byDay, warns: true},
-		{name: "level 7", current: foreign, level7: true, want: byDay, warns: true},
 		{name: "a column", recorded: byDay, current: foreign, columns: []PartitionColumn{{Name: "kafka_key", Transform: "bucket[4]"}},
 			want: "day(3),bucket[4](4)", makeDefault: true},
 	} {
@@ -35,7 +33,7 @@ func TestLaterChoiceOfPartitioningWins(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := &State{Metadata: m}
-		p, err := s.ChoosePartitioning(iceberg.Day, c.columns, !c.level7)
+		p, err := s.ChoosePartitioning(iceberg.Day, c.columns)
 		if got := describeFields(p.Spec.Fields); err != nil || got != c.want || p.makeDefault != c.makeDefault || (len(p.Warnings) > 0) != c.warns {
 			t.Errorf("%s: got %s in %+v (%v), want %s, as the default: %t, with a warning: %t", c.name, got, p, err, c.want, c.makeDefault, c.warns)
 		}

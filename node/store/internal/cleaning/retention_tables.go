@@ -1,9 +1,6 @@
 package cleaning
 
 import (
-	"math"
-
-	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/internal/diskspace"
 	"millrace/partition"
@@ -13,11 +10,8 @@ import (
 // before produce requests are rejected.
 const holdMarks = 2
 
-// tableOffset returns the first offset that a partition's table may lack. Below level 8 no table reports its offsets.
+// tableOffset returns the first offset that a partition's table may lack.
 func tableOffset(image *catalog.Image, id partition.ID) int64 {
-	if image.Level() < level.Eight {
-		return math.MaxInt64
-	}
 	return image.TableOffset(id.Topic, id.Index)
 }
 
@@ -67,7 +61,7 @@ func (o *Options) keepTombstones(id partition.ID, safe int64) int64 {
 // PurgeTime returns when a deleted topic is purged, in Unix milliseconds, unless its table finishes before.
 func (r *Retention) PurgeTime(image *catalog.Image, d *catalog.DeletedTopic) int64 {
 	wait := r.o.Settings(image, d.Topic).TableWaitMs
-	if wait == 0 || image.Level() < level.Eight || image.TableHasFinished(d) || r.anyDiskLow() {
+	if wait == 0 || image.TableHasFinished(d) || r.anyDiskLow() {
 		return d.Until
 	}
 	return max(d.Until, d.At+wait)

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/storage/diskwatch"
 	"millrace/node/host"
 	"millrace/node/store/internal/background"
@@ -272,9 +271,6 @@ func (m *Monitor) findStalls(state *State, sample *diskSample, peersFast bool) {
 
 // report sends a Report to all linked peers.
 func (m *Monitor) report(state *State, comparing bool, now host.Instant) {
-	if m.node.Level() < level.Seven {
-		return
-	}
 	m.reported = now
 	load := Load{state.Latency, m.rate}
 	m.node.Broadcast(encodeReport(Report{state.Condition, load, comparing, m.node.Catalog().Index}))

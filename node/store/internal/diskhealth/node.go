@@ -3,7 +3,6 @@ package diskhealth
 import (
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/storage/diskwatch"
 	"millrace/node/catalog"
 	"millrace/node/datadir"
@@ -17,7 +16,6 @@ import (
 type Node interface {
 	Alone() bool
 	Catalog() *catalog.Image
-	Level() level.Level
 	Controller() int32
 	// Registered reports whether the image lists this start of the broker.
 	Registered(*catalog.Image) bool

@@ -27,7 +27,7 @@ type Condition struct {
 // Down reports whether the peers treat the broker as if it were unreachable.
 func (c Condition) Down() bool { return c.Withdrawn && c.Stalled }
 
-// Report is what a node sends to its peers about its disk, from feature level 7 on.
+// Report is what a node sends to its peers about its disk.
 type Report struct {
 	Condition
 	Load Load

@@ -56,7 +56,7 @@ func TestCall(t *testing.T) {
 		}{
 			{1, Range, 0, "self", nil, 0},
 			{2, Range, 0, "bulk", nil, 1},
-			{2, Progress, 3, "control", nil, 4},
+			{2, ProgressAt, 3, "control", nil, 4},
 			{2, Propose, 1000, "", peer.ErrBusy, 25},
 		} {
 			links := &busyLinks{h: h, busy: x.busy}

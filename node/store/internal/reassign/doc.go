@@ -6,7 +6,7 @@
 // catalog and of its shard's state, and [recovery.NextAction] is the only place that computes it. It acts only on an
 // image that is proven to be newer than its observation of the leadership.
 //
-// From level 11 on, new records are copied in further rounds of segments, and large producer and queue state as
+// New records are copied in further rounds of segments, and large producer and queue state as
 // differences (source.go, decision 78). The seal waits until little is left (mover_seal.go), and the source slows
 // producers that prevent that (source_gain.go).
 //
@@ -22,7 +22,7 @@
 // recovered catalog are never recreated empty. If a partition is found in a shard that the catalog does not know, or
 // does not name as its owner, it is reassigned from there (stray.go). A copy that was sealed for a lost reassignment is
 // neither reopened nor copied until every broker has had the time to report such a partition (stray_wait.go). A shard whose
-// fence or removal was lost is fenced again. From level 10 on, a stray's shard that has no leader becomes the
+// fence or removal was lost is fenced again. A stray's shard that has no leader becomes the
 // owner again, and is recovered like any other (stray_adopt.go).
 //
 // # Formats

@@ -1,7 +1,6 @@
 package reassign
 
 import (
-	"millrace/internal/base/level"
 	"millrace/internal/base/loglimit"
 	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
@@ -20,8 +19,6 @@ type Node interface {
 	UnwatchCatalog(w host.Waiter)
 	// Change has the active controller apply a command.
 	Change(c catalog.Command, deadline host.Instant) catalog.Result
-	// Level returns the feature level whose formats the node may write.
-	Level() level.Level
 	Leader(shard uint64) (shard.Leader, bool)
 	// Alive reports whether a node is reachable, and its disk works.
 	Alive(node int32) bool

@@ -85,7 +85,7 @@ func (m *mover) leads() bool {
 // pass attempts each step once, and reports whether any made progress.
 func (m *mover) pass(image *catalog.Image, all []moveStep) bool {
 	defer m.endTurn()
-	m.attachCopies(image, all)
+	m.attachCopies(all)
 	progressed := false
 	var pending []*shard.Pending
 	var copying, finishing, opening, strays []moveStep

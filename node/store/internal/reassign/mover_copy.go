@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/limits"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -42,7 +41,7 @@ type incomingCopy struct {
 }
 
 // attachCopies gives each step of a move into the shard its incomingCopy, and forgets all others.
-func (m *mover) attachCopies(image *catalog.Image, all []moveStep) {
+func (m *mover) attachCopies(all []moveStep) {
 	copies := map[catalog.Numbered]*incomingCopy{}
 	for i := range all {
 		e := &all[i]
@@ -51,8 +50,7 @@ func (m *mover) attachCopies(image *catalog.Image, all []moveStep) {
 		}
 		key := e.numbered()
 		if copies[key] = m.copies[key]; copies[key] == nil {
-			// Below level 11, every manifest has all producers.
-			copies[key] = &incomingCopy{hasState: image.Level() < level.Eleven, holeEnd: m.end(partitionOf(e.id))}
+			copies[key] = &incomingCopy{holeEnd: m.end(partitionOf(e.id))}
 		}
 		e.copy = copies[key]
 	}
@@ -62,7 +60,7 @@ func (m *mover) attachCopies(image *catalog.Image, all []moveStep) {
 // bringIn advances the undecided moves into the shard, and reports whether any made progress. A move has four steps:
 //
 //  1. The source marks the partition as Expected and returns its manifest. Each destination replica copies or links the
-//     segments. From level 11 on, that is repeated for the new records while it shortens the lag.
+//     segments. That is repeated for the new records while it shortens the lag.
 //  2. The newest records (the tail) are replicated through the destination's Raft log.
 //  3. When little is left and nothing else is awaited (mover_wait.go), the source seals the partition. The last records
 //     and the final manifest follow.
@@ -189,7 +187,7 @@ func (m *mover) needsSegments(e moveStep) bool {
 		return true
 	case c.tailFailed: // the tail may have an offset gap, or the source's log start may have passed it
 		return true
-	case m.Node.Level() < level.Eleven || lag <= small:
+	case lag <= small:
 		return false
 	case c.tailing:
 		return lag > large+2*c.lag

@@ -6,7 +6,6 @@ import (
 	"math"
 	"slices"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/limits"
 	"millrace/node/catalog"
 	"millrace/node/internal/recovery"
@@ -85,10 +84,7 @@ func (m *mover) askProgress(all []moveStep, untilArrived bool) []replicaProgress
 			sources[i].have = e.copy.holeEnd
 		}
 	}
-	kind := uint8(peercall.Progress)
-	if m.Node.Level() >= level.Eleven {
-		kind = peercall.ProgressAt
-	}
+	const kind = peercall.ProgressAt
 	request := encodeQueriesOf(kind, m.to.ID(), sources)
 	image := m.Node.Catalog()
 	own := max(slices.IndexFunc(members, func(member shard.Member) bool { return member.Node == m.Self }), 0)
@@ -164,9 +160,6 @@ func (m *mover) fetchViews(all []moveStep, asks sourceRequests) []sourceView {
 		return nil
 	}
 	kind, timeout := uint8(peercall.Capture), CallTimeout
-	if m.Node.Level() < level.Eleven {
-		kind = peercall.Source
-	}
 	queries := make([]moveQuery, len(all))
 	for i, e := range all {
 		queries[i] = moveQuery{Numbered: e.numbered(), asks: asks, have: m.end(partitionOf(e.id)), version: e.copy.version}

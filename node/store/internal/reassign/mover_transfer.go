@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/limits"
 	locks "millrace/internal/base/tasks"
 	"millrace/net/wire"
@@ -61,9 +60,6 @@ func (m *mover) adopt(e moveStep, last bool) bool {
 	}
 	if m.end(manifest.ID) < manifest.End {
 		c.holeEnd = manifest.End
-		if e.place != nil && m.Node.Level() < level.Eleven {
-			c.notBefore = m.Host.Clock.Now().Add(catchUpEvery) // peercall.Progress cannot tell who has applied it
-		}
 	}
 	c.version = 0
 	if manifest.HasState() {

@@ -164,25 +164,6 @@ func (s *Manager) describe(leaving *shard.Shard, all []moveQuery, deadline host.
 	return background.AwaitUntil(s.Tasks, asked, deadline)
 }
 
-// serveSource serves peercall.Source, whose manifests have all the state.
-func (s *Manager) serveSource(from uint64, all []moveQuery) ([]byte, error) {
-	described, err := s.describeOutgoing(from, all)
-	if err != nil {
-		return nil, err
-	}
-	seals, size := make([]shard.Seal, len(all)), 0
-	for i, o := range described {
-		if o.Stage != shard.Sealed {
-			o.State.Queues = nil // share group state is needed only in the final manifest
-		}
-		if size < maxSealsBytes {
-			seals[i] = o.WithState()
-			size += o.State.Size()
-		}
-	}
-	return encodeSeals(seals, s.Node.Level()), nil
-}
-
 // serveCapture serves peercall.Capture.
 func (s *Manager) serveCapture(from uint64, all []moveQuery) ([]byte, error) {
 	described, err := s.describeOutgoing(from, all)

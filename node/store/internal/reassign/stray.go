@@ -6,13 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
+	"millrace/internal/base/legacytext"
 	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/internal/recovery"
-	"millrace/node/legacytext"
 	"millrace/node/shard"
-	"millrace/node/store/internal/peercall"
 )
 
 // A catalog that RecoverCatalog rebuilt from one replica may lack the latest moves. A partition's records may then be
@@ -140,18 +138,8 @@ func (s *Manager) ownerMayHaveResumed(p *catalog.Partition, id catalog.Partition
 }
 
 func (s *Manager) askResumed(leader int32, p *catalog.Partition, lost catalog.Numbered) (bool, error) {
-	if s.Node.Catalog().Level() >= level.Ten {
-		live, err := s.Node.AskLiveLog(leader, p.Shard, catalog.Numbered{ID: lost.ID, Number: p.Moved})
-		return live != nil, err
-	}
-	response, err := s.Peers.Call(leader, peercall.Progress, EncodeQuery(p.Shard, lost),
-		s.Peers.Deadline(CallTimeout))
-	if err != nil {
-		return false, err
-	}
-	defer response.Release()
-	b := response.Bytes()
-	return len(b) > 0 && shard.Stage(b[0]) == shard.Open, nil
+	live, err := s.Node.AskLiveLog(leader, p.Shard, catalog.Numbered{ID: lost.ID, Number: p.Moved})
+	return live != nil, err
 }
 
 // isOvertaken reports whether a stray's partition has resumed from an older copy, so that it can only be set aside.

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -12,7 +11,7 @@ import (
 	"millrace/node/shard"
 )
 
-// Only a shard's leader reclaims strays, and only open ones (stray.go). From level 10 on, any replica reports the others
+// Only a shard's leader reclaims strays, and only open ones (stray.go). Any replica reports the others
 // to the catalog, which makes their shard the owner again. They are then recovered like all partitions without a quorum,
 // so that they resume from their newest copy.
 
@@ -27,7 +26,7 @@ const (
 
 // UnreportedStrays returns the commands that report this node's strays, as far as no leader reclaims them.
 func (s *Manager) UnreportedStrays(image *catalog.Image) (all []catalog.AdoptPartitions) {
-	if _, registered := image.Broker(s.Self); !registered || !image.WasRecovered() || image.Level() < level.Ten {
+	if _, registered := image.Broker(s.Self); !registered || !image.WasRecovered() {
 		return nil
 	}
 	for id, local := range s.Shards.Load().All {

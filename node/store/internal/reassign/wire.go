@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -33,12 +32,12 @@ var ErrNotReady = errors.New("the other shard is not ready")
 type moveQuery struct {
 	catalog.Numbered
 	asks sourceRequests
-	// have is the caller's position, and version names a captured state. They are sent from level 11 on.
+	// have is the caller's position, and version names a captured state.
 	have    int64
 	version uint64
 }
 
-// sourceRequests are what a query asks of a source shard. Below level 11, only askSeal is sent.
+// sourceRequests are what a query asks of a source shard.
 type sourceRequests uint8
 
 const (
@@ -128,7 +127,7 @@ func decodeQueriesOf(kind uint8, b []byte) (from uint64, all []moveQuery, err er
 // Serve serves a node's call of a reassignment; see peer.Handler.
 func (s *Manager) Serve(node int32, kind uint8, request []byte) ([]host.Part, func(), error) {
 	switch kind {
-	case peercall.Source, peercall.Capture, peercall.Progress, peercall.ProgressAt, peercall.State:
+	case peercall.Capture, peercall.ProgressAt, peercall.State:
 		response, err := s.serveQueries(kind, request)
 		return []host.Part{{Bytes: response}}, nil, err
 	}
@@ -149,7 +148,7 @@ func (s *Manager) Serve(node int32, kind uint8, request []byte) ([]host.Part, fu
 		if err != nil {
 			return peercall.FillResponse(peercall.FillNotHere), nil, nil
 		}
-		return []host.Part{{Bytes: partition.EncodeSegments([]byte{peercall.FillVersion, peercall.FillOK}, files, level.Four)}}, nil, nil
+		return []host.Part{{Bytes: partition.EncodeSegments([]byte{peercall.FillVersion, peercall.FillOK}, files)}}, nil, nil
 	}
 	s.observeCopy(node, place, w.Offset)
 	if kind == peercall.Copied {
@@ -167,8 +166,6 @@ func (s *Manager) serveQueries(kind uint8, request []byte) ([]byte, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case kind == peercall.Source:
-		return s.serveSource(at, all)
 	case kind == peercall.Capture:
 		return s.serveCapture(at, all)
 	case kind != peercall.State:
@@ -191,7 +188,7 @@ func encodeViews(views []sourceView) (b []byte) {
 			b = binary.AppendVarint(b, n)
 		}
 	}
-	return append(b, encodeSeals(seals, level.Four)...)
+	return append(b, encodeSeals(seals)...)
 }
 
 func decodeViews(b []byte, n int) ([]sourceView, error) {
@@ -210,9 +207,9 @@ func decodeViews(b []byte, n int) ([]sourceView, error) {
 	return views, err
 }
 
-// encodeSeals encodes the response of peercall.Source. Stage Open, without a manifest, stands for a partition that is not
+// encodeSeals ends the response of peercall.Capture. Stage Open, without a manifest, stands for a partition that is not
 // leaving or does not fit in the response.
-func encodeSeals(seals []shard.Seal, at level.Level) []byte {
+func encodeSeals(seals []shard.Seal) []byte {
 	b := binary.AppendUvarint([]byte{peercall.Version}, uint64(len(seals)))
 	for i := range seals {
 		seal := &seals[i]
@@ -224,7 +221,7 @@ func encodeSeals(seals []shard.Seal, at level.Level) []byte {
 			continue
 		}
 		b = binary.AppendVarint(b, int64(seal.LeaderEpoch))
-		encoded := seal.Manifest.Encode(nil, at)
+		encoded := seal.Manifest.Encode(nil)
 		b = append(binary.AppendUvarint(b, uint64(len(encoded))), encoded...)
 	}
 	return b

@@ -17,7 +17,7 @@ func TestSealsFitOneResponse(t *testing.T) {
 				Stage: shard.Expected, Manifest: partition.Manifest{Producers: producers},
 			}
 		}
-		decoded, err := decodeSeals(encodeSeals(seals, 4), len(seals))
+		decoded, err := decodeSeals(encodeSeals(seals), len(seals))
 		got := 0
 		for _, s := range decoded {
 			if s.Stage != shard.Open {

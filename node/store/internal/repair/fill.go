@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/node/host"
 	"millrace/node/internal/holes"
@@ -375,14 +374,9 @@ func (f *Filler) pullFrom(j *fillJob, log *partition.Log, hole partition.OffsetR
 // files asks a source for its list of the partition's segment files.
 func (f *Filler) files(j *fillJob, from fillSource) ([]partition.SegmentInfo, error) {
 	w := peercall.SegmentRequest{Shard: from.shard, ID: j.id, Generation: int64(from.number)}
-	at, kind := f.o.Node.Level(), uint8(peercall.Files)
-	switch {
-	case from.number != 0:
-		// Moves always use the encoding of level 4, because the two nodes may raise their feature level at different
-		// times.
-		kind, at = peercall.Moving, level.Four
-	case at >= level.Two:
-		kind = peercall.Segments
+	kind := uint8(peercall.Segments)
+	if from.number != 0 {
+		kind = peercall.Moving
 	}
 	b, err := f.o.Peers.Call(from.node, kind, w.Encode(), f.o.Peers.Deadline(fillTimeout))
 	if err != nil {
@@ -393,5 +387,5 @@ func (f *Filler) files(j *fillJob, from fillSource) ([]partition.SegmentInfo, er
 	if err != nil {
 		return nil, err
 	}
-	return partition.DecodeSegments(response, at)
+	return partition.DecodeSegments(response)
 }

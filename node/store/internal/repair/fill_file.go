@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/node/host"
 	"millrace/node/store/internal/peercall"
 	"millrace/node/store/internal/reassign"
@@ -141,7 +140,7 @@ func (f *Filler) pullPieces(j *fillJob, c *fileCopy) (err error) {
 // reportCopied lets the source's leader compare a copy of new records with their producers.
 func (f *Filler) reportCopied(j *fillJob, c *fileCopy) {
 	now := f.o.Host.Clock.Now()
-	if !c.newRecords || now < j.reportAt || f.o.Node.Level() < level.Eleven {
+	if !c.newRecords || now < j.reportAt {
 		return
 	}
 	j.reportAt = now.Add(reportEvery)

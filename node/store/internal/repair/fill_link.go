@@ -4,7 +4,6 @@ import (
 	"errors"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/node/shard"
 	"millrace/partition"
 )
@@ -39,8 +38,7 @@ func (f *Filler) awaitLinkable(j *fillJob, from fillSource, hole partition.Offse
 	if j.linkDeadline == 0 {
 		j.linkDeadline = now.Add(linkWait)
 	}
-	// Below level 11, a manifest may end within the active segment.
-	rollsNext := v.End == hole.End && f.o.Node.Level() >= level.Eleven && !v.Linkable(hole.End, f.o.LinkBytes)
+	rollsNext := v.End == hole.End && !v.Linkable(hole.End, f.o.LinkBytes)
 	lags := place.Number < from.number || v.End < hole.End || (rollsNext && v.RolledEnd() < hole.End)
 	switch {
 	case lags && now < j.linkDeadline:

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/internal/holes"
@@ -88,7 +87,7 @@ func (f *Filler) discardMissing(j *fillJob, l shard.Lack) error {
 // that returns with their records could not tell otherwise that it has the only copy.
 func (f *Filler) recordGaps(j *fillJob, missing []partition.OffsetRange) error {
 	image := f.o.Node.Catalog()
-	if image.Level() < level.Six || image.Fence(j.shard.ID()) == nil {
+	if image.Fence(j.shard.ID()) == nil {
 		return nil
 	}
 	var gaps []catalog.Gap

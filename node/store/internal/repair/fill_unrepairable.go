@@ -4,7 +4,6 @@ import (
 	"errors"
 	"slices"
 
-	"millrace/internal/base/level"
 	"millrace/node/host"
 	"millrace/node/internal/holes"
 	"millrace/node/shard"
@@ -23,7 +22,7 @@ func (f *Filler) compareHoles(j *fillJob, l shard.Lack) holes.Verdict {
 		return holes.Judge(own, nil, nil)
 	}
 	image := f.o.Node.Catalog()
-	if f.o.Node.Level() < level.Eleven || image.Fence(j.shard.ID()) != nil {
+	if image.Fence(j.shard.ID()) != nil {
 		return holes.Verdict{}
 	}
 	j.report.Store(&own)

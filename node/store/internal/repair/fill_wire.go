@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"millrace/internal/base/level"
 	"millrace/node/host"
 	"millrace/node/shard"
 	"millrace/node/store/internal/peercall"
@@ -18,17 +17,13 @@ func (f *Filler) Serve(
 	kind uint8, w *peercall.SegmentRequest, local *shard.Shard, log *partition.Log,
 ) ([]host.Part, func(), error) {
 	switch kind {
-	case peercall.Files, peercall.Segments:
+	case peercall.Segments:
 		files, err := log.Files()
 		if err != nil {
 			return peercall.FillResponse(peercall.FillNotHere), nil, nil
 		}
-		at := level.One
-		if kind == peercall.Segments {
-			at = level.Two
-		}
 		head := []byte{peercall.FillVersion, peercall.FillOK}
-		return []host.Part{{Bytes: partition.EncodeSegments(head, files, at)}}, nil, nil
+		return []host.Part{{Bytes: partition.EncodeSegments(head, files)}}, nil, nil
 	case peercall.Range:
 		return serveRange(log, w, f.scrubber)
 	case peercall.Suspect:

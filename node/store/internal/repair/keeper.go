@@ -26,8 +26,8 @@ var ErrNoCopy = errors.New("no copy with that id is set aside on this broker")
 // Keeper sets aside the dropped replicas that recovery.Dispose keeps. It implements shard.Keeper.
 type Keeper struct {
 	o *Options
-	// formerTopic describes a topic that the metadata no longer has.
-	formerTopic func(catalog.ID) (name string, purged bool)
+	// formerTopic names a topic that the metadata no longer has.
+	formerTopic func(catalog.ID) string
 	// waiter belongs to the task that reviews the copies (keeper_review.go).
 	waiter host.Waiter
 	// lock orders the changes to copies and their directories.
@@ -47,7 +47,7 @@ type keptCopy struct {
 }
 
 // NewKeeper returns a keeper without copies.
-func NewKeeper(o *Options, formerTopic func(catalog.ID) (name string, purged bool)) *Keeper {
+func NewKeeper(o *Options, formerTopic func(catalog.ID) string) *Keeper {
 	t := o.Host.Tasks
 	return &Keeper{
 		o: o, formerTopic: formerTopic, waiter: t.NewWaiter(), lock: locks.NewLock(t),
@@ -93,8 +93,7 @@ func (k *Keeper) MayKeep(id partition.ID, from aside.Origin) bool {
 
 // Dispose decides whether a copy is kept.
 func (k *Keeper) Dispose(image *catalog.Image, c *aside.Copy) recovery.Disposal {
-	_, purged := k.formerTopic(c.Log.ID.Topic)
-	return recovery.Dispose(image, c, purged)
+	return recovery.Dispose(image, c)
 }
 
 // Prepare records durably which orphans of a checkpoint are set aside. It runs between the checkpoint's sync and its
@@ -122,7 +121,7 @@ func (k *Keeper) Prepare(all []*shard.Captured) error {
 }
 
 func (k *Keeper) describe(image *catalog.Image, o *shard.Orphan) *aside.Copy {
-	name, _ := k.formerTopic(o.Log.ID.Topic)
+	name := k.formerTopic(o.Log.ID.Topic)
 	c := &aside.Copy{
 		Cluster: image.ClusterID, Broker: k.o.Self, Topic: name,
 		At: k.o.Host.Clock.Wall().UnixMilli(), Generation: image.Generation, Origin: o.Origin, Log: o.Log,

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/catalog"
@@ -59,7 +58,7 @@ func (k *Keeper) ServeLiveLog(request []byte) ([]byte, error) {
 		ID: id, LogStart: view.LogStart, End: view.End, LastStable: view.End, Epochs: view.Epochs,
 		Producers: partition.NewProducers().Encode(nil), Spans: view.History().Spans,
 	}
-	return live.Encode(response, level.Ten), nil
+	return live.Encode(response), nil
 }
 
 // CheckNewPartitions refuses to add partitions to a topic while a broker may have replicas of the same partitions that a
@@ -92,7 +91,7 @@ func (k *Keeper) CheckNewPartitions(topic string) catalog.Result {
 func (k *Keeper) hasSurplus(node int32, request []byte) bool {
 	response, err := k.o.Peers.Call(node, peercall.Surplus, request, k.o.Peers.Deadline(reassign.CallTimeout))
 	if err != nil {
-		return k.o.Node.Catalog().Level() >= level.Ten // below it, the broker may run a release without this call
+		return true
 	}
 	defer response.Release()
 	return len(response.Bytes()) != 1 || response.Bytes()[0] != 0

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/node/host"
 	"millrace/node/internal/scrub"
 	"millrace/node/shard"
@@ -104,9 +103,8 @@ type scrubbedLog struct {
 	log   *partition.Log
 }
 
-// logs returns the local replicas in the order of a scrub, and their total size. Below level 11 no progress is stored,
-// so the order starts at random: all are then covered eventually, even if restarts interrupt every scrub.
-func (c *Scrubber) logs(resumable bool) (all []scrubbedLog, bytes int64) {
+// logs returns the local replicas in the order of a scrub, and their total size.
+func (c *Scrubber) logs() (all []scrubbedLog, bytes int64) {
 	for _, shard := range c.o.Shards.Load().All {
 		for _, place := range shard.Places() {
 			all = append(all, scrubbedLog{shard, place.Log})
@@ -114,11 +112,7 @@ func (c *Scrubber) logs(resumable bool) (all []scrubbedLog, bytes int64) {
 		}
 	}
 	slices.SortStableFunc(all, func(a, b scrubbedLog) int { return a.log.ID().Compare(b.log.ID()) })
-	if resumable {
-		return all, bytes
-	}
-	first := int(c.o.Host.Random.Uint64("scrub") % uint64(max(len(all), 1)))
-	return slices.Concat(all[first:], all[:first]), bytes
+	return all, bytes
 }
 
 // current returns the replica that has the files now. A pass takes days, in which a partition may change its shard.
@@ -136,8 +130,8 @@ func (c *Scrubber) current(l scrubbedLog) scrubbedLog {
 
 // checkAll verifies every segment that an unfinished scrub has not covered.
 func (c *Scrubber) checkAll() {
-	clock, resumable := c.o.Host.Clock, c.o.Node.Level() >= level.Eleven
-	all, bytes := c.logs(resumable)
+	clock := c.o.Host.Clock
+	all, bytes := c.logs()
 	pace, resumed := scrub.NewPace(c.o.ScrubRate, bytes), *c.progress.Peek()
 	began, found, p := clock.Now(), 0, resumed
 	saved := began
@@ -152,7 +146,7 @@ func (c *Scrubber) checkAll() {
 			err := c.verify(l, file.Base, file.Generation, &pace)
 			switch {
 			case c.o.Tasks.Stopped():
-				c.publish(p, resumable)
+				c.publish(p)
 				return
 			case errors.Is(err, partition.ErrCorrupt):
 				found++
@@ -162,20 +156,20 @@ func (c *Scrubber) checkAll() {
 			p.Unfinished, p.Partition, p.Offset = true, l.log.ID(), file.End
 			if now := clock.Now(); now.Sub(saved) >= saveScrubEvery {
 				saved = now
-				c.publish(p, resumable)
+				c.publish(p)
 			}
 		}
 	}
 	if !p.Skipped {
 		p.CompletedMs = clock.Wall().UnixMilli()
 	}
-	c.publish(scrub.Progress{CompletedMs: p.CompletedMs}, resumable)
+	c.publish(scrub.Progress{CompletedMs: p.CompletedMs})
 	c.o.Host.Log.Info("scrub finished", "damaged segments", found, "took", clock.Now().Sub(began).Round(time.Second))
 }
 
-func (c *Scrubber) publish(p scrub.Progress, save bool) {
+func (c *Scrubber) publish(p scrub.Progress) {
 	c.progress.Store(&p)
-	if !save || !c.o.Space.Current.Load().Produce {
+	if !c.o.Space.Current.Load().Produce {
 		return
 	}
 	if err := p.Save(c.o.Host.Disk); err != nil {

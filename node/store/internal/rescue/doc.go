@@ -1,13 +1,13 @@
 // Package rescue recovers the partitions of shards that have lost their quorum, and restores the replicas of lost disks
 // (lost_replicas.go). Package recovery makes the decisions, and package store defines the terms.
 //
-// From feature level 5 on, the catalog fences a shard that has lost its quorum (rescuer.go). Its remaining replicas
+// The catalog fences a shard that has lost its quorum (rescuer.go). Its remaining replicas
 // promise never to participate in it again. The best of their logs becomes authoritative and is repaired from the
 // others. The partitions then move, as if sealed, to new shards of the remaining replicas.
 //
 // Every acknowledged entry is in the logs of a majority. Nothing is lost, therefore, if more replicas have promised
 // than a minority has and the best log has no holes; package recovery decides that. Half of the replicas suffice, and
-// the shard is then fenced automatically after the session timeout. From level 10 on, a shard of two is not: it
+// the shard is then fenced automatically after the session timeout. A shard of two is not: it
 // continues on a grant, and only an eligible replica has all entries. Otherwise the partitions stay offline
 // until their other brokers return or an operator accepts the loss. The queues of share groups are then rewound with
 // their log, and all their locks end, because the lost offsets will name other records.

@@ -1,11 +1,11 @@
 package rescue
 
 import (
+	"millrace/internal/base/legacytext"
 	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/internal/recovery"
-	"millrace/node/legacytext"
 	"millrace/node/shard"
 	"millrace/node/store/internal/background"
 	"millrace/node/store/internal/reassign"

@@ -3,7 +3,6 @@ package rescue
 import (
 	"encoding/binary"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -11,15 +10,14 @@ import (
 	"millrace/partition"
 )
 
-// withHoles ends a request of peercall.Intact that asks for Intact.End and Intact.Holes. It needs feature level 11.
+// withHoles ends a request of peercall.Intact.
 const withHoles = 1
 
 // Intact says which acknowledged records of a partition a replica has.
 type Intact struct {
 	// Below is the offset below which it has all.
 	Below int64
-	// Exact means that it has all below End, except for Holes. Those two are unknown below feature level 11.
-	Exact bool
+	// Holes are what it lacks below End.
 	Holes []partition.OffsetRange
 	// End is the replica's high watermark, not the end of its log. The entries in between are kept, but it does not
 	// know that they were committed, and a later leader may have acknowledged other records at their offsets.
@@ -28,14 +26,10 @@ type Intact struct {
 
 // IntactOffsets describes partitions of a stranded shard on a node's replica. It returns nil if that cannot be asked.
 func (s *Manager) IntactOffsets(node int32, shard uint64, ids []catalog.PartitionID, deadline host.Instant) []Intact {
-	current := s.Node.Catalog().Level()
-	if node < 0 || (node != s.Self && current < level.Six) {
+	if node < 0 {
 		return nil
 	}
-	request, exact := binary.AppendUvarint([]byte{peercall.Version}, shard), current >= level.Eleven
-	if exact {
-		request = append(request, withHoles)
-	}
+	request := append(binary.AppendUvarint([]byte{peercall.Version}, shard), withHoles)
 	response, err := s.Peers.Call(node, peercall.Intact, request, deadline)
 	if err != nil {
 		return nil
@@ -49,11 +43,9 @@ func (s *Manager) IntactOffsets(node int32, shard uint64, ids []catalog.Partitio
 	for n := f.Count(18); n > 0; n-- {
 		id := catalog.PartitionID{Topic: f.ID(), Index: f.Int32()}
 		intact := Intact{Below: f.Signed()}
-		if exact {
-			intact.End = f.Signed()
-			for holes := f.Count(2); holes > 0; holes-- {
-				intact.Holes = append(intact.Holes, partition.OffsetRange{Start: f.Signed(), End: f.Signed()})
-			}
+		intact.End = f.Signed()
+		for holes := f.Count(2); holes > 0; holes-- {
+			intact.Holes = append(intact.Holes, partition.OffsetRange{Start: f.Signed(), End: f.Signed()})
 		}
 		known[id] = intact
 	}
@@ -63,7 +55,6 @@ func (s *Manager) IntactOffsets(node int32, shard uint64, ids []catalog.Partitio
 	all := make([]Intact, len(ids))
 	for i, id := range ids {
 		all[i] = known[id] // nothing is intact if the replica does not have the partition
-		all[i].Exact = exact
 	}
 	return all
 }
@@ -75,7 +66,9 @@ func (s *Manager) ServeIntact(request []byte) ([]byte, error) {
 		return nil, peercall.ErrMalformed
 	}
 	number := f.Unsigned()
-	exact := f.Done() != nil && f.Byte() == withHoles
+	if f.Byte() != withHoles {
+		return nil, peercall.ErrMalformed
+	}
 	if err := f.Done(); err != nil {
 		return nil, err
 	}
@@ -87,21 +80,18 @@ func (s *Manager) ServeIntact(request []byte) ([]byte, error) {
 	count := uint64(0)
 	for id, place := range local.Places() {
 		list = binary.AppendVarint(append(list, id.Topic[:]...), int64(id.Index))
-		list = appendIntact(list, place.Log.View(), exact)
+		list = appendIntact(list, place.Log.View())
 		count++
 	}
 	return append(binary.AppendUvarint([]byte{peercall.Version}, count), list...), nil
 }
 
-func appendIntact(b []byte, view *partition.View, exact bool) []byte {
+func appendIntact(b []byte, view *partition.View) []byte {
 	below, holes := view.End, view.Holes()
 	if len(holes) > 0 {
 		below = holes[0].Start
 	}
 	b = binary.AppendVarint(b, below)
-	if !exact {
-		return b
-	}
 	b = binary.AppendUvarint(binary.AppendVarint(b, view.End), uint64(len(holes)))
 	for _, hole := range holes {
 		b = binary.AppendVarint(binary.AppendVarint(b, hole.Start), hole.End)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/recovery"
@@ -49,7 +48,7 @@ func (s *Manager) DropLeftovers(w host.Waiter) {
 
 // deadShards returns the listed local shards that can never have a leader again, if their records may be orphaned.
 func (s *Manager) deadShards(image *catalog.Image) (all []*shard.Shard) {
-	if image.Level() < level.Eleven || !recovery.MayHaveOrphans(image) {
+	if !recovery.MayHaveOrphans(image) {
 		return nil
 	}
 	for _, local := range s.Shards.Load().All {

@@ -7,12 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/base/level"
+	"millrace/internal/base/legacytext"
 	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/recovery"
-	"millrace/node/legacytext"
 	"millrace/node/store/internal/reassign"
 )
 
@@ -95,7 +94,7 @@ func (r *rescuer) allHealthy(image *catalog.Image) bool {
 // pass fences shards that have lost their quorum, chooses their authoritative replicas, reassigns their partitions, and
 // removes them once they are empty. It returns the pause before the next pass, or 0 to wait for a catalog change.
 func (r *rescuer) pass(image *catalog.Image) (again time.Duration) {
-	if image.Level() < level.Five || r.allHealthy(image) {
+	if r.allHealthy(image) {
 		return 0
 	}
 	soon := func(after time.Duration) {

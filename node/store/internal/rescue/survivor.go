@@ -9,7 +9,7 @@ import (
 	"millrace/node/store/internal/peercall"
 )
 
-// The states of a replica in the response, besides 0. The second occurs from level 11 on.
+// The states of a replica in the response, besides 0.
 const survivorLost, survivorDroppedTail = 1, 2
 
 // MaxGaps limits the incomplete partitions that one response lists.

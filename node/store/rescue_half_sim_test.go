@@ -6,7 +6,7 @@ import (
 	"millrace/internal/base/level"
 )
 
-func TestLeaderOfTwoIsRescued(t *testing.T) {
+func TestLeaderOfFourIsRescued(t *testing.T) {
 	for seed := range seedCount(3, 1) {
 		if err := runStoppedFollower(seed); err != nil {
 			t.Errorf("stopped follower, seed %d: %v", seed, err)
@@ -19,23 +19,25 @@ func TestLeaderOfTwoIsRescued(t *testing.T) {
 
 // runStoppedFollower needs the leader's announcement to lapse, because the leader steps down but keeps running.
 func runStoppedFollower(seed uint64) error {
-	return runLeaderOfTwo(seed, func(s *story) { s.cut(5) })
+	return runLeaderOfFour(seed, func(s *story) { s.cut(4, 5) })
 }
 
 // runStalledFollower needs the follower to stop responding to heartbeats, or the leader would never step down.
 func runStalledFollower(seed uint64) error {
-	return runLeaderOfTwo(seed, func(s *story) { s.nodes[4].HangDisk(writesAndSyncs) })
+	return runLeaderOfFour(seed, func(s *story) {
+		s.nodes[3].HangDisk(writesAndSyncs)
+		s.nodes[4].HangDisk(writesAndSyncs)
+	})
 }
 
-// runLeaderOfTwo fails broker 5, the follower of two replicas. Below level 10 there are no grants, so writes resume
-// only after a rescue.
-func runLeaderOfTwo(seed uint64, fail func(*story)) error {
-	return runStory(seed, level.Nine, func(s *story) {
-		t := s.create(1, 4, 5)
+// runLeaderOfFour fails the brokers 4 and 5, two followers of four replicas. Writes resume only after a rescue.
+func runLeaderOfFour(seed uint64, fail func(*story)) error {
+	return runStory(seed, level.Newest, func(s *story) {
+		t := s.create(1, 2, 3, 4, 5)
 		s.write(t, "before")
 		fail(s)
-		s.awaitFenced(5)
+		s.awaitFenced(4, 5)
 		s.write(t, "after")
-		s.expectValues(4, t, "before", "after")
+		s.expectValues(2, t, "before", "after")
 	})
 }

@@ -9,23 +9,11 @@ var released = []struct {
 	matches  func(string) bool
 	messages []string
 }{
-	{"IsNotYet", IsNotYet, []string{"node 4 is not known here yet"}},
-	{"IsWrongSecret", IsWrongSecret, []string{"the cluster secrets of the two nodes differ"}},
-	{"IsCopy", IsCopy, []string{
-		"data directory 0a of node 3 is an old copy, or a clone: another process had boot count 2 before",
-		"the data directory of node 3 is a copy, and another process runs on the original",
-		"node 3 runs twice on copies of data directory 0a (boot count 2): stop one of the two and delete its directory",
-	}},
-	{"IsDeclaredLost", func(text string) bool { return IsDeclaredLost(text, "AQID") }, []string{
-		"data directory AQID of node 3 was given up and never belongs to the cluster again: start with an empty one",
-	}},
 	{"IsReclaim", IsReclaim, []string{"it had moved there before the metadata was recovered without that move"}},
 	{"IsLostFence", IsLostFence, []string{"they had stopped before the metadata was recovered"}},
 	{"MoveMayLoseRecords", MoveMayLoseRecords, []string{
 		"most replicas of its shard are lost: of brokers 1, 2, 3 it has lost 2, 3; lost may be what only brokers 2, 3 had",
 	}},
-	{"IsUnknownCall", IsUnknownCall, []string{"this release does not know calls of this kind: 12"}},
-	{"IsGuestCall", IsGuestCall, []string{"a node outside the cluster may send only join requests"}},
 	{"IsLaneChange", IsLaneChange, []string{
 		"the leader's lanes were used unevenly",
 		"the topic's replication.route was changed",
@@ -38,23 +26,8 @@ var released = []struct {
 		"a broker has lost its disk, and 3 partitions have replicas there",
 	}},
 	{"IsDiverged", IsDiverged, []string{"the replica is from another history than the shard's leader"}},
-	{"IsSourceTruncated", IsSourceTruncated, []string{"the source was truncated, and has none of the records here"}},
-	{"IsSourceRestored", IsSourceRestored, []string{"the source was restored, and may have other records at 3 offsets"}},
-	{"IsTombstonesMissed", IsTombstonesMissed, []string{
-		"the source has removed tombstones or markers before they were copied (offset 3)",
-	}},
-	{"IsComparing", IsComparing, []string{
-		"the source has compacted records that were not copied yet, and is being compared",
-	}},
-	{"IsUncompared", IsUncompared, []string{"not compared with the source below offset 3, which it had deleted"}},
-	{"UnwatchedCause", yields(UnwatchedCause, "timeout"), []string{"the source cannot be watched for late writes: timeout"}},
 	{"IncompleteColumns", yields(IncompleteColumns, "v"), []string{"Debezium did not send the unchanged value of v"}},
-	{"TopicProblem", func(text string) bool {
-		topic, reason, ok := TopicProblem(text)
-		return ok && topic == "t" && reason == "read: denied"
-	}, []string{"topic t: read: denied"}},
 	{"IsUnknownAdminCall", IsUnknownAdminCall, []string{`the broker does not know the operation "added"`}},
-	{"RejectsFollowRetention", RejectsFollowRetention, []string{`the request field "followRetention"`}},
 	{"no function", nil, []string{
 		"",
 		"node 4 is not in the peer list (1, 2, 3) of node 1",
