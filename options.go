@@ -16,6 +16,10 @@ type Options struct {
 	Dir string
 	// Disk, if not nil, holds the data instead of Dir, which is then only the name that clients are told. It is for tests.
 	Disk host.Disk
+	// Migrate permits the migration of a data directory whose feature level is too old for this release, which is otherwise
+	// refused. In a cluster, stop all brokers first; Start waits until a majority of the voters runs with it. The old release
+	// cannot open the directory afterwards. It has no effect on newer data. See docs/upgrading.md.
+	Migrate bool
 	// Listen is the HOST:PORT for Kafka clients. Port 0 chooses a free one, which Addr reports. Default: the listeners in
 	// Properties, or 127.0.0.1:0.
 	Listen string

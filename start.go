@@ -130,7 +130,7 @@ func (o *Options) node() (node.Config, error) {
 		Listen: o.Listen, Advertise: o.Advertise, DataDir: dir, Properties: o.Properties, Files: o.Files, Memory: max(o.Memory, 0),
 		NodeID: o.NodeID, Rack: o.Rack, Machine: o.Machine, PeerListen: o.PeerListen, PeerAdvertise: o.PeerAdvertise, Secret: o.Secret,
 		PeerTransition: node.PeerTransition(o.PeerTransition),
-		ClusterID:      o.ClusterID, Pinned: o.ClusterID != "",
+		ClusterID:      o.ClusterID, Pinned: o.ClusterID != "", Migrate: o.Migrate,
 		// GOMAXPROCS respects a container's CPU limit. `millrace start` lowers it only after its brokers have started.
 		Cores: runtime.GOMAXPROCS(0),
 	}

@@ -136,7 +136,8 @@
 //	     4     1  stream: 0 control, 1 append, 2 bulk, 3 tunnel, 4 client; since level 7: 5 calls, 6 bulk calls;
 //	              since level 9: 7 to 13, further append streams
 //	     5     1  length of the cluster id, at most 64
-//	     6     2  0
+//	     6     1  the highest feature level that the sender supports; 0 up to release 0.7.0, which ignores it
+//	     7     1  flags, likewise: 1 the sender awaits a migration
 //	     8     4  node
 //	    12     4  the node that the sender intends to reach
 //	    16     8  boots

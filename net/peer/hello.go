@@ -37,6 +37,9 @@ const (
 	proofSize    = sha256.Size
 )
 
+// flagAwaitsMigration is Hello.AwaitsMigration in the flags of a greeting.
+const flagAwaitsMigration = 1
+
 var magic = [4]byte{'M', 'R', 'P', 'L'}
 
 var errMalformed = errors.New("malformed")
@@ -78,7 +81,11 @@ func (g *greeting) encode() []byte {
 	b := make([]byte, 0, helloSize+len(g.hello.Cluster))
 	b = le.AppendUint16(b, g.version)
 	b = le.AppendUint16(b, g.oldest)
-	b = append(b, uint8(g.stream), uint8(len(g.hello.Cluster)), 0, 0)
+	var flags uint8
+	if g.hello.AwaitsMigration {
+		flags = flagAwaitsMigration
+	}
+	b = append(b, uint8(g.stream), uint8(len(g.hello.Cluster)), g.hello.Knows, flags)
 	b = le.AppendUint32(b, uint32(g.hello.Node))
 	b = le.AppendUint32(b, uint32(g.target))
 	b = le.AppendUint64(b, g.hello.Boots)
@@ -100,6 +107,7 @@ func decodeGreeting(b []byte) (g greeting, err error) {
 	g.hello = Hello{
 		Node: int32(le.Uint32(b[8:])), Boots: le.Uint64(b[16:]),
 		Directory: [16]byte(b[24:]), Incarnation: [16]byte(b[40:]), Cluster: string(b[helloSize:]),
+		Knows: b[6], AwaitsMigration: b[7]&flagAwaitsMigration != 0,
 	}
 	g.hello.Recovery = Recovery{Count: le.Uint16(b[88:]), ID: le.Uint16(b[90:])}
 	g.target = int32(le.Uint32(b[12:]))

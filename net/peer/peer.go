@@ -20,6 +20,11 @@ type Hello struct {
 	Boots                  uint64
 	// Recovery is zero if the node's metadata was never recovered.
 	Recovery Recovery
+	// Knows is the highest feature level that the node supports. Guests, and releases up to 0.7.0, send 0.
+	Knows uint8
+	// AwaitsMigration is set by a node that waits for others before it migrates its data directory. It serves nothing,
+	// and its Directory, Incarnation and Boots are not those of that directory.
+	AwaitsMigration bool
 }
 
 // Recovery identifies the last forced recovery of a node's cluster metadata.

@@ -5,6 +5,8 @@
 // its write-ahead log (WAL), which may be on another volume, and [MoveWAL] relocates that. docs/architecture.md lists
 // all files.
 //
+// A cluster's directory below level.Oldest is refused unchanged, or raised to that level (old_level.go, decision 125).
+//
 // # Formats
 //
 // The file "meta" in a data directory is JSON. Format 1 had neither boots nor controllers, and is read as a single-node
@@ -16,7 +18,7 @@
 // Once the catalog's membership has changed, the file also has this node's replica number, "replica": 4, and all peer
 // addresses: "peers": [{"node.id": 1, "address": "10.0.0.1:9192"}, ...].
 //
-// At feature level 1 it is written in format 2, without level and generation.
+// A directory without a cluster has format 2, which lacks level and generation. So had a cluster at feature level 1.
 //
 // pairing_file.go describes the two files "pairing".
 package datadir

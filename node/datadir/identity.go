@@ -25,9 +25,9 @@ const (
 	LockName = "lock"
 	// The format versions of the data directory. Format 1 supported only single-node clusters; format 3 adds the
 	// feature level.
-	formatOfLevelOne = 2
-	directoryFormat  = 3
-	maxMetaBytes     = 1 << 16
+	formatWithoutLevel = 2
+	directoryFormat    = 3
+	maxMetaBytes       = 1 << 16
 )
 
 var (
@@ -159,10 +159,7 @@ func (i *Identity) CreateCluster(h host.Host, clusterID string, controllers []ca
 	for n := range controllers {
 		controllers[n].Replica, controllers[n].Generation = uint64(n+1), 1
 	}
-	i.ClusterID, i.Controllers, i.Level = clusterID, controllers, at
-	if at >= level.Two {
-		i.Generation = 1
-	}
+	i.ClusterID, i.Controllers, i.Level, i.Generation = clusterID, controllers, at, 1
 	return nil
 }
 
@@ -222,10 +219,10 @@ func ReadMeta(d host.Disk) (Identity, error) {
 // WriteMeta replaces the file durably: a crash leaves the old one or the new one.
 func WriteMeta(d host.Disk, identity Identity) error {
 	m := meta{
-		Format: formatOfLevelOne, ClusterID: identity.ClusterID, Node: identity.Node, Directory: identity.Directory.String(),
+		Format: formatWithoutLevel, ClusterID: identity.ClusterID, Node: identity.Node, Directory: identity.Directory.String(),
 		Boots: identity.Boots, Controllers: ControllersToMeta(identity.Controllers), Used: identity.Used,
 	}
-	if identity.Level >= level.Two {
+	if identity.Formed() { // every release can take over a directory that has no cluster yet
 		m.Format, m.Level, m.Generation = directoryFormat, identity.Level, identity.Generation
 		m.Replica, m.Peers = identity.Replica, PeersToMeta(identity.Peers)
 	}
@@ -242,7 +239,7 @@ func WriteMeta(d host.Disk, identity Identity) error {
 // ReplaceMeta durably replaces the bytes of the meta file.
 func ReplaceMeta(d host.Disk, b []byte) error { return ReplaceFile(d, MetaName, b) }
 
-// ReadFile reads a small file, as ReplaceFile writes it.
+// ReadFile reads a whole file.
 func ReadFile(d host.Disk, name string) ([]byte, error) {
 	f, err := d.Open(name, host.Mode{ReadOnly: true})
 	if err != nil {
@@ -253,7 +250,9 @@ func ReadFile(d host.Disk, name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return io.ReadAll(io.NewSectionReader(f, 0, size))
+	b := make([]byte, size)
+	_, err = io.ReadFull(io.NewSectionReader(f, 0, size), b)
+	return b, err
 }
 
 // ReplaceFile writes a small file durably: a crash leaves the old one or the new one.

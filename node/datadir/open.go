@@ -25,18 +25,23 @@ type Options struct {
 	Alone bool
 	// CheckPeers returns an error if the configured peers contradict the identity.
 	CheckPeers func(*Identity) error
+	// AwaitMigration returns once a directory below level.Oldest may be raised to that. The directory is locked and
+	// unchanged meanwhile. If it is nil, such a directory is refused.
+	AwaitMigration func(Identity) error
 }
 
 // Open locks the data directory and reads its identity; an empty one is given a new identity.
 func Open(h host.Host, o Options, pair *Pair) (Identity, io.Closer, error) {
+	if o.AwaitMigration == nil {
+		if err := refuseOld(h.Disk, errNeedsMigration); err != nil {
+			return Identity{}, nil, err
+		}
+	}
 	names, lock, err := lockForStart(h)
 	if err != nil {
 		return Identity{}, nil, err
 	}
-	var identity Identity
-	if err = useReserve(h.Disk, ReserveName, h.Log); err == nil {
-		identity, err = identify(h, o, names, pair)
-	}
+	identity, err := identify(h, o, names, pair)
 	if err != nil {
 		lock.Close()
 		return Identity{}, nil, err
@@ -114,6 +119,14 @@ func identify(h host.Host, o Options, names []string, pair *Pair) (Identity, err
 	}
 	// Check before the count rises, or refused starts would let an old copy catch up with the count that peers know.
 	if err := pair.Check(&identity); err != nil {
+		return Identity{}, err
+	}
+	if identity.NeedsMigration() {
+		if err := o.migrate(&identity); err != nil {
+			return Identity{}, err
+		}
+	}
+	if err := useReserve(h.Disk, ReserveName, h.Log); err != nil {
 		return Identity{}, err
 	}
 	if identity.Incarnation, err = NewID(h); err != nil {

@@ -25,7 +25,7 @@ type Stopped struct {
 
 // OpenStopped locks a data directory and reads its write-ahead log.
 func OpenStopped(h host.Host, o wal.Options) (*Stopped, error) {
-	names, lock, err := LockOffline(h)
+	names, lock, err := LockToRecover(h)
 	if err != nil {
 		return nil, err
 	}

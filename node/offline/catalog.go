@@ -40,10 +40,6 @@ func RecoverCatalog(h host.Host, o wal.Options, alone bool) (left Catalog, err e
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
 	identity := &d.Identity
-	if identity.Level < level.Four {
-		return left, fmt.Errorf("the cluster is at feature level %d, but changing the controller quorum requires level %d: "+
-			"restore a majority of the voters", identity.Level, level.Four)
-	}
 	s, err := shard.ReadSurvivor(d.Catalog)
 	if err != nil {
 		return left, err
@@ -70,6 +66,9 @@ func rewriteAsSoleVoter(h host.Host, d *datadir.Stopped, s *shard.Survivor) erro
 	stored, latest, err := d.Metadata(s.Commands)
 	if err != nil {
 		return err
+	}
+	if latest.Level() < level.Oldest { // a migration was interrupted
+		return datadir.OldOfflineError(latest.Level())
 	}
 	random, err := datadir.NewID(h)
 	if err != nil {

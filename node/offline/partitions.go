@@ -80,7 +80,7 @@ func (p *Partition) Parted(epoch int32, end int64) int64 {
 // WithCopies locks the data directory of a stopped node, and calls use with the node's id and its copies.
 // All their offsets count as missing, because the partitions may have lost more since the node compared them.
 func WithCopies(h host.Host, use func(node int32, copies []*aside.Copy) error) (err error) {
-	_, lock, err := datadir.LockOffline(h)
+	_, lock, err := datadir.LockToRecover(h)
 	if err != nil {
 		return err
 	}

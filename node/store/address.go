@@ -120,7 +120,7 @@ func (c *cluster) announceAddress() {
 	if !c.self.Peek().Formed() {
 		return
 	}
-	if last := m.lastAddress(s.PeekCatalog()); last != "" && last != m.address {
+	if last := lastPeerAddress(&s.identity, s.PeekCatalog()); last != "" && last != m.address {
 		c.previousAddress = last
 	}
 	before := c.oneWay

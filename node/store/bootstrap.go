@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -44,13 +45,18 @@ func (o *Options) peerNodes() []int32 {
 	return nodes
 }
 
-// directory returns the options that the data directory must agree with.
-func (o *Options) directory() datadir.Options {
-	return datadir.Options{
+// directoryOptions returns the options that the data directory must agree with.
+func (s *Set) directoryOptions() datadir.Options {
+	o := &s.o
+	directory := datadir.Options{
 		DataDir: o.DataDir, Node: o.Node, ClusterID: o.ClusterID, Pinned: o.Pinned, Knows: o.Knows,
 		Alone:      o.alone() && !o.awaitsClaims(),
 		CheckPeers: func(identity *datadir.Identity) error { return checkPeers(identity, *o) },
 	}
+	if o.Migrate {
+		directory.AwaitMigration = s.awaitMigration
+	}
+	return directory
 }
 
 // checkPeers returns an error if the configured peer list is invalid, or contradicts the data directory.
@@ -90,7 +96,7 @@ type introduction struct {
 	Cluster     string                   `json:"cluster,omitempty"`
 	Controllers []datadir.MetaController `json:"controllers,omitempty"`
 	// Level is the feature level of the sender's cluster or, without a cluster, the highest that the sender supports.
-	// Level 1 is omitted.
+	// Releases omit level 1.
 	Level      level.Level `json:"level,omitempty"`
 	Generation uint64      `json:"generation,omitempty"`
 	// ExpectedBy is set in the response of a node without a cluster: see cluster.expectedBy.
@@ -106,11 +112,8 @@ func introduce(identity *datadir.Identity, o *Options, expectedBy string) []byte
 	}
 	if identity.Formed() {
 		i.Level, i.Generation = identity.Level, identity.Generation
-	} else if o.Knows >= level.Seven {
+	} else {
 		i.ExpectedBy = expectedBy
-	}
-	if i.Level == level.One {
-		i.Level = 0
 	}
 	b, err := json.Marshal(i)
 	if err != nil {
@@ -242,7 +245,7 @@ func (s *Set) form() error {
 	for {
 		f.ask(s)
 		join, members, err := f.decide()
-		if err := f.checkClusterID(&s.o); err != nil {
+		if err := cmp.Or(f.checkClusterID(&s.o), f.checkLevels()); err != nil {
 			return err
 		}
 		identity, undecided := s.identity, error(nil)
@@ -300,6 +303,21 @@ func (f *bootstrap) checkLastingRejection(s *Set) error {
 	reason, rejected := s.cluster.lastingRejection.Try()
 	if rejected && !f.reachedMember {
 		return errors.New(reason)
+	}
+	return nil
+}
+
+// checkLevels fails if a peer's cluster is below level.Oldest, or a new cluster with that peer would be.
+func (f *bootstrap) checkLevels() error {
+	for _, node := range f.peers {
+		a, ok := f.responses[node]
+		switch {
+		case !ok || a.level >= level.Oldest:
+		case len(a.controllers) > 0:
+			return level.OldClusterError(a.level)
+		default:
+			return errOldRelease(node, a.level)
+		}
 	}
 	return nil
 }

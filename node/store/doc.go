@@ -56,6 +56,7 @@
 //	preferred-leaders    returns leadership to preferred leaders
 //	fenced-failover      takes leadership from fenced brokers
 //	broker-discovery     discovers brokers that the local catalog does not list yet (discovery.go)
+//	peer-levels          asks the peers of older releases for their feature level (old_peers.go)
 //	peer-addresses       keeps the links in step with the catalog's peer addresses
 //	feature-level        records the feature level and the membership in the meta file
 //	quorum-voters        on the active controller, maintains the controller quorum (voters.go)
@@ -122,6 +123,12 @@
 // (admit.go). Further starts would raise the count until it passes, so a rejected node creates the empty file
 // "refused-copy", and does not start while that exists (refused_copy.go).
 //
+// # Migration
+//
+// A node runs only at level.Oldest and above. With Options.Migrate, an older directory first waits unchanged for a majority
+// of the voters (migration_wait.go), and then records that level in its meta file. Whenever the recovered catalog is
+// below that level, Open runs the catalog alone until it has been raised (migration.go). Decision 125 gives the reasons.
+//
 // # Exits caused by peers
 //
 // Anything may answer at a peer's address, so a node exits only on evidence about itself (rejection.go). These are all
@@ -143,6 +150,7 @@
 //   - a member of a cluster has rejected it for a minute, and no other has responded;
 //   - the catalog refuses to admit it;
 //   - a peer that has passed the handshake has another peer list, or another cluster id than the configured one;
+//   - the cluster is below level.Oldest, or a peer does not support that level;
 //   - it is pinned and all peers are empty, or it would create a cluster while a broker of an existing one dials it.
 //
 // A rejection lapses after five seconds unless it is repeated. The identity that it claims is not authenticated: these

@@ -43,6 +43,8 @@ type JoinOptions struct {
 	Transition peer.Transition
 	Cancel     *host.Future[struct{}]
 	Knows      level.Level
+	// admitted, if not nil, is called with each authenticated handshake that the guest accepts. It must not block.
+	admitted func(peer.Hello)
 }
 
 // joinRequest is the JSON request of a node that wants to join.
@@ -129,6 +131,9 @@ func (o *JoinOptions) request(node int32, directory catalog.ID, addr string) joi
 
 // applyTo fills in an identity from a successful join response. addr is this node's peer address.
 func (a *joinResponse) applyTo(i *datadir.Identity, addr string) (err error) {
+	if a.Level < level.Oldest {
+		return level.OldClusterError(a.Level)
+	}
 	if i.Controllers, err = datadir.ControllersFromMeta(a.Controllers); err != nil {
 		return fmt.Errorf("join the cluster: %w", err)
 	}
@@ -171,8 +176,7 @@ func (m *membership) rejoin(identity *datadir.Identity, f *bootstrap, reason err
 				return nil, fmt.Errorf("%w; the cluster refused to readmit the node: %w", reason, err)
 			}
 			return nil, admission.applyTo(identity, m.address)
-		case f.checkMember(a) != nil && !IsUnknownCall(err):
-			// Retry later, unless the peer's release is older than level 4 and so does not support joins.
+		case f.checkMember(a) != nil:
 			undecided = err
 		}
 	}

@@ -55,6 +55,7 @@ func dialAsGuest(h host.Host, identity *datadir.Identity, o *JoinOptions, throug
 	self := identity.Hello()
 	self.Node = guestNode(identity)
 	handler, contacts := newJoinHandler(h.Tasks, o.ClusterID), newJoinContacts(h, through)
+	handler.admitted = o.admitted
 	links, err := peer.Start(h, peer.Options{
 		Self: self, Peers: contacts.dialled(), Secret: o.Secret, Transport: o.Transport, Certified: o.Transport != nil,
 		Transition: o.Transition,

@@ -14,6 +14,8 @@ type joinHandler struct {
 	// wanted is the cluster to join, or "" for any.
 	wanted   string
 	refusals *host.Queue[peer.Refusal]
+	// admitted is JoinOptions.admitted.
+	admitted func(peer.Hello)
 	// rejections belongs to the task that sends the request.
 	rejections rejections
 }
@@ -43,6 +45,9 @@ func (v *joinHandler) verdict(contacts []peer.Address, connected bool, now host.
 // that it stops no broker there.
 func (v *joinHandler) Admit(hello peer.Hello) error {
 	if !otherCluster(hello, v.wanted) {
+		if v.admitted != nil {
+			v.admitted(hello)
+		}
 		return nil
 	}
 	reason := fmt.Sprintf("broker %d belongs to cluster %s, but this broker is pinned to cluster %s", hello.Node, hello.Cluster, v.wanted)

@@ -2,13 +2,11 @@ package store
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"time"
 
 	"millrace/internal/base/level"
-	"millrace/net/peer"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/datadir"
@@ -62,17 +60,16 @@ func (s *Set) refuseLevel(c catalog.Command) *catalog.Result {
 	return nil
 }
 
-// newRaise builds the command that raises the feature level, with the random values that the new level needs.
+// newRaise builds the command that raises the feature level, with the random values that a catalog
+// takes if it has none yet.
 func newRaise(h host.Host, to level.Level) (catalog.Raise, error) {
 	var random [8]byte
 	if _, err := io.ReadFull(h.Secure, random[:]); err != nil {
 		return catalog.Raise{}, fmt.Errorf("generate the first producer id: %w", err)
 	}
 	c := catalog.Raise{Level: to, FirstProducerID: catalog.DrawProducerIDs(binary.LittleEndian.Uint64(random[:]))}
-	if to >= level.Three {
-		if _, err := io.ReadFull(h.Secure, c.LoginSecret[:]); err != nil {
-			return c, fmt.Errorf("generate the authentication secret: %w", err)
-		}
+	if _, err := io.ReadFull(h.Secure, c.LoginSecret[:]); err != nil {
+		return c, fmt.Errorf("generate the authentication secret: %w", err)
 	}
 	return c, nil
 }
@@ -95,9 +92,6 @@ func (s *Set) SupportedLevel(node int32, deadline host.Instant) level.Level {
 		return s.o.Knows
 	}
 	response, err := s.peers.Call(node, peercall.Level, nil, min(deadline, s.peers.Deadline(askLevelTimeout)))
-	if errors.Is(err, peer.ErrServed) { // the peer rejected the call, which releases of level 1 do not have
-		return level.One
-	}
 	if err != nil {
 		return 0
 	}

@@ -50,6 +50,9 @@ func (h handler) Admit(hello peer.Hello) error {
 		return notYet(hello)
 	}
 	s.cluster.noteClaim(hello)
+	if err := s.cluster.oldPeers.admit(hello); err != nil {
+		return err
+	}
 	if err := s.membership.discovery.admit(hello, admit(self, peers, s.Catalog(), hello)); err != nil {
 		return err
 	}
@@ -86,6 +89,8 @@ func (h handler) Receive(from int32, m peer.Message) {
 // Serve implements peer.Handler.
 func (h handler) Serve(from int32, kind uint8, request []byte) ([]host.Part, func(), error) {
 	switch {
+	case h.set.refusesCall(kind):
+		return nil, nil, errMigrating
 	case kind == peercall.Admit:
 		response, err := h.serveAdmit(from, request)
 		return []host.Part{{Bytes: response}}, nil, err
@@ -218,6 +223,7 @@ func (h handler) Refused(r peer.Refusal) { h.set.cluster.inbox.Post(peerRejected
 // Up implements peer.Handler.
 func (h handler) Up(node int32, hello peer.Hello) {
 	h.set.cluster.inbox.Post(peerUp{node, hello.Directory})
+	h.set.cluster.oldPeers.linked(hello)
 }
 
 // Down implements peer.Handler.

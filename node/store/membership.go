@@ -2,8 +2,6 @@ package store
 
 import (
 	"cmp"
-	"fmt"
-	"millrace/internal/base/level"
 	"net/netip"
 	"slices"
 	"strings"
@@ -48,69 +46,22 @@ func (s *Set) linked() bool {
 	return !s.o.alone() || s.o.PeerListen != "" || s.identity.Replica != 0
 }
 
-// startLinks starts listening for peers and dialling the known ones. An automatically chosen port is reused after a
-// restart if it is still free.
-func (m *membership) startLinks() error {
+// startLinks starts listening for peers and dialling the known ones.
+func (m *membership) startLinks() (err error) {
 	s := m.set
-	listen, given := s.o.PeerListen, ""
-	if i := slices.IndexFunc(s.o.Peers, func(p peer.Address) bool { return p.Node == s.o.Node }); i >= 0 {
-		given = s.o.Peers[i].Addr
-	}
-	listen = cmp.Or(listen, given, anyPort)
-	_, port, ok := cutPort(listen)
-	if !ok {
-		return fmt.Errorf("peer address %s has no port", listen)
-	}
 	o := peer.Options{
-		Self: s.cluster.hello(), Listen: listen, Peers: m.peerList(), Secret: s.o.Secret, QueueBytes: s.o.PeerQueueBytes,
-		Transport: s.o.PeerTransport, Certified: s.o.PeerTransport != nil, Transition: s.o.PeerTransition,
+		Self: s.cluster.hello(), Peers: m.peerList(), QueueBytes: s.o.PeerQueueBytes,
 		Opened: s.o.Opened, Carried: s.countCarried,
 		Interests: s.cluster.topology.interests, Reachable: s.cluster.dialsOnDemand, AppendStreams: s.appendStreams,
 		Relay:    true,
 		Measured: func(node int32, roundTrip time.Duration) { s.cluster.measured(node, roundTrip) },
 	}
-	var err error
-	if last := m.lastAddress(s.Catalog()); port == "0" && last != "" && s.o.PeerAdvertise == "" {
-		name, port, _ := cutPort(last)
-		if listen != anyPort {
-			name, _, _ = cutPort(listen)
-		}
-		o.Listen = name + ":" + port
-		if s.links, err = peer.Start(s.host, o, handler{s}); err != nil {
-			s.host.Log.Warn("cannot listen on the previous peer address; advertising a new one",
-				"address", last, "error", err)
-			o.Listen = listen
-		}
-	}
-	if s.links == nil && port == "0" && s.o.PeerPort != 0 {
-		name, _, _ := cutPort(listen)
-		preferred := o
-		preferred.Listen = fmt.Sprint(name, ":", s.o.PeerPort)
-		s.links, _ = peer.Start(s.host, preferred, handler{s}) // any other port does too
-	}
-	if s.links == nil {
-		if s.links, err = peer.Start(s.host, o, handler{s}); err != nil {
-			return err
-		}
+	s.links, m.address, err = s.o.listenForPeers(s.host, o, lastPeerAddress(&s.identity, s.Catalog()), handler{s})
+	if err != nil {
+		return err
 	}
 	s.peers.Links = s.links
-	m.address = cmp.Or(s.o.PeerAdvertise, given, reachable(s.links.Addr(), s.o.PeerHost))
 	return nil
-}
-
-// anyPort is the peer listen address when none is configured.
-const anyPort = "127.0.0.1:0"
-
-// lastAddress returns the peer address that this node advertised before the restart.
-func (m *membership) lastAddress(image *catalog.Image) string {
-	s := m.set
-	if own, ok := image.Broker(s.o.Node); ok && own.Peer != "" {
-		return own.Peer
-	}
-	if i := slices.IndexFunc(s.identity.Peers, func(p peer.Address) bool { return p.Node == s.o.Node }); i >= 0 {
-		return s.identity.Peers[i].Addr
-	}
-	return ""
 }
 
 // reachable returns the address to advertise for a listener: a wildcard address is replaced by the machine's name.
@@ -168,11 +119,27 @@ func (s *Set) VotingNodes() []int32 {
 // PeerAddress returns this node's advertised peer address, or "" if it has none.
 func (s *Set) PeerAddress() string { return s.membership.address }
 
-// peerList returns the known peer addresses. A configured address takes precedence as long as the node still has the
-// data directory that was known at startup.
+// peerList returns the known peer addresses: recordedPeers, and those that were discovered or announced since.
 func (m *membership) peerList() []peer.Address {
 	s := m.set
 	image := s.Catalog()
+	list := recordedPeers(&s.o, &s.identity, image)
+	for _, p := range m.discovery.reported.Load().addresses(image) {
+		if i := slices.IndexFunc(list, func(known peer.Address) bool { return known.Node == p.Node }); i >= 0 {
+			list[i] = p
+		} else {
+			list = append(list, p)
+		}
+	}
+	return slices.DeleteFunc(m.withAnnounced(list, image), func(p peer.Address) bool {
+		_, registered := image.Broker(p.Node)
+		return !registered && recovery.HasLostDirectory(image, p.Node)
+	})
+}
+
+// recordedPeers returns the peer addresses in the configuration, the meta file and an image. A configured address takes
+// precedence as long as the node still has the data directory that the meta file knows.
+func recordedPeers(o *Options, identity *datadir.Identity, image *catalog.Image) []peer.Address {
 	list, positions := make([]peer.Address, 0, image.Brokers.Len()), make(map[int32]int, image.Brokers.Len())
 	put := func(p peer.Address, replace bool) {
 		if at, listed := positions[p.Node]; !listed {
@@ -182,7 +149,7 @@ func (m *membership) peerList() []peer.Address {
 			list[at] = p
 		}
 	}
-	for _, p := range slices.Concat(s.o.Peers, s.identity.Peers) {
+	for _, p := range slices.Concat(o.Peers, identity.Peers) {
 		put(p, false)
 	}
 	for _, b := range image.Brokers.All {
@@ -190,19 +157,13 @@ func (m *membership) peerList() []peer.Address {
 			continue
 		}
 		replace := true
-		if at, listed := positions[b.Node]; listed && at < len(s.o.Peers) {
-			previous, known := s.identity.Controller(b.Node)
+		if at, listed := positions[b.Node]; listed && at < len(o.Peers) {
+			previous, known := identity.Controller(b.Node)
 			replace = known && previous.Directory != b.Directory
 		}
 		put(peer.Address{Node: b.Node, Addr: b.Peer}, replace)
 	}
-	for _, p := range m.discovery.reported.Load().addresses(image) {
-		put(p, true)
-	}
-	return slices.DeleteFunc(m.withAnnounced(list, image), func(p peer.Address) bool {
-		_, registered := image.Broker(p.Node)
-		return !registered && recovery.HasLostDirectory(image, p.Node)
-	})
+	return list
 }
 
 // followPeers is the task that updates the links from the catalog and registers this node's peer address.

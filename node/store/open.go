@@ -32,7 +32,7 @@ func Open(h host.Host, o Options) (*Set, error) {
 		host: h, limited: loglimit.New(h), tasks: background.New(h), o: o.withDefaults(),
 		shards:  host.NewSnapshot(h.Tasks, &shardMap{}),
 		changes: host.NewWatchers(h.Tasks), resumed: host.NewWatchers(h.Tasks),
-		leaving: host.NewCounter(h.Tasks),
+		leaving: host.NewCounter(h.Tasks), migrating: host.NewCounter(h.Tasks),
 		kept:    host.NewSnapshot(h.Tasks, new([]uint64)),
 		numbers: shard.NewMetrics(h.Tasks), distances: newDistances(h.Tasks),
 		writes:   shard.NewWriteScheduler(h),
@@ -63,7 +63,7 @@ func (s *Set) open() error {
 		return fmt.Errorf("wal.dir=%s: this broker's disk has no separate directory for the WAL; remove the setting", s.o.WALDir)
 	}
 	var err error
-	if s.identity, s.lock, err = datadir.Open(s.host, s.o.directory(), s.pair); err != nil {
+	if s.identity, s.lock, err = datadir.Open(s.host, s.directoryOptions(), s.pair); err != nil {
 		return err
 	}
 	at := s.identity.Level
@@ -101,17 +101,12 @@ func (s *Set) open() error {
 	if err := s.Keeper.RemoveLeftovers(s.partitions, recovered, s.metadata.loggedTopics(own)); err != nil {
 		return err
 	}
+	if s.metadata.beginsBelowOldest(own) {
+		s.migrating.Add(1) // before the first call of a peer
+	}
 	if s.linked() {
-		if err := s.startCluster(len(own.Entries) > 0); err != nil {
-			return fmt.Errorf("listen for peers: %w", err)
-		}
-		if err := s.watchClaims(); err != nil {
+		if err := s.enterCluster(len(own.Entries) > 0); err != nil {
 			return err
-		}
-		if !s.identity.Formed() {
-			if err := s.form(); err != nil {
-				return err
-			}
 		}
 	}
 	if s.identity.Replica != 0 && !s.identity.Used {
@@ -122,16 +117,49 @@ func (s *Set) open() error {
 			return err
 		}
 	}
-	if err := s.startRecovered(own, recovered); err != nil {
+	if err := s.startShards(own, recovered); err != nil {
 		return err
 	}
 	return s.serve()
 }
 
+// enterCluster starts the peer links, and waits until the node belongs to a cluster. See startCluster for hasEntries.
+func (s *Set) enterCluster(hasEntries bool) error {
+	if err := s.startCluster(hasEntries); err != nil {
+		return fmt.Errorf("listen for peers: %w", err)
+	}
+	if err := s.watchClaims(); err != nil || s.identity.Formed() {
+		return err
+	}
+	return s.form()
+}
+
+// startShards starts the catalog and all shards that the write-ahead log knows, with the tasks that Raft needs. In a
+// migration, the other shards wait until the catalog is at level.Oldest.
+func (s *Set) startShards(own wal.RecoveredShard, recovered []wal.RecoveredShard) error {
+	if err := s.startCatalog(own); err != nil {
+		return err
+	}
+	migrates := s.migrating.Peek() > 0
+	if migrates {
+		s.startRaftTasks()
+		if err := s.awaitOldest(); err != nil {
+			return err
+		}
+	}
+	if err := s.startRecovered(recovered); err != nil {
+		return err
+	}
+	if migrates {
+		s.migrating.Add(-1)
+	} else {
+		s.startRaftTasks()
+	}
+	return nil
+}
+
 // serve starts the tasks of a node whose shards are running, and waits until it is ready.
 func (s *Set) serve() error {
-	s.space.FindReserve()
-	s.space.Check()
 	s.startTasks()
 	if err := s.awaitReady(); err != nil {
 		return err
@@ -207,18 +235,28 @@ func (s *Set) awaitReady() error {
 	return s.awaitCatalog(ready)
 }
 
-// startTasks starts the node's background tasks.
-func (s *Set) startTasks() {
+// startRaftTasks starts the background tasks without which no shard can commit or catch up.
+func (s *Set) startRaftTasks() {
+	s.space.FindReserve()
+	s.space.Check()
 	s.tasks.Spawn("checkpointer", s.checkpointer.run)
+	if s.host.WAL != nil {
+		s.tasks.Every("wal.position", datadir.RecordWALEvery, func() { s.tasks.Fail(s.pair.RecordWAL()) })
+	}
+	if s.cluster != nil {
+		s.tasks.Start("peer-addresses", s.membership.followPeers)
+		s.tasks.Start("raft-ticker", (&ticker{s.host, s.tasks, s.shards, s.changes, s.resumed}).run)
+	}
+}
+
+// startTasks starts the node's other background tasks.
+func (s *Set) startTasks() {
 	s.tasks.StartWith("free-space-monitor", s.space.Allowance.Waiter(), s.monitorSpace)
 	monitored := diskhealth.Parts{Partitions: s.partitions, Metadata: s.catalog}
 	if s.cluster != nil {
 		monitored.Peers = s.cluster.disks
 	}
 	s.disk.Start(monitored)
-	if s.host.WAL != nil {
-		s.tasks.Every("wal.position", datadir.RecordWALEvery, func() { s.tasks.Fail(s.pair.RecordWAL()) })
-	}
 	s.tasks.Spawn("deletion-policy", func() { s.Policies.Run(s.catalog) })
 	s.Retention.Start()
 	s.tasks.Every("producer-expiration", s.o.ProducerExpirationEvery, s.expireProducers)
@@ -231,7 +269,6 @@ func (s *Set) startTasks() {
 		return
 	}
 	s.tasks.Start("clock-comparison", s.compareClocks)
-	s.tasks.Start("peer-addresses", s.membership.followPeers)
 	s.tasks.Start("quorum-voters", s.keepVoters)
 	s.tasks.Start("replica-rebuild", s.rescue.RenewShards)
 	s.tasks.Start("broker-replacement", s.replacements.follow)
@@ -240,15 +277,14 @@ func (s *Set) startTasks() {
 	s.tasks.Start("stray-adoption", s.Moves.AdoptStrays)
 	s.tasks.Start("leftover-replicas", s.rescue.DropLeftovers)
 	s.tasks.Start("fenced-failover", s.relieveFenced)
-	s.tasks.Start("raft-ticker", (&ticker{s.host, s.tasks, s.shards, s.changes, s.resumed}).run)
 	s.tasks.Every("commit-index", shard.SaveCommitEvery, s.saveCommitIndexes)
 	if s.o.PreferredEvery > 0 {
 		s.tasks.Every("preferred-leaders", s.o.PreferredEvery, s.returnLeadership)
 	}
 }
 
-// startRecovered starts the catalog and all shards that the write-ahead log knows.
-func (s *Set) startRecovered(own wal.RecoveredShard, recovered []wal.RecoveredShard) error {
+// startCatalog starts the local replica of the catalog.
+func (s *Set) startCatalog(own wal.RecoveredShard) error {
 	replica, members, joins, err := datadir.CatalogReplica(&s.identity, own)
 	if err != nil {
 		return err
@@ -259,6 +295,11 @@ func (s *Set) startRecovered(own wal.RecoveredShard, recovered []wal.RecoveredSh
 		return err
 	}
 	s.publish(s.shards.Load().Set(0, s.catalog))
+	return nil
+}
+
+// startRecovered starts the other shards that the write-ahead log knows.
+func (s *Set) startRecovered(recovered []wal.RecoveredShard) error {
 	for _, r := range recovered {
 		replica, members, err := shard.Recorded(r)
 		if err != nil {

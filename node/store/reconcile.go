@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/catalog"
@@ -108,6 +107,10 @@ func (r *reconciler) pass() error {
 	if err := r.formatCatalog(image); err != nil {
 		return err
 	}
+	if belowOldest(image) {
+		// This replica started empty, and is catching up with the log of a cluster that is older than its migration.
+		return nil
+	}
 	if image.Generation > max(r.started.Generation, 1) {
 		clear(r.led) // the catalog has gone back, so all partitions must be compared again
 	}
@@ -191,9 +194,6 @@ func (r *reconciler) formatCatalog(image *catalog.Image) error {
 		if result.Error != wire.ErrNone && result.Error != wire.ErrNotLeaderOrFollower {
 			return errors.New("bootstrap the cluster: " + result.Message)
 		}
-	}
-	if len(r.set.o.Users) > 0 && identity.Level < level.Three {
-		return errors.New("bootstrap the cluster with its initial users: " + level.Refusal(level.Three, identity.Level))
 	}
 	if r.proven && r.set.catalog.Status().Serving {
 		raise, err := newRaise(r.set.host, identity.Level)

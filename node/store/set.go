@@ -45,6 +45,8 @@ type Options struct {
 	ClusterID string
 	// Pinned means that the cluster ClusterID exists: an empty directory may enter it, but never creates a cluster.
 	Pinned bool
+	// Migrate permits the migration of a data directory below level.Oldest, which is otherwise refused.
+	Migrate bool
 	// Users are the initial users of a new cluster. They have no effect on an existing cluster.
 	Users []catalog.User
 	// Peers are the initial nodes of the cluster (1, 3, 5 or 7, including this one), with the addresses at which this
@@ -249,6 +251,8 @@ type Set struct {
 	catalog    *shard.Shard
 	// shards are the running shards, including shard 0. Open writes it first, and afterwards only the reconciler.
 	shards *host.Snapshot[shardMap]
+	// migrating is positive while only the catalog runs (migration.go).
+	migrating *host.Counter
 	// removals are those that the reconciler left unfinished when it ended. Their shards may have left shards.
 	removals []*removal
 	// changes wakes its waiters when a shard starts or stops, its status or partitions change, or the cluster view

@@ -29,6 +29,9 @@ type Config struct {
 	// Pinned means that the cluster ClusterID exists. An empty data directory may then enter it, but never creates a cluster, and
 	// a broker that is not among the Peers joins through them.
 	Pinned bool
+	// Migrate permits the migration of a data directory below level.Oldest, which is otherwise refused. Start then waits
+	// until a majority of the voters runs with it. It has no effect on newer data.
+	Migrate bool
 	// Users are the initial users of a new cluster. An existing cluster ignores them.
 	Users []catalog.User
 	// DeclaredUsers are stored in the cluster before the broker accepts clients, unless it has seen them before.

@@ -118,7 +118,7 @@ func (s *Settings) StoreOptions() store.Options {
 	tasks.configureStore(&o)
 	o.AppendStreams = s.appendStreams()
 	o.RefuseJoins, o.PeerTransition = c.peersBypassAuthentication(), c.PeerTransition
-	o.Cleaning, o.PastDamage = s.cleaning, c.PastDamage
+	o.Cleaning, o.PastDamage, o.Migrate = s.cleaning, c.PastDamage, c.Migrate
 	if !static.Bool("auto.leader.rebalance.enable") {
 		o.PreferredEvery = -1
 	}

@@ -13,6 +13,7 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/kafkaimage"
 	"millrace/cmd/millrace/internal/settings"
+	"millrace/internal/base/level"
 	"millrace/internal/system/oserror"
 	"millrace/node/datadir"
 )
@@ -27,8 +28,9 @@ var kafkaVolumes = []struct{ mount, data string }{
 
 // metaFile is the part of a data directory's identity that the choice of settings depends on.
 type metaFile struct {
-	Cluster string `json:"cluster.id"`
-	Node    int    `json:"node.id"`
+	Cluster string      `json:"cluster.id"`
+	Node    int         `json:"node.id"`
+	Level   level.Level `json:"level"`
 }
 
 // readMeta returns the zero value for a new directory. The broker reports a file that cannot be read.

@@ -2,28 +2,40 @@ package startcmd
 
 import (
 	"fmt"
-	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/base/level"
 	"millrace/node/config"
 )
 
-// chooseData is --data, or the log.dirs of the properties.
-func (o options) chooseData(properties map[string]string) (string, error) {
+// chooseData is --data, or the log.dirs of the properties. unresolved has those before config.providers were applied.
+//
+// Release 0.1.0 missed a log.dirs in a file with a byte-order mark, and took a provider's reference for a path. So a
+// broker does not start empty while either place has data that still needs a migration.
+func (o options) chooseData(properties, unresolved map[string]string) (string, error) {
 	dir, err := o.dataDirectory(properties)
 	if err != nil || o.config == "" || cli.HoldsData(dir) {
 		return dir, err
 	}
-	before, err := o.legacyDirectory()
-	if err != nil || before == dir || !cli.HoldsData(before) {
-		return dir, nil
+	literal, _ := o.dataDirectory(unresolved) // it is empty if the setting is invalid
+	for _, earlier := range []string{o.data, literal} {
+		if earlier != "" && holdsOldData(earlier) {
+			return "", fmt.Errorf("%s sets log.dirs=%s, which is empty, but the broker's data is in %s, if an older release "+
+				"has missed that setting. Use --data %s to keep the data, or --data %s to start empty",
+				o.config, dir, cli.AbsPath(earlier), earlier, dir)
+		}
 	}
-	why := "an earlier release missed that setting because of the file's byte-order mark or UTF-16 encoding"
-	if config.HasReference(before) {
-		why = "an earlier release did not resolve config.providers"
-	}
-	return "", fmt.Errorf("%s sets log.dirs=%s, which is empty, but the broker's data is in %s: %s. Use --data %s to keep the data, or --data %s to start empty", o.config, dir, cli.AbsPath(before), why, before, dir)
+	return dir, nil
+}
+
+// holdsOldData reports whether a directory, or that of the first broker of --nodes in it, needs a migration.
+func holdsOldData(dir string) bool {
+	return slices.ContainsFunc([]metaFile{readMeta(dir), readMeta(filepath.Join(dir, "1"))}, func(m metaFile) bool {
+		return m.Cluster != "" && m.Level < level.Oldest
+	})
 }
 
 // misspelledData points out where the data is if log.dirs was misspelled and so ignored. Only fixing the spelling would start
@@ -50,22 +62,4 @@ func (o options) dataDirectory(properties map[string]string) (string, error) {
 		return "", fmt.Errorf("log.dirs=%s: a node has one data directory", dirs)
 	}
 	return strings.TrimSpace(dirs), nil
-}
-
-// legacyDirectory returns the data directory that version 0.1 chose. It read the properties file as raw bytes, and so missed
-// settings in files with a byte-order mark.
-func (o options) legacyDirectory() (string, error) {
-	text, err := os.ReadFile(o.config)
-	if err != nil {
-		return "", err
-	}
-	properties, err := config.ParseProperties(text)
-	if err != nil {
-		properties = map[string]string{} // it read nothing from UTF-16
-	}
-	set, err := o.layer(properties)
-	if err != nil {
-		return "", err
-	}
-	return o.dataDirectory(set.Values)
 }

@@ -42,24 +42,43 @@ func TestSavedProperties(t *testing.T) {
 			if err != nil || setups[0].data != named || setups[0].config.Properties["log.retention.ms"] != "-1" {
 				t.Fatalf("%+v, %v", setups, err)
 			}
-			write(filepath.Join(until, "meta"), nil)
+			write(filepath.Join(until, "meta"), []byte(`{"cluster.id": "c", "level": 6}`))
 			if _, err = o.setups(); err == nil || !strings.Contains(err.Error(), until) || !strings.Contains(err.Error(), named) {
 				t.Errorf("data in the place used until now: %v", err)
 			}
+			write(filepath.Join(until, "meta"), []byte(`{"cluster.id": "c", "level": 12}`))
 			plain := o
 			plain.config = filepath.Join(dir, "plain.properties")
 			write(plain.config, []byte("log.dirs="+filepath.ToSlash(named)))
 			if setups, err := plain.setups(); err != nil || setups[0].data != named {
-				t.Errorf("a plain file has always counted: %v", err)
+				t.Errorf("beside data that no old release has left: got %v, want a start", err)
 			}
 			write(plain.config, []byte("LOG.DIRS="+filepath.ToSlash(named)))
 			if _, err = plain.setups(); err == nil || !strings.Contains(err.Error(), until) || !strings.Contains(err.Error(), named) {
 				t.Errorf("a name in capitals: %v", err)
 			}
+			write(filepath.Join(until, "meta"), []byte(`{"cluster.id": "c"}`))
 			write(filepath.Join(named, "meta"), nil)
 			if setups, err := o.setups(); err != nil || setups[0].data != named {
 				t.Errorf("data in both: %v", err)
 			}
 		})
+	}
+}
+
+// Release 0.1.0 took a provider's reference in log.dirs for the name of a directory.
+func TestUnresolvedDataDirectory(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const reference = "${data}"
+	if err := os.Mkdir(reference, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(reference, "meta"), []byte(`{"cluster.id": "c", "level": 6}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	o := options{data: defaultData, config: "server.properties"}
+	dir, err := o.chooseData(map[string]string{"log.dirs": "resolved"}, map[string]string{"log.dirs": reference})
+	if err == nil || !strings.Contains(err.Error(), "--data "+reference) {
+		t.Errorf("got %q and %v, want a refusal that names %s", dir, err, reference)
 	}
 }

@@ -93,7 +93,7 @@ func (t *testSetup) start(ctx context.Context, log *slog.Logger, rules *faultrul
 		c.Registry = "127.0.0.1:0"
 	}
 	c.Configure = func(id int32, b *millrace.Options) {
-		b.Rack, b.Machine, b.APIs = t.rack, t.machine, t.apis
+		b.Rack, b.Machine, b.APIs, b.Migrate = t.rack, t.machine, t.apis, t.migrate
 		b.HTTP = millrace.HTTP{Listen: t.httpAddrs[id-1], Optional: !t.httpGiven, Open: t.httpOpen}
 		if t.pprof {
 			b.HTTP.Profiles = profiles()

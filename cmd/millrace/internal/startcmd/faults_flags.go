@@ -40,7 +40,7 @@ func (o *options) checkFaultFlags(flags *pflag.FlagSet) (err error) {
 	own := []string{"fault-listen", "fault-seed", "free-ports", "exit-on-eof", "client-tls", "client-sasl"}
 	shared := []string{
 		"faults", "json", "nodes", "data", "listen", "config", "override", "log-level", "audit", "rack", "machine", "past-damage", "kafka-env",
-		"http", "http-open", "http-apis", "http-host", "http-origin", "http-public-url", "pprof", "registry", "rest", "console",
+		"http", "http-open", "http-apis", "http-host", "http-origin", "http-public-url", "pprof", "registry", "rest", "console", "migrate",
 	}
 	flags.Visit(func(f *pflag.Flag) {
 		switch isOwn := slices.Contains(own, f.Name); {

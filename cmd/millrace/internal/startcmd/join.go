@@ -15,6 +15,7 @@ import (
 
 	"millrace"
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/base/level"
 	"millrace/internal/client/admin"
 	"millrace/net/resolve"
 	"millrace/node"
@@ -34,6 +35,9 @@ func peerFinder(ctx context.Context, s *cli.Session, at string, log *slog.Logger
 			one.LookupTime = 2 * timeLookup(ctx, at)
 			one.Timeout = joinTimeout + 2*one.LookupTime
 			return one.Do(ctx, func(ctx context.Context, k admin.Client) (err error) {
+				if err := refuseOldCluster(ctx, k.Kafka); err != nil {
+					return err
+				}
 				peers, err = requestPeers(ctx, k.Kafka, at)
 				return err
 			})
@@ -52,6 +56,23 @@ func timeLookup(ctx context.Context, addr string) time.Duration {
 		return 0
 	}
 	return time.Since(began)
+}
+
+// refuseOldCluster fails for a cluster below level.Oldest. The broker would refuse that too, but only after the cluster
+// has registered it, and a registered broker that does not run keeps the cluster from finishing its upgrade.
+func refuseOldCluster(ctx context.Context, client *kgo.Client) error {
+	q := kmsg.NewPtrApiVersionsRequest()
+	q.ClientSoftwareName, q.ClientSoftwareVersion = "millrace", "1"
+	a, err := q.RequestWith(ctx, client)
+	if err != nil {
+		return err
+	}
+	for _, f := range a.FinalizedFeatures {
+		if at := level.Level(f.MaxVersionLevel); f.Name == level.Feature && at < level.Oldest {
+			return level.OldClusterError(at)
+		}
+	}
+	return nil
 }
 
 func requestPeers(ctx context.Context, client *kgo.Client, at string) ([]millrace.Peer, error) {

@@ -143,6 +143,7 @@ func (o *options) configure() (c configured, err error) {
 	if err != nil {
 		return c, err
 	}
+	unresolved := c.set.Values
 	c.set.Values, c.secrets = r.Properties, r.Secrets
 	if c.derived, err = o.env.kafka.Complete(c.set, o.given(c.set)); err != nil {
 		return c, err
@@ -150,7 +151,7 @@ func (o *options) configure() (c configured, err error) {
 	if err := checkResolved(r); err != nil {
 		return c, nameVariable(err, c.set)
 	}
-	if o.data, err = o.chooseData(r.Properties); err != nil {
+	if o.data, err = o.chooseData(r.Properties, unresolved); err != nil {
 		return c, err
 	}
 	o.reportOverridden(c.set)

@@ -102,7 +102,7 @@ func (o options) firstSetup(c configured, properties map[string]string) (one set
 	one = setup{configured: c, options: o, data: o.data, skipCorrupt: o.skipCorrupt, diskDelay: diskDelay(o.diskDelay)}
 	one.config = millrace.Options{
 		Dir: cli.AbsPath(o.data), Listen: o.listen, Advertise: o.advertise, PeerListen: o.peerListen, PeerAdvertise: o.peerAdvertise, Rack: o.rack, Machine: o.machine, Properties: properties,
-		Certificates: o.certificates,
+		Certificates: o.certificates, Migrate: o.migrate,
 		// The default port may belong to another broker on this machine, which is no reason not to start.
 		HTTP: millrace.HTTP{Listen: o.http, Optional: !o.httpGiven, Open: o.httpOpen},
 		APIs: o.apis,

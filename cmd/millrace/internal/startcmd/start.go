@@ -29,6 +29,7 @@ type options struct {
 	// skipCorrupt lets coordinators skip corrupt records.
 	skipCorrupt bool
 	diskDelay   string
+	migrate     bool
 	// listenGiven and dataGiven mean that the flags override the properties. overrides are the configs from --override.
 	listenGiven, dataGiven bool
 	overrides              []string
@@ -125,6 +126,8 @@ const (
 
 func (o *options) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.data, "data", defaultData, "data directory; created if missing")
+	f.BoolVar(&o.migrate, "migrate", false,
+		"migrate a data directory whose feature level is too old for this release; stop all brokers first, and see docs/upgrading.md")
 	f.StringVar(&o.walDir, "wal-dir", "", "`DIRECTORY` of the write-ahead log, for a volume of its own; the config wal.dir (default: DATA/wal)")
 	f.StringVar(&o.listen, "listen", "127.0.0.1:9092", "HOST:PORT to serve Kafka clients on; port 0 chooses a free one")
 	f.StringVar(&o.advertise, "advertise", "", "HOST:PORT to advertise to clients (default: the address they connected to; in a cluster: --listen)")
