@@ -53,7 +53,7 @@ func startBucketBroker(ctx context.Context, r release, binary, dir, data, bucket
 		root = workDir
 	}
 	line := strings.Join(append([]string{
-		strings.Replace(broker.MillraceLine(binary), "{data}", root+data, 1) + " --registry=" + free[1] + fewPartitions(r),
+		strings.Replace(broker.MillraceLine(binary), "{data}", root+data, 1) + " --registry=" + free[1] + r.flags(),
 		"remote.storage.url=file://" + root + bucket, "log.cleaner.backoff.ms=50",
 		// The test data must not expire as it ages.
 		"offsets.retention.minutes=2147483647", "producer.id.expiration.ms=2147483647",

@@ -28,6 +28,12 @@ func TestOldBucket(t *testing.T) {
 	t.Parallel()
 	binary := linkBroker(t)
 	for _, r := range releases {
+		if r.needsMigration() {
+			t.Run(r.commit+"/refusal", func(t *testing.T) {
+				t.Parallel()
+				refusesOldData(t, r, binary)
+			})
+		}
 		if r.level < level.Six {
 			continue
 		}
@@ -113,7 +119,7 @@ func (o *oldBucket) drill(t *testing.T) {
 
 func (o *oldBucket) upgrade(t *testing.T) {
 	b := o.start(t, "1")
-	b.expectRecords(t, "at the old level", o.AtEnd)
+	b.expectRecords(t, "before the finish", o.AtEnd)
 	b.must(t, "cluster upgrade --finish", "backup --key-file backup.key", "backup verify --key-file backup.key",
 		"remote check --read")
 	b.expectRecords(t, "after the finish", o.AtEnd)

@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"millrace/cmd/internal/broker"
-	"millrace/internal/base/level"
 )
 
 // clusters are those whose data is kept, by the number of brokers.
@@ -37,27 +36,16 @@ func makeData(ctx context.Context, r release, binary, work, dir string) error {
 			return fmt.Errorf("save %s: %w", name, err)
 		}
 	}
-	if r.level < level.Six {
-		return nil
-	}
 	if err := makeBucket(ctx, r, binary, work, dir); err != nil {
 		return err
-	}
-	if r.level < level.Seven {
-		return nil
 	}
 	if err := makeTables(ctx, r, binary, work, dir); err != nil {
 		return err
 	}
-	if r.level < level.Eight {
-		return nil
-	}
-	err := makeFeatures(ctx, r, binary, work, dir, "features", (*featureCluster).fill)
-	if err != nil || r.level < level.Nine {
+	if err := makeFeatures(ctx, r, binary, work, dir, "features", (*featureCluster).fill); err != nil {
 		return err
 	}
-	err = makeFeatures(ctx, r, binary, work, dir, "outage", (*featureCluster).fillDuringOutage)
-	if err != nil || r.level < level.Ten {
+	if err := makeFeatures(ctx, r, binary, work, dir, "outage", (*featureCluster).fillDuringOutage); err != nil {
 		return err
 	}
 	return makeFeatures(ctx, r, binary, work, dir, "unfinished", (*featureCluster).fillUnfinished)
@@ -86,7 +74,7 @@ func leaveBehind(ctx context.Context, r release, binary, dir string, nodes int) 
 	if nodes == 1 {
 		line = broker.MillraceLine(binary)
 	}
-	line += " --override log.cleaner.backoff.ms=50" + fewPartitions(r)
+	line += " --override log.cleaner.backoff.ms=50" + r.flags()
 	line = strings.Replace(line, "{data}", workDir+"millrace-data", 1)
 	cluster, err := broker.ChooseCluster(ctx, line, dir, nodes, nil)
 	if err != nil {
@@ -99,7 +87,7 @@ func leaveBehind(ctx context.Context, r release, binary, dir string, nodes int) 
 	if err := cluster.Start(ctx); err != nil {
 		return nil, err
 	}
-	if err := r.fill(ctx, cluster.Brokers(), int16(nodes)); err != nil {
+	if err := fillAll(ctx, cluster.Brokers(), int16(nodes)); err != nil {
 		return nil, err
 	}
 	if err := compacted(ctx, cluster.Nodes); err != nil {
@@ -119,10 +107,8 @@ func leaveBehind(ctx context.Context, r release, binary, dir string, nodes int) 
 	if err := write(ctx, cluster.Brokers(), len(codecs), codecs[0]); err != nil {
 		return nil, err
 	}
-	if r.level >= level.Five {
-		if err := picture(ctx, cluster.Brokers(), 90<<10); err != nil {
-			return nil, err
-		}
+	if err := picture(ctx, cluster.Brokers(), 90<<10); err != nil {
+		return nil, err
 	}
 	want, err := read(ctx, cluster.Brokers())
 	if err != nil {

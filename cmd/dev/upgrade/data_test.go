@@ -37,6 +37,7 @@ type opened struct {
 	peers     []node.Peer
 	brokers   []*node.Broker
 	processes []func()
+	migrate   bool
 }
 
 func newOpened(t *testing.T, dir string, nodes int) *opened {
@@ -71,6 +72,11 @@ func (o *opened) start(t *testing.T) {
 	}
 }
 
+// withoutExpiry has the configs under which the test data does not age. Some of its topics have the default retention.
+var withoutExpiry = map[string]string{
+	"log.retention.ms": "-1", "offsets.retention.minutes": "2147483647", "producer.id.expiration.ms": "2147483647",
+}
+
 func (o *opened) open(t *testing.T, i int) error {
 	h, wait, err := machine.New(machine.Options{
 		Dir: filepath.Join(o.dir, strconv.Itoa(i+1)), Log: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelError})),
@@ -79,11 +85,9 @@ func (o *opened) open(t *testing.T, i int) error {
 		return err
 	}
 	o.processes[i] = wait
-	// The test data only gets older, so nothing may expire. Some of its topics have the default retention.
-	properties := map[string]string{
-		"log.retention.ms": "-1", "offsets.retention.minutes": "2147483647", "producer.id.expiration.ms": "2147483647",
-	}
-	o.brokers[i], err = node.Start(h, node.Config{NodeID: int32(i + 1), Listen: o.listen[i], Peers: o.peers, Properties: properties})
+	o.brokers[i], err = node.Start(h, node.Config{
+		NodeID: int32(i + 1), Listen: o.listen[i], Peers: o.peers, Properties: withoutExpiry, Migrate: o.migrate,
+	})
 	return err
 }
 
@@ -150,7 +154,7 @@ func (o *opened) finish(ctx context.Context) error {
 	return err
 }
 
-// TestOldData opens what each old release was killed on, finishes the upgrade, and opens it again.
+// TestOldData migrates what each old release was killed on, finishes the upgrade, and opens it again.
 func TestOldData(t *testing.T) {
 	t.Parallel()
 	for _, r := range releases {
@@ -175,14 +179,11 @@ func openOld(t *testing.T, r release, name string, nodes int) {
 		t.Fatal(err)
 	}
 	o := newOpened(t, dir, nodes)
+	o.migrate = true
 	o.start(t)
-	o.expect(t, fmt.Sprintf("at level %d", r.level), &want)
-	written := `"format": 2`
-	if r.level > level.One {
-		written = fmt.Sprintf(`"level": %d`, r.level)
-	}
+	o.expect(t, "after the migration", &want)
 	for i := range nodes {
-		if err := expectMeta(dir, i+1, written); err != nil {
+		if err := expectMeta(dir, i+1, fmt.Sprintf(`"level": %d`, max(r.level, level.Oldest))); err != nil {
 			t.Error(err)
 		}
 	}
@@ -191,6 +192,7 @@ func openOld(t *testing.T, r release, name string, nodes int) {
 	}
 	o.expect(t, "after the finish", &want)
 	o.stop(t)
+	o.migrate = false
 	o.start(t)
 	o.expect(t, "opened again", &want)
 	o.stop(t)

@@ -64,6 +64,7 @@ type featureCluster struct {
 	first *bucketBroker
 	// metrics has the URL of each broker's metrics.
 	metrics []string
+	release release
 }
 
 func newFeatureCluster(ctx context.Context, r release, binary, dir string) (*featureCluster, error) {
@@ -71,7 +72,7 @@ func newFeatureCluster(ctx context.Context, r release, binary, dir string) (*fea
 	// The line has no placeholder for the HTTP address, so it takes the one for a second listener.
 	line := strings.NewReplacer("{data}", workDir+"data/{node}", "--http=", "--http={secure}").Replace(broker.MillraceClusterLine(binary))
 	line = strings.Join([]string{
-		line + " --rack {rack}" + fewPartitions(r),
+		line + " --rack {rack}" + r.flags(),
 		"wal.dir=" + workDir + "wal/{node}",
 		"table.url=file://" + workDir + "lake",
 		"replication.route.url=file://" + workDir + "bucket",
@@ -88,7 +89,8 @@ func newFeatureCluster(ctx context.Context, r release, binary, dir string) (*fea
 	if err != nil {
 		return nil, err
 	}
-	c := &featureCluster{Cluster: cluster, first: &bucketBroker{Broker: cluster.Nodes[0], binary: binary, dir: dir}}
+	first := &bucketBroker{Broker: cluster.Nodes[0], binary: binary, dir: dir}
+	c := &featureCluster{Cluster: cluster, first: first, release: r}
 	for i, b := range cluster.Nodes {
 		b.WorkDir, b.Secure = dir, addresses[i]
 		c.metrics = append(c.metrics, "http://"+addresses[i]+"/metrics")

@@ -28,7 +28,7 @@ func continueFeatures(t *testing.T, r release, binary string) {
 	if err := o.start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	(&opened{listen: o.Brokers()}).expect(t, "at the old level", o.want.Contents)
+	(&opened{listen: o.Brokers()}).expect(t, "before the finish", o.want.Contents)
 	o.first.must(t, "cluster upgrade --finish")
 	t.Run("upserts", o.continuesUpserts)
 	t.Run("prune", o.prunesWhatItOwns)

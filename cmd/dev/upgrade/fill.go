@@ -13,8 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"millrace/internal/base/level"
 	"millrace/internal/system/ctxtime"
 )
 
@@ -61,21 +59,12 @@ func fill(ctx context.Context, brokers []string, replicas int16) error {
 	return join(ctx, brokers, "audit", kgo.ServerSideBalancer())
 }
 
-// fewPartitions keeps the topics of the coordinators small.
-func fewPartitions(r release) string {
-	line := " --override offsets.topic.num.partitions=4"
-	if r.level >= level.Two {
-		line += " --override transaction.state.log.num.partitions=4"
-	}
-	return line
-}
-
-// fill writes all that a release knows.
-func (r release) fill(ctx context.Context, brokers []string, replicas int16) error {
-	if err := fill(ctx, brokers, replicas); err != nil || r.level < level.Two {
+// fillAll adds transactions, and a topic for large batches, to what fill writes.
+func fillAll(ctx context.Context, brokers []string, replicas int16) error {
+	if err := fill(ctx, brokers, replicas); err != nil {
 		return err
 	}
-	if err := transact(ctx, brokers); err != nil || r.level < level.Five {
+	if err := transact(ctx, brokers); err != nil {
 		return err
 	}
 	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...))

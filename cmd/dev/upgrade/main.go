@@ -22,12 +22,11 @@ func main() {
 
 func command(ctx context.Context) int {
 	binary := flag.String("binary", "build/millrace", "binary of this release")
-	from := flag.String("from", "", "test only this release (default: the last of each feature level)")
+	from := flag.String("from", "", "test only this release (default: each that upgrades without a migration)")
 	built := flag.String("old", "", "binary of the release that --from names (default: built from the history)")
 	data := flag.String("data", "", "only generate the test data, in this directory")
 	limit := flag.Duration("limit", 5*time.Minute, "overall timeout")
 	keep := flag.Bool("keep", false, "keep the brokers' data and logs in the temporary directory")
-	older := flag.Bool("older", false, "leave out the last release, which the gate tests")
 	flag.Parse()
 	ctx, cancel := context.WithTimeout(ctx, *limit)
 	defer cancel()
@@ -47,15 +46,11 @@ func command(ctx context.Context) int {
 	} else {
 		defer os.RemoveAll(dir)
 	}
-	tried := releases
-	if *older {
-		tried = slices.DeleteFunc(slices.Clone(releases), func(r release) bool { return r.commit == oldrelease.Last })
-	}
-	if *from != "" {
-		tried = slices.DeleteFunc(slices.Clone(releases), func(r release) bool { return r.commit != *from })
-	}
+	tried := slices.DeleteFunc(slices.Clone(releases), func(r release) bool {
+		return r.needsMigration() || (*from != "" && r.commit != *from)
+	})
 	if len(tried) == 0 {
-		return fail(2, fmt.Errorf("%s is not a release: release.go lists the last commit of each closed level", *from))
+		return fail(2, fmt.Errorf("%s is not a release with a rolling upgrade to this build: see release.go", *from))
 	}
 	for _, r := range tried {
 		at := filepath.Join(dir, r.commit)

@@ -21,8 +21,6 @@ type mixed struct {
 	bin      string // holds a link for each broker to what it runs
 	// levels says that the new release has a later level than the old one: there is something to finish, and no way back then.
 	levels bool
-	// finished is set once the cluster has the new level.
-	finished bool
 	// loads have written during the upgrade.
 	loads []*load
 }
@@ -42,7 +40,7 @@ func upgradeCluster(ctx context.Context, r release, old, binary, dir string) err
 			return err
 		}
 	}
-	line := broker.MillraceClusterLine(filepath.Join(m.bin, "{node}")) + fewPartitions(r)
+	line := broker.MillraceClusterLine(filepath.Join(m.bin, "{node}")) + r.flags()
 	if m.cluster, err = broker.ChooseCluster(ctx, line, dir, 3, nil); err != nil {
 		return err
 	}
@@ -53,7 +51,7 @@ func upgradeCluster(ctx context.Context, r release, old, binary, dir string) err
 	if err := settled(ctx, m.cluster.Brokers()); err != nil {
 		return err
 	}
-	if err := r.fill(ctx, m.cluster.Brokers(), 3); err != nil {
+	if err := fillAll(ctx, m.cluster.Brokers(), 3); err != nil {
 		return err
 	}
 	want, err := read(ctx, m.cluster.Brokers())
@@ -65,11 +63,7 @@ func upgradeCluster(ctx context.Context, r release, old, binary, dir string) err
 		return err
 	}
 	m.loads = append(m.loads, load)
-	roll := m.roll
-	if r.level >= level.Ten { // earlier ones cannot restart one of two replicas without downtime
-		roll = m.rollDuringReassignments
-	}
-	if err := errors.Join(roll(ctx), load.stop()); err != nil {
+	if err := errors.Join(m.rollDuringReassignments(ctx), load.stop()); err != nil {
 		return err
 	}
 	if err := m.compare(ctx, want); err != nil {
@@ -119,7 +113,6 @@ func (m *mixed) roll(ctx context.Context) error {
 			return err
 		}
 	}
-	m.finished = true
 	fmt.Println("the upgrade is finished")
 	time.Sleep(time.Second) // of load at the new level
 	return m.restart(ctx, 1, m.new)
@@ -128,7 +121,7 @@ func (m *mixed) roll(ctx context.Context) error {
 // restart follows the rolling restart of the manual, with the commands of the new release.
 func (m *mixed) restart(ctx context.Context, node int, binary string) error {
 	canStop := []string{"broker", "can-stop", strconv.Itoa(node + 1)}
-	if *loadReplicas < 3 && !m.finished {
+	if *loadReplicas < 2 {
 		canStop = append(canStop, "--allow-downtime")
 	}
 	if err := m.await(ctx, canStop...); err != nil {

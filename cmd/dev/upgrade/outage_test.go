@@ -14,7 +14,7 @@ func continueAfterOutage(t *testing.T, r release, binary string) {
 		t.Fatal(err)
 	}
 	cluster := &opened{listen: o.Brokers()}
-	cluster.expect(t, "at the old level", o.want.Contents)
+	cluster.expect(t, "before the finish", o.want.Contents)
 	o.first.must(t, "cluster upgrade --finish")
 	ctx, cancel := context.WithTimeout(t.Context(), hang)
 	defer cancel()

@@ -34,6 +34,18 @@ var releases = []release{
 	{"2da29d84", level.Twelve}, // 0.7.0
 }
 
+// needsMigration reports whether this build opens the release's data only with --migrate.
+func (r release) needsMigration() bool { return r.level < level.Oldest }
+
+// flags returns the flags of every broker on the release's data. They keep the topics of the coordinators small.
+func (r release) flags() string {
+	line := " --override offsets.topic.num.partitions=4 --override transaction.state.log.num.partitions=4"
+	if r.needsMigration() { // only this build is started on such data
+		line += " --migrate"
+	}
+	return line
+}
+
 // dataOf names the data that a release has left with so many brokers.
 func (r release) dataOf(brokers string) string {
 	if r.level == level.One {

@@ -84,8 +84,7 @@ func (c *featureCluster) startSource(ctx context.Context, host string) (*bucketB
 	}
 	_, port, _ := strings.Cut(free[0], ":")
 	binary, dir := c.first.binary, c.first.dir
-	line := strings.Replace(broker.MillraceLine(binary), "{data}", workDir+"data/source", 1) +
-		" --override offsets.topic.num.partitions=1"
+	line := strings.Replace(broker.MillraceLine(binary), "{data}", workDir+"data/source", 1) + c.release.flags()
 	b := &bucketBroker{Broker: broker.Command("source", line, dir, host+":"+port), binary: binary, dir: dir}
 	b.WorkDir = dir
 	if err := b.Start(ctx); err != nil {

@@ -14,7 +14,7 @@ func completeUnfinished(t *testing.T, r release, binary string) {
 	o := unpackFeatures(t, r, binary, "unfinished")
 	o.startHolderLast(t)
 	cluster := &opened{listen: o.Brokers()}
-	cluster.expect(t, "at the old level", o.want.Contents)
+	cluster.expect(t, "before the finish", o.want.Contents)
 	o.first.must(t, "cluster upgrade --finish")
 	t.Run("reassignment", o.completesReassignment)
 	t.Run("set-aside copy", o.restoresCopy)
