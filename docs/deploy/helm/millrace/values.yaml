@@ -11,6 +11,9 @@ autoReplace:
   enabled: false
   delaySeconds: 300 # how long the old volume must have been unreachable
 
+# true migrates data whose feature level is too old for this version. All pods must stop first: see docs/upgrading.md.
+migrate: false
+
 image:
   repository: millrace
   tag: "" # the chart's appVersion

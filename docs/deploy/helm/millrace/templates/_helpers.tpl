@@ -41,6 +41,7 @@ With this chart's own values.yaml, which has valuesVersion, a missing value was 
 security: {adminInBroker: {{ $older }}, certManager: {clientIssuer: {}, peerIssuer: {}}}
 external: {type: "", host: "", firstNodePort: 0, annotations: {}, sourceRanges: [], trafficPolicy: Cluster, allowPlaintext: false}
 autoReplace: {enabled: false, delaySeconds: 300}
+migrate: false
 rack: {nodeLabel: ""}
 rollout: {waitSeconds: 1800}
 networkPolicy: {enabled: false, clients: [{{ if $older }}{podSelector: {}}{{ end }}], monitoring: []}

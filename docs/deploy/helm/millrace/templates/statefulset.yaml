@@ -101,6 +101,9 @@ spec:
             - --cluster-id={{ . }}
             {{- end }}
             - --data=/data/broker
+            {{- if .Values.migrate }}
+            - --migrate
+            {{- end }}
             {{- if $wal }}
             - --wal-dir=/wal/broker
             {{- end }}
