@@ -33,6 +33,13 @@ func OldOfflineError(at level.Level) error {
 	return errOldLevel(at, "run this command with release "+level.OldestRelease)
 }
 
+// OldClusterError is the error of an empty directory that would enter a cluster below level.Oldest.
+func OldClusterError(at level.Level) error {
+	return fmt.Errorf("the cluster is at feature level %d, but this release needs at least %d: "+
+		"start this broker with the cluster's release, or upgrade the cluster first (see docs/upgrading.md)",
+		at, level.Oldest)
+}
+
 // refuseOld returns refusal's error if the directory needs a migration. It precedes the lock, which may create and remove
 // files. It leaves an unreadable meta file to the caller, who reads that again.
 func refuseOld(d host.Disk, refusal func(level.Level) error) error {

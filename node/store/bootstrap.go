@@ -314,7 +314,7 @@ func (f *bootstrap) checkLevels() error {
 		switch {
 		case !ok || a.level >= level.Oldest:
 		case len(a.controllers) > 0:
-			return level.OldClusterError(a.level)
+			return datadir.OldClusterError(a.level)
 		default:
 			return errOldRelease(node, a.level)
 		}

@@ -132,7 +132,7 @@ func (o *JoinOptions) request(node int32, directory catalog.ID, addr string) joi
 // applyTo fills in an identity from a successful join response. addr is this node's peer address.
 func (a *joinResponse) applyTo(i *datadir.Identity, addr string) (err error) {
 	if a.Level < level.Oldest {
-		return level.OldClusterError(a.Level)
+		return datadir.OldClusterError(a.Level)
 	}
 	if i.Controllers, err = datadir.ControllersFromMeta(a.Controllers); err != nil {
 		return fmt.Errorf("join the cluster: %w", err)

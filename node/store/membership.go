@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"millrace/net/peer"
-	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/datadir"
 	"millrace/node/host"
@@ -166,7 +165,7 @@ func recordedPeers(o *Options, identity *datadir.Identity, image *catalog.Image)
 	return list
 }
 
-// followPeers is the task that updates the links from the catalog and registers this node's peer address.
+// followPeers is the task that updates the links from the catalog.
 func (m *membership) followPeers(w host.Waiter) {
 	s := m.set
 	s.WatchCatalog(w)
@@ -193,22 +192,7 @@ func (m *membership) followPeers(w host.Waiter) {
 			list = now
 			s.links.SetPeers(now)
 		}
-		m.registerAddress()
 		w.Wait()
-	}
-}
-
-// registerAddress registers this node again if the catalog lacks its peer address, which level 3 could not store.
-func (m *membership) registerAddress() {
-	s := m.set
-	own, ok := s.Catalog().Broker(s.o.Node)
-	lacksAddress := ok && !own.Fenced && own.Peer == "" && s.Catalog().Level() >= level.Oldest
-	if !lacksAddress || own.Incarnation != s.identity.Incarnation || m.address == "" {
-		return
-	}
-	r := s.Change(registrationOf(own, m.address), s.peers.Deadline(proposalTimeout))
-	if r.Error != wire.ErrNone {
-		s.limited.Warn("failed to register the peer address with the controller", "error", r.Error, "reason", r.Message)
 	}
 }
 

@@ -13,9 +13,8 @@ import (
 // knowOldLevels are the paths that may compare retired feature levels: the readers of stored data, the catalog's
 // replay, encoders that are called with a fixed level, and the generator of old releases' test data.
 var knowOldLevels = []string{
-	"node/catalog/", "node/datadir/identity.go", "partition/checkpoint_codec.go",
-	"cmd/dev/upgrade/", "node/offline/catalog.go", "node/store/bootstrap.go", "node/store/level.go",
-	"node/store/reconcile.go",
+	"node/catalog/", "partition/checkpoint_codec.go",
+	"cmd/dev/upgrade/",
 }
 
 // levelNames are the names of the feature levels from 1 on.

@@ -10,8 +10,9 @@ import (
 // levelTable lists what each feature level enables, in the words of `millrace cluster upgrade`.
 func levelTable() string {
 	var b strings.Builder
-	b.WriteString("\n| Level | Enables |\n|---|---|\n| 1 | the base formats |\n")
-	for l := level.Two; l <= level.Newest; l++ {
+	b.WriteString("\n| Level | Enables |\n|---|---|\n")
+	fmt.Fprintf(&b, "| %d | everything in this manual that needs no higher level |\n", level.Oldest)
+	for l := level.Oldest + 1; l <= level.Newest; l++ {
 		fromHere, later := level.Waiting(l-1), level.Waiting(l)
 		fmt.Fprintf(&b, "| %d | %s |\n", l, strings.Join(fromHere[:len(fromHere)-len(later)], "; "))
 	}

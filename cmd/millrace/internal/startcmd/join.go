@@ -19,6 +19,7 @@ import (
 	"millrace/internal/client/admin"
 	"millrace/net/resolve"
 	"millrace/node"
+	"millrace/node/datadir"
 	"millrace/node/host/machine"
 )
 
@@ -69,7 +70,7 @@ func refuseOldCluster(ctx context.Context, client *kgo.Client) error {
 	}
 	for _, f := range a.FinalizedFeatures {
 		if at := level.Level(f.MaxVersionLevel); f.Name == level.Feature && at < level.Oldest {
-			return level.OldClusterError(at)
+			return datadir.OldClusterError(at)
 		}
 	}
 	return nil
