@@ -1,6 +1,7 @@
 package store
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -216,7 +217,7 @@ func TestElectionOrder(t *testing.T) {
 	}
 }
 
-// TestOldDirectories opens a data directory of format 1, which supported only single-node clusters.
+// TestOldDirectories migrates a data directory of format 1, which supported only single-node clusters.
 func TestOldDirectories(t *testing.T) {
 	dir := t.TempDir()
 	h := newMachine(t, dir)
@@ -225,7 +226,12 @@ func TestOldDirectories(t *testing.T) {
 	if err := datadir.ReplaceMeta(h.Disk, []byte(formatOne)); err != nil {
 		t.Fatal(err)
 	}
-	s, err := Open(h, smallOptions())
+	o := smallOptions()
+	if _, err := Open(h, o); !errors.Is(err, datadir.ErrOldLevel) {
+		t.Fatalf("without Migrate: got %v, want %v", err, datadir.ErrOldLevel)
+	}
+	o.Migrate = true
+	s, err := Open(h, o)
 	if err != nil {
 		t.Fatal(err)
 	}
