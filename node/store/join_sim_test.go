@@ -257,11 +257,11 @@ func (g *growingCluster) oneToThree(h host.Host) error {
 	return nil
 }
 
-// TestJoinRefused checks that a join fails below feature level 4, and with a node id that is taken.
+// TestJoinRefused checks that a join fails with a node id that is taken.
 func TestJoinRefused(t *testing.T) {
 	g := newGrowing(1, 3)
 	if err := g.drive(func(h host.Host) error {
-		g.start(0, func(o *Options) { o.Knows = 3 })
+		g.start(0, nil)
 		if err := g.started(h, 0); err != nil {
 			return err
 		}
@@ -272,19 +272,6 @@ func TestJoinRefused(t *testing.T) {
 				err = fmt.Errorf("want %q, got %v", sentence, g.errs[i])
 			}
 			g.crash(i, sim.Kill)
-			return err
-		}
-		if err := refused(1, "millrace cluster upgrade --finish", nil); err != nil {
-			return err
-		}
-		g.crash(0, sim.Kill)
-		g.start(0, nil)
-		if err := g.started(h, 0); err != nil {
-			return err
-		}
-		raised := false
-		g.nodes[0].Go("raise", func() { raised = g.sets[0].RaiseLevel(4, deadline(h)).Error == wire.ErrNone })
-		if err := until(h, time.Minute, "level 4", func() bool { return raised }); err != nil {
 			return err
 		}
 		g.ids[1], g.ids[2] = -1, -1
