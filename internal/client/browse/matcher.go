@@ -59,6 +59,9 @@ func (m *matcher) matches(r *kgo.Record) (bool, error) {
 		m.tally.Scanned++
 		return true, nil
 	}
+	if err := m.ctx.Err(); err != nil {
+		return false, err
+	}
 	var doubt error
 	for _, test := range conditions {
 		v, err := test(m, r)

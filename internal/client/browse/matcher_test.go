@@ -90,6 +90,12 @@ func TestFiltersSeeTheTypesOfSchemas(t *testing.T) {
 		`{"name":"m","type":{"type":"map","values":["null",{"type":"long","logicalType":"timestamp-millis"}]}}`,
 	}, ",")+`]}`)(`{"at":"2026-03-01T00:00:00.5Z","local":"2026-03-01T10:00:00","day":"2026-03-01","clock":"13:45:00",
 		"price":19.99,"large":12345678901234567.89,"m":{"b":"2026-03-01T00:00:00.5Z","a":null}}`)
+	decimals := registry.add(schema.Protobuf, `syntax = "proto3"; import "confluent/type/decimal.proto";
+		import "google/type/decimal.proto"; message M { confluent.type.Decimal c = 1; google.type.Decimal g = 2; }`,
+	)(`{"c":{"value":"+DE=","scale":2},"g":{"value":"19.990"}}`)
+	described := registry.add(schema.JSON, `{"definitions":{"t":{"type":"string","format":"date-time"}},"properties":{
+		"at":{"$ref":"#/definitions/t"},"all":{"items":{"anyOf":[{"type":"null"},{"$ref":"#/definitions/t"}]}}}}`,
+	)(`{"at":"2026-03-01T00:00:00.5Z","all":["2026-03-01T01:00:00.5+01:00","soon"]}`)
 	times := []string{
 		`value.at > "2026-03-01T00:00:00Z"`, `value.at == "2026-03-01T01:00:00.500+01:00"`,
 		`value.at > timestamp("2026-03-01T00:00:00Z")`, `value.at.getMonth() == 2`,
@@ -106,6 +112,11 @@ func TestFiltersSeeTheTypesOfSchemas(t *testing.T) {
 			`value.took > duration("1m")`, `value.took < "100s"`, `value.total / 2 == 3.5`, `value.top > 1e300`,
 			`value.top == "Infinity"`, `value.m[1] == -2`, `value.m["1"] == "-2"`, `value.m.all(k, k == 1)`,
 		}),
+		string(decimals): {
+			`value.c == -19.99`, `value.c + value.g == 0`, `value.g == "19.99"`, `string(value.c) == "-19.99"`,
+			`value.c.scale == 2 && has(value.g.value) && "value" in value.g`, `value.g == {"value": "19.990"}`,
+		},
+		string(described): slices.Concat(times, []string{`value.all[0] == value.at`, `value.all[1] == "soon"`}),
 		string(avro): slices.Concat(times, []string{
 			`value.local > value.at`, `value.local == "2026-03-01T10:00:00.000"`, `value.day == "2026-03-01"`,
 			`value.day < value.at`, `value.clock > "09:00:00"`, `value.clock == duration("13h45m")`,

@@ -85,7 +85,7 @@ func (e *Evaluator) lookUp(m, key value) (value, error) {
 		}
 		return nil, nil
 	}
-	text, isText := asText(key).(types.String)
+	text, isText := asShown(key).(types.String)
 	switch n := key.(type) {
 	case types.Int:
 		text = types.String(strconv.FormatInt(int64(n), 10))
@@ -101,6 +101,7 @@ func (e *Evaluator) lookUp(m, key value) (value, error) {
 
 // field returns a member of a map. Other values have none, but data that could not be read may.
 func (e *Evaluator) field(of, name value, absent error) (value, error) {
+	of = asShown(of)
 	if typeOf(of) != types.MapType {
 		return nil, e.notContainer(of, absent)
 	}
@@ -211,7 +212,7 @@ type cursor struct {
 }
 
 func (e *Evaluator) iterate(v value) (cursor, error) {
-	switch v := v.(type) {
+	switch v := asShown(v).(type) {
 	case list:
 		return cursor{built: v, stride: 1}, nil
 	case pairs:
@@ -293,6 +294,7 @@ func (e *Evaluator) equalMaps(a, b value) (bool, error) {
 
 // contains evaluates a in b.
 func contains(e *Evaluator, wanted, container value) (value, error) {
+	container = asShown(container)
 	if typeOf(container) == types.MapType {
 		v, err := e.lookUp(container, wanted)
 		return types.Bool(v != nil), err

@@ -120,6 +120,7 @@ func TestBadFilters(t *testing.T) {
 		strings.Repeat("[", 500) + "true" + strings.Repeat("]", 500):       "recursion",
 		strings.Repeat(" ", 3000):                                          "at most 2000",
 		`key.matches("` + strings.Repeat("a{1000}", 200) + `")`:            "too large",
+		`key.matches("(?i)` + strings.Repeat("[B-\u07ff]", 300) + `")`:     "too large",
 		`key.matches(r"` + strings.Repeat(`\pL`, 500) + `")`:               "too large",
 		`key.matches("(?i)` + strings.Repeat("[B-\U0001e942]", 300) + `")`: "too large",
 	} {

@@ -148,7 +148,7 @@ func (f *function) arithmetic(e *Evaluator, a, b value) (value, error) {
 	case f.name == operators.Add && typeOf(a) == types.ListType && typeOf(b) == types.ListType:
 		return e.concatenate(a, b)
 	case typeOf(a) == types.StringType || typeOf(b) == types.StringType:
-		x, y = asText(a), asText(b)
+		x, y = asShown(a), asShown(b)
 	}
 	return f.standard(e, x, y)
 }
@@ -161,7 +161,7 @@ func (f *function) negate(e *Evaluator, a, _ value) (value, error) {
 }
 
 func (f *function) size(e *Evaluator, a, _ value) (value, error) {
-	switch a := asText(a).(type) {
+	switch a := asShown(a).(type) {
 	case types.String:
 		e.scan(len(a))
 		return types.Int(utf8.RuneCountInString(string(a))), nil
@@ -174,8 +174,8 @@ func (f *function) size(e *Evaluator, a, _ value) (value, error) {
 }
 
 func (f *function) search(e *Evaluator, a, b value) (value, error) {
-	text, isText := asText(a).(types.String)
-	part, isPart := asText(b).(types.String)
+	text, isText := asShown(a).(types.String)
+	part, isPart := asShown(b).(types.String)
 	if !isText || !isPart {
 		return nil, f.refuse(e, a, b)
 	}
@@ -192,8 +192,9 @@ func (f *function) search(e *Evaluator, a, b value) (value, error) {
 }
 
 func (f *function) convert(e *Evaluator, a, _ value) (value, error) {
-	if f.name == overloads.TypeConvertString || f.name == overloads.TypeConvertBytes {
-		a = asText(a)
+	text, isText := asShown(a).(types.String)
+	if isText && (f.name == overloads.TypeConvertString || f.name == overloads.TypeConvertBytes) {
+		a = text
 	}
 	a = asTyped(a)
 	e.charge(parseSteps + textLength(a)/4)

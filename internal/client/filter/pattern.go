@@ -35,6 +35,8 @@ var (
 	ignoresCase = regexp.MustCompile(`\(\?[a-zA-Z]*i`)
 	// wideRange matches the end of a range that may have thousands of letters, each of which the parser would fold.
 	wideRange = regexp.MustCompile(`-(\\x\{|[^\x00-\x{7ff}])`)
+	// narrowRange does so for up to two thousand.
+	narrowRange = regexp.MustCompile(`-(\\[0-7]|[\x80-\x{7ff}])`)
 )
 
 // compilePattern calls afford with the cost of each stage before it, and gives up if that returns false.
@@ -42,6 +44,7 @@ func compilePattern(text string, afford func(steps int) bool) (pattern, error) {
 	steps := instructionSteps*len(text) + classSteps*(strings.Count(text, `\p`)+strings.Count(text, `\P`))
 	if len(text) <= maxPatternSteps/instructionSteps && ignoresCase.MatchString(text) {
 		steps += foldedRangeSteps * len(wideRange.FindAllStringIndex(text, -1))
+		steps += classSteps * len(narrowRange.FindAllStringIndex(text, -1))
 	}
 	if !afford(steps) {
 		return pattern{}, errLargePattern
@@ -87,8 +90,8 @@ func (c *compiler) matcher(at ast.Expr, argument term, f *function) operation {
 		}
 	}
 	return func(e *Evaluator, a, b value) (_ value, err error) {
-		text, isText := asText(a).(types.String)
-		source, isSource := asText(b).(types.String)
+		text, isText := asShown(a).(types.String)
+		source, isSource := asShown(b).(types.String)
 		if !isText || !isSource {
 			return nil, f.refuse(e, a, b)
 		}

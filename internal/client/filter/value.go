@@ -24,11 +24,11 @@ type list []value
 // pairs is a map that the filter has built, as keys and values in turn.
 type pairs []value
 
-// quoted is a field that JSON shows as a string, although its schema gives it another type.
+// quoted is a field that JSON shows as a string, or as the object of a Protobuf decimal, although its schema gives it
+// another type.
 type quoted struct {
-	kind  document.Kind
-	text  types.String
-	typed value
+	kind         document.Kind
+	shown, typed value
 }
 
 var errNull = &AbsentError{"a value is null"}
@@ -81,17 +81,17 @@ func textLength(v value) int {
 	case types.Bytes:
 		return len(v)
 	case *quoted:
-		return len(v.text)
+		return textLength(v.shown) + textLength(v.typed)
 	case exact:
 		return v.bytes()
 	}
 	return 0
 }
 
-// asText returns a quoted field's text, and any other value as it is.
-func asText(v value) value {
+// asShown returns a quoted field as JSON shows it, and any other value as it is.
+func asShown(v value) value {
 	if q, ok := v.(*quoted); ok {
-		return q.text
+		return q.shown
 	}
 	return v
 }
@@ -123,6 +123,9 @@ func (e *Evaluator) load(v document.Value) (value, error) {
 	case document.False, document.True:
 		return types.Bool(kind == document.True), nil
 	case document.Array, document.Object:
+		if v.IsDecimal() {
+			return e.decimalMessage(v), nil
+		}
 		return v, nil
 	case document.Number, document.Double, document.Decimal:
 		return e.number(v.Raw(), kind)
@@ -167,6 +170,10 @@ func (e *Evaluator) parseQuoted(kind document.Kind, s types.String) value {
 		if f, err := strconv.ParseFloat(text, 64); err == nil && text != "" && !isFinite(f) {
 			return types.Double(f)
 		}
+	case document.Object:
+		if isDecimalText(text) {
+			return e.decimalOf(text)
+		}
 	case document.Duration:
 		if d, err := time.ParseDuration(text); err == nil {
 			return types.Duration{Duration: d}
@@ -190,10 +197,10 @@ func (e *Evaluator) parseQuoted(kind document.Kind, s types.String) value {
 func (e *Evaluator) align(a, b value) (value, value) {
 	if q, ok := a.(*quoted); ok {
 		if s, ok := b.(types.String); ok {
-			if typed := e.parseQuoted(q.kind, s); typed != nil && q.text != s {
+			if typed := e.parseQuoted(q.kind, s); typed != nil {
 				return q.typed, typed
 			}
-			return q.text, s
+			return q.shown, s
 		}
 	} else if _, ok := b.(*quoted); ok {
 		b, a = e.align(b, a)
@@ -237,6 +244,7 @@ func (e *Evaluator) equal(a, b value) (bool, error) {
 	if order, ok := e.compare(a, b); ok {
 		return order == 0, nil
 	}
+	a, b = asShown(a), asShown(b)
 	switch t := typeOf(a); {
 	case t.Kind() != typeOf(b).Kind():
 		return false, nil

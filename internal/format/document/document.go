@@ -40,6 +40,8 @@ type node struct {
 	// inside counts the nodes that follow and belong to this one.
 	inside uint32
 	kind   Kind
+	// decimal marks an object that stands for a number.
+	decimal bool
 }
 
 const (
@@ -138,6 +140,14 @@ func (d *Document) Close(k Kind, opened int) {
 	}
 }
 
+// MarkDecimal notes that an open object is a decimal of Protobuf. Its member "value" has the digits, or if there is a
+// member "scale", the unscaled bytes in base64.
+func (d *Document) MarkDecimal(opened int) {
+	if d.Indexed {
+		d.nodes[opened].decimal = true
+	}
+}
+
 // Position is a place in a document that is being written.
 type Position struct{ text, node int }
 
@@ -172,7 +182,7 @@ func (d *Document) SortMembers(members []Member) (moved int) {
 		shift := uint32(len(d.Text) - m.From.text) // wraps around for a member that moves to the front
 		d.Text = append(d.Text, text[m.From.text-first.text:m.To.text-first.text]...)
 		for _, n := range nodes[m.From.node-first.node : m.To.node-first.node] {
-			d.nodes = append(d.nodes, node{n.start + shift, n.end + shift, n.inside, n.kind})
+			d.nodes = append(d.nodes, node{n.start + shift, n.end + shift, n.inside, n.kind, n.decimal})
 		}
 	}
 	return len(text)
@@ -189,6 +199,12 @@ func (d *Document) Root() Value { return Value{d, 0} }
 
 // Kind returns the value's type.
 func (v Value) Kind() Kind { return v.d.nodes[v.at].kind }
+
+// IsDecimal reports whether the value is an object of MarkDecimal.
+func (v Value) IsDecimal() bool { return v.d.nodes[v.at].decimal }
+
+// Retype changes the kind of a scalar.
+func (v Value) Retype(k Kind) { v.d.nodes[v.at].kind = k }
 
 // Raw returns the value's JSON.
 func (v Value) Raw() []byte {

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"unicode/utf8"
 )
 
 // native converts a value to what encoding/json makes of it.
@@ -99,4 +100,20 @@ func TestResetLeavesParsedTextAlone(t *testing.T) {
 	if string(text) != "12345" {
 		t.Errorf("got %s, want the caller's 12345", text)
 	}
+}
+
+func FuzzAppendQuoted(f *testing.F) {
+	f.Add("plain")
+	f.Add("a\"\\\b\x01<é\u2028\ufffd\xff\xe2\x80" + strings.Repeat(`"`, 600) + strings.Repeat("x", 600) + "\n")
+	for i := range 20 {
+		for _, special := range []string{`"`, `\`, "\x1f", "<", ">", "&", "é\u2029", "\x80", "=\x7f !"} {
+			f.Add("é"[:2*(i%2)] + strings.Repeat("x", i) + special + "and more text")
+		}
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		want, _ := json.Marshal(text)
+		if got, valid := AppendQuoted(nil, text, HTMLSafe); !bytes.Equal(got, want) || valid != utf8.ValidString(text) {
+			t.Errorf("%q: got %s and valid = %v, want %s", text, got, valid, want)
+		}
+	})
 }

@@ -2,8 +2,10 @@ package document
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"math"
+	"math/bits"
 	"slices"
 )
 
@@ -167,15 +169,6 @@ func (p *parser) container(start, depth int, k Kind, closing byte) int {
 
 var isSpace = [256]bool{' ': true, '\t': true, '\r': true, '\n': true}
 
-// needsEscape has the bytes that cannot stand for themselves in a string.
-var needsEscape = func() (set [256]bool) {
-	for c := range ' ' {
-		set[c] = true
-	}
-	set['"'], set['\\'] = true, true
-	return set
-}()
-
 func has(b []byte, i int, c byte) bool { return uint(i) < uint(len(b)) && b[i] == c }
 
 func endOfWord(b []byte, i int, word string) int {
@@ -190,15 +183,22 @@ func endOfString(b []byte, i int) int {
 		return -1
 	}
 	for i++; uint(i) < uint(len(b)); {
+		if i+8 <= len(b) {
+			found := escaped(binary.LittleEndian.Uint64(b[i:])) & highs
+			i += bits.TrailingZeros64(found) / 8
+			if found == 0 {
+				continue
+			}
+		}
 		switch c := b[i]; {
-		case !needsEscape[c]:
-			i++
 		case c == '"':
 			return i + 1
 		case c == '\\':
 			i = endOfEscape(b, i+1)
-		default:
+		case c < ' ':
 			return -1
+		default:
+			i++
 		}
 	}
 	return -1

@@ -101,10 +101,13 @@ func (d *Decoder) Decode(ctx context.Context, r *kgo.Record, p Part, o schema.Op
 	return s.DecodeFrame(frame, o)
 }
 
+// ResponseBytes returns the memory that a response with the text needs.
+func (d *Decoded) ResponseBytes() int { return textCopies * len(d.JSON) }
+
 // DecodeLeased is Decode for a response, whose lease then covers the text. It may return schema.ErrBusy.
 func (d *Decoder) DecodeLeased(ctx context.Context, r *kgo.Record, p Part, o schema.Options, lease *schema.Lease) (Decoded, error) {
 	decoded, err := d.Decode(ctx, r, p, o)
-	size := textCopies * len(decoded.JSON)
+	size := decoded.ResponseBytes()
 	if err != nil || lease.Grow(size) == nil {
 		return decoded, err
 	}

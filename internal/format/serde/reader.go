@@ -45,10 +45,11 @@ func (r *Reader) Read(ctx context.Context, record *kgo.Record, p Part) *Reading 
 	if part.record == record {
 		return part
 	}
-	frame, ok := p.Frame(record)
-	if !ok && part.Err == ErrNoSchema {
+	// Most data without a schema shows that by its first byte, which is no magic byte.
+	if data := p.Of(record); part.Err == ErrNoSchema && len(record.Headers) == 0 && (len(data) == 0 || data[0] > 1) {
 		return part
 	}
+	frame, ok := p.Frame(record)
 	part.record, part.Decoded, part.Found, part.Err = record, Decoded{}, nil, ErrNoSchema
 	part.Document.Reset()
 	if !ok {

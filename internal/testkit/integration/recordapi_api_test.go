@@ -92,6 +92,7 @@ func TestOneBroker(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *webtest.Cluster, webtest.Client){
 		"values": testValues, "refusals": testRefusals, "upload": testUpload, "duplex": testDuplex, "conditions": testConditions,
 		"pages": testPages, "transactions": testTransactions, "schemas": testSchemas, "events": testEvents, "compressed": testCompressed,
+		"backlog": testStreamOfABacklog,
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := webtest.Start(t, webtest.Options{})

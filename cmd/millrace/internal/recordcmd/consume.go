@@ -154,6 +154,8 @@ type consumer struct {
 	rejoin *rejoin
 	// timedOut is set when --timeout has passed without a record.
 	timedOut bool
+	// interrupted is set if an interrupt has left records of a poll untested.
+	interrupted bool
 	// read and printed count records.
 	read, printed atomic.Int64
 	// covered counts the offsets that --until-end has passed, of total.

@@ -3,7 +3,9 @@ package recordcmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -15,8 +17,16 @@ import (
 	"millrace/internal/client/admin"
 )
 
-// pollRecordsMax limits one poll, so that a group's commits stay close to what was printed.
-const pollRecordsMax = 10_000
+const (
+	// pollRecordsMax limits one poll, so that a group's commits stay close to what was printed.
+	pollRecordsMax = 10_000
+	// freePollRecordsMax applies to a backlog that goes to a pipe or file, without a group. The client fetches again
+	// only once a response was polled entirely, so smaller polls would leave it idle.
+	freePollRecordsMax = 100_000
+	// heapFloor is allocated and never touched while a backlog is read. The heap is otherwise so small that the
+	// collector runs for each response, and takes a quarter of the time.
+	heapFloor = 32 << 20
+)
 
 // quietTime is the idle time after which a terminal shows that the command is waiting.
 const quietTime = time.Second
@@ -41,8 +51,13 @@ func (c *consumer) loop(ctx context.Context) error {
 	last := time.Now()
 	waiting := c.noteWaiting()
 	defer waiting.Stop()
+	var floor []byte // set once there has been a backlog
+	defer func() { runtime.KeepAlive(floor) }()
 	for {
 		limit := int64(pollRecordsMax)
+		if floor != nil && c.o.group == "" && c.o.shareGroup == "" && !c.o.print.terminal {
+			limit = freePollRecordsMax
+		}
 		if c.o.count > 0 && !c.o.selects() {
 			limit = min(limit, c.o.count-c.printed.Load())
 		}
@@ -50,12 +65,15 @@ func (c *consumer) loop(ctx context.Context) error {
 		if err != nil || fetches == nil {
 			return err
 		}
+		if floor == nil && fetches.NumRecords() >= pollRecordsMax {
+			floor = make([]byte, heapFloor)
+		}
 		before := c.printed.Load()
 		err = c.printRecords(ctx, fetches)
 		if c.o.group != "" {
 			c.client.AllowRebalance()
 		}
-		if err != nil || c.done() {
+		if err != nil || c.interrupted || c.done() {
 			return err
 		}
 		if c.printed.Load() > before || c.searchesBacklog(fetches) {
@@ -147,10 +165,13 @@ func (c *consumer) printRecords(ctx context.Context, fetches kgo.Fetches) error 
 	done, err := c.printer.Print(ctx, wanted)
 	c.read.Add(int64(done))
 	c.printed.Store(c.printer.Matched)
-	if err != nil {
+	// A search polls more than it may print, and must not commit the rest.
+	switch {
+	case err != nil && ctx.Err() != nil && errors.Is(err, ctx.Err()) && done < len(wanted):
+		records, c.interrupted = records[:slices.Index(records, wanted[done])], true
+	case err != nil:
 		return err
-	}
-	if c.reachedCount() { // a search polls more than it may print, and must not commit the rest
+	case c.reachedCount():
 		records = records[:slices.Index(records, wanted[done-1])+1]
 	}
 	// Records count as consumed only once they are flushed to the output.
@@ -237,7 +258,9 @@ func (c *consumer) endPartition(topic string, partition int32) {
 
 func (c *consumer) reachedCount() bool { return c.o.count > 0 && c.printed.Load() >= c.o.count }
 
-func (c *consumer) done() bool { return c.reachedCount() || (c.o.untilEnd && len(c.ends) == 0) }
+func (c *consumer) done() bool {
+	return c.reachedCount() || (c.o.untilEnd && len(c.ends) == 0 && !c.interrupted)
+}
 
 // showProgress shows how far the command is, unless the records on a terminal do.
 func (c *consumer) showProgress() (stop func()) {

@@ -16,5 +16,52 @@ func (s *parsed) Decode(payload []byte, o schema.Options) ([]byte, error) {
 		return out.Text, nil
 	}
 	defer schema.Reserve(jsondoc.IndexSize(out.Text))()
-	return out.Text, out.Index()
+	if err := out.Index(); err != nil {
+		return nil, err
+	}
+	if s.hasTimes {
+		marker := timeMarker{steps: markingSteps * out.Size()}
+		marker.mark(s.root, out.Root())
+	}
+	return out.Text, nil
+}
+
+// markingSteps limits the subschemas that a timeMarker applies for each byte of a document.
+const markingSteps = 8
+
+// timeFormats has the kinds of the formats that a filter compares as times.
+var timeFormats = map[string]jsondoc.Kind{"date-time": jsondoc.Timestamp, "date": jsondoc.Date}
+
+// timeMarker types the strings for which a subschema names one of the timeFormats. It follows every alternative, which
+// is harmless: a filter takes such a string as text unless it is a time.
+type timeMarker struct{ steps int }
+
+func (m *timeMarker) mark(n *node, v jsondoc.Value) {
+	if m.steps--; n == nil || n.form == negation || m.steps < 0 {
+		return
+	}
+	for _, part := range n.parts {
+		m.mark(part, v)
+	}
+	switch kind := v.Kind(); {
+	case n.form != plain:
+	case kind == jsondoc.String && timeFormats[n.format] != 0:
+		v.Retype(timeFormats[n.format])
+	case kind == jsondoc.Object:
+		for name := v.First(); name != v.Next() && m.steps > 0; name = name.Next().Next() {
+			member, declared := n.properties[string(name.Unquoted())]
+			if !declared {
+				member = n.additional
+			}
+			m.mark(member, name.Next())
+		}
+	case kind == jsondoc.Array:
+		for i, item := 0, v.First(); item != v.Next() && m.steps > 0; i, item = i+1, item.Next() {
+			if i < len(n.tuple) {
+				m.mark(n.tuple[i], item)
+			} else {
+				m.mark(n.rest, item)
+			}
+		}
+	}
 }

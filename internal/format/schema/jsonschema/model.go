@@ -84,6 +84,8 @@ func buildModel(owner *parsed, l *loader, roots []*lib.Schema) (*node, error) {
 	b.list(roots)
 	for i := 0; i < len(b.queue); i++ {
 		b.fill(b.queue[i])
+		format := b.queue[i].compiled.Format
+		owner.hasTimes = owner.hasTimes || (format != nil && timeFormats[format.Name] != 0)
 	}
 	heights := map[*node]int{}
 	for _, n := range b.queue {

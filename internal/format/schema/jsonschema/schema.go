@@ -11,6 +11,8 @@ import (
 
 // parsed implements schema.Schema.
 type parsed struct {
+	// hasTimes is set if a subschema has one of the timeFormats.
+	hasTimes              bool
 	canonical, normalized string
 	title                 string
 	root                  *node

@@ -234,6 +234,9 @@ func cut(all []occurrence, f *fieldView) (values, others []occurrence) {
 // object writes an ordinary message. Fields without presence are written even if they have their default.
 func (d *decoder) object(m *messageView, all []occurrence, typeURL []byte, present bool) *fieldError {
 	opened := d.out.Open(document.Object)
+	if m.decimal {
+		d.out.MarkDecimal(opened)
+	}
 	if typeURL != nil {
 		d.addType(typeURL)
 	}

@@ -21,6 +21,8 @@ type messageView struct {
 	dense  []*fieldView
 	// wellKnown is the name of a type of google.protobuf that has a JSON form of its own.
 	wellKnown protoreflect.Name
+	// decimal is set for the decimals of Confluent and of Google, which are shown as ordinary messages.
+	decimal bool
 	// cost is charged for each message, since its JSON has every field even if it is empty.
 	cost int
 }
@@ -49,6 +51,7 @@ func (s *parsed) viewOf(m protoreflect.MessageDescriptor) *messageView {
 		return v.(*messageView)
 	}
 	v := &messageView{descriptor: m, wellKnown: specialName(m), cost: messageCost}
+	v.decimal = m.FullName() == "confluent.type.Decimal" || m.FullName() == "google.type.Decimal"
 	for i := range m.Fields().Len() {
 		f := s.newFieldView(m.Fields().Get(i), i)
 		v.fields = append(v.fields, f)

@@ -7,8 +7,6 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"millrace/internal/server/web/rest"
 	"millrace/node/access"
 )
@@ -34,6 +32,10 @@ type events struct {
 	metadata      any
 	// left counts down to the last event. It is negative without a limit.
 	left int
+
+	// polled has the records that are not rendered yet, and rendered the position before them.
+	polled   []polledRecord
+	rendered position
 
 	buffer  []byte
 	written time.Time
@@ -113,9 +115,8 @@ func (e *events) run() error {
 			return err
 		}
 		if len(e.reader.position) > 0 {
-			e.decoder.Reset()
-			if _, err := e.reader.poll(ctx, longPoll, e.add); err != nil || e.render.err != nil {
-				return cmp.Or(e.render.err, err)
+			if err := e.sendNext(ctx); err != nil {
+				return err
 			}
 		} else {
 			select {
@@ -162,32 +163,19 @@ func (e *events) followCluster(ctx context.Context) error {
 	return nil
 }
 
-func (e *events) add(record *kgo.Record) bool {
-	e.addDeleted()
-	b := append(e.reader.position.appendTo(append(e.buffer, "id: "...)), e.idSuffix...)
-	b = e.render.appendRecord(append(b, "\ndata: "...), record)
-	if e.render.err != nil {
-		return false
-	}
-	e.buffer = append(b, "\n\n"...)
-	if len(e.buffer) >= streamWriteBytes {
-		e.flush()
-	}
-	if e.left > 0 {
-		e.left--
-	}
-	return e.left != 0 && !e.broken
-}
-
 func (e *events) flush() {
 	e.addDeleted()
 	if len(e.buffer) == 0 {
 		return
 	}
-	_, err := e.w.Write(e.buffer)
-	e.broken = err != nil || http.NewResponseController(e.w).Flush() != nil
+	e.write(e.buffer)
 	e.lease.Release()
-	if e.buffer, e.written = e.buffer[:0], time.Now(); cap(e.buffer) > 4*streamWriteBytes {
+	if e.buffer = e.buffer[:0]; cap(e.buffer) > 4*streamWriteBytes {
 		e.buffer = nil
 	}
+}
+
+func (e *events) write(text []byte) {
+	_, err := e.w.Write(text)
+	e.broken, e.written = err != nil || http.NewResponseController(e.w).Flush() != nil, time.Now()
 }

@@ -37,7 +37,7 @@ func appendFormatted(b []byte, f serde.Format, r *kgo.Record, p serde.Part) ([]b
 	case f == base64Format:
 		return append(base64.StdEncoding.AppendEncode(append(b, '"'), data), '"'), nil
 	case f == textFormat && utf8.Valid(data):
-		return appendString(b, string(data)), nil
+		return appendString(b, data), nil
 	case f == textFormat:
 		return b, fmt.Errorf("the %s is not in the format text: it is not UTF-8", p)
 	}

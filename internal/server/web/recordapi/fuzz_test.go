@@ -14,8 +14,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/internal/format/document"
 	"millrace/internal/format/serde"
 	"millrace/internal/server/web/memory"
+	"millrace/internal/server/web/rest"
 	"millrace/node/schemas"
 )
 
@@ -28,8 +30,8 @@ func FuzzPosition(f *testing.F) {
 			if again, err := parsePosition(s.position.String()); !slices.Equal(again, s.position) {
 				t.Errorf("%q: got %v (%v) from its text, want %v", text, again, err, s.position)
 			}
-		} else if err == nil && s.time < 0 && !slices.Contains([]string{"", "earliest", "latest"}, text) {
-			t.Errorf("%q: got the time %d, want none below 0", text, s.time)
+		} else if err == nil && s.time < 0 && s.time != rest.Earliest && text != "latest" {
+			t.Errorf("%q: got the time %d, want the start of the log or none below 0", text, s.time)
 		}
 		if p, err := parseCheckpoint(text); err == nil {
 			if again, err := parseCheckpoint(p.position.String() + p.idSuffix()); !reflect.DeepEqual(again, p) {
@@ -81,7 +83,7 @@ func FuzzRoundTrip(f *testing.F) {
 		if err != nil || bytes.ContainsAny(text, "\r\n") {
 			t.Fatalf("%q: got %q (%v), want one valid line", data, text, err)
 		}
-		sameValue := reflect.DeepEqual(r.Value, data) || (json.Valid(data) && bytes.Equal(r.Value, appendCompact(nil, data)))
+		sameValue := reflect.DeepEqual(r.Value, data) || (json.Valid(data) && bytes.Equal(r.Value, document.AppendCompact(nil, data)))
 		if !sameValue || !reflect.DeepEqual(r.Key, data) || !reflect.DeepEqual(r.Headers[0].Value, data) {
 			t.Errorf("%s: got %q, %q and %q, want %q", text, r.Key, r.Value, r.Headers[0].Value, data)
 		}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/internal/format/document"
 	"millrace/internal/format/schema"
 	"millrace/internal/format/serde"
 	"millrace/internal/server/web/memory"
@@ -148,7 +149,7 @@ func parseData(data json.RawMessage) ([]byte, error) {
 		}
 		return decoded, nil
 	}
-	return appendCompact(nil, data), nil
+	return document.AppendCompact(nil, data), nil
 }
 
 // base64Field returns the value of an object's only field if that is named base64, or nil.

@@ -57,11 +57,22 @@ func (p position) String() string { return string(p.appendTo(nil)) }
 
 // find returns a partition's cursor, or nil.
 func (p position) find(partition int32) *cursor {
+	if i := p.index(partition); i >= 0 {
+		return &p[i]
+	}
+	return nil
+}
+
+// index returns the place of a partition's cursor, or -1.
+func (p position) index(partition int32) int {
+	if i := int(partition); 0 <= i && i < len(p) && p[i].partition == partition { // most positions have all partitions
+		return i
+	}
 	i, ok := slices.BinarySearchFunc(p, partition, func(c cursor, n int32) int { return cmp.Compare(c.partition, n) })
 	if !ok {
-		return nil
+		return -1
 	}
-	return &p[i]
+	return i
 }
 
 // start is where a read begins: at the position, and in other partitions at the time.

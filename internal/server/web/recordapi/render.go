@@ -2,15 +2,15 @@ package recordapi
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
-	"encoding/json"
-	"errors"
 	"slices"
 	"strconv"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/internal/format/document"
 	"millrace/internal/format/schema"
 	"millrace/internal/format/serde"
 	"millrace/internal/server/web/rest"
@@ -25,6 +25,10 @@ type renderer struct {
 	array bool
 	// formats has the parts for which the request chooses one.
 	formats map[serde.Part]serde.Format
+	reader  serde.Reader
+	// covering is the lease for the largest text. Unless mayWait is set, a record fails if the memory is not free.
+	covering *schema.Lease
+	mayWait  bool
 	// err is why a record could not be rendered now. Nothing from that record on may be sent.
 	err error
 }
@@ -34,7 +38,8 @@ func (c *call) newRenderer() (*renderer, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &renderer{call: c, raw: raw, formats: map[serde.Part]serde.Format{}}
+	r := &renderer{call: c, raw: raw, formats: map[serde.Part]serde.Format{}, covering: &c.lease, mayWait: true}
+	r.reader.Decoder = c.decoder
 	if r.array, err = c.flag("array"); err != nil {
 		return nil, err
 	}
@@ -48,6 +53,12 @@ func (c *call) newRenderer() (*renderer, error) {
 		}
 	}
 	return r, nil
+}
+
+// fork returns a renderer for another goroutine, with a lease of its own.
+func (r *renderer) fork() *renderer {
+	return &renderer{call: r.call, raw: r.raw, formats: r.formats, reader: serde.Reader{Decoder: r.decoder},
+		covering: &schema.Lease{}}
 }
 
 func (r *renderer) appendRecord(b []byte, record *kgo.Record) []byte {
@@ -98,25 +109,44 @@ func (r *renderer) appendPart(b []byte, record *kgo.Record, p serde.Part, prefix
 }
 
 // decode reports false for data that is to be shown as it is.
-func (r *renderer) decode(record *kgo.Record, p serde.Part) (serde.Decoded, bool) {
+func (r *renderer) decode(record *kgo.Record, p serde.Part) (*serde.Decoded, bool) {
 	if r.raw {
-		return serde.Decoded{}, false
+		return nil, false
 	}
 	record.Topic = r.topic
-	d, err := r.decoder.DecodeLeased(r.Context(), record, p, schema.Options{}, &r.lease)
-	if errors.Is(err, schema.ErrBusy) {
-		r.err = err
+	read := r.reader.Read(r.Context(), record, p)
+	if read.Err != nil {
+		return nil, false
 	}
-	return d, err == nil
+	size := read.ResponseBytes()
+	err := r.covering.Grow(size)
+	if err != nil && r.mayWait {
+		r.reader.Forget() // the text is not kept while the request waits
+		if err = r.covering.Await(r.Context(), size); err == nil {
+			read = r.reader.Read(r.Context(), record, p)
+		}
+	}
+	r.err = cmp.Or(r.err, err)
+	return &read.Decoded, err == nil && read.Err == nil
 }
 
 // appendValue shows JSON as JSON, unless parseData would take it for something else: a string, null, or the form for binary data.
 func appendValue(b, data []byte) []byte {
-	trimmed := bytes.TrimLeft(data, " \t\r\n")
-	if len(trimmed) > 0 && trimmed[0] != '"' && trimmed[0] != 'n' && rest.ValidJSON(trimmed) && base64Field(trimmed) == nil {
-		return appendCompact(b, trimmed)
+	valid, compact := document.Check(data)
+	if !valid || !utf8.Valid(data) {
+		return appendText(b, data)
 	}
-	return appendText(b, data)
+	trimmed := data
+	if !compact {
+		trimmed = bytes.TrimLeft(data, " \t\r\n")
+	}
+	switch {
+	case trimmed[0] == '"' || trimmed[0] == 'n' || base64Field(trimmed) != nil:
+		return appendText(b, data)
+	case compact:
+		return append(b, data...)
+	}
+	return document.AppendCompact(b, trimmed)
 }
 
 // appendKey keeps every byte, since they decide the partition, and keeps keys such as 42 and a42 of one JSON type.
@@ -127,16 +157,6 @@ func appendKey(b, key []byte) []byte {
 		}
 	}
 	return appendText(b, key)
-}
-
-// appendCompact appends valid JSON on one line.
-func appendCompact(b, valid []byte) []byte {
-	if !bytes.ContainsAny(valid, " \t\r\n") {
-		return append(b, valid...)
-	}
-	out := bytes.NewBuffer(b)
-	_ = json.Compact(out, valid) // it fails only for invalid JSON
-	return out.Bytes()
 }
 
 // appendText appends null, a string, or {"base64":…} for data that is not UTF-8 or has control characters other than white space.
@@ -150,16 +170,19 @@ func appendText(b, data []byte) []byte {
 	if !bytes.ContainsAny(data, "\"\\\t\r\n") {
 		return append(append(append(b, '"'), data...), '"')
 	}
-	return appendString(b, string(data))
+	return appendString(b, data)
 }
 
-func appendString(b []byte, s string) []byte {
-	quoted, _ := json.Marshal(s) // a string always marshals
-	return append(b, quoted...)
+func appendString[T string | []byte](b []byte, s T) []byte {
+	b, _ = document.AppendQuoted(b, s, document.HTMLSafe)
+	return b
 }
 
 // appendHeaders appends an object, in which a repeated name has an array.
 func appendHeaders(b []byte, headers []kgo.RecordHeader) []byte {
+	if len(headers) == 0 {
+		return append(b, "{}"...)
+	}
 	values := map[string][][]byte{}
 	for _, h := range headers {
 		values[h.Key] = append(values[h.Key], h.Value)

@@ -16,9 +16,7 @@ func checkValidJSON(t *testing.T, data []byte) {
 }
 
 func TestValidJSONAfterEveryEdit(t *testing.T) {
-	if got := skipValue([]byte(everyToken), 0, 64); got != len(everyToken) {
-		t.Errorf("the fast scan ends at %d, want %d", got, len(everyToken))
-	}
+	checkValidJSON(t, []byte(everyToken))
 	for i := range len(everyToken) {
 		head, tail := everyToken[:i], everyToken[i+1:]
 		checkValidJSON(t, []byte(head))
