@@ -76,12 +76,12 @@ func (g goroutine) isForeign() bool {
 	return !slices.ContainsFunc(g.frames, func(f frame) bool { return f.own })
 }
 
-// stack formats the frames, without the middle of a deep stack.
+// stack formats the frames, without the libraries and the recursion in the middle of a deep stack.
 func (g goroutine) stack() string {
 	var text strings.Builder
 	for i, f := range g.frames {
 		switch fromEnd := len(g.frames) - i; {
-		case i < maxFrames/2 || fromEnd <= maxFrames/2 || f.own:
+		case i < maxFrames/2 || fromEnd <= maxFrames/2 || (f.own && f != g.frames[i-1]):
 			fmt.Fprintf(&text, "\n    %s\n        %s", f.function, f.place)
 		case i == maxFrames/2:
 			text.WriteString("\n    ...")

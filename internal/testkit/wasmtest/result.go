@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"millrace/internal/base/human"
 )
 
 // The notes on dials, each with a place for the address.
@@ -74,9 +72,12 @@ func (in *instance) explainLimit() string {
 			placeOf(active), in.limits.Steps)
 		return text + describeGoroutines("These goroutines can run:", active)
 	default:
-		running := slices.DeleteFunc(all, func(g goroutine) bool { return g.state != "running" })
-		text := fmt.Sprintf("the test is out of memory: it may use %s (--max-memory, up to %s), which includes the "+
-			"disks of its brokers, and as much for files", human.Bytes(in.limits.Memory), human.Bytes(MaxMemory))
+		// A goroutine whose stack is growing has the state copystack.
+		running := slices.DeleteFunc(all, func(g goroutine) bool {
+			return g.state != "running" && g.state != "copystack"
+		})
+		text := fmt.Sprintf("the test is out of memory: it may use %d MiB (--max-memory, up to 4GiB), which includes "+
+			"the disks of its brokers, and as much for files", in.limits.Memory>>20)
 		return text + describeGoroutines("The allocation that failed:", running)
 	}
 }

@@ -2,6 +2,7 @@ package simtestcmd
 
 import (
 	"net"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -17,11 +18,12 @@ func TestFailuresSayWhy(t *testing.T) {
 		"TestHangs":     {"time-limit", "example.com/shop.awaitOrder\n        " + markedPlace(t, "TestHangs")},
 		"TestLeaks":     {"memory", markedPlace(t, "TestLeaks")},
 		"TestFillsDisk": {"memory", "out of memory"},
+		"TestRecurses":  {"memory", "example.com/shop.recurse"},
 		"TestPanics":    {"exit", "panic: no such order"},
 		"TestExits":     {"exit", "unexpected call to os.Exit(0)"},
 	}
 	args := []string{
-		"--run", "Spins|Polls|Hangs|Leaks|FillsDisk|Panics|Exits", "--json", "--twice",
+		"--run", "Spins|Polls|Hangs|Leaks|FillsDisk|Recurses|Panics|Exits", "--json", "--twice",
 		"--step-limit", "50000000", "--max-memory", "64MiB", "--time-limit", "45m",
 	}
 	r := expect(t, command(t, args...), cli.ExitFailed).report(t)
@@ -67,6 +69,13 @@ func dialFromGuest(t *testing.T, listenAt, host, note string) {
 func TestAGuestReachesNoServerOfTheMachine(t *testing.T) {
 	t.Parallel()
 	t.Run("loopback", func(t *testing.T) { dialFromGuest(t, "127.0.0.1:0", "localhost", "refused") })
+	t.Run("name", func(t *testing.T) {
+		name, err := os.Hostname()
+		if err != nil || strings.HasSuffix(name, "localhost") {
+			t.Skip("this machine has no name of its own")
+		}
+		dialFromGuest(t, name+":0", name, "note: the test has dialled the outside host "+name)
+	})
 	t.Run("interface", func(t *testing.T) {
 		addresses, _ := net.InterfaceAddrs()
 		for _, a := range addresses {

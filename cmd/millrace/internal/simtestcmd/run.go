@@ -51,6 +51,8 @@ func (c *campaign) run(ctx context.Context) (err error) {
 		defer os.RemoveAll(dir)
 		c.cache = wasmtest.Cache(dir)
 	}
+	// An earlier trim could remove the code of a package that is yet to run. File times may be coarse.
+	defer c.cache.Trim(time.Now().Add(-2 * time.Second))
 	c.report = report{Seeds: fmt.Sprintf("%d-%d", c.first, c.last), Runs: []runReport{}}
 	for _, p := range packages {
 		err := c.runPackage(ctx, p)
@@ -110,7 +112,6 @@ func (c *campaign) prepare(ctx context.Context, p wasmtest.Package) (s suite, er
 	if s.guest, err = wasmtest.Load(ctx, c.cache, p, s.file); err != nil {
 		return s, err
 	}
-	c.cache.Trim(began.Add(-time.Second))
 	c.Note("compiled in %v", time.Since(began).Round(100*time.Millisecond))
 	return s, nil
 }

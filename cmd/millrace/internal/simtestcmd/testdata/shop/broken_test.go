@@ -66,6 +66,10 @@ func TestFillsDisk(t *testing.T) {
 	}
 }
 
+func TestRecurses(t *testing.T) { recurse() }
+
+func recurse() int { return recurse() + 1 }
+
 func TestPanics(t *testing.T) {
 	go func() { panic("no such order") }()
 	time.Sleep(time.Second)
