@@ -83,7 +83,8 @@ func TestImpatient(t *testing.T) {
 	}
 	began := time.Now()
 	err = write(t.Context(), "is timed")
-	if took := time.Since(began); err != nil || took > 15*time.Millisecond {
-		t.Errorf("got %v after %v, want an acknowledgement within 15 ms", err, took)
+	const median = 4 * time.Millisecond // over all seeds
+	if took := time.Since(began); err != nil || took > median {
+		t.Errorf("got %v after %v, want an acknowledgement within %v", err, took, median)
 	}
 }
