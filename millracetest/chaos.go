@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/testkit/simguest"
 	"millrace/internal/testkit/verdict"
 	"millrace/internal/testkit/verdict/harness"
 )
@@ -35,18 +36,18 @@ const (
 
 // Program describes a program to [Chaos]. It needs Run, and either Guarantee with From and To, or Check.
 type Program struct {
-	// Run runs one instance until its context ends. It creates its clients from in.Brokers, and closes them. If it returns
-	// earlier or panics, it is called again, as a supervisor would restart a process. It must not call t.Fatal or t.Log,
-	// because it may outlive the test after a crash.
+	// Run runs one instance until its context ends. It creates its clients from in.Brokers, and closes them. If it
+	// returns earlier or panics, it is called again, as a supervisor would restart a process. It must not call t.Fatal
+	// or t.Log, because it may outlive the test after a crash.
 	Run func(ctx context.Context, in *Instance) error
 
 	Guarantee Guarantee
-	// From is the input topic, which Chaos feeds. Each of its records must have output with its id in To. Several output
-	// topics imply CompareRecords. Topics are created too, but not checked for loss.
+	// From is the input topic, which Chaos feeds. Each of its records must have output with its id in To. Several
+	// output topics imply CompareRecords. Topics are created too, but not checked for loss.
 	From       string
 	To, Topics []string
-	// Check judges the result after the program has caught up and stopped. It gets the committed records of each topic. If
-	// its error names the id of a wrong record, the report names that record's fault.
+	// Check judges the result after the program has caught up and stopped. It gets the committed records of each topic.
+	// If its error names the id of a wrong record, the report names that record's fault.
 	Check func(topics map[string][]Record) error
 
 	// Instances is how many run at once; default 1. With more, one is paused until the others have taken over its work.
@@ -56,12 +57,13 @@ type Program struct {
 	// Input returns the nth record for From, counted from 1. The default has the key record-7 and the value
 	// {"id":"record-7","n":7}. With ExactlyOnce, the first two records are written in a transaction that is aborted.
 	Input func(n int) Record
-	// ID says where records have their unique id: "key", which is the default, "header:NAME", or "value:FIELD" for JSON.
+	// ID says where records have their unique id: "key", which is the default, "header:NAME", or "value:FIELD" for
+	// JSON.
 	ID string
 	// Ordered also requires that the output keeps the order of each input partition.
 	Ordered bool
-	// Compare judges output that has no id for each input record. The second run must start without state: reset that in
-	// Setup. Ignore names what is not compared: a field of a JSON value, "key" or "value".
+	// Compare judges output that has no id for each input record. The second run must start without state: reset that
+	// in Setup. Ignore names what is not compared: a field of a JSON value, "key" or "value".
 	Compare Comparison
 	Ignore  []string
 
@@ -87,8 +89,8 @@ type Record struct {
 	Offset     int64
 }
 
-// Chaos runs a program against a cluster, fails each request that the program repeats, and crashes it between them. It fails
-// the test with a report if the program breaks its guarantee, or if too few faults reached it to tell.
+// Chaos runs a program against a cluster, fails each request that the program repeats, and crashes it between them. It
+// fails the test with a report if the program breaks its guarantee, or if too few faults reached it to tell.
 //
 //	millracetest.Chaos(t, millracetest.Program{
 //		Guarantee: millracetest.AtLeastOnce,
@@ -99,8 +101,8 @@ type Record struct {
 //		},
 //	})
 //
-// Under `millrace sim test` time is virtual, and a seed repeats the whole run. Under `go test` it takes minutes, and the seed,
-// which is random unless MILLRACE_SEED is set, repeats only the plan. docs/testing/go.md is the manual.
+// Under `millrace sim test` time is virtual, and a seed repeats the whole run. Under `go test` it takes minutes, and
+// the seed, which is random unless MILLRACE_SEED is set, repeats only the plan. docs/testing/go.md is the manual.
 func Chaos(t TB, p Program) {
 	t.Helper()
 	o, err := p.options()
@@ -155,7 +157,8 @@ func (p Program) options() (o harness.Options, err error) {
 func (p Program) check() error {
 	switch {
 	case inBubble():
-		return errors.New("it needs sockets, which stop the clock of testing/synctest; for virtual time, use `millrace sim test`")
+		return errors.New("it needs sockets, which stop the clock of testing/synctest; " +
+			"for virtual time, use `millrace sim test`")
 	case p.Run == nil:
 		return errors.New("Program.Run is nil: give a function that runs one instance until its context ends")
 	case p.Guarantee == "" && p.Check == nil:
@@ -173,11 +176,11 @@ func readEnvironment(o *harness.Options) (err error) {
 	if faults := os.Getenv(verdict.FaultsVariable); faults != "" {
 		o.Faults = strings.Split(faults, ",")
 	}
-	seed := os.Getenv(seedVariable)
+	seed := os.Getenv(simguest.SeedVariable)
 	if seed == "" {
 		o.Seed = rand.Uint64N(1_000_000)
 	} else if o.Seed, err = strconv.ParseUint(seed, 10, 64); err != nil {
-		return fmt.Errorf("%s is %q: it must be a number that is not negative", seedVariable, seed)
+		return fmt.Errorf("%s is %q: it must be a number that is not negative", simguest.SeedVariable, seed)
 	}
 	return nil
 }

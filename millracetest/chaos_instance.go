@@ -19,8 +19,9 @@ var ErrCrashed = harness.ErrCrashed
 
 // Instance is one start of a [Program]. Any goroutine may call its methods.
 //
-// A crash closes its broker addresses for good, then cancels its context, and does not wait. A pause holds all traffic on
-// them. Its goroutines run on in both cases, so whatever else they reach, such as a fake database, must call Proceed.
+// A crash closes its broker addresses for good, then cancels its context, and does not wait. A pause holds all traffic
+// on them. Its goroutines run on in both cases, so whatever else they reach, such as a fake database, must call
+// Proceed.
 type Instance struct {
 	// Number counts from 1 and stays the same across restarts, for a transactional id or a group instance id.
 	Number int
@@ -40,8 +41,8 @@ func (in *Instance) Dead() bool { return in.relay.Closed() }
 // Paused reports whether the instance is paused, as a process is by SIGSTOP.
 func (in *Instance) Paused() bool { return in.relay.Paused() }
 
-// Proceed waits while the instance is paused, and returns ErrCrashed if it is dead. A fake database calls it before each
-// operation, and before it takes a lock that other instances need.
+// Proceed waits while the instance is paused, and returns ErrCrashed if it is dead. A fake database calls it before
+// each operation, and before it takes a lock that other instances need.
 func (in *Instance) Proceed() error {
 	if !in.relay.Proceed() {
 		return ErrCrashed

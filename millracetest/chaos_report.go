@@ -7,15 +7,13 @@ import (
 	"io"
 	"os"
 	"regexp"
-	"runtime"
 	"strings"
 
 	"millrace/internal/base/human"
+	"millrace/internal/testkit/simguest"
 	"millrace/internal/testkit/verdict"
 	"millrace/internal/testkit/verdict/render"
 )
-
-const seedVariable = "MILLRACE_SEED"
 
 // inGo replaces the command's terms in reports and errors by those of Program. A phrase precedes its own parts.
 var inGo = strings.NewReplacer(
@@ -68,18 +66,18 @@ func nextSteps(t TB, report *verdict.Report) string {
 	if named, ok := t.(interface{ Name() string }); ok {
 		name = named.Name()
 	}
-	if runtime.GOOS == "wasip1" {
+	if _, simulated := simguest.Seed(); simulated {
 		return offerMinimizing(name, report)
 	}
-	words := []string{fmt.Sprintf("%s=%d", seedVariable, report.Seed)}
+	words := []string{fmt.Sprintf("%s=%d", simguest.SeedVariable, report.Seed)}
 	if len(report.Suspects) > 0 {
 		faults := human.ShellArgument(strings.Join(report.Suspects, ","), "FAULTS")
 		words = append(words, verdict.FaultsVariable+"="+faults)
 	}
 	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(name), "/", "$/^") + "$"
 	words = append(words, "go test -run", human.ShellArgument(pattern, "TEST"))
-	return fmt.Sprintf("\nThis repeats the suspected faults, but not the scheduling, which only `millrace sim test` does:\n  %s",
-		strings.Join(words, " "))
+	return fmt.Sprintf("\nThis repeats the suspected faults, but not the scheduling, "+
+		"which only `millrace sim test` does:\n  %s", strings.Join(words, " "))
 }
 
 // offerMinimizing leaves the failure where `millrace sim test` finds it.

@@ -111,13 +111,15 @@ func (s *sink) check(topics map[string][]millracetest.Record) error {
 func sinkProgram(commitFirst bool, fault string) millracetest.Program {
 	s := &sink{commitFirst: commitFirst, stored: map[string]bool{}}
 	input := func(n int) millracetest.Record {
-		return millracetest.Record{Key: fmt.Append(nil, "order-", n), Headers: map[string][]byte{"shop": []byte("north")}}
+		headers := map[string][]byte{"shop": []byte("north")}
+		return millracetest.Record{Key: fmt.Append(nil, "order-", n), Headers: headers}
 	}
 	return millracetest.Program{From: "orders", Run: s.run, Check: s.check, Input: input, Faults: []string{fault},
 		Brokers: 1, Patience: time.Minute}
 }
 
-// TestChaosWithAFakeDatabase has only the fault that exposes the bug. The runs mostly wait, so they overlap whatever -parallel is.
+// TestChaosWithAFakeDatabase has only the fault that exposes the bug. The runs mostly wait, so they overlap whatever
+// -parallel is.
 func TestChaosWithAFakeDatabase(t *testing.T) {
 	t.Parallel()
 	var runs sync.WaitGroup

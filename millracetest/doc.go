@@ -20,8 +20,9 @@
 //
 // # Testing a whole program
 //
-// [Chaos] takes a guarantee, topics, and a function that runs one instance of a program. It supplies the input, injects faults,
-// crashes and restarts the instances, and checks the output. Under `millrace sim test` a seed repeats all of that exactly.
+// [Chaos] takes a guarantee, topics, and a function that runs one instance of a program. It supplies the input, injects
+// faults, crashes and restarts the instances, and checks the output. Under `millrace sim test` a seed repeats all of
+// that exactly.
 //
 // # Clusters
 //

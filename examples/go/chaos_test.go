@@ -39,11 +39,13 @@ func wantFound(t *testing.T, bug string, parts ...string) {
 }
 
 func TestFindsCommitBeforeProcessing(t *testing.T) {
-	wantFound(t, "commit-before-processing", "lost: offsets were committed with no output", "franz-go: commit or mark records after")
+	wantFound(t, "commit-before-processing", "lost: offsets were committed with no output",
+		"franz-go: commit or mark records after")
 }
 
 func TestFindsNoIdempotence(t *testing.T) {
-	wantFound(t, "no-idempotence", "written twice to invoices by retries", "franz-go: remove kgo.DisableIdempotentWrite")
+	wantFound(t, "no-idempotence", "written twice to invoices by retries",
+		"franz-go: remove kgo.DisableIdempotentWrite")
 }
 
 func TestFindsAbortedSideEffects(t *testing.T) {

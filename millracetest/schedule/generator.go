@@ -19,8 +19,8 @@ type Options struct {
 	// Topics, with their numbers of partitions, Groups and TransactionalIDs are those whose leaders and coordinators may move.
 	Topics                   map[string]int32
 	Groups, TransactionalIDs []string
-	// Rules are the protocol faults to choose from. The default drops the response to one write or commit, which clients
-	// absorb, or fails one with an error that they do not retry.
+	// Rules are the protocol faults to choose from. The default drops the response to one write or commit, which
+	// clients absorb, or fails one with an error that they do not retry.
 	Rules []millracetest.Rule
 	// Kinds are the kinds of faults, mildest first. The default is all that the other options allow.
 	Kinds []Kind

@@ -8,12 +8,14 @@ import (
 )
 
 func withKafkaGo(ctx context.Context, brokers []string, commitFirst bool) error {
-	reader := kafka.NewReader(kafka.ReaderConfig{Brokers: brokers, GroupID: "billing", Topic: "orders", MaxWait: time.Second})
+	reader := kafka.NewReader(kafka.ReaderConfig{Brokers: brokers, GroupID: "billing", Topic: "orders",
+		MaxWait: time.Second})
 	defer reader.Close()
-	transport := &kafka.Transport{} // the default one is a package variable, and would keep dialling the brokers of each start
+	// The default transport is a package variable, and would keep dialling the brokers of each start.
+	transport := &kafka.Transport{}
 	defer transport.CloseIdleConnections()
-	writer := &kafka.Writer{Addr: kafka.TCP(brokers...), Topic: "invoices", Balancer: &kafka.Hash{}, RequiredAcks: kafka.RequireAll,
-		BatchSize: 1, Transport: transport}
+	writer := &kafka.Writer{Addr: kafka.TCP(brokers...), Topic: "invoices", Balancer: &kafka.Hash{},
+		RequiredAcks: kafka.RequireAll, BatchSize: 1, Transport: transport}
 	defer writer.Close()
 	next := reader.FetchMessage
 	if commitFirst {

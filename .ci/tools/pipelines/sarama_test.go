@@ -11,7 +11,8 @@ import (
 type saramaHandler struct {
 	producer    sarama.SyncProducer
 	commitFirst bool
-	// fail ends the program. Sarama only logs the error of a claim, and reads that partition again after the next rebalance.
+	// fail ends the program. Sarama only logs the error of a claim, and reads that partition again after the next
+	// rebalance.
 	fail context.CancelCauseFunc
 }
 
@@ -23,7 +24,8 @@ func (h saramaHandler) ConsumeClaim(session sarama.ConsumerGroupSession, claim s
 		if h.commitFirst { // BUG: the mark belongs after the write
 			session.MarkMessage(order, "")
 		}
-		invoice := &sarama.ProducerMessage{Topic: "invoices", Key: sarama.ByteEncoder(order.Key), Value: sarama.ByteEncoder(order.Value)}
+		invoice := &sarama.ProducerMessage{Topic: "invoices", Key: sarama.ByteEncoder(order.Key),
+			Value: sarama.ByteEncoder(order.Value)}
 		if _, _, err := h.producer.SendMessage(invoice); err != nil {
 			h.fail(err)
 			return err

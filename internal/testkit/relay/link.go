@@ -56,8 +56,8 @@ func (r *Relay) serve(client net.Conn, addr string) {
 	}
 }
 
-// copyRequests ends with either connection. After a failed write the broker's last responses may still be unread, so only
-// copyResponses ends the client's connection.
+// copyRequests ends with either connection. After a failed write the broker's last responses may still be unread, so
+// only copyResponses ends the client's connection.
 func (l *link) copyRequests() {
 	for in := bufio.NewReader(l.client); ; {
 		frame, err := readFrame(in, wire.RequestFrameSize, maxRequestBytes)

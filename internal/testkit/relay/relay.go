@@ -22,8 +22,8 @@ type Relay struct {
 // relays counts the relays of this process.
 var relays atomic.Uint32
 
-// newHost returns a loopback address that no other relay of this process has. On a shared address a later listener could get
-// the port of a closed relay, whose clients may still be dialling it.
+// newHost returns a loopback address that no other relay of this process has. On a shared address a later listener
+// could get the port of a closed relay, whose clients may still be dialling it.
 func newHost() string {
 	const perByte = 250
 	n := relays.Add(1) - 1
@@ -75,7 +75,8 @@ func (r *Relay) setPaused(paused bool) {
 	r.changed.Broadcast()
 }
 
-// Close ends all connections, discards what is held, and refuses new connections. The brokers still get what was passed on.
+// Close ends all connections, discards what is held, and refuses new connections. The brokers still get what was passed
+// on.
 func (r *Relay) Close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -20,7 +20,8 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// setAddresses gives each structure with a Host and a Port below v an address, and each list an element. It counts them.
+// setAddresses gives each structure with a Host and a Port below v an address, and each list an element. It counts
+// them.
 func setAddresses(v reflect.Value, addr *net.TCPAddr) (n int) {
 	switch v.Kind() {
 	case reflect.Slice:
@@ -29,7 +30,8 @@ func setAddresses(v reflect.Value, addr *net.TCPAddr) (n int) {
 			v.SetZero()
 		}
 	case reflect.Struct:
-		if host, port := v.FieldByName("Host"), v.FieldByName("Port"); host.IsValid() && port.CanSet() && port.CanInt() {
+		host, port := v.FieldByName("Host"), v.FieldByName("Port")
+		if host.IsValid() && port.CanSet() && port.CanInt() {
 			host.SetString(addr.IP.String())
 			port.SetInt(int64(addr.Port))
 			n++
@@ -43,8 +45,8 @@ func setAddresses(v reflect.Value, addr *net.TCPAddr) (n int) {
 	return n
 }
 
-// TestEveryAddressIsReplaced finds the addresses by reflection, so that it also covers a future API. The ports of controllers
-// and of Kafka Streams applications are unsigned, and so left out.
+// TestEveryAddressIsReplaced finds the addresses by reflection, so that it also covers a future API. The ports of
+// controllers and of Kafka Streams applications are unsigned, and so left out.
 func TestEveryAddressIsReplaced(t *testing.T) {
 	broker := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1}
 	r := must(Start([]string{broker.String()}))
@@ -66,7 +68,8 @@ func TestEveryAddressIsReplaced(t *testing.T) {
 			if version == api.Min {
 				apis++
 			}
-			got, err := r.readdress(wire.RequestHeader{APIKey: api.Key, APIVersion: version, CorrelationID: 7}, frameWith(broker))
+			h := wire.RequestHeader{APIKey: api.Key, APIVersion: version, CorrelationID: 7}
+			got, err := r.readdress(h, frameWith(broker))
 			if err != nil || string(got) != string(want) {
 				t.Errorf("%s, version %d: got %q and %v, want %q", api.Name, version, got, err, want)
 			}

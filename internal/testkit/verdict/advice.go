@@ -65,15 +65,16 @@ func (h *History) explainLoss(f *Finding, in *Record) {
 	}
 }
 
-// explainLossInTransaction tells a transaction that was committed despite a failed write from one whose input was not read
-// again after its abort.
+// explainLossInTransaction tells a transaction that was committed despite a failed write from one whose input was not
+// read again after its abort.
 func (h *History) explainLossInTransaction(f *Finding, in *Record) {
 	until := f.At
 	if in != nil {
 		until = h.committedAt(in)
 	}
 	between := func(at Time) bool { return f.Fault.At <= at && at <= until }
-	aborted := slices.ContainsFunc(h.Aborts, between) || slices.ContainsFunc(h.Inits, func(i Init) bool { return between(i.At) })
+	aborted := slices.ContainsFunc(h.Aborts, between) ||
+		slices.ContainsFunc(h.Inits, func(i Init) bool { return between(i.At) })
 	failedWrite := f.Fault.Error != "" && len(f.Fault.Carried) > 0
 	if aborted || !failedWrite {
 		f.Cause = "The program went on after a failed transaction without reading its input again."

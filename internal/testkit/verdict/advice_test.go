@@ -38,7 +38,9 @@ func TestIgnoredWriteErrorIsNotBlamedOnALaterFault(t *testing.T) {
 }
 
 func TestExitAfterAnEarlyCommitIsNoIgnoredError(t *testing.T) {
-	for want, commitFirst := range map[string]bool{"committed before the output|Java: commit after": true, "Act on the result": false} {
+	for want, commitFirst := range map[string]bool{
+		"committed before the output|Java: commit after": true, "Act on the result": false,
+	} {
 		s := newStory(AtLeastOnce)
 		s.write("in", Plain, "a", "b")
 		s.write("out", Plain, "b")
@@ -77,7 +79,8 @@ func TestEarlierLossDoesNotHideACommitBeforeAKill(t *testing.T) {
 	s.Processes = append(s.Processes, Process{Start: s.tick()})
 	f := &s.Faults[len(s.Faults)-1]
 	f.Kind, f.End = "kill-before-output", s.End
-	s.want(t, "FAIL lost-records 1 input|reject:out|Act on the result", "FAIL lost-records 2 input|kill-before-output|Java: commit after")
+	s.want(t, "FAIL lost-records 1 input|reject:out|Act on the result",
+		"FAIL lost-records 2 input|kill-before-output|Java: commit after")
 }
 
 func TestAdviceAfterAFailedWriteInATransaction(t *testing.T) {

@@ -139,8 +139,9 @@ func (h *History) loss(t tally, title string) Finding {
 	return f
 }
 
-// committedLosses explains the lost records whose offsets were committed, by the earliest. A commit before processing also
-// loses records in other faults, where it looks like an ignored error. So a kill that proves it gets a finding of its own.
+// committedLosses explains the lost records whose offsets were committed, by the earliest. A commit before processing
+// also loses records in other faults, where it looks like an ignored error. So a kill that proves it gets a finding of
+// its own.
 func (h *History) committedLosses(all, otherwise, inKill tally) []Finding {
 	explain := func(t tally) Finding {
 		f := h.loss(t, "lost: offsets were committed with no output")
@@ -157,8 +158,8 @@ func (h *History) committedLosses(all, otherwise, inKill tally) []Finding {
 	return []Finding{first}
 }
 
-// committedDuringKill reports whether the offset of an input record was committed during a fault that ended with a kill, and
-// that refused no write for good.
+// committedDuringKill reports whether the offset of an input record was committed during a fault that ended with a
+// kill, and that refused no write for good.
 func (h *History) committedDuringKill(in *Record) bool {
 	at := h.committedAt(in)
 	f := h.faultBefore(at)

@@ -34,8 +34,8 @@ func FailureOf(report *Report) Failure {
 	return failure
 }
 
-// Minimize attempts fewer and fewer of the injected faults. It returns the last that made the first check fail again, or nil
-// if no smaller selection did.
+// Minimize attempts fewer and fewer of the injected faults. It returns the last that made the first check fail again,
+// or nil if no smaller selection did.
 func (f Failure) Minimize(attempt func(faults []string) (Failure, error)) ([]string, error) {
 	return bisect(f.Injected, f.Suspects, func(faults []string) (bool, error) {
 		again, err := attempt(faults)

@@ -1,6 +1,6 @@
 // Package harness runs a client program against an in-process cluster, injects faults, and records a [verdict.History].
-// The program is a command, which needs Unix process groups, or a [Function]. The two differ only in how an instance is started,
-// paused and killed (program.go). Both front ends check their settings with declaration.go.
+// The program is a command, which needs Unix process groups, or a [Function]. The two differ only in how an instance is
+// started, paused and killed (program.go). Both front ends check their settings with declaration.go.
 //
 // [Run] starts the cluster and the program, and learns the requests that the program repeats (cycle.go). It derives the faults
 // from them (plan.go), and injects one at a time (disturb.go). It then lets the program catch up, stops it, and reads all topics

@@ -13,12 +13,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/system/ctxtime"
+	"millrace/internal/testkit/simguest"
 	"millrace/internal/testkit/verdict"
 )
 
 const (
 	// feedInterval is the time between generated records.
 	feedInterval = 25 * time.Millisecond
+	// guestFeedInterval makes a guest of `millrace sim test` write the same records in groups. Its run takes as long as
+	// the requests take to compute, and most programs would commit each single record.
+	guestFeedInterval = 200 * time.Millisecond
 	// After feedAhead without progress, or with more than maxBacklog records waiting, the input slows down to a record per
 	// second, so that a slow program neither uses up a file nor falls far behind.
 	feedAhead  = time.Second
@@ -64,9 +68,13 @@ func (r *run) newFeeder() (*feeder, error) {
 // start writes records steadily until finish.
 func (f *feeder) start(ctx context.Context) {
 	ctx, f.stop = context.WithCancel(ctx)
+	interval := feedInterval
+	if _, simulated := simguest.Seed(); simulated {
+		interval = guestFeedInterval
+	}
 	f.pacer.Go(func() {
-		for due := 1.0; ctx.Err() == nil && !f.exhausted(); ctxtime.Sleep(ctx, feedInterval) {
-			for due += f.rate() * feedInterval.Seconds(); due >= 1; due-- {
+		for due := 1.0; ctx.Err() == nil && !f.exhausted(); ctxtime.Sleep(ctx, interval) {
+			for due += f.rate() * interval.Seconds(); due >= 1; due-- {
 				f.send(1)
 			}
 		}

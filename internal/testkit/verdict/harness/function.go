@@ -16,8 +16,8 @@ import (
 // ErrCrashed is the cause of a Function's context after a crash.
 var ErrCrashed = errors.New("the instance has crashed")
 
-// Function is a program that runs in this process. Goroutines cannot be killed or stopped, so each start gets a relay to the
-// brokers, which a crash closes and a pause holds.
+// Function is a program that runs in this process. Goroutines cannot be killed or stopped, so each start gets a relay
+// to the brokers, which a crash closes and a pause holds.
 type Function struct {
 	// Run runs one instance until its context ends.
 	Run func(ctx context.Context, start Start) error
@@ -78,7 +78,8 @@ func (f function) start(instance int) (execution, error) {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancelCause(context.Background())
-	c := &call{relay: brokers, cancel: cancel, done: make(chan struct{}), output: io.MultiWriter(&f.run.output, f.run.Output)}
+	c := &call{relay: brokers, cancel: cancel, done: make(chan struct{}),
+		output: io.MultiWriter(&f.run.output, f.run.Output)}
 	start := Start{Instance: instance, Relay: brokers, RegistryURL: f.run.cluster.RegistryURL(), Output: c}
 	go c.run(func() error { return f.Run(ctx, start) })
 	return c, nil

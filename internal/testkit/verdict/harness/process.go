@@ -113,8 +113,8 @@ func (p *process) kill() {
 	<-p.drained
 }
 
-// failure describes the exit status of a program that has ended, unless that is 0 or the result of the harness's signals.
-// Shells and the JVM report a signal as 128 plus its number.
+// failure describes the exit status of a program that has ended, unless that is 0 or the result of the harness's
+// signals. Shells and the JVM report a signal as 128 plus its number.
 func (p *process) failure(terminated bool) string {
 	var signals []syscall.Signal
 	if terminated {
