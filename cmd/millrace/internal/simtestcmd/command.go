@@ -23,6 +23,7 @@ type flags struct {
 	run, tags      string
 	jobs           int
 	twice, verbose bool
+	minimize       bool
 	env            []string
 	timeLimit      time.Duration
 	stepLimit      int64
@@ -64,6 +65,8 @@ func Command(s *cli.Session) *cobra.Command {
 	fl.BoolVar(&f.twice, "twice", false,
 		"run each seed again in a second process, and compare the output and the hashes")
 	fl.BoolVarP(&f.verbose, "verbose", "v", false, "also print the output of tests that pass (default with one seed)")
+	fl.BoolVar(&f.minimize, "minimize", false,
+		"after a failure of millracetest.Chaos, run its seed again with fewer faults to find those that cause it")
 	fl.StringVar(&f.tags, "tags", "", "build `TAGS`, separated by commas (default: those of GOFLAGS)")
 	fl.StringArrayVar(&f.env, "env", nil, "environment variable of the tests as `NAME=VALUE`; repeatable")
 	fl.DurationVar(&f.timeLimit, "time-limit", wasmtest.DefaultLimits.Time, "virtual time that a test may take")
@@ -88,6 +91,7 @@ type plan struct {
 	tags           *string
 	jobs           int
 	twice, verbose bool
+	minimizes      bool
 	// common has what all cases share.
 	common wasmtest.Case
 }
@@ -128,7 +132,7 @@ func (f *flags) plan(c *cobra.Command, args []string) (p plan, err error) {
 			return p, fmt.Errorf("--env %q: expected NAME=VALUE, other than %s", variable, simguest.SeedVariable)
 		}
 	}
-	p.common.Env = f.env
+	p.minimizes, p.common.Env = f.minimize, f.env
 	p.common.Limits, err = f.limits()
 	return p, err
 }

@@ -43,6 +43,7 @@ type runReport struct {
 	Hash      string          `json:"hash"`
 	Output    string          `json:"output,omitempty"`
 	Replay    string          `json:"replay"`
+	Minimized *minimized      `json:"minimized,omitempty"`
 }
 
 type buildReport struct {

@@ -137,10 +137,10 @@ func (c *campaign) runTests(ctx context.Context, s suite, tests []wasmtest.Case)
 		}
 		c.record(s, o.test, o.result)
 		progress.add(o.result)
-		if o.result.Status != wasmtest.Failed {
+		if o.result.Status != wasmtest.Failed || !c.minimizes {
 			continue
 		}
-		if err := c.afterFailure(ctx, s.guest, o.test, o.result); err != nil {
+		if err := c.minimize(ctx, s.guest, o); err != nil {
 			return err
 		}
 	}
@@ -163,9 +163,4 @@ func (c *campaign) cases(tests []wasmtest.Case) iter.Seq[wasmtest.Case] {
 			}
 		}
 	}
-}
-
-// afterFailure follows the report of a failed case.
-func (c *campaign) afterFailure(context.Context, *wasmtest.Guest, wasmtest.Case, wasmtest.Result) error {
-	return nil
 }
