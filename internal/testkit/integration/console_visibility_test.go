@@ -53,7 +53,7 @@ func startHidingCluster(t *testing.T) *webtest.Cluster {
 	member := c.Kafka(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders", "hidden-topic"))
 	member.PollFetches(t.Context())
 	member.ForceRebalance()
-	c.ConfigureGroup("hidden-queue", "share.auto.offset.reset=earliest")
+	c.ConfigureGroup("hidden-queue", "share.auto.offset.reset=earliest", "millrace.share.retention.hold.bytes=1000000")
 	c.Kafka(kgo.ShareGroup("hidden-queue"), kgo.ConsumeTopics("orders")).PollFetches(t.Context())
 	return c
 }
@@ -64,6 +64,10 @@ func TestPagesNameOnlyWhatTheViewerMayDescribe(t *testing.T) {
 	c.Admin().Get("/ui/groups/billing/members").Want(200, "hidden-topic")
 	c.Admin().Get("/ui/groups/billing/rebalances").Want(200, "saying: ")
 	lacks(t, c.Admin().Get("/ui/brokers/transactions").Want(200, "hidden-transaction"), "you may describe")
+	c.Admin().Get("/ui/topics/orders").Want(200, "share group hidden-queue holds back")
+	for _, path := range []string{"topics/orders/consumers", "clients"} {
+		lacks(t, c.Admin().Get("/ui/"+path+"?json").Want(200), `"partial"`)
+	}
 	for user, describesCluster := range map[string]bool{"alice": false, "monitor": true} {
 		k := c.User(user)
 		c.Allow(user, kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, "orders")
@@ -85,7 +89,11 @@ func TestPagesNameOnlyWhatTheViewerMayDescribe(t *testing.T) {
 		}
 		if describesCluster {
 			k.Get("/ui/").Want(200, "Retention is paused for: [a topic that you may not describe]")
+		} else {
+			k.Get("/ui/clients?json").Want(200, `"partial":true`)
 		}
+		k.Get("/ui/topics/orders").Want(200, "a share group that you may not describe holds back")
+		k.Get("/ui/topics/orders/consumers?json").Want(200, `"partial":true`)
 		lacks(t, k.Get("/ui/groups/billing/rebalances").Want(200), "saying: ")
 		k.Get("/ui/groups/billing/members").Want(200, "topics that you may not describe")
 		for _, path := range []string{"topics", "groups", "queues", "tables", "schemas", "brokers/transactions",

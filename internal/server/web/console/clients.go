@@ -84,6 +84,7 @@ func listClients(q *request, k admin.Client) (*page, error) {
 		}
 	}
 	d.Clients, d.List = paginate(q, "clients", d.Clients, nil, nil)
+	d.List.Partial = d.OwnOnly
 	p.Refresh = refreshSeconds
 	return p, nil
 }

@@ -5,6 +5,7 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/client/admin"
+	"millrace/node/access"
 )
 
 // readerRow is a reader of a topic. URL is empty if the console has no page for it.
@@ -88,6 +89,7 @@ func showConsumers(q *request, k admin.Client) (*page, error) {
 	}
 	readers := k.Readers(q.ctx, admin.ReadersQuery{Topics: []string{t.Name}, Lag: true})[t.Name]
 	shown, l := paginate(q, "readers", readers.Known, nil, nil)
+	l.Partial = !q.seesAll(access.Group)
 	rows, groups := []readerRow{}, []admin.GroupLag{}
 	for _, r := range shown {
 		rows = append(rows, newReaderRow(r))

@@ -46,7 +46,7 @@ func (q *request) describeContents(k admin.Client, t *admin.Topic) (topicContent
 	var running sync.WaitGroup
 	running.Go(func() { k.AddLogOffsets(q.ctx, t.Name, withOffsets) })
 	running.Go(func() { c.HasTable = q.hasTable(k, t.Name) })
-	running.Go(func() { c.Retention = k.TopicHolds(q.ctx, t.Name) })
+	running.Go(func() { c.Retention = q.visibleHolds(k.TopicHolds(q.ctx, t.Name)) })
 	if c.SeesSizes { // a denied request would be audited at each refresh
 		running.Go(func() { sizes = k.MeasurePartitions(q.ctx, t) })
 	}

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"maps"
 	"regexp"
 	"slices"
@@ -53,6 +54,21 @@ func (q *request) seesAllSubjects() bool {
 
 func (q *request) visibleGroups(groups []admin.GroupSummary) []admin.GroupSummary {
 	return slices.DeleteFunc(groups, func(g admin.GroupSummary) bool { return !q.sees(access.Group, g.Group) })
+}
+
+// visibleHolds removes the names of the groups that the user may not describe. Their holds stay, since they act on the
+// topic.
+func (q *request) visibleHolds(t admin.TopicHolds) admin.TopicHolds {
+	for i, h := range t.Holds {
+		if !q.sees(access.Group, h.Group) {
+			t.Holds[i].Group = ""
+		}
+	}
+	// The order must not reveal anything of the hidden names.
+	slices.SortFunc(t.Holds, func(a, b admin.Hold) int {
+		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Bytes, b.Bytes))
+	})
+	return t
 }
 
 // hideTopics removes the topics that the user may not describe from a group.
