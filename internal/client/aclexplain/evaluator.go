@@ -6,8 +6,8 @@ import (
 
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
-	"millrace/internal/format/registry"
 	"millrace/node/access"
+	"millrace/node/schemas"
 )
 
 // evaluator evaluates a cluster's ACLs for one client. It is the registry.Authorizer of that client, and audits
@@ -19,6 +19,9 @@ type evaluator struct {
 	who     access.Who
 	// subjectExists is nil if it is unknown whether the subject of the question exists.
 	subjectExists *bool
+	// schemas is nil if the question needs none, or if unreadable says why they are missing.
+	schemas    *schemas.Image
+	unreadable string
 }
 
 func newEvaluator(entries []access.Entry, rules *access.Rules, who access.Who) *evaluator {
@@ -40,58 +43,37 @@ func (j *evaluator) Authorize(to access.Operation, on access.Resource, name stri
 
 func (j *evaluator) AuditChange(access.Operation, access.Resource, string, string) {}
 
-// subjectOperations are the Schema Registry's names for the operations that it does not tell apart.
-var subjectOperations = map[access.Operation]access.Operation{
-	access.Read: access.Describe, access.DescribeConfigs: access.Describe, access.Create: access.Write,
+// ruling is the permission by which the brokers decide an asked one.
+type ruling struct {
+	need access.Entry
+	// remark says why, if need is another permission.
+	remark string
+	// only limits what need allows, and continues a sentence after "only".
+	only string
+	// unknown is set if schemas that could not be read may allow what need does not.
+	unknown bool
 }
 
-// deciding returns the permission by which the brokers decide the asked one. remark says why, if it is another.
-func (j *evaluator) deciding(asked access.Entry) (need access.Entry, remark string) {
+func (j *evaluator) deciding(asked access.Entry) ruling {
 	if access.IsSubject(asked.Resource, asked.Name) {
 		return j.decidingSubject(asked)
 	}
-	need = asked
+	r := ruling{need: asked}
 	hasClusterForm := asked.Resource == access.Topic &&
 		(asked.Operation == access.Create || asked.Operation == access.Delete)
 	switch {
 	case j.Allowed(asked.Operation, asked.Resource, asked.Name):
 	case hasClusterForm && j.Allowed(asked.Operation, access.Cluster, access.ClusterName):
-		need.Resource, need.Name = access.Cluster, access.ClusterName
-		remark = fmt.Sprintf("%v on the cluster covers all topics", asked.Operation)
+		r.need.Resource, r.need.Name = access.Cluster, access.ClusterName
+		r.remark = fmt.Sprintf("%v on the cluster covers all topics", asked.Operation)
 	}
-	return need, remark
-}
-
-func (j *evaluator) decidingSubject(asked access.Entry) (need access.Entry, remark string) {
-	subject, to := strings.TrimPrefix(asked.Name, access.SubjectPrefix), asked.Operation
-	if same, ok := subjectOperations[to]; ok {
-		to = same
-	}
-	need = asked
-	need.Operation, need.Resource, need.Name = registry.Permission(j, to, subject)
-	allowed := j.Allowed(need.Operation, need.Resource, need.Name)
-	if topic, creates := registry.CreatesAsProducer(j, subject); creates && to == access.Write && !allowed {
-		const rule = "WRITE on its topic lets a producer create this subject, and register that schema again"
-		if j.subjectExists != nil && *j.subjectExists {
-			return need, rule + ", but add no version to it"
-		}
-		need.Operation, need.Resource, need.Name = access.Write, access.Topic, topic
-		return need, rule + "; later versions need WRITE on the subject"
-	}
-	// Only the schema tells such a subject of TopicRecordNameStrategy from other names.
-	if topic, record := registry.ReadsAsConsumer(j, subject); topic != "" && to == access.Describe && !allowed {
-		const rule = "it is allowed after all, by DESCRIBE on topic %s, if the subject's schema is the record %s"
-		return need, human.OneLine(fmt.Sprintf(rule, topic, record))
-	}
-	if need.Name != asked.Name {
-		remark = fmt.Sprintf("no ACL of the subject decides, so %v on %s does", need.Operation, external(need).Argument)
-	}
-	return need, human.OneLine(remark)
+	return r
 }
 
 // decide evaluates the operation and resource of asked.
 func (j *evaluator) decide(asked access.Entry) Decision {
-	need, remark := j.deciding(asked)
+	r := j.deciding(asked)
+	need, remark := r.need, r.remark
 	d := j.decideFor(&j.who, need)
 	if need.Resource == access.Cluster && need.Operation == access.IdempotentWrite && !d.Allowed {
 		if writes := access.DecideAny(j.rules, j.acls, &j.who, access.Write, access.Topic); writes.Allowed {
@@ -101,8 +83,15 @@ func (j *evaluator) decide(asked access.Entry) Decision {
 	a := Decision{
 		Operation: asked.Operation.String(), Resource: external(asked).Argument, Allowed: d.Allowed, Group: d.Group(),
 	}
-	asked.Allow, asked.Host = d.Allowed, j.who.Host
-	a.Sentence = admin.DescribeACL(&asked)
+	asked.Allow, asked.Host = d.Allowed || r.unknown, j.who.Host
+	a.Sentence, a.Only, a.Unknown = admin.DescribeACL(&asked), r.only, r.unknown
+	if r.unknown {
+		a.Sentence, a.Reason = "it is unknown whether "+a.Sentence, remark
+		return a
+	}
+	if r.only != "" {
+		a.Sentence += ", but only " + r.only
+	}
 	j.giveReason(&a, d, need)
 	if remark != "" {
 		a.Reason = remark + "; " + a.Reason
@@ -147,8 +136,7 @@ func (j *evaluator) giveReason(a *Decision, d access.Decision, need access.Entry
 func (j *evaluator) reverses(e *access.Entry, decided access.Entry, who access.Who) bool {
 	other := *j
 	other.who = who
-	need, _ := other.deciding(decided)
-	d := other.decideFor(&who, need)
+	d := other.decideFor(&who, other.deciding(decided).need)
 	return d.Allowed != decided.Allow && d.Entry == *e
 }
 

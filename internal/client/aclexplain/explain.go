@@ -11,12 +11,15 @@ import (
 	"millrace/internal/client/admin"
 	"millrace/internal/client/changecheck"
 	"millrace/node/access"
-	"millrace/node/schemas"
 )
 
 // Explanation reports whether a principal is authorized for a set of operations, and why.
 type Explanation struct {
 	Allowed bool `json:"allowed"`
+	// Unknown is set if Allowed is false only because the schemas could not be read.
+	Unknown bool `json:"unknown,omitempty"`
+	// Only is set if just some requests for a subject are allowed, and says which.
+	Only string `json:"only,omitempty"`
 	// NeverMatching are the principal's ACLs that no request can match.
 	NeverMatching []admin.ACL `json:"neverMatching"`
 	Rights        []Decision  `json:"rights"`
@@ -35,6 +38,9 @@ type Decision struct {
 	Operation string `json:"operation"`
 	Resource  string `json:"resource"`
 	Allowed   bool   `json:"allowed"`
+	// Unknown and Only are as in Explanation.
+	Unknown bool   `json:"unknown,omitempty"`
+	Only    string `json:"only,omitempty"`
 	// Reason explains the decision, and Entry is the deciding ACL, if any.
 	Reason string     `json:"reason"`
 	Entry  *admin.ACL `json:"entry,omitempty"`
@@ -48,35 +54,28 @@ type Decision struct {
 }
 
 // Explain answers a question.
-func Explain(ctx context.Context, k admin.Client, q *Question) (*Explanation, error) {
+func Explain(ctx context.Context, k admin.Client, q *Question, read SchemaReader) (*Explanation, error) {
 	entries, err := k.AllACLs(ctx)
 	if err != nil {
 		return nil, err
 	}
-	info, err := k.AccessInfo(ctx, adminapi.AccessQuery{Subject: q.creatableSubject()})
+	info, err := k.AccessInfo(ctx, adminapi.AccessQuery{Subject: q.subject()})
 	if err != nil {
 		return nil, err
 	}
 	j := newEvaluator(entries, info.Settings.Rules(), q.Who)
 	j.subjectExists = info.SubjectExists
+	if q.subject() != "" {
+		j.readSchemas(ctx, k, info.Client, read)
+	}
 	e := j.explain(q)
 	e.SuperUsersKnown, e.GroupWarning = info.Settings != nil, groupWarning(info.Settings, q.Who.Principals)
 	for i := range e.Rights {
-		if d := &e.Rights[i]; !d.Allowed && !e.SuperUsersKnown {
+		if d := &e.Rights[i]; !d.Allowed && !d.Unknown && !e.SuperUsersKnown {
 			d.Sentence += ", unless the user is in super.users, which the brokers do not disclose"
 		}
 	}
 	return e, nil
-}
-
-// creatableSubject returns the subject of the question if the answer can depend on whether it exists, or "".
-func (q *Question) creatableSubject() string {
-	e := q.asked[0]
-	subject := schemas.Canonical(strings.TrimPrefix(e.Name, access.SubjectPrefix))
-	if _, byRecord := schemas.TopicOf(subject); byRecord && access.IsSubject(e.Resource, e.Name) {
-		return subject
-	}
-	return ""
 }
 
 func (j *evaluator) explain(q *Question) *Explanation {
@@ -84,6 +83,7 @@ func (j *evaluator) explain(q *Question) *Explanation {
 	for _, asked := range q.asked {
 		d := j.decide(asked)
 		e.Allowed, e.Rights = e.Allowed && d.Allowed, append(e.Rights, d)
+		e.Unknown, e.Only = d.Unknown, d.Only // a question about a subject has one decision
 	}
 	for _, implied := range q.implied {
 		// It needs a line only if granting what was asked would not help.

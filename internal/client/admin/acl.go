@@ -57,13 +57,9 @@ func allACLs() *kmsg.DescribeACLsRequest {
 	return q
 }
 
-// ACLFilter matches the ACLs of a user, given as a list of at most one, that apply to a resource. Either may be empty.
-func ACLFilter(user []string, resource string) (*kmsg.DescribeACLsRequest, error) {
+// ACLFilters match the ACLs of a user, given as a list of at most one, that apply to a resource. Either may be empty.
+func ACLFilters(user []string, resource string) (filters []*kmsg.DescribeACLsRequest, _ error) {
 	q := allACLs()
-	if len(user) > 0 {
-		principal := principalOf(user[0])
-		q.Principal = &principal
-	}
 	if resource != "" {
 		p, err := parsePattern(resource, true)
 		if err != nil {
@@ -71,7 +67,15 @@ func ACLFilter(user []string, resource string) (*kmsg.DescribeACLsRequest, error
 		}
 		q.ResourceType, q.ResourceName, q.ResourcePatternType = kmsg.ACLResourceType(p.kind), &p.name, kmsg.ACLResourcePatternTypeMatch
 	}
-	return q, nil
+	if len(user) == 0 {
+		return append(filters, q), nil
+	}
+	for _, principal := range storedPrincipals(user[0]) {
+		one := *q
+		one.Principal = &principal
+		filters = append(filters, &one)
+	}
+	return filters, nil
 }
 
 // AllACLs returns all ACLs, sorted by principal.
@@ -79,8 +83,23 @@ func (k Client) AllACLs(ctx context.Context) ([]access.Entry, error) {
 	return k.ListACLs(ctx, allACLs())
 }
 
-// ListACLs returns the ACLs that match a filter, sorted by principal.
-func (k Client) ListACLs(ctx context.Context, filter *kmsg.DescribeACLsRequest) ([]access.Entry, error) {
+// ListACLs returns the ACLs that match one of some disjoint filters, sorted by principal.
+func (k Client) ListACLs(ctx context.Context, filters ...*kmsg.DescribeACLsRequest) ([]access.Entry, error) {
+	all := []access.Entry{}
+	for _, filter := range filters {
+		some, err := k.describeACLs(ctx, filter)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, some...)
+	}
+	slices.SortFunc(all, func(a, b access.Entry) int {
+		return cmp.Or(cmp.Compare(a.Principal, b.Principal), a.Compare(b))
+	})
+	return all, nil
+}
+
+func (k Client) describeACLs(ctx context.Context, filter *kmsg.DescribeACLsRequest) (all []access.Entry, _ error) {
 	a, err := filter.RequestWith(ctx, k)
 	if err != nil {
 		return nil, fmt.Errorf("describing ACLs: %w", err)
@@ -88,7 +107,6 @@ func (k Client) ListACLs(ctx context.Context, filter *kmsg.DescribeACLsRequest) 
 	if err := aclError(a.ErrorCode, a.ErrorMessage); err != nil {
 		return nil, err
 	}
-	all := []access.Entry{}
 	for i := range a.Resources {
 		r := &a.Resources[i]
 		for _, e := range r.ACLs {
@@ -98,16 +116,26 @@ func (k Client) ListACLs(ctx context.Context, filter *kmsg.DescribeACLsRequest) 
 			})
 		}
 	}
-	slices.SortFunc(all, func(a, b access.Entry) int { return cmp.Or(cmp.Compare(a.Principal, b.Principal), a.Compare(b)) })
 	return all, nil
 }
 
 // RemovalFilters returns the filters for the arguments USER OPERATION RESOURCE, or with all for USER alone. They match
 // either grants or DENYs, never both, so that revoking access cannot lift a DENY. An empty Host matches all hosts.
-func (o *ACLRequest) RemovalFilters(args []string, all, deny bool) ([]access.Filter, error) {
+func (o *ACLRequest) RemovalFilters(args []string, all, deny bool) (filters []access.Filter, _ error) {
+	for _, principal := range storedPrincipals(args[0]) {
+		some, err := o.removalFiltersOf(principal, args, all, deny)
+		if err != nil {
+			return nil, err
+		}
+		filters = append(filters, some...)
+	}
+	return filters, nil
+}
+
+func (o *ACLRequest) removalFiltersOf(principal string, args []string, all, deny bool) ([]access.Filter, error) {
 	filter := access.Filter{
 		Resource: access.AnyResource, Pattern: access.AnyPattern, Operation: access.AnyOperation,
-		Principal: new(principalOf(args[0])), Allow: new(!deny),
+		Principal: &principal, Allow: new(!deny),
 	}
 	if o.Host != "" {
 		filter.Host = &o.Host

@@ -26,6 +26,16 @@ func principalOf(user string) string {
 	return "User:" + user
 }
 
+// storedPrincipals returns the principals that a user name selects among existing ACLs. Imports and Kafka's tools can
+// store a principal of any type, such as group:eng, which is selected as it is listed.
+func storedPrincipals(user string) []string {
+	principal := principalOf(user)
+	if principal != user && strings.Contains(user, ":") {
+		return []string{principal, user}
+	}
+	return []string{principal}
+}
+
 // pattern is the resource pattern of an ACL.
 type pattern struct {
 	kind  access.Resource

@@ -20,17 +20,10 @@ func (c *Cluster) check(ctx context.Context, p *Plan) error {
 	if err := c.readInherited(ctx, p); err != nil {
 		return err
 	}
-	// Dropping a DENY from a file asks for its removal, unless it goes along with a grant of its principal.
-	losesGrant := map[string]bool{}
-	for _, ch := range p.Changes {
-		if ch.Kind == kindACL && ch.Action == Delete && ch.found.acl.Allow {
-			losesGrant[ch.found.acl.Principal] = true
-		}
-	}
 	var changes []*Change
 	var checked []changecheck.Change
 	for _, ch := range p.Changes {
-		if one := ch.toCheck(losesGrant); one != nil {
+		if one := ch.toCheck(); one != nil {
 			changes, checked = append(changes, ch), append(checked, one)
 		}
 	}
@@ -72,11 +65,11 @@ func (ch *Change) inherits() bool {
 }
 
 // toCheck returns nil for a change of a topic or a schema.
-func (ch *Change) toCheck(losesGrant map[string]bool) changecheck.Change {
+func (ch *Change) toCheck() changecheck.Change {
 	it, f, removes := ch.item, ch.found, ch.Action == Delete
 	switch {
 	case ch.Kind == kindACL && removes:
-		return &changecheck.ACL{Entry: f.acl, Remove: true, Named: !f.acl.Allow && !losesGrant[f.acl.Principal]}
+		return &changecheck.ACL{Entry: f.acl, Remove: true}
 	case ch.Kind == kindACL:
 		return &changecheck.ACL{Entry: it.acl, ByRole: it.byRole}
 	case ch.Kind == kindUser && removes:

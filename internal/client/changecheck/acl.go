@@ -143,6 +143,7 @@ func (a *ACL) checkNew(settings *adminapi.AccessSettings) {
 		a.refuse(false, fmt.Sprintf("denying %s would also apply to all other topics", resource),
 			"leave it out to deny only the topic; to deny it too, add an ACL for the resource "+resource)
 	}
+	a.checkOperation()
 	if warning := NoGroupsWarning(settings); warning != "" && strings.HasPrefix(e.Principal, access.GroupPrefix) {
 		// A grant that matches no client does no harm, and may precede the brokers' restart.
 		tolerated := a.Imported || e.Allow || settings == nil

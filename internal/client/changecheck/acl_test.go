@@ -79,6 +79,8 @@ func TestRemovalsThatWidenAccess(t *testing.T) {
 		{"deny * read a 10.0.0.1", "allow bob read a", false, true},
 		{"deny bob write subject:a-value", "allow bob write a", false, true},
 		{"deny bob read a", "allow eve read a", false, false},
+		{"deny bob read subject:a-value", "allow bob read a", false, false},
+		{"deny bob write group:a", "allow bob all group:a", false, false},
 		{"deny bob read a", "allow bob write a", false, false},
 		{"deny bob read a", "allow bob read group:a", false, false},
 		{"deny bob read a 10.0.0.1", "allow bob read a 10.0.0.2", false, false},

@@ -18,7 +18,7 @@ func (t *aclTransition) markWidenings(rules *access.Rules) {
 		case rules.Lenient && t.opens(&a.Entry):
 			a.widens("it is the last ACL of its resource, which allow.everyone.if.no.acl.found then " +
 				"opens to every client")
-		case !a.Entry.Allow:
+		case !a.Entry.Allow && !deniesNothing(&a.Entry):
 			denials = append(denials, a)
 		}
 	}

@@ -11,8 +11,10 @@ func principalProblem(principal string) string {
 	if principal == access.Everybody {
 		return ""
 	}
-	_, name, _ := strings.Cut(principal, ":")
+	kind, name, _ := strings.Cut(principal, ":")
 	switch {
+	case kind != "User" && kind != "Group":
+		return "its type is neither User nor Group"
 	case hasType(name):
 		return "the type is repeated or misspelled"
 	case strings.HasSuffix(name, "*"):

@@ -32,8 +32,8 @@ func (u usedRefs) add(r *kgo.Record) {
 	}
 }
 
-// readRegistry returns the schemas of a cluster. They are empty if it has no registry.
-func readRegistry(ctx context.Context, k admin.Client) (*schemas.Image, error) {
+// ReadRegistry returns the schemas of a cluster. They are empty if it has no registry.
+func ReadRegistry(ctx context.Context, k admin.Client) (*schemas.Image, error) {
 	bounds, err := boundsOf(ctx, k, schemas.Topic)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return new(schemas.Image), nil
@@ -51,10 +51,10 @@ func (b *copyBack) compareRegistries(ctx context.Context) {
 	if len(b.used) == 0 {
 		return
 	}
-	here, err := readRegistry(ctx, b.here)
+	here, err := ReadRegistry(ctx, b.here)
 	there := here
 	if err == nil && here.Len() > 0 {
-		there, err = readRegistry(ctx, b.source)
+		there, err = ReadRegistry(ctx, b.source)
 	}
 	if err != nil {
 		addOnce(&b.report.Risks, "the schema ids of the records cannot be checked (%v)", err)

@@ -84,6 +84,20 @@ func toRead(a Authorizer, m *schemas.Image, subject string) permission {
 	return p
 }
 
+// PermissionToRead is Permission for DESCRIBE, with the rules that depend on the subject's schemas.
+func PermissionToRead(a Authorizer, m *schemas.Image, subject string) (access.Operation, access.Resource, string) {
+	p := toRead(a, m, schemas.Canonical(subject))
+	return p.to, p.on, p.name
+}
+
+// Image returns all schemas to a user who may read their topic.
+func (s *Service) Image(a Authorizer) (*schemas.Image, error) {
+	if err := (permission{access.Read, access.Topic, schemas.Topic}).require(a); err != nil {
+		return nil, err
+	}
+	return s.store().Latest(readTimeout)
+}
+
 // onTopic returns a permission without a name for a subject that belongs to no topic.
 func onTopic(to access.Operation, subject string) (p permission, byRecord bool) {
 	topic, byRecord := schemas.TopicOf(subject)
@@ -147,13 +161,19 @@ func visible(a Authorizer, m *schemas.Image, subject string) bool {
 // readable reports whether the user may describe the subject of a version, or of one that refers to it directly or indirectly.
 // Deserializers fetch references by subject and version, so a topic's consumers must be able to read them.
 func readable(a Authorizer, m *schemas.Image, v *schemas.Version) bool {
+	_, ok := ReadableThrough(a, m, v)
+	return ok
+}
+
+// ReadableThrough returns the subject that makes a version readable: its own, or that of a version which refers to it.
+func ReadableThrough(a Authorizer, m *schemas.Image, v *schemas.Version) (subject string, ok bool) {
 	if a.Denied(access.Describe, access.Topic, access.SubjectPrefix+v.Subject) {
-		return false
+		return "", false
 	}
 	seen := map[*schemas.Version]bool{}
 	for queue := []*schemas.Version{v}; len(queue) > 0; queue = queue[1:] {
 		if visible(a, m, queue[0].Subject) {
-			return true
+			return queue[0].Subject, true
 		}
 		for referrer := range m.Referrers(queue[0]) {
 			if !seen[referrer] {
@@ -161,7 +181,7 @@ func readable(a Authorizer, m *schemas.Image, v *schemas.Version) bool {
 			}
 		}
 	}
-	return false
+	return "", false
 }
 
 // requireVersion checks that the user may read a version, and does not reveal whether it exists.

@@ -16,6 +16,7 @@ import (
 
 	"millrace/internal/client/aclexplain"
 	"millrace/internal/client/admin"
+	"millrace/internal/client/recopy"
 	"millrace/internal/server/web/webtest"
 	"millrace/node/access"
 )
@@ -27,6 +28,8 @@ type role struct {
 	requests         []kmsg.Request
 	// call is the method, path and body of an HTTP request.
 	call []string
+	// partly marks a call that succeeds even if the answer has an Explanation.Only.
+	partly bool
 }
 
 // roles returns all roles. No request changes what a later one is authorized by.
@@ -87,12 +90,41 @@ func roles(round int) []role {
 			role{action: "write", resource: "subject:" + subject,
 				call: []string{http.MethodPost, path, `{"schema":"\"int\""}`}})
 	}
-	return all
+	for _, s := range schemasOfRoles() {
+		path := "/subjects/" + s.subject + "/versions"
+		all = append(all, role{action: "describe", resource: "subject:" + s.subject, partly: true,
+			call: []string{http.MethodGet, path + "/1", ""}})
+		if !strings.Contains(s.body, "references") { // they need further permissions
+			all = append(all, role{action: "write", resource: "subject:" + s.subject, partly: true,
+				call: []string{http.MethodPost, path, s.body}})
+		}
+	}
+	return append(all, role{action: "describe", resource: "subject:alias",
+		call: []string{http.MethodGet, "/subjects/alias/versions", ""}})
 }
 
-// subjectsOfRoles have a schema with which that of the roles is not compatible.
-func subjectsOfRoles() []string {
-	return []string{"pay-orders-value", "pay-orders-com.shop.Old", "loose"}
+type registration struct{ subject, body string }
+
+// schemasOfRoles returns the subjects that exist. The schema of the roles is compatible with none of them.
+func schemasOfRoles() []registration {
+	const plain = `{"schema":"\"string\""}`
+	record := func(name, fieldType, references string) string {
+		text := fmt.Sprintf(`{"type":"record","name":%q,"fields":[{"name":"f","type":%q}]}`, name, fieldType)
+		return fmt.Sprintf(`{"schema":%q%s}`, text, references)
+	}
+	return []registration{
+		{"pay-orders-value", plain}, {"pay-orders-com.shop.Old", plain}, {"loose", plain},
+		{"pay-orders-Order", record("Order", "int", "")}, {"pay-orders-Other", record("Order", "int", "")},
+		{"money", record("Money", "int", "")},
+		{"pay-orders-key", record("Key", "Money", `,"references":[{"name":"Money","subject":"money","version":1}]`)},
+	}
+}
+
+func subjectsOfRoles() (subjects []string) {
+	for _, s := range schemasOfRoles() {
+		subjects = append(subjects, s.subject)
+	}
+	return subjects
 }
 
 // hasDenial reports whether any error code of a response is one of authorization.
@@ -144,7 +176,7 @@ func randomACLs(t *testing.T, r *rand.Rand) (all []access.Entry) {
 		entries, err := o.Entries(pick("bob bob bob * * eve Group:eng"),
 			pick("all all all read write create delete alter describe describe-configs alter-configs idempotent-write"),
 			pick("* pay-* pay-orders pay-orders pay-new h* cluster cluster group:app group:* transactional-id:t* "+
-				"subject:pay-* subject:loose subject:pay-orders-value"), r.IntN(5) > 0)
+				"subject:pay-* subject:loose subject:money subject:pay-orders-value"), r.IntN(5) > 0)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -162,10 +194,12 @@ func TestExplainAgreesWithRequests(t *testing.T) {
 			"transaction.state.log.num.partitions": "1",
 		}})
 		c.Topic("pay-orders", 1)
-		for _, subject := range subjectsOfRoles() {
-			c.Admin().Do(http.MethodPost, "/subjects/"+subject+"/versions", `{"schema":"\"string\""}`, "Content-Type",
+		for _, s := range schemasOfRoles() {
+			c.Admin().Do(http.MethodPost, "/subjects/"+s.subject+"/versions", s.body, "Content-Type",
 				"application/json").Want(200)
 		}
+		c.Admin().Do(http.MethodPut, "/config/alias", `{"alias":"pay-orders-value"}`, "Content-Type",
+			"application/json").Want(200)
 		k := admin.NewClient(c.Kafka(), time.Minute)
 		for user, rounds := range map[string]int{"bob": 60, "root": 2} {
 			web := c.User(user)
@@ -175,7 +209,7 @@ func TestExplainAgreesWithRequests(t *testing.T) {
 				replaceACLs(t, k, acls)
 				for i, role := range roles(round + 100*len(user)) {
 					e, got := role.explain(t, k, user), role.isAuthorized(t, broker, web)
-					if e.Allowed != got {
+					if allowed := e.Allowed && (e.Only == "" || role.partly); allowed != got || e.Unknown {
 						t.Fatalf("lenient=%s, round %d: %s %s %s %+v: got %+v, want allowed=%t by the ACLs %v",
 							lenient, round, user, role.action, role.resource, role.options, e, got, acls)
 					}
@@ -221,7 +255,7 @@ func (r role) explain(t *testing.T, k admin.Client, user string) *aclexplain.Exp
 	if err != nil {
 		t.Fatal(err)
 	}
-	e, err := aclexplain.Explain(t.Context(), k, question)
+	e, err := aclexplain.Explain(t.Context(), k, question, recopy.ReadRegistry)
 	if err != nil {
 		t.Fatal(err)
 	}

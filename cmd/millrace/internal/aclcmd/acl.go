@@ -111,12 +111,12 @@ func listCommand(s *cli.Session) *cobra.Command {
 		Args:        cobra.MaximumNArgs(1),
 		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
-			q, err := admin.ACLFilter(args, on)
+			filters, err := admin.ACLFilters(args, on)
 			if err != nil {
 				return cli.Usage(c, err)
 			}
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
-				all, err := k.ListACLs(ctx, q)
+				all, err := k.ListACLs(ctx, filters...)
 				if err != nil {
 					return err
 				}

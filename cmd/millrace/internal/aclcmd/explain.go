@@ -8,6 +8,7 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/client/aclexplain"
 	"millrace/internal/client/admin"
+	"millrace/internal/client/recopy"
 	"millrace/node/access"
 )
 
@@ -33,7 +34,7 @@ func explainCommand(s *cli.Session) *cobra.Command {
 				question.WithUnknownGroups()
 			}
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
-				e, err := aclexplain.Explain(ctx, k, question)
+				e, err := aclexplain.Explain(ctx, k, question, recopy.ReadRegistry)
 				if err != nil {
 					return err
 				}

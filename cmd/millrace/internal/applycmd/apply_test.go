@@ -32,7 +32,7 @@ users: {bob: {password: {file: password}, mechanisms: SCRAM-SHA-256}}
 acls:
   - {principal: "Group:eng", allow: consume, resource: "orders*", group: app}
   - {principal: "User:bob", allow: produce, resource: "*", transactionalId: "tx-*"}
-  - {principal: "User:bob", deny: [write, delete], resource: "group:x*", literal: true, host: 10.0.0.1}
+  - {principal: "User:bob", deny: [read, delete], resource: "group:x*", literal: true, host: 10.0.0.1}
 quotas:
   - {user: bob, clientId: {default: true}, producer_byte_rate: 10MB, request_percentage: 12.5}
   - {ip: 10.0.0.1, connection_creation_rate: 5}`

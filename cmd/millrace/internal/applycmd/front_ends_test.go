@@ -94,6 +94,18 @@ func inputs() []input {
 		aclInput("deny", "ops", "alter", "cluster", true, "lock you out"),
 		aclInput("deny", "*", "all", "cluster", true, "lock you out"),
 		denyWithGroup, denyWithID,
+		aclInput("deny", "bob ", "read", "orders", true, "ends with a space"),
+		aclInput("deny", "bob", "read", "orders ", true, never),
+		aclInput("deny", "bob", "read", "subject:orders-value", true, "deny DESCRIBE instead"),
+		aclInput("deny", "bob", "consume", "subject:orders-*", true, "deny DESCRIBE instead"),
+		aclInput("deny", "bob", "create", "context:.shop", true, "deny WRITE instead"),
+		aclInput("deny", "bob", "produce", "group:g", true, "deny READ instead"),
+		aclInput("deny", "bob", "read", "cluster", true, "deny DESCRIBE instead"),
+		aclInput("deny", "bob", "read", "transactional-id:t", true, "deny DESCRIBE instead"),
+		aclInput("deny", "bob", "idempotent-write", "orders", true, "deny WRITE instead"),
+		aclInput("deny", "NAME", "describe", "subject:orders-value", false, noWarning),
+		aclInput("deny", "NAME", "consume", "group:g", false, noWarning),
+		aclInput("allow", "NAME", "read", "subject:orders-value", false, noWarning),
 
 		quotaInput("user", "NAME", "10MB/s", false, noWarning),
 		quotaInput("user", "NAME", "1Gbit/s", false, noWarning),
@@ -104,12 +116,14 @@ func inputs() []input {
 		quotaInput("user", "Group:eng", "1MB", true, never),
 		quotaInput("user", "user:bob", "1MB", true, never),
 		quotaInput("user", "User:shop", "1MB", true, never),
+		quotaInput("user", "bob ", "1MB", true, "ends with a space"),
 		quotaInput("user", "*", "1MB", true, never),
 		quotaInput("client-id", "*", "1MB", true, never),
 		quotaInput("ip", "10.0.0.0/8", "1MB", true, never),
 		quotaInput("user", "ops", "1KB", true, "lock you out"),
 
 		userInput("NAME", "good", false, noWarning),
+		userInput("NAME ", "good", true, "ends with a space"),
 		userInput("*", "good", true, "no ACL could name only"),
 		userInput("User:NAME", "good", true, "no ACL could name only"),
 		userInput("NAME", "lines", true, "single non-empty line"),
@@ -266,9 +280,59 @@ func TestRevokingAccessLiftsNoDenial(t *testing.T) {
 	e.run("acl remove bob --all --deny").want(ok, "10.0.0.1")
 
 	e.apply("a", bobs+denial).want(ok)
-	e.apply("a", bobs, "--prune").want(ok, "- acl: bob may not READ", "warning: ")
-	e.apply("a", bobs+denial).want(ok)
+	e.apply("a", bobs, "--prune").want(refused, "--allow-widening")
+	e.apply("a", "acls:\n"+denial, "--prune").want(ok)
+	e.apply("a", "", "--prune").want(refused, "--allow-widening")
+	e.apply("a", "", "--prune", "--adopt").want(refused, "--allow-widening")
+	bob.Get("/t/pay-salaries").Want(http.StatusForbidden)
 	e.apply("a", "", "--prune", "--allow-widening").want(ok, "- acl: bob may not READ")
+
+	e.apply("a", "acls: [{principal: 'User:bob', deny: write, resource: pay-salaries}]").want(ok)
+	e.apply("a", "", "--prune").want(ok, "- acl: bob may not WRITE") // it overrides no grant
+}
+
+func TestImportedDenialsThatNeverMatchCanBeRemoved(t *testing.T) {
+	t.Parallel()
+	e := startFrontEnds(t, nil)
+	for _, c := range [][2]string{
+		{"group:eng", "orders"}, {"user:bob", "orders"}, {"Role:dev", "orders"}, {"User:group:eng", "orders"},
+		{"User:bob", "subject:orders-value"},
+	} {
+		principal, name := c[0], c[1]
+		file := e.write("acls.json", fmt.Sprintf(`{"entries": [{"principal": %q, "host": "*", "permission": "DENY",
+			"operation": "READ", "resource": "TOPIC", "pattern": "LITERAL", "name": %q}]}`, principal, name))
+		user := strings.TrimPrefix(principal, "User:")
+		for _, removal := range []string{"read " + name, "--all"} {
+			e.run("acl import "+file).want(ok, "never match")
+			e.run("acl list "+user).want(ok, principal, "DENY")
+			e.console.Get("/ui/acls?user="+user).Want(http.StatusOK, "1–1 of 1")
+			e.run("acl remove "+user+" "+removal+" --deny").want(ok, "removed")
+			e.run("acl list").want(ok, "!DENY")
+		}
+	}
+}
+
+func TestExplainReadsTheSchemas(t *testing.T) {
+	t.Parallel()
+	e := startFrontEnds(t, nil)
+	e.cluster.Admin().Do(http.MethodPost, "/subjects/ex-Order/versions",
+		`{"schema": "{\"type\":\"record\",\"name\":\"Order\",\"fields\":[]}"}`, "Content-Type",
+		"application/json").Want(http.StatusOK)
+	e.run("acl allow bob read ex").want(ok)
+	const command = "acl explain bob describe subject:ex-Order"
+	const page = "/ui/acls/explain?user=bob&operation=describe&resource=subject:ex-Order"
+	e.run(command).want(ok, "bob may DESCRIBE subject ex-Order", "!unknown")
+	e.console.Get(page).Want(http.StatusOK, "Allowed.")
+
+	e.admin.run("acl deny ops read _schemas").want(ok)
+	e.run(command).want(ok, "it is unknown whether bob may DESCRIBE", "READ on the topic _schemas", "!may not")
+	if body := e.console.Get(page).Want(http.StatusOK, "Unknown.").Body; strings.Contains(body, "Denied") {
+		t.Errorf("got %s, want no denial", body)
+	}
+	e.run("acl explain eve describe subject:ex-Order").want(ok, "eve may not")
+	e.run("acl explain bob describe subject:absent").want(ok, "bob may not")
+	e.run("acl deny bob describe subject:ex-Order").want(ok)
+	e.run(command).want(ok, "bob may not")
 }
 
 func TestRemovingTheLastACLDoesNotOpenAResource(t *testing.T) {

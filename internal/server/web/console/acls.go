@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"fmt"
 	"net/http"
@@ -15,6 +16,7 @@ import (
 	"millrace/internal/client/admin"
 	"millrace/internal/client/changecheck"
 	"millrace/node/access"
+	"millrace/node/schemas"
 )
 
 type aclList struct {
@@ -39,7 +41,11 @@ func noAuthorizer(tab string) (*page, error) {
 // fromQuery reads a form that is sent with GET. Fields that are not in the address keep their defaults.
 func (q *request) fromQuery(f *form) {
 	for _, in := range f.Fields {
-		if q.query.Has(in.Name) {
+		switch {
+		case !q.query.Has(in.Name):
+		case in.Exact:
+			in.Value = q.query.Get(in.Name)
+		default:
 			in.Value = strings.TrimSpace(q.query.Get(in.Name))
 		}
 	}
@@ -51,11 +57,11 @@ func findACLs(q *request, k admin.Client, user, resource string) ([]access.Entry
 	if user != "" {
 		users = []string{user}
 	}
-	filter, err := admin.ACLFilter(users, resource)
+	filters, err := admin.ACLFilters(users, resource)
 	if err != nil {
 		return nil, &problem{Status: http.StatusUnprocessableEntity, Message: err.Error()}
 	}
-	return k.ListACLs(q.ctx, filter)
+	return k.ListACLs(q.ctx, filters...)
 }
 
 func listACLs(q *request, k admin.Client) (*page, error) {
@@ -63,8 +69,8 @@ func listACLs(q *request, k admin.Client) (*page, error) {
 		return deniedTab("ACLs", err)
 	}
 	f := &form{Fields: []*field{
-		{Name: "user", Label: "User", Placeholder: "Any"},
-		{Name: "resource", Label: "Applies to", Placeholder: "orders, group:app, cluster"},
+		{Name: "user", Label: "User", Exact: true, Placeholder: "Any"},
+		{Name: "resource", Label: "Applies to", Exact: true, Placeholder: "orders, group:app, cluster"},
 		{Name: "q", Label: "Contains", Type: "search", Placeholder: "deny, write, 10.0."},
 	}}
 	q.fromQuery(f)
@@ -120,19 +126,20 @@ func accessFields() []*field {
 		operations = append(operations, option{name, strings.ToUpper(strings.ReplaceAll(name, "-", "_"))})
 	}
 	return []*field{
-		{Name: "user", Label: "User", Required: true, Hint: "A user, or `Group:NAME`."},
+		{Name: "user", Label: "User", Required: true, Exact: true, Hint: "A user, or `Group:NAME`."},
 		{Name: "operation", Label: "Operation", Type: "select", Value: "consume", Options: operations},
-		{Name: "resource", Label: "Resource", Required: true,
+		{Name: "resource", Label: "Resource", Required: true, Exact: true,
 			Hint: "A topic, `group:NAME`, `transactional-id:NAME`, `subject:NAME`, `user:NAME` or `cluster`."},
-		{Name: "group", Label: "Consumer group", Placeholder: "Optional", Hint: "With Consume."},
-		{Name: "transactional-id", Label: "Transactional ID", Placeholder: "Optional", Hint: "With Produce."},
-		{Name: "host", Label: "Client address", Placeholder: "Any"},
+		{Name: "group", Label: "Consumer group", Exact: true, Placeholder: "Optional", Hint: "With Consume."},
+		{Name: "transactional-id", Label: "Transactional ID", Exact: true, Placeholder: "Optional",
+			Hint: "With Produce."},
+		{Name: "host", Label: "Client address", Exact: true, Placeholder: "Any"},
 	}
 }
 
 // accessRequest reads accessFields, and sets the errors of those that do not fit the operation.
 func accessRequest(f *form) (o *admin.ACLRequest, user, operation, resource string) {
-	value := func(name string) string { return strings.TrimSpace(f.value(name)) }
+	value := f.value
 	o = &admin.ACLRequest{Group: value("group"), TransactionalID: value("transactional-id"), Host: cmp.Or(value("host"), access.Anywhere)}
 	for _, name := range []string{"user", "resource"} {
 		if value(name) == "" {
@@ -240,6 +247,11 @@ type accessAnswer struct {
 	Grant string `json:"-"`
 }
 
+// allSchemas is the aclexplain.SchemaReader of the console.
+func (q *request) allSchemas(context.Context, admin.Client) (*schemas.Image, error) {
+	return q.schemas.Image(q.user)
+}
+
 // explainAccess is `millrace acl explain`. Its form is sent with GET, so that an answer has an address.
 func explainAccess(q *request, k admin.Client) (*page, error) {
 	const tab = "Explain access"
@@ -264,12 +276,12 @@ func explainAccess(q *request, k admin.Client) (*page, error) {
 			if f.value("unknown-groups") != "" {
 				question.WithUnknownGroups()
 			}
-			d.Explanation, err = aclexplain.Explain(q.ctx, k, question)
+			d.Explanation, err = aclexplain.Explain(q.ctx, k, question, q.allSchemas)
 			f.succeeded(err)
 		}
 	}
-	// A further ACL does not help against one that denies.
-	denies := func(r aclexplain.Decision) bool { return !r.Allowed && r.Entry != nil }
+	// A further ACL does not help against one that denies, and may be needless if the answer is unknown.
+	denies := func(r aclexplain.Decision) bool { return r.Unknown || (!r.Allowed && r.Entry != nil) }
 	if e := d.Explanation; e != nil && !e.Allowed && !slices.ContainsFunc(e.Rights, denies) && q.mayOnCluster(access.Alter) {
 		d.Grant = link("new-acl") + "?" + q.query.Encode()
 	}

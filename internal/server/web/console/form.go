@@ -43,7 +43,9 @@ type field struct {
 	Autocomplete string `json:"-"`
 	Required     bool   `json:"required,omitempty"`
 	Focus        bool   `json:"-"`
-	Error        string `json:"error,omitempty"`
+	// Exact marks a name, whose spaces are significant as on the command line.
+	Exact bool   `json:"-"`
+	Error string `json:"error,omitempty"`
 }
 
 // option is a choice of a select or radio field.

@@ -139,7 +139,7 @@ var entityTypes = [...]struct{ name, label, each string }{
 // chosenEntity reads the entity from the form of createQuota.
 func chosenEntity(f *form) (entity kadm.ClientQuotaEntity) {
 	for _, t := range entityTypes {
-		switch name, each := strings.TrimSpace(f.value(t.name)), f.value("each-"+t.name) != ""; {
+		switch name, each := f.value(t.name), f.value("each-"+t.name) != ""; {
 		case name != "" && each:
 			f.Field(t.name).Error = "Enter a name or select “" + t.each + "”, not both."
 		case name != "":

@@ -20,7 +20,7 @@ func createTopic(q *request, k admin.Client) (*page, error) {
 		{Name: "configs", Label: "Configs", Type: "textarea", Hint: "Optional, one per line, such as `retention.ms=7d` or `cleanup.policy=compact`."},
 	}}
 	if q.submitted(f) {
-		name := strings.TrimSpace(f.value("name"))
+		name := f.value("name")
 		partitions, replicas := f.integer("partitions", 1, math.MaxInt32, -1), f.integer("replicas", 1, math.MaxInt16, -1)
 		configs, err := parseConfigs(f.value("configs"))
 		if err != nil {

@@ -102,11 +102,7 @@ func createUser(q *request, k admin.Client) (*page, error) {
 	if !q.submitted(f) {
 		return f.show(p)
 	}
-	name := strings.TrimSpace(f.value("name"))
-	if name == "" {
-		f.Field("name").Error = "This field is required."
-		return f.show(p)
-	}
+	name := f.value("name")
 	switch _, err := k.Users(q.ctx, name); {
 	case err == nil:
 		f.fail(&problem{http.StatusConflict, "user " + name + " already exists", "set its password from the list of users"})
