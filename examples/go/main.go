@@ -129,6 +129,9 @@ func (s service) transact(ctx context.Context, process func(orders []*kgo.Record
 		if _, err := session.End(finish, kgo.TransactionEndTry(err == nil)); err != nil {
 			return err
 		}
+		if err != nil {
+			time.Sleep(250 * time.Millisecond) // the error may last
+		}
 	}
 	return nil
 }
