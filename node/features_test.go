@@ -11,7 +11,7 @@ import (
 )
 
 // TestRegisteredNumbers pins the peer call numbers and the FindCoordinator key types. Brokers of other releases and clients
-// depend on them.
+// depend on them. The calls +1, +46 and +91 were used below level 12, and must not be reused.
 func TestRegisteredNumbers(t *testing.T) {
 	var got []string
 	for _, f := range new(features).create(&core.Broker{}) {
@@ -25,20 +25,20 @@ func TestRegisteredNumbers(t *testing.T) {
 	want := []string{
 		"records: call +6",
 		"groups: call +32", "groups: call +33", "groups: key type 0",
-		"transactions: call +0", "transactions: call +1", "transactions: call +2",
+		"transactions: call +0", "transactions: call +2",
 		"transactions: call +110", "transactions: call +111", "transactions: call +112", "transactions: key type 1",
 		"reassignment: call +4", "reassignment: call +5", // +3 belongs to core
 		"registry: call +22", "registry: call +23", "registry: call +24",
 		"shares: call +27", "shares: call +167", "shares: call +168", "shares: call +177",
 		"shares: call +28", "shares: call +29", "shares: call +150",
 		"deadletters: call +25",
-		"buckets: call +46", "buckets: call +120", "buckets: call +121",
+		"buckets: call +120", "buckets: call +121",
 		"tiering: call +40", "tiering: call +47", "tiering: call +140",
 		"backup: call +41", "backup: call +48", "backup: call +49",
 		"mirror: call +42", "mirror: call +43", "mirror: call +44", "mirror: call +45", "mirror: call +55", "mirror: call +56",
 		"mirror: call +63", "mirror: call +64", "mirror: call +71",
 		"tables: call +57", "tables: call +58", "tables: call +59",
-		"routing: call +90", "routing: call +91", "routelimit: call +93",
+		"routing: call +90", "routelimit: call +93",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
