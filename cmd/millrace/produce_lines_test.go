@@ -45,7 +45,9 @@ func TestProduceStoresOrRefusesDoubtfulInput(t *testing.T) {
 			r := millrace(test.input, "produce", topic, cmp.Or(test.flag, "--format=text"), source, "-b", b.Listen)
 			stored := b.ask("consume --from-beginning --until-end --format %k=%v| " + topic).out
 			stored = strings.ReplaceAll(stored, "|\n", "|")
-			right := r.code == cli.ExitOK && r.err == "" && stored == want
+			wantsNote := j == 1 && strings.HasPrefix(test.input, "\x00") // it may be UTF-16
+			noted := strings.Contains(r.err, "first line has a NUL byte")
+			right := r.code == cli.ExitOK && noted == wantsNote && (noted || r.err == "") && stored == want
 			if refusal, refused := strings.CutPrefix(want, "!"); refused {
 				right = r.code == cli.ExitFailed && strings.Contains(r.err, refusal) && stored == ""
 			}

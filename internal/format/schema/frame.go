@@ -7,7 +7,10 @@ const headerBytes = 5
 
 // Frame returns a key or value in Confluent's wire format. schemas.Unframe takes it apart.
 func Frame(id int32, payload []byte) []byte {
-	data := make([]byte, headerBytes, headerBytes+len(payload))
-	binary.BigEndian.PutUint32(data[1:], uint32(id))
-	return append(data, payload...)
+	return append(AppendHeader(make([]byte, 0, headerBytes+len(payload)), id), payload...)
+}
+
+// AppendHeader appends what precedes the payload in that format.
+func AppendHeader(b []byte, id int32) []byte {
+	return binary.BigEndian.AppendUint32(append(b, 0), uint32(id))
 }

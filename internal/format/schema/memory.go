@@ -3,7 +3,6 @@ package schema
 import (
 	"context"
 	"errors"
-	"math"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -42,12 +41,6 @@ func Reserve(bytes int) (release func()) {
 	}
 	_ = conversions.Acquire(context.Background(), n) // it fails only if the context ends
 	return func() { conversions.Release(n) }
-}
-
-// TreeCost estimates the memory for parsing a JSON text and converting it to another tree.
-func TreeCost(text []byte) int {
-	const valueCost, copies = 512, 8
-	return int(min(valueCost*int64(1+CountValues(text))+copies*int64(len(text)), math.MaxInt32))
 }
 
 // CountValues returns an upper limit for the values inside the objects and arrays of a JSON text.

@@ -63,11 +63,14 @@ type Schema interface {
 	Decode(payload []byte, o Options) (json []byte, err error)
 	// Encode converts JSON to a payload. An error names the field.
 	Encode(json []byte, o Options) (payload []byte, err error)
+	// AppendValue is Encode for JSON that is already parsed, such as a part of a line. It appends the payload to b.
+	AppendValue(b []byte, v document.Value, o Options) ([]byte, error)
 }
 
 // Options adjust the conversion between payloads and JSON.
 type Options struct {
 	// AvroJSON selects Avro's own JSON encoding, in which a union is {"int":3}, as in the REST proxy. The default is plain JSON.
+	// Encode then also accepts plain JSON, unless a value means something else in each.
 	AvroJSON bool
 	// Message is the full name of the Protobuf message to encode. The default is the first one.
 	Message string

@@ -39,6 +39,12 @@ func jsonPrefixLength(line []byte) int {
 	return int(d.InputOffset())
 }
 
+// HasSeveralValues reports whether a text is a JSON object, array or string that something follows.
+func HasSeveralValues(text []byte) bool {
+	length := jsonPrefixLength(text)
+	return length > 0 && len(bytes.TrimSpace(text[length:])) > 0
+}
+
 // quotesContain reports whether the first field of a line is in quotes, with the delimiter between them.
 func quotesContain(line, delimiter []byte) bool {
 	return slices.ContainsFunc(quotedKeys, func(pattern *regexp.Regexp) bool {

@@ -29,6 +29,11 @@ func (t *Timestamp) UnmarshalJSON(data []byte) error {
 	if string(data) == "null" {
 		return nil
 	}
+	var written time.Time
+	if written.UnmarshalJSON(data) == nil { // RFC 3339, as in every line that consume prints
+		t.Time = written.UTC()
+		return nil
+	}
 	if ms, err := strconv.ParseInt(string(data), 10, 64); err == nil {
 		t.Time = time.UnixMilli(ms)
 		return nil

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -16,7 +15,6 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/base/human"
 	"millrace/internal/client/recopy"
-	"millrace/internal/format/serde"
 )
 
 // produceOptions are the flags of produce.
@@ -40,6 +38,8 @@ type produceOptions struct {
 	expect      int64
 	hasExpect   bool
 	schemas     encoders
+	// recordHeaders are the parsed headers.
+	recordHeaders []kgo.RecordHeader
 	// keepPartition makes JSON records go to their own partition. partitions is then the topic's count, or 0 if unknown.
 	keepPartition bool
 	partitions    int
@@ -55,6 +55,9 @@ type produceOptions struct {
 
 // lineBytesMax limits an input line, far above any broker's default record size.
 const lineBytesMax = 64 << 20
+
+// bufferedBytes limits the records that wait for their acknowledgement.
+const bufferedBytes = 64 << 20
 
 const produceHelp = "Write records to a topic: one per VALUE, or else one per line of standard input or --file. The command exits when all " +
 	"records are acknowledged, and fails if any is not.\n\n" +
@@ -148,7 +151,7 @@ func (o *produceOptions) clientOptions(idempotentGiven bool) ([]kgo.Opt, error) 
 	if !ok {
 		return nil, fmt.Errorf("--acks %s: must be all, 1 or 0", o.acks)
 	}
-	if _, err := cli.ParsePairs("--header", o.headers); err != nil {
+	if err := o.parseHeaders(); err != nil {
 		return nil, err
 	}
 	if o.partition < -1 {
@@ -163,7 +166,7 @@ func (o *produceOptions) clientOptions(idempotentGiven bool) ([]kgo.Opt, error) 
 	if o.timeout <= 0 {
 		return nil, errors.New("--timeout must be positive")
 	}
-	if _, ok := produceFormats[o.format]; !ok && o.format != "" && o.format != "json" {
+	if _, ok := produceFormats[o.format]; !ok && !slices.Contains([]string{"", "text", "json"}, o.format) {
 		return nil, fmt.Errorf("--format %s: must be text, hex, base64 or json", o.format)
 	}
 	if o.format == "json" && (o.hasKey || o.delimiter != "") {
@@ -193,73 +196,20 @@ func (o *produceOptions) clientOptions(idempotentGiven bool) ([]kgo.Opt, error) 
 	return opts, nil
 }
 
+func (o *produceOptions) parseHeaders() error {
+	pairs, err := cli.ParsePairs("--header", o.headers)
+	o.recordHeaders = nil
+	for _, p := range pairs {
+		o.recordHeaders = append(o.recordHeaders, kgo.RecordHeader{Key: p.Name, Value: []byte(p.Value)})
+	}
+	return err
+}
+
 // ProducerOptions returns the client options of `millrace produce` for the given --compression and --acks, with a delivery
 // timeout of one minute.
 func ProducerOptions(topic, compression, acks string) ([]kgo.Opt, error) {
 	o := produceOptions{topic: topic, compression: compression, acks: acks, idempotent: true, partition: -1, timeout: time.Minute}
 	return o.clientOptions(false)
-}
-
-// record builds a record from one line.
-func (o *produceOptions) record(line []byte) (*kgo.Record, error) {
-	r, err := o.parse(line)
-	if err != nil {
-		return nil, err
-	}
-	return r, o.complete(r)
-}
-
-// complete applies the flags to a parsed record.
-func (o *produceOptions) complete(r *kgo.Record) error {
-	if err := o.place(r); err != nil {
-		return err
-	}
-	if o.timestamp != 0 {
-		r.Timestamp = time.UnixMilli(o.timestamp)
-	} else if o.delay > 0 {
-		r.Timestamp = time.Now().Add(o.delay)
-	}
-	if err := o.expiry.check(r.Timestamp); err != nil {
-		return err
-	}
-	if o.emptyNull && len(r.Value) == 0 {
-		r.Value = nil
-	}
-	if err := o.schemas.encode(r); err != nil {
-		return err
-	}
-	pairs, err := cli.ParsePairs("--header", o.headers)
-	for _, p := range pairs {
-		r.Headers = append(r.Headers, kgo.RecordHeader{Key: p.Name, Value: []byte(p.Value)})
-	}
-	return err
-}
-
-// parse takes the key and the value from a line.
-func (o *produceOptions) parse(line []byte) (*kgo.Record, error) {
-	if o.format == "json" {
-		r, err := recordOfJSON(line, &o.schemas)
-		if err == nil {
-			err = requireValue(line, r)
-		}
-		return r, err
-	}
-	var key []byte
-	if o.hasKey {
-		key = []byte(o.key)
-	}
-	if o.delimiter != "" {
-		var err error
-		if key, line, err = serde.CutKey(line, o.keyDelimiter(), o.schemas.key.parsed != nil); err != nil {
-			return nil, err
-		}
-	}
-	key, err := o.decode("key", key)
-	if err != nil {
-		return nil, err
-	}
-	value, err := o.decode("value", line)
-	return &kgo.Record{Key: key, Value: value}, err
 }
 
 // loadLimits prepares the checks that depend on the topic's configs, and returns its largest batch size.
@@ -298,7 +248,8 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 	}
 	defer input.close() //nolint:errcheck // it was only read
 	o.holdOlder(ctx, s, input)
-	c, err := s.Connect(ctx, append(opts, kgo.ProducerBatchMaxBytes(largest))...)
+	opts = append(opts, kgo.ProducerBatchMaxBytes(largest), kgo.MaxBufferedBytes(max(bufferedBytes, 2*int(largest))))
+	c, err := s.Connect(ctx, opts...)
 	if err != nil {
 		return err
 	}
@@ -343,43 +294,33 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 	return err
 }
 
+// errEnded stops the input after a record has failed or timed out.
+var errEnded = errors.New("no more records are sent")
+
 // produceAll produces records until the input ends or a record fails. Continuing after a failure would leave gaps.
 func produceAll(ctx context.Context, c *kgo.Client, o *produceOptions, input *recordInput, t *tally) error {
-	line := 0
-	stuck := func(err error) error {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		t.resumeAt(line)
-		return err
+	err := o.eachLine(ctx, input, func(l *inputLine) error {
+		number := l.number
+		switch {
+		case l.err != nil:
+			t.stopAt(number)
+			return input.explain(l)
+		case ctx.Err() != nil:
+			t.stopAt(number)
+			return ctx.Err()
+		case !t.begin():
+			return errEnded
+		case l.record == nil:
+			t.skip(number)
+		default:
+			c.Produce(ctx, l.record, func(r *kgo.Record, err error) { t.acknowledge(number, r, err) })
+		}
+		return nil
+	})
+	if err == errEnded {
+		return nil
 	}
-	for ctx.Err() == nil && t.firstError() == nil {
-		line++
-		text, err := input.next()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return stuck(fmt.Errorf("reading records: %w", err))
-		}
-		if input.lines && o.skips(text) {
-			if !t.begin() {
-				return nil
-			}
-			t.skip(line)
-			continue
-		}
-		r, err := o.record(text)
-		if err != nil {
-			return stuck(fmt.Errorf("%s: %w", input.position(line), err))
-		}
-		number := line
-		if !t.begin() {
-			return nil
-		}
-		c.Produce(ctx, r, func(r *kgo.Record, err error) { t.acknowledge(number, r, err) })
-	}
-	line++
-	return stuck(ctx.Err()) // the first unread line
+	return err
 }
 
 func printProduced(s *cli.Session, topic string, t *tally) error {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -30,7 +29,7 @@ func (o *produceOptions) checkExpect() error {
 // produceExpecting writes the whole input as one batch, at the offset of --expect or not at all.
 func produceExpecting(ctx context.Context, s *cli.Session, o *produceOptions, input *recordInput, c *kgo.Client) error {
 	defer c.Close()
-	batch, err := readBatch(o, input)
+	batch, err := readBatch(ctx, o, input)
 	if err != nil {
 		return err
 	}
@@ -67,26 +66,23 @@ func produceExpecting(ctx context.Context, s *cli.Session, o *produceOptions, in
 }
 
 // readBatch reads all records. The broker applies the topic's limit, after compression; this one only bounds memory.
-func readBatch(o *produceOptions, input *recordInput) (batch numberedRecords, _ error) {
-	for number := 1; batch.bytes <= lineBytesMax; number++ {
-		text, err := input.next()
-		if errors.Is(err, io.EOF) {
-			return batch, nil
+func readBatch(ctx context.Context, o *produceOptions, input *recordInput) (batch numberedRecords, _ error) {
+	err := o.eachLine(ctx, input, func(l *inputLine) error {
+		switch {
+		case l.err != nil:
+			return input.explain(l)
+		case l.record == nil:
+			return nil
+		case o.keepPartition && l.record.Partition > 0:
+			return fmt.Errorf("a record is for partition %d; with --expect, name the partition with --partition",
+				l.record.Partition)
 		}
-		if err != nil {
-			return batch, fmt.Errorf("reading records: %w", err)
+		batch.add(l.number, l.record)
+		if batch.bytes > lineBytesMax {
+			return &cli.Failure{Exit: cli.ExitUsage,
+				Message: "--expect writes one batch, and the input is larger than " + human.Bytes(lineBytesMax)}
 		}
-		if input.lines && o.skips(text) {
-			continue
-		}
-		r, err := o.record(text)
-		if err != nil {
-			return batch, fmt.Errorf("%s: %w", input.position(number), err)
-		}
-		if o.keepPartition && r.Partition > 0 {
-			return batch, fmt.Errorf("a record is for partition %d; with --expect, name the partition with --partition", r.Partition)
-		}
-		batch.add(number, r)
-	}
-	return batch, &cli.Failure{Exit: cli.ExitUsage, Message: "--expect writes one batch, and the input is larger than " + human.Bytes(lineBytesMax)}
+		return nil
+	})
+	return batch, err
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -21,8 +22,9 @@ import (
 type expiryCheck struct {
 	session *cli.Session
 	// expiry is a function because a missing topic costs another request, which only records with timestamps need.
-	expiry           func() recopy.Expiry
-	accepted, warned bool
+	expiry   func() recopy.Expiry
+	accepted bool
+	warned   atomic.Bool
 }
 
 func newExpiryCheck(ctx context.Context, s *cli.Session, o *produceOptions, topic kadm.ResourceConfig) *expiryCheck {
@@ -48,7 +50,7 @@ func newTopicConfigs(ctx context.Context, s *cli.Session, name string) []kadm.Co
 	return slices.Collect(maps.Values(validated[name].Configs))
 }
 
-// check takes the timestamp of a record before it is sent.
+// check takes the timestamp of a record before it is sent. It is safe for concurrent use.
 func (e *expiryCheck) check(timestamp time.Time) error {
 	if e.accepted || timestamp.UnixMilli() < 0 {
 		return nil
@@ -57,8 +59,7 @@ func (e *expiryCheck) check(timestamp time.Time) error {
 	if expiry.Affects(timestamp) {
 		return &admin.Error{Kind: admin.Rejected, Message: expiry.Risk() + ", or add --accept-expired"}
 	}
-	if expiry.IsNear(timestamp) && !e.warned {
-		e.warned = true
+	if expiry.IsNear(timestamp) && !e.warned.Swap(true) {
 		cli.Printf(e.session.Err, "warning: %s\n", expiry.Warning())
 	}
 	return nil

@@ -20,18 +20,23 @@ import (
 // recordInput is a source of records.
 type recordInput struct {
 	// next returns successive records, then io.EOF.
-	next  func() ([]byte, error)
+	next func() ([]byte, error)
+	// ready reports whether next returns without waiting for a pipe or a terminal.
+	ready func() bool
 	close func() error
 	// fraction is the part read so far, or 0 if unknown; interactive is true for a terminal.
 	fraction    func(time.Duration) float64
 	interactive bool
 	// lines is true if each record is a line, so that a line number identifies where to resume.
 	lines bool
+	// checked is true if the records are not sent, so that their memory can be used again.
+	checked bool
 }
 
 // recordSource opens the input. It validates a regular file completely first, so that a bad line writes nothing.
 func recordSource(ctx context.Context, s *cli.Session, o *produceOptions, values []string, largest int32) (*recordInput, error) {
 	input := &recordInput{close: func() error { return nil }, fraction: func(time.Duration) float64 { return 0 }}
+	input.ready = func() bool { return true }
 	if len(values) > 0 {
 		input.next = func() ([]byte, error) {
 			if len(values) == 0 {
@@ -53,7 +58,7 @@ func recordSource(ctx context.Context, s *cli.Session, o *produceOptions, values
 	} else if input.interactive = cli.IsTerminal(s.In); input.interactive {
 		s.Note("one record per line; end with %s", endOfInput())
 	}
-	input.lines, o.schemas.value.whole = !o.whole, o.whole
+	input.lines = !o.whole
 	o.lineEnds.json = o.format == "json" || o.schemas.value.parsed != nil
 	if file == nil || !isRegular(file) {
 		in := s.In
@@ -62,12 +67,13 @@ func recordSource(ctx context.Context, s *cli.Session, o *produceOptions, values
 			// PowerShell, cmd and the console end every line with CRLF.
 			o.lineEnds.crlf = runtime.GOOS == "windows"
 		}
-		input.next = o.trimmed(o.reader(in))
+		next, ready := o.reader(in)
+		input.next, input.ready = o.trimmed(next), ready
 		return input, nil
 	}
 	start, err := file.Seek(0, io.SeekCurrent)
 	if err == nil && input.lines {
-		err = o.checkFile(ctx, file, largest)
+		err = o.checkFile(ctx, s, file, largest)
 	}
 	if err == nil {
 		_, err = file.Seek(start, io.SeekStart)
@@ -77,7 +83,8 @@ func recordSource(ctx context.Context, s *cli.Session, o *produceOptions, values
 		return nil, err
 	}
 	counted := &countedFile{File: file}
-	input.next, input.fraction = o.trimmed(o.reader(counted)), counted.fraction
+	next, _ := o.reader(counted)
+	input.next, input.fraction = o.trimmed(next), counted.fraction
 	return input, nil
 }
 
@@ -95,53 +102,60 @@ func isRegular(f *os.File) bool {
 }
 
 // checkFile reads every line as it will be written.
-func (o *produceOptions) checkFile(ctx context.Context, file *os.File, largest int32) error {
+func (o *produceOptions) checkFile(ctx context.Context, s *cli.Session, file *os.File, largest int32) error {
 	o.text = true
-	next := o.reader(file)
 	refuse := func(number int, cause error) error {
 		return &cli.Failure{Exit: cli.ExitFailed, Hint: "nothing was written",
 			Message: fmt.Sprintf("line %d of %s: %v", number, cmp.Or(o.file, "the input"), cause)}
 	}
 	var survey crlfSurvey
-	for number := 1; ctx.Err() == nil; number++ {
+	next, _ := o.reader(file)
+	input := &recordInput{lines: true, ready: func() bool { return true }, next: func() ([]byte, error) {
 		line, err := next()
-		if errors.Is(err, io.EOF) {
-			if !survey.settled(o.lineEnds.lastHasLF) {
-				return refuse(survey.doubtful, errBinaryCR)
-			}
-			o.lineEnds.crlf = true
-			if err := o.checkNewer(); err != nil {
-				return &cli.Failure{Exit: cli.ExitFailed, Message: err.Error(), Hint: "nothing was written"}
-			}
-			return nil
-		}
-		if err == nil {
-			err = o.checkLine(ctx, survey.add(&o.lineEnds, line), largest)
-		}
 		if err != nil {
-			return refuse(number, err)
+			return nil, err
 		}
-	}
-	return ctx.Err()
-}
-
-// checkLine checks that a line parses, and fits the topic's size limit.
-func (o *produceOptions) checkLine(ctx context.Context, line []byte, largest int32) error {
-	if o.skips(line) {
+		return survey.add(&o.lineEnds, line), nil
+	}}
+	input.checked = o.newer == nil
+	err := o.eachLine(ctx, input, func(l *inputLine) error {
+		if err := o.checkLine(ctx, l, largest); err != nil {
+			return cmp.Or(ctx.Err(), refuse(l.number, err))
+		}
+		if l.number == 1 && bytes.IndexByte(l.text, 0) >= 0 {
+			s.Note("the input is written unchanged, but its first line %v if it is text", textfile.ErrNUL)
+		}
 		return nil
-	}
-	r, err := o.comparedRecord(ctx, line)
+	})
 	if err != nil {
 		return err
 	}
-	if n := len(r.Key) + len(r.Value); n > int(largest) {
+	if !survey.settled(o.lineEnds.lastHasLF) {
+		return refuse(survey.doubtful, errBinaryCR)
+	}
+	o.lineEnds.crlf = true
+	if err := o.checkNewer(); err != nil {
+		return &cli.Failure{Exit: cli.ExitFailed, Message: err.Error(), Hint: "nothing was written"}
+	}
+	return nil
+}
+
+// checkLine checks that a line is valid, and fits the topic's size limit.
+func (o *produceOptions) checkLine(ctx context.Context, l *inputLine, largest int32) error {
+	if l.record == nil {
+		return l.err
+	}
+	if err := o.compare(ctx, l.record, l.written); err != nil {
+		return err
+	}
+	if n := len(l.record.Key) + len(l.record.Value); n > int(largest) {
 		return fmt.Errorf("%d bytes exceed the max.message.bytes of topic %s, %d", n, o.topic, largest)
 	}
 	return nil
 }
 
-// reader returns an iterator over the records of the input.
-func (o *produceOptions) reader(in io.Reader) func() ([]byte, error) {
+// reader returns an iterator over the records of the input, and the function for recordInput.ready.
+func (o *produceOptions) reader(in io.Reader) (next func() ([]byte, error), ready func() bool) {
 	if o.whole {
 		text, err := io.ReadAll(io.LimitReader(in, lineBytesMax+1))
 		if err == nil && len(text) > lineBytesMax {
@@ -154,26 +168,13 @@ func (o *produceOptions) reader(in io.Reader) func() ([]byte, error) {
 			}
 			done = false
 			return text, nil
-		}
+		}, func() bool { return true }
 	}
 	if o.text || o.lineEnds.json { // a pipe of other records keeps its bytes
 		in = textfile.NewReader(bufio.NewReaderSize(in, 1<<16))
 	}
-	scanner := bufio.NewScanner(in)
-	scanner.Buffer(make([]byte, 1<<16), lineBytesMax)
-	scanner.Split(o.lineEnds.split())
-	return func() ([]byte, error) {
-		if scanner.Scan() {
-			return bytes.Clone(scanner.Bytes()), nil
-		}
-		if err := scanner.Err(); err != nil {
-			if errors.Is(err, bufio.ErrTooLong) {
-				err = fmt.Errorf("the line is longer than %d MiB", lineBytesMax>>20)
-			}
-			return nil, err
-		}
-		return nil, io.EOF
-	}
+	lines := &lineReader{in: in, split: o.lineEnds.split()}
+	return lines.next, lines.ready
 }
 
 // countedFile counts the bytes read from a file.

@@ -37,20 +37,25 @@ func newNewerValues(s *cli.Session, o *produceOptions, topic kadm.ResourceConfig
 	})
 }
 
-// comparedRecord builds a record from one line, and passes it to the check for newer values.
-func (o *produceOptions) comparedRecord(ctx context.Context, line []byte) (*kgo.Record, error) {
-	r, err := o.parse(line)
-	if err != nil {
-		return nil, err
-	}
-	written := r.Timestamp // --timestamp does not make a copied value newer
-	if err := o.complete(r); err != nil || o.newer == nil {
-		return r, err
+// compare passes a record to the check for newer values.
+func (o *produceOptions) compare(ctx context.Context, r *kgo.Record, written time.Time) error {
+	if o.newer == nil {
+		return nil
 	}
 	if err := o.newer.Add(ctx, r, written); err != nil {
-		return nil, uncomparedError{err}
+		return uncomparedError{err}
 	}
-	return r, nil
+	return nil
+}
+
+// compareLine is compare for a line whose record has not been built.
+func (b *recordBuilder) compareLine(ctx context.Context, line []byte) error {
+	r := new(kgo.Record)
+	written, err := b.build(r, line)
+	if err != nil {
+		return err
+	}
+	return b.compare(ctx, r, written)
 }
 
 // uncomparedError means that a valid record could not be compared with the topic.
@@ -74,14 +79,16 @@ func (o *produceOptions) holdOlder(ctx context.Context, s *cli.Session, input *r
 	if o.newer == nil || o.text { // checkFile has compared a file
 		return
 	}
-	next := input.next
+	next, ready, b := input.next, input.ready, &recordBuilder{produceOptions: o}
 	var held [][]byte
+	// Even a line that has arrived may be held until the pipe delivers another.
+	input.ready = func() bool { return len(held) > 0 || (o.newer.IsTopicEmpty() && ready()) }
 	input.next = func() (line []byte, err error) {
 		if len(held) == 0 {
 			if o.newer.IsTopicEmpty() {
 				return next()
 			}
-			if held, err = o.readUntilHarmless(ctx, s, next); err != nil {
+			if held, err = o.readUntilHarmless(ctx, s, b, next); err != nil {
 				return nil, err
 			}
 		}
@@ -93,7 +100,7 @@ func (o *produceOptions) holdOlder(ctx context.Context, s *cli.Session, input *r
 
 // readUntilHarmless returns the fewest lines after which no newer value is replaced.
 func (o *produceOptions) readUntilHarmless(
-	ctx context.Context, s *cli.Session, next func() ([]byte, error),
+	ctx context.Context, s *cli.Session, b *recordBuilder, next func() ([]byte, error),
 ) (lines [][]byte, _ error) {
 	for size := 0; size < heldBytesMax; {
 		line, err := next()
@@ -104,7 +111,7 @@ func (o *produceOptions) readUntilHarmless(
 			return nil, err
 		}
 		if !o.skips(line) {
-			_, err = o.comparedRecord(ctx, line)
+			err = b.compareLine(ctx, line)
 		}
 		if _, uncompared := errors.AsType[uncomparedError](err); uncompared {
 			return nil, err

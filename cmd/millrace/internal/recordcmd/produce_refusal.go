@@ -96,3 +96,14 @@ func (input *recordInput) position(number int) string {
 	}
 	return fmt.Sprintf("record %d", number)
 }
+
+// explain returns the error of a line with its position.
+func (input *recordInput) explain(l *inputLine) error {
+	switch {
+	case errors.Is(l.err, context.Canceled) && l.unread:
+		return l.err
+	case l.unread:
+		return fmt.Errorf("reading records: %w", l.err)
+	}
+	return fmt.Errorf("%s: %w", input.position(l.number), l.err)
+}

@@ -1,8 +1,6 @@
 package recordcmd
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,14 +10,12 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/registryclient"
 	"millrace/internal/base/human"
 	"millrace/internal/format/schema"
 	"millrace/internal/format/serde"
-	"millrace/internal/system/textfile"
 	"millrace/node/schemas"
 )
 
@@ -34,16 +30,6 @@ type encoder struct {
 	options schema.Options
 	id      int32
 	parsed  schema.Schema
-	line    lineSource
-	whole   bool
-}
-
-// lineSource is what the current line of --format json says about the record that it was printed from.
-type lineSource struct {
-	decoded bool
-	message string
-	// unchanged is the result if the line has the encoder's schema and was not edited.
-	unchanged []byte
 }
 
 func (e *encoder) String() string { return e.source }
@@ -198,36 +184,10 @@ func (e *encoder) use(ctx context.Context, r registryclient.Versions, v registry
 	return nil
 }
 
-// encode replaces the JSON of a record's key and value. Nulls stay null.
-func (o *encoders) encode(r *kgo.Record) error {
-	for _, e := range []*encoder{&o.key, &o.value} {
-		if e.parsed == nil || e.part.Of(r) == nil {
-			continue
-		}
-		data, err := e.encode(e.part.Of(r))
-		if err != nil {
-			return err
-		}
-		e.part.Set(r, data)
-		e.part.DropSchemaHeader(r)
-	}
-	return nil
-}
-
-func (e *encoder) encode(text []byte) (_ []byte, err error) {
-	if e.line.unchanged != nil {
-		return e.line.unchanged, nil
-	}
-	o := e.options
-	o.Message, o.Unambiguous = cmp.Or(o.Message, e.line.message), e.line.decoded
-	if e.whole { // lines are decoded when they are read
-		text, err = textfile.Decode(text)
-	}
+// explain words an error of the encoding, which may be nil.
+func (e *encoder) explain(err error) error {
 	if err == nil {
-		text, err = e.parsed.Encode(bytes.TrimSpace(text), o)
+		return nil
 	}
-	if err != nil {
-		return nil, fmt.Errorf("the %s does not match schema %d: %s", e.part, e.id, human.OneLine(err.Error()))
-	}
-	return schema.Frame(e.id, text), nil
+	return fmt.Errorf("the %s does not match schema %d: %s", e.part, e.id, human.OneLine(err.Error()))
 }

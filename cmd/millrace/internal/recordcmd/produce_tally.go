@@ -72,10 +72,11 @@ func (t *tally) resumeAt(line int) {
 	}
 }
 
-func (t *tally) firstError() error {
+// stopAt is resumeAt for a line that was not sent.
+func (t *tally) stopAt(line int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.first
+	t.resumeAt(line)
 }
 
 // progressText reports which lines were written, and where to resume.

@@ -27,7 +27,7 @@ func (o *outstanding) answer(line int) {
 func (t *tally) begin() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.ended {
+	if t.ended || t.first != nil {
 		return false
 	}
 	t.open.Add(1)

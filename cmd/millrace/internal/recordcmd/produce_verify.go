@@ -3,20 +3,25 @@ package recordcmd
 import (
 	"context"
 	"fmt"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/registryclient"
 	"millrace/internal/base/human"
+	"millrace/internal/format/document"
 	"millrace/internal/format/schema"
 	"millrace/internal/format/serde"
+	"millrace/node/schemas"
 )
 
 // sourceView is what a line of --format json says about a key or value as the source's readers saw it.
 type sourceView struct {
-	id      int32
+	id int32
+	// decoded is the text of value, or nil.
 	decoded []byte
+	value   document.Value
 	message string
 	guessed bool
 	// format is set if it has decoded the bytes, and no schema.
@@ -26,8 +31,10 @@ type sourceView struct {
 // schemaCheck refuses bytes that the destination's readers would not decode as the source's did. An id has a meaning
 // only in its own registry and context.
 type schemaCheck struct {
-	ctx     context.Context
-	topic   string
+	ctx   context.Context
+	topic string
+	// mu guards the decoder.
+	mu      sync.Mutex
 	decoder decoder
 }
 
@@ -35,19 +42,31 @@ func newSchemaCheck(ctx context.Context, s *cli.Session, topic string) *schemaCh
 	return &schemaCheck{ctx: ctx, topic: topic, decoder: decoder{s: s, misses: map[string]int{}}}
 }
 
-// verify checks the part of a record that is copied as it is. c is nil if nothing is to be checked.
-func (c *schemaCheck) verify(r *kgo.Record, part serde.Part, source sourceView) error {
+// find looks up a schema. With again, one that was missing may have been registered while the input arrives.
+func (c *schemaCheck) find(part serde.Part, ref schemas.Ref, again bool) foundSchema {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if again {
+		c.decoder.beginPoll()
+	}
+	return c.decoder.find(c.ctx, schemaRef{part.Subject(c.topic), ref})
+}
+
+// verify checks the part of a record that is copied as it is. c is nil if schemas are not to be checked.
+func (c *schemaCheck) verify(r *kgo.Record, part serde.Part, source *sourceView) error {
+	if source.decoded == nil && source.id == 0 {
+		return nil
+	}
 	frame, framed := part.Frame(r)
-	named := source.decoded != nil || source.id != 0
-	if c == nil || !framed || !named || source.format != "" {
+	if !framed || source.format != "" {
+		return source.checkUnedited(r, part)
+	}
+	if c == nil {
 		return nil
 	}
 	// A number in a key can begin like an id. Such bytes need no schema here, but must not get another meaning.
 	mayBeBinary := source.decoded == nil || (source.guessed && part == serde.Key)
-	if !mayBeBinary {
-		c.decoder.beginPoll() // the schema may have been registered while the input arrives
-	}
-	found := c.decoder.find(c.ctx, schemaRef{part.Subject(c.topic), frame.Ref})
+	found := c.find(part, frame.Ref, !mayBeBinary)
 	var here serde.Decoded
 	err := found.err
 	if err == nil {
@@ -69,7 +88,7 @@ func (c *schemaCheck) verify(r *kgo.Record, part serde.Part, source sourceView) 
 	case source.decoded == nil:
 		problem = fmt.Sprintf("but no %sDecoded to compare with the destination's schema: "+
 			"save the records with access to their registry", part)
-	case source.matches(here):
+	case source.matches(here, schema.Options{}):
 		return nil
 	case source.matchesAvroJSON(here):
 		if !hidesLogicalType(here) {
@@ -78,25 +97,44 @@ func (c *schemaCheck) verify(r *kgo.Record, part serde.Part, source sourceView) 
 		problem = fmt.Sprintf("with which the destination reads %.200s, but %.200s does not show that logical type: "+
 			"save the records without --avro-json, or %s", here.JSON, source.decoded, importFirst)
 	default:
-		problem = fmt.Sprintf("with which the destination reads %.200s instead of %.200s: %s",
-			here.JSON, source.decoded, importFirst)
+		problem = fmt.Sprintf("with which the destination reads %.200s instead of %.200s: "+
+			"unless you have edited %sDecoded, %s",
+			here.JSON, source.decoded, part, importFirst)
 	}
-	flag := map[serde.Part]string{serde.Key: "--key-schema", serde.Value: "--schema"}[part]
 	return fmt.Errorf("the %s has schema %v, %s; %s encodes %sDecoded anew, and --%s writes the bytes as they are",
-		part, frame.Ref, human.OneLine(problem), flag, part, allowMismatchFlag)
+		part, frame.Ref, human.OneLine(problem), schemaFlags[part], part, allowMismatchFlag)
 }
 
 const allowMismatchFlag = "allow-schema-mismatch"
 
+var schemaFlags = map[serde.Part]string{serde.Key: "--key-schema", serde.Value: "--schema"}
+
+// checkUnedited refuses a decoded form that differs from bytes without a schema, since only the bytes would be written.
+func (v *sourceView) checkUnedited(r *kgo.Record, part serde.Part) error {
+	if v.decoded == nil {
+		return nil
+	}
+	unedited := v.format == "" && serde.SameJSON(part.Of(r), v.decoded)
+	if v.format != "" {
+		d, err := v.format.Decode(r, part)
+		unedited = err == nil && d.Shows(v.decoded, schema.Options{})
+	}
+	if unedited {
+		return nil
+	}
+	return fmt.Errorf("%sDecoded is %.200s, which is not what the bytes of the %[1]s mean: to change the %[1]s, "+
+		"edit its bytes and remove %[1]sDecoded, or encode that with %[3]s", part, v.decoded, schemaFlags[part])
+}
+
 // matches reports whether the destination's view is the source's.
-func (v sourceView) matches(here serde.Decoded) bool {
-	return here.Message == v.message && serde.SameRoundedJSON(here.JSON, v.decoded)
+func (v *sourceView) matches(here serde.Decoded, o schema.Options) bool {
+	return here.Message == v.message && here.Shows(v.decoded, o)
 }
 
 // matchesAvroJSON is matches for a source's view in Avro's JSON encoding.
-func (v sourceView) matchesAvroJSON(here serde.Decoded) bool {
+func (v *sourceView) matchesAvroJSON(here serde.Decoded) bool {
 	tagged, err := here.Schema.DecodeFrame(here.Frame, schema.Options{AvroJSON: true})
-	return err == nil && v.matches(tagged)
+	return err == nil && v.matches(tagged, schema.Options{AvroJSON: true})
 }
 
 // hidesLogicalType reports whether other meanings of the bytes would be equal in Avro's JSON encoding.

@@ -66,15 +66,14 @@ var conversions = []struct{ schema, payload, plain, avroJSON string }{
 	{record(`{"name":"z","type":"int","aliases":["名"]}`, `{"name":"名","type":"int"}`), "0204", `{"z":1,"名":2}`, ""},
 	{record(), "", `{}`, ""},
 	{money, "0404e2", `12.50`, `"\u0004\u00e2"`},
+	{money, "0231", `0.49`, `"\u0031"`},
 	{money, "0280", `-1.28`, `"\u0080"`},
 	{money, "0200", `0.00`, `"\u0000"`},
 	{`{"type":"fixed","name":"F","size":2,"logicalType":"decimal","precision":4}`, "ffff", `-1`, `"\u00ff\u00ff"`},
 	{`{"type":"bytes","logicalType":"decimal","precision":1,"scale":2}`, "0241", `"A"`, ""},
 	{logical("int", "date"), "01", `"1969-12-31"`, `-1`},
 	{logical("int", "time-millis"), "d20f", `"00:00:01.001"`, `1001`},
-	{logical("int", "time-millis"), "01", `-1`, ""},
 	{logical("long", "timestamp-millis"), "01", `"1969-12-31T23:59:59.999Z"`, `-1`},
-	{logical("long", "timestamp-millis"), "feffffffffffffffff01", `9223372036854775807`, ""},
 	{logical("long", "local-timestamp-micros"), "02", `"1970-01-01T00:00:00.000001"`, `1`},
 	{logical("long", "unheard-of"), "02", `1`, ""},
 	{`{"type":"fixed","name":"F","size":16,"logicalType":"uuid"}`, strings.Repeat("41", 16), `"41414141-4141-4141-4141-414141414141"`, `"AAAAAAAAAAAAAAAA"`},
@@ -98,6 +97,18 @@ func TestConversions(t *testing.T) {
 			if got, err := s.Encode([]byte(want), o); err != nil || hex.EncodeToString(got) != c.payload {
 				t.Errorf("%s, %+v: encoded %s as %x, %v; want %s", c.schema, o, want, got, err, c.payload)
 			}
+		}
+	}
+}
+
+func TestTimesOutOfRangeAreShownAsNumbers(t *testing.T) {
+	for _, c := range []struct{ schema, payload, want string }{
+		{logical("int", "time-millis"), "01", `-1`},
+		{logical("long", "timestamp-millis"), "feffffffffffffffff01", `9223372036854775807`},
+	} {
+		payload, _ := hex.DecodeString(c.payload)
+		if got, err := mustParse(t, c.schema).Decode(payload, schema.Options{}); err != nil || string(got) != c.want {
+			t.Errorf("%s: decoded %s, %v; want %s", c.schema, got, err, c.want)
 		}
 	}
 }

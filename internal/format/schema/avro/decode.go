@@ -135,7 +135,10 @@ func (d *decoder) text(n *node) (err error) {
 	case err != nil:
 	case n.kind == kindString:
 		addString(d.out, data)
-	case d.avroJSON || !n.logical.addBinary(d.out, data):
+	case !d.avroJSON && n.logical.addBinary(d.out, data):
+	case n.logical.isDecimal() && looksLikeNumber(data): // the escape tells the encoder that these are bytes
+		d.out.Add(document.String, appendEscapingFirst(d.out.Text, data))
+	default:
 		d.out.Add(document.String, appendBytes(d.out.Text, data))
 	}
 	return err

@@ -12,11 +12,9 @@
 //
 // # Payloads
 //
-// github.com/twmb/avro converts between payloads and Go values. It refuses some schemas that Java accepts, so it is given an
-// equivalent one with generated names and without defaults, aliases and logical types (library.go). A few bytes can stand for
-// millions of values, so a payload's decoded size is computed before the library sees it (measure.go).
+// measure.go validates a payload. A few bytes can stand for millions of values, so each is charged to a budget.
 //
-// decode.go writes JSON straight from a payload, and encode.go reads it:
+// decode.go writes JSON straight from a payload, and encode.go a payload from parsed JSON (decision 123):
 //
 //	                       plain JSON                   Avro's JSON
 //	union                  3                            {"int":3}
@@ -29,7 +27,7 @@
 //	uuid on fixed          "123e4567-e89b-..."          as bytes
 //
 // Encoding accepts both forms of a union, a date, a time and a timestamp. A missing field takes its default, or null if its type
-// allows that. An unknown field is an error.
+// allows that. An unknown field is an error. The entries of a map are sorted, so equal values get equal bytes.
 //
-// row.go decodes payloads for Iceberg tables. It does without the library, whose Go values cost an allocation each.
+// row.go decodes payloads for Iceberg tables.
 package avro

@@ -1,20 +1,27 @@
 package avro
 
 import (
+	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
-	"unicode/utf8"
+	"sync"
 
+	"millrace/internal/format/document"
 	"millrace/internal/format/schema"
 )
 
-// defaultsBudget lets an empty object expand to the defaults of the largest schema.
-const defaultsBudget = 4 * schema.MaxBytes
-
-// likelyDefaults suffices for the defaults of several hundred fields.
-const likelyDefaults = 64 << 10
+const (
+	// defaultsBudget lets an empty object expand to the defaults of the largest schema.
+	defaultsBudget = 4 * schema.MaxBytes
+	// likelyDefaults suffices for the defaults of a thousand fields.
+	likelyDefaults = 256 << 10
+	// keptSlots limits the stacks of an encoder that is used again.
+	keptSlots = 16 << 10
+)
 
 // notation is a way to write values in JSON.
 type notation uint8
@@ -25,52 +32,268 @@ const (
 	defaultNotation          // as avroNotation, but unions are not tagged
 )
 
-func (s *parsed) Encode(json []byte, o schema.Options) ([]byte, error) {
-	if !utf8.Valid(json) {
-		return nil, errors.New("the JSON is not valid UTF-8")
-	}
-	// What defaults add is known only afterwards. Few values need the limit, and reserving it would let few run at once.
-	limit := defaultsBudget + budgetFor(json)
-	likely := min(schema.TreeCost(json), limit-likelyDefaults) + likelyDefaults
-	payload, err := s.encode(json, o, likely)
-	if likely < limit && errors.Is(err, errExpansion) {
-		return s.encode(json, o, limit)
-	}
-	return payload, err
-}
+var (
+	// errPlain means that a value is not in Avro's notation, but may be in the plain one.
+	errPlain = errors.New("the value is not in Avro's JSON encoding")
+	// errManyDefaults means that the defaults exceed likelyDefaults.
+	errManyDefaults = errors.New("the value has many defaults")
+)
 
-func (s *parsed) encode(json []byte, o schema.Options, budget int) ([]byte, error) {
-	defer schema.Reserve(budget)()
-	document, err := parseJSON(json)
-	if err != nil {
-		return nil, err
-	}
-	c := converter{budget: budget, unambiguous: o.Unambiguous}
-	if o.AvroJSON {
-		c.notation = avroNotation
-	}
-	v, err := c.convert(s.root, document)
-	if err != nil {
-		return nil, err
-	}
-	codec, err := s.codec()
-	if err != nil {
-		return nil, err
-	}
-	return codec.AppendEncode(make([]byte, 0, len(json)/2), v)
-}
+// expanding lets one value at a time grow far beyond its JSON, which bounds the memory.
+var expanding sync.Mutex
 
-// converter turns JSON into the library's Go values. Its budget bounds the expansion of defaults and the search for union branches.
-type converter struct {
+var encoders = sync.Pool{New: func() any { return new(encoder) }}
+
+// encoder writes JSON as a payload. Its budget bounds the expansion of defaults and the search for union branches.
+type encoder struct {
+	out           []byte
 	notation      notation
 	budget, depth int
-	unambiguous   bool
+	// maxOut is the length of out at which no further default is written.
+	maxOut      int
+	unambiguous bool
+	// doubts counts the decimals in out that were read as bytes, but could be digits. With refuseDoubts they are
+	// errors.
+	doubts       int
+	refuseDoubts bool
+
+	// slots is a stack of the values of the open records' fields, and entries one of the open maps' entries.
+	slots   []document.Value
+	entries []entry
+	text    []byte
 }
 
-// mismatch is a JSON value of the wrong type. It is worded on demand, since most arise while a union's branches are tried.
+type entry struct {
+	key   []byte
+	value document.Value
+}
+
+func (s *parsed) Encode(json []byte, o schema.Options) ([]byte, error) {
+	return schema.EncodeText(s, json, o)
+}
+
+func (s *parsed) AppendValue(b []byte, v document.Value, o schema.Options) ([]byte, error) {
+	if schema.ExceedsValues(v.Raw(), maxJSONValues) {
+		return nil, fmt.Errorf("the JSON has more than %d values", maxJSONValues)
+	}
+	e := encoders.Get().(*encoder)
+	defer e.release()
+	const bytesPerByte = 8 // of a double, whose JSON may have one digit
+	e.unambiguous, e.maxOut = o.Unambiguous, len(b)+likelyDefaults+bytesPerByte*len(v.Raw())
+	err := e.root(b, s.root, v, o.AvroJSON)
+	if err != nil && errors.Is(err, errManyDefaults) {
+		expanding.Lock()
+		defer expanding.Unlock()
+		e.maxOut = math.MaxInt
+		err = e.root(b, s.root, v, o.AvroJSON)
+	}
+	switch {
+	case err == nil:
+		return e.out, nil
+	case isFinal(err):
+		return nil, err
+	}
+	return nil, errors.New(err.Error()) // it refers to the document
+}
+
+func (e *encoder) release() {
+	if cap(e.slots)+cap(e.entries)+cap(e.text) <= keptSlots {
+		clear(e.entries[:cap(e.entries)])
+		*e = encoder{slots: e.slots[:0], entries: e.entries[:0], text: e.text}
+		encoders.Put(e)
+	}
+}
+
+// root writes a whole value in one notation. Reading a part of it in each would take "19.99" for bytes beside an
+// untagged union.
+func (e *encoder) root(b []byte, n *node, v document.Value, avroJSON bool) error {
+	attempt := func(how notation) error {
+		e.out, e.notation, e.budget, e.doubts = b, how, defaultsBudget+budgetFor(v.Raw()), 0
+		return e.value(n, v)
+	}
+	if !avroJSON {
+		return attempt(plainNotation)
+	}
+	strictErr := attempt(avroNotation)
+	if strictErr == nil && e.doubts > 0 {
+		e.refuseDoubts = true
+		return attempt(avroNotation)
+	}
+	if strictErr == nil || isFinal(strictErr) {
+		return strictErr
+	}
+	plainErr := attempt(plainNotation)
+	if plainErr == nil || isFinal(plainErr) || errors.Is(strictErr, errPlain) {
+		return plainErr
+	}
+	return strictErr
+}
+
+func (e *encoder) value(n *node, v document.Value) error {
+	if e.budget -= 4*valueCost + n.logical.precision; e.budget < 0 {
+		return errExpansion
+	}
+	if e.depth >= maxValueDepth {
+		return errDepth
+	}
+	var err error
+	e.depth++
+	switch got := v.Kind(); {
+	case n.kind == kindUnion:
+		err = e.union(n, v)
+	case got == document.Object && n.kind == kindRecord:
+		err = e.record(n, v)
+	case got == document.Object && n.kind == kindMap:
+		err = e.sortedMap(n, v)
+	case got == document.Array && n.kind == kindArray:
+		err = e.array(n, v)
+	case got == document.Object || got == document.Array:
+		err = mismatch{n, v}
+	default:
+		e.budget -= len(v.Raw())
+		err = e.scalar(n, v)
+	}
+	e.depth--
+	return err
+}
+
+func (e *encoder) long(i int64) { e.out = binary.AppendVarint(e.out, i) }
+
+func (e *encoder) bytes(data []byte) {
+	e.long(int64(len(data)))
+	e.out = append(e.out, data...)
+}
+
+func (e *encoder) array(n *node, v document.Value) error {
+	count, end := 0, v.Next()
+	for item := v.First(); item != end; item = item.Next() {
+		count++
+	}
+	e.budget -= count
+	if count > 0 {
+		e.long(int64(count))
+	}
+	for i, item := 0, v.First(); item != end; i, item = i+1, item.Next() {
+		if err := e.value(n.element, item); err != nil {
+			return within(strconv.Itoa(i), err)
+		}
+	}
+	e.long(0)
+	return nil
+}
+
+// sortedMap writes the entries in the order of their keys, so that equal maps get the same bytes, and so the same
+// partition. A repeated key has its last value.
+func (e *encoder) sortedMap(n *node, v document.Value) error {
+	base := len(e.entries)
+	defer func() { e.entries = e.entries[:base] }()
+	for name, end := v.First(), v.Next(); name != end; name = name.Next().Next() {
+		key, err := schema.Unquote(name.Raw(), nil)
+		if err != nil {
+			return within(string(name.Unquoted()), err)
+		}
+		e.budget -= valueCost + len(key)
+		e.entries = append(e.entries, entry{key, name.Next()})
+	}
+	entries := e.entries[base:]
+	slices.Reverse(entries)
+	slices.SortStableFunc(entries, func(a, b entry) int { return bytes.Compare(a.key, b.key) })
+	entries = slices.CompactFunc(entries, func(a, b entry) bool { return bytes.Equal(a.key, b.key) })
+	if len(entries) > 0 {
+		e.long(int64(len(entries)))
+	}
+	for _, entry := range entries {
+		e.bytes(entry.key)
+		if err := e.value(n.element, entry.value); err != nil {
+			return within(string(entry.key), err)
+		}
+	}
+	e.long(0)
+	return nil
+}
+
+func (e *encoder) record(n *node, v document.Value) error {
+	base := len(e.slots)
+	e.budget -= containerCost + len(n.fields)
+	e.slots = append(e.slots, make([]document.Value, len(n.fields))...)
+	err := e.fields(n, v, e.slots[base:])
+	e.slots = e.slots[:base]
+	return err
+}
+
+func (e *encoder) fields(n *node, v document.Value, slots []document.Value) error {
+	next := 0 // members usually have the order of the fields
+	for name, end := v.First(), v.Next(); name != end; name = name.Next().Next() {
+		e.budget -= valueCost
+		text := name.Unquoted()
+		if next == len(n.fields) || n.fields[next].name != string(text) {
+			f := n.fieldByName[string(text)]
+			if f == nil {
+				e.budget -= len(text)
+				return within(string(text), unknownField{n})
+			}
+			next = f.position
+		}
+		slots[next] = name.Next()
+		next++
+	}
+	for i, f := range n.fields {
+		var err error
+		if slots[i] != (document.Value{}) {
+			err = e.value(f.typ, slots[i])
+		} else {
+			err = e.missing(f)
+		}
+		if err != nil {
+			return within(f.name, err)
+		}
+	}
+	return nil
+}
+
+var errMissing = errors.New("it is missing and has no default")
+
+// missing writes a field's default, or else null.
+func (e *encoder) missing(f *field) error {
+	if f.defaultValue == nil {
+		e.budget -= 4 * valueCost
+		if null := f.typ.branchByLabel[string(kindNull)]; null != nil && null.kind == kindNull {
+			e.budget -= len(f.typ.branches)
+			e.long(int64(slices.Index(f.typ.branches, null)))
+		} else if f.typ.kind != kindNull {
+			return errMissing
+		}
+		return nil
+	}
+	if len(e.out) > e.maxOut {
+		return errManyDefaults
+	}
+	outer := e.notation
+	e.notation = defaultNotation
+	err := e.value(f.typ, f.defaultDocument())
+	e.notation = outer
+	if err != nil && !isFinal(err) && outer != defaultNotation {
+		err = fmt.Errorf("it is missing, and its default cannot be used: %w", err)
+	}
+	return err
+}
+
+// defaultDocument returns the default in the form that the encoder reads.
+func (f *field) defaultDocument() document.Value {
+	d := f.indexedDefault.Load()
+	if d == nil {
+		d = &document.Document{Indexed: true}
+		_ = d.Parse(appendValue(nil, f.defaultValue, false)) // a schema's limits are below the parser's
+		f.indexedDefault.Store(d)
+	}
+	return d.Root()
+}
+
+// mismatch is a JSON value of the wrong type. Like unknownField it is worded on demand, since most arise while a
+// union's branches are tried.
 type mismatch struct {
 	want *node
-	got  *value
+	got  document.Value
 }
 
 func (e mismatch) Error() string {
@@ -80,215 +303,12 @@ func (e mismatch) Error() string {
 	} else if e.want.logical.name != "" {
 		want += " (" + e.want.logical.name + ")"
 	}
-	return fmt.Sprintf("expected %s, got %s", want, excerpt(e.got))
+	return fmt.Sprintf("expected %s, got %s", want, schema.Excerpt(e.got))
 }
 
-func (c *converter) convert(n *node, v *value) (any, error) {
-	if c.budget -= 4*valueCost + len(v.text) + n.logical.precision; c.budget < 0 {
-		return nil, errExpansion
-	}
-	if c.depth >= maxValueDepth {
-		return nil, errDepth
-	}
-	c.depth++
-	defer func() { c.depth-- }()
-	if converted, ok, err := n.logical.parse(n, v, c.notation); ok {
-		return converted, err
-	}
-	switch {
-	case n.kind == kindUnion:
-		return c.union(n, v)
-	case n.kind == kindRecord && v.is(jsonObject):
-		return c.record(n, v)
-	case n.kind == kindArray && v.is(jsonArray):
-		items := make([]any, 0, min(len(v.items), 16))
-		for i, item := range v.items {
-			converted, err := c.convert(n.element, item)
-			if err != nil {
-				return nil, within(strconv.Itoa(i), err)
-			}
-			items = append(items, converted)
-		}
-		return items, nil
-	case n.kind == kindMap && v.is(jsonObject):
-		entries := map[string]any{}
-		for i, key := range v.keys {
-			c.budget -= len(key)
-			converted, err := c.convert(n.element, v.items[i])
-			if err != nil {
-				return nil, within(key, err)
-			}
-			entries[key] = converted
-		}
-		return entries, nil
-	}
-	return scalar(n, v)
-}
+type unknownField struct{ record *node }
 
-func scalar(n *node, v *value) (any, error) {
-	switch k := n.kind; {
-	case k == kindNull && v.is(jsonNull):
-		return nil, nil
-	case k == kindBoolean && v.is(jsonBool):
-		return v.text == "true", nil
-	case k == kindString && v.is(jsonString):
-		return v.text, nil
-	case k == kindEnum && v.is(jsonString) && n.hasSymbol(v.text):
-		return "s" + strconv.Itoa(n.ordinals[v.text]), nil
-	case (k == kindInt || k == kindLong) && wholeNumber(v) != "":
-		if i, err := strconv.ParseInt(wholeNumber(v), 10, k.bits()); err == nil {
-			return i, nil
-		}
-		return nil, fmt.Errorf("%s is out of range for the type %s", excerpt(v), k)
-	case (k == kindFloat || k == kindDouble) && (v.is(jsonNumber) || isNonFinite(v.text)):
-		if f, err := strconv.ParseFloat(v.text, k.bits()); err == nil {
-			return f, nil
-		}
-		return nil, fmt.Errorf("%s is out of range for the type %s", excerpt(v), k)
-	case (k == kindBytes || k == kindFixed) && v.is(jsonString):
-		data := make([]byte, 0, len(v.text))
-		for _, r := range v.text {
-			if r > 0xFF {
-				return nil, fmt.Errorf(`%q is not a byte: write each byte as a character from \u0000 to \u00ff`, r)
-			}
-			data = append(data, byte(r))
-		}
-		if k == kindFixed && len(data) != n.size {
-			return nil, fmt.Errorf("%s needs %d bytes, got %d", n, n.size, len(data))
-		}
-		return data, nil
-	}
-	return nil, mismatch{n, v}
-}
-
-func (c *converter) record(n *node, v *value) (any, error) {
-	c.budget -= containerCost + valueCost*len(v.keys)
-	for _, key := range v.keys {
-		if n.fieldByName[key] == nil {
-			c.budget -= 4 * containerCost
-			return nil, within(key, fmt.Errorf("%s has no such field; it has %s", n, list(len(n.fields), func(i int) string { return n.fields[i].name })))
-		}
-	}
-	fields := make(map[string]any, len(v.keys))
-	for _, f := range n.fields {
-		converted, err := c.field(f, v.get(f.name))
-		if err != nil {
-			return nil, within(f.name, err)
-		}
-		fields[f.key] = converted
-	}
-	return fields, nil
-}
-
-func (c *converter) field(f *field, v *value) (any, error) {
-	switch {
-	case v != nil:
-		return c.convert(f.typ, v)
-	case f.defaultValue != nil:
-		outer := c.notation
-		c.notation = defaultNotation
-		converted, err := c.convert(f.typ, f.defaultValue)
-		c.notation = outer
-		if err != nil && !isFinal(err) && outer != defaultNotation {
-			err = fmt.Errorf("it is missing, and its default cannot be used: %w", err)
-		}
-		return converted, err
-	case f.typ.kind == kindNull || f.typ.branchByKey[string(kindNull)] != nil:
-		c.budget -= 4 * valueCost
-		return nil, nil
-	}
-	return nil, errors.New("it is missing and has no default")
-}
-
-var errAmbiguous = errors.New("the value's branch of the union is not known")
-
-// isFinal reports whether an error ends the search for a union's branch.
-func isFinal(err error) bool {
-	return errors.Is(err, errExpansion) || errors.Is(err, errDepth) || errors.Is(err, errAmbiguous)
-}
-
-// union takes the first branch that accepts the value. An object such as {"int":3} may be a tagged value, a map or a record, and
-// the notation decides which is tried first.
-func (c *converter) union(n *node, v *value) (any, error) {
-	var tagged *node
-	if len(v.keys) == 1 && c.notation != defaultNotation {
-		tagged = c.taggedBranch(n, v.keys[0])
-	}
-	var failure error = mismatch{n, v}
-	try := func(branch *node, v *value) (any, bool) {
-		converted, err := c.convert(branch, v)
-		if err == nil && branch.kind != kindNull {
-			return map[string]any{libraryName(branch): converted}, true
-		}
-		// The error to report is that of the branch which got furthest.
-		if err != nil && (isFinal(err) || progress(err) > progress(failure)) {
-			failure = err
-		}
-		return nil, err == nil
-	}
-	if tagged != nil && c.notation == avroNotation {
-		if converted, ok := try(tagged, v.items[0]); ok {
-			return converted, nil
-		}
-	}
-	c.budget -= len(n.branches)
-	branches := branchesFor(n, v, c.notation)
-	for i, branch := range branches {
-		if isFinal(failure) {
-			return nil, failure
-		}
-		if converted, ok := try(branch, v); ok {
-			return converted, c.checkOnlyBranch(branch, branches[i+1:], v)
-		}
-	}
-	if isFinal(failure) {
-		return nil, failure
-	}
-	if tagged != nil && c.notation == plainNotation {
-		if converted, ok := try(tagged, v.items[0]); ok {
-			return converted, nil
-		}
-	}
-	return nil, failure
-}
-
-// checkOnlyBranch implements Options.Unambiguous. A number has the same value in every branch that it fits.
-func (c *converter) checkOnlyBranch(chosen *node, others []*node, v *value) error {
-	if !c.unambiguous || c.notation == defaultNotation || v.is(jsonNumber) {
-		return nil
-	}
-	for _, other := range others {
-		if _, err := c.convert(other, v); err == nil {
-			return fmt.Errorf(`%w: it fits both %s and %s; name one, as in {%q: ...}`, errAmbiguous, chosen, other, other.label())
-		} else if isFinal(err) {
-			return err
-		}
-	}
-	return nil
-}
-
-// taggedBranch finds a branch by its full name, or else by its simple name.
-func (c *converter) taggedBranch(n *node, tag string) *node {
-	if branch := n.branchByLabel[tag]; branch != nil {
-		return branch
-	}
-	c.budget -= len(n.branches)
-	if i := slices.IndexFunc(n.branches, func(b *node) bool { return b.kind.named() && b.name.simple == tag }); i >= 0 {
-		return n.branches[i]
-	}
-	return nil
-}
-
-// progress ranks errors by how much of the value was accepted.
-func progress(err error) int {
-	switch err := err.(type) {
-	case mismatch:
-		if err.want.kind == kindEnum && err.got.is(jsonString) {
-			return 1
-		}
-		return 0
-	case *valueError:
-		return 1 + len(err.fields)
-	}
-	return 1
+func (e unknownField) Error() string {
+	names := list(len(e.record.fields), func(i int) string { return e.record.fields[i].name })
+	return fmt.Sprintf("%s has no such field; it has %s", e.record, names)
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"unicode/utf8"
 )
 
 // The memory that a conversion may take is proportional to its input, up to a limit. The costs are estimates in bytes.
@@ -44,24 +45,21 @@ func within(field string, err error) error {
 	return located
 }
 
-// measurer skips through a payload without allocating, and charges each value to a budget. The library limits each array, but
-// not their sum, nor records of empty records, which double with each level and take no bytes at all.
+// measurer skips through a payload without allocating, and charges each value to a budget. Records of empty records
+// double with each level, and take no bytes at all.
 type measurer struct {
 	rest   []byte
 	budget int
 }
 
-// measure returns the memory that decoding a payload takes.
-func measure(root *node, payload []byte) (cost int, err error) {
-	m := measurer{payload, budgetFor(payload)}
-	if err := m.value(root, 0); err != nil {
-		return 0, err
+// Validate also refuses what the specification forbids, but the decoder can still show: invalid UTF-8, and values
+// outside their logical types.
+func (s *parsed) Validate(payload []byte) error {
+	m := measurer{rest: payload, budget: budgetFor(payload)}
+	if err := m.value(s.root, 0); err != nil {
+		return err
 	}
-	if err := m.end(); err != nil {
-		return 0, err
-	}
-	const escapedByte = len(`\u0000`)
-	return budgetFor(payload) - m.budget + escapedByte*len(payload), nil
+	return m.end()
 }
 
 func (m *measurer) end() error {
@@ -89,13 +87,14 @@ func (m *measurer) value(n *node, depth int) error {
 		if n.kind == kindInt && i != int64(int32(i)) {
 			return fmt.Errorf("%d is out of range for an int", i)
 		}
-		return err
+		if err != nil {
+			return err
+		}
+		return n.logical.checkTimeOfDay(i)
 	case kindFloat, kindDouble:
 		return m.skip(int64(n.kind.bits() / 8))
-	case kindBytes, kindString:
-		return m.bytes()
-	case kindFixed:
-		return m.skip(int64(n.size))
+	case kindBytes, kindString, kindFixed:
+		return m.content(n)
 	case kindEnum:
 		i, err := m.index(n, len(n.symbols))
 		if err == nil {
@@ -126,13 +125,34 @@ func (m *measurer) value(n *node, depth int) error {
 	return nil
 }
 
+// mapKey is the type of a map's keys.
+var mapKey = &node{kind: kindString}
+
+// content checks a string, bytes or a fixed.
+func (m *measurer) content(n *node) (err error) {
+	length := int64(n.size)
+	if n.kind != kindFixed {
+		if length, err = m.long(); err != nil {
+			return err
+		}
+	}
+	data := m.rest
+	if err := m.skip(length); err != nil {
+		return err
+	}
+	if n.kind == kindString && !utf8.Valid(data[:length]) {
+		return errors.New("the string is not valid UTF-8")
+	}
+	return n.logical.checkContent(data[:length])
+}
+
 func (m *measurer) blocks(n *node, depth int) error {
 	if n.kind == kindMap {
 		m.budget -= containerCost
 	}
 	return m.eachItem(func() error {
 		if n.kind == kindMap {
-			if err := m.bytes(); err != nil {
+			if err := m.content(mapKey); err != nil {
 				return err
 			}
 		}

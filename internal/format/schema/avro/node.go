@@ -5,7 +5,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"unicode"
+
+	"millrace/internal/format/document"
 )
 
 // kind is an Avro type, named as in a schema.
@@ -52,7 +55,6 @@ type node struct {
 	doc      *value
 	aliases  []name
 	imported bool
-	key      string // the name that the library knows
 
 	isError     bool // a record declared with "type":"error"
 	fields      []*field
@@ -65,19 +67,21 @@ type node struct {
 	size     int     // of a fixed
 	element  *node   // of an array or a map
 	branches []*node // of a union
-	// branchByLabel and branchByKey index the branches by their names in Avro's JSON and in the library.
-	branchByLabel, branchByKey map[string]*node
+	// branchByLabel indexes the branches by their names in Avro's JSON.
+	branchByLabel map[string]*node
 }
 
 type field struct {
 	name         string
-	key          string // the name that the library knows
 	typ          *node
 	doc          *value
 	defaultValue *value // nil if there is none
 	order        string // "" for ascending
 	aliases      []string
 	props        *value
+	position     int // among the record's fields
+	// indexedDefault is set when the default is first encoded.
+	indexedDefault atomic.Pointer[document.Document]
 }
 
 // label identifies a type within a union.

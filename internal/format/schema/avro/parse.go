@@ -196,13 +196,13 @@ func (p *parser) resolve() error {
 		*place = n
 	}
 	for _, union := range p.unions {
-		union.branchByLabel, union.branchByKey = map[string]*node{}, map[string]*node{}
+		union.branchByLabel = map[string]*node{}
 		for _, branch := range union.branches {
 			label := branch.label()
 			if union.branchByLabel[label] != nil {
 				return fmt.Errorf("the union %s has %s twice: a union may have each type once", union, quote(label))
 			}
-			union.branchByLabel[label], union.branchByKey[libraryName(branch)] = branch, branch
+			union.branchByLabel[label] = branch
 		}
 	}
 	if p.stored {

@@ -39,7 +39,6 @@ func (p *parser) parseNamed(n *node, v *value, space string) (*node, error) {
 	if len(p.types) == schema.MaxNames {
 		return nil, fmt.Errorf("the schema has more than %d named types", schema.MaxNames)
 	}
-	n.key = "t" + strconv.Itoa(len(p.types))
 	p.types[n.name], p.defined = n, append(p.defined, n)
 	return n, nil
 }
@@ -142,7 +141,7 @@ func (p *parser) parseFields(n *node, fields *value) error {
 		if n.fieldByName[text] != nil {
 			return fmt.Errorf("%s has two fields named %s", n, quote(text))
 		}
-		f := &field{name: text, key: "f" + strconv.Itoa(i), doc: stringOrNil(v.get("doc"))}
+		f := &field{name: text, position: i, doc: stringOrNil(v.get("doc"))}
 		if err := p.parseField(n, f, v); err != nil {
 			return inField(n, text, err)
 		}

@@ -3,9 +3,6 @@ package avro
 import (
 	"fmt"
 	"maps"
-	"sync"
-
-	library "github.com/twmb/avro"
 
 	"millrace/internal/format/schema"
 )
@@ -17,8 +14,6 @@ const maxImportBytes = 16 * schema.MaxBytes
 type parsed struct {
 	root      *node
 	canonical string
-	// codec is built on first use, because most schemas in a registry never meet a payload.
-	codec func() (*library.Schema, error)
 }
 
 // Parse parses an Avro schema.
@@ -41,7 +36,7 @@ func Parse(source schema.Source) (schema.Schema, error) {
 		}
 		canonical = printer{}.print(again)
 	}
-	return &parsed{root, canonical, sync.OnceValues(func() (*library.Schema, error) { return newCodec(root) })}, nil
+	return &parsed{root, canonical}, nil
 }
 
 // parseImports returns the named types that the references define.

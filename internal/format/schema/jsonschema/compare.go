@@ -1,6 +1,7 @@
 package jsonschema
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -8,6 +9,7 @@ import (
 
 	lib "github.com/santhosh-tekuri/jsonschema/v6"
 
+	"millrace/internal/format/document"
 	"millrace/internal/format/schema"
 )
 
@@ -69,7 +71,7 @@ func (s *parsed) canRead(writer schema.Schema, lenient bool) []schema.Incompatib
 		return findings{{Kind: "SCHEMA_TYPE_CHANGED", Path: "#", Message: fmt.Sprintf("A JSON Schema cannot read data written with a schema of type %s.", writer.Type())}}
 	}
 	c := &comparer{verdicts: map[pair]*verdict{}, steps: maxCompareSteps, deadline: time.Now().Add(timeLimit), lenient: lenient}
-	c.anything = (&builder{owner: w}).blank(w.empty, "#")
+	c.anything = (&builder{owner: w}).blank(&lib.Schema{}, "#")
 	return c.roots(s, w)
 }
 
@@ -108,25 +110,33 @@ func (c *comparer) charge(steps int) {
 	}
 }
 
-// metered runs a validation or a match of one of the two schemas on the comparison's budget.
-func (c *comparer) metered(owner *parsed, f func() bool) (result bool) {
-	left, err := owner.meter.run(c.steps, time.Until(c.deadline), func() { result = f() })
-	if err != nil && !errors.Is(err, errTooComplex) {
+// metered runs a validation or a match on the comparison's budget.
+func (c *comparer) metered(f func(*validator) bool) (result bool) {
+	v := newValidator()
+	defer v.release()
+	err := v.run(c.steps, time.Until(c.deadline), func() { result = f(v) })
+	if errors.Is(err, errTooComplex) {
+		v.steps = 0
+	} else if err != nil {
 		panic(exhausted{err})
 	}
-	c.charge(c.steps - left + 1)
+	c.charge(c.steps - v.steps + 1)
 	return result
 }
 
-func (c *comparer) accepts(n *node, value any) bool {
+func (c *comparer) accepts(n *node, value any) (valid bool) {
 	if n.form == never || (n.types == objectType && !isObject(value)) { // nodes that have no compiled schema of their own
 		return false
 	}
-	return c.metered(n.owner, func() bool { return n.owner.accepts(n.compiled, value) })
+	r := cmp.Or(n.owner.rules[n.compiled], always) // comparer.anything has no rule
+	useValue(value, func(x document.Value) {
+		valid = c.metered(func(v *validator) bool { return v.check(r, x, nil) })
+	})
+	return valid
 }
 
-func (c *comparer) matches(n *node, pattern lib.Regexp, name string) bool {
-	return c.metered(n.owner, func() bool { return pattern.MatchString(name) })
+func (c *comparer) matches(expression lib.Regexp, name string) bool {
+	return c.metered(func(v *validator) bool { return expression.(*pattern).matches(&v.meter, []byte(name)) })
 }
 
 func (c *comparer) reads(r, w *node) bool { return len(c.compare(r, w)) == 0 }

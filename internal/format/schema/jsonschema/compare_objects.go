@@ -24,7 +24,7 @@ func (c *comparer) objects(r, w *node) (f findings) {
 // matching returns the schemas of the patternProperties that apply to a name.
 func (c *comparer) matching(n *node, name string) (schemas []*node) {
 	for _, p := range n.patterns {
-		if c.matches(n, p.pattern, name) {
+		if c.matches(p.pattern, name) {
 			schemas = append(schemas, p.schema)
 		}
 	}

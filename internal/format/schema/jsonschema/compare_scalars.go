@@ -17,11 +17,11 @@ func (f *findings) limit(path, keyword, kind string, direction int, r, w *big.Ra
 	switch {
 	case r == nil:
 	case w == nil:
-		f.add(kind+"_ADDED", path+"/"+keyword, "The reader's schema has %s %s, and the writer's has none. Remove it.", keyword, decimal(r))
+		f.add(kind+"_ADDED", path+"/"+keyword, "The reader's schema has %s %s, and the writer's has none. Remove it.", keyword, digitsOf(r))
 	case w.Cmp(r) == direction && direction == upper:
-		f.add(kind+"_DECREASED", path+"/"+keyword, "The reader's %s is %s, below the writer's %s. It can only be raised.", keyword, decimal(r), decimal(w))
+		f.add(kind+"_DECREASED", path+"/"+keyword, "The reader's %s is %s, below the writer's %s. It can only be raised.", keyword, digitsOf(r), digitsOf(w))
 	case w.Cmp(r) == direction:
-		f.add(kind+"_INCREASED", path+"/"+keyword, "The reader's %s is %s, above the writer's %s. It can only be lowered.", keyword, decimal(r), decimal(w))
+		f.add(kind+"_INCREASED", path+"/"+keyword, "The reader's %s is %s, above the writer's %s. It can only be lowered.", keyword, digitsOf(r), digitsOf(w))
 	}
 }
 
@@ -69,12 +69,12 @@ func (f *findings) compareNumbers(path string, r, w *lib.Schema, integers bool) 
 	switch {
 	case r.MultipleOf == nil || (integers && divides(r.MultipleOf, big.NewRat(1, 1))):
 	case w.MultipleOf == nil:
-		f.add("MULTIPLE_OF_ADDED", path+"/multipleOf", "The reader's schema has multipleOf %s, and the writer's has none. Remove it.", decimal(r.MultipleOf))
+		f.add("MULTIPLE_OF_ADDED", path+"/multipleOf", "The reader's schema has multipleOf %s, and the writer's has none. Remove it.", digitsOf(r.MultipleOf))
 	case !divides(r.MultipleOf, w.MultipleOf):
 		kind := "MULTIPLE_OF_CHANGED"
 		if divides(w.MultipleOf, r.MultipleOf) {
 			kind = "MULTIPLE_OF_EXPANDED"
 		}
-		f.add(kind, path+"/multipleOf", "The reader's multipleOf is %s. Use a divisor of the writer's %s.", decimal(r.MultipleOf), decimal(w.MultipleOf))
+		f.add(kind, path+"/multipleOf", "The reader's multipleOf is %s. Use a divisor of the writer's %s.", digitsOf(r.MultipleOf), digitsOf(w.MultipleOf))
 	}
 }

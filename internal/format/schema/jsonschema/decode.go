@@ -1,7 +1,7 @@
 package jsonschema
 
 import (
-	jsondoc "millrace/internal/format/document"
+	"millrace/internal/format/document"
 	"millrace/internal/format/schema"
 )
 
@@ -11,11 +11,11 @@ func (s *parsed) Decode(payload []byte, o schema.Options) ([]byte, error) {
 		return nil, err
 	}
 	out := o.Document(payload)
-	out.Text = jsondoc.AppendCompact(out.Text, payload)
+	out.Text = document.AppendCompact(out.Text, payload)
 	if !out.Indexed {
 		return out.Text, nil
 	}
-	defer schema.Reserve(jsondoc.IndexSize(out.Text))()
+	defer schema.Reserve(document.IndexSize(out.Text))()
 	if err := out.Index(); err != nil {
 		return nil, err
 	}
@@ -30,13 +30,13 @@ func (s *parsed) Decode(payload []byte, o schema.Options) ([]byte, error) {
 const markingSteps = 8
 
 // timeFormats has the kinds of the formats that a filter compares as times.
-var timeFormats = map[string]jsondoc.Kind{"date-time": jsondoc.Timestamp, "date": jsondoc.Date}
+var timeFormats = map[string]document.Kind{"date-time": document.Timestamp, "date": document.Date}
 
 // timeMarker types the strings for which a subschema names one of the timeFormats. It follows every alternative, which
 // is harmless: a filter takes such a string as text unless it is a time.
 type timeMarker struct{ steps int }
 
-func (m *timeMarker) mark(n *node, v jsondoc.Value) {
+func (m *timeMarker) mark(n *node, v document.Value) {
 	if m.steps--; n == nil || n.form == negation || m.steps < 0 {
 		return
 	}
@@ -45,9 +45,9 @@ func (m *timeMarker) mark(n *node, v jsondoc.Value) {
 	}
 	switch kind := v.Kind(); {
 	case n.form != plain:
-	case kind == jsondoc.String && timeFormats[n.format] != 0:
+	case kind == document.String && timeFormats[n.format] != 0:
 		v.Retype(timeFormats[n.format])
-	case kind == jsondoc.Object:
+	case kind == document.Object:
 		for name := v.First(); name != v.Next() && m.steps > 0; name = name.Next().Next() {
 			member, declared := n.properties[string(name.Unquoted())]
 			if !declared {
@@ -55,7 +55,7 @@ func (m *timeMarker) mark(n *node, v jsondoc.Value) {
 			}
 			m.mark(member, name.Next())
 		}
-	case kind == jsondoc.Array:
+	case kind == document.Array:
 		for i, item := 0, v.First(); item != v.Next() && m.steps > 0; i, item = i+1, item.Next() {
 			if i < len(n.tuple) {
 				m.mark(n.tuple[i], item)

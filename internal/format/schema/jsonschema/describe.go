@@ -73,7 +73,7 @@ func reason(e *lib.ValidationError) string {
 	switch k := e.ErrorKind.(type) {
 	case *kind.Type:
 		return fmt.Sprintf("got %s, want %s", k.Got, strings.Join(k.Want, " or "))
-	case *kind.Format:
+	case *kind.Format: // also the validator's kind for enum and const
 		return fmt.Sprintf("got %s, but %v", show(k.Got), k.Err)
 	case *kind.Enum:
 		return fmt.Sprintf("got %s, but %v", show(k.Got), &enumError{k.Want})
@@ -85,9 +85,9 @@ func reason(e *lib.ValidationError) string {
 		slices.Sort(k.Properties)
 		return "the schema does not allow the property " + showAll(k.Properties)
 	case *kind.Minimum:
-		return fmt.Sprintf("got %s, but the minimum is %s", decimal(k.Got), decimal(k.Want))
+		return fmt.Sprintf("got %s, but the minimum is %s", digitsOf(k.Got), digitsOf(k.Want))
 	case *kind.Maximum:
-		return fmt.Sprintf("got %s, but the maximum is %s", decimal(k.Got), decimal(k.Want))
+		return fmt.Sprintf("got %s, but the maximum is %s", digitsOf(k.Got), digitsOf(k.Want))
 	case *kind.FalseSchema:
 		return "the schema allows no value here"
 	case *kind.Not:
@@ -99,7 +99,7 @@ func reason(e *lib.ValidationError) string {
 	return strings.TrimPrefix(text, "at '': ")
 }
 
-func decimal(r *big.Rat) string {
+func digitsOf(r *big.Rat) string {
 	digits, _ := r.FloatPrec()
 	return clip(r.FloatString(digits), 80)
 }

@@ -10,8 +10,9 @@
 //
 // # Validation
 //
-// A few lines of $ref and allOf can make validation exponential, so each subschema and pattern charges a meter (validate.go). A schema
-// validates one record at a time, although records are parsed concurrently. The keyword "format" is an annotation in all drafts.
+// The library compiles a schema and checks it against its metaschema. Records are validated by our own code, on their
+// parsed JSON (decision 123): rules.go prepares the subschemas, and validate*.go apply them. A few lines of $ref and
+// allOf can make that exponential, so each validation has a meter. The keyword "format" is an annotation in all drafts.
 //
 // For Iceberg tables, row_types.go derives column types, and row.go decodes records without validating them.
 //

@@ -34,7 +34,7 @@ type observed struct {
 // Add takes a JSON text.
 func (in *Inference) Add(text []byte) error {
 	if !json.Valid(text) {
-		_, err := checkJSON(text, maxRecordNesting)
+		err := checkJSON(text, maxRecordNesting)
 		return errors.Join(errors.New("it is not JSON"), err)
 	}
 	d := json.NewDecoder(bytes.NewReader(text))

@@ -33,6 +33,9 @@ type loader struct {
 	imports []schema.Import
 	aliased map[string]bool // see preparer.aliased
 	anchors []string        // the locations of $dynamicAnchor
+	// resources has the locations of the subschemas with an identifier.
+	resources map[string]bool
+	compiler  *lib.Compiler
 	size
 }
 
@@ -49,7 +52,7 @@ func newLoader(imports []schema.Import) (*loader, error) {
 		return nil, fmt.Errorf("the schema has %d direct and indirect references, and the limit is %d", len(imports), schema.MaxImports)
 	}
 	l := &loader{byName: map[string]string{}, texts: map[string]string{}, imports: imports, aliased: map[string]bool{}}
-	l.refs = map[string]bool{}
+	l.refs, l.resources = map[string]bool{}, map[string]bool{}
 	base, err := url.Parse(baseURL)
 	if err != nil {
 		return nil, err
@@ -105,7 +108,7 @@ func (l *loader) indexByID() {
 }
 
 // admit prepares a document for the library, and checks the limits.
-func (l *loader) admit(address string, doc document) error {
+func (l *loader) admit(address string, doc schemaText) error {
 	l.bytes += len(doc.canonical)
 	l.measure(doc.value)
 	switch {
@@ -148,15 +151,16 @@ func (s *size) measure(value any) {
 }
 
 // compile returns the root, followed by the subschemas that only a $dynamicRef may reach.
-func (l *loader) compile(doc document, m *meter) ([]*lib.Schema, error) {
+func (l *loader) compile(doc schemaText) ([]*lib.Schema, error) {
 	if err := l.admit(rootURL, doc); err != nil {
 		return nil, err
 	}
 	compiler := lib.NewCompiler()
+	l.compiler = compiler
 	compiler.DefaultDraft(lib.Draft7)
 	compiler.UseLoader(l)
-	compiler.AssertFormat() // only so that all drafts keep the format's name: meter.instrument replaces the check
-	compiler.UseRegexpEngine((&patterns{meter: m, compiled: map[string]*pattern{}}).compile)
+	compiler.AssertFormat() // only so that all drafts keep the format's name: the validator does not check it
+	compiler.UseRegexpEngine((&patterns{compiled: map[string]*pattern{}}).compile)
 	if err := compiler.AddResource(rootURL, doc.value); err != nil {
 		return nil, l.explain(err)
 	}
@@ -174,14 +178,17 @@ func (l *loader) compile(doc document, m *meter) ([]*lib.Schema, error) {
 	}
 }
 
-// compileEmpty returns the schema {}. A Schema that the compiler did not make lacks private fields that $dynamicRef needs.
-func compileEmpty() (*lib.Schema, error) {
-	compiler := lib.NewCompiler()
-	compiler.DefaultDraft(lib.Draft7)
-	if err := compiler.AddResource(rootURL, true); err != nil {
-		return nil, err
+// resourceOf returns the closest schema around a subschema that has an identifier, or else the root of its document.
+func (l *loader) resourceOf(s *lib.Schema) (*lib.Schema, error) {
+	location := s.Location
+	for !l.resources[location] && strings.LastIndexByte(location, '/') > strings.IndexByte(location, '#') {
+		location = location[:strings.LastIndexByte(location, '/')]
 	}
-	return compiler.Compile(rootURL)
+	root, err := l.compiler.Compile(location) // the library has compiled it with the subschema
+	if err != nil {
+		return nil, l.explain(err)
+	}
+	return root, nil
 }
 
 // explain rewrites an error of the compiler in the user's terms.

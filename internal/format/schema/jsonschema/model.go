@@ -78,7 +78,7 @@ type builder struct {
 	noArray  arrayKeywords
 }
 
-// buildModel converts all subschemas that the roots reach, instruments them, and returns the node of the first root.
+// buildModel converts all subschemas that the roots reach, and returns the node of the first root.
 func buildModel(owner *parsed, l *loader, roots []*lib.Schema) (*node, error) {
 	b := &builder{owner: owner, loader: l, nodes: map[*lib.Schema]*node{}}
 	b.list(roots)
@@ -92,7 +92,6 @@ func buildModel(owner *parsed, l *loader, roots []*lib.Schema) (*node, error) {
 		if height(n, heights) > 2*schema.MaxNesting {
 			return nil, fmt.Errorf("%s: $ref and combinators are chained more than %d levels deep", clip(n.path, 300), 2*schema.MaxNesting)
 		}
-		owner.meter.instrument(n.compiled)
 	}
 	return b.queue[0], nil
 }

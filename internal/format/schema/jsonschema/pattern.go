@@ -1,10 +1,10 @@
 package jsonschema
 
 import (
+	"bytes"
 	"fmt"
 	"regexp"
 	"regexp/syntax"
-	"strings"
 	"time"
 
 	"github.com/dlclark/regexp2/v2"
@@ -20,15 +20,13 @@ const (
 
 // patterns compiles the regular expressions of one schema, each once.
 type patterns struct {
-	meter    *meter
 	compiled map[string]*pattern
 	size     int
 }
 
-// pattern is a regular expression whose matches stop when the meter runs out. One of the two engines is set.
+// pattern is a regular expression whose matches stop when a meter runs out. One of the two engines is set.
 type pattern struct {
 	source       string
-	meter        *meter
 	size         int
 	linear       *regexp.Regexp
 	backtracking *regexp2.Regexp
@@ -46,7 +44,7 @@ func (ps *patterns) compile(source string) (lib.Regexp, error) {
 	if ps.size > maxPatternSize {
 		return nil, tooLarge
 	}
-	p := &pattern{source: source, meter: ps.meter, size: 10 * len(source)}
+	p := &pattern{source: source, size: 10 * len(source)}
 	tree, err := syntax.Parse(source, syntax.Perl)
 	if err == nil {
 		p.size = programSize(tree)
@@ -95,29 +93,40 @@ func programSize(re *syntax.Regexp) int {
 
 func (p *pattern) String() string { return p.source }
 
-// MatchString must be called within meter.run.
-func (p *pattern) MatchString(s string) bool {
-	p.meter.charge(1)
+// MatchString is for the library, which applies only the patterns of metaschemas.
+func (p *pattern) MatchString(s string) (matched bool) {
+	var m meter
+	return m.run(1, timeLimit, func() { matched = p.matches(&m, []byte(s)) }) == nil && matched
+}
+
+// matches must be called within meter.run.
+func (p *pattern) matches(m *meter, text []byte) bool {
 	if p.backtracking != nil {
-		matched, err := p.backtracking.MatchString(s)
+		m.charge(1, workPerCheck)
+		matched, err := p.backtracking.MatchString(string(text))
 		if err != nil {
-			panic(exhausted{fmt.Errorf("the pattern %s backtracks too much on the string %s", show(p.source), show(s))})
+			panic(exhausted{fmt.Errorf("the pattern %s backtracks too much on the string %s",
+				show(p.source), show(string(text)))})
 		}
 		return matched
 	}
-	if int64(len(s))*int64(p.size) < 1<<22 {
-		return p.linear.MatchString(s)
+	if work := int64(len(text)) * int64(p.size); work < 1<<22 {
+		m.charge(1, int(work))
+		return p.linear.Match(text)
 	}
-	return p.linear.MatchReader(&meteredReader{strings.NewReader(s), p.meter})
+	m.charge(1, 0)
+	return p.linear.MatchReader(&meteredReader{bytes.NewReader(text), m, p.size})
 }
 
 // meteredReader lets the deadline interrupt a long match.
 type meteredReader struct {
-	text  *strings.Reader
+	text  *bytes.Reader
 	meter *meter
+	// work is that for each character.
+	work int
 }
 
 func (r *meteredReader) ReadRune() (rune, int, error) {
-	r.meter.charge(0)
+	r.meter.charge(0, r.work)
 	return r.text.ReadRune()
 }

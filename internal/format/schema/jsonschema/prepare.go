@@ -169,6 +169,7 @@ func (p *preparer) identify(v map[string]any, s scope) scope {
 	p.ids[absolute], v[key] = true, id
 	if address != "" && (s.draft >= 2019 || v["$ref"] == nil) {
 		s.base, s.resource, s.embedded = base, v, s.pointer != ""
+		p.resources[p.url+"#"+s.pointer] = !s.foreign
 	}
 	return s
 }

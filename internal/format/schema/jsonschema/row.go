@@ -34,7 +34,7 @@ func (c *column) decoder() tabledata.Decoder {
 			return v, errors.New("invalid JSON: it is not UTF-8")
 		}
 		if !isPlainlyValid(data) && !json.Valid(data) {
-			_, err := checkJSON(data, maxRecordNesting)
+			err := checkJSON(data, maxRecordNesting)
 			return v, err
 		}
 		r := rowReader{text: data, arena: a}

@@ -1,7 +1,6 @@
 package jsonschema
 
 import (
-	"bytes"
 	"errors"
 
 	lib "github.com/santhosh-tekuri/jsonschema/v6"
@@ -16,8 +15,9 @@ type parsed struct {
 	canonical, normalized string
 	title                 string
 	root                  *node
-	empty                 *lib.Schema
-	meter                 *meter
+	// rule validates records. rules has those of all subschemas, for comparisons.
+	rule  *rule
+	rules map[*lib.Schema]*rule
 }
 
 // Parse parses a JSON Schema of draft 4, 6, 7, 2019-09 or 2020-12. Without a known $schema it is draft 7.
@@ -26,7 +26,7 @@ func Parse(source schema.Source) (schema.Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &parsed{canonical: doc.canonical, normalized: string(appendSorted(nil, doc.value, false)), meter: &meter{}}
+	s := &parsed{canonical: doc.canonical, normalized: string(appendSorted(nil, doc.value, false))}
 	if s.normalized == s.canonical {
 		s.normalized = s.canonical // one copy in memory
 	}
@@ -41,16 +41,17 @@ func Parse(source schema.Source) (schema.Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	roots, err := l.compile(doc, s.meter)
+	roots, err := l.compile(doc)
 	if err != nil {
-		return nil, err
-	}
-	if s.empty, err = compileEmpty(); err != nil {
 		return nil, err
 	}
 	if s.root, err = buildModel(s, l, roots); err != nil {
 		return nil, err
 	}
+	if s.rules, err = buildRules(roots, l.resourceOf); err != nil {
+		return nil, err
+	}
+	s.rule = s.rules[roots[0]]
 	return s, nil
 }
 
@@ -60,10 +61,5 @@ func (s *parsed) Normalized() string           { return s.normalized }
 func (s *parsed) Identity() string             { return s.normalized }
 func (s *parsed) Format(string) (string, bool) { return "", false }
 func (s *parsed) RecordName([]byte) string     { return s.title }
-
-// Encode is the same as Decode, since the payload is JSON.
-func (s *parsed) Encode(text []byte, o schema.Options) ([]byte, error) {
-	return s.Decode(bytes.TrimPrefix(text, []byte("\uFEFF")), o)
-}
 
 func (s *parsed) HasField(name string) bool { return s.root.resolved().properties[name] != nil }

@@ -163,7 +163,7 @@ func TestValidationIsBounded(t *testing.T) {
 		{doubling("anyOf", 60, `{"type":"null"}`), `1`, "too expensive"},
 		{`{"$ref":"#"}`, `1`, "refers to itself"},
 		{`{"pattern":"^(?=a)(a|aa)+\\1$"}`, `"` + strings.Repeat("a", 80) + `b"`, "backtracks too much"},
-		{`{}`, strings.Repeat("[", 300), "nested more than"},
+		{`{}`, strings.Repeat("[", 300) + strings.Repeat("]", 300), "nested more than"},
 		{`{"minimum":0}`, `1e999999999`, "exponent"},
 		{`{}`, `1 2`, "invalid JSON"},
 	} {

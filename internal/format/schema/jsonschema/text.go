@@ -15,20 +15,20 @@ import (
 	"millrace/internal/system/textfile"
 )
 
-// maxDigits limits the length and the exponent of a number. The library computes with exact fractions, so 1e999999999 would take
-// 400 MB.
+// maxDigits limits the length and the exponent of a number. As an exact fraction, 1e999999999 would take 400 MB.
 const maxDigits = 1000
 
-// document is the JSON text of one schema.
-type document struct {
+// schemaText is the JSON text of one schema.
+type schemaText struct {
 	canonical string
 	value     any // maps, slices, strings, json.Number, bool and nil
 }
 
 // readDocument reads a schema's text as people save it, and applies the limits that concern the text.
-func readDocument(text string) (document, error) {
+func readDocument(text string) (schemaText, error) {
 	if len(text) > schema.MaxBytes {
-		return document{}, fmt.Errorf("%w: it has %d bytes, and the limit is %d", schema.ErrTooLarge, len(text), schema.MaxBytes)
+		return schemaText{}, fmt.Errorf("%w: it has %d bytes, and the limit is %d",
+			schema.ErrTooLarge, len(text), schema.MaxBytes)
 	}
 	data := []byte(textfile.Normalize(text))
 	err := textfile.Valid(data)
@@ -36,15 +36,15 @@ func readDocument(text string) (document, error) {
 		err = blankComments(data)
 	}
 	if err == nil {
-		_, err = checkJSON(data, schema.MaxNesting)
+		err = checkJSON(data, schema.MaxNesting)
 	}
 	if err != nil {
-		return document{}, err
+		return schemaText{}, err
 	}
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.UseNumber()
 	value, canonical, err := readValue(decoder)
-	return document{string(canonical), value}, err
+	return schemaText{string(canonical), value}, err
 }
 
 // blankComments overwrites // and /* */ comments with spaces, so that errors keep their line and column.
@@ -55,8 +55,8 @@ func blankComments(data []byte) error {
 	return nil
 }
 
-// checkJSON checks that data is one JSON value within the limits for nesting and numbers, and returns its depth.
-func checkJSON(data []byte, maxDepth int) (deepest int, err error) {
+// checkJSON checks that data is one JSON value within the limits for nesting and numbers.
+func checkJSON(data []byte, maxDepth int) error {
 	depth := 0
 	for i := 0; i < len(data); i++ {
 		switch c := data[i]; {
@@ -64,9 +64,8 @@ func checkJSON(data []byte, maxDepth int) (deepest int, err error) {
 			i = schema.EndOfString(data, i)
 		case c == '{' || c == '[':
 			depth++
-			deepest = max(deepest, depth)
 			if depth > maxDepth {
-				return 0, fmt.Errorf("%s: the JSON is nested more than %d levels deep", schema.Position(data, i), maxDepth)
+				return fmt.Errorf("%s: the JSON is nested more than %d levels deep", schema.Position(data, i), maxDepth)
 			}
 		case c == '}' || c == ']':
 			depth--
@@ -76,28 +75,29 @@ func checkJSON(data []byte, maxDepth int) (deepest int, err error) {
 				i++
 			}
 			if numberTooLarge(data[start : i+1]) {
-				return 0, fmt.Errorf("%s: the number's length or exponent is above %d", schema.Position(data, start), maxDigits)
+				return fmt.Errorf("%s: the number's length or exponent is above %d",
+					schema.Position(data, start), maxDigits)
 			}
 		}
 	}
 	if json.Valid(data) {
-		return deepest, nil
+		return nil
 	}
-	err = json.Unmarshal(data, new(json.RawMessage))
+	err := json.Unmarshal(data, new(json.RawMessage))
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return 0, schema.InvalidJSON(data, syntax)
+		return schema.InvalidJSON(data, syntax)
 	}
-	return 0, fmt.Errorf("invalid JSON: %w", err)
+	return fmt.Errorf("invalid JSON: %w", err)
 }
 
 func numberTooLarge(number []byte) bool {
-	if e := bytes.IndexAny(number, "eE"); e >= 0 {
+	if e := slices.IndexFunc(number, func(c byte) bool { return c|0x20 == 'e' }); e >= 0 {
 		// Atoi saturates on overflow. A malformed exponent is left to the syntax check.
 		if exponent, _ := strconv.Atoi(string(number[e+1:])); exponent > maxDigits || exponent < -maxDigits {
 			return true
 		}
 	}
-	return len(number) > maxDigits
+	return len(bytes.TrimPrefix(number, []byte("-"))) > maxDigits
 }
 
 // readValue returns the next value and its compact text, with the keys in their order.

@@ -140,12 +140,12 @@ func TestAnImitationOfAWellKnownTypeGivesAnError(t *testing.T) {
 func TestInvalidJSON(t *testing.T) {
 	s := mustParse(t, eventSchema)
 	for text, want := range map[string]string{
-		`{"counts":["x"]}`:                      "counts",
-		`{"level":"MIDDLE"}`:                    "level",
-		`{"nope":1}`:                            `unknown field "nope"`,
-		`{"counts":`:                            "unexpected EOF",
-		strings.Repeat(`{"cause":`, 200):        "recursion depth",
-		strings.Repeat(`[`, maxJSONValues+1000): "values",
+		`{"counts":["x"]}`:   "counts",
+		`{"level":"MIDDLE"}`: "level",
+		`{"nope":1}`:         `unknown field "nope"`,
+		`{"counts":`:         "invalid JSON",
+		strings.Repeat(`{"cause":`, 200) + "{}" + strings.Repeat("}", 200): "nested more than 100",
+		"[" + strings.Repeat("0,", maxJSONValues) + "0]":                   "values",
 	} {
 		_, err := s.Encode([]byte(text), schema.Options{})
 		wantError(t, err, want)

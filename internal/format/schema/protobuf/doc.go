@@ -30,6 +30,7 @@
 // # Payloads
 //
 // wire.go checks a payload without building a message. decode.go writes its JSON straight from the bytes, exactly as
-// protojson would. JSON follows Protobuf's JSON mapping, with the field names of the schema and with default values
-// written out. For Iceberg tables, row_types.go maps messages to column types, and row.go decodes them.
+// protojson would, and encode.go the bytes straight from parsed JSON (decision 123). JSON follows Protobuf's JSON
+// mapping, with the field names of the schema and with default values written out. For Iceberg tables, row_types.go
+// maps messages to column types, and row.go decodes them.
 package protobuf

@@ -27,6 +27,9 @@ type parsed struct {
 	otherIndexes     map[protoreflect.FullName]int
 	countsMapEntries bool
 	skipsMapEntries  bool
+
+	// inputs has the inputMessage of each descriptor that has been encoded.
+	inputs sync.Map
 }
 
 // Parse parses the text of a .proto file, or a FileDescriptorProto in base64.

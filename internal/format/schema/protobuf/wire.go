@@ -153,6 +153,12 @@ func (w *walker) value(f protoreflect.FieldDescriptor, got protowire.Type, data 
 		return w.message(f.Message(), data, depth+1)
 	case f.Kind() == protoreflect.StringKind && f.Syntax() != protoreflect.Proto2 && !utf8.Valid(data):
 		return &fieldError{err: errors.New("the string is not valid UTF-8")}
+	case f.Cardinality() == protoreflect.Required && f.Enum() != nil:
+		// Readers keep such a number as an unknown field, and then miss the required one.
+		if number, _ := protowire.ConsumeVarint(data); isUnknownIn(f.Enum(), protoreflect.EnumNumber(number)) {
+			return failure("%d is no value of the closed enum %s", int32(number), f.Enum().FullName())
+		}
+		fallthrough
 	case !packed:
 		w.scalar(f, data)
 		return nil

@@ -2,14 +2,17 @@ package recordapi
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/internal/format/document"
 	"millrace/internal/format/registry"
 	"millrace/internal/format/schema"
 	"millrace/internal/format/serde"
+	"millrace/internal/server/web/memory"
 	"millrace/internal/server/web/rest"
 	"millrace/node/schemas"
 )
@@ -58,7 +61,7 @@ func schemaError(what string, err error) error {
 }
 
 // setPart sets the key or value of a record that has its headers. The original bytes are used unless their JSON has been edited.
-func (w *writer) setPart(r *kgo.Record, p linePart) error {
+func (w *writer) setPart(r *kgo.Record, p *linePart) error {
 	if p.format != "" {
 		return setFormatted(r, p)
 	}
@@ -71,7 +74,7 @@ func (w *writer) setPart(r *kgo.Record, p linePart) error {
 	var data []byte
 	var err error
 	switch s := w.requested[p.Part]; {
-	case rest.IsNull(p.json):
+	case serde.IsNull(p.json):
 	case p.id != nil:
 		if s, err = w.findSchema(p.Part, schemas.Ref{ID: *p.id}, p.context); err != nil {
 			return err
@@ -90,9 +93,9 @@ func (w *writer) setPart(r *kgo.Record, p linePart) error {
 }
 
 // showsOriginal reports whether a line's JSON is what the topic's readers get from the bytes that the record has.
-func (w *writer) showsOriginal(r *kgo.Record, p linePart) (bool, error) {
+func (w *writer) showsOriginal(r *kgo.Record, p *linePart) (bool, error) {
 	if p.id == nil {
-		return w.requested[p.Part] == nil && rest.ValidJSON(p.original) && serde.SameJSON(p.json, p.original), nil
+		return w.requested[p.Part] == nil && p.text() != nil && serde.SameJSON(p.text(), p.original), nil
 	}
 	frame, ok := p.Frame(r)
 	if !ok {
@@ -104,11 +107,11 @@ func (w *writer) showsOriginal(r *kgo.Record, p linePart) (bool, error) {
 	}
 	d, err := s.DecodeFrame(frame, schema.Options{})
 	sameSchema := s.ID == *p.id || (frame.Ref.ByGUID && s.Context != p.context)
-	return err == nil && sameSchema && d.Message == p.message && serde.SameJSON(p.json, d.JSON), nil
+	return err == nil && sameSchema && d.Message == p.message && d.Shows(p.text(), schema.Options{}), nil
 }
 
 // setFormatted restores a part that a page has decoded with a format. An edit is refused, since it would be lost.
-func setFormatted(r *kgo.Record, p linePart) error {
+func setFormatted(r *kgo.Record, p *linePart) error {
 	if isVerbatim(p.format) {
 		return setVerbatim(r, p)
 	}
@@ -117,28 +120,43 @@ func setFormatted(r *kgo.Record, p linePart) error {
 	}
 	p.Set(r, p.original)
 	d, err := p.format.Decode(r, p.Part)
-	if err != nil || !serde.SameJSON(p.json, d.JSON) {
+	if err != nil || !d.Shows(p.text(), schema.Options{}) {
 		return malformed(`a %s with a format must be what its bytes decode to; to change it, remove both fields and write {"base64":"…"}`, p.Part)
 	}
 	return nil
 }
 
 // encode converts JSON to the wire format with an id prefix.
-func (w *writer) encode(s *serde.Schema, p linePart) ([]byte, error) {
+func (w *writer) encode(s *serde.Schema, p *linePart) ([]byte, error) {
 	o := schema.Options{Message: p.message, Unambiguous: p.original != nil}
 	if p.Part == serde.Value {
-		o.Message = cmp.Or(p.message, w.query.Get("message"))
+		o.Message = cmp.Or(p.message, w.message)
 	}
 	if o.Message != "" && s.Type() != schema.Protobuf {
 		return nil, malformed("only Protobuf has messages, but schema %d is %s", s.ID, s.Type())
 	}
-	payload, err := s.Encode(p.json, o)
+	data, err := rest.EncodeFramed(s.ID, s.Schema, p.json, o)
 	if err != nil {
-		return nil, malformed("the %s does not match schema %d: %v", p.Part, s.ID, err)
+		return nil, mismatch(s, p.Part, err)
 	}
 	// The hold covers the JSON, but not the defaults.
-	if err := w.hold.Adopt(len(payload) - len(p.json)); err != nil {
-		return nil, err
+	return data, w.hold.Adopt(len(data) - len(p.text()))
+}
+
+// encodeText is encode for a key or value that is no part of a line.
+func (w *writer) encodeText(s *serde.Schema, p serde.Part, text []byte) (data []byte, _ error) {
+	parsed := false
+	err := rest.ParseJSON(w.hold, text, func(v document.Value) (err error) {
+		parsed = true
+		data, err = w.encode(s, &linePart{Part: p, json: v})
+		return err
+	})
+	if parsed || errors.Is(err, memory.ErrBusy) {
+		return data, err
 	}
-	return schema.Frame(s.ID, payload), nil
+	return nil, mismatch(s, p, err)
+}
+
+func mismatch(s *serde.Schema, p serde.Part, cause error) error {
+	return malformed("the %s does not match schema %d: %v", p, s.ID, cause)
 }

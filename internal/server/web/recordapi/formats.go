@@ -2,12 +2,12 @@ package recordapi
 
 import (
 	"encoding/base64"
-	"encoding/json"
 	"fmt"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/internal/format/document"
 	"millrace/internal/format/serde"
 )
 
@@ -46,18 +46,20 @@ func appendFormatted(b []byte, f serde.Format, r *kgo.Record, p serde.Part) ([]b
 }
 
 // setVerbatim sets a key or value from a line that has it in a verbatim format.
-func setVerbatim(r *kgo.Record, p linePart) error {
-	var text *string
-	err := json.Unmarshal(p.json, &text)
-	if err != nil || p.original != nil || p.id != nil {
+func setVerbatim(r *kgo.Record, p *linePart) error {
+	isString := p.text() != nil && p.json.Kind() == document.String
+	if (!isString && string(p.text()) != "null") || p.original != nil || p.id != nil {
 		return malformed("a %s in the format %s must be a string or null, without bytes or a schema", p.Part, p.format)
 	}
-	if text == nil {
+	if !isString {
 		return nil
 	}
-	data := []byte(*text)
+	data, err := parseData(p.json)
+	if err != nil {
+		return err
+	}
 	if p.format == base64Format {
-		if data, err = base64.StdEncoding.DecodeString(*text); err != nil {
+		if data, err = base64.StdEncoding.AppendDecode([]byte{}, data); err != nil {
 			return malformed("the %s is not base64: %v", p.Part, err)
 		}
 	}

@@ -1,18 +1,15 @@
 package recordapi
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"encoding/json/jsontext"
 	"errors"
 	"fmt"
-	"io"
+	"iter"
 	"net/http"
-	"slices"
+	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -24,55 +21,107 @@ import (
 	"millrace/node/schemas"
 )
 
-// line is a record of NDJSON input. It has the fields that a page has, so a page can be posted to another topic.
+// lineFields are those of NDJSON input. It has the fields that a page has, so a page can be posted to another topic.
+// Those from "bytes" on describe a page's line: "guessed" and "error" are ignored, and "offset" does not choose the
+// record's.
+var lineFields = []string{
+	"value", "key", "headers", "partition", "timestamp", "schema", "key_schema", "context", "key_context",
+	"message", "key_message", "bytes", "key_bytes", "offset", "format", "key_format", "guessed", "key_guessed",
+	"error", "key_error",
+}
+
+// line is a record of NDJSON input, besides its partition and timestamp.
 type line struct {
-	Key        json.RawMessage `json:"key"`
-	Value      json.RawMessage `json:"value"`
-	Headers    json.RawMessage `json:"headers"`
-	Partition  *int32          `json:"partition"`
-	Timestamp  *int64          `json:"timestamp"`
-	KeySchema  *int32          `json:"key_schema"`
-	Schema     *int32          `json:"schema"`
-	KeyContext string          `json:"key_context"`
-	Context    string          `json:"context"`
-	KeyMessage string          `json:"key_message"`
-	Message    string          `json:"message"`
-	KeyBytes   []byte          `json:"key_bytes"`
-	Bytes      []byte          `json:"bytes"`
-	// KeyGuessed and Guessed describe a page's line, which then has the bytes.
-	KeyGuessed bool `json:"key_guessed"`
-	Guessed    bool `json:"guessed"`
-	// KeyFormat and Format have decoded the bytes of a page's line. KeyError and Error say why they could not.
-	KeyFormat serde.Format `json:"key_format"`
-	Format    serde.Format `json:"format"`
-	KeyError  string       `json:"key_error"`
-	Error     string       `json:"error"`
-	// Offset marks a line of a page. It does not choose the record's offset.
-	Offset *int64 `json:"offset"`
+	key, value linePart
+	headers    document.Value
 }
 
 // linePart has the fields of a line for its key or its value.
 type linePart struct {
 	serde.Part
-	json json.RawMessage
+	// json is zero if the line lacks the field.
+	json document.Value
 	id   *int32
 	// context is that of the id, or "" for whichever the topic's readers use.
 	context string
 	message string
 	// original has the bytes of which json is a lossy view, or nil.
 	original []byte
-	format   serde.Format
+	// format has decoded the bytes of a page's line.
+	format serde.Format
 }
 
-func (l *line) parts() [2]linePart {
-	implied := ""
-	if l.Offset != nil { // a page omits the default context
-		implied = schemas.DefaultContext
+// text returns the JSON, or nil.
+func (p *linePart) text() []byte {
+	if p.json == (document.Value{}) {
+		return nil
 	}
-	return [2]linePart{
-		{serde.Key, l.Key, l.KeySchema, cmp.Or(l.KeyContext, implied), l.KeyMessage, l.KeyBytes, l.KeyFormat},
-		{serde.Value, l.Value, l.Schema, cmp.Or(l.Context, implied), l.Message, l.Bytes, l.Format},
+	return p.json.Raw()
+}
+
+func (p *linePart) read(field string, f *serde.Fields) {
+	switch field {
+	case "key", "value":
+		p.json = f.Value
+	case "schema":
+		if id, ok := f.Int(32); ok {
+			p.id = new(int32(id))
+		}
+	case "context":
+		p.context = f.String()
+	case "message":
+		p.message = f.String()
+	case "bytes":
+		p.original = f.Base64()
+	case "format":
+		p.format = serde.Format(f.String())
+	case "guessed":
+		f.Bool()
+	case "error":
+		f.Is(document.String)
 	}
+}
+
+const lineForm = `a line is {"key":…,"value":…,"headers":{…},"partition":…}`
+
+// read fills the line, and the record's partition and timestamp.
+func (l *line) read(object document.Value, r *kgo.Record) error {
+	var f serde.Fields
+	negative, ofPage := false, false
+	for name := range f.Each(object, lineFields) {
+		switch name {
+		case "headers":
+			l.headers = f.Value
+		case "partition":
+			if partition, ok := f.Int(32); ok {
+				r.Partition, negative = int32(partition), negative || partition < 0
+			}
+		case "timestamp":
+			if millis, ok := f.Int(64); ok {
+				r.Timestamp, negative = time.UnixMilli(millis), negative || millis < 0
+			}
+		case "offset":
+			_, ofPage = f.Int(64)
+		default:
+			if field, ok := strings.CutPrefix(name, "key_"); ok || name == "key" {
+				l.key.read(field, &f)
+			} else {
+				l.value.read(name, &f)
+			}
+		}
+	}
+	switch {
+	case f.Err != nil:
+		return malformed("%v; %s", f.Err, lineForm)
+	case l.value.text() == nil:
+		return malformed("the field value is missing, which is null for a tombstone; %s", lineForm)
+	case negative:
+		return malformed("the partition and the timestamp cannot be negative")
+	case ofPage: // it omits the default context
+		l.key.context = cmp.Or(l.key.context, schemas.DefaultContext)
+		l.value.context = cmp.Or(l.value.context, schemas.DefaultContext)
+	}
+	return nil
 }
 
 func malformed(format string, args ...any) error {
@@ -81,75 +130,62 @@ func malformed(format string, args ...any) error {
 
 // parseLine converts a line to a record, with the request's headers after its own.
 func (w *writer) parseLine(text []byte) (*kgo.Record, error) {
-	const form = `a line is {"key":…,"value":…,"headers":{…},"partition":…}`
-	if !utf8.Valid(text) {
-		return nil, malformed(`the line is not UTF-8; write binary data as {"base64":"…"}`)
-	}
-	var l line
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&l); err != nil {
-		if _, syntax := errors.AsType[*json.SyntaxError](err); syntax || err == io.ErrUnexpectedEOF {
-			return nil, malformed("invalid JSON: %v", err)
-		}
-		return nil, malformed("%v; %s", rest.BadJSON(err, http.StatusUnprocessableEntity), form)
-	}
-	r := &kgo.Record{Partition: anyPartition}
+	r, parsed := &kgo.Record{Partition: anyPartition}, false
+	err := rest.ParseJSON(w.hold, text, func(object document.Value) error {
+		parsed = true
+		return w.fill(r, object)
+	})
 	switch {
-	case len(bytes.TrimSpace(text[d.InputOffset():])) > 0:
+	case parsed || errors.Is(err, memory.ErrBusy):
+		return r, err
+	case errors.Is(err, schema.ErrNotUTF8):
+		return nil, malformed(`the line is not UTF-8; write binary data as {"base64":"…"}`)
+	case serde.HasSeveralValues(text):
 		return nil, malformed("the line has more than one JSON value")
-	case l.Value == nil:
-		return nil, malformed("the field value is missing, which is null for a tombstone; %s", form)
-	case l.Partition != nil && *l.Partition < 0, l.Timestamp != nil && *l.Timestamp < 0:
-		return nil, malformed("the partition and the timestamp cannot be negative")
 	}
-	if l.Partition != nil {
-		r.Partition = *l.Partition
-	}
-	if l.Timestamp != nil {
-		r.Timestamp = time.UnixMilli(*l.Timestamp)
-	}
-	if count := schema.CountValues(l.Headers) + len(w.headers); count > 0 {
-		if err := w.hold.GrowValues(count); err != nil {
-			return nil, fmt.Errorf("headers: %w", err)
-		}
-	}
-	headers, err := parseHeaders(l.Headers)
-	if err != nil {
-		return nil, err
-	}
-	r.Headers = slices.Concat(headers, w.headers)
-	for _, p := range l.parts() {
-		if err := w.setPart(r, p); err != nil {
-			return nil, err
-		}
-	}
-	return r, nil
+	return nil, malformed("%v", err)
 }
 
-// parseData converts valid JSON to bytes: a string to its text, {"base64":…} to what it encodes, and other JSON to its compact form.
-func parseData(data json.RawMessage) ([]byte, error) {
-	if rest.IsNull(data) {
-		return nil, nil
+func (w *writer) fill(r *kgo.Record, object document.Value) (err error) {
+	l := line{key: linePart{Part: serde.Key}, value: linePart{Part: serde.Value}}
+	if err := l.read(object, r); err != nil {
+		return err
 	}
-	if data[0] == '"' {
-		if bytes.IndexByte(data, '\\') < 0 {
-			return data[1 : len(data)-1], nil
-		}
-		text, err := jsontext.AppendUnquote(nil, data)
+	if r.Headers, err = w.parseHeaders(l.headers); err != nil {
+		return err
+	}
+	if err := w.setPart(r, &l.key); err != nil {
+		return err
+	}
+	return w.setPart(r, &l.value)
+}
+
+// parseData converts JSON to bytes: a string to its text, {"base64":…} to what it encodes, and other JSON to its
+// compact form.
+func parseData(data document.Value) ([]byte, error) {
+	switch {
+	case serde.IsNull(data):
+		return nil, nil
+	case data.Kind() == document.String:
+		text, err := rest.EncodeString(data)
 		if err != nil {
 			return nil, malformed(`a string has half a surrogate pair; write binary data as {"base64":"…"}`)
 		}
 		return text, nil
-	}
-	if field := base64Field(data); field != nil {
-		decoded, err := rest.EncodeBinary(field)
+	case isBase64Form(data):
+		decoded, err := rest.EncodeBinary(data.First().Next())
 		if err != nil {
 			return nil, malformed("%v", err)
 		}
 		return decoded, nil
 	}
-	return document.AppendCompact(nil, data), nil
+	return rest.EncodeJSON(data)
+}
+
+// isBase64Form reports whether a value is an object whose only field is named base64.
+func isBase64Form(data document.Value) bool {
+	return data.Kind() == document.Object && data.First() != data.Next() &&
+		string(data.First().Raw()) == `"base64"` && data.First().Next().Next() == data.Next()
 }
 
 // base64Field returns the value of an object's only field if that is named base64, or nil.
@@ -161,82 +197,57 @@ func base64Field(data []byte) json.RawMessage {
 	return fields["base64"]
 }
 
-// parseHeaders keeps the order of the fields. An array repeats its name.
-func parseHeaders(data json.RawMessage) (headers []kgo.RecordHeader, _ error) {
-	if rest.IsNull(data) || string(data) == "{}" {
-		return nil, nil
-	}
-	d := json.NewDecoder(bytes.NewReader(data))
-	if open, _ := d.Token(); open != json.Delim('{') {
+// parseHeaders keeps the order of the fields, and adds the request's headers. An array repeats its name.
+func (w *writer) parseHeaders(data document.Value) ([]kgo.RecordHeader, error) {
+	count := len(w.headers)
+	if !serde.IsNull(data) && data.Kind() != document.Object {
 		return nil, malformed(`headers must be an object, such as {"trace":"a1"}`)
 	}
-	for d.More() {
-		name, err := d.Token()
-		values := make([]json.RawMessage, 1)
-		if err == nil {
-			err = d.Decode(&values[0])
-		}
-		if err == nil && values[0][0] == '[' {
-			err = json.Unmarshal(bytes.Clone(values[0]), &values)
-		}
-		for i := 0; i < len(values) && err == nil; i++ {
-			h := kgo.RecordHeader{Key: fmt.Sprint(name)}
-			h.Value, err = parseData(values[i])
-			headers = append(headers, h)
-		}
-		if err != nil {
-			return nil, malformed("header %.100q: %v", name, err)
-		}
+	for range eachHeader(data) {
+		count++
 	}
-	return headers, nil
-}
-
-// lineReader splits a body into lines, in bounded memory.
-type lineReader struct {
-	in    *bufio.Reader
-	limit int
-	// number is that of the last line, from 1.
-	number int
-}
-
-var errLongLine = errors.New("the line is too long")
-
-// next returns the next line that is not blank, which is valid until the next call, and charges the hold for its
-// record. It can be called again after errLongLine. A line that an error cuts off is dropped.
-func (l *lineReader) next(hold *memory.Hold) ([]byte, error) {
-	var long []byte
-	for {
-		l.number++
-		text, err := l.in.ReadSlice('\n')
-		size := len(text)
-		if err == bufio.ErrBufferFull {
-			long, size, err = l.readLong(long[:0], text, hold)
-			text = long
-		}
-		switch text = bytes.TrimSpace(text); {
-		case err != nil && err != io.EOF:
-			return nil, err
-		case size > l.limit:
-			return nil, errLongLine
-		case len(text) > 0:
-			return text, hold.Grow(memory.RecordBytes + max(memory.Copies*len(text)-cap(long), 0))
-		case err != nil:
-			return nil, err
-		}
+	if count == 0 {
+		return nil, nil
 	}
-}
-
-// readLong collects a line that exceeds the reader's buffer, up to the limit, and returns its whole size.
-func (l *lineReader) readLong(text, piece []byte, hold *memory.Hold) (_ []byte, size int, err error) {
-	for err = bufio.ErrBufferFull; ; piece, err = l.in.ReadSlice('\n') {
-		if size += len(piece); size <= l.limit {
-			var busy error
-			if text, busy = hold.Append(text, piece); busy != nil {
-				return nil, 0, busy
+	if err := w.hold.GrowValues(count); err != nil {
+		return nil, fmt.Errorf("headers: %w", err)
+	}
+	headers := make([]kgo.RecordHeader, 0, count)
+	var h kgo.RecordHeader
+	var named document.Value
+	for name, value := range eachHeader(data) {
+		if name != named { // the values of an array share one copy of their name
+			text, err := schema.Unquote(name.Raw(), nil)
+			if err != nil {
+				return nil, malformed("header %s: %v", schema.Excerpt(name), err)
 			}
+			h.Key, named = string(text), name
 		}
-		if err != bufio.ErrBufferFull {
-			return text, size, err
+		var err error
+		if h.Value, err = parseData(value); err != nil {
+			return nil, malformed("header %.100q: %v", h.Key, err)
+		}
+		headers = append(headers, h)
+	}
+	return append(headers, w.headers...), nil
+}
+
+// eachHeader yields the name and the value of each header of an object, which may be null.
+func eachHeader(data document.Value) iter.Seq2[document.Value, document.Value] {
+	return func(yield func(name, value document.Value) bool) {
+		if serde.IsNull(data) {
+			return
+		}
+		for name := data.First(); name != data.Next(); name = name.Next().Next() {
+			value, end := name.Next(), name.Next().Next()
+			if value.Kind() == document.Array {
+				value = value.First()
+			}
+			for ; value != end; value = value.Next() {
+				if !yield(name, value) {
+					return
+				}
+			}
 		}
 	}
 }

@@ -131,7 +131,7 @@ func (w *writer) readValue() ([]byte, error) {
 	case tombstone:
 		return nil, nil
 	case s != nil:
-		return w.encode(s, linePart{Part: serde.Value, json: value})
+		return w.encodeText(s, serde.Value, value)
 	}
 	return value, nil
 }
@@ -252,11 +252,12 @@ func (c *call) newWriter() (*writer, error) {
 	if err := cmp.Or(checkPartition(w.metadata, partition), err1, err2); err != nil {
 		return nil, err
 	}
+	w.message = c.query.Get("message")
 	w.requested = map[serde.Part]*serde.Schema{serde.Key: keys, serde.Value: values}
 	if c.query.Has("key") {
 		w.key = []byte(c.query.Get("key"))
 		if keys != nil {
-			w.key, err = w.encode(keys, linePart{Part: serde.Key, json: w.key})
+			w.key, err = w.encodeText(keys, serde.Key, w.key)
 		}
 	}
 	if values == nil {

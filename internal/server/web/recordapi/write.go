@@ -37,6 +37,8 @@ type writer struct {
 	maxRecord int
 	// requested has the schemas that the parameters select.
 	requested map[serde.Part]*serde.Schema
+	// message is the Protobuf message of the values, unless a line names one.
+	message string
 	// The request's partition and key are the defaults of its records, and its headers are added to each.
 	partition int32
 	key       []byte

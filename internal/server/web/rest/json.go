@@ -6,8 +6,12 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"unicode/utf8"
 
 	"millrace/internal/base/foreigntext"
+	"millrace/internal/format/document"
+	"millrace/internal/format/schema"
+	"millrace/internal/server/web/memory"
 	"millrace/internal/system/textfile"
 )
 
@@ -23,12 +27,32 @@ func Write(w http.ResponseWriter, contentType string, status int, v any) {
 
 // Read decodes a body of one JSON value, and leaves v as it is if the body is empty. Unknown fields and wrong types get the code invalid.
 func Read(body io.Reader, v any, invalid int) error {
-	d := json.NewDecoder(textfile.NewReader(body))
+	text, err := io.ReadAll(textfile.NewReader(body))
+	switch {
+	case err != nil:
+		return BadJSON(err, invalid)
+	case !utf8.Valid(text): // the decoder would replace both by U+FFFD
+		return BadJSON(schema.ErrNotUTF8, invalid)
+	case schema.HasHalfSurrogate(text) && json.Valid(text):
+		return BadJSON(schema.ErrHalfSurrogate, invalid)
+	}
+	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	if err := d.Decode(v); err != nil && err != io.EOF {
 		return BadJSON(err, invalid)
 	}
 	return End(d)
+}
+
+// ParseJSON is schema.ParseJSON for a part of a body, and charges the index of a large one.
+func ParseJSON(hold *memory.Hold, text []byte, use func(document.Value) error) error {
+	const small = 8 << 10 // its index is reused by the next record
+	if len(text) > small {
+		if err := hold.Grow(document.IndexSize(text)); err != nil {
+			return err
+		}
+	}
+	return schema.ParseJSON(text, use)
 }
 
 // End checks that nothing follows the decoded value.

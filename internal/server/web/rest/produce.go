@@ -4,69 +4,66 @@ import (
 	"bytes"
 	"context"
 	"encoding/base64"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"strings"
 	"sync/atomic"
 	"time"
-	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/internal/format/document"
 	"millrace/internal/format/schema"
 )
 
 // Encoder converts the JSON form of a key or value, which is not null, to its bytes.
-type Encoder func(data json.RawMessage) ([]byte, error)
+type Encoder func(data document.Value) ([]byte, error)
 
 // EncodeBinary decodes a base64 string.
-func EncodeBinary(data json.RawMessage) ([]byte, error) {
-	if len(data) < 2 || data[0] != '"' {
+func EncodeBinary(data document.Value) ([]byte, error) {
+	if data.Kind() != document.String {
 		return nil, Errorf(400, "binary data must be a base64 string")
 	}
-	text := []byte(data[1 : len(data)-1])
-	if bytes.IndexByte(text, '\\') >= 0 {
-		var s string
-		if err := json.Unmarshal(data, &s); err != nil {
-			return nil, BadJSON(err, 400)
-		}
-		text = []byte(s)
-	}
-	out, err := base64.RawStdEncoding.AppendDecode([]byte{}, bytes.TrimRight(text, "="))
+	out, err := base64.RawStdEncoding.AppendDecode([]byte{}, bytes.TrimRight(data.Unquoted(), "="))
 	if err != nil {
 		return nil, Errorf(400, "binary data must be a base64 string: %v", err)
 	}
 	return out, nil
 }
 
+// EncodeString returns the text of a string.
+func EncodeString(data document.Value) ([]byte, error) {
+	if data.Kind() != document.String {
+		return nil, Errorf(400, "data of type STRING must be a string")
+	}
+	text, err := jsontext.AppendUnquote(make([]byte, 0, len(data.Raw())), data.Raw())
+	if err != nil {
+		return nil, Errorf(400, "%v", schema.ErrHalfSurrogate)
+	}
+	return text, nil
+}
+
 // EncodeJSON removes white space, so that equal keys get the same partition.
-func EncodeJSON(data json.RawMessage) ([]byte, error) {
-	if !utf8.Valid(data) {
-		return nil, Errorf(400, "JSON data must be UTF-8")
-	}
-	if !bytes.ContainsAny(data, " \t\r\n") {
-		return data, nil
-	}
-	out := bytes.NewBuffer(make([]byte, 0, len(data)))
-	err := json.Compact(out, data)
-	return out.Bytes(), err
+func EncodeJSON(data document.Value) ([]byte, error) {
+	return document.AppendCompact(make([]byte, 0, len(data.Raw())), data.Raw()), nil
+}
+
+// EncodeFramed converts JSON to Confluent's wire format.
+func EncodeFramed(id int32, s schema.Schema, data document.Value, o schema.Options) ([]byte, error) {
+	const slack = 16 // for the id, and the JSON of a tiny value
+	return s.AppendValue(schema.AppendHeader(make([]byte, 0, slack+len(data.Raw())), id), data, o)
 }
 
 // SchemaEncoder encodes in Confluent's wire format. Avro may be in its own JSON encoding, or else in plain JSON.
 func SchemaEncoder(id int32, s schema.Schema) Encoder {
-	return func(data json.RawMessage) ([]byte, error) {
-		payload, err := s.Encode(data, schema.Options{AvroJSON: true})
-		if err != nil && s.Type() == schema.Avro {
-			if plain, plainErr := s.Encode(data, schema.Options{}); plainErr == nil {
-				payload, err = plain, nil
-			}
-		}
+	return func(data document.Value) ([]byte, error) {
+		out, err := EncodeFramed(id, s, data, schema.Options{AvroJSON: true})
 		if err != nil {
 			return nil, &Error{Code: 42205, Message: "Object does not fit to stored schema", Detail: err.Error()}
 		}
-		return schema.Frame(id, payload), nil
+		return out, nil
 	}
 }
 

@@ -8,6 +8,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"millrace/internal/format/document"
+	"millrace/internal/format/schema"
+	"millrace/internal/format/serde"
+	"millrace/internal/server/web/memory"
 	"millrace/internal/server/web/rest"
 	"millrace/internal/server/web/restproxy/consumer"
 )
@@ -36,27 +40,40 @@ func TestInstancesAreLimitedAndExpire(t *testing.T) {
 
 func FuzzProduceRequest(f *testing.F) {
 	f.Add("application/vnd.kafka.avro.v2+json", []byte(`{"value_schema_id":"1","records":[{"key":"YQ==","value":{"a": 1},"partition":0}]}`))
-	f.Add("application/vnd.kafka+json; q=1", []byte("\xef\xbb\xbf"+`{"records":[{"value":"\/w=="},null]}`))
+	f.Add("application/vnd.kafka+json; q=1", []byte(`{"records":[{"value":"\/w=="},null]}`))
 	f.Fuzz(func(t *testing.T, mediaType string, body []byte) {
 		if format, _ := mediaFormat(mediaType); format != "" && !knownFormat(format) {
 			t.Fatalf("%q gave the unknown format %q", mediaType, format)
 		}
-		q, err := readProduce(bytes.NewReader(body))
-		if err != nil {
-			if status := rest.Explain(err).Status(); status/100 != 4 {
-				t.Fatalf("got status %d (%v), want 4xx", status, err)
-			}
-			return
-		}
-		for _, r := range q.Records {
-			var text string
-			if rest.IsNull(r.Value) || json.Unmarshal(r.Value, &text) != nil {
-				continue
-			}
-			got, err := rest.EncodeBinary(r.Value)
-			if want, invalid := base64.StdEncoding.DecodeString(text); invalid == nil && text == base64.StdEncoding.EncodeToString(want) && (err != nil || !bytes.Equal(got, want)) {
-				t.Fatalf("%s: got %q, %v, want %q", r.Value, got, err, want)
-			}
+		err := schema.ParseJSON(body, func(parsed document.Value) error {
+			checkProduceBody(t, parsed)
+			return nil
+		})
+		if err == nil && !json.Valid(body) {
+			t.Fatalf("%q: got no error, want one for invalid JSON", body)
 		}
 	})
+}
+
+func checkProduceBody(t *testing.T, body document.Value) {
+	q, err := readProduce(body, &memory.NewBudget(1<<30).Open(t.Context(), nil).Hold)
+	if err != nil {
+		if status := rest.Explain(err).Status(); status/100 != 4 {
+			t.Fatalf("got status %d (%v), want 4xx", status, err)
+		}
+		return
+	}
+	for _, r := range q.Records {
+		var text string
+		if serde.IsNull(r.Value) || json.Unmarshal(r.Value.Raw(), &text) != nil {
+			continue
+		}
+		want, invalid := base64.StdEncoding.DecodeString(text)
+		if invalid != nil || text != base64.StdEncoding.EncodeToString(want) {
+			continue
+		}
+		if got, err := rest.EncodeBinary(r.Value); err != nil || !bytes.Equal(got, want) {
+			t.Fatalf("%s: got %q, %v, want %q", r.Value.Raw(), got, err, want)
+		}
+	}
 }

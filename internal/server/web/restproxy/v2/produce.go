@@ -3,10 +3,8 @@ package v2
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -15,8 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/internal/format/document"
 	"millrace/internal/format/registry"
 	"millrace/internal/format/schema"
+	"millrace/internal/format/serde"
 	"millrace/internal/server/web/memory"
 	"millrace/internal/server/web/rest"
 	"millrace/node/access"
@@ -40,44 +40,6 @@ func (n *number) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-type produceRecord struct {
-	Key       json.RawMessage `json:"key"`
-	Value     json.RawMessage `json:"value"`
-	Partition *number         `json:"partition"`
-}
-
-// recordList stops decoding at maxRecords, since an empty record takes far more memory than JSON.
-type recordList []produceRecord
-
-func (l *recordList) UnmarshalJSON(data []byte) error {
-	d := json.NewDecoder(bytes.NewReader(data))
-	d.DisallowUnknownFields()
-	if t, _ := d.Token(); t != json.Delim('[') {
-		return rest.Errorf(400, "records must be an array")
-	}
-	for d.More() {
-		if len(*l) == maxRecords {
-			return rest.Errorf(413, "a request may have at most %d records", maxRecords)
-		}
-		*l = append(*l, produceRecord{})
-		if err := d.Decode(&(*l)[len(*l)-1]); err != nil {
-			if _, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-				return rest.Errorf(400, "record %d must be an object", len(*l)-1)
-			}
-			return rest.BadJSON(err, 422)
-		}
-	}
-	return nil
-}
-
-type produceRequest struct {
-	KeySchema     string     `json:"key_schema"`
-	KeySchemaID   *number    `json:"key_schema_id"`
-	ValueSchema   string     `json:"value_schema"`
-	ValueSchemaID *number    `json:"value_schema_id"`
-	Records       recordList `json:"records"`
-}
-
 type produceResponse struct {
 	KeySchemaID   *number  `json:"key_schema_id"`
 	ValueSchemaID *number  `json:"value_schema_id"`
@@ -91,17 +53,6 @@ type result struct {
 	Error     *string `json:"error"`
 }
 
-func readProduce(body io.Reader) (*produceRequest, error) {
-	q := &produceRequest{}
-	if err := rest.Read(body, q, 422); err != nil {
-		return nil, err
-	}
-	if len(q.Records) == 0 {
-		return nil, rest.Errorf(422, "records is missing or empty")
-	}
-	return q, nil
-}
-
 func (a *api) produce(c call) (any, error) {
 	name := c.PathValue("topic")
 	if err := cmp.Or(rest.Require(c.user, access.Write, access.Topic, name), rest.CheckQuota(c.user)); err != nil {
@@ -111,35 +62,13 @@ func (a *api) produce(c call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	body, err := io.ReadAll(c.Body)
-	if err != nil {
-		return nil, err
-	}
-	held := c.user.Memory()
-	if err := held.Grow(memory.RecordBytes*min(1+bytes.Count(body, []byte(",")), maxRecords) + len(body)); err != nil {
-		return nil, err
-	}
-	q, err := readProduce(bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	records, err := place(c, k, q.Records)
-	if err != nil {
-		return nil, err
-	}
+	var records []*kgo.Record
 	var response produceResponse
-	var keys, values rest.Encoder
-	if slices.ContainsFunc(q.Records, func(r produceRecord) bool { return !rest.IsNull(r.Key) }) {
-		if keys, response.KeySchemaID, err = a.encoder(c, "key", q.KeySchema, q.KeySchemaID, 42201); err != nil {
-			return nil, err
-		}
-	}
-	if slices.ContainsFunc(q.Records, func(r produceRecord) bool { return !rest.IsNull(r.Value) }) {
-		if values, response.ValueSchemaID, err = a.encoder(c, "value", q.ValueSchema, q.ValueSchemaID, 42202); err != nil {
-			return nil, err
-		}
-	}
-	if err := q.Records.encode(records, keys, values, held); err != nil {
+	err = parseBody(c, func(body document.Value) (err error) {
+		records, err = a.convert(c, k, body, &response)
+		return err
+	})
+	if err != nil {
 		return nil, err
 	}
 	errs, err := rest.Produce(c.Context(), k, records)
@@ -155,6 +84,33 @@ func (a *api) produce(c call) (any, error) {
 	}
 	rest.Write(c.w, contentType, status, response)
 	return written{}, nil
+}
+
+// convert returns the records of a body, and sets the ids of their schemas in the response.
+func (a *api) convert(c call, k *kgo.Client, body document.Value, response *produceResponse) ([]*kgo.Record, error) {
+	q, err := readProduce(body, &c.user.Memory().Hold)
+	if err != nil {
+		return nil, err
+	}
+	records, err := place(c, k, q.Records)
+	if err != nil {
+		return nil, err
+	}
+	var keys, values rest.Encoder
+	if slices.ContainsFunc(q.Records, func(r produceRecord) bool { return !serde.IsNull(r.Key) }) {
+		if keys, response.KeySchemaID, err = a.encoder(c, "key", q.KeySchema, q.KeySchemaID, 42201); err != nil {
+			return nil, err
+		}
+	}
+	if slices.ContainsFunc(q.Records, func(r produceRecord) bool { return !serde.IsNull(r.Value) }) {
+		if values, response.ValueSchemaID, err = a.encoder(c, "value", q.ValueSchema, q.ValueSchemaID, 42202); err != nil {
+			return nil, err
+		}
+	}
+	if err := q.Records.encode(records, keys, values, c.user.Memory()); err != nil {
+		return nil, err
+	}
+	return records, nil
 }
 
 // place returns empty records with their topic and partition. Those with neither key nor partition share a random one, and so keep their order.
@@ -186,7 +142,7 @@ func place(c call, k *kgo.Client, list recordList) ([]*kgo.Record, error) {
 			records[i].Partition = last.Partition
 		case r.Partition != nil:
 			records[i].Partition = int32(*r.Partition)
-		case rest.IsNull(r.Key):
+		case serde.IsNull(r.Key):
 			records[i].Partition = keyless
 		}
 	}
@@ -236,15 +192,22 @@ func (l recordList) encode(records []*kgo.Record, keys, values rest.Encoder, hel
 			return rest.Errorf(413, "the encoded records exceed %d bytes", maxEncodedBytes)
 		}
 		// The hold covers the JSON, but not the defaults.
-		if err := held.Adopt(len(r.Key) + len(r.Value) - len(l[i].Key) - len(l[i].Value)); err != nil {
+		if err := held.Adopt(len(r.Key) + len(r.Value) - sizeOf(l[i].Key) - sizeOf(l[i].Value)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func encode(e rest.Encoder, data json.RawMessage, part string, index int) ([]byte, error) {
-	if rest.IsNull(data) {
+func sizeOf(data document.Value) int {
+	if serde.IsNull(data) {
+		return 0
+	}
+	return len(data.Raw())
+}
+
+func encode(e rest.Encoder, data document.Value, part string, index int) ([]byte, error) {
+	if serde.IsNull(data) {
 		return nil, nil
 	}
 	out, err := e(data)

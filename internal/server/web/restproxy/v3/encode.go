@@ -6,12 +6,14 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/internal/format/document"
 	"millrace/internal/format/registry"
 	"millrace/internal/format/schema"
 	"millrace/internal/format/schema/formats"
@@ -97,7 +99,14 @@ func (e *partEncoder) apply(ctx context.Context, d *requestData, hold *memory.Ho
 	if rest.IsNull(d.Data) {
 		return nil, &report, nil
 	}
-	out, err := e.encode(d.Data)
+	var out []byte
+	err := rest.ParseJSON(hold, d.Data, func(data document.Value) (err error) {
+		out, err = e.encode(data)
+		return err
+	})
+	if errors.Is(err, memory.ErrBusy) {
+		return nil, nil, err
+	}
 	if err != nil {
 		f := rest.Explain(err)
 		return nil, nil, rest.Errorf(400, "%s: %s", e.part, cmp.Or(f.Detail, f.Message))
@@ -113,17 +122,11 @@ func (d *responseData) dropSchemaHeader(r *kgo.Record, p serde.Part) {
 	}
 }
 
-func encodeString(data json.RawMessage) ([]byte, error) {
-	var s string
-	if json.Unmarshal(data, &s) != nil {
-		return nil, rest.Errorf(400, "data of type STRING must be a string")
-	}
-	return []byte(s), nil
-}
-
 func (e *partEncoder) resolve(ctx context.Context, f dataFormat) error {
 	e.report = responseData{Type: strings.ToUpper(f.Type)}
-	e.encode = map[string]rest.Encoder{"BINARY": rest.EncodeBinary, "JSON": rest.EncodeJSON, "STRING": encodeString}[e.report.Type]
+	e.encode = map[string]rest.Encoder{
+		"BINARY": rest.EncodeBinary, "JSON": rest.EncodeJSON, "STRING": rest.EncodeString,
+	}[e.report.Type]
 	switch t := rest.SchemaType(f.Type); {
 	case e.encode != nil && f != dataFormat{Type: f.Type}:
 		return rest.Errorf(400, "%s: the type %s takes no subject or schema", e.part, f.Type)
