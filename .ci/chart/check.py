@@ -135,6 +135,12 @@ def check_production():
     want("a hook with waitSeconds=0", "lifecycle" in pod_template("--set=rollout.waitSeconds=0")["spec"]["containers"][0], False)
     references = {"ssl.key.password": "${env:KEY}", "sasl.jaas.config": 'M required user_a="${env:A}";'}
     want("errors for references to secrets", template(values={"config": references}).stderr, "")
+    for url in ("az://c/p?account=a&sig=S", "s3://AKIA:S/abc@b/p", "https://TOKEN@h/x", "https://h/x?access_token=S",
+                "s3://b/p?endpoint=https%3A%2F%2Fa%3Ab%40h", "s3://b?X-Amz-Signature=S"):
+        want(f"a refusal of {url}", "MILLRACE_TABLE_URL" in template(values={"config": {"table.url": url}}).stderr, True)
+    for url in ("s3://b/p@q?endpoint=http://h:9000&region=r&sse=aws:kms&sse-kms-key-id=arn:aws:kms:r:1:key/k", "gs://b?kms-key=projects/p",
+                "az://c/p?account=a&sas-file=/s&key-file=/k", "abfss://c@a.dfs.core.windows.net/p", "https://h:8443/a@b?token=${env:T}"):
+        want(f"errors for {url}", template(values={"config": {"table.url": url}}).stderr, "")
     want("a spread without a key", "topologySpreadConstraints" in pod_template("--set=topologySpread.key=")["spec"], False)
     for setting, cause in (
         ("serviceAccount.create=false", "serviceAccount.name"), ("external.host=", "needs external.host"), ("external.host=k.example", "{id}"),

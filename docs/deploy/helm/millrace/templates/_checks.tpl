@@ -92,6 +92,18 @@
 \.(password|passphrase|secret|secret\.key|token|jaas\.config|keystore\.key|certificate\.chain|truststore\.certificates)$
 {{- end }}
 
+{{/*
+Returns the part of a URL that has a credential, or nothing: a user, a password with or without a slash, or a signature,
+token or key in the query. An Azure location has its container in the user's place, and kms-key is a key's name.
+*/}}
+{{- define "millrace.urlCredential" -}}
+{{- $url := lower . | replace "%40" "@" | replace "%3a" ":" | replace "%2f" "/" }}
+{{- $url = regexReplaceAll `\$\{[^}]+:[^}]+\}|(abfs|wasb)s?://[a-z0-9-]+@|kms-key=` $url "" }}
+{{- $url = regexReplaceAll `(https?://[^/?#@:\s]*):\d+/` $url "${1}/" }}
+{{- regexFind `://[^/?#@\s]+@|://[^/?#@:\s[]*:[^?#@\s]+@` $url }}
+{{- regexFind `://\S*[?&][\w.-]*(sig|signature|token|secret|password|credentials?|key)=[^&]` $url }}
+{{- end }}
+
 {{/* Refuses a secret in config, which becomes the pod's arguments. A reference to a config provider is no secret. */}}
 {{- define "millrace.checkSecret" -}}
 {{- $name := .name | trim | lower }}
@@ -100,8 +112,7 @@
 {{- if hasSuffix ".jaas.config" $name }}
 {{- $literal = regexReplaceAll `=\s*"\$\{[^}"]+:[^}"]+\}"` $literal "" | regexFind "=" }}
 {{- end }}
-{{- $urlWithPassword := regexMatch `://[^/@\s]*:[^/@\s]+@` $value }}
-{{- if or $urlWithPassword (and $literal (regexMatch (include "millrace.secretNames" .) $name)) }}
+{{- if or (include "millrace.urlCredential" $value) (and $literal (regexMatch (include "millrace.secretNames" .) $name)) }}
 {{- $variable := $name | replace "_" "__" | replace "-" "___" | replace "." "_" | upper }}
 {{- fail (printf "config would show %s in the pod's arguments: set MILLRACE_%s from a Secret in extraEnv" .name $variable) }}
 {{- end }}
