@@ -12,7 +12,8 @@ import (
 func (p *procedure) rotatePassword(old *producer) {
 	p.t.Helper()
 	p.sh("millrace acl deny shop read orders; millrace quota set --user shop --produce 10MB")
-	steps := p.blocks(rotationPage, "Rotating a client's password", 2)
+	p.sh("millrace quota set --user shop --client-id app --produce 1MB")
+	steps := p.blocks(rotationPage, "Rotating a client's password", 3)
 	p.run(steps[0])
 	replacement := p.produce("orders", p.as("shop-2")...)
 	old.advance(10)
@@ -32,6 +33,14 @@ func (p *procedure) rotatePassword(old *producer) {
 	}
 	if out, err := p.try("millrace topic list --client-config secure/clients/shop.java.properties"); err == nil {
 		p.t.Errorf("the old password got %q, want a refusal", out)
+	}
+	if got := p.sh("millrace quota list"); strings.Count(got, "user shop") != 2 || strings.Count(got, "user shop-2") != 2 {
+		p.t.Errorf("got the quotas %s, want two of shop-2 and none of shop", got)
+	}
+	p.sh("millrace acl allow '*' produce orders")
+	p.run(steps[2])
+	if got := p.sh("millrace acl explain shop write orders"); !strings.Contains(got, "shop may not") {
+		p.t.Errorf("got %q for the old user, want a denial in spite of the grant to all users", got)
 	}
 }
 
