@@ -286,7 +286,9 @@ func (c *Cluster) applyBatch(ctx context.Context, p *Plan, s step, batch []*Chan
 func (c *Cluster) readBack(ctx context.Context, p *Plan) error {
 	began := time.Now()
 	for pause := firstPause; ; pause = min(2*pause, maxPause) {
-		now, err := c.compare(ctx, p.spec, Options{Prune: p.options.Prune, Adopt: p.options.Adopt, DeferSecrets: p.options.DeferSecrets})
+		now, err := c.compare(ctx, p.spec, Options{
+			Prune: p.options.Prune, Adopt: p.options.Adopt, DeferSecrets: p.options.DeferSecrets, AtStart: p.options.AtStart,
+		})
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}

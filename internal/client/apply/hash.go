@@ -96,7 +96,11 @@ func (c *Cluster) unchangedSecrets(ctx context.Context, p *Plan, items []*item) 
 func (c *Cluster) comparePasswords(ctx context.Context, p *Plan, items []*item, unchanged []bool) {
 	var users []*item
 	for i, it := range items {
-		if it.Kind == kindUser && unchanged[i] && !it.missing && !p.options.DeferSecrets {
+		if it.Kind != kindUser || !unchanged[i] || it.missing {
+			continue
+		}
+		// A missing mechanism sets the password even with DeferSecrets.
+		if !p.options.DeferSecrets || !containsAll(p.state.items[it.ID].mechanisms, it.mechanisms) {
 			users = append(users, it)
 		}
 	}
@@ -111,6 +115,18 @@ func (c *Cluster) comparePasswords(ctx context.Context, p *Plan, items []*item, 
 		cancel()
 		maps.Copy(p.havePassword, have)
 	}
+}
+
+// leavesAlone reports whether a start must keep a user that was changed or deleted by other means: the file had the same
+// password when it was last applied, and that may have leaked.
+func (p *Plan) leavesAlone(it *item) bool {
+	if !p.options.AtStart || it.Kind != kindUser {
+		return false
+	}
+	same, compared := p.havePassword[it.Name]
+	differs := p.state.items[it.ID] == nil || (compared && !same)
+	last, named := p.ledger.secret(it.ID), p.ledger.records[recordKey{recordNamed, it.file.owner, it.ID}]
+	return differs && last != nil && named != nil && it.matches(last.Hash)
 }
 
 // hashes reports whether the ledger gets a secret record for one of a change's items.

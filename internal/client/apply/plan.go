@@ -25,6 +25,8 @@ type Options struct {
 	Release bool
 	// DeferSecrets sets only the secrets that were never applied, and computes no hash. Cluster.ApplySecrets does the rest.
 	DeferSecrets bool
+	// AtStart leaves alone a user that was changed or deleted by other means, unless its declared password is new.
+	AtStart bool
 	// ResetSecrets sets secrets even if they are the ones that were last applied.
 	ResetSecrets bool
 	// DryRun accepts that the caller is not authorized to have the changes validated.
@@ -89,6 +91,8 @@ type Plan struct {
 	Adopted int `json:"adopted"`
 	// Unverified lists the secrets that equal those which were last applied, but could not be compared with the cluster's.
 	Unverified []ID `json:"unverified"`
+	// LeftAlone names the users that differ, and that Options.AtStart keeps as they are.
+	LeftAlone []string `json:"-"`
 	// MissingSecrets lists the values that a dry run could neither compare nor validate.
 	MissingSecrets []ID `json:"missingSecrets,omitempty"`
 	// Released counts the items that Options.Release removes from the ledger.
@@ -222,6 +226,10 @@ func (p *Plan) listUncompared(it *item) {
 }
 
 func (p *Plan) compareItem(it *item, secretUnchanged bool) {
+	if p.leavesAlone(it) {
+		p.LeftAlone = append(p.LeftAlone, it.Name)
+		return
+	}
 	f := p.state.items[it.ID]
 	ch := &Change{Action: Update, ID: it.ID, Owner: it.file.owner, To: it.shown(), item: it, found: f}
 	if f == nil {

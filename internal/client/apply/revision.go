@@ -63,11 +63,11 @@ func (c *Cluster) recordRevisions(ctx context.Context, p *Plan, files []*file) e
 
 // ApplySecrets sets the secrets of the sets that Cluster.AdmitSecrets has admitted, and completes the files that were
 // applied with Options.DeferSecrets, in this process or an earlier one. It only updates secrets, so it brings back no
-// user or ACL that was deleted in the meantime.
-func (c *Cluster) ApplySecrets(ctx context.Context, spec *Spec) error {
+// user or ACL that was deleted in the meantime. It returns Plan.LeftAlone.
+func (c *Cluster) ApplySecrets(ctx context.Context, spec *Spec) (leftAlone []string, _ error) {
 	l, err := c.readLedger(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	var pending []*file
 	var admitted []recordKey
@@ -87,23 +87,23 @@ func (c *Cluster) ApplySecrets(ctx context.Context, spec *Spec) error {
 		}
 	}
 	if len(secrets.files) == 0 {
-		return nil
+		return nil, nil
 	}
-	p, err := c.Plan(ctx, secrets, Options{})
+	p, err := c.Plan(ctx, secrets, Options{AtStart: true})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	p.entries = nil // they would record the files' other items as dropped
 	p.Changes = slices.DeleteFunc(p.Changes, func(ch *Change) bool { return ch.found == nil || !ch.found.hidden })
 	if err := c.sendChanges(ctx, p); err != nil {
-		return err
+		return nil, err
 	}
 	var completed []entry
 	for _, key := range admitted {
 		completed = append(completed, entry{key, &record{Since: &l.records[key].offset}})
 	}
 	if err := c.writeLedger(ctx, p.Cluster, completed); err != nil {
-		return err
+		return nil, err
 	}
-	return c.recordRevisions(ctx, p, pending)
+	return p.LeftAlone, c.recordRevisions(ctx, p, pending)
 }

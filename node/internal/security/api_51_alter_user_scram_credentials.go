@@ -86,6 +86,9 @@ func (u *userChange) make(c *core.Request, deadline host.Instant) (wire.ErrorCod
 	if u.code != wire.ErrNone {
 		return u.code, core.NullString(u.why)
 	}
+	if failed := clearMaker(c, u.command, deadline); failed.Error != wire.ErrNone {
+		return failed.Error, core.NullString(failed.Message)
+	}
 	if len(u.command.Set) > 0 {
 		image, failed := c.LinearizableCatalog(deadline)
 		if failed.Error != wire.ErrNone {

@@ -23,6 +23,8 @@ type declaredRecord struct {
 	Salt []byte `json:"salt"`
 	// Seen has the fingerprints of each source's sets, in the order in which they were applied.
 	Seen map[string][][]byte `json:"seen"`
+	// Last has the fingerprint of each user's password in the set of each source that was applied last.
+	Last map[string]map[string][]byte `json:"last"`
 	// Made has the source of each user that a set has made. Only these users are ever deleted.
 	Made map[string]string `json:"made"`
 	// Replaced has the credentials from the variables of release 0.7.0 that a set has replaced. That release recorded
@@ -37,6 +39,8 @@ type declaredPlan struct {
 	// changes describes them for the logs.
 	changes  []string
 	outdated []outdatedSet
+	// leftAlone names the users of new sets that were changed by other means, and whose declared passwords are not new.
+	leftAlone []string
 
 	image  *catalog.Image
 	record declaredRecord
@@ -48,6 +52,8 @@ type outdatedSet struct {
 	source string
 	// differing names the users that are missing, or have another password.
 	differing []string
+	// unlisted names the users that the source has made for a later set.
+	unlisted []string
 }
 
 var scramMechanisms = []catalog.Mechanism{catalog.SCRAMSHA256, catalog.SCRAMSHA512}
@@ -55,6 +61,7 @@ var scramMechanisms = []catalog.Mechanism{catalog.SCRAMSHA256, catalog.SCRAMSHA5
 func planDeclared(image *catalog.Image, sets []config.DeclaredUsers, random io.Reader) (_ *declaredPlan, err error) {
 	p := &declaredPlan{image: image, random: random}
 	p.record = declaredRecord{Seen: map[string][][]byte{}, Made: map[string]string{}, Replaced: map[string]catalog.Credential{}}
+	p.record.Last = map[string]map[string][]byte{}
 	version := image.Document(declaredDocument, &p.record)
 	if version == 0 {
 		if p.record.Salt, err = p.newSalt(); err != nil {
@@ -67,7 +74,7 @@ func planDeclared(image *catalog.Image, sets []config.DeclaredUsers, random io.R
 		if err != nil {
 			return nil, err
 		}
-		if p.seenBefore(set, fingerprint) {
+		if p.seenBefore(set, fingerprint, sets) {
 			continue
 		}
 		if err := p.setUsers(set, version == 0); err != nil {
@@ -96,7 +103,7 @@ func (p *declaredPlan) fingerprint(set config.DeclaredUsers) ([]byte, error) {
 }
 
 // seenBefore reports whether a set must not be applied, and notes it if it is outdated.
-func (p *declaredPlan) seenBefore(set config.DeclaredUsers, fingerprint []byte) bool {
+func (p *declaredPlan) seenBefore(set config.DeclaredUsers, fingerprint []byte, all []config.DeclaredUsers) bool {
 	history := p.record.Seen[set.Source]
 	at := slices.IndexFunc(history, func(seen []byte) bool { return bytes.Equal(seen, fingerprint) })
 	old, seen := outdatedSet{source: set.Source}, at >= 0
@@ -109,11 +116,24 @@ func (p *declaredPlan) seenBefore(set config.DeclaredUsers, fingerprint []byte) 
 			seen = true
 		}
 	}
+	for _, name := range slices.Sorted(maps.Keys(p.record.Made)) {
+		_, exists := p.image.User(name)
+		if exists && set.Complete && p.record.Made[name] == set.Source && !slices.ContainsFunc(all, lists(name)) {
+			old.unlisted = append(old.unlisted, name)
+		}
+	}
 	superseded := at < len(history)-1
 	if seen && (superseded || len(old.differing) > 0) {
 		p.outdated = append(p.outdated, old)
 	}
 	return seen
+}
+
+// lists returns the test for the sets that have a user.
+func lists(name string) func(config.DeclaredUsers) bool {
+	return func(s config.DeclaredUsers) bool {
+		return slices.ContainsFunc(s.Users, func(u config.DeclaredUser) bool { return u.Name == name })
+	}
 }
 
 // hasPassword reports whether a user is stored with its declared password for every mechanism.
@@ -123,10 +143,24 @@ func (p *declaredPlan) hasPassword(u config.DeclaredUser) bool {
 	return exists && len(stored.Credentials) == len(scramMechanisms) && !slices.ContainsFunc(stored.Credentials, differs)
 }
 
-// setUsers stores the passwords of a set. The cluster's first record takes the listed users that exist for those which
-// the variables made under release 0.7.0.
+// setUsers stores the passwords that are new in a set. One that the last set had too may have been replaced because it
+// has leaked. The cluster's first record takes the listed users that exist for those which the variables made under
+// release 0.7.0.
 func (p *declaredPlan) setUsers(set config.DeclaredUsers, firstRecord bool) error {
+	last, now := p.record.Last[set.Source], map[string][]byte{}
+	p.record.Last[set.Source] = now
 	for _, u := range set.Users {
+		fingerprint, err := p.fingerprint(config.DeclaredUsers{Users: []config.DeclaredUser{u}})
+		if err != nil {
+			return err
+		}
+		now[u.Name] = fingerprint
+		if bytes.Equal(last[u.Name], fingerprint) {
+			if !p.hasPassword(u) {
+				p.leftAlone = append(p.leftAlone, u.Name)
+			}
+			continue
+		}
 		stored, exists := p.image.User(u.Name)
 		if _, made := p.record.Made[u.Name]; made || !exists || firstRecord {
 			p.record.Made[u.Name] = set.Source
@@ -164,13 +198,10 @@ func fromOldVariables(c catalog.Credential) bool {
 // deleteUnlisted deletes the users that a source has made, and that none of the broker's sets lists any more.
 func (p *declaredPlan) deleteUnlisted(set config.DeclaredUsers, all []config.DeclaredUsers) {
 	for _, name := range slices.Sorted(maps.Keys(p.record.Made)) {
-		lists := func(s config.DeclaredUsers) bool {
-			return slices.ContainsFunc(s.Users, func(u config.DeclaredUser) bool { return u.Name == name })
-		}
-		if !set.Complete || p.record.Made[name] != set.Source || lists(set) {
+		if !set.Complete || p.record.Made[name] != set.Source || lists(name)(set) {
 			continue
 		}
-		if i := slices.IndexFunc(all, lists); i >= 0 {
+		if i := slices.IndexFunc(all, lists(name)); i >= 0 {
 			p.record.Made[name] = all[i].Source
 			continue
 		}
@@ -184,6 +215,24 @@ func (p *declaredPlan) deleteUnlisted(set config.DeclaredUsers, all []config.Dec
 			p.changes = append(p.changes, fmt.Sprintf("delete user %q, which %s no longer lists", name, set.Source))
 		}
 	}
+}
+
+// forgetMaker returns the command that ends the record of the source which has made a user, if a change of that user
+// needs it. A deletion does. So does a creation, because mirrors and release 0.7.0 delete users and leave the record.
+func forgetMaker(image *catalog.Image, change catalog.SetUser) (_ catalog.Command, needed bool) {
+	if u, exists := image.User(change.Name); exists {
+		stays := func(c catalog.Credential) bool { return !slices.Contains(change.Remove, c.Mechanism) }
+		if slices.ContainsFunc(u.Credentials, stays) {
+			return nil, false
+		}
+	}
+	var record declaredRecord
+	version := image.Document(declaredDocument, &record)
+	if _, made := record.Made[change.Name]; !made {
+		return nil, false
+	}
+	delete(record.Made, change.Name)
+	return catalog.NewDocument(declaredDocument, version, record), true
 }
 
 func (p *declaredPlan) newSalt() ([]byte, error) {

@@ -41,6 +41,14 @@ func (c *declaredCluster) store(user, salt string) {
 		credential, _ := login.NewCredential(m, password, []byte(salt), login.LeastIterations)
 		command.Set = append(command.Set, credential)
 	}
+	c.change(command)
+}
+
+// change changes a user as a client does.
+func (c *declaredCluster) change(command catalog.SetUser) {
+	if forget, needed := forgetMaker(c.image, command); needed {
+		c.apply(forget)
+	}
 	c.apply(command)
 }
 
@@ -65,7 +73,7 @@ func (c *declaredCluster) start(want string, warns bool, sets ...config.Declared
 	}
 	wanted, now := declare("", want).Users, declaredPlan{image: c.image}
 	wrong := slices.ContainsFunc(wanted, func(u config.DeclaredUser) bool { return !now.hasPassword(u) })
-	if wrong || c.image.Users.Len() != len(wanted) || warns != (len(plan.outdated) > 0) {
+	if wrong || c.image.Users.Len() != len(wanted) || warns != (len(plan.outdated)+len(plan.leftAlone) > 0) {
 		c.t.Fatalf("%v: got %d users after %q, and the warnings %v; want %s, and warns=%t",
 			sets, c.image.Users.Len(), plan.changes, plan.outdated, want, warns)
 	}
@@ -83,7 +91,7 @@ func TestDeclaredUsers(t *testing.T) {
 	c.store("shop=1", "by hand")
 	c.start("admin=2 shop=1 manual=1", true, second)
 
-	c.start("admin=2 shop=2 manual=2", false, declare("clients", "shop=2 manual=2"))
+	c.start("admin=2 shop=3 manual=2", false, declare("clients", "shop=3 manual=2"))
 	c.start("admin=2 manual=2 new=1", false, declare("clients", "new=1"))
 	withoutNames := declare("clients", "user=1")
 	withoutNames.Complete = false
@@ -99,4 +107,39 @@ func TestDeclaredUsersAfterAnUpgrade(t *testing.T) {
 	c.start("shop=2 kept=1 edited=1 unlisted=1", false, declare("clients", "shop=2 kept=1 edited=1"))
 	c.start("shop=2 kept=1 edited=1 unlisted=1", true, declare("clients", "shop=1 kept=1 unlisted=1"))
 	c.start("shop=2 edited=2 unlisted=1", false, declare("clients", "shop=2 edited=2"))
+}
+
+func TestNewSetBringsNoLeakedPasswordBack(t *testing.T) {
+	c := newDeclaredCluster(t)
+	c.start("shop=1 gone=1", false, declare("clients", "shop=1 gone=1"))
+	c.store("shop=2", "by hand")
+	c.change(catalog.SetUser{Name: "gone", Remove: scramMechanisms})
+	c.start("shop=2 second=1", true, declare("clients", "shop=1 gone=1 second=1"))
+	c.start("shop=2 second=2", true, declare("clients", "shop=1 gone=1 second=2"))
+	c.start("shop=3 gone=2 second=2", false, declare("clients", "shop=3 gone=2 second=2"))
+}
+
+func TestVariablesKeepAUserThatWasAddedAgain(t *testing.T) {
+	c := newDeclaredCluster(t)
+	c.start("a=1 b=1 edited=1", false, declare("clients", "a=1 b=1 edited=1"))
+	c.change(catalog.SetUser{Name: "a", Remove: scramMechanisms})
+	c.apply(catalog.SetUser{Name: "b", Remove: scramMechanisms}) // as release 0.7.0 deletes it
+	for _, user := range []string{"a=2", "b=2", "edited=2"} {
+		c.store(user, "by hand")
+	}
+	c.start("a=2 b=2 new=1", false, declare("clients", "new=1"))
+}
+
+func TestOutdatedSetNamesUnlistedUsers(t *testing.T) {
+	c := newDeclaredCluster(t)
+	first := declare("clients", "shop=1")
+	c.start("shop=1", false, first)
+	c.start("shop=1 temp=1", false, declare("clients", "shop=1 temp=1"))
+	c.start("shop=1 temp=1", true, first)
+	plan, _ := planDeclared(c.image, []config.DeclaredUsers{first}, rand.Reader)
+	want := []any{"variable", "clients", "unlisted", "temp",
+		"hint", "update the variables; unlisted users can log in until you run `millrace user delete`"}
+	if got := plan.outdated[0].attributes(); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
+	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/login"
 )
@@ -57,7 +58,7 @@ func (s *Service) tryDeclaredUsers() error {
 	for _, set := range b.Config.DeclaredUsers {
 		users += len(set.Users)
 	}
-	const hashesPerUser = 4
+	const hashesPerUser = 5
 	b.Host.Tasks.Compute("login", users*hashesPerUser*login.LeastIterations*computePerIteration, func() {
 		plan, err = planDeclared(image, b.Config.DeclaredUsers, b.Host.Secure)
 	})
@@ -85,8 +86,47 @@ func (s *Service) reportDeclared(plan *declaredPlan) {
 	}
 	for _, old := range plan.outdated {
 		b.Host.Log.Warn("these credentials were applied before, and are not applied again; the cluster's stay in force",
-			"variable", old.source, "differing", strings.Join(old.differing, ", "),
-			"hint", "update the variables, or go back with `millrace user password` or `millrace user add`")
+			old.attributes()...)
+	}
+	if len(plan.leftAlone) > 0 {
+		b.Host.Log.Warn("these users were changed by other means, and stay so until their declared passwords change",
+			"differing", strings.Join(plan.leftAlone, ", "), "hint", "update the variables, or "+setByHand)
+	}
+}
+
+const setByHand = "go back with `millrace user password` or `millrace user add`"
+
+// attributes describes the set for the log, with the command for each kind of difference.
+func (o outdatedSet) attributes() []any {
+	all, hint := []any{"variable", o.source}, "update the variables"
+	if len(o.differing) > 0 {
+		all, hint = append(all, "differing", strings.Join(o.differing, ", ")), hint+", or "+setByHand
+	}
+	if len(o.unlisted) > 0 {
+		all = append(all, "unlisted", strings.Join(o.unlisted, ", "))
+		hint += "; unlisted users can log in until you run `millrace user delete`"
+	}
+	return append(all, "hint", hint)
+}
+
+// clearMaker precedes a client's change of a user, so that the variables never delete a user that was added by hand.
+// If that change then fails, the user only stays longer.
+func clearMaker(c *core.Request, change catalog.SetUser, deadline host.Instant) catalog.Result {
+	if !c.Broker.Store.Catalog().HasDocument(declaredDocument) {
+		return catalog.Result{}
+	}
+	for {
+		image, result := c.LinearizableCatalog(deadline)
+		if result.Error != wire.ErrNone {
+			return result
+		}
+		command, needed := forgetMaker(image, change)
+		if needed {
+			c.Blocked(func() { result = c.Broker.Store.Change(command, deadline) })
+		}
+		if result.Error != catalog.Conflict {
+			return result
+		}
 	}
 }
 

@@ -111,7 +111,7 @@ func TestSecretsFollowTheStart(t *testing.T) {
 	}
 	finish := func(spec *apply.Spec, wantPassword string) {
 		t.Helper()
-		if err := cluster.ApplySecrets(t.Context(), spec); err != nil {
+		if _, err := cluster.ApplySecrets(t.Context(), spec); err != nil {
 			t.Fatal(err)
 		}
 		c.as(sasl, "bob", wantPassword).run("topic list").want(ok)
@@ -133,17 +133,9 @@ func TestStartAppliesEachSetOfSecretsOnce(t *testing.T) {
 	start := func(password, text, wantPassword string) {
 		t.Helper()
 		c.write("password", password)
-		spec := must(apply.Load([]string{c.write("a.yaml", "owner: a\n"+user+text)}, nil))
-		var log bytes.Buffer
-		logger := slog.New(slog.NewTextHandler(&log, nil))
-		admitted := startapply.AdmitSecrets(t.Context(), logger, cluster, spec)
-		fresh, _, err := cluster.SplitApplied(t.Context(), spec)
-		if err = errors.Join(admitted, err); err == nil {
-			err = errors.Join(startapply.ApplyFresh(t.Context(), logger, cluster, fresh), cluster.ApplySecrets(t.Context(), spec))
-		}
-		warned := strings.Contains(log.String(), "were applied before")
-		if err != nil || warned != (password != wantPassword) {
-			t.Fatalf("%s: got %v and the log %q, want a warning only for an old password", password, err, log.String())
+		log := startWith(t, cluster, c.write("a.yaml", "owner: a\n"+user+text))
+		if warned := strings.Contains(log, "were applied before"); warned != (password != wantPassword) {
+			t.Fatalf("%s: got the log %q, want a warning only for an old password", password, log)
 		}
 		c.as(sasl, "bob", wantPassword).run("topic list").want(ok)
 	}
@@ -168,4 +160,50 @@ func TestPasswordChangedByOtherMeans(t *testing.T) {
 	c.apply("a", user, "--dry-run").want(cli.ExitDrift, "changed by other means")
 	c.apply("a", user).want(ok, matches)
 	c.as(sasl, "bob", "declared").run("topic list").want(ok)
+}
+
+// startWith does with a file what a broker's start does, and returns the log.
+func startWith(t *testing.T, cluster *apply.Cluster, path string) string {
+	t.Helper()
+	spec := must(apply.Load([]string{path}, nil))
+	var log bytes.Buffer
+	logger := slog.New(slog.NewTextHandler(&log, nil))
+	admitted := startapply.AdmitSecrets(t.Context(), logger, cluster, spec)
+	fresh, _, err := cluster.SplitApplied(t.Context(), spec)
+	if err = errors.Join(admitted, err); err == nil {
+		err = startapply.ApplyFresh(t.Context(), logger, cluster, fresh)
+	}
+	if err = errors.Join(err, startapply.ApplySecrets(t.Context(), logger, cluster, spec)); err != nil {
+		t.Fatalf("got %v and the log %q, want no error", err, log.String())
+	}
+	return log.String()
+}
+
+func TestStartBringsNoLeakedPasswordBack(t *testing.T) {
+	t.Parallel()
+	c, sasl := guarded(t)
+	cluster := c.direct()
+	start := func(users ...string) string {
+		t.Helper()
+		text := "owner: a\nusers:\n"
+		for _, name := range users {
+			text += "  " + name + ": {password: {file: password}}\n"
+		}
+		return startWith(t, cluster, c.write("a.yaml", text))
+	}
+	c.write("password", "leaked")
+	start("bob", "eve")
+	c.run("user password bob --yes --password-file " + c.write("other", "by-hand")).want(ok)
+	c.run("user delete eve --yes").want(ok)
+	if log := start("bob", "eve", "new"); !strings.Contains(log, `differing="bob, eve"`) {
+		t.Errorf("got the log %q, want a warning of bob and eve", log)
+	}
+	c.as(sasl, "bob", "by-hand").run("topic list").want(ok)
+	c.as(sasl, "new", "leaked").run("topic list").want(ok)
+	if users := must(cluster.Admin.HavePasswords(t.Context(), map[string]string{"eve": "leaked"})); len(users) > 0 {
+		t.Errorf("got the users %v, want eve to stay deleted", users)
+	}
+	c.write("password", "replaced")
+	start("bob")
+	c.as(sasl, "bob", "replaced").run("topic list").want(ok)
 }

@@ -113,7 +113,7 @@ func (st *Startup) Run(ctx context.Context, b *node.Broker, log *slog.Logger) *B
 	background := &Background{cancel: stop}
 	waiting, stopWaiting := context.WithTimeout(limited, secretsWait)
 	background.done.Go(func() {
-		err := retryAtStart(later, func() error { return cluster.ApplySecrets(later, st.spec) })
+		err := retryAtStart(later, func() error { return ApplySecrets(later, log, cluster, st.spec) })
 		secretsFailed := st.reportFailure(later, b, log, err)
 		stopWaiting()
 		compareApplied(later, log, cluster, applied)
@@ -201,7 +201,7 @@ func ApplyFresh(ctx context.Context, log *slog.Logger, cluster *apply.Cluster, f
 	if len(fresh.Files()) == 0 {
 		return nil
 	}
-	plan, err := cluster.Plan(ctx, fresh, apply.Options{DeferSecrets: true})
+	plan, err := cluster.Plan(ctx, fresh, apply.Options{DeferSecrets: true, AtStart: true})
 	if err != nil {
 		return err
 	}
@@ -209,8 +209,23 @@ func ApplyFresh(ctx context.Context, log *slog.Logger, cluster *apply.Cluster, f
 		return err
 	}
 	log.Info("applied the files of --apply", "files", fresh.Files(), "changes", len(plan.Changes))
+	logLeftAlone(log, plan.LeftAlone)
 	logRemaining(log, plan)
 	return nil
+}
+
+// ApplySecrets sets the secrets that AdmitSecrets and ApplyFresh have left for later.
+func ApplySecrets(ctx context.Context, log *slog.Logger, cluster *apply.Cluster, spec *apply.Spec) error {
+	leftAlone, err := cluster.ApplySecrets(ctx, spec)
+	logLeftAlone(log, leftAlone)
+	return err
+}
+
+func logLeftAlone(log *slog.Logger, users []string) {
+	if len(users) > 0 {
+		log.Warn("these users were changed by other means, and stay so until their declared passwords change",
+			"differing", strings.Join(users, ", "), "hint", "update the secrets, or go back with `millrace apply`")
+	}
 }
 
 func compareApplied(ctx context.Context, log *slog.Logger, cluster *apply.Cluster, applied *apply.Spec) {
