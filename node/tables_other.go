@@ -7,4 +7,8 @@ import (
 	"millrace/node/internal/tables"
 )
 
-func (f *features) tables(b *core.Broker) core.Feature { return tables.New(b, f.registry).Feature }
+func (f *features) tables(b *core.Broker) core.Feature {
+	s := tables.New(b, f.registry)
+	f.admin.FilterProblems = s.FilterProblems
+	return s.Feature
+}

@@ -100,7 +100,7 @@ var importRules = map[string][]string{
 	"node/internal/records":       feature("node/internal/admission", "node/internal/clientusage", "node/internal/batchorder", "node/internal/routelimit", "node/internal/transactions", "node/internal/schemalog", "node/schemas", "node/internal/txn", "net/server"),
 	"node/internal/shares":        feature("internal/api/httpmember", "node/internal/share", "net/server"),
 	"node/internal/security":      feature("node/login", "node/quota", "net/server"),
-	"node/internal/schemalog":     feature("node/schemas", "node/internal/groups", "node/group"),
+	"node/internal/schemalog":     feature("internal/api/schemaaccess", "node/schemas", "node/internal/groups", "node/group"),
 	"node/internal/reassignment":  feature("node/internal/balance", "internal/base/human"),
 	"node/internal/queues":        feature("node/internal/shares", "node/internal/deadletters", "node/internal/share"),
 	"node/internal/activity":      feature("node/internal/groups", "node/internal/records", "node/internal/telemetry"),
@@ -114,7 +114,7 @@ var importRules = map[string][]string{
 	"node/internal/tiering":       feature("node/internal/buckets"),
 	"node/internal/backup":        feature("internal/storage/bucketio", "node/internal/buckets", "node/internal/imports", "node/internal/tiering", "node/internal/transactions", "node/internal/schemalog", "node/schemas", "node/group"),
 	"node/internal/mirror...":     feature("node/internal/imports", "node/internal/groups", "node/group", "node/group/sharegroup", "node/internal/share", "node/quota", "node/schemas", "node/internal/mirror/source", "node/internal/holdgrant", "internal/base/human"),
-	"node/internal/tables":        feature("internal/storage/retrying", "node/internal/copyguard", "node/internal/tables/commit", "node/schemas", "net/peer", "internal/table/iceberg", "internal/table/tabledata", "internal/table/tablebackend"),
+	"node/internal/tables":        feature("internal/api/schemaaccess", "node/internal/schemalog", "internal/storage/retrying", "node/internal/copyguard", "node/internal/tables/commit", "node/schemas", "net/peer", "internal/table/iceberg", "internal/table/tabledata", "internal/table/tablebackend"),
 	"node/internal/zonetraffic":   feature("node/internal/routelimit"),
 	"node/internal/routelimit":    feature(),
 	"node/aside/copyread":         {"internal/api/adminapi", "net/wire", "node/aside", "node/catalog", "node/host", "partition..."},
@@ -156,7 +156,7 @@ var importRules = map[string][]string{
 	"internal/auth/...":    {"internal/system/...", "node/config", "node/host/keystore", "node/login"},
 	"internal/backend/...": slices.Concat(belowBroker, []string{"internal/system/...", "node/host"}),
 	"internal/format/...": {
-		"internal/format/...", "internal/system/...", "internal/table/...", "net/wire", "node/access", "node/schemas",
+		"internal/api/schemaaccess", "internal/format/...", "internal/system/...", "internal/table/...", "net/wire", "node/access", "node/schemas",
 		"internal/base/human",
 	},
 	"internal/client/...": {
@@ -171,7 +171,8 @@ var importRules = map[string][]string{
 	),
 
 	// The group coordinator, a pure state machine, imports it.
-	"internal/api/httpmember": {},
+	"internal/api/httpmember":   {},
+	"internal/api/schemaaccess": {"node/access", "node/schemas"},
 	// The simulator runs these two.
 	"internal/backend/parquetfile": {"internal/table/iceberg", "internal/table/tabledata"},
 	"internal/testkit/buckettest":  {"node/host", "internal/base/ordered"},

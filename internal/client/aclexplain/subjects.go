@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"millrace/internal/api/schemaaccess"
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
 	"millrace/internal/format/registry"
@@ -123,7 +124,7 @@ func (j *evaluator) readAsConsumer(r *ruling, subject string) {
 func (j *evaluator) readByReference(r *ruling, subject string) {
 	var numbers []string
 	for _, v := range j.schemas.Versions(subject, true) {
-		if through, ok := registry.ReadableThrough(j, j.schemas, v); ok {
+		if through, ok := schemaaccess.ReadableThrough(j, j.schemas, v); ok {
 			numbers = append(numbers, strconv.Itoa(int(v.Number)))
 			r.need.Operation, r.need.Resource, r.need.Name = registry.PermissionToRead(j, j.schemas, through)
 			r.remark = fmt.Sprintf("the user may read subject %s, which refers to it", through)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"millrace/internal/api/schemaaccess"
 	"millrace/node/access"
 	"millrace/node/schemas"
 )
@@ -29,7 +30,7 @@ func withoutTopic(a Authorizer, m *schemas.Image) (list []UngrantedSubject) {
 	previous, listed := "", false
 	for v := range m.WithPrefix("") {
 		if v.Subject != previous {
-			previous, listed = v.Subject, !hasTopic(m, v.Subject) && visible(a, m, v.Subject)
+			previous, listed = v.Subject, !schemaaccess.HasTopic(m, v.Subject) && visible(a, m, v.Subject)
 			if listed {
 				list = append(list, UngrantedSubject{Subject: v.Subject})
 			}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"millrace/internal/api/schemaaccess"
 	"millrace/internal/format/schema"
 	"millrace/internal/format/serde"
 	"millrace/node/schemas"
@@ -47,16 +48,16 @@ func (s *Service) resolve(ctx context.Context, a Authorizer, subject string, ref
 	found := m.Resolve(m.Target(subject), ref)
 	exact := found != nil && found.Context == schemas.ContextOf(subject) &&
 		(subject == "" || found.Context != schemas.DefaultContext || m.VersionByID(subject, found.ID) != nil)
-	if confirm && (!exact || (!s.options.OpenIDs && !anyUseReadable(a, m, found))) {
+	if confirm && (!exact || (!s.options.OpenIDs && !schemaaccess.SchemaReadable(a, m, found))) {
 		m = s.latest(ctx)
 		found = m.Resolve(m.Target(subject), ref)
 	}
 	if found == nil {
 		return nil, nil, public(schemas.NoSchema())
 	}
-	if ref.ByGUID && !s.options.OpenIDs && !anyUseReadable(a, m, found) { // another context may have a copy
+	if ref.ByGUID && !s.options.OpenIDs && !schemaaccess.SchemaReadable(a, m, found) { // another context may have a copy
 		copies := m.WithGUID(ref.GUID)
-		if i := slices.IndexFunc(copies, func(c *schemas.Schema) bool { return anyUseReadable(a, m, c) }); i >= 0 {
+		if i := slices.IndexFunc(copies, func(c *schemas.Schema) bool { return schemaaccess.SchemaReadable(a, m, c) }); i >= 0 {
 			found = copies[i]
 		}
 	}

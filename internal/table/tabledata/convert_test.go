@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"strings"
 	"testing"
 
 	"millrace/internal/format/schema"
@@ -35,6 +36,26 @@ func TestValuesWithoutSchema(t *testing.T) {
 	}
 	expect(t, tb.add(schema.Frame(tb.register(schema.Avro, `"int"`), nil)), "error: ends too early")
 	expect(t, tb.columns(), "")
+}
+
+func TestErrorsQuoteAPrivateSchemaOnlyOnceItIsAdopted(t *testing.T) {
+	tb := newTable(t)
+	id := tb.register(schema.Avro, `{"type":"record","name":"R","fields":[{"name":"severance","type":"int"}]}`)
+	lookup := func(ref schemas.Ref) (tabledata.Registered, error) {
+		s, err := tb.lookup(ref)
+		s.Private = true
+		return s, err
+	}
+	for _, adopted := range []bool{false, true} {
+		c, err := tabledata.NewConverter(tb.layout, tabledata.Options{Value: tabledata.Part{Lookup: lookup, HasSubject: true}})
+		tb.must(err)
+		row, err := c.Convert(tabledata.Record{Value: schema.Frame(id, nil)})
+		tb.must(err)
+		if got := c.Reason(row); got == "" || strings.Contains(got, "severance") != adopted {
+			t.Errorf("adopted=%t: got the error %q, want one that names the field only if adopted", adopted, got)
+		}
+		tb.add(schema.Frame(id, []byte{2}))
+	}
 }
 
 func TestSchemaIDInHeader(t *testing.T) {

@@ -98,8 +98,20 @@ func (d *partDecoder) limitCache() {
 	}
 }
 
-// decode leaves in the arena what the columns lack of the payload.
+var errPrivate = errors.New("cannot decode the record; the cause is omitted, since the schema is not the topic's")
+
+// decode leaves in the arena what the columns lack of the payload. An error quotes a private schema only once the table
+// has adopted it, because only then do the table's readers need the permission to read it.
 func (d *partDecoder) decode(row Row, s *cachedSchema, payload []byte) decoded {
+	result := d.decodePayload(row, s, payload)
+	adopted := s.last != nil && s.last.err == nil && !s.last.outdated
+	if result.err != nil && s.Private && !adopted {
+		result.err = errPrivate
+	}
+	return result
+}
+
+func (d *partDecoder) decodePayload(row Row, s *cachedSchema, payload []byte) decoded {
 	if s.missing {
 		return decoded{err: ErrNotRegistered, malformed: true}
 	} else if s.Source == nil {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
@@ -158,6 +159,22 @@ func (h *history) usersOf(l *lineage, field string) (users []adoptedType) {
 		}
 	}
 	return users
+}
+
+// SchemaIDs returns the sorted ids of the registered schemas from which the table has taken columns.
+func (l Layout) SchemaIDs() (ids []int32, _ error) {
+	h, err := parseHistory(l)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range h.Types {
+		ids = append(ids, t.Schema)
+	}
+	for _, column := range slices.Sorted(maps.Keys(h.legacy)) {
+		ids = append(ids, h.legacy[column].Schema)
+	}
+	slices.Sort(ids)
+	return slices.DeleteFunc(slices.Compact(ids), func(id int32) bool { return id <= 0 }), nil
 }
 
 // SplitColumn is a column that was added because an older one cannot hold its field's new type. The names are paths.

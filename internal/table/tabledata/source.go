@@ -128,6 +128,10 @@ type Registered struct {
 	Invalid error
 	// Guessed means that no subject ties the schema to the topic, so bytes may only happen to begin with its id.
 	Guessed bool
+	// Subject is one that has the schema, the topic's own if possible. Private means that a consumer of the topic needs
+	// a further permission to read the schema.
+	Subject string
+	Private bool
 	// MixedIndexes is the result of schemas.Image.MixedIndexes.
 	MixedIndexes bool
 	// Versions returns the ids of the versions of the schema's subject, oldest first. It is nil if there is no registry.

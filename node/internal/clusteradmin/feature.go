@@ -19,6 +19,8 @@ type Service struct {
 	CheckMirrored func(before, after *catalog.Image, topic string) error
 	// CheckNewTopic refuses a topic that a rolling mirror leaves to its source. It must be set before the start.
 	CheckNewTopic func(c *core.Request, image *catalog.Image, topic string, configs catalog.Configs) catalog.Result
+	// FilterProblems removes from problems what a client may not know of tables. It may wait, and may be nil.
+	FilterProblems func(c *core.Request, problems []Problem)
 
 	broker       *core.Broker
 	groups       *groups.Service

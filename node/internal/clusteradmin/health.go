@@ -42,6 +42,9 @@ func (s *Service) describeHealth(c *core.Request, a *wire.DescribeClusterRespons
 		return t.Partitions[p.Index].Replicas
 	})
 	h.Warnings = health.Shorten(slices.DeleteFunc(h.Warnings, func(p Problem) bool { return !visible(c, p.Subject) }))
+	if s.FilterProblems != nil && !c.Unrestricted() {
+		c.Blocked(func() { s.FilterProblems(c, h.Warnings) })
+	}
 	for i, p := range h.Warnings {
 		if topic := p.Subject.Topic; topic != "" && !c.Allowed(core.OnTopic(access.Describe, topic)) {
 			h.Warnings[i].Cause = "the cause may quote the topic's configs or records, so it needs DESCRIBE on the topic"

@@ -21,7 +21,7 @@ func (p *produceRun) validate(schemas *schemalog.Validator, records []byte, o ba
 	if schemas.Decodes() {
 		attempt = validators.compute
 	}
-	o.Check = schemas.Begin()
+	o.Check = schemas.Begin(p.req)
 	info, err := attempt(p.req.Closing, &p.req.Waited, records, o)
 	if err != nil && schemas.Stale() {
 		began := p.req.BeginWait()

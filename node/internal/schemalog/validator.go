@@ -29,6 +29,7 @@ type Validator struct {
 	key, value field
 	check      batch.Check
 	image      *schemas.Image
+	producer   Viewer
 	parsed     map[*schemas.Schema]parsed
 	// rejected says that a record of the current batch was rejected, and stale that a newer image might accept it.
 	rejected, stale bool
@@ -71,8 +72,13 @@ func (f *field) decodes() bool {
 	return f.Check == config.CheckFull || (f.Check == config.CheckID && f.Strategy != config.TopicName)
 }
 
-// Begin returns the check for the next batch, against the broker's current image.
-func (v *Validator) Begin() *batch.Check { return v.begin(v.service.Local()) }
+// Begin returns the check for the next batch of a request, against the broker's current image.
+func (v *Validator) Begin(c *core.Request) *batch.Check {
+	if v.Decodes() {
+		v.producer = v.service.ViewerOf(c)
+	}
+	return v.begin(v.service.Local())
+}
 
 func (v *Validator) begin(image *schemas.Image) *batch.Check {
 	v.rejected, v.stale = false, false
@@ -149,14 +155,24 @@ func (v *Validator) inspectField(f *field, pass *batch.Pass, data []byte, header
 	return reason
 }
 
+// inspectPayload gives a reason that quotes a schema only to a producer that may read it.
 func (v *Validator) inspectPayload(f *field, ref schemas.Ref, payload []byte) string {
+	var quoted *schemas.Schema
 	version, reason := v.version(f, ref, payload)
-	if version == nil {
-		return reason
+	if version != nil && f.Check == config.CheckFull {
+		quoted, reason = version.Schema, v.mismatch(f, ref, version, payload)
+	} else if version == nil && f.Strategy != config.TopicName {
+		quoted = v.image.Resolve(f.subject, ref)
 	}
-	if f.Check != config.CheckFull {
-		return ""
+	if reason != "" && quoted != nil && !v.producer.MayRead(v.image, quoted) {
+		return fmt.Sprintf("the %s is not valid with schema %v; the reason needs the permission to read that schema",
+			f.name, ref)
 	}
+	return reason
+}
+
+// mismatch returns the reason why a payload is not of a version's schema, or "".
+func (v *Validator) mismatch(f *field, ref schemas.Ref, version *schemas.Version, payload []byte) string {
 	p := v.parse(version.Schema)
 	if p.err != nil {
 		return unparsable(f, ref, p.err)

@@ -61,10 +61,15 @@ func (s *Service) serveStatus(c *core.Request, q *adminapi.TableRequest) (*admin
 	if q.Topic != "" && len(tables) == 0 {
 		return nil, noTable(q.Topic)
 	}
+	var loaded *iceberg.Metadata
 	if q.Topic != "" {
 		s.loads.Acquire()
-		s.addColumns(&tables[0])
+		loaded = s.addColumns(&tables[0])
 		s.loads.Release()
+	}
+	guard := s.guardFor(c)
+	for i := range tables {
+		guard.filterStatus(&tables[i], loaded)
 	}
 	static := s.static()
 	r := &adminapi.TableReport{Tables: append([]adminapi.TableStatus{}, tables...)}
@@ -102,6 +107,9 @@ func (s *Service) serveLoad(c *core.Request, q *adminapi.TableRequest) (*adminap
 	if errors.Is(err, iceberg.ErrNotFound) {
 		return nil, noTable(q.Topic)
 	} else if err != nil {
+		return nil, err
+	}
+	if err := s.guardFor(c).checkText(q.Topic, text); err != nil {
 		return nil, err
 	}
 	return &adminapi.TableMetadata{Namespace: s.static().String(config.TableNamespace), Location: p.Location, Metadata: text, Storage: s.storage()}, nil

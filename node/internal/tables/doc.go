@@ -22,6 +22,8 @@
 // upsert_tombstones.go pauses a table that resumes where compaction may have removed tombstones, and ambiguous.go one
 // whose Avro aliases could put two fields into one column.
 //
+// schema_access.go shows a table's columns only to clients that may read the schemas from which they came.
+//
 // Package copyguard explains how a copy of the cluster is kept from harming the tables, and takeover.go takes them back.
 //
 // # Documents in the cluster metadata

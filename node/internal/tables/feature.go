@@ -18,6 +18,7 @@ import (
 	"millrace/node/host"
 	"millrace/node/internal/copyguard"
 	"millrace/node/internal/core"
+	"millrace/node/internal/schemalog"
 	"millrace/node/internal/tables/commit"
 	"millrace/node/schemas"
 	"millrace/node/store"
@@ -43,7 +44,10 @@ const (
 
 // Registry is the Schema Registry.
 type Registry interface {
+	Local() *schemas.Image
 	Latest(timeout time.Duration) (*schemas.Image, error)
+	Restricted() bool
+	ViewerOf(c *core.Request) schemalog.Viewer
 }
 
 type (

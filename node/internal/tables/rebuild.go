@@ -147,7 +147,7 @@ func (r *round) rebuild(image *catalog.Image, q rebuildRequest) error {
 	if err != nil {
 		return err
 	}
-	err = r.table.Rebuild(commit.Rebuild{ID: q.ID, TakeOver: q.TakeOver && !builtin, Columns: baseColumns, Start: start})
+	err = r.table.Rebuild(commit.Rebuild{ID: q.ID, TakeOver: q.TakeOver && !builtin, Columns: rebuiltColumns, Start: start})
 	if errors.Is(err, iceberg.ErrNotFound) {
 		return r.keepOldRules(q)
 	}

@@ -271,6 +271,10 @@ func (r *round) evolve(change *commit.Change, needs []tabledata.Need) error {
 	if err != nil {
 		return err
 	}
+	subjects, err := subjectsOf(r.state.Metadata)
+	if err != nil {
+		return pausef(tableAltered, "%v", err)
+	}
 	layout, evolved := r.layout(), false
 	for i, need := range needs {
 		if slices.Contains(needs[:i], need) {
@@ -281,7 +285,12 @@ func (r *round) evolve(change *commit.Change, needs []tabledata.Need) error {
 			if schema, err = options.SchemaFor(need); err == nil {
 				var changed bool
 				layout, changed, err = layout.Evolve(schema, need)
-				evolved = evolved || changed
+				if changed {
+					evolved = true
+					subjects.add(schema)
+				} else if schema.Private {
+					err = nil // it may name a field
+				}
 			}
 		})
 	}
@@ -290,6 +299,7 @@ func (r *round) evolve(change *commit.Change, needs []tabledata.Need) error {
 		return errors.Join(&needs[len(needs)-1], err)
 	}
 	change.Schema, change.Properties = &layout.Schema, layout.Properties()
+	change.Properties[subjectsProperty] = subjects.String()
 	return nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/api/schemaaccess"
 	"millrace/internal/table/iceberg"
 	"millrace/internal/table/tabledata"
 	"millrace/node/config"
@@ -61,7 +62,7 @@ func (s *Service) rowOptions(topic string, raw bool) (tabledata.Options, error) 
 	if raw {
 		return tabledata.Options{}, nil
 	}
-	l := schemaLookup{decoder: s.broker.Config.SchemaDecoder}
+	l := schemaLookup{decoder: s.broker.Config.SchemaDecoder, topic: topic, restricted: s.registry.Restricted()}
 	metadata := s.broker.Store.Catalog()
 	if t, ok := metadata.Topic(schemas.Topic); ok {
 		l.mirrored = metadata.Importing(t.ID) != nil
@@ -92,11 +93,14 @@ func (s *Service) rowOptions(topic string, raw bool) (tabledata.Options, error) 
 // schemaLookup finds the schemas of a topic's keys or values. It never waits, so it can run inside Tasks.Compute.
 type schemaLookup struct {
 	image    *schemas.Image
+	topic    string
 	subject  string
 	strategy config.SubjectStrategy
 	decoder  core.SchemaDecoder
 	// mirrored means that a record can arrive before its schema.
 	mirrored bool
+	// restricted means that ACLs decide who may read a schema.
+	restricted bool
 }
 
 func (l schemaLookup) part(subject string, strategy config.SubjectStrategy) tabledata.Part {
@@ -172,6 +176,8 @@ func (l schemaLookup) find(ref schemas.Ref) (tabledata.Registered, error) {
 		return tabledata.Registered{}, tabledata.ErrNotRegistered
 	}
 	r := tabledata.Registered{ID: stored.ID, Guessed: !l.ties(stored), MixedIndexes: l.image.MixedIndexes(stored)}
+	r.Subject = cmp.Or(l.subjectOf(stored), schemaaccess.LikelySubject(l.image, stored, ""))
+	r.Private = l.restricted && !schemaaccess.SchemaReadable(schemaaccess.ConsumerOf(l.topic), l.image, stored)
 	r.Versions = func() []int32 { return l.versions(stored) }
 	r.Version = func(id int32) tabledata.Source {
 		source, _ := l.parse(l.image.Schema(stored.Context, id)) // the error shows once a record has that version

@@ -186,6 +186,9 @@ func (s *Service) serveAcceptWarnings(c *core.Request, q *adminapi.TableRequest)
 	if len(s.tableNames(image, q.Topic)) == 0 {
 		return nil, noTable(q.Topic)
 	}
+	if err := s.guardFor(c).checkCurrent(q.Topic, true); err != nil {
+		return nil, err
+	}
 	var w sourceWarnings
 	key, accepted := warningDocuments+q.Topic, &adminapi.TableWarnings{Warnings: []string{}}
 	version := image.Document(key, &w)

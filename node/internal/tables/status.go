@@ -168,11 +168,16 @@ func (s *Service) surveyedStatus(committers []*committer, timeout time.Duration)
 	return all
 }
 
-// addColumns loads a table, since committers keep no schemas between rounds. The status is useful without them.
-func (s *Service) addColumns(status *adminapi.TableStatus) {
-	table, err := s.env().Catalog.Load(s.identifier(status.Topic), statusStep)
+func (s *Service) loadForStatus(topic string) (iceberg.Table, error) {
+	return s.env().Catalog.Load(s.identifier(topic), statusStep)
+}
+
+// addColumns loads a table, since committers keep no schemas between rounds. The status is useful without them, so it
+// returns nil after an error.
+func (s *Service) addColumns(status *adminapi.TableStatus) *iceberg.Metadata {
+	table, err := s.loadForStatus(status.Topic)
 	if err != nil {
-		return
+		return nil
 	}
 	if status.UUID == "" && status.State != adminapi.TableStarting {
 		describeTable(status, &commit.State{Table: table})
@@ -191,4 +196,5 @@ func (s *Service) addColumns(status *adminapi.TableStatus) {
 	for _, c := range split {
 		status.SplitColumns = append(status.SplitColumns, adminapi.TableSplitColumn(c))
 	}
+	return table.Metadata
 }

@@ -34,6 +34,8 @@ type verifier struct {
 type verifyResult struct {
 	response *adminapi.TableVerifyResponse
 	err      error
+	// table has only the properties of the table that the step has loaded, or is nil.
+	table *iceberg.Metadata
 }
 
 // verifyStep is the work on one request.
@@ -59,11 +61,19 @@ func (s *Service) verifyCall(call adminapi.Call[adminapi.TableVerifyRequest, adm
 		defer c.EndWait(c.BeginWait())
 		key := fmt.Sprintf("%s %.250q %.100q", call, q.Topic, q.Token)
 		result, done := s.verifications.jobs().Poll(key, func() (r verifyResult) {
-			r.response, r.err = s.verifications.run(q, work)
+			r.response, r.err = s.verifications.run(q, func(step *verifyStep) (*adminapi.TableVerifyResponse, error) {
+				r.table = &iceberg.Metadata{Properties: step.state.Metadata.Properties}
+				return work(step)
+			})
 			return r
 		})
 		if !done {
 			return &adminapi.TableVerifyResponse{Running: true}, nil
+		}
+		if result.table != nil { // differences and errors name columns
+			if err := s.guardFor(c).check(q.Topic, result.table, true); err != nil {
+				return nil, err
+			}
 		}
 		return result.response, result.err
 	}

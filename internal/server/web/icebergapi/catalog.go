@@ -108,7 +108,10 @@ func (c *call) loadTable() (object, error) {
 		return nil, err
 	}
 	t, err := invoke(c, adminapi.CallTableLoad, adminapi.TableRequest{Topic: c.PathValue("table")})
-	if err != nil {
+	if err != nil && rest.Explain(err).Status() == http.StatusForbidden { // checkTable has authorized the topic
+		return nil, rest.Errorf(http.StatusForbidden,
+			"the table has columns of a schema that you may not read; 'millrace table describe' names its id")
+	} else if err != nil {
 		return nil, err
 	}
 	return object{"metadata-location": t.Location, "metadata": t.Metadata, "config": object{}}, nil

@@ -1,4 +1,4 @@
-package registry
+package schemaaccess
 
 import (
 	"encoding/json"
@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/internal/format/schema"
 	"millrace/node/access"
 	"millrace/node/schemas"
 )
@@ -15,9 +14,9 @@ import (
 // A subject of TopicRecordNameStrategy is TOPIC-RECORD. schemas.TopicOf knows one by a namespace and a capital. Others,
 // such as orders-Order, look like any name with a hyphen, so they count only if their schema declares that record.
 
-// recordSplits yields each topic and record name that a subject of no known topic may consist of. There can be several,
+// RecordSplits yields each topic and record name that a subject of no known topic may consist of. There can be several,
 // because the title of a JSON Schema may have hyphens.
-func recordSplits(subject string) iter.Seq2[string, string] {
+func RecordSplits(subject string) iter.Seq2[string, string] {
 	return func(yield func(topic, record string) bool) {
 		if topic, _ := schemas.TopicOf(subject); topic != "" {
 			return
@@ -38,7 +37,7 @@ func recordSplits(subject string) iter.Seq2[string, string] {
 // the record, so all versions do.
 func hasRecord(m *schemas.Image, subject, record string) bool {
 	for v := range m.WithPrefix(subject) {
-		return v.Subject == subject && record != "" && declares(schema.Type(v.Type), v.Text, record)
+		return v.Subject == subject && record != "" && declares(v.Type, v.Text, record)
 	}
 	return false
 }
@@ -50,12 +49,12 @@ var (
 
 // declares reports whether serializers can take a record name from a schema. It does not compile the schema, because
 // it runs during authorization.
-func declares(t schema.Type, text, record string) bool {
+func declares(t, text, record string) bool {
 	simple := record[strings.LastIndexByte(record, '.')+1:]
 	if !strings.Contains(text, simple) {
 		return false
 	}
-	if t == schema.Protobuf {
+	if t == "PROTOBUF" {
 		if found := protobufPackage.FindStringSubmatch(text); found != nil {
 			inPackage := false
 			if record, inPackage = strings.CutPrefix(record, found[1]+"."); !inPackage {
@@ -71,7 +70,7 @@ func declares(t schema.Type, text, record string) bool {
 	var top struct{ Name, Namespace, Title string }
 	_ = json.Unmarshal([]byte(text), &top) // a primitive type or a union has no name
 	switch {
-	case t != schema.Avro:
+	case t != schemas.Avro:
 		return top.Title == record
 	case top.Namespace == "" || strings.Contains(top.Name, "."):
 		return top.Name == record
@@ -79,12 +78,12 @@ func declares(t schema.Type, text, record string) bool {
 	return top.Namespace+"."+top.Name == record
 }
 
-// hasTopic reports whether the consumers of some topic may read a subject.
-func hasTopic(m *schemas.Image, subject string) bool {
-	if topic, _ := onTopic(access.Describe, subject); topic.name != "" {
+// HasTopic reports whether the consumers of some topic may read a subject.
+func HasTopic(m *schemas.Image, subject string) bool {
+	if topic, _ := OnTopic(access.Describe, subject); topic.Name != "" {
 		return true
 	}
-	for _, record := range recordSplits(subject) {
+	for _, record := range RecordSplits(subject) {
 		if hasRecord(m, subject, record) {
 			return true
 		}
