@@ -52,7 +52,7 @@ func chosen(line string) ([]string, error) {
 }
 
 func TestRequests(t *testing.T) {
-	gate := strings.Fields("lint install generated seeds replay durability power-cuts scripts test test-rest upgrade clients")
+	gate := strings.Fields("lint install generated seeds replay durability power-cuts scripts test test-rest importing upgrade clients")
 	for line, want := range map[string][]string{
 		"":                gate,
 		"release":         slices.Concat(gate, names(someOptions.release())),
