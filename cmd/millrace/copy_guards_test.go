@@ -15,7 +15,7 @@ import (
 
 func TestCopyDoesNotReplaceNewerValues(t *testing.T) {
 	c, b := searchedBroker(t)
-	c.Topic("t", 3, "cleanup.policy", "compact")
+	c.Topic("t", 3, "cleanup.policy", "compact", "min.compaction.lag.ms", "3000000000000") // the records are of 1970
 	c.Topic("plain", 1, "retention.ms", "-1")
 	line := func(key, value string, millis int) string {
 		return fmt.Sprintf(`{"key":%q,"value":%s,"timestamp":%d}`+"\n", key, value, millis)

@@ -67,6 +67,16 @@ func TestProducePipeKeepsItsBytes(t *testing.T) {
 	}
 }
 
+func TestProduceEncodedInput(t *testing.T) {
+	at, topic := "--brokers="+testBroker(t), testTopic(t)
+	millrace("\xef\xbb\xbf6162\n", "produce", topic, "-f", "hex", at).wantOutput(t, "wrote 1 record")
+	if r := millrace("\xef\xbb\xbfa\n", "produce", topic, at); !strings.Contains(r.err, "byte-order mark") {
+		t.Errorf("a pipe with a mark: got %+v, want a warning", r)
+	}
+	millrace("{\x00}\x00\n\x00", "produce", topic, "-f", "json", at).wantError(t, cli.ExitFailed, "UTF-16 without")
+	millrace("", "produce", topic, "--file", saved(t, "\xff\xfe\x00\x00a\x00\x00\x00"), at).wantError(t, cli.ExitFailed, "UTF-32")
+}
+
 // TestProduceBadLine finds the bad line of a file before anything is written, and of a pipe where to go on.
 func TestProduceBadLine(t *testing.T) {
 	at, topic := "--brokers="+testBroker(t), testTopic(t)

@@ -14,6 +14,15 @@ func NewReader(r io.Reader) io.Reader {
 	return transform.NewReader(r, &decoder{Transformer: unicode.BOMOverride(transform.Nop)})
 }
 
+// HasMark reports whether data begins with a byte-order mark, for a warning where bytes are kept as they are.
+func HasMark(data []byte) bool {
+	head := data[:min(len(data), 3)]
+	decoded, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), head)
+	return !bytes.Equal(decoded, head)
+}
+
+var errUTF32 = errors.New("the text is UTF-32: save it as UTF-8")
+
 var errBrokenUTF16 = errors.New("the text begins with the byte-order mark of UTF-16, but has half of a character: " +
 	"save it as UTF-8")
 
@@ -24,6 +33,9 @@ type decoder struct {
 }
 
 func (d *decoder) Transform(dst, src []byte, atEOF bool) (written, read int, err error) {
+	if !d.begun && bytes.HasPrefix(src, []byte("\xff\xfe\x00\x00")) { // the library would take it for UTF-16
+		return 0, 0, errUTF32
+	}
 	// The library waits for three bytes, which would hold back a first line of one letter.
 	unmarked := !d.begun && len(src) > 0 && src[0] < 0xef
 	d.begun = d.begun || len(src) > 0

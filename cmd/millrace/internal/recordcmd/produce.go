@@ -62,7 +62,8 @@ const bufferedBytes = 64 << 20
 const produceHelp = "Write records to a topic: one per VALUE, or else one per line of standard input or --file. The command exits when all " +
 	"records are acknowledged, and fails if any is not.\n\n" +
 	"A file is validated before anything is written, and is decoded if it begins with the byte-order mark of " +
-	"UTF-8 or UTF-16. A pipe keeps its bytes, unless its lines are JSON. " +
+	"UTF-8 or UTF-16; standard input from `< FILE` is a file too. A pipe keeps its bytes, unless --format or --schema " +
+	"makes its lines text. " +
 	"Lines end in LF or CRLF. Input whose lines end in CR alone is refused, and so is binary data that ends " +
 	"in CR, unless all lines of a file do. --keep-cr makes every CR a part of its record, " +
 	"and --whole keeps every byte.\n\n" +

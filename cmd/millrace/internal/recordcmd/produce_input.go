@@ -68,6 +68,9 @@ func recordSource(ctx context.Context, s *cli.Session, o *produceOptions, values
 			o.lineEnds.crlf = runtime.GOOS == "windows"
 		}
 		next, ready := o.reader(in)
+		if o.keepsBytes() && input.lines {
+			next = noteByteOrderMark(s, next)
+		}
 		input.next, input.ready = o.trimmed(next), ready
 		return input, nil
 	}
@@ -170,11 +173,27 @@ func (o *produceOptions) reader(in io.Reader) (next func() ([]byte, error), read
 			return text, nil
 		}, func() bool { return true }
 	}
-	if o.text || o.lineEnds.json { // a pipe of other records keeps its bytes
+	if o.text || !o.keepsBytes() {
 		in = textfile.NewReader(bufio.NewReaderSize(in, 1<<16))
 	}
 	lines := &lineReader{in: in, split: o.lineEnds.split()}
 	return lines.next, lines.ready
+}
+
+// keepsBytes reports whether a line is a record's own bytes, which may be binary. Other lines are text.
+func (o *produceOptions) keepsBytes() bool { return o.format == "text" && !o.lineEnds.json }
+
+// noteByteOrderMark returns next, and prints a note if the first line that it reads begins like a marked file.
+func noteByteOrderMark(s *cli.Session, next func() ([]byte, error)) func() ([]byte, error) {
+	first := true
+	return func() ([]byte, error) {
+		line, err := next()
+		if first && textfile.HasMark(line) {
+			s.Note("warning: a pipe keeps its bytes, so the first record begins with a byte-order mark; --file decodes a file")
+		}
+		first = false
+		return line, err
+	}
 }
 
 // countedFile counts the bytes read from a file.

@@ -1,6 +1,7 @@
 package recordcmd
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"millrace/internal/format/document"
 	"millrace/internal/format/schema"
 	"millrace/internal/format/serde"
+	"millrace/internal/system/textfile"
 )
 
 // jsonFields are those of a record as consume --json prints it, and of the last line of an export that has failed.
@@ -54,6 +56,8 @@ func (b *recordBuilder) fromJSON(r *kgo.Record, line []byte) error {
 	switch {
 	case err == nil:
 		return recordErr
+	case bytes.IndexByte(line, 0) >= 0:
+		return fmt.Errorf("the record %.60q %w", line, textfile.ErrNUL)
 	case errors.Is(err, schema.ErrNotUTF8):
 		return fmt.Errorf("the record %.60q is not UTF-8: %s", line, unicodeRemedy)
 	case errors.Is(err, schema.ErrHalfSurrogate):

@@ -1,12 +1,10 @@
 package startcmd
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
 	"strings"
@@ -94,7 +92,7 @@ func startNode(ctx context.Context, p setup, log *slog.Logger) (*startedNode, er
 	if p.several {
 		log = log.With("node", p.config.NodeID)
 	}
-	if text, _ := io.ReadAll(textfile.NewReader(bytes.NewReader(p.config.Secret))); !bytes.Equal(text, p.config.Secret) {
+	if textfile.HasMark(p.config.Secret) {
 		log.Warn("secret file has a byte-order mark; the other brokers need a byte-identical file")
 	}
 	n := &startedNode{}
