@@ -56,9 +56,6 @@ type produceOptions struct {
 // lineBytesMax limits an input line, far above any broker's default record size.
 const lineBytesMax = 64 << 20
 
-// bufferedBytes limits the records that wait for their acknowledgement.
-const bufferedBytes = 64 << 20
-
 const produceHelp = "Write records to a topic: one per VALUE, or else one per line of standard input or --file. The command exits when all " +
 	"records are acknowledged, and fails if any is not.\n\n" +
 	"A file is validated before anything is written, and is decoded if it begins with the byte-order mark of " +
@@ -249,7 +246,8 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 	}
 	defer input.close() //nolint:errcheck // it was only read
 	o.holdOlder(ctx, s, input)
-	opts = append(opts, kgo.ProducerBatchMaxBytes(largest), kgo.MaxBufferedBytes(max(bufferedBytes, 2*int(largest))))
+	opts = append(opts, kgo.ProducerBatchMaxBytes(largest),
+		kgo.MaxBufferedRecords(maxWindow), kgo.MaxBufferedBytes(max(bufferedBytes, 2*int(largest))))
 	c, err := s.Connect(ctx, opts...)
 	if err != nil {
 		return err
@@ -300,8 +298,12 @@ var errEnded = errors.New("no more records are sent")
 
 // produceAll produces records until the input ends or a record fails. Continuing after a failure would leave gaps.
 func produceAll(ctx context.Context, c *kgo.Client, o *produceOptions, input *recordInput, t *tally) error {
+	began := time.Now()
 	err := o.eachLine(ctx, input, func(l *inputLine) error {
 		number := l.number
+		if number%chunkLines == 0 {
+			t.awaitWindow(ctx, began)
+		}
 		switch {
 		case l.err != nil:
 			t.stopAt(number)
