@@ -135,24 +135,12 @@ func (e *encoder) binary(n *node, v document.Value, text []byte) error {
 		return errPlain
 	case e.refuseDoubts:
 		return fmt.Errorf("%s can mean a number, or a decimal's bytes as in Avro's JSON encoding; "+
-			"write the number without quotes, or the bytes as %s", schema.Excerpt(v), escapeFirst(text))
+			"write a JSON number without quotes, or the bytes as %s", schema.Excerpt(v), escapeFirst(text))
 	default:
 		e.doubts++
 	}
 	return err
 }
-
-func looksLikeNumber(text []byte) bool {
-	_, ok := decimal.Parse(text, new(decimal.Buffer))
-	return ok
-}
-
-// appendEscapingFirst quotes bytes that look like a number.
-func appendEscapingFirst(b, number []byte) []byte {
-	return fmt.Appendf(b, `"\u%04x%s"`, number[0], number[1:])
-}
-
-func escapeFirst(number []byte) string { return shorten(string(appendEscapingFirst(nil, number))) }
 
 // characters writes a byte for each character.
 func (e *encoder) characters(n *node, text []byte) error {

@@ -54,6 +54,44 @@ func TestDecimalTextIsNeverStoredAsItsCharacters(t *testing.T) {
 	}
 }
 
+func TestNumbersAsPeopleWriteThemAreNotBytes(t *testing.T) {
+	amount := record(`{"name":"amount","type":` + strings.Replace(price, "10", "38", 1) + `}`)
+	o := schema.Options{AvroJSON: true}
+	for _, text := range []string{
+		"19,99", "+19.99", " 19.99", ".99", "1e3", "1.5E-3", "$5", "£5", "5¥", "5 %", "1'234.5", "1\u00a0234", "(19.99)",
+		"NaN", "-Infinity", "null", "N/A", "n/a ", "NA", "None",
+	} {
+		wantEncoded(t, amount, `{"amount":"`+text+`"}`, o, `field "amount"`)
+		wantEncoded(t, amount, `{"amount":"`+text+`"}`, o, "write a JSON number without quotes")
+	}
+	wantEncoded(t, amount, `{"amount":"£5"}`, o, `the bytes as "\u00a35"`)
+	wantEncoded(t, amount, `{"amount":"€5"}`, o, `field "amount"`)
+	for text, want := range map[string]string{
+		`\u00245`: "042435", `\u004eaN`: "064e614e", `1e`: "043165", `e1`: "046531", `1A`: "043141", `-`: "022d",
+		`1\n`: "04310a", `1Â`: "0431c2", `(5`: "042835", `na`: "046e61",
+	} {
+		wantEncoded(t, amount, `{"amount":"`+text+`"}`, o, want)
+	}
+}
+
+func TestPrintedDecimalBytesAreAcceptedBack(t *testing.T) {
+	s, o := mustParse(t, strings.Replace(price, "10", "38", 1)), schema.Options{AvroJSON: true}
+	values := []string{"19,99", "1\xa0234", "1\xc2\xa3", "(5)", "1e3", "NaN", " N/A", "-Infinity"}
+	for i := range 1 << 16 {
+		values = append(values, string([]byte{byte(i >> 8), byte(i)}))
+	}
+	for _, data := range values {
+		payload := append([]byte{byte(2 * len(data))}, data...)
+		json, err := s.Decode(payload, o)
+		if err != nil {
+			t.Fatalf("decoding %x: got %v, want no error", payload, err)
+		}
+		if got, err := s.Encode(json, o); err != nil || string(got) != string(payload) {
+			t.Fatalf("%s: got %x, %v; want %x", json, got, err, payload)
+		}
+	}
+}
+
 func TestDecimalsAtTheEdgesOfBytes(t *testing.T) {
 	const whole = `{"type":"bytes","logicalType":"decimal","precision":30}`
 	for json, want := range map[string]string{
