@@ -9,10 +9,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/format/document"
+	"millrace/internal/format/schema"
 	"millrace/internal/format/serde"
 )
 
-// testKey finds a key by its bytes, or by the value that is shown for it.
+// testKey finds a key by its bytes, by the value that is shown for it, or by the JSON with which it was produced.
 func (m *matcher) testKey(r *kgo.Record) (verdict, error) {
 	q := m.query
 	switch chosen := serde.Format(q.Formats.Key); {
@@ -35,8 +36,54 @@ func (m *matcher) testKey(r *kgo.Record) (verdict, error) {
 	if m.wantedKey == nil {
 		return verdict{}, nil
 	}
-	same, err := m.evaluator.Same(m.wantedKey, &read.Document)
+	if same, err := m.evaluator.Same(m.wantedKey, &read.Document); same || err != nil {
+		return verdict{matched: same}, err
+	}
+	encoded := m.encodeKey(r.Topic, read)
+	if encoded == nil {
+		return verdict{}, nil
+	}
+	same, err := m.evaluator.Same(encoded, &read.Document)
 	return verdict{matched: same}, err
+}
+
+// keySchema identifies the schema of a key, and its Protobuf message. The topic selects the context of the id.
+type keySchema struct {
+	topic, message string
+	id             int32
+}
+
+// maxEncodedKeyBytes limits the memory of a matcher's encodedKeys.
+const maxEncodedKeyBytes = 1 << 20
+
+// encodeKey returns what is shown for the query's key after it is written with the schema of a record's key, which adds
+// the defaults. It returns nil if the schema refuses the key, or would add nothing.
+func (m *matcher) encodeKey(topic string, read *serde.Reading) *document.Document {
+	s := read.Schema
+	if s.Type() == schema.JSON {
+		return nil
+	}
+	id := keySchema{topic, read.Message, s.ID}
+	if encoded, known := m.encodedKeys[id]; known {
+		return encoded
+	}
+	if m.encodedKeys == nil || m.encodedKeyBytes > maxEncodedKeyBytes {
+		m.encodedKeys, m.encodedKeyBytes = map[keySchema]*document.Document{}, 0
+	}
+	encoded := &document.Document{Indexed: true}
+	payload, err := s.Encode(m.query.Key, schema.Options{Message: read.Message})
+	if err == nil {
+		o := m.reader.Options
+		o.Into = encoded
+		_, err = s.Decode(payload, o)
+	}
+	const entryBytes = 64
+	m.encodedKeyBytes += entryBytes + len(encoded.Text) + encoded.Size()
+	if err != nil {
+		encoded = nil
+	}
+	m.encodedKeys[id] = encoded
+	return encoded
 }
 
 // isPlainKey compares JSON without a schema, which a list shows without white space, and a record's page indented.

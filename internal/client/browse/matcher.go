@@ -31,6 +31,9 @@ type matcher struct {
 	// wantedKey is the query's key if that is JSON, and scratch a buffer for the key and the phrase.
 	wantedKey *document.Document
 	scratch   [2][]byte
+	// encodedKeys has the results of encodeKey, and encodedKeyBytes their size.
+	encodedKeys     map[keySchema]*document.Document
+	encodedKeyBytes int
 }
 
 // newMatcher returns a matcher that works until ctx ends.

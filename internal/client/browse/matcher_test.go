@@ -133,6 +133,71 @@ func TestFiltersSeeTheTypesOfSchemas(t *testing.T) {
 	}
 }
 
+func TestFieldsInQuotesBesideStrings(t *testing.T) {
+	var registry testRegistry
+	r := &kgo.Record{
+		Key: registry.add(schema.Avro, `{"type":"int","logicalType":"time-millis"}`)(`"12:30:00"`),
+		Value: registry.add(schema.Protobuf, `syntax = "proto3"; import "google/protobuf/timestamp.proto";
+			import "google/protobuf/duration.proto"; message M { google.protobuf.Timestamp at = 1;
+			google.protobuf.Timestamp midnight = 2; google.protobuf.Duration took = 3; repeated double d = 4; }`,
+		)(`{"at":"2026-03-01T12:00:00Z","midnight":"2026-03-01T00:00:00Z","took":"1.5s",
+			"d":["NaN","Infinity","-Infinity"]}`),
+	}
+	for want, filters := range map[string][]string{
+		"true": {
+			`value.at < "2026-03-01 23:00:00"`, `value.at == "2026-03-01T12:00:00"`, `"2026-03-01 13:00" > value.at`,
+			`value.at == "2026-03-01T14:00+02:00"`, `value.at == "1772366400000"`, `value.at != "soon"`,
+			`value.at >= "2026-03-01"`, `value.midnight > "2026-03-01"`, `value.at > "2026-03"`, `value.at > ""`,
+			`value.at < "2026-03-01T13"`, `key > "9:00"`, `key == "12:30"`, `key < "13"`, `value.took < "1d"`,
+			`value.d[0] == "NaN"`, `"NaN" in value.d`, `value.d[1] == "Infinity"`, `value.d[2] == "-Infinity"`,
+		},
+		"false": {
+			`value.at > "2026-03-01 12:00:00"`, `value.at == "soon"`, `value.at < "2026-03"`, `key < "9:00"`,
+			`value.d[0] != "NaN"`, `value.d[1] == "NaN"`, `value.d[0] == "Infinity"`, `value.d[0] == value.d[0]`,
+		},
+		"unjudged": {
+			`value.at > "yesterday"`, `"03/01/2026" < value.at`, `key > "9am"`, `value.took > "1 minute"`,
+		},
+	} {
+		for _, text := range filters {
+			found, tally := registry.search(filtered(text), r)
+			got := fmt.Sprint(len(found) == 1)
+			if tally.Unjudged > 0 && strings.Contains(tally.WhyUnjudged, "cannot be read as a time") {
+				got = "unjudged"
+			} else if tally.Unjudged+tally.Absent > 0 {
+				got = fmt.Sprintf("%+v", tally)
+			}
+			if got != want {
+				t.Errorf("%s: got %s, want %s", text, got, want)
+			}
+		}
+	}
+}
+
+func TestKeysAreFoundAsTheyWereProduced(t *testing.T) {
+	var registry testRegistry
+	const avro = `{"type":"record","name":"K","fields":[{"name":"id","type":"long"},
+		{"name":"zone","type":"string","default":%q},
+		{"name":"m","type":{"type":"map","values":"int"},"default":{"a":1,"z":2}}]}`
+	eu, us := registry.add(schema.Avro, fmt.Sprintf(avro, "eu")), registry.add(schema.Avro, fmt.Sprintf(avro, "us"))
+	protobuf := registry.add(schema.Protobuf, `syntax = "proto3"; message K { int64 id = 1; string zone = 2; }`)
+	var records []*kgo.Record
+	for _, key := range [][]byte{
+		eu(`{"id":7}`), us(`{"id":7}`), protobuf(`{"id":7}`), eu(`{"id":8}`), eu(`{"id":7,"zone":"us"}`),
+		schema.Frame(1, []byte("\x0e\x04eu\x04\x02z\x04\x02a\x02\x00")), // the first key, with its map in another order
+	} {
+		records = append(records, &kgo.Record{Key: key})
+	}
+	for key, want := range map[string][]int{
+		`{"id":7}`: {0, 1, 2, 5}, `{"id":7,"zone":"us"}`: {1, 4}, `{"id":8}`: {3}, `{"id":7,"other":1}`: nil, `7`: nil,
+	} {
+		found, tally := registry.search(Query{Key: []byte(key)}, records...)
+		if !slices.Equal(found, want) || tally.Unjudged > 0 {
+			t.Errorf("%s: got %v and %+v, want %v", key, found, tally, want)
+		}
+	}
+}
+
 func TestRecordsThatCannotBeJudgedAreCounted(t *testing.T) {
 	var registry testRegistry
 	encode := registry.add(schema.Protobuf, `syntax = "proto3"; import "google/protobuf/any.proto";

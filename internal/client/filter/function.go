@@ -134,7 +134,7 @@ func (f *function) ordering(low, high int) operation {
 	return func(e *Evaluator, a, b value) (value, error) {
 		order, ok := e.compare(a, b)
 		if !ok {
-			return nil, f.refuse(e, a, b)
+			return nil, cmp.Or(e.unreadableTime(a, b), e.unreadableTime(b, a), f.refuse(e, a, b))
 		}
 		return types.Bool(low <= order && order <= high), nil
 	}

@@ -145,6 +145,9 @@ func (e *Evaluator) load(v document.Value) (value, error) {
 // parseSteps is the cost of parsing or printing a time or a double.
 const parseSteps = 4
 
+// maxQuotedLength limits the strings that are read as a number or a time.
+const maxQuotedLength = 64
+
 var layouts = map[document.Kind]string{
 	document.LocalTimestamp: "2006-01-02T15:04:05", document.Date: time.DateOnly, document.TimeOfDay: time.TimeOnly,
 }
@@ -152,9 +155,8 @@ var layouts = map[document.Kind]string{
 // parseQuoted returns what a text means in a field of a kind, or nil. Local times and dates count as UTC, and a time of
 // day is the duration since midnight.
 func (e *Evaluator) parseQuoted(kind document.Kind, s types.String) value {
-	const maxLength = 64
 	text := string(s)
-	if len(text) > maxLength {
+	if len(text) > maxQuotedLength {
 		return nil
 	}
 	e.charge(parseSteps)
@@ -180,7 +182,7 @@ func (e *Evaluator) parseQuoted(kind document.Kind, s types.String) value {
 		}
 	case document.TimeOfDay:
 		if t, err := time.Parse(time.TimeOnly, text); err == nil {
-			return types.Duration{Duration: t.Sub(time.Date(0, 1, 1, 0, 0, 0, 0, time.UTC))}
+			return sinceMidnight(t)
 		}
 	default:
 		for _, layout := range []string{cmp.Or(layouts[kind], time.RFC3339), time.RFC3339} {
@@ -193,12 +195,18 @@ func (e *Evaluator) parseQuoted(kind document.Kind, s types.String) value {
 }
 
 // align gives two operands the types in which they are compared. Beside a string, a quoted field has its schema's type
-// if the string can be read as that, and is otherwise text: a timestamp is after "2026-03".
+// if the string can be read as that, and is otherwise text, unless it is a time. NaN equals its own name.
 func (e *Evaluator) align(a, b value) (value, value) {
 	if q, ok := a.(*quoted); ok {
 		if s, ok := b.(types.String); ok {
+			if q.kind == document.NonFinite && q.shown == b {
+				return s, s
+			}
 			if typed := e.parseQuoted(q.kind, s); typed != nil {
 				return q.typed, typed
+			}
+			if isTimeKind(q.kind) {
+				return e.alignTime(q, s)
 			}
 			return q.shown, s
 		}
