@@ -246,9 +246,7 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 	}
 	defer input.close() //nolint:errcheck // it was only read
 	o.holdOlder(ctx, s, input)
-	opts = append(opts, kgo.ProducerBatchMaxBytes(largest),
-		kgo.MaxBufferedRecords(maxWindow), kgo.MaxBufferedBytes(max(bufferedBytes, 2*int(largest))))
-	c, err := s.Connect(ctx, opts...)
+	c, err := s.Connect(ctx, append(opts, bufferLimits(largest)...)...)
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"millrace/internal/system/ctxtime"
 )
 
@@ -13,6 +15,14 @@ const (
 	minWindow     = 50_000
 	maxWindow     = 400_000
 )
+
+// bufferLimits returns the client's limits for a topic whose largest batch has so many bytes.
+func bufferLimits(largest int32) []kgo.Opt {
+	return []kgo.Opt{
+		kgo.ProducerBatchMaxBytes(largest), kgo.MaxBufferedRecords(maxWindow),
+		kgo.MaxBufferedBytes(max(bufferedBytes, 2*int(largest))),
+	}
+}
 
 // window returns how many records may be unacknowledged: the minimum, and what the cluster acknowledges in a second.
 // More records keep a fast cluster busy through a slow write, but would time out behind a quota or a slow link.

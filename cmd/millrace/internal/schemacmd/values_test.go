@@ -240,7 +240,8 @@ func (v *valueType) exact(decoded any) any {
 	if !ok {
 		return decoded
 	}
-	if nearest, _ := number.Float64(); v.kind == "double" {
+	if v.kind == "double" {
+		nearest, _ := number.Float64()
 		return nearest
 	}
 	return json.Number(number.String())
