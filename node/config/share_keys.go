@@ -26,7 +26,7 @@ const (
 	ShareRetentionHold = "millrace.share.retention.hold.bytes"
 )
 
-// ShareOrder is the config of a share group that makes it keep the order of each key. It needs feature level 9.
+// ShareOrder is the config of a share group that makes it keep the order of each key.
 const ShareOrder = "millrace.share.order"
 
 // ShareReordering is the topic config that permits new partitions although an ordered share group has a backlog.

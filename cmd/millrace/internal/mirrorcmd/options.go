@@ -29,7 +29,7 @@ func (f *optionFlags) add(c *cobra.Command) {
 	c.Flags().StringVar(&f.retention, "retention", "", "keep records for `TIME`, such as 30d or forever, or as the source does: source")
 }
 
-// apply leaves the mirror without options unless one was given, because they need feature level 7.
+// apply leaves the mirror without options unless one was given.
 func (f *optionFlags) apply(c *cobra.Command, q *adminapi.MirrorDefineRequest) error {
 	o := *cmp.Or(q.Options, &adminapi.MirrorOptions{})
 	mapping, invalid := parseMapping(f.mapping)
