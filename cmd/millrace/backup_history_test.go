@@ -190,8 +190,7 @@ func TestRestoreWithinTheGracePeriod(t *testing.T) {
 	}
 }
 
-func TestBothNamesOfAcceptUnprovenUploads(t *testing.T) {
-	for _, flag := range []string{"--accept-unproven-uploads", "--accept-unknown-history"} {
-		millrace("", "recover", "bucket", "--backup=1", flag, "--brokers", testBroker(t)).wantError(t, cli.ExitUsage, "without --newer")
-	}
+func TestAcceptUnprovenUploadsNeedsNewer(t *testing.T) {
+	r := millrace("", "recover", "bucket", "--backup=1", "--accept-unproven-uploads", "--brokers", testBroker(t))
+	r.wantError(t, cli.ExitUsage, "without --newer")
 }

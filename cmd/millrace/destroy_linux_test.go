@@ -227,7 +227,8 @@ func TestConfigAlterAsksIfItCanRemoveRecords(t *testing.T) {
 	b := startBroker(t)
 	b.must(t, "topic create t -c retention.ms=1000000 -c cleanup.policy=compact -c table.retention.ms=5000",
 		"config alter group g --set millrace.share.retention.hold.bytes=100")
-	b.must(t, "topic create clicks"+withTable, "topic create long -c retention.ms=30d")
+	b.must(t, "topic create clicks"+withTable, "topic create long -c retention.ms=30d",
+		"topic create short -c retention.ms=1d")
 	for change, want := range map[string]string{
 		"topic clicks --set table.enable=false":                "table.enable from true to false",
 		"topic t --set retention.ms=1s":                        "retention.ms from 1000000 to 1000 for topic t",
@@ -240,7 +241,7 @@ func TestConfigAlterAsksIfItCanRemoveRecords(t *testing.T) {
 		"broker 1 --set log.retention.ms=1h":                   "to 3600000 for broker 1",
 
 		"topic t --set retention.ms=1s --dry-run":      "",
-		"topic t --delete retention.ms":                "",
+		"topic short --delete retention.ms":            "",
 		"topic t --set table.enable=false":             "",
 		"topic t --set max.message.bytes=1000":         "",
 		"topic t --set delete.retention.ms=30d":        "",

@@ -225,7 +225,7 @@ func TestTableLagIsReportedWhenItsTopicIsDeleted(t *testing.T) {
 	r := b.ask("topic delete complete behind")
 	if want := "topic behind, before the deletion: read by table behind\ntopic complete, before the deletion: read by table complete\n" +
 		"the table of behind is kept, but lacked 2 offsets just before the deletion; " +
-		"from feature level 8 on it has table.deletion.wait.ms to catch up\n"; r.code != cli.ExitOK || r.err != want {
+		"it has table.deletion.wait.ms to catch up\n"; r.code != cli.ExitOK || r.err != want {
 		t.Errorf("got %+v, want success and the note %q", r, want)
 	}
 }

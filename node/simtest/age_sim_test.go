@@ -234,6 +234,7 @@ func TestAbandonedGroupsDoNotHideLiveOnes(t *testing.T) {
 		}
 		commit("g")
 		for i := range 10 {
+			x.h.Clock.Sleep(time.Second) // commits of the same millisecond have no order
 			commit(fmt.Sprint("abandoned-", i))
 		}
 		x.h.Clock.Sleep(2 * time.Minute)

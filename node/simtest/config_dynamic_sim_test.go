@@ -61,7 +61,7 @@ var dynamicCases = map[string]dynamicCase{
 	"segment.index.bytes":                     {run: rollsAfter("4", 1, 0)},
 	"segment.jitter.ms":                       {run: rollsAfter("100000", 1, 45*time.Second, "segment.ms", "100000")},
 	"segment.ms":                              {run: rollsAfter("1000", 1, time.Second)},
-	"unclean.leader.election.enable":          {nodes: 3, run: obeysUncleanElection},
+	"unclean.leader.election.enable":          {nodes: 5, replicas: 3, run: obeysUncleanElection},
 
 	"confluent.key.schema.validation":       {run: rejectsUnframed("true")},
 	"confluent.key.subject.name.strategy":   {run: obeysStrategy("key")},
@@ -372,21 +372,32 @@ func obeysMinInSync(x *configWorld) {
 	x.wantCode("produce with two of three replicas", err, wire.ErrNotEnoughReplicas)
 }
 
-// obeysUncleanElection loses the only replica. Whether the election is attempted shows in the reason why it fails.
+// obeysUncleanElection loses two of the three replicas of a shard. An election for one of its partitions resumes the
+// other only if the config allows it.
 func obeysUncleanElection(x *configWorld) {
-	dead := x.leaderIndex()
-	x.brokers[dead].Crash(sim.Kill)
-	x.h.Clock.Sleep(30 * time.Second)
-	attempted := func() bool {
-		q := wire.NewElectLeadersRequest()
-		q.ElectionType, q.TimeoutMs = 1, 5000
-		q.TopicPartitions = []wire.ElectLeadersRequestTopicPartitions{{Topic: "t", Partitions: []int32{0}}}
-		r := x.ask(x.listens[(dead+1)%3], q).(*wire.ElectLeadersResponse).ReplicaElectionResults[0].PartitionResult[0]
-		return r.ErrorMessage == nil || !strings.Contains(*r.ErrorMessage, "unclean.leader.election.enable")
+	for index := range int32(2) {
+		x.must(x.eventually("reassign", func() error { return client.Reassign(x.c, x.listens[0], "t", index, []int32{3, 4, 5}) }))
 	}
-	x.want(!attempted(), "an unclean election was attempted before the change")
+	x.await("the reassignments end", func() bool {
+		list, err := client.Reassignments(x.c, x.listens[0])
+		return err == nil && len(list) == 0
+	})
+	x.brokers[3].Crash(sim.Kill)
+	x.brokers[4].Crash(sim.Kill)
+	x.h.Clock.Sleep(30 * time.Second)
+	q := wire.NewElectLeadersRequest()
+	q.ElectionType, q.TimeoutMs = 1, 5000
+	q.TopicPartitions = []wire.ElectLeadersRequestTopicPartitions{{Topic: "t", Partitions: []int32{0}}}
+	x.ask(x.listens[0], q)
+	writable := func(index int32) bool {
+		_, err := x.tryProduce(index, plainBatch, x.record("k", 1))
+		return err == nil
+	}
+	x.await("the elected partition resumes", func() bool { return writable(0) })
+	x.h.Clock.Sleep(30 * time.Second)
+	x.want(!writable(1), "got a write to the partition that was not named, want none before the change")
 	x.set("true")
-	x.want(attempted(), "an unclean election is still refused by the config")
+	x.await("the other partition resumes", func() bool { return writable(1) })
 }
 
 // obeysThrottle throttles a reassignment and lifts the throttle, through the rate or through the list of replicas.
