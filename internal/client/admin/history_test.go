@@ -66,9 +66,9 @@ func TestFillingDisk(t *testing.T) {
 		}
 		return r
 	}
-	a := Activity{1: report(95, 89, 90, 93), 2: report(95, 89), 3: report(99), 4: report(), 5: {Samples: []adminapi.ActivitySample{{At: 1}}}}
-	a[3].Faults = map[string]int64{"disk-full 3": 1} // already a problem of the health report
-	got := Client{}.Diagnose(t.Context(), &health.Report{}, a)
+	a := Activity{1: report(95, 89, 90, 93), 2: report(95, 89)}
+	warnings := health.OfUsage(health.DiskFilling, 1, 100<<30, 7<<30)
+	got := Client{}.Diagnose(t.Context(), &health.Report{Warnings: warnings}, a)
 	if len(got) != 1 || got[0].Kind != "disk-filling" || !got[0].Warning || got[0].Message != "the disk of broker 1 is 93% full" || !got[0].Since.Equal(time.Unix(2, 0)) {
 		t.Errorf("got %+v, want one warning: broker 1 is 93%% full, since second 2", got)
 	}

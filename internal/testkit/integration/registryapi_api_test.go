@@ -223,7 +223,8 @@ func TestOnABroker(t *testing.T) {
 	c.Admin().Get("/subjects/a%2Fb/versions/latest").Want(200, `"id":1`)
 	c.Admin().Get("/v1/metadata/id").Want(200, "kafka-cluster")
 	c.Admin().Get("/associations/resources/-/orders?resourceType=topic&associationType=value").Want(404)
-	c.Admin().Get("/millrace/schemas/check").Want(200, `{"schemas":1,"problems":[]}`)
+	c.Admin().Get("/millrace/schemas/check").
+		Want(200, `{"schemas":1,"problems":[],"subjectsWithoutTopic":[{"subject":"a/b","referenced":false}]}`)
 	post("/millrace/schemas/repair", "").Want(200, `{"highestId":0,"tombstones":0}`)
 	post("/millrace/schemas/repair?highestId=500", "").Want(200, `{"highestId":500,"tombstones":0}`)
 	post("/subjects/c/versions", `{"schema":"\"long\""}`).Want(200, `{"id":501}`)

@@ -50,12 +50,14 @@ func within(field string, err error) error {
 type measurer struct {
 	rest   []byte
 	budget int
+	// validates also checks UTF-8 and logical types.
+	validates bool
 }
 
 // Validate also refuses what the specification forbids, but the decoder can still show: invalid UTF-8, and values
 // outside their logical types.
 func (s *parsed) Validate(payload []byte) error {
-	m := measurer{rest: payload, budget: budgetFor(payload)}
+	m := measurer{rest: payload, budget: budgetFor(payload), validates: true}
 	if err := m.value(s.root, 0); err != nil {
 		return err
 	}
@@ -87,7 +89,7 @@ func (m *measurer) value(n *node, depth int) error {
 		if n.kind == kindInt && i != int64(int32(i)) {
 			return fmt.Errorf("%d is out of range for an int", i)
 		}
-		if err != nil {
+		if err != nil || !m.validates {
 			return err
 		}
 		return n.logical.checkTimeOfDay(i)
@@ -137,7 +139,7 @@ func (m *measurer) content(n *node) (err error) {
 		}
 	}
 	data := m.rest
-	if err := m.skip(length); err != nil {
+	if err := m.skip(length); err != nil || !m.validates {
 		return err
 	}
 	if n.kind == kindString && !utf8.Valid(data[:length]) {

@@ -14,7 +14,7 @@ var errNotUTF8 = errors.New("the string is not valid UTF-8")
 // jsonColumn holds a record that occurs within itself, as plain JSON.
 func jsonColumn(n *node) column {
 	return column{tabledata.JSONText(), func(r *rowReader, v *tabledata.Value) error {
-		m := measurer{r.rest, r.arena.Remaining()}
+		m := measurer{rest: r.rest, budget: r.arena.Remaining()}
 		if err := m.value(n, 0); err != nil {
 			return err
 		}

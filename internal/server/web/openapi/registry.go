@@ -15,7 +15,10 @@ func registry() api {
 				parameters: "contextPrefix offset limit", response: list(text())},
 			{pattern: "DELETE /contexts/{context}", id: "deleteContext", summary: "Delete an empty context"},
 			{pattern: "GET /millrace/schemas/check", id: "checkRegistry", summary: "Check the stored schemas",
-				response: object(node{"schemas": integer(), "problems": list(object(node{"kind": text(), "message": text(), "repairable": boolean()}))})},
+				response: object(node{
+					"schemas": integer(), "problems": list(object(node{"kind": text(), "message": text(), "repairable": boolean()})),
+					"subjectsWithoutTopic": list(object(node{"subject": text(), "referenced": boolean()})),
+				})},
 			{pattern: "POST /millrace/schemas/repair", id: "repairRegistry", summary: "Repair what the check has found", parameters: "highestId",
 				response: object(node{"tombstones": integer(), "highestId": integer()})},
 			{pattern: "POST /millrace/schemas/reserve", id: "reserveSchemaIds", summary: "Reserve the ids of a context", parameters: "subject highestId"},
