@@ -1,17 +1,12 @@
 package web_test
 
 import (
-	"context"
 	"fmt"
-	"io"
 	"net"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"millrace/internal/server/web"
-	"millrace/internal/server/web/endpoint"
 	"millrace/internal/server/web/webtest"
 )
 
@@ -42,16 +37,4 @@ func TestProbesSurviveEveryLimit(t *testing.T) {
 	connect(32, "")
 	k.Get("/healthz").Want(200)
 	k.Get("/metrics").Want(200, "millrace_up 1")
-}
-
-func upload(ctx context.Context, path string, body io.Reader, length int64) *http.Request {
-	r := httptest.NewRequestWithContext(ctx, "POST", "http://localhost"+path, body)
-	r.ContentLength = length
-	return overLoopback.carry(r)
-}
-
-func unboundSample(t *testing.T) (*web.Server, http.Handler) {
-	config := web.Config{Listen: "127.0.0.1:9644", More: []func(endpoint.Server) endpoint.Group{newSample}}
-	s, h, _ := web.Unbound(t, config, webtest.Start(t, webtest.Options{}).Brokers[0].Node())
-	return s, h
 }

@@ -204,14 +204,6 @@ func (m *measurer) index(n *node, count int) (int, error) {
 	return int(i), err
 }
 
-func (m *measurer) bytes() error {
-	length, err := m.long()
-	if err != nil {
-		return err
-	}
-	return m.skip(length)
-}
-
 func (m *measurer) skip(length int64) error {
 	if length < 0 {
 		return fmt.Errorf("the length %d is negative", length)
