@@ -160,19 +160,19 @@ func TestIdleStreamHoldsNothing(t *testing.T) {
 }
 
 func TestStalledBodyYieldsItsMemory(t *testing.T) {
-	f := newBodyFixture(t)
-	f.take(65 << 20) // it leaves the budget, so that no other request can
-	var results []<-chan string
-	for _, path := range []string{"/t/t", f.cluster + "/topics/t/records", "/sample/echo"} {
-		before, _ := f.budget.Usage()
-		r, w := io.Pipe()
-		defer w.Close()
-		results = append(results, f.post(path, ndjson, r))
-		io.WriteString(w, `{"value":"`+strings.Repeat("x", 900<<10))
-		f.await("the charge of "+path, func(used, _ int) bool { return used > before+700<<10 })
-	}
-	f.take(64 << 20)
-	for _, result := range results {
-		f.want("a stalled body", result, "arrived too slowly")
+	t.Parallel()
+	for _, path := range []string{"/t/t", "CLUSTER/topics/t/records", "/sample/echo"} {
+		t.Run(path, func(t *testing.T) {
+			f := newBodyFixture(t)
+			f.take(65 << 20) // it leaves the budget, so that no other request can
+			before, _ := f.budget.Usage()
+			r, w := io.Pipe()
+			defer w.Close()
+			result := f.post(strings.Replace(path, "CLUSTER", f.cluster, 1), ndjson, r)
+			io.WriteString(w, `{"value":"`+strings.Repeat("x", 900<<10))
+			f.await("the charge of the body", func(used, _ int) bool { return used > before+700<<10 })
+			f.take(64 << 20)
+			f.want("a stalled body", result, "arrived too slowly")
+		})
 	}
 }
