@@ -129,7 +129,11 @@ func load(file string) ([]byte, error) {
 	if err != nil || len(raw) == 0 || raw[0] == 0x30 || bytes.HasPrefix(raw, []byte{0xfe, 0xed}) {
 		return raw, err
 	}
-	return textfile.Load(file)
+	text, err := textfile.DecodeLeniently(raw)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	return text, nil
 }
 
 // dialer returns a TLS dialer, which takes the server name from the address.

@@ -17,7 +17,7 @@ const MaxBytes = 64 << 20
 func ReadFile(name string) ([]byte, error) { return readFile(name, Decode) }
 
 // Load is ReadFile for a format that allows other encodings, such as PEM's comments: bytes that are not UTF-8 stay.
-func Load(name string) ([]byte, error) { return readFile(name, decode) }
+func Load(name string) ([]byte, error) { return readFile(name, DecodeLeniently) }
 
 // ReadRaw returns the bytes of a file that may be binary, and refuses more than MaxBytes.
 func ReadRaw(name string) ([]byte, error) {
@@ -69,7 +69,7 @@ func read(name string, r io.Reader, convert func([]byte) ([]byte, error)) ([]byt
 // Decode returns text as UTF-8 without a byte-order mark, with lines that end in \n. Input that is not text is an error
 // that names the line and the cause.
 func Decode(raw []byte) ([]byte, error) {
-	text, err := decode(raw)
+	text, err := DecodeLeniently(raw)
 	if err == nil {
 		err = Valid(text)
 	}
@@ -79,7 +79,8 @@ func Decode(raw []byte) ([]byte, error) {
 	return text, nil
 }
 
-func decode(raw []byte) ([]byte, error) {
+// DecodeLeniently is Decode, but keeps bytes that are not UTF-8, as Load does.
+func DecodeLeniently(raw []byte) ([]byte, error) {
 	text, err := io.ReadAll(NewReader(bytes.NewReader(raw)))
 	if err != nil {
 		return nil, err
