@@ -2,6 +2,7 @@ package schema
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"encoding/json/jsontext"
 	"errors"
@@ -52,11 +53,16 @@ func explainSyntax(text []byte, cause error) error {
 	if bytes.IndexByte(text, 0) >= 0 {
 		return fmt.Errorf("invalid JSON: it %w", textfile.ErrNUL)
 	}
+	return cmp.Or(SyntaxError(text), cause)
+}
+
+// SyntaxError says why and where a text is not JSON. It is nil for valid JSON.
+func SyntaxError(text []byte) error {
 	err := json.Unmarshal(text, new(json.RawMessage))
 	syntax, ok := errors.AsType[*json.SyntaxError](err)
 	switch {
 	case !ok:
-		return cause
+		return err
 	case foreigntext.IsJSONTooDeep(err):
 		return errors.New("the JSON is nested too deeply")
 	}

@@ -2,11 +2,9 @@ package avro
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 
-	"millrace/internal/base/foreigntext"
 	"millrace/internal/format/schema"
 )
 
@@ -101,15 +99,7 @@ func parseJSON(text []byte) (*value, error) {
 		}
 		return nil, fmt.Errorf("the JSON has more than %d values", maxJSONValues)
 	}
-	err := json.Unmarshal(text, new(json.RawMessage))
-	syntax, ok := errors.AsType[*json.SyntaxError](err)
-	switch {
-	case !ok:
-		return nil, fmt.Errorf("invalid JSON: %w", err)
-	case foreigntext.IsJSONTooDeep(err):
-		return nil, errors.New("the JSON is nested too deeply")
-	}
-	return nil, schema.InvalidJSON(text, syntax)
+	return nil, schema.SyntaxError(text)
 }
 
 // maxJSONValues bounds the memory of a tree, in which two bytes of text can take a hundred.
