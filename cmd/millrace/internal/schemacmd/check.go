@@ -97,7 +97,6 @@ func checkCompatibility(ctx context.Context, r *registryclient.Client, subject s
 		return v, err
 	}
 	v = compatibility{Subject: subject, Compatible: said.Compatible, Reasons: append([]string{}, said.Messages...)}
-	v.Warnings = reinterpretations(ctx, r, subject, cmp.Or(version, schemas.Latest), file)
 	v.Level, err = levelOf(ctx, r, subject)
 	return v, err
 }
@@ -157,6 +156,7 @@ func checkFile(ctx context.Context, s *cli.Session, r *registryclient.Client, su
 	if _, err := r.Version(ctx, subject, schemas.Latest); registryclient.NotFound(err) {
 		s.Note("subject %s has no versions, so it accepts any valid schema", human.OneLine(subject))
 	}
+	v.Warnings = reinterpretations(ctx, r, subject, cmp.Or(version, schemas.Latest), file)
 	warn(s, v.Warnings)
 	err = s.Print(v, func() (err error) {
 		if v.Compatible {
