@@ -254,6 +254,7 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 		return produceExpecting(ctx, s, &o, input, c)
 	}
 	t := &tally{partitions: map[int32]*producedPartition{}, noOffsets: o.acks == "0"}
+	t.waiting.began = time.Now()
 	stop := func() {}
 	if !input.interactive {
 		stop = s.ShowProgress(cli.Progress{Noun: "record", Done: &t.done, Fraction: input.fraction})
@@ -296,11 +297,14 @@ var errEnded = errors.New("no more records are sent")
 
 // produceAll produces records until the input ends or a record fails. Continuing after a failure would leave gaps.
 func produceAll(ctx context.Context, c *kgo.Client, o *produceOptions, input *recordInput, t *tally) error {
-	began := time.Now()
+	// The clock is read once for up to chunkBytes of records, since it costs as much as buffering a small one.
+	var now time.Time
+	bytesSinceNow := 0
 	err := o.eachLine(ctx, input, func(l *inputLine) error {
 		number := l.number
-		if number%chunkLines == 0 {
-			t.awaitWindow(ctx, began)
+		if l.opensChunk || bytesSinceNow >= chunkBytes {
+			t.awaitWindow(ctx)
+			now, bytesSinceNow = time.Now(), 0
 		}
 		switch {
 		case l.err != nil:
@@ -309,11 +313,15 @@ func produceAll(ctx context.Context, c *kgo.Client, o *produceOptions, input *re
 		case ctx.Err() != nil:
 			t.stopAt(number)
 			return ctx.Err()
-		case !t.begin():
+		case !t.begin(now):
 			return errEnded
 		case l.record == nil:
 			t.skip(number)
 		default:
+			if l.record.Timestamp.IsZero() {
+				l.record.Timestamp = now
+			}
+			bytesSinceNow += len(l.record.Key) + len(l.record.Value)
 			c.Produce(ctx, l.record, func(r *kgo.Record, err error) { t.acknowledge(number, r, err) })
 		}
 		return nil

@@ -25,6 +25,8 @@ type inputLine struct {
 	// number counts from 1.
 	number int
 	text   []byte
+	// opensChunk means that any time may have passed since the line before.
+	opensChunk bool
 	// record is nil if the line holds none, and after an error.
 	record *kgo.Record
 	// written is the line's own timestamp.
@@ -83,7 +85,8 @@ func readChunk(ctx context.Context, input *recordInput, lines []inputLine, numbe
 		if err != nil {
 			return append(lines, inputLine{number: number, err: err, unread: true}), false
 		}
-		lines, size = append(lines, inputLine{number: number, text: text}), size+len(text)
+		lines = append(lines, inputLine{number: number, text: text, opensChunk: len(lines) == 0})
+		size += len(text)
 	}
 	return lines, true
 }

@@ -9,29 +9,34 @@ import (
 // clientGrace lets the client time a record out by itself first: its error names the last cause.
 const clientGrace = 250 * time.Millisecond
 
+// answeredAlready stands for the time of a record that has been answered.
+const answeredAlready = time.Duration(-1)
+
 // outstanding holds when each unanswered record was handed to the client, in the order of their lines.
 type outstanding struct {
-	// since[0] belongs to the line after answered. A zero time is a record that has been answered; since[0] never is.
-	since    []time.Time
+	// began is the start of the run. The times count from it, so that the garbage collector need not scan them.
+	began time.Time
+	// since[0] belongs to the line after answered, and is never answeredAlready.
+	since    []time.Duration
 	answered int
 }
 
 func (o *outstanding) answer(line int) {
-	o.since[line-1-o.answered] = time.Time{}
-	for len(o.since) > 0 && o.since[0].IsZero() {
+	o.since[line-1-o.answered] = answeredAlready
+	for len(o.since) > 0 && o.since[0] == answeredAlready {
 		o.since, o.answered = o.since[1:], o.answered+1
 	}
 }
 
 // begin counts the record of the next line as outstanding; false means that it must not be sent any more.
-func (t *tally) begin() bool {
+func (t *tally) begin(now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.ended || t.first != nil {
 		return false
 	}
 	t.open.Add(1)
-	t.waiting.since = append(t.waiting.since, time.Now())
+	t.waiting.since = append(t.waiting.since, now.Sub(t.waiting.began))
 	return true
 }
 
@@ -44,7 +49,7 @@ func (t *tally) expire(timeout time.Duration) (left time.Duration, ended bool) {
 		t.ended = t.first != nil
 		return min(timeout, time.Second), t.ended
 	}
-	if left = timeout - time.Since(t.waiting.since[0]); left > 0 {
+	if left = timeout - time.Since(t.waiting.began.Add(t.waiting.since[0])); left > 0 {
 		return min(left, time.Second), false
 	}
 	t.ended, t.expired = true, true

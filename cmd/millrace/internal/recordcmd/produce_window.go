@@ -31,10 +31,11 @@ func window(acknowledged int64, elapsed time.Duration) int {
 }
 
 // awaitWindow waits until more records may be sent, or the run has ended.
-func (t *tally) awaitWindow(ctx context.Context, began time.Time) {
+func (t *tally) awaitWindow(ctx context.Context) {
 	_ = ctxtime.Retry{Pause: time.Millisecond, MaxPause: 8 * time.Millisecond}.Do(ctx, func() (bool, error) {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		return t.ended || t.first != nil || len(t.waiting.since) < window(t.done.Load(), time.Since(began)), nil
+		hasRoom := len(t.waiting.since) < window(t.done.Load(), time.Since(t.waiting.began))
+		return t.ended || t.first != nil || hasRoom, nil
 	})
 }

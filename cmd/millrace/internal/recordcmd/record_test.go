@@ -20,17 +20,16 @@ func TestRecordsOnATerminal(t *testing.T) {
 // TestTimeoutCountsFromOldestRecord: acknowledgements of other partitions do not extend a record's time.
 func TestTimeoutCountsFromOldestRecord(t *testing.T) {
 	run := &tally{partitions: map[int32]*producedPartition{}}
-	for range 3 {
-		run.begin()
+	run.waiting.began = time.Now().Add(-3 * time.Hour)
+	for _, age := range []time.Duration{3 * time.Hour, time.Hour, 0} {
+		run.begin(time.Now().Add(-age))
 	}
-	run.waiting.since[0] = time.Now().Add(-3 * time.Hour)
-	run.waiting.since[1] = time.Now().Add(-time.Hour)
 	run.acknowledge(3, &kgo.Record{}, nil)
 	run.acknowledge(1, &kgo.Record{}, nil)
 	if _, ended := run.expire(2 * time.Hour); ended {
 		t.Error("ended for a record that was acknowledged")
 	}
-	if _, ended := run.expire(time.Hour); !ended || run.begin() {
+	if _, ended := run.expire(time.Hour); !ended || run.begin(time.Now()) {
 		t.Error("goes on although the second record has waited for the timeout")
 	}
 }
