@@ -3,6 +3,8 @@ package console
 import (
 	"cmp"
 	"slices"
+
+	"github.com/chromedp/chromedp/kb"
 )
 
 func (u tour) wantOffsets(group string, want ...int64) {
@@ -33,15 +35,24 @@ func (u tour) groups() {
 
 	u.commit(u.t, "replay", "orders", 50, 60, 70)
 	u.open("groups/replay")
-	u.follow("Reset offsets")
+	u.follow("Reset offsets", "Preview")
+	u.see("Moves to the earliest record", "!Preview first")
 	u.choose("Move to", "The current offset plus a number")
+	u.see("Preview first", "!Moves to the earliest record", "!to confirm")
 	u.fill("Time, offset or number", "-10")
 	u.follow("Preview")
 	u.see("Reads 30 records again")
 	u.audit("group-reset")
 	u.wantOffsets("replay", 50, 60, 70)
+	u.commit(u.t, "replay", "orders", 50, 60, 71)
 	u.fill("Type replay to confirm", "replay")
 	u.follow("Reset offsets")
+	u.see("This has changed since the preview", "orders-2 at 70", "orders-2 at 71")
+	u.audit("group-reset-changed")
+	u.commit(u.t, "replay", "orders", 50, 60, 70)
+	u.follow("Preview")
+	u.fill("Type replay to confirm", "replay")
+	u.navigate(func() { u.press(kb.Enter) })
 	u.wantOffsets("replay", 40, 50, 60)
 	u.see("Lag 450 records")
 	u.live(func() {

@@ -92,19 +92,15 @@ func (u tour) switchUser(user string) (back func()) {
 	return func() { as("admin") }
 }
 
-// doubleClick submits a form twice before its response arrives.
+// doubleClick submits a form twice. The first submission is sent by the script, so that the browser cannot drop it.
 func (u tour) doubleClick() {
 	u.open("new-topic")
 	u.fill("Name", "clicked-twice")
 	u.navigate(func() {
-		prevented, err := evaluate[[]bool](u.browser, `(() => {
-			const prevented = [], button = probe.find("button", "Create topic");
-			addEventListener("submit", (event) => prevented.push(event.defaultPrevented));
-			button.click();
-			button.click();
-			return prevented;
+		u.script(`(() => {
+			const button = probe.find("button", "Create topic"), body = new URLSearchParams(new FormData(button.form));
+			fetch(location.href, { method: "POST", body, redirect: "manual" }).then(() => button.click());
 		})()`)
-		must(u.t, cmp.Or(err, equal("submissions that were prevented", prevented, []bool{false, true})))
 	})
 	u.see("Created topic clicked-twice.", "!already exists")
 }

@@ -70,6 +70,7 @@ func (u tour) topics() {
 	u.see("It will be 7200000")
 	u.audit("topic-config-edit")
 	u.wantConfig("returns", "retention.ms", "86400000")
+	u.fill("Type returns to confirm", "returns")
 	u.follow("Apply")
 	u.wantConfig("returns", "retention.ms", "7200000")
 

@@ -13,6 +13,8 @@ var timeLayouts = []string{
 	time.RFC3339, "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05", "2006-01-02T15:04Z07:00", "2006-01-02T15:04",
 	"2006-01-02 15:04:05Z07:00", "2006-01-02 15:04:05", "2006-01-02 15:04Z07:00", "2006-01-02 15:04", time.DateOnly,
 	"2006-01-02 15:04:05 UTC", "2006-01-02 15:04 UTC", // as TimestampUTC and Date print them
+	"2006-01-02 15:04:05 Z07:00", "2006-01-02 15:04 Z07:00", "2006-01-02 15:04:05 Z0700", "2006-01-02 15:04 Z0700",
+	"2006-01-02T15:04:05 Z07:00", "2006-01-02T15:04 Z07:00",
 }
 
 // millisecondDigits is the length of Unix milliseconds since 2001. A shorter number is more likely an offset, or

@@ -15,12 +15,18 @@ var withUnit = regexp.MustCompile(`^\d[\d.]* *[A-Za-z]`)
 // timeUnits are the units of Kafka's time configs, by the last part of their names.
 var timeUnits = map[string]time.Duration{"ms": time.Millisecond, "seconds": time.Second, "minutes": time.Minute, "hours": time.Hour}
 
+// ConfigTimeUnit returns the unit of a config that is a time, which ends its name.
+func ConfigTimeUnit(name string) (unit time.Duration, isTime bool) {
+	unit, isTime = timeUnits[name[strings.LastIndexByte(name, '.')+1:]]
+	return unit, isTime
+}
+
 // ConfigValue converts a duration such as 7d, or a size such as 10GB, to the plain number that a config takes. Kafka's configs
 // have their unit in their name. Other values are returned unchanged.
 func ConfigValue(name, value string) (string, error) {
 	text := strings.TrimSpace(value)
 	suffix := name[strings.LastIndexByte(name, '.')+1:]
-	unit, isTime := timeUnits[suffix]
+	unit, isTime := ConfigTimeUnit(name)
 	hasUnit := withUnit.MatchString(text) || (isTime && isoDuration.MatchString(text))
 	if _, err := strconv.ParseFloat(text, 64); err == nil || !hasUnit {
 		return value, nil

@@ -135,8 +135,7 @@ func (k Client) resetPartitions(ctx context.Context, o *ResetRequest, committed 
 			chosen[topic] = sortedPartitions(list)
 		}
 		if len(chosen) == 0 {
-			return nil, &Error{Kind: NotFound, Message: "group " + o.Group + " has no committed offsets",
-				Hint: "specify the topics with --topic"}
+			return nil, &UncommittedError{Group: o.Group}
 		}
 		return chosen, nil
 	}
@@ -167,8 +166,7 @@ func (r *OffsetReset) resolve(o *ResetRequest, timed int64) error {
 		to = o.Offsets[r.Topic][r.Partition]
 	case "shift-by":
 		if r.Current < 0 {
-			return &Error{Kind: Rejected, Message: fmt.Sprintf("group %s has no committed offset for %s-%d to shift", o.Group, r.Topic, r.Partition),
-				Hint: "exclude the partition with --topic, or reset it with --to-offset, --to-earliest or --to-latest"}
+			return &UncommittedError{o.Group, r.Topic, r.Partition}
 		}
 		to = AddOffsets(r.Current, o.Shift)
 	}

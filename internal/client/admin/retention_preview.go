@@ -55,7 +55,9 @@ func (k Client) PreviewRetention(ctx context.Context, plan *RetentionPlan) ([]Re
 		}
 		p.MaxBytes = retentionLimit(values, "retention.bytes")
 		if ms := retentionLimit(values, "retention.ms"); ms >= 0 {
-			p.Expired, err = k.olderThan(ctx, topic, time.UnixMilli(max(time.Now().UnixMilli()-ms, 0)))
+			var expired map[string][]ExpiredRecords
+			expired, err = k.olderThan(ctx, ms, topic)
+			p.Expired = append(p.Expired, expired[topic]...)
 		}
 		if errors.Is(err, kerr.LeaderNotAvailable) {
 			p.Expired, p.Unknown = []ExpiredRecords{}, "a partition has no leader"
@@ -106,8 +108,10 @@ func retentionLimit(values map[string]string, name string) int64 {
 	return limit
 }
 
-func (k Client) olderThan(ctx context.Context, topic string, at time.Time) ([]ExpiredRecords, error) {
-	chosen, err := k.selectPartitions(ctx, []string{topic})
+// olderThan returns the records that are older than a retention.ms, by topic.
+func (k Client) olderThan(ctx context.Context, ms int64, topics ...string) (map[string][]ExpiredRecords, error) {
+	at := time.UnixMilli(max(time.Now().UnixMilli()-ms, 0))
+	chosen, err := k.selectPartitions(ctx, topics)
 	if err != nil {
 		return nil, err
 	}
@@ -115,18 +119,18 @@ func (k Client) olderThan(ctx context.Context, topic string, at time.Time) ([]Ex
 	if err != nil {
 		return nil, err
 	}
-	starts, err := k.Admin.ListStartOffsets(ctx, topic)
+	starts, err := k.Admin.ListStartOffsets(ctx, topics...)
 	if err != nil {
 		return nil, fmt.Errorf("listing start offsets: %w", err)
 	}
-	expired := []ExpiredRecords{}
+	expired := map[string][]ExpiredRecords{}
 	for _, first := range kept.Sorted() {
-		start, err := LookupOffset(starts, topic, first.Partition)
+		start, err := LookupOffset(starts, first.Topic, first.Partition)
 		if err != nil {
 			return nil, err
 		}
 		if start < first.At {
-			expired = append(expired, ExpiredRecords{first.Partition, start, first.At})
+			expired[first.Topic] = append(expired[first.Topic], ExpiredRecords{first.Partition, start, first.At})
 		}
 	}
 	return expired, nil

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // CreatedTopic is a topic that was created, or already existed.
@@ -131,6 +133,28 @@ func (k Client) DeleteTopics(ctx context.Context, names []string, ifExists bool)
 		}
 	}
 	return d, err
+}
+
+// DeleteTopicByID deletes exactly the described topic, and not a later one of its name.
+func (k Client) DeleteTopicByID(ctx context.Context, t *Topic) error {
+	id, err := base64.RawURLEncoding.DecodeString(t.ID)
+	if err != nil || len(id) != len(kadm.TopicID{}) {
+		return fmt.Errorf("topic %s has the malformed ID %q", t.Name, t.ID)
+	}
+	q := kmsg.NewPtrDeleteTopicsRequest()
+	q.TimeoutMillis = int32(k.timeout.Milliseconds())
+	q.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: kadm.TopicID(id)}}
+	a, err := q.RequestWith(ctx, k.Kafka)
+	if err != nil {
+		return fmt.Errorf("deleting topic %s: %w", t.Name, err)
+	}
+	if len(a.Topics) != 1 {
+		return fmt.Errorf("the deletion's response omits topic %s", t.Name)
+	}
+	if err := kerr.ErrorForCode(a.Topics[0].ErrorCode); err != nil {
+		return TopicError{Topic: t.Name, Err: err, Detail: *cmp.Or(a.Topics[0].ErrorMessage, new(""))}
+	}
+	return nil
 }
 
 // ElectedLeader is a partition whose leader was elected.

@@ -60,9 +60,14 @@ type Config struct {
 	Secret bool
 	// AllowUnknown admits a broker config that is not known, as for a plugin.
 	AllowUnknown bool
+	// Resolve asks for the Transitions of any config, as for showing the default that it returns to.
+	Resolve bool
 	// Transitions are set by the check if the config is one that can remove records, and Loss is the first that does.
 	Transitions []Transition
 	Loss        *Transition
+	// Extent says how many records go at once, if that is a matter of retention. DataLoss ends with it. It is empty for a
+	// front end with a Snapshot, which checks many resources at a time.
+	Extent string
 }
 
 func (ch *Config) String() string {
@@ -86,7 +91,7 @@ func ConfigChanges(r admin.ConfigResource, changes []admin.ConfigChange) (all []
 
 func (c *Checker) checkConfigs(ctx context.Context, changes []*Config) error {
 	changes = slices.DeleteFunc(changes, func(ch *Config) bool {
-		return !ch.ID.Removal().Possible() && !ch.limitsConnections() && ch.nameProblem() == nil
+		return !ch.Resolve && !ch.ID.Removal().Possible() && !ch.limitsConnections() && ch.nameProblem() == nil
 	})
 	if len(changes) == 0 {
 		return nil
@@ -110,9 +115,15 @@ func (c *Checker) checkConfigs(ctx context.Context, changes []*Config) error {
 				"`millrace config alter` has --allow-unknown, and `apply` takes it by reference")
 		}
 		v.markDataLoss(ch)
+		if ch.Resolve && ch.Transitions == nil {
+			ch.Transitions = v.transitions(ch)
+		}
 		if c.restrictsConnections(ctx, v, ch) {
 			ch.Lockout = "it can lock you out, since a lower connection limit can keep you from connecting"
 		}
+	}
+	if c.Snapshot == nil {
+		c.measureLoss(ctx, changes)
 	}
 	return nil
 }

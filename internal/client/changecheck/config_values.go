@@ -154,11 +154,14 @@ func (v *configView) effective(broker, key string, planned map[ConfigID]*Config)
 	return ch.appliedTo(v.effective(broker, key, nil))
 }
 
-// retentionUnits are the broker configs for retention.ms, in their order of precedence.
-var retentionUnits = []struct {
-	name string
-	ms   int64
-}{{"log.retention.ms", 1}, {"log.retention.minutes", 60_000}, {"log.retention.hours", 3_600_000}}
+// coarserUnits are the broker configs that apply while the one in milliseconds is unset, in their order of precedence.
+var coarserUnits = []struct {
+	of, name string
+	ms       int64
+}{
+	{"log.retention.ms", "log.retention.minutes", 60_000}, {"log.retention.ms", "log.retention.hours", 3_600_000},
+	{"log.roll.ms", "log.roll.hours", 3_600_000}, {"log.roll.jitter.ms", "log.roll.jitter.hours", 3_600_000},
+}
 
 // below returns the value that a config takes from the sources below the given one.
 func (v *configView) below(id ConfigID, source kmsg.ConfigSource) string {
@@ -180,11 +183,10 @@ func (v *configView) below(id ConfigID, source kmsg.ConfigSource) string {
 			return inMilliseconds(synonym.Name, *synonym.Value)
 		}
 	}
-	if id.Key == retentionUnits[0].name {
-		for _, unit := range retentionUnits[1:] {
-			if coarser := v.Described(ConfigID{id.Kind, id.Name, unit.name}); coarser != nil && coarser.Value != nil {
-				return inMilliseconds(unit.name, *coarser.Value)
-			}
+	for _, unit := range coarserUnits {
+		coarser := v.Described(ConfigID{id.Kind, id.Name, unit.name})
+		if unit.of == id.Key && coarser != nil && coarser.Value != nil {
+			return inMilliseconds(unit.name, *coarser.Value)
 		}
 	}
 	if key != nil && id.Kind != KindBroker && len(key.BrokerNames()) == 0 {
@@ -195,7 +197,7 @@ func (v *configView) below(id ConfigID, source kmsg.ConfigSource) string {
 
 func inMilliseconds(name, value string) string {
 	n, err := strconv.ParseInt(value, 10, 32)
-	for _, unit := range retentionUnits {
+	for _, unit := range coarserUnits {
 		if unit.name == name && err == nil && n > 0 {
 			return strconv.FormatInt(n*unit.ms, 10)
 		}

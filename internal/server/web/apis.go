@@ -19,6 +19,8 @@ type api struct {
 	endpoint.Group
 	// also is the address that serves the group besides the main one.
 	also addressKind
+	// relayed marks a group that other brokers relay requests to, although it is not served with the REST proxy.
+	relayed bool
 	// index is the path that the index page shows for the group, or "".
 	index string
 }
@@ -37,7 +39,7 @@ func (s *Server) buildAPIs() []api {
 		{Group: openapi.New(), also: onREST, index: openapi.Path},
 	}
 	if s.config.Console != ConsoleOff {
-		list = append(list, api{Group: s.consoleGroup(schemas), index: consolePath})
+		list = append(list, api{Group: s.consoleGroup(schemas), index: consolePath, relayed: s.ConsoleURL() != ""})
 	}
 	for _, build := range s.config.More {
 		list = append(list, api{Group: build(s), also: onREST})

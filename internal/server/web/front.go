@@ -22,15 +22,17 @@ type front struct {
 }
 
 func (s *Server) newFront(kind addressKind) *front {
-	return &front{s: s, kind: kind, routes: sync.OnceValue(func() *router {
+	f := &front{s: s, kind: kind}
+	f.routes = sync.OnceValue(func() *router {
 		t, list := &router{}, s.apis()
 		for i := range list {
-			if kind == onMain || kind == list[i].also {
+			if kind == onMain || kind == list[i].also || (f.relayed && list[i].relayed) {
 				t.add(&list[i].Group)
 			}
 		}
 		return t
-	})}
+	})
+	return f
 }
 
 func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {

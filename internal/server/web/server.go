@@ -230,7 +230,7 @@ func (s *Server) Attach(b *node.Broker) {
 	if _, exists := b.Gateway().MaxMessageBytes(schemas.Topic); exists && s.RegistryURL() != "" {
 		b.Schemas().Local() // starts reading the topic, so that the first request need not
 	}
-	if s.RESTURL() != "" {
+	if s.RESTURL() != "" { // also whenever the console is served
 		b.Gateway().OnRelayed(s.serveRelayed)
 	}
 	for _, addr := range []string{s.config.Registry, s.config.REST} {

@@ -86,7 +86,7 @@ func TestSchemaVersions(t *testing.T) {
 	post(k, "/ui/schemas/address/delete", "confirm=address").Want(422, "reference")
 	post(k, "/ui/schemas/orders-value/delete?version=3", "confirm=orders").Want(422, "does not match")
 	post(k, "/ui/schemas/orders-value/delete?version=3", "confirm=orders-value").Want(303)
-	post(k, "/ui/schemas/orders-value/delete?version=3", "confirm=orders-value").Want(409, "has changed")
+	post(k, "/ui/schemas/orders-value/delete?version=3", "confirm=orders-value").Want(404, "soft")
 	shows(t, k, "schemas/orders-value?version=3", "soft-deleted", "Version 2 (latest)")
 	post(k, "/ui/schemas/orders-value/delete", "confirm=orders-value").Want(303)
 	lacks(t, k.Get("/ui/schemas").Want(200), "orders-value")

@@ -162,17 +162,12 @@ func TestExplainFollowsTheBroker(t *testing.T) {
 func TestConcurrentEditsOfAQuota(t *testing.T) {
 	k := webtest.Start(t, webtest.Options{}).Admin()
 	post(k, "/ui/new-quota", "user=bob&produce=1MB&consume=1MB").Want(303)
-	const edit = "/ui/quotas/edit?user=bob"
-	k.Get(edit).Want(200, `name="shown-produce" value="1 MB/s"`)
-	save := func(produce, consume string) webtest.Response {
-		return post(k, edit, values("produce", produce, "consume", consume, "shown-produce", "1 MB/s", "shown-consume",
-			"1 MB/s"))
-	}
-	save("2MB", "1 MB/s").Want(303)
-	save("1 MB/s", "3MB").Want(303)
-	save("4MB", "1 MB/s").Want(409, "has changed the limit “Produce” to 2 MB/s", `name="shown-produce" value="2 MB/s"`,
-		`value="3 MB/s"`)
-	save("100Mb/s", "1 MB/s").Want(422, "bits or bytes")
+	f := k.Form("/ui/quotas/edit?user=bob")
+	f.Submit("produce", "2MB").Want(303)
+	// The form that is shown again has the other user's limit, and this user's edit.
+	again := f.Submit("consume", "3MB").Want(409, "Produce</th><td>1 MB/s</td><td>2 MB/s</td>").Form()
+	again.Submit("produce", "100Mb/s").Want(422, "bits or bytes")
+	again.Submit().Want(303)
 	k.Get("/ui/quotas?json").Want(200, `{"consumer_byte_rate":3000000,"producer_byte_rate":2000000}`)
 }
 

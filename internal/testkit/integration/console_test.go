@@ -1,7 +1,6 @@
 package integration_test
 
 import (
-	"net/url"
 	"regexp"
 	"strings"
 	"testing"
@@ -81,17 +80,16 @@ func TestChanges(t *testing.T) {
 	k.Get("/ui/topics/a?page=2").Want(200, "101–101 of 101")
 	post(k, "/ui/topics/a/configs/retention.ms", "value=3d").Want(200, "It will be <code>259200000</code>")
 	k.Get("/ui/topics/a/configs?q=retention.ms").Want(200, ">86400000<")
-	post(k, "/ui/topics/a/configs/retention.ms", "value=3d&previewed=%3D259200000").Want(303)
+	post(k, "/ui/topics/a/configs/retention.ms", "value=3d&apply=on").Want(303)
 	k.Get("/ui/topics/a/configs?q=retention.ms").Want(200, ">259200000<")
 	post(k, "/ui/topics/a/delete", "confirm=b").Want(422, "does not match")
 	post(k, "/ui/topics/a/delete", "confirm=a").Want(303)
 	k.Get("/ui/topics/a").Want(404)
 
-	preview := post(k, "/ui/groups/billing/reset", "strategy=to-earliest").Want(200, "Reads 2 records again")
-	plan := "plan=" + url.QueryEscape(regexp.MustCompile(`name="plan" value="([^"]*)"`).FindStringSubmatch(preview.Body)[1])
-	post(k, "/ui/groups/billing/reset", plan+"&confirm=x").Want(422)
+	preview := post(k, "/ui/groups/billing/reset", "strategy=to-earliest").Want(200, "Reads 2 records again").Form()
+	preview.Submit("confirm", "x").Want(422)
 	k.Get("/ui/groups/billing?json").Want(200, `"committed":2`)
-	post(k, "/ui/groups/billing/reset", plan+"&confirm=billing").Want(303)
+	preview.Submit("confirm", "billing").Want(303)
 	k.Get("/ui/groups/billing?json").Want(200, `"committed":0`)
 	post(k, "/ui/groups/billing/delete", "confirm=billing").Want(303)
 }

@@ -48,7 +48,7 @@ func TestEmptyTopic(t *testing.T) {
 		return strings.HasSuffix(shown, ":1")
 	})
 	write()
-	post(k, "/ui/topics/live/empty", "confirm=live&ends=earlier,2").Want(409, "earlier topic")
+	post(k, "/ui/topics/live/empty", "confirm=live&ends=earlier,0:2").Want(503, "only 0 of 1", "was deleted after")
 	post(k, "/ui/topics/live/empty", "confirm=live&ends="+url.QueryEscape(html.UnescapeString(shown)+"x")).Want(409, "damaged")
 	post(k, "/ui/topics/live/empty", "confirm=live&ends="+url.QueryEscape(html.UnescapeString(shown))).Want(303)
 	k.Get("/ui/topics/live?json").Want(200, `"logStartOffset":1,"logEndOffset":2`)

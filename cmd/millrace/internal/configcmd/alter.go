@@ -146,8 +146,12 @@ func removalQuestion(ctx context.Context, s *cli.Session, r admin.ConfigResource
 		return s.Checker(ctx, k).Check(ctx, checked...)
 	})
 	var removals []string
+	extent := ""
 	for _, ch := range checked {
 		ch := ch.(*changecheck.Config)
+		if ch.Extent != "" {
+			extent = " (" + ch.Extent + ")"
+		}
 		if ch.Loss != nil {
 			removals = append(removals, fmt.Sprintf("%s from %s to %s", ch.ID.Key, ch.Loss.Before, ch.Loss.After))
 		} else if err != nil && ch.ID.Removal().Possible() { // the command itself may still reach the cluster
@@ -157,5 +161,5 @@ func removalQuestion(ctx context.Context, s *cli.Session, r admin.ConfigResource
 	if len(removals) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("Change %s for %v, which can remove records", strings.Join(removals, ", and "), r)
+	return fmt.Sprintf("Change %s for %v, which can remove records%s", strings.Join(removals, ", and "), r, extent)
 }

@@ -98,8 +98,11 @@ func reset(ctx context.Context, s *cli.Session, k admin.Client, o *resetOptions)
 }
 
 func printReset(s *cli.Session, o *resetOptions, plan []admin.OffsetReset, active, existed bool) error {
+	effect := o.Effect(plan)
 	if s.JSON {
-		return s.PrintJSON(map[string]any{"group": o.Group, "groupExisted": existed, "executed": o.execute, "offsets": plan})
+		return s.PrintJSON(map[string]any{
+			"group": o.Group, "groupExisted": existed, "executed": o.execute, "offsets": plan, "effect": effect,
+		})
 	}
 	if o.export {
 		for _, r := range plan {
@@ -117,6 +120,12 @@ func printReset(s *cli.Session, o *resetOptions, plan []admin.OffsetReset, activ
 		if err := w.Flush(); err != nil {
 			return err
 		}
+	}
+	if !o.execute {
+		s.Note("with these offsets the group %s", effect.Summary(human.NumberOrDash))
+	}
+	for _, note := range effect.Notes() {
+		s.Note("%s", note)
 	}
 	switch {
 	case o.execute && existed:

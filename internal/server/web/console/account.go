@@ -27,6 +27,7 @@ func changeOwnPassword(q *request) (*page, error) {
 	f := &form{Submit: "Change password", Cancel: link("account"),
 		Fields: append([]*field{current}, passwordFields()...),
 		Text:   []string{"The old password stops working for all clients of your user, and your other sessions end."}}
+	q.showPassword(q.userName())
 	if !q.submitted(f) || !passwordsMatch(f) {
 		return f.show(p)
 	}

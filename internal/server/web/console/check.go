@@ -20,11 +20,15 @@ func (q *request) approved(k admin.Client, f *form, changes ...changecheck.Chang
 	checker := changecheck.Checker{Admin: k, Caller: changecheck.Caller{Principal: q.user.Who().User()}}
 	var err error
 	q.warnings, err = checker.Approve(q.ctx, given, changes...)
-	if unaccepted, ok := errors.AsType[*changecheck.ConsentError](err); ok {
-		f.offerConsent(allowLockout, "Go on, although I can lose my own access", given.Lockout,
-			unaccepted.Missing.Lockout)
-		f.offerConsent(allowWidening, "Go on, although clients gain access", given.Widening,
-			unaccepted.Missing.Widening)
+	unaccepted, lacksConsent := errors.AsType[*changecheck.ConsentError](err)
+	var missing changecheck.Consent
+	if lacksConsent {
+		missing = unaccepted.Missing
+	}
+	// A consent that was given stays in the form, since a preview is followed by another submission.
+	f.offerConsent(allowLockout, "Go on, although I can lose my own access", given.Lockout, missing.Lockout)
+	f.offerConsent(allowWidening, "Go on, although clients gain access", given.Widening, missing.Widening)
+	if lacksConsent {
 		return f.fail(&problem{http.StatusConflict, unaccepted.Error(), "nothing was changed"})
 	}
 	if refusal, ok := errors.AsType[*admin.Error](err); ok && refusal.Kind == admin.Invalid {

@@ -4,14 +4,9 @@ import (
 	"cmp"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
-	"millrace/internal/client/changecheck"
 	"millrace/node/access"
 	"millrace/node/config"
 )
@@ -30,15 +25,7 @@ func newConfigRow(c admin.Config) configRow {
 	if c.Source != config.DefaultSource.String() {
 		row.Origin.Tone = "info"
 	}
-	switch n, err := strconv.ParseInt(row.Shown, 10, 64); {
-	case err != nil || n < 1000:
-	case n > 1<<62:
-		row.Readable = "no limit"
-	case strings.HasSuffix(c.Name, ".ms"):
-		row.Readable = duration(float64(n) / 1000)
-	case strings.HasSuffix(c.Name, ".bytes"):
-		row.Readable = byteSize(float64(n))
-	}
+	row.Readable = readable(c.Name, row.Shown)
 	return row
 }
 
@@ -80,7 +67,6 @@ func showTopicConfigs(q *request, k admin.Client) (*page, error) {
 	return showConfigs(q, k, p, "topic", t.Name, edit)
 }
 
-// editTopicConfig takes two steps: the broker validates the value, and the user confirms the preview of that value.
 func editTopicConfig(q *request, k admin.Client) (*page, error) {
 	name := q.name("config")
 	p, t, err := topicForm(q, k, access.AlterConfigs, name)
@@ -95,45 +81,5 @@ func editTopicConfig(q *request, k admin.Client) (*page, error) {
 	if len(configs) != 1 {
 		return nil, &problem{Status: http.StatusNotFound, Message: "topics have no config " + name}
 	}
-	now := newConfigRow(configs[0])
-	f := &form{Submit: "Preview", Cancel: link("topics", t.Name, "configs"),
-		Text: []string{now.Documentation, "It is now " + now.words() + " (" + admin.DescribeSource(&now.Config) + ")."},
-		Fields: []*field{
-			{Name: "value", Label: "New value", Focus: true, Hint: "Times and sizes may have a unit, such as `7d` or `10GB`. Leave it empty to use the cluster's default."},
-			{Name: "previewed", Type: "hidden"},
-		}}
-	if !q.submitted(f) {
-		return f.show(p)
-	}
-	value, err := human.ConfigValue(name, strings.TrimSpace(f.value("value")))
-	if err != nil {
-		f.Field("value").Error = err.Error()
-		return f.show(p)
-	}
-	change, then := admin.ConfigChange{Name: name, Op: kmsg.IncrementalAlterConfigOpDelete}, "the cluster's default"
-	if value != "" {
-		change.Op, change.Value = kmsg.IncrementalAlterConfigOpSet, &value
-		then = newConfigRow(admin.Config{Name: name, Value: &value}).words()
-	}
-	apply := f.value("previewed") == "="+value
-	changes := []admin.ConfigChange{change}
-	if q.approved(k, f, changecheck.ConfigChanges(r, changes)...) &&
-		f.succeeded(k.AlterConfigs(q.ctx, r, changes, !apply)) {
-		if apply {
-			return q.done(f.Cancel, "Changed %s.", name)
-		}
-		f.Submit, f.Field("previewed").Value = "Apply", "="+value
-		f.Text = append(f.Text, "It will be "+then+". The change takes effect at once.")
-		for _, warning := range q.warnings {
-			f.Danger, f.Text = true, append(f.Text, "Warning: "+warning+".")
-		}
-	}
-	return f.show(p)
-}
-
-func (c configRow) words() string {
-	if c.Readable != "" {
-		return "`" + c.Shown + "`, which is " + c.Readable
-	}
-	return "`" + c.Shown + "`"
+	return editConfig(q, k, p, r, configs[0], link("topics", t.Name, "configs"))
 }

@@ -30,6 +30,7 @@ type console struct {
 	origins http.CrossOriginProtection
 	// These limit the searches for records that run at once. Exports take long, and must not keep pages waiting.
 	searches, exports browse.Slots
+	submissions       *submissions
 }
 
 // handler returns the page to render, or nil if it has written the response itself.
@@ -90,7 +91,8 @@ func sections() []section {
 
 // New returns the console's routes.
 func New(s endpoint.Server, schemas *registry.Service, o Options) endpoint.Group {
-	c := &console{Options: o, server: s, schemas: schemas, searches: browse.NewSlots(), exports: browse.NewSlots()}
+	c := &console{Options: o, server: s, schemas: schemas, searches: browse.NewSlots(), exports: browse.NewSlots(),
+		submissions: newSubmissions()}
 	g := endpoint.Group{Name: "console", Refuse: c.refuse}
 	for _, r := range routes() {
 		method, path, _ := strings.Cut(r.pattern, " ")
@@ -109,30 +111,40 @@ const pageTimeout = 15 * time.Second
 func (c *console) serve(r route, changes bool) endpoint.Handler {
 	return func(w http.ResponseWriter, in *http.Request, u endpoint.User) {
 		setHeaders(w.Header())
-		if !r.stream {
-			ctx, cancel := context.WithTimeout(in.Context(), pageTimeout)
-			defer cancel()
-			in = in.WithContext(ctx)
-		}
 		q := c.newRequest(w, in, u)
+		q.stream = r.stream
 		defer q.lease.Release()
-		var p *page
-		var err error
+		if q.posted() && !r.stream { // the server has not limited the body of a stream
+			q.unreadable = readForm(in)
+		}
 		switch {
 		case c.origins.Check(in) != nil:
-			err = &problem{Status: http.StatusForbidden, Message: "the form was sent from another site", Hint: "open the console and submit it there"}
+			q.render(problemPage(&problem{Status: http.StatusForbidden, Message: "the form was sent from another site",
+				Hint: "open the console and submit it there"}))
 		case changes && c.ReadOnly:
-			err = &problem{Status: http.StatusForbidden, Message: "this console is read-only",
-				Hint: "the broker was started with `--console=read`; make the change with the `millrace` command"}
+			q.render(problemPage(&problem{Status: http.StatusForbidden, Message: "this console is read-only",
+				Hint: "the broker was started with `--console=read`; make the change with the `millrace` command"}))
+		case changes:
+			q.runOnce(r.handler)
 		default:
-			p, err = r.handler(q)
+			q.run(r.handler)
 		}
-		if err != nil {
-			p = problemPage(explain(err))
-		}
-		if p != nil {
-			q.render(p)
-		}
+	}
+}
+
+// run calls a handler, and renders its page or its error.
+func (q *request) run(h handler) {
+	if !q.stream {
+		ctx, cancel := context.WithTimeout(q.ctx, pageTimeout)
+		defer cancel()
+		q.ctx, q.r = ctx, q.r.WithContext(ctx)
+	}
+	p, err := h(q)
+	if err != nil {
+		p = problemPage(explain(err))
+	}
+	if p != nil {
+		q.render(p)
 	}
 }
 

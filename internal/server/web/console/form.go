@@ -26,6 +26,12 @@ type form struct {
 	Problem *problem `json:"problem,omitempty"`
 	// Consents are the checkboxes for the risks that Problem names.
 	Consents []*field `json:"consents,omitempty"`
+	// Differences are what has changed, if that is the Problem.
+	Differences []difference `json:"differences,omitempty"`
+	// Preview is set by request.previewed.
+	Preview *preview `json:"preview,omitempty"`
+	// State are the hidden fields by which the form acts once, and on what it showed. request.submitted sets them.
+	State []*field `json:"-"`
 }
 
 // field is one input.
@@ -44,7 +50,9 @@ type field struct {
 	Required     bool   `json:"required,omitempty"`
 	Focus        bool   `json:"-"`
 	// Exact marks a name, whose spaces are significant as on the command line.
-	Exact bool   `json:"-"`
+	Exact bool `json:"-"`
+	// Shows marks a default that is the object's present value, and so a fact as for request.shows.
+	Shows bool   `json:"-"`
 	Error string `json:"error,omitempty"`
 }
 
@@ -54,25 +62,35 @@ type option struct{ Value, Label string }
 // maxFormMemory is how much of a multipart form stays in memory. The server's limit on bodies is lower, so no file is written.
 const maxFormMemory = 1 << 30
 
-// submitted reads a posted form into f, and reports whether there is one and it has all required values.
-func (q *request) submitted(f *form) bool {
-	if !q.posted() {
-		return false
-	}
-	err := q.r.ParseForm()
+// readForm parses the body of a POST.
+func readForm(r *http.Request) error {
+	err := r.ParseForm()
 	if err == nil {
-		err = q.r.ParseMultipartForm(maxFormMemory)
+		err = r.ParseMultipartForm(maxFormMemory)
 	}
 	if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
-		return f.fail(err)
+		return err
 	} else if err != nil && !errors.Is(err, http.ErrNotMultipart) {
-		return f.fail(&problem{Status: http.StatusBadRequest, Message: "the form could not be read: " + err.Error()})
+		return &problem{Status: http.StatusBadRequest, Message: "the form could not be read: " + err.Error()}
 	}
-	if err := q.chargeFields(f); err != nil {
-		return f.fail(err)
+	return nil
+}
+
+// submitted reads a posted form into f, and reports whether to act on it: it has all required values, is not known to
+// have acted before, and its object is as it showed. A handler calls it for a GET too, which prepares the form for that.
+func (q *request) submitted(f *form) bool {
+	facts, defaults := q.factsOf(f), map[string]string{}
+	if q.token != (token{}) {
+		f.State = []*field{
+			{Name: tokenField, Type: "hidden", Value: q.token.String()},
+			{Name: shownField, Type: "hidden", Value: encodeHidden(facts)},
+		}
+	}
+	if !q.posted() || !f.succeeded(q.unreadable) || !f.succeeded(q.chargeFields(f)) {
+		return false
 	}
 	for _, in := range f.Fields {
-		in.Value = q.r.PostForm.Get(in.Name)
+		defaults[in.Name], in.Value = in.Value, q.r.PostForm.Get(in.Name)
 		switch {
 		case in.Type == "file":
 		case in.Required && in.Value == "":
@@ -81,7 +99,14 @@ func (q *request) submitted(f *form) bool {
 			in.Error = "Choose one of the options."
 		}
 	}
-	return f.valid()
+	if f.State != nil {
+		q.checkShown(f, facts, defaults)
+	}
+	if q.doubt != nil {
+		f.refuse(q.doubt)
+	}
+	q.mayHaveActed = f.valid()
+	return q.mayHaveActed
 }
 
 // chargeFields charges the lists that handlers parse from a form's fields, and the page that shows them again.
@@ -153,7 +178,8 @@ func (f *form) status() int {
 	switch {
 	case f.Problem != nil:
 		return f.Problem.Status
-	case slices.ContainsFunc(f.Fields, func(in *field) bool { return in.Error != "" }):
+	case slices.ContainsFunc(f.Fields, func(in *field) bool { return in.Error != "" }),
+		f.Preview != nil && f.Preview.Confirmation != nil && f.Preview.Confirmation.Error != "":
 		return http.StatusUnprocessableEntity
 	}
 	return http.StatusOK
@@ -165,9 +191,20 @@ func (f *form) show(p *page) (*page, error) {
 	return p, nil
 }
 
+const confirmField = "confirm"
+
 // confirmation returns the field in which the user types the name of what a destructive action affects.
 func confirmation(name string) *field {
-	return &field{Name: "confirm", Label: "Type " + typeable(name) + " to confirm", Required: true}
+	return &field{Name: confirmField, Label: "Type " + typeable(name) + " to confirm", Required: true}
+}
+
+// checkConfirmation reports whether the user has typed the name, and sets the field's error otherwise.
+func (in *field) checkConfirmation(name string) bool {
+	matches := in.Value != "" && (in.Value == typeable(name) || in.Value == name)
+	if !matches {
+		in.Error = "The name does not match."
+	}
+	return matches
 }
 
 // confirmed is submitted for a form with a confirmation.
@@ -175,10 +212,8 @@ func (q *request) confirmed(f *form, name string) bool {
 	if !q.submitted(f) {
 		return false
 	}
-	if in := f.Field("confirm"); in.Value != typeable(name) && in.Value != name {
-		in.Error = "The name does not match."
-	}
-	return f.valid()
+	q.mayHaveActed = f.Field(confirmField).checkConfirmation(name)
+	return q.mayHaveActed
 }
 
 // typeable returns a name as it can be typed.

@@ -5,7 +5,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"time"
 
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
@@ -134,10 +133,9 @@ func explainQueue(q *request, k admin.Client) (*page, error) {
 	return p, nil
 }
 
-// replay is the page of a replay. Apply carries the previewed choices.
+// replay is the page of a replay.
 type replay struct {
-	Choose  *form               `json:"choose"`
-	Apply   *form               `json:"apply,omitempty"`
+	Form    *form               `json:"form"`
 	Preview *admin.Replay       `json:"preview,omitempty"`
 	Total   admin.ReplayedQueue `json:"-"`
 	// Shown is the beginning of the preview's queues.
@@ -155,23 +153,20 @@ func replayLetters(q *request, k admin.Client) (*page, error) {
 	back := link("queues", g.Group)
 	f := &form{Submit: "Preview", Cancel: back, Fields: []*field{
 		{Name: "topic", Label: "Dead letter topic", Required: true},
-		{Name: "since", Label: "Letters since", Placeholder: "The last replay", Hint: "A time such as `2026-01-31 14:00`, or an age such as `2h`."},
+		{Name: "since", Label: "Letters since", Placeholder: "The last replay", Hint: timeHint},
 		{Name: "all", Type: "checkbox", Label: "Include letters that were replayed before"},
 		{Name: "copy", Type: "checkbox", Label: "Produce removed records anew", Hint: "From the copies in their letters. All consumers of the topic get those."},
 	}}
-	d := &replay{Choose: f}
+	d := &replay{Form: f}
 	p = p.below("Replay dead letters", back)
 	p.Template, p.Data = "queue-replay", d
 	if !q.posted() {
 		f.Field("topic").Value = k.DescribeQueue(q.ctx, g).LetterTopic
-	} else if q.submitted(f) {
-		o := replayRequest(f, g.Group, q.r.PostFormValue("apply") == "")
-		if f.valid() {
-			r, err := k.ReplayLetters(q.ctx, o)
-			if f.succeeded(err) && !o.DryRun {
+	}
+	if q.submitted(f) {
+		if o := replayRequest(f, g.Group); f.valid() && d.preview(q, k, o) {
+			if r, err := k.ReplayLetters(q.ctx, o); f.succeeded(err) {
 				return q.done(back, "Replayed %s, and copied %s.", count(r.Total().Replayed, "record"), number(r.Total().Copied))
-			} else if err == nil {
-				d.setPreview(r)
 			}
 		}
 	}
@@ -180,22 +175,23 @@ func replayLetters(q *request, k admin.Client) (*page, error) {
 }
 
 // replayRequest reads the form, and sets the errors of its fields.
-func replayRequest(f *form, group string, dryRun bool) admin.ReplayRequest {
-	o := admin.ReplayRequest{Topic: strings.TrimSpace(f.value("topic")), Group: group, DryRun: dryRun,
+func replayRequest(f *form, group string) admin.ReplayRequest {
+	return admin.ReplayRequest{Topic: strings.TrimSpace(f.value("topic")), Group: group, Since: f.time("since"),
 		FromBeginning: f.value("all") != "", CopyRemoved: f.value("copy") != ""}
-	if since := strings.TrimSpace(f.value("since")); since != "" {
-		var err error
-		if o.Since, err = human.ParseTime(since, time.Now()); err != nil {
-			f.Field("since").Error = err.Error()
-		}
-	}
-	return o
 }
 
-func (d *replay) setPreview(r *admin.Replay) {
-	d.Preview, d.Total, d.Shown = r, r.Total(), r.Queues[:min(len(r.Queues), pageRows)]
-	d.Apply = &form{Submit: "Replay", Fields: []*field{{Name: "apply", Type: "hidden", Value: "on"}}}
-	for _, in := range d.Choose.Fields {
-		d.Apply.Fields = append(d.Apply.Fields, &field{Name: in.Name, Type: "hidden", Value: in.Value})
+// preview shows what a replay would do, and reports whether the user applies that.
+func (d *replay) preview(q *request, k admin.Client, o admin.ReplayRequest) bool {
+	o.DryRun = true
+	r, err := k.ReplayLetters(q.ctx, o)
+	if !d.Form.succeeded(err) {
+		return false
 	}
+	d.Preview, d.Total, d.Shown = r, r.Total(), r.Queues[:min(len(r.Queues), pageRows)]
+	p := &preview{Submit: "Replay",
+		Facts: []fact{{"Records to replay", number(d.Total.Replayed)}, {"Records to copy", number(d.Total.Copied)}}}
+	if !o.Since.IsZero() {
+		p.Text = []string{"The letters since " + timeText(o.Since) + "."}
+	}
+	return q.previewed(d.Form, p)
 }

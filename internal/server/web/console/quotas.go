@@ -1,8 +1,6 @@
 package console
 
 import (
-	"cmp"
-	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -87,44 +85,28 @@ func quotaValues(of admin.Quota) []string {
 }
 
 func limitField(kind admin.QuotaKind, value string) *field {
-	return &field{Name: kind.Name, Label: quotaLabel(kind), Value: value, Hint: strings.ToUpper(kind.Help[:1]) + kind.Help[1:] + "."}
+	return &field{Name: kind.Name, Label: quotaLabel(kind), Value: value, Shows: true,
+		Hint: strings.ToUpper(kind.Help[:1]) + kind.Help[1:] + "."}
 }
 
-// shownPrefix begins the name of the hidden field with the value that a limit had when its form was opened.
-const shownPrefix = "shown-"
-
-// quotaChanges returns the operations for the fields that the user has edited, so that another user's change of a
-// different limit stays. current has the entity's limits.
-func quotaChanges(q *request, f *form, current admin.Quota) (ops []kadm.AlterClientQuotaOp) {
+// quotaChanges returns the operations for the fields that the user has edited. current has the entity's limits.
+func quotaChanges(f *form, current admin.Quota) (ops []kadm.AlterClientQuotaOp) {
 	for i, now := range quotaValues(current) {
 		kind := admin.QuotaKinds[i]
 		if !f.has(kind.Name) {
 			continue
 		}
-		in, shown := f.Field(kind.Name), now
-		if f.has(shownPrefix + kind.Name) {
-			if q.r.PostForm.Has(shownPrefix + kind.Name) {
-				shown = f.value(shownPrefix + kind.Name)
-			}
-			f.Field(shownPrefix + kind.Name).Value = now
-		}
+		in := f.Field(kind.Name)
 		value := strings.TrimSpace(in.Value)
-		op := kadm.AlterClientQuotaOp{Key: kind.Key, Remove: value == ""}
-		var err error
-		if !op.Remove {
-			op.Value, err = kind.Parse(value)
-		}
-		switch {
-		case value == shown || value == now:
-			in.Value = now
+		if value == now {
 			continue
-		case err != nil:
-			in.Error = err.Error()
-		case shown != now:
-			f.fail(&problem{http.StatusConflict,
-				fmt.Sprintf("another user has changed the limit “%s” to %s since you opened this form", in.Label,
-					cmp.Or(now, "none")),
-				"nothing was changed; save again to replace that value"})
+		}
+		op := kadm.AlterClientQuotaOp{Key: kind.Key, Remove: value == ""}
+		if !op.Remove {
+			var err error
+			if op.Value, err = kind.Parse(value); err != nil {
+				in.Error = err.Error()
+			}
 		}
 		ops = append(ops, op)
 	}
@@ -167,7 +149,7 @@ func createQuota(q *request, k admin.Client) (*page, error) {
 		f.Fields = append(f.Fields, limitField(kind, ""))
 	}
 	if q.submitted(f) {
-		entity, ops := chosenEntity(f), quotaChanges(q, f, admin.Quota{})
+		entity, ops := chosenEntity(f), quotaChanges(f, admin.Quota{})
 		if len(ops) == 0 {
 			f.Field(admin.QuotaKinds[0].Name).Error = "Enter at least one limit."
 		}
@@ -212,15 +194,14 @@ func editQuota(q *request, k admin.Client) (*page, error) {
 	for i, value := range quotaValues(of) {
 		// Only IP addresses have a connection rate, and they have nothing else.
 		if kind := admin.QuotaKinds[i]; (kind.Name == "connections") == (entity[0].Type == "ip") {
-			f.Fields = append(f.Fields, limitField(kind, value),
-				&field{Name: shownPrefix + kind.Name, Type: "hidden", Value: value})
+			f.Fields = append(f.Fields, limitField(kind, value))
 		}
 	}
 	if !q.submitted(f) {
 		return f.show(p)
 	}
-	hasLimit := func(in *field) bool { return in.Type != "hidden" && strings.TrimSpace(in.Value) != "" }
-	switch ops := quotaChanges(q, f, of); {
+	hasLimit := func(in *field) bool { return strings.TrimSpace(in.Value) != "" }
+	switch ops := quotaChanges(f, of); {
 	case !f.valid():
 	case !slices.ContainsFunc(f.Fields, hasLimit):
 		q.redirect(link("quotas", "remove") + "?" + entityQuery(of))
@@ -246,6 +227,9 @@ func removeQuota(q *request, k admin.Client) (*page, error) {
 	}
 	f := &form{Submit: "Remove quotas", Danger: true, Cancel: link("quotas"), Fields: []*field{confirmation(name)}, Text: []string{
 		"This removes " + count(int64(len(of.Quotas)), "limit") + ". The next most specific quotas then apply, or none."}}
+	for i, value := range quotaValues(of) {
+		q.shows(quotaLabel(admin.QuotaKinds[i]), value)
+	}
 	if q.confirmed(f, name) {
 		ops, err := k.QuotaRemovals(q.ctx, entity)
 		if f.succeeded(err) && q.approved(k, f, changecheck.QuotaChanges(entity, ops)...) {

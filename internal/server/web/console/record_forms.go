@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -37,6 +38,7 @@ func producePage(q *request, k admin.Client, tab string) (*page, *admin.Topic, e
 	if err != nil {
 		return nil, nil, err
 	}
+	q.shows("Topic ID", t.ID)
 	p = belowRecords(p, t.Name, "Produce")
 	p.Tab, p.Tabs = tab, []anchor{{Label: "One record", URL: link("topics", t.Name, "produce")}, {Label: "From a file", URL: link("topics", t.Name, "upload")}}
 	return p, t, nil
@@ -67,6 +69,7 @@ func produceRecord(q *request, k admin.Client) (*page, error) {
 			{Name: "value", Label: "Value", Type: "textarea"},
 			{Name: "headers", Label: "Headers", Type: "textarea", Hint: "One per line: `name=value`, `name=\"with\\nescapes\"`, or only a name for null."},
 			partitionField(),
+			{Name: "original", Type: "hidden"},
 		},
 	)}
 	if partition, offset, ok := strings.Cut(q.query.Get("copy"), "-"); ok && !q.posted() {
@@ -79,17 +82,40 @@ func produceRecord(q *request, k admin.Client) (*page, error) {
 		}
 		q.prefill(f, r, serde.Key)
 		q.prefill(f, r, serde.Value)
-		f.Field("headers").Value, f.Field("partition").Value = formatHeaders(r.Headers), fmt.Sprint(r.Partition)
+		f.Field("headers").Value = formatHeaders(r.Headers)
+		f.Field("original").Value = fmt.Sprint(r.Partition, " ", keyChecksum(r.Key))
 		p.Summary = fmt.Sprintf("A copy of offset %d of partition %d, with a new timestamp.", r.Offset, r.Partition)
 	}
-	if q.submitted(f) {
+	submitted := q.submitted(f)
+	if partition, _, isCopy := strings.Cut(f.value("original"), " "); isCopy {
+		f.Field("partition").Hint = "By default " + partition + ", as for the original. If you change the key, the key decides."
+	}
+	if submitted {
 		r := q.enteredRecord(f, t)
+		keepPartition(r, f.value("original"), len(t.Partitions))
 		if f.valid() && f.succeeded(q.produce(k, []*kgo.Record{r})) {
 			return q.done(q.afterProduce(t.Name, r.Partition, r.Offset), "Produced the record to partition %d at offset %d.", r.Partition, r.Offset)
 		}
 	}
 	p.Template, p.Data, p.Status = "record-produce", f, f.status()
 	return p, nil
+}
+
+func keyChecksum(key []byte) string {
+	if key == nil {
+		return "null"
+	}
+	return checksum(key)
+}
+
+// keepPartition gives a copy the partition of its original, unless the user has chosen one or has changed the key. The
+// original's producer may use another partitioner, and all records of a key belong in one partition.
+func keepPartition(r *kgo.Record, original string, partitions int) {
+	text, key, _ := strings.Cut(original, " ")
+	partition, err := strconv.ParseUint(text, 10, 31)
+	if err == nil && int(partition) < partitions && r.Partition < 0 && key == keyChecksum(r.Key) {
+		r.Partition = int32(partition)
+	}
 }
 
 // enteredRecord builds the record of the form, or sets the errors of its fields.

@@ -27,6 +27,17 @@ type request struct {
 	lease schema.Lease
 	// warnings are those of the change that the request makes.
 	warnings []string
+	// stream is that of the route.
+	stream bool
+
+	// token is for the form that the response shows, and facts are what that form shows of its object.
+	token token
+	facts []fact
+	// unreadable is the error of reading the posted form, and doubt is set if it may have been submitted before.
+	unreadable error
+	doubt      *problem
+	// mayHaveActed is set once the handler has been told to make the change. A repeat then gets the same response.
+	mayHaveActed bool
 }
 
 func (c *console) newRequest(w http.ResponseWriter, r *http.Request, u endpoint.User) *request {

@@ -2,8 +2,8 @@ package console
 
 import (
 	"fmt"
-	"net/http"
 	"slices"
+	"strings"
 
 	"millrace/internal/format/registry"
 	"millrace/node/access"
@@ -13,7 +13,7 @@ import (
 // levelForm returns the form that selects a compatibility level.
 func levelForm(current schemas.Level, cancel string) *form {
 	return &form{Submit: "Set compatibility", Cancel: cancel, Fields: []*field{{Name: "level", Label: "Compatibility level", Type: "radio", Value: string(current),
-		Hint: "A level applies to later registrations. Existing versions are not checked again.",
+		Shows: true, Hint: "A level applies to later registrations. Existing versions are not checked again.",
 		Options: []option{
 			{string(schemas.Backward), "BACKWARD: the new schema reads data of the latest version"},
 			{string(schemas.BackwardTransitive), "BACKWARD_TRANSITIVE: it reads data of every version"},
@@ -53,6 +53,7 @@ func setSubjectLevel(q *request) (*page, error) {
 	if err != nil && !notRegistered(err) {
 		return nil, err
 	}
+	q.shows("Latest version", versionsText(s.latest))
 	f := levelForm(own.Level, link("schemas", s.name))
 	// The registry removes a subject's settings only all together.
 	in := f.Field("level")
@@ -93,17 +94,20 @@ func deleteSchema(q *request) (*page, error) {
 	whole := !q.query.Has("version")
 	f, what := deletionForm(s, v, whole)
 	p = p.below(f.Submit, f.Cancel)
+	if whole {
+		q.shows("Versions", versionsText(s.versions...))
+	} else {
+		q.shows("Version", versionsText(v))
+	}
 	if !q.confirmed(f, s.name) {
 		return f.show(p)
 	}
-	// A form that is sent twice must not turn a soft deletion into a permanent one.
-	if permanent := f.value("permanent") != ""; permanent != v.Deleted {
-		return nil, &problem{http.StatusConflict, "the subject has changed since this form was shown", "open the subject again to see its state"}
-	}
+	// The form says which deletion it means, so that a program's repeated request does not make a soft one permanent.
+	permanent := f.value("permanent") != ""
 	if whole {
-		_, err = q.schemas.DeleteSubject(q.ctx, q.user, s.name, v.Deleted)
+		_, err = q.schemas.DeleteSubject(q.ctx, q.user, s.name, permanent)
 	} else {
-		_, err = q.schemas.DeleteVersion(q.ctx, q.user, s.name, v.Version, v.Deleted)
+		_, err = q.schemas.DeleteVersion(q.ctx, q.user, s.name, v.Version, permanent)
 	}
 	if !f.succeeded(err) {
 		return f.show(p)
@@ -112,10 +116,22 @@ func deleteSchema(q *request) (*page, error) {
 	if whole || len(s.versions) == 1 {
 		next = link("schemas")
 	}
-	if v.Deleted {
+	if permanent {
 		return q.done(next, "Permanently deleted %s.", what)
 	}
 	return q.done(next, "Deleted %s.", what)
+}
+
+// versionsText describes versions as a fact. The ID tells a version from a later one with the same number.
+func versionsText(versions ...registry.Registered) string {
+	texts := make([]string, len(versions))
+	for i, v := range versions {
+		texts[i] = fmt.Sprintf("%d with ID %d", v.Version, v.ID)
+		if v.Deleted {
+			texts[i] += " (deleted)"
+		}
+	}
+	return strings.Join(texts, ", ")
 }
 
 // deletionForm returns the form of deleteSchema, and what it deletes in words.

@@ -35,6 +35,9 @@ type verdict struct {
 	Existing int32 `json:"existingVersion,omitempty"`
 	// Diff compares the schema with the latest version, if there is one.
 	Diff *comparison `json:"diff,omitempty"`
+
+	// latest describes that version.
+	latest string
 }
 
 func registrationForm(cancel string) *form {
@@ -62,6 +65,7 @@ func registerVersion(q *request) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
+	q.shows("Latest version", versionsText(s.latest))
 	f := registrationForm(link("schemas", s.name))
 	f.Field("subject").Type, f.Field("subject").Value = "hidden", s.name
 	f.Field("type").Value, f.Field("schema").Value = string(s.latest.Type), schematext.Pretty(s.latest.Type, s.latest.Text)
@@ -80,7 +84,7 @@ func register(q *request, f *form, p *page) (*page, error) {
 		if f.valid() && f.succeeded(q.require(registry.Permission(q.user, access.Write, name))) {
 			var err error
 			d.Check, err = checkSchema(q, name, r)
-			if f.succeeded(err) && d.Check.Compatible && q.r.PostForm.Has("register") {
+			if f.succeeded(err) && d.Check.Compatible && q.previewed(f, d.Check.preview()) {
 				if v, err := q.schemas.Register(q.ctx, q.user, name, r); f.succeeded(err) {
 					return q.done(fmt.Sprintf("%s?version=%d", link("schemas", v.Subject), v.Version), "The schema is version %d of %s, with ID %d.", v.Version, v.Subject, v.ID)
 				}
@@ -93,6 +97,11 @@ func register(q *request, f *form, p *page) (*page, error) {
 		p.Status = http.StatusConflict
 	}
 	return p, nil
+}
+
+func (v *verdict) preview() *preview {
+	return &preview{Submit: "Register", Button: "register",
+		Facts: []fact{{"Latest version", v.latest}, {"Compatibility level", string(v.Level)}}}
 }
 
 func checkSchema(q *request, subject string, r registry.Registration) (*verdict, error) {
@@ -117,6 +126,7 @@ func checkSchema(q *request, subject string, r registry.Registration) (*verdict,
 	} else if err != nil {
 		return nil, err
 	}
+	v.latest = versionsText(latest)
 	v.Warnings = q.schemas.Reinterpreted(q.ctx, q.user, subject, r)
 	v.Diff = compare(sideOf(latest), side{"New schema", r.Type, r.Text, r.References})
 	return v, nil

@@ -83,23 +83,22 @@ func formatEnds(t *admin.Topic, ends admin.LogEnds) string {
 }
 
 // setEnds sets the LogEnd of each partition from the result of formatEnds, and returns the ends. A partition that was added
-// since keeps all records.
+// since keeps all records. The ends have the ID of their topic, which each attempt of the deletion checks.
 func setEnds(t *admin.Topic, formatted string) (admin.LogEnds, error) {
-	outdated := &problem{http.StatusConflict, "the form is for an earlier topic of this name, or is damaged", "nothing was deleted; open it again"}
 	parts := strings.Split(formatted, ",")
 	texts := parts[1:]
-	if parts[0] != t.ID || len(texts) == 0 || len(texts) > len(t.Partitions) {
-		return nil, outdated
+	if len(texts) == 0 || len(texts) > len(t.Partitions) {
+		return nil, errDamagedForm
 	}
 	ends := admin.LogEnds{}
 	for i := range t.Partitions {
-		end := admin.LogEnd{TopicID: t.ID}
+		end := admin.LogEnd{TopicID: parts[0]}
 		if i < len(texts) {
 			epochText, offsetText, _ := strings.Cut(texts[i], ":")
 			epoch, epochErr := strconv.ParseInt(epochText, 10, 32)
 			offset, offsetErr := strconv.ParseInt(offsetText, 10, 64)
 			if epochErr != nil || offsetErr != nil {
-				return nil, outdated
+				return nil, errDamagedForm
 			}
 			end.LeaderEpoch, end.Offset = int32(epoch), offset
 		}

@@ -67,6 +67,7 @@ func topicForm(q *request, k admin.Client, to access.Operation, title string) (*
 	if err != nil {
 		return nil, nil, err
 	}
+	q.shows("Topic ID", t.ID)
 	return p.below(title, link("topics", t.Name)), t, nil
 }
 
@@ -85,6 +86,7 @@ func addPartitions(q *request, k admin.Client) (*page, error) {
 		Text:   []string{"The topic has " + count(has, "partition") + ". Partitions cannot be removed, and with more of them a key's new records may go to another partition than its old ones."},
 		Fields: []*field{{Name: "partitions", Label: "New total", Type: "number", Value: strconv.FormatInt(has+1, 10), Required: true, Focus: true}},
 	}
+	q.shows("Partitions", number(has))
 	if q.submitted(f) {
 		total := f.integer("partitions", has+1, math.MaxInt32, 0)
 		if f.valid() {
@@ -109,10 +111,9 @@ func deleteTopic(q *request, k admin.Client) (*page, error) {
 	if warning := k.CopyWarnings(q.ctx, []string{t.Name})[t.Name]; warning != "" {
 		f.Text = append(f.Text, "Warning: "+warning+".")
 	}
-	if q.confirmed(f, t.Name) {
-		if _, err := k.DeleteTopics(q.ctx, []string{t.Name}, false); f.succeeded(err) {
-			return q.done(link("topics"), "Deleted topic %s.", t.Name)
-		}
+	q.shows("Partitions", number(int64(len(t.Partitions))))
+	if q.confirmed(f, t.Name) && f.succeeded(k.DeleteTopicByID(q.ctx, t)) {
+		return q.done(link("topics"), "Deleted topic %s.", t.Name)
 	}
 	return f.show(p)
 }

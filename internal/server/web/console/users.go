@@ -10,6 +10,7 @@ import (
 	"millrace/internal/api/adminapi"
 	"millrace/internal/client/admin"
 	"millrace/internal/client/changecheck"
+	"millrace/node"
 	"millrace/node/access"
 )
 
@@ -121,7 +122,20 @@ func userForm(q *request, k admin.Client, title string) (*page, []admin.User, er
 		return nil, nil, err
 	}
 	found, err := k.Users(q.ctx, q.name("user"))
+	q.showPassword(q.name("user"))
 	return p, found, k.ExplainLevel(q.ctx, err)
+}
+
+// showPassword declares a user's password as a fact. A user has no ID, but each password that is set gets new salts,
+// which SCRAM discloses to any client.
+func (q *request) showPassword(user string) {
+	var salts []byte
+	if stored, exists := node.Newest(q.server.Broker()).User(user); exists {
+		for _, c := range stored.Credentials {
+			salts = append(salts, c.Salt...)
+		}
+	}
+	q.shows("Version of the password", checksum(salts))
 }
 
 func setPassword(q *request, k admin.Client) (*page, error) {

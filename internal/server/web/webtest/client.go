@@ -83,7 +83,8 @@ func (k Client) Do(method, path, body string, headers ...string) Response {
 	response := k.Open(method, path, strings.NewReader(body), headers...)
 	text, err := io.ReadAll(response.Body)
 	k.cluster.check("read the response to "+method+" "+path, err)
-	return Response{Status: response.StatusCode, Header: response.Header, Body: string(text), t: t, request: method + " " + path}
+	return Response{Status: response.StatusCode, Header: response.Header, Body: string(text), t: t, request: method + " " + path,
+		client: k}
 }
 
 // Get is Do for a GET request.
@@ -100,6 +101,7 @@ type Response struct {
 
 	t       testing.TB
 	request string
+	client  Client
 }
 
 // Want fails the test unless the response has the status, and its body contains each of the texts.

@@ -126,16 +126,19 @@
   document.addEventListener("pointerover", readChart);
   document.addEventListener("pointerout", readChart);
 
-  // A double click would repeat the change, or report that its object exists or is gone. The block ends by itself, since the
-  // user may have stopped the navigation.
-  const resubmitMillis = 20000;
-  let submitted = -Infinity;
-  document.addEventListener("submit", (event) => {
-    if (!(event.target instanceof HTMLFormElement) || event.target.method !== "post") return;
-    if (event.timeStamp - submitted < resubmitMillis) event.preventDefault();
-    else submitted = event.timeStamp;
-  });
-  addEventListener("pageshow", () => (submitted = -Infinity));
+  /**
+   * Removes a preview when a field that it was calculated from changes. The server would refuse to apply it.
+   * @param {Event} event
+   * @returns {void}
+   */
+  function withdrawPreview({ target }) {
+    if (!(target instanceof Element) || !target.closest('form[method="post"]') || target.closest("[data-preview]")) return;
+    document.querySelectorAll("[data-preview]").forEach((part) => part.remove());
+    document.querySelector("[data-no-preview]")?.removeAttribute("hidden");
+  }
+
+  document.addEventListener("input", withdrawPreview);
+  document.addEventListener("change", withdrawPreview);
 
   document.addEventListener("click", ({ target }) => {
     if (!(target instanceof Element)) return;

@@ -1,0 +1,141 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"millrace/internal/base/human"
+)
+
+// retentionLoss is what retention deletes as soon as it applies other limits.
+type retentionLoss struct {
+	// records has the number for each partition. Those beyond retention.bytes are estimated from the partition's size.
+	records   map[TopicPartition]int64
+	estimated bool
+}
+
+// DescribeRetentionLoss says how many records retention deletes once a topic has the changed topic configs. If topic is
+// empty, these are the defaults for all topics. A count that is not available in time is reported as unknown.
+func (k Client) DescribeRetentionLoss(ctx context.Context, topic string, changed map[string]string) string {
+	ctx, cancel := optionalContext(ctx)
+	defer cancel()
+	loss, err := k.retentionLoss(ctx, topic, changed)
+	if err != nil {
+		return "it is unknown how many records retention will delete (" + human.RootCause(err).Error() + ")"
+	}
+	total, topics := int64(0), map[string]bool{}
+	for p, n := range loss.records {
+		total, topics[p.Topic] = AddOffsets(total, n), true
+	}
+	text := human.Count(int(total), "record")
+	switch {
+	case total == 0:
+		return "no record is beyond the limits yet"
+	case loss.estimated:
+		text = "about " + text
+	}
+	if topic == "" {
+		text += " of " + human.Count(len(topics), "topic")
+	}
+	return "retention will delete " + text
+}
+
+func (k Client) retentionLoss(ctx context.Context, topic string, changed map[string]string) (*retentionLoss, error) {
+	configs, err := k.configsAfter(ctx, topic, changed)
+	if err != nil {
+		return nil, err
+	}
+	loss, byAge := &retentionLoss{records: map[TopicPartition]int64{}}, map[int64][]string{}
+	for name, values := range configs {
+		if ms := retentionLimit(values, "retention.ms"); ms >= 0 {
+			byAge[ms] = append(byAge[ms], name)
+		}
+	}
+	for ms, topics := range byAge {
+		expired, err := k.olderThan(ctx, ms, topics...)
+		if err != nil {
+			return nil, err
+		}
+		for name, all := range expired {
+			for _, e := range all {
+				loss.records[TopicPartition{name, e.Partition}] = e.End - e.Start
+			}
+		}
+	}
+	for name, values := range configs {
+		if limit := retentionLimit(values, "retention.bytes"); limit >= 0 {
+			if err := k.addBeyondSize(ctx, loss, name, limit); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return loss, nil
+}
+
+// configsAfter returns the configs of the topics that a change affects, by topic, as they will be.
+func (k Client) configsAfter(
+	ctx context.Context, topic string, changed map[string]string,
+) (map[string]map[string]string, error) {
+	topics := []string{topic}
+	if topic == "" {
+		all, err := k.Admin.ListTopics(ctx)
+		if err != nil {
+			return nil, err
+		}
+		topics = all.Names()
+	}
+	described, err := hedged(ctx, k.Admin.DescribeTopicConfigs, topics...)
+	if err != nil {
+		return nil, err
+	}
+	after := map[string]map[string]string{}
+	for _, r := range described {
+		if r.Err != nil {
+			return nil, r.Err
+		}
+		if values, affected := applyChanged(r.Configs, changed, topic == ""); affected {
+			after[r.Name] = values
+		}
+	}
+	return after, nil
+}
+
+func applyChanged(configs []kadm.Config, changed map[string]string, asDefaults bool) (map[string]string, bool) {
+	values, affected := map[string]string{}, !asDefaults
+	for _, c := range configs {
+		values[c.Key] = c.MaybeValue()
+		overridden := asDefaults && c.Source == kmsg.ConfigSourceDynamicTopicConfig
+		if value, ok := changed[c.Key]; ok && !overridden {
+			values[c.Key], affected = value, true
+		}
+	}
+	return values, affected
+}
+
+// addBeyondSize adds the records by which the partitions of a topic exceed a limit in bytes.
+func (k Client) addBeyondSize(ctx context.Context, loss *retentionLoss, topic string, limit int64) error {
+	placed, err := k.Placements(ctx, topic)
+	t := placed[topic]
+	if t == nil {
+		return fmt.Errorf("describing topic %s: %w", topic, err)
+	}
+	k.AddLogOffsets(ctx, topic, t.Partitions)
+	for i, size := range k.MeasurePartitions(ctx, t) {
+		p, bytes := t.Partitions[i], max(size.LocalBytes, size.RemoteBytes)
+		if min(size.LocalBytes, p.LogStart, p.LogEnd) < 0 {
+			return errors.New("the size of a partition is not available")
+		}
+		if bytes <= limit {
+			continue
+		}
+		at := TopicPartition{topic, p.Partition}
+		if n := int64(float64(p.LogEnd-p.LogStart) * float64(bytes-limit) / float64(bytes)); n > loss.records[at] {
+			loss.records[at], loss.estimated = n, true
+		}
+	}
+	return nil
+}
