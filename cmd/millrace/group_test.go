@@ -72,6 +72,9 @@ func TestGroupReset(t *testing.T) {
 	if r.code != 0 || !strings.Contains(r.out, "NEW") || !strings.Contains(r.err, "--execute commits") {
 		t.Fatal(r)
 	}
+	if want := "reads 2 records again, skips 0"; !strings.Contains(r.err, want) {
+		t.Errorf("got the notes %q, want %q", r.err, want)
+	}
 	is("0:2/5")
 	reset("--all-topics", "--shift-by", "2", "--execute", "--export").want(t, 0, topic+",0,4\n")
 	is("0:4/5")

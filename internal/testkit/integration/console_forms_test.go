@@ -139,7 +139,7 @@ func (e *formTest) step(step string) {
 	switch verb, argument, _ := strings.Cut(e.named(step), " "); verb {
 	case "topic":
 		c.Topic(e.name, 1)
-	case "produce": // by a new client, since the console's would wait for its metadata of a replaced topic
+	case "produce":
 		noError(t, c.Kafka().ProduceSync(t.Context(), &kgo.Record{Topic: e.name}).FirstErr())
 	case "settle": // Empty leaves out a record that is newer than the latency of the leader's response
 		webtest.Eventually(t, "a form with the record", func() bool {
@@ -309,16 +309,12 @@ func TestFormAtAnotherBroker(t *testing.T) {
 	c := webtest.Start(t, webtest.Options{Brokers: 3})
 	k := c.Admin()
 	post(k, "/ui/new-topic", "name=orders&partitions=1&replicas=3").Want(303)
-	var f webtest.Form
-	open := func() {
-		webtest.Eventually(t, "the form", func() bool { return k.Get(ordersPage+"produce").Status == 200 })
-		f = k.Form(ordersPage+"produce").With("value", "x")
-	}
+	webtest.Eventually(t, "the form", func() bool { return k.Get(ordersPage+"produce").Status == 200 })
+	f := k.Form(ordersPage+"produce").With("value", "x")
 	submitOn := func(broker int) webtest.Response {
 		f.Client = k.On(broker)
 		return f.Submit()
 	}
-	open()
 	first := outcome(submitOn(1).Want(303))
 	for broker := range 3 {
 		if got := outcome(submitOn(broker)); got != first {
@@ -336,7 +332,7 @@ func TestFormAtAnotherBroker(t *testing.T) {
 	for _, broker := range []int{0, 2} {
 		webtest.Eventually(t, "a refusal after the restart", func() bool {
 			r := submitOn(broker)
-			return r.Status == 303 || (r.Status == 409 && strings.Contains(r.Body, "its broker has restarted"))
+			return r.Status == 409 && strings.Contains(r.Body, "its broker has restarted")
 		})
 	}
 	// The refusal keeps the values, and its form works. The offset shows that no repeat has produced a record.
@@ -362,4 +358,19 @@ func TestEditedFormIsANewSubmission(t *testing.T) {
 	k.Get("/ui/topics/orders?json").Want(200, `"logEndOffset":6`)
 	one.Submit("token", "x").Want(409, "unknown whether it was submitted")
 	one.Submit("shown", "x").Want(409, "damaged")
+}
+
+func TestRelayedFormKeepsItsUser(t *testing.T) {
+	t.Parallel()
+	c := webtest.Start(t, webtest.Options{Brokers: 3, Secured: true})
+	alice := c.User("alice")
+	f := c.Admin().Form("/ui/new-topic").With("name", "orders")
+	f.Submit().Want(303)
+	f.Client = alice.On(1)
+	f.Submit().Want(403)
+
+	f = alice.Form("/ui/account/password").With("current", "wrong", "password", "new", "repeat", "new")
+	f.Client = alice.On(1)
+	f.Submit().Want(422, "not your current password")
+	notice(c.Stranger(), f.Submit("current", webtest.Password("alice"))).Want(200, "Changed your password.")
 }

@@ -48,6 +48,8 @@ func TestEmptyTopic(t *testing.T) {
 		return strings.HasSuffix(shown, ":1")
 	})
 	write()
+	post(k, "/ui/topics/live/empty", "confirm=other&ends="+url.QueryEscape(shown)).Want(422, "Up to 1 record will")
+	k.Get("/ui/topics/live/delete").Want(200, "Up to 2 records will")
 	post(k, "/ui/topics/live/empty", "confirm=live&ends=earlier,0:2").Want(503, "only 0 of 1", "was deleted after")
 	post(k, "/ui/topics/live/empty", "confirm=live&ends="+url.QueryEscape(html.UnescapeString(shown)+"x")).Want(409, "damaged")
 	post(k, "/ui/topics/live/empty", "confirm=live&ends="+url.QueryEscape(html.UnescapeString(shown))).Want(303)
@@ -121,7 +123,7 @@ func TestTopicWithABrokerDown(t *testing.T) {
 	webtest.Eventually(t, "an offline partition", func() bool { return strings.Contains(k.Get("/ui/topics/orders").Body, "Offline") })
 	k.Get("/ui/topics/orders?json").Want(200, `"contents":{"maxRecords":-1,"localBytes":-1,"remoteBytes":-1`, `"maxRecords":1}`, `"bytes":-1`)
 	k.Get("/ui/topics/orders").Want(200, "Some figures are unknown")
-	k.Get(ordersPage+"delete").Want(200, "mirrors, since")
+	k.Get(ordersPage+"delete").Want(200, "mirrors, since", "Up to 1 record will be deleted, and an unknown number in 1")
 	post(k, ordersPage+"empty", "confirm=orders").Want(503, "only 1 of 2 partitions", `<th scope="row">1</th>`, "it has no leader")
 	k.Get("/ui/topics/orders?json").Want(200, `"logStartOffset":1,"logEndOffset":1`)
 }

@@ -9,6 +9,9 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/server/web/webtest"
@@ -210,6 +213,26 @@ func TestFrontEndsNameDataLoss(t *testing.T) {
 		t.Errorf("got the preview %s, want %q", page, in.text)
 	}
 	e.apply("a", e.named(in.file)).want(refused, in.text)
+}
+
+func TestLowerRetentionCountsItsRecords(t *testing.T) {
+	t.Parallel()
+	e := startFrontEnds(t, nil)
+	e.cluster.Topic("own", 1, "retention.ms", "-1")
+	for _, topic := range []string{"a", "b"} {
+		e.cluster.Topic(topic, 2)
+	}
+	old, producer := time.Now().Add(-48*time.Hour), e.cluster.Kafka()
+	for _, r := range []*kgo.Record{
+		{Topic: "own", Timestamp: old}, {Topic: "a", Timestamp: old}, {Topic: "a", Timestamp: old},
+		{Topic: "b", Timestamp: old}, {Topic: "b"},
+	} {
+		if err := producer.ProduceSync(t.Context(), r).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	e.admin.run("config alter topic a --set retention.ms=1d --dry-run").want(ok, "will delete 2 records")
+	e.admin.run("config alter brokers --set log.retention.ms=1d --dry-run").want(ok, "will delete 3 records of 2 topics")
 }
 
 // deletion returns the console's form that deletes the one ACL which a query finds.

@@ -64,12 +64,41 @@ func emptyTopic(q *request) (*page, error) {
 			"The topic keeps its configs, schemas and offsets, and a table keeps its rows. Readers miss the records that they have not read yet.",
 			readersText(q, k, t.Name),
 		}
+		if shown, err := setEnds(t, ends.Value); err == nil {
+			f.Text = slices.Insert(f.Text, 1, deletedText(q, k, t, shown))
+		}
 		for _, caveat := range current.Caveats() {
 			f.Text = append(f.Text, "Note: "+caveat+".")
 		}
 	}
 	p.Template, p.Data, p.Status = "topic-empty", data, f.status()
 	return p, nil
+}
+
+// deletedText says how many records a deletion removes: those before the ends, or all if ends is nil. Like a topic's page
+// it counts offsets, so there can be fewer.
+func deletedText(q *request, k admin.Client, t *admin.Topic, ends admin.LogEnds) string {
+	partitions := slices.Clone(t.Partitions)
+	k.AddLogOffsets(q.ctx, t.Name, partitions)
+	var records, unknown int64
+	for _, p := range partitions {
+		if ends != nil {
+			p.LogEnd = ends.Of(admin.TopicPartition{Topic: t.Name, Partition: p.Partition}).Offset
+		}
+		if min(p.LogStart, p.LogEnd) < 0 {
+			unknown++
+		} else {
+			records = admin.AddOffsets(records, max(p.LogEnd-p.LogStart, 0))
+		}
+	}
+	switch unknown {
+	case 0:
+		return "Up to " + count(records, "record") + " will be deleted."
+	case int64(len(partitions)):
+		return "The number of records is unknown, since no leader has reported it."
+	}
+	return "Up to " + count(records, "record") + " will be deleted, and an unknown number in " +
+		count(unknown, "partition") + " whose leader has not reported it."
 }
 
 // formatEnds returns a topic's ID and EPOCH:OFFSET for the end of each partition, separated by commas. An unknown offset is -1.

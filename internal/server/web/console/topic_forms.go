@@ -3,6 +3,7 @@ package console
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -115,6 +116,7 @@ func deleteTopic(q *request, k admin.Client) (*page, error) {
 	if q.confirmed(f, t.Name) && f.succeeded(k.DeleteTopicByID(q.ctx, t)) {
 		return q.done(link("topics"), "Deleted topic %s.", t.Name)
 	}
+	f.Text = slices.Insert(f.Text, 1, deletedText(q, k, t, nil))
 	return f.show(p)
 }
 
