@@ -65,8 +65,8 @@ type Config struct {
 	// Transitions are set by the check if the config is one that can remove records, and Loss is the first that does.
 	Transitions []Transition
 	Loss        *Transition
-	// Extent says how many records go at once, if that is a matter of retention. DataLoss ends with it. It is empty for a
-	// front end with a Snapshot, which checks many resources at a time.
+	// Extent says how many records go at once, if that is a matter of retention. DataLoss ends with it. It is empty
+	// for a front end with a Snapshot, which checks many resources at a time.
 	Extent string
 }
 

@@ -67,7 +67,8 @@ func formCases() map[string]formCase {
 			state: topicState, done: `"partition":2`, refusal: "Topic ID"},
 		"topics/{topic}/configs/{config}": {create: topic, replace: newTopic, path: "topics/NAME/configs/retention.ms",
 			fields: "value=1d", preview: true, confirm: "confirm=NAME",
-			state: `topics/NAME/configs?json "name":"retention.ms","value":"\d+"`, done: `"86400000"`, refusal: "Topic ID"},
+			state: `topics/NAME/configs?json "name":"retention.ms","value":"\d+"`, done: `"86400000"`,
+			refusal: "Topic ID"},
 		"topics/{topic}/empty": {create: append(topic, "settle"), replace: newTopic, fields: "confirm=NAME",
 			state: topicState, done: `"logStartOffset":1,`, refusal: "Topic ID"},
 		"topics/{topic}/delete": {create: topic, replace: newTopic, fields: "confirm=NAME",
@@ -100,8 +101,8 @@ func formCases() map[string]formCase {
 			state: quotaState, done: ":2000000", refusal: "5 MB/s"},
 		"quotas/remove": {create: quota, replace: newQuota, path: "quotas/remove?user=NAME", fields: "confirm=NAME",
 			state: quotaState, done: `"matches":0`, refusal: "5 MB/s"},
-		"new-schema": {replace: append(newSubject[:2:2], subject...), fields: `subject=NAME&schema="long"`, preview: true,
-			state: schemaState, done: `"versions":1`, refusal: "Latest version"},
+		"new-schema": {replace: append(newSubject[:2:2], subject...), fields: `subject=NAME&schema="long"`,
+			preview: true, state: schemaState, done: `"versions":1`, refusal: "Latest version"},
 		"schemas/{subject}/register": {create: subject, replace: newSubject, fields: `schema="double"`, preview: true,
 			state: schemaState, done: `"versions":2`, refusal: "Latest version"},
 		"schemas/{subject}/compatibility": {create: subject, replace: newSubject, fields: "level=NONE",
@@ -186,7 +187,9 @@ func commitOffset(t *testing.T, c *webtest.Cluster, group, topic string, at int6
 	t.Helper()
 	offsets := kadm.Offsets{}
 	offsets.AddOffset(topic, 0, at, -1)
-	webtest.Eventually(t, "a commit", func() bool { return c.Kadm().CommitAllOffsets(t.Context(), group, offsets) == nil })
+	webtest.Eventually(t, "a commit", func() bool {
+		return c.Kadm().CommitAllOffsets(t.Context(), group, offsets) == nil
+	})
 }
 
 func (e *formTest) steps(steps []string) {

@@ -85,7 +85,8 @@ func TestConfigPreview(t *testing.T) {
 	f.Submit("value", fmt.Sprint(age.Milliseconds())).Want(200, "will delete 4 records")
 	f.Submit("value", "36500d").Want(200, "no record is beyond the limits yet", "Type orders")
 	open("retention.bytes").Submit("value", "0").Want(200, "which is 0 B", "will delete about 10 records")
-	lacks(t, open("cleanup.policy").Submit("value", "compact").Want(200, "can remove records", "Type orders"), "no record")
+	compact := open("cleanup.policy").Submit("value", "compact")
+	lacks(t, compact.Want(200, "can remove records", "Type orders"), "no record")
 	lacks(t, open("segment.ms").Submit("value", "1d").Want(200, "24 h"), "Type orders")
 	open("segment.ms").Submit("value", "1d").Form().Submit().Want(303)
 	open("segment.ms").Submit("value", "").Want(200, "<code>172800000</code>, which is 2 days")
@@ -115,7 +116,8 @@ func TestCopyKeepsItsPartitionOnlyWithItsKey(t *testing.T) {
 		{"cust-1", "", "2"}, {"cust-1", "1", "1"}, {"cust-99999", "", "0"},
 	} {
 		if got := partitionOf(copied.Submit("key", c.key, "partition", c.partition)); got != c.want {
-			t.Errorf("a copy with the key %s and the partition %q: got partition %s, want %s", c.key, c.partition, got, c.want)
+			t.Errorf("a copy with the key %s and the partition %q: got partition %s, want %s",
+				c.key, c.partition, got, c.want)
 		}
 	}
 }
@@ -128,7 +130,8 @@ func TestRefusedDeletionNeedsANewConfirmation(t *testing.T) {
 	f := k.Form(ordersPage + "delete")
 	post(k, ordersPage+"delete", "confirm=orders").Want(303)
 	c.Topic("orders", 4)
-	again := f.Submit("confirm", "orders").Want(409, "Partitions</th><td>1</td><td>4</td>", "deletes 4 partitions").Form()
+	again := f.Submit("confirm", "orders").
+		Want(409, "Partitions</th><td>1</td><td>4</td>", "deletes 4 partitions").Form()
 	again.Submit().Want(422, "is required")
 	again.Submit("confirm", "orders").Want(303)
 	k.Get("/ui/topics/orders").Want(404)

@@ -232,7 +232,8 @@ func TestLowerRetentionCountsItsRecords(t *testing.T) {
 		}
 	}
 	e.admin.run("config alter topic a --set retention.ms=1d --dry-run").want(ok, "will delete 2 records")
-	e.admin.run("config alter brokers --set log.retention.ms=1d --dry-run").want(ok, "will delete 3 records of 2 topics")
+	e.admin.run("config alter brokers --set log.retention.ms=1d --dry-run").
+		want(ok, "will delete 3 records of 2 topics")
 }
 
 // deletion returns the console's form that deletes the one ACL which a query finds.

@@ -16,7 +16,9 @@ import (
 
 // editConfig is the form for one config of any resource, whose present state is now. The broker validates the value,
 // and the user applies its preview. back is the address of the resource's configs.
-func editConfig(q *request, k admin.Client, p *page, r admin.ConfigResource, now admin.Config, back string) (*page, error) {
+func editConfig(
+	q *request, k admin.Client, p *page, r admin.ConfigResource, now admin.Config, back string,
+) (*page, error) {
 	current := configWords(now.Name, now.DisplayValue()) + " (" + admin.DescribeSource(&now) + ")"
 	q.shows("Current value", strings.ReplaceAll(current, "`", ""))
 	in := &field{Name: "value", Label: "New value", Focus: true, Placeholder: "The default",
@@ -47,7 +49,8 @@ func editConfig(q *request, k admin.Client, p *page, r admin.ConfigResource, now
 	if !f.succeeded(k.AlterConfigs(q.ctx, r, changes, true)) || !q.approved(k, f, checked) {
 		return f.show(p)
 	}
-	if q.previewed(f, configPreview(checked, now, q.warnings)) && f.succeeded(k.AlterConfigs(q.ctx, r, changes, false)) {
+	applied := q.previewed(f, configPreview(checked, now, q.warnings))
+	if applied && f.succeeded(k.AlterConfigs(q.ctx, r, changes, false)) {
 		return q.done(back, "Changed %s.", now.Name)
 	}
 	return f.show(p)

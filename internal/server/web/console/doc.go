@@ -33,9 +33,10 @@
 // Visibility. A page names no resource that the user may not describe, and sets Partial on a list that the user's ACLs
 // may have shortened; see visibility.go.
 //
-// Forms (decision 146). A route of [formRoutes] acts once for each submission; see once.go. Its handler declares what the
-// change relies on with [request.shows], and acts only if [request.submitted], and for a preview [request.previewed], returns
-// true. A template with its own <form> begins it with "form-state". TestFormsActOnce needs a case for each such route.
+// Forms (decision 146). A route of [formRoutes] acts once for each submission; see once.go. Its handler declares what
+// the change relies on with [request.shows], and acts only if [request.submitted], and for a preview
+// [request.previewed], returns true. A template with its own <form> begins it with "form-state". TestFormsActOnce needs
+// a case for each such route.
 //
 // Changes. A change of ACLs, users, quotas or configs passes [request.approved], which shows the refusals and warnings
 // of package changecheck.

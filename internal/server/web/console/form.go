@@ -77,7 +77,7 @@ func readForm(r *http.Request) error {
 }
 
 // submitted reads a posted form into f, and reports whether to act on it: it has all required values, is not known to
-// have acted before, and its object is as it showed. A handler calls it for a GET too, which prepares the form for that.
+// have acted before, and its object is as it showed. A handler calls it for a GET too, to prepare the form.
 func (q *request) submitted(f *form) bool {
 	facts, defaults := q.factsOf(f), map[string]string{}
 	if q.token != (token{}) {

@@ -34,7 +34,8 @@ func deleteGroup(q *request, k admin.Client) (*page, error) {
 			"start where its `share.auto.offset.reset` says."}
 	}
 	if len(g.Members) > 0 {
-		f.Text = append(f.Text, "The group has "+count(int64(len(g.Members)), "active member")+". Stop its consumers first.")
+		members := count(int64(len(g.Members)), "active member")
+		f.Text = append(f.Text, "The group has "+members+". Stop its consumers first.")
 	}
 	q.showOffsets(g)
 	if q.confirmed(f, g.Group) {

@@ -23,7 +23,7 @@ func TestSubmissionsAreBounded(t *testing.T) {
 	submit(oldest, "page")
 	submit(large, strings.Repeat("x", maxResponseBytes+1))
 	if s, first, err := submit(large, ""); first || err != nil || s.response != nil {
-		t.Errorf("a repeat after a large response: got %+v, %t and %v, want a finished submission without it", s, first, err)
+		t.Errorf("a repeat after a large response: got %+v, %t and %v, want no kept response", s, first, err)
 	}
 	for range 2 * maxKeptBytes / submissionBytes {
 		if _, first, err := submit(all.issue(1), ""); !first {

@@ -27,7 +27,7 @@ type preview struct {
 	// Plan is for what changes by itself, such as end offsets. Once request.previewed has returned true, it is the Plan
 	// of the preview that the user has seen.
 	Plan string `json:"-"`
-	// Confirm is the name that the user must type, if any, and Confirmation the field that request.previewed adds for it.
+	// Confirm is the name that the user must type, if any. request.previewed adds the field Confirmation for it.
 	Confirm      string `json:"-"`
 	Confirmation *field `json:"confirmation,omitempty"`
 	// Submit labels the button that applies it. Button is the button's name, by default "apply".
@@ -100,7 +100,8 @@ func (f *form) choice() (facts []fact) {
 }
 
 // timeHint is the Hint of a field for form.time.
-const timeHint = "A time is `2026-01-31 14:00` in UTC, `2026-01-31 14:00 +01:00` in another zone, or an age such as `2h`."
+const timeHint = "A time is `2026-01-31 14:00` in UTC, `2026-01-31 14:00 +01:00` in another zone, " +
+	"or an age such as `2h`."
 
 // time returns a field's point in time, or the zero time if it is empty. It sets the field's error.
 func (f *form) time(name string) time.Time {

@@ -88,7 +88,8 @@ func produceRecord(q *request, k admin.Client) (*page, error) {
 	}
 	submitted := q.submitted(f)
 	if partition, _, isCopy := strings.Cut(f.value("original"), " "); isCopy {
-		f.Field("partition").Hint = "By default " + partition + ", as for the original. If you change the key, the key decides."
+		f.Field("partition").Hint = "By default " + partition + ", as for the original. " +
+			"If you change the key, the key decides."
 	}
 	if submitted {
 		r := q.enteredRecord(f, t)

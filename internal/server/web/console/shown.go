@@ -38,7 +38,7 @@ func (q *request) factsOf(f *form) []fact {
 	return abridged(facts)
 }
 
-// maxFactBytes limits a value in a hidden field, which could otherwise have a whole schema, or a list of all partitions.
+// maxFactBytes limits a value in a hidden field, which could otherwise have a whole schema, or all partitions.
 const maxFactBytes = 2000
 
 // abridged returns facts as they are compared. A long value ends with the checksum of the whole.

@@ -75,8 +75,8 @@ func emptyTopic(q *request) (*page, error) {
 	return p, nil
 }
 
-// deletedText says how many records a deletion removes: those before the ends, or all if ends is nil. Like a topic's page
-// it counts offsets, so there can be fewer.
+// deletedText says how many records a deletion removes: those before the ends, or all if ends is nil. Like a topic's
+// page it counts offsets, so there can be fewer.
 func deletedText(q *request, k admin.Client, t *admin.Topic, ends admin.LogEnds) string {
 	partitions := slices.Clone(t.Partitions)
 	k.AddLogOffsets(q.ctx, t.Name, partitions)

@@ -83,8 +83,8 @@ func (k Client) Do(method, path, body string, headers ...string) Response {
 	response := k.Open(method, path, strings.NewReader(body), headers...)
 	text, err := io.ReadAll(response.Body)
 	k.cluster.check("read the response to "+method+" "+path, err)
-	return Response{Status: response.StatusCode, Header: response.Header, Body: string(text), t: t, request: method + " " + path,
-		client: k}
+	return Response{Status: response.StatusCode, Header: response.Header, Body: string(text), t: t,
+		request: method + " " + path, client: k}
 }
 
 // Get is Do for a GET request.

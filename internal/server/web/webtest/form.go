@@ -31,9 +31,10 @@ type button struct{ label, name, value string }
 
 var (
 	formElement = regexp.MustCompile(`(?s)<main.*?<form([^>]* method="post"[^>]*)>(.*?)</form>`)
-	control     = regexp.MustCompile(`(?s)<input([^>]*)>|<(textarea|select|button)([^>]*)>\n?(.*?)</(?:textarea|select|button)>`)
-	optionTag   = regexp.MustCompile(`<option([^>]*)>`)
-	attribute   = regexp.MustCompile(`([\w-]+)(?:="([^"]*)")?`)
+	control     = regexp.MustCompile(`(?s)<input([^>]*)>|` +
+		`<(textarea|select|button)([^>]*)>\n?(.*?)</(?:textarea|select|button)>`)
+	optionTag = regexp.MustCompile(`<option([^>]*)>`)
+	attribute = regexp.MustCompile(`([\w-]+)(?:="([^"]*)")?`)
 )
 
 func attributes(tag string) url.Values {
@@ -59,7 +60,8 @@ func (r Response) Form() Form {
 	}
 	_, path, _ := strings.Cut(r.request, " ")
 	own := attributes(m[1])
-	f := Form{Values: url.Values{}, Client: r.client, path: cmp.Or(own.Get("action"), path), multipart: own.Has("enctype")}
+	f := Form{Values: url.Values{}, Client: r.client, path: cmp.Or(own.Get("action"), path),
+		multipart: own.Has("enctype")}
 	for _, c := range control.FindAllStringSubmatch(m[2], -1) {
 		f.add(c[2], attributes(c[1]+c[3]), c[4])
 	}
