@@ -13,7 +13,7 @@ import (
 
 // startAlone starts a single-replica shard in a temporary directory and waits until it serves. The test controls the
 // free disk space through the returned snapshot.
-func startAlone(t *testing.T) (host.Host, *Shard, *host.Snapshot[Space]) {
+func startAlone(t testing.TB) (host.Host, *Shard, *host.Snapshot[Space]) {
 	t.Helper()
 	h, _, err := machine.New(machine.Options{Dir: t.TempDir()})
 	if err != nil {
@@ -45,7 +45,7 @@ func startAlone(t *testing.T) (host.Host, *Shard, *host.Snapshot[Space]) {
 }
 
 // done waits for a request, and fails the test unless it succeeds.
-func done(t *testing.T, h host.Host, p *Pending) {
+func done(t testing.TB, h host.Host, p *Pending) {
 	t.Helper()
 	if r, ok := p.GetUntil(h.Clock.Now().Add(30 * time.Second)); !ok || r.Error != wire.ErrNone {
 		t.Fatalf("got result %+v (completed: %v), want success", r, ok)
