@@ -11,9 +11,8 @@ import (
 	"millrace/wal"
 )
 
-// startAlone starts a single-replica shard in a temporary directory and waits until it serves. The test controls the
-// free disk space through the returned snapshot.
-func startAlone(t testing.TB) (host.Host, *Shard, *host.Snapshot[Space]) {
+// startAlone starts a single-replica shard in a temporary directory and waits until it serves.
+func startAlone(t testing.TB) (host.Host, *Shard) {
 	t.Helper()
 	h, _, err := machine.New(machine.Options{Dir: t.TempDir()})
 	if err != nil {
@@ -29,8 +28,7 @@ func startAlone(t testing.TB) (host.Host, *Shard, *host.Snapshot[Space]) {
 	t.Cleanup(func() { w.Close() })
 	shared := partition.NewShared(h, partition.Options{})
 	t.Cleanup(shared.Close)
-	space := host.NewSnapshot(h.Tasks, &Space{Produce: true, Grow: true})
-	o := Options{ID: 1, Replica: 1, Members: []Member{{Replica: 1, Node: 1}}, Partitions: shared, Space: space}
+	o := Options{ID: 1, Replica: 1, Members: []Member{{Replica: 1, Node: 1}}, Partitions: shared}
 	s, err := Start(h, w, o, wal.RecoveredShard{ID: 1}, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -41,7 +39,7 @@ func startAlone(t testing.TB) (host.Host, *Shard, *host.Snapshot[Space]) {
 	for !s.Status().Serving {
 		waiter.Wait()
 	}
-	return h, s, space
+	return h, s
 }
 
 // done waits for a request, and fails the test unless it succeeds.

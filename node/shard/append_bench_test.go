@@ -15,7 +15,7 @@ import (
 func BenchmarkAppend(b *testing.B) {
 	for name, bytes := range map[string]int{"small": 100, "staged": 128 << 10} {
 		b.Run(name, func(b *testing.B) {
-			h, s, _ := startAlone(b)
+			h, s := startAlone(b)
 			id, origin := partition.ID{Topic: [16]byte{1}}, NewOrigin(h.Tasks)
 			done(b, h, s.Adopt(id, -1))
 			original, err := partitiontest.Batch(partitiontest.Producer{}, strings.Repeat("x", bytes))

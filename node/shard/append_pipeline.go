@@ -6,17 +6,18 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"millrace/node/host"
+	"millrace/node/shard/internal/hosted"
 	"millrace/wal"
 )
 
 // appendPipeline tracks entries from their proposal until they are durable in the WAL.
 type appendPipeline struct {
-	clock   host.Clock
-	window  *window
-	staging *shardStaging
+	clock      host.Clock
+	window     *window
+	partitions *hosted.Partitions
 	// proposed lists the proposals that Raft has accepted but not yet returned for storage, oldest first. It is empty
 	// between turns.
-	proposed []*proposal
+	proposed []*hosted.Proposal
 	// storing lists the WAL appends in flight, oldest first.
 	storing []*pendingAppend
 	// reportedEarly is the number of leading appends in storing that Raft takes for stable; see reportStableEarly.
@@ -28,24 +29,10 @@ type appendPipeline struct {
 	// walWritten is the last value of wal.Pressure.Written that a leader has seen, and walWrittenTick when it first saw it.
 	walWritten     int64
 	walWrittenTick int
-	inflight       inflightBytes
+	inflight       *hosted.InflightBytes
 	// undecided holds the requests of superseded entries until their outcome is known.
 	undecided supersededEntries
 }
-
-// inflightBytes counts the payload bytes in memory of entries that are not applied, or not durable.
-type inflightBytes struct {
-	bytes, limit int
-	// node is the total over all shards of the node, for metrics.
-	node *host.Counter
-}
-
-func (f *inflightBytes) add(bytes int) {
-	f.bytes += bytes
-	f.node.Add(int64(bytes))
-}
-
-func (f *inflightBytes) full() bool { return f.bytes >= f.limit }
 
 // pendingAppend is a WAL append in flight.
 type pendingAppend struct {
@@ -84,16 +71,14 @@ func (t *appendPipeline) enter(entries []*raftpb.Entry, payloads stash) []wal.En
 		case len(t.proposed) > 0:
 			p := t.proposed[0]
 			t.proposed = t.proposed[1:]
-			s.payload, s.waits, s.proposed = p.payload, p.waits, now
+			s.payload, s.waits, s.proposed = p.Payload, p.Waits, now
 		default:
 			s.payload = payloads.take(e.GetIndex(), e.GetTerm())
-			t.inflight.add(s.payload.Size())
+			t.inflight.Add(s.payload.Size())
 		}
 		s.waits = append(s.waits, t.undecided.take(e.GetIndex(), e.GetTerm())...)
 		t.window.append(s)
-		out[i] = wal.Entry{
-			Index: e.GetIndex(), Term: e.GetTerm(), Type: uint8(e.GetType()), Data: e.GetData(), Payload: s.payload,
-		}
+		out[i] = s.walEntry()
 	}
 	return out
 }
@@ -124,7 +109,7 @@ func (t *appendPipeline) awaited(applied uint64, limit int) int {
 // drop releases the payload of an entry.
 func (t *appendPipeline) drop(s *slot) {
 	if size := s.payload.Size(); size > 0 {
-		t.inflight.add(-size)
+		t.inflight.Add(-size)
 	}
 	s.payload.Release()
 	s.payload = wal.Payload{}
@@ -134,7 +119,7 @@ func (t *appendPipeline) drop(s *slot) {
 func (t *appendPipeline) supersede(s *slot) {
 	t.drop(s)
 	if s.entry.GetType() == raftpb.EntryNormal && len(s.entry.GetData()) > 0 {
-		t.staging.superseded = append(t.staging.superseded, s.entry)
+		t.partitions.Supersede(s.entry.GetData())
 	}
 	if len(s.waits) > 0 {
 		t.undecided = append(t.undecided, supersededEntry{s.entry.GetIndex(), s.entry.GetTerm(), s.waits})

@@ -12,43 +12,6 @@ import (
 	"millrace/partition/partitiontest"
 )
 
-// TestWhatFollowsARefusedBatchWaitsForIt refuses the first batch of a producer for want of space, and sends the second
-// when there is space again.
-func TestWhatFollowsARefusedBatchWaitsForIt(t *testing.T) {
-	if err := followRefused(t); err != nil {
-		t.Error(err)
-	}
-}
-
-func followRefused(t *testing.T) error {
-	h, s, space := startAlone(t)
-	id := partition.ID{Topic: [16]byte{1}}
-	done(t, h, s.Adopt(id, 0))
-	for i, step := range []struct {
-		full  bool
-		first int32
-		want  wire.ErrorCode
-	}{
-		{true, 2, wire.ErrKafkaStorageError},
-		{true, 0, wire.ErrKafkaStorageError},
-		{true, 1, wire.ErrKafkaStorageError},
-		{false, 1, wire.ErrNotLeaderOrFollower},
-		{false, 0, wire.ErrNone},
-		{false, 1, wire.ErrNone},
-		{false, 2, wire.ErrNone},
-	} {
-		space.Store(&Space{Produce: !step.full, Grow: true})
-		b, err := partitiontest.Batch(partitiontest.Producer{ID: 5, First: step.first}, fmt.Sprint(step.first))
-		if err != nil {
-			return err
-		}
-		if r := s.Append(id, b, nil, -1).Get(); r.Error != step.want {
-			return fmt.Errorf("step %d, sequence %d: got %v, want %v", i, step.first, r.Error, step.want)
-		}
-	}
-	return nil
-}
-
 // TestWhatFollowsASupersededBatchWaitsForIt cuts a leader off while it appends the first batch of a producer, which
 // another leader's entries replace, and sends the second one when the node leads again.
 func TestWhatFollowsASupersededBatchWaitsForIt(t *testing.T) {
@@ -121,7 +84,7 @@ func followToSuccessor(s *scripted) error {
 
 // TestBatchesWaitInOrderForAnInquiry pipelines the batches of two expired producers, of which the brokers clear one.
 func TestBatchesWaitInOrderForAnInquiry(t *testing.T) {
-	h, s, _ := startAlone(t)
+	h, s := startAlone(t)
 	id := partition.ID{Topic: [16]byte{1}}
 	done(t, h, s.Adopt(id, 0))
 	origin, asked := NewOrigin(h.Tasks), make(chan batchorder.Inquiry, 10)

@@ -23,7 +23,7 @@ const (
 )
 
 // returnsFarBehind reports whether a response is a follower's first after an absence, and should trigger a snapshot.
-func (r *replica) returnsFarBehind(m *peerState, response *raftpb.Message) bool {
+func (r *replicator) returnsFarBehind(m *peerState, response *raftpb.Message) bool {
 	current := response.GetType() == raftpb.MsgAppResp && response.GetTerm() == r.term
 	if !m.absent || !r.leading || !current {
 		return false
@@ -41,13 +41,11 @@ func (r *replica) returnsFarBehind(m *peerState, response *raftpb.Message) bool 
 	_, from := r.window.sumsThrough(has)
 	_, to := r.window.sumsThrough(r.applied)
 	operations := r.applied - has + (to-from)/logOperationBytes
-	if to-from < uint64(limits.CatchUpBytes.On(r.host)) || operations < uint64(copyOperations*len(r.partitions.byID)) {
+	if to-from < uint64(limits.CatchUpBytes.On(r.host)) || operations < uint64(copyOperations*r.partitions.Len()) {
 		return false
 	}
-	for p := range r.partitions.all {
-		if p.settings.Throttled { // a throttle would slow the copy, but does not apply to the log
-			return false
-		}
+	if r.partitions.Throttled() { // a throttle would slow the copy, but does not apply to the log
+		return false
 	}
 	limits.CatchUpBytes.Reach(r.host)
 	return true

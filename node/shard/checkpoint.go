@@ -1,89 +1,25 @@
 package shard
 
 import (
-	"encoding/binary"
-	"fmt"
-	"iter"
 	"slices"
-	"strconv"
-	"strings"
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"millrace/internal/base/level"
-	"millrace/internal/base/sections"
 	"millrace/node/host"
-	"millrace/partition"
+	"millrace/node/shard/internal/hosted"
 	"millrace/wal"
 )
 
 const (
-	stateVersion    = 0 // state records other than "shard"
 	shardVersion    = 1
-	movedVersion    = 1 // partition record with migration state
 	retiredVersion  = 2 // shard record of a retired replica
 	changedVersion  = 3 // shard record after a membership change
 	fencedVersion   = 4 // shard record of a fenced shard, whose members never change
 	stateShard      = "shard"
-	statePartition  = "partition/"
 	firstIndex      = 1 // a new shard begins as if after a snapshot at this index and term
 	firstTerm       = 1
 	smallStateGuess = 64
 )
-
-// PartitionsDir is the parent directory of all partition directories.
-const PartitionsDir = "partitions"
-
-// SparesDir holds the files of deleted segments for reuse. It is named like the directory of a partition that cannot
-// exist, so every release deletes it at startup as an orphan.
-const SparesDir = PartitionsDir + "/ffffffffffffffffffffffffffffffff-0"
-
-// Directories returns the directory names, below PartitionsDir, of the partitions in a recovered shard's checkpoint.
-func Directories(recovered wal.RecoveredShard) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		for _, state := range recovered.State {
-			name, ok := strings.CutPrefix(state.Key, statePartition)
-			if !ok {
-				continue
-			}
-			if f := (sections.Fields{Left: state.Value}); f.Byte() == movedVersion { // only this version has a home
-				f.Signed()
-				name = directoryName(name, f.Unsigned())
-			}
-			if !yield(name) {
-				return
-			}
-		}
-	}
-}
-
-// directoryName returns the name of a partition's directory: its ID, followed by its home if it migrated into the
-// shard.
-func directoryName(id string, home uint64) string {
-	if home == 0 {
-		return id
-	}
-	return id + "." + strconv.FormatUint(home, 16)
-}
-
-// IsDirectory reports whether name has the form of a partition directory's name.
-func IsDirectory(name string) bool {
-	_, _, ok := ParseDirectory(name)
-	return ok
-}
-
-// ParseDirectory returns the partition and the home in the name of a partition's directory.
-func ParseDirectory(name string) (id partition.ID, home uint64, ok bool) {
-	prefix, suffix, _ := strings.Cut(name, ".")
-	id, ok = partition.ParseID(prefix)
-	home, _ = strconv.ParseUint(suffix, 16, 64) // the comparison below rejects an invalid suffix
-	return id, home, ok && directoryName(prefix, home) == name
-}
-
-// partitionDir is the directory of a partition's files.
-func partitionDir(id partition.ID, home uint64) string {
-	return PartitionsDir + "/" + directoryName(id.String(), home)
-}
 
 // captureEvent is the event of Shard.Capture.
 type captureEvent struct {
@@ -107,48 +43,9 @@ type Captured struct {
 	members     []Member
 	conf        *raftpb.ConfState // see replicaTracker.conf
 	state       []wal.State
-	partitions  []capturedPartition
-	dropped     []*hostedPartition
-	queues      queueChange
+	partitions  *hosted.Checkpoint
 	// installed is set when the checkpoint is durable.
 	installed *host.Future[struct{}]
-	// level is the feature level at which the state records are encoded.
-	level level.Level
-	// wholeBytes is partitions.wholeBytes.
-	wholeBytes int
-}
-
-type capturedPartition struct {
-	partitionMeta
-	hosted  *hostedPartition
-	id      partition.ID
-	pending *partition.PendingCheckpoint
-	chain   *partition.CheckpointChain
-}
-
-// partitionRecord is a "partition/..." record.
-type partitionRecord struct {
-	partitionMeta
-	partition.Checkpoint
-	chain *partition.CheckpointChain
-}
-
-// appendRecords appends the state records that store a checkpoint of a partition. It uses movedVersion only for a
-// partition with migration state.
-func (r *partitionMeta) appendRecords(state []wal.State, id partition.ID, u partition.ChainUpdate) []wal.State {
-	version := byte(stateVersion)
-	if r.hasMigration() {
-		version = movedVersion
-	}
-	b := binary.AppendVarint([]byte{version}, int64(r.base))
-	if version == movedVersion {
-		b = putMigration(b, r.home, r.migration)
-	}
-	name := id.String()
-	for i, part := range u.Parts {
-		state = append(state, wal.State{Key: partKey(name, u.First+i), Value: part})
-	}
-	return append(state, wal.State{Key: statePartition + name, Value: append(b, u.Head...)})
 }
 
 func (c *captureEvent) handle(r *replica) {
@@ -161,11 +58,9 @@ func (c *captureEvent) handle(r *replica) {
 	}
 	out := &Captured{
 		shard: r.Shard, index: r.applied, term: r.appliedTerm, installed: host.NewFuture[struct{}](r.host.Tasks),
-		level: r.o.level(), wholeBytes: r.partitions.wholeBytes,
 		members: r.tracker.members, conf: r.tracker.conf,
 	}
-	r.partitions.releaseStaged(r.applied)
-	r.partitions.capture(out)
+	out.partitions, out.state = r.partitions.Capture()
 	if r.machine != nil {
 		out.state = append(out.state, r.machine.Capture()...)
 	}
@@ -189,18 +84,16 @@ func (r *replica) completeCaptures() {
 
 // Collect waits until all captured batches are written to their segments, and encodes the state records of partitions
 // and queues. It runs in the checkpointer's task.
-func (c *Captured) Collect() error {
-	for _, p := range c.partitions {
-		image, err := p.pending.WaitImage()
-		if err != nil {
-			return fmt.Errorf("flush partition %s: %w", p.id, err)
-		}
-		update := p.chain.Next(image, c.level, c.wholeBytes)
-		c.state = p.appendRecords(c.state, p.id, update)
-	}
-	c.state = c.queues.appendRecords(c.state)
-	return c.collectOrphans()
+func (c *Captured) Collect() (err error) {
+	c.state, err = c.partitions.Collect(c.state)
+	return err
 }
+
+// Orphans returns the partitions that the checkpoint drops, and for which Keeper.MayKeep was true.
+func (c *Captured) Orphans() []*Orphan { return c.partitions.Orphans() }
+
+// DroppedDirectories returns the names of the directories of all partitions that the checkpoint drops.
+func (c *Captured) DroppedDirectories() []string { return c.partitions.DroppedDirectories() }
 
 // compactable returns the index up to which the WAL may discard entries; it is <= applied. Entries that a follower may
 // lack are retained within the WAL size limits that the package comment lists. The leader knows each follower's match
@@ -290,56 +183,9 @@ func (c installedEvent) handle(r *replica) {
 		r.fail(c.err)
 		return
 	}
-	// Obsolete files may be deleted only now: after an earlier crash, recovery would have opened the previous
-	// checkpoint, which lists them.
-	for _, p := range c.partitions {
-		if !p.hosted.dropped {
-			p.hosted.log.Checkpointed()
-			r.noteComplete(p.hosted)
-			r.partitions.chargeState(p.hosted)
-		}
-	}
-	for _, p := range c.dropped {
-		p.releaseFiles()
-	}
+	r.partitions.Checkpointed(c.partitions)
 	r.capturing--
 	r.window.discardThrough(min(c.compact, r.applied))
 	c.Captured.installed.Set(struct{}{})
 	r.tryInstall()
-}
-
-// level returns the feature level whose formats this replica writes.
-func (o *Options) level() level.Level {
-	if o.Level == nil {
-		return level.Newest
-	}
-	return *o.Level.Load()
-}
-
-// decodePartition decodes a "partition/..." state record, with its parts from all records of the shard.
-func decodePartition(s wal.State, all []wal.State) (r partitionRecord, err error) {
-	fail := func(err error) (partitionRecord, error) {
-		return r, fmt.Errorf("read the checkpoint record %q: %w", s.Key, err)
-	}
-	f := sections.Fields{Left: s.Value}
-	version := f.Byte()
-	if f.Bad || version > movedVersion {
-		return fail(fmt.Errorf("corrupt, or written by a newer release"))
-	}
-	r.base = f.Int32()
-	if version == movedVersion {
-		r.home, r.migration = takeMigration(&f)
-	}
-	if f.Bad {
-		return fail(fmt.Errorf("corrupt record"))
-	}
-	name := strings.TrimPrefix(s.Key, statePartition)
-	part := func(number int) []byte { return findState(all, partKey(name, number)) }
-	if r.Checkpoint, r.chain, err = partition.DecodeChain(f.Left, part); err != nil {
-		return fail(err)
-	}
-	if name != r.ID.String() {
-		return fail(fmt.Errorf("it belongs to partition %s", r.ID))
-	}
-	return r, nil
 }

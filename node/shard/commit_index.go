@@ -36,3 +36,21 @@ func (saveCommitEvent) handle(r *replica) {
 		r.wal.Submit(wal.Append{Shard: r.id, HardState: r.hardState(r.window.hard)})
 	}
 }
+
+// hardState returns Raft's hard state for a WAL append, adding the settled index if the shard has staged batches. Up to
+// that index, the staged bytes that entries refer to are durable in their segments.
+func (r *replica) hardState(hard wal.HardState) *wal.HardState {
+	hard.Settled, r.savedCommit = 0, hard.Commit
+	if r.partitions.HasStaged() {
+		hard.Settled, r.savedSettled = r.pipeline.durable, r.pipeline.durable
+	}
+	return &hard
+}
+
+// noteSettled writes the settled index to the WAL if the shard has used staging, the index has advanced and no append
+// is in flight.
+func (r *replica) noteSettled() {
+	if r.partitions.HasStaged() && r.savedSettled < r.pipeline.durable && len(r.pipeline.storing) == 0 {
+		r.wal.Submit(wal.Append{Shard: r.id, HardState: r.hardState(r.window.hard)})
+	}
+}

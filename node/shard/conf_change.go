@@ -12,6 +12,7 @@ import (
 
 	"millrace/internal/base/sections"
 	"millrace/node/host"
+	"millrace/node/shard/internal/entry"
 )
 
 // The membership of the catalog's shard changes by Raft configuration changes, which take effect on a replica when it
@@ -156,14 +157,14 @@ func (k *replicaTracker) confState() *raftpb.ConfState {
 func readChange(data []byte) (*raftpb.ConfChangeV2, error) {
 	c := &raftpb.ConfChangeV2{}
 	if err := proto.Unmarshal(data, c); err != nil {
-		return nil, fmt.Errorf("%w: membership change: %w", errMalformed, err)
+		return nil, fmt.Errorf("%w: membership change: %w", entry.ErrMalformed, err)
 	}
 	f := sections.Fields{Left: c.GetContext()}
 	if len(c.GetContext()) > 0 {
 		readMembers(&f)
 	}
 	if !f.Whole() {
-		return nil, fmt.Errorf("%w: membership change", errMalformed)
+		return nil, fmt.Errorf("%w: membership change", entry.ErrMalformed)
 	}
 	return c, nil
 }

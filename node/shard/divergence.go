@@ -255,7 +255,7 @@ func (r *replica) compareWithFollower(from *peerState, m *raftpb.Message) {
 // confirmLeadership starts a read index.
 func (r *replica) confirmLeadership() *Pending {
 	check := host.NewFuture[Result](r.host.Tasks)
-	(&request{kind: kindReadIndex, pending: check}).handle(r)
+	(&readRequest{pending: check}).handle(r)
 	return check
 }
 

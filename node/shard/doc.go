@@ -1,5 +1,15 @@
 // Package shard runs one Raft group that replicates many partitions. Package store runs all shards of a node.
 //
+// # Packages
+//
+//	shard             the event loop, elections, lineage, flow control and the transfer of snapshots
+//	internal/hosted   the partitions: admission, apply, producers, transactions, queues and retention. It knows no Raft
+//	internal/entry    the formats of entries, of the partitions' state records and of snapshots
+//
+// The replica calls the partitions as its state machine. What they may know of it is in hosting.go (decision 149). A
+// [Shard] embeds their Handle, so it also has the methods that concern partitions, such as AppendFrom, Seal and Queue.
+// Package hosted documents those, and exports.go names their types.
+//
 // # Terms
 //
 //	catalog        the cluster metadata, replicated by shard 0 as a [Machine]
@@ -28,21 +38,21 @@
 // are no locks. In each turn the task drains the inbox, packs the waiting requests into entries and steps Raft. What
 // Raft wants stored goes to the write-ahead log (WAL), whose completion is another event.
 //
-// Large batches are written only once (staging.go): they go to their segment, and the WAL records the position. The
-// append is durable when both writes are. Small batches that wait together are sorted into runs for the same
-// treatment (write_scheduler.go).
+// Large batches are written only once: they go to their segment, and the WAL records the position. The append is
+// durable when both writes are. Small batches that wait together are sorted into runs for the same treatment
+// (write_scheduler.go).
 //
 // An entry's Data is a list of descriptors. The batches travel beside it as a wal.Payload, by reference, from the
 // request frame to the WAL and the segment. By default an entry has at most 1 MiB of payload, or a single batch.
 //
 // The task's state is a replica, which delegates to these types:
 //
-//	partitions        the hosted partitions, their published directory, and what the next checkpoint must capture
-//	queues            the state of share groups in those partitions
+//	hosted.Partitions the applied state of the partitions, and what the next checkpoint must capture
+//	hosted.Admitter   waiting requests (the backlog): assigns offsets and builds entries, or rejects them
 //	replicaTracker    the other replicas: ISR membership, progress, full disks
-//	admitter          waiting requests (the backlog): assigns offsets and builds entries, or rejects them
 //	appendPipeline    entries that are being written to the WAL
-//	routing           which followers are fed through the bucket
+//	replicator        a leader's appends to its followers: send windows, routes and the throttle
+//	ballots           the votes for this replica
 //	downloadQueue     received appends that wait for the bucket
 //	window            Raft's view of the log
 //	reads             read index requests
@@ -67,22 +77,13 @@
 // A serving leader may apply an entry before it is durable locally, within a memory budget (majority.go). Followers and
 // the catalog's leader wait for their own disk.
 //
-// The appended state of a partition is its next offset, tail segment and producer table (admission.go). It is valid for
-// one leadership term, and is derived from the applied state, which is complete once the first entry of the term is
-// applied. The shard does not serve before that. Apply is a pure function of the entry: it reads neither clock nor
-// settings nor the catalog.
+// Admission derives offsets and producer state from the applied state, which is complete once the first entry of the
+// term is applied. The shard does not serve before that.
 //
 // A pending request is identified by the index and term of its entry. It succeeds if that entry is applied. It fails
 // with NOT_LEADER_OR_FOLLOWER once an applied entry proves that it never will be; truncation alone does not
 // (superseded.go). It stays pending until this replica sees one of the two outcomes, even after the replica has lost
 // leadership. Requests not yet proposed by then are rejected.
-//
-// A batch from a client has an [Origin] (origin.go). It is dropped from the backlog if that client has given up, and batches of
-// light clients and of coordinators may pass it. The batch of an unknown producer may be held while the other brokers
-// are asked whether they have rejected an earlier one (batch_order.go).
-//
-// A conditional append (conditional.go) is compared with the appended state, after the check for duplicates. A refusal
-// waits until the leadership is confirmed and the batches that it counts are applied.
 //
 // # Replication
 //
@@ -146,6 +147,7 @@
 //
 // When the catalog fences a shard that has lost its quorum, the replicas withdraw in the same way (fence.go). The
 // replica with the authoritative log applies it to the end; its partitions then behave as if they were sealed.
+// The scripts in testdata/elections show retirement, and the rules of the next three sections, step by step.
 //
 // # Two replicas
 //
@@ -162,14 +164,15 @@
 // # Dropped writes
 //
 // A replica whose WAL has dropped its last writes may have acknowledged them, and is marked until it has caught up
-// (takeover_tail.go, decision 100). It claims no grant. Its vote counts only for a candidate
-// whose log reaches the mark, or together with all other votes (takeover_votes.go), and it follows a leader that it has
-// not voted for only once a majority has confirmed that leader.
+// (takeover_tail.go, decision 100). The mark is the latest end that its log may have had. A marked replica claims no
+// grant. Its vote counts only for a candidate whose log reaches that end, or together with all other votes
+// (takeover_votes.go), and it follows a leader that it has not voted for only once a majority has confirmed that
+// leader.
 //
 // # Other histories
 //
-// Raft takes equal index and term to mean equal logs, which is false once a majority has returned to a snapshot. From
-// feature level 9 on, the first entry of a term therefore has a random id. A replica's lineage lists these leaderships
+// Raft takes equal index and term to mean equal logs, which is false once a majority has returned to a snapshot. The
+// first entry of a term therefore has a random id. A replica's lineage lists these leaderships
 // (lineage.go), and replicas compare summaries of their logs (divergence.go, decision 53):
 //
 //   - A vote request has the candidate's summary. It is rejected if the candidate lacks an entry that the voter knows to be
@@ -202,7 +205,7 @@
 // the previous checkpoint are deleted only when the new one is durable. Recovery opens partitions at their checkpoints,
 // and Raft commits and reapplies the later entries.
 //
-// A checkpoint also flushes the dropped partitions whose files the [Keeper] may want (orphans.go).
+// A checkpoint also flushes the dropped partitions whose files the [Keeper] may want.
 //
 // # Snapshots
 //
@@ -230,93 +233,14 @@
 // A replica with an incomplete partition is not in sync, and says so in its append responses. It campaigns last, and
 // transfers leadership if it leads. Lookup of such a partition returns LEADER_NOT_AVAILABLE. The ISR is per shard: one
 // incomplete partition removes the replica from the ISR of all partitions of the shard. To repair it, package store
-// calls [Shard.Lacks] and delivers files with [Shard.TakeFill]. Holes that every replica has reported do not count
-// (unrepairable.go).
-//
-// # Migration
-//
-// A reassignment moves a partition from one shard to another, as the catalog directs; package store drives it. The
-// partition's stage in each shard is replicated state:
-//
-//	old shard   Open ─ expect ─► Expected ─ seal ─► Sealed ─ leave ─► gone      release leads back to Open
-//	new shard   gone ─ prepare ─► Incoming ─ copy ... ─ the last prepare ─► Arrived ─ settle ─► Open
-//
-// Every record carries the number of its move, and records of another move are ignored. An incoming partition does not
-// take its replica out of the ISR. Its files are in a directory of their own, named after the move that brought it: its
-// home.
-//
-// # Queues
-//
-// The state of a share group in a partition (package queue) is replicated with the partition
-// (queues.go). It changes only by entries: queue actions, a new log start, a drop. A checkpoint has a record for each
-// queue that changed, so an acknowledgement does not rewrite the partition's producers. Snapshots and the last prepare
-// of a migration carry the queues in the partition's manifest, unless state records have carried them. Actions are
-// refused once the seal is admitted.
-//
-// Admission keeps every queue within its log. Actions are logged after the batches that they name, so a log that loses
-// its end loses those actions too. The size limits, and a full disk, refuse only actions that hand out or reopen
-// records or create queues. A migration may take a shard above its limit.
-//
-// # Remote storage and imports
-//
-// A partition's list of remote extents changes only by entries (remote.go), and travels in its manifest. So does its
-// import state (import.go): while that is active, the partition takes batches as they are from a mirror or a restore,
-// and none from clients.
-//
-// # History
-//
-// A leader's first batch in a partition follows a record with a random ID (history.go, package
-// history). An import step follows one with its source's IDs, unless the partition's last ID goes on.
+// calls Lacks and delivers files with TakeFill. Holes that every replica has reported do not count.
 //
 // # Formats
 //
-// Entry data (little endian). Version 0:
+// Package entry has the formats of entries, of the state records of partitions and queues, and of snapshots.
 //
-//	 0  version u8 | 3 bytes zero
-//	 4  number of records u32
-//	 8  wall clock of the leader i64, ms since 1970
-//	16  records, one after the other
-//
-// Every record begins with kind u8 | flags u8, and its kind determines its length:
-//
-//	batch (kind 1, 64 bytes; its bytes follow those of the batches before it in the payload)
-//	 0  1 | flags: 1 roll before it, since level 5 4 transactional | producer epoch i16 | partition i32 | topic id 16
-//	24  base offset i64 | record count i32 | bytes u32
-//	40  crc u32 (as in the batch) | base sequence i32 | producer id i64 | max timestamp i64
-//	adopt (kind 2, 32 bytes)       2 | 0 | 0 u16 | partition i32 | topic id 16 | first leader epoch i32 | 0 u32
-//	                               flag 2, since level 4: the epoch base instead of the first leader epoch
-//	drop (kind 3, 24 bytes)        3 | 0 | 0 u16 | partition i32 | topic id 16
-//	log start (kind 4, 32 bytes)   4 | 0 | 0 u16 | partition i32 | topic id 16 | offset i64
-//	roll (kind 5, 24 bytes)        5 | 0 | 0 u16 | partition i32 | topic id 16
-//	expire (kind 6, 12 bytes)      6 | 0 | keep u16 | producers idle for over i64 ms are removed, in all partitions
-//	                               keep, since level 13: each partition remembers the next sequences of that many
-//	                               removed producers; 0 leaves its list unchanged
-//	command (kind 7, 8 + n bytes)  7 | 0 | 0 u16 | n u32 | n bytes for the Machine
-//
-// Kinds from 16 on begin with a common head of 40 bytes. Migration records are written from feature level 4 on.
-//
-//	0  kind | flags | 0 u16 | bytes of the record, with this head u32
-//	8  partition i32 | 0 u32 | topic id 16 | number of the move that it belongs to u64
-//
-//	expect (16) | seal (19) | release (21) | leave (22)
-//	prepare (17)   flag 1: the partition is sealed | partition.Manifest
-//	copy (18)      base offset i64 | end offset i64 | bytes u32 | 0 u32; the batches follow in the payload
-//	settle (20)    epoch base i32 | 0 u32
-//	evict (23)     since level 6, for all partitions. In place of a move's number: the entry time i64 up to which idle
-//	               producers without an open transaction are removed. The head's u16 is keep, as in expire
-//	queue (24)     since level 6: actions as package queue encodes them. The move's number is the partition's home
-//	remote (25)    since level 6, with the home as well: a remote.Change
-//	import (26)    since level 6, with the home as well: as copy, and then flags u8 | number of the import u |
-//	               epoch base z | log start z | a partition.Manifest, or nothing
-//	               flags: 1 active, 2 matched, 4 roll; since level 7, 8 discard the partition's producer state
-//	               (importResetProducers, only in the step that ends an import), 16 fenced, 32 a
-//	               partition.Outline takes the place of the manifest
-//	history (27)   since level 8, with the home as well: the spans of the offsets that the next batch or import adds
-//	leadership (28) since level 9, alone in its entry, without a partition. In place of a move's number: a random id
-//	state (29)     since level 11: a chunk of a partition.StateDiff. A prepare without producers keeps that state
-//	evict future (30) since level 11: as evict, but for the idle producers with a later entry time
-//
-// State records of a shard in the WAL (u is an unsigned varint, z a zigzag varint, b a length-prefixed byte string):
+// The other state records of a shard in the WAL (u is an unsigned varint, z a zigzag varint, b a length-prefixed byte
+// string):
 //
 //	"shard"            version u8 (1) | replica number u | members: count u, { replica number u, node z, directory id 16 } ... |
 //	                   index u | term u | index u and term u up to which the log is compacted
@@ -327,21 +251,11 @@
 //	                   each count u, replica number u ... | auto leave u8;
 //	                   the reason as in version 2, which may be empty
 //	                   version 4: of a replica of a fenced shard: as version 2, with the number of the fence u before the reason
-//	"partition/<id>"   version u8 (0) | epoch base z | partition.Checkpoint
-//	                   version 1, of a partition that has moved or is moving: epoch base z | home u | stage u8 | number
-//	                   of the move u | partition.Checkpoint
-//	"partition-edits/<id>/<n>"
-//	                   since level 11: part n of the partition.CheckpointChain whose head is in "partition/<id>"
-//	"queue/<id>/<h>"   since level 6: version u8 (0) | queue.Queue; h is the first 16 bytes of the SHA-256 of its group, in hex
 //	"leaderships"      since level 9: the lineage up to the checkpoint, which is
 //	                   { id u64 | term u | first index u | 1 if it has committed batches u8 } ...
 //	"dropped-tail"     since level 11: empty, or since level 12 term u64 | index u64; see wal.DroppedTailKey
 //	"unrepairable"     since level 11: { topic id 16 | index z | home u | holes.Set } ...
 //	"catalog/<key>"    a catalog.Record
-//
-// The epoch base of a partition is its first leader epoch minus the term of the entry that adopted it; its leader epoch
-// is epoch base + term. A first leader epoch of -1 stands for the term itself, which makes the base 0. The catalog also
-// stores the base.
 //
 // Since level 6 a MsgSnap has the snapshot's metadata, a chunk of its data, and a context. Without a context it has all
 // data, at most 64 MiB. A chunk is acknowledged in the context of a MsgHeartbeatResp that Raft never sees. Little
@@ -356,14 +270,4 @@
 //
 // Since level 12, a marked replica puts its mark into LogTerm and Index of its responses to vote requests. Its signal 7
 // has a number in Index, which the leader repeats in its response once it has confirmed its leadership.
-//
-// The data of a Raft snapshot:
-//
-//	level 1       version u8 (0) | partitions: count u, { epoch base z | partition.Manifest b } ... |
-//	              records of the Machine: count u, { key b | value b } ...
-//	since level 2 version u8 (1) | sections (package sections): 1 partitions, 3 records of the Machine,
-//	              5 the members of the catalog, once they have changed: count u, { replica number u, node z, directory id 16 } ...
-//	              7 of partitions that have moved or are moving: count u, { position among the partitions u | home u |
-//	              stage u8 | number of the move u } ...
-//	              9 since level 9: the lineage
 package shard

@@ -82,9 +82,10 @@ func (tickEvent) handle(r *replica) {
 		r.transferring = false
 	}
 	r.updateISR()
-	r.tickRoutes()
-	r.updateThrottle()
-	r.tickSnapshots()
+	r.replicator.tickRoutes()
+	r.replicator.updateThrottle()
+	r.dropStaleChunks()
+	r.sends.tick()
 	r.transferIfIncomplete()
 	r.transferIfStalled()
 	r.publishProgress()
@@ -127,7 +128,7 @@ func (r *replica) postponeCampaign() {
 // last.
 func (r *replica) rank() int {
 	rank := r.tracker.rank(r.id)
-	if r.partitions.incomplete > 0 {
+	if r.partitions.Incomplete() > 0 {
 		rank += len(r.tracker.members)
 	}
 	return rank
@@ -139,7 +140,7 @@ func (r *replica) updateISR() {
 	if !r.leading || r.alone() {
 		return
 	}
-	if r.tracker.updateISR(r.node, r.window, r.host.Clock.Now(), r.ticks, r.neededInSync) {
+	if r.tracker.updateISR(r.node, r.window, r.host.Clock.Now(), r.ticks, r.replicator.neededInSync) {
 		r.publishStatus()
 	}
 	r.minISRWaiters.settle(&r.tracker)
@@ -191,7 +192,7 @@ func (h reachableEvent) handle(r *replica) {
 	if r.leading {
 		// A snapshot may have been written to the old connection after it broke, so send it again. The follower ignores
 		// a duplicate.
-		r.snapshotReconnected(m)
+		r.sends.reconnected(m)
 	}
 	r.updateISR()
 }
@@ -205,7 +206,7 @@ func (u unreachableEvent) handle(r *replica) {
 	}
 	r.wake(nil)
 	r.node.ReportUnreachable(m.Replica)
-	r.snapshotInterrupted(m)
+	r.sends.interrupted(m)
 }
 
 type campaignEvent struct{}
@@ -241,7 +242,7 @@ func (r *replica) transferLeadership(node int32) {
 	}
 	r.wake(nil)
 	r.transferring = true
-	r.useLinks(0)
+	r.replicator.useLinks(0)
 	// The target need not have the whole log yet: Raft sends it the rest before it tells it to campaign. Meanwhile new
 	// requests stay in the backlog, so the log stops growing.
 	r.node.TransferLeader(to.Replica)
@@ -266,4 +267,12 @@ func (r *replica) transferIfStalled() {
 	}
 	r.host.Log.Warn("WAL write stalled; transferring leadership", "shard", r.id)
 	r.transferLeadership(-1)
+}
+
+// transferIfIncomplete tries, once per election timeout, to transfer leadership to an in-sync replica while local
+// partitions are incomplete.
+func (r *replica) transferIfIncomplete() {
+	if r.partitions.Incomplete() > 0 && r.serving && !r.transferring && r.ticks%electionTicks == 0 {
+		transferEvent(-1).handle(r)
+	}
 }

@@ -28,13 +28,7 @@ func (s *Shard) AbandonPartitions(ids []partition.ID) {
 		if r.dead || r.state != retired || r.applied < r.window.last() {
 			return struct{}{}
 		}
-		for _, id := range ids {
-			if p := r.partitions.byID[id]; p != nil {
-				r.partitions.drop(p)
-				r.noteHoles(p)
-			}
-		}
-		r.publishApplied()
+		r.partitions.Abandon(ids)
 		return struct{}{}
 	})
 }

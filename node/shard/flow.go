@@ -8,6 +8,7 @@ import (
 
 	"millrace/node/host"
 	"millrace/node/relay"
+	"millrace/node/shard/internal/hosted"
 )
 
 const (
@@ -25,7 +26,7 @@ const (
 // MaxUnacknowledgedBytes returns how much a leader may have sent to one follower, given Options.EntryBytes. The last
 // entry may exceed the send window, and one more entry's size is for the headers of the messages.
 func MaxUnacknowledgedBytes(entryBytes int) int64 {
-	entry := cmp.Or(entryBytes, defaultEntryBytes)
+	entry := cmp.Or(entryBytes, hosted.DefaultEntryBytes)
 	return int64(sendWindowBytes(entry) + 2*entry)
 }
 
@@ -65,10 +66,10 @@ type sentAppend struct {
 }
 
 // sendAppend sends a MsgApp, or queues it if the follower's send window is full.
-func (r *replica) sendAppend(m *raftpb.Message) {
+func (r *replicator) sendAppend(m *raftpb.Message) {
 	to := r.tracker.find(m.GetTo())
 	if to == nil {
-		r.transmit(m)
+		r.transmit(m, nil)
 		return
 	}
 	f := &to.flow
@@ -89,12 +90,12 @@ func (r *replica) sendAppend(m *raftpb.Message) {
 	if len(f.held) > 0 {
 		m.Index, m.LogTerm = f.held[0].Index, f.held[0].LogTerm
 	}
-	r.transmit(m)
+	r.transmit(m, nil)
 }
 
 // acknowledged frees space in the send window after a follower has stored the entries up to index, widens the window,
 // and sends the queued appends that now fit.
-func (r *replica) acknowledged(f *sendWindow, index uint64) {
+func (r *replicator) acknowledged(f *sendWindow, index uint64) {
 	for len(f.sent) > 0 && f.sent[0].index <= index {
 		f.bytes -= f.sent[0].bytes
 		f.sent[0] = sentAppend{}
@@ -108,7 +109,7 @@ func (r *replica) acknowledged(f *sendWindow, index uint64) {
 
 // sendHeld sends queued appends while the send window allows. If one cannot be sent, it resets the window and discards
 // the rest.
-func (r *replica) sendHeld(f *sendWindow) {
+func (r *replicator) sendHeld(f *sendWindow) {
 	for len(f.held) > 0 && r.hasSpace(f) {
 		m, ready := f.head()
 		if !ready {
@@ -122,7 +123,7 @@ func (r *replica) sendHeld(f *sendWindow) {
 		} else {
 			f.held = f.held[1:]
 		}
-		bytes, ok := r.transmitWith(m, sent.again.payload)
+		bytes, ok := r.transmit(m, sent.again.payload)
 		if !ok { // transmit reported the follower as unreachable, so Raft will resend
 			*f = sendWindow{}
 			return
@@ -136,7 +137,7 @@ func (r *replica) sendHeld(f *sendWindow) {
 }
 
 // hasSpace reports whether a send window allows another append.
-func (r *replica) hasSpace(f *sendWindow) bool {
+func (r *replicator) hasSpace(f *sendWindow) bool {
 	return len(f.sent) < initialSendWindow+f.widened && f.bytes < sendWindowBytes(r.o.EntryBytes)
 }
 
@@ -184,7 +185,7 @@ func (f *sendWindow) downloadingSince() (host.Instant, bool) {
 
 // fallBack sends over the link everything that waits for the bucket. It repeats the appends from the first unacknowledged
 // reference on, which makes the follower drop those that it has queued. Raft ignores any that it has stored meanwhile.
-func (r *replica) fallBack(f *sendWindow) {
+func (r *replicator) fallBack(f *sendWindow) {
 	if f.routedThrough == 0 {
 		return
 	}

@@ -1,8 +1,6 @@
 package shard
 
-import (
-	"go.etcd.io/raft/v3/raftpb"
-)
+import "go.etcd.io/raft/v3/raftpb"
 
 // A follower whose disk is nearly full must not block the shard. The leader withholds entries with client batches from
 // it and removes it from the ISR. It sends a snapshot, which has no batches, if a later entry deletes data or if the
@@ -13,7 +11,7 @@ const fullDiskSnapshotTicks = 40
 
 // withholds reports whether the leader must not send the append m: the follower's disk is nearly full, and m has client
 // batches that are applied or can commit without that follower. If so, it sets the follower's withheld flag.
-func (r *replica) withholds(m *raftpb.Message) bool {
+func (r *replicator) withholds(m *raftpb.Message) bool {
 	to := r.tracker.find(m.GetTo())
 	if to == nil || !to.diskFull || !r.leading {
 		return false
@@ -21,19 +19,8 @@ func (r *replica) withholds(m *raftpb.Message) bool {
 	for _, e := range m.GetEntries() {
 		// Unapplied entries are still sent if they cannot commit without this follower. Their total size is limited.
 		commitsAnyway := e.GetIndex() <= r.applied || r.tracker.writableVoters(r.ticks) >= r.tracker.majority()
-		if commitsAnyway && r.partitions.hasClientBatches(e) {
+		if commitsAnyway && r.partitions.HasClientBatches(e.GetData()) {
 			to.withheld = true
-			return true
-		}
-	}
-	return false
-}
-
-// hasClientBatches reports whether an entry has produced or imported batches of a non-internal topic.
-func (s *partitions) hasClientBatches(e *raftpb.Entry) bool {
-	for rec := range entryData(e.GetData()).records {
-		hasBatches := rec.hasPayload() && rec.kind != kindCopy
-		if hasBatches && !s.settings[rec.partition].Internal {
 			return true
 		}
 	}
@@ -43,13 +30,13 @@ func (s *partitions) hasClientBatches(e *raftpb.Entry) bool {
 // fullDiskSnapshotDue reports whether a heartbeat response from a follower with a full disk should trigger a snapshot:
 // entries are withheld from it, and either one of them deletes data or the follower is needed for a majority. It
 // returns true at most once per fullDiskSnapshotTicks, and then sets m.snapshotTick.
-func (r *replica) fullDiskSnapshotDue(m *peerState, response *raftpb.Message) bool {
+func (r *replicator) fullDiskSnapshotDue(m *peerState, response *raftpb.Message) bool {
 	blocked := m.withheld && m.diskFull && m.match < r.applied
 	due := response.GetType() == raftpb.MsgHeartbeatResp && r.ticks-m.snapshotTick >= fullDiskSnapshotTicks
 	if !r.leading || !blocked || !due {
 		return false
 	}
-	missesDeletion := r.partitions.freed > m.match
+	missesDeletion := r.partitions.Freed() > m.match
 	neededForQuorum := r.tracker.writableVoters(r.ticks) < r.tracker.majority()
 	if !missesDeletion && !neededForQuorum {
 		return false
@@ -58,11 +45,17 @@ func (r *replica) fullDiskSnapshotDue(m *peerState, response *raftpb.Message) bo
 	return true
 }
 
-// frees records that the entry at index deletes data. Files are removed only after a checkpoint, so it requests one if
-// the disk is nearly full.
-func (s *partitions) frees(index uint64) {
-	s.freed = index
-	if s.o.Space != nil && !s.o.Space.Load().Produce && s.o.Checkpoint != nil {
-		s.o.Checkpoint()
+// diskFullEvent is the event of Shard.SetFull.
+type diskFullEvent struct {
+	node int32
+	full bool
+}
+
+func (e diskFullEvent) handle(r *replica) {
+	if m := r.tracker.onNode(e.node); m != nil {
+		m.diskFull = e.full
 	}
 }
+
+// SetFull records whether another node's disk is too full to accept produced batches.
+func (s *Shard) SetFull(node int32, full bool) { s.inbox.Post(diskFullEvent{node, full}) }

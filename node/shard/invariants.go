@@ -23,8 +23,8 @@ func (r *replica) checkInvariants() error {
 		return err // checkWindow relies on the indexes
 	}
 	return errors.Join(
-		r.checkWindow(), r.checkPipeline(), r.checkRole(), r.checkPeers(), r.checkAdmissions(), r.checkLineage(),
-		r.partitions.checkCounts(), r.partitions.checkQueues(),
+		r.checkWindow(), r.checkPipeline(), r.checkRole(), r.checkPeers(), r.checkLineage(),
+		r.partitions.Check(r.pendingSnapshot != nil),
 	)
 }
 
@@ -77,7 +77,7 @@ func (r *replica) checkWindow() error {
 		term = s.entry.GetTerm()
 		bytes += s.payload.Size()
 	}
-	return checkCount("in-flight bytes", r.pipeline.inflight.bytes, bytes)
+	return checkCount("in-flight bytes", r.pipeline.inflight.Bytes(), bytes)
 }
 
 // checkLineage verifies that the last leadership is that of the last entry.
@@ -139,87 +139,9 @@ func (r *replica) checkPeers() error {
 	return nil
 }
 
-// checkAdmissions verifies that the leader will neither assign an offset twice nor skip one.
-func (r *replica) checkAdmissions() error {
-	allApplied := r.applied == r.window.last()
-	for p := range r.partitions.all {
-		switch a := &p.admission; {
-		case a.term == 0:
-		case !r.serving || a.term != r.term:
-			return fmt.Errorf("partition %s has appended state of term %d in term %d, with serving = %t",
-				p.id, a.term, r.term, r.serving)
-		case !p.acceptsRequests() || r.pendingSnapshot != nil: // these extend the log without admission
-		case a.next < p.log.End() || (allApplied && a.next != p.log.End()):
-			return fmt.Errorf("partition %s: the next offset is %d, but the log ends at %d", p.id, a.next, p.log.End())
-		}
-	}
-	return nil
-}
-
-func (s *partitions) checkCounts() error {
-	var hosted, incomplete, large, migrating, changed, stalled, producers int
-	for p := range s.all {
-		if p.dropped || s.byID[p.id] != p {
-			return fmt.Errorf("partition %s is listed, but dropped or not indexed", p.id)
-		}
-		place, ok := s.directory.Get(p.id)
-		if !ok || place.Log != p.log || place.Passage != p.migration || place.base != p.base || place.sealing != p.sealing {
-			return fmt.Errorf("partition %s has a stale directory entry", p.id)
-		}
-		hosted++
-		incomplete += oneIf(p.incomplete)
-		large += oneIf(p.staging.large)
-		migrating += oneIf(p.migration.Stage != Open || p.sealing)
-		changed += oneIf(p.changed)
-		stalled += oneIf(p.staging.stalledUntil > 0)
-		producers += p.ownProducers()
-	}
-	return errors.Join(
-		checkCount("indexed partitions", len(s.byID), hosted),
-		checkCount("directory entries", s.directory.Len(), hosted),
-		checkCount("vacant positions", s.vacant, len(s.order)-hosted),
-		checkCount("incomplete partitions", s.incomplete, incomplete),
-		checkCount("staging partitions", s.staging.large, large),
-		checkCount("migrating partitions", s.migrating.Len(), migrating),
-		checkCount("changed partitions", countHosted(s.changed), changed),
-		checkCount("stalled partitions", countHosted(s.staging.stalled), stalled),
-		checkCount("producer entries", int(s.producerEntries.Peek()), producers),
-	)
-}
-
-func (s *partitions) checkQueues() error {
-	bytes, archiving := 0, int64(0)
-	for id, set := range s.queues.applied.All {
-		if s.byID[id] == nil {
-			return fmt.Errorf("partition %s has queues, but is not hosted", id)
-		}
-		bytes += set.Size()
-		archiving += set.Archiving()
-	}
-	return errors.Join(
-		checkCount("queue bytes", s.queues.bytes, bytes),
-		checkCount("archiving records", s.queues.archiving, archiving),
-	)
-}
-
-func checkCount[T int | int64](what string, tracked, recounted T) error {
+func checkCount(what string, tracked, recounted int) error {
 	if tracked != recounted {
 		return fmt.Errorf("%s: tracked %d, recounted %d", what, tracked, recounted)
 	}
 	return nil
-}
-
-func countHosted(list []*hostedPartition) int {
-	n := 0
-	for _, p := range list {
-		n += oneIf(!p.dropped)
-	}
-	return n
-}
-
-func oneIf(condition bool) int {
-	if condition {
-		return 1
-	}
-	return 0
 }

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"millrace/net/wire"
+	"millrace/node/shard/internal/hosted"
 )
 
 // TestInvariantsDetectCorruptState corrupts one field of an idle leader, and expects that turn to end the simulation.
 func TestInvariantsDetectCorruptState(t *testing.T) {
-	hosted := func(r *replica) *hostedPartition { return r.partitions.byID[groupPartition(1)] }
 	for want, corrupt := range map[string]func(*replica){
 		"applied <= last":         func(r *replica) { r.applied++ },
 		"commit <= last":          func(r *replica) { r.window.hard.Commit++ },
@@ -18,21 +18,14 @@ func TestInvariantsDetectCorruptState(t *testing.T) {
 		"compacted <= checkpoint": func(r *replica) { r.compacted = r.record.index + 1 },
 		"durable <= last":         func(r *replica) { r.pipeline.durable++ },
 		"the applied term":        func(r *replica) { r.appliedTerm-- },
-		"1 waiters":               func(r *replica) { r.window.slot(r.applied).waits = []entryWaiter{{}} },
-		"in-flight bytes":         func(r *replica) { r.pipeline.inflight.bytes++ },
-		"outlive the turn":        func(r *replica) { r.pipeline.proposed = []*proposal{{}} },
+		"1 waiters":               func(r *replica) { r.window.slot(r.applied).waits = []hosted.Waiter{{}} },
+		"in-flight bytes":         func(r *replica) { r.pipeline.inflight.Add(1) },
+		"outlive the turn":        func(r *replica) { r.pipeline.proposed = []*hosted.Proposal{{}} },
 		"unfinished writes":       func(r *replica) { r.pipeline.storing = []*pendingAppend{{}} },
 		"serving in term":         func(r *replica) { r.leading = false },
 		"match <= last":           func(r *replica) { r.tracker.peers[0].match = r.window.last() + 1 },
 		"send window bytes":       func(r *replica) { r.tracker.peers[0].flow.bytes++ },
-		"appended state of term":  func(r *replica) { hosted(r).admission.term++ },
-		"the next offset":         func(r *replica) { hosted(r).admission.next++ },
-		"stale directory entry":   func(r *replica) { hosted(r).base++ },
-		"incomplete partitions":   func(r *replica) { hosted(r).incomplete = true },
-		"changed partitions":      func(r *replica) { r.partitions.changed = nil },
-		"stalled partitions":      func(r *replica) { hosted(r).staging.stalledUntil = 1 },
-		"producer entries":        func(r *replica) { r.producerEntries.Add(1) },
-		"queue bytes":             func(r *replica) { r.partitions.queues.bytes++ },
+		"appended state of term":  func(r *replica) { r.serving = false },
 	} {
 		options := func(o *groupOptions) {
 			noCheckpoints(o)

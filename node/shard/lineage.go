@@ -11,15 +11,14 @@ import (
 	"millrace/internal/base/limits"
 	"millrace/internal/base/sections"
 	"millrace/node/host"
+	"millrace/node/shard/internal/entry"
 	"millrace/wal"
 )
 
 const (
 	// stateLeaderships is the key of the state record with the lineage as of the checkpoint.
-	stateLeaderships = "leaderships"
-	// leadershipEntrySize is the length of an entry whose only record is a leadership.
-	leadershipEntrySize = entryHeaderSize + headSize
-	minLeadershipBytes  = 11
+	stateLeaderships   = "leaderships"
+	minLeadershipBytes = 11
 )
 
 // leadership is one leader's part of a Raft log. A majority that returns to a snapshot repeats terms, but not the random id.
@@ -59,9 +58,8 @@ func (l *lineage) note(h host.Host, e *raftpb.Entry) {
 	if !beginsLeadership(e) {
 		return
 	}
-	var rec record
-	rec.get(e.GetData()[entryHeaderSize:])
-	*l = append(*l, leadership{id: rec.number, term: e.GetTerm(), first: e.GetIndex()})
+	id, _ := entry.Leadership(e.GetData())
+	*l = append(*l, leadership{id: id, term: e.GetTerm(), first: e.GetIndex()})
 	if excess := len(*l) - limits.Leaderships.On(h); excess > 0 {
 		limits.Leaderships.Reach(h)
 		*l = (*l)[excess:]
@@ -114,7 +112,11 @@ func (l lineage) appendTo(b []byte) []byte {
 		b = binary.LittleEndian.AppendUint64(b, x.id)
 		b = binary.AppendUvarint(b, x.term)
 		b = binary.AppendUvarint(b, x.first)
-		b = append(b, byte(oneIf(x.wrote)))
+		wrote := byte(0)
+		if x.wrote {
+			wrote = 1
+		}
+		b = append(b, wrote)
 	}
 	return b
 }
@@ -135,8 +137,8 @@ func readLineage(f *sections.Fields) (l lineage) {
 
 // beginsLeadership reports whether an entry consists of a leadership record.
 func beginsLeadership(e *raftpb.Entry) bool {
-	data := e.GetData()
-	return len(data) == leadershipEntrySize && data[entryHeaderSize] == kindLeadership && e.GetType() == raftpb.EntryNormal
+	_, identifies := entry.Leadership(e.GetData())
+	return identifies && e.GetType() == raftpb.EntryNormal
 }
 
 // identifiesLeaderships reports whether this replica's leaderships get ids. A shard of partitions with one
@@ -156,9 +158,7 @@ func (r *replica) extendLineage(entries []*raftpb.Entry) {
 	for _, e := range entries {
 		unidentified := len(e.GetData()) == 0 && e.GetType() == raftpb.EntryNormal && !r.lineage.endsIn(e.GetTerm())
 		if unidentified && !r.stash.has(e.GetIndex(), e.GetTerm()) && r.identifiesLeaderships() {
-			rec := record{kind: kindLeadership, number: max(r.host.Random.Uint64("shard.leadership"), 1)}
-			e.Data = rec.put(beginEntry(nil, 0))
-			endEntry(e.Data, 1)
+			e.Data = entry.NewLeadership(max(r.host.Random.Uint64("shard.leadership"), 1))
 		}
 		r.lineage.note(r.host, e)
 	}

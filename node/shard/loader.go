@@ -2,11 +2,11 @@ package shard
 
 import (
 	"slices"
-	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 
 	"millrace/node/host"
+	"millrace/node/shard/internal/hosted"
 )
 
 // The shard's task never waits for a disk operation (decision 61). An entry that needs one stays unapplied, with those after it,
@@ -16,8 +16,6 @@ const (
 	// One task reads for at most maxLoadedEntries entries, and about loadedEntrySizes*Options.EntryBytes of payload.
 	maxLoadedEntries = 4096
 	loadedEntrySizes = 8
-	// preloadPause precedes each read of a preload, so that a failover does not exhaust the disk's operations.
-	preloadPause = 10 * time.Millisecond
 )
 
 // committedEntries are the entries that Raft has handed out to be applied, and the responses that it awaits for them. Between
@@ -54,22 +52,18 @@ func (c *committedEntries) takeResponses(applied uint64) (taken []*raftpb.Messag
 	return taken
 }
 
-// loader is the state of the tasks that read for a replica.
+// loader is the state of the task that reads for a replica.
 type loader struct {
-	// busy is set while committed entries or a snapshot wait for a task, and preloading while one runs that nothing waits for.
-	busy, preloading bool
-	// preload lists the partitions whose last block a leader has yet to read.
-	preload []*hostedPartition
-	// ended and preloadEnded are set when the latest task of each kind has ended. They are nil before the first.
-	ended, preloadEnded *host.Future[struct{}]
+	// busy is set while committed entries or a snapshot wait for a task.
+	busy bool
+	// ended is set when the latest task has ended. It is nil before the first.
+	ended *host.Future[struct{}]
 }
 
-// wait returns when no task uses the disk any more.
+// wait returns when the loader no longer uses the disk.
 func (l *loader) wait() {
-	for _, ended := range []*host.Future[struct{}]{l.ended, l.preloadEnded} {
-		if ended != nil {
-			ended.Get()
-		}
+	if l.ended != nil {
+		l.ended.Get()
 	}
 }
 
@@ -97,65 +91,40 @@ func (r *replica) applyCommitted() {
 // refusesAppend reports whether a follower must drop m, which Raft then repeats. Payloads stay in memory until they are applied,
 // so a disk whose reads hang would otherwise let them grow without a limit.
 func (r *replica) refusesAppend(m *raftpb.Message) bool {
-	return r.loader.busy && r.pipeline.inflight.full() && m.GetType() == raftpb.MsgApp && len(m.GetEntries()) > 0
+	return r.loader.busy && r.pipeline.inflight.Full() && m.GetType() == raftpb.MsgApp && len(m.GetEntries()) > 0
 }
 
 // loadEntries reads what the entry at first needs, and what later ones up to last need within the limits of a task.
 func (r *replica) loadEntries(first, last uint64) {
-	reads := newDiskReads()
 	last = min(last, first+maxLoadedEntries-1)
-	for index := first; index <= last && reads.payloadBytes < loadedEntrySizes*r.o.EntryBytes; index++ {
-		reads.addEntry(r.partitions, r.window.slot(index))
-	}
-	r.load(reads)
+	r.load(r.partitions.PlanReads(first, last, loadedEntrySizes*r.o.EntryBytes))
 }
 
-// loadDirectories starts to read the directories of the partitions that a snapshot adds. It returns false if that is not needed.
-func (r *replica) loadDirectories(listed []manifestPartition) bool {
-	reads, missing := newDiskReads(), false
-	for i := range listed {
-		if p := &listed[i]; !r.partitions.hosts(p.ID, p.home) {
-			dir := partitionDir(p.ID, p.home)
-			reads.dirs = append(reads.dirs, dir)
-			missing = missing || r.partitions.loaded.leftovers[dir] == nil
-		}
-	}
-	if missing {
-		r.load(reads)
-	}
-	return missing
-}
-
-func (r *replica) load(reads *diskReads) {
+func (r *replica) load(reads *hosted.DiskReads) {
 	ended := host.NewFuture[struct{}](r.host.Tasks)
 	r.loader.busy, r.loader.ended = true, ended
 	r.host.Tasks.Go("shard loader", func() {
-		reads.run(r.wal, r.o.Partitions)
+		reads.Run(r.wal)
 		if !r.inbox.Post(loadedEvent{reads}) {
-			reads.release()
+			reads.Release()
 		}
 		ended.Set(struct{}{})
 	})
 }
 
 // loadedEvent continues what waited for the loader.
-type loadedEvent struct{ reads *diskReads }
+type loadedEvent struct{ reads *hosted.DiskReads }
 
 func (e loadedEvent) handle(r *replica) {
 	r.loader.busy = false
 	if r.dead {
-		e.reads.release()
+		e.reads.Release()
 		return
 	}
-	for _, b := range e.reads.blocks {
-		b.log.TakeLastBlock(b.block)
-	}
-	// Payloads and listings serve this event only. Whatever it leaves unused may be out of date by the next.
-	r.partitions.loaded = *e.reads
+	r.partitions.TakeReads(e.reads)
 	r.applyCommitted()
 	r.tryInstall()
-	r.partitions.loaded = diskReads{}
-	e.reads.release()
+	r.partitions.ReleaseReads()
 	r.publishLoaded()
 }
 
@@ -165,51 +134,4 @@ func (r *replica) publishLoaded() {
 	if r.state != retiring && !r.dead {
 		r.publishStatus()
 	}
-}
-
-// startPreload makes a new leader read the last blocks that its partitions lack since the node started. A later stall of its disk
-// then delays no append. If the other replicas are no majority, appends wait for this disk anyway.
-func (r *replica) startPreload() {
-	if len(r.tracker.peers) < r.tracker.majority() {
-		return
-	}
-	r.loader.preload = nil
-	for p := range r.partitions.all {
-		if p.log.NeedsLastBlock() {
-			r.loader.preload = append(r.loader.preload, p)
-		}
-	}
-	r.preloadNext()
-}
-
-func (r *replica) preloadNext() {
-	l := &r.loader
-	for !l.preloading && len(l.preload) > 0 {
-		log := l.preload[0].log
-		l.preload[0], l.preload = nil, l.preload[1:]
-		if !r.serving || !log.NeedsLastBlock() {
-			continue
-		}
-		read, ended := preloadedEvent{log, log.BeginLastBlock()}, host.NewFuture[struct{}](r.host.Tasks)
-		l.preloading, l.preloadEnded = true, ended
-		r.host.Tasks.Go("shard preloader", func() {
-			r.host.Clock.Sleep(preloadPause)
-			read.block.Read()
-			r.inbox.Post(read)
-			ended.Set(struct{}{})
-		})
-	}
-}
-
-type preloadedEvent blockRead
-
-func (e preloadedEvent) handle(r *replica) {
-	r.loader.preloading = false
-	if r.dead {
-		return
-	}
-	if e.block.Err() == nil { // an error may be transient, so the first append reads again
-		e.log.TakeLastBlock(e.block)
-	}
-	r.preloadNext()
 }

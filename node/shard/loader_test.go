@@ -86,7 +86,7 @@ func hangFollowersReads(s *scripted) error {
 		err = errors.Join(err, s.want("an append", s.appendBytes(s.leader(), 4000, time.Second), wire.ErrNone))
 	}
 	err = errors.Join(err, s.on(n, func(shard *Shard) error {
-		held, _ := ask(shard, func(r *replica) int { return r.pipeline.inflight.bytes })
+		held, _ := ask(shard, func(r *replica) int { return r.pipeline.inflight.Bytes() })
 		if got := held.Get(); got < tightInflightBytes || got > 2*tightInflightBytes {
 			return fmt.Errorf("got %d unapplied bytes, want about %d", got, tightInflightBytes)
 		}

@@ -58,4 +58,4 @@ func (r *replica) releaseUnwritten(n int) {
 
 // appliedDurable returns the index up to which entries are both applied and durable locally. Only they may leave the
 // window, or be part of a checkpoint.
-func (r *replica) appliedDurable() uint64 { return min(r.applied, r.pipeline.durable) }
+func (r *raftState) appliedDurable() uint64 { return min(r.applied, r.pipeline.durable) }

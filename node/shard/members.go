@@ -29,7 +29,7 @@ func sameMembers(recorded, asked []Member) bool {
 }
 
 // alone reports whether the shard has one replica.
-func (r *replica) alone() bool { return len(r.tracker.members) == 1 }
+func (r *raftState) alone() bool { return len(r.tracker.members) == 1 }
 
 // nodeOf returns the ID of the node that hosts a replica, or -1 if the replica is not in members.
 func nodeOf(members []Member, replica uint64) int32 {

@@ -30,7 +30,7 @@ const (
 func (s *Status) Retired() bool { return s.Cause != NotRetired }
 
 // participates reports whether the replica may vote, append and acknowledge.
-func (r *replica) participates() bool { return !r.dead && r.state == participating }
+func (r *raftState) participates() bool { return !r.dead && r.state == participating }
 
 // cause classifies the stored reason.
 func (s shardState) cause() Cause {

@@ -78,12 +78,14 @@ func (s *Shard) Unreachable(node int32) { s.inbox.Post(unreachableEvent(node)) }
 // ReadIndex lets any replica serve a linearizable read: the Pending completes when everything that was committed before
 // the call is applied locally. It waits while the shard has no leader, and fails with NOT_LEADER_OR_FOLLOWER if the
 // replica stops, retires or is fenced.
-func (s *Shard) ReadIndex() *Pending { return s.request(&request{kind: kindReadIndex}) }
+func (s *Shard) ReadIndex() *Pending { return s.readIndex(s.inbox.Put) }
 
 // PostReadIndex is ReadIndex for a caller that must not block: it ignores the limit of the inbox.
-func (s *Shard) PostReadIndex() *Pending {
-	q := &request{kind: kindReadIndex, pending: host.NewFuture[Result](s.host.Tasks)}
-	if !s.inbox.Post(q) {
+func (s *Shard) PostReadIndex() *Pending { return s.readIndex(s.inbox.Post) }
+
+func (s *Shard) readIndex(submit func(event) bool) *Pending {
+	q := &readRequest{pending: host.NewFuture[Result](s.host.Tasks)}
+	if !submit(q) {
 		q.answer(Result{Error: wire.ErrNotLeaderOrFollower, Message: "the node is stopping"})
 	}
 	return q.pending

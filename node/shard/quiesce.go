@@ -51,8 +51,8 @@ const (
 // heartbeats, may meanwhile have a new coordinator.
 func (r *replica) idle() bool {
 	last := r.window.last()
-	stableLeader := r.serving && !r.transferring && r.partitions.incomplete == 0
-	writing := r.applied != last || len(r.pipeline.storing) > 0 || len(r.admitter.backlog) > 0
+	stableLeader := r.serving && !r.transferring && r.partitions.Incomplete() == 0
+	writing := r.applied != last || len(r.pipeline.storing) > 0 || r.admitter.Waiting() > 0
 	if !stableLeader || writing || r.reads.pending() || len(r.minISRWaiters) > 0 {
 		return false
 	}
@@ -148,7 +148,7 @@ func (r *replica) handleQuiesce(m *raftpb.Message) bool {
 		case signalComplete, signalIncomplete:
 			r.setIncomplete(from, what == signalIncomplete)
 		case signalDownloadFailed:
-			r.routeFailed(from, errDownloadFailed)
+			r.replicator.routeFailed(from, errDownloadFailed)
 		default:
 			r.wake(m)
 		}
@@ -187,7 +187,7 @@ func (r *replica) quiesceFollower(m *raftpb.Message) {
 	r.quiesced = true
 	if m.GetContext()[0] == signalQuiesce {
 		r.replicatedIndex = m.GetCommit()
-	} else if r.partitions.incomplete == 0 {
+	} else if r.partitions.Incomplete() == 0 {
 		r.signal(raftpb.MsgHeartbeatResp, m.GetFrom(), m.GetTerm(), signalComplete)
 	}
 	r.publishProgress()
@@ -197,7 +197,7 @@ func (r *replica) quiesceFollower(m *raftpb.Message) {
 // decides ISR membership. previous is the number before the change. It does nothing if this replica leads or knows no
 // leader.
 func (r *replica) reportCompleteness(previous int) {
-	missing := r.partitions.incomplete > 0
+	missing := r.partitions.Incomplete() > 0
 	if (previous > 0) == missing || r.leading || r.leader == raft.None {
 		return
 	}

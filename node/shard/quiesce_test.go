@@ -109,3 +109,10 @@ func cutOffAtRest(s *scripted) error {
 		return nil
 	})
 }
+
+// enforceRetention deletes what has expired under the shard's own settings.
+func enforceRetention(s *Shard) {
+	if found, running := s.FindExpired(LogRetention); running {
+		s.DeleteExpired(LogRetention, found.Get())
+	}
+}

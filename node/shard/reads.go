@@ -1,13 +1,13 @@
 package shard
 
 import (
-	"cmp"
 	"encoding/binary"
 	"slices"
 
 	"go.etcd.io/raft/v3"
 
 	"millrace/net/wire"
+	"millrace/node/shard/internal/hosted"
 )
 
 const (
@@ -24,7 +24,7 @@ const (
 // heartbeats), and then confirmed, when it waits for its index to be applied locally.
 type reads struct {
 	nonce, last uint64
-	queued      []*request
+	queued      []*readRequest
 	rounds      []*readRound
 	confirmed   []confirmedReads
 	// sent is the highest read position that Raft has put in a heartbeat's context in this term. A response with a
@@ -32,17 +32,50 @@ type reads struct {
 	sent uint64
 }
 
+// readRequest is a call of Shard.ReadIndex, or an error of admission that waits for the same confirmation.
+type readRequest struct {
+	// pending is nil if no caller waits for the result.
+	pending *Pending
+	// refusal is that error, or nil.
+	refusal *hosted.Refusal
+}
+
+// handle queues the read, and wakes the shard, because heartbeats confirm it.
+func (q *readRequest) handle(r *replica) {
+	if r.dead {
+		return
+	}
+	r.wake(nil)
+	r.reads.queued = append(r.reads.queued, q)
+}
+
+func (q *readRequest) answer(result Result) {
+	if q.pending != nil {
+		q.pending.Set(result)
+	}
+}
+
+// confirmedResult returns the result for a confirmed leadership.
+func (q *readRequest) confirmedResult() Result {
+	if q.refusal != nil {
+		return q.refusal.Result
+	}
+	return Result{}
+}
+
+func (q *readRequest) awaitsBatch() bool { return q.refusal != nil && q.refusal.AwaitsBatch() }
+
 // readRound is a group of reads that share one Raft read index request, with sequence number first. A response with
 // any number >= first confirms them, because that request was made after they began.
 type readRound struct {
-	requests []*request
+	requests []*readRequest
 	first    uint64
 	age      int
 }
 
 type confirmedReads struct {
 	index    uint64
-	requests []*request
+	requests []*readRequest
 }
 
 // pending reports whether any read is unfinished.
@@ -126,16 +159,16 @@ func (s *reads) complete(applied uint64) {
 	if len(s.confirmed) == 0 {
 		return
 	}
-	var later []*request
+	var later []*readRequest
 	s.confirmed = slices.DeleteFunc(s.confirmed, func(c confirmedReads) bool {
 		if c.index > applied {
 			return false
 		}
 		for _, q := range c.requests {
-			if q.awaitsConflictingBatch() {
+			if q.awaitsBatch() {
 				later = append(later, q)
 			} else {
-				q.answer(*cmp.Or(q.refusal, &Result{}))
+				q.answer(q.confirmedResult())
 			}
 		}
 		return true
@@ -145,23 +178,22 @@ func (s *reads) complete(applied uint64) {
 	}
 }
 
-// refuse rejects a request, but only after a read index round has confirmed the leadership. A deposed leader lacks a
-// producer's later batches, and a wrong sequence error is fatal to the producer.
-func (s *reads) refuse(q *request, refusal Result) {
-	q.drop()
-	q.refusal = &refusal
-	s.queued = append(s.queued, q)
+// deferRefusals queues the errors that admission may return only after a round has confirmed the leadership.
+func (s *reads) deferRefusals(refusals []hosted.Refusal) {
+	for i := range refusals {
+		s.queued = append(s.queued, &readRequest{pending: refusals[i].Pending, refusal: &refusals[i]})
+	}
 }
 
 // withdraw turns all deferred rejections into NOT_LEADER_OR_FOLLOWER when leadership is lost. A round confirmed by the
 // next leader would not prove that they were right.
 func (s *reads) withdraw() {
-	s.withdrawIf(func(q *request) bool { return q.refusal != nil })
+	s.withdrawIf(func(q *readRequest) bool { return q.refusal != nil })
 }
 
 // withdrawIf fails the selected requests with NOT_LEADER_OR_FOLLOWER.
-func (s *reads) withdrawIf(selected func(*request) bool) {
-	refused := func(q *request) bool {
+func (s *reads) withdrawIf(selected func(*readRequest) bool) {
+	refused := func(q *readRequest) bool {
 		if !selected(q) {
 			return false
 		}
@@ -190,7 +222,7 @@ func (s *reads) failAll(reason string) {
 	s.queued, s.rounds, s.confirmed = nil, nil, nil
 }
 
-func answerAll(requests []*request, result Result) {
+func answerAll(requests []*readRequest, result Result) {
 	for _, q := range requests {
 		q.answer(result)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"millrace/node/shard/internal/entry"
 	"millrace/wal"
 )
 
@@ -58,7 +59,7 @@ func (r *replica) receive(e *messageEvent) {
 		release(e.payloads)
 		return
 	}
-	if from == nil || e.m.GetTo() != r.o.Replica || r.chunkAcknowledged(e.m) {
+	if from == nil || e.m.GetTo() != r.o.Replica || r.sends.chunkAcknowledged(e.m) {
 		release(e.payloads)
 		return
 	}
@@ -98,7 +99,7 @@ func (r *replica) receive(e *messageEvent) {
 		r.stashPayloads(m.GetEntries(), e.payloads)
 	}
 	// Hiding the window makes Raft send a snapshot. An error from Step only means that Raft ignored the message.
-	r.window.hidden = r.fullDiskSnapshotDue(from, m) || r.returnsFarBehind(from, m)
+	r.window.hidden = r.replicator.fullDiskSnapshotDue(from, m) || r.replicator.returnsFarBehind(from, m)
 	_ = r.node.Step(m)
 	r.window.hidden = false
 	if from.unverified && !from.suspected && r.acceptsLog(m) {
@@ -107,9 +108,9 @@ func (r *replica) receive(e *messageEvent) {
 	if m.GetType() == raftpb.MsgAppResp && r.leading {
 		r.progressChanged = true
 		if !m.GetReject() && m.GetTerm() == from.flow.term {
-			r.acknowledged(&from.flow, m.GetIndex())
+			r.replicator.acknowledged(&from.flow, m.GetIndex())
 			if notice := from.flow.notices.acknowledge(hasSignal(m, signalNoReaders)); notice != nil {
-				r.sendAppend(notice)
+				r.replicator.sendAppend(notice)
 			}
 		}
 	}
@@ -123,10 +124,10 @@ func (r *replica) acceptsLog(m *raftpb.Message) bool {
 
 // stashPayloads keeps the payloads of an append until Raft returns its entries for storage.
 func (r *replica) stashPayloads(entries []*raftpb.Entry, payloads []wal.Payload) {
-	for i, entry := range entries {
-		r.stash = append(r.stash, stashedPayload{entry.GetIndex(), entry.GetTerm(), payloads[i]})
+	for i, next := range entries {
+		r.stash = append(r.stash, stashedPayload{next.GetIndex(), next.GetTerm(), payloads[i]})
 		if payloads[i].Size() == 0 {
-			r.interest.operation = entry.GetIndex()
+			r.interest.operation = next.GetIndex()
 		}
 	}
 }
@@ -189,17 +190,17 @@ func checkAppend(e *messageEvent, allowConfChange bool) error {
 		return fmt.Errorf("%d entries with %d payloads", len(entries), len(e.payloads))
 	}
 	index, term := e.m.GetIndex(), e.m.GetLogTerm()
-	for i, entry := range entries {
+	for i, next := range entries {
 		index++
 		switch {
-		case entry.GetIndex() != index || entry.GetTerm() < term || entry.GetTerm() > e.m.GetTerm() || entry.GetTerm() == 0:
+		case next.GetIndex() != index || next.GetTerm() < term || next.GetTerm() > e.m.GetTerm() || next.GetTerm() == 0:
 			return fmt.Errorf("entry %d of term %d follows entry %d of term %d",
-				entry.GetIndex(), entry.GetTerm(), index-1, term)
-		case entry.GetType() == raftpb.EntryConfChange || (entry.GetType() != raftpb.EntryNormal && !allowConfChange):
+				next.GetIndex(), next.GetTerm(), index-1, term)
+		case next.GetType() == raftpb.EntryConfChange || (next.GetType() != raftpb.EntryNormal && !allowConfChange):
 			return fmt.Errorf("entry %d is an unsupported membership change", index)
 		}
-		term = entry.GetTerm()
-		declared, err := declaredPayloadSize(entry)
+		term = next.GetTerm()
+		declared, err := declaredPayloadSize(next)
 		if err != nil {
 			return fmt.Errorf("entry %d: %w", index, err)
 		}
@@ -219,24 +220,7 @@ func declaredPayloadSize(e *raftpb.Entry) (int, error) {
 		_, err := readChange(e.GetData())
 		return 0, err
 	}
-	entry, err := readEntry(e.GetData())
-	if err != nil {
-		return 0, err
-	}
-	total := 0
-	var rec record
-	for {
-		more, err := entry.next(&rec)
-		if err != nil || !more {
-			return total, err
-		}
-		if rec.hasPayload() {
-			if rec.bytes < 0 || rec.bytes > wal.MaxRecord {
-				return 0, fmt.Errorf("%w: a batch of %d bytes", errMalformed, rec.bytes)
-			}
-			total += rec.bytes
-		}
-	}
+	return entry.PayloadSize(e.GetData())
 }
 
 // stash holds the payloads received in the current turn.

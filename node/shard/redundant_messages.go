@@ -11,7 +11,7 @@ import (
 
 // commitFollows reports whether m is an empty append whose commit index a later append of the same Ready carries. That
 // must not be one that the send window or a bucket can delay.
-func (r *replica) commitFollows(m *raftpb.Message, later []*raftpb.Message) bool {
+func (r *replicator) commitFollows(m *raftpb.Message, later []*raftpb.Message) bool {
 	if m.GetType() != raftpb.MsgApp || len(m.GetEntries()) > 0 {
 		return false
 	}
@@ -31,14 +31,15 @@ type acknowledgement struct {
 	tick            int
 }
 
-// repeatsAcknowledgement reports whether m equals the last acknowledgement, and otherwise records it. If that one was
-// lost, the leader asks again after a heartbeat, and each heartbeat or tick allows a repetition.
-func (r *replica) repeatsAcknowledgement(m *raftpb.Message) bool {
+// repeats reports whether m equals the last acknowledgement, and otherwise records it. If that one was lost, the leader
+// asks again after a heartbeat, and each heartbeat or tick allows a repetition. incomplete is what m will report of
+// this replica's partitions.
+func (a *acknowledgement) repeats(m *raftpb.Message, incomplete bool, tick int) bool {
 	if m.GetType() != raftpb.MsgAppResp || m.GetReject() {
-		r.lastAcknowledgement = acknowledgement{}
+		*a = acknowledgement{}
 		return false
 	}
-	last := r.lastAcknowledgement
-	r.lastAcknowledgement = acknowledgement{m.GetTo(), m.GetTerm(), m.GetIndex(), r.partitions.incomplete > 0, r.ticks}
-	return r.lastAcknowledgement == last
+	last := *a
+	*a = acknowledgement{m.GetTo(), m.GetTerm(), m.GetIndex(), incomplete, tick}
+	return *a == last
 }

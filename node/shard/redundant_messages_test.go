@@ -7,7 +7,9 @@ import (
 )
 
 func TestOnlyRepeatedAcknowledgementsAreOmitted(t *testing.T) {
-	r := &replica{partitions: &partitions{}}
+	var last acknowledgement
+	incomplete, tick := false, 0
+	repeats := func(m *raftpb.Message) bool { return last.repeats(m, incomplete, tick) }
 	m := &raftpb.Message{Type: raftpb.MsgAppResp.Enum(), To: new(uint64(1)), Term: new(uint64(2)), Index: new(uint64(3))}
 	heartbeat := &raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum()}
 	for _, c := range []struct {
@@ -17,13 +19,13 @@ func TestOnlyRepeatedAcknowledgementsAreOmitted(t *testing.T) {
 		{"the start", func() {}},
 		{"an entry", func() { *m.Index++ }},
 		{"an election", func() { *m.Term++ }},
-		{"a tick", func() { r.ticks++ }},
-		{"a heartbeat", func() { r.repeatsAcknowledgement(heartbeat) }},
-		{"a hole", func() { r.partitions.incomplete++ }},
+		{"a tick", func() { tick++ }},
+		{"a heartbeat", func() { repeats(heartbeat) }},
+		{"a hole", func() { incomplete = true }},
 		{"a rejection", func() { m.Reject = new(true) }},
 	} {
 		c.change()
-		got := [2]bool{r.repeatsAcknowledgement(m), r.repeatsAcknowledgement(m)}
+		got := [2]bool{repeats(m), repeats(m)}
 		if want := [2]bool{false, !m.GetReject()}; got != want {
 			t.Errorf("two equal responses after %s: got omitted %v, want %v", c.after, got, want)
 		}

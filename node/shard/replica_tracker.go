@@ -67,7 +67,8 @@ type peerState struct {
 	snapshotTick int
 
 	divergence divergence
-	// doubt is the mark in the peer's last response to a vote request (takeover_votes.go).
+	// doubt is the end that the peer's log may have had before its WAL dropped a write, from its last response to a
+	// vote request (takeover_votes.go).
 	doubt wal.LogEnd
 }
 
@@ -201,15 +202,6 @@ func (k *replicaTracker) admitToISR(now host.Instant, needed func() int) (joined
 // canStay reports whether a follower that keeps up is likely to go on doing so.
 func (m *peerState) canStay(now host.Instant) bool {
 	return now.Sub(m.caughtUp) <= MaxJoinLag || now.Sub(m.keepsUpSince) >= joinAfter
-}
-
-// neededInSync returns the smallest ISR with which all partitions accept writes.
-func (r *replica) neededInSync() int {
-	needed := r.tracker.majority()
-	for p := range r.partitions.all {
-		needed = max(needed, r.tracker.minInSync(p))
-	}
-	return needed
 }
 
 func (k *replicaTracker) decideInSync(m *peerState, first uint64, now host.Instant, tick int) bool {

@@ -10,6 +10,7 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/relay"
+	"millrace/node/shard/internal/hosted"
 )
 
 // A leader may feed a follower through the bucket (decision 40). The append then waits in the follower's send window until its
@@ -62,7 +63,7 @@ type offer struct {
 }
 
 // tickRoutes falls back to the link for followers that are late, and then chooses those that use the bucket.
-func (r *replica) tickRoutes() {
+func (r *replicator) tickRoutes() {
 	if r.o.Relay == nil || !r.serving || r.id == 0 {
 		return
 	}
@@ -84,7 +85,7 @@ func (r *replica) tickRoutes() {
 
 // assignRoutes sets viaBucket for the followers in other zones that are in sync. With RouteMixed it leaves out as many as
 // an acknowledgement needs: those that are on the link already, and then those that are furthest ahead.
-func (r *replica) assignRoutes() {
+func (r *replicator) assignRoutes() {
 	x := &r.routing
 	x.route = catalog.RouteLink
 	needed := max(r.tracker.majority(), x.copies) - 1
@@ -124,13 +125,13 @@ func (r *replica) assignRoutes() {
 }
 
 // useLink feeds a follower over the link, beginning with what it has not acknowledged.
-func (r *replica) useLink(m *peerState) {
+func (r *replicator) useLink(m *peerState) {
 	m.viaBucket = false
 	r.fallBack(&m.flow)
 }
 
 // useLinks feeds all followers over links for some ticks.
-func (r *replica) useLinks(ticks int) {
+func (r *replicator) useLinks(ticks int) {
 	r.routing.linksUntil = max(r.routing.linksUntil, r.ticks+ticks)
 	for _, m := range r.tracker.peers {
 		r.useLink(m)
@@ -138,7 +139,7 @@ func (r *replica) useLinks(ticks int) {
 }
 
 // routeFailed reports a failed download to the relay, and resends this shard's entries.
-func (r *replica) routeFailed(m *peerState, reason error) {
+func (r *replicator) routeFailed(m *peerState, reason error) {
 	if m.flow.routedThrough == 0 {
 		return
 	}
@@ -147,19 +148,19 @@ func (r *replica) routeFailed(m *peerState, reason error) {
 }
 
 // adaptRoutes takes followers off the bucket if the entries about to be proposed would wait for it needlessly.
-func (r *replica) adaptRoutes(built []*proposal) {
+func (r *replicator) adaptRoutes(built []*hosted.Proposal) {
 	x := &r.routing
 	if x.route == catalog.RouteLink {
 		return
 	}
 	before := x.copies
 	for _, p := range built {
-		if migrates(p.data) {
+		if p.Migrates() {
 			r.useLinks(migrationTicks)
 		}
-		for _, w := range p.waits {
-			if w.copies >= x.copies {
-				x.copies, x.copiesTick = w.copies, r.ticks
+		for _, w := range p.Waits {
+			if w.Copies >= x.copies {
+				x.copies, x.copiesTick = w.Copies, r.ticks
 			}
 		}
 	}
@@ -168,19 +169,8 @@ func (r *replica) adaptRoutes(built []*proposal) {
 	}
 }
 
-// migrates reports whether an entry has a record of a migration or an import.
-func migrates(data entryData) bool {
-	for rec := range data.records {
-		ofMigration := rec.kind >= kindExpect && rec.kind <= kindLeave
-		if ofMigration || rec.kind == kindImport {
-			return true
-		}
-	}
-	return false
-}
-
 // hold prepares an append for a follower's send window.
-func (r *replica) hold(to *peerState, m *raftpb.Message) heldAppend {
+func (r *replicator) hold(to *peerState, m *raftpb.Message) heldAppend {
 	ticket := r.ticketFor(to, m)
 	waits := ticket != nil || to.flow.routedThrough != 0
 	if x := &r.routing; waits && x.delaysCommits {
@@ -202,7 +192,7 @@ func (r *replica) hold(to *peerState, m *raftpb.Message) heldAppend {
 
 // ticketFor returns the place in the bucket of an append's payload, or nil if it must take the link. So do probes, and
 // appends to a follower that is catching up.
-func (r *replica) ticketFor(to *peerState, m *raftpb.Message) *relay.Ticket {
+func (r *replicator) ticketFor(to *peerState, m *raftpb.Message) *relay.Ticket {
 	if !r.takesReferences(to) || len(m.GetEntries()) != 1 {
 		return nil
 	}
@@ -224,7 +214,7 @@ func (r *replica) ticketFor(to *peerState, m *raftpb.Message) *relay.Ticket {
 
 // takesReferences reports whether a follower's next payload may go through the bucket. It must have acknowledged an append
 // since the last loss, and must not be catching up. What it lacks is limited, since its send window keeps those payloads.
-func (r *replica) takesReferences(m *peerState) bool {
+func (r *replicator) takesReferences(m *peerState) bool {
 	f := &m.flow
 	behind := len(f.held) > 0 && f.routedThrough == 0
 	if !m.viaBucket || m.diskFull || f.widened == 0 || behind {
@@ -236,7 +226,7 @@ func (r *replica) takesReferences(m *peerState) bool {
 }
 
 // offer passes an entry's payload to the relay, if it is still in memory.
-func (r *replica) offer(entry *raftpb.Entry) *relay.Ticket {
+func (r *replicator) offer(entry *raftpb.Entry) *relay.Ticket {
 	carried, ok := r.window.carried(entry)
 	if !ok || carried.Payload.Size() <= inlineBytes {
 		return nil
@@ -263,7 +253,7 @@ func (uploadedEvent) handle(r *replica) {
 		return
 	}
 	for _, m := range r.tracker.peers {
-		r.sendHeld(&m.flow)
+		r.replicator.sendHeld(&m.flow)
 	}
 }
 
@@ -280,8 +270,8 @@ func (avoidBucketEvent) handle(r *replica) {
 	if !r.participates() || !r.serving {
 		return
 	}
-	r.routing.mixedUntil = r.ticks + avoidTicks
-	if r.routing.route == catalog.RouteBucket {
-		r.assignRoutes()
+	r.replicator.routing.mixedUntil = r.ticks + avoidTicks
+	if r.replicator.routing.route == catalog.RouteBucket {
+		r.replicator.assignRoutes()
 	}
 }

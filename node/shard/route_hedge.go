@@ -44,8 +44,15 @@ func (h *hedging) committed(latency time.Duration) {
 	h.latency += (min(latency, h.baseDelay()) - h.latency) / 16
 }
 
+// noteCommit records the time from the proposal of an entry to its commit.
+func (r *replicator) noteCommit(latency time.Duration) {
+	if r.routing.route == catalog.RouteMixed {
+		r.routing.hedging.committed(latency)
+	}
+}
+
 // hedgeAt returns when the oldest uncommitted entry is late, if a follower that waits for the bucket could commit it.
-func (r *replica) hedgeAt() host.Instant {
+func (r *replicator) hedgeAt() host.Instant {
 	if r.routing.route != catalog.RouteMixed || !r.participates() || r.applied == r.window.last() {
 		return host.Never
 	}
@@ -61,7 +68,7 @@ func (r *replica) hedgeAt() host.Instant {
 }
 
 // hedge starts a hedge if a commit is late, and reports whether it did.
-func (r *replica) hedge() bool {
+func (r *replicator) hedge() bool {
 	h := &r.routing.hedging
 	if h.index != 0 && r.applied >= h.index {
 		r.judgeHedge()
@@ -85,7 +92,7 @@ func (r *replica) hedge() bool {
 }
 
 // judgeHedge adjusts the delay when the entry of the last hedge is committed.
-func (r *replica) judgeHedge() {
+func (r *replicator) judgeHedge() {
 	h, helped := &r.routing.hedging, false
 	r.node.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
 		if p.Match >= h.index && slices.Contains(h.replicas, id) {

@@ -2,59 +2,12 @@ package shard
 
 import (
 	"errors"
-	"fmt"
-	"math"
 	"testing"
 	"time"
 
 	"millrace/net/wire"
 	"millrace/node/internal/batchorder"
-	"millrace/partition"
-	"millrace/partition/batch"
-	"millrace/partition/partitiontest"
 )
-
-// TestGapAfterRejectionIsRetriable rejects batches of a known producer for lack of space, also where sequences wrap.
-func TestGapAfterRejectionIsRetriable(t *testing.T) {
-	for _, first := range []int32{0, math.MaxInt32 - 2, math.MaxInt32 - 1, math.MaxInt32} {
-		if err := skipRejected(t, first); err != nil {
-			t.Errorf("from sequence %d: %v", first, err)
-		}
-	}
-}
-
-func skipRejected(t *testing.T, first int32) error {
-	h, s, space := startAlone(t)
-	id := partition.ID{Topic: [16]byte{1}}
-	done(t, h, s.Adopt(id, 0))
-	for _, step := range []struct {
-		what  string
-		full  bool
-		batch int32
-		want  wire.ErrorCode
-	}{
-		{"the first batch", false, 0, wire.ErrNone},
-		{"a true gap", false, 2, wire.ErrOutOfOrderSequenceNumber},
-		{"a batch on a full disk", true, 1, wire.ErrKafkaStorageError},
-		{"another one", true, 2, wire.ErrKafkaStorageError},
-		{"the batch after them", false, 3, wire.ErrNotLeaderOrFollower},
-		{"a duplicate", false, 0, wire.ErrNone},
-		{"an old batch", false, math.MaxInt32 - 8, wire.ErrOutOfOrderSequenceNumber},
-		{"the first retry", false, 1, wire.ErrNone},
-		{"a batch before the second retry", false, 3, wire.ErrNotLeaderOrFollower},
-		{"the second retry", false, 2, wire.ErrNone},
-	} {
-		space.Store(&Space{Produce: !step.full, Grow: true})
-		b, err := partitiontest.Batch(partitiontest.Producer{ID: 5, First: batch.AddSequence(first, step.batch)}, "x")
-		if err != nil {
-			return err
-		}
-		if r := s.Append(id, b, nil, -1).Get(); r.Error != step.want {
-			return fmt.Errorf("%s: got %v, want %v", step.what, r.Error, step.want)
-		}
-	}
-	return nil
-}
 
 // TestTrueGapIsReportedInBoundedTime repeats a batch after a gap to a new leader, which does not know what its
 // predecessor rejected. The repetitions must not extend the time in which the error is retriable.

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"encoding/binary"
+	"fmt"
 	"slices"
 
 	"go.etcd.io/raft/v3"
@@ -25,6 +26,7 @@ const (
 
 // snapshotSends is the leader's side of snapshot transfers.
 type snapshotSends struct {
+	*raftState
 	// latest is the image of the snapshot that Raft last requested. Raft emits its MsgSnap in the same turn.
 	latest *snapshotImage
 	// senders has one sender for each follower that needs a snapshot.
@@ -61,71 +63,71 @@ type snapshotTransfer struct {
 func backoff(ticks, attempts int) int { return min(ticks<<min(attempts, 8), maxSnapshotBackoff) }
 
 // senderTo returns the sender to a follower in this term of leadership, nil when there is none.
-func (r *replica) senderTo(replica uint64) *snapshotSender {
-	for _, s := range r.sends.senders {
-		if s.replica == replica && s.term == r.term && r.leading && r.state == participating {
+func (x *snapshotSends) senderTo(replica uint64) *snapshotSender {
+	for _, s := range x.senders {
+		if s.replica == replica && s.term == x.term && x.leading && x.state == participating {
 			return s
 		}
 	}
 	return nil
 }
 
-func (r *replica) addSender(replica uint64) *snapshotSender {
-	s := r.senderTo(replica)
+func (x *snapshotSends) addSender(replica uint64) *snapshotSender {
+	s := x.senderTo(replica)
 	if s == nil {
-		s = &snapshotSender{replica: replica, term: r.term, due: r.ticks + snapshotRetry}
-		r.sends.senders = append(r.sends.senders, s)
+		s = &snapshotSender{replica: replica, term: x.term, due: x.ticks + snapshotRetry}
+		x.senders = append(x.senders, s)
 	}
 	return s
 }
 
-// sendSnapshot begins the transfer for Raft's MsgSnap, if this replica still leads in its term. If the latest image
+// begin begins the transfer for Raft's MsgSnap, if this replica still leads in its term. If the latest image
 // does not match the message, the sender backs off instead.
-func (r *replica) sendSnapshot(m *raftpb.Message) {
-	if !r.leading || m.GetTerm() != r.term {
+func (x *snapshotSends) begin(m *raftpb.Message) {
+	if !x.leading || m.GetTerm() != x.term {
 		return
 	}
-	s, image := r.addSender(m.GetTo()), r.sends.latest
+	s, image := x.addSender(m.GetTo()), x.latest
 	if image == nil || image.index != m.GetSnapshot().GetMetadata().GetIndex() {
-		s.abandon(r)
+		s.abandon(x)
 		return
 	}
-	r.sends.lastID++
-	s.transfer = &snapshotTransfer{id: r.sends.lastID, m: m, image: image}
-	r.window.extended = true
-	r.encodeSnapshot(image)
-	s.resume(r)
+	x.lastID++
+	s.transfer = &snapshotTransfer{id: x.lastID, m: m, image: image}
+	x.window.extended = true
+	x.encodeSnapshot(image)
+	s.resume(x)
 }
 
 // abandon discards the transfer. The failure is reported to Raft only after a back-off, which delays the next snapshot.
-func (s *snapshotSender) abandon(r *replica) {
-	s.transfer, s.due = nil, r.ticks+backoff(snapshotRetry, s.failures)
+func (s *snapshotSender) abandon(x *snapshotSends) {
+	s.transfer, s.due = nil, x.ticks+backoff(snapshotRetry, s.failures)
 	s.failures++
 }
 
 // resume resends from the last acknowledged byte. If all bytes are acknowledged, it sends an empty chunk to poll the
 // follower.
-func (s *snapshotSender) resume(r *replica) {
+func (s *snapshotSender) resume(x *snapshotSends) {
 	t := s.transfer
 	if t.image.data == nil {
 		return // still encoding; snapshotEncoded calls resume again
 	}
-	s.due, t.sent = r.ticks+backoff(snapshotTimeout, t.resends), t.acked
+	s.due, t.sent = x.ticks+backoff(snapshotTimeout, t.resends), t.acked
 	if t.acked == len(t.image.data) {
-		t.sendChunk(r, t.acked)
+		t.sendChunk(x, t.acked)
 	} else {
-		s.pump(r)
+		s.pump(x)
 	}
 }
 
 // pump sends chunks until all data is sent, chunksInFlight are unacknowledged, or the transport drops one.
-func (s *snapshotSender) pump(r *replica) {
-	t, size := s.transfer, r.o.SnapshotChunk
+func (s *snapshotSender) pump(x *snapshotSends) {
+	t, size := s.transfer, x.o.SnapshotChunk
 	for t.sent < len(t.image.data) && t.sent-t.acked < chunksInFlight*size {
 		end := min(t.sent+size, len(t.image.data))
-		if !t.sendChunk(r, end) {
+		if !t.sendChunk(x, end) {
 			if t.sent == t.acked { // with chunks in flight, their acknowledgement triggers the retry
-				s.resendSoon(r)
+				s.resendSoon(x)
 			}
 			return
 		}
@@ -134,17 +136,17 @@ func (s *snapshotSender) pump(r *replica) {
 }
 
 // resendSoon schedules an early resend after a message was dropped.
-func (s *snapshotSender) resendSoon(r *replica) {
-	s.due = min(s.due, r.ticks+backoff(snapshotRetry, s.transfer.resends))
+func (s *snapshotSender) resendSoon(x *snapshotSends) {
+	s.due = min(s.due, x.ticks+backoff(snapshotRetry, s.transfer.resends))
 }
 
-func (t *snapshotTransfer) sendChunk(r *replica, end int) bool {
+func (t *snapshotTransfer) sendChunk(x *snapshotSends, end int) bool {
 	head := chunkHead{id: t.id, offset: uint64(t.sent), total: uint64(len(t.image.data))}
-	return t.send(r, head.encode(), t.image.data[t.sent:end:end])
+	return t.send(x, head.encode(), t.image.data[t.sent:end:end])
 }
 
-func (t *snapshotTransfer) send(r *replica, context, data []byte) bool {
-	return r.o.Peers.Send(r.id, r.tracker.node(t.m.GetTo()), withSnapshotData(t.m, context, data), nil)
+func (t *snapshotTransfer) send(x *snapshotSends, context, data []byte) bool {
+	return x.o.Peers.Send(x.id, x.tracker.node(t.m.GetTo()), withSnapshotData(t.m, context, data), nil)
 }
 
 // withSnapshotData returns a MsgSnap like m with another context and other data.
@@ -156,13 +158,13 @@ func withSnapshotData(m *raftpb.Message, context, data []byte) *raftpb.Message {
 }
 
 // chunkAcknowledged handles m if it acknowledges snapshot chunks, and reports whether it does.
-func (r *replica) chunkAcknowledged(m *raftpb.Message) bool {
+func (x *snapshotSends) chunkAcknowledged(m *raftpb.Message) bool {
 	c := m.GetContext()
 	if m.GetType() != raftpb.MsgHeartbeatResp || len(c) != chunkAckSize || c[0] != chunkAckTag {
 		return false
 	}
 	id, received := binary.LittleEndian.Uint64(c[1:]), binary.LittleEndian.Uint64(c[9:])
-	s := r.senderTo(m.GetFrom())
+	s := x.senderTo(m.GetFrom())
 	if s == nil || m.GetTerm() != s.term || s.transfer == nil || s.transfer.id != id ||
 		received > uint64(len(s.transfer.image.data)) {
 		return true
@@ -170,83 +172,110 @@ func (r *replica) chunkAcknowledged(m *raftpb.Message) bool {
 	switch t, n := s.transfer, int(received); {
 	case n < t.acked && (n == 0 || t.resends > 0): // the follower restarted; other low values are reordered acks
 		t.acked = n
-		s.resume(r)
+		s.resume(x)
 	case n > t.acked || n == len(t.image.data): // progress, or the follower has everything and awaits its checkpoint
-		t.acked, t.sent, t.resends, s.due = n, max(t.sent, n), 0, r.ticks+snapshotTimeout
-		s.pump(r)
+		t.acked, t.sent, t.resends, s.due = n, max(t.sent, n), 0, x.ticks+snapshotTimeout
+		s.pump(x)
 	}
 	return true
 }
 
-// tickSnapshots resumes stalled transfers and frees finished ones. The caller must have refreshed the peers' progress
+// tick resumes stalled transfers and frees finished ones. The caller must have refreshed the peers' progress
 // with updateISR.
-func (r *replica) tickSnapshots() {
-	r.dropStaleChunks()
-	for _, m := range r.tracker.peers {
-		if r.leading && m.awaitsSnapshot() {
-			r.addSender(m.Replica).tick(r, m)
-		} else if s := r.senderTo(m.Replica); s != nil {
-			s.transfer, s.due = nil, r.ticks+snapshotRetry
+func (x *snapshotSends) tick() {
+	for _, m := range x.tracker.peers {
+		if x.leading && m.awaitsSnapshot() {
+			x.addSender(m.Replica).tick(x, m)
+		} else if s := x.senderTo(m.Replica); s != nil {
+			s.transfer, s.due = nil, x.ticks+snapshotRetry
 		}
 	}
-	r.sends.senders = slices.DeleteFunc(r.sends.senders, func(s *snapshotSender) bool {
-		m := r.tracker.find(s.replica)
-		if !r.leading || s.term != r.term || m == nil {
+	x.senders = slices.DeleteFunc(x.senders, func(s *snapshotSender) bool {
+		m := x.tracker.find(s.replica)
+		if !x.leading || s.term != x.term || m == nil {
 			return true
 		}
-		return !m.awaitsSnapshot() && m.match+1 >= r.window.first
+		return !m.awaitsSnapshot() && m.match+1 >= x.window.first
 	})
-	r.window.extended = r.window.extended && r.leading && slices.ContainsFunc(r.tracker.peers, r.needsExtension)
+	x.window.extended = x.window.extended && x.leading && slices.ContainsFunc(x.tracker.peers, x.needsExtension)
 }
 
 // needsExtension reports whether a follower needs the window's raised memory limit: it is receiving a snapshot, or is
 // not suspected and lacks entries that are still in the window but that the normal limit would discard.
-func (r *replica) needsExtension(m *peerState) bool {
-	if s := r.senderTo(m.Replica); s != nil && s.transfer != nil {
+func (x *snapshotSends) needsExtension(m *peerState) bool {
+	if s := x.senderTo(m.Replica); s != nil && s.transfer != nil {
 		return true
 	}
-	return !m.suspected && m.match+1 >= r.window.first && m.match < r.window.beyond(r.o.Limits.window())
+	return !m.suspected && m.match+1 >= x.window.first && m.match < x.window.beyond(x.o.Limits.window())
 }
 
-func (s *snapshotSender) tick(r *replica, m *peerState) {
+func (s *snapshotSender) tick(x *snapshotSends, m *peerState) {
 	switch t := s.transfer; {
 	case t == nil:
-		if r.ticks >= s.due {
-			s.due = r.ticks + snapshotRetry
-			r.node.ReportSnapshot(s.replica, raft.SnapshotFailure)
+		if x.ticks >= s.due {
+			s.due = x.ticks + snapshotRetry
+			x.node.ReportSnapshot(s.replica, raft.SnapshotFailure)
 		}
 	case m.match >= t.image.index: // installed, but the entries after it have left the window
-		s.abandon(r)
-	case t.image.data == nil || r.ticks < s.due:
-	case t.resends >= maxResends || (t.acked == 0 && t.stale(r)):
-		s.abandon(r)
+		s.abandon(x)
+	case t.image.data == nil || x.ticks < s.due:
+	case t.resends >= maxResends || (t.acked == 0 && t.stale(x)):
+		s.abandon(x)
 	default:
 		t.resends++
-		s.resume(r)
+		s.resume(x)
 	}
 }
 
 // stale reports whether the entries that follow the snapshot are gone, so that the follower needs another one anyway.
-func (t *snapshotTransfer) stale(r *replica) bool { return t.image.index+1 < r.window.first }
+func (t *snapshotTransfer) stale(x *snapshotSends) bool { return t.image.index+1 < x.window.first }
 
-// snapshotInterrupted schedules an early resend of a follower's snapshot after messages to it were dropped.
-func (r *replica) snapshotInterrupted(m *peerState) {
-	if s := r.senderTo(m.Replica); s != nil && s.transfer != nil {
-		s.resendSoon(r)
+// interrupted schedules an early resend of a follower's snapshot after messages to it were dropped.
+func (x *snapshotSends) interrupted(m *peerState) {
+	if s := x.senderTo(m.Replica); s != nil && s.transfer != nil {
+		s.resendSoon(x)
 	}
 }
 
-// snapshotReconnected resumes the transfer to a follower that has reconnected. Without a usable transfer, it lets Raft
+// reconnected resumes the transfer to a follower that has reconnected. Without a usable transfer, it lets Raft
 // request a new snapshot at once.
-func (r *replica) snapshotReconnected(m *peerState) {
-	s := r.senderTo(m.Replica)
-	if s != nil && s.transfer != nil && !s.transfer.stale(r) {
+func (x *snapshotSends) reconnected(m *peerState) {
+	s := x.senderTo(m.Replica)
+	if s != nil && s.transfer != nil && !s.transfer.stale(x) {
 		s.transfer.resends = 0
-		s.resume(r)
+		s.resume(x)
 		return
 	}
 	if s != nil {
 		s.transfer = nil
 	}
-	r.node.ReportSnapshot(m.Replica, raft.SnapshotFailure)
+	x.node.ReportSnapshot(m.Replica, raft.SnapshotFailure)
+}
+
+// encodeSnapshot starts the task that encodes an image, unless it has already been started.
+func (x *snapshotSends) encodeSnapshot(image *snapshotImage) {
+	encode, size := image.encode, image.size
+	if encode == nil {
+		return
+	}
+	image.encode = nil
+	ended := host.NewFuture[struct{}](x.host.Tasks)
+	x.encoders = append(slices.DeleteFunc(x.encoders, func(f *host.Future[struct{}]) bool {
+		_, over := f.Try()
+		return over
+	}), ended)
+	s := x.Shard
+	s.host.Tasks.Go(fmt.Sprintf("shard-%d-snapshot", s.id), func() {
+		var data []byte
+		s.host.Tasks.Compute("snapshot", size, func() { data = encode() })
+		s.inbox.Post(snapshotEncoded{image, data})
+		ended.Set(struct{}{})
+	})
+}
+
+// wait waits for the tasks that encode images.
+func (x *snapshotSends) wait() {
+	for _, ended := range x.encoders {
+		ended.Get()
+	}
 }

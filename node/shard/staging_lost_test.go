@@ -11,11 +11,11 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node/host"
+	"millrace/node/shard/internal/entry"
 	"millrace/partition"
 	"millrace/partition/batch"
 	"millrace/partition/partitiontest"
 	"millrace/sim"
-	"millrace/wal"
 )
 
 func stagingOptions(o *groupOptions) {
@@ -50,7 +50,8 @@ func (s *scripted) loseStaged(n *groupNode) error {
 	s.unfilled = true
 	s.h.Clock.Sleep(time.Second) // until the WAL has recorded that the entries are settled
 	err := s.on(n, func(*Shard) error {
-		f, err := n.host.Disk.Open(fmt.Sprintf("%s/%020d.log", partitionDir(groupPartition(1), 0), 0), host.Mode{})
+		segment := fmt.Sprintf("%s/%020d.log", entry.PartitionDir(groupPartition(1), 0), 0)
+		f, err := n.host.Disk.Open(segment, host.Mode{})
 		if err != nil {
 			return err
 		}
@@ -120,27 +121,4 @@ func loseImport(s *scripted) error {
 			}
 			return nil
 		}))
-}
-
-func TestEntryWithMarkerStaysInWAL(t *testing.T) { inGroup(t, stagingOptions, stageMarker) }
-
-func stageMarker(s *scripted) error {
-	marker, err := batch.EncodeMarker(nil, batch.Header{ProducerID: 5}, batch.EndMarker{Commit: true}, 1)
-	if err != nil {
-		return err
-	}
-	s.h.Clock.Sleep(time.Second) // until the partitions exist
-	e := wal.Entry{Index: 1, Data: beginEntry(nil, 0)}
-	e.Payload.Parts = [][]byte{batchOfSize(partitiontest.Producer{}, 14_000).Bytes, marker}
-	for i, b := range e.Payload.Parts {
-		e.Data = (&record{kind: kindBatch, partition: groupPartition(i), count: 1, bytes: len(b)}).put(e.Data)
-	}
-	endEntry(e.Data, 2)
-	return s.on(s.leader(), func(shard *Shard) error {
-		runs, _ := ask(shard, func(r *replica) int { return len(r.partitions.stageEntry(nil, &e)) })
-		if n := runs.Get(); n > 0 {
-			return fmt.Errorf("got %d external parts in an entry with a marker, want none", n)
-		}
-		return nil
-	})
 }

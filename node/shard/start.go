@@ -14,7 +14,7 @@ import (
 
 	"millrace/internal/base/level"
 	"millrace/node/host"
-	"millrace/node/internal/batchorder"
+	"millrace/node/shard/internal/hosted"
 	"millrace/wal"
 )
 
@@ -37,37 +37,23 @@ func Start(h host.Host, w *wal.Log, o Options, recovered wal.RecoveredShard, m M
 	o = o.withDefaults(h)
 	r := &replica{
 		Shard: &Shard{
-			id:        o.ID,
-			members:   o.Members,
-			limits:    o.Limits,
-			host:      h,
-			inbox:     host.NewQueue[event](h.Tasks, inboxSize, host.NewGatheringWaiter(h.Tasks)),
-			status:    host.NewSnapshot(h.Tasks, &Status{LeaderNode: -1, Quiet: len(o.Members) == 1}),
-			places:    host.NewSnapshot(h.Tasks, &directory{}),
-			migrating: host.NewSnapshot(h.Tasks, &directory{}),
-			changes:   o.Changes,
-			ended:     host.NewFuture[struct{}](h.Tasks),
-			unread:    host.NewCounter(h.Tasks),
+			id:      o.ID,
+			members: o.Members,
+			limits:  o.Limits,
+			host:    h,
+			inbox:   host.NewQueue[event](h.Tasks, inboxSize, host.NewGatheringWaiter(h.Tasks)),
+			status:  host.NewSnapshot(h.Tasks, &Status{LeaderNode: -1, Quiet: len(o.Members) == 1}),
+			changes: o.Changes,
+			ended:   host.NewFuture[struct{}](h.Tasks),
+			unread:  host.NewCounter(h.Tasks),
 
 			commitUnsaved: host.NewCounter(h.Tasks), followerFetches: host.NewCounter(h.Tasks),
 		},
 		o: o, wal: w, machine: m, tracker: newReplicaTracker(&o),
 		checksInvariants: host.ChecksInvariants(h),
 	}
-	r.queueSets, r.queueChanges = host.NewSnapshot(h.Tasks, &queueSets{}), host.NewWatchers(h.Tasks)
-	r.partitions = newPartitions(&r.o, h.Tasks)
-	r.producerEntries = r.partitions.producerEntries
 	r.record = shardState{replica: o.Replica, members: o.Members}
-	r.admitter = admitter{
-		host: h, o: &r.o, partitions: r.partitions, tracker: &r.tracker, machine: m, inflight: &r.pipeline.inflight,
-		reads: &r.reads, inbox: r.inbox,
-	}
-	r.pipeline = appendPipeline{
-		clock: h.Clock, staging: &r.partitions.staging,
-		inflight: inflightBytes{
-			limit: int(min(o.Limits.inflight(), w.MaxBytes()/inflightWALDivisor)), node: o.Metrics.InflightBytes,
-		},
-	}
+	r.connectParts()
 	if o.ID == 0 {
 		r.currentMembers = host.NewSnapshot(h.Tasks, &o.Members)
 	}
@@ -94,7 +80,7 @@ func Start(h host.Host, w *wal.Log, o Options, recovered wal.RecoveredShard, m M
 	}
 	r.node = node
 	r.window.snapshot = r.snapshot
-	r.countHoles()
+	r.partitions.FindHoles()
 	h.Tasks.Go(fmt.Sprintf("shard-%d", o.ID), func() {
 		host.ForbidDisk(h.Tasks)
 		r.firstStep(created)
@@ -102,6 +88,21 @@ func Start(h host.Host, w *wal.Log, o Options, recovered wal.RecoveredShard, m M
 		r.run()
 	})
 	return r.Shard, nil
+}
+
+// connectParts creates the partitions of a new replica, and gives each part what it may see of the others.
+func (r *replica) connectParts() {
+	inflightLimit := min(r.limits.inflight(), r.wal.MaxBytes()/inflightWALDivisor)
+	inflight := hosted.NewInflightBytes(int(inflightLimit), r.o.Metrics.InflightBytes)
+	r.partitions, r.admitter = hosted.New(hosted.Environment{
+		Host: r.host, Replica: hosting{r}, Inbox: hostedInbox{r.inbox}, Machine: r.machine,
+		Inflight: inflight, Metrics: &r.o.Metrics.Metrics,
+	}, &r.o.Options)
+	r.Handle = r.partitions.Handle()
+	r.pipeline = appendPipeline{clock: r.host.Clock, partitions: r.partitions, inflight: inflight}
+	r.replicator = replicator{raftState: &r.raftState, partitions: r.partitions, admitter: r.admitter}
+	r.sends = snapshotSends{raftState: &r.raftState}
+	r.ballots = ballots{raftState: &r.raftState}
 }
 
 // firstStep starts an election if the replica is the only voter, or the preferred leader of a shard that was just created.
@@ -120,11 +121,9 @@ func (r *replica) firstStep(created bool) {
 }
 
 func (o Options) withDefaults(h host.Host) Options {
+	o.SetDefaults(h)
 	if o.Fail == nil {
 		o.Fail = func(error) {}
-	}
-	if o.Changes == nil {
-		o.Changes = host.NewWatchers(h.Tasks)
 	}
 	if o.Metrics == nil {
 		o.Metrics = NewMetrics(h.Tasks)
@@ -132,15 +131,10 @@ func (o Options) withDefaults(h host.Host) Options {
 	if o.WALShare == nil {
 		o.WALShare = NewWALShare(h.Tasks)
 	}
-	if o.Rejections == nil {
-		o.Rejections = batchorder.NewTable(h, nil)
-	}
 	if o.Scheduler == nil {
 		o.Scheduler = NewWriteScheduler(h)
 	}
-	o.EntryBytes = cmp.Or(o.EntryBytes, defaultEntryBytes)
 	o.Knows = cmp.Or(o.Knows, level.Newest)
-	o.LargeBatch = cmp.Or(o.LargeBatch, defaultLargeBatch)
 	o.SnapshotChunk = cmp.Or(max(o.SnapshotChunk, 0), defaultSnapshotChunk)
 	return o
 }
@@ -196,18 +190,9 @@ func (r *replica) recover(recovered wal.RecoveredShard) (bool, error) {
 	}
 	// wal.Open returns only entries that it has made durable, so Raft may acknowledge all of them without another
 	// write.
-	r.pipeline.durable, r.partitions.staging.replayed = r.window.last(), r.window.last()
-	r.partitions.staging.used = hard.Settled > 0 || len(wal.ExternalFiles([]wal.RecoveredShard{recovered})) > 0
-	if err := r.partitions.open(recovered.State); err != nil {
-		return false, err
-	}
-	if err := r.partitions.openUnrepairable(recovered.State); err != nil {
-		return false, err
-	}
+	r.pipeline.durable = r.window.last()
 	r.recoverDroppedTail(recovered.State)
-	r.publishQueues()
-	r.publishPlaces()
-	return false, nil
+	return false, r.partitions.Open(recovered, r.window.last())
 }
 
 // create initializes a new shard and submits its first state record. Only the messages of peers wait for that write.

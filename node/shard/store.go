@@ -48,7 +48,7 @@ func (r *replica) ready() bool {
 				r.committed.add(m)
 				r.applyCommitted()
 			default:
-				if !r.commitFollows(m, rd.Messages[i+1:]) {
+				if !r.replicator.commitFollows(m, rd.Messages[i+1:]) {
 					r.send(m)
 				}
 			}
@@ -80,13 +80,14 @@ func (r *replica) updateRole(rd *raft.Ready) {
 		case !led && r.leading:
 			// The new leader does not serve yet. Its log may have committed entries that it has not applied; see apply.
 			r.o.Metrics.Won.Add(1)
-			r.partitions.freed = max(r.partitions.freed, r.applied) // not persisted, so assume the latest
-			r.admitter.elected, r.accepted = r.host.Clock.Now(), leaderTerm{}
-			r.tracker.resetProgress(r.window.last(), r.admitter.elected, r.ticks)
+			now := r.host.Clock.Now()
+			r.accepted = leaderTerm{}
+			r.partitions.Elected(now)
+			r.tracker.resetProgress(r.window.last(), now, r.ticks)
 		}
 		if r.leader != raft.None {
 			r.fastElection, r.uncompared = fastElection{}, false
-			r.forgetDoubts()
+			r.tracker.forgetDoubts()
 			r.retryReads(0)
 		}
 	}
@@ -100,18 +101,9 @@ func (r *replica) stepDown() {
 	r.pair.endRelease()
 	r.serving, r.transferring, r.deposed = false, false, r.host.Clock.Now()
 	r.tracker.unconfirmed = unconfirmedChange{}
-	for _, m := range r.tracker.peers {
-		m.flow, m.progress, m.awaited, m.viaBucket = sendWindow{}, rateMeter{}, false, false
-	}
-	r.throttle, r.routing = throttle{}, routing{}
+	r.replicator.reset()
 	r.minISRWaiters.abandon()
-	// The appended state counts batches that may never commit. If this replica leads again, it derives that state anew
-	// from what it has applied.
-	for p := range r.partitions.all {
-		p.admission = admission{}
-	}
-	r.partitions.cancelSeals()
-	r.publishPlaces()
+	r.partitions.StepDown()
 }
 
 // store submits one WAL append with the hard state and the entries, which are already in the window. If m has a
@@ -138,7 +130,8 @@ func (r *replica) store(m *raftpb.Message, entries []wal.Entry, state []wal.Stat
 	// Votes and acknowledgements are sent only when the append is durable. Otherwise a crash could make this replica
 	// vote twice in a term, or lose an entry that counted toward a commit.
 	s := &pendingAppend{entries: entries, responses: m.GetResponses(), tick: r.ticks, unfinished: 1}
-	r.stage(s)
+	done := func(err error) { r.inbox.Post(writeDone{s, err}) }
+	s.unfinished += r.partitions.Stage(entries, func() float64 { return r.wal.Shortage().Bytes }, done)
 	r.pipeline.storing = append(r.pipeline.storing, s)
 	for i := range s.entries {
 		e := &s.entries[i]
@@ -149,7 +142,6 @@ func (r *replica) store(m *raftpb.Message, entries []wal.Entry, state []wal.Stat
 	if r.o.Wrote != nil {
 		r.o.Wrote(int(s.bytes))
 	}
-	done := func(err error) { r.inbox.Post(writeDone{s, err}) }
 	if !r.wal.Submit(wal.Append{
 		Shard: r.id, HardState: r.hardState(hard), Entries: s.entries, State: state,
 		Compact: m.GetSnapshot().GetMetadata().GetIndex(),
@@ -229,11 +221,11 @@ func (r *replica) durable(s *pendingAppend) {
 		}
 		kept := slot.waits[:0]
 		for _, w := range slot.waits {
-			if w.acks == 1 {
+			if w.Acks == 1 {
 				// acks=1 promises only the leader's disk. Its producer accepts that another leader may still replace
 				// the entry.
-				w.result.Times = Times{Proposed: slot.proposed, Durable: now}
-				w.pending.Set(w.result)
+				w.Result.Times = Times{Proposed: slot.proposed, Durable: now}
+				w.Pending.Set(w.Result)
 			} else {
 				kept = append(kept, w)
 			}
@@ -265,46 +257,19 @@ func (r *replica) send(m *raftpb.Message) {
 	switch {
 	case r.o.Peers == nil:
 	case r.unsendable.suppresses(m, r.ticks):
-	case r.repeatsAcknowledgement(m):
+	case r.lastAcknowledgement.repeats(m, r.partitions.Incomplete() > 0, r.ticks):
 	case m.GetType() == raftpb.MsgApp:
-		r.sendAppend(m)
+		r.replicator.sendAppend(m)
+	case m.GetType() == raftpb.MsgSnap:
+		r.sends.begin(m)
 	default:
 		r.transmit(m)
 	}
 }
 
-// transmit passes a message and its payloads to the transport, and returns the size of its entries. If an append is
-// dropped or withheld (full_disk.go), it reports the follower to Raft as unreachable. A MsgSnap goes to sendSnapshot
-// instead, and ok is false.
-func (r *replica) transmit(m *raftpb.Message) (bytes int, ok bool) { return r.transmitWith(m, nil) }
-
-// transmitWith is transmit for an append of one entry, whose payload may have a copy in the send window.
-func (r *replica) transmitWith(m *raftpb.Message, payload []byte) (bytes int, ok bool) {
-	var carried []OutgoingPayload
+// transmit passes a message other than an append or a snapshot to the transport, with what this package adds to it.
+func (r *replica) transmit(m *raftpb.Message) {
 	switch m.GetType() {
-	case raftpb.MsgApp:
-		if r.withholds(m) {
-			r.node.ReportUnreachable(m.GetTo())
-			return 0, false
-		}
-		for _, e := range m.GetEntries() {
-			c, ok := r.window.carried(e)
-			if !ok { // the entry was superseded, or has left the window
-				r.node.ReportUnreachable(m.GetTo())
-				return 0, false
-			}
-			bytes += len(e.GetData()) + max(c.Payload.Size(), c.At.Size())
-			switch {
-			case len(m.GetContext()) > 0: // the follower downloads the payload
-				c = OutgoingPayload{}
-			case len(payload) > 0:
-				c = OutgoingPayload{Payload: wal.Payload{Parts: [][]byte{payload}}}
-			}
-			carried = append(carried, c)
-		}
-	case raftpb.MsgSnap:
-		r.sendSnapshot(m)
-		return
 	case raftpb.MsgPreVote, raftpb.MsgVote:
 		if len(r.lineage) > 0 {
 			m.Entries = r.summary().entries()
@@ -315,7 +280,7 @@ func (r *replica) transmitWith(m *raftpb.Message, payload []byte) (bytes int, ok
 			r.postponeCampaign()
 		}
 	case raftpb.MsgAppResp:
-		if r.partitions.incomplete > 0 {
+		if r.partitions.Incomplete() > 0 {
 			m.Context = []byte{signalIncomplete}
 		} else if r.declinesNotices() {
 			m.Context = []byte{signalNoReaders}
@@ -325,11 +290,5 @@ func (r *replica) transmitWith(m *raftpb.Message, payload []byte) (bytes int, ok
 			r.reads.sent = max(r.reads.sent, binary.LittleEndian.Uint64(c))
 		}
 	}
-	if r.o.Peers.Send(r.id, r.tracker.node(m.GetTo()), m, carried) {
-		return bytes, true
-	}
-	if m.GetType() == raftpb.MsgApp {
-		r.node.ReportUnreachable(m.GetTo())
-	}
-	return 0, false
+	r.o.Peers.Send(r.id, r.tracker.node(m.GetTo()), m, nil)
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"millrace/net/wire"
+	"millrace/node/shard/internal/hosted"
 )
 
 // supersededEntries holds the requests of entries that were truncated from this replica's log. Truncation does not
@@ -12,11 +13,11 @@ type supersededEntries []supersededEntry
 
 type supersededEntry struct {
 	index, term uint64
-	waits       []entryWaiter
+	waits       []hosted.Waiter
 }
 
 // take removes and returns the requests of an entry that has returned to the log.
-func (l *supersededEntries) take(index, term uint64) []entryWaiter {
+func (l *supersededEntries) take(index, term uint64) []hosted.Waiter {
 	for i, s := range *l {
 		if s.index == index && s.term == term {
 			*l = slices.Delete(*l, i, i+1)
@@ -42,6 +43,6 @@ func (l *supersededEntries) settle(applied, appliedTerm uint64) {
 
 func (s supersededEntry) fail() {
 	for _, w := range s.waits {
-		w.pending.Set(Result{Error: wire.ErrNotLeaderOrFollower, Message: "another leader has taken over"})
+		w.Pending.Set(Result{Error: wire.ErrNotLeaderOrFollower, Message: "another leader has taken over"})
 	}
 }

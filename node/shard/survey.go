@@ -3,8 +3,8 @@ package shard
 import (
 	"bytes"
 	"slices"
-	"strings"
 
+	"millrace/node/shard/internal/entry"
 	"millrace/partition"
 	"millrace/wal"
 )
@@ -109,14 +109,14 @@ func (k *shardSurvey) continues(s wal.RecoveredShard) bool {
 func surveyStates(s wal.RecoveredShard) *shardSurvey {
 	k := &shardSurvey{compact: s.Compact, states: slices.Clone(s.State), fence: stateOf(s).fence}
 	for _, state := range s.State {
-		if !strings.HasPrefix(state.Key, statePartition) {
+		if !entry.IsPartitionRecord(state) {
 			continue
 		}
-		if r, err := decodePartition(state, s.State); err == nil {
+		if r, err := entry.DecodePartition(state, s.State); err == nil {
 			k.surveys = append(k.surveys, &Survey{
-				Shard: s.ID, Partition: r.ID, Start: r.LogStart, End: r.End, Applied: s.Compact, EpochBase: r.base,
-				Passage:   r.migration,
-				Directory: directoryName(r.ID.String(), r.home), Fence: k.fence, Epochs: r.Epochs,
+				Shard: s.ID, Partition: r.ID, Start: r.LogStart, End: r.End, Applied: s.Compact, EpochBase: r.Base,
+				Passage:   r.Migration,
+				Directory: entry.DirectoryName(r.ID.String(), r.Home), Fence: k.fence, Epochs: r.Epochs,
 			})
 		}
 	}
@@ -139,43 +139,43 @@ func HasDiverged(s wal.RecoveredShard) bool { return stateOf(s).cause() == Diver
 // add updates the surveys with an entry's batch, adopt, drop, migration and import records. It stops at a record that
 // cannot be decoded.
 func (k *shardSurvey) add(s wal.RecoveredShard, e wal.Entry) {
-	records, err := readEntry(e.Data)
+	records, err := entry.Read(e.Data)
 	if err != nil {
 		return
 	}
 	at := 0
-	for r := (record{}); ; {
-		if more, err := records.next(&r); err != nil || !more {
+	for r := (entry.Record{}); ; {
+		if more, err := records.Next(&r); err != nil || !more {
 			return
 		}
 		from := at
-		if r.hasPayload() {
-			at += r.bytes
+		if r.HasPayload() {
+			at += r.Bytes
 		}
-		surveyed := r.kind == kindBatch || r.kind == kindAdopt || r.kind == kindDrop || r.kind >= firstHeadedKind
-		if !surveyed || r.kind == kindQueue {
+		surveyed := r.Kind == entry.KindBatch || r.Kind == entry.KindAdopt || r.Kind == entry.KindDrop || r.HasHead()
+		if !surveyed || r.Kind == entry.KindQueue {
 			continue
 		}
-		i := slices.IndexFunc(k.surveys, func(x *Survey) bool { return x.Partition == r.partition })
+		i := slices.IndexFunc(k.surveys, func(x *Survey) bool { return x.Partition == r.Partition })
 		switch {
-		case r.kind >= firstHeadedKind:
+		case r.HasHead():
 			k.addMigration(s, i, &r)
 			continue
-		case r.kind == kindDrop && i >= 0:
+		case r.Kind == entry.KindDrop && i >= 0:
 			k.surveys = slices.Delete(k.surveys, i, i+1)
 			continue
-		case r.kind == kindDrop:
+		case r.Kind == entry.KindDrop:
 			continue
 		case i < 0:
 			i = len(k.surveys)
 			k.surveys = append(k.surveys, &Survey{
-				Shard: s.ID, Partition: r.partition, EpochBase: r.base(e.Term), Directory: r.partition.String(),
+				Shard: s.ID, Partition: r.Partition, EpochBase: r.EpochBase(e.Term), Directory: r.Partition.String(),
 				Fence: k.fence,
 			})
 		}
-		if x := k.surveys[i]; r.kind == kindBatch && r.baseOffset >= x.End {
+		if x := k.surveys[i]; r.Kind == entry.KindBatch && r.BaseOffset >= x.End {
 			x.Batches = append(x.Batches,
-				SurveyBatch{e.Index, e.Term, r.baseOffset, r.count, r.crc, overlapping(e.Payload.Places, from, at)})
+				SurveyBatch{e.Index, e.Term, r.BaseOffset, r.Count, r.CRC, overlapping(e.Payload.Places, from, at)})
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"millrace/internal/base/sections"
+	"millrace/node/shard/internal/entry"
 	"millrace/wal"
 )
 
@@ -75,17 +76,17 @@ func (s *Survivor) read(e *wal.Entry) error {
 	if len(e.Data) == 0 {
 		return nil
 	}
-	entry, err := readEntry(e.Data)
+	reader, err := entry.Read(e.Data)
 	if err != nil {
 		return err
 	}
-	for rec := (record{}); ; {
-		more, err := entry.next(&rec)
+	for rec := (entry.Record{}); ; {
+		more, err := reader.Next(&rec)
 		if err != nil || !more {
 			return err
 		}
-		if rec.kind == kindCommand {
-			s.Commands = append(s.Commands, LoggedCommand{e.Index, entry.wall, rec.command})
+		if rec.Kind == entry.KindCommand {
+			s.Commands = append(s.Commands, LoggedCommand{e.Index, reader.Wall, rec.Body})
 		}
 	}
 }

@@ -108,7 +108,7 @@ func (r *replica) followGrant() {
 	// An earlier process may have proposed the release of its epoch, so only the one that claimed it may use it.
 	r.setAlone(holds && g.Incarnation == r.o.Pair.Incarnation && !p.spent)
 	r.updateISR()
-	p.Complete, p.PeerAbsent = r.partitions.incomplete == 0, r.peerAbsent()
+	p.Complete, p.PeerAbsent = r.partitions.Incomplete() == 0, r.peerAbsent()
 	owesRelease := holds || g.Holder == catalog.UnknownHolder
 	peerReady := peerFit && r.tracker.peers[0].keepsUp && !p.PeerAbsent
 	// The holder's own holes do not matter: the peer can be complete only if it has those records.

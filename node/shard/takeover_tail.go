@@ -1,6 +1,9 @@
 package shard
 
-import "millrace/wal"
+import (
+	"millrace/node/shard/internal/entry"
+	"millrace/wal"
+)
 
 // A replica whose WAL has dropped its last writes may lack entries that it has acknowledged, and would make an intact
 // replica truncate them. Until it has caught up, it is therefore no evidence that an entry does not exist (decision
@@ -15,23 +18,23 @@ func MarkDroppedTails(o *wal.Options) {
 	}
 }
 
-// droppedTail is the state of a replica with the mark, besides PairStatus.DroppedTail.
+// droppedTail is the state of a replica whose WAL has dropped its last writes, besides PairStatus.DroppedTail.
 type droppedTail struct {
 	// end is the latest end that the log may have had.
 	end wal.LogEnd
-	// clearing is set once the deletion of the mark is submitted.
+	// clearing is set once the deletion of the state record wal.DroppedTailKey is submitted.
 	clearing bool
 }
 
-// recoverDroppedTail reads the mark, if the replica has one.
+// recoverDroppedTail reads the state record that marks a dropped tail, if the replica has one.
 func (r *replica) recoverDroppedTail(state []wal.State) {
-	if value := findState(state, wal.DroppedTailKey); value != nil {
+	if value := entry.FindState(state, wal.DroppedTailKey); value != nil {
 		r.pair.DroppedTail, r.tail.end = true, wal.ParseDroppedTail(value)
 	}
 }
 
 // doubt returns the end that a candidate's log must reach for this replica's vote to count fully. It is zero for a
-// replica without the mark.
+// replica without a dropped tail.
 func (r *replica) doubt() wal.LogEnd {
 	if !r.pair.DroppedTail {
 		return wal.LogEnd{}
@@ -80,7 +83,7 @@ func (r *replica) clearDroppedTail() {
 	}
 }
 
-// tailClearedEvent reports that the mark is deleted, and so that an earlier snapshot is durable too.
+// tailClearedEvent reports that the mark of a dropped tail is deleted, and so that an earlier snapshot is durable too.
 type tailClearedEvent struct{ err error }
 
 func (e tailClearedEvent) handle(r *replica) {

@@ -10,9 +10,10 @@ import (
 )
 
 // A vote states that the candidate has every entry that the voter has acknowledged. A replica with a dropped tail can
-// state that only of a candidate whose log reaches its mark, so its responses carry the mark. A candidate withholds
-// marked votes from Raft until the unmarked ones overlap every majority, or until all replicas have voted: no other log
-// can then have the entry. takeover_model_votes_test.go checks the rules.
+// state that only of a candidate whose log reaches the latest end that its own may have had. Its responses are marked
+// with that end. A candidate whose log ends earlier withholds marked votes from Raft until the unmarked ones overlap
+// every majority, or until all replicas have voted: no other log can then have the entry. takeover_model_votes_test.go
+// checks the rules.
 
 // ballot is the granted votes, or pre-votes, of one term.
 type ballot struct {
@@ -22,10 +23,14 @@ type ballot struct {
 	withheld      []*raftpb.Message
 }
 
-// ballots are those of the latest campaigns.
-type ballots struct{ preVotes, votes ballot }
+// ballots counts the votes and pre-votes of a replica's latest campaigns.
+type ballots struct {
+	*raftState
+	preVotes, votes ballot
+}
 
-// markResponse adds the mark to a response to a vote request, in fields that Raft does not use there.
+// markResponse adds this replica's doubt, if it has a dropped tail, to a response to a vote request, in fields that
+// Raft does not use there.
 func (r *replica) markResponse(m *raftpb.Message) {
 	if doubt := r.doubt(); doubt != (wal.LogEnd{}) {
 		m.LogTerm, m.Index = &doubt.Term, &doubt.Index
@@ -36,30 +41,24 @@ func isVoteResponse(m *raftpb.Message) bool {
 	return m.GetType() == raftpb.MsgVoteResp || m.GetType() == raftpb.MsgPreVoteResp
 }
 
-// logEnd identifies the last entry.
-func (r *replica) logEnd() wal.LogEnd {
-	term, _ := r.window.Term(r.window.last())
-	return wal.LogEnd{Term: term, Index: r.window.last()}
-}
-
 // receiveVote passes a peer's response to a vote request to Raft, as soon as it may count.
 func (r *replica) receiveVote(from *peerState, m *raftpb.Message) {
 	from.doubt = wal.LogEnd{Term: m.GetLogTerm(), Index: m.GetIndex()}
-	for _, vote := range r.countVote(from, m) {
+	for _, vote := range r.ballots.count(from, m, r.doubt()) {
 		if !r.holdVote(vote) {
 			_ = r.node.Step(vote) // an error only means that Raft ignored the message
 		}
 	}
 }
 
-// countVote returns the responses that Raft may see now.
-func (r *replica) countVote(from *peerState, m *raftpb.Message) []*raftpb.Message {
+// count returns the responses that Raft may see now. ownDoubt is replica.doubt.
+func (c *ballots) count(from *peerState, m *raftpb.Message, ownDoubt wal.LogEnd) []*raftpb.Message {
 	if m.GetReject() {
 		return []*raftpb.Message{m}
 	}
-	b, end := &r.ballots.votes, r.logEnd()
+	b, end := &c.votes, c.window.end()
 	if m.GetType() == raftpb.MsgPreVoteResp {
-		b = &r.ballots.preVotes
+		b = &c.preVotes
 	}
 	if m.GetTerm() < b.term {
 		return nil
@@ -67,9 +66,9 @@ func (r *replica) countVote(from *peerState, m *raftpb.Message) []*raftpb.Messag
 	if m.GetTerm() > b.term {
 		*b = ballot{term: m.GetTerm()}
 	}
-	sure, ownSure := end.Reaches(from.doubt), end.Reaches(r.doubt())
+	sure, ownSure := end.Reaches(from.doubt), end.Reaches(ownDoubt)
 	b.add(m, sure)
-	if r.mayWin(b, ownSure) {
+	if c.mayWin(b, ownSure) {
 		released := b.withheld
 		b.withheld = nil
 		return released
@@ -95,35 +94,36 @@ func (b *ballot) add(m *raftpb.Message, sure bool) {
 }
 
 // mayWin reports whether no replica that has not voted can have a committed entry that this one lacks.
-func (r *replica) mayWin(b *ballot, ownSure bool) bool {
-	conf := r.tracker.confState()
-	return r.suffices(b, ownSure, conf.GetVoters()) && r.suffices(b, ownSure, conf.GetVotersOutgoing())
+func (c *ballots) mayWin(b *ballot, ownSure bool) bool {
+	conf := c.tracker.confState()
+	return c.suffices(b, ownSure, conf.GetVoters()) && c.suffices(b, ownSure, conf.GetVotersOutgoing())
 }
 
 // suffices is mayWin for one set of voters.
-func (r *replica) suffices(b *ballot, ownSure bool, voters []uint64) bool {
+func (c *ballots) suffices(b *ballot, ownSure bool, voters []uint64) bool {
 	sure, awaited := 0, false
 	for _, voter := range voters {
-		own := voter == r.o.Replica
+		own := voter == c.o.Replica
 		if (own && ownSure) || slices.Contains(b.sure, voter) {
 			sure++
 		}
-		awaited = awaited || (!own && !slices.Contains(b.granted, voter) && !r.declaredLost(voter))
+		awaited = awaited || (!own && !slices.Contains(b.granted, voter) && !c.declaredLost(voter))
 	}
 	needed := len(voters) - len(voters)/2 // these overlap every majority
-	if r.id == 0 {
+	if c.id == 0 {
 		needed = len(voters)/2 + 1 // and these also every majority after a membership change
 	}
 	return !awaited || sure >= needed
 }
 
 // declaredLost reports whether an operator has given up what only this peer had.
-func (r *replica) declaredLost(replica uint64) bool {
-	m := r.tracker.find(replica)
-	return m != nil && r.o.DeclaredLost != nil && r.o.DeclaredLost(m.Member)
+func (c *ballots) declaredLost(replica uint64) bool {
+	m := c.tracker.find(replica)
+	return m != nil && c.o.DeclaredLost != nil && c.o.DeclaredLost(m.Member)
 }
 
-// doubtedVoters returns the nodes of the voters that are known to have the mark, while there is no leader.
+// doubtedVoters returns the nodes of the voters whose WAL dropped a write that they may have acknowledged. It returns
+// nil once a leader is known.
 func (r *replica) doubtedVoters() (nodes []int32) {
 	if r.leader != raft.None || r.state != participating {
 		return nil
@@ -139,9 +139,10 @@ func (r *replica) doubtedVoters() (nodes []int32) {
 	return nodes
 }
 
-// forgetDoubts is called when a leader is known, with which the marked peers catch up.
-func (r *replica) forgetDoubts() {
-	for _, m := range r.tracker.peers {
+// forgetDoubts discards what the peers have reported of their dropped tails. It is called when a leader is known, with
+// which they catch up.
+func (k *replicaTracker) forgetDoubts() {
+	for _, m := range k.peers {
 		m.doubt = wal.LogEnd{}
 	}
 }

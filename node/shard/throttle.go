@@ -6,6 +6,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 
 	"millrace/node/host"
+	"millrace/node/shard/internal/hosted"
 )
 
 // A majority commits without the slowest follower, so under sustained overload that follower would fall off the
@@ -70,7 +71,7 @@ type throttle struct {
 }
 
 // updateThrottle samples the rates and sets the limit. It runs at each tick, after the followers' progress is read.
-func (r *replica) updateThrottle() {
+func (r *replicator) updateThrottle() {
 	if !r.serving || r.id == 0 {
 		return
 	}
@@ -106,7 +107,7 @@ func (r *replica) updateThrottle() {
 }
 
 // sampleFollower updates a follower's rate and decides whether the leader waits for it. If so, it returns its lag.
-func (r *replica) sampleFollower(m *peerState, elapsed time.Duration) float64 {
+func (r *replicator) sampleFollower(m *peerState, elapsed time.Duration) float64 {
 	m.awaited = false
 	if m.match+1 < r.window.first {
 		m.progress = rateMeter{}
@@ -132,7 +133,7 @@ func (r *replica) sampleFollower(m *peerState, elapsed time.Duration) float64 {
 
 // lagAfter returns which share of the retained log the applied entries after index take. own counts only them, against
 // the limits of the window and of the WAL (see compactable). shared also counts what other shards have written since.
-func (r *replica) lagAfter(index uint64) (own, shared float64) {
+func (r *replicator) lagAfter(index uint64) (own, shared float64) {
 	fromMemory, fromBytes := r.window.sumsThrough(index)
 	memory, bytes := r.window.sumsThrough(r.applied)
 	p := r.wal.Pressure()
@@ -152,33 +153,35 @@ func (t *throttle) refill(now host.Instant) {
 	t.refilled = now
 }
 
-// throttleAllows returns how many of the first requests the limit lets pass now. Urgent ones pass, and are charged.
-func (r *replica) throttleAllows(requests []*request) int {
+// throttleAllows returns how many of the first requests of the backlog the limit lets pass now. Urgent ones pass, and
+// are charged.
+func (r *replicator) throttleAllows(requests int) int {
 	t := &r.throttle
 	if t.limit == 0 {
-		return len(requests)
+		return requests
 	}
 	t.refill(r.host.Clock.Now())
 	tokens := t.tokens
-	for i, q := range requests {
-		if len(q.batch.Bytes) == 0 || q.urgent || r.partitions.settings[q.partition].Internal {
+	for i := range requests {
+		size := r.admitter.ThrottledSize(i)
+		if size == 0 {
 			continue
 		}
 		if tokens <= 0 {
 			t.held = true
 			return i
 		}
-		tokens -= float64(len(q.batch.Bytes))
+		tokens -= float64(size)
 	}
-	return len(requests)
+	return requests
 }
 
 // charge deducts proposed entries from the tokens.
-func (t *throttle) charge(built []*proposal) {
+func (t *throttle) charge(built []*hosted.Proposal) {
 	if t.limit == 0 {
 		return
 	}
 	for _, p := range built {
-		t.tokens -= float64(len(p.data) + p.bytes + entryOverhead)
+		t.tokens -= float64(len(p.Data) + p.Bytes + entryOverhead)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"millrace/net/wire"
+	"millrace/node/shard/internal/entry"
 	"millrace/partition/partitiontest"
 	"millrace/sim"
 )
@@ -22,7 +23,7 @@ const (
 
 // shortWindow retains about 640 entries, which the majority writes in about 15 s.
 func shortWindow(o *groupOptions) {
-	o.limits.Window, o.entryBytes = 640*(slotMemory+entryHeaderSize+batchSize), loadBatch
+	o.limits.Window, o.entryBytes = 640*(slotMemory+entry.HeaderSize+entry.BatchSize), loadBatch
 	o.wal.GroupBytes, o.wal.MaxInFlight, o.wal.FileSize = loadBatch, 1, 1<<20
 	o.settings.Roll, o.checkpointEvery = DefaultSettings().Roll, 0
 }

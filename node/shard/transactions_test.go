@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"millrace/net/wire"
-	"millrace/partition"
 	"millrace/partition/batch"
 )
 
@@ -109,30 +108,6 @@ func (s *scripted) ticket(n *groupNode, producer int64, epoch int16) (ticket Tic
 		s.h.Clock.Sleep(time.Millisecond)
 	}
 	return ticket
-}
-
-// TestTransactionsOfAPartitionThatCameBack migrates a partition out and back within one term. An earlier ticket must be
-// invalid, because the other shard may have appended markers.
-func TestTransactionsOfAPartitionThatCameBack(t *testing.T) {
-	h, s, _ := startAlone(t)
-	id := partition.ID{Topic: [16]byte{1}}
-	done(t, h, s.Adopt(id, -1))
-	opens := func(ticket Ticket) wire.ErrorCode {
-		return s.AppendTransactional(id, firstOf(7, 0), nil, -1, Transaction{Ticket: ticket, Number: 10}).Get().Error
-	}
-	before := s.Ticket(id, 7, 0).Get()
-	done(t, h, s.Seal(id, 5))
-	sealed, _ := s.Sealing(id)
-	manifest := sealed.Get().Manifest
-	done(t, h, s.Leave(id, 5))
-	done(t, h, s.Prepare(&manifest, 6, true))
-	done(t, h, s.Settle(id, 6, 0))
-	if code := opens(before); code != wire.ErrNotLeaderOrFollower {
-		t.Errorf("ticket from before the move: got %v, want NOT_LEADER_OR_FOLLOWER", code)
-	}
-	if code := opens(s.Ticket(id, 7, 0).Get()); code != wire.ErrNone {
-		t.Errorf("new ticket: got %v, want no error", code)
-	}
 }
 
 // firstOf is the first batch of a producer's transaction.

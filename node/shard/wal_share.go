@@ -1,10 +1,6 @@
 package shard
 
-import (
-	"slices"
-
-	"millrace/node/host"
-)
+import "millrace/node/host"
 
 // A full WAL delays leaders, but never followers: with all WALs full, no entry would commit, and none could be freed.
 // Followers alone can therefore keep it full, so their appends earn the waiting leaders a share (decision 88).
@@ -51,35 +47,18 @@ func (e walCreditEvent) handle(r *replica) {
 
 // fullWALAllows returns how many of the first requests may be proposed to a full WAL, and charges for them.
 func (r *replica) fullWALAllows() int {
-	backlog, credit := r.admitter.backlog, &r.walCredit
+	waiting, credit := r.admitter.Waiting(), &r.walCredit
 	if r.id == 0 {
-		return len(backlog)
+		return waiting
 	}
-	n := promoteWALExempt(backlog)
-	for allowed := r.throttleAllows(backlog); n < allowed && credit.bytes > 0; n++ {
-		credit.bytes -= int64(len(backlog[n].batch.Bytes) + len(backlog[n].command) + entryOverhead)
+	n := r.admitter.PromoteWALExempt()
+	for allowed := r.replicator.throttleAllows(waiting); n < allowed && credit.bytes > 0; n++ {
+		credit.bytes -= int64(r.admitter.Size(n) + entryOverhead)
 	}
 	if credit.bytes <= 0 && !credit.requested {
 		credit.requested = true
 		r.o.WALShare.waiters.Add(1)
 		r.o.WALShare.waiting.Post(r.Shard)
-	}
-	return n
-}
-
-// promoteWALExempt moves the requests that never wait for the WAL to the front, and returns their number. They create
-// partitions, or free space. Each passes only client batches, and requests for other partitions.
-func promoteWALExempt(backlog []*request) (n int) {
-	for i, q := range backlog {
-		if !slices.Contains([]int{kindAdopt, kindDrop, kindLogStart, kindRemote}, int(q.kind)) {
-			continue
-		}
-		ordered := func(p *request) bool { return p.partition == q.partition && p.kind != kindBatch }
-		if !slices.ContainsFunc(backlog[n:i], ordered) {
-			copy(backlog[n+1:i+1], backlog[n:i])
-			backlog[n] = q
-			n++
-		}
 	}
 	return n
 }

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"millrace/node/host"
+	"millrace/node/shard/internal/hosted"
 	"millrace/wal"
 )
 
@@ -42,7 +43,7 @@ type slot struct {
 	entry    *raftpb.Entry
 	payload  wal.Payload
 	location wal.Location
-	waits    []entryWaiter
+	waits    []hosted.Waiter
 	// proposed and durable are when this replica proposed the entry and when it became durable locally. Both are zero
 	// for entries that it did not propose.
 	proposed, durable host.Instant
@@ -51,6 +52,15 @@ type slot struct {
 	memory, bytes uint64
 	// walWritten is wal.Pressure.Written when the entry became durable, or 0 for a recovered entry.
 	walWritten int64
+}
+
+// walEntry returns the entry as the WAL and the partitions see it.
+func (s *slot) walEntry() wal.Entry {
+	e := s.entry
+	return wal.Entry{
+		Index: e.GetIndex(), Term: e.GetTerm(), Type: uint8(e.GetType()), Data: e.GetData(),
+		Payload: s.payload, At: s.location,
+	}
 }
 
 const (
@@ -224,4 +234,10 @@ func (w *window) reset(index, term uint64, drop func(*slot)) {
 	w.truncate(w.first, drop)
 	w.memory, w.bytes = w.sums()
 	w.slots, w.head, w.first, w.prevTerm = w.slots[:0], 0, index+1, term
+}
+
+// end identifies the last entry.
+func (w *window) end() wal.LogEnd {
+	term, _ := w.Term(w.last())
+	return wal.LogEnd{Term: term, Index: w.last()}
 }

@@ -74,7 +74,7 @@ type roundEvent struct{}
 
 func (roundEvent) handle(r *replica) {
 	r.round = outsideRound
-	if len(r.admitter.backlog) > 0 {
+	if r.admitter.Waiting() > 0 {
 		r.round = inRound
 	}
 }
@@ -85,7 +85,7 @@ func (r *replica) awaitsRound() bool {
 	case r.round == inRound:
 		r.round = outsideRound
 		return false
-	case !r.admitter.backlogCanGrow():
+	case !r.admitter.RunsCanGrow():
 		return false
 	case r.round == outsideRound:
 		r.round = awaitingRound

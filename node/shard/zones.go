@@ -5,6 +5,7 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/internal/zones"
+	"millrace/node/shard/internal/entry"
 )
 
 // CountSent counts a message that the link to a node has accepted, with its payloads.
@@ -32,14 +33,14 @@ func count(meter *zones.Meter, m *raftpb.Message, descriptors, payloads zones.Pa
 		if e.GetType() != raftpb.EntryNormal { // a membership change
 			continue
 		}
-		for rec, size := range entryData(e.GetData()).records {
+		for rec, size := range entry.Data(e.GetData()).Records {
 			cause := zones.Replication
-			if rec.kind == kindCopy || rec.kind == kindPrepare || rec.kind == kindState {
+			if rec.Kind == entry.KindCopy || rec.Kind == entry.KindPrepare || rec.Kind == entry.KindState {
 				cause = zones.Repair
 			}
-			meter.Add(rec.partition.Topic, cause, descriptors, int64(size))
-			if rec.hasPayload() {
-				meter.Add(rec.partition.Topic, cause, payloads, int64(rec.bytes))
+			meter.Add(rec.Partition.Topic, cause, descriptors, int64(size))
+			if rec.HasPayload() {
+				meter.Add(rec.Partition.Topic, cause, payloads, int64(rec.Bytes))
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host/machine"
 	"millrace/node/internal/zones"
+	"millrace/node/shard/internal/entry"
 	"millrace/partition"
 )
 
@@ -22,18 +23,19 @@ func TestMessagesAreCountedByCauseAndPath(t *testing.T) {
 	meter := zones.NewMeter(h.Tasks, "a", func() *catalog.Image { return image })
 
 	id := partition.ID{Topic: [16]byte{1}}
-	data := beginEntry(nil, 0)
-	data = (&record{kind: kindBatch, partition: id, bytes: 1000}).put(data)
-	data = (&record{kind: kindCopy, partition: id, bytes: 500}).put(data)
-	endEntry(data, 2)
+	data := entry.Begin(nil, 0)
+	data = (&entry.Record{Kind: entry.KindBatch, Partition: id, Bytes: 1000}).AppendTo(data)
+	data = (&entry.Record{Kind: entry.KindCopy, Partition: id, Bytes: 500}).AppendTo(data)
+	entry.End(data, 2)
 	app := &raftpb.Message{Type: raftpb.MsgApp.Enum(), Entries: []*raftpb.Entry{{}, {Data: data}}}
 	CountSent(meter, 2, app)
 	CountRelayed(meter, 2, app)
 	CountSent(meter, 2, &raftpb.Message{Type: raftpb.MsgSnap.Enum(), Snapshot: &raftpb.Snapshot{Data: make([]byte, 30)}})
 	CountSent(meter, 2, &raftpb.Message{Type: raftpb.MsgReadIndex.Enum(), Entries: app.Entries})
 
+	copySize := int64(len(data) - entry.HeaderSize - entry.BatchSize)
 	var want zones.Bytes
-	want[zones.Replication][zones.CrossZone], want[zones.Replication][zones.Bucket] = 1000+2*batchSize, 1000
+	want[zones.Replication][zones.CrossZone], want[zones.Replication][zones.Bucket] = 1000+2*entry.BatchSize, 1000
 	want[zones.Repair][zones.CrossZone], want[zones.Repair][zones.Bucket] = 500+2*copySize+30, 500
 	if got := meter.Read()[0].Bytes; got != want {
 		t.Errorf("got %v, want %v", got, want)

@@ -56,7 +56,7 @@ var importRules = map[string][]string{
 	"node/internal/zones":   {"node/catalog", "node/host", "internal/base/ordered", "internal/base/tasks"},
 	// net/wire for the names of Kafka's errors
 	"node/internal/holes":     {"partition"},
-	"node/shard":              {"node/internal/statememory", "node/internal/batchorder", "node/internal/holes", "node/aside", "node/internal/zones", "node/relay", "node/host", "internal/base/ordered", "node/catalog", "partition...", "wal", "net/wire"},
+	"node/shard":              {"node/shard/internal/...", "node/internal/statememory", "node/internal/zones", "node/relay", "node/host", "node/catalog", "partition", "wal", "net/wire"},
 	"node/datadir":            {"internal/storage/volume", "node/host", "internal/base/tasks", "node/shard", "node/catalog", "wal", "net/peer"},
 	"node/internal/diskspace": {"node/datadir", "node/host", "node/shard", "node/catalog", "partition", "wal", "net/wire"},
 	"node/offline":            {"node/aside", "node/datadir", "node/internal/recovery", "node/host", "node/shard", "node/catalog", "partition", "wal"},
@@ -66,6 +66,18 @@ var importRules = map[string][]string{
 	// Pure decisions, without the host interface.
 	"node/internal/recovery": {"node/aside", "internal/base/ordered", "node/shard", "node/catalog", "partition"},
 	"node/voters":            {"internal/base/ordered", "node/shard", "node/catalog"},
+
+	// The parts of a shard know nothing of it, or of Raft.
+	"node/shard/internal/entry": {"partition", "partition/queue", "wal"},
+	"node/shard/internal/hosted": {
+		"node/shard/internal/entry", "node/internal/statememory", "node/internal/batchorder", "node/internal/holes", "node/aside",
+		"node/host", "internal/base/ordered", "partition...", "wal", "net/wire",
+	},
+
+	// The harness for the tests of the parts of the store.
+	"node/store/internal/storetest": {
+		"node/store", "node/host", "internal/base/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire", "sim",
+	},
 
 	// The parts of the store know nothing of it.
 	"node/store/internal/background": {"node/host"},
