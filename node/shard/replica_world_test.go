@@ -78,6 +78,10 @@ type groupOptions struct {
 	level level.Level
 	// skipInvariants is set in builds with planted bugs, which must be detected by what a client observes.
 	skipInvariants bool
+	// skipAudit is set for a test that checks the visible records itself.
+	skipAudit bool
+	// pair, if not nil, returns Options.Pair for each start of a node.
+	pair func(*groupNode) *PairOptions
 }
 
 const groupPartitions = 2
@@ -225,6 +229,9 @@ func (n *groupNode) run(h host.Host) error {
 	options.Replica, options.Preferred, options.Partitions = n.g.members[n.index].Replica, n.g.o.preferred && n.index == 0, shared
 	options.Peers, options.MaxLag, options.EntryBytes = &groupPeers{n, n.node.Boots()}, n.g.o.lag, n.g.o.entryBytes
 	options.Fail = func(err error) { n.g.fail("node %d: %w", n.index+1, err) }
+	if n.g.o.pair != nil {
+		options.Pair = n.g.o.pair(n)
+	}
 	s, err := Start(h, w, options, own, nil)
 	if err != nil {
 		return err
@@ -247,7 +254,7 @@ func (n *groupNode) run(h host.Host) error {
 	h.Tasks.Go("auditor", func() {
 		for {
 			h.Clock.Sleep(20 * time.Millisecond)
-			if n.g.over {
+			if n.g.over || n.g.o.skipAudit {
 				return
 			}
 			if err := n.audit(); err != nil {
