@@ -142,6 +142,12 @@ func (g Gateway) BrokerAt(addr string) (node int32, ok bool) { return partsOf(g.
 // Metadata returns a comparable value that changes with the cluster's topics, configs, ACLs and brokers.
 func (g Gateway) Metadata() any { return partsOf(g.b).core.Store.Catalog() }
 
+// LiveBrokers returns the brokers that this one lists to clients, in ascending order.
+func (g Gateway) LiveBrokers() []int32 {
+	b := partsOf(g.b).core
+	return b.Cluster.LiveBrokers(b.Store.Catalog())
+}
+
 // MaxMessageBytes returns a topic's max.message.bytes, or false if this broker does not know the topic.
 func (g Gateway) MaxMessageBytes(topic string) (int, bool) {
 	image := partsOf(g.b).core.Store.Catalog()

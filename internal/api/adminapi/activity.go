@@ -72,6 +72,13 @@ type ActivitySample struct {
 	// group. They are -1 if unknown.
 	LagRecords int64   `json:"lagRecords"`
 	LagSeconds float64 `json:"lagSeconds"`
+	// Brokers is the number of live brokers. A total over fewer lacks the samples of one that has stopped since. It is 0
+	// in the samples of 0.7.0, which also lack the next two fields.
+	Brokers int `json:"brokers,omitempty"`
+	// Coordinators is the number of partitions of __consumer_offsets that the lag is about: all, or that of the queried
+	// group. Coordinated is the number of those whose groups this broker has measured.
+	Coordinators int `json:"coordinators,omitempty"`
+	Coordinated  int `json:"coordinated,omitempty"`
 }
 
 // ActivityLoad is the size and traffic of some partitions on one broker.

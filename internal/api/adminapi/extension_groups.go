@@ -15,6 +15,8 @@ type GroupInfo struct {
 	Waiting     []PendingMember `json:"waiting,omitempty"`
 	MoreWaiting int             `json:"moreWaiting,omitempty"` // members that were omitted from Waiting
 	Lag         []LagInfo       `json:"lag,omitempty"`         // by topic and partition
+	// Removed counts the offsets that were deleted before the group committed them, since CoordinatedSince.
+	Removed int64 `json:"removed,omitempty"`
 }
 
 // RebalanceInfo is a rebalance and its cause.

@@ -67,7 +67,7 @@ type Problem struct {
 	// Kind is a stable name for programs.
 	Kind    string `json:"kind"`
 	Message string `json:"message"`
-	// Partitions is how many are affected, Examples the first few.
+	// Partitions is how many are affected, Examples a few of them.
 	Partitions int      `json:"partitions,omitempty"`
 	Examples   []string `json:"examples,omitempty"`
 	// Unavoidable says that waiting does not help: all replicas are in sync, and there are too few of them.

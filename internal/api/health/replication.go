@@ -3,6 +3,7 @@ package health
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // MaxExamples limits the partitions that a problem names.
@@ -198,9 +199,38 @@ func (name TopicPartition) AddTo(list *[]Problem, p Problem) {
 	}
 	at := &(*list)[i]
 	at.Partitions++
+	if len(at.Examples) == MaxExamples {
+		at.Examples = name.makeSpace(at.Examples)
+	}
 	if len(at.Examples) < MaxExamples {
 		at.Examples = append(at.Examples, name.label())
 	}
+}
+
+// makeSpace removes an example if the partition tells an operator more: it is the first of a user's topic, and the
+// example repeats a topic or is internal. The 50 partitions of __consumer_offsets would otherwise hide all others.
+func (name TopicPartition) makeSpace(examples []string) []string {
+	isInternal := func(topic string) bool { return strings.HasPrefix(topic, "__") }
+	isOfTopic := func(example string) bool { return ExampleTopic(example) == name.Topic }
+	if isInternal(name.Topic) || slices.ContainsFunc(examples, isOfTopic) {
+		return examples
+	}
+	for i, example := range slices.Backward(examples) {
+		repeats := i > 0 && ExampleTopic(examples[i-1]) == ExampleTopic(example)
+		if repeats {
+			return slices.Delete(examples, i, i+1)
+		}
+	}
+	if i := slices.IndexFunc(examples, isInternal); i >= 0 {
+		return slices.Delete(examples, i, i+1)
+	}
+	return examples
+}
+
+// ExampleTopic returns the topic of one of Problem.Examples.
+func ExampleTopic(example string) string {
+	topic, _, _ := strings.CutLast(example, "-")
+	return topic
 }
 
 func (name TopicPartition) label() string { return fmt.Sprintf("%s-%d", name.Topic, name.Index) }

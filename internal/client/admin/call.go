@@ -75,8 +75,12 @@ func (k Client) ControllerID(ctx context.Context) (int32, error) {
 	if err != nil {
 		return 0, err
 	}
-	if metadata.ControllerID < 0 && len(metadata.Brokers) > 0 {
-		return metadata.Brokers[0].NodeID, nil
+	if metadata.ControllerID < 0 || k.isDown(metadata.ControllerID) {
+		for _, b := range metadata.Brokers {
+			if !k.isDown(b.NodeID) {
+				return b.NodeID, nil
+			}
+		}
 	}
 	return metadata.ControllerID, nil
 }

@@ -29,6 +29,8 @@ type Client struct {
 	// reads gets the requests of Request; see Current.
 	reads         requestor
 	confirmations *confirmations
+	// live is nil unless the client is from WithLiveBrokers.
+	live func() []int32
 }
 
 // NewClient wraps a connection, which the caller closes. The timeout is passed to brokers for operations that wait; the context of
@@ -56,6 +58,7 @@ func retryCoordinator(ctx context.Context, do func() error) error {
 	return ctxtime.Retry{Pause: 200 * time.Millisecond}.Do(ctx, func() (bool, error) {
 		err := do()
 		moving := errors.Is(err, kerr.CoordinatorLoadInProgress) || errors.Is(err, kerr.NotCoordinator)
+		moving = moving || errors.Is(err, ErrBrokerDown)
 		return !moving && !errors.Is(err, kerr.CoordinatorNotAvailable), err
 	})
 }
@@ -80,7 +83,7 @@ func (k Client) describeLogDirsTagged(ctx context.Context, broker int32, topics 
 	q.Topics = topics
 	value := binary.AppendUvarint(nil, uint64(len(question)+1)) // compact bytes: the length + 1
 	q.UnknownTags.Set(adminapi.TellTag, append(value, question...))
-	response, err := k.Kafka.Broker(int(broker)).RetriableRequest(ctx, q)
+	response, err := k.toBroker(broker).Request(ctx, q)
 	if err != nil {
 		return nil, nil, err
 	}

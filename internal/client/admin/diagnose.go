@@ -25,6 +25,8 @@ type Finding struct {
 	Action   string          `json:"action"`
 	Severity health.Severity `json:"severity"`
 	Subject  health.Subject  `json:"subject,omitzero"`
+	// Examples are the partitions that Message names.
+	Examples []string `json:"examples,omitempty"`
 }
 
 // DiagnosisQuery is the query whose result Diagnose needs.
@@ -58,7 +60,7 @@ func (k Client) Diagnose(ctx context.Context, h *health.Report, a Activity) []Fi
 
 func (a Activity) finding(p health.Problem, severity health.Severity) Finding {
 	return Finding{
-		Kind: p.Kind, Warning: severity == health.Warning, Severity: severity, Subject: p.Subject,
+		Kind: p.Kind, Warning: severity == health.Warning, Severity: severity, Subject: p.Subject, Examples: p.Examples,
 		Message: DescribeProblem(p), Since: a.since(p), Why: p.Cause, Action: p.Action,
 	}
 }
@@ -98,10 +100,12 @@ func (a Activity) dominantSince(id int32) (since time.Time) {
 	samples := a[id].Samples
 	for i := len(samples) - 1; i > 0; i-- {
 		from, to := samples[i-1].At, samples[i].At
-		own, all := &History{Disk: map[int32][]float64{}}, &History{Disk: map[int32][]float64{}}
-		own.addStep(Activity{id: a[id]}, from, to)
-		all.addStep(a, from, to)
-		if own.Produced[0] <= 0 || own.Produced[0] < skewShare*all.Produced[0] {
+		var own, all traffic
+		own.add(samples, from, to)
+		for _, r := range a {
+			all.add(r.Samples, from, to)
+		}
+		if own.produced <= 0 || own.produced < skewShare*all.produced {
 			break
 		}
 		since = time.UnixMilli(from).UTC()

@@ -37,13 +37,20 @@ func (k Client) ListGroups(ctx context.Context, states, types []string) ([]Group
 		if err := kerr.ErrorForCode(a.ErrorCode); err != nil {
 			return nil, fmt.Errorf("listing the groups of broker %d: %w", shard.Meta.NodeID, err)
 		}
-		for _, g := range a.Groups {
-			groups = append(groups, GroupSummary{g.Group, g.GroupType, g.GroupState, g.ProtocolType, shard.Meta.NodeID})
-		}
+		groups = append(groups, listedGroups(a, shard.Meta.NodeID)...)
 	}
-	slices.SortFunc(groups, func(a, b GroupSummary) int { return strings.Compare(a.Group, b.Group) })
+	slices.SortFunc(groups, compareGroups)
 	return groups, nil
 }
+
+func listedGroups(a *kmsg.ListGroupsResponse, coordinator int32) (groups []GroupSummary) {
+	for _, g := range a.Groups {
+		groups = append(groups, GroupSummary{g.Group, g.GroupType, g.GroupState, g.ProtocolType, coordinator})
+	}
+	return groups
+}
+
+func compareGroups(a, b GroupSummary) int { return strings.Compare(a.Group, b.Group) }
 
 // DeleteGroups deletes groups. If only some fail, it returns the result together with the first error.
 func (k Client) DeleteGroups(ctx context.Context, names []string, ifExists bool) (*Deletion, error) {
@@ -86,7 +93,7 @@ func (k Client) describeClassic(ctx context.Context, name string, coordinator in
 	q.Groups = []string{name}
 	q.UnknownTags.Set(adminapi.TellTag, []byte{1}) // true
 	g := &Group{Group: name, Type: "classic", Coordinator: coordinator, Members: []GroupMember{}, Partitions: []GroupPartition{}}
-	response, err := k.Kafka.Broker(int(coordinator)).RetriableRequest(ctx, q)
+	response, err := k.toBroker(coordinator).Request(ctx, q)
 	if err != nil {
 		return g, err
 	}

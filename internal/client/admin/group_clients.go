@@ -5,7 +5,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 
 	"millrace/internal/api/adminapi"
 )
@@ -30,7 +29,7 @@ func (a Activity) clientsOf(members []GroupMember) []adminapi.TelemetryClient {
 	for _, r := range a {
 		for _, c := range r.Clients {
 			isMember := slices.ContainsFunc(members, func(m GroupMember) bool {
-				return c.Member == m.Member || (c.Client == m.Client && c.Host == strings.TrimPrefix(m.Host, "/"))
+				return c.Member == m.Member || (c.Client == m.Client && c.Host == m.Host)
 			})
 			if isMember && c.At >= newest[c.Instance].At {
 				newest[c.Instance] = c

@@ -13,7 +13,7 @@ func TestClientsOfMembers(t *testing.T) {
 	stale, stranger := byID, byAddress
 	stale.At, stranger.Instance, stranger.Host = 1, "3", "10.0.0.3"
 	all := Activity{1: {Clients: []adminapi.TelemetryClient{byAddress, stale}}, 2: {Clients: []adminapi.TelemetryClient{stranger, byID}}}
-	got := all.clientsOf([]GroupMember{{Member: "m1", Client: "a", Host: "/10.0.0.1"}, {Member: "m2", Client: "b", Host: "/10.0.0.2"}})
+	got := all.clientsOf([]GroupMember{{Member: "m1", Client: "a", Host: "10.0.0.1"}, {Member: "m2", Client: "b", Host: "10.0.0.2"}})
 	if want := []adminapi.TelemetryClient{byID, byAddress}; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

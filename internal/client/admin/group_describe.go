@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -32,6 +33,8 @@ type Group struct {
 	Explanation   *adminapi.GroupInfo      `json:"-"`
 	Rebalances    []GroupRebalance         `json:"rebalances,omitempty"`
 	Waiting       []adminapi.PendingMember `json:"waiting,omitempty"`
+	// Removed is the total of the partitions' Removed.
+	Removed int64 `json:"removed,omitempty"`
 	// Uncommitted are the partitions that may have records but are not in Partitions, although others of their topic are.
 	Uncommitted map[string][]int32 `json:"uncommitted,omitempty"`
 	// DeniedTopics are assigned to members, but left out of Partitions, since the user may not describe them.
@@ -63,6 +66,8 @@ type GroupPartition struct {
 	Committed int64 `json:"committed"`
 	End       int64 `json:"end"`
 	Lag       int64 `json:"lag"`
+	// Removed counts the offsets from Committed on whose records have been deleted. They are not part of Lag.
+	Removed int64 `json:"removed,omitempty"`
 	// Behind is the age in seconds of the first uncommitted record; nil if the broker does not report it.
 	Behind *float64 `json:"behindSeconds,omitempty"`
 	Member string   `json:"member,omitempty"`
@@ -117,6 +122,9 @@ func (k Client) describeGroup(
 	}); err != nil {
 		return nil, GroupError{name, err}
 	}
+	for i := range g.Members {
+		g.Members[i].Host = memberHost(g.Members[i].Host)
+	}
 	if err := k.addGroupPartitions(ctx, g); err != nil {
 		return nil, err
 	}
@@ -125,6 +133,9 @@ func (k Client) describeGroup(
 	g.LagIncomplete = g.LagIncomplete || unassigned || len(g.Uncommitted) > 0 || g.Omissions() != "" ||
 		slices.ContainsFunc(g.Partitions, func(p GroupPartition) bool { return p.lagUnknown() })
 	if t := g.Explanation; t != nil {
+		for i := range t.Waiting {
+			t.Waiting[i].Host = memberHost(t.Waiting[i].Host)
+		}
 		g.Epoch, g.Waiting = &t.Epoch, t.Waiting
 		for _, r := range t.Rebalances {
 			g.Rebalances = append(g.Rebalances, GroupRebalance{time.UnixMilli(r.At), r.Epoch, r.Reason})
@@ -132,6 +143,9 @@ func (k Client) describeGroup(
 	}
 	return g, nil
 }
+
+// memberHost removes the slash that Kafka's protocol has before a member's address.
+func memberHost(host string) string { return strings.TrimPrefix(host, "/") }
 
 // findGroup describes a group of any type, without its partitions.
 func (k Client) findGroup(ctx context.Context, name string) (*Group, error) {
@@ -224,16 +238,13 @@ func (k Client) addGroupPartitions(ctx context.Context, g *Group) error {
 			default:
 				p.End = end.Offset
 			}
-			p.computeLag(g.Explanation)
-			if p.Lag > 0 {
-				g.Lag += p.Lag
-			}
 			g.Partitions = append(g.Partitions, *p)
 		}
 	}
 	slices.SortFunc(g.Partitions, func(a, b GroupPartition) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
+	k.addLag(ctx, g)
 	k.addUncommitted(ctx, g, ends, func(topic string, partition int32) bool { return at[topic][partition] != nil })
 	g.LagIncomplete = absent == leaderSilent
 	return nil
@@ -297,44 +308,4 @@ func (k Client) reachableEnds(ctx context.Context, topics []string) (ends kadm.L
 		return ends, leaderSilent, nil
 	}
 	return nil, "", fmt.Errorf("listing end offsets: %w", err)
-}
-
-// markEmpty finds the partitions of unknown lag that have no records. Many clients never commit for those.
-func (k Client) markEmpty(ctx context.Context, partitions []GroupPartition) {
-	topics := map[string]bool{}
-	for _, p := range partitions {
-		if p.Lag < 0 && p.End > 0 {
-			topics[p.Topic] = true
-		}
-	}
-	var starts kadm.ListedOffsets
-	if len(topics) > 0 {
-		ctx, cancel := optionalContext(ctx)
-		defer cancel()
-		starts, _ = k.Admin.ListStartOffsets(ctx, sortedKeys(topics)...) // the lag of a missing partition stays unknown
-	}
-	for i := range partitions {
-		p := &partitions[i]
-		start, err := LookupOffset(starts, p.Topic, p.Partition)
-		p.empty = p.End == 0 || (err == nil && start == p.End)
-	}
-}
-
-// computeLag computes the lag in records, and takes the lag in seconds from the broker's explanation. That may be slightly
-// older than the end offset. The end was read after the commit, so a consumer that keeps up is not beyond it.
-func (p *GroupPartition) computeLag(report *adminapi.GroupInfo) {
-	if p.End > 0 && p.Committed > p.End {
-		p.Error = "the committed offset is beyond the end"
-	} else if p.Committed >= 0 && p.End >= 0 {
-		p.Lag = max(p.End-p.Committed, 0)
-	}
-	if report == nil || p.Lag < 0 {
-		return
-	}
-	for _, l := range report.Lag {
-		if l.Topic == p.Topic && l.Partition == p.Partition && l.Committed == p.Committed && l.Seconds >= 0 {
-			behind := l.Seconds
-			p.Behind = &behind
-		}
-	}
 }

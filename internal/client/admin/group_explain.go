@@ -2,33 +2,43 @@ package admin
 
 import (
 	"context"
-	"slices"
 
 	"millrace/internal/api/adminapi"
 )
 
-// BlockingTransactions finds the open transactions that would block the group's read_committed consumers. Topics that cannot be
-// queried are skipped.
+// BlockingTransactions finds the open transactions that would block the group's read_committed consumers. That includes
+// the partitions without a commit, because a consumer that is blocked from its start never makes one. Topics that
+// cannot be queried in time are skipped.
 func (k Client) BlockingTransactions(ctx context.Context, g *Group) []BlockedPartition {
 	if g.Type == "share" {
 		return nil
 	}
-	behind := map[string][]int32{}
+	ctx, cancel := optionalContext(ctx)
+	defer cancel()
+	// next has the offset that the group reads next in each partition with records for it, or -1 without a commit.
+	next := map[string]map[int32]int64{}
+	add := func(topic string, partition int32, offset int64) {
+		if next[topic] == nil {
+			next[topic] = map[int32]int64{}
+		}
+		next[topic][partition] = offset
+	}
 	for _, p := range g.Partitions {
-		if p.Lag > 0 {
-			behind[p.Topic] = append(behind[p.Topic], p.Partition)
+		if p.Lag > 0 || (p.Committed < 0 && p.lagUnknown()) {
+			add(p.Topic, p.Partition, p.Committed+p.Removed)
 		}
 	}
 	var all []BlockedPartition
-	for _, topic := range sortedKeys(behind) {
-		held, err := k.BlockedPartitions(ctx, topic, behind[topic])
+	for _, topic := range sortedKeys(next) {
+		held, err := k.BlockedPartitions(ctx, topic, sortedPartitions(next[topic]))
 		if err != nil {
 			continue
 		}
 		for _, h := range held {
-			if slices.ContainsFunc(g.Partitions, func(p GroupPartition) bool {
-				return h.End >= 0 && p.Topic == h.Topic && p.Partition == h.Partition && p.Committed >= h.Stable
-			}) {
+			// Many clients commit the offset after their last record, where the marker of its transaction is.
+			offset := next[topic][h.Partition]
+			reached := offset < 0 || offset+1 >= h.Stable
+			if h.End >= 0 && reached {
 				all = append(all, h)
 			}
 		}

@@ -47,48 +47,93 @@ func (a Activity) History() *History {
 	return h
 }
 
+// addStep adds the values of a period. A total is unknown unless all of its parts are there: a broker that has stopped
+// has lost its samples, and the sum of the others would look like a time of less traffic or lag.
 func (h *History) addStep(a Activity, from, to int64) {
-	produced, fetched, records, seconds := -1.0, -1.0, -1.0, -1.0
-	var latency [64]float64
-	unknown := false
+	var total traffic
+	var current []*adminapi.ActivitySample
 	for id, r := range a {
-		var in, out, covered float64
-		var latest *adminapi.ActivitySample
-		for i := range r.Samples {
-			s := &r.Samples[i]
-			if s.At <= to && to-s.At <= max(2*adminapi.ActivityInterval.Milliseconds(), to-from) {
-				latest = s
-			}
-			if i == 0 || s.At <= from || r.Samples[i-1].At >= to {
-				continue
-			}
-			was := &r.Samples[i-1]
-			overlap := float64(min(s.At, to) - max(was.At, from))
-			share := overlap / float64(max(s.At-was.At, 1))
-			in, out, covered = in+share*float64(s.Produced-was.Produced), out+share*float64(s.Fetched-was.Fetched), covered+overlap/1000
-			for b := range min(len(s.Latency), len(was.Latency), len(latency)) {
-				latency[b] += share * float64(s.Latency[b]-was.Latency[b])
-			}
-		}
-		if covered > 0 {
-			produced, fetched = max(produced, 0)+in/covered, max(fetched, 0)+out/covered
-		}
+		total.add(r.Samples, from, to)
 		disk := -1.0
-		if latest != nil && latest.DiskBytes > 0 {
-			disk = DiskPercent(latest)
-		}
-		unknown = unknown || (latest != nil && latest.LagRecords < 0)
-		if latest != nil && latest.LagRecords >= 0 {
-			records, seconds = max(records, 0)+float64(latest.LagRecords), max(seconds, latest.LagSeconds)
+		if s := sampleAt(r.Samples, from, to); s != nil {
+			current = append(current, s)
+			if s.DiskBytes > 0 {
+				disk = DiskPercent(s)
+			}
 		}
 		h.Disk[id] = append(h.Disk[id], disk)
 	}
-	if unknown && records == 0 {
-		records, seconds = -1, -1
+	if total.sampled == 0 || total.sampled < total.live {
+		total = traffic{produced: -1, fetched: -1}
 	}
-	h.Produced, h.Fetched = append(h.Produced, produced), append(h.Fetched, fetched)
-	h.Median, h.P99 = append(h.Median, quantile(latency[:], 0.5)), append(h.P99, quantile(latency[:], 0.99))
+	h.Produced, h.Fetched = append(h.Produced, total.produced), append(h.Fetched, total.fetched)
+	h.Median, h.P99 = append(h.Median, quantile(total.latency[:], 0.5)), append(h.P99, quantile(total.latency[:], 0.99))
+	records, seconds := totalLag(current)
 	h.LagRecords, h.LagSeconds = append(h.LagRecords, records), append(h.LagSeconds, seconds)
+}
+
+// traffic is what some brokers have served in a period.
+type traffic struct {
+	// produced and fetched are bytes per second, and latency counts requests by bucket.
+	produced, fetched float64
+	latency           [64]float64
+	// sampled counts the brokers that are included, and live is the highest number that was running.
+	sampled, live int
+}
+
+// add includes a broker if its samples overlap the period.
+func (t *traffic) add(samples []adminapi.ActivitySample, from, to int64) {
+	var in, out, covered float64
+	for i := 1; i < len(samples); i++ {
+		was, s := &samples[i-1], &samples[i]
+		if s.At <= from || was.At >= to {
+			continue
+		}
+		overlap := float64(min(s.At, to) - max(was.At, from))
+		share := overlap / float64(max(s.At-was.At, 1))
+		in += share * float64(s.Produced-was.Produced)
+		out += share * float64(s.Fetched-was.Fetched)
+		covered += overlap / 1000
+		for b := range min(len(s.Latency), len(was.Latency), len(t.latency)) {
+			t.latency[b] += share * float64(s.Latency[b]-was.Latency[b])
+		}
+		t.live = max(t.live, was.Brokers, s.Brokers)
+	}
+	if covered > 0 {
+		t.produced, t.fetched, t.sampled = t.produced+in/covered, t.fetched+out/covered, t.sampled+1
+	}
+}
+
+// sampleAt returns the sample that is valid at the end of a period, or nil.
+func sampleAt(samples []adminapi.ActivitySample, from, to int64) (latest *adminapi.ActivitySample) {
+	for i := range samples {
+		if s := &samples[i]; s.At <= to && to-s.At <= max(2*adminapi.ActivityInterval.Milliseconds(), to-from) {
+			latest = s
+		}
+	}
+	return latest
+}
+
+// totalLag sums the lag in one sample of each broker. It is unknown unless each coordinator is in exactly one of them.
+// One is missing if it had no leader or its broker has stopped since, and may be in two while it moves.
+func totalLag(samples []*adminapi.ActivitySample) (records, seconds float64) {
+	var live, coordinators, coordinated int
+	unknown, counted := false, true
+	for _, s := range samples {
+		live, coordinators = max(live, s.Brokers), max(coordinators, s.Coordinators)
+		coordinated += s.Coordinated
+		counted = counted && s.Brokers > 0
+		unknown = unknown || s.LagRecords < 0
+		records, seconds = records+float64(max(s.LagRecords, 0)), max(seconds, s.LagSeconds)
+	}
+	complete := len(samples) >= max(live, 1)
+	if counted && coordinators > 0 {
+		complete = coordinated == coordinators
+	}
+	if !complete || (unknown && records == 0) {
+		return -1, -1
+	}
+	return records, seconds
 }
 
 // DiskPercent returns how full a broker's file system was.

@@ -31,6 +31,7 @@ func wantValues(t *testing.T, what string, got []float64, want ...float64) {
 
 func TestHistoryMergesBrokers(t *testing.T) {
 	// Broker 2 samples at other times, and has started half an hour later. Broker 3 stopped sampling after ten minutes.
+	// The samples are those of 0.7.0, which do not count brokers.
 	h := Activity{1: steady(10000, 13600, 100), 2: steady(11807, 13600, 20), 3: steady(10000, 10600, 3)}.History()
 	if h.StepSeconds != 60 || h.End.Unix() != 13600 || len(h.Produced) != 61 {
 		t.Fatalf("got %d steps of %v s up to %d, want 61 of 60 s up to 13600", len(h.Produced), h.StepSeconds, h.End.Unix())
@@ -43,6 +44,36 @@ func TestHistoryMergesBrokers(t *testing.T) {
 	wantValues(t, "disk 2", pick(h.Disk[2]), -1, -1, -1, 2, 2)
 	wantValues(t, "disk 3", pick(h.Disk[3]), 0.3, 0.3, -1, -1, -1)
 	wantValues(t, "latency without requests", pick(h.P99), -1, -1, -1, -1, -1)
+}
+
+// counting sets the numbers of brokers and coordinators in the samples of a period. The cluster has three coordinators.
+func counting(r *adminapi.ActivityReport, from, to int64, brokers, coordinated int) *adminapi.ActivityReport {
+	for i := range r.Samples {
+		if s := &r.Samples[i]; s.At >= from*1000 && s.At <= to*1000 {
+			s.Brokers, s.Coordinators, s.Coordinated = brokers, 3, coordinated
+		}
+	}
+	return r
+}
+
+func TestLostSamplesAreGaps(t *testing.T) {
+	// Broker 2 was down from second 11200 to 12400, and broker 1 took over its coordinators after five minutes.
+	first := counting(steady(10000, 13600, 100), 10000, 13600, 2, 1)
+	counting(first, 11200, 11500, 1, 1)
+	counting(first, 11500, 12400, 1, 3)
+	second := counting(steady(12400, 13600, 20), 12400, 13600, 2, 2)
+	pick := func(v []float64) []float64 { return []float64{v[10], v[22], v[30], v[50]} }
+	h := Activity{1: first, 2: second}.History()
+	wantValues(t, "produced", pick(h.Produced), -1, 100, 100, 120)
+	wantValues(t, "lag in records", pick(h.LagRecords), -1, -1, 100, 120)
+	wantValues(t, "lag in seconds", pick(h.LagSeconds), -1, -1, 100, 100)
+
+	h = Activity{1: first}.History()
+	wantValues(t, "produced while broker 2 does not respond", pick(h.Produced), -1, 100, 100, -1)
+	wantValues(t, "lag while broker 2 does not respond", pick(h.LagRecords), -1, -1, 100, -1)
+
+	h = Activity{1: first, 2: counting(second, 12400, 13600, 2, 3)}.History()
+	wantValues(t, "lag of a coordinator that two brokers have counted", h.LagRecords[50:51], -1)
 }
 
 func TestHistoryOfAYoungBroker(t *testing.T) {

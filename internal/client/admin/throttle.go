@@ -106,6 +106,11 @@ func throttleError(responses kadm.AlterConfigsResponses, err error) error {
 	return nil
 }
 
+// Throttles reports whether a topic config throttles the topic's reassignments.
+func Throttles(name, value string) bool {
+	return slices.Contains(throttledReplicas, name) && value != ""
+}
+
 // ThrottledTopics returns the topics that have throttled replicas, sorted.
 func (k Client) ThrottledTopics(ctx context.Context) ([]string, error) {
 	details, err := k.Admin.ListTopicsWithInternal(ctx)
@@ -118,7 +123,7 @@ func (k Client) ThrottledTopics(ctx context.Context) ([]string, error) {
 	}
 	var topics []string
 	for _, r := range configs {
-		if slices.ContainsFunc(r.Configs, func(c kadm.Config) bool { return slices.Contains(throttledReplicas, c.Key) && c.MaybeValue() != "" }) {
+		if slices.ContainsFunc(r.Configs, func(c kadm.Config) bool { return Throttles(c.Key, c.MaybeValue()) }) {
 			topics = append(topics, r.Name)
 		}
 	}

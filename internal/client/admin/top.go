@@ -121,10 +121,13 @@ const (
 
 // QuotaAdvice is a quota of about half of a client's rate at its busiest broker.
 type QuotaAdvice struct {
-	// Command is quoted for a POSIX shell, and has no connection flags. It is empty if no quota can select the client.
+	// Command is quoted for a POSIX shell, and has no connection flags. It is empty if no quota can select the client,
+	// or if one throttles it already.
 	Command string `json:"command"`
 	// Scope is a sentence without a full stop: whom the quota limits, or why there is no command.
 	Scope string `json:"scope"`
+	// Entity is whom a quota for the client names, or nil if none can.
+	Entity []QuotaEntity `json:"entity,omitempty"`
 }
 
 // Name returns the client ID for display: with "*" after a prefix, and "-" if it is empty. It is not escaped.

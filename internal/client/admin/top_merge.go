@@ -133,6 +133,9 @@ func newTopClient(identity adminapi.ClientIdentity, parts usageParts) TopClient 
 	c.TopBatches = records.batchSizes()
 	c.Quota = byteQuota(identity, parts)
 	c.Advice = advise(&c, parts)
+	if c.Throttled > 0 {
+		c.withdrawQuotas()
+	}
 	return c
 }
 

@@ -11,6 +11,9 @@ import (
 	"millrace/node/access"
 )
 
+// perBroker begins the scope of each quota, since the rates beside it are sums over all brokers.
+const perBroker = "the figure is for each broker; "
+
 // half returns half of a rate with two significant digits, and at least minimum, as a flag's value.
 func half(rate, minimum float64) string {
 	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(max(rate/2, minimum), 'e', 1, 64), 64)
@@ -59,7 +62,8 @@ func connectionQuota(c adminapi.ClientIdentity, parts usageParts) QuotaAdvice {
 	limit := max(int64(parts.peak(func(p usagePart) int64 { return p.Connects })/2), 1)
 	return QuotaAdvice{
 		Command: fmt.Sprintf("millrace quota set --ip %s --connections %d", flagValue(c.Address), limit),
-		Scope:   "it limits the new connections of all clients at this address, your own included",
+		Scope:   perBroker + "it limits the new connections of all clients at this address, your own included",
+		Entity:  []QuotaEntity{{"ip", &c.Address}},
 	}
 }
 
@@ -72,14 +76,26 @@ func clientQuota(c adminapi.ClientIdentity, limit string) QuotaAdvice {
 	case id != "" && !c.Prefix:
 		return QuotaAdvice{
 			Command: fmt.Sprintf("millrace quota set --user %s --client-id %s %s", user, id, limit),
-			Scope:   "all clients with this user and client ID share it, at any address",
+			Scope:   perBroker + "all clients with this user and client ID share it, at any address",
+			Entity:  []QuotaEntity{{"user", &c.User}, {"client-id", &c.ClientID}},
 		}
 	case "User:"+c.User == access.Anonymous: // a quota for that user would limit everybody
 		return QuotaAdvice{Scope: "no quota can select this client: it needs a user, or a fixed, printable client.id"}
 	}
 	return QuotaAdvice{
 		Command: fmt.Sprintf("millrace quota set --user %s %s", user, limit),
-		Scope:   "all clients of this user share it, since this one has no fixed, printable client.id",
+		Scope:   perBroker + "all clients of this user share it, since this one has no fixed, printable client.id",
+		Entity:  []QuotaEntity{{"user", &c.User}},
+	}
+}
+
+// withdrawQuotas removes the commands from the advice for a throttled client. Its rate is that of its quota, so each
+// look would suggest halving that again.
+func (c *TopClient) withdrawQuotas() {
+	const throttled = "a quota throttles it already, so its rate is no basis for another; see `millrace quota list`"
+	c.Quota.Command, c.Quota.Scope = "", throttled
+	for i := range c.Advice {
+		c.Advice[i].Quota.Command, c.Advice[i].Quota.Scope = "", throttled
 	}
 }
 

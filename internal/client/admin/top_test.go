@@ -40,8 +40,17 @@ func TestTopAddsRatesOfDifferentTimes(t *testing.T) {
 	}, []MissingBroker{{3, tooOldForTop}})
 	c := top.Clients[0]
 	got := fmt.Sprintf("%v %d %.0f %.0f %.0f %.0f %s", c.Brokers, c.Connections, c.BytesIn, c.Topics[0].BytesIn, c.BatchBytes, c.ThrottleMs, c.Quota.Command)
-	if want := "[1 2] 2 10000000 10000000 600000 200 millrace quota set --user ann --client-id app --produce 3MB"; got != want {
-		t.Errorf("got %s, want %s", got, want)
+	if want := "[1 2] 2 10000000 10000000 600000 200 "; got != want {
+		t.Errorf("got %s, want %s, with no command for a throttled client", got, want)
+	}
+	u.Throttled = 0
+	reports := map[int32]*adminapi.ClientsReport{
+		1: {Seconds: 10, Clients: []adminapi.ClientUsage{u}}, 2: {Seconds: 15, Clients: []adminapi.ClientUsage{u}},
+	}
+	quota := newTop(TopQuery{}, reports, nil).Clients[0].Quota
+	const command = "millrace quota set --user ann --client-id app --produce 3MB"
+	if quota.Command != command || !strings.Contains(quota.Scope, "for each broker") {
+		t.Errorf("without a throttle: got %+v, want %s, for each broker", quota, command)
 	}
 	for _, want := range []string{"broker 3 are unknown: it is older", "broker 2 had too many clients", "have 10 requests"} {
 		if !strings.Contains(strings.Join(top.Notes, "\n"), want) {

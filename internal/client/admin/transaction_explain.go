@@ -246,7 +246,8 @@ func (h *BlockedPartition) explain(now time.Time) []string {
 		return append(text,
 			fmt.Sprintf("producer %d, epoch %d, has a transaction open in it, and %s", h.ProducerID, h.Epoch, wrote),
 			"this is a hanging transaction: no coordinator knows it, so it never times out",
-			fmt.Sprintf("abort it with: millrace transaction abort %s:%d", human.ShellArgument(h.Topic, "TOPIC"), h.Partition))
+			fmt.Sprintf("abort it with `millrace transaction abort %s:%d`",
+				human.ShellArgument(h.Topic, "TOPIC"), h.Partition))
 	}
 	text = append(text, fmt.Sprintf("transactional id %s is %s since %s (%s); its producer %d, epoch %d, %s", human.Printable(t.ID), t.State,
 		human.Timestamp(t.startedMilli()), t.Age(), h.ProducerID, h.Epoch, wrote))
@@ -258,7 +259,7 @@ func (h *BlockedPartition) explain(now time.Time) []string {
 		text = append(text, "it also blocks: "+others)
 	}
 	if t.open() {
-		text = append(text, "to abort it now: millrace transaction abort "+human.ShellArgument(t.ID, "ID"))
+		text = append(text, "to abort it now: `millrace transaction abort "+human.ShellArgument(t.ID, "ID")+"`")
 	}
 	return text
 }

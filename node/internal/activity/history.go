@@ -32,6 +32,8 @@ type storedSample struct {
 	// lagging are the groups with the most lag; omitted is set if others have lag too.
 	lagging []groups.GroupLag
 	omitted bool
+	// coordinated are the partitions of the offsets topic whose groups were measured.
+	coordinated []int32
 }
 
 // history is immutable.
@@ -143,6 +145,8 @@ func thin(samples []*storedSample, now int64) []*storedSample {
 
 func (s *Service) sample(now int64, lag *groups.LagReport) *storedSample {
 	out := &storedSample{At: now, Latency: make([]int64, lastBucket-adminapi.ActivityFirstBucket+1)}
+	out.Brokers = len(s.broker.Cluster.LiveBrokers(s.broker.Store.Catalog()))
+	out.Coordinators, out.Coordinated, out.coordinated = s.groups.Partitions(), len(lag.Coordinated), lag.Coordinated
 	out.Produced, out.Fetched = s.records.Traffic()
 	for i, n := range s.broker.Latency(wire.KeyProduce).Buckets {
 		out.Latency[min(max(i, adminapi.ActivityFirstBucket), lastBucket)-adminapi.ActivityFirstBucket] += n

@@ -53,13 +53,15 @@ func (s *Service) releaseMeter() {
 	}
 }
 
+// read includes deleted topics that are still stored. They keep their counters, so after an undelete all their past
+// traffic would otherwise count as new.
 func (s *Service) read(now host.Instant) *reading {
 	b := s.broker
 	r := &reading{at: now, topics: map[catalog.ID][]counters{}}
-	for _, t := range b.Store.Catalog().Topics.All {
+	for t := range b.Store.Catalog().StoredTopics {
 		list := make([]counters, len(t.Partitions))
 		for i, p := range t.Partitions {
-			at, code := b.Store.Follow(t.ID, int32(i))
+			at, code := b.Store.FollowStored(t.ID, int32(i))
 			if code != wire.ErrNone {
 				continue
 			}

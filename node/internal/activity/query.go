@@ -33,7 +33,7 @@ func (s *Service) report(c *core.Request, q *Query) (*Report, error) {
 		h := s.history.Load()
 		switch {
 		case q.Group != nil:
-			r.Samples = groupSamples(c, h, lag, *q.Group)
+			r.Samples = s.groupSamples(c, h, lag, *q.Group)
 		case cluster:
 			r.Faults = h.faults
 			for _, sample := range h.samples {
@@ -103,22 +103,32 @@ func consumers(c *core.Request, lag *groups.LagReport, topics []string) map[stri
 
 // groupSamples returns the history of one group's lag. That is a sum over its topics, so the principal must see them all.
 // Like the broker's total, a sample counts the partitions whose lag is known, and is unknown only if those have none.
-func groupSamples(c *core.Request, h *history, lag *groups.LagReport, group string) (samples []Sample) {
+func (s *Service) groupSamples(c *core.Request, h *history, lag *groups.LagReport, group string) (samples []Sample) {
 	hidden := func(l groups.PartitionLag) bool { return l.Group == group && !visible(c, &l) }
 	if !c.Allowed(core.OnGroup(access.Describe, group)) || slices.ContainsFunc(lag.Lags, hidden) {
 		return nil
 	}
-	for _, s := range h.samples {
-		out := Sample{At: s.At}
-		if i := slices.IndexFunc(s.lagging, func(g groups.GroupLag) bool { return g.Group == group }); i >= 0 {
-			out.LagRecords, out.LagSeconds = s.lagging[i].Records, s.lagging[i].Seconds
-			if s.lagging[i].Incomplete && out.LagRecords == 0 {
-				out.LagRecords, out.LagSeconds = -1, -1
-			}
-		} else if s.omitted {
-			out.LagRecords, out.LagSeconds = -1, -1
-		}
-		samples = append(samples, out)
+	coordinator := s.groups.PartitionOf(group)
+	for _, stored := range h.samples {
+		samples = append(samples, stored.ofGroup(group, coordinator))
 	}
 	return samples
+}
+
+// ofGroup returns the lag of one group, which belongs to the given partition of the offsets topic.
+func (s *storedSample) ofGroup(group string, coordinator int32) Sample {
+	out := Sample{At: s.At, Brokers: s.Brokers, Coordinators: 1}
+	if !slices.Contains(s.coordinated, coordinator) {
+		return out
+	}
+	out.Coordinated = 1
+	if i := slices.IndexFunc(s.lagging, func(g groups.GroupLag) bool { return g.Group == group }); i >= 0 {
+		out.LagRecords, out.LagSeconds = s.lagging[i].Records, s.lagging[i].Seconds
+		if s.lagging[i].Incomplete && out.LagRecords == 0 {
+			out.LagRecords, out.LagSeconds = -1, -1
+		}
+	} else if s.omitted {
+		out.LagRecords, out.LagSeconds = -1, -1
+	}
+	return out
 }

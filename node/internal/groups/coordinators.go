@@ -21,6 +21,15 @@ func (s *Service) rebalanceStarted(e group.Begun) {
 // Partitions returns the number of partitions of the offsets topic, or 0 while it does not exist.
 func (s *Service) Partitions() int { return s.coordinators.Current().Len() }
 
+// PartitionOf returns the partition of the offsets topic that has a group, or -1 while the topic does not exist.
+func (s *Service) PartitionOf(groupID string) int32 {
+	n := s.Partitions()
+	if n == 0 {
+		return -1
+	}
+	return group.PartitionOf(groupID, int32(n))
+}
+
 // ask authorizes a request and sends it to the group's coordinator.
 func (s *Service) ask(c *core.Request, groupID string, r group.Request) *host.Future[group.Response] {
 	if code := authorizeGroup(c, groupID, r); code != wire.ErrNone {

@@ -52,6 +52,11 @@ func (s *Service) groupInfo(c *core.Request, groupID string) []byte {
 			Start: l.start, End: l.end, Lag: l.Records(), Seconds: l.Seconds,
 		})
 	}
+	for _, t := range s.LastLag().Topics {
+		if t.Group == groupID && !hidden(t.Topic) {
+			told.Removed += t.Removed
+		}
+	}
 	text, err := json.Marshal(told)
 	if err != nil {
 		c.Broker.Host.Log.Error("failed to encode group information", "group", groupID, "error", err)

@@ -38,6 +38,8 @@ type LagReport struct {
 	Readers []group.Reader
 	// Lagging are the groups that have lag or may have, those with the most first.
 	Lagging []GroupLag
+	// Coordinated are the partitions of the offsets topic whose groups the round has seen, in ascending order.
+	Coordinated []int32
 	// beyond are the committed offsets beyond the ends of their partitions.
 	beyond []beyondEnd
 	// omitted counts the partitions that were skipped. failed is set if a coordinator did not respond.

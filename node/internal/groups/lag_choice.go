@@ -107,6 +107,7 @@ func (s *Service) chooseGroups(r *LagReport, stalled map[string][]string, deadli
 	live := map[string]bool{}
 	s.observe(r, requests, deadline, func(i int32, seen *group.ObserveResponse) {
 		r.addCounts(seen.Counts)
+		r.Coordinated = append(r.Coordinated, i)
 		for _, id := range seen.Joined {
 			live[id] = true
 		}

@@ -91,6 +91,9 @@ func printGroupHead(s *cli.Session, g *admin.Group) {
 	if omissions := g.Omissions(); omissions != "" {
 		cli.Printf(s.Out, "%s\n", omissions)
 	}
+	if removals := g.Removals(); removals != "" {
+		cli.Printf(s.Out, "%s\n", removals)
+	}
 	if len(g.Uncommitted) > 0 {
 		cli.Printf(s.Out, "no committed offset in %s\n", human.Partitions(g.Uncommitted))
 	}

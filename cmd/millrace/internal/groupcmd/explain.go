@@ -80,6 +80,9 @@ func printExplained(s *cli.Session, g *admin.Group) {
 		cli.Printf(s.Out, "  %s  to %d: %s\n", human.Timestamp(r.At), r.Epoch, r.Reason)
 	}
 	explainLag(s, g)
+	if removals := g.Removals(); removals != "" {
+		cli.Printf(s.Out, "%s\n", removals)
+	}
 }
 
 // explainLag prints the partition with the oldest uncommitted record.
