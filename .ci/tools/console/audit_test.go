@@ -66,7 +66,10 @@ func (b *browser) photograph(name string) {
 	b.t.Helper()
 	must(b.t, os.MkdirAll(*screenshots, 0o755))
 	// The pictures show pages as they are by default, although the tasks pause their updates.
-	b.script("document.querySelectorAll('[data-pause]').forEach((e) => (e.textContent = e.dataset.state = 'Live')); scrollTo(0, 0)")
+	b.script(`for (const button of document.querySelectorAll('[data-state=Paused]')) {
+		button.removeAttribute('data-pause');
+		button.textContent = button.dataset.state = 'Live';
+	}; scrollTo(0, 0)`)
 	for _, view := range []struct {
 		name, scheme string
 		width        int64

@@ -9,7 +9,7 @@ import (
 )
 
 func (u tour) overview() {
-	u.reloadUntil("Healthy", "3 of 3", "Throughput", "Produce latency", "Disk used", "Consumer lag", "analytics 300", "!No data yet")
+	u.reloadUntil("Healthy", "3 of 3", "Throughput", "Produce latency", "Disk used", "Consumer lag", "analytics 300", "!No data")
 	u.audit("overview")
 	const background = "getComputedStyle(document.body).backgroundColor"
 	before, err := evaluate[string](u.browser, background)
@@ -47,15 +47,21 @@ func (u tour) reassignment() {
 	u.fillTopic("archive")
 	u.millrace(u.t, "move start archive:0 --to 2 --exactly --throttle 20KB")
 	u.follow("Brokers", "Reassignments")
-	u.reloadUntil("archive-0 from brokers 1 to 2", "of 8.0 MB")
+	u.reloadUntil("archive-0 from broker 1 to broker 2", "of 8.0 MB copied", "The throttle remains")
 	u.until("document.querySelector('progress').position < 1")
 	u.audit("reassignments")
 	u.open("topics/archive")
 	u.reloadUntil("Reassigning from broker 1 to broker 2")
 	u.audit("topic-reassigning")
 	u.follow("Reassigning from broker 1 to broker 2.")
+	u.millrace(u.t, "move cancel archive")
+	u.reloadUntil("No partition is being reassigned", "archive-0 from broker 1 to broker 2", "Cancelled")
+	u.see("The throttle remains")
+	u.audit("reassignments-ended")
+	u.millrace(u.t, "move start archive:0 --to 2 --exactly --throttle 1MB")
+	u.reloadUntil("B/s, about", "s left")
 	u.millrace(u.t, "move throttle off")
-	u.reloadUntil("No partition is being reassigned")
+	u.reloadUntil("No partition is being reassigned", "Finished", "!Cancelled", "!The throttle remains")
 	eventually(u.t, func() error {
 		all, err := u.admin.ListTopics(u.t.Context(), "archive")
 		if err != nil {
@@ -80,7 +86,8 @@ func (u tour) transaction() {
 func (u tour) failure() {
 	u.createTopic(u.t, "ledger", 1, 3)
 	u.fillTopic("ledger")
-	u.brokers[2].kill()
+	u.hang(2)
+	u.selectionAndFailure(2)
 	u.reloadUntil("Not healthy", "Broker 3 is down or fenced. Since", "2 of 3 controller quorum voters are in sync. Since", "…). Since",
 		"Why", "What to do", "millrace broker replace 3")
 	u.audit("overview-problems")

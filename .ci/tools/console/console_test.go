@@ -34,6 +34,7 @@ func tasks(secured bool) []task {
 		{"clients", tour.clients}, {"brokers", tour.brokerLoad}, {"reassignment", tour.reassignment}, {"transaction", tour.transaction}, {"read-only", tour.readOnly},
 		{"remote storage", tour.remoteStorage}, {"mirrors", tour.mirrors}, {"tables", tour.tables},
 		{"double click", tour.doubleClick},
+		{"focus", tour.focusAndUpdates}, {"old page", tour.oldPage},
 	}
 	if secured {
 		all = append(all, task{"few ACLs", tour.fewACLs}, task{"every page", tour.everyPage},

@@ -24,7 +24,7 @@ func (u tour) groups() {
 	u.reloadUntil("billing Stable", "analytics Empty", "300")
 	u.audit("groups")
 	u.follow("billing")
-	u.reloadUntil("Lag in records", "Lag in seconds", "billing-1", "billing-2", "!No data yet")
+	u.reloadUntil("Lag in records", "Lag in seconds", "billing-1", "billing-2", "!No data")
 	u.audit("group-lag")
 	u.follow("Members")
 	u.see("billing-1", "billing-2", "payments")

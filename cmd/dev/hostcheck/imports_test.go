@@ -177,7 +177,9 @@ var importRules = map[string][]string{
 		"partition/batch", "partition/explain",
 	},
 	// The root package imports server, and testkit imports the root package.
-	"internal/server/...": aboveBroker("internal/server/...", "net/resolve", "node/access", "node/schemas"),
+	"internal/server/...": aboveBroker(
+		"internal/server/...", "net/resolve", "node/access", "node/quota", "node/schemas",
+	),
 	"internal/testkit/...": aboveBroker(
 		"millrace", "internal/server/web/rest", "internal/testkit/...", "node/catalog", "node/login", "partition/batch",
 	),

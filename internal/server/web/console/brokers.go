@@ -1,7 +1,6 @@
 package console
 
 import (
-	"cmp"
 	"math"
 	"net"
 	"slices"
@@ -9,7 +8,6 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/api/health"
-	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
 	"millrace/node"
 	"millrace/node/access"
@@ -149,67 +147,4 @@ func showBrokerConfigs(q *request, k admin.Client) (*page, error) {
 	name := strconv.FormatInt(id, 10)
 	p := brokersPage("", "", nil).below("Configs of broker "+name, link("brokers"))
 	return showConfigs(q, k, p, "broker", name, "")
-}
-
-type reassignmentRow struct {
-	admin.Reassignment
-	State string `json:"state"`
-	// Refill is set if the replicas stay, and a broker that has lost its copy gets it back.
-	Refill bool  `json:"refill"`
-	Done   int64 `json:"-"`
-}
-
-func showReassignments(q *request, k admin.Client) (*page, error) {
-	moves, err := k.Reassignments(q.ctx)
-	if err != nil {
-		return nil, err
-	}
-	moves = slices.DeleteFunc(moves, func(m admin.Reassignment) bool { return !q.sees(access.Topic, m.Topic) })
-	moves, l := paginate(q, "reassignments", moves, nil, nil)
-	l.Partial = !q.seesAll(access.Topic)
-	k.MeasureProgress(q.ctx, moves)
-	rows := make([]reassignmentRow, len(moves))
-	for i, m := range moves {
-		stays := slices.Equal(slices.Sorted(slices.Values(m.From)), slices.Sorted(slices.Values(m.To)))
-		rows[i] = reassignmentRow{m, admin.ReassignmentState(&m), stays && m.Total > 0, m.Total - m.Left}
-	}
-	return brokersPage("Reassignments", "reassignments", struct {
-		Reassignments []reassignmentRow `json:"reassignments"`
-		List          *listing          `json:"list"`
-	}{rows, l}), nil
-}
-
-type transactionRow struct {
-	admin.Transaction
-	Holds, Ends string `json:"-"`
-}
-
-func showTransactions(q *request, k admin.Client) (*page, error) {
-	open, err := k.ListTransactions(q.ctx, nil, []string{"Ongoing", "PrepareCommit", "PrepareAbort"})
-	if err != nil {
-		return nil, err
-	}
-	open = slices.DeleteFunc(open, func(t admin.Transaction) bool { return t.OpenSeconds == nil })
-	slices.SortFunc(open, func(a, b admin.Transaction) int { return cmp.Compare(*b.OpenSeconds, *a.OpenSeconds) })
-	open, l := paginate(q, "transactions", open, nil, nil)
-	l.Partial = !q.seesAll(access.TransactionalID)
-	rows := make([]transactionRow, len(open))
-	for i, t := range open {
-		rows[i] = transactionRow{t, human.Partitions(t.Partitions), t.Outlook()}
-	}
-	blocked := []admin.BlockedPartition{}
-	for _, topic := range k.Activity(q.ctx, adminapi.ActivityQuery{Load: true}).BlockedTopics() {
-		if len(blocked) < pageRows && q.user.Allowed(access.Read, access.Topic, topic) {
-			some, err := k.BlockedPartitions(q.ctx, topic, nil)
-			if err != nil {
-				return nil, err
-			}
-			blocked = append(blocked, some...)
-		}
-	}
-	return brokersPage("Transactions", "transactions", struct {
-		Transactions []transactionRow         `json:"transactions"`
-		Blocked      []admin.BlockedPartition `json:"blocked"`
-		List         *listing                 `json:"list"`
-	}{rows, blocked[:min(len(blocked), pageRows)], l}), nil
 }

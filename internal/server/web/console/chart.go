@@ -77,14 +77,11 @@ func newChart(title string, end time.Time, step time.Duration, format func(float
 	return c
 }
 
-// latest returns the last value, or the one before it if that step has none yet.
-func latest(values []float64) float64 {
-	for _, v := range slices.Backward(values[max(len(values)-2, 0):]) {
-		if v >= 0 {
-			return v
-		}
-	}
-	return -1
+func latest(values []float64) float64 { return values[len(values)-1] }
+
+// endWith replaces the last value of a series with the figure that the page shows elsewhere, so that the legend agrees.
+func endWith(values []float64, now float64) []float64 {
+	return append(slices.Clone(values[:len(values)-1]), now)
 }
 
 // axisTop returns a round number that is at least v, and whose half is round too.

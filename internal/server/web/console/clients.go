@@ -19,8 +19,8 @@ type clientList struct {
 	Filter   *form `json:"-"`
 	Filtered bool  `json:"-"`
 	// Detailed are shown above the table, with their quota commands, and MoreDetailed counts those that did not fit.
-	Detailed     []admin.TopClient `json:"-"`
-	MoreDetailed int               `json:"-"`
+	Detailed     []clientDetails `json:"-"`
+	MoreDetailed int             `json:"-"`
 }
 
 const maxDetailedClients = 10
@@ -78,7 +78,7 @@ func listClients(q *request, k admin.Client) (*page, error) {
 		switch {
 		case len(c.Advice) == 0 && f.value("client") == "":
 		case len(d.Detailed) < maxDetailedClients:
-			d.Detailed = append(d.Detailed, c)
+			d.Detailed = append(d.Detailed, q.detailsOf(c))
 		default:
 			d.MoreDetailed++
 		}

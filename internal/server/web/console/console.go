@@ -141,7 +141,7 @@ func (q *request) run(h handler) {
 	}
 	p, err := h(q)
 	if err != nil {
-		p = problemPage(explain(err))
+		p = problemPage(q.explainOutage(err))
 	}
 	if p != nil {
 		q.render(p)

@@ -50,5 +50,8 @@
 // Content Security Policy. There is no inline script or style, not even a style attribute. Use classes, SVG attributes and
 // <progress>. A page's own script or style sheet goes into assets/ and into its Assets.
 //
+// Failures. A page shows what the responding brokers know, and says what is missing; see outage.go. An unknown
+// figure is negative and shown as a dash, never as 0. The layout and the script show each page's age.
+//
 // Cost. A list looks only at the rows that it shows. Templates and assets are prepared on first use.
 package console

@@ -28,7 +28,7 @@ func functions() template.FuncMap {
 		"percent":  func(part, whole any) string { return percent(100 * float(part) / max(float(whole), 1)) },
 		"count":    func(n any, noun string) string { return count(integer(n), noun) },
 		"lag":      lagText, "behind": behind, "readers": readerCounts,
-		"ids": ids, "ago": ago, "clientLink": clientLink,
+		"ids": ids, "brokers": human.Brokers, "ago": ago, "clientLink": clientLink,
 		"badge": func(label, tone string) badge { return badge{label, tone} },
 	}
 }
@@ -120,12 +120,15 @@ func lagText(records int64, incomplete bool) string {
 	return "Unknown"
 }
 
-// behind returns the lag in seconds, or -1 if only partitions of unknown lag can have any.
-func behind(seconds float64, incomplete bool) float64 {
-	if incomplete && seconds <= 0 {
-		return -1
+// behind formats a lag in seconds. An incomplete one omits the partitions whose lag is unknown.
+func behind(seconds float64, incomplete bool) string {
+	switch {
+	case !incomplete:
+		return known(seconds, duration)
+	case seconds > 0:
+		return "≥ " + duration(seconds)
 	}
-	return seconds
+	return "–"
 }
 
 // number groups digits: 1,234,567.

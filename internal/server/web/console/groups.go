@@ -49,7 +49,8 @@ func groupState(state string) badge {
 }
 
 func listGroups(q *request, k admin.Client) (*page, error) {
-	groups, err := k.ListGroups(q.ctx, nil, nil)
+	coordinators := q.coordinatorsOf(offsetsTopic)
+	groups, responded, err := k.ReachableGroups(q.ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +70,7 @@ func listGroups(q *request, k admin.Client) (*page, error) {
 		"lag":    func(a, b summary) int { return cmp.Compare(lag[a.Group].Records, lag[b.Group].Records) },
 		"behind": func(a, b summary) int { return cmp.Compare(lag[a.Group].Seconds, lag[b.Group].Seconds) },
 	})
-	l.Partial = !q.seesAll(access.Group)
+	l.Partial, l.Unknown = !q.seesAll(access.Group), coordinators.missing(responded)
 	members, rows := k.CountMembers(q.ctx, groups), make([]groupRow, len(groups))
 	var shares []string
 	for _, g := range groups {
@@ -98,6 +99,9 @@ func listGroups(q *request, k admin.Client) (*page, error) {
 func groupPage(q *request, k admin.Client, tab string) (*page, *admin.Group, error) {
 	name := q.name("group")
 	if err := q.require(access.Describe, access.Group, name); err != nil {
+		return nil, nil, err
+	}
+	if err := q.requireCoordinators(); err != nil {
 		return nil, nil, err
 	}
 	g, err := k.DescribeVisibleGroup(q.ctx, name)
@@ -139,15 +143,20 @@ func showLag(q *request, k admin.Client) (*page, error) {
 	if g.Type == "share" {
 		return queueDetails(q, k, p, g), nil
 	}
-	a, behind := k.Activity(q.ctx, adminapi.ActivityQuery{History: true, Group: &g.Group}), 0.0
-	for _, at := range g.Partitions {
-		behind = max(behind, float(at.Behind))
-	}
+	h, behind := k.Activity(q.ctx, adminapi.ActivityQuery{History: true, Group: &g.Group}).History(), g.Behind()
 	var blocked []admin.BlockedPartition
-	if len(g.Members) > 0 && behind > refreshSeconds {
+	// Any transaction blocks for a moment, so a group that keeps up gets no notice. One without a commit has no age.
+	mayBeBlocked := behind > refreshSeconds || g.LagIncomplete
+	if len(g.Members) > 0 && mayBeBlocked {
 		blocked = k.BlockingTransactions(q.ctx, g)
 	}
-	h := a.History()
+	if len(blocked) > 0 {
+		p.Badges = append(p.Badges, badge{"Behind an open transaction", "warn"})
+	}
+	records, seconds := float64(g.Lag), behind
+	if g.LagIncomplete && g.Lag == 0 {
+		records, seconds = -1, -1
+	}
 	type partition = admin.GroupPartition
 	var l *listing
 	g.Partitions, l = paginate(q, "partitions", g.Partitions, nil, orders[partition]{
@@ -163,8 +172,9 @@ func showLag(q *request, k admin.Client) (*page, error) {
 		List    *listing                 `json:"list"`
 		Charts  []chart                  `json:"-"`
 	}{g, behind, blocked[:min(len(blocked), 3)], h, l, []chart{
-		historyChart(h, "Lag in records", compact, series{"Records, where known", h.LagRecords}),
-		historyChart(h, "Lag in seconds", duration, series{"Oldest unread record, where known", h.LagSeconds}),
+		historyChart(h, "Lag in records", compact, series{"Records, where known", endWith(h.LagRecords, records)}),
+		historyChart(h, "Lag in seconds", duration,
+			series{"Oldest unread record, where known", endWith(h.LagSeconds, seconds)}),
 	}}
 	return p, nil
 }

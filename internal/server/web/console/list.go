@@ -24,6 +24,8 @@ type listing struct {
 	Matches int `json:"matches"`
 	// Partial is set if the user's ACLs may hide further rows.
 	Partial bool `json:"partial,omitempty"`
+	// Unknown is why rows may be missing because of a failure, or empty.
+	Unknown string `json:"unknown,omitempty"`
 
 	path  string
 	query url.Values

@@ -22,9 +22,11 @@ var mirrorBadges = map[string]badge{
 
 func showMirrors(q *request, k admin.Client) (*page, error) {
 	r, err := k.Mirror(q.ctx, adminapi.MirrorQuery{})
+	unknown, err := q.failedList(err)
 	if err != nil {
 		return nil, err
 	}
+	r = cmp.Or(r, &adminapi.MirrorReport{})
 	var paused, others []mirroredTopic
 	for i, m := range r.Mirrors {
 		q.hideTopicsInEach(m.Problems)
@@ -44,7 +46,7 @@ func showMirrors(q *request, k admin.Client) (*page, error) {
 		"topic": func(a, b mirroredTopic) int { return cmp.Compare(a.Topic, b.Topic) },
 		"lag":   func(a, b mirroredTopic) int { return cmp.Compare(a.Lag, b.Lag) },
 	})
-	l.Partial = !q.seesAll(access.Topic)
+	l.Partial, l.Unknown = !q.seesAll(access.Topic), unknown
 	return &page{Template: "mirrors", Section: "Mirrors", Title: "Mirrors", Refresh: refreshSeconds, Data: struct {
 		*adminapi.MirrorReport
 		Topics []mirroredTopic `json:"topics"`

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"time"
 
 	"millrace/internal/base/human"
 	"millrace/internal/base/release"
@@ -62,6 +63,8 @@ type frame struct {
 	ReadOnly bool
 	// Notice and Warning are about the change that has led to the page.
 	Notice, Warning string
+	// At is when the request arrived. The page's data is no older.
+	At time.Time
 }
 
 func (q *request) render(p *page) {
@@ -85,7 +88,7 @@ func (q *request) render(p *page) {
 }
 
 func (q *request) frame(p *page) frame {
-	f := frame{page: p, ReadOnly: q.ReadOnly}
+	f := frame{page: p, ReadOnly: q.ReadOnly, At: q.arrived.UTC()}
 	if q.user == nil {
 		return f
 	}

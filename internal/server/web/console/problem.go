@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"net"
 	"net/http"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"millrace/internal/client/admin"
@@ -24,6 +26,8 @@ func (p *problem) Error() string { return p.Message }
 
 var errNoPage = &problem{Status: http.StatusNotFound, Message: "there is no page at this address"}
 
+var errUnreachable = &problem{http.StatusServiceUnavailable, "a broker that this needs cannot be reached", retryHint}
+
 const (
 	aclHint   = "ask an administrator for an ACL; `millrace acl explain` shows which ones apply"
 	retryHint = "a broker may be starting or failing over, so try again in a moment"
@@ -33,6 +37,9 @@ const (
 func explain(err error) *problem {
 	if p, ok := errors.AsType[*problem](err); ok {
 		return p
+	}
+	if errors.Is(err, admin.ErrBrokerDown) {
+		return errUnreachable
 	}
 	if e, ok := errors.AsType[*admin.Error](err); ok {
 		return adminProblem(e)
@@ -48,6 +55,13 @@ func explain(err error) *problem {
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return &problem{http.StatusServiceUnavailable, "the cluster did not respond in time", retryHint}
+	}
+	_, unreachable := errors.AsType[*net.OpError](err)
+	_, partly := errors.AsType[*kadm.ShardErrors](err)
+	// The client library has no error type for a coordinator that has left the cluster.
+	_, ofGroup := errors.AsType[admin.GroupError](err)
+	if unreachable || partly || ofGroup {
+		return errUnreachable
 	}
 	return &problem{http.StatusServiceUnavailable, err.Error(), retryHint}
 }
@@ -65,6 +79,9 @@ func adminProblem(e *admin.Error) *problem {
 func explainCode(err error, code *kerr.Error) *problem {
 	if resource := admin.DeniedResource(code.Code); resource != "" {
 		return &problem{http.StatusForbidden, "your ACLs on the " + resource + " do not allow this", aclHint}
+	}
+	if admin.ExplainCoordinator("", code) != nil {
+		return &problem{http.StatusServiceUnavailable, "the coordinator is not available", retryHint}
 	}
 	var specific interface {
 		Explain(*kerr.Error) *admin.Error

@@ -23,7 +23,8 @@ func queueRoutes() []route {
 }
 
 func listQueues(q *request, k admin.Client) (*page, error) {
-	groups, err := k.ShareGroups(q.ctx)
+	coordinators := q.coordinatorsOf(offsetsTopic)
+	groups, responded, err := k.ReachableGroups(q.ctx, "share")
 	if err != nil {
 		return nil, err
 	}
@@ -32,7 +33,7 @@ func listQueues(q *request, k admin.Client) (*page, error) {
 	groups, l := paginate(q, "queues", groups, func(g summary) string { return g.Group }, orders[summary]{
 		"name": func(a, b summary) int { return cmp.Compare(a.Group, b.Group) },
 	})
-	l.Partial = !q.seesAll(access.Group)
+	l.Partial, l.Unknown = !q.seesAll(access.Group), coordinators.missing(responded)
 	return &page{Template: "queues", Section: "Queues", Title: "Queues", Refresh: refreshSeconds, Data: struct {
 		Queues []admin.QueueSummary `json:"queues"`
 		List   *listing             `json:"list"`

@@ -143,7 +143,8 @@ func createQuota(q *request, k admin.Client) (*page, error) {
 	}
 	f := &form{Submit: "Set quotas", Cancel: link("quotas")}
 	for _, t := range entityTypes {
-		f.Fields = append(f.Fields, &field{Name: t.name, Label: t.label}, &field{Name: "each-" + t.name, Label: t.each, Type: "checkbox"})
+		f.Fields = append(f.Fields, &field{Name: t.name, Label: t.label, Value: q.query.Get(t.name)},
+			&field{Name: "each-" + t.name, Label: t.each, Type: "checkbox"})
 	}
 	for _, kind := range admin.QuotaKinds {
 		f.Fields = append(f.Fields, limitField(kind, ""))

@@ -25,7 +25,7 @@ func newReaderRow(r adminapi.Reader) readerRow {
 	case adminapi.ReaderShareGroup:
 		row.URL = link("queues", r.Name)
 	default:
-		row.URL, row.Behind = link("groups", r.Name), behind(r.LagSeconds, r.LagIncomplete)
+		row.URL, row.Behind = link("groups", r.Name), r.LagSeconds
 	}
 	return row
 }

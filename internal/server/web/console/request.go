@@ -22,6 +22,8 @@ type request struct {
 	r     *http.Request
 	ctx   context.Context
 	query url.Values
+	// arrived is when the request came in.
+	arrived time.Time
 	// user is nil on anonymous routes.
 	user  endpoint.User
 	lease schema.Lease
@@ -41,7 +43,7 @@ type request struct {
 }
 
 func (c *console) newRequest(w http.ResponseWriter, r *http.Request, u endpoint.User) *request {
-	return &request{console: c, w: w, r: r, ctx: r.Context(), query: r.URL.Query(), user: u}
+	return &request{console: c, w: w, r: r, ctx: r.Context(), query: r.URL.Query(), arrived: time.Now(), user: u}
 }
 
 // brokerTimeout is the time that brokers get for a change. It is below pageTimeout, so that their error arrives.
@@ -53,7 +55,7 @@ func (q *request) admin() (admin.Client, error) {
 	if err != nil {
 		return admin.Client{}, err
 	}
-	return admin.NewClient(k, brokerTimeout), nil
+	return admin.NewClient(k, brokerTimeout).WithLiveBrokers(q.server.Broker().Gateway().LiveBrokers), nil
 }
 
 // may reports whether to offer a change.

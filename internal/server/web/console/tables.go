@@ -28,6 +28,7 @@ var tableBadges = map[adminapi.TableState]badge{
 
 func showTables(q *request, k admin.Client) (*page, error) {
 	tables, err := k.Tables(q.ctx)
+	unknown, err := q.failedList(err)
 	if err != nil {
 		return nil, err
 	}
@@ -46,7 +47,7 @@ func showTables(q *request, k admin.Client) (*page, error) {
 		"rows":  func(a, b tableRow) int { return cmp.Compare(a.Rows, b.Rows) },
 		"size":  func(a, b tableRow) int { return cmp.Compare(a.Bytes, b.Bytes) },
 	})
-	l.Partial = !q.seesAll(access.Topic)
+	l.Partial, l.Unknown = !q.seesAll(access.Topic), unknown
 	return &page{Template: "tables", Section: "Tables", Title: "Iceberg tables", Refresh: refreshSeconds, Data: struct {
 		Tables []tableRow `json:"tables"`
 		List   *listing   `json:"list"`

@@ -99,6 +99,9 @@ func (t *topicRow) describe(topic *admin.Topic, a admin.Activity) {
 	t.Partitions, t.State = len(topic.Partitions), partitionsState(topic.Partitions...)
 	for _, p := range topic.Partitions {
 		t.Replicas = max(t.Replicas, len(p.Replicas))
+		if p.Leader >= 0 && a[p.Leader] == nil { // the sum lacks the traffic of a leader that has not responded
+			t.Produced, t.Fetched = -1, -1
+		}
 	}
 }
 

@@ -87,6 +87,7 @@ function connectList(list, body) {
   function setState(state) {
     const focused = document.activeElement;
     list.dataset.state = state;
+    if (state !== "running") document.dispatchEvent(new CustomEvent("millrace:stream", { detail: false }));
     if (focused && (focused === stop || focused === resume)) (state === "running" ? stop : resume)?.focus();
   }
 
@@ -101,6 +102,7 @@ function connectList(list, body) {
     setText(document.getElementById("search-summary"), line.summary);
     Object.assign(list.querySelector("progress") ?? {}, { max: line.total || 1, value: line.searched });
     warn(line.warning ?? "");
+    if (live) document.dispatchEvent(new CustomEvent("millrace:stream", { detail: true }));
   }
 
   /** @returns {Promise<void>} */
