@@ -8,6 +8,7 @@ const (
 	opBlock        = 0x02
 	opLoop         = 0x03
 	opIf           = 0x04
+	opElse         = 0x05
 	opEnd          = 0x0b
 	opBr           = 0x0c
 	opBrIf         = 0x0d
@@ -15,6 +16,7 @@ const (
 	opReturn       = 0x0f
 	opCall         = 0x10
 	opCallIndirect = 0x11
+	opDrop         = 0x1a
 	opSelect       = 0x1b
 	opLocalGet     = 0x20
 	opLocalSet     = 0x21
@@ -22,6 +24,8 @@ const (
 	opGlobalGet    = 0x23
 	opGlobalSet    = 0x24
 	opFirstLoad    = 0x28
+	opI32Load8U    = 0x2d
+	opFirstStore   = 0x36
 	opI64Store     = 0x37
 	opLastStore    = 0x3e
 	opMemorySize   = 0x3f
@@ -32,24 +36,56 @@ const (
 	opF64Const     = 0x44
 	opI32Eqz       = 0x45
 	opI32LtU       = 0x49
+	opI64Eqz       = 0x50
 	opI64LtS       = 0x53
+	opI32Clz       = 0x67
+	opI32Popcnt    = 0x69
 	opI32Add       = 0x6a
 	opI32Sub       = 0x6b
+	opI64Clz       = 0x79
 	opI64Popcnt    = 0x7b
+	opI64Add       = 0x7c
 	opI64Sub       = 0x7d
 	opI64Shl       = 0x86
+	opF32Abs       = 0x8b
+	opF32Sqrt      = 0x91
+	opF64Abs       = 0x99
+	opF64Sqrt      = 0x9f
 	opI32WrapI64   = 0xa7
 	opI64ExtendU   = 0xad
 	opLastNumeric  = 0xc4
 	opPrefixMisc   = 0xfc
+	opPrefixVector = 0xfd
 
 	// These follow opPrefixMisc. Lower values have no operand.
 	miscMemoryCopy = 10
 	miscMemoryFill = 11
 
+	// These follow opPrefixVector.
+	vectorLoad  = 0
+	vectorStore = 11
+	vectorConst = 12
+
 	typeNone = 0x40
+	typeI32  = 0x7f
 	typeI64  = 0x7e
 )
+
+// operandsOf returns how many values an instruction takes, if it is one that only computes one value from them.
+func operandsOf(op byte) (n int, known bool) {
+	within := func(first, last byte) bool { return op >= first && op <= last }
+	switch {
+	case op == opLocalGet, op == opGlobalGet, within(opI32Const, opF64Const):
+		return 0, true
+	case within(opFirstLoad, opFirstStore-1), op == opI32Eqz, op == opI64Eqz, within(opI32Clz, opI32Popcnt),
+		within(opI64Clz, opI64Popcnt), within(opF32Abs, opF32Sqrt), within(opF64Abs, opF64Sqrt),
+		within(opI32WrapI64, opLastNumeric):
+		return 1, true
+	case within(opI32Eqz, opLastNumeric):
+		return 2, true
+	}
+	return 3, op == opSelect
+}
 
 // reader decodes bytes. After a read beyond their end it returns zeros, and invalid is set.
 type reader struct {
@@ -78,6 +114,18 @@ func (r *reader) number() int {
 		if b < 0x80 {
 			return n
 		}
+	}
+}
+
+// signed reads a signed LEB128 number.
+func (r *reader) signed() int64 {
+	var n int64
+	for shift := 0; ; shift += 7 {
+		b := r.byte()
+		if b < 0x80 {
+			return n | int64(int8(b<<1)>>1)<<shift
+		}
+		n |= int64(b&0x7f) << shift
 	}
 }
 
@@ -164,4 +212,10 @@ func (w *writer) constant(op byte, value int64) {
 		value >>= 7
 	}
 	w.put(byte(value) & 0x7f)
+}
+
+func (w *writer) vectorAccess(kind byte, offset int) {
+	const alignment = 0
+	w.put(opPrefixVector, kind, alignment)
+	w.number(offset)
 }

@@ -1,5 +1,7 @@
 package rewrite
 
+import "slices"
+
 // Go compiles a function with calls or jumps to this form, in which local 0 is the place to continue at:
 //
 //	block               if it has calls: a branch to this block unwinds the stack, to switch goroutines
@@ -14,6 +16,9 @@ package rewrite
 //
 // In the new form a forward jump branches to the end of the block before its segment. The table lists only the
 // segments that a goroutine resumes at or jumps back to, and only targets of branches keep their blocks.
+//
+// A call that never returns, for a nil pointer, a full stack or the end of the steps, moves to an exit at the end of the
+// function. The usual path then has no branch to take around it. An exit finds the place of its call in local 0.
 
 const (
 	globalSP           = 0
@@ -38,6 +43,8 @@ const (
 	// jumpIf is an if block that has nothing but a forward jump.
 	jumpIf
 	unwindIf
+	// exitIf is an if block that has nothing but a call that never returns.
+	exitIf
 )
 
 // edit is a range of the old body that is written anew.
@@ -46,8 +53,8 @@ type edit struct {
 	from, to int
 	// nesting counts the enclosing blocks within the segment.
 	nesting int
-	// place is the target of a jump.
-	place int
+	// place is the target of a jump, or the return address of an exitIf, whose index in function.exits is exit.
+	place, exit int
 }
 
 // function is the state of the rewriting of one function. Its slices are reused for the next.
@@ -58,9 +65,15 @@ type function struct {
 	inRuntime bool
 
 	body []byte
-	// prologueEnd is the end of the declarations and of the copy of SP. The segments are from codeStart to codeEnd.
-	prologueEnd, codeStart, codeEnd int
-	hasLoop, jumpsBack              bool
+	// declarations are those of the locals, without their number. locals counts these and the parameter.
+	declarations   []byte
+	groups, locals int
+	// The segments are from codeStart to codeEnd.
+	codeStart, codeEnd int
+	hasLoop, jumpsBack bool
+	// exits has the function that each exit calls.
+	exits []int
+	bases bases
 	// table has the segment of each place.
 	table    []int
 	segments []segment
@@ -71,7 +84,7 @@ type function struct {
 func (f *function) reset(m *module, number int, inRuntime bool) {
 	*f = function{
 		module: m, number: number, inRuntime: inRuntime,
-		table: f.table[:0], segments: f.segments[:0], edits: f.edits[:0], out: f.out[:0],
+		table: f.table[:0], segments: f.segments[:0], edits: f.edits[:0], exits: f.exits[:0], out: f.out[:0],
 	}
 }
 
@@ -83,14 +96,16 @@ func (f *function) parse(body []byte) bool {
 }
 
 func (f *function) parseHead(r *reader) bool {
-	for i := r.number(); i > 0 && r.more(); i-- {
-		r.number()
+	f.groups, f.locals = r.number(), 1
+	start := r.at
+	for i := f.groups; i > 0 && r.more(); i-- {
+		f.locals += r.number()
 		r.byte()
 	}
+	f.declarations = f.body[start:r.at]
 	if !r.skip(opGlobalGet, globalSP, opLocalSet, localSP) {
 		return false
 	}
-	f.prologueEnd = r.at
 	r.skip(opBlock, typeNone)
 	f.hasLoop = r.skip(opLoop, typeNone)
 	for r.skip(opBlock, typeNone) {
@@ -105,9 +120,10 @@ func (f *function) parseHead(r *reader) bool {
 		return false
 	}
 	f.codeStart = r.at
-	// The runtime's assembly resumes at places that follow no call.
+	// The runtime's assembly resumes at places that follow no call. It has no jumps.
+	isAssembly := f.inRuntime && !f.hasLoop
 	for i := range f.table[len(f.table)-1] + 1 {
-		f.segments = append(f.segments, segment{dispatched: i == 0 || f.inRuntime})
+		f.segments = append(f.segments, segment{dispatched: i == 0 || isAssembly})
 	}
 	return true
 }
@@ -123,6 +139,9 @@ func (f *function) parseSegments(r *reader) bool {
 		case opBlock, opLoop:
 			nesting++
 		case opIf:
+			if f.parseExit(r, from, nesting) {
+				continue
+			}
 			nesting++
 			lastIf = from
 		case opEnd:
@@ -168,6 +187,39 @@ func (f *function) parseSegments(r *reader) bool {
 	return false
 }
 
+// parseExit reads the rest of an if block that only makes a call that never returns, and reports whether it was one.
+func (f *function) parseExit(r *reader, from, nesting int) bool {
+	ahead := *r
+	address, ok := ahead.push()
+	if !ok || address>>placeBits != f.address()>>placeBits || !ahead.skip(opI32Const, 0, opCall) {
+		return false
+	}
+	callee := ahead.number()
+	if !slices.Contains(f.neverReturn, callee) || !ahead.skip(opGlobalGet, globalSP, opLocalSet, localSP, opBrIf) {
+		return false
+	}
+	ahead.number()
+	if !ahead.skip(opEnd) {
+		return false
+	}
+	*r = ahead
+	f.edits = append(f.edits, edit{
+		kind: exitIf, from: from, to: r.at, nesting: nesting, place: int(address - f.address()), exit: f.exitTo(callee),
+	})
+	return true
+}
+
+// exitTo returns the index of the exit that calls a function, and adds that exit if it is new.
+func (f *function) exitTo(callee int) int {
+	if !slices.Contains(f.exits, callee) {
+		f.exits = append(f.exits, callee)
+	}
+	return slices.Index(f.exits, callee)
+}
+
+// address returns the address of the function's place 0.
+func (f *function) address() int64 { return int64(firstFunction+f.number-f.imports) << placeBits }
+
 // markJump records a jump from a segment to a place, and reports whether it leads forward.
 func (f *function) markJump(current, place int) bool {
 	target := f.table[place]
@@ -176,6 +228,9 @@ func (f *function) markJump(current, place int) bool {
 		return true
 	}
 	f.segments[target].dispatched, f.jumpsBack = true, true
+	if !f.inRuntime {
+		f.exitTo(f.stalled)
+	}
 	return false
 }
 

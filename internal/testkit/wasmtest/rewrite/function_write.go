@@ -12,13 +12,15 @@ const (
 func (f *function) write() []byte {
 	blocks := f.numberSegments()
 	w := &f.out
-	w.put(f.body[:f.prologueEnd]...)
+	w.number(f.groups + 1)
+	w.put(f.declarations...)
+	w.put(addedLocals, typeI32)
 	f.writeSteps(callSteps)
 	f.writeHead(blocks)
 	// open counts the blocks of the segments that are yet to start.
 	at, current, open := f.codeStart, 0, blocks-1
 	for _, e := range f.edits {
-		w.put(f.body[at:e.from]...)
+		f.writeCode(at, e.from)
 		at = e.to
 		outside := e.nesting + open
 		switch e.kind {
@@ -27,9 +29,12 @@ func (f *function) write() []byte {
 			if f.segments[current].hasBlock() {
 				w.put(opEnd)
 				open--
+				f.bases = bases{}
 			}
 		case unwindIf:
-			w.indexed(opBrIf, outside+count(f.jumpsBack))
+			w.indexed(opBrIf, outside+count(f.jumpsBack)+len(f.exits))
+		case exitIf:
+			f.writeExitIf(e.exit, e.place, outside)
 		case jumpIf:
 			w.indexed(opBrIf, outside-blocks+f.segments[f.table[e.place]].block)
 		case jump:
@@ -40,12 +45,16 @@ func (f *function) write() []byte {
 			}
 		}
 	}
-	w.put(f.body[at:f.codeEnd]...)
+	f.writeCode(at, f.codeEnd)
 	if f.jumpsBack {
 		w.put(opEnd)
 	}
-	const unwinding = 1
-	w.put(opUnreachable, opEnd, opI32Const, unwinding, opEnd)
+	const unwinds = 1
+	w.put(opUnreachable, opEnd)
+	for _, callee := range f.exits {
+		f.writeExit(callee)
+	}
+	w.put(opI32Const, unwinds, opEnd)
 	return f.out
 }
 
@@ -66,7 +75,9 @@ func (f *function) numberSegments() (blocks int) {
 // writeHead opens the blocks, and branches to the segment of the place in local 0.
 func (f *function) writeHead(blocks int) {
 	w := &f.out
-	w.put(opBlock, typeNone)
+	for range 1 + len(f.exits) {
+		w.put(opBlock, typeNone)
+	}
 	if f.jumpsBack {
 		w.put(opLocalGet, localPlace, opIf, typeNone)
 		f.writeEntryOfPlace()
@@ -75,10 +86,10 @@ func (f *function) writeHead(blocks int) {
 	for range blocks {
 		w.put(opBlock, typeNone)
 	}
+	w.put(opLocalGet, localPlace, opI32Eqz, opBrIf, 0)
 	if f.jumpsBack {
 		w.put(opLocalGet, localPlace)
 	} else {
-		w.put(opLocalGet, localPlace, opI32Eqz, opBrIf, 0)
 		f.writeEntryOfPlace()
 	}
 	last := f.segments[len(f.segments)-1]
@@ -135,24 +146,31 @@ func (f *function) writeJumpBack(place, label int) {
 	f.writeSteps(1)
 	if !f.inRuntime {
 		w.indexed(opGlobalGet, f.steps)
-		w.put(opI64Const, 0, opI64LtS, opIf, typeNone)
-		f.writeStalledCall(place)
-		w.put(opEnd)
+		w.put(opI64Const, 0, opI64LtS)
+		// A stack trace shows the line of the address before the return address.
+		f.writeExitIf(f.exitTo(f.stalled), place+1, label)
 	}
 	w.constant(opI32Const, int64(f.segments[f.table[place]].entry))
 	w.put(opLocalSet, localPlace)
 	w.indexed(opBr, label)
 }
 
-// writeStalledCall calls the function that reports a loop, as if from a place. A stack trace shows the line of the
-// address before the return address.
-func (f *function) writeStalledCall(place int) {
-	const alignment, offset = 3, 0
+// writeExitIf takes an exit if the value on the operand stack is true. outside is the label around the segments.
+func (f *function) writeExitIf(exit, place, outside int) {
 	w := &f.out
-	w.put(opLocalGet, localSP, opI32Const, returnAddressBytes, opI32Sub, opLocalTee, localSP, opGlobalSet, globalSP)
-	w.put(opLocalGet, localSP)
-	w.constant(opI64Const, int64(firstFunction+f.number-f.imports)<<placeBits+int64(place)+1)
-	w.put(opI64Store, alignment, offset, opI32Const, 0)
-	w.indexed(opCall, f.stalled)
-	w.put(opReturn)
+	w.constant(opI32Const, int64(place))
+	w.put(opLocalSet, localPlace)
+	w.indexed(opBrIf, outside+count(f.jumpsBack)+exit)
+}
+
+// writeExit calls a function as if from the place in local 0, and ends the next block.
+func (f *function) writeExit(callee int) {
+	w := &f.out
+	w.put(opGlobalGet, globalSP, opI32Const, returnAddressBytes, opI32Sub, opGlobalSet, globalSP, opGlobalGet, globalSP)
+	w.constant(opI64Const, f.address())
+	w.put(opLocalGet, localPlace, opI64ExtendU, opI64Add)
+	w.put(pushEnd...)
+	w.put(opI32Const, 0)
+	w.indexed(opCall, callee)
+	w.put(opReturn, opEnd)
 }

@@ -1,6 +1,7 @@
 package rewrite
 
 import (
+	"bytes"
 	"errors"
 	"math"
 	"runtime"
@@ -28,6 +29,9 @@ const (
 // spinning are the functions that wait for signals, which a guest never receives.
 var spinning = []string{"os_signal.loop", "os_signal.signalWaitUntilIdle"}
 
+// unwinding are the functions that a call never returns from. They unwind the stack, and resume elsewhere.
+var unwinding = []string{"runtime.sigpanic", "runtime.morestack", "runtime.morestack_noctxt"}
+
 var errForm = errors.New("the WebAssembly module does not have the form that Go's linker writes")
 
 type section struct {
@@ -44,6 +48,8 @@ type module struct {
 	steps int
 	// stalled and deferReturn are the numbers of the function that reports a loop, and of runtime.deferreturn.
 	stalled, deferReturn int
+	// neverReturn has the numbers of the unwinding functions.
+	neverReturn []int
 }
 
 // Module returns the rewritten form of a module. A loop that runs out of steps calls the Go function whose name ends in
@@ -59,6 +65,8 @@ func Module(wasm []byte, stalled string) ([]byte, error) {
 			m.stalled = number
 		case name == "runtime.deferreturn":
 			m.deferReturn = number
+		case slices.Contains(unwinding, name):
+			m.neverReturn = append(m.neverReturn, number)
 		}
 	}
 	if m.stalled == 0 || m.deferReturn == 0 {
@@ -153,6 +161,9 @@ func (m *module) rewriteCode(data []byte) ([]writer, error) {
 	if r.invalid {
 		return nil, errForm
 	}
+	if !m.reserveSparePage(bodies) {
+		return nil, errForm
+	}
 	parts := make([]writer, runtime.GOMAXPROCS(0))
 	var workers sync.WaitGroup
 	for part := range parts {
@@ -167,6 +178,19 @@ func (m *module) rewriteCode(data []byte) ([]writer, error) {
 	}
 	workers.Wait()
 	return append([]writer{count}, parts...), nil
+}
+
+// reserveSparePage keeps Go from using the last page of its memory, and reports whether it could. The runtime asks for
+// the size once, at its start, and grows the memory by as much as it adds to that size.
+func (m *module) reserveSparePage(bodies [][]byte) bool {
+	size := []byte{opMemorySize, 0}
+	for i, body := range bodies {
+		if m.names[m.imports+i] == "runtime.currentMemory" && bytes.Count(body, size) == 1 {
+			bodies[i] = bytes.Replace(body, size, append(size, opI32Const, 1, opI32Sub), 1)
+			return true
+		}
+	}
+	return false
 }
 
 // rewriteFunction returns the new body of a function, which is valid until the next use of f.
