@@ -63,6 +63,8 @@ const (
 	TimeLimit   Cause = "time-limit"
 	StepLimit   Cause = "never-blocks"
 	MemoryLimit Cause = "memory"
+	// OutsideHost means that the test has passed although it has dialled a host that a guest cannot reach.
+	OutsideHost Cause = "outside-host"
 	// Difference means that a second run was not the same. Guest.Run does not report it.
 	Difference Cause = "not-repeatable"
 )

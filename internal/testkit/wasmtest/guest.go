@@ -44,8 +44,13 @@ func Load(ctx context.Context, cache Cache, p Package, file string) (*Guest, err
 	entries, _ := os.ReadDir(dir)
 	g := &Guest{Package: p, ID: fmt.Sprintf("%.8x", sum)}
 	err = g.compile(ctx, wasm, dir)
-	if err != nil && len(entries) > 0 && ctx.Err() == nil { // the cached code may be corrupt
-		err = errors.Join(os.RemoveAll(dir), g.compile(ctx, wasm, dir))
+	isNew := len(entries) == 0
+	if err != nil && !isNew && ctx.Err() == nil { // the cached code may be corrupt
+		err, isNew = errors.Join(os.RemoveAll(dir), g.compile(ctx, wasm, dir)), true
+	}
+	if err == nil && isNew && straightenChecks(dir) {
+		g.Close()
+		err = g.compile(ctx, wasm, dir)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("compile the tests of %s to machine code: %w", p.ImportPath, err)
@@ -83,11 +88,18 @@ func (g *Guest) Close() {
 func instantiateAgentHost(ctx context.Context, r wazero.Runtime) error {
 	b := r.NewHostModuleBuilder("millrace")
 	for name, function := range map[string]any{
-		"time_limit": func(ctx context.Context) int64 { return int64(instanceOf(ctx).limits.Time) },
-		"expired":    func(ctx context.Context) { instanceOf(ctx).beginDump(TimeLimit) },
-		"stalled":    func(ctx context.Context) { instanceOf(ctx).beginDump(StepLimit) },
-		"outside":    func(ctx context.Context, at, size uint32) { instanceOf(ctx).noteDial(outsideNote, at, size) },
-		"refused":    func(ctx context.Context, at, size uint32) { instanceOf(ctx).noteDial(refusedNote, at, size) },
+		"time_limit":   func(ctx context.Context) int64 { return int64(instanceOf(ctx).limits.Time) },
+		"memory_limit": func(ctx context.Context) int64 { return instanceOf(ctx).limits.Memory },
+		"expired":      func(ctx context.Context) { instanceOf(ctx).beginDump(TimeLimit) },
+		"stalled":      func(ctx context.Context) { instanceOf(ctx).beginDump(StepLimit) },
+		"outside": func(ctx context.Context, at, size uint32) {
+			in := instanceOf(ctx)
+			in.dials.addOutside(in.text(at, size))
+		},
+		"refused": func(ctx context.Context, at, size uint32) {
+			in := instanceOf(ctx)
+			in.dials.refused.add(in.text(at, size))
+		},
 	} {
 		b.NewFunctionBuilder().WithFunc(function).Export(name)
 	}

@@ -47,7 +47,7 @@ type instance struct {
 	// exceeded is the limit that has ended the run, if any. From then on the guest's output goes to dump.
 	exceeded Cause
 	dump     []byte
-	dials    []dialNote
+	dials    failedDials
 }
 
 type instanceKey struct{}
@@ -132,6 +132,12 @@ func (in *instance) Write(p []byte) (int, error) {
 	in.output.add(p)
 	in.charge(hostCallSteps + int64(len(p)))
 	return len(p), nil
+}
+
+// text copies a string from the guest's memory.
+func (in *instance) text(at, size uint32) string {
+	data, _ := in.module.Memory().Read(at, size)
+	return string(data)
 }
 
 // recordProgress adds the guest's time and its count of steps to the hash. Two runs that differ in anything soon

@@ -7,25 +7,6 @@ import (
 	"strings"
 )
 
-// The notes on dials, each with a place for the address.
-const (
-	outsideNote = "the test has dialled the outside host %s, which fails: a simulated test reaches only servers that " +
-		"it starts itself. Replace that server by a fake, or by httptest"
-	refusedNote = "the test has dialled %s, where it runs no server: a simulated test does not reach the servers of " +
-		"this machine"
-	maxNotes = 5
-)
-
-type dialNote struct{ format, address string }
-
-// noteDial records a failed dial, whose address is in the guest's memory.
-func (in *instance) noteDial(format string, at, size uint32) {
-	address, _ := in.module.Memory().Read(at, size)
-	if note := (dialNote{format, string(address)}); len(in.dials) < maxNotes && !slices.Contains(in.dials, note) {
-		in.dials = append(in.dials, note)
-	}
-}
-
 // result judges a test by how its guest has ended, and by the lines of package testing.
 func (in *instance) result(test string, ended error) Result {
 	r := Result{
@@ -37,7 +18,7 @@ func (in *instance) result(test string, ended error) Result {
 	case in.exceeded != "":
 		r.Cause, r.Diagnosis = in.exceeded, in.explainLimit()
 	case !exited:
-		r.Cause, r.Diagnosis = Exit, "the test has crashed: "+ended.Error()
+		r.Cause, r.Diagnosis = Exit, "the test has crashed: "+withoutInnermostFrame(ended.Error())
 	case code <= 1 && reported("FAIL"): // a TestMain may drop the exit code
 		r.Cause = TestFailure
 	case code != 0:
@@ -49,13 +30,16 @@ func (in *instance) result(test string, ended error) Result {
 	default:
 		r.Cause, r.Diagnosis = Exit, "the test has exited with status 0 before its end"
 	}
-	for _, d := range in.dials {
-		// A refusal is ordinary in a test that stops its own server.
-		if d.format == outsideNote || r.Status != Passed {
-			r.Notes = append(r.Notes, fmt.Sprintf(d.format, d.address))
-		}
-	}
+	in.dials.explain(&r)
 	return r
+}
+
+// withoutInnermostFrame shortens wazero's description of a trap, in which each frame is an indented line. After
+// straightenChecks the first frame is that of the shared report, which would also differ between machines.
+func withoutInnermostFrame(trap string) string {
+	head, frames, _ := strings.Cut(trap, "\n\t")
+	_, callers, _ := strings.Cut(frames, "\n\t")
+	return head + "\n\t...\n\t" + callers
 }
 
 // explainLimit says which limit the guest has exceeded, and where its goroutines were.

@@ -3,6 +3,7 @@ package simtestcmd
 import (
 	"net"
 	"os"
+	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -20,10 +21,11 @@ func TestFailuresSayWhy(t *testing.T) {
 		"TestFillsDisk": {"memory", "out of memory"},
 		"TestRecurses":  {"memory", "example.com/shop.recurse"},
 		"TestPanics":    {"exit", "panic: no such order"},
+		"TestWild":      {"exit", "out of bounds memory access"},
 		"TestExits":     {"exit", "unexpected call to os.Exit(0)"},
 	}
 	args := []string{
-		"--run", "Spins|Polls|Hangs|Leaks|FillsDisk|Recurses|Panics|Exits", "--json", "--twice",
+		"--run", "Spins|Polls|Hangs|Leaks|FillsDisk|Recurses|Panics|Wild|Exits", "--json", "--twice",
 		"--step-limit", "50000000", "--max-memory", "64MiB", "--time-limit", "45m",
 	}
 	r := expect(t, command(t, args...), cli.ExitFailed).report(t)
@@ -87,6 +89,23 @@ func TestAGuestReachesNoServerOfTheMachine(t *testing.T) {
 		}
 		t.Skip("this machine has only loopback addresses")
 	})
+}
+
+// The guest's network is in memory, so these names reach no resolver.
+func TestAnIgnoredDialOfAnOutsideHostIsNoPass(t *testing.T) {
+	t.Parallel()
+	ignoring := func(server string, more ...string) *exec.Cmd {
+		return command(t, append(more, "--run", "IgnoresErrors", "--seeds", "1-2", "--env", "SERVER="+server)...)
+	}
+	for _, got := range expect(t, ignoring("db.test:5432", "--json"), cli.ExitFailed).report(t).Runs {
+		if got.Cause != "outside-host" || !strings.Contains(got.Diagnosis, "the outside host db.test,") {
+			t.Errorf("got %s and %q, want outside-host and the host's name", got.Cause, got.Diagnosis)
+		}
+	}
+	expect(t, ignoring("192.0.2.1:5432"), cli.ExitFailed, "the outside host 192.0.2.1:5432", "replay: ")
+	expect(t, ignoring("db.test:5432", "--env", "SKIP=1"), cli.ExitInconclusive, "the outside host db.test,")
+	expect(t, ignoring("db.invalid:5432"), 0, "the outside host db.invalid,", "2 passed")
+	expect(t, ignoring("localhost:14500"), 0, "2 passed")
 }
 
 func TestCgoIsNamed(t *testing.T) {

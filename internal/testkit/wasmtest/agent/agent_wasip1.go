@@ -19,6 +19,9 @@ import (
 //go:wasmimport millrace time_limit
 func timeLimit() int64
 
+//go:wasmimport millrace memory_limit
+func memoryLimit() int64
+
 //go:wasmimport millrace expired
 func reportExpired()
 
@@ -61,7 +64,12 @@ var loopback = net.IPv4(127, 0, 0, 1)
 
 var errOutside = errors.New("millrace sim test reaches no outside host")
 
+// ballast is never used, so it takes no memory of the machine. It makes the collector run less often while the heap is
+// small. A higher GOGC would also raise a large heap, beyond the limit.
+var ballast []byte
+
 func init() {
+	ballast = make([]byte, min(memoryLimit()/16, 128<<20))
 	limit := time.Duration(timeLimit())
 	if limit < 0 { // never true, but the linker must keep the function
 		stalled()

@@ -5,6 +5,7 @@ import (
 	"os"
 	"testing"
 	"time"
+	"unsafe"
 )
 
 var (
@@ -75,10 +76,24 @@ func TestPanics(t *testing.T) {
 	time.Sleep(time.Second)
 }
 
+func TestWild(t *testing.T) {
+	counter = *(*int)(unsafe.Add(unsafe.Pointer(&counter), 3<<30))
+}
+
 func TestExits(t *testing.T) { os.Exit(0) }
 
 func TestDials(t *testing.T) {
 	if _, err := net.Dial("tcp", os.Getenv("SERVER")); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestIgnoresErrors(t *testing.T) {
+	for port := range 10 { // refusals must not displace the host from the report
+		net.DialTCP("tcp", nil, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 14500 + port})
+	}
+	net.Dial("tcp", os.Getenv("SERVER"))
+	if os.Getenv("SKIP") != "" {
+		t.Skip("no database")
 	}
 }
