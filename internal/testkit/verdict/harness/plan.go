@@ -146,8 +146,10 @@ func plan(o *Options, round int, seen status, c cycle) []step {
 func (p *planner) add(required bool, on request, kinds ...kind) {
 	for _, k := range kinds {
 		s := step{kind: k, on: on, required: required, round: p.round}
-		for slices.ContainsFunc(p.steps, func(other step) bool { return other.id() == s.id() }) {
-			s.repeat++
+		for _, other := range p.steps {
+			if other.kind == k && other.name() == s.name() {
+				s.repeat++
+			}
 		}
 		hash := fnv.New64()
 		fmt.Fprint(hash, p.round, s.id())
