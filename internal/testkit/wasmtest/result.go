@@ -3,6 +3,7 @@ package wasmtest
 import (
 	"bytes"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -18,7 +19,7 @@ func (in *instance) result(test string, ended error) Result {
 	case in.exceeded != "":
 		r.Cause, r.Diagnosis = in.exceeded, in.explainLimit()
 	case !exited:
-		r.Cause, r.Diagnosis = Exit, "the test has crashed: "+withoutInnermostFrame(ended.Error())
+		r.Cause, r.Diagnosis = Exit, explainTrap(ended)
 	case code <= 1 && reported("FAIL"): // a TestMain may drop the exit code
 		r.Cause = TestFailure
 	case code != 0:
@@ -34,12 +35,17 @@ func (in *instance) result(test string, ended error) Result {
 	return r
 }
 
-// withoutInnermostFrame shortens wazero's description of a trap, in which each frame is an indented line. After
-// straightenChecks the first frame is that of the shared report, which would also differ between machines.
-func withoutInnermostFrame(trap string) string {
-	head, frames, _ := strings.Cut(trap, "\n\t")
-	_, callers, _ := strings.Cut(frames, "\n\t")
-	return head + "\n\t...\n\t" + callers
+// trapPlumbing matches the frames of a trap that say nothing about the program.
+var trapPlumbing = regexp.MustCompile(`^\.(runtime\.|testing\.|wasm_|_rt0_)`)
+
+// explainTrap shortens wazero's description of a trap, in which each frame is an indented line. It leaves out the first
+// frame: after straightenChecks that is the function with the shared report, and differs between machines.
+func explainTrap(trap error) string {
+	parts := strings.Split(trap.Error(), "\n\t")
+	if len(parts) > 1 {
+		parts[1] = "(the function that has failed is not known; these have called it)"
+	}
+	return "the test has crashed: " + strings.Join(slices.DeleteFunc(parts, trapPlumbing.MatchString), "\n\t")
 }
 
 // explainLimit says which limit the guest has exceeded, and where its goroutines were.

@@ -77,8 +77,11 @@ func TestPanics(t *testing.T) {
 }
 
 func TestWild(t *testing.T) {
-	counter = *(*int)(unsafe.Add(unsafe.Pointer(&counter), 3<<30))
+	counter = read((*int)(unsafe.Add(unsafe.Pointer(&counter), 3<<30)))
 }
+
+//go:noinline
+func read(p *int) int { return *p }
 
 func TestExits(t *testing.T) { os.Exit(0) }
 
