@@ -58,7 +58,7 @@ func (u tour) reassignment() {
 	u.reloadUntil("No partition is being reassigned", "archive-0 from broker 1 to broker 2", "Cancelled")
 	u.see("The throttle remains")
 	u.audit("reassignments-ended")
-	u.millrace(u.t, "move start archive:0 --to 2 --exactly --throttle 1MB")
+	u.millrace(u.t, "move start archive:0 --to 2 --exactly --throttle 100KB")
 	u.reloadUntil("B/s, about", "s left")
 	u.millrace(u.t, "move throttle off")
 	u.reloadUntil("No partition is being reassigned", "Finished", "!Cancelled", "!The throttle remains")
