@@ -90,10 +90,39 @@ func (l *Log) explainBatch(e *explain.Explanation) error {
 		e.Tombstone = r.Value == nil
 		e.ValueSize = len(r.Value)
 	}
-	if e.State != "there" || key == nil || e.Compaction == nil {
+	if e.State != "there" || records.Err() != nil {
 		return records.Err()
 	}
+	if err := l.explainTransaction(e, &h); err != nil {
+		return err
+	}
+	if e.Aborted || key == nil || e.Compaction == nil {
+		return nil
+	}
 	return l.findLater(e, key)
+}
+
+// explainTransaction sets the fields of e that say why read_committed consumers do not get a record of the batch.
+func (l *Log) explainTransaction(e *explain.Explanation, h *batch.Header) error {
+	return l.awaitRemote(func() error {
+		r, err := l.Read(e.Offset, 1, true)
+		if err != nil {
+			return err
+		}
+		defer r.Release()
+		e.Aborted = inAborted(r.Aborted(e.Offset), h)
+		if !e.Aborted && e.Offset >= r.View.LastStable {
+			e.OpenTransaction = new(r.View.LastStable)
+		}
+		return nil
+	})
+}
+
+// inAborted reports whether a batch of records belongs to one of the aborted transactions.
+func inAborted(aborted []AbortedTransaction, h *batch.Header) bool {
+	return h.Transactional() && slices.ContainsFunc(aborted, func(a AbortedTransaction) bool {
+		return a.ProducerID == h.ProducerID && a.First <= h.BaseOffset && h.BaseOffset < a.Marker
+	})
 }
 
 // ReadBatch returns a copy of the batch that holds an offset, or else of the next one, with its checksum verified, and
@@ -155,6 +184,7 @@ func (r *Range) bytes(l *Log) ([]byte, error) {
 }
 
 // findLater sets e.Superseded to the next offset after e.Offset with the given key, and e.Searched to where it stopped.
+// It passes over aborted records, as compaction does.
 func (l *Log) findLater(e *explain.Explanation, key []byte) error {
 	coders := l.shared.coders.Get()
 	defer l.shared.coders.Put(coders)
@@ -165,7 +195,7 @@ func (l *Log) findLater(e *explain.Explanation, key []byte) error {
 			return err
 		}
 		b, err := r.bytes(l)
-		next := r.Next
+		next, aborted := r.Next, r.Aborted(e.Searched)
 		r.Release()
 		if err != nil {
 			return err
@@ -173,7 +203,7 @@ func (l *Log) findLater(e *explain.Explanation, key []byte) error {
 		read += len(b)
 		l.shared.host.Tasks.Compute("explain", len(b), func() {
 			err = batch.Batches(b, func(h *batch.Header, raw []byte) error {
-				if h.Control() || e.Superseded >= 0 {
+				if h.Control() || e.Superseded >= 0 || inAborted(aborted, h) {
 					return nil
 				}
 				return batch.Keys(raw, coders, func(k batch.Keyed) bool {

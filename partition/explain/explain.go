@@ -20,7 +20,12 @@ type Explanation struct {
 	Key       []byte `json:"key,omitempty"`
 	Tombstone bool   `json:"tombstone,omitempty"`
 	ValueSize int    `json:"valueSize,omitempty"`
-	// Superseded is the offset of the next record with this key, -1 when there is none below Searched.
+	// Aborted is true for a record of an aborted transaction.
+	Aborted bool `json:"aborted,omitempty"`
+	// OpenTransaction is the offset from which an open transaction holds back records, if this record is among them.
+	OpenTransaction *int64 `json:"openTransactionAt,omitempty"`
+	// Superseded is the offset of the next record with this key that is not aborted, -1 when there is none below
+	// Searched.
 	Superseded int64 `json:"supersededAt"`
 	Searched   int64 `json:"searchedTo,omitempty"`
 	// Compaction is nil when the topic is not compacted.

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -31,19 +32,67 @@ func (k Client) ExplainRecord(ctx context.Context, topic string, index int32, of
 	if err != nil {
 		return nil, err
 	}
+	live, err := k.brokerIDs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	asked := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return !slices.Contains(live, id) })
+	replies := askReplicas(ctx, asked, func(ctx context.Context, broker int32) (*explain.Explanation, error) {
+		return k.requestExplanation(ctx, broker, topic, index, offset)
+	})
 	replicas := []RecordExplanation{}
 	for _, broker := range p.Replicas {
 		r := RecordExplanation{Broker: broker, Leader: broker == p.Leader}
-		if r.Explanation, err = k.requestExplanation(ctx, broker, topic, index, offset); errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed) {
-			return nil, TopicError{Topic: topic, Err: err}
-		} else if err != nil {
-			r.Error = err.Error()
-		} else {
-			r.Text = explainText(r.Explanation)
+		switch got, wasAsked := replies[broker]; {
+		case !wasAsked:
+			r.Error = "the broker is down"
+		case errors.Is(got.err, kerr.TopicAuthorizationFailed), errors.Is(got.err, kerr.ClusterAuthorizationFailed):
+			return nil, TopicError{Topic: topic, Err: got.err}
+		case got.err != nil:
+			r.Error = got.err.Error()
+		default:
+			r.Explanation, r.Text = got.value, explainText(got.value)
 		}
 		replicas = append(replicas, r)
 	}
 	return replicas, nil
+}
+
+// askReplicas is askEach for an explanation, which may take long. A broker that hangs is given up once it has taken
+// twice as long as one that has responded, and optionalTimeout more.
+func askReplicas(
+	ctx context.Context, brokers []int32, ask func(context.Context, int32) (*explain.Explanation, error),
+) map[int32]reply[*explain.Explanation] {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	type result struct {
+		broker int32
+		reply[*explain.Explanation]
+	}
+	began, results := time.Now(), make(chan result, len(brokers))
+	all := map[int32]reply[*explain.Explanation]{}
+	for _, id := range brokers {
+		all[id] = reply[*explain.Explanation]{err: errNoResponse}
+		go func() {
+			e, err := ask(ctx, id)
+			results <- result{id, reply[*explain.Explanation]{e, err}}
+		}()
+	}
+	var late <-chan time.Time
+	for range brokers {
+		select {
+		case r := <-results:
+			all[r.broker] = r.reply
+			if r.err == nil {
+				late = time.After(time.Since(began) + optionalTimeout)
+			}
+		case <-late:
+			return all
+		case <-ctx.Done():
+			return all
+		}
+	}
+	return all
 }
 
 // requestExplanation queries one replica.
@@ -118,15 +167,13 @@ func explainPresent(e *explain.Explanation) []string {
 	if e.State == "marker" {
 		return []string{"present: a transaction marker, retained until its transaction has no records left, and for delete.retention.ms after that"}
 	}
-	what := fmt.Sprintf("present: key %s, value of %d bytes, time %s", quoteKey(e.Key), e.ValueSize, human.TimestampUTC(e.Timestamp))
-	if e.Tombstone {
-		what = fmt.Sprintf("present: a tombstone for key %s, time %s", quoteKey(e.Key), human.TimestampUTC(e.Timestamp))
-	}
-	text := []string{what}
+	text := describeRecord(e)
 	c := e.Compaction
 	switch {
 	case c == nil:
 		return append(text, "the topic is not compacted: the record stays until retention or DeleteRecords removes it")
+	case e.Aborted:
+		return append(text, "compaction will remove it, and it replaces no earlier record of its key")
 	case e.Superseded >= 0:
 		return append(text, fmt.Sprintf("offset %d has the same key, so compaction will remove this record", e.Superseded), compactionDelay(e))
 	case e.Tombstone:
@@ -135,6 +182,24 @@ func explainPresent(e *explain.Explanation) []string {
 		return append(text, fmt.Sprintf("no later record has its key up to offset %d, where the search stopped", e.Searched))
 	}
 	return append(text, "it is the latest record for its key: compaction keeps it")
+}
+
+// describeRecord says what a record is, and whether a transaction hides it.
+func describeRecord(e *explain.Explanation) []string {
+	what := fmt.Sprintf("key %s, value of %d bytes", quoteKey(e.Key), e.ValueSize)
+	if e.Tombstone {
+		what = "a tombstone for key " + quoteKey(e.Key)
+	}
+	what += ", time " + human.TimestampUTC(e.Timestamp)
+	switch {
+	case e.Aborted:
+		return []string{"aborted: " + what, "its transaction was aborted, so read_committed consumers never get it"}
+	case e.OpenTransaction != nil:
+		const held = "a transaction is open from offset %d on, so read_committed consumers do not get it yet; " +
+			"see `millrace transaction explain`"
+		return []string{"held back: " + what, fmt.Sprintf(held, *e.OpenTransaction)}
+	}
+	return []string{"present: " + what}
 }
 
 // compactionDelay explains what compaction is waiting for.

@@ -16,7 +16,8 @@ func explainCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "explain TOPIC:PARTITION OFFSET",
 		Short: "Explain why the record at an offset is retained or was removed",
-		Long: "Explain the state of an offset: its record and batch, whether a later record has the same key and why compaction has " +
+		Long: "Explain the state of an offset: its record and batch, whether it is aborted or held back by an open " +
+			"transaction, whether a later record has the same key and why compaction has " +
 			"not removed it yet, or whether retention, DeleteRecords or compaction removed it. Replicas compact independently, so " +
 			"each is queried. Up to 256 MiB of the log after the offset are searched for a later record. Requires DESCRIBE on the " +
 			"cluster and READ on the topic. The retention holds of share groups on the topic are listed first.",
