@@ -1,6 +1,9 @@
 package schemas
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+)
 
 // maxDeletedIDs limits how many permanently deleted ids the NOOP record remembers.
 const maxDeletedIDs = 32
@@ -14,15 +17,17 @@ func (m *Image) DeleteVersion(subject string, number int32, permanent bool) (int
 	if err == nil {
 		err = m.writable(subject)
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		return 0, nil, err
+	}
+	referrers := m.blockingReferrers(v, permanent)
+	switch {
 	case v.Deleted && !permanent:
 		return 0, nil, refuse(VersionSoftDeleted, "Subject '%s' Version %d was soft deleted. Set permanent=true to delete permanently", subject, v.Number)
 	case !v.Deleted && permanent:
 		return 0, nil, refuse(VersionNotSoftDeleted, "Subject '%s' Version %d was not deleted first before being permanently deleted", subject, v.Number)
-	case slices.ContainsFunc(slices.Collect(m.Referrers(v)), func(r *Version) bool { return permanent || !r.Deleted }):
-		return 0, nil, referenced(v)
+	case len(referrers) > 0:
+		return 0, nil, referenced(v, referrers)
 	case permanent:
 		return v.Number, m.purge([]*Version{v}), nil
 	}
@@ -48,10 +53,11 @@ func (m *Image) DeleteSubject(subject string, permanent bool) ([]int32, []Record
 	}
 	var numbers []int32
 	for _, v := range affected {
-		for referrer := range m.Referrers(v) {
-			if referrer.Subject != subject && (permanent || !referrer.Deleted) {
-				return nil, nil, referenced(v)
-			}
+		others := slices.DeleteFunc(m.blockingReferrers(v, permanent), func(r *Version) bool {
+			return r.Subject == subject
+		})
+		if len(others) > 0 {
+			return nil, nil, referenced(v, others)
 		}
 		numbers = append(numbers, v.Number)
 	}
@@ -63,8 +69,14 @@ func (m *Image) DeleteSubject(subject string, permanent bool) ([]int32, []Record
 	return numbers, []Record{m.put(recordKey{Kind: kindDeleteSubject, Subject: subject}, upTo)}, nil
 }
 
-func referenced(v *Version) error {
-	return refuse(ReferenceExists, "One or more references exist to the schema {magic=1,keytype=SCHEMA,subject=%s,version=%d}.", v.Subject, v.Number)
+// blockingReferrers returns the versions that must be deleted before v. Soft-deleted ones count if that is permanent.
+func (m *Image) blockingReferrers(v *Version, permanent bool) []*Version {
+	return slices.DeleteFunc(slices.Collect(m.Referrers(v)), func(r *Version) bool { return r.Deleted && !permanent })
+}
+
+func referenced(v *Version, referrers []*Version) error {
+	const format = "One or more references exist to the schema {magic=1,keytype=SCHEMA,subject=%s,version=%d}."
+	return &Error{Code: ReferenceExists, Message: fmt.Sprintf(format, v.Subject, v.Number), Referrers: referrers}
 }
 
 // purge returns the records that permanently delete versions of one subject. Its config and mode go with its last version.

@@ -34,12 +34,14 @@ const (
 type Error struct {
 	Code    Code
 	Message string
+	// Referrers are the versions that prevent a deletion. The message leaves them out, since ACLs may hide them.
+	Referrers []*Version
 }
 
 func (e *Error) Error() string { return e.Message }
 
 func refuse(code Code, format string, args ...any) error {
-	return &Error{code, fmt.Sprintf(format, args...)}
+	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
 // NoSubject is the error for a subject without versions.

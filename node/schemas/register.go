@@ -48,7 +48,7 @@ func (c Candidate) completed(config Config, previous *Version) Candidate {
 
 // Register adds a version to a subject. If the subject has the schema already, it returns that version and no records, in any mode.
 func (m *Image) Register(subject string, c Candidate) (*Version, []Record, error) {
-	if err := checkSubject(subject); err != nil {
+	if err := m.CheckSubject(subject); err != nil {
 		return nil, nil, err
 	}
 	mode := m.Mode(subject)

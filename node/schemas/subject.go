@@ -67,9 +67,15 @@ func checkScope(scope string) error {
 	return nil
 }
 
-func checkSubject(subject string) error {
-	if _, name := Split(subject); name == "" {
+// CheckSubject returns why no schema can be registered under a name. A blank subject is a mistake, unless it exists
+// already or is imported.
+func (m *Image) CheckSubject(subject string) error {
+	_, name := Split(subject)
+	switch {
+	case name == "":
 		return refuse(InvalidSubject, "The specified subject '%s' is not valid: its name is empty.", subject)
+	case strings.TrimSpace(name) == "" && len(m.Versions(subject, true)) == 0 && m.Mode(subject) != Import:
+		return refuse(InvalidSubject, "The specified subject %q is not valid: its name is blank.", subject)
 	}
 	return checkScope(subject)
 }

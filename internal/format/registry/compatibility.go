@@ -19,6 +19,9 @@ func (s *Service) Check(ctx context.Context, a Authorizer, subject string, versi
 	if err != nil {
 		return nil, err
 	}
+	if err := m.CheckSubject(subject); err != nil {
+		return nil, public(err)
+	}
 	if err := requireReferences(a, m, subject, r.References); err != nil {
 		return nil, err
 	}

@@ -40,7 +40,7 @@ func (s *Service) DeleteSubject(ctx context.Context, a Authorizer, subject strin
 	need, verb := deletion(a, subject, permanent)
 	err = s.manage(ctx, a, need, fmt.Sprintf("%s subject %q", verb, subject), func(m *schemas.Image) (records []schemas.Record, err error) {
 		versions, records, err = m.DeleteSubject(subject, permanent)
-		return s.retireIDs(m, subject, records), err
+		return s.retireIDs(m, subject, records), nameReferrers(a, m, err)
 	})
 	return versions, err
 }
@@ -54,7 +54,7 @@ func (s *Service) DeleteVersion(ctx context.Context, a Authorizer, subject strin
 	}
 	wrote, err := s.change(ctx, func(m *schemas.Image) (records []schemas.Record, err error) {
 		number, records, err = m.DeleteVersion(subject, version, permanent)
-		return s.retireIDs(m, subject, records), err
+		return s.retireIDs(m, subject, records), nameReferrers(a, m, err)
 	})
 	if wrote {
 		need.audit(a, "%s version %d of subject %q", verb, number, subject)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"time"
 
 	"millrace/internal/format/serde"
@@ -52,6 +51,8 @@ func OnStore(store func() Store, o Options) *Service {
 type Error struct {
 	Status, Code int
 	Message      string
+	// Referrers lists in words the versions that prevent a deletion. Message ends with it.
+	Referrers string
 }
 
 func (e *Error) Error() string { return e.Message }
@@ -74,7 +75,7 @@ func refuse(code schemas.Code, format string, args ...any) *Error {
 	if status >= 1000 {
 		status /= 100
 	}
-	return &Error{status, int(code), fmt.Sprintf(format, args...)}
+	return &Error{Status: status, Code: int(code), Message: fmt.Sprintf(format, args...)}
 }
 
 // public converts any error to an *Error.
@@ -97,7 +98,7 @@ func public(err error) error {
 	case errors.Is(err, schemas.ErrTimeout):
 		return refuse(codeTimeout, "Operation timed out: %v", err)
 	}
-	return &Error{http.StatusInternalServerError, codeStore, "Error in the backend data store: " + err.Error()}
+	return refuse(codeStore, "Error in the backend data store: %v", err)
 }
 
 type staleKey struct{}

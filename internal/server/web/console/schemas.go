@@ -50,6 +50,8 @@ func registryProblem(e *registry.Error) *problem {
 	switch {
 	case e.Status == http.StatusForbidden:
 		return &problem{e.Status, e.Message, aclHint}
+	case e.Referrers != "":
+		return &problem{e.Status, "the schema is referenced by " + e.Referrers, "delete what refers to it first"}
 	case e.Status >= http.StatusInternalServerError:
 		return &problem{http.StatusServiceUnavailable, e.Message, retryHint}
 	}
