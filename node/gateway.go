@@ -7,6 +7,7 @@ import (
 	"millrace/internal/api/adminapi"
 	"millrace/internal/base/level"
 	"millrace/node/access"
+	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/internal/security"
@@ -156,6 +157,17 @@ func (g Gateway) MaxMessageBytes(topic string) (int, bool) {
 		return 0, false
 	}
 	return partsOf(g.b).core.MaxMessageBytes(image, t), true
+}
+
+// UndeleteWindowMs returns for how long a topic can be restored if this broker deletes it now.
+func (g Gateway) UndeleteWindowMs(topic string) int64 {
+	b := partsOf(g.b).core
+	image := b.Store.Catalog()
+	t, ok := image.Topic(topic)
+	if !ok || catalog.IsInternal(topic) {
+		return 0
+	}
+	return b.Layers(image).UndeleteWindowMs(t.Configs)
 }
 
 // Leader returns a topic's ID and the leader of one of its partitions, or -1 if this broker knows of none.

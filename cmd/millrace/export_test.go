@@ -54,6 +54,12 @@ func TestExportIsProducedIdentically(t *testing.T) {
 	}
 
 	export := c.Admin().Get("/ui/topics/from/records/export").Want(200, `"valueDecoded":{"total":500}`)
+	if r := b.ask("produce to --file " + saved(t, export.Body)); r.code == cli.ExitOK ||
+		!strings.Contains(r.err, "add --format json") {
+		t.Fatalf("got %+v without a format, want a refusal that names the format", r)
+	}
+	first, _, _ := strings.Cut(export.Body, "\n")
+	b.must(t, "topic create lines", "produce lines --format text --file "+saved(t, first))
 	r := b.ask("produce to --format json --file " + saved(t, export.Body))
 	if r.code != cli.ExitOK || r.err != "" || !strings.Contains(r.out, "wrote 9 records") {
 		t.Fatalf("got %+v, want 9 records without a warning", r)
@@ -64,8 +70,8 @@ func TestExportIsProducedIdentically(t *testing.T) {
 		if err != nil || got == nil {
 			t.Fatalf("record %d: got none (%v), want it at the same position", i, err)
 		}
-		if !reflect.DeepEqual(content(got), content(want)) {
-			t.Errorf("record %d: got %.200q, want %.200q", i, content(got), content(want))
+		if !reflect.DeepEqual(content(got.Record), content(want)) {
+			t.Errorf("record %d: got %.200q, want %.200q", i, content(got.Record), content(want))
 		}
 	}
 	printed := b.ask("consume from:1 --from-beginning --until-end --json").out

@@ -35,6 +35,8 @@ func tasks(secured bool) []task {
 		{"remote storage", tour.remoteStorage}, {"mirrors", tour.mirrors}, {"tables", tour.tables},
 		{"double click", tour.doubleClick},
 		{"focus", tour.focusAndUpdates}, {"old page", tour.oldPage},
+		{"back to the results", tour.backToResults}, {"hidden records", tour.hiddenRecords},
+		{"large file", tour.largeFile}, {"undelete", tour.undelete}, {"broker configs", tour.brokerConfigs},
 	}
 	if secured {
 		all = append(all, task{"few ACLs", tour.fewACLs}, task{"every page", tour.everyPage},

@@ -135,8 +135,9 @@ func (k Client) DeleteTopics(ctx context.Context, names []string, ifExists bool)
 	return d, err
 }
 
-// DeleteTopicByID deletes exactly the described topic, and not a later one of its name.
-func (k Client) DeleteTopicByID(ctx context.Context, t *Topic) error {
+// DeleteTopicByID deletes exactly the described topic, and not a later one of its name. The given broker
+// gets the request.
+func (k Client) DeleteTopicByID(ctx context.Context, t *Topic, broker int32) error {
 	id, err := base64.RawURLEncoding.DecodeString(t.ID)
 	if err != nil || len(id) != len(kadm.TopicID{}) {
 		return fmt.Errorf("topic %s has the malformed ID %q", t.Name, t.ID)
@@ -144,7 +145,7 @@ func (k Client) DeleteTopicByID(ctx context.Context, t *Topic) error {
 	q := kmsg.NewPtrDeleteTopicsRequest()
 	q.TimeoutMillis = int32(k.timeout.Milliseconds())
 	q.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: kadm.TopicID(id)}}
-	a, err := q.RequestWith(ctx, k.Kafka)
+	a, err := q.RequestWith(ctx, k.Kafka.Broker(int(broker)))
 	if err != nil {
 		return fmt.Errorf("deleting topic %s: %w", t.Name, err)
 	}

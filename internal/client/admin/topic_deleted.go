@@ -45,19 +45,21 @@ func (k Client) DeletedTopics(ctx context.Context) ([]adminapi.DeletedTopic, err
 	if len(result.Topics) == 0 {
 		return []adminapi.DeletedTopic{}, nil
 	}
-	brokers, err := k.Admin.ListBrokers(ctx)
+	brokers, err := k.brokerIDs(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("listing brokers: %w", err)
 	}
 	bytes := map[string]int64{}
-	for _, b := range brokers {
-		optional, cancel := context.WithTimeout(ctx, optionalTimeout)
-		if local, err := k.askDeleted(optional, k.Kafka.Broker(int(b.NodeID)), list); err == nil {
-			for _, t := range local.Topics {
-				bytes[t.ID] += t.Bytes
-			}
+	replies := askEach(ctx, brokers, func(ctx context.Context, id int32) (*adminapi.DeletedTopicsResult, error) {
+		return k.askDeleted(ctx, k.Kafka.Broker(int(id)), list)
+	})
+	for _, local := range replies {
+		if local.err != nil {
+			continue
 		}
-		cancel()
+		for _, t := range local.value.Topics {
+			bytes[t.ID] += t.Bytes
+		}
 	}
 	for i := range result.Topics {
 		result.Topics[i].Bytes = bytes[result.Topics[i].ID]

@@ -20,6 +20,9 @@ type Cursor struct {
 	Covered, Skipped int64
 	// Positions has for each partition the next offset to read, or when reading backward the one after it.
 	Positions map[int32]int64
+	// TopicID is the topic that the positions are in, and Partitions its number of partitions when the search began.
+	TopicID    [16]byte
+	Partitions int64
 }
 
 // String encodes the cursor for a URL, in a few bytes for each partition.
@@ -28,10 +31,8 @@ func (c Cursor) String() string {
 	for _, p := range slices.Sorted(maps.Keys(c.Positions)) {
 		numbers, last = append(numbers, int64(p-last), c.Positions[p]), p
 	}
-	if c.Unjudged > 0 || c.Absent > 0 {
-		return encodeNumbers(numbers) + "." + encodeNumbers([]int64{c.Unjudged, c.Absent})
-	}
-	return encodeNumbers(numbers)
+	return encodeNumbers(numbers) + "." + encodeNumbers([]int64{c.Unjudged, c.Absent, c.Partitions}) + "." +
+		base64.RawURLEncoding.EncodeToString(c.TopicID[:])
 }
 
 func encodeNumbers(numbers []int64) string {
@@ -58,16 +59,18 @@ func decodeNumbers(text string) (numbers []int64) {
 // ParseCursor is the inverse of Cursor.String.
 func ParseCursor(text string) (*Cursor, error) {
 	damaged := &admin.Error{Kind: admin.Invalid, Message: "the position in the address is damaged", Hint: "start the search again"}
-	text, suffix, hasFailures := strings.Cut(text, ".")
-	numbers, failures := decodeNumbers(text), []int64{0, 0}
-	if hasFailures {
-		failures = decodeNumbers(suffix)
-	}
-	if len(numbers) < 4 || len(numbers)%2 != 0 || len(failures) != 2 {
+	parts := strings.Split(text, ".")
+	if len(parts) != 3 {
 		return nil, damaged
 	}
-	counts := Counts{Scanned: numbers[0], Unjudged: failures[0], Absent: failures[1]}
-	c, partition := &Cursor{counts, numbers[1], numbers[2], numbers[3], map[int32]int64{}}, int64(0)
+	numbers, more := decodeNumbers(parts[0]), decodeNumbers(parts[1])
+	id, err := base64.RawURLEncoding.DecodeString(parts[2])
+	if len(numbers) < 4 || len(numbers)%2 != 0 || len(more) != 3 || err != nil || len(id) != 16 {
+		return nil, damaged
+	}
+	counts := Counts{Scanned: numbers[0], Unjudged: more[0], Absent: more[1]}
+	c := &Cursor{counts, numbers[1], numbers[2], numbers[3], map[int32]int64{}, [16]byte(id), more[2]}
+	partition := int64(0)
 	for pair := range slices.Chunk(numbers[4:], 2) {
 		if partition = admin.AddOffsets(partition, pair[0]); partition > math.MaxInt32 {
 			return nil, damaged

@@ -65,6 +65,9 @@ type Match struct {
 	Key       Content         `json:"key"`
 	Value     Content         `json:"value"`
 	Headers   int             `json:"headers"`
+	Hidden    Hidden          `json:"hidden,omitempty"`
+	// Hit is where the record has one of the query's Highlights, or nil.
+	Hit *Hit `json:"hit,omitempty"`
 
 	// after counts the records that its window had before it, in the direction of the search.
 	after Counts
@@ -195,9 +198,13 @@ func nesting(text []byte) (deepest int) {
 	return deepest
 }
 
-func newMatch(ctx context.Context, d *serde.Decoder, r *kgo.Record, as Formats) Match {
-	return Match{Partition: r.Partition, Offset: r.Offset, Headers: len(r.Headers),
+func (s *Search) newMatch(ctx context.Context, r Record) Match {
+	m := Match{Partition: r.Partition, Offset: r.Offset, Headers: len(r.Headers), Hidden: r.Hidden,
 		Timestamp: serde.Timestamp{Time: r.Timestamp.UTC()},
-		Key:       Decode(ctx, d, r, serde.Key, as.Key, keyPreview),
-		Value:     Decode(ctx, d, r, serde.Value, as.Value, valuePreview)}
+		Key:       Decode(ctx, s.decoder, r.Record, serde.Key, s.Formats.Key, keyPreview),
+		Value:     Decode(ctx, s.decoder, r.Record, serde.Value, s.Formats.Value, valuePreview)}
+	if len(s.Highlights) > 0 {
+		m.Hit = s.findHit(ctx, r.Record, &m)
+	}
+	return m
 }

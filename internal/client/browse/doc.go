@@ -17,6 +17,8 @@
 // [Search.Export] reads a search to its end, and fails where a page would warn. `millrace consume` reads with a
 // consumer. Both give their records to a [Printer], which tests and renders them on all cores.
 //
+// A search includes the records that read_committed consumers do not get, and marks them as [Hidden].
+//
 // Every search has a [Tally] of the records that it could not judge, because they could not be decoded or the filter
 // failed.
 //

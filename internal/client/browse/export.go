@@ -1,10 +1,12 @@
 package browse
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"time"
 
@@ -80,6 +82,15 @@ func (s *Search) Export(ctx context.Context, mayExist func(error) bool, write fu
 	return nil
 }
 
+// exportedLine matches the beginning of a line that serde.AppendJSONRecord has written.
+var exportedLine = regexp.MustCompile(`^\{"topic":"[^"]*","partition":\d+,"offset":\d+,"timestamp":[^,]+,"key":`)
+
+// IsExported reports whether a line is from an export, or from `millrace consume --json`. Producing such a line as a
+// value is a mistake, unless the user insists.
+func IsExported(line []byte) bool {
+	return bytes.HasPrefix(line, []byte(`{"topic":"`)) && exportedLine.Match(line)
+}
+
 // requireStable fails if a transaction stays open before the end of a scan.
 func (s *Search) requireStable(ctx context.Context) error {
 	ends := map[int32]int64{}
@@ -131,8 +142,12 @@ func (s *Search) relocate(ctx context.Context) error {
 }
 
 func (s *Search) unreadable(partition int32) error {
-	return &admin.Error{Kind: admin.Timeout, Hint: "try again, or export the other partitions one by one",
-		Message: fmt.Sprintf("partition %d of %s is unavailable", partition, s.Topic)}
+	return unavailable(s.Topic, partition, "try again, or export the other partitions one by one")
+}
+
+func unavailable(topic string, partition int32, hint string) error {
+	return &admin.Error{Kind: admin.Timeout, Hint: hint,
+		Message: fmt.Sprintf("partition %d of %s is unavailable", partition, topic)}
 }
 
 // maxExportedText keeps a line with its decoded forms below the longest that produce reads.

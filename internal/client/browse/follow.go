@@ -17,7 +17,6 @@ const followInterval = 300 * time.Millisecond
 // first, and as many as the budget allows; older ones are skipped.
 func (s *Search) Follow(ctx context.Context, b Budget, report func(Update) error) error {
 	positions := s.Progress().Cursor.Positions
-	known := len(s.source.leaders)
 	for {
 		starts, ends, err := s.bounds(ctx)
 		if err != nil {
@@ -30,10 +29,13 @@ func (s *Search) Follow(ctx context.Context, b Budget, report func(Update) error
 				s.unlisted = append(s.unlisted, p)
 				continue
 			}
-			if _, ok := positions[p]; !ok && int(p) < known { // it was unavailable at first; an added one is read from its start
+			if _, ok := positions[p]; !ok && !s.isNew(p) { // it was unavailable at first
 				positions[p] = end
 			}
-			s.scans = append(s.scans, &scan{partition: p, low: min(max(positions[p], starts[p]), end), high: end})
+			deleted := max(starts[p]-positions[p], 0)
+			positions[p] += deleted
+			s.totals.Skipped += deleted
+			s.scans = append(s.scans, &scan{partition: p, low: min(positions[p], end), high: end})
 		}
 		var matches []Match
 		err = s.Run(ctx, b, func(u Update) error {

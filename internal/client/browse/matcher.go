@@ -58,9 +58,9 @@ var conditions = []func(*matcher, *kgo.Record) (verdict, error){
 
 // matches reports whether a record meets all conditions, and counts it. After an error that is unknown.
 func (m *matcher) matches(r *kgo.Record) (bool, error) {
-	if !m.query.Selective() {
+	if inRange := m.query.inRange(r); !inRange || !m.query.Selective() {
 		m.tally.Scanned++
-		return true, nil
+		return inRange, nil
 	}
 	if err := m.ctx.Err(); err != nil {
 		return false, err

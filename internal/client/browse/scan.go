@@ -108,7 +108,7 @@ type outcome struct {
 
 // step fetches once for each scan, and examines the partitions in parallel.
 func (s *Search) step(ctx context.Context, scans []*scan, keep int) error {
-	responses := s.source.fetch(ctx, scans, s.recordBytes())
+	responses := s.source.fetchClassifiable(ctx, scans, s.recordBytes())
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -174,12 +174,12 @@ func (s *Search) examine(ctx context.Context, c *scan, f fetched, keep int) (o o
 	if f.stalled() {
 		return outcome{err: kerr.LeaderNotAvailable}
 	}
-	records, next, err := s.source.records(f.data, c.next)
+	records, next, err := s.source.classify(f, c.next)
 	if err != nil {
 		return outcome{err: admin.TopicError{Topic: s.Topic, Err: err}}
 	}
 	for _, r := range records {
-		o.bytes += int64(size(r))
+		o.bytes += int64(size(r.Record))
 	}
 	o.records = int64(len(records))
 	matcher, before := newMatcher(ctx, s.decoder, &s.Query), c.scanned
@@ -187,7 +187,7 @@ func (s *Search) examine(ctx context.Context, c *scan, f fetched, keep int) (o o
 		if r.Offset >= c.to {
 			break
 		}
-		matched, err := matcher.matches(r)
+		matched, err := matcher.matches(r.Record)
 		o.reasons, o.err = matcher.tally.Reasons, err
 		if err != nil {
 			return o
@@ -196,7 +196,7 @@ func (s *Search) examine(ctx context.Context, c *scan, f fetched, keep int) (o o
 		if !matched {
 			continue
 		}
-		m := newMatch(ctx, s.decoder, r, s.Formats)
+		m := s.newMatch(ctx, r)
 		m.after = c.scanned.minus(oneRecord)
 		switch c.found = append(c.found, m); {
 		case !s.backward() && len(c.found) == keep:

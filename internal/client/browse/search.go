@@ -45,12 +45,20 @@ type Query struct {
 	// Phrase and Filter must both match, unless they are nil.
 	Phrase *Phrase
 	Filter *filter.Filter
+	// Highlights are looked for in each match, to show where it has one.
+	Highlights []*Phrase
 	// Formats decode keys and values for the matches, the phrase and the filter.
 	Formats Formats
 }
 
 // Selective reports whether a search may have to read many records for one match.
 func (q *Query) Selective() bool { return q.Key != nil || q.Phrase != nil || q.Filter != nil }
+
+// inRange reports whether a record is not older than the query's time. Producers choose timestamps, so an older record
+// can follow the offset at which the search begins.
+func (q *Query) inRange(r *kgo.Record) bool {
+	return q.Start != AtTime || r.Timestamp.UnixMilli() >= q.Time.UnixMilli()
+}
 
 // Budget limits one run of a search.
 type Budget struct {
@@ -84,6 +92,8 @@ type Update struct {
 	Remaining int64
 	// Unavailable lists the partitions that could not be read.
 	Unavailable []int32
+	// Replaced means that Follow continues in a new topic, which has the name of the one in the query's Cursor.
+	Replaced bool
 	// Reasons are those of this run, for the records that the Cursor counts.
 	Reasons Reasons
 }
@@ -121,6 +131,7 @@ type Search struct {
 	scans   []*scan
 	// unlisted are the partitions whose offsets are unknown.
 	unlisted []int32
+	replaced bool
 
 	totals  Cursor
 	reasons Reasons
@@ -139,9 +150,16 @@ func Open(ctx context.Context, client *kgo.Client, d *serde.Decoder, slots Slots
 	if err != nil {
 		return nil, err
 	}
+	if err := s.adoptTopic(); err != nil {
+		return nil, err
+	}
 	var atTime map[int32]int64
-	if q.Start == AtTime && q.Cursor == nil {
-		if atTime, err = s.source.offsets(ctx, s.partitions(), admin.ListOffsetsTime(q.Time)); err != nil {
+	if q.Start == AtTime {
+		unplaced := slices.DeleteFunc(slices.Sorted(maps.Keys(ends)), func(p int32) bool {
+			_, placed := s.totals.Positions[p]
+			return placed
+		})
+		if atTime, err = s.source.offsets(ctx, unplaced, admin.ListOffsetsTime(q.Time)); err != nil {
 			return nil, err
 		}
 	}
@@ -153,6 +171,9 @@ func Open(ctx context.Context, client *kgo.Client, d *serde.Decoder, slots Slots
 			s.unlisted = append(s.unlisted, p)
 			continue
 		}
+		if q.Start == End {
+			s.totals.Skipped += max(start-at, 0) // deleted while Follow was paused
+		}
 		c := &scan{partition: p, low: min(max(at, start), end), high: end}
 		if q.Start == Newest {
 			c.low, c.high = min(start, end), c.low
@@ -162,14 +183,35 @@ func Open(ctx context.Context, client *kgo.Client, d *serde.Decoder, slots Slots
 	return s, nil
 }
 
+// adoptTopic ties the cursor to the topic, since its positions mean nothing in another topic of the same name. All
+// records of that are new to Follow, and any other search fails.
+func (s *Search) adoptTopic() error {
+	switch {
+	case s.totals.TopicID == [16]byte{}:
+		s.totals.Partitions = int64(len(s.source.leaders))
+	case s.totals.TopicID == s.source.id:
+	case s.Start == End:
+		s.totals.Positions, s.totals.Partitions, s.replaced = nil, 0, true
+	default:
+		return s.source.errReplaced()
+	}
+	s.totals.TopicID = s.source.id
+	return nil
+}
+
+// isNew reports whether a partition was created after the search began.
+func (s *Search) isNew(partition int32) bool { return int64(partition) >= s.totals.Partitions }
+
 // position returns where a partition's scan begins, which may be outside its log.
 func (s *Search) position(partition int32, end int64, atTime map[int32]int64) (_ int64, known bool) {
-	if s.Cursor != nil {
-		if at, ok := s.Cursor.Positions[partition]; ok {
-			return at, true
-		}
+	if at, ok := s.totals.Positions[partition]; ok {
+		return at, true
 	}
 	switch s.Start {
+	case End:
+		if s.isNew(partition) {
+			return 0, true
+		}
 	case Oldest:
 		return 0, true
 	case AtOffset:
@@ -200,7 +242,8 @@ func (s *Search) bounds(ctx context.Context) (starts, ends map[int32]int64, err 
 		}
 	}
 	if starts, err = s.source.offsets(ctx, s.partitions(), logStart); err == nil {
-		ends, err = s.source.offsets(ctx, s.partitions(), logEnd)
+		// A leader that hangs has already cost one timeout, and is not asked again.
+		ends, err = s.source.offsets(ctx, slices.Sorted(maps.Keys(starts)), logEnd)
 	}
 	return starts, ends, err
 }
@@ -267,7 +310,7 @@ func (s *Search) backward() bool { return s.Start == Newest || s.Start == End }
 // Progress returns the current position, without matches.
 func (s *Search) Progress() Update {
 	u := Update{State: Running, Cursor: s.totals, Unavailable: slices.Clone(s.unlisted), Reasons: s.reasons}
-	u.Cursor.Positions = map[int32]int64{}
+	u.Replaced, u.Cursor.Positions = s.replaced, map[int32]int64{}
 	for _, p := range s.unlisted {
 		if at, ok := s.totals.Positions[p]; ok {
 			u.Cursor.Positions[p] = at

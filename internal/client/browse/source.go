@@ -41,11 +41,17 @@ const (
 	requestTimeout = 5 * time.Second
 )
 
+// The isolation levels of requests.
+const (
+	readUncommitted = 0
+	readCommitted   = 1
+)
+
 func (s *source) isolation() int8 {
 	if s.committed {
-		return 1
+		return readCommitted
 	}
-	return 0
+	return readUncommitted
 }
 
 // locate looks up the partitions and their leaders.
@@ -64,13 +70,18 @@ func (s *source) locate(ctx context.Context) error {
 		return admin.TopicError{Topic: s.topic, Err: err}
 	}
 	if s.leaders != nil && s.id != t.TopicID {
-		return &admin.Error{Kind: admin.NotFound, Message: "topic " + s.topic + " was deleted and created again", Hint: "start the search again"}
+		return s.errReplaced()
 	}
 	s.id, s.leaders = t.TopicID, map[int32]int32{}
 	for _, p := range t.Partitions {
 		s.leaders[p.Partition] = p.Leader
 	}
 	return nil
+}
+
+func (s *source) errReplaced() error {
+	return &admin.Error{Kind: admin.NotFound, Message: "topic " + s.topic + " was deleted and created again",
+		Hint: "start the search again"}
 }
 
 // offsets returns each partition's first offset at or after a timestamp, or -1. It omits partitions that are unavailable.
@@ -113,6 +124,8 @@ type fetched struct {
 	data *kmsg.FetchResponseTopicPartition
 	// exhausted means that the broker had no records for any partition of the request, and was not throttling.
 	exhausted bool
+	// heldBack means that an open transaction holds back all records of the response.
+	heldBack bool
 }
 
 // stalled reports whether the fetch has to be repeated after a pause. An empty response is no evidence that the offsets
@@ -121,6 +134,10 @@ func (f fetched) stalled() bool { return f.data == nil || (f.data.ErrorCode == 0
 
 // fetch sends one request to each leader, for the windows of the scans.
 func (s *source) fetch(ctx context.Context, scans []*scan, recordBytes int64) map[int32]fetched {
+	return s.fetchWith(ctx, scans, recordBytes, s.isolation())
+}
+
+func (s *source) fetchWith(ctx context.Context, scans []*scan, recordBytes int64, isolation int8) map[int32]fetched {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	asked := map[int32][]kmsg.FetchRequestTopicPartition{}
@@ -139,7 +156,7 @@ func (s *source) fetch(ctx context.Context, scans []*scan, recordBytes int64) ma
 		requests.Go(func() {
 			q := kmsg.NewPtrFetchRequest()
 			q.MinBytes = 1 // so that the broker waits for a download of tiered records
-			q.MaxBytes, q.IsolationLevel = responseBytes, s.isolation()
+			q.MaxBytes, q.IsolationLevel = responseBytes, isolation
 			q.Topics = []kmsg.FetchRequestTopic{{Topic: s.topic, TopicID: s.id, Partitions: partitions}}
 			a, err := q.RequestWith(ctx, s.client.Broker(int(leader)))
 			if err != nil || len(a.Topics) != 1 {
@@ -152,7 +169,7 @@ func (s *source) fetch(ctx context.Context, scans []*scan, recordBytes int64) ma
 			mu.Lock()
 			defer mu.Unlock()
 			for i := range parts {
-				all[parts[i].Partition] = fetched{&parts[i], exhausted}
+				all[parts[i].Partition] = fetched{data: &parts[i], exhausted: exhausted}
 			}
 		})
 	}
@@ -162,36 +179,20 @@ func (s *source) fetch(ctx context.Context, scans []*scan, recordBytes int64) ma
 
 // records decodes a response from an offset on. next is past transaction markers and batches that compaction has emptied.
 func (s *source) records(data *kmsg.FetchResponseTopicPartition, offset int64) (records []*kgo.Record, next int64, err error) {
-	o := kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: s.topic, Partition: data.Partition}
+	o := kgo.ProcessFetchPartitionOpts{Offset: offset}
 	if s.committed {
 		o.IsolationLevel = kgo.ReadCommitted()
 	}
+	return s.decode(data, o)
+}
+
+func (s *source) decode(
+	data *kmsg.FetchResponseTopicPartition, o kgo.ProcessFetchPartitionOpts,
+) (records []*kgo.Record, next int64, err error) {
+	o.Topic, o.Partition = s.topic, data.Partition
 	p, next := kgo.ProcessFetchPartition(o, data, serde.LimitDecompression(s.client, decompressedBytes), nil)
 	if errors.Is(p.Err, serde.ErrEnough) {
 		return p.Records, next, nil
 	}
 	return p.Records, next, p.Err
-}
-
-// Get returns the record at an offset, or nil if there is none.
-func Get(ctx context.Context, client *kgo.Client, topic string, partition int32, offset int64) (*kgo.Record, error) {
-	s := &source{client: client, topic: topic}
-	if err := s.locate(ctx); err != nil {
-		return nil, err
-	}
-	if _, ok := s.leaders[partition]; !ok {
-		return nil, admin.NoPartition(topic, partition, len(s.leaders))
-	}
-	data := s.fetch(ctx, []*scan{{partition: partition, next: offset, to: offset}}, 0)[partition].data
-	if data == nil {
-		return nil, admin.TopicError{Topic: topic, Err: kerr.LeaderNotAvailable}
-	}
-	records, _, err := s.records(data, offset)
-	switch {
-	case err != nil && !errors.Is(err, kerr.OffsetOutOfRange):
-		return nil, admin.TopicError{Topic: topic, Err: err}
-	case len(records) == 0 || records[0].Offset != offset:
-		return nil, nil
-	}
-	return records[0], nil
 }

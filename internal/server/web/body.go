@@ -31,12 +31,12 @@ func (x *exchange) readBody(t *target) (io.ReadCloser, bool) {
 		limit = anonymousBodyBytes
 	}
 	if r.ContentLength > int64(limit) {
-		return nil, x.refuseLargeBody(limit)
+		return x.largeBody(t, limit)
 	}
 	http.NewResponseController(x.response.ResponseWriter).SetReadDeadline(time.Now().Add(stallTimeout))
 	data, err := x.memory.ReadAll(r.Body, r.ContentLength, limit)
 	if len(data) > limit {
-		return nil, x.refuseLargeBody(limit)
+		return x.largeBody(t, limit)
 	}
 	if err == nil && !t.ChargesValues {
 		// Each further entry of a JSON list needs a comma. Strings are not skipped, since that depends on the encoding.
@@ -50,10 +50,21 @@ func (x *exchange) readBody(t *target) (io.ReadCloser, bool) {
 	return body, true
 }
 
-func (x *exchange) refuseLargeBody(limit int) bool {
+// unreadBody stands for a body that the server does not read.
+type unreadBody struct{ cause error }
+
+func (b unreadBody) Read([]byte) (int, error) { return 0, b.cause }
+
+func (unreadBody) Close() error { return nil }
+
+// largeBody is readBody for a body above the limit.
+func (x *exchange) largeBody(t *target, limit int) (io.ReadCloser, bool) {
 	x.response.Header().Set("Connection", "close")
+	if t.RefusesLargeBody {
+		return unreadBody{&http.MaxBytesError{Limit: int64(limit)}}, true
+	}
 	message := fmt.Sprintf("the request body is larger than the limit of %d bytes", limit)
-	return x.refuse(http.StatusRequestEntityTooLarge, message)
+	return nil, x.refuse(http.StatusRequestEntityTooLarge, message)
 }
 
 func (x *exchange) refuseBody(err error) bool {

@@ -27,7 +27,8 @@ func TestExportOfASearch(t *testing.T) {
 	}
 	produceForSearch(t, c.Kafka(kgo.RecordPartitioner(kgo.ManualPartitioner())), time.Now(), 0, 300)
 	for query, want := range map[string]int{
-		"": 300, "from=newest&cursor=AAAAAAAB": 300, "partition=1": 100, "from=offset&offset=90": 30,
+		"": 300, "from=newest&cursor=" + browse.Cursor{Positions: map[int32]int64{0: 1}}.String(): 300,
+		"partition=1": 100, "from=offset&offset=90": 30,
 		"key=7": 3, "filter=value.n<70": 70, "contains=lovelace": 300, "contains=babbage": 0,
 	} {
 		if got := strings.Count(k.Get(export+"?"+query).Want(200).Body, "}\n"); got != want {

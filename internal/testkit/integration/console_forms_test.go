@@ -37,13 +37,15 @@ type formCase struct {
 }
 
 const (
-	topicState  = `topics/NAME?json "partition":\d+|"logStartOffset":\d+,"logEndOffset":\d+`
-	groupState  = `groups/NAME?json "committed":\d+`
-	userState   = `users/NAME/password name="shown" value="[^"]*"`
-	quotaState  = `quotas?json&q=NAME "\w+_rate":\d+|"matches":0`
-	schemaState = `schemas?json&deleted=on&q=NAME "versions":\d+|"deleted":true|"compatibility":"\w+"`
-	newSchema   = `new-schema subject=NAME&type=AVRO&register=on&schema=`
-	passwords   = "password=NAME-secret&repeat=NAME-secret"
+	topicState   = `topics/NAME?json "partition":\d+|"logStartOffset":\d+,"logEndOffset":\d+`
+	groupState   = `groups/NAME?json "committed":\d+`
+	userState    = `users/NAME/password name="shown" value="[^"]*"`
+	quotaState   = `quotas?json&q=NAME "\w+_rate":\d+|"matches":0`
+	schemaState  = `schemas?json&deleted=on&q=NAME "versions":\d+|"deleted":true|"compatibility":"\w+"`
+	newSchema    = `new-schema subject=NAME&type=AVRO&register=on&schema=`
+	undeleteLink = `deleted-topics/[\w-]+/undelete`
+	backoff      = "brokers/all/configs/log.cleaner.backoff.ms"
+	passwords    = "password=NAME-secret&repeat=NAME-secret"
 )
 
 // formCases has a case for each route that changes something.
@@ -73,6 +75,13 @@ func formCases() map[string]formCase {
 			state: topicState, done: `"logStartOffset":1,`, refusal: "Topic ID"},
 		"topics/{topic}/delete": {create: topic, replace: newTopic, fields: "confirm=NAME",
 			state: topicState, done: "404", refusal: "Topic ID"},
+		"deleted-topics/{id}/undelete": {create: []string{"kept", "topics/NAME/delete confirm=NAME"},
+			replace: []string{"undelete", "topics/NAME/delete confirm=NAME"}, link: undeleteLink,
+			state: "deleted-topics?q=NAME " + undeleteLink, done: "200 []", refusal: "Deleted at"},
+		"brokers/{broker}/configs/{config}": {create: []string{backoff + " apply=on&value=10s"},
+			replace: []string{backoff + " apply=on&value=30s"}, path: backoff, fields: "value=20s", preview: true,
+			state: `brokers/1/configs?json&q=log.cleaner.backoff "value":"\d+"`, done: `"20000"`,
+			refusal: "Current value"},
 		"topics/{topic}/produce": {create: topic, replace: newTopic, fields: "value=x",
 			state: topicState, done: `"logEndOffset":2`, refusal: "Topic ID"},
 		"topics/{topic}/upload": {create: topic, replace: newTopic, fields: "file=a%0Ab",
@@ -140,6 +149,13 @@ func (e *formTest) step(step string) {
 	switch verb, argument, _ := strings.Cut(e.named(step), " "); verb {
 	case "topic":
 		c.Topic(e.name, 1)
+	case "kept":
+		c.Topic(e.name, 1, "millrace.undelete.window.ms", "3600000")
+	case "undelete":
+		_, links := e.find(undeleteLink)
+		for _, link := range links {
+			k.Form("/ui/" + link).Submit().Want(303)
+		}
 	case "produce":
 		noError(t, c.Kafka().ProduceSync(t.Context(), &kgo.Record{Topic: e.name}).FirstErr())
 	case "settle": // Empty leaves out a record that is newer than the latency of the leader's response

@@ -32,6 +32,7 @@ type produceOptions struct {
 	emptyNull   bool
 	timeout     time.Duration
 	format      string
+	hasFormat   bool
 	timestamp   int64
 	delay       time.Duration
 	whole       bool
@@ -93,6 +94,7 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {
 			o.hasKey, args = c.Flags().Changed("key"), o.schemas.takeArguments(args)
+			o.hasFormat = c.Flags().Changed("format")
 			if err := o.setDestination(c, args[0]); err != nil {
 				return cli.Usage(c, err)
 			}

@@ -14,12 +14,11 @@ import (
 )
 
 func brokerRoutes() []route {
-	return []route{
+	return append(brokerConfigRoutes(), []route{
 		{pattern: "GET brokers", handler: withAdmin(listBrokers)},
 		{pattern: "GET brokers/reassignments", handler: withAdmin(showReassignments)},
 		{pattern: "GET brokers/transactions", handler: withAdmin(showTransactions)},
-		{pattern: "GET brokers/{broker}/configs", handler: withAdmin(showBrokerConfigs)},
-	}
+	}...)
 }
 
 func brokersPage(tab, template string, data any) *page {
@@ -27,6 +26,7 @@ func brokersPage(tab, template string, data any) *page {
 		{Label: "Load", URL: link("brokers")},
 		{Label: "Reassignments", URL: link("brokers", "reassignments")},
 		{Label: "Transactions", URL: link("brokers", "transactions")},
+		{Label: "Configs", URL: link("brokers", allBrokers, "configs")},
 	}}
 }
 
@@ -137,14 +137,4 @@ func topicMap(topics []topicRow, placed map[string]*admin.Topic, brokers []broke
 		}
 	}
 	return rows
-}
-
-func showBrokerConfigs(q *request, k admin.Client) (*page, error) {
-	id, err := strconv.ParseInt(q.name("broker"), 10, 32)
-	if _, known := node.Newest(q.server.Broker()).Broker(int32(id)); err != nil || !known {
-		return nil, errNoPage
-	}
-	name := strconv.FormatInt(id, 10)
-	p := brokersPage("", "", nil).below("Configs of broker "+name, link("brokers"))
-	return showConfigs(q, k, p, "broker", name, "")
 }

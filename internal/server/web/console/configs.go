@@ -2,7 +2,6 @@ package console
 
 import (
 	"cmp"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -29,29 +28,36 @@ func newConfigRow(c admin.Config) configRow {
 	return row
 }
 
-// showConfigs lists a resource's configs, those that are not at their default first. edit is the path below which they have forms.
-func showConfigs(q *request, k admin.Client, p *page, kind, name, edit string) (*page, error) {
-	r, err := admin.ParseConfigResource([]string{kind, name})
-	if err != nil {
-		return nil, err
-	}
-	configs, err := k.DescribeConfigs(q.ctx, r, nil)
-	if err != nil {
-		return nil, err
-	}
+// configList is the data of configs.html.
+type configList struct {
+	Configs []configRow `json:"configs"`
+	List    *listing    `json:"list"`
+	// Warning says why the list is incomplete.
+	Warning string `json:"warning,omitempty"`
+	// Scopes lead to the configs of related resources.
+	Scopes []scope `json:"-"`
+	// edit is the path below which the configs have forms, if the user may change them.
+	edit string
+}
+
+type scope struct {
+	Label, URL string
+	Current    bool
+}
+
+// show lists a resource's configs, those that are not at their default first.
+func (l *configList) show(q *request, p *page, configs []admin.Config) (*page, error) {
 	rows := make([]configRow, len(configs))
 	for i, c := range configs {
 		rows[i] = newConfigRow(c)
-		if edit != "" && !c.ReadOnly {
-			rows[i].Edit = edit + "/" + c.Name
+		if l.edit != "" && !c.ReadOnly {
+			rows[i].Edit = l.edit + "/" + c.Name
 		}
 	}
 	slices.SortStableFunc(rows, func(a, b configRow) int { return cmp.Compare(b.Origin.Tone, a.Origin.Tone) })
-	rows, l := paginate(q, "configs", rows, func(c configRow) string { return c.Name + " " + c.Documentation }, nil)
-	p.Template, p.Data = "configs", struct {
-		Configs []configRow `json:"configs"`
-		List    *listing    `json:"list"`
-	}{rows, l}
+	searched := func(c configRow) string { return c.Name + " " + c.Documentation }
+	l.Configs, l.List = paginate(q, "configs", rows, searched, nil)
+	p.Template, p.Data = "configs", l
 	return p, nil
 }
 
@@ -60,11 +66,16 @@ func showTopicConfigs(q *request, k admin.Client) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	edit := ""
+	list := &configList{}
 	if q.may(access.AlterConfigs, access.Topic, t.Name) {
-		edit = link("topics", t.Name, "configs")
+		list.edit = link("topics", t.Name, "configs")
 	}
-	return showConfigs(q, k, p, "topic", t.Name, edit)
+	r, _ := admin.ParseConfigResource([]string{"topic", t.Name}) // it has a kind and a name
+	configs, err := q.allConfigs(k, r)
+	if err != nil {
+		return nil, err
+	}
+	return list.show(q, p, configs)
 }
 
 func editTopicConfig(q *request, k admin.Client) (*page, error) {
@@ -74,12 +85,9 @@ func editTopicConfig(q *request, k admin.Client) (*page, error) {
 		return nil, err
 	}
 	r, _ := admin.ParseConfigResource([]string{"topic", t.Name})
-	configs, err := k.DescribeConfigs(q.ctx, r, []string{name})
+	now, err := q.findConfig(k, r)
 	if err != nil {
 		return nil, err
 	}
-	if len(configs) != 1 {
-		return nil, &problem{Status: http.StatusNotFound, Message: "topics have no config " + name}
-	}
-	return editConfig(q, k, p, r, configs[0], link("topics", t.Name, "configs"))
+	return editConfig(q, k, p, r, now, link("topics", t.Name, "configs"))
 }

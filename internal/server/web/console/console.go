@@ -99,7 +99,8 @@ func New(s endpoint.Server, schemas *registry.Service, o Options) endpoint.Group
 		changes := r.form || (method != http.MethodGet && !r.safe)
 		g.Routes = append(g.Routes, endpoint.Route{
 			Pattern: method + " " + Root + path, Handler: c.serve(r, changes), Stream: r.stream, Anonymous: r.anonymous,
-			ChargesValues: true, // see request.chargeFields
+			ChargesValues:    true,    // see request.chargeFields
+			RefusesLargeBody: changes, // see request.submitted
 		})
 	}
 	return g

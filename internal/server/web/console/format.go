@@ -29,6 +29,7 @@ func functions() template.FuncMap {
 		"count":    func(n any, noun string) string { return count(integer(n), noun) },
 		"lag":      lagText, "behind": behind, "readers": readerCounts,
 		"ids": ids, "brokers": human.Brokers, "ago": ago, "clientLink": clientLink,
+		"hiddenBadge": hiddenBadge, "purged": purged,
 		"badge": func(label, tone string) badge { return badge{label, tone} },
 	}
 }
@@ -206,12 +207,16 @@ func ago(v any) template.HTML {
 	if !ok {
 		t = time.UnixMilli(integer(v))
 	}
-	age, words := time.Since(t), "just now"
+	const clockSkew = 5 * time.Second // between brokers, which must not make a recent event a future one
+	age, words, format := time.Since(t), "just now", "%s ago"
+	if age < -clockSkew {
+		age, format = time.Until(t).Round(time.Second), "in %s"
+	}
 	if age >= 2*time.Minute {
 		age = age.Truncate(time.Minute)
 	}
 	if age >= time.Second {
-		words = duration(age.Truncate(time.Second).Seconds()) + " ago"
+		words = fmt.Sprintf(format, duration(age.Truncate(time.Second).Seconds()))
 	}
 	t = t.UTC()
 	return template.HTML(fmt.Sprintf(`<time datetime="%s" title="%s UTC">%s</time>`, t.Format(time.RFC3339), t.Format(time.DateTime), words))

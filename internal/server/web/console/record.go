@@ -23,7 +23,7 @@ const (
 )
 
 // readRecord returns the record at a position, or an error that says where to ask why there is none.
-func (q *request) readRecord(topic, partition, offset string) (*kgo.Record, error) {
+func (q *request) readRecord(topic, partition, offset string) (*browse.Record, error) {
 	p, partitionErr := strconv.ParseUint(partition, 10, 31)
 	o, offsetErr := strconv.ParseUint(offset, 10, 63)
 	if partitionErr != nil || offsetErr != nil {
@@ -71,6 +71,7 @@ type recordDetail struct {
 	LogAppendTime bool            `json:"logAppendTime"`
 	ProducerID    int64           `json:"producerId"`
 	Transactional bool            `json:"transactional"`
+	Hidden        browse.Hidden   `json:"hidden,omitempty"`
 	Compression   string          `json:"compression"`
 	Key           browse.Content  `json:"key"`
 	Value         browse.Content  `json:"value"`
@@ -108,8 +109,21 @@ func showRecord(q *request, k admin.Client) (*page, error) {
 	if q.mayProduce(t) {
 		p.Actions = append(p.Actions, anchor{"Produce a copy", fmt.Sprintf("%s?copy=%d-%d", link("topics", t.Name, "produce"), r.Partition, r.Offset), ""})
 	}
-	p.Template, p.Data = "record", q.describeRecord(r, f)
+	detail := q.describeRecord(r.Record, f)
+	detail.Hidden = r.Hidden
+	if r.Hidden != "" {
+		p.Badges = []badge{hiddenBadge(r.Hidden)}
+	}
+	p.Template, p.Data = "record", detail
 	return p, nil
+}
+
+// hiddenBadge marks a record that read_committed consumers do not get.
+func hiddenBadge(why browse.Hidden) badge {
+	if why == browse.Aborted {
+		return badge{"Aborted", "bad"}
+	}
+	return badge{"Held back", "warn"}
 }
 
 func (q *request) describeRecord(r *kgo.Record, f *form) recordDetail {

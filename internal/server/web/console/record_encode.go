@@ -144,6 +144,11 @@ func parseHeaders(list string) (headers []kgo.RecordHeader, err error) {
 				return nil, fmt.Errorf("%s is not of the form NAME=VALUE", shorten(line, 80))
 			}
 		}
+		if line[0] != '"' && resemblesHTTPHeader(name, hasValue) {
+			const format = "%s is not of the form NAME=VALUE; " +
+				"write `=` after the name, or put a name with a colon in quotes"
+			return nil, fmt.Errorf(format, "`"+shorten(line, 80)+"`")
+		}
 		var h kgo.RecordHeader
 		if h.Key, err = unquote(name); err == nil && hasValue {
 			value, err = unquote(value)
@@ -155,6 +160,11 @@ func parseHeaders(list string) (headers []kgo.RecordHeader, err error) {
 		headers = append(headers, h)
 	}
 	return headers, nil
+}
+
+// resemblesHTTPHeader reports whether what would be a header's name is more likely NAME: VALUE.
+func resemblesHTTPHeader(name string, hasValue bool) bool {
+	return strings.Contains(name, ": ") || (!hasValue && strings.Contains(name, ":"))
 }
 
 func unquote(s string) (string, error) {
@@ -174,7 +184,8 @@ func formatHeaders(headers []kgo.RecordHeader) string {
 	}
 	var list strings.Builder
 	for _, h := range headers {
-		list.WriteString(quote(h.Key, h.Key == "" || strings.Contains(h.Key, "=")))
+		ambiguous := h.Key == "" || strings.Contains(h.Key, "=") || resemblesHTTPHeader(h.Key, h.Value != nil)
+		list.WriteString(quote(h.Key, ambiguous))
 		if h.Value != nil {
 			list.WriteString("=" + quote(string(h.Value), false))
 		}

@@ -1,11 +1,8 @@
 package console
 
 import (
-	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"strconv"
@@ -15,15 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/client/admin"
+	"millrace/internal/client/browse"
 	"millrace/internal/format/serde"
-	"millrace/internal/server/web/memory"
 	"millrace/internal/server/web/rest"
-	"millrace/internal/system/textfile"
 	"millrace/node/access"
 )
-
-// maxFileRecords bounds the memory and time of one upload.
-const maxFileRecords = 100_000
 
 func (q *request) mayProduce(t *admin.Topic) bool {
 	return !t.Internal && q.may(access.Write, access.Topic, t.Name)
@@ -80,11 +73,14 @@ func produceRecord(q *request, k admin.Client) (*page, error) {
 		if err != nil {
 			return nil, err
 		}
-		q.prefill(f, r, serde.Key)
-		q.prefill(f, r, serde.Value)
+		q.prefill(f, r.Record, serde.Key)
+		q.prefill(f, r.Record, serde.Value)
 		f.Field("headers").Value = formatHeaders(r.Headers)
 		f.Field("original").Value = fmt.Sprint(r.Partition, " ", keyChecksum(r.Key))
 		p.Summary = fmt.Sprintf("A copy of offset %d of partition %d, with a new timestamp.", r.Offset, r.Partition)
+		if r.Hidden == browse.Aborted {
+			p.Summary += " The original is aborted, but all consumers will get the copy."
+		}
 	}
 	submitted := q.submitted(f)
 	if partition, _, isCopy := strings.Cut(f.value("original"), " "); isCopy {
@@ -94,7 +90,7 @@ func produceRecord(q *request, k admin.Client) (*page, error) {
 	if submitted {
 		r := q.enteredRecord(f, t)
 		keepPartition(r, f.value("original"), len(t.Partitions))
-		if f.valid() && f.succeeded(q.produce(k, []*kgo.Record{r})) {
+		if f.valid() && f.succeeded(q.produceOne(k, r)) {
 			return q.done(q.afterProduce(t.Name, r.Partition, r.Offset), "Produced the record to partition %d at offset %d.", r.Partition, r.Offset)
 		}
 	}
@@ -149,18 +145,28 @@ func (q *request) enteredRecord(f *form, t *admin.Topic) *kgo.Record {
 	return r
 }
 
-// produce writes records as the user. The error says how many were written nevertheless.
-func (q *request) produce(k admin.Client, records []*kgo.Record) error {
+func (q *request) produceOne(k admin.Client, r *kgo.Record) error {
+	_, err := q.produce(k, []*kgo.Record{r})
+	return err
+}
+
+// produce writes records as the user. If only some fail, it returns their indexes with the error of the first.
+func (q *request) produce(k admin.Client, records []*kgo.Record) (failed []int, _ error) {
 	if err := q.checkQuota(); err != nil {
-		return err
+		return nil, err
 	}
 	errs, err := rest.Produce(q.ctx, k.Kafka, records)
 	if err != nil {
-		return &problem{http.StatusServiceUnavailable, "the cluster did not respond in time", "the records may have been written, so look before you try again"}
+		return nil, &problem{http.StatusServiceUnavailable, "the cluster did not respond in time",
+			"the records may have been written, so look before you try again"}
 	}
-	all := len(errs)
+	for i, err := range errs {
+		if err != nil {
+			failed = append(failed, i)
+		}
+	}
 	if errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil }); len(errs) == 0 {
-		return nil
+		return nil, nil
 	}
 	p := *explain(admin.TopicError{Topic: records[0].Topic, Err: errs[0]})
 	switch { // the client drops the broker's own message
@@ -171,94 +177,5 @@ func (q *request) produce(k admin.Client, records []*kgo.Record) error {
 	case errors.Is(errs[0], kerr.MessageTooLarge):
 		p.Message, p.Hint = "a record is larger than the topic’s `max.message.bytes`", ""
 	}
-	if all > 1 {
-		p.Message = fmt.Sprintf("%s of %s were produced: %s", number(int64(all-len(errs))), count(int64(all), "record"), p.Message)
-	}
-	return &p
-}
-
-func produceFile(q *request, k admin.Client) (*page, error) {
-	p, t, err := producePage(q, k, "From a file")
-	if err != nil {
-		return nil, err
-	}
-	f := &form{Submit: "Produce", Cancel: q.afterProduce(t.Name), Fields: slices.Concat(
-		[]*field{
-			{Name: "file", Label: "File", Type: "file", Required: true, Hint: "Up to 10 MiB. For more, use `millrace produce`."},
-			{Name: "split", Label: "Records", Type: "radio", Value: "lines", Options: []option{{"lines", "One for each line that is not empty"}, {"whole", "One, with the whole file as its value"}}},
-			{Name: "separator", Label: "Key separator", Placeholder: "None", Hint: "The text before it in each line is the key. Enter `\\t` for a tab."},
-		},
-		encodingFields(t.Name, "value", option{"bytes", "Bytes, unchanged"}),
-		[]*field{partitionField()},
-	)}
-	if q.submitted(f) {
-		records, err := q.uploadedRecords(f, t)
-		if err != nil {
-			f.Field("file").Error = err.Error()
-		}
-		if f.valid() && f.succeeded(q.produce(k, records)) {
-			return q.done(f.Cancel, "Produced %s.", count(int64(len(records)), "record"))
-		}
-	}
-	return f.show(p)
-}
-
-// uploadedRecords encodes the whole file before anything is written. Errors of other fields are set in the form.
-func (q *request) uploadedRecords(f *form, t *admin.Topic) ([]*kgo.Record, error) {
-	partition, whole := int32(f.integer("partition", 0, int64(len(t.Partitions)-1), -1)), f.value("split") == "whole"
-	separator := []byte(strings.ReplaceAll(f.value("separator"), `\t`, "\t"))
-	if whole && len(separator) > 0 {
-		f.Field("separator").Error = "A separator needs one record for each line."
-	}
-	file, _, err := q.r.FormFile("file")
-	if err != nil {
-		return nil, errors.New("choose a file")
-	}
-	defer file.Close()
-	data, err := io.ReadAll(file)
-	encode := encoder(func(data []byte) ([]byte, error) { return data, nil })
-	if err == nil && f.value("value-format") != "bytes" {
-		encode = q.encoderOf(f, t.Name, "value")
-		if data, err = textfile.Decode(data); err != nil {
-			err = fmt.Errorf("%w; for a binary file, choose the format “Bytes, unchanged”", err)
-		}
-	}
-	if err != nil || !f.valid() {
-		return nil, err
-	}
-	if whole {
-		value, err := encode(data)
-		return []*kgo.Record{{Topic: t.Name, Partition: partition, Value: value}}, err
-	}
-	if serde.HasCRLines(bytes.TrimSuffix(data, []byte("\n"))) {
-		return nil, errors.New("the lines end in CR alone; save the file with LF or CRLF")
-	}
-	lineCount := min(bytes.Count(data, []byte("\n")), maxFileRecords)
-	if err := q.user.Memory().Grow(memory.RecordBytes*lineCount + len(data)); err != nil {
-		return nil, err
-	}
-	var records []*kgo.Record
-	n := 0
-	for line := range bytes.Lines(data) {
-		if n, line = n+1, bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r")); len(line) == 0 {
-			continue
-		}
-		if len(records) == maxFileRecords {
-			return nil, fmt.Errorf("the file has more than %s; use `millrace produce`", count(maxFileRecords, "record"))
-		}
-		r := &kgo.Record{Topic: t.Name, Partition: partition}
-		if len(separator) > 0 {
-			if r.Key, line, err = serde.CutKey(line, separator, false); err != nil {
-				return nil, fmt.Errorf("line %d: %w", n, err)
-			}
-		}
-		if r.Value, err = encode(line); cmp.Or(err, q.ctx.Err()) != nil {
-			return nil, fmt.Errorf("line %d: %w", n, cmp.Or(err, q.ctx.Err()))
-		}
-		records = append(records, r)
-	}
-	if records == nil {
-		return nil, errors.New("the file has no records")
-	}
-	return records, nil
+	return failed, &p
 }

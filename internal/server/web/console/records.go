@@ -8,6 +8,7 @@ import (
 	"math"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -22,7 +23,7 @@ import (
 func recordRoutes() []route {
 	return slices.Concat(
 		[]route{
-			{pattern: "GET topics/{topic}/records", handler: withAdmin(listRecords)},
+			{pattern: "GET topics/{topic}/records", handler: orDeleted(listRecords)},
 			{pattern: "GET topics/{topic}/records/stream", handler: withAdmin(streamRecords), stream: true},
 			{pattern: "GET topics/{topic}/records/export", handler: withAdmin(exportRecords), stream: true},
 			{pattern: "GET topics/{topic}/records/{partition}/{offset}", handler: withAdmin(showRecord)},
@@ -110,6 +111,7 @@ func (q *request) parseSearch(t *admin.Topic) recordSearch {
 		s.Partitions = []int32{int32(p)}
 	}
 	s.parseConditions()
+	s.Highlights = highlights(s.Phrase, f.value("filter"))
 	if q.query.Has("cursor") {
 		s.Cursor, err = browse.ParseCursor(q.query.Get("cursor"))
 		f.succeeded(err)
@@ -141,6 +143,23 @@ func (s *recordSearch) parseConditions() {
 	}
 }
 
+// soughtString matches a string that a filter looks for, unless it has escapes.
+var soughtString = regexp.MustCompile(`(?:contains\(|==)\s*"([^"\\]+)"`)
+
+// highlights returns the words to show in each match: the phrase, or else the first strings of the filter.
+func highlights(phrase *browse.Phrase, expression string) (all []*browse.Phrase) {
+	if phrase != nil {
+		return []*browse.Phrase{phrase}
+	}
+	const maxStrings = 4
+	for _, found := range soughtString.FindAllStringSubmatch(expression, maxStrings) {
+		if p, err := browse.ParsePhrase(found[1]); err == nil {
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
 // address returns the query string of the search, with one more parameter.
 func (s *recordSearch) address(name, value string) string {
 	v := url.Values{name: {value}}
@@ -148,6 +167,9 @@ func (s *recordSearch) address(name, value string) string {
 		if in.Value != "" && in.Name != name {
 			v.Set(in.Name, in.Value)
 		}
+	}
+	if s.Start == browse.AtTime { // an age would mean a later time when the search continues
+		v.Set("time", s.Time.UTC().Format("2006-01-02T15:04:05.000Z"))
 	}
 	return "?" + v.Encode()
 }
@@ -206,6 +228,8 @@ type searchProgress struct {
 	Total    int64 `json:"total"`
 	// Unjudged counts the records that may match although they are not listed.
 	Unjudged int64 `json:"unjudged,omitempty"`
+	// Unavailable lists the partitions that were left out.
+	Unavailable []int32 `json:"unavailablePartitions,omitempty"`
 	// Next is the query string that continues the search.
 	Next string `json:"next"`
 }
@@ -222,15 +246,20 @@ func (s *recordSearch) progress(u browse.Update) searchProgress {
 	}
 	switch {
 	case c.Skipped > 0:
-		p.Summary += ", " + count(c.Skipped, "offset") + " skipped to keep up"
+		p.Summary += ", " + count(c.Skipped, "offset") + " skipped"
 	case u.Remaining > 0:
 		p.Summary += ", " + count(u.Remaining, "offset") + " to go"
 	}
 	if u.State == browse.Spent {
 		p.Summary += ": stopped at the limit of time or bytes"
 	}
+	p.Unavailable = u.Unavailable
 	if u.Unavailable != nil {
 		p.Warning = "These partitions are unavailable and were left out: " + shorten(ids(u.Unavailable), 200) + ". "
+	}
+	if u.Replaced {
+		p.Warning += "The topic was deleted and created again, and is followed from its start. " +
+			"Earlier rows are records of the deleted topic. "
 	}
 	switch {
 	case s.wordInFilter:

@@ -3,11 +3,9 @@ package console
 import (
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 
-	"millrace/internal/api/adminapi"
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
 	"millrace/node/access"
@@ -97,33 +95,4 @@ func addPartitions(q *request, k admin.Client) (*page, error) {
 		}
 	}
 	return f.show(p)
-}
-
-func deleteTopic(q *request, k admin.Client) (*page, error) {
-	p, t, err := topicForm(q, k, access.Delete, "Delete topic")
-	if err != nil {
-		return nil, err
-	}
-	f := &form{Submit: "Delete topic", Danger: true, Cancel: link("topics", t.Name), Fields: []*field{confirmation(t.Name)}, Text: []string{
-		"This deletes " + count(int64(len(t.Partitions)), "partition") + " with all records. Producers and consumers of the topic will fail.",
-		dependantsText(q, k, t.Name),
-		"If the cluster has an undelete window, `millrace topic undelete` restores the topic until that ends.",
-	}}
-	if warning := k.CopyWarnings(q.ctx, []string{t.Name})[t.Name]; warning != "" {
-		f.Text = append(f.Text, "Warning: "+warning+".")
-	}
-	q.shows("Partitions", number(int64(len(t.Partitions))))
-	if q.confirmed(f, t.Name) && f.succeeded(k.DeleteTopicByID(q.ctx, t)) {
-		return q.done(link("topics"), "Deleted topic %s.", t.Name)
-	}
-	f.Text = slices.Insert(f.Text, 1, deletedText(q, k, t, nil))
-	return f.show(p)
-}
-
-// dependantsText says what a topic's deletion affects. Millrace reads its own topics without being listed as a reader.
-func dependantsText(q *request, k admin.Client, topic string) string {
-	if holds := adminapi.OwnTopicHolds(topic); holds != "" {
-		return "It holds " + holds + ", and is protected unless it has `millrace.deletion.protection=false`."
-	}
-	return readersText(q, k, topic)
 }

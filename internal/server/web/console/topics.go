@@ -14,11 +14,11 @@ func topicRoutes() []route {
 	return slices.Concat(
 		[]route{
 			{pattern: "GET topics", handler: withAdmin(listTopics)},
-			{pattern: "GET topics/{topic}", handler: withAdmin(showPartitions)},
-			{pattern: "GET topics/{topic}/consumers", handler: withAdmin(showConsumers)},
-			{pattern: "GET topics/{topic}/configs", handler: withAdmin(showTopicConfigs)},
+			{pattern: "GET topics/{topic}", handler: orDeleted(showPartitions)},
+			{pattern: "GET topics/{topic}/consumers", handler: orDeleted(showConsumers)},
+			{pattern: "GET topics/{topic}/configs", handler: orDeleted(showTopicConfigs)},
 		},
-		recordRoutes(),
+		recordRoutes(), deletedTopicRoutes(),
 		formRoutes("new-topic", withAdmin(createTopic)),
 		formRoutes("topics/{topic}/partitions", withAdmin(addPartitions)),
 		formRoutes("topics/{topic}/configs/{config}", withAdmin(editTopicConfig)),

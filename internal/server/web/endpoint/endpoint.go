@@ -38,6 +38,9 @@ type Route struct {
 	// ChargesValues marks a route whose handler charges User.Memory for the entries that it parses from the body,
 	// because most of that is the data of records. For other routes the server takes each comma for an entry.
 	ChargesValues bool
+	// RefusesLargeBody marks a route whose handler responds itself to a body above the limit, as with the form that has
+	// sent it. Reading such a body fails at once, with an *http.MaxBytesError.
+	RefusesLargeBody bool
 	// Consumes marks a route that reads records although its method is not GET. Like a GET, it is subject to the quota
 	// for consumers, and as a Stream it ends as soon as the server stops.
 	Consumes bool

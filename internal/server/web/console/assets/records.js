@@ -78,6 +78,8 @@ function connectList(list, body) {
   const resume = document.getElementById("search-continue");
   let running = new AbortController();
   let suspended = false;
+  /** @type {Line | null} */
+  let latest = null;
 
   /**
    * Shows a state, and moves the focus from a button that it hides to the one that replaces it.
@@ -103,6 +105,32 @@ function connectList(list, body) {
     Object.assign(list.querySelector("progress") ?? {}, { max: line.total || 1, value: line.searched });
     warn(line.warning ?? "");
     if (live) document.dispatchEvent(new CustomEvent("millrace:stream", { detail: true }));
+    latest = line;
+  }
+
+  /**
+   * Keeps the list in the history entry, since Back loads the page again, with only the first rows.
+   * @returns {void}
+   */
+  function remember() {
+    if (latest) history.replaceState({ ...latest, rows: body.innerHTML, state: list.dataset.state }, "");
+  }
+
+  /**
+   * Shows the list as it was left, if the user has come back to it. A reload starts afresh.
+   * @returns {Line | null}
+   */
+  function restore() {
+    const [navigation] = performance.getEntriesByType("navigation");
+    const cameBack = navigation instanceof PerformanceNavigationTiming && navigation.type === "back_forward";
+    /** @type {Line | null} */
+    const left = cameBack ? history.state : null;
+    history.replaceState(left, "");
+    if (!left) return null;
+    body.replaceChildren();
+    show(left);
+    setState(left.state);
+    return left;
   }
 
   /** @returns {Promise<void>} */
@@ -130,6 +158,7 @@ function connectList(list, body) {
     if (signal.aborted) return;
     if (state === "running") warn("The connection to the broker has ended. You can continue from here.");
     setState(state === "running" ? "paused" : state);
+    remember();
     if (live || state === "running") leaveIfLoggedOut();
   }
 
@@ -153,7 +182,11 @@ function connectList(list, body) {
     suspended = live && document.hidden && list.dataset.state === "running";
     if (suspended) pause();
   });
-  if ("continue" in list.dataset) run();
+  // A change of the history during pagehide is lost, so the list is kept when the user leaves it, or it has grown.
+  document.addEventListener("click", remember);
+  document.addEventListener("submit", remember);
+  const restored = restore();
+  if (restored ? restored.state === "running" : "continue" in list.dataset) run();
 }
 
 const list = document.getElementById("records");

@@ -1,0 +1,30 @@
+package integration_test
+
+import (
+	"strings"
+	"testing"
+
+	"millrace/internal/server/web/webtest"
+)
+
+func TestRefusedUploads(t *testing.T) {
+	c := webtest.Start(t, webtest.Options{})
+	c.Topic("orders", 2, "max.message.bytes", "100000")
+	k := c.Admin()
+	produceForm(k, "key", "k", "value", "a").Want(303)
+	export := k.Get(ordersPage + "records/export").Want(200).Body
+	for _, format := range []string{"text", "json", "bytes"} {
+		uploadFile(k, export, "lines", format, "").Want(422, "millrace produce orders --format json --file FILE")
+	}
+	uploadFile(k, "b\n\n"+strings.Repeat("x", 100_000)+"\nc", "lines", "text", "").
+		Want(422, "ine 3: the record takes 100,068 bytes", "is 100,000, so nothing was produced")
+	uploadFile(k, strings.Repeat("b\n", 5<<20), "lines", "text", "").
+		Want(413, "The file is too large", "millrace produce orders --file FILE", `type="file"`)
+	wantFound(t, k, "", "a")
+
+	// Only the client knows that this record is a few bytes too large.
+	uploadFile(k, "b\n\n"+strings.Repeat("x", 100_000-68)+"\nc", "lines", "text", "").
+		Want(422, "2 of 3 records were produced, but not line 3: a record is larger")
+	uploadFile(k, `{"topic":"t","partition":0}`, "lines", "json", "").Want(303)
+	wantFound(t, k, "", `a b c {"topic":"t","partition":0}`)
+}
