@@ -31,6 +31,8 @@ type JoinRequest struct {
 	CanSkipAssignment bool
 	// Reason is the client's reason for joining, from version 8.
 	Reason string
+	// Sole skips the initial rebalance delay, for a member that no other will join.
+	Sole bool
 }
 
 // JoinResponse is sent once the next generation is formed. On an error Generation is -1.

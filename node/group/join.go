@@ -155,6 +155,9 @@ func (c *classicProtocol) addMember(tag uint64, r *JoinRequest, g *classic, id s
 	c.awaitJoin(g, m, tag)
 	c.timers.start(memberTimer(g, m.id), c.config.NewMemberJoinTimeout)
 	c.rebalanceOrComplete(g, withReason(m.label()+" joined", r.Reason))
+	if r.Sole && len(g.members) == 1 {
+		c.completeJoin(g)
+	}
 }
 
 func (m *member) setTimeouts(r *JoinRequest) {

@@ -26,7 +26,7 @@ func (u tour) queues() {
 	u.reloadUntil("workers")
 	u.audit("queues")
 	u.follow("workers")
-	u.reloadUntil("Held by", "worker-1", "Waiting letters 0")
+	u.reloadUntil("Held by", "worker-1", "Waiting letters 0", "Awaiting replay 1")
 	u.audit("queue")
 	u.follow("Explain", "Show the state")
 	u.see("of group workers")
@@ -35,5 +35,5 @@ func (u tour) queues() {
 	u.see("Replays 1 record")
 	u.audit("queue-replay")
 	u.follow("Replay")
-	u.see("Replayed 1 record")
+	u.see("Replayed 1 record", "Awaiting replay 0")
 }

@@ -95,6 +95,9 @@ type Counts struct {
 	Blocked string `json:"blocked,omitempty"`
 	// BehindKey counts the records that wait for another record of their key. They do not count as Delayed.
 	BehindKey int64 `json:"behindKey,omitempty"`
+	// BehindTransaction counts the records that an open transaction keeps from a read_committed group, including its
+	// own. It is not set in totals.
+	BehindTransaction int64 `json:"behindTransaction,omitempty"`
 	// KeyLimit describes a partition in which an ordered group is at its limit of waiting records. Blocked is the same, unless
 	// another partition has another reason. It is set in totals only.
 	KeyLimit string `json:"keyLimit,omitempty"`
@@ -114,6 +117,7 @@ type Counts struct {
 func (c *Counts) Add(o Counts) {
 	c.Locked, c.Delayed, c.Letters = c.Locked+o.Locked, c.Delayed+o.Delayed, c.Letters+o.Letters
 	c.BehindKey += o.BehindKey
+	c.BehindTransaction += o.BehindTransaction
 	c.Blocked, c.KeyLimit = cmp.Or(c.Blocked, o.Blocked), cmp.Or(c.KeyLimit, o.KeyLimit)
 	c.RetentionUsed = max(c.RetentionUsed, o.RetentionUsed)
 	c.Removed += o.Removed
@@ -131,6 +135,7 @@ type QueueTotals struct {
 	Topic string `json:"topic"`
 	Lag   int64  `json:"lag"`
 	Counts
+	LetterTarget
 	// Hold is set if the group has a retention hold.
 	Hold *QueueHold `json:"hold,omitempty"`
 	// CopiesDenied is set if the group's dead letters lack the permission for copies of the topic's records.
@@ -157,11 +162,12 @@ type QueueStatus struct {
 	Paused        bool  `json:"paused,omitempty"`
 	MaxLocks      int64 `json:"maxLocks"`
 	DeliveryLimit int16 `json:"deliveryLimit"`
-	// LetterTopic is the group's dead letter topic, if it has one and the principal may describe it.
-	LetterTopic string        `json:"deadLetterTopic,omitempty"`
-	Holders     []QueueHolder `json:"holders,omitempty"`
-	Ranges      []QueueRange  `json:"ranges,omitempty"`
-	MoreRanges  int           `json:"moreRanges,omitempty"`
+	// Unchecked counts the last records before End whose timestamps were not read, in a topic that delays jobs.
+	Unchecked int64 `json:"unchecked,omitempty"`
+	LetterTarget
+	Holders    []QueueHolder `json:"holders,omitempty"`
+	Ranges     []QueueRange  `json:"ranges,omitempty"`
+	MoreRanges int           `json:"moreRanges,omitempty"`
 	// Order is set if the queue is open and keeps the order of each key.
 	Order *QueueOrder `json:"order,omitempty"`
 	// Hold is set if the group has a retention hold.

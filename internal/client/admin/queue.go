@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"millrace/internal/api/adminapi"
@@ -27,6 +29,9 @@ type QueueSummary struct {
 	LagIncomplete bool `json:"lagIncomplete"`
 	// Counts is nil unless the brokers are Millrace's.
 	Counts *adminapi.Counts `json:"counts,omitempty"`
+	// CountsIncomplete is set if Counts omits partitions whose leaders have not responded.
+	CountsIncomplete bool `json:"countsIncomplete,omitempty"`
+	LetterCounts
 }
 
 // ListQueues lists the share groups.
@@ -57,7 +62,12 @@ func (k Client) SummarizeQueues(ctx context.Context, groups []GroupSummary) []Qu
 	members := k.CountMembers(ctx, groups)
 	offsets, _ := k.Admin.DescribeShareGroupOffsets(ctx, names...) // the lag of a missing group is shown as unknown
 	totals, detailed := k.Activity(ctx, adminapi.ActivityQuery{Queues: &adminapi.QueueQuery{Totals: true}}).QueueTotals()
-	for _, g := range groups {
+	letters := make([]queueLetters, len(groups))
+	for i, g := range groups {
+		letters[i] = queueLetters{g.Group, totals[g.Group].LetterTarget}
+	}
+	letterCounts := k.countLetters(ctx, letters)
+	for i, g := range groups {
 		s := QueueSummary{Group: g.Group, State: g.State, Members: -1, Lag: -1, Topics: append([]string{}, sortedKeys(offsets[g.Group].Offsets)...)}
 		if n, ok := members[g.Group]; ok {
 			s.Members = n
@@ -67,6 +77,9 @@ func (k Client) SummarizeQueues(ctx context.Context, groups []GroupSummary) []Qu
 			s.Lag = lag.records
 		}
 		s.LagIncomplete = lag.incomplete()
+		described, ok := offsets[g.Group]
+		s.CountsIncomplete = !ok || described.Err != nil || lacksLeader(described.Offsets)
+		s.LetterCounts = letterCounts[i]
 		counts := totals[g.Group].Counts
 		if detailed {
 			s.Counts = &counts
@@ -76,10 +89,23 @@ func (k Client) SummarizeQueues(ctx context.Context, groups []GroupSummary) []Qu
 	return list
 }
 
+// lacksLeader reports whether the leader of a partition has not responded.
+func lacksLeader(offsets kadm.ShareOffsets) bool {
+	for _, partitions := range offsets {
+		for _, o := range partitions {
+			if o.Err != nil {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // QueueTotals are the unfinished records of a share group.
 type QueueTotals struct {
 	Lag int64
 	adminapi.Counts
+	adminapi.LetterTarget
 }
 
 // QueueTotals returns the totals by share group, and whether any broker has reported them.
@@ -94,6 +120,7 @@ func (a Activity) QueueTotals() (all map[string]QueueTotals, reported bool) {
 			sum := all[t.Group]
 			sum.Lag += t.Lag
 			sum.Add(t.Counts)
+			sum.LetterTarget = cmp.Or(sum.LetterTarget, t.LetterTarget)
 			all[t.Group] = sum
 		}
 	}
@@ -109,22 +136,16 @@ type Queue struct {
 	Lag           int64 `json:"lag"`
 	LagIncomplete bool  `json:"lagIncomplete"`
 	// Counts is nil unless the brokers are Millrace's.
-	Counts      *adminapi.Counts `json:"counts,omitempty"`
-	LetterTopic string           `json:"deadLetterTopic,omitempty"`
-	// DeadLetters counts the records in LetterTopic. It is nil without one, and -1 if unknown.
-	DeadLetters *int64 `json:"deadLetters,omitempty"`
+	Counts *adminapi.Counts `json:"counts,omitempty"`
+	// CountsIncomplete is set if Counts omits partitions whose leaders have not responded.
+	CountsIncomplete bool `json:"countsIncomplete,omitempty"`
+	LetterCounts
+	// Transactions describes the partitions in which an open transaction blocks the group.
+	Transactions []BlockedPartition `json:"transactions,omitempty"`
 	// Holds has the group's retention hold in each of its topics.
 	Holds      []Hold           `json:"holds,omitempty"`
 	Members    []QueueMember    `json:"members"`
 	Partitions []QueuePartition `json:"partitions"`
-}
-
-// LetterCount returns DeadLetters, or 0 if the group has no dead letter topic.
-func (q *Queue) LetterCount() int64 {
-	if q.DeadLetters == nil {
-		return 0
-	}
-	return *q.DeadLetters
 }
 
 // QueueMember is a member of a share group.
@@ -179,10 +200,13 @@ func (k Client) DescribeQueue(ctx context.Context, g *Group) *Queue {
 			}
 		}
 	}
+	var reported []adminapi.QueueStatus
+	letters := queueLetters{group: g.Group}
 	for _, p := range g.Partitions {
 		out := QueuePartition{Topic: p.Topic, Partition: p.Partition, Start: p.Committed, End: p.End, Lag: p.Lag, Members: p.Members, Error: p.Error}
 		if s, ok := statuses[TopicPartition{p.Topic, p.Partition}]; ok {
-			out.Counts, out.Holders, q.LetterTopic = &s.Counts, s.Holders, s.LetterTopic
+			out.Counts, out.Holders, letters.LetterTarget = &s.Counts, s.Holders, s.LetterTarget
+			reported = append(reported, s)
 			q.Counts.Add(s.Counts)
 			if s.Hold != nil {
 				q.Holds = append(q.Holds, Hold{*s.Hold})
@@ -190,13 +214,14 @@ func (k Client) DescribeQueue(ctx context.Context, g *Group) *Queue {
 			for _, h := range s.Holders {
 				held[h.Member] += h.Records
 			}
+		} else if p.Error != "" || p.Committed >= 0 {
+			q.CountsIncomplete = true
 		}
 		q.Partitions = append(q.Partitions, out)
 	}
 	q.Holds = distinctHolds(q.Holds)
-	if q.LetterTopic != "" {
-		q.DeadLetters = new(k.countLetters(ctx, q.LetterTopic))
-	}
+	q.LetterCounts = k.countLetters(ctx, []queueLetters{letters})[0]
+	q.Transactions = k.queueTransactions(ctx, reported)
 	for _, m := range g.Members {
 		if q.Counts == nil {
 			held[m.Member] = -1
@@ -215,17 +240,17 @@ const changePatience = 3 * leaderPatience
 
 // askQueue sends a query to the leader of its partition.
 func (k Client) askQueue(ctx context.Context, q *adminapi.QueueQuery) (*adminapi.QueueReport, error) {
-	return k.askQueueFor(ctx, q, leaderPatience)
+	return k.askQueueFor(ctx, q, leaderPatience, nil)
 }
 
-// askQueueFor is askQueue with a time for which errors are retried.
+// askQueueFor is askQueue with a time for which errors are retried. A lock, if not nil, guards each attempt.
 func (k Client) askQueueFor(
-	ctx context.Context, q *adminapi.QueueQuery, patience time.Duration,
+	ctx context.Context, q *adminapi.QueueQuery, patience time.Duration, lock *replayLock,
 ) (r *adminapi.QueueReport, err error) {
 	began := time.Now()
 	err = ctxtime.Retry{Pause: 100 * time.Millisecond}.Do(ctx, func() (retry bool, err error) {
 		limit := patience
-		if r, retry, err = k.askQueueOnce(ctx, q); err == nil {
+		if r, retry, err = k.askQueueOnce(ctx, q, lock); err == nil {
 			limit = leaderPatience
 		}
 		return !retry || time.Since(began) > limit, err
@@ -233,7 +258,9 @@ func (k Client) askQueueFor(
 	return r, err
 }
 
-func (k Client) askQueueOnce(ctx context.Context, q *adminapi.QueueQuery) (_ *adminapi.QueueReport, retry bool, _ error) {
+func (k Client) askQueueOnce(
+	ctx context.Context, q *adminapi.QueueQuery, lock *replayLock,
+) (_ *adminapi.QueueReport, retry bool, _ error) {
 	p, err := k.partitionOf(ctx, q.Topic, q.Partition)
 	if err != nil {
 		return nil, false, err
@@ -241,7 +268,13 @@ func (k Client) askQueueOnce(ctx context.Context, q *adminapi.QueueQuery) (_ *ad
 	if leaderless(p) {
 		return nil, true, TopicError{Topic: q.Topic, Err: kerr.LeaderNotAvailable}
 	}
-	report, err := adminapi.InvokeQueues(k.transport(ctx, p.Leader), q)
+	var report *adminapi.QueueReport
+	invoke := func(ctx context.Context) { report, err = adminapi.InvokeQueues(k.transport(ctx, p.Leader), q) }
+	if lock == nil {
+		invoke(ctx)
+	} else if lost := lock.act(ctx, invoke); lost != nil {
+		return nil, false, lost
+	}
 	if adminapi.IsUnknown(err) {
 		return nil, false, &Error{Kind: Rejected, Message: "the broker does not explain or replay the records of share groups",
 			Hint: "only Millrace brokers do; `millrace queue describe` works with any broker"}

@@ -17,6 +17,9 @@ type QueueExplanation struct {
 	Group  string `json:"group"`
 	Offset *int64 `json:"offset,omitempty"`
 	adminapi.QueueStatus
+	// Transaction is the open transaction that blocks the group, and Letter the dead letter of the record at Offset.
+	Transaction *BlockedPartition `json:"transaction,omitempty"`
+	Letter      *FoundLetter      `json:"letter,omitempty"`
 	// Text says the same in sentences. The first is the summary.
 	Text []string `json:"text"`
 }
@@ -39,6 +42,12 @@ func (k Client) ExplainQueue(ctx context.Context, group, topic string, partition
 		return nil, errors.New("the broker's response omits the partition")
 	}
 	e := &QueueExplanation{Group: group, Offset: offset, QueueStatus: r.Statuses[0]}
+	if blocked := k.queueTransactions(ctx, r.Statuses); len(blocked) > 0 {
+		e.Transaction = &blocked[0]
+	}
+	if e.mayHaveLetter() && !e.LettersHidden {
+		e.Letter = k.findLetter(ctx, e)
+	}
 	e.Text = e.sentences()
 	return e, nil
 }
@@ -48,8 +57,13 @@ func (e *QueueExplanation) sentences() []string {
 	if !e.Open && e.Blocked != "" {
 		return []string{head + e.Blocked}
 	}
+	var transaction []string
+	if e.Transaction != nil {
+		transaction = e.Transaction.Text
+	}
 	if !e.Open {
-		return []string{head + "no member has fetched from this partition; share.auto.offset.reset decides where the first one starts"}
+		head += "no member has fetched from this partition; share.auto.offset.reset decides where the first one starts"
+		return append([]string{head}, transaction...)
 	}
 	text := []string{head + e.summary()}
 	if e.Locked >= e.MaxLocks {
@@ -62,7 +76,16 @@ func (e *QueueExplanation) sentences() []string {
 		text = append(text, "deliveries are paused while the partition's leadership moves")
 	}
 	if e.Offset != nil {
-		return append(text, fmt.Sprintf("offset %d: %s", *e.Offset, e.offsetState(*e.Offset)))
+		text = append(text, fmt.Sprintf("offset %d: %s", *e.Offset, e.offsetState(*e.Offset)))
+		if e.mayHaveLetter() {
+			text = append(text, e.letterSentence())
+		}
+		return append(text, transaction...)
+	}
+	text = append(text, transaction...)
+	if e.Unchecked > 0 && e.Order == nil {
+		const unchecked = "the timestamps from offset %d on are not read yet; those records count as available"
+		text = append(text, fmt.Sprintf(unchecked, e.End-e.Unchecked))
 	}
 	text = append(text, e.keySentences()...)
 	for i := range e.Ranges {
@@ -80,13 +103,17 @@ func (e *QueueExplanation) sentences() []string {
 }
 
 func (e *QueueExplanation) summary() string {
-	available, byKey := e.Lag-e.Locked-e.Delayed-e.Letters, ""
+	available, others := e.Lag-e.Locked-e.Delayed-e.Letters-e.BehindTransaction, ""
 	if e.Order != nil {
 		available -= e.BehindKey
-		byKey = fmt.Sprintf(", %d waiting for their key", e.BehindKey)
+		others = fmt.Sprintf(", %d waiting for their key", e.BehindKey)
+	}
+	if e.BehindTransaction > 0 {
+		others += fmt.Sprintf(", %d blocked by an open transaction", e.BehindTransaction)
 	}
 	return fmt.Sprintf("%s from offset %d on: %d available, %d locked, %d delayed, %d waiting for a dead letter%s",
-		human.Count(int(e.Lag), "unfinished record"), e.Start, max(available, 0), e.Locked, e.Delayed, e.Letters, byKey)
+		human.Count(int(e.Lag), "unfinished record"), e.Start,
+		max(available, 0), e.Locked, e.Delayed, e.Letters, others)
 }
 
 // keySentences names the keys with the most waiting records.
@@ -108,13 +135,14 @@ func (e *QueueExplanation) keySentences() (text []string) {
 
 // keyText quotes a key, which may be binary. It returns otherwise if the broker has not given it.
 func keyText(k adminapi.QueueKeyName, otherwise string) string {
+	quoted := strings.ReplaceAll(fmt.Sprintf("%q", k.Key), "`", `\x60`) // backquotes mark commands
 	switch {
 	case k.Key == nil:
 		return otherwise
 	case k.KeyTruncated:
-		return fmt.Sprintf("key %q...", k.Key)
+		return "key " + quoted + "..."
 	}
-	return fmt.Sprintf("key %q", k.Key)
+	return "key " + quoted
 }
 
 // keyWaitText says what the first record of a range waits for.
@@ -147,12 +175,16 @@ func (e *QueueExplanation) offsetState(offset int64) string {
 		return e.rangeState(&e.Ranges[0])
 	case offset < e.LogStart:
 		return fmt.Sprintf("removed from the log, which starts at offset %d", e.LogStart)
+	case offset < e.Start && e.Letter != nil:
+		return "was given up, and is below the start offset"
 	case offset < e.Start:
 		return "below the start offset: accepted, given up, or older than the group; the broker no longer knows which"
 	case e.keyUnread(offset):
 		return "not delivered yet" + unread
 	case offset < e.End:
 		return "available, not delivered yet"
+	case offset-e.End < e.BehindTransaction:
+		return fmt.Sprintf("blocked by an open transaction, which begins at offset %d", e.End)
 	case e.Committed:
 		return fmt.Sprintf("not written yet, or behind an open transaction: the last stable offset is %d", e.End)
 	}

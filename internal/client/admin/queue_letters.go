@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/topicname"
 )
 
 // The headers of a dead letter (KIP-1191), and the prefix that the broker adds to such headers of the record itself.
@@ -48,7 +49,7 @@ func parseLetter(r *kgo.Record) (deadLetter, bool) {
 	if ms, err := strconv.ParseInt(headers["timestamp"], 10, 64); err == nil {
 		l.Timestamp = &ms
 	}
-	return l, badPartition == nil && badOffset == nil && l.queue.group != "" && l.queue.Topic != ""
+	return l, badPartition == nil && badOffset == nil && l.queue.group != "" && topicname.Valid(l.queue.Topic)
 }
 
 // hasCopy reports whether the letter has its record's key, value and headers.
@@ -65,26 +66,6 @@ func (l *deadLetter) copy() *kgo.Record {
 		}
 	}
 	return r
-}
-
-// countLetters returns the number of offsets in a dead letter topic, or -1 if that of a partition is unknown.
-func (k Client) countLetters(ctx context.Context, topic string) (letters int64) {
-	t, err := k.topicMetadata(ctx, topic)
-	if err != nil {
-		return -1
-	}
-	var partitions []Partition
-	for _, p := range t.Partitions {
-		partitions = append(partitions, Partition{Partition: p.Partition, Leader: p.Leader, LogStart: -1, LogEnd: -1})
-	}
-	k.AddLogOffsets(ctx, topic, partitions)
-	for _, p := range partitions {
-		if p.LogStart < 0 || p.LogEnd < 0 {
-			return -1
-		}
-		letters = AddOffsets(letters, p.LogEnd-p.LogStart)
-	}
-	return letters
 }
 
 // fetchOnce returns some records of a partition from an offset on, and the offset after them.

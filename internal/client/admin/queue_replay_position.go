@@ -1,101 +1,197 @@
 package admin
 
 import (
-	"context"
 	"fmt"
-
-	"github.com/twmb/franz-go/pkg/kadm"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
 )
 
-// ReplayGroup names the consumer group whose committed offsets say how far the letters of a share group have been replayed.
-func ReplayGroup(group string) string { return group + ".replay" }
+// letterState is what replays have made of a dead letter.
+type letterState int8
 
-// replayPosition is how far the letters of one share group in one partition of a dead letter topic have been replayed.
+const (
+	letterWaiting  letterState = iota // no replay has taken it up
+	letterSettled                     // it was replayed or copied, or never can be
+	letterUncopied                    // its record was removed, and the copy in the letter can still be produced
+	letterOrphaned                    // its topic or its group's state was missing, and may return
+)
+
+// replayPosition has the state of one share group's letters in one partition of a dead letter topic. It is stored as a
+// committed offset and its metadata (decision 148). The sets may contain offsets that are not letters of the group.
 type replayPosition struct {
-	next int64
-	// The letters from uncopied up to uncopiedEnd include all whose record was removed and can still be copied. The commit's
-	// metadata has them, so that a later run can copy them without replaying the others again.
-	uncopied, uncopiedEnd int64
+	// All letters from next on are waiting. Those before it are settled, unless a set has them.
+	next              int64
+	waiting, uncopied offsetSet
+	// orphaned has a set for each topic that letters name, since the letters of other topics may lie between them.
+	orphaned map[string]offsetSet
+	// loose is set if uncopied may also have settled letters, which a replay tells by their records being present.
+	loose bool
+	// replayedAt is when a replay last acted, in Unix milliseconds, or 0 if that is unknown.
+	replayedAt int64
+
+	// A run marks the letters in order from began on. marked is the offset after the last one, and markedOf
+	// that by topic.
+	began, marked int64
+	markedOf      map[string]int64
 }
 
-const uncopiedFormat = "uncopied %d %d"
-
-func (p *replayPosition) awaitsCopy(offset int64) bool {
-	return offset >= p.uncopied && offset < p.uncopiedEnd
-}
-
-func (p *replayPosition) noteUncopied(offset int64) {
-	if p.uncopied >= p.uncopiedEnd {
-		p.uncopied, p.uncopiedEnd = offset, offset
-	}
-	p.uncopied, p.uncopiedEnd = min(p.uncopied, offset), max(p.uncopiedEnd, offset+1)
-}
-
-// resume returns the first offset that a run must read.
-func (p *replayPosition) resume(o *ReplayRequest) int64 {
-	switch {
-	case o.FromBeginning:
-		return 0
-	case o.CopyRemoved && p.uncopied < p.uncopiedEnd:
-		return p.uncopied
-	}
-	return p.next
-}
-
-// advance passes the letters below an offset.
-func (p *replayPosition) advance(to int64, copied bool) {
-	p.next = max(p.next, to)
-	if copied {
-		p.uncopied = max(p.uncopied, to)
-	}
-}
-
-// position returns a group's position in the partition that is being read.
-func (r *replayer) position(ctx context.Context, group string) (*replayPosition, error) {
-	if p := r.positions[group]; p != nil {
-		return p, nil
-	}
-	var committed kadm.OffsetResponses
-	err := retryCoordinator(ctx, func() (err error) {
-		committed, err = r.Admin.FetchOffsets(ctx, ReplayGroup(group))
-		return err
-	})
-	o, found := committed.Lookup(r.Topic, r.partition)
-	if err == nil {
-		err = o.Err
-	}
-	if err != nil {
-		return nil, GroupError{ReplayGroup(group), err}
-	}
-	p := &replayPosition{}
-	if found {
-		p.next = max(o.At, 0)
-		_, _ = fmt.Sscanf(o.Metadata, uncopiedFormat, &p.uncopied, &p.uncopiedEnd) // other metadata means that there are none
-	}
-	r.positions[group] = p
-	// Saving at once makes a missing ACL fail the run before it changes anything.
-	return p, r.save(ctx, group, p)
-}
-
-func (r *replayer) save(ctx context.Context, group string, p *replayPosition) error {
-	if r.DryRun {
-		return nil
-	}
-	o := kadm.Offset{Topic: r.Topic, Partition: r.partition, At: p.next, LeaderEpoch: -1}
-	if p.uncopied < p.uncopiedEnd {
-		o.Metadata = fmt.Sprintf(uncopiedFormat, p.uncopied, p.uncopiedEnd)
-	}
-	offsets := kadm.Offsets{}
-	offsets.Add(o)
-	err := retryCoordinator(ctx, func() error {
-		responses, err := r.Admin.CommitOffsets(ctx, ReplayGroup(group), offsets)
-		if err != nil {
-			return err
+// parsePosition reads a commit, and discards what lies before the start of the log. Without metadata, as after a reset
+// of the offsets, the letters before the offset are settled.
+func parsePosition(committed int64, metadata string, logStart int64) *replayPosition {
+	p := &replayPosition{next: max(committed, logStart), orphaned: map[string]offsetSet{}, loose: true}
+	set := func(words []string) offsetSet { return parseOffsetSet(words).with(0, logStart, false) }
+	for field := range strings.SplitSeq(metadata, ";") {
+		name, value, _ := strings.Cut(field, " ")
+		words := strings.Fields(value)
+		number, _ := strconv.ParseInt(value, 10, 64)
+		switch {
+		case name == "uncopied":
+			p.uncopied = set(words)
+		case name == "exact":
+			p.loose = false
+		case name == "waiting":
+			p.waiting = set(words)
+		case name == "orphaned" && len(words) > 0:
+			p.setOrphaned(words[0], set(words[1:]))
+		case name == "next":
+			p.next = max(p.next, number)
+		case name == "at":
+			p.replayedAt = number
 		}
-		return responses.Error()
-	})
-	if err != nil {
-		return GroupError{ReplayGroup(group), fmt.Errorf("saving the position of the replay: %w", err)}
 	}
-	return nil
+	p.loose = p.loose && len(p.uncopied) > 0
+	p.began = p.firstUnsettled()
+	p.marked, p.markedOf = p.began, map[string]int64{}
+	return p
+}
+
+func (p *replayPosition) setOrphaned(topic string, s offsetSet) {
+	if len(s) == 0 {
+		delete(p.orphaned, topic)
+	} else {
+		p.orphaned[topic] = s
+	}
+}
+
+// positionBytes is the length to which the metadata is kept. It is half of the default offset.metadata.max.bytes, which
+// leaves space for the letters that a failure scatters within one step.
+const positionBytes = 2048
+
+// commit returns the offset and metadata to store. The offset is before every letter that a plain replay takes up, so
+// that a program which ignores the metadata skips none.
+func (p *replayPosition) commit() (offset int64, metadata string) {
+	offset = p.firstWaiting()
+	var fields []string
+	if len(p.waiting) > 0 {
+		fields = append(fields, "waiting "+p.waiting.String())
+	}
+	for _, topic := range sortedKeys(p.orphaned) {
+		fields = append(fields, "orphaned "+topic+" "+p.orphaned[topic].String())
+	}
+	if p.next > offset {
+		fields = append(fields, fmt.Sprint("next ", p.next))
+	}
+	if p.replayedAt > 0 {
+		fields = append(fields, fmt.Sprint("at ", p.replayedAt))
+	}
+	if len(p.uncopied) == 0 {
+		return offset, strings.Join(fields, ";")
+	}
+	uncopied, space := p.uncopied, positionBytes-len(strings.Join(fields, ";")+"uncopied ;exact;")
+	for gap := int64(1); len(uncopied) > 2 && len(uncopied.String()) > space; gap = AddOffsets(gap, gap) {
+		uncopied = uncopied.bridged(gap)
+	}
+	if !p.loose && len(uncopied) == len(p.uncopied) {
+		fields = append(fields, "exact")
+	}
+	// Release 0.7.0 reads this field only at the beginning.
+	return offset, strings.Join(slices.Insert(fields, 0, "uncopied "+uncopied.String()), ";")
+}
+
+// firstWaiting returns the offset before which no letter is waiting or orphaned.
+func (p *replayPosition) firstWaiting() int64 {
+	first := p.next
+	for _, s := range append(slices.Collect(maps.Values(p.orphaned)), p.waiting) {
+		if len(s) > 0 {
+			first = min(first, s[0])
+		}
+	}
+	return first
+}
+
+// firstUnsettled returns the offset before which all letters are settled.
+func (p *replayPosition) firstUnsettled() int64 {
+	if len(p.uncopied) > 0 {
+		return min(p.firstWaiting(), p.uncopied[0])
+	}
+	return p.firstWaiting()
+}
+
+// unsettled returns a set that has every letter which is not settled.
+func (p *replayPosition) unsettled() offsetSet {
+	all := offsetSet{}.with(p.next, math.MaxInt64, true)
+	for _, s := range append(slices.Collect(maps.Values(p.orphaned)), p.waiting, p.uncopied) {
+		for r := range slices.Chunk(s, 2) {
+			all = all.with(r[0], r[1], true)
+		}
+	}
+	return all
+}
+
+func (p *replayPosition) state(l *deadLetter) letterState {
+	switch at := l.record.Offset; {
+	case at >= p.next || p.waiting.contains(at):
+		return letterWaiting
+	case p.orphaned[l.queue.Topic].contains(at):
+		return letterOrphaned
+	case p.uncopied.contains(at):
+		return letterUncopied
+	}
+	return letterSettled
+}
+
+// mark sets the state of the group's next letter. Consecutive letters of one state form one range, whatever lies
+// between them, so that the letters of other groups do not lengthen the metadata.
+func (p *replayPosition) mark(l *deadLetter, state letterState) {
+	at, topic := l.record.Offset, l.queue.Topic
+	extend := func(s offsetSet, from int64, member bool) offsetSet {
+		from = min(from, at)
+		if member && !s.contains(from-1) {
+			return s.with(from, at, false).with(at, at+1, true)
+		}
+		return s.with(from, at+1, member)
+	}
+	p.waiting = extend(p.waiting, p.marked, state == letterWaiting)
+	p.uncopied = extend(p.uncopied, p.marked, state == letterUncopied)
+	p.setOrphaned(topic, extend(p.orphaned[topic], p.markedFrom(topic), state == letterOrphaned))
+	p.next, p.marked, p.markedOf[topic] = max(p.next, at+1), at+1, at+1
+}
+
+func (p *replayPosition) markedFrom(topic string) int64 {
+	if from, ok := p.markedOf[topic]; ok {
+		return from
+	}
+	return p.began
+}
+
+// finish notes that the group has no further letter before an offset.
+func (p *replayPosition) finish(end int64) {
+	p.waiting, p.uncopied = p.waiting.with(p.marked, end, false), p.uncopied.with(p.marked, end, false)
+	for topic, s := range p.orphaned {
+		p.setOrphaned(topic, s.with(p.markedFrom(topic), end, false))
+	}
+	p.next = max(p.next, end)
+}
+
+func (p *replayPosition) clone() *replayPosition {
+	c := *p
+	c.waiting, c.uncopied, c.markedOf = slices.Clone(p.waiting), slices.Clone(p.uncopied), maps.Clone(p.markedOf)
+	c.orphaned = map[string]offsetSet{}
+	for topic, s := range p.orphaned {
+		c.orphaned[topic] = slices.Clone(s)
+	}
+	return &c
 }

@@ -13,19 +13,20 @@ import (
 	"millrace/internal/server/web/webtest"
 )
 
-// afterCommit calls a function when its client has the response to its first OffsetCommit.
-type afterCommit struct {
+// afterResponse calls a function when its client has the first response to a kind of request.
+type afterResponse struct {
+	key  kmsg.Key
 	once sync.Once
 	do   func()
 }
 
-func (h *afterCommit) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
-	if key == kmsg.OffsetCommit.Int16() {
+func (h *afterResponse) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if key == h.key.Int16() {
 		h.once.Do(h.do)
 	}
 }
 
-// A replay saves its position after it has looked up the leaders, and before it reads a letter.
+// A replay reads its position after it has looked up the leaders, and before it reads a letter.
 func TestAReplayFollowsAReassignment(t *testing.T) {
 	c := startJobs(t, webtest.Options{Brokers: 3}, 1)
 	c.Topic("dlq.workers", 1, "errors.deadletterqueue.group.enable", "true")
@@ -53,7 +54,7 @@ func TestAReplayFollowsAReassignment(t *testing.T) {
 			})
 		}
 	}
-	client := admin.NewClient(c.Kafka(kgo.WithHooks(&afterCommit{do: move})), time.Minute)
+	client := admin.NewClient(c.Kafka(kgo.WithHooks(&afterResponse{key: kmsg.OffsetFetch, do: move})), time.Minute)
 	r, err := client.ReplayLetters(t.Context(), admin.ReplayRequest{Topic: "dlq.workers", Group: "workers"})
 	if err != nil || r.Total().Replayed != 1 {
 		t.Fatalf("got %+v, %v, want one replayed record", r, err)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node/group"
 	"millrace/node/internal/core"
@@ -26,6 +27,7 @@ func (s *Service) joinGroup(c *core.Request, q *wire.JoinGroupRequest) wire.Mess
 		RebalanceTimeout:  time.Duration(q.RebalanceTimeoutMs) * time.Millisecond,
 		RequireMemberID:   c.Version >= 4,
 		CanSkipAssignment: c.Version >= 9,
+		Sole:              q.ProtocolType == adminapi.ReplayProtocol,
 		Reason:            core.StringValue(q.Reason),
 	}
 	for _, p := range q.Protocols {

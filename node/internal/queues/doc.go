@@ -8,7 +8,8 @@
 //
 // The client reads the dead letter topic and sends the offsets that the letters name. The leader checks that each record is still
 // in the log, and proposes queue.Again for those that the group has finished. A request is applied entirely or not at all. It may
-// be repeated: an offset that is not finished does not change.
+// be repeated: an offset that is not finished does not change. Replays exclude each other at their group's
+// coordinator (decision 148), of which the leader knows nothing.
 //
 // # ACLs
 //

@@ -10,6 +10,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
 	"millrace/node/internal/deadletters"
+	"millrace/node/internal/share"
 	"millrace/node/internal/shares"
 	"millrace/partition"
 )
@@ -59,7 +60,34 @@ func (s *Service) adminCalls() []core.AdminCall {
 }
 
 func (s *Service) serveTotals(c *core.Request, _ *struct{}) (*Report, error) {
-	return &Report{Totals: slices.DeleteFunc(s.totals(), func(t Totals) bool { return !visible(c, t.Group, t.Topic) })}, nil
+	totals := slices.DeleteFunc(s.totals(), func(t Totals) bool { return !visible(c, t.Group, t.Topic) })
+	if len(totals) == 0 {
+		return &Report{}, nil
+	}
+	letters, delayed := findLetterTopics(s.broker.Store.Catalog()), s.unreadDelays(c)
+	for i := range totals {
+		t := &totals[i]
+		t.LetterTarget = letters.target(c, t.Group)
+		t.Delayed += delayed[[2]string{t.Group, t.Topic}]
+	}
+	return &Report{Totals: totals}, nil
+}
+
+// unreadDelays counts the delayed records that no fetch has reached, by group and topic.
+func (s *Service) unreadDelays(c *core.Request) map[[2]string]int64 {
+	image, ahead, counts := s.broker.Store.Catalog(), s.shares.NewLookahead(), map[[2]string]int64{}
+	s.eachQueue(func(group string, t *catalog.Topic, id partition.ID) {
+		if !s.broker.TopicConfig(image, t).DeliverAtTimestamp || !visible(c, group, t.Name) {
+			return
+		}
+		key := share.Key{Group: group, Topic: t.ID, Partition: id.Index}
+		if led, code := s.shares.Describe(key); code == wire.ErrNone {
+			known := led.Delayed
+			ahead.AddDelayed(key, &led, false)
+			counts[[2]string{group, t.Name}] += led.Delayed - known
+		}
+	})
+	return counts
 }
 
 func (s *Service) ownProblems(*catalog.Image) (all []health.Problem) {

@@ -15,12 +15,15 @@ import (
 )
 
 func (s *Service) describe(c *core.Request, group string) (list []Status) {
+	letters, ahead := findLetterTopics(s.broker.Store.Catalog()).target(c, group), s.shares.NewLookahead()
 	s.eachQueue(func(of string, t *catalog.Topic, id partition.ID) {
 		if of != group || !visible(c, group, t.Name) {
 			return
 		}
-		if led, code := s.shares.Describe(share.Key{Group: group, Topic: t.ID, Partition: id.Index}); code == wire.ErrNone {
-			list = append(list, s.status(c, group, t, id.Index, &led))
+		key := share.Key{Group: group, Topic: t.ID, Partition: id.Index}
+		if led, code := s.shares.Describe(key); code == wire.ErrNone {
+			ahead.AddDelayed(key, &led, false)
+			list = append(list, s.status(key, t, letters, &led))
 		}
 	})
 	return list
@@ -36,7 +39,12 @@ func (s *Service) explain(c *core.Request, q *adminapi.QueueExplainRequest, r *R
 	if code != wire.ErrNone {
 		return code
 	}
-	status := s.status(c, key.Group, t, q.Partition, &led)
+	ahead := s.shares.NewLookahead()
+	if q.Offset != nil {
+		ahead.CheckOffset(key, &led, *q.Offset)
+	}
+	ahead.AddDelayed(key, &led, q.Offset == nil)
+	status := s.status(key, t, findLetterTopics(s.broker.Store.Catalog()).target(c, key.Group), &led)
 	if status.Order != nil {
 		s.nameKeys(c, key, &status, q.Offset != nil)
 	}
@@ -68,13 +76,19 @@ func (s *Service) nameKeys(c *core.Request, key share.Key, status *Status, oneOf
 	}
 }
 
-func (s *Service) status(c *core.Request, group string, t *catalog.Topic, index int32, led *shares.QueueStatus) Status {
+func (s *Service) status(
+	key share.Key, t *catalog.Topic, letters adminapi.LetterTarget, led *shares.QueueStatus,
+) Status {
+	group, index := key.Group, key.Partition
 	out := Status{
 		Topic: t.Name, Partition: index, Open: led.Open, Start: led.Start, Next: led.Next, Lag: led.Lag, LogStart: led.LogStart, End: led.End,
 		Committed: led.Config.Committed, Full: led.Full, Paused: led.Paused, MaxLocks: led.Config.MaxLocks, DeliveryLimit: led.Config.DeliveryLimit,
 		Delayed: led.Delayed, BehindKey: led.BehindKey, Letters: led.Archiving, Blocked: led.Blocked, MoreRanges: led.MoreRanges,
 	}
-	out.Hold = s.holdOf(group, t)
+	out.Hold, out.LetterTarget, out.BehindTransaction = s.holdOf(group, t), letters, led.BehindTransaction
+	if led.Open && led.Config.ByTimestamp {
+		out.Unchecked = max(led.End-led.Unread, 0)
+	}
 	if led.Open && led.Config.Ordered {
 		out.Order = &adminapi.QueueOrder{KeysKnown: led.KeysKnown}
 		for _, k := range led.Keys {
@@ -83,11 +97,6 @@ func (s *Service) status(c *core.Request, group string, t *catalog.Topic, index 
 	}
 	for _, r := range led.Ranges {
 		out.Ranges = append(out.Ranges, newRange(r, &led.Config))
-	}
-	image := s.broker.Store.Catalog()
-	name := s.broker.Layers(image).Group(image.Configs(catalog.ResourceGroup, group)).String("errors.deadletterqueue.topic.name")
-	if name != "" && c.Allowed(core.OnTopic(access.Describe, name)) {
-		out.LetterTopic = name
 	}
 	holders := map[string]int{}
 	for _, r := range led.Locks {

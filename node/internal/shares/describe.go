@@ -16,10 +16,15 @@ const (
 
 // QueueStatus is a queue as its leader sees it.
 type QueueStatus struct {
-	// Open is false if the group has no state in the partition; only LogStart, End, LeaderEpoch, Config and Blocked are set then.
+	// Open is false if the group has no state in the partition; only LogStart, End, BehindTransaction,
+	// LeaderEpoch, Config and Blocked are set then.
 	Open bool
 	// Below Start all records are finished; from Next on none was delivered.
 	Start, Next, Lag int64
+	// Unread is the offset from which the leader has not looked at the timestamps.
+	Unread int64
+	// BehindTransaction counts the records from End on, which an open transaction keeps from the group.
+	BehindTransaction int64
 	// LogStart and End are the partition's. End is the last stable offset under read_committed.
 	LogStart, End int64
 	LeaderEpoch   int32
@@ -78,15 +83,18 @@ func (l *leader) describe(q *ledQueue, listed share.Span) QueueStatus {
 	view, applied := q.at.Log.View(), q.state.Applied()
 	s := QueueStatus{LogStart: view.LogStart, LeaderEpoch: q.at.LeaderEpoch, Config: q.state.Config(), Blocked: q.blocked(l.now)}
 	s.End = readableEnd(view, s.Config.Committed)
+	s.BehindTransaction = view.End - s.End
 	if applied == nil {
 		return s
 	}
+	s.BehindTransaction = applied.Lag(view.End) - applied.Lag(s.End)
 	s.Open, s.Start, s.Next, s.Lag = true, applied.Start, applied.Next, applied.Lag(view.End)
 	s.Full, s.Paused = q.state.TooManyRanges() || q.state.TooManyWaiting(), l.paused(q.at.Shard)
 	s.Delayed, s.Archiving = q.state.Delayed(l.now), applied.Archiving()
 	if q.ordered() {
 		s.BehindKey, s.KeysKnown = q.state.BehindKey(l.now), q.state.KeysKnown()
 	}
+	s.Unread = max(q.state.Unread(), s.KeysKnown)
 	if q.ordered() && listed.Len() > 1 {
 		s.Keys = q.state.MostWaiting(maxKeys)
 	}

@@ -33,19 +33,22 @@ func Command(s *cli.Session) *cobra.Command {
 
 func listCommand(s *cli.Session) *cobra.Command {
 	list := cli.List[admin.QueueSummary]{
-		Key:     "queues",
-		Empty:   "no share groups",
-		Columns: []string{"GROUP", "STATE", "MEMBERS", "LAG", "LOCKED", "DELAYED", "WAITING-LETTERS", "TOPICS"},
+		Key:   "queues",
+		Empty: "no share groups",
+		Columns: []string{"GROUP", "STATE", "MEMBERS", "LAG", "LOCKED", "DELAYED",
+			"WAITING-LETTERS", "AWAITING-REPLAY", "TOPICS"},
 		Row: func(q *admin.QueueSummary) []any {
-			locked, delayed, letters := cells(q.Counts)
-			return []any{q.Group, q.State, human.NumberOrDash(int64(q.Members)), lagCell(q), locked, delayed, letters,
-				human.OrDash(strings.Join(q.Topics, ","))}
+			locked, delayed, letters := cells(q.Counts, q.CountsIncomplete)
+			return []any{q.Group, q.State, human.NumberOrDash(int64(q.Members)), sumCell(q.Lag, q.LagIncomplete),
+				locked, delayed, letters, awaitingCell(q.LetterCounts), human.OrDash(strings.Join(q.Topics, ","))}
 		},
 	}
 	return &cobra.Command{
-		Use:         "list",
-		SuggestFor:  []string{"ls"},
-		Short:       "List share groups with their members and unfinished records",
+		Use:        "list",
+		SuggestFor: []string{"ls"},
+		Short:      "List share groups with their members, unfinished records and dead letters",
+		Long: "List share groups. WAITING-LETTERS counts the records whose dead letter is not written yet, and " +
+			"AWAITING-REPLAY the written letters that have not been replayed.",
 		Args:        cobra.NoArgs,
 		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -60,23 +63,30 @@ func listCommand(s *cli.Session) *cobra.Command {
 	}
 }
 
-// lagCell marks a sum that omits partitions with a plus sign, so that it remains one column.
-func lagCell(q *admin.QueueSummary) string {
+// sumCell marks a sum that omits partitions with a plus sign, so that it remains one column.
+func sumCell(sum int64, incomplete bool) string {
 	switch {
-	case !q.LagIncomplete:
-		return fmt.Sprint(q.Lag)
-	case q.Lag > 0:
-		return fmt.Sprint(q.Lag, "+")
+	case !incomplete:
+		return fmt.Sprint(sum)
+	case sum > 0:
+		return fmt.Sprint(sum, "+")
 	}
 	return "-"
 }
 
 // cells formats counts, which are nil if unknown.
-func cells(c *adminapi.Counts) (locked, delayed, letters any) {
+func cells(c *adminapi.Counts, incomplete bool) (locked, delayed, letters string) {
 	if c == nil {
 		return "-", "-", "-"
 	}
-	return c.Locked, c.Delayed, c.Letters
+	return sumCell(c.Locked, incomplete), sumCell(c.Delayed, incomplete), sumCell(c.Letters, incomplete)
+}
+
+func awaitingCell(c admin.LetterCounts) string {
+	if c.AwaitingAtMost {
+		return fmt.Sprint("<=", c.Awaiting())
+	}
+	return human.NumberOrDash(c.Awaiting())
 }
 
 func describeCommand(s *cli.Session) *cobra.Command {
@@ -106,8 +116,32 @@ func printLetters(s *cli.Session, q *admin.Queue) {
 	case letters < 0:
 		cli.Printf(s.Out, "the number of dead letters in %s is unknown\n", q.LetterTopic)
 	case letters > 0:
-		cli.Printf(s.Out, "%s has %s; `millrace queue replay %[1]s --dry-run` shows those not replayed yet\n",
-			q.LetterTopic, human.Count(int(letters), "dead letter"))
+		cli.Printf(s.Out, "%s has %s; %s\n", q.LetterTopic, human.Count(int(letters), "dead letter"), awaitingText(q))
+	}
+}
+
+func awaitingText(q *admin.Queue) string {
+	command := "`" + admin.ReplayCommand(q.LetterTopic, q.Group) + " --dry-run`"
+	switch awaiting := q.Awaiting(); {
+	case awaiting < 0:
+		return command + " shows those not replayed yet"
+	case awaiting == 0:
+		return "none awaits a replay"
+	case q.AwaitingAtMost:
+		return fmt.Sprintf("awaiting a replay: at most %d, see %s", awaiting, command)
+	}
+	return fmt.Sprintf("awaiting a replay: %d, see %s", q.Awaiting(), command)
+}
+
+func printTransactions(s *cli.Session, q *admin.Queue) {
+	if len(q.Transactions) == 0 {
+		return
+	}
+	cli.Printf(s.Out, "blocked by an open transaction: %s\n", human.Count(int(q.Counts.BehindTransaction), "record"))
+	for _, h := range q.Transactions {
+		for _, line := range h.Text {
+			cli.Printf(s.Out, "  %s\n", line)
+		}
 	}
 }
 
@@ -128,6 +162,7 @@ func printQueue(s *cli.Session, q *admin.Queue) error {
 	if q.Counts != nil && q.Counts.LetterReason != "" {
 		cli.Printf(s.Out, "%s cannot be written: %s\n", human.Count(int(q.Counts.Letters), "dead letter"), q.Counts.LetterReason)
 	}
+	printTransactions(s, q)
 	for _, h := range q.Holds {
 		cli.Printf(s.Out, "%s\n", h.String())
 	}
@@ -136,7 +171,7 @@ func printQueue(s *cli.Session, q *admin.Queue) error {
 	} else {
 		w := s.Subtable("TOPIC", "PARTITION", "START", "END", "LAG", "LOCKED", "DELAYED", "WAITING-LETTERS", "MEMBERS", "")
 		for _, p := range q.Partitions {
-			locked, delayed, letters := cells(p.Counts)
+			locked, delayed, letters := cells(p.Counts, false)
 			w.Row(p.Topic, p.Partition, human.NumberOrDash(p.Start), human.NumberOrDash(p.End), human.NumberOrDash(p.Lag), locked, delayed, letters,
 				p.Members, p.Error)
 		}

@@ -29,7 +29,7 @@ func functions() template.FuncMap {
 		"count":    func(n any, noun string) string { return count(integer(n), noun) },
 		"lag":      lagText, "behind": behind, "readers": readerCounts,
 		"ids": ids, "brokers": human.Brokers, "ago": ago, "clientLink": clientLink,
-		"hiddenBadge": hiddenBadge, "purged": purged,
+		"hiddenBadge": hiddenBadge, "purged": purged, "awaiting": awaitingText,
 		"badge": func(label, tone string) badge { return badge{label, tone} },
 	}
 }

@@ -33,6 +33,10 @@ func deleteGroup(q *request, k admin.Client) (*page, error) {
 		f.Text = []string{"This deletes the group's acknowledgements, delivery counts and waiting dead letters. Consumers that join it later " +
 			"start where its `share.auto.offset.reset` says."}
 	}
+	if queue := replayedQueue(q, k, g); queue != "" {
+		f.Text = []string{"This group holds the position of the replays of queue " + text(queue) +
+			". Without it, the next replay takes up all dead letters, and repeats the jobs that were replayed before."}
+	}
 	if len(g.Members) > 0 {
 		members := count(int64(len(g.Members)), "active member")
 		f.Text = append(f.Text, "The group has "+members+". Stop its consumers first.")

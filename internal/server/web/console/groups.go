@@ -34,6 +34,8 @@ type groupRow struct {
 	// LagIncomplete is set if Lag and Behind omit partitions whose lag is unknown.
 	LagIncomplete bool  `json:"lagIncomplete"`
 	Badge         badge `json:"-"`
+	// ReplayOf is the queue whose replay position the group holds.
+	ReplayOf string `json:"replayOf,omitempty"`
 }
 
 func groupState(state string) badge {
@@ -56,6 +58,8 @@ func listGroups(q *request, k admin.Client) (*page, error) {
 	}
 	a := k.Activity(q.ctx, adminapi.ActivityQuery{Lag: true, Queues: &adminapi.QueueQuery{Totals: true}})
 	lag := a.Lag()
+	replays := replayGroups(a)
+	maps.DeleteFunc(lag, func(group string, _ admin.GroupLag) bool { return replays[group] != "" })
 	queues, _ := a.QueueTotals()
 	for _, g := range groups {
 		if g.Protocol == "share" {
@@ -87,7 +91,8 @@ func listGroups(q *request, k admin.Client) (*page, error) {
 		}
 		sum := lag[g.Group]
 		unmeasured := g.Protocol != "share" && !a.LagComplete(g.Coordinator)
-		rows[i] = groupRow{g, n, sum.Records, sum.Seconds, sum.Incomplete || unmeasured, groupState(g.State)}
+		rows[i] = groupRow{g, n, sum.Records, sum.Seconds, sum.Incomplete || unmeasured, groupState(g.State),
+			replays[g.Group]}
 	}
 	return &page{Template: "groups", Section: "Consumer groups", Title: "Consumer groups", Refresh: refreshSeconds, Data: struct {
 		Groups []groupRow `json:"groups"`
@@ -117,6 +122,10 @@ func groupPage(q *request, k admin.Client, tab string) (*page, *admin.Group, err
 		Badges: []badge{groupState(g.State)}, Tab: tab, Refresh: refreshSeconds}
 	if about := g.StateDescription(); about != "" {
 		p.Summary = g.State + ": " + about + "."
+	}
+	if queue := replayedQueue(q, k, g); queue != "" {
+		p.Summary = "This group holds the position of the replays of queue " + text(queue) +
+			", whose page counts the letters that await one."
 	}
 	p.Tabs = []anchor{
 		{Label: "Lag", URL: link("groups", name)},

@@ -88,10 +88,24 @@ func queueDetails(q *request, k admin.Client, p *page, g *admin.Group) *page {
 	l.Partial = !q.seesAll(access.Topic)
 	p.Template, p.Tab, p.Data = "queue", "Partitions", struct {
 		*admin.Queue
-		List *listing         `json:"list"`
-		Rows []queueMemberRow `json:"-"`
-	}{d, l, members}
+		List     *listing                 `json:"list"`
+		Rows     []queueMemberRow         `json:"-"`
+		Blocking []admin.BlockedPartition `json:"-"`
+	}{d, l, members, d.Transactions[:min(len(d.Transactions), 3)]}
 	return p
+}
+
+// awaitingText formats the number of dead letters that await a replay.
+func awaitingText(c admin.LetterCounts) string {
+	switch {
+	case c.LetterTopic == "":
+		return "–"
+	case c.Awaiting() < 0:
+		return "Unknown"
+	case c.AwaitingAtMost:
+		return "≤ " + number(c.Awaiting())
+	}
+	return number(c.Awaiting())
 }
 
 func explainQueue(q *request, k admin.Client) (*page, error) {
@@ -132,67 +146,4 @@ func explainQueue(q *request, k admin.Client) (*page, error) {
 	}
 	p.Status = f.status()
 	return p, nil
-}
-
-// replay is the page of a replay.
-type replay struct {
-	Form    *form               `json:"form"`
-	Preview *admin.Replay       `json:"preview,omitempty"`
-	Total   admin.ReplayedQueue `json:"-"`
-	// Shown is the beginning of the preview's queues.
-	Shown []admin.ReplayedQueue `json:"-"`
-}
-
-func replayLetters(q *request, k admin.Client) (*page, error) {
-	p, g, err := queuePage(q, k, "")
-	if err == nil {
-		err = q.require(access.Read, access.Group, g.Group)
-	}
-	if err != nil {
-		return nil, err
-	}
-	back := link("queues", g.Group)
-	f := &form{Submit: "Preview", Cancel: back, Fields: []*field{
-		{Name: "topic", Label: "Dead letter topic", Required: true},
-		{Name: "since", Label: "Letters since", Placeholder: "The last replay", Hint: timeHint},
-		{Name: "all", Type: "checkbox", Label: "Include letters that were replayed before"},
-		{Name: "copy", Type: "checkbox", Label: "Produce removed records anew", Hint: "From the copies in their letters. All consumers of the topic get those."},
-	}}
-	d := &replay{Form: f}
-	p = p.below("Replay dead letters", back)
-	p.Template, p.Data = "queue-replay", d
-	if !q.posted() {
-		f.Field("topic").Value = k.DescribeQueue(q.ctx, g).LetterTopic
-	}
-	if q.submitted(f) {
-		if o := replayRequest(f, g.Group); f.valid() && d.preview(q, k, o) {
-			if r, err := k.ReplayLetters(q.ctx, o); f.succeeded(err) {
-				return q.done(back, "Replayed %s, and copied %s.", count(r.Total().Replayed, "record"), number(r.Total().Copied))
-			}
-		}
-	}
-	p.Status = f.status()
-	return p, nil
-}
-
-// replayRequest reads the form, and sets the errors of its fields.
-func replayRequest(f *form, group string) admin.ReplayRequest {
-	return admin.ReplayRequest{Topic: strings.TrimSpace(f.value("topic")), Group: group, Since: f.time("since"),
-		FromBeginning: f.value("all") != "", CopyRemoved: f.value("copy") != ""}
-}
-
-// preview shows what a replay would do, and reports whether the user applies that.
-func (d *replay) preview(q *request, k admin.Client, o admin.ReplayRequest) bool {
-	o.DryRun = true
-	r, err := k.ReplayLetters(q.ctx, o)
-	if !d.Form.succeeded(err) {
-		return false
-	}
-	d.Preview, d.Total, d.Shown = r, r.Total(), r.Queues[:min(len(r.Queues), pageRows)]
-	p := &preview{Submit: "Replay",
-		Facts: []fact{{"Records to replay", number(d.Total.Replayed)}, {"Records to copy", number(d.Total.Copied)}}}
-	if !o.Since.IsZero() {
-		p.Text = []string{"The letters since " + timeText(o.Since) + "."}
-	}
-	return q.previewed(d.Form, p)
 }
