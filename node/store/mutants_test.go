@@ -38,9 +38,7 @@ func TestClusterMutantsAreFound(t *testing.T) {
 		{"woken-clock-stands", scripted((*clusterWorld).quiesceRepeatedly), 0},
 		{"stranger-dropped-unproven", runStorm, 0},
 		{"fence-keeps-lost-source", runLostSource, 0},
-		{"move-unproven-leader", runLateLeader, 0},
 		{"move-listed-is-born", runLostMove, 0},
-		{"move-tombstones-go", runTombstoneUnderWay, 0},
 		{"orphan-tail-dropped", runUncleanReturn, 0},
 		{"orphan-removed-at-start", runUncleanReturn, 0},
 		{"orphan-gaps-ignored", runGivenUpHoles, 0},
@@ -89,10 +87,6 @@ func TestScenarioMutantsAreFound(t *testing.T) {
 	mutanttest.Search(t, "full-wal-starves-leaders", 1, shareFullWALs)
 	mutanttest.Search(t, "full-wals-keep-growing", 1, shareFullWALs)
 	mutanttest.Search(t, "leadership-returns-early", 2, returnAfterCatchingUp)
-	mutanttest.Search(t, "scrub-restarts-from-the-beginning", 1, continueScrub)
-	mutanttest.Search(t, "compaction-in-one-step", 1, compactInFewSegments)
-	mutanttest.Search(t, "compaction-stops-producers", 1, compactBesideAProducer)
-	mutanttest.Search(t, "compaction-ignores-reserve", 1, compactWithoutSpace)
 	mutanttest.Search(t, "idle-commit-index-not-stored", 10, runLastRecord)
 	mutanttest.Search(t, "unknown-shard-is-removed", 10, runLostShard)
 	for name, run := range map[string]func(seed uint64) error{
@@ -112,7 +106,6 @@ func TestScenarioMutantsAreFound(t *testing.T) {
 	mutanttest.Search(t, "leftover-waits-for-shard", 2, runEndlessRescue)
 	mutanttest.Search(t, "leftover-waits-for-move", 2, runDeadDestination)
 	mutanttest.Search(t, "verdict-awaits-lost-broker", 2, runVanishedPartition)
-	mutanttest.Search(t, "move-overwrites-newer-config", 1, changeConfigWhileMoverSettles)
 	mutanttest.Search(t, "recovery-overrules-quorum", 3, staleScenarios["running quorum"].run)
 	mutanttest.Search(t, "recovery-followed-during-restart", 3, staleScenarios["rolling restart"].run)
 	mutanttest.Search(t, "recovered-controller-remembered", 3, staleScenarios["follower returns to its controller"].run)

@@ -193,26 +193,9 @@ func loseInodesToOthers(seed uint64) error {
 	})
 }
 
-func compactWithoutInodes(seed uint64) error {
-	return onTightDisk(seed, 70<<10, func(d *tightDisk) error {
-		d.node.SetInodes(d.node.UsedInodes() + 3)
-		before := d.segmentFiles()
-		d.paused = false
-		for range 2000 {
-			if got := d.segmentFiles(); got != before {
-				return fmt.Errorf("got %d segment files, want the %d from before the compaction", got, before)
-			}
-			d.h.Clock.Sleep(5 * time.Millisecond)
-		}
-		used := d.node.Used()
-		d.node.SetInodes(1000)
-		return until(d.h, time.Minute, "the compaction frees space", func() bool { return d.node.Used() < used-1<<20 })
-	})
-}
-
 func TestInodesRunOut(t *testing.T) {
 	for name, run := range map[string]func(uint64) error{
-		"rolls": rollUntilInodesRunOut, "follower": overcommitFollower, "other program": loseInodesToOthers, "compaction": compactWithoutInodes,
+		"rolls": rollUntilInodesRunOut, "follower": overcommitFollower, "other program": loseInodesToOthers,
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range seedCount(4, 2) {

@@ -1,4 +1,4 @@
-package store
+package reassign_test
 
 import (
 	"errors"
@@ -11,6 +11,8 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/shard"
+	"millrace/node/store"
+	"millrace/node/store/internal/storetest"
 )
 
 func TestMoverKeepsNewerConfig(t *testing.T) {
@@ -23,14 +25,14 @@ func TestMoverKeepsNewerConfig(t *testing.T) {
 // Meanwhile the topic gets its first config. Here a topic without configs is read-only, so a write shows which
 // settings the partition has.
 func changeConfigWhileMoverSettles(seed uint64) error {
-	c := newClusterWorld(seed, 3, clusterLimit)
+	c := storetest.NewCluster(seed, 3, storetest.Limit)
 	stalled, released := false, false
-	c.options = func(node int, o *Options) {
+	c.Options = func(node int, o *store.Options) {
 		defaults := o.Settings
 		o.Settings = func(image *catalog.Image, topic *catalog.Topic) shard.Settings {
-			for strings.HasSuffix(c.world.Task(), "-reassignment") && !released {
+			for strings.HasSuffix(c.World.Task(), "-reassignment") && !released {
 				stalled = true
-				c.hosts[node].Clock.Sleep(10 * time.Millisecond)
+				c.Hosts[node].Clock.Sleep(10 * time.Millisecond)
 			}
 			settings := defaults(image, topic)
 			if len(topic.Configs) == 0 {
@@ -39,20 +41,22 @@ func changeConfigWhileMoverSettles(seed uint64) error {
 			return settings
 		}
 	}
-	return c.drive(func(h host.Host) error {
+	return c.Drive(func(h host.Host) error {
 		change := func(command catalog.Command) error {
-			if r, err := c.change(h, 0, command); err != nil || r.Error != wire.ErrNone {
+			if r, err := c.Change(h, 0, command); err != nil || r.Error != wire.ErrNone {
 				return errors.Join(err, fmt.Errorf("%T: got %v, want success", command, r))
 			}
 			return nil
 		}
-		if err := c.up(h, 0, 1, 2); err != nil {
+		if err := c.Up(h, 0, 1, 2); err != nil {
 			return err
 		}
 		if err := moveToSecondNode(h, c, change); err != nil {
 			return err
 		}
-		if err := until(h, time.Minute, "the mover settles the partition", func() bool { return stalled }); err != nil {
+		if err := storetest.Until(h, time.Minute, "the mover settles the partition", func() bool {
+			return stalled
+		}); err != nil {
 			return err
 		}
 		writable := []catalog.ConfigChange{{Name: "retention.ms", Op: catalog.ConfigSet, Value: "-1"}}
@@ -61,19 +65,19 @@ func changeConfigWhileMoverSettles(seed uint64) error {
 		}
 		h.Clock.Sleep(time.Second) // the reconciler applies it
 		released = true
-		topic, _ := c.sets[1].Catalog().Topic("moving")
-		return c.produce(h, c.sets[1], topic, 0, "after the change")
+		topic, _ := c.Sets[1].Catalog().Topic("moving")
+		return c.Produce(h, c.Sets[1], topic, 0, "after the change")
 	})
 }
 
 // moveToSecondNode creates the topic "moving" on node 1, and starts the reassignment of its partition to node 2.
-func moveToSecondNode(h host.Host, c *clusterWorld, change func(catalog.Command) error) error {
+func moveToSecondNode(h host.Host, c *storetest.Cluster, change func(catalog.Command) error) error {
 	id := catalog.PartitionID{Topic: catalog.ID{1}}
 	if err := change(catalog.CreateTopic{ID: id.Topic, Name: "moving", Assignments: [][]int32{{1}}}); err != nil {
 		return err
 	}
-	if err := until(h, time.Minute, "the partition is created", func() bool {
-		_, p, ok := c.sets[0].Catalog().Partition(id)
+	if err := storetest.Until(h, time.Minute, "the partition is created", func() bool {
+		_, p, ok := c.Sets[0].Catalog().Partition(id)
 		return ok && !p.Unborn
 	}); err != nil {
 		return err

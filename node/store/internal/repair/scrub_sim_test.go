@@ -1,4 +1,4 @@
-package store
+package repair_test
 
 import (
 	"errors"
@@ -10,6 +10,8 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/shard"
+	"millrace/node/store"
+	"millrace/node/store/internal/storetest"
 	"millrace/sim"
 )
 
@@ -18,9 +20,8 @@ func TestScrubBetweenRestarts(t *testing.T) {
 	if testing.Short() {
 		t.Skip("simulates hours")
 	}
-	c := newClusterWorld(1, 3, 4*time.Hour)
-	f := &fillWorld{clusterWorld: c, d: c.world.Draws("filling")}
-	c.options = func(_ int, o *Options) {
+	f := &fillWorld{TopicCluster: storetest.NewTopicCluster(1, 4*time.Hour)}
+	f.Options = func(_ int, o *store.Options) {
 		o.ScrubEvery = time.Hour
 		o.Settings = func(*catalog.Image, *catalog.Topic) shard.Settings {
 			s := shard.DefaultSettings()
@@ -28,13 +29,13 @@ func TestScrubBetweenRestarts(t *testing.T) {
 			return s
 		}
 	}
-	err := c.drive(func(h host.Host) error {
-		if err := errors.Join(f.up(h, 0, 1, 2), f.makeTopic(h), f.load(h, 100)); err != nil {
+	err := f.Drive(func(h host.Host) error {
+		if err := errors.Join(f.Up(h, 0, 1, 2), f.CreateTopic(h), f.load(h, 100)); err != nil {
 			return err
 		}
 		for life := range 3 {
 			h.Clock.Sleep(50 * time.Minute)
-			if err := f.on(h, 0, func(_ host.Host, s *Set) error {
+			if err := f.On(h, 0, func(_ host.Host, s *store.Set) error {
 				if s.Metrics().Scrubbed.Load() == 0 {
 					return fmt.Errorf("run %d: got 0 scrubbed bytes, want some", life)
 				}
@@ -42,8 +43,8 @@ func TestScrubBetweenRestarts(t *testing.T) {
 			}); err != nil {
 				return err
 			}
-			f.crash(0, sim.Kill)
-			if err := f.up(h, 0); err != nil {
+			f.Crash(0, sim.Kill)
+			if err := f.Up(h, 0); err != nil {
 				return err
 			}
 		}
@@ -62,29 +63,29 @@ func TestScrubContinuesAfterARestart(t *testing.T) {
 
 // continueScrub kills a node every 200 s, during a scrub that takes about 300 s.
 func continueScrub(seed uint64) error {
-	c := newClusterWorld(seed, 1, time.Hour)
-	c.options = func(_ int, o *Options) {
+	c := storetest.NewCluster(seed, 1, time.Hour)
+	c.Options = func(_ int, o *store.Options) {
 		o.Peers, o.ScrubEvery, o.ScrubRate = nil, 12*time.Minute, 1000
 		o.RetentionEvery = time.Hour // the test records have timestamps in 1970
 	}
-	return c.drive(func(h host.Host) error {
-		if err := c.up(h, 0); err != nil {
+	return c.Drive(func(h host.Host) error {
+		if err := c.Up(h, 0); err != nil {
 			return err
 		}
-		err := c.on(h, 0, func(h host.Host, s *Set) (err error) {
+		err := c.On(h, 0, func(h host.Host, s *store.Set) (err error) {
 			create := catalog.CreateTopic{Name: "kept", ID: catalog.ID{1}, Partitions: 30, Replication: 1}
-			topic := s.Change(create, deadline(h)).Topic
+			topic := s.Change(create, storetest.Deadline(h)).Topic
 			for p := range topic.Partitions {
-				err = errors.Join(err, c.produce(h, s, topic, p, strings.Repeat("x", 10_000)))
+				err = errors.Join(err, c.Produce(h, s, topic, p, strings.Repeat("x", 10_000)))
 			}
 			return errors.Join(err, s.Checkpoint())
 		})
 		var known []bool
 		for life := 0; life < 4 && err == nil; life++ {
 			h.Clock.Sleep(200 * time.Second)
-			known = append(known, c.sets[0].Scrubber.Age() >= 0)
-			c.crash(0, sim.Kill)
-			err = c.up(h, 0)
+			known = append(known, c.Sets[0].Scrubber.Age() >= 0)
+			c.Crash(0, sim.Kill)
+			err = c.Up(h, 0)
 		}
 		if err == nil && (known[0] || !known[3]) {
 			return fmt.Errorf("got a complete scrub in the runs %v, want none in the first and one in the last", known)

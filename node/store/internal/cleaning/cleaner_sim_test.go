@@ -1,4 +1,4 @@
-package store
+package cleaning_test
 
 import (
 	"errors"
@@ -12,9 +12,9 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/shard"
+	"millrace/node/store"
+	"millrace/node/store/internal/storetest"
 	"millrace/partition"
-	"millrace/partition/batch"
-	"millrace/partition/partitiontest"
 	"millrace/sim"
 )
 
@@ -27,7 +27,7 @@ var (
 // and repair, and corrupt segments. Replicas must agree on every offset that they share, and end with the last
 // acknowledged value of each key. Removing a tombstone must never resurrect a value.
 func TestCompactedReplicas(t *testing.T) {
-	seeds := seedCount(*cleanSeeds, 1)
+	seeds := storetest.SeedCount(testing.Short(), *cleanSeeds, 1)
 	runs, removed := int64(0), int64(0)
 	for seed := *cleanFirst; seed < *cleanFirst+seeds; seed++ {
 		w, err := runCompacted(seed)
@@ -43,28 +43,30 @@ func TestCompactedReplicas(t *testing.T) {
 }
 
 type cleanWorld struct {
-	*fillWorld
+	*storetest.TopicCluster
+	count         int
 	runs, removed int64
 }
 
 func runCompacted(seed uint64) (*cleanWorld, error) {
-	c := newClusterWorld(seed, 3, 60*time.Minute)
-	w := &cleanWorld{fillWorld: &fillWorld{clusterWorld: c, d: c.world.Draws("filling")}}
-	retention := sim.Pick(w.d, int64(0), 500, 3000, 30000)
-	memory := sim.Pick(w.d, int64(0), 24*30)
-	threads := sim.Pick(w.d, 1, 2)
-	c.options = compacting(retention, memory, threads)
-	return w, c.drive(func(h host.Host) error { return w.run(h) })
+	w := &cleanWorld{TopicCluster: storetest.NewTopicCluster(seed, 60*time.Minute)}
+	retention := sim.Pick(w.Draws, int64(0), 500, 3000, 30000)
+	memory := sim.Pick(w.Draws, int64(0), 24*30)
+	threads := sim.Pick(w.Draws, 1, 2)
+	w.Options = compacting(retention, memory, threads)
+	return w, w.Drive(func(h host.Host) error { return w.run(h) })
 }
 
 // compacting returns options under which all topics are compacted frequently.
-func compacting(retention, memory int64, threads int) func(int, *Options) {
-	return func(_ int, o *Options) {
+func compacting(retention, memory int64, threads int) func(int, *store.Options) {
+	return func(_ int, o *store.Options) {
 		o.WAL.MaxBytes = 1 << 20
 		o.ScrubEvery, o.ScrubRate = 2*time.Second, 1<<20
 		o.FillRate = func(*catalog.Image, partition.ID, int32) int64 { return 2 << 20 }
-		o.Cleaning = func(*catalog.Image) CompactionOptions {
-			return CompactionOptions{Every: 300 * time.Millisecond, Rate: 1 << 20, Memory: memory, Threads: threads}
+		o.Cleaning = func(*catalog.Image) store.CompactionOptions {
+			return store.CompactionOptions{
+				Every: 300 * time.Millisecond, Rate: 1 << 20, Memory: memory, Threads: threads,
+			}
 		}
 		o.Settings = func(*catalog.Image, *catalog.Topic) shard.Settings {
 			s := shard.DefaultSettings()
@@ -79,10 +81,10 @@ func compacting(retention, memory int64, threads int) func(int, *Options) {
 }
 
 func (w *cleanWorld) run(h host.Host) error {
-	if err := w.up(h, 0, 1, 2); err != nil {
+	if err := w.Up(h, 0, 1, 2); err != nil {
 		return err
 	}
-	if err := w.makeTopic(h); err != nil {
+	if err := w.CreateTopic(h); err != nil {
 		return err
 	}
 	for round := range 5 {
@@ -95,36 +97,36 @@ func (w *cleanWorld) run(h host.Host) error {
 
 // round produces records while a random node goes down and returns, and then compares the replicas.
 func (w *cleanWorld) round(h host.Host) error {
-	if err := w.keyedLoad(h, w.d.Between(10, 60)); err != nil {
+	if err := w.keyedLoad(h, w.Draws.Between(10, 60)); err != nil {
 		return err
 	}
-	away := int(w.d.Between(0, 2))
+	away := int(w.Draws.Between(0, 2))
 	w.collectCounters(away)
-	w.crash(away, sim.Pick(w.d, sim.Kill, sim.Power))
-	if w.d.Between(0, 2) == 0 { // the first read after the restart detects this corruption
-		w.nodes[away].Rot(segments)
+	w.Crash(away, sim.Pick(w.Draws, sim.Kill, sim.Power))
+	if w.Draws.Between(0, 2) == 0 { // the first read after the restart detects this corruption
+		w.Nodes[away].Rot(storetest.IsSegment)
 	}
-	if err := w.keyedLoad(h, w.d.Between(20, 150)); err != nil {
+	if err := w.keyedLoad(h, w.Draws.Between(20, 150)); err != nil {
 		return err
 	}
-	h.Clock.Sleep(time.Duration(w.d.Between(0, int64(10*time.Second)))) // let the other nodes compact
-	if err := w.up(h, away); err != nil {
+	h.Clock.Sleep(time.Duration(w.Draws.Between(0, int64(10*time.Second)))) // let the other nodes compact
+	if err := w.Up(h, away); err != nil {
 		return err
 	}
-	for w.d.Between(0, 1) == 0 { // another power loss, possibly during a repair or compaction
-		h.Clock.Sleep(time.Duration(w.d.Between(0, int64(2*time.Second))))
-		again := int(w.d.Between(0, 2))
+	for w.Draws.Between(0, 1) == 0 { // another power loss, possibly during a repair or compaction
+		h.Clock.Sleep(time.Duration(w.Draws.Between(0, int64(2*time.Second))))
+		again := int(w.Draws.Between(0, 2))
 		w.collectCounters(again)
-		w.crash(again, sim.Power)
-		if err := w.keyedLoad(h, w.d.Between(1, 10)); err != nil {
+		w.Crash(again, sim.Power)
+		if err := w.keyedLoad(h, w.Draws.Between(1, 10)); err != nil {
 			return err
 		}
-		if err := w.up(h, again); err != nil {
+		if err := w.Up(h, again); err != nil {
 			return err
 		}
 	}
-	if w.d.Between(0, 2) == 0 {
-		w.nodes[w.anyNode()].Rot(segments)
+	if w.Draws.Between(0, 2) == 0 {
+		w.Nodes[w.AnyNode()].Rot(storetest.IsSegment)
 		h.Clock.Sleep(6 * time.Second)
 	}
 	return w.agreeOnKeys(h)
@@ -132,8 +134,8 @@ func (w *cleanWorld) round(h host.Host) error {
 
 // collectCounters adds a node's compaction counters to the totals. Call it before a crash, which resets them.
 func (w *cleanWorld) collectCounters(i int) {
-	if s := w.sets[i]; s != nil {
-		_ = w.on(w.driver, i, func(_ host.Host, s *Set) error {
+	if s := w.Sets[i]; s != nil {
+		_ = w.On(w.Driver, i, func(_ host.Host, s *store.Set) error {
 			w.runs += s.Cleaner.Counters().Runs.Load()
 			w.removed += s.Cleaner.Counters().Removed.Load()
 			return nil
@@ -144,27 +146,29 @@ func (w *cleanWorld) collectCounters(i int) {
 // keyedLoad appends values and tombstones for a small set of keys, one at a time.
 func (w *cleanWorld) keyedLoad(h host.Host, batches int64) error {
 	for range batches {
-		p := int(w.d.Between(0, int64(len(w.acked)-1)))
-		value := fmt.Sprintf("key-%d=", w.d.Skewed(1, 40))
-		if w.d.Between(0, 3) > 0 {
-			value += fmt.Sprint(w.count) + strings.Repeat("x", int(w.d.Between(0, 5000)))
+		p := int(w.Draws.Between(0, int64(len(w.Acked)-1)))
+		value := fmt.Sprintf("key-%d=", w.Draws.Skewed(1, 40))
+		if w.Draws.Between(0, 3) > 0 {
+			value += fmt.Sprint(w.count) + strings.Repeat("x", int(w.Draws.Between(0, 5000)))
 		}
 		w.count++
-		i := w.anyNode()
-		if err := w.on(h, i, func(h host.Host, s *Set) error { return w.produce(h, s, w.topic, p, value) }); err != nil {
+		i := w.AnyNode()
+		if err := w.On(h, i, func(h host.Host, s *store.Set) error {
+			return w.Produce(h, s, w.Topic, p, value)
+		}); err != nil {
 			return err
 		}
-		w.acked[p] = append(w.acked[p], value)
+		w.Acked[p] = append(w.Acked[p], value)
 	}
 	return nil
 }
 
 // agreeOnKeys waits until every replica is complete, and compares the last values of their keys.
 func (w *cleanWorld) agreeOnKeys(h host.Host) error {
-	err := until(h, 3*time.Minute, "all replicas are whole", func() bool {
-		for p := range w.acked {
-			for i := range w.sets {
-				l, first := w.log(i, p), w.log(0, p)
+	err := storetest.Until(h, 3*time.Minute, "all replicas are whole", func() bool {
+		for p := range w.Acked {
+			for i := range w.Sets {
+				l, first := w.Log(i, p), w.Log(0, p)
 				if l == nil || first == nil || !l.Whole() || l.View().End != first.View().End {
 					return false
 				}
@@ -173,14 +177,14 @@ func (w *cleanWorld) agreeOnKeys(h host.Host) error {
 		return true
 	})
 	if err != nil {
-		return fmt.Errorf("%w: %s", err, w.describe())
+		return fmt.Errorf("%w: %s", err, w.Describe())
 	}
-	return w.compareAll(h, w.compareKeys)
+	return w.CompareAll(h, w.compareKeys)
 }
 
 func (w *cleanWorld) compareKeys(h host.Host, p int) error {
 	want := map[string]string{}
-	for _, value := range w.acked[p] {
+	for _, value := range w.Acked[p] {
 		key, rest, _ := strings.Cut(value, "=")
 		want[key] = value
 		if rest == "" {
@@ -188,9 +192,9 @@ func (w *cleanWorld) compareKeys(h host.Host, p int) error {
 		}
 	}
 	known := map[int64]string{}
-	for i := range w.sets {
+	for i := range w.Sets {
 		got := map[string]string{}
-		err := w.on(h, i, func(_ host.Host, _ *Set) error { return w.readKeys(w.log(i, p), known, got) })
+		err := w.On(h, i, func(_ host.Host, _ *store.Set) error { return storetest.ReadKeys(w.Log(i, p), known, got) })
 		if err != nil {
 			return fmt.Errorf("node %d: %w", i+1, err)
 		}
@@ -206,70 +210,21 @@ func (w *cleanWorld) compareKeys(h host.Host, p int) error {
 	return nil
 }
 
-// readKeys reads a log, and stores the last value of each key in into. It fails if a record differs from the one that
-// known has for its offset.
-func (w *cleanWorld) readKeys(l *partition.Log, known map[int64]string, into map[string]string) error {
-	v, last := l.View(), int64(-1)
-	for next := v.LogStart; next < v.End; {
-		r, err := l.Read(next, 64<<10, true)
-		if err != nil {
-			return err
-		}
-		var b []byte
-		if r.Bytes > 0 {
-			b, err = partitiontest.Bytes(r)
-		}
-		next = r.Next
-		r.Release()
-		if err != nil {
-			return err
-		}
-		err = batch.Batches(b, func(h *batch.Header, one []byte) error {
-			if err := batch.CheckCRC(one); err != nil {
-				return err
-			}
-			records, err := batch.Read(one, nil, 1<<20)
-			if err != nil {
-				return err
-			}
-			var record batch.Record
-			for records.Next(&record) {
-				as := fmt.Sprintf("%d %d %s=%s", h.LeaderEpoch, record.Timestamp, record.Key, record.Value)
-				if previous, ok := known[record.Offset]; (ok && previous != as) || record.Offset <= last {
-					return fmt.Errorf("offset %d, after %d, is %.60s, elsewhere it is %.60s",
-						record.Offset, last, as, previous)
-				}
-				known[record.Offset], last = as, record.Offset
-				into[string(record.Key)] = string(record.Value)
-				if record.Value == nil {
-					delete(into, string(record.Key))
-				}
-			}
-			return records.Err()
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // TestCleanerIdlesWhileAReplicaIsOffline checks that a partition is not compacted over and over while an offline
 // replica prevents the removal of its tombstones.
 func TestCleanerIdlesWhileAReplicaIsOffline(t *testing.T) {
-	c := newClusterWorld(1, 3, 10*time.Minute)
-	w := &cleanWorld{fillWorld: &fillWorld{clusterWorld: c, d: c.world.Draws("filling")}}
-	c.options = compacting(500, 0, 1)
+	w := &cleanWorld{TopicCluster: storetest.NewTopicCluster(1, 10*time.Minute)}
+	w.Options = compacting(500, 0, 1)
 	counters := func() (runs, removed int64) {
 		w.runs, w.removed = 0, 0
 		w.collectCounters(0)
 		return w.runs, w.removed
 	}
-	err := c.drive(func(h host.Host) error {
-		if err := errors.Join(w.up(h, 0, 1, 2), w.makeTopic(h)); err != nil {
+	err := w.Drive(func(h host.Host) error {
+		if err := errors.Join(w.Up(h, 0, 1, 2), w.CreateTopic(h)); err != nil {
 			return err
 		}
-		w.crash(2, sim.Kill)
+		w.Crash(2, sim.Kill)
 		if err := w.keyedLoad(h, 150); err != nil {
 			return err
 		}
@@ -279,10 +234,10 @@ func TestCleanerIdlesWhileAReplicaIsOffline(t *testing.T) {
 		if later, _ := counters(); later != runs {
 			return fmt.Errorf("got %d compactions with nothing to remove, want 0", later-runs)
 		}
-		if err := w.up(h, 2); err != nil {
+		if err := w.Up(h, 2); err != nil {
 			return err
 		}
-		return until(h, time.Minute, "tombstones go", func() bool {
+		return storetest.Until(h, time.Minute, "tombstones go", func() bool {
 			_, now := counters()
 			return now > removed
 		})

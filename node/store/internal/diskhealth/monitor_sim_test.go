@@ -1,4 +1,4 @@
-package store
+package diskhealth_test
 
 import (
 	"fmt"
@@ -8,6 +8,8 @@ import (
 
 	"millrace/internal/storage/diskwatch"
 	"millrace/node/host"
+	"millrace/node/store"
+	"millrace/node/store/internal/storetest"
 	"millrace/sim"
 )
 
@@ -20,21 +22,23 @@ func TestStartOnAHungDiskIsReported(t *testing.T) {
 }
 
 func runHungStart(hung sim.DiskOperations) error {
-	c := newClusterWorld(1, 1, clusterLimit)
+	c := storetest.NewCluster(1, 1, storetest.Limit)
 	var reason string
-	c.options = func(_ int, o *Options) {
+	c.Options = func(_ int, o *store.Options) {
 		o.DataDir = "/data"
 		o.Blocked = func(r string) { reason = r }
 	}
-	return c.drive(func(h host.Host) error {
-		c.nodes[0].HangDisk(hung)
-		c.boot(0, nil)
+	return c.Drive(func(h host.Host) error {
+		c.Nodes[0].HangDisk(hung)
+		c.Boot(0, nil)
 		h.Clock.Sleep(15 * time.Second)
 		if !strings.Contains(reason, "the disk is stalled or saturated: /data") {
 			return fmt.Errorf("the start is blocked by %q, want the stalled disk", reason)
 		}
-		c.nodes[0].HangDisk(0)
-		return until(h, time.Minute, "a start, and no reason", func() bool { return c.sets[0] != nil && reason == "" })
+		c.Nodes[0].HangDisk(0)
+		return storetest.Until(h, time.Minute, "a start, and no reason", func() bool {
+			return c.Sets[0] != nil && reason == ""
+		})
 	})
 }
 
@@ -65,26 +69,26 @@ func TestSlowReadsDemote(t *testing.T) {
 
 // runSlowReads delays the reads of so many of three disks. Only a single one may be demoted, until it has recovered.
 func runSlowReads(slow int, delay time.Duration) error {
-	c := newClusterWorld(1, 3, clusterLimit)
+	c := storetest.NewCluster(1, 3, storetest.Limit)
 	var current time.Duration
-	c.options = func(i int, _ *Options) {
-		h := &c.hosts[i]
+	c.Options = func(i int, _ *store.Options) {
+		h := &c.Hosts[i]
 		if i < slow {
 			h.Disk = diskwatch.Wrap(h.Disk, readDelay{h.Clock, &current})
 		}
 	}
-	return c.drive(func(h host.Host) error {
-		if err := c.up(h, 0, 1, 2); err != nil {
+	return c.Drive(func(h host.Host) error {
+		if err := c.Up(h, 0, 1, 2); err != nil {
 			return err
 		}
 		current = delay
 		h.Clock.Sleep(15 * time.Second)
-		for i, s := range c.sets {
+		for i, s := range c.Sets {
 			if got, want := s.Disk().Demoted, slow == 1 && i == 0; got != want {
 				return fmt.Errorf("node %d: demoted is %v, want %v", i+1, got, want)
 			}
 		}
 		current = 0
-		return until(h, time.Minute, "the demotion ends", func() bool { return !c.sets[0].Disk().Demoted })
+		return storetest.Until(h, time.Minute, "the demotion ends", func() bool { return !c.Sets[0].Disk().Demoted })
 	})
 }

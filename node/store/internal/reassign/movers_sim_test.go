@@ -1,4 +1,4 @@
-package store
+package reassign_test
 
 import (
 	"errors"
@@ -10,6 +10,8 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/store"
+	"millrace/node/store/internal/storetest"
 	"millrace/sim"
 )
 
@@ -18,46 +20,46 @@ import (
 func TestMoversDoNotSpin(t *testing.T) {
 	for _, c := range []struct {
 		when string
-		stop func(s *Set, shard uint64)
+		stop func(s *store.Set, shard uint64)
 	}{
-		{"the node has failed", func(s *Set, _ uint64) { s.tasks.Fail(errors.New("a disk that fails")) }},
-		{"the shard is led in a term that is not compared yet", func(s *Set, shard uint64) {
+		{"the node has failed", func(s *store.Set, _ uint64) { s.Moves.Tasks.Fail(errors.New("a disk that fails")) }},
+		{"the shard is led in a term that is not compared yet", func(s *store.Set, shard uint64) {
 			s.Moves.PublishTerm(ordered.Int(shard), s.Moves.Term(ordered.Int(shard))-1)
 		}},
 	} {
-		w := newClusterWorld(1, 3, clusterLimit)
-		if err := w.drive(func(h host.Host) error { return w.checkMoversIdle(h, c.stop) }); err != nil {
+		w := storetest.NewCluster(1, 3, storetest.Limit)
+		if err := w.Drive(func(h host.Host) error { return checkMoversIdle(h, w, c.stop) }); err != nil {
 			t.Errorf("%s: %v", c.when, err)
 		}
 	}
 }
 
-func (c *clusterWorld) checkMoversIdle(h host.Host, stop func(s *Set, shard uint64)) error {
-	if err := c.up(h, 0, 1, 2); err != nil {
+func checkMoversIdle(h host.Host, c *storetest.Cluster, stop func(s *store.Set, shard uint64)) error {
+	if err := c.Up(h, 0, 1, 2); err != nil {
 		return err
 	}
-	taker := int(c.sets[0].Controller()) - 1 // the controller is the destination, so it survives the crash
+	taker := int(c.Sets[0].Controller()) - 1 // the controller is the destination, so it survives the crash
 	sourceNode := (taker + 1) % 3
 	create := catalog.CreateTopic{ID: catalog.ID{1}, Name: "moving", Assignments: [][]int32{{int32(sourceNode + 1)}}}
-	if r, err := c.change(h, taker, create); err != nil || r.Error != wire.ErrNone {
+	if r, err := c.Change(h, taker, create); err != nil || r.Error != wire.ErrNone {
 		return fmt.Errorf("create: got %v, %w; want success", r, err)
 	}
-	id, set := catalog.PartitionID{Topic: create.ID}, c.sets[taker]
-	if err := until(h, time.Minute, "the partition is there", func() bool {
+	id, set := catalog.PartitionID{Topic: create.ID}, c.Sets[taker]
+	if err := storetest.Until(h, time.Minute, "the partition is there", func() bool {
 		_, p, ok := set.Catalog().Partition(id)
 		return ok && !p.Unborn
 	}); err != nil {
 		return err
 	}
-	c.crash(sourceNode, sim.Kill)
+	c.Crash(sourceNode, sim.Kill)
 	move := catalog.MovePartitions{
 		Token: catalog.ID{1}, Reason: "a test", Moves: []catalog.Reassignment{{ID: id, Replicas: []int32{int32(taker + 1)}}},
 	}
-	if r, err := c.change(h, taker, move); err != nil || r.Error != wire.ErrNone {
+	if r, err := c.Change(h, taker, move); err != nil || r.Error != wire.ErrNone {
 		return fmt.Errorf("move: got %v, %w; want success", r, err)
 	}
 	to := uint64(0)
-	if err := until(h, time.Minute, "the new shard is led", func() bool {
+	if err := storetest.Until(h, time.Minute, "the new shard is led", func() bool {
 		if m, ok := set.Catalog().Moves.Get(id); ok {
 			to = m.To
 		}
@@ -67,12 +69,12 @@ func (c *clusterWorld) checkMoversIdle(h host.Host, stop func(s *Set, shard uint
 	}
 	const while = 200 * time.Millisecond
 	yields := func() uint64 {
-		before := c.world.Steps()
+		before := c.World.Steps()
 		h.Clock.Sleep(while)
-		return c.world.Steps() - before
+		return c.World.Steps() - before
 	}
 	busy := yields()
-	if err := c.on(h, taker, func(_ host.Host, s *Set) error {
+	if err := c.On(h, taker, func(_ host.Host, s *store.Set) error {
 		stop(s, to)
 		return nil
 	}); err != nil {

@@ -1,4 +1,4 @@
-package store
+package cleaning_test
 
 import (
 	"errors"
@@ -12,7 +12,9 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/shard"
+	"millrace/node/store"
 	"millrace/node/store/internal/cleaning"
+	"millrace/node/store/internal/storetest"
 	"millrace/partition"
 	"millrace/partition/partitiontest"
 	"millrace/sim"
@@ -22,12 +24,13 @@ import (
 type tightDisk struct {
 	h     host.Host
 	node  *sim.Node
-	set   *Set
+	set   *store.Set
 	topic *catalog.Topic
 	// paused holds the cleaner back until the test has limited the disk.
 	paused bool
 	// policyChanged ends the compaction of the topic, from the next change of the metadata on.
 	policyChanged bool
+	settings      func(*catalog.Image, *catalog.Topic) shard.Settings
 }
 
 const (
@@ -40,10 +43,10 @@ func onTightDisk(seed uint64, segmentBytes int64, run func(*tightDisk) error) er
 	w := sim.New(seed, sim.Options{Limit: 30 * time.Minute})
 	defer w.Close()
 	d := &tightDisk{node: w.AddNode("n"), paused: true}
-	o := smallOptions()
+	o := storetest.SmallOptions()
 	o.ReserveHigh, o.ReserveLow = tightHigh, tightLow
-	o.Cleaning = func(*catalog.Image) CompactionOptions {
-		return CompactionOptions{Every: time.Second, Rate: 4 << 20, Paused: d.paused}
+	o.Cleaning = func(*catalog.Image) store.CompactionOptions {
+		return store.CompactionOptions{Every: time.Second, Rate: 4 << 20, Paused: d.paused}
 	}
 	o.Settings = func(_ *catalog.Image, t *catalog.Topic) shard.Settings {
 		s := shard.DefaultSettings()
@@ -53,6 +56,7 @@ func onTightDisk(seed uint64, segmentBytes int64, run func(*tightDisk) error) er
 		}
 		return s
 	}
+	d.settings = o.Settings
 	d.node.Boot(func(h host.Host) {
 		defer w.Stop()
 		d.h = h
@@ -67,11 +71,11 @@ func onTightDisk(seed uint64, segmentBytes int64, run func(*tightDisk) error) er
 	return w.Run()
 }
 
-func (d *tightDisk) fill(o Options) (err error) {
-	if d.set, err = Open(d.h, o); err != nil {
+func (d *tightDisk) fill(o store.Options) (err error) {
+	if d.set, err = store.Open(d.h, o); err != nil {
 		return err
 	}
-	if d.topic, err = makeTopic(d.h, d.set, "compacted", 1); err != nil {
+	if d.topic, err = storetest.MakeTopic(d.h, d.set, "compacted", 1); err != nil {
 		return err
 	}
 	value := strings.Repeat("v", tightValueBytes)
@@ -85,11 +89,11 @@ func (d *tightDisk) fill(o Options) (err error) {
 }
 
 func (d *tightDisk) produce(topic *catalog.Topic, values ...string) error {
-	p, err := send(d.set, topic, 0, -1, partitiontest.Producer{}, values...)
+	p, err := storetest.Send(d.set, topic, 0, -1, partitiontest.Producer{}, values...)
 	if err != nil {
 		return err
 	}
-	if r, ok := p.GetUntil(deadline(d.h)); !ok || r.Error != wire.ErrNone {
+	if r, ok := p.GetUntil(storetest.Deadline(d.h)); !ok || r.Error != wire.ErrNone {
 		return fmt.Errorf("produce to %s: got %+v, want success", topic.Name, r)
 	}
 	return nil
@@ -117,7 +121,7 @@ func compactInFewSegments(seed uint64) error {
 	return onTightDisk(seed, 70<<10, func(d *tightDisk) error {
 		before := d.segmentFiles()
 		d.paused = false
-		for limit := deadline(d.h); !d.compacted(); d.h.Clock.Sleep(time.Millisecond) {
+		for limit := storetest.Deadline(d.h); !d.compacted(); d.h.Clock.Sleep(time.Millisecond) {
 			if got := d.segmentFiles(); got > before+8 {
 				return fmt.Errorf("got %d segment files, want at most 8 more than the %d before", got, before)
 			}
@@ -142,12 +146,12 @@ func TestCompactionNeedsFewSegments(t *testing.T) {
 // compactBesideAProducer has a compaction write more than the space above the high mark. No produce request may fail.
 func compactBesideAProducer(seed uint64) error {
 	return onTightDisk(seed, 1500<<10, func(d *tightDisk) error {
-		other, err := makeTopic(d.h, d.set, "other", 1)
+		other, err := storetest.MakeTopic(d.h, d.set, "other", 1)
 		if err != nil {
 			return err
 		}
 		d.startWithFree(tightHigh + 300<<10)
-		for limit := deadline(d.h); !d.compacted(); d.h.Clock.Sleep(10 * time.Millisecond) {
+		for limit := storetest.Deadline(d.h); !d.compacted(); d.h.Clock.Sleep(10 * time.Millisecond) {
 			if err := d.produce(other, "x"); err != nil {
 				return err
 			}
@@ -207,7 +211,7 @@ func TestCompactionStopsWithItsPolicy(t *testing.T) {
 			d.h.Clock.Sleep(time.Millisecond)
 		}
 		d.policyChanged = true
-		at.Shard.Configure(at.ID, d.set.o.Settings(d.set.Catalog(), d.topic))
+		at.Shard.Configure(at.ID, d.settings(d.set.Catalog(), d.topic))
 		d.h.Clock.Sleep(10 * time.Second)
 		if got, status := at.Log.View().Bytes, d.set.Cleaner.Status(); got != before || status.Temporary() != 0 {
 			return fmt.Errorf("got a log of %d bytes and %+v, want the %d bytes from before and no temporary files", got, status, before)
@@ -231,5 +235,32 @@ func TestCorruptSegmentIsReportedAsStuck(t *testing.T) {
 	})
 	if err != nil {
 		t.Error(err)
+	}
+}
+
+func compactWithoutInodes(seed uint64) error {
+	return onTightDisk(seed, 70<<10, func(d *tightDisk) error {
+		d.node.SetInodes(d.node.UsedInodes() + 3)
+		before := d.segmentFiles()
+		d.paused = false
+		for range 2000 {
+			if got := d.segmentFiles(); got != before {
+				return fmt.Errorf("got %d segment files, want the %d from before the compaction", got, before)
+			}
+			d.h.Clock.Sleep(5 * time.Millisecond)
+		}
+		used := d.node.Used()
+		d.node.SetInodes(1000)
+		return storetest.Until(d.h, time.Minute, "the compaction frees space", func() bool {
+			return d.node.Used() < used-1<<20
+		})
+	})
+}
+
+func TestCompactionWaitsForInodes(t *testing.T) {
+	for seed := range storetest.SeedCount(testing.Short(), 4, 2) {
+		if err := compactWithoutInodes(seed); err != nil {
+			t.Errorf("seed %d: %v", seed, err)
+		}
 	}
 }
