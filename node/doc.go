@@ -29,6 +29,7 @@
 //     92).
 //   - imports is what mirrors and restores share: partitions that take batches as they are, instead of from producers.
 //   - mirror copies topics from another Kafka cluster with the same offsets, and fails over to them.
+//   - namespaces gives teams that share a cluster their limits, and shows what they use (decision 150).
 //   - queues serves the operator's view of share groups at the leaders of partitions: who holds which records, why a record
 //     waits, and the replay of dead letters.
 //   - reassignment serves the partition reassignment APIs (KIP-455) and runs the balancer.

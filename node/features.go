@@ -11,6 +11,7 @@ import (
 	"millrace/node/internal/groups"
 	"millrace/node/internal/imports"
 	"millrace/node/internal/mirror"
+	"millrace/node/internal/namespaces"
 	"millrace/node/internal/queues"
 	"millrace/node/internal/reassignment"
 	"millrace/node/internal/records"
@@ -91,6 +92,7 @@ func (f *features) create(b *core.Broker) []core.Feature {
 		zonetraffic.New(b, routeLimit).Feature,
 		routeLimit.Feature,
 		recoveryadmin.New(b, stores).Feature,
+		namespaces.New(b, f.reassignment.Loads).Feature,
 	}
 }
 

@@ -170,6 +170,11 @@ func (g Gateway) UndeleteWindowMs(topic string) int64 {
 	return b.Layers(image).UndeleteWindowMs(t.Configs)
 }
 
+// BudgetRefusal returns why the budget of a topic's namespace refuses producers. It is empty if it does not.
+func (g Gateway) BudgetRefusal(topic string) adminapi.BudgetRefusal {
+	return core.BudgetRefusal(partsOf(g.b).core.Store.Catalog(), topic)
+}
+
 // Leader returns a topic's ID and the leader of one of its partitions, or -1 if this broker knows of none.
 func (g Gateway) Leader(topic string, partition int32) (topicID [16]byte, leader int32, exists bool) {
 	b := partsOf(g.b).core

@@ -22,7 +22,8 @@ func TestAlertsFire(t *testing.T) {
 
 // TestAlertsHaveTheActionsOfTheirKinds compares each alert that has the annotation kind with the definition of that kind.
 func TestAlertsHaveTheActionsOfTheirKinds(t *testing.T) {
-	placeholders := strings.NewReplacer("{{ $labels.topic }}", "TOPIC", "{{ $labels.group }}", "GROUP", "{{ $labels.mirror }}", "MIRROR")
+	placeholders := strings.NewReplacer("{{ $labels.topic }}", "TOPIC", "{{ $labels.group }}", "GROUP",
+		"{{ $labels.mirror }}", "MIRROR", "{{ $labels.prefix }}", "PREFIX")
 	rules, kinds := read(t, "alerts.yml"), health.Kinds()
 	alerts := regexp.MustCompile(` kind: (\S+)\s+action: "(.*)"`).FindAllStringSubmatch(rules, -1)
 	if want := strings.Count(rules, " kind: "); len(alerts) != want || want == 0 {

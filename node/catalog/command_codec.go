@@ -58,6 +58,10 @@ const (
 	kindRestartMoves    = 39
 	// Since level 11.
 	kindCreateTopicOnce = 43
+	// Since level 13.
+	kindSetNamespace    = 44
+	kindDeleteNamespace = 45
+	kindWithinLimits    = 46
 )
 
 // commandLevel is the level of the cluster from which on there are commands of a kind.
@@ -83,6 +87,8 @@ func commandLevel(kind byte) level.Level {
 		return level.Ten
 	case kindCreateTopicOnce:
 		return level.Eleven
+	case kindSetNamespace, kindDeleteNamespace, kindWithinLimits:
+		return level.Thirteen
 	}
 	return level.One
 }
@@ -152,14 +158,7 @@ func DecodeCommand(b []byte, knows level.Level) (Command, error) {
 	case kindFormat:
 		c = getFormat(r, version)
 	case kindRegisterBroker:
-		b := getRegisterBroker(r)
-		if version >= 1 {
-			b.Boots = r.Unsigned()
-		}
-		if version >= 2 {
-			b.Machine, b.Peer = r.string(), r.string()
-		}
-		c = b
+		c = getRegistration(r, version)
 	case kindFenceBroker:
 		c = FenceBroker{Node: r.Int32(), Epoch: r.Signed(), Fenced: r.bool()}
 	case kindUnregisterBroker:
@@ -192,6 +191,8 @@ func DecodeCommand(b []byte, knows level.Level) (Command, error) {
 		c = checked
 	case kindAtomic:
 		c = getAtomic(r, knows)
+	case kindSetNamespace, kindDeleteNamespace, kindWithinLimits:
+		c = getNamespaceCommand(kind, r, knows)
 	case kindSetQuotas:
 		c = getSetQuotas(r)
 	case kindSetUser:
@@ -282,6 +283,18 @@ func getRegisterBroker(r *reader) RegisterBroker {
 		Node: r.Int32(), Incarnation: r.ID(), Directory: r.ID(), Rack: r.string(),
 		Listeners: getList(r, getListener), Lanes: r.Int32(),
 	}
+}
+
+// getRegistration reads the command RegisterBroker, which has more fields than those of version 0.
+func getRegistration(r *reader, version byte) RegisterBroker {
+	c := getRegisterBroker(r)
+	if version >= 1 {
+		c.Boots = r.Unsigned()
+	}
+	if version >= 2 {
+		c.Machine, c.Peer = r.string(), r.string()
+	}
+	return c
 }
 
 func putListener(w *writer, l Listener) {

@@ -55,6 +55,12 @@
 // others: code that stores or places partitions uses [Image.StoredTopics], [Image.StoredTopic] and [Image.Partition].
 // [UndeleteTopic] moves it back, with its ID; [PurgeTopic] removes it, for an operator or when the controller finds it expired.
 //
+// # Namespaces
+//
+// From level 13, the documents below namespace/ are topic prefixes with limits ([Namespace]). A client's command is
+// wrapped in [WithinLimits], so the limits are checked in the order of the log, and concurrent requests cannot pass one
+// together. The document namespace-budgets has the controller's verdicts on their sizes ([Image.RecordBudgets]).
+//
 // # Recoveries
 //
 // Documents below recovery/ record what a recovery may have lost (recovered.go), and accepted losses and later purges

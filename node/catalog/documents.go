@@ -55,11 +55,22 @@ func (c SetDocument) apply(i *Image) Result {
 	if version != c.Version {
 		return refuse(Conflict, "%s was changed concurrently", c.Key)
 	}
-	i.Documents = i.Documents.Delete(key)
+	var d *Document
 	if len(c.Value) > 0 {
-		i.Documents = i.Documents.Set(key, &Document{i.Index, c.Value})
+		d = &Document{i.Index, c.Value}
 	}
+	i.setDocument(c.Key, d)
 	return Result{}
+}
+
+// setDocument stores a document, or deletes it if d is nil.
+func (i *Image) setDocument(key string, d *Document) {
+	if d == nil {
+		i.Documents = i.Documents.Delete(ordered.String(key))
+	} else {
+		i.Documents = i.Documents.Set(ordered.String(key), d)
+	}
+	i.indexNamespace(key, d)
 }
 
 // The documents that the catalog itself knows of.
@@ -117,8 +128,8 @@ func (i *Image) notePurged(t *Topic) {
 	}
 }
 
-// RestoreRecords adds users, ACLs, quotas, delegation tokens, configs and grants from PortableRecords. What exists is
-// kept.
+// RestoreRecords adds users, ACLs, quotas, delegation tokens, configs, grants and namespaces from PortableRecords.
+// What exists is kept.
 type RestoreRecords struct{ Records []Record }
 
 // PortableRecords returns the checkpoint records that do not depend on brokers or partitions.
@@ -133,6 +144,9 @@ func (i *Image) PortableRecords() []Record {
 		if isGrant(key) {
 			to.Documents = to.Documents.Set(key, d)
 		}
+	}
+	for _, n := range i.Namespaces.All {
+		SetNamespace{*n}.apply(&to) // with the version 0, so that equal namespaces have equal records
 	}
 	return Records(&from, &to)
 }
@@ -168,6 +182,7 @@ func (c RestoreRecords) apply(i *Image) Result {
 		i.setConfigs(set)
 	}
 	i.restoreGrants(from)
+	i.addNamespaces(from)
 	var acls SetACLs
 	for _, a := range from.ACLs.All {
 		acls.Add = append(acls.Add, *a)

@@ -43,6 +43,8 @@ type Image struct {
 	Imports ordered.Map[ID, *Import]
 	// Documents hold the state of remote storage, backups and mirrors.
 	Documents ordered.Map[ordered.String, *Document]
+	// Namespaces are the decoded documents of the namespaces, by prefix.
+	Namespaces ordered.Map[ordered.String, *Namespace]
 	// Features holds the finalized feature levels by name.
 	Features ordered.Map[ordered.String, int16]
 	// Quotas holds the quotas of clients and IP addresses.
@@ -71,6 +73,9 @@ type Image struct {
 	// former is by topic ID, and byFormer is its inverse, with keys NAME/ID.
 	former   ordered.Map[ID, *formerNames]
 	byFormer ordered.Map[ordered.String, ID]
+
+	// budgets is the decoded budgetsDocument. It is read by key only, and replaced as a whole.
+	budgets map[string]int64
 
 	placed shardIndex
 	layout layout

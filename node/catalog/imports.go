@@ -212,7 +212,7 @@ func (c EndRestore) apply(i *Image) Result {
 	result := c.EndImports.apply(i)
 	for _, id := range c.PauseRetention {
 		if t, ok := i.TopicByID(id); ok && result.Error == wire.ErrNone {
-			pause := []ConfigChange{{Name: "millrace.retention.paused", Value: "true"}}
+			pause := []ConfigChange{{Name: retentionPaused, Value: "true"}}
 			result = i.setConfigs(SetConfigs{Type: ResourceTopic, Name: t.Name, Changes: pause})
 		}
 	}

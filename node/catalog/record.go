@@ -191,7 +191,7 @@ func (i *Image) restore(record Record, knows level.Level, addTopic func(*Topic))
 		c := &Resource{Type: ResourceType(r.int8()), Name: r.string(), Configs: r.configs()}
 		i.Resources = i.Resources.Set(ResourceKey(c.Type, c.Name), c)
 	case "document":
-		i.Documents = i.Documents.Set(ordered.String(name), &Document{r.Unsigned(), []byte(r.string())})
+		i.setDocument(name, &Document{r.Unsigned(), []byte(r.string())})
 	case "import":
 		i.Imports = i.Imports.Set(r.ID(), getImportRecord(r))
 	case "feature":

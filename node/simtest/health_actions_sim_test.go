@@ -40,6 +40,8 @@ var actionCases = map[*health.Kind]actionCase{
 	health.ReplacementWaiting: {nodes: 3, cause: startOnUnmountedVolume},
 	health.StateFilling:       {cause: fillStateWithSegments},
 	health.CoordinatorFilling: {cause: fillCoordinatorWithGroups},
+	health.NamespaceFilling:   {cause: useBudget(85)},
+	health.NamespaceFull:      {cause: useBudget(100)},
 	health.ClockSkew:          {nodes: 3, cause: setClockBack},
 	health.DeletionsWaiting:   {nodes: 3, cause: expireWithoutQuorum},
 

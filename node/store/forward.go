@@ -30,14 +30,7 @@ const (
 //
 // A CreateTopic takes effect at most once: see change.nextCreation.
 func (s *Set) Change(c catalog.Command, deadline host.Instant) catalog.Result {
-	return s.ChangeIf(c, nil, deadline)
-}
-
-// ChangeIf is Change for a command that requires authorization. The command takes effect only if the ACLs are still
-// those that allowed it; if they have changed, allowed is called again. If it denies the command, the result is
-// catalog.AccessChanged.
-func (s *Set) ChangeIf(c catalog.Command, allowed func(*catalog.Image) bool, deadline host.Instant) catalog.Result {
-	return s.changeBatch([]Proposal{{c, allowed}}, deadline)[0]
+	return s.changeBatch([]Proposal{{Command: c}}, deadline)[0]
 }
 
 // changeBatch proposes commands together, and retries together those that have no result yet.
@@ -46,7 +39,7 @@ func (s *Set) changeBatch(proposals []Proposal, deadline host.Instant) []catalog
 	var open []*change
 	waiter := s.host.Tasks.NewWaiter()
 	for i, p := range proposals {
-		c := &change{set: s, command: p.Command, allowed: p.Allowed, deadline: deadline, waiter: waiter}
+		c := &change{set: s, command: p.Command, allowed: p.Allowed, limit: p.Limit, deadline: deadline, waiter: waiter}
 		changes[i] = c
 		if refused := s.refuseLevel(p.Command); refused != nil {
 			c.result = *refused
@@ -137,6 +130,7 @@ type change struct {
 	set      *Set
 	command  catalog.Command
 	allowed  func(*catalog.Image) bool // nil if the command needs no authorization
+	limit    func(*catalog.Image, catalog.Command) catalog.Command
 	bytes    []byte
 	deadline host.Instant
 	waiter   host.Waiter
@@ -156,6 +150,9 @@ func (c *change) encode() bool {
 	next := c.command
 	if create, ok := next.(catalog.CreateTopic); ok {
 		next = c.nextCreation(create)
+	}
+	if c.limit != nil {
+		next = c.limit(c.set.Catalog(), next)
 	}
 	if c.allowed != nil {
 		image := c.set.Catalog()

@@ -22,14 +22,17 @@ const (
 	maxBatchBytes      = 256 << 10
 )
 
-// Proposal holds the arguments of ChangeIf.
+// Proposal is a command with the conditions under which it takes effect.
 type Proposal struct {
 	Command catalog.Command
-	// Allowed is nil if the command needs no authorization.
+	// Allowed is nil if the command needs no authorization. Otherwise the command takes effect only if the ACLs are
+	// still those that allowed it; if they have changed, Allowed is called again. A denial is catalog.AccessChanged.
 	Allowed func(*catalog.Image) bool
+	// Limit puts the command under the limits of an image's namespaces. It is nil if those do not apply.
+	Limit func(*catalog.Image, catalog.Command) catalog.Command
 }
 
-// ChangeAll is ChangeIf for many commands, which share their round trips and durable writes. Each has its own entry
+// ChangeAll is Change for many commands, which share their round trips and durable writes. Each has its own entry
 // and its own result. They must not depend on each other, because a retry can reorder them. No batch but the first
 // starts after the deadline.
 func (s *Set) ChangeAll(proposals []Proposal, deadline host.Instant) []catalog.Result {

@@ -95,6 +95,9 @@ func (m *metadata) Frees(command []byte, internal bool) bool {
 	if checked, ok := c.(catalog.Checked); ok {
 		c = checked.Command
 	}
+	if limited, ok := c.(catalog.WithinLimits); ok {
+		c = limited.Command
+	}
 	switch c := c.(type) {
 	case catalog.CreateTopic:
 		return internal && catalog.IsInternal(c.Name)

@@ -105,7 +105,7 @@ var importRules = map[string][]string{
 
 	// The broker: core imports no feature, and a feature only the features that its constructor takes.
 	"node/internal/holdgrant":     {"node/access", "node/catalog", "internal/base/ordered"},
-	"node/internal/core":          feature("node/internal/clientusage", "node/internal/holdgrant", "node/internal/statememory", "node/internal/batchorder", "node/datadir", "internal/storage/retrying", "node/internal/coordinator", "node/login", "node/internal/balance", "node/quota", "wal", "net..."),
+	"node/internal/core":          feature("internal/base/human", "node/internal/clientusage", "node/internal/holdgrant", "node/internal/statememory", "node/internal/batchorder", "node/datadir", "internal/storage/retrying", "node/internal/coordinator", "node/login", "node/internal/balance", "node/quota", "wal", "net..."),
 	"node/internal/groups":        feature("node/internal/holdgrant", "node/internal/statememory", "node/internal/coordinator", "node/group...", "node/internal/share", "node/topology", "internal/base/human"),
 	"node/internal/transactions":  feature("node/internal/statememory", "node/internal/groups", "node/internal/coordinator", "node/group", "node/internal/txn"),
 	"node/internal/admission":     feature(),
@@ -129,6 +129,7 @@ var importRules = map[string][]string{
 	"node/internal/tables":        feature("internal/api/schemaaccess", "node/internal/schemalog", "internal/storage/retrying", "node/internal/copyguard", "node/internal/tables/commit", "node/schemas", "net/peer", "internal/table/iceberg", "internal/table/tabledata", "internal/table/tablebackend"),
 	"node/internal/zonetraffic":   feature("node/internal/routelimit"),
 	"node/internal/routelimit":    feature(),
+	"node/internal/namespaces":    feature("node/internal/balance", "internal/base/human"),
 	"node/aside/copyread":         {"internal/api/adminapi", "net/wire", "node/aside", "node/catalog", "node/host", "partition..."},
 	"node/internal/recoveryadmin": feature("node/internal/buckets", "node/aside", "node/aside/copyread", "internal/base/human"),
 	"node/internal/telemetry":     feature(),

@@ -1,6 +1,22 @@
 # Cases for `promtool test rules`. TestAlertsFire runs them.
 rule_files: [../../../docs/alerts.yml]
 tests:
+  - name: a namespace warns from 80% of its budget, also across a change of the controller
+    interval: 30s
+    input_series:
+      - {series: 'millrace_namespace_bytes{instance="a",prefix="near."}', values: 80+0x2 stale}
+      - {series: 'millrace_namespace_bytes{instance="b",prefix="near."}', values: _x4 80+0x5}
+      - {series: 'millrace_namespace_bytes{instance="b",prefix="far."}', values: 79+0x9}
+      - {series: 'millrace_namespace_max_bytes{instance="b",prefix="near."}', values: 100+0x9}
+      - {series: 'millrace_namespace_max_bytes{instance="b",prefix="far."}', values: 100+0x9}
+      - {series: 'millrace_namespace_full{instance="b",prefix="near."}', values: 0+0x9}
+      - {series: 'millrace_namespace_full{instance="b",prefix="full."}', values: 1+0x9}
+    promql_expr_test:
+      - expr: count by (alertname, prefix) (ALERTS{alertstate="firing"})
+        eval_time: 150s
+        exp_samples:
+          - {labels: '{alertname="MillraceNamespaceFilling",prefix="near."}', value: 1}
+          - {labels: '{alertname="MillraceNamespaceFull",prefix="full."}', value: 1}
   - name: a stall fires after six minutes, and one that a commit ends does not
     interval: 1m
     input_series:

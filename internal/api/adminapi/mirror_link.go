@@ -115,7 +115,7 @@ func PatternItems(pattern string) []string {
 }
 
 // ApplyTopic holds what `millrace apply` owns in one cluster. A mirror must not make it read-only.
-const ApplyTopic = "_millrace_apply"
+const ApplyTopic = catalog.ApplyTopic
 
 // Selector returns the test for the topics that a mirror copies. The Schema Registry's topic is among them unless it is excluded.
 func (l *MirrorLink) Selector() (func(topic string) bool, error) {

@@ -31,7 +31,8 @@ type Kind struct {
 	Meaning string
 	// Cause is the explanation of a problem whose feature knows no more specific one.
 	Cause string
-	// Action ends the problem. It may have the placeholders {broker}, {topic}, {group}, {mirror} and {transaction}.
+	// Action ends the problem. It may have the placeholders {broker}, {topic}, {group}, {mirror},
+	// {transaction} and {namespace}.
 	Action string
 	// OnRequest marks a kind that only a health request finds, since it takes responses of several brokers. The metric lacks it.
 	OnRequest bool
@@ -57,6 +58,8 @@ type Subject struct {
 	Group       string `json:"group,omitempty"`
 	Mirror      string `json:"mirror,omitempty"`
 	Transaction string `json:"transaction,omitempty"`
+	// Namespace is a namespace's prefix.
+	Namespace string `json:"namespace,omitempty"`
 }
 
 // OnBroker returns a broker as a subject.
@@ -110,6 +113,7 @@ func (k *Kind) ActionFor(s Subject) string {
 	return strings.NewReplacer(
 		"{broker}", argument(broker, "ID"), "{topic}", argument(s.Topic, "TOPIC"), "{group}", argument(s.Group, "GROUP"),
 		"{mirror}", argument(s.Mirror, "MIRROR"), "{transaction}", argument(s.Transaction, "ID"),
+		"{namespace}", argument(s.Namespace, "PREFIX"),
 	).Replace(k.Action)
 }
 

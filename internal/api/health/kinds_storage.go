@@ -95,6 +95,24 @@ var (
 	})
 )
 
+const freeNamespace = "see `millrace namespace usage {namespace}`; shorten the retention of its topics, " +
+	"delete records or topics, purge deleted topics, or raise the budget with " +
+	"`millrace namespace set {namespace} --max-bytes SIZE`"
+
+// Namespaces. A full one is only a warning, because one team must not hold up a rolling restart.
+var (
+	NamespaceFilling = define(Kind{
+		Name: "namespace-filling", Severity: Warning, Meaning: "A namespace has used at least 80% of its budget.",
+		Cause: "at 100% its producers are refused", Action: freeNamespace,
+	})
+	NamespaceFull = define(Kind{
+		Name: "namespace-full", Severity: Warning,
+		Meaning: "A namespace has used up its budget, so its producers are refused.",
+		Cause:   "the budget counts all replicas of its topics, also of deleted ones that can be restored",
+		Action:  freeNamespace,
+	})
+)
+
 // Buckets, backups and restores.
 var (
 	RemoteStorage = define(Kind{

@@ -132,6 +132,7 @@ var brings = [Newest + 1][]string{
 		"a topic config that permits new partitions under the backlog of an ordered queue",
 		"in tables: gaps from compaction, and the acknowledgement of rows that lack large values",
 		"a record of whether a permanently deleted schema had aliases",
+		"namespaces, with budgets and limits for their topics",
 	},
 }
 

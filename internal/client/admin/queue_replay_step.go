@@ -259,7 +259,7 @@ func (r *replayer) copyRecords(ctx context.Context, id queueID, letters []*stepL
 		letterOf[records[i]] = l
 	}
 	var results kgo.ProduceResults
-	produce := func(ctx context.Context) { results = r.producer.ProduceSync(ctx, records...) }
+	produce := func(ctx context.Context) { results = r.ProduceWithinBudget(ctx, r.producer, id.Topic, records) }
 	if err := r.groups[id.group].lock.act(ctx, produce); err != nil {
 		return err
 	}

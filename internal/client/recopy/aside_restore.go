@@ -17,7 +17,7 @@ import (
 const (
 	// asideID is the transactional id of every RestoreCopies, and begins the names of its groups. Runs with different
 	// copies may have the same records, so each must fence the others.
-	asideID = "millrace-restore.copies"
+	asideID = adminapi.RestorePrefix + "copies"
 	// transactionBytes is about the size of the records of one transaction.
 	transactionBytes = 4 << 20
 )

@@ -172,7 +172,7 @@ func (c *rangeCopy) transact(
 		return err
 	}
 	for _, batch := range splitBatches(records, c.into.batchSize()) {
-		if err := writer.ProduceSync(ctx, batch...).FirstErr(); err != nil {
+		if err := c.to.ProduceWithinBudget(ctx, writer, c.Topic, batch).FirstErr(); err != nil {
 			return errors.Join(err, writer.EndTransaction(ctx, kgo.TryAbort))
 		}
 	}

@@ -157,7 +157,7 @@ func (x *restore) lostRange(r admin.LostRange) logRange {
 }
 
 func (x *restore) planRange(ctx context.Context, r admin.LostRange) error {
-	c := &rangeCopy{read: x.lostRange(r), to: x.Client, id: "millrace-restore." + r.KeptIn}
+	c := &rangeCopy{read: x.lostRange(r), to: x.Client, id: adminapi.RestorePrefix + r.KeptIn}
 	c.Range = Range{Topic: r.Topic, Partition: r.Partition, Start: r.Start, End: r.End}
 	x.copies = append(x.copies, c)
 	if err := c.readProgress(ctx); err != nil || c.progress.next >= r.End {

@@ -37,6 +37,14 @@ func (x *exchange) Throttled() int {
 	return int((x.s.pool.Throttled(x.who.User(), kind) + time.Second - 1) / time.Second)
 }
 
+func (x *exchange) OverBudget(topic string) string {
+	why := x.s.Broker().Gateway().BudgetRefusal(topic).Message
+	if why == "" || !x.Allowed(access.Write, access.Topic, topic) {
+		return ""
+	}
+	return why
+}
+
 func (x *exchange) Allowed(to access.Operation, on access.Resource, name string) bool {
 	return x.s.Broker().Gateway().Allowed(x.who, to, on, name)
 }

@@ -182,6 +182,10 @@ func (d *metadataRun) autoCreate(image *catalog.Image, list []wire.MetadataRespo
 	}
 	for i, result := range b.Topics.AutoCreate(c, image, names, c.Now().Add(5*time.Second)) {
 		list[positions[i]].ErrorCode = result.Error
+		if result.Error == wire.ErrPolicyViolation { // the response has no place for the reason
+			d.service.warnings.Warn("a topic cannot be created automatically",
+				"client", c.ClientID, "error", result.Message)
+		}
 		if result.Error == wire.ErrNone {
 			b.Quotas.AdmitMutation(c, len(result.Topic.Partitions), math.MaxInt16) // clients do not know the error here
 			list[positions[i]] = d.topic(result.Topic)

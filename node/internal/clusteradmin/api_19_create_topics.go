@@ -48,6 +48,7 @@ func (s *Service) createTopics(c *core.Request, q *wire.CreateTopicsRequest) wir
 			r.ErrorCode, r.ErrorMessage = failed.Error, core.NullString(failed.Message)
 		} else if command, result := s.prepareCreate(c, image, t, q.ValidateOnly); result.Error != wire.ErrNone || q.ValidateOnly {
 			s.describeCreated(c, image, t, result, &r)
+			image = afterValidation(image, t.Name, command, result)
 		} else {
 			commands, requested, positions = append(commands, command), append(requested, t), append(positions, len(a.Topics))
 		}
@@ -72,9 +73,18 @@ func (s *Service) prepareCreate(c *core.Request, image *catalog.Image, t *wire.C
 	}
 	if result.Error == wire.ErrNone && validate {
 		command.ID = s.broker.Topics.NewID()
-		_, result = catalog.Apply(image, image.Index+1, command)
+		_, result = s.broker.DryRun(image, command)
 	}
 	return command, result
+}
+
+// afterValidation returns the image by which the next topic of a request is validated. The topics of a namespace share
+// its limit on partitions, so they must also pass it together.
+func afterValidation(image *catalog.Image, topic string, c catalog.Command, result catalog.Result) *catalog.Image {
+	if result.Error == wire.ErrNone && image.NamespaceOf(topic) != nil {
+		image, _ = catalog.Apply(image, image.Index+1, c)
+	}
+	return image
 }
 
 // describeCreated fills in the response for one topic.

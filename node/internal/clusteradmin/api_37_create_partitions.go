@@ -19,7 +19,7 @@ func (s *Service) createPartitions(c *core.Request, q *wire.CreatePartitionsRequ
 		mentions[q.Topics[i].Name]++
 	}
 	deadline := c.ChangeDeadline(q.TimeoutMs)
-	_, failed := c.LinearizableCatalog(deadline)
+	validated, failed := c.LinearizableCatalog(deadline)
 	order := s.groups.NewOrderGuard(c)
 	var changes []core.CatalogChange
 	var positions []int // of the changes in the response
@@ -39,12 +39,15 @@ func (s *Service) createPartitions(c *core.Request, q *wire.CreatePartitionsRequ
 		case failed.Error != wire.ErrNone:
 			r.ErrorCode, r.ErrorMessage = failed.Error, core.NullString(failed.Message)
 		default:
-			image := b.Store.Catalog()
+			image := validated
+			if !q.ValidateOnly {
+				image = b.Store.Catalog()
+			}
 			command := catalog.CreatePartitions{Name: t.Name, Count: t.Count}
 			for j := range t.Assignments {
 				command.Assignments = append(command.Assignments, t.Assignments[j].BrokerIds)
 			}
-			result := checkGrowth(image, command, t.Assignments != nil)
+			result := s.checkGrowth(image, command, t.Assignments != nil)
 			if result.Error == wire.ErrNone {
 				result = b.Store.Keeper.CheckNewPartitions(t.Name)
 			}
@@ -54,7 +57,9 @@ func (s *Service) createPartitions(c *core.Request, q *wire.CreatePartitionsRequ
 			if result.Error == wire.ErrNone && !b.Quotas.AdmitMutation(c, int(command.Count)-partitionsOf(image, t.Name), 3) {
 				result = catalog.Result{Error: wire.ErrThrottlingQuotaExceeded, Message: core.QuotaExceededMessage}
 			}
-			if result.Error == wire.ErrNone && !q.ValidateOnly {
+			if q.ValidateOnly {
+				validated = afterValidation(image, t.Name, command, result)
+			} else if result.Error == wire.ErrNone {
 				changes = append(changes, core.CatalogChange{Command: command, Any: []core.Permission{core.OnTopic(access.Alter, t.Name)}})
 				positions = append(positions, len(a.Results))
 			}
@@ -80,7 +85,7 @@ func partitionsOf(image *catalog.Image, name string) int {
 }
 
 // checkGrowth validates a command, with Kafka's messages where the catalog's differ.
-func checkGrowth(image *catalog.Image, command catalog.CreatePartitions, assigned bool) catalog.Result {
+func (s *Service) checkGrowth(image *catalog.Image, command catalog.CreatePartitions, assigned bool) catalog.Result {
 	topic, ok := image.Topic(command.Name)
 	if !ok {
 		return catalog.Result{Error: wire.ErrUnknownTopicOrPartition}
@@ -102,6 +107,6 @@ func checkGrowth(image *catalog.Image, command catalog.CreatePartitions, assigne
 		return catalog.Result{Error: wire.ErrInvalidReplicaAssignment,
 			Message: fmt.Sprintf("Attempted to add %d additional partition(s), but only 0 assignment(s) were specified.", more)}
 	}
-	_, result := catalog.Apply(image, image.Index+1, command)
+	_, result := s.broker.DryRun(image, command)
 	return result
 }

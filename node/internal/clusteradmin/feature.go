@@ -2,6 +2,7 @@ package clusteradmin
 
 import (
 	"millrace/internal/api/adminapi"
+	"millrace/internal/base/loglimit"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -27,6 +28,7 @@ type Service struct {
 	reassignment *reassignment.Service
 	registry     *host.Snapshot[adminapi.RegistryAddress]
 	applyFailure *host.Snapshot[string]
+	warnings     *loglimit.Log
 }
 
 // New returns the feature for a broker. Metadata creates the offsets topic through g; r checks drains and reports the balance.
@@ -71,5 +73,6 @@ func New(b *core.Broker, g *groups.Service, r *reassignment.Service) *Service {
 func (s *Service) init() error {
 	s.registry = host.NewSnapshot[adminapi.RegistryAddress](s.broker.Host.Tasks, nil)
 	s.applyFailure = host.NewSnapshot(s.broker.Host.Tasks, new(string))
+	s.warnings = loglimit.New(s.broker.Host)
 	return nil
 }

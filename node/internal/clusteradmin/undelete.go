@@ -130,7 +130,8 @@ func (s *Service) changeWithAll(c *core.Request, command catalog.Command, deadli
 	}
 	defer c.EndWait(c.BeginWait())
 	before := s.broker.Store.Catalog()
-	result := s.broker.Store.ChangeIf(command, allowed, deadline)
+	proposal := store.Proposal{Command: command, Allowed: allowed, Limit: s.broker.WithinLimits}
+	result := s.broker.Store.ChangeAll([]store.Proposal{proposal}, deadline)[0]
 	c.AuditCommand(before, command, result)
 	if result.Error == catalog.AccessChanged {
 		return denied

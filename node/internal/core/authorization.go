@@ -188,7 +188,8 @@ func (c *Request) AuthorizedClusterOperations() int32 {
 	return c.AuthorizedOperations(clusterOperations, access.Cluster, access.ClusterName)
 }
 
-// ChangeCatalog commits a metadata change, provided that the client has any of the permissions when it is applied.
+// ChangeCatalog commits a metadata change, provided that the client has any of the permissions when it is applied,
+// and that it is within the limits of namespaces.
 func (c *Request) ChangeCatalog(command catalog.Command, deadline host.Instant, any ...Permission) catalog.Result {
 	return c.ChangeCatalogAll([]CatalogChange{{command, any}}, deadline)[0]
 }
@@ -208,7 +209,7 @@ func (c *Request) ChangeCatalogAll(changes []CatalogChange, deadline host.Instan
 	before, unrestricted := c.Broker.Store.Catalog(), c.Unrestricted()
 	proposals := make([]store.Proposal, len(changes))
 	for i, change := range changes {
-		proposals[i].Command = change.Command
+		proposals[i] = store.Proposal{Command: change.Command, Limit: c.Broker.WithinLimits}
 		if !unrestricted {
 			proposals[i].Allowed = func(image *catalog.Image) bool { return c.AllowedIn(image, change.Any) }
 		}

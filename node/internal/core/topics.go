@@ -90,14 +90,23 @@ func (m *Topics) CreateAll(c *Request, topics []catalog.CreateTopic, deadline ho
 // commit adds topics to the cluster metadata.
 func (m *Topics) commit(c *Request, topics []catalog.CreateTopic, deadline host.Instant) []catalog.Result {
 	defer c.EndWait(c.BeginWait())
-	changes := make([]CatalogChange, len(topics))
+	var changes []CatalogChange
+	var positions []int // of the changes in the results
+	results := make([]catalog.Result, len(topics))
 	registered := min(deadline, m.host.Clock.Now().Add(5*time.Second))
 	for i, t := range topics {
 		t.ID = m.NewID()
 		m.awaitBrokers(t.Replication, registered)
-		changes[i] = CatalogChange{t, ToCreateTopic(t.Name)}
+		if refusal, refused := m.refuseByLimits(t); refused {
+			results[i] = refusal
+			continue
+		}
+		changes, positions = append(changes, CatalogChange{t, ToCreateTopic(t.Name)}), append(positions, i)
 	}
-	return c.ChangeCatalogAll(changes, deadline)
+	for i, result := range c.ChangeCatalogAll(changes, deadline) {
+		results[positions[i]] = result
+	}
+	return results
 }
 
 // Await waits until the partitions of the successful results are usable, and updates their topics. A result stays

@@ -37,12 +37,12 @@ func copiedSettings(image *catalog.Image, mirror string) (all map[string]copiedS
 	return all, version
 }
 
-// setting is a user, a quota or a group's config. The zero value stands for none.
+// setting is a user, a quota, a namespace or a group's config. The zero value stands for none.
 type setting struct {
 	set, remove catalog.Command
 	// principal is set for a user.
 	principal string
-	// value is that of a group's config, and since the feature level that it needs.
+	// value is that of a group's config. since is the feature level that the setting needs.
 	value string
 	since level.Level
 }
@@ -84,6 +84,12 @@ func settingsOf(image *catalog.Image, l *Link) map[string]setting {
 			}
 		}
 	}
+	for _, n := range image.Namespaces.All {
+		all[fmt.Sprintf("namespace %q", n.Prefix)] = setting{
+			set: catalog.SetNamespace{Namespace: *n}, remove: catalog.DeleteNamespace{Prefix: n.Prefix},
+			since: level.Thirteen,
+		}
+	}
 	for _, r := range image.Resources.All {
 		for i := 0; r.Type == catalog.ResourceGroup && groups(r.Name) && i < len(r.Configs); i++ {
 			all[groupSettingKey(r.Name, r.Configs[i].Name)] = groupSetting(r.Name, r.Configs[i])
@@ -108,7 +114,7 @@ const groupSettingForm = "config %s of group %q"
 
 func groupSettingKey(id, name string) string { return fmt.Sprintf(groupSettingForm, name, id) }
 
-// parseGroupSettingKey is the inverse of groupSettingKey. ok is false for the key of a user or a quota.
+// parseGroupSettingKey is the inverse of groupSettingKey. ok is false for any other key.
 func parseGroupSettingKey(key string) (id, name string, ok bool) {
 	_, err := fmt.Sscanf(key, groupSettingForm, &name, &id)
 	return id, name, err == nil
@@ -127,7 +133,9 @@ func (s *Service) serveSettings(c *core.Request, q *adminapi.MirrorSettingsReque
 	if err != nil {
 		return nil, err
 	}
-	part := catalog.Image{Features: image.Features, Users: image.Users, Quotas: image.Quotas}
+	part := catalog.Image{
+		Features: image.Features, Users: image.Users, Quotas: image.Quotas, Namespaces: image.Namespaces,
+	}
 	for key, r := range image.Resources.All {
 		if r.Type == catalog.ResourceGroup {
 			part.Resources = part.Resources.Set(key, r)
@@ -153,7 +161,8 @@ func (s *syncer) exportedSettings() (*catalog.Image, error) {
 	}
 	r, err := adminapi.CallMirrorSettings.Invoke(s.client.SendAdmin, &adminapi.MirrorSettingsRequest{Known: s.settings.Digest})
 	if source.Unavailable(err) {
-		s.notef("users, quotas and the configs of consumer groups are not copied: that needs ALL on the source cluster")
+		s.notef("users, quotas, namespaces and the configs of consumer groups are not copied: " +
+			"that needs ALL on the source cluster")
 		return nil, nil
 	} else if err != nil {
 		return nil, err

@@ -193,7 +193,7 @@ func (r *reassigning) check(topic string, p *wire.AlterPartitionReassignmentsReq
 	if r.keepsFactor && have != len(p.Replicas) {
 		return refuse(wire.ErrInvalidReplicationFactor, "The replication factor is changed from %d to %d", have, len(p.Replicas))
 	}
-	return id, catalog.Result{}
+	return id, r.image.CheckMoveLimits(catalog.Reassignment{ID: id, Replicas: p.Replicas})
 }
 
 // sorted returns the reassignments and the cancellations, each sorted by partition.

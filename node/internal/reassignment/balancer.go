@@ -129,10 +129,7 @@ func (s *Service) reset() {
 // surveyBrokers collects the load of all brokers, and reports whether each has responded or is fenced.
 func (s *Service) surveyBrokers(image *catalog.Image) (complete bool) {
 	b := s.broker
-	var brokers []*catalog.Broker
-	for _, r := range image.Brokers.All {
-		brokers = append(brokers, r)
-	}
+	brokers := brokersOf(image)
 	reports, err := collectLoads(s.tasks, b.Host.Clock, brokers, s.loadOf)
 	if err != nil { // the broker is stopping
 		return false
@@ -159,6 +156,25 @@ func (s *Service) surveyBrokers(image *catalog.Image) (complete bool) {
 	}
 	s.survey.Store(&survey{loads, b.Host.Clock.Now()})
 	return complete
+}
+
+func brokersOf(image *catalog.Image) (brokers []*catalog.Broker) {
+	for _, r := range image.Brokers.All {
+		brokers = append(brokers, r)
+	}
+	return brokers
+}
+
+// Loads returns the load of each broker that responds, with counters instead of rates. It leaves the balancer's state
+// alone, so any task of a started broker may call it.
+func (s *Service) Loads(image *catalog.Image) (loads []balance.Load) {
+	reports, _ := collectLoads(s.tasks, s.broker.Host.Clock, brokersOf(image), s.loadOf) // it fails at a stop only
+	for _, r := range reports {
+		if r.ok {
+			loads = append(loads, r.load)
+		}
+	}
+	return loads
 }
 
 // loadReport is the result of asking one broker for its load.

@@ -122,6 +122,8 @@ type producedPartition struct {
 	maxTimestamp int64
 	// mirrored says that the topic is or was a mirror; see produce_forward.go.
 	mirrored bool
+	// overBudget is why the topic's namespace takes no new batches, or "".
+	overBudget string
 	// conditional says that the batch must get the offset expected.
 	conditional bool
 	expected    int64
@@ -159,6 +161,7 @@ func (p *produceRun) begin(t *wire.ProduceRequestTopicProduceData) {
 		default:
 			refused.topic = topic
 		}
+		refused.overBudget = p.req.BudgetRefusal(p.image, topic.Name, p.request.TransactionalId).Message
 	}
 	for i := range t.PartitionData {
 		d := &t.PartitionData[i]
@@ -235,6 +238,11 @@ func (p *produceRun) append(part *producedPartition, topic *catalog.Topic, setti
 		part.refuse(err)
 		return
 	}
+	// Only the shard can tell whether an idempotent batch is the retry of a stored one.
+	if part.overBudget != "" && !info.Idempotent() {
+		part.code, part.message = wire.ErrKafkaStorageError, part.overBudget
+		return
+	}
 	hold := p.req.Frame
 	if info.Rewritten {
 		hold = nil // the batch no longer refers to the frame
@@ -250,7 +258,7 @@ func (p *produceRun) append(part *producedPartition, topic *catalog.Topic, setti
 		Partition: at.ID, Batch: info, Hold: hold, Acks: acks, Conditional: part.conditional,
 		Condition: shard.Condition{Offset: part.expected, Transactional: open && info.Transactional(), Transaction: joined.transaction},
 		Origin:    producer.origin, Unanswered: p.acks == 0, Light: producer.flow.Light(),
-		Inquire: p.service.inquire,
+		Inquire: p.service.inquire, OverBudget: part.overBudget,
 	})
 }
 

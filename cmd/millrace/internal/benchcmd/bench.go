@@ -1,6 +1,7 @@
 package benchcmd
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -330,7 +331,8 @@ func (r *benchRun) produce(ctx context.Context, c *kgo.Client) (Result, error) {
 	r.open.Wait()
 	close(r.acked)
 	if err := <-result; err != nil {
-		return m, admin.TopicError{Topic: r.o.topic, Err: err}
+		cause := admin.NewClient(c, r.s.OptionalTimeout()).ExplainProduce(ctx, r.o.topic, err)
+		return m, cmp.Or[error](cause, admin.TopicError{Topic: r.o.topic, Err: err})
 	}
 	if flushErr != nil {
 		return m, flushErr

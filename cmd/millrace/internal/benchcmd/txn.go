@@ -124,6 +124,7 @@ func (o *benchTxn) run(ctx context.Context) error {
 
 // run commits until the time is over or all producers have written enough records.
 func (t *benchTransactor) run(ctx context.Context, began time.Time, records *atomic.Int64) error {
+	k := admin.NewClient(t.client, t.o.Session.OptionalTimeout())
 	end := time.Duration(t.o.seconds * float64(time.Second))
 	for (t.o.records == 0 || records.Load() < t.o.records) && (end == 0 || time.Since(began) < end) && ctx.Err() == nil {
 		if err := t.client.BeginTransaction(); err != nil {
@@ -133,7 +134,7 @@ func (t *benchTransactor) run(ctx context.Context, began time.Time, records *ato
 		for i := range batch {
 			batch[i] = &kgo.Record{Value: t.value}
 		}
-		if err := t.client.ProduceSync(ctx, batch...).FirstErr(); err != nil {
+		if err := k.ProduceWithinBudget(ctx, t.client, t.o.topic, batch).FirstErr(); err != nil {
 			return err
 		}
 		asked := time.Now()

@@ -25,7 +25,8 @@ func (f *optionFlags) add(c *cobra.Command) {
 	c.Flags().StringVar(&f.Principals, "principals", "", "copy only the ACLs, users and quotas of `PATTERN`, such as 'User:shop*'")
 	c.Flags().StringVar(&f.ExcludePrincipals, "exclude-principals", "", "leave out the principals that match `PATTERN`")
 	c.Flags().StringArrayVar(&f.mapping, "map-principal", nil, "rename a principal, as `OLD=NEW`, such as User:12=User:shop (repeatable)")
-	c.Flags().BoolVar(&f.SkipSettings, "skip-settings", false, "do not copy users, quotas and group configs")
+	c.Flags().BoolVar(&f.SkipSettings, "skip-settings", false,
+		"do not copy users, quotas, namespaces and group configs")
 	c.Flags().StringVar(&f.retention, "retention", "", "keep records for `TIME`, such as 30d or forever, or as the source does: source")
 }
 

@@ -59,7 +59,8 @@ func produceExpecting(ctx context.Context, s *cli.Session, o *produceOptions, in
 		if denied := s.ExplainProduceDenial(o.topic, err); denied != nil {
 			return denied
 		}
-		return cmp.Or(batch.explain(err, input), err)
+		cause := admin.NewClient(c, s.OptionalTimeout()).ExplainProduce(ctx, o.topic, err)
+		return cmp.Or(batch.explain(err, input), cause, err)
 	}
 	written := &producedPartition{Partition: partition, Records: len(records), FirstOffset: base, LastOffset: base + int64(len(records)) - 1}
 	return printProduced(s, o.topic, &tally{partitions: map[int32]*producedPartition{partition: written}})

@@ -13,7 +13,8 @@ import (
 	"millrace/internal/client/admin"
 )
 
-// explainProduce looks for the cause behind a produce error: a missing ACL, a missing partition or a full disk.
+// explainProduce looks for the cause behind a produce error: a missing ACL, a missing partition, a namespace
+// or a full disk.
 func explainProduce(ctx context.Context, s *cli.Session, o *produceOptions, err error) error {
 	if denied := s.ExplainProduceDenial(o.topic, err); denied != nil {
 		return denied
@@ -35,6 +36,9 @@ func explainProduce(ctx context.Context, s *cli.Session, o *produceOptions, err 
 				return admin.NoPartition(o.topic, o.partition, len(d.Partitions))
 			}
 		}
+	}
+	if cause := admin.NewClient(c, s.OptionalTimeout()).ExplainProduce(optionalCtx, o.topic, err); cause != nil {
+		return cause
 	}
 	if full := admin.NewClient(c, s.OptionalTimeout()).CheckDiskSpace(optionalCtx); full != nil && (errors.Is(err, kgo.ErrRecordTimeout) || errors.Is(err, kerr.KafkaStorageError)) {
 		return full

@@ -155,7 +155,7 @@ func (q *request) produce(k admin.Client, records []*kgo.Record) (failed []int, 
 	if err := q.checkQuota(); err != nil {
 		return nil, err
 	}
-	errs, err := rest.Produce(q.ctx, k.Kafka, records)
+	errs, err := rest.Produce(q.ctx, q.user, k.Kafka, records)
 	if err != nil {
 		return nil, &problem{http.StatusServiceUnavailable, "the cluster did not respond in time",
 			"the records may have been written, so look before you try again"}

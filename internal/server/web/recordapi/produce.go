@@ -152,7 +152,7 @@ func (w *writer) produceValue(expect int64) error {
 			return err
 		}
 	} else {
-		errs, err := rest.Produce(w.Context(), w.admin.Kafka, []*kgo.Record{it.record})
+		errs, err := rest.Produce(w.Context(), w.user, w.admin.Kafka, []*kgo.Record{it.record})
 		if err != nil {
 			return err
 		}
@@ -236,7 +236,7 @@ func (c *call) newWriter() (*writer, error) {
 	w := &writer{call: c, headers: requestHeaders(c.Header), maxRecord: rest.MaxBody, hold: &c.user.Memory().Hold}
 	k, err1 := c.user.Kafka()
 	partition, err2 := c.partition()
-	err := cmp.Or(err1, err2, rest.CheckQuota(c.user))
+	err := cmp.Or(err1, err2, rest.CheckQuota(c.user), rest.CheckBudget(c.user, c.topic))
 	if err != nil {
 		return nil, err
 	}

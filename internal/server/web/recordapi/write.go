@@ -152,6 +152,9 @@ func refusedRecord(err error) bool {
 // appendBatch appends items of one partition in order, and sets their outcomes. It halves a refused batch until the records that
 // cause the refusal are alone. It returns an error that is not caused by a record.
 func (w *writer) appendBatch(items []*item) error {
+	if full := rest.CheckBudget(w.user, w.topic); full != nil {
+		return failAll(items, full)
+	}
 	// Cancelling a request would close the connection that the user's other requests share.
 	base, err := w.admin.ProduceBatch(context.WithoutCancel(w.Context()), w.topic, items[0].record.Partition, recordsOf(items)...)
 	switch {
@@ -168,6 +171,11 @@ func (w *writer) appendBatch(items []*item) error {
 		}
 		items = items[half:]
 	}
+	return failAll(items, err)
+}
+
+// failAll makes an error the outcome of each item, and returns it.
+func failAll(items []*item, err error) error {
 	for _, it := range items {
 		it.err = err
 	}

@@ -7,6 +7,7 @@ import (
 	"encoding/json/jsontext"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -16,6 +17,7 @@ import (
 
 	"millrace/internal/format/document"
 	"millrace/internal/format/schema"
+	"millrace/internal/server/web/endpoint"
 )
 
 // Encoder converts the JSON form of a key or value, which is not null, to its bytes.
@@ -103,7 +105,33 @@ func TopicForProduce(ctx context.Context, k *kgo.Client, name string, partition 
 
 // Produce writes records of one topic, and returns the error of each. If ctx ends first, their outcome is unknown.
 // After a cancellation it still waits until the client has released them, because the request's memory must cover them.
-func Produce(ctx context.Context, k *kgo.Client, records []*kgo.Record) ([]error, error) {
+func Produce(ctx context.Context, u endpoint.User, k *kgo.Client, records []*kgo.Record) ([]error, error) {
+	if len(records) == 0 {
+		return nil, nil
+	}
+	// The client would retry until its delivery timeout, and then drop the broker's reason.
+	topic := records[0].Topic
+	if full := CheckBudget(u, topic); full != nil {
+		return slices.Repeat([]error{full}, len(records)), nil
+	}
+	errs, err := produceByName(ctx, k, records)
+	why := u.OverBudget(topic)
+	if why == "" {
+		return errs, err
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w; %s", err, why)
+	}
+	for i, err := range errs {
+		if errors.Is(err, kgo.ErrRecordTimeout) || kerr.IsRetriable(err) {
+			errs[i] = fmt.Errorf("%w; %s", err, why)
+		}
+	}
+	return errs, nil
+}
+
+// produceByName is produceOnce for whichever topic has the records' name.
+func produceByName(ctx context.Context, k *kgo.Client, records []*kgo.Record) ([]error, error) {
 	errs, err := produceOnce(ctx, k, records)
 	if err != nil {
 		return nil, err
@@ -129,9 +157,6 @@ func Produce(ctx context.Context, k *kgo.Client, records []*kgo.Record) ([]error
 
 func produceOnce(ctx context.Context, k *kgo.Client, records []*kgo.Record) ([]error, error) {
 	errs, done := make([]error, len(records)), make(chan struct{})
-	if len(records) == 0 {
-		return errs, nil
-	}
 	var left atomic.Int64
 	left.Store(int64(len(records)))
 	detached := context.WithoutCancel(ctx) // a cancelled record would fail those of other requests

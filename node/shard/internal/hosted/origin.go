@@ -68,6 +68,8 @@ type ClientBatch struct {
 	Unanswered bool
 	// Light lets the batch pass those of other connections in the backlog.
 	Light bool
+	// OverBudget, unless it is empty, is why an idempotent batch is refused if the partition does not have it yet.
+	OverBudget string
 }
 
 // AppendFrom is Append and its variants, for a batch from a client connection.
@@ -78,7 +80,7 @@ func (h *Handle) AppendFrom(b *ClientBatch) *Pending {
 	q := &Request{
 		kind: entry.KindBatch, partition: b.Partition, batch: b.Batch, hold: b.Hold, acks: b.Acks,
 		next: b.FollowsRejected, inquire: b.Inquire, conditional: b.Conditional, value: b.Condition.Offset,
-		origin: b.Origin, client: b.Origin, unanswered: b.Unanswered, urgent: b.Light,
+		origin: b.Origin, client: b.Origin, unanswered: b.Unanswered, urgent: b.Light, overBudget: b.OverBudget,
 	}
 	if b.Condition.Transactional {
 		transaction := b.Condition.Transaction

@@ -59,6 +59,8 @@ type Request struct {
 	// ClientBatch. urgent lets the batch pass others in the backlog.
 	client, origin     *Origin
 	unanswered, urgent bool
+	// overBudget is ClientBatch.OverBudget.
+	overBudget string
 	// conditional is set if the batch must get the offset in value; see AppendAt.
 	conditional bool
 	// transaction is set for a transactional batch. marker is set for a request to end a transaction; admission encodes

@@ -30,8 +30,14 @@ func (a *Admitter) refuseState(q *Request, kinds ...StateKind) bool {
 }
 
 // refuseProducerState is refuseState for the batch of an idempotent producer. An abort cannot be refused, so the limit
-// on aborted transactions applies when a transaction begins.
+// on aborted transactions applies when a transaction begins. It also refuses a batch of a namespace that is over its
+// budget, which likewise must not fail the retry of a stored batch.
 func (a *Admitter) refuseProducerState(q *Request, p *hostedPartition, table *partition.Producers) bool {
+	if q.overBudget != "" {
+		a.noteRejection(q)
+		q.answer(Result{Error: wire.ErrKafkaStorageError, Message: q.overBudget})
+		return true
+	}
 	b, budget := &q.batch, a.o.State
 	if budget.exceededBy(p, ProducerState) && table.Of(b.ProducerID).Epoch < 0 {
 		return a.refuseState(q, ProducerState)

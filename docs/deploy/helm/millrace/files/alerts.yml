@@ -481,6 +481,21 @@ groups:
         annotations:
           summary: "The table of {{ $labels.topic }} has new rows that lack some or all of their columns"
           action: "Select the rows where kafka_error is not null. It has the reason, and kafka_value the bytes."
+      - alert: MillraceNamespaceFilling # the look back bridges a change of the controller
+        expr: max by (prefix) (last_over_time(millrace_namespace_bytes[1m])) / max by (prefix) (millrace_namespace_max_bytes) >= 0.8
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Namespace {{ $labels.prefix }} has used {{ $value | humanizePercentage }} of its budget"
+          kind: namespace-filling
+          action: "See `millrace namespace usage {{ $labels.prefix }}`; shorten the retention of its topics, delete records or topics, purge deleted topics, or raise the budget with `millrace namespace set {{ $labels.prefix }} --max-bytes SIZE`."
+      - alert: MillraceNamespaceFull
+        expr: max by (prefix) (millrace_namespace_full) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Namespace {{ $labels.prefix }} has used up its budget, and its producers are refused"
+          kind: namespace-full
+          action: "See `millrace namespace usage {{ $labels.prefix }}`; shorten the retention of its topics, delete records or topics, purge deleted topics, or raise the budget with `millrace namespace set {{ $labels.prefix }} --max-bytes SIZE`."
       - alert: MillraceMirrorPaused
         expr: millrace_mirror_paused_partitions > 0 or millrace_mirror_problems > 0
         for: 5m

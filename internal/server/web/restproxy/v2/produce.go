@@ -71,7 +71,7 @@ func (a *api) produce(c call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	errs, err := rest.Produce(c.Context(), k, records)
+	errs, err := rest.Produce(c.Context(), c.user, k, records)
 	if err != nil {
 		return nil, err
 	}

@@ -189,7 +189,7 @@ func (c *call) write(batch []item, out *json.Encoder, tally *streamTally) error 
 			records = append(records, it.record)
 		}
 	}
-	errs, failed := rest.Produce(c.Context(), c.admin.Kafka, records)
+	errs, failed := rest.Produce(c.Context(), c.user, c.admin.Kafka, records)
 	for _, it := range batch {
 		if it.err == nil {
 			it.err = failed

@@ -1,0 +1,70 @@
+package adminapi
+
+import "millrace/node/catalog"
+
+// The calls that manage namespaces. Any broker serves them.
+const (
+	// CallNamespaceDeclare creates a namespace, or replaces the owner and all limits of the one with its prefix.
+	CallNamespaceDeclare Call[NamespaceDeclaration, NamespaceStatus] = "namespace.declare"
+	// CallNamespaceDelete removes a namespace, and keeps its topics. An unknown prefix is RESOURCE_NOT_FOUND.
+	CallNamespaceDelete Call[NamespaceDeletion, NamespaceDeletion] = "namespace.delete"
+	// CallNamespaceList lists all namespaces, sorted by prefix.
+	CallNamespaceList Call[struct{}, NamespaceList] = "namespace.list"
+	// CallNamespaceRefusal returns why the budget of a topic's namespace refuses producers, if it does.
+	CallNamespaceRefusal Call[BudgetRequest, BudgetRefusal] = "namespace.refusal"
+)
+
+// Namespace is a topic prefix with an owner and limits.
+type Namespace = catalog.Namespace
+
+// NamespaceDeclaration is the request of CallNamespaceDeclare.
+type NamespaceDeclaration struct {
+	Namespace Namespace `json:"namespace"`
+	// DryRun changes nothing. The response is the one that the declaration would get.
+	DryRun bool `json:"dryRun,omitempty"`
+}
+
+// NamespaceDeletion names a namespace.
+type NamespaceDeletion struct {
+	Prefix string `json:"prefix"`
+}
+
+// NamespaceList is the result of CallNamespaceList.
+type NamespaceList struct {
+	Namespaces []NamespaceStatus `json:"namespaces"`
+}
+
+// NamespaceStatus is what the cluster metadata has on a namespace.
+type NamespaceStatus struct {
+	Namespace Namespace `json:"namespace"`
+	Topics    int       `json:"topics"`
+	// Partitions may exceed the limit, if that was declared later.
+	Partitions int64 `json:"partitions"`
+	// Filling is set from 80% of the budget on. Full is set in addition while producers are refused.
+	Filling bool `json:"filling,omitempty"`
+	Full    bool `json:"full,omitempty"`
+	// Violations are the limits that existing topics break, among the topics that the client may describe.
+	Violations []NamespaceViolation `json:"violations,omitempty"`
+}
+
+// NamespaceViolation is a limit that a topic breaks. The topic keeps working.
+type NamespaceViolation struct {
+	// Topic is empty for the limit on partitions, which the topics break together.
+	Topic   string `json:"topic,omitempty"`
+	Message string `json:"message"`
+}
+
+// BudgetRequest names a topic, and the transactional id of its producer if that has one.
+type BudgetRequest struct {
+	Topic           string `json:"topic"`
+	TransactionalID string `json:"transactionalId,omitempty"`
+}
+
+// BudgetRefusal is why the budget of a namespace refuses producers. It is empty if it does not.
+type BudgetRefusal struct {
+	Prefix  string `json:"prefix,omitempty"`
+	Message string `json:"message,omitempty"`
+}
+
+// RestorePrefix begins the transactional ids of the commands that restore records. No budget refuses them.
+const RestorePrefix = "millrace-restore."

@@ -1,0 +1,12 @@
+// Package namespaces gives teams that share a cluster their limits, and shows what they use (decision 150).
+//
+// A namespace is a topic prefix with an owner and limits (catalog.Namespace). The catalog enforces those on partitions,
+// replicas and retention when it applies a client's command (catalog.WithinLimits). This package has the admin calls,
+// and the budget in bytes.
+//
+// # Budgets
+//
+// The controller surveys the sizes of all replicas, as the balancer does, and records in the cluster metadata when a
+// namespace reaches 80% or all of its budget, or falls below. The leaders of partitions refuse producers by that
+// verdict, so it stands without a controller. A cluster without namespaces runs no survey.
+package namespaces

@@ -1,0 +1,53 @@
+package namespaces
+
+import (
+	"millrace/internal/api/adminapi"
+	"millrace/internal/base/level"
+	"millrace/internal/base/tasks"
+	"millrace/node/access"
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/internal/balance"
+	"millrace/node/internal/core"
+)
+
+// Surveyor returns the load of each broker that responds.
+type Surveyor func(*catalog.Image) []balance.Load
+
+// Service manages namespaces, and keeps the verdicts on their budgets while the broker is the controller.
+type Service struct {
+	// Feature registers the service with the broker.
+	Feature core.Feature
+
+	broker *core.Broker
+	loads  Surveyor
+	// budgets has the task that keeps the verdicts.
+	budgets *core.OnDemand
+	// surveyed is the last survey, or nil. surveying serializes its writers.
+	surveyed  *host.Snapshot[Sizes]
+	surveying tasks.Lock
+}
+
+// New returns the feature for a broker.
+func New(b *core.Broker, loads Surveyor) *Service {
+	s := &Service{broker: b, loads: loads}
+	alter := core.OnCluster(access.Alter)
+	s.Feature = core.Feature{
+		Name: "namespaces",
+		AdminCalls: []core.AdminCall{
+			core.AdminAudited(adminapi.CallNamespaceDeclare, alter, s.declare, auditDeclaration).Since(level.Thirteen),
+			core.AdminAudited(adminapi.CallNamespaceDelete, alter, s.delete, auditDeletion).Since(level.Thirteen),
+			core.Admin(adminapi.CallNamespaceList, core.OnCluster(access.Describe), s.list),
+			core.AdminPerResource(adminapi.CallNamespaceRefusal, core.Needs(access.Topic, access.Describe), s.refusal),
+		},
+		Init: s.init, Reconciled: s.startBudgets, Metrics: s.metrics, Problems: problems,
+	}
+	return s
+}
+
+func (s *Service) init() error {
+	h := s.broker.Host
+	s.surveyed, s.surveying = host.NewSnapshot[Sizes](h.Tasks, nil), tasks.NewLock(h.Tasks)
+	s.budgets = core.NewOnDemand(s.broker)
+	return nil
+}
