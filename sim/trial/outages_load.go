@@ -79,6 +79,11 @@ func (p *outagePartition) describe(c *client.Client, addr string) (found wire.Me
 
 // write sends a record with acks=all to the leader that some broker names.
 func (x *outages) write(c *client.Client, p *outagePartition, value string) error {
+	return x.writeAs(c, p, batch.NoProducer, batch.NoSequence, value)
+}
+
+// writeAs is write for a producer that may be idempotent.
+func (x *outages) writeAs(c *client.Client, p *outagePartition, producer int64, sequence int32, value string) error {
 	described, err := p.describe(c, x.anyAddr())
 	if err != nil {
 		return err
@@ -86,7 +91,10 @@ func (x *outages) write(c *client.Client, p *outagePartition, value string) erro
 	if described.LeaderId < 0 {
 		return fmt.Errorf("%v has no leader", p)
 	}
-	h := batch.Header{LeaderEpoch: -1, ProducerID: batch.NoProducer, ProducerEpoch: -1, BaseSequence: batch.NoSequence}
+	h := batch.Header{LeaderEpoch: -1, ProducerID: producer, BaseSequence: sequence}
+	if producer == batch.NoProducer {
+		h.ProducerEpoch = -1
+	}
 	record := batch.Record{Timestamp: x.t.host.Clock.Wall().UnixMilli(), Key: p.key, Value: []byte(value)}
 	encoded, err := batch.Encode(nil, h, []batch.Record{record}, x.t.coders)
 	if err != nil {
@@ -99,7 +107,8 @@ func (x *outages) write(c *client.Client, p *outagePartition, value string) erro
 	}}
 	return request(c, x.brokers[described.LeaderId].addr(), q, func(a *wire.ProduceResponse) error {
 		result := a.Responses[0].PartitionResponses[0]
-		if result.ErrorCode == wire.ErrNone {
+		retried := producer != batch.NoProducer && p.values[result.BaseOffset] == value
+		if result.ErrorCode == wire.ErrNone && !retried {
 			x.checkAcknowledgement(p, described.LeaderId, result.BaseOffset, sent)
 			p.values[result.BaseOffset], p.served = value, max(p.served, sent)
 		}

@@ -37,19 +37,20 @@ type procedureKind struct {
 
 // The procedures that exclusions refer to.
 const (
-	procedureInvalid   = "invalid requests"
-	procedureOutages   = "replica outages"
-	procedureBadDisks  = "bad disks of two replicas"
-	procedureMaintain  = "maintenance"
-	procedureRelaxed   = "relaxed configs"
-	procedureErasure   = "erasure"
-	procedureHealth    = "health checks"
-	procedureExpiry    = "producer expiry"
-	procedureResume    = "expired producers"
-	procedureOverload  = "overload"
-	procedureQuorum    = "quorum recovery"
-	procedureMistakes  = "recovery mistakes"
-	procedureSnapshots = "return to snapshots"
+	procedureInvalid    = "invalid requests"
+	procedureOutages    = "replica outages"
+	procedureBadDisks   = "bad disks of two replicas"
+	procedureMaintain   = "maintenance"
+	procedureRelaxed    = "relaxed configs"
+	procedureErasure    = "erasure"
+	procedureHealth     = "health checks"
+	procedureExpiry     = "producer expiry"
+	procedureResume     = "expired producers"
+	procedureOverload   = "overload"
+	procedureNamespaces = "namespaces"
+	procedureQuorum     = "quorum recovery"
+	procedureMistakes   = "recovery mistakes"
+	procedureSnapshots  = "return to snapshots"
 )
 
 func procedureKinds() []procedureKind {
@@ -79,6 +80,7 @@ func procedureKinds() []procedureKind {
 		{name: procedureSnapshots, check: checks.H3, atEnd: true, run: returnToSnapshots,
 			avoided: []*checks.Exemption{checks.AvoidMovesBetweenSnapshots, checks.AvoidRestartBetweenSnapshots}},
 		{name: procedureMistakes, check: checks.E4, chance: 0.3, atEnd: true, run: makeRecoveryMistakes},
+		{name: procedureNamespaces, check: checks.O18, chance: 0.1, atEnd: true, run: shareCluster},
 		{name: procedureQuorum, check: checks.O12, atEnd: true, destructive: true, run: recoverQuorum,
 			avoided: []*checks.Exemption{checks.AvoidCrashedSurvivor}},
 	}

@@ -50,3 +50,5 @@ func TestRecoveryMistakes(t *testing.T) { testAlone(t, procedureMistakes) }
 func TestRelaxedConfigs(t *testing.T) { testAlone(t, procedureRelaxed) }
 
 func TestErasure(t *testing.T) { testAlone(t, procedureErasure) }
+
+func TestNamespaces(t *testing.T) { testAlone(t, procedureNamespaces) }

@@ -132,6 +132,15 @@ var (
 	O17 = define("O17", Procedures,
 		"a broker reports exactly the produce requests, errors and batches of each recent client",
 		"an operator throttles the wrong client")
+	O18 = define("O18", Procedures,
+		"a namespace exceeds its budget by at most 8 s of writes under a controller, and then stays stopped",
+		"one team fills the disks of all")
+	O19 = define("O19", Procedures,
+		"a budget refuses only new batches of its own namespace, deletes nothing, and ends once there is space",
+		"a team is stopped without reason, or loses records")
+	O20 = define("O20", Procedures,
+		"concurrent creations fill a namespace's limit on partitions exactly",
+		"a team passes its limit, or cannot use it")
 )
 
 // The checks of an operator's mistakes during a recovery.
