@@ -131,7 +131,7 @@ func TestRefusedDeletionNeedsANewConfirmation(t *testing.T) {
 	post(k, ordersPage+"delete", "confirm=orders").Want(303)
 	c.Topic("orders", 4)
 	again := f.Submit("confirm", "orders").
-		Want(409, "Partitions</th><td>1</td><td>4</td>", "deletes 4 partitions").Form()
+		Want(409, "Partitions</th><td>1</td><td>4</td>", "deletes 4 partitions", "had no records").Form()
 	again.Submit().Want(422, "is required")
 	again.Submit("confirm", "orders").Want(303)
 	k.Get("/ui/topics/orders").Want(404)

@@ -91,10 +91,12 @@ func deletedText(q *request, k admin.Client, t *admin.Topic, ends admin.LogEnds)
 			records = admin.AddOffsets(records, max(p.LogEnd-p.LogStart, 0))
 		}
 	}
-	switch unknown {
-	case 0:
+	switch {
+	case unknown == 0 && records == 0:
+		return "It had no records when you opened this page."
+	case unknown == 0:
 		return "Up to " + count(records, "record") + " will be deleted."
-	case int64(len(partitions)):
+	case unknown == int64(len(partitions)):
 		return "The number of records is unknown, since no leader has reported it."
 	}
 	return "Up to " + count(records, "record") + " will be deleted, and an unknown number in " +
