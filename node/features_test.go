@@ -93,6 +93,7 @@ func TestAdminCalls(t *testing.T) {
 		"namespace.delete CLUSTER:ALTER",
 		"namespace.list CLUSTER:DESCRIBE",
 		"namespace.refusal TOPIC:DESCRIBE",
+		"namespace.usage TOPIC:DESCRIBE or CLUSTER:DESCRIBE",
 		"partition.verdicts CLUSTER:DESCRIBE",
 		"queue.delays TOPIC:DESCRIBE",
 		"queue.describe GROUP:DESCRIBE, TOPIC:DESCRIBE",

@@ -62,6 +62,7 @@ const (
 	kindSetNamespace    = 44
 	kindDeleteNamespace = 45
 	kindWithinLimits    = 46
+	kindNoteUses        = 72
 )
 
 // commandLevel is the level of the cluster from which on there are commands of a kind.
@@ -87,7 +88,7 @@ func commandLevel(kind byte) level.Level {
 		return level.Ten
 	case kindCreateTopicOnce:
 		return level.Eleven
-	case kindSetNamespace, kindDeleteNamespace, kindWithinLimits:
+	case kindSetNamespace, kindDeleteNamespace, kindWithinLimits, kindNoteUses:
 		return level.Thirteen
 	}
 	return level.One
@@ -191,7 +192,7 @@ func DecodeCommand(b []byte, knows level.Level) (Command, error) {
 		c = checked
 	case kindAtomic:
 		c = getAtomic(r, knows)
-	case kindSetNamespace, kindDeleteNamespace, kindWithinLimits:
+	case kindSetNamespace, kindDeleteNamespace, kindWithinLimits, kindNoteUses:
 		c = getNamespaceCommand(kind, r, knows)
 	case kindSetQuotas:
 		c = getSetQuotas(r)

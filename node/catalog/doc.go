@@ -60,6 +60,7 @@
 // From level 13, the documents below namespace/ are topic prefixes with limits ([Namespace]). A client's command is
 // wrapped in [WithinLimits], so the limits are checked in the order of the log, and concurrent requests cannot pass one
 // together. The document namespace-budgets has the controller's verdicts on their sizes ([Image.RecordBudgets]).
+// While there is a namespace, each stored topic has a [Use], which [NoteUses] advances.
 //
 // # Recoveries
 //
@@ -96,6 +97,7 @@
 //	former/<id>                from level 6: id 16 | names: name ...
 //	document/<key>             from level 6: version u | JSON
 //	import/<id>                from level 6: id 16 | number u | active byte | kind z | mirror | source id 16 | may truncate byte
+//	use/<id>                   from level 13: id 16 | written z | read z | since z | from creation byte
 //	broker/<node>              node z | incarnation 16 | directory 16 | rack | listeners: (name | protocol z | host | port u) ...
 //	                           | lanes z | epoch z | fenced byte | since version 1: boots u
 //	shard/<id>                 id u | preferred z | partitions z | members: (node z | directory 16 | replica u | generation u) ...

@@ -45,6 +45,8 @@ type Image struct {
 	Documents ordered.Map[ordered.String, *Document]
 	// Namespaces are the decoded documents of the namespaces, by prefix.
 	Namespaces ordered.Map[ordered.String, *Namespace]
+	// Uses has the last uses of the stored topics, by topic ID. It is empty while the cluster has no namespace.
+	Uses ordered.Map[ID, Use]
 	// Features holds the finalized feature levels by name.
 	Features ordered.Map[ordered.String, int16]
 	// Quotas holds the quotas of clients and IP addresses.
@@ -74,6 +76,8 @@ type Image struct {
 	former   ordered.Map[ID, *formerNames]
 	byFormer ordered.Map[ordered.String, ID]
 
+	// undated has the keys of the Uses that lack their Since.
+	undated ordered.Map[ID, bool]
 	// budgets is the decoded budgetsDocument. It is read by key only, and replaced as a whole.
 	budgets map[string]int64
 

@@ -133,6 +133,7 @@ func (c BeginImport) apply(i *Image) Result {
 		if result := i.createTopic(c.Topic); result.Error != wire.ErrNone {
 			return result
 		}
+		i.beginUse(id, false) // its records have a history elsewhere
 	}
 	t, ok := i.TopicByID(id)
 	if !ok {

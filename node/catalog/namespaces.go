@@ -132,7 +132,11 @@ func (c SetNamespace) apply(i *Image) Result {
 		return refuse(wire.ErrInvalidRequest, "%v", err)
 	}
 	set := NewDocument(namespacePrefix+c.Namespace.Prefix, 0, c.Namespace)
+	isFirst := i.Namespaces.Len() == 0
 	i.setDocument(set.Key, &Document{i.Index, set.Value})
+	if isFirst {
+		RestartUses(i)
+	}
 	return Result{}
 }
 
@@ -141,6 +145,9 @@ func (c DeleteNamespace) apply(i *Image) Result {
 		return refuse(wire.ErrResourceNotFound, "there is no namespace with the prefix %.260q", c.Prefix)
 	}
 	i.setDocument(namespacePrefix+c.Prefix, nil)
+	if i.Namespaces.Len() == 0 {
+		RestartUses(i)
+	}
 	return Result{}
 }
 
@@ -188,13 +195,15 @@ func (c SetNamespace) put(w *writer) {
 
 func (c DeleteNamespace) put(w *writer) { w.string(c.Prefix) }
 
-// getNamespaceCommand reads a SetNamespace, a DeleteNamespace or a WithinLimits.
+// getNamespaceCommand reads a SetNamespace, a DeleteNamespace, a NoteUses or a WithinLimits.
 func getNamespaceCommand(kind byte, r *reader, knows level.Level) Command {
 	switch kind {
 	case kindSetNamespace:
 		return SetNamespace{Namespace{r.string(), r.string(), r.Signed(), r.Signed(), r.Signed(), r.Signed()}}
 	case kindDeleteNamespace:
 		return DeleteNamespace{r.string()}
+	case kindNoteUses:
+		return getNoteUses(r)
 	}
 	return getWithinLimits(r, knows)
 }

@@ -73,6 +73,8 @@ func recordLevel(kind string) level.Level {
 		return level.Four
 	case "deleted", "former", "document", "import":
 		return level.Six
+	case "use":
+		return level.Thirteen
 	}
 	return level.One
 }
@@ -138,6 +140,7 @@ func Records(before, after *Image) []Record {
 	})
 	deletionRecords(before, after, emit)
 	importRecords(before, after, emit)
+	useRecords(before, after, emit)
 	return records
 }
 
@@ -194,6 +197,8 @@ func (i *Image) restore(record Record, knows level.Level, addTopic func(*Topic))
 		i.setDocument(name, &Document{r.Unsigned(), []byte(r.string())})
 	case "import":
 		i.Imports = i.Imports.Set(r.ID(), getImportRecord(r))
+	case "use":
+		i.restoreUse(r)
 	case "feature":
 		i.Features = i.Features.Set(ordered.String(name), r.int16())
 	case "quota":

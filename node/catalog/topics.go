@@ -36,6 +36,7 @@ func (i *Image) createTopic(c CreateTopic) Result {
 	}
 	t.Partitions = partitions
 	i.setTopic(t)
+	i.beginUse(t.ID, true)
 	return Result{Topic: t}
 }
 
@@ -117,6 +118,7 @@ func (i *Image) releaseTopic(t *Topic) {
 	}
 	i.notePurged(t)
 	i.recordPurge(t.ID)
+	i.deleteUse(t.ID)
 	i.setFormerNames(t.ID, nil)
 	i.Imports = i.Imports.Delete(t.ID)
 	i.Documents = i.Documents.Delete(ordered.String(TopicCutover + t.ID.String()))

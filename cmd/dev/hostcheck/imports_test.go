@@ -129,7 +129,7 @@ var importRules = map[string][]string{
 	"node/internal/tables":        feature("internal/api/schemaaccess", "node/internal/schemalog", "internal/storage/retrying", "node/internal/copyguard", "node/internal/tables/commit", "node/schemas", "net/peer", "internal/table/iceberg", "internal/table/tabledata", "internal/table/tablebackend"),
 	"node/internal/zonetraffic":   feature("node/internal/routelimit"),
 	"node/internal/routelimit":    feature(),
-	"node/internal/namespaces":    feature("node/internal/balance", "internal/base/human"),
+	"node/internal/namespaces":    feature("node/internal/balance", "node/quota", "internal/base/human"),
 	"node/aside/copyread":         {"internal/api/adminapi", "net/wire", "node/aside", "node/catalog", "node/host", "partition..."},
 	"node/internal/recoveryadmin": feature("node/internal/buckets", "node/aside", "node/aside/copyread", "internal/base/human"),
 	"node/internal/telemetry":     feature(),

@@ -32,6 +32,16 @@ type NamespaceDeletion struct {
 // NamespaceList is the result of CallNamespaceList.
 type NamespaceList struct {
 	Namespaces []NamespaceStatus `json:"namespaces"`
+	// Defaults let a client judge a topic against a namespace that is not declared yet.
+	Defaults TopicDefaults `json:"defaults"`
+}
+
+// TopicDefaults are what a new topic gets unless its creator chooses.
+type TopicDefaults struct {
+	Partitions    int32  `json:"partitions"`
+	Replicas      int32  `json:"replicas"`
+	RetentionMs   int64  `json:"retentionMs"`
+	CleanupPolicy string `json:"cleanupPolicy"`
 }
 
 // NamespaceStatus is what the cluster metadata has on a namespace.

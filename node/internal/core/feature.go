@@ -58,6 +58,8 @@ type Feature struct {
 	Archiving func(*shard.Shard)
 	// QueueTrimmed is shard.Options.QueueTrimmed, under the same conditions.
 	QueueTrimmed func(id partition.ID, group string, records int64)
+	// Used receives the uses of topics while the cluster counts them. It must not wait. At most one feature sets it.
+	Used func(*catalog.Image, catalog.TopicUse)
 	// Transfer takes the place of Shard.Transfer for planned transfers of leadership, so that the feature can prepare them. It must
 	// not block, and may be called before Start. At most one feature sets it.
 	Transfer func(s *shard.Shard, to int32)
@@ -77,6 +79,7 @@ type registry struct {
 	newSASLSession func(*Listener) SASLSession
 	archiving      func(*shard.Shard)
 	queueTrimmed   func(id partition.ID, group string, records int64)
+	used           func(*catalog.Image, catalog.TopicUse)
 	transfer       func(*shard.Shard, int32)
 	compaction     store.SourceCompaction
 	// clientStates creates the per-connection state of each ClientState.
@@ -135,6 +138,10 @@ func (b *Broker) install(features []Feature) error {
 		if f.Archiving != nil {
 			claim(f, "dead letters")
 			r.archiving = f.Archiving
+		}
+		if f.Used != nil {
+			claim(f, "Used")
+			r.used = f.Used
 		}
 		if f.QueueTrimmed != nil {
 			claim(f, "trimmed queues")

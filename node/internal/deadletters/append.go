@@ -98,5 +98,6 @@ func (s *Service) append(topicID [16]byte, index int32, b []byte, deadline host.
 	at.Traffic.BytesIn.Add(int64(len(info.Bytes)))
 	at.Traffic.RecordsIn.Add(int64(info.Count))
 	at.Traffic.BatchesIn.Add(1)
+	s.broker.NoteWrite(image, topic.ID)
 	return nil
 }

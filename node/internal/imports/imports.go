@@ -111,7 +111,8 @@ func (s *Service) propose(image *catalog.Image) (steps int) {
 // Append proposes a step of the import with a number. epoch is the highest leader epoch in it.
 func (s *Service) Append(number uint64, step shard.Import, epoch int32, hold *host.Buffer) (wait func() error, err error) {
 	b, id := s.broker, step.Log.ID()
-	at, p, err := s.Leading(b.Store.Catalog(), id)
+	image := b.Store.Catalog()
+	at, p, err := s.Leading(image, id)
 	if err == nil && p.Base <= epoch {
 		if epoch > catalog.MaxEpochBase/2 {
 			b.Host.Log.Warn("imported leader epochs are approaching the protocol's limit", "partition", id, "epoch", epoch, "limit", catalog.MaxEpochBase)
@@ -127,6 +128,9 @@ func (s *Service) Append(number uint64, step shard.Import, epoch int32, hold *ho
 		return nil, shard.OffsetConflict
 	}
 	step.State, step.Base = partition.ImportState{Number: number, Active: true, Matched: true}, p.Base
+	if len(step.Batches) > 0 {
+		b.NoteWrite(image, id.Topic)
+	}
 	pending := at.Shard.Import(id, step, hold)
 	return func() error { return core.AwaitEntry(s.tasks.Tasks(), at.Shard, pending) }, nil
 }

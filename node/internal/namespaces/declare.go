@@ -60,7 +60,12 @@ func (s *Service) change(c *core.Request, command catalog.Command, dryRun bool) 
 
 func (s *Service) list(c *core.Request, _ *struct{}) (*adminapi.NamespaceList, error) {
 	image := c.LatestCatalog()
-	list := &adminapi.NamespaceList{Namespaces: []adminapi.NamespaceStatus{}}
+	b, defaults := s.broker, s.broker.TopicDefaults(image)
+	list := &adminapi.NamespaceList{Namespaces: []adminapi.NamespaceStatus{}, Defaults: adminapi.TopicDefaults{
+		Partitions:  int32(b.Layers(image).Int("num.partitions")),
+		Replicas:    int32(b.ReplicationFactor(image, "default.replication.factor", false)),
+		RetentionMs: defaults.RetentionMs, CleanupPolicy: defaults.CleanupPolicy,
+	}}
 	for _, n := range image.Namespaces.All {
 		list.Namespaces = append(list.Namespaces, s.status(c, image, n))
 	}

@@ -9,4 +9,9 @@
 // The controller surveys the sizes of all replicas, as the balancer does, and records in the cluster metadata when a
 // namespace reaches 80% or all of its budget, or falls below. The leaders of partitions refuse producers by that
 // verdict, so it stands without a controller. A cluster without namespaces runs no survey.
+//
+// # Last use
+//
+// A broker that serves a topic's first write or read of a day records that day in the cluster metadata, without
+// delaying the request (decision 151). All other requests only compare their day with the recorded one.
 package namespaces

@@ -26,6 +26,7 @@ type Service struct {
 	// surveyed is the last survey, or nil. surveying serializes its writers.
 	surveyed  *host.Snapshot[Sizes]
 	surveying tasks.Lock
+	uses      *useRecorder
 }
 
 // New returns the feature for a broker.
@@ -39,8 +40,12 @@ func New(b *core.Broker, loads Surveyor) *Service {
 			core.AdminAudited(adminapi.CallNamespaceDelete, alter, s.delete, auditDeletion).Since(level.Thirteen),
 			core.Admin(adminapi.CallNamespaceList, core.OnCluster(access.Describe), s.list),
 			core.AdminPerResource(adminapi.CallNamespaceRefusal, core.Needs(access.Topic, access.Describe), s.refusal),
+			core.AdminPerResource(adminapi.CallNamespaceUsage,
+				core.Needs(access.Topic, access.Describe).Or(access.Cluster, access.Describe), s.usage),
 		},
-		Init: s.init, Reconciled: s.startBudgets, Metrics: s.metrics, Problems: problems,
+		Init: s.init, Reconciled: s.reconciled, Metrics: s.metrics, Problems: problems,
+		Used: func(image *catalog.Image, use catalog.TopicUse) { s.uses.note(image, use) },
+		Stop: func() { s.uses.stop() },
 	}
 	return s
 }
@@ -49,5 +54,11 @@ func (s *Service) init() error {
 	h := s.broker.Host
 	s.surveyed, s.surveying = host.NewSnapshot[Sizes](h.Tasks, nil), tasks.NewLock(h.Tasks)
 	s.budgets = core.NewOnDemand(s.broker)
+	s.uses = newUseRecorder(s.broker)
 	return nil
+}
+
+func (s *Service) reconciled(image *catalog.Image) {
+	s.startBudgets(image)
+	s.uses.reconciled(image)
 }

@@ -54,6 +54,9 @@ func (s *Service) fetch(c *core.Request, q *wire.FetchRequest) wire.Message {
 	if c.ClientID == adminapi.MirrorClientID {
 		f.noteMirror()
 	}
+	if replicaID(q, c.Version) != adminapi.InspectorReplicaID {
+		f.noteReads()
+	}
 	f.leaveStandIn()
 	switch known := session != nil && q.SessionEpoch > initialEpoch; {
 	case b.Quotas.AdmitFetch(c, f.bytes):

@@ -28,6 +28,8 @@ type fetchConditions struct {
 	committed, follower bool
 	// mirrorPeriod changes whenever noteMirror must see all topics again.
 	mirrorPeriod int64
+	// useDay changes whenever noteReads must see all topics again.
+	useDay catalog.Day
 }
 
 func (f *fetchRun) conditions() fetchConditions {
@@ -35,6 +37,7 @@ func (f *fetchRun) conditions() fetchConditions {
 		image: f.broker.Store.Catalog(), cluster: f.broker.Store.Changes(), principal: f.req.Principal,
 		rack: f.rack, version: f.req.Version, committed: f.committed, follower: f.follower,
 	}
+	c.useDay = f.broker.UseDay(c.image)
 	if f.req.ClientID == adminapi.MirrorClientID {
 		c.mirrorPeriod = int64(f.req.Arrived) / int64(mirrorRefresh)
 	}

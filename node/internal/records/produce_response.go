@@ -89,6 +89,7 @@ func (p *produceRun) Finish() wire.Message {
 			part.traffic.BytesIn.Add(int64(part.bytes))
 			part.traffic.RecordsIn.Add(int64(part.count))
 			part.traffic.BatchesIn.Add(1)
+			b.NoteWrite(p.image, part.topic.ID)
 			p.req.Client.Usage.Produced(part.topic.Name, int64(part.bytes), int64(part.count))
 			b.Store.Zones().Add(part.topic.ID, zones.Producers, p.req.ClientPath(""), int64(part.bytes))
 		}

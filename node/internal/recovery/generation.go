@@ -31,6 +31,7 @@ func NextGeneration(latest *catalog.Image, index uint64, random catalog.ID) *cat
 	forgetUndecidedMoves(&image)
 	markOldFences(&image)
 	catalog.RequireReview(&image)
+	catalog.RestartUses(&image)
 	image.NextProducerID += skippedIDs * catalog.ProducerIDBlock
 	image.NextShard += skippedIDs
 	image.NextReplica += skippedIDs

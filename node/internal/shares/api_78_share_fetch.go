@@ -6,6 +6,7 @@ import (
 
 	"millrace/internal/api/httpmember"
 	"millrace/net/wire"
+	"millrace/node/catalog"
 	"millrace/node/internal/core"
 	"millrace/node/internal/share"
 	"millrace/node/internal/zones"
@@ -125,6 +126,9 @@ func (f *fetch) begin(q *wire.ShareFetchRequest) wire.ErrorCode {
 		for i := range f.items {
 			p := partitions[(uint64(turn)+uint64(i))%uint64(len(partitions))]
 			f.items[i] = fetchItem{Partition: p, code: f.check(p)}
+			if f.items[i].code == wire.ErrNone {
+				f.Broker.NoteRead(f.image, catalog.ID(p.Topic))
+			}
 		}
 	}
 	return code
