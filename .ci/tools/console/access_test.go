@@ -66,7 +66,7 @@ func (u tour) everyPage() {
 		u.addUser(u.t, user)
 		u.millrace(u.t, "acl allow "+user+" consume orders --group analytics")
 		wanted := []string{"topics/orders/records", "groups/analytics/members", "queues", "tables", "mirrors", "remote",
-			"schemas", "account/password"}
+			"namespaces", "schemas", "account/password"}
 		if user == "monitor" {
 			u.millrace(u.t, "acl allow monitor describe cluster")
 			wanted = append(wanted, "brokers/transactions", "brokers/reassignments", "acls/explain")

@@ -75,7 +75,7 @@ func (k Client) fetchOnce(ctx context.Context, t kadm.TopicDetail, index int32, 
 	}
 	p := kmsg.NewFetchRequestTopicPartition()
 	p.Partition, p.FetchOffset, p.PartitionMaxBytes = index, offset, 1<<20
-	q := kmsg.NewPtrFetchRequest()
+	q := NewFetchRequest(ctx)
 	q.MinBytes, q.MaxWaitMillis = 1, 500
 	q.Topics = []kmsg.FetchRequestTopic{{Topic: t.Topic, TopicID: t.ID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
 	a, err := q.RequestWith(ctx, k.Kafka.Broker(int(t.Partitions[index].Leader)))

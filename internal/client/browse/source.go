@@ -154,7 +154,7 @@ func (s *source) fetchWith(ctx context.Context, scans []*scan, recordBytes int64
 	all := map[int32]fetched{}
 	for leader, partitions := range asked {
 		requests.Go(func() {
-			q := kmsg.NewPtrFetchRequest()
+			q := admin.NewFetchRequest(ctx)
 			q.MinBytes = 1 // so that the broker waits for a download of tiered records
 			q.MaxBytes, q.IsolationLevel = responseBytes, isolation
 			q.Topics = []kmsg.FetchRequestTopic{{Topic: s.topic, TopicID: s.id, Partitions: partitions}}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/client/admin"
 	"millrace/internal/client/browse"
 	"millrace/internal/format/registry"
 	"millrace/internal/server/web/endpoint"
@@ -59,6 +60,7 @@ func routes() []route {
 		[]route{
 			{pattern: "GET {$}", handler: withAdmin(showOverview)},
 			{pattern: "GET clients", handler: withAdmin(listClients)},
+			{pattern: "GET namespaces", handler: withAdmin(showNamespaces)},
 			{pattern: "GET remote", handler: withAdmin(showRemote)},
 			{pattern: "GET mirrors", handler: withAdmin(showMirrors)},
 			{pattern: "GET tables", handler: withAdmin(showTables)},
@@ -80,6 +82,7 @@ func sections() []section {
 		{"Consumer groups", "groups", link("groups")},
 		{"Queues", "queues", link("queues")},
 		{"Tables", "tables", link("tables")},
+		{"Namespaces", "namespaces", link("namespaces")},
 		{"Clients", "clients", link("clients")},
 		{"Brokers", "brokers", link("brokers")},
 		{"Remote storage", "remote", link("remote")},
@@ -112,6 +115,7 @@ const pageTimeout = 15 * time.Second
 func (c *console) serve(r route, changes bool) endpoint.Handler {
 	return func(w http.ResponseWriter, in *http.Request, u endpoint.User) {
 		setHeaders(w.Header())
+		in = in.WithContext(admin.Inspecting(in.Context()))
 		q := c.newRequest(w, in, u)
 		q.stream = r.stream
 		defer q.lease.Release()
