@@ -60,7 +60,8 @@ func TestGrowingTour(t *testing.T) {
 }
 
 // showsState are the commands that are repeated.
-var showsState = regexp.MustCompile(`^millrace (cluster (describe|health)|balance (status|explain)|move list|topic describe)`)
+var showsState = regexp.MustCompile(
+	`^millrace (cluster (describe|health)|balance (status|explain)|move list|topic describe|namespace usage)`)
 
 // fencingNote is printed only while the killed broker is not fenced yet.
 const fencingNote = "broker 3 is unreachable; waiting until the cluster fences it\n"

@@ -12,7 +12,8 @@ var helpGroups = []struct {
 	commands []string
 }{
 	{"Topics and records:", []string{"topic", "produce", "consume", "schema", "group", "queue", "table", "transaction", "config"}},
-	{"Brokers and clusters:", []string{"start", "ready", "apply", "export", "cluster", "top", "broker", "balance", "move", "zones", "recover", "wal", "debug"}},
+	{"Brokers and clusters:", []string{"start", "ready", "apply", "export", "namespace", "cluster", "top",
+		"broker", "balance", "move", "zones", "recover", "wal", "debug"}},
 	{"Backups, tiered storage and mirroring:", []string{"backup", "remote", "mirror"}},
 	{"Security:", []string{"secure", "user", "acl", "quota", "login", "logout"}},
 	{"Testing:", []string{"bench", "sim", "chaos", "fault", "check"}},

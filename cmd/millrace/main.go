@@ -25,6 +25,7 @@ import (
 	"millrace/cmd/millrace/internal/logincmd"
 	"millrace/cmd/millrace/internal/mirrorcmd"
 	"millrace/cmd/millrace/internal/movecmd"
+	"millrace/cmd/millrace/internal/namespacecmd"
 	"millrace/cmd/millrace/internal/podcmd"
 	"millrace/cmd/millrace/internal/profilecmd"
 	"millrace/cmd/millrace/internal/queuecmd"
@@ -105,6 +106,7 @@ func rootCommand(s *cli.Session) *cobra.Command {
 		usercmd.Command(s),
 		aclcmd.Command(s),
 		quotacmd.Command(s),
+		namespacecmd.Command(s),
 		securecmd.Command(s),
 		debugcmd.Command(s),
 		benchcmd.Command(s),

@@ -44,9 +44,9 @@ func (p *procedure) rotatePassword(old *producer) {
 	}
 }
 
-func TestProcedureClientPassword(t *testing.T) {
-	t.Parallel()
-	p := newProcedure(t)
+// securedCluster starts three brokers from `millrace secure init`, and makes the shell their administrator.
+func (p *procedure) securedCluster() {
+	p.t.Helper()
 	for id := 1; id <= 3; id++ {
 		p.address(fmt.Sprintf("broker%d:9093", id))
 		p.address(fmt.Sprintf("broker%d:9192", id))
@@ -57,8 +57,14 @@ func TestProcedureClientPassword(t *testing.T) {
 			ssh broker$id 'echo MILLRACE_SECURE=/etc/millrace/secure >>/etc/millrace/environment; systemctl start millrace'
 		done
 		export MILLRACE_CLIENT_CONFIG=secure/clients/admin.java.properties
-		millrace cluster health --wait --timeout 5m
-		millrace topic create orders --partitions 3
+		millrace cluster health --wait --timeout 5m`)
+}
+
+func TestProcedureClientPassword(t *testing.T) {
+	t.Parallel()
+	p := newProcedure(t)
+	p.securedCluster()
+	p.sh(`millrace topic create orders --partitions 3
 		millrace secure client shop
 		millrace acl allow shop produce orders`)
 	p.rotatePassword(p.produce("orders", p.as("shop")...))

@@ -14,7 +14,10 @@ func Unsupported(name, value string) string {
 		return ""
 	}
 	switch name {
-	case "alter.config.policy.class.name", "create.topic.policy.class.name", "client.quota.callback.class", "principal.builder.class":
+	case "alter.config.policy.class.name", "create.topic.policy.class.name":
+		return fmt.Sprintf("%s=%s: Java classes are not supported, so its rules would not be enforced; "+
+			"remove it, and limit topics with `millrace namespace`", name, value)
+	case "client.quota.callback.class", "principal.builder.class":
 		if !slices.Contains(builtIn, value) {
 			return fmt.Sprintf("%s=%s: Java classes are not supported, so its rules would not be enforced; remove it", name, value)
 		}

@@ -25,12 +25,14 @@ type step struct {
 
 // steps returns the order of changes. It never leaves a topic with a shorter retention than it has before or after the run: topics
 // get their overrides before the defaults change, and lose them afterwards. What can restrict the caller comes last.
+// Namespaces come first, so that the files' topics are judged by the files' limits.
 func (c *Cluster) steps() []step {
 	is := func(kind, action string) func(*Change) bool {
 		return func(ch *Change) bool { return ch.Kind == kind && ch.Key == "" && ch.Action == action }
 	}
 	override := func(ch *Change) bool { return ch.isConfig() && ch.Kind != kindBroker }
 	return []step{
+		{func(ch *Change) bool { return ch.Kind == kindNamespace }, c.sendNamespaces, true},
 		{func(ch *Change) bool { return override(ch) && ch.Action != Delete }, c.alterConfigs, true},
 		{func(ch *Change) bool { return ch.Kind == kindBroker }, c.alterConfigs, true},
 		{func(ch *Change) bool { return override(ch) && ch.Action == Delete }, c.alterConfigs, true},
@@ -57,7 +59,7 @@ const maxBatchWeight = 5000
 // batches divides a step's changes into requests. The changes of a resource stay together, so that they are atomic.
 func (c *Cluster) batches(p *Plan, s step) (all [][]*Change) {
 	changes := slices.DeleteFunc(slices.Clone(p.Changes), func(ch *Change) bool { return !s.takes(ch) })
-	if len(changes) > 0 && changes[0].Kind == kindSchema {
+	if len(changes) > 0 && (changes[0].Kind == kindSchema || changes[0].Kind == kindNamespace) {
 		return slices.Collect(slices.Chunk(changes, 1))
 	}
 	slices.SortStableFunc(changes, func(a, b *Change) int { return c.aclRank(a) - c.aclRank(b) })
@@ -167,7 +169,7 @@ func (c *Cluster) validate(ctx context.Context, p *Plan) error {
 			}
 			for _, group := range byResource(batch) {
 				switch err := r[group[0].resource()]; {
-				case err == nil || errors.Is(err, errRaced):
+				case err == nil || errors.Is(err, errRaced) || p.limits.overrules(group[0].resource(), err):
 				case isDenial(err) && p.options.DryRun:
 					group[0].Note = strings.TrimPrefix(group[0].Note+"; not validated, because the caller may not make this change", "; ")
 				default:

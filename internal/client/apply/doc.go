@@ -1,7 +1,8 @@
-// Package apply makes a cluster match YAML files, and exports such a file. It uses the Kafka protocol alone, so it works with
-// Apache Kafka too. docs/apply.md has the format, and decisions 49 and 94 the reasons.
+// Package apply makes a cluster match YAML files, and exports such a file. Except for namespaces it uses the Kafka
+// protocol alone, so it works with Apache Kafka too. docs/apply.md has the format, and decisions 49 and 94 the reasons.
 //
-// [Load] parses files into a [Spec]: a flat list of items, each a topic, a config, an ACL, a quota, a user or a subject.
+// [Load] parses files into a [Spec]: a flat list of items, each a topic, a config, an ACL, a quota, a user,
+// a namespace or a subject.
 // [Cluster.Plan] reads the cluster, compares, and has the brokers validate the changes; it writes nothing. [Cluster.Apply] sends
 // the changes in batches, and then compares again until nothing differs.
 //

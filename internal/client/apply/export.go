@@ -29,6 +29,7 @@ type mapping = map[string]any
 type Export struct {
 	Owner         string                      `yaml:"owner" json:"owner"`
 	Brokers       map[string]mapping          `yaml:"brokers,omitempty" json:"brokers,omitempty"`
+	Namespaces    map[string]mapping          `yaml:"namespaces,omitempty" json:"namespaces,omitempty"`
 	Topics        map[string]*exportedTopic   `yaml:"topics,omitempty" json:"topics,omitempty"`
 	Groups        map[string]mapping          `yaml:"groups,omitempty" json:"groups,omitempty"`
 	ClientMetrics map[string]mapping          `yaml:"clientMetrics,omitempty" json:"clientMetrics,omitempty"`
@@ -102,7 +103,8 @@ func (c *Cluster) export(ctx context.Context, owner string, undeclared bool) (*E
 		return nil, err
 	}
 	e := &Export{Owner: owner, cluster: s.cluster, Topics: map[string]*exportedTopic{}, Users: map[string]mapping{},
-		Brokers: map[string]mapping{}, Groups: map[string]mapping{}, ClientMetrics: map[string]mapping{}, Schemas: map[string]*exportedSubject{}}
+		Brokers: map[string]mapping{}, Groups: map[string]mapping{}, ClientMetrics: map[string]mapping{},
+		Schemas: map[string]*exportedSubject{}, Namespaces: map[string]mapping{}}
 	l, err := c.readLedger(ctx)
 	switch {
 	case undeclared && err != nil:
@@ -183,7 +185,8 @@ func (c *Cluster) readAll(ctx context.Context) (*state, error) {
 	if err := c.readConfigs(ctx, s, wanted); err != nil {
 		return nil, err
 	}
-	if err := c.readSecurity(ctx, s, map[string]bool{kindACL: true, kindQuota: true, kindUser: true}); err != nil {
+	kinds := map[string]bool{kindACL: true, kindQuota: true, kindUser: true, kindNamespace: true}
+	if err := c.readSecurity(ctx, s, kinds); err != nil {
 		return nil, err
 	}
 	var err error
@@ -219,6 +222,8 @@ func (e *Export) addItems(s *state, l *ledger) {
 			e.addConfig(id, f, f.hidden || secretName.MatchString(id.Key) || (r != nil && r.Secret))
 		case id.Kind == kindTopic:
 			e.Topics[id.Name] = &exportedTopic{f.partitions, f.replicas, mapping{}}
+		case id.Kind == kindNamespace:
+			e.addNamespace(f.namespace)
 		case id.Kind == kindUser:
 			e.Users[id.Name] = mapping{"password": e.reference("PASSWORD_" + id.Name), "mechanisms": f.mechanisms}
 		case id.Kind == kindQuota:

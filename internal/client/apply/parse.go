@@ -36,6 +36,7 @@ func (r *reader) document(n *yaml.Node) {
 		},
 		"cluster":       func(n *yaml.Node) { r.same(n, &r.file.cluster, "cluster") },
 		"anchors":       func(*yaml.Node) {}, // read where aliases refer to it
+		"namespaces":    r.each("namespaces", r.namespace),
 		"topics":        r.each("topics", r.topic),
 		"brokers":       r.each("brokers", r.broker),
 		"groups":        r.each("groups", func(p pair) { r.configs(ID{Kind: kindGroup, Name: p.name}, p.value) }),

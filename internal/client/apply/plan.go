@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"millrace/internal/api/adminapi"
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
 	"millrace/node/config"
@@ -67,6 +68,8 @@ type Change struct {
 	version *version
 	// topicID is that of a topic which this change has created.
 	topicID string
+	// declared is the brokers' response to the declaration of a namespace.
+	declared *adminapi.NamespaceStatus
 }
 
 // Subject names what is changed.
@@ -106,6 +109,8 @@ type Plan struct {
 	options Options
 	ledger  *ledger
 	state   *state
+	// limits is nil unless the plan changes a namespace.
+	limits *plannedLimits
 	// origins has the origin of each file; see identifyFiles.
 	origins map[*file]string
 	// entries are written to the ledger before the first change.
@@ -141,8 +146,15 @@ func (c *Cluster) Plan(ctx context.Context, spec *Spec, o Options) (*Plan, error
 		return nil, err
 	}
 	c.markDeletedTopics(ctx, p)
+	if err := c.planLimits(ctx, p); err != nil {
+		return nil, err
+	}
 	if err := c.validate(ctx, p); err != nil {
 		return nil, err
+	}
+	if p.limits != nil {
+		p.checkLimits()
+		c.warnOfLimits(ctx, p)
 	}
 	return p, p.refusal()
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"millrace/internal/api/adminapi"
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
 	"millrace/internal/client/changecheck"
@@ -25,6 +26,8 @@ const (
 	kindQuota   = "quota"
 	kindUser    = "user"
 	kindSchema  = "schema"
+
+	kindNamespace = "namespace"
 )
 
 // configTypes has the kinds that have configs.
@@ -88,7 +91,7 @@ type item struct {
 	ID
 	file *file
 	line int
-	// value is that of a config, a limit, a password or a compatibility level.
+	// value is that of a config, a limit, a password or a compatibility level, or describes a namespace.
 	value string
 	// secret means that value is never shown. opaque means that brokers may refuse to return it.
 	secret, opaque bool
@@ -104,6 +107,7 @@ type item struct {
 	entity               []admin.QuotaEntity
 	mechanisms           []string
 	versions             []*version
+	namespace            *adminapi.Namespace
 	// byRole is changecheck.ACL.ByRole.
 	byRole bool
 }

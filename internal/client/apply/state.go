@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"millrace/internal/api/adminapi"
 	"millrace/internal/client/admin"
 	"millrace/node/access"
 )
@@ -31,6 +32,7 @@ type found struct {
 	acl         access.Entry
 	entity      []admin.QuotaEntity
 	mechanisms  []string
+	namespace   *adminapi.NamespaceStatus
 }
 
 // state is what was read from the cluster.
@@ -48,6 +50,8 @@ type state struct {
 	replicaDown bool
 	// seesAll is set for an export if the caller is known to be able to describe every topic.
 	seesAll bool
+	// topicDefaults is set only if namespaces were read.
+	topicDefaults adminapi.TopicDefaults
 }
 
 func newState() *state {
@@ -119,6 +123,11 @@ func (c *Cluster) observe(ctx context.Context, ids []ID) (*state, error) {
 			wanted[id.resource()] = append(wanted[id.resource()], id.Key)
 		}
 	}
+	for id, names := range wanted {
+		if id.Kind == kindTopic && kinds[kindNamespace] {
+			wanted[id] = slices.Compact(slices.Sorted(slices.Values(slices.Concat(names, retentionConfigs))))
+		}
+	}
 	if kinds[kindBroker] {
 		for _, name := range s.brokers {
 			wanted[ID{Kind: kindBroker, Name: name}] = nil
@@ -180,9 +189,12 @@ func (c *Cluster) readTopics(ctx context.Context, s *state, names []string) erro
 	return nil
 }
 
-// readSecurity reads all ACLs, quotas and users, as far as kinds has them.
+// readSecurity reads all ACLs, quotas, users and namespaces, as far as kinds has them.
 func (c *Cluster) readSecurity(ctx context.Context, s *state, kinds map[string]bool) error {
-	for kind, read := range map[string]func(context.Context, *state) error{kindACL: c.readACLs, kindQuota: c.readQuotas, kindUser: c.readUsers} {
+	readers := map[string]func(context.Context, *state) error{
+		kindACL: c.readACLs, kindQuota: c.readQuotas, kindUser: c.readUsers, kindNamespace: c.readNamespaces,
+	}
+	for kind, read := range readers {
 		if !kinds[kind] {
 			continue
 		}

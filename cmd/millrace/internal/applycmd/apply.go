@@ -32,8 +32,9 @@ func Command(s *cli.Session) *cobra.Command {
 		Use:        "apply FILE...",
 		SuggestFor: []string{"diff", "plan", "sync"},
 		Short:      "Make the cluster match YAML files",
-		Long: "Make the cluster match YAML files with topics, configs, ACLs, quotas, users and schemas. FILE may be a directory, or - for " +
-			"standard input. The command prints the differences, changes them, and reads the result back. It is safe to repeat.\n\n" +
+		Long: "Make the cluster match YAML files with topics, configs, namespaces, ACLs, quotas, users and schemas. " +
+			"FILE may be a directory, or - for standard input. The command prints the differences, changes them, " +
+			"and reads the result back. It is safe to repeat.\n\n" +
 			"Nothing is deleted without --prune. What a file no longer declares is listed until it is gone or released. " +
 			"A change that removes records, can lock you out, or widens access by removing ACLs needs its own flag, " +
 			"which --yes does not replace. With --dry-run the exit code is 9 if the cluster differs. " +

@@ -16,7 +16,9 @@ import (
 	"millrace/cmd/millrace/internal/aclcmd"
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/configcmd"
+	"millrace/cmd/millrace/internal/namespacecmd"
 	"millrace/cmd/millrace/internal/quotacmd"
+	"millrace/cmd/millrace/internal/recordcmd"
 	"millrace/cmd/millrace/internal/schemacmd"
 	"millrace/cmd/millrace/internal/topiccmd"
 	"millrace/cmd/millrace/internal/usercmd"
@@ -89,7 +91,7 @@ func (c target) runIn(ctx context.Context, args ...string) result {
 	s := cli.NewSession(cli.Streams{In: strings.NewReader(""), Out: &out, Err: &errs})
 	root := &cobra.Command{Use: "millrace"}
 	root.AddCommand(Command(s), ExportCommand(s), topiccmd.Command(s), configcmd.Command(s), aclcmd.Command(s), schemacmd.Command(s))
-	root.AddCommand(quotacmd.Command(s), usercmd.Command(s))
+	root.AddCommand(quotacmd.Command(s), usercmd.Command(s), namespacecmd.Command(s), recordcmd.ProduceCommand(s))
 	s.ConfigureRoot(root)
 	code := s.Execute(ctx, root, append(append(args, "--brokers", c.address), c.flags...))
 	return result{c.t, code, out.String(), errs.String()}

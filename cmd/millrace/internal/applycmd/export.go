@@ -19,8 +19,9 @@ func ExportCommand(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "export",
 		Short: "Print the cluster as a file for millrace apply",
-		Long: "Print the cluster's topics, configs, ACLs, quotas, users and schemas as a YAML file for `millrace apply`. Passwords and " +
-			"sensitive configs become references to environment variables. Comments in the file say what it cannot hold.\n\n" +
+		Long: "Print the cluster's topics, configs, namespaces, ACLs, quotas, users and schemas as a YAML file for " +
+			"`millrace apply`. Passwords and sensitive configs become references to environment variables. " +
+			"Comments in the file say what it cannot hold.\n\n" +
 			"The exit code is 8 if a part could not be read; the file then has the rest. See docs/apply.md.",
 		Example:     "  millrace export > cluster.yaml\n  millrace export --brokers kafka:9092 --owner platform > cluster.yaml",
 		Args:        cobra.NoArgs,

@@ -1,0 +1,118 @@
+package applycmd
+
+import (
+	"testing"
+
+	"millrace/cmd/millrace/internal/cli"
+)
+
+const (
+	shopLimits = "namespaces: {shop.: {owner: shop, maxBytes: 1.5GB, maxPartitions: 4, maxRetention: 3d}}\n"
+	shopTopic  = "topics: {shop.a: {partitions: 2, configs: {retention.ms: 1d}}}"
+)
+
+func TestNamespacesAreAppliedExportedAndPruned(t *testing.T) {
+	t.Parallel()
+	c := open(t)
+	const declared = `+ namespace shop.: owner "shop", max-bytes 1500MB, max-partitions 4, max-retention 3d`
+	c.apply("a", shopLimits+shopTopic, "--dry-run").want(cli.ExitDrift, declared)
+	c.run("namespace list").want(ok, "no namespaces")
+	c.apply("a", shopLimits+shopTopic).want(ok, declared, "+ topic shop.a")
+	c.apply("a", shopLimits+shopTopic).want(ok, "no changes; the cluster matches")
+	c.apply("b", shopLimits).want(cli.ExitRefused, "belongs to the owner a")
+
+	exported := c.run("export").want(ok, "maxBytes: 1500MB", "maxRetention: 3d")
+	other := open(t)
+	other.run("apply "+other.write("all.yaml", exported.out)).want(ok, declared)
+	c.run("export --undeclared").want(ok, "!namespaces:")
+
+	c.run("namespace set shop. --max-partitions 9").want(ok, "max-bytes 1500MB, max-partitions 9")
+	c.apply("a", shopLimits+shopTopic).want(ok, "~ namespace shop.", "max-partitions 9, max-retention 3d -> ")
+	c.apply("a", shopTopic).want(ok, "namespace shop. is no longer declared by a, and is kept")
+	const larger = "topics: {shop.a: {partitions: 5, configs: {retention.ms: 9d}}}"
+	c.apply("a", larger).want(cli.ExitRefused, "at most 4 partitions", "nothing was changed")
+	c.apply("a", larger, "--prune").want(ok, "- namespace shop.", "the cluster matches")
+	c.run("namespace list").want(ok, "no namespaces")
+}
+
+func TestTopicsAreJudgedByTheNamespacesOfTheirRun(t *testing.T) {
+	t.Parallel()
+	c := open(t)
+	for text, why := range map[string]string{
+		shopLimits + "topics: {shop.a: {}}": "the broker's default of retention.ms",
+		shopLimits + "topics: {shop.a: {partitions: 3, configs: {retention.ms: 1d}}, " +
+			"shop.b-changelog: {partitions: 2}}": "it has 3, and this would add 2",
+		"namespaces: {s: {owner: o, minReplicas: 3}}\ntopics: {shop.a: {}}": "not a replication factor of 1",
+	} {
+		c.apply("a", text).want(cli.ExitRefused, "a.yaml:3: topic shop.", why, "nothing was changed")
+	}
+	c.run("namespace list").want(ok, "no namespaces")
+	c.apply("a", shopLimits+shopTopic).want(ok)
+
+	const grown = "topics: {shop.a: {partitions: 6, configs: {retention.ms: 9d}}}"
+	c.apply("a", "namespaces: {shop.: {owner: shop, maxPartitions: 6, maxRetention: 8d}}\n"+grown).
+		want(cli.ExitRefused, "at most 8d", "!partitions", "nothing was changed")
+	c.apply("a", "namespaces: {shop.: {owner: shop, maxPartitions: 6, maxRetention: 9d}}\n"+grown).want(ok, "!warning")
+	c.run("produce shop.a x").want(ok)
+	c.apply("a", "namespaces: {shop.: {owner: shop, maxBytes: 1, maxRetention: 1d}}\n"+grown, "--dry-run").
+		want(cli.ExitDrift, "warning: topic shop.a breaks a limit", "this budget refuses their producers")
+	// The longer prefix takes the existing topic, which frees the partitions of the shorter one.
+	c.apply("a", "namespaces: {shop.: {owner: shop, maxPartitions: 6, maxRetention: 9d}, shop.a: {owner: a}}\n"+
+		"topics: {shop.a: {configs: {retention.ms: 9d}}, shop.b: {partitions: 6}}").want(ok, "the cluster matches")
+}
+
+func TestInvalidNamespacesAreRefusedByEveryFrontEnd(t *testing.T) {
+	t.Parallel()
+	c := open(t)
+	for _, bad := range []struct{ file, flags, why string }{
+		{"s: {}", "s", "owner"},
+		{"'s*': {owner: o}", "s* --owner o", "no prefix of a topic name"},
+		{"s: {owner: o, maxBytes: 0}", "s --owner o --max-bytes 0", "write none for no limit"},
+		{"s: {owner: o, maxBytes: 5XB}", "s --owner o --max-bytes 5XB", "not a positive number"},
+		{"s: {owner: o, maxRetention: 30}", "s --owner o --max-retention 30", "not a duration"},
+		{"s: {owner: o, minReplicas: -1}", "s --owner o --min-replicas -1", "not positive"},
+	} {
+		c.apply("a", "namespaces: {"+bad.file+"}").want(cli.ExitUsage, "a.yaml:2", bad.why)
+		c.run("namespace set "+bad.flags).want(cli.ExitUsage, bad.why)
+	}
+	c.run("namespace delete s").want(cli.ExitNotFound, "no namespace")
+	c.run("namespace usage s").want(cli.ExitNotFound, "no namespace")
+	c.run("namespace usage --unused 0").want(cli.ExitUsage, "positive duration")
+}
+
+func TestNamespaceCommands(t *testing.T) {
+	t.Parallel()
+	c, sasl := guarded(t)
+	c.run("topic create shop.old --partitions 2").want(ok)
+	c.run("topic create other").want(ok)
+	c.run("namespace usage --unused 1ms").want(ok, "2 topics is unknown", "only while the cluster has a namespace")
+	c.run("namespace set shop. --owner shop --max-retention 1d --dry-run").
+		want(ok, "would set", "shop.old breaks a limit")
+	c.run("namespace list --json").want(ok, `{"namespaces":[]}`)
+	c.run("namespace set shop. --owner shop --max-retention 1d --max-partitions 1").want(ok, "but has 2")
+	c.run("namespace set shop. --max-partitions none").want(ok, `owner "shop", max-retention 1d`, "!but has 2")
+	c.run("namespace set new. --owner shop").want(ok)
+	c.run("namespace set hidden. --owner nobody").want(ok)
+	c.run("namespace list").want(ok, "hidden.", "shop.old breaks a limit")
+	c.run("namespace usage --unused 30d --json").want(ok, `"unused":[]`, `"unknown":[{"topic":"other"`)
+
+	c.write("password", "shop-secret")
+	c.apply("a", `users: {shop: {password: {file: password}}}
+acls:
+  - {principal: "User:shop", allow: describe, resource: "shop.*"}
+  - {principal: "User:shop", allow: describe, resource: "new.*"}
+quotas:
+  - {user: shop, producer_byte_rate: 10MB}
+  - {user: shop, clientId: batch, producer_byte_rate: 1MB}
+  - {user: {default: true}, producer_byte_rate: 5MB, consumer_byte_rate: 20MB}
+  - {user: somebody, request_percentage: 7}
+  - {clientId: private, request_percentage: 8}`, "--allow-lockout").want(ok)
+	team := c.as(sasl, "shop", "shop-secret")
+	team.run("namespace usage").want(ok, "shop.old", "new.", "unknown", "!hidden.", "!other",
+		"on each broker: produce 10 MB/s, consume 20 MB/s, produce 1 MB/s with client ID batch\n")
+	team.run("namespace usage hidden.").want(cli.ExitNotFound)
+	for _, command := range []string{"list", "set shop. --max-retention none", "delete shop."} {
+		team.run("namespace " + command).want(cli.ExitRefused)
+	}
+	c.run("namespace delete shop. --json").want(ok, `{"deleted":["shop."]}`)
+}

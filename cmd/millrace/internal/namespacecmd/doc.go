@@ -1,0 +1,2 @@
+// Package namespacecmd implements `millrace namespace`.
+package namespacecmd
