@@ -24,6 +24,8 @@ const (
 
 var parts = []part{
 	{"README.md", pageBegin, pageEnd, headlineFigures},
+	{"docs/sizing.md", "the whole cluster needs:\n\n" + pageBegin, pageEnd, sizingCosts},
+	{"docs/sizing.md", "## Examples\n\n" + pageBegin, pageEnd, sizingExamples},
 	{"docs/health.md", pageBegin, pageEnd, healthKinds},
 	{"node/doc.go", "// cmd/dev/doclists writes this list from the package comments below internal:\n//\n", "//\n", brokerPackages},
 }
