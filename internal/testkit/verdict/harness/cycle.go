@@ -78,13 +78,6 @@ func (c cycle) has(api string) bool {
 	return slices.ContainsFunc(c, func(n recurrence) bool { return n.api == api })
 }
 
-// allFrequent reports whether the cycle has requests, and each is frequent. Such a request still comes before aimAt
-// gives up if it needs a number of records, and those arrive at thinRate.
-func (c cycle) allFrequent() bool {
-	isSlow := func(n recurrence) bool { return !n.measured || n.interval > frequentInterval }
-	return len(c) > 0 && !slices.ContainsFunc(c, isSlow)
-}
-
 // commit returns the request that commits the input, or the zero value.
 func (c cycle) commit() recurrence {
 	if c.has(txnOffsetCommit) {

@@ -28,7 +28,6 @@ func (r *run) disturb(ctx context.Context) error {
 	}
 	defer r.seen.enter(afterFaults)
 	r.learn(ctx)
-	r.feeder.thin(r.seen.cycle())
 	defer r.judgeEnd(ctx)
 	if r.Repeat > 0 {
 		return r.replay(ctx)

@@ -23,9 +23,6 @@ const (
 	// guestFeedInterval makes a guest of `millrace sim test` write the same records in groups. Its run takes as long as
 	// the requests take to compute, and most programs would commit each single record.
 	guestFeedInterval = 200 * time.Millisecond
-	// thinFeedInterval and thinRate, in records per second, apply to a guest whose program needs no more: see thin.
-	thinFeedInterval = 400 * time.Millisecond
-	thinRate         = 10
 	// After feedAhead without progress, or with more than maxBacklog records waiting, the input slows down to a record per
 	// second, so that a slow program neither uses up a file nor falls far behind.
 	feedAhead  = time.Second
@@ -43,18 +40,15 @@ type feeder struct {
 	r      *run
 	client *kgo.Client
 	// steps is how many are left in the plan. urgent is set while the harness waits for a rare request.
-	// thinned is set by thin.
-	steps   atomic.Int64
-	urgent  atomic.Bool
-	thinned atomic.Bool
-	failed  atomic.Pointer[error]
-	stop    context.CancelFunc
-	pacer   sync.WaitGroup
+	steps  atomic.Int64
+	urgent atomic.Bool
+	failed atomic.Pointer[error]
+	stop   context.CancelFunc
+	pacer  sync.WaitGroup
 
 	sending sync.Mutex
 	// sent has the records with their partitions and timestamps, so that a calm run gets the same.
-	sent  []*kgo.Record
-	byKey kgo.TopicPartitioner
+	sent []*kgo.Record
 
 	mu   sync.Mutex
 	ends map[verdict.Partition]int64 // of the acknowledged records
@@ -67,7 +61,6 @@ func (r *run) newFeeder() (*feeder, error) {
 		return nil, err
 	}
 	f := &feeder{r: r, client: client, ends: map[verdict.Partition]int64{}, stop: func() {}}
-	f.byKey = kgo.StickyKeyPartitioner(nil).ForTopic("")
 	f.steps.Store(int64(r.Rounds * usualSteps))
 	return f, nil
 }
@@ -75,42 +68,22 @@ func (r *run) newFeeder() (*feeder, error) {
 // start writes records steadily until finish.
 func (f *feeder) start(ctx context.Context) {
 	ctx, f.stop = context.WithCancel(ctx)
+	interval := feedInterval
+	if _, simulated := simguest.Seed(); simulated {
+		interval = guestFeedInterval
+	}
 	f.pacer.Go(func() {
-		for due := 1.0; ctx.Err() == nil && !f.exhausted(); {
-			interval := f.interval()
+		for due := 1.0; ctx.Err() == nil && !f.exhausted(); ctxtime.Sleep(ctx, interval) {
 			for due += f.rate() * interval.Seconds(); due >= 1; due-- {
 				f.send(1)
 			}
-			ctxtime.Sleep(ctx, interval)
 		}
 	})
-}
-
-// interval returns the time between two steady writes.
-func (f *feeder) interval() time.Duration {
-	if f.thinned.Load() {
-		return thinFeedInterval
-	}
-	if _, simulated := simguest.Seed(); simulated {
-		return guestFeedInterval
-	}
-	return feedInterval
-}
-
-// thin reduces the steady input of a guest once the program's cycle is known. The bursts, which give each fault its
-// records, stay as they are. A nil feeder has no input to reduce.
-func (f *feeder) thin(c cycle) {
-	if _, simulated := simguest.Seed(); simulated && f != nil {
-		f.thinned.Store(c.allFrequent())
-	}
 }
 
 // rate returns the records per second.
 func (f *feeder) rate() float64 {
 	rate := 1 / feedInterval.Seconds()
-	if f.thinned.Load() {
-		rate = thinRate
-	}
 	if f.r.Input != nil {
 		rate = max(1, float64(f.allowance())/(stepTime+f.r.seen.cycle().commit().interval).Seconds())
 		if f.urgent.Load() {
@@ -215,7 +188,7 @@ func (f *feeder) record(i int) (record kgo.Record) {
 	}
 	record.Timestamp, record.Partition = time.Now(), int32(i)%f.r.Partitions
 	if record.Key != nil {
-		record.Partition = int32(f.byKey.Partition(&record, int(f.r.Partitions)))
+		record.Partition = int32(kgo.StickyKeyPartitioner(nil).ForTopic("").Partition(&record, int(f.r.Partitions)))
 	}
 	return record
 }
