@@ -8,7 +8,7 @@
 //	files       package guestfs: in memory, with the tested module read-only
 //	limits      of virtual time, of steps without blocking (package rewrite) and of memory. None depends on the machine
 //
-// Package rewrite and machinecode.go make a guest faster, without a change of its results.
+// Package rewrite makes a guest faster, without a change of its results.
 //
 // [Tool.Find] lists packages, [Tool.Link] and [Load] make a [Guest] of one, and [Guest.Run] runs one test with one
 // seed in a fresh instance. Package agent is added to each guest. docs/decisions/0130 gives the reasons.

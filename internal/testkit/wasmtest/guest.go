@@ -44,13 +44,8 @@ func Load(ctx context.Context, cache Cache, p Package, file string) (*Guest, err
 	entries, _ := os.ReadDir(dir)
 	g := &Guest{Package: p, ID: fmt.Sprintf("%.8x", sum)}
 	err = g.compile(ctx, wasm, dir)
-	isNew := len(entries) == 0
-	if err != nil && !isNew && ctx.Err() == nil { // the cached code may be corrupt
-		err, isNew = errors.Join(os.RemoveAll(dir), g.compile(ctx, wasm, dir)), true
-	}
-	if err == nil && isNew && straightenChecks(dir) {
-		g.Close()
-		err = g.compile(ctx, wasm, dir)
+	if err != nil && len(entries) > 0 && ctx.Err() == nil { // the cached code may be corrupt
+		err = errors.Join(os.RemoveAll(dir), g.compile(ctx, wasm, dir))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("compile the tests of %s to machine code: %w", p.ImportPath, err)

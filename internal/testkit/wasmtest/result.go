@@ -38,13 +38,9 @@ func (in *instance) result(test string, ended error) Result {
 // trapPlumbing matches the frames of a trap that say nothing about the program.
 var trapPlumbing = regexp.MustCompile(`^\.(runtime\.|testing\.|wasm_|_rt0_)`)
 
-// explainTrap shortens wazero's description of a trap, in which each frame is an indented line. It leaves out the first
-// frame: after straightenChecks that is the function with the shared report, and differs between machines.
+// explainTrap shortens wazero's description of a trap, in which each frame is an indented line.
 func explainTrap(trap error) string {
 	parts := strings.Split(trap.Error(), "\n\t")
-	if len(parts) > 1 {
-		parts[1] = "(the function that has failed is not known; these have called it)"
-	}
 	return "the test has crashed: " + strings.Join(slices.DeleteFunc(parts, trapPlumbing.MatchString), "\n\t")
 }
 
