@@ -93,6 +93,7 @@ func TestQueue(t *testing.T) {
 	do("config alter topic @ --set cleanup.policy=compact").wantOutput(t, "changed")
 	do("queue replay dlq.@ --from-beginning --copy-removed --json").wantOutput(t, `"removed":1,"copyable":0,"copied":0,"superseded":1`)
 
+	do("group describe @.replay").wantOutput(t, `\d\nthis group holds the position of the replays of queue @;`)
 	do("queue explain @.replay @ 0").wantError(t, cli.ExitRefused, "not a share group")
 	do("consume @ --share-group @.replay").wantError(t, cli.ExitRefused, "not a share group")
 	do("consume @ --group @ --timeout 1m").wantError(t, cli.ExitRefused, "another type")

@@ -33,6 +33,8 @@ type Group struct {
 	Explanation   *adminapi.GroupInfo      `json:"-"`
 	Rebalances    []GroupRebalance         `json:"rebalances,omitempty"`
 	Waiting       []adminapi.PendingMember `json:"waiting,omitempty"`
+	// ReplayOf is the queue whose replay position the group holds. Such a group has no lag.
+	ReplayOf string `json:"replayOf,omitempty"`
 	// Removed is the total of the partitions' Removed.
 	Removed int64 `json:"removed,omitempty"`
 	// Uncommitted are the partitions that may have records but are not in Partitions, although others of their topic are.
@@ -125,6 +127,7 @@ func (k Client) describeGroup(
 	for i := range g.Members {
 		g.Members[i].Host = memberHost(g.Members[i].Host)
 	}
+	g.ReplayOf = k.FindReplayGroups(ctx, name)[name]
 	if err := k.addGroupPartitions(ctx, g); err != nil {
 		return nil, err
 	}
@@ -132,6 +135,7 @@ func (k Client) describeGroup(
 	unassigned := len(g.Partitions) == 0 && len(g.Members) > 0 && g.State != "Stable"
 	g.LagIncomplete = g.LagIncomplete || unassigned || len(g.Uncommitted) > 0 || g.Omissions() != "" ||
 		slices.ContainsFunc(g.Partitions, func(p GroupPartition) bool { return p.lagUnknown() })
+	g.LagIncomplete = g.LagIncomplete && g.ReplayOf == ""
 	if t := g.Explanation; t != nil {
 		for i := range t.Waiting {
 			t.Waiting[i].Host = memberHost(t.Waiting[i].Host)
@@ -244,6 +248,9 @@ func (k Client) addGroupPartitions(ctx context.Context, g *Group) error {
 	slices.SortFunc(g.Partitions, func(a, b GroupPartition) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
+	if g.ReplayOf != "" {
+		return nil
+	}
 	k.addLag(ctx, g)
 	k.addUncommitted(ctx, g, ends, func(topic string, partition int32) bool { return at[topic][partition] != nil })
 	g.LagIncomplete = absent == leaderSilent

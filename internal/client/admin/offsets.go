@@ -41,6 +41,8 @@ type OffsetReset struct {
 	New       int64  `json:"new"`
 	// Clamped is true if the requested offset was out of range.
 	Clamped bool `json:"moved,omitempty"`
+	// replayOf is the queue whose replay position is reset, if any.
+	replayOf string
 }
 
 // GroupActive reports whether a group has members, which rules out an offset reset.
@@ -96,9 +98,10 @@ func (k Client) PlanReset(ctx context.Context, o *ResetRequest) ([]OffsetReset, 
 		}
 	}
 	plan := []OffsetReset{}
+	replayOf := k.FindReplayGroups(ctx, o.Group)[o.Group]
 	for _, topic := range topics {
 		for _, partition := range chosen[topic] {
-			r := OffsetReset{Topic: topic, Partition: partition, Current: -1}
+			r := OffsetReset{Topic: topic, Partition: partition, Current: -1, replayOf: replayOf}
 			if c, ok := committed.Lookup(topic, partition); ok && c.Err == nil {
 				r.Current = c.At
 			}

@@ -19,12 +19,14 @@ type ResetEffect struct {
 	AtEnd int `json:"partitionsWithoutLaterRecord"`
 
 	committed int
+	replayOf  string
 }
 
 // Effect sums up a plan of PlanReset.
 func (o *ResetRequest) Effect(plan []OffsetReset) (e ResetEffect) {
 	_, timed := o.timestamp()
 	for _, r := range plan {
+		e.replayOf = r.replayOf
 		if timed && r.New == r.End {
 			e.AtEnd++
 		}
@@ -61,12 +63,16 @@ func (e ResetEffect) Summary(number func(int64) string) string {
 }
 
 // Notes returns what may not be meant.
-func (e ResetEffect) Notes() []string {
-	if e.AtEnd == 0 {
-		return nil
+func (e ResetEffect) Notes() (notes []string) {
+	if e.replayOf != "" {
+		notes = append(notes, ReplayPositionText(e.replayOf)+": the reset discards the dead letters before the new "+
+			"offsets, and all later ones await a replay, also those that were replayed before")
 	}
-	return []string{"the group moves to the end of " + human.Count(e.AtEnd, "partition") +
-		", where no record is as late as that time"}
+	if e.AtEnd > 0 {
+		notes = append(notes, "the group moves to the end of "+human.Count(e.AtEnd, "partition")+
+			", where no record is as late as that time")
+	}
+	return notes
 }
 
 // UncommittedError refuses a reset that needs committed offsets: any of the group, or with a Topic that of one

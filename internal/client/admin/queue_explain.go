@@ -20,6 +20,8 @@ type QueueExplanation struct {
 	// Transaction is the open transaction that blocks the group, and Letter the dead letter of the record at Offset.
 	Transaction *BlockedPartition `json:"transaction,omitempty"`
 	Letter      *FoundLetter      `json:"letter,omitempty"`
+	// Skipped is set if the group gets no record at Offset, because of a transaction.
+	Skipped string `json:"skipped,omitempty"`
 	// Text says the same in sentences. The first is the summary.
 	Text []string `json:"text"`
 }
@@ -45,6 +47,7 @@ func (k Client) ExplainQueue(ctx context.Context, group, topic string, partition
 	if blocked := k.queueTransactions(ctx, r.Statuses); len(blocked) > 0 {
 		e.Transaction = &blocked[0]
 	}
+	e.Skipped = k.findSkipped(ctx, e)
 	if e.mayHaveLetter() && !e.LettersHidden {
 		e.Letter = k.findLetter(ctx, e)
 	}
@@ -169,6 +172,8 @@ func (e *QueueExplanation) keyUnread(offset int64) bool {
 func (e *QueueExplanation) offsetState(offset int64) string {
 	const unread = "; the leader has not read its key yet, so it may have to wait for an earlier record"
 	switch {
+	case e.Skipped != "":
+		return e.skippedState()
 	case len(e.Ranges) > 0 && e.Ranges[0].State == "available" && e.keyUnread(offset):
 		return e.rangeState(&e.Ranges[0]) + unread
 	case len(e.Ranges) > 0:

@@ -43,6 +43,48 @@ func (k Client) queueTransactions(ctx context.Context, statuses []adminapi.Queue
 	return all
 }
 
+// The values of QueueExplanation.Skipped.
+const (
+	SkippedAborted = "aborted"
+	SkippedMarker  = "marker"
+)
+
+// findSkipped returns the Skipped of the explained offset, which a queue knows only while a fetch passes it. It is
+// empty if the leader does not tell, as without DESCRIBE on the cluster.
+func (k Client) findSkipped(ctx context.Context, e *QueueExplanation) string {
+	delivered := len(e.Ranges) > 0 && e.Ranges[0].Deliveries > 0
+	if e.Offset == nil || delivered || *e.Offset < e.LogStart || *e.Offset >= e.End {
+		return ""
+	}
+	ctx, cancel := optionalContext(ctx)
+	defer cancel()
+	p, err := k.partitionOf(ctx, e.Topic, e.Partition)
+	if err != nil {
+		return ""
+	}
+	record, err := k.requestExplanation(ctx, p.Leader, e.Topic, e.Partition, *e.Offset)
+	switch {
+	case err != nil:
+	case record.State == "marker":
+		return SkippedMarker
+	case record.Aborted && e.Committed: // other groups get aborted records
+		return SkippedAborted
+	}
+	return ""
+}
+
+// skippedState describes the explained offset if it is Skipped.
+func (e *QueueExplanation) skippedState() string {
+	text := "aborted with its transaction, so the group does not get it"
+	if e.Skipped == SkippedMarker {
+		text = "a transaction marker, which is not a record"
+	}
+	if *e.Offset >= e.Next {
+		text += "; it counts as available until a fetch passes it"
+	}
+	return text
+}
+
 // FoundLetter is the latest dead letter of a record.
 type FoundLetter struct {
 	Partition int32     `json:"partition"`
@@ -54,7 +96,7 @@ type FoundLetter struct {
 
 // mayHaveLetter reports whether the explained offset is finished, and may have been given up.
 func (e *QueueExplanation) mayHaveLetter() bool {
-	if e.Offset == nil || e.LetterTopic == "" {
+	if e.Offset == nil || e.LetterTopic == "" || e.Skipped != "" {
 		return false
 	}
 	if len(e.Ranges) > 0 {
@@ -90,8 +132,9 @@ func (k Client) findLetter(ctx context.Context, e *QueueExplanation) (found *Fou
 			return found
 		}
 		if committed, err := k.replayCommits(ctx, e.Group, e.LetterTopic); err == nil {
-			o := committed[p.Partition]
-			found.AwaitsReplay = new(parsePosition(o.At, o.Metadata, p.LogStart).state(latest) != letterSettled)
+			if position, verified := log.position(ctx, p, committed[p.Partition], e.LettersHidden); verified {
+				found.AwaitsReplay = new(position.state(latest) != letterSettled)
+			}
 		}
 		return found
 	}

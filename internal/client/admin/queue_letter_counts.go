@@ -94,10 +94,10 @@ func (k Client) countLettersOf(ctx context.Context, q queueLetters) LetterCounts
 	}
 	*counts.AwaitingReplay = 0
 	for _, p := range log.partitions {
-		o := committed[p.Partition]
-		n, exact := log.countAwaiting(ctx, q, p, parsePosition(o.At, o.Metadata, p.LogStart))
+		position, verified := log.position(ctx, p, committed[p.Partition], q.LettersHidden)
+		n, exact := log.countAwaiting(ctx, q, p, position)
 		*counts.AwaitingReplay = AddOffsets(*counts.AwaitingReplay, n)
-		counts.AwaitingAtMost = counts.AwaitingAtMost || !exact
+		counts.AwaitingAtMost = counts.AwaitingAtMost || !exact || !verified
 	}
 	return counts
 }
@@ -119,10 +119,8 @@ func (k Client) openLetters(ctx context.Context, topic string) (letterLog, error
 	if err != nil {
 		return letterLog{}, err
 	}
-	log := letterLog{client: k, budget: letterReadBytes}
-	log.topic = kadm.TopicDetail{Topic: topic, ID: t.TopicID, Partitions: kadm.PartitionDetails{}}
+	log := letterLog{client: k, topic: fetchable(topic, t), budget: letterReadBytes}
 	for _, p := range t.Partitions {
-		log.topic.Partitions[p.Partition] = kadm.PartitionDetail{Topic: topic, Partition: p.Partition, Leader: p.Leader}
 		log.partitions = append(log.partitions,
 			Partition{Partition: p.Partition, Leader: p.Leader, LogStart: -1, LogEnd: -1})
 	}
@@ -133,6 +131,22 @@ func (k Client) openLetters(ctx context.Context, topic string) (letterLog, error
 		}
 	}
 	return log, nil
+}
+
+// position returns a replay's position in a partition. If its last letter is hidden or cannot be read, it relies on
+// the offset alone, and reports whether that loses nothing.
+func (log *letterLog) position(
+	ctx context.Context, p Partition, o kadm.OffsetResponse, hidden bool,
+) (_ *replayPosition, verified bool) {
+	if !hidden {
+		if position, err := log.client.readPosition(ctx, log.topic, p.Partition, o, p.LogStart); err == nil {
+			return position, true
+		}
+	}
+	position, trusted := parsePosition(o.At, o.Metadata, p.LogStart), max(o.At, p.LogStart)
+	verified = position.next == trusted
+	position.forgetFrom(trusted)
+	return position, verified
 }
 
 // read visits a share group's letters from an offset on. It returns the offset at which the end of the partition, the

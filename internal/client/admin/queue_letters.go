@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -94,4 +95,24 @@ func (k Client) fetchOnce(ctx context.Context, t kadm.TopicDetail, index int32, 
 		return nil, 0, TopicError{Topic: t.Topic, Err: got.Err}
 	}
 	return got.Records, next, nil
+}
+
+// fetchExisting is fetchOnce for an offset that may be outside the log. Only then is the next offset the same.
+func (k Client) fetchExisting(
+	ctx context.Context, t kadm.TopicDetail, index int32, offset int64,
+) ([]*kgo.Record, int64, error) {
+	const latest = -1
+	for {
+		end, _, err := k.listOffset(ctx, t, index, latest)
+		if err != nil || end <= offset {
+			return nil, offset, err
+		}
+		records, next, err := k.fetchOnce(ctx, t, index, offset)
+		if errors.Is(err, kerr.OffsetOutOfRange) {
+			return nil, offset, nil
+		}
+		if err != nil || next > offset { // otherwise the fetch was throttled
+			return records, next, err
+		}
+	}
 }

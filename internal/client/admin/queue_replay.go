@@ -71,8 +71,8 @@ type ReplayedQueue struct {
 	Copied   int64 `json:"copied"`
 	// Superseded are the removed records of a compacted topic, which are never copied.
 	Superseded int64 `json:"superseded,omitempty"`
-	// Orphaned letters name a partition that no longer exists, or in which the group has no state. They stay for a
-	// later replay.
+	// Orphaned letters name a partition that no longer exists, is newer than they are, or in which the group has no
+	// state. They stay for a later replay.
 	Orphaned int64 `json:"orphaned"`
 }
 
@@ -97,6 +97,7 @@ type replayer struct {
 	groups   map[string]*replayGroup
 	// handled has the state of the letters of each record that the run has taken up.
 	handled map[queueID]map[recordID]letterState
+	jobLogs map[TopicPartition]*jobLog
 	// topic is the dead letter topic, and starts and ends are its offsets when the run began.
 	topic        kadm.TopicDetail
 	starts, ends kadm.ListedOffsets
@@ -121,7 +122,8 @@ func (k Client) ReplayLetters(ctx context.Context, o ReplayRequest) (*Replay, er
 		return nil, stalePreview("topic " + o.Topic + " was deleted and created again")
 	}
 	r := &replayer{Client: k, ReplayRequest: o, began: time.Now(), topic: topic, queues: map[queueID]*ReplayedQueue{},
-		groups: map[string]*replayGroup{}, handled: map[queueID]map[recordID]letterState{}}
+		groups: map[string]*replayGroup{}, handled: map[queueID]map[recordID]letterState{},
+		jobLogs: map[TopicPartition]*jobLog{}}
 	defer r.close(ctx)
 	err = retryQueueStep(ctx, func() error { return r.listOffsets(ctx) })
 	if err != nil && r.ends == nil { // the error of one partition does not keep those before it from their replay
@@ -178,10 +180,20 @@ func (r *replayer) listOffsets(ctx context.Context) (err error) {
 	return cmp.Or(r.starts.Error(), r.ends.Error())
 }
 
-// fetch is fetchOnce that follows the partition to a new leader, which it notes in the topic.
+// fetch is fetchOnce that follows the partition to a new leader.
 func (r *replayer) fetch(ctx context.Context, offset int64) (records []*kgo.Record, next int64, _ error) {
-	err := retryQueueStep(ctx, func() (err error) {
-		if records, next, err = r.fetchOnce(ctx, r.topic, r.partition, offset); err == nil {
+	err := r.atLeader(ctx, func() (err error) {
+		records, next, err = r.fetchOnce(ctx, r.topic, r.partition, offset)
+		return err
+	})
+	return records, next, err
+}
+
+// atLeader retries a read of the partition, and notes its new leader in the topic.
+func (r *replayer) atLeader(ctx context.Context, read func() error) error {
+	return retryQueueStep(ctx, func() error {
+		err := read()
+		if err == nil {
 			return nil
 		}
 		if p, unknown := r.partitionOf(ctx, r.Topic, r.partition); unknown == nil {
@@ -189,7 +201,6 @@ func (r *replayer) fetch(ctx context.Context, offset int64) (records []*kgo.Reco
 		}
 		return err
 	})
-	return records, next, err
 }
 
 func (r *replayer) readPartition(ctx context.Context) error {

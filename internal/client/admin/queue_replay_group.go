@@ -99,9 +99,17 @@ func (r *replayer) position(ctx context.Context, group string) (*replayPosition,
 	if err != nil {
 		return nil, err
 	}
-	o := g.committed[r.partition]
-	r.positions[group] = parsePosition(o.At, o.Metadata, r.starts[r.Topic][r.partition].Offset)
-	if _, stored := g.committed[r.partition]; stored {
+	o, stored := g.committed[r.partition]
+	if err := r.atLeader(ctx, func() error {
+		p, err := r.readPosition(ctx, r.topic, r.partition, o, r.starts[r.Topic][r.partition].Offset)
+		if err == nil {
+			r.positions[group] = p
+		}
+		return err
+	}); err != nil {
+		return nil, err
+	}
+	if stored {
 		return r.positions[group], nil
 	}
 	// Saving at once makes a coordinator that accepts no new offsets fail the run before it changes anything.

@@ -1,12 +1,16 @@
 package admin
 
 import (
+	"context"
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 // letterState is what replays have made of a dead letter.
@@ -31,11 +35,63 @@ type replayPosition struct {
 	loose bool
 	// replayedAt is when a replay last acted, in Unix milliseconds, or 0 if that is unknown.
 	replayedAt int64
+	// last is the latest letter that was marked. It shows whether the log is still the one that the position describes.
+	last letterMark
 
 	// A run marks the letters in order from began on. marked is the offset after the last one, and markedOf
 	// that by topic.
 	began, marked int64
 	markedOf      map[string]int64
+}
+
+// letterMark tells a letter from another that has taken its offset. The zero value matches none.
+type letterMark struct {
+	offset   int64
+	checksum string
+}
+
+func (l *deadLetter) mark() letterMark {
+	identity := fmt.Appendln(nil, l.record.Timestamp.UnixMilli(), l.queue.group, l.queue.Topic, l.queue.Partition,
+		l.Offset)
+	return letterMark{l.record.Offset, fmt.Sprintf("%08x", crc32.ChecksumIEEE(identity))}
+}
+
+// readPosition is parsePosition for a log that may have lost letters, as in a failover. Mirrors adjust the offset
+// but not the metadata, so what that says of later letters holds only if the last of them is still in its place.
+func (k Client) readPosition(
+	ctx context.Context, t kadm.TopicDetail, index int32, o kadm.OffsetResponse, logStart int64,
+) (*replayPosition, error) {
+	p, trusted := parsePosition(o.At, o.Metadata, logStart), max(o.At, logStart)
+	if p.next == trusted {
+		return p, nil
+	}
+	if p.last.offset >= trusted {
+		records, _, err := k.fetchExisting(ctx, t, index, p.last.offset)
+		if err != nil {
+			return nil, err
+		}
+		if len(records) > 0 {
+			if l, _ := parseLetter(records[0]); l.mark() == p.last {
+				trusted = p.last.offset + 1
+			}
+		}
+	}
+	p.forgetFrom(trusted)
+	return p, nil
+}
+
+// forgetFrom makes all letters from an offset on waiting. It is not before the committed one.
+func (p *replayPosition) forgetFrom(offset int64) {
+	p.next = min(p.next, offset)
+	p.waiting, p.uncopied = p.waiting.with(offset, math.MaxInt64, false), p.uncopied.with(offset, math.MaxInt64, false)
+	for topic, s := range p.orphaned {
+		p.setOrphaned(topic, s.with(offset, math.MaxInt64, false))
+	}
+	if p.last.offset >= offset {
+		p.last = letterMark{}
+	}
+	p.began = p.firstUnsettled()
+	p.marked = p.began
 }
 
 // parsePosition reads a commit, and discards what lies before the start of the log. Without metadata, as after a reset
@@ -58,6 +114,9 @@ func parsePosition(committed int64, metadata string, logStart int64) *replayPosi
 			p.setOrphaned(words[0], set(words[1:]))
 		case name == "next":
 			p.next = max(p.next, number)
+		case name == "last" && len(words) == 2:
+			p.last.offset, _ = strconv.ParseInt(words[0], 10, 64)
+			p.last.checksum = words[1]
 		case name == "at":
 			p.replayedAt = number
 		}
@@ -92,7 +151,7 @@ func (p *replayPosition) commit() (offset int64, metadata string) {
 		fields = append(fields, "orphaned "+topic+" "+p.orphaned[topic].String())
 	}
 	if p.next > offset {
-		fields = append(fields, fmt.Sprint("next ", p.next))
+		fields = append(fields, fmt.Sprint("next ", p.next), fmt.Sprint("last ", p.last.offset, " ", p.last.checksum))
 	}
 	if p.replayedAt > 0 {
 		fields = append(fields, fmt.Sprint("at ", p.replayedAt))
@@ -168,6 +227,9 @@ func (p *replayPosition) mark(l *deadLetter, state letterState) {
 	p.uncopied = extend(p.uncopied, p.marked, state == letterUncopied)
 	p.setOrphaned(topic, extend(p.orphaned[topic], p.markedFrom(topic), state == letterOrphaned))
 	p.next, p.marked, p.markedOf[topic] = max(p.next, at+1), at+1, at+1
+	if at >= p.last.offset {
+		p.last = l.mark()
+	}
 }
 
 func (p *replayPosition) markedFrom(topic string) int64 {

@@ -70,7 +70,8 @@ func TestLettersOfOtherGroupsDoNotLengthenThePosition(t *testing.T) {
 		p.mark(letterAt(offset, "t"), letterWaiting)
 	}
 	p.finish(6000)
-	if offset, metadata := p.commit(); offset != 1 || metadata != "waiting 1 5000;next 6000" {
-		t.Errorf("got %d with %.100q, want 1 with one waiting range", offset, metadata)
+	want := "waiting 1 5000;next 6000;last 4999 " + letterAt(4999, "t").mark().checksum
+	if offset, metadata := p.commit(); offset != 1 || metadata != want {
+		t.Errorf("got %d with %.100q, want 1 with %q", offset, metadata, want)
 	}
 }

@@ -173,10 +173,13 @@ func (r *replayer) planTasks(letters []*stepLetter) (tasks []*replayTask, rest [
 	return tasks, rest
 }
 
-func (r *replayer) runTask(ctx context.Context, t *replayTask) error {
+func (r *replayer) runTask(ctx context.Context, t *replayTask) (err error) {
+	slices.SortFunc(t.letters, func(a, b *stepLetter) int { return cmp.Compare(a.Offset, b.Offset) })
+	if t.letters, err = r.withoutNamesakes(ctx, t); err != nil || len(t.letters) == 0 {
+		return err
+	}
 	ctx, cancel := withGrace(ctx)
 	defer cancel()
-	slices.SortFunc(t.letters, func(a, b *stepLetter) int { return cmp.Compare(a.Offset, b.Offset) })
 	report, err := r.askReplay(ctx, t)
 	if err != nil {
 		return err
@@ -189,10 +192,7 @@ func (r *replayer) runTask(ctx context.Context, t *replayTask) error {
 		case copyable && r.CopyRemoved:
 			copies = append(copies, l)
 		case outcome == adminapi.QueueMissing:
-			r.counts(l.queue).Orphaned++
-			if l.state == letterWaiting {
-				l.state = letterOrphaned
-			}
+			r.orphan(l)
 		case t.copyOnly && copyable:
 			r.result.Uncopied++
 		case t.copyOnly:
@@ -221,6 +221,14 @@ func (q *ReplayedQueue) add(outcome adminapi.QueueOutcome, compacted bool) {
 		if compacted {
 			q.Superseded++
 		}
+	}
+}
+
+// orphan leaves a letter to a later run, since its topic or its group's state may return.
+func (r *replayer) orphan(l *stepLetter) {
+	r.counts(l.queue).Orphaned++
+	if l.state == letterWaiting {
+		l.state = letterOrphaned
 	}
 }
 

@@ -86,7 +86,8 @@ func (s readerSet) unknown(format string, args ...any) {
 }
 
 // Readers returns the readers of each topic. It does not fail: what it cannot find out is listed as unknown. It sends one request
-// to each broker, however many topics and groups there are, and with q.Lag one more each for share groups and tables.
+// to each broker, however many topics and groups there are, and with q.Lag one more each for share groups,
+// tables and replay groups.
 func (k Client) Readers(ctx context.Context, q ReadersQuery) map[string]TopicReaders {
 	all := readerSet{}
 	for _, topic := range q.Topics {
@@ -109,6 +110,7 @@ func (k Client) Readers(ctx context.Context, q ReadersQuery) map[string]TopicRea
 		if q.Lag {
 			k.addShareLag(ctx, all)
 			k.addTableLag(ctx, all)
+			k.markReplayGroups(ctx, all)
 		}
 	case q.DeletedID != "":
 		all.unknown("all, since a broker does not report them")

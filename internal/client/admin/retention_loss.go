@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,30 +20,56 @@ type retentionLoss struct {
 	estimated bool
 }
 
-// DescribeRetentionLoss says how many records retention deletes once a topic has the changed topic configs. If topic is
-// empty, these are the defaults for all topics. A count that is not available in time is reported as unknown.
-func (k Client) DescribeRetentionLoss(ctx context.Context, topic string, changed map[string]string) string {
+// RetentionScope is what changed topic configs apply to. Without a Topic they are the defaults of a Broker, or of all.
+type RetentionScope struct {
+	Topic  string
+	Broker *int32
+}
+
+// DescribeRetentionLoss says how many records retention deletes once the changed topic configs apply. A count that is
+// not available in time is reported as unknown, with a total of -1.
+func (k Client) DescribeRetentionLoss(
+	ctx context.Context, scope RetentionScope, changed map[string]string,
+) (text string, total int64) {
 	ctx, cancel := optionalContext(ctx)
 	defer cancel()
-	loss, err := k.retentionLoss(ctx, topic, changed)
-	if err != nil {
-		return "it is unknown how many records retention will delete (" + human.RootCause(err).Error() + ")"
+	loss, err := k.retentionLoss(ctx, scope.Topic, changed)
+	if err == nil && scope.Broker != nil {
+		err = k.limitToReplicas(ctx, loss, *scope.Broker)
 	}
-	total, topics := int64(0), map[string]bool{}
+	if err != nil {
+		return "it is unknown how many records retention will delete (" + human.RootCause(err).Error() + ")", -1
+	}
+	topics := map[string]bool{}
 	for p, n := range loss.records {
 		total, topics[p.Topic] = AddOffsets(total, n), true
 	}
-	text := human.Count(int(total), "record")
+	text = human.Count(int(total), "record")
 	switch {
 	case total == 0:
-		return "no record is beyond the limits yet"
+		return "no record is beyond the limits yet", 0
 	case loss.estimated:
 		text = "about " + text
 	}
-	if topic == "" {
+	if scope.Topic == "" {
 		text += " of " + human.Count(len(topics), "topic")
 	}
-	return "retention will delete " + text
+	if scope.Broker != nil {
+		return fmt.Sprintf("retention can delete %s, in the partitions on broker %d", text, *scope.Broker), total
+	}
+	return "retention will delete " + text, total
+}
+
+// limitToReplicas leaves out the partitions without a replica on a broker. It may come to lead any of the others.
+func (k Client) limitToReplicas(ctx context.Context, loss *retentionLoss, broker int32) error {
+	all, err := k.Admin.ListTopics(ctx)
+	if err != nil {
+		return err
+	}
+	maps.DeleteFunc(loss.records, func(p TopicPartition, _ int64) bool {
+		return !slices.Contains(all[p.Topic].Partitions[p.Partition].Replicas, broker)
+	})
+	return nil
 }
 
 func (k Client) retentionLoss(ctx context.Context, topic string, changed map[string]string) (*retentionLoss, error) {

@@ -68,6 +68,8 @@ type Config struct {
 	// Extent says how many records go at once, if that is a matter of retention. DataLoss ends with it. It is empty
 	// for a front end with a Snapshot, which checks many resources at a time.
 	Extent string
+	// ExtentRecords is the number in Extent, or -1 if that is unknown.
+	ExtentRecords int64
 }
 
 func (ch *Config) String() string {

@@ -3,16 +3,18 @@ package changecheck
 import (
 	"context"
 	"slices"
+	"strconv"
 	"strings"
 
+	"millrace/internal/client/admin"
 	"millrace/node/config"
 )
 
-// retentionConfig returns the topic config that a change sets, directly or as the default of all topics, if it decides
+// retentionConfig returns the topic config that a change sets, directly or as the default of brokers, if it decides
 // what retention deletes. Otherwise it returns "".
 func (ch *Config) retentionConfig() string {
 	name := ch.ID.Key
-	if ch.ID.Kind == KindBroker && ch.ID.Name == AllBrokers {
+	if ch.ID.Kind == KindBroker {
 		name = strings.TrimPrefix(name, "log.")
 	} else if ch.ID.Kind != KindTopic {
 		return ""
@@ -50,10 +52,12 @@ func (c *Checker) measureLoss(ctx context.Context, changes []*Config) {
 	if first == nil {
 		return
 	}
-	topic := ""
+	var scope admin.RetentionScope
 	if first.ID.Kind == KindTopic {
-		topic = first.ID.Name
+		scope.Topic = first.ID.Name
+	} else if id, err := strconv.ParseInt(first.ID.Name, 10, 32); err == nil {
+		scope.Broker = new(int32(id))
 	}
-	first.Extent = c.Admin.DescribeRetentionLoss(ctx, topic, after)
+	first.Extent, first.ExtentRecords = c.Admin.DescribeRetentionLoss(ctx, scope, after)
 	first.DataLoss += "; " + first.Extent
 }

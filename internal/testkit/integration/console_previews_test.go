@@ -143,3 +143,34 @@ func noError(t *testing.T, err error) {
 		t.Fatal(err)
 	}
 }
+
+func TestAFormThatShowedNoRecordsDeletesNone(t *testing.T) {
+	t.Parallel()
+	c := webtest.Start(t, webtest.Options{})
+	c.Topic("orders", 1, "retention.ms", "-1")
+	k := c.Admin()
+	produce := func() {
+		old := &kgo.Record{Topic: "orders", Timestamp: time.Now().Add(-time.Hour)}
+		noError(t, c.Kafka().ProduceSync(t.Context(), old).FirstErr())
+	}
+	retention := k.Form(ordersPage+"configs/retention.ms").Submit("value", "30").Want(200, "no record is").Form()
+	deletion, emptying := k.Form(ordersPage+"delete"), k.Form(ordersPage+"empty")
+	produce()
+	const difference = "Records to delete</th><td>None</td><td>1</td>"
+	retention.Submit("confirm", "orders").Want(409, difference)
+	deletion = deletion.Submit("confirm", "orders").Want(409, difference).Form()
+	emptying.Submit("confirm", "orders").Want(303)
+	k.Get("/ui/topics/orders?json").Want(200, `"logStartOffset":0,"logEndOffset":1`)
+	produce()
+	deletion.Submit("confirm", "orders").Want(303)
+}
+
+func TestPreviewCountsTheRecordsOfOneBroker(t *testing.T) {
+	t.Parallel()
+	c := webtest.Start(t, webtest.Options{})
+	c.Topic("orders", 1)
+	old := &kgo.Record{Topic: "orders", Timestamp: time.Now().Add(-time.Hour)}
+	noError(t, c.Kafka().ProduceSync(t.Context(), old).FirstErr())
+	c.Admin().Form("/ui/brokers/1/configs/log.retention.ms").Submit("value", "30m").
+		Want(200, "retention can delete 1 record of 1 topic, in the partitions on broker 1")
+}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/server/web/webtest"
@@ -95,9 +96,37 @@ func TestAReplayGroupIsNoLaggingConsumer(t *testing.T) {
 			t.Errorf("got the overview %s, want none with the replay group", body)
 		}
 		k.Get("/ui/groups/workers.replay/delete").Want(200, "position of the replays of queue workers. Without it")
+		lacks(t, k.Get("/ui/groups/workers.replay").Want(200, "A replay position has no lag"), "<dt>Lag")
+		k.Get("/ui/groups/workers.replay?json").Want(200, `"lag":0,"lagIncomplete":false`, `"replayOf":"workers"`)
+		awaitPage(t, k, "topics/dlq.workers/consumers", "replay position").Want(200, `<td class="num">–</td>`)
+		k.Form("/ui/groups/workers.replay/reset").Submit("strategy", "to-latest").Want(200, "discards the dead letters")
 	}
 	check()
 	post(k, replayPath, "topic=dlq.workers&apply=on").Want(303)
 	x.write("workers", "jobs", 2, 5, 0)
 	check()
+}
+
+func TestReplayPreviewEndsWithItsJobs(t *testing.T) {
+	x := startLetters(t, webtest.Options{}, 3)
+	x.write("workers", "jobs", 0, 3, 0)
+	preview := x.Admin().Form(replayPath).Submit().Want(200, "Replays 3 records").Form()
+	x.recreate("jobs")
+	x.produce([]*kgo.Record{{Topic: "jobs", Timestamp: jobTime}})
+	x.jobs = 1
+	x.finish("jobs")
+	preview.Submit().Want(409, "IDs of the jobs’ topics")
+	x.wantJobs("jobs", "")
+
+	preview = x.Admin().Form(replayPath).Submit().Want(200, "Replays 1 record").Form()
+	x.removeJobs(1)
+	preview.Submit().Want(409, "Records to replay</th><td>Some</td><td>None</td>")
+}
+
+func TestDeleteFormKnowsTheConfigsOfItsQueue(t *testing.T) {
+	x := startLetters(t, webtest.Options{}, 1)
+	f := x.Admin().Form("/ui/groups/workers/delete").With("confirm", "workers")
+	x.ConfigureGroup("workers", "share.delivery.count.limit=3")
+	again := f.Submit().Want(409, "share.delivery.count.limit</th><td>–</td><td>3</td>").Form()
+	again.Submit("confirm", "workers").Want(303)
 }

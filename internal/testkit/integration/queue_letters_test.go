@@ -282,3 +282,86 @@ func TestAQueueNamesTheTransactionThatBlocksIt(t *testing.T) {
 		})
 	})
 }
+
+// writeBare writes a letter without a copy.
+func (x *letterTest) writeBare(topic string, offset int64, written time.Time) {
+	x.t.Helper()
+	r := &kgo.Record{Topic: "dlq.workers", Timestamp: written}
+	for name, value := range map[string]any{"group": "workers", "topic": topic, "partition": 0, "offset": offset} {
+		r.Headers = append(r.Headers, kgo.RecordHeader{Key: "__dlq.errors." + name, Value: fmt.Append(nil, value)})
+	}
+	x.produce([]*kgo.Record{r})
+}
+
+func TestLettersOfADeletedTopicStayOutOfItsNamesake(t *testing.T) {
+	x := startLetters(t, webtest.Options{}, 3)
+	for _, offset := range []int64{0, 1, 7} {
+		x.writeBare("jobs", offset, jobTime.Add(-time.Second))
+	}
+	x.writeBare("jobs", 2, jobTime)
+	x.writeBare("absent", 0, jobTime)
+	if total := x.replay(admin.ReplayRequest{}).Total(); total.Replayed != 1 || total.Orphaned != 4 {
+		t.Errorf("got %+v, want 1 replayed record and 4 orphaned letters", total)
+	}
+	x.wantJobs("jobs", "2-2")
+	x.wantAwaiting("4")
+}
+
+func TestAJobFromTheFutureIsNoNamesake(t *testing.T) {
+	x := startLetters(t, webtest.Options{}, 2)
+	later := jobTime.Add(10 * time.Minute)
+	for topic, times := range map[string][2]time.Time{"first": {later, jobTime}, "second": {jobTime, later}} {
+		x.Topic(topic, 1)
+		x.produce([]*kgo.Record{{Topic: topic, Timestamp: times[0]}, {Topic: topic, Timestamp: times[1]}})
+		x.finish(topic)
+		x.writeBare(topic, 1, jobTime.Add(time.Second))
+		x.replay(admin.ReplayRequest{})
+		x.wantJobs(topic, "1-1")
+	}
+}
+
+// The position stays as a mirror carries it, while the topic loses its last two letters.
+func TestLostLettersDoNotHideTheirSuccessors(t *testing.T) {
+	x := startLetters(t, webtest.Options{}, 10)
+	x.write("workers", "jobs", 0, 2, time.Hour)
+	x.write("workers", "jobs", 2, 4, 0)
+	x.replay(admin.ReplayRequest{Since: halfAnHourAgo()})
+	x.wantJobs("jobs", "2-3")
+	stored, err := x.Kadm().FetchOffsets(t.Context(), "workers.replay")
+	x.must(stored, err)
+	x.recreate("dlq.workers", "errors.deadletterqueue.group.enable", "true")
+	x.write("workers", "jobs", 0, 2, time.Hour)
+	position := kadm.Offsets{}
+	position.Add(stored["dlq.workers"][0].Offset)
+	x.must(nil, x.Kadm().CommitAllOffsets(t.Context(), "workers.replay", position))
+	x.write("workers", "jobs", 6, 7, 0)
+	x.wantAwaiting("3") // the log ends before the last letter
+	x.write("workers", "jobs", 7, 8, 0)
+	x.wantAwaiting("4")
+	x.replay(admin.ReplayRequest{})
+	x.wantJobs("jobs", "0-1 6-7")
+	x.wantAwaiting("0")
+}
+
+// recreate replaces a topic with an empty one. The operator gets a new client, which does not know the old topic's ID.
+func (x *letterTest) recreate(topic string, configs ...string) {
+	x.t.Helper()
+	x.Admin().Form("/ui/topics/"+topic+"/delete").Submit("confirm", topic).Want(303)
+	x.Topic(topic, 1, configs...)
+	x.operator = admin.NewClient(x.Kafka(), time.Minute)
+}
+
+func TestExplainNamesAnAbortedJob(t *testing.T) {
+	x := startLetters(t, webtest.Options{}, 1)
+	x.ConfigureGroup("workers", "share.isolation.level=read_committed")
+	producer := x.Kafka(kgo.TransactionalID("tx"))
+	x.must(nil, producer.BeginTransaction())
+	x.must(producer.ProduceSync(t.Context(), &kgo.Record{Topic: "jobs"}).First())
+	x.must(nil, producer.EndTransaction(t.Context(), kgo.TryAbort))
+	const explain = "queues/workers/explain?topic=jobs&partition=0&offset="
+	awaitPage(t, x.Admin(), explain+"2", "offset 2: a transaction marker")
+	x.Admin().Get("/ui/"+explain+"1").Want(200, "offset 1: aborted with its transaction", "until a fetch passes it")
+	x.jobs = 3
+	x.finish("jobs")
+	lacks(t, x.Admin().Get("/ui/"+explain+"1").Want(200, "offset 1: aborted"), "given up", "until a fetch")
+}

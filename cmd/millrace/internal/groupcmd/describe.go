@@ -87,7 +87,12 @@ func printGroupHead(s *cli.Session, g *admin.Group) {
 		}
 		cli.Printf(s.Out, ", %s %d", word, *g.Epoch)
 	}
-	cli.Printf(s.Out, ", lag %s\n", admin.LagText(g.Lag, g.LagIncomplete))
+	if g.ReplayOf == "" {
+		cli.Printf(s.Out, ", lag %s\n", admin.LagText(g.Lag, g.LagIncomplete))
+	} else {
+		cli.Printf(s.Out, "\n%s; `millrace queue describe %s` counts the letters that await one\n",
+			admin.ReplayPositionText(g.ReplayOf), human.ShellArgument(g.ReplayOf, "GROUP"))
+	}
 	if omissions := g.Omissions(); omissions != "" {
 		cli.Printf(s.Out, "%s\n", omissions)
 	}

@@ -50,6 +50,10 @@ func addReaders(ctx context.Context, s *cli.Session, k admin.Client, topics []ad
 // printReaders prints nothing for a topic that is known to have no readers.
 func printReaders(s *cli.Session, r *admin.TopicReaders) {
 	for _, reader := range r.Known {
+		if reader.Kind == admin.ReaderReplay {
+			cli.Printf(s.Out, "read by %s\n", admin.ReaderName(reader))
+			continue
+		}
 		idle := ""
 		if !reader.Active {
 			idle = ", no member subscribes"

@@ -72,6 +72,9 @@ func configPreview(change *changecheck.Config, now admin.Config, warnings []stri
 		}
 		p.Facts = append(p.Facts, fact{"Can remove records", "yes"})
 	}
+	if change.Extent != "" {
+		p.Facts = append(p.Facts, fact{lossLabel, lossText(change.ExtentRecords)})
+	}
 	return p
 }
 

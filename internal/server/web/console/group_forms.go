@@ -6,7 +6,9 @@ import (
 	"strings"
 
 	"millrace/internal/client/admin"
+	"millrace/node"
 	"millrace/node/access"
+	"millrace/node/catalog"
 )
 
 // groupForm returns the page of a change to the route's group, if the user may make it.
@@ -19,6 +21,7 @@ func groupForm(q *request, k admin.Client, to access.Operation, title string) (*
 		return nil, nil, err
 	}
 	q.shows("Type of the group", g.Type)
+	q.showGroupConfigs(g.Group)
 	return p.below(title, link("groups", g.Group)), g, nil
 }
 
@@ -33,8 +36,8 @@ func deleteGroup(q *request, k admin.Client) (*page, error) {
 		f.Text = []string{"This deletes the group's acknowledgements, delivery counts and waiting dead letters. Consumers that join it later " +
 			"start where its `share.auto.offset.reset` says."}
 	}
-	if queue := replayedQueue(q, k, g); queue != "" {
-		f.Text = []string{"This group holds the position of the replays of queue " + text(queue) +
+	if g.ReplayOf != "" {
+		f.Text = []string{"This group holds the position of the replays of queue " + text(g.ReplayOf) +
 			". Without it, the next replay takes up all dead letters, and repeats the jobs that were replayed before."}
 	}
 	if len(g.Members) > 0 {
@@ -42,12 +45,34 @@ func deleteGroup(q *request, k admin.Client) (*page, error) {
 		f.Text = append(f.Text, "The group has "+members+". Stop its consumers first.")
 	}
 	q.showOffsets(g)
+	q.shows("Topic IDs", q.topicIDs(topicsOf(g)))
 	if q.confirmed(f, g.Group) {
 		if _, err := k.DeleteGroups(q.ctx, []string{g.Group}, false); f.succeeded(err) {
 			return q.done(link("groups"), "Deleted group %s.", g.Group)
 		}
 	}
 	return f.show(p)
+}
+
+// showGroupConfigs declares the configs that are set on a group as facts, if the user may see them. They tell a queue
+// from a later one at the same offsets.
+func (q *request) showGroupConfigs(group string) {
+	if !q.user.Allowed(access.DescribeConfigs, access.Group, group) {
+		return
+	}
+	configs := node.Newest(q.server.Broker()).Configs(catalog.ResourceGroup, group)
+	for _, name := range configs.Names() {
+		value, _ := configs.Get(name)
+		q.shows(name, value)
+	}
+}
+
+// topicsOf returns the topic of each of a group's partitions.
+func topicsOf(g *admin.Group) (topics []string) {
+	for _, p := range g.Partitions {
+		topics = append(topics, p.Topic)
+	}
+	return topics
 }
 
 // committedText describes the committed offset of a partition, which is -1 if there is none.

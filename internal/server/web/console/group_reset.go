@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"millrace/internal/client/admin"
-	"millrace/node"
 	"millrace/node/access"
 )
 
@@ -108,18 +107,12 @@ func (d *reset) preview(q *request, k admin.Client, o *admin.ResetRequest) []adm
 
 // resetFacts returns the partitions of a plan with their committed offsets, and the IDs of their topics.
 func (q *request) resetFacts(plan []admin.OffsetReset) []fact {
-	image := node.Newest(q.server.Broker())
 	var offsets, topics []string
-	for i, r := range plan {
+	for _, r := range plan {
 		offsets = append(offsets, committedText(r.Topic, r.Partition, r.Current))
-		if i > 0 && plan[i-1].Topic == r.Topic {
-			continue
-		}
-		if t, exists := image.Topic(r.Topic); exists {
-			topics = append(topics, r.Topic+" "+t.ID.String())
-		}
+		topics = append(topics, r.Topic)
 	}
-	return []fact{{"Committed offsets", strings.Join(offsets, ", ")}, {"Topic IDs", strings.Join(topics, ", ")}}
+	return []fact{{"Committed offsets", strings.Join(offsets, ", ")}, {"Topic IDs", q.topicIDs(topics)}}
 }
 
 // resetTarget names the choice that a preview is for.

@@ -58,7 +58,7 @@ func listGroups(q *request, k admin.Client) (*page, error) {
 	}
 	a := k.Activity(q.ctx, adminapi.ActivityQuery{Lag: true, Queues: &adminapi.QueueQuery{Totals: true}})
 	lag := a.Lag()
-	replays := replayGroups(a)
+	replays := admin.ReplayGroups(groups)
 	maps.DeleteFunc(lag, func(group string, _ admin.GroupLag) bool { return replays[group] != "" })
 	queues, _ := a.QueueTotals()
 	for _, g := range groups {
@@ -123,8 +123,8 @@ func groupPage(q *request, k admin.Client, tab string) (*page, *admin.Group, err
 	if about := g.StateDescription(); about != "" {
 		p.Summary = g.State + ": " + about + "."
 	}
-	if queue := replayedQueue(q, k, g); queue != "" {
-		p.Summary = "This group holds the position of the replays of queue " + text(queue) +
+	if g.ReplayOf != "" {
+		p.Summary = "This group holds the position of the replays of queue " + text(g.ReplayOf) +
 			", whose page counts the letters that await one."
 	}
 	p.Tabs = []anchor{
@@ -151,6 +151,9 @@ func showLag(q *request, k admin.Client) (*page, error) {
 	}
 	if g.Type == "share" {
 		return queueDetails(q, k, p, g), nil
+	}
+	if g.ReplayOf != "" {
+		return replayPosition(q, p, g), nil
 	}
 	h, behind := k.Activity(q.ctx, adminapi.ActivityQuery{History: true, Group: &g.Group}).History(), g.Behind()
 	var blocked []admin.BlockedPartition

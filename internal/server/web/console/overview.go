@@ -49,7 +49,7 @@ func showOverview(q *request, k admin.Client) (*page, error) {
 	d := &overview{Topics: len(q.topicNames(false)), Partial: !q.seesAll(access.Topic)}
 	d.LagUnknown = coordinators.missing(a.Brokers())
 	lag := a.Lag()
-	for group := range replayGroups(a) {
+	for group := range k.FindReplayGroups(q.ctx, slices.Collect(maps.Keys(lag))...) {
 		delete(lag, group)
 	}
 	maps.Copy(lag, laggingQueues(q, k, a))

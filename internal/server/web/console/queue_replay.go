@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/api/adminapi"
 	"millrace/internal/client/admin"
 	"millrace/node/access"
 )
@@ -59,7 +58,7 @@ func replayLetters(q *request, k admin.Client) (*page, error) {
 		f.Field("topic").Value = k.DescribeQueue(q.ctx, g).LetterTopic
 	}
 	if q.submitted(f) {
-		if o := replayRequest(f, g.Group); f.valid() && d.preview(q, k, &o) {
+		if o := replayRequest(f, g.Group); f.valid() && d.preview(q, k, g, &o) {
 			r, err := k.ReplayLetters(q.ctx, o)
 			if err == nil {
 				q.warnings = lettersLeft(r)
@@ -79,7 +78,7 @@ func replayRequest(f *form, group string) admin.ReplayRequest {
 }
 
 // preview shows what a replay would do. If the user applies that, it limits the request to what was shown.
-func (d *replay) preview(q *request, k admin.Client, o *admin.ReplayRequest) (applied bool) {
+func (d *replay) preview(q *request, k admin.Client, g *admin.Group, o *admin.ReplayRequest) (applied bool) {
 	dry := *o
 	dry.DryRun = true
 	r, err := k.ReplayLetters(q.ctx, dry)
@@ -95,7 +94,8 @@ func (d *replay) preview(q *request, k admin.Client, o *admin.ReplayRequest) (ap
 	}
 	p := &preview{Submit: "Replay", Plan: string(encoded), Facts: []fact{
 		{"Topic ID", r.Scope.TopicID}, {"Last replay", lastReplayText(r)},
-		{"Records to copy", number(d.Total.Copied)},
+		{"Records to copy", number(d.Total.Copied)}, {"Records to replay", someOrNone(d.Total.Replayed)},
+		{"IDs of the jobs’ topics", q.topicIDs(jobTopics(g, r))},
 	}}
 	if !o.Since.IsZero() {
 		p.Text = []string{"The letters since " + timeText(o.Since) + "."}
@@ -109,6 +109,23 @@ func (d *replay) preview(q *request, k admin.Client, o *admin.ReplayRequest) (ap
 	}
 	o.Previewed, o.Since = &shown.Scope, shown.Since
 	return true
+}
+
+// jobTopics returns the topics of a queue and of its letters.
+func jobTopics(g *admin.Group, r *admin.Replay) []string {
+	topics := topicsOf(g)
+	for _, queue := range r.Queues {
+		topics = append(topics, queue.Topic)
+	}
+	return topics
+}
+
+// someOrNone is the fact of a count that grows by itself.
+func someOrNone(n int64) string {
+	if n == 0 {
+		return "None"
+	}
+	return "Some"
 }
 
 // fail shows why a replay has stopped, with what it had done by then. The preview no longer applies.
@@ -150,29 +167,14 @@ func lettersLeft(r *admin.Replay) (left []string) {
 	return left
 }
 
-// replayedQueue returns the queue whose replay position a group keeps, or "" for any other group.
-func replayedQueue(q *request, k admin.Client, g *admin.Group) string {
-	queue, ok := adminapi.ReplayedGroup(g.Group)
-	switch {
-	case ok && g.Protocol == adminapi.ReplayProtocol:
-		return queue
-	case !ok || g.Protocol != "" || !q.user.Allowed(access.Describe, access.Group, queue):
-		return ""
-	}
-	// A position that no replay has joined, as after a reset or from release 0.7.0, has no protocol type.
-	if kind, _ := k.GroupType(q.ctx, queue); kind == "share" {
-		return queue
-	}
-	return ""
-}
-
-// replayGroups maps the replay group of each queue to the queue. Their lag is no consumer's: the list of queues shows
-// the letters that await a replay.
-func replayGroups(a admin.Activity) map[string]string {
-	queues, _ := a.QueueTotals()
-	groups := map[string]string{}
-	for queue := range queues {
-		groups[adminapi.ReplayGroup(queue)] = queue
-	}
-	return groups
+// replayPosition is the page of a replay group, which has offsets but no lag.
+func replayPosition(q *request, p *page, g *admin.Group) *page {
+	var l *listing
+	g.Partitions, l = paginate(q, "partitions", g.Partitions, nil, nil)
+	l.Partial = !q.seesAll(access.Topic)
+	p.Template, p.Data = "group-replay", struct {
+		*admin.Group
+		List *listing `json:"list"`
+	}{g, l}
+	return p
 }

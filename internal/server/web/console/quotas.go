@@ -154,7 +154,7 @@ func createQuota(q *request, k admin.Client) (*page, error) {
 		if len(ops) == 0 {
 			f.Field(admin.QuotaKinds[0].Name).Error = "Enter at least one limit."
 		}
-		if f.valid() && q.approved(k, f, changecheck.QuotaChanges(entity, ops)...) {
+		if f.valid() && q.addsLimits(k, f, entity) && q.approved(k, f, changecheck.QuotaChanges(entity, ops)...) {
 			if set, err := k.AlterQuotas(q.ctx, entity, ops); f.succeeded(err) {
 				return q.done(f.Cancel, "Set %s of %s.", count(int64(len(ops)), "quota"), set.Name)
 			}
@@ -162,6 +162,34 @@ func createQuota(q *request, k admin.Client) (*page, error) {
 	}
 	p.Template, p.Data, p.Status = "quota-form", f, f.status()
 	return p, nil
+}
+
+// addsLimits refuses the form of createQuota if it would replace a limit, which it has not shown. A program's POST acts
+// on the present state.
+func (q *request) addsLimits(k admin.Client, f *form, entity kadm.ClientQuotaEntity) bool {
+	if !q.r.PostForm.Has(shownField) {
+		return true
+	}
+	all, err := k.ListQuotas(q.ctx)
+	if !f.succeeded(err) {
+		return false
+	}
+	var chosen admin.Quota
+	for _, part := range entity {
+		chosen.Entity = append(chosen.Entity, admin.QuotaEntity{Type: part.Type, Name: part.Name})
+	}
+	i := slices.IndexFunc(all, func(of admin.Quota) bool { return entityQuery(of) == entityQuery(chosen) })
+	if i < 0 {
+		return true
+	}
+	for j, now := range quotaValues(all[i]) {
+		if in := f.Field(admin.QuotaKinds[j].Name); now != "" && strings.TrimSpace(in.Value) != "" {
+			in.Error = "This limit is already " + now + "."
+			f.refuse(&problem{http.StatusConflict, all[i].Name + " has such a limit already",
+				"nothing was done; to change it, choose Edit in the list of quotas"})
+		}
+	}
+	return f.valid()
 }
 
 // quotaForm returns the page of a change to the quotas of the entity in the address.

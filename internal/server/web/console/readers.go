@@ -13,6 +13,7 @@ type readerRow struct {
 	adminapi.Reader
 	Label, URL string  `json:"-"`
 	Behind     float64 `json:"-"`
+	NoLag      bool    `json:"-"`
 }
 
 func newReaderRow(r adminapi.Reader) readerRow {
@@ -24,6 +25,8 @@ func newReaderRow(r adminapi.Reader) readerRow {
 		row.URL = link("tables", r.Name)
 	case adminapi.ReaderShareGroup:
 		row.URL = link("queues", r.Name)
+	case admin.ReaderReplay:
+		row.URL, row.NoLag = link("groups", r.Name), true
 	default:
 		row.URL, row.Behind = link("groups", r.Name), r.LagSeconds
 	}

@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"millrace/node"
 )
 
 // shownField is the hidden field with the facts that a form has shown.
@@ -16,6 +18,33 @@ const shownField = "shown"
 
 // fact is something that a form's action relies on, as the user reads it. Its Value must not change by itself.
 type fact struct{ Label, Value string }
+
+// lossLabel names the number of records that a change deletes. It is the one fact that may change by itself, so that
+// a topic under steady traffic can be deleted. It differs only once it is no longer noLoss.
+const lossLabel, noLoss = "Records to delete", "None"
+
+// lossText returns the value of lossLabel for a number that is -1 if unknown.
+func lossText(records int64) string {
+	switch {
+	case records < 0:
+		return "Unknown"
+	case records == 0:
+		return noLoss
+	}
+	return number(records)
+}
+
+// topicIDs returns the value of a fact that tells topics from later ones of the same names.
+func (q *request) topicIDs(topics []string) string {
+	image := node.Newest(q.server.Broker())
+	var ids []string
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(topics))) {
+		if t, exists := image.Topic(name); exists {
+			ids = append(ids, name+" "+t.ID.String())
+		}
+	}
+	return strings.Join(ids, ", ")
+}
 
 // difference is a fact that has changed since it was shown.
 type difference struct {
@@ -92,7 +121,8 @@ func valueOf(facts []fact, label string) string {
 func differences(was, now []fact) (all []difference) {
 	for _, f := range slices.Concat(now, was) {
 		d := difference{f.Label, valueOf(was, f.Label), valueOf(now, f.Label)}
-		if d.Was != d.Now && !slices.Contains(all, d) {
+		expected := d.Label == lossLabel && d.Was != noLoss
+		if d.Was != d.Now && !expected && !slices.Contains(all, d) {
 			all = append(all, d)
 		}
 		if len(all) == pageRows { // the client chooses how many it sends

@@ -2,7 +2,6 @@ package console
 
 import (
 	"net/http"
-	"slices"
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/client/admin"
@@ -28,9 +27,11 @@ func deleteTopic(q *request, k admin.Client) (*page, error) {
 	}
 	f := &form{Submit: "Delete topic", Danger: true, Cancel: link("topics", t.Name),
 		Fields: []*field{confirmation(t.Name)}}
+	deleted := countDeleted(q, k, t, nil)
 	f.Text = []string{
 		"This deletes " + count(int64(len(t.Partitions)), "partition") + " with all records. " +
 			"Producers and consumers of the topic will fail.",
+		deleted.text(),
 		dependantsText(q, k, t.Name),
 	}
 	if warning := k.CopyWarnings(q.ctx, []string{t.Name})[t.Name]; warning != "" {
@@ -39,11 +40,11 @@ func deleteTopic(q *request, k admin.Client) (*page, error) {
 	f.Text = append(f.Text, outlook)
 	q.shows("Partitions", number(int64(len(t.Partitions))))
 	q.shows("Undelete window", window)
+	q.shows(lossLabel, lossText(deleted.total()))
 	// The window is that of the broker that gets the request, and brokers' configs can differ.
 	if q.confirmed(f, t.Name) && f.succeeded(k.DeleteTopicByID(q.ctx, t, q.server.Broker().NodeID())) {
 		return q.done(link("topics"), "Deleted topic %s.", t.Name)
 	}
-	f.Text = slices.Insert(f.Text, 1, deletedText(q, k, t, nil))
 	return f.show(p)
 }
 

@@ -65,7 +65,7 @@ func emptyTopic(q *request) (*page, error) {
 			readersText(q, k, t.Name),
 		}
 		if shown, err := setEnds(t, ends.Value); err == nil {
-			f.Text = slices.Insert(f.Text, 1, deletedText(q, k, t, shown))
+			f.Text = slices.Insert(f.Text, 1, countDeleted(q, k, t, shown).text())
 		}
 		for _, caveat := range current.Caveats() {
 			f.Text = append(f.Text, "Note: "+caveat+".")
@@ -75,32 +75,47 @@ func emptyTopic(q *request) (*page, error) {
 	return p, nil
 }
 
-// deletedText says how many records a deletion removes: those before the ends, or all if ends is nil. Like a topic's
-// page it counts offsets, so there can be fewer.
-func deletedText(q *request, k admin.Client, t *admin.Topic, ends admin.LogEnds) string {
+// deletedRecords is what a deletion removes. Of its partitions, the unknown ones are not included in records.
+type deletedRecords struct{ records, partitions, unknown int64 }
+
+// countDeleted counts the records before the ends, or all if ends is nil. Like a topic's page it counts offsets, so
+// there can be fewer.
+func countDeleted(q *request, k admin.Client, t *admin.Topic, ends admin.LogEnds) deletedRecords {
 	partitions := slices.Clone(t.Partitions)
 	k.AddLogOffsets(q.ctx, t.Name, partitions)
-	var records, unknown int64
+	d := deletedRecords{partitions: int64(len(partitions))}
 	for _, p := range partitions {
 		if ends != nil {
 			p.LogEnd = ends.Of(admin.TopicPartition{Topic: t.Name, Partition: p.Partition}).Offset
 		}
 		if min(p.LogStart, p.LogEnd) < 0 {
-			unknown++
+			d.unknown++
 		} else {
-			records = admin.AddOffsets(records, max(p.LogEnd-p.LogStart, 0))
+			d.records = admin.AddOffsets(d.records, max(p.LogEnd-p.LogStart, 0))
 		}
 	}
+	return d
+}
+
+// total returns the number of records, or -1 if none are known but there may be some.
+func (d deletedRecords) total() int64 {
+	if d.records == 0 && d.unknown > 0 {
+		return -1
+	}
+	return d.records
+}
+
+func (d deletedRecords) text() string {
 	switch {
-	case unknown == 0 && records == 0:
+	case d.total() == 0:
 		return "It had no records when you opened this page."
-	case unknown == 0:
-		return "Up to " + count(records, "record") + " will be deleted."
-	case unknown == int64(len(partitions)):
+	case d.unknown == 0:
+		return "Up to " + count(d.records, "record") + " will be deleted."
+	case d.unknown == d.partitions:
 		return "The number of records is unknown, since no leader has reported it."
 	}
-	return "Up to " + count(records, "record") + " will be deleted, and an unknown number in " +
-		count(unknown, "partition") + " whose leader has not reported it."
+	return "Up to " + count(d.records, "record") + " will be deleted, and an unknown number in " +
+		count(d.unknown, "partition") + " whose leader has not reported it."
 }
 
 // formatEnds returns a topic's ID and EPOCH:OFFSET for the end of each partition, separated by commas. An unknown offset is -1.
