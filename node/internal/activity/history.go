@@ -41,6 +41,17 @@ type history struct {
 	samples []*storedSample
 	// faults has the time of the first sample that saw each current fault.
 	faults map[string]int64
+	// lag is the newest measurement that was recorded, or nil.
+	lag *groups.LagReport
+}
+
+// newestLag returns the measurement for the next sample. A periodic one can be older than one that a query has made,
+// and would put an earlier lag, or 0 for a new group, between two current ones.
+func (h *history) newestLag(offered *groups.LagReport) *groups.LagReport {
+	if h.lag != nil && h.lag.Began > offered.Began {
+		return h.lag
+	}
+	return offered
 }
 
 // Service keeps the history and serves queries.
@@ -116,7 +127,7 @@ func (s *Service) write(store func()) {
 func (s *Service) record(lag *groups.LagReport) {
 	s.write(func() {
 		old, now := s.history.Load(), s.broker.Host.Clock.Wall().UnixMilli()
-		next := &history{faults: map[string]int64{}}
+		next := &history{faults: map[string]int64{}, lag: old.newestLag(lag)}
 		for _, fault := range s.faults() {
 			next.faults[fault] = old.faults[fault]
 			if old.faults[fault] == 0 {
@@ -125,7 +136,7 @@ func (s *Service) record(lag *groups.LagReport) {
 		}
 		next.samples = thin(old.samples, now)
 		if n := len(next.samples); n == 0 || now-next.samples[n-1].At >= finestInterval.Milliseconds() {
-			next.samples = append(next.samples, s.sample(now, lag))
+			next.samples = append(next.samples, s.sample(now, next.lag))
 		}
 		s.history.Store(next)
 	})

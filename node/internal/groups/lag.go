@@ -29,6 +29,8 @@ const (
 
 // LagReport is the immutable result of a round.
 type LagReport struct {
+	// Began is when the round began.
+	Began  host.Instant
 	Counts []group.Counted
 	// Lags are sorted by group, topic and partition. A partition without a commit, in a topic that the group reads, has the offset -1.
 	Lags []PartitionLag
@@ -128,8 +130,8 @@ func compareOffsets(a, b group.StoredOffset) int {
 // Round measures the lag of the groups whose coordinators this broker leads.
 func (m *LagMeter) Round() *LagReport {
 	b := m.service.broker
-	r := &LagReport{host: b.Host}
 	began := b.Host.Clock.Now()
+	r := &LagReport{Began: began, host: b.Host}
 	deadline := began.Add(lagTimeout)
 	request := group.ObserveRequest{Most: lagOffsets, Readers: true}
 	offsets := m.service.observeChosen(r, m.stalledTopics, request, deadline)
