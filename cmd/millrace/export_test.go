@@ -54,12 +54,20 @@ func TestExportIsProducedIdentically(t *testing.T) {
 	}
 
 	export := c.Admin().Get("/ui/topics/from/records/export").Want(200, `"valueDecoded":{"total":500}`)
-	if r := b.ask("produce to --file " + saved(t, export.Body)); r.code == cli.ExitOK ||
-		!strings.Contains(r.err, "add --format json") {
-		t.Fatalf("got %+v without a format, want a refusal that names the format", r)
-	}
 	first, _, _ := strings.Cut(export.Body, "\n")
-	b.must(t, "topic create lines", "produce lines --format text --file "+saved(t, first))
+	const own = `{"topic":"t","partition":0,"offset":3,"timestamp":1799000000000,` +
+		`"key":"k","value":{"a":1},"error":"boom"}`
+	b.must(t, "topic create lines")
+	for _, test := range []struct {
+		flags, line string
+		notes       int
+	}{{"", first, 1}, {"--format text ", first, 0}, {"", own, 0}} {
+		r := b.ask("produce lines " + test.flags + "--file " + saved(t, test.line+"\n"+first))
+		notes := strings.Count(r.err, "add --format json")
+		if r.code != cli.ExitOK || notes != test.notes || !strings.Contains(r.out, "wrote 2 records") {
+			t.Errorf("%+v: got %+v, want 2 records and %d notes", test, r, test.notes)
+		}
+	}
 	r := b.ask("produce to --format json --file " + saved(t, export.Body))
 	if r.code != cli.ExitOK || r.err != "" || !strings.Contains(r.out, "wrote 9 records") {
 		t.Fatalf("got %+v, want 9 records without a warning", r)

@@ -3,6 +3,7 @@ package browse
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -82,13 +83,19 @@ func (s *Search) Export(ctx context.Context, mayExist func(error) bool, write fu
 	return nil
 }
 
-// exportedLine matches the beginning of a line that serde.AppendJSONRecord has written.
-var exportedLine = regexp.MustCompile(`^\{"topic":"[^"]*","partition":\d+,"offset":\d+,"timestamp":[^,]+,"key":`)
+// exportedLine matches the fields that serde.AppendJSONRecord always writes.
+var exportedLine = regexp.MustCompile(`^\{"topic":"[^"]*","partition":\d+,"offset":\d+,"timestamp":"[^"]+",` +
+	`"key":(?:null|"(?:[^"\\]|\\.)*")(?:,"keyBase64":"[^"]*")?,"value":`)
 
-// IsExported reports whether a line is from an export, or from `millrace consume --json`. Producing such a line as a
-// value is a mistake, unless the user insists.
+// IsExported reports whether a line has exactly the fields and types of an export, or of `millrace consume --json`.
+// Applications describe records with similar fields, for example in their dead letters.
 func IsExported(line []byte) bool {
-	return bytes.HasPrefix(line, []byte(`{"topic":"`)) && exportedLine.Match(line)
+	if !bytes.HasPrefix(line, []byte(`{"topic":"`)) || !exportedLine.Match(line) || !json.Valid(line) {
+		return false
+	}
+	decoder := json.NewDecoder(bytes.NewReader(line))
+	decoder.DisallowUnknownFields()
+	return decoder.Decode(new(serde.JSONRecord)) == nil
 }
 
 // requireStable fails if a transaction stays open before the end of a scan.

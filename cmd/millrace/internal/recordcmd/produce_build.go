@@ -2,13 +2,11 @@ package recordcmd
 
 import (
 	"bytes"
-	"errors"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/internal/client/browse"
 	"millrace/internal/format/schema"
 	"millrace/internal/format/serde"
 	"millrace/internal/system/textfile"
@@ -74,14 +72,8 @@ func (b *recordBuilder) build(r *kgo.Record, line []byte) (written time.Time, er
 	return written, b.expiry.check(r.Timestamp)
 }
 
-var errExportedLine = errors.New("this is a record as an export or consume --json prints it: " +
-	"add --format json to copy the record, or --format text to write the line as a value")
-
 // fromText takes the key and the value from a line in any format but JSON.
 func (b *recordBuilder) fromText(r *kgo.Record, line []byte) (err error) {
-	if !b.hasFormat && !b.whole && browse.IsExported(line) {
-		return errExportedLine
-	}
 	if b.hasKey {
 		r.Key = []byte(b.key)
 	}

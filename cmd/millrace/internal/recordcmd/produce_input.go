@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/client/browse"
 	"millrace/internal/system/textfile"
 )
 
@@ -71,7 +72,7 @@ func recordSource(ctx context.Context, s *cli.Session, o *produceOptions, values
 		if o.keepsBytes() && input.lines {
 			next = noteByteOrderMark(s, next)
 		}
-		input.next, input.ready = o.trimmed(next), ready
+		input.next, input.ready = o.noteExport(s, o.trimmed(next)), ready
 		return input, nil
 	}
 	start, err := file.Seek(0, io.SeekCurrent)
@@ -87,7 +88,7 @@ func recordSource(ctx context.Context, s *cli.Session, o *produceOptions, values
 	}
 	counted := &countedFile{File: file}
 	next, _ := o.reader(counted)
-	input.next, input.fraction = o.trimmed(next), counted.fraction
+	input.next, input.fraction = o.noteExport(s, o.trimmed(next)), counted.fraction
 	return input, nil
 }
 
@@ -190,6 +191,23 @@ func noteByteOrderMark(s *cli.Session, next func() ([]byte, error)) func() ([]by
 		line, err := next()
 		if first && textfile.HasMark(line) {
 			s.Note("warning: a pipe keeps its bytes, so the first record begins with a byte-order mark; --file decodes a file")
+		}
+		first = false
+		return line, err
+	}
+}
+
+// noteExport returns next, and prints a note if its first line is an exported record. Programs store such lines as
+// values on purpose, so they are not refused.
+func (o *produceOptions) noteExport(s *cli.Session, next func() ([]byte, error)) func() ([]byte, error) {
+	if o.hasFormat || o.whole {
+		return next
+	}
+	first := true
+	return func() ([]byte, error) {
+		line, err := next()
+		if first && browse.IsExported(line) {
+			s.Note("each line is written as a value; to copy exported records with their keys, add --format json")
 		}
 		first = false
 		return line, err
