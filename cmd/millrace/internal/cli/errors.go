@@ -101,6 +101,7 @@ func (s *Session) explain(ctx context.Context, c *cobra.Command, err error) *Fai
 	if ctx.Err() != nil {
 		return &Failure{Exit: ExitInterrupted, Message: "interrupted"}
 	}
+	err = nameFailedBroker(err)
 	if f := s.explainAuth(err); f != nil {
 		return f
 	}
