@@ -35,7 +35,7 @@ type Group struct {
 	Waiting       []adminapi.PendingMember `json:"waiting,omitempty"`
 	// ReplayOf is the queue whose replay position the group holds. Such a group has no lag.
 	ReplayOf string `json:"replayOf,omitempty"`
-	// Removed is the total of the partitions' Removed.
+	// Removed is the total of the partitions' Removed. For a share group, AddQueueRemovals sets it.
 	Removed int64 `json:"removed,omitempty"`
 	// Uncommitted are the partitions that may have records but are not in Partitions, although others of their topic are.
 	Uncommitted map[string][]int32 `json:"uncommitted,omitempty"`
@@ -100,6 +100,7 @@ func (k Client) DescribeGroups(ctx context.Context, names []string) ([]Group, er
 		if err != nil {
 			return nil, err
 		}
+		k.AddQueueRemovals(ctx, g)
 		groups = append(groups, *g)
 	}
 	return groups, nil
@@ -212,7 +213,7 @@ func (k Client) addGroupPartitions(ctx context.Context, g *Group) error {
 			p := add(topic, partition)
 			p.Committed = o.At
 			if o.Err != nil {
-				p.Error = o.Err.Error()
+				p.Error = partitionTrouble(o.Err)
 			}
 		}
 	}
@@ -238,7 +239,7 @@ func (k Client) addGroupPartitions(ctx context.Context, g *Group) error {
 			case !ok:
 				p.Error = absent
 			case end.Err != nil:
-				p.Error = end.Err.Error()
+				p.Error = partitionTrouble(end.Err)
 			default:
 				p.End = end.Offset
 			}
@@ -297,6 +298,17 @@ func (k Client) visibleEnds(ctx context.Context, g *Group, topics []string) (kad
 }
 
 const leaderSilent = "the leader did not respond"
+
+// partitionTrouble says why a figure of a partition is missing.
+func partitionTrouble(err error) string {
+	switch {
+	case errors.Is(err, kerr.LeaderNotAvailable):
+		return "the partition has no leader"
+	case errors.Is(err, kerr.NotLeaderForPartition), errors.Is(err, kerr.RequestTimedOut):
+		return leaderSilent
+	}
+	return err.Error()
+}
 
 // reachableEnds lists the end offsets of topics, without those whose leader does not respond. absent is the reason to give for a
 // partition that ends lacks.

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -23,7 +24,7 @@ func (k Client) addLag(ctx context.Context, g *Group) {
 	topics := map[string]bool{}
 	for _, p := range g.Partitions {
 		_, known := measured[TopicPartition{p.Topic, p.Partition}]
-		if !known && p.Committed >= 0 && p.Committed < p.End {
+		if !known && p.Committed >= 0 && p.End > 0 && p.Committed != p.End {
 			topics[p.Topic] = true
 		}
 	}
@@ -49,9 +50,12 @@ func (k Client) addLag(ctx context.Context, g *Group) {
 func (p *GroupPartition) computeLag(start int64) {
 	switch {
 	case p.Committed < 0 || p.End < 0:
-	case p.End > 0 && p.Committed > p.End:
+	case p.beyondEnd():
 		p.Error = "the committed offset is beyond the end"
-	case p.Committed >= p.End:
+		if p.End == 0 || start >= p.End { // wherever the group resumes, there is nothing to read
+			p.Lag = 0
+		}
+	case p.Committed == p.End:
 		p.Lag = 0
 	case start < 0:
 		p.Error = leaderSilent
@@ -59,6 +63,19 @@ func (p *GroupPartition) computeLag(start int64) {
 		next := min(max(p.Committed, start), p.End)
 		p.Lag, p.Removed = p.End-next, next-p.Committed
 	}
+}
+
+func (p *GroupPartition) beyondEnd() bool { return p.End >= 0 && p.Committed > p.End }
+
+// BeyondEnd warns of commits beyond the ends of partitions, or is empty. The lag does not show them if those are empty.
+func (g *Group) BeyondEnd() string {
+	i := slices.IndexFunc(g.Partitions, func(p GroupPartition) bool { return p.beyondEnd() })
+	if i < 0 || g.Type == "share" {
+		return ""
+	}
+	p := g.Partitions[i]
+	return fmt.Sprintf("the group has committed offset %d, beyond the end of %s-%d at %d, so it may skip records",
+		p.Committed, p.Topic, p.Partition, p.End)
 }
 
 // optionalStarts lists the start offsets of topics, without those whose leader does not respond.
@@ -107,18 +124,39 @@ func (g *Group) Behind() float64 {
 // Removals describes the records that were deleted before the group committed them, or is empty. Its offsets show those
 // only until it commits again, and its coordinator remembers them longer.
 func (g *Group) Removals() string {
-	removed := func(n int64) string {
-		if n == 1 {
-			return "1 record was removed unread"
-		}
-		return human.Count(int(n), "record") + " were removed unread"
-	}
 	switch {
+	case g.Type == "share":
+		return queueRemovals(g.Removed)
 	case g.Removed > 0:
-		return removed(g.Removed) + ", by retention or a deletion; the lag counts only records that still exist"
+		return removedUnread(g.Removed) + ", by retention or a deletion; the lag counts only records that still exist"
 	case g.Explanation != nil && g.Explanation.Removed > 0:
 		return fmt.Sprintf("%s, by retention or a deletion, since broker %d became the coordinator",
-			removed(g.Explanation.Removed), g.Coordinator)
+			removedUnread(g.Explanation.Removed), g.Coordinator)
 	}
 	return ""
+}
+
+func removedUnread(n int64) string {
+	if n == 1 {
+		return "1 record was removed unread"
+	}
+	return human.Count(int(n), "record") + " were removed unread"
+}
+
+// queueRemovals describes the unfinished records that a share group has lost, or is empty.
+func queueRemovals(n int64) string {
+	if n == 0 {
+		return ""
+	}
+	return removedUnread(n) + " or unfinished, by retention or a deletion; the last removal was within the past hour"
+}
+
+// AddQueueRemovals sets Removed if the group is a share group. Its start offsets follow those of the logs, so only the
+// leaders know what it has lost.
+func (k Client) AddQueueRemovals(ctx context.Context, g *Group) {
+	if g.Type != "share" || g.Explanation == nil {
+		return
+	}
+	totals, _ := k.Activity(ctx, adminapi.ActivityQuery{Queues: &adminapi.QueueQuery{Totals: true}}).QueueTotals()
+	g.Removed = totals[g.Group].Removed
 }

@@ -16,6 +16,9 @@ func TestLagOmitsDeletedRecords(t *testing.T) {
 		{100, -1, 1000, -1, 0},
 		{1000, -1, 1000, 0, 0},
 		{-1, 900, 1000, -1, 0},
+		{5000, 900, 1000, -1, 0},
+		{5000, 1000, 1000, 0, 0},
+		{5000, -1, 0, 0, 0},
 	} {
 		p := GroupPartition{Committed: c.committed, End: c.end, Lag: -1}
 		p.computeLag(c.start)

@@ -108,11 +108,11 @@ func (k Client) addSharePartitions(ctx context.Context, g *Group) error {
 			_, listed := ends.Lookup(topic, index)
 			switch {
 			case o.Err != nil:
-				p.Error = o.Err.Error()
+				p.Error = partitionTrouble(o.Err)
 			case !listed:
 				p.Error = absent
 			case err != nil:
-				p.Error = err.Error()
+				p.Error = partitionTrouble(err)
 			}
 			if o.Err == nil && o.StartOffset >= 0 {
 				p.Committed, p.Lag = o.StartOffset, o.Lag
@@ -155,10 +155,41 @@ func (k Client) optionalShareOffsets(ctx context.Context, groups []string) kadm.
 	if len(groups) == 0 {
 		return nil
 	}
-	ctx, cancel := optionalContext(ctx)
+	limited, cancel := optionalContext(ctx)
 	defer cancel()
-	described, _ := k.Admin.DescribeShareGroupOffsets(ctx, groups...)
+	described, _ := k.Admin.DescribeShareGroupOffsets(limited, groups...)
+	k.settleUnread(ctx, described)
 	return described
+}
+
+// settleUnread gives a lag of 0 to the empty partitions that a group has not begun to read. Lists then have the total
+// of DescribeGroup, which does not count those as unknown either.
+func (k Client) settleUnread(ctx context.Context, described kadm.DescribedShareGroupsOffsets) {
+	var unread []GroupPartition
+	var owners []kadm.ShareOffsets
+	topics := map[string]bool{}
+	for _, d := range described {
+		for topic, partitions := range d.Offsets {
+			for index, o := range partitions {
+				if o.Err == nil && min(o.StartOffset, o.Lag) < 0 {
+					unread = append(unread, GroupPartition{Topic: topic, Partition: index, Lag: -1})
+					owners, topics[topic] = append(owners, d.Offsets), true
+				}
+			}
+		}
+	}
+	ends, _, _ := k.reachableEnds(ctx, sortedKeys(topics)) // without its end, the lag of a partition stays unknown
+	for i, p := range unread {
+		unread[i].End, _ = LookupOffset(ends, p.Topic, p.Partition)
+	}
+	k.markEmpty(ctx, unread)
+	for i, p := range unread {
+		if p.empty {
+			o := owners[i][p.Topic][p.Partition]
+			o.StartOffset, o.Lag = p.End, 0
+			owners[i][p.Topic][p.Partition] = o
+		}
+	}
 }
 
 // ShareLags returns the lag of share groups, with the seconds unknown.

@@ -61,6 +61,7 @@ func (k Client) SummarizeQueues(ctx context.Context, groups []GroupSummary) []Qu
 	}
 	members := k.CountMembers(ctx, groups)
 	offsets, _ := k.Admin.DescribeShareGroupOffsets(ctx, names...) // the lag of a missing group is shown as unknown
+	k.settleUnread(ctx, offsets)
 	totals, detailed := k.Activity(ctx, adminapi.ActivityQuery{Queues: &adminapi.QueueQuery{Totals: true}}).QueueTotals()
 	letters := make([]queueLetters, len(groups))
 	for i, g := range groups {
@@ -148,6 +149,14 @@ type Queue struct {
 	Partitions []QueuePartition `json:"partitions"`
 }
 
+// Removals describes the records that were deleted before the group finished them, or is empty.
+func (q *Queue) Removals() string {
+	if q.Counts == nil {
+		return ""
+	}
+	return queueRemovals(q.Counts.Removed)
+}
+
 // QueueMember is a member of a share group.
 type QueueMember struct {
 	GroupMember
@@ -218,6 +227,10 @@ func (k Client) DescribeQueue(ctx context.Context, g *Group) *Queue {
 			q.CountsIncomplete = true
 		}
 		q.Partitions = append(q.Partitions, out)
+	}
+	if q.Counts != nil {
+		k.AddQueueRemovals(ctx, g)
+		q.Counts.Removed = g.Removed
 	}
 	q.Holds = distinctHolds(q.Holds)
 	q.LetterCounts = k.countLetters(ctx, []queueLetters{letters})[0]

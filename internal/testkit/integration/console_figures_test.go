@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/client/admin"
@@ -49,6 +50,79 @@ func TestDeletedRecordsAreLagNowhere(t *testing.T) {
 		if g.Lag != test.lag || g.LagIncomplete || g.Partitions[0].Lag != test.lag || g.Removed != test.before-2 {
 			t.Errorf("got %+v, want a lag of %d, and %d removed", g, test.lag, test.before-2)
 		}
+	}
+}
+
+func TestCommitBeyondTheEndOfAnEmptiedPartition(t *testing.T) {
+	t.Parallel()
+	c := webtest.Start(t, webtest.Options{})
+	fill(t, c, "billing")
+	offsets := kadm.Offsets{}
+	offsets.AddOffset("orders", 0, 50, -1)
+	check(t, c.Kadm().CommitAllOffsets(t.Context(), "billing", offsets))
+	k, client := c.Admin(), admin.NewClient(c.Kafka(), time.Minute)
+	const warning = "beyond the end of orders-0"
+	k.Get("/ui/groups/billing").Want(200, warning, "Unknown")
+
+	offsets = kadm.Offsets{}
+	offsets.AddOffset("orders", 0, 5, -1)
+	_, err := c.Kadm().DeleteRecords(t.Context(), offsets)
+	check(t, err)
+	k.Get("/ui/groups/billing").Want(200, warning, "0 <small>records</small>")
+	k.Get("/ui/groups?json").Want(200, `"lag":0,`, `"lagIncomplete":false`)
+	g, err := client.DescribeGroup(t.Context(), "billing")
+	check(t, err)
+	if g.Lag != 0 || g.LagIncomplete || g.Partitions[0].Lag != 0 || g.Explanation.Lag[0].Lag != 0 {
+		t.Errorf("got %+v and %+v, want a lag of 0 in the total, the row and the measurement", g, g.Explanation)
+	}
+}
+
+func TestQueueShowsRemovedRecords(t *testing.T) {
+	t.Parallel()
+	c := webtest.Start(t, webtest.Options{})
+	fill(t, c, "billing")
+	offsets := kadm.Offsets{}
+	offsets.AddOffset("orders", 0, 0, -1)
+	_, err := c.Kadm().AlterShareGroupOffsets(t.Context(), "workers", offsets)
+	check(t, err)
+	k := c.Admin()
+	awaitPage(t, k, "queues/workers", "5 <small>records</small>")
+	offsets.AddOffset("orders", 0, 3, -1)
+	_, err = c.Kadm().DeleteRecords(t.Context(), offsets)
+	check(t, err)
+	const want = "3 records were removed unread"
+	awaitPage(t, k, "queues/workers", want)
+	k.Get("/ui/queues").Want(200, "3 removed unread")
+	groups, err := admin.NewClient(c.Kafka(), time.Minute).DescribeGroups(t.Context(), []string{"workers"})
+	check(t, err)
+	if got := groups[0].Removals(); !strings.HasPrefix(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestQueueHasOneLagWithUnreadPartitions(t *testing.T) {
+	t.Parallel()
+	c := webtest.Start(t, webtest.Options{})
+	c.Topic("jobs", 2)
+	join := kmsg.NewPtrShareGroupHeartbeatRequest()
+	join.GroupID, join.MemberID, join.SubscribedTopicNames = "workers", "AAAAAAAAAAAAAAAAAAAAAQ", []string{"jobs"}
+	kafka := c.Kafka(kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	client := admin.NewClient(kafka, time.Minute)
+	webtest.Eventually(t, "the partitions of a member that never fetches", func() bool {
+		_, err := join.RequestWith(t.Context(), kafka)
+		g, failure := client.DescribeGroup(t.Context(), "workers")
+		return errors.Join(err, failure) == nil && len(g.Partitions) == 2
+	})
+	for _, unknown := range []bool{false, true} {
+		g, err := client.DescribeGroup(t.Context(), "workers")
+		check(t, err)
+		list, err := client.ListQueues(t.Context())
+		check(t, err)
+		summed := client.ShareLags(t.Context(), []string{"workers"})["workers"]
+		if g.LagIncomplete != unknown || list[0].LagIncomplete != unknown || summed.Incomplete != unknown {
+			t.Errorf("got %+v, %+v and %+v, want the lag of each unknown: %v", g, list, summed, unknown)
+		}
+		check(t, kafka.ProduceSync(t.Context(), &kgo.Record{Topic: "jobs"}).FirstErr())
 	}
 }
 

@@ -96,6 +96,9 @@ func printGroupHead(s *cli.Session, g *admin.Group) {
 	if omissions := g.Omissions(); omissions != "" {
 		cli.Printf(s.Out, "%s\n", omissions)
 	}
+	if beyond := g.BeyondEnd(); beyond != "" {
+		cli.Printf(s.Out, "%s\n", beyond)
+	}
 	if removals := g.Removals(); removals != "" {
 		cli.Printf(s.Out, "%s\n", removals)
 	}

@@ -32,9 +32,13 @@ func explainCommand(s *cli.Session) *cobra.Command {
 					return &cli.Failure{Exit: cli.ExitRefused, Message: "the broker does not report rebalance reasons",
 						Hint: "only Millrace brokers do; `millrace group describe " + g.Group + "` works with any broker"}
 				}
+				k.AddQueueRemovals(ctx, g)
 				held, clients := k.BlockingTransactions(ctx, g), k.GroupClients(ctx, g)
 				if s.JSON {
 					response := map[string]any{"group": g.Group, "explanation": g.Explanation}
+					if g.Removed > 0 {
+						response["removed"] = g.Removed
+					}
 					if len(held) > 0 {
 						response["held"] = held
 					}
@@ -80,6 +84,9 @@ func printExplained(s *cli.Session, g *admin.Group) {
 		cli.Printf(s.Out, "  %s  to %d: %s\n", human.Timestamp(r.At), r.Epoch, r.Reason)
 	}
 	explainLag(s, g)
+	if beyond := g.BeyondEnd(); beyond != "" {
+		cli.Printf(s.Out, "%s\n", beyond)
+	}
 	if removals := g.Removals(); removals != "" {
 		cli.Printf(s.Out, "%s\n", removals)
 	}
@@ -95,6 +102,8 @@ func explainLag(s *cli.Session, g *admin.Group) {
 	case worst == nil && g.LagIncomplete:
 		cli.Printf(s.Out, "lag unknown: some partitions have no valid committed offset or no leader; `millrace group describe %s` shows which\n",
 			human.ShellArgument(g.Group, "GROUP"))
+	case worst == nil && g.BeyondEnd() != "":
+		fmt.Fprintln(s.Out, "lag 0, since no record is left to read")
 	case worst == nil:
 		fmt.Fprintln(s.Out, "no consumer lag")
 	default:

@@ -153,6 +153,9 @@ func printQueue(s *cli.Session, q *admin.Queue) error {
 	}
 	fmt.Fprintln(s.Out)
 	printLetters(s, q)
+	if removals := q.Removals(); removals != "" {
+		cli.Printf(s.Out, "%s\n", removals)
+	}
 	if q.Counts != nil && q.Counts.Blocked != "" {
 		cli.Printf(s.Out, "%s\n", q.Counts.Blocked)
 	}

@@ -169,6 +169,7 @@ func showLag(q *request, k admin.Client) (*page, error) {
 	if g.LagIncomplete && g.Lag == 0 {
 		records, seconds = -1, -1
 	}
+	beyond := g.BeyondEnd() // of all partitions, before they are cut to a page
 	type partition = admin.GroupPartition
 	var l *listing
 	g.Partitions, l = paginate(q, "partitions", g.Partitions, nil, orders[partition]{
@@ -182,8 +183,9 @@ func showLag(q *request, k admin.Client) (*page, error) {
 		Blocked []admin.BlockedPartition `json:"blocked,omitempty"`
 		History *admin.History           `json:"history"`
 		List    *listing                 `json:"list"`
+		Beyond  string                   `json:"-"`
 		Charts  []chart                  `json:"-"`
-	}{g, behind, blocked[:min(len(blocked), 3)], h, l, []chart{
+	}{g, behind, blocked[:min(len(blocked), 3)], h, l, beyond, []chart{
 		historyChart(h, "Lag in records", compact, series{"Records, where known", endWith(h.LagRecords, records)}),
 		historyChart(h, "Lag in seconds", duration,
 			series{"Oldest unread record, where known", endWith(h.LagSeconds, seconds)}),
