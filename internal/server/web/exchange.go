@@ -9,8 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"millrace/internal/server/web/endpoint"
 	"millrace/internal/server/web/memory"
 	"millrace/node"
@@ -32,10 +30,9 @@ type exchange struct {
 	// consumes is set for a GET request, and on a route that Consumes.
 	consumes bool
 
-	// mu guards the shared Kafka client, which the handler may ask for from several goroutines.
-	mu      sync.Mutex
-	kafka   *kgo.Client
-	release func()
+	// mu guards the Kafka clients, which the handler may ask for from several goroutines.
+	mu            sync.Mutex
+	shared, alone loan
 }
 
 // refuse responds with an error in the group's format. It returns false, for the checks that end with it.
@@ -59,8 +56,10 @@ func (x *exchange) finish() {
 	x.memory.Close()
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.release != nil {
-		x.release()
+	for _, l := range []loan{x.shared, x.alone} {
+		if l.release != nil {
+			l.release()
+		}
 	}
 }
 

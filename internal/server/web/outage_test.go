@@ -1,14 +1,18 @@
 package web_test
 
 import (
+	"context"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/server/web"
+	"millrace/internal/server/web/bridge"
 	"millrace/internal/server/web/webtest"
+	"millrace/node/access"
 )
 
 // consolePages returns a request for each page of the console, by its pattern.
@@ -100,4 +104,68 @@ func TestEveryPageOpensWhileABrokerIsDown(t *testing.T) {
 	k.Get("/ui/groups/orders").Want(503, "Brokers 2 and 3 are down")
 	k.Get("/ui/tables").Want(200, "The tables are unknown")
 	k.Get("/ui/topics").Want(200, "Offline")
+}
+
+func TestPagesDoNotShareAClient(t *testing.T) {
+	t.Parallel()
+	c := webtest.Start(t, webtest.Options{})
+	pool, who := bridge.NewPool(c.Brokers[0].Node()), access.Unknown("127.0.0.1:1")
+	defer pool.Close()
+	shared, release, err := pool.Acquire(who)
+	must(t, err)
+	defer release()
+	first, release, err := pool.AcquireAlone(who)
+	must(t, err)
+	release()
+	users := map[*kgo.Client]int{}
+	for range 32 {
+		client, release, err := pool.AcquireAlone(who)
+		must(t, err)
+		defer release()
+		users[client]++
+	}
+	if len(users) != 16 || users[first] != 2 || users[shared] != 0 {
+		t.Errorf("got %v, want 16 clients with 2 users each, among them the idle %p but not %p", users, first, shared)
+	}
+}
+
+func TestPagesBesideAnOfflineQueue(t *testing.T) {
+	t.Parallel()
+	c := webtest.Start(t, webtest.Options{Brokers: 3})
+	c.Topic("orders", 1)
+	must(t, c.Kafka().ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+	_, err := c.Kadm().CreateTopic(t.Context(), 3, 1, nil, "single")
+	must(t, err)
+	start, committed := kadm.Offsets{}, kadm.Offsets{}
+	for p := range int32(3) {
+		start.AddOffset("single", p, 0, -1)
+	}
+	committed.AddOffset("orders", 0, 0, -1)
+	webtest.Eventually(t, "a queue and a group", func() bool {
+		altered, err := c.Kadm().AlterShareGroupOffsets(t.Context(), "workers", start)
+		created := err == nil && len(altered["single"]) == 3 && altered["single"][0] == nil
+		return created && c.Kadm().CommitAllOffsets(t.Context(), "billing", committed) == nil
+	})
+	k := c.Admin()
+	crash(t, c, 2)
+	page := awaitText(t, k, "/ui/queues/workers", "the partition has no leader")
+	if strings.Contains(page.Body, "LEADER_NOT_AVAILABLE") {
+		t.Errorf("got %s, want no error code", page.Body)
+	}
+	awaitText(t, k, "/ui/topics?q=orders&json", `"producedBytesPerSecond":0`)
+	k.Get("/ui/topics?q=single&json").Want(200, `"producedBytesPerSecond":-1,"fetchedBytesPerSecond":-1`)
+
+	ctx, stop := context.WithCancel(t.Context())
+	var tabs sync.WaitGroup
+	defer tabs.Wait()
+	defer stop()
+	for range 7 {
+		tabs.Go(func() {
+			for ctx.Err() == nil {
+				k.Get("/ui/queues/workers")
+			}
+		})
+	}
+	k.Get("/ui/queues/workers") // by its end, the other tabs are waiting too
+	awaitText(t, k, "/ui/groups?q=billing&json", `"members":0,"lag":1,`).Want(200, `"billing"`)
 }

@@ -16,13 +16,25 @@ func (x *exchange) Who() *access.Who { return x.who }
 
 func (x *exchange) Memory() *memory.Account { return x.memory }
 
-func (x *exchange) Kafka() (_ *kgo.Client, err error) {
+func (x *exchange) Kafka() (*kgo.Client, error) { return x.borrow(&x.shared, x.s.pool.Acquire) }
+
+func (x *exchange) KafkaAlone() (*kgo.Client, error) {
+	return x.borrow(&x.alone, x.s.pool.AcquireAlone)
+}
+
+// loan is a client of the pool that a request holds.
+type loan struct {
+	client  *kgo.Client
+	release func()
+}
+
+func (x *exchange) borrow(l *loan, acquire func(*access.Who) (*kgo.Client, func(), error)) (_ *kgo.Client, err error) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.kafka == nil {
-		x.kafka, x.release, err = x.s.pool.Acquire(x.who)
+	if l.client == nil {
+		l.client, l.release, err = acquire(x.who)
 	}
-	return x.kafka, err
+	return l.client, err
 }
 
 func (x *exchange) NewKafka(options ...kgo.Opt) (*kgo.Client, error) {

@@ -4,5 +4,5 @@
 // memory, and to the others through their peer listeners (node.Gateway). Every connection carries the user's principal and address, so
 // the brokers apply ACLs, quotas, connection limits and auditing as for any Kafka client.
 //
-// A [Pool] shares one client among the requests of a user from one host.
+// A [Pool] shares one client among the requests of a user from one host. A page of the console borrows one for itself.
 package bridge

@@ -15,6 +15,8 @@ const (
 	// Above maxClients, a new client replaces the one that has been unused for longest. An idle client takes about 100 KiB.
 	maxClients  = 128
 	idleTimeout = time.Minute
+	// maxLanes limits a user's clients from AcquireAlone, since their connections count against the brokers' limits.
+	maxLanes = 16
 )
 
 // Pool creates the clients of one broker's HTTP server.
@@ -31,8 +33,12 @@ type Pool struct {
 	closing sync.WaitGroup
 }
 
-// poolKey is access.Who.Key: two logins of one user may have different groups.
-type poolKey string
+type poolKey struct {
+	// who is access.Who.Key: two logins of one user may have different groups.
+	who string
+	// lane is 0 for the shared client, and numbers those of AcquireAlone.
+	lane int
+}
 
 type pooled struct {
 	client *kgo.Client
@@ -54,9 +60,38 @@ func NewPool(b *node.Broker) *Pool {
 // After a change of the cluster metadata it returns a new client. The old one has cached partition counts, topic ids, batch limits
 // and authorization errors, and a request must see a change that was acknowledged before it.
 func (p *Pool) Acquire(who *access.Who) (client *kgo.Client, release func(), err error) {
-	key, metadata := poolKey(who.Key()), p.gateway.Metadata()
+	metadata := p.gateway.Metadata()
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	return p.acquire(who, poolKey{who: who.Key()}, metadata)
+}
+
+// AcquireAlone is Acquire for a client that no other request uses meanwhile, unless maxLanes are in use. A broker
+// responds in the order of a connection's requests, so one that waits for an offline partition delays all behind it.
+func (p *Pool) AcquireAlone(who *access.Who) (client *kgo.Client, release func(), err error) {
+	metadata := p.gateway.Metadata()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.acquire(who, p.quietestLane(who.Key()), metadata)
+}
+
+// quietestLane returns the first of a user's lanes with the fewest requests.
+func (p *Pool) quietestLane(who string) poolKey {
+	best := poolKey{who, 1}
+	for key := best; key.lane <= maxLanes; key.lane++ {
+		c := p.clients[key]
+		if c == nil || c.users == 0 {
+			return key
+		}
+		if c.users < p.clients[best].users {
+			best = key
+		}
+	}
+	return best
+}
+
+// acquire needs p.mu.
+func (p *Pool) acquire(who *access.Who, key poolKey, metadata any) (client *kgo.Client, release func(), err error) {
 	if p.closed {
 		return nil, nil, errors.New("the broker is stopping")
 	}

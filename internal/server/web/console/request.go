@@ -49,9 +49,14 @@ func (c *console) newRequest(w http.ResponseWriter, r *http.Request, u endpoint.
 // brokerTimeout is the time that brokers get for a change. It is below pageTimeout, so that their error arrives.
 const brokerTimeout = 10 * time.Second
 
-// admin returns a client that acts as the user.
+// admin returns a client that acts as the user. A page has it to itself, so that one which waits for an offline
+// partition does not make the queries of others time out. A stream shares it, since it would hold it for hours.
 func (q *request) admin() (admin.Client, error) {
-	k, err := q.user.Kafka()
+	acquire := q.user.KafkaAlone
+	if q.stream {
+		acquire = q.user.Kafka
+	}
+	k, err := acquire()
 	if err != nil {
 		return admin.Client{}, err
 	}

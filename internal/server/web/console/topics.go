@@ -99,7 +99,7 @@ func (t *topicRow) describe(topic *admin.Topic, a admin.Activity) {
 	t.Partitions, t.State = len(topic.Partitions), partitionsState(topic.Partitions...)
 	for _, p := range topic.Partitions {
 		t.Replicas = max(t.Replicas, len(p.Replicas))
-		if p.Leader >= 0 && a[p.Leader] == nil { // the sum lacks the traffic of a leader that has not responded
+		if a[p.Leader] == nil { // the sum lacks a partition that has no leader, or one that has not responded
 			t.Produced, t.Fetched = -1, -1
 		}
 	}

@@ -63,6 +63,9 @@ type User interface {
 	// client. Produce with context.WithoutCancel: a cancelled record fails those of other requests in its partition. Delivery times
 	// out after 30 seconds.
 	Kafka() (*kgo.Client, error)
+	// KafkaAlone is Kafka with connections that the user's other requests do not share, up to a limit. It is for queries
+	// that may wait for a broker or a leader, which would delay whatever follows them on a connection.
+	KafkaAlone() (*kgo.Client, error)
 	// NewKafka returns a client that acts as the user, and that the caller closes. It may outlive the request.
 	NewKafka(options ...kgo.Opt) (*kgo.Client, error)
 	// Throttled returns the number of seconds for which the user's quota is exceeded, or 0: for a GET request that of the clients from
