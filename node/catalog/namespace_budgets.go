@@ -34,6 +34,19 @@ func (i *Image) RecordedBytes(n *Namespace) int64 { return i.budgets[n.Prefix] }
 // BudgetOf returns the verdict in force. It is derived from the recorded size, so a raised budget applies at once.
 func (i *Image) BudgetOf(n *Namespace) BudgetState { return n.StateAt(i.RecordedBytes(n)) }
 
+// HasFullNamespace reports whether any namespace refuses producers.
+func (i *Image) HasFullNamespace() bool {
+	if len(i.budgets) == 0 {
+		return false
+	}
+	for _, n := range i.Namespaces.All {
+		if i.BudgetOf(n) == BudgetFull {
+			return true
+		}
+	}
+	return false
+}
+
 // FullNamespaceOf returns the namespace of a topic if that refuses producers, or nil.
 func (i *Image) FullNamespaceOf(topic string) *Namespace {
 	if len(i.budgets) == 0 {

@@ -95,8 +95,9 @@ var (
 	})
 )
 
-const freeNamespace = "see `millrace namespace usage {namespace}`; shorten the retention of its topics, " +
-	"delete records or topics, purge deleted topics, or raise the budget with " +
+const freeNamespace = "see `millrace namespace usage {namespace}`; delete and purge topics, " +
+	"shorten their retention or delete records (both free only whole segments), " +
+	"lower min.cleanable.dirty.ratio of compacted topics, or raise the budget with " +
 	"`millrace namespace set {namespace} --max-bytes SIZE`"
 
 // Namespaces. A full one is only a warning, because one team must not hold up a rolling restart.

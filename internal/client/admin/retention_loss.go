@@ -13,7 +13,7 @@ import (
 	"millrace/internal/base/human"
 )
 
-// retentionLoss is what retention deletes as soon as it applies other limits.
+// retentionLoss is what lies beyond other limits of retention, which deletes it by whole segments.
 type retentionLoss struct {
 	// records has the number for each partition. Those beyond retention.bytes are estimated from the partition's size.
 	records   map[TopicPartition]int64
@@ -57,7 +57,7 @@ func (k Client) DescribeRetentionLoss(
 	if scope.Broker != nil {
 		return fmt.Sprintf("retention can delete %s, in the partitions on broker %d", text, *scope.Broker), total
 	}
-	return "retention will delete " + text, total
+	return "retention will delete " + text + ", but none before its whole segment is beyond the limits", total
 }
 
 // limitToReplicas leaves out the partitions without a replica on a broker. It may come to lead any of the others.

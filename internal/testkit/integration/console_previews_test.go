@@ -82,7 +82,7 @@ func TestConfigPreview(t *testing.T) {
 	}
 	f.Submit("value", "").Want(200, "the default: <code>604800000</code>, which is 7 days", "will delete 10 records")
 	age := time.Since(time.Date(2020, 1, 6, 3, 30, 0, 0, time.UTC))
-	f.Submit("value", fmt.Sprint(age.Milliseconds())).Want(200, "will delete 4 records")
+	f.Submit("value", fmt.Sprint(age.Milliseconds())).Want(200, "will delete 4 records", "before its whole segment")
 	f.Submit("value", "36500d").Want(200, "no record is beyond the limits yet", "Type orders")
 	open("retention.bytes").Submit("value", "0").Want(200, "which is 0 B", "will delete about 10 records")
 	compact := open("cleanup.policy").Submit("value", "compact")

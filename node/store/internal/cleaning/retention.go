@@ -48,6 +48,7 @@ func (r *Retention) run(w host.Waiter) {
 			return
 		}
 		r.o.Node.ExpireProducers()
+		r.rollFullNamespaces()
 		r.deleteExpired(shard.LogRetention, r.policies.await)
 	}
 }

@@ -488,14 +488,14 @@ groups:
         annotations:
           summary: "Namespace {{ $labels.prefix }} has used {{ $value | humanizePercentage }} of its budget"
           kind: namespace-filling
-          action: "See `millrace namespace usage {{ $labels.prefix }}`; shorten the retention of its topics, delete records or topics, purge deleted topics, or raise the budget with `millrace namespace set {{ $labels.prefix }} --max-bytes SIZE`."
+          action: "See `millrace namespace usage {{ $labels.prefix }}`; delete and purge topics, shorten their retention or delete records (both free only whole segments), lower min.cleanable.dirty.ratio of compacted topics, or raise the budget with `millrace namespace set {{ $labels.prefix }} --max-bytes SIZE`."
       - alert: MillraceNamespaceFull
         expr: max by (prefix) (millrace_namespace_full) > 0
         labels: {severity: critical}
         annotations:
           summary: "Namespace {{ $labels.prefix }} has used up its budget, and its producers are refused"
           kind: namespace-full
-          action: "See `millrace namespace usage {{ $labels.prefix }}`; shorten the retention of its topics, delete records or topics, purge deleted topics, or raise the budget with `millrace namespace set {{ $labels.prefix }} --max-bytes SIZE`."
+          action: "See `millrace namespace usage {{ $labels.prefix }}`; delete and purge topics, shorten their retention or delete records (both free only whole segments), lower min.cleanable.dirty.ratio of compacted topics, or raise the budget with `millrace namespace set {{ $labels.prefix }} --max-bytes SIZE`."
       - alert: MillraceMirrorPaused
         expr: millrace_mirror_paused_partitions > 0 or millrace_mirror_problems > 0
         for: 5m
