@@ -140,7 +140,13 @@ func (k Client) alterQueueConfigs(ctx context.Context, r *CreatedQueue, dry bool
 		return err
 	}
 	err = k.AlterConfigs(ctx, resource, r.Changes, dry)
-	if refusal := topicDenial(err); refusal != nil && slices.ContainsFunc(r.Changes, setsHold) {
+	refusal := topicDenial(err)
+	if refusal == nil || !slices.ContainsFunc(r.Changes, setsHold) {
+		return err
+	}
+	// The dead letter topic is denied with the same code, so only a dry run without the hold tells the causes apart.
+	others := slices.DeleteFunc(slices.Clone(r.Changes), setsHold)
+	if topicDenial(k.AlterConfigs(ctx, resource, others, true)) == nil {
 		refusal.Hint = "if the hold lacks the permission: " + withoutHoldHint
 	}
 	return err

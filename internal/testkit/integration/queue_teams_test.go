@@ -168,6 +168,17 @@ func TestDeadLettersAreCounted(t *testing.T) {
 	}
 }
 
+func TestADeniedLetterTopicGetsNoAdviceOnTheHold(t *testing.T) {
+	c := startJobs(t, webtest.Options{Secured: true}, 1)
+	q := admin.QueueRequest{Group: "workers", Topic: "jobs", Partitions: -1}
+	q.Configs = map[string]string{config.ShareRetentionHold: "1000000"}
+	_, err := queueOwner(t, c, "jobs").CreateQueue(t.Context(), q)
+	wantOutcome(t, "the creation", err, "needs WRITE on the dead letter topic")
+	if refusal, ok := errors.AsType[*admin.Error](err); ok && strings.Contains(refusal.Hint, "--retention-hold") {
+		t.Errorf("got the hint %q, want none about the hold", refusal.Hint)
+	}
+}
+
 func TestARefusedQueueLeavesNoHold(t *testing.T) {
 	c := startJobs(t, webtest.Options{Secured: true}, 1)
 	shop := queueOwner(t, c, "jobs")
