@@ -96,14 +96,17 @@ func (d TopicDefaults) newViolation(before, after *Image, t *Topic) string {
 	if why := d.retentionViolation(n, t); why != "" && (!existed || d.retentionOf(t) > d.retentionOf(was)) {
 		return why
 	}
-	added := int64(len(t.Partitions))
-	if _, counted := before.TopicByID(t.ID); counted {
-		added -= int64(len(was.Partitions))
+	if why := d.timestampViolation(n, t); why != "" && d.timestampLeadOf(t) > d.timestampLeadOf(was) {
+		return why
 	}
+	added := int64(len(t.Partitions) - len(was.Partitions))
 	if n.MaxPartitions == 0 || added == 0 {
 		return ""
 	}
-	return n.PartitionsViolation(before.PartitionsIn(n), added)
+	if why := n.PartitionsViolation(before.PartitionsIn(n), added); why != "" {
+		return why + before.DeletedPartitionsNote(n)
+	}
+	return ""
 }
 
 // PartitionsViolation returns why a namespace that has some partitions cannot take more, or "".
@@ -126,7 +129,8 @@ func (i *Image) Violations(t *Topic, d TopicDefaults) []string {
 
 // Violations is Image.Violations for a topic of this namespace that need not exist.
 func (n *Namespace) Violations(topic string, replicas int, configs Configs, d TopicDefaults) []string {
-	all := []string{replicasViolation(n, replicas), d.retentionViolation(n, &Topic{Name: topic, Configs: configs})}
+	t := &Topic{Name: topic, Configs: configs}
+	all := []string{replicasViolation(n, replicas), d.retentionViolation(n, t), d.timestampViolation(n, t)}
 	return slices.DeleteFunc(all, func(why string) bool { return why == "" })
 }
 
@@ -153,7 +157,10 @@ var streamsInternal = regexp.MustCompile(`-(changelog|repartition|subscription-(
 
 const (
 	retentionPaused = "millrace.retention.paused"
-	forever         = math.MaxInt64
+	timestampLead   = "message.timestamp.after.max.ms"
+	// defaultTimestampLead is Kafka's default of timestampLead, which every limit on retention allows.
+	defaultTimestampLead = 3_600_000
+	forever              = math.MaxInt64
 )
 
 // retentionOf returns how long a topic keeps records, in milliseconds, or 0 if the limit on retention spares it.
@@ -162,7 +169,7 @@ func (d TopicDefaults) retentionOf(t *Topic) int64 {
 	return ms
 }
 
-// retentionAndCause is retentionOf, and also returns the config that decides.
+// retentionAndCause is retentionOf, and also returns the config that decides, or "" for a topic that is spared.
 func (d TopicDefaults) retentionAndCause(t *Topic) (ms int64, cause string) {
 	policy, set := t.Configs.Get("cleanup.policy")
 	if !set {
@@ -201,6 +208,30 @@ func (d TopicDefaults) retentionViolation(n *Namespace, t *Topic) string {
 	}
 	return fmt.Sprintf("%v allows a retention of at most %s (retention.ms=%d), but %s keeps records longer",
 		n, wholeUnits(n.MaxRetentionMs), n.MaxRetentionMs, cause)
+}
+
+// timestampLeadOf returns by how many milliseconds a topic's own config lets records be dated ahead. It is 0 without
+// that config, or if the limit on retention spares the topic.
+func (d TopicDefaults) timestampLeadOf(t *Topic) int64 {
+	text, set := t.Configs.Get(timestampLead)
+	if !set {
+		return 0
+	}
+	if _, cause := d.retentionAndCause(t); cause == "" {
+		return 0
+	}
+	ms, _ := strconv.ParseInt(text, 10, 64) // the proposer has validated it
+	return ms
+}
+
+// timestampViolation limits how far records are dated ahead, because retention counts from their timestamps.
+func (d TopicDefaults) timestampViolation(n *Namespace, t *Topic) string {
+	ms, allowed := d.timestampLeadOf(t), max(n.MaxRetentionMs, defaultTimestampLead)
+	if n.MaxRetentionMs == 0 || ms <= allowed {
+		return ""
+	}
+	return fmt.Sprintf("%v allows a retention of at most %s, and so %s up to %d, but %d keeps records longer",
+		n, wholeUnits(n.MaxRetentionMs), timestampLead, allowed, ms)
 }
 
 // wholeUnits formats milliseconds in the largest unit that divides them.

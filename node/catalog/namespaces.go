@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -17,6 +18,9 @@ import (
 // namespacePrefix, followed by a topic prefix, is the document of a Namespace. Namespaces are documents because a
 // release that does not know them can then still restore a backup, or mirror the cluster.
 const namespacePrefix = "namespace/"
+
+// letterPrefix, followed by the name of a queue, is the default name of its dead letter topic.
+const letterPrefix = "dlq."
 
 // maxOwner limits the length of a namespace's owner, which every refusal quotes.
 const maxOwner = 200
@@ -71,11 +75,20 @@ func OutsideNamespaces(topic string) bool {
 	return IsInternal(topic) || topic == SchemasTopic || topic == ApplyTopic
 }
 
-// NamespaceOf returns the namespace with the longest prefix of a topic's name, or nil.
-func (i *Image) NamespaceOf(topic string) (longest *Namespace) {
+// NamespaceOf returns the namespace with the longest prefix of a topic's name, or nil. A dead letter topic without one
+// belongs to the namespace of the rest of its name, so that a team's letters count against its own limits.
+func (i *Image) NamespaceOf(topic string) *Namespace {
 	if i.Namespaces.Len() == 0 || OutsideNamespaces(topic) {
 		return nil
 	}
+	n := i.longestPrefixOf(topic)
+	if queue, isLetters := strings.CutPrefix(topic, letterPrefix); isLetters && n == nil {
+		return i.longestPrefixOf(queue)
+	}
+	return n
+}
+
+func (i *Image) longestPrefixOf(topic string) (longest *Namespace) {
 	// A prefix sorts before its extensions, so the first key from topic[:n] on shows which lengths can be skipped.
 	for n := 1; n <= len(topic); {
 		next := i.namespaceFrom(topic[:n])
@@ -116,15 +129,47 @@ func (i *Image) TopicsIn(n *Namespace) (all []*Topic) {
 		}
 		return true
 	})
+	letters := letterPrefix + n.Prefix
+	i.Topics.From(ordered.String(letters), func(_ ordered.String, t *Topic) bool {
+		if !strings.HasPrefix(t.Name, letters) {
+			return false
+		}
+		if !strings.HasPrefix(t.Name, n.Prefix) && i.NamespaceOf(t.Name) == n {
+			all = append(all, t)
+		}
+		return true
+	})
+	slices.SortFunc(all, func(a, b *Topic) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }
 
 // PartitionsIn returns the number of partitions that counts against a namespace's limit.
-func (i *Image) PartitionsIn(n *Namespace) (count int64) {
+func (i *Image) PartitionsIn(n *Namespace) int64 {
+	count := i.deletedPartitionsIn(n)
 	for _, t := range i.TopicsIn(n) {
 		count += int64(len(t.Partitions))
 	}
 	return count
+}
+
+// deletedPartitionsIn returns the part of PartitionsIn in deleted topics, which brokers host until they are purged.
+func (i *Image) deletedPartitionsIn(n *Namespace) (count int64) {
+	for _, d := range i.Deleted.All {
+		// The search for the prefix spares most topics the slower look-up.
+		if strings.Contains(d.Topic.Name, n.Prefix) && i.NamespaceOf(d.Topic.Name) == n {
+			count += int64(len(d.Topic.Partitions))
+		}
+	}
+	return count
+}
+
+// DeletedPartitionsNote returns what a message about PartitionsIn adds if that includes deleted topics, or "".
+func (i *Image) DeletedPartitionsNote(n *Namespace) string {
+	deleted := i.deletedPartitionsIn(n)
+	if deleted == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; deleted topics have %d of them, which count until they are purged", deleted)
 }
 
 func (c SetNamespace) apply(i *Image) Result {

@@ -184,14 +184,66 @@ func TestExistingViolatorsKeepWorking(t *testing.T) {
 		c.accepts(SoftDeleteTopic{ID: id, Until: NoExpiry})
 		return Deletion{id, c.image.Index}
 	}
-	deletion, successor := remove(topic.ID), teamTopic("shop.new", 3, 2, "retention.ms", "1")
-	c.accepts(successor)
-	c.refuses(UndeleteTopic{deletion, "shop.old"}, "at most 6 partitions")
-	remove(successor.ID)
-	c.accepts(UndeleteTopic{deletion, "shop.old"})
+	c.accepts(UndeleteTopic{remove(topic.ID), "shop.old"})
 	outside := teamTopic("other", 1, 2)
 	c.accepts(outside)
 	c.refuses(UndeleteTopic{remove(outside.ID), "shop.other"}, "at most 1d")
+}
+
+func TestDeletedTopicsKeepTheirPartitionsUntilPurged(t *testing.T) {
+	c := newTeamCluster(t, level.Newest)
+	c.accepts(SetNamespace{shop})
+	remove := func(id ID) Deletion {
+		c.accepts(SoftDeleteTopic{ID: id, Until: NoExpiry})
+		return Deletion{id, c.image.Index}
+	}
+	first, next := teamTopic("shop.a", 4, 2, "retention.ms", "1"), teamTopic("shop.b", 3, 2, "retention.ms", "1")
+	c.accepts(first)
+	deletion := remove(first.ID)
+	c.refuses(next, "it has 4, and this would add 3; deleted topics have 4 of them")
+	c.accepts(teamTopic("shop.c", 2, 2, "retention.ms", "1"))
+	c.accepts(UndeleteTopic{deletion, "shop.renamed"})
+
+	outside := teamTopic("other", 1, 2, "retention.ms", "1")
+	c.accepts(outside)
+	c.refuses(UndeleteTopic{remove(outside.ID), "shop.other"}, "it has 6, and this would add 1")
+	c.accepts(PurgeTopic{remove(first.ID)})
+	c.accepts(next)
+}
+
+func TestDeadLettersBelongToTheNamespaceOfTheirQueue(t *testing.T) {
+	c := newTeamCluster(t, level.Newest)
+	c.accepts(SetNamespace{shop})
+	c.accepts(SetNamespace{Namespace{Prefix: "dlq.shop.own", Owner: "other"}})
+	for _, name := range []string{"shop.jobs", "dlq.shop.w", "dlq.shop.own", "dlq.other"} {
+		c.accepts(teamTopic(name, 3, 2, "retention.ms", "1"))
+	}
+	n, _ := c.image.Namespace(shop.Prefix)
+	var got []string
+	for _, topic := range c.image.TopicsIn(n) {
+		got = append(got, topic.Name)
+	}
+	if want := []string{"dlq.shop.w", "shop.jobs"}; !reflect.DeepEqual(got, want) {
+		t.Errorf("got the topics %q, want %q", got, want)
+	}
+	c.refuses(teamTopic("dlq.shop.x", 1, 2, "retention.ms", "1"), "it has 6, and this would add 1")
+}
+
+func TestTheLimitOnRetentionBoundsFutureTimestamps(t *testing.T) {
+	c := newTeamCluster(t, level.Newest)
+	c.accepts(teamTopic("shop.old", 1, 2, timestampLead, fmt.Sprint(9*dayMs), "retention.ms", "1"))
+	c.accepts(SetNamespace{shop})
+	const limit = timestampLead + " up to 86400000"
+	c.accepts(configure("shop.old", timestampLead, fmt.Sprint(8*dayMs)))
+	c.refuses(configure("shop.old", timestampLead, fmt.Sprint(9*dayMs)), limit)
+	c.refuses(teamTopic("shop.a", 1, 2, timestampLead, "86400001", "retention.ms", "1"), limit)
+	c.accepts(teamTopic("shop.a", 1, 2, timestampLead, "86400000", "retention.ms", "1"))
+	c.accepts(teamTopic("shop.c", 1, 2, "cleanup.policy", "compact", timestampLead, "86400001", "retention.ms", "1"))
+	c.refuses(configure("shop.c", "cleanup.policy", "delete"), limit)
+
+	c.accepts(SetNamespace{Namespace{Prefix: "brief.", Owner: shop.Owner, MaxRetentionMs: 1000}})
+	c.accepts(teamTopic("brief.a", 1, 1, timestampLead, "3600000", "retention.ms", "1"))
+	c.refuses(configure("brief.a", timestampLead, "3600001"), timestampLead+" up to 3600000")
 }
 
 func TestVerdictsOnBudgets(t *testing.T) {

@@ -59,6 +59,27 @@ func TestAFullNamespaceFreesItsOwnSpace(t *testing.T) {
 	}})
 }
 
+func TestAFullNamespaceIsCompactedWithoutAWrite(t *testing.T) {
+	runNamespaceCase(t, dynamicCase{nodes: 3, replicas: 3, run: func(x *configWorld) {
+		x.configureTopic("cleanup.policy", "compact")
+		var last int64
+		for range 15 {
+			last = x.produce(x.record("k", 10_000))
+		}
+		x.declareNamespace(adminapi.Namespace{Prefix: "t", MaxBytes: 1 << 30})
+		x.h.Clock.Sleep(20 * time.Second)
+		x.want(x.holds(0, last-1), "got a compaction within the budget, want the segment still active")
+
+		x.declareNamespace(adminapi.Namespace{Prefix: "t", MaxBytes: 100_000})
+		x.await("the partition is compacted", func() bool { return !x.holds(0, last-1) })
+		x.await("a write is accepted", func() bool {
+			_, err := x.tryProduce(0, plainBatch, x.record("next", 1))
+			return err == nil
+		})
+		x.want(x.holds(0, 0) && x.holds(0, last), "got the last value of a key removed, want it kept")
+	}})
+}
+
 func TestNoBudgetRefusesDeadLettersOrARestore(t *testing.T) {
 	runNamespaceCase(t, dynamicCase{replicas: 1, tiered: true, run: func(x *configWorld) {
 		x.createDeadLetterTopic("dlq.t")
@@ -122,8 +143,10 @@ func TestLimitsApplyToEveryRequest(t *testing.T) {
 		id := x.c.Topic("t").ID
 		x.must(x.c.DeleteTopic("t"))
 		_, err := x.c.MakeTopic("t2", 2, false, "retention.ms", "1")
-		x.must(err)
-		refused("an undelete", x.undeleteByID(id))
+		refused("the partitions of a deleted topic", err)
+		status = x.declareNamespace(adminapi.Namespace{Prefix: "t", MaxPartitions: have})
+		x.want(status.Partitions == have, "got %d partitions, want the %d of the deleted topic", status.Partitions, have)
+		x.must(x.undeleteByID(id))
 	}})
 }
 

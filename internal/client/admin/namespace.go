@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -75,11 +76,13 @@ func DescribeViolation(v adminapi.NamespaceViolation) string {
 	return "topic " + v.Topic + " breaks a limit: " + v.Message
 }
 
-// NamespaceOf returns the namespace with the longest prefix of a topic's name, or the zero value.
+// NamespaceOf returns the namespace of a topic by the rule of catalog.Image.NamespaceOf, or the zero value.
 func NamespaceOf(byPrefix map[string]adminapi.Namespace, topic string) adminapi.Namespace {
-	for prefix := topic; prefix != ""; prefix = prefix[:len(prefix)-1] {
-		if n, ok := byPrefix[prefix]; ok {
-			return n
+	for _, name := range []string{topic, strings.TrimPrefix(topic, defaultLetterPrefix)} {
+		for prefix := name; prefix != ""; prefix = prefix[:len(prefix)-1] {
+			if n, ok := byPrefix[prefix]; ok {
+				return n
+			}
 		}
 	}
 	return adminapi.Namespace{}

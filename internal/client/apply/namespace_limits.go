@@ -19,7 +19,9 @@ import (
 // Where the two differ, the plan judges the change itself, with the catalog's rules.
 
 // retentionConfigs are the configs by which a namespace judges a topic's retention.
-var retentionConfigs = []string{"cleanup.policy", "millrace.retention.paused", "retention.ms"}
+var retentionConfigs = []string{
+	"cleanup.policy", "message.timestamp.after.max.ms", "millrace.retention.paused", "retention.ms",
+}
 
 // plannedLimits has the namespaces before and after a run that changes some.
 type plannedLimits struct {

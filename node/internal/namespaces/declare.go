@@ -77,9 +77,9 @@ func (s *Service) status(c *core.Request, image *catalog.Image, n *catalog.Names
 	topics, state, defaults := image.TopicsIn(n), image.BudgetOf(n), s.broker.TopicDefaults(image)
 	status := adminapi.NamespaceStatus{
 		Namespace: *n, Topics: len(topics), Filling: state >= catalog.BudgetFilling, Full: state == catalog.BudgetFull,
+		Partitions: image.PartitionsIn(n),
 	}
 	for _, t := range topics {
-		status.Partitions += int64(len(t.Partitions))
 		if !c.Allowed(core.OnTopic(access.Describe, t.Name)) {
 			continue
 		}
@@ -89,6 +89,7 @@ func (s *Service) status(c *core.Request, image *catalog.Image, n *catalog.Names
 	}
 	if n.MaxPartitions > 0 && status.Partitions > n.MaxPartitions {
 		why := fmt.Sprintf("%v allows at most %d partitions, but has %d", n, n.MaxPartitions, status.Partitions)
+		why += image.DeletedPartitionsNote(n)
 		status.Violations = append(status.Violations, adminapi.NamespaceViolation{Message: why})
 	}
 	return status
