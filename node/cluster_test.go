@@ -206,23 +206,38 @@ func TestFetchEpochs(t *testing.T) {
 		nodes[p.LeaderId-1].Transfer(metadataOf(t, nodes[0].Broker, "t").Topics[0].TopicId, 0, -1)
 		p = settledTopic(t, nodes, "t")[0]
 	}
-	for _, n := range nodes {
-		for epoch, want := range map[int32]wire.ErrorCode{
-			p.LeaderEpoch - 1: wire.ErrFencedLeaderEpoch, p.LeaderEpoch: wire.ErrNone, p.LeaderEpoch + 1: wire.ErrUnknownLeaderEpoch,
-		} {
-			q := fetchRequest("t", 0, 0)
-			q.Topics[0].TopicId, q.MaxWaitMs = metadataOf(t, n.Broker, "t").Topics[0].TopicId, 1
-			q.Topics[0].Partitions[0].CurrentLeaderEpoch = epoch
-			a := ask[*wire.FetchResponse](dialRaw(t, n.Broker), q, 16).Responses[0].Partitions[0]
-			if a.ErrorCode != want || (want == wire.ErrFencedLeaderEpoch) != (a.CurrentLeader.LeaderId == p.LeaderId) {
-				t.Errorf("node %d, epoch %+d: %+v", n.NodeID(), epoch-p.LeaderEpoch, a)
+	// Just after a transfer, a follower may count itself out of the ISR, and send its clients to the leader.
+	eventually(t, 10*time.Second, func() string {
+		p = settledTopic(t, nodes, "t")[0]
+		for _, n := range nodes {
+			if wrong := wrongFetchEpochs(t, n, p); wrong != "" {
+				return fmt.Sprintf("node %d, %s", n.NodeID(), wrong)
 			}
 		}
-		q := fetchRequest("t", 7, 0)
-		if a := ask[*wire.FetchResponse](dialRaw(t, n.Broker), q, 12).Responses[0].Partitions[0]; a.ErrorCode != wire.ErrOffsetOutOfRange {
-			t.Errorf("node %d, above the end: %+v", n.NodeID(), a)
+		return ""
+	})
+}
+
+// wrongFetchEpochs describes the first wrong response of a replica of the empty topic t, or returns "".
+func wrongFetchEpochs(t *testing.T, n *testNode, p wire.MetadataResponsePartition) string {
+	for epoch, want := range map[int32]wire.ErrorCode{
+		p.LeaderEpoch - 1: wire.ErrFencedLeaderEpoch,
+		p.LeaderEpoch:     wire.ErrNone,
+		p.LeaderEpoch + 1: wire.ErrUnknownLeaderEpoch,
+	} {
+		q := fetchRequest("t", 0, 0)
+		q.Topics[0].TopicId, q.MaxWaitMs = metadataOf(t, n.Broker, "t").Topics[0].TopicId, 1
+		q.Topics[0].Partitions[0].CurrentLeaderEpoch = epoch
+		a := ask[*wire.FetchResponse](dialRaw(t, n.Broker), q, 16).Responses[0].Partitions[0]
+		if a.ErrorCode != want || (want == wire.ErrFencedLeaderEpoch) != (a.CurrentLeader.LeaderId == p.LeaderId) {
+			return fmt.Sprintf("epoch %+d: got %+v, want %v", epoch-p.LeaderEpoch, a, want)
 		}
 	}
+	a := ask[*wire.FetchResponse](dialRaw(t, n.Broker), fetchRequest("t", 7, 0), 12).Responses[0].Partitions[0]
+	if a.ErrorCode != wire.ErrOffsetOutOfRange {
+		return fmt.Sprintf("above the end: got %+v, want OFFSET_OUT_OF_RANGE", a)
+	}
+	return ""
 }
 
 // TestClientsOfARackReadThere asks the leader with a rack.
