@@ -42,6 +42,7 @@ var destroyingLines = []struct {
 	{"mirror resume m PLAIN", false},
 	{"mirror settle m billing --use source PLAIN", false},
 	{"mirror unfence m PLAIN", false},
+	{"namespace delete shop. PLAIN", true},
 	{"queue unlock billing PLAIN", false},
 	{"quota remove --user alice PLAIN", true},
 	{"quota import NO-QUOTAS --replace PLAIN", true},
@@ -122,6 +123,7 @@ func newVictims(t *testing.T) *victims {
 		"topic create gone -c millrace.undelete.window.ms=1d", "topic delete gone",
 		"group reset-offsets billing --topic orders --to-offset 1 --execute", "group reset-offsets audit --topic orders --to-offset 1 --execute",
 		"quota set --user alice --produce 1MB", "quota set --user bob --produce 1MB",
+		"namespace set shop. --owner shop",
 		"schema register orders-value --type avro "+writeProperties(t, `"string"`))
 	v.guarded.must(t, "user add bob", "acl allow bob consume orders --group billing", "acl allow carol produce orders")
 	for _, step := range []string{"start", "switch"} {
@@ -139,6 +141,7 @@ func (v *victims) state(t *testing.T) (all []string) {
 	for _, line := range []string{
 		"config list PLAIN", "consume orders --from-beginning --until-end PLAIN", "topic list-deleted --json PLAIN", "topic describe applied PLAIN",
 		"group reset-offsets billing --all-topics --to-current --export PLAIN", "group reset-offsets audit --all-topics --to-current --export PLAIN",
+		"namespace list PLAIN",
 		"quota export PLAIN", "schema list PLAIN", "backup list --json PLAIN", "acl export GUARDED", "user list GUARDED",
 	} {
 		r := millrace("", strings.Fields(v.names.Replace(line))...)
