@@ -1,10 +1,10 @@
 package namespaces
 
 import (
-	"maps"
 	"slices"
 	"time"
 
+	"millrace/internal/base/ordered"
 	"millrace/internal/base/tasks"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -28,14 +28,14 @@ type useRecorder struct {
 	wake   *host.Queue[struct{}]
 	lock   tasks.Lock
 	// pending has the uses that the metadata lacked when they were noted, until it is seen to have them.
-	pending map[catalog.ID]catalog.UseDays
+	pending ordered.Map[catalog.ID, catalog.UseDays]
 }
 
 // newUseRecorder is for Feature.Init.
 func newUseRecorder(b *core.Broker) *useRecorder {
 	return &useRecorder{
 		broker: b, tasks: core.NewOnDemand(b), wake: host.NewQueue[struct{}](b.Host.Tasks, 1, nil),
-		lock: tasks.NewLock(b.Host.Tasks), pending: map[catalog.ID]catalog.UseDays{},
+		lock: tasks.NewLock(b.Host.Tasks),
 	}
 }
 
@@ -50,7 +50,10 @@ func (r *useRecorder) note(image *catalog.Image, use catalog.TopicUse) {
 	if !isNews(image, use.Topic, use.UseDays) {
 		return
 	}
-	r.lock.Do(func() { r.pending[use.Topic] = r.pending[use.Topic].Merge(use.UseDays) })
+	r.lock.Do(func() {
+		days, _ := r.pending.Get(use.Topic)
+		r.pending = r.pending.Set(use.Topic, days.Merge(use.UseDays))
+	})
 	r.wake.TryPut(struct{}{})
 }
 
@@ -94,11 +97,11 @@ func (r *useRecorder) unrecorded() (uses []catalog.TopicUse) {
 	r.lock.Do(func() {
 		// The image is read under the lock, since an older one may not count a topic that was just noted.
 		image := r.broker.Store.Catalog()
-		for _, id := range slices.SortedFunc(maps.Keys(r.pending), catalog.ID.Compare) {
-			if days := r.pending[id]; isNews(image, id, days) {
+		for id, days := range r.pending.All {
+			if isNews(image, id, days) {
 				uses = append(uses, catalog.TopicUse{Topic: id, UseDays: days})
 			} else {
-				delete(r.pending, id)
+				r.pending = r.pending.Delete(id)
 			}
 		}
 	})
