@@ -23,6 +23,8 @@ import (
 // dynamicCase shows that a running cluster obeys a change of one config. It begins with a topic t of two partitions, which has a
 // record at offset 0 of partition 0, and a running group coordinator.
 type dynamicCase struct {
+	// seed is 1 by default.
+	seed     uint64
 	nodes    int // 0 means 1
 	replicas int16
 	level    level.Level // 0 means the newest
@@ -211,7 +213,7 @@ func (c dynamicCase) runFor(kind catalog.ResourceType, resource, name string) er
 		properties["authorizer.class.name"] = config.StandardAuthorizer
 		properties["allow.everyone.if.no.acl.found"] = "true"
 	}
-	return runConfigWorldAt(c.level, max(c.nodes, 1), properties, func(x *configWorld) {
+	return runSeededConfigWorld(max(c.seed, 1), c.level, max(c.nodes, 1), properties, func(x *configWorld) {
 		x.set = func(value string) { x.alter(kind, resource, name, value) }
 		x.c.SetReplicas(max(c.replicas, 1))
 		x.must(x.createTopic("t", 2))

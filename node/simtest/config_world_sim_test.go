@@ -39,6 +39,12 @@ func runConfigWorld(nodes int, properties map[string]string, run func(*configWor
 }
 
 func runConfigWorldAt(at level.Level, nodes int, properties map[string]string, run func(*configWorld)) error {
+	return runSeededConfigWorld(1, at, nodes, properties, run)
+}
+
+func runSeededConfigWorld(
+	seed uint64, at level.Level, nodes int, properties map[string]string, run func(*configWorld),
+) error {
 	all := map[string]string{
 		"log.retention.check.interval.ms": "1000", "log.cleaner.backoff.ms": "1000", "offsets.retention.check.interval.ms": "1000",
 		"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",
@@ -52,7 +58,7 @@ func runConfigWorldAt(at level.Level, nodes int, properties map[string]string, r
 	if all[config.RemoteURL] != "" {
 		c.Bucket = &x.bucket
 	}
-	x.simBrokers = newSimBrokers(1, 2*time.Hour, nodes, c)
+	x.simBrokers = newSimBrokers(seed, 2*time.Hour, nodes, c)
 	return x.drive(10*time.Second, func() (err error) {
 		defer func() {
 			switch r := recover().(type) {
