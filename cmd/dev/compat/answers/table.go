@@ -44,7 +44,7 @@ func Rows(words string) []Row {
 
 var producersAndConsumers = []Errors{
 	{
-		API: wire.KeyProduce, At: []int{2}, Protocol: "classic", Sources: []string{"internal/records/api_00_produce.go", "internal/records/produce_order.go", "internal/records/produce_transactional.go", "shard/admit.go", "shard/copies.go"},
+		API: wire.KeyProduce, At: []int{2}, Protocol: "classic", Sources: []string{"internal/records/api_00_produce.go", "internal/records/produce_order.go", "internal/records/produce_transactional.go", "shard/internal/hosted/admit.go", "shard/internal/hosted/admit_batch.go", "shard/internal/hosted/admit_errors.go", "shard/copies.go"},
 		Codes: []wire.ErrorCode{
 			wire.ErrCorruptMessage, wire.ErrInvalidTopicException, wire.ErrInvalidRequiredAcks, wire.ErrKafkaStorageError, wire.ErrLeaderNotAvailable, wire.ErrMessageTooLarge,
 			wire.ErrNotEnoughReplicas, wire.ErrNotEnoughReplicasAfterAppend, wire.ErrNotLeaderOrFollower, wire.ErrRecordListTooLarge,
