@@ -14,7 +14,8 @@ import (
 )
 
 const (
-	figuresPair = "--rounds 3 --floor=false --warm 1 --loads sync-50,sync-1,txn-20,fanout-200,javasteady"
+	figuresRounds = "--rounds 3 --floor=false --warm 1"
+	figuresPair   = figuresRounds + " --loads sync-50,sync-1,txn-20,fanout-200,javasteady"
 	// maxBusyShare is the share of the CPU time that other programs may use on an idle machine.
 	maxBusyShare = 0.15
 )
@@ -26,6 +27,7 @@ var figureRuns = []struct {
 }{
 	{runPair, figuresPair + ",commit-1,keyed-zstd,recompress-zstd,java12,small,p64k,p1k12,c1k,monitor-1000"},
 	{runPair, figuresPair + ",tiny,java12,rd12,c1k --cluster"},
+	{runPair, figuresRounds + " --synced --stored 0 --loads tiny,small,p1k12"},
 	{runFailover, "--times 3 --how kill --broker kafka"},
 	{runFailover, "--times 3 --how kill"},
 	{runReplace, "--broker kafka"},
