@@ -40,7 +40,7 @@ func TestReadme(t *testing.T) {
 		t.Skip("the simulator is slow under the race detector")
 	}
 	t.Parallel()
-	for _, tool := range []string{"curl", "git"} {
+	for _, tool := range []string{"curl", "git", "kcat"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			t.Skip(err)
 		}
