@@ -30,3 +30,8 @@ func Protected(image *catalog.Image, topic string) bool {
 func BrokerOverrides(image *catalog.Image, broker string) config.Values {
 	return image.Configs(catalog.ResourceBroker, broker)
 }
+
+// GroupOverrides returns the configs that are set on a group.
+func GroupOverrides(image *catalog.Image, group string) config.Values {
+	return image.Configs(catalog.ResourceGroup, group)
+}

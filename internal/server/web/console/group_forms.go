@@ -8,7 +8,6 @@ import (
 	"millrace/internal/client/admin"
 	"millrace/node"
 	"millrace/node/access"
-	"millrace/node/catalog"
 )
 
 // groupForm returns the page of a change to the route's group, if the user may make it.
@@ -60,7 +59,7 @@ func (q *request) showGroupConfigs(group string) {
 	if !q.user.Allowed(access.DescribeConfigs, access.Group, group) {
 		return
 	}
-	configs := node.Newest(q.server.Broker()).Configs(catalog.ResourceGroup, group)
+	configs := admin.GroupOverrides(node.Newest(q.server.Broker()), group)
 	for _, name := range configs.Names() {
 		value, _ := configs.Get(name)
 		q.shows(name, value)
