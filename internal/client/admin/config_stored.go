@@ -32,6 +32,6 @@ func BrokerOverrides(image *catalog.Image, broker string) config.Values {
 }
 
 // GroupOverrides returns the configs that are set on a group.
-func GroupOverrides(image *catalog.Image, group string) config.Values {
+func GroupOverrides(image *catalog.Image, group string) catalog.Configs {
 	return image.Configs(catalog.ResourceGroup, group)
 }

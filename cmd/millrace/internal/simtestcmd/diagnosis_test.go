@@ -21,7 +21,7 @@ func TestFailuresSayWhy(t *testing.T) {
 		"TestFillsDisk": {"memory", "out of memory"},
 		"TestRecurses":  {"memory", "example.com/shop.recurse"},
 		"TestPanics":    {"exit", "panic: no such order"},
-		"TestWild":      {"exit", "trace:\n\t.example.com_shop.TestWild"},
+		"TestWild":      {"exit", "trace:\n\t.example.com_shop.read(i32) i32\n\t.example.com_shop.TestWild"},
 		"TestExits":     {"exit", "unexpected call to os.Exit(0)"},
 	}
 	args := []string{
