@@ -333,7 +333,8 @@ func TestLostLettersDoNotHideTheirSuccessors(t *testing.T) {
 	x.write("workers", "jobs", 0, 2, time.Hour)
 	position := kadm.Offsets{}
 	position.Add(stored["dlq.workers"][0].Offset)
-	x.must(nil, x.Kadm().CommitAllOffsets(t.Context(), "workers.replay", position))
+	fresh := kadm.NewClient(x.Kafka()) // x.Kadm may have cached the ID of the old topic
+	x.must(nil, fresh.CommitAllOffsets(t.Context(), "workers.replay", position))
 	x.write("workers", "jobs", 6, 7, 0)
 	x.wantAwaiting("3") // the log ends before the last letter
 	x.write("workers", "jobs", 7, 8, 0)
