@@ -44,7 +44,7 @@ func Rows(words string) []Row {
 
 var producersAndConsumers = []Errors{
 	{
-		API: wire.KeyProduce, At: []int{2}, Protocol: "classic", Sources: []string{"internal/records/api_00_produce.go", "internal/records/produce_order.go", "internal/records/produce_transactional.go", "shard/internal/hosted/admit.go", "shard/internal/hosted/admit_batch.go", "shard/internal/hosted/admit_errors.go", "shard/copies.go"},
+		API: wire.KeyProduce, At: []int{2}, Protocol: "classic", Sources: []string{"internal/records/api_00_produce.go", "internal/records/produce_order.go", "internal/records/produce_transactional.go", "shard/internal/hosted/admit.go", "shard/internal/hosted/admit_batch.go", "shard/copies.go"},
 		Codes: []wire.ErrorCode{
 			wire.ErrCorruptMessage, wire.ErrInvalidTopicException, wire.ErrInvalidRequiredAcks, wire.ErrKafkaStorageError, wire.ErrLeaderNotAvailable, wire.ErrMessageTooLarge,
 			wire.ErrNotEnoughReplicas, wire.ErrNotEnoughReplicasAfterAppend, wire.ErrNotLeaderOrFollower, wire.ErrRecordListTooLarge,
@@ -74,7 +74,7 @@ var producersAndConsumers = []Errors{
 	},
 	{
 		API: wire.KeyMetadata, At: []int{1}, Protocol: "classic", Sources: []string{"internal/clusteradmin/api_03_metadata.go"},
-		Codes: []wire.ErrorCode{wire.ErrInvalidRequest, wire.ErrInvalidTopicException, wire.ErrUnknownTopicId, wire.ErrUnknownTopicOrPartition, wire.ErrTopicAuthorizationFailed},
+		Codes: []wire.ErrorCode{wire.ErrInvalidRequest, wire.ErrInvalidTopicException, wire.ErrUnknownTopicId, wire.ErrUnknownTopicOrPartition, wire.ErrTopicAuthorizationFailed, wire.ErrPolicyViolation},
 	},
 	{
 		API: wire.KeyMetadata, At: []int{2}, Protocol: "classic", Sources: []string{"internal/core/cluster.go", "internal/core/endpoints.go"},
