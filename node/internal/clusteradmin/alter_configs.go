@@ -113,7 +113,7 @@ func (s *Service) alter(c *core.Request, kind int8, name string, full bool, chan
 		return wire.ErrInvalidRequest, err.Error()
 	}
 	if validate {
-		_, result = s.broker.DryRun(image, command)
+		result = s.broker.DryRun(image, command)
 		return result.Error, result.Message
 	}
 	return s.commitConfigs(c, command)

@@ -73,7 +73,7 @@ func (s *Service) prepareCreate(c *core.Request, image *catalog.Image, t *wire.C
 	}
 	if result.Error == wire.ErrNone && validate {
 		command.ID = s.broker.Topics.NewID()
-		_, result = s.broker.DryRun(image, command)
+		result = s.broker.DryRun(image, command)
 	}
 	return command, result
 }

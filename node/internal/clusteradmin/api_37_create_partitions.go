@@ -107,6 +107,5 @@ func (s *Service) checkGrowth(image *catalog.Image, command catalog.CreatePartit
 		return catalog.Result{Error: wire.ErrInvalidReplicaAssignment,
 			Message: fmt.Sprintf("Attempted to add %d additional partition(s), but only 0 assignment(s) were specified.", more)}
 	}
-	_, result := s.broker.DryRun(image, command)
-	return result
+	return s.broker.DryRun(image, command)
 }

@@ -32,9 +32,10 @@ func (s *Settings) WithinLimits(image *catalog.Image, c catalog.Command) catalog
 	return image.Limit(c, s.TopicDefaults(image))
 }
 
-// DryRun returns what a client's command would make of an image, and its result.
-func (s *Settings) DryRun(image *catalog.Image, c catalog.Command) (*catalog.Image, catalog.Result) {
-	return catalog.Apply(image, image.Index+1, s.WithinLimits(image, c))
+// DryRun returns the result that a client's command would have in an image.
+func (s *Settings) DryRun(image *catalog.Image, c catalog.Command) catalog.Result {
+	_, result := catalog.Apply(image, image.Index+1, s.WithinLimits(image, c))
+	return result
 }
 
 // refuseByLimits returns the policy's refusal of a new topic by the current metadata. Clients repeat an automatic
@@ -44,7 +45,7 @@ func (m *Topics) refuseByLimits(t catalog.CreateTopic) (_ catalog.Result, refuse
 	if image.NamespaceOf(t.Name) == nil {
 		return catalog.Result{}, false
 	}
-	_, result := m.settings.DryRun(image, t)
+	result := m.settings.DryRun(image, t)
 	return result, result.Error == wire.ErrPolicyViolation
 }
 

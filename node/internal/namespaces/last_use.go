@@ -112,7 +112,7 @@ func (r *useRecorder) unrecorded() (uses []catalog.TopicUse) {
 func (r *useRecorder) record() error {
 	b := r.broker
 	commands := slices.Collect(slices.Chunk(r.unrecorded(), maxUsesPerCommand))
-	datesCounts := b.Store.Catalog().HasUndatedUses() && b.Store.Controller() == b.Config.NodeID
+	datesCounts := b.Store.Catalog().HasUndatedUses() && b.IsController()
 	if len(commands) == 0 && datesCounts {
 		commands = append(commands, nil)
 	}
