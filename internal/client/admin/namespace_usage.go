@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"millrace/internal/api/adminapi"
@@ -55,8 +56,16 @@ func (u *UnusedTopics) Caveat() string {
 // UnconfirmedUsage is the warning for a report that is Unconfirmed.
 const UnconfirmedUsage = "no controller has responded, so recent writes, reads and changes may be missing"
 
-// DescribeOwnQuota returns a quota's short name, its value, and the client ID that it is for.
-func DescribeOwnQuota(q adminapi.OwnQuota) string {
+// DescribeOwnQuotas returns each quota's short name, its value, and the client ID that it is for, or "" for none.
+func DescribeOwnQuotas(quotas []adminapi.OwnQuota) string {
+	texts := make([]string, len(quotas))
+	for i, q := range quotas {
+		texts[i] = describeOwnQuota(q)
+	}
+	return strings.Join(texts, ", ")
+}
+
+func describeOwnQuota(q adminapi.OwnQuota) string {
 	text := fmt.Sprint(q.Key, " ", q.Rate) // a kind of a later release
 	if i := slices.IndexFunc(QuotaKinds, func(k QuotaKind) bool { return k.Key == q.Key }); i >= 0 {
 		text = QuotaKinds[i].Name + " " + QuotaKinds[i].Format(q.Rate)

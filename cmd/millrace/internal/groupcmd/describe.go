@@ -96,12 +96,7 @@ func printGroupHead(s *cli.Session, g *admin.Group) {
 	if omissions := g.Omissions(); omissions != "" {
 		cli.Printf(s.Out, "%s\n", omissions)
 	}
-	if beyond := g.BeyondEnd(); beyond != "" {
-		cli.Printf(s.Out, "%s\n", beyond)
-	}
-	if removals := g.Removals(); removals != "" {
-		cli.Printf(s.Out, "%s\n", removals)
-	}
+	printMissedRecords(s, g)
 	if len(g.Uncommitted) > 0 {
 		cli.Printf(s.Out, "no committed offset in %s\n", human.Partitions(g.Uncommitted))
 	}
@@ -155,4 +150,14 @@ func printGroupMembers(s *cli.Session, g *admin.Group) error {
 		w.Row(m.Member, human.OrDash(m.Instance), m.Client, m.Host, epoch, human.OrDash(human.Partitions(m.Assigned)), "")
 	}
 	return w.Flush()
+}
+
+// printMissedRecords warns of the records that a group may skip or has lost, which its lag does not show.
+func printMissedRecords(s *cli.Session, g *admin.Group) {
+	if beyond := g.BeyondEnd(); beyond != "" {
+		cli.Printf(s.Out, "%s\n", beyond)
+	}
+	if removals := g.Removals(); removals != "" {
+		cli.Printf(s.Out, "%s\n", removals)
+	}
 }

@@ -84,12 +84,7 @@ func printExplained(s *cli.Session, g *admin.Group) {
 		cli.Printf(s.Out, "  %s  to %d: %s\n", human.Timestamp(r.At), r.Epoch, r.Reason)
 	}
 	explainLag(s, g)
-	if beyond := g.BeyondEnd(); beyond != "" {
-		cli.Printf(s.Out, "%s\n", beyond)
-	}
-	if removals := g.Removals(); removals != "" {
-		cli.Printf(s.Out, "%s\n", removals)
-	}
+	printMissedRecords(s, g)
 }
 
 // explainLag prints the partition with the oldest uncommitted record.

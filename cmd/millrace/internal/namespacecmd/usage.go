@@ -132,13 +132,9 @@ func printUsage(s *cli.Session, r *adminapi.NamespaceUsageReport) error {
 			return err
 		}
 	}
-	var quotas []string
-	for _, q := range r.Quotas {
-		quotas = append(quotas, admin.DescribeOwnQuota(q))
-	}
-	if len(quotas) == 0 {
+	if len(r.Quotas) == 0 {
 		return nil
 	}
-	_, err := cli.Printf(s.Out, "\nyour quotas, on each broker: %s\n", strings.Join(quotas, ", "))
+	_, err := cli.Printf(s.Out, "\nyour quotas, on each broker: %s\n", admin.DescribeOwnQuotas(r.Quotas))
 	return err
 }

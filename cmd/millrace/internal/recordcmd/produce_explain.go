@@ -37,10 +37,11 @@ func explainProduce(ctx context.Context, s *cli.Session, o *produceOptions, err 
 			}
 		}
 	}
-	if cause := admin.NewClient(c, s.OptionalTimeout()).ExplainProduce(optionalCtx, o.topic, err); cause != nil {
+	k := admin.NewClient(c, s.OptionalTimeout())
+	if cause := k.ExplainProduce(optionalCtx, o.topic, err); cause != nil {
 		return cause
 	}
-	if full := admin.NewClient(c, s.OptionalTimeout()).CheckDiskSpace(optionalCtx); full != nil && (errors.Is(err, kgo.ErrRecordTimeout) || errors.Is(err, kerr.KafkaStorageError)) {
+	if full := k.CheckDiskSpace(optionalCtx); full != nil && (errors.Is(err, kgo.ErrRecordTimeout) || errors.Is(err, kerr.KafkaStorageError)) {
 		return full
 	}
 	return admin.TopicError{Topic: o.topic, Err: err}

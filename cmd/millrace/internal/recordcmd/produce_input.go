@@ -184,17 +184,25 @@ func (o *produceOptions) reader(in io.Reader) (next func() ([]byte, error), read
 // keepsBytes reports whether a line is a record's own bytes, which may be binary. Other lines are text.
 func (o *produceOptions) keepsBytes() bool { return o.format == "text" && !o.lineEnds.json }
 
-// noteByteOrderMark returns next, and prints a note if the first line that it reads begins like a marked file.
-func noteByteOrderMark(s *cli.Session, next func() ([]byte, error)) func() ([]byte, error) {
+// noteFirstLine returns next, and prints a note if the first line that it reads matches.
+func noteFirstLine(
+	s *cli.Session, next func() ([]byte, error), matches func([]byte) bool, note string,
+) func() ([]byte, error) {
 	first := true
 	return func() ([]byte, error) {
 		line, err := next()
-		if first && textfile.HasMark(line) {
-			s.Note("warning: a pipe keeps its bytes, so the first record begins with a byte-order mark; --file decodes a file")
+		if first && matches(line) {
+			s.Note("%s", note)
 		}
 		first = false
 		return line, err
 	}
+}
+
+// noteByteOrderMark returns next, and prints a note if the first line that it reads begins like a marked file.
+func noteByteOrderMark(s *cli.Session, next func() ([]byte, error)) func() ([]byte, error) {
+	return noteFirstLine(s, next, textfile.HasMark,
+		"warning: a pipe keeps its bytes, so the first record begins with a byte-order mark; --file decodes a file")
 }
 
 // noteExport returns next, and prints a note if its first line is an exported record. Programs store such lines as
@@ -203,15 +211,8 @@ func (o *produceOptions) noteExport(s *cli.Session, next func() ([]byte, error))
 	if o.hasFormat || o.whole {
 		return next
 	}
-	first := true
-	return func() ([]byte, error) {
-		line, err := next()
-		if first && browse.IsExported(line) {
-			s.Note("each line is written as a value; to copy exported records with their keys, add --format json")
-		}
-		first = false
-		return line, err
-	}
+	return noteFirstLine(s, next, browse.IsExported,
+		"each line is written as a value; to copy exported records with their keys, add --format json")
 }
 
 // countedFile counts the bytes read from a file.

@@ -63,11 +63,7 @@ func showNamespaces(q *request, k admin.Client) (*page, error) {
 	if len(data.Namespaces) > shownNamespaces && !q.wantsJSON() {
 		data.Namespaces, data.MoreNamespaces = data.Namespaces[:shownNamespaces], len(data.Namespaces)-shownNamespaces
 	}
-	var quotas []string
-	for _, quota := range r.Quotas {
-		quotas = append(quotas, admin.DescribeOwnQuota(quota))
-	}
-	data.OwnQuotas = strings.Join(quotas, ", ")
+	data.OwnQuotas = admin.DescribeOwnQuotas(r.Quotas)
 	p := &page{Template: "namespaces", Section: "Namespaces", Title: "Namespaces", Refresh: refreshSeconds, Data: data}
 	if prefix != "" {
 		p.Title, p.Crumbs = prefix, []anchor{{Label: "Namespaces", URL: link("namespaces")}}

@@ -165,16 +165,17 @@ func (q *request) produce(k admin.Client, records []*kgo.Record) (failed []int, 
 			failed = append(failed, i)
 		}
 	}
-	if errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil }); len(errs) == 0 {
+	if len(failed) == 0 {
 		return nil, nil
 	}
-	p := *explain(admin.TopicError{Topic: records[0].Topic, Err: errs[0]})
+	first := errs[failed[0]]
+	p := *explain(admin.TopicError{Topic: records[0].Topic, Err: first})
 	switch { // the client drops the broker's own message
-	case errors.Is(errs[0], kerr.InvalidRecord):
+	case errors.Is(first, kerr.InvalidRecord):
 		p.Message, p.Hint = "the broker refused a record as invalid", "a compacted topic needs a key, and a topic with schema validation needs a schema of its subject"
-	case errors.Is(errs[0], kerr.PolicyViolation):
+	case errors.Is(first, kerr.PolicyViolation):
 		p.Message, p.Hint = "the topic is read-only", admin.ReadOnlyHint
-	case errors.Is(errs[0], kerr.MessageTooLarge):
+	case errors.Is(first, kerr.MessageTooLarge):
 		p.Message, p.Hint = "a record is larger than the topic’s `max.message.bytes`", ""
 	}
 	return failed, &p

@@ -46,7 +46,7 @@ type topicRow struct {
 func (q *request) topicNames(internal bool) []topicRow {
 	var rows []topicRow
 	for _, t := range node.Newest(q.server.Broker()).Topics.All {
-		if (internal || (t.Name != "__consumer_offsets" && t.Name != "__transaction_state")) && q.user.Allowed(access.Describe, access.Topic, t.Name) {
+		if (internal || (t.Name != offsetsTopic && t.Name != transactionsTopic)) && q.user.Allowed(access.Describe, access.Topic, t.Name) {
 			rows = append(rows, topicRow{Name: t.Name, Partitions: len(t.Partitions)})
 		}
 	}
