@@ -197,7 +197,8 @@ func (r *replica) compareWithLeader(m *raftpb.Message) *raftpb.Message {
 		r.pair.notePeerLog(theirs)
 	}
 	if hasSummary { // the response to a heartbeat makes the leader repeat the appends that were dropped
-		return &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), To: m.To, From: m.From, Term: m.Term}
+		heartbeat := raftpb.MsgHeartbeat.Enum()
+		return &raftpb.Message{Type: heartbeat, To: m.To, From: m.From, Term: m.Term, Commit: m.Commit}
 	}
 	return m
 }
@@ -246,9 +247,10 @@ func (r *replica) compareWithFollower(from *peerState, m *raftpb.Message) {
 	if d.proven {
 		signal = signalDiverged
 	}
+	// The commit index is that of any heartbeat, so that a follower which has lost entries retires before it responds.
 	r.send(&raftpb.Message{
 		Type: raftpb.MsgHeartbeat.Enum(), To: m.From, From: m.To, Term: m.Term, Context: []byte{signal},
-		Index: m.Index, Entries: own.entries(),
+		Index: m.Index, Entries: own.entries(), Commit: new(min(from.match, own.commit)),
 	})
 }
 
