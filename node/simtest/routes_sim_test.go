@@ -20,6 +20,8 @@ const (
 	// With the default settings, a producer that waits for each batch of routedBytes has enough traffic for the bucket.
 	routedBytes = 600 << 10
 	routeLinger = 300 * time.Millisecond
+	shortStall  = 400 * time.Millisecond
+	longStall   = 1500 * time.Millisecond
 )
 
 // TestReplicationRoutes runs three brokers that share the bucket of tiered storage, with the default settings of routes.
@@ -30,15 +32,15 @@ func TestReplicationRoutes(t *testing.T) {
 	for name, c := range map[string]dynamicCase{
 		"light traffic stays on links": {run: lightTrafficUsesLinks},
 		"routes share no shard":        {run: otherTopicsGetOtherShards},
-		// The delay differs by seed, up to most of the stall. With these it is far below the limit.
-		"mixed hides a stalled disk, seed 7":  {run: mixedHidesStalls, seed: 7},
-		"mixed hides a stalled disk, seed 9":  {run: mixedHidesStalls, seed: 9},
-		"mixed hides a stalled disk, seed 24": {run: mixedHidesStalls, seed: 24},
-		"mixed with three copies":             {run: mixedWidensQuorum},
-		"one zone":                            {run: oneZoneUsesLinks},
-		"failing bucket":                      {run: routeFallsBackAndReturns},
-		"objects are deleted":                 {run: routeCleansUp},
-		"limited producer":                    {run: limitedTopicLeavesAndReturns},
+		// The broker waits for a multiple of its usual latency, so a short stall is hidden only on fast hardware.
+		"mixed hides a short stall, seed 7":  {run: mixedHidesStalls(shortStall), seed: 7},
+		"mixed hides a short stall, seed 9":  {run: mixedHidesStalls(shortStall), seed: 9},
+		"mixed hides a short stall, seed 24": {run: mixedHidesStalls(shortStall), seed: 24},
+		"mixed with three copies":            {run: mixedWidensQuorum},
+		"one zone":                           {run: oneZoneUsesLinks},
+		"failing bucket":                     {run: routeFallsBackAndReturns},
+		"objects are deleted":                {run: routeCleansUp},
+		"limited producer":                   {run: limitedTopicLeavesAndReturns},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.nodes, c.replicas, c.tiered = 3, 3, true
@@ -46,6 +48,18 @@ func TestReplicationRoutes(t *testing.T) {
 				t.Error(err)
 			}
 		})
+	}
+}
+
+func TestMixedRouteHidesALongStall(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
+	for seed := range uint64(5) {
+		c := dynamicCase{run: mixedHidesStalls(longStall), seed: seed + 1, nodes: 3, replicas: 3, tiered: true}
+		if err := c.runFor(catalog.ResourceTopic, "t", config.Route); err != nil {
+			t.Errorf("seed %d: %v", c.seed, err)
+		}
 	}
 }
 
@@ -170,17 +184,19 @@ func otherTopicsGetOtherShards(x *configWorld) {
 	}
 }
 
-func mixedHidesStalls(x *configWorld) {
-	const stall = 400 * time.Millisecond
-	x.route("mixed")
-	x.wantDownloadedShare(1)
-	for i, b := range x.brokers {
-		x.produceFor(time.Second)
-		b.StickDisk(stall)
-		slowest := x.produceFor(stall)
-		x.want(slowest < stall/3, "while the disk of broker %d stalled for %v, an acknowledgement took %v", i+1, stall, slowest)
+func mixedHidesStalls(stall time.Duration) func(*configWorld) {
+	return func(x *configWorld) {
+		x.route("mixed")
+		x.wantDownloadedShare(1)
+		for i, b := range x.brokers {
+			x.produceFor(time.Second)
+			b.StickDisk(stall)
+			slowest := x.produceFor(stall)
+			x.want(slowest < stall/3,
+				"while the disk of broker %d stalled for %v, an acknowledgement took %v", i+1, stall, slowest)
+		}
+		x.wantDownloadedShare(1)
 	}
-	x.wantDownloadedShare(1)
 }
 
 func mixedWidensQuorum(x *configWorld) {
