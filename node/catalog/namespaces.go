@@ -75,15 +75,23 @@ func OutsideNamespaces(topic string) bool {
 	return IsInternal(topic) || topic == SchemasTopic || topic == ApplyTopic
 }
 
-// NamespaceOf returns the namespace with the longest prefix of a topic's name, or nil. A dead letter topic without one
-// belongs to the namespace of the rest of its name, so that a team's letters count against its own limits.
+// NamespaceOf returns the namespace of a topic, or nil.
 func (i *Image) NamespaceOf(topic string) *Namespace {
-	if i.Namespaces.Len() == 0 || OutsideNamespaces(topic) {
+	if i.Namespaces.Len() == 0 {
 		return nil
 	}
-	n := i.longestPrefixOf(topic)
+	return FindNamespace(topic, i.longestPrefixOf)
+}
+
+// FindNamespace returns the namespace with the longest prefix of a topic's name, or nil. A dead letter topic without
+// one belongs to the namespace of the rest of its name, so that a team's letters count against its own limits.
+func FindNamespace(topic string, longestPrefixOf func(name string) *Namespace) *Namespace {
+	if OutsideNamespaces(topic) {
+		return nil
+	}
+	n := longestPrefixOf(topic)
 	if queue, isLetters := strings.CutPrefix(topic, letterPrefix); isLetters && n == nil {
-		return i.longestPrefixOf(queue)
+		return longestPrefixOf(queue)
 	}
 	return n
 }

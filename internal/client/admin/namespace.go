@@ -1,13 +1,14 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"millrace/internal/api/adminapi"
+	"millrace/node/catalog"
 )
 
 // ErrNoNamespaces is the error of a cluster that does not know namespaces.
@@ -76,14 +77,15 @@ func DescribeViolation(v adminapi.NamespaceViolation) string {
 	return "topic " + v.Topic + " breaks a limit: " + v.Message
 }
 
-// NamespaceOf returns the namespace of a topic by the rule of catalog.Image.NamespaceOf, or the zero value.
+// NamespaceOf returns the namespace that a topic would have among some, or the zero value.
 func NamespaceOf(byPrefix map[string]adminapi.Namespace, topic string) adminapi.Namespace {
-	for _, name := range []string{topic, strings.TrimPrefix(topic, defaultLetterPrefix)} {
+	found := catalog.FindNamespace(topic, func(name string) *adminapi.Namespace {
 		for prefix := name; prefix != ""; prefix = prefix[:len(prefix)-1] {
 			if n, ok := byPrefix[prefix]; ok {
-				return n
+				return &n
 			}
 		}
-	}
-	return adminapi.Namespace{}
+		return nil
+	})
+	return *cmp.Or(found, &adminapi.Namespace{})
 }
