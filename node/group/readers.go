@@ -28,6 +28,8 @@ func (*ReadersResponse) response() {}
 type Reader struct {
 	Group, Type string
 	Members     int
+	// Protocol is the protocol type of a classic group.
+	Protocol string
 	// Subscribed are the topics that a member subscribes to, sorted.
 	Subscribed []string
 	// Stored are the topics in which the group has committed offsets or queues, sorted. Only a ReadersRequest sets it.
@@ -70,7 +72,9 @@ func (c *Coordinator) subscriber(id string) Reader {
 		return Reader{Group: id, Type: typeConsumer, Members: len(g.members), Subscribed: slices.Compact(topics)}
 	}
 	g := c.groups.classic[id]
-	return Reader{Group: id, Type: typeClassic, Members: len(g.members), Subscribed: g.subscriptions()}
+	return Reader{
+		Group: id, Type: typeClassic, Members: len(g.members), Protocol: g.protocolType, Subscribed: g.subscriptions(),
+	}
 }
 
 // subscriptions returns the topics of the members, sorted. During a rebalance g.topics lacks those of new members.

@@ -136,6 +136,7 @@ func (m *LagMeter) Round() *LagReport {
 	request := group.ObserveRequest{Most: lagOffsets, Readers: true}
 	offsets := m.service.observeChosen(r, m.stalledTopics, request, deadline)
 	image := b.Store.Catalog()
+	offsets = withoutReplays(image, r.Readers, offsets)
 	uncommitted, omitted := m.uncommitted(image, r.Readers, offsets, lagOffsets-len(offsets))
 	offsets, r.omitted = append(offsets, uncommitted...), r.omitted+omitted
 	slices.SortFunc(offsets, compareOffsets)

@@ -59,7 +59,6 @@ func listGroups(q *request, k admin.Client) (*page, error) {
 	a := k.Activity(q.ctx, adminapi.ActivityQuery{Lag: true, Queues: &adminapi.QueueQuery{Totals: true}})
 	lag := a.Lag()
 	replays := admin.ReplayGroups(groups)
-	maps.DeleteFunc(lag, func(group string, _ admin.GroupLag) bool { return replays[group] != "" })
 	queues, _ := a.QueueTotals()
 	for _, g := range groups {
 		if g.Protocol == "share" {

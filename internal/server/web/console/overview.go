@@ -49,9 +49,6 @@ func showOverview(q *request, k admin.Client) (*page, error) {
 	d := &overview{Topics: len(q.topicNames(false)), Partial: !q.seesAll(access.Topic)}
 	d.LagUnknown = coordinators.missing(a.Brokers())
 	lag := a.Lag()
-	for group := range k.FindReplayGroups(q.ctx, slices.Collect(maps.Keys(lag))...) {
-		delete(lag, group)
-	}
 	maps.Copy(lag, laggingQueues(q, k, a))
 	d.Lagging = slices.SortedFunc(maps.Values(lag), func(x, y admin.GroupLag) int {
 		return cmp.Or(cmp.Compare(y.Records, x.Records), cmp.Compare(x.Group, y.Group))
