@@ -91,11 +91,18 @@ func (w *queueWorkload) checkLetter(l *client.Fetched, key letterKey, log *jobLo
 	case key.offset >= log.end: // a request with an unknown outcome has appended it since the log was read
 	case j == nil:
 		return w.violated(checks.Q8, q, r, "has a dead letter but no record")
-	case !q.era.plan.Copies && len(l.Key)+len(l.Value) > 0, q.era.plan.Copies && !isCopyOf(l, j):
+	case !q.era.plan.Copies && !isBareLetterOf(l, j), q.era.plan.Copies && !isCopyOf(l, j):
 		return w.violated(checks.Q8, q, r, "has a dead letter that differs from it: key %q, value %q, headers %q",
 			l.Key, l.Value, l.Headers)
 	}
 	return true
+}
+
+// isBareLetterOf reports whether a dead letter has no copy, and no other timestamp than that of a job. The broker
+// leaves that out if it cannot read the record.
+func isBareLetterOf(l *client.Fetched, j *job) bool {
+	stamp := header(l, "__dlq.errors.record.timestamp")
+	return len(l.Key)+len(l.Value) == 0 && (stamp == "" || stamp == strconv.FormatInt(j.Timestamp, 10))
 }
 
 // isCopyOf reports whether a dead letter has the key, value, header and timestamp of a job.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 
@@ -33,6 +34,8 @@ type deadLetter struct {
 	record *kgo.Record
 	queue  queueID
 	adminapi.QueueLetter
+	// hasCopy is set if the letter has its record's key, value and headers.
+	hasCopy bool
 }
 
 // parseLetter returns false for a record that is not a dead letter.
@@ -48,13 +51,15 @@ func parseLetter(r *kgo.Record) (deadLetter, bool) {
 	l := deadLetter{record: r, queue: queueID{headers["group"], TopicPartition{headers["topic"], int32(partition)}},
 		Offset: int64(offset)}
 	if ms, err := strconv.ParseInt(headers["timestamp"], 10, 64); err == nil {
+		l.Timestamp, l.hasCopy = &ms, true
+	} else if stamp, ok := headers["record.timestamp"]; ok {
+		if ms, err = strconv.ParseInt(stamp, 10, 64); err != nil {
+			ms = math.MinInt64 // the record was removed before the letter, so none may match
+		}
 		l.Timestamp = &ms
 	}
 	return l, badPartition == nil && badOffset == nil && l.queue.group != "" && topicname.Valid(l.queue.Topic)
 }
-
-// hasCopy reports whether the letter has its record's key, value and headers.
-func (l *deadLetter) hasCopy() bool { return l.Timestamp != nil }
 
 // copy returns the letter's record for producing. It gets a new timestamp, since retention would remove it again with the old one.
 func (l *deadLetter) copy() *kgo.Record {

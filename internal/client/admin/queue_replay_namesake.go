@@ -20,8 +20,9 @@ type jobLog struct {
 	first, next int64
 }
 
-// withoutNamesakes orphans the letters that are older than their topic, and returns the others. The broker would replay
-// whichever record has their offset now.
+// withoutNamesakes orphans the letters that are older than their topic, and returns the others. They stay for the case
+// that their topic is undeleted. If one lacks its record's timestamp, the broker would also replay whichever record has
+// its offset now.
 func (r *replayer) withoutNamesakes(ctx context.Context, t *replayTask) (rest []*stepLetter, _ error) {
 	for _, l := range t.letters {
 		older := false
@@ -46,7 +47,7 @@ func (r *replayer) withoutNamesakes(ctx context.Context, t *replayTask) (rest []
 // predatesTopic reports whether a letter was written before both the record at its offset and the partition's first.
 // Either alone proves little, since a producer's clock may be ahead, and a delayed job has the time when it is due.
 func (r *replayer) predatesTopic(ctx context.Context, l *deadLetter) (bool, error) {
-	if l.hasCopy() { // the broker compares the record's own timestamp
+	if l.hasCopy { // the broker compares the record's own timestamp
 		return false, nil
 	}
 	log, err := r.openJobs(ctx, l.queue.TopicPartition)
@@ -70,7 +71,9 @@ func (r *replayer) predatesTopic(ctx context.Context, l *deadLetter) (bool, erro
 			log.millis[record.Offset] = record.Timestamp.UnixMilli()
 		}
 	}
-	return log.millis[l.Offset] > written, nil
+	found := log.millis[l.Offset]
+	isOwn := l.Timestamp != nil && *l.Timestamp == found
+	return found > written && !isOwn, nil
 }
 
 // openJobs looks up the first record of a queue's partition. One that does not exist has none.

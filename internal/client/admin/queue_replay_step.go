@@ -187,7 +187,7 @@ func (r *replayer) runTask(ctx context.Context, t *replayTask) (err error) {
 	var copies []*stepLetter
 	for i, l := range t.letters {
 		outcome := report.Outcomes[i]
-		copyable := outcome == adminapi.QueueRemoved && l.hasCopy() && !report.Compacted
+		copyable := outcome == adminapi.QueueRemoved && l.hasCopy && !report.Compacted
 		switch {
 		case copyable && r.CopyRemoved:
 			copies = append(copies, l)

@@ -284,9 +284,9 @@ func TestAQueueNamesTheTransactionThatBlocksIt(t *testing.T) {
 }
 
 // writeBare writes a letter without a copy.
-func (x *letterTest) writeBare(topic string, offset int64, written time.Time) {
+func (x *letterTest) writeBare(topic string, offset int64, written time.Time, more ...kgo.RecordHeader) {
 	x.t.Helper()
-	r := &kgo.Record{Topic: "dlq.workers", Timestamp: written}
+	r := &kgo.Record{Topic: "dlq.workers", Timestamp: written, Headers: more}
 	for name, value := range map[string]any{"group": "workers", "topic": topic, "partition": 0, "offset": offset} {
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: "__dlq.errors." + name, Value: fmt.Append(nil, value)})
 	}
@@ -305,6 +305,22 @@ func TestLettersOfADeletedTopicStayOutOfItsNamesake(t *testing.T) {
 	}
 	x.wantJobs("jobs", "2-2")
 	x.wantAwaiting("4")
+}
+
+// The times alone would take the first two letters for those of the topic, and the third for that of a deleted one.
+func TestALetterWithoutACopyKnowsItsRecord(t *testing.T) {
+	x := startLetters(t, webtest.Options{}, 3)
+	stamp := func(value any) kgo.RecordHeader {
+		return kgo.RecordHeader{Key: "__dlq.errors.record.timestamp", Value: fmt.Append(nil, value)}
+	}
+	x.writeBare("jobs", 0, jobTime.Add(time.Second), stamp(jobTime.UnixMilli()+1))
+	x.writeBare("jobs", 1, jobTime.Add(time.Second), stamp("removed"))
+	x.writeBare("jobs", 2, jobTime.Add(-time.Second), stamp(jobTime.UnixMilli()))
+	total := x.replay(admin.ReplayRequest{CopyRemoved: true}).Total()
+	if total.Replayed != 1 || total.Removed != 2 || total.Copied != 0 {
+		t.Errorf("got %+v, want 1 replayed record, 2 removed ones and no copy", total)
+	}
+	x.wantJobs("jobs", "2-2")
 }
 
 func TestAJobFromTheFutureIsNoNamesake(t *testing.T) {

@@ -52,6 +52,8 @@ func (a *attempt) run() error {
 		if letters, err = a.copyRecords(letters, to.batchBytes()); err != nil {
 			return err
 		}
+	} else {
+		a.stampRecords(letters)
 	}
 	letters, looping := to.chain(letters)
 	if len(looping) > 0 {

@@ -28,6 +28,7 @@
 //
 //	__dlq.errors.topic, .partition, .offset, .group, .delivery.count, .message    as in Kafka
 //	__dlq.errors.hops    if the record is a letter too: how many letters precede this one (chain.go)
+//	__dlq.errors.record.timestamp    in a letter without a copy: the record's timestamp, or "removed"
 //
 // With errors.deadletterqueue.copy.record.enable it has the record's key and value, and these headers:
 //

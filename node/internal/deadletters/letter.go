@@ -15,6 +15,9 @@ import (
 // maxLetters limits the letters of one batch.
 const maxLetters = 1000
 
+// stampBytes limits the copies that stampRecords holds at a time.
+const stampBytes = 1 << 20
+
 const (
 	headerPrefix = "__dlq.errors."
 	// originalPrefix goes before those of a record's own headers that have headerPrefix.
@@ -37,6 +40,9 @@ type letter struct {
 	// record is the copy; omitted says why there is none although the group asks for it.
 	record  *batch.Record
 	omitted string
+	// stamp is the record's timestamp, or omittedRemoved, or "" if unknown. Without a copy, only it tells the record
+	// from that of a later topic with the same name.
+	stamp string
 	// hops is how many letters precede this one: 0 unless its record is a letter too.
 	hops int
 }
@@ -77,6 +83,26 @@ func (a *attempt) copyRecords(letters []letter, budget int) ([]letter, error) {
 	return letters[:c.done], nil
 }
 
+// stampRecords gives letters the stamps of their records. Such letters must not depend on their records, so it leaves
+// out those that cannot be read, or only from the object store.
+func (a *attempt) stampRecords(letters []letter) {
+	view := a.at.Log.View()
+	for i := 0; i < len(letters); {
+		if offset := letters[i].offset; offset >= view.LogStart && offset < view.LocalStart {
+			i++
+			continue
+		}
+		read, err := a.copyRecords(letters[i:], stampBytes)
+		if err != nil {
+			return
+		}
+		i += len(read)
+		for j := range read {
+			read[j].record = nil
+		}
+	}
+}
+
 // copier gives ascending letters their records.
 type copier struct {
 	letters []letter
@@ -91,6 +117,9 @@ func (c *copier) wants() bool { return c.done < len(c.letters) && (c.budget > 0 
 func (c *copier) omitBelow(offset int64, why string) {
 	for ; c.done < len(c.letters) && c.letters[c.done].offset < offset; c.done++ {
 		c.letters[c.done].omitted = why
+		if why == omittedRemoved {
+			c.letters[c.done].stamp = why
+		}
 	}
 }
 
@@ -107,7 +136,7 @@ func (c *copier) copyBatch(b []byte, end int64) {
 			return
 		}
 		if l := &c.letters[c.done]; l.offset == r.Offset {
-			l.record, l.hops = c.clone(r), hopsAfter(r)
+			l.record, l.hops, l.stamp = c.clone(r), hopsAfter(r), strconv.FormatInt(r.Timestamp, 10)
 			c.done++
 		}
 	}
@@ -198,8 +227,10 @@ func (a *attempt) recordOf(l *letter, source string, now int64) batch.Record {
 		header("record.omitted", l.omitted)
 	}
 	if l.record != nil {
-		header("timestamp", strconv.FormatInt(l.record.Timestamp, 10))
+		header("timestamp", l.stamp)
 		r.Key, r.Value, r.Headers = l.record.Key, l.record.Value, append(r.Headers, l.record.Headers...)
+	} else if l.stamp != "" {
+		header("record.timestamp", l.stamp)
 	}
 	return r
 }

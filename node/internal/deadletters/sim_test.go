@@ -248,7 +248,8 @@ func TestLettersCopyTheirRecords(t *testing.T) {
 		c.giveUp(3, 5, queue.Rejected)
 		expect(c.letters(1),
 			letterOf(1, "k=v(1)", "Offset delivery count exceeded the threshold.", " timestamp=11 trace=7 __dlq.original.__dlq.errors.offset=99"),
-			letterOf(3, "=xxxxx(9000)", "", " timestamp=13"), letterOf(4, "", "", " record.omitted=too large"))
+			letterOf(3, "=xxxxx(9000)", "", " timestamp=13"),
+			letterOf(4, "", "", " record.omitted=too large record.timestamp=14"))
 		if s, _ := c.leader("orders", 1); s.written.Load() != 3 {
 			failf("%d letters were counted, want 3", s.written.Load())
 		}
@@ -265,7 +266,8 @@ func TestLettersFitTheLimitOfTheirLeader(t *testing.T) {
 		_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
 		c.produce(batch.None, batch.Record{Timestamp: 10, Value: []byte("a")}, batch.Record{Timestamp: 11, Value: []byte("b")}, batch.Record{Timestamp: 12, Value: noise})
 		c.giveUp(0, 3, queue.Rejected)
-		expect(c.letters(1), letterOf(0, "=a(1)", "", " timestamp=10"), letterOf(1, "=b(1)", "", " timestamp=11"), letterOf(2, "", "", " record.omitted=too large"))
+		expect(c.letters(1), letterOf(0, "=a(1)", "", " timestamp=10"), letterOf(1, "=b(1)", "", " timestamp=11"),
+			letterOf(2, "", "", " record.omitted=too large record.timestamp=12"))
 	})
 }
 
@@ -292,7 +294,8 @@ func TestLettersWaitForTheirTopic(t *testing.T) {
 		c.awaitReason(2, "min.insync.replicas")
 		c.boot(0)
 		expect(slices.Compact(slices.Sorted(slices.Values(c.letters(1)))),
-			letterOf(0, "", "", " record.omitted=removed"), letterOf(1, "=new(3)", "", " timestamp=2"))
+			letterOf(0, "", "", " record.omitted=removed record.timestamp=removed"),
+			letterOf(1, "=new(3)", "", " timestamp=2"))
 		if !strings.Contains(c.log.String(), "without a copy of their record") {
 			failf("no warning about the removed record")
 		}
@@ -303,11 +306,11 @@ func TestTopicIsCreatedAndLettersHaveNoCopyByDefault(t *testing.T) {
 	inCluster(t, map[string]string{configAutoCreate: "true"}, func(c *cluster) {
 		const n = maxLetters + 5
 		c.configure(catalog.ResourceGroup, "billing", configTopic, "dlq.billing")
-		c.produce(batch.None, slices.Repeat([]batch.Record{{Key: []byte("k"), Value: []byte("secret")}}, n)...)
+		c.produce(batch.None, slices.Repeat([]batch.Record{{Timestamp: 7, Key: []byte("k"), Value: []byte("secret")}}, n)...)
 		c.giveUp(0, n, queue.Rejected)
 		var want []string
 		for offset := range n {
-			want = append(want, letterOf(offset, "", "", ""))
+			want = append(want, letterOf(offset, "", "", " record.timestamp=7"))
 		}
 		expect(c.letters(0), want...)
 	})
