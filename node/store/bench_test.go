@@ -1,4 +1,4 @@
-package store
+package store_test
 
 import (
 	"strings"
@@ -7,7 +7,9 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node/host"
+	"millrace/node/internal/storetest"
 	"millrace/node/shard"
+	"millrace/node/store"
 	"millrace/partition"
 	"millrace/partition/batch"
 	"millrace/partition/partitiontest"
@@ -16,16 +18,16 @@ import (
 // benchProduce appends batches of about size bytes, keeping depth of them in flight.
 func benchProduce(b *testing.B, size, depth int) {
 	h := newMachine(b, b.TempDir())
-	o := smallOptions()
+	o := storetest.SmallOptions()
 	o.WAL.FileSize, o.WAL.FirstFileSize, o.Partitions, o.CheckpointBytes = 0, 0, partition.Options{}, 0
 	o.Settings = nil
 	o.CheckpointEvery = time.Minute
-	s, err := Open(h, o)
+	s, err := store.Open(h, o)
 	if err != nil {
 		b.Fatal(err)
 	}
 	defer s.Close()
-	topic, err := makeTopic(h, s, "bench", 1)
+	topic, err := storetest.MakeTopic(h, s, "bench", 1)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -41,7 +43,7 @@ func benchProduce(b *testing.B, size, depth int) {
 	var inflight []*shard.Pending
 	for b.Loop() {
 		if len(inflight) == depth {
-			if r, ok := inflight[0].GetUntil(deadline(h)); !ok || r.Error != wire.ErrNone {
+			if r, ok := inflight[0].GetUntil(storetest.Deadline(h)); !ok || r.Error != wire.ErrNone {
 				b.Fatalf("append: got %+v, want success", r)
 			}
 			inflight = inflight[1:]
@@ -51,7 +53,7 @@ func benchProduce(b *testing.B, size, depth int) {
 		hold.Release()
 	}
 	for _, p := range inflight {
-		p.GetUntil(deadline(h))
+		p.GetUntil(storetest.Deadline(h))
 	}
 }
 

@@ -1,4 +1,4 @@
-package store
+package store_test
 
 import (
 	"errors"
@@ -10,6 +10,7 @@ import (
 	"millrace/internal/base/level"
 	"millrace/node/datadir"
 	"millrace/node/host"
+	"millrace/node/store"
 	"millrace/sim"
 )
 
@@ -18,19 +19,19 @@ import (
 func withEmptyFirstBroker(t *testing.T, script func(g *growingCluster, h host.Host, cluster string) error) {
 	t.Helper()
 	g := newGrowing(1, 3)
-	err := g.drive(func(h host.Host) error {
+	err := g.Drive(func(h host.Host) error {
 		if err := g.grow(h, level.Newest); err != nil {
 			return err
 		}
-		cluster := g.sets[0].Identity().ClusterID
-		g.crash(0, sim.Power)
-		volume := g.nodes[0].CopyDisk()
-		g.nodes[0].ReplaceDisk()
+		cluster := g.Sets[0].Identity().ClusterID
+		g.Crash(0, sim.Power)
+		volume := g.Nodes[0].CopyDisk()
+		g.Nodes[0].ReplaceDisk()
 		if err := script(g, h, cluster); err != nil {
 			return err
 		}
-		g.crash(0, sim.Kill)
-		g.nodes[0].RestoreDisk(volume)
+		g.Crash(0, sim.Kill)
+		g.Nodes[0].RestoreDisk(volume)
 		return g.restart(h, 0, listenOn(7000))
 	})
 	if err != nil {
@@ -39,9 +40,9 @@ func withEmptyFirstBroker(t *testing.T, script func(g *growingCluster, h host.Ho
 }
 
 // startAlone starts the first broker while the others are down, and then starts those again.
-func (g *growingCluster) startAlone(h host.Host, how func(*Options)) error {
-	g.crash(1, sim.Kill)
-	g.crash(2, sim.Kill)
+func (g *growingCluster) startAlone(h host.Host, how func(*store.Options)) error {
+	g.Crash(1, sim.Kill)
+	g.Crash(2, sim.Kill)
 	for range 2 { // a restart does not make the cluster an established one
 		if err := g.restart(h, 0, how); err != nil {
 			return err
@@ -54,7 +55,7 @@ func (g *growingCluster) startAlone(h host.Host, how func(*Options)) error {
 
 func (g *growingCluster) keepsRunning(h host.Host) error {
 	h.Clock.Sleep(30 * time.Second)
-	if err, failed := g.sets[0].Failed().Try(); failed {
+	if err, failed := g.Sets[0].Failed().Try(); failed {
 		return fmt.Errorf("got %w, want the broker to keep running", err)
 	}
 	return nil
@@ -73,23 +74,25 @@ func TestClaimedBrokerCreatesNoCluster(t *testing.T) {
 }
 
 func TestClaimStopsASecondCluster(t *testing.T) {
-	for name, configure := range map[string]func(o *Options, cluster string){
-		"a configured port":   func(o *Options, _ string) { o.PeerListen = "0.0.0.0:7000" },
-		"a preferred port":    func(o *Options, _ string) { o.PeerPort = 7000 },
-		"the same cluster id": func(o *Options, cluster string) { o.PeerListen, o.ClusterID = "0.0.0.0:7000", cluster },
+	for name, configure := range map[string]func(o *store.Options, cluster string){
+		"a configured port": func(o *store.Options, _ string) { o.PeerListen = "0.0.0.0:7000" },
+		"a preferred port":  func(o *store.Options, _ string) { o.PeerPort = 7000 },
+		"the same cluster id": func(o *store.Options, cluster string) {
+			o.PeerListen, o.ClusterID = "0.0.0.0:7000", cluster
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withEmptyFirstBroker(t, func(g *growingCluster, h host.Host, cluster string) error {
-				how := func(o *Options) { configure(o, cluster) }
+				how := func(o *store.Options) { configure(o, cluster) }
 				if err := g.startAlone(h, how); err != nil {
 					return err
 				}
-				second := g.sets[0].Identity().ClusterID
+				second := g.Sets[0].Identity().ClusterID
 				h.Clock.Sleep(5 * time.Second)
-				if err, _ := g.sets[0].Failed().Try(); !errors.Is(err, datadir.ErrSecondCluster) {
+				if err, _ := g.Sets[0].Failed().Try(); !errors.Is(err, datadir.ErrSecondCluster) {
 					return fmt.Errorf("the running broker: got %v, want ErrSecondCluster", err)
 				}
-				g.crash(0, sim.Power)
+				g.Crash(0, sim.Power)
 				g.start(0, how)
 				if err := g.refusal(h, 0); !errors.Is(err, datadir.ErrSecondCluster) {
 					return fmt.Errorf("the next start: got %v, want ErrSecondCluster", err)
@@ -111,7 +114,7 @@ func TestClaimStopsNoOtherBroker(t *testing.T) {
 	})
 	t.Run("another secret", func(t *testing.T) {
 		withEmptyFirstBroker(t, func(g *growingCluster, h host.Host, _ string) error {
-			how := func(o *Options) { o.PeerListen, o.Secret = "0.0.0.0:7000", []byte("another") }
+			how := func(o *store.Options) { o.PeerListen, o.Secret = "0.0.0.0:7000", []byte("another") }
 			return errors.Join(g.restart(h, 0, how), g.keepsRunning(h))
 		})
 	})

@@ -1,4 +1,4 @@
-package store
+package store_test
 
 import (
 	"errors"
@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"millrace/node/host"
+	"millrace/node/internal/storetest"
+	"millrace/node/store"
 	"millrace/partition/partitiontest"
 	"millrace/sim"
 )
@@ -14,7 +16,7 @@ import (
 // TestAFailedLogEndsAnIdleNode breaks a node's disk after its last append. The WAL then fails to write its end mark,
 // for which no request waits. The node must still report the failure.
 func TestAFailedLogEndsAnIdleNode(t *testing.T) {
-	for seed := range seedCount(5, 1) {
+	for seed := range storetest.SeedCount(testing.Short(), 5, 1) {
 		if err := runFailedMark(seed); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
@@ -35,18 +37,18 @@ func runFailedMark(seed uint64) error {
 }
 
 func failMark(h host.Host, n *sim.Node) error {
-	o := smallOptions()
+	o := storetest.SmallOptions()
 	o.CheckpointBytes, o.CheckpointEvery = 1<<40, time.Hour
-	s, err := Open(h, o)
+	s, err := store.Open(h, o)
 	if err != nil {
 		return err
 	}
-	topic, err := makeTopic(h, s, "events", 1)
+	topic, err := storetest.MakeTopic(h, s, "events", 1)
 	if err != nil {
 		return err
 	}
 	h.Clock.Sleep(time.Second)
-	p, err := send(s, topic, 0, -1, partitiontest.Producer{}, "the last value")
+	p, err := storetest.Send(s, topic, 0, -1, partitiontest.Producer{}, "the last value")
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package store
+package store_test
 
 import (
 	"fmt"
@@ -8,6 +8,8 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/internal/storetest"
+	"millrace/node/store"
 )
 
 func TestCreationSucceedsDespiteALostResponse(t *testing.T) {
@@ -28,13 +30,13 @@ func TestCreationIsNotRepeatedAfterADeletion(t *testing.T) {
 
 // TestCreationSucceedsAfterAnUnseenDeletion encodes a creation before the deletion of its name is applied.
 func TestCreationSucceedsAfterAnUnseenDeletion(t *testing.T) {
-	err := onThreeNodes(1, nil, func(_ *clusterWorld, s *Set) error {
+	err := onThreeNodes(1, nil, func(_ *storetest.Cluster, s *store.Set) error {
 		create := catalog.CreateTopic{ID: catalog.ID{1}, Name: "t", Partitions: 1, Replication: 1}
-		if _, err := mustChangeAll(s, []Proposal{{Command: create}}); err != nil {
+		if _, err := mustChangeAll(s, []store.Proposal{{Command: create}}); err != nil {
 			return err
 		}
 		create.ID = catalog.ID{2}
-		_, err := mustChangeAll(s, []Proposal{{Command: catalog.DeleteTopic{Name: "t"}}, {Command: create}})
+		_, err := mustChangeAll(s, []store.Proposal{{Command: catalog.DeleteTopic{Name: "t"}}, {Command: create}})
 		return err
 	})
 	if err != nil {
@@ -45,40 +47,40 @@ func TestCreationSucceedsAfterAnUnseenDeletion(t *testing.T) {
 // loseCreationResponse forwards a CreateTopic, and drops the controller's response. With deleted, another client
 // deletes the topic before the forwarding node reaches the controller again.
 func loseCreationResponse(seed uint64, deleted bool) error {
-	c := newClusterWorld(seed, 3, clusterLimit)
-	return c.drive(func(h host.Host) error {
-		if err := c.up(h, 0, 1, 2); err != nil {
+	c := storetest.NewCluster(seed, 3, storetest.Limit)
+	return c.Drive(func(h host.Host) error {
+		if err := c.Up(h, 0, 1, 2); err != nil {
 			return err
 		}
 		h.Clock.Sleep(time.Second)
-		controller := int(c.sets[0].Controller()) - 1
+		controller := int(c.Sets[0].Controller()) - 1
 		forwarder := (controller + 1) % 3
 		exists := func() bool {
-			_, ok := c.sets[controller].Catalog().Topic("t")
+			_, ok := c.Sets[controller].Catalog().Topic("t")
 			return ok
 		}
-		c.world.Cut(c.nodes[controller], c.nodes[forwarder])
+		c.World.Cut(c.Nodes[controller], c.Nodes[forwarder])
 		var got catalog.Result
-		done := host.NewFuture[error](c.hosts[forwarder].Tasks)
-		c.nodes[forwarder].Go("create", func() {
+		done := host.NewFuture[error](c.Hosts[forwarder].Tasks)
+		c.Nodes[forwarder].Go("create", func() {
 			create := catalog.CreateTopic{ID: catalog.ID{1}, Name: "t", Partitions: 1, Replication: 1}
-			got = c.sets[forwarder].Change(create, deadline(c.hosts[forwarder]))
+			got = c.Sets[forwarder].Change(create, storetest.Deadline(c.Hosts[forwarder]))
 			done.Set(nil)
 		})
-		if err := until(h, time.Second, "the topic exists", exists); err != nil {
+		if err := storetest.Until(h, time.Second, "the topic exists", exists); err != nil {
 			return err
 		}
 		want := wire.ErrNone
 		if deleted {
 			want = wire.ErrRequestTimedOut
-			r, err := c.change(h, controller, catalog.DeleteTopic{Name: "t"})
+			r, err := c.Change(h, controller, catalog.DeleteTopic{Name: "t"})
 			if err != nil || r.Error != wire.ErrNone {
 				return fmt.Errorf("delete: got %v and %w, want success", r.Error, err)
 			}
 		}
-		c.world.ResetAll(c.nodes[controller], c.nodes[forwarder])
-		c.world.Heal(c.nodes[controller], c.nodes[forwarder])
-		if err := c.wait(forwarder, done); err != nil {
+		c.World.ResetAll(c.Nodes[controller], c.Nodes[forwarder])
+		c.World.Heal(c.Nodes[controller], c.Nodes[forwarder])
+		if err := c.Wait(forwarder, done); err != nil {
 			return err
 		}
 		if got.Error != want || exists() == deleted {

@@ -1,4 +1,4 @@
-package store
+package store_test
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/store"
 	"millrace/sim"
 )
 
@@ -26,15 +27,15 @@ func TestEmptiedFoundersCreateNoSecondCluster(t *testing.T) {
 // runEmptiedFounders starts the founders one by one. The seed selects the first.
 func runEmptiedFounders(seed uint64) error {
 	g := newGrowing(seed, 4)
-	return g.drive(func(h host.Host) error {
+	return g.Drive(func(h host.Host) error {
 		if err := g.loseFounders(h); err != nil {
 			return err
 		}
 		for i := range uint64(lateJoiner) {
-			g.boot(int((seed+i)%lateJoiner), nil)
+			g.Boot(int((seed+i)%lateJoiner), nil)
 			h.Clock.Sleep(3 * time.Second)
 		}
-		if err := g.errs[0]; err == nil || !strings.Contains(err.Error(), "--join") {
+		if err := g.Errs[0]; err == nil || !strings.Contains(err.Error(), "--join") {
 			return fmt.Errorf("node 1 started with the error %v, want the advice to join", err)
 		}
 		return g.survivorRuns()
@@ -43,12 +44,12 @@ func runEmptiedFounders(seed uint64) error {
 
 func TestSurvivorOutlivesASecondCluster(t *testing.T) {
 	g := newGrowing(1, 4)
-	err := g.drive(func(h host.Host) error {
+	err := g.Drive(func(h host.Host) error {
 		if err := g.loseFounders(h); err != nil {
 			return err
 		}
-		g.crash(lateJoiner, sim.Kill)
-		if err := g.up(h, 0, 1, 2); err != nil {
+		g.Crash(lateJoiner, sim.Kill)
+		if err := g.Up(h, 0, 1, 2); err != nil {
 			return err
 		}
 		g.start(lateJoiner, nil)
@@ -64,7 +65,7 @@ func TestSurvivorOutlivesASecondCluster(t *testing.T) {
 }
 
 func (g *growingCluster) survivorRuns() error {
-	if err, failed := g.sets[lateJoiner].Failed().Try(); failed {
+	if err, failed := g.Sets[lateJoiner].Failed().Try(); failed {
 		return fmt.Errorf("the survivor failed with %w, want it to run", err)
 	}
 	return nil
@@ -73,10 +74,10 @@ func (g *growingCluster) survivorRuns() error {
 // loseFounders forms a cluster of three, adds the survivor, and recovers the quorum from it. The founders are then
 // down, with empty disks.
 func (g *growingCluster) loseFounders(h host.Host) error {
-	founders := g.peers()[:lateJoiner]
-	g.options = func(_ int, o *Options) { o.Peers = founders }
+	founders := g.Peers()[:lateJoiner]
+	g.Options = func(_ int, o *store.Options) { o.Peers = founders }
 	copy(g.ids, []int32{1, 2, 3})
-	if err := g.up(h, 0, 1, 2); err != nil {
+	if err := g.Up(h, 0, 1, 2); err != nil {
 		return err
 	}
 	g.start(lateJoiner, nil)
@@ -84,10 +85,10 @@ func (g *growingCluster) loseFounders(h host.Host) error {
 		return err
 	}
 	h.Clock.Sleep(5 * time.Second)
-	for i := range g.nodes {
-		g.crash(i, sim.Power)
+	for i := range g.Nodes {
+		g.Crash(i, sim.Power)
 	}
-	if _, err := g.recoverCatalog(h, lateJoiner, true); err != nil {
+	if _, err := g.RecoverCatalog(h, lateJoiner, true); err != nil {
 		return err
 	}
 	g.start(lateJoiner, nil)
@@ -96,12 +97,12 @@ func (g *growingCluster) loseFounders(h host.Host) error {
 	}
 	h.Clock.Sleep(30 * time.Second) // until the founders are fenced
 	for i, p := range founders {
-		b, _ := g.sets[lateJoiner].Catalog().Broker(p.Node)
-		r, err := g.change(h, lateJoiner, catalog.LoseDirectory{Node: b.Node, Directory: b.Directory})
+		b, _ := g.Sets[lateJoiner].Catalog().Broker(p.Node)
+		r, err := g.Change(h, lateJoiner, catalog.LoseDirectory{Node: b.Node, Directory: b.Directory})
 		if err != nil || r.Error != wire.ErrNone {
 			return fmt.Errorf("declare the directory lost: got %v, %w; want success", r, err)
 		}
-		g.nodes[i].ReplaceDisk()
+		g.Nodes[i].ReplaceDisk()
 	}
 	return nil
 }

@@ -1,10 +1,12 @@
-package store
+package store_test
 
 import (
 	"testing"
 	"time"
 
 	"millrace/node/host"
+	"millrace/node/internal/storetest"
+	"millrace/node/store"
 )
 
 // TestFullDiskIsAnnouncedAgain checks that a peer which missed the announcement of a full disk still learns of it, although
@@ -18,25 +20,25 @@ func TestFullDiskIsAnnouncedAgain(t *testing.T) {
 }
 
 func runMissedFullDisk(seed uint64) error {
-	c := newClusterWorld(seed, 3, clusterLimit)
-	c.options = func(_ int, o *Options) { o.WAL.MaxBytes, o.ReserveHigh, o.ReserveLow = 1<<20, 4<<20, 2<<20 }
-	return c.drive(func(h host.Host) error {
-		if err := c.up(h, 0, 1, 2); err != nil {
+	c := storetest.NewCluster(seed, 3, storetest.Limit)
+	c.Options = func(_ int, o *store.Options) { o.WAL.MaxBytes, o.ReserveHigh, o.ReserveLow = 1<<20, 4<<20, 2<<20 }
+	return c.Drive(func(h host.Host) error {
+		if err := c.Up(h, 0, 1, 2); err != nil {
 			return err
 		}
-		peer, full := c.sets[0], 1
-		if controller, _ := peer.Leader(0); controller.Node == c.sets[full].o.Node {
+		peer, full := c.Sets[0], 1
+		if controller, _ := peer.Leader(0); controller.Node == c.Sets[full].Identity().Node {
 			full = 2
 		}
-		id := c.sets[full].o.Node
-		knows := func() bool { return peer.leadership.full(id) }
-		c.nodes[full].SetCapacity(c.nodes[full].Used() + 3<<20)
-		if err := until(h, 30*time.Second, "the first announcement of the full disk", knows); err != nil {
+		id := c.Sets[full].Identity().Node
+		knows := func() bool { return peer.KnowsFull(id) }
+		c.Nodes[full].SetCapacity(c.Nodes[full].Used() + 3<<20)
+		if err := storetest.Until(h, 30*time.Second, "the first announcement of the full disk", knows); err != nil {
 			return err
 		}
 		// This resets the peer to its state after a reconnect during which it ignored the announcement.
-		peer.cluster.inbox.Post(leaderReport{from: id})
+		peer.HearEmptyReport(id)
 		h.Clock.Sleep(time.Second)
-		return until(h, 30*time.Second, "a repeated announcement of the full disk", knows)
+		return storetest.Until(h, 30*time.Second, "a repeated announcement of the full disk", knows)
 	})
 }

@@ -1,11 +1,13 @@
-package store
+package store_test
 
 import (
 	"strings"
 	"testing"
 	"time"
 
+	"millrace/node/internal/storetest"
 	"millrace/node/shard"
+	"millrace/node/store"
 	"millrace/partition/partitiontest"
 )
 
@@ -14,14 +16,14 @@ func TestManyPartitions(t *testing.T) {
 	const partitions = 2000
 	dir := t.TempDir()
 	h := newMachine(t, dir)
-	o := smallOptions()
+	o := storetest.SmallOptions()
 	o.WAL.FileSize, o.WAL.FirstFileSize = 0, 0
 	o.CheckpointBytes = 0
-	s, err := Open(h, o)
+	s, err := store.Open(h, o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	topic, err := makeTopic(h, s, "wide", partitions)
+	topic, err := storetest.MakeTopic(h, s, "wide", partitions)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +31,7 @@ func TestManyPartitions(t *testing.T) {
 		t.Fatal(err)
 	}
 	h = newMachine(t, dir)
-	if s, err = Open(h, o); err != nil {
+	if s, err = store.Open(h, o); err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
@@ -38,28 +40,28 @@ func TestManyPartitions(t *testing.T) {
 			t.Fatalf("lookup of partition %d: got %v, want success", i, code)
 		}
 	}
-	p, err := send(s, topic, partitions-1, -1, partitiontest.Producer{}, "value")
+	p, err := storetest.Send(s, topic, partitions-1, -1, partitiontest.Producer{}, "value")
 	want(t, h, p, err)
 }
 
 // TestFullLogMakesRoom produces many times the WAL's size limit, with a full WAL as the only trigger of checkpoints.
 func TestFullLogMakesRoom(t *testing.T) {
 	h := newMachine(t, t.TempDir())
-	o := smallOptions()
+	o := storetest.SmallOptions()
 	o.WAL.FileSize, o.WAL.FirstFileSize, o.WAL.MaxBytes = 64<<10, 64<<10, 256<<10
 	o.CheckpointBytes, o.CheckpointEvery = 1<<40, time.Hour
-	s, err := Open(h, o)
+	s, err := store.Open(h, o)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	topic, err := makeTopic(h, s, "events", 1)
+	topic, err := storetest.MakeTopic(h, s, "events", 1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var inflight []*shard.Pending
 	for range 100 {
-		p, err := send(s, topic, 0, -1, partitiontest.Producer{}, strings.Repeat("x", 20<<10))
+		p, err := storetest.Send(s, topic, 0, -1, partitiontest.Producer{}, strings.Repeat("x", 20<<10))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,14 +1,15 @@
-package store
+package store_test
 
 import (
 	"testing"
 	"time"
 
 	"millrace/internal/base/level"
+	"millrace/node/internal/storetest"
 )
 
 func TestLastMemberRestarts(t *testing.T) {
-	for seed := range seedCount(10, 4) {
+	for seed := range storetest.SeedCount(testing.Short(), 10, 4) {
 		if err := runLastMemberRestart(seed); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
@@ -17,16 +18,16 @@ func TestLastMemberRestarts(t *testing.T) {
 
 // runLastMemberRestart cuts a broker's power before a checkpoint covers the removal of the catalog's last other member.
 func runLastMemberRestart(seed uint64) error {
-	return runStory(seed, level.Newest, func(s *story) {
-		s.write(s.create(1, 1, 2, 3), "before")
-		s.h.Clock.Sleep(time.Second)
-		s.cut(1, 2, 3, 4, 5)
-		s.recoverOn(1)
-		s.acceptLosses(2, 3, 4, 5)
-		s.await("the other members have left", func() bool { return len(s.sets[0].catalog.Members()) == 1 })
-		t := s.create(2, 1) // makes the commit of the removal durable
-		s.cut(1)
-		s.start(1)
-		s.write(t, "after")
+	return storetest.RunStory(seed, level.Newest, func(s *storetest.Story) {
+		s.Write(s.Create(1, 1, 2, 3), "before")
+		s.Host.Clock.Sleep(time.Second)
+		s.Cut(1, 2, 3, 4, 5)
+		s.RecoverOn(1)
+		s.AcceptLosses(2, 3, 4, 5)
+		s.Await("the other members have left", func() bool { return len(s.Sets[0].CatalogShard().Members()) == 1 })
+		t := s.Create(2, 1) // makes the commit of the removal durable
+		s.Cut(1)
+		s.Start(1)
+		s.Write(t, "after")
 	})
 }

@@ -1,4 +1,4 @@
-package store
+package store_test
 
 import (
 	"fmt"
@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"millrace/node/host"
+	"millrace/node/internal/storetest"
+	"millrace/node/store"
 	"millrace/sim"
 )
 
@@ -20,29 +22,29 @@ func TestLeadershipReturnsAfterCatchingUp(t *testing.T) {
 // returnAfterCatchingUp restarts a node with a slow network. It lacks nothing of the shard that it should lead, and
 // megabytes of the others.
 func returnAfterCatchingUp(seed uint64) error {
-	c := newClusterWorld(seed, 3, clusterLimit)
-	c.options = func(_ int, o *Options) {
+	c := storetest.NewCluster(seed, 3, storetest.Limit)
+	c.Options = func(_ int, o *store.Options) {
 		o.WAL.FileSize, o.WAL.MaxBytes, o.PreferredEvery, o.EntryBytes = 1<<20, 64<<20, time.Second, 1<<10
 	}
-	if err := c.nodes[2].SetHardware(sim.Hardware{Network: 800e3}); err != nil {
+	if err := c.Nodes[2].SetHardware(sim.Hardware{Network: 800e3}); err != nil {
 		return err
 	}
-	return c.drive(func(h host.Host) error {
-		if err := c.up(h, 0, 1, 2); err != nil {
+	return c.Drive(func(h host.Host) error {
+		if err := c.Up(h, 0, 1, 2); err != nil {
 			return err
 		}
-		s := c.sets[0]
-		topic, err := c.newTopic(0, "events", 3)
-		c.crash(2, sim.Kill)
+		s := c.Sets[0]
+		topic, err := c.NewTopic(0, "events", 3)
+		c.Crash(2, sim.Kill)
 		for i := 0; i < 700 && err == nil; i++ {
-			err = c.produce(h, s, topic, partitionOn(topic, i%2), strings.Repeat("x", 10_000))
+			err = c.Produce(h, s, topic, partitionOn(topic, i%2), strings.Repeat("x", 10_000))
 		}
 		if err != nil {
 			return err
 		}
-		c.boot(2, func(h host.Host, s *Set) { c.errs[2] = register(h, s) })
-		err = until(h, time.Minute, "the return of leadership", func() bool {
-			node, _, _, _ := s.PartitionLeader(newest(s, topic), partitionOn(topic, 2))
+		c.Boot(2, func(h host.Host, s *store.Set) { c.Errs[2] = storetest.Register(h, s) })
+		err = storetest.Until(h, time.Minute, "the return of leadership", func() bool {
+			node, _, _, _ := s.PartitionLeader(storetest.Newest(s, topic), partitionOn(topic, 2))
 			return node == 3
 		})
 		inSync := func(i int) bool {

@@ -1,6 +1,6 @@
 //go:build mutants
 
-package store
+package store_test
 
 import (
 	"testing"
@@ -8,15 +8,17 @@ import (
 
 	"millrace/node/host"
 	"millrace/node/host/mutant/mutanttest"
+	"millrace/node/internal/storetest"
+	"millrace/node/store"
 )
 
 // TestClusterMutantsAreFound enables each planted bug in turn, and checks that its scenario fails.
 func TestClusterMutantsAreFound(t *testing.T) {
-	scripted := func(script func(*clusterWorld, host.Host) error) func(uint64) error {
+	scripted := func(script func(*storetest.Cluster, host.Host) error) func(uint64) error {
 		return func(seed uint64) error {
-			c := newClusterWorld(seed, 3, clusterLimit)
-			c.options = shortTimeouts
-			return c.drive(func(h host.Host) error { return script(c, h) })
+			c := storetest.NewCluster(seed, 3, storetest.Limit)
+			c.Options = storetest.ShortTimeouts
+			return c.Drive(func(h host.Host) error { return script(c, h) })
 		}
 	}
 	for _, m := range []struct {
@@ -29,37 +31,18 @@ func TestClusterMutantsAreFound(t *testing.T) {
 		{"full-follower-not-told", runFullFollower, 0},
 		{"no-room-for-internal-topics", runFullFollower, 0},
 		{"shutdown-skips-removed-shard", runShutdownDuringRemoval, 0},
-		{"reserve-not-used", runReserve, 0},
 		{"full-disk-announced-once", runMissedFullDisk, 0},
-		{"wiped-node-votes", scripted((*clusterWorld).refusals), 0},
-		{"refused-copy-forgotten", func(seed uint64) error { return withOldCopy(seed, 1, (*clusterWorld).staysRefused) }, 0},
-		{"fence-at-takeover", scripted((*clusterWorld).failover), 0},
+		{"wiped-node-votes", scripted(checkRefusals), 0},
+		{"refused-copy-forgotten", func(seed uint64) error { return withOldCopy(seed, 1, staysRefused) }, 0},
+		{"fence-at-takeover", scripted(failover), 0},
 		{"older-announcement-wins", runStorm, 0},
-		{"woken-clock-stands", scripted((*clusterWorld).quiesceRepeatedly), 0},
+		{"woken-clock-stands", scripted(quiesceRepeatedly), 0},
 		{"stranger-dropped-unproven", runStorm, 0},
-		{"fence-keeps-lost-source", runLostSource, 0},
-		{"move-listed-is-born", runLostMove, 0},
-		{"orphan-tail-dropped", runUncleanReturn, 0},
-		{"orphan-removed-at-start", runUncleanReturn, 0},
-		{"orphan-gaps-ignored", runGivenUpHoles, 0},
-		{"orphan-dropped-by-snapshot", runOrphanedBySnapshot, 0},
-		{"orphan-overwritten", runForgottenPartition, 0},
 		{"grant-released-with-holes", runPairHoles, 0},
 		{"stale-of-two-called-clean", runStaleOfTwo, 0},
 		{"recovered-grant-trusted", runPairRecovered, 0},
 		{"last-member-never-leads", runLastMemberRestart, 0},
-		{"recovered-born-again", runLostMove, 0},
-		{"recovered-stray-abandoned", runLostMove, 0},
-		{"recovered-decision-forgotten", runLostDecision, 0},
-		{"recovered-move-hides-stray", runRepeatedLostMove, 0},
-		{"recovered-move-never-ends", runRepeatedLostMove, 0},
-		{"recovered-fenced-copy-used", runBriefReturn, 0},
-		{"recovered-source-reopens", runIntervention, seedLostDecision},
-		{"recovered-stray-fenced", runSharedDestination, 0},
-		{"recovered-half-trusted", runLostFence, 0},
-		{"recovered-empty-replica-votes", runLostFence, 0},
-		{"recovered-removal-forgotten", func(uint64) error { return checkRemovalAfterRestart() }, 0},
-		{"recovered-loss-unreported", runLostMove, 0},
+		{"recovered-removal-forgotten", func(uint64) error { return store.CheckRemovalAfterRestart() }, 0},
 		{"join-unseen-leader-unheard", runUnknownController, 0},
 		{"join-strangers-stay-strangers", runUnknownController, 0},
 		{"address-announced-only-once", runMovedWhileOffline, 0},
@@ -72,7 +55,6 @@ func TestClusterMutantsAreFound(t *testing.T) {
 		{"on-demand-call-not-relayed", onLargeCluster((*largeCluster).relaysCall), 0},
 		{"founders-ignore-survivor", runEmptiedFounders, 0},
 		{"pinned-peers-create-cluster", runAllPinnedAndEmpty, 0},
-		{"unclean-election-takes-shard", runElectOnePartition, 0},
 		{"topic-created-twice", func(seed uint64) error { return loseCreationResponse(seed, true) }, 0},
 		{"change-waits-for-a-lost-answer", runOutcomeLost, 0},
 		{"failed-log-unheard", runFailedMark, 0},
@@ -96,16 +78,12 @@ func TestScenarioMutantsAreFound(t *testing.T) {
 		"other-cluster-is-a-rejection":     func(seed uint64) error { return runOtherCluster(seed, "secret") },
 		"fence-outlives-its-reason":        runLateFence,
 		"sessions-expire-during-own-pause": runSharedPause,
-		"disk-shared-stall-withdraws":      runSharedStall,
 		"disk-reader-demotes-all":          runLateConsumer,
 	} {
 		mutanttest.Search(t, name, 20, run)
 	}
 	mutanttest.Search(t, "batch-lost-taken-for-failed", 20, runBatchThroughFailover)
 	mutanttest.Search(t, "batch-leaders-not-asked", 20, runBatchIsReady)
-	mutanttest.Search(t, "leftover-waits-for-shard", 2, runEndlessRescue)
-	mutanttest.Search(t, "leftover-waits-for-move", 2, runDeadDestination)
-	mutanttest.Search(t, "verdict-awaits-lost-broker", 2, runVanishedPartition)
 	mutanttest.Search(t, "recovery-overrules-quorum", 3, staleScenarios["running quorum"].run)
 	mutanttest.Search(t, "recovery-followed-during-restart", 3, staleScenarios["rolling restart"].run)
 	mutanttest.Search(t, "recovered-controller-remembered", 3, staleScenarios["follower returns to its controller"].run)
@@ -121,10 +99,6 @@ func TestScenarioMutantsAreFound(t *testing.T) {
 		mutanttest.Search(t, bug, 10, replacementCases[name].run)
 	}
 	mutanttest.Search(t, "lost-directory-stays-connected", 3, loseConnectedDirectory)
-	mutanttest.Search(t, "announcement-never-lapses", 3, runStoppedFollower)
-	mutanttest.Search(t, "disk-stalled-sends-heartbeats", 3, runStalledFollower)
-	mutanttest.Search(t, "inodes-pending-not-counted", 4, overcommitFollower)
-	mutanttest.Search(t, "inodes-rolls-unlimited", 4, rollUntilInodesRunOut)
 	for _, name := range []string{"shard-transaction-not-joined", "shard-old-coordinator-marks",
 		"shard-marker-of-before-ends", "shard-join-survives-marker"} {
 		mutanttest.Search(t, name, 1, runTransactionSteps)

@@ -1,4 +1,4 @@
-package store
+package store_test
 
 import (
 	"errors"
@@ -11,26 +11,28 @@ import (
 
 	"millrace/net/peer"
 	"millrace/node/host"
+	"millrace/node/internal/storetest"
+	"millrace/node/store"
 	"millrace/sim"
 )
 
-func (c *clusterWorld) indexes() (indexes []int) {
-	for i := range c.nodes {
+func indexesOf(c *storetest.Cluster) (indexes []int) {
+	for i := range c.Nodes {
 		indexes = append(indexes, i)
 	}
 	return indexes
 }
 
-func (c *clusterWorld) setNameFaults(f sim.NameFaults) {
-	for _, n := range c.nodes {
+func setNameFaults(c *storetest.Cluster, f sim.NameFaults) {
+	for _, n := range c.Nodes {
 		n.SetNameFaults(f)
 	}
 }
 
 // exited returns the errors with which nodes have failed or could not start.
-func (c *clusterWorld) exited() error {
-	all := slices.Clone(c.errs)
-	for i, s := range c.sets {
+func exited(c *storetest.Cluster) error {
+	all := slices.Clone(c.Errs)
+	for i, s := range c.Sets {
 		if s == nil {
 			continue
 		}
@@ -42,34 +44,37 @@ func (c *clusterWorld) exited() error {
 }
 
 // connects waits until all nodes run and reach each other.
-func (c *clusterWorld) connects(h host.Host, limit time.Duration) error {
-	incomplete := func(s *Set) bool {
-		return s == nil || slices.ContainsFunc(c.peers(), func(p peer.Address) bool { return !s.Alive(p.Node) })
+func connects(c *storetest.Cluster, h host.Host, limit time.Duration) error {
+	incomplete := func(s *store.Set) bool {
+		return s == nil || slices.ContainsFunc(c.Peers(), func(p peer.Address) bool { return !s.Alive(p.Node) })
 	}
-	err := until(h, limit, "all nodes reach each other", func() bool { return !slices.ContainsFunc(c.sets, incomplete) })
-	return errors.Join(c.exited(), err)
+	err := storetest.Until(h, limit, "all nodes reach each other", func() bool {
+		return !slices.ContainsFunc(c.Sets, incomplete)
+	})
+	return errors.Join(exited(c), err)
 }
 
 // recordWarnings makes the nodes write their warnings and errors to the result.
-func (c *clusterWorld) recordWarnings() *strings.Builder {
+func recordWarnings(c *storetest.Cluster) *strings.Builder {
 	out := new(strings.Builder)
-	c.options = func(i int, _ *Options) {
-		c.hosts[i].Log = slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: slog.LevelWarn})).With("node", i+1)
+	c.Options = func(i int, _ *store.Options) {
+		c.Hosts[i].Log = slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: slog.LevelWarn})).With("node",
+			i+1)
 	}
 	return out
 }
 
 // shutDown stops a node as SIGTERM does.
-func (c *clusterWorld) shutDown(h host.Host, i int) error {
-	defer c.crash(i, sim.Kill)
-	return c.on(h, i, func(h host.Host, s *Set) error {
-		s.StepDown(deadline(h))
+func shutDown(c *storetest.Cluster, h host.Host, i int) error {
+	defer c.Crash(i, sim.Kill)
+	return c.On(h, i, func(h host.Host, s *store.Set) error {
+		s.StepDown(storetest.Deadline(h))
 		return s.Close()
 	})
 }
 
 func TestSwappedAddressesStopNoBroker(t *testing.T) {
-	for seed := range seedCount(4, 1) {
+	for seed := range storetest.SeedCount(testing.Short(), 4, 1) {
 		if err := runSwappedAddresses(seed); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
@@ -77,20 +82,20 @@ func TestSwappedAddressesStopNoBroker(t *testing.T) {
 }
 
 func runSwappedAddresses(seed uint64) error {
-	c := newClusterWorld(seed, 3+2*int(seed%2), clusterLimit)
-	return c.drive(func(h host.Host) error {
-		if err := c.up(h, c.indexes()...); err != nil {
+	c := storetest.NewCluster(seed, 3+2*int(seed%2), storetest.Limit)
+	return c.Drive(func(h host.Host) error {
+		if err := c.Up(h, indexesOf(c)...); err != nil {
 			return err
 		}
-		c.setNameFaults(sim.NameFaults{Stale: true})
-		c.world.SwapAddresses(c.nodes[1], c.nodes[2])
+		setNameFaults(c, sim.NameFaults{Stale: true})
+		c.World.SwapAddresses(c.Nodes[1], c.Nodes[2])
 		for _, i := range []int{1, 2} {
-			c.crash(i, sim.Kill)
-			c.boot(i, nil)
+			c.Crash(i, sim.Kill)
+			c.Boot(i, nil)
 		}
 		h.Clock.Sleep(30 * time.Second)
-		c.setNameFaults(sim.NameFaults{})
-		return c.connects(h, 5*time.Second)
+		setNameFaults(c, sim.NameFaults{})
+		return connects(c, h, 5*time.Second)
 	})
 }
 
@@ -105,72 +110,74 @@ func TestAnotherClusterAtTheAddressesStopsNoBroker(t *testing.T) {
 }
 
 func runOtherCluster(seed uint64, secret string) error {
-	c := newClusterWorld(seed, 3, clusterLimit)
-	other := &clusterWorld{world: c.world, sets: make([]*Set, 3), hosts: make([]host.Host, 3), errs: make([]error, 3)}
-	other.nodes = []*sim.Node{c.world.AddNode("m1"), c.world.AddNode("m2"), c.world.AddNode("m3")}
-	other.options = func(_ int, o *Options) { o.Secret = []byte(secret) }
-	both := []*clusterWorld{c, other}
-	return c.drive(func(h host.Host) error {
+	c := storetest.NewCluster(seed, 3, storetest.Limit)
+	other := &storetest.Cluster{World: c.World, Sets: make([]*store.Set, 3), Hosts: make([]host.Host, 3),
+		Errs: make([]error, 3)}
+	other.Nodes = []*sim.Node{c.World.AddNode("m1"), c.World.AddNode("m2"), c.World.AddNode("m3")}
+	other.Options = func(_ int, o *store.Options) { o.Secret = []byte(secret) }
+	both := []*storetest.Cluster{c, other}
+	return c.Drive(func(h host.Host) error {
 		for _, x := range both {
-			if err := x.up(h, x.indexes()...); err != nil {
+			if err := x.Up(h, indexesOf(x)...); err != nil {
 				return err
 			}
-			x.setNameFaults(sim.NameFaults{Stale: true})
+			setNameFaults(x, sim.NameFaults{Stale: true})
 		}
 		for _, i := range []int{1, 2} {
-			c.world.SwapAddresses(c.nodes[i], other.nodes[i])
+			c.World.SwapAddresses(c.Nodes[i], other.Nodes[i])
 			for _, x := range both {
-				x.crash(i, sim.Kill)
-				x.boot(i, nil)
+				x.Crash(i, sim.Kill)
+				x.Boot(i, nil)
 			}
 		}
 		h.Clock.Sleep(10 * time.Second)
-		c.crash(0, sim.Kill)
-		c.boot(0, nil)
-		h.Clock.Sleep(2 * rejectionGrace)
-		c.setNameFaults(sim.NameFaults{})
-		other.setNameFaults(sim.NameFaults{})
-		return errors.Join(c.connects(h, 5*time.Second), other.connects(h, 5*time.Second))
+		c.Crash(0, sim.Kill)
+		c.Boot(0, nil)
+		h.Clock.Sleep(2 * store.RejectionGrace)
+		setNameFaults(c, sim.NameFaults{})
+		setNameFaults(other, sim.NameFaults{})
+		return errors.Join(connects(c, h, 5*time.Second), connects(other, h, 5*time.Second))
 	})
 }
 
 func TestEmptyBrokersFormAClusterDespiteSwappedNames(t *testing.T) {
-	c := newClusterWorld(1, 3, clusterLimit)
-	c.setNameFaults(sim.NameFaults{Stale: true})
-	c.world.SwapAddresses(c.nodes[1], c.nodes[2])
-	c.world.After(20*time.Second, func() { c.setNameFaults(sim.NameFaults{}) })
-	if err := c.drive(func(h host.Host) error { return c.up(h, c.indexes()...) }); err != nil {
+	c := storetest.NewCluster(1, 3, storetest.Limit)
+	setNameFaults(c, sim.NameFaults{Stale: true})
+	c.World.SwapAddresses(c.Nodes[1], c.Nodes[2])
+	c.World.After(20*time.Second, func() { setNameFaults(c, sim.NameFaults{}) })
+	if err := c.Drive(func(h host.Host) error { return c.Up(h, indexesOf(c)...) }); err != nil {
 		t.Error(err)
 	}
 }
 
 // TestJoinPassesOverAnotherCluster has a second cluster answer at the address of the first contact.
 func TestJoinPassesOverAnotherCluster(t *testing.T) {
-	c := newClusterWorld(1, 3, clusterLimit)
-	err := c.drive(func(h host.Host) error {
-		if err := c.up(h, c.indexes()...); err != nil {
+	c := storetest.NewCluster(1, 3, storetest.Limit)
+	err := c.Drive(func(h host.Host) error {
+		if err := c.Up(h, indexesOf(c)...); err != nil {
 			return err
 		}
-		stranger := &growingCluster{&clusterWorld{
-			world: c.world, nodes: []*sim.Node{c.world.AddNode("m1")}, sets: make([]*Set, 1), hosts: make([]host.Host, 1), errs: make([]error, 1),
+		stranger := &growingCluster{&storetest.Cluster{
+			World: c.World, Nodes: []*sim.Node{c.World.AddNode("m1")}, Sets: make([]*store.Set, 1),
+			Hosts: make([]host.Host, 1), Errs: make([]error, 1),
 		}, []int32{1}}
 		if err := stranger.restart(h, 0, listenOn(19100)); err != nil {
 			return err
 		}
-		contacts := c.peers()
+		contacts := c.Peers()
 		contacts[0].Addr = "m1:19100"
 		joined := errors.New("the join has not ended")
-		c.world.AddNode("n4").Boot(func(h host.Host) {
-			_, joined = Join(h, JoinOptions{
-				Node: 4, ClusterID: c.sets[0].Identity().ClusterID, Listen: "n4:19100", Secret: []byte("secret"),
+		c.World.AddNode("n4").Boot(func(h host.Host) {
+			_, joined = store.Join(h, store.JoinOptions{
+				Node: 4, ClusterID: c.Sets[0].Identity().ClusterID, Listen: "n4:19100", Secret: []byte("secret"),
 				Through: func() ([]peer.Address, error) { return contacts, nil },
 			})
 		})
 		h.Clock.Sleep(10 * time.Second)
-		if n := stranger.sets[0].Catalog().Brokers.Len(); n != 1 {
+		if n := stranger.Sets[0].Catalog().Brokers.Len(); n != 1 {
 			return fmt.Errorf("the other cluster has %d brokers, want 1", n)
 		}
-		return errors.Join(joined, stranger.exited())
+		return errors.Join(joined, exited(stranger.Cluster))
 	})
 	if err != nil {
 		t.Error(err)
@@ -178,28 +185,28 @@ func TestJoinPassesOverAnotherCluster(t *testing.T) {
 }
 
 func TestOnlyAStartingBrokerExitsForItsSecret(t *testing.T) {
-	c := newClusterWorld(1, 3, clusterLimit)
-	err := c.drive(func(h host.Host) error {
-		if err := c.up(h, c.indexes()...); err != nil {
+	c := storetest.NewCluster(1, 3, storetest.Limit)
+	err := c.Drive(func(h host.Host) error {
+		if err := c.Up(h, indexesOf(c)...); err != nil {
 			return err
 		}
 		h.Clock.Sleep(time.Second)
-		c.options = func(i int, o *Options) {
+		c.Options = func(i int, o *store.Options) {
 			if i > 0 {
 				o.Secret = []byte("another")
 			}
 		}
-		c.crash(1, sim.Kill)
-		c.crash(2, sim.Kill)
-		if err := c.up(h, 1, 2); err != nil {
+		c.Crash(1, sim.Kill)
+		c.Crash(2, sim.Kill)
+		if err := c.Up(h, 1, 2); err != nil {
 			return err
 		}
 		h.Clock.Sleep(time.Minute)
-		if err := c.exited(); err != nil {
+		if err := exited(c); err != nil {
 			return err
 		}
-		c.crash(0, sim.Kill)
-		return c.refusedStart(h, 0, "secrets of the two nodes differ")
+		c.Crash(0, sim.Kill)
+		return refusedStart(c, h, 0, "secrets of the two nodes differ")
 	})
 	if err != nil {
 		t.Error(err)
@@ -216,21 +223,21 @@ func TestRollingRestartAtNewAddresses(t *testing.T) {
 }
 
 func runRollingRestart(seed uint64, lookup time.Duration) error {
-	c := newClusterWorld(seed, 3, clusterLimit)
-	warnings := c.recordWarnings()
-	return c.drive(func(h host.Host) error {
-		if err := c.up(h, c.indexes()...); err != nil {
+	c := storetest.NewCluster(seed, 3, storetest.Limit)
+	warnings := recordWarnings(c)
+	return c.Drive(func(h host.Host) error {
+		if err := c.Up(h, indexesOf(c)...); err != nil {
 			return err
 		}
-		c.setNameFaults(sim.NameFaults{Delay: lookup})
-		for i, n := range c.nodes {
+		setNameFaults(c, sim.NameFaults{Delay: lookup})
+		for i, n := range c.Nodes {
 			h.Clock.Sleep(5 * time.Second)
-			if err := c.shutDown(h, i); err != nil {
+			if err := shutDown(c, h, i); err != nil {
 				return err
 			}
-			c.world.MoveAddress(n)
+			c.World.MoveAddress(n)
 			began := h.Clock.Now()
-			if err := errors.Join(c.up(h, i), c.connects(h, 10*time.Second)); err != nil {
+			if err := errors.Join(c.Up(h, i), connects(c, h, 10*time.Second)); err != nil {
 				return err
 			}
 			if took, limit := h.Clock.Now().Sub(began), 2*lookup+4*time.Second; took > limit { // a look-up may have begun before the move
@@ -251,18 +258,18 @@ func TestLinksReturnWithoutANameServer(t *testing.T) {
 }
 
 func runWithoutNameServer(seed uint64) error {
-	c := newClusterWorld(seed, 3, clusterLimit)
-	return c.drive(func(h host.Host) error {
-		if err := errors.Join(c.up(h, c.indexes()...), c.connects(h, time.Second)); err != nil {
+	c := storetest.NewCluster(seed, 3, storetest.Limit)
+	return c.Drive(func(h host.Host) error {
+		if err := errors.Join(c.Up(h, indexesOf(c)...), connects(c, h, time.Second)); err != nil {
 			return err
 		}
-		c.setNameFaults(sim.NameFaults{Fail: true})
+		setNameFaults(c, sim.NameFaults{Fail: true})
 		for range 3 {
-			for i, n := range c.nodes {
-				c.world.ResetAll(n, c.nodes[(i+1)%3])
+			for i, n := range c.Nodes {
+				c.World.ResetAll(n, c.Nodes[(i+1)%3])
 			}
 			h.Clock.Sleep(time.Second)
-			if err := c.connects(h, 0); err != nil {
+			if err := connects(c, h, 0); err != nil {
 				return err
 			}
 		}

@@ -1,6 +1,8 @@
 package store
 
-import "testing"
+import (
+	"testing"
+)
 
 func TestFairShare(t *testing.T) {
 	for _, c := range []struct {

@@ -1,4 +1,4 @@
-package store
+package store_test
 
 import (
 	"fmt"
@@ -8,62 +8,65 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/internal/storetest"
 	"millrace/node/shard"
+	"millrace/node/store"
 )
 
 // TestShardsQuiesceAgain repeatedly wakes an idle cluster with one batch. The woken shard must get Raft ticks, so that
 // it quiesces again soon and holds no election.
 func TestShardsQuiesceAgain(t *testing.T) {
-	for seed := range seedCount(4, 1) {
-		c := newClusterWorld(seed, 3, clusterLimit)
-		if err := c.drive(func(h host.Host) error { return c.quiesceRepeatedly(h) }); err != nil {
+	for seed := range storetest.SeedCount(testing.Short(), 4, 1) {
+		c := storetest.NewCluster(seed, 3, storetest.Limit)
+		if err := c.Drive(func(h host.Host) error { return quiesceRepeatedly(c, h) }); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 	}
 }
 
-func (c *clusterWorld) quiesceRepeatedly(h host.Host) error {
-	topic, err := c.settled(h, 0, 3)
+func quiesceRepeatedly(c *storetest.Cluster, h host.Host) error {
+	topic, err := startSettled(c, h, 0, 3)
 	if err != nil {
 		return err
 	}
-	rest := func() bool { return c.all(func(_ int, s *Set) bool { return allQuiesced(s.shards.Load()) }) }
-	if err := until(h, 20*time.Second, "all shards quiesce", rest); err != nil {
+	rest := func() bool { return holdsOnAll(c, func(_ int, s *store.Set) bool { return s.AllQuiesced() }) }
+	if err := storetest.Until(h, 20*time.Second, "all shards quiesce", rest); err != nil {
 		return err
 	}
-	terms := c.terms()
+	terms := termsOf(c)
 	for i := range 40 {
 		// An idle leader quiesces within 16 ticks. The extra half second allows for the nodes' periodic tasks.
 		const soon = 16*shard.TickEvery + 500*time.Millisecond
 		node := i % 3
-		if err := c.produceAt(node, topic); err != nil {
+		if err := produceAt(c, node, topic); err != nil {
 			return err
 		}
-		if err := until(h, soon, fmt.Sprintf("all shards quiesce again after batch %d", i), rest); err != nil {
+		if err := storetest.Until(h, soon, fmt.Sprintf("all shards quiesce again after batch %d", i),
+			rest); err != nil {
 			return err
 		}
 		h.Clock.Sleep(time.Duration(h.Random.Uint64("pause") % uint64(100*time.Millisecond)))
 	}
-	for id, term := range c.terms() {
+	for id, term := range termsOf(c) {
 		if terms[id] != term {
 			return fmt.Errorf("shard %d was in term %d and is in term %d, though nothing happened to its leader",
 				id, terms[id], term)
 		}
 	}
-	return c.checkQuiescedContact(h)
+	return checkQuiescedContact(c, h)
 }
 
 // checkQuiescedContact checks that the quorum reports recent contact with replicas that have been quiesced for ten
 // seconds.
-func (c *clusterWorld) checkQuiescedContact(h host.Host) error {
+func checkQuiescedContact(c *storetest.Cluster, h host.Host) error {
 	h.Clock.Sleep(10 * time.Second)
-	s := c.sets[c.sets[0].Controller()-1]
-	q, code := s.ownQuorum()
+	s := c.Sets[c.Sets[0].Controller()-1]
+	q, code := s.OwnQuorum()
 	if code != wire.ErrNone || len(q.Voters) != 3 {
 		return fmt.Errorf("got %d voters, %v; want 3", len(q.Voters), code)
 	}
 	for _, v := range q.Voters {
-		if now := s.host.Clock.Wall().UnixMilli(); v.LastContact < now-1000 || v.LastCaughtUp < now-1000 {
+		if now := s.Moves.Host.Clock.Wall().UnixMilli(); v.LastContact < now-1000 || v.LastCaughtUp < now-1000 {
 			return fmt.Errorf("quiesced node %d: got contact %d ms ago, caught up %d ms ago; want both within 1 s",
 				v.Node, now-v.LastContact, now-v.LastCaughtUp)
 		}
@@ -72,24 +75,24 @@ func (c *clusterWorld) checkQuiescedContact(h host.Host) error {
 }
 
 // produceAt sends a batch to a partition that a node leads, in a task of that node.
-func (c *clusterWorld) produceAt(node int, topic *catalog.Topic) error {
-	done := host.NewFuture[error](c.hosts[node].Tasks)
-	c.nodes[node].Go("produce", func() {
+func produceAt(c *storetest.Cluster, node int, topic *catalog.Topic) error {
+	done := host.NewFuture[error](c.Hosts[node].Tasks)
+	c.Nodes[node].Go("produce", func() {
 		for p := range topic.Partitions {
 			if topic.Partitions[p].Replicas[0] == int32(node+1) {
-				done.Set(c.produce(c.hosts[node], c.sets[node], topic, p, "a batch"))
+				done.Set(c.Produce(c.Hosts[node], c.Sets[node], topic, p, "a batch"))
 				return
 			}
 		}
 		done.Set(nil)
 	})
-	return c.wait(node, done)
+	return c.Wait(node, done)
 }
 
-// terms are the terms of all shards, as the first node knows them.
-func (c *clusterWorld) terms() map[uint64]uint64 {
+// termsOf are the terms of all shards, as the first node knows them.
+func termsOf(c *storetest.Cluster) map[uint64]uint64 {
 	terms := map[uint64]uint64{}
-	for id, shard := range c.sets[0].shards.Load().All {
+	for id, shard := range c.Sets[0].Moves.Shards.Load().All {
 		terms[uint64(id)] = shard.Status().Term
 	}
 	return terms

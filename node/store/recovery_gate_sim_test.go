@@ -1,4 +1,4 @@
-package store
+package store_test
 
 import (
 	"errors"
@@ -13,12 +13,15 @@ import (
 	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/internal/recovery"
+	"millrace/node/internal/storetest"
+	"millrace/node/store"
+	"millrace/node/store/internal/reassign"
 	"millrace/sim"
 )
 
 // staleWorld is a cluster with a peer secret. Node 1 is down and has missed the topic "new", and its catalog was recovered.
 type staleWorld struct {
-	*clusterWorld
+	*storetest.Cluster
 	h     host.Host
 	topic *catalog.Topic
 }
@@ -86,7 +89,7 @@ var staleScenarios = map[string]staleScenario{
 func TestRecoveredBrokerMeetsOthers(t *testing.T) {
 	for name, scenario := range staleScenarios {
 		t.Run(name, func(t *testing.T) {
-			for seed := range seedCount(3, 1) {
+			for seed := range storetest.SeedCount(testing.Short(), 3, 1) {
 				if err := scenario.run(seed); err != nil {
 					t.Errorf("seed %d: %v", seed, err)
 				}
@@ -96,7 +99,7 @@ func TestRecoveredBrokerMeetsOthers(t *testing.T) {
 }
 
 func (s staleScenario) run(seed uint64) error {
-	w := &staleWorld{clusterWorld: newClusterWorld(seed, s.nodes, clusterLimit)}
+	w := &staleWorld{Cluster: storetest.NewCluster(seed, s.nodes, storetest.Limit)}
 	var all []int
 	for i := range s.nodes {
 		all = append(all, i+1)
@@ -106,7 +109,7 @@ func (s staleScenario) run(seed uint64) error {
 		setUp = append(setUp, crashes(all...), knows(level.Newest), starts(all...))
 	}
 	setUp = append(setUp, passes(time.Second), crashes(1), creates("new"), recovers(1))
-	return w.drive(func(h host.Host) error {
+	return w.Drive(func(h host.Host) error {
 		w.h = h
 		for i, do := range slices.Concat(setUp, s.steps) {
 			if err := do(w); err != nil {
@@ -131,8 +134,8 @@ func onEach(nodes []int, do func(w *staleWorld, i int) error) step {
 
 func knows(newest level.Level) step {
 	return func(w *staleWorld) error {
-		w.options = func(i int, o *Options) {
-			shortTimeouts(i, o)
+		w.Options = func(i int, o *store.Options) {
+			storetest.ShortTimeouts(i, o)
 			o.Knows = newest
 		}
 		return nil
@@ -142,15 +145,15 @@ func knows(newest level.Level) step {
 func creates(name string) step {
 	return func(w *staleWorld) error {
 		create := catalog.CreateTopic{ID: catalog.ID{name[0]}, Name: name, Assignments: [][]int32{{1, 2, 3}}}
-		if len(w.nodes) == 5 { // so that it survives the loss of the controller too
+		if len(w.Nodes) == 5 { // so that it survives the loss of the controller too
 			create.Assignments = [][]int32{{1, 2, 3, 4, 5}}
 		}
-		r, err := w.change(w.h, 1, create)
-		if err != nil || !succeeded(r) {
+		r, err := w.Change(w.h, 1, create)
+		if err != nil || !storetest.Succeeded(r) {
 			return fmt.Errorf("create %s: got %v, %w; want success", name, r, err)
 		}
 		w.topic = r.Topic
-		return w.produce(w.h, w.sets[1], r.Topic, 0, "before")
+		return w.Produce(w.h, w.Sets[1], r.Topic, 0, "before")
 	}
 }
 
@@ -160,30 +163,30 @@ func starts(nodes ...int) step {
 		for _, node := range nodes {
 			indexes = append(indexes, node-1)
 		}
-		return w.up(w.h, indexes...)
+		return w.Up(w.h, indexes...)
 	}
 }
 
 // boots does not wait for the nodes, whose starts may fail.
 func boots(nodes ...int) step {
 	return onEach(nodes, func(w *staleWorld, i int) error {
-		w.boot(i, func(h host.Host, s *Set) { _ = register(h, s) })
+		w.Boot(i, func(h host.Host, s *store.Set) { _ = storetest.Register(h, s) })
 		return nil
 	})
 }
 
 func crashes(nodes ...int) step {
 	return onEach(nodes, func(w *staleWorld, i int) error {
-		w.crash(i, sim.Power)
+		w.Crash(i, sim.Power)
 		return nil
 	})
 }
 
-func controllerCrashes(w *staleWorld) error { return crashes(int(w.sets[1].Controller()))(w) }
+func controllerCrashes(w *staleWorld) error { return crashes(int(w.Sets[1].Controller()))(w) }
 
 func recovers(nodes ...int) step {
 	return onEach(nodes, func(w *staleWorld, i int) error {
-		_, err := w.recoverCatalog(w.h, i, true)
+		_, err := w.RecoverCatalog(w.h, i, true)
 		return err
 	})
 }
@@ -197,10 +200,10 @@ func passes(d time.Duration) step {
 
 func isolates(nodes ...int) step {
 	return onEach(nodes, func(w *staleWorld, i int) error {
-		for j, other := range w.nodes {
+		for j, other := range w.Nodes {
 			if !slices.Contains(nodes, j+1) {
-				w.world.Cut(w.nodes[i], other)
-				w.world.Cut(other, w.nodes[i])
+				w.World.Cut(w.Nodes[i], other)
+				w.World.Cut(other, w.Nodes[i])
 			}
 		}
 		return nil
@@ -208,10 +211,10 @@ func isolates(nodes ...int) step {
 }
 
 func heals(w *staleWorld) error {
-	for _, from := range w.nodes {
-		for _, to := range w.nodes {
-			if w.world.Cuts(from, to) {
-				w.world.Heal(from, to)
+	for _, from := range w.Nodes {
+		for _, to := range w.Nodes {
+			if w.World.Cuts(from, to) {
+				w.World.Heal(from, to)
 			}
 		}
 	}
@@ -220,8 +223,8 @@ func heals(w *staleWorld) error {
 
 func demotes(nodes ...int) step {
 	return onEach(nodes, func(w *staleWorld, i int) error {
-		return w.on(w.h, i, func(h host.Host, s *Set) error {
-			code, _ := s.SetVoter(s.o.Node, s.Identity().Directory, false, deadline(h))
+		return w.On(w.h, i, func(h host.Host, s *store.Set) error {
+			code, _ := s.SetVoter(s.Identity().Node, s.Identity().Directory, false, storetest.Deadline(h))
 			return code.Err()
 		})
 	})
@@ -231,9 +234,9 @@ func demotes(nodes ...int) step {
 func declaresLost(nodes ...int) step {
 	return onEach(nodes, func(w *staleWorld, i int) error {
 		w.h.Clock.Sleep(5 * time.Second) // until the broker is fenced
-		b, _ := w.sets[0].Catalog().Broker(int32(i + 1))
-		r, err := w.change(w.h, 0, catalog.LoseDirectory{Node: b.Node, Directory: b.Directory})
-		if err != nil || !succeeded(r) {
+		b, _ := w.Sets[0].Catalog().Broker(int32(i + 1))
+		r, err := w.Change(w.h, 0, catalog.LoseDirectory{Node: b.Node, Directory: b.Directory})
+		if err != nil || !storetest.Succeeded(r) {
 			return fmt.Errorf("declare the directory lost: got %v, %w; want success", r, err)
 		}
 		return nil
@@ -242,22 +245,24 @@ func declaresLost(nodes ...int) step {
 
 // failure returns the error with which a node has stopped or not started, or nil.
 func (w *staleWorld) failure(i int) error {
-	if w.sets[i] == nil {
-		return w.errs[i]
+	if w.Sets[i] == nil {
+		return w.Errs[i]
 	}
-	err, _ := w.sets[i].Failed().Try()
+	err, _ := w.Sets[i].Failed().Try()
 	return err
 }
 
 func stopWith(text string, nodes ...int) step {
 	return onEach(nodes, func(w *staleWorld, i int) error {
-		if err := until(w.h, followLimit, "it stops", func() bool { return w.failure(i) != nil }); err != nil {
+		if err := storetest.Until(w.h, storetest.FollowLimit, "it stops", func() bool {
+			return w.failure(i) != nil
+		}); err != nil {
 			return err
 		}
 		if err := w.failure(i); !strings.Contains(err.Error(), text) {
 			return fmt.Errorf("got %q, want %q in it", err, text)
 		}
-		w.crash(i, sim.Power)
+		w.Crash(i, sim.Power)
 		return nil
 	})
 }
@@ -266,8 +271,9 @@ func areRefused(nodes ...int) step { return stopWith(datadir.RefusedRecoveryName
 
 // beginsToFollow waits until node 2 has decided for the recovery, and keeps it from receiving that catalog.
 func beginsToFollow(w *staleWorld) error {
-	decided := func() bool { return w.sets[1].cluster.gate.followed != nil }
-	if err := pollUntil(w.h, time.Millisecond, followLimit, "node 2 follows the recovery", decided); err != nil {
+	decided := func() bool { return w.Sets[1].FollowsRecovery() }
+	if err := storetest.PollUntil(w.h, time.Millisecond, storetest.FollowLimit, "node 2 follows the recovery",
+		decided); err != nil {
 		return err
 	}
 	return isolates(1)(w)
@@ -275,28 +281,31 @@ func beginsToFollow(w *staleWorld) error {
 
 // hearsRecoveredController waits until node 2 takes node 1 for the controller, which is before it has that catalog.
 func hearsRecoveredController(w *staleWorld) error {
-	s := w.sets[1]
-	heard := func() bool { return s.cluster.gate.followed != nil && s.Controller() == 1 }
-	return pollUntil(w.h, time.Millisecond, followLimit, "node 2 knows the recovered controller", heard)
+	s := w.Sets[1]
+	heard := func() bool { return s.FollowsRecovery() && s.Controller() == 1 }
+	return storetest.PollUntil(w.h, time.Millisecond, storetest.FollowLimit, "node 2 knows the recovered controller",
+		heard)
 }
 
 // findsController checks that node 2 knows the controller of its own quorum again, although that has a lower term.
 func findsController(w *staleWorld) error {
 	agrees := func() bool {
-		controller := w.sets[2].Controller()
-		return controller >= 0 && controller == w.sets[1].Controller()
+		controller := w.Sets[2].Controller()
+		return controller >= 0 && controller == w.Sets[1].Controller()
 	}
-	return until(w.h, followLimit, "node 2 knows the same controller as node 3", agrees)
+	return storetest.Until(w.h, storetest.FollowLimit, "node 2 knows the same controller as node 3", agrees)
 }
 
 // conflictEndsWithLink checks that node 3 does not advise to replace node 2 once that has rejoined it.
 func conflictEndsWithLink(w *staleWorld) error {
-	s := w.sets[2]
+	s := w.Sets[2]
 	refused := func() bool { return len(s.RecoveryConflicts()) > 0 }
-	if err := until(w.h, followLimit, "node 2 is refused", refused); err != nil {
+	if err := storetest.Until(w.h, storetest.FollowLimit, "node 2 is refused", refused); err != nil {
 		return err
 	}
-	if err := until(w.h, followLimit, "node 2 rejoins", func() bool { return s.cluster.linked(2) }); err != nil {
+	if err := storetest.Until(w.h, storetest.FollowLimit, "node 2 rejoins", func() bool {
+		return s.Linked(2)
+	}); err != nil {
 		return err
 	}
 	if got := s.RecoveryConflicts(); len(got) > 0 {
@@ -307,11 +316,11 @@ func conflictEndsWithLink(w *staleWorld) error {
 
 // rivalCountsUntilStopped checks that node 1 knows that node 2 runs and will never follow, but only while it does run.
 func rivalCountsUntilStopped(w *staleWorld) error {
-	s := w.sets[0]
+	s := w.Sets[0]
 	if got, ok := s.Unjoined(s.Catalog(), 2); !ok || !got.Refuses {
 		return fmt.Errorf("got %+v, %t; want node 2 running and refusing", got, ok)
 	}
-	w.crash(1, sim.Power)
+	w.Crash(1, sim.Power)
 	w.h.Clock.Sleep(10 * time.Second)
 	if got, ok := s.Unjoined(s.Catalog(), 2); ok {
 		return fmt.Errorf("got %+v for a stopped node, want nothing", got)
@@ -324,31 +333,31 @@ func staysMarked(w *staleWorld) error {
 	if err := isolates(1)(w); err != nil {
 		return err
 	}
-	return w.refusedStart(w.h, 0, datadir.RefusedRecoveryName)
+	return refusedStart(w.Cluster, w.h, 0, datadir.RefusedRecoveryName)
 }
 
 // writesAlone writes a record that only node 1 has.
 func writesAlone(w *staleWorld) error {
-	r, err := w.change(w.h, 0, catalog.CreateTopic{ID: catalog.ID{1}, Name: "alone", Assignments: [][]int32{{1}}})
-	if err != nil || !succeeded(r) {
+	r, err := w.Change(w.h, 0, catalog.CreateTopic{ID: catalog.ID{1}, Name: "alone", Assignments: [][]int32{{1}}})
+	if err != nil || !storetest.Succeeded(r) {
 		return fmt.Errorf("create: got %v, %w; want success", r, err)
 	}
 	w.topic = r.Topic
-	return w.produce(w.h, w.sets[0], r.Topic, 0, "alone")
+	return w.Produce(w.h, w.Sets[0], r.Topic, 0, "alone")
 }
 
 func readsAlone(w *staleWorld) error {
 	w.h.Clock.Sleep(time.Second)
-	if got, err := values(w.sets[0], w.topic, 0); err != nil || !slices.Equal(got, []string{"alone"}) {
+	if got, err := storetest.Values(w.Sets[0], w.topic, 0); err != nil || !slices.Equal(got, []string{"alone"}) {
 		return fmt.Errorf("got values %v, %w; want alone", got, err)
 	}
 	return nil
 }
 
 func unmarks(w *staleWorld) (err error) {
-	w.nodes[0].Boot(func(h host.Host) { err = datadir.RemoveMarker(h.Disk, datadir.RefusedRecoveryName) })
+	w.Nodes[0].Boot(func(h host.Host) { err = datadir.RemoveMarker(h.Disk, datadir.RefusedRecoveryName) })
 	w.h.Clock.Sleep(time.Second)
-	w.crash(0, sim.Power)
+	w.Crash(0, sim.Power)
 	return err
 }
 
@@ -358,7 +367,7 @@ func keepGeneration(want uint64, nodes ...int) step {
 		if err := w.failure(i); err != nil {
 			return fmt.Errorf("got %w, want it to keep running", err)
 		}
-		if got := w.sets[i].Catalog().Generation; got != want {
+		if got := w.Sets[i].Catalog().Generation; got != want {
 			return fmt.Errorf("got generation %d, want %d", got, want)
 		}
 		return nil
@@ -368,18 +377,18 @@ func keepGeneration(want uint64, nodes ...int) step {
 // quorumServes checks that the nodes keep their metadata, that one reports node 1, and that the new topic is intact.
 func quorumServes(nodes ...int) step {
 	return func(w *staleWorld) error {
-		w.h.Clock.Sleep(2 * abandonAfter)
+		w.h.Clock.Sleep(2 * reassign.StrayTimeout)
 		if err := keepGeneration(1, nodes...)(w); err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(w.sets, func(s *Set) bool { return s != nil && hasConflict(s, 1) }) {
+		if !slices.ContainsFunc(w.Sets, func(s *store.Set) bool { return s != nil && hasConflict(s, 1) }) {
 			return errors.New("got no conflict on any node, want one with node 1")
 		}
-		if err := w.produce(w.h, w.any(), w.topic, 0, "after"); err != nil {
+		if err := w.Produce(w.h, w.Any(), w.topic, 0, "after"); err != nil {
 			return err
 		}
-		leader, _, _, _ := w.any().PartitionLeader(newest(w.any(), w.topic), 0)
-		got, err := values(w.sets[leader-1], w.topic, 0)
+		leader, _, _, _ := w.Any().PartitionLeader(storetest.Newest(w.Any(), w.topic), 0)
+		got, err := storetest.Values(w.Sets[leader-1], w.topic, 0)
 		if err != nil || !slices.Equal(slices.Compact(got), []string{"before", "after"}) {
 			return fmt.Errorf("got values %v, %w; want before, after", got, err)
 		}
@@ -387,14 +396,14 @@ func quorumServes(nodes ...int) step {
 	}
 }
 
-func hasConflict(s *Set, node int32) bool {
-	return slices.ContainsFunc(s.RecoveryConflicts(), func(c RecoveryConflict) bool { return c.Node == node })
+func hasConflict(s *store.Set, node int32) bool {
+	return slices.ContainsFunc(s.RecoveryConflicts(), func(c store.RecoveryConflict) bool { return c.Node == node })
 }
 
 // conflict checks that two nodes report each other, and have no link.
 func conflict(a, b int32) step {
 	return func(w *staleWorld) error {
-		first, second := w.sets[a-1], w.sets[b-1]
+		first, second := w.Sets[a-1], w.Sets[b-1]
 		if !hasConflict(first, b) || !hasConflict(second, a) || first.Alive(b) {
 			return fmt.Errorf("got the conflicts %v and %v, reachable %t; want nodes %d and %d to exclude each other",
 				first.RecoveryConflicts(), second.RecoveryConflicts(), first.Alive(b), a, b)
@@ -407,8 +416,8 @@ func conflict(a, b int32) step {
 func follow(nodes ...int) step {
 	return onEach(nodes, func(w *staleWorld, i int) error {
 		w.h.Clock.Sleep(20 * time.Second)
-		b, _ := w.sets[0].Catalog().Broker(int32(i + 1))
-		if b.Fenced || b.Epoch == recovery.EpochBeforeRecovery || b.Incarnation != w.sets[i].Identity().Incarnation {
+		b, _ := w.Sets[0].Catalog().Broker(int32(i + 1))
+		if b.Fenced || b.Epoch == recovery.EpochBeforeRecovery || b.Incarnation != w.Sets[i].Identity().Incarnation {
 			return fmt.Errorf("got the registration %+v, want a new and unfenced one of the running process", b)
 		}
 		return nil

@@ -1,4 +1,4 @@
-package store
+package store_test
 
 import (
 	"errors"
@@ -10,73 +10,63 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/internal/storetest"
 	"millrace/sim"
 )
 
 // TestALostDiskIsReplaced wipes the disk of one of three initial nodes. The node is rejected until its old directory is
 // declared lost, and then regains its vote and all its partitions.
 func TestALostDiskIsReplaced(t *testing.T) {
-	for seed := range seedCount(12, 1) {
-		c := newClusterWorld(seed, 3, clusterLimit)
-		if err := c.drive(func(h host.Host) error { return c.replace(h, int(seed%3)) }); err != nil {
+	for seed := range storetest.SeedCount(testing.Short(), 12, 1) {
+		c := storetest.NewCluster(seed, 3, storetest.Limit)
+		if err := c.Drive(func(h host.Host) error { return replaceLostDisk(c, h, int(seed%3)) }); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 	}
 }
 
-// change proposes a catalog command through node i, and waits for the result.
-func (c *clusterWorld) change(h host.Host, i int, command catalog.Command) (catalog.Result, error) {
-	var r catalog.Result
-	done, s := false, c.sets[i]
-	c.nodes[i].Go("change", func() {
-		r = s.Change(command, s.host.Clock.Now().Add(20*time.Second))
-		done = true
-	})
-	return r, until(h, time.Minute, "a change", func() bool { return done })
-}
-
-func (c *clusterWorld) replace(h host.Host, lost int) error {
-	if err := c.up(h, 0, 1, 2); err != nil {
+func replaceLostDisk(c *storetest.Cluster, h host.Host, lost int) error {
+	if err := c.Up(h, 0, 1, 2); err != nil {
 		return err
 	}
 	other := (lost + 1) % 3
 	create := catalog.CreateTopic{ID: catalog.ID{7}, Name: "t", Partitions: 4, Replication: 3}
-	if _, err := c.change(h, other, create); err != nil {
+	if _, err := c.Change(h, other, create); err != nil {
 		return err
 	}
-	topic, ok := c.sets[other].Catalog().Topic("t")
+	topic, ok := c.Sets[other].Catalog().Topic("t")
 	if !ok {
 		return errors.New("there is no topic")
 	}
 	for p := range topic.Partitions {
-		if err := c.produce(h, c.sets[other], topic, p, "before"); err != nil {
+		if err := c.Produce(h, c.Sets[other], topic, p, "before"); err != nil {
 			return err
 		}
 	}
 	node := int32(lost + 1)
-	previous := c.sets[lost].Identity().Directory
-	c.crash(lost, sim.Power)
-	c.nodes[lost].ReplaceDisk()
+	previous := c.Sets[lost].Identity().Directory
+	c.Crash(lost, sim.Power)
+	c.Nodes[lost].ReplaceDisk()
 	h.Clock.Sleep(3 * time.Second) // let the peers notice that the old process is gone
-	if err := c.refusedStart(h, lost, fmt.Sprintf("millrace broker replace %d", node)); err != nil {
+	if err := refusedStart(c, h, lost, fmt.Sprintf("millrace broker replace %d", node)); err != nil {
 		return err
 	}
-	if err := until(h, time.Minute, "the lost broker is fenced", func() bool {
-		b, ok := c.sets[other].Catalog().Broker(node)
+	if err := storetest.Until(h, time.Minute, "the lost broker is fenced", func() bool {
+		b, ok := c.Sets[other].Catalog().Broker(node)
 		return ok && b.Fenced
 	}); err != nil {
 		return err
 	}
-	if _, err := c.change(h, other, catalog.LoseDirectory{Node: node, Directory: previous}); err != nil {
+	if _, err := c.Change(h, other, catalog.LoseDirectory{Node: node, Directory: previous}); err != nil {
 		return err
 	}
-	if err := c.up(h, lost); err != nil {
+	if err := c.Up(h, lost); err != nil {
 		return fmt.Errorf("with an empty disk: %w", err)
 	}
-	now := c.sets[lost].Identity().Directory
-	err := until(h, 2*time.Minute, "the vote and all replicas are those of the new directory", func() bool {
-		for _, s := range c.sets {
-			members := s.catalog.Members()
+	now := c.Sets[lost].Identity().Directory
+	err := storetest.Until(h, 2*time.Minute, "the vote and all replicas are those of the new directory", func() bool {
+		for _, s := range c.Sets {
+			members := s.CatalogShard().Members()
 			if len(members) != 3 || len(s.VotingNodes()) != 3 {
 				return false
 			}
@@ -86,7 +76,7 @@ func (c *clusterWorld) replace(h host.Host, lost int) error {
 				}
 			}
 		}
-		image := c.sets[lost].Catalog()
+		image := c.Sets[lost].Catalog()
 		topic, _ := image.Topic("t")
 		for p := range topic.Partitions {
 			listed, ok := image.Shard(topic.Partitions[p].Shard)
@@ -103,11 +93,11 @@ func (c *clusterWorld) replace(h host.Host, lost int) error {
 		return err
 	}
 	for p := range topic.Partitions {
-		if err := c.produce(h, c.sets[lost], topic, p, "after"); err != nil {
+		if err := c.Produce(h, c.Sets[lost], topic, p, "after"); err != nil {
 			return err
 		}
 	}
-	if r, err := c.change(h, other, catalog.UnregisterBroker{Node: node}); err != nil || r.Error == wire.ErrNone {
+	if r, err := c.Change(h, other, catalog.UnregisterBroker{Node: node}); err != nil || r.Error == wire.ErrNone {
 		return fmt.Errorf("unregistering a running broker: got %v, %v; want a rejection", r, err)
 	}
 	return nil
@@ -122,26 +112,26 @@ func TestAConnectedBrokerLearnsThatItsDirectoryIsLost(t *testing.T) {
 }
 
 func loseConnectedDirectory(seed uint64) error {
-	c := newClusterWorld(seed, 3, clusterLimit)
-	return c.drive(func(h host.Host) error {
-		if err := c.up(h, 0, 1, 2); err != nil {
+	c := storetest.NewCluster(seed, 3, storetest.Limit)
+	return c.Drive(func(h host.Host) error {
+		if err := c.Up(h, 0, 1, 2); err != nil {
 			return err
 		}
-		lost := c.sets[2]
-		c.nodes[2].HangDisk(sim.DiskWrites | sim.DiskSyncs)
-		err := until(h, 2*time.Minute, "the broker is fenced", func() bool {
-			b, ok := c.sets[0].Catalog().Broker(3)
+		lost := c.Sets[2]
+		c.Nodes[2].HangDisk(sim.DiskWrites | sim.DiskSyncs)
+		err := storetest.Until(h, 2*time.Minute, "the broker is fenced", func() bool {
+			b, ok := c.Sets[0].Catalog().Broker(3)
 			return ok && b.Fenced
 		})
 		if err != nil {
 			return err
 		}
-		r, err := c.change(h, 0, catalog.LoseDirectory{Node: 3, Directory: lost.Identity().Directory})
-		if err != nil || !succeeded(r) {
+		r, err := c.Change(h, 0, catalog.LoseDirectory{Node: 3, Directory: lost.Identity().Directory})
+		if err != nil || !storetest.Succeeded(r) {
 			return fmt.Errorf("declare the directory lost: got %v, %v; want success", r, err)
 		}
-		defer c.crash(2, sim.Kill)
-		return until(h, 10*time.Second, "the broker is rejected", func() bool {
+		defer c.Crash(2, sim.Kill)
+		return storetest.Until(h, 10*time.Second, "the broker is rejected", func() bool {
 			err, failed := lost.Failed().Try()
 			return failed && strings.HasSuffix(err.Error(), "start with an empty one")
 		})

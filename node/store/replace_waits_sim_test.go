@@ -1,4 +1,4 @@
-package store
+package store_test
 
 import (
 	"errors"
@@ -12,15 +12,17 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/datadir"
 	"millrace/node/host"
+	"millrace/node/internal/storetest"
+	"millrace/node/store"
 	"millrace/sim"
 )
 
 // TestAReplacedBrokerWaitsForTheCatalog starts a replaced broker on an empty disk while there is no active controller.
 // It can be neither admitted nor rejected, so it must wait.
 func TestAReplacedBrokerWaitsForTheCatalog(t *testing.T) {
-	for seed := range seedCount(4, 1) {
+	for seed := range storetest.SeedCount(testing.Short(), 4, 1) {
 		c := newWorldOfFour(seed)
-		if err := c.drive(func(h host.Host) error { return c.replaceLeaderless(h, seed%2 > 0) }); err != nil {
+		if err := c.Drive(func(h host.Host) error { return replaceLeaderless(c, h, seed%2 > 0) }); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
 	}
@@ -28,49 +30,49 @@ func TestAReplacedBrokerWaitsForTheCatalog(t *testing.T) {
 
 // replaceLeaderless readmits node 3 after an outage of the controller quorum. With forgets, the node then loses the
 // join response, and repeats its request after the peers have recorded its new directory.
-func (c *clusterWorld) replaceLeaderless(h host.Host, forgets bool) error {
-	if err := c.loseThirdDisk(h); err != nil {
+func replaceLeaderless(c *storetest.Cluster, h host.Host, forgets bool) error {
+	if err := loseThirdDisk(c, h); err != nil {
 		return err
 	}
-	if err := until(h, time.Minute, "the vote of the lost disk is with the fourth", func() bool {
-		return votes(c.sets[0], 1, 2, 4)
+	if err := storetest.Until(h, time.Minute, "the vote of the lost disk is with the fourth", func() bool {
+		return votes(c.Sets[0], 1, 2, 4)
 	}); err != nil {
 		return err
 	}
-	c.crash(1, sim.Kill)
-	c.crash(3, sim.Kill)
-	c.boot(2, nil)
+	c.Crash(1, sim.Kill)
+	c.Crash(3, sim.Kill)
+	c.Boot(2, nil)
 	h.Clock.Sleep(30 * time.Second)
-	if c.errs[2] != nil || c.sets[2] != nil {
-		return fmt.Errorf("without a controller: got %w, want the start to keep waiting", c.errs[2])
+	if c.Errs[2] != nil || c.Sets[2] != nil {
+		return fmt.Errorf("without a controller: got %w, want the start to keep waiting", c.Errs[2])
 	}
-	asking := c.nodes[2].CopyDisk()
-	if err := c.up(h, 1, 3); err != nil {
+	asking := c.Nodes[2].CopyDisk()
+	if err := c.Up(h, 1, 3); err != nil {
 		return err
 	}
-	if err := until(h, time.Minute, "the new directory is admitted",
-		func() bool { return c.errs[2] != nil || c.sets[2] != nil }); err != nil || c.errs[2] != nil {
-		return errors.Join(err, c.errs[2])
+	if err := storetest.Until(h, time.Minute, "the new directory is admitted",
+		func() bool { return c.Errs[2] != nil || c.Sets[2] != nil }); err != nil || c.Errs[2] != nil {
+		return errors.Join(err, c.Errs[2])
 	}
 	if forgets {
-		if err := until(h, time.Minute, "all meta files list the new directory", func() bool {
-			return c.metaLists(3, c.sets[2].Identity().Directory)
+		if err := storetest.Until(h, time.Minute, "all meta files list the new directory", func() bool {
+			return metaLists(c, 3, c.Sets[2].Identity().Directory)
 		}); err != nil {
 			return err
 		}
-		for i := range c.nodes {
-			c.crash(i, sim.Kill)
+		for i := range c.Nodes {
+			c.Crash(i, sim.Kill)
 		}
-		c.nodes[2].RestoreDisk(asking)
-		if err := c.up(h, 0, 1, 3); err != nil {
+		c.Nodes[2].RestoreDisk(asking)
+		if err := c.Up(h, 0, 1, 3); err != nil {
 			return err
 		}
-		if err := c.up(h, 2); err != nil {
+		if err := c.Up(h, 2); err != nil {
 			return fmt.Errorf("second admission: %w", err)
 		}
 	}
-	c.crash(2, sim.Kill)
-	if err := c.up(h, 2); err != nil {
+	c.Crash(2, sim.Kill)
+	if err := c.Up(h, 2); err != nil {
 		return fmt.Errorf("the next start: %w", err)
 	}
 	return nil
@@ -79,57 +81,57 @@ func (c *clusterWorld) replaceLeaderless(h host.Host, forgets bool) error {
 // TestReplacedBrokerToleratesStalePeer starts a replaced broker on an empty disk. At first it reaches only a peer that
 // does not know of the replacement and rejects it. It must keep trying until it reaches the others.
 func TestReplacedBrokerToleratesStalePeer(t *testing.T) {
-	for seed := range seedCount(4, 1) {
-		c := newClusterWorld(seed, 5, clusterLimit)
-		c.options = shortTimeouts
-		if err := c.drive(c.replaceUnheard); err != nil {
+	for seed := range storetest.SeedCount(testing.Short(), 4, 1) {
+		c := storetest.NewCluster(seed, 5, storetest.Limit)
+		c.Options = storetest.ShortTimeouts
+		if err := c.Drive(func(h host.Host) error { return replaceUnheard(c, h) }); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
 	}
 }
 
-func (c *clusterWorld) replaceUnheard(h host.Host) error {
+func replaceUnheard(c *storetest.Cluster, h host.Host) error {
 	const lost, cut = 4, 3
-	if err := c.up(h, 0, 1, 2, 3, 4); err != nil {
+	if err := c.Up(h, 0, 1, 2, 3, 4); err != nil {
 		return err
 	}
-	previous := c.sets[lost].Identity().Directory
-	c.crash(lost, sim.Kill)
-	c.nodes[lost].ReplaceDisk()
-	if err := until(h, time.Minute, "the lost broker is fenced", func() bool {
-		b, ok := c.sets[cut].Catalog().Broker(lost + 1)
+	previous := c.Sets[lost].Identity().Directory
+	c.Crash(lost, sim.Kill)
+	c.Nodes[lost].ReplaceDisk()
+	if err := storetest.Until(h, time.Minute, "the lost broker is fenced", func() bool {
+		b, ok := c.Sets[cut].Catalog().Broker(lost + 1)
 		return ok && b.Fenced
 	}); err != nil {
 		return err
 	}
 	between := func(do func(from, to *sim.Node), i int) {
-		for _, n := range c.nodes[:cut] {
-			do(n, c.nodes[i])
-			do(c.nodes[i], n)
+		for _, n := range c.Nodes[:cut] {
+			do(n, c.Nodes[i])
+			do(c.Nodes[i], n)
 		}
 	}
-	between(c.world.Cut, cut)
-	if err := until(h, time.Minute, "another one leads the catalog", func() bool {
-		return c.sets[0].Controller() > 0 && c.sets[0].Controller() <= cut
+	between(c.World.Cut, cut)
+	if err := storetest.Until(h, time.Minute, "another one leads the catalog", func() bool {
+		return c.Sets[0].Controller() > 0 && c.Sets[0].Controller() <= cut
 	}); err != nil {
 		return err
 	}
-	if r, err := c.change(h, 0, catalog.LoseDirectory{Node: lost + 1, Directory: previous}); err != nil ||
+	if r, err := c.Change(h, 0, catalog.LoseDirectory{Node: lost + 1, Directory: previous}); err != nil ||
 		r.Error != wire.ErrNone {
 		return fmt.Errorf("declare the directory lost: got %v, %w; want success", r, err)
 	}
-	between(c.world.Cut, lost)
-	c.boot(lost, nil)
+	between(c.World.Cut, lost)
+	c.Boot(lost, nil)
 	h.Clock.Sleep(2 * time.Second)
-	between(c.world.Heal, lost)
-	err := until(h, time.Minute, "the new directory is admitted", func() bool {
-		return c.errs[lost] != nil || c.sets[lost] != nil
+	between(c.World.Heal, lost)
+	err := storetest.Until(h, time.Minute, "the new directory is admitted", func() bool {
+		return c.Errs[lost] != nil || c.Sets[lost] != nil
 	})
-	return errors.Join(err, c.errs[lost])
+	return errors.Join(err, c.Errs[lost])
 }
 
 // votes reports whether exactly the given nodes are the voters of the controller quorum.
-func votes(s *Set, nodes ...int32) bool {
+func votes(s *store.Set, nodes ...int32) bool {
 	have := s.VotingNodes()
 	for _, n := range nodes {
 		found := false
@@ -144,9 +146,9 @@ func votes(s *Set, nodes ...int32) bool {
 }
 
 // metaLists reports whether the meta files of all other nodes list node with the given directory.
-func (c *clusterWorld) metaLists(node int32, directory catalog.ID) bool {
-	for i := range c.nodes {
-		identity, err := datadir.ReadMeta(c.hosts[i].Disk)
+func metaLists(c *storetest.Cluster, node int32, directory catalog.ID) bool {
+	for i := range c.Nodes {
+		identity, err := datadir.ReadMeta(c.Hosts[i].Disk)
 		if current, ok := identity.Controller(node); int32(i+1) != node &&
 			(err != nil || !ok || current.Directory != directory) {
 			return false
@@ -156,61 +158,65 @@ func (c *clusterWorld) metaLists(node int32, directory catalog.ID) bool {
 }
 
 // joinFourth has a fourth node join the three that were formed together.
-func (c *clusterWorld) joinFourth(h host.Host) error {
+func joinFourth(c *storetest.Cluster, h host.Host) error {
 	err, done := error(nil), false
-	c.nodes[3].Boot(func(h host.Host) {
-		_, err = Join(h, JoinOptions{
+	c.Nodes[3].Boot(func(h host.Host) {
+		_, err = store.Join(h, store.JoinOptions{
 			Node: 4, Through: func() ([]peer.Address, error) {
-				return c.peers()[:3], nil
+				return c.Peers()[:3], nil
 			}, Listen: "n4:19100", Secret: []byte("secret"),
 		})
 		done = true
 	})
-	if late := until(h, time.Minute, "the fourth joins", func() bool { return done }); late != nil || err != nil {
+	if late := storetest.Until(h, time.Minute, "the fourth joins", func() bool {
+		return done
+	}); late != nil || err != nil {
 		return errors.Join(late, err)
 	}
-	c.crash(3, sim.Kill)
-	return c.up(h, 3)
+	c.Crash(3, sim.Kill)
+	return c.Up(h, 3)
 }
 
 // TestWipedInitialMemberIsRejected wipes node 3 just after node 1 has created the cluster. Node 2 does not know of the
 // cluster yet, and accepts its connection. Node 3 must still be rejected, because its old directory was never declared
 // lost.
 func TestWipedInitialMemberIsRejected(t *testing.T) {
-	for seed := range seedCount(4, 1) {
-		c := newClusterWorld(seed, 3, clusterLimit)
-		if err := c.drive(c.loseFounder); err != nil {
+	for seed := range storetest.SeedCount(testing.Short(), 4, 1) {
+		c := storetest.NewCluster(seed, 3, storetest.Limit)
+		if err := c.Drive(func(h host.Host) error { return loseFounder(c, h) }); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
 	}
 }
 
-func (c *clusterWorld) loseFounder(h host.Host) error {
-	for i := range c.nodes {
-		c.boot(i, nil)
+func loseFounder(c *storetest.Cluster, h host.Host) error {
+	for i := range c.Nodes {
+		c.Boot(i, nil)
 	}
 	for formed := false; !formed; {
 		h.Clock.Sleep(100 * time.Microsecond)
-		identity, err := datadir.ReadMeta(c.hosts[0].Disk)
+		identity, err := datadir.ReadMeta(c.Hosts[0].Disk)
 		formed = err == nil && identity.Formed()
 	}
-	c.crash(0, sim.Kill)
-	if identity, err := datadir.ReadMeta(c.hosts[1].Disk); err != nil || identity.Formed() {
+	c.Crash(0, sim.Kill)
+	if identity, err := datadir.ReadMeta(c.Hosts[1].Disk); err != nil || identity.Formed() {
 		return fmt.Errorf("got a cluster on node 2 (error: %w), want none yet", err)
 	}
-	c.crash(2, sim.Kill)
-	c.nodes[2].ReplaceDisk()
+	c.Crash(2, sim.Kill)
+	c.Nodes[2].ReplaceDisk()
 	h.Clock.Sleep(100 * time.Millisecond) // let node 2 notice the crash
-	c.world.Cut(c.nodes[0], c.nodes[2])
-	c.world.Cut(c.nodes[2], c.nodes[0])
-	c.boot(2, nil)
+	c.World.Cut(c.Nodes[0], c.Nodes[2])
+	c.World.Cut(c.Nodes[2], c.Nodes[0])
+	c.Boot(2, nil)
 	h.Clock.Sleep(time.Second) // let node 2 accept the connection
-	c.boot(0, nil)
-	if err := until(h, time.Minute, "an answer", func() bool { return c.errs[2] != nil || c.sets[2] != nil }); err != nil {
+	c.Boot(0, nil)
+	if err := storetest.Until(h, time.Minute, "an answer", func() bool {
+		return c.Errs[2] != nil || c.Sets[2] != nil
+	}); err != nil {
 		return err
 	}
-	if c.errs[2] == nil || !strings.Contains(c.errs[2].Error(), "millrace broker replace 3") {
-		return fmt.Errorf("wiped initial member: got %w, want a rejection that names broker replace", c.errs[2])
+	if c.Errs[2] == nil || !strings.Contains(c.Errs[2].Error(), "millrace broker replace 3") {
+		return fmt.Errorf("wiped initial member: got %w, want a rejection that names broker replace", c.Errs[2])
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-package store
+package store_test
 
 import (
 	"errors"
@@ -12,6 +12,8 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/datadir"
 	"millrace/node/host"
+	"millrace/node/internal/storetest"
+	"millrace/node/store"
 	"millrace/partition"
 	"millrace/sim"
 )
@@ -20,7 +22,7 @@ const replacementDelay = 10 * time.Second
 
 // replacingCluster is a cluster whose brokers restart with automatic replacement. Its slices are indexed like nodes.
 type replacingCluster struct {
-	*clusterWorld
+	*storetest.Cluster
 	h       host.Host
 	cluster string
 	// old are the first directories, reasons the last ones given to Blocked, and unmounted the results of CheckMounts.
@@ -56,7 +58,7 @@ var (
 func TestAutomaticReplacement(t *testing.T) {
 	for name, c := range replacementCases {
 		t.Run(name, func(t *testing.T) {
-			for seed := range seedCount(2, 1) {
+			for seed := range storetest.SeedCount(testing.Short(), 2, 1) {
 				if err := c.run(seed); err != nil {
 					t.Errorf("seed %d: %v", seed, err)
 				}
@@ -66,28 +68,28 @@ func TestAutomaticReplacement(t *testing.T) {
 }
 
 func (rc replacementCase) run(seed uint64) error {
-	c := &replacingCluster{clusterWorld: newClusterWorld(seed, rc.nodes, clusterLimit)}
+	c := &replacingCluster{Cluster: storetest.NewCluster(seed, rc.nodes, storetest.Limit)}
 	c.reasons, c.unmounted = make([]string, rc.nodes+1), make([]string, rc.nodes+1)
-	c.options = func(i int, o *Options) {
-		shortTimeouts(i, o)
+	c.Options = func(i int, o *store.Options) {
+		storetest.ShortTimeouts(i, o)
 		o.Peers, o.WAL.MaxBytes = o.Peers[:rc.nodes], 1<<20
 		o.FillRate = func(*catalog.Image, partition.ID, int32) int64 { return c.fillRate }
 	}
-	c.nodes[0].SetWALLayout(sim.WALLayout{OwnVolume: true})
-	return c.drive(func(h host.Host) error {
+	c.Nodes[0].SetWALLayout(sim.WALLayout{OwnVolume: true})
+	return c.Drive(func(h host.Host) error {
 		c.h = h
-		if err := c.up(h, []int{0, 1, 2, 3, 4}[:rc.nodes]...); err != nil {
+		if err := c.Up(h, []int{0, 1, 2, 3, 4}[:rc.nodes]...); err != nil {
 			return err
 		}
-		for _, s := range c.sets {
+		for _, s := range c.Sets {
 			c.cluster, c.old = s.Identity().ClusterID, append(c.old, s.Identity().Directory)
 		}
-		r, err := c.change(h, 0, catalog.CreateTopic{ID: catalog.ID{7}, Name: "t", Assignments: rc.assignment})
-		if err != nil || !succeeded(r) {
+		r, err := c.Change(h, 0, catalog.CreateTopic{ID: catalog.ID{7}, Name: "t", Assignments: rc.assignment})
+		if err != nil || !storetest.Succeeded(r) {
 			return fmt.Errorf("create the topic: got %v, %w; want success", r, err)
 		}
 		for p := range rc.assignment {
-			if err := c.produce(h, c.sets[0], r.Topic, p, strings.Repeat("x", 2000)); err != nil {
+			if err := c.Produce(h, c.Sets[0], r.Topic, p, strings.Repeat("x", 2000)); err != nil {
 				return err
 			}
 		}
@@ -98,52 +100,55 @@ func (rc replacementCase) run(seed uint64) error {
 
 // start boots machine i as a broker with automatic replacement, as package core does.
 func (c *replacingCluster) start(i int, node int32) {
-	c.sets[i], c.errs[i], c.reasons[i] = nil, nil, ""
-	c.nodes[i].Boot(func(h host.Host) {
-		c.hosts[i] = h
-		o := smallOptions()
-		o.Node, o.Peers, o.Secret, o.ClusterID, o.Pinned = node, c.peers(), []byte("secret"), c.cluster, true
-		c.options(i, &o)
-		join := JoinOptions{Node: node, ClusterID: c.cluster, Listen: c.peers()[i].Addr, Secret: o.Secret, Through: func() ([]peer.Address, error) {
-			return slices.DeleteFunc(slices.Clone(o.Peers), func(p peer.Address) bool { return p.Node == node }), nil
-		}}
-		mustJoin, err := AwaitReplacement(h, ReplacementOptions{
+	c.Sets[i], c.Errs[i], c.reasons[i] = nil, nil, ""
+	c.Nodes[i].Boot(func(h host.Host) {
+		c.Hosts[i] = h
+		o := storetest.SmallOptions()
+		o.Node, o.Peers, o.Secret, o.ClusterID, o.Pinned = node, c.Peers(), []byte("secret"), c.cluster, true
+		c.Options(i, &o)
+		join := store.JoinOptions{Node: node, ClusterID: c.cluster, Listen: c.Peers()[i].Addr, Secret: o.Secret,
+			Through: func() ([]peer.Address, error) {
+				return slices.DeleteFunc(slices.Clone(o.Peers), func(p peer.Address) bool {
+					return p.Node == node
+				}), nil
+			}}
+		mustJoin, err := store.AwaitReplacement(h, store.ReplacementOptions{
 			JoinOptions: join, Delay: replacementDelay,
 			CheckMounts: func() (string, error) { return c.unmounted[i], nil }, Blocked: func(reason string) { c.reasons[i] = reason },
 		})
 		if mustJoin {
-			_, err = Join(h, join)
+			_, err = store.Join(h, join)
 		}
-		var s *Set
+		var s *store.Set
 		if err == nil {
-			s, err = Open(h, o)
+			s, err = store.Open(h, o)
 		}
 		if err == nil {
-			err = register(h, s)
+			err = storetest.Register(h, s)
 		}
-		c.sets[i], c.errs[i] = s, err
+		c.Sets[i], c.Errs[i] = s, err
 	})
 }
 
 // empty restarts a broker on an empty disk, and returns the old one.
 func (c *replacingCluster) empty(i int) *sim.Image {
-	c.crash(i, sim.Power)
-	old := c.nodes[i].CopyDisk()
-	c.nodes[i].ReplaceDisk()
+	c.Crash(i, sim.Power)
+	old := c.Nodes[i].CopyDisk()
+	c.Nodes[i].ReplaceDisk()
 	c.start(i, int32(i+1))
 	return old
 }
 
 // restore restarts a broker on an earlier disk.
 func (c *replacingCluster) restore(i int, disk *sim.Image) {
-	c.crash(i, sim.Power)
-	c.nodes[i].RestoreDisk(disk)
+	c.Crash(i, sim.Power)
+	c.Nodes[i].RestoreDisk(disk)
 	c.start(i, int32(i+1))
 }
 
 // lost counts the directories that some broker knows to be lost.
 func (c *replacingCluster) lost() (n int) {
-	for _, s := range c.sets {
+	for _, s := range c.Sets {
 		if s != nil {
 			n = max(n, s.PeekCatalog().Gone.Len())
 		}
@@ -156,10 +161,10 @@ func (c *replacingCluster) waits(reason string, machines ...int) error {
 	before := c.lost()
 	c.h.Clock.Sleep(3 * replacementDelay)
 	for _, i := range machines {
-		waiting := c.errs[i] == nil && c.sets[i] == nil && !slices.Contains(c.nodes[i].Files(), datadir.MetaName)
+		waiting := c.Errs[i] == nil && c.Sets[i] == nil && !slices.Contains(c.Nodes[i].Files(), datadir.MetaName)
 		if !waiting || c.lost() != before || !strings.Contains(c.reasons[i], reason) {
 			return fmt.Errorf("machine %d: got the error %v, the reason %q and %d newly lost directories; want it to wait because %q",
-				i+1, c.errs[i], c.reasons[i], c.lost()-before, reason)
+				i+1, c.Errs[i], c.reasons[i], c.lost()-before, reason)
 		}
 	}
 	return nil
@@ -167,10 +172,11 @@ func (c *replacingCluster) waits(reason string, machines ...int) error {
 
 // settles waits until all brokers run, so many directories are lost, and each replica has the record of its partition.
 func (c *replacingCluster) settles(lost int) error {
-	err := until(c.h, 3*time.Minute, "all brokers are in sync", func() bool {
-		return errors.Join(c.errs...) != nil || (!slices.Contains(c.sets, nil) && !slices.ContainsFunc(c.sets, lacksRecord))
+	err := storetest.Until(c.h, 3*time.Minute, "all brokers are in sync", func() bool {
+		return errors.Join(c.Errs...) != nil ||
+			(!slices.Contains(c.Sets, nil) && !slices.ContainsFunc(c.Sets, lacksRecord))
 	})
-	if err := errors.Join(err, errors.Join(c.errs...)); err != nil {
+	if err := errors.Join(err, errors.Join(c.Errs...)); err != nil {
 		return fmt.Errorf("%w; the reasons are %q", err, c.reasons)
 	}
 	if c.lost() != lost {
@@ -179,14 +185,14 @@ func (c *replacingCluster) settles(lost int) error {
 	return nil
 }
 
-func lacksRecord(s *Set) bool {
+func lacksRecord(s *store.Set) bool {
 	image := s.PeekCatalog()
 	topic, ok := image.Topic("t")
 	if !ok || image.HasDocument(catalog.Replacing) {
 		return true
 	}
 	for i, p := range topic.Partitions {
-		if !slices.Contains(p.Replicas, s.o.Node) {
+		if !slices.Contains(p.Replicas, s.Identity().Node) {
 			continue
 		}
 		at, _ := s.Follow(topic.ID, int32(i))
@@ -199,10 +205,12 @@ func lacksRecord(s *Set) bool {
 
 // replacesEach ends with none of the first disks, which includes the controller's.
 func (c *replacingCluster) replacesEach() error {
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		began := c.h.Clock.Now()
 		old := c.empty(i)
-		if err := until(c.h, time.Minute, "the directory is declared lost", func() bool { return c.lost() > i }); err != nil {
+		if err := storetest.Until(c.h, time.Minute, "the directory is declared lost", func() bool {
+			return c.lost() > i
+		}); err != nil {
 			return fmt.Errorf("%w; the reason is %q", err, c.reasons[i])
 		}
 		if took := c.h.Clock.Now().Sub(began); took < replacementDelay {
@@ -211,10 +219,10 @@ func (c *replacingCluster) replacesEach() error {
 		if err := c.settles(i + 1); err != nil {
 			return err
 		}
-		c.crash(i, sim.Power)
-		fresh := c.nodes[i].CopyDisk()
-		c.nodes[i].RestoreDisk(old)
-		if err := c.refusedStart(c.h, i, "was given up"); err != nil {
+		c.Crash(i, sim.Power)
+		fresh := c.Nodes[i].CopyDisk()
+		c.Nodes[i].RestoreDisk(old)
+		if err := refusedStart(c.Cluster, c.h, i, "was given up"); err != nil {
 			return fmt.Errorf("the old disk: %w", err)
 		}
 		c.restore(i, fresh)
@@ -231,7 +239,7 @@ func (c *replacingCluster) waitsForMount() error {
 	if err := c.waits("not mounted", 2); err != nil {
 		return err
 	}
-	if files := c.nodes[2].Files(); len(files) > 0 {
+	if files := c.Nodes[2].Files(); len(files) > 0 {
 		return fmt.Errorf("got the files %v below the mount point, want none", files)
 	}
 	c.unmounted[2] = ""
@@ -240,9 +248,9 @@ func (c *replacingCluster) waitsForMount() error {
 }
 
 func (c *replacingCluster) waitsForEmptyWAL() error {
-	c.crash(0, sim.Power)
+	c.Crash(0, sim.Power)
 	var emptyVolume *sim.Image
-	c.restore(0, emptyVolume.WithWALOf(c.nodes[0].CopyDisk()))
+	c.restore(0, emptyVolume.WithWALOf(c.Nodes[0].CopyDisk()))
 	if err := c.waits(datadir.ErrWALForeign.Error(), 0); err != nil {
 		return err
 	}
@@ -256,10 +264,11 @@ func (c *replacingCluster) keepsOnlyReplica() error {
 	if err := c.waits("the only replica of t-0", 2); err != nil {
 		return err
 	}
-	if r, err := c.change(c.h, 0, catalog.LoseDirectory{Node: 3, Directory: c.old[2]}); err != nil || !succeeded(r) {
+	if r, err := c.Change(c.h, 0, catalog.LoseDirectory{Node: 3, Directory: c.old[2]}); err != nil ||
+		!storetest.Succeeded(r) {
 		return fmt.Errorf("declare the directory lost: got %v, %w; want success", r, err)
 	}
-	return until(c.h, time.Minute, "the broker starts", func() bool { return c.sets[2] != nil })
+	return storetest.Until(c.h, time.Minute, "the broker starts", func() bool { return c.Sets[2] != nil })
 }
 
 // survivesTwoEmpty empties the two brokers with the lowest ids, which would create a new cluster, beside a member that runs,
@@ -270,7 +279,7 @@ func (c *replacingCluster) survivesTwoEmpty() error {
 	if err := c.waits("no active controller", 0, 1); err != nil {
 		return err
 	}
-	c.crash(2, sim.Kill)
+	c.Crash(2, sim.Kill)
 	if err := c.waits("no broker of cluster", 0, 1); err != nil {
 		return err
 	}
@@ -294,19 +303,19 @@ func (c *replacingCluster) keepsMajority() error {
 
 // waitsForRepair lets broker 2 fall so far behind that a Raft snapshot leaves holes, and then empties broker 3.
 func (c *replacingCluster) waitsForRepair() error {
-	c.crash(1, sim.Kill)
-	topic, _ := c.sets[0].PeekCatalog().Topic("t")
+	c.Crash(1, sim.Kill)
+	topic, _ := c.Sets[0].PeekCatalog().Topic("t")
 	for range 100 {
-		if err := c.produce(c.h, c.sets[0], topic, 0, strings.Repeat("x", 20_000)); err != nil {
+		if err := c.Produce(c.h, c.Sets[0], topic, 0, strings.Repeat("x", 20_000)); err != nil {
 			return err
 		}
 	}
 	c.fillRate = 1
-	if err := c.up(c.h, 1); err != nil {
+	if err := c.Up(c.h, 1); err != nil {
 		return err
 	}
-	if err := until(c.h, time.Minute, "broker 2 has holes", func() bool {
-		at, _ := c.sets[1].Follow(topic.ID, 0)
+	if err := storetest.Until(c.h, time.Minute, "broker 2 has holes", func() bool {
+		at, _ := c.Sets[1].Follow(topic.ID, 0)
 		return at.Log != nil && !at.Log.Whole()
 	}); err != nil {
 		return err
@@ -324,11 +333,13 @@ func (c *replacingCluster) takesTurns() error {
 	c.fillRate = 10
 	c.empty(3)
 	c.empty(4)
-	if err := until(c.h, time.Minute, "one broker is replaced", func() bool { return c.sets[3] != nil || c.sets[4] != nil }); err != nil {
+	if err := storetest.Until(c.h, time.Minute, "one broker is replaced", func() bool {
+		return c.Sets[3] != nil || c.Sets[4] != nil
+	}); err != nil {
 		return err
 	}
 	first, second := 3, 4
-	if c.sets[first] == nil {
+	if c.Sets[first] == nil {
 		first, second = second, first
 	}
 	if err := c.waits(fmt.Sprintf("broker %d is being replaced", first+1), second); err != nil {
@@ -339,10 +350,10 @@ func (c *replacingCluster) takesTurns() error {
 }
 
 func (c *replacingCluster) restartsDelay() error {
-	controller := int(c.sets[0].Controller()) - 1
+	controller := int(c.Sets[0].Controller()) - 1
 	c.empty(3 + controller%2) // one that is not the controller, and has no partition
 	c.h.Clock.Sleep(replacementDelay * 2 / 3)
-	c.crash(controller, sim.Kill)
+	c.Crash(controller, sim.Kill)
 	c.start(controller, int32(controller+1))
 	c.h.Clock.Sleep(replacementDelay * 9 / 10)
 	if c.lost() > 0 {
@@ -353,8 +364,8 @@ func (c *replacingCluster) restartsDelay() error {
 
 // sparesRunningBroker starts a second process under the id of a running broker.
 func (c *replacingCluster) sparesRunningBroker() error {
-	c.nodes = append(c.nodes, c.world.AddNode("n3b"))
-	c.sets, c.hosts, c.errs = append(c.sets, nil), append(c.hosts, host.Host{}), append(c.errs, nil)
+	c.Nodes = append(c.Nodes, c.World.AddNode("n3b"))
+	c.Sets, c.Hosts, c.Errs = append(c.Sets, nil), append(c.Hosts, host.Host{}), append(c.Errs, nil)
 	c.start(3, 3)
 	return c.waits("another process runs as broker 3", 3)
 }

@@ -1,4 +1,4 @@
-package store
+package store_test
 
 import (
 	"fmt"
@@ -12,7 +12,9 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/datadir"
 	"millrace/node/host"
+	"millrace/node/internal/storetest"
 	"millrace/node/shard"
+	"millrace/node/store"
 	"millrace/node/store/internal/background"
 	"millrace/partition/partitiontest"
 )
@@ -23,7 +25,7 @@ func want(t *testing.T, h host.Host, p *shard.Pending, err error) shard.Result {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, ok := p.GetUntil(deadline(h))
+	r, ok := p.GetUntil(storetest.Deadline(h))
 	if !ok || r.Error != wire.ErrNone {
 		t.Fatalf("got %+v (completed: %v), want success", r, ok)
 	}
@@ -35,22 +37,22 @@ func TestProduceRestartRecover(t *testing.T) {
 	var all []string
 	for life := range 4 {
 		h := newMachine(t, dir)
-		s, err := Open(h, smallOptions())
+		s, err := store.Open(h, storetest.SmallOptions())
 		if err != nil {
 			t.Fatal(err)
 		}
-		topic, err := makeTopic(h, s, "events", 3)
+		topic, err := storetest.MakeTopic(h, s, "events", 3)
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := values(s, topic, 1)
+		got, err := storetest.Values(s, topic, 1)
 		if err != nil || !slices.Equal(got, all) {
 			t.Fatalf("life %d begins with %d values (%v), want %d", life, len(got), err, len(all))
 		}
 		var pending []*shard.Pending
 		for n := range 100 {
 			v := fmt.Sprintf("life %d value %d %s", life, n, strings.Repeat("x", 100))
-			p, err := send(s, topic, 1, []int16{-1, 1}[n%2], partitiontest.Producer{}, v)
+			p, err := storetest.Send(s, topic, 1, []int16{-1, 1}[n%2], partitiontest.Producer{}, v)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -67,7 +69,7 @@ func TestProduceRestartRecover(t *testing.T) {
 				at.LeaderEpoch, at.Shard.Status().Term, life, life+2)
 		}
 		if life == 2 {
-			err = s.shutDown() // without a checkpoint
+			err = s.ShutDown() // without a checkpoint
 		} else {
 			err = s.Close()
 		}
@@ -82,40 +84,40 @@ func TestProduceRestartRecover(t *testing.T) {
 
 func TestDuplicates(t *testing.T) {
 	h := newMachine(t, t.TempDir())
-	s, err := Open(h, smallOptions())
+	s, err := store.Open(h, storetest.SmallOptions())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	topic, err := makeTopic(h, s, "events", 1)
+	topic, err := storetest.MakeTopic(h, s, "events", 1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	first := partitiontest.Producer{ID: 5, Epoch: 0, First: 0}
-	a, err1 := send(s, topic, 0, -1, first, "a", "b")
-	again, err2 := send(s, topic, 0, -1, first, "a", "b") // a retry while the original is in flight
+	a, err1 := storetest.Send(s, topic, 0, -1, first, "a", "b")
+	again, err2 := storetest.Send(s, topic, 0, -1, first, "a", "b") // a retry while the original is in flight
 	if r := want(t, h, a, err1); r.BaseOffset != 0 {
 		t.Errorf("first batch: got offset %d, want 0", r.BaseOffset)
 	}
 	if r := want(t, h, again, err2); r.BaseOffset != 0 {
 		t.Errorf("retry: got offset %d, want 0", r.BaseOffset)
 	}
-	late, err := send(s, topic, 0, 1, first, "a", "b")
+	late, err := storetest.Send(s, topic, 0, 1, first, "a", "b")
 	if r := want(t, h, late, err); r.BaseOffset != 0 {
 		t.Errorf("late retry: got offset %d, want 0", r.BaseOffset)
 	}
-	gap, err := send(s, topic, 0, -1, partitiontest.Producer{ID: 5, First: 9}, "z")
+	gap, err := storetest.Send(s, topic, 0, -1, partitiontest.Producer{ID: 5, First: 9}, "z")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if r := gap.Get(); r.Error != wire.ErrOutOfOrderSequenceNumber {
 		t.Errorf("sequence gap: got %+v, want OUT_OF_ORDER_SEQUENCE_NUMBER", r)
 	}
-	b, err := send(s, topic, 0, -1, partitiontest.Producer{ID: 5, First: 2}, "c")
+	b, err := storetest.Send(s, topic, 0, -1, partitiontest.Producer{ID: 5, First: 2}, "c")
 	if r := want(t, h, b, err); r.BaseOffset != 2 {
 		t.Errorf("next batch: got offset %d, want 2", r.BaseOffset)
 	}
-	got, err := values(s, topic, 0)
+	got, err := storetest.Values(s, topic, 0)
 	if err != nil || !slices.Equal(got, []string{"a", "b", "c"}) {
 		t.Errorf("got values %q, %v; want a, b, c", got, err)
 	}
@@ -124,16 +126,16 @@ func TestDuplicates(t *testing.T) {
 func TestDeleteRecordsAndTopics(t *testing.T) {
 	dir := t.TempDir()
 	h := newMachine(t, dir)
-	s, err := Open(h, smallOptions())
+	s, err := store.Open(h, storetest.SmallOptions())
 	if err != nil {
 		t.Fatal(err)
 	}
-	topic, err := makeTopic(h, s, "events", 1)
+	topic, err := storetest.MakeTopic(h, s, "events", 1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for n := range 10 {
-		p, err := send(s, topic, 0, -1, partitiontest.Producer{}, fmt.Sprint(n))
+		p, err := storetest.Send(s, topic, 0, -1, partitiontest.Producer{}, fmt.Sprint(n))
 		want(t, h, p, err)
 	}
 	at, _ := s.Lookup(topic.ID, 0)
@@ -146,22 +148,22 @@ func TestDeleteRecordsAndTopics(t *testing.T) {
 	if r := at.Shard.DeleteRecords(at.ID, 11).Get(); r.Error != wire.ErrOffsetOutOfRange {
 		t.Errorf("deletion beyond the end: got %+v, want OFFSET_OUT_OF_RANGE", r)
 	}
-	if err := s.shutDown(); err != nil {
+	if err := s.ShutDown(); err != nil {
 		t.Fatal(err)
 	}
 
 	h = newMachine(t, dir)
-	if s, err = Open(h, smallOptions()); err != nil {
+	if s, err = store.Open(h, storetest.SmallOptions()); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := values(s, topic, 0); err != nil || len(got) != 6 || got[0] != "4" {
+	if got, err := storetest.Values(s, topic, 0); err != nil || len(got) != 6 || got[0] != "4" {
 		t.Errorf("after a restart: got %q, %v; want the values 4 to 9", got, err)
 	}
 	at, _ = s.Lookup(topic.ID, 0)
 	if r := want(t, h, at.Shard.DeleteRecords(at.ID, -1), nil); r.LogStart != 10 {
 		t.Errorf("got log start %d, want 10", r.LogStart)
 	}
-	if r := s.Change(catalog.DeleteTopic{Name: "events"}, deadline(h)); r.Error != wire.ErrNone {
+	if r := s.Change(catalog.DeleteTopic{Name: "events"}, storetest.Deadline(h)); r.Error != wire.ErrNone {
 		t.Fatalf("delete topic: got %+v, want success", r)
 	}
 	if _, code := s.Lookup(topic.ID, 0); code != wire.ErrUnknownTopicId {
@@ -174,7 +176,7 @@ func TestDeleteRecordsAndTopics(t *testing.T) {
 	for !dropped() {
 		h.Clock.Sleep(time.Millisecond)
 	}
-	other, err := makeTopic(h, s, "other", 1)
+	other, err := storetest.MakeTopic(h, s, "other", 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -183,7 +185,7 @@ func TestDeleteRecordsAndTopics(t *testing.T) {
 	}
 	// A dropped partition's files are deleted once they have no reader, or at the next start.
 	h = newMachine(t, dir)
-	if s, err = Open(h, smallOptions()); err != nil {
+	if s, err = store.Open(h, storetest.SmallOptions()); err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
@@ -196,17 +198,17 @@ func TestDeleteRecordsAndTopics(t *testing.T) {
 func TestDirectoriesAreGuarded(t *testing.T) {
 	dir := t.TempDir()
 	h := newMachine(t, dir)
-	s, err := Open(h, smallOptions())
+	s, err := store.Open(h, storetest.SmallOptions())
 	if err != nil {
 		t.Fatal(err)
 	}
-	refused := func(o Options, sentence string) {
+	refused := func(o store.Options, sentence string) {
 		t.Helper()
-		if _, err := Open(newMachine(t, dir), o); err == nil || !strings.Contains(err.Error(), sentence) {
+		if _, err := store.Open(newMachine(t, dir), o); err == nil || !strings.Contains(err.Error(), sentence) {
 			t.Errorf("want %q, got %v", sentence, err)
 		}
 	}
-	refused(smallOptions(), "in use by another process")
+	refused(storetest.SmallOptions(), "in use by another process")
 	cluster := s.Identity().ClusterID
 	if len(cluster) != 22 {
 		t.Errorf("got cluster id %q, want 22 characters", cluster)
@@ -214,10 +216,10 @@ func TestDirectoriesAreGuarded(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	wrong := smallOptions()
+	wrong := storetest.SmallOptions()
 	wrong.Node = 2
 	refused(wrong, "belongs to node 1")
-	wrong = smallOptions()
+	wrong = storetest.SmallOptions()
 	wrong.ClusterID = "another"
 	refused(wrong, "belongs to cluster "+cluster)
 
@@ -239,12 +241,12 @@ func TestDirectoriesAreGuarded(t *testing.T) {
 		}
 	}
 	rewrite(`"format": 3`, `"format": 4`)
-	refused(smallOptions(), "format 4")
+	refused(storetest.SmallOptions(), "format 4")
 	foreign := t.TempDir()
 	if err := newMachine(t, foreign).Disk.Mkdir("photos"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(newMachine(t, foreign), smallOptions()); err == nil ||
+	if _, err := store.Open(newMachine(t, foreign), storetest.SmallOptions()); err == nil ||
 		!strings.Contains(err.Error(), "not a Millrace data directory") {
 		t.Errorf("directory with other files: got %v, want it refused as not a data directory", err)
 	}
@@ -257,7 +259,7 @@ func TestVolumeEntriesDoNotPreventTheFirstStart(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s, err := Open(h, smallOptions())
+	s, err := store.Open(h, storetest.SmallOptions())
 	if err != nil {
 		t.Fatalf("got %v, want the directory to count as empty", err)
 	}

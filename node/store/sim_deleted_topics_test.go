@@ -1,4 +1,4 @@
-package store
+package store_test
 
 import (
 	"fmt"
@@ -8,6 +8,8 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/internal/storetest"
+	"millrace/node/store"
 	"millrace/partition/partitiontest"
 	"millrace/sim"
 )
@@ -15,7 +17,7 @@ import (
 // TestDeletedTopicsLeaveNothing cuts the power after a topic is deleted but before its partitions are dropped. The next
 // start must drop them, even those that a shard replays from the WAL after the catalog is ready.
 func TestDeletedTopicsLeaveNothing(t *testing.T) {
-	for seed := range seedCount(40, 2) {
+	for seed := range storetest.SeedCount(testing.Short(), 40, 2) {
 		w := sim.New(seed, sim.Options{})
 		n := w.AddNode("n")
 		n.Boot(func(h host.Host) {
@@ -42,34 +44,34 @@ func TestDeletedTopicsLeaveNothing(t *testing.T) {
 }
 
 func deleteTopic(h host.Host) error {
-	s, err := Open(h, smallOptions())
+	s, err := store.Open(h, storetest.SmallOptions())
 	if err != nil {
 		return err
 	}
-	topic, err := makeTopic(h, s, "events", 2)
+	topic, err := storetest.MakeTopic(h, s, "events", 2)
 	if err != nil {
 		return err
 	}
 	for range 20 { // entries for the next start to replay
-		p, err := send(s, topic, 1, -1, partitiontest.Producer{}, "value")
+		p, err := storetest.Send(s, topic, 1, -1, partitiontest.Producer{}, "value")
 		if err != nil {
 			return err
 		}
 		p.Get()
 	}
-	if r := s.Change(catalog.DeleteTopic{Name: "events"}, deadline(h)); r.Error != wire.ErrNone {
+	if r := s.Change(catalog.DeleteTopic{Name: "events"}, storetest.Deadline(h)); r.Error != wire.ErrNone {
 		return fmt.Errorf("delete: %d %s", r.Error, r.Message)
 	}
 	return nil
 }
 
 func checkPartitionsDropped(h host.Host) error {
-	s, err := Open(h, smallOptions())
+	s, err := store.Open(h, storetest.SmallOptions())
 	if err != nil {
 		return err
 	}
 	h.Clock.Sleep(5 * time.Second)
-	for _, shard := range s.shards.Load().All {
+	for _, shard := range s.Moves.Shards.Load().All {
 		for k := range shard.Places() {
 			if _, ok := s.Catalog().TopicByID(k.Topic); !ok {
 				return fmt.Errorf("shard %d still has partition %d of a topic that was deleted", shard.ID(), k.Index)

@@ -1,4 +1,4 @@
-package store
+package store_test
 
 import (
 	"errors"
@@ -10,7 +10,9 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/internal/storetest"
 	"millrace/node/shard"
+	"millrace/node/store"
 	"millrace/partition/partitiontest"
 	"millrace/sim"
 )
@@ -18,7 +20,7 @@ import (
 // TestTopicsComeAndGo creates a topic, produces to it and deletes it again and again, under the same name, with crashes
 // at any time. In the end the disk holds the directories of the partitions that the catalog has, and no others.
 func TestTopicsComeAndGo(t *testing.T) {
-	for seed := range seedCount(3, 1) {
+	for seed := range storetest.SeedCount(testing.Short(), 3, 1) {
 		w := sim.New(seed, sim.Options{Limit: 10 * time.Minute})
 		n := w.AddNode("n")
 		d := w.Draws("test")
@@ -54,7 +56,7 @@ func TestTopicsComeAndGo(t *testing.T) {
 }
 
 func comeAndGo(h host.Host, created *int, last bool) error {
-	s, err := Open(h, smallOptions())
+	s, err := store.Open(h, storetest.SmallOptions())
 	if err != nil {
 		return err
 	}
@@ -65,17 +67,17 @@ func comeAndGo(h host.Host, created *int, last bool) error {
 			return err
 		}
 		for i := range h.Random.Uint64("test-n") % 20 {
-			p, err := send(s, topic, int32(i%2), -1, partitiontest.Producer{}, "value")
+			p, err := storetest.Send(s, topic, int32(i%2), -1, partitiontest.Producer{}, "value")
 			if err != nil {
 				return err
 			}
 			if i%3 == 0 {
-				if r, ok := p.GetUntil(deadline(h)); !ok || r.Error != wire.ErrNone {
+				if r, ok := p.GetUntil(storetest.Deadline(h)); !ok || r.Error != wire.ErrNone {
 					return fmt.Errorf("produce: %+v %v", r, ok)
 				}
 			}
 		}
-		if r := s.Change(catalog.DeleteTopic{Name: "events"}, deadline(h)); r.Error != wire.ErrNone {
+		if r := s.Change(catalog.DeleteTopic{Name: "events"}, storetest.Deadline(h)); r.Error != wire.ErrNone {
 			return fmt.Errorf("delete: got %+v, want success", r)
 		}
 	}
@@ -99,7 +101,7 @@ func comeAndGo(h host.Host, created *int, last bool) error {
 }
 
 // makeTopicAnew creates the topic "events" with a new id, unless it exists.
-func makeTopicAnew(h host.Host, s *Set, created *int) (*catalog.Topic, error) {
+func makeTopicAnew(h host.Host, s *store.Set, created *int) (*catalog.Topic, error) {
 	if _, ok := s.Catalog().Topic("events"); !ok {
 		register := catalog.RegisterBroker{Node: 1, Directory: s.Identity().Directory, Lanes: 2}
 		*created++
@@ -107,10 +109,10 @@ func makeTopicAnew(h host.Host, s *Set, created *int) (*catalog.Topic, error) {
 			Name: "events", Partitions: 2, Replication: 1, ID: catalog.ID{byte(*created), byte(*created >> 8), 1},
 		}
 		for _, c := range []catalog.Command{register, c} {
-			if r := s.Change(c, deadline(h)); r.Error != wire.ErrNone {
+			if r := s.Change(c, storetest.Deadline(h)); r.Error != wire.ErrNone {
 				return nil, fmt.Errorf("%T: %d %s", c, r.Error, r.Message)
 			}
 		}
 	}
-	return makeTopic(h, s, "events", 2)
+	return storetest.MakeTopic(h, s, "events", 2)
 }

@@ -1,4 +1,4 @@
-package store
+package store_test
 
 import (
 	"errors"
@@ -12,7 +12,9 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/internal/storetest"
 	"millrace/node/shard"
+	"millrace/node/store"
 	"millrace/partition"
 	"millrace/partition/partitiontest"
 	"millrace/sim"
@@ -20,7 +22,7 @@ import (
 
 // storm is a cluster under random crashes, pauses and network partitions, with a record of what its clients observed.
 type storm struct {
-	*clusterWorld
+	*storetest.Cluster
 	draws *sim.Draws
 	// topics were created and are never deleted. acked are the acknowledged values, by topic and partition.
 	topics []*catalog.Topic
@@ -48,7 +50,7 @@ var (
 // TestStorm creates, deletes and writes to topics under random faults, and checks leader epochs and acknowledged
 // values.
 func TestStorm(t *testing.T) {
-	first, seeds := *stormFirst, seedCount(*stormSeeds, 1)
+	first, seeds := *stormFirst, storetest.SeedCount(testing.Short(), *stormSeeds, 1)
 	for seed := first; seed < first+seeds; seed++ {
 		if err := runStorm(seed); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
@@ -57,19 +59,19 @@ func TestStorm(t *testing.T) {
 }
 
 func runStorm(seed uint64) error {
-	st := &storm{clusterWorld: newClusterWorld(seed, stormNodes, 10*time.Minute), acked: map[string][]string{}}
-	st.draws = st.world.Draws("storm")
+	st := &storm{Cluster: storetest.NewCluster(seed, stormNodes, 10*time.Minute), acked: map[string][]string{}}
+	st.draws = st.World.Draws("storm")
 	st.epochs, st.held = make([]map[string]int32, stormNodes), make([]map[partition.ID]bool, stormNodes)
-	st.options = func(_ int, o *Options) { o.SessionTimeout, o.PreferredEvery = 2*time.Second, time.Second }
-	return st.drive(st.run)
+	st.Options = func(_ int, o *store.Options) { o.SessionTimeout, o.PreferredEvery = 2*time.Second, time.Second }
+	return st.Drive(st.run)
 }
 
 func (st *storm) run(h host.Host) error {
 	for i := range stormNodes {
 		st.start(i)
 	}
-	if err := until(h, 30*time.Second, "a cluster", func() bool {
-		return st.all(func(_ int, s *Set) bool {
+	if err := storetest.Until(h, 30*time.Second, "a cluster", func() bool {
+		return holdsOnAll(st.Cluster, func(_ int, s *store.Set) bool {
 			return s.Catalog().Brokers.Len() == stormNodes
 		}) && st.running() == stormNodes
 	}); err != nil {
@@ -81,13 +83,13 @@ func (st *storm) run(h host.Host) error {
 	next := time.Duration(0)
 	for end := h.Clock.Now().Add(stormLasts); h.Clock.Now() < end && st.failed == nil; h.Clock.Sleep(20 * time.Millisecond) {
 		st.watch()
-		if st.world.Now() >= next {
-			next = st.world.Now() + time.Duration(st.draws.Between(100, 1500))*time.Millisecond
+		if st.World.Now() >= next {
+			next = st.World.Now() + time.Duration(st.draws.Between(100, 1500))*time.Millisecond
 			st.injectFault()
 		}
 	}
 	st.heal()
-	err := until(h, 60*time.Second, "a cluster that is whole", func() bool {
+	err := storetest.Until(h, 60*time.Second, "a cluster that is whole", func() bool {
 		st.watch()
 		return st.failed != nil || st.recovered()
 	})
@@ -99,8 +101,8 @@ func (st *storm) run(h host.Host) error {
 // start boots a node, which registers.
 func (st *storm) start(i int) {
 	st.epochs[i], st.held[i] = map[string]int32{}, map[partition.ID]bool{}
-	st.boot(i, func(h host.Host, s *Set) {
-		if err := register(h, s); err != nil && st.failed == nil {
+	st.Boot(i, func(h host.Host, s *store.Set) {
+		if err := storetest.Register(h, s); err != nil && st.failed == nil {
 			st.failed = err
 		}
 	})
@@ -108,7 +110,7 @@ func (st *storm) start(i int) {
 
 func (st *storm) running() int {
 	n := 0
-	for _, s := range st.sets {
+	for _, s := range st.Sets {
 		if s != nil {
 			n++
 		}
@@ -120,13 +122,13 @@ func (st *storm) running() int {
 func (st *storm) injectFault() {
 	i := int(st.draws.Below(stormNodes))
 	other := (i + 1 + int(st.draws.Below(stormNodes-1))) % stormNodes
-	node := st.nodes[i]
+	node := st.Nodes[i]
 	switch st.draws.Below(6) {
 	case 0:
 		if node.Running() {
-			st.crash(i, sim.Pick(st.draws, sim.Kill, sim.Power))
+			st.Crash(i, sim.Pick(st.draws, sim.Kill, sim.Power))
 		}
-		st.world.After(time.Duration(st.draws.Between(50, 3000))*time.Millisecond, func() {
+		st.World.After(time.Duration(st.draws.Between(50, 3000))*time.Millisecond, func() {
 			if !node.Running() {
 				st.start(i)
 			}
@@ -136,20 +138,20 @@ func (st *storm) injectFault() {
 			node.Pause(time.Duration(st.draws.Between(200, 2500)) * time.Millisecond)
 		}
 	case 2:
-		st.world.Cut(node, st.nodes[other])
+		st.World.Cut(node, st.Nodes[other])
 	case 3:
-		st.world.Cut(node, st.nodes[other])
-		st.world.Cut(st.nodes[other], node)
+		st.World.Cut(node, st.Nodes[other])
+		st.World.Cut(st.Nodes[other], node)
 	default:
 		st.healNetwork()
 	}
 }
 
 func (st *storm) healNetwork() {
-	for _, a := range st.nodes {
-		for _, b := range st.nodes {
-			if a != b && st.world.Cuts(a, b) {
-				st.world.Heal(a, b)
+	for _, a := range st.Nodes {
+		for _, b := range st.Nodes {
+			if a != b && st.World.Cuts(a, b) {
+				st.World.Heal(a, b)
 			}
 		}
 	}
@@ -158,7 +160,7 @@ func (st *storm) healNetwork() {
 // heal restores the network and starts all stopped nodes.
 func (st *storm) heal() {
 	st.healNetwork()
-	for i, n := range st.nodes {
+	for i, n := range st.Nodes {
 		if !n.Running() {
 			st.start(i)
 		}
@@ -167,13 +169,13 @@ func (st *storm) heal() {
 
 // watch checks on every node that leader epochs never decrease, and that a dropped partition never reappears.
 func (st *storm) watch() {
-	for i, s := range st.sets {
-		if s == nil || st.nodes[i].Paused() {
+	for i, s := range st.Sets {
+		if s == nil || st.Nodes[i].Paused() {
 			continue
 		}
 		for _, t := range st.topics {
 			for p := range t.Partitions {
-				_, epoch, _, ok := s.PartitionLeader(newest(s, t), p)
+				_, epoch, _, ok := s.PartitionLeader(storetest.Newest(s, t), p)
 				at := fmt.Sprint(t.Name, "-", p)
 				if ok && epoch < st.epochs[i][at] && st.failed == nil {
 					st.failed = fmt.Errorf("node %d: got epoch %d for %s, want at least %d", i+1, epoch, at, st.epochs[i][at])
@@ -183,16 +185,16 @@ func (st *storm) watch() {
 				}
 			}
 		}
-		if err := st.errs[i]; err != nil && st.failed == nil {
+		if err := st.Errs[i]; err != nil && st.failed == nil {
 			st.failed = fmt.Errorf("node %d does not start: %w", i+1, err)
 		}
 		st.watchDrops(i, s)
 	}
 }
 
-func (st *storm) watchDrops(i int, s *Set) {
+func (st *storm) watchDrops(i int, s *store.Set) {
 	has := map[partition.ID]bool{}
-	for _, shard := range s.shards.Load().All {
+	for _, shard := range s.Moves.Shards.Load().All {
 		for id := range shard.Places() {
 			has[id] = true
 			if st.held[i][id] && st.failed == nil {
@@ -212,12 +214,12 @@ func (st *storm) recovered() bool {
 		return false
 	}
 	for _, t := range st.topics {
-		if !st.settledAt(t, true) {
+		if !settledAt(st.Cluster, t, true) {
 			return false
 		}
 	}
 	for n := range int32(stormNodes) {
-		if !st.fenced(n+1, false) {
+		if !isFenced(st.Cluster, n+1, false) {
 			return false
 		}
 	}
@@ -228,10 +230,10 @@ func (st *storm) recovered() bool {
 // across restarts.
 func (st *storm) client(i int) {
 	name := "client-" + strconv.Itoa(i+1)
-	st.world.AddNode(name).Boot(func(h host.Host) {
+	st.World.AddNode(name).Boot(func(h host.Host) {
 		for n := 0; !st.calm; n++ {
 			h.Clock.Sleep(time.Duration(20+h.Random.Uint64("pause")%100) * time.Millisecond)
-			if s := st.sets[i]; s != nil && !st.nodes[i].Paused() {
+			if s := st.Sets[i]; s != nil && !st.Nodes[i].Paused() {
 				switch {
 				case n%20 == 0:
 					st.create(h, i, fmt.Sprint(name, "-", n))
@@ -254,21 +256,21 @@ func createOf(name string) catalog.CreateTopic {
 
 // change proposes a catalog command through node i. done is false if the node crashed or did not respond in time.
 func (st *storm) change(h host.Host, i int, c catalog.Command) (result catalog.Result, done bool) {
-	s, nh := st.sets[i], st.hosts[i]
+	s, nh := st.Sets[i], st.Hosts[i]
 	if s == nil {
 		return result, false
 	}
-	st.nodes[i].Go("change", func() {
+	st.Nodes[i].Go("change", func() {
 		result = s.Change(c, nh.Clock.Now().Add(10*time.Second))
 		done = true
 	})
-	_ = until(h, 10*time.Second, "", func() bool { return done || st.sets[i] != s })
+	_ = storetest.Until(h, 10*time.Second, "", func() bool { return done || st.Sets[i] != s })
 	return result, done
 }
 
 // create creates a topic that is never deleted, and adds it to those that are checked.
 func (st *storm) create(h host.Host, i int, name string) {
-	s := st.sets[i]
+	s := st.Sets[i]
 	result, done := st.change(h, i, createOf(name))
 	switch {
 	case !done:
@@ -283,21 +285,21 @@ func (st *storm) create(h host.Host, i int, name string) {
 }
 
 // write appends a value to a random partition, if node i leads it.
-func (st *storm) write(h host.Host, i int, s *Set, n int) {
+func (st *storm) write(h host.Host, i int, s *store.Set, n int) {
 	if len(st.topics) == 0 {
 		return
 	}
 	t := st.topics[h.Random.Uint64("topic")%uint64(len(st.topics))]
 	p := int(h.Random.Uint64("partition") % stormPartition)
 	value := fmt.Sprint(i, ".", n)
-	pending, err := send(s, t, int32(p), -1, partitiontest.Producer{}, value)
+	pending, err := storetest.Send(s, t, int32(p), -1, partitiontest.Producer{}, value)
 	if err != nil {
 		return
 	}
 	var r shard.Result
-	_ = until(h, 5*time.Second, "", func() (done bool) {
+	_ = storetest.Until(h, 5*time.Second, "", func() (done bool) {
 		r, done = pending.Try()
-		return done || st.sets[i] != s
+		return done || st.Sets[i] != s
 	})
 	if _, done := pending.Try(); done && r.Error == wire.ErrNone {
 		at := fmt.Sprint(t.Name, "-", p)
@@ -310,11 +312,11 @@ func (st *storm) check() error {
 	total := 0
 	for _, t := range st.topics {
 		for p := range t.Partitions {
-			node, _, _, ok := st.sets[0].PartitionLeader(newest(st.sets[0], t), p)
+			node, _, _, ok := st.Sets[0].PartitionLeader(storetest.Newest(st.Sets[0], t), p)
 			if !ok {
 				return fmt.Errorf("%s-%d has no leader", t.Name, p)
 			}
-			got, err := values(st.sets[node-1], t, int32(p))
+			got, err := storetest.Values(st.Sets[node-1], t, int32(p))
 			if err != nil {
 				return err
 			}

@@ -1,4 +1,4 @@
-package store
+package store_test
 
 import (
 	"errors"
@@ -11,7 +11,9 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/internal/storetest"
 	"millrace/node/shard"
+	"millrace/node/store"
 	"millrace/partition/partitiontest"
 	"millrace/sim"
 )
@@ -36,7 +38,7 @@ type crashWorkload struct {
 const simLives = 4
 
 func TestRepeatedCrashes(t *testing.T) {
-	for seed := range seedCount(30, 2) {
+	for seed := range storetest.SeedCount(testing.Short(), 30, 2) {
 		if err := runLife(seed); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
@@ -84,11 +86,11 @@ func (l *crashWorkload) boot() {
 }
 
 func (l *crashWorkload) run(h host.Host, last bool) error {
-	s, err := Open(h, smallOptions())
+	s, err := store.Open(h, storetest.SmallOptions())
 	if err != nil {
 		return err
 	}
-	topic, err := makeTopic(h, s, "events", 2)
+	topic, err := storetest.MakeTopic(h, s, "events", 2)
 	if err != nil {
 		return err
 	}
@@ -140,18 +142,20 @@ type pendingBatch struct {
 }
 
 // sendBatch sends the values from first on.
-func (l *crashWorkload) sendBatch(h host.Host, s *Set, topic *catalog.Topic, first, count int) (pendingBatch, error) {
+func (l *crashWorkload) sendBatch(
+	h host.Host, s *store.Set, topic *catalog.Topic, first, count int,
+) (pendingBatch, error) {
 	var batch []string
 	for i := range count {
 		batch = append(batch, strconv.Itoa(first+i)+" "+strings.Repeat("x", int(h.Random.Uint64("test-bytes")%900)))
 	}
 	acks := []int16{-1, 1}[h.Random.Uint64("test-acks")%2]
-	p, err := send(s, topic, 0, acks, partitiontest.Producer{ID: 7, First: int32(first)}, batch...)
+	p, err := storetest.Send(s, topic, 0, acks, partitiontest.Producer{ID: 7, First: int32(first)}, batch...)
 	return pendingBatch{p, first, count}, err
 }
 
 // sendOne sends the next values, and sometimes sends them again at once. A retry may be answered before the original.
-func (l *crashWorkload) sendOne(h host.Host, s *Set, topic *catalog.Topic) ([]pendingBatch, error) {
+func (l *crashWorkload) sendOne(h host.Host, s *store.Set, topic *catalog.Topic) ([]pendingBatch, error) {
 	f, err := l.sendBatch(h, s, topic, l.sent, 1+int(h.Random.Uint64("test-size")%3))
 	if err != nil {
 		return nil, err
@@ -172,7 +176,7 @@ func (l *crashWorkload) sendOne(h host.Host, s *Set, topic *catalog.Topic) ([]pe
 }
 
 // retryLast resends the last five batches in the log, like a client that lost their responses in the crash.
-func (l *crashWorkload) retryLast(h host.Host, s *Set, topic *catalog.Topic) error {
+func (l *crashWorkload) retryLast(h host.Host, s *store.Set, topic *catalog.Topic) error {
 	for len(l.batches) > 0 && l.batches[len(l.batches)-1] >= l.acked {
 		l.batches = l.batches[:len(l.batches)-1]
 	}
@@ -194,7 +198,7 @@ func (l *crashWorkload) retryLast(h host.Host, s *Set, topic *catalog.Topic) err
 }
 
 func (l *crashWorkload) settle(h host.Host, f pendingBatch) error {
-	r, ok := f.pending.GetUntil(deadline(h))
+	r, ok := f.pending.GetUntil(storetest.Deadline(h))
 	if !ok || r.Error != wire.ErrNone || r.BaseOffset != int64(f.first) {
 		return fmt.Errorf("want offset %d, got %+v (completed: %v)", f.first, r, ok)
 	}
@@ -203,14 +207,15 @@ func (l *crashWorkload) settle(h host.Host, f pendingBatch) error {
 }
 
 // rarely occasionally writes to partition 1 or deletes records of partition 0.
-func (l *crashWorkload) rarely(h host.Host, s *Set, topic *catalog.Topic) error {
+func (l *crashWorkload) rarely(h host.Host, s *store.Set, topic *catalog.Topic) error {
 	if h.Random.Uint64("test-rare")%60 == 0 {
 		l.rareSent = max(l.rareSent, l.rareAcked+1)
-		p, err := send(s, topic, 1, -1, partitiontest.Producer{}, strconv.Itoa(l.rareAcked))
+		p, err := storetest.Send(s, topic, 1, -1, partitiontest.Producer{}, strconv.Itoa(l.rareAcked))
 		if err != nil {
 			return err
 		}
-		if r, ok := p.GetUntil(deadline(h)); !ok || r.Error != wire.ErrNone || r.BaseOffset != int64(l.rareAcked) {
+		if r, ok := p.GetUntil(storetest.Deadline(h)); !ok || r.Error != wire.ErrNone ||
+			r.BaseOffset != int64(l.rareAcked) {
 			return fmt.Errorf("partition 1: want offset %d, got %+v (completed: %v)", l.rareAcked, r, ok)
 		}
 		l.rareAcked++
@@ -218,7 +223,7 @@ func (l *crashWorkload) rarely(h host.Host, s *Set, topic *catalog.Topic) error 
 	return l.deleteSome(h, s, topic)
 }
 
-func (l *crashWorkload) deleteSome(h host.Host, s *Set, topic *catalog.Topic) error {
+func (l *crashWorkload) deleteSome(h host.Host, s *store.Set, topic *catalog.Topic) error {
 	if h.Random.Uint64("test-delete")%50 != 0 || l.acked == 0 {
 		return nil
 	}
@@ -228,7 +233,7 @@ func (l *crashWorkload) deleteSome(h host.Host, s *Set, topic *catalog.Topic) er
 	if code != wire.ErrNone {
 		return fmt.Errorf("lookup: got error %d, want none", code)
 	}
-	r, ok := at.Shard.DeleteRecords(at.ID, to).GetUntil(deadline(h))
+	r, ok := at.Shard.DeleteRecords(at.ID, to).GetUntil(storetest.Deadline(h))
 	if !ok || r.Error != wire.ErrNone {
 		return fmt.Errorf("delete records: %+v (%v)", r, ok)
 	}
@@ -237,7 +242,7 @@ func (l *crashWorkload) deleteSome(h host.Host, s *Set, topic *catalog.Topic) er
 }
 
 // check verifies that acknowledged values are present once and in order, and that deleted ones stay deleted.
-func (l *crashWorkload) check(s *Set, topic *catalog.Topic) error {
+func (l *crashWorkload) check(s *store.Set, topic *catalog.Topic) error {
 	at, code := s.Lookup(topic.ID, 0)
 	if code != wire.ErrNone {
 		return fmt.Errorf("lookup: got error %d, want none", code)
@@ -246,7 +251,7 @@ func (l *crashWorkload) check(s *Set, topic *catalog.Topic) error {
 	if start < l.deleted || start > l.asked {
 		return fmt.Errorf("got log start %d, want %d to %d", start, l.deleted, l.asked)
 	}
-	got, err := values(s, topic, 0)
+	got, err := storetest.Values(s, topic, 0)
 	if err != nil {
 		return err
 	}
@@ -261,7 +266,7 @@ func (l *crashWorkload) check(s *Set, topic *catalog.Topic) error {
 		return fmt.Errorf("the log ends at %d; %d values were sent, %d acknowledged", end, l.sent, l.acked)
 	}
 	l.acked = end // unacknowledged values that survived must stay from now on
-	rare, err := values(s, topic, 1)
+	rare, err := storetest.Values(s, topic, 1)
 	if err != nil {
 		return err
 	}

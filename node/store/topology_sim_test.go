@@ -1,4 +1,4 @@
-package store
+package store_test
 
 import (
 	"fmt"
@@ -10,6 +10,8 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/internal/storetest"
+	"millrace/node/store"
 	"millrace/node/store/internal/peercall"
 	"millrace/sim"
 )
@@ -27,7 +29,7 @@ type largeCluster struct {
 func onLargeCluster(steps ...func(*largeCluster, host.Host) error) func(seed uint64) error {
 	return func(seed uint64) error {
 		c := &largeCluster{growingCluster: newGrowing(seed, 10)}
-		return c.drive(func(h host.Host) error {
+		return c.Drive(func(h host.Host) error {
 			if err := c.grow(h); err != nil {
 				return err
 			}
@@ -45,7 +47,7 @@ func onLargeCluster(steps ...func(*largeCluster, host.Host) error) func(seed uin
 }
 
 func (c *largeCluster) grow(h host.Host) error {
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		c.start(i, nil)
 		if err := c.started(h, i); err != nil {
 			return err
@@ -56,7 +58,7 @@ func (c *largeCluster) grow(h host.Host) error {
 	}
 	var learners []int
 	for i, id := range c.ids {
-		if slices.Contains(c.sets[0].VotingNodes(), id) {
+		if slices.Contains(c.Sets[0].VotingNodes(), id) {
 			c.quorum = append(c.quorum, i)
 		} else {
 			learners = append(learners, i)
@@ -66,10 +68,10 @@ func (c *largeCluster) grow(h host.Host) error {
 	create := catalog.CreateTopic{Name: "events", ID: catalog.ID{1}, Assignments: [][]int32{
 		{c.ids[learners[0]], c.ids[learners[1]], c.ids[learners[2]]},
 	}}
-	return c.on(h, c.observer, func(h host.Host, s *Set) error {
-		r := s.Change(create, deadline(h))
+	return c.On(h, c.observer, func(h host.Host, s *store.Set) error {
+		r := s.Change(create, storetest.Deadline(h))
 		c.topic = r.Topic
-		if r.Error != wire.ErrNone || !s.AwaitTopic(r.Topic, deadline(h)) {
+		if r.Error != wire.ErrNone || !s.AwaitTopic(r.Topic, storetest.Deadline(h)) {
 			return fmt.Errorf("create a topic: got %v %q, want one with a leader", r.Error, r.Message)
 		}
 		return nil
@@ -78,7 +80,7 @@ func (c *largeCluster) grow(h host.Host) error {
 
 // link returns the metrics of a broker's link with another.
 func (c *largeCluster) link(from, to int) peer.Numbers {
-	for _, n := range c.sets[from].links.Numbers() {
+	for _, n := range c.Sets[from].Links().Numbers() {
 		if n.Node == c.ids[to] {
 			return n
 		}
@@ -88,8 +90,8 @@ func (c *largeCluster) link(from, to int) peer.Numbers {
 
 // checkLinks verifies that all brokers see each other, and have exactly the links that they need.
 func (c *largeCluster) checkLinks() error {
-	for a, s := range c.sets {
-		for b := range c.sets {
+	for a, s := range c.Sets {
+		for b := range c.Sets {
 			votesA, votesB := slices.Contains(c.quorum, a), slices.Contains(c.quorum, b)
 			neighbours := slices.Contains(c.replicas, a) && slices.Contains(c.replicas, b)
 			fast := neighbours || (votesA && votesB) || s.Controller() == c.ids[a] || s.Controller() == c.ids[b]
@@ -113,15 +115,15 @@ func (c *largeCluster) awaitPartialMesh(h host.Host) error {
 
 // leader returns the index of the topic's leader according to the observer; it is negative without one.
 func (c *largeCluster) leader() int {
-	s := c.sets[c.observer]
-	node, _, _, _ := s.PartitionLeader(newest(s, c.topic), 0)
+	s := c.Sets[c.observer]
+	node, _, _, _ := s.PartitionLeader(storetest.Newest(s, c.topic), 0)
 	return int(node) - 1
 }
 
 // call makes one call from the observer to a broker, without a retry.
 func (c *largeCluster) call(h host.Host, to int) error {
-	return c.on(h, c.observer, func(h host.Host, s *Set) error {
-		response, err := s.links.Call(c.ids[to], peercall.Level, nil, h.Clock.Now().Add(time.Minute))
+	return c.On(h, c.observer, func(h host.Host, s *store.Set) error {
+		response, err := s.Links().Call(c.ids[to], peercall.Level, nil, h.Clock.Now().Add(time.Minute))
 		if err == nil {
 			response.Release()
 		}
@@ -156,9 +158,9 @@ func (c *largeCluster) rests(h host.Host) error {
 }
 
 func (c *largeCluster) checkNoWarnings() error {
-	for _, n := range c.nodes {
+	for _, n := range c.Nodes {
 		for _, warning := range []string{
-			"peer is unreachable", "peer connection failed", "peer heartbeat timed out", oneWayWarning,
+			"peer is unreachable", "peer connection failed", "peer heartbeat timed out", store.OneWayWarning,
 			"direct link to peer failed; relaying through another node",
 		} {
 			if got := n.Said(warning); got > 0 {
@@ -173,11 +175,11 @@ func (c *largeCluster) checkNoWarnings() error {
 func (c *largeCluster) losePower(h host.Host, limit time.Duration, nodes ...int) error {
 	nodes = append(slices.Clone(nodes), c.leader())
 	for _, i := range nodes {
-		c.crash(i, sim.Power)
+		c.Crash(i, sim.Power)
 	}
-	err := until(h, limit, "every broker knows the new leader, and which brokers are down", func() bool {
-		return c.settledAt(c.topic, false) && c.all(func(_ int, s *Set) bool {
-			return !slices.ContainsFunc(c.ids, func(id int32) bool { return s.Alive(id) != (c.sets[id-1] != nil) })
+	err := storetest.Until(h, limit, "every broker knows the new leader, and which brokers are down", func() bool {
+		return settledAt(c.Cluster, c.topic, false) && holdsOnAll(c.Cluster, func(_ int, s *store.Set) bool {
+			return !slices.ContainsFunc(c.ids, func(id int32) bool { return s.Alive(id) != (c.Sets[id-1] != nil) })
 		})
 	})
 	if err != nil {
@@ -189,7 +191,7 @@ func (c *largeCluster) losePower(h host.Host, limit time.Duration, nodes ...int)
 func (c *largeCluster) losesLeader(h host.Host) error { return c.losePower(h, 1500*time.Millisecond) }
 
 func (c *largeCluster) losesController(h host.Host) error {
-	return c.losePower(h, 2*time.Second, int(c.sets[0].Controller())-1)
+	return c.losePower(h, 2*time.Second, int(c.Sets[0].Controller())-1)
 }
 
 func (c *largeCluster) losesAllVoters(h host.Host) error {
@@ -204,10 +206,10 @@ func (c *largeCluster) relaysCall(h host.Host) error {
 		return err
 	}
 	for _, i := range []int{connected, unconnected} {
-		c.world.Cut(c.nodes[c.observer], c.nodes[i])
-		c.world.Cut(c.nodes[i], c.nodes[c.observer])
-		defer c.world.Heal(c.nodes[c.observer], c.nodes[i])
-		defer c.world.Heal(c.nodes[i], c.nodes[c.observer])
+		c.World.Cut(c.Nodes[c.observer], c.Nodes[i])
+		c.World.Cut(c.Nodes[i], c.Nodes[c.observer])
+		defer c.World.Heal(c.Nodes[c.observer], c.Nodes[i])
+		defer c.World.Heal(c.Nodes[i], c.Nodes[c.observer])
 	}
 	began := h.Clock.Now()
 	err := c.call(h, connected)
@@ -224,37 +226,32 @@ func (c *largeCluster) relaysCall(h host.Host) error {
 
 // missesUpdate gives the observer a false update, so that its copy differs from the voter's as after a lost one.
 func (c *largeCluster) missesUpdate(h host.Host) error {
-	s, victim := c.sets[c.observer], c.ids[c.replicas[0]]
-	seenDown := c.nodes[c.observer].Said("peer is unreachable according to the controller quorum")
-	if err := c.on(h, c.observer, func(_ host.Host, s *Set) error {
-		s.cluster.inbox.Post(divergeView(victim))
+	s, victim := c.Sets[c.observer], c.ids[c.replicas[0]]
+	seenDown := c.Nodes[c.observer].Said("peer is unreachable according to the controller quorum")
+	if err := c.On(h, c.observer, func(_ host.Host, s *store.Set) error {
+		s.DivergeView(victim)
 		return nil
 	}); err != nil {
 		return err
 	}
-	return until(h, 2*time.Second, "the observer takes a broker for down, and then gets a full view", func() bool {
-		return c.nodes[c.observer].Said("peer is unreachable according to the controller quorum") > seenDown && s.Alive(victim)
-	})
-}
-
-// divergeView removes a node from the copy of the view, under a version that the source does not have.
-type divergeView int32
-
-func (d divergeView) handle(c *cluster) {
-	s := &c.subscription
-	(&viewUpdate{from: s.source, base: s.version, version: 1 << 40, brokers: []brokerUpdate{{node: int32(d)}}}).handle(c)
+	return storetest.Until(h, 2*time.Second, "the observer takes a broker for down, and then gets a full view",
+		func() bool {
+			return c.Nodes[c.observer].Said("peer is unreachable according to the controller quorum") > seenDown &&
+				s.Alive(victim)
+		})
 }
 
 // movesAddress restarts the observer at another peer address, which it must stop announcing.
 func (c *largeCluster) movesAddress(h host.Host) error {
-	c.crash(c.observer, sim.Kill)
-	c.start(c.observer, func(o *Options) { o.PeerListen = "0.0.0.0:19777" })
+	c.Crash(c.observer, sim.Kill)
+	c.start(c.observer, func(o *store.Options) { o.PeerListen = "0.0.0.0:19777" })
 	if err := c.started(h, c.observer); err != nil {
 		return err
 	}
 	h.Clock.Sleep(8 * time.Second)
-	if got := c.sets[c.observer].cluster.addressRepeats[c.ids[c.quorum[0]]]; got > repeatAddress {
-		return fmt.Errorf("got %d announcements of a changed address on a working link, want at most %d", got, repeatAddress)
+	if got := c.Sets[c.observer].AddressRepeats(c.ids[c.quorum[0]]); got > store.RepeatAddress {
+		return fmt.Errorf("got %d announcements of a changed address on a working link, want at most %d", got,
+			store.RepeatAddress)
 	}
 	return c.call(h, c.replicas[0])
 }
@@ -262,7 +259,7 @@ func (c *largeCluster) movesAddress(h host.Host) error {
 func TestPartialMesh(t *testing.T) {
 	run := onLargeCluster((*largeCluster).rests, (*largeCluster).relaysCall, (*largeCluster).missesUpdate,
 		(*largeCluster).losesLeader, (*largeCluster).losesController, (*largeCluster).losesAllVoters, (*largeCluster).movesAddress)
-	for seed := range seedCount(3, 1) {
+	for seed := range storetest.SeedCount(testing.Short(), 3, 1) {
 		if err := run(seed); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
@@ -270,9 +267,9 @@ func TestPartialMesh(t *testing.T) {
 }
 
 func TestConcurrentJoinsLogNoWarning(t *testing.T) {
-	for seed := range seedCount(3, 1) {
+	for seed := range storetest.SeedCount(testing.Short(), 3, 1) {
 		c := &largeCluster{growingCluster: newGrowing(seed, 16)}
-		if err := c.drive(c.joinAtOnce); err != nil {
+		if err := c.Drive(c.joinAtOnce); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
 	}
@@ -283,7 +280,7 @@ func (c *largeCluster) joinAtOnce(h host.Host) error {
 		return err
 	}
 	var others []int
-	for i := 1; i < len(c.nodes); i++ {
+	for i := 1; i < len(c.Nodes); i++ {
 		others = append(others, i)
 	}
 	if err := c.restart(h, others...); err != nil {

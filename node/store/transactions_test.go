@@ -1,4 +1,4 @@
-package store
+package store_test
 
 import (
 	"fmt"
@@ -7,7 +7,9 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/internal/storetest"
 	"millrace/node/shard"
+	"millrace/node/store"
 	"millrace/partition/batch"
 	"millrace/sim"
 )
@@ -15,16 +17,16 @@ import (
 // txnShard drives the transactions of one partition.
 type txnShard struct {
 	h     host.Host
-	s     *Set
+	s     *store.Set
 	topic *catalog.Topic
-	at    Partition
+	at    store.Partition
 }
 
 func (x *txnShard) open() (err error) {
-	if x.s, err = Open(x.h, smallOptions()); err != nil {
+	if x.s, err = store.Open(x.h, storetest.SmallOptions()); err != nil {
 		return err
 	}
-	if x.topic, err = makeTopic(x.h, x.s, "t", 1); err != nil {
+	if x.topic, err = storetest.MakeTopic(x.h, x.s, "t", 1); err != nil {
 		return err
 	}
 	x.at, _ = x.s.Lookup(x.topic.ID, 0)
@@ -32,7 +34,7 @@ func (x *txnShard) open() (err error) {
 }
 
 func (x *txnShard) ticket(producer int64, epoch int16) shard.Ticket {
-	t, _ := x.at.Shard.Ticket(x.at.ID, producer, epoch).GetUntil(deadline(x.h))
+	t, _ := x.at.Shard.Ticket(x.at.ID, producer, epoch).GetUntil(storetest.Deadline(x.h))
 	return t
 }
 
@@ -47,12 +49,12 @@ func (x *txnShard) produce(producer int64, epoch int16, sequence int32, t shard.
 	if info.Header, err = batch.Parse(b); err != nil {
 		return wire.ErrUnknownServerError
 	}
-	r, _ := x.at.Shard.AppendTransactional(x.at.ID, info, nil, -1, t).GetUntil(deadline(x.h))
+	r, _ := x.at.Shard.AppendTransactional(x.at.ID, info, nil, -1, t).GetUntil(storetest.Deadline(x.h))
 	return r.Error
 }
 
 func (x *txnShard) mark(m shard.Marker) wire.ErrorCode {
-	r, ok := x.at.Shard.EndTransaction(x.at.ID, m).GetUntil(deadline(x.h))
+	r, ok := x.at.Shard.EndTransaction(x.at.ID, m).GetUntil(storetest.Deadline(x.h))
 	if !ok {
 		return wire.ErrRequestTimedOut
 	}
@@ -164,7 +166,7 @@ func (x *txnShard) run() error {
 
 // TestTransactions runs transactions on one partition, including late and duplicate batches and markers.
 func TestTransactions(t *testing.T) {
-	for seed := range seedCount(10, 2) {
+	for seed := range storetest.SeedCount(testing.Short(), 10, 2) {
 		if err := runTransactionSteps(seed); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}

@@ -1,4 +1,4 @@
-package store
+package store_test
 
 import (
 	"os"
@@ -9,7 +9,9 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node/catalog"
+	"millrace/node/internal/storetest"
 	"millrace/node/shard"
+	"millrace/node/store"
 	"millrace/partition"
 )
 
@@ -18,16 +20,16 @@ import (
 func TestStartDeletesOnlyItsOwnLeftovers(t *testing.T) {
 	dir := t.TempDir()
 	h := newMachine(t, dir)
-	s, err := Open(h, smallOptions())
+	s, err := store.Open(h, storetest.SmallOptions())
 	if err != nil {
 		t.Fatal(err)
 	}
-	topic, err := makeTopic(h, s, "purged", 1)
+	topic, err := storetest.MakeTopic(h, s, "purged", 1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	at, _ := s.Lookup(topic.ID, 0)
-	if r := s.Change(catalog.DeleteTopic{Name: "purged"}, deadline(h)); r.Error != wire.ErrNone {
+	if r := s.Change(catalog.DeleteTopic{Name: "purged"}, storetest.Deadline(h)); r.Error != wire.ErrNone {
 		t.Fatalf("delete the topic: got %+v, want success", r)
 	}
 	for _, held := at.Shard.Held(at.ID); held; _, held = at.Shard.Held(at.ID) {
@@ -48,7 +50,7 @@ func TestStartDeletesOnlyItsOwnLeftovers(t *testing.T) {
 	}
 
 	h = newMachine(t, dir)
-	if s, err = Open(h, smallOptions()); err != nil {
+	if s, err = store.Open(h, storetest.SmallOptions()); err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()

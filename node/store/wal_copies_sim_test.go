@@ -1,4 +1,4 @@
-package store
+package store_test
 
 import (
 	"errors"
@@ -11,6 +11,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/datadir"
 	"millrace/node/host"
+	"millrace/node/store"
 	"millrace/sim"
 	"millrace/wal"
 )
@@ -95,7 +96,7 @@ func TestStaleCopyOfASubdirectoryIsRefused(t *testing.T) {
 			err = errors.Join(err, w.run(nil, w.producing(3)))
 			crashed := w.node.CopyDisk()
 			err = errors.Join(err, w.wantUntouched(withWALOutside(true, w.producing(0)), datadir.ErrWALOlder, "which was last in wal"))
-			err = errors.Join(err, w.run(nil, w.serve(func(h host.Host, s *Set, topic *catalog.Topic) error {
+			err = errors.Join(err, w.run(nil, w.serve(func(h host.Host, s *store.Set, topic *catalog.Topic) error {
 				running = w.node.CopyDisk()
 				return errors.Join(w.produce(h, s, topic, 3), s.Close())
 			})))
@@ -125,7 +126,7 @@ func TestCrashWhilePairingASubdirectoryIsNoMismatch(t *testing.T) {
 			image := w.node.CopyDisk()
 			return everyCrash(func(at sim.CrashPoint) (bool, error) {
 				w.node.RestoreDisk(image)
-				err := w.run(&at, w.serve(func(_ host.Host, s *Set, _ *catalog.Topic) error { return s.Close() }))
+				err := w.run(&at, w.serve(func(_ host.Host, s *store.Set, _ *catalog.Topic) error { return s.Close() }))
 				return errors.Is(err, errCrashed), w.run(nil, w.producing(0))
 			})
 		})

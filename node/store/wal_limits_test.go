@@ -1,40 +1,11 @@
 package store
 
 import (
-	"fmt"
 	"testing"
 
 	"millrace/node/host"
 	"millrace/wal"
 )
-
-func TestFoundersWriteConcurrently(t *testing.T) {
-	if err := runFoundersWALWrites(1); err != nil {
-		t.Error(err)
-	}
-}
-
-func runFoundersWALWrites(seed uint64) error {
-	for _, x := range []struct{ configured, want int }{{0, 2}, {8, 8}} {
-		c := newClusterWorld(seed, 3, clusterLimit)
-		c.options = func(_ int, o *Options) { o.WAL.MaxInFlight = x.configured }
-		err := c.drive(func(h host.Host) error {
-			if err := c.up(h, 0, 1, 2); err != nil {
-				return err
-			}
-			for i, s := range c.sets {
-				if got := s.wal.MaxInFlight(); got != x.want {
-					return fmt.Errorf("node %d allows %d WAL writes in flight, want %d", i+1, got, x.want)
-				}
-			}
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
 
 type sizedDisk struct {
 	host.Disk

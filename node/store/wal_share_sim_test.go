@@ -1,4 +1,4 @@
-package store
+package store_test
 
 import (
 	"fmt"
@@ -10,12 +10,14 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/internal/storetest"
+	"millrace/node/store"
 	"millrace/partition/partitiontest"
 	"millrace/sim"
 )
 
 func TestFullWALIsShared(t *testing.T) {
-	for seed := range seedCount(4, 1) {
+	for seed := range storetest.SeedCount(testing.Short(), 4, 1) {
 		if err := shareFullWALs(seed); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
@@ -29,25 +31,26 @@ func partitionOn(topic *catalog.Topic, i int) int {
 
 // shareFullWALs keeps first one WAL full and then all, by ending the checkpoints.
 func shareFullWALs(seed uint64) error {
-	c := newClusterWorld(seed, 3, clusterLimit)
-	c.options = func(_ int, o *Options) { o.WAL.MaxBytes, o.PreferredEvery = 1<<20, time.Second }
-	return c.drive(func(h host.Host) error {
-		if err := c.up(h, 0, 1, 2); err != nil {
+	c := storetest.NewCluster(seed, 3, storetest.Limit)
+	c.Options = func(_ int, o *store.Options) { o.WAL.MaxBytes, o.PreferredEvery = 1<<20, time.Second }
+	return c.Drive(func(h host.Host) error {
+		if err := c.Up(h, 0, 1, 2); err != nil {
 			return err
 		}
-		topic, err := c.newTopic(0, "events", 3)
+		topic, err := c.NewTopic(0, "events", 3)
 		if err != nil {
 			return err
 		}
 		h.Clock.Sleep(6 * time.Second) // for the preferred leaders
-		full, value := c.sets[0], strings.Repeat("x", 10_000)
-		full.checkpointer.requests.Close()
-		follow := func() error { return c.produce(h, full, topic, partitionOn(topic, 1), value) }
-		for err == nil && !full.wal.Pressure().Full {
+		full, value := c.Sets[0], strings.Repeat("x", 10_000)
+		full.StopCheckpoints()
+		follow := func() error { return c.Produce(h, full, topic, partitionOn(topic, 1), value) }
+		for err == nil && !full.WAL().Pressure().Full {
 			err = follow()
 		}
 		for range 3 {
-			pending, err := send(full, topic, int32(partitionOn(topic, 0)), -1, partitiontest.Producer{}, value)
+			pending, err := storetest.Send(full, topic, int32(partitionOn(topic, 0)), -1, partitiontest.Producer{},
+				value)
 			for i := 0; i < 8 && err == nil; i++ {
 				err = follow()
 			}
@@ -59,32 +62,34 @@ func shareFullWALs(seed uint64) error {
 				return fmt.Errorf("after 8 batches of a follower: got done %v with %v, want one of the leader", done, r)
 			}
 		}
-		return c.fillAllWALs(h, topic, value)
+		return fillAllWALs(c, h, topic, value)
 	})
 }
 
-func (c *clusterWorld) fillAllWALs(h host.Host, topic *catalog.Topic, value string) error {
-	c.sets[1].checkpointer.requests.Close()
-	c.sets[2].checkpointer.requests.Close()
-	before := c.sets[0].wal.Pressure().Written
+func fillAllWALs(c *storetest.Cluster, h host.Host, topic *catalog.Topic, value string) error {
+	c.Sets[1].StopCheckpoints()
+	c.Sets[2].StopCheckpoints()
+	before := c.Sets[0].WAL().Pressure().Written
 	for range 200 { // 6 MB
-		for i, s := range c.sets {
-			if _, err := send(s, topic, int32(partitionOn(topic, i)), -1, partitiontest.Producer{}, value); err != nil {
+		for i, s := range c.Sets {
+			if _, err := storetest.Send(s, topic, int32(partitionOn(topic, i)), -1, partitiontest.Producer{},
+				value); err != nil {
 				return err
 			}
 		}
 		h.Clock.Sleep(50 * time.Millisecond)
 	}
-	if got := c.sets[0].wal.Pressure().Written - before; got > 3<<20 {
+	if got := c.Sets[0].WAL().Pressure().Written - before; got > 3<<20 {
 		return fmt.Errorf("got %d more bytes with all WALs full, want the leaders to stop", got)
 	}
-	if _, err := c.newTopic(0, "created", 3); err != nil {
+	if _, err := c.NewTopic(0, "created", 3); err != nil {
 		return fmt.Errorf("with all WALs full: %w", err)
 	}
 	busy := partitionOn(topic, 1)
-	err := c.on(h, 1, func(h host.Host, s *Set) error {
+	err := c.On(h, 1, func(h host.Host, s *store.Set) error {
 		at, _ := s.Lookup(topic.ID, int32(busy))
-		if r, done := at.Shard.DeleteRecords(at.ID, 5).GetUntil(deadline(h)); !done || r.Error != wire.ErrNone {
+		if r, done := at.Shard.DeleteRecords(at.ID, 5).GetUntil(storetest.Deadline(h)); !done ||
+			r.Error != wire.ErrNone {
 			return fmt.Errorf("a deletion behind waiting batches: got done %v with %v, want success", done, r)
 		}
 		return nil
@@ -92,9 +97,9 @@ func (c *clusterWorld) fillAllWALs(h host.Host, topic *catalog.Topic, value stri
 	if err != nil {
 		return err
 	}
-	c.crash(1, sim.Kill)
-	return until(h, 10*time.Second, "a failover with all WALs full", func() bool {
-		node, _, _, ok := c.sets[0].PartitionLeader(newest(c.sets[0], topic), busy)
+	c.Crash(1, sim.Kill)
+	return storetest.Until(h, 10*time.Second, "a failover with all WALs full", func() bool {
+		node, _, _, ok := c.Sets[0].PartitionLeader(storetest.Newest(c.Sets[0], topic), busy)
 		return ok && node != 2
 	})
 }

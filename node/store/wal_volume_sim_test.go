@@ -1,4 +1,4 @@
-package store
+package store_test
 
 import (
 	"errors"
@@ -14,6 +14,8 @@ import (
 	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/internal/diskspace"
+	"millrace/node/internal/storetest"
+	"millrace/node/store"
 	"millrace/node/store/internal/diskhealth"
 	"millrace/partition/partitiontest"
 	"millrace/sim"
@@ -24,7 +26,7 @@ type volumeWorld struct {
 	world    *sim.World
 	node     *sim.Node
 	operator host.Host
-	options  Options
+	options  store.Options
 	// acked are the values that partition 0 has acknowledged.
 	acked []string
 }
@@ -32,7 +34,7 @@ type volumeWorld struct {
 var twoVolumes = sim.WALLayout{OwnVolume: true}
 
 func inVolumeWorld(seed uint64, layout sim.WALLayout, script func(w *volumeWorld) error) error {
-	w := &volumeWorld{world: sim.New(seed, sim.Options{}), options: smallOptions()}
+	w := &volumeWorld{world: sim.New(seed, sim.Options{}), options: storetest.SmallOptions()}
 	defer w.world.Close()
 	w.options.WAL.FileSize, w.options.WAL.FirstFileSize = 32<<10, 16<<10
 	w.node = w.world.AddNode("n1")
@@ -71,17 +73,17 @@ func (w *volumeWorld) run(crash *sim.CrashPoint, process func(h host.Host) error
 }
 
 // serve is a process that opens the directory, checks that it has exactly the acknowledged values, and calls then.
-func (w *volumeWorld) serve(then func(h host.Host, s *Set, topic *catalog.Topic) error) func(host.Host) error {
+func (w *volumeWorld) serve(then func(h host.Host, s *store.Set, topic *catalog.Topic) error) func(host.Host) error {
 	return func(h host.Host) error {
-		s, err := Open(h, w.options)
+		s, err := store.Open(h, w.options)
 		if err != nil {
 			return err
 		}
-		topic, err := makeTopic(h, s, "events", 1)
+		topic, err := storetest.MakeTopic(h, s, "events", 1)
 		if err != nil {
 			return err
 		}
-		got, err := values(s, topic, 0)
+		got, err := storetest.Values(s, topic, 0)
 		if err != nil || !slices.Equal(got, w.acked) {
 			return fmt.Errorf("got %d values (%v), want the %d acknowledged ones", len(got), err, len(w.acked))
 		}
@@ -89,14 +91,14 @@ func (w *volumeWorld) serve(then func(h host.Host, s *Set, topic *catalog.Topic)
 	}
 }
 
-func (w *volumeWorld) produce(h host.Host, s *Set, topic *catalog.Topic, n int) error {
+func (w *volumeWorld) produce(h host.Host, s *store.Set, topic *catalog.Topic, n int) error {
 	for range n {
 		value := fmt.Sprint(len(w.acked), strings.Repeat("x", 2000))
-		p, err := send(s, topic, 0, -1, partitiontest.Producer{}, value)
+		p, err := storetest.Send(s, topic, 0, -1, partitiontest.Producer{}, value)
 		if err != nil {
 			return err
 		}
-		if r, ok := p.GetUntil(deadline(h)); !ok || r.Error != wire.ErrNone {
+		if r, ok := p.GetUntil(storetest.Deadline(h)); !ok || r.Error != wire.ErrNone {
 			return fmt.Errorf("produce: got %+v (completed: %v), want success", r, ok)
 		}
 		w.acked = append(w.acked, value)
@@ -106,7 +108,7 @@ func (w *volumeWorld) produce(h host.Host, s *Set, topic *catalog.Topic, n int) 
 
 // producing is a process that produces n values and ends without a shutdown.
 func (w *volumeWorld) producing(n int) func(host.Host) error {
-	return w.serve(func(h host.Host, s *Set, topic *catalog.Topic) error { return w.produce(h, s, topic, n) })
+	return w.serve(func(h host.Host, s *store.Set, topic *catalog.Topic) error { return w.produce(h, s, topic, n) })
 }
 
 // wantRefusal starts the broker on an image.
@@ -151,7 +153,7 @@ func startWithMismatchedVolumes(seed uint64) error {
 		}
 		w.node.RestoreDisk(earlierRun) // both volumes together are a valid state
 		w.acked = w.acked[:3]
-		err := w.run(nil, w.serve(func(h host.Host, s *Set, topic *catalog.Topic) error {
+		err := w.run(nil, w.serve(func(h host.Host, s *store.Set, topic *catalog.Topic) error {
 			sameRun = w.node.CopyDisk()
 			if err := w.produce(h, s, topic, 5); err != nil {
 				return err
@@ -181,7 +183,7 @@ func TestDataSnapshotWithoutLaterCheckpointLosesNothing(t *testing.T) {
 		return inVolumeWorld(seed, twoVolumes, func(w *volumeWorld) error {
 			w.options.CheckpointBytes, w.options.CheckpointEvery, w.options.LargeBatch = 1<<30, time.Hour, 500
 			var snapshot *sim.Image
-			err := w.run(nil, w.serve(func(h host.Host, s *Set, topic *catalog.Topic) error {
+			err := w.run(nil, w.serve(func(h host.Host, s *store.Set, topic *catalog.Topic) error {
 				if err := errors.Join(w.produce(h, s, topic, 3), s.Checkpoint()); err != nil {
 					return err
 				}
@@ -204,7 +206,7 @@ func restoreWALJustBeforeACrash(seed uint64) error {
 	return inVolumeWorld(seed, twoVolumes, func(w *volumeWorld) error {
 		w.options.CheckpointBytes, w.options.CheckpointEvery = 1<<30, time.Hour
 		var snapshot, crashed *sim.Image
-		err := w.run(nil, w.serve(func(h host.Host, s *Set, topic *catalog.Topic) error {
+		err := w.run(nil, w.serve(func(h host.Host, s *store.Set, topic *catalog.Topic) error {
 			snapshot = w.node.CopyDisk()
 			if err := w.produce(h, s, topic, 6); err != nil {
 				return err
@@ -250,7 +252,7 @@ func TestCrashWhilePairingIsNoMismatch(t *testing.T) {
 func crashWhilePairing(seed uint64) error {
 	return inVolumeWorld(seed, sim.WALLayout{}, func(w *volumeWorld) error {
 		open := func(h host.Host) error {
-			s, err := Open(h, w.options)
+			s, err := store.Open(h, w.options)
 			if err != nil {
 				return err
 			}
@@ -280,32 +282,35 @@ func crashWhilePairing(seed uint64) error {
 func TestVolumesAreJudgedSeparately(t *testing.T) { forSeeds(t, 2, fillAndHangOneVolume) }
 
 func fillAndHangOneVolume(seed uint64) error {
-	for faulty, name := range []string{DataVolume, WALVolume} {
-		err := inVolumeWorld(seed, sim.WALLayout{OwnVolume: true, Faulty: name == WALVolume}, func(w *volumeWorld) error {
-			w.options.ReserveHigh, w.options.ReserveLow = 1<<20, 1<<10
-			return w.run(nil, w.serve(func(h host.Host, s *Set, topic *catalog.Topic) error {
-				w.node.SetCapacity(w.node.Used() + 512<<10)
-				h.Clock.Sleep(3 * diskspace.CheckEvery)
-				if v := s.Volumes(); s.Space().Produce || !v[faulty].Full || v[1-faulty].Full {
-					return fmt.Errorf("got %+v and %+v, want no produce requests, and only that volume full", s.Space(), v)
-				}
-				w.node.SetCapacity(0)
-				h.Clock.Sleep(3 * diskspace.CheckEvery)
-				w.node.HangDisk(sim.DiskWrites)
-				if name == DataVolume { // acknowledgements do not wait for it
-					if err := w.produce(h, s, topic, 1); err != nil {
-						return err
+	for faulty, name := range []string{store.DataVolume, store.WALVolume} {
+		err := inVolumeWorld(seed, sim.WALLayout{OwnVolume: true, Faulty: name == store.WALVolume},
+			func(w *volumeWorld) error {
+				w.options.ReserveHigh, w.options.ReserveLow = 1<<20, 1<<10
+				return w.run(nil, w.serve(func(h host.Host, s *store.Set, topic *catalog.Topic) error {
+					w.node.SetCapacity(w.node.Used() + 512<<10)
+					h.Clock.Sleep(3 * diskspace.CheckEvery)
+					if v := s.Volumes(); s.Space().Produce || !v[faulty].Full || v[1-faulty].Full {
+						return fmt.Errorf("got %+v and %+v, want no produce requests, and only that volume full",
+							s.Space(), v)
 					}
-				}
-				h.Clock.Sleep(diskhealth.ProbeEvery + s.o.StallTimeout + 3*time.Second)
-				v, disk := s.Volumes(), s.Disk()
-				if !disk.Stalled || !v[faulty].Stalled || v[1-faulty].Stalled || !strings.HasPrefix(disk.Detail, v[faulty].Dir+":") {
-					return fmt.Errorf("got %+v and %+v, want only that volume stalled", disk, v)
-				}
-				w.node.HangDisk(0)
-				return w.produce(h, s, topic, 1)
-			}))
-		})
+					w.node.SetCapacity(0)
+					h.Clock.Sleep(3 * diskspace.CheckEvery)
+					w.node.HangDisk(sim.DiskWrites)
+					if name == store.DataVolume { // acknowledgements do not wait for it
+						if err := w.produce(h, s, topic, 1); err != nil {
+							return err
+						}
+					}
+					h.Clock.Sleep(diskhealth.ProbeEvery + s.StallTimeout() + 3*time.Second)
+					v, disk := s.Volumes(), s.Disk()
+					if !disk.Stalled || !v[faulty].Stalled || v[1-faulty].Stalled ||
+						!strings.HasPrefix(disk.Detail, v[faulty].Dir+":") {
+						return fmt.Errorf("got %+v and %+v, want only that volume stalled", disk, v)
+					}
+					w.node.HangDisk(0)
+					return w.produce(h, s, topic, 1)
+				}))
+			})
 		if err != nil {
 			return fmt.Errorf("faulty %s volume: %w", name, err)
 		}

@@ -74,9 +74,10 @@ var importRules = map[string][]string{
 		"node/host", "internal/base/ordered", "partition...", "wal", "net/wire",
 	},
 
-	// The harness for the tests of the parts of the store.
-	"node/store/internal/storetest": {
-		"node/store", "node/host", "internal/base/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire", "sim",
+	// The harness for the tests of the store and its parts.
+	"node/internal/storetest": {
+		"node/store", "node/host", "internal/base/ordered", "node/shard", "node/catalog", "node/aside", "node/offline",
+		"partition...", "wal", "net/peer", "net/wire", "sim",
 	},
 
 	// The parts of the store know nothing of it.

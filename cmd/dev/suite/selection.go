@@ -19,7 +19,10 @@ var samples = map[string][]string{
 
 // slowest are the packages that start first, so that none is left to run alone at the end. The go command starts
 // packages in the order of its arguments.
-var slowest = []string{"node/store", "node/simtest", "node", "cmd/millrace", "sim/trial", "node/shard", "partition", "wal"}
+var slowest = []string{
+	"node/store", "node/simtest", "node", "cmd/millrace", "sim/trial", "node/store/internal/reassign",
+	"node/store/internal/repair", "node/shard", "partition", "wal",
+}
 
 // isTool reports whether a package is only for Millrace's developers. The binary contains three of cmd/internal.
 func isTool(dir string) bool {

@@ -8,8 +8,8 @@ import (
 
 	"millrace/internal/storage/diskwatch"
 	"millrace/node/host"
+	"millrace/node/internal/storetest"
 	"millrace/node/store"
-	"millrace/node/store/internal/storetest"
 	"millrace/sim"
 )
 

@@ -10,9 +10,9 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/internal/storetest"
 	"millrace/node/shard"
 	"millrace/node/store"
-	"millrace/node/store/internal/storetest"
 )
 
 func TestMoverKeepsNewerConfig(t *testing.T) {

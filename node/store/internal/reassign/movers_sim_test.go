@@ -10,8 +10,8 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/internal/storetest"
 	"millrace/node/store"
-	"millrace/node/store/internal/storetest"
 	"millrace/sim"
 )
 

@@ -12,10 +12,10 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/internal/storetest"
 	"millrace/node/shard"
 	"millrace/node/store"
 	"millrace/node/store/internal/reassign"
-	"millrace/node/store/internal/storetest"
 	"millrace/partition"
 	"millrace/sim"
 )

@@ -9,9 +9,9 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/internal/storetest"
 	"millrace/node/shard"
 	"millrace/node/store"
-	"millrace/node/store/internal/storetest"
 	"millrace/sim"
 )
 

@@ -1,4 +1,4 @@
-package store
+package diskspace_test
 
 import (
 	"fmt"
@@ -8,7 +8,9 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node/host"
+	"millrace/node/internal/storetest"
 	"millrace/node/shard"
+	"millrace/node/store"
 	"millrace/partition/partitiontest"
 	"millrace/sim"
 	"millrace/wal"
@@ -17,20 +19,20 @@ import (
 // TestADiskThatFillsFasterThanItIsLookedAt produces enough to fill the disk several times between two checks of the
 // free space. The node must count unwritten data, reject writes in time, and accept them again once space is freed.
 func TestADiskThatFillsFasterThanItIsLookedAt(t *testing.T) {
-	for seed := range seedCount(30, 1) {
+	for seed := range storetest.SeedCount(testing.Short(), 30, 1) {
 		w := sim.New(seed, sim.Options{Limit: 30 * time.Minute})
 		n := w.AddNode("n")
 		n.SetCapacity(8 << 20)
 		n.Boot(func(h host.Host) {
 			defer w.Stop()
-			o := smallOptions()
+			o := storetest.SmallOptions()
 			o.WAL, o.ReserveHigh, o.ReserveLow = wal.Options{}, 0, 0 // use the defaults, which scale with the disk
-			s, err := Open(h, o)
+			s, err := store.Open(h, o)
 			if err != nil {
 				w.Fail(err)
 				return
 			}
-			topic, err := makeTopic(h, s, "events", 2)
+			topic, err := storetest.MakeTopic(h, s, "events", 2)
 			if err != nil {
 				w.Fail(err)
 				return
@@ -39,7 +41,8 @@ func TestADiskThatFillsFasterThanItIsLookedAt(t *testing.T) {
 				var inflight []*shard.Pending
 				sent := 0
 				for i := range 200 { // 20 MB
-					p, err := send(s, topic, int32(i%2), -1, partitiontest.Producer{}, strings.Repeat("x", 100_000))
+					p, err := storetest.Send(s, topic, int32(i%2), -1, partitiontest.Producer{},
+						strings.Repeat("x", 100_000))
 					if err != nil {
 						w.Fail(err)
 						return
@@ -47,9 +50,10 @@ func TestADiskThatFillsFasterThanItIsLookedAt(t *testing.T) {
 					inflight = append(inflight, p)
 				}
 				for _, p := range inflight {
-					switch r, ok := p.GetUntil(deadline(h)); {
+					switch r, ok := p.GetUntil(storetest.Deadline(h)); {
 					case !ok:
-						w.Fail(fmt.Errorf("seed %d, round %d: no answer after %d values: %v", seed, round, sent, s.tasks.Reason()))
+						w.Fail(fmt.Errorf("seed %d, round %d: no answer after %d values: %v", seed, round, sent,
+							s.Moves.Tasks.Reason()))
 						return
 					case r.Error == wire.ErrNone:
 						sent++
@@ -65,7 +69,8 @@ func TestADiskThatFillsFasterThanItIsLookedAt(t *testing.T) {
 				}
 				for i := range int32(2) {
 					at, _ := s.Lookup(topic.ID, i)
-					if r, ok := at.Shard.DeleteRecords(at.ID, -1).GetUntil(deadline(h)); !ok || r.Error != wire.ErrNone {
+					if r, ok := at.Shard.DeleteRecords(at.ID, -1).GetUntil(storetest.Deadline(h)); !ok ||
+						r.Error != wire.ErrNone {
 						w.Fail(fmt.Errorf("seed %d: delete records: %+v %v", seed, r, ok))
 						return
 					}

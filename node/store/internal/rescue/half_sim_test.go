@@ -1,13 +1,14 @@
-package store
+package rescue_test
 
 import (
 	"testing"
 
 	"millrace/internal/base/level"
+	"millrace/node/internal/storetest"
 )
 
 func TestLeaderOfFourIsRescued(t *testing.T) {
-	for seed := range seedCount(3, 1) {
+	for seed := range storetest.SeedCount(testing.Short(), 3, 1) {
 		if err := runStoppedFollower(seed); err != nil {
 			t.Errorf("stopped follower, seed %d: %v", seed, err)
 		}
@@ -19,25 +20,25 @@ func TestLeaderOfFourIsRescued(t *testing.T) {
 
 // runStoppedFollower needs the leader's announcement to lapse, because the leader steps down but keeps running.
 func runStoppedFollower(seed uint64) error {
-	return runLeaderOfFour(seed, func(s *story) { s.cut(4, 5) })
+	return runLeaderOfFour(seed, func(s *storetest.Story) { s.Cut(4, 5) })
 }
 
 // runStalledFollower needs the follower to stop responding to heartbeats, or the leader would never step down.
 func runStalledFollower(seed uint64) error {
-	return runLeaderOfFour(seed, func(s *story) {
-		s.nodes[3].HangDisk(writesAndSyncs)
-		s.nodes[4].HangDisk(writesAndSyncs)
+	return runLeaderOfFour(seed, func(s *storetest.Story) {
+		s.Nodes[3].HangDisk(storetest.WritesAndSyncs)
+		s.Nodes[4].HangDisk(storetest.WritesAndSyncs)
 	})
 }
 
 // runLeaderOfFour fails the brokers 4 and 5, two followers of four replicas. Writes resume only after a rescue.
-func runLeaderOfFour(seed uint64, fail func(*story)) error {
-	return runStory(seed, level.Newest, func(s *story) {
-		t := s.create(1, 2, 3, 4, 5)
-		s.write(t, "before")
+func runLeaderOfFour(seed uint64, fail func(*storetest.Story)) error {
+	return storetest.RunStory(seed, level.Newest, func(s *storetest.Story) {
+		t := s.Create(1, 2, 3, 4, 5)
+		s.Write(t, "before")
 		fail(s)
-		s.awaitFenced(4, 5)
-		s.write(t, "after")
-		s.expectValues(2, t, "before", "after")
+		s.AwaitFenced(4, 5)
+		s.Write(t, "after")
+		s.ExpectValues(2, t, "before", "after")
 	})
 }

@@ -1,7 +1,6 @@
 package storetest
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -102,13 +101,3 @@ func SeedCount(short bool, all, few uint64) uint64 {
 }
 
 const quickSeeds = 10
-
-// Until polls holds until it returns true. After limit it returns an error that names what was expected.
-func Until(h host.Host, limit time.Duration, what string, holds func() bool) error {
-	for end := h.Clock.Now().Add(limit); !holds(); h.Clock.Sleep(10 * time.Millisecond) {
-		if h.Clock.Now() >= end {
-			return errors.New("timed out, want: " + what)
-		}
-	}
-	return nil
-}

@@ -1,4 +1,4 @@
-package store
+package reassign_test
 
 import (
 	"errors"
@@ -13,14 +13,16 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/internal/storetest"
 	"millrace/node/shard"
+	"millrace/node/store/internal/reassign"
 	"millrace/sim"
 )
 
 // TestLostMoves moves a partition while broker 1 is down, and then recovers the catalog from broker 1, which lacks the
 // move. The partition must be found with all its records, and never be recreated empty.
 func TestLostMoves(t *testing.T) {
-	for seed := range seedCount(4, 2) {
+	for seed := range storetest.SeedCount(testing.Short(), 4, 2) {
 		if err := runLostMove(seed); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
@@ -29,7 +31,7 @@ func TestLostMoves(t *testing.T) {
 
 // TestLostDecisions recovers a catalog that has the start of a move but not its decision, which must be repeated.
 func TestLostDecisions(t *testing.T) {
-	for seed := range seedCount(4, 1) {
+	for seed := range storetest.SeedCount(testing.Short(), 4, 1) {
 		if err := runLostDecision(seed); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
@@ -40,84 +42,84 @@ func runLostMove(seed uint64) error     { return runMoveAndLoss(seed, false) }
 func runLostDecision(seed uint64) error { return runMoveAndLoss(seed, true) }
 
 func runMoveAndLoss(seed uint64, seen bool) error {
-	c := newClusterWorld(seed, 3, clusterLimit)
-	c.options = shortTimeouts
-	return c.drive(func(h host.Host) error {
+	c := storetest.NewCluster(seed, 3, storetest.Limit)
+	c.Options = storetest.ShortTimeouts
+	return c.Drive(func(h host.Host) error {
 		from, to := []int32{2}, []int32{3}
 		if seed%2 == 1 {
 			from, to = []int32{2, 1, 3}, []int32{3, 2, 1}
 		}
-		return c.loseMove(h, from, to, seen)
+		return loseMove(c, h, from, to, seen)
 	})
 }
 
 // loseMove moves a partition, and recovers the catalog from broker 1, which has missed the move. With seen, broker 1
 // has the start of the move.
-func (c *clusterWorld) loseMove(h host.Host, from, to []int32, seen bool) error {
-	if err := c.up(h, 0, 1, 2); err != nil {
+func loseMove(c *storetest.Cluster, h host.Host, from, to []int32, seen bool) error {
+	if err := c.Up(h, 0, 1, 2); err != nil {
 		return err
 	}
-	r, err := c.change(h, 0, catalog.CreateTopic{ID: catalog.ID{7}, Name: "t", Assignments: [][]int32{from}})
+	r, err := c.Change(h, 0, catalog.CreateTopic{ID: catalog.ID{7}, Name: "t", Assignments: [][]int32{from}})
 	if err != nil || r.Error != wire.ErrNone {
 		return fmt.Errorf("create: got %v, %w; want success", r, err)
 	}
-	if err := c.produce(h, c.sets[0], r.Topic, 0, "before"); err != nil {
+	if err := c.Produce(h, c.Sets[0], r.Topic, 0, "before"); err != nil {
 		return err
 	}
 	h.Clock.Sleep(time.Second)
 	if seen {
-		one := c.sets[0]
+		one := c.Sets[0]
 		h.Tasks.Go("crash", func() {
 			for one.Catalog().Moves.Len() == 0 {
 				h.Clock.Sleep(time.Millisecond)
 			}
-			c.crash(0, sim.Kill)
+			c.Crash(0, sim.Kill)
 		})
 	} else {
-		c.crash(0, sim.Power)
+		c.Crash(0, sim.Power)
 	}
-	if err := c.moveWithout(h, r.Topic, to); err != nil {
+	if err := moveWithout(c, h, r.Topic, to); err != nil {
 		return err
 	}
 	for i := 1; i < 3; i++ {
-		c.crash(i, sim.Power)
+		c.Crash(i, sim.Power)
 	}
-	if _, err := c.recoverCatalog(h, 0, true); err != nil {
+	if _, err := c.RecoverCatalog(h, 0, true); err != nil {
 		return err
 	}
-	if err := c.up(h, 0); err != nil {
+	if err := c.Up(h, 0); err != nil {
 		return fmt.Errorf("alone: %w", err)
 	}
-	if err := c.upWithin(h, followLimit, 2); err != nil {
+	if err := c.UpWithin(h, storetest.FollowLimit, 2); err != nil {
 		return fmt.Errorf("node 3: %w", err)
 	}
 	h.Clock.Sleep(15 * time.Second)
-	_, end := c.sets[2].Moves.InspectRecovered(catalog.PartitionID{Topic: r.Topic.ID})
-	adopted := newest(c.sets[2], r.Topic).Partitions[0].Moved > catalog.Recovered
+	_, end := c.Sets[2].Moves.InspectRecovered(catalog.PartitionID{Topic: r.Topic.ID})
+	adopted := storetest.Newest(c.Sets[2], r.Topic).Partitions[0].Moved > catalog.Recovered
 	reported := adopted || (end != nil && *end == 2)
-	if err := c.checkLostIsReported(r.Topic); err != nil {
+	if err := checkLostIsReported(c, r.Topic); err != nil {
 		return err
 	}
-	if err := c.neverEmpty(r.Topic, 2); err != nil {
+	if err := neverEmpty(c, r.Topic, 2); err != nil {
 		return fmt.Errorf("without node 2: %w", err)
 	}
-	if err := c.up(h, 1); err != nil {
+	if err := c.Up(h, 1); err != nil {
 		return fmt.Errorf("node 2: %w", err)
 	}
 	for range 60 {
 		h.Clock.Sleep(time.Second)
-		if err := c.neverEmpty(r.Topic, 2); err != nil {
+		if err := neverEmpty(c, r.Topic, 2); err != nil {
 			return err
 		}
 	}
 	if !reported && !seen && len(to) > 1 {
 		return errors.New("node 3: got neither an adopted partition nor a stray with end offset 2, want one of them")
 	}
-	if err := c.produce(h, c.sets[0], r.Topic, 0, "after"); err != nil {
+	if err := c.Produce(h, c.Sets[0], r.Topic, 0, "after"); err != nil {
 		return err
 	}
-	node, _, _, _ := c.sets[0].PartitionLeader(newest(c.sets[0], r.Topic), 0)
-	if got, err := values(c.sets[node-1], r.Topic, 0); err != nil ||
+	node, _, _, _ := c.Sets[0].PartitionLeader(storetest.Newest(c.Sets[0], r.Topic), 0)
+	if got, err := storetest.Values(c.Sets[node-1], r.Topic, 0); err != nil ||
 		!slices.Equal(got, []string{"before", "moved", "after"}) {
 		return fmt.Errorf("got values %v, %w; want before, moved, after", got, err)
 	}
@@ -127,7 +129,7 @@ func (c *clusterWorld) loseMove(h host.Host, from, to []int32, seen bool) error 
 // TestCatalogRecoveryDuringMove crashes broker 1 at a random point of a move, and the others later. It recovers the
 // catalog from broker 1 and restarts the others on their disks. No acknowledged value may be lost.
 func TestCatalogRecoveryDuringMove(t *testing.T) {
-	seeds := seedCount(60, 1)
+	seeds := storetest.SeedCount(testing.Short(), 60, 1)
 	first, _ := strconv.Atoi(os.Getenv("SEED"))
 	for seed := uint64(first); seed < uint64(first)+seeds; seed++ {
 		if err := runLostMoment(seed, lostMoment{}); err != nil {
@@ -140,7 +142,7 @@ func TestCatalogRecoveryDuringMove(t *testing.T) {
 func TestReassignmentAfterCatalogRecovery(t *testing.T) {
 	seeds := []uint64{seedMoveIntoStray, seedLostDecision}
 	first, _ := strconv.Atoi(os.Getenv("SEED"))
-	for i := range seedCount(60, 1) {
+	for i := range storetest.SeedCount(testing.Short(), 60, 1) {
 		seeds = append(seeds, uint64(first)+i)
 	}
 	for _, seed := range seeds {
@@ -163,7 +165,7 @@ func TestLostFence(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes several seconds")
 	}
-	for seed := range seedCount(60, 6) {
+	for seed := range storetest.SeedCount(testing.Short(), 60, 6) {
 		if err := runLostFence(seed); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
@@ -174,7 +176,7 @@ func runLostFence(seed uint64) error { return runLostMoment(seed, lostMoment{two
 
 // TestStrayInListedShard returns the two brokers of a stray one by one. Their shard must not be fenced in between.
 func TestStrayInListedShard(t *testing.T) {
-	for seed := range seedCount(30, 3) {
+	for seed := range storetest.SeedCount(testing.Short(), 30, 3) {
 		if err := runSharedDestination(seed); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
@@ -187,7 +189,7 @@ func runSharedDestination(seed uint64) error {
 
 // TestLostFenceWithRestarts lets the brokers lose power before they have acted on the recovered catalog.
 func TestLostFenceWithRestarts(t *testing.T) {
-	for seed := range seedCount(90, 2) {
+	for seed := range storetest.SeedCount(testing.Short(), 90, 2) {
 		if err := runLostFenceWithRestarts(seed); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
@@ -200,7 +202,7 @@ func runLostFenceWithRestarts(seed uint64) error {
 
 // TestBriefReturn checks that a broker that returns only briefly does not end the wait for its strays.
 func TestBriefReturn(t *testing.T) {
-	for seed := range seedCount(60, 4) {
+	for seed := range storetest.SeedCount(testing.Short(), 60, 4) {
 		if err := runBriefReturn(seed); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
@@ -212,20 +214,20 @@ func runBriefReturn(seed uint64) error {
 }
 
 // crashAfterSnapshot boots node i, and cuts its power a moment after it has installed a snapshot.
-func (c *clusterWorld) crashAfterSnapshot(h host.Host, i int, delay time.Duration) {
+func crashAfterSnapshot(c *storetest.Cluster, h host.Host, i int, delay time.Duration) {
 	const installed = "installed a snapshot from the leader; fetching missing records"
-	before := c.nodes[i].Said(installed)
-	c.boot(i, nil)
-	for c.nodes[i].Said(installed) == before {
+	before := c.Nodes[i].Said(installed)
+	c.Boot(i, nil)
+	for c.Nodes[i].Said(installed) == before {
 		h.Clock.Sleep(200 * time.Microsecond)
 	}
 	h.Clock.Sleep(delay)
-	c.crash(i, sim.Power)
+	c.Crash(i, sim.Power)
 }
 
 // intervene does what an operator might do about a partition without a leader.
-func (c *clusterWorld) intervene(h host.Host, lost catalog.Reassignment, lists [][]int32) error {
-	d := c.world.Draws("operator")
+func intervene(c *storetest.Cluster, h host.Host, lost catalog.Reassignment, lists [][]int32) error {
+	d := c.World.Draws("operator")
 	if d.Uint64()%2 == 0 {
 		lost.Replicas = lists[d.Uint64()%uint64(len(lists))]
 	}
@@ -233,7 +235,7 @@ func (c *clusterWorld) intervene(h host.Host, lost catalog.Reassignment, lists [
 	if d.Uint64()%4 == 0 {
 		command = catalog.CancelMoves{Partitions: []catalog.PartitionID{lost.ID}}
 	}
-	r, err := c.change(h, 0, command)
+	r, err := c.Change(h, 0, command)
 	if err != nil {
 		return err
 	}
@@ -260,9 +262,9 @@ type lostMoment struct {
 }
 
 func runLostMoment(seed uint64, variant lostMoment) error {
-	c := newClusterWorld(seed, 3, clusterLimit)
-	c.options = shortTimeouts
-	d := c.world.Draws("moments")
+	c := storetest.NewCluster(seed, 3, storetest.Limit)
+	c.Options = storetest.ShortTimeouts
+	d := c.World.Draws("moments")
 	within := func(limit time.Duration) time.Duration { return time.Duration(d.Uint64() % uint64(limit)) }
 	lists := [][]int32{{2}, {3}, {1}, {2, 3}, {3, 2}, {1, 2, 3}, {2, 3, 1}, {3, 1, 2}}
 	from := d.Uint64() % uint64(len(lists))
@@ -280,17 +282,18 @@ func runLostMoment(seed uint64, variant lostMoment) error {
 	if variant.sharedDestination {
 		lists[from], lists[to] = []int32{1, 2, 3}, []int32{2, 3}
 	}
-	return c.drive(func(h host.Host) error {
-		if err := c.up(h, 0, 1, 2); err != nil {
+	return c.Drive(func(h host.Host) error {
+		if err := c.Up(h, 0, 1, 2); err != nil {
 			return err
 		}
-		r, err := c.change(h, 0, catalog.CreateTopic{ID: catalog.ID{7}, Name: "t", Assignments: [][]int32{lists[from]}})
+		r, err := c.Change(h, 0, catalog.CreateTopic{ID: catalog.ID{7}, Name: "t", Assignments: [][]int32{lists[from]}})
 		if err != nil || r.Error != wire.ErrNone {
 			return fmt.Errorf("create: got %v, %w; want success", r, err)
 		}
 		if variant.sharedDestination {
 			inEveryLane := slices.Repeat([][]int32{lists[to]}, 4)
-			other, err := c.change(h, 0, catalog.CreateTopic{ID: catalog.ID{8}, Name: "other", Assignments: inEveryLane})
+			other, err := c.Change(h, 0, catalog.CreateTopic{ID: catalog.ID{8}, Name: "other",
+				Assignments: inEveryLane})
 			if err != nil || other.Error != wire.ErrNone {
 				return fmt.Errorf("create the other topic: got %v, %w; want success", other, err)
 			}
@@ -299,7 +302,7 @@ func runLostMoment(seed uint64, variant lostMoment) error {
 		ends, ended := false, false
 		h.Tasks.Go("writer", func() {
 			for n := 0; !ends; n++ {
-				if c.any() != nil && c.produce(h, c.any(), r.Topic, 0, strconv.Itoa(n)) == nil {
+				if c.Any() != nil && c.Produce(h, c.Any(), r.Topic, 0, strconv.Itoa(n)) == nil {
 					written = append(written, strconv.Itoa(n))
 				}
 				h.Clock.Sleep(time.Duration(1+d.Uint64()%20) * time.Millisecond)
@@ -312,74 +315,76 @@ func runLostMoment(seed uint64, variant lostMoment) error {
 			Moves: []catalog.Reassignment{{ID: catalog.PartitionID{Topic: r.Topic.ID}, Replicas: lists[to]}},
 		}
 		if d.Uint64()%2 == 0 { // broker 1 misses even the start of the move
-			c.crash(0, sim.Power)
+			c.Crash(0, sim.Power)
 			h.Clock.Sleep(time.Second)
 		}
-		c.nodes[1].Go("move", func() {
-			for c.sets[1].Change(move, c.hosts[1].Clock.Now().Add(time.Second)).Error != wire.ErrNone {
-				c.hosts[1].Clock.Sleep(time.Millisecond)
+		c.Nodes[1].Go("move", func() {
+			for c.Sets[1].Change(move, c.Hosts[1].Clock.Now().Add(time.Second)).Error != wire.ErrNone {
+				c.Hosts[1].Clock.Sleep(time.Millisecond)
 			}
 		})
-		if c.sets[0] != nil {
+		if c.Sets[0] != nil {
 			h.Clock.Sleep(within(300 * time.Millisecond))
-			c.crash(0, sim.Power)
+			c.Crash(0, sim.Power)
 		}
 		if variant.keepsSealedCopy {
-			for newest(c.sets[2], r.Topic).Partitions[0].Moved == 0 {
+			for storetest.Newest(c.Sets[2], r.Topic).Partitions[0].Moved == 0 {
 				h.Clock.Sleep(time.Millisecond)
 			}
-			c.nodes[1].Pause(time.Minute)
+			c.Nodes[1].Pause(time.Minute)
 		}
 		h.Clock.Sleep(within([]time.Duration{100 * time.Millisecond, 10 * time.Second}[d.Uint64()%2]))
 		if variant.twoReplicas {
 			h.Clock.Sleep(within(30 * time.Second))
 		}
-		c.crash(1, sim.Power)
-		c.crash(2, sim.Power)
-		if _, err := c.recoverCatalog(h, 0, true); err != nil {
+		c.Crash(1, sim.Power)
+		c.Crash(2, sim.Power)
+		if _, err := c.RecoverCatalog(h, 0, true); err != nil {
 			return err
 		}
 		for n, i := range [][]int{{0, 1, 2}, {0, 2, 1}}[d.Uint64()%2] {
 			if variant.relapses && n > 0 {
-				if err := c.upWithin(h, followLimit, i); err != nil {
+				if err := c.UpWithin(h, storetest.FollowLimit, i); err != nil {
 					return fmt.Errorf("node %d comes back briefly: %w", i+1, err)
 				}
 				h.Clock.Sleep(within([]time.Duration{20 * time.Millisecond, time.Second}[d.Uint64()%2]))
-				c.crash(i, sim.Power)
-				h.Clock.Sleep(2 * abandonAfter)
+				c.Crash(i, sim.Power)
+				h.Clock.Sleep(2 * reassign.StrayTimeout)
 			}
 			if variant.restarts && n > 0 {
-				c.crashAfterSnapshot(h, i, within(2*time.Millisecond))
+				crashAfterSnapshot(c, h, i, within(2*time.Millisecond))
 			}
-			if err := c.upWithin(h, followLimit, i); err != nil {
+			if err := c.UpWithin(h, storetest.FollowLimit, i); err != nil {
 				return fmt.Errorf("node %d comes back: %w", i+1, err)
 			}
 			if variant.intervenes && n == int(seed%3) {
-				if err := c.intervene(h, move.Moves[0], lists); err != nil {
+				if err := intervene(c, h, move.Moves[0], lists); err != nil {
 					return err
 				}
 			}
 			h.Clock.Sleep(within(longestPause))
 		}
 		before := len(written)
-		if err := until(h, 2*time.Minute, "values are taken again", func() bool {
+		if err := storetest.Until(h, 2*time.Minute, "values are taken again", func() bool {
 			return len(written) > before+10
 		}); err != nil {
 			return fmt.Errorf("%v to %v: %w%s",
-				lists[from], lists[to], err, (&movingWorld{clusterWorld: c, topic: r.Topic}).describe(0))
+				lists[from], lists[to], err, (&storetest.MovingWorld{Cluster: c, Topic: r.Topic}).Describe(0))
 		}
-		if err := until(h, 2*time.Minute, "no move is left", func() bool { return c.sets[0].Catalog().Moves.Len() == 0 }); err != nil {
+		if err := storetest.Until(h, 2*time.Minute, "no move is left", func() bool {
+			return c.Sets[0].Catalog().Moves.Len() == 0
+		}); err != nil {
 			return err
 		}
 		ends = true
-		if err := until(h, 2*time.Minute, "the writer ends", func() bool { return ended }); err != nil {
+		if err := storetest.Until(h, 2*time.Minute, "the writer ends", func() bool { return ended }); err != nil {
 			return err
 		}
-		node, _, _, ok := c.sets[0].PartitionLeader(newest(c.sets[0], r.Topic), 0)
+		node, _, _, ok := c.Sets[0].PartitionLeader(storetest.Newest(c.Sets[0], r.Topic), 0)
 		if !ok {
 			return errors.New("the partition has no leader")
 		}
-		got, err := values(c.sets[node-1], r.Topic, 0)
+		got, err := storetest.Values(c.Sets[node-1], r.Topic, 0)
 		next := 0
 		for _, v := range got {
 			if next < len(written) && v == written[next] {
@@ -395,13 +400,13 @@ func runLostMoment(seed uint64, variant lostMoment) error {
 }
 
 // moveWithout moves the partition while node 1 is down, waits until the source shard has deleted it, and writes to it.
-func (c *clusterWorld) moveWithout(h host.Host, t *catalog.Topic, to []int32) error {
+func moveWithout(c *storetest.Cluster, h host.Host, t *catalog.Topic, to []int32) error {
 	id := catalog.PartitionID{Topic: t.ID}
 	move := catalog.MovePartitions{
 		Token: catalog.ID{1}, Reason: "a test", Moves: []catalog.Reassignment{{ID: id, Replicas: to}},
 	}
 	for { // retry, since the crashed node may have been the controller
-		r, err := c.change(h, 1, move)
+		r, err := c.Change(h, 1, move)
 		if err != nil {
 			return fmt.Errorf("move: %w", err)
 		}
@@ -410,19 +415,19 @@ func (c *clusterWorld) moveWithout(h host.Host, t *catalog.Topic, to []int32) er
 		}
 	}
 	old := t.Partitions[0].Shard
-	if err := until(h, time.Minute, "the partition has moved", func() bool {
-		for _, s := range c.sets[1:] {
-			if at, hosted := s.shards.Load().Get(ordered.Int(old)); hosted {
-				if _, held := at.Held(partitionOf(id)); held {
+	if err := storetest.Until(h, time.Minute, "the partition has moved", func() bool {
+		for _, s := range c.Sets[1:] {
+			if at, hosted := s.Moves.Shards.Load().Get(ordered.Int(old)); hosted {
+				if _, held := at.Held(storetest.PartitionOf(id)); held {
 					return false
 				}
 			}
 		}
-		return c.sets[1].Catalog().Moves.Len() == 0
+		return c.Sets[1].Catalog().Moves.Len() == 0
 	}); err != nil {
 		return err
 	}
-	if err := c.produce(h, c.sets[1], t, 0, "moved"); err != nil {
+	if err := c.Produce(h, c.Sets[1], t, 0, "moved"); err != nil {
 		return err
 	}
 	h.Clock.Sleep(time.Second)
@@ -430,22 +435,22 @@ func (c *clusterWorld) moveWithout(h host.Host, t *catalog.Topic, to []int32) er
 }
 
 // neverEmpty fails if the owning shard has the partition open with too few records, or if no running node has them all.
-func (c *clusterWorld) neverEmpty(t *catalog.Topic, records int64) error {
-	id, maxEnd := partitionOf(catalog.PartitionID{Topic: t.ID}), int64(0)
-	for i, s := range c.sets {
+func neverEmpty(c *storetest.Cluster, t *catalog.Topic, records int64) error {
+	id, maxEnd := storetest.PartitionOf(catalog.PartitionID{Topic: t.ID}), int64(0)
+	for i, s := range c.Sets {
 		if s == nil {
-			if c.errs[i] != nil {
-				return fmt.Errorf("node %d: %w", i+1, c.errs[i])
+			if c.Errs[i] != nil {
+				return fmt.Errorf("node %d: %w", i+1, c.Errs[i])
 			}
 			continue
 		}
-		for at, local := range s.shards.Load().All {
+		for at, local := range s.Moves.Shards.Load().All {
 			place, held := local.Held(id)
 			if !held {
 				continue
 			}
 			maxEnd = max(maxEnd, place.Log.View().End)
-			if _, p, ok := s.Catalog().Partition(catalogID(id)); ok && p.Shard == uint64(at) &&
+			if _, p, ok := s.Catalog().Partition(storetest.CatalogID(id)); ok && p.Shard == uint64(at) &&
 				place.Stage == shard.Open && place.Log.View().End < records {
 				return fmt.Errorf("the partition lives on node %d with %d of %d records", i+1, place.Log.View().End, records)
 			}
@@ -458,19 +463,20 @@ func (c *clusterWorld) neverEmpty(t *catalog.Topic, records int64) error {
 }
 
 // checkLostIsReported fails unless the leader of the partition's shard either serves it or reports it as lost.
-func (c *clusterWorld) checkLostIsReported(t *catalog.Topic) error {
-	for _, s := range c.sets {
+func checkLostIsReported(c *storetest.Cluster, t *catalog.Topic) error {
+	for _, s := range c.Sets {
 		if s == nil {
 			continue
 		}
-		current := newest(s, t)
+		current := storetest.Newest(s, t)
 		leader, known := s.Leader(current.Partitions[0].Shard)
-		if !known || leader.Offline || leader.Node != s.o.Node {
+		if !known || leader.Offline || leader.Node != s.Identity().Node {
 			continue
 		}
 		_, _, _, served := s.PartitionLeader(current, 0)
 		if lost := s.LostPartitions(s.Catalog()); slices.Contains(lost, "t-0") == served {
-			return fmt.Errorf("node %d: got lost partitions %v and served %v, want one of the two", s.o.Node, lost, served)
+			return fmt.Errorf("node %d: got lost partitions %v and served %v, want one of the two", s.Identity().Node,
+				lost, served)
 		}
 	}
 	return nil

@@ -1,10 +1,10 @@
-// Package storetest runs whole brokers in the simulator, for the tests of the parts of package store. Those tests are
-// in external test packages, because package store imports the parts.
 package storetest
 
 import (
 	"errors"
+	"flag"
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
 	"time"
@@ -26,43 +26,58 @@ type Cluster struct {
 	// Sets are the sets of the running nodes, by node id - 1; nil while one starts or is down.
 	Sets  []*store.Set
 	Hosts []host.Host
+	// Errs are the errors with which a start ended, by node.
+	Errs []error
 	// Driver is the host of the script that Drive runs.
 	Driver host.Host
 	// Options changes what a node is started with, which includes its entry of Hosts; it may be nil.
 	Options func(node int, o *store.Options)
-	// failed has the errors with which starts have ended.
-	failed error
+	// Sends counts the writes of all nodes to their connections.
+	Sends int
 }
 
-// Limit is the usual limit on the simulated time of a test.
+var simLog = flag.Bool("sim.log", false, "write the logs of simulated brokers to standard error")
+
+// Limit is the limit on the simulated time of a test.
 const Limit = 10 * time.Minute
 
 // NewCluster returns a cluster whose nodes are down.
 func NewCluster(seed uint64, nodes int, limit time.Duration) *Cluster {
-	c := &Cluster{World: sim.New(seed, sim.Options{Limit: limit})}
+	c := &Cluster{}
+	o := sim.Options{Limit: limit, Sends: func(*sim.Node, string, []host.Part) { c.Sends++ }}
+	if *simLog {
+		o.Log = os.Stderr
+	}
+	c.World = sim.New(seed, o)
 	for i := range nodes {
 		c.Nodes = append(c.Nodes, c.World.AddNode("n"+strconv.Itoa(i+1)))
 	}
-	c.Sets, c.Hosts = make([]*store.Set, nodes), make([]host.Host, nodes)
+	c.Sets, c.Hosts, c.Errs = make([]*store.Set, nodes), make([]host.Host, nodes), make([]error, nodes)
 	return c
+}
+
+// Peers are the addresses of all nodes.
+func (c *Cluster) Peers() []peer.Address {
+	var peers []peer.Address
+	for i, n := range c.Nodes {
+		peers = append(peers, peer.Address{Node: int32(i + 1), Addr: n.Name() + ":19100"})
+	}
+	return peers
 }
 
 // Boot starts node i. Once Open has succeeded, it calls then, if not nil, in a task of that node.
 func (c *Cluster) Boot(i int, then func(h host.Host, s *store.Set)) {
-	c.Sets[i] = nil
+	c.Sets[i], c.Errs[i] = nil, nil
 	c.Nodes[i].Boot(func(h host.Host) {
 		c.Hosts[i] = h
 		o := SmallOptions()
-		o.Node, o.Secret = int32(i+1), []byte("secret")
-		for j, n := range c.Nodes {
-			o.Peers = append(o.Peers, peer.Address{Node: int32(j + 1), Addr: n.Name() + ":19100"})
-		}
+		o.Node, o.Peers, o.Secret = int32(i+1), c.Peers(), []byte("secret")
 		if c.Options != nil {
 			c.Options(i, &o)
 		}
 		s, err := store.Open(c.Hosts[i], o)
 		if err != nil {
-			c.failed = errors.Join(c.failed, err)
+			c.Errs[i] = err
 			return
 		}
 		c.Sets[i] = s
@@ -72,31 +87,14 @@ func (c *Cluster) Boot(i int, then func(h host.Host, s *store.Set)) {
 	})
 }
 
-// Up boots nodes and waits until they are registered.
-func (c *Cluster) Up(h host.Host, nodes ...int) error {
-	done := 0
-	for _, i := range nodes {
-		c.Boot(i, func(h host.Host, s *store.Set) {
-			err := register(h, s)
-			c.failed = errors.Join(c.failed, err)
-			done++
-		})
-	}
-	err := Until(h, time.Minute, "nodes are up", func() bool { return c.failed != nil || done == len(nodes) })
-	return errors.Join(c.failed, err)
+// Crash ends a node's process.
+func (c *Cluster) Crash(i int, how sim.End) {
+	c.Sets[i] = nil
+	c.Nodes[i].Crash(how)
 }
 
-// Change has node i propose a command.
-func (c *Cluster) Change(h host.Host, i int, command catalog.Command) (r catalog.Result, err error) {
-	err = c.On(h, i, func(h host.Host, s *store.Set) error {
-		r = s.Change(command, Deadline(h))
-		return nil
-	})
-	return r, err
-}
-
-// register registers the node of a set.
-func register(h host.Host, s *store.Set) error {
+// Register registers the node of a set.
+func Register(h host.Host, s *store.Set) error {
 	id := s.Identity()
 	r := s.Change(catalog.RegisterBroker{
 		Node: id.Node, Directory: id.Directory, Incarnation: id.Incarnation, Boots: id.Boots, Lanes: 2,
@@ -108,10 +106,21 @@ func register(h host.Host, s *store.Set) error {
 	return nil
 }
 
-// Crash ends a node's process.
-func (c *Cluster) Crash(i int, how sim.End) {
-	c.Sets[i] = nil
-	c.Nodes[i].Crash(how)
+// Until polls holds until it returns true. After limit it returns an error that names what was expected.
+func Until(h host.Host, limit time.Duration, what string, holds func() bool) error {
+	return PollUntil(h, 10*time.Millisecond, limit, what, holds)
+}
+
+// PollUntil is Until with a chosen interval.
+func PollUntil(h host.Host, interval, limit time.Duration, what string, holds func() bool) error {
+	end := h.Clock.Now().Add(limit)
+	for !holds() {
+		if h.Clock.Now() >= end {
+			return errors.New("timed out, want: " + what)
+		}
+		h.Clock.Sleep(interval)
+	}
+	return nil
 }
 
 // On runs a function in a task of node i, and waits until it returns or the node crashes.
@@ -129,8 +138,8 @@ func (c *Cluster) On(h host.Host, i int, what func(h host.Host, s *store.Set) er
 	return errors.Join(failed, err)
 }
 
-// any returns the set of a running node, or nil if all are down.
-func (c *Cluster) any() *store.Set {
+// Any returns the set of a running node, or nil if all are down.
+func (c *Cluster) Any() *store.Set {
 	for _, s := range c.Sets {
 		if s != nil {
 			return s
@@ -145,7 +154,7 @@ func (c *Cluster) Produce(h host.Host, s *store.Set, topic *catalog.Topic, p int
 	var last any = "no leader"
 	for h.Clock.Now() < end {
 		if !slices.Contains(c.Sets, s) {
-			s = c.any()
+			s = c.Any()
 		}
 		if s == nil {
 			h.Clock.Sleep(20 * time.Millisecond)
@@ -189,4 +198,35 @@ func (c *Cluster) Drive(script func(h host.Host) error) error {
 	err := c.World.Run()
 	c.World.Close()
 	return err
+}
+
+// Up boots nodes and waits until they are registered.
+func (c *Cluster) Up(h host.Host, nodes ...int) error {
+	return c.UpWithin(h, time.Minute, nodes...)
+}
+
+// FollowLimit is how long a start may take in which a node follows a recovery, with ShortTimeouts.
+const FollowLimit = 2 * time.Minute
+
+// UpWithin is Up with a chosen limit.
+func (c *Cluster) UpWithin(h host.Host, limit time.Duration, nodes ...int) error {
+	done := 0
+	var failed error
+	for _, i := range nodes {
+		c.Boot(i, func(h host.Host, s *store.Set) {
+			if err := Register(h, s); err != nil {
+				failed = err
+			}
+			done++
+		})
+	}
+	err := Until(h, limit, "nodes are up", func() bool {
+		for _, i := range nodes {
+			if c.Errs[i] != nil {
+				failed = c.Errs[i]
+			}
+		}
+		return failed != nil || done == len(nodes)
+	})
+	return errors.Join(failed, err)
 }
