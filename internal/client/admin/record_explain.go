@@ -142,8 +142,8 @@ func explainText(e *explain.Explanation) []string {
 		text = append(text, fmt.Sprintf("segment: offsets %d to %d, %d bytes, %s", g.Base, g.End-1, g.Bytes, kind))
 	}
 	if b := e.Batch; b != nil {
-		line := fmt.Sprintf("batch: offsets %d to %d, %d records left, %d bytes, compression %s, leader epoch %d", b.Base, b.Last, b.Records,
-			b.Bytes, b.Codec, b.LeaderEpoch)
+		line := fmt.Sprintf("batch: offsets %d to %d, %s left, %d bytes, compression %s, leader epoch %d",
+			b.Base, b.Last, human.Count(int(b.Records), "record"), b.Bytes, b.Codec, b.LeaderEpoch)
 		if b.DeleteHorizon > 0 {
 			line += ", tombstones can be removed from " + human.TimestampUTC(b.DeleteHorizon) + " on"
 		}

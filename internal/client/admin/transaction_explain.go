@@ -250,7 +250,7 @@ func (h *BlockedPartition) explain(now time.Time) []string {
 				human.ShellArgument(h.Topic, "TOPIC"), h.Partition))
 	}
 	text = append(text, fmt.Sprintf("transactional id %s is %s since %s (%s); its producer %d, epoch %d, %s", human.Printable(t.ID), t.State,
-		human.Timestamp(t.startedMilli()), t.Age(), h.ProducerID, h.Epoch, wrote))
+		human.TimestampUTC(t.startedMilli()), t.Age(), h.ProducerID, h.Epoch, wrote))
 	text = append(text, t.Outlook())
 	if len(h.Leaderless) > 0 {
 		text = append(text, "completion is waiting for a leader of "+strings.Join(h.Leaderless, ", "))
