@@ -131,6 +131,9 @@ func (q *request) findingLinks(f admin.Finding) (links []anchor) {
 	if f.Subject.Mirror != "" {
 		add("Mirrors", "mirrors")
 	}
+	if f.Subject.Namespace != "" {
+		add("Namespaces", "namespaces")
+	}
 	topics := []string{f.Subject.Topic}
 	for _, example := range f.Examples {
 		topics = append(topics, health.ExampleTopic(example))

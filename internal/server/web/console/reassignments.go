@@ -34,6 +34,9 @@ type endedReassignment struct {
 	Outcome string `json:"outcome"`
 }
 
+// Stayed reports whether the replicas were to remain as they were, as in a refill.
+func (e endedReassignment) Stayed() bool { return slices.Equal(e.From, e.To) }
+
 // shownEnded limits the reassignments that the page lists after their end.
 const shownEnded = 10
 
@@ -50,7 +53,8 @@ func showReassignments(q *request, k admin.Client) (*page, error) {
 	d.List.Partial, d.List.Unknown = !q.seesAll(access.Topic), unknown
 	k.MeasureRates(q.ctx, moves)
 	for _, m := range moves {
-		refill := sameBrokers(m.From, m.To) && m.Total > 0
+		// A new order of the same brokers copies nothing, but neither does the refill of an empty partition.
+		refill := slices.Equal(m.From, m.To) || (sameBrokers(m.From, m.To) && m.Total > 0)
 		row := reassignmentRow{m, admin.ReassignmentState(&m), refill, m.Total - m.Left}
 		d.Reassignments = append(d.Reassignments, row)
 	}
