@@ -8,15 +8,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// sendSingly writes one record at a time, until the function that it returns is called.
-func (u tour) sendSingly(id, topic string, pause time.Duration) (stop func()) {
-	producer := u.client(u.t, kgo.ClientID(id), kgo.DefaultProduceTopic(topic))
+// sendSingly writes one record for each interval, until the function that it returns is called.
+//
+// A broker counts tiny batches only above 20 a second on one connection. A producer that awaits each response stays
+// below that on a busy machine, so this one has acks=0, and makes up for the time that it has lost.
+func (u tour) sendSingly(id, topic string, interval time.Duration) (stop func()) {
+	producer := u.client(u.t, kgo.ClientID(id), kgo.DefaultProduceTopic(topic), kgo.RequiredAcks(kgo.NoAck()),
+		kgo.DisableIdempotentWrite())
 	ctx, cancel := context.WithCancel(u.t.Context())
 	var running sync.WaitGroup
 	running.Go(func() {
-		for ctx.Err() == nil {
+		for next := time.Now(); ctx.Err() == nil; next = next.Add(interval) {
+			time.Sleep(time.Until(next))
 			producer.ProduceSync(ctx, kgo.StringRecord("click"))
-			time.Sleep(pause)
 		}
 	})
 	return func() {
@@ -27,9 +31,7 @@ func (u tour) sendSingly(id, topic string, pause time.Duration) (stop func()) {
 
 func (u tour) clients() {
 	u.createTopic(u.t, "clicks", 1, 3)
-	for range 4 { // on a busy machine, one producer stays below the rate that the advice needs
-		defer u.sendSingly("tracker", "clicks", 10*time.Millisecond)()
-	}
+	defer u.sendSingly("tracker", "clicks", 5*time.Millisecond)()
 	defer u.sendSingly(hostile, "clicks", 500*time.Millisecond)()
 	u.follow("Clients")
 	u.reloadUntil("billing-1", "page-views", escaped, "tiny-batches", "linger.ms", "--client-id tracker --produce")
