@@ -1,6 +1,10 @@
 package console
 
-import "syscall"
+import (
+	"syscall"
+
+	"github.com/chromedp/chromedp"
+)
 
 // noGreen is true if nothing on the page has the color of a good state.
 const noGreen = `[...document.querySelectorAll("main *")].every((e) => [null, "::before"].every((part) => {
@@ -58,6 +62,38 @@ func (u tour) hang(i int) {
 	u.audit("out-of-date")
 	must(u.t, u.brokers[i].process.Process.Signal(syscall.SIGCONT))
 	u.see("Live", "!out of date")
+}
+
+// hangLiveRecords stops the process of a broker while its console follows a topic, and continues it.
+func (u tour) hangLiveRecords(i int) {
+	base := u.base
+	defer func() { u.base = base }()
+	u.base = u.console(i)
+	u.open("topics/payments/records?from=live")
+	u.see("currency", "Updated", "!out of date", "!Offline")
+	must(u.t, u.brokers[i].process.Process.Signal(syscall.SIGSTOP))
+	u.passTime()
+	u.see("This page is out of date", "Broker 3, which serves this console, has not responded", "Offline")
+	u.until(noGreen)
+	u.audit("records-out-of-date")
+	must(u.t, u.brokers[i].process.Process.Signal(syscall.SIGCONT))
+	u.see("Updated", "!out of date", "!Offline")
+
+	u.click("Pause") // a list that the user has paused is old, but that is no fault
+	u.passTime()
+	u.see("Not updated for", "Paused", "!out of date")
+}
+
+// killOwnBroker kills a broker while its console is open.
+func (u tour) killOwnBroker(i int) {
+	u.do(chromedp.Navigate(u.console(i)))
+	u.reloadUntil("3 of 3", "Live")
+	u.brokers[i].kill()
+	u.see("Offline")
+	u.passTime()
+	u.see("This page is out of date", "Broker 3, which serves this console, has not responded")
+	u.until(noGreen)
+	u.audit("overview-out-of-date")
 }
 
 // selectionAndFailure kills a broker while the first notice of the overview is selected.

@@ -76,17 +76,18 @@ func (u tour) transaction() {
 	must(u.t, producer.BeginTransaction())
 	must(u.t, producer.ProduceSync(u.t.Context(), kgo.StringRecord("parcel")).FirstErr())
 	u.follow("Brokers", "Transactions")
-	u.reloadUntil("dispatch-1", "shipments", "Where consumers are held back")
+	u.reloadUntil("dispatch-1", "shipments", "Where consumers are held back", " UTC (")
 	u.audit("transactions")
 	must(u.t, producer.EndTransaction(u.t.Context(), kgo.TryCommit))
 	u.reloadUntil("No open transactions")
 }
 
-// failure loses a broker, and refills it with an empty disk.
+// failure loses a broker, refills it with an empty disk, and then loses two.
 func (u tour) failure() {
 	u.createTopic(u.t, "ledger", 1, 3)
 	u.fillTopic("ledger")
 	u.hang(2)
+	u.hangLiveRecords(2)
 	u.selectionAndFailure(2)
 	u.reloadUntil("Not healthy", "Broker 3 is down or fenced. Since", "2 of 3 controller quorum voters are in sync. Since", "…). Since",
 		"Why", "What to do", "millrace broker replace 3")
@@ -97,12 +98,33 @@ func (u tour) failure() {
 	u.follow("Brokers")
 	u.reloadUntil(u.brokers[2].kafka + " Down")
 	u.audit("brokers-down")
+	u.open("brokers/3/configs")
+	u.see("Broker 3 is down")
+	u.audit("configs-broker-down")
 
 	u.millrace(u.t, "move throttle 20KB ledger")
 	u.millrace(u.t, "broker replace 3")
 	must(u.t, os.RemoveAll(u.data(2)))
 	u.start(u.t, 2)
-	u.follow("Reassignments")
+	u.follow("Brokers", "Reassignments")
 	u.reloadUntil("ledger-0 Refill", "of 8.0 MB")
+	const goesNowhere = `/from (brokers \d, \d and \d) to \1/.test(probe.text())`
+	u.until("!" + goesNowhere)
 	u.audit("refill")
+	u.reloadUntil("ledger-0 Refill", "Recently ended", " on brokers ")
+	u.until("!" + goesNowhere)
+	u.killOwnBroker(2)
+	u.lostMajority()
+}
+
+// lostMajority kills the second broker when the third is down already.
+func (u tour) lostMajority() {
+	u.brokers[1].kill()
+	const reason = "3 of 3 coordinators are not available: brokers 2 and 3 are down"
+	u.open("groups")
+	u.reloadUntil("The groups are unknown", reason)
+	u.audit("groups-unknown")
+	u.open("")
+	u.reloadUntil("Not healthy", reason)
+	u.audit("overview-no-majority")
 }

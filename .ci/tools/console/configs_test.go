@@ -55,3 +55,27 @@ func (u tour) brokerConfigs() {
 	u.reloadUntil("Configs of broker 2", "25000", "set for the broker")
 	u.audit("configs-broker")
 }
+
+func (u tour) shorterRetention() {
+	u.open("topics/orders/configs/retention.ms")
+	u.fill("New value", "30")
+	u.follow("Preview")
+	u.see("which is 30 ms", "will delete 600 records", "Type orders to confirm")
+	u.audit("topic-config-deletes")
+	u.fill("New value", "30d")
+	u.see("!30 ms", "!to confirm")
+}
+
+// replacedTopic submits a Delete form that was opened for an earlier topic of the same name.
+func (u tour) replacedTopic() {
+	u.createTopic(u.t, "staging", 1, 3)
+	u.open("topics/staging/delete")
+	u.reloadUntil("Type staging to confirm")
+	u.millrace(u.t, "topic delete staging --yes")
+	u.millrace(u.t, "topic create staging -p 4")
+	u.fill("Type staging to confirm", "staging")
+	u.follow("Delete topic")
+	u.see("Topic ID", "Partitions 1 4")
+	u.audit("topic-delete-changed")
+	u.wantPartitions("staging", 4)
+}

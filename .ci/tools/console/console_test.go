@@ -37,6 +37,8 @@ func tasks(secured bool) []task {
 		{"focus", tour.focusAndUpdates}, {"old page", tour.oldPage},
 		{"back to the results", tour.backToResults}, {"hidden records", tour.hiddenRecords},
 		{"large file", tour.largeFile}, {"undelete", tour.undelete}, {"broker configs", tour.brokerConfigs},
+		{"shorter retention", tour.shorterRetention}, {"replaced topic", tour.replacedTopic},
+		{"missed records", tour.missedRecords}, {"namespaces", tour.namespaces},
 	}
 	if secured {
 		all = append(all, task{"few ACLs", tour.fewACLs}, task{"every page", tour.everyPage},
@@ -88,6 +90,7 @@ func (u tour) emptyPages() {
 		{"groups-empty", "groups", "No consumer groups yet"},
 		{"reassignments-empty", "brokers/reassignments", "No partition is being reassigned"},
 		{"transactions-empty", "brokers/transactions", "No open transactions"},
+		{"namespaces-empty", "namespaces", "No namespaces"},
 		{"not-found", "topics/missing", "Go to the overview"},
 	} {
 		u.open(p.path)

@@ -3,8 +3,10 @@ package console
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/chromedp/chromedp/kb"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func (u tour) wantOffsets(group string, want ...int64) {
@@ -79,4 +81,24 @@ func (u tour) hostileGroup() {
 		all, err := u.admin.ListGroups(u.t.Context())
 		return cmp.Or(err, equal("the group exists", slices.Contains(all.Groups(), hostile), false))
 	})
+}
+
+// missedRecords visits a group and a queue that have lost records, and that an open transaction blocks.
+func (u tour) missedRecords() {
+	u.createTopic(u.t, "invoices", 1, 3)
+	u.millrace(u.t, "queue create printers invoices")
+	u.millrace(u.t, "produce invoices a b c d e")
+	u.commit(u.t, "accounting", "invoices", 1)
+	u.millrace(u.t, "topic delete-records invoices --before 3 --yes")
+	producer := u.client(u.t, kgo.TransactionalID("invoicing-1"), kgo.TransactionTimeout(10*time.Minute))
+	must(u.t, producer.BeginTransaction())
+	must(u.t, producer.ProduceSync(u.t.Context(), &kgo.Record{Topic: "invoices"}).FirstErr())
+	defer func() { must(u.t, producer.EndTransaction(u.t.Context(), kgo.TryAbort)) }()
+
+	u.open("groups/accounting")
+	u.reloadUntil("2 records were removed unread", "Lag 3 records")
+	u.audit("group-removed")
+	u.open("queues/printers")
+	u.reloadUntil("3 records were removed unread", "An open transaction blocks jobs", "Blocked 1")
+	u.audit("queue-blocked")
 }

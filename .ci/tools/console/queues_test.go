@@ -36,4 +36,7 @@ func (u tour) queues() {
 	u.audit("queue-replay")
 	u.follow("Replay")
 	u.see("Replayed 1 record", "Awaiting replay 0")
+	u.open("groups/workers.replay")
+	u.see("A replay position has no lag")
+	u.audit("group-replay")
 }

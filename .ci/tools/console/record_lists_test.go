@@ -30,8 +30,8 @@ func (u tour) backToResults() {
 }
 
 func (u tour) hiddenRecords() {
-	u.createTopic(u.t, "ledger", 1, 3)
-	producer := u.client(u.t, kgo.TransactionalID("ledger"), kgo.DefaultProduceTopic("ledger"))
+	u.createTopic(u.t, "journal", 1, 3)
+	producer := u.client(u.t, kgo.TransactionalID("journal"), kgo.DefaultProduceTopic("journal"))
 	write := func(note string) {
 		must(u.t, producer.BeginTransaction())
 		value := `{"history":"` + strings.Repeat("paid in full, ", 50) + `","note":"` + note + ` refund"}`
@@ -43,7 +43,7 @@ func (u tour) hiddenRecords() {
 	must(u.t, producer.EndTransaction(u.t.Context(), kgo.TryAbort))
 	write("a pending")
 	defer func() { must(u.t, producer.EndTransaction(u.t.Context(), kgo.TryAbort)) }()
-	u.openRecords("ledger", "3 records")
+	u.openRecords("journal", "3 records")
 	u.fill("Contains", "refund")
 	u.follow("Search")
 	u.see("3 found", "a granted refund")
@@ -56,7 +56,7 @@ func (u tour) hiddenRecords() {
 	u.see("transaction was aborted")
 	u.audit("record-aborted")
 	u.follow("Explain")
-	u.see("read_committed consumers never get it")
+	u.see("read_committed consumers never get it", "1 record left")
 	u.audit("explain-aborted")
 }
 
