@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/millrace/internal/cli"
@@ -53,6 +54,33 @@ func committedOffsets(d admin.Group) string {
 		text += fmt.Sprintf("%d:%d/%d ", p.Partition, p.Committed, p.End)
 	}
 	return strings.TrimSpace(text)
+}
+
+func TestDescribeWarnsOfMissedRecords(t *testing.T) {
+	at := "--brokers=" + testBroker(t)
+	topic, group := committedGroup(t, at)
+	millrace("", "group", "reset-offsets", group, "--topic", topic+":1", "--to-latest", "--execute", at).
+		wantOutput(t, "NEW") // so that the total is that of partition 0
+	deleteBefore := func(offset string) {
+		millrace("", "topic", "delete-records", topic+":0", "--before", offset, at).wantOutput(t, offset)
+	}
+	deleteBefore("4")
+	millrace("", "group", "describe", group, at).wantOutput(t, `lag 1 record.*\n2 records were removed unread`)
+
+	k, err := kgo.NewClient(kgo.SeedBrokers(testBroker(t)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer k.Close()
+	offsets := kadm.Offsets{}
+	offsets.AddOffset(topic, 0, 50, -1)
+	if err := kadm.NewClient(k).CommitAllOffsets(t.Context(), group, offsets); err != nil {
+		t.Fatal(err)
+	}
+	warning := `\nthe group has committed offset 50, beyond the end of ` + topic + `-0 at 5, so it may skip records\n`
+	millrace("", "group", "describe", group, at).wantOutput(t, `lag unknown.*`+warning+`(?s:.*) 0 +50 +5 +- `)
+	deleteBefore("5")
+	millrace("", "group", "describe", group, at).wantOutput(t, `lag 0 records.*`+warning+`(?s:.*) 0 +50 +5 +0 `)
 }
 
 func TestGroupReset(t *testing.T) {

@@ -126,6 +126,21 @@ func TestOrderedQueue(t *testing.T) {
 	do("topic alter @ --partitions 2 --json").wantOutput(t, `"partitions":2}\]}`)
 }
 
+func TestQueueDescribeCountsRemovedRecords(t *testing.T) {
+	do := onTopic(t)
+	do("", "topic create T -p 1").wantOutput(t, "created")
+	do("", "produce T a b c d e").wantOutput(t, "wrote")
+	do("", "group reset-offsets T --share --topic T --to-earliest --execute").wantOutput(t, "NEW")
+	do("", "queue describe T").wantOutput(t, `lag 5 records\n +TOPIC`)
+	do("", "topic delete-records T --before 3").wantOutput(t, "3")
+	const want = `lag 2 records\n3 records were removed unread or unfinished`
+	eventually(t, "the removed records", func() bool {
+		return strings.Contains(do("", "queue describe T").out, "removed")
+	})
+	do("", "queue describe T").wantOutput(t, want)
+	do("", "group describe T").wantOutput(t, want)
+}
+
 func TestShareGroupRefusesFlags(t *testing.T) {
 	for _, flags := range []string{"-g g", "-p 0", "-o 1", "--from 1h", "--from-beginning", "--until-end", "--read-committed", "u:0"} {
 		millrace("", strings.Fields("consume t --share-group s "+flags)...).wantError(t, cli.ExitUsage, "--share-group")
