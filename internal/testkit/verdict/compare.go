@@ -145,7 +145,7 @@ func (c *comparison) byRecords(topic string, got, a, b table) bool {
 	ambiguous := false
 	if c.Expect.Guarantee == AtLeastOnce {
 		// A calm run may have a few duplicates too.
-		if ambiguous = 10*len(a.distinct()) < 9*len(a); !ambiguous {
+		if ambiguous = manyRepeat(len(a.distinct()), len(a)); !ambiguous {
 			a, b = a.distinct(), b.distinct()
 		}
 	}

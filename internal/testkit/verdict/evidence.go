@@ -113,18 +113,33 @@ func (h *History) duplicated() bool {
 
 const distinctAdvice = "Give each record a unique id that its output carries, and name it with --id value:FIELD or --id header:NAME."
 
-// repeatedIDs reports different input records with one id. A duplicate of one can hide the loss of another, and their order
-// cannot be seen.
+// repeatedIDs reports input records with one id. A duplicate of one can hide the loss of another, and their order
+// cannot be seen. A few equal records are harmless, as are those that a program's own retries have repeated.
 func (h *History) repeatedIDs(ids map[string]*copies) (doubts []Skip) {
-	for _, c := range ids {
-		if !slices.ContainsFunc(c.in, func(r *Record) bool { return r.Hash != c.in[0].Hash }) {
-			continue
+	doubt := func(records string) []Skip {
+		reason := records + " have the same " + h.Expect.IDField() + ", so their output cannot be told apart"
+		return []Skip{
+			{CheckLoss, true, reason, distinctAdvice}, {CheckOrder, h.Expect.Ordered, reason, distinctAdvice},
 		}
-		reason := "different input records have the same " + h.Expect.IDField() + ", so their output cannot be told apart"
-		return []Skip{{CheckLoss, true, reason, distinctAdvice}, {CheckOrder, h.Expect.Ordered, reason, distinctAdvice}}
+	}
+	fed, distinct := 0, 0
+	for _, c := range ids {
+		if slices.ContainsFunc(c.in, func(r *Record) bool { return r.Hash != c.in[0].Hash }) {
+			return doubt("different input records")
+		}
+		if len(c.in) > 0 && c.in[0].Fed {
+			fed, distinct = fed+len(c.in), distinct+1
+		}
+	}
+	const few = 10
+	if fed-distinct > few && manyRepeat(distinct, fed) {
+		return doubt("many input records")
 	}
 	return nil
 }
+
+// manyRepeat reports whether more than a tenth of some records equal an earlier one.
+func manyRepeat(distinct, all int) bool { return 10*distinct < 9*all }
 
 // suspects names the fault of the first failure that has one, and then the others that may have caused it. If no failure has a
 // fault, it names all that were injected.

@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"slices"
+	"strconv"
 	"testing"
 )
 
@@ -39,6 +40,22 @@ func TestRepeatedKeysDoNotHideLoss(t *testing.T) {
 	s.want(t)
 	s.write("in", Plain, "a").Hash++
 	s.want(t, "FAIL lost-records")
+}
+
+func TestEqualInputIsNoEvidence(t *testing.T) {
+	for distinct, want := range map[int][]string{
+		5:   {"INCONCLUSIVE|many input records have the same key"},
+		185: nil,
+	} {
+		s := newStory(AtLeastOnce)
+		for n := range 200 {
+			s.write("in", Plain, strconv.Itoa(n%distinct))
+		}
+		for n := range distinct {
+			s.write("out", Plain, strconv.Itoa(n))
+		}
+		s.want(t, want...)
+	}
 }
 
 func TestSinkSkipsTheChecksOfOutput(t *testing.T) {
