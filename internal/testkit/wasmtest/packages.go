@@ -3,6 +3,7 @@ package wasmtest
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 )
@@ -34,6 +35,29 @@ func (t *Tool) Find(ctx context.Context, patterns ...string) ([]Package, error) 
 		packages = append(packages, Package{p.ImportPath, p.Name, p.Dir, p.Module.Path, p.Module.Dir})
 	}
 	return packages, nil
+}
+
+// Excluded returns the test files that `go test` would compile on this machine, and that the build constraints of a
+// guest leave out. Each is named by its package's import path.
+func (t *Tool) Excluded(ctx context.Context, patterns ...string) ([]string, error) {
+	host := slices.Concat(withCgo, []string{"GOOS=" + runtime.GOOS, "GOARCH=" + runtime.GOARCH})
+	args := append([]string{"-e", "-find", "--"}, patterns...)
+	onHost, err := t.list(ctx, host, args...)
+	if err != nil {
+		return nil, err
+	}
+	inGuest, err := t.list(ctx, withCgo, args...)
+	included := testFiles(inGuest)
+	return slices.DeleteFunc(testFiles(onHost), func(file string) bool { return slices.Contains(included, file) }), err
+}
+
+func testFiles(packages []listed) (files []string) {
+	for _, p := range packages {
+		for _, name := range slices.Concat(p.TestGoFiles, p.XTestGoFiles) {
+			files = append(files, p.ImportPath+"/"+name)
+		}
+	}
+	return files
 }
 
 // CgoUsers returns the packages with cgo that a package's tests depend on, each as a chain of imports.

@@ -38,7 +38,7 @@ func Command(s *cli.Session) *cobra.Command {
 		Use:   "test [PACKAGES] [-- TEST-FLAGS]",
 		Short: "Run your own Go tests deterministically, in virtual time, under many seeds",
 		Long: "Compile the tests of Go packages to WebAssembly, and run each test once for each seed. The seed " +
-			"decides all randomness, the order of goroutines, and the delays of millracetest's brokers and network, " +
+			"decides all randomness, and the delays of timers and of millracetest's brokers and network, " +
 			"so a failure prints a command that replays it exactly. The tests reach no real socket and write no real " +
 			"file. It needs the go command. The exit code is 8 if no test ran. See docs/testing/replay.md.\n\n" +
 			"  millrace sim test --seeds 1-200          the package in this directory\n" +

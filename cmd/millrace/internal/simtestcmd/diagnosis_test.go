@@ -108,6 +108,11 @@ func TestAnIgnoredDialOfAnOutsideHostIsNoPass(t *testing.T) {
 	expect(t, ignoring("localhost:14500"), 0, "2 passed")
 }
 
+func TestExcludedTestFilesAreNamed(t *testing.T) {
+	t.Parallel()
+	expect(t, command(t, "./mixed"), 0, "1 passed", "the tests in example.com/shop/mixed/host_test.go have not run")
+}
+
 func TestCgoIsNamed(t *testing.T) {
 	t.Parallel()
 	expect(t, command(t, "./withcgo"), cli.ExitFailed, "WebAssembly has no cgo",

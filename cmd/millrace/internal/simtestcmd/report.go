@@ -25,6 +25,8 @@ type report struct {
 	Runs    []runReport `json:"runs"`
 	// BuildErrors are the packages whose tests do not compile.
 	BuildErrors []buildReport `json:"build_errors,omitempty"`
+	// Excluded are the test files whose build constraints leave them out of WebAssembly.
+	Excluded []string `json:"excluded_files,omitempty"`
 
 	// notes are those that were printed for tests that did not fail.
 	notes []string
@@ -164,6 +166,9 @@ func (c *campaign) conclude(packages int) error {
 	r := &c.report
 	err := c.verdict(packages)
 	r.OK = err == nil
+	for _, file := range r.Excluded {
+		c.Note("warning: the tests in %s have not run: its build constraints exclude GOOS=wasip1", file)
+	}
 	if c.JSON {
 		return cmp.Or(c.PrintJSON(r), err)
 	}

@@ -54,6 +54,9 @@ func (c *campaign) run(ctx context.Context) (err error) {
 	// An earlier trim could remove the code of a package that is yet to run. File times may be coarse.
 	defer c.cache.Trim(time.Now().Add(-2 * time.Second))
 	c.report = report{Seeds: fmt.Sprintf("%d-%d", c.first, c.last), Runs: []runReport{}}
+	if c.report.Excluded, err = c.tool.Excluded(ctx, c.patterns...); err != nil {
+		return err
+	}
 	for _, p := range packages {
 		err := c.runPackage(ctx, p)
 		if failure, ok := errors.AsType[*wasmtest.BuildError](err); ok {

@@ -57,7 +57,7 @@ var (
 	sockets sync.Map
 )
 
-// firstFreePort is where Linux starts to choose ports. Servers that a test expects on the machine have lower ones.
+// firstFreePort is where Linux starts to choose ports.
 const firstFreePort = 32768
 
 var loopback = net.IPv4(127, 0, 0, 1)
@@ -121,7 +121,7 @@ func dial(ctx context.Context, network string, local, remote *net.TCPAddr) (*net
 		reportOutside(remote.String())
 		return nil, errOutside
 	}
-	if remote.Port < firstFreePort {
+	if remote.Port < firstFreePort || remote.Port > int(lastPort.Load()) { // no listener of the guest has had it
 		reportRefused(remote.String())
 	}
 	return nil, os.NewSyscallError("connect", syscall.ECONNREFUSED)
