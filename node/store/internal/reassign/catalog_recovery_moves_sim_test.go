@@ -449,10 +449,14 @@ func neverEmpty(c *storetest.Cluster, t *catalog.Topic, records int64) error {
 			if !held {
 				continue
 			}
-			maxEnd = max(maxEnd, place.Log.View().End)
+			end := place.Log.View().End
+			if status := local.Status(); status.Leader == 0 { // until a leader commits them, records stay in entries
+				end += int64(status.Last - status.Applied)
+			}
+			maxEnd = max(maxEnd, end)
 			if _, p, ok := s.Catalog().Partition(storetest.CatalogID(id)); ok && p.Shard == uint64(at) &&
-				place.Stage == shard.Open && place.Log.View().End < records {
-				return fmt.Errorf("the partition lives on node %d with %d of %d records", i+1, place.Log.View().End, records)
+				place.Stage == shard.Open && end < records {
+				return fmt.Errorf("the partition lives on node %d with %d of %d records", i+1, end, records)
 			}
 		}
 	}
