@@ -35,6 +35,7 @@ var readmeWords = map[string]string{
 //   - After a command that starts brokers, it waits until they listen.
 //   - Without -readme.build, which the section readme sets, make and go run give this binary, and the planted bug is left out.
 //   - It leaves out `make test`, which runs the tests, DuckDB, which `make tables` checks, and Docker, which `make containers` does.
+//   - It leaves out `millrace sim test`, whose failure .ci/go-chaos checks.
 func TestReadme(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the simulator is slow under the race detector")
@@ -79,7 +80,9 @@ func leftOut(command string) bool {
 	if strings.HasPrefix(command, "make build/millrace-mutants") {
 		return !*readmeBuilds
 	}
-	return strings.HasPrefix(command, "make test") || strings.HasPrefix(command, "duckdb ") || strings.HasPrefix(command, "docker ")
+	return slices.ContainsFunc([]string{"make test", "duckdb ", "docker ", "millrace sim test "}, func(p string) bool {
+		return strings.HasPrefix(command, p)
+	})
 }
 
 // readmeSteps returns the lines of sh blocks, and the lines with a prompt. Any other block must be a synopsis.
