@@ -4,13 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/client/admin"
+	"millrace/internal/system/ctxtime"
 )
 
 // start returns the start offset in the client library's form.
@@ -40,22 +45,24 @@ func (o *consumeOptions) atEnd() bool {
 
 // resolveOffsets finds the offset range to read in each partition.
 func (c *consumer) resolveOffsets(ctx context.Context, a *kadm.Client, partitions map[string][]int32) error {
-	starts, err := a.ListStartOffsets(ctx, c.o.topics...)
-	if lacksOffsets(starts, err, partitions) {
+	starts, err := listOffsets(ctx, a.ListStartOffsets, partitions)
+	if err != nil {
 		return fmt.Errorf("listing start offsets: %w", err)
 	}
 	end := a.ListEndOffsets
 	if c.o.committed && !c.o.untilEnd && strings.HasPrefix(c.o.offset, "-") {
 		end = a.ListCommittedOffsets // count back from the last record that can be read
 	}
-	ends, err := end(ctx, c.o.topics...)
-	if lacksOffsets(ends, err, partitions) {
+	ends, err := listOffsets(ctx, end, partitions)
+	if err != nil {
 		return fmt.Errorf("listing end offsets: %w", err)
 	}
 	timed := ends
 	if c.o.from != "" {
-		timed, err = a.ListOffsetsAfterMilli(ctx, admin.ListOffsetsTime(c.o.fromTime), c.o.topics...)
-		if lacksOffsets(timed, err, partitions) {
+		byTime := func(ctx context.Context, topics ...string) (kadm.ListedOffsets, error) {
+			return a.ListOffsetsAfterMilli(ctx, admin.ListOffsetsTime(c.o.fromTime), topics...)
+		}
+		if timed, err = listOffsets(ctx, byTime, partitions); err != nil {
 			return fmt.Errorf("listing offsets by timestamp: %w", err)
 		}
 	}
@@ -86,6 +93,23 @@ func (c *consumer) resolveOffsets(ctx context.Context, a *kadm.Client, partition
 		}
 	}
 	return nil
+}
+
+// electionWait is how long a partition may be without a leader before its offsets count as unavailable.
+var electionWait = ctxtime.Retry{Pause: 100 * time.Millisecond, For: 5 * time.Second}
+
+// listOffsets lists the offsets of the partitions to read; the topics' other partitions may be offline. It waits for
+// an election, because the client library does not repeat a request for a partition that has no leader.
+func listOffsets(
+	ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), partitions map[string][]int32,
+) (listed kadm.ListedOffsets, err error) {
+	err = electionWait.Do(ctx, func() (done bool, err error) {
+		if listed, err = list(ctx, slices.Sorted(maps.Keys(partitions))...); !lacksOffsets(listed, err, partitions) {
+			return true, nil
+		}
+		return !errors.Is(err, kerr.LeaderNotAvailable), err
+	})
+	return listed, err
 }
 
 // lacksOffsets reports whether the error of a listing concerns the partitions to read. Others may be offline.

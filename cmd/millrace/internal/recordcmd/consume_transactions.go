@@ -62,8 +62,8 @@ func (c *consumer) findOpenTransactions(ctx context.Context, partitions map[stri
 	deadline := time.Now().Add(browse.TransactionWait)
 	ctx, cancel := context.WithDeadline(ctx, deadline.Add(c.s.ConnectLimit()))
 	defer cancel()
-	listed, err := kadm.NewClient(c.client).ListEndOffsets(ctx, c.o.topics...)
-	if lacksOffsets(listed, err, partitions) {
+	listed, err := listOffsets(ctx, kadm.NewClient(c.client).ListEndOffsets, partitions)
+	if err != nil {
 		return fmt.Errorf("listing end offsets: %w", err)
 	}
 	for topic, list := range partitions {
