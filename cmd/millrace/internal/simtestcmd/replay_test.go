@@ -60,7 +60,7 @@ func TestOrdinaryTestsWorkInIsolation(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "written")
 	c := command(t, "--run", "Works", "--seeds", "1-2", "--env", "MACHINE_FILE="+file)
 	c.Env = append(c.Env, "MACHINE_SECRET=1")
-	expect(t, c, cli.ExitOK, "14 runs: 14 passed, 0 failed, 0 skipped")
+	expect(t, c, cli.ExitOK, "16 runs: 16 passed, 0 failed, 0 skipped")
 	for _, name := range []string{file, filepath.Join(module, "new.txt")} {
 		if _, err := os.Stat(name); err == nil {
 			t.Errorf("got the file %s, want none", name)

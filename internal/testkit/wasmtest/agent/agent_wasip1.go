@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"os"
 	"reflect"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -69,6 +70,8 @@ var errOutside = errors.New("millrace sim test reaches no outside host")
 var ballast []byte
 
 func init() {
+	// Go's memory profiler crashes on WebAssembly if it samples an allocation of the scheduler, as for a timer.
+	runtime.MemProfileRate = 0
 	ballast = make([]byte, min(memoryLimit()/16, 128<<20))
 	limit := time.Duration(timeLimit())
 	if limit < 0 { // never true, but the linker must keep the function

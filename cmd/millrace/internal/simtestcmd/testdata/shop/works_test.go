@@ -120,3 +120,19 @@ func TestSubtests(t *testing.T) {
 }
 
 func TestSkips(t *testing.T) { t.Skip("not today") }
+
+// The scheduler allocates the goroutine of a timer. Go's memory profiler crashes if it samples that allocation, and the
+// address of the goroutine that ran last looks like one of code, which begins at 256 MiB.
+func TestWorksManyTimers(t *testing.T) {
+	low := make([]byte, 256<<20)
+	var fired sync.WaitGroup
+	for i := range 20_000 {
+		fired.Add(1)
+		time.AfterFunc(time.Duration(i)*time.Millisecond, func() {
+			fired.Done()
+			select {}
+		})
+	}
+	fired.Wait()
+	runtime.KeepAlive(low)
+}
