@@ -133,20 +133,25 @@ func (b *consoleBench) fill(ctx context.Context, c *broker.Cluster) error {
 	if err := client.ProduceSync(ctx, records...).FirstErr(); err != nil {
 		return err
 	}
+	if err := commitInParallel(ctx, client, b.groups, func(g int) kadm.Offsets { return offsets[g%b.topics] }); err != nil {
+		return err
+	}
+	return b.fillSearched(ctx, c)
+}
+
+// commitInParallel creates the groups group-0, group-1 and so on by committing their offsets.
+func commitInParallel(ctx context.Context, client *kgo.Client, groups int, offsets func(group int) kadm.Offsets) error {
 	errs := make([]error, 64)
 	var committers sync.WaitGroup
 	for i := range errs {
 		committers.Go(func() {
-			for g := i; g < b.groups && errs[i] == nil; g += len(errs) {
-				errs[i] = kadm.NewClient(client).CommitAllOffsets(ctx, fmt.Sprint("group-", g), offsets[g%b.topics])
+			for g := i; g < groups && errs[i] == nil; g += len(errs) {
+				errs[i] = kadm.NewClient(client).CommitAllOffsets(ctx, fmt.Sprint("group-", g), offsets(g))
 			}
 		})
 	}
 	committers.Wait()
-	if err := cmp.Or(errs...); err != nil {
-		return err
-	}
-	return b.fillSearched(ctx, c)
+	return cmp.Or(errs...)
 }
 
 // awaitLag waits until the brokers' periodic measurement has reached every group: before that, the pages have less to do.

@@ -21,6 +21,7 @@
 //	bench upserts                          an upsert table: CPU beside appends, the cost of a commit by the table's size, memory
 //	bench http                             the Schema Registry and records over HTTP, beside Karapace; the cost of validation
 //	bench console                          the web console with 20,000 partitions and 10,000 groups: pages, search, idle cost
+//	bench commands                         each command and console page with 50 and 5,000 topics, beside Kafka's tools
 //	bench start                            the time until an embedded broker is usable
 //	bench pair                             Millrace and Apache Kafka in turn, as a comparison table
 //	bench pair --cluster                   the same with three nodes and three replicas

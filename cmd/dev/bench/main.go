@@ -33,6 +33,7 @@ var commands = map[string]func(context.Context, []string) error{
 	"many-topics": runManyTopics, "move": runMove, "replace": runReplace, "queue": runQueue, "age": runAge,
 	"tiering": runTiering, "zones": runZones, "restore": runRestore, "mirror": runMirror, "tables": runTables,
 	"upserts": runUpserts, "http": runHTTP, "console": runConsole, "start": runStart, "figures": runFigures,
+	"commands": runCommands,
 }
 
 var loadKinds = []string{"produce", "steady", "consume", "latency", "topics", "txn", "isolation", "connect"}
