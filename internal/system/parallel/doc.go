@@ -1,2 +1,3 @@
-// Package parallel converts a stream on all cores, and keeps its order.
+// Package parallel runs steps concurrently and keeps their order: to convert a stream on all cores, or to overlap
+// requests.
 package parallel
